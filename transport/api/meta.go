@@ -29,6 +29,7 @@ const (
 	RoleAgent    = "agent"
 	RoleOperator = "operator"
 	RoleClient   = "client"
+	RoleNode     = "node" // the part of a zeroproxy that serves services and tunnels
 )
 
 // ProtocolVersion is the version that Hello carries.

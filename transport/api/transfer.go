@@ -1,0 +1,72 @@
+package api
+
+import "time"
+
+// Requests from an operator to a keeper. Send the writes in a session.
+const (
+	TransferList   = "TransferList"   // TransferListRequest, TransferListAnswer
+	TransferDelete = "TransferDelete" // TransferRequest, Written
+	// TransferAdd (TransferAddRequest, Written with the id) adds a transfer. Unauthenticated means a wrong AuthCode.
+	// RateLimited means that wrong AuthCodes have locked the target. Conflict means that the id or the listener is taken.
+	TransferAdd = "TransferAdd"
+)
+
+// Kinds of transfers. A client listens for the first three. Every node listens for the others.
+const (
+	TransferTCP    = "tcp"
+	TransferUDP    = "udp"
+	TransferSOCKS5 = "socks5"
+	TransferHTTP   = "http" // by the Host header
+	TransferTLS    = "tls"  // by the server name in the ClientHello
+)
+
+// TransferSpec is what an operator says about a transfer.
+type TransferSpec struct {
+	ID             string `json:"id"` // empty in TransferAdd: the keepers choose
+	Kind           string `json:"kind"`
+	ListenClientID string `json:"listenClientId,omitempty"` // empty for http and tls; TransferAdd also takes a TunnelId
+	ListenAddr     string `json:"listenAddr"`               // IP:port, or a host name for http and tls
+	TargetTunnelID string `json:"targetTunnelId"`
+	TargetAddr     string `json:"targetAddr,omitempty"` // host:port as the target client dials it; empty for socks5
+	Plain          bool   `json:"plain,omitempty"`      // the streams travel without TLS
+}
+
+// Transfer is a stored transfer. A transfer never changes, but its id is free again after its deletion.
+type Transfer struct {
+	TransferSpec
+	ListenTunnelID string    `json:"listenTunnelId,omitempty"`
+	TargetClientID string    `json:"targetClientId"`
+	CreateTime     time.Time `json:"createTime"`
+	Index          uint64    `json:"index"` // of the creation
+}
+
+// TransferAddRequest adds a transfer.
+type TransferAddRequest struct {
+	TransferSpec
+	AuthCodeDigest []byte `json:"authCodeDigest"` // of the target's AuthCode
+}
+
+// TransferRequest names a transfer.
+type TransferRequest struct {
+	ID string `json:"id"`
+}
+
+// TransferListRequest lists transfers by id.
+type TransferListRequest struct {
+	Client string `json:"client,omitempty"` // ClientId or TunnelId of the listener or the target; empty: all
+	Page
+}
+
+// TransferListAnswer answers TransferList.
+type TransferListAnswer struct {
+	Transfers []TransferView `json:"transfers"`
+	Next      string         `json:"next,omitempty"`
+}
+
+// TransferView is a transfer with the nodes that own its clients. An offline client has no node.
+type TransferView struct {
+	Transfer
+	ListenNodeID string `json:"listenNodeId,omitempty"`
+	TargetNodeID string `json:"targetNodeId,omitempty"`
+	By           string `json:"by"` // the operator who added the transfer
+}
