@@ -33,7 +33,7 @@ func Own(dir, name string, log hclog.Logger) (*Certificates, error) {
 		file string
 		key  func() (crypto.Signer, error)
 	}{
-		{"tls.pem", func() (crypto.Signer, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }},
+		{"tls.pem", newP256},
 		{"tls-rsa.pem", func() (crypto.Signer, error) { return rsa.GenerateKey(rand.Reader, 2048) }},
 	} {
 		file := filepath.Join(dir, kind.file)
@@ -51,6 +51,8 @@ func Own(dir, name string, log hclog.Logger) (*Certificates, error) {
 	}
 	return c, nil
 }
+
+func newP256() (crypto.Signer, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
 
 // makeOwn writes a new key and its certificate.
 func makeOwn(file, name string, newKey func() (crypto.Signer, error)) error {

@@ -1,0 +1,105 @@
+package tunnel
+
+import (
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// Requests from a client to a node.
+const (
+	Register     = "/client/register"
+	Standby      = "/client/standby"
+	Login        = "/client/login"
+	TransferList = "/client/transfer/list"
+)
+
+// Calls from a node to a client.
+const (
+	Changed   = "/client/changed"
+	TargetOut = "/transfer/target/out"
+	Token     = "/client/token"
+	Kick      = "/client/kick"
+)
+
+// Terminal returns the metadata of a [Login] or a [Standby].
+func Terminal(clientID string) wire.Meta {
+	return wire.Meta{{Key: api.MetaTerminalID, Value: clientID}, {Key: api.MetaConnectionType, Value: wire.ConnectionCommand}}
+}
+
+// RegisterRequest asks for a new identity. The request may be empty.
+type RegisterRequest struct {
+	Name     string `json:"name,omitempty"` // a label for operators
+	EnrolKey string `json:"enrolKey,omitempty"`
+}
+
+// Identity is a client's credentials. ClientID and Token log in. TunnelID and AuthCode make the client a target.
+type Identity struct {
+	ClientID string `json:"clientId"`
+	Token    string `json:"token"`
+	TunnelID string `json:"tunnelId"`
+	AuthCode string `json:"authCode"`
+}
+
+// LoginRequest proves a client's identity. Only the refusal [api.ErrUnauthenticated] is final.
+type LoginRequest struct {
+	ClientID string `json:"clientId"`
+	Token    string `json:"token"`
+}
+
+// LoginAnswer describes a committed login.
+type LoginAnswer struct {
+	ConnectionID string `json:"connectionId"`
+	NodeID       string `json:"nodeId"`
+	Epoch        uint64 `json:"epoch"`
+	Key          []byte `json:"key"` // the secret of this login's stream connections
+}
+
+// Listing is everything that a client must know. Each listing replaces the previous one.
+type Listing struct {
+	Listens []Listen `json:"listens"`
+	Targets int      `json:"targets"` // the number of transfers that end at this client
+	Nodes   []Node   `json:"nodes"`
+	// Leave asks the client to log in at another node. The current login works until then.
+	Leave bool `json:"leave,omitempty"`
+}
+
+// Listen is a transfer that the client listens for.
+type Listen struct {
+	Transfer string `json:"transfer"`
+	Type     string `json:"type"` // tcp, udp or socks5
+	Address  string `json:"address"`
+	Plain    bool   `json:"plain,omitempty"` // the streams travel without TLS
+}
+
+// Node tells a client how to reach a node.
+type Node struct {
+	ID          string `json:"nodeId"`
+	Address     string `json:"serviceAddr"`
+	Fingerprint string `json:"fingerprint"`
+	Available   bool   `json:"available,omitempty"` // online and not draining
+}
+
+// Demand asks a target for one more stream connection.
+type Demand struct {
+	Plain bool `json:"plain,omitempty"`
+}
+
+// NewToken replaces the client's token. The keepers accept both tokens until the client has answered.
+type NewToken struct {
+	Token string `json:"token"`
+}
+
+// Goodbye says why a login has ended.
+type Goodbye struct {
+	Reason string `json:"reason"`
+	// Epoch belongs to the newer login, for [Displaced]. That login may be the client's own.
+	Epoch uint64 `json:"epoch,omitempty"`
+}
+
+// Reasons of a [Goodbye].
+const (
+	Displaced = "displaced" // a newer login exists
+	Kicked    = "kicked"    // an operator ended the login; the client may log in again
+	Deleted   = "deleted"   // an operator deleted the client
+	Expired   = "expired"   // the keepers declared the node dead; the client logs in again
+)

@@ -1,0 +1,64 @@
+package tunnel
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// ALPN marks a TLS connection that is meant for the node itself.
+const ALPN = "zero-tunnel"
+
+const dialTimeout = 5 * time.Second
+
+// ErrFingerprint means that a node showed an unexpected key.
+var ErrFingerprint = errors.New("the node's fingerprint is not trusted")
+
+// TLS returns a configuration that accepts a node with one of the fingerprints.
+// Without fingerprints it accepts every node, for trust on first use.
+func TLS(fingerprints ...string) *tls.Config {
+	return &tls.Config{
+		MinVersion:         tls.VersionTLS13,
+		NextProtos:         []string{ALPN},
+		InsecureSkipVerify: true, // the fingerprint replaces the chain and the name
+		VerifyConnection: func(state tls.ConnectionState) error {
+			if shown := auth.PeerFingerprint(state); len(fingerprints) > 0 && !slices.Contains(fingerprints, shown) {
+				return fmt.Errorf("%w: %s", ErrFingerprint, shown)
+			}
+			return nil
+		},
+	}
+}
+
+// Dial opens a command tunnel and returns it with the node's fingerprint. The caller runs [wire.Invoker.Serve].
+func Dial(ctx context.Context, address string, trust *tls.Config, cfg wire.Config) (*wire.Invoker, string, error) {
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: trust}
+	conn, err := dialer.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, "", fmt.Errorf("connect to node %s: %w", address, err)
+	}
+	secure := conn.(*tls.Conn)
+	inv, err := NewInvoker(secure, cfg)
+	if err != nil {
+		return nil, "", errors.Join(err, conn.Close())
+	}
+	return inv, auth.PeerFingerprint(secure.ConnectionState()), nil
+}
+
+// NewInvoker makes either end of a command tunnel. Stopping the invoker never waits for the peer.
+func NewInvoker(conn *tls.Conn, cfg wire.Config) (*wire.Invoker, error) {
+	return wire.NewInvoker(abrupt{conn}, wire.Principal{Remote: conn.RemoteAddr()}, cfg)
+}
+
+// abrupt closes without the TLS alert, which can block for seconds when the peer does not read.
+type abrupt struct{ *tls.Conn }
+
+// Close closes the socket.
+func (c abrupt) Close() error { return c.NetConn().Close() }
