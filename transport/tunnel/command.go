@@ -44,6 +44,10 @@ type Identity struct {
 type LoginRequest struct {
 	ClientID string `json:"clientId"`
 	Token    string `json:"token"`
+	// Instance is random for each process, and Attempt rises with each login that the process sends.
+	// The keepers use them to refuse a delayed login. Both are optional.
+	Instance string `json:"instance,omitempty"`
+	Attempt  uint64 `json:"attempt,omitempty"`
 }
 
 // LoginAnswer describes a committed login.
@@ -84,7 +88,7 @@ type Demand struct {
 	Plain bool `json:"plain,omitempty"`
 }
 
-// NewToken replaces the client's token. The keepers accept both tokens until the client has answered.
+// NewToken replaces the client's token. The client keeps both tokens until a login with the new token succeeds.
 type NewToken struct {
 	Token string `json:"token"`
 }
@@ -92,13 +96,11 @@ type NewToken struct {
 // Goodbye says why a login has ended.
 type Goodbye struct {
 	Reason string `json:"reason"`
-	// Epoch belongs to the newer login, for [Displaced]. That login may be the client's own.
-	Epoch uint64 `json:"epoch,omitempty"`
 }
 
 // Reasons of a [Goodbye].
 const (
-	Displaced = "displaced" // a newer login exists
+	Displaced = "displaced" // another process has logged in
 	Kicked    = "kicked"    // an operator ended the login; the client may log in again
 	Deleted   = "deleted"   // an operator deleted the client
 	Expired   = "expired"   // the keepers declared the node dead; the client logs in again
