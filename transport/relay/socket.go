@@ -1,0 +1,155 @@
+package relay
+
+import (
+	"io"
+	"net"
+	"sync"
+	"syscall"
+)
+
+// tcp is a *net.TCPConn, or a type that embeds one and leaves its bytes unchanged.
+type tcp interface {
+	net.Conn
+	syscall.Conn
+	CloseWrite() error
+	SetLinger(seconds int) error
+	SetKeepAliveConfig(net.KeepAliveConfig) error
+}
+
+// socket reads and writes with direct system calls.
+type socket struct {
+	tcp
+	raw     syscall.RawConn
+	in, out transfer
+
+	// The kernel reports a reset once. If a write gets the report, the next read looks like a clean end.
+	sending  sync.Mutex // held during each system call that writes
+	wasReset bool
+}
+
+// transfer is a system call in flight.
+type transfer struct {
+	sync.Mutex
+	load
+	n   int
+	err error
+	try func(fd uintptr) (done bool) // made once, to avoid an allocation for each call
+}
+
+// load is bytes on their way: in a pipe, or else in memory.
+type load struct {
+	bytes []byte
+	pipe  *pipe
+}
+
+// Direct gives a TCP connection a cheaper Read and Write. Direct returns other connections unchanged.
+func Direct(c net.Conn) net.Conn {
+	if s := socketOf(c); s != nil {
+		return s
+	}
+	return c
+}
+
+// socketOf returns nil unless c is a TCP connection.
+func socketOf(c any) *socket {
+	switch c := c.(type) {
+	case *socket:
+		return c
+	case tcp:
+		raw, err := c.SyscallConn()
+		if err != nil {
+			return nil // the next read or write reports the error
+		}
+		s := &socket{tcp: c, raw: raw}
+		s.in.try, s.out.try = s.tryRead, s.tryWrite
+		return s
+	}
+	return nil
+}
+
+// Reset closes c so that its peer sees an error instead of a clean end.
+func Reset(c io.Closer) {
+	switch c := c.(type) {
+	case interface{ Reset() }:
+		c.Reset()
+		return
+	case tcp:
+		_ = c.SetLinger(0) // fails only on a closed connection
+	}
+	_ = c.Close()
+}
+
+// Read implements net.Conn.
+func (s *socket) Read(b []byte) (int, error) {
+	if len(b) == 0 {
+		return 0, nil
+	}
+	s.in.Lock()
+	defer s.in.Unlock()
+	s.in.bytes = b
+	err := s.raw.Read(s.in.try)
+	s.in.bytes = nil
+	if err != nil {
+		return 0, err
+	}
+	return s.in.n, s.in.err
+}
+
+func (s *socket) tryRead(fd uintptr) bool {
+	s.in.n, s.in.err = s.receive(fd, s.in.bytes)
+	return s.in.err != syscall.EAGAIN
+}
+
+// receive reads once. It returns io.EOF only after the peer's FIN.
+func (s *socket) receive(fd uintptr, b []byte) (int, error) {
+	n, err := receive(fd, b)
+	if n > 0 || err != nil {
+		return n, err
+	}
+	s.sending.Lock()
+	defer s.sending.Unlock()
+	if s.wasReset {
+		return 0, syscall.ECONNRESET
+	}
+	return 0, io.EOF
+}
+
+// Write implements net.Conn.
+func (s *socket) Write(b []byte) (n int, err error) {
+	s.out.Lock()
+	defer s.out.Unlock()
+	for n < len(b) && err == nil {
+		var m int
+		m, err = s.writeSome(load{bytes: b[n:]})
+		n += m
+	}
+	return n, err
+}
+
+// writeSome waits until the kernel takes a part of l. The caller must be the only writer.
+func (s *socket) writeSome(l load) (int, error) {
+	s.out.load = l
+	err := s.raw.Write(s.out.try)
+	s.out.load = load{}
+	if err != nil {
+		return 0, err
+	}
+	return s.out.n, s.out.err
+}
+
+func (s *socket) tryWrite(fd uintptr) bool {
+	s.sending.Lock()
+	defer s.sending.Unlock()
+	if s.out.pipe != nil {
+		s.out.n, s.out.err = s.out.pipe.drain(fd)
+	} else {
+		s.out.n, s.out.err = send(fd, s.out.bytes)
+	}
+	if s.out.err == syscall.EAGAIN {
+		return false
+	}
+	if s.out.err != nil && s.out.err != syscall.EPIPE { // EPIPE: the peer's FIN came first
+		s.wasReset = true
+	}
+	return true
+}
