@@ -1,0 +1,50 @@
+package ingress
+
+import (
+	"net"
+	"net/netip"
+	"sync/atomic"
+	"time"
+)
+
+// Conn is an accepted connection.
+type Conn struct {
+	*net.TCPConn
+	// Host is the TLS server name or the HTTP host, in lower case and without a port or a final dot.
+	Host string
+
+	server          *Server
+	settled, closed atomic.Bool
+}
+
+// Source returns the peer's address. An IPv4 address is never mapped to IPv6.
+func (c *Conn) Source() netip.AddrPort {
+	a := c.RemoteAddr().(*net.TCPAddr).AddrPort()
+	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
+}
+
+// Established ends the handshake. The connection loses its deadline and can no longer be evicted.
+func (c *Conn) Established() {
+	c.settle()
+	_ = c.SetDeadline(time.Time{}) // fails only on a closed connection
+}
+
+func (c *Conn) settle() {
+	if !c.settled.Swap(true) {
+		c.server.mu.Lock()
+		defer c.server.mu.Unlock()
+		c.server.pending.Remove(c)
+	}
+}
+
+// Close closes the connection and returns its descriptor to the budget. Further calls do nothing.
+func (c *Conn) Close() error {
+	if c.closed.Swap(true) {
+		return nil
+	}
+	c.settle()
+	err := c.TCPConn.Close()
+	c.server.cfg.Files.Give(1)
+	c.server.Counters.Open.Add(-1)
+	return err
+}

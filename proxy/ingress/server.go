@@ -1,0 +1,189 @@
+package ingress
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/transport/newcomers"
+	"github.com/zerokeeper/zero/transport/relay"
+)
+
+const (
+	// acceptPause follows a failed accept.
+	acceptPause = 50 * time.Millisecond
+	// warnEvery is the least time between two warnings.
+	warnEvery = time.Minute
+	// maxSpare bounds the goroutines that wait for another connection. Reuse saves growing a stack each time.
+	maxSpare = 16
+)
+
+// Handler serves a connection and must close it, possibly after returning. ctx ends with [Server.Close].
+type Handler func(ctx context.Context, c *Conn)
+
+// Config configures a [Server]. The server closes a connection whose handler is nil.
+type Config struct {
+	Traffic, Sections, Tunnel, Plain, TLS, HTTP Handler
+	PlainMagic                                  string
+
+	Files            *relay.Files  // each accepted connection takes one
+	HandshakeTimeout time.Duration // from accept to Established; 5 s
+	MaxHandshakes    int           // connections before Established; 4,096
+	Logger           hclog.Logger  // nil: quiet
+}
+
+// Counters counts connections. Open is a gauge; the others only rise.
+type Counters struct {
+	Open      atomic.Int64
+	Full      atomic.Int64 // refused at a limit
+	Evicted   atomic.Int64 // closed during the handshake, to make room
+	Slow      atomic.Int64 // chose no protocol in time
+	Malformed atomic.Int64 // spoke no protocol of this port
+}
+
+// Server passes connections to their handlers.
+type Server struct {
+	Counters Counters
+
+	cfg     Config
+	ctx     context.Context
+	cancel  context.CancelFunc
+	workers sync.WaitGroup
+	next    chan *Conn // to a spare worker
+	spare   atomic.Int32
+	warned  atomic.Int64 // unix nanoseconds
+
+	mu      sync.Mutex
+	pending newcomers.List[*Conn]
+}
+
+// New returns a server. It does no I/O: call Serve.
+func New(cfg Config) *Server {
+	cfg.HandshakeTimeout = cmp.Or(cfg.HandshakeTimeout, 5*time.Second)
+	cfg.MaxHandshakes = cmp.Or(cfg.MaxHandshakes, 4096)
+	if cfg.Logger == nil {
+		cfg.Logger = hclog.NewNullLogger()
+	}
+	s := &Server{cfg: cfg, next: make(chan *Conn)}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s
+}
+
+// Serve accepts connections until ln is closed. ln must return *net.TCPConn.
+func (s *Server) Serve(ln net.Listener) {
+	for {
+		nc, err := ln.Accept()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return
+		case err != nil:
+			s.warn("cannot accept connections; trying again", "address", ln.Addr(), "error", err)
+			time.Sleep(acceptPause)
+		case s.makeRoom():
+			s.begin(&Conn{TCPConn: nc.(*net.TCPConn), server: s})
+		default:
+			s.Counters.Full.Add(1)
+			s.warn("refusing connections: too many are open; raise the open-file limit or add a proxy", "open", s.Counters.Open.Load(), "handshakes", s.Handshakes())
+			_ = nc.Close()
+		}
+	}
+}
+
+// Handshakes returns the number of connections that are not yet established.
+func (s *Server) Handshakes() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.pending.Len()
+}
+
+// makeRoom takes a descriptor, and leaves another for the connection's target. At a limit, the oldest handshakes go.
+func (s *Server) makeRoom() bool {
+	for s.Handshakes() >= s.cfg.MaxHandshakes || !s.cfg.Files.Take(2) {
+		s.mu.Lock()
+		oldest, ok := s.pending.Yield(newcomers.Patience)
+		s.mu.Unlock()
+		if !ok {
+			return false
+		}
+		s.Counters.Evicted.Add(1)
+		_ = oldest.Close()
+	}
+	s.cfg.Files.Give(1)
+	return true
+}
+
+func (s *Server) begin(c *Conn) {
+	s.Counters.Open.Add(1)
+	s.mu.Lock()
+	if s.ctx.Err() != nil {
+		s.mu.Unlock()
+		_ = c.Close()
+		return
+	}
+	defer s.mu.Unlock()
+	s.pending.Add(c)
+	select {
+	case s.next <- c:
+	default:
+		s.workers.Go(func() {
+			for ; c != nil; c = s.await() {
+				s.serve(c)
+			}
+		})
+	}
+}
+
+// await returns a worker's next connection, or nil if the worker must end.
+func (s *Server) await() *Conn {
+	defer s.spare.Add(-1)
+	if s.spare.Add(1) > maxSpare {
+		return nil
+	}
+	return <-s.next
+}
+
+func (s *Server) serve(c *Conn) {
+	_ = c.SetDeadline(time.Now().Add(s.cfg.HandshakeTimeout)) // fails only on a closed connection
+	handle, err := s.sniff(c)
+	switch {
+	case err == nil:
+		handle(s.ctx, c)
+		return
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		s.Counters.Slow.Add(1)
+	case err != io.EOF && !errors.Is(err, net.ErrClosed):
+		s.Counters.Malformed.Add(1)
+		s.cfg.Logger.Debug("closed a connection", "source", c.Source(), "error", err)
+	}
+	_ = c.Close()
+}
+
+func (s *Server) warn(msg string, args ...any) {
+	if now, last := time.Now().UnixNano(), s.warned.Load(); now-last > int64(warnEvery) && s.warned.CompareAndSwap(last, now) {
+		s.cfg.Logger.Warn(msg, args...)
+	}
+}
+
+// Close ends the handshakes and the handlers' context, and waits for the handlers. The caller closes the listeners.
+func (s *Server) Close() {
+	s.mu.Lock()
+	if s.ctx.Err() == nil {
+		s.cancel()
+		close(s.next)
+	}
+	pending := slices.Collect(s.pending.All())
+	s.mu.Unlock()
+	for _, c := range pending {
+		_ = c.Close()
+	}
+	s.workers.Wait()
+}

@@ -1,0 +1,166 @@
+package ingress
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+const (
+	// maxHead bounds a ClientHello or the head of an HTTP request, in bytes.
+	maxHead = 32 << 10
+
+	tunnelALPN   = "zero-tunnel"
+	tlsHandshake = 0x16
+)
+
+var (
+	errShort   = errors.New("the first message is incomplete")
+	errUnknown = errors.New("the protocol is not served here")
+
+	heads = sync.Pool{New: func() any { return new([maxHead]byte) }}
+)
+
+// sniff waits until the first bytes choose a handler. It holds no buffer while it waits.
+func (s *Server) sniff(c *Conn) (h Handler, err error) {
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return nil, err
+	}
+	if failed := raw.Read(func(fd uintptr) bool {
+		head := heads.Get().(*[maxHead]byte)
+		defer heads.Put(head)
+		for ended := false; ; ended = true {
+			var n int
+			if n, _, err = unix.Recvfrom(int(fd), head[:], unix.MSG_PEEK); err == unix.EAGAIN {
+				return false
+			} else if n <= 0 {
+				err = io.EOF
+				return true
+			}
+			if h, c.Host, err = s.cfg.choose(head[:n]); err != errShort || n == maxHead || ended {
+				return true
+			}
+			if !hungUp(fd) { // otherwise the rest may have come just before the FIN
+				return false
+			}
+		}
+	}); failed != nil {
+		return nil, failed
+	}
+	if err == nil && h == nil {
+		err = errUnknown
+	}
+	return h, err
+}
+
+// hungUp reports whether the peer has stopped sending. Unread bytes hide that from a peek.
+func hungUp(fd uintptr) bool {
+	n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+	return err == nil && n > 0
+}
+
+// choose returns the handler for the first bytes, or errShort if it needs more. head is not empty.
+func (cfg *Config) choose(head []byte) (h Handler, host string, err error) {
+	switch {
+	case agrees(head, cfg.PlainMagic):
+		if len(head) < len(cfg.PlainMagic) {
+			return nil, "", errShort
+		}
+		return cfg.Plain, "", nil
+	case agrees(head, wire.Fixed):
+		if len(head) < wire.HeaderSize {
+			return nil, "", errShort
+		}
+		switch frame, err := wire.ParseHeader(head); {
+		case err != nil:
+			return nil, "", err
+		case frame.Op == wire.OpTraffic:
+			return cfg.Traffic, "", nil
+		case frame.Op == wire.OpAgent:
+			return cfg.Sections, "", nil
+		}
+	case head[0] == tlsHandshake:
+		hello, err := clientHello(head)
+		if err != nil {
+			return nil, "", err
+		}
+		if slices.Contains(hello.SupportedProtos, tunnelALPN) {
+			return cfg.Tunnel, "", nil
+		}
+		return cfg.TLS, hostName(hello.ServerName), nil
+	case 'A' <= head[0] && head[0] <= 'Z':
+		host, err := requestHost(head)
+		return cfg.HTTP, hostName(host), err
+	}
+	return nil, "", errUnknown
+}
+
+// agrees reports whether head begins with magic, or may do so later.
+func agrees(head []byte, magic string) bool {
+	n := min(len(head), len(magic))
+	return n > 0 && string(head[:n]) == magic[:n]
+}
+
+func hostName(host string) string {
+	return strings.ToLower(strings.TrimSuffix((&url.URL{Host: host}).Hostname(), "."))
+}
+
+func requestHost(head []byte) (string, error) {
+	if line, _, whole := bytes.Cut(head, []byte("\n")); whole && !bytes.Contains(line, []byte(" HTTP/1.")) {
+		return "", errUnknown
+	}
+	if !bytes.Contains(head, []byte("\n\r\n")) && !bytes.Contains(head, []byte("\n\n")) {
+		return "", errShort
+	}
+	request, err := http.ReadRequest(bufio.NewReaderSize(bytes.NewReader(head), 512))
+	if err != nil {
+		return "", errors.New("malformed HTTP request") // err may quote a secret
+	}
+	return request.Host, nil
+}
+
+// clientHello lets crypto/tls parse the message, which may span records. The handshake stops before any cryptography.
+func clientHello(head []byte) (hello *tls.ClientHelloInfo, err error) {
+	err = tls.Server(&replay{rest: head}, &tls.Config{GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+		hello = h
+		return nil, io.EOF
+	}}).Handshake()
+	switch {
+	case hello != nil:
+		return hello, nil
+	case errors.Is(err, errShort):
+		return nil, errShort
+	}
+	return nil, fmt.Errorf("read ClientHello: %w", err)
+}
+
+// replay is a connection that reads from memory and discards what is written.
+type replay struct {
+	net.Conn
+	rest []byte
+}
+
+func (r *replay) Write(b []byte) (int, error) { return len(b), nil }
+
+func (r *replay) Read(b []byte) (int, error) {
+	if len(r.rest) == 0 {
+		return 0, errShort
+	}
+	n := copy(b, r.rest)
+	r.rest = r.rest[n:]
+	return n, nil
+}
