@@ -1,0 +1,128 @@
+package stream
+
+import (
+	"context"
+	"io"
+	"net"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/relay"
+)
+
+// keepAliveAfter spares short connections the system calls that turn on keep-alive.
+const keepAliveAfter = 15 * time.Second
+
+// joint relays between a stream and a socket.
+type joint struct {
+	duplex
+	s       *Stream
+	tcp     *net.TCPConn
+	meter   Meter
+	writing atomic.Bool // a write to tcp is running or has failed
+}
+
+// Join relays between s and conn until both directions have ended, and then releases s and closes conn.
+// A half-close passes in either direction. An error or the end of ctx resets both sides.
+func Join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter) error {
+	defer s.release()
+	defer time.AfterFunc(keepAliveAfter, func() { conn.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true}) }).Stop()
+	j := &joint{s: s, tcp: conn, meter: m}
+	j.abort = func() {
+		s.conn.Close()
+		relay.Reset(conn)
+	}
+	if err := j.run(ctx, func() error { return s.end(nil, j.fromSocket()) }, j.toSocket); err != nil {
+		relay.Reset(conn)
+		return err
+	}
+	return conn.Close()
+}
+
+// fromSocket returns io.EOF after the socket's FIN.
+func (j *joint) fromSocket() error {
+	in, err := newIntake(j.tcp, copySize)
+	if err == nil && j.s.hadFirst {
+		_, err = j.forward(in.readSoon(j.tcp))
+	}
+	if err == nil {
+		err = j.s.accept()
+	}
+	for n := 0; err == nil; {
+		if n >= spliceFrom && j.s.conn.Plain() {
+			n, err = j.spliceUnread()
+		} else {
+			n, err = j.forward(in.read())
+		}
+	}
+	// The kernel reports a reset only once. If a write got that report, the read sees a mere end of input.
+	// The second look at writing rules out a connection that has ended cleanly in between.
+	if err == io.EOF && j.writing.Load() && !connected(j.tcp) && j.writing.Load() {
+		return syscall.ECONNRESET
+	}
+	return err
+}
+
+// forward sends the result of a read.
+func (j *joint) forward(buf *buffer, n int, err error) (int, error) {
+	if buf == nil {
+		return 0, err
+	}
+	defer buffers.Put(buf)
+	j.count(j.meter.Out, n)
+	return n, j.s.sendData(buf[:headroom+n])
+}
+
+// spliceUnread sends the bytes that wait in the socket as one chunk, if they are worth a splice.
+func (j *joint) spliceUnread() (int, error) {
+	n := min(unread(j.tcp), maxData)
+	if !reservePipe(n) {
+		return 0, nil
+	}
+	j.count(j.meter.Out, n)
+	return n, j.s.conn.broken(splice(j.s.conn.sock.tcp, j.s.appendHead(nil, kindData, n), j.tcp, n))
+}
+
+func (j *joint) toSocket() error {
+	out := relay.Direct(j.tcp)
+	for {
+		err := j.s.next()
+		if err == io.EOF {
+			return j.tcp.CloseWrite()
+		}
+		if err == nil {
+			err = j.deliver(out)
+		}
+		if err == nil {
+			continue
+		}
+		// If only the socket has failed, its last bytes may still be readable.
+		if j.s.inEnded || j.s.conn.closed.Load() {
+			j.fail(err)
+			relay.Reset(j.tcp)
+		}
+		return err
+	}
+}
+
+// deliver writes bytes of the current data chunk to the socket.
+func (j *joint) deliver(out io.Writer) (err error) {
+	buf := buffers.Get().(*buffer)
+	defer buffers.Put(buf)
+	j.writing.Store(true)
+	n := j.s.left
+	if j.s.conn.Plain() && reservePipe(n) {
+		err = j.s.spliceTo(j.tcp, buf[:0])
+	} else {
+		n = min(n, copySize)
+		if _, err = j.s.take(buf[:0], n); err == nil {
+			_, err = out.Write(buf[:n])
+		}
+	}
+	if err == nil {
+		j.writing.Store(false)
+		j.count(j.meter.In, n)
+	}
+	return err
+}
