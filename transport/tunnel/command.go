@@ -21,6 +21,9 @@ const (
 	Kick      = "/client/kick"
 )
 
+// NodeKey asks a node for the secret of plain connections. The caller is another node and shows its certificate.
+const NodeKey = "/node/key"
+
 // Terminal returns the metadata of a [Login] or a [Standby].
 func Terminal(clientID string) wire.Meta {
 	return wire.Meta{{Key: api.MetaTerminalID, Value: clientID}, {Key: api.MetaConnectionType, Value: wire.ConnectionCommand}}
@@ -90,7 +93,8 @@ type Demand struct {
 
 // NewToken replaces the client's token. The client keeps both tokens until a login with the new token succeeds.
 type NewToken struct {
-	Token string `json:"token"`
+	Token    string `json:"token"`
+	Replaces []byte `json:"replaces"` // the digest of the token that is valid now
 }
 
 // Goodbye says why a login has ended.

@@ -52,13 +52,19 @@ func Dial(ctx context.Context, address string, trust *tls.Config, cfg wire.Confi
 	return inv, auth.PeerFingerprint(secure.ConnectionState()), nil
 }
 
+// Secure is a [tls.Conn] or a wrapper of one.
+type Secure interface {
+	net.Conn
+	NetConn() net.Conn
+}
+
 // NewInvoker makes either end of a command tunnel. Stopping the invoker never waits for the peer.
-func NewInvoker(conn *tls.Conn, cfg wire.Config) (*wire.Invoker, error) {
+func NewInvoker(conn Secure, cfg wire.Config) (*wire.Invoker, error) {
 	return wire.NewInvoker(abrupt{conn}, wire.Principal{Remote: conn.RemoteAddr()}, cfg)
 }
 
 // abrupt closes without the TLS alert, which can block for seconds when the peer does not read.
-type abrupt struct{ *tls.Conn }
+type abrupt struct{ Secure }
 
 // Close closes the socket.
 func (c abrupt) Close() error { return c.NetConn().Close() }

@@ -29,7 +29,7 @@
 // login's key. The node accepts the connection only while the command tunnel lives.
 // Each stream starts with an [Open]. Integers are little-endian, and Binary is a u32 length and that many bytes.
 //
-//	u64 epoch | u8 hops | Binary transfer | Binary network | Binary address | Binary source
+//	u64 epoch | u64 created | u8 hops | Binary transfer | Binary network | Binary address | Binary source
 //
 // A reader ignores further bytes, so that later versions can add fields.
 package tunnel

@@ -27,6 +27,7 @@ func (h Hello) Encode() []byte {
 // Open is the header of a stream. A listener sets Transfer and Source, and Address for socks5. The nodes set the rest.
 type Open struct {
 	Epoch    uint64 // of the target's login
+	Created  uint64 // the transfer's log index, because a later transfer may reuse the id
 	Hops     uint8  // how often a node has forwarded the stream to another node
 	Transfer string
 	Network  string // tcp or udp
@@ -39,7 +40,8 @@ const maxField = 512
 
 // Encode returns the header's bytes.
 func (o Open) Encode() []byte {
-	data := append(binary.LittleEndian.AppendUint64(make([]byte, 0, 128), o.Epoch), o.Hops)
+	data := binary.LittleEndian.AppendUint64(make([]byte, 0, 128), o.Epoch)
+	data = append(binary.LittleEndian.AppendUint64(data, o.Created), o.Hops)
 	for _, field := range []string{o.Transfer, o.Network, o.Address, o.Source} {
 		data = wire.AppendBinary(data, field)
 	}
@@ -49,7 +51,7 @@ func (o Open) Encode() []byte {
 // DecodeOpen reads what [Open.Encode] wrote.
 func DecodeOpen(data []byte) (Open, error) {
 	r := wire.NewReader(data)
-	o := Open{Epoch: r.Uint64(), Hops: r.Uint8()}
+	o := Open{Epoch: r.Uint64(), Created: r.Uint64(), Hops: r.Uint8()}
 	for _, field := range []*string{&o.Transfer, &o.Network, &o.Address, &o.Source} {
 		*field = string(r.BinaryMax(maxField))
 	}

@@ -6,8 +6,8 @@ import (
 )
 
 func TestOpenLayout(t *testing.T) {
-	const data = "\x07\x00\x00\x00\x00\x00\x00\x00\x01" + "\x01\x00\x00\x00t\x03\x00\x00\x00tcp\x03\x00\x00\x00a:1\x03\x00\x00\x00b:2"
-	want := Open{Epoch: 7, Hops: 1, Transfer: "t", Network: "tcp", Address: "a:1", Source: "b:2"}
+	const data = "\x07\x00\x00\x00\x00\x00\x00\x00\x05\x00\x00\x00\x00\x00\x00\x00\x01" + "\x01\x00\x00\x00t\x03\x00\x00\x00tcp\x03\x00\x00\x00a:1\x03\x00\x00\x00b:2"
+	want := Open{Epoch: 7, Created: 5, Hops: 1, Transfer: "t", Network: "tcp", Address: "a:1", Source: "b:2"}
 	if got, err := DecodeOpen([]byte(data + "later")); err != nil || got != want {
 		t.Errorf("decoded %+v, %v", got, err)
 	}
