@@ -91,6 +91,7 @@ func newPair(ctx context.Context, client, target Conn, o Options, done func(erro
 	p.up = pump{Flow: o.Up, pair: p, from: c, to: t}
 	p.down = pump{Flow: o.Down, pair: p, from: t, to: c}
 	p.up.active.Store(int64(now()))
+	p.down.active.Store(p.up.active.Load())
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.timer = time.AfterFunc(min(keepAlive.Idle, p.halfClose, cmp.Or(p.idle, p.halfClose)), p.check)

@@ -26,7 +26,7 @@ func (l *Limiter) SetRate(bytes int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.rate.Swap(bytes) != bytes {
-		l.paid = 0
+		l.paid = now() - burst
 	}
 }
 

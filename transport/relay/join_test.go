@@ -1,0 +1,188 @@
+package relay
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"net"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/goleak"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// connected returns both ends of a connection. The first has a deadline.
+func connected(t *testing.T) (outer, inner *net.TCPConn) {
+	ln := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer ln.Close()
+	outer, inner = must(net.Dial("tcp", ln.Addr().String())).(*net.TCPConn), must(ln.Accept()).(*net.TCPConn)
+	t.Cleanup(func() { outer.Close(); inner.Close() })
+	outer.SetDeadline(time.Now().Add(time.Minute))
+	return outer, inner
+}
+
+// opaque hides that a connection is a socket.
+type opaque struct{ Conn }
+
+func (o opaque) Reset() { Reset(o.Conn) }
+
+type rig struct {
+	client, target *net.TCPConn
+	cancel         func()
+	done           chan error
+}
+
+// eachKind runs a test between two sockets, and with another kind of connection at the target.
+func eachKind(t *testing.T, o Options, test func(*testing.T, rig)) {
+	for name, wrap := range map[string]func(Conn) Conn{"sockets": func(c Conn) Conn { return c }, "mixed": func(c Conn) Conn { return opaque{socketOf(c)} }} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			client, a := connected(t)
+			target, b := connected(t)
+			done := make(chan error, 1)
+			go func() { done <- Join(ctx, a, wrap(b), o) }()
+			test(t, rig{client, target, cancel, done})
+		})
+	}
+}
+
+func sendAll(t *testing.T, from, to *net.TCPConn, size int) {
+	t.Helper()
+	data := make([]byte, size)
+	rand.Read(data)
+	go func() { from.Write(data); from.CloseWrite() }()
+	if got, err := io.ReadAll(to); err != nil || !bytes.Equal(got, data) {
+		t.Fatalf("got %d bytes that differ from the %d sent: %v", len(got), size, err)
+	}
+}
+
+func wantReset(t *testing.T, c net.Conn) {
+	t.Helper()
+	if _, err := io.Copy(io.Discard, c); !errors.Is(err, syscall.ECONNRESET) {
+		t.Fatalf("the connection ended with %v, want a reset", err)
+	}
+}
+
+func TestHalfClosePassesBothWays(t *testing.T) {
+	var up, down atomic.Int64
+	eachKind(t, Options{Up: Flow{Bytes: &up}, Down: Flow{Bytes: &down}}, func(t *testing.T, r rig) {
+		sendAll(t, r.client, r.target, 1)
+		sendAll(t, r.target, r.client, 10<<20)
+		if err, u, d := <-r.done, up.Swap(0), down.Swap(0); err != nil || u != 1 || d != 10<<20 {
+			t.Fatalf("counted %d up and %d down: %v", u, d, err)
+		}
+	})
+	eachKind(t, Options{}, func(t *testing.T, r rig) {
+		sendAll(t, r.target, r.client, 0)
+		sendAll(t, r.client, r.target, 10<<20)
+	})
+}
+
+func TestResetPassesBothWays(t *testing.T) {
+	eachKind(t, Options{}, func(t *testing.T, r rig) { Reset(r.client); wantReset(t, r.target) })
+	eachKind(t, Options{}, func(t *testing.T, r rig) { Reset(r.target); wantReset(t, r.client) })
+	eachKind(t, Options{}, func(t *testing.T, r rig) { r.cancel(); wantReset(t, r.client); wantReset(t, r.target) })
+}
+
+func TestResetThatAWriteSawIsNoCleanEnd(t *testing.T) {
+	peer, c := connected(t)
+	s := Direct(c)
+	Reset(peer)
+	for err := error(nil); err == nil; {
+		_, err = s.Write([]byte("x"))
+	}
+	wantReset(t, s)
+}
+
+func TestAnswerBeforeAResetArrivesDuringAnUpload(t *testing.T) {
+	eachKind(t, Options{}, func(t *testing.T, r rig) {
+		go io.Copy(r.client, rand.Reader)
+		must(io.CopyN(io.Discard, r.target, 1<<20))
+		must(r.target.Write([]byte("too large")))
+		Reset(r.target)
+		if got, _ := io.ReadAll(r.client); string(got) != "too large" || <-r.done == nil {
+			t.Fatalf("got %q, want the answer and an error", got)
+		}
+	})
+}
+
+func TestUrgentDataDoesNotStopBulk(t *testing.T) {
+	client, a := connected(t)
+	target, b := connected(t)
+	must(client.Write(make([]byte, smallSize)))
+	must(client.SyscallConn()).Control(func(fd uintptr) { must(syscall.SendmsgN(int(fd), []byte("!"), nil, nil, syscall.MSG_OOB)) })
+	must(client.Write([]byte("rest")))
+	client.CloseWrite()
+	Start(t.Context(), a, b, Options{}, func(error) {})
+	if got := must(io.ReadAll(target)); !bytes.HasSuffix(got, []byte("rest")) {
+		t.Fatalf("the stream ended after %d bytes", len(got))
+	}
+}
+
+func TestPipeWithBytesIsNotLentAgain(t *testing.T) {
+	var pool pipePool
+	p := pool.get()
+	if p == nil {
+		t.Skip("this user has no quota for a large pipe")
+	}
+	p.held = 1
+	if pool.put(p); pool.open != 0 || len(pool.free) != 0 {
+		t.Fatal("the pool kept the pipe")
+	}
+}
+
+func TestTimeouts(t *testing.T) {
+	eachKind(t, Options{Idle: 20 * time.Millisecond}, func(t *testing.T, r rig) {
+		if wantReset(t, r.client); <-r.done != ErrIdle {
+			t.Fatal("the cause is not ErrIdle")
+		}
+	})
+	eachKind(t, Options{HalfClose: 20 * time.Millisecond}, func(t *testing.T, r rig) {
+		r.client.CloseWrite()
+		if wantReset(t, r.client); <-r.done != ErrHalfClosed {
+			t.Fatal("the cause is not ErrHalfClosed")
+		}
+	})
+}
+
+// memory is a connection for tests with a simulated clock.
+type memory struct {
+	io.Reader
+	io.Writer
+}
+
+func (memory) Close() error      { return nil }
+func (memory) CloseWrite() error { return nil }
+
+func TestRelaysShareABandwidthAndAreNotIdleMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limit, done, begin := new(Limiter), make(chan error), time.Now()
+		limit.SetRate(100_000)
+		for range 10 {
+			o := Options{Idle: 100 * time.Millisecond, HalfClose: 100 * time.Millisecond, Up: Flow{Limit: limit}}
+			Start(t.Context(), memory{bytes.NewReader(make([]byte, 100_000)), io.Discard}, memory{new(bytes.Reader), io.Discard}, o, func(err error) { done <- err })
+		}
+		for range 10 {
+			if err := <-done; err != nil {
+				t.Error(err)
+			}
+		}
+		if took := time.Since(begin); (took - 10*time.Second).Abs() > 2*burst {
+			t.Fatalf("1 MB at 100 kB/s took %v", took)
+		}
+	})
+}
