@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -112,13 +113,23 @@ func TestManualZeroctl(t *testing.T) {
 		t.Fatal(err)
 	}
 	parts := map[string]string{
-		"global":   a.settings.Reference(),
-		"reads":    flagList(a.consistencyFlag(&cobra.Command{})),
-		"commands": commandPages(root),
-		"exits":    "| code | name | meaning |\n| --- | --- | --- |\n",
+		"global": a.settings.Reference(),
+		"reads":  flagList(a.consistencyFlag(&cobra.Command{})),
+		"exits":  "| code | name | meaning |\n| --- | --- | --- |\n",
 	}
 	reads := strings.SplitAfter(parts["reads"], "\n")
-	parts["commands"] = strings.NewReplacer(reads[0], "- `--consistency`, `--max-age`: see [Read flags](#read-flags)\n", reads[1], "").Replace(parts["commands"])
+	short := strings.NewReplacer(reads[0], "- `--consistency`, `--max-age`: see [Read flags](zeroctl.md#read-flags)\n", reads[1], "")
+	commands := map[string]string{}
+	for _, cmd := range root.Commands() {
+		page := "zeroctl-fleet.md"
+		if slices.Contains([]string{"client", "node", "service", "transfer", "tunnel"}, cmd.Name()) {
+			page = "zeroctl-tunnels.md"
+		}
+		commands[page] += short.Replace(commandPages(cmd))
+	}
+	for page, text := range commands {
+		holdPage(t, page, map[string]string{"commands": text})
+	}
 	for _, e := range exitText {
 		parts["exits"] += fmt.Sprintf("| %d | %s | %s |\n", e.code, e.name, e.means)
 	}
@@ -137,7 +148,7 @@ func commandPages(cmd *cobra.Command) (page string) {
 	if cmd.HasSubCommands() || !cmd.Runnable() {
 		return page
 	}
-	page = fmt.Sprintf("\n### %s\n\n", cmd.CommandPath())
+	page = fmt.Sprintf("\n## %s\n\n", cmd.CommandPath())
 	if cmd.Use != cmd.Name() {
 		page += fmt.Sprintf("`%s %s`\\\n", cmd.Parent().CommandPath(), cmd.Use)
 	}
@@ -156,7 +167,7 @@ func flagList(cmd *cobra.Command) (list string) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		arg, usage := pflag.UnquoteUsage(f)
 		switch f.DefValue {
-		case "", "false", "0", "0s":
+		case "", "false", "0", "0s", "[]":
 		default:
 			usage += " (default `" + f.DefValue + "`)"
 		}

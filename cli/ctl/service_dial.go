@@ -1,0 +1,220 @@
+package ctl
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+const (
+	maxDialed     = 8192            // connections at once; further ones wait in the listener's queue
+	proxyTimeout  = 2 * time.Second // to connect to a proxy while another proxy is left to try
+	dialHalfClose = 24 * time.Hour  // long, so that the service's own half-close timeout decides
+)
+
+// errNoAnswer explains a silent close, because op 1 has no reply that could give the reason.
+var errNoAnswer = errors.New("the connection ended without an answer; a proxy does that for a wrong service, field or token, and for a forbidden or unreachable target")
+
+// serviceDialer opens connections to one service.
+type serviceDialer struct {
+	service, field string
+	proxies        []string
+	token          func() (string, error)
+	timeout        time.Duration
+	last           atomic.Int64 // index of the proxy that accepted last
+}
+
+func (a *app) serviceDialCommand() *cobra.Command {
+	var listen, ref string
+	d := &serviceDialer{token: func() (string, error) { return "", nil }}
+	cmd := &cobra.Command{
+		Use: "dial NAME --proxy HOST:PORT", Short: "Connect unmodified programs to a service", Args: oneName,
+		Long: `Opens each connection with the service's frame and then relays its bytes. The command needs
+no keeper. It reads the token for each connection, so a changed file takes effect at once.
+
+With --listen it serves a local port until interrupted. Otherwise it relays the standard
+input and output until the target closes. It then exits with 1 if no byte came back.`,
+		Example: `  zeroctl service dial web --proxy p1:4885,p2:4885 --token-ref '${file:/etc/zero/web.token}' --listen 127.0.0.1:8080
+  ssh -o ProxyCommand="zeroctl service dial ssh --proxy p1:4885 --field %h --token-ref '\${env:TOKEN}'" db1`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			d.service, d.timeout = args[0], a.timeout
+			if cmd.Flags().Changed("token-ref") {
+				d.token = func() (string, error) { return a.secret("token-ref", ref) }
+			}
+			if err := d.check(); err != nil {
+				return err
+			}
+			if listen == "" {
+				return d.pipe(cmd.Context(), a.streams.In, a.streams.Out)
+			}
+			return a.dialListen(cmd.Context(), d, listen)
+		},
+	}
+	cmd.Flags().StringSliceVar(&d.proxies, "proxy", nil, "frame ports of the proxies as `host:port,...`; an unreachable proxy is skipped")
+	cmd.Flags().StringVar(&d.field, "field", "", "field of the service's host (default: the default host)")
+	cmd.Flags().StringVar(&ref, "token-ref", "", "the service's token: ${file:/path} or ${env:NAME}")
+	cmd.Flags().StringVar(&listen, "listen", "", "local `host:port`; port 0 picks a free port")
+	a.completeArg(cmd, a.serviceNames)
+	return cmd
+}
+
+// check finds mistakes before the first connection.
+func (d *serviceDialer) check() error {
+	if len(d.proxies) == 0 {
+		return usage("--proxy is required: name the --frame-listen address of a zeroproxy")
+	}
+	for _, proxy := range d.proxies {
+		if checkAddress(proxy) != nil {
+			return usage("--proxy %q: want host:port, such as p1:4885", proxy)
+		}
+	}
+	_, err := d.frame()
+	return err
+}
+
+func (d *serviceDialer) frame() ([]byte, error) {
+	token, err := d.token()
+	if err != nil {
+		return nil, err
+	}
+	var mask wire.Mask
+	rand.Read(mask[:])
+	request := wire.TrafficRequest{Service: []byte(d.service), Field: []byte(d.field), Token: []byte(token)}
+	return wire.AppendFrame(nil, wire.OpTraffic, mask, request.Append(nil))
+}
+
+// open sends the frame to the first proxy that accepts.
+func (d *serviceDialer) open(ctx context.Context) (*net.TCPConn, error) {
+	frame, err := d.frame()
+	if err != nil {
+		return nil, err
+	}
+	var errs []error
+	first := int(d.last.Load())
+	for n := range d.proxies {
+		i, dialer := (first+n)%len(d.proxies), net.Dialer{Timeout: d.timeout}
+		if n < len(d.proxies)-1 {
+			dialer.Timeout = min(d.timeout, proxyTimeout)
+		}
+		c, err := dialer.DialContext(ctx, "tcp", d.proxies[i])
+		if err == nil {
+			// The frame fits into the empty send buffer, so the write does not wait.
+			if _, err = c.Write(frame); err == nil {
+				d.last.Store(int64(i))
+				return c.(*net.TCPConn), nil
+			}
+			c.Close()
+		}
+		errs = append(errs, err)
+	}
+	return nil, fmt.Errorf("no proxy is reachable: %w", errors.Join(errs...))
+}
+
+// pipe relays one connection. A read of the standard input cannot be interrupted, so its goroutine may last until the process ends.
+func (d *serviceDialer) pipe(ctx context.Context, in io.Reader, out io.Writer) error {
+	c, err := d.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { relay.Reset(c) })()
+	unsent := make(chan error, 1)
+	go func() {
+		if _, err := io.Copy(c, in); err != nil {
+			unsent <- err
+			relay.Reset(c) // the target must not take a part of the input for the whole
+			return
+		}
+		_ = c.CloseWrite() // a broken connection also fails the read below
+	}()
+	n, err := io.Copy(out, c)
+	select {
+	case err = <-unsent:
+	default:
+	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("service %s: %w", d.service, context.Cause(ctx))
+	}
+	if n == 0 {
+		err = errors.Join(errNoAnswer, err)
+	}
+	if err != nil {
+		return fmt.Errorf("service %s: %w", d.service, err)
+	}
+	return nil
+}
+
+// dialListen prints the local address and serves it until ctx ends.
+func (a *app) dialListen(ctx context.Context, d *serviceDialer, address string) error {
+	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return badInput("--listen: %w", err)
+	}
+	defer ln.Close()
+	log := hclog.New(&hclog.LoggerOptions{Name: "zeroctl", Output: a.streams.Err}).With("service", d.service)
+	if !ln.Addr().(*net.TCPAddr).IP.IsLoopback() {
+		log.Warn("everybody who reaches this address can use the service without a token", "listen", ln.Addr())
+	}
+	format := "listening on %s\n"
+	if a.output == formatJSON {
+		format = "{\"listen\":%q}\n"
+	}
+	if _, err := fmt.Fprintf(a.streams.Out, format, ln.Addr()); err != nil {
+		return fmt.Errorf("write the answer: %w", err)
+	}
+	d.serve(ctx, ln.(*net.TCPListener), log)
+	return nil
+}
+
+func (d *serviceDialer) serve(ctx context.Context, ln *net.TCPListener, log hclog.Logger) {
+	var relays sync.WaitGroup
+	defer relays.Wait()
+	defer context.AfterFunc(ctx, func() { ln.Close() })()
+	slots := make(chan struct{}, maxDialed)
+	for ctx.Err() == nil {
+		local, err := ln.AcceptTCP()
+		if err != nil {
+			select {
+			case <-ctx.Done():
+			case <-time.After(time.Second): // descriptors may become free
+				log.Warn("cannot accept a connection", "error", err)
+			}
+			continue
+		}
+		slots <- struct{}{}
+		relays.Go(func() {
+			defer func() { <-slots }()
+			if err := d.forward(ctx, local); err != nil && ctx.Err() == nil {
+				log.Warn("connection failed", "error", err)
+			}
+		})
+	}
+}
+
+// forward relays a local connection. It returns an error only if the service never answered. The local program
+// sees any later failure as a reset.
+func (d *serviceDialer) forward(ctx context.Context, local *net.TCPConn) error {
+	remote, err := d.open(ctx)
+	if err != nil {
+		relay.Reset(local)
+		return err
+	}
+	var received atomic.Int64
+	err = relay.Join(ctx, local, remote, relay.Options{HalfClose: dialHalfClose, Down: relay.Flow{Bytes: &received}})
+	if received.Load() == 0 {
+		return fmt.Errorf("proxy %s: %w", remote.RemoteAddr(), errors.Join(errNoAnswer, err))
+	}
+	return nil
+}

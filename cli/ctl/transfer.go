@@ -1,0 +1,135 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// transferFlags are the flags that each type of transfer needs. A type takes no other of these flags.
+var transferFlags = map[string][]string{
+	api.TransferTCP:    {"client", "listen", "target"},
+	api.TransferUDP:    {"client", "listen", "target"},
+	api.TransferSOCKS5: {"client", "listen"},
+	api.TransferHTTP:   {"host", "target"},
+	api.TransferTLS:    {"host", "target"},
+}
+
+// transferCommand is "zeroctl transfer".
+func (a *app) transferCommand() *cobra.Command {
+	return group("transfer", "The listeners and targets of tunnels", a.transferListCommand(), a.transferAddCommand(),
+		a.nameCommand("delete NAME", "Delete a transfer and close its listener", a.transferIDs, "transfer", "deleted",
+			api.TransferDelete, func(id string) any { return api.TransferRequest{ID: id} }))
+}
+
+func (a *app) transferListCommand() *cobra.Command {
+	var client string
+	cmd := &cobra.Command{
+		Use: "list", Short: "List the transfers", Args: cobra.NoArgs,
+		Long: `Lists the transfers. FROM and TO are tunnel ids. NODES shows where both clients are logged in.
+Only the clients' logs show a busy port or a refused target.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			transfers, err := a.transfers(cmd.Context(), client)
+			if err != nil {
+				return err
+			}
+			return a.answer(view{JSON: map[string]any{"transfers": transfers}, Text: func(t *text) { transferTable(t, transfers) }})
+		},
+	}
+	cmd.Flags().StringVar(&client, "client", "", "only the transfers from or to this client")
+	a.complete(cmd, "client", a.clientIDs)
+	return a.consistencyFlag(cmd)
+}
+
+func (a *app) transferAddCommand() *cobra.Command {
+	var spec api.TransferSpec
+	var ref string
+	cmd := &cobra.Command{
+		Use: "add NAME --tunnel ID --auth-code-ref REF", Short: "Connect a listener to a target", Args: oneName,
+		Long: `Connects a listener to a target behind a tunnel client. "zeroctl tunnel show" on that client's
+host prints the tunnel id and the auth code. That client's --allow must permit the target.
+
+For tcp, udp and socks5, a client listens on a local address. For http and tls, every node
+serves a host name.`,
+		Example: `  zeroctl transfer add ssh --client $LAPTOP --listen 127.0.0.1:2222 \
+          --tunnel $OFFICE --auth-code-ref '${env:CODE}' --target 127.0.0.1:22
+  zeroctl transfer add wiki --type http --host wiki.example.com \
+          --tunnel $OFFICE --auth-code-ref '${env:CODE}' --target 10.1.0.8:80`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := checkTransferFlags(spec.Kind, cmd.Flags().Changed); err != nil {
+				return err
+			}
+			code, err := a.secret("auth-code-ref", ref)
+			if err != nil {
+				return err
+			}
+			spec.ID = args[0]
+			request := api.TransferAddRequest{TransferSpec: spec, AuthCodeDigest: api.Digest(strings.TrimSpace(code))}
+			if err := a.write(cmd.Context(), 0, api.TransferAdd, request, nil); err != nil {
+				return err
+			}
+			return a.done("transfer", spec.ID, "added")
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&spec.Kind, "type", api.TransferTCP, "tcp, udp, socks5, http or tls")
+	flags.StringVar(&spec.ListenClientID, "client", "", "client id or tunnel id of the client that listens")
+	flags.StringVar(&spec.ListenAddr, "listen", "", "`ip:port` on which that client listens")
+	flags.StringVar(&spec.ListenAddr, "host", "", "host `name` that every node serves")
+	flags.StringVar(&spec.TargetTunnelID, "tunnel", "", "tunnel id of the client that dials the target")
+	flags.StringVar(&ref, "auth-code-ref", "", "auth code of --tunnel: ${file:/path} or ${env:NAME}")
+	flags.StringVar(&spec.TargetAddr, "target", "", "`host:port` that --tunnel dials; socks5 has none")
+	flags.BoolVar(&spec.Plain, "plain", false, "carry the bytes without TLS; only for traffic that is already encrypted")
+	require(cmd, "tunnel", "auth-code-ref")
+	a.complete(cmd, "client", a.clientIDs)
+	a.complete(cmd, "tunnel", a.clientIDs)
+	return cmd
+}
+
+func checkTransferFlags(kind string, given func(string) bool) error {
+	needed, known := transferFlags[kind]
+	if !known {
+		return usage("--type %q: want tcp, udp, socks5, http or tls", kind)
+	}
+	for _, flag := range []string{"host", "client", "listen", "target"} {
+		switch needs := slices.Contains(needed, flag); {
+		case needs && !given(flag):
+			return usage("--type %s needs --%s", kind, flag)
+		case !needs && given(flag):
+			return usage("--type %s takes no --%s; it takes --%s", kind, flag, strings.Join(needed, ", --"))
+		}
+	}
+	return nil
+}
+
+func (a *app) transfers(ctx context.Context, client string) ([]api.TransferView, error) {
+	return pages(ctx, 0, func(ctx context.Context, page api.Page) ([]api.TransferView, string, error) {
+		var list api.TransferListAnswer
+		err := a.read(ctx, api.TransferList, api.TransferListRequest{Client: client, Page: page}, &list)
+		return list.Transfers, list.Next, err
+	})
+}
+
+func (a *app) transferIDs(ctx context.Context) ([]string, error) {
+	transfers, err := a.transfers(ctx, "")
+	return each(transfers, func(v api.TransferView) string { return v.ID + "\t" + v.Kind + " " + v.ListenAddr }), err
+}
+
+func transferTable(t *text, transfers []api.TransferView) {
+	t.Table([]string{"NAME", "TYPE", "FROM", "LISTEN", "TO", "TARGET", "PLAIN", "NODES"}, each(transfers, func(v api.TransferView) []any {
+		from := v.ListenNodeID
+		if v.ListenClientID == "" {
+			from = "any"
+		}
+		nodes := cell{text: cmp.Or(from, "offline") + " > " + cmp.Or(v.TargetNodeID, "offline")}
+		if from == "" || v.TargetNodeID == "" {
+			nodes.style = bad
+		}
+		return []any{v.ID, v.Kind, v.ListenTunnelID, v.ListenAddr, v.TargetTunnelID, v.TargetAddr, yesNo(v.Plain), nodes}
+	}))
+}
