@@ -30,6 +30,8 @@ var layers = []layer{
 	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest}, tests: []string{"cluster"}},
 	// A feature imports neither the keeper nor another feature. Its tests may run whole keepers.
 	{dir: "cluster/keeper/*", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
+	// The tests of the directory run the proxies' replica against real keepers.
+	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport"}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},
