@@ -21,6 +21,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/gauge"
 )
 
 const exitUsage = 64
@@ -70,7 +72,7 @@ func run(ctx context.Context) int {
 	if err == nil {
 		r := p.summary(rounds)
 		r.print(os.Stdout)
-		err = r.write(file)
+		err = gauge.Write(file, r)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "keeperbench:", err)

@@ -1,12 +1,11 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
-	"os"
-	"slices"
 	"text/tabwriter"
+
+	"github.com/zerokeeper/zero/jepsen/gauge"
 )
 
 // report is the file: by the point's name.
@@ -45,10 +44,10 @@ func (p *plan) summary(rounds []round) *report {
 	p99 := func(s *seen) float64 { return s.P99MS }
 	for _, pt := range p.points {
 		of := func(g group, figure func(*seen) float64) float64 {
-			return median(rounds, func(r round) float64 { return figure(r[g.name][pt.name]) })
+			return gauge.Median(rounds, func(r round) float64 { return figure(r[g.name][pt.name]) })
 		}
 		ratio := func(figure func(*seen) float64) float64 {
-			return median(rounds, func(r round) float64 { return figure(r[zero.name][pt.name]) / figure(r[etcd.name][pt.name]) })
+			return gauge.Median(rounds, func(r round) float64 { return figure(r[zero.name][pt.name]) / figure(r[etcd.name][pt.name]) })
 		}
 		for g, into := range map[*group]map[string]figures{&zero: r.Zero, &etcd: r.Etcd} {
 			f := figures{Ops: of(*g, ops), P50MS: of(*g, p50), P99MS: of(*g, p99)}
@@ -62,15 +61,6 @@ func (p *plan) summary(rounds []round) *report {
 	return r
 }
 
-func median(rounds []round, figure func(round) float64) float64 {
-	values := make([]float64, len(rounds))
-	for i, r := range rounds {
-		values[i] = figure(r)
-	}
-	slices.Sort(values)
-	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
-}
-
 func (r *report) print(w io.Writer) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(t, "\tzero/s\tetcd/s\tratio\tzero p50\tetcd p50\tratio\tzero p99\tetcd p99\tratio\terrors\t")
@@ -80,15 +70,4 @@ func (r *report) print(w io.Writer) {
 			z.Ops, e.Ops, r.Ratio[pt.name], z.P50MS, e.P50MS, r.RatioP50[pt.name], z.P99MS, e.P99MS, r.RatioP99[pt.name], z.Errors, e.Errors)
 	}
 	_ = t.Flush() // the report is in the file as well
-}
-
-func (r *report) write(file string) error {
-	text, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return fmt.Errorf("write the report: %w", err)
-	}
-	if err := os.WriteFile(file, append(text, '\n'), 0o644); err != nil {
-		return fmt.Errorf("write the report: %w", err)
-	}
-	return nil
 }

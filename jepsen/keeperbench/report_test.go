@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cli/bench"
+	"github.com/zerokeeper/zero/jepsen/gauge"
 )
 
 // The ratio is the median of the rounds' own: a slow round slows both groups.
@@ -38,7 +39,7 @@ func TestSummary(t *testing.T) {
 		t.Errorf("the table is\n%s", &table)
 	}
 	file := filepath.Join(t.TempDir(), "r.json")
-	if err := r.write(file); err != nil {
+	if err := gauge.Write(file, r); err != nil {
 		t.Fatal(err)
 	}
 	text, err := os.ReadFile(file)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/zerokeeper/zero/jepsen/gauge"
 )
 
 const (
@@ -41,13 +43,13 @@ func (s *scene) clients(ctx context.Context, idle int, encrypted bool) (*logged,
 		return nil, err
 	}
 	l := new(logged)
-	if l.EmptyMiB, err = memory(pid); err != nil {
+	if l.EmptyMiB, err = gauge.Memory(pid); err != nil {
 		return nil, err
 	}
 	if l.IdleMiB, err = idleMemory(ctx, connector, pid, idle); err != nil {
 		return nil, err
 	}
-	before, err := processorTime(pid)
+	before, err := gauge.ProcessorTime(pid)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +71,7 @@ func (s *scene) clients(ctx context.Context, idle int, encrypted bool) (*logged,
 	if err != nil {
 		return nil, fmt.Errorf("log in: %w", err)
 	}
-	after, err := processorTime(pid)
+	after, err := gauge.ProcessorTime(pid)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +105,7 @@ func idleMemory(ctx context.Context, connector driver.Connector, pid, n int) (mi
 	}
 	select {
 	case <-time.After(memoryPause):
-		return memory(pid)
+		return gauge.Memory(pid)
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}

@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"strconv"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/gauge"
 )
 
 // Names of the ways.
@@ -48,7 +47,7 @@ func (p *plan) measure(ctx context.Context) (r *report, err error) {
 	var rounds []round
 	var loads []float64
 	for n := range p.rounds {
-		load, err := machineLoad()
+		load, err := gauge.MachineLoad()
 		if err != nil {
 			return nil, err
 		}
@@ -101,26 +100,6 @@ func (p *plan) writeProfile(ctx context.Context, s *scene) error {
 		_, err := s.load(ctx, s.ways[2], p.points[0], (seconds+2)*time.Second)
 		done <- err
 	}()
-	err := download(ctx, s.Proxies[0].URL("/debug/pprof/profile?seconds="+strconv.Itoa(seconds)), p.profile)
+	err := gauge.Download(ctx, s.Proxies[0].URL("/debug/pprof/profile?seconds="+strconv.Itoa(seconds)), p.profile)
 	return errors.Join(err, <-done)
-}
-
-func download(ctx context.Context, url, file string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", url, resp.Status)
-	}
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(file, text, 0o644)
 }

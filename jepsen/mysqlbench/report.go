@@ -1,12 +1,11 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
-	"os"
-	"slices"
 	"text/tabwriter"
+
+	"github.com/zerokeeper/zero/jepsen/gauge"
 )
 
 // report is the file.
@@ -37,15 +36,15 @@ func (p *plan) summary(rounds []round) *report {
 	for _, pt := range p.points {
 		f := figures{Queries: make(map[string]float64), P95MS: make(map[string]float64), CPUs: make(map[string]float64)}
 		for _, w := range []string{direct, haproxy, zero} {
-			f.Queries[w] = median(rounds, func(r round) float64 { return r[pt.name][w].queries })
-			f.P95MS[w] = median(rounds, func(r round) float64 { return r[pt.name][w].p95 })
+			f.Queries[w] = gauge.Median(rounds, func(r round) float64 { return r[pt.name][w].queries })
+			f.P95MS[w] = gauge.Median(rounds, func(r round) float64 { return r[pt.name][w].p95 })
 			if w != direct {
-				f.CPUs[w] = median(rounds, func(r round) float64 { return r[pt.name][w].cpu })
+				f.CPUs[w] = gauge.Median(rounds, func(r round) float64 { return r[pt.name][w].cpu })
 			}
 		}
 		ratios := func(to string) (queries, cpu float64) {
-			return median(rounds, func(r round) float64 { return r[pt.name][zero].queries / r[pt.name][to].queries }),
-				median(rounds, func(r round) float64 { return r[pt.name][zero].cpu / r[pt.name][to].cpu })
+			return gauge.Median(rounds, func(r round) float64 { return r[pt.name][zero].queries / r[pt.name][to].queries }),
+				gauge.Median(rounds, func(r round) float64 { return r[pt.name][zero].cpu / r[pt.name][to].cpu })
 		}
 		f.Ratio, f.RatioCPU = ratios(haproxy)
 		if p.with != "" {
@@ -55,15 +54,6 @@ func (p *plan) summary(rounds []round) *report {
 		r.Points[pt.name] = f
 	}
 	return r
-}
-
-func median(rounds []round, figure func(round) float64) float64 {
-	values := make([]float64, len(rounds))
-	for i, r := range rounds {
-		values[i] = figure(r)
-	}
-	slices.Sort(values)
-	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
 func (r *report) print(w io.Writer) {
@@ -90,15 +80,4 @@ func (r *report) print(w io.Writer) {
 				c.name, r.Idle, c.IdleMiB, c.EmptyMiB, c.Logins, c.LoginCPUs)
 		}
 	}
-}
-
-func (r *report) write(file string) error {
-	text, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return fmt.Errorf("write the report: %w", err)
-	}
-	if err := os.WriteFile(file, append(text, '\n'), 0o644); err != nil {
-		return fmt.Errorf("write the report: %w", err)
-	}
-	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/gauge"
 )
 
 // The ratio is the median of the rounds' own: a slow round slows every way.
@@ -31,7 +33,7 @@ func TestSummary(t *testing.T) {
 		t.Errorf("the table is\n%s", &table)
 	}
 	file := filepath.Join(t.TempDir(), "r.json")
-	if err := r.write(file); err != nil {
+	if err := gauge.Write(file, r); err != nil {
 		t.Fatal(err)
 	}
 	text, err := os.ReadFile(file)
@@ -55,20 +57,6 @@ func TestParseRun(t *testing.T) {
 		if _, _, err := parseRun(bad); err == nil {
 			t.Errorf("figures in %q", bad)
 		}
-	}
-}
-
-func TestProc(t *testing.T) {
-	for begin := time.Now(); time.Since(begin) < 50*time.Millisecond; { // to have used some
-	}
-	if used, err := processorTime(os.Getpid()); err != nil || used <= 0 {
-		t.Errorf("processor time %v, %v", used, err)
-	}
-	if mib, err := memory(os.Getpid()); err != nil || mib < 1 || mib > 10_000 {
-		t.Errorf("%v MiB, %v", mib, err)
-	}
-	if _, err := processorTime(-1); err == nil {
-		t.Error("a process that cannot be has processor time")
 	}
 }
 

@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 	"strconv"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/gauge"
 	"github.com/zerokeeper/zero/jepsen/stage"
 )
 
@@ -78,28 +77,9 @@ func startHAProxy(ctx context.Context, f *fleet.Fleet, server string) (way, erro
 	if err != nil {
 		return way{}, err
 	}
-	conf := filepath.Join(f.Dir(), "haproxy.cfg")
-	if err := os.WriteFile(conf, fmt.Appendf(nil, haproxyConf, ports[0], server), 0o600); err != nil {
-		return way{}, err
-	}
 	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[0]))
-	proc, err := f.NewProc(fleet.ProcConfig{
-		Name: haproxy, Path: "haproxy", Args: []string{"-db", "-f", conf}, KillOnClose: true,
-		Ready: func(ctx context.Context) error {
-			nc, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-			if err != nil {
-				return err
-			}
-			return nc.Close()
-		},
-	})
-	if err != nil {
-		return way{}, err
-	}
-	if err := proc.Start(ctx); err != nil {
-		return way{}, err
-	}
-	return way{name: haproxy, addr: addr, pid: proc.PID()}, nil
+	pid, err := gauge.StartPeer(ctx, f, haproxy, addr, fmt.Sprintf(haproxyConf, ports[0], server), "haproxy", "-db", "-f")
+	return way{name: haproxy, addr: addr, pid: pid}, err
 }
 
 // restartProxy resets zeroproxy's memory use.

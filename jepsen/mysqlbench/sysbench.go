@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/gauge"
 	"github.com/zerokeeper/zero/jepsen/stage"
 )
 
@@ -23,7 +24,7 @@ type seen struct {
 
 // load runs sysbench for a while and reads what the proxy used meanwhile.
 func (s *scene) load(ctx context.Context, w way, pt point, d time.Duration) (seen, error) {
-	before, err := processorTime(w.pid)
+	before, err := gauge.ProcessorTime(w.pid)
 	if err != nil {
 		return seen{}, err
 	}
@@ -31,7 +32,7 @@ func (s *scene) load(ctx context.Context, w way, pt point, d time.Duration) (see
 	if err != nil {
 		return seen{}, err
 	}
-	after, err := processorTime(w.pid)
+	after, err := gauge.ProcessorTime(w.pid)
 	if err != nil {
 		return seen{}, err
 	}

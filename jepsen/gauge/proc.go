@@ -1,4 +1,4 @@
-package main
+package gauge
 
 import (
 	"bytes"
@@ -11,8 +11,8 @@ import (
 // tick is the unit of processor times in /proc, on every architecture that Go runs on.
 const tick = 10 * time.Millisecond
 
-// processorTime is a process's user and system time, or 0 for pid 0.
-func processorTime(pid int) (time.Duration, error) {
+// ProcessorTime is a process's user and system time, or 0 for pid 0.
+func ProcessorTime(pid int) (time.Duration, error) {
 	if pid == 0 {
 		return 0, nil
 	}
@@ -36,8 +36,8 @@ func processorTime(pid int) (time.Duration, error) {
 	return sum, nil
 }
 
-// memory is a process's resident size in MiB.
-func memory(pid int) (float64, error) {
+// Memory is a process's resident size in MiB.
+func Memory(pid int) (float64, error) {
 	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	if err != nil {
 		return 0, err
@@ -53,8 +53,8 @@ func memory(pid int) (float64, error) {
 	return float64(pages) * float64(os.Getpagesize()) / (1 << 20), nil
 }
 
-// machineLoad is the kernel's load average of the last minute.
-func machineLoad() (float64, error) {
+// MachineLoad is the kernel's load average of the last minute.
+func MachineLoad() (float64, error) {
 	text, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
 		return 0, err
