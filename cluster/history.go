@@ -49,6 +49,10 @@ func cost(rows []fsm.Change) int {
 			n += 3 * (len(row.ID) + len(row.Section) + len(row.Data))
 		case *fsm.Config:
 			n += len(row.Content)
+		case *fsm.Service:
+			n += 640*len(row.Spec.Hosts) + 160*(len(row.Tokens)+len(row.Spec.Options.Allow))
+		case *fsm.Client, *fsm.Node, *fsm.Transfer:
+			n += 768
 		}
 	}
 	return n

@@ -30,7 +30,7 @@ func (s *State) Changes() []Change { return s.changes }
 
 // note records a change, unless the table is internal.
 func (t *txn) note(table string, row any, deleted bool) {
-	if table != tableSessions && table != tableMeta && table != tableMortals {
+	if table != tableSessions && table != tableMeta && table != tableMortals && table != tableTunnelIDs {
 		t.changes = append(t.changes, Change{Row: row, Deleted: deleted})
 	}
 }

@@ -34,7 +34,7 @@ func (c copyOf) follow(t *testing.T, changes []Change) {
 func rowsOf(s *State) copyOf {
 	rows := copyOf{}
 	for _, table := range tables {
-		if table.name == tableMeta || table.name == tableSessions || table.name == tableMortals {
+		if table.name == tableMeta || table.name == tableSessions || table.name == tableMortals || table.name == tableTunnelIDs {
 			continue
 		}
 		s.eachRow(table.name, func(row any) { rows[table.name+string(table.key(row))] = row })

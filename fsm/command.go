@@ -38,6 +38,25 @@ const (
 	typeSetReplica        Type = 80
 	typeSetDegraded       Type = 81
 	typeBeginReign        Type = 82
+
+	typePutService         Type = 100
+	typeDeleteService      Type = 101
+	typeAddServiceToken    Type = 102
+	typeRevokeServiceToken Type = 103
+	typeRegisterNode       Type = 110
+	typeEndNode            Type = 111
+	typeDrainNode          Type = 112
+	typeRemoveNode         Type = 113
+	typeRegisterClient     Type = 120
+	typeDeleteClient       Type = 121
+	typePruneClients       Type = 122
+	typeRotateClientToken  Type = 123
+	typeSetClientToken     Type = 124
+	typeLoginClient        Type = 130
+	typeLogoutClient       Type = 131
+	typeKickClient         Type = 132
+	typeAddTransfer        Type = 140
+	typeDeleteTransfer     Type = 141
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -70,6 +89,13 @@ func init() {
 		(*SetReplica)(nil), (*SetDegraded)(nil),
 	)
 	enter(3, (*RaiseFeatureLevel)(nil), (*BeginReign)(nil))
+	enter(5,
+		(*PutService)(nil), (*DeleteService)(nil), (*AddServiceToken)(nil), (*RevokeServiceToken)(nil),
+		(*RegisterNode)(nil), (*EndNode)(nil), (*DrainNode)(nil), (*RemoveNode)(nil),
+		(*RegisterClient)(nil), (*DeleteClient)(nil), (*PruneClients)(nil), (*RotateClientToken)(nil), (*SetClientToken)(nil),
+		(*LoginClient)(nil), (*LogoutClient)(nil), (*KickClient)(nil),
+		(*AddTransfer)(nil), (*DeleteTransfer)(nil),
+	)
 }
 
 // enter puts commands of one level into the table.
@@ -100,6 +126,7 @@ const (
 	CodeClusterStatus    = 6
 	CodeConfigCheck      = 7
 	CodeBadRequest       = 100
+	CodeUnauthenticated  = 102
 	CodeBusy             = 105
 	CodeTooLarge         = 106
 	CodeSwitchInProgress = 2004

@@ -20,7 +20,7 @@
 // Integers are little-endian. The checksum covers all other bytes. rest is Header, then the
 // command's struct, both encoded by package codec.
 //
-// Commands on sections may share an entry:
+// Commands on sections and on tunnel clients may share an entry:
 //
 //	u8 format (2) | u16 n (2 or more) | n × (u32 length | entry of format 1)
 //

@@ -13,6 +13,8 @@ type meta struct {
 
 	GoneVersion uint64 // the highest version of any section that was deleted
 	GoneTime    int64  // the newest timestamp of any deleted section, unix seconds
+
+	Clients int `level:"5"` // how many tunnel clients there are
 }
 
 // Member is a keeper.

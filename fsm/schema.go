@@ -20,6 +20,12 @@ const (
 	tableSections = "sections"
 	tableSessions = "sessions"
 	tableMortals  = "mortals"
+
+	tableServices  = "services"
+	tableNodes     = "nodes"
+	tableClients   = "clients"
+	tableTunnelIDs = "tunnelids"
+	tableTransfers = "transfers"
 )
 
 // releasedTables are in every snapshot. Higher tables are omitted while empty, so that older
@@ -48,6 +54,11 @@ var tables = []table{
 	{9, tableSections, func() any { return new(Section) }, func(r any) []byte { return key(r.(*Section).ID, r.(*Section).Section) }},
 	{10, tableSessions, func() any { return new(Session) }, func(r any) []byte { return key(r.(*Session).ID) }},
 	{11, tableMortals, func() any { return new(mortal) }, func(r any) []byte { return key(r.(*mortal).ID, r.(*mortal).Section) }},
+	{12, tableServices, func() any { return new(Service) }, func(r any) []byte { return key(r.(*Service).Name) }},
+	{13, tableNodes, func() any { return new(Node) }, func(r any) []byte { return key(r.(*Node).ID) }},
+	{14, tableClients, func() any { return new(Client) }, func(r any) []byte { return key(r.(*Client).ID) }},
+	{15, tableTunnelIDs, func() any { return new(tunnelID) }, func(r any) []byte { return key(r.(*tunnelID).ID) }},
+	{16, tableTransfers, func() any { return new(Transfer) }, func(r any) []byte { return key(r.(*Transfer).ID) }},
 }
 
 // key joins parts unambiguously and preserves their order. 00 becomes 00 FF, and each part ends

@@ -11,8 +11,8 @@ import (
 //	u8 format (2) | u16 n (2 or more) | n × (u32 length | entry of format 1)
 //
 // Integers are little-endian. The commands apply in order, in one transaction and under one index.
-// Only commands on distinct sections share an entry (Rows), so a section and an index identify one
-// write.
+// Only commands on distinct sections or tunnel clients share an entry (Rows), so a key and an index
+// identify one write.
 const (
 	sharedFormat = 2
 	sharedHeader = 3
@@ -28,7 +28,7 @@ type sharer interface {
 	rows(dst []uint64) []uint64
 }
 
-// Rows appends a hash of each of the command's sections to dst. Commands with a common hash must
+// Rows appends a hash of each of the command's rows to dst. Commands with a common hash must
 // not share an entry. Rows reports false for a command that never shares.
 func Rows(dst []uint64, c Command) ([]uint64, bool) {
 	s, ok := c.(sharer)

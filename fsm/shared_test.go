@@ -54,9 +54,9 @@ func TestSharedEntry(t *testing.T) {
 	}
 }
 
-// TestOnlySectionsShare: whatever else is in a shared entry halts the node, and
+// TestWhichCommandsShare: whatever else is in a shared entry halts the node, and
 // changes nothing.
-func TestOnlySectionsShare(t *testing.T) {
+func TestWhichCommandsShare(t *testing.T) {
 	m := New()
 	before := m.State().Hash()
 	entry := Join([][]byte{puts(t)[0], encode(t, Header{}, &MarkState{})})
@@ -67,7 +67,7 @@ func TestOnlySectionsShare(t *testing.T) {
 		t.Error("the state changed")
 	}
 	for kind, c := range commands {
-		if _, shares := c.prototype.(sharer); shares != (kind == typePutSection || kind == typeUpdateSections) {
+		if _, shares := c.prototype.(sharer); shares != (kind == typePutSection || kind == typeUpdateSections || kind == typeRegisterClient || kind == typeLoginClient || kind == typeLogoutClient) {
 			t.Errorf("commands of type %d share: %v", kind, shares)
 		}
 	}

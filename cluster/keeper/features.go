@@ -3,6 +3,7 @@ package keeper
 import (
 	"fmt"
 
+	"github.com/zerokeeper/zero/cluster/keeper/directory"
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/cluster/keeper/watch"
@@ -13,6 +14,7 @@ func features(env *feature.Env) []feature.Feature {
 	return []feature.Feature{
 		sections.New(env),
 		watch.New(env),
+		directory.New(env),
 	}
 }
 

@@ -22,7 +22,7 @@ func (k *Keeper) Hello(_ context.Context, caller wire.Principal, _ *wire.Request
 			return caller, nil, api.Errorf(api.BadRequest, "Hello: a text of %d bytes, at most %d", len(text), maxHello)
 		}
 	}
-	known := []string{api.RoleKeeper, api.RoleProxy, api.RoleAgent, api.RoleOperator, api.RoleClient}
+	known := []string{api.RoleKeeper, api.RoleProxy, api.RoleAgent, api.RoleOperator, api.RoleClient, api.RoleNode}
 	switch {
 	case !slices.Contains(known, caller.Role):
 		return caller, nil, api.Errorf(api.BadRequest, "Hello: no role %q: one of %v", caller.Role, known)

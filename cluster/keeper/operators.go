@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zerokeeper/zero/cluster/keeper/directory"
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -43,6 +44,8 @@ func (k *Keeper) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (api
 		view.Groups = append(view.Groups, k.viewGroup(state, g))
 	}
 	view.Problems, view.Brake = k.problems(state, view.Members), viewHold(state.Brake(), k.cfg.Now())
+	view.Nodes = directory.Nodes(state)
+	view.Problems = append(view.Problems, directory.Problems(state)...)
 	return view, nil
 }
 

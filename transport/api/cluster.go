@@ -15,6 +15,7 @@ type ClusterViewAnswer struct {
 	Groups    []Group  `json:"groups"`
 	Proxies   []Proxy  `json:"proxies"`
 	Agents    []Agent  `json:"agents"`
+	Nodes     []*Node  `json:"nodes,omitempty"`
 	Problems  []string `json:"problems"` // for an operator to check
 	Brake     *Hold    `json:"brake,omitempty"`
 	// FeatureLevel is the command level in use. A keeper with a lower level cannot be a member.

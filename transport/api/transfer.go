@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Requests from an operator to a keeper. Send the writes in a session.
 const (
@@ -70,3 +73,6 @@ type TransferView struct {
 	TargetNodeID string `json:"targetNodeId,omitempty"`
 	By           string `json:"by"` // the operator who added the transfer
 }
+
+// CanonicalHost returns a host name as transfers store it: in lower case and without a final dot.
+func CanonicalHost(host string) string { return strings.ToLower(strings.TrimSuffix(host, ".")) }

@@ -55,7 +55,7 @@ type Node struct {
 	Status         string    `json:"status"`
 	Since          time.Time `json:"since"`              // of the status
 	Draining       bool      `json:"draining,omitempty"` // survives a restart of the node
-	Clients        int       `json:"clients"`            // logins; only TunnelNodeList counts them
+	Clients        int       `json:"clients"`            // logins; counted only for operators
 }
 
 // Online reports whether the node is registered. A nil node is not.

@@ -1,0 +1,122 @@
+package directory
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+)
+
+func (f *Feature) transferAdd(ctx context.Context, c *rpc.Request[api.TransferAddRequest]) (api.Written, error) {
+	b := c.Body
+	address, claim, err := listenerOf(b.TransferSpec)
+	if err := cmp.Or(err, checkOptionalID("transfer", b.ID), checkTransferTarget(b.TransferSpec), checkDigest("AuthCode", b.AuthCodeDigest)); err != nil {
+		return api.Written{}, err
+	}
+	written, err := f.write(ctx, c.Raw, &fsm.AddTransfer{
+		ID: b.ID, Kind: b.Kind, Listener: b.ListenClientID, ListenAddr: address, Claim: claim,
+		Target: b.TargetTunnelID, TargetAddr: b.TargetAddr, AuthCode: b.AuthCodeDigest, Plain: b.Plain, By: c.Caller.ID,
+	})
+	if err != nil {
+		return api.Written{}, err
+	}
+	if written.ID == "" {
+		f.env.Log.Warn("a transfer was refused: the AuthCode is wrong", "tunnel", b.TargetTunnelID, "by", c.Caller.ID)
+		return api.Written{}, api.Errorf(api.Unauthenticated, "the AuthCode of tunnel %s is wrong: `zeroctl tunnel show` prints it on the target's host", b.TargetTunnelID)
+	}
+	f.audit(ctx, c.Raw, written.Index, "transfer", written.ID, "listen", address, "tunnel", b.TargetTunnelID, "target", b.TargetAddr)
+	return written, nil
+}
+
+// listenerOf returns a listener's canonical address, and the claim that no second transfer may make.
+func listenerOf(t api.TransferSpec) (address, claim string, err error) {
+	switch t.Kind {
+	case api.TransferTCP, api.TransferSOCKS5:
+		return clientListener(t, "tcp")
+	case api.TransferUDP:
+		return clientListener(t, "udp")
+	case api.TransferHTTP, api.TransferTLS:
+		return nodeListener(t)
+	}
+	return "", "", bad("no kind of transfer %.80q: want tcp, udp, socks5, http or tls", t.Kind)
+}
+
+func clientListener(t api.TransferSpec, network string) (address, claim string, err error) {
+	at, err := netip.ParseAddrPort(strings.Replace(t.ListenAddr, "localhost:", "127.0.0.1:", 1))
+	switch {
+	case t.ListenClientID == "":
+		return "", "", bad("a %s transfer needs a client that listens", t.Kind)
+	case err != nil || at.Addr().Zone() != "":
+		return "", "", bad("listen address %.80q: want IP:port, such as 127.0.0.1:8080 or [::1]:8080", t.ListenAddr)
+	}
+	address = netip.AddrPortFrom(at.Addr().Unmap(), at.Port()).String()
+	if at.Port() == 0 { // the client's kernel picks a free port
+		return address, "", nil
+	}
+	return address, network + " " + address, nil
+}
+
+func nodeListener(t api.TransferSpec) (host, claim string, err error) {
+	switch {
+	case t.ListenClientID != "":
+		return "", "", bad("the nodes listen for %s transfers: name no listening client", t.Kind)
+	case !isHostName(t.ListenAddr):
+		return "", "", bad("host %.80q: want an ASCII host name without a port or a wildcard", t.ListenAddr)
+	}
+	host = api.CanonicalHost(t.ListenAddr)
+	return host, t.Kind + " " + host, nil
+}
+
+func checkTransferTarget(t api.TransferSpec) error {
+	if t.Kind != api.TransferSOCKS5 {
+		return checkAddress("target", t.TargetAddr)
+	}
+	if t.TargetAddr != "" {
+		return bad("a socks5 transfer takes no target: each connection names its own")
+	}
+	return nil
+}
+
+func (f *Feature) transferDelete(ctx context.Context, c *rpc.Request[api.TransferRequest]) (api.Written, error) {
+	return f.audited(ctx, c.Raw, &fsm.DeleteTransfer{ID: c.Body.ID}, "transfer", c.Body.ID)
+}
+
+func (f *Feature) transferList(ctx context.Context, c *rpc.Request[api.TransferListRequest]) (answer api.TransferListAnswer, err error) {
+	state, err := feature.Read(ctx, f.env, c)
+	if err != nil {
+		return answer, err
+	}
+	rows := state.Transfers()
+	if c.Body.Client != "" {
+		client, missing := state.FindClient(c.Body.Client)
+		if missing != nil {
+			return answer, &api.Error{Code: api.KeyMissing, Msg: missing.Msg}
+		}
+		rows = slices.DeleteFunc(rows, func(t *fsm.Transfer) bool { return !t.Involves(client.ID) })
+	}
+	owner := func(id string) string {
+		if client := state.Client(id); client != nil {
+			return client.Login.NodeID
+		}
+		return ""
+	}
+	answer.Transfers, answer.Next, err = page(rows, c.Body.Page, func(t *fsm.Transfer) string { return t.ID }, func(t *fsm.Transfer) api.TransferView {
+		return api.TransferView{Transfer: *viewTransfer(t), ListenNodeID: owner(t.ListenClient), TargetNodeID: owner(t.TargetClient), By: t.By}
+	})
+	return answer, err
+}
+
+func viewTransfer(t *fsm.Transfer) *api.Transfer {
+	return &api.Transfer{
+		TransferSpec: api.TransferSpec{
+			ID: t.ID, Kind: t.Kind, ListenClientID: t.ListenClient, ListenAddr: t.ListenAddr, TargetTunnelID: t.TargetTunnel, TargetAddr: t.TargetAddr, Plain: t.Plain,
+		},
+		ListenTunnelID: t.ListenTunnel, TargetClientID: t.TargetClient, CreateTime: timeOf(t.Created), Index: t.Index,
+	}
+}
