@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/agent/tunnel"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -33,6 +34,9 @@ type options struct {
 	listen, advertise string
 	peerToken         daemon.Secret // among agents
 	lendToken         daemon.Secret // of proxies
+
+	tunnel   tunnel.Options
+	enrolKey daemon.Secret
 }
 
 func (o *options) app() daemon.App {
@@ -72,6 +76,7 @@ func (o *options) app() daemon.App {
 		Validate: o.validate,
 		Run:      o.run,
 	}
+	app.Flags = append(app.Flags, o.tunnelFlags()...)
 	app.Commands = append(app.Commands, o.initCommand(), o.awaitStartCommand(), o.guardCommand())
 	return app
 }
@@ -113,7 +118,7 @@ func (o *options) validate() error {
 	if _, err = o.secret(o.replPass)(); err != nil {
 		return fmt.Errorf("--replication-password-ref: %w", err)
 	}
-	return nil
+	return o.validateTunnel()
 }
 
 // secret rereads the password on every use.

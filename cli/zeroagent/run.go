@@ -75,6 +75,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	})
 	running.Go(func() { a.Run(ctx, client) })
 	running.Go(func() { serve(ctx) })
+	running.Go(func() { o.runTunnel(ctx, env) })
 	running.Wait()
 	return nil
 }

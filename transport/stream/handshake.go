@@ -51,7 +51,12 @@ func Dial(ctx context.Context, addr string, cfg *tls.Config, hello, key []byte) 
 func Accept(conn net.Conn, keyOf func(hello []byte) (key []byte, err error)) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 	defer cancel()
-	return handshake(ctx, conn, func(c *Conn) error { return c.challenge(keyOf) })
+	return handshake(ctx, conn, func(c *Conn) error {
+		if err := c.sock.tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true}); err != nil {
+			return err
+		}
+		return c.challenge(keyOf)
+	})
 }
 
 func handshake(ctx context.Context, conn net.Conn, exchange func(*Conn) error) (*Conn, error) {

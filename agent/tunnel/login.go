@@ -1,0 +1,132 @@
+package tunnel
+
+import (
+	"context"
+	"crypto/tls"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/stream"
+	protocol "github.com/zerokeeper/zero/transport/tunnel"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+const (
+	// probeInterval is the time between the pings of a client that has transfers.
+	probeInterval = 250 * time.Millisecond
+	// overlap is how long a replaced login still serves, because other nodes learn of its successor later.
+	overlap = 5 * time.Second
+	// warmConnections is the number of idle connections that a listener keeps.
+	warmConnections = 2
+)
+
+// login is a command tunnel after its login.
+type login struct {
+	*link
+	protocol.LoginAnswer
+	clientID string
+	since    time.Time
+	pools    map[bool]*stream.Pool // by plain
+	listing  atomic.Pointer[protocol.Listing]
+	silent   atomic.Bool // the node is late with an answer
+}
+
+func newLogin(l *link, clientID string, answer protocol.LoginAnswer) *login {
+	in := &login{link: l, LoginAnswer: answer, clientID: clientID, since: time.Now(), pools: map[bool]*stream.Pool{}}
+	for _, plain := range []bool{false, true} {
+		in.pools[plain] = stream.NewPool(stream.PoolOptions{Dial: func(ctx context.Context) (*stream.Conn, error) {
+			return in.dialStreams(ctx, wire.ConnectionListen, plain)
+		}})
+	}
+	in.listing.Store(new(protocol.Listing))
+	l.login.Store(in)
+	return in
+}
+
+// dialStreams connects to the tunnel's resolved address, because a name may stand for several nodes.
+func (in *login) dialStreams(ctx context.Context, connectionType string, plain bool) (*stream.Conn, error) {
+	var trust *tls.Config
+	if !plain {
+		trust = protocol.TLS(in.fingerprint)
+	}
+	hello := protocol.Hello{Type: connectionType, TerminalID: in.clientID, ConnectionID: in.ConnectionID}
+	return stream.Dial(ctx, in.RemoteAddr().String(), trust, hello.Encode(), in.Key)
+}
+
+func (in *login) inUse() bool {
+	listing := in.listing.Load()
+	return len(listing.Listens)+listing.Targets > 0
+}
+
+// retire ends a login that has a successor. A node that stays silent gets less time, because visitors may wait for it.
+func (in *login) retire() {
+	if pause(in.ctx, probeInterval) && !in.silent.Load() {
+		pause(in.ctx, overlap)
+	}
+	in.Stop(nil)
+}
+
+// refresh fetches the listing.
+func (c *Client) refresh(in *login) error {
+	var listing protocol.Listing
+	if err := in.call(protocol.TransferList, nil, struct{}{}, &listing); err != nil {
+		return err
+	}
+	if c.newest.Load() == in {
+		c.learn(listing.Nodes)
+	}
+	in.listing.Store(&listing)
+	for plain, pool := range in.pools {
+		if slices.ContainsFunc(listing.Listens, func(l protocol.Listen) bool { return l.Plain == plain }) {
+			pool.SetWarm(warmConnections)
+		} else {
+			pool.SetWarm(0)
+		}
+	}
+	c.news.announce()
+	return nil
+}
+
+// follow keeps the listing fresh and probes the node, until the login ends.
+func (c *Client) follow(in *login) {
+	for _, pool := range in.pools {
+		defer pool.Close()
+	}
+	for {
+		var probe <-chan time.Time
+		if in.inUse() {
+			probe = time.After(probeInterval)
+		}
+		var err error
+		select {
+		case <-in.ctx.Done():
+			return
+		case <-in.changed:
+			err = c.timed(in, func() error { return c.refresh(in) })
+		case <-probe:
+			err = c.timed(in, func() error { return in.ping(callTimeout) })
+		}
+		if err != nil {
+			pause(in.ctx, probeInterval) // a node that has ended the login may be about to say why
+			in.Stop(err)
+		}
+	}
+}
+
+// timed marks a login with transfers as silent while call is overdue.
+func (c *Client) timed(in *login, call func() error) error {
+	marked := newSignal()
+	overdue := time.AfterFunc(in.patience(), func() {
+		in.silent.Store(in.inUse())
+		c.news.announce()
+		marked.raise()
+	})
+	err := call()
+	if !overdue.Stop() {
+		<-marked
+		in.silent.Store(false)
+		c.news.announce()
+	}
+	return err
+}

@@ -1,0 +1,87 @@
+package tunnel
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/stream"
+	protocol "github.com/zerokeeper/zero/transport/tunnel"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+const tooManyStreams = "refusing a connection: streams hold half of the limit of open files; raise that limit"
+
+// offerTarget dials one connection over which the node opens streams.
+func (c *Client) offerTarget(in *login, plain bool) {
+	if !c.files.Take(streamFiles) {
+		c.report.warn(tooManyStreams)
+		return
+	}
+	c.tasks.Go(func() {
+		defer c.files.Give(streamFiles)
+		conn, err := in.dialStreams(in.ctx, wire.ConnectionTarget, plain)
+		if err != nil {
+			if in.ctx.Err() == nil {
+				c.report.warn("cannot make a connection for streams", "node", in.NodeID, "error", err)
+			}
+			return
+		}
+		err = c.server.Serve(in.ctx, conn, func(s *stream.Stream, header, first []byte) { c.serveTarget(in, s, header, first) })
+		c.report.log.Trace("a connection for streams ended", "node", in.NodeID, "error", err)
+	})
+}
+
+func (c *Client) serveTarget(in *login, s *stream.Stream, header, first []byte) {
+	open, err := protocol.DecodeOpen(header)
+	var conn net.Conn
+	if err == nil {
+		conn, err = c.dialTarget(in, open)
+	}
+	if err != nil {
+		c.report.warn("refusing a stream", "transfer", open.Transfer, "target", open.Address, "visitor", open.Source, "error", err)
+		s.Fail(err)
+		return
+	}
+	switch conn := conn.(type) {
+	case *net.TCPConn:
+		err = joinTarget(c.ctx, s, conn, first)
+	case *net.UDPConn:
+		conn.SetReadBuffer(udpSocketBuffer)
+		err = stream.JoinPackets(in.ctx, s, conn)
+	}
+	if err != nil {
+		c.report.log.Debug("a stream was reset", "transfer", open.Transfer, "visitor", open.Source, "error", err)
+	}
+}
+
+// dialTarget fails with a *stream.Refusal.
+func (c *Client) dialTarget(in *login, open protocol.Open) (net.Conn, error) {
+	if open.Epoch != in.Epoch || in.goodbye.Load() != nil {
+		return nil, &stream.Refusal{Code: stream.Moved, Reason: fmt.Sprintf("the target's login with epoch %d has ended", open.Epoch)}
+	}
+	conn, err := c.policy.dial(c.ctx, open.Network, open.Address)
+	switch {
+	case errors.Is(err, relay.ErrForbidden):
+		return nil, &stream.Refusal{Code: stream.Forbidden, Reason: err.Error()}
+	case err != nil:
+		return nil, &stream.Refusal{Code: stream.Unreachable, Reason: err.Error()}
+	}
+	return conn, nil
+}
+
+func joinTarget(ctx context.Context, s *stream.Stream, conn *net.TCPConn, first []byte) error {
+	if len(first) > 0 {
+		conn.SetWriteDeadline(time.Now().Add(callTimeout))
+		if _, err := relay.Direct(conn).Write(first); err != nil {
+			relay.Reset(conn)
+			s.Fail(err)
+			return err
+		}
+		conn.SetWriteDeadline(time.Time{})
+	}
+	return stream.Join(ctx, s, conn, stream.Meter{})
+}

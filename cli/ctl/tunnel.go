@@ -1,0 +1,124 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/agent/tunnel"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
+)
+
+// tunnelCommand is "zeroctl tunnel".
+func (a *app) tunnelCommand() *cobra.Command {
+	return group("tunnel", "Run a tunnel client on this host", a.tunnelRunCommand(), a.tunnelShowCommand())
+}
+
+func (a *app) tunnelRunCommand() *cobra.Command {
+	var opts tunnel.Options
+	var enrolKeyRef, logLevel string
+	cmd := &cobra.Command{
+		Use: "run --dir DIR", Short: "Run a tunnel client until it is interrupted", Args: cobra.NoArgs,
+		Long: `The client registers at its first start, and stores its identity in DIR/client.json.
+It needs only a node, not the keepers. It learns the other nodes and fails over to them.
+
+The client prints one line per event. It exits with an error if its token is refused,
+or if another process logs in with the same identity.
+
+An --allow rule is HOST:PORTS. HOST is an address, a network or a name. PORTS is a
+number, LOW-HIGH or *. Loopback, link-local and cloud metadata addresses need a rule of
+their own: 0.0.0.0/0:* does not include them.`,
+		Example: `  zeroctl tunnel run --dir ~/.zero/tunnel --node n1:4885 --allow 127.0.0.1:22
+  zeroctl tunnel run --dir ~/.zero/tunnel --allow '10.0.0.0/8:*' --allow-listen 0.0.0.0`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			level := hclog.LevelFromString(logLevel)
+			if level == hclog.NoLevel {
+				return usage("--log-level %q: want trace, debug, info, warn or error", logLevel)
+			}
+			opts.Logger = hclog.New(&hclog.LoggerOptions{Name: "tunnel", Level: level, Output: a.streams.Err})
+			if cmd.Flags().Changed("enrol-key-ref") {
+				key, err := conf.ResolveSecret(enrolKeyRef, os.ReadFile, a.streams.LookupEnv, false)
+				if err != nil {
+					return usage("--enrol-key-ref: %w", err)
+				}
+				opts.EnrolKey = key.Reveal()
+			}
+			if opts.Name == "" {
+				opts.Name, _ = os.Hostname() // the label is optional
+			}
+			return a.runTunnel(cmd.Context(), opts)
+		},
+	}
+	tunnelDirFlag(cmd, &opts.Dir)
+	f := cmd.Flags()
+	f.StringSliceVar(&opts.Nodes, "node", nil, "`host:port,...` of nodes, in order of preference; required for the first start")
+	f.StringSliceVar(&opts.Fingerprints, "fingerprint", nil, "trusted `fingerprints`, from zeroctl node list (default: trust the first node)")
+	f.StringVar(&opts.Name, "name", "", "label of a new client (default: the host's name)")
+	f.StringVar(&enrolKeyRef, "enrol-key-ref", "", "key that the nodes require for a registration: ${file:/path} or ${env:NAME}")
+	f.StringSliceVar(&opts.Allow, "allow", nil, "`rules` for the targets that this client connects to (default: none)")
+	f.StringSliceVar(&opts.AllowListen, "allow-listen", nil, "`networks` that this client may listen on besides loopback; 0.0.0.0: all")
+	f.StringVar(&logLevel, "log-level", "info", "trace, debug, info, warn or error")
+	return cmd
+}
+
+func tunnelDirFlag(cmd *cobra.Command, dir *string) {
+	cmd.Flags().StringVar(dir, "dir", "", "directory of the client's client.json; required")
+	_ = cmd.MarkFlagRequired("dir") // the flag was added above
+}
+
+func (a *app) runTunnel(ctx context.Context, opts tunnel.Options) error {
+	opts.OnEvent = func(e tunnel.Event) {
+		if err := a.showTunnelEvent(e); err != nil {
+			opts.Logger.Warn("cannot print an event", "event", e, "error", err)
+		}
+	}
+	client, err := tunnel.New(opts)
+	if err != nil {
+		return usage("%w", err)
+	}
+	if err = client.Run(ctx); errors.Is(err, tunnel.ErrNoNodes) {
+		return usage("--node is needed: %w", err)
+	}
+	return err
+}
+
+func (a *app) showTunnelEvent(e tunnel.Event) (err error) {
+	line := []byte(printable(e.String(), false))
+	if a.output == formatJSON {
+		if line, err = encode(e); err != nil {
+			return err
+		}
+	}
+	_, err = fmt.Fprintf(a.streams.Out, "%s\n", line)
+	return err
+}
+
+func (a *app) tunnelShowCommand() *cobra.Command {
+	var dir string
+	cmd := &cobra.Command{
+		Use: "show --dir DIR", Short: "Print the ids and the auth code of a client on this host", Args: cobra.NoArgs,
+		Long:    `An operator needs the tunnel id and the auth code to make this client a transfer's target.`,
+		Example: `  zeroctl tunnel show --dir ~/.zero/tunnel`,
+		RunE: func(*cobra.Command, []string) error {
+			id, err := tunnel.ReadIdentity(dir)
+			if errors.Is(err, fs.ErrNotExist) {
+				return api.Errorf(api.KeyMissing, "no client has registered in %s: start zeroctl tunnel run first", dir)
+			}
+			if err != nil {
+				return err
+			}
+			return a.answer(view{
+				JSON: map[string]string{"clientId": id.ClientID, "tunnelId": id.TunnelID, "authCode": id.AuthCode},
+				Text: func(t *text) { t.Fields("client", id.ClientID, "tunnel", id.TunnelID, "auth code", id.AuthCode) },
+			})
+		},
+	}
+	tunnelDirFlag(cmd, &dir)
+	return cmd
+}
