@@ -31,7 +31,7 @@ ROUNDS   ?= 5
 WITH     ?=
 LOGSTORE ?=
 
-.PHONY: help build package go-install compat demo demo-control test unit e2e hosts mirror clients bench bench-keeper bench-mysql peers jepsen jepsen-build compile model verify tools deps fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-control test unit e2e hosts mirror clients bench bench-keeper bench-mysql bench-relay peers jepsen jepsen-build compile model verify tools deps fmt soak fuzz fuzz-smoke clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | sort | expand -t 15
@@ -127,6 +127,12 @@ bench-mysql: build ## sysbench directly, through HAProxy and through zeroproxy i
 	go build -o bin/zeromysqlbench ./jepsen/mysqlbench
 	bin/zeromysqlbench -bin bin -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),2s,$(POINT)) -only '$(ONLY)' -with '$(WITH)' -report bench-mysql.json
 
+bench-relay: build ## services beside HAProxy, and tunnels beside frp; ROUNDS=5, POINT=1s, ONLY picks; bench-relay.json
+	@.ci/deps.sh haproxy:haproxy
+	cd jepsen/peers/frp && go build -o $(CURDIR)/bin/peers/ tool
+	go build -o bin/zerorelaybench ./jepsen/relaybench
+	bin/zerorelaybench -bin bin -peers bin/peers -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),1s,$(POINT)) -only '$(ONLY)' -report bench-relay.json
+
 deps: ## install the Debian packages that the tests need; check Go
 	@.ci/deps.sh
 
@@ -146,4 +152,4 @@ fuzz-smoke: ## every fuzz target for a moment, 30 s in all without compilation
 	.ci/fuzz.sh --budget 30
 
 clean: ## remove what was built
-	rm -rf bin bench-keeper*.json bench-mysql.json demo-report.json jepsen-report.json jepsen-runs
+	rm -rf bin bench-keeper*.json bench-mysql.json bench-relay.json demo-report.json jepsen-report.json jepsen-runs

@@ -38,5 +38,6 @@ check staticcheck bin/tools/staticcheck ./...
 check 'go mod tidy' go mod tidy -diff
 check 'go mod tidy (tools)' module_tidy jepsen/tools
 check 'go mod tidy (peers)' module_tidy jepsen/peers
+check 'go mod tidy (frp)' module_tidy jepsen/peers/frp
 check 'bash -n' shell_syntax
 exit $failed
