@@ -1,0 +1,105 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"net"
+
+	"github.com/zerokeeper/zero/proxy/ingress"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/stream"
+	"github.com/zerokeeper/zero/transport/tunnel"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// ServeTunnel serves a TLS connection of a client or of another node.
+func (n *Node) ServeTunnel(_ context.Context, socket *ingress.Conn) {
+	conn := tls.Server(stream.Socket(socket.TCPConn), n.tls)
+	err := conn.HandshakeContext(n.ctx)
+	if err == nil && conn.ConnectionState().NegotiatedProtocol == stream.ALPN {
+		n.serveStreams(socket, conn)
+		return
+	}
+	defer socket.Close()
+	if err == nil {
+		err = n.serveCommand(socket, conn)
+	}
+	n.log.Debug("a tunnel has closed", "source", socket.Source(), "error", err)
+}
+
+// ServePlain serves a stream connection without TLS.
+func (n *Node) ServePlain(_ context.Context, socket *ingress.Conn) {
+	n.serveStreams(socket, stream.Socket(socket.TCPConn))
+}
+
+// caller is the far end of a stream connection.
+type caller struct {
+	tunnel.Hello
+	login       *login // of a client
+	fingerprint string // of a node
+	plain       bool
+}
+
+func (n *Node) serveStreams(socket *ingress.Conn, raw net.Conn) {
+	var from caller
+	conn, err := stream.Accept(raw, func(hello []byte) ([]byte, error) {
+		if err := json.Unmarshal(hello, &from.Hello); err != nil {
+			return nil, fmt.Errorf("read the hello: %w", err)
+		}
+		switch from.Type {
+		case tunnel.ConnectionNode:
+			return n.identifyNode(&from, raw)
+		case wire.ConnectionListen, wire.ConnectionTarget:
+			return n.identifyClient(&from)
+		}
+		return nil, fmt.Errorf("unknown connection type %.64q", from.Type)
+	})
+	if err != nil {
+		n.warn("connection", "refused a stream connection", "source", socket.Source(), "error", err)
+		socket.Close()
+		return
+	}
+	conn.OnClose(func() { socket.Close() })
+	socket.Established()
+	from.plain = conn.Plain()
+	ctx := n.ctx
+	switch from.Type {
+	case wire.ConnectionTarget:
+		from.login.pools.byPlain[from.plain].Put(conn)
+		return
+	case wire.ConnectionListen:
+		ctx = from.login.ctx
+	}
+	err = n.streams.Serve(ctx, conn, func(s *stream.Stream, header, first []byte) { n.forward(&from, s, header, first) })
+	n.log.Debug("a stream connection has closed", "terminal", from.TerminalID, "error", err)
+}
+
+// identifyClient returns the key that the client must prove.
+func (n *Node) identifyClient(from *caller) ([]byte, error) {
+	if from.login = n.logins.get(from.TerminalID, from.ConnectionID); from.login == nil {
+		return nil, fmt.Errorf("client %.64q has no such command tunnel at this node", from.TerminalID)
+	}
+	if !n.recheck(func() bool { return len(n.dir.TransfersOf(from.TerminalID)) > 0 }) {
+		return nil, fmt.Errorf("client %s has no transfers", from.TerminalID)
+	}
+	return from.login.key, nil
+}
+
+// identifyNode returns the key that the node must prove. Inside TLS, the certificate replaces the key.
+func (n *Node) identifyNode(from *caller, raw net.Conn) ([]byte, error) {
+	secure, encrypted := raw.(*tls.Conn)
+	var peer *api.Node
+	if !n.recheck(func() bool {
+		peer = n.dir.Node(from.TerminalID)
+		return peer != nil && (!encrypted || peer.Fingerprint == auth.PeerFingerprint(secure.ConnectionState()))
+	}) {
+		return nil, fmt.Errorf("node %.64q is unknown or has another certificate", from.TerminalID)
+	}
+	if from.fingerprint = peer.Fingerprint; encrypted {
+		return nil, nil
+	}
+	return n.peers.keyFor(peer.Fingerprint), nil
+}

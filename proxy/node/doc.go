@@ -1,0 +1,23 @@
+// Package node is the server side of the tunnels. A node logs clients in and routes their streams.
+// Package tunnel defines the messages.
+//
+// # Ownership
+//
+// The keepers decide which node owns a client. A node compares each of its logins with the directory, and ends a
+// login that the directory no longer shows. A new login never waits for the old owner.
+//
+// # Routing
+//
+// A stream names a transfer. Only the transfer's listener may open the stream, and the directory supplies the target.
+// The node forwards the stream if another node owns the target. An open is repeated only if no byte reached a target.
+//
+// # Failures
+//
+// A node cannot tell an outage of the keepers from its own isolation. It keeps serving, refuses logins and asks its
+// clients to try other nodes. The clients of an isolated node move. During an outage they stay.
+//
+// A node that was paused for longer than its TTL fences itself: it opens no stream until the leader has answered.
+// The fence also ends after a further TTL without an answer. A target refuses a stream for any login but its own.
+//
+// A running stream outlives its login. Deleting the transfer or kicking one of its clients cuts the stream.
+package node

@@ -1,0 +1,42 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/zerokeeper/zero/transport/stream"
+)
+
+// pools holds the plain and the encrypted connections to one client or node.
+type pools struct {
+	byPlain map[bool]*stream.Pool
+	alive   context.Context
+	cancel  context.CancelFunc
+}
+
+func newPools(options func(plain bool) stream.PoolOptions) *pools {
+	p := &pools{byPlain: map[bool]*stream.Pool{false: stream.NewPool(options(false)), true: stream.NewPool(options(true))}}
+	p.alive, p.cancel = context.WithCancel(context.Background())
+	return p
+}
+
+// open gives up when the pools close, because a frozen peer would hold the open until its timeout.
+func (p *pools) open(ctx context.Context, plain bool, header, first []byte) (*stream.Stream, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(p.alive, cancel)()
+	s, err := p.byPlain[plain].Open(ctx, header, first)
+	if errors.Is(err, context.Canceled) && p.alive.Err() != nil {
+		return nil, fmt.Errorf("the next hop went offline: %w", err)
+	}
+	return s, err
+}
+
+// close leaves running streams alone.
+func (p *pools) close() {
+	for _, pool := range p.byPlain {
+		pool.Close()
+	}
+	p.cancel()
+}

@@ -1,0 +1,157 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/stream"
+	"github.com/zerokeeper/zero/transport/tunnel"
+)
+
+const (
+	// maxHops ends a loop between nodes that disagree about an owner.
+	maxHops = 2
+	// routePatience is how long a stream's first node waits for a target that is between two nodes.
+	routePatience = api.NodeTTL + time.Second
+)
+
+func refusal(code stream.Code, format string, args ...any) error {
+	return &stream.Refusal{Code: code, Reason: fmt.Sprintf(format, args...)}
+}
+
+// forward serves a stream from a listener or from another node.
+func (n *Node) forward(from *caller, in *stream.Stream, header, first []byte) {
+	n.metrics.running.Add(1)
+	defer n.metrics.running.Add(-1)
+	f, open, err := n.permit(from, header)
+	if err != nil {
+		n.metrics.opened(err)
+		n.warn("permit", "refused a stream", "terminal", from.TerminalID, "error", err)
+		in.Fail(err)
+		return
+	}
+	out, err := n.open(f.ctx, f, open, first)
+	if err != nil {
+		in.Fail(err)
+		return
+	}
+	if err := stream.Bridge(f.ctx, in, out, stream.Meter{In: n.metrics.toTarget, Out: n.metrics.fromTarget}); err != nil {
+		n.log.Debug("a stream was reset", "transfer", f.ID, "error", err)
+	}
+}
+
+// permit decides whether the caller may open the stream. A foreign transfer gets the same answer as a missing one.
+func (n *Node) permit(from *caller, header []byte) (f *flow, open tunnel.Open, err error) {
+	if open, err = tunnel.DecodeOpen(header); err != nil {
+		return nil, open, refusal(stream.Failed, "%v", err)
+	}
+	if from.login != nil {
+		open.Hops = 0
+		if from.login.ctx.Err() != nil || from.login.registration != n.registration.current() || n.registration.fenced(lease.Now()) {
+			return nil, open, refusal(stream.Moved, "the login at node %s is no longer confirmed", n.cfg.ID)
+		}
+	} else if peer := n.dir.Node(from.TerminalID); peer == nil || peer.Fingerprint != from.fingerprint {
+		return nil, open, refusal(stream.Forbidden, "node %s was removed", from.TerminalID)
+	}
+	if !n.recheck(func() bool { f = n.flows.get(open.Transfer); return f != nil && from.mayOpen(f.Transfer, open) }) {
+		return nil, open, refusal(stream.Forbidden, "%s has no transfer %.64q for this connection", from.TerminalID, open.Transfer)
+	}
+	return f, open, nil
+}
+
+func (c *caller) mayOpen(t *api.Transfer, open tunnel.Open) bool {
+	switch {
+	case c.plain && !t.Plain:
+		return false
+	case c.login != nil:
+		return t.ListenClientID == c.login.ClientID
+	}
+	return t.Index == open.Created
+}
+
+// open opens a stream to the transfer's target. Only socks5 lets the listener choose the address.
+func (n *Node) open(ctx context.Context, f *flow, open tunnel.Open, first []byte) (*stream.Stream, error) {
+	open.Transfer, open.Created, open.Network = f.ID, f.Index, "tcp"
+	if f.Kind == api.TransferUDP {
+		open.Network = "udp"
+	}
+	if f.Kind != api.TransferSOCKS5 {
+		open.Address = f.TargetAddr
+	}
+	s, err := n.attempt(ctx, f, open, first, false)
+	if mayRepeat(err, first) || codeOf(err) == stream.Offline {
+		s, err = n.retry(ctx, f, open, first)
+	}
+	n.metrics.opened(err)
+	if err != nil {
+		n.warn("transfer "+f.ID, "cannot open a stream", "transfer", f.ID, "target", f.TargetClientID, "source", open.Source, "error", err)
+		return nil, err
+	}
+	n.metrics.toTarget(len(first))
+	return s, nil
+}
+
+// retry repeats an open with the leader's rows. Only the stream's first node keeps trying.
+func (n *Node) retry(ctx context.Context, f *flow, open tunnel.Open, first []byte) (*stream.Stream, error) {
+	start := time.Now()
+	n.catchUp(ctx)
+	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+		s, err := n.attempt(ctx, f, open, first, true)
+		if !mayRepeat(err, first) || open.Hops > 0 || time.Since(start) > routePatience || !pause(ctx, wait) {
+			return s, err
+		}
+	}
+}
+
+// mayRepeat reports whether a failed open may succeed on a newer route, and cannot deliver a byte twice.
+func mayRepeat(err error, first []byte) bool {
+	if r, ok := errors.AsType[*stream.Refusal](err); ok {
+		return r.Code == stream.Moved
+	}
+	return err != nil && (len(first) == 0 || errors.Is(err, stream.ErrNotOpened))
+}
+
+func codeOf(err error) stream.Code {
+	if r, ok := errors.AsType[*stream.Refusal](err); ok {
+		return r.Code
+	}
+	return stream.Failed
+}
+
+// attempt opens the stream once, at the target or at the next node.
+func (n *Node) attempt(ctx context.Context, f *flow, open tunnel.Open, first []byte, again bool) (*stream.Stream, error) {
+	if n.registration.fenced(lease.Now()) {
+		return nil, refusal(stream.Moved, "node %s was paused and waits for the keepers", n.cfg.ID)
+	}
+	var next string
+	if target := n.dir.Client(f.TargetClientID); target != nil && target.Login != nil {
+		if l := n.logins.get(target.ClientID, target.Login.ConnectionID); l != nil {
+			open.Epoch = target.Login.Epoch
+			return l.pools.open(ctx, f.Plain, open.Encode(), first)
+		}
+		next = target.Login.NodeID
+	}
+	if again && open.Hops == 0 && n.registration.silence() > doubtAfter {
+		// This node may be isolated from the keepers. Another node then knows the owner.
+		if others := n.others(); len(others) > 0 {
+			next = others[rand.N(len(others))].NodeID
+		}
+	}
+	switch {
+	case next == "":
+		return nil, refusal(stream.Offline, "the target %s of transfer %s is offline", f.TargetTunnelID, f.ID)
+	case next == n.cfg.ID, open.Hops >= maxHops, open.Hops > 0 && !again:
+		return nil, refusal(stream.Moved, "the target %s is not connected to node %s", f.TargetTunnelID, n.cfg.ID)
+	}
+	peer := n.peers.get(next)
+	if peer == nil {
+		return nil, refusal(stream.Moved, "node %s is offline", next)
+	}
+	open.Hops++
+	return peer.open(ctx, f.Plain, open.Encode(), first)
+}
