@@ -1,0 +1,58 @@
+package traffic
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/proxy/ingress"
+	"github.com/zerokeeper/zero/transport/relay"
+)
+
+const (
+	keeperDialTimeout = time.Second
+	// keeperSilence exceeds a keeper's own timeouts, so it ends only connections to a frozen keeper.
+	keeperSilence = time.Minute
+)
+
+// Sections relays connections of op 0 to a keeper. The keeper serves no other op on such a connection.
+type Sections struct {
+	From    []netip.Prefix  // the permitted sources; op 0 has no authentication
+	Keepers func() []string // addresses, the leader's first
+	Files   *relay.Files
+	Logger  hclog.Logger
+
+	refusals refusals
+}
+
+// Serve is the [ingress.Handler] for op 0.
+func (s *Sections) Serve(ctx context.Context, c *ingress.Conn) {
+	defer c.Close()
+	if !relay.Within(s.From, c.Source().Addr()) {
+		s.refusals.note(s.Logger, badSource, c.Source(), []any{"see", "--frame-sections-from"})
+		return
+	}
+	if !s.Files.Take(1) {
+		s.refusals.note(s.Logger, tooMany, c.Source(), []any{"error", errNoFiles})
+		return
+	}
+	defer s.Files.Give(1)
+	c.Established()
+	var failures error
+	for _, address := range s.Keepers() {
+		keeper, err := (&net.Dialer{Timeout: keeperDialTimeout}).DialContext(ctx, "tcp", address)
+		if err != nil {
+			failures = errors.Join(failures, err)
+			continue
+		}
+		if err := relay.Join(ctx, c, keeper.(*net.TCPConn), relay.Options{Idle: keeperSilence}); err != nil {
+			s.Logger.Debug("reset a connection", "source", c.Source(), "reason", err)
+		}
+		return
+	}
+	s.refusals.note(s.Logger, unreachable, c.Source(), []any{"error", failures})
+}
