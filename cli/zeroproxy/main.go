@@ -1,4 +1,5 @@
 // Command zeroproxy runs one proxy, which relays MySQL clients to the primary that the keepers have chosen.
+// With --frame-listen, the proxy also relays services and is a node for tunnels.
 package main
 
 import (

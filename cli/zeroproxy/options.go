@@ -11,6 +11,8 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql"
 )
 
+const defaultMySQL = "127.0.0.1:3306"
+
 // options are the proxy's flags.
 type options struct {
 	name      string
@@ -28,20 +30,24 @@ type options struct {
 	tlsKey    string
 	tlsLeast  string
 	dev       bool
+	frames    frameOptions
 }
 
 func (o *options) app() daemon.App {
-	o.mysql, o.drain = "127.0.0.1:3306", 20*time.Second
+	o.mysql, o.drain = defaultMySQL, 20*time.Second
 	o.tls, o.tlsLeast = true, "1.0"
 	return daemon.App{
 		Name:  "zeroproxy",
 		Short: "zeroproxy serves MySQL clients and holds their writes while the primary moves",
 		Example: `  zeroproxy --name p1 --cluster shop --data /var/lib/zero/p1 --mysql 0.0.0.0:3306 --advertise 10.0.0.11:3306 \
-            --keepers 10.0.0.1:7001,10.0.0.2:7001,10.0.0.3:7001 --http 10.0.0.11:7201`,
+            --keepers 10.0.0.1:7001,10.0.0.2:7001,10.0.0.3:7001 --http 10.0.0.11:7201
+
+  # Services and tunnels, without MySQL:
+  zeroproxy --name n1 --data /var/lib/zero/n1 --frame-listen 10.0.0.21:4885 --keepers 10.0.0.1:7001,10.0.0.2:7001,10.0.0.3:7001`,
 		HTTP: "127.0.0.1:7201",
-		Flags: []settings.Flag{
+		Flags: append([]settings.Flag{
 			{Name: "name", Value: &o.name, Arg: "name", Usage: "name of this proxy, unique in its cluster (default: the host's name)"},
-			{Name: "cluster", Value: &o.cluster, Arg: "name", Usage: "config_name of the configuration that this proxy runs; required"},
+			{Name: "cluster", Value: &o.cluster, Arg: "name", Usage: "config_name of the configuration that this proxy runs; required to serve MySQL clients"},
 			{Name: "data", Value: &o.data, Arg: "dir", Usage: "data directory, used by this proxy only; required"},
 			{Name: "keepers", Value: &o.keepers, Arg: "host:port,…", Usage: "machine ports (--listen) of the keepers; required"},
 			{Name: "mysql", Value: &o.mysql, Arg: "host:port", Usage: "listen address for MySQL clients"},
@@ -52,10 +58,10 @@ func (o *options) app() daemon.App {
 			{Name: "tls-cert", Value: &o.tlsCert, Arg: "file", Usage: "PEM certificate chain for MySQL clients, reloaded when the file changes (default: self-signed, kept in --data)"},
 			{Name: "tls-key", Value: &o.tlsKey, Arg: "file", Usage: "key of --tls-cert, PEM (default: in the same file)"},
 			{Name: "tls-min-version", Value: &o.tlsLeast, Arg: "version", Usage: "minimum TLS version for MySQL clients: 1.0, 1.1, 1.2 or 1.3"},
-			{Name: "drain-timeout", Value: &o.drain, Arg: "duration", Usage: "how long running transactions may continue at shutdown; keep it a few seconds below --shutdown-timeout"},
+			{Name: "drain-timeout", Value: &o.drain, Arg: "duration", Usage: "how long running transactions and relays may continue at shutdown; keep it a few seconds below --shutdown-timeout"},
 			{Name: "lend-token-ref", Value: &o.lendToken, Arg: "reference", Usage: "token with which this proxy borrows leases from agents while no keeper is reachable (failsafe): ${file:/path} or ${env:NAME}"},
 			{Name: "dev", Value: &o.dev, Usage: "accept literal passwords in configurations"},
-		},
+		}, o.frames.flags()...),
 		Validate: o.validate,
 		Run:      o.run,
 	}
@@ -96,7 +102,7 @@ func (o *options) validate() error {
 		return fmt.Errorf("--tls-key has no effect without --tls-cert")
 	case o.tlsCert != "" && !o.tls:
 		return fmt.Errorf("--tls-cert has no effect with --tls=false")
-	case o.cluster == "":
+	case o.cluster == "" && (len(o.frames.listen) == 0 || o.mysql != defaultMySQL || o.socket != ""):
 		return fmt.Errorf("--cluster is needed: the config_name of the configuration to run")
 	case o.data == "":
 		return fmt.Errorf("--data is needed: the proxy stores its state there")
@@ -105,5 +111,5 @@ func (o *options) validate() error {
 	case o.drain <= 0:
 		return fmt.Errorf("--drain-timeout must be above 0")
 	}
-	return nil
+	return o.frames.validate(o.dev)
 }

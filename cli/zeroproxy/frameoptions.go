@@ -1,0 +1,93 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+
+	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/proxy/mysql"
+)
+
+// frameOptions are the flags of services and tunnels.
+type frameOptions struct {
+	listen       []string
+	advertise    string
+	sectionsFrom []string
+	allowTargets []string
+	enrolKeyRef  daemon.Secret
+	registerRate int
+
+	// validate sets these.
+	sectionSources, targets []netip.Prefix
+	enrolKey                string
+}
+
+func (o *frameOptions) flags() []settings.Flag {
+	o.sectionsFrom, o.registerRate = []string{"127.0.0.0/8", "::1"}, 60
+	return []settings.Flag{
+		{Name: "frame-listen", Value: &o.listen, Arg: "host:port,…", Usage: "listen addresses for services and tunnels, usually port 4885 (default: off)"},
+		{Name: "frame-advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which tunnel clients and other nodes reach this node (default: the first of --frame-listen)"},
+		{Name: "frame-sections-from", Value: &o.sectionsFrom, Arg: "network,…", Usage: "sources that may update and query sections (op 0) at --frame-listen, or none"},
+		{Name: "allow-targets", Value: &o.allowTargets, Arg: "network,…", Usage: "networks in which services may reach loopback, link-local and metadata addresses, and the cluster's own ports"},
+		{Name: "enrol-key-ref", Value: &o.enrolKeyRef, Arg: "reference", Usage: "key that a tunnel client needs to register: ${file:/path} or ${env:NAME} (default: anybody may register)"},
+		{Name: "register-rate", Value: &o.registerRate, Arg: "number", Usage: "registrations of tunnel clients per minute from one source"},
+	}
+}
+
+func (o *frameOptions) validate(dev bool) (err error) {
+	if len(o.listen) == 0 {
+		if o.advertise != "" || len(o.allowTargets) > 0 || o.enrolKeyRef.Given() {
+			return errors.New("--frame-advertise, --allow-targets and --enrol-key-ref have no effect without --frame-listen")
+		}
+		return nil
+	}
+	if err := o.validateAddresses(); err != nil {
+		return err
+	}
+	if len(o.sectionsFrom) != 1 || o.sectionsFrom[0] != "none" {
+		if o.sectionSources, err = mysql.ParseNetworks(o.sectionsFrom); err != nil {
+			return fmt.Errorf("--frame-sections-from: %w", err)
+		}
+	}
+	if o.targets, err = mysql.ParseNetworks(o.allowTargets); err != nil {
+		return fmt.Errorf("--allow-targets: %w", err)
+	}
+	if o.registerRate <= 0 {
+		return errors.New("--register-rate must be above 0")
+	}
+	if o.enrolKeyRef.Given() {
+		key, err := o.enrolKeyRef.Resolve(dev)
+		if err != nil {
+			return fmt.Errorf("--enrol-key-ref: %w", err)
+		}
+		if o.enrolKey = key.Reveal(); o.enrolKey == "" {
+			return errors.New("--enrol-key-ref: the key is empty")
+		}
+	}
+	return nil
+}
+
+func (o *frameOptions) validateAddresses() error {
+	wildcard := func(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
+	for i, address := range o.listen {
+		host, port, err := net.SplitHostPort(address)
+		if err != nil || port == "" {
+			return fmt.Errorf("--frame-listen: %q: want host:port", address)
+		}
+		if i == 0 && o.advertise == "" && wildcard(host) {
+			return fmt.Errorf("--frame-advertise is needed: tunnel clients and other nodes cannot connect to %q", address)
+		}
+	}
+	if o.advertise == "" {
+		return nil
+	}
+	host, port, _ := net.SplitHostPort(o.advertise) // both are empty after an error
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || wildcard(host) {
+		return fmt.Errorf("--frame-advertise: %q: want a host:port that others can connect to", o.advertise)
+	}
+	return nil
+}

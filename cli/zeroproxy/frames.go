@@ -1,0 +1,143 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/proxy/directory"
+	"github.com/zerokeeper/zero/proxy/ingress"
+	"github.com/zerokeeper/zero/proxy/node"
+	"github.com/zerokeeper/zero/proxy/traffic"
+	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/newcomers"
+	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/stream"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// frames is everything behind the frame ports: the traffic proxy and the tunnel node.
+type frames struct {
+	log       hclog.Logger
+	listeners []net.Listener
+	keepers   *transport.Client // not the MySQL side's, whose heartbeats must never wait behind logins
+	directory *directory.Directory
+	targets   *traffic.Targets
+	traffic   *traffic.Proxy
+	node      *node.Node
+	ingress   *ingress.Server
+}
+
+// relayFiles leaves a tenth of the descriptors, and at least 48, for pipes, keepers, name lookups and metrics.
+func relayFiles(files int) int { return max(files-max(files/10, 48), 2) }
+
+// openFrames opens the frame ports. The caller must then call serve.
+func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int) (_ *frames, err error) {
+	f := &frames{log: env.Log}
+	defer func() {
+		if err != nil {
+			f.closeListeners()
+		}
+	}()
+	var bound []string
+	for _, address := range o.frames.listen {
+		ln, err := ingress.Listen(ctx, address)
+		if err != nil {
+			return nil, fmt.Errorf("--frame-listen: %w", err)
+		}
+		f.listeners, bound = append(f.listeners, ln), append(bound, ln.Addr().String())
+	}
+	advertised, files := cmp.Or(o.frames.advertise, bound[0]), relay.NewFiles(relayFiles(maxFiles))
+	if f.keepers, err = transport.NewClient(transport.ClientConfig{
+		Endpoints: o.keepers, Hello: api.HelloRequest{Role: api.RoleNode, ID: o.name}, Logger: env.Log.Named("directory"), BackoffMax: redialMost,
+		Invoker: wire.Config{PingInterval: pingInterval, PingTimeout: pingTimeout},
+	}); err != nil {
+		return nil, err
+	}
+	f.directory = directory.New(f.keepers, env.Log.Named("directory"))
+	if f.node, err = node.New(node.Config{
+		ID: o.name, Address: advertised, Dir: o.data, EnrolKey: o.frames.enrolKey, RegisterRate: o.frames.registerRate,
+		Directory: f.directory, Files: files, Logger: env.Log.Named("node"),
+	}); err != nil {
+		return nil, err
+	}
+	log := env.Log.Named("traffic")
+	f.targets = &traffic.Targets{Allow: o.frames.targets, Own: append(bound, advertised), Internal: o.internalPorts(env), Logger: log}
+	f.traffic = traffic.New(traffic.Config{Directory: f.directory, Check: f.targets.Check, Files: files, Logger: log})
+	sections := &traffic.Sections{From: o.frames.sectionSources, Files: files, Logger: env.Log.Named("sections"), Keepers: func() []string {
+		if leader := f.keepers.Leader().Address; leader != "" {
+			return append([]string{leader}, o.keepers...)
+		}
+		return o.keepers
+	}}
+	f.ingress = ingress.New(ingress.Config{
+		Traffic: f.traffic.Serve, Sections: sections.Serve, Files: files, Logger: env.Log.Named("ingress"),
+		Tunnel: f.node.ServeTunnel, Plain: f.node.ServePlain, PlainMagic: stream.Magic, TLS: f.node.ServeTLS, HTTP: f.node.ServeHTTP,
+	})
+	env.Registry.MustRegister(f.ingress, f.traffic, f.node.Metrics())
+	env.Log.Info("serving services and tunnels", "name", o.name, "listen", bound, "advertise", advertised, "http", env.HTTPAddr, "descriptors", files.Left())
+	return f, nil
+}
+
+// internalPorts lists the addresses that a service may reach only with --allow-targets.
+func (o *options) internalPorts(env *daemon.Env) []string {
+	list := slices.Clone(o.keepers)
+	if env.HTTPAddr != "" {
+		list = append(list, env.HTTPAddr)
+	}
+	if o.cluster != "" {
+		list = append(list, o.mysql)
+	}
+	return list
+}
+
+func (f *frames) closeListeners() {
+	for _, ln := range f.listeners {
+		_ = ln.Close() // a listener has nothing to flush
+	}
+}
+
+// serve serves until ctx ends, drains, and stops every part.
+func (f *frames) serve(ctx context.Context, drainTimeout time.Duration) {
+	live, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	f.targets.Refresh(ctx)
+	running.Go(func() { f.targets.Run(live) })
+	running.Go(func() { f.directory.Run(live) })
+	running.Go(func() { f.node.Run(live) })
+	for _, ln := range f.listeners {
+		running.Go(func() { f.ingress.Serve(ln) })
+	}
+	<-ctx.Done()
+	f.drain(drainTimeout)
+	stop()
+	running.Wait()
+	f.ingress.Close()
+	f.traffic.Close()
+	f.keepers.Close()
+}
+
+// drain moves the tunnel clients, closes the ports, and waits for the relays.
+func (f *frames) drain(timeout time.Duration) {
+	f.log.Info("stopping: running relays may end", "at-most", timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	f.node.Drain(ctx) // needs the ports until the clients have moved
+	f.closeListeners()
+	for closed := time.Now(); f.ingress.Handshakes() > 0 && time.Since(closed) < newcomers.Patience || f.traffic.Open() > 0; {
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+			f.log.Warn("resetting the connections of services after --drain-timeout", "connections", f.traffic.Open())
+			return
+		}
+	}
+}

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/proxy"
+	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+const (
+	// leaveTimeout bounds unregistering from the keepers.
+	leaveTimeout = 2 * time.Second
+	// The proxy pings a keeper after pingInterval of silence, and drops it after a further pingTimeout. Another keeper
+	// may lead by then.
+	pingInterval = 250 * time.Millisecond
+	pingTimeout  = 500 * time.Millisecond
+	// redialMost is the longest pause between two tries to reach the leader.
+	redialMost = 250 * time.Millisecond
+)
+
+// serveMySQL serves MySQL clients until ctx ends, and then drains running transactions. It may use that many files.
+func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Proxy, files int) error {
+	client, err := transport.NewClient(transport.ClientConfig{
+		Endpoints: o.keepers, Hello: p.Hello(), Handler: p.Handler(), Logger: env.Log.Named("link"), BackoffMax: redialMost,
+		Invoker: wire.Config{PingInterval: pingInterval, PingTimeout: pingTimeout},
+	})
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	if o.lendToken.Given() {
+		lenders, err := o.lenders(env, p)
+		if err != nil {
+			return err
+		}
+		defer lenders.Close()
+		p.Reach(lenders)
+	}
+	encryption, err := o.clientTLS(env)
+	if err != nil {
+		return err
+	}
+	clients := maxClients(files)
+	balancers, err := mysql.ParseNetworks(o.balancers)
+	if err != nil {
+		return err
+	}
+	server, err := mysql.New(mysql.Config{Directory: p, TLS: encryption, Balancers: balancers, Greeting: p.Greeting, KillElsewhere: p.KillElsewhere,
+		Logger: env.Log.Named("mysql"), MaxConnections: clients})
+	if err != nil {
+		return err
+	}
+	p.Serves(server)
+	listeners, err := o.listen(ctx)
+	if err != nil {
+		return err
+	}
+	registerMetrics(env.Registry, p, server)
+	env.AddCheck(daemon.Check{Name: "proxy", Run: func(context.Context) error { return p.Ready() }})
+
+	// The link outlives ctx: a draining proxy stays registered, so a switch still waits for it.
+	linked, unlink := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer unlink()
+	running.Go(func() {
+		if err := client.Run(linked); err != nil && linked.Err() == nil {
+			env.Log.Error("the link to the keepers ended", "error", err)
+		}
+	})
+	running.Go(func() { p.Run(linked, client) })
+	failed := make(chan error, len(listeners))
+	for _, ln := range listeners {
+		running.Go(func() {
+			if err := server.Serve(linked, ln); err != nil {
+				failed <- fmt.Errorf("serve MySQL clients: %w", err)
+			}
+		})
+	}
+	env.Ready(true)
+	env.Log.Info("serving", "name", o.name, "cluster", o.cluster, "mysql", listeners[0].Addr(), "http", env.HTTPAddr, "max-clients", clients)
+
+	select {
+	case <-ctx.Done():
+		env.Log.Info("stopping: running transactions may end", "at-most", o.drain)
+	case err = <-failed:
+	}
+	draining, cancel := context.WithTimeout(linked, o.drain)
+	defer cancel()
+	err = errors.Join(err, server.Shutdown(draining))
+	leave(linked, env, p, client)
+	return err
+}
+
+// maxClients derives the client limit from the open-file limit. A client needs three files: its connection, a
+// server connection and, during a switch, a second server connection. One eighth is reserved for other uses.
+func maxClients(files int) int {
+	return min(max((files-files/8)/3, 1), mysql.DefaultMaxConnections)
+}
+
+// leave unregisters the drained proxy. The keepers keep the last proxy that is up, and later mark it lost.
+func leave(ctx context.Context, env *daemon.Env, p *proxy.Proxy, client *transport.Client) {
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	if err := p.Leave(ctx, client, "stopped"); err != nil {
+		env.Log.Info("the keepers keep this proxy on their list", "reason", err)
+	}
+}
+
+// lenders returns the client that borrows failsafe leases from agents. The keepers supply the agents' addresses,
+// so Endpoints is unused.
+func (o *options) lenders(env *daemon.Env, p *proxy.Proxy) (*transport.Client, error) {
+	return transport.NewClient(transport.ClientConfig{
+		Endpoints: o.keepers, Hello: p.Hello(), Logger: env.Log.Named("lenders"), MaxConns: maxLenders,
+		Token: func() (string, error) {
+			s, err := o.lendToken.Resolve(o.dev)
+			return s.Reveal(), err
+		},
+	})
+}
+
+// maxLenders bounds the connections to agents. A proxy usually asks only each primary's agent.
+const maxLenders = 256
