@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/proxy/node"
 )
 
 // frameOptions are the flags of services and tunnels.
@@ -27,7 +28,7 @@ type frameOptions struct {
 }
 
 func (o *frameOptions) flags() []settings.Flag {
-	o.sectionsFrom, o.registerRate = []string{"127.0.0.0/8", "::1"}, 60
+	o.sectionsFrom, o.registerRate = []string{"127.0.0.0/8", "::1"}, node.DefaultRegisterRate
 	return []settings.Flag{
 		{Name: "frame-listen", Value: &o.listen, Arg: "host:port,…", Usage: "listen addresses for services and tunnels, usually port 4885 (default: off)"},
 		{Name: "frame-advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which tunnel clients and other nodes reach this node (default: the first of --frame-listen)"},
