@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 const (
@@ -29,7 +30,7 @@ const (
 type Directory struct {
 	replica
 	keepers *transport.Client
-	session *transport.Session
+	session atomic.Pointer[transport.Session]
 	log     hclog.Logger
 	writes  chan struct{} // one token for each write in flight
 	fetched atomic.Pointer[time.Time]
@@ -50,7 +51,8 @@ func New(keepers *transport.Client, log hclog.Logger) *Directory {
 	if log == nil {
 		log = hclog.NewNullLogger()
 	}
-	d := &Directory{replica: newReplica(), keepers: keepers, session: keepers.NewSession(), log: log, writes: make(chan struct{}, maxWrites), interrupt: func() {}}
+	d := &Directory{replica: newReplica(), keepers: keepers, log: log, writes: make(chan struct{}, maxWrites), interrupt: func() {}}
+	d.session.Store(keepers.NewSession())
 	d.fetched.Store(new(time.Now()))
 	return d
 }
@@ -160,7 +162,23 @@ func (d *Directory) Write(ctx context.Context, name string, body, answer any) er
 	case <-ctx.Done():
 		return fmt.Errorf("%s was not sent: %w", name, ctx.Err())
 	}
-	return rpc.Call(ctx, d.session.Do, name, nil, body, answer)
+	return rpc.Call(ctx, d.send, name, nil, body, answer)
+}
+
+// send writes in the current session. One slow write fills a session's window during a storm of logins,
+// so later writes then take a new session.
+func (d *Directory) send(ctx context.Context, name string, meta wire.Meta, body []byte) (*wire.Response, error) {
+	session := d.session.Load()
+	w, err := session.Write(name, meta, body)
+	if errors.Is(err, api.ErrBusy) {
+		d.session.CompareAndSwap(session, d.keepers.NewSession())
+		w, err = d.session.Load().Write(name, meta, body)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer w.End()
+	return w.Do(ctx)
 }
 
 // Heartbeat renews a node's registration. It does not queue behind writes.
