@@ -24,6 +24,7 @@ var (
 	operator = []string{api.RoleOperator}
 	keepers  = []string{api.RoleKeeper}
 	proxies  = []string{api.RoleProxy}
+	nodes    = []string{api.RoleNode}
 	storers  = []string{api.RoleOperator, api.RoleKeeper, api.RoleAgent, api.RoleClient}
 )
 
@@ -75,13 +76,42 @@ var doors = map[string]door{
 	api.KeeperDiscover:  {roles: keepers, body: `{"memberId":"m","name":"n","expect":3}`, optional: []string{"name", "expect"}},
 	api.KeeperStamps:    {roles: keepers, body: `{}`},
 	api.KeeperJoin:      {roles: keepers, body: `{"memberId":"m","address":"a","name":"n"}`, optional: []string{"name"}},
+
+	api.DirectoryFetch:      {roles: nodes, body: `{"wait":false}`, optional: []string{"wait"}},
+	api.TunnelNodeOnline:    {roles: nodes, body: `{"nodeId":"x","connectionId":"x","serviceAddr":"a:1","fingerprint":"x"}`},
+	api.TunnelNodeHeartbeat: {roles: nodes, body: `{"nodeId":"x","connectionId":"x"}`},
+	api.TunnelNodeOffline:   {roles: nodes, body: `{"nodeId":"x","connectionId":"x"}`},
+	api.TunnelRegister:      {roles: nodes, body: `{"clientId":"x","tunnelId":"x","tokenDigest":` + digest + `,"authCodeDigest":` + digest + `}`},
+	api.TunnelLogin:         {roles: nodes, body: `{"clientId":"x","connectionId":"x","node":{},"tokenDigest":` + digest + `}`},
+	api.TunnelLogout:        {roles: nodes, body: `{"clientId":"x","connectionId":"x"}`},
+	api.TunnelTokenSet:      {roles: nodes, body: `{"clientId":"x","connectionId":"x","tokenDigest":` + digest + `}`},
+	api.ServiceList:         {roles: operator, body: `{"limit":1}`, optional: []string{"limit"}},
+	api.ServicePut:          {roles: operator, body: `{"name":"x","hosts":[{"field":"f","host":"h","service":"1"}]}`},
+	api.ServiceDelete:       {roles: operator, body: `{"name":"x"}`},
+	api.ServiceTokenAdd:     {roles: operator, body: `{"name":"x","digest":` + digest + `}`},
+	api.ServiceTokenRevoke:  {roles: operator, body: `{"name":"x","id":"x"}`},
+	api.TunnelNodeList:      {roles: operator, body: `{}`},
+	api.TunnelNodeDrain:     {roles: operator, body: `{"nodeId":"x","on":true}`},
+	api.TunnelNodeRemove:    {roles: operator, body: `{"nodeId":"x"}`},
+	api.TunnelClientList:    {roles: operator, body: `{"limit":1}`, optional: []string{"limit"}},
+	api.TunnelClientShow:    {roles: operator, body: `{"client":"x"}`},
+	api.TunnelClientKick:    {roles: operator, body: `{"client":"x"}`},
+	api.TunnelClientDelete:  {roles: operator, body: `{"client":"x"}`},
+	api.TunnelClientRotate:  {roles: operator, body: `{"client":"x"}`},
+	api.TunnelClientPrune:   {roles: operator, body: `{"offlineMs":1}`},
+	api.TransferList:        {roles: operator, body: `{"limit":1}`, optional: []string{"limit"}},
+	api.TransferAdd:         {roles: operator, body: `{"kind":"http","listenAddr":"a.test","targetTunnelId":"x","targetAddr":"a:1","authCodeDigest":` + digest + `}`},
+	api.TransferDelete:      {roles: operator, body: `{"id":"x"}`},
 }
+
+// digest is 32 bytes in JSON.
+const digest = `"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="`
 
 // callers are a client of each role.
 func callers(f *fleet) map[string]*transport.Client {
 	clients := map[string]*transport.Client{}
 	for role, hello := range map[string]api.HelloRequest{
-		api.RoleKeeper: {}, api.RoleOperator: {}, api.RoleClient: {},
+		api.RoleKeeper: {}, api.RoleOperator: {}, api.RoleClient: {}, api.RoleNode: {},
 		api.RoleProxy: {Cluster: "shop", Address: "x:1", Incarnation: "i"}, api.RoleAgent: {Address: "x:1", Incarnation: "i"},
 	} {
 		hello.Role, hello.ID = role, "some "+role

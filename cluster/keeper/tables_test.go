@@ -78,6 +78,8 @@ func TestWordsOfTheStateMachine(t *testing.T) {
 		{fsm.StatusReady, api.StatusReady}, {fsm.StatusUp, api.StatusUp}, {fsm.StatusLost, api.StatusLost}, {fsm.StatusUnreg, api.StatusUnreg},
 		{fsm.StepRequested, api.StepRequested}, {fsm.StepStopping, api.StepStopping}, {fsm.StepFencing, api.StepFencing}, {fsm.StepCatchingUp, api.StepCatchingUp},
 		{fsm.StepPromoting, api.StepPromoting}, {fsm.StepRollingBack, api.StepRollingBack}, {fsm.StepIdle, api.StepIdle},
+		{fsm.NodeOnline, api.NodeOnline}, {fsm.NodeStopped, api.NodeStopped}, {fsm.NodeLost, api.NodeLost},
+		{fsm.EndedClosed, api.EndedClosed}, {fsm.EndedKicked, api.EndedKicked}, {fsm.EndedNodeGone, api.EndedNodeGone},
 	} {
 		if pair[0] != pair[1] {
 			t.Errorf("fsm says %v, api says %v", pair[0], pair[1])
