@@ -12,7 +12,6 @@ import (
 
 	"github.com/zerokeeper/zero/agent/tunnel"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/conf"
 )
 
 // tunnelCommand is "zeroctl tunnel".
@@ -43,11 +42,11 @@ their own: 0.0.0.0/0:* does not include them.`,
 			}
 			opts.Logger = hclog.New(&hclog.LoggerOptions{Name: "tunnel", Level: level, Output: a.streams.Err})
 			if cmd.Flags().Changed("enrol-key-ref") {
-				key, err := conf.ResolveSecret(enrolKeyRef, os.ReadFile, a.streams.LookupEnv, false)
+				key, err := a.secret("enrol-key-ref", enrolKeyRef)
 				if err != nil {
-					return usage("--enrol-key-ref: %w", err)
+					return err
 				}
-				opts.EnrolKey = key.Reveal()
+				opts.EnrolKey = key
 			}
 			if opts.Name == "" {
 				opts.Name, _ = os.Hostname() // the label is optional
