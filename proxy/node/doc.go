@@ -19,5 +19,5 @@
 // A node that was paused for longer than its TTL fences itself: it opens no stream until the leader has answered.
 // The fence also ends after a further TTL without an answer. A target refuses a stream for any login but its own.
 //
-// A running stream outlives its login. Deleting the transfer or kicking one of its clients cuts the stream.
+// A running TCP stream outlives its login. Deleting the transfer or kicking one of its clients cuts the stream.
 package node

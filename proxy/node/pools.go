@@ -21,8 +21,14 @@ func newPools(options func(plain bool) stream.PoolOptions) *pools {
 	return p
 }
 
+// leg is a stream to the next hop.
+type leg struct {
+	*stream.Stream
+	route context.Context // ends with the next hop's login or registration
+}
+
 // open gives up when the pools close, because a frozen peer would hold the open until its timeout.
-func (p *pools) open(ctx context.Context, plain bool, header, first []byte) (*stream.Stream, error) {
+func (p *pools) open(ctx context.Context, plain bool, header, first []byte) (*leg, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(p.alive, cancel)()
@@ -30,7 +36,10 @@ func (p *pools) open(ctx context.Context, plain bool, header, first []byte) (*st
 	if errors.Is(err, context.Canceled) && p.alive.Err() != nil {
 		return nil, fmt.Errorf("the next hop went offline: %w", err)
 	}
-	return s, err
+	if err != nil {
+		return nil, err
+	}
+	return &leg{s, p.alive}, nil
 }
 
 // close leaves running streams alone.

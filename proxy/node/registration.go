@@ -95,8 +95,8 @@ func (r *registration) renew(ctx context.Context) error {
 			return err
 		}
 		r.log.Warn("the keepers have ended the node's registration, so its clients must log in again")
-		r.expiries.Add(1)
 		r.ref.Store(nil)
+		r.expiries.Add(1)
 		r.changed()
 	}
 	return r.register(ctx)

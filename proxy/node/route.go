@@ -40,7 +40,18 @@ func (n *Node) forward(from *caller, in *stream.Stream, header, first []byte) {
 		in.Fail(err)
 		return
 	}
-	if err := stream.Bridge(f.ctx, in, out, stream.Meter{In: n.metrics.toTarget, Out: n.metrics.fromTarget}); err != nil {
+	ctx := f.ctx
+	if f.Kind == api.TransferUDP {
+		// A UDP stream ends with its route, so that the next datagram finds the new route.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(out.route, cancel)()
+		if from.login != nil {
+			defer context.AfterFunc(from.login.ctx, cancel)()
+		}
+	}
+	if err := stream.Bridge(ctx, in, out.Stream, stream.Meter{In: n.metrics.toTarget, Out: n.metrics.fromTarget}); err != nil {
 		n.log.Debug("a stream was reset", "transfer", f.ID, "error", err)
 	}
 }
@@ -75,7 +86,7 @@ func (c *caller) mayOpen(t *api.Transfer, open tunnel.Open) bool {
 }
 
 // open opens a stream to the transfer's target. Only socks5 lets the listener choose the address.
-func (n *Node) open(ctx context.Context, f *flow, open tunnel.Open, first []byte) (*stream.Stream, error) {
+func (n *Node) open(ctx context.Context, f *flow, open tunnel.Open, first []byte) (*leg, error) {
 	open.Transfer, open.Created, open.Network = f.ID, f.Index, "tcp"
 	if f.Kind == api.TransferUDP {
 		open.Network = "udp"
@@ -97,7 +108,7 @@ func (n *Node) open(ctx context.Context, f *flow, open tunnel.Open, first []byte
 }
 
 // retry repeats an open with the leader's rows. Only the stream's first node keeps trying.
-func (n *Node) retry(ctx context.Context, f *flow, open tunnel.Open, first []byte) (*stream.Stream, error) {
+func (n *Node) retry(ctx context.Context, f *flow, open tunnel.Open, first []byte) (*leg, error) {
 	start := time.Now()
 	n.catchUp(ctx)
 	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
@@ -124,7 +135,7 @@ func codeOf(err error) stream.Code {
 }
 
 // attempt opens the stream once, at the target or at the next node.
-func (n *Node) attempt(ctx context.Context, f *flow, open tunnel.Open, first []byte, again bool) (*stream.Stream, error) {
+func (n *Node) attempt(ctx context.Context, f *flow, open tunnel.Open, first []byte, again bool) (*leg, error) {
 	if n.registration.fenced(lease.Now()) {
 		return nil, refusal(stream.Moved, "node %s was paused and waits for the keepers", n.cfg.ID)
 	}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
-	"strings"
 	"sync"
 	"time"
 
@@ -53,7 +52,7 @@ func (n *Node) ServeTLS(_ context.Context, socket *ingress.Conn) {
 		relay.Reset(socket)
 		return
 	}
-	if err := stream.Join(f.ctx, s, socket.TCPConn, stream.Meter{In: n.metrics.fromTarget, Out: n.metrics.toTarget}); err != nil {
+	if err := stream.Join(f.ctx, s.Stream, socket.TCPConn, stream.Meter{In: n.metrics.fromTarget, Out: n.metrics.toTarget}); err != nil {
 		n.log.Debug("a stream was reset", "transfer", f.ID, "error", err)
 	}
 }
@@ -115,7 +114,7 @@ func (w *web) run() {
 
 func (w *web) serve(answer http.ResponseWriter, req *http.Request) {
 	n, socket := w.node, req.Context().Value(visitorKey{}).(*ingress.Conn)
-	f := n.byHost(api.TransferHTTP, strings.TrimSuffix((&url.URL{Host: req.Host}).Hostname(), "."))
+	f := n.byHost(api.TransferHTTP, (&url.URL{Host: req.Host}).Hostname())
 	if f == nil {
 		fail(answer, http.StatusNotFound, "No tunnel serves this host name.")
 		return
@@ -146,8 +145,21 @@ func (w *web) serve(answer http.ResponseWriter, req *http.Request) {
 			fail(answer, http.StatusBadGateway, "The tunnel's target is not reachable.")
 		},
 	}
-	proxy.ServeHTTP(answer, req)
+	ctx, cancel := outlast(req.Context(), halfCloseGrace)
+	defer cancel()
+	proxy.ServeHTTP(answer, req.WithContext(ctx))
 	complete = true
+}
+
+// halfCloseGrace is how long a request continues after the visitor's FIN.
+// The server cannot tell a visitor that has left from `nc -N`, which still reads.
+const halfCloseGrace = 2 * time.Second
+
+// outlast returns a context that ends some time after its parent.
+func outlast(parent context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	stop := context.AfterFunc(parent, func() { time.AfterFunc(grace, cancel) })
+	return ctx, func() { stop(); cancel() }
 }
 
 func fail(answer http.ResponseWriter, status int, text string) {
@@ -179,7 +191,7 @@ func (w *web) transport(f *flow) *http.Transport {
 			if err != nil {
 				return nil, err
 			}
-			return newHTTPStream(f.ctx, s, w.node.metrics), nil
+			return newHTTPStream(f.ctx, s.Stream, w.node.metrics), nil
 		},
 	}
 	f.http.CompareAndSwap(nil, t)
