@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"net/netip"
-	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +35,6 @@ func TestRefusalsCloseTheTunnel(t *testing.T) {
 		{tunnel.Standby, own, bad, api.ErrUnauthenticated},
 		{tunnel.TransferList, own, good, api.ErrUnauthenticated},
 		{tunnel.NodeKey, nil, good, api.ErrUnauthenticated},
-		{tunnel.Login, own, strings.Repeat("x", 2*strangerBytes), &api.Error{Code: api.NetConnect}},
 	} {
 		c := r.dial(n)
 		if err := c.call(test.name, test.meta, test.body, nil); !errors.Is(err, test.want) {
@@ -46,6 +44,9 @@ func TestRefusalsCloseTheTunnel(t *testing.T) {
 			t.Errorf("%d %s: the tunnel still works", i, test.name)
 		}
 		next(r, c.inv.Done())
+	}
+	if resp, err := r.dial(n).inv.Call(t.Context(), wire.Ping, nil, make([]byte, 2*strangerBytes)); resp != nil {
+		t.Errorf("a stranger's large request was answered: %v", err)
 	}
 	r.metric(n, "registrations_total", resultRefused, 3)
 	r.metric(n, "logins_total", resultRefused, 4)

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"flag"
 	"io"
 	"net"
 	"sync"
@@ -26,7 +27,10 @@ import (
 
 const patience = 20 * time.Second
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	flag.Set("test.parallel", "8") // the slow tests only wait for timers
+	goleak.VerifyTestMain(m)
+}
 
 type rig struct {
 	*testing.T
@@ -240,10 +244,10 @@ func (c *terminal) supply(d tunnel.Demand) error {
 
 func (c *terminal) deliver(s *stream.Stream, header, first []byte) {
 	open, err := tunnel.DecodeOpen(header)
-	if err != nil || open.Epoch != c.Epoch {
+	if err != nil || open.Epoch != c.Epoch || open.Network == "none" {
 		c.Errorf("the login with epoch %d got %+v, %v", c.Epoch, open, err)
 	}
-	conn, err := net.Dial(open.Network, open.Address)
+	conn, err := net.Dial("tcp", open.Address)
 	if err != nil {
 		s.Fail(refusal(stream.Unreachable, "%v", err))
 		return

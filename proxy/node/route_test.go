@@ -33,7 +33,7 @@ func TestStreamsReachTheirTarget(t *testing.T) {
 			r.transfer(api.TransferSpec{ID: "socks", Kind: api.TransferSOCKS5, ListenClientID: listener.id.ClientID}, target)
 			r.finish(listener.open("socks", r.echo(), false))
 			target.inv.Close()
-			r.metric(to, "clients", "", 0)
+			r.metric(to, "logouts_total", closed, 1)
 			if _, err := listener.open("echo", "", test.plain); codeOf(err) != stream.Offline {
 				t.Errorf("an offline target: %v", err)
 			}
@@ -91,6 +91,19 @@ func TestOperatorsCutRunningStreams(t *testing.T) {
 		if _, err := io.ReadAll(s); err == nil {
 			t.Error("the cut looks like a clean end")
 		}
+	}
+}
+
+func TestAUDPStreamEndsWithEitherLogin(t *testing.T) {
+	r := newRig(t)
+	a, b := r.node("a"), r.node("b")
+	for side := range 2 {
+		ends := []*terminal{r.join(a), r.join(b)}
+		r.transfer(api.TransferSpec{ID: "udp", Kind: api.TransferUDP, ListenClientID: ends[0].id.ClientID, TargetAddr: r.echo()}, ends[1])
+		_, err := ends[0].open("udp", "", false)
+		r.must(err)
+		ends[side].inv.Close()
+		r.metric(a, "running_streams", "", 0)
 	}
 }
 

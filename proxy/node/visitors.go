@@ -106,9 +106,14 @@ func (w *web) Close() error { return nil }
 func (w *web) Addr() net.Addr { return &net.TCPAddr{} }
 
 func (w *web) run() {
-	defer w.server.Close()
 	if err := w.server.Serve(w); !errors.Is(err, net.ErrClosed) {
 		w.node.log.Error("the node stops serving HTTP", "error", err)
+	}
+	// The server writes the end of an answer after the request has stopped counting for the drain.
+	ctx, cancel := context.WithTimeout(context.Background(), goodbyeTimeout)
+	defer cancel()
+	if w.server.Shutdown(ctx) != nil {
+		w.server.Close()
 	}
 }
 
