@@ -109,6 +109,11 @@ func TestGolden(t *testing.T) {
 				Problems: []string{"THE BRAKE IS ON, by ada@bastion since 2026-03-01 02:03:04 UTC, until it is taken off: storm: nothing is switched automatically in the whole cluster"},
 			})
 		}, 5},
+		{"status-nodes", "status", func(f *fake) {
+			f.handlers[api.ClusterView] = say(api.ClusterViewAnswer{
+				ClusterID: "5f3c", Epoch: 1, Leader: members[0], Members: members, Nodes: []*api.Node{&nodeOne}, Problems: []string{"node p1 is draining"},
+			})
+		}, 5},
 		{"status-upgrading", "status", func(f *fake) { f.handlers[api.ClusterView] = say(upgrade(3, 2, 3)) }, 0},
 		{"switch-abort", "switch abort sw-7 --reason wrong", nil, 0},
 		{"refused", "switch start --group orders --to 1 --reason drill", func(f *fake) {

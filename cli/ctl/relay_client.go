@@ -14,7 +14,8 @@ import (
 func (a *app) clientCommand() *cobra.Command {
 	body := func(id string) any { return api.TunnelClientRequest{Client: id} }
 	kick := a.nameCommand("kick ID", "End a client's login", a.clientIDs, "client", "kicked", api.TunnelClientKick, body)
-	kick.Long = `Ends a client's login. The client may log in again. "zeroctl client delete" locks it out.`
+	kick.Long = `Ends a client's login and cuts its connections. The client may log in again.
+"zeroctl client delete" locks it out.`
 	return group("client", "The tunnel clients; ID is a client id or a tunnel id",
 		a.clientListCommand(), a.clientShowCommand(), kick, a.clientRotateCommand(), a.clientPruneCommand(),
 		a.nameCommand("delete ID", "Permanently delete a client and its transfers", a.clientIDs, "client", "deleted", api.TunnelClientDelete, body))

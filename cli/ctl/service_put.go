@@ -41,7 +41,7 @@ its own connections.`,
 	flags.IntVar(&f.proxyProtocol, "proxy-protocol", 0, "send the target a PROXY header of `version` 1 or 2; 0: no header")
 	flags.IntVar(&f.maxConnections, "max-connections", 0, "most connections at once; 0: only the proxy's own limit")
 	flags.StringVar(&f.bandwidth, "bandwidth", "", "`rate` a second in each direction, such as 10MB or 80Mbit; 0: not throttled")
-	flags.DurationVar(&f.idle, "idle-timeout", 0, "cut a connection that is silent this long; 0: the proxy's default")
+	flags.DurationVar(&f.idle, "idle-timeout", 0, "cut a connection that is silent this long; 0: never")
 	flags.DurationVar(&f.halfClose, "half-close-timeout", 0, "cut a half-closed connection that is silent this long; 0: the proxy's default")
 	flags.BoolVar(&f.drain, "drain", false, "refuse new connections and keep running ones; =false serves again")
 	a.completeArg(cmd, a.serviceNames)

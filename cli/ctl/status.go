@@ -24,7 +24,7 @@ type statusAnswer struct {
 func (a *app) statusCommand() *cobra.Command {
 	return a.consistencyFlag(&cobra.Command{
 		Use: "status", Short: "Show the whole cluster and its problems", Args: cobra.NoArgs,
-		Long: `Shows problems first, then keepers, host groups, proxies and agents. The exit code is 5
+		Long: `Shows problems first, then keepers, host groups, proxies, nodes and agents. The exit code is 5
 if there is a problem, or if keepers answer but have no leader. The exit code is 2 if no
 keeper answers.`,
 		Example: "  zeroctl status\n  zeroctl status --consistency stale    # also without a leader\n  zeroctl status >/dev/null || page-somebody",
@@ -115,6 +115,10 @@ func statusText(t *text, s *statusAnswer) {
 	if len(s.Proxies) > 0 {
 		t.Title("PROXIES")
 		proxyTable(t, s.Proxies)
+	}
+	if len(s.Nodes) > 0 {
+		t.Title("NODES")
+		nodeTable(t, s.Nodes, false)
 	}
 	if len(s.Agents) > 0 {
 		t.Title("AGENTS")

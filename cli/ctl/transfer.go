@@ -23,7 +23,7 @@ var transferFlags = map[string][]string{
 // transferCommand is "zeroctl transfer".
 func (a *app) transferCommand() *cobra.Command {
 	return group("transfer", "The listeners and targets of tunnels", a.transferListCommand(), a.transferAddCommand(),
-		a.nameCommand("delete NAME", "Delete a transfer and close its listener", a.transferIDs, "transfer", "deleted",
+		a.nameCommand("delete NAME", "Delete a transfer and cut its connections", a.transferIDs, "transfer", "deleted",
 			api.TransferDelete, func(id string) any { return api.TransferRequest{ID: id} }))
 }
 
