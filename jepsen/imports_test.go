@@ -8,7 +8,7 @@ import (
 )
 
 // layer says what the packages of a directory and below may import. The longest matching directory counts.
-// A row for DIR/* stands for each folder in DIR, and lets that folder import itself.
+// A row for DIR/* stands for each folder in DIR, and lets that folder import itself. A later row for that folder wins.
 type layer struct {
 	dir   string
 	own   []string // directories of this module, each with all below it
@@ -87,7 +87,7 @@ func (l layer) at(dir string) layer {
 func layerOf(dir string) (layer, bool) {
 	var best layer
 	for _, l := range layers {
-		if l = l.at(dir); within(dir, l.dir) && len(l.dir) > len(best.dir) {
+		if l = l.at(dir); within(dir, l.dir) && len(l.dir) >= len(best.dir) {
 			best = l
 		}
 	}
