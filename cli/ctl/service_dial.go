@@ -139,7 +139,7 @@ func (d *serviceDialer) pipe(ctx context.Context, in io.Reader, out io.Writer) e
 		}
 		_ = c.CloseWrite() // a broken connection also fails the read below
 	}()
-	n, err := io.Copy(out, c)
+	n, err := io.Copy(out, struct{ io.Reader }{c}) // without splice, whose errors blame the output for a reset
 	select {
 	case err = <-unsent:
 	default:

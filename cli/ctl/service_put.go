@@ -76,7 +76,7 @@ func (a *app) servicePut(cmd *cobra.Command, name string, f *serviceFlags) error
 		}
 	}
 	if request.Open {
-		result.Warning = "the service checks no token: everybody who reaches a proxy can use it"
+		result.Warning = "the service checks no token: every allowed source can use it"
 	}
 	return a.writeToken(cmd.Context(), api.ServicePut, request, result)
 }
