@@ -24,7 +24,7 @@ var foreignNames = []string{
 	// Keys that the manual lists as unsupported.
 	"host_group_clusters", "schema_configs",
 	// Values of metric labels.
-	"no_ack", "not_done",
+	"no_ack", "not_done", "unknown_host",
 	// Directories.
 	"/proc", "/tmp", "/usr",
 }

@@ -21,10 +21,11 @@ const hooks = `hooks:
   - {name: bad, on: [switch/after], program: [/bin/false]}
 `
 
-// rare maps the metrics that need a longer run than this test to the directories that declare them.
+// rare maps the metrics that need a longer run or other flags than this test to the files that declare them.
 var rare = map[string]string{
-	"zero_agent_failsafe_ended_seconds":    "../../cli/zeroagent",
-	"zero_cluster_state_comparisons_total": "../../cluster",
+	"zero_agent_failsafe_ended_seconds":    "../../cli/zeroagent/metrics.go",
+	"zero_agent_tunnel_online":             "../../cli/zeroagent/tunnel.go",
+	"zero_cluster_state_comparisons_total": "../../cluster/metrics.go",
 }
 
 // TestFleet uses the rules unchanged. An alert with a wait therefore only becomes pending; TestAlertCases covers the waits.
@@ -35,11 +36,15 @@ func TestFleet(t *testing.T) {
 	ctx, f := t.Context(), fleet.ForTest(t, fleet.Options{})
 	hooksFile := filepath.Join(f.Dir(), "hooks.yaml")
 	must(t, os.WriteFile(hooksFile, []byte(hooks), 0o600))
+	ports, err := f.FreePorts(1)
+	must(t, err)
 	s, err := stage.Set(ctx, f, stage.Config{
 		Proxies: 1, Servers: 2, Lease: 10 * time.Second, Switch: []string{"  auto_failover: true"},
+		ProxyArgs:  []string{"--frame-listen", fmt.Sprint("127.0.0.1:", ports[0])},
 		KeeperArgs: []string{"--hooks", hooksFile, "--disk-timeout", "1m"},
 	})
 	must(t, err)
+	must(t, s.Zeroctl(ctx, nil, "service", "put", "web", "--host", s.Keepers[0].HTTP()))
 	p := startPrometheus(t, s)
 	primary := func(i int) string {
 		return fmt.Sprintf(`zero_keeper_group_primary_info{primary=%q}`, s.Servers[i].Addr())
@@ -99,6 +104,7 @@ func checkNames(t *testing.T, p server) {
 	var series []map[string]string
 	must(t, p.get(t.Context(), "series?match[]="+url.QueryEscape(`{__name__=~"zero_.*"}`), &series))
 	page, exported := read(t, pageFile), map[string]bool{}
+	topics := read(t, servicesFile) + read(t, framePortFile)
 	histogramPart := regexp.MustCompile(`_(bucket|sum|count)$`)
 	for _, labels := range series {
 		if exported[labels["__name__"]] {
@@ -106,6 +112,9 @@ func checkNames(t *testing.T, p server) {
 		}
 		name := histogramPart.ReplaceAllString(labels["__name__"], "")
 		exported[name], exported[labels["__name__"]] = true, true
+		if strings.Contains(topics, "\n| `"+name+"` |") {
+			continue
+		}
 		cells := find("(?m)^\\|[^|]*`"+name+"`[^|]*\\|([^|]*)\\|", page)
 		if len(cells) != 1 {
 			t.Errorf("%s needs one row in %s", name, pageFile)
@@ -117,12 +126,12 @@ func checkNames(t *testing.T, p server) {
 			}
 		}
 	}
-	for name, dir := range rare {
-		if exported[name] = strings.Contains(read(t, dir+"/metrics.go"), `"`+name+`"`); !strings.Contains(page, name) {
+	for name, file := range rare {
+		if exported[name] = strings.Contains(read(t, file), `"`+name+`"`); !strings.Contains(page, name) {
 			t.Errorf("%s lacks %s", pageFile, name)
 		}
 	}
-	for _, file := range []string{pageFile, rulesFile, dashboardFile} {
+	for _, file := range []string{pageFile, servicesFile, framePortFile, rulesFile, dashboardFile} {
 		for _, name := range find(`\b(zero_\w+)`, read(t, file)) {
 			if !exported[name] {
 				t.Errorf("%s names %s, which no program exports", file, name)

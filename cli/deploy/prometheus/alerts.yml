@@ -177,3 +177,38 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The primary at agent {{ $labels.instance }} takes writes without keepers."
+
+  - name: zero-services-and-tunnels
+    rules:
+      - alert: ZeroNodeCutOff
+        expr: zero_node_keeper_silence_seconds > 30
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "No leader answers node {{ $labels.instance }}."
+      - alert: ZeroFramePortFull
+        expr: sum by (job, instance) (rate(zero_ingress_refused_total{reason=~"full|evicted"}[3m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The frame port of proxy {{ $labels.instance }} is at a limit."
+      - alert: ZeroServiceFailing
+        expr: sum by (job, service, reason) (rate(zero_traffic_refused_total{reason=~"limit|forbidden|unreachable"}[3m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Service {{ $labels.service }} refuses valid clients: {{ $labels.reason }}."
+      - alert: ZeroTunnelsFailing
+        expr: >-
+          sum by (job, instance) (rate(zero_node_streams_total{result=~"failed|offline|unreachable"}[3m]))
+          > 0.1 * sum by (job, instance) (rate(zero_node_streams_total{result!="unknown_host"}[3m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over a tenth of the streams at node {{ $labels.instance }} fail."
+      - alert: ZeroAgentTunnelOffline
+        expr: zero_agent_tunnel_online == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The tunnel client of agent {{ $labels.instance }} is offline."

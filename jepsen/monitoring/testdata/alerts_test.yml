@@ -270,3 +270,29 @@ tests:
           - {labels: '{alertname="ZeroAgentAlarm"}', value: 1}
           - {labels: '{alertname="ZeroFailsafeActive"}', value: 1}
       - {expr: *firing, eval_time: 20m, exp_samples: []}
+
+  - name: services and tunnels fail, and strangers raise no alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zerokeeper", instance="k1"}', values: 1x60}
+      - {series: 'zero_node_keeper_silence_seconds{job="zeroproxy", instance="n1"}', values: 0x9 60x9 0x20}
+      - {series: 'zero_ingress_refused_total{job="zeroproxy", instance="n1", reason="full"}', values: 0x9 10+10x9 100x20}
+      - {series: 'zero_ingress_refused_total{job="zeroproxy", instance="n1", reason="malformed"}', values: 0+99x40}
+      - {series: 'zero_traffic_refused_total{job="zeroproxy", instance="n1", service="web", reason="unreachable"}', values: 0x9 10+10x9 100x20}
+      - {series: 'zero_traffic_refused_total{job="zeroproxy", instance="n1", service="web", reason="token"}', values: 0+99x40}
+      - {series: 'zero_node_streams_total{job="zeroproxy", instance="n1", result="ok"}', values: 0+50x40}
+      - {series: 'zero_node_streams_total{job="zeroproxy", instance="n1", result="failed"}', values: 0+1x40}
+      - {series: 'zero_node_streams_total{job="zeroproxy", instance="n1", result="offline"}', values: 0x9 10+10x9 100x20}
+      - {series: 'zero_node_streams_total{job="zeroproxy", instance="n1", result="unknown_host"}', values: 0+999x40}
+      - {series: 'zero_agent_tunnel_online{job="zeroagent", instance="a1"}', values: 1x9 0x9 1x20}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: []}
+      - expr: *firing
+        eval_time: 19m
+        exp_samples:
+          - {labels: '{alertname="ZeroNodeCutOff"}', value: 1}
+          - {labels: '{alertname="ZeroFramePortFull"}', value: 1}
+          - {labels: '{alertname="ZeroServiceFailing"}', value: 1}
+          - {labels: '{alertname="ZeroTunnelsFailing"}', value: 1}
+          - {labels: '{alertname="ZeroAgentTunnelOffline"}', value: 1}
+      - {expr: *firing, eval_time: 25m, exp_samples: []}
