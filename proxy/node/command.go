@@ -240,6 +240,9 @@ func (c *command) standBy(ctx context.Context, req *rpc.Request[tunnel.LoginRequ
 
 func (c *command) logIn(ctx context.Context, req *rpc.Request[tunnel.LoginRequest]) (*tunnel.LoginAnswer, error) {
 	n := c.node
+	if n.logins.standby.Remove(c.terminal, c.inv) { // the client's next spare tunnel must not close this one
+		c.deadline.Reset(strangerTime)
+	}
 	if err := c.authenticate(ctx, req); err != nil {
 		return nil, err
 	}
@@ -258,7 +261,6 @@ func (c *command) logIn(ctx context.Context, req *rpc.Request[tunnel.LoginReques
 		return nil, err
 	}
 	l.epoch, c.login = answer.Epoch, l
-	n.logins.standby.Remove(c.terminal, c.inv)
 	signal(c.settled)
 	return &tunnel.LoginAnswer{ConnectionID: l.ConnectionID, NodeID: n.cfg.ID, Epoch: l.epoch, Key: l.key}, nil
 }

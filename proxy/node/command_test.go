@@ -60,12 +60,28 @@ func TestOnlyAStandbyMayWait(t *testing.T) {
 	n := r.node("a")
 	id := r.register(n)
 	older, spare := r.dial(n), r.dial(n)
-	for _, c := range []*terminal{older, spare} {
-		r.must(c.call(tunnel.Standby, tunnel.Terminal(id.ClientID), tunnel.LoginRequest{ClientID: id.ClientID, Token: id.Token}, nil))
-	}
+	r.must(older.standBy(id))
+	r.must(spare.standBy(id))
 	next(r, older.inv.Done())
 	next(r, r.dial(n).inv.Done())
 	r.must(spare.tryLogin(id, ""))
+}
+
+func (c *terminal) standBy(id tunnel.Identity) error {
+	return c.call(tunnel.Standby, tunnel.Terminal(id.ClientID), tunnel.LoginRequest{ClientID: id.ClientID, Token: id.Token}, nil)
+}
+
+func TestANewStandbySparesAPendingLogin(t *testing.T) {
+	r := newRig(t)
+	n := r.node("a")
+	id, spare, result := r.register(n), r.dial(n), make(chan error, 1)
+	r.must(spare.standBy(id))
+	r.commit(func() { // holds up the login
+		r.wg.Go(func() { result <- spare.tryLogin(id, "") })
+		r.metric(n, "clients", "", 1)
+		r.must(r.dial(n).standBy(id))
+	})
+	r.must(next(r, result))
 }
 
 func (c *terminal) wantGoodbye(reason string) {
