@@ -47,6 +47,7 @@ type Client struct {
 	current atomic.Pointer[login] // has a listing; nil while offline
 	newest  atomic.Pointer[login] // may still wait for its first listing
 	standby atomic.Pointer[link]
+	moving  atomic.Bool // a login is under way; a new standby would make the node close the tunnel of that login
 }
 
 // New checks the options. It touches neither files nor the network.

@@ -107,7 +107,7 @@ func TestClientChangesNodes(t *testing.T) {
 				r.locked(func() { r.leave = r.a })
 				r.call(protocol.Changed, nil)
 			}
-			if e := r.await(Online); e.NodeID != "b" {
+			if e := r.await(Online); e.NodeID != "b" || (e.Reason == "") != (fault == "killed") {
 				t.Fatal(e)
 			}
 			r.exchange(r.dial("tcp", address), "after", "after")

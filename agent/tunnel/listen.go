@@ -158,7 +158,7 @@ func (l *listener) open(visitor, destination string, first []byte) (s *stream.St
 	for began := time.Now(); ; {
 		if in = l.client.current.Load(); in == nil || in.silent.Load() {
 			err = errOffline
-		} else if s, err = in.pools[l.Plain].Open(in.ctx, header, first); err == nil {
+		} else if s, err = in.pools[l.Plain].Open(l.scope(in), header, first); err == nil {
 			return s, in, nil
 		}
 		waited := time.Since(began)
@@ -170,6 +170,14 @@ func (l *listener) open(visitor, destination string, first []byte) (s *stream.St
 			return nil, nil, err
 		}
 	}
+}
+
+// scope bounds an open. A UDP visitor prefers lost datagrams to a wait for a node that the client has left.
+func (l *listener) scope(in *login) context.Context {
+	if l.Type == api.TransferUDP {
+		return in.flows
+	}
+	return in.ctx
 }
 
 // transient reports whether an open is safe and worthwhile to repeat.

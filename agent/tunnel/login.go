@@ -3,6 +3,7 @@ package tunnel
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -29,7 +30,9 @@ type login struct {
 	since    time.Time
 	pools    map[bool]*stream.Pool // by plain
 	listing  atomic.Pointer[protocol.Listing]
-	silent   atomic.Bool // the node is late with an answer
+	silent   atomic.Bool     // the node is late with an answer
+	flows    context.Context // of UDP visitors; ends as soon as the login has a successor
+	endFlows context.CancelFunc
 }
 
 func newLogin(l *link, clientID string, answer protocol.LoginAnswer) *login {
@@ -39,6 +42,7 @@ func newLogin(l *link, clientID string, answer protocol.LoginAnswer) *login {
 			return in.dialStreams(ctx, wire.ConnectionListen, plain)
 		}})
 	}
+	in.flows, in.endFlows = context.WithCancel(l.ctx)
 	in.listing.Store(new(protocol.Listing))
 	l.login.Store(in)
 	return in
@@ -59,12 +63,23 @@ func (in *login) inUse() bool {
 	return len(listing.Listens)+listing.Targets > 0
 }
 
-// retire ends a login that has a successor. A node that stays silent gets less time, because visitors may wait for it.
-func (in *login) retire() {
-	if pause(in.ctx, probeInterval) && !in.silent.Load() {
-		pause(in.ctx, overlap)
+// whyLeave returns "" for a healthy login, and for nil.
+func (in *login) whyLeave() string {
+	switch {
+	case in == nil:
+	case in.silent.Load():
+		return fmt.Sprintf("node %s did not answer within %v", in.NodeID, in.patience().Round(time.Millisecond))
+	case in.listing.Load().Leave:
+		return fmt.Sprintf("node %s is draining or has lost the keepers", in.NodeID)
 	}
-	in.Stop(nil)
+	return ""
+}
+
+// retire ends a login that has a successor. Opens that are under way may still succeed, even at a slow node.
+func (in *login) retire() {
+	in.endFlows()
+	pause(in.ctx, overlap)
+	in.Stop(fmt.Errorf("the client has left node %s", in.NodeID))
 }
 
 // refresh fetches the listing.

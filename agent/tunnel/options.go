@@ -32,7 +32,7 @@ type Event struct {
 	Epoch        uint64 `json:"epoch,omitempty"`
 	Transfer     string `json:"transfer,omitempty"`
 	Address      string `json:"address,omitempty"` // of the node, or of the listening port
-	Reason       string `json:"reason,omitempty"`
+	Reason       string `json:"reason,omitempty"`  // for going offline, or for a move
 }
 
 // The kinds of an Event.
@@ -51,6 +51,9 @@ func (e Event) String() string {
 	case Registered:
 		return fmt.Sprintf("registered as client %s with tunnel id %s", e.ClientID, e.TunnelID)
 	case Online, Standby:
+		if e.Reason != "" {
+			return fmt.Sprintf("online at node %s (%s), because %s", e.NodeID, e.Address, e.Reason)
+		}
 		return fmt.Sprintf("%s at node %s (%s)", e.Kind, e.NodeID, e.Address)
 	case Offline:
 		return fmt.Sprintf("offline from node %s: %s", e.NodeID, e.Reason)

@@ -60,7 +60,7 @@ func (p *presence) keep() error {
 
 // shouldLeave reports whether another node would serve better. A draining node serves as long as there is no other.
 func (p *presence) shouldLeave(in *login) bool {
-	return (in.silent.Load() || in.listing.Load().Leave) && len(p.nodes.others(in.fingerprint)) > 0
+	return in.whyLeave() != "" && len(p.nodes.others(in.fingerprint)) > 0
 }
 
 // lose handles the end of the current login.
@@ -90,6 +90,10 @@ func (p *presence) replace(old *login) error {
 	if old != nil && (old.ctx.Err() != nil || !p.shouldLeave(old)) {
 		return nil
 	}
+	reason := old.whyLeave()
+	p.moving.Store(true)
+	defer p.news.announce()
+	defer p.moving.Store(false)
 	l, err := p.nextLink(old)
 	if err != nil {
 		return err
@@ -105,8 +109,7 @@ func (p *presence) replace(old *login) error {
 	}
 	p.refusals, p.warned = 0, time.Time{}
 	p.current.Store(in)
-	p.report.event(Event{Kind: Online, NodeID: in.NodeID, Address: l.address, ConnectionID: in.ConnectionID, Epoch: in.Epoch})
-	p.news.announce()
+	p.report.event(Event{Kind: Online, NodeID: in.NodeID, Address: l.address, ConnectionID: in.ConnectionID, Epoch: in.Epoch, Reason: reason})
 	p.tasks.Go(func() { p.follow(in) })
 	if old != nil {
 		p.tasks.Go(old.retire)

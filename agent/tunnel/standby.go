@@ -48,7 +48,7 @@ func (c *Client) lacksStandby(in *login) bool {
 			c.nodes.blame(l.address)
 		}
 	}
-	return len(others) > 0 && !in.listing.Load().Leave
+	return len(others) > 0 && !c.moving.Load() && !in.listing.Load().Leave
 }
 
 func (c *Client) openStandby(in *login, attempts int) error {

@@ -136,7 +136,7 @@ func (p *udpPort) carry(f *flow) {
 		return
 	}
 	// A flow ends with its login. The visitor's next datagram then takes the new route.
-	if err := stream.JoinPackets(in.ctx, s, f); err != nil {
+	if err := stream.JoinPackets(in.flows, s, f); err != nil {
 		p.client.report.log.Debug("a flow was reset", "transfer", p.Transfer, "visitor", f.visitor, "error", err)
 	}
 }

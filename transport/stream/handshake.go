@@ -84,7 +84,7 @@ func (c *Conn) within(ctx context.Context, exchange func() error) error {
 	err := exchange()
 	if !stop() {
 		c.Close()
-		return ctx.Err()
+		return fmt.Errorf("no answer: %w", context.Cause(ctx))
 	}
 	return err
 }
