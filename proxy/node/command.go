@@ -254,7 +254,7 @@ func (c *command) logIn(ctx context.Context, req *rpc.Request[tunnel.LoginReques
 	var answer api.TunnelLoginAnswer
 	err = n.dir.Write(ctx, api.TunnelLogin, api.TunnelLoginRequest{
 		LoginRef: l.LoginRef, Node: *ref, TokenDigest: api.Digest(req.Body.Token),
-		Instance: req.Body.Instance, Attempt: req.Body.Attempt, RemoteAddr: c.socket.Source().String(),
+		Instance: req.Body.Instance, Attempt: req.Body.Attempt, Version: req.Body.Version, RemoteAddr: c.socket.Source().String(),
 	}, &answer)
 	if err != nil {
 		l.end()

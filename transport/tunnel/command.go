@@ -47,6 +47,7 @@ type Identity struct {
 type LoginRequest struct {
 	ClientID string `json:"clientId"`
 	Token    string `json:"token"`
+	Version  string `json:"version,omitempty"` // of the client's program
 	// Instance is random for each process, and Attempt rises with each login that the process sends.
 	// The keepers use them to refuse a delayed login. Both are optional.
 	Instance string `json:"instance,omitempty"`
