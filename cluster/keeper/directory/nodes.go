@@ -58,9 +58,9 @@ func Problems(state *fsm.State) (problems []string) {
 	for _, n := range state.Nodes() {
 		switch {
 		case n.Status == fsm.NodeLost:
-			problems = append(problems, fmt.Sprintf("node %s at %s is lost: start it, or run `zeroctl node forget %[1]s`", n.ID, n.Address))
+			problems = append(problems, fmt.Sprintf("node %s at %s is lost: start it, or run `zeroctl node forget %s`", n.ID, n.Address, n.ID))
 		case n.Status == fsm.NodeOnline && n.Draining:
-			problems = append(problems, fmt.Sprintf("node %s is draining: `zeroctl node drain %[1]s --undo` lets it take clients again", n.ID))
+			problems = append(problems, fmt.Sprintf("node %s is draining: `zeroctl node drain %s --undo` lets it take clients again", n.ID, n.ID))
 		}
 	}
 	if n := state.ClientCount(); n >= fsm.MaxClients*9/10 {
