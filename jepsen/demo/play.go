@@ -38,6 +38,8 @@ type demo struct {
 	switches int // how many to measure, instead of the play; 0: play
 	primary  int // index of the server that is the primary at the end
 	dead     *fleet.Maria
+
+	dialArgs, dialURL string // of the service that the demo has tried
 }
 
 // say prints a progress line.
@@ -79,7 +81,10 @@ func (d *demo) play(ctx context.Context) (*report, error) {
 	if err := d.examine(ctx, r); err != nil {
 		return r, err
 	}
-	return r, d.rejoin(ctx)
+	if err := d.rejoin(ctx); err != nil {
+		return r, err
+	}
+	return r, d.tryService(ctx)
 }
 
 // manySwitches measures d.switches planned switches back and forth.
@@ -251,4 +256,5 @@ func (d *demo) lookAround(w io.Writer) {
 		fmt.Fprintf(w, "  curl %s\n", k.URL("/metrics"))
 	}
 	fmt.Fprintf(w, "  logs: %s/*.log\n", d.fleet.Dir())
+	d.serviceHelp(w)
 }
