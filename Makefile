@@ -12,7 +12,7 @@ BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
 # The packages of `make unit`, listed when a recipe asks.
-UNITS = $$(go list ./... | grep -vE '^$(MODULE)/jepsen/(e2e|hosts|mirror)')
+UNITS = $$(go list ./... | grep -vE '^$(MODULE)/jepsen/(e2e|hosts|mirror|relays)')
 
 ONCE     ?=
 PARTS    ?=
@@ -31,7 +31,7 @@ ROUNDS   ?= 5
 WITH     ?=
 LOGSTORE ?=
 
-.PHONY: help build package go-install compat demo demo-control test unit e2e hosts mirror clients bench bench-keeper bench-mysql bench-relay peers jepsen jepsen-build compile model verify tools deps fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-control test unit e2e hosts relays mirror clients bench bench-keeper bench-mysql bench-relay peers jepsen jepsen-build compile model verify tools deps fmt soak fuzz fuzz-smoke clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | sort | expand -t 15
@@ -74,6 +74,9 @@ e2e: build ## the end-to-end tests, with real processes
 
 hosts: package ## install the package and run the commands of the manual on separate hosts; LONG=1 adds the long drills
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -v -timeout 30m ./jepsen/hosts $(if $(filter-out 0 false no,$(LONG)),-long)
+
+relays: build ## services and tunnels on separate hosts, with real tools and faults; LONG=1 checks sizes and times, ONLY=Drain picks
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' ./jepsen/relays $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
 mirror: build clients ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
 	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m ./jepsen/mirror

@@ -21,6 +21,14 @@ WANTED=(
 	git:git
 	prometheus:promtool     # jepsen/monitoring loads the alert rules
 	systemd:systemd-analyze # checks the units of the package
+	# the tools of jepsen/relays
+	curl:curl
+	nginx:nginx
+	openssl:openssl
+	redis-server:redis-server
+	openssh-server:sshd
+	iperf3:iperf3
+	netcat-openbsd:nc.openbsd
 	# the clients of jepsen/mirror
 	nodejs:node
 	npm:npm
@@ -30,6 +38,8 @@ WANTED=(
 )
 # What only `make soak` plays with.
 readonly SOAK=(
+	rsync:rsync
+	strace:strace
 	default-jdk-headless:javac
 	libmariadb-java:/usr/share/java/mariadb-java-client.jar
 	python3-mysqldb:/usr/lib/python3/dist-packages/MySQLdb
@@ -66,9 +76,11 @@ missing() {
 }
 
 readonly POLICY=/usr/sbin/policy-rc.d
+readonly PRESET=/run/systemd/system-preset/00-zero-deps.preset
 
 # restore puts the machine's own policy back, or leaves it without one as it was.
 restore() {
+	rm -f "$PRESET"
 	if [ -n "${policy_kept:-}" ]; then
 		mv -f "$policy_kept" "$POLICY"
 	else
@@ -77,7 +89,7 @@ restore() {
 }
 
 # install installs packages, as root. A policy-rc.d that answers 101 ("forbidden by policy") keeps their daemons from being
-# started.
+# started. A preset keeps systemd from starting the servers of jepsen/relays at the next boot.
 install() {
 	export DEBIAN_FRONTEND=noninteractive
 	if [ -e "$POLICY" ] || [ -L "$POLICY" ]; then
@@ -89,6 +101,8 @@ install() {
 	trap 'exit 143' TERM
 	printf '#!/bin/sh\nexit 101\n' >"$POLICY"
 	chmod 755 "$POLICY"
+	mkdir -p "${PRESET%/*}"
+	printf 'disable %s\n' ssh.service ssh.socket nginx.service redis-server.service iperf3.service >"$PRESET"
 
 	local options=(--yes --quiet --no-remove --no-install-recommends)
 	# The lists may be missing (a fresh image) or old (the versions that they name are gone).

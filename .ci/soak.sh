@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the demo, the end-to-end tests, the manual on hosts of their own, the mirror with all clients, a thousand simulations and ten minutes of
-# chaos again and again, for DURATION seconds (or 90s, 30m, 8h), until one fails. What the failed round left is kept.
+# Runs the demo, the end-to-end tests, the manual on hosts of their own, the relays, the mirror with all clients, a thousand simulations and
+# ten minutes of chaos again and again, for DURATION seconds (or 90s, 30m, 8h), until one fails. What the failed round left is kept.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
@@ -23,6 +23,7 @@ while [ $SECONDS -lt "$limit" ]; do
 		bin/zerodemo -bin bin -once -report demo-report.json &&
 			go test -count=1 -shuffle=on -timeout 15m ./jepsen/e2e/... &&
 			go test -count=1 -timeout 30m ./jepsen/hosts -long &&
+			go test -count=1 -timeout 30m ./jepsen/relays -long &&
 			CI=true ZERO_MIRROR=all go test -count=1 -timeout 15m ./jepsen/mirror &&
 			ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim &&
 			bin/zerojepsen -bin bin -soak 10m

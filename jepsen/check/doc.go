@@ -13,6 +13,7 @@
 //	I10 exactly once                  Counter
 //	I12 available after a heal        Available, Recovery
 //	I14 no crash                      LogScan
+//	I15 one owner of a tunnel client  OneOwner
 //	    sessions of one client        Monotonic
 //	    enough was answered           Enough
 //
