@@ -13,6 +13,7 @@ import (
 type Options struct {
 	Dir          string   // holds client.json; one process uses it at a time
 	Name         string   // a label for operators, sent at registration
+	Version      string   // of the program, for operators
 	Nodes        []string // host:port; optional once the client is registered
 	Fingerprints []string // of trusted nodes; without any, a new client trusts the first node that it reaches
 	EnrolKey     string

@@ -134,9 +134,6 @@ func (p *presence) nextLink(old *login) (*link, error) {
 }
 
 func (p *presence) logIn(l *link) (*login, error) {
-	if len(p.nodes.pins()) == 0 {
-		p.report.log.Warn("trusting this node on first use: compare its fingerprint with `zeroctl node list`", "node", l.address, "fingerprint", l.fingerprint)
-	}
 	if p.file.get().ClientID == "" {
 		if err := p.register(l); err != nil {
 			return nil, err
@@ -144,7 +141,7 @@ func (p *presence) logIn(l *link) (*login, error) {
 	}
 	p.attempt++
 	id := p.file.get()
-	request := protocol.LoginRequest{ClientID: id.ClientID, Token: id.token(p.refusals), Instance: p.instance, Attempt: p.attempt}
+	request := protocol.LoginRequest{ClientID: id.ClientID, Token: id.token(p.refusals), Instance: p.instance, Attempt: p.attempt, Version: p.opts.Version}
 	var answer protocol.LoginAnswer
 	err := l.call(protocol.Login, protocol.Terminal(id.ClientID), request, &answer)
 	if errors.Is(err, api.ErrUnauthenticated) {
@@ -155,6 +152,7 @@ func (p *presence) logIn(l *link) (*login, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.trust(l) // a client.json may come without nodes
 	in := newLogin(l, id.ClientID, answer)
 	p.newest.Store(in)
 	if err := p.file.update(func(id *Identity) {
@@ -165,6 +163,14 @@ func (p *presence) logIn(l *link) (*login, error) {
 		p.report.warn("cannot remove the previous token", "error", err)
 	}
 	return in, p.refresh(in)
+}
+
+// trust pins the first node that has accepted a client without pins.
+func (p *presence) trust(l *link) {
+	if len(p.nodes.pins()) == 0 {
+		p.report.log.Warn("trusting this node on first use: compare its fingerprint with `zeroctl node list`", "node", l.address, "fingerprint", l.fingerprint)
+		p.nodes.set([]protocol.Node{{Address: l.address, Fingerprint: l.fingerprint}})
+	}
 }
 
 func (p *presence) register(l *link) error {
@@ -179,7 +185,7 @@ func (p *presence) register(l *link) error {
 	if err := p.file.update(func(stored *Identity) { *stored = id }); err != nil {
 		return fatal{fmt.Errorf("store the identity of the new client %s: %w", id.ClientID, err)}
 	}
-	p.nodes.set(id.Nodes)
+	p.trust(l)
 	p.report.event(Event{Kind: Registered})
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent/tunnel"
+	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -20,7 +21,7 @@ func (a *app) tunnelCommand() *cobra.Command {
 }
 
 func (a *app) tunnelRunCommand() *cobra.Command {
-	var opts tunnel.Options
+	opts := tunnel.Options{Version: daemon.Version}
 	var enrolKeyRef, logLevel string
 	cmd := &cobra.Command{
 		Use: "run --dir DIR", Short: "Run a tunnel client until it is interrupted", Args: cobra.NoArgs,

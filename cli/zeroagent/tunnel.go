@@ -31,7 +31,7 @@ func (o *options) validateTunnel() error {
 		}
 		return nil
 	}
-	t.Name, t.Dir = o.name, filepath.Join(o.data, "tunnel")
+	t.Name, t.Version, t.Dir = o.name, daemon.Version, filepath.Join(o.data, "tunnel")
 	if _, err := tunnel.New(*t); err != nil {
 		return fmt.Errorf("the --tunnel flags: %w", err)
 	}
