@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -119,6 +120,15 @@ func (a *Agent) keepApplying(ctx context.Context, primary api.Datasource, s mysq
 type refusal struct {
 	of  judged
 	why error
+	at  time.Time
+}
+
+// takeBackPause is the time between two attempts of takeBack after a failure that may pass.
+const takeBackPause = 30 * time.Second
+
+// stands reports whether another attempt is pointless for now. Only errant data is a permanent cause.
+func (r refusal) stands(now judged) bool {
+	return r.of == now && (errors.Is(r.why, mysql.ErrErrantData) || time.Since(r.at) < takeBackPause)
 }
 
 // takeBack removes errant transactions without data. It caches a failure, because each attempt reads the binary log.
@@ -135,7 +145,7 @@ func (a *Agent) takeBack(ctx context.Context, source mysql.Source) error {
 	a.mu.Lock()
 	kept := a.kept
 	a.mu.Unlock()
-	if kept.of == now {
+	if kept.stands(now) {
 		return kept.why
 	}
 	state, err := a.db.SourceState(ctx, source)
@@ -148,7 +158,7 @@ func (a *Agent) takeBack(ctx context.Context, source mysql.Source) error {
 	if err != nil && ctx.Err() == nil {
 		a.log.Warn("could not take back the transactions that the source lacks", "error", err)
 		a.mu.Lock()
-		a.kept = refusal{now, err}
+		a.kept = refusal{now, err, time.Now()}
 		a.mu.Unlock()
 	}
 	return err

@@ -105,6 +105,25 @@ func TestTakeBack(t *testing.T) {
 	r.alarmed("")
 }
 
+// A failure that may pass is retried after a pause, although the server's positions stay the same.
+func TestTakeBackRetries(t *testing.T) {
+	state := replica()
+	state.ServerID, state.GTIDBinlogPos, state.GTIDSlavePos = 7, "0-7-6", "0-1-5"
+	r := newLeased(t, state)
+	g := grant(stamp(1, api.StepIdle), 1, primary, true)
+	for i, failure := range []error{context.DeadlineExceeded, mysql.ErrErrantData} {
+		r.db.set(func() { r.db.fail["TakeBack"] = failure })
+		ok(t, r.hear(g))
+		ok(t, r.hear(g))
+		r.did([]string{"TakeBack", "TakeBack"}[:i+1]...)
+		r.mu.Lock()
+		r.kept.at = r.kept.at.Add(-takeBackPause)
+		r.mu.Unlock()
+	}
+	ok(t, r.hear(g))
+	r.did("TakeBack", "TakeBack")
+}
+
 // TestRealNamesAndFlush is both on real servers: the configuration has another name than replication, and an operator flushes.
 func TestRealNamesAndFlush(t *testing.T) {
 	a, b := pair(t)
