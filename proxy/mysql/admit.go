@@ -279,7 +279,8 @@ func (s *session) open(ctx context.Context, primary gate.Primary) (*backend, err
 		epoch:    s.epochs,
 		caps:     res.caps,
 		extended: s.extended,
-		status:   res.status,
+		status:   res.status &^ packet.StatusStateChanged,
+		mariaDB:  res.greeting.mariaDB(),
 		opened:   lease.Now(),
 	}
 	if err := s.restoreWhile(ctx, b); err != nil {
@@ -293,7 +294,7 @@ func (s *session) open(ctx context.Context, primary gate.Primary) (*backend, err
 func (s *session) loginParams() loginParams {
 	p := s.srv.loginParams(s.user)
 	p.caps, p.extended, p.maxPacket, p.collation, p.changedTo = s.caps, s.extended, s.maxPacket, s.collation, s.changedTo
-	p.database, p.attrs = s.state.db, s.attrs
+	p.database, p.attrs, p.track = s.state.db, s.attrs, true
 	return p
 }
 

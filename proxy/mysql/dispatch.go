@@ -73,6 +73,7 @@ func (s *session) classify(cmd *command, text []byte) *sqltext.Analysis {
 	info := sqltext.Classify(text, s.status&packet.StatusNoBackslashEscapes != 0, !cmd.complete, s.srv.pure)
 	if !cmd.complete && s.caps&packet.CapMultiStmts != 0 && info.Unseen == "" {
 		info.Unseen = "a very long query" // more statements may follow the part that was read
+		info.Dynamic = true
 	}
 	return info
 }
@@ -155,6 +156,7 @@ func (s *session) resetConnection(ctx context.Context, cmd *command) error {
 		err := s.perform(s.backend, x)
 		if err == nil && x.err == nil {
 			s.state.reset()
+			s.backend.tracking, s.backend.values, s.unverified, s.unread = tracking{}, nil, false, nil
 			s.stmts, s.longBytes = nil, 0
 			return s.concluded(s.backend, x)
 		}

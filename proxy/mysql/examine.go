@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,7 +26,8 @@ SUM(IF(VARIABLE_NAME='COM_HA_OPEN',VARIABLE_VALUE,0)),SUM(IF(VARIABLE_NAME='COM_
 WHERE VARIABLE_NAME IN ('COM_CREATE_TEMPORARY_TABLE','COM_HA_OPEN','COM_PREPARE_SQL')),' ',LAST_INSERT_ID()),
 IFNULL(DATABASE(),''),
 (SELECT CONCAT(COUNT(*),' ',IFNULL(GROUP_CONCAT(HEX(LOWER(VARIABLE_NAME)) SEPARATOR ' '),'')) FROM information_schema.SYSTEM_VARIABLES
-WHERE VARIABLE_SCOPE='SESSION' AND READ_ONLY='NO' AND NOT(SESSION_VALUE<=>GLOBAL_VALUE) AND VARIABLE_NAME NOT IN ('AUTOCOMMIT','SQL_LOG_BIN','GTID_DOMAIN_ID','SERVER_ID')),
+WHERE VARIABLE_SCOPE='SESSION' AND READ_ONLY='NO' AND NOT(SESSION_VALUE<=>GLOBAL_VALUE) AND VARIABLE_NAME NOT IN ('AUTOCOMMIT','SQL_LOG_BIN','GTID_DOMAIN_ID','SERVER_ID',
+'SESSION_TRACK_STATE_CHANGE','SESSION_TRACK_TRANSACTION_INFO')),
 (SELECT CONCAT(COUNT(*),' ',IFNULL(GROUP_CONCAT(HEX(CONCAT('@',LOWER(VARIABLE_NAME))) SEPARATOR ' '),'')) FROM information_schema.USER_VARIABLES) LIMIT 1`
 
 // errLocksReleased: examineQuery released the session's locks, so the session must end.
@@ -39,6 +41,7 @@ func (s *session) hasToAsk() bool {
 // ask reads the hidden session state from the current server. State that cannot be read makes the
 // session unmovable.
 func (s *session) ask() error {
+	s.verify(leavingTimeout)
 	if s.hasToAsk() {
 		s.state.left.lose(sqltext.LeftCounts) // the questions overwrite the counts
 	}
@@ -53,6 +56,7 @@ func (s *session) ask() error {
 	if s.state.unseen == "" || s.tied() || b == nil || s.inTransaction() || !quiet(b.nc) {
 		return nil
 	}
+	s.state.left.lose(sqltext.LeftWarnings) // a query of tables clears them
 	keys, err := s.examine(b)
 	var refused *packet.Error
 	switch {
@@ -67,8 +71,17 @@ func (s *session) ask() error {
 	if err := s.capture(b, keys); err != nil {
 		return s.lost(false, err)
 	}
-	s.state.unseen = ""
+	s.state.unseen, s.state.scopeUnknown = "", false
+	s.state.left.present &^= sqltext.LeftUnnamedVariable
 	return nil
+}
+
+// questionTimeout bounds the wait for an answer about the session. A severed primary may be dead.
+func (s *session) questionTimeout(b *backend) time.Duration {
+	if b.severed(s.group.Gate) {
+		return leavingTimeout
+	}
+	return s.srv.cfg.ReadTimeout
 }
 
 // tied reports whether the session cannot be moved whatever the server says.
@@ -82,7 +95,7 @@ func (s *session) tied() bool {
 // examine returns the names of the session's variables, and pins the session if it has unmovable
 // state.
 func (s *session) examine(b *backend) (keys []string, err error) {
-	if err := b.readWithin(s.srv.cfg.ReadTimeout); err != nil {
+	if err := b.readWithin(s.questionTimeout(b)); err != nil {
 		return nil, err
 	}
 	if err := b.write(packet.AppendQuery(nil, b.caps, examineQuery)); err != nil {
@@ -126,6 +139,17 @@ func (s *session) examine(b *backend) (keys []string, err error) {
 			keys = append(keys, string(name))
 		}
 	}
+	// The server's list omits a variable that a routine has set back to the global value.
+	for key, r := range s.state.records {
+		if strings.HasPrefix(r.text, "SET SESSION `") && key != "timestamp" && !strings.HasPrefix(key, "session_track_") {
+			keys = append(keys, key)
+		}
+	}
+	if s.state.scopeUnknown {
+		keys = append(keys, scopeVariables...)
+	}
+	slices.Sort(keys) // a character set precedes its collation
+	keys = slices.Compact(keys)
 	s.state.db = string(row[1])
 	s.state.setInsertID(lastInsertID)
 	return keys, nil
@@ -153,10 +177,8 @@ func (srv *Server) AskAhead(ctx context.Context, hostGroup string) {
 	var asked []chan struct{}
 	for _, s := range srv.all() {
 		s.mu.Lock()
-		if s.idle && s.asks && s.ahead == nil && s.user.HostGroup == hostGroup {
-			s.ahead = make(chan struct{})
-			asked = append(asked, s.ahead)
-			_ = s.client.nc.SetReadDeadline(past) // wakes the session
+		if s.idle && s.asks && s.user.HostGroup == hostGroup {
+			asked = append(asked, s.wake())
 		}
 		s.mu.Unlock()
 	}
@@ -169,10 +191,37 @@ func (srv *Server) AskAhead(ctx context.Context, hostGroup string) {
 	}
 }
 
+// wake makes an idle session call askWoken, and then close the channel. The caller holds mu.
+func (s *session) wake() chan struct{} {
+	if s.ahead == nil {
+		s.ahead = make(chan struct{})
+		_ = s.client.nc.SetReadDeadline(past)
+	}
+	return s.ahead
+}
+
+// maxExamining bounds the idle sessions that are examined at once. Thousands of examinations would
+// delay the fence of their server, and none would finish in time.
+const maxExamining = 16
+
+// askWoken serves wake.
+func (s *session) askWoken() error {
+	s.verify(s.srv.cfg.Dialer.Timeout)
+	if s.state.unseen != "" && !s.inTransaction() {
+		select {
+		case s.srv.examining <- struct{}{}:
+			defer func() { <-s.srv.examining }()
+		case <-time.After(s.srv.cfg.Dialer.Timeout):
+			return nil // the state stays unseen
+		}
+	}
+	return s.askIfHeld()
+}
+
 // askIfHeld calls ask if a switch began during the command. The session still has its ticket, so
 // the switch waits.
 func (s *session) askIfHeld() error {
-	if !s.hasToAsk() || s.inTransaction() || s.group.Gate == nil {
+	if !s.hasToAsk() && !s.unverified || s.inTransaction() || s.group.Gate == nil {
 		return nil
 	}
 	if _, open, _ := s.group.Gate.Current(); open {

@@ -22,6 +22,9 @@ func soon() time.Time { return time.Now().Add(time.Second) }
 // exchange sends a command to the server and its answer to the client. It returns an error when the session is
 // over.
 func (s *session) exchange(ctx context.Context, x *exchange) error {
+	if s.state.scopeUnknown && s.backend != nil && x.preparesStatement() {
+		s.unread, s.state.scopeUnknown = append(s.unread, scopeVariables...), false
+	}
 	if len(s.unread) > 0 && (s.needsScope(x) || !x.asksAboutLast()) {
 		if err := s.readBack(); err != nil {
 			return err
@@ -32,11 +35,18 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 		if err != nil {
 			return s.refuse(x, err)
 		}
-		if reason := s.state.left.missed(x.info); reason != "" {
+		reason := s.state.left.missed(x.info)
+		if reason == "" {
+			reason, err = s.missedUnnamed(b, x.info)
+		}
+		if reason != "" {
 			return s.refuse(x, errUnmovable(s.group.Name, reason))
 		}
 		x.inTx = s.inTransaction()
-		if err = s.perform(b, x); err == nil {
+		if err == nil {
+			err = s.perform(b, x)
+		}
+		if err == nil {
 			return s.concluded(b, x)
 		}
 		again, err := s.failed(b, x, err)
@@ -75,17 +85,29 @@ func (s *session) sendCommand(b *backend, x *exchange) error {
 		return err
 	}
 	b.busy = true
-	err := s.sendBytes(b, x)
+	err := s.sendTracked(b, x)
 	b.busy = err != nil
 	return err
 }
 
-func (s *session) sendBytes(b *backend, x *exchange) error {
+// sendTracked sends the command, directly behind any change of trackers that it needs.
+func (s *session) sendTracked(b *backend, x *exchange) error {
 	if x.stmt != nil {
 		if err := s.prepareExecution(b, x); err != nil {
 			return err
 		}
 	}
+	trackers := s.trackersFor(b, x)
+	if err := b.sendTrackers(trackers); err != nil {
+		return err
+	}
+	if err := s.sendBytes(b, x); err != nil {
+		return err
+	}
+	return b.readTrackers(trackers)
+}
+
+func (s *session) sendBytes(b *backend, x *exchange) error {
 	switch {
 	case x.body != nil:
 		return s.send(b, x, x.body)
@@ -150,7 +172,7 @@ func (s *session) concluded(b *backend, x *exchange) error {
 	if x.info.Unseen != "" { // whether it succeeded or not
 		s.state.unseen = x.info.Unseen
 	}
-	s.state.left.made(x.info.Leaves)
+	s.noteLeftovers(b, x)
 	if len(s.state.once) > 0 && x.info.Class > sqltext.ClassSession && x.err == nil {
 		s.state.usedUp(x.info.Class)
 	}

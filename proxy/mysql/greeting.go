@@ -1,6 +1,10 @@
 package mysql
 
-import "github.com/zerokeeper/zero/proxy/mysql/packet"
+import (
+	"strings"
+
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+)
 
 // ServerGreeting is the part of a server's first packet that clients adapt to. Connectors choose by
 // it which variables they read, and some choose their default character set.
@@ -14,6 +18,10 @@ type ServerGreeting struct {
 
 func greetingOf(g packet.Greeting) ServerGreeting {
 	return ServerGreeting{g.Version, g.Collation, g.Extended, g.Caps&packet.CapQueryAttributes != 0}
+}
+
+func (g ServerGreeting) mariaDB() bool {
+	return g.Extended != 0 || strings.Contains(g.Version, "MariaDB")
 }
 
 // defaultGreeting applies while the server's greeting is unknown.

@@ -1,6 +1,12 @@
 package mysql
 
-import "github.com/zerokeeper/zero/proxy/mysql/sqltext"
+import (
+	"errors"
+	"slices"
+
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+)
 
 // leftovers tracks the values that statements leave on a server connection, and that no other connection can be given.
 // Most sessions never read these values, so such a session moves. The session ends only if it then reads a lost value.
@@ -32,8 +38,82 @@ func (l *leftovers) missed(info *sqltext.Analysis) string {
 		return "FOUND_ROWS() and ROW_COUNT() of its previous statement are lost"
 	case missed&sqltext.LeftSequence != 0:
 		return "the last values of its sequences are lost"
-	case missed&sqltext.LeftInsertID != 0:
+	case missed&sqltext.LeftWarnings != 0:
+		return "the warnings of its previous statement are lost"
+	case missed&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0:
 		return "its LAST_INSERT_ID() is lost"
 	}
 	return ""
+}
+
+// noteLeftovers records what an answered command has left, or may have left, on the connection.
+func (s *session) noteLeftovers(b *backend, x *exchange) {
+	info, left := x.info, &s.state.left
+	left.made(info.Leaves)
+	switch {
+	case x.err != nil || x.last.Warnings > 0:
+		left.made(sqltext.LeftWarnings)
+	case info.Class > sqltext.ClassSession && info.Reads&sqltext.LeftWarnings == 0:
+		left.recorded(sqltext.LeftWarnings)
+	}
+	for _, key := range info.Variables {
+		if !s.knowsVariable(key, info) && x.err == nil && len(s.state.records) < maxCaptured {
+			s.state.keep(key, "SET "+userVariable(key)+"=NULL") // verify notices another value
+		}
+	}
+	if info.Class >= sqltext.ClassDML {
+		left.present |= sqltext.LeftUnnamedSequence
+	}
+	if info.Class >= sqltext.ClassRead {
+		left.present |= sqltext.LeftUnnamedVariable
+	}
+	s.unverified = b.mariaDB && (s.unverified || left.present&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0 ||
+		s.state.hasVariables && left.present&sqltext.LeftUnnamedVariable != 0)
+}
+
+// knowsVariable reports whether the session or the text has assigned a user variable.
+func (s *session) knowsVariable(key string, info *sqltext.Analysis) bool {
+	_, recorded := s.state.records[key]
+	return recorded || slices.Contains(s.unread, key) || slices.ContainsFunc(info.Effects, func(effects []sqltext.Effect) bool {
+		return slices.ContainsFunc(effects, func(e sqltext.Effect) bool { return e.Key == key })
+	})
+}
+
+// missedUnnamed says which value a statement reads that a trigger or a default may have left on a
+// former connection; "" if it reads none. Such a value is lost unless the current connection has its own.
+func (s *session) missedUnnamed(b *backend, info *sqltext.Analysis) (string, error) {
+	var values []string
+	if s.state.left.lost&sqltext.LeftUnnamedSequence != 0 {
+		for _, name := range info.Sequences {
+			values = append(values, "LASTVAL("+name+")")
+		}
+	}
+	for _, key := range info.Variables {
+		if s.state.left.lost&sqltext.LeftUnnamedVariable != 0 && !s.knowsVariable(key, info) {
+			values = append(values, userVariable(key))
+		}
+	}
+	for _, value := range values {
+		key := s.state.db + "." + value
+		if slices.Contains(b.values, key) || info.Reads&sqltext.LeftCounts != 0 { // the question would change the counts
+			continue
+		}
+		if err := b.readWithin(s.srv.cfg.ReadTimeout); err != nil {
+			return "", err
+		}
+		if err := b.write(packet.AppendQuery(nil, b.caps, "SELECT LENGTH("+value+"),0,0,0 LIMIT 1")); err != nil {
+			return "", err
+		}
+		_, row, err := readSingleRow(b)
+		switch _, refused := errors.AsType[*packet.Error](err); {
+		case refused: // such as an unknown sequence, for which the statement gets the server's error
+		case err != nil:
+			return "", err
+		case row[0] == nil:
+			return sqltext.Abbreviate(value) + " may have had a value on its former server", nil
+		case len(b.values) < maxCaptured:
+			b.values = append(b.values, key)
+		}
+	}
+	return "", nil
 }

@@ -219,6 +219,15 @@ func (l *link) peek(want int) (head, error) {
 	return head{size: size, seq: b[3], data: b[packet.HeaderSize : packet.HeaderSize+n]}, nil
 }
 
+// shorten replaces the payload of h, which must be wholly in the buffer, by one that is no longer.
+func (l *link) shorten(h head, payload []byte) head {
+	end := l.r + packet.HeaderSize + h.size
+	p := packet.AppendPacket(l.buf[l.r:l.r], h.seq, payload)
+	copy(l.buf[l.r+len(p):], l.buf[end:l.w])
+	l.w -= h.size - len(payload)
+	return head{size: len(payload), seq: h.seq, data: p[packet.HeaderSize:]}
+}
+
 // skipPacket consumes the packet h and its continuations. It returns the last sequence id.
 func (l *link) skipPacket(h head) (seq byte, err error) {
 	for {

@@ -26,6 +26,7 @@ type loginParams struct {
 	database       string
 	attrs          []byte
 	tls            *tls.Config // nil: the connection is not encrypted
+	track          bool        // ask MariaDB for session tracking, even if the client did not
 }
 
 type loginResult struct {
@@ -92,6 +93,9 @@ func login(ctx context.Context, l *link, p loginParams) (loginResult, error) {
 	}
 	want |= packet.CapLongPassword | packet.CapProtocol41 | packet.CapSecureConn
 	want |= (packet.CapPluginAuth | packet.CapAuthLenenc) & g.Caps
+	if p.track && res.greeting.mariaDB() {
+		want |= packet.CapSessionTrack
+	}
 	if p.attrs != nil {
 		want |= packet.CapConnectAttrs
 	}

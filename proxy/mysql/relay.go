@@ -91,12 +91,20 @@ func (s *session) relayEnd(b *backend, x *exchange, h head, parse func([]byte) (
 			return err
 		}
 	}
+	if ok.Status&packet.StatusStateChanged != 0 && b.mariaDB {
+		if h, err = s.takeChanges(b, x, h); err != nil {
+			return err
+		}
+	}
 	if err := s.step(b, x, h); err != nil {
 		return err
 	}
-	s.status = ok.Status
+	s.status, s.changedRows = ok.Status&^packet.StatusStateChanged, ok.Affected > 0
 	if ok.InsertID != 0 {
 		s.state.setInsertID(ok.InsertID)
+		if b.mariaDB {
+			s.state.left.made(sqltext.LeftReportedID)
+		}
 	}
 	if x.info.Effects != nil && !x.info.Opaque && x.results < len(x.info.Effects) {
 		s.applyEffects(x, x.info.Effects[x.results])
@@ -159,6 +167,11 @@ func (s *session) relayRows(b *backend, x *exchange, h head) error {
 		}
 		if eof.Status&packet.StatusCursorExists != 0 { // the rows are fetched later
 			return s.relayEnd(b, x, h, packet.ParseEOF)
+		}
+		if eof.Status&packet.StatusStateChanged != 0 && b.mariaDB {
+			if h, err = s.takeChanges(b, x, h); err != nil {
+				return err
+			}
 		}
 		if err := s.step(b, x, h); err != nil {
 			return err

@@ -119,10 +119,10 @@ func (s *session) capture(b *backend, keys []string) error {
 func (s *session) readVariable(b *backend, key string) (string, error) {
 	name := "@@session." + sqltext.QuoteName(key)
 	if key[0] == '@' {
-		name = "@" + sqltext.QuoteName(key[1:])
+		name = userVariable(key)
 	}
 	query := "SELECT " + name + ",HEX(" + name + "),CHARSET(" + name + "),COLLATION(" + name + ") LIMIT 1" // overrides sql_select_limit
-	if err := b.readWithin(s.srv.cfg.ReadTimeout); err != nil {
+	if err := b.readWithin(s.questionTimeout(b)); err != nil {
 		return "", err
 	}
 	if err := b.write(packet.AppendQuery(nil, b.caps, query)); err != nil {

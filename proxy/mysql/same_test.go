@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +17,6 @@ func TestSameAfterAMove(t *testing.T) {
 		CREATE TABLE east.side AS SELECT 'east' s; CREATE TABLE west.side AS SELECT 'west' s; CREATE SEQUENCE east.tickets;
 		CREATE TABLE east.ids (id BIGINT AUTO_INCREMENT PRIMARY KEY) AUTO_INCREMENT=1234570785583; SET sql_log_bin=1`
 	b.exec(t, schema)
-	// "?" prepares a statement by the binary protocol, and "!" executes it.
 	for name, tt := range map[string]struct{ script, closed string }{
 		"prepared, then USE":                 {script: "?SELECT s FROM side|USE west|!"},
 		"USE only after the move":            {script: "?SELECT s FROM side|move|USE west|SET NAMES latin1|!"},
@@ -50,41 +50,56 @@ func TestSameAfterAMove(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			steps := strings.Split("SET sql_log_bin=0|USE east|"+tt.script, "|")
-			play := func(address string, move func()) (r rawResult) {
+			if !slices.Contains(steps, "move") {
+				steps = slices.Insert(steps, len(steps)-1, "move")
+			}
+			play := func(address string, move func(string)) rawResult {
 				a.exec(t, schema)
-				c := raw(t, address, rawCaps&^packet.CapNoSchema)
-				var id uint32
-				for i, step := range steps {
-					if r.err != nil {
-						t.Fatalf("step %d: %v", i, r.err)
-					}
-					if step == "move" || i == len(steps)-1 && !strings.Contains(tt.script, "|move|") {
-						move()
-					}
-					switch {
-					case step == "!":
-						r = c.execute(id, 0)
-					case step[0] == '?':
-						id, _, _ = c.prepare(step[1:])
-					case step != "move":
-						r = c.query(step)
-						for range strings.Count(step, ";") {
-							r = c.result()
-						}
-					}
-				}
-				return r
+				return raw(t, address, rawCaps&^packet.CapNoSchema).play(steps, move)
 			}
 			p := newProxy(t, a.addr)
-			want, got := play(a.addr, func() {}), play(p.addr, func() { p.moveTo(t, b.addr) })
-			switch {
-			case want.err != nil:
-				t.Fatalf("the server itself: %v", want.err)
-			case tt.closed != "" && (got.err == nil || !strings.Contains(got.err.Message, tt.closed)):
-				t.Errorf("got %q, %v; want an error with %q", got.rows, got.err, tt.closed)
-			case tt.closed == "" && (got.err != nil || fmt.Sprint(got.rows) != fmt.Sprint(want.rows)):
-				t.Errorf("got %q, %v; the server itself gives %q", got.rows, got.err, want.rows)
-			}
+			want, got := play(a.addr, func(string) {}), play(p.addr, func(string) { p.moveTo(t, b.addr) })
+			sameOrClosed(t, got, want, tt.closed)
 		})
+	}
+}
+
+// play runs steps and returns the last answer. "?" prepares a statement by the binary protocol, and "!" executes it.
+// A step in lower case is an event.
+func (c *rawClient) play(steps []string, event func(string)) (r rawResult) {
+	var id uint32
+	for i, step := range steps {
+		switch {
+		case r.err != nil:
+			c.t.Fatalf("step %d: %v", i, r.err)
+		case step == "!":
+			r = c.execute(id, 0)
+		case step[0] == '?':
+			id, _, _ = c.prepare(step[1:])
+		case step == "reset":
+			c.send(packet.ComResetConnection)
+			r = c.result()
+		case step == strings.ToLower(step):
+			event(step)
+		default:
+			r = c.query(step)
+			for range strings.Count(step, ";") {
+				r = c.result()
+			}
+		}
+	}
+	return r
+}
+
+// sameOrClosed expects the server's own answer, or an error that contains closed if that is not empty.
+func sameOrClosed(t *testing.T, got, want rawResult, closed string) {
+	t.Helper()
+	switch {
+	case want.err != nil:
+		t.Fatalf("the server itself: %v", want.err)
+	case closed != "" && (got.err == nil || !strings.Contains(got.err.Message, closed)):
+		t.Errorf("got %q, %v; want an error with %q", got.rows, got.err, closed)
+	case closed == "" && (got.err != nil || fmt.Sprint(got.rows) != fmt.Sprint(want.rows)):
+		t.Errorf("got %q, %v; the server itself gives %q", got.rows, got.err, want.rows)
 	}
 }

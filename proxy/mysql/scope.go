@@ -19,6 +19,16 @@ type scope struct {
 // scopeKeys are the parts of the session state that the server's parser reads, or that SET NAMES overwrites.
 var scopeKeys = []string{"names", "charset", "character_set_client", "character_set_connection", "character_set_results", "collation_connection", "sql_mode"}
 
+// scopeVariables are the variables that hold a scope's settings on the server.
+var scopeVariables = []string{"character_set_client", "character_set_results", "collation_connection", "sql_mode"}
+
+func isScopeKey(key string) bool { return slices.Contains(scopeKeys, key) }
+
+// preparesStatement reports whether the command is COM_STMT_PREPARE or contains PREPARE.
+func (x *exchange) preparesStatement() bool {
+	return x.prepares != nil || slices.ContainsFunc(slices.Concat(x.info.Effects...), func(e sqltext.Effect) bool { return e.Kind == sqltext.EffPrepare })
+}
+
 func (s *sessionState) scope() scope {
 	var records []record
 	for _, key := range scopeKeys {
@@ -36,7 +46,7 @@ func (s *sessionState) scope() scope {
 
 // needsScope reports whether a command may prepare a statement while a setting of its scope is still unread.
 func (s *session) needsScope(x *exchange) bool {
-	return (x.prepares != nil || x.info.Effects != nil) && slices.ContainsFunc(s.unread, func(key string) bool { return slices.Contains(scopeKeys, key) })
+	return (x.prepares != nil || x.info.Effects != nil) && slices.ContainsFunc(s.unread, isScopeKey)
 }
 
 // visit returns the statements that go from the current database to the scope's database, and those that go back.
@@ -53,7 +63,7 @@ func (sc scope) visit(current string) (there, back []string) {
 func (s *session) prepareInScope(b *backend, st *stmt) error {
 	b.passTo(nil)
 	there, back := st.scope.visit(s.state.db)
-	if current := s.state.scope().settings; !slices.Equal(st.scope.settings, current) {
+	if current := s.state.scope().settings; s.state.scopeUnknown || !slices.Equal(st.scope.settings, current) {
 		if b.loginSettings == "" {
 			return packet.Errorf(packet.CodeUnknownError, packet.StateGeneral,
 				"The statement was prepared with another sql_mode or character set, which cannot be restored: prepare the statement again")

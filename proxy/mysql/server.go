@@ -29,6 +29,8 @@ type Server struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // sessions, and the sweeper
 
+	examining chan struct{} // a slot for each idle session that is being examined
+
 	mu        sync.Mutex
 	draining  bool
 	sweeping  bool
@@ -51,6 +53,7 @@ func New(cfg Config) (*Server, error) {
 	srv := &Server{
 		cfg:       cfg.withDefaults(),
 		tls:       clientTLS(cfg.TLS),
+		examining: make(chan struct{}, maxExamining),
 		listeners: make(map[net.Listener]bool),
 		sessions:  make(map[uint32]*session),
 		perUser:   make(map[string]int),

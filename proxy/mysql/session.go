@@ -53,11 +53,15 @@ type session struct {
 	next      *backend      // opened ahead of a move
 	aborted   *packet.Error // answers the next command after an idle transaction was aborted
 
+	unverified  bool // verify has something to compare
+	changedRows bool // ROW_COUNT() is positive
+
 	mu      sync.Mutex
 	user    User
 	idle    bool                    // waiting for a command
-	asks    bool                    // hasToAsk, while idle
-	ahead   chan struct{}           // closed after ask; nil: AskAhead is not waiting
+	asks    bool                    // hasToAsk or unverified, while idle
+	sweeps  int                     // sweeps until the idle session is woken to verify; 0: none
+	ahead   chan struct{}           // closed after ask; nil: nobody has woken the session
 	stop    stopReason              // set by other goroutines
 	killing bool                    // a KILL is in flight, so the command is not retried
 	backend *backend                // nil: none open
@@ -99,6 +103,9 @@ type backend struct {
 	status   uint16 // at login
 	busy     bool   // between the first byte of a command and the last of its answer
 	opened   lease.Instant
+	mariaDB  bool
+	tracking tracking
+	values   []string // that missedUnnamed has found on this connection
 
 	loginSettings string // restores sql_mode and character sets as after the login; read only for a session with prepared statements
 }
@@ -195,7 +202,7 @@ func (s *session) nextCommand() (command, error) {
 }
 
 // awaitClient waits for the first bytes of a command, or for a stop. Meanwhile it handles giveUp
-// and AskAhead.
+// and wake.
 func (s *session) awaitClient() error {
 	for {
 		s.abandon()
@@ -211,18 +218,24 @@ func (s *session) awaitClient() error {
 			s.mu.Unlock()
 			continue
 		}
-		s.idle, s.asks = true, s.hasToAsk()
+		s.idle, s.asks, s.sweeps = true, s.hasToAsk() || s.unverified, 0
+		if s.unverified && !s.inTransaction() {
+			s.sweeps = 2 // a whole interval of rest
+			if _, open, _ := s.group.Gate.Current(); !open {
+				s.wake() // AskAhead may just have missed the session
+			}
+		}
 		s.mu.Unlock()
 		err := s.client.fill(packet.HeaderSize)
 		s.mu.Lock()
 		s.idle = false
 		stop, lapsed, ahead := s.stop, s.lapsed, s.ahead
 		if s.ahead = nil; ahead != nil {
-			s.client.readBy = time.Time{} // AskAhead has set another deadline
+			s.client.readBy = time.Time{} // wake has set another deadline
 		}
 		s.mu.Unlock()
 		if ahead != nil {
-			asked := s.ask()
+			asked := s.askWoken()
 			close(ahead)
 			if asked != nil {
 				return asked
@@ -313,6 +326,7 @@ func (s *session) loseBackend() {
 	s.srv.stats.backends.Add(-1)
 	s.status &^= packet.StatusInTrans
 	s.state.left.lose(s.state.left.present)
+	s.unverified, s.changedRows = false, false
 	if len(s.unread) > 0 {
 		s.state.pin("the value of " + s.unread[0] + " could not be read before its server was gone")
 		s.unread = nil

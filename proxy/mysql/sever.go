@@ -34,7 +34,8 @@ func (srv *Server) endWhere(match func(*session) bool) int {
 }
 
 // sweep aborts idle transactions whose server connection has died, every SweepInterval. Their
-// tickets would otherwise block a drain until the client's next command.
+// tickets would otherwise block a drain until the client's next command. sweep also makes resting
+// sessions verify their state, so that a switch need not ask them.
 func (srv *Server) sweep() {
 	tick := time.NewTicker(srv.cfg.SweepInterval)
 	defer tick.Stop()
@@ -49,6 +50,11 @@ func (srv *Server) sweep() {
 			s.mu.Lock()
 			if s.idle && s.ticket != nil && s.lapsed == nil && s.backend != nil && !quiet(s.backend.nc) {
 				s.giveUp(errServerGone)
+			}
+			if s.idle && s.sweeps > 0 {
+				if s.sweeps--; s.sweeps == 0 {
+					s.wake()
+				}
 			}
 			s.mu.Unlock()
 		}

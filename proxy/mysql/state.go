@@ -28,6 +28,10 @@ type sessionState struct {
 	pins       map[string]bool // further reasons why the session cannot be moved
 	unseen     string          // the routine or statement that may have changed the session invisibly
 
+	hasVariables    bool // records has a user variable
+	scopeUnknown    bool // sql_mode or a character set may differ from the records
+	nextTransaction bool // a routine's SET TRANSACTION is pending
+
 	tableLocks bool // LOCK TABLES
 	globalLock bool // FLUSH TABLES WITH READ LOCK
 }
@@ -60,6 +64,7 @@ func (s *sessionState) keep(key, text string) {
 		s.records = make(map[string]record)
 	}
 	s.seq++
+	s.hasVariables = s.hasVariables || key[0] == '@'
 	s.bytes += len(key) + len(text)
 	r := record{text: text, seq: s.seq}
 	if strings.HasPrefix(key, "prepare ") {
@@ -77,7 +82,7 @@ func (s *sessionState) forget(key string) {
 
 func (s *sessionState) setInsertID(id uint64) {
 	s.forget(insertIDKey)
-	s.left.recorded(sqltext.LeftInsertID)
+	s.left.recorded(sqltext.LeftInsertID | sqltext.LeftReportedID)
 	s.lastInsertID = id
 }
 
@@ -172,6 +177,8 @@ func (s *sessionState) unmovable() string {
 		return "it holds a lock of GET_LOCK"
 	case s.tableLocks || s.globalLock:
 		return "it has locked tables"
+	case s.nextTransaction:
+		return "a routine has run SET TRANSACTION for its next transaction"
 	}
 	if s.unseen != "" {
 		return "it has run " + s.unseen + ", whose effects on the session are not seen"

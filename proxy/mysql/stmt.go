@@ -184,7 +184,7 @@ func (s *session) stmtCommand(ctx context.Context, cmd *command) error {
 func (s *session) closeOnServer(st *stmt) {
 	if b := s.backend; b != nil && st.epoch == b.epoch {
 		// A dead connection is noticed by the next command that needs it.
-		_ = b.write(packet.AppendPacket(nil, 0, binary.LittleEndian.AppendUint32([]byte{packet.ComStmtClose}, st.server)))
+		_ = b.closeStatement(st.server)
 	}
 	st.epoch = 0
 }

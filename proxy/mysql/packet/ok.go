@@ -7,7 +7,7 @@ type OK struct {
 	Affected uint64
 	InsertID uint64
 	Status   uint16
-	warnings uint16
+	Warnings uint16
 }
 
 // ParseOK reads an OK packet, including the OK that replaces a deprecated EOF. Bytes after the
@@ -18,7 +18,7 @@ func ParseOK(p []byte) (OK, error) {
 	}
 	c := cursor{p: p[1:]}
 	ok := OK{Affected: c.lenenc("affected rows"), InsertID: c.lenenc("insert id")}
-	ok.Status, ok.warnings = c.u16("status"), c.u16("warnings")
+	ok.Status, ok.Warnings = c.u16("status"), c.u16("warnings")
 	return ok, c.err
 }
 
@@ -28,7 +28,7 @@ func ParseEOF(p []byte) (OK, error) {
 		return OK{}, fmt.Errorf("%w: not an EOF packet", ErrMalformed)
 	}
 	c := cursor{p: p[1:]}
-	ok := OK{warnings: c.u16("warnings")}
+	ok := OK{Warnings: c.u16("warnings")}
 	ok.Status = c.u16("status")
 	return ok, c.err
 }

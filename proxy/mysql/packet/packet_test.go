@@ -163,9 +163,13 @@ func FuzzResultPackets(f *testing.F) {
 	f.Add([]byte{HeadEOF, 0, 0, 2, 0, 0, 0})
 	f.Add(AppendERR(nil, &Error{Code: 1290, State: "HY000", Message: "m"}))
 	f.Add(AppendLenenc(nil, 1<<40))
+	f.Add([]byte("\x00\x01\x00\x02\x40\x00\x00\x00\x0b\x01\x06\x05mysql\x02\x011"))
 	f.Fuzz(func(t *testing.T, p []byte) {
 		_, _ = ParseOK(p)
 		_, _ = ParseEOF(p)
+		if _, cut, _ := CutChanges(p, TrackState); len(cut) > len(p) {
+			t.Errorf("% x grew to % x", p, cut)
+		}
 		if e, err := ParseERR(p); err == nil && !bytes.Equal(AppendERR(nil, e), p) {
 			t.Errorf("% x was written back as % x", p, AppendERR(nil, e))
 		}

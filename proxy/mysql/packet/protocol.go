@@ -44,6 +44,7 @@ const (
 	StatusLastRowSent        uint16 = 1 << 7
 	StatusDBDropped          uint16 = 1 << 8
 	StatusNoBackslashEscapes uint16 = 1 << 9
+	StatusStateChanged       uint16 = 1 << 14
 )
 
 // Commands: the first byte of a client's packet.

@@ -1,5 +1,7 @@
 package packet
 
+import "encoding/binary"
+
 // ColumnType reads the type from a column definition. ext holds the negotiated MariaDB
 // capabilities.
 func ColumnType(p []byte, ext uint32) (byte, error) {
@@ -14,6 +16,14 @@ func ColumnType(p []byte, ext uint32) (byte, error) {
 	c.u16("character set")
 	c.u32("length")
 	return c.u8("type"), c.err
+}
+
+// ColumnLength reads the length from the fixed fields that end a column definition. An EOF packet gives 0.
+func ColumnLength(p []byte) uint32 {
+	if len(p) < 10 {
+		return 0
+	}
+	return binary.LittleEndian.Uint32(p[len(p)-10:])
 }
 
 // SplitRow splits a text row into its values, with nil for NULL. A malformed row gives no values.

@@ -21,9 +21,13 @@ const (
 type Leftover uint8
 
 const (
-	LeftCounts   Leftover = 1 << iota // FOUND_ROWS() and ROW_COUNT()
-	LeftSequence                      // LASTVAL()
-	LeftInsertID                      // LAST_INSERT_ID() after RETURNING, or set by an expression
+	LeftCounts          Leftover = 1 << iota // FOUND_ROWS() and ROW_COUNT()
+	LeftSequence                             // LASTVAL()
+	LeftInsertID                             // LAST_INSERT_ID() after RETURNING, or set by an expression
+	LeftReportedID                           // LAST_INSERT_ID() after an OK packet with an id, which the client may have supplied
+	LeftWarnings                             // SHOW WARNINGS
+	LeftUnnamedSequence                      // LASTVAL() of any sequence, which a default or a trigger may have advanced
+	LeftUnnamedVariable                      // any user variable, which a trigger or a view may have assigned
 )
 
 type effectKind uint8
@@ -82,6 +86,15 @@ type Analysis struct {
 	Unseen string
 	// Leaves are the values that the text leaves on the connection. Reads are those that it needs from earlier commands.
 	Leaves, Reads Leftover
+	// Variables are the keys of the user variables that the text needs from earlier commands.
+	// Sequences are the quoted names of the sequences whose last values it needs.
+	Variables, Sequences []string
+	// Dynamic: the text runs hidden statements outside a routine, so their sql_mode stays.
+	Dynamic bool
+	// Announces: the text has a SET or a SHOW, for which a server may report a session change.
+	Announces bool
+	// SeesTrackers: the text may read or set session_track_state_change or session_track_transaction_info.
+	SeesTrackers bool
 	// CountedOn: the text opens a transaction or changes the session, so later statements may
 	// depend on it.
 	CountedOn bool

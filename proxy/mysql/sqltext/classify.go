@@ -7,7 +7,8 @@ type classifier struct {
 	functions  map[string]bool // further functions that are known to change nothing
 	out        Analysis
 	cur        statement
-	autocommit bool // a SET autocommit was met
+	autocommit bool     // a SET autocommit was met
+	advanced   []string // sequences that the text has advanced
 	upperBuf   [32]byte
 }
 
@@ -142,7 +143,7 @@ func (c *classifier) swallow() {
 // compound takes the rest of the text as a compound statement, which is executed at once.
 func (c *classifier) compound() {
 	c.swallow()
-	c.out.Opaque = true
+	c.out.Opaque, c.out.Dynamic = true, true
 	c.runs("a compound statement")
 }
 
@@ -260,7 +261,9 @@ func (c *classifier) endTransaction() {
 func (c *classifier) readLike(first string) {
 	c.advance()
 	switch first {
-	case "SHOW", "HELP", "CHECKSUM":
+	case "SHOW":
+		c.show()
+	case "HELP", "CHECKSUM":
 		c.raise(ClassRead)
 	case "DO":
 		c.raise(ClassRead)

@@ -1,6 +1,9 @@
 package sqltext
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // body scans the rest of a statement for writes and effects.
 func (c *classifier) body() {
@@ -17,7 +20,11 @@ func (c *classifier) bodyToken() {
 		c.advance()
 		if c.tok.kind == tokAssign {
 			c.effect(EffCapture, userVarKey(c.text[name.start:name.end]), "")
+		} else if c.inherits() {
+			c.out.Variables = appendName(c.out.Variables, userVarKey(c.text[name.start:name.end]))
 		}
+	case tokSysVar:
+		c.systemVariable()
 	case tokWord:
 		c.bodyWord()
 	case tokQuoted:
@@ -41,6 +48,7 @@ func (c *classifier) bodyToken() {
 // names a stored function.
 func (c *classifier) qualified() {
 	name := c.tok
+	c.out.SeesTrackers = c.out.SeesTrackers || c.is("SESSION_VARIABLES") || c.is("SYSTEM_VARIABLES")
 	if c.is("CURRVAL") {
 		c.reads(LeftSequence)
 	}
@@ -94,10 +102,15 @@ func (c *classifier) bodyWord() {
 	case "LASTVAL", "PREVIOUS":
 		if c.advance(); c.isOther('(') || c.is("VALUE") {
 			c.reads(LeftSequence)
+			if name := c.sequence(); name != "" && c.inherits() && !slices.Contains(c.advanced, name) {
+				c.out.Sequences = appendName(c.out.Sequences, name)
+			}
 		}
 	case "NEXTVAL":
 		c.out.Leaves |= LeftSequence
-		fallthrough
+		c.raise(ClassWrite)
+		c.advance()
+		c.advanced = appendName(c.advanced, c.sequence())
 	case "LOCK", "SETVAL":
 		c.raise(ClassWrite)
 		c.advance()
@@ -106,6 +119,7 @@ func (c *classifier) bodyWord() {
 		if c.is("VALUE") {
 			c.out.Leaves |= LeftSequence
 			c.raise(ClassWrite)
+			c.advanced = appendName(c.advanced, c.sequence())
 		}
 	case "RETURNING":
 		c.out.Leaves |= LeftInsertID
@@ -114,7 +128,7 @@ func (c *classifier) bodyWord() {
 		if c.advance(); c.isOther('(') {
 			ahead := c.lexer
 			if arg := ahead.next(); arg.kind == tokOther && c.text[arg.start] == ')' {
-				c.reads(LeftInsertID)
+				c.readsInsertID()
 			} else {
 				c.out.Leaves |= LeftInsertID
 			}

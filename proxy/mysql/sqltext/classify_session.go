@@ -70,7 +70,7 @@ func (c *classifier) sessionBound(first string) {
 		c.variables() // they may be OUT parameters
 	case "EXECUTE":
 		c.raise(ClassWrite)
-		c.out.Opaque = true
+		c.out.Opaque, c.out.Dynamic = true, true
 		c.runs("EXECUTE")
 	case "PREPARE":
 		c.prepare()
@@ -82,6 +82,7 @@ func (c *classifier) sessionBound(first string) {
 	case "KILL":
 		c.killStatement()
 	case "GET":
+		c.readsWarnings()
 		c.variables()
 	case "SAVEPOINT", "RELEASE":
 		c.raise(ClassRead) // with autocommit off it may open a transaction

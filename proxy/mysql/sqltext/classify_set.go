@@ -22,6 +22,7 @@ const (
 
 // set reads what follows SET.
 func (c *classifier) set() {
+	c.out.Announces = true
 	switch c.upper() {
 	case "STATEMENT": // SET STATEMENT a=b FOR statement
 		for !c.atEnd() && !c.is("FOR") {
@@ -192,6 +193,7 @@ func (c *classifier) variableAssignment(in scope) {
 		return
 	}
 	c.advance()
+	c.out.SeesTrackers = c.out.SeesTrackers || isTracker(key)
 	value, literal := c.expression(key[0] == '@')
 	literal = literal && !target.conditional
 	switch upper := strings.ToUpper(key); {
@@ -206,6 +208,7 @@ func (c *classifier) variableAssignment(in scope) {
 			c.out.Leaves |= LeftInsertID
 		}
 	case notReplayed[upper]:
+		c.effect(EffPin, "", "it has set "+key)
 	case forNextStatement[upper]:
 		if literal {
 			c.effect(EffOneShot, key, "SET SESSION "+key+"="+value)

@@ -1,0 +1,78 @@
+package sqltext
+
+import (
+	"slices"
+	"strings"
+)
+
+// maxNames bounds each list of names that is kept for one text.
+const maxNames = 64
+
+func appendName(names []string, name string) []string {
+	if len(names) == maxNames || slices.Contains(names, name) {
+		return names
+	}
+	return append(names, name)
+}
+
+// inherits reports whether a value that is read here comes from an earlier command. An earlier
+// write in the same text may have set the value, and a definition reads nothing.
+func (c *classifier) inherits() bool { return c.out.Class < ClassDML && !c.cur.ddl }
+
+func (c *classifier) readsInsertID() {
+	if c.reads(LeftInsertID); c.inherits() && c.out.Leaves&LeftInsertID == 0 {
+		c.reads(LeftReportedID)
+	}
+}
+
+func (c *classifier) readsWarnings() {
+	if c.out.Class == ClassSession {
+		c.reads(LeftWarnings)
+	}
+}
+
+func isTracker(name string) bool {
+	return name == "session_track_state_change" || name == "session_track_transaction_info"
+}
+
+// systemVariable consumes a system variable in an expression.
+func (c *classifier) systemVariable() {
+	name := LowerASCII(c.text[c.tok.start:c.tok.end])
+	switch name = strings.Trim(name[strings.LastIndexAny(name, "@.")+1:], "`"); name {
+	case "warning_count", "error_count":
+		c.readsWarnings()
+	case "last_insert_id", "identity":
+		c.readsInsertID()
+	default:
+		c.out.SeesTrackers = c.out.SeesTrackers || isTracker(name)
+	}
+	c.advance()
+}
+
+// show reads what follows SHOW.
+func (c *classifier) show() {
+	c.raise(ClassRead)
+	c.out.Announces = true
+	c.accept("SESSION", "LOCAL")
+	switch c.upper() {
+	case "WARNINGS", "ERRORS", "COUNT":
+		c.readsWarnings()
+	case "VARIABLES":
+		c.out.SeesTrackers = true
+	}
+}
+
+// sequence returns the quoted name that follows "(" or VALUE FOR, or "". It consumes nothing.
+func (c *classifier) sequence() string {
+	ahead := classifier{lexer: c.lexer}
+	ahead.advance()
+	ahead.accept("FOR")
+	switch qualifier, name := ahead.name(); {
+	case name == "":
+		return ""
+	case qualifier == "":
+		return QuoteName(name)
+	default:
+		return QuoteName(qualifier) + "." + QuoteName(name)
+	}
+}
