@@ -25,11 +25,10 @@ func TestUnseenStateMoves(t *testing.T) {
 			c.must(routine)
 			want := c.value(look)
 			if idle {
-				p.gate.Hold()
-				p.AskAhead(t.Context(), "main")
-				a.exec(t, "KILL USER app")
+				p.event(t, "switch", a, b)
+			} else {
+				p.moveTo(t, b.addr)
 			}
-			p.moveTo(t, b.addr)
 			if got := c.value(look); got != want {
 				t.Errorf("idle %v, %s: the session is %s, was %s", idle, routine, got, want)
 			}

@@ -36,7 +36,7 @@ func (p *testProxy) resting() (idle, asks bool) {
 	idle = true
 	for _, s := range p.all() {
 		s.mu.Lock()
-		idle, asks = idle && s.idle, asks || s.asks
+		idle, asks = idle && s.idle && s.ahead == nil, asks || s.asks
 		s.mu.Unlock()
 	}
 	return idle, asks
