@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/stream"
@@ -110,7 +111,7 @@ func (c *Client) Run(ctx context.Context) error {
 	defer cancel()
 	c.tasks.Go(c.keepStandby)
 	c.tasks.Go(c.keepListens)
-	return (&presence{Client: c, instance: rand.Text()}).keep()
+	return (&presence{Client: c, instance: rand.Text(), warned: map[api.Code]time.Time{}}).keep()
 }
 
 // await reports whether the client still runs after news.

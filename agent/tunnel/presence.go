@@ -27,9 +27,9 @@ type presence struct {
 	*Client
 	instance string
 	attempt  uint64
-	failures int // since the last settled login
-	refusals int // of tokens, since the last login
-	warned   time.Time
+	failures int                    // since the last settled login
+	refusals int                    // of tokens, since the last login
+	warned   map[api.Code]time.Time // by code, so that an unreachable node does not hide a refusal
 }
 
 func (p *presence) keep() error {
@@ -50,8 +50,8 @@ func (p *presence) keep() error {
 		if final, ok := errors.AsType[fatal](err); ok {
 			return final.error
 		}
-		if err != nil && p.ctx.Err() == nil && time.Since(p.warned) > warnPeriod {
-			p.warned = time.Now()
+		if code, _ := api.CodeOf(err); err != nil && p.ctx.Err() == nil && time.Since(p.warned[code]) > warnPeriod {
+			p.warned[code] = time.Now()
 			p.report.log.Warn("cannot log in; trying again", "error", err)
 		}
 	}
@@ -107,7 +107,8 @@ func (p *presence) replace(old *login) error {
 		}
 		return err
 	}
-	p.refusals, p.warned = 0, time.Time{}
+	p.refusals = 0
+	clear(p.warned)
 	p.current.Store(in)
 	p.report.event(Event{Kind: Online, NodeID: in.NodeID, Address: l.address, ConnectionID: in.ConnectionID, Epoch: in.Epoch, Reason: reason})
 	p.tasks.Go(func() { p.follow(in) })

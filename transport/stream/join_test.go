@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/relay"
 )
@@ -72,6 +73,7 @@ func TestVisitorLeavesEndlessDownload(t *testing.T) {
 	bothModes(t, func(t *testing.T, plain bool) {
 		ended := make(chan error, 1)
 		conn := connect(t, tunnelTo(t, plain, func(c *net.TCPConn) {
+			c.SetDeadline(time.Now().Add(patience))
 			_, err := io.Copy(c, rand.NewChaCha8([32]byte{}))
 			ended <- err
 		}))
