@@ -36,8 +36,8 @@ type frames struct {
 	ingress   *ingress.Server
 }
 
-// relayFiles leaves a tenth of the descriptors, and at least 48, for pipes, keepers, name lookups and metrics.
-func relayFiles(files int) int { return max(files-max(files/10, 48), 2) }
+// relayFiles keeps the process below 90 % of its descriptors. It counts 64 for pipes, listeners, keepers and metrics.
+func relayFiles(files int) int { return max(files-files/10-64, files/4) }
 
 // openFrames opens the frame ports. The caller must then call serve.
 func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int) (_ *frames, err error) {

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// acceptPause follows a failed accept.
-	acceptPause = 50 * time.Millisecond
+	// acceptPause is the wait after a failed accept, and for room.
+	acceptPause = 10 * time.Millisecond
 	// warnEvery is the least time between two warnings.
 	warnEvery = time.Minute
 	// maxSpare bounds the goroutines that wait for another connection. Reuse saves growing a stack each time.
@@ -44,7 +44,7 @@ type Config struct {
 // Counters counts connections. Open is a gauge; the others only rise.
 type Counters struct {
 	Open      atomic.Int64
-	Full      atomic.Int64 // refused at a limit
+	Full      atomic.Int64 // refused for lack of descriptors
 	Evicted   atomic.Int64 // closed during the handshake, to make room
 	Slow      atomic.Int64 // chose no protocol in time
 	Malformed atomic.Int64 // spoke no protocol of this port
@@ -92,7 +92,7 @@ func (s *Server) Serve(ln net.Listener) {
 			s.begin(&Conn{TCPConn: nc.(*net.TCPConn), server: s})
 		default:
 			s.Counters.Full.Add(1)
-			s.warn("refusing connections: too many are open; raise the open-file limit or add a proxy", "open", s.Counters.Open.Load(), "handshakes", s.Handshakes())
+			s.warn("refusing connections: too many are open; raise the open-file limit or add a proxy", "open", s.Counters.Open.Load())
 			_ = nc.Close()
 		}
 	}
@@ -106,19 +106,27 @@ func (s *Server) Handshakes() int {
 }
 
 // makeRoom takes a descriptor, and leaves another for the connection's target. At a limit, the oldest handshakes go.
+// While every handshake is too young for that, new connections wait in the listener's queue.
 func (s *Server) makeRoom() bool {
-	for s.Handshakes() >= s.cfg.MaxHandshakes || !s.cfg.Files.Take(2) {
+	for {
+		handshakes := s.Handshakes()
+		if handshakes < s.cfg.MaxHandshakes && s.cfg.Files.Take(2) {
+			s.cfg.Files.Give(1)
+			return true
+		}
+		if handshakes == 0 {
+			return false
+		}
 		s.mu.Lock()
 		oldest, ok := s.pending.Yield(newcomers.Patience)
 		s.mu.Unlock()
-		if !ok {
-			return false
+		if ok {
+			s.Counters.Evicted.Add(1)
+			_ = oldest.Close()
+		} else {
+			time.Sleep(acceptPause)
 		}
-		s.Counters.Evicted.Add(1)
-		_ = oldest.Close()
 	}
-	s.cfg.Files.Give(1)
-	return true
 }
 
 func (s *Server) begin(c *Conn) {

@@ -145,10 +145,8 @@ func TestOnlyHandshakesMakeRoom(t *testing.T) {
 			established := send(magic)
 			served(established)
 			slow := send("h")
-			for tick, begin := time.Tick(50*time.Millisecond), time.Now(); !served(send(magic)); <-tick {
-				if time.Since(begin) > 30*time.Second {
-					t.Fatal("a slow handshake keeps others out")
-				}
+			if !served(send(magic)) {
+				t.Fatal("a slow handshake keeps others out")
 			}
 			rest(t, slow)
 			if cfg.Files != nil && (served(send(magic)) || s.Counters.Full.Load() == 0) {
