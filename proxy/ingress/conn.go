@@ -12,6 +12,8 @@ type Conn struct {
 	*net.TCPConn
 	// Host is the TLS server name or the HTTP host, in lower case and without a port or a final dot.
 	Host string
+	// Arrived is the number of bytes that had arrived when the handler was chosen.
+	Arrived int
 
 	server          *Server
 	settled, closed atomic.Bool

@@ -51,6 +51,7 @@ func (s *Server) sniff(c *Conn) (h Handler, err error) {
 				err = io.EOF
 				return true
 			}
+			c.Arrived = n
 			if h, c.Host, err = s.cfg.choose(head[:n]); err != errShort || n == maxHead || ended {
 				return true
 			}

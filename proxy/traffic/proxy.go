@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -114,7 +113,7 @@ func (p *Proxy) Serve(ctx context.Context, c *ingress.Conn) {
 	}
 	p.open.Add(1)
 	c.Established()
-	target, why, err := p.connect(ctx, c, t)
+	target, why, err := p.connect(ctx, c, t, c.Arrived > q.size)
 	if err != nil {
 		p.release(t.service)
 		p.refuse(c, t.service, why, "target", t.target, "error", err)
@@ -158,11 +157,11 @@ func (p *Proxy) catchUp(ctx context.Context) bool {
 var errNoFiles = errors.New("no file descriptor is free: raise the open-file limit")
 
 // connect dials the ticket's target, which then holds one descriptor of the budget.
-func (p *Proxy) connect(ctx context.Context, c *ingress.Conn, t ticket) (relay.Conn, reason, error) {
+func (p *Proxy) connect(ctx context.Context, c *ingress.Conn, t ticket, dataWaits bool) (relay.Conn, reason, error) {
 	if !p.cfg.Files.Take(1) {
 		return nil, tooMany, errNoFiles
 	}
-	target, err := relay.Dial(ctx, "tcp", t.target, p.cfg.Check)
+	target, err := relay.DialTCP(ctx, t.target, p.cfg.Check, dataWaits || t.proxyProtocol != 0)
 	if err == nil && t.proxyProtocol != 0 { // the header fits an empty send buffer, so the write cannot block
 		if _, err = proxyproto.HeaderProxyFromAddrs(byte(t.proxyProtocol), c.RemoteAddr(), c.LocalAddr()).WriteTo(target); err != nil {
 			relay.Reset(target)
@@ -170,7 +169,7 @@ func (p *Proxy) connect(ctx context.Context, c *ingress.Conn, t ticket) (relay.C
 		}
 	}
 	if err == nil {
-		return target.(*net.TCPConn), admitted, nil
+		return target, admitted, nil
 	}
 	p.cfg.Files.Give(1)
 	if errors.Is(err, relay.ErrForbidden) {

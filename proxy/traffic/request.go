@@ -17,7 +17,10 @@ const (
 
 var errManyLarge = errors.New("too many frames above 4 KiB are arriving")
 
-type request struct{ service, field, token string }
+type request struct {
+	service, field, token string
+	size                  int // of the frame, in bytes
+}
 
 type requestReader struct{ large atomic.Int32 }
 
@@ -48,5 +51,5 @@ func (rr *requestReader) read(r io.Reader) (request, error) {
 	if q.Operation != wire.TrafficProxyDataOp {
 		return request{}, fmt.Errorf("traffic operation %d is unknown", q.Operation)
 	}
-	return request{string(q.Service), string(q.Field), string(q.Token)}, nil
+	return request{string(q.Service), string(q.Field), string(q.Token), wire.HeaderSize + h.PayloadLen}, nil
 }

@@ -9,8 +9,8 @@ import (
 
 func receive(fd uintptr, b []byte) (int, error) { return call(syscall.SYS_RECVFROM, fd, b, 0) }
 
-func send(fd uintptr, b []byte) (int, error) {
-	return call(syscall.SYS_SENDTO, fd, b, syscall.MSG_NOSIGNAL)
+func send(fd uintptr, b []byte, flags int) (int, error) {
+	return call(syscall.SYS_SENDTO, fd, b, uintptr(flags|syscall.MSG_NOSIGNAL))
 }
 
 // call bypasses Go's scheduler for small transfers. The scheduler hands the processor to another thread after 20 µs

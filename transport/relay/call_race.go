@@ -11,7 +11,7 @@ func receive(fd uintptr, b []byte) (int, error) {
 	return max(n, 0), err
 }
 
-func send(fd uintptr, b []byte) (int, error) {
+func send(fd uintptr, b []byte, _ int) (int, error) {
 	n, err := syscall.Write(int(fd), b)
 	return max(n, 0), err
 }

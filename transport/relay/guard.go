@@ -1,18 +1,11 @@
 package relay
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
-	"syscall"
-	"time"
 )
-
-// dialTimeout bounds resolving a target's name and connecting.
-const dialTimeout = 10 * time.Second
 
 // ErrForbidden means that a [Guard] refuses an address.
 var ErrForbidden = errors.New("forbidden target")
@@ -92,17 +85,4 @@ func special(a netip.Addr) string {
 		return special(netip.AddrFrom4([4]byte(b[12:])))
 	}
 	return ""
-}
-
-// Dial connects to a target for [Join], which enables keep-alive later. The port may be a service name.
-// check sees each resolved address before any packet goes there, so a changing DNS answer cannot bypass it.
-func Dial(ctx context.Context, network, address string, check func(netip.AddrPort) error) (net.Conn, error) {
-	d := net.Dialer{Timeout: dialTimeout, KeepAlive: -1, Control: func(_, resolved string, _ syscall.RawConn) error {
-		target, err := netip.ParseAddrPort(resolved)
-		if err != nil {
-			return fmt.Errorf("%w: %q is no host's address", ErrForbidden, resolved)
-		}
-		return check(netip.AddrPortFrom(bare(target.Addr()), target.Port()))
-	}}
-	return d.DialContext(ctx, network, address)
 }

@@ -23,6 +23,7 @@ type pump struct {
 	from, to end
 	active   atomic.Int64 // time of the last progress, by now
 	bulk     bool
+	greeted  bool // the first read is done
 
 	load       // of the last read
 	n    int   // its size
@@ -68,11 +69,27 @@ func (p *pump) tryRead(fd uintptr) bool {
 		}
 	}
 	p.bytes = getBuffer(p.bulk)
-	if p.n, p.err = p.from.socket.receive(fd, p.bytes[:min(len(p.bytes), most)]); p.err == syscall.EAGAIN {
+	room := p.bytes[:min(len(p.bytes), most)]
+	if p.n, p.err = p.from.socket.receive(fd, room); p.err == syscall.EAGAIN {
 		p.release()
 		return false
 	}
+	if !p.greeted && p.err == nil && p.n < len(room) {
+		p.lookAhead(fd, room[p.n:])
+	}
+	p.greeted = true
 	return true
+}
+
+// lookAhead reads again, because a first message is often the last. The message and the FIN then share a packet.
+func (p *pump) lookAhead(fd uintptr, room []byte) {
+	n, err := p.from.socket.receive(fd, room)
+	if err != syscall.EAGAIN {
+		p.n, p.err = p.n+n, err
+	}
+	if err == io.EOF {
+		p.flags = syscall.MSG_MORE
+	}
 }
 
 func (p *pump) readConn() {
@@ -94,7 +111,7 @@ func (p *pump) write() (err error) {
 		case p.to.socket == nil:
 			n, err = p.to.Write(p.bytes[sent:p.n])
 		case p.pipe == nil:
-			n, err = p.to.socket.writeSome(load{bytes: p.bytes[sent:p.n]})
+			n, err = p.to.socket.writeSome(load{bytes: p.bytes[sent:p.n], flags: p.flags})
 		default:
 			n, err = p.to.socket.writeSome(p.load)
 		}

@@ -19,8 +19,9 @@ type tcp interface {
 // socket reads and writes with direct system calls.
 type socket struct {
 	tcp
-	raw     syscall.RawConn
-	in, out transfer
+	raw      syscall.RawConn
+	in, out  transfer
+	lateAcks bool // until the first write; see DialTCP
 
 	// The kernel reports a reset once. If a write gets the report, the next read looks like a clean end.
 	sending  sync.Mutex // held during each system call that writes
@@ -39,6 +40,7 @@ type transfer struct {
 // load is bytes on their way: in a pipe, or else in memory.
 type load struct {
 	bytes []byte
+	flags int // for sending bytes
 	pipe  *pipe
 }
 
@@ -143,10 +145,14 @@ func (s *socket) tryWrite(fd uintptr) bool {
 	if s.out.pipe != nil {
 		s.out.n, s.out.err = s.out.pipe.drain(fd)
 	} else {
-		s.out.n, s.out.err = send(fd, s.out.bytes)
+		s.out.n, s.out.err = send(fd, s.out.bytes, s.out.flags)
 	}
 	if s.out.err == syscall.EAGAIN {
 		return false
+	}
+	if s.lateAcks { // a target with Nagle's algorithm would wait 40 ms in its first answer
+		s.lateAcks = false
+		quickAck(fd, 1)
 	}
 	if s.out.err != nil && s.out.err != syscall.EPIPE { // EPIPE: the peer's FIN came first
 		s.wasReset = true
