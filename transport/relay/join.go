@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,10 +16,6 @@ const (
 	// lastWords bounds the delivery of what a peer sent before it stopped taking bytes, such as an error page.
 	lastWords = time.Second
 )
-
-// keepAlive finds a vanished peer in a minute. A relay enables it after keepAlive.Idle, which saves short
-// connections four system calls on each socket.
-var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 15 * time.Second, Count: 3}
 
 // Why a relay resets its connections.
 var (
@@ -94,12 +89,13 @@ func newPair(ctx context.Context, client, target Conn, o Options, done func(erro
 	p.down.active.Store(p.up.active.Load())
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.timer = time.AfterFunc(min(keepAlive.Idle, p.halfClose, cmp.Or(p.idle, p.halfClose)), p.check)
+	p.timer = time.AfterFunc(min(probeEvery, p.halfClose, cmp.Or(p.idle, p.halfClose)), p.check)
 	p.unwatch = context.AfterFunc(ctx, func() { p.abort(context.Cause(ctx)) })
 	return p
 }
 
 // check enforces the timeouts. It runs at least once per half-close timeout, so a half-close needs no timer.
+// The first check enables keep-alive, which saves short connections eight system calls.
 func (p *pair) check() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -118,7 +114,7 @@ func (p *pair) check() {
 	p.timer.Reset(next)
 	for _, s := range []*socket{p.up.from.socket, p.up.to.socket} {
 		if s != nil && !p.probing {
-			_ = s.SetKeepAliveConfig(keepAlive) // fails only on a closed connection
+			_ = KeepAlive(s.raw) // fails only on a closed connection
 		}
 	}
 	p.probing = true

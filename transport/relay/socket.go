@@ -1,19 +1,19 @@
 package relay
 
 import (
+	"errors"
 	"io"
 	"net"
 	"sync"
 	"syscall"
+	"time"
 )
 
-// tcp is a *net.TCPConn, or a type that embeds one and leaves its bytes unchanged.
+// tcp is a TCP connection that leaves its bytes unchanged, such as a *net.TCPConn.
 type tcp interface {
-	net.Conn
+	Conn
 	syscall.Conn
-	CloseWrite() error
 	SetLinger(seconds int) error
-	SetKeepAliveConfig(net.KeepAliveConfig) error
 }
 
 // socket reads and writes with direct system calls.
@@ -47,16 +47,28 @@ type load struct {
 // Direct gives a TCP connection a cheaper Read and Write. Direct returns other connections unchanged.
 func Direct(c net.Conn) net.Conn {
 	if s := socketOf(c); s != nil {
-		return s
+		return direct{s, addressed{c}}
 	}
 	return c
 }
+
+// direct is a socket with the addresses and deadlines of its connection. The deeper field loses for shared methods.
+type direct struct {
+	*socket
+	addressed
+}
+
+type addressed struct{ net.Conn }
+
+func (d direct) Close() error { return d.socket.Close() }
 
 // socketOf returns nil unless c is a TCP connection.
 func socketOf(c any) *socket {
 	switch c := c.(type) {
 	case *socket:
 		return c
+	case direct:
+		return c.socket
 	case tcp:
 		raw, err := c.SyscallConn()
 		if err != nil {
@@ -67,6 +79,21 @@ func socketOf(c any) *socket {
 		return s
 	}
 	return nil
+}
+
+// probeEvery is the silence before each keep-alive probe.
+const probeEvery = 15 * time.Second
+
+// KeepAlive makes a socket find a vanished peer in a minute. Connections inherit the setting from their listener.
+func KeepAlive(raw syscall.RawConn) (err error) {
+	failed := raw.Control(func(fd uintptr) {
+		err = errors.Join(
+			syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE, 1),
+			syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPIDLE, int(probeEvery.Seconds())),
+			syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPINTVL, int(probeEvery.Seconds())),
+			syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPCNT, 3))
+	})
+	return errors.Join(failed, err)
 }
 
 // Reset closes c so that its peer sees an error instead of a clean end.

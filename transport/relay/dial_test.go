@@ -1,0 +1,60 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"syscall"
+	"testing"
+	"time"
+)
+
+func anywhere(netip.AddrPort) error { return nil }
+
+func TestDialTCP(t *testing.T) {
+	for _, host := range []string{"127.0.0.1", "::ffff:127.0.0.1", "::1"} {
+		t.Run(host, func(t *testing.T) {
+			ln, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+			if err != nil {
+				t.Skip(err)
+			}
+			defer ln.Close()
+			_, port, _ := net.SplitHostPort(ln.Addr().String())
+			address := net.JoinHostPort(host, port)
+			if _, err := DialTCP(t.Context(), address, Guard{}.Check, true); !errors.Is(err, ErrForbidden) {
+				t.Fatalf("with a guard: %v", err)
+			}
+			c := must(DialTCP(t.Context(), address, anywhere, true))
+			must(c.Write([]byte("x")))
+			peer := must(ln.Accept())
+			defer peer.Close()
+			must(io.ReadFull(peer, make([]byte, 1)))
+			Reset(c)
+			wantReset(t, peer)
+		})
+	}
+}
+
+// A listener with a full queue ignores a SYN, like a distant target.
+func TestDialTCPWaitsForTheHandshake(t *testing.T) {
+	fd := must(syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0))
+	defer syscall.Close(fd)
+	must(0, syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
+	own := must(syscall.Getsockname(fd)).(*syscall.SockaddrInet4)
+	target := netip.AddrPortFrom(netip.AddrFrom4(own.Addr), uint16(own.Port))
+	dial := func(ctx context.Context) (Conn, error) { return DialTCP(ctx, target.String(), anywhere, false) }
+	if _, err := dial(t.Context()); !errors.Is(err, syscall.ECONNREFUSED) {
+		t.Fatalf("before listen: %v", err)
+	}
+	must(0, syscall.Listen(fd, 0))
+	defer must(dial(t.Context())).Close()
+	short, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	if _, err := dial(short); !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("with a full queue: %v", err)
+	}
+	time.AfterFunc(50*time.Millisecond, func() { syscall.Listen(fd, 8) })
+	must(dial(t.Context())).Close()
+}
