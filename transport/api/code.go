@@ -84,6 +84,8 @@ const (
 	HookVeto        Code = 2127
 	NotRecorded     Code = 2120
 	UpgradeFirst    Code = 2140
+	TaskRefused     Code = 2150
+	TaskInProgress  Code = 2151
 
 	NoPromise    Code = 3020
 	PromiseAlive Code = 3021
@@ -99,6 +101,7 @@ const (
 	StillReplica     Code = 3107
 	ServerDead       Code = 3108
 	StillApplying    Code = 3109
+	NotEmpty         Code = 3110
 )
 
 // codeText explains each code to an operator.
@@ -182,6 +185,9 @@ var codeText = map[Code]string{
 	StillReplica:       "the server is still a replica",
 	ServerDead:         "the database server is dead",
 	StillApplying:      "the replica is applying what it has received",
+	TaskRefused:        "the clone or backup is not possible now",
+	TaskInProgress:     "another clone or backup is running",
+	NotEmpty:           "the server is not empty",
 }
 
 // Codes returns every code of the table, ascending.

@@ -170,4 +170,6 @@ type AgentHeartbeatRequest struct {
 	NoFollow map[string]string `json:"noFollow,omitempty"`
 
 	Clients *ClientView `json:"clients,omitempty"` // as last seen; kept when the server is dead
+
+	Tasks AgentTasks `json:"tasks,omitzero"`
 }
