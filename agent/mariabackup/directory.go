@@ -1,0 +1,89 @@
+package mariabackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// Extract unpacks a stream into an empty directory. mbstream accepts some truncated streams, so r must detect
+// truncation. An error of r is returned as it is. Extract waits for a Read in progress.
+func Extract(ctx context.Context, r io.Reader, dir string) error {
+	p := program{name: "mbstream", args: []string{"--extract", "--directory=" + dir}, stdin: r}
+	return p.run(ctx)
+}
+
+// Prepare applies the redo log of an extracted backup. A server can then start on the directory.
+func Prepare(ctx context.Context, dir string) error {
+	p := program{name: "mariadb-backup", args: []string{"--no-defaults", "--prepare", "--target-dir=" + dir}}
+	return p.complete(ctx)
+}
+
+// Bootstrap runs SQL on a prepared directory, with all privileges, no network and no binary log. Each statement ends its
+// line with a semicolon. Statements on accounts need FLUSH PRIVILEGES first.
+func Bootstrap(ctx context.Context, dir, sql string) error {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	p := program{name: "mariadbd", stdin: strings.NewReader(sql), args: []string{
+		"--defaults-file=" + filepath.Join(dir, "backup-my.cnf"), "--bootstrap", "--datadir=" + dir,
+		"--tmpdir=" + dir, // a starting server deletes the temporary tables in its tmpdir
+		"--innodb-undo-directory=" + dir, "--innodb-log-file-size=16M",
+		"--innodb-buffer-pool-load-at-startup=0", "--innodb-buffer-pool-dump-at-shutdown=0",
+	}}
+	return p.run(ctx)
+}
+
+// Position is the place in the server's binary log at which a backup is consistent.
+type Position struct {
+	File   string
+	Offset uint64
+	GTID   string // the server's gtid_current_pos; empty before the first transaction
+}
+
+// ReadPosition returns the position of an extracted backup.
+func ReadPosition(dir string) (Position, error) {
+	text, err := os.ReadFile(filepath.Join(dir, "mariadb_backup_binlog_info"))
+	if errors.Is(err, fs.ErrNotExist) { // before MariaDB 11.1
+		text, err = os.ReadFile(filepath.Join(dir, "xtrabackup_binlog_info"))
+	}
+	if err != nil {
+		return Position{}, fmt.Errorf("the backup has no position, which needs log_bin on its server: %w", err)
+	}
+	file, rest, _ := strings.Cut(strings.TrimSpace(string(text)), "\t")
+	offset, gtid, _ := strings.Cut(rest, "\t")
+	n, err := strconv.ParseUint(offset, 10, 64)
+	if err != nil {
+		return Position{}, fmt.Errorf("the backup's position %.100q: %w", text, err)
+	}
+	return Position{File: file, Offset: n, GTID: gtid}, nil
+}
+
+// Own gives a directory and its contents to a user, and writes them to disk. It follows no symbolic link.
+func Own(dir string, uid, gid int) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return fs.WalkDir(root.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if !entry.IsDir() && !entry.Type().IsRegular() {
+			return root.Lchown(name, uid, gid)
+		}
+		f, err := root.Open(name)
+		if err != nil {
+			return err
+		}
+		return errors.Join(f.Chown(uid, gid), f.Sync(), f.Close())
+	})
+}

@@ -1,0 +1,105 @@
+package mariabackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// WorkDir names a directory inside a data directory that is no database. Stream leaves it out.
+const WorkDir = ".zero-clone"
+
+// Login names a server on this host, and an account with RELOAD, PROCESS and BINLOG MONITOR.
+type Login struct {
+	Socket   string // preferred to Address
+	Address  string
+	User     string
+	Password func() (string, error)
+}
+
+var optionEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`)
+
+// optionFile returns the login as a file in memory. The password is thus neither on a disk nor on a command line.
+func (l Login) optionFile() (*os.File, error) {
+	password, err := l.Password()
+	if err != nil {
+		return nil, fmt.Errorf("read password of %s: %w", l.User, err)
+	}
+	text := "[mariadb-backup]\n"
+	add := func(name, value string) { text += name + `="` + optionEscapes.Replace(value) + "\"\n" }
+	add("user", l.User)
+	add("password", password)
+	if l.Socket != "" {
+		add("socket", l.Socket)
+	} else {
+		host, port, err := net.SplitHostPort(l.Address)
+		if err != nil {
+			return nil, err
+		}
+		add("protocol", "tcp")
+		add("host", host)
+		add("port", port)
+	}
+	fd, err := unix.MemfdCreate("login", unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil, fmt.Errorf("create an option file in memory: %w", err)
+	}
+	f := os.NewFile(uintptr(fd), "login")
+	_, err = f.WriteString(text)
+	if err = errors.Join(err, f.Chmod(0o600)); err != nil { // the program ignores a file that everybody may write
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// Hurried is a writer that wants to know when the server's clients begin to wait for it.
+type Hurried interface {
+	// Hurry is called, concurrently with Write, before the backup blocks commits.
+	Hurry()
+}
+
+// Stream writes a backup of the server to w. The end of ctx kills the backup, which releases its locks. Stream still
+// waits for a Write in progress. See also [Hurried].
+func Stream(ctx context.Context, login Login, w io.Writer) error {
+	_, err := StreamPosition(ctx, login, w)
+	return err
+}
+
+var positionLine = regexp.MustCompile(`binlog position: filename '(.*)', position '(\d{1,19})'(?:, GTID of the last change '([-,\d]*)')?`)
+
+// StreamPosition is Stream, and also returns the backup's position. A server without a binary log has none.
+func StreamPosition(ctx context.Context, login Login, w io.Writer) (Position, error) {
+	var at Position
+	options, err := login.optionFile()
+	if err != nil {
+		return at, err
+	}
+	defer options.Close()
+	scratch, err := os.MkdirTemp("", "zero-backup-")
+	if err != nil {
+		return at, err
+	}
+	defer os.RemoveAll(scratch)
+	p := program{name: "mariadb-backup", files: []*os.File{options}, stdout: w, args: []string{
+		"--defaults-file=/proc/self/fd/3", "--backup", "--stream=mbstream", "--target-dir=" + scratch,
+	}}
+	p.log.watch = func(line string) {
+		if h, ok := w.(Hurried); ok && (strings.Contains(line, "BACKUP STAGE BLOCK_") || strings.Contains(line, "Acquiring BACKUP LOCKS")) {
+			h.Hurry()
+		}
+		if m := positionLine.FindStringSubmatch(line); m != nil {
+			at.File, at.GTID = m[1], m[3]
+			at.Offset, _ = strconv.ParseUint(m[2], 10, 64) // 19 digits fit
+		}
+	}
+	err = p.complete(ctx)
+	return at, err
+}
