@@ -122,7 +122,9 @@ func (p policy) dial(ctx context.Context, network, address string) (net.Conn, er
 func (p policy) listenAddress(ctx context.Context, address string) (netip.Addr, string, error) {
 	host, port, err := net.SplitHostPort(address)
 	found := []netip.Addr{netip.IPv6Unspecified()}
-	if host != "" {
+	if literal, _ := netip.ParseAddr(host); literal.IsValid() {
+		found[0] = literal // the resolver would add 0.0.0.0 to ::
+	} else if host != "" {
 		found, err = net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	}
 	if err != nil {

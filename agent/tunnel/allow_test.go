@@ -41,6 +41,9 @@ func TestRules(t *testing.T) {
 
 func TestListenRules(t *testing.T) {
 	narrow, wide := must(parsePolicy(nil, []string{"10.0.0.0/8"})), must(parsePolicy(nil, []string{"0.0.0.0"}))
+	if a, _, _ := wide.listenAddress(t.Context(), "[::]:1"); a != netip.IPv6Unspecified() {
+		t.Errorf("[::] became %v", a)
+	}
 	for address, want := range map[string]bool{"127.0.0.1:1": true, "[::1]:1": true, "10.1.1.1:1": true, "192.0.2.1:1": false, ":1": false, "0.0.0.0:1": false} {
 		if _, _, err := narrow.listenAddress(t.Context(), address); (err == nil) != want {
 			t.Errorf("%s: %v", address, err)

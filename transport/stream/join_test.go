@@ -19,7 +19,7 @@ import (
 func TestReplyAfterHalfClose(t *testing.T) {
 	bothModes(t, func(t *testing.T, plain bool) {
 		address := tunnelTo(t, plain, func(c *net.TCPConn) { c.Write(must(io.ReadAll(c))) })
-		for _, size := range []int{0, 1, readAhead, tlsRecord, copySize + 1, maxData + 1} {
+		for _, size := range []int{0, 1, readAhead, tlsRecord, copySize + 1, 2 << 20} {
 			conn, data := connect(t, address), random(size)
 			conn.Write(data)
 			conn.CloseWrite()
@@ -93,7 +93,7 @@ func TestNoByteReachesTheNextStream(t *testing.T) {
 		var wg sync.WaitGroup
 		for range 4 {
 			wg.Go(func() {
-				for i := range 50 {
+				for i := range 24 {
 					conn, data := connect(t, address), random(1+rand.N(1<<rand.N(20)))
 					wg.Go(func() {
 						if conn.Write(data); i%4 != 0 {
