@@ -1,0 +1,173 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+const (
+	format = 1 // of manifests
+
+	dataSuffix     = ".zst"
+	manifestSuffix = ".json"
+
+	manifestReaders = 8
+	listAttempts    = 5
+)
+
+// Archive holds the binary logs of a host group. Every server archives its own logs, so a transaction may occur several times.
+type Archive struct {
+	Store store.Store
+	Group string
+}
+
+// Segment is the manifest of a part of one binary log file.
+type Segment struct {
+	Format   int    `json:"format"`
+	Log      string `json:"log"` // the file's identity
+	Server   string `json:"server"`
+	ServerID uint32 `json:"serverId"`
+	File     string `json:"file"`
+	From     int64  `json:"from"` // offsets in the file
+	To       int64  `json:"to"`
+
+	Before       string    `json:"before"` // gtid_binlog_state at From
+	After        string    `json:"after"`  // gtid_binlog_state at To
+	Transactions int       `json:"transactions"`
+	FirstGTID    string    `json:"firstGtid,omitempty"`
+	LastGTID     string    `json:"lastGtid,omitempty"`
+	FirstTime    time.Time `json:"firstTime,omitzero"` // the earliest time of a transaction
+	LastTime     time.Time `json:"lastTime,omitzero"`  // the latest
+
+	Size     int64     `json:"size"`   // bytes before compression
+	Stored   int64     `json:"stored"` // bytes after compression
+	SHA256   string    `json:"sha256"` // before compression
+	Archived time.Time `json:"archived"`
+}
+
+// span is a segment as a listing shows it.
+type span struct {
+	log      string
+	from, to int64
+}
+
+func (s Segment) span() span { return span{s.Log, s.From, s.To} }
+
+func (s span) contains(o span) bool { return s.log == o.log && s.from <= o.from && o.to <= s.to }
+
+func (a Archive) dir(log string) string { return path.Join(store.Name(a.Group), "binlog", log) }
+
+func (a Archive) key(s span, suffix string) string {
+	return fmt.Sprintf("%s/%012d-%012d%s", a.dir(s.log), s.from, s.to, suffix)
+}
+
+// listing describes the objects of a log, or of all logs.
+type listing struct {
+	manifests []span         // sorted by log, from and to
+	data      map[span]int64 // stored bytes
+}
+
+func (a Archive) list(ctx context.Context, log string) (listing, error) {
+	objects, err := a.Store.List(ctx, a.dir(log))
+	l := listing{data: map[span]int64{}}
+	for _, o := range objects {
+		s := span{log: path.Base(path.Dir(o.Key))}
+		if _, err := fmt.Sscanf(path.Base(o.Key), "%d-%d.", &s.from, &s.to); err != nil || s.from < 0 || s.from >= s.to {
+			continue // not ours
+		}
+		switch o.Key {
+		case a.key(s, manifestSuffix):
+			l.manifests = append(l.manifests, s)
+		case a.key(s, dataSuffix):
+			l.data[s] = o.Size
+		}
+	}
+	return l, err
+}
+
+func (a Archive) manifest(ctx context.Context, s span) (Segment, error) {
+	var seg Segment
+	key := a.key(s, manifestSuffix)
+	if err := store.GetJSON(ctx, a.Store, key, &seg); err != nil {
+		return Segment{}, err
+	}
+	if seg.Format > format {
+		return Segment{}, fmt.Errorf("%s has format %d: upgrade zero", key, seg.Format)
+	}
+	_, before := mysql.ParseGTIDState(seg.Before)
+	_, after := mysql.ParseGTIDState(seg.After)
+	if seg.span() != s || before != nil || after != nil {
+		return Segment{}, fmt.Errorf("%s: %w: it is not this segment's manifest", key, store.ErrCorrupt)
+	}
+	return seg, nil
+}
+
+// Segments returns the segments of all servers, ordered by their files' creation and by offset.
+// If manifests are damaged, Segments returns the other segments and an error that wraps store.ErrCorrupt.
+func (a Archive) Segments(ctx context.Context) ([]Segment, error) {
+	known := map[span]Segment{}
+	for attempt := 1; ; attempt++ {
+		l, err := a.list(ctx, "")
+		if err != nil {
+			return nil, err
+		}
+		segments, errs, err := a.manifests(ctx, l.manifests, known)
+		if err != nil {
+			return nil, err
+		}
+		segments = slices.DeleteFunc(segments, func(s Segment) bool { return s.Log == "" })
+		// A vanished segment was merged into a segment that this listing may lack.
+		vanished := func(err error) bool { return errors.Is(err, store.ErrNotFound) }
+		if !slices.ContainsFunc(errs, vanished) || attempt == listAttempts {
+			return segments, errors.Join(slices.DeleteFunc(errs, vanished)...)
+		}
+		for _, s := range segments {
+			known[s.span()] = s
+		}
+	}
+}
+
+// manifests reads the unknown manifests concurrently. errs tells which are damaged or missing. Other errors end the call.
+func (a Archive) manifests(ctx context.Context, spans []span, known map[span]Segment) (segments []Segment, errs []error, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	segments, errs = make([]Segment, len(spans)), make([]error, len(spans))
+	var readers sync.WaitGroup
+	for first := range manifestReaders {
+		readers.Go(func() {
+			for i := first; i < len(spans) && ctx.Err() == nil; i += manifestReaders {
+				if segments[i] = known[spans[i]]; segments[i].Log == "" {
+					segments[i], errs[i] = a.manifest(ctx, spans[i])
+				}
+				if errs[i] != nil && !damaged(errs[i]) {
+					cancel(errs[i])
+				}
+			}
+		})
+	}
+	readers.Wait()
+	return segments, errs, context.Cause(ctx)
+}
+
+// damaged reports whether err blames an object, and not the way to the storage.
+func damaged(err error) bool {
+	return errors.Is(err, store.ErrCorrupt) || errors.Is(err, store.ErrNotFound)
+}
+
+// Remove deletes a segment, the manifest first.
+func (a Archive) Remove(ctx context.Context, s Segment) error { return a.remove(ctx, s.span()) }
+
+func (a Archive) remove(ctx context.Context, s span) error {
+	if err := a.Store.Delete(ctx, a.key(s, manifestSuffix)); err != nil {
+		return err
+	}
+	return a.Store.Delete(ctx, a.key(s, dataSuffix))
+}

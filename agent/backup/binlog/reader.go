@@ -1,0 +1,271 @@
+package binlog
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// The reasons why a binary log is unreadable.
+var (
+	ErrTruncated = errors.New("the binary log ends inside a transaction")
+	ErrCorrupt   = errors.New("the binary log is damaged")
+	ErrEncrypted = errors.New("encrypted binary logs (encrypt_binlog) are not supported")
+)
+
+// Event types.
+const (
+	queryEvent           = 2
+	formatEvent          = 15
+	xidEvent             = 16
+	incidentEvent        = 26
+	xaPrepareEvent       = 38
+	checkpointEvent      = 161
+	gtidEvent            = 162
+	gtidListEvent        = 163
+	encryptionEvent      = 164
+	compressedQueryEvent = 165
+)
+
+const (
+	magic      = "\xfebin"
+	headerSize = 19
+	window     = 64 << 10 // the part of an event that can be decoded
+	inUse      = 1        // a flag of the format description, which the server clears at close
+	standalone = 1        // a flag of a GTID
+)
+
+var le = binary.LittleEndian
+
+// Transaction is one group of events.
+type Transaction struct {
+	GTID     mysql.GTID
+	Time     time.Time // of the committing statement's start, in whole seconds
+	From, To int64     // offsets in the stream
+	// Incident means that the server failed to log some changes in or just before this transaction.
+	Incident bool
+}
+
+// Reader reads a binary log. It is unusable after an error.
+type Reader struct {
+	in         *bufio.Reader
+	header     []byte
+	trailer    int // bytes of each event's checksum
+	offset     int64
+	initial    mysql.GTIDState
+	checkpoint string
+}
+
+// NewReader reads the magic bytes and the format description.
+func NewReader(in io.Reader) (*Reader, error) {
+	r := &Reader{in: bufio.NewReaderSize(in, window), initial: mysql.GTIDState{}}
+	start, err := r.peek(len(magic) + headerSize)
+	if err != nil {
+		return nil, err
+	}
+	size := le.Uint32(start[len(magic)+9:])
+	if string(start[:len(magic)]) != magic || start[len(magic)+4] != formatEvent || size < headerSize+5 || size > window/2 {
+		return nil, r.corrupt("no format description")
+	}
+	if start, err = r.peek(len(magic) + int(size)); err != nil {
+		return nil, err
+	}
+	r.header = bytes.Clone(start)
+	format := r.header[len(magic):]
+	format[17] &^= inUse
+	if format[size-5] != 0 {
+		r.trailer = crc32.Size
+		if crc32.ChecksumIEEE(format[:size-4]) != le.Uint32(format[size-4:]) {
+			return nil, r.corrupt("wrong checksum")
+		}
+	}
+	return r, r.pass(io.Discard, start)
+}
+
+// Header returns the magic bytes and the format description, as they are in a closed file.
+func (r *Reader) Header() []byte { return r.header }
+
+// Initial returns the GTID state at the file's start. The state is known after the first Next.
+func (r *Reader) Initial() mysql.GTIDState { return r.initial }
+
+// Checkpoint names the oldest file that crash recovery needs, according to the events read so far.
+func (r *Reader) Checkpoint() string { return r.checkpoint }
+
+// Next returns the next transaction, or io.EOF between transactions.
+func (r *Reader) Next() (Transaction, error) {
+	return r.Copy(nil, func(Transaction) bool { return false })
+}
+
+// Copy is Next, and writes the transaction's events to w if want agrees. want sees the transaction without To.
+// After an error, w may have received damaged or incomplete events.
+func (r *Reader) Copy(w io.Writer, want func(Transaction) bool) (Transaction, error) {
+	t, err := r.Peek()
+	if err != nil {
+		return t, err
+	}
+	if !want(t) {
+		w = io.Discard
+	}
+	for single, last := false, false; !last; {
+		e, err := r.event()
+		switch {
+		case err != nil:
+			return t, err
+		case r.offset == t.From:
+			single = e.body[12]&standalone != 0
+		case e.kind == gtidEvent:
+			return t, r.corrupt("transaction " + t.GTID.String() + " has no end")
+		}
+		last = e.ends(single)
+		t.Incident = t.Incident || e.kind == incidentEvent
+		if err := r.consume(w, e); err != nil {
+			return t, err
+		}
+	}
+	t.To = r.offset
+	return t, nil
+}
+
+// Peek advances to the start of the next transaction, and returns that transaction without To.
+func (r *Reader) Peek() (Transaction, error) {
+	var t Transaction
+	for {
+		if _, err := r.in.Peek(1); err != nil {
+			return t, err
+		}
+		e, err := r.event()
+		if err != nil {
+			return t, err
+		}
+		switch e.kind {
+		case gtidEvent:
+			if len(e.body) < 13 {
+				return t, r.corrupt("short GTID")
+			}
+			t.GTID = mysql.GTID{Domain: le.Uint32(e.body[8:]), Server: e.server, Seq: le.Uint64(e.body)}
+			t.Time, t.From = time.Unix(int64(e.time), 0).UTC(), r.offset
+			return t, nil
+		case gtidListEvent:
+			err = r.readList(e.body)
+		case checkpointEvent:
+			r.checkpoint = string(e.body[min(4, len(e.body)):])
+		case incidentEvent:
+			t.Incident = true
+		case encryptionEvent:
+			err = ErrEncrypted
+		case queryEvent, compressedQueryEvent, xidEvent:
+			err = r.corrupt("a statement without a MariaDB GTID")
+		}
+		if err == nil {
+			err = r.consume(io.Discard, e)
+		}
+		if err != nil {
+			return t, err
+		}
+	}
+}
+
+func (r *Reader) readList(body []byte) error {
+	const countMask, entrySize = 1<<28 - 1, 16
+	if len(body) < 4 || int(le.Uint32(body)&countMask) > (len(body)-4)/entrySize {
+		return r.corrupt("bad GTID list")
+	}
+	for i := range le.Uint32(body) & countMask {
+		entry := body[4+i*entrySize:]
+		r.initial[mysql.Origin{Domain: le.Uint32(entry), Server: le.Uint32(entry[4:])}] = le.Uint64(entry[8:])
+	}
+	return nil
+}
+
+// event is the start of the event at the reader's offset.
+type event struct {
+	kind         byte
+	time, server uint32
+	size         int64  // without the checksum
+	body         []byte // cut at the window, and valid until the next read
+}
+
+func (r *Reader) event() (event, error) {
+	b, err := r.peek(headerSize)
+	if err != nil {
+		return event{}, err
+	}
+	e := event{time: le.Uint32(b), kind: b[4], server: le.Uint32(b[5:]), size: int64(le.Uint32(b[9:])) - int64(r.trailer)}
+	if e.size < headerSize {
+		return e, r.corrupt("impossible event size")
+	}
+	if b, err = r.peek(int(min(e.size, window))); err != nil {
+		return e, err
+	}
+	e.body = b[headerSize:]
+	return e, nil
+}
+
+// ends reports whether e is a transaction's last event. single means a standalone transaction.
+func (e event) ends(single bool) bool {
+	switch e.kind {
+	case xidEvent, xaPrepareEvent:
+		return true
+	case compressedQueryEvent, incidentEvent:
+		return single
+	case queryEvent:
+		if single || len(e.body) < 13 {
+			return single
+		}
+		statement := e.body[min(13+int(le.Uint16(e.body[11:]))+int(e.body[8])+1, len(e.body)):]
+		return string(statement) == "COMMIT" || string(statement) == "ROLLBACK"
+	}
+	return false
+}
+
+// consume writes the whole event to w, and checks its checksum.
+func (r *Reader) consume(w io.Writer, e event) error {
+	var sum uint32
+	for left := e.size; left > 0; left -= window {
+		b, err := r.peek(int(min(left, window)))
+		if err != nil {
+			return err
+		}
+		sum = crc32.Update(sum, crc32.IEEETable, b)
+		if err := r.pass(w, b); err != nil {
+			return err
+		}
+	}
+	b, err := r.peek(r.trailer)
+	if err != nil || r.trailer == 0 {
+		return err
+	}
+	if le.Uint32(b) != sum {
+		return r.corrupt("wrong checksum")
+	}
+	return r.pass(w, b)
+}
+
+func (r *Reader) peek(n int) ([]byte, error) {
+	b, err := r.in.Peek(n)
+	if err == io.EOF {
+		err = ErrTruncated
+	}
+	return b, err
+}
+
+// pass writes peeked bytes to w, and moves past them.
+func (r *Reader) pass(w io.Writer, peeked []byte) error {
+	if _, err := w.Write(peeked); err != nil {
+		return err
+	}
+	n, err := r.in.Discard(len(peeked))
+	r.offset += int64(n)
+	return err
+}
+
+func (r *Reader) corrupt(why string) error {
+	return fmt.Errorf("%w: %s at byte %d", ErrCorrupt, why, r.offset)
+}

@@ -1,0 +1,10 @@
+// Package backup archives a MariaDB server's binary logs, purges them safely, and reads the archive.
+//
+//	GROUP/binlog/LOG/FROM-TO.zst    a segment: the file's header, then its bytes FROM to TO, compressed
+//	GROUP/binlog/LOG/FROM-TO.json   the segment's manifest, written after the segment
+//	GROUP/flush/ID.json             the manifest of a requested backup, written after its segments are verified
+//
+// LOG identifies one file by its first bytes, because RESET MASTER and clones reuse file names.
+// A segment is a valid binary log of whole, committed transactions. A file's chain is a sequence of segments from offset 0
+// without gap or overlap. The storage is the only record of the chain, so a killed agent resumes from a listing.
+package backup

@@ -1,0 +1,170 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const (
+	// partialDir holds files that are being written.
+	partialDir = ".partial"
+	// abandoned is the age at which an unchanged partial file is removed.
+	abandoned = 24 * time.Hour
+)
+
+// directory is a store in a file system. It never creates its root, which may be on a volume that is not mounted.
+type directory string
+
+func (d directory) String() string { return string(d) }
+func (d directory) Close() error   { return nil }
+
+func (d directory) path(key string) string { return filepath.Join(string(d), key) }
+
+func (d directory) Put(ctx context.Context, key string, r io.Reader) error {
+	if err := checkKey(key); err != nil {
+		return err
+	}
+	if err := d.mkdir(partialDir); err != nil {
+		return d.explain("write", key, err)
+	}
+	d.sweep()
+	f, err := os.CreateTemp(d.path(partialDir), "")
+	if err != nil {
+		return d.explain("write", key, err)
+	}
+	if _, err = io.Copy(f, cancellable{ctx, io.NopCloser(r)}); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = d.mkdir(path.Dir(key))
+	}
+	if err == nil {
+		err = os.Rename(f.Name(), d.path(key))
+	}
+	if err != nil {
+		return d.explain("write", key, errors.Join(err, os.Remove(f.Name())))
+	}
+	return d.explain("write", key, d.sync(path.Dir(key)))
+}
+
+// sweep removes the files of killed writers. The next Put repeats a failed removal.
+func (d directory) sweep() {
+	entries, _ := os.ReadDir(d.path(partialDir))
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > abandoned {
+			_ = os.Remove(d.path(path.Join(partialDir, e.Name())))
+		}
+	}
+}
+
+// mkdir durably creates dir and its parents below the root.
+func (d directory) mkdir(dir string) error {
+	if _, err := os.Stat(d.path(dir)); err == nil || dir == "." {
+		return err
+	}
+	if err := d.mkdir(path.Dir(dir)); err != nil {
+		return err
+	}
+	if err := os.Mkdir(d.path(dir), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return d.sync(path.Dir(dir))
+}
+
+func (d directory) sync(dir string) error {
+	f, err := os.Open(d.path(dir))
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+func (d directory) Get(ctx context.Context, key string) (io.ReadCloser, error) {
+	if err := checkKey(key); err != nil {
+		return nil, err
+	}
+	f, err := os.Open(d.path(key))
+	if err != nil {
+		return nil, d.explain("read", key, err)
+	}
+	return cancellable{ctx, f}, nil
+}
+
+func (d directory) List(ctx context.Context, dir string) ([]Object, error) {
+	if err := checkKey(dir); err != nil && dir != "" {
+		return nil, err
+	}
+	var objects []Object
+	err := fs.WalkDir(os.DirFS(string(d)), path.Clean(dir), func(key string, e fs.DirEntry, err error) error {
+		if key == partialDir || key == "lost+found" {
+			return fs.SkipDir
+		}
+		if err == nil && e.Type().IsRegular() {
+			var info fs.FileInfo
+			if info, err = e.Info(); err == nil {
+				objects = append(objects, Object{key, info.Size(), info.ModTime()})
+			}
+		}
+		if err = d.explain("list", key, err); err != nil && !errors.Is(err, ErrNotFound) {
+			return err
+		}
+		return ctx.Err()
+	})
+	slices.SortFunc(objects, func(a, b Object) int { return strings.Compare(a.Key, b.Key) })
+	return objects, err
+}
+
+func (d directory) Delete(_ context.Context, key string) error {
+	if err := checkKey(key); err != nil {
+		return err
+	}
+	if err := d.explain("delete", key, os.Remove(d.path(key))); err != nil && !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	if dir := path.Dir(key); dir != "." {
+		_ = syscall.Rmdir(d.path(dir)) // succeeds only after the last object
+	}
+	return nil
+}
+
+// explain adds the operation and the sentinel to an error of the file system.
+func (d directory) explain(op, key string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
+		if info, rootErr := os.Stat(string(d)); rootErr != nil || !info.IsDir() {
+			err = fmt.Errorf("%w: create or mount it", ErrNoBucket)
+		} else if op != "write" {
+			err = ErrNotFound
+		}
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		err = fmt.Errorf("%w: %w", ErrFull, err)
+	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
+		err = fmt.Errorf("%w: %w", ErrDenied, err)
+	}
+	return fmt.Errorf("%s %s in %s: %w", op, key, d, err)
+}
+
+// cancellable stops reading when ctx ends.
+type cancellable struct {
+	ctx context.Context
+	io.ReadCloser
+}
+
+func (c cancellable) Read(p []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return c.ReadCloser.Read(p)
+}
