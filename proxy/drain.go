@@ -27,7 +27,9 @@ func (g *group) stopWriting(ctx context.Context, stamp api.Stamp, req api.StopWr
 			g.log.Warn("severed what was in flight to a datasource that failed", "group", g.name, "count", n)
 		}
 	} else {
-		ask(ctx)
+		asking, cancel := context.WithTimeout(ctx, min(maxAsk, timeout/2, max(lease.Until(g.gate.Until())-wayBack, minAsk)))
+		ask(asking)
+		cancel()
 	}
 	if err := g.drain(ctx); err != nil {
 		return api.Errorf(api.DrainTimeout, "%v after %s (switch.drain_timeout is %s, and the lease must outlast the way back)", err, lease.Since(began).Round(time.Millisecond), timeout)
@@ -35,6 +37,9 @@ func (g *group) stopWriting(ctx context.Context, stamp api.Stamp, req api.StopWr
 	g.log.Info("writing stopped", "group", g.name, "stamp", stamp)
 	return nil
 }
+
+// Bounds of the time in which idle sessions read their state. A session that runs out of time is closed at the move.
+const minAsk, maxAsk = 100 * time.Millisecond, time.Second
 
 // wayBack is the lease time that a drain reserves for a rollback and a renewal. Slow transactions
 // then survive the failed switch.

@@ -165,15 +165,13 @@ func (s *sessionState) countPrepared() (n int) {
 	return n
 }
 
-// askTimeout bounds AskAhead: clients are held meanwhile.
-const askTimeout = 100 * time.Millisecond
+// askSilence is how long AskAhead waits without any answer. Clients are held meanwhile.
+const askSilence = 100 * time.Millisecond
 
 // AskAhead makes the idle sessions of a host group read their hidden state while their server still
-// answers. Call it after writes are held. AskAhead returns when all sessions are done, or after 100
-// ms.
+// answers. Call it after writes are held. AskAhead returns when all sessions are done, when the answers stop,
+// or when ctx ends.
 func (srv *Server) AskAhead(ctx context.Context, hostGroup string) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
 	var asked []chan struct{}
 	for _, s := range srv.all() {
 		s.mu.Lock()
@@ -182,12 +180,32 @@ func (srv *Server) AskAhead(ctx context.Context, hostGroup string) {
 		}
 		s.mu.Unlock()
 	}
-	for _, done := range asked {
+	awaitAnswers(ctx, asked)
+}
+
+// awaitAnswers waits until all channels are closed. It gives up when none is closed for askSilence.
+func awaitAnswers(ctx context.Context, asked []chan struct{}) {
+	for len(asked) > 0 {
 		select {
-		case <-done:
+		case <-asked[0]:
+			asked = asked[1:]
+		case <-time.After(askSilence):
+			before := len(asked)
+			if asked = slices.DeleteFunc(asked, answered); len(asked) == before {
+				return
+			}
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+func answered(done chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
@@ -156,4 +157,21 @@ func TestTrackingIsInvisible(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestSwitchWaitsWhileSessionsAnswer has a pool whose answers take 600 ms, and one session that never answers.
+func TestSwitchWaitsWhileSessionsAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		asked := []chan struct{}{make(chan struct{})}
+		for i := range 300 {
+			done := make(chan struct{})
+			time.AfterFunc(time.Duration(2*i+1)*time.Millisecond, func() { close(done) })
+			asked = append(asked, done)
+		}
+		began := time.Now()
+		awaitAnswers(t.Context(), asked)
+		if got, want := time.Since(began), 600*time.Millisecond+askSilence; got != want {
+			t.Errorf("waited %v, want %v", got, want)
+		}
+	})
 }
