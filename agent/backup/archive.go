@@ -171,3 +171,6 @@ func (a Archive) remove(ctx context.Context, s span) error {
 	}
 	return a.Store.Delete(ctx, a.key(s, dataSuffix))
 }
+
+// name tells archives apart.
+func (a Archive) name() string { return a.Group + " in " + a.Store.String() }

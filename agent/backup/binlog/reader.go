@@ -92,7 +92,13 @@ func NewReader(in io.Reader) (*Reader, error) {
 // Header returns the magic bytes and the format description, as they are in a closed file.
 func (r *Reader) Header() []byte { return r.header }
 
-// Initial returns the GTID state at the file's start. The state is known after the first Next.
+// Created returns when and by which server_id the file was created.
+func (r *Reader) Created() (at time.Time, server uint32) {
+	format := r.header[len(magic):]
+	return time.Unix(int64(le.Uint32(format)), 0).UTC(), le.Uint32(format[5:])
+}
+
+// Initial returns the GTID state at the file's start. The state is known after the first Peek or Next.
 func (r *Reader) Initial() mysql.GTIDState { return r.initial }
 
 // Checkpoint names the oldest file that crash recovery needs, according to the events read so far.

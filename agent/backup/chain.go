@@ -1,0 +1,135 @@
+package backup
+
+import (
+	"context"
+	"slices"
+)
+
+// Continuous mode writes a segment each second. Merges keep the number of objects small.
+const (
+	mergeCount = 60      // new segments that start a merge
+	mergeSize  = 8 << 20 // new bytes that start a merge
+	mergeLeast = 8       // fewer segments are not worth a second upload
+)
+
+// chain is the archived part of one file. Load the chain again after an error, because a write may have succeeded.
+type chain struct {
+	*uploader
+	segments []Segment
+	unmerged int    // segments at the end
+	spare    []span // stored, but not among segments
+	verified span   // the last segment that tidy verified
+}
+
+// load finds a file's chain in the storage. The chain ends before a damaged or missing segment.
+func (u *uploader) load(ctx context.Context, f *logFile) (*chain, error) {
+	l, err := u.list(ctx, f.id)
+	if err != nil {
+		return nil, err
+	}
+	longest := map[int64]span{}
+	for _, s := range l.manifests {
+		if s.to <= f.end { // crash recovery may have shortened the file
+			longest[s.from] = s
+		}
+	}
+	var spans []span
+	for s, ok := longest[0]; ok; s, ok = longest[s.to] {
+		spans = append(spans, s)
+	}
+	segments, errs, err := u.manifests(ctx, spans, nil)
+	if err != nil {
+		return nil, err
+	}
+	c := &chain{uploader: u}
+	for i, s := range spans {
+		if errs[i] != nil || l.data[s] != segments[i].Stored {
+			break
+		}
+		c.segments = segments[:i+1]
+		delete(l.data, s)
+	}
+	for s := range l.data {
+		c.spare = append(c.spare, s)
+	}
+	if len(c.segments) < len(spans) { // this manifest may have no data
+		c.spare = append(c.spare, spans[len(c.segments)])
+	}
+	return c, nil
+}
+
+// end returns the offset and the GTID state at which the next segment begins.
+func (c *chain) end(f *logFile) (int64, string) {
+	if len(c.segments) == 0 {
+		return 0, f.initial.String()
+	}
+	last := c.segments[len(c.segments)-1]
+	return last.To, last.After
+}
+
+// extend uploads the next segment, or returns io.EOF.
+func (c *chain) extend(ctx context.Context, f *logFile) error {
+	from, before := c.end(f)
+	s, err := f.scan(from, max(from, f.end), before)
+	if err != nil {
+		return err
+	}
+	if s, err = c.put(ctx, f, s); err != nil {
+		return err
+	}
+	c.segments = append(c.segments, s)
+	c.unmerged++
+	return nil
+}
+
+// merge replaces many small segments at the end with one. An earlier segment joins if it is no larger than the rest,
+// so each byte is uploaded only a logarithmic number of times.
+func (c *chain) merge(ctx context.Context, f *logFile) error {
+	count := c.unmerged
+	first := len(c.segments) - count
+	to, _ := c.end(f)
+	size := func(first int) int64 { return to - c.segments[first].From }
+	if count == 0 || count < mergeCount && size(first) < mergeSize {
+		return nil
+	}
+	if c.unmerged = 0; count < mergeLeast || size(first) > 2*mergeSize {
+		return nil
+	}
+	for first > 0 && size(first-1) <= 2*min(size(first), mergeSize) {
+		first--
+	}
+	s, err := f.scan(c.segments[first].From, to, c.segments[first].Before)
+	if err != nil || s.To != to { // a file that became damaged replaces nothing
+		return err
+	}
+	if s, err = c.put(ctx, f, s); err != nil {
+		return err
+	}
+	for _, old := range c.segments[first:] {
+		c.spare = append(c.spare, old.span())
+	}
+	c.segments = append(c.segments[:first], s)
+	return nil
+}
+
+// tidy works through at most limit spare segments, and removes those that lie inside a verified, larger segment.
+func (c *chain) tidy(ctx context.Context, f *logFile, limit int) error {
+	for range min(limit, len(c.spare)) {
+		spare := c.spare[0]
+		c.spare = c.spare[1:]
+		i := slices.IndexFunc(c.segments, func(s Segment) bool { return s.span().contains(spare) && s.span() != spare })
+		if i < 0 {
+			continue
+		}
+		if larger := c.segments[i]; c.verified != larger.span() {
+			if err := c.verify(ctx, f, larger); err != nil {
+				return err
+			}
+			c.verified = larger.span()
+		}
+		if err := c.remove(ctx, spare); err != nil {
+			return err
+		}
+	}
+	return nil
+}

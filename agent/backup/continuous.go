@@ -1,0 +1,212 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	roundInterval = time.Second
+	tidyPerRound  = 4 // segments; more would delay the next round
+)
+
+// continuous archives the binary log as the server writes it.
+type continuous struct {
+	*host
+	up *uploader
+
+	current    string          // the current file's path and identity at the last listing
+	pending    [][2]string     // closed files to archive, each with its successor
+	complete   map[string]bool // by identity
+	purgesSeen int64           // at the last listing
+	unreadable error           // of a closed file, until the next listing
+
+	turn    sync.Mutex        // held during work on a chain
+	chains  map[string]*chain // by identity
+	claimed string            // the file on which a job works
+
+	mu       sync.Mutex
+	asOf     time.Time // everything committed before this time is archived
+	archived string
+	failure  string
+}
+
+func (c *continuous) run(ctx context.Context) {
+	tick := time.NewTicker(roundInterval)
+	defer tick.Stop()
+	for {
+		if err := c.round(ctx); ctx.Err() == nil {
+			c.note(errors.Join(err, c.unreadable))
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// note logs only the start and the end of a failure.
+func (c *continuous) note(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err == nil {
+		if c.failure != "" {
+			c.Logger.Info("continuous binlog backup works again")
+		}
+		c.failure = ""
+		return
+	}
+	if c.failure == "" {
+		c.Logger.Warn("continuous binlog backup failed and will retry", "error", err)
+	}
+	c.failure = err.Error()
+	c.metrics.failures.WithLabelValues("continuous").Inc()
+}
+
+func (c *continuous) status() Status {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return Status{Continuous: true, Archived: c.archived, Lag: time.Since(c.asOf), Error: c.failure}
+}
+
+// round archives everything that is committed at its start.
+func (c *continuous) round(ctx context.Context) error {
+	start := time.Now()
+	group, err := c.Group()
+	if err != nil {
+		return err
+	}
+	if c.up == nil || c.up.Group != group {
+		c.up, c.current, c.complete = c.uploader(Archive{c.Storage, group}), "", nil
+	}
+	f, err := c.openCurrent(ctx)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if !f.settled {
+		return nil
+	}
+	if c.current != f.Name()+f.id {
+		if err := c.relist(ctx, f); err != nil {
+			return err
+		}
+	}
+	whole, err := c.archiveClosed(ctx)
+	if err != nil {
+		return err
+	}
+	p, err := c.archive(ctx, f)
+	if err == nil && whole && !p.claimed {
+		c.mu.Lock()
+		c.asOf, c.archived = start, p.state
+		c.mu.Unlock()
+	}
+	return err
+}
+
+// relist finds the closed files that are not known to be complete, and forgets the files that are gone.
+func (c *continuous) relist(ctx context.Context, current *logFile) error {
+	c.purgesSeen = c.purges.Load() &^ 1
+	paths, err := c.listThrough(ctx, current)
+	if err != nil {
+		return err
+	}
+	complete := map[string]bool{}
+	c.pending, c.unreadable = nil, nil
+	for i, next := range paths[1:] {
+		if f, err := openClosed(paths[i], next); err == nil { // archiveClosed reports the error
+			f.Close()
+			if c.complete[f.id] {
+				complete[f.id] = true
+				continue
+			}
+		}
+		c.pending = append(c.pending, [2]string{paths[i], next})
+	}
+	c.current, c.complete = current.Name()+current.id, complete
+	c.turn.Lock()
+	defer c.turn.Unlock()
+	c.chains = map[string]*chain{}
+	return nil
+}
+
+// archiveClosed works through the pending files, and reports whether all readable files are archived.
+// A damaged or missing file does not stop the later files.
+func (c *continuous) archiveClosed(ctx context.Context) (whole bool, err error) {
+	whole = true
+	for i := 0; i < len(c.pending); {
+		var p progress
+		f, err := openClosed(c.pending[i][0], c.pending[i][1])
+		missing := errors.Is(err, fs.ErrNotExist)
+		if err == nil {
+			p, err = c.archive(ctx, f)
+			f.Close()
+		}
+		switch {
+		case missing && c.purges.Load() != c.purgesSeen: // a job has archived and purged the file
+		case missing, torn(err):
+			c.unreadable = fmt.Errorf("the archive may have a gap, so take a full backup: %w", err)
+		case err != nil:
+			return false, err
+		case p.claimed, p.untidy:
+			whole = whole && !p.claimed
+			i++
+			continue
+		default:
+			c.complete[f.id] = true
+		}
+		c.pending = slices.Delete(c.pending, i, i+1)
+	}
+	return whole, nil
+}
+
+// progress is the outcome of one round's work on a file.
+type progress struct {
+	state   string // the archived GTID state
+	claimed bool   // a job works on the file, so nothing was done
+	untidy  bool   // spare segments are left
+}
+
+func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err error) {
+	c.turn.Lock()
+	defer c.turn.Unlock()
+	if f.id == "" || f.id == c.claimed {
+		return progress{state: f.initial.String(), claimed: f.id != ""}, nil
+	}
+	ch := c.chains[f.id]
+	delete(c.chains, f.id) // only a chain without errors returns to the table
+	if ch == nil {
+		ch, err = c.up.load(ctx, f)
+	}
+	for err == nil {
+		err = ch.extend(ctx, f)
+	}
+	if err != io.EOF {
+		return p, err
+	}
+	if err := ch.merge(ctx, f); err != nil {
+		return p, err
+	}
+	c.tidy(ctx, ch, f, tidyPerRound)
+	_, p.state = ch.end(f)
+	if p.untidy = len(ch.spare) > 0; p.untidy || f.final == nil {
+		c.chains[f.id] = ch
+	}
+	return p, nil
+}
+
+// claim keeps continuous mode away from a file until the next claim. Two writers would make overlapping segments.
+func (c *continuous) claim(id string) {
+	c.turn.Lock()
+	defer c.turn.Unlock()
+	c.claimed = id
+	delete(c.chains, id)
+}

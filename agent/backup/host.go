@@ -1,0 +1,52 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// host is what jobs and continuous mode share.
+type host struct {
+	Config
+	files   *mysql.BinlogFiles
+	metrics *metrics
+	purges  atomic.Int64 // rises before and after each PURGE, so it is odd during one
+}
+
+func (h *host) uploader(a Archive) *uploader {
+	return &uploader{Archive: a, server: h.Server.Address(), stored: h.metrics.stored}
+}
+
+// openCurrent opens the file that the server writes.
+func (h *host) openCurrent(ctx context.Context) (*logFile, error) {
+	end, err := h.files.Committed(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return openLog(end.Path, end.Offset)
+}
+
+// listThrough returns the paths of the server's files, oldest first. The last path is current's.
+func (h *host) listThrough(ctx context.Context, current *logFile) ([]string, error) {
+	paths, err := h.files.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.Index(paths, current.Name())
+	if i < 0 {
+		return nil, fmt.Errorf("%w: the server no longer lists %s", ErrNotNow, current.Name())
+	}
+	return paths[:i+1], nil
+}
+
+// tidy only logs a failure. Spare segments do no harm, and a bucket may forbid deletion.
+func (h *host) tidy(ctx context.Context, c *chain, f *logFile, limit int) {
+	if err := c.tidy(ctx, f, limit); err != nil && ctx.Err() == nil {
+		c.spare = nil
+		h.Logger.Warn("cannot remove duplicate binlog segments", "error", err)
+	}
+}

@@ -1,0 +1,162 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+)
+
+// The phases of a job.
+const (
+	phaseCheck    = "check"
+	phaseFlush    = "flush"
+	phaseUpload   = "upload"
+	phaseVerify   = "verify"
+	phaseManifest = "manifest"
+	phasePurge    = "purge"
+	phaseDone     = "done"
+)
+
+const (
+	settleTimeout = 30 * time.Second
+	settlePoll    = 20 * time.Millisecond
+)
+
+// job is one backup or flush.
+type job struct {
+	*host
+	ledger     *ledger
+	continuous *continuous
+	work       func(context.Context, *job) error
+	verified   map[string]string // as in the ledger, but read back by this job
+
+	done chan struct{}
+	err  error // set before done closes
+
+	mu    sync.Mutex
+	state Job
+}
+
+func (j *job) status() Job {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.state
+}
+
+func (j *job) update(change func(*Job)) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	change(&j.state)
+}
+
+func (j *job) run(ctx context.Context) {
+	defer close(j.done)
+	j.metrics.jobs.Inc()
+	j.metrics.running.Set(1)
+	err := j.work(ctx, j)
+	s := j.status()
+	s.Running, s.Ended = false, time.Now().UTC()
+	if err != nil {
+		j.err = fmt.Errorf("%s: %w", s.Phase, err)
+		s.Error = j.err.Error()
+		j.metrics.failures.WithLabelValues(s.Phase).Inc()
+		j.Logger.Warn("binlog job failed", "id", s.ID, "error", j.err)
+	} else {
+		s.Phase = phaseDone
+		j.Logger.Info("binlog job done", "id", s.ID, "files", s.Files, "purged", s.Purged, "kept", s.Kept)
+	}
+	j.metrics.running.Set(0)
+	j.metrics.duration.Set(s.Ended.Sub(s.Started).Seconds())
+	j.record(s)
+}
+
+func (j *job) enter(phase string) {
+	if s := j.status(); s.Phase != phase {
+		s.Phase = phase
+		j.record(s)
+	}
+}
+
+// record only logs a failure, because a purge must work on a full disk.
+func (j *job) record(s Job) {
+	j.ledger.Job = s
+	if err := j.ledger.write(); err != nil {
+		j.Logger.Warn("cannot record the binlog job", "error", err)
+	}
+	j.update(func(state *Job) { *state = s })
+	j.Report(s)
+}
+
+// group names the host group, unless the server's binary logs must be left alone.
+func (j *job) group() (string, error) {
+	group, err := j.Group()
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", ErrNotNow, err)
+	}
+	if j.Switching() {
+		return "", fmt.Errorf("%w: a switch is in progress", ErrNotNow)
+	}
+	return group, nil
+}
+
+func (j *job) flush(ctx context.Context) error {
+	j.enter(phaseFlush)
+	if _, err := j.group(); err != nil {
+		return err
+	}
+	return j.files.Flush(ctx)
+}
+
+// settledFiles waits until the closed files hold only committed transactions. It returns their paths, and last the
+// current file's path.
+func (j *job) settledFiles(ctx context.Context) ([]string, error) {
+	for deadline := time.Now().Add(settleTimeout); time.Now().Before(deadline); {
+		f, err := j.openCurrent(ctx)
+		if err != nil {
+			return nil, err
+		}
+		f.Close()
+		if f.settled {
+			return j.listThrough(ctx, f)
+		}
+		select {
+		case <-time.After(settlePoll):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return nil, fmt.Errorf("%w: commits are still waiting after %v; check the replicas", ErrNotNow, settleTimeout)
+}
+
+// secure completes a closed file's chain, and reads the chain back. With trusted, only a chain that has changed is read.
+func (j *job) secure(ctx context.Context, up *uploader, f *logFile, trusted bool) ([]Segment, error) {
+	if j.continuous != nil && up.Store.String() == j.Storage.String() {
+		j.continuous.claim(f.id)
+		defer j.continuous.claim("")
+	}
+	j.enter(phaseUpload)
+	c, err := up.load(ctx, f)
+	for err == nil {
+		if err = c.extend(ctx, f); err == nil {
+			trusted = false
+		}
+	}
+	if err != io.EOF {
+		return nil, err
+	}
+	if trusted {
+		return c.segments, nil
+	}
+	j.enter(phaseVerify)
+	delete(j.ledger.Verified, f.id)
+	for _, s := range c.segments {
+		if err := up.verify(ctx, f, s); err != nil {
+			return nil, err
+		}
+	}
+	j.verified[f.id] = up.name()
+	j.tidy(ctx, c, f, len(c.spare))
+	return c.segments, nil
+}

@@ -1,0 +1,108 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+const needsTimeout = 10 * time.Second
+
+// purge removes all files but the last, one by one, and stops at the first file that a guard keeps. The server can
+// only remove a prefix of its files. requested is a backup's archive, or nil.
+func (j *job) purge(ctx context.Context, paths []string, requested *uploader) error {
+	j.enter(phasePurge)
+	group, err := j.group()
+	if err != nil {
+		return err
+	}
+	up := requested
+	if configured := (Archive{j.Storage, group}); j.Storage != nil && (up == nil || up.name() != configured.name()) {
+		up = j.uploader(configured) // a copy elsewhere would leave a gap in the archive that restores use
+	}
+	for i, next := range paths[1:] {
+		kept, err := j.purgeFile(ctx, up, paths[i], next)
+		if err != nil {
+			return err
+		}
+		if kept != "" {
+			j.update(func(s *Job) { s.Kept = filepath.Base(paths[i]) + ": " + kept })
+			return nil
+		}
+		j.update(func(s *Job) { s.Purged++ })
+		j.metrics.purged.Inc()
+	}
+	return nil
+}
+
+// purgeFile removes the oldest file, or says why the file stays. The agent keeps the file open meanwhile, so the server
+// does not free the disk blocks under its locks.
+func (j *job) purgeFile(ctx context.Context, up *uploader, path, next string) (kept string, err error) {
+	f, err := openClosed(path, next)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	if j.Retention > 0 && time.Since(f.info.ModTime()) < j.Retention {
+		return fmt.Sprintf("the file is younger than the retention of %v", j.Retention), nil
+	}
+	switch {
+	case f.id == "": // no transactions
+	case up != nil && j.verified[f.id] != up.name():
+		if _, err := j.secure(ctx, up, f, false); err != nil {
+			return "", err
+		}
+		j.enter(phasePurge)
+	case up == nil && j.ledger.HadStorage && j.ledger.Verified[f.id] == "":
+		return "no backup has the file", nil
+	}
+	if kept := j.neededBy(ctx, f); kept != "" {
+		return kept, nil
+	}
+	if _, err := j.group(); err != nil {
+		return "", err
+	}
+	if now, err := os.Stat(path); err != nil || !os.SameFile(now, f.info) {
+		return "the file was replaced during the job", nil
+	}
+	j.purges.Add(1)
+	defer j.purges.Add(1)
+	if err := j.files.PurgeBefore(ctx, next); err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		return "the server still uses the file", err
+	}
+	return "", nil
+}
+
+// neededBy says which datasource may still need a transaction of f, or returns "".
+func (j *job) neededBy(ctx context.Context, f *logFile) string {
+	ctx, cancel := context.WithTimeout(ctx, needsTimeout)
+	defer cancel()
+	needs, err := j.Needs(ctx)
+	if err != nil {
+		return "the positions of the other datasources are unknown: " + err.Error()
+	}
+	for _, n := range needs {
+		position, err := mysql.ParseGTIDPos(n.Position)
+		if err != nil {
+			n.Unknown = err.Error()
+		}
+		if n.Unknown != "" {
+			return fmt.Sprintf("the position of %s is unknown: %s", n.Address, n.Unknown)
+		}
+		for origin, seq := range f.final {
+			if position[origin.Domain].Seq < seq {
+				return fmt.Sprintf("%s is at %q and still needs the file", n.Address, n.Position)
+			}
+		}
+	}
+	return ""
+}
