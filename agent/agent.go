@@ -32,6 +32,8 @@ type Agent struct {
 	ahead sync.WaitGroup // rotateAhead, standByAhead, acknowledgeAgain
 	owed  owed           // acknowledgements that may have been lost
 
+	loans loans
+
 	turn    turn   // serializes changes of the server's role and of the memory
 	ordered string // the order that has the turn, empty when none has
 	// Writing notes needs both the turn and mu. Reading needs either.
@@ -66,7 +68,7 @@ type Agent struct {
 	unfit     string            // the alarm, if it bars a promotion
 	warnings  map[string]string // other alarms, by topic
 	noFollow  unreached         // servers of the group that this one could not follow
-	errant    judged            // the server's positions when it needed a rebuild
+	errant    sentence          // why the server could not follow
 	kept      refusal           // errant transactions that carry data
 	pid       int               // of the server's process, 0: not known
 	dead      bool              // the process is gone
@@ -89,6 +91,10 @@ type Agent struct {
 	contact   time.Time // start of the unbroken contact with the keepers
 	diedAt    time.Time // when the server was last found dead
 	guarded   bool      // the guard process works
+
+	link     Link // nil before Run
+	replaced replacement
+	reports  []api.TaskReport // oldest first
 }
 
 // Open loads an agent's memory and locks the data directory until Close. Errors include ErrForeign, durable.ErrInUse
@@ -175,6 +181,8 @@ type View struct {
 	Alarm     string        // problems that need an operator
 	Heard     bool          // a keeper answered since the start
 	Silence   time.Duration // since a keeper answered
+	Cloning   bool          // a clone replaces the server's data
+	Threads   mysql.Threads
 	Failsafe  FailsafeView
 	Guard     GuardView
 }
@@ -189,6 +197,7 @@ func (a *Agent) View() View {
 		Guard:     GuardView{On: a.cfg.Guard != nil, Works: a.guarded},
 		Reachable: a.state.Reachable, Trouble: a.trouble, ReadOnly: a.state.ReadOnly, Role: roleOf(a.state),
 		Alarm: a.alarms(), Heard: a.heard, Silence: time.Since(a.answered),
+		Cloning: a.replaced.runs(), Threads: a.state.Replication.Threads(),
 	}
 }
 
@@ -264,7 +273,12 @@ func (a *Agent) setUnfit(text string) {
 }
 
 // unfitness is why this server cannot become the primary. The caller holds a.mu.
-func (a *Agent) unfitness() string { return cmp.Or(a.unfit, a.warnings[warnErrants]) }
+func (a *Agent) unfitness() string {
+	if a.replaced.runs() {
+		return underClone
+	}
+	return cmp.Or(a.unfit, a.warnings[warnErrants])
+}
 
 // ask reads the server's state and caches it for heartbeats, unless an action changed the server meanwhile.
 func (a *Agent) ask(ctx context.Context) (mysql.State, error) {

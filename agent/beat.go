@@ -29,6 +29,9 @@ const (
 // Run watches the server, sends heartbeats, applies grants and enforces the lease until ctx ends. The loops are
 // independent, so a hung server delays neither heartbeats nor its own kill. Call Run once.
 func (a *Agent) Run(ctx context.Context, link Link) {
+	a.mu.Lock()
+	a.link = link
+	a.mu.Unlock()
 	var all sync.WaitGroup
 	all.Go(func() { a.guard(ctx) })
 	all.Go(func() { a.mourn(ctx) })
@@ -115,6 +118,9 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 				a.log.Warn("no keeper answers; keeping the last known state", "error", err)
 			}
 		default:
+			if a.Switching() {
+				a.loans.recall(ErrSwitch)
+			}
 			if told {
 				a.log.Info("keepers answer again", "after", time.Since(heard).Round(time.Millisecond))
 			}
@@ -189,7 +195,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		Committed: m.Committed, Primary: m.Primary,
 		SemiSync: a.semiSyncNow(), Position: s.GTIDBinlogPos,
 		HighWater: a.highWater.String(), Reign: m.Reign, Forgot: m.Forgot, UptimeS: int64(s.Uptime),
-		NoFollow: a.noFollow, Clients: a.clients,
+		NoFollow: a.noFollow, Clients: a.clients, Tasks: a.tasksNow(),
 	}
 	if m.Role == rolePrimary {
 		beat.ReplicaSet, beat.ReplicaVersion = m.set(), m.ReplicaVersion

@@ -68,6 +68,8 @@ type Config struct {
 	// Guard starts the process that makes the server read-only if the agent dies or hangs. Optional.
 	Guard  guard.Start
 	Logger hclog.Logger
+	// These tell the keepers which tasks the host is set up for.
+	CanClone, CanDonate, CanBackup bool
 
 	CallTimeout  time.Duration // of one heartbeat; 3 s
 	StateTimeout time.Duration // of reading the server's state; 2 s

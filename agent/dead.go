@@ -17,7 +17,7 @@ var errDied = errors.New("the server's process has ended")
 // lease would otherwise miss the death.
 func (a *Agent) whileAlive(ctx context.Context) (context.Context, func()) {
 	alive, cancel := context.WithCancelCause(ctx)
-	p, err := a.db.Attach(ctx, a.dataDir())
+	p, err := a.db.Attach(ctx, a.DataDir())
 	if err != nil {
 		return alive, func() { cancel(nil) }
 	}

@@ -3,8 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"fmt"
-	"path/filepath"
 	"strconv"
 	"time"
 
@@ -42,25 +40,17 @@ func (a *Agent) followSafely(ctx context.Context, source mysql.Source) (mysql.Fo
 	result, err := a.db.Follow(ctx, source)
 	if errors.Is(err, mysql.ErrErrant) {
 		if kept := a.takeBack(ctx, source); kept != nil {
-			err = fmt.Errorf("%w; %w", err, kept)
+			err = notTakenBack(err, kept)
 		} else {
 			source.GTIDState = "" // takeBack has compared the states
 			result, err = a.db.Follow(ctx, source)
 		}
 	}
-	if errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
-		a.condemn(a.lastState(), source)
-	}
 	switch {
 	case err == nil:
 		a.acquit()
-	case errors.Is(err, mysql.ErrErrant) && source.GTIDState != "":
-		path, serr := a.db.SaveErrant(ctx, source.GTIDState, filepath.Join(a.cfg.DataDir, "errant"))
-		if serr != nil {
-			a.warn(warnErrants, "its errant transactions could not be saved: "+serr.Error())
-		} else {
-			a.warn(warnErrants, "the binary logs with its errant transactions were saved in "+path)
-		}
+	case errors.Is(err, mysql.ErrErrant), errors.Is(err, mysql.ErrPurged):
+		a.condemn(ctx, a.lastState(), source, err)
 	}
 	return result, err
 }

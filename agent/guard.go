@@ -89,6 +89,7 @@ func (a *Agent) guard(ctx context.Context) {
 // the server is read-only or dead, or when a new lease arrives.
 func (a *Agent) takeAway(ctx context.Context) {
 	began := lease.Now()
+	a.loans.recall(ErrSwitch)
 	killAt, _, held := a.lease.deadline()
 	switch _, times := a.lease.left(); {
 	case held && began < killAt.Add(times.Kill):
@@ -176,7 +177,7 @@ func (a *Agent) kill(ctx context.Context, why string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), killTimeout)
 	defer cancel()
 	a.log.Error("killing the database server", "datasource", a.db.Address(), "why", why)
-	if err := a.db.Kill(ctx, a.dataDir()); err != nil {
+	if err := a.db.Kill(ctx, a.DataDir()); err != nil {
 		a.warn(warnKill, "cannot kill the server: "+err.Error())
 		a.log.Error("the database server could not be killed", "datasource", a.db.Address(), "error", err)
 		return err

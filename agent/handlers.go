@@ -97,9 +97,12 @@ func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, _ *wire.Reques
 		return api.PreflightAnswer{}, err
 	}
 	a.mu.Lock()
-	cannot := a.warnings[warnKill]
+	cannot, cloning := a.warnings[warnKill], a.replaced.runs()
 	a.mu.Unlock()
 	findings = append(findings, mysql.Finding{Rule: "can be killed (R15)", OK: cannot == "", Input: "process of the server", Detail: cannot})
+	if cloning && body.Role == api.BinlogSlave {
+		findings = append(findings, mysql.Finding{Rule: "is not being cloned", Input: "tasks of the agent", Detail: underClone})
+	}
 	if body.CandidateState != "" {
 		findings = append(findings, errantCheck(body.CandidateState, s))
 	}

@@ -150,6 +150,7 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 			err = nil // the order takes over
 		}
 	}()
+	reachable = reachable && !a.replacing().suspended
 	before := a.notes.Before
 	m, ok, err := a.adopt(taken, grant)
 	if err == nil && reachable && a.notes.Before != before && a.notes.Before != "" {
@@ -293,7 +294,7 @@ func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error
 	case late != nil && late.Working: // R27: no alarm, which would tempt an operator to restart the replica
 		a.log.Info("the replica applies what it has received before it follows: leave it alone", "primary", primary, "applied", late.Have, "of", late.Want)
 	case err != nil:
-		if alarm := wrong + ": " + because(err) + remedy(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
+		if alarm := wrong + ": " + because(err) + a.remedy(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
 			a.setUnfit(alarm)
 		} else {
 			a.setAlarm(alarm)
@@ -312,16 +313,26 @@ func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error
 
 // because returns an error's cause, for an alarm that already names the operation.
 func because(err error) string {
-	if errant, ok := errors.AsType[*mysql.ErrantError](err); ok && !errors.Is(err, mysql.ErrErrantData) { // ErrErrantData has more detail
+	if errant, ok := errors.AsType[*mysql.ErrantError](err); ok && !errors.Is(err, mysql.ErrErrantData) && !errors.Is(err, errUndecided) { // these have more detail
 		return errant.Error()
 	}
 	return err.Error()
 }
 
+// remedy prefers a clone to a rebuild by hand.
+func (a *Agent) remedy(err error) string {
+	if a.cfg.CanClone && needsRebuild(err) {
+		return "; rebuild the server: zeroctl clone start " + a.db.Address() + " --force"
+	}
+	return remedy(err)
+}
+
 // remedy returns advice for an operator on a persistent error.
 func remedy(err error) string {
 	switch {
-	case errors.Is(err, mysql.ErrErrant), errors.Is(err, mysql.ErrPurged):
+	case errors.Is(err, errUndecided):
+		return "; the agent tries again"
+	case needsRebuild(err):
 		return "; stop this agent, rebuild the server from the primary, start the agent"
 	case errors.Is(err, mysql.ErrUnresolved):
 		return "; check DNS or /etc/hosts on this server's host"

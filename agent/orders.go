@@ -34,7 +34,7 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rank, hostGroup 
 		return nil, api.Errorf(api.Busy, "%s: another change of this server runs: %v", req.Name, err)
 	}
 	a.ordered = req.Name
-	m := a.notes.memory
+	m, clone := a.notes.memory, a.replacing()
 	switch {
 	case m.HostGroup != "" && m.HostGroup != hostGroup:
 		err = api.Errorf(api.IdentityMismatch, "%s: %s belongs to host group %s, not %s", req.Name, a.db.Address(), m.HostGroup, hostGroup)
@@ -42,6 +42,8 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rank, hostGroup 
 		err = api.Errorf(api.StaleGeneration, "%s: this agent has seen stamp %s, the order has %s", req.Name, m.Stamp, stamp)
 	case !slices.Contains(steps, stamp.Step):
 		err = api.Errorf(api.BadRequest, "%s: this order is not given in the step of stamp %s", req.Name, stamp)
+	case clone.suspended || clone.cloning && req.Name == api.PrepareDatasource:
+		err = api.Errorf(api.NotRecorded, "%s: %s: %s", req.Name, a.db.Address(), underClone)
 	default:
 		err = a.isMe(taken, d)
 	}
@@ -52,6 +54,7 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rank, hostGroup 
 	}
 	m.HostGroup, m.Stamp = hostGroup, stamp
 	a.failsafe.learn(hostGroup, stamp) // R18f
+	a.loans.recall(ErrSwitch)
 	return &order{memory: m, ctx: taken, release: func() { a.ordered = ""; release() }}, nil
 }
 

@@ -59,8 +59,8 @@ func (a *Agent) alarms() string {
 	return strings.Join(all, "; ")
 }
 
-// dataDir is the server's data directory, empty if it was never seen.
-func (a *Agent) dataDir() string {
+// DataDir is the server's data directory, empty if it was never seen.
+func (a *Agent) DataDir() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.state.DataDir != "" {
@@ -79,13 +79,13 @@ func (a *Agent) isDead() bool {
 func (a *Agent) died() {
 	a.mu.Lock()
 	a.changes++
-	told := a.dead
+	told, expected := a.dead, a.replaced.suspended
 	a.dead, a.state.Reachable = true, false
 	if !told {
 		a.diedAt = time.Now()
 	}
 	a.mu.Unlock()
-	if !told {
+	if !told && !expected {
 		a.log.Error("the database server is dead: its process is gone", "datasource", a.db.Address())
 	}
 	poke(a.hurry)
@@ -97,7 +97,7 @@ func (a *Agent) checkDead(ctx context.Context) bool {
 	if a.isDead() {
 		return true
 	}
-	if !a.db.Dead(ctx, a.dataDir()) {
+	if !a.db.Dead(ctx, a.DataDir()) {
 		return false
 	}
 	a.died()
@@ -122,7 +122,7 @@ func (a *Agent) mourn(ctx context.Context) {
 
 // attach tracks the server's process and detects a restart.
 func (a *Agent) attach(ctx context.Context, seen mysql.State, answers bool) {
-	p, err := a.db.Attach(ctx, a.dataDir())
+	p, err := a.db.Attach(ctx, a.DataDir())
 	if err != nil {
 		if answers || errors.Is(err, mysql.ErrCannotKill) {
 			a.warn(warnKill, "cannot kill the server if its lease ends and it hangs: "+err.Error())

@@ -20,6 +20,9 @@ const startAfter = lease.Default
 // MariaDB also truncates recently acknowledged transactions. So the start waits for the keepers' decision. Starting
 // earlier risks only a rebuild.
 func (a *Agent) MayStart(ctx context.Context) error {
+	if a.replacing().suspended {
+		return nil // the clone starts the server
+	}
 	select {
 	case <-a.looked:
 	default:
@@ -53,12 +56,12 @@ func (a *Agent) MayStart(ctx context.Context) error {
 // againAsReplica kills a server that is in crash recovery when its role is permanently lost. The next start reads the
 // new ServerConf and truncates the transactions that recovery has not committed.
 func (a *Agent) againAsReplica() {
-	if a.cfg.ServerConf == "" || !a.isDead() {
+	if a.cfg.ServerConf == "" || !a.isDead() || a.replacing().suspended {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
 	defer cancel()
-	switch err := a.db.Kill(ctx, a.dataDir()); {
+	switch err := a.db.Kill(ctx, a.DataDir()); {
 	case err == nil:
 		a.log.Warn("the server was being started as a primary, and is not one any more: killed, to be started as a replica", "datasource", a.db.Address())
 	case !errors.Is(err, mysql.ErrNoProcess):

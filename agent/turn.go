@@ -11,6 +11,7 @@ type rank int
 
 const (
 	rankLevel  rank = iota // a grant, which the next answer repeats
+	rankClone              // a step of a clone, which the clone retries
 	rankFollow             // the order to follow, which keepers retry
 	rankOrder              // every other order: clients wait for it
 )

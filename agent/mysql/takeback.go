@@ -190,7 +190,7 @@ func (c *session) errantStatements(ctx context.Context, errant []GTID, source GT
 		}
 	}
 	if len(e.found) == 0 || !source.Contains(e.began) {
-		return "", fmt.Errorf("%s is not in the binary log any more: what it did is not known", joinGTIDs(errant))
+		return "", fmt.Errorf("%w: %s is not in the binary log any more: what it did is not known", ErrErrant, joinGTIDs(errant))
 	}
 	return listed(e.found), nil
 }

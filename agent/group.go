@@ -1,0 +1,77 @@
+package agent
+
+import (
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
+)
+
+// place is the server's place in its host group, from the newest of memory, grant and orders.
+type place struct {
+	group   string // empty: none
+	primary string
+	stamp   api.Stamp
+	grant   api.Grant // zero before the first answer
+	fresh   bool      // grant is recent, and no order is newer
+}
+
+func (a *Agent) place() place {
+	a.mu.Lock()
+	m, grants := a.notes.memory, a.grants
+	told := a.moment != api.Moment{} // the answer for a frozen group has neither grant nor moment
+	recent := time.Since(a.answered) < max(lease.Default, 5*a.interval)
+	a.mu.Unlock()
+	p := place{group: m.HostGroup, primary: m.Primary, stamp: m.Stamp}
+	switch {
+	case len(grants) > 0:
+		if p.grant = grants[0]; p.grant.HostGroup != p.group || p.grant.Stamp.Compare(p.stamp) >= 0 {
+			p.group, p.primary, p.stamp = p.grant.HostGroup, p.grant.Primary.Address, p.grant.Stamp
+		}
+	case told:
+		return place{}
+	}
+	if ordered := a.failsafe.newest(p.group); ordered.Compare(p.stamp) > 0 {
+		p.stamp = ordered
+	}
+	p.fresh = len(grants) > 0 && recent && p.stamp == p.grant.Stamp
+	return p
+}
+
+// switching reports whether a switch is open.
+func (p place) switching() bool { return p.stamp.Generation != 0 && p.stamp.Step != api.StepIdle }
+
+func (p place) errSwitch() error {
+	return api.Errorf(api.SwitchInProgress, "host group %s is switching (stamp %s): try again afterwards", p.group, p.stamp)
+}
+
+// Switching reports whether the server's host group has an open switch.
+func (a *Agent) Switching() bool { return a.place().switching() }
+
+// Group describes the server's host group.
+type Group struct {
+	Name      string
+	Primary   string   // address
+	Others    []string // addresses of all other datasources; complete only if Settled
+	Settled   bool     // a keeper has just confirmed all this, and no switch is open
+	Switching bool
+}
+
+// Group returns the server's host group, also while no keeper is reachable. It fails for a server outside every group,
+// and during a clone.
+func (a *Agent) Group() (Group, error) {
+	p := a.place()
+	switch {
+	case p.group == "":
+		return Group{}, api.Errorf(api.TaskRefused, "no keeper names a host group for %s", a.db.Address())
+	case a.replacing().runs():
+		return Group{}, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), underClone)
+	}
+	g := Group{Name: p.group, Primary: p.primary, Switching: p.switching(), Settled: p.fresh && !p.switching() && len(p.grant.Members) > 0}
+	for _, member := range p.grant.Members {
+		if member.Address != a.db.Address() {
+			g.Others = append(g.Others, member.Address)
+		}
+	}
+	return g, nil
+}

@@ -1,0 +1,62 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// ErrSwitch is why a context of Lend ends when the server's role is about to change.
+var ErrSwitch = errors.New("gave way to a switch or a fence, which must not wait for backup locks")
+
+// loans are the running copies of the server's data: full backups, and donations to a clone.
+type loans struct {
+	mu   sync.Mutex
+	open map[context.Context]context.CancelCauseFunc
+}
+
+func (l *loans) add(ctx context.Context) (_ context.Context, done func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.open == nil {
+		l.open = map[context.Context]context.CancelCauseFunc{}
+	}
+	l.open[ctx] = cancel
+	return ctx, func() {
+		cancel(nil)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.open, ctx)
+	}
+}
+
+// recall ends every loan without waiting.
+func (l *loans) recall(why error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, cancel := range l.open {
+		cancel(why)
+	}
+}
+
+// Lend allows a copy of the server's data until done is called. The copy must release its locks as soon as the returned
+// context ends. Lend refuses an unfit server, and every server during a switch.
+func (a *Agent) Lend(ctx context.Context) (_ context.Context, done func(), err error) {
+	ctx, done = a.loans.add(ctx) // before the checks, so that no recall is missed
+	a.mu.Lock()
+	unfit := a.unfitness()
+	a.mu.Unlock()
+	switch p := a.place(); {
+	case p.switching():
+		err = p.errSwitch()
+	case unfit != "":
+		err = api.Errorf(api.TaskRefused, "%s is unfit to be copied: %s", a.db.Address(), unfit)
+	default:
+		return ctx, done, nil
+	}
+	done()
+	return nil, nil, err
+}

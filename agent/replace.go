@@ -1,0 +1,203 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const (
+	// suspendWait bounds a clone's wait for the end of a switch, and for the server to leave the record.
+	suspendWait = time.Minute
+	suspendLook = 50 * time.Millisecond
+
+	underClone = "a clone replaces this server's data"
+)
+
+// replacement is how far a clone has taken over the server.
+type replacement struct {
+	cloning   bool // the server is unfit, so the keepers drop it from the record
+	suspended bool // neither orders nor the level change the server; set only under the turn
+}
+
+func (r replacement) runs() bool { return r.cloning || r.suspended }
+
+func (a *Agent) replacing() replacement {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.replaced
+}
+
+// MayReplace asks the keepers whether the clone id may replace this server's data, and returns the donor. An empty
+// donor lets the keepers choose. The result is zero for an external donor, and for a server outside every host group.
+func (a *Agent) MayReplace(ctx context.Context, id, donor string, external bool) (api.Peer, error) {
+	return a.permit(ctx, api.ClonePermitRequest{ID: id, Donor: donor, External: external})
+}
+
+// permit combines the keepers' decision (R27) with the agent's own knowledge, which may be newer.
+func (a *Agent) permit(ctx context.Context, req api.ClonePermitRequest) (api.Peer, error) {
+	if a.remembered().HostGroup == "" && errors.Is(a.View().Trouble, mysql.ErrUnsupported) {
+		return api.Peer{}, nil // zero gives such a server no role
+	}
+	var answer api.ClonePermitAnswer
+	if err := a.askLeader(ctx, api.ClonePermit, req, &answer); err != nil {
+		return api.Peer{}, err
+	}
+	switch p := a.place(); {
+	case p.group == "":
+	case p.primary == a.db.Address():
+		return api.Peer{}, api.Errorf(api.TaskRefused, "%s is the primary of %s: switch to another server first", a.db.Address(), p.group)
+	case p.stamp.Compare(answer.Stamp) > 0:
+		return api.Peer{}, p.errSwitch()
+	}
+	return answer.Donor, nil
+}
+
+// SetCloning marks the server as the recipient of a clone. A recipient is no candidate and no donor.
+func (a *Agent) SetCloning(on bool) {
+	a.mu.Lock()
+	a.replaced.cloning = on
+	a.mu.Unlock()
+	if on {
+		a.loans.recall(errors.New(underClone))
+	}
+	poke(a.hurry)
+}
+
+// Suspend leaves the server to the clone id until resume is called. Meanwhile the agent refuses orders, and only stores
+// grants. The lease is still enforced.
+//
+// With check, Suspend first waits up to a minute until the server may stop. Only the recovery of an interrupted clone
+// omits the check.
+func (a *Agent) Suspend(ctx context.Context, id string, check bool) (resume func(), err error) {
+	for until := time.Now().Add(suspendWait); ; {
+		if err = a.suspend(ctx, id, check); err == nil {
+			return sync.OnceFunc(a.resume), nil
+		}
+		if errors.Is(err, &api.Error{Code: api.TaskRefused}) || time.Now().After(until) {
+			return nil, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		case <-time.After(suspendLook):
+		}
+	}
+}
+
+func (a *Agent) suspend(ctx context.Context, id string, check bool) error {
+	if check {
+		if err := a.unrecorded(); err != nil { // leaving the record needs the turn
+			return err
+		}
+	}
+	taken, release, err := a.turn.take(ctx, rankClone)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if check {
+		if _, err := a.permit(taken, api.ClonePermitRequest{ID: id, Swap: true}); err != nil {
+			return err
+		}
+		m := a.notes.memory
+		m.HighWater = a.mostReceived() // R27: the mark outlives the data
+		if err := errors.Join(a.remember(m), a.unrecorded(), context.Cause(taken)); err != nil {
+			return err
+		}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.replaced.suspended = true
+	return nil
+}
+
+func (a *Agent) resume() {
+	a.mu.Lock()
+	a.replaced.suspended = false
+	a.mu.Unlock()
+	poke(a.look)
+}
+
+// unrecorded fails while a failover would need this server's answer (R19).
+func (a *Agent) unrecorded() error {
+	switch p := a.place(); {
+	case p.group == "":
+	case p.switching():
+		return p.errSwitch()
+	case p.grant.Acknowledge || a.remembered().Acks || a.db.ManagesSemiSync() && slices.Contains(p.grant.ReplicaSet, a.db.Address()):
+		return api.Errorf(api.NotReady, "%s is still a recorded replica of %s, and a failover would wait for it: check the keepers, and kill the server if it hangs", a.db.Address(), p.group)
+	}
+	return nil
+}
+
+// Rejoin makes a suspended server with new data follow the primary, and ends the alarms about the old data. The server
+// acknowledges nothing before the keepers record it (R20). A failure may be retried.
+func (a *Agent) Rejoin(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, a.cfg.RoleTimeout)
+	defer cancel()
+	ctx, release, err := a.turn.take(ctx, rankClone)
+	if err != nil {
+		return err
+	}
+	defer release()
+	switch p := a.place(); {
+	case p.group == "":
+	case !p.fresh:
+		return api.Errorf(api.NotReady, "no keeper says which server is the primary of %s", p.group)
+	case p.switching():
+		return p.errSwitch()
+	default:
+		if err := a.followAsClone(ctx, p.grant.Primary); err != nil {
+			return err
+		}
+	}
+	a.acquit()
+	a.setAlarm("")
+	return nil
+}
+
+func (a *Agent) followAsClone(ctx context.Context, primary api.Datasource) error {
+	source, err := sourceOf(primary)
+	if err != nil {
+		return err
+	}
+	s, err := a.ask(ctx)
+	if err != nil {
+		return err
+	}
+	if source.GTIDState, err = a.db.SourceState(ctx, source); err != nil {
+		return err
+	}
+	if err := hasOwnWrites(s, source.GTIDState); err != nil {
+		return err
+	}
+	source.Async = true
+	result, err := a.db.Follow(ctx, source)
+	if err == nil {
+		a.acted(a.followed(result, source))
+	}
+	return err
+}
+
+// hasOwnWrites refuses a copy that ends before transactions which this server wrote as a primary. Asynchronous
+// replication would skip those transactions silently.
+func hasOwnWrites(s mysql.State, primaryState string) error {
+	theirs, err1 := mysql.ParseGTIDState(primaryState)
+	copied, err2 := mysql.ParseGTIDPos(s.GTIDSlavePos)
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	for origin, seq := range theirs {
+		if origin.Server == s.ServerID && seq > copied[origin.Domain].Seq {
+			return api.Errorf(api.TaskRefused, "the copy ends at %q, before this server's own transaction %d-%d-%d: clone from the primary", s.GTIDSlavePos, origin.Domain, origin.Server, seq)
+		}
+	}
+	return nil
+}
