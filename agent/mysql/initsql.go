@@ -30,6 +30,9 @@ type InitParams struct {
 	ImportHost     string // host pattern that the operator connects from
 	ImportPassword string
 
+	BackupUser     string // account for mariadb-backup, on AgentHosts; empty: none
+	BackupPassword string
+
 	ManageEvents bool   // grant SUPER for the event scheduler
 	SemiSync     bool   // show the settings of semi-sync
 	ServerID     uint32 // 0: print a placeholder
@@ -43,7 +46,7 @@ type InitParams struct {
 // agentGrants are the least privileges that this package needs on MariaDB 10.11. The tests use them, and DESIGN.md
 // explains each.
 var agentGrants = []string{
-	"BINLOG MONITOR", "CONNECTION ADMIN", "PROCESS", "READ_ONLY ADMIN", "RELOAD",
+	"BINLOG ADMIN", "BINLOG MONITOR", "CONNECTION ADMIN", "PROCESS", "READ_ONLY ADMIN", "RELOAD",
 	"REPLICA MONITOR", "REPLICATION MASTER ADMIN", "REPLICATION SLAVE ADMIN",
 }
 
@@ -103,6 +106,9 @@ func InitSQL(p InitParams) (string, error) {
 			writeAccount(&b, name, p.ProbePassword, " REQUIRE NONE")
 		}
 	}
+	if p.BackupUser != "" {
+		writeBackup(&b, p)
+	}
 	if p.ImportUser != "" {
 		writeImport(&b, p)
 	}
@@ -138,7 +144,7 @@ func (p InitParams) validate() error {
 			errs = append(errs, fmt.Errorf("probe user %s: it needs an account of its own, without privileges", p.ProbeUser))
 		}
 	}
-	errs = append(errs, p.validateImport())
+	errs = append(errs, p.validateImport(), p.validateBackup())
 	if p.AgentPassword == "" || p.ReplicationPassword == "" {
 		errs = append(errs, errors.New("a password is empty"))
 	}
