@@ -118,7 +118,7 @@ func (l lab) checkFiles() {
 		}
 	}
 	if l.Failed() {
-		tails, err := l.fleet.Run(context.Background(), "sh", "-c", "tail -n 8 n?.log office*.log plant*.log")
+		tails, err := l.fleet.Run(context.Background(), "sh", "-c", "tail -n 8 n[123]*.log office*.log plant*.log")
 		l.must(err)
 		l.Log(tails.Stdout)
 	}
