@@ -126,8 +126,9 @@ func TestProxyProtocolNamesTheClient(t *testing.T) {
 func TestSectionsReachAKeeperOnlyFromListedSources(t *testing.T) {
 	keeper, query := echo(t, "keeper", "127.0.0.1"), framed(wire.OpAgent, []byte("query"))
 	for want, from := range map[string][]netip.Prefix{"": nil, "keeper:" + query: loopback} {
-		r := start(t)
-		r.sections.From, r.sections.Keepers = from, func() []string { return []string{"no port", "127.0.0.1:" + keeper.Service} }
+		r := start(t, func(r *rig) {
+			r.sections.From, r.sections.Keepers = from, func() []string { return []string{"no port", "127.0.0.1:" + keeper.Service} }
+		})
 		r.expect(r.dial(), query, want)
 	}
 }

@@ -73,10 +73,13 @@ type rig struct {
 }
 
 // start runs a proxy with the service "web". At the end, every descriptor must be back in the budget.
-func start(t *testing.T) *rig {
+func start(t *testing.T, setup ...func(*rig)) *rig {
 	files, log := relay.NewFiles(100), hclog.NewNullLogger()
 	r := &rig{t: t, hosts: []api.ServiceHost{echo(t, "a", "127.0.0.1"), echo(t, "default", "127.0.0.1")}, sections: Sections{Files: files, Logger: log}}
 	r.leader = func(context.Context) error { return nil }
+	for _, f := range setup {
+		f(r)
+	}
 	r.proxy = New(Config{Directory: r, Check: relay.Guard{Allow: loopback}.Check, Files: files, Logger: log})
 	port := ingress.New(ingress.Config{Traffic: r.proxy.Serve, Sections: r.sections.Serve, Files: files, HandshakeTimeout: time.Hour})
 	ln := must(ingress.Listen(t.Context(), "127.0.0.1:0"))

@@ -18,7 +18,7 @@ func send(fd uintptr, b []byte, flags int) (int, error) {
 func call(number, fd uintptr, b []byte, flags uintptr) (int, error) {
 	var n uintptr
 	var errno syscall.Errno
-	if len(b) <= smallSize {
+	if len(b) <= bufferSize {
 		n, _, errno = syscall.RawSyscall6(number, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), flags, 0, 0)
 	} else {
 		n, _, errno = syscall.Syscall6(number, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), flags, 0, 0)

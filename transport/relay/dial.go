@@ -33,7 +33,7 @@ func DialTCP(ctx context.Context, address string, check func(netip.AddrPort) err
 	if err != nil {
 		return nil, err
 	}
-	s := socketOf(c)
+	s := socketOf(c.(Conn))
 	s.lateAcks = eager
 	return s, nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,16 +21,6 @@ var (
 	ErrIdle       = errors.New("no bytes moved within the idle timeout")
 	ErrHalfClosed = errors.New("one side has closed, and no bytes moved within the half-close timeout")
 )
-
-// Conn is one side of a relay. Read returns io.EOF for a clean end, and any other error counts as a reset.
-// A Conn may have two more methods:
-//
-//	Reset()          // closes so that the peer sees an error, and unblocks all calls
-//	WaitRead() error // blocks until Read would not, so that an idle relay needs no buffer
-type Conn interface {
-	io.ReadWriteCloser
-	CloseWrite() error
-}
 
 // Options are the limits of one relay.
 type Options struct {
@@ -82,7 +71,7 @@ type pair struct {
 
 func newPair(ctx context.Context, client, target Conn, o Options, done func(error)) *pair {
 	p := &pair{idle: o.Idle, halfClose: cmp.Or(o.HalfClose, DefaultHalfClose), done: done, aborted: make(chan struct{}), running: 2}
-	c, t := end{client, socketOf(client)}, end{target, socketOf(target)}
+	c, t := socketOf(client), socketOf(target)
 	p.up = pump{Flow: o.Up, pair: p, from: c, to: t}
 	p.down = pump{Flow: o.Down, pair: p, from: t, to: c}
 	p.up.active.Store(int64(now()))
@@ -112,12 +101,10 @@ func (p *pair) check() {
 		return
 	}
 	p.timer.Reset(next)
-	for _, s := range []*socket{p.up.from.socket, p.up.to.socket} {
-		if s != nil && !p.probing {
-			_ = KeepAlive(s.raw) // fails only on a closed connection
-		}
+	if !p.probing {
+		p.probing = true
+		_, _ = KeepAlive(p.up.from.raw), KeepAlive(p.up.to.raw) // fails only on a closed connection
 	}
-	p.probing = true
 }
 
 func (p *pair) abort(cause error) {
@@ -136,8 +123,8 @@ func (p *pair) reset(cause error) {
 	}
 	p.closed = true
 	close(p.aborted)
-	Reset(p.up.from.Conn)
-	Reset(p.up.to.Conn)
+	Reset(p.up.from)
+	Reset(p.up.to)
 }
 
 // halfClosed reports whether one direction has ended cleanly.

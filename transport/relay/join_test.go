@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -35,29 +34,19 @@ func connected(t *testing.T) (outer, inner *net.TCPConn) {
 	return outer, inner
 }
 
-// opaque hides that a connection is a socket.
-type opaque struct{ Conn }
-
-func (o opaque) Reset() { Reset(o.Conn) }
-
 type rig struct {
 	client, target *net.TCPConn
 	cancel         func()
 	done           chan error
 }
 
-// eachKind runs a test between two sockets, and with another kind of connection at the target.
-func eachKind(t *testing.T, o Options, test func(*testing.T, rig)) {
-	for name, wrap := range map[string]func(Conn) Conn{"sockets": func(c Conn) Conn { return c }, "mixed": func(c Conn) Conn { return opaque{socketOf(c)} }} {
-		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithCancel(t.Context())
-			client, a := connected(t)
-			target, b := connected(t)
-			done := make(chan error, 1)
-			go func() { done <- Join(ctx, a, wrap(b), o) }()
-			test(t, rig{client, target, cancel, done})
-		})
-	}
+func withRelay(t *testing.T, o Options, test func(rig)) {
+	ctx, cancel := context.WithCancel(t.Context())
+	client, a := connected(t)
+	target, b := connected(t)
+	done := make(chan error, 1)
+	go func() { done <- Join(ctx, a, b, o) }()
+	test(rig{client, target, cancel, done})
 }
 
 func sendAll(t *testing.T, from, to *net.TCPConn, size int) {
@@ -79,23 +68,23 @@ func wantReset(t *testing.T, c net.Conn) {
 
 func TestHalfClosePassesBothWays(t *testing.T) {
 	var up, down atomic.Int64
-	eachKind(t, Options{Up: Flow{Bytes: &up}, Down: Flow{Bytes: &down}}, func(t *testing.T, r rig) {
+	withRelay(t, Options{Up: Flow{Bytes: &up}, Down: Flow{Bytes: &down}}, func(r rig) {
 		sendAll(t, r.client, r.target, 1)
 		sendAll(t, r.target, r.client, 10<<20)
 		if err, u, d := <-r.done, up.Swap(0), down.Swap(0); err != nil || u != 1 || d != 10<<20 {
 			t.Fatalf("counted %d up and %d down: %v", u, d, err)
 		}
 	})
-	eachKind(t, Options{}, func(t *testing.T, r rig) {
+	withRelay(t, Options{}, func(r rig) {
 		sendAll(t, r.target, r.client, 0)
 		sendAll(t, r.client, r.target, 10<<20)
 	})
 }
 
 func TestResetPassesBothWays(t *testing.T) {
-	eachKind(t, Options{}, func(t *testing.T, r rig) { Reset(r.client); wantReset(t, r.target) })
-	eachKind(t, Options{}, func(t *testing.T, r rig) { Reset(r.target); wantReset(t, r.client) })
-	eachKind(t, Options{}, func(t *testing.T, r rig) { r.cancel(); wantReset(t, r.client); wantReset(t, r.target) })
+	withRelay(t, Options{}, func(r rig) { Reset(r.client); wantReset(t, r.target) })
+	withRelay(t, Options{}, func(r rig) { Reset(r.target); wantReset(t, r.client) })
+	withRelay(t, Options{}, func(r rig) { r.cancel(); wantReset(t, r.client); wantReset(t, r.target) })
 }
 
 func TestResetThatAWriteSawIsNoCleanEnd(t *testing.T) {
@@ -109,7 +98,7 @@ func TestResetThatAWriteSawIsNoCleanEnd(t *testing.T) {
 }
 
 func TestAnswerBeforeAResetArrivesDuringAnUpload(t *testing.T) {
-	eachKind(t, Options{}, func(t *testing.T, r rig) {
+	withRelay(t, Options{}, func(r rig) {
 		go io.Copy(r.client, rand.Reader)
 		must(io.CopyN(io.Discard, r.target, 1<<20))
 		must(r.target.Write([]byte("too large")))
@@ -123,7 +112,7 @@ func TestAnswerBeforeAResetArrivesDuringAnUpload(t *testing.T) {
 func TestUrgentDataDoesNotStopBulk(t *testing.T) {
 	client, a := connected(t)
 	target, b := connected(t)
-	must(client.Write(make([]byte, smallSize)))
+	must(client.Write(make([]byte, bufferSize)))
 	must(client.SyscallConn()).Control(func(fd uintptr) { must(syscall.SendmsgN(int(fd), []byte("!"), nil, nil, syscall.MSG_OOB)) })
 	must(client.Write([]byte("rest")))
 	client.CloseWrite()
@@ -146,12 +135,12 @@ func TestPipeWithBytesIsNotLentAgain(t *testing.T) {
 }
 
 func TestTimeouts(t *testing.T) {
-	eachKind(t, Options{Idle: 20 * time.Millisecond}, func(t *testing.T, r rig) {
+	withRelay(t, Options{Idle: 20 * time.Millisecond}, func(r rig) {
 		if wantReset(t, r.client); <-r.done != ErrIdle {
 			t.Fatal("the cause is not ErrIdle")
 		}
 	})
-	eachKind(t, Options{HalfClose: 20 * time.Millisecond}, func(t *testing.T, r rig) {
+	withRelay(t, Options{HalfClose: 20 * time.Millisecond}, func(r rig) {
 		r.client.CloseWrite()
 		if wantReset(t, r.client); <-r.done != ErrHalfClosed {
 			t.Fatal("the cause is not ErrHalfClosed")
@@ -159,30 +148,26 @@ func TestTimeouts(t *testing.T) {
 	})
 }
 
-// memory is a connection for tests with a simulated clock.
-type memory struct {
-	io.Reader
-	io.Writer
+func TestLimiterKeepsItsRateAndSavesOnlyABurst(t *testing.T) {
+	var l Limiter
+	l.SetRate(100_000)
+	begin := now() + time.Hour
+	at := begin
+	for range 1000 {
+		at = l.reserve(1000, at+time.Millisecond) // timers are late
+	}
+	if took := at - begin; (took - 10*time.Second).Abs() > burst {
+		t.Fatalf("1 MB at 100 kB/s took %v", took)
+	}
 }
 
-func (memory) Close() error      { return nil }
-func (memory) CloseWrite() error { return nil }
-
-func TestRelaysShareABandwidthAndAreNotIdleMeanwhile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		limit, done, begin := new(Limiter), make(chan error), time.Now()
-		limit.SetRate(100_000)
-		for range 10 {
-			o := Options{Idle: 100 * time.Millisecond, HalfClose: 100 * time.Millisecond, Up: Flow{Limit: limit}}
-			Start(t.Context(), memory{bytes.NewReader(make([]byte, 100_000)), io.Discard}, memory{new(bytes.Reader), io.Discard}, o, func(err error) { done <- err })
-		}
-		for range 10 {
-			if err := <-done; err != nil {
-				t.Error(err)
-			}
-		}
-		if took := time.Since(begin); (took - 10*time.Second).Abs() > 2*burst {
-			t.Fatalf("1 MB at 100 kB/s took %v", took)
-		}
-	})
+func TestMessageAndFINThatArriveTogetherBothPass(t *testing.T) {
+	client, a := connected(t)
+	target, b := connected(t)
+	must(client.Write([]byte("all")))
+	client.CloseWrite()
+	Start(t.Context(), a, b, Options{}, func(error) {})
+	if got := must(io.ReadAll(target)); string(got) != "all" {
+		t.Fatalf("got %q", got)
+	}
 }

@@ -2,25 +2,25 @@ package relay
 
 import (
 	"io"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 )
 
-// bulkFrom is the size of a read that predicts more: one TLS record, less a header.
-const bulkFrom = 15 << 10
+const (
+	bufferSize = 32 << 10
+	// bulkFrom is the size of a read that predicts more.
+	bulkFrom = 16 << 10
+)
 
-// end is one side of a relay.
-type end struct {
-	Conn
-	socket *socket // nil unless Conn is a TCP connection
-}
+var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
 // pump moves one direction of a relay.
 type pump struct {
 	Flow
 	pair     *pair
-	from, to end
+	from, to *socket
 	active   atomic.Int64 // time of the last progress, by now
 	bulk     bool
 	greeted  bool // the first read is done
@@ -34,9 +34,7 @@ func (p *pump) run() {
 	try := p.tryRead
 	for p.err == nil {
 		p.n = 0
-		if p.from.socket == nil {
-			p.readConn()
-		} else if err := p.from.socket.raw.Read(try); err != nil {
+		if err := p.from.raw.Read(try); err != nil {
 			p.err = err
 		}
 		p.bulk = p.n >= bulkFrom
@@ -51,7 +49,7 @@ func (p *pump) run() {
 	switch {
 	case p.err != io.EOF:
 		p.pair.abort(p.err)
-	case p.to.socket == nil || !p.pair.halfClosed(): // otherwise Close sends the FIN
+	case !p.pair.halfClosed(): // otherwise Close sends the FIN
 		err = p.to.CloseWrite()
 	}
 	p.pair.ended(err)
@@ -60,7 +58,7 @@ func (p *pump) run() {
 // tryRead keeps a pipe or a buffer only if the socket has something to report.
 func (p *pump) tryRead(fd uintptr) bool {
 	most := p.Limit.portion()
-	if p.bulk && p.to.socket != nil {
+	if p.bulk {
 		if p.pipe = pipes.get(); p.pipe != nil {
 			if p.n, p.err = p.pipe.fill(fd, most); p.n > 0 || p.err != nil && p.err != syscall.EAGAIN && p.err != syscall.EINTR {
 				return true
@@ -68,9 +66,9 @@ func (p *pump) tryRead(fd uintptr) bool {
 			p.release() // splice also stops at urgent data, so a read must decide
 		}
 	}
-	p.bytes = getBuffer(p.bulk)
+	p.bytes = buffers.Get().(*[bufferSize]byte)[:]
 	room := p.bytes[:min(len(p.bytes), most)]
-	if p.n, p.err = p.from.socket.receive(fd, room); p.err == syscall.EAGAIN {
+	if p.n, p.err = p.from.receive(fd, room); p.err == syscall.EAGAIN {
 		p.release()
 		return false
 	}
@@ -83,7 +81,7 @@ func (p *pump) tryRead(fd uintptr) bool {
 
 // lookAhead reads again, because a first message is often the last. The message and the FIN then share a packet.
 func (p *pump) lookAhead(fd uintptr, room []byte) {
-	n, err := p.from.socket.receive(fd, room)
+	n, err := p.from.receive(fd, room)
 	if err != syscall.EAGAIN {
 		p.n, p.err = p.n+n, err
 	}
@@ -92,29 +90,16 @@ func (p *pump) lookAhead(fd uintptr, room []byte) {
 	}
 }
 
-func (p *pump) readConn() {
-	if c, ok := p.from.Conn.(interface{ WaitRead() error }); ok {
-		if p.err = c.WaitRead(); p.err != nil {
-			return
-		}
-	}
-	p.bytes = getBuffer(p.bulk)
-	p.n, p.err = p.from.Read(p.bytes[:min(len(p.bytes), p.Limit.portion())])
-}
-
 // write delivers the last read.
 func (p *pump) write() (err error) {
 	p.pace()
 	for sent := 0; sent < p.n && err == nil; {
-		var n int
-		switch {
-		case p.to.socket == nil:
-			n, err = p.to.Write(p.bytes[sent:p.n])
-		case p.pipe == nil:
-			n, err = p.to.socket.writeSome(load{bytes: p.bytes[sent:p.n], flags: p.flags})
-		default:
-			n, err = p.to.socket.writeSome(p.load)
+		rest := p.load
+		if rest.pipe == nil {
+			rest.bytes = rest.bytes[sent:p.n]
 		}
+		var n int
+		n, err = p.to.writeSome(rest)
 		sent += n
 		p.active.Store(int64(now()))
 		if p.Bytes != nil {
@@ -141,7 +126,7 @@ func (p *pump) release() {
 	if p.pipe != nil {
 		pipes.put(p.pipe)
 	} else if p.bytes != nil {
-		putBuffer(p.bytes)
+		buffers.Put((*[bufferSize]byte)(p.bytes))
 	}
 	p.load = load{}
 }

@@ -9,16 +9,17 @@ import (
 	"time"
 )
 
-// tcp is a TCP connection that leaves its bytes unchanged, such as a *net.TCPConn.
-type tcp interface {
-	Conn
+// Conn is a TCP connection, such as a *net.TCPConn. A relay uses its descriptor, and bypasses its Read and Write.
+type Conn interface {
+	io.ReadWriteCloser
+	CloseWrite() error
 	syscall.Conn
 	SetLinger(seconds int) error
 }
 
 // socket reads and writes with direct system calls.
 type socket struct {
-	tcp
+	Conn
 	raw      syscall.RawConn
 	in, out  transfer
 	lateAcks bool // until the first write; see DialTCP
@@ -46,8 +47,8 @@ type load struct {
 
 // Direct gives a TCP connection a cheaper Read and Write. Direct returns other connections unchanged.
 func Direct(c net.Conn) net.Conn {
-	if s := socketOf(c); s != nil {
-		return direct{s, addressed{c}}
+	if tcp, ok := c.(Conn); ok {
+		return direct{socketOf(tcp), addressed{c}}
 	}
 	return c
 }
@@ -62,23 +63,17 @@ type addressed struct{ net.Conn }
 
 func (d direct) Close() error { return d.socket.Close() }
 
-// socketOf returns nil unless c is a TCP connection.
-func socketOf(c any) *socket {
+func socketOf(c Conn) *socket {
 	switch c := c.(type) {
 	case *socket:
 		return c
 	case direct:
 		return c.socket
-	case tcp:
-		raw, err := c.SyscallConn()
-		if err != nil {
-			return nil // the next read or write reports the error
-		}
-		s := &socket{tcp: c, raw: raw}
-		s.in.try, s.out.try = s.tryRead, s.tryWrite
-		return s
 	}
-	return nil
+	s := &socket{Conn: c}
+	s.raw, _ = c.SyscallConn() // fails only for a nil connection
+	s.in.try, s.out.try = s.tryRead, s.tryWrite
+	return s
 }
 
 // probeEvery is the silence before each keep-alive probe.
@@ -96,13 +91,9 @@ func KeepAlive(raw syscall.RawConn) (err error) {
 	return errors.Join(failed, err)
 }
 
-// Reset closes c so that its peer sees an error instead of a clean end.
+// Reset closes c. The peer of a TCP connection sees an error instead of a clean end.
 func Reset(c io.Closer) {
-	switch c := c.(type) {
-	case interface{ Reset() }:
-		c.Reset()
-		return
-	case tcp:
+	if c, ok := c.(Conn); ok {
 		_ = c.SetLinger(0) // fails only on a closed connection
 	}
 	_ = c.Close()
