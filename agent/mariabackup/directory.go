@@ -16,7 +16,11 @@ import (
 // truncation. An error of r is returned as it is. Extract waits for a Read in progress.
 func Extract(ctx context.Context, r io.Reader, dir string) error {
 	p := program{name: "mbstream", args: []string{"--extract", "--directory=" + dir}, stdin: r}
-	return p.run(ctx)
+	if err := p.run(ctx); err != nil {
+		return err
+	}
+	// mariadb-backup takes every directory for a database.
+	return errors.Join(os.RemoveAll(filepath.Join(dir, WorkDir)), os.RemoveAll(filepath.Join(dir, "lost+found")))
 }
 
 // Prepare applies the redo log of an extracted backup. A server can then start on the directory.

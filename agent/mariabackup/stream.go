@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// WorkDir names a directory inside a data directory that is no database. Stream leaves it out.
+// WorkDir names a directory inside a data directory that is no database. A backup omits its subdirectories.
 const WorkDir = ".zero-clone"
 
 // Login names a server on this host, and an account with RELOAD, PROCESS and BINLOG MONITOR.

@@ -1,0 +1,34 @@
+// Package clone replaces a server's data with a copy of another server's.
+//
+// For MariaDB, a [Donor] streams mariadb-backup to a [Recipient]. The recipient prepares the copy beside the running
+// server, and only then stops the server and swaps the files. Until the copy replicates, any failure brings the old files
+// back. For MySQL, the recipient drives the server's clone plugin.
+//
+// # The stream
+//
+// The recipient sends [Prefix] and starts TLS 1.3. The donor's certificate proves nothing. Instead each side sends
+// HMAC-SHA256(token, role + keying material of the session), the recipient first. All messages are frames:
+//
+//	kind (1 byte) | length (4 bytes, big-endian) | body
+//
+//	P  both       the proof of the token
+//	O  donor      the offer, JSON: version, format and size
+//	G  recipient  go on
+//	D  donor      at most 256 KiB of the backup, as one S2 block
+//	W  donor      wait: the donor lives, but has no data yet
+//	E  donor      the end, JSON: length and CRC-32C of the backup, and the donor's GTID state
+//	F  donor      a failure, as text
+//
+// # The swap
+//
+// A data directory may be a mount point, so the swap moves the directory's entries. Each directory with data or logs has
+// a work directory on its own file system. The names in the work directory tell a restarted agent how far the swap came:
+//
+//	new       the copy
+//	leaving   old entries; the server's directory holds the other old entries
+//	old       all old entries; the server's directory holds only new entries
+//	rejected  a copy that a restarted agent took out again
+//
+// While the data directory is incomplete, the engines' main files are symbolic links to themselves. No server starts on
+// such a directory, and none takes the directory for an empty one.
+package clone

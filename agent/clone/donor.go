@@ -1,0 +1,146 @@
+package clone
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// DefaultRate is how many bytes a second a donor reads.
+const DefaultRate = 100 << 20
+
+// maxCallers bounds a donor's connections.
+const maxCallers = 16
+
+// Donor streams the local MariaDB server to one recipient at a time.
+type Donor struct {
+	Server *mysql.Server
+	Login  mariabackup.Login
+	Token  func() (string, error)
+	Rate   int64 // bytes a second before compression; 0: DefaultRate
+	Logger hclog.Logger
+	// Lend permits a backup until the returned context ends. The donor calls the returned function afterwards.
+	Lend func(context.Context) (context.Context, func(), error)
+
+	busy atomic.Bool
+	sent atomic.Int64
+}
+
+// Serve answers connections that begin with Prefix until ctx ends. It closes the listener.
+func (d *Donor) Serve(ctx context.Context, listener net.Listener) error {
+	defer listener.Close()
+	defer context.AfterFunc(ctx, func() { listener.Close() })()
+	config, err := anonymousTLS()
+	if err != nil {
+		return err
+	}
+	var callers sync.WaitGroup
+	defer callers.Wait()
+	slots := make(chan struct{}, maxCallers)
+	for {
+		conn, err := listener.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		select {
+		case slots <- struct{}{}:
+			callers.Go(func() { d.answer(ctx, tls.Server(conn, config)); <-slots })
+		default:
+			conn.Close()
+		}
+	}
+}
+
+func (d *Donor) answer(ctx context.Context, conn *tls.Conn) {
+	log := cmp.Or(d.Logger, hclog.NewNullLogger()).With("recipient", conn.RemoteAddr().String())
+	l := newLink(ctx, conn)
+	defer l.close()
+	if err := l.admit(conn, d.Token); err != nil {
+		log.Warn("refused a request for a clone", "error", err)
+		return
+	}
+	log.Info("donating a clone")
+	if err := d.donate(ctx, l); err != nil {
+		log.Warn("the donation ended early", "error", err)
+		_ = l.send(kindFailure, []byte(err.Error())) // without the reason, the recipient reports a broken connection
+	}
+}
+
+func (d *Donor) donate(ctx context.Context, l *link) error {
+	// A cancelled clone's successor may arrive before the donor has noticed the end.
+	for end := time.Now().Add(lockedLimit); !d.busy.CompareAndSwap(false, true); {
+		if time.Now().After(end) || !sleep(ctx, poll) {
+			return errors.New("it serves another clone")
+		}
+	}
+	defer d.busy.Store(false)
+	o, err := d.offer(ctx)
+	if err != nil {
+		return err
+	}
+	if err := l.sendJSON(kindOffer, o); err != nil {
+		return err
+	}
+	if _, _, err := l.receive(kindGo); err != nil {
+		return err
+	}
+	sum, err := d.stream(ctx, l)
+	if err != nil {
+		return err
+	}
+	has, err := d.Server.Contents(ctx)
+	if err != nil {
+		return err
+	}
+	sum.State = has.Executed
+	return l.sendJSON(kindEnd, sum)
+}
+
+func (d *Donor) offer(ctx context.Context) (offer, error) {
+	has, err := d.Server.Contents(ctx)
+	if err != nil {
+		return offer{}, err
+	}
+	files, err := survey(has.Layout)
+	switch {
+	case err != nil:
+	case !has.LogBin:
+		err = errors.New("log_bin is off, so a copy would have no position")
+	case files.linked != "":
+		err = fmt.Errorf("the table of %s has a DATA DIRECTORY, which a clone does not support", files.linked)
+	default:
+		err = also(has.Version.Supported(), mariabackup.Installed())
+	}
+	return offer{has.Version, has.Format, files.size}, err
+}
+
+func (d *Donor) stream(ctx context.Context, l *link) (summary, error) {
+	ctx, release, err := d.Lend(ctx)
+	if err != nil {
+		return summary{}, err
+	}
+	defer release()
+	var helpers sync.WaitGroup
+	defer helpers.Wait()
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	out := &sender{ctx: ctx, link: l, rate: cmp.Or(d.Rate, DefaultRate), total: &d.sent}
+	helpers.Go(func() { fail(out.watch()) })
+	helpers.Go(func() { fail(out.keepAlive()) })
+	err = mariabackup.Stream(ctx, d.Login, out)
+	return out.sum, err
+}

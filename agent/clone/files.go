@@ -1,0 +1,97 @@
+package clone
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// inventory summarizes a data directory. The agent's account sees no user's table, so the files must tell.
+type inventory struct {
+	size      int64  // bytes that a backup copies, about
+	userTable string // a file of a table outside the system's databases
+	linked    string // the link of a table with DATA DIRECTORY
+}
+
+func survey(l mysql.Layout) (inv inventory, err error) {
+	err = fs.WalkDir(os.DirFS(l.DataDir), ".", func(name string, entry fs.DirEntry, err error) error {
+		var info fs.FileInfo
+		if err == nil {
+			info, err = entry.Info()
+		}
+		database, file := path.Split(name)
+		switch ext := path.Ext(file); {
+		case name == ".":
+			return err
+		case errors.Is(err, fs.ErrNotExist): // dropped meanwhile
+		case err != nil:
+			return err
+		case entry.IsDir():
+			if database != "" || file == "lost+found" || file[0] == '.' || file[0] == '#' {
+				return fs.SkipDir
+			}
+		case database == "":
+			if strings.HasPrefix(file, "ibdata") || strings.HasPrefix(file, "undo") || strings.HasPrefix(file, "aria_log") {
+				inv.size += info.Size()
+			}
+		case ext == ".isl":
+			inv.linked = name
+		case !numbered.MatchString(file):
+			inv.size += info.Size()
+			if slices.Contains([]string{".frm", ".ibd", ".sdi"}, ext) && !slices.Contains([]string{"mysql/", "sys/", "performance_schema/"}, database) {
+				inv.userTable = name
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		err = fmt.Errorf("read the data directory %s: %w", l.DataDir, err)
+	}
+	return inv, err
+}
+
+// roomFor checks that a copy of that size fits into dir, with a tenth to spare.
+func roomFor(dir string, size int64) error {
+	var stat unix.Statfs_t
+	if err := unix.Statfs(dir, &stat); err != nil {
+		return fmt.Errorf("measure the free space of %s: %w", dir, err)
+	}
+	if free, need := int64(stat.Bavail)*int64(stat.Bsize), size+size/10; free < need {
+		return fmt.Errorf("the copy needs %d MiB beside the old data, and %s has %d MiB free: %w", need>>20, dir, free>>20, unix.ENOSPC)
+	}
+	return nil
+}
+
+// exists is false only for a path that is certainly absent.
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// removeEmpty removes those directories that are empty.
+func removeEmpty(dirs ...string) {
+	for _, dir := range dirs {
+		_ = unix.Rmdir(dir)
+	}
+}
+
+func syncDirs(dirs ...string) error {
+	for _, dir := range dirs {
+		f, err := os.Open(dir)
+		if err == nil {
+			err = errors.Join(f.Sync(), f.Close())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

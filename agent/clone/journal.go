@@ -1,0 +1,111 @@
+package clone
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/durable"
+)
+
+// record is what a restarted agent needs to clean up after a clone.
+type record struct {
+	Status Status       `json:"status"`
+	Layout mysql.Layout `json:"layout"` // as last seen, for a server that no longer starts
+	Kept   []kept       `json:"kept,omitempty"`
+
+	Places   places  `json:"places,omitempty"`   // of the running clone
+	Swapping bool    `json:"swapping,omitempty"` // the server may be stopped, and its files may be moved
+	WasUp    bool    `json:"wasUp,omitempty"`    // the server ran before the swap
+	Plugin   *plugin `json:"plugin,omitempty"`   // MySQL may have been told to clone
+}
+
+// kept is a work directory that outlives its clone.
+type kept struct {
+	Dir   string    `json:"dir"`
+	Since time.Time `json:"since"`
+}
+
+// maxKept bounds the kept directories.
+const maxKept = 256
+
+// end closes the record of the running clone.
+func (r *record) end(err error) {
+	s := &r.Status
+	s.State, s.Ended, s.Left, s.Error = Done, time.Now(), 0, ""
+	if err != nil {
+		s.State, s.Error = Failed, err.Error()
+	}
+	if errors.Is(err, errCancelled) {
+		s.State = Cancelled
+	}
+	for _, p := range r.Places {
+		if exists(p.Work) {
+			r.Kept = append(slices.Clip(r.Kept), kept{p.Work, s.Ended})
+		}
+	}
+	r.Places, r.Swapping, r.WasUp, r.Plugin = nil, false, false, nil
+}
+
+// journal holds the record in memory and in a file. Readers never wait for the disk.
+type journal struct {
+	path    string
+	writing sync.Mutex // taken before mu
+	mu      sync.Mutex
+	now     record
+}
+
+func (j *journal) read() record {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.now
+}
+
+// note changes the record in memory only.
+func (j *journal) note(change func(*record)) { _ = j.update(change, false) }
+
+// write changes the record on disk, and then in memory. An error leaves the memory unchanged.
+func (j *journal) write(change func(*record)) error { return j.update(change, true) }
+
+func (j *journal) update(change func(*record), store bool) error {
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	next := j.read()
+	change(&next)
+	if store {
+		if err := durable.WriteJSON(j.path, next); err != nil {
+			return fmt.Errorf("write the clone's journal: %w", err)
+		}
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.now = next
+	return nil
+}
+
+// expire deletes the directories kept since before a time, and forgets those that an operator deleted.
+func (j *journal) expire(before time.Time) error {
+	var errs []error
+	for _, k := range j.read().Kept {
+		if !k.Since.Before(before) && exists(k.Dir) {
+			continue
+		}
+		err := os.RemoveAll(k.Dir)
+		if err == nil {
+			removeEmpty(filepath.Dir(k.Dir))
+			err = j.write(func(r *record) {
+				r.Kept = slices.DeleteFunc(slices.Clone(r.Kept), func(other kept) bool { return other.Dir == k.Dir })
+				if filepath.Dir(r.Status.OldDir) == k.Dir {
+					r.Status.OldDir = ""
+				}
+			})
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}

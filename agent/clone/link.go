@@ -1,0 +1,198 @@
+package clone
+
+import (
+	"bytes"
+	"context"
+	"crypto/ed25519"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Prefix begins a recipient's connection to a donor.
+const Prefix = "ZCLN"
+
+// The kinds of frames.
+const (
+	kindProof   = 'P'
+	kindOffer   = 'O'
+	kindGo      = 'G'
+	kindData    = 'D'
+	kindWait    = 'W'
+	kindEnd     = 'E'
+	kindFailure = 'F'
+)
+
+const (
+	maxBlock   = 256 << 10
+	maxFrame   = maxBlock + 1024 // a block that does not compress grows a little
+	greetLimit = 10 * time.Second
+	stallLimit = time.Minute // for one frame
+)
+
+var (
+	errToken   = errors.New("the two agents have different tokens")
+	errDamaged = errors.New("the donor's stream is damaged")
+)
+
+// link carries frames. Any goroutine may send, and one may receive.
+type link struct {
+	conn    net.Conn
+	close   func()
+	sending sync.Mutex
+	body    []byte // reused by each receive
+}
+
+// newLink makes a link that ends with ctx. Closing skips TLS's last message, which could block.
+func newLink(ctx context.Context, conn *tls.Conn) *link {
+	raw := conn.NetConn()
+	stop := context.AfterFunc(ctx, func() { raw.Close() })
+	return &link{conn: conn, close: func() { stop(); raw.Close() }}
+}
+
+func (l *link) send(kind byte, body []byte) error {
+	l.sending.Lock()
+	defer l.sending.Unlock()
+	err := l.conn.SetWriteDeadline(time.Now().Add(stallLimit))
+	if err == nil {
+		frame := net.Buffers{binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(body))), body}
+		_, err = frame.WriteTo(l.conn)
+	}
+	return err
+}
+
+func (l *link) sendJSON(kind byte, v any) error {
+	body, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return l.send(kind, body)
+}
+
+// receive reads a frame of one of the kinds. The body is valid until the next call. The error is never io.EOF.
+func (l *link) receive(kinds ...byte) (kind byte, body []byte, err error) {
+	var head [5]byte
+	if err = l.conn.SetReadDeadline(time.Now().Add(stallLimit)); err == nil {
+		_, err = io.ReadFull(l.conn, head[:])
+	}
+	kind, size := head[0], binary.BigEndian.Uint32(head[1:])
+	if err == nil {
+		if size > maxFrame || kind != kindFailure && !slices.Contains(kinds, kind) {
+			return 0, nil, fmt.Errorf("%w: a frame of kind %q and %d bytes", errDamaged, kind, size)
+		}
+		l.body = slices.Grow(l.body[:0], int(size))[:size]
+		_, err = io.ReadFull(l.conn, l.body)
+	}
+	switch {
+	case err != nil:
+		return 0, nil, fmt.Errorf("the connection to the other agent broke: %v", err)
+	case kind == kindFailure:
+		return 0, nil, fmt.Errorf("the donor reports: %.1000s", bytes.ToValidUTF8(l.body, nil))
+	}
+	return kind, l.body, nil
+}
+
+func (l *link) expectJSON(kind byte, v any) error {
+	_, body, err := l.receive(kind)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(body, v)
+}
+
+// proofs finishes the handshake, and returns what each side must send. A proof is valid only in its own TLS session.
+func proofs(conn *tls.Conn, token func() (string, error)) (recipient, donor []byte, err error) {
+	if err := conn.Handshake(); err != nil {
+		return nil, nil, fmt.Errorf("no TLS handshake, for which the donor needs --clone-donate: %w", err)
+	}
+	secret, err := token()
+	if err != nil || secret == "" {
+		return nil, nil, also(errors.New("the token is missing"), err)
+	}
+	state := conn.ConnectionState()
+	session, err := state.ExportKeyingMaterial("EXPORTER-zero-clone", nil, sha256.Size)
+	proof := func(role string) []byte {
+		mac := hmac.New(sha256.New, []byte(secret))
+		mac.Write(append([]byte(role), session...))
+		return mac.Sum(nil)
+	}
+	return proof("recipient"), proof("donor"), err
+}
+
+func (l *link) expectProof(want []byte) error {
+	_, got, err := l.receive(kindProof)
+	if err == nil && !hmac.Equal(got, want) {
+		return errToken
+	}
+	return err
+}
+
+// dial connects to a donor that knows the token.
+func dial(ctx context.Context, address string, token func() (string, error)) (_ *link, err error) {
+	raw, err := (&net.Dialer{Timeout: greetLimit}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	conn := tls.Client(raw, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true}) // the proofs authenticate
+	l := newLink(ctx, conn)
+	late := time.AfterFunc(greetLimit, l.close)
+	defer func() {
+		if !late.Stop() {
+			err = fmt.Errorf("no answer within %v", greetLimit)
+		}
+		if err != nil {
+			l.close()
+		}
+	}()
+	if _, err := io.WriteString(raw, Prefix); err != nil {
+		return nil, err
+	}
+	mine, theirs, err := proofs(conn, token)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.send(kindProof, mine); err != nil {
+		return nil, err
+	}
+	return l, l.expectProof(theirs)
+}
+
+// admit is the donor's side of dial. A caller without the token learns nothing that depends on the token.
+func (l *link) admit(conn *tls.Conn, token func() (string, error)) error {
+	defer time.AfterFunc(greetLimit, l.close).Stop()
+	if _, err := io.ReadFull(conn.NetConn(), make([]byte, len(Prefix))); err != nil {
+		return err
+	}
+	theirs, mine, err := proofs(conn, token)
+	if err != nil {
+		return err
+	}
+	if err := l.expectProof(theirs); err != nil {
+		return also(err, l.send(kindFailure, []byte(errToken.Error())))
+	}
+	return l.send(kindProof, mine)
+}
+
+// anonymousTLS returns a server's configuration with a throwaway certificate.
+func anonymousTLS() (*tls.Config, error) {
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return nil, err
+	}
+	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, public, private)
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
+		Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}},
+	}, err
+}

@@ -1,0 +1,266 @@
+package clone
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/faultpoint"
+)
+
+const (
+	prepareLimit = 12 * time.Hour
+	rejoinLimit  = 5 * time.Minute // outlasts a switch, or an election of the keepers
+	retryPause   = 500 * time.Millisecond
+	undoPause    = 5 * time.Second
+)
+
+// staged is a copy of MariaDB on its way into the data directory.
+type staged struct {
+	plan
+	*Recipient
+	dir        string
+	position   string
+	donorState string
+}
+
+// step is the work of one phase.
+type step struct {
+	phase Phase
+	do    func(context.Context) error
+}
+
+func (r *Recipient) walk(ctx context.Context, steps ...step) error {
+	for _, s := range steps {
+		err := r.enter(ctx, s.phase)
+		if err == nil {
+			err = s.do(ctx)
+		}
+		if cause := context.Cause(ctx); cause != nil {
+			return cause
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rebuild clones MariaDB. The journal's entry that ends the clone is the commit point.
+func (r *Recipient) rebuild(ctx context.Context, p plan) error {
+	s := &staged{plan: p, Recipient: r, dir: p.places[0].work(dirNew)}
+	if err := r.walk(ctx, step{PhaseConnect, s.fetch}, step{PhasePrepare, s.prepare}, step{PhaseStop, s.recheck}); err != nil {
+		return err
+	}
+	resume, err := r.cfg.Host.Suspend(ctx, p.ID, true)
+	if err != nil {
+		return err
+	}
+	server := service{&r.cfg, p.places[0].Dir}
+	if err := r.journal.write(func(rec *record) { rec.Swapping, rec.WasUp = true, server.up() }); err != nil {
+		resume()
+		return err
+	}
+	if err = server.stop(); err == nil {
+		err = r.walk(ctx, step{PhaseSwap, func(context.Context) error { return p.places.swap() }}, step{PhaseStart, server.start}, step{PhaseFollow, s.follow})
+	}
+	if err == nil {
+		faultpoint.Reach("clone/commit")
+		err = r.journal.write(func(rec *record) {
+			rec.Status.GTID, rec.Status.OldDir = s.position, p.places[0].work(dirOld)
+			rec.end(nil)
+		})
+	}
+	if err != nil {
+		return r.undo(err, dirNew, resume)
+	}
+	resume()
+	if err := p.places.discard(); err != nil {
+		r.cfg.Logger.Warn("the clone's work directory cannot be tidied", "error", err)
+	}
+	return nil
+}
+
+// fetch copies the donor's backup into the work directory.
+func (s *staged) fetch(ctx context.Context) error {
+	l, err := dial(ctx, s.from.Address, s.from.Secret)
+	if err != nil {
+		return fmt.Errorf("connect to the donor's agent at %s: %w", s.from.Address, err)
+	}
+	defer l.close()
+	var o offer
+	if err := l.expectJSON(kindOffer, &o); err != nil {
+		return err
+	}
+	if err := errors.Join(o.fits(s.layout), roomFor(s.places[0].Dir, o.Size)); err != nil {
+		return err
+	}
+	if err := s.places.create(); err != nil {
+		return err
+	}
+	if err := s.own(); err != nil { // a missing privilege shows now, not after hours
+		return err
+	}
+	s.progress(0, o.Size)
+	if err := s.enter(ctx, PhaseCopy); err != nil {
+		return err
+	}
+	if err := l.send(kindGo, nil); err != nil {
+		return err
+	}
+	in := &receiver{link: l, progress: func(n int64) { s.progress(n, o.Size) }}
+	if err := mariabackup.Extract(ctx, in, s.dir); err != nil {
+		return err
+	}
+	if !in.complete {
+		return fmt.Errorf("%w: mbstream stopped before its end", errDamaged)
+	}
+	s.donorState = in.sum.State
+	s.progress(in.sum.Bytes, in.sum.Bytes)
+	return nil
+}
+
+// disableEvents gives events the status that replication gives them. Otherwise the primary's events would run here too.
+const disableEvents = "UPDATE mysql.event SET status='SLAVESIDE_DISABLED', created=created WHERE status='ENABLED';\n"
+
+// prepare makes the copy ready to start. Its SQL also proves that this host's server opens the files.
+func (s *staged) prepare(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
+	defer cancel()
+	at, err := mariabackup.ReadPosition(s.dir)
+	if err != nil {
+		return err
+	}
+	s.position = at.GTID
+	for _, name := range s.places[0].Stay {
+		if tables, _ := filepath.Glob(filepath.Join(s.dir, name, "*.frm")); len(tables) > 0 {
+			return fmt.Errorf("the donor has the database %s, and this server keeps other files under that name: move them", name)
+		}
+	}
+	sql, err := s.cfg.Accounts()
+	if err != nil {
+		return err
+	}
+	if err := mariabackup.Prepare(ctx, s.dir); err != nil {
+		return err
+	}
+	if err := mariabackup.Bootstrap(ctx, s.dir, disableEvents+"FLUSH PRIVILEGES;\n"+sql); err != nil {
+		return fmt.Errorf("restore zero's accounts: %w", err)
+	}
+	return s.own()
+}
+
+// own gives the copy to the owner of the server's system tables, or else of the data directory.
+func (s *staged) own() error {
+	info, err := os.Stat(filepath.Join(s.places[0].Dir, "mysql"))
+	if err != nil {
+		if info, err = os.Stat(s.places[0].Dir); err != nil {
+			return err
+		}
+	}
+	owner := info.Sys().(*syscall.Stat_t)
+	if err := mariabackup.Own(s.dir, int(owner.Uid), int(owner.Gid)); err != nil {
+		return fmt.Errorf("give the copy to the server's user: %w", err)
+	}
+	return nil
+}
+
+// recheck looks at the server again, because a copy can take hours.
+func (s *staged) recheck(ctx context.Context) error {
+	now, err := s.replaceable(ctx, s.Force)
+	if err == nil && fmt.Sprint(now.DataDir, now.Logs, now.Scattered) != fmt.Sprint(s.layout.DataDir, s.layout.Logs, s.layout.Scattered) {
+		return errors.New("the server's paths changed during the clone")
+	}
+	return err
+}
+
+func (s *staged) follow(ctx context.Context) error {
+	if err := s.cfg.Server.SetReadOnly(ctx); err != nil {
+		return err
+	}
+	if err := s.cfg.Server.ContinueAt(ctx, s.position, s.donorState); err != nil {
+		return err
+	}
+	for end := time.Now().Add(rejoinLimit); ; {
+		err := s.cfg.Host.Rejoin(ctx)
+		hopeless := errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) || !(service{&s.cfg, s.places[0].Dir}).up()
+		if err == nil || hopeless || time.Now().After(end) || !sleep(ctx, retryPause) {
+			return err
+		}
+	}
+}
+
+// undo brings the old data back, and returns the clone's error. The agent stays suspended until the files are in order,
+// so undo retries for as long as the agent runs.
+func (r *Recipient) undo(cause error, copyTo string, resume func()) error {
+	was := r.journal.read()
+	server := service{&r.cfg, was.Places[0].Dir}
+	show := func(err error) {
+		r.journal.note(func(rec *record) { rec.Status.Phase, rec.Status.Error = PhaseUndo, err.Error() })
+		r.cfg.Logger.Warn("undoing the clone", "error", err)
+		r.cfg.Changed()
+	}
+	show(cause)
+	faultpoint.Reach("clone/undo")
+	for {
+		err := restore(server, was.Places, copyTo)
+		if err == nil {
+			outcome := also(cause, was.Places.discard())
+			if was.WasUp && !server.up() {
+				if err := server.start(context.Background()); err != nil {
+					outcome = also(outcome, fmt.Errorf("the old data is back, but the server does not start: %w", err))
+				}
+			}
+			if err = r.journal.write(func(rec *record) { rec.Status.Phase = was.Status.Phase; rec.end(outcome) }); err == nil {
+				resume()
+				return outcome
+			}
+		}
+		show(also(cause, fmt.Errorf("the undo is retried: %w", err)))
+		if !sleep(r.life, undoPause) {
+			return cause
+		}
+	}
+}
+
+// restore puts the old files back.
+func restore(server service, ps places, copyTo string) error {
+	if !ps.moved() {
+		if err := server.Server.Ping(context.Background()); err == nil || !server.up() {
+			return nil
+		}
+		server.goneWithin(termLimit) // the server is probably still stopping
+		return nil
+	}
+	if err := server.stop(); err != nil {
+		return err
+	}
+	return ps.unswap(copyTo)
+}
+
+// sleep reports whether the time passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// also joins two errors in one line. Either may be nil.
+func also(first, second error) error {
+	switch {
+	case second == nil:
+		return first
+	case first == nil || errors.Is(second, first):
+		return second
+	}
+	return fmt.Errorf("%w; %w", first, second)
+}
