@@ -21,9 +21,11 @@ if [ ${#targets[@]} -eq 0 ]; then
 	exit 1
 fi
 
+lanes=1 workers=$(nproc)
 case ${1:-} in
 --budget)
-	milliseconds=$(($2 * 1000 / ${#targets[@]}))
+	lanes=$workers workers=1 # short runs spend much of their time starting
+	milliseconds=$(($2 * 1000 * lanes / ${#targets[@]}))
 	[ "$milliseconds" -le 3000 ] || milliseconds=3000
 	[ "$milliseconds" -ge 1000 ] || milliseconds=1000
 	time=${milliseconds}ms
@@ -42,37 +44,53 @@ trap 'rm -rf "$scratch"' EXIT
 binaries=${ZERO_FUZZ_BIN:-$scratch}
 mkdir -p "$binaries"
 
-# build compiles the tests of a directory. -fuzz instruments the code for coverage; one binary serves all targets of a package.
-build() { [ -e "$2" ] || go test -c -fuzz=Fuzz -o "$2" "./$1"; }
-# run fuzzes one target for a time, with its output in $scratch/out.
+# build compiles the tests of a directory; one binary serves all its targets.
+# Only this module is instrumented for coverage, because -fuzz would compile every library again.
+build() { [ -e "$2" ] || go test -c -vet=off -gcflags='./...=-d=libfuzzer' -ldflags=-w -o "$2" "./$1"; }
+# run fuzzes one target for a time, with its output in $out.
 run() {
 	local dir=$1 name=$2 binary=$3 time=$4
-	(cd "$dir" && "$binary" -test.run='^$' -test.fuzz="^$name\$" -test.fuzztime="$time" -test.fuzzcachedir="$cache/$dir") \
-		>"$scratch/out" 2>&1
+	(cd "$dir" && "$binary" -test.run='^$' -test.parallel="$workers" -test.fuzz="^$name\$" -test.fuzztime="$time" -test.fuzzcachedir="$cache/$dir") \
+		>"$out" 2>&1
 }
 # late tells whether the last run failed only because its time was over: Go's fuzzer then sometimes reports "context
 # deadline exceeded", without an input. A hang or a crash reads differently.
 late() {
-	grep -q '^ *context deadline exceeded$' "$scratch/out" &&
-		! grep -Eq 'Failing input|panic|hung or terminated|_test\.go:[0-9]' "$scratch/out"
+	grep -q '^ *context deadline exceeded$' "$out" &&
+		! grep -Eq 'Failing input|panic|hung or terminated|_test\.go:[0-9]' "$out"
 }
-executed() { grep -Eq 'execs: [1-9]' "$scratch/out"; }
+executed() { grep -Eq 'execs: [1-9]' "$out"; }
 
-[ "$time" = 0 ] || echo "fuzz: ${#targets[@]} targets, $time each"
-for target in "${targets[@]}"; do
-	read -r dir name <<<"$target"
-	binary=$binaries/${dir//\//-}.test
-	build "$dir" "$binary"
-	[ "$time" != 0 ] || continue
+binary_of() { echo "$binaries/${1//\//-}.test"; }
+
+# fuzz runs one target: DIRECTORY NAME.
+fuzz() {
+	local dir=$1 name=$2 out=$scratch/$BASHPID
 	printf 'fuzz: %s %s\n' "$dir" "$name"
 	mkdir -p "$cache/$dir"
-	run "$dir" "$name" "$binary" "$time" && continue
-	late && executed && continue
+	run "$dir" "$name" "$(binary_of "$dir")" "$time" && return
+	late && executed && return
 	if late; then
 		echo "fuzz: $dir $name: the machine is busy, once more for 15 s"
-		run "$dir" "$name" "$binary" 15s && continue
+		run "$dir" "$name" "$(binary_of "$dir")" 15s && return
 	fi
-	cat "$scratch/out"
+	cat "$out"
 	echo "fuzz: $dir $name FAILED; if an input did it, it is in $dir/testdata/fuzz/$name now: keep it" >&2
-	exit 1
+	return 1
+}
+
+for target in "${targets[@]}"; do
+	build "${target% *}" "$(binary_of "${target% *}")"
 done
+[ "$time" != 0 ] || exit 0
+
+echo "fuzz: ${#targets[@]} targets, $time each"
+pids=() failed=0
+for ((lane = 0; lane < lanes; lane++)); do
+	for ((i = lane; i < ${#targets[@]}; i += lanes)); do
+		fuzz "${targets[i]% *}" "${targets[i]#* }" || exit 1
+	done &
+	pids+=($!)
+done
+for pid in "${pids[@]}"; do wait "$pid" || failed=1; done
+exit $failed
