@@ -173,15 +173,24 @@ func passes(from, to net.Conn, n int) error {
 	return expect(bytes.Equal(got, sent), "sent %x, got %x", sent, got)
 }
 
+// discard reads to the end. Its patience starts now, however old the connection is.
+func discard(c net.Conn) error {
+	if err := c.SetReadDeadline(time.Now().Add(patience)); err != nil {
+		return err
+	}
+	_, err := io.Copy(io.Discard, c)
+	return err
+}
+
 // ends reads until the peer closes or resets the connection.
 func ends(c net.Conn) error {
-	_, err := io.Copy(io.Discard, c)
+	err := discard(c)
 	return expect(err == nil || closed(err), "the connection did not end: %v", err)
 }
 
 // isReset reads until a reset. A clean end would make a truncated stream look complete.
 func isReset(c net.Conn) error {
-	_, err := io.Copy(io.Discard, c)
+	err := discard(c)
 	return expect(errors.Is(err, syscall.ECONNRESET), "the connection ended with %v, want a reset", err)
 }
 
