@@ -11,6 +11,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/cli/daemon/settings"
 )
 
 const (
@@ -28,8 +30,8 @@ var ballast []byte
 // memory configures the garbage collector. A zero field falls back to GOGC or
 // GOMEMLIMIT, and then to the default.
 type memory struct {
-	growth int  // percent that the heap may grow before it is collected
-	limit  size // soft limit of Go's memory
+	growth int           // percent that the heap may grow before it is collected
+	limit  settings.Size // soft limit of Go's memory
 }
 
 func (m memory) validate() error {
@@ -51,7 +53,7 @@ func (m memory) apply(log hclog.Logger) {
 		debug.SetGCPercent(m.growth)
 	}
 	if m.limit == 0 && os.Getenv("GOMEMLIMIT") == "" {
-		m.limit = size(available(os.DirFS("/")) / 5 * 4) // the rest is for the log's pages and other processes
+		m.limit = settings.Size(available(os.DirFS("/")) / 5 * 4) // the rest is for the log's pages and other processes
 	}
 	if m.limit >= minMemory {
 		debug.SetMemoryLimit(int64(m.limit))

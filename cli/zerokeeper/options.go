@@ -31,7 +31,7 @@ type options struct {
 	snapshotInterval                 time.Duration
 
 	diskTimeout time.Duration
-	diskReserve size
+	diskReserve settings.Size
 	logStore    string
 
 	memory memory
@@ -47,7 +47,7 @@ func (o *options) app() daemon.App {
 	o.lease, o.lostAfter, o.removeAfter, o.sessionIdle = lease.Default, 15*time.Second, 25*time.Second, time.Hour
 	storage := cluster.DefaultConfig()
 	o.snapshotEntries, o.trailingEntries, o.snapshotInterval = storage.SnapshotThreshold, storage.TrailingLogs, storage.SnapshotInterval
-	o.diskTimeout, o.diskReserve, o.logStore = storage.DiskTimeout, size(storage.DiskReserve), storage.LogStore
+	o.diskTimeout, o.diskReserve, o.logStore = storage.DiskTimeout, settings.Size(storage.DiskReserve), storage.LogStore
 	return daemon.App{
 		Name:  "zerokeeper",
 		Short: "zerokeeper is a member of the Raft group that stores the fleet's state",

@@ -1,4 +1,4 @@
-package main
+package settings
 
 import (
 	"fmt"
@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// size is a number of bytes on the command line: 64MiB, 1GiB, 4096.
-type size int64
+// Size is a number of bytes on the command line: 64MiB, 1GiB, 4096.
+type Size int64
 
 var sizeUnits = []struct {
 	name  string
@@ -16,7 +16,7 @@ var sizeUnits = []struct {
 }{{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}}
 
 // Set implements pflag.Value.
-func (s *size) Set(text string) error {
+func (s *Size) Set(text string) error {
 	unit, number := int64(1), text
 	for _, u := range sizeUnits {
 		if head, ok := strings.CutSuffix(text, u.name); ok {
@@ -28,12 +28,12 @@ func (s *size) Set(text string) error {
 	if err != nil || n < 0 || n > math.MaxInt64/unit {
 		return fmt.Errorf("%q: want a size like 64MiB, 1GiB or 0", text)
 	}
-	*s = size(n * unit)
+	*s = Size(n * unit)
 	return nil
 }
 
 // String is the size in the largest unit that fits exactly.
-func (s *size) String() string {
+func (s *Size) String() string {
 	for _, u := range sizeUnits {
 		if *s != 0 && int64(*s)%u.bytes == 0 {
 			return strconv.FormatInt(int64(*s)/u.bytes, 10) + u.name
@@ -43,4 +43,4 @@ func (s *size) String() string {
 }
 
 // Type implements pflag.Value.
-func (*size) Type() string { return "size" }
+func (*Size) Type() string { return "size" }
