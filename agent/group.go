@@ -48,30 +48,15 @@ func (p place) errSwitch() error {
 // Switching reports whether the server's host group has an open switch.
 func (a *Agent) Switching() bool { return a.place().switching() }
 
-// Group describes the server's host group.
-type Group struct {
-	Name      string
-	Primary   string   // address
-	Others    []string // addresses of all other datasources; complete only if Settled
-	Settled   bool     // a keeper has just confirmed all this, and no switch is open
-	Switching bool
-}
-
-// Group returns the server's host group, also while no keeper is reachable. It fails for a server outside every group,
-// and during a clone.
-func (a *Agent) Group() (Group, error) {
+// Group names the server's host group and says whether the server is its primary, also while no keeper is reachable.
+// Group fails for a server outside every group, and during a clone.
+func (a *Agent) Group() (name string, primary bool, err error) {
 	p := a.place()
 	switch {
 	case p.group == "":
-		return Group{}, api.Errorf(api.TaskRefused, "no keeper names a host group for %s", a.db.Address())
+		return "", false, api.Errorf(api.TaskRefused, "no keeper names a host group for %s", a.db.Address())
 	case a.replacing().runs():
-		return Group{}, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), underClone)
+		return "", false, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), underClone)
 	}
-	g := Group{Name: p.group, Primary: p.primary, Switching: p.switching(), Settled: p.fresh && !p.switching() && len(p.grant.Members) > 0}
-	for _, member := range p.grant.Members {
-		if member.Address != a.db.Address() {
-			g.Others = append(g.Others, member.Address)
-		}
-	}
-	return g, nil
+	return p.group, p.primary == a.db.Address(), nil
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // backupGrants are the privileges that mariadb-backup needs. None of them reads or writes a row.
-var backupGrants = []string{"BINLOG MONITOR", "LOCK TABLES", "PROCESS", "RELOAD"}
+var backupGrants = []string{"BINLOG MONITOR", "PROCESS", "RELOAD"}
 
 // writeBackup writes the account of mariadb-backup, so that the program never sees the agent's password.
 func writeBackup(b *strings.Builder, p InitParams) {

@@ -33,6 +33,7 @@ type InitParams struct {
 	BackupUser     string // account for mariadb-backup, on AgentHosts; empty: none
 	BackupPassword string
 
+	LocalOnly    bool   // leave out the accounts of replicas and proxies
 	ManageEvents bool   // grant SUPER for the event scheduler
 	SemiSync     bool   // show the settings of semi-sync
 	ServerID     uint32 // 0: print a placeholder
@@ -90,21 +91,8 @@ func InitSQL(p InitParams) (string, error) {
 			fmt.Fprintf(&b, "GRANT SUPER, EVENT, SET USER ON *.* TO %s;\n", a)
 		}
 	}
-	r := account{p.ReplicationUser, p.ReplicationHost}.String()
-	require := " REQUIRE NONE"
-	if p.ReplicationTLS {
-		require = " REQUIRE SSL"
-	}
-	writeAccount(&b, r, p.ReplicationPassword, require)
-	fmt.Fprintf(&b, "GRANT REPLICATION SLAVE ON *.* TO %s;\n", r)
-	if p.ProbeUser != "" {
-		b.WriteString("-- Proxies log in with this one to see whether the server lives. It may do nothing.\n")
-		name := account{p.ProbeUser, p.ProbeHost}.String()
-		if p.ProbePassword == "" {
-			createAccount(&b, name, p.AgentPassword)
-		} else {
-			writeAccount(&b, name, p.ProbePassword, " REQUIRE NONE")
-		}
+	if !p.LocalOnly {
+		writeRemote(&b, p)
 	}
 	if p.BackupUser != "" {
 		writeBackup(&b, p)
@@ -115,6 +103,26 @@ func InitSQL(p InitParams) (string, error) {
 	b.WriteString("SET SESSION sql_log_bin=1;\n")
 	b.WriteString("\n-- " + strings.ReplaceAll(strings.TrimSuffix(p.settings(), "\n"), "\n", "\n-- ") + "\n")
 	return b.String(), nil
+}
+
+// writeRemote writes the accounts of replicas and proxies.
+func writeRemote(b *strings.Builder, p InitParams) {
+	r := account{p.ReplicationUser, p.ReplicationHost}.String()
+	require := " REQUIRE NONE"
+	if p.ReplicationTLS {
+		require = " REQUIRE SSL"
+	}
+	writeAccount(b, r, p.ReplicationPassword, require)
+	fmt.Fprintf(b, "GRANT REPLICATION SLAVE ON *.* TO %s;\n", r)
+	if p.ProbeUser != "" {
+		b.WriteString("-- Proxies log in with this one to see whether the server lives. It may do nothing.\n")
+		name := account{p.ProbeUser, p.ProbeHost}.String()
+		if p.ProbePassword == "" {
+			createAccount(b, name, p.AgentPassword)
+		} else {
+			writeAccount(b, name, p.ProbePassword, " REQUIRE NONE")
+		}
+	}
 }
 
 func (p InitParams) validate() error {

@@ -142,6 +142,7 @@ func TestGrantsAreMinimal(t *testing.T) {
 		grant string
 		need  func(t *testing.T) error
 	}{
+		{"BINLOG ADMIN ON *.*", on(a, func(s *Server) error { return s.BinlogFiles().PurgeBefore(ctx, "none.000001") })},
 		{"BINLOG MONITOR ON *.*", on(a, func(s *Server) error { _, err := s.Binlog(ctx, RoleMaster); return err })},
 		{"CONNECTION ADMIN ON *.*", killing},
 		{"PROCESS ON *.*", preflight},

@@ -14,6 +14,8 @@ description: |-
 depends:
   - libc6 (>= ${DEB_LIBC})
   - passwd
+suggests:
+  - mariadb-backup
 scripts:
   postinstall: cli/deploy/debian/postinst
   preremove: cli/deploy/debian/prerm

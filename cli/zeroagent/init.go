@@ -21,6 +21,9 @@ const initFailed = "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT='zeroagent init fai
 // importUser is the account of zeroctl group import.
 const importUser = "zero_import"
 
+// probeUser is the default account of the proxies' probes.
+const probeUser = "zero_probe"
+
 type initFlags struct {
 	sql, settings bool
 	serverID      uint32
@@ -44,7 +47,7 @@ func (o *options) initCommand() *cobra.Command {
 		Long: `init prints the settings for my.cnf and the SQL for three accounts: agent, replication
 and probe. Proxies use the probe account, which has no privilege. Run the SQL as an
 administrator on every server of the group. The SQL is safe to repeat and contains the
-passwords as hashes.
+passwords as hashes. With --backup-password-ref, init adds an account for mariadb-backup.
 
 The settings appear as comments in the SQL. If the SQL goes to a pipe or a file, init
 also prints the settings on stderr. You can restart a server with these settings at any
@@ -70,7 +73,7 @@ time, even before its agent runs.`,
 	cmd.Flags().StringVar(&f.logBin, "log-bin", "", "binary log name for a new server; a server that has a binary log keeps its name")
 	cmd.Flags().StringSliceVar(&f.hosts, "agent-host", nil, "host patterns that the agent connects from (default localhost and 127.0.0.1)")
 	cmd.Flags().StringVar(&f.replHost, "replication-host", "%", "host pattern that replicas connect from")
-	cmd.Flags().StringVar(&f.probeUser, "probe-user", "zero_probe", "account with which proxies probe the server; empty: print none")
+	cmd.Flags().StringVar(&f.probeUser, "probe-user", probeUser, "account with which proxies probe the server; empty: print none")
 	cmd.Flags().StringVar(&f.probeHost, "probe-host", "%", "host pattern that proxies connect from")
 	cmd.Flags().StringVar(&f.probePass, "probe-password-ref", "", "password of --probe-user: ${file:/path} or ${env:NAME} (default: an existing account keeps its password, a new account gets --password-ref)")
 	cmd.Flags().StringVar(&f.importHost, "import-host", "", "also print the account "+importUser+", with which zeroctl group import inspects the server from this host; drop the account afterwards")
@@ -99,13 +102,7 @@ func (o *options) printInit(f initFlags, out, notes io.Writer) error {
 		_, err = io.WriteString(out, settings)
 		return err
 	}
-	if o.password == "" || o.replPass == "" {
-		return fmt.Errorf("--password-ref and --replication-password-ref are needed: the SQL sets these passwords")
-	}
-	if p.AgentPassword, err = o.initSecret("--password-ref", o.password, o.user); err != nil {
-		return err
-	}
-	if p.ReplicationPassword, err = o.initSecret("--replication-password-ref", o.replPass, o.replUser); err != nil {
+	if err := o.passwords(&p); err != nil {
 		return err
 	}
 	if f.probePass != "" {
@@ -130,6 +127,24 @@ func (o *options) printInit(f initFlags, out, notes io.Writer) error {
 		return err
 	}
 	_, err = io.WriteString(notes, settings) // the SQL client drops the comments that hold the settings
+	return err
+}
+
+// passwords adds the passwords of the agent's own settings.
+func (o *options) passwords(p *mysql.InitParams) (err error) {
+	if o.password == "" || o.replPass == "" {
+		return fmt.Errorf("--password-ref and --replication-password-ref are needed: the SQL sets these passwords")
+	}
+	if p.AgentPassword, err = o.initSecret("--password-ref", o.password, o.user); err != nil {
+		return err
+	}
+	if p.ReplicationPassword, err = o.initSecret("--replication-password-ref", o.replPass, o.replUser); err != nil {
+		return err
+	}
+	if o.backup.password != "" {
+		p.BackupUser = o.backup.user
+		p.BackupPassword, err = o.initSecret("--backup-password-ref", o.backup.password, o.backup.user)
+	}
 	return err
 }
 

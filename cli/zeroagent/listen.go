@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/zerokeeper/zero/agent"
+	"github.com/zerokeeper/zero/agent/clone"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -46,53 +46,68 @@ func (o *options) validateListen() error {
 		if !t.token.Given() {
 			return fmt.Errorf("%s is needed with --listen: every peer must authenticate", t.flag)
 		}
-		if _, err := t.token.Resolve(o.dev); err != nil {
-			return fmt.Errorf("%s: %w", t.flag, err)
+		if err := o.readable(t.flag, t.token); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// token rereads the token on every use.
+// token rereads the token on every use. The result is nil for a flag that is not given.
 func (o *options) token(s *daemon.Secret) func() (string, error) {
+	if !s.Given() {
+		return nil
+	}
 	return func() (string, error) {
 		secret, err := s.Resolve(o.dev)
 		return secret.Reveal(), err
 	}
 }
 
-// serve opens the failsafe port and gives the agent a client for its peers. The returned serve runs until ctx
-// ends.
-func (o *options) serve(ctx context.Context, env *daemon.Env, a *agent.Agent) (serve func(context.Context), stop func(), err error) {
-	if o.listen == "" {
-		return func(context.Context) {}, func() {}, nil
+// readable refuses a secret that is given and cannot be read.
+func (o *options) readable(flag string, s *daemon.Secret) error {
+	if _, err := s.Resolve(o.dev); err != nil && s.Given() {
+		return fmt.Errorf("%s: %w", flag, err)
 	}
+	return nil
+}
+
+// openPeers opens the port for failsafe and clones, and gives the agent a client for its peers.
+func (h *host) openPeers(ctx context.Context, o *options) error {
+	if o.listen == "" {
+		return nil
+	}
+	a, log := h.agent, h.Log.Named("peers")
 	server, err := transport.NewServer(transport.ServerConfig{
 		Hello: a.PeerHello(o.token(&o.peerToken), o.token(&o.lendToken)), Invoker: wire.Config{Handler: a.PeerHandler()},
-		MaxConns: maxPeers, Logger: env.Log.Named("peers"),
+		MaxConns: maxPeers, Logger: log,
 	})
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	peers, err := transport.NewClient(transport.ClientConfig{
 		Endpoints: o.keepers, // unused: the keepers supply the peers' addresses
-		Hello:     a.Hello(), Token: o.token(&o.peerToken), MaxConns: maxReached, Logger: env.Log.Named("peers"),
+		Hello:     a.Hello(), Token: o.token(&o.peerToken), MaxConns: maxReached, Logger: log,
 	})
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
+	h.closers = append(h.closers, peers)
+	a.Reach(peers)
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.listen)
 	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("listen for other agents and proxies: %w", err), peers.Close())
+		return fmt.Errorf("listen for other agents and proxies: %w", err)
 	}
-	a.Reach(peers)
-	return func(ctx context.Context) {
-			if err := server.Serve(ctx, listener); err != nil && ctx.Err() == nil {
-				env.Log.Error("the port for other agents and proxies ended", "error", err)
-			}
-		}, func() {
-			if err := errors.Join(peers.Close(), listener.Close()); err != nil && !errors.Is(err, net.ErrClosed) {
-				env.Log.Debug("close the port for other agents and proxies", "error", err)
-			}
-		}, nil
+	h.closers = append(h.closers, listener)
+	if o.canDonate() {
+		mux, err := transport.NewMux(listener, transport.MuxConfig{Logger: log})
+		if err != nil {
+			return err
+		}
+		listener = mux.Match(transport.PrefixFrames)
+		h.openDonor(o, mux.Match(clone.Prefix))
+		h.serve("the port of --listen", mux.Serve)
+	}
+	h.serve("the port for other agents and proxies", func(ctx context.Context) error { return server.Serve(ctx, listener) })
+	return nil
 }

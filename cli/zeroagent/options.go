@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
+	"slices"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/agent/tunnel"
@@ -34,6 +36,11 @@ type options struct {
 	listen, advertise string
 	peerToken         daemon.Secret // among agents
 	lendToken         daemon.Secret // of proxies
+
+	grpc   grpcOptions
+	clone  cloneOptions
+	backup backupOptions
+	rotate rotateOptions
 
 	tunnel   tunnel.Options
 	enrolKey daemon.Secret
@@ -67,8 +74,8 @@ func (o *options) app() daemon.App {
 			{Name: "semi-sync", Value: &o.semiSync, Usage: "enable semi-synchronous replication to match the server's role"},
 			{Name: "manage-events", Value: &o.events, Usage: "turn the event scheduler on and off with the server's role; --user needs SUPER"},
 			{Name: "guard", Value: &o.guard, Usage: "run a guard process: if the agent dies or hangs, the guard makes the server read-only before the lease ends"},
-			{Name: "listen", Value: &o.listen, Arg: "host:port", Usage: "failsafe address, used by the group's other agents and proxies while no keeper is reachable"},
-			{Name: "advertise", Value: &o.advertise, Arg: "host:port", Usage: "failsafe address that other hosts connect to (default: --listen)"},
+			{Name: "listen", Value: &o.listen, Arg: "host:port", Usage: "address for clones, and for failsafe: the group's other agents and proxies call it while no keeper is reachable"},
+			{Name: "advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which other hosts reach --listen (default: --listen)"},
 			{Name: "peer-token-ref", Value: &o.peerToken, Arg: "reference", Usage: "token that authenticates a group's agents to each other: ${file:/path} or ${env:NAME}; required with --listen"},
 			{Name: "lend-token-ref", Value: &o.lendToken, Arg: "reference", Usage: "token that proxies present to borrow leases: ${file:/path} or ${env:NAME}; required with --listen"},
 			{Name: "dev", Value: &o.dev, Usage: "accept literal passwords"},
@@ -76,7 +83,7 @@ func (o *options) app() daemon.App {
 		Validate: o.validate,
 		Run:      o.run,
 	}
-	app.Flags = append(app.Flags, o.tunnelFlags()...)
+	app.Flags = slices.Concat(app.Flags, o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
 	app.Commands = append(app.Commands, o.initCommand(), o.awaitStartCommand(), o.guardCommand())
 	return app
 }
@@ -118,7 +125,7 @@ func (o *options) validate() error {
 	if _, err = o.secret(o.replPass)(); err != nil {
 		return fmt.Errorf("--replication-password-ref: %w", err)
 	}
-	return o.validateTunnel()
+	return cmp.Or(o.validateGRPC(), o.validateClone(), o.validateBackup(), o.rotate.validate(), o.validateTunnel())
 }
 
 // secret rereads the password on every use.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/zerokeeper/zero/agent"
@@ -40,6 +39,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		}
 	}()
 	conf := agent.Config{ID: o.name, Zone: o.zone, DataDir: o.data, Version: daemon.Version, Database: db, ServerConf: o.serverConf, Listen: o.advertise, Logger: env.Log.Named("agent")}
+	conf.CanClone, conf.CanDonate, conf.CanBackup = o.canClone(), o.canDonate(), o.canBackup()
 	if o.guard {
 		conf.Guard = guard.Program(append([]string{guardName}, os.Args[1:]...)...)
 	}
@@ -56,27 +56,20 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return err
 	}
 	defer client.Close()
-	serve, closePort, err := o.serve(ctx, env, a)
-	if err != nil {
-		return err
+	h := &host{Env: env, db: db, agent: a}
+	defer h.close()
+	if err := h.open(ctx, o); err != nil {
+		return final(err)
 	}
-	defer closePort()
 	registerMetrics(env.Registry, a)
 	serveStart(env, a)
 	env.AddCheck(daemon.Check{Name: "agent", Run: func(context.Context) error { return a.Ready() }})
 	env.Ready(true)
 	env.Log.Info("serving", "name", o.name, "datasource", o.mysql, "http", env.HTTPAddr)
 
-	var running sync.WaitGroup
-	running.Go(func() {
-		if err := client.Run(ctx); err != nil && ctx.Err() == nil {
-			env.Log.Error("the link to the keepers ended", "error", err)
-		}
-	})
-	running.Go(func() { a.Run(ctx, client) })
-	running.Go(func() { serve(ctx) })
-	running.Go(func() { o.runTunnel(ctx, env) })
-	running.Wait()
+	h.serve("the link to the keepers", client.Run)
+	h.loops = append(h.loops, func(ctx context.Context) { a.Run(ctx, client) }, func(ctx context.Context) { o.runTunnel(ctx, env) })
+	h.run(ctx)
 	return nil
 }
 

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+type backupOptions struct {
+	user, password string // the password is a reference
+	storage        store.Config
+	secretKey      daemon.Secret
+
+	continuous               bool
+	binlogRetention          time.Duration
+	every, offset, retention time.Duration
+}
+
+func (b *backupOptions) flags() []settings.Flag {
+	b.user, b.binlogRetention = "zero_backup", 7*24*time.Hour
+	return []settings.Flag{
+		{Name: "backup-user", Value: &b.user, Arg: "name", Usage: "account of mariadb-backup, for clones and full backups"},
+		{Name: "backup-password-ref", Value: &b.password, Arg: "reference", Usage: "password of --backup-user: ${file:/path} or ${env:NAME} (default: mariadb-backup logs in as --user)"},
+		{Name: "backup-storage", Value: &b.storage.Location, Arg: "location", Usage: "where backups go: an existing directory, or s3://bucket/prefix"},
+		{Name: "backup-s3-endpoint", Value: &b.storage.Endpoint, Arg: "url", Usage: "address of the S3 service, as https://host:port"},
+		{Name: "backup-s3-region", Value: &b.storage.Region, Arg: "name", Usage: "region of the bucket"},
+		{Name: "backup-s3-virtual-host", Value: &b.storage.VirtualHost, Usage: "put the bucket into the host name instead of the path"},
+		{Name: "backup-s3-ca", Value: &b.storage.CAFile, Arg: "file", Usage: "CA of the S3 service's certificate, PEM (default: the system's CAs)"},
+		{Name: "backup-s3-access-key-id", Value: &b.storage.AccessKeyID, Arg: "id", Usage: "access key of the S3 service"},
+		{Name: "backup-s3-secret-key-ref", Value: &b.secretKey, Arg: "reference", Usage: "secret of the access key, read at the start: ${file:/path} or ${env:NAME}"},
+		{Name: "backup-continuous", Value: &b.continuous, Usage: "archive the binary log while the server writes it"},
+		{Name: "binlog-retention", Value: &b.binlogRetention, Usage: "age below which the agent purges no binary log from the server"},
+	}
+}
+
+func (o *options) validateBackup() error {
+	b := &o.backup
+	if _, err := o.backupLogin().Password(); err != nil {
+		return fmt.Errorf("--backup-password-ref: %w", err)
+	}
+	switch {
+	case b.binlogRetention < 0 || b.retention < 0:
+		return errors.New("--binlog-retention and --backup-retention: want 0 or more")
+	case b.every != 0 && b.every < time.Second:
+		return fmt.Errorf("--backup-every %v: want at least 1s, or 0 for no schedule", b.every)
+	case b.offset < 0 || b.offset > 0 && b.offset >= b.every:
+		return fmt.Errorf("--backup-offset %v: want 0 or more, and less than --backup-every", b.offset)
+	case b.storage.Location != "":
+		storage, err := o.openStorage()
+		if err != nil {
+			return err
+		}
+		return storage.Close()
+	case b.continuous || b.every != 0 || b.retention != 0 || b.secretKey.Given() || b.storage != store.Config{}:
+		return errors.New("--backup-continuous, --backup-every, --backup-retention and the --backup-s3 flags need --backup-storage")
+	}
+	return nil
+}
+
+func (o *options) openStorage() (_ store.Store, err error) {
+	cfg := o.backup.storage
+	if o.backup.secretKey.Given() {
+		if cfg.SecretAccessKey, err = o.token(&o.backup.secretKey)(); err != nil {
+			return nil, fmt.Errorf("--backup-s3-secret-key-ref: %w", err)
+		}
+	}
+	storage, err := store.Open(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("--backup-storage: %w", err)
+	}
+	return storage, nil
+}
+
+func (o *options) canBackup() bool { return o.backup.storage.Location != "" }
+
+func (o *options) backupLogin() mariabackup.Login {
+	login := mariabackup.Login{Socket: o.socket, Address: o.mysql, User: o.user, Password: o.secret(o.password)}
+	if o.backup.password != "" {
+		login.User, login.Password = o.backup.user, o.secret(o.backup.password)
+	}
+	return login
+}
+
+// openBackups sets up the archive of binary logs, and with a storage also full backups.
+func (h *host) openBackups(o *options) (_ *backup.Binlogs, err error) {
+	var storage store.Store
+	if o.canBackup() {
+		if storage, err = o.openStorage(); err != nil {
+			return nil, err
+		}
+		h.closers = append(h.closers, storage)
+	}
+	binlogs, err := backup.New(backup.Config{
+		Server: h.db, Switching: h.agent.Switching, Needs: h.agent.BinlogNeeds, Report: h.reportBinlogs,
+		Storage: storage, Continuous: o.backup.continuous, Retention: o.backup.binlogRetention, Dir: o.data, Logger: h.Log.Named("binlog"), Registry: h.Registry,
+		Group: func() (string, error) {
+			name, _, err := h.agent.Group()
+			return name, err
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	h.loops = append(h.loops, binlogs.Run)
+	return binlogs, nil
+}
+
+// reportBinlogs tells the keepers about a backup of binary logs. A mere flush has no id, and is not recorded.
+func (h *host) reportBinlogs(j backup.Job) {
+	state := api.TaskDone
+	switch {
+	case j.ID == "":
+		return
+	case j.Running:
+		state = api.TaskRunning
+	case j.Error != "":
+		state = api.TaskFailed
+	}
+	h.agent.Report(api.TaskReport{ID: j.ID, Kind: api.TaskBinlog, State: state, Phase: j.Phase, Bytes: j.Bytes, Position: j.LastGTID, Location: j.Storage, Error: j.Error})
+}

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync"
+
+	"github.com/zerokeeper/zero/agent"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/cli/daemon"
+)
+
+// host collects the parts of the process. No part runs before all are open.
+type host struct {
+	*daemon.Env
+	db      *mysql.Server
+	agent   *agent.Agent
+	loops   []func(context.Context)
+	closers []io.Closer
+}
+
+// open adds the parts that work beside the agent.
+func (h *host) open(ctx context.Context, o *options) error {
+	clones, err := h.openClones(o)
+	if err != nil {
+		return err
+	}
+	binlogs, err := h.openBackups(o)
+	if err != nil {
+		return err
+	}
+	h.openRotation(o.rotate)
+	if err := h.openPeers(ctx, o); err != nil {
+		return err
+	}
+	return h.openGRPC(ctx, o.grpc.Access, clones, binlogs)
+}
+
+// serve adds a loop whose early end is logged. The other parts go on, above all the lease.
+func (h *host) serve(what string, loop func(context.Context) error) {
+	h.loops = append(h.loops, func(ctx context.Context) {
+		if err := loop(ctx); err != nil && ctx.Err() == nil {
+			h.Log.Error(what+" ended", "error", err)
+		}
+	})
+}
+
+// run runs all loops until ctx ends.
+func (h *host) run(ctx context.Context) {
+	var running sync.WaitGroup
+	for _, loop := range h.loops {
+		running.Go(func() { loop(ctx) })
+	}
+	running.Wait()
+}
+
+func (h *host) close() {
+	for _, c := range h.closers {
+		if err := c.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
+			h.Log.Debug("close a port or a client", "error", err)
+		}
+	}
+}
