@@ -57,6 +57,10 @@ const (
 	typeKickClient         Type = 132
 	typeAddTransfer        Type = 140
 	typeDeleteTransfer     Type = 141
+
+	typeStartTask    Type = 150
+	typeRecordTask   Type = 151
+	typeWithdrawTask Type = 152
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -96,6 +100,7 @@ func init() {
 		(*LoginClient)(nil), (*LogoutClient)(nil), (*KickClient)(nil),
 		(*AddTransfer)(nil), (*DeleteTransfer)(nil),
 	)
+	enter(6, (*StartTask)(nil), (*RecordTask)(nil), (*WithdrawTask)(nil))
 }
 
 // enter puts commands of one level into the table.
@@ -146,4 +151,5 @@ const (
 	CodeAckPending       = 2126
 	CodeNotRecorded      = 2120
 	CodeUpgradeFirst     = 2140
+	CodeTaskInProgress   = 2151
 )

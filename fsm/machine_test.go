@@ -82,6 +82,7 @@ var chapters = []struct {
 		r.do(0, &BeginReign{Group: "g1", Received: []Received{{Address: "a:1", Position: "0-1-9"}}, Why: "its history was deleted"})
 	}},
 	{"testdata/level5.golden", servicesAndTunnels},
+	{"testdata/level6.golden", clonesAndBackups},
 }
 
 // story is a run through every command.

@@ -120,6 +120,7 @@ type Settings struct {
 	SafeLag         int64    // a candidate with more lag is skipped; 0: no limit
 	Failsafe        bool     // agents may keep the primary writable without keepers (R18)
 	HungAfter       int64    // until a hung primary counts as dead; 0: never
+	AutoClone       bool     `level:"6"` // the leader rebuilds a replica that cannot rejoin
 }
 
 // Switch is the record of one switch.

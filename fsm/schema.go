@@ -26,6 +26,8 @@ const (
 	tableClients   = "clients"
 	tableTunnelIDs = "tunnelids"
 	tableTransfers = "transfers"
+
+	tableTasks = "tasks"
 )
 
 // releasedTables are in every snapshot. Higher tables are omitted while empty, so that older
@@ -59,6 +61,7 @@ var tables = []table{
 	{14, tableClients, func() any { return new(Client) }, func(r any) []byte { return key(r.(*Client).ID) }},
 	{15, tableTunnelIDs, func() any { return new(tunnelID) }, func(r any) []byte { return key(r.(*tunnelID).ID) }},
 	{16, tableTransfers, func() any { return new(Transfer) }, func(r any) []byte { return key(r.(*Transfer).ID) }},
+	{17, tableTasks, func() any { return new(Task) }, func(r any) []byte { return r.(*Task).Key.bytes() }},
 }
 
 // key joins parts unambiguously and preserves their order. 00 becomes 00 FF, and each part ends
