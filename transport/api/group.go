@@ -140,6 +140,7 @@ type GroupSettings struct {
 	SafeLagMS       int64    `json:"safeLagMs"`
 	Prefer          []string `json:"prefer,omitempty"`
 	Never           []string `json:"never,omitempty"`
+	AutoClone       bool     `json:"autoClone,omitempty"`
 }
 
 // GroupDetail is what GroupList adds when one group is asked for by name.

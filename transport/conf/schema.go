@@ -92,6 +92,7 @@ var schema = markUnused([]Key{
 	duration("switch.safe_lag", 10*time.Second, 0, 24*time.Hour, "A failover skips a replica that lagged by more and has not caught up, if another eligible replica has received as much. 0 disables the check."),
 	duration("switch.auto_ack_after", time.Hour, 0, 30*24*time.Hour, "An automatic failover blocks the host group's next automatic failover for this long, or until an operator acknowledges it (zeroctl switch ack). 0 disables the block."),
 	boolean("switch.failsafe", "false", "Keep the primary writable while no keeper is reachable, provided that the agents of all replicas promise to refuse promotion. Every agent of the group then needs --listen, and every proxy --lend-token-ref."),
+	boolean("switch.auto_clone", "false", "Rebuild a replica automatically when it cannot rejoin, because it has errant transactions or needs purged binary logs. The agents must be set up for clones."),
 
 	{Path: "host_groups", Kind: KindList, Default: "required", Range: fmt.Sprintf("1 to %d host groups", MaxHostGroups), Doc: "The host groups, each a primary and its replicas."},
 	text("host_groups[].name", "required", nameRange+", unique", "Name of the host group."),

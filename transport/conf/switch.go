@@ -48,6 +48,8 @@ type Switch struct {
 	Failsafe bool
 	// HungAfter is how long a primary may hang before it counts as gone; 0: never.
 	HungAfter time.Duration
+	// AutoClone lets the keepers rebuild a replica that cannot rejoin.
+	AutoClone bool
 }
 
 // Policies of a failover: what it may lose.
@@ -76,6 +78,7 @@ type switchValues struct {
 	autoAckAfter  optional[time.Duration]
 	failsafe      optional[bool]
 	hungAfter     optional[time.Duration]
+	autoClone     optional[bool]
 }
 
 const maxLoad = 10000
@@ -111,6 +114,7 @@ func readSwitch(m *mapping) switchValues {
 		autoAckAfter:     m.duration("auto_ack_after"),
 		failsafe:         m.boolean("failsafe"),
 		hungAfter:        readHungAfter(m),
+		autoClone:        m.boolean("auto_clone"),
 	}
 }
 
@@ -189,6 +193,7 @@ func (v switchValues) over(base switchValues) switchValues {
 		autoAckAfter:     v.autoAckAfter.over(base.autoAckAfter),
 		failsafe:         v.failsafe.over(base.failsafe),
 		hungAfter:        v.hungAfter.over(base.hungAfter),
+		autoClone:        v.autoClone.over(base.autoClone),
 	}
 }
 
@@ -218,6 +223,7 @@ func (v switchValues) resolve() Switch {
 		AutoAckAfter:     v.autoAckAfter.or(presetTime("switch.auto_ack_after")),
 		Failsafe:         v.failsafe.or(false),
 		HungAfter:        v.hungAfter.or(presetTime("switch.hung_after")),
+		AutoClone:        v.autoClone.or(false),
 	}
 	s.HoldTimeout = v.holdTimeout.or(s.mustOutlast() + holdMargin)
 	return s

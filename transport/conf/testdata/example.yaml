@@ -45,6 +45,7 @@ switch:
   auto_failover: false                # automatic failover (default false)
   policy: lossless                    # or available: what a failover may lose (default lossless)
   failsafe: false                     # stay writable without keepers while all replicas promise to refuse promotion (default false)
+  auto_clone: false                   # rebuild a replica that cannot rejoin (default false)
   hung_after: 10s                     # a primary that runs and answers nobody is killed and replaced; 0: never (default 10s)
   # Preferred failover candidates, and datasources that only an operator may promote:
   # prefer: 10.0.1.12:3306
