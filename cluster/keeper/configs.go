@@ -27,6 +27,9 @@ func (k *Keeper) ConfigFetchProcessor(ctx context.Context, c *rpc.Request[api.Co
 		return "", api.Errorf(api.KeyMissing, "no configuration was published for cluster %q: use `zeroctl config push`", cluster)
 	}
 	c.AnswerMeta = c.AnswerMeta.With(api.MetaConfigID, live.ConfigID)
+	if c.Caller.Hello.Role == api.RoleProxy {
+		return rpc.Text(conf.ForProxies(live.Content)), nil
+	}
 	return rpc.Text(live.Content), nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/directory"
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
+	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/cluster/keeper/watch"
 )
 
@@ -15,6 +16,7 @@ func features(env *feature.Env) []feature.Feature {
 		sections.New(env),
 		watch.New(env),
 		directory.New(env),
+		tasks.New(env),
 	}
 }
 

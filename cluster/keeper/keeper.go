@@ -165,7 +165,7 @@ func New(cfg Config) (*Keeper, error) {
 		name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		memberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}
-	k.env = &feature.Env{Store: cfg.Store, Log: k.log, Name: k.name, Leader: cfg.Leadership.Leader, Leads: k.leads, Resume: k.resume, CallAt: cfg.Peer.CallAt}
+	k.env = &feature.Env{Store: cfg.Store, Log: k.log, Name: k.name, Leader: cfg.Leadership.Leader, Leads: k.leads, Resume: k.resume, CallAt: cfg.Peer.CallAt, Now: cfg.Now, Agents: agentsLink{k}}
 	k.handlers = k.handlerTable()
 	for _, f := range features(k.env) {
 		if err := k.add(f); err != nil {

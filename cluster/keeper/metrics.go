@@ -3,6 +3,7 @@ package keeper
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -17,6 +18,8 @@ var (
 	metricWritesBlocked   = groupMetric("zero_keeper_group_writes_blocked", "1 while the primary takes no writes for this reason.", "reason")
 	metricFailoverRefused = groupMetric("zero_keeper_group_failover_refused", "1 while an automatic failover would be refused for this reason.", "reason")
 	metricAgentUp         = groupMetric("zero_keeper_agent_up", "1 when the leader heard the datasource's agent within one lease.", "datasource")
+	metricRebuildNeeded   = groupMetric("zero_keeper_group_rebuilds_needed", "Servers that cannot rejoin and are not being rebuilt.")
+	metricBackupFailed    = groupMetric("zero_keeper_group_backup_failed", "1 when the host group's last full backup did not succeed.")
 
 	metricProxies         = prometheus.NewDesc("zero_keeper_proxies", "Registered proxies, by status.", []string{"config_name", "status"}, nil)
 	metricProxiesOutdated = prometheus.NewDesc("zero_keeper_proxies_outdated", "Running proxies that do not use the live configuration.", []string{"config_name"}, nil)
@@ -43,7 +46,7 @@ type collector struct {
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		metricPrimary, metricGeneration, metricFrozen, metricDegraded, metricMaintenance, metricReplicas, metricWritesBlocked, metricFailoverRefused,
-		metricAgentUp, metricProxies, metricProxiesOutdated,
+		metricAgentUp, metricRebuildNeeded, metricBackupFailed, metricProxies, metricProxiesOutdated,
 		metricSwitches, metricSwitchOpen, metricSwitchEnded, metricLastSwitch, metricLastDuration, metricLastBlackout, metricHookRuns, metricHookFailed,
 	} {
 		out <- d
@@ -104,6 +107,9 @@ func (c *collector) group(out samples, state *fsm.State, g *fsm.HostGroup) {
 		out.flag(metricAgentUp, row != nil && row.Status == fsm.StatusUp && silence <= k.times.Lease, g.Name, address)
 	}
 	out.gauge(metricReplicas, replicas, g.Name)
+	broken, backupFailed := tasks.Health(k.env, state, g)
+	out.gauge(metricRebuildNeeded, float64(broken), g.Name)
+	out.flag(metricBackupFailed, backupFailed, g.Name)
 }
 
 func (c *collector) writesBlocked(out samples, state *fsm.State, g *fsm.HostGroup) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/directory"
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -46,6 +47,7 @@ func (k *Keeper) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (api
 	view.Problems, view.Brake = k.problems(state, view.Members), viewHold(state.Brake(), k.cfg.Now())
 	view.Nodes = directory.Nodes(state)
 	view.Problems = append(view.Problems, directory.Problems(state)...)
+	view.Problems = append(view.Problems, tasks.Problems(k.env, state)...)
 	return view, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 )
 
 // pushes allows one delivery per proxy at a time, and paces background retries.
@@ -170,7 +171,7 @@ func (k *Keeper) giveConfig(ctx context.Context, key string, version *fsm.Config
 			return err
 		}
 	}
-	return order(ctx, &k.proxies, key, api.PushConfig, nil, api.PushConfigRequest{ConfigID: version.ConfigID, Content: string(version.Content)}, nil)
+	return order(ctx, &k.proxies, key, api.PushConfig, nil, api.PushConfigRequest{ConfigID: version.ConfigID, Content: string(conf.ForProxies(version.Content))}, nil)
 }
 
 // record proposes a proxy's or agent's report, which is valid in any term.

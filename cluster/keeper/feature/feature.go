@@ -35,6 +35,10 @@ type Env struct {
 	Resume func(context.Context) bool
 	// CallAt calls another keeper and follows no redirect.
 	CallAt func(ctx context.Context, endpoint, name string, meta wire.Meta, body []byte) (*wire.Response, error)
+	// Now is the clock that stamps proposals.
+	Now func() time.Time
+	// Agents is useful only on the leader.
+	Agents Agents
 }
 
 // Store is the replicated state (package cluster's Node). Its errors are api errors.

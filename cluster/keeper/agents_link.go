@@ -1,0 +1,43 @@
+package keeper
+
+import (
+	"context"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// agentsLink gives features their view of the agents.
+type agentsLink struct{ k *Keeper }
+
+// Beat implements feature.Agents.
+func (l agentsLink) Beat(address string) (api.AgentHeartbeatRequest, bool) {
+	beat, age, heard := l.k.presence.agent(address)
+	return beat, heard && age <= l.k.times.Lease
+}
+
+// Order implements feature.Agents.
+func (l agentsLink) Order(ctx context.Context, address, name string, body, answer any) error {
+	return order(ctx, &l.k.agents, address, name, nil, body, answer)
+}
+
+// PrimaryLacks implements feature.Agents. It reads the marks first, because a busy primary's last heartbeat
+// may be older than a replica's.
+func (l agentsLink) PrimaryLacks(ctx context.Context, g *fsm.HostGroup) (string, error) {
+	marks := l.k.marks(g)
+	for _, address := range g.Datasources { // a server that has left the record still knows its mark
+		beat, _ := l.Beat(address)
+		if position, err := parseGTIDs(beat.HighWater); err == nil && beat.Committed == g.Committed && beat.Reign == g.Reign {
+			marks = addMark(marks, address, position)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, l.k.cfg.CallTimeout)
+	defer cancel()
+	var has api.Binlog
+	if err := l.Order(ctx, g.Datasources[g.Writable], api.BinlogFetch, api.BinlogFetchRequest{Role: api.BinlogMaster}, &has); err != nil {
+		return "", err
+	}
+	beat, _ := l.Beat(g.Datasources[g.Writable])
+	beat.Position = has.GTIDBinlogPos
+	return missing(marks, own(beat)), nil
+}

@@ -1,0 +1,91 @@
+package tasks
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Pauses between the clones of one server. Successful clones count too: a server that breaks again and again
+// must not keep its donor busy.
+const (
+	firstPause   = time.Minute
+	longestPause = 4 * time.Hour
+	remembered   = 24 * time.Hour // how long a clone lengthens the pause, and how long a cancellation holds
+)
+
+// broken lists the servers that cannot rejoin and are not being rebuilt.
+func (v view) broken() []string {
+	return slices.DeleteFunc(slices.Clone(v.group.Datasources), func(address string) bool {
+		s := v.servers[address]
+		return !s.fresh || s.Tasks.Rebuild == "" || address == v.primary() || v.running(address, api.TaskClone) != ""
+	})
+}
+
+// automatic fails unless the operators allow automatic clones now.
+func (v view) automatic() error {
+	switch g, now := v.group, v.now.UnixNano(); {
+	case !g.Settings.AutoClone:
+		return refused("auto_clone is off")
+	case g.Maintenance.Active(now):
+		return api.Errorf(api.Maintenance, "host group %s is in maintenance", g.Name)
+	case v.brake.Active(now):
+		return api.Errorf(api.Braked, "the brake is on")
+	}
+	return nil
+}
+
+// planAuto returns the donor for a broken server, or the reason why auto_clone waits.
+func (v view) planAuto(address string) (string, error) {
+	var own error
+	switch s := v.servers[address]; {
+	case s.Tasks.Unsaved:
+		own = refused("the errant transactions of %s are not saved", address)
+	case !s.alive():
+		own = refused("%s does not answer, and an operator may be working on it", address)
+	case s.DelayS > 0:
+		own = refused("%s is a delayed replica, whose older data may be wanted", address)
+	}
+	if err := cmp.Or(v.automatic(), own, v.backOff(address)); err != nil {
+		return "", err
+	}
+	for _, other := range v.group.Datasources { // a silent agent may still be copying
+		if last := v.recent(other); len(last) > 0 && last[0].Outcome.State == fsm.TaskLost && !v.servers[other].fresh {
+			return "", refused("the outcome of the clone of %s is unknown", other)
+		}
+	}
+	if last := v.recent(address); len(last) > 0 && last[0].Donor != v.primary() { // that replica may be the cause
+		if donor, err := v.plan(address, v.primary()); err == nil {
+			return donor, nil
+		}
+	}
+	return v.plan(address, "")
+}
+
+// recent returns the remembered outcomes of a server's clones, newest first.
+func (v view) recent(address string) []*fsm.Task {
+	return slices.DeleteFunc(v.history(address, fsm.TaskClone), func(t *fsm.Task) bool { return v.now.Sub(time.Unix(0, t.Ended)) >= remembered })
+}
+
+// backOff fails during the pause after a server's last clone. Each recent clone makes the pause four times longer.
+func (v view) backOff(address string) error {
+	recent := v.recent(address)
+	if len(recent) == 0 {
+		return nil
+	}
+	pause := firstPause
+	for range recent[1:] {
+		pause = min(4*pause, longestPause)
+	}
+	last := recent[0]
+	if last.Outcome.State == fsm.TaskCancelled {
+		pause = remembered
+	}
+	if next := time.Unix(0, last.Ended).Add(pause); v.now.Before(next) {
+		return refused("the last clone ended as %s, and the next starts at %s", last.Outcome.State, next.UTC().Format(time.RFC3339))
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package tasks
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+func refused(format string, args ...any) error { return api.Errorf(api.TaskRefused, format, args...) }
+
+// settled fails while the group's primary is in question.
+func (v view) settled() error {
+	switch g := v.group; {
+	case g.IsFrozen():
+		return api.Errorf(api.GroupFrozen, "host group %s is frozen, so its primary is not known: see `zeroctl group show %s`", g.Name, g.Name)
+	case g.OpenSwitch != "":
+		return api.Errorf(api.SwitchInProgress, "switch %s of host group %s is open: try again after the switch", g.OpenSwitch, g.Name)
+	}
+	return nil
+}
+
+// mayReplace holds the guards of a server's data, except R27, which needs the primary's answer. Nothing overrides them.
+func (v view) mayReplace(address string) error {
+	if err := v.settled(); err != nil {
+		return err
+	}
+	switch p := v.servers[v.primary()]; {
+	case address == v.primary():
+		return refused("%s is the primary of host group %s: switch to another server first", address, v.group.Name)
+	case !p.alive() || p.ReadOnly:
+		return refused("the primary %s is not known to be alive and writable, so %s may have the last copy of a write: repair the primary or fail over first", v.primary(), address)
+	case !v.servers[address].fresh:
+		return refused("the agent of %s is silent: start the agent", address)
+	}
+	return nil
+}
+
+// mayBegin adds the guards that keep the rest of the group serving during a clone.
+func (v view) mayBegin(address string) error {
+	if err := v.mayReplace(address); err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(slices.Clone(v.group.Datasources), func(a string) bool { return a == address })
+	for _, other := range others {
+		if v.running(other, api.TaskClone) != "" {
+			return v.oneAtATime(other)
+		}
+	}
+	waits := v.group.Settings.Policy != fsm.PolicyAvailable && v.servers[v.primary()].SemiSync.Source
+	if waits && v.acknowledges(address) && !slices.ContainsFunc(others, v.acknowledges) {
+		return refused("only %s acknowledges commits, so writes would stop during its clone: add or repair another replica, or set `policy: available` meanwhile", address)
+	}
+	return nil
+}
+
+func (v view) oneAtATime(recipient string) error {
+	return api.Errorf(api.TaskInProgress, "a clone of %s is running, and host group %s runs one at a time: see `zeroctl clone status`", recipient, v.group.Name)
+}
+
+func (v view) acknowledges(address string) bool {
+	s := v.servers[address]
+	return s.alive() && s.Receiving && s.Source == v.primary() && s.SemiSync.Replica && s.Unfit == ""
+}
+
+// maySwap checks a finished copy. task is nil if the clone is not recorded yet.
+func (v view) maySwap(address string, task *fsm.Task, switches []*fsm.Switch) error {
+	if err := v.mayReplace(address); err != nil || task == nil {
+		return err
+	}
+	for _, s := range switches {
+		if s.Group == v.group.Name && s.Kind == fsm.KindFailover && s.Generation > task.Committed && s.State != fsm.StateRolledBack {
+			return refused("failover %s happened during the clone, so the copy may have transactions that the new primary lacks: clone again", s.ID)
+		}
+	}
+	if task.Auto {
+		return v.automatic()
+	}
+	return nil
+}
+
+// plan checks a clone that the keepers would order, and returns the donor. An empty donor is chosen.
+func (v view) plan(address, donor string) (string, error) {
+	var own error
+	switch {
+	case v.running(address, api.TaskClone) != "":
+		own = v.oneAtATime(address)
+	case !v.servers[address].Tasks.CanClone:
+		own = refused("the agent of %s is not set up for clones: see docs/clone.md", address)
+	}
+	if err := cmp.Or(v.mayBegin(address), own); err != nil {
+		return "", err
+	}
+	return v.donor(address, donor)
+}

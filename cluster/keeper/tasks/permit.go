@@ -1,0 +1,104 @@
+package tasks
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+)
+
+// permit decides whether the caller's server may lose its data.
+func (f *Feature) permit(ctx context.Context, c *rpc.Request[api.ClonePermitRequest]) (api.ClonePermitAnswer, error) {
+	var answer api.ClonePermitAnswer
+	state, err := f.current(ctx)
+	if err != nil {
+		return answer, err
+	}
+	address := c.Caller.Hello.Address
+	g, _ := state.GroupOf(address)
+	if err := recordedElsewhere(state, g, address); err != nil || g == nil {
+		return answer, err
+	}
+	v := viewOf(f.env, state, g)
+	if c.Body.Swap {
+		err = v.maySwap(address, state.Task(fsm.TaskKey{Address: address, Kind: fsm.TaskClone, ID: c.Body.ID}), state.Switches())
+	} else {
+		answer.Donor, err = f.begin(v, address, c.Body)
+	}
+	if err != nil {
+		return answer, err
+	}
+	answer.Primary = api.Datasource{Address: v.primary(), ServerID: v.servers[v.primary()].ServerID}
+	answer.Stamp = api.Stamp{Epoch: state.Epoch(), Generation: g.Generation, Step: g.Step}
+	return answer, f.primaryHasAll(ctx, v)
+}
+
+// begin checks the start of a clone, and returns the donor's agent.
+func (f *Feature) begin(v view, address string, r api.ClonePermitRequest) (peer api.Peer, err error) {
+	if err := v.mayBegin(address); err != nil {
+		return peer, err
+	}
+	if !r.External {
+		donor, err := v.donor(address, r.Donor)
+		if err != nil {
+			return peer, err
+		}
+		peer = f.peer(donor)
+	}
+	return peer, f.permits.take(v, fsm.TaskKey{Address: address, Kind: fsm.TaskClone, ID: r.ID})
+}
+
+// recordedElsewhere refuses a server that another group has dropped from its configuration, but still counts on (R20).
+func recordedElsewhere(state *fsm.State, own *fsm.HostGroup, address string) error {
+	for _, g := range state.Groups() {
+		if g != own && g.Replica(address) != "" {
+			return refused("%s is still a recorded replica of host group %s: wait, or see `zeroctl group drop-replica --help`", address, g.Name)
+		}
+	}
+	return nil
+}
+
+// primaryHasAll refuses while a replica may be the last holder of a received write (R27).
+func (f *Feature) primaryHasAll(ctx context.Context, v view) error {
+	switch lacks, err := f.env.Agents.PrimaryLacks(ctx, v.group); {
+	case err != nil:
+		return refused("the primary %s did not report its position: %v", v.primary(), err)
+	case lacks != "":
+		return api.Errorf(api.MayLoseWrites, "the primary %s lacks received writes, and a clone could destroy their last copy: %s. Save the writes, then give them up with `zeroctl group drop-replica`", v.primary(), lacks)
+	}
+	return nil
+}
+
+// permitHold is how long a permit excludes other servers, unless a heartbeat reports the clone earlier.
+const permitHold = 2 * time.Second
+
+// permits keeps two agents of one group from starting clones between two heartbeats.
+type permits struct {
+	mu   sync.Mutex
+	last map[string]permitted // by host group
+}
+
+type permitted struct {
+	key fsm.TaskKey
+	at  time.Time
+}
+
+func (p *permits) take(v view, key fsm.TaskKey) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.last, func(_ string, old permitted) bool { return v.now.Sub(old.at) >= permitHold })
+	if old, held := p.last[v.group.Name]; held && old.key.Address != key.Address {
+		if _, reported := v.servers[old.key.Address].report(old.key); !reported {
+			return v.oneAtATime(old.key.Address)
+		}
+	}
+	if p.last == nil {
+		p.last = map[string]permitted{}
+	}
+	p.last[v.group.Name] = permitted{key, v.now}
+	return nil
+}

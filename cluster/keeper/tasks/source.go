@@ -1,0 +1,110 @@
+package tasks
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// maxLag is the lag above which the primary is a better source than a replica.
+const maxLag = time.Minute
+
+// donor checks the named donor of a recipient, or chooses a donor.
+func (v view) donor(recipient, named string) (string, error) {
+	return v.source("be the donor", named, v.servers[recipient].Zone, func(address string, s server) string {
+		switch {
+		case address == recipient:
+			return "is the recipient"
+		case !s.Tasks.CanDonate || s.Listen == "":
+			return "has an agent that is not set up for clones"
+		}
+		return ""
+	})
+}
+
+// backupSource checks the named server of a full backup, or chooses a server.
+func (v view) backupSource(named string) (string, error) {
+	if err := v.settled(); err != nil {
+		return "", err
+	}
+	return v.source("be backed up", named, "", func(_ string, s server) string {
+		if !s.Tasks.CanBackup {
+			return "has an agent without a backup storage"
+		}
+		return ""
+	})
+}
+
+// source returns the best server to copy. unable gives the job's own objection to a server.
+func (v view) source(job, named, zone string, unable func(address string, s server) string) (string, error) {
+	candidates := v.group.Datasources
+	if named != "" {
+		if !slices.Contains(candidates, named) {
+			return "", api.Errorf(api.KeyMissing, "host group %s has no datasource %q, only %s", v.group.Name, named, strings.Join(candidates, ", "))
+		}
+		candidates = []string{named}
+	}
+	var fit, objections []string
+	for _, address := range candidates {
+		why := "has a silent agent"
+		if s := v.servers[address]; s.fresh {
+			why = cmp.Or(unable(address, s), v.unsound(address))
+		}
+		if why != "" {
+			objections = append(objections, address+" "+why)
+			continue
+		}
+		fit = append(fit, address)
+	}
+	if len(fit) == 0 {
+		return "", refused("found no server that can %s: %s", job, strings.Join(objections, "; "))
+	}
+	return slices.MinFunc(fit, func(a, b string) int {
+		return cmp.Or(cmp.Compare(v.rank(a, zone), v.rank(b, zone)), cmp.Compare(v.servers[a].LagMS, v.servers[b].LagMS))
+	}), nil
+}
+
+// unsound says why a server's data must not be copied now, or returns "".
+func (v view) unsound(address string) string {
+	switch s := v.servers[address]; {
+	case !s.alive():
+		return "does not answer"
+	case v.running(address, api.TaskClone) != "":
+		return "is being rebuilt"
+	case v.running(address, api.TaskBackup) != "":
+		return "is being backed up"
+	case address == v.primary():
+		return ""
+	case s.Unfit != "" || s.Tasks.Rebuild != "":
+		return fmt.Sprintf("is unfit (%s)", cmp.Or(s.Tasks.Rebuild, s.Unfit))
+	case v.group.Replica(address) != fsm.ReplicaMember || !s.Receiving || s.Source != v.primary() || s.LagMS < 0:
+		return "does not follow the primary"
+	}
+	return ""
+}
+
+// rank orders sound servers, best first. A healthy replica spares the primary the load.
+func (v view) rank(address, zone string) int {
+	const near, far, primary, doubtful = 0, 1, 2, 3
+	switch s := v.servers[address]; {
+	case address == v.primary():
+		return primary
+	case s.Alarm != "" || s.DelayS > 0 || s.LagMS > maxLag.Milliseconds() || s.wroteLocally():
+		return doubtful
+	case zone != "" && s.Zone != zone:
+		return far
+	}
+	return near
+}
+
+// wroteLocally reports whether a domain of a replica's binary log ends with a write that was not replicated.
+func (s server) wroteLocally() bool {
+	return slices.ContainsFunc(strings.Split(s.Position, ","), func(gtid string) bool {
+		return strings.Contains(gtid, "-"+s.ServerID+"-") && !slices.Contains(strings.Split(s.Applied, ","), gtid)
+	})
+}

@@ -1,0 +1,92 @@
+package tasks
+
+import (
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// server is the last heartbeat of a datasource's agent.
+type server struct {
+	api.AgentHeartbeatRequest
+	fresh bool
+}
+
+func (s server) alive() bool {
+	return s.fresh && !s.Dead && s.MySQL.Status == 1 && s.HungMS == 0 && s.StalledMS == 0
+}
+
+// report returns the agent's current report of a task.
+func (s server) report(k fsm.TaskKey) (api.TaskReport, bool) {
+	for _, r := range slices.Backward(s.Tasks.Reports) {
+		if s.fresh && r.Kind == k.Kind && r.ID == k.ID {
+			return r, true
+		}
+	}
+	return api.TaskReport{}, false
+}
+
+// view is the input of every decision about one host group.
+type view struct {
+	group   *fsm.HostGroup
+	servers map[string]server
+	tasks   []*fsm.Task // newest first
+	brake   fsm.Hold
+	now     time.Time
+}
+
+func viewOf(env *feature.Env, state *fsm.State, g *fsm.HostGroup) view {
+	v := view{group: g, servers: map[string]server{}, tasks: state.Tasks(g), brake: state.Brake(), now: env.Now()}
+	for _, address := range g.Datasources {
+		beat, fresh := env.Agents.Beat(address)
+		v.servers[address] = server{beat, fresh}
+	}
+	return v
+}
+
+func views(env *feature.Env, state *fsm.State) (list []view) {
+	for _, g := range state.Groups() {
+		list = append(list, viewOf(env, state, g))
+	}
+	return list
+}
+
+func (v view) primary() string { return v.group.Datasources[v.group.Writable] }
+
+// history returns a datasource's tasks of one kind, newest first.
+func (v view) history(address, kind string) []*fsm.Task {
+	return slices.DeleteFunc(slices.Clone(v.tasks), func(t *fsm.Task) bool { return t.Key.Address != address || t.Key.Kind != kind })
+}
+
+// running returns the id of a datasource's running task of one kind, or "". A report is newer than the record.
+func (v view) running(address, kind string) string {
+	s := v.servers[address]
+	for _, r := range s.Tasks.Reports {
+		if s.fresh && r.Kind == kind && r.State == api.TaskRunning {
+			return r.ID
+		}
+	}
+	for _, t := range v.history(address, kind) {
+		if _, reported := s.report(t.Key); t.Running() && !reported {
+			return t.Key.ID
+		}
+	}
+	return ""
+}
+
+// show combines a task's record with its progress.
+func (v view) show(t *fsm.Task) api.Task {
+	o := t.Outcome
+	report := api.TaskReport{ID: t.Key.ID, Kind: t.Key.Kind, Phase: o.Phase, Bytes: o.Bytes, Position: o.Position, Location: o.Location, Error: o.Error}
+	if live, ok := v.servers[t.Key.Address].report(t.Key); ok && t.Running() {
+		report = live
+	}
+	report.State, report.Donor = o.State, t.Donor
+	return api.Task{
+		TaskReport: report, HostGroup: t.Group, Address: t.Key.Address, By: t.By,
+		StartedMS: time.Unix(0, t.Started).UnixMilli(), EndedMS: time.Unix(0, t.Ended).UnixMilli(),
+	}
+}
