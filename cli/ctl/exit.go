@@ -70,6 +70,7 @@ var apiExit = map[api.Code]int{
 	api.MayLoseWrites: ExitRefused, api.NoCandidate: ExitRefused, api.PrimaryAlive: ExitRefused,
 	api.Maintenance: ExitRefused, api.Braked: ExitRefused, api.AckPending: ExitRefused, api.HookVeto: ExitRefused,
 	api.NotRecorded: ExitRefused, api.UpgradeFirst: ExitRefused,
+	api.TaskRefused: ExitRefused, api.TaskInProgress: ExitRefused, api.NotEmpty: ExitRefused,
 }
 
 // ErrUnreachable means that no keeper is reachable.
@@ -157,6 +158,8 @@ func advice(err error) string {
 		return "The keeper does not know this request: it is older than this zeroctl. \"zeroctl version --keepers …\" shows both."
 	case api.SwitchInProgress:
 		return "\"zeroctl switch list\" shows it; it can be stopped with \"zeroctl switch abort\"."
+	case api.NotEmpty:
+		return "Check the address. With --force the clone replaces the server's data."
 	case api.Deadline:
 		return "A longer --timeout may help."
 	}

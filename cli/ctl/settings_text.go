@@ -29,7 +29,7 @@ func settingsText(t *text, s api.GroupSettings) {
 	if s.SafeLagMS > 0 {
 		lag = length(s.SafeLagMS)
 	}
-	t.Fields("enable_switch", fmt.Sprint(s.EnableSwitch), "auto_failover", fmt.Sprint(s.AutoFailover), "policy", s.Policy,
+	t.Fields("enable_switch", fmt.Sprint(s.EnableSwitch), "auto_failover", fmt.Sprint(s.AutoFailover), "auto_clone", fmt.Sprint(s.AutoClone), "policy", s.Policy,
 		"need_vote", votes, "backend_ping_count", fmt.Sprint(s.Probes), "frequency", length(s.FrequencyMS), "auto_ack_after", ack,
 		"safe_load", load, "safe_binlog_delay", binlog, "safe_lag", lag, "binlog_wait_time", length(s.BinlogWaitMS),
 		"drain_timeout", length(s.DrainTimeoutMS), "fence_timeout", length(s.FenceTimeoutMS),

@@ -1,0 +1,84 @@
+package ctl
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// cloneCommand is "zeroctl clone".
+func (a *app) cloneCommand() *cobra.Command {
+	below := []*cobra.Command{a.cloneStartCommand(), a.cloneStatusCommand(), a.cloneCancelCommand()}
+	for _, cmd := range below {
+		a.completeArg(cmd, a.agentAddresses)
+	}
+	return group("clone", "Rebuild a database server from another server of its host group", below...)
+}
+
+func (a *app) cloneStartCommand() *cobra.Command {
+	var request api.CloneStartRequest
+	var noWait bool
+	cmd := &cobra.Command{
+		Use: "start ADDRESS", Short: "Replace a replica's data with a copy of a donor's data", Args: oneName,
+		Long: `Copies a donor's data to the server at ADDRESS, restarts that server with the copy, and
+starts replication. The command shows the progress until the clone ends. The clone
+continues if the command is interrupted.
+
+The keepers never replace a primary or the last copy of a received write, even with
+--force. They also refuse during a switch, and while the primary is down.`,
+		Example: "  zeroctl clone start 10.0.0.3:3306 --force",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request.Address = args[0]
+			return a.startTask(cmd.Context(), api.CloneStart, request, noWait)
+		},
+	}
+	cmd.Flags().StringVar(&request.Donor, "from", "", "`address` of the donor (default: a healthy replica, otherwise the primary)")
+	cmd.Flags().BoolVar(&request.Force, "force", false, "replace a server that has data or does not answer")
+	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return when the clone has started")
+	return cmd
+}
+
+func (a *app) cloneStatusCommand() *cobra.Command {
+	var wait bool
+	cmd := &cobra.Command{
+		Use: "status [ADDRESS]", Short: "List the clones, or show one server's last clone", Args: cobra.MaximumNArgs(1),
+		Long:    "Lists the running and the recent clones. With ADDRESS, the command shows that server's\nlast clone, and exits with 1 if that clone ended without success.",
+		Example: "  zeroctl clone status 10.0.0.3:3306 --wait",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request := api.TaskListRequest{Kind: api.TaskClone}
+			if len(args) == 0 && !wait {
+				return a.listTasks(cmd.Context(), request)
+			}
+			if len(args) == 0 || args[0] == "" {
+				return usage("give the address of the server")
+			}
+			request.Address, request.Limit = args[0], 1
+			var answer api.TaskListAnswer
+			switch err := a.read(cmd.Context(), api.TaskList, request, &answer); {
+			case err != nil:
+				return err
+			case len(answer.Tasks) == 0:
+				return badInput("the keepers know no clone of %s", args[0])
+			case wait:
+				return a.finishTask(cmd.Context(), answer.Tasks[0], api.TaskDone)
+			}
+			return a.showTask(answer.Tasks[0], api.TaskDone)
+		},
+	}
+	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress until the server's clone ends")
+	return cmd
+}
+
+func (a *app) cloneCancelCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "cancel ADDRESS", Short: "Stop a server's clone and keep the old data", Args: oneName,
+		Long: "Stops the clone of the server at ADDRESS, and waits until the agent confirms the end.\nauto_clone then leaves that server alone for 24 hours.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var task api.Task
+			if err := a.write(cmd.Context(), 0, api.CloneCancel, api.CloneCancelRequest{Address: args[0]}, &task); err != nil {
+				return err
+			}
+			return a.finishTask(cmd.Context(), task, api.TaskCancelled)
+		},
+	}
+}
