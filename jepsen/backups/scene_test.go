@@ -1,0 +1,281 @@
+package backups
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/fault/netns"
+	"github.com/zerokeeper/zero/jepsen/fleet"
+)
+
+// The hosts of a scene.
+const (
+	keeperHost = iota
+	s3Host
+	firstDBHost
+)
+
+// Ports can be fixed, because each host has its own namespace.
+const (
+	keeperPort = 4880
+	httpPort   = 4881
+	grpcPort   = 9080
+	s3Port     = 7070
+)
+
+const (
+	group     = "orders"
+	bucket    = "backups"
+	accessKey = "scene-access-key"
+	secretKey = "scene-secret-key"
+	password  = "scene-password-and-token"
+)
+
+var (
+	agentAccount       = fleet.Account{User: "zero_agent", Password: password}
+	replicationAccount = fleet.Account{User: "zero_repl", Password: password}
+
+	subnets atomic.Int32
+)
+
+// scene is a host group with its storage. dbs[0] starts as the primary, and has the empty database app.
+type scene struct {
+	*testing.T
+	fleet  *fleet.Fleet
+	net    fault.Net
+	bin    string
+	keeper *fleet.Proc
+	dbs    []*fleet.Maria
+	agents []*fleet.Proc
+
+	s3        *fleet.Proc
+	relay     *relay
+	bucketDir string         // holds the objects as files
+	archive   backup.Archive // bypasses the relay
+
+	passwordRef, secretKeyRef string
+}
+
+// newStorage starts only the S3 server and the relay. It leaves hosts for the database servers.
+func newStorage(t *testing.T, servers int) *scene {
+	if tier < fault.TierA {
+		t.Skipf("NOT TESTED: this runs in tier %s and needs A: run as root", tier)
+	}
+	if !*long {
+		t.Parallel()
+	}
+	network, err := netns.NewBridge(netns.Config{Nodes: firstDBHost + servers, Subnet: byte(subnets.Add(1))})
+	must(t, err)
+	t.Cleanup(func() { must(t, network.Close()) })
+	s := &scene{T: t, fleet: fleet.ForTest(t, fleet.Options{}), net: network}
+	s.passwordRef, err = s.fleet.Secret("password", password)
+	s.must(err)
+	s.secretKeyRef, err = s.fleet.Secret("s3", secretKey+"\n")
+	s.must(err)
+	s.bucketDir = s.path("objects", bucket)
+	s.must(os.MkdirAll(s.bucketDir, 0o700))
+	s.s3 = s.startS3("s3", s3Host, s.at(s3Host, s3Port))
+	s.relay = newRelay(t, network.Addr(fault.Driver).String(), s.at(s3Host, s3Port))
+	s.archive = backup.Archive{Store: s.open(storageAt("http://" + s.at(s3Host, s3Port))), Group: group}
+	return s
+}
+
+// newScene returns once the group is healthy. agentArgs override the agents' flags.
+func newScene(t *testing.T, servers int, agentArgs ...string) *scene {
+	fleet.NeedMaria(t)
+	s := newStorage(t, servers)
+	t.Cleanup(s.checkLogs)
+	var err error
+	s.bin, err = s.fleet.BinDir(t.Context())
+	s.must(err)
+	s.keeper = s.daemon(keeperHost, "zerokeeper", "k1", "--listen", s.at(keeperHost, keeperPort), "--bootstrap-expect", "1", "--lease", "4s")
+	s.startServers(servers)
+	var addresses []string
+	for i, db := range s.dbs {
+		addresses = append(addresses, db.Addr())
+		s.agents = append(s.agents, s.daemon(firstDBHost+i, "zeroagent", fmt.Sprint("agent", i+1), slices.Concat([]string{
+			"--keepers", s.at(keeperHost, keeperPort), "--mysql", db.Addr(), "--socket", db.Socket(),
+			"--password-ref", s.passwordRef, "--replication-password-ref", s.passwordRef,
+			"--grpc", s.at(firstDBHost+i, grpcPort), "--grpc-token-ref", s.passwordRef,
+		}, s.storageFlags("backup-"), agentArgs)...))
+	}
+	s.must(os.WriteFile(s.path("zero.yaml"), fmt.Appendf(nil, configuration, s.passwordRef, group, strings.Join(addresses, ", ")), 0o600))
+	s.awaitZeroctl("config", "push", s.path("zero.yaml"))
+	s.awaitZeroctl("status")
+	return s
+}
+
+const configuration = `basic:
+  config_name: shop
+  user: zero_probe
+  password: %[1]s
+switch:
+  frequency: 1s
+host_groups:
+  - name: %[2]s
+    write: "%[3]s"
+users:
+  - name: app
+    password: %[1]s
+    host_group: %[2]s
+`
+
+func (s *scene) startServers(n int) {
+	for i := range n {
+		db, err := s.fleet.StartMaria(s.Context(), fleet.MariaConfig{
+			Name: fmt.Sprint("db", i+1), Host: s.net.Addr(firstDBHost + i).String(), Port: 3306, NetNS: s.net.Namespace(firstDBHost + i),
+		})
+		s.must(err)
+		s.must(s.fleet.InitAccounts(s.Context(), db, agentAccount, replicationAccount))
+		s.dbs = append(s.dbs, db)
+	}
+	s.must(s.fleet.Replicate(s.Context(), s.dbs[0], replicationAccount, s.dbs[1:]...))
+	s.sql(0, "CREATE DATABASE app")
+}
+
+func (s *scene) startS3(name string, host int, address string, flags ...string) *fleet.Proc {
+	return s.start(host, fleet.ProcConfig{
+		Name: name, Path: peer(s.T, "versitygw"), Env: []string{"ROOT_ACCESS_KEY=" + accessKey, "ROOT_SECRET_KEY=" + secretKey},
+		Args: append(flags, "--quiet", "--keep-alive", "--port", address, "posix", s.path("objects")),
+		Ready: func(ctx context.Context) error {
+			c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+			if err != nil {
+				return err
+			}
+			return c.Close()
+		},
+	})
+}
+
+func (s *scene) daemon(host int, program, name string, args ...string) *fleet.Proc {
+	return s.start(host, fleet.ProcConfig{
+		Name: name, Path: filepath.Join(s.bin, program),
+		Args: append(args, "--name", name, "--data", s.path(name, "data"), "--http", s.at(host, httpPort)),
+		Ready: func(ctx context.Context) error {
+			return fleet.WaitHTTP(ctx, "http://"+s.at(host, httpPort)+"/readyz", fleet.StatusOK)
+		},
+	})
+}
+
+func (s *scene) start(host int, cfg fleet.ProcConfig) *fleet.Proc {
+	if cfg.KillOnClose = true; host != fault.Driver {
+		cfg.NetNS = s.net.Namespace(host)
+	}
+	p, err := s.fleet.NewProc(cfg)
+	s.must(err)
+	s.must(p.Start(s.Context()))
+	return p
+}
+
+// checkLogs looks for keys and crashes in the daemons' logs and data. After a failure it shows the agents' logs.
+func (s *scene) checkLogs() {
+	found, err := s.fleet.RunInput(context.Background(), secretKey+"\n"+accessKey+"\npanic:\nDATA RACE", "sh", "-c", "grep -rlFf- k1* agent*")
+	if err != nil || found.Stdout != "" {
+		s.Errorf("the search for keys and crashes: %+v, %v", found, err)
+	}
+	for _, agent := range s.agents {
+		if s.Failed() {
+			s.Log(agent.LogTail(12))
+		}
+	}
+}
+
+func storageAt(endpoint string) store.Config {
+	return store.Config{Location: "s3://" + bucket, Endpoint: endpoint, AccessKeyID: accessKey, SecretAccessKey: secretKey}
+}
+
+func (s *scene) open(cfg store.Config) store.Store {
+	storage, err := store.Open(cfg)
+	s.must(err)
+	s.Cleanup(func() { storage.Close() })
+	return storage
+}
+
+// storageFlags names the storage behind the relay. prefix begins each flag's name.
+func (s *scene) storageFlags(prefix string) []string {
+	p := "--" + prefix
+	return []string{p + "storage", "s3://" + bucket, p + "s3-endpoint", s.relay.url, p + "s3-access-key-id", accessKey, p + "s3-secret-key-ref", s.secretKeyRef}
+}
+
+func (s *scene) at(host, port int) string { return fmt.Sprintf("%s:%d", s.net.Addr(host), port) }
+
+func (s *scene) path(parts ...string) string {
+	return filepath.Join(s.fleet.Dir(), filepath.Join(parts...))
+}
+
+func (s *scene) must(err error) {
+	s.Helper()
+	must(s.T, err)
+}
+
+func (s *scene) await(cond func() error) {
+	s.Helper()
+	await(s.T, cond)
+}
+
+// step runs a subtest on the same scene. A failed step ends the test.
+func (s *scene) step(name string, test func(*scene)) {
+	if !s.Run(name, func(t *testing.T) {
+		sub := *s
+		sub.T = t
+		test(&sub)
+	}) {
+		s.FailNow()
+	}
+}
+
+func (s *scene) zeroctl(args ...string) fleet.Result {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.Context(), 3*patience)
+	defer cancel()
+	result, err := s.fleet.Run(ctx, filepath.Join(s.bin, "zeroctl"), append([]string{"--keepers", s.at(keeperHost, keeperPort)}, args...)...)
+	s.must(err)
+	return result
+}
+
+func (s *scene) awaitZeroctl(args ...string) {
+	s.Helper()
+	s.await(func() error {
+		result := s.zeroctl(args...)
+		return expect(result.Code == 0, "zeroctl %v: %+v", args, result)
+	})
+}
+
+func (s *scene) sql(db int, statements ...string) {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.Context(), patience)
+	defer cancel()
+	s.must(s.dbs[db].Exec(ctx, statements...))
+}
+
+func (s *scene) value(db int, query string) string {
+	s.Helper()
+	v, err := s.dbs[db].Value(s.Context(), query)
+	s.must(err)
+	return v
+}
+
+// archived waits until the archive has a server's last transaction from that server.
+func (s *scene) archived(db int) {
+	s.Helper()
+	want, err := mysql.ParseGTIDState(s.value(db, "SELECT @@gtid_binlog_state"))
+	s.must(err)
+	s.await(func() error {
+		segments, err := s.archive.Segments(s.Context())
+		return expect(slices.ContainsFunc(segments, func(seg backup.Segment) bool {
+			after, _ := mysql.ParseGTIDState(seg.After)
+			return seg.Server == s.dbs[db].Addr() && after.Contains(want)
+		}), "none of %d segments reaches %s: %v", len(segments), want, err)
+	})
+}
