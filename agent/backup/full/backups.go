@@ -1,0 +1,208 @@
+package full
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
+)
+
+// ErrBusy means that the agent is taking another backup.
+var ErrBusy = errors.New("a full backup is already running")
+
+const (
+	journalFile   = "full-backup.json"
+	rememberedIDs = 16
+)
+
+// Config connects Backups to an agent. Only the durations and Registry may be zero.
+type Config struct {
+	Server  *mysql.Server
+	Login   mariabackup.Login
+	Storage store.Store
+	Dir     string // holds the last task's report
+
+	// Group names the server's host group. primary means that a keeper has just confirmed this server as the primary.
+	Group func() (name string, primary bool, err error)
+	// Lend permits a copy of the server. Its context ends when the copy must give way.
+	Lend   func(context.Context) (context.Context, func(), error)
+	Report func(api.TaskReport) // must not block
+
+	Every, Offset time.Duration // a backup is due at each multiple of Every, plus Offset; 0: no schedule
+	Retention     time.Duration // how far back restores stay possible; 0: no backup expires
+
+	Logger   hclog.Logger
+	Registry prometheus.Registerer
+}
+
+// Backups takes one server's full backups, one at a time.
+type Backups struct {
+	cfg     Config
+	orders  chan string
+	cleanup chan backup.Archive
+
+	newest, inProgress prometheus.Gauge
+	failures           prometheus.Counter
+
+	mu   sync.Mutex
+	busy bool
+	ids  []string // of recent tasks
+}
+
+// New checks cfg, and reports the outcome of the last task before a restart.
+func New(cfg Config) (*Backups, error) {
+	switch {
+	case cfg.Every != 0 && cfg.Every < time.Second:
+		return nil, fmt.Errorf("--backup-every %s: want 0, or at least 1s", cfg.Every)
+	case cfg.Offset < 0 || cfg.Offset > 0 && cfg.Offset >= cfg.Every:
+		return nil, fmt.Errorf("--backup-offset %s: want at least 0, and less than --backup-every", cfg.Offset)
+	case cfg.Retention < 0:
+		return nil, fmt.Errorf("--backup-retention %s: want at least 0", cfg.Retention)
+	}
+	metrics := promauto.With(cfg.Registry)
+	b := &Backups{
+		cfg: cfg, orders: make(chan string, 1), cleanup: make(chan backup.Archive, 1),
+		inProgress: metrics.NewGauge(prometheus.GaugeOpts{Name: "zero_backup_full_in_progress", Help: "1 while this agent takes a full backup."}),
+		failures:   metrics.NewCounter(prometheus.CounterOpts{Name: "zero_backup_full_failures_total", Help: "Full backups and expiries that failed."}),
+	}
+	if cfg.Every > 0 {
+		b.newest = metrics.NewGauge(prometheus.GaugeOpts{Name: "zero_backup_full_newest_timestamp_seconds", Help: "End of the host group's newest full backup; 0 if none is known."})
+		metrics.NewGauge(prometheus.GaugeOpts{Name: "zero_backup_full_interval_seconds", Help: "Time between scheduled full backups."}).Set(cfg.Every.Seconds())
+	}
+	var last api.TaskReport
+	if found, err := durable.ReadJSON(filepath.Join(cfg.Dir, journalFile), &last); err != nil {
+		cfg.Logger.Warn("the outcome of the last full backup is unknown", "error", err)
+	} else if found {
+		if last.State == api.TaskRunning {
+			last.State, last.Error = api.TaskFailed, "the agent stopped during the backup"
+		}
+		b.ids = []string{last.ID}
+		cfg.Report(last)
+	}
+	return b, nil
+}
+
+// Start begins a backup as the task id, and returns at once. A repeated id starts nothing.
+func (b *Backups) Start(id string) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case slices.Contains(b.ids, id):
+		return nil
+	case b.busy:
+		return ErrBusy
+	}
+	b.busy, b.ids = true, append(b.ids[max(0, len(b.ids)-rememberedIDs):], id)
+	b.orders <- id
+	return nil
+}
+
+func (b *Backups) running() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.busy
+}
+
+// Run does all work until ctx ends.
+func (b *Backups) Run(ctx context.Context) {
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	loops.Go(func() { b.markPrimary(ctx) })
+	loops.Go(func() { b.clean(ctx) })
+	if b.cfg.Every > 0 {
+		loops.Go(func() { b.schedule(ctx) })
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case id := <-b.orders:
+			b.perform(ctx, id)
+		}
+	}
+}
+
+func (b *Backups) perform(ctx context.Context, id string) {
+	task := api.TaskReport{ID: id, Kind: api.TaskBackup, State: api.TaskRunning, Phase: "copy"}
+	b.inProgress.Set(1)
+	b.record(task)
+	if err := b.take(ctx, &task); err != nil {
+		task.State, task.Error = api.TaskFailed, err.Error()
+		b.failures.Inc()
+		b.cfg.Logger.Error("the full backup failed", "task", id, "phase", task.Phase, "error", err)
+	} else {
+		task.State, task.Phase = api.TaskDone, ""
+		b.cfg.Logger.Info("took a full backup", "manifest", task.Location, "position", task.Position)
+	}
+	b.inProgress.Set(0)
+	b.mu.Lock()
+	b.busy = false
+	b.mu.Unlock()
+	b.record(task)
+}
+
+// record reports a task. A host with a failing disk needs its backup, so the journal is optional.
+func (b *Backups) record(task api.TaskReport) {
+	if err := durable.WriteJSON(filepath.Join(b.cfg.Dir, journalFile), task); err != nil {
+		b.cfg.Logger.Warn("a restart will forget this full backup's outcome", "error", err)
+	}
+	b.cfg.Report(task)
+}
+
+func (b *Backups) archive() (a backup.Archive, primary bool, err error) {
+	group, primary, err := b.cfg.Group()
+	return backup.Archive{Store: b.cfg.Storage, Group: group}, primary, err
+}
+
+func newID() string { return time.Now().UTC().Format("20060102T150405Z-") + rand.Text()[:6] }
+
+func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
+	a, _, err := b.archive()
+	if err != nil {
+		return err
+	}
+	release, err := b.hold(ctx, a)
+	if err != nil {
+		return err
+	}
+	defer release()
+	m := Manifest{Format: format, ID: newID(), Server: b.cfg.Server.Address(), Started: time.Now().UTC()}
+	if err := b.create(ctx, a, &m, task); err != nil {
+		if err := remove(ctx, a, m.ID); err != nil {
+			b.cfg.Logger.Warn("the parts of a failed backup stay until a later backup removes them", "backup", m.ID, "error", err)
+		}
+		return err
+	}
+	task.Location = a.Store.String() + "/" + manifestKey(a, m.ID)
+	select {
+	case b.cleanup <- a:
+	default: // a cleanup is already due
+	}
+	return nil
+}
+
+// warnOnce returns a function that logs the first error after a success.
+func (b *Backups) warnOnce(ctx context.Context, message string) func(error) {
+	failing := false
+	return func(err error) {
+		if err != nil && !failing && ctx.Err() == nil {
+			b.cfg.Logger.Warn(message, "error", err)
+		}
+		failing = err != nil
+	}
+}

@@ -1,0 +1,121 @@
+package full
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+const format = 1 // of manifests
+
+// Manifest describes a complete backup.
+type Manifest struct {
+	Format           int       `json:"format"`
+	ID               string    `json:"id"`
+	Server           string    `json:"server"`
+	mysql.Provenance           // read after the copy
+	GTID             string    `json:"gtid"` // the position of the data
+	Started          time.Time `json:"started"`
+	Ended            time.Time `json:"ended"` // the data is no newer than this
+	Parts            int       `json:"parts"`
+	Size             int64     `json:"size"`   // bytes before compression
+	Stored           int64     `json:"stored"` // bytes after compression
+	SHA256           string    `json:"sha256"` // of all parts in order
+}
+
+// Position returns GTID, which was validated when the manifest was read.
+func (m Manifest) Position() mysql.GTIDPos {
+	pos, _ := mysql.ParseGTIDPos(m.GTID)
+	return pos
+}
+
+func key(a backup.Archive, elements ...string) string {
+	return store.Name(a.Group) + "/" + path.Join(elements...)
+}
+
+func manifestKey(a backup.Archive, id string) string { return key(a, "full", id+".json") }
+
+func readManifest(ctx context.Context, a backup.Archive, key string) (Manifest, error) {
+	var m Manifest
+	if err := store.GetJSON(ctx, a.Store, key, &m); err != nil {
+		return m, err
+	}
+	if m.Format > format {
+		return m, fmt.Errorf("%s has format %d: upgrade zero", key, m.Format)
+	}
+	_, badPosition := mysql.ParseGTIDPos(m.GTID)
+	_, badState := mysql.ParseGTIDState(m.State)
+	if m.ID == "" || m.ID != store.Name(m.ID) || manifestKey(a, m.ID) != key || m.Parts < 1 || badPosition != nil || badState != nil {
+		return m, fmt.Errorf("%s: %w: it is not this backup's manifest", key, store.ErrCorrupt)
+	}
+	return m, nil
+}
+
+// list returns the backups, oldest first, and the errors of damaged manifests.
+func list(ctx context.Context, a backup.Archive) (backups []Manifest, damage []error, err error) {
+	objects, err := a.Store.List(ctx, key(a, "full"))
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, o := range objects {
+		if !strings.HasSuffix(o.Key, ".json") {
+			continue
+		}
+		switch m, err := readManifest(ctx, a, o.Key); {
+		case err == nil:
+			backups = append(backups, m)
+		case errors.Is(err, store.ErrCorrupt):
+			damage = append(damage, err)
+		case !errors.Is(err, store.ErrNotFound): // a backup may expire meanwhile
+			return nil, nil, err
+		}
+	}
+	slices.SortStableFunc(backups, func(a, b Manifest) int { return a.Ended.Compare(b.Ended) })
+	return backups, damage, nil
+}
+
+// Catalog is everything that a storage holds for one host group.
+type Catalog struct {
+	*history.Tree
+	Archive backup.Archive
+	Backups []Manifest // oldest first
+}
+
+// Load reads a catalog. Damaged manifests are left out, and listed in Damage.
+func Load(ctx context.Context, a backup.Archive) (Catalog, error) {
+	backups, damage, err := list(ctx, a)
+	if err != nil {
+		return Catalog{}, err
+	}
+	var sightings []history.Sighting
+	for _, m := range backups {
+		sightings = append(sightings, history.Sighting{State: m.State, Time: m.Ended})
+	}
+	tree, err := history.Load(ctx, a, sightings)
+	if err != nil {
+		return Catalog{}, err
+	}
+	tree.Damage = append(tree.Damage, damage...)
+	return Catalog{tree, a, backups}, nil
+}
+
+// Base returns the newest backup on a line that ended by the given time. The zero time is no limit.
+func (c Catalog) Base(line history.Line, by time.Time) (Manifest, bool) {
+	var base Manifest
+	for _, m := range c.Backups {
+		// The later backup of a lagging replica may hold the older data.
+		if line.Passes(m.Position(), m.Ended) && (by.IsZero() || !m.Ended.After(by)) && m.Position().Covers(base.Position()) {
+			base = m
+		}
+	}
+	return base, base.ID != ""
+}

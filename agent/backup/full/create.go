@@ -1,0 +1,130 @@
+package full
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const (
+	watchInterval = 250 * time.Millisecond
+	lockedStall   = 5 * time.Second // the longest wait for the storage while the server's clients wait for the backup
+	silence       = time.Hour       // the longest wait for output of mariadb-backup
+)
+
+var (
+	errStalled = errors.New("the storage stalled while the backup held locks, so the backup gave way")
+	errSilent  = errors.New("mariadb-backup wrote nothing for an hour")
+)
+
+// create takes the backup m, and keeps task up to date.
+func (b *Backups) create(ctx context.Context, a backup.Archive, m *Manifest, task *api.TaskReport) error {
+	if _, err := b.cfg.Server.Provenance(ctx); err != nil {
+		return err
+	}
+	if err := noteUnfinished(ctx, a, m.ID); err != nil {
+		return err
+	}
+	if err := b.copy(ctx, a, m, task); err != nil {
+		return err
+	}
+	task.Phase, task.Bytes, task.Position = "verify", m.Size, m.GTID
+	b.cfg.Report(*task)
+	if err := m.Verify(ctx, a); err != nil {
+		return err
+	}
+	task.Phase = "manifest"
+	return persist(ctx, func() error { return store.PutJSON(ctx, a.Store, manifestKey(a, m.ID), m) })
+}
+
+func (b *Backups) copy(ctx context.Context, a backup.Archive, m *Manifest, task *api.TaskReport) error {
+	ctx, release, err := b.cfg.Lend(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	ctx, abort := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer abort(nil)
+	out := &meter{}
+	watcher.Go(func() {
+		abort(out.watch(ctx, func(bytes int64) {
+			task.Bytes, task.Rate = bytes, int64(float64(bytes)/time.Since(m.Started).Seconds())
+			b.cfg.Report(*task)
+		}))
+	})
+	err = m.write(ctx, a, func(w io.Writer) error {
+		out.to = w
+		at, err := mariabackup.StreamPosition(ctx, b.cfg.Login, out)
+		if err != nil {
+			return err
+		}
+		m.Size = out.bytes.Load()
+		return b.locate(ctx, m, at)
+	})
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+// locate records the backup's place in the history. mariadb-backup reports gtid_current_pos, which a replica advances
+// only after a commit. The binary log is exact.
+func (b *Backups) locate(ctx context.Context, m *Manifest, at mariabackup.Position) (err error) {
+	if m.Provenance, err = b.cfg.Server.Provenance(ctx); err != nil {
+		return err
+	}
+	m.Ended = time.Now().UTC()
+	reported, err := mysql.ParseGTIDPos(at.GTID)
+	if err != nil {
+		return fmt.Errorf("the position from mariadb-backup: %w", err)
+	}
+	logged, err := b.cfg.Server.LoggedAt(ctx, at.File, at.Offset)
+	m.GTID = logged.Merge(reported).String()
+	return err
+}
+
+// meter observes the stream on its way to the storage.
+type meter struct {
+	to              io.Writer
+	bytes           atomic.Int64
+	writing, locked atomic.Bool
+}
+
+// Hurry implements mariabackup.Hurried.
+func (m *meter) Hurry() { m.locked.Store(true) }
+
+func (m *meter) Write(p []byte) (int, error) {
+	m.writing.Store(true)
+	defer m.writing.Store(false)
+	m.bytes.Add(int64(len(p)))
+	return m.to.Write(p)
+}
+
+// watch reports the progress until ctx ends or the stream is stuck.
+func (m *meter) watch(ctx context.Context, report func(bytes int64)) error {
+	var bytes int64
+	for moved := time.Now(); sleep(ctx, watchInterval); report(bytes) {
+		switch now := m.bytes.Load(); {
+		case now != bytes:
+			bytes, moved = now, time.Now()
+		case m.locked.Load() && m.writing.Load() && time.Since(moved) > lockedStall:
+			return errStalled
+		case time.Since(moved) > silence:
+			return errSilent
+		}
+	}
+	return nil
+}

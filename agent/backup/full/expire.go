@@ -1,0 +1,141 @@
+package full
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// abandoned is the age at which parts without a manifest are removed.
+const abandoned = 48 * time.Hour
+
+// clean frees the storage after each successful backup.
+func (b *Backups) clean(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case a := <-b.cleanup:
+			err := sweep(ctx, a, time.Now().Add(-abandoned))
+			if b.cfg.Retention > 0 {
+				err = errors.Join(err, expire(ctx, a, time.Now().Add(-b.cfg.Retention)))
+			}
+			if err != nil && ctx.Err() == nil {
+				b.failures.Inc()
+				b.cfg.Logger.Error("cannot remove old backups", "error", err)
+			}
+		}
+	}
+}
+
+// expire removes what no restore to the cutoff or later needs.
+func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
+	c, err := Load(ctx, a)
+	if err != nil {
+		return err
+	}
+	line, _, err := c.Surviving()
+	if err != nil {
+		return err
+	}
+	base, ok := c.Base(line, cutoff)
+	if !ok {
+		return nil
+	}
+	older := c.Backups[:slices.IndexFunc(c.Backups, func(m Manifest) bool { return m.ID == base.ID })]
+	segments := expired(c.Segments, c.Backups[len(older):], cutoff)
+	if len(older)+len(segments) == 0 {
+		return nil
+	}
+	if err := base.Verify(ctx, a); err != nil {
+		return fmt.Errorf("the older backups stay: %w", err)
+	}
+	for _, m := range older {
+		if err := noteUnfinished(ctx, a, m.ID); err != nil {
+			return err
+		}
+		if err := remove(ctx, a, m.ID); err != nil {
+			return err
+		}
+	}
+	for _, s := range slices.Backward(segments) { // an interruption leaves no hole in a file
+		if err := a.Remove(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// expired returns the segments of whole files that end before every kept backup. A server's newest file may grow, and stays.
+func expired(segments []backup.Segment, kept []Manifest, cutoff time.Time) []backup.Segment {
+	var positions []mysql.GTIDPos
+	for _, m := range kept {
+		positions = append(positions, m.Position())
+	}
+	needed, newest := map[string]bool{}, map[string]string{}
+	for _, s := range segments {
+		newest[s.Server] = s.Log
+		after, err := mysql.ParseGTIDState(s.After)
+		keep := err != nil || s.Archived.After(cutoff)
+		for o, seq := range after {
+			keep = keep || slices.ContainsFunc(positions, func(p mysql.GTIDPos) bool { return p[o.Domain].Seq < seq })
+		}
+		needed[s.Log] = needed[s.Log] || keep
+	}
+	return slices.DeleteFunc(slices.Clone(segments), func(s backup.Segment) bool { return needed[s.Log] || newest[s.Server] == s.Log })
+}
+
+// remove deletes a backup, the manifest first.
+func remove(ctx context.Context, a backup.Archive, id string) error {
+	if err := a.Store.Delete(ctx, manifestKey(a, id)); err != nil {
+		return err
+	}
+	parts, err := a.Store.List(ctx, key(a, "parts", id))
+	for _, o := range parts {
+		if err := a.Store.Delete(ctx, o.Key); err != nil {
+			return err
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return a.Store.Delete(ctx, key(a, "unfinished", id))
+}
+
+// noteUnfinished lets sweep find a backup without a listing of all parts.
+func noteUnfinished(ctx context.Context, a backup.Archive, id string) error {
+	return a.Store.Put(ctx, key(a, "unfinished", id), strings.NewReader(""))
+}
+
+// sweep removes the backups that have no manifest, and no part after the cutoff.
+func sweep(ctx context.Context, a backup.Archive, cutoff time.Time) error {
+	notes, err := a.Store.List(ctx, key(a, "unfinished"))
+	if err != nil {
+		return err
+	}
+	for _, note := range notes {
+		id := path.Base(note.Key)
+		switch _, err = readManifest(ctx, a, manifestKey(a, id)); {
+		case err == nil:
+			err = a.Store.Delete(ctx, note.Key)
+		case errors.Is(err, store.ErrNotFound):
+			var parts []store.Object
+			parts, err = a.Store.List(ctx, key(a, "parts", id))
+			if err == nil && !slices.ContainsFunc(append(parts, note), func(o store.Object) bool { return o.Modified.After(cutoff) }) {
+				err = remove(ctx, a, id)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,41 @@
+package full
+
+import (
+	"context"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/history"
+)
+
+const (
+	markInterval = 10 * time.Second
+	roleInterval = 500 * time.Millisecond
+)
+
+// markPrimary renews the archive's mark while this server is the confirmed primary.
+func (b *Backups) markPrimary(ctx context.Context) {
+	warn := b.warnOnce(ctx, "cannot name the primary in the backup storage; a restore may need --to-gtid")
+	for marked := (time.Time{}); sleep(ctx, roleInterval); {
+		if a, primary, err := b.archive(); err != nil || !primary {
+			marked = time.Time{}
+		} else if time.Since(marked) >= markInterval {
+			marked = time.Now()
+			warn(b.mark(ctx, a))
+		}
+	}
+}
+
+func (b *Backups) mark(ctx context.Context, a backup.Archive) error {
+	ctx, cancel := context.WithTimeout(ctx, markInterval)
+	defer cancel()
+	now := time.Now().UTC() // before the state is read
+	p, err := b.cfg.Server.Provenance(ctx)
+	if err != nil {
+		return err
+	}
+	if _, primary, err := b.archive(); err != nil || !primary {
+		return err
+	}
+	return history.Mark{Server: b.cfg.Server.Address(), ServerID: p.ServerID, State: p.State, Time: now}.Put(ctx, a)
+}

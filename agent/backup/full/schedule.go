@@ -1,0 +1,144 @@
+package full
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/store"
+)
+
+// A short --backup-every shortens the first three times.
+const (
+	pollInterval = 30 * time.Second
+	primaryDelay = 5 * time.Minute // lets a replica go first
+	retryDelay   = 15 * time.Minute
+	claimLife    = 2 * time.Minute
+)
+
+// scheduler decides whether this server takes the backup that is due.
+type scheduler struct {
+	*Backups
+	served time.Time // the end of the group's newest backup
+	due    time.Time // since when this agent knows that a backup is due
+	busy   time.Time // when this agent last worked on a backup
+}
+
+func (b *Backups) schedule(ctx context.Context) {
+	s := scheduler{Backups: b}
+	warn := b.warnOnce(ctx, "cannot start the scheduled full backup")
+	// Two claims that meet both withdraw. The random wait parts them.
+	for poll := min(pollInterval, b.cfg.Every/8); sleep(ctx, poll/2+rand.N(poll)); {
+		warn(s.round(ctx))
+	}
+}
+
+// slot returns the last scheduled time.
+func (c Config) slot(now time.Time) time.Time {
+	return now.Add(-c.Offset).Truncate(c.Every).Add(c.Offset)
+}
+
+func (s *scheduler) round(ctx context.Context) error {
+	a, primary, err := s.archive()
+	if err != nil {
+		return err
+	}
+	if due, err := s.isDue(ctx, a); err != nil || !due {
+		return err
+	}
+	if s.running() {
+		s.busy = time.Now()
+	}
+	if time.Since(s.busy) < min(retryDelay, s.cfg.Every/2) {
+		return nil
+	}
+	state, err := s.cfg.Server.State(ctx)
+	if err != nil {
+		return err
+	}
+	if r := state.Replication; primary || r == nil && !state.ReadOnly {
+		if time.Since(s.due) < min(primaryDelay, s.cfg.Every/2) {
+			return nil
+		}
+	} else if r == nil || r.IORunning != "Yes" || r.SQLRunning != "Yes" {
+		return errors.New("the server does not replicate, so its data may be stale")
+	}
+	return s.compete(ctx, a)
+}
+
+func (s *scheduler) isDue(ctx context.Context, a backup.Archive) (bool, error) {
+	slot := s.cfg.slot(time.Now())
+	if s.served.Before(slot) {
+		backups, _, err := list(ctx, a)
+		if err != nil {
+			return false, err
+		}
+		for _, m := range backups {
+			if time.Until(m.Ended) < claimLife { // a wrong clock must not suspend the schedule
+				s.served = m.Ended
+				s.newest.Set(float64(m.Ended.Unix()))
+			}
+		}
+	}
+	if !s.served.Before(slot) {
+		s.due = time.Time{}
+	} else if s.due.IsZero() {
+		s.due = time.Now()
+	}
+	return !s.due.IsZero(), nil
+}
+
+// compete starts the backup unless another agent has a claim, or has just finished.
+func (s *scheduler) compete(ctx context.Context, a backup.Archive) error {
+	won, err := s.alone(ctx, a)
+	if won {
+		won, err = s.isDue(ctx, a)
+	}
+	if !won {
+		return errors.Join(err, a.Store.Delete(ctx, s.claimKey(a)))
+	}
+	s.busy = time.Now()
+	return s.Start("scheduled-" + newID())
+}
+
+func (b *Backups) claimKey(a backup.Archive) string {
+	return key(a, "claims", store.Name(b.cfg.Server.Address()))
+}
+
+func (b *Backups) claim(ctx context.Context, a backup.Archive) error {
+	return a.Store.Put(ctx, b.claimKey(a), strings.NewReader(""))
+}
+
+// alone writes a claim, and reports whether all other claims have expired. Only the storage's clock counts.
+func (b *Backups) alone(ctx context.Context, a backup.Archive) (bool, error) {
+	if err := b.claim(ctx, a); err != nil {
+		return false, err
+	}
+	claims, err := a.Store.List(ctx, key(a, "claims"))
+	own := slices.IndexFunc(claims, func(o store.Object) bool { return o.Key == b.claimKey(a) })
+	return err == nil && own >= 0 && !slices.ContainsFunc(claims, func(o store.Object) bool {
+		return o.Key != claims[own].Key && claims[own].Modified.Sub(o.Modified) < claimLife
+	}), err
+}
+
+// hold keeps a claim alive until release. A lost claim costs at most a second backup.
+func (b *Backups) hold(ctx context.Context, a backup.Archive) (release func(), err error) {
+	if err := b.claim(ctx, a); err != nil {
+		return nil, err
+	}
+	held, stop := context.WithCancel(ctx)
+	var renewer sync.WaitGroup
+	renewer.Go(func() {
+		warn := b.warnOnce(ctx, "cannot update the full backup's claim")
+		for sleep(held, claimLife/4) {
+			warn(b.claim(ctx, a))
+		}
+		warn(a.Store.Delete(ctx, b.claimKey(a)))
+	})
+	return func() { stop(); renewer.Wait() }, nil
+}

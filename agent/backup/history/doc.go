@@ -1,0 +1,12 @@
+// Package history finds the surviving sequence of transactions in a host group's archive.
+//
+// The transactions of one GTID domain form a [Tree]. A lossy failover or a write on a replica starts a branch. A [Line] is
+// the path from the root to one tip. Neither length nor age identifies the surviving tip, so the primary's agent stores a [Mark]:
+//
+//	GROUP/primary.json   the server that the keepers last confirmed as primary, and its GTID state at that time
+//
+// A GTID state alone cannot exclude a lost branch. Server 1 may lose 0-1-101, be rebuilt, and later write 0-1-300.
+// But a state's two highest entries prove a reign: one server wrote everything between them. A line is a chain of reigns.
+//
+// A [Walk] reads a line from the segments of all servers. It accepts a transaction only directly after that transaction's predecessor.
+package history

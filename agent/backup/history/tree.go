@@ -1,0 +1,245 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// Tree holds all branches of an archive.
+type Tree struct {
+	Mark     Mark // zero: no primary was confirmed
+	Segments []backup.Segment
+	Damage   []error // of the objects that were found unreadable so far
+
+	archive backup.Archive
+	pieces  []piece
+	reigns  []reign
+	rewinds []rewind
+}
+
+// Sighting is a server's valid gtid_binlog_state at some time, such as the end of a full backup.
+type Sighting struct {
+	State string
+	Time  time.Time
+}
+
+// reign says that last's server wrote all of its domain after since, up to last. The root is the zero GTID.
+type reign struct {
+	since, last   mysql.GTID
+	written, seen time.Time // when last was written at the latest, and when the storage learned of it
+}
+
+// run is a part of a reign that one segment holds.
+type run struct {
+	reign
+	parent mysql.GTID // precedes the first transaction
+	first  uint64
+	began  time.Time
+}
+
+func (r run) holds(g mysql.GTID) bool {
+	return origin(g) == origin(r.last) && r.first <= g.Seq && g.Seq <= r.last.Seq
+}
+
+// piece is a segment with transactions.
+type piece struct {
+	*backup.Segment
+	before mysql.GTIDPos
+	runs   []run
+}
+
+// rewind says that a server began at some time to reuse its sequence numbers above to.Seq. A restored server does that.
+type rewind struct {
+	to mysql.GTID
+	at time.Time
+}
+
+func (w rewind) voids(g mysql.GTID, written time.Time) bool {
+	return origin(g) == origin(w.to) && g.Seq > w.to.Seq && written.Before(w.at)
+}
+
+// Damaged reports whether err blames an object, and not the way to the storage.
+func Damaged(err error) bool {
+	return errors.Is(err, store.ErrCorrupt) || errors.Is(err, store.ErrNotFound) ||
+		errors.Is(err, binlog.ErrCorrupt) || errors.Is(err, binlog.ErrTruncated)
+}
+
+// Load reads the archive's manifests, and the few segments in which the writing server changes.
+func Load(ctx context.Context, a backup.Archive, sightings []Sighting) (*Tree, error) {
+	t := &Tree{archive: a}
+	var err error
+	if t.Mark, err = readMark(ctx, a); !t.survives(err) {
+		return nil, err
+	}
+	if t.Segments, err = a.Segments(ctx); !t.survives(err) {
+		return nil, err
+	}
+	for i := range t.Segments {
+		s := &t.Segments[i]
+		runs, ok := runsOf(s)
+		if !ok {
+			if runs, err = t.scan(ctx, s); !t.survives(err) {
+				return nil, err
+			}
+		}
+		t.pieces = append(t.pieces, piece{s, position(parse(s.Before)), runs})
+	}
+	t.findRewinds()
+	for i := range t.pieces {
+		p := &t.pieces[i]
+		p.runs = t.clip(p.runs)
+		for _, r := range p.runs {
+			t.reigns = append(t.reigns, r.reign)
+		}
+	}
+	for _, s := range append(slices.Clip(sightings), Sighting{t.Mark.State, t.Mark.Time}) {
+		state := parse(s.State)
+		for _, g := range position(state) {
+			if !t.void(g, s.Time) {
+				t.reigns = append(t.reigns, reign{since(state, g), g, s.Time, s.Time})
+			}
+		}
+	}
+	return t, nil
+}
+
+// survives records damage, and reports whether the work can go on after err.
+func (t *Tree) survives(err error) bool {
+	if Damaged(err) {
+		t.Damage = append(t.Damage, err)
+		return true
+	}
+	return err == nil
+}
+
+// runsOf derives the runs from the manifest. That fails if two servers wrote in one domain.
+func runsOf(s *backup.Segment) (runs []run, ok bool) {
+	before := parse(s.Before)
+	for i, last := range mysql.Errant(parse(s.After), before) {
+		if i > 0 && runs[i-1].last.Domain == last.Domain {
+			return nil, false
+		}
+		parent := position(before)[last.Domain]
+		r := run{reign{since(before, last), last, s.LastTime, s.Archived}, parent, parent.Seq + 1, s.FirstTime}
+		if first, err := mysql.ParseGTID(s.FirstGTID); err == nil && first.Domain == last.Domain {
+			r.first = first.Seq
+		}
+		runs = append(runs, r)
+	}
+	return runs, true
+}
+
+// scan reads the runs from the segment itself.
+func (t *Tree) scan(ctx context.Context, s *backup.Segment) (runs []run, err error) {
+	state, open := parse(s.Before), map[uint32]int{}
+	err = t.read(ctx, s, func(r *binlog.Reader) error {
+		tx, err := r.Next()
+		if err != nil {
+			return err
+		}
+		g := tx.GTID
+		if i, ok := open[g.Domain]; ok && runs[i].last.Server == g.Server {
+			runs[i].last, runs[i].written = g, tx.Time
+		} else {
+			open[g.Domain] = len(runs)
+			runs = append(runs, run{reign{since(state, g), g, tx.Time, s.Archived}, position(state)[g.Domain], g.Seq, tx.Time})
+		}
+		state[origin(g)] = g.Seq
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return runs, nil
+}
+
+// read calls step until the segment ends. Only the end proves the segment's checksum.
+func (t *Tree) read(ctx context.Context, s *backup.Segment, step func(*binlog.Reader) error) error {
+	body, err := t.archive.Open(ctx, *s)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	r, err := binlog.NewReader(body)
+	for err == nil {
+		err = step(r)
+	}
+	if err == io.EOF {
+		return nil
+	}
+	return fmt.Errorf("%s of %s: %w", s.File, s.Server, err)
+}
+
+// findRewinds looks for servers that wrote a sequence number again in a later file.
+func (t *Tree) findRewinds() {
+	type written struct {
+		run
+		log string
+	}
+	newest := map[mysql.Origin]written{}
+	for _, p := range t.pieces {
+		for _, r := range p.runs {
+			if r.last.Server != p.ServerID {
+				continue
+			}
+			if old := newest[origin(r.last)]; old.log != p.Log && r.first <= old.last.Seq && r.began.After(old.written) {
+				t.rewinds = append(t.rewinds, rewind{mysql.GTID{Domain: r.last.Domain, Server: r.last.Server, Seq: r.first - 1}, r.began})
+			}
+			newest[origin(r.last)] = written{r, p.Log}
+		}
+	}
+}
+
+// void reports whether g, written by the given time, has since become the name of another transaction.
+func (t *Tree) void(g mysql.GTID, written time.Time) bool {
+	return slices.ContainsFunc(t.rewinds, func(w rewind) bool { return w.voids(g, written) })
+}
+
+// clip removes the void transactions.
+func (t *Tree) clip(runs []run) []run {
+	for i := range runs {
+		for _, w := range t.rewinds {
+			if w.voids(runs[i].last, runs[i].began) {
+				runs[i].last = w.to
+			}
+		}
+	}
+	return slices.DeleteFunc(runs, func(r run) bool { return r.last.Seq < r.first || t.void(r.since, r.began) })
+}
+
+// parse takes a state that was validated when its manifest was read.
+func parse(state string) mysql.GTIDState {
+	s, _ := mysql.ParseGTIDState(state)
+	return s
+}
+
+func origin(g mysql.GTID) mysql.Origin { return mysql.Origin{Domain: g.Domain, Server: g.Server} }
+
+func position(s mysql.GTIDState) mysql.GTIDPos {
+	pos := mysql.GTIDPos{}
+	for _, g := range mysql.Errant(s, nil) {
+		if g.Seq > pos[g.Domain].Seq {
+			pos[g.Domain] = g
+		}
+	}
+	return pos
+}
+
+// since returns the last transaction before g that another server wrote.
+func since(s mysql.GTIDState, g mysql.GTID) (last mysql.GTID) {
+	for _, other := range mysql.Errant(s, nil) {
+		if other.Domain == g.Domain && other.Server != g.Server && last.Seq < other.Seq && other.Seq < g.Seq {
+			last = other
+		}
+	}
+	return last
+}
