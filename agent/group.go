@@ -48,7 +48,7 @@ func (p place) errSwitch() error {
 // Switching reports whether the server's host group has an open switch.
 func (a *Agent) Switching() bool { return a.place().switching() }
 
-// Group names the server's host group and says whether the server is its primary, also while no keeper is reachable.
+// Group names the server's host group, also while no keeper is reachable. primary needs a keeper's recent word.
 // Group fails for a server outside every group, and during a clone.
 func (a *Agent) Group() (name string, primary bool, err error) {
 	p := a.place()
@@ -58,5 +58,5 @@ func (a *Agent) Group() (name string, primary bool, err error) {
 	case a.replacing().runs():
 		return "", false, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), underClone)
 	}
-	return p.group, p.primary == a.db.Address(), nil
+	return p.group, p.primary == a.db.Address() && p.fresh && !p.switching(), nil
 }

@@ -1,11 +1,14 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/cli/daemon"
@@ -36,6 +39,9 @@ func (b *backupOptions) flags() []settings.Flag {
 		{Name: "backup-s3-access-key-id", Value: &b.storage.AccessKeyID, Arg: "id", Usage: "access key of the S3 service"},
 		{Name: "backup-s3-secret-key-ref", Value: &b.secretKey, Arg: "reference", Usage: "secret of the access key, read at the start: ${file:/path} or ${env:NAME}"},
 		{Name: "backup-continuous", Value: &b.continuous, Usage: "archive the binary log while the server writes it"},
+		{Name: "backup-every", Value: &b.every, Usage: "time between the group's full backups, the same on all its agents; 0: no schedule"},
+		{Name: "backup-offset", Value: &b.offset, Usage: "shift of the schedule: 3h with --backup-every 24h means 03:00 UTC"},
+		{Name: "backup-retention", Value: &b.retention, Usage: "how far back restores stay possible; older backups are deleted; 0: delete nothing"},
 		{Name: "binlog-retention", Value: &b.binlogRetention, Usage: "age below which the agent purges no binary log from the server"},
 	}
 }
@@ -96,6 +102,9 @@ func (h *host) openBackups(o *options) (_ *backup.Binlogs, err error) {
 			return nil, err
 		}
 		h.closers = append(h.closers, storage)
+		if err := h.openFullBackups(o, storage); err != nil {
+			return nil, err
+		}
 	}
 	binlogs, err := backup.New(backup.Config{
 		Server: h.db, Switching: h.agent.Switching, Needs: h.agent.BinlogNeeds, Report: h.reportBinlogs,
@@ -110,6 +119,21 @@ func (h *host) openBackups(o *options) (_ *backup.Binlogs, err error) {
 	}
 	h.loops = append(h.loops, binlogs.Run)
 	return binlogs, nil
+}
+
+func (h *host) openFullBackups(o *options, storage store.Store) error {
+	backups, err := full.New(full.Config{
+		Server: h.db, Login: o.backupLogin(), Storage: storage, Dir: o.data, Group: h.agent.Group, Lend: h.agent.Lend, Report: h.agent.Report,
+		Every: o.backup.every, Offset: o.backup.offset, Retention: o.backup.retention, Logger: h.Log.Named("backup"), Registry: h.Registry,
+	})
+	if err != nil {
+		return err
+	}
+	h.loops = append(h.loops, backups.Run)
+	agent.Serve(h.agent, api.BackupDatasource, func(_ context.Context, order api.BackupDatasourceRequest) error {
+		return refusal(backups.Start(order.ID))
+	}, "id")
+	return nil
 }
 
 // reportBinlogs tells the keepers about a backup of binary logs. A mere flush has no id, and is not recorded.

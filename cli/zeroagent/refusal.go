@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 
+	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/clone"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -13,7 +14,7 @@ func refusal(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, clone.ErrBusy):
+	case errors.Is(err, clone.ErrBusy), errors.Is(err, full.ErrBusy):
 		code = api.TaskInProgress
 	case errors.Is(err, clone.ErrNotEmpty):
 		code = api.NotEmpty
