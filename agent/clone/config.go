@@ -36,7 +36,7 @@ type Config struct {
 	// StopCommand the server gets SIGTERM.
 	StartCommand, StopCommand string
 	// Accounts returns the SQL that creates this agent's accounts in a copy of MariaDB.
-	Accounts func() (string, error)
+	Accounts func(external bool) (string, error)
 
 	External External
 	// DonorUser and DonorPassword log in to a MySQL donor that is not external.

@@ -20,8 +20,10 @@ import (
 // DefaultRate is how many bytes a second a donor reads.
 const DefaultRate = 100 << 20
 
-// maxCallers bounds a donor's connections.
-const maxCallers = 16
+const (
+	maxCallers = 16               // connections
+	stuckLimit = 10 * time.Second // for commits without a replica
+)
 
 // Donor streams the local MariaDB server to one recipient at a time.
 type Donor struct {
@@ -141,6 +143,20 @@ func (d *Donor) stream(ctx context.Context, l *link) (summary, error) {
 	out := &sender{ctx: ctx, link: l, rate: cmp.Or(d.Rate, DefaultRate), total: &d.sent}
 	helpers.Go(func() { fail(out.watch()) })
 	helpers.Go(func() { fail(out.keepAlive()) })
+	helpers.Go(func() { fail(d.watchCommits(ctx)) })
 	err = mariabackup.Stream(ctx, d.Login, out)
 	return out.sum, err
+}
+
+// watchCommits fails if the server's commits wait for a replica. The backup would wait for those commits, and the only
+// replica may be the recipient.
+func (d *Donor) watchCommits(ctx context.Context) error {
+	for moving := time.Now(); sleep(ctx, time.Second); {
+		if stuck, err := d.Server.Unacknowledged(ctx); err != nil || !stuck { // mariadb-backup reports a server that fails
+			moving = time.Now()
+		} else if time.Since(moving) > stuckLimit {
+			return errors.New("its commits wait for an acknowledgement, and a backup waits for them: bring a replica back, or set switch.policy to available for the clone")
+		}
+	}
+	return nil
 }

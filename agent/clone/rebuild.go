@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 )
 
@@ -143,7 +144,7 @@ func (s *staged) prepare(ctx context.Context) error {
 			return fmt.Errorf("the donor has the database %s, and this server keeps other files under that name: move them", name)
 		}
 	}
-	sql, err := s.cfg.Accounts()
+	sql, err := s.cfg.Accounts(s.External)
 	if err != nil {
 		return err
 	}
@@ -189,7 +190,8 @@ func (s *staged) follow(ctx context.Context) error {
 	}
 	for end := time.Now().Add(rejoinLimit); ; {
 		err := s.cfg.Host.Rejoin(ctx)
-		hopeless := errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) || !(service{&s.cfg, s.places[0].Dir}).up()
+		hopeless := errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) || errors.Is(err, &api.Error{Code: api.TaskRefused}) ||
+			!(service{&s.cfg, s.places[0].Dir}).up()
 		if err == nil || hopeless || time.Now().After(end) || !sleep(ctx, retryPause) {
 			return err
 		}

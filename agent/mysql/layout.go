@@ -85,6 +85,17 @@ func layoutOf(v record) Layout {
 	return l
 }
 
+// Unacknowledged reports whether commits wait while no replica acknowledges.
+func (s *Server) Unacknowledged(ctx context.Context) (bool, error) {
+	c, err := s.session(ctx, s.work)
+	if err != nil {
+		return false, err
+	}
+	defer c.close()
+	v, err := c.settings(ctx, "read semi-sync", "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_%'")
+	return v.uint("Rpl_semi_sync_master_wait_sessions") > 0 && v.uint("Rpl_semi_sync_master_clients") == 0, err
+}
+
 // Runs reports whether a server's process works in dataDir. A server that starts or stops counts too.
 func Runs(dataDir string) bool { return findProcess(dataDir) != 0 }
 
