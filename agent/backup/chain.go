@@ -82,22 +82,25 @@ func (c *chain) extend(ctx context.Context, f *logFile) error {
 	return nil
 }
 
-// merge replaces many small segments at the end with one. An earlier segment joins if it is no larger than the rest,
-// so each byte is uploaded only a logarithmic number of times.
-func (c *chain) merge(ctx context.Context, f *logFile) error {
+// mergeDue decides whether to merge the small segments at the end. An earlier segment joins if it is no larger than
+// the rest, so each byte is uploaded only a logarithmic number of times.
+func (c *chain) mergeDue() (first int, due bool) {
 	count := c.unmerged
-	first := len(c.segments) - count
-	to, _ := c.end(f)
-	size := func(first int) int64 { return to - c.segments[first].From }
+	first = len(c.segments) - count
+	size := func(first int) int64 { return c.segments[len(c.segments)-1].To - c.segments[first].From }
 	if count == 0 || count < mergeCount && size(first) < mergeSize {
-		return nil
+		return 0, false
 	}
-	if c.unmerged = 0; count < mergeLeast || size(first) > 2*mergeSize {
-		return nil
-	}
+	c.unmerged = 0
 	for first > 0 && size(first-1) <= 2*min(size(first), mergeSize) {
 		first--
 	}
+	return first, count >= mergeLeast && size(first) <= 2*mergeSize
+}
+
+// mergeFrom replaces the segments from first on with one segment.
+func (c *chain) mergeFrom(ctx context.Context, f *logFile, first int) error {
+	to, _ := c.end(f)
 	s, err := f.scan(c.segments[first].From, to, c.segments[first].Before)
 	if err != nil || s.To != to { // a file that became damaged replaces nothing
 		return err

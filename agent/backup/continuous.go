@@ -192,8 +192,10 @@ func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err e
 	if err != io.EOF {
 		return p, err
 	}
-	if err := ch.merge(ctx, f); err != nil {
-		return p, err
+	if first, due := ch.mergeDue(); due {
+		if err := ch.mergeFrom(ctx, f, first); err != nil {
+			return p, err
+		}
 	}
 	c.tidy(ctx, ch, f, tidyPerRound)
 	_, p.state = ch.end(f)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -82,7 +83,10 @@ func (u *uploader) verify(ctx context.Context, f *logFile, s Segment) error {
 	if s, err = u.put(ctx, f, s); err != nil {
 		return err
 	}
-	return u.readBack(ctx, s)
+	if err = u.readBack(ctx, s); errors.Is(err, store.ErrNotFound) {
+		return fmt.Errorf("%w: the storage lost a confirmed upload: %v", store.ErrCorrupt, err)
+	}
+	return err
 }
 
 func (u *uploader) readBack(ctx context.Context, s Segment) error {

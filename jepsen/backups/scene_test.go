@@ -112,7 +112,7 @@ func newScene(t *testing.T, servers int, agentArgs ...string) *scene {
 	}
 	s.must(os.WriteFile(s.path("zero.yaml"), fmt.Appendf(nil, configuration, s.passwordRef, group, strings.Join(addresses, ", ")), 0o600))
 	s.awaitZeroctl("config", "push", s.path("zero.yaml"))
-	s.awaitZeroctl("status")
+	s.healthy()
 	return s
 }
 
@@ -180,9 +180,9 @@ func (s *scene) start(host int, cfg fleet.ProcConfig) *fleet.Proc {
 
 // checkLogs looks for keys and crashes in the daemons' logs and data. After a failure it shows the agents' logs.
 func (s *scene) checkLogs() {
-	found, err := s.fleet.RunInput(context.Background(), secretKey+"\n"+accessKey+"\npanic:\nDATA RACE", "sh", "-c", "grep -rlFf- k1* agent*")
+	found, err := s.fleet.RunInput(context.Background(), secretKey+"\n"+accessKey+"\npanic:\nDATA RACE", "sh", "-c", "grep -rahFf- k1* agent* | grep -v '^--- '") // that line is the fleet's copy of the command line
 	if err != nil || found.Stdout != "" {
-		s.Errorf("the search for keys and crashes: %+v, %v", found, err)
+		s.Errorf("the search for keys and crashes: %.500q, %v", found.Stdout, err)
 	}
 	for _, agent := range s.agents {
 		if s.Failed() {
@@ -249,6 +249,15 @@ func (s *scene) awaitZeroctl(args ...string) {
 	s.await(func() error {
 		result := s.zeroctl(args...)
 		return expect(result.Code == 0, "zeroctl %v: %+v", args, result)
+	})
+}
+
+// healthy waits until the group is writable, every replica acknowledges, and only the single keeper needs a look.
+func (s *scene) healthy() {
+	s.Helper()
+	s.await(func() error {
+		text := s.zeroctl("status").Stdout
+		return expect(strings.Count(text, "\n! ") == 1 && strings.Contains(text, "read-write") && strings.Count(text, " member ") == len(s.dbs)-1, "%s", text)
 	})
 }
 

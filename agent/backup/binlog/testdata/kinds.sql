@@ -1,0 +1,25 @@
+-- kinds.bin is MariaDB 10.11's binary log of these statements. kinds.txt has its GTID events from SHOW BINLOG EVENTS.
+SET binlog_format=ROW;
+CREATE TABLE i (id SERIAL, v LONGTEXT) ENGINE=InnoDB;
+CREATE TABLE m (id SERIAL, v TEXT) ENGINE=MyISAM;
+INSERT INTO i (v) VALUES ('COMMIT');
+INSERT INTO m (v) VALUES ('a');
+CREATE TABLE c SELECT * FROM i;
+BEGIN; INSERT INTO i (v) VALUES ('b'); SAVEPOINT s; INSERT INTO m (v) VALUES ('c'); ROLLBACK TO s; COMMIT;
+XA START 'x'; INSERT INTO i (v) VALUES ('d'); XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x';
+XA START 'y'; INSERT INTO i (v) VALUES ('e'); XA END 'y'; XA PREPARE 'y'; XA ROLLBACK 'y';
+XA START 'z'; INSERT INTO i (v) VALUES ('f'); XA END 'z'; XA COMMIT 'z' ONE PHASE;
+CREATE SEQUENCE q;
+DO NEXTVAL(q);
+SET binlog_format=STATEMENT, @v='g';
+INSERT INTO i (v) VALUES (CONCAT(@v, RAND()));
+CREATE TABLE d SELECT @v AS v;
+BEGIN; INSERT INTO i (v) VALUES ('h'); INSERT INTO m (v) VALUES ('i'); ROLLBACK;
+CREATE TEMPORARY TABLE t (v INT);
+DROP TEMPORARY TABLE t;
+SET binlog_format=ROW, GLOBAL log_bin_compress=1, GLOBAL log_bin_compress_min_len=10;
+ALTER TABLE i COMMENT 'a compressed statement';
+INSERT INTO i (v) VALUES (REPEAT('j', 300));
+XA START 'compressed'; INSERT INTO i (v) VALUES ('k'); XA END 'compressed'; XA PREPARE 'compressed'; XA COMMIT 'compressed';
+SET GLOBAL log_bin_compress=0;
+TRUNCATE m;

@@ -1,0 +1,95 @@
+package backups
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// sysbench runs oltp_write_only on the first server.
+func (s *scene) sysbench(args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(s.Context(), 3*patience)
+	defer cancel()
+	result, err := s.fleet.Run(ctx, "sysbench", append([]string{"oltp_write_only",
+		"--mysql-socket=" + s.dbs[0].Socket(), "--mysql-user=root", "--mysql-db=app", "--table-size=100000"}, args...)...)
+	return result.Stdout, expect(err == nil && result.Code == 0, "sysbench: %+v, %v", result, err)
+}
+
+func (s *scene) checkAgentMemory() {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.agents[0].PID()))
+	s.must(err)
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	var kib int
+	_, err = fmt.Sscan(rest, &kib)
+	s.must(err)
+	if s.Logf("peak resident memory of the agent: %d MiB", kib>>10); kib > 64<<10 {
+		s.Error("more than 64 MiB")
+	}
+}
+
+func TestBinlogSpeed(t *testing.T) {
+	onlyLong(t)
+	s := newScene(t, 1, noStorage...)
+	_, err := s.sysbench("prepare")
+	s.must(err)
+	s.sql(0, "CREATE TABLE app.copy ENGINE=MyISAM SELECT * FROM app.sbtest1")
+	for range 50 {
+		s.sql(0, "TRUNCATE app.copy", "INSERT INTO app.copy SELECT * FROM app.sbtest1")
+	}
+	s.must(s.agents[0].Restart(s.Context(), "--backup-storage", s.TempDir(), "--binlog-retention=1h"))
+	direct := s.request("S3")
+	direct.BucketHost, direct.BucketPort = s.net.Addr(s3Host).String(), s3Port
+	for _, request := range []*backupRequest{{BackupId: "directory"}, direct} {
+		start := time.Now()
+		job, err := s.tryBinlogBackup(0, request)
+		s.must(err)
+		s.Logf("%s: %d MB stored as %d MB and read back, at %.0f MB/s", job.Id, job.Bytes/1e6, job.Stored/1e6, float64(job.Bytes)/1e6/time.Since(start).Seconds())
+		s.checkAgentMemory()
+	}
+}
+
+// TestBinlogLag measures from a commit until the agent reports that the storage has that commit.
+func TestBinlogLag(t *testing.T) {
+	onlyLong(t)
+	s := newScene(t, 1, "--backup-continuous")
+	_, err := s.sysbench("prepare")
+	s.must(err)
+	s.archived(0)
+	outcome := make(chan error, 1)
+	go func() {
+		report, err := s.sysbench("--threads=8", "--time=30", "run")
+		s.Log(regexp.MustCompile(`transactions:.*`).FindString(report))
+		outcome <- err
+	}()
+	sequence := func(gtid string) (n int) {
+		_, err := fmt.Sscanf(gtid, "%d-%d-%d", &n, &n, &n)
+		s.must(err)
+		return n
+	}
+	var lags []time.Duration
+	waiting := map[time.Time]int{}
+	for tick := time.Tick(50 * time.Millisecond); len(outcome) == 0 || len(waiting) > 0; {
+		if now := <-tick; len(outcome) == 0 {
+			waiting[now] = sequence(s.value(0, "SELECT @@gtid_binlog_pos"))
+		}
+		archived := sequence(s.binlogStatus(0).Archived)
+		for at, n := range waiting {
+			if n <= archived || time.Since(at) > patience {
+				lags = append(lags, time.Since(at))
+				delete(waiting, at)
+			}
+		}
+	}
+	s.must(<-outcome)
+	slices.Sort(lags)
+	p99 := lags[len(lags)*99/100]
+	if s.Logf("lag of %d samples: median %v, p99 %v", len(lags), lags[len(lags)/2], p99); p99 > 2*time.Second {
+		s.Error("more than 2 s")
+	}
+	s.checkAgentMemory()
+}
