@@ -246,7 +246,9 @@ func source(on bool) mysql.SemiSync {
 func (d *database) SourceState(context.Context, mysql.Source) (string, error) { return "0-1-5", nil }
 
 func (d *database) SaveErrant(_ context.Context, _, dir string) (string, error) {
-	return filepath.Join(dir, "errant-0-1-9"), nil
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return filepath.Join(dir, "errant-0-1-9"), d.fail["SaveErrant"]
 }
 
 func (d *database) Attach(context.Context, string) (mysql.Process, error) {

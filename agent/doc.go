@@ -20,4 +20,5 @@
 //   - An agent with a live promise is neither prepared nor promoted. A prepared agent promises nothing (R13).
 //   - A server counts as dead only when its process is confirmed gone.
 //   - Heartbeats wait neither for the server nor for a role change.
+//   - A clone stops only a server that is outside the record, with the keepers' permit and outside a switch.
 package agent

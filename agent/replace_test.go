@@ -1,0 +1,205 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// permits is a leader that answers ClonePermit.
+type permits func(context.Context) (api.Stamp, error)
+
+func (p permits) Call(ctx context.Context, _ string, _ wire.Meta, _ []byte) (*wire.Response, error) {
+	s, err := p(ctx)
+	if err != nil {
+		return nil, err
+	}
+	data, err := json.Marshal(api.ClonePermitAnswer{Stamp: s})
+	return &wire.Response{Data: data}, err
+}
+
+// unlisted is the grant of a server that the record does not name.
+func unlisted(s api.Stamp, address string) api.Grant {
+	g := grant(s, 1, address, true)
+	g.Acknowledge = false
+	return g
+}
+
+// answerWith is one heartbeat with that answer, and one turn of the level.
+func (r *rig) answerWith(g api.Grant) {
+	r.t.Helper()
+	_, err := r.beatOnce(r.t.Context(), &keeper{grants: []api.Grant{g}}, 1)
+	ok(r.t, errors.Join(err, r.hear(g)))
+}
+
+// recipient is an unrecorded replica whose keepers permit every clone at the stamp 1.idle.
+func recipient(t *testing.T) *rig {
+	state := replica()
+	state.ServerID, state.Replication.GtidIOPos = 7, "0-1-5"
+	r := newLeased(t, state)
+	r.link = permits(func(context.Context) (api.Stamp, error) { return stamp(1, api.StepIdle), nil })
+	r.answerWith(unlisted(stamp(1, api.StepIdle), primary))
+	return r
+}
+
+func TestSuspendRefuses(t *testing.T) {
+	idle := stamp(1, api.StepIdle)
+	leaving := unlisted(idle, primary)
+	leaving.ReplicaSet = []string{own}
+	for name, c := range map[string]struct {
+		before func(*rig)
+		want   api.Code
+	}{
+		"the primary":           {func(r *rig) { r.answerWith(unlisted(idle, own)) }, api.TaskRefused},
+		"a recorded replica":    {func(r *rig) { r.answerWith(grant(idle, 1, primary, true)) }, api.NotReady},
+		"a replica that leaves": {func(r *rig) { r.answerWith(leaving) }, api.NotReady},
+		"a requested switch":    {func(r *rig) { r.answerWith(unlisted(stamp(2, api.StepRequested), primary)) }, api.SwitchInProgress},
+		"a stale permit":        {func(r *rig) { r.answerWith(unlisted(stamp(2, api.StepIdle), primary)) }, api.SwitchInProgress},
+		"a prepared candidate":  {func(r *rig) { _, err := r.prepare(2); ok(r.t, err) }, api.SwitchInProgress},
+		"no keeper":             {func(r *rig) { r.link = &keeper{down: true} }, api.NoLeader},
+		"the primary of a frozen group": {func(r *rig) {
+			r.answerWith(unlisted(idle, own))
+			r.grants, r.moment = nil, api.Moment{}
+		}, api.TaskRefused},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := recipient(t)
+			c.before(r)
+			refused(t, r.suspend(t.Context(), "c", true), c.want)
+			if r.replacing().suspended {
+				t.Error("the agent is suspended")
+			}
+		})
+	}
+}
+
+// An order does not wait for the permit, and voids the permit.
+func TestSuspendGivesWay(t *testing.T) {
+	r := recipient(t)
+	asked, ended := make(chan struct{}), make(chan error)
+	r.link = permits(func(ctx context.Context) (api.Stamp, error) {
+		close(asked)
+		<-ctx.Done()
+		return stamp(1, api.StepIdle), nil
+	})
+	go func() { ended <- r.suspend(t.Context(), "c", true) }()
+	<-asked
+	_, err := r.prepare(2)
+	ok(t, err)
+	if err := <-ended; !errors.Is(err, errGaveWay) {
+		t.Errorf("the suspension ended with %v", err)
+	}
+}
+
+func TestSuspended(t *testing.T) {
+	r := recipient(t)
+	r.answerWith(unlisted(stamp(1, api.StepIdle), primary)) // the second look raises the high-water mark
+	r.SetCloning(true)
+	_, err := r.prepare(2)
+	refused(t, err, api.NotRecorded)
+	resume, err := r.Suspend(t.Context(), "c", true)
+	ok(t, err)
+	ok(t, r.MayStart(t.Context()))
+	if m := r.remembered(); m.HighWater != "0-1-5" || r.heartbeat(1).Unfit == "" {
+		t.Errorf("high-water mark %q, unfit %q", m.HighWater, r.heartbeat(1).Unfit)
+	}
+
+	r.answerWith(unlisted(stamp(2, api.StepPromoting), other))
+	_, err = r.follow(stamp(2, api.StepPromoting), other)
+	refused(t, err, api.NotRecorded)
+	refused(t, r.Rejoin(t.Context()), api.SwitchInProgress)
+	r.answerWith(unlisted(stamp(2, api.StepIdle), other))
+	r.did()
+
+	ok(t, r.Rejoin(t.Context()))
+	resume()
+	r.SetCloning(false)
+	if beat := r.heartbeat(2); beat.Source != other || beat.Unfit != "" || beat.SemiSync.Replica {
+		t.Errorf("after the clone: %+v", beat)
+	}
+}
+
+func TestCopyHasOwnWrites(t *testing.T) {
+	for position, good := range map[string]bool{"0-1-12": true, "0-7-9": true, "0-7-8": false, "1-1-20": false} {
+		if err := hasOwnWrites(mysql.State{ServerID: 7, GTIDSlavePos: position}, "0-7-9,0-1-15"); (err == nil) != good {
+			t.Errorf("a copy at %s: %v", position, err)
+		}
+	}
+}
+
+func TestLoansGiveWay(t *testing.T) {
+	for name, event := range map[string]func(*rig){
+		"an order":    func(r *rig) { _, err := r.prepare(2); ok(r.t, err) },
+		"a heartbeat": func(r *rig) { r.run(&keeper{grants: []api.Grant{unlisted(stamp(2, api.StepRequested), primary)}}) },
+		"a clone":     func(r *rig) { r.SetCloning(true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := recipient(t)
+			ctx, done, err := r.Lend(t.Context())
+			ok(t, err)
+			defer done()
+			event(r)
+			eventually(t, "the loan ends", func() bool { return ctx.Err() != nil && (r.Switching() || r.View().Cloning) })
+			if _, _, err := r.Lend(t.Context()); err == nil {
+				t.Error("the server is lent again")
+			}
+		})
+	}
+}
+
+// A failure that may pass asks for no rebuild. The agent tries again, although the keepers have dropped the server.
+func TestRebuildNeedsProof(t *testing.T) {
+	for name, c := range map[string]struct {
+		takeBack, save   error
+		rebuild, unsaved bool
+	}{
+		"harmless":               {},
+		"data":                   {takeBack: mysql.ErrErrantData, rebuild: true},
+		"data and a full disk":   {takeBack: mysql.ErrErrantData, save: errors.New("no space"), rebuild: true, unsaved: true},
+		"not in the binary logs": {takeBack: mysql.ErrNoErrants, rebuild: true, unsaved: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			state := fenced()
+			state.GTIDBinlogState, state.GTIDBinlogPos = "0-1-5,0-7-6", "0-7-6"
+			r := newLeased(t, state, func(c *Config) { c.CanClone = true })
+			r.db.fail["Follow"] = &mysql.ErrantError{GTIDs: []mysql.GTID{{Server: 7, Seq: 6}}}
+			r.db.fail["TakeBack"] = context.DeadlineExceeded
+			if r.hear(grant(stamp(1, api.StepIdle), 1, primary, true)) == nil {
+				t.Fatal("the server followed")
+			}
+			if beat := r.heartbeat(1); beat.Tasks.Rebuild != "" || beat.Unfit == "" || strings.Contains(beat.Alarm, "rebuild") {
+				t.Fatalf("after a timeout: %+v", beat)
+			}
+			r.db.fail["TakeBack"], r.db.fail["SaveErrant"], r.kept = c.takeBack, c.save, refusal{}
+			ok(t, r.hear(unlisted(stamp(1, api.StepIdle), primary)))
+			beat := r.heartbeat(2)
+			if (beat.Tasks.Rebuild != "") != c.rebuild || beat.Tasks.Unsaved != c.unsaved || strings.Contains(beat.Unfit, "zeroctl clone start") != c.rebuild || (beat.Unfit != "") != c.rebuild {
+				t.Errorf("unfit %q, %+v", beat.Unfit, beat.Tasks)
+			}
+		})
+	}
+}
+
+func TestReportsAreBounded(t *testing.T) {
+	r := newLeased(t, replica())
+	r.Report(api.TaskReport{ID: "clone", Kind: api.TaskClone, State: api.TaskRunning})
+	for i := range 6 {
+		r.Report(api.TaskReport{ID: fmt.Sprint(i), Kind: api.TaskBackup, State: api.TaskRunning})
+		r.Report(api.TaskReport{ID: fmt.Sprint(i), Kind: api.TaskBackup, State: api.TaskFailed, Error: strings.Repeat("€", 1000)})
+	}
+	var got []string
+	for _, report := range r.heartbeat(1).Tasks.Reports {
+		got = append(got, fmt.Sprintf("%s %s %d", report.ID, report.State, len(report.Error)))
+	}
+	if want := []string{"clone running 0", "3 failed 1023", "4 failed 1023", "5 failed 1023"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
