@@ -31,6 +31,7 @@ func (l agentsLink) PrimaryLacks(ctx context.Context, g *fsm.HostGroup) (string,
 			marks = addMark(marks, address, position)
 		}
 	}
+	marks = l.ofThisReign(g, marks)
 	ctx, cancel := context.WithTimeout(ctx, l.k.cfg.CallTimeout)
 	defer cancel()
 	var has api.Binlog
@@ -40,4 +41,18 @@ func (l agentsLink) PrimaryLacks(ctx context.Context, g *fsm.HostGroup) (string,
 	beat, _ := l.Beat(g.Datasources[g.Writable])
 	beat.Position = has.GTIDBinlogPos
 	return missing(marks, own(beat)), nil
+}
+
+// ofThisReign removes the writes of earlier primaries from the replicas' marks. An errant replica reports such writes
+// as received, although a failover has given them up. The primary's own mark covers the writes that survived.
+func (l agentsLink) ofThisReign(g *fsm.HostGroup, marks []fsm.Received) []fsm.Received {
+	state, primary := l.k.cfg.Store.State(), g.Datasources[g.Writable]
+	for _, other := range members(state, g) {
+		for i, m := range marks {
+			if m.Address != primary && other.ServerID != "" && other.ServerID != datasource(state, primary).ServerID {
+				marks[i].Position = withoutServer(m.Position, other.ServerID)
+			}
+		}
+	}
+	return marks
 }

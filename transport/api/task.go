@@ -37,7 +37,7 @@ type TaskReport struct {
 	LeftMS   int64  `json:"leftMs,omitempty"`   // 0: unknown
 	Position string `json:"position,omitempty"` // GTID position of the copy
 	Location string `json:"location,omitempty"` // of a backup, or of the data that a clone replaced
-	Error    string `json:"error,omitempty"`
+	Error    string `json:"failure,omitempty"`  // "error" is taken in zeroctl's JSON
 }
 
 // Task is a clone or a backup as the keepers know it.

@@ -57,11 +57,6 @@ func (v view) planAuto(address string) (string, error) {
 			return "", refused("the outcome of the clone of %s is unknown", other)
 		}
 	}
-	if last := v.recent(address); len(last) > 0 && last[0].Donor != v.primary() { // that replica may be the cause
-		if donor, err := v.plan(address, v.primary()); err == nil {
-			return donor, nil
-		}
-	}
 	return v.plan(address, "")
 }
 

@@ -14,9 +14,12 @@ import (
 // maxLag is the lag above which the primary is a better source than a replica.
 const maxLag = time.Minute
 
+// ackStuck is how long commits wait without any acknowledgement before they count as stuck.
+const ackStuck = time.Second
+
 // donor checks the named donor of a recipient, or chooses a donor.
 func (v view) donor(recipient, named string) (string, error) {
-	return v.source("be the donor", named, v.servers[recipient].Zone, func(address string, s server) string {
+	return v.source("be the donor", named, recipient, func(address string, s server) string {
 		switch {
 		case address == recipient:
 			return "is the recipient"
@@ -40,8 +43,9 @@ func (v view) backupSource(named string) (string, error) {
 	})
 }
 
-// source returns the best server to copy. unable gives the job's own objection to a server.
-func (v view) source(job, named, zone string, unable func(address string, s server) string) (string, error) {
+// source returns the best server to copy. A backup has no recipient.
+// unable gives the job's own objection to a server.
+func (v view) source(job, named, recipient string, unable func(address string, s server) string) (string, error) {
 	candidates := v.group.Datasources
 	if named != "" {
 		if !slices.Contains(candidates, named) {
@@ -65,7 +69,7 @@ func (v view) source(job, named, zone string, unable func(address string, s serv
 		return "", refused("found no server that can %s: %s", job, strings.Join(objections, "; "))
 	}
 	return slices.MinFunc(fit, func(a, b string) int {
-		return cmp.Or(cmp.Compare(v.rank(a, zone), v.rank(b, zone)), cmp.Compare(v.servers[a].LagMS, v.servers[b].LagMS))
+		return cmp.Or(cmp.Compare(v.rank(a, recipient), v.rank(b, recipient)), cmp.Compare(v.servers[a].LagMS, v.servers[b].LagMS))
 	}), nil
 }
 
@@ -78,6 +82,8 @@ func (v view) unsound(address string) string {
 		return "is being rebuilt"
 	case v.running(address, api.TaskBackup) != "":
 		return "is being backed up"
+	case s.SemiSync.Waiting > 0 && s.SemiSync.WaitMS >= ackStuck.Milliseconds():
+		return "has commits that wait for a replica and would block the copy (set `policy: available` meanwhile)"
 	case address == v.primary():
 		return ""
 	case s.Unfit != "" || s.Tasks.Rebuild != "":
@@ -89,13 +95,16 @@ func (v view) unsound(address string) string {
 }
 
 // rank orders sound servers, best first. A healthy replica spares the primary the load.
-func (v view) rank(address, zone string) int {
-	const near, far, primary, doubtful = 0, 1, 2, 3
+func (v view) rank(address, recipient string) int {
+	const near, far, tried, primary, doubtful = 0, 1, 2, 3, 4
+	zone, recent := v.servers[recipient].Zone, v.recent(recipient)
 	switch s := v.servers[address]; {
 	case address == v.primary():
 		return primary
 	case s.Alarm != "" || s.DelayS > 0 || s.LagMS > maxLag.Milliseconds() || s.wroteLocally():
 		return doubtful
+	case len(recent) > 0 && recent[0].Donor == address: // the donor may be why another clone is needed
+		return tried
 	case zone != "" && s.Zone != zone:
 		return far
 	}

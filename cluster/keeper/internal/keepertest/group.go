@@ -79,7 +79,10 @@ func start(t testing.TB, name string, l net.Listener, group []string, tune []fun
 	}
 	m.Keeper, err = keeper.New(config)
 	must(t, err)
-	server, err := transport.NewServer(transport.ServerConfig{Agent: m.Keeper.Sections(), Hello: m.Keeper.Hello, Invoker: wire.Config{Handler: m.Keeper.Handler()}})
+	server, err := transport.NewServer(transport.ServerConfig{
+		Agent: m.Keeper.Sections(), Hello: m.Keeper.Hello, Invoker: wire.Config{Handler: m.Keeper.Handler()},
+		OnConnect: m.Keeper.Connected, OnClose: func(inv *wire.Invoker, _ error) { m.Keeper.Closed(inv) },
+	})
 	must(t, err)
 	run(t, func(ctx context.Context) error { return server.Serve(ctx, frames) })
 	run(t, m.Keeper.Run)

@@ -1,0 +1,245 @@
+package tasks
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+type change = func(*view)
+
+// night is a group with the primary a, the healthy replicas b and c, and the errant server x.
+func night(changes ...change) view {
+	v := view{now: time.Unix(1e9, 0), servers: map[string]server{}, group: &fsm.HostGroup{
+		Name: "g", Datasources: []string{"a", "b", "c", "x"}, Settings: fsm.Settings{AutoClone: true},
+		Recorded: []fsm.Recorded{{Address: "b", State: fsm.ReplicaMember}, {Address: "c", State: fsm.ReplicaMember}},
+	}}
+	for i, address := range v.group.Datasources {
+		follows := v.group.Replica(address) != ""
+		v.servers[address] = server{fresh: true, AgentHeartbeatRequest: api.AgentHeartbeatRequest{
+			MySQL: api.MySQLStatus{Status: 1}, ServerID: fmt.Sprint(i + 1), Listen: "l", ReadOnly: i > 0, Source: "a", Receiving: follows, Position: "0-1-9", Applied: "0-1-8",
+			SemiSync: api.SemiSync{Source: i == 0, Replica: follows}, Tasks: api.AgentTasks{CanClone: true, CanDonate: true, CanBackup: true},
+		}}
+	}
+	on("x", func(s *server) { s.Tasks.Rebuild = "errant" })(&v)
+	all(changes...)(&v)
+	return v
+}
+
+func all(changes ...change) change {
+	return func(v *view) {
+		for _, c := range changes {
+			c(v)
+		}
+	}
+}
+
+// on changes the servers whose letters are given.
+func on(letters string, f func(*server)) change {
+	return func(v *view) {
+		for _, letter := range letters {
+			s := v.servers[string(letter)]
+			f(&s)
+			v.servers[string(letter)] = s
+		}
+	}
+}
+
+// had adds a task that is older than the others.
+func had(address, kind, state string, ago time.Duration) change {
+	return func(v *view) {
+		v.tasks = append(v.tasks, &fsm.Task{
+			Key: fsm.TaskKey{Address: address, Kind: kind, ID: "t"}, Donor: "b", Reported: true, Ended: v.now.Add(-ago).UnixNano(), Outcome: fsm.Outcome{State: state, Error: "disk full"},
+		})
+	}
+}
+
+func reports(id, state string) func(*server) {
+	return func(s *server) {
+		s.Tasks.Reports = append(s.Tasks.Reports, api.TaskReport{ID: id, Kind: api.TaskClone, State: state})
+	}
+}
+
+func silent(s *server)    { s.fresh = false }
+func dead(s *server)      { s.Dead = true }
+func maintenance(v *view) { v.group.Maintenance.On = true }
+func switching(v *view)   { v.group.OpenSwitch = "g-1" }
+
+// decision wants a server's letter, or a part of a refusal.
+type decision struct {
+	name   string
+	change change
+	want   string
+}
+
+func decide(t *testing.T, f func(view) (string, error), cases []decision) {
+	t.Helper()
+	for _, c := range cases {
+		got, err := f(night(c.change))
+		if refusal := len(c.want) > 1; refusal != (err != nil) || refusal && !strings.Contains(err.Error(), c.want) || !refusal && got != c.want {
+			t.Errorf("%s: got %q and %v, want %q", c.name, got, err, c.want)
+		}
+	}
+}
+
+// dataGuards hold at every stage of every clone.
+var dataGuards = []decision{
+	{"primary", func(v *view) { v.group.Writable = 3 }, "is the primary"},
+	{"switch", switching, "is open"},
+	{"frozen", func(v *view) { v.group.Frozen = "restored" }, "frozen"},
+	{"dead primary", on("a", dead), "last copy"},
+	{"silent primary", on("a", silent), "last copy"},
+	{"stalled primary", on("a", func(s *server) { s.StalledMS = 1 }), "last copy"},
+	{"read-only primary", on("a", func(s *server) { s.ReadOnly = true }), "last copy"},
+}
+
+func TestPlan(t *testing.T) {
+	alone := all(on("bc", dead), on("x", func(s *server) { s.Receiving, s.SemiSync.Replica = true, true }))
+	decide(t, func(v view) (string, error) { return v.plan("x", "") }, slices.Concat(dataGuards, []decision{
+		{"a replica donates", all(), "b"},
+		{"dead recipient in maintenance", all(maintenance, on("x", dead)), "b"},
+		{"silent recipient", on("x", silent), "start the agent"},
+		{"older agent", on("x", func(s *server) { s.Tasks = api.AgentTasks{} }), "not set up"},
+		{"twice", had("x", fsm.TaskClone, fsm.TaskRunning, 0), "one at a time"},
+		{"unrecorded clone", on("c", reports("t", api.TaskRunning)), "one at a time"},
+		{"unrecorded end", all(had("c", fsm.TaskClone, fsm.TaskRunning, 0), on("c", reports("t", api.TaskDone))), "b"},
+		{"last to acknowledge", alone, "writes would stop"},
+		{"last to acknowledge, available", all(alone, func(v *view) { v.group.Settings.Policy = fsm.PolicyAvailable }), "a"},
+		{"zone", on("cx", func(s *server) { s.Zone = "west" }), "c"},
+		{"least lag", on("b", func(s *server) { s.LagMS = 1000 }), "c"},
+		{"busy donor", had("b", fsm.TaskBackup, fsm.TaskRunning, 0), "c"},
+		{"far behind", on("bc", func(s *server) { s.LagMS = 61_000 }), "a"},
+		{"stopped applier", on("bc", func(s *server) { s.LagMS = -1 }), "a"},
+		{"delayed", on("bc", func(s *server) { s.DelayS = 1 }), "a"},
+		{"local write", on("b", func(s *server) { s.Position = "0-1-9,7-2-1" }), "c"},
+		{"former primary", on("b", func(s *server) { s.Position, s.Applied = "0-2-9", "0-2-9" }), "b"},
+		{"no donor", on("abc", func(s *server) { s.Listen = "" }), "found no server"},
+		{"stuck commits", all(on("bc", dead), on("a", func(s *server) { s.SemiSync.Waiting, s.SemiSync.WaitMS = 1, 1000 })), "would block the copy"},
+	}))
+	decide(t, func(v view) (string, error) { return v.plan("x", "c") }, []decision{
+		{"named", all(), "c"},
+		{"named and unfit", on("c", func(s *server) { s.Unfit = "errant" }), "c is unfit"},
+		{"named stranger", func(v *view) { v.group.Datasources = []string{"a", "x"} }, "no datasource"},
+	})
+}
+
+func TestPlanAuto(t *testing.T) {
+	clones := func(n int, state string, ago time.Duration) change {
+		return all(slices.Repeat([]change{had("x", fsm.TaskClone, state, ago)}, n)...)
+	}
+	decide(t, func(v view) (string, error) { return v.planAuto("x") }, slices.Concat(dataGuards, []decision{
+		{"on", all(), "b"},
+		{"off", func(v *view) { v.group.Settings.AutoClone = false }, "is off"},
+		{"maintenance", maintenance, "maintenance"},
+		{"brake", func(v *view) { v.brake.On = true }, "brake"},
+		{"unsaved", on("x", func(s *server) { s.Tasks.Unsaved = true }), "not saved"},
+		{"stopped", on("x", dead), "does not answer"},
+		{"delayed", on("x", func(s *server) { s.DelayS = 1 }), "delayed"},
+		{"another clone", had("c", fsm.TaskClone, fsm.TaskRunning, 0), "one at a time"},
+		{"another clone is lost", all(had("c", fsm.TaskClone, fsm.TaskLost, time.Hour), on("c", silent)), "unknown"},
+		{"just failed", clones(1, fsm.TaskFailed, 59*time.Second), "the next starts"},
+		{"retry with another donor", clones(1, fsm.TaskFailed, time.Minute), "c"},
+		{"breaks again and again", clones(3, fsm.TaskDone, 15*time.Minute), "the next starts"},
+		{"longest pause", clones(16, fsm.TaskFailed, longestPause), "c"},
+		{"cancelled", clones(1, fsm.TaskCancelled, 23*time.Hour), "the next starts"},
+		{"forgotten", clones(1, fsm.TaskCancelled, remembered), "b"},
+	}))
+}
+
+func TestMaySwap(t *testing.T) {
+	swap := func(auto bool, s fsm.Switch) func(view) (string, error) {
+		s.Group = "g"
+		return func(v view) (string, error) {
+			return "", v.maySwap("x", &fsm.Task{Auto: auto, Committed: 4}, []*fsm.Switch{&s})
+		}
+	}
+	decide(t, swap(false, fsm.Switch{}), dataGuards)
+	decide(t, swap(true, fsm.Switch{}), []decision{{"maintenance began", maintenance, "maintenance"}})
+	decide(t, swap(false, fsm.Switch{Kind: fsm.KindFailover, Generation: 5}), []decision{{"failover", all(), "clone again"}})
+	for _, harmless := range []fsm.Switch{{Kind: fsm.KindPlanned, Generation: 5}, {Kind: fsm.KindFailover, Generation: 4}, {Kind: fsm.KindFailover, Generation: 5, State: fsm.StateRolledBack}} {
+		decide(t, swap(false, harmless), []decision{{fmt.Sprint(harmless.Kind, harmless.Generation), maintenance, ""}})
+	}
+}
+
+func TestBackupSource(t *testing.T) {
+	decide(t, func(v view) (string, error) { return v.backupSource("") }, []decision{
+		{"a replica", all(), "b"},
+		{"switch", switching, "is open"},
+		{"no storage", on("abc", func(s *server) { s.Tasks.CanBackup = false }), "without a backup storage"},
+	})
+}
+
+func TestPermitsExcludeEachOther(t *testing.T) {
+	decide(t, func(v view) (string, error) {
+		var p permits
+		if err := p.take(night(), fsm.TaskKey{Address: "c", Kind: fsm.TaskClone, ID: "t"}); err != nil {
+			t.Fatal(err)
+		}
+		return "", p.take(v, fsm.TaskKey{Address: "x"})
+	}, []decision{
+		{"at once", all(), "one at a time"},
+		{"reported", on("c", reports("t", api.TaskFailed)), ""},
+		{"never started", func(v *view) { v.now = v.now.Add(permitHold) }, ""},
+	})
+}
+
+func TestNeed(t *testing.T) {
+	for _, c := range []decision{
+		{"applied", all(), "0-1-8"}, {"silent", on("b", silent), ""}, {"dead", on("b", dead), ""},
+		{"empty", on("b", func(s *server) { s.Applied = "" }), ""}, {"under clone", on("b", reports("t", api.TaskRunning)), ""},
+	} {
+		if got := night(c.change).need("b"); got.Position != c.want || (got.Unknown != "") != (c.want == "") {
+			t.Errorf("%s: %+v", c.name, got)
+		}
+	}
+}
+
+func TestNews(t *testing.T) {
+	v := night(had("x", fsm.TaskClone, fsm.TaskRunning, 0))
+	on("x", reports("t", api.TaskFailed))(&v) // an earlier run of the same id
+	all(on("x", reports("t", api.TaskRunning)), on("b", reports("", api.TaskDone)), on("b", reports("t", "of a newer agent")))(&v)
+	if news := v.news(); len(news) > 0 {
+		t.Errorf("%+v would enter the log", news[0])
+	}
+	for i := range 20 {
+		on("c", reports(fmt.Sprint(i), api.TaskDone))(&v)
+	}
+	if news := v.news(); len(news) != api.ReportedOutcomes+1 || news[len(news)-1].Key.ID != "19" {
+		t.Errorf("%d of 20 reports would enter the log", len(news))
+	}
+}
+
+func TestLost(t *testing.T) {
+	running := had("x", fsm.TaskClone, fsm.TaskRunning, 0)
+	quiet := slices.Repeat([]view{night(running)}, lostRounds-1)
+	var s silences
+	for i, v := range slices.Concat(quiet, []view{night(running, on("x", reports("t", api.TaskRunning)))}, quiet) {
+		if len(s.lost([]view{v})) > 0 {
+			t.Fatalf("lost in round %d", i)
+		}
+	}
+	if len(s.lost(quiet[:1])) != 1 {
+		t.Error("never lost")
+	}
+}
+
+func TestProblems(t *testing.T) {
+	failed := had("b", fsm.TaskBackup, fsm.TaskFailed, 0)
+	for _, c := range []decision{
+		{"off", func(v *view) { v.group.Settings.AutoClone = false }, "run `zeroctl clone start x --force`"},
+		{"held", maintenance, "auto_clone waits: host group g is in maintenance"},
+		{"failed", had("x", fsm.TaskClone, fsm.TaskFailed, 0), "error: disk full"},
+		{"running", on("x", reports("t", api.TaskRunning)), "shows the progress"},
+		{"backup failed", failed, "on b: disk full"},
+		{"backup repeated", all(had("c", fsm.TaskBackup, fsm.TaskDone, 0), failed), "auto_clone is starting"},
+	} {
+		if got := strings.Join(night(c.change).problems(), "\n"); !strings.HasSuffix(got, c.want) {
+			t.Errorf("%s: %s", c.name, got)
+		}
+	}
+}
