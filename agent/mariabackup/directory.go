@@ -23,9 +23,16 @@ func Extract(ctx context.Context, r io.Reader, dir string) error {
 	return errors.Join(os.RemoveAll(filepath.Join(dir, WorkDir)), os.RemoveAll(filepath.Join(dir, "lost+found")))
 }
 
+// ownOptions selects the backup's option file, which has the page size and the settings of encryption.
+func ownOptions(dir string) string { return "--defaults-file=" + filepath.Join(dir, "backup-my.cnf") }
+
 // Prepare applies the redo log of an extracted backup. A server can then start on the directory.
 func Prepare(ctx context.Context, dir string) error {
-	p := program{name: "mariadb-backup", args: []string{"--no-defaults", "--prepare", "--target-dir=" + dir}}
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	p := program{name: "mariadb-backup", args: []string{ownOptions(dir), "--prepare", "--target-dir=" + dir}}
 	return p.complete(ctx)
 }
 
@@ -37,7 +44,7 @@ func Bootstrap(ctx context.Context, dir, sql string) error {
 		return err
 	}
 	p := program{name: "mariadbd", stdin: strings.NewReader(sql), args: []string{
-		"--defaults-file=" + filepath.Join(dir, "backup-my.cnf"), "--bootstrap", "--datadir=" + dir,
+		ownOptions(dir), "--bootstrap", "--datadir=" + dir,
 		"--tmpdir=" + dir, // a starting server deletes the temporary tables in its tmpdir
 		"--innodb-undo-directory=" + dir, "--innodb-log-file-size=16M",
 		"--innodb-buffer-pool-load-at-startup=0", "--innodb-buffer-pool-dump-at-shutdown=0",

@@ -24,12 +24,16 @@ func (s *Server) CloneInstance(ctx context.Context, donor, user, password string
 		return err
 	}
 	defer c.discard()
-	if _, err := c.query(ctx, "allow the donor", "SET GLOBAL clone_valid_donor_list=?", donor); err != nil {
+	was, err := c.value(ctx, "read super_read_only", "SELECT @@global.super_read_only")
+	if err != nil {
+		return err
+	}
+	if _, err := c.query(ctx, "allow the clone", "SET GLOBAL clone_valid_donor_list=?, GLOBAL super_read_only=0", donor); err != nil {
 		return err
 	}
 	_, err = c.conn.ExecContext(ctx, "CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? REQUIRE SSL", user, host, port, password)
 	if refusal, ok := errors.AsType[*mysql.MySQLError](err); ok && refusal.Number != errRestartFailed {
-		return fmt.Errorf("clone instance: %w", err)
+		return errors.Join(fmt.Errorf("clone instance: %w", err), c.exec(ctx, "restore super_read_only", "SET GLOBAL super_read_only="+bit(was == "1")))
 	}
 	return nil
 }
