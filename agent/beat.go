@@ -53,6 +53,9 @@ func (a *Agent) watch(ctx context.Context) {
 	told := false
 	for first := true; ctx.Err() == nil; first = false {
 		state, err := a.ask(ctx)
+		if first && err == nil && !a.lastState().Reachable { // the start's fence overtook the query, so nothing was cached
+			state, err = a.ask(ctx)
+		}
 		if err != nil && ctx.Err() == nil {
 			a.checkDead(ctx)
 		}
