@@ -83,10 +83,13 @@ func (a *Agent) StateFetchProcessor(ctx context.Context, _ *wire.Request, _ api.
 }
 
 // PreflightDatasourceProcessor examines the server before a switch.
-func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, _ *wire.Request, body api.PreflightDatasourceRequest) (api.PreflightAnswer, error) {
+func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, req *wire.Request, body api.PreflightDatasourceRequest) (api.PreflightAnswer, error) {
 	options, err := preflightOptions(body, a.db.Address())
 	if err != nil {
 		return api.PreflightAnswer{}, err
+	}
+	if stamp, err := api.ParseStamp(req.Meta.Get(api.MetaStamp)); err == nil && stamp.Generation != 0 { // a dry run has no generation
+		a.recallAhead(ctx)
 	}
 	findings, err := a.db.Preflight(ctx, options)
 	if err != nil {

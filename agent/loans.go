@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -11,10 +12,14 @@ import (
 // ErrSwitch is why a context of Lend ends when the server's role is about to change.
 var ErrSwitch = errors.New("gave way to a switch or a fence, which must not wait for backup locks")
 
+// catchUp is how long a preflight waits for an applier that a backup's lock has held.
+const catchUp = time.Second
+
 // loans are the running copies of the server's data: full backups, and donations to a clone.
 type loans struct {
-	mu   sync.Mutex
-	open map[context.Context]context.CancelCauseFunc
+	mu       sync.Mutex
+	open     map[context.Context]context.CancelCauseFunc
+	recalled time.Time // when a loan was last ended early
 }
 
 func (l *loans) add(ctx context.Context) (_ context.Context, done func()) {
@@ -33,12 +38,28 @@ func (l *loans) add(ctx context.Context) (_ context.Context, done func()) {
 	}
 }
 
-// recall ends every loan without waiting.
-func (l *loans) recall(why error) {
+// recall ends every loan without waiting, and reports whether a loan was ended just now.
+func (l *loans) recall(why error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, cancel := range l.open {
 		cancel(why)
+		l.recalled = time.Now()
+	}
+	return time.Since(l.recalled) < catchUp
+}
+
+// recallAhead ends the loans before a preflight, which would refuse a candidate for the lag that they caused.
+func (a *Agent) recallAhead(ctx context.Context) {
+	if !a.loans.recall(ErrSwitch) {
+		return
+	}
+	s, err := a.ask(ctx)
+	if err == nil && s.Replication != nil {
+		err = a.db.WaitPosition(ctx, s.Replication.GtidIOPos, catchUp)
+	}
+	if err != nil {
+		a.log.Debug("the server has not caught up after a backup; the preflight decides", "error", err)
 	}
 }
 
