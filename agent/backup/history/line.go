@@ -117,7 +117,7 @@ func (l Line) share(r run) mysql.GTID {
 	g := r.last
 	g.Seq = r.first
 	for _, own := range l.reigns {
-		if own.covers(g) && r.since.Seq == own.since.Seq {
+		if own.covers(g) {
 			g.Seq = min(r.last.Seq, own.last.Seq)
 			return g
 		}

@@ -77,17 +77,17 @@ func Damaged(err error) bool {
 func Load(ctx context.Context, a backup.Archive, sightings []Sighting) (*Tree, error) {
 	t := &Tree{archive: a}
 	var err error
-	if t.Mark, err = readMark(ctx, a); !t.survives(err) {
+	if t.Mark, err = readMark(ctx, a); !t.Survives(err) {
 		return nil, err
 	}
-	if t.Segments, err = a.Segments(ctx); !t.survives(err) {
+	if t.Segments, err = a.Segments(ctx); !t.Survives(err) {
 		return nil, err
 	}
 	for i := range t.Segments {
 		s := &t.Segments[i]
 		runs, ok := runsOf(s)
 		if !ok {
-			if runs, err = t.scan(ctx, s); !t.survives(err) {
+			if runs, err = t.scan(ctx, s); !t.Survives(err) {
 				return nil, err
 			}
 		}
@@ -112,8 +112,8 @@ func Load(ctx context.Context, a backup.Archive, sightings []Sighting) (*Tree, e
 	return t, nil
 }
 
-// survives records damage, and reports whether the work can go on after err.
-func (t *Tree) survives(err error) bool {
+// Survives records damage, and reports whether the work can go on after err.
+func (t *Tree) Survives(err error) bool {
 	if Damaged(err) {
 		t.Damage = append(t.Damage, err)
 		return true

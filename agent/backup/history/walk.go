@@ -130,7 +130,7 @@ func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until t
 		switch err = l.tree.read(ctx, p.Segment, c.step); {
 		case err == nil:
 			w, err = c.Walk, c.out.Flush()
-		case l.tree.survives(err):
+		case l.tree.Survives(err):
 			err = to.Truncate(size)
 		}
 		if err != nil {

@@ -1,0 +1,10 @@
+// Package restore builds a MariaDB data directory at a point in time, from the storage alone.
+//
+// A restore first joins the needed transactions into one local file, so an unreachable target fails before the large download.
+// It then prepares a full backup, and a private server applies the file as a relay log. That server never has a source.
+// A client fed by mariadb-binlog would depend on its account's roles and on max_allowed_packet. The server's applier does not.
+// The applier also counts its transactions and records their GTIDs with the data, which proves the result.
+//
+//	DIR/.zero-restore/data           the data directory; its files move to DIR after the proof
+//	DIR/.zero-restore/relay.000001   the transactions
+package restore

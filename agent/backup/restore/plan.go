@@ -1,0 +1,162 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// The reasons why the storage cannot serve a target. See also history.ErrBranches and history.ErrIncident.
+var (
+	ErrNoBackup   = errors.New("no full backup precedes the target")
+	ErrNotReached = errors.New("the archive does not reach the target")
+)
+
+// Target is the point to restore. Without Time and GTID, the target is the end of the archive.
+type Target struct {
+	Time   time.Time     // the first transaction at or after this second is left out
+	GTID   mysql.GTIDPos // the last transaction of each domain
+	Backup string        // the id of the full backup to start from; empty: the newest that fits
+}
+
+// plan is the way to a target.
+type plan struct {
+	catalog   full.Catalog
+	target    Target
+	line      history.Line
+	surviving history.Line
+	others    []string
+	base      full.Manifest
+}
+
+func newPlan(c full.Catalog, target Target) (p plan, err error) {
+	p = plan{catalog: c, target: target}
+	if len(c.Backups) == 0 {
+		return p, noBackup(c)
+	}
+	p.surviving, p.others, err = c.Surviving()
+	switch p.line = p.surviving; {
+	case target.GTID != nil:
+		p.line = c.Line(target.GTID)
+	case err != nil && !p.marked():
+		return p, err
+	}
+	if target.Backup != "" {
+		i := slices.IndexFunc(c.Backups, func(m full.Manifest) bool { return m.ID == target.Backup })
+		if i < 0 {
+			return p, fmt.Errorf("%w: host group %s has no backup %q", ErrNoBackup, c.Archive.Group, target.Backup)
+		}
+		c.Backups = c.Backups[i : i+1]
+	}
+	var found bool
+	if p.base, found = c.Base(p.line, target.Time); !found {
+		first := c.Backups[0]
+		return p, fmt.Errorf("%w on its branch: backup %s has the position %q and serves times from %s; the archive ends at %q",
+			ErrNoBackup, first.ID, first.GTID, stamp(earliest(first)), p.surviving.Archived())
+	}
+	return p, nil
+}
+
+func noBackup(c full.Catalog) error {
+	return fmt.Errorf("%w: %s has none for host group %s", ErrNoBackup, c.Archive.Store, c.Archive.Group)
+}
+
+// earliest is the first target time that a backup serves.
+func earliest(m full.Manifest) time.Time { return m.Ended.Add(time.Second - 1).Truncate(time.Second) }
+
+func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// marked reports whether a primary was confirmed after the target time.
+func (p plan) marked() bool {
+	return !p.target.Time.IsZero() && !p.catalog.Mark.Time.Before(p.target.Time)
+}
+
+// collect writes the transactions up to the target into a new file, and returns why they are complete.
+func (p plan) collect(ctx context.Context, path string) (w history.Walk, proof string, err error) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return w, "", err
+	}
+	w, err = p.line.Copy(ctx, f, p.base.Position(), p.target.Time)
+	if err = errors.Join(err, f.Close()); err != nil {
+		return w, "", err
+	}
+	proof, err = p.prove(w)
+	return w, proof, err
+}
+
+func (p plan) prove(w history.Walk) (string, error) {
+	switch mark := p.catalog.Mark; {
+	case p.target.GTID != nil:
+		if maps.Equal(w.Position, p.target.GTID) {
+			return "the position equals the target", nil
+		}
+	case p.target.Time.IsZero():
+		// A damaged object may hide the archive's end.
+		if w.Position.Covers(p.line.Archived()) && (len(p.catalog.Damage) == 0 || !mark.Time.IsZero() && w.Position.Covers(p.line.Tip)) {
+			return "the archive has no later transaction on this branch", nil
+		}
+	case !w.Next.Time.IsZero():
+		return fmt.Sprintf("the next transaction, %s, is of %s", w.Next.GTID, stamp(w.Next.Time)), nil
+	case p.marked() && w.Position.Covers(mark.Position()):
+		return fmt.Sprintf("the primary %s had no later transaction at %s", mark.Server, stamp(mark.Time)), nil
+	}
+	return "", p.shortfall(w)
+}
+
+// shortfall says how far the archive goes.
+func (p plan) shortfall(w history.Walk) error {
+	text := fmt.Sprintf("from backup %s it goes as far as %q", p.base.ID, w.Position)
+	if latest := latest(p.catalog, w); !latest.IsZero() {
+		text += " and " + stamp(latest)
+	}
+	if end := p.line.Archived(); !w.Position.Covers(end) {
+		text += fmt.Sprintf("; after a gap it goes on to %q", end)
+	} else if end := p.surviving.Archived(); !w.Position.Covers(end) {
+		text += fmt.Sprintf("; the surviving branch goes on to %q", end)
+	}
+	return errors.Join(fmt.Errorf("%w: %s", ErrNotReached, text), errors.Join(p.catalog.Damage...))
+}
+
+// latest is the last target time that a walk proves, or zero.
+func latest(c full.Catalog, w history.Walk) time.Time {
+	if c.Mark.Time.After(w.Time) && w.Position.Covers(c.Mark.Position()) {
+		return c.Mark.Time.Truncate(time.Second)
+	}
+	return w.Time
+}
+
+// warnings names what the result lacks although it has reached the target.
+func (p plan) warnings(w history.Walk) []string {
+	list := []string{}
+	note := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
+	for _, err := range p.catalog.Damage {
+		note("%v", err)
+	}
+	if p.target.GTID != nil {
+		if !p.surviving.Passes(w.Position, time.Now()) {
+			note("the target is not on the branch that leads to %s", p.surviving.Tip)
+		}
+		for _, domain := range slices.Sorted(maps.Keys(p.surviving.Tip)) {
+			if _, named := p.target.GTID[domain]; !named {
+				note("the target does not name GTID domain %d, so all its transactions are left out", domain)
+			}
+		}
+		return list
+	}
+	for _, tip := range p.others {
+		note("the lost branch that ends at %s is left out", tip)
+	}
+	if mark := p.catalog.Mark; p.target.Time.IsZero() && !w.Position.Covers(mark.Position()) {
+		note("the archive is behind: the primary %s was at %s at %s", mark.Server, mark.Position(), stamp(mark.Time))
+	}
+	return list
+}

@@ -1,0 +1,129 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/mariabackup"
+)
+
+// Request describes a restore or a drill.
+type Request struct {
+	Archive backup.Archive
+	Target  Target
+	Options []string     // for the private mariadbd
+	Phase   func(string) // is told each phase as it begins
+}
+
+// Report describes a proved result.
+type Report struct {
+	Backup       string    `json:"backup"`
+	From         string    `json:"from"`     // the backup's position
+	Position     string    `json:"position"` // as the private server confirmed it
+	Transactions int64     `json:"transactions"`
+	LastTime     time.Time `json:"lastTime,omitzero"` // of the replayed transactions
+	Proof        string    `json:"proof"`
+	Warnings     []string  `json:"warnings"`
+	Tables       []Table   `json:"tables,omitempty"` // only after a drill
+	Seconds      float64   `json:"seconds"`
+}
+
+// Restore fills an empty or missing directory, and gives the files to uid and gid. An unproved result never reaches the directory.
+func (r Request) Restore(ctx context.Context, dir string, uid, gid int) (Report, error) {
+	return r.run(ctx, dir, false, func(s *stage) error {
+		r.Phase("writing the directory to disk")
+		return s.publish(uid, gid)
+	})
+}
+
+// Drill restores into a new directory below parent, checks every table, and removes that directory.
+func (r Request) Drill(ctx context.Context, parent string) (Report, error) {
+	dir, err := os.MkdirTemp(parent, "zero-drill-")
+	if err != nil {
+		return Report{}, fmt.Errorf("%w: %w", ErrDirectory, err)
+	}
+	report, err := r.run(ctx, dir, true, func(*stage) error { return nil })
+	return report, errors.Join(err, os.Remove(dir))
+}
+
+func (r Request) run(ctx context.Context, dir string, check bool, finish func(*stage) error) (report Report, err error) {
+	began := time.Now()
+	s, err := newStage(dir)
+	if err != nil {
+		return report, err
+	}
+	defer func() { err = errors.Join(err, s.close()) }()
+	p, err := r.plan(ctx)
+	if err != nil {
+		return report, err
+	}
+	r.Phase(fmt.Sprintf("fetching the transactions after %q", p.base.GTID))
+	w, proof, err := p.collect(ctx, s.path(relayLog))
+	if err != nil {
+		return report, err
+	}
+	if err := r.unpack(ctx, p.base, s); err != nil {
+		return report, err
+	}
+	r.Phase(fmt.Sprintf("replaying %d transactions up to %q", w.Transactions, w.Position))
+	var tables []Table
+	options := append([]string{fmt.Sprint("--lower-case-table-names=", p.base.LowerCaseTableNames)}, r.Options...)
+	err = serve(ctx, s, options, func(ctx context.Context, db session) (err error) {
+		if err = db.replay(ctx, p.base.Position(), w, s.path(relayLog)); err == nil && check {
+			r.Phase("checking every table")
+			tables, err = db.checkTables(ctx)
+		}
+		return err
+	})
+	if err == nil {
+		err = finish(s)
+	}
+	if err != nil {
+		return report, err
+	}
+	return Report{
+		Backup: p.base.ID, From: p.base.GTID, Position: w.Position.String(), Transactions: w.Transactions, LastTime: w.Time,
+		Proof: proof, Warnings: p.warnings(w), Tables: tables, Seconds: time.Since(began).Seconds(),
+	}, nil
+}
+
+func (r Request) plan(ctx context.Context) (plan, error) {
+	r.Phase("reading the manifests")
+	c, err := full.Load(ctx, r.Archive)
+	if err != nil {
+		return plan{}, err
+	}
+	p, err := newPlan(c, r.Target)
+	if err != nil {
+		return p, errors.Join(err, errors.Join(c.Damage...))
+	}
+	return p, mariabackup.Fits(ctx, p.base.Version)
+}
+
+func (r Request) unpack(ctx context.Context, base full.Manifest, s *stage) error {
+	r.Phase("fetching backup " + base.ID)
+	if err := s.needs(base.Size); err != nil {
+		return err
+	}
+	err := base.Read(ctx, r.Archive, func(stream io.Reader) error { return mariabackup.Extract(ctx, stream, s.path(dataDir)) })
+	if history.Damaged(err) {
+		return fmt.Errorf("%w; --from chooses an older backup", err)
+	} else if err != nil {
+		return err
+	}
+	if err := s.unlink(); err != nil {
+		return err
+	}
+	r.Phase("preparing the backup")
+	if err := mariabackup.Prepare(ctx, s.path(dataDir)); err != nil {
+		return err
+	}
+	return s.unlink()
+}

@@ -1,0 +1,119 @@
+package restore
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/zerokeeper/zero/agent/mariabackup"
+)
+
+// ErrDirectory means that the directory cannot take a restore.
+var ErrDirectory = errors.New("cannot restore into the directory")
+
+const (
+	workDir  = ".zero-restore"
+	dataDir  = "data"
+	relayLog = "relay.000001"
+)
+
+// stage keeps an unproved result inside its destination, which may be a mount point.
+type stage struct {
+	dir  string
+	held *os.File // dir, locked
+}
+
+func (s *stage) path(name string) string { return filepath.Join(s.dir, workDir, name) }
+
+func newStage(dir string) (_ *stage, err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("%w: %w", ErrDirectory, err)
+		}
+	}()
+	s := &stage{}
+	if s.dir, err = filepath.Abs(dir); err != nil {
+		return nil, err
+	}
+	if err := os.Mkdir(s.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, err
+	}
+	if err := s.empty(); err != nil {
+		return nil, err
+	}
+	if s.held, err = os.Open(s.dir); err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(s.held.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		return nil, errors.Join(fmt.Errorf("lock %s against another restore: %w", s.dir, err), s.held.Close())
+	}
+	// A killed restore leaves its work behind.
+	if err := errors.Join(os.RemoveAll(s.path("")), os.MkdirAll(s.path(dataDir), 0o700)); err != nil {
+		return nil, errors.Join(err, s.close())
+	}
+	return s, nil
+}
+
+func (s *stage) empty() error {
+	entries, err := os.ReadDir(s.dir)
+	for _, e := range entries {
+		if e.Name() != workDir && e.Name() != "lost+found" {
+			return fmt.Errorf("%s is not empty: it holds %s", s.dir, e.Name())
+		}
+	}
+	return err
+}
+
+func (s *stage) close() error { return errors.Join(os.RemoveAll(s.path("")), s.held.Close()) }
+
+// needs fails if the file system has less room.
+func (s *stage) needs(bytes int64) error {
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(s.dir, &disk); err != nil {
+		return err
+	}
+	if free := disk.Bavail * uint64(disk.Bsize); free < uint64(bytes) {
+		return fmt.Errorf("%w: %s has %d MiB free, and the backup needs %d MiB", ErrDirectory, s.dir, free>>20, bytes>>20)
+	}
+	return nil
+}
+
+// unlink removes the links of tables with a DATA DIRECTORY. The backup has these tables' files, and the links lead to the live files.
+func (s *stage) unlink() error {
+	links, err := fs.Glob(os.DirFS(s.path(dataDir)), "*/*.isl")
+	for _, link := range links {
+		err = errors.Join(err, os.Remove(filepath.Join(s.path(dataDir), link)))
+	}
+	return err
+}
+
+// publish moves the data into the destination.
+func (s *stage) publish(uid, gid int) error {
+	data := s.path(dataDir)
+	// These files name the backup's position, which is no longer the data's position.
+	for _, name := range []string{"xtrabackup_binlog_info", "xtrabackup_binlog_pos_innodb", "xtrabackup_info", "mariadb_backup_binlog_info", "mariadb_backup_info"} {
+		if err := os.RemoveAll(filepath.Join(data, name)); err != nil {
+			return err
+		}
+	}
+	if err := mariabackup.Own(data, uid, gid); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(data)
+	if err = errors.Join(err, s.empty()); err != nil {
+		return err
+	}
+	move := func(name string) error { return os.Rename(filepath.Join(data, name), filepath.Join(s.dir, name)) }
+	for _, e := range entries {
+		if name := e.Name(); name != "mysql" && name != "lost+found" && name != workDir && name != mariabackup.WorkDir {
+			err = errors.Join(err, move(name))
+		}
+	}
+	if err = errors.Join(err, s.held.Chown(uid, gid), s.held.Sync()); err != nil {
+		return fmt.Errorf("%s is incomplete, and must be emptied: %w", s.dir, err)
+	}
+	return errors.Join(move("mysql"), s.held.Sync()) // last, because no server starts without the accounts
+}

@@ -1,0 +1,92 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/backup/history"
+)
+
+// Survey says what a storage can restore.
+type Survey struct {
+	Backups  []Window     `json:"backups"` // oldest first
+	Segments int          `json:"segments"`
+	Stored   int64        `json:"stored"` // bytes of the segments
+	Primary  history.Mark `json:"primary,omitzero"`
+	Branches []string     `json:"lostBranches"` // their last GTIDs
+	Problems []string     `json:"problems"`
+}
+
+// Window is a full backup with the targets that it serves.
+type Window struct {
+	full.Manifest
+	Lost     bool      `json:"lost"` // the backup is not known to be on the surviving branch
+	FromTime time.Time `json:"fromTime"`
+	ToTime   time.Time `json:"toTime,omitzero"` // zero: no time can be proved
+	ToGTID   string    `json:"toGtid"`
+}
+
+// List surveys a storage by its manifests.
+func List(ctx context.Context, a backup.Archive) (Survey, error) {
+	c, err := full.Load(ctx, a)
+	if err != nil {
+		return Survey{}, err
+	}
+	return survey(c), nil
+}
+
+// Verify is List, and also compares every backup and segment with its checksum.
+func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
+	c, err := full.Load(ctx, a)
+	if err != nil {
+		return Survey{}, err
+	}
+	for _, m := range c.Backups {
+		if err := m.Verify(ctx, a); !c.Survives(err) {
+			return Survey{}, err
+		}
+	}
+	for _, s := range c.Segments {
+		if err := a.Verify(ctx, s); !c.Survives(err) {
+			return Survey{}, err
+		}
+	}
+	return survey(c), nil
+}
+
+func survey(c full.Catalog) Survey {
+	line, others, err := c.Surviving()
+	s := Survey{Backups: []Window{}, Segments: len(c.Segments), Primary: c.Mark, Branches: append([]string{}, others...), Problems: []string{}}
+	for _, segment := range c.Segments {
+		s.Stored += segment.Stored
+	}
+	for _, err := range append(slices.Clip(c.Damage), err) {
+		if err != nil {
+			s.Problems = append(s.Problems, err.Error())
+		}
+	}
+	if _, ok := c.Base(line, time.Time{}); !ok {
+		s.Problems = append(s.Problems, fmt.Sprintf("%s has no usable full backup of host group %s", c.Archive.Store, c.Archive.Group))
+	}
+	end := line.Archived()
+	for _, m := range c.Backups {
+		window := Window{Manifest: m, Lost: !line.Passes(m.Position(), m.Ended), FromTime: earliest(m), ToGTID: m.GTID}
+		if !window.Lost {
+			w := line.Reach(m.Position())
+			window.ToGTID = w.Position.String()
+			if to := latest(c, w); !to.Before(window.FromTime) {
+				window.ToTime = to
+			}
+			if !w.Position.Covers(end) {
+				s.Problems = append(s.Problems, fmt.Sprintf("the binary logs have a gap after %q", w.Position))
+			}
+		}
+		s.Backups = append(s.Backups, window)
+	}
+	s.Problems = slices.Compact(s.Problems)
+	return s
+}

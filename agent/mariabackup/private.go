@@ -1,0 +1,45 @@
+package mariabackup
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+)
+
+var series = regexp.MustCompile(`(\d+\.\d+)\.\d+(-\d+)?-MariaDB`)
+
+// Fits returns an error unless the installed programs are of the same release series as a server's @@version.
+func Fits(ctx context.Context, version string) error {
+	want := series.FindStringSubmatch(version)
+	for _, name := range []string{"mariadb-backup", "mariadbd"} {
+		p := program{name: name, args: []string{"--no-defaults", "--version"}}
+		if err := p.run(ctx); err != nil {
+			return err
+		}
+		// A server may be set to report any version.
+		if have := series.FindStringSubmatch(p.log.last); want != nil && have != nil && have[1] != want[1] {
+			return fmt.Errorf("the backup is of MariaDB %s, and %s is of %s: install MariaDB %[1]s", want[1], name, have[1])
+		}
+	}
+	return nil
+}
+
+// Serve runs a server on a prepared directory until it shuts down. The end of ctx kills the server. Whatever the options say,
+// the server opens no port, runs no events and starts no replication. dir is an absolute path.
+func Serve(ctx context.Context, dir string, options ...string) error {
+	p := program{name: "mariadbd", args: slices.Concat([]string{"--defaults-file=" + filepath.Join(dir, "backup-my.cnf")}, options, []string{
+		"--datadir=" + dir, "--innodb-undo-directory=" + dir,
+		"--skip-networking", "--event-scheduler=OFF", "--skip-slave-start", "--skip-log-bin",
+		"--skip-symbolic-links", // DATA DIRECTORY must not lead out of dir
+		"--innodb-buffer-pool-load-at-startup=0", "--innodb-buffer-pool-dump-at-shutdown=0",
+		// These engines would write to other servers.
+		"--loose-plugin-federated=OFF", "--loose-plugin-spider=OFF", "--loose-plugin-connect=OFF",
+	})}
+	if os.Geteuid() == 0 {
+		p.args = append(p.args, "--user=root")
+	}
+	return p.run(ctx)
+}

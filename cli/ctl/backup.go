@@ -1,0 +1,171 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// backupCommand is "zeroctl backup".
+func (a *app) backupCommand() *cobra.Command {
+	return group("backup", "Full backups, and restores to a point in time",
+		a.backupCreateCommand(), a.backupStatusCommand(), a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupDrillCommand())
+}
+
+func (a *app) backupCreateCommand() *cobra.Command {
+	var request api.BackupCreateRequest
+	var noWait bool
+	cmd := &cobra.Command{
+		Use: "create GROUP", Short: "Take a full backup now", Args: oneName,
+		Long:    "An agent copies its server to its configured storage, and reads the copy back.",
+		Example: "  zeroctl backup create orders",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request.HostGroup = args[0]
+			return a.startTask(cmd.Context(), api.BackupCreate, request, noWait)
+		},
+	}
+	cmd.Flags().StringVar(&request.Address, "from", "", "`host:port` of the datasource to copy; by default the keepers prefer a replica")
+	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return once the backup has started")
+	a.completeArg(cmd, a.groupNames)
+	return cmd
+}
+
+func (a *app) backupStatusCommand() *cobra.Command {
+	var binlog bool
+	cmd := &cobra.Command{
+		Use: "status [GROUP]", Short: "Show running and recent backups, including failed ones", Args: cobra.MaximumNArgs(1),
+		Example: "  zeroctl backup status orders",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request := api.TaskListRequest{Kind: api.TaskBackup, HostGroup: strings.Join(args, "")}
+			if binlog {
+				request.Kind = api.TaskBinlog
+			}
+			return a.listTasks(cmd.Context(), request)
+		},
+	}
+	cmd.Flags().BoolVar(&binlog, "binlog", false, "show the requested backups of binary logs instead")
+	a.completeArg(cmd, a.groupNames)
+	return cmd
+}
+
+// onStorage makes cmd work on the archive of its argument, without a keeper. The agent's variables stand in for missing flags.
+func (a *app) onStorage(cmd *cobra.Command, run func(context.Context, backup.Archive) error) *cobra.Command {
+	var cfg store.Config
+	var keyRef string
+	flags := pflag.NewFlagSet("storage", pflag.ContinueOnError)
+	flags.StringVar(&cfg.Location, "storage", "", "`location` of the backups: an absolute path, or s3://BUCKET/PREFIX")
+	flags.StringVar(&cfg.Endpoint, "s3-endpoint", "", "`URL` of the S3 server")
+	flags.StringVar(&cfg.Region, "s3-region", "", "`region` of the bucket")
+	flags.BoolVar(&cfg.VirtualHost, "s3-virtual-host", false, "put the bucket into the host name instead of the path")
+	flags.StringVar(&cfg.CAFile, "s3-ca", "", "`file` with the S3 server's certificate authorities")
+	flags.StringVar(&cfg.AccessKeyID, "s3-access-key-id", "", "`id` of the access key")
+	flags.StringVar(&keyRef, "s3-secret-key-ref", "", "`reference` to the secret key: ${file:/path} or ${env:NAME}")
+	cmd.Flags().AddFlagSet(flags)
+	cmd.Args = oneName
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		flags.VisitAll(func(f *pflag.Flag) {
+			name := settings.Flag{Name: "backup-" + f.Name}.Env()
+			if value, _ := a.streams.LookupEnv(name); value != "" && !f.Changed && f.Value.Set(value) != nil {
+				err = usage("%s: want a %s", name, f.Value.Type())
+			}
+		})
+		if err == nil && keyRef != "" {
+			cfg.SecretAccessKey, err = a.secret("s3-secret-key-ref", keyRef)
+		}
+		if err != nil {
+			return err
+		}
+		storage, err := store.Open(cfg)
+		if err != nil {
+			return usage("--storage: %w", err)
+		}
+		defer storage.Close()
+		switch err := run(cmd.Context(), backup.Archive{Store: storage, Group: args[0]}); {
+		case errors.Is(err, store.ErrNoBucket), errors.Is(err, store.ErrDenied), errors.Is(err, restore.ErrDirectory):
+			return badInput("%w", err)
+		case errors.Is(err, store.ErrUnavailable):
+			return failed(api.Common, "%w", err) // advice about keepers or --timeout would mislead
+		default:
+			return err
+		}
+	}
+	return cmd
+}
+
+func (a *app) backupListCommand() *cobra.Command {
+	return a.onStorage(&cobra.Command{
+		Use: "list GROUP", Short: "Show the full backups, and the times that each can restore",
+		Long:    "Shows the full backups in the storage, and the targets that each can reach. It needs no keeper.",
+		Example: "  zeroctl backup list orders --storage /mnt/backups",
+	}, func(ctx context.Context, archive backup.Archive) error {
+		done := a.progress("reading the manifests")
+		s, err := restore.List(ctx, archive)
+		if done(); err != nil {
+			return err
+		}
+		return a.answer(view{JSON: s, Text: func(t *text) { surveyText(t, s) }})
+	})
+}
+
+func (a *app) backupVerifyCommand() *cobra.Command {
+	return a.onStorage(&cobra.Command{
+		Use: "verify GROUP", Short: "Read every backup and binary log, and check for damage and gaps",
+		Long: `Reads every full backup and binary log of the host group, and compares the checksums.
+Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
+		Example: "  zeroctl backup verify orders --storage /mnt/backups",
+	}, func(ctx context.Context, archive backup.Archive) error {
+		done := a.progress("reading every object")
+		s, err := restore.Verify(ctx, archive)
+		if done(); err != nil {
+			return err
+		}
+		if len(s.Problems) > 0 {
+			err = unhealthy("the backups of %s failed the verification", archive.Group)
+		}
+		return a.answer(view{JSON: s, Err: err, Text: func(t *text) {
+			if surveyText(t, s); err == nil {
+				t.Line("Every checksum matches, and the binary logs have no gap.")
+			}
+		}})
+	})
+}
+
+// targetTime formats a time as --to-time takes it.
+func targetTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format(time.RFC3339)
+}
+
+func surveyText(t *text, s restore.Survey) {
+	t.Table([]string{"BACKUP", "SERVER", "STORED", "FROM TIME", "TO TIME", "FROM GTID", "TO GTID"}, each(s.Backups, func(w restore.Window) []any {
+		to := targetTime(w.ToTime)
+		if w.Lost {
+			to = "(lost branch)"
+		}
+		return []any{w.ID, w.Server, bytesText(uint64(w.Stored)), targetTime(w.FromTime), to, w.GTID, w.ToGTID}
+	}))
+	primary := "never confirmed"
+	if m := s.Primary; !m.Time.IsZero() {
+		primary = fmt.Sprintf("%s at %s, confirmed %s", m.Server, m.Position(), targetTime(m.Time))
+	}
+	fields := []string{"binary logs", fmt.Sprintf("%d segments, %s", s.Segments, bytesText(uint64(s.Stored))),
+		"primary", primary, "lost branches", strings.Join(s.Branches, " ")}
+	for _, problem := range s.Problems {
+		fields = append(fields, "problem", problem)
+	}
+	t.Line("")
+	t.Fields(fields...)
+}

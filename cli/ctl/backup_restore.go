@@ -1,0 +1,135 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/user"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+func (a *app) backupRestoreCommand() *cobra.Command {
+	var dir, owner string
+	cmd := a.restoring(&cobra.Command{
+		Use: "restore GROUP", Short: "Build a data directory at a point in time",
+		Long: `Builds a MariaDB data directory on this host from a full backup and the binary logs.
+The default target is the end of the archive. The command proves that it has reached
+the target, or fails and says how far the archive goes. It needs no keeper.`,
+		Example: `  zeroctl backup restore orders --storage /mnt/backups --dir /srv/restored --to-time 2026-03-01T14:30:00Z
+  zeroctl backup restore orders --storage /mnt/backups --dir /srv/restored --to-gtid 0-1-4711`,
+	}, func(ctx context.Context, r restore.Request) (restore.Report, error) {
+		if dir == "" {
+			return restore.Report{}, usage("--dir: want an empty or new directory")
+		}
+		uid, gid, err := ownerOf(owner)
+		if err != nil {
+			return restore.Report{}, badInput("--owner: %w", err)
+		}
+		return r.Restore(ctx, dir, uid, gid)
+	})
+	cmd.Flags().StringVar(&dir, "dir", "", "empty or new `directory` for the data")
+	cmd.Flags().StringVar(&owner, "owner", "", "`user` that gets the files when root restores; by default mysql")
+	return cmd
+}
+
+// ownerOf returns -1 for ids that stay as they are.
+func ownerOf(name string) (uid, gid int, err error) {
+	if os.Geteuid() != 0 {
+		if name != "" {
+			err = errors.New("only root can give files away")
+		}
+		return -1, -1, err
+	}
+	u, err := user.Lookup(cmp.Or(name, "mysql"))
+	if err != nil {
+		return 0, 0, err
+	}
+	uid, badUser := strconv.Atoi(u.Uid)
+	gid, badGroup := strconv.Atoi(u.Gid)
+	return uid, gid, errors.Join(badUser, badGroup)
+}
+
+func (a *app) backupDrillCommand() *cobra.Command {
+	var scratch string
+	cmd := a.restoring(&cobra.Command{
+		Use: "drill GROUP", Short: "Try a restore in a scratch directory, and check every table",
+		Long: `Restores into a temporary directory, checks and counts every table, and removes the
+directory. It changes neither the storage nor a running server, and needs no keeper.`,
+		Example: "  zeroctl backup drill orders --storage /mnt/backups",
+	}, func(ctx context.Context, r restore.Request) (restore.Report, error) { return r.Drill(ctx, scratch) })
+	cmd.Flags().StringVar(&scratch, "scratch", "/var/tmp", "`directory` with room for the data and the binary logs")
+	return cmd
+}
+
+// restoring gives cmd the flags and the output that a restore and a drill share.
+func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Request) (restore.Report, error)) *cobra.Command {
+	var r restore.Request
+	flags := cmd.Flags()
+	toTime := flags.String("to-time", "", "stop before this `time`, such as 2026-03-01T14:30:00Z")
+	toGTID := flags.String("to-gtid", "", "stop after this `position`, such as 0-1-4711")
+	flags.StringVar(&r.Target.Backup, "from", "", "`id` of the full backup; by default the newest before the target")
+	flags.StringArrayVar(&r.Options, "server-option", nil, "`option` for the private server, such as innodb-buffer-pool-size=8G; repeatable")
+	return a.onStorage(cmd, func(ctx context.Context, archive backup.Archive) (err error) {
+		// An empty value, as from an unset variable, must not mean the end of the archive.
+		switch byTime, byGTID := flags.Changed("to-time"), flags.Changed("to-gtid"); {
+		case byTime && byGTID:
+			err = usage("give --to-time or --to-gtid, not both")
+		case byTime:
+			r.Target.Time, err = parseTargetTime(*toTime)
+		case byGTID:
+			if r.Target.GTID, err = mysql.ParseGTIDPos(*toGTID); err != nil || len(r.Target.GTID) == 0 {
+				err = usage("--to-gtid %q: want one domain-server-sequence for each domain, such as 0-1-4711", *toGTID)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		r.Archive, r.Options = archive, each(r.Options, func(o string) string { return "--" + strings.TrimPrefix(o, "--") })
+		done := func() {}
+		r.Phase = func(phase string) {
+			done()
+			fmt.Fprintln(a.streams.Err, printable(phase, false))
+			done = a.progress(" ")
+		}
+		report, err := run(ctx, r)
+		if done(); err != nil {
+			return err
+		}
+		return a.answer(view{JSON: report, Text: func(t *text) { restoreText(t, report) }})
+	})
+}
+
+// parseTargetTime demands a zone, because a guess could restore hours too much.
+func parseTargetTime(text string) (time.Time, error) {
+	t, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1))
+	if err != nil || t.Unix() <= 0 || t.Nanosecond() != 0 {
+		return t, usage("--to-time %q: want whole seconds and a zone, such as 2026-03-01T14:30:00Z or 2026-03-01T15:30:00+01:00", text)
+	}
+	return t, nil
+}
+
+func restoreText(t *text, r restore.Report) {
+	fields := []string{"backup", r.Backup + " at " + r.From, "replayed", fmt.Sprint(r.Transactions, " transactions"),
+		"position", r.Position, "last write", targetTime(r.LastTime), "proof", r.Proof, "took", millis(1000 * r.Seconds)}
+	if len(r.Tables) > 0 {
+		var rows int64
+		for _, table := range r.Tables {
+			rows += table.Rows
+		}
+		fields = append(fields, "checked", fmt.Sprintf("%d tables, %d rows", len(r.Tables), rows))
+	}
+	for _, warning := range r.Warnings {
+		fields = append(fields, "warning", warning)
+	}
+	t.Fields(fields...)
+}
