@@ -77,6 +77,7 @@ func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Re
 	flags := cmd.Flags()
 	toTime := flags.String("to-time", "", "stop before this `time`, such as 2026-03-01T14:30:00Z")
 	toGTID := flags.String("to-gtid", "", "stop after this `position`, such as 0-1-4711")
+	asOf := flags.String("as-of", "", "ignore what the group wrote after this `time`, to get behind an earlier restore or a reinstallation")
 	flags.StringVar(&r.Target.Backup, "from", "", "`id` of the full backup; by default the newest before the target")
 	flags.StringArrayVar(&r.Options, "server-option", nil, "`option` for the private server, such as innodb-buffer-pool-size=8G; repeatable")
 	return a.onStorage(cmd, func(ctx context.Context, archive backup.Archive) (err error) {
@@ -85,11 +86,14 @@ func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Re
 		case byTime && byGTID:
 			err = usage("give --to-time or --to-gtid, not both")
 		case byTime:
-			r.Target.Time, err = parseTargetTime(*toTime)
+			r.Target.Time, err = parseTargetTime("to-time", *toTime)
 		case byGTID:
 			if r.Target.GTID, err = mysql.ParseGTIDPos(*toGTID); err != nil || len(r.Target.GTID) == 0 {
 				err = usage("--to-gtid %q: want one domain-server-sequence for each domain, such as 0-1-4711", *toGTID)
 			}
+		}
+		if err == nil && flags.Changed("as-of") {
+			r.Target.AsOf, err = parseTargetTime("as-of", *asOf)
 		}
 		if err != nil {
 			return err
@@ -110,10 +114,10 @@ func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Re
 }
 
 // parseTargetTime demands a zone, because a guess could restore hours too much.
-func parseTargetTime(text string) (time.Time, error) {
+func parseTargetTime(flag, text string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1))
 	if err != nil || t.Unix() <= 0 || t.Nanosecond() != 0 {
-		return t, usage("--to-time %q: want whole seconds and a zone, such as 2026-03-01T14:30:00Z or 2026-03-01T15:30:00+01:00", text)
+		return t, usage("--%s %q: want whole seconds and a zone, such as 2026-03-01T14:30:00Z or 2026-03-01T15:30:00+01:00", flag, text)
 	}
 	return t, nil
 }

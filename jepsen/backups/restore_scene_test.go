@@ -40,7 +40,7 @@ func (s *scene) restoreFails(dir, text string, args ...string) {
 	result := s.zeroctl(s.backupArgs("restore", append(args, "--dir", dir, "--owner", "root")...)...)
 	left, err := os.ReadDir(dir)
 	s.must(expect(result.Code != 0 && strings.Contains(result.Stdout, text) && len(left) == 0 && err == nil, "want %q: %+v, left %v, %v", text, result, left, err))
-	s.Log(result.Stdout)
+	s.Log(strings.Fields(result.Stdout))
 }
 
 // moment is a server's content at one position.

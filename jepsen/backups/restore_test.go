@@ -15,7 +15,7 @@ import (
 var variedWrites = []string{
 	"CREATE TABLE app.`grüße` (id SERIAL, body LONGBLOB, at TIMESTAMP(6) DEFAULT NOW(6), f DOUBLE DEFAULT RAND())",
 	"CREATE TRIGGER app.counts AFTER INSERT ON app.`grüße` FOR EACH ROW INSERT INTO app.tally VALUES (UUID())",
-	"INSERT INTO app.`grüße` (body) VALUES (x'000d0aff5c'), (NULL), (REPEAT('x', 15 << 20))",
+	"INSERT INTO app.`grüße` (body) VALUES (x'000d0aff5c'), (NULL), (REPEAT('x', 9 << 20))",
 	"UPDATE app.`grüße` SET f = RAND()", // this event exceeds max_allowed_packet
 	"CREATE TABLE app.plain ENGINE=MyISAM SELECT * FROM app.tally",
 	"ALTER TABLE app.plain ADD n INT DEFAULT 7",
@@ -55,7 +55,9 @@ func TestRestore(t *testing.T) {
 	s.must(err)
 	accident := s.nextSecond() // the commit's time counts
 	s.must(tx.Commit())
-	s.archived(0)
+	for db := range s.dbs {
+		s.archived(db)
+	}
 	lost := s.loseBranch()
 	s.sql(1, "INSERT INTO app.tally VALUES (UUID())", "DROP TABLE app.plain")
 	last := s.momentOf(s.dbs[1])

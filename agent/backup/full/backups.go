@@ -147,7 +147,7 @@ func (b *Backups) perform(ctx context.Context, id string) {
 		b.cfg.Logger.Error("the full backup failed", "task", id, "phase", task.Phase, "error", err)
 	} else {
 		task.State, task.Phase = api.TaskDone, ""
-		b.cfg.Logger.Info("took a full backup", "manifest", task.Location, "position", task.Position)
+		b.cfg.Logger.Info("took a full backup", "backup", task.Location, "position", task.Position)
 	}
 	b.inProgress.Set(0)
 	b.mu.Lock()
@@ -188,7 +188,7 @@ func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
 		}
 		return err
 	}
-	task.Location = a.Store.String() + "/" + manifestKey(a, m.ID)
+	task.Location = m.ID + " in " + a.Store.String()
 	select {
 	case b.cleanup <- a:
 	default: // a cleanup is already due
@@ -204,5 +204,15 @@ func (b *Backups) warnOnce(ctx context.Context, message string) func(error) {
 			b.cfg.Logger.Warn(message, "error", err)
 		}
 		failing = err != nil
+	}
+}
+
+// sleep reports false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
 	}
 }

@@ -91,16 +91,18 @@ type Catalog struct {
 }
 
 // Load reads a catalog. Damaged manifests are left out, and listed in Damage.
-func Load(ctx context.Context, a backup.Archive) (Catalog, error) {
+// Load ignores what was written after asOf. The zero time is no limit.
+func Load(ctx context.Context, a backup.Archive, asOf time.Time) (Catalog, error) {
 	backups, damage, err := list(ctx, a)
 	if err != nil {
 		return Catalog{}, err
 	}
+	backups = slices.DeleteFunc(backups, func(m Manifest) bool { return !asOf.IsZero() && m.Ended.After(asOf) })
 	var sightings []history.Sighting
 	for _, m := range backups {
 		sightings = append(sightings, history.Sighting{State: m.State, Time: m.Ended})
 	}
-	tree, err := history.Load(ctx, a, sightings)
+	tree, err := history.Load(ctx, a, sightings, asOf)
 	if err != nil {
 		return Catalog{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -45,7 +46,7 @@ func (b *Backups) create(ctx context.Context, a backup.Archive, m *Manifest, tas
 		return err
 	}
 	task.Phase = "manifest"
-	return persist(ctx, func() error { return store.PutJSON(ctx, a.Store, manifestKey(a, m.ID), m) })
+	return history.Retry(ctx, func() error { return store.PutJSON(ctx, a.Store, manifestKey(a, m.ID), m) })
 }
 
 func (b *Backups) copy(ctx context.Context, a backup.Archive, m *Manifest, task *api.TaskReport) error {

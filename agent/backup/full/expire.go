@@ -38,7 +38,7 @@ func (b *Backups) clean(ctx context.Context) {
 
 // expire removes what no restore to the cutoff or later needs.
 func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
-	c, err := Load(ctx, a)
+	c, err := Load(ctx, a, time.Time{})
 	if err != nil {
 		return err
 	}

@@ -5,48 +5,25 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"hash"
 	"io"
 	"sync"
-	"time"
 
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 )
 
 const (
 	partSize   = 4 << 20 // a part stays in memory, so that its transfer can be repeated
 	zstdWindow = 1 << 20
-
-	firstRetry = 250 * time.Millisecond
-	lastRetry  = 8 * time.Second
 )
 
 func partKey(a backup.Archive, id string, n int) string {
 	return key(a, "parts", id, fmt.Sprintf("%08d", n))
-}
-
-// sleep reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
-// persist repeats a transfer during a short outage of the storage.
-func persist(ctx context.Context, transfer func() error) error {
-	for wait := firstRetry; ; wait *= 2 {
-		if err := transfer(); !errors.Is(err, store.ErrUnavailable) || wait > lastRetry || !sleep(ctx, wait) {
-			return err
-		}
-	}
 }
 
 // partWriter fills one part while it uploads the previous part.
@@ -83,7 +60,7 @@ func (w *partWriter) send() error {
 	w.manifest.Stored += int64(len(part))
 	w.upload.Go(func() {
 		w.sum.Write(part)
-		w.err = persist(w.ctx, func() error { return w.archive.Store.Put(w.ctx, key, bytes.NewReader(part)) })
+		w.err = history.Retry(w.ctx, func() error { return w.archive.Store.Put(w.ctx, key, bytes.NewReader(part)) })
 	})
 	return nil
 }
@@ -125,7 +102,7 @@ type partReader struct {
 
 func (r *partReader) Read(p []byte) (int, error) {
 	for r.part.Len() == 0 && r.next < r.manifest.Parts && r.err == nil {
-		r.err = persist(r.ctx, r.fetch)
+		r.err = history.Retry(r.ctx, r.fetch)
 		r.sum.Write(r.part.Bytes())
 		r.next++
 	}

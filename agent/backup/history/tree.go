@@ -74,7 +74,8 @@ func Damaged(err error) bool {
 }
 
 // Load reads the archive's manifests, and the few segments in which the writing server changes.
-func Load(ctx context.Context, a backup.Archive, sightings []Sighting) (*Tree, error) {
+// It ignores the segments that begin after asOf, and a later mark. The zero time is no limit.
+func Load(ctx context.Context, a backup.Archive, sightings []Sighting, asOf time.Time) (*Tree, error) {
 	t := &Tree{archive: a}
 	var err error
 	if t.Mark, err = readMark(ctx, a); !t.Survives(err) {
@@ -82,6 +83,12 @@ func Load(ctx context.Context, a backup.Archive, sightings []Sighting) (*Tree, e
 	}
 	if t.Segments, err = a.Segments(ctx); !t.Survives(err) {
 		return nil, err
+	}
+	if !asOf.IsZero() {
+		t.Segments = slices.DeleteFunc(t.Segments, func(s backup.Segment) bool { return s.FirstTime.After(asOf) })
+		if t.Mark.Time.After(asOf) {
+			t.Mark = Mark{}
+		}
 	}
 	for i := range t.Segments {
 		s := &t.Segments[i]
@@ -94,6 +101,11 @@ func Load(ctx context.Context, a backup.Archive, sightings []Sighting) (*Tree, e
 		t.pieces = append(t.pieces, piece{s, position(parse(s.Before)), runs})
 	}
 	t.findRewinds()
+	t.findReigns(sightings)
+	return t, nil
+}
+
+func (t *Tree) findReigns(sightings []Sighting) {
 	for i := range t.pieces {
 		p := &t.pieces[i]
 		p.runs = t.clip(p.runs)
@@ -109,7 +121,6 @@ func Load(ctx context.Context, a backup.Archive, sightings []Sighting) (*Tree, e
 			}
 		}
 	}
-	return t, nil
 }
 
 // Survives records damage, and reports whether the work can go on after err.

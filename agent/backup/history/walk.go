@@ -121,23 +121,27 @@ func (l Line) Reach(from mysql.GTIDPos) Walk {
 func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until time.Time) (Walk, error) {
 	w, route := Walk{Position: from}, l.route()
 	for p, ok := route.next(w.Position); ok && w.Next.Time.IsZero(); p, ok = route.next(w.Position) {
-		size, err := to.Seek(0, io.SeekEnd)
-		if err != nil {
-			return w, err
-		}
-		c := copier{Walk: w, line: l, piece: p, until: until, out: bufio.NewWriterSize(to, 256<<10), previous: maps.Clone(p.before), appends: size > 0}
-		c.Position = w.Position.Merge(nil)
-		switch err = l.tree.read(ctx, p.Segment, c.step); {
-		case err == nil:
-			w, err = c.Walk, c.out.Flush()
-		case l.tree.Survives(err):
-			err = to.Truncate(size)
-		}
-		if err != nil {
+		err := Retry(ctx, func() error { return w.cross(ctx, l, p, to, until) })
+		if !l.tree.Survives(err) {
 			return w, err
 		}
 	}
 	return w, nil
+}
+
+// cross appends a piece's share of the line to a file. An error of the storage changes neither the walk nor the file.
+func (w *Walk) cross(ctx context.Context, l Line, p piece, to *os.File, until time.Time) error {
+	size, err := to.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	c := copier{Walk: *w, line: l, piece: p, until: until, out: bufio.NewWriterSize(to, 256<<10), previous: maps.Clone(p.before), skip: min(size, magicSize)}
+	c.Position = w.Position.Merge(nil)
+	if err := l.tree.read(ctx, p.Segment, c.step); err != nil {
+		return cmp.Or(to.Truncate(size), err)
+	}
+	*w = c.Walk
+	return c.out.Flush()
 }
 
 // copier continues a walk through one piece.
@@ -148,23 +152,17 @@ type copier struct {
 	until    time.Time
 	out      *bufio.Writer
 	previous mysql.GTIDPos // in the piece
-	appends  bool          // the file has its magic bytes
+	skip     int64         // bytes of the header that the file needs only once
 	begun    bool
 }
 
 func (c *copier) step(r *binlog.Reader) error {
-	if !c.begun {
-		c.begun = true
-		header := r.Header()
-		if c.appends {
-			header = header[magicSize:]
-		}
-		_, err := c.out.Write(header)
-		return err
-	}
 	wanted := false
 	tx, err := r.Copy(c.out, func(tx binlog.Transaction) bool {
-		wanted = c.wants(tx)
+		if wanted = c.wants(tx); wanted && !c.begun {
+			c.begun = true
+			_, _ = c.out.Write(r.Header()[c.skip:]) // the next write repeats an error
+		}
 		return wanted
 	})
 	switch {

@@ -25,6 +25,7 @@ type Target struct {
 	Time   time.Time     // the first transaction at or after this second is left out
 	GTID   mysql.GTIDPos // the last transaction of each domain
 	Backup string        // the id of the full backup to start from; empty: the newest that fits
+	AsOf   time.Time     // what the group wrote later is ignored; zero: nothing is
 }
 
 // plan is the way to a target.
@@ -59,7 +60,8 @@ func newPlan(c full.Catalog, target Target) (p plan, err error) {
 	var found bool
 	if p.base, found = c.Base(p.line, target.Time); !found {
 		first := c.Backups[0]
-		return p, fmt.Errorf("%w on its branch: backup %s has the position %q and serves times from %s; the archive ends at %q",
+		return p, fmt.Errorf("%w on its branch: backup %s has the position %q and serves times from %s; the archive ends at %q; "+
+			"if the group was restored or reinstalled since, use --as-of",
 			ErrNoBackup, first.ID, first.GTID, stamp(earliest(first)), p.surviving.Archived())
 	}
 	return p, nil

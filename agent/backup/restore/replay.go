@@ -43,9 +43,8 @@ func (s session) replay(ctx context.Context, from mysql.GTIDPos, w history.Walk,
 // apply runs the applier to the end of the relay log, and returns the applier's count of transactions.
 // The applier needs a source's name. The thread that would connect to a source never starts.
 func (s session) apply(ctx context.Context, size int64) (applied int64, err error) {
-	const file = "RELAY_LOG_FILE='../" + relayLog + "', RELAY_LOG_POS="
-	err = s.exec(ctx, "CHANGE MASTER TO MASTER_HOST='none.invalid', MASTER_USE_GTID=no, "+file+"4",
-		fmt.Sprint("START SLAVE SQL_THREAD UNTIL ", file, size))
+	err = s.exec(ctx, "CHANGE MASTER TO MASTER_HOST='none.invalid', MASTER_USE_GTID=no, RELAY_LOG_FILE='../"+relayLog+"', RELAY_LOG_POS=4",
+		fmt.Sprintf("START SLAVE SQL_THREAD UNTIL RELAY_LOG_FILE='%s', RELAY_LOG_POS=%d", relayLog, size))
 	for ; err == nil; err = pause(ctx, pollInterval) {
 		rows, err := s.query(ctx, "SHOW ALL SLAVES STATUS")
 		if err != nil || len(rows) != 1 {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/full"
-	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 )
 
@@ -96,7 +95,7 @@ func (r Request) run(ctx context.Context, dir string, check bool, finish func(*s
 
 func (r Request) plan(ctx context.Context) (plan, error) {
 	r.Phase("reading the manifests")
-	c, err := full.Load(ctx, r.Archive)
+	c, err := full.Load(ctx, r.Archive, r.Target.AsOf)
 	if err != nil {
 		return plan{}, err
 	}
@@ -113,10 +112,8 @@ func (r Request) unpack(ctx context.Context, base full.Manifest, s *stage) error
 		return err
 	}
 	err := base.Read(ctx, r.Archive, func(stream io.Reader) error { return mariabackup.Extract(ctx, stream, s.path(dataDir)) })
-	if history.Damaged(err) {
-		return fmt.Errorf("%w; --from chooses an older backup", err)
-	} else if err != nil {
-		return err
+	if err != nil { // mbstream may notice damage before the checksum does
+		return fmt.Errorf("%w (if backup %s is damaged, choose an older backup with --from)", err, base.ID)
 	}
 	if err := s.unlink(); err != nil {
 		return err

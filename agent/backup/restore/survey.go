@@ -32,7 +32,7 @@ type Window struct {
 
 // List surveys a storage by its manifests.
 func List(ctx context.Context, a backup.Archive) (Survey, error) {
-	c, err := full.Load(ctx, a)
+	c, err := full.Load(ctx, a, time.Time{})
 	if err != nil {
 		return Survey{}, err
 	}
@@ -41,7 +41,7 @@ func List(ctx context.Context, a backup.Archive) (Survey, error) {
 
 // Verify is List, and also compares every backup and segment with its checksum.
 func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
-	c, err := full.Load(ctx, a)
+	c, err := full.Load(ctx, a, time.Time{})
 	if err != nil {
 		return Survey{}, err
 	}
@@ -51,7 +51,7 @@ func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
 		}
 	}
 	for _, s := range c.Segments {
-		if err := a.Verify(ctx, s); !c.Survives(err) {
+		if err := history.Retry(ctx, func() error { return a.Verify(ctx, s) }); !c.Survives(err) {
 			return Survey{}, err
 		}
 	}

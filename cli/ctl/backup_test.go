@@ -1,0 +1,46 @@
+package ctl
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestBackupBadInput(t *testing.T) {
+	storage, precious := t.TempDir(), writeFile(t, "data")
+	restore := "restore orders"
+	if os.Geteuid() == 0 {
+		restore += " --owner root"
+	}
+	for _, c := range []struct {
+		args string
+		code int
+		text string
+	}{
+		{"list orders", ExitOK, "no usable full backup"},
+		{"verify orders", ExitUnhealthy, "no usable full backup"},
+		{"list orders --storage relative", ExitUsage, "absolute path"},
+		{"list orders --storage " + storage + "/unmounted", ExitBadInput, "does not exist"},
+		{"list orders --s3-secret-key-ref hunter2", ExitBadInput, "--s3-secret-key-ref"},
+		{restore, ExitUsage, "--dir"},
+		{restore + " --dir " + filepath.Dir(precious), ExitBadInput, "not empty"},
+		{restore + " --dir " + precious, ExitBadInput, "not a directory"},
+		{restore + " --dir " + t.TempDir(), ExitFailed, "none for host group orders"},
+		{restore + " --to-time=", ExitUsage, "--to-time"},
+		{restore + " --to-gtid=", ExitUsage, "--to-gtid"},
+		{restore + " --to-gtid 0-1", ExitUsage, "domain-server-sequence"},
+		{restore + " --to-time 2026-03-01T14:30:00", ExitUsage, "a zone"},
+		{restore + " --to-time 2026-03-01T14:30:00.5Z", ExitUsage, "whole seconds"},
+		{restore + " --to-time 2026-03-01T14:30:00Z --to-gtid 0-1-1", ExitUsage, "not both"},
+		{"drill orders --scratch " + precious, ExitBadInput, "not a directory"},
+	} {
+		got := run{env: map[string]string{"ZERO_BACKUP_STORAGE": storage}}.do(strings.Fields("backup " + c.args)...)
+		if text := got.out + got.err; got.code != c.code || !strings.Contains(text, c.text) || strings.Contains(text, "hunter2") {
+			t.Errorf("%s: %+v", c.args, got)
+		}
+	}
+	if fileText(t, precious) != "data" {
+		t.Error("a refused restore changed a file")
+	}
+}
