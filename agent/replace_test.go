@@ -184,6 +184,11 @@ func TestRebuildNeedsProof(t *testing.T) {
 			if (beat.Tasks.Rebuild != "") != c.rebuild || beat.Tasks.Unsaved != c.unsaved || strings.Contains(beat.Unfit, "zeroctl clone start") != c.rebuild || (beat.Unfit != "") != c.rebuild {
 				t.Errorf("unfit %q, %+v", beat.Unfit, beat.Tasks)
 			}
+			r.db.state.GTIDBinlogState = "" // an operator has begun a rebuild by hand
+			ok(t, r.hear(unlisted(stamp(1, api.StepIdle), primary)))
+			if why := r.heartbeat(3).Tasks.Rebuild; why != "" {
+				t.Errorf("the old data still asks for a rebuild: %s", why)
+			}
 		})
 	}
 }

@@ -45,7 +45,10 @@ func (a *Agent) Report(r api.TaskReport) {
 // tasksNow builds a heartbeat's part about clones and backups. The caller holds mu.
 func (a *Agent) tasksNow() api.AgentTasks {
 	t := api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports}
-	if a.errant.source == a.notes.Primary { // another primary needs a new judgement
+	s := a.state
+	// An operator may be repairing the server. New data or another primary needs a new judgement.
+	changed := s.GTIDBinlogState != a.errant.binlog || s.GTIDSlavePos != a.errant.slave || s.Replication != nil && s.Replication.Running()
+	if a.errant.source == a.notes.Primary && !(s.Reachable && changed) {
 		t.Rebuild, t.Unsaved = a.errant.rebuild, a.errant.unsaved
 	}
 	return t
