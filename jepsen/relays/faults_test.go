@@ -3,6 +3,7 @@ package relays
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -218,6 +219,34 @@ func TestDrain(t *testing.T) {
 		l.restart(node)
 	}
 	t.Logf("%d requests", len(requests.stop()))
+}
+
+// The kernel closes the sockets of a killed process. Their streams must not look complete.
+func TestKilledEndsReset(t *testing.T) {
+	l := newLab(t).startClients()
+	port := newPort()
+	ln := l.listen(plant, port)
+	l.addTransfer("--type", "http", "--host", "old.test", "--target", loopback(port))
+	ends := make(map[string]net.Conn)
+	for name, via := range routes {
+		visitor, server := l.pairs(via)(l)
+		l.must(passes(server, visitor, 1))
+		ends[name+" visitor"], ends[name+" server"] = visitor, server
+	}
+	ends["HTTP/1.0 visitor"] = l.open(door{l.at(n1, framePort), []byte("GET / HTTP/1.0\r\nHost: old.test\r\n\r\n")})
+	l.must(ln.SetDeadline(time.Now().Add(patience)))
+	server, err := ln.Accept()
+	l.must(err)
+	defer server.Close()
+
+	// No process may live to report another's death.
+	l.must(errors.Join(l.listener.Pause(l.Context()), l.target.Pause(l.Context())))
+	l.must(errors.Join(l.daemons[n1].Kill(), l.listener.Kill(), l.target.Kill()))
+	for name, c := range ends {
+		if err := isReset(c); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
 }
 
 // A stream that a crash cuts must not look complete.

@@ -129,6 +129,10 @@ func (w *web) serve(answer http.ResponseWriter, req *http.Request) {
 	defer n.metrics.running.Add(-1)
 	defer context.AfterFunc(f.ctx, func() { relay.Reset(socket) })()
 
+	if !req.ProtoAtLeast(1, 1) && req.Header.Get("Upgrade") == "" { // a close may mark the end of this answer
+		relay.Unfinished(socket)
+		defer relay.Finished(socket)
+	}
 	// The proxy panics if a body breaks off. The visitor must not mistake that for the body's end.
 	complete := false
 	defer func() {

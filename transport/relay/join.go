@@ -72,6 +72,8 @@ type pair struct {
 func newPair(ctx context.Context, client, target Conn, o Options, done func(error)) *pair {
 	p := &pair{idle: o.Idle, halfClose: cmp.Or(o.HalfClose, DefaultHalfClose), done: done, aborted: make(chan struct{}), running: 2}
 	c, t := socketOf(client), socketOf(target)
+	Unfinished(c)
+	Unfinished(t)
 	p.up = pump{Flow: o.Up, pair: p, from: c, to: t}
 	p.down = pump{Flow: o.Down, pair: p, from: t, to: c}
 	p.up.active.Store(int64(now()))

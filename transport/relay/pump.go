@@ -46,10 +46,9 @@ func (p *pump) run() {
 		}
 	}
 	var err error
-	switch {
-	case p.err != io.EOF:
+	if p.err != io.EOF {
 		p.pair.abort(p.err)
-	case !p.pair.halfClosed(): // otherwise Close sends the FIN
+	} else if Finished(p.to); !p.pair.halfClosed() { // otherwise Close sends the FIN
 		err = p.to.CloseWrite()
 	}
 	p.pair.ended(err)

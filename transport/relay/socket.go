@@ -94,10 +94,17 @@ func KeepAlive(raw syscall.RawConn) (err error) {
 // Reset closes c. The peer of a TCP connection sees an error instead of a clean end.
 func Reset(c io.Closer) {
 	if c, ok := c.(Conn); ok {
-		_ = c.SetLinger(0) // fails only on a closed connection
+		Unfinished(c)
 	}
 	_ = c.Close()
 }
+
+// Unfinished makes every close of c a reset, until [Finished]. Otherwise the kernel sends a FIN when this process
+// dies, and the peer takes a part of the stream for the whole.
+func Unfinished(c Conn) { _ = c.SetLinger(0) } // fails only on a closed connection
+
+// Finished lets c close cleanly again. The caller has written its last byte.
+func Finished(c Conn) { _ = c.SetLinger(-1) }
 
 // Read implements net.Conn.
 func (s *socket) Read(b []byte) (int, error) {

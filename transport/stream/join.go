@@ -28,6 +28,7 @@ type joint struct {
 func Join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter) error {
 	defer s.release()
 	defer time.AfterFunc(keepAliveAfter, func() { conn.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true}) }).Stop()
+	relay.Unfinished(conn)
 	j := &joint{s: s, tcp: conn, meter: m}
 	j.abort = func() {
 		s.conn.Close()
@@ -89,6 +90,7 @@ func (j *joint) toSocket() error {
 	for {
 		err := j.s.next()
 		if err == io.EOF {
+			relay.Finished(j.tcp)
 			return j.tcp.CloseWrite()
 		}
 		if err == nil {
