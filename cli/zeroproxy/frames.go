@@ -132,11 +132,11 @@ func (f *frames) drain(timeout time.Duration) {
 	defer cancel()
 	f.node.Drain(ctx) // needs the ports until the clients have moved
 	f.closeListeners()
-	for closed := time.Now(); f.ingress.Handshakes() > 0 && time.Since(closed) < newcomers.Patience || f.traffic.Open() > 0; {
+	for closed := time.Now(); f.ingress.Handshakes() > 0 && time.Since(closed) < newcomers.Patience || f.traffic.Open()+f.node.Running() > 0; {
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
-			f.log.Warn("resetting the connections of services after --drain-timeout", "connections", f.traffic.Open())
+			f.log.Warn("resetting connections after --drain-timeout", "services", f.traffic.Open(), "tunnels", f.node.Running())
 			return
 		}
 	}

@@ -208,6 +208,13 @@ func TestDrain(t *testing.T) {
 		process.ExpectEnd()
 		l.must(process.Signal(syscall.SIGTERM))
 		await(t, func() error { return expect(l.nodeOf(c) != node, "the client stays at a node that stops") })
+		await(t, func() error { // new visitors must go elsewhere while the stream runs
+			c, err := door{address: l.at(node, framePort)}.open(l.Context())
+			if err == nil {
+				c.Close()
+			}
+			return expect(errors.Is(err, syscall.ECONNREFUSED), "the frame port is open: %v", err)
+		})
 		requests.goOn(size(0, 7*time.Second))
 		l.must(errors.Join(deliver(visitor, server, 1<<20), deliver(server, visitor, 1<<20)))
 		status, err := process.Wait(l.within(patience))

@@ -166,16 +166,19 @@ func (n *Node) others() []*api.Node {
 	return slices.DeleteFunc(slices.Clone(n.dir.Nodes()), func(o *api.Node) bool { return o.NodeID == n.cfg.ID || !available(o) })
 }
 
-// Drain prepares a shutdown. It moves the clients to other nodes and waits for the running streams, until ctx ends.
-// The node serves new streams meanwhile, so the listeners must stay open.
+// Running returns the number of running streams and HTTP requests.
+func (n *Node) Running() int { return int(n.metrics.running.Load()) }
+
+// Drain moves the clients to other nodes before a shutdown. It returns once the listeners may close, or when ctx ends.
+// Clients that cannot move keep their node while any stream runs.
 func (n *Node) Drain(ctx context.Context) {
 	n.stopping.Store(true)
 	n.logins.wakeAll()
 	n.web.server.SetKeepAlivesEnabled(false)
 	for start := time.Now(); ; {
-		clients, streams := n.logins.count(), n.metrics.running.Load()
+		clients, streams := n.logins.count(), n.Running()
 		moving := clients > 0 && len(n.others()) > 0 && time.Since(start) < moveTimeout
-		if !moving && streams == 0 {
+		if clients == 0 || !moving && streams == 0 {
 			return
 		}
 		if !pause(ctx, 20*time.Millisecond) {

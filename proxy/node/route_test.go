@@ -128,13 +128,9 @@ func TestDrainLosesNoStream(t *testing.T) {
 	listener.inv.Close()
 	target.inv.Close()
 	r.metric(a, "clients", "", 0)
-	select {
-	case <-drained:
-		t.Error("the drain did not wait for the stream")
-	case <-time.After(100 * time.Millisecond):
-	}
-	r.finish(running, err)
 	next(r, drained)
+	r.until("only the first stream runs", func() bool { return a.Running() == 1 })
+	r.finish(running, err)
 }
 
 func TestAnIsolatedNodeKeepsServing(t *testing.T) {

@@ -44,9 +44,9 @@ func (n *Node) ServeTLS(_ context.Context, socket *ingress.Conn) {
 	if f == nil {
 		return
 	}
-	socket.Established()
 	n.metrics.running.Add(1)
 	defer n.metrics.running.Add(-1)
+	socket.Established()
 	s, err := n.open(f.ctx, f, tunnel.Open{Source: socket.Source().String()}, nil)
 	if err != nil {
 		relay.Reset(socket)
@@ -124,9 +124,9 @@ func (w *web) serve(answer http.ResponseWriter, req *http.Request) {
 		fail(answer, http.StatusNotFound, "No tunnel serves this host name.")
 		return
 	}
-	socket.Established()
 	n.metrics.running.Add(1)
 	defer n.metrics.running.Add(-1)
+	socket.Established()
 	defer context.AfterFunc(f.ctx, func() { relay.Reset(socket) })()
 
 	if !req.ProtoAtLeast(1, 1) && req.Header.Get("Upgrade") == "" { // a close may mark the end of this answer
