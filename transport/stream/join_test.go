@@ -69,6 +69,23 @@ func TestAbortIsNoCleanEnd(t *testing.T) {
 	})
 }
 
+func TestAnswerBeforeAResetArrivesDuringAnUpload(t *testing.T) {
+	bothModes(t, func(t *testing.T, plain bool) {
+		address, upload := tunnelTo(t, plain, func(c *net.TCPConn) {
+			io.CopyN(io.Discard, c, 1<<20)
+			c.Write([]byte("too large"))
+			relay.Reset(c)
+		}), make([]byte, 8<<20)
+		for range 3 {
+			conn := connect(t, address)
+			go conn.Write(upload)
+			if got, err := io.ReadAll(conn); string(got) != "too large" {
+				t.Errorf("got %q, %v", got, err)
+			}
+		}
+	})
+}
+
 func TestVisitorLeavesEndlessDownload(t *testing.T) {
 	bothModes(t, func(t *testing.T, plain bool) {
 		ended := make(chan error, 1)

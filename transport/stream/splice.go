@@ -41,5 +41,10 @@ func (s *Stream) spliceTo(dst *net.TCPConn, prefix []byte) error {
 	prefix, _ = s.take(prefix, s.conn.r.Buffered()) // buffered bytes cannot fail, and are fewer than spliceFrom
 	n := s.left
 	s.left = 0
-	return s.conn.broken(splice(dst, prefix, s.conn.sock.tcp, n))
+	err := splice(dst, prefix, s.conn.sock.tcp, n)
+	if err != nil && !connected(dst) { // the other direction may still carry the last bytes of dst
+		s.torn = true
+		return err
+	}
+	return s.conn.broken(err)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"time"
 )
@@ -21,6 +22,7 @@ type Stream struct {
 	// The reader's state.
 	left    int // unread bytes of the current data chunk
 	inEnded bool
+	torn    bool // a failed splice has lost the position of the next chunk
 
 	// The writer's state.
 	outEnd   kind // the chunk that ended this direction
@@ -169,6 +171,10 @@ func (s *Stream) release() {
 func (s *Stream) discard() {
 	s.conn.sock.SetReadDeadline(time.Now().Add(resetGrace))
 	defer s.conn.sock.SetReadDeadline(time.Time{})
+	if s.torn {
+		_, _ = s.conn.r.Discard(math.MaxInt) // until the deadline, because an early close could overtake the last chunks
+		return
+	}
 	for !s.conn.closed.Load() && s.next() == nil {
 		if _, err := s.conn.r.Discard(s.left); err != nil {
 			return
