@@ -41,6 +41,8 @@ type Client struct {
 	files  *relay.Files
 	server stream.Server
 
+	patience time.Duration // of a link without latency
+
 	ctx   context.Context // of Run
 	tasks sync.WaitGroup
 
@@ -68,7 +70,7 @@ func New(opts Options) (*Client, error) {
 		return nil, fmt.Errorf("read the limit of open files: %w", err)
 	}
 	c := &Client{
-		opts: opts, policy: allowed, file: identityFile{dir: opts.Dir},
+		opts: opts, policy: allowed, file: identityFile{dir: opts.Dir}, patience: 750 * time.Millisecond,
 		nodes: nodeList{given: opts.Nodes, trusted: opts.Fingerprints, failed: map[string]time.Time{}},
 		// The other half is for idle pooled connections and the rest of the process, which may guard a database.
 		files: relay.NewFiles(int(min(limit.Cur, 1<<20) / 2)),

@@ -92,6 +92,9 @@ func TestClientChangesNodes(t *testing.T) {
 	for _, fault := range []string{"killed", "frozen", "drained"} {
 		t.Run(fault, func(t *testing.T) {
 			r := newRig(t)
+			if fault == "frozen" {
+				r.late = 3 * time.Second
+			}
 			r.online()
 			address := r.listen("tcp", r.echo)
 			r.await(Standby)

@@ -29,15 +29,12 @@ type link struct {
 	*wire.Invoker
 	address     string
 	fingerprint string
-	setup       time.Duration   // the duration of the dial, which is at least two round trips
+	patience    time.Duration   // how long a ping may take before the node is suspect
 	ctx         context.Context // ends with the tunnel
 	changed     signal
 	login       atomic.Pointer[login]
 	goodbye     atomic.Value // the reason that the node gave for ending the login
 }
-
-// patience is how long a ping may take before the node is suspect.
-func (l *link) patience() time.Duration { return 750*time.Millisecond + l.setup }
 
 func (l *link) ping(limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(l.ctx, limit)
@@ -110,7 +107,7 @@ func (c *Client) dial(ctx context.Context, address, except string) (*link, error
 		l.Stop(nil)
 		return nil, fmt.Errorf("%w at %s", errNoOtherNode, address)
 	}
-	l.setup = time.Since(began)
+	l.patience = c.patience + time.Since(began) // the dial took at least two round trips
 	var end context.CancelCauseFunc
 	l.ctx, end = context.WithCancelCause(c.ctx)
 	c.tasks.Go(func() {

@@ -68,7 +68,7 @@ func (in *login) whyLeave() string {
 	switch {
 	case in == nil:
 	case in.silent.Load():
-		return fmt.Sprintf("node %s did not answer within %v", in.NodeID, in.patience().Round(time.Millisecond))
+		return fmt.Sprintf("node %s did not answer within %v", in.NodeID, in.patience.Round(time.Millisecond))
 	case in.listing.Load().Leave:
 		return fmt.Sprintf("node %s is draining or has lost the keepers", in.NodeID)
 	}
@@ -132,7 +132,7 @@ func (c *Client) follow(in *login) {
 // timed marks a login with transfers as silent while call is overdue.
 func (c *Client) timed(in *login, call func() error) error {
 	marked := newSignal()
-	overdue := time.AfterFunc(in.patience(), func() {
+	overdue := time.AfterFunc(in.patience, func() {
 		in.silent.Store(in.inUse())
 		c.news.announce()
 		marked.raise()

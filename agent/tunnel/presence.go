@@ -126,7 +126,7 @@ func (p *presence) nextLink(old *login) (*link, error) {
 	}
 	if l := p.standby.Swap(nil); l != nil {
 		// If this host's network has changed, the standby is as silent as the login.
-		if l.Err() == nil && p.nodes.suits(l.fingerprint, except) && (old == nil || l.ping(l.patience()) == nil) {
+		if l.Err() == nil && p.nodes.suits(l.fingerprint, except) && (old == nil || l.ping(l.patience) == nil) {
 			return l, nil
 		}
 		l.Stop(nil)

@@ -54,6 +54,7 @@ type rig struct {
 	opts   Options
 	echo   string
 	events map[string]chan Event
+	late   time.Duration // the client's patience; long, so that a busy machine causes no move
 
 	mu      sync.Mutex
 	token   string
@@ -76,7 +77,7 @@ const testEpoch = 7
 
 func newRig(t *testing.T) *rig {
 	t.Parallel()
-	r := &rig{T: t, token: "first", events: map[string]chan Event{}}
+	r := &rig{T: t, token: "first", late: patience, events: map[string]chan Event{}}
 	for _, kind := range []string{Registered, Online, Standby, Offline, Listening, Closed} {
 		r.events[kind] = make(chan Event, 100)
 	}
@@ -175,6 +176,7 @@ func (r *rig) call(name string, body any) error {
 func (r *rig) start(want error) (stop func(), ended chan struct{}) {
 	ctx, cancel := context.WithTimeout(r.Context(), 2*patience)
 	client, ended := must(New(r.opts)), make(chan struct{})
+	client.patience = r.late
 	go func() {
 		defer close(ended)
 		if err := client.Run(ctx); !errors.Is(err, want) {

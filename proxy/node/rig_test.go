@@ -35,7 +35,8 @@ func TestMain(m *testing.M) {
 type rig struct {
 	*testing.T
 	*keeper
-	wg sync.WaitGroup
+	wg    sync.WaitGroup
+	nodes []*Node
 }
 
 func newRig(t *testing.T) *rig {
@@ -131,7 +132,17 @@ func (r *rig) node(id string, tune ...func(*Config)) testNode {
 		r.until("every descriptor is returned", func() bool { return server.Counters.Open.Load() == 0 })
 	})
 	r.until("the node is ready", func() bool { return n.Ready() == nil })
+	r.nodes = append(r.nodes, n)
+	r.caughtUp()
 	return testNode{n, isolate}
+}
+
+// caughtUp waits until every node has the keeper's rows. A busy machine can miss the bound of a node's own recheck.
+func (r *rig) caughtUp() {
+	r.Helper()
+	for _, n := range r.nodes {
+		r.until(n.cfg.ID+" has caught up", func() bool { return n.dir.Sync(r.Context()) == nil })
+	}
 }
 
 // metric waits until a metric has a value.
@@ -288,6 +299,7 @@ func (r *rig) transfer(spec api.TransferSpec, target *terminal) {
 	r.commit(func() {
 		r.rows.Transfers[spec.ID] = &api.Transfer{TransferSpec: spec, TargetClientID: target.id.ClientID, Index: r.rows.Index}
 	})
+	r.caughtUp()
 }
 
 // pair makes two clients with the transfer "echo".

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -119,7 +118,7 @@ func TestDrainLosesNoStream(t *testing.T) {
 	for _, c := range []*terminal{listener, target} {
 		c.await(leave)
 		r.login(b, c.id, "first")
-		r.must(a.dir.Sync(t.Context()))
+		r.caughtUp()
 		r.finish(listener.open("echo", "", false))
 	}
 	if err := r.dial(a).tryLogin(target.id, ""); !errors.Is(err, api.ErrNotReady) || a.Ready() == nil {

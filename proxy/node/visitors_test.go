@@ -62,7 +62,6 @@ func TestEachRequestIsRoutedByItsHost(t *testing.T) {
 	v.ask("GET / HTTP/1.1\r\nHost: other.test", 404)
 	r.metric(a, "streams_total", resultUnknownHost, 1)
 	r.transfer(api.TransferSpec{ID: "one.test", Kind: api.TransferHTTP, ListenAddr: "one.test", TargetAddr: "no address"}, target)
-	r.must(a.dir.Sync(t.Context()))
 	r.visit(a).ask("GET / HTTP/1.1\r\nHost: one.test", 502)
 }
 
@@ -105,6 +104,7 @@ func TestAVisitorMayHalfCloseOrLeave(t *testing.T) {
 		}
 	})
 	v := r.visit(n)
+	v.ask("GET / HTTP/1.1\r\nHost: one.test", 200) // the next request needs no handshake within its grace
 	io.WriteString(v.conn, "GET / HTTP/1.0\r\nHost: one.test\r\n\r\n")
 	v.conn.CloseWrite()
 	if line, err := v.in.ReadString('\r'); line != "HTTP/1.0 200 OK\r" {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"strings"
 	"sync"
 	"testing"
@@ -51,7 +52,7 @@ func (n *node) online(id string) (silence func()) {
 	n.ref = api.NodeRef{NodeID: id, ConnectionID: "first"}
 	must(n.t, n.Write(n.t.Context(), api.TunnelNodeOnline, api.NodeRecord{NodeRef: n.ref, ServiceAddr: id + ".test:4885", Fingerprint: "pin"}, nil))
 	return background(n.t, func(ctx context.Context) {
-		for n.Heartbeat(ctx, n.ref) == nil {
+		for !errors.Is(n.Heartbeat(ctx, n.ref), api.ErrStaleGeneration) {
 			select {
 			case <-ctx.Done():
 				return
