@@ -12,7 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/restore"
-	"github.com/zerokeeper/zero/agent/backup/store"
+	backupstore "github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -61,7 +61,7 @@ func (a *app) backupStatusCommand() *cobra.Command {
 
 // onStorage makes cmd work on the archive of its argument, without a keeper. The agent's variables stand in for missing flags.
 func (a *app) onStorage(cmd *cobra.Command, run func(context.Context, backup.Archive) error) *cobra.Command {
-	var cfg store.Config
+	var cfg backupstore.Config
 	var keyRef string
 	flags := pflag.NewFlagSet("storage", pflag.ContinueOnError)
 	flags.StringVar(&cfg.Location, "storage", "", "`location` of the backups: an absolute path, or s3://BUCKET/PREFIX")
@@ -86,15 +86,15 @@ func (a *app) onStorage(cmd *cobra.Command, run func(context.Context, backup.Arc
 		if err != nil {
 			return err
 		}
-		storage, err := store.Open(cfg)
+		storage, err := backupstore.Open(cfg)
 		if err != nil {
 			return usage("--storage: %w", err)
 		}
 		defer storage.Close()
 		switch err := run(cmd.Context(), backup.Archive{Store: storage, Group: args[0]}); {
-		case errors.Is(err, store.ErrNoBucket), errors.Is(err, store.ErrDenied), errors.Is(err, restore.ErrDirectory):
+		case errors.Is(err, backupstore.ErrNoBucket), errors.Is(err, backupstore.ErrDenied), errors.Is(err, restore.ErrDirectory):
 			return badInput("%w", err)
-		case errors.Is(err, store.ErrUnavailable):
+		case errors.Is(err, backupstore.ErrUnavailable):
 			return failed(api.Common, "%w", err) // advice about keepers or --timeout would mislead
 		default:
 			return err
