@@ -25,6 +25,7 @@ var installed = map[string]string{
 		cp -a ` + packageDir + `/mysql/. /var/lib/mysql/
 		systemctl enable --now mariadb`,
 	"mariadb-client": "",
+	"mariadb-backup": "",
 }
 
 // aptGet imitates apt-get. The real dpkg installs package files and purges packages.

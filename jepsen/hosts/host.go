@@ -63,6 +63,9 @@ func firstProcess(name, files, disk string) error {
 	}
 	ended := make(chan os.Signal, 64)
 	signal.Notify(ended, syscall.SIGCHLD)
+	if err := serveStarts(); err != nil {
+		return err
+	}
 	if err := boot(); err != nil {
 		return err
 	}

@@ -13,9 +13,6 @@ const inDoubt = 2
 // noProxy is for drills in which a connection of the application has no proxy: it tries again and again, and each try fails.
 const noProxy = math.MaxInt
 
-// rebuild is the heading of a task that takes too long for make test: the server's start waits for its agent, which is stopped.
-const rebuild = "Rebuild a database server"
-
 // killServer ends a database server as a crash does. Its unit starts it again.
 const killServer = "kill -9 $(pidof mariadbd)"
 
@@ -126,15 +123,13 @@ func (o *operator) tasks() {
 		})
 	}
 	task("Add a database host", 0, "db4")
-	if *long {
-		task(rebuild, 0)
-	}
+	o.on("db3", "mariadb -e 'CREATE DATABASE stray'")
+	task("Rebuild a database server", 0)
+	o.prints("db3", "[ -e /var/lib/mysql/stray ] || echo gone", "gone")
 	task("Remove a database host", 0)
 	o.write("p2", "p3") // as the page says, before p1 goes
 	task("Remove a proxy", 0)
 	for _, b := range p.Untyped() {
-		if b.Section != rebuild || *long {
-			o.Errorf("nobody ran the commands of %s", b)
-		}
+		o.Errorf("nobody ran the commands of %s", b)
 	}
 }

@@ -88,8 +88,8 @@ func control(verb, name string, now bool) error {
 	return errors.New("this host cannot do that")
 }
 
-// start starts a service's supervisor and waits until the service runs.
-func start(name string) error {
+// launch starts a service's supervisor and waits until the service runs.
+func launch(name string) error {
 	if lock, err := locked(name); err == nil {
 		return lock.Close() // it runs
 	}
