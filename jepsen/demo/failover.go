@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/load"
@@ -15,7 +14,6 @@ import (
 const (
 	failoverSpan = 10 * time.Second // observation time after the primary's kill
 	lookEvery    = 50 * time.Millisecond
-	rejoinLimit  = 20 * time.Second // for the old primary to become a replica, or to say why it cannot
 )
 
 // killPrimary kills the primary's server and waits for the automatic failover.
@@ -70,38 +68,4 @@ func (d *demo) group(ctx context.Context) (api.Group, error) {
 		return api.Group{}, fmt.Errorf("there are %d host groups named %s", len(list.Groups), stage.Group)
 	}
 	return list.Groups[0], nil
-}
-
-// rejoin restarts the killed server with its agent's options, which roll back unacknowledged transactions. The agent must then make the
-// server a replica, or raise an alarm.
-func (d *demo) rejoin(ctx context.Context) error {
-	options, err := d.stage.ServerOptions(slices.Index(d.stage.Servers, d.dead))
-	if err != nil {
-		return err
-	}
-	if err := d.dead.Start(ctx, options...); err != nil {
-		return err
-	}
-	begin := time.Now()
-	for time.Since(begin) < rejoinLimit {
-		group, err := d.group(ctx)
-		if err != nil {
-			return err
-		}
-		for _, s := range group.Datasources {
-			switch {
-			case s.Address != d.dead.Addr():
-			case s.Role == "replica" && s.Alarm == "" && s.ReadOnly:
-				d.say("%s was started again and follows %s", d.dead.Name(), d.stage.Servers[d.primary].Name())
-				return nil
-			case s.Alarm != "" && s.ReadOnly && time.Since(begin) > rejoinLimit/2:
-				d.say("%s was started again, is read-only and needs a person: %s", d.dead.Name(), s.Alarm)
-				return nil
-			}
-		}
-		if err := wait(ctx, lookEvery); err != nil {
-			return err
-		}
-	}
-	return fmt.Errorf("%s was started again and is neither a replica nor says why not", d.dead.Name())
 }

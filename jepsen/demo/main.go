@@ -1,9 +1,10 @@
 // Command demo runs zero on one machine: three keepers, two proxies, and three MariaDB servers with their agents. Under load it switches
 // the primary, kills the leading keeper, switches back and kills the primary. Then it reports what the clients saw.
 //
-//	demo [-bin DIR] [-once] [-report FILE] [-switches N]
+//	demo [-bin DIR] [-once] [-report FILE] [-switches N] [-errant]
 //
 // With -switches it measures that many planned switches instead.
+// With -errant the killed server cannot rejoin, so auto_clone rebuilds it.
 //
 // The demo uses only a user's tools, and counts rows directly on the servers. `make demo-control` uses a proxy that holds no writes, and
 // the demo must then fail.
@@ -28,26 +29,27 @@ import (
 )
 
 // limit bounds the whole demonstration, without the time to look around.
-const limit = 4 * time.Minute
+const limit = 5 * time.Minute
 
 func main() {
 	bin := flag.String("bin", "", "directory with zerokeeper, zeroproxy, zeroagent and zeroctl; they are built when it is empty")
 	once := flag.Bool("once", false, "end after the report")
 	report := flag.String("report", "demo-report.json", "file for the report")
 	switches := flag.Int("switches", 0, "measure so many planned switches instead of the play, and end")
+	errant := flag.Bool("errant", false, "give the killed server an errant transaction, so that it needs a clone")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	os.Exit(run(ctx, *bin, *report, *once || *switches > 0, *switches))
+	os.Exit(run(ctx, *bin, *report, *once || *switches > 0, *errant, *switches))
 }
 
 // run is the demonstration; its result is the exit code.
-func run(ctx context.Context, bin, reportFile string, once bool, switches int) int {
+func run(ctx context.Context, bin, reportFile string, once, errant bool, switches int) int {
 	f, err := fleet.New(fleet.Options{BinDir: bin, KeepOnFailure: true})
 	if err != nil {
 		return fail(err)
 	}
-	d := &demo{fleet: f, began: time.Now(), switches: switches}
+	d := &demo{fleet: f, began: time.Now(), switches: switches, errant: errant, stopSupervising: func() error { return nil }}
 	playing, cancel := context.WithTimeout(ctx, limit+time.Duration(switches)*10*time.Second)
 	defer cancel()
 	report, err := d.play(playing)
@@ -66,7 +68,7 @@ func run(ctx context.Context, bin, reportFile string, once bool, switches int) i
 		<-ctx.Done()
 		fmt.Println("\nstopping everything")
 	}
-	if err = errors.Join(err, f.Close()); err != nil {
+	if err = errors.Join(err, d.stopSupervising(), f.Close()); err != nil {
 		return fail(err)
 	}
 	return 0

@@ -38,6 +38,9 @@ type demo struct {
 	switches int // how many to measure, instead of the play; 0: play
 	primary  int // index of the server that is the primary at the end
 	dead     *fleet.Maria
+	errant   bool // the killed server returns with a transaction that no other server has
+
+	stopSupervising func() error
 
 	dialArgs, dialURL string // of the service that the demo has tried
 }
@@ -50,9 +53,10 @@ func (d *demo) say(format string, args ...any) {
 // play runs the scenes and makes the report.
 func (d *demo) play(ctx context.Context) (*report, error) {
 	var err error
-	if d.stage, err = stage.Set(ctx, d.fleet, stage.Config{Say: d.say, Switch: []string{"  auto_failover: true"}}); err != nil {
+	if d.stage, err = stage.Set(ctx, d.fleet, stage.Config{Say: d.say, Clones: true, Switch: []string{"  auto_failover: true", "  auto_clone: true"}}); err != nil {
 		return nil, err
 	}
+	d.supervise()
 	if err := d.startLoad(ctx); err != nil {
 		return nil, err
 	}

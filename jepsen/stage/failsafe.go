@@ -2,10 +2,10 @@ package stage
 
 import "fmt"
 
-// failsafe returns the failsafe flags of each agent and of all proxies, or none if failsafe is off.
+// failsafe returns the failsafe flags of each agent and of all proxies. Clones need the same port.
 func (s *Stage) failsafe(cfg Config) (agents [][]string, proxies []string, err error) {
 	agents = make([][]string, cfg.Servers)
-	if !cfg.Failsafe {
+	if !cfg.Failsafe && !cfg.Clones {
 		return agents, nil, nil
 	}
 	peer, err := s.Fleet.Secret("peer-token", "among agents")

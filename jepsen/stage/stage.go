@@ -44,6 +44,8 @@ type Config struct {
 	Switch []string
 	// Failsafe turns failsafe on: agents listen, proxies may borrow leases.
 	Failsafe bool
+	// Clones sets the agents up for clones. The caller runs [Stage.Supervise].
+	Clones bool
 	// Lease is --lease of the keepers; 0: that of the stage.
 	Lease time.Duration
 	// Drain is drain_timeout; 0: 2 s.
@@ -123,7 +125,7 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 		agent, err := f.StartAgent(ctx, fleet.AgentConfig{
 			Name: fmt.Sprintf("agent%d", i+1), Maria: server,
 			Account: fleet.Account{User: "zero_agent", Password: s.secret}, Replication: fleet.Account{User: "zero_repl", Password: s.secret},
-			Args: slices.Concat([]string{"--server-conf", s.serverConf(i)}, listen[i], cfg.eventArgs()),
+			Args: slices.Concat([]string{"--server-conf", s.serverConf(i)}, listen[i], cfg.eventArgs(), s.cloneArgs(cfg, i)),
 		})
 		if err != nil {
 			return nil, err
