@@ -23,9 +23,12 @@ const hooks = `hooks:
 
 // rare maps the metrics that need a longer run or other flags than this test to the files that declare them.
 var rare = map[string]string{
-	"zero_agent_failsafe_ended_seconds":    "../../cli/zeroagent/metrics.go",
-	"zero_agent_tunnel_online":             "../../cli/zeroagent/tunnel.go",
-	"zero_cluster_state_comparisons_total": "../../cluster/metrics.go",
+	"zero_agent_failsafe_ended_seconds":         "../../cli/zeroagent/metrics.go",
+	"zero_agent_tunnel_online":                  "../../cli/zeroagent/tunnel.go",
+	"zero_backup_binlog_lag_seconds":            "../../agent/backup/metrics.go",
+	"zero_backup_full_interval_seconds":         "../../agent/backup/full/backups.go",
+	"zero_backup_full_newest_timestamp_seconds": "../../agent/backup/full/backups.go",
+	"zero_cluster_state_comparisons_total":      "../../cluster/metrics.go",
 }
 
 // TestFleet uses the rules unchanged. An alert with a wait therefore only becomes pending; TestAlertCases covers the waits.
@@ -104,7 +107,10 @@ func checkNames(t *testing.T, p server) {
 	var series []map[string]string
 	must(t, p.get(t.Context(), "series?match[]="+url.QueryEscape(`{__name__=~"zero_.*"}`), &series))
 	page, exported := read(t, pageFile), map[string]bool{}
-	topics := read(t, servicesFile) + read(t, framePortFile)
+	var topics string
+	for _, name := range []string{"services", "frame-port", "clone", "backup", "restore", "log-rotation", "agent-api"} {
+		topics += read(t, "../../docs/"+name+".md")
+	}
 	histogramPart := regexp.MustCompile(`_(bucket|sum|count)$`)
 	for _, labels := range series {
 		if exported[labels["__name__"]] {
@@ -112,7 +118,7 @@ func checkNames(t *testing.T, p server) {
 		}
 		name := histogramPart.ReplaceAllString(labels["__name__"], "")
 		exported[name], exported[labels["__name__"]] = true, true
-		if strings.Contains(topics, "\n| `"+name+"` |") {
+		if regexp.MustCompile("(?m)^\\|[^|]*`" + name + "[`{]").MatchString(topics) {
 			continue
 		}
 		cells := find("(?m)^\\|[^|]*`"+name+"`[^|]*\\|([^|]*)\\|", page)
@@ -127,7 +133,7 @@ func checkNames(t *testing.T, p server) {
 		}
 	}
 	for name, file := range rare {
-		if exported[name] = strings.Contains(read(t, file), `"`+name+`"`); !strings.Contains(page, name) {
+		if exported[name] = strings.Contains(read(t, file), `"`+name+`"`); !strings.Contains(page+topics, name) {
 			t.Errorf("%s lacks %s", pageFile, name)
 		}
 	}

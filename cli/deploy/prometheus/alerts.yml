@@ -212,3 +212,30 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The tunnel client of agent {{ $labels.instance }} is offline."
+
+  - name: zero-rebuilds-and-backups
+    rules:
+      - alert: ZeroRebuildNeeded
+        expr: max by (job, host_group) (zero_keeper_group_rebuilds_needed) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A server of host group {{ $labels.host_group }} needs a rebuild."
+      - alert: ZeroBackupFailed
+        expr: max by (job, host_group) (zero_keeper_group_backup_failed) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last full backup of host group {{ $labels.host_group }} did not succeed."
+      - alert: ZeroBackupOverdue
+        expr: time() - zero_backup_full_newest_timestamp_seconds > 2 * (zero_backup_full_interval_seconds > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Agent {{ $labels.instance }} finds no recent full backup."
+      - alert: ZeroBinlogBackupBehind
+        expr: zero_backup_binlog_lag_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The binary log backup of agent {{ $labels.instance }} is behind."

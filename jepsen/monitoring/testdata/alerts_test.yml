@@ -296,3 +296,23 @@ tests:
           - {labels: '{alertname="ZeroTunnelsFailing"}', value: 1}
           - {labels: '{alertname="ZeroAgentTunnelOffline"}', value: 1}
       - {expr: *firing, eval_time: 25m, exp_samples: []}
+
+  - name: a server waits for a rebuild, and backups fall behind
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zerokeeper", instance="k1"}', values: 1x60}
+      - {series: 'zero_keeper_group_rebuilds_needed{job="zerokeeper", instance="k1", host_group="g"}', values: 0x9 1x29 0x20}
+      - {series: 'zero_keeper_group_backup_failed{job="zerokeeper", instance="k1", host_group="g"}', values: 0x9 1x29 0x20}
+      - {series: 'zero_backup_full_newest_timestamp_seconds{job="zeroagent", instance="a1"}', values: 0x39 2400x20}
+      - {series: 'zero_backup_full_interval_seconds{job="zeroagent", instance="a1"}', values: 600x60}
+      - {series: 'zero_backup_binlog_lag_seconds{job="zeroagent", instance="a1"}', values: 1x19 90x19 1x20}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 20m, exp_samples: []}
+      - expr: *firing
+        eval_time: 39m
+        exp_samples:
+          - {labels: '{alertname="ZeroRebuildNeeded"}', value: 1}
+          - {labels: '{alertname="ZeroBackupFailed"}', value: 1}
+          - {labels: '{alertname="ZeroBackupOverdue"}', value: 1}
+          - {labels: '{alertname="ZeroBinlogBackupBehind"}', value: 1}
+      - {expr: *firing, eval_time: 45m, exp_samples: []}
