@@ -20,9 +20,10 @@ var (
 
 	// statusWriters names, by directory, the functions that word the problems of "zeroctl status".
 	statusWriters = map[string]*regexp.Regexp{
-		"cluster/keeper": regexp.MustCompile(`(?i)problems$|^(obstacles|unasked)$`),
-		"cli/ctl":        regexp.MustCompile(`^(troubles|strangers|disagreements|statusWithout)$`),
-		"agent":          regexp.MustCompile(`^alarm$`),
+		"cluster/keeper":       regexp.MustCompile(`(?i)problems$|^(obstacles|unasked)$`),
+		"cluster/keeper/tasks": regexp.MustCompile(`^problems$`),
+		"cli/ctl":              regexp.MustCompile(`^(troubles|strangers|disagreements|statusWithout)$`),
+		"agent":                regexp.MustCompile(`^alarm$`),
 	}
 	// alarmSetters are the agent's methods that raise an alarm.
 	alarmSetters = []string{"warn", "setAlarm", "setUnfit"}
