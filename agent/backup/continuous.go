@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 const (
@@ -21,11 +23,10 @@ type continuous struct {
 	*host
 	up *uploader
 
-	current    string          // the current file's path and identity at the last listing
-	pending    [][2]string     // closed files to archive, each with its successor
-	complete   map[string]bool // by identity
-	purgesSeen int64           // at the last listing
-	unreadable error           // of a closed file, until the next listing
+	current  string          // the current file's path and identity at the last listing
+	pending  [][2]string     // closed files to archive, each with its successor
+	complete map[string]bool // by identity
+	reached  mysql.GTIDState // by the files seen so far; nil before the first
 
 	turn    sync.Mutex        // held during work on a chain
 	chains  map[string]*chain // by identity
@@ -42,7 +43,7 @@ func (c *continuous) run(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		if err := c.round(ctx); ctx.Err() == nil {
-			c.note(errors.Join(err, c.unreadable))
+			c.note(err)
 		}
 		select {
 		case <-tick.C:
@@ -84,7 +85,7 @@ func (c *continuous) round(ctx context.Context) error {
 		return err
 	}
 	if c.up == nil || c.up.Group != group {
-		c.up, c.current, c.complete = c.uploader(Archive{c.Storage, group}), "", nil
+		c.up, c.current, c.complete, c.reached = c.uploader(Archive{c.Storage, group}), "", nil, nil
 	}
 	f, err := c.openCurrent(ctx)
 	if err != nil {
@@ -114,13 +115,12 @@ func (c *continuous) round(ctx context.Context) error {
 
 // relist finds the closed files that are not known to be complete, and forgets the files that are gone.
 func (c *continuous) relist(ctx context.Context, current *logFile) error {
-	c.purgesSeen = c.purges.Load() &^ 1
 	paths, err := c.listThrough(ctx, current)
 	if err != nil {
 		return err
 	}
 	complete := map[string]bool{}
-	c.pending, c.unreadable = nil, nil
+	c.pending = nil
 	for i, next := range paths[1:] {
 		if f, err := openClosed(paths[i], next); err == nil { // archiveClosed reports the error
 			f.Close()
@@ -151,9 +151,9 @@ func (c *continuous) archiveClosed(ctx context.Context) (whole bool, err error) 
 			f.Close()
 		}
 		switch {
-		case missing && c.purges.Load() != c.purgesSeen: // a job has archived and purged the file
-		case missing, torn(err):
-			c.unreadable = fmt.Errorf("the archive may have a gap, so take a full backup: %w", err)
+		case missing: // checkGap sees what that means
+		case torn(err):
+			c.reportGap(err.Error())
 		case err != nil:
 			return false, err
 		case p.claimed, p.untidy:
@@ -178,7 +178,9 @@ type progress struct {
 func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err error) {
 	c.turn.Lock()
 	defer c.turn.Unlock()
+	c.checkGap(f)
 	if f.id == "" || f.id == c.claimed {
+		c.reached = c.reached.Merge(f.final)
 		return progress{state: f.initial.String(), claimed: f.id != ""}, nil
 	}
 	ch := c.chains[f.id]
@@ -202,7 +204,24 @@ func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err e
 	if p.untidy = len(ch.spare) > 0; p.untidy || f.final == nil {
 		c.chains[f.id] = ch
 	}
-	return p, nil
+	state, err := mysql.ParseGTIDState(p.state)
+	c.reached = c.reached.Merge(state)
+	return p, err
+}
+
+// checkGap notices transactions before f that left the server without a copy.
+func (c *continuous) checkGap(f *logFile) {
+	purged, _ := c.purged.Load().(mysql.GTIDState)
+	if c.reached != nil && !c.reached.Merge(purged).Contains(f.initial) {
+		c.reportGap(fmt.Sprintf("the archive reaches %q, but %s begins after %q", c.reached, f.info.Name(), f.initial))
+	}
+	c.reached = c.reached.Merge(f.initial)
+}
+
+// reportGap is no lasting failure, because another server's archive may have the transactions.
+func (c *continuous) reportGap(why string) {
+	c.Logger.Warn("this server's binlog archive has a gap: run zeroctl backup verify", "reason", why)
+	c.metrics.failures.WithLabelValues("gap").Inc()
 }
 
 // claim keeps continuous mode away from a file until the next claim. Two writers would make overlapping segments.

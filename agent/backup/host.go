@@ -14,7 +14,7 @@ type host struct {
 	Config
 	files   *mysql.BinlogFiles
 	metrics *metrics
-	purges  atomic.Int64 // rises before and after each PURGE, so it is odd during one
+	purged  atomic.Value // the mysql.GTIDState at the end of the last file that a job purged
 }
 
 func (h *host) uploader(a Archive) *uploader {

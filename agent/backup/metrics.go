@@ -19,9 +19,9 @@ func newMetrics(registry prometheus.Registerer) *metrics {
 		purged:   with.NewCounter(prometheus.CounterOpts{Name: "zero_backup_binlog_purged_files_total", Help: "Binary log files purged."}),
 		running:  with.NewGauge(prometheus.GaugeOpts{Name: "zero_backup_binlog_in_progress", Help: "1 during a binlog backup or flush."}),
 		duration: with.NewGauge(prometheus.GaugeOpts{Name: "zero_backup_binlog_duration_seconds", Help: "Duration of the last binlog backup or flush."}),
-		failures: with.NewCounterVec(prometheus.CounterOpts{Name: "zero_backup_binlog_failures_total", Help: "Failed jobs, and failed rounds of continuous mode."}, []string{"phase"}),
+		failures: with.NewCounterVec(prometheus.CounterOpts{Name: "zero_backup_binlog_failures_total", Help: "Failed jobs, and failed rounds and gaps of continuous mode."}, []string{"phase"}),
 	}
-	for _, phase := range []string{phaseCheck, phaseFlush, phaseUpload, phaseVerify, phaseManifest, phasePurge, "continuous"} {
+	for _, phase := range []string{phaseCheck, phaseFlush, phaseUpload, phaseVerify, phaseManifest, phasePurge, "continuous", "gap"} {
 		m.failures.WithLabelValues(phase) // an alert sees the first failure only as a rise from 0
 	}
 	return m

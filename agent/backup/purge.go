@@ -71,8 +71,7 @@ func (j *job) purgeFile(ctx context.Context, up *uploader, path, next string) (k
 	if now, err := os.Stat(path); err != nil || !os.SameFile(now, f.info) {
 		return "the file was replaced during the job", nil
 	}
-	j.purges.Add(1)
-	defer j.purges.Add(1)
+	j.purged.Store(f.final)
 	if err := j.files.PurgeBefore(ctx, next); err != nil {
 		return "", err
 	}

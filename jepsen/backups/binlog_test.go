@@ -25,7 +25,6 @@ func TestBinlogBackup(t *testing.T) {
 		s.must(expect(first.Purged > 0 && again.LastGtid == first.LastGtid && s.currentLog(0) == file, "first %v, then %v", first, again))
 	})
 	s.step("bad requests", badRequests)
-	s.step("faults of the storage", storageFaults)
 	s.step("a file closed during the upload stays", func(s *scene) {
 		s.note(0)
 		reached, release := s.relay.hold(http.MethodPut, ".zst")
@@ -46,7 +45,7 @@ func TestBinlogBackup(t *testing.T) {
 		s.archiveIsExact(0)
 	})
 	s.step("metrics", func(s *scene) {
-		for _, name := range []string{"jobs_total", "duration_seconds", "stored_bytes_total", "purged_files_total", `failures_total{phase="verify"}`} {
+		for _, name := range []string{"jobs_total", "duration_seconds", "stored_bytes_total", "purged_files_total", `failures_total{phase="check"}`} {
 			s.must(expect(s.binlogMetric(0, name) > 0, "%s is 0", name))
 		}
 	})
@@ -81,7 +80,7 @@ func badRequests(s *scene) {
 		{func(r *backupRequest) { r.BackupId = "photo" }, codes.InvalidArgument, "something else"},
 		{func(r *backupRequest) { r.SecretAccessKey = "" }, codes.InvalidArgument, "key"},
 		{func(r *backupRequest) { r.SecretAccessKey = "wrong" }, codes.PermissionDenied, "SignatureDoesNotMatch"},
-		{func(r *backupRequest) { r.AccessKeyId = "wrong" }, codes.PermissionDenied, "InvalidAccessKeyId"},
+		{func(r *backupRequest) { r.AccessKeyId = "wrong" }, codes.PermissionDenied, "check the keys"},
 		{func(r *backupRequest) { r.BucketRegion = "moon-1" }, codes.PermissionDenied, "region"},
 		{func(r *backupRequest) { r.BucketName = "missing" }, codes.NotFound, "create the bucket"},
 	} {
@@ -91,7 +90,8 @@ func badRequests(s *scene) {
 	}
 }
 
-func storageFaults(s *scene) {
+func TestBinlogStorageFaults(t *testing.T) {
+	s := newScene(t, 1, "--binlog-retention=0")
 	for _, c := range []struct {
 		rule
 		code  codes.Code
@@ -159,7 +159,12 @@ func TestPurgeGuards(t *testing.T) {
 		s.archiveIsExact(0)
 	})
 	s.step("a dead replica keeps a file", func(s *scene) {
+		file := s.note(0)
 		s.must(s.dbs[1].Kill())
-		s.purgeKeeps(0, s.note(0), s.dbs[1].Addr())
+		s.await(func() error {
+			text := s.zeroctl("status").Stdout
+			return expect(strings.Count(text, " live, ") == 1, "%s", text)
+		})
+		s.purgeKeeps(0, file, s.dbs[1].Addr()+" is unknown")
 	})
 }

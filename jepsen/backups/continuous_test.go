@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 func TestContinuous(t *testing.T) {
@@ -40,11 +41,29 @@ func TestContinuous(t *testing.T) {
 		s.await(func() error { return expect(s.binlogStatus(0).Error == "", "%v", s.binlogStatus(0)) })
 	})
 	step("the agent is killed", 0, func(s *scene) {
+		s.must(expect(s.binlogMetric(0, `failures_total{phase="gap"}`) == 0, "the agent's own purge is a gap"))
 		s.must(s.agents[0].Kill())
 		s.must(s.agents[0].Start(s.Context()))
 	})
 	step("a switch", 1, func(s *scene) {
-		s.awaitZeroctl("switch", "start", "--group", group, "--to", s.dbs[1].Addr())
+		s.start(keeperHost, fleet.ProcConfig{Name: "p1", Path: filepath.Join(s.bin, "zeroproxy"), Args: []string{"--name", "p1", "--cluster", "shop",
+			"--keepers", s.at(keeperHost, keeperPort), "--data", s.path("p1", "data"), "--mysql", s.at(keeperHost, 3306), "--http", s.at(keeperHost, httpPort+1)}})
+		s.awaitZeroctl("switch", "start", "--group", group, "--to", "1", "--reason", "test")
+	})
+	s.step("a manual purge during an outage is a gap", func(s *scene) {
+		gaps := func() float64 { return s.binlogMetric(1, `failures_total{phase="gap"}`) }
+		s.must(expect(gaps() == 0, "a gap too early"))
+		reached, release := s.relay.hold(http.MethodPut, "Z-2-binlog")
+		file := s.note(1)
+		s.await(reached)
+		s.note(1)
+		s.sql(1, "FLUSH LOCAL BINARY LOGS")
+		s.await(func() error {
+			s.sql(1, "PURGE BINARY LOGS TO '"+s.currentLog(1)+"'")
+			return expect(s.oldestLog(1) > file, "%s is in use", file)
+		})
+		release()
+		s.await(func() error { return expect(gaps() == 1, "%v gaps", gaps()) })
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -45,12 +46,21 @@ func TestBinlogSpeed(t *testing.T) {
 	direct := s.request("S3")
 	direct.BucketHost, direct.BucketPort = s.net.Addr(s3Host).String(), s3Port
 	for _, request := range []*backupRequest{{BackupId: "directory"}, direct} {
+		syscall.Sync()
 		start := time.Now()
 		job, err := s.tryBinlogBackup(0, request)
 		s.must(err)
 		s.Logf("%s: %d MB stored as %d MB and read back, at %.0f MB/s", job.Id, job.Bytes/1e6, job.Stored/1e6, float64(job.Bytes)/1e6/time.Since(start).Seconds())
 		s.checkAgentMemory()
 	}
+	s.step("continuous mode, a binlog backup and a full backup at once", func(s *scene) {
+		s.must(s.agents[0].Restart(s.Context(), append(s.storageFlags("backup-"), "--backup-storage=s3://"+bucket+"/again", "--backup-continuous", "--binlog-retention=1h")...))
+		s.must(os.RemoveAll(s.bucketDir + "/" + group))
+		outcome := s.startBinlogBackup(0, "again")
+		s.awaitZeroctl("backup", "create", group)
+		s.must(<-outcome)
+		s.checkAgentMemory()
+	})
 }
 
 // TestBinlogLag measures from a commit until the agent reports that the storage has that commit.

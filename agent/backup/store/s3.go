@@ -1,11 +1,8 @@
 package store
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/md5"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -84,17 +81,21 @@ func (s *s3) Close() error {
 	return nil
 }
 
-// Put cuts the parts itself. The library takes io.ErrUnexpectedEOF for a stream's end, and stores a truncated object.
+// Put cuts the parts itself, so that a small object of unknown size takes one request and little memory.
 func (s *s3) Put(ctx context.Context, key string, r io.Reader) error {
 	if err := checkKey(key); err != nil {
 		return err
 	}
-	part, err := readPart(r, make([]byte, 0, 32<<10))
+	part, err := newPart()
 	if err != nil {
 		return err
 	}
-	if len(part) < partSize {
-		_, err = s.core.PutObject(ctx, s.bucket, s.prefix+key, bytes.NewReader(part), int64(len(part)), contentMD5(part), "",
+	defer part.Close()
+	if err := part.fill(r); err != nil {
+		return err
+	}
+	if part.size < partSize {
+		_, err = s.core.PutObject(ctx, s.bucket, s.prefix+key, part.body(), part.size, part.md5(), "",
 			minio.PutObjectOptions{DisableContentSha256: true})
 		return s.explain("write", key, err)
 	}
@@ -112,51 +113,27 @@ func (s *s3) Put(ctx context.Context, key string, r io.Reader) error {
 	return err
 }
 
-func (s *s3) putParts(ctx context.Context, key, id string, part []byte, rest io.Reader) error {
+func (s *s3) putParts(ctx context.Context, key, id string, part *part, rest io.Reader) error {
 	var parts []minio.CompletePart
-	for n := 1; len(part) > 0; n++ {
+	for n := 1; part.size > 0; n++ {
 		if n > maxParts {
 			return fmt.Errorf("write %s in %s: an object has at most %d bytes", key, s, MaxObject)
 		}
-		stored, err := s.core.PutObjectPart(ctx, s.bucket, s.prefix+key, id, n, bytes.NewReader(part), int64(len(part)),
-			minio.PutObjectPartOptions{Md5Base64: contentMD5(part), DisableContentSha256: true})
+		stored, err := s.core.PutObjectPart(ctx, s.bucket, s.prefix+key, id, n, part.body(), part.size,
+			minio.PutObjectPartOptions{Md5Base64: part.md5(), DisableContentSha256: true})
 		if err != nil {
 			return s.explain("write", key, err)
 		}
 		parts = append(parts, minio.CompletePart{PartNumber: n, ETag: stored.ETag})
-		if len(part) < partSize {
+		if part.size < partSize {
 			break
 		}
-		if part, err = readPart(rest, part[:0]); err != nil {
+		if err := part.fill(rest); err != nil {
 			return err
 		}
 	}
 	_, err := s.core.CompleteMultipartUpload(ctx, s.bucket, s.prefix+key, id, parts, minio.PutObjectOptions{})
 	return s.explain("write", key, err)
-}
-
-// readPart fills part up to partSize or the end of r. The buffer grows in steps, because most objects are small.
-func readPart(r io.Reader, part []byte) ([]byte, error) {
-	for len(part) < partSize {
-		if len(part) == cap(part) {
-			part = append(make([]byte, 0, min(16*cap(part), partSize)), part...)
-		}
-		n, err := r.Read(part[len(part):cap(part)])
-		part = part[:len(part)+n]
-		if err == io.EOF {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return part, nil
-}
-
-// contentMD5 lets the server refuse a body that changed in transit.
-func contentMD5(data []byte) string {
-	sum := md5.Sum(data)
-	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
 func (s *s3) Get(ctx context.Context, key string) (io.ReadCloser, error) {
@@ -242,7 +219,7 @@ func (s *s3) explain(op, key string, err error) error {
 	case said.StatusCode == http.StatusInsufficientStorage, strings.Contains(said.Code, "Quota"):
 		err = fmt.Errorf("%w (%.64s)", ErrFull, said.Code)
 	case said.StatusCode == http.StatusForbidden, said.StatusCode == http.StatusUnauthorized,
-		said.Code == "AuthorizationHeaderMalformed", said.Code == "PermanentRedirect":
+		said.Code == "AuthorizationHeaderMalformed", said.Code == "PermanentRedirect", said.Code == "XAdminUserNotFound":
 		err = fmt.Errorf("%w (%.64s): check the keys, the region, the bucket's policy and the clock", ErrDenied, said.Code)
 	case said.StatusCode != 0:
 		err = fmt.Errorf("%w: HTTP status %d (%.64s)", ErrUnavailable, said.StatusCode, said.Code)
