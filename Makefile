@@ -12,7 +12,7 @@ BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
 # The packages of `make unit`, listed when a recipe asks.
-UNITS = $$(go list ./... | grep -vE '^$(MODULE)/jepsen/(e2e|hosts|mirror|relays)')
+UNITS = $$(go list ./... | grep -vE '^$(MODULE)/jepsen/(e2e|hosts|mirror|relays|rebuilds|backups)')
 
 ONCE     ?=
 PARTS    ?=
@@ -31,7 +31,7 @@ ROUNDS   ?= 5
 WITH     ?=
 LOGSTORE ?=
 
-.PHONY: help build package go-install compat demo demo-control test unit e2e hosts relays mirror clients bench bench-keeper bench-mysql bench-relay peers jepsen jepsen-build compile model verify tools deps fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-control test unit e2e hosts relays rebuilds backups backup-peers mirror clients bench bench-keeper bench-mysql bench-relay peers jepsen jepsen-build compile model verify tools deps fmt soak fuzz fuzz-smoke clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | sort | expand -t 15
@@ -78,6 +78,16 @@ hosts: package ## install the package and run the commands of the manual on sepa
 relays: build ## services and tunnels on separate hosts, with real tools and faults; LONG=1 checks sizes and times, ONLY=Drain picks
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' ./jepsen/relays $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
+rebuilds: build ## clones on separate hosts, with faults; LONG=1 adds the kill matrix and the figures, ONLY picks
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' ./jepsen/rebuilds $(if $(filter-out 0 false no,$(LONG)),-v -long)
+
+backups: build backup-peers ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
+	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -shuffle=on -parallel 8 -timeout 30m -run '$(ONLY)' ./jepsen/backups $(if $(filter-out 0 false no,$(LONG)),-v -long)
+
+backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
+	cd jepsen/peers/s3 && go build -o $(CURDIR)/bin/peers/ tool
+	cd jepsen/peers/probe && go build -o $(CURDIR)/bin/peers/ tool
+
 mirror: build clients ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
 	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m ./jepsen/mirror
 
@@ -99,6 +109,7 @@ compile: ## what the parts of `make test` compile before they run, into Go's bui
 	bin/zerojepsen -build -bin bin
 	.ci/fuzz.sh --build
 	.ci/go-install.sh --build
+	$(MAKE) --no-print-directory backup-peers
 
 compat: ## another module compiles a use of every exported name of the first release
 	.ci/compat.sh
@@ -142,7 +153,7 @@ deps: ## install the Debian packages that the tests need; check Go
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport
 
-soak: deps package jepsen-build ## everything again and again for DURATION (1h), until something fails
+soak: deps package jepsen-build backup-peers ## everything again and again for DURATION (1h), until something fails
 	.ci/deps.sh --soak
 	.ci/clients.sh all
 	go build -o bin/zerodemo ./jepsen/demo

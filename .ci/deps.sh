@@ -10,6 +10,7 @@ WANTED=(
 	mariadb-server:mariadbd
 	mariadb-server:mariadb-install-db
 	mariadb-client:mariadb
+	mariadb-backup:mariadb-backup
 	sysbench:sysbench
 	iproute2:ip         # namespaces and links of the chaos tests
 	e2fsprogs:mkfs.ext4 # volumes that lose power

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs the demo, the end-to-end tests, the manual on hosts of their own, the relays, the mirror with all clients, a thousand simulations and
-# ten minutes of chaos again and again, for DURATION seconds (or 90s, 30m, 8h), until one fails. What the failed round left is kept.
+# Runs the demo, the end-to-end tests, the manual on hosts of their own, the relays, the clones, the backups,
+# the mirror with all clients, a thousand simulations and ten minutes of chaos again and again,
+# for DURATION seconds (or 90s, 30m, 8h), until one fails. What the failed round left is kept.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
@@ -24,6 +25,8 @@ while [ $SECONDS -lt "$limit" ]; do
 			go test -count=1 -shuffle=on -timeout 15m ./jepsen/e2e/... &&
 			go test -count=1 -timeout 30m ./jepsen/hosts -long &&
 			go test -count=1 -timeout 30m ./jepsen/relays -long &&
+			go test -count=1 -timeout 30m ./jepsen/rebuilds -long &&
+			ZERO_PEERS=$PWD/bin/peers go test -count=1 -timeout 30m ./jepsen/backups -long &&
 			CI=true ZERO_MIRROR=all go test -count=1 -timeout 15m ./jepsen/mirror &&
 			ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim &&
 			bin/zerojepsen -bin bin -soak 10m

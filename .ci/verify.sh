@@ -39,5 +39,7 @@ check 'go mod tidy' go mod tidy -diff
 check 'go mod tidy (tools)' module_tidy jepsen/tools
 check 'go mod tidy (peers)' module_tidy jepsen/peers
 check 'go mod tidy (frp)' module_tidy jepsen/peers/frp
+check 'go mod tidy (s3)' module_tidy jepsen/peers/s3
+check 'go mod tidy (probe)' module_tidy jepsen/peers/probe
 check 'bash -n' shell_syntax
 exit $failed
