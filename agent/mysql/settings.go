@@ -70,6 +70,7 @@ func (p InitParams) settings() string {
 		{"slave_parallel_mode", "optimistic", ""},
 		{"slave_net_timeout", "2", ""},
 		{"max_connect_errors", maxConnectErrors, "otherwise a server that was slow for a moment blocks its proxies"},
+		{"ignore_db_dirs", ".zero-clone", "a clone's work directory is no database"},
 	}
 	if p.SemiSync {
 		list = append(list,

@@ -39,6 +39,7 @@ SET SESSION sql_log_bin=1;
 -- slave_parallel_mode = optimistic
 -- slave_net_timeout = 2
 -- max_connect_errors = 4294967295    # otherwise a server that was slow for a moment blocks its proxies
+-- ignore_db_dirs = .zero-clone       # a clone's work directory is no database
 -- rpl_semi_sync_master_enabled = 0   # the agent turns it on where the primary is
 -- rpl_semi_sync_master_wait_point = AFTER_SYNC
 -- rpl_semi_sync_master_timeout = 315360000000

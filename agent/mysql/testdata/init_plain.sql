@@ -35,6 +35,7 @@ SET SESSION sql_log_bin=1;
 -- slave_parallel_mode = optimistic
 -- slave_net_timeout = 2
 -- max_connect_errors = 4294967295    # otherwise a server that was slow for a moment blocks its proxies
+-- ignore_db_dirs = .zero-clone       # a clone's work directory is no database
 -- # At the end. The agent writes it: an old primary that is started again drops what nobody acknowledged.
 -- # !include <the file of zeroagent --server-conf>
 -- # Settings for the server's service (systemctl edit mariadb): a primary that crashed is not started before that is decided.
