@@ -1,7 +1,9 @@
 package mariabackup
 
 import (
+	"cmp"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +12,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/go-sql-driver/mysql"
 	"golang.org/x/sys/unix"
 )
 
@@ -28,11 +32,7 @@ type Login struct {
 var optionEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`)
 
 // optionFile returns the login as a file in memory. The password is thus neither on a disk nor on a command line.
-func (l Login) optionFile() (*os.File, error) {
-	password, err := l.Password()
-	if err != nil {
-		return nil, fmt.Errorf("read password of %s: %w", l.User, err)
-	}
+func (l Login) optionFile(password string) (*os.File, error) {
 	text := "[mariadb-backup]\n"
 	add := func(name, value string) { text += name + `="` + optionEscapes.Replace(value) + "\"\n" }
 	add("user", l.User)
@@ -60,6 +60,31 @@ func (l Login) optionFile() (*os.File, error) {
 	return f, nil
 }
 
+// flushLimit bounds flush, which waits for no running statement.
+const flushLimit = 5 * time.Minute
+
+// flush closes the server's idle tables. When replication fills an empty Aria table, MariaDB 10.11.14 keeps the last rows
+// only in memory until the table closes. mariadb-backup silently omits those rows.
+func (l Login) flush(ctx context.Context, password string) error {
+	cfg := mysql.NewConfig()
+	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.Logger = l.User, password, "unix", l.Socket, &mysql.NopLogger{}
+	if l.Socket == "" {
+		cfg.Net, cfg.Addr = "tcp", l.Address
+	}
+	connector, err := mysql.NewConnector(cfg)
+	if err != nil {
+		return err
+	}
+	db := sql.OpenDB(connector)
+	defer db.Close()
+	ctx, cancel := context.WithTimeout(ctx, flushLimit)
+	defer cancel()
+	if _, err := db.ExecContext(ctx, "FLUSH LOCAL TABLES"); err != nil {
+		return fmt.Errorf("flush the tables for mariadb-backup: %w", cmp.Or(context.Cause(ctx), err))
+	}
+	return nil
+}
+
 // Hurried is a writer that wants to know when the server's clients begin to wait for it.
 type Hurried interface {
 	// Hurry is called, concurrently with Write, before the backup blocks commits.
@@ -78,7 +103,14 @@ var positionLine = regexp.MustCompile(`binlog position: filename '(.*)', positio
 // StreamPosition is Stream, and also returns the backup's position. A server without a binary log has none.
 func StreamPosition(ctx context.Context, login Login, w io.Writer) (Position, error) {
 	var at Position
-	options, err := login.optionFile()
+	password, err := login.Password()
+	if err != nil {
+		return at, fmt.Errorf("read password of %s: %w", login.User, err)
+	}
+	if err := login.flush(ctx, password); err != nil {
+		return at, err
+	}
+	options, err := login.optionFile(password)
 	if err != nil {
 		return at, err
 	}
