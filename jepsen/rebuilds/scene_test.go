@@ -1,0 +1,222 @@
+package rebuilds
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/fault/netns"
+	"github.com/zerokeeper/zero/jepsen/fleet"
+)
+
+const (
+	patience = 90 * time.Second
+	// secret is every token, and begins every password. Option files and SQL must leave its signs alone.
+	secret = `s3cr"e\t#'x`
+)
+
+var (
+	subnets     atomic.Int32
+	replication = fleet.Account{User: "zero_repl", Password: "replication-password"}
+)
+
+// scene is a keeper and up to three database hosts.
+type scene struct {
+	*testing.T
+	fleet       *fleet.Fleet
+	net         fault.Net
+	bin, keeper string
+	hosts       []*host
+}
+
+// newScene starts the keeper. With flags for go build, the scene builds its own programs.
+func newScene(t *testing.T, build ...string) *scene {
+	if tier < fault.TierA {
+		t.Skipf("NOT TESTED: this runs in tier %s and needs A: run as root", tier)
+	}
+	fleet.NeedMaria(t)
+	if !*long {
+		t.Parallel()
+	}
+	s := &scene{T: t}
+	var err error
+	s.net, err = netns.NewBridge(netns.Config{Nodes: 4, Subnet: byte(subnets.Add(1))})
+	s.must(err)
+	t.Cleanup(func() { s.must(s.net.Close()) })
+	if len(build) > 0 {
+		s.bin = t.TempDir()
+	}
+	s.fleet = fleet.ForTest(t, fleet.Options{BinDir: s.bin})
+	if len(build) > 0 {
+		s.must(s.fleet.Build(t.Context(), s.bin, build...))
+	}
+	s.bin, err = s.fleet.BinDir(t.Context())
+	s.must(err)
+	s.keeper = s.net.Addr(3).String() + ":4880"
+	keeper, err := s.fleet.NewProc(fleet.ProcConfig{Name: "k1", Path: s.bin + "/zerokeeper", NetNS: s.net.Namespace(3), Args: []string{
+		"--name", "k1", "--data", s.path("k1", "data"), "--listen", s.keeper, "--join", s.keeper, "--bootstrap-expect", "1", "--lease", "6s",
+	}})
+	s.must(err)
+	s.must(keeper.Start(t.Context()))
+	return s
+}
+
+func (s *scene) path(parts ...string) string {
+	return filepath.Join(s.fleet.Dir(), filepath.Join(parts...))
+}
+
+func (s *scene) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+// run is a subtest. A failure ends the whole test, whose later steps need the scene in order.
+func (s *scene) run(name string, f func()) {
+	parent := s.T
+	ok := parent.Run(name, func(t *testing.T) { s.T = t; f() })
+	if s.T = parent; !ok {
+		s.FailNow()
+	}
+}
+
+func expect(ok bool, format string, args ...any) error {
+	if ok {
+		return nil
+	}
+	return fmt.Errorf(format, args...)
+}
+
+func (s *scene) await(cond func() error) {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.Context(), patience)
+	defer cancel()
+	s.must(fleet.Eventually(ctx, 50*time.Millisecond, func(context.Context) error { return cond() }))
+}
+
+func (s *scene) command(name string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(s.Context(), 2*patience)
+	defer cancel()
+	r, err := s.fleet.Run(ctx, name, args...)
+	return r.Stdout, expect(err == nil && r.Code == 0, "%v: exit %d, %v: %.3000s%s", args, r.Code, err, r.Stdout, r.Stderr)
+}
+
+func (s *scene) sh(format string, args ...any) string {
+	s.Helper()
+	out, err := s.command("bash", "-eo", "pipefail", "-c", fmt.Sprintf(format, args...))
+	s.must(err)
+	return strings.TrimSpace(out)
+}
+
+func (s *scene) zeroctl(args ...string) error {
+	_, err := s.command(s.bin+"/zeroctl", append([]string{"--keepers", s.keeper}, args...)...)
+	return err
+}
+
+func (s *scene) switchover(args ...string) error {
+	return s.zeroctl(append([]string{"switch", "start", "--group", "orders", "--reason", "test"}, args...)...)
+}
+
+// fails checks that an error mentions a text.
+func (s *scene) fails(err error, text string) {
+	s.Helper()
+	s.must(expect(err != nil && strings.Contains(err.Error(), text), "got %v, want an error with %q", err, text))
+}
+
+func (s *scene) ref(name, text string) string {
+	ref, err := s.fleet.Secret(name, text)
+	s.must(err)
+	return ref
+}
+
+// group makes the first host the primary of the others, and starts the agents and a proxy.
+func (s *scene) group(settings string, agentArgs ...string) {
+	var servers []*fleet.Maria
+	for _, h := range s.hosts {
+		servers = append(servers, h.db)
+	}
+	s.must(s.fleet.Replicate(s.Context(), servers[0], replication, servers[1:]...))
+	s.hosts[0].seed()
+	s.hosts[0].sql("CREATE USER app IDENTIFIED BY 'app'")
+	for _, h := range s.hosts {
+		h.startAgent(agentArgs...)
+	}
+	s.configure(settings)
+	proxy, err := s.fleet.NewProc(fleet.ProcConfig{Name: "p1", Path: s.bin + "/zeroproxy", NetNS: s.net.Namespace(3), KillOnClose: true, Args: []string{
+		"--name", "p1", "--data", s.path("p1", "data"), "--keepers", s.keeper, "--cluster", "shop", "--http", "127.0.0.1:7300",
+	}})
+	s.must(err)
+	s.must(proxy.Start(s.Context()))
+	s.settled(s.hosts[0])
+}
+
+// configure pushes the group with more settings of the switch section.
+func (s *scene) configure(settings string) {
+	var addresses []string
+	for _, h := range s.hosts {
+		addresses = append(addresses, h.db.Addr())
+	}
+	s.must(os.WriteFile(s.path("config.yaml"), fmt.Appendf(nil, `basic: {config_name: shop, user: app, password: %q}
+switch: {frequency: 1s, %s}
+host_groups: [{name: orders, write: %q}]
+users: [{name: app, password: %[1]q, host_group: orders}]
+`, s.ref("app", "app"), settings, strings.Join(addresses, ", ")), 0o600))
+	s.must(s.zeroctl("config", "push", s.path("config.yaml")))
+}
+
+// settled waits until every other server acknowledges the primary's writes, and the keepers know that.
+func (s *scene) settled(primary *host) {
+	s.Helper()
+	for _, h := range s.hosts {
+		if h == primary {
+			continue
+		}
+		s.await(func() error {
+			row, err := h.db.Row(s.Context(), "SHOW STATUS LIKE 'Rpl_semi_sync_slave_status'")
+			if err != nil || row["Value"] != "ON" {
+				return fmt.Errorf("%s does not acknowledge: %v", h.name, err)
+			}
+			return s.switchover("--to", h.index, "--dry-run")
+		})
+	}
+}
+
+// write inserts rows until the returned function is called, or the test ends.
+func (s *scene) write(h *host) (stop func()) {
+	var stopped atomic.Bool
+	var writer sync.WaitGroup
+	t := s.T
+	writer.Go(func() {
+		for tick := time.Tick(10 * time.Millisecond); !stopped.Load(); <-tick {
+			if err := h.db.Exec(t.Context(), "INSERT INTO app.t (v) VALUES (UUID())"); err != nil && t.Context().Err() == nil {
+				t.Errorf("a write failed: %v", err)
+				return
+			}
+		}
+	})
+	stop = func() { stopped.Store(true); writer.Wait() }
+	t.Cleanup(stop)
+	return stop
+}
+
+// sameRows waits for replication, and compares every row.
+func (s *scene) sameRows(primary *host, others ...*host) {
+	s.Helper()
+	const all = "SELECT * FROM app.t UNION ALL SELECT * FROM app.aria UNION ALL SELECT * FROM `app`.`my-isam` ORDER BY 1, 2"
+	want, err := primary.db.Rows(s.Context(), all)
+	s.must(err)
+	for _, h := range others {
+		s.must(h.db.WaitCaughtUp(s.Context(), primary.db))
+		got, err := h.db.Rows(s.Context(), all)
+		s.must(err)
+		s.must(expect(len(want) > 0 && fmt.Sprint(got) == fmt.Sprint(want), "the %d rows of %s differ from the %d of %s", len(got), h.name, len(want), primary.name))
+	}
+}
