@@ -80,6 +80,8 @@ func TestWordsOfTheStateMachine(t *testing.T) {
 		{fsm.StepPromoting, api.StepPromoting}, {fsm.StepRollingBack, api.StepRollingBack}, {fsm.StepIdle, api.StepIdle},
 		{fsm.NodeOnline, api.NodeOnline}, {fsm.NodeStopped, api.NodeStopped}, {fsm.NodeLost, api.NodeLost},
 		{fsm.EndedClosed, api.EndedClosed}, {fsm.EndedKicked, api.EndedKicked}, {fsm.EndedNodeGone, api.EndedNodeGone},
+		{fsm.TaskClone, api.TaskClone}, {fsm.TaskBackup, api.TaskBackup}, {fsm.TaskBinlog, api.TaskBinlog}, {fsm.TaskRunning, api.TaskRunning},
+		{fsm.TaskDone, api.TaskDone}, {fsm.TaskFailed, api.TaskFailed}, {fsm.TaskCancelled, api.TaskCancelled}, {fsm.TaskLost, api.TaskLost},
 	} {
 		if pair[0] != pair[1] {
 			t.Errorf("fsm says %v, api says %v", pair[0], pair[1])
@@ -95,7 +97,7 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 		t.Fatal(err)
 	}
 	// One request from each block of names that proxies, agents or the connection itself answer.
-	others := []string{api.Hello, api.PushConfig, api.ActivateProxy, api.ProxyVoteFetch, api.LoadFetch, api.FenceDatasource, api.BorrowLease}
+	others := []string{api.Hello, api.PushConfig, api.ActivateProxy, api.ProxyVoteFetch, api.LoadFetch, api.FenceDatasource, api.BorrowLease, api.CloneDatasource}
 	named := map[string]bool{}
 	for _, file := range files {
 		for _, block := range constants(t, file) {

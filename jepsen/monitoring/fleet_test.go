@@ -108,7 +108,7 @@ func checkNames(t *testing.T, p server) {
 	must(t, p.get(t.Context(), "series?match[]="+url.QueryEscape(`{__name__=~"zero_.*"}`), &series))
 	page, exported := read(t, pageFile), map[string]bool{}
 	var topics string
-	for _, name := range []string{"services", "frame-port", "clone", "backup", "restore", "log-rotation", "agent-api"} {
+	for _, name := range []string{"services", "frame-port", "clone", "backup", "full-backups", "log-rotation", "agent-api"} {
 		topics += read(t, "../../docs/"+name+".md")
 	}
 	histogramPart := regexp.MustCompile(`_(bucket|sum|count)$`)

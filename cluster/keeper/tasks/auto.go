@@ -42,6 +42,8 @@ func (v view) automatic() error {
 func (v view) planAuto(address string) (string, error) {
 	var own error
 	switch s := v.servers[address]; {
+	case slices.ContainsFunc(v.history(address, fsm.TaskClone), (*fsm.Task).Running): // the back-off needs the recorded outcome
+		own = v.oneAtATime(address)
 	case s.Tasks.Unsaved:
 		own = refused("the errant transactions of %s are not saved", address)
 	case !s.alive():

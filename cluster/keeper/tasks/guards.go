@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
+// refused is final for an agent, which then discards its copy. Conditions that may pass have other codes.
 func refused(format string, args ...any) error { return api.Errorf(api.TaskRefused, format, args...) }
 
 // settled fails while the group's primary is in question.
@@ -30,7 +31,7 @@ func (v view) mayReplace(address string) error {
 	case address == v.primary():
 		return refused("%s is the primary of host group %s: switch to another server first", address, v.group.Name)
 	case !p.alive() || p.ReadOnly:
-		return refused("the primary %s is not known to be alive and writable, so %s may have the last copy of a write: repair the primary or fail over first", v.primary(), address)
+		return api.Errorf(api.NotWritable, "the primary %s is not known to be alive and writable, so %s may have the last copy of a write: repair the primary or fail over first", v.primary(), address)
 	case !v.servers[address].fresh:
 		return refused("the agent of %s is silent: start the agent", address)
 	}
@@ -66,6 +67,9 @@ func (v view) acknowledges(address string) bool {
 
 // maySwap checks a finished copy. task is nil if the clone is not recorded yet.
 func (v view) maySwap(address string, task *fsm.Task, switches []*fsm.Switch) error {
+	if !v.servers[address].fresh {
+		return api.Errorf(api.Busy, "this leader has no heartbeat of %s yet", address)
+	}
 	if err := v.mayReplace(address); err != nil || task == nil {
 		return err
 	}

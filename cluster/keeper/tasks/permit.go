@@ -66,7 +66,7 @@ func recordedElsewhere(state *fsm.State, own *fsm.HostGroup, address string) err
 func (f *Feature) primaryHasAll(ctx context.Context, v view) error {
 	switch lacks, err := f.env.Agents.PrimaryLacks(ctx, v.group); {
 	case err != nil:
-		return refused("the primary %s did not report its position: %v", v.primary(), err)
+		return api.Errorf(api.MayLoseWrites, "the primary %s did not report its position: %v", v.primary(), err)
 	case lacks != "":
 		return api.Errorf(api.MayLoseWrites, "the primary %s lacks received writes, and a clone could destroy their last copy: %s. Save the writes, then give them up with `zeroctl group drop-replica`", v.primary(), lacks)
 	}

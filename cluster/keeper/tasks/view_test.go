@@ -143,6 +143,7 @@ func TestPlanAuto(t *testing.T) {
 		{"another clone", had("c", fsm.TaskClone, fsm.TaskRunning, 0), "one at a time"},
 		{"another clone is lost", all(had("c", fsm.TaskClone, fsm.TaskLost, time.Hour), on("c", silent)), "unknown"},
 		{"just failed", clones(1, fsm.TaskFailed, 59*time.Second), "the next starts"},
+		{"failure not recorded yet", all(clones(1, fsm.TaskRunning, remembered), on("x", reports("t", api.TaskFailed))), "one at a time"},
 		{"retry with another donor", clones(1, fsm.TaskFailed, time.Minute), "c"},
 		{"breaks again and again", clones(3, fsm.TaskDone, 15*time.Minute), "the next starts"},
 		{"longest pause", clones(16, fsm.TaskFailed, longestPause), "c"},
@@ -163,6 +164,14 @@ func TestMaySwap(t *testing.T) {
 	decide(t, swap(false, fsm.Switch{Kind: fsm.KindFailover, Generation: 5}), []decision{{"failover", all(), "clone again"}})
 	for _, harmless := range []fsm.Switch{{Kind: fsm.KindPlanned, Generation: 5}, {Kind: fsm.KindFailover, Generation: 4}, {Kind: fsm.KindFailover, Generation: 5, State: fsm.StateRolledBack}} {
 		decide(t, swap(false, harmless), []decision{{fmt.Sprint(harmless.Kind, harmless.Generation), maintenance, ""}})
+	}
+}
+
+func TestElectionDiscardsNoCopy(t *testing.T) {
+	for _, unheard := range []string{"a", "x"} {
+		if code, _ := api.CodeOf(night(on(unheard, silent)).maySwap("x", nil, nil)); code == api.OK || code == api.TaskRefused {
+			t.Errorf("without a heartbeat of %s: %v", unheard, code)
+		}
 	}
 }
 
