@@ -79,7 +79,8 @@ func statePoints(files map[string]*ast.File) []string {
 // points; and what an agent remembers for an order has the point in between.
 func orderPoints(t *tree, files map[string]*ast.File) []string {
 	var bad []string
-	var requests, keepers []string
+	var requests, keepers, served []string
+	serveHasPoints := false
 	for _, f := range t.source {
 		switch {
 		case f.test:
@@ -87,9 +88,16 @@ func orderPoints(t *tree, files map[string]*ast.File) []string {
 			requests = append(requests, ownNames(f.ast)...)
 		case within(f.dir, "cluster/keeper"):
 			keepers = append(keepers, handledBy(f.ast, "")...)
+		case f.dir == "cli/zeroagent":
+			served = append(served, servedIn(f.ast)...)
+		case f.dir == "agent" && callsOf(f.ast, "Serve", "handle") > 0:
+			serveHasPoints = true
 		}
 	}
 	handled := map[string]bool{}
+	for _, name := range served {
+		handled[name] = serveHasPoints
+	}
 	for _, name := range keepers {
 		handled[name] = true
 	}
@@ -312,6 +320,16 @@ func handledBy(f *ast.File, function string) (keys []string) {
 		return true
 	})
 	return keys
+}
+
+// servedIn lists the orders that a file adds with agent.Serve.
+func servedIn(f *ast.File) (orders []string) {
+	for node := range ast.Preorder(f) {
+		if call, ok := node.(*ast.CallExpr); ok && calledName(call) == "Serve" && len(call.Args) > 2 {
+			orders = append(orders, nameOf(call.Args[1]))
+		}
+	}
+	return orders
 }
 
 func TestEveryStateAndOrderHasPoints(t *testing.T) { obey(t, pointRules) }

@@ -125,6 +125,9 @@ func TestManualZeroctl(t *testing.T) {
 		if slices.Contains([]string{"client", "node", "service", "transfer", "tunnel"}, cmd.Name()) {
 			page = "zeroctl-tunnels.md"
 		}
+		if cmd.Name() == "clone" || cmd.Name() == "backup" {
+			page = "zeroctl-data.md"
+		}
 		commands[page] += short.Replace(commandPages(cmd))
 	}
 	for page, text := range commands {
