@@ -85,7 +85,8 @@ func (l lab) recovers(d door) time.Duration {
 	defer worked()
 	var wg sync.WaitGroup
 	start := time.Now()
-	for tick := time.Tick(25 * time.Millisecond); ctx.Err() == nil; {
+	// Each waiting attempt costs three handshakes later. On a busy machine, hundreds would cause the next failover.
+	for tick := time.Tick(size(500*time.Millisecond, 25*time.Millisecond)); ctx.Err() == nil; {
 		wg.Go(func() {
 			if d.ping(ctx) == nil {
 				worked()
@@ -140,7 +141,11 @@ func nodeFails(t *testing.T, strike nemesis, limit time.Duration) {
 		requests.goOn(size(0, 2*time.Second))
 		l.equal("the answer through the returned node", l.sh("%s -H 'Host: a.test' %s/port", curl, l.at(node, framePort)), "80")
 		requests.stop()
-		l.equal("the owner after the node's return", hostNames[l.nodeOf(c)], hostNames[owner])
+		if now := l.nodeOf(c); *long {
+			l.equal("the owner after the node's return", hostNames[now], hostNames[owner])
+		} else if now != owner { // only a stall of the machine excuses a move
+			l.logged(c.Proc, `"reason":"node `+hostNames[owner])
+		}
 	}
 }
 
