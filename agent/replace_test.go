@@ -5,9 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -206,5 +209,57 @@ func TestReportsAreBounded(t *testing.T) {
 	}
 	if want := []string{"clone running 0", "3 failed 1023", "4 failed 1023", "5 failed 1023"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// A replica asks for a rebuild when the primary has purged what the replica needs.
+func TestRealPurgedAsksForRebuild(t *testing.T) {
+	a, b := pair(t)
+	a.exec(t, "CREATE DATABASE one; CREATE DATABASE two; FLUSH BINARY LOGS")
+	eventually(t, "the first binary log is purged", func() bool {
+		a.exec(t, "PURGE BINARY LOGS TO 'bin.000002'")
+		_, err := os.Stat(filepath.Join(a.data, "bin.000001"))
+		return err != nil
+	})
+	b.exec(t, "SET GLOBAL gtid_slave_pos='0-1-1'")
+	b.root.SetMaxIdleConns(0) // following kills the sessions of root
+	b.cfg.CanClone, b.keeper.grants = true, []api.Grant{grant(stamp(1, api.StepIdle), 1, a.me.Address, true)}
+	b.run(b.keeper)
+	eventually(t, "the agent asks for a rebuild", func() bool {
+		tasks := b.heartbeat(1).Tasks
+		return strings.Contains(tasks.Rebuild, "purged") && !tasks.Unsaved
+	})
+}
+
+// A backup's lock holds the candidate's applier. The preflight of a switch ends the backup, and a dry run does not.
+func TestRealPreflightBreaksBackupLock(t *testing.T) {
+	a, b := pair(t)
+	b.root.SetMaxIdleConns(0) // closing a connection releases its locks
+	source, err := sourceOf(a.me)
+	ok(t, err)
+	_, err = b.db.Follow(t.Context(), source)
+	ok(t, err)
+	b.secure()
+	loan, done, err := b.Lend(t.Context())
+	ok(t, err)
+	defer done()
+	backup, err := b.root.Conn(loan)
+	ok(t, err)
+	context.AfterFunc(loan, func() { backup.Close() })
+	_, err = backup.ExecContext(loan, "BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT")
+	ok(t, err)
+	a.exec(t, "CREATE DATABASE app")
+	preflight := func(s api.Stamp) mysql.State {
+		_, err := b.give(s, api.PreflightDatasource, api.PreflightDatasourceRequest{HostGroup: "orders", Role: api.BinlogSlave, Primary: a.me})
+		ok(t, err)
+		return b.lastState()
+	}
+	eventually(t, "the write arrives", func() bool { return preflight(api.Stamp{}).Replication.GtidIOPos != "" })
+	if s := b.lastState(); loan.Err() != nil || s.GTIDSlavePos != "" {
+		t.Fatalf("a dry run ended the backup: applied %q", s.GTIDSlavePos)
+	}
+	began := time.Now()
+	if s := preflight(stamp(1, api.StepRequested)); context.Cause(loan) != ErrSwitch || s.GTIDSlavePos == "" && time.Since(began) < catchUp {
+		t.Errorf("the backup ended with %v, and the preflight saw %q applied", context.Cause(loan), s.GTIDSlavePos)
 	}
 }

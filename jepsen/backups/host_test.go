@@ -38,6 +38,21 @@ func TestHost(t *testing.T) {
 	})
 }
 
+// The account that init prints for mariadb-backup suffices, and is used.
+func TestBackupAccount(t *testing.T) {
+	onlyLong(t)
+	s := newScene(t, 2)
+	account := "--backup-password-ref=" + s.passwordRef
+	accounts, err := s.fleet.Run(s.Context(), filepath.Join(s.bin, "zeroagent"), "init", "--print-sql", "--password-ref", s.passwordRef, "--replication-password-ref", s.passwordRef, account)
+	s.must(err)
+	s.sql(1, accounts.Stdout, "SET GLOBAL general_log_file='general.log', GLOBAL general_log=1")
+	s.must(s.agents[1].Restart(s.Context(), account))
+	s.healthy()
+	s.awaitZeroctl("backup", "create", group, "--from", s.dbs[1].Addr())
+	text, err := os.ReadFile(filepath.Join(s.dbs[1].DataDir(), "general.log"))
+	s.must(expect(bytes.Contains(text, []byte("zero_backup@")), "zero_backup did not log in: %v", err))
+}
+
 // awaitPage waits until a page of an agent's HTTP port has the status and the text.
 func (s *scene) awaitPage(db int, path string, status int, text string) {
 	s.Helper()
