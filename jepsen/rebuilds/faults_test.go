@@ -125,7 +125,7 @@ func TestDonorFails(t *testing.T) {
 		tr.recipient.until(copying)
 		tr.must(tr.switchover("--to", tr.donor.index))
 		tr.recipient.ends("failed copy: .*switch")
-		tr.primary = tr.donor
+		tr.primary, tr.donor = tr.donor, tr.primary
 		tr.unharmed()
 	})
 	tr.finish()
