@@ -18,7 +18,7 @@ import (
 )
 
 // ballast does not compress, so a backup has several parts.
-const ballast = "CREATE TABLE app.ballast (id INT PRIMARY KEY) SELECT seq AS id, RANDOM_BYTES(1000) AS body FROM app.seq_1_to_20000"
+const ballast = "CREATE TABLE app.ballast (id INT PRIMARY KEY) SELECT seq AS id, RANDOM_BYTES(1000) AS body FROM app.seq_1_to_40000"
 
 // fullBackupFails waits for the newest task's failure.
 func (s *scene) fullBackupFails(text string) {
@@ -41,10 +41,13 @@ func TestFullBackupFaults(t *testing.T) {
 	}
 	for _, at := range [][2]string{{"PUT", "/parts/"}, {"GET", "/parts/"}, {"PUT", "/full/"}} {
 		s.step(fmt.Sprint("the agent is killed at ", at), func(s *scene) {
-			reached, release := s.relay.hold(at[0], at[1])
-			defer release()
+			var reached atomic.Bool
+			s.relay.set(at[0], at[1], func(http.ResponseWriter, *http.Request, http.Handler) {
+				reached.Store(true)
+				<-s.Context().Done()
+			})
 			start(s, 1)
-			s.await(reached)
+			s.await(func() error { return expect(reached.Load(), "no such request") })
 			s.must(s.agents[1].Kill())
 			s.must(s.agents[1].Start(s.Context()))
 			s.fullBackupFails("the agent stopped")
@@ -63,7 +66,7 @@ func TestFullBackupFaults(t *testing.T) {
 		release()
 		s.fullBackupFails(`"copy"`)
 		s.must(s.dbs[1].Start(s.Context()))
-		s.healthy()
+		s.awaitZeroctl("switch", "start", "--group", group, "--to", "1", "--dry-run")
 	})
 	s.step("a switch does not wait", func(s *scene) {
 		reached, release := s.relay.hold("PUT", "/parts/")
@@ -87,6 +90,7 @@ func TestFullBackupFaults(t *testing.T) {
 		stop()
 		s.archived(1)
 		s.restores(s.momentOf(s.dbs[1]))
+		s.checkAgentMemory()
 	})
 }
 
@@ -135,7 +139,7 @@ func TestRestoreFaults(t *testing.T) {
 		}
 		s.fromStorage(new(restore.Report), "restore", "--dir", dir, "--owner", "root")
 	})
-	for _, size := range []string{"1m", "60m", "150m"} {
+	for _, size := range []string{"1m", "100m", "200m"} {
 		s.step("a disk of "+size, func(s *scene) {
 			dir := s.TempDir()
 			s.must(unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))

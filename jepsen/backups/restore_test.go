@@ -90,6 +90,11 @@ func TestRestore(t *testing.T) {
 		scratch := s.TempDir()
 		s.fromStorage(&report, "drill", "--scratch", scratch, "--to-gtid", last.gtid)
 		s.must(expect(report.Position == last.gtid && len(report.Tables) == 2 && report.Tables[0].Rows == 2 && len(report.Warnings) > 0, "%+v", report))
+		if *long {
+			s.fromStorage(&report, "drill", "--scratch", scratch, "--to-time", accident)
+			s.Logf("a replica's log ends at %s, the primary's at %s", report.Position, early.gtid)
+			s.must(expect(strings.Contains(fmt.Sprint(report.Warnings), "a replica's log"), "%+v", report))
+		}
 		s.must(os.Remove(scratch))
 		s.must(expect(s.zeroctl(s.backupArgs("verify")...).Code == 5, "verify finds no damage"))
 	})

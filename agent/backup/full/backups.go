@@ -138,7 +138,7 @@ func (b *Backups) Run(ctx context.Context) {
 }
 
 func (b *Backups) perform(ctx context.Context, id string) {
-	task := api.TaskReport{ID: id, Kind: api.TaskBackup, State: api.TaskRunning, Phase: "copy"}
+	task := api.TaskReport{ID: id, Kind: api.TaskBackup, State: api.TaskRunning, Phase: phaseCopy}
 	b.inProgress.Set(1)
 	b.record(task)
 	if err := b.take(ctx, &task); err != nil {
@@ -183,6 +183,9 @@ func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
 	defer release()
 	m := Manifest{Format: format, ID: newID(), Server: b.cfg.Server.Address(), Started: time.Now().UTC()}
 	if err := b.create(ctx, a, &m, task); err != nil {
+		if task.Phase == phaseManifest { // the manifest may still arrive, and then needs its parts
+			return fmt.Errorf("backup %s exists only if \"zeroctl backup list\" shows it: %w", m.ID, err)
+		}
 		if err := remove(ctx, a, m.ID); err != nil {
 			b.cfg.Logger.Warn("the parts of a failed backup stay until a later backup removes them", "backup", m.ID, "error", err)
 		}

@@ -19,6 +19,10 @@ import (
 )
 
 const (
+	phaseCopy     = "copy"
+	phaseVerify   = "verify"
+	phaseManifest = "manifest"
+
 	watchInterval = 250 * time.Millisecond
 	lockedStall   = 5 * time.Second // the longest wait for the storage while the server's clients wait for the backup
 	silence       = time.Hour       // the longest wait for output of mariadb-backup
@@ -40,12 +44,13 @@ func (b *Backups) create(ctx context.Context, a backup.Archive, m *Manifest, tas
 	if err := b.copy(ctx, a, m, task); err != nil {
 		return err
 	}
-	task.Phase, task.Bytes, task.Position = "verify", m.Size, m.GTID
-	b.cfg.Report(*task)
+	task.Phase, task.Bytes, task.Position = phaseVerify, m.Size, m.GTID
+	b.record(*task)
 	if err := m.Verify(ctx, a); err != nil {
 		return err
 	}
-	task.Phase = "manifest"
+	task.Phase = phaseManifest
+	b.record(*task)
 	return history.Retry(ctx, func() error { return store.PutJSON(ctx, a.Store, manifestKey(a, m.ID), m) })
 }
 

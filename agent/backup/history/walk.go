@@ -26,6 +26,7 @@ type Walk struct {
 	Position     mysql.GTIDPos
 	Time         time.Time // of the latest transaction; zero before the first
 	Transactions int64
+	Secondhand   bool               // the last transaction came from a replica's log
 	Next         binlog.Transaction // the transaction at which Copy stopped for its time; otherwise zero
 }
 
@@ -173,6 +174,7 @@ func (c *copier) step(r *binlog.Reader) error {
 	case wanted:
 		c.Position[tx.GTID.Domain] = tx.GTID
 		c.Transactions++
+		c.Secondhand = tx.GTID.Server != c.piece.ServerID
 		if tx.Time.After(c.Time) {
 			c.Time = tx.Time
 		}

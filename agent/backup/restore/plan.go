@@ -154,6 +154,9 @@ func (p plan) warnings(w history.Walk) []string {
 		}
 		return list
 	}
+	if w.Secondhand && !p.target.Time.IsZero() {
+		note("the last transactions come from a replica's log, which lacks the times of the commits: they may have committed after the target")
+	}
 	for _, tip := range p.others {
 		note("the lost branch that ends at %s is left out", tip)
 	}
