@@ -16,7 +16,9 @@ import (
 )
 
 const (
-	zstdWindow = 1 << 20
+	// zstdWindow is gzip's. A larger window spends its time on chance matches in numbers and ids.
+	zstdWindow = 32 << 10
+	maxWindow  = 8 << 20  // accepted in a stored object
 	maxHeader  = 64 << 10 // of a binary log
 )
 
@@ -59,7 +61,7 @@ func (a Archive) open(ctx context.Context, s Segment, in span) (io.ReadCloser, e
 		return nil, err
 	}
 	c := &content{key: key, want: s, body: meter{ReadCloser: body}, sum: sha256.New()}
-	if c.decoder, err = zstd.NewReader(&c.body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(8*zstdWindow)); err != nil {
+	if c.decoder, err = zstd.NewReader(&c.body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(maxWindow)); err != nil {
 		return nil, errors.Join(err, body.Close())
 	}
 	c.plain = c.decoder

@@ -27,7 +27,8 @@ type uploader struct {
 // put stores a scanned segment, and then its manifest. It returns the completed manifest.
 func (u *uploader) put(ctx context.Context, f *logFile, s Segment) (_ Segment, err error) {
 	if u.encoder == nil {
-		u.encoder, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(2), zstd.WithWindowSize(zstdWindow))
+		u.encoder, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
+			zstd.WithWindowSize(zstdWindow), zstd.WithAllLitEntropyCompression(true), zstd.WithLowerEncoderMem(true))
 		if err != nil {
 			return s, err
 		}

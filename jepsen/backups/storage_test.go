@@ -41,7 +41,7 @@ func (s *scene) roundTrip(storage store.Store, size int) {
 }
 
 func TestStorage(t *testing.T) {
-	const part = 8 << 20
+	const part = 5 << 20
 	s := newStorage(t, 0)
 	cfg := storageAt(s.relay.url)
 	cfg.Location += "/some/prefix/"

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	partSize = 8 << 20
-	maxParts = 10000 // a limit of S3
+	partSize = 5 << 20 // the minimum of S3
+	maxParts = 10000   // a limit of S3
 	// MaxObject bounds an object, in bytes.
 	MaxObject int64 = partSize * maxParts
 
