@@ -23,6 +23,8 @@ var foreignNames = []string{
 	"skip_replication", "sql_auto_is_null", "sql_mode", "wait_timeout",
 	// Keys that the manual lists as unsupported.
 	"host_group_clusters", "schema_configs",
+	// Fields of gRPC requests.
+	"backup_id", "no_wait",
 	// Values of metric labels.
 	"no_ack", "not_done", "unknown_host",
 	// Directories.
