@@ -21,6 +21,7 @@ var foreignNames = []string{
 	"caching_sha2_password", "gtid_next", "gtid_seq_no", "gtid_slave_pos", "insert_id", "log_bin", "log_slave_updates", "max_connect_errors", "max_user_connections",
 	"mysql_native_password", "pseudo_slave_mode", "pseudo_thread_id", "rand_seed1", "rand_seed2", "read_only", "server_id",
 	"skip_replication", "sql_auto_is_null", "sql_mode", "wait_timeout",
+	"binlog_expire_logs_seconds", "clone_max_data_bandwidth", "encrypt_binlog", "innodb_log_file_size", "innodb_page_size", "lower_case_table_names",
 	// Keys that the manual lists as unsupported.
 	"host_group_clusters", "schema_configs",
 	// Fields of gRPC requests.
