@@ -64,9 +64,9 @@ test: ## all tests, with the seconds of each part; PARTS="unit e2e" picks
 	@.ci/test.sh $(PARTS)
 
 unit: ## the tests of all packages, with the race detector
-	go test -race -shuffle=on -timeout 10m $(UNITS)
-	@# What raft's own race keeps from running above; it must not be skipped here.
-	go test -count=1 -run '^TestAddressesChange$$' ./cluster
+	go test -race -vet=off -shuffle=on -timeout 10m $(UNITS)
+	@# The tests that skip themselves under the race detector.
+	go test -count=1 -vet=off -run '^Test(AddressesChange|Parted|Controls)$$' ./cluster ./jepsen/sim
 	go test -count=1 -tags faultpoint ./transport/faultpoint
 
 e2e: build ## the end-to-end tests, with real processes

@@ -90,7 +90,7 @@ restore() {
 }
 
 # install installs packages, as root. A policy-rc.d that answers 101 ("forbidden by policy") keeps their daemons from being
-# started. A preset keeps systemd from starting the servers of jepsen/relays at the next boot.
+# started. A preset keeps systemd from starting them at the next boot.
 install() {
 	export DEBIAN_FRONTEND=noninteractive
 	if [ -e "$POLICY" ] || [ -L "$POLICY" ]; then
@@ -103,7 +103,7 @@ install() {
 	printf '#!/bin/sh\nexit 101\n' >"$POLICY"
 	chmod 755 "$POLICY"
 	mkdir -p "${PRESET%/*}"
-	printf 'disable %s\n' ssh.service ssh.socket nginx.service redis-server.service iperf3.service >"$PRESET"
+	printf 'disable %s\n' ssh.service ssh.socket nginx.service redis-server.service iperf3.service mariadb.service prometheus.service haproxy.service >"$PRESET"
 
 	local options=(--yes --quiet --no-remove --no-install-recommends)
 	# The lists may be missing (a fresh image) or old (the versions that they name are gone).

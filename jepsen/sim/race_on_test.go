@@ -7,5 +7,5 @@ import "time"
 // raceEnabled: the tests run with the race detector.
 const raceEnabled = true
 
-// defaultBudget leaves room for the controls, which are slower here.
+// defaultBudget is how long TestSimulation takes further seeds.
 const defaultBudget = 4 * time.Second

@@ -144,6 +144,9 @@ func TestHungDisk(t *testing.T) {
 // TestControls spoils one thing at a time. A check that does not notice within
 // some seeds would not notice it in the product either.
 func TestControls(t *testing.T) {
+	if raceEnabled {
+		t.Skip("the controls test the checks, and take several times longer with the race detector")
+	}
 	tests := []struct {
 		name string
 		opt  Options
@@ -156,7 +159,6 @@ func TestControls(t *testing.T) {
 	const limit = 300 // seeds; a tenth of them is enough for each
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			test.opt.KeepMembers = raceEnabled
 			var caught atomic.Uint64
 			var example atomic.Pointer[string]
 			more := func(done uint64) bool { return done < limit && caught.Load() == 0 }
