@@ -36,6 +36,8 @@ func TestFullBackupFaults(t *testing.T) {
 	s := newScene(t, 2, "--backup-continuous")
 	s.sql(0, ballast)
 	stop := s.tally(0)
+	s.start(keeperHost, fleet.ProcConfig{Name: "p1", Path: filepath.Join(s.bin, "zeroproxy"), Args: []string{"--name", "p1", "--cluster", "shop",
+		"--keepers", s.at(keeperHost, keeperPort), "--data", s.path("p1", "data"), "--mysql", s.at(keeperHost, 3306), "--http", s.at(keeperHost, httpPort+1)}})
 	start := func(s *scene, db int) {
 		s.awaitZeroctl("backup", "create", group, "--no-wait", "--from", s.dbs[db].Addr())
 	}

@@ -46,7 +46,7 @@ func serve(ctx context.Context, s *stage, options []string, work func(context.Co
 	running, stop := context.WithCancelCause(ctx)
 	exit := make(chan error, 1)
 	go func() {
-		err := mariabackup.Serve(running, s.path(dataDir), serverOptions(options)...)
+		err := mariabackup.Serve(running, s.path(dataDir), serverOptions(s, options)...)
 		stop(errors.Join(errStopped, err))
 		exit <- err
 	}()
@@ -71,12 +71,14 @@ func serve(ctx context.Context, s *stage, options []string, work func(context.Co
 }
 
 // serverOptions puts the operator's options between the defaults and the options that a restore depends on.
-func serverOptions(own []string) []string {
+func serverOptions(s *stage, own []string) []string {
 	return slices.Concat([]string{
 		"--innodb-flush-log-at-trx-commit=0", // a crash discards the directory anyway
 		"--innodb-strict-mode=0", "--strict-password-validation=0", "--max-allowed-packet=1G",
 	}, own, []string{ // paths start at the data directory
-		"--socket=../socket", "--pid-file=../pid", "--tmpdir=..", "--init-file=../init.sql",
+		"--pid-file=" + s.path("pid"), // a relative path would start at the caller's directory
+		"--tmpdir=/proc/self/cwd",     // the data directory, whose own path may contain the separator ":"
+		"--socket=../socket", "--init-file=../init.sql",
 		"--relay-log=../relay", "--relay-log-index=../relay.index", "--relay-log-info-file=../relay.info", "--master-info-file=../master.info",
 		"--replicate-same-server-id", "--slave-exec-mode=STRICT", "--slave-parallel-threads=0",
 	})
