@@ -17,6 +17,7 @@ import (
 const maxSaved = 8 << 30
 
 // SourceState reads a source's State.Executed as text, using the replication account.
+// The result omits GTIDs that name other transactions on this server.
 func (s *Server) SourceState(ctx context.Context, src Source) (string, error) {
 	c, end, err := s.dialSource(ctx, src.Host, src.Port)
 	if err != nil {
@@ -28,7 +29,18 @@ func (s *Server) SourceState(ctx context.Context, src Source) (string, error) {
 		return "", fmt.Errorf("ask %s what it has: %w", src.address(), err)
 	}
 	all, err := executed(state, pos)
-	return all.String(), err
+	if err != nil {
+		return "", err
+	}
+	local, err := s.workSession(ctx)
+	if err == nil {
+		defer local.close()
+		err = local.dropReused(ctx, all)
+	}
+	if err != nil {
+		return "", fmt.Errorf("check %s for reused GTIDs: %w", s.cfg.Address, err)
+	}
+	return all.String(), nil
 }
 
 // dialSource logs in to another server with the replication account. end closes the connection.
@@ -162,25 +174,35 @@ func (c *session) errantFiles(ctx context.Context, source GTIDState) ([]string, 
 			return nil, fmt.Errorf("they are spread over more than %d bytes of binary logs: save them by hand", int64(maxSaved))
 		}
 		files = append(files, filepath.Join(filepath.Dir(base), filepath.Base(name)))
-		quoted, err := quoteMax("binary log", name, maxPathLiteral)
-		if err != nil {
+		began, err := c.initialState(ctx, name)
+		if err != nil && !errors.Is(err, errNoInitialState) {
 			return nil, err
 		}
-		head, err := c.query(ctx, "show binlog events", "SHOW BINLOG EVENTS IN "+quoted+" LIMIT 4")
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range head {
-			if e["Event_type"] != "Gtid_list" {
-				continue
-			}
-			began, err := ParseGTIDState(strings.Trim(e["Info"], "[]"))
-			if err == nil && source.Contains(began) {
-				return files, nil
-			}
+		if err == nil && source.Contains(began) {
+			return files, nil
 		}
 	}
 	return files, nil // every file
+}
+
+var errNoInitialState = errors.New("the binary log begins without a readable GTID list")
+
+// initialState returns the GTID state at the beginning of a binary log.
+func (c *session) initialState(ctx context.Context, name string) (GTIDState, error) {
+	quoted, err := quoteMax("binary log", name, maxPathLiteral)
+	if err != nil {
+		return nil, err
+	}
+	head, err := c.query(ctx, "show binlog events", "SHOW BINLOG EVENTS IN "+quoted+" LIMIT 4")
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range head {
+		if began, err := ParseGTIDState(strings.Trim(e["Info"], "[]")); err == nil && e["Event_type"] == "Gtid_list" {
+			return began, nil
+		}
+	}
+	return nil, fmt.Errorf("%s: %w", name, errNoInitialState)
 }
 
 // copyAll copies files and syncs them.

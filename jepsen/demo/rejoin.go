@@ -60,11 +60,10 @@ func (d *demo) rejoin(ctx context.Context) error {
 }
 
 // restart starts server i. For an errant transaction the agent is stopped meanwhile, so that the server cannot follow first.
-// The transaction has its own domain, because a truncated binary log would reuse a GTID that the new primary has.
 func (d *demo) restart(ctx context.Context, i int) error {
 	if !d.errant {
 		return d.stage.StartServer(ctx, i)
 	}
 	agent := d.stage.Agents[i]
-	return errors.Join(agent.Stop(ctx), d.stage.StartServer(ctx, i), d.dead.Exec(ctx, "SET gtid_domain_id = 9", "CREATE DATABASE errant"), agent.Start(ctx))
+	return errors.Join(agent.Stop(ctx), d.stage.StartServer(ctx, i), d.dead.Exec(ctx, "CREATE DATABASE errant"), agent.Start(ctx))
 }
