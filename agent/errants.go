@@ -27,7 +27,11 @@ type sentence struct {
 	judged
 	rebuild string // why only a rebuild helps; empty: undecided
 	unsaved bool   // the server may have errant transactions of which no copy exists
+	copies  int    // attempts to save the errant transactions since the server last followed
 }
+
+// maxCopies keeps a server that goes on writing from filling the agent's disk with copies of its binary logs.
+const maxCopies = 3
 
 // errUndecided marks errant transactions that may be harmless. They bar a promotion, but justify no rebuild.
 var errUndecided = errors.New("whether they carry data is not known yet")
@@ -52,7 +56,7 @@ func (a *Agent) condemn(ctx context.Context, s mysql.State, source mysql.Source,
 	a.mu.Lock()
 	was := a.errant
 	a.mu.Unlock()
-	now := sentence{judged: judgedAs(s, source)}
+	now := sentence{judged: judgedAs(s, source), copies: was.copies}
 	if was.judged == now.judged && was.rebuild != "" {
 		return // repeating a failed copy could keep the disk full
 	}
@@ -61,7 +65,11 @@ func (a *Agent) condemn(ctx context.Context, s mysql.State, source mysql.Source,
 		if source.GTIDState == "" && a.cfg.CanClone { // a replica's transactions are saved only if a clone may replace them
 			source.GTIDState, err = a.db.SourceState(ctx, source)
 		}
-		saved := source.GTIDState != "" && a.saveErrant(ctx, s, source.GTIDState, why)
+		saved := false
+		if source.GTIDState != "" && now.copies < maxCopies {
+			saved = a.saveErrant(ctx, s, source.GTIDState, why)
+			now.copies++
+		}
 		if err == nil && !errors.Is(ctx.Err(), context.Canceled) {
 			now.rebuild, now.unsaved = because(why), !saved
 		}
