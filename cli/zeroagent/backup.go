@@ -117,7 +117,7 @@ func (h *host) openBackups(o *options) (_ *backup.Binlogs, err error) {
 	if err != nil {
 		return nil, err
 	}
-	h.loops = append(h.loops, binlogs.Run)
+	h.loops = append(h.loops, abandonable(binlogs.Run))
 	return binlogs, nil
 }
 
@@ -129,11 +129,28 @@ func (h *host) openFullBackups(o *options, storage store.Store) error {
 	if err != nil {
 		return err
 	}
-	h.loops = append(h.loops, backups.Run)
+	h.loops = append(h.loops, abandonable(backups.Run))
 	agent.Serve(h.agent, api.BackupDatasource, func(_ context.Context, order api.BackupDatasourceRequest) error {
 		return refusal(backups.Start(order.ID))
 	}, "id")
 	return nil
+}
+
+// storageGrace is how long a stopping agent waits for its storage.
+const storageGrace = 200 * time.Millisecond
+
+// abandonable lets the process exit although a loop hangs on its storage. The next agent must resume the lease before the
+// lease ends, and a backup survives a kill at any point.
+func abandonable(loop func(context.Context)) func(context.Context) {
+	return func(ctx context.Context) {
+		done := make(chan struct{})
+		go func() { defer close(done); loop(ctx) }()
+		<-ctx.Done()
+		select {
+		case <-done:
+		case <-time.After(storageGrace):
+		}
+	}
 }
 
 // reportBinlogs tells the keepers about a backup of binary logs. A mere flush has no id, and is not recorded.
