@@ -24,6 +24,11 @@ const (
 type stage struct {
 	dir  string
 	held *os.File // dir, locked
+
+	// What dir gets back at the end, if root has taken it.
+	taken    bool
+	uid, gid int
+	mode     fs.FileMode
 }
 
 func (s *stage) path(name string) string { return filepath.Join(s.dir, workDir, name) }
@@ -50,6 +55,9 @@ func newStage(dir string) (_ *stage, err error) {
 	if err := syscall.Flock(int(s.held.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		return nil, errors.Join(fmt.Errorf("lock %s against another restore: %w", s.dir, err), s.held.Close())
 	}
+	if err := s.take(); err != nil {
+		return nil, errors.Join(err, s.held.Close())
+	}
 	// A killed restore leaves its work behind.
 	if err := errors.Join(os.RemoveAll(s.path("")), os.MkdirAll(s.path(dataDir), 0o700)); err != nil {
 		return nil, errors.Join(err, s.close())
@@ -67,7 +75,24 @@ func (s *stage) empty() error {
 	return err
 }
 
-func (s *stage) close() error { return errors.Join(os.RemoveAll(s.path("")), s.held.Close()) }
+// take closes the directory to other users while root works in it. Its owner could otherwise substitute links.
+func (s *stage) take() error {
+	info, err := s.held.Stat()
+	if err != nil || os.Geteuid() != 0 {
+		return err
+	}
+	owner := info.Sys().(*syscall.Stat_t)
+	s.taken, s.uid, s.gid, s.mode = true, int(owner.Uid), int(owner.Gid), info.Mode()
+	return errors.Join(s.held.Chown(0, 0), s.held.Chmod(0o700))
+}
+
+func (s *stage) close() error {
+	err := os.RemoveAll(s.path(""))
+	if s.taken {
+		err = errors.Join(err, s.held.Chmod(s.mode), s.held.Chown(s.uid, s.gid), s.held.Sync())
+	}
+	return errors.Join(err, s.held.Close())
+}
 
 // needs fails if the file system has less room.
 func (s *stage) needs(bytes int64) error {
@@ -112,8 +137,9 @@ func (s *stage) publish(uid, gid int) error {
 			err = errors.Join(err, move(name))
 		}
 	}
-	if err = errors.Join(err, s.held.Chown(uid, gid), s.held.Sync()); err != nil {
+	if err = errors.Join(err, s.held.Sync()); err != nil {
 		return fmt.Errorf("%s is incomplete, and must be emptied: %w", s.dir, err)
 	}
+	s.uid, s.gid = uid, gid
 	return errors.Join(move("mysql"), s.held.Sync()) // last, because no server starts without the accounts
 }
