@@ -149,6 +149,9 @@ func TestDamagedFile(t *testing.T) {
 		_, err := r.file.scan(s.From, r.file.end, s.Before)
 		r.is(err, want)
 	}
+	r.file.final, _ = mysql.ParseGTIDState(s.After)
+	_, err := r.file.scan(s.From, s.From, s.Before) // cut between two transactions
+	r.is(err, binlog.ErrCorrupt)
 }
 
 func TestUnreadableLedgerForbidsPurges(t *testing.T) {

@@ -120,6 +120,8 @@ func (f *logFile) scan(from, limit int64, before string) (Segment, error) {
 		s.Size, s.To = last.To, last.To+max(0, from-int64(len(f.header)))
 		s.LastGTID, s.After = last.GTID.String(), state.String()
 		return s, nil
+	case err == io.EOF && f.final != nil && (t.Incident || !state.Contains(f.final)):
+		err = fmt.Errorf("%w: transactions are missing at the end", binlog.ErrCorrupt)
 	case err == io.EOF, torn(err) && f.final != nil && maps.Equal(state, f.final): // crash recovery dropped the torn end too
 		return s, io.EOF
 	}

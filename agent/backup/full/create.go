@@ -98,8 +98,16 @@ func (b *Backups) locate(ctx context.Context, m *Manifest, at mariabackup.Positi
 		return fmt.Errorf("the position from mariadb-backup: %w", err)
 	}
 	logged, err := b.cfg.Server.LoggedAt(ctx, at.File, at.Offset)
+	if err != nil {
+		return err
+	}
+	for domain, last := range reported {
+		if _, ok := logged[domain]; !ok { // no archived log would continue this backup
+			return fmt.Errorf("the binary log lacks the domain of %s: write one transaction in that domain on the primary, and repeat the backup", last)
+		}
+	}
 	m.GTID = logged.Merge(reported).String()
-	return err
+	return nil
 }
 
 // meter observes the stream on its way to the storage.
