@@ -73,6 +73,7 @@ type Agent struct {
 	pid       int               // of the server's process, 0: not known
 	dead      bool              // the process is gone
 	wasDead   bool              // the server answers again, and cameBack is due
+	vanished  bool              // the server answered the last check, but had no process
 	mute      muteness          // how long the server has not answered
 	bypassAt  time.Time         // when the accounts were last checked
 	heardOf   hearing           // when the server last heard from its source

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -123,8 +124,14 @@ func (a *Agent) mourn(ctx context.Context) {
 // attach tracks the server's process and detects a restart.
 func (a *Agent) attach(ctx context.Context, seen mysql.State, answers bool) {
 	p, err := a.db.Attach(ctx, a.DataDir())
+	// A server can die between its answer and the search for its process. Only a repetition deserves an alarm.
+	vanished := answers && (errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESRCH))
+	a.mu.Lock()
+	excused := vanished && !a.vanished
+	a.vanished = vanished
+	a.mu.Unlock()
 	if err != nil {
-		if answers || errors.Is(err, mysql.ErrCannotKill) {
+		if answers && !excused || errors.Is(err, mysql.ErrCannotKill) {
 			a.warn(warnKill, "cannot kill the server if its lease ends and it hangs: "+err.Error())
 		}
 		return
