@@ -15,6 +15,9 @@ var ErrSwitch = errors.New("gave way to a switch or a fence, which must not wait
 // catchUp is how long a preflight waits for an applier that a backup's lock has held.
 const catchUp = time.Second
 
+// hearEnd is how long a copy waits for the end of a switch.
+const hearEnd = 2 * time.Second
+
 // loans are the running copies of the server's data: full backups, and donations to a clone.
 type loans struct {
 	mu       sync.Mutex
@@ -66,6 +69,10 @@ func (a *Agent) recallAhead(ctx context.Context) {
 // Lend allows a copy of the server's data until done is called. The copy must release its locks as soon as the returned
 // context ends. Lend refuses an unfit server, and every server during a switch.
 func (a *Agent) Lend(ctx context.Context) (_ context.Context, done func(), err error) {
+	// The keepers may order a copy before this agent has heard that the switch is over.
+	for until := time.Now().Add(hearEnd); a.Switching() && ctx.Err() == nil && time.Now().Before(until); time.Sleep(suspendLook) {
+		poke(a.hurry)
+	}
 	ctx, done = a.loans.add(ctx) // before the checks, so that no recall is missed
 	a.mu.Lock()
 	unfit := a.unfitness()
