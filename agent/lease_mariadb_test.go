@@ -183,6 +183,7 @@ MASTER_USER='zero_repl', MASTER_PASSWORD='rp', MASTER_CONNECT_RETRY=1, MASTER_US
 	eventually(t, "both replicas receive", func() bool { return b.keeper.last().Receiving && c.keeper.last().Receiving })
 	a.open(t)
 	w := a.write(t)
+	eventually(t, "both replicas have a write", func() bool { return b.keeper.last().Received != "" && c.keeper.last().Received != "" })
 	killed := time.Now()
 	a.kill()
 	w.all.Wait()
