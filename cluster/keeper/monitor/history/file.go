@@ -1,0 +1,246 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
+	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const (
+	fileName      = "history.db"
+	damagedSuffix = ".damaged"
+	releaseEvery  = 250 * time.Millisecond
+)
+
+var (
+	errDamaged = errors.New("the history file is damaged")
+	errClosed  = errors.New("the history file is closed")
+)
+
+// marks is a file's durable state beside its blocks.
+type marks struct {
+	Created  int64  `json:"created"`  // Unix nanoseconds; tells a file from its replacement
+	Complete bool   `json:"complete"` // the file has copied what was acknowledged before its creation
+	Values   int64  `json:"values"`
+	Oldest   uint64 `json:"oldest"`  // the lowest stamp now
+	Newest   uint64 `json:"newest"`  // the highest stamp ever
+	Dropped  uint64 `json:"dropped"` // the highest stamp that retention removed
+	Evicted  uint64 `json:"evicted"` // the highest stamp that the size limit removed
+	Fence    uint64 `json:"fence"`   // no new block is acknowledged up to this stamp
+	Cursor   uint64 `json:"cursor"`
+}
+
+// usage describes a file after its last write.
+type usage struct {
+	marks
+	size, used int64 // bytes with and without free pages
+}
+
+// file is this keeper's bbolt file. It opens on first use, and replaces itself after damage.
+type file struct {
+	cfg     *Config
+	metrics *metrics
+	usage   atomic.Pointer[usage]
+
+	// turn admits one transaction, and guards the fields below. A panic can leave bbolt's own locks held,
+	// so nothing may ever wait for those locks.
+	turn     chan struct{}
+	db       *bbolt.DB
+	handle   *os.File
+	closed   bool
+	failure  error // of the last write
+	released time.Time
+}
+
+func newFile(cfg *Config, m *metrics) *file {
+	f := &file{cfg: cfg, metrics: m, turn: make(chan struct{}, 1)}
+	f.usage.Store(&usage{})
+	return f
+}
+
+func (f *file) path() string { return filepath.Join(f.cfg.Dir, fileName) }
+
+// use runs work with the open file. Errors of the file have the code StoreOperation.
+func (f *file) use(ctx context.Context, work func() error) error {
+	select {
+	case f.turn <- struct{}{}:
+		defer func() { <-f.turn }()
+	case <-ctx.Done():
+		return fmt.Errorf("wait for the history file: %w", ctx.Err())
+	}
+	if f.closed {
+		return errClosed
+	}
+	err := f.guarded(work)
+	if errors.Is(err, errDamaged) {
+		f.setAside(err)
+	}
+	if err != nil {
+		return api.Errorf(api.StoreOperation, "%v", err)
+	}
+	return nil
+}
+
+// guarded turns bbolt's panics, and faults in its memory map, into errDamaged.
+func (f *file) guarded(work func() error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if p := recover(); p != nil {
+			f.db = nil // Close could block, so the map stays until the process ends
+			err = errors.Join(fmt.Errorf("%w: %v", errDamaged, p), f.handle.Close())
+		}
+	}()
+	if f.db == nil {
+		if err := f.open(); err != nil {
+			return errors.Join(fmt.Errorf("open %s: %w", f.path(), err), f.closeDB())
+		}
+	}
+	return work()
+}
+
+func (f *file) open() (err error) {
+	f.db, err = bbolt.Open(f.path(), 0o600, &bbolt.Options{Timeout: time.Millisecond, OpenFile: f.openHandle})
+	if _, system := errors.AsType[unix.Errno](err); system || errors.Is(err, bolterrors.ErrTimeout) {
+		return err
+	} else if err != nil {
+		return fmt.Errorf("%w: %v", errDamaged, err)
+	}
+	f.db.AllocSize = 256 << 10
+	info, err := f.handle.Stat()
+	if err != nil {
+		return err
+	}
+	u := usage{marks: marks{Created: time.Now().UnixNano()}}
+	err = f.db.Update(func(tx *bbolt.Tx) error {
+		if u.size = tx.Size(); u.size > info.Size() {
+			return fmt.Errorf("%w: it has %d of %d bytes", errDamaged, info.Size(), u.size)
+		}
+		if name, _ := tx.Cursor().First(); name == nil {
+			return createTables(tx)
+		}
+		return tablesOf(tx).meta.getJSON(marksKey, &u.marks)
+	})
+	if err == nil {
+		f.publish(u)
+	}
+	return err
+}
+
+// openHandle makes a new file's name durable. Without a directory the file has no name.
+func (f *file) openHandle(path string, flag int, mode fs.FileMode) (_ *os.File, err error) {
+	if f.cfg.Dir == "" {
+		if f.handle, err = os.CreateTemp("", fileName); err != nil {
+			return nil, err
+		}
+		return f.handle, os.Remove(f.handle.Name())
+	}
+	dir, err := os.Open(f.cfg.Dir)
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	if f.handle, err = os.OpenFile(path, flag, mode); err != nil {
+		return nil, err
+	}
+	return f.handle, dir.Sync() // bbolt closes the handle after an error
+}
+
+func (f *file) setAside(cause error) {
+	err := f.closeDB()
+	if f.cfg.Dir != "" {
+		err = errors.Join(err, os.Rename(f.path(), f.path()+damagedSuffix))
+	}
+	f.usage.Store(&usage{})
+	f.metrics.damaged.Inc()
+	f.cfg.Log.Error("the history file is damaged: this keeper rebuilds it from the other keepers",
+		"kept_as", f.path()+damagedSuffix, "error", errors.Join(cause, err))
+}
+
+func (f *file) closeDB() error {
+	db := f.db
+	if f.db = nil; db == nil {
+		return nil
+	}
+	return db.Close()
+}
+
+func (f *file) close() error {
+	f.turn <- struct{}{}
+	defer func() { <-f.turn }()
+	f.closed = true
+	return f.closeDB()
+}
+
+// view runs a short read. Its rows are valid only during the call.
+func (f *file) view(ctx context.Context, read func(*tables) error) error {
+	return f.use(ctx, func() error {
+		return f.db.View(func(tx *bbolt.Tx) error { return read(f.begin(tx)) })
+	})
+}
+
+// write commits a change and the marks. The caller is inside use.
+func (f *file) write(change func(*tables) error) error {
+	var u usage
+	f.failure = f.db.Update(func(tx *bbolt.Tx) error {
+		t := f.begin(tx)
+		if err := change(t); err != nil {
+			return err
+		}
+		t.Oldest = 0
+		if id, _ := t.heads.Cursor().First(); id != nil {
+			t.Oldest = order.Uint64(id)
+		}
+		u.marks = t.marks
+		return t.meta.putJSON(marksKey, t.marks)
+	})
+	if f.failure != nil {
+		return f.failure
+	}
+	return f.db.View(func(tx *bbolt.Tx) error {
+		u.size = tx.Size()
+		f.publish(u)
+		return nil
+	})
+}
+
+func (f *file) publish(u usage) {
+	u.used = u.size - int64(f.db.Stats().FreeAlloc)
+	f.usage.Store(&u)
+}
+
+// begin also hands the mapped pages back to the page cache. Otherwise resident memory would grow with the file.
+func (f *file) begin(tx *bbolt.Tx) *tables {
+	if time.Since(f.released) > releaseEvery {
+		f.released = time.Now()
+		// open has checked that the map covers tx.Size.
+		if _, _, errno := unix.Syscall(unix.SYS_MADVISE, f.db.Info().Data, uintptr(tx.Size()), unix.MADV_DONTNEED); errno != 0 {
+			f.cfg.Log.Debug("the history file's pages stay resident", "error", errno)
+		}
+	}
+	t := tablesOf(tx)
+	t.marks = f.usage.Load().marks
+	return t
+}
+
+// mark changes the marks durably. It writes nothing if they stay the same.
+func (f *file) mark(ctx context.Context, change func(*marks)) error {
+	return f.use(ctx, func() error {
+		m := f.usage.Load().marks
+		if change(&m); m == f.usage.Load().marks {
+			return nil
+		}
+		return f.write(func(t *tables) error { t.marks = m; return nil })
+	})
+}

@@ -1,0 +1,52 @@
+package history
+
+import (
+	"context"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Accepting returns why senders should hold their values back, or nil. It never waits.
+func (s *Store) Accepting() error {
+	if s.waiting.Load() > maxWaiting/2 {
+		return ErrBusy
+	}
+	return *s.refusal.Load()
+}
+
+// probe checks that a majority would take a block.
+func (s *Store) probe(ctx context.Context) error {
+	if rs := ask(ctx, s.group, callTimeout, api.HistoryMarks, marksRequest{Writable: true}, replies[report].quorate); !rs.quorate() {
+		return rs.failure()
+	}
+	return nil
+}
+
+// watch keeps the answer of Accepting current.
+func (s *Store) watch(ctx context.Context) {
+	for wait := s.cfg.round; pause(ctx, wait) == nil; {
+		err := s.probe(ctx)
+		s.refusal.Store(&err)
+		if wait = s.cfg.round; err != nil {
+			wait /= 4
+		}
+	}
+}
+
+// survey waits for the report of every voter.
+func (s *Store) survey(ctx context.Context) replies[report] {
+	return ask(ctx, s.group, callTimeout, api.HistoryMarks, marksRequest{}, func(replies[report]) bool { return false })
+}
+
+// Status describes the file of every voter.
+func (s *Store) Status(ctx context.Context) api.HistoryStatusAnswer {
+	keepers := []api.HistoryKeeper{}
+	for _, r := range s.survey(ctx) {
+		k := r.answer.Status
+		if k.Name = r.from.Name; r.err != nil {
+			_, k.Problem = api.CodeOf(r.err)
+		}
+		keepers = append(keepers, k)
+	}
+	return api.HistoryStatusAnswer{Keepers: keepers}
+}
