@@ -11,6 +11,8 @@ const (
 	TaskCommand    = 2
 	TaskResult     = 3
 	TaskCheckNow   = 6
+	TaskData       = 7 // an item test or a request for diagnostics
+	TaskDataResult = 8
 )
 
 // The values of Task.ExecuteOn.
@@ -31,7 +33,7 @@ type Task struct {
 	Username, Password, PublicKey, PrivateKey string
 	AlertID, HostID                           uint64 // the proxy waits for the command's output only if AlertID is zero
 
-	// TaskResult
+	// TaskResult and TaskDataResult
 	Status int // zero is success
 	Info   string
 
@@ -55,7 +57,7 @@ func (t Task) MarshalJSON() ([]byte, error) {
 			o = append(o, member{"alertid", t.AlertID})
 		}
 		o = append(o, member{"parent_taskid", t.ParentID}, member{"hostid", t.HostID})
-	case TaskResult:
+	case TaskResult, TaskDataResult:
 		o = append(o, member{"status", t.Status}, member{"info", t.Info}, member{"parent_taskid", t.ParentID})
 	case TaskCheckNow:
 		o = append(o, member{"itemid", t.ItemID})
