@@ -12,7 +12,7 @@ BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
 # The packages of `make unit`, listed when a recipe asks.
-UNITS = $$(go list ./... | grep -vE '^$(MODULE)/jepsen/(e2e|hosts|mirror|relays|rebuilds|backups)')
+UNITS = $$(go list ./... | grep -vE '^$(MODULE)/jepsen/(e2e|hosts|mirror|relays|rebuilds|backups|zabbix)')
 
 ONCE     ?=
 PARTS    ?=
@@ -31,7 +31,7 @@ ROUNDS   ?= 5
 WITH     ?=
 LOGSTORE ?=
 
-.PHONY: help build package go-install compat demo demo-control test unit e2e hosts relays rebuilds backups backup-peers mirror clients bench bench-keeper bench-mysql bench-relay peers jepsen jepsen-build compile model verify tools deps fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-control test unit e2e hosts relays rebuilds backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build compile model verify tools deps fmt soak fuzz fuzz-smoke clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | sort | expand -t 15
@@ -87,6 +87,12 @@ backups: build backup-peers ## backups, purges and restores against a real S3 se
 backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
 	cd jepsen/peers/s3 && go build -o $(CURDIR)/bin/peers/ tool
 	cd jepsen/peers/probe && go build -o $(CURDIR)/bin/peers/ tool
+
+zabbix: build zabbix-programs ## the monitoring exchange against real Zabbix programs; LONG=1 adds random faults and floods, ONLY picks
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 16 -timeout 30m -run '$(ONLY)' ./jepsen/zabbix $(if $(filter-out 0 false no,$(LONG)),-v -long)
+
+zabbix-programs: ## bin/zabbix: Debian's Zabbix proxy, agents, server and frontend, unpacked
+	.ci/zabbix.sh
 
 mirror: build clients ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
 	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m ./jepsen/mirror
@@ -147,13 +153,17 @@ bench-relay: build ## services beside HAProxy, and tunnels beside frp; ROUNDS=5,
 	go build -o bin/zerorelaybench ./jepsen/relaybench
 	bin/zerorelaybench -bin bin -peers bin/peers -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),1s,$(POINT)) -only '$(ONLY)' -report bench-relay.json
 
+bench-monitor: deps build ## monitored values on three keepers: rate, latency, restart and memory; ROUNDS=5, ONLY picks; bench-monitor.json
+	go build -o bin/zeromonitorbench ./jepsen/monitorbench
+	bin/zeromonitorbench -bin bin -rounds $(ROUNDS) -only '$(ONLY)' -report bench-monitor.json
+
 deps: ## install the Debian packages that the tests need; check Go
 	@.ci/deps.sh
 
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport
 
-soak: deps package jepsen-build backup-peers ## everything again and again for DURATION (1h), until something fails
+soak: deps package jepsen-build backup-peers zabbix-programs ## everything again and again for DURATION (1h), until something fails
 	.ci/deps.sh --soak
 	.ci/clients.sh all
 	go build -o bin/zerodemo ./jepsen/demo
@@ -166,4 +176,4 @@ fuzz-smoke: ## every fuzz target for a moment, 30 s in all without compilation
 	.ci/fuzz.sh --budget 30
 
 clean: ## remove what was built
-	rm -rf bin bench-keeper*.json bench-mysql.json bench-relay.json demo-report.json jepsen-report.json jepsen-runs
+	rm -rf bin bench-keeper*.json bench-monitor.json bench-mysql.json bench-relay.json demo-report.json jepsen-report.json jepsen-runs

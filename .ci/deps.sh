@@ -5,7 +5,7 @@
 set -euo pipefail
 
 readonly GO_WANTED=1.26
-# What a package is wanted for, as "package:test"; the test is a program to be found, or a file.
+# What a package is wanted for, as "package:test"; the test is a program to be found, a file, or "dpkg" for the package's status.
 WANTED=(
 	mariadb-server:mariadbd
 	mariadb-server:mariadb-install-db
@@ -70,6 +70,7 @@ missing() {
 	for want in "${WANTED[@]}" "$@"; do
 		package=${want%%:*} probe=${want#*:}
 		case $probe in
+		dpkg) [[ $(dpkg-query --show --showformat='<${db:Status-Status}>' "$package" 2>/dev/null) == *'<installed>'* ]] || echo "$package" ;;
 		/*) [ -e "$probe" ] || echo "$package" ;;
 		*) command -v "$probe" >/dev/null || echo "$package" ;;
 		esac

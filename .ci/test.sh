@@ -8,7 +8,7 @@
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
-readonly ALL=(deps build verify compat compile e2e hosts demo demo-control relays rebuilds backups go-install mirror unit jepsen fuzz-smoke)
+readonly ALL=(deps build verify compat compile e2e hosts demo demo-control relays rebuilds backups zabbix go-install mirror unit jepsen fuzz-smoke)
 parts=("$@")
 [ ${#parts[@]} -gt 0 ] || parts=("${ALL[@]}")
 

@@ -25,6 +25,7 @@ var layers = []layer{
 	{dir: "transport/conf", own: []string{"transport"}, libs: []string{yaml}},
 	{dir: "transport/api", own: []string{"transport/api"}, libs: []string{}},
 	{dir: "transport/rpc", own: []string{"transport/api", "transport/wire"}, libs: []string{}},
+	{dir: "transport/zabbix", own: []string{}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},
 	// The keeper's duties see the node through interfaces of their own; a test may bring both together.
 	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest}, tests: []string{"cluster"}},
@@ -56,7 +57,7 @@ var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log",
 
 // exclusive are the modules that stay in one corner, so that the others can do without.
 var exclusive = map[string][]string{
-	yaml:                                           {"transport/conf", "cli"},
+	yaml:                                           {"transport/conf", "cli", "proxy/monitor"}, // a test there reads the Zabbix template
 	memdb:                                          {"fsm", "cluster"},
 	"github.com/hashicorp/raft":                    {"cluster", "jepsen"},
 	"github.com/hashicorp/raft-boltdb":             {"cluster", "jepsen"},
