@@ -1,6 +1,9 @@
 package fsm
 
-import "sync"
+import (
+	"strings"
+	"sync"
+)
 
 // Change is a row that a command wrote or removed. Internal tables, such as client sessions,
 // produce no changes.
@@ -28,9 +31,10 @@ func (c *Changes) Form(build func(*Changes) any) any {
 // Changes returns the changes of the last entry. A restored state has none.
 func (s *State) Changes() []Change { return s.changes }
 
-// note records a change, unless the table is internal.
+// note records a change, unless the table is internal. Nothing watches monitoring, whose imports would
+// displace the changes that watchers need.
 func (t *txn) note(table string, row any, deleted bool) {
-	if table != tableSessions && table != tableMeta && table != tableMortals && table != tableTunnelIDs {
+	if table != tableSessions && table != tableMeta && table != tableMortals && table != tableTunnelIDs && !strings.HasPrefix(table, "monitor ") {
 		t.changes = append(t.changes, Change{Row: row, Deleted: deleted})
 	}
 }

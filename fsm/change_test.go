@@ -3,6 +3,7 @@ package fsm
 import (
 	"maps"
 	"reflect"
+	"strings"
 	"testing"
 )
 
@@ -30,11 +31,11 @@ func (c copyOf) follow(t *testing.T, changes []Change) {
 	}
 }
 
-// rowsOf are the rows of a state, except the machine's own.
+// rowsOf are the rows of a state, except the machine's own and those of monitoring.
 func rowsOf(s *State) copyOf {
 	rows := copyOf{}
 	for _, table := range tables {
-		if table.name == tableMeta || table.name == tableSessions || table.name == tableMortals || table.name == tableTunnelIDs {
+		if table.name == tableMeta || table.name == tableSessions || table.name == tableMortals || table.name == tableTunnelIDs || strings.HasPrefix(table.name, "monitor ") {
 			continue
 		}
 		s.eachRow(table.name, func(row any) { rows[table.name+string(table.key(row))] = row })

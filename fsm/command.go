@@ -61,6 +61,13 @@ const (
 	typeStartTask    Type = 150
 	typeRecordTask   Type = 151
 	typeWithdrawTask Type = 152
+
+	typePutMonitor          Type = 160
+	typeRemoveMonitor       Type = 161
+	typeRecordMonitorReport Type = 162
+	typeStartMonitorTask    Type = 163
+	typeClaimMonitorTasks   Type = 164
+	typeExpireMonitor       Type = 165
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -101,6 +108,10 @@ func init() {
 		(*AddTransfer)(nil), (*DeleteTransfer)(nil),
 	)
 	enter(6, (*StartTask)(nil), (*RecordTask)(nil), (*WithdrawTask)(nil))
+	enter(MonitorLevel,
+		(*PutMonitor)(nil), (*RemoveMonitor)(nil), (*RecordMonitorReport)(nil),
+		(*StartMonitorTask)(nil), (*ClaimMonitorTasks)(nil), (*ExpireMonitor)(nil),
+	)
 }
 
 // enter puts commands of one level into the table.
@@ -132,6 +143,7 @@ const (
 	CodeConfigCheck      = 7
 	CodeBadRequest       = 100
 	CodeUnauthenticated  = 102
+	CodeForbidden        = 103
 	CodeBusy             = 105
 	CodeTooLarge         = 106
 	CodeSwitchInProgress = 2004

@@ -83,6 +83,7 @@ var chapters = []struct {
 	}},
 	{"testdata/level5.golden", servicesAndTunnels},
 	{"testdata/level6.golden", clonesAndBackups},
+	{"testdata/level7.golden", monitoring},
 }
 
 // story is a run through every command.

@@ -38,6 +38,7 @@ func (c *RaiseClusterEpoch) apply(t *txn) ([]byte, *Refusal) {
 	m.Epoch = c.Epoch
 	t.put(tableMeta, &m)
 	t.freezeAll("the keepers were restored or recovered: who the primary is has to be asked")
+	t.doubtMonitorTasks()
 	return nil, nil
 }
 

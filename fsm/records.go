@@ -15,6 +15,9 @@ type meta struct {
 	GoneTime    int64  // the newest timestamp of any deleted section, unix seconds
 
 	Clients int `level:"5"` // how many tunnel clients there are
+
+	MonitorID       uint64 `level:"7"` // the last id given to a monitoring object
+	MonitorRevision uint64 `level:"7"` // log index of the last change to what is monitored
 }
 
 // Member is a keeper.

@@ -16,6 +16,7 @@ func (s *State) Recovered(index, term uint64, clusterID string) (*State, error) 
 	m.Epoch++
 	t.put(tableMeta, &m)
 	t.freezeAll("the keepers were recovered: who the primary is has to be asked")
+	t.doubtMonitorTasks()
 	if t.err != nil {
 		return nil, t.err
 	}

@@ -28,6 +28,15 @@ const (
 	tableTransfers = "transfers"
 
 	tableTasks = "tasks"
+
+	tableMonitorProxies = "monitor proxies"
+	tableMonitorHosts   = "monitor hosts"
+	tableMonitorItems   = "monitor items"
+	tableMonitorMacros  = "monitor macros"
+	tableMonitorRules   = "monitor rules"
+	tableMonitorTasks   = "monitor tasks"
+	tableRegistrations  = "monitor registrations"
+	tableDiscoveries    = "monitor discoveries"
 )
 
 // releasedTables are in every snapshot. Higher tables are omitted while empty, so that older
@@ -62,6 +71,37 @@ var tables = []table{
 	{15, tableTunnelIDs, func() any { return new(tunnelID) }, func(r any) []byte { return key(r.(*tunnelID).ID) }},
 	{16, tableTransfers, func() any { return new(Transfer) }, func(r any) []byte { return key(r.(*Transfer).ID) }},
 	{17, tableTasks, func() any { return new(Task) }, func(r any) []byte { return r.(*Task).Key.bytes() }},
+	{18, tableMonitorProxies, func() any { return new(MonitorProxy) }, func(r any) []byte { return r.(*MonitorProxy).key() }},
+	{19, tableMonitorHosts, func() any { return new(MonitorHost) }, func(r any) []byte { return r.(*MonitorHost).key() }},
+	{20, tableMonitorItems, func() any { return new(MonitorItem) }, func(r any) []byte { return r.(*MonitorItem).key() }},
+	{21, tableMonitorMacros, func() any { return new(MonitorMacro) }, func(r any) []byte { return r.(*MonitorMacro).key() }},
+	{22, tableMonitorRules, func() any { return new(MonitorRule) }, func(r any) []byte { return r.(*MonitorRule).key() }},
+	{23, tableMonitorTasks, func() any { return new(MonitorTask) }, func(r any) []byte { return r.(*MonitorTask).key() }},
+	{24, tableRegistrations, func() any { return new(Registration) }, func(r any) []byte { return r.(*Registration).key() }},
+	{25, tableDiscoveries, func() any { return new(Discovery) }, func(r any) []byte { return r.(*Discovery).key() }},
+}
+
+// Names of the secondary indexes.
+const (
+	byNumber     = "number"
+	byInterface  = "interface"
+	byProxy      = "proxy"
+	byDatasource = "datasource"
+)
+
+// secondary lists further unique keys of tables. Snapshots do not hold them.
+var secondary = []struct {
+	table, index string
+	key          func(row any) []byte
+}{
+	{tableMonitorHosts, byNumber, func(r any) []byte { return number(r.(*MonitorHost).ID) }},
+	{tableMonitorHosts, byInterface, func(r any) []byte { return number(r.(*MonitorHost).InterfaceID) }},
+	{tableMonitorHosts, byProxy, func(r any) []byte { return key(r.(*MonitorHost).Proxy, r.(*MonitorHost).Name) }},
+	{tableMonitorHosts, byDatasource, func(r any) []byte { return key(r.(*MonitorHost).Datasource, r.(*MonitorHost).Name) }},
+	{tableMonitorItems, byNumber, func(r any) []byte { return number(r.(*MonitorItem).ID) }},
+	{tableMonitorMacros, byNumber, func(r any) []byte { return number(r.(*MonitorMacro).ID) }},
+	{tableMonitorRules, byNumber, func(r any) []byte { return number(r.(*MonitorRule).ID) }},
+	{tableMonitorTasks, byProxy, func(r any) []byte { k := r.(*MonitorTask); return append(key(k.Proxy, k.State), k.key()...) }},
 }
 
 // key joins parts unambiguously and preserves their order. 00 becomes 00 FF, and each part ends
@@ -143,6 +183,9 @@ func newDatabase() database {
 			Name:    t.name,
 			Indexes: map[string]*memdb.IndexSchema{"id": {Name: "id", Unique: true, Indexer: indexer{t.key}}},
 		}
+	}
+	for _, s := range secondary {
+		schema.Tables[s.table].Indexes[s.index] = &memdb.IndexSchema{Name: s.index, Unique: true, Indexer: indexer{s.key}}
 	}
 	db, err := memdb.NewMemDB(schema)
 	if err != nil {

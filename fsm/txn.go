@@ -72,8 +72,11 @@ func (t *txn) meta() meta {
 
 // first is the row with that key, nil when there is none. Rows are shared:
 // copy before you change one.
-func first[T any](tx *memdb.Txn, table string, k []byte) *T {
-	row, err := tx.First(table, "id", k)
+func first[T any](tx *memdb.Txn, table string, k []byte) *T { return firstBy[T](tx, table, "id", k) }
+
+// firstBy is first in any index.
+func firstBy[T any](tx *memdb.Txn, table, index string, k []byte) *T {
+	row, err := tx.First(table, index, k)
 	if err != nil {
 		panic(fmt.Sprintf("fsm: read %s: %v", table, err)) // a bug: the schema is fixed
 	}
@@ -86,7 +89,12 @@ func first[T any](tx *memdb.Txn, table string, k []byte) *T {
 // each calls f for the rows whose key has that prefix, in order, until it
 // returns false.
 func each[T any](tx *memdb.Txn, table string, prefix []byte, f func(*T) bool) {
-	rows, err := tx.Get(table, "id_prefix", prefix)
+	eachBy(tx, table, "id", prefix, f)
+}
+
+// eachBy is each in any index.
+func eachBy[T any](tx *memdb.Txn, table, index string, prefix []byte, f func(*T) bool) {
+	rows, err := tx.Get(table, index+"_prefix", prefix)
 	if err != nil {
 		panic(fmt.Sprintf("fsm: read %s: %v", table, err))
 	}
@@ -99,8 +107,13 @@ func each[T any](tx *memdb.Txn, table string, prefix []byte, f func(*T) bool) {
 
 // all is the rows whose key has that prefix, in order.
 func all[T any](tx *memdb.Txn, table string, prefix []byte) []*T {
+	return allBy[T](tx, table, "id", prefix)
+}
+
+// allBy is all in any index.
+func allBy[T any](tx *memdb.Txn, table, index string, prefix []byte) []*T {
 	var rows []*T
-	each(tx, table, prefix, func(row *T) bool {
+	eachBy(tx, table, index, prefix, func(row *T) bool {
 		rows = append(rows, row)
 		return true
 	})
