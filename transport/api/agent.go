@@ -30,6 +30,12 @@ type Agent struct {
 	MySQL      MySQLStatus `json:"mysql"`
 	SystemInfo SystemInfo  `json:"systemInfo"`
 	AgeMS      int64       `json:"ageMs"`
+
+	// As in the last heartbeat.
+	LagMS    *int64 `json:"lagMs,omitempty"` // nil: unknown, or not a replica
+	Position string `json:"position,omitempty"`
+	Received string `json:"received,omitempty"`
+	Applied  string `json:"applied,omitempty"`
 }
 
 // AgentListRequest lists agents.

@@ -34,6 +34,9 @@ type Group struct {
 	Policy         string       `json:"policy,omitempty"`   // PolicyLossless or PolicyAvailable
 	Degraded       *Degraded    `json:"degraded,omitempty"` // nil: commits wait for an acknowledgement
 	Failsafe       bool         `json:"failsafe,omitempty"` // agents may keep the primary writable without keepers
+
+	LagMS *int64 `json:"lagMs,omitempty"` // of the replica that is furthest behind; nil: no replica reports a lag
+	Held  int    `json:"held,omitempty"`  // writes that wait in all proxies
 }
 
 // GroupMember is one datasource of a group.

@@ -36,6 +36,7 @@ type ProxyHeartbeatRequest struct {
 	Leaseless   []string         `json:"leaseless,omitempty"`   // host groups for which the proxy has no lease and sends no writes
 
 	InFlight map[string][]InFlight `json:"inFlight,omitempty"` // by host group: the oldest work that has been in flight for a second or more
+	Held     map[string]int        `json:"held,omitempty"`     // by host group: writes that wait in the proxy
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.
