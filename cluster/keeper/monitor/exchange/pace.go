@@ -1,0 +1,65 @@
+package exchange
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// semaphore admits as many goroutines as its capacity, in the order of their arrival.
+type semaphore chan struct{}
+
+func (s semaphore) acquire(ctx context.Context) error {
+	select {
+	case s <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s semaphore) release() { <-s }
+
+// quota limits a sum without waiting.
+type quota struct {
+	limit int
+	used  atomic.Int64
+}
+
+// take reserves n. An unused quota grants any n.
+func (q *quota) take(n int) bool {
+	if used := int(q.used.Add(int64(n))); n > 0 && used > max(q.limit, n) {
+		q.give(n)
+		return false
+	}
+	return true
+}
+
+func (q *quota) give(n int) { q.used.Add(-int64(n)) }
+
+// pacer allows ten events in each second.
+type pacer struct {
+	mu     sync.Mutex
+	since  time.Time
+	events int
+}
+
+func (p *pacer) allow() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.since) >= time.Second {
+		p.since, p.events = time.Now(), 0
+	}
+	p.events++
+	return p.events <= 10
+}
+
+// sleep waits for d, and reports whether ctx is still alive.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

@@ -1,0 +1,63 @@
+package exchange
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"syscall"
+	"unicode/utf8"
+
+	"github.com/zerokeeper/zero/fsm"
+)
+
+const maxSecret = 2048 // bytes; the width of a macro's value in Zabbix
+
+func (s *Server) macroValue(m *fsm.MonitorMacro) (string, error) {
+	if m.Secret == "" {
+		return m.Value, nil
+	}
+	value, err := readSecret(s.cfg.SecretsDir, m.Secret)
+	if err != nil {
+		return "", fmt.Errorf("macro %s: %w", m.Name, err)
+	}
+	return value, nil
+}
+
+// readSecret returns the text of a file in dir, without a byte order mark and final line breaks.
+// Neither the name nor a link can lead out of dir. The empty name gives the empty text.
+func readSecret(dir, name string) (string, error) {
+	if name == "" {
+		return "", nil
+	}
+	content, err := readInside(dir, name)
+	if err != nil {
+		return "", fmt.Errorf("read the secret %q: %w", name, err)
+	}
+	text := strings.TrimRight(strings.TrimPrefix(string(content), "\ufeff"), "\r\n")
+	if text == "" || len(text) > maxSecret || !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
+		return "", fmt.Errorf("the secret %q must be UTF-8 text of 1 to %d bytes", name, maxSecret)
+	}
+	return text, nil
+}
+
+func readInside(dir, name string) ([]byte, error) {
+	if dir == "" {
+		return nil, errors.New("this keeper has no --monitor-secrets-dir")
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	f, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a named pipe must not block
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+		return nil, errors.New("not a regular file")
+	}
+	return io.ReadAll(io.LimitReader(f, 2*maxSecret))
+}
