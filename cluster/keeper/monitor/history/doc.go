@@ -14,8 +14,8 @@
 //
 // The file has these buckets. Each row ends with the CRC-32C of its key and its value.
 //
-//	bodies     id: body
-//	heads      id: u32 lowest clock | u32 highest clock | u32 records | uvarint increase of each distinct item
+//	bodies     id | u16 number: a piece of the body
+//	heads      id: u32 lowest clock | u32 highest clock | u32 records | u32 size of the body | uvarint increase of each item
 //	spans      u64 first stamp of 2^36 ns: u32 lowest clock | u32 highest clock | u64 XOR of the ids' hashes
 //	positions  u64 item: JSON of the item's newest log position
 //	marks      "marks": JSON

@@ -87,9 +87,13 @@ func (r *replica) fetch(ctx context.Context, req fetchRequest) (p page, err erro
 	}
 	err = r.view(ctx, func(t *tables) error {
 		p = page{witness: witness{t.Complete}, Last: req.Last, Dropped: t.Dropped}
-		c := t.bodies.Cursor()
+		c := t.heads.Cursor()
 		for id, row := c.Seek(key(req.First)); id != nil && order.Uint64(id) <= p.Last; id, row = c.Next() {
-			body, err := checked(id, row)
+			h, err := checked(id, row)
+			if err != nil {
+				return err
+			}
+			body, err := t.body(id, h)
 			if err != nil {
 				return err
 			}

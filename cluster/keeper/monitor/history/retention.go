@@ -11,7 +11,7 @@ import (
 // One transaction removes at most about this much, so that appends never wait long.
 const (
 	trimBytes  = 4 << 20
-	trimBlocks = 4096
+	trimBlocks = 8192
 )
 
 // expiry returns the highest stamp that is too old.
@@ -20,7 +20,7 @@ func (f *file) expiry() uint64 { return stampOf(f.cfg.now().Add(-f.cfg.MaxAge)) 
 func stampOf(t time.Time) uint64 { return uint64(max(0, t.UnixNano())) }
 
 // excess returns by how many bytes the blocks exceed their room. It fails if the volume is nearly full.
-// An eighth of the room stays unused, for fragments of free space. The caller is inside use.
+// An eighth of the room stays unused, for the pages that a transaction copies. The caller is inside use.
 func (f *file) excess() (int64, error) {
 	free, err := f.cfg.free(f.handle.Fd())
 	if err != nil {
@@ -59,20 +59,24 @@ func (f *file) store(blocks ...indexed) error {
 
 // trim removes expired blocks, and then the oldest blocks until excess bytes are free.
 func (f *file) trim(t *tables, excess int64) error {
-	var ids [][]byte
-	var freed int64
-	c, expiry := t.bodies.Cursor(), f.expiry()
-	for id, body := c.First(); id != nil && freed < trimBytes && len(ids) < trimBlocks; id, body = c.Next() {
+	expiry := f.expiry()
+	for n, freed := 0, int64(0); n < trimBlocks && freed < trimBytes; n++ {
+		id, row := t.heads.Cursor().First()
+		if id == nil {
+			break
+		}
+		h, err := checked(id, row)
+		if err != nil {
+			return err
+		}
 		if stamp := order.Uint64(id); stamp > expiry {
 			if freed >= excess {
 				break
 			}
 			t.Evicted = max(t.Evicted, stamp)
 		}
-		ids, freed = append(ids, id), freed+int64(len(id)+len(body))
-	}
-	for _, id := range ids {
-		if err := t.remove(id); err != nil {
+		freed += int64(len(h) + head(h).size())
+		if err := t.remove(id, h); err != nil {
 			return err
 		}
 	}

@@ -116,7 +116,7 @@ func (s *search) advance(t *tables) error {
 		case !s.overlaps(clocksOf(h)):
 			err = s.skipSpan(t, key(order.Uint64(id)&^spanMask))
 		case head(h).has(s.Item):
-			err = s.take(t, id)
+			err = s.take(t, id, h)
 		}
 		if err != nil {
 			return err
@@ -134,8 +134,8 @@ func (s *search) skipSpan(t *tables, start []byte) error {
 	return err
 }
 
-func (s *search) take(t *tables, id []byte) error {
-	body, err := t.bodies.get(id)
+func (s *search) take(t *tables, id []byte, h head) error {
+	body, err := t.body(id, h)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,8 @@ import (
 const (
 	spanMask     = 1<<36 - 1 // the stamps of a span, about 69 s, differ in these bits
 	maxPositions = 100_000
+	// pieceSize lets four rows share a page. Larger rows need runs of free pages, so the file would outgrow its limit.
+	pieceSize = 980
 )
 
 var marksKey = []byte("marks")
@@ -108,8 +110,10 @@ type head []byte
 
 func (h head) records() int64 { return int64(order.Uint32(h[8:])) }
 
+func (h head) size() int { return int(order.Uint32(h[12:])) }
+
 func (h head) has(item uint64) bool {
-	for r, at := (reader{rest: h[12:]}), uint64(0); len(r.rest) > 0; {
+	for r, at := (reader{rest: h[16:]}), uint64(0); len(r.rest) > 0; {
 		if at += r.uvarint(); at >= item {
 			return at == item
 		}
@@ -139,7 +143,7 @@ func index(b block) (indexed, error) {
 			x.positions[v.Item] = v
 		}
 	})
-	x.head = append(order.AppendUint32(all.bytes(), records), items...)
+	x.head = append(order.AppendUint32(order.AppendUint32(all.bytes(), records), uint32(len(b.body))), items...)
 	return x, err
 }
 
@@ -155,16 +159,38 @@ func (t *tables) add(x indexed) error {
 			return err
 		}
 	}
-	return errors.Join(t.bodies.put(id, x.body), t.heads.put(id, x.head), t.toggle(id, clocksOf(x.head)))
+	for at := 0; at < len(x.body); at += pieceSize {
+		if err := t.bodies.put(pieceKey(id, at), x.body[at:min(at+pieceSize, len(x.body))]); err != nil {
+			return err
+		}
+	}
+	return errors.Join(t.heads.put(id, x.head), t.toggle(id, clocksOf(x.head)))
 }
 
-func (t *tables) remove(id []byte) error {
-	h, err := t.heads.get(id)
-	if err != nil {
-		return err
+func pieceKey(id []byte, offset int) []byte {
+	return order.AppendUint16(slices.Clip(id), uint16(offset/pieceSize))
+}
+
+func (t *tables) body(id []byte, h head) ([]byte, error) {
+	body := make([]byte, 0, h.size())
+	for at := 0; at < h.size(); at += pieceSize {
+		piece, err := t.bodies.get(pieceKey(id, at))
+		if err != nil {
+			return nil, err
+		}
+		body = append(body, piece...)
 	}
-	t.Values, t.Dropped = t.Values-head(h).records(), max(t.Dropped, order.Uint64(id))
-	return errors.Join(t.toggle(id, noClocks), t.bodies.Delete(id), t.heads.Delete(id))
+	return body, nil
+}
+
+func (t *tables) remove(id []byte, h head) error {
+	for at := 0; at < h.size(); at += pieceSize {
+		if err := t.bodies.Delete(pieceKey(id, at)); err != nil {
+			return err
+		}
+	}
+	t.Values, t.Dropped = t.Values-h.records(), max(t.Dropped, order.Uint64(id))
+	return errors.Join(t.toggle(id, noClocks), t.heads.Delete(id))
 }
 
 // toggle adds a block to its span's hash, or takes the block out again.
