@@ -1,0 +1,12 @@
+// Package remotewrite sends the history's numbers to a receiver of Prometheus remote write 1.0.
+//
+// The history is the queue. The leader sends one batch at a time, and then saves a cursor on a majority of the keepers.
+// The next leader therefore repeats at most one batch.
+//
+// A request's body is a Snappy block with these protobuf messages:
+//
+//	WriteRequest  1: repeated TimeSeries
+//	TimeSeries    1: repeated Label, sorted by name   2: repeated Sample, oldest first
+//	Label         1: string name                      2: string value
+//	Sample        1: double value                     2: int64 Unix milliseconds
+package remotewrite

@@ -1,0 +1,137 @@
+package remotewrite
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/auth"
+)
+
+const (
+	requestTimeout = 30 * time.Second
+	maxAnswer      = 4 << 10 // bytes that are read of an answer
+)
+
+// receiver is the HTTP endpoint.
+type receiver struct {
+	Config
+	client *http.Client
+}
+
+func newReceiver(c Config) (*receiver, error) {
+	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	if _, err := c.secret(); err != nil {
+		return nil, err
+	}
+	transport := &http.Transport{MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: requestTimeout}
+	if c.CAFile != "" {
+		roots, err := auth.ReadCA(c.CAFile)
+		if err != nil {
+			return nil, fmt.Errorf("--remote-write-ca-file: %w", err)
+		}
+		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
+	}
+	return &receiver{c, &http.Client{
+		Transport: transport, Timeout: requestTimeout,
+		// A redirect to a login page would end in status 200, and the samples would be lost.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}, nil
+}
+
+// post sends one request. An answer that does not confirm the samples is a *refusal.
+func (r *receiver) post(ctx context.Context, samples []sample) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, bytes.NewReader(encode(samples)))
+	if err != nil {
+		return withoutURL(err)
+	}
+	req.Header.Set("Content-Type", "application/x-protobuf")
+	req.Header.Set("Content-Encoding", "snappy")
+	req.Header.Set("X-Prometheus-Remote-Write-Version", "0.1.0")
+	req.Header.Set("User-Agent", "zerokeeper")
+	if r.Tenant != "" {
+		req.Header.Set("X-Scope-OrgID", r.Tenant)
+	}
+	secret, err := r.secret()
+	switch {
+	case err != nil:
+		return err
+	case r.User != "":
+		req.SetBasicAuth(r.User, secret)
+	case secret != "":
+		req.Header.Set("Authorization", "Bearer "+secret)
+	}
+	resp, err := r.client.Do(req)
+	if err != nil {
+		return withoutURL(err)
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	if err != nil {
+		return fmt.Errorf("read the answer: %w", err)
+	}
+	text := strings.TrimSpace(string(body))
+	if resp.StatusCode/100 == 2 {
+		if !strings.HasPrefix(text, "<") {
+			return nil
+		}
+		text = "the answer is a web page; check the path of --remote-write-url"
+	}
+	if _, sent, ok := strings.Cut(req.Header.Get("Authorization"), " "); ok {
+		text = strings.NewReplacer(sent, "***", secret, "***").Replace(text)
+	}
+	refused := &refusal{status: resp.StatusCode, text: text}
+	if seconds, err := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 32); err == nil {
+		refused.wait = time.Duration(seconds) * time.Second
+	}
+	return refused
+}
+
+// withoutURL strips the URL, which may hold a token, from an error of net/http.
+func withoutURL(err error) error {
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		return e.Err
+	}
+	return err
+}
+
+// refusal is a receiver's negative answer.
+type refusal struct {
+	status int
+	text   string
+	wait   time.Duration // from Retry-After
+}
+
+func (r *refusal) Error() string { return fmt.Sprintf("status %d: %.300s", r.status, r.text) }
+
+// permanent reports whether the status blames the request's content.
+// An operator can repair the other causes, such as a wrong token, while the samples wait.
+func (r *refusal) permanent() bool {
+	switch r.status {
+	case http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
+		return true
+	}
+	return false
+}
+
+// tooOld reports that Prometheus stored nothing because of a sample's age.
+func (r *refusal) tooOld() bool {
+	return r.text == "out of bounds" || r.text == "too old sample"
+}
+
+// divisible reports that the receiver stored nothing, but may take parts of the request.
+// Prometheus discards a whole request because of one sample. The texts are those of Prometheus.
+func (r *refusal) divisible() bool {
+	return r.status == http.StatusRequestEntityTooLarge ||
+		strings.HasPrefix(r.text, "out of order sample") || strings.HasPrefix(r.text, "duplicate sample")
+}

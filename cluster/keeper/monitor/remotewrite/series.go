@@ -1,0 +1,91 @@
+package remotewrite
+
+import (
+	"maps"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/klauspost/compress/snappy"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// maxAhead bounds a sample's lead over this keeper's clock.
+// One sample from the far future can make Prometheus refuse the current samples of all series.
+const maxAhead = 5 * time.Minute
+
+type sample struct {
+	item  *fsm.MonitorItem
+	ms    int64
+	value float64
+}
+
+// order keeps each series ascending during one term.
+type order struct {
+	newest   map[uint64]int64 // Unix milliseconds, by item
+	revision uint64           // of the state at which removed items were last forgotten
+}
+
+// samples converts values that are sorted by item and time. It calls omit with the result of each value that it leaves out.
+func (o *order) samples(state *fsm.State, values []api.HistoryValue, omit func(result string, n int)) []sample {
+	if revision := state.MonitorRevision(); revision != o.revision {
+		o.revision = revision
+		maps.DeleteFunc(o.newest, func(id uint64, _ int64) bool { return state.MonitorItem(id) == nil })
+	}
+	horizon := time.Now().Add(maxAhead).UnixMilli()
+	samples := make([]sample, 0, len(values))
+	for _, v := range values {
+		item, ms := state.MonitorItem(v.Item), v.Time().UnixMilli()
+		if item == nil || v.Unsupported || item.ValueType != fsm.ValueFloat && item.ValueType != fsm.ValueUnsigned {
+			omit(resultSkipped, 1)
+			continue
+		}
+		switch number, err := strconv.ParseFloat(strings.TrimSpace(v.Value), 64); {
+		case err != nil:
+			omit(resultSkipped, 1)
+		case ms > horizon:
+			omit(resultFuture, 1)
+		case ms <= o.newest[v.Item]:
+			omit(resultLate, 1)
+		default:
+			o.newest[v.Item] = ms
+			samples = append(samples, sample{item, ms, number})
+		}
+	}
+	return samples
+}
+
+var notInName = regexp.MustCompile(`\W`)
+
+// metricName turns system.cpu.load[all,avg1] into zabbix_system_cpu_load.
+func metricName(key string) string {
+	name, _, _ := strings.Cut(key, "[")
+	return "zabbix_" + notInName.ReplaceAllLiteralString(name, "_")
+}
+
+// encode makes a request's body. The samples are sorted by time.
+// Each sample gets its own TimeSeries, because an empty Prometheus derives its age limit from the first sample.
+func encode(samples []sample) []byte {
+	var request, series, part []byte
+	for _, s := range samples {
+		series = series[:0]
+		for _, label := range [][2]string{{"__name__", metricName(s.item.Key)}, {"host", s.item.Host}, {"key", s.item.Key}} {
+			part = appendField(appendField(part[:0], 1, []byte(label[0])), 2, []byte(label[1]))
+			series = appendField(series, 1, part)
+		}
+		part = protowire.AppendFixed64(protowire.AppendTag(part[:0], 1, protowire.Fixed64Type), math.Float64bits(s.value))
+		part = protowire.AppendVarint(protowire.AppendTag(part, 2, protowire.VarintType), uint64(s.ms))
+		series = appendField(series, 2, part)
+		request = appendField(request, 1, series)
+	}
+	return snappy.Encode(nil, request)
+}
+
+func appendField(b []byte, field protowire.Number, content []byte) []byte {
+	return protowire.AppendBytes(protowire.AppendTag(b, field, protowire.BytesType), content)
+}
