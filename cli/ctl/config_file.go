@@ -116,21 +116,23 @@ func invalid(name string, wrong *conf.Errors) error {
 }
 
 // readFile reads a file that goes into one request, or the standard input for "-".
-func (a *app) readFile(name string) ([]byte, error) {
+func (a *app) readFile(name string) ([]byte, error) { return a.readFileUpTo(name, conf.MaxContent) }
+
+func (a *app) readFileUpTo(name string, limit int) ([]byte, error) {
 	if name == "-" {
-		return a.readStdin(conf.MaxContent)
+		return a.readStdin(limit)
 	}
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, badInput("%w", err)
 	}
 	defer file.Close()
-	content, err := io.ReadAll(io.LimitReader(file, conf.MaxContent+1))
+	content, err := io.ReadAll(io.LimitReader(file, int64(limit)+1))
 	if err != nil {
 		return nil, badInput("read %s: %w", name, err)
 	}
-	if len(content) > conf.MaxContent {
-		return nil, badInput("%s has more than %d bytes: too many for one request", name, conf.MaxContent)
+	if len(content) > limit {
+		return nil, badInput("%s has more than %d bytes", name, limit)
 	}
 	return content, nil
 }

@@ -128,6 +128,9 @@ func TestManualZeroctl(t *testing.T) {
 		if cmd.Name() == "clone" || cmd.Name() == "backup" {
 			page = "zeroctl-data.md"
 		}
+		if cmd.Name() == "monitor" {
+			page = "zeroctl-monitor.md"
+		}
 		commands[page] += short.Replace(commandPages(cmd))
 	}
 	for page, text := range commands {

@@ -69,8 +69,7 @@ func (f *fake) run(line string) outcome {
 // TestRelayCommands holds each command's writes and output to a transcript.
 func TestRelayCommands(t *testing.T) {
 	for _, format := range []string{formatTable, formatJSON} {
-		var transcript strings.Builder
-		for _, line := range []string{
+		golden(t, filepath.Join(format, "relays.txt"), transcript(relays, format, []string{
 			"service list", "service show web", "service put new --host db:3306 --no-token", "service delete web",
 			"service token add web --id billing --token-ref ${env:S}", "service token revoke web t2", "service token revoke web t2 --cut",
 			"node list", "node drain p2", "node drain p1 --wait 1ms", "node drain p1 --undo", "node forget p2",
@@ -78,19 +77,25 @@ func TestRelayCommands(t *testing.T) {
 			"transfer list", "transfer delete ssh",
 			"transfer add ssh --client LAPTOP --listen 127.0.0.1:2222 --tunnel OFFICE --auth-code-ref ${env:S} --target 127.0.0.1:22 --plain",
 			"transfer add wiki --type http --host wiki.example.com --tunnel OFFICE --auth-code-ref ${env:S} --target 10.1.0.8:80",
-		} {
-			f := relays()
-			got := f.run(line + " -o " + format)
-			fmt.Fprintf(&transcript, "$ %s (exit %d)\n", line, got.code)
-			for _, c := range f.calls {
-				if c.Write && format == formatTable {
-					fmt.Fprintf(&transcript, "> %s %s\n", c.Name, c.Body)
-				}
-			}
-			fmt.Fprintln(&transcript, got.out+got.err)
-		}
-		golden(t, filepath.Join(format, "relays.txt"), transcript.String())
+		}))
 	}
+}
+
+// transcript runs each line against new keepers. The table format also shows the writes.
+func transcript(keepers func() *fake, format string, lines []string) string {
+	var b strings.Builder
+	for _, line := range lines {
+		f := keepers()
+		got := f.run(line + " -o " + format)
+		fmt.Fprintf(&b, "$ %s (exit %d)\n", line, got.code)
+		for _, c := range f.calls {
+			if c.Write && format == formatTable {
+				fmt.Fprintf(&b, "> %s %s\n", c.Name, c.Body)
+			}
+		}
+		fmt.Fprintln(&b, got.out+got.err)
+	}
+	return b.String()
 }
 
 func TestRelayMistakesChangeNothing(t *testing.T) {

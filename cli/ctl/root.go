@@ -157,7 +157,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 		return nil, err
 	}
 	a.settings = set
-	root.AddCommand(a.serviceCommand(), a.nodeCommand(), a.clientCommand(), a.transferCommand())
+	root.AddCommand(a.serviceCommand(), a.nodeCommand(), a.clientCommand(), a.transferCommand(), a.monitorCommand())
 	root.AddCommand(
 		a.statusCommand(), a.memberCommand(), a.leaderCommand(), a.configCommand(), a.groupCommand(),
 		a.proxyCommand(), a.agentCommand(), a.cloneCommand(), a.sectionCommand(), a.switchCommand(), a.brakeCommand(), a.snapshotCommand(),

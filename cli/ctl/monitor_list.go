@@ -1,0 +1,170 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// monitorList reads and shows the objects of one kind.
+type monitorList[T any] struct {
+	kind, member string // in the request, and in the JSON output
+	pick         func(api.MonitorListAnswer) []T
+	header       string
+	row          func(T) []any
+}
+
+// read also returns the keepers whose contacts are missing.
+func (l monitorList[T]) read(ctx context.Context, a *app, filter api.MonitorListRequest) (rows []T, silent []string, err error) {
+	rows, err = pages(ctx, 0, func(ctx context.Context, page api.Page) ([]T, string, error) {
+		var answer api.MonitorListAnswer
+		filter.Kind, filter.Page = l.kind, page
+		err := a.read(ctx, api.MonitorList, filter, &answer)
+		if len(answer.Silent) > 0 {
+			silent = answer.Silent
+		}
+		return l.pick(answer), answer.Next, err
+	})
+	return rows, silent, err
+}
+
+func (l monitorList[T]) names(a *app, host string, name func(T) string) source {
+	return func(ctx context.Context) ([]string, error) {
+		rows, _, err := l.read(ctx, a, api.MonitorListRequest{Host: host})
+		return each(rows, name), err
+	}
+}
+
+// command makes a list command. A filter is "proxy" or "host".
+func (l monitorList[T]) command(a *app, use, short string, filters ...string) *cobra.Command {
+	var filter api.MonitorListRequest
+	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
+		rows, silent, err := l.read(cmd.Context(), a, filter)
+		if err != nil {
+			return err
+		}
+		answer := map[string]any{l.member: rows}
+		if len(silent) > 0 {
+			answer["silent"] = silent
+			a.note("The list lacks the contacts of these keepers, which did not answer: %s.", strings.Join(silent, ", "))
+		}
+		return a.answer(view{JSON: answer, Text: func(t *text) { t.Table(strings.Fields(l.header), each(rows, l.row)) }})
+	}}
+	fields := map[string]*string{"proxy": &filter.Proxy, "host": &filter.Host}
+	for _, name := range filters {
+		cmd.Flags().StringVar(fields[name], name, "", "only the rows of this "+name)
+	}
+	return a.consistencyFlag(a.completeMonitor(cmd))
+}
+
+// note prints a remark for people on stderr.
+func (a *app) note(format string, args ...any) {
+	if a.output != formatJSON {
+		fmt.Fprintln(a.streams.Err, printable(fmt.Sprintf(format, args...), false))
+	}
+}
+
+var monitorProxies = monitorList[api.MonitorProxyView]{
+	api.MonitorKindProxy, "proxies", func(l api.MonitorListAnswer) []api.MonitorProxyView { return l.Proxies },
+	"NAME MODE ADDRESS SUBJECT COMMANDS HOSTS VERSION SEEN KEEPER BACKLOG PROBLEM",
+	func(p api.MonitorProxyView) []any {
+		mode, c := "active", p.Contact
+		if p.Address != "" {
+			mode = "passive"
+		}
+		var problem cell
+		if c.Error != "" {
+			problem = cell{clock(c.ErrorAt) + " " + c.Error, bad}
+		}
+		return []any{p.Name, mode, cmp.Or(p.Address, strings.Join(p.Allow, ",")), p.Subject, yesNo(p.Commands), p.Hosts,
+			c.Version, clock(c.Seen), c.Keeper, secondsText(int(c.BacklogS)), problem}
+	},
+}
+
+var monitorHosts = monitorList[api.MonitorHostView]{
+	api.MonitorKindHost, "hosts", func(l api.MonitorListAnswer) []api.MonitorHostView { return l.Hosts },
+	"NAME PROXY ADDRESS ALLOW DATASOURCE ITEMS STATE",
+	func(h api.MonitorHostView) []any {
+		return []any{h.Name, h.Proxy, h.Address, strings.Join(h.Allow, ","), h.Datasource, h.Items, availabilityCell(h)}
+	},
+}
+
+var monitorAvailability = monitorList[api.MonitorHostView]{
+	api.MonitorKindHost, "hosts", monitorHosts.pick, "HOST PROXY ADDRESS STATE SINCE ERROR",
+	func(h api.MonitorHostView) []any {
+		return []any{h.Name, h.Proxy, h.Address, availabilityCell(h), clock(h.Since), h.Error}
+	},
+}
+
+func availabilityCell(h api.MonitorHostView) cell {
+	switch {
+	case h.Disabled:
+		return cell{"disabled", weak}
+	case h.Proxy == "" || h.Address == "":
+		return cell{"not polled", weak}
+	case h.Availability == "unavailable":
+		return cell{h.Availability, bad}
+	}
+	return cell{text: h.Availability}
+}
+
+var monitorItems = monitorList[api.MonitorItem]{
+	api.MonitorKindItem, "items", func(l api.MonitorListAnswer) []api.MonitorItem { return l.Items },
+	"HOST KEY ID TYPE VALUE EVERY ENABLED STEPS BY",
+	func(i api.MonitorItem) []any {
+		steps := each(i.Steps, func(s api.MonitorStep) string { return s.Type })
+		return []any{i.Host, i.Key, i.ID, i.Type, i.ValueType, secondsText(i.DelayS), yesNo(!i.Disabled), strings.Join(steps, ","), i.By}
+	},
+}
+
+var monitorMacros = monitorList[api.MonitorMacro]{
+	api.MonitorKindMacro, "macros", func(l api.MonitorListAnswer) []api.MonitorMacro { return l.Macros },
+	"HOST NAME SECRET VALUE",
+	func(m api.MonitorMacro) []any { return []any{m.Host, m.Name, m.Secret, m.Value} },
+}
+
+var monitorRules = monitorList[api.MonitorRule]{
+	api.MonitorKindRule, "rules", func(l api.MonitorListAnswer) []api.MonitorRule { return l.Rules },
+	"NAME PROXY RANGE EVERY CHECKS",
+	func(r api.MonitorRule) []any {
+		checks := each(r.Checks, func(c api.MonitorCheck) string { return strings.TrimRight(c.Type+":"+c.Ports+":"+c.Key, ":") })
+		return []any{r.Name, r.Proxy, r.Range, secondsText(r.DelayS), strings.Join(checks, " ")}
+	},
+}
+
+var monitorRegistrations = monitorList[api.MonitorRegistration]{
+	api.MonitorKindRegistration, "registrations", func(l api.MonitorListAnswer) []api.MonitorRegistration { return l.Registrations },
+	"HOST PROXY IP PORT DNS ADDED SINCE METADATA",
+	func(r api.MonitorRegistration) []any {
+		return []any{r.Host, r.Proxy, r.IP, r.Port, r.DNS, yesNo(r.Known), clock(r.Since), r.Metadata}
+	},
+}
+
+var monitorDiscoveries = monitorList[api.MonitorDiscovery]{
+	api.MonitorKindDiscovery, "discoveries", func(l api.MonitorListAnswer) []api.MonitorDiscovery { return l.Discoveries },
+	"RULE PROXY IP DNS CHECK PORT UP SINCE VALUE",
+	func(d api.MonitorDiscovery) []any {
+		return []any{d.Rule, d.Proxy, d.IP, d.DNS, d.Check, countText(d.Port), yesNo(d.Up), clock(d.Since), d.Value}
+	},
+}
+
+var monitorUnknown = monitorList[api.MonitorContact]{
+	api.MonitorKindUnknown, "unknown", func(l api.MonitorListAnswer) []api.MonitorContact { return l.Unknown },
+	"KIND NAME FROM VERSION KEEPER REQUESTS SEEN ANSWER",
+	func(c api.MonitorContact) []any {
+		return []any{c.Kind, c.Name, c.Peer, c.Version, c.Keeper, c.Requests, clock(c.Seen), c.Error}
+	},
+}
+
+var monitorTasks = monitorList[api.MonitorTask]{
+	api.MonitorKindTask, "tasks", func(l api.MonitorListAnswer) []api.MonitorTask { return l.Tasks },
+	"ID CREATED BY FROM HOST STATE VIA TASK",
+	func(t api.MonitorTask) []any {
+		return []any{t.ID, clock(t.Created), t.By, t.From, t.Host, t.State, t.Via, cmp.Or(t.Command, "check "+t.Key)}
+	},
+}
