@@ -175,6 +175,12 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 		if g.gate.Until() <= lease.Now() {
 			beat.Leaseless = append(beat.Leaseless, name)
 		}
+		if held, _ := g.gate.Held(); held > 0 {
+			if beat.Held == nil {
+				beat.Held = map[string]int{}
+			}
+			beat.Held[name] = held
+		}
 		if list := g.gate.Flights(maxInFlight, time.Second); len(list) > 0 {
 			if beat.InFlight == nil {
 				beat.InFlight = map[string][]api.InFlight{}

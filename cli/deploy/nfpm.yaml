@@ -33,5 +33,6 @@ contents:
   - {src: cli/deploy/systemd/mariadb-zero.conf, dst: /usr/share/zero/, file_info: *text}
   - {src: cli/deploy/prometheus/*, dst: /usr/share/zero/prometheus/, file_info: *text}
   - {src: cli/deploy/grafana/*, dst: /usr/share/zero/grafana/, file_info: *text}
+  - {src: cli/deploy/zabbix/*, dst: /usr/share/zero/zabbix/, file_info: *text}
   - {src: docs/*.md, dst: /usr/share/doc/zero/, file_info: *text}
   - {src: LICENSE, dst: /usr/share/doc/zero/copyright, file_info: *text}

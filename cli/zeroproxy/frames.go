@@ -93,6 +93,9 @@ func (o *options) internalPorts(env *daemon.Env) []string {
 	if env.HTTPAddr != "" {
 		list = append(list, env.HTTPAddr)
 	}
+	if o.zabbix.listen != "" {
+		list = append(list, o.zabbix.listen)
+	}
 	if o.cluster != "" {
 		list = append(list, o.mysql)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/cli/daemon"
@@ -31,6 +32,7 @@ type options struct {
 	tlsLeast  string
 	dev       bool
 	frames    frameOptions
+	zabbix    zabbixOptions
 }
 
 func (o *options) app() daemon.App {
@@ -45,7 +47,7 @@ func (o *options) app() daemon.App {
   # Services and tunnels, without MySQL:
   zeroproxy --name n1 --data /var/lib/zero/n1 --frame-listen 10.0.0.21:4885 --keepers 10.0.0.1:7001,10.0.0.2:7001,10.0.0.3:7001`,
 		HTTP: "127.0.0.1:7201",
-		Flags: append([]settings.Flag{
+		Flags: slices.Concat([]settings.Flag{
 			{Name: "name", Value: &o.name, Arg: "name", Usage: "name of this proxy, unique in its cluster (default: the host's name)"},
 			{Name: "cluster", Value: &o.cluster, Arg: "name", Usage: "config_name of the configuration that this proxy runs; required to serve MySQL clients"},
 			{Name: "data", Value: &o.data, Arg: "dir", Usage: "data directory, used by this proxy only; required"},
@@ -61,7 +63,7 @@ func (o *options) app() daemon.App {
 			{Name: "drain-timeout", Value: &o.drain, Arg: "duration", Usage: "how long running transactions and relays may continue at shutdown; keep it a few seconds below --shutdown-timeout"},
 			{Name: "lend-token-ref", Value: &o.lendToken, Arg: "reference", Usage: "token with which this proxy borrows leases from agents while no keeper is reachable (failsafe): ${file:/path} or ${env:NAME}"},
 			{Name: "dev", Value: &o.dev, Usage: "accept literal passwords in configurations"},
-		}, o.frames.flags()...),
+		}, o.frames.flags(), o.zabbix.flags()),
 		Validate: o.validate,
 		Run:      o.run,
 	}
@@ -102,7 +104,7 @@ func (o *options) validate() error {
 		return fmt.Errorf("--tls-key has no effect without --tls-cert")
 	case o.tlsCert != "" && !o.tls:
 		return fmt.Errorf("--tls-cert has no effect with --tls=false")
-	case o.cluster == "" && (len(o.frames.listen) == 0 || o.mysql != defaultMySQL || o.socket != ""):
+	case o.cluster == "" && (len(o.frames.listen) == 0 && !o.zabbix.enabled() || o.mysql != defaultMySQL || o.socket != ""):
 		return fmt.Errorf("--cluster is needed: the config_name of the configuration to run")
 	case o.data == "":
 		return fmt.Errorf("--data is needed: the proxy stores its state there")
@@ -110,6 +112,9 @@ func (o *options) validate() error {
 		return fmt.Errorf("--keepers is needed")
 	case o.drain <= 0:
 		return fmt.Errorf("--drain-timeout must be above 0")
+	}
+	if err := o.zabbix.validate(o.name); err != nil {
+		return err
 	}
 	return o.frames.validate(o.dev)
 }

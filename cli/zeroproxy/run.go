@@ -11,7 +11,7 @@ import (
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
-// run serves MySQL clients, the frame ports or both until ctx ends. Both then drain at the same time.
+// run serves MySQL clients, the frame ports and Zabbix, as the flags ask, until ctx ends. Clients and relays then drain at the same time.
 func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if o.cluster == "" {
 		return o.runWithoutMySQL(ctx, env)
@@ -23,6 +23,11 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return final(err)
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
+	stopZabbix, err := o.startZabbix(ctx, env)
+	if err != nil {
+		return err
+	}
+	defer stopZabbix()
 	if len(o.frames.listen) == 0 {
 		return o.serveMySQL(ctx, env, p, daemon.MaxFiles())
 	}
@@ -46,6 +51,16 @@ func (o *options) runWithoutMySQL(ctx context.Context, env *daemon.Env) (err err
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
+	stopZabbix, err := o.startZabbix(ctx, env)
+	if err != nil {
+		return err
+	}
+	defer stopZabbix()
+	if len(o.frames.listen) == 0 {
+		env.Ready(true)
+		<-ctx.Done()
+		return nil
+	}
 	f, err := o.openFrames(ctx, env, daemon.MaxFiles())
 	if err != nil {
 		return final(err)

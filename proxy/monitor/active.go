@@ -1,0 +1,99 @@
+package monitor
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/zabbix"
+)
+
+const (
+	// reportInterval is the pause between reports. An empty report serves as a heartbeat and fetches tasks.
+	reportInterval = time.Second
+	// configRetry is the longest pause after a failed request for the configuration.
+	configRetry = 5 * time.Second
+	dialTimeout = 3 * time.Second
+)
+
+// runActive calls the server until ctx ends.
+func (r *Reporter) runActive(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { r.repeat(ctx, &r.configuring, min(configRetry, r.cfg.Refresh), r.fetchConfig) })
+	upload := true
+	r.repeat(ctx, &r.delivering, reportInterval, func(conn net.Conn) (time.Duration, error) {
+		report := r.outbox.report(time.Now(), upload)
+		report.Request, report.Host = zabbix.ProxyData, r.cfg.Name
+		answer, err := r.exchange(conn, report)
+		if err != nil {
+			return 0, err
+		}
+		if answer.Upload != "" {
+			upload = answer.Upload != zabbix.UploadDisabled
+		}
+		if err := r.settle(report, answer); err != nil || report.More == 1 {
+			return 0, err
+		}
+		return reportInterval, nil
+	})
+}
+
+// request uses one connection, and returns the pause before the next request.
+type request func(net.Conn) (time.Duration, error)
+
+// repeat sends a request again and again. It stays with a server node until that node fails.
+func (r *Reporter) repeat(ctx context.Context, health *condition, retry time.Duration, send request) {
+	node := 0
+	for wait := time.Duration(0); pause(ctx, wait); {
+		var failures error
+		for range r.cfg.Servers {
+			var err error
+			if wait, err = r.call(ctx, r.cfg.Servers[node], send); err == nil {
+				failures = nil
+				break
+			}
+			failures = errors.Join(failures, fmt.Errorf("%s: %w", r.cfg.Servers[node], err))
+			wait, node = retry, (node+1)%len(r.cfg.Servers)
+		}
+		if ctx.Err() == nil {
+			health.set(failures)
+		}
+	}
+}
+
+func (r *Reporter) call(ctx context.Context, server string, send request) (time.Duration, error) {
+	dialer := &net.Dialer{Timeout: dialTimeout}
+	dial := dialer.DialContext
+	if r.cfg.TLS != nil {
+		dial = (&tls.Dialer{NetDialer: dialer, Config: r.cfg.TLS}).DialContext
+	}
+	conn, err := dial(ctx, "tcp", server)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // interrupts the request
+	wait, err := send(conn)
+	if errors.Is(err, io.EOF) {
+		err = fmt.Errorf("closed without an answer (%w): check the address and the encryption of the active proxy %q in Zabbix", err, r.cfg.Name)
+	}
+	return wait, err
+}
+
+func (r *Reporter) fetchConfig(conn net.Conn) (time.Duration, error) {
+	if err := r.limits.Send(conn, zabbix.Compressed, &zabbix.Message{Request: zabbix.ProxyConfig, Host: r.cfg.Name, Version: version}); err != nil {
+		return 0, err
+	}
+	frame, err := r.limits.Receive(conn)
+	if err != nil {
+		return 0, err
+	}
+	defer frame.Release()
+	return r.cfg.Refresh, r.configure(frame.Body)
+}

@@ -1,0 +1,151 @@
+package monitor
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/netip"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/transport/zabbix"
+)
+
+const (
+	// version selects the protocol. A server refuses data from a proxy of a newer minor version.
+	version = "6.0.0"
+	// maxMessage limits a message from the server, in bytes.
+	maxMessage = 8 << 20
+	// frameTimeout limits the transfer of one frame, including the server's work before an answer.
+	frameTimeout = 30 * time.Second
+)
+
+// Config configures a Reporter. Set either Name and Servers, or Listener and From. Only TLS is optional.
+type Config struct {
+	Name    string   // of the active proxy in Zabbix
+	Servers []string // host:port of each node of one Zabbix server
+
+	Listener net.Listener   // of the passive proxy; Run closes it
+	From     []netip.Prefix // the sources that may use Listener
+
+	TLS         *tls.Config // from LoadTLS
+	Prefix      string      // of the host names
+	Keepers     Keepers
+	Endpoints   []string      // the keepers to ask until a leader has listed the members
+	Refresh     time.Duration // how often to fetch the configuration, and to repeat availability and registrations
+	Dir         string
+	BufferBytes int64
+	Logger      hclog.Logger
+}
+
+// Reporter is a Zabbix proxy for zero's own items.
+type Reporter struct {
+	cfg       Config
+	limits    zabbix.Limits
+	metrics   *metrics
+	buffer    *buffer
+	outbox    *outbox
+	collector *collector
+
+	delivering, configuring, saving condition
+}
+
+// New returns a Reporter. Only Run touches the disk and the network.
+func New(cfg Config) *Reporter {
+	r := &Reporter{
+		cfg: cfg, metrics: newMetrics(),
+		limits:      zabbix.Limits{MaxSize: maxMessage, Budget: zabbix.NewBudget(3 * maxMessage), Timeout: frameTimeout},
+		delivering:  condition{log: cfg.Logger, bad: "cannot report to the Zabbix server; values wait in the buffer", good: "the Zabbix server accepts reports again"},
+		configuring: condition{log: cfg.Logger, bad: "cannot take the configuration of the Zabbix server; the last items stay in use", good: "the Zabbix server's configuration arrives again"},
+		saving:      condition{log: cfg.Logger, bad: "cannot save the list of items", good: "the list of items is saved again"},
+	}
+	r.buffer = newBuffer(filepath.Join(cfg.Dir, "values"), cfg.BufferBytes, r.metrics, cfg.Logger)
+	r.outbox = newOutbox(r.buffer, cfg.Refresh)
+	r.collector = newCollector(cfg, r.buffer, r.outbox, r.metrics)
+	return r
+}
+
+// Run collects and reports until ctx ends. It logs faults of the disk, the keepers and the server, and continues. Call it once.
+func (r *Reporter) Run(ctx context.Context) {
+	r.buffer.load()
+	if saved, err := loadPlan(r.cfg.Dir); err != nil {
+		r.cfg.Logger.Warn("cannot read the saved items; collection starts with the server's next configuration", "error", err)
+	} else {
+		r.collector.follow(saved)
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { r.collector.run(ctx) })
+	if r.cfg.Listener != nil {
+		r.runPassive(ctx)
+	} else {
+		r.runActive(ctx)
+	}
+}
+
+// configure applies the server's configuration tables.
+func (r *Reporter) configure(body []byte) error {
+	p, err := parsePlan(body)
+	if err != nil {
+		return err
+	}
+	r.saving.set(p.save(r.cfg.Dir))
+	r.collector.follow(p)
+	return nil
+}
+
+// settle handles the server's answer to a report.
+func (r *Reporter) settle(report, answer *zabbix.Message) error {
+	if answer.Response != zabbix.Success {
+		return refusal{answer}
+	}
+	r.outbox.acknowledge(report, time.Now())
+	r.metrics.contact.SetToCurrentTime()
+	for _, task := range answer.Tasks {
+		switch task.Type {
+		case zabbix.TaskCheckNow:
+			r.collector.checkNow(task.ItemID)
+		case zabbix.TaskCommand:
+			r.outbox.refuseCommand(task.ParentID, time.Now())
+		}
+	}
+	return nil
+}
+
+// exchange sends a report and reads the server's answer.
+func (r *Reporter) exchange(conn net.Conn, report *zabbix.Message) (*zabbix.Message, error) {
+	if err := r.limits.Send(conn, zabbix.Compressed, report); err != nil {
+		return nil, err
+	}
+	frame, err := r.limits.Receive(conn)
+	if err != nil {
+		return nil, err
+	}
+	defer frame.Release()
+	return zabbix.Parse(frame.Body)
+}
+
+// refusal is an answer that acknowledges nothing.
+type refusal struct{ answer *zabbix.Message }
+
+func (r refusal) Error() string {
+	switch {
+	case r.answer.Info != "":
+		return "refused: " + r.answer.Info
+	case r.answer.Upload == zabbix.UploadDisabled:
+		return "refused: the server's history cache is full"
+	}
+	return "refused without a reason: see the server's log, and check that its version is 6.0"
+}
+
+// pause waits, and returns false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
