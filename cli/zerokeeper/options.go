@@ -34,7 +34,8 @@ type options struct {
 	diskReserve settings.Size
 	logStore    string
 
-	memory memory
+	memory     memory
+	monitoring monitoring
 
 	hooksFile string
 	hooks     []hook.Spec // of that file
@@ -58,7 +59,7 @@ func (o *options) app() daemon.App {
   One keeper in memory, to try things:
   zerokeeper --dev`,
 		HTTP: "127.0.0.1:7101",
-		Flags: []settings.Flag{
+		Flags: append([]settings.Flag{
 			{Name: "name", Value: &o.name, Arg: "name", Usage: "display name of this keeper, unique in the group (default: the host's name)"},
 			{Name: "data", Value: &o.data, Arg: "dir", Usage: "data directory, used by this keeper only; required without --dev"},
 			{Name: "listen", Value: &o.listen, Arg: "host:port", Usage: "address of the machine port, which serves keepers, proxies, agents and zeroctl"},
@@ -80,7 +81,7 @@ func (o *options) app() daemon.App {
 			{Name: "session-idle", Value: &o.sessionIdle, Arg: "duration", Usage: "how long the keepers remember their answers to an idle client, to recognise retries; the same on each keeper"},
 			{Name: "hooks", Value: &o.hooksFile, Arg: "path", Usage: "YAML file of programs and webhooks that the leader notifies of switches; writable by its owner only; the same on each keeper"},
 			{Name: "dev", Value: &o.dev, Usage: "run a single keeper in memory and accept literal passwords; all state is lost at exit"},
-		},
+		}, o.monitoring.flags()...),
 		Validate: o.validate,
 		Run:      o.run,
 		Commands: []*cobra.Command{o.inspectCommand(), o.recoverCommand()},
@@ -121,6 +122,9 @@ func (o *options) validate() error {
 		return fmt.Errorf("--hooks: %w", err)
 	}
 	if err := o.memory.validate(); err != nil {
+		return err
+	}
+	if err := o.monitoring.validate(); err != nil {
 		return err
 	}
 	switch {

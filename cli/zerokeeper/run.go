@@ -44,7 +44,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if err != nil {
 		return errors.Join(err, listener.Close())
 	}
-	raftListener, frames := mux.Match(transport.PrefixRaft), mux.Match(transport.PrefixFrames)
+	raftListener, frames, zabbix := mux.Match(transport.PrefixRaft), mux.Match(transport.PrefixFrames), mux.Match(transport.PrefixZabbix)
 
 	// Everything that serves goes on until the node has handed leadership over.
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
@@ -77,6 +77,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	k, err := keeper.New(keeper.Config{
 		Store: node, Group: node, Leadership: node, Peer: peers, Logger: env.Log.Named("keeper"), Version: daemon.Version, Dev: o.dev,
 		Lease: o.lease, LostAfter: o.lostAfter, RemoveAfter: o.removeAfter, SessionIdle: o.sessionIdle, Hooks: o.hooks,
+		Monitor: o.monitoring.config(o.data, o.diskReserve),
 	})
 	if err != nil {
 		return errors.Join(err, node.Close(ctx))
@@ -87,10 +88,13 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		OnConnect: k.Connected, OnClose: func(inv *wire.Invoker, _ error) { k.Closed(inv) }, Logger: env.Log.Named("server"),
 	})
 	if err != nil {
+		k.Monitor().Close()
 		return errors.Join(err, node.Close(ctx))
 	}
 	countConnections(env.Registry, server)
 	env.Registry.MustRegister(k.Collector())
+	env.Registry.MustRegister(k.Monitor().Collectors()...)
+	servers.Go(func() { k.Monitor().Serve(serving, zabbix) })
 	serve("frames", func(ctx context.Context) error { return server.Serve(ctx, frames) })
 	serve("duties", k.Run)
 

@@ -36,6 +36,24 @@ func TestValidateDisk(t *testing.T) {
 	}
 }
 
+func TestValidateMonitoring(t *testing.T) {
+	for flag, spoil := range map[string]func(*monitoring){
+		"--monitor-feed":        func(m *monitoring) { m.Feed = -time.Second },
+		"--history-max-age":     func(m *monitoring) { m.History.MaxAge = 0 },
+		"--history-max-size":    func(m *monitoring) { m.historySize = 0 },
+		"--zabbix-max-frame":    func(m *monitoring) { m.maxFrame = 64 },
+		"--monitor-secrets-dir": func(m *monitoring) { m.Exchange.SecretsDir = filepath.Join(t.TempDir(), "none") },
+		"--remote-write-url":    func(m *monitoring) { m.RemoteWrite.URL = "no url" },
+	} {
+		var m monitoring
+		m.flags()
+		spoil(&m)
+		if err := m.validate(); err == nil || !strings.Contains(err.Error(), flag) {
+			t.Errorf("%s: %v", flag, err)
+		}
+	}
+}
+
 // A process whose disk hangs closes its port, and exits even if what serves, or
 // the log, does not come back.
 func TestAbandon(t *testing.T) {

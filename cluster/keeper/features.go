@@ -11,6 +11,7 @@ import (
 )
 
 // features lists the keeper's features. A new feature is one folder and one line here.
+// New adds monitoring, which has settings and a port of its own.
 func features(env *feature.Env) []feature.Feature {
 	return []feature.Feature{
 		sections.New(env),

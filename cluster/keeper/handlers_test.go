@@ -108,6 +108,22 @@ var doors = map[string]door{
 	api.TransferList:        {roles: operator, body: `{"limit":1}`, optional: []string{"limit"}},
 	api.TransferAdd:         {roles: operator, body: `{"kind":"http","listenAddr":"a.test","targetTunnelId":"x","targetAddr":"a:1","authCodeDigest":` + digest + `}`},
 	api.TransferDelete:      {roles: operator, body: `{"id":"x"}`},
+
+	api.MonitorPut:      {roles: operator, body: `{"proxies":[{"name":"x"}]}`},
+	api.MonitorRemove:   {roles: operator, body: `{"kind":"host","name":"x"}`},
+	api.MonitorList:     {roles: operator, body: `{"kind":"host"}`},
+	api.MonitorTaskRun:  {roles: operator, body: `{"host":"x","key":"x"}`},
+	api.MonitorIndex:    {roles: keepers, body: `{}`},
+	api.MonitorReport:   {roles: keepers, body: `{"Proxy":"x"}`},
+	api.MonitorClaim:    {roles: keepers, body: `{"Proxy":"x"}`},
+	api.MonitorContacts: {roles: keepers, body: `{}`},
+	api.HistoryRead:     {roles: operator, body: `{"itemid":1}`},
+	api.HistoryStatus:   {roles: operator, body: `{}`},
+	api.HistoryPut:      {roles: keepers, body: `{}`},
+	api.HistoryFetch:    {roles: keepers, body: `{}`},
+	api.HistoryDigest:   {roles: keepers, body: `{}`},
+	api.HistoryFind:     {roles: keepers, body: `{}`},
+	api.HistoryMarks:    {roles: keepers, body: `{}`},
 }
 
 // digest is 32 bytes in JSON.

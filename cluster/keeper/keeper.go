@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -62,6 +63,7 @@ type Config struct {
 	Dev        bool             // literal passwords are accepted in configurations
 	Now        func() time.Time // the clock that stamps proposals; time.Now
 	Hooks      []hook.Spec      // this keeper's own, run while it leads
+	Monitor    monitor.Config
 
 	Lease             time.Duration // of a proxy or an agent, from the sending of its heartbeat; 2 s
 	HeartbeatInterval time.Duration // of proxies and agents; a fifth of a lease
@@ -122,6 +124,7 @@ type Keeper struct {
 	handlers wire.Handlers
 	env      *feature.Env
 	features []feature.Feature
+	monitor  *monitor.Feature
 
 	name     func() string // of this keeper; never changes
 	memberID func() string
@@ -165,10 +168,18 @@ func New(cfg Config) (*Keeper, error) {
 		name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		memberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}
-	k.env = &feature.Env{Store: cfg.Store, Log: k.log, Name: k.name, Leader: cfg.Leadership.Leader, Leads: k.leads, Resume: k.resume, CallAt: cfg.Peer.CallAt, Now: cfg.Now, Agents: agentsLink{k}}
+	k.env = &feature.Env{
+		Store: cfg.Store, Log: k.log, Name: k.name, MemberID: k.memberID, Members: cfg.Group.Members, Leader: cfg.Leadership.Leader,
+		Leads: k.leads, Resume: k.resume, CallAt: cfg.Peer.CallAt, Now: cfg.Now, Agents: agentsLink{k}, Fleet: k.viewFleet,
+	}
 	k.handlers = k.handlerTable()
-	for _, f := range features(k.env) {
+	var err error
+	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
+		return nil, err
+	}
+	for _, f := range append(features(k.env), k.monitor) {
 		if err := k.add(f); err != nil {
+			k.monitor.Close()
 			return nil, err
 		}
 	}
@@ -184,6 +195,9 @@ func (k *Keeper) Handler() wire.Handler {
 
 // Sections answers every op-0 request.
 func (k *Keeper) Sections() sections.Plain { return sections.NewPlain(k.env) }
+
+// Monitor returns the feature that answers Zabbix programs. The caller runs its Serve beside Run.
+func (k *Keeper) Monitor() *monitor.Feature { return k.monitor }
 
 // Run drives the fleet whenever this keeper leads, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {

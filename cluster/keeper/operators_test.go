@@ -72,7 +72,7 @@ func TestFollowers(t *testing.T) {
 	}
 	eventually(t, "the follower has applied everything", func() bool { return follower.node.State().Index() == leader.node.State().Index() })
 	for name, d := range doors {
-		if d.roles != nil && !slices.Contains(d.roles, api.RoleOperator) || name == api.NodeStatus || name == api.ConfigPush {
+		if d.roles != nil && !slices.Contains(d.roles, api.RoleOperator) || slices.Contains([]string{api.NodeStatus, api.ConfigPush, api.HistoryRead, api.HistoryStatus}, name) {
 			continue
 		}
 		wantNotLeader(t, f, follower, name, d.body)

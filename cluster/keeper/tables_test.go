@@ -82,6 +82,8 @@ func TestWordsOfTheStateMachine(t *testing.T) {
 		{fsm.EndedClosed, api.EndedClosed}, {fsm.EndedKicked, api.EndedKicked}, {fsm.EndedNodeGone, api.EndedNodeGone},
 		{fsm.TaskClone, api.TaskClone}, {fsm.TaskBackup, api.TaskBackup}, {fsm.TaskBinlog, api.TaskBinlog}, {fsm.TaskRunning, api.TaskRunning},
 		{fsm.TaskDone, api.TaskDone}, {fsm.TaskFailed, api.TaskFailed}, {fsm.TaskCancelled, api.TaskCancelled}, {fsm.TaskLost, api.TaskLost},
+		{fsm.MonitorTaskPending, api.MonitorTaskPending}, {fsm.MonitorTaskSent, api.MonitorTaskSent}, {fsm.MonitorTaskDone, api.MonitorTaskDone},
+		{fsm.MonitorTaskFailed, api.MonitorTaskFailed}, {fsm.MonitorTaskExpired, api.MonitorTaskExpired}, {fsm.MonitorTaskUnknown, api.MonitorTaskUnknown},
 	} {
 		if pair[0] != pair[1] {
 			t.Errorf("fsm says %v, api says %v", pair[0], pair[1])

@@ -44,6 +44,7 @@ func (k *Keeper) viewAgents(state *fsm.State) []api.Agent {
 		list = append(list, api.Agent{
 			ID: row.ID, Address: row.Address, Status: row.Status, Version: row.Version, ServerID: row.ServerID, Role: beat.Role, ReadOnly: beat.ReadOnly,
 			Alarm: beat.Alarm, Zone: row.Zone, Connected: connected, MySQL: beat.MySQL, SystemInfo: beat.SystemInfo, AgeMS: ageOf(age, heard),
+			LagMS: lagOf(beat), Position: beat.Position, Received: beat.Received, Applied: beat.Applied,
 		})
 	}
 	return list
@@ -86,8 +87,47 @@ func (k *Keeper) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 		}
 		view.Datasources = append(view.Datasources, member)
 	}
+	view.LagMS, view.Held = k.worstLag(g), k.heldWrites(state, g)
 	k.viewHeld(&view, state, g)
 	return view
+}
+
+// viewFleet returns the current host groups and agents.
+func (k *Keeper) viewFleet() (groups []api.Group, agents []api.Agent) {
+	state := k.cfg.Store.State()
+	for _, g := range state.Groups() {
+		groups = append(groups, k.viewGroup(state, g))
+	}
+	return groups, k.viewAgents(state)
+}
+
+// lagOf returns a replica's lag in milliseconds, or nil.
+func lagOf(beat api.AgentHeartbeatRequest) *int64 {
+	if beat.Source == "" || beat.LagMS < 0 {
+		return nil
+	}
+	return new(beat.LagMS)
+}
+
+// worstLag returns the highest current lag in a group, or nil. It ignores deliberately delayed replicas.
+func (k *Keeper) worstLag(g *fsm.HostGroup) (worst *int64) {
+	for _, address := range g.Datasources {
+		beat, fresh := k.env.Agents.Beat(address)
+		if lag := lagOf(beat); fresh && lag != nil && beat.DelayS == 0 && (worst == nil || *lag > *worst) {
+			worst = lag
+		}
+	}
+	return worst
+}
+
+// heldWrites counts the writes for a group that wait in the proxies.
+func (k *Keeper) heldWrites(state *fsm.State, g *fsm.HostGroup) (held int) {
+	for _, p := range state.Proxies(g.Cluster) {
+		if beat, age, _ := k.presence.proxy(proxyKey(p.Cluster, p.ID)); age <= k.times.Lease {
+			held += beat.Held[g.Name]
+		}
+	}
+	return held
 }
 
 // viewSwitch converts a switch record for display.

@@ -27,6 +27,10 @@ type Env struct {
 	Log   hclog.Logger
 	// Name returns this keeper's name.
 	Name func() string
+	// MemberID returns this keeper's id in the group.
+	MemberID func() string
+	// Members lists the keepers as this keeper knows them.
+	Members func() []api.Member
 	// Leader returns the current leader, if one is known.
 	Leader func() api.LeaderHint
 	// Leads returns NotLeader or NoLeader unless this keeper believes that it leads. It proves nothing.
@@ -39,6 +43,8 @@ type Env struct {
 	Now func() time.Time
 	// Agents is useful only on the leader.
 	Agents Agents
+	// Fleet returns the operator's view of the host groups and agents. Only the leader has their heartbeats.
+	Fleet func() ([]api.Group, []api.Agent)
 }
 
 // Store is the replicated state (package cluster's Node). Its errors are api errors.

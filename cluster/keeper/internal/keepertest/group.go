@@ -61,7 +61,7 @@ func start(t testing.TB, name string, l net.Listener, group []string, tune []fun
 	peers := client(t, api.HelloRequest{Role: api.RoleKeeper, ID: name, Address: m.Address}, group...)
 	mux, err := transport.NewMux(l, transport.MuxConfig{})
 	must(t, err)
-	frames := mux.Match(transport.PrefixFrames)
+	frames, zabbix := mux.Match(transport.PrefixFrames), mux.Match(transport.PrefixZabbix)
 	cfg := cluster.DefaultConfig()
 	cfg.Name, cfg.Advertise, cfg.Listener, cfg.Peers = name, m.Address, mux.Match(transport.PrefixRaft), cluster.PeersOver(peers)
 	timeout := 10 * time.Millisecond // a single keeper waits for nobody
@@ -85,6 +85,7 @@ func start(t testing.TB, name string, l net.Listener, group []string, tune []fun
 	})
 	must(t, err)
 	run(t, func(ctx context.Context) error { return server.Serve(ctx, frames) })
+	run(t, func(ctx context.Context) error { m.Keeper.Monitor().Serve(ctx, zabbix); return nil })
 	run(t, m.Keeper.Run)
 	return m
 }

@@ -1,0 +1,83 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// sample holds the figures of one group, keeper or agent.
+type sample struct {
+	host   string
+	at     time.Time
+	items  []fsm.MonitorItem
+	values []string // of the items; "" is unknown
+}
+
+func sampleOf[T any](kind, name string, at time.Time, figures []api.Figure[T], view T) sample {
+	s := sample{host: api.FigureHost("zero", kind, name), at: at}
+	for _, f := range figures {
+		s.items = append(s.items, fsm.MonitorItem{Host: s.host, Key: f.Key, Type: fsm.ItemTrapper, ValueType: api.MonitorValueTypes[f.ValueType]})
+		s.values = append(s.values, f.Read(view))
+	}
+	return s
+}
+
+// samples reads the fleet's figures. A silent keeper or agent leaves a gap.
+func (f *Feature) samples(ctx context.Context) (samples []sample) {
+	now := f.env.Now()
+	groups, agents := f.env.Fleet()
+	for _, g := range groups {
+		samples = append(samples, sampleOf("group", g.Name, now, api.GroupFigures, g))
+	}
+	for _, a := range agents {
+		if a.Heard() {
+			samples = append(samples, sampleOf("agent", a.Address, now, api.AgentFigures, a))
+		}
+	}
+	keepers, _ := askKeepers[api.NodeStatusAnswer](ctx, f.env, api.NodeStatus)
+	for _, k := range keepers {
+		samples = append(samples, sampleOf("keeper", k.Name, now, api.KeeperFigures, k))
+	}
+	return samples
+}
+
+// feed stores one round of zero's own figures.
+func (f *Feature) feed(ctx context.Context) error {
+	var values []api.HistoryValue
+	var failure error
+	for _, s := range f.samples(ctx) {
+		if host := f.env.Store.State().MonitorHost(s.host); host != nil && !host.Own {
+			failure = cmp.Or(failure, fmt.Errorf("an operator has added a host %s: remove it to free the name", s.host))
+			continue
+		}
+		if err := f.define(ctx, s); err != nil {
+			failure = cmp.Or(failure, fmt.Errorf("add host %s: %w", s.host, err))
+		}
+		state := f.env.Store.State()
+		for i, value := range s.values {
+			if item := state.MonitorItemByKey(s.host, s.items[i].Key); item != nil && value != "" {
+				values = append(values, api.HistoryValue{Item: item.ID, Clock: s.at.Unix(), NS: int32(s.at.Nanosecond()), Value: value})
+			}
+		}
+	}
+	return errors.Join(failure, f.history.Append(ctx, values))
+}
+
+// define adds a sample's host and items if any is missing.
+func (f *Feature) define(ctx context.Context, s sample) error {
+	state := f.env.Store.State()
+	if !slices.ContainsFunc(s.items, func(i fsm.MonitorItem) bool { return state.MonitorItemByKey(s.host, i.Key) == nil }) {
+		return nil
+	}
+	// Unlike ProposeInTerm, Propose leaves the last free disk space to the switches.
+	_, err := feature.Refused(f.env.Store.Propose(ctx, fsm.Header{}, &fsm.PutMonitor{Hosts: []fsm.MonitorHost{{Name: s.host}}, Items: s.items, Own: true, Replace: true}))
+	return err
+}
