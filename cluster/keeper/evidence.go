@@ -28,11 +28,21 @@ type evidence struct {
 	quiet   time.Duration // how long no replica has received anything new; 0: no replica reports
 	closed  int           // proxies whose probes find the primary read-only
 	unused  bool          // committed but never opened, so no proxy probes the primary yet
+	zabbix  string        // the Zabbix proxy that has lost the primary's host since the agent fell silent
+	tieWins bool          // the votes of half the proxies would permit a failover
 }
 
 // gone reports whether the primary is gone, with the reason. An overloaded primary is not gone: its agent, its replicas or
 // most proxies still reach it.
 func (e evidence) gone() (bool, string) {
+	gone, why := e.verdict()
+	if e.zabbix != "" {
+		why += fmt.Sprintf("; Zabbix proxy %s reports its host unavailable", e.zabbix)
+	}
+	return gone, why
+}
+
+func (e evidence) verdict() (bool, string) {
 	switch {
 	case e.dead >= max(e.probes, 1):
 		return true, fmt.Sprintf("its agent says that mysqld is dead (%d heartbeats in a row)", e.dead)
@@ -54,10 +64,33 @@ func (e evidence) gone() (bool, string) {
 		return false, fmt.Sprintf("its agent is silent for %v, but it is heard by %s", e.silent.Round(time.Millisecond), strings.Join(e.hearing, ", "))
 	case e.unused:
 		return true, fmt.Sprintf("it was to be promoted, its agent is silent for %v, and no replica hears it", e.silent.Round(time.Millisecond))
-	case e.failing*2 <= e.proxies || e.proxies == 0:
+	case e.failing*2 <= e.proxies && !e.tieBroken() || e.proxies == 0:
 		return false, fmt.Sprintf("its agent is silent for %v, but the probes of only %d of %d proxies fail", e.silent.Round(time.Millisecond), e.failing, e.proxies)
 	}
 	return true, fmt.Sprintf("its agent is silent for %v, the probes of %d of %d proxies fail, and no replica hears it", e.silent.Round(time.Millisecond), e.failing, e.proxies)
+}
+
+// tieBroken reports whether Zabbix and a replica side with the half of the proxies that lost the primary.
+// Zabbix has no vote. A failover that must lose the vote is not started, because its backoff would delay the next one.
+func (e evidence) tieBroken() bool {
+	return e.zabbix != "" && len(e.deaf) > 0 && e.failing*2 == e.proxies && e.tieWins
+}
+
+// zabbixFresh is how long a report counts. A Zabbix proxy reports only changes, and may have died since.
+const zabbixFresh = 2 * time.Minute
+
+// lostByZabbix names a Zabbix proxy that reported one of the hosts unavailable during the agent's silence, or returns "".
+// An earlier report shows only that the Zabbix agent is down.
+func lostByZabbix(hosts []*fsm.MonitorHost, now time.Time, silent time.Duration) (proxy string) {
+	for _, h := range hosts {
+		switch age := now.Sub(unixTime(h.Availability.Since)); {
+		case h.Availability.State == fsm.Available:
+			return ""
+		case h.Availability.State == fsm.Unavailable && age >= 0 && age <= min(silent, zabbixFresh):
+			proxy = h.Proxy
+		}
+	}
+	return proxy
 }
 
 // hangs reports whether a running primary has answered neither its agent nor most proxies for hung_after, and no replica
@@ -84,6 +117,10 @@ func (k *Keeper) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 	primary := g.Datasources[g.Writable]
 	e := evidence{lease: k.times.Lease, probes: g.Settings.Probes, unused: g.Step == fsm.StepPromoting, patient: time.Duration(g.Settings.HungAfter)}
 	e.dead, e.silent = k.presence.deadBeats(primary)
+	if e.silent > e.lease {
+		e.zabbix = lostByZabbix(state.MonitorHostsAt(primary), k.cfg.Now(), e.silent)
+		e.tieWins = !g.Settings.NeedVote || g.Settings.VoteRatio < 50
+	}
 	if beat, _, heard := k.presence.agent(primary); heard {
 		e.hung = time.Duration(max(0, beat.HungMS)) * time.Millisecond
 		e.stalled = time.Duration(max(0, beat.StalledMS)) * time.Millisecond
