@@ -85,7 +85,7 @@ func (c caller) proxy(state *fsm.State, name string) (*fsm.MonitorProxy, error) 
 	case p.Subject != "" && c.subject == "":
 		return nil, &refusal{info: notAllowed, cause: fmt.Sprintf("%s showed no certificate; set TLSConnect=cert on the proxy", c)}
 	case p.Subject != "" && c.subject != p.Subject:
-		return nil, &refusal{info: notAllowed, cause: fmt.Sprintf("%s showed the subject %q, not %q", c, c.subject, p.Subject)}
+		return nil, &refusal{info: notAllowed, cause: fmt.Sprintf("%s showed another subject: %s", c, c.subject)}
 	default:
 		return p, nil
 	}

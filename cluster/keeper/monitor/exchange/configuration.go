@@ -34,6 +34,10 @@ func (s *Server) configuration(ctx context.Context, state *fsm.State, p *fsm.Mon
 	if v < version54 || v > version60 {
 		return nil, &refusal{info: fmt.Sprintf("protocol version %v is not supported", v)}
 	}
+	if err := s.building.acquire(ctx); err != nil {
+		return nil, fmt.Errorf("wait for other proxies' configurations: %w", err)
+	}
+	defer s.building.release()
 	commands := s.cfg.AllowCommands && p.Commands
 	hosts := slices.DeleteFunc(state.MonitorHostsOf(p.Name), func(h *fsm.MonitorHost) bool { return h.Disabled })
 	var items []*fsm.MonitorItem
@@ -44,10 +48,6 @@ func (s *Server) configuration(ctx context.Context, state *fsm.State, p *fsm.Mon
 	if err != nil {
 		return nil, err
 	}
-	if err := s.building.acquire(ctx); err != nil {
-		return nil, fmt.Errorf("wait for other proxies' configurations: %w", err)
-	}
-	defer s.building.release()
 
 	t := newTables(v)
 	t["hstgrp"].add(discoveredHosts)

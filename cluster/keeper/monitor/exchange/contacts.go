@@ -20,7 +20,7 @@ import (
 const (
 	kindAddress = "address" // a caller that gave no name
 
-	maxStrangers = 100 // of each kind, so that a port scan displaces no proxy
+	maxStrangers = 64 // of each kind, so that a port scan displaces no proxy; all contacts must fit one frame
 	strangerAge  = 24 * time.Hour
 	maxError     = 256
 	maxVersion   = 32

@@ -127,12 +127,14 @@ func (p *poller) fetch(ctx context.Context, proxy *fsm.MonitorProxy, request str
 	if err != nil {
 		return nil, err
 	}
+	listening, stop := context.WithTimeout(ctx, taskTimeout) // a task in a late acknowledgement would be lost
+	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, workTimeout)
 	defer cancel()
 	if err := s.take(ctx, proxy.Name, m); err != nil {
 		return m, cmp.Or(err, l.send(zabbix.Compressed, failure(err)))
 	}
-	return m, l.send(zabbix.Compressed, &zabbix.Message{Response: zabbix.Success, Tasks: s.tasksFor(ctx, proxy.Name, parseVersion(m.Version))})
+	return m, l.send(zabbix.Compressed, &zabbix.Message{Response: zabbix.Success, Tasks: s.tasksFor(listening, proxy.Name, parseVersion(m.Version))})
 }
 
 func (p *poller) configure(ctx context.Context, name string) (*zabbix.Message, error) {

@@ -89,7 +89,7 @@ func New(cfg Config) (*Server, error) {
 		contacts: newContacts(cfg.Cluster.State, cfg.Log),
 		proxies:  newLane(maxFrame),
 		others:   newLane(maxFrame / 4),
-		building: make(semaphore, 1),
+		building: make(semaphore, 2),
 	}
 	var err error
 	if cfg.Port.CertFile != "" {

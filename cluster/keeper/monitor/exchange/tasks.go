@@ -20,7 +20,7 @@ const (
 // tasksFor returns the tasks to send with an acknowledgement. A failure here must not withhold that acknowledgement.
 func (s *Server) tasksFor(ctx context.Context, proxy string, v version) []zabbix.Task {
 	pending := s.cfg.Cluster.State().PendingMonitorTasks(proxy)
-	if len(pending) == 0 {
+	if len(pending) == 0 || ctx.Err() != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, taskTimeout)

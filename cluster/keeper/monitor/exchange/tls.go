@@ -5,10 +5,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/asn1"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -86,18 +87,29 @@ func (c *credentials) verify(chain []*x509.Certificate, subject string) error {
 		return err
 	}
 	if shown := subjectOf(chain[0]); shown != subject {
-		return fmt.Errorf("the certificate's subject is %q, not %q", shown, subject)
+		return fmt.Errorf("the proxy showed another subject: %s", shown)
 	}
 	return nil
 }
 
-// subjectOf writes a subject as RFC 4514 and Zabbix do. Subject.String alone would reorder the attributes.
+// attributeNames are OpenSSL's names for the attributes that Go prints in hex or in upper case.
+var attributeNames = map[string]string{
+	"1.2.840.113549.1.9.1": "emailAddress", "0.9.2342.19200300.100.1.25": "DC", "0.9.2342.19200300.100.1.1": "UID",
+	"2.5.4.5": "serialNumber", "2.5.4.9": "street", "2.5.4.17": "postalCode",
+}
+
+// subjectOf writes a subject as OpenSSL does with -nameopt RFC2253. Subject.String would reorder the attributes.
 func subjectOf(cert *x509.Certificate) string {
-	var names pkix.RDNSequence
-	if _, err := asn1.Unmarshal(cert.RawSubject, &names); err != nil {
-		return cert.Subject.String()
+	var parts []string
+	for _, attribute := range slices.Backward(cert.Subject.Names) {
+		part := pkix.RDNSequence{{attribute}}.String()
+		if name := attributeNames[attribute.Type.String()]; name != "" {
+			escaped := pkix.Name{CommonName: fmt.Sprint(attribute.Value)}.String()
+			part = name + "=" + strings.TrimPrefix(escaped, "CN=")
+		}
+		parts = append(parts, part)
 	}
-	return names.String()
+	return strings.Join(parts, ",")
 }
 
 type peekedConn struct {

@@ -55,7 +55,7 @@ func TestTLS(t *testing.T) {
 		cause string
 	}{
 		"right":           {issue(t, "proxy", ca.Leaf), ""},
-		"other subject":   {issue(t, "other", ca.Leaf), `"CN=other,O=Site", not "CN=proxy,O=Site"`},
+		"other subject":   {issue(t, "other", ca.Leaf), "another subject: CN=other,O=Site"},
 		"other authority": {issue(t, "proxy", nil), "unknown authority"},
 	} {
 		peer := &tls.Config{
@@ -86,6 +86,16 @@ func TestTLS(t *testing.T) {
 			contains(t, p.contact("zero-proxy").Error, c.cause)
 		})
 	}
+}
+
+func TestSubjectAsOpenSSLPrintsIt(t *testing.T) {
+	cert := &x509.Certificate{Subject: pkix.Name{Names: []pkix.AttributeTypeAndValue{
+		{Type: []int{0, 9, 2342, 19200300, 100, 1, 25}, Value: "org"},
+		{Type: []int{2, 5, 4, 3}, Value: "dc1"},
+		{Type: []int{2, 5, 4, 10}, Value: "Example, Inc."},
+		{Type: []int{1, 2, 840, 113549, 1, 9, 1}, Value: "a+b@example.org"},
+	}}}
+	equal(t, subjectOf(cert), `emailAddress=a\+b@example.org,O=Example\, Inc.,CN=dc1,DC=org`)
 }
 
 func TestBadSettings(t *testing.T) {
