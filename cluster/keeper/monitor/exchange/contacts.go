@@ -74,7 +74,7 @@ func (c *contacts) trouble(proxy string, from caller, err error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.fail(c.proxy(proxy), err)
+	c.fail(c.proxy(proxy), from, err)
 }
 
 // stranger records an error of a caller that is not a configured proxy.
@@ -95,7 +95,7 @@ func (c *contacts) stranger(kind, name string, from caller, err error) {
 	r, ok := errors.AsType[*refusal](err)
 	e.Peer, e.Seen, e.missing = from.String(), time.Now(), ok && r.missing
 	e.Requests++
-	c.fail(e, err)
+	c.fail(e, from, err)
 }
 
 func (c *contacts) proxy(name string) *contact {
@@ -106,11 +106,15 @@ func (c *contacts) proxy(name string) *contact {
 	return c.proxies[name]
 }
 
-func (c *contacts) fail(e *contact, err error) {
+func (c *contacts) fail(e *contact, from caller, err error) {
 	e.Error, e.ErrorAt = clip(err.Error(), maxError), time.Now()
 	if time.Since(e.logged) > logInterval && c.lines.allow() {
 		e.logged = e.ErrorAt
-		c.log.Warn("a Zabbix exchange had an error", e.Kind, e.Name, "peer", e.Peer, "error", e.Error)
+		pairs := []any{e.Kind, e.Name, "error", e.Error}
+		if from.address.IsValid() {
+			pairs = append(pairs, "peer", from.String())
+		}
+		c.log.Warn("a Zabbix exchange had an error", pairs...)
 	}
 }
 
