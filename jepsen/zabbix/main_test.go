@@ -69,6 +69,6 @@ func await(t *testing.T, cond func() error) time.Duration {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	start := time.Now()
-	must(t, fleet.Eventually(ctx, 100*time.Millisecond, func(context.Context) error { return cond() }))
+	must(t, fleet.Eventually(ctx, 250*time.Millisecond, func(context.Context) error { return cond() }))
 	return time.Since(start)
 }
