@@ -11,12 +11,14 @@ import (
 // firstOwnID separates the ids that operators choose from the ids that the state machine gives.
 const firstOwnID = 1_000_000_000_000
 
-// monitorLimits bounds the tables that PutMonitor fills.
+const maxMonitorItems = 100_000
+
+// monitorLimits bounds the other tables that PutMonitor fills.
 var monitorLimits = []struct {
 	table string
 	rows  int
 }{
-	{tableMonitorProxies, 256}, {tableMonitorHosts, 10_000}, {tableMonitorItems, 100_000}, {tableMonitorMacros, 20_000}, {tableMonitorRules, 256},
+	{tableMonitorProxies, 256}, {tableMonitorHosts, 10_000}, {tableMonitorMacros, 20_000}, {tableMonitorRules, 256},
 }
 
 // PutMonitor adds or replaces monitoring objects, all or none. The leader validates their syntax.
@@ -41,12 +43,12 @@ type putting struct {
 	*txn
 	*PutMonitor
 	counts  MonitorCounts
-	grown   map[string]bool // tables with new rows
+	grown   map[string]int // new rows, by table
 	refusal *Refusal
 }
 
 func (c *PutMonitor) apply(t *txn) ([]byte, *Refusal) {
-	p := &putting{txn: t, PutMonitor: c, grown: map[string]bool{}}
+	p := &putting{txn: t, PutMonitor: c, grown: map[string]int{}}
 	putAll(p, c.Proxies, p.putProxy)
 	putAll(p, c.Hosts, p.putHost)
 	putAll(p, c.Items, p.putItem)
@@ -58,15 +60,18 @@ func (c *PutMonitor) apply(t *txn) ([]byte, *Refusal) {
 		}
 	}
 	for _, limit := range monitorLimits {
-		if p.grown[limit.table] && t.count(limit.table, limit.rows+1) > limit.rows {
+		if p.grown[limit.table] > 0 && t.count(limit.table, limit.rows+1) > limit.rows {
 			p.fail(refuse(CodeRateLimited, "the keepers store at most %d %s: remove some first", limit.rows, limit.table))
 		}
+	}
+	if t.meta().MonitorItems+p.grown[tableMonitorItems] > maxMonitorItems {
+		p.fail(refuse(CodeRateLimited, "the keepers store at most %d items: remove some first", maxMonitorItems))
 	}
 	if p.refusal != nil {
 		return nil, p.refusal
 	}
 	if p.counts.Added+p.counts.Changed > 0 {
-		t.reviseMonitor()
+		t.reviseMonitor(p.grown[tableMonitorItems])
 	}
 	return codec.Append(nil, &p.counts), nil
 }
@@ -87,9 +92,10 @@ func (p *putting) fail(refusal *Refusal) bool {
 	return p.refusal != nil
 }
 
-func (t *txn) reviseMonitor() {
+func (t *txn) reviseMonitor(moreItems int) {
 	m := t.meta()
 	m.MonitorRevision = t.index
+	m.MonitorItems += moreItems
 	t.put(tableMeta, &m)
 }
 
@@ -138,7 +144,7 @@ func (p *putting) store(table, what string, row, old any, exists bool) {
 	case p.refusal != nil:
 	case !exists:
 		p.counts.Added++
-		p.grown[table] = true
+		p.grown[table]++
 		p.put(table, row)
 	case sameRow(row, old):
 		p.counts.Unchanged++
@@ -266,10 +272,10 @@ func (p *putting) putRule(r MonitorRule) {
 	for _, c := range checks {
 		var has uint64
 		for _, o := range old.Checks {
-			if c.ID == o.ID || c.ID == 0 && c.Type == o.Type && c.Ports == o.Ports && c.Key == o.Key {
-				if !r.hasCheck(o.ID) && has == 0 {
-					has = o.ID
-				}
+			same := c.ID == o.ID || c.ID == 0 && c.Type == o.Type && c.Ports == o.Ports && c.Key == o.Key
+			if same && !r.hasCheck(o.ID) {
+				has = o.ID
+				break
 			}
 		}
 		c.ID = p.id("a check of "+what, has, c.ID, slices.ContainsFunc(rules, func(o *MonitorRule) bool { return o.hasCheck(c.ID) }))

@@ -10,7 +10,7 @@ type RemoveMonitor struct {
 func (*RemoveMonitor) commandType() Type { return typeRemoveMonitor }
 
 func (c *RemoveMonitor) apply(t *txn) ([]byte, *Refusal) {
-	found := false
+	var found, items int // rows removed
 	switch c.Kind {
 	case "proxy":
 		if refusal := t.proxyInUse(c.Name); refusal != nil {
@@ -20,22 +20,23 @@ func (c *RemoveMonitor) apply(t *txn) ([]byte, *Refusal) {
 		dropAll[Registration](t, tableRegistrations, key(c.Name))
 	case "host":
 		found = dropAll[MonitorHost](t, tableMonitorHosts, key(c.Name))
-		dropAll[MonitorItem](t, tableMonitorItems, key(c.Name))
+		items = dropAll[MonitorItem](t, tableMonitorItems, key(c.Name))
 		dropAll[MonitorMacro](t, tableMonitorMacros, key(c.Name))
 	case "item":
 		found = dropAll[MonitorItem](t, tableMonitorItems, key(c.Host, c.Name))
+		items = found
 	case "macro":
 		found = dropAll[MonitorMacro](t, tableMonitorMacros, key(c.Host, c.Name))
 	case "rule":
 		if r := first[MonitorRule](t.Txn, tableMonitorRules, key(c.Name)); r != nil {
-			found = true
+			found++
 			t.drop(tableMonitorRules, r)
 			dropAll[Discovery](t, tableDiscoveries, number(r.ID))
 		}
 	case "registration":
 		for _, r := range all[Registration](t.Txn, tableRegistrations, nil) {
 			if r.Host == c.Name {
-				found = true
+				found++
 				t.drop(tableRegistrations, r)
 			}
 		}
@@ -43,12 +44,12 @@ func (c *RemoveMonitor) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeBadRequest, "cannot remove a %q: want proxy, host, item, macro, rule or registration", c.Kind)
 	}
 	switch {
-	case !found && c.Host != "":
+	case found == 0 && c.Host != "":
 		return nil, refuse(CodeKeyMissing, "host %q has no %s %q", c.Host, c.Kind, c.Name)
-	case !found:
+	case found == 0:
 		return nil, refuse(CodeKeyMissing, "monitoring has no %s %q", c.Kind, c.Name)
 	}
-	t.reviseMonitor()
+	t.reviseMonitor(-items)
 	return nil, nil
 }
 
@@ -64,11 +65,11 @@ func (t *txn) proxyInUse(name string) *Refusal {
 	return nil
 }
 
-// dropAll removes the rows whose key has that prefix, and reports whether there were any.
-func dropAll[T any](t *txn, table string, prefix []byte) bool {
+// dropAll removes the rows whose key has that prefix, and counts them.
+func dropAll[T any](t *txn, table string, prefix []byte) int {
 	rows := all[T](t.Txn, table, prefix)
 	for _, row := range rows {
 		t.drop(table, row)
 	}
-	return len(rows) > 0
+	return len(rows)
 }

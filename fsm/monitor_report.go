@@ -149,7 +149,7 @@ func (s sieve) discovery(d *Discovery) verdict {
 
 func (s sieve) result(r *MonitorResult) verdict {
 	k := first[MonitorTask](s.Txn, tableMonitorTasks, number(r.Task))
-	if k == nil || k.Proxy != s.proxy || k.State == MonitorTaskPending && !r.Failed {
+	if k == nil || k.Proxy != s.proxy || k.State == MonitorTaskPending {
 		return recordDropped
 	}
 	r.Output = cut(r.Output, maxTaskOutput)

@@ -133,6 +133,19 @@ func TestMonitorRemove(t *testing.T) {
 	}
 }
 
+func TestItemLimit(t *testing.T) {
+	r := monitored(t)
+	full := r.m.now.begin(r.index, r.term)
+	full.reviseMonitor(maxMonitorItems - len(site().Items))
+	r.m.now = full.commit()
+	for _, free := range []*RemoveMonitor{{Kind: "item", Host: "db", Name: "ping"}, {Kind: "host", Name: "direct"}} {
+		add := &PutMonitor{Items: []MonitorItem{{Host: "db", Key: free.Kind}}}
+		r.do(CodeRateLimited, add)
+		r.do(0, free)
+		r.do(0, add)
+	}
+}
+
 func TestSift(t *testing.T) {
 	r := monitored(t)
 	want := func(what string, report MonitorReport, changed, dropped int) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
@@ -16,13 +15,12 @@ import (
 // sample holds the figures of one group, keeper or agent.
 type sample struct {
 	host   string
-	at     time.Time
 	items  []fsm.MonitorItem
 	values []string // of the items; "" is unknown
 }
 
-func sampleOf[T any](kind, name string, at time.Time, figures []api.Figure[T], view T) sample {
-	s := sample{host: api.FigureHost("zero", kind, name), at: at}
+func sampleOf[T any](kind, name string, figures []api.Figure[T], view T) sample {
+	s := sample{host: api.FigureHost("zero", kind, name)}
 	for _, f := range figures {
 		s.items = append(s.items, fsm.MonitorItem{Host: s.host, Key: f.Key, Type: fsm.ItemTrapper, ValueType: api.MonitorValueTypes[f.ValueType]})
 		s.values = append(s.values, f.Read(view))
@@ -32,19 +30,18 @@ func sampleOf[T any](kind, name string, at time.Time, figures []api.Figure[T], v
 
 // samples reads the fleet's figures. A silent keeper or agent leaves a gap.
 func (f *Feature) samples(ctx context.Context) (samples []sample) {
-	now := f.env.Now()
 	groups, agents := f.env.Fleet()
 	for _, g := range groups {
-		samples = append(samples, sampleOf("group", g.Name, now, api.GroupFigures, g))
+		samples = append(samples, sampleOf("group", g.Name, api.GroupFigures, g))
 	}
 	for _, a := range agents {
 		if a.Heard() {
-			samples = append(samples, sampleOf("agent", a.Address, now, api.AgentFigures, a))
+			samples = append(samples, sampleOf("agent", a.Address, api.AgentFigures, a))
 		}
 	}
 	keepers, _ := askKeepers[api.NodeStatusAnswer](ctx, f.env, api.NodeStatus)
 	for _, k := range keepers {
-		samples = append(samples, sampleOf("keeper", k.Name, now, api.KeeperFigures, k))
+		samples = append(samples, sampleOf("keeper", k.Name, api.KeeperFigures, k))
 	}
 	return samples
 }
@@ -53,6 +50,7 @@ func (f *Feature) samples(ctx context.Context) (samples []sample) {
 func (f *Feature) feed(ctx context.Context) error {
 	var values []api.HistoryValue
 	var failure error
+	now := f.env.Now()
 	for _, s := range f.samples(ctx) {
 		if host := f.env.Store.State().MonitorHost(s.host); host != nil && !host.Own {
 			failure = cmp.Or(failure, fmt.Errorf("an operator has added a host %s: remove it to free the name", s.host))
@@ -64,7 +62,7 @@ func (f *Feature) feed(ctx context.Context) error {
 		state := f.env.Store.State()
 		for i, value := range s.values {
 			if item := state.MonitorItemByKey(s.host, s.items[i].Key); item != nil && value != "" {
-				values = append(values, api.HistoryValue{Item: item.ID, Clock: s.at.Unix(), NS: int32(s.at.Nanosecond()), Value: value})
+				values = append(values, api.HistoryValue{Item: item.ID, Clock: now.Unix(), NS: int32(now.Nanosecond()), Value: value})
 			}
 		}
 	}
