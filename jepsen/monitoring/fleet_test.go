@@ -23,12 +23,17 @@ const hooks = `hooks:
 
 // rare maps the metrics that need a longer run or other flags than this test to the files that declare them.
 var rare = map[string]string{
-	"zero_agent_failsafe_ended_seconds":         "../../cli/zeroagent/metrics.go",
-	"zero_agent_tunnel_online":                  "../../cli/zeroagent/tunnel.go",
-	"zero_backup_binlog_lag_seconds":            "../../agent/backup/metrics.go",
-	"zero_backup_full_interval_seconds":         "../../agent/backup/full/backups.go",
-	"zero_backup_full_newest_timestamp_seconds": "../../agent/backup/full/backups.go",
-	"zero_cluster_state_comparisons_total":      "../../cluster/metrics.go",
+	"zero_agent_failsafe_ended_seconds":             "../../cli/zeroagent/metrics.go",
+	"zero_agent_tunnel_online":                      "../../cli/zeroagent/tunnel.go",
+	"zero_backup_binlog_lag_seconds":                "../../agent/backup/metrics.go",
+	"zero_backup_full_interval_seconds":             "../../agent/backup/full/backups.go",
+	"zero_backup_full_newest_timestamp_seconds":     "../../agent/backup/full/backups.go",
+	"zero_cluster_state_comparisons_total":          "../../cluster/metrics.go",
+	"zero_remote_write_gaps_total":                  "../../cluster/keeper/monitor/remotewrite/metrics.go",
+	"zero_remote_write_lag_seconds":                 "../../cluster/keeper/monitor/remotewrite/metrics.go",
+	"zero_remote_write_values_total":                "../../cluster/keeper/monitor/remotewrite/metrics.go",
+	"zero_zabbix_proxy_contact_timestamp_seconds":   "../../proxy/monitor/metrics.go",
+	"zero_zabbix_proxy_last_seen_timestamp_seconds": "../../cluster/keeper/monitor/exchange/metrics.go",
 }
 
 // TestFleet uses the rules unchanged. An alert with a wait therefore only becomes pending; TestAlertCases covers the waits.
@@ -108,7 +113,7 @@ func checkNames(t *testing.T, p server) {
 	must(t, p.get(t.Context(), "series?match[]="+url.QueryEscape(`{__name__=~"zero_.*"}`), &series))
 	page, exported := read(t, pageFile), map[string]bool{}
 	var topics string
-	for _, name := range []string{"services", "frame-port", "clone", "backup", "full-backups", "log-rotation", "agent-api"} {
+	for _, name := range []string{"services", "frame-port", "clone", "backup", "full-backups", "log-rotation", "agent-api", "history", "zabbix-server", "zabbix-proxy", "remote-write"} {
 		topics += read(t, "../../docs/"+name+".md")
 	}
 	histogramPart := regexp.MustCompile(`_(bucket|sum|count)$`)

@@ -23,6 +23,7 @@ const patience = 90 * time.Second
 type server struct {
 	t       *testing.T
 	address string
+	proc    *fleet.Proc
 }
 
 func targets[T interface{ HTTP() string }](daemons []T) string {
@@ -40,19 +41,23 @@ func startPrometheus(t *testing.T, s *stage.Stage) server {
 	config = regexp.MustCompile(`targets: .*`).ReplaceAllStringFunc(config, func(line string) string {
 		return "targets: " + byPort[line[strings.LastIndex(line, ":")+1:]]
 	})
-	dir := s.Fleet.Dir()
+	must(t, os.WriteFile(filepath.Join(s.Fleet.Dir(), "alerts.yml"), []byte(read(t, rulesFile)), 0o600))
+	return runPrometheus(t, s.Fleet, config)
+}
+
+func runPrometheus(t *testing.T, f *fleet.Fleet, config string, args ...string) server {
+	dir := f.Dir()
 	must(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o600))
-	must(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), []byte(read(t, rulesFile)), 0o600))
-	ports, err := s.Fleet.FreePorts(1)
+	ports, err := f.FreePorts(1)
 	must(t, err)
-	p := server{t, fmt.Sprintf("127.0.0.1:%d", ports[0])}
-	proc, err := s.Fleet.NewProc(fleet.ProcConfig{
+	p := server{t: t, address: fmt.Sprintf("127.0.0.1:%d", ports[0])}
+	p.proc, err = f.NewProc(fleet.ProcConfig{
 		Name: "prometheus", Path: "prometheus", KillOnClose: true, ReadyTimeout: patience,
-		Args:  []string{"--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", p.address},
+		Args:  append(args, "--config.file", filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path", filepath.Join(dir, "tsdb"), "--web.listen-address", p.address),
 		Ready: func(ctx context.Context) error { return p.get(ctx, "rules", nil) },
 	})
 	must(t, err)
-	must(t, proc.Start(t.Context()))
+	must(t, p.proc.Start(t.Context()))
 	return p
 }
 

@@ -239,3 +239,51 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The binary log backup of agent {{ $labels.instance }} is behind."
+
+  - name: zero-zabbix-and-history
+    rules:
+      - alert: ZeroHistoryRefusing
+        expr: zero_history_accepting == 0 and on (job) zero_history_values > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Keeper {{ $labels.instance }} takes no monitoring values."
+      - alert: ZeroHistoryBehind
+        expr: zero_history_caught_up == 0 and on (job) zero_history_values > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The history of keeper {{ $labels.instance }} does not catch up."
+      # A keeper can find the damage before its first scrape, where increase() would see nothing.
+      - alert: ZeroHistoryDamaged
+        expr: zero_history_damaged_total > 0 unless zero_history_damaged_total == zero_history_damaged_total offset 30m
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Keeper {{ $labels.instance }} replaced a damaged history file."
+      - alert: ZeroZabbixProxySilent
+        expr: time() - max by (job, proxy) (zero_zabbix_proxy_last_seen_timestamp_seconds) > 120
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No keeper hears from the Zabbix proxy {{ $labels.proxy }}."
+      - alert: ZeroZabbixServerSilent
+        expr: time() - zero_zabbix_proxy_contact_timestamp_seconds > 120
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Zabbix server takes no reports from proxy {{ $labels.instance }}."
+      - alert: ZeroRemoteWriteBehind
+        expr: max by (job) (zero_remote_write_lag_seconds) > 120
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Remote write is over two minutes behind."
+      - alert: ZeroRemoteWriteDropping
+        expr: >-
+          sum by (job) (rate(zero_remote_write_values_total{result=~"refused|future"}[5m])) > 0
+          or sum by (job) (rate(zero_remote_write_gaps_total[30m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some values do not reach the receiver of remote write."

@@ -316,3 +316,31 @@ tests:
           - {labels: '{alertname="ZeroBackupOverdue"}', value: 1}
           - {labels: '{alertname="ZeroBinlogBackupBehind"}', value: 1}
       - {expr: *firing, eval_time: 45m, exp_samples: []}
+
+  - name: monitoring values get stuck, and an unused history raises no alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zerokeeper", instance="k1"}', values: 1x60}
+      - {series: 'zero_history_values{job="zerokeeper", instance="k2"}', values: 0x19 9x40}
+      - {series: 'zero_history_accepting{job="zerokeeper", instance="k1"}', values: 0x39 1x20}
+      - {series: 'zero_history_caught_up{job="zerokeeper", instance="k1"}', values: 0x39 1x20}
+      - {series: 'zero_history_damaged_total{job="zerokeeper", instance="k1"}', values: _x20 1x40}
+      - {series: 'zero_zabbix_proxy_last_seen_timestamp_seconds{job="zerokeeper", instance="k1", proxy="dc1"}', values: 0+60x19 1140x40}
+      - {series: 'zero_zabbix_proxy_last_seen_timestamp_seconds{job="zerokeeper", instance="k2", proxy="dc1"}', values: 0x39 2400+60x20}
+      - {series: 'zero_zabbix_proxy_contact_timestamp_seconds{job="zeroproxy", instance="p1"}', values: 0+60x19 1140x19 2400+60x20}
+      - {series: 'zero_remote_write_lag_seconds{job="zerokeeper", instance="k1"}', values: 1x19 60+60x19 0x20}
+      - {series: 'zero_remote_write_values_total{job="zerokeeper", instance="k1", result="refused"}', values: 0 9x18 10+1x19 30x20}
+      - {series: 'zero_remote_write_values_total{job="zerokeeper", instance="k1", result="skipped"}', values: 0+99x60}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 39m
+        exp_samples:
+          - {labels: '{alertname="ZeroHistoryRefusing"}', value: 1}
+          - {labels: '{alertname="ZeroHistoryBehind"}', value: 1}
+          - {labels: '{alertname="ZeroHistoryDamaged"}', value: 1}
+          - {labels: '{alertname="ZeroZabbixProxySilent"}', value: 1}
+          - {labels: '{alertname="ZeroZabbixServerSilent"}', value: 1}
+          - {labels: '{alertname="ZeroRemoteWriteBehind"}', value: 1}
+          - {labels: '{alertname="ZeroRemoteWriteDropping"}', value: 1}
+      - {expr: *firing, eval_time: 55m, exp_samples: []}
