@@ -72,7 +72,7 @@ var itemForm = &monitorForm{
 		f.StringVar(&i.Type, "type", "agent", "one of "+api.MonitorItemTypes.String())
 		f.StringVar(&i.ValueType, "value-type", "float", "one of "+api.MonitorValueTypes.String())
 		secondsFlag(f, &i.DelayS, "every", "`interval` between checks; default: 1m")
-		steps := f.StringArray("step", nil, "preprocessing step as the CSV record `type,parameter,...`; repeatable; types: "+api.MonitorStepTypes.String())
+		steps := f.StringArray("step", nil, "preprocessing step as a CSV `record` of type and parameters, such as multiplier,8; repeatable; types: "+api.MonitorStepTypes.String())
 		f.BoolVar(&i.Disabled, "disabled", false, "collect no values")
 		f.Uint64Var(&i.ID, "id", 0, "itemid to keep from another Zabbix server")
 		return func(to *api.MonitorPutRequest, args []string) error {

@@ -32,7 +32,7 @@ farthest from the mean, so spikes and dips stay visible. A blank column has no v
 Without --since and --limit, the sparkline shows the newest 72 values.
 
 JSON and CSV have all values up to --limit, oldest first. The exit code is 5 if values may be
-missing, because too few keepers answered.`,
+missing, because too few keepers answered. Without a leader, add --consistency stale.`,
 		Example: `  zeroctl monitor history db1 'system.cpu.load[all,avg1]' --since 6h
   zeroctl monitor history db1 agent.ping --since 2026-03-01 --until 2026-03-02 --csv`,
 		RunE: func(cmd *cobra.Command, args []string) error {
