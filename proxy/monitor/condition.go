@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -24,7 +25,7 @@ func (c *condition) set(err error) {
 	defer c.mu.Unlock()
 	switch {
 	case err != nil && time.Since(c.warned) >= time.Minute:
-		c.log.Warn(c.bad, "error", fmt.Sprintf("%.1000s", err))
+		c.log.Warn(c.bad, "error", strings.ReplaceAll(fmt.Sprintf("%.1000s", err), "\n", "; "))
 		c.warned, c.open = time.Now(), true
 	case err == nil && c.open:
 		c.log.Info(c.good)

@@ -38,11 +38,11 @@ func (o *outbox) announce(availability []zabbix.Availability, registrations []za
 	o.availability, o.registrations = o.availability.replaced(availability), o.registrations.replaced(registrations)
 }
 
-func (o *outbox) refuseCommand(id uint64, now time.Time) {
+func (o *outbox) refuse(task zabbix.Task, resultType int, reason string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.results) < maxResults {
-		o.results = append(o.results, zabbix.Task{Type: zabbix.TaskResult, Clock: now.Unix(), ParentID: id, Status: -1, Info: "zeroproxy runs no remote commands."})
+		o.results = append(o.results, zabbix.Task{Type: resultType, Clock: time.Now().Unix(), ParentID: task.ParentID, Status: -1, Info: reason})
 	}
 }
 

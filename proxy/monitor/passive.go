@@ -15,8 +15,12 @@ import (
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
-// maxCallers limits the connections of a passive proxy. A Zabbix server uses one connection at a time.
-const maxCallers = 8
+const (
+	// maxCallers limits the connections of a passive proxy. A Zabbix server uses one connection at a time.
+	maxCallers = 8
+	// pollPatience is how long the server may be absent before a warning. By default a server polls each second.
+	pollPatience = 2 * time.Minute
+)
 
 // runPassive answers the server until ctx ends.
 func (r *Reporter) runPassive(ctx context.Context) {
@@ -31,7 +35,11 @@ func (r *Reporter) runPassive(ctx context.Context) {
 			}
 		})
 	}
-	<-ctx.Done()
+	for pause(ctx, pollPatience) {
+		if !r.polled.Swap(false) {
+			r.delivering.set(fmt.Errorf("no server has asked for data in %v: check the passive proxy's interface in Zabbix", pollPatience))
+		}
+	}
 	_ = r.cfg.Listener.Close() // a listener has nothing to flush
 	running.Wait()
 }
@@ -83,6 +91,7 @@ func (r *Reporter) answer(conn net.Conn) error {
 		r.configuring.set(err)
 		return r.limits.Send(conn, zabbix.Compressed, answer)
 	case zabbix.ProxyData:
+		r.polled.Store(true)
 		r.delivering.set(r.offer(conn, r.outbox.report(time.Now(), true)))
 	case zabbix.ProxyTasks:
 		r.delivering.set(r.offer(conn, r.outbox.taskReport(time.Now())))

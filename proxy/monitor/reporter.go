@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -49,6 +50,7 @@ type Reporter struct {
 	buffer    *buffer
 	outbox    *outbox
 	collector *collector
+	polled    atomic.Bool // a server has asked the passive proxy for data
 
 	delivering, configuring, saving condition
 }
@@ -109,7 +111,9 @@ func (r *Reporter) settle(report, answer *zabbix.Message) error {
 		case zabbix.TaskCheckNow:
 			r.collector.checkNow(task.ItemID)
 		case zabbix.TaskCommand:
-			r.outbox.refuseCommand(task.ParentID, time.Now())
+			r.outbox.refuse(task, zabbix.TaskResult, "zeroproxy runs no remote commands.")
+		case zabbix.TaskData:
+			r.outbox.refuse(task, zabbix.TaskDataResult, `zeroproxy runs no tests and no diagnostics. Use "Execute now".`)
 		}
 	}
 	return nil
