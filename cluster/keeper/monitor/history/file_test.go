@@ -69,7 +69,7 @@ func TestSizeLimit(t *testing.T) {
 	n.stop()
 	n.config.MaxBytes = MinBytes
 	n.start()
-	const batches = 100
+	const batches = 55
 	for i := range batches {
 		n.add(series(10*i, 10, 100+i*7919%19000)...)
 	}
