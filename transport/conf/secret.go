@@ -137,6 +137,8 @@ func checkSecret(s string) error {
 	switch {
 	case len(s) > MaxSecret:
 		return fmt.Errorf("%w: longer than %d bytes", ErrSecret, MaxSecret)
+	case strings.Contains(s, "\x00") && (strings.HasPrefix(s, "\xff\xfe") || strings.HasPrefix(s, "\xfe\xff")):
+		return fmt.Errorf("%w: the text is UTF-16; save the file as UTF-8 without a byte order mark", ErrSecret)
 	case strings.ContainsAny(s, "\x00\r\n"):
 		return fmt.Errorf("%w: holds a line break or a NUL byte; a secret is one line", ErrSecret)
 	}

@@ -123,3 +123,12 @@ func TestSecretsAreRedacted(t *testing.T) {
 		t.Error("Reveal")
 	}
 }
+
+func TestUTF16SecretNamesItsEncoding(t *testing.T) {
+	for _, content := range []string{"\xff\xfep\x00w\x00\r\x00\n\x00", "\xfe\xff\x00p\x00w"} {
+		_, err := ResolveSecret("${file:/pw}", func(string) ([]byte, error) { return []byte(content), nil }, nil, false)
+		if !errors.Is(err, ErrSecret) || !strings.Contains(err.Error(), "UTF-16") {
+			t.Errorf("%q: %v", content, err)
+		}
+	}
+}
