@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -30,6 +31,7 @@ type frames struct {
 	listeners []net.Listener
 	keepers   *transport.Client // not the MySQL side's, whose heartbeats must never wait behind logins
 	directory *directory.Directory
+	saved     string // the file of the directory's services
 	targets   *traffic.Targets
 	traffic   *traffic.Proxy
 	node      *node.Node
@@ -41,7 +43,7 @@ func relayFiles(files int) int { return max(files-files/10-64, files/4) }
 
 // openFrames opens the frame ports. The caller must then call serve.
 func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int) (_ *frames, err error) {
-	f := &frames{log: env.Log}
+	f := &frames{log: env.Log, saved: filepath.Join(o.data, "services.json")}
 	defer func() {
 		if err != nil {
 			f.closeListeners()
@@ -115,6 +117,7 @@ func (f *frames) serve(ctx context.Context, drainTimeout time.Duration) {
 	f.targets.Refresh(ctx)
 	running.Go(func() { f.targets.Run(live) })
 	running.Go(func() { f.directory.Run(live) })
+	running.Go(func() { f.directory.KeepServices(live, f.saved) })
 	running.Go(func() { f.node.Run(live) })
 	for _, ln := range f.listeners {
 		running.Go(func() { f.ingress.Serve(ln) })
