@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"slices"
 	"time"
@@ -22,11 +24,10 @@ func (p *plan) measure(ctx context.Context) (*report, error) {
 			return r, err
 		}
 	}
-	for _, name := range []string{"service", "haproxy", "tunnel", "frp_stcp"} {
-		if slices.Contains(p.points, "idle") && slices.Contains(p.routes, name) {
-			if err := p.inScene(ctx, func(s *scene) error { return s.idle(ctx, name, r) }); err != nil {
-				return r, fmt.Errorf("idle, %s: %w", name, err)
-			}
+	names := slices.DeleteFunc([]string{"tunnel", "frp_stcp", "service", "haproxy"}, func(name string) bool { return !slices.Contains(p.routes, name) })
+	if slices.Contains(p.points, "idle") && len(names) > 0 {
+		if err := p.idle(ctx, names, r); err != nil {
+			return r, fmt.Errorf("idle: %w", err)
 		}
 	}
 	if slices.Contains(p.points, "storm") {
@@ -81,8 +82,25 @@ func (s *scene) profile(ctx context.Context, l load, r route) error {
 	return errors.Join(err, <-done)
 }
 
-// idle measures the memory of relays that carried one exchange and then stay open.
-func (s *scene) idle(ctx context.Context, name string, r *report) error {
+// rest is the least time between the two measurements of idle relays.
+const rest = 25 * time.Second
+
+// idle gives each route a scene of its own. The scenes nest, so that they share one rest.
+func (p *plan) idle(ctx context.Context, names []string, r *report) error {
+	if len(names) == 0 {
+		select {
+		case <-ctx.Done():
+		case <-time.After(rest):
+		}
+		return ctx.Err()
+	}
+	return p.inScene(ctx, func(s *scene) error {
+		return s.idle(ctx, names[0], r, func() error { return p.idle(ctx, names[1:], r) })
+	})
+}
+
+// idle measures the memory of relays that carried one exchange and then stay open: at once, and after wait.
+func (s *scene) idle(ctx context.Context, name string, r *report, wait func() error) error {
 	way, err := s.route(ctx, name)
 	if err != nil {
 		return err
@@ -91,15 +109,28 @@ func (s *scene) idle(ctx context.Context, name string, r *report) error {
 	if got.EmptyMiB, err = memory(way.pids); err != nil {
 		return err
 	}
-	for range got.Pairs {
-		c, err := way.reach(ctx)
-		if err != nil {
-			return err
+	conns := make([]net.Conn, got.Pairs)
+	for i := range conns {
+		if conns[i], err = way.reach(ctx); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
 		}
-		defer c.Close()
+		defer conns[i].Close()
 	}
 	if got.IdleMiB, err = memory(way.pids); err != nil {
 		return err
+	}
+	if err := wait(); err != nil {
+		return err
+	}
+	if got.RestedMiB, err = memory(way.pids); err != nil {
+		return err
+	}
+	request := bytes.Repeat([]byte{askEcho}, messageSize)
+	for _, c := range conns { // a dropped relay would look cheap
+		_, err := c.Write(request)
+		if err := errors.Join(err, c.SetReadDeadline(time.Now().Add(patience)), expect(c, request)); err != nil {
+			return fmt.Errorf("%s, after the rest: %w", name, err)
+		}
 	}
 	r.Idle = append(r.Idle, got)
 	return nil

@@ -27,10 +27,11 @@ type figures struct {
 
 // idle is the resident size of each process of a route.
 type idle struct {
-	Route    string    `json:"route"`
-	Pairs    int       `json:"pairs"`
-	EmptyMiB []float64 `json:"empty_mib"`
-	IdleMiB  []float64 `json:"idle_mib"`
+	Route     string    `json:"route"`
+	Pairs     int       `json:"pairs"`
+	EmptyMiB  []float64 `json:"empty_mib"`
+	IdleMiB   []float64 `json:"idle_mib"`
+	RestedMiB []float64 `json:"rested_mib"`
 }
 
 // storm is the return of a killed node's clients. Times count from the kill.
@@ -72,7 +73,7 @@ func (r *report) print(w io.Writer) {
 		f.print(w)
 	}
 	for _, i := range r.Idle {
-		fmt.Fprintf(w, "%s: MiB of each process with %d idle pairs %.1f, with none %.1f\n", i.Route, i.Pairs, i.IdleMiB, i.EmptyMiB)
+		fmt.Fprintf(w, "%s: MiB of each process with %d idle pairs %.1f, after a rest %.1f, with none %.1f\n", i.Route, i.Pairs, i.IdleMiB, i.RestedMiB, i.EmptyMiB)
 	}
 	if s := r.Storm; s != nil {
 		fmt.Fprintf(w, "storm: %d clients back %.2f s after the kill, half of them after %.2f s; the leader used %.2f s of processor time; the other node has %.0f MiB\n",

@@ -197,14 +197,32 @@ func TestKeeperOutage(t *testing.T) {
 	l.hold(door{address: l.transfer(port)})
 }
 
+func TestProxyRestartsWithoutKeepers(t *testing.T) {
+	l := newLab(t)
+	revoked := l.service(l.echo())
+	valid := decode[service](l, l.ctl("service", "token", "add", revoked.Service))
+	l.ctl("service", "token", "revoke", revoked.Service, revoked.TokenID)
+	await(t, func() error {
+		_, err := l.exec("grep", "-q", "revoked", l.path("n1", "data", "services.json"))
+		return err
+	})
+	for _, keeper := range keepers {
+		kill(l, keeper)
+	}
+	kill(l, n1)()
+	promised(t, "the service after the restart", l.recovers(l.door(valid, n1)), 4*time.Second)
+	l.must(l.refused(l.door(revoked, n1)))
+}
+
 // An upgrade takes each node away in turn, with or without `node drain`. No connection may fail.
 func TestDrain(t *testing.T) {
 	l := newLab(t).startClients()
-	d, pair := door{address: l.transfer(l.echo())}, l.pairs(routes["tunnel"])
+	d, pair, sealedPair := door{address: l.transfer(l.echo())}, l.pairs(routes["tunnel"]), l.sealedPairs()
 	requests := l.loop(d.ping)
 	for round, c := range size([]*client{l.target, l.listener}, []*client{l.target, l.listener, l.target, l.listener}) {
 		node, announced := l.nodeOf(c), round%3 == 0
 		visitor, server := pair(l)
+		sealedVisitor, sealedServer := sealedPair(l)
 		if announced {
 			l.ctl("node", "drain", hostNames[node])
 			l.must(expect(l.nodeOf(c) != node, "the drain has returned before the client moved"))
@@ -222,6 +240,7 @@ func TestDrain(t *testing.T) {
 		})
 		requests.goOn(size(0, 7*time.Second))
 		l.must(errors.Join(deliver(visitor, server, 1<<20), deliver(server, visitor, 1<<20)))
+		l.must(errors.Join(deliver(sealedVisitor, sealedServer, 1<<20), deliver(sealedServer, sealedVisitor, 1<<20)))
 		status, err := process.Wait(l.within(patience))
 		l.must(errors.Join(err, expect(status.Code == 0, "the node ended with %v", status)))
 		l.awaitStatus(node, api.NodeStopped)
@@ -268,10 +287,11 @@ func TestAllNodesKilled(t *testing.T) {
 	visitor, server := l.pairs(routes["tunnel"])(l)
 	plainVisitor, plainServer := l.pairs(routes["plain"])(l)
 	l.must(errors.Join(passes(server, visitor, 1), passes(plainServer, plainVisitor, 1)))
+	sealedVisitor, sealedServer := l.sealedPairs()(l)
 	kill(l, n3)
 	kill(l, n2)
 	kill(l, n1)
-	l.must(errors.Join(isReset(visitor), isReset(server), isReset(plainVisitor), isReset(plainServer)))
+	l.must(errors.Join(isReset(visitor), isReset(server), isReset(plainVisitor), isReset(plainServer), isReset(sealedVisitor), isReset(sealedServer)))
 
 	// The target reboots meanwhile. Only its file knows the one node that returns.
 	l.must(errors.Join(l.target.Kill(), l.target.Launch()))

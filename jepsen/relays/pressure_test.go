@@ -152,6 +152,7 @@ func TestIdleRelays(t *testing.T) {
 	requests := l.loop(d.ping)
 	requests.goOn(20 * time.Second) // longer than the handshake's deadline and the first keep-alive
 	requests.stop()
+	l.must(expect(l.seals() > 0, "the idle tunnel connection is not sealed"))
 	for _, c := range held {
 		l.must(echoes(c))
 	}

@@ -27,11 +27,36 @@ func (l lab) pairs(via route) func(lab) (visitor, server *net.TCPConn) {
 	}
 }
 
+// sealedPairs is pairs for a tunnel whose nodes no longer decrypt the connection.
+func (l lab) sealedPairs() func(lab) (visitor, server *net.TCPConn) {
+	pair := l.pairs(routes["tunnel"])
+	return func(l lab) (visitor, server *net.TCPConn) {
+		l.Helper()
+		before := l.seals()
+		visitor, server = pair(l)
+		for range 4 << 20 / (32 << 10) {
+			l.must(passes(server, visitor, 32<<10))
+		}
+		await(l.T, func() error { return expect(l.seals() > before, "no node has counted a seal") })
+		return visitor, server
+	}
+}
+
+func (l lab) seals() (sum float64) {
+	for _, node := range nodes {
+		sum += l.metric(node, "zero_node_sealed_streams_total", "")
+	}
+	return sum
+}
+
 // A relayed connection must behave like a direct one, in both directions.
 func TestStreams(t *testing.T) {
 	l := newLab(t).startClients()
+	pairs := map[string]func(lab) (visitor, server *net.TCPConn){"sealed": l.sealedPairs()}
 	for name, via := range routes {
-		pair := l.pairs(via)
+		pairs[name] = l.pairs(via)
+	}
+	for name, pair := range pairs {
 		for what, test := range map[string]func(l lab, a, b *net.TCPConn){
 			"half-closes": func(l lab, a, b *net.TCPConn) {
 				l.must(deliver(a, b, 1))
@@ -67,12 +92,24 @@ func TestStreams(t *testing.T) {
 			l.run(name+"/the server "+what, func(l lab) { visitor, server := pair(l); test(l, server, visitor) })
 		}
 	}
+	l.run("every stream has ended at the nodes", func(l lab) {
+		for _, node := range nodes {
+			await(l.T, func() error {
+				return expect(l.metric(node, "zero_node_running_streams", "") == 0, "%s has running streams", hostNames[node])
+			})
+		}
+	})
 	l.run("a dead server resets a visitor that only writes", func(l lab) {
 		c, err := door{l.transfer(newPort()), []byte("print this")}.open(l.Context())
 		if !errors.Is(err, syscall.ECONNRESET) {
 			l.must(err)
 			l.must(isReset(c))
 		}
+	})
+	l.run("a kick cuts a sealed stream", func(l lab) {
+		visitor, server := pairs["sealed"](l)
+		l.ctl("client", "kick", l.target.ClientID)
+		l.must(errors.Join(isReset(visitor), isReset(server)))
 	})
 }
 

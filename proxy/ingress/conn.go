@@ -31,6 +31,13 @@ func (c *Conn) Established() {
 	_ = c.SetDeadline(time.Time{}) // fails only on a closed connection
 }
 
+// Retain makes [Server.Close] wait for work that outlives the handler, until release is called.
+// Only the handler or retained work may call Retain.
+func (c *Conn) Retain() (release func()) {
+	c.server.workers.Add(1)
+	return c.server.workers.Done
+}
+
 func (c *Conn) settle() {
 	if !c.settled.Swap(true) {
 		c.server.mu.Lock()

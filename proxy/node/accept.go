@@ -19,7 +19,7 @@ import (
 func (n *Node) ServeTunnel(_ context.Context, socket *ingress.Conn) {
 	conn := tls.Server(stream.Socket(socket.TCPConn), n.tls)
 	err := conn.HandshakeContext(n.ctx)
-	if err == nil && conn.ConnectionState().NegotiatedProtocol == stream.ALPN {
+	if name := conn.ConnectionState().NegotiatedProtocol; err == nil && (name == stream.ALPN || name == stream.ALPNSeal) {
 		n.serveStreams(socket, conn)
 		return
 	}
@@ -38,13 +38,14 @@ func (n *Node) ServePlain(_ context.Context, socket *ingress.Conn) {
 // caller is the far end of a stream connection.
 type caller struct {
 	tunnel.Hello
+	socket      *ingress.Conn
 	login       *login // of a client
 	fingerprint string // of a node
 	plain       bool
 }
 
 func (n *Node) serveStreams(socket *ingress.Conn, raw net.Conn) {
-	var from caller
+	from := caller{socket: socket}
 	conn, err := stream.Accept(raw, func(hello []byte) ([]byte, error) {
 		if err := json.Unmarshal(hello, &from.Hello); err != nil {
 			return nil, fmt.Errorf("read the hello: %w", err)
@@ -73,8 +74,12 @@ func (n *Node) serveStreams(socket *ingress.Conn, raw net.Conn) {
 	case wire.ConnectionListen:
 		ctx = from.login.ctx
 	}
-	err = n.streams.Serve(ctx, conn, func(s *stream.Stream, header, first []byte) { n.forward(&from, s, header, first) })
-	n.log.Debug("a stream connection has closed", "terminal", from.TerminalID, "error", err)
+	release := socket.Retain()
+	go func() { // leaves the large stack of the handshake behind
+		defer release()
+		err := n.streams.Serve(ctx, conn, func(s *stream.Stream, header, first []byte) { n.forward(&from, s, header, first) })
+		n.log.Debug("a stream connection has closed", "terminal", from.TerminalID, "error", err)
+	}()
 }
 
 // identifyClient returns the key that the client must prove.

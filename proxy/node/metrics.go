@@ -27,6 +27,7 @@ type metrics struct {
 	toTarget, fromTarget                    func(bytes int)
 
 	running  atomic.Int64 // streams and HTTP requests
+	sealed   atomic.Int64 // streams so far
 	commands wire.Counters
 }
 
@@ -57,6 +58,9 @@ func newMetrics(n *Node) *metrics {
 	m.all = append(m.all, prometheus.NewCounterFunc(
 		prometheus.CounterOpts{Name: "zero_node_expiries_total", Help: "Times that the keepers ended this node's registration."},
 		func() float64 { return float64(n.registration.expiries.Load()) }))
+	m.all = append(m.all, prometheus.NewCounterFunc(
+		prometheus.CounterOpts{Name: "zero_node_sealed_streams_total", Help: "Streams that the node went on to relay without decrypting them."},
+		func() float64 { return float64(m.sealed.Load()) }))
 	return m
 }
 

@@ -85,7 +85,7 @@ func New(cfg Config) (*Node, error) {
 		tls: &tls.Config{
 			MinVersion:                  tls.VersionTLS13,
 			Certificates:                []tls.Certificate{cert},
-			NextProtos:                  []string{stream.ALPN, tunnel.ALPN},
+			NextProtos:                  []string{stream.ALPNSeal, stream.ALPN, tunnel.ALPN},
 			ClientAuth:                  tls.RequestClientCert, // only nodes show a certificate
 			SessionTicketsDisabled:      true,
 			DynamicRecordSizingDisabled: true,
@@ -110,6 +110,7 @@ func (n *Node) Run(ctx context.Context) {
 	wg.Go(func() { n.registration.keep(ctx) })
 	wg.Go(func() { n.registration.watch(ctx) })
 	wg.Go(func() { n.logOutOrphans(ctx) })
+	wg.Go(func() { n.trim(ctx) })
 	wg.Go(n.web.run)
 	<-ctx.Done()
 	n.stop()

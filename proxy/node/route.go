@@ -27,33 +27,46 @@ func refusal(code stream.Code, format string, args ...any) error {
 // forward serves a stream from a listener or from another node.
 func (n *Node) forward(from *caller, in *stream.Stream, header, first []byte) {
 	n.metrics.running.Add(1)
-	defer n.metrics.running.Add(-1)
+	f, out, err := n.nextLeg(from, header, first)
+	if err != nil {
+		in.Fail(err)
+		n.metrics.running.Add(-1)
+		return
+	}
+	release, meter := from.socket.Retain(), stream.Meter{In: n.metrics.toTarget, Out: n.metrics.fromTarget}
+	done := func(err error) {
+		if err != nil {
+			n.log.Debug("a stream was reset", "transfer", f.ID, "error", err)
+		}
+		n.metrics.running.Add(-1)
+		release()
+	}
+	if f.Kind != api.TransferUDP {
+		if stream.Forward(f.ctx, in, out.Stream, meter, done) {
+			n.metrics.sealed.Add(1)
+		}
+		return
+	}
+	// A UDP stream ends with its route, so that the next datagram finds the new route.
+	ctx, cancel := context.WithCancel(f.ctx)
+	defer cancel()
+	defer context.AfterFunc(out.route, cancel)()
+	if from.login != nil {
+		defer context.AfterFunc(from.login.ctx, cancel)()
+	}
+	done(stream.Bridge(ctx, in, out.Stream, meter))
+}
+
+// nextLeg checks a stream, and opens its continuation.
+func (n *Node) nextLeg(from *caller, header, first []byte) (*flow, *leg, error) {
 	f, open, err := n.permit(from, header)
 	if err != nil {
 		n.metrics.opened(err)
 		n.warn("permit", "refused a stream", "terminal", from.TerminalID, "error", err)
-		in.Fail(err)
-		return
+		return nil, nil, err
 	}
 	out, err := n.open(f.ctx, f, open, first)
-	if err != nil {
-		in.Fail(err)
-		return
-	}
-	ctx := f.ctx
-	if f.Kind == api.TransferUDP {
-		// A UDP stream ends with its route, so that the next datagram finds the new route.
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithCancel(ctx)
-		defer cancel()
-		defer context.AfterFunc(out.route, cancel)()
-		if from.login != nil {
-			defer context.AfterFunc(from.login.ctx, cancel)()
-		}
-	}
-	if err := stream.Bridge(ctx, in, out.Stream, stream.Meter{In: n.metrics.toTarget, Out: n.metrics.fromTarget}); err != nil {
-		n.log.Debug("a stream was reset", "transfer", f.ID, "error", err)
-	}
+	return f, out, err
 }
 
 // permit decides whether the caller may open the stream. A foreign transfer gets the same answer as a missing one.

@@ -19,7 +19,8 @@ var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 // pump moves one direction of a relay.
 type pump struct {
 	Flow
-	pair     *pair
+	pair     *pair       // nil in Copy
+	count    func(n int) // only in Copy
 	from, to *socket
 	active   atomic.Int64 // time of the last progress, by now
 	bulk     bool
@@ -30,7 +31,17 @@ type pump struct {
 	err  error // its error
 }
 
-func (p *pump) run() {
+// Copy moves bytes until the FIN of src, and reports each write to count. It closes nothing and has no timeout.
+func Copy(dst, src Conn, count func(n int)) error {
+	p := &pump{from: socketOf(src), to: socketOf(dst), count: count, greeted: true}
+	if err := p.move(); err != nil || p.err == io.EOF {
+		return err
+	}
+	return p.err
+}
+
+// move returns the error of a write, or nil once p.err has ended the reads.
+func (p *pump) move() error {
 	try := p.tryRead
 	for p.err == nil {
 		p.n = 0
@@ -41,15 +52,22 @@ func (p *pump) run() {
 		err := p.write()
 		p.release()
 		if err != nil {
-			p.pair.ended(err)
-			return
+			return err
 		}
 	}
-	var err error
-	if p.err != io.EOF {
+	return nil
+}
+
+func (p *pump) run() {
+	err := p.move()
+	switch {
+	case err != nil:
+	case p.err != io.EOF:
 		p.pair.abort(p.err)
-	} else if Finished(p.to); !p.pair.halfClosed() { // otherwise Close sends the FIN
-		err = p.to.CloseWrite()
+	default:
+		if Finished(p.to); !p.pair.halfClosed() { // otherwise Close sends the FIN
+			err = p.to.CloseWrite()
+		}
 	}
 	p.pair.ended(err)
 }
@@ -103,6 +121,8 @@ func (p *pump) write() (err error) {
 		p.active.Store(int64(now()))
 		if p.Bytes != nil {
 			p.Bytes.Add(int64(n))
+		} else if p.count != nil {
+			p.count(n)
 		}
 	}
 	return err

@@ -35,6 +35,9 @@ const (
 	kindReset
 	kindRecall
 	kindVerdict
+	kindOffer
+	kindHandshake
+	kindSealed
 )
 
 const idSize = 16
@@ -42,14 +45,16 @@ const idSize = 16
 type connID [idSize]byte
 
 // payloadSizes bounds the payload of each kind. The other kinds have none.
-var payloadSizes = [kindVerdict + 1]struct{ least, most int }{
-	kindReady:   {idSize, idSize},
-	kindOpen:    {2, 2 + MaxHeader + MaxFirst},
-	kindRefuse:  {1, 1 + maxReason},
-	kindData:    {0, maxData},
-	kindReset:   {0, maxReason},
-	kindRecall:  {idSize + 4, idSize + 4},
-	kindVerdict: {1, 1},
+var payloadSizes = [kindSealed + 1]struct{ least, most int }{
+	kindReady:     {idSize, idSize},
+	kindOpen:      {2, 2 + MaxHeader + MaxFirst},
+	kindRefuse:    {1, 1 + maxReason},
+	kindData:      {0, maxData},
+	kindReset:     {0, maxReason},
+	kindRecall:    {idSize + 4, idSize + 4},
+	kindVerdict:   {1, 1},
+	kindOffer:     {1, 1},
+	kindHandshake: {1, tlsRecord},
 }
 
 var le = binary.LittleEndian
@@ -64,12 +69,32 @@ type Conn struct {
 	closed  atomic.Bool
 	onClose func()
 
+	secure, sealable    bool // the hop has TLS; its peer knows seals
+	sealedIn, sealedOut bool // the direction has left the hop's TLS
+	detached            bool // a bridge keeps the connection after the stream's handler has returned
+
 	id        connID    // at the opening end: the server's name for the connection
 	idleSince time.Time // in a pool
 }
 
 // Plain reports whether the connection lacks TLS.
-func (c *Conn) Plain() bool { return c.top == net.Conn(c.sock) }
+func (c *Conn) Plain() bool { return !c.secure }
+
+// splitRecords puts [records] below the hop's TLS. The peer must be waiting for this end, so that no record is under way.
+func (c *Conn) splitRecords() (err error) {
+	if c.secure {
+		c.sock.records.in, err = newIntake(c.sock.tcp, uintptr(len(buffer{})-headroom))
+	}
+	return c.broken(err)
+}
+
+// number returns the stream's number in one direction. The ends of a sealed stream share no count.
+func (c *Conn) number(sealed bool) uint32 {
+	if sealed {
+		return 0
+	}
+	return c.stream
+}
 
 // RemoteAddr returns the peer's address.
 func (c *Conn) RemoteAddr() net.Addr { return c.sock.RemoteAddr() }
@@ -107,7 +132,7 @@ func (c *Conn) unexpected(k kind) error {
 }
 
 func (c *Conn) appendHead(b []byte, k kind, length int) []byte {
-	return le.AppendUint32(le.AppendUint32(b, uint32(k)|uint32(length)<<8), c.stream)
+	return le.AppendUint32(le.AppendUint32(b, uint32(k)|uint32(length)<<8), c.number(c.sealedOut))
 }
 
 // write sends encoded chunks.
@@ -139,7 +164,7 @@ func (c *Conn) readHead() (k kind, length int, err error) {
 		return 0, 0, c.broken(err)
 	}
 	k, length, stream := kind(b[0]), int(le.Uint32(b)>>8), le.Uint32(b[4:])
-	if stream != c.stream || k > kindVerdict || length < payloadSizes[k].least || length > payloadSizes[k].most {
+	if stream != c.number(c.sealedIn) || k > kindSealed || length < payloadSizes[k].least || length > payloadSizes[k].most {
 		return 0, 0, c.broken(fmt.Errorf("%w: kind %d with %d bytes for stream %d during stream %d", ErrProtocol, k, length, stream, c.stream))
 	}
 	_, err = c.r.Discard(headSize)

@@ -32,16 +32,21 @@ type duplex struct {
 
 // run returns the first error once both directions have ended. No call of abort follows its return.
 func (d *duplex) run(ctx context.Context, one, other func() error) error {
-	defer context.AfterFunc(ctx, func() {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.cut(context.Cause(ctx))
-	})()
+	defer d.watch(ctx)()
 	var second sync.WaitGroup
 	second.Go(func() { d.finish(other()) })
 	d.finish(one())
 	second.Wait()
 	return d.err
+}
+
+// watch aborts the relay when ctx ends.
+func (d *duplex) watch(ctx context.Context) (stop func() bool) {
+	return context.AfterFunc(ctx, func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.cut(context.Cause(ctx))
+	})
 }
 
 // count records n bytes of progress.

@@ -18,13 +18,15 @@ const (
 	Magic = "\x00ZS1"
 	// ALPN is the protocol name of a pooled connection inside TLS.
 	ALPN = "zero-stream"
+	// ALPNSeal is ALPN for an end that knows seals. An acceptor lists this name first.
+	ALPNSeal = "zero-stream/2"
 
 	handshakeTimeout = 5 * time.Second
 	nonceSize        = 16
 )
 
 // Dial connects to addr and authenticates both ends by key. The acceptor finds the key from hello.
-// A nil cfg makes a plain connection. Otherwise Dial offers ALPN before the protocols of cfg.
+// A nil cfg makes a plain connection. Otherwise Dial offers ALPNSeal and ALPN before the protocols of cfg.
 // The key may be empty only inside TLS, where certificates then identify the ends.
 func Dial(ctx context.Context, addr string, cfg *tls.Config, hello, key []byte) (*Conn, error) {
 	if len(hello) > MaxHeader {
@@ -39,7 +41,7 @@ func Dial(ctx context.Context, addr string, cfg *tls.Config, hello, key []byte) 
 	conn := Socket(tcp.(*net.TCPConn))
 	if cfg != nil {
 		cfg = cfg.Clone()
-		cfg.NextProtos = append([]string{ALPN}, cfg.NextProtos...)
+		cfg.NextProtos = append([]string{ALPNSeal, ALPN}, cfg.NextProtos...)
 		cfg.DynamicRecordSizingDisabled = true
 		conn = tls.Client(conn, cfg)
 	}
@@ -61,20 +63,22 @@ func Accept(conn net.Conn, keyOf func(hello []byte) (key []byte, err error)) (*C
 
 func handshake(ctx context.Context, conn net.Conn, exchange func(*Conn) error) (*Conn, error) {
 	below := conn
-	if secure, ok := conn.(*tls.Conn); ok {
-		below = secure.NetConn()
+	session, secure := conn.(*tls.Conn)
+	if secure {
+		below = session.NetConn()
 	}
 	sock, ok := below.(*socket)
 	if !ok {
 		below.Close()
 		return nil, fmt.Errorf("a pooled connection needs a stream.Socket, not a %T", below)
 	}
-	c := &Conn{sock: sock, top: conn, r: bufio.NewReaderSize(conn, readAhead)}
+	c := &Conn{sock: sock, top: conn, secure: secure, r: bufio.NewReaderSize(conn, readAhead)}
 	began := time.Now()
 	if err := c.within(ctx, func() error { return exchange(c) }); err != nil {
 		return nil, c.broken(fmt.Errorf("handshake: %w", err))
 	}
 	c.setup = time.Since(began)
+	c.sealable = secure && session.ConnectionState().NegotiatedProtocol == ALPNSeal
 	return c, nil
 }
 

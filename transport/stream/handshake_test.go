@@ -35,19 +35,23 @@ func scripted(input []byte) *Conn {
 	near, far := net.Pipe()
 	go io.Copy(io.Discard, far)
 	sock := &socket{Conn: near}
-	return &Conn{sock: sock, top: sock, r: bufio.NewReaderSize(bytes.NewReader(input), readAhead)}
+	return &Conn{sock: sock, top: sock, sealable: true, r: bufio.NewReaderSize(bytes.NewReader(input), readAhead)}
 }
 
 const (
-	firstOpen = "\x02\x04\x00\x00\x01\x00\x00\x00" + "\x01\x00hf"
-	firstData = "\x06\x01\x00\x00\x01\x00\x00\x00" + "d"
-	firstFin  = "\x07\x00\x00\x00\x01\x00\x00\x00"
+	firstOpen   = "\x02\x04\x00\x00\x01\x00\x00\x00" + "\x01\x00hf"
+	firstData   = "\x06\x01\x00\x00\x01\x00\x00\x00" + "d"
+	firstFin    = "\x07\x00\x00\x00\x01\x00\x00\x00"
+	firstFlight = "\x0c\x01\x00\x00\x01\x00\x00\x00" + "\x16"
+	firstSealed = "\x0d\x00\x00\x00\x01\x00\x00\x00"
 )
 
 // serveBytes returns all that the handler got, and the errors of the handler and the server.
 func serveBytes(t *testing.T, input []byte) (got string, err error) {
 	served := new(Server).Serve(t.Context(), scripted(input), func(s *Stream, header, first []byte) {
 		var data []byte
+		s.onSeal = s.takeSeal
+		defer func() { s.CloseWrite(); s.release() }()
 		data, err = io.ReadAll(s)
 		got += string(header) + string(first) + string(data)
 	})
@@ -59,6 +63,9 @@ func TestChunkLayout(t *testing.T) {
 		firstFin:                           nil,
 		"":                                 io.ErrUnexpectedEOF,
 		firstData[:headSize]:               io.ErrUnexpectedEOF,
+		firstFlight + firstFin:             nil,
+		firstSealed:                        ErrProtocol,
+		firstFlight + firstSealed:          ErrProtocol,
 		firstOpen:                          ErrProtocol,
 		"\x06\xff\xff\xff\x01\x00\x00\x00": ErrProtocol,
 		firstFin + "\x02\x02\x00\x00\x02\x00\x00\x00\x00\x00" + firstData: ErrProtocol, // data of stream 1 during stream 2
@@ -71,6 +78,7 @@ func TestChunkLayout(t *testing.T) {
 
 func FuzzServe(f *testing.F) {
 	f.Add([]byte(firstOpen + firstData + firstFin))
+	f.Add([]byte(firstOpen + firstFlight + firstData + firstSealed))
 	f.Add(append([]byte("\x09\x14\x00\x00\x01\x00\x00\x00"), make([]byte, 20)...))
 	f.Add(append([]byte(Magic), make([]byte, 50)...))
 	f.Fuzz(func(t *testing.T, input []byte) {

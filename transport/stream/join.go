@@ -11,8 +11,8 @@ import (
 	"github.com/zerokeeper/zero/transport/relay"
 )
 
-// keepAliveAfter spares short connections the system calls that turn on keep-alive.
-const keepAliveAfter = 15 * time.Second
+// matureAfter is the age at which a stream gets keep-alive and a seal. Short streams pay for neither.
+const matureAfter = 15 * time.Second
 
 // joint relays between a stream and a socket.
 type joint struct {
@@ -20,25 +20,47 @@ type joint struct {
 	s       *Stream
 	tcp     *net.TCPConn
 	meter   Meter
-	writing atomic.Bool // a write to tcp is running or has failed
+	writing atomic.Bool  // a write to tcp is running or has failed
+	volume  atomic.Int64 // bytes in both directions
+	mature  *time.Timer
 }
 
 // Join relays between s and conn until both directions have ended, and then releases s and closes conn.
 // A half-close passes in either direction. An error or the end of ctx resets both sides.
 func Join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter) error {
 	defer s.release()
-	defer time.AfterFunc(keepAliveAfter, func() { conn.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true}) }).Stop()
 	relay.Unfinished(conn)
 	j := &joint{s: s, tcp: conn, meter: m}
+	s.onSeal = s.takeSeal
+	j.mature = time.AfterFunc(matureAfter, func() {
+		conn.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true})
+		s.offerSeal()
+	})
+	defer j.mature.Stop()
 	j.abort = func() {
 		s.conn.Close()
 		relay.Reset(conn)
 	}
-	if err := j.run(ctx, func() error { return s.end(nil, j.fromSocket()) }, j.toSocket); err != nil {
+	if err := j.run(ctx, j.toStream, j.toSocket); err != nil {
 		relay.Reset(conn)
 		return err
 	}
 	return conn.Close()
+}
+
+// count also lets a bulk stream mature early.
+func (j *joint) count(meter func(int), n int) {
+	j.duplex.count(meter, n)
+	if sum := j.volume.Add(int64(n)); sum >= sealFrom && sum-int64(n) < sealFrom && j.mature.Stop() {
+		j.mature.Reset(0)
+	}
+}
+
+func (j *joint) toStream() error {
+	cause := j.fromSocket()
+	j.s.writing.Lock()
+	defer j.s.writing.Unlock()
+	return j.s.end(nil, cause)
 }
 
 // fromSocket returns io.EOF after the socket's FIN.
@@ -48,7 +70,9 @@ func (j *joint) fromSocket() error {
 		_, err = j.forward(in.readSoon(j.tcp))
 	}
 	if err == nil {
+		j.s.writing.Lock()
 		err = j.s.accept()
+		j.s.writing.Unlock()
 	}
 	for n := 0; err == nil; {
 		if n >= spliceFrom && j.s.conn.Plain() {
@@ -72,6 +96,8 @@ func (j *joint) forward(buf *buffer, n int, err error) (int, error) {
 	}
 	defer buffers.Put(buf)
 	j.count(j.meter.Out, n)
+	j.s.writing.Lock()
+	defer j.s.writing.Unlock()
 	return n, j.s.sendData(buf[:headroom+n])
 }
 

@@ -169,8 +169,11 @@ func (p *Pool) dial() {
 	if err == nil {
 		err = c.within(ctx, func() error {
 			id, err := c.expect(kindReady)
-			copy(c.id[:], id)
-			return err
+			if err != nil {
+				return err
+			}
+			c.id = connID(id)
+			return c.splitRecords()
 		})
 	}
 	p.mu.Lock()
@@ -214,7 +217,7 @@ func (p *Pool) sweep() {
 
 func (p *Pool) store(c *Conn) {
 	switch {
-	case c.closed.Load() || p.ctx.Err() != nil || len(p.idle) >= maxIdle || c.r.Buffered() > 0 || c.stream == math.MaxUint32:
+	case c.closed.Load() || p.ctx.Err() != nil || len(p.idle) >= maxIdle || c.r.Buffered()+len(c.sock.records.ahead) > 0 || c.stream == math.MaxUint32:
 		c.Close()
 	case !p.takers.deliver(c, nil):
 		c.idleSince = time.Now()

@@ -73,6 +73,7 @@ func connect(t testing.TB, address string) *net.TCPConn {
 type hop struct {
 	*Pool
 	address string
+	old     atomic.Bool // the server knows no seals
 	dialled atomic.Int32
 	stop    context.CancelFunc
 }
@@ -87,10 +88,17 @@ func newHop(t *testing.T, plain bool, handle handler) *hop {
 	h.address = listen(t, func(tcp *net.TCPConn) {
 		conn := Socket(tcp)
 		if !plain {
+			cfg := cfg.Clone()
+			if cfg.NextProtos = []string{ALPNSeal}; h.old.Load() {
+				cfg.NextProtos = []string{ALPN}
+			}
 			conn = tls.Server(conn, cfg)
 		}
 		if c, err := Accept(conn, func([]byte) ([]byte, error) { return testKey, nil }); err == nil {
+			closed := make(chan struct{})
+			c.OnClose(func() { close(closed) })
 			server.Serve(ctx, c, handle)
+			<-closed
 		}
 	})
 	h.Pool = NewPool(PoolOptions{Dial: func(ctx context.Context) (*Conn, error) {

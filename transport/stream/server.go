@@ -61,10 +61,13 @@ func (l *ledger) recall(stream uint32) bool {
 	return true
 }
 
-// Serve passes each stream of c to handle, which returns when the stream has ended. Serve closes c.
+// Serve passes each stream of c to handle, which returns when the stream has ended or is sealed.
+// Serve closes c, unless [Forward] keeps c for a sealed stream.
 // The end of ctx lets a running stream finish. Serve returns nil after that, or when the peer closes c.
 func (srv *Server) Serve(ctx context.Context, c *Conn, handle func(s *Stream, header, first []byte)) error {
-	defer c.Close()
+	if err := c.splitRecords(); err != nil {
+		return err
+	}
 	id, book := connID(nonce()), new(ledger)
 	srv.ledgers.Store(id, book)
 	defer context.AfterFunc(ctx, func() {
@@ -73,8 +76,11 @@ func (srv *Server) Serve(ctx context.Context, c *Conn, handle func(s *Stream, he
 		}
 	})()
 	err := c.send(kindReady, id[:])
-	for err == nil && !c.closed.Load() {
+	for err == nil && !c.closed.Load() && !c.detached {
 		err = srv.serveNext(c, book, handle)
+	}
+	if !c.detached {
+		c.Close()
 	}
 	time.AfterFunc(recallMemory, func() { srv.ledgers.Delete(id) })
 	if ctx.Err() != nil || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -108,7 +114,9 @@ func (srv *Server) serveNext(c *Conn, book *ledger, handle func(s *Stream, heade
 	s := &Stream{conn: c, owed: true, hadFirst: len(payload) > length}
 	slow := time.AfterFunc(pendingAfter, s.pending)
 	handle(s, payload[:length:length], payload[length:])
-	slow.Stop()
+	if slow.Stop(); c.detached {
+		return nil
+	}
 	s.Fail(errUnanswered)
 	s.answering() // a late timer must not write into the next stream
 	if !book.finish() {

@@ -24,7 +24,8 @@ var buffers = sync.Pool{New: func() any { return new(buffer) }}
 // socket is a TCP connection that can gather several TLS records into one system call.
 type socket struct {
 	net.Conn
-	tcp *net.TCPConn
+	tcp     *net.TCPConn
+	records records // unused before Conn.splitRecords
 
 	mu       sync.Mutex // crypto/tls also writes from Read
 	gathered []byte     // not nil while gathering
@@ -32,6 +33,13 @@ type socket struct {
 
 // Socket prepares an accepted connection for Accept. A TLS server goes on top of the result.
 func Socket(tcp *net.TCPConn) net.Conn { return &socket{Conn: relay.Direct(tcp), tcp: tcp} }
+
+func (s *socket) Read(b []byte) (int, error) {
+	if s.records.in != nil {
+		return s.records.Read(b)
+	}
+	return s.Conn.Read(b)
+}
 
 func (s *socket) Write(b []byte) (int, error) {
 	s.mu.Lock()

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"sync"
 	"time"
 )
@@ -12,7 +11,7 @@ import (
 // resetGrace is how long an aborted stream may take to end in order. After that its connection is closed.
 const resetGrace = time.Second
 
-// Stream is one stream on a Conn. Its owner passes it to Join, JoinPackets, Bridge or Fail, exactly once.
+// Stream is one stream on a Conn. Its owner passes it to Join, JoinPackets, Bridge, Forward or Fail, exactly once.
 // An opener may instead use Read, Write and Close, which may run concurrently.
 type Stream struct {
 	conn     *Conn
@@ -22,7 +21,9 @@ type Stream struct {
 	// The reader's state.
 	left    int // unread bytes of the current data chunk
 	inEnded bool
-	torn    bool // a failed splice has lost the position of the next chunk
+	torn    bool                               // the next chunk is unreadable: a splice has failed, or a bridge has met a seal
+	onSeal  func(k kind, payload []byte) error // takes the chunks of a seal; nil declines an offer
+	seal    *seal                              // at an end, once the handshake has started
 
 	// The writer's state.
 	outEnd   kind // the chunk that ended this direction
@@ -31,10 +32,12 @@ type Stream struct {
 	mu   sync.Mutex // orders the pending chunk before the answer
 	owed bool       // the open has no answer yet; only the writer changes this
 
-	// For Read, Write and Close.
-	reading, writing sync.Mutex
-	readErr          error
-	closing          sync.Once
+	writing sync.Mutex // guards the writer's state at an end, where a seal writes too
+
+	// For Read and Close.
+	reading sync.Mutex
+	readErr error
+	closing sync.Once
 }
 
 // next moves to the next data chunk, unless the current one has bytes left. It returns io.EOF for a fin.
@@ -43,6 +46,11 @@ func (s *Stream) next() error {
 		return nil
 	}
 	k, length, err := s.conn.readHead()
+	for err == nil && k >= kindOffer {
+		if err = s.readSeal(k, length); err == nil {
+			k, length, err = s.conn.readHead()
+		}
+	}
 	switch {
 	case err != nil:
 		return err
@@ -63,16 +71,31 @@ func (s *Stream) next() error {
 	return s.conn.unexpected(k)
 }
 
+// readSeal reads a chunk of a seal. A sealed chunk must end its TLS record, and is the last of these chunks.
+func (s *Stream) readSeal(k kind, length int) error {
+	c, payload := s.conn, make([]byte, length)
+	switch err := c.readFull(payload); {
+	case err != nil:
+		return err
+	case !c.sealable || c.sealedIn || k == kindSealed && c.r.Buffered() > 0 || k != kindOffer && s.onSeal == nil:
+		return c.unexpected(k)
+	case s.onSeal == nil:
+		return nil
+	}
+	c.sealedIn = k == kindSealed
+	return s.onSeal(k, payload)
+}
+
 // take appends n bytes of the current data chunk to b, which has the capacity.
 func (s *Stream) take(b []byte, n int) ([]byte, error) {
 	s.left -= n
 	return b[:len(b)+n], s.conn.readFull(b[len(b) : len(b)+n])
 }
 
-// arrived reports whether the next chunk can be read whole without waiting.
+// arrived reports whether the next chunk can be read whole without waiting. The chunks of a seal do not count.
 func (s *Stream) arrived() bool {
 	b, _ := s.conn.r.Peek(s.conn.r.Buffered())
-	return s.left == 0 && len(b) >= headSize && len(b)-headSize >= int(le.Uint32(b)>>8)
+	return s.left == 0 && len(b) >= headSize && kind(b[0]) < kindOffer && len(b)-headSize >= int(le.Uint32(b)>>8)
 }
 
 // pending tells the opener that the connection is alive, unless the open has its answer.
@@ -159,7 +182,10 @@ func (s *Stream) release() {
 	if s.outEnd == kindReset && !s.inEnded {
 		s.discard()
 	}
-	if s.outEnd == 0 || !s.inEnded {
+	if s.seal != nil {
+		s.seal.stop()
+	}
+	if s.outEnd == 0 || !s.inEnded || s.conn.sealedIn || s.conn.sealedOut {
 		s.conn.Close()
 	}
 	if s.pool != nil {
@@ -171,14 +197,13 @@ func (s *Stream) release() {
 func (s *Stream) discard() {
 	s.conn.sock.SetReadDeadline(time.Now().Add(resetGrace))
 	defer s.conn.sock.SetReadDeadline(time.Time{})
-	if s.torn {
-		_, _ = s.conn.r.Discard(math.MaxInt) // until the deadline, because an early close could overtake the last chunks
-		return
-	}
-	for !s.conn.closed.Load() && s.next() == nil {
+	for !s.torn && !s.conn.closed.Load() && s.next() == nil {
 		if _, err := s.conn.r.Discard(s.left); err != nil {
 			return
 		}
 		s.left = 0
+	}
+	if s.torn {
+		_, _ = io.Copy(io.Discard, s.conn.sock) // until the deadline, because an early close could overtake the last chunks
 	}
 }
