@@ -27,7 +27,9 @@ var foreignNames = []string{
 	// Fields of gRPC requests.
 	"backup_id", "no_wait",
 	// Values of metric labels.
-	"no_ack", "not_done", "unknown_host",
+	"no_ack", "not_done", "too_large", "unknown_host",
+	// Other programs and their flags.
+	"--web", "zabbix_sender",
 	// Directories.
 	"/proc", "/tmp", "/usr",
 }
