@@ -3,10 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/subtle"
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/clone"
@@ -72,6 +76,20 @@ func (o *options) cloneToken() func() (string, error) {
 		return o.token(&o.clone.token)
 	}
 	return o.token(&o.peerToken)
+}
+
+// sentPeerToken returns the peer token for failsafe to send. It warns once if that token also opens the donor.
+func (o *options) sentPeerToken(log hclog.Logger) func() (string, error) {
+	var warning sync.Once
+	return func() (string, error) {
+		token, err := o.token(&o.peerToken)()
+		if opens, _ := o.cloneToken()(); err == nil && o.canDonate() && subtle.ConstantTimeCompare([]byte(token), []byte(opens)) == 1 {
+			warning.Do(func() {
+				log.Warn("failsafe sends the peer token unencrypted, and that token can clone all data: give the group's agents a separate --clone-token-ref")
+			})
+		}
+		return token, err
+	}
 }
 
 // canClone and canDonate say whether the host takes part in the clones of its group.

@@ -87,7 +87,7 @@ func (h *host) openPeers(ctx context.Context, o *options) error {
 	}
 	peers, err := transport.NewClient(transport.ClientConfig{
 		Endpoints: o.keepers, // unused: the keepers supply the peers' addresses
-		Hello:     a.Hello(), Token: o.token(&o.peerToken), MaxConns: maxReached, Logger: log,
+		Hello:     a.Hello(), Token: o.sentPeerToken(log), MaxConns: maxReached, Logger: log,
 	})
 	if err != nil {
 		return err

@@ -4,8 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/pflag"
 
+	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 )
 
@@ -51,6 +53,23 @@ func TestAccountsOfAClone(t *testing.T) {
 		sql, err := o.accounts(external)
 		if err != nil || strings.Contains(sql, "@'%'") != external || !strings.Contains(sql, "'zero_backup'@'localhost'") {
 			t.Errorf("external %t: %v: %s", external, err, sql)
+		}
+	}
+}
+
+func TestExposedCloneTokenIsReported(t *testing.T) {
+	for _, c := range []struct {
+		token    string
+		donates  bool
+		warnings int
+	}{{"", true, 1}, {"peers", true, 1}, {"clones", true, 0}, {"", false, 0}} {
+		var log strings.Builder
+		o := options{dev: true, peerToken: daemon.NewSecret("peers"), clone: cloneOptions{token: daemon.NewSecret(c.token), donate: c.donates}}
+		send := o.sentPeerToken(hclog.New(&hclog.LoggerOptions{Output: &log}))
+		for range 2 {
+			if token, err := send(); err != nil || token != "peers" || strings.Count(log.String(), "--clone-token-ref") != c.warnings {
+				t.Errorf("%+v: sent %q, %v, and logged %q", c, token, err, &log)
+			}
 		}
 	}
 }
