@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,6 +94,9 @@ func (a *Agent) Suspend(ctx context.Context, id string, check bool) (resume func
 
 func (a *Agent) suspend(ctx context.Context, id string, check bool) error {
 	if check {
+		if err := a.killHung(ctx, id); err != nil {
+			return err
+		}
 		if err := a.unrecorded(); err != nil { // leaving the record needs the turn
 			return err
 		}
@@ -103,12 +107,7 @@ func (a *Agent) suspend(ctx context.Context, id string, check bool) error {
 	}
 	defer release()
 	if check {
-		if _, err := a.permit(taken, api.ClonePermitRequest{ID: id, Swap: true}); err != nil {
-			return err
-		}
-		m := a.notes.memory
-		m.HighWater = a.mostReceived() // R27: the mark outlives the data
-		if err := errors.Join(a.remember(m), a.unrecorded(), context.Cause(taken)); err != nil {
+		if err := cmp.Or(a.mayStop(taken, id), a.unrecorded()); err != nil {
 			return err
 		}
 	}
@@ -116,6 +115,38 @@ func (a *Agent) suspend(ctx context.Context, id string, check bool) error {
 	defer a.mu.Unlock()
 	a.replaced.suspended = true
 	return nil
+}
+
+// mayStop gets the keepers' permit to stop the server. ctx holds the turn.
+func (a *Agent) mayStop(ctx context.Context, id string) error {
+	if _, err := a.permit(ctx, api.ClonePermitRequest{ID: id, Swap: true}); err != nil {
+		return err
+	}
+	m := a.notes.memory
+	m.HighWater = a.mostReceived() // R27: the mark outlives the data
+	return errors.Join(a.remember(m), context.Cause(ctx))
+}
+
+// killHung kills a hung server that the group can spare. Such a server could wake up and acknowledge a write, so only its
+// death lets it leave the record (R20).
+func (a *Agent) killHung(ctx context.Context, id string) error {
+	hung := func() bool {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		return a.hungFor() >= hangsAfter
+	}
+	if !hung() {
+		return nil
+	}
+	taken, release, err := a.turn.take(ctx, rankClone)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if err := a.mayStop(taken, id); err != nil || !hung() {
+		return err
+	}
+	return a.kill(taken, "it hangs, and a clone is ready to replace its data")
 }
 
 func (a *Agent) resume() {

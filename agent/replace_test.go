@@ -84,6 +84,30 @@ func TestSuspendRefuses(t *testing.T) {
 	}
 }
 
+func TestSuspendKillsHungServer(t *testing.T) {
+	idle := stamp(1, api.StepIdle)
+	for name, c := range map[string]struct {
+		before func(*rig)
+		silent time.Duration
+		kills  int
+	}{
+		"a recorded replica": {func(r *rig) { r.answerWith(grant(idle, 1, primary, true)) }, hangsAfter, 1},
+		"a short silence":    {func(r *rig) { r.answerWith(grant(idle, 1, primary, true)) }, 0, 0},
+		"the primary":        {func(r *rig) { r.answerWith(unlisted(idle, own)) }, hangsAfter, 0},
+		"a switch":           {func(r *rig) { r.answerWith(unlisted(stamp(2, api.StepRequested), primary)) }, hangsAfter, 0},
+		"no keeper":          {func(r *rig) { r.link = &keeper{down: true} }, hangsAfter, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := recipient(t)
+			c.before(r)
+			r.pid, r.mute = 7, muteness{since: time.Now().Add(-c.silent), last: time.Now(), looks: muteLooks}
+			if err := r.suspend(t.Context(), "c", true); err == nil || r.db.called("Kill") != c.kills {
+				t.Errorf("%v after %d kills", err, r.db.called("Kill"))
+			}
+		})
+	}
+}
+
 // An order does not wait for the permit, and voids the permit.
 func TestSuspendGivesWay(t *testing.T) {
 	r := recipient(t)
@@ -156,6 +180,27 @@ func TestLoansGiveWay(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The order for a copy overtakes the news that the switch is over.
+func TestLendAwaitsEndOfSwitch(t *testing.T) {
+	r := recipient(t)
+	r.answerWith(unlisted(stamp(2, api.StepPromoting), primary))
+	for len(r.hurry) > 0 {
+		<-r.hurry
+	}
+	lent := make(chan error, 1)
+	go func() {
+		_, _, err := r.Lend(t.Context())
+		lent <- err
+	}()
+	select {
+	case err := <-lent:
+		t.Fatalf("Lend asked for no heartbeat: %v", err)
+	case <-r.hurry:
+	}
+	r.answerWith(unlisted(stamp(2, api.StepIdle), primary))
+	ok(t, <-lent)
 }
 
 // A failure that may pass asks for no rebuild. The agent tries again, although the keepers have dropped the server.

@@ -3,8 +3,10 @@ package rebuilds
 import (
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
 )
 
@@ -39,13 +41,13 @@ func TestExternalDonor(t *testing.T) {
 	donor, h := s.plain(), s.plain()
 	donor.seed()
 	donor.sql("CREATE EVENT app.e ON SCHEDULE EVERY 1 DAY DO DELETE FROM app.t")
-	donor.startAgent("--peer-token-ref", s.ref("theirs", "their token"), "--clone-rate", "16MiB")
-	h.startAgent("--clone-external-donor", donor.ip+":7302", "--clone-external-secret-ref", s.ref("external", "wrong"), "--clone-keep-old", "1s")
+	donor.startAgent("--clone-token-ref", s.ref("theirs", "their token"), "--clone-rate", "16MiB")
+	h.startAgent("--clone-external-donor", donor.ip+":7302", "--clone-external-secret-ref", s.ref("external", secret), "--clone-keep-old", "1s")
 	stop := s.write(donor)
 	external := &agentpb.CloneRequest{External: true}
 
 	s.must(s.zeroctl("clone", "status"))
-	s.fails(h.clone(external), "different tokens")
+	s.fails(h.clone(external), "different tokens") // the donor's peer token opens nothing
 	s.ref("external", "their token")
 	s.must(h.clone(&agentpb.CloneRequest{External: true, NoWait: true}))
 	s.fails(h.clone(external), "ResourceExhausted")
@@ -97,6 +99,10 @@ func TestBrokenRecipients(t *testing.T) {
 		h.ends("done")
 		s.sameRows(primary, h)
 		s.settled(primary)
+	})
+	s.run("hung", func() {
+		s.must(mysql.Signal(h.db.DataDir(), syscall.SIGSTOP))
+		rebuild(h, donor)
 	})
 	s.run("wiped", func() {
 		h.killServer()
