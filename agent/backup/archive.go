@@ -46,6 +46,8 @@ type Segment struct {
 	LastGTID     string    `json:"lastGtid,omitempty"`
 	FirstTime    time.Time `json:"firstTime,omitzero"` // the earliest time of a transaction
 	LastTime     time.Time `json:"lastTime,omitzero"`  // the latest
+	// Incident marks a segment without transactions at a file's end. The server failed to log some changes at FirstTime.
+	Incident bool `json:"incident,omitempty"`
 
 	Size     int64     `json:"size"`   // bytes before compression
 	Stored   int64     `json:"stored"` // bytes after compression

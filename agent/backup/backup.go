@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,15 +35,15 @@ type archivedFile struct {
 func summarize(chain []Segment) archivedFile {
 	first, last := chain[0], chain[len(chain)-1]
 	f := archivedFile{File: first.File, Log: first.Log, Size: last.To,
-		FirstGTID: first.FirstGTID, LastGTID: last.LastGTID, FirstTime: first.FirstTime, LastTime: last.LastTime}
+		FirstGTID: first.FirstGTID, FirstTime: first.FirstTime, LastTime: last.LastTime}
 	for _, s := range chain {
-		f.Stored += s.Stored
+		f.Stored, f.LastGTID = f.Stored+s.Stored, cmp.Or(s.LastGTID, f.LastGTID)
 	}
 	return f
 }
 
 func (f archivedFile) addTo(j *Job) {
-	j.Files, j.Bytes, j.Stored, j.LastGTID = j.Files+1, j.Bytes+f.Size, j.Stored+f.Stored, f.LastGTID
+	j.Files, j.Bytes, j.Stored, j.LastGTID = j.Files+1, j.Bytes+f.Size, j.Stored+f.Stored, cmp.Or(f.LastGTID, j.LastGTID)
 }
 
 func (a Archive) backupKey(id string) string {
@@ -92,6 +93,11 @@ func (j *job) backup(ctx context.Context, id string, to store.Store) error {
 	files, err := j.secureAll(ctx, up, paths)
 	if err != nil {
 		return err
+	}
+	if j.Storage == nil { // otherwise the held files go to the configured storage
+		if _, err := j.archiveHeld(ctx, up); err != nil {
+			return err
+		}
 	}
 	j.enter(phaseManifest)
 	if _, err := up.findBackup(ctx, id); err != nil { // another server may have taken the id meanwhile

@@ -105,6 +105,7 @@ func New(cfg Config) (*Binlogs, error) {
 		host:   &host{Config: cfg, files: cfg.Server.BinlogFiles(), metrics: newMetrics(cfg.Registry)},
 		ledger: readLedger(cfg.Dir, cfg.Logger), queue: make(chan *job, 1), stopped: make(chan struct{}),
 	}
+	cfg.Server.BeforeReset(b.host.hold)
 	b.last = &job{state: b.ledger.Job}
 	if cfg.Continuous {
 		b.continuous = &continuous{host: b.host, asOf: time.Now()}
@@ -129,6 +130,9 @@ func (b *Binlogs) Run(ctx context.Context) {
 	defer background.Wait()
 	if b.continuous != nil {
 		background.Go(func() { b.continuous.run(ctx) })
+	}
+	if b.host.Storage != nil {
+		background.Go(func() { b.host.drainHeld(ctx) })
 	}
 	for {
 		select {

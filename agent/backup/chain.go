@@ -69,6 +69,11 @@ func (c *chain) end(f *logFile) (int64, string) {
 
 // extend uploads the next segment, or returns io.EOF.
 func (c *chain) extend(ctx context.Context, f *logFile) error {
+	// In a file that has grown, the incident belongs to the next transaction's segment.
+	if last := len(c.segments) - 1; last >= 0 && c.segments[last].Incident && c.segments[last].To < f.end {
+		c.spare = append(c.spare, c.segments[last].span())
+		c.segments, c.unmerged = c.segments[:last], max(0, c.unmerged-1)
+	}
 	from, before := c.end(f)
 	s, err := f.scan(from, max(from, f.end), before)
 	if err != nil {
@@ -79,6 +84,16 @@ func (c *chain) extend(ctx context.Context, f *logFile) error {
 	}
 	c.segments = append(c.segments, s)
 	c.unmerged++
+	return nil
+}
+
+// verifyAll reads every segment back.
+func (c *chain) verifyAll(ctx context.Context, f *logFile) error {
+	for _, s := range c.segments {
+		if err := c.verify(ctx, f, s); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

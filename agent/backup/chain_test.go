@@ -2,10 +2,13 @@ package backup
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -152,6 +155,41 @@ func TestDamagedFile(t *testing.T) {
 	r.file.final, _ = mysql.ParseGTIDState(s.After)
 	_, err := r.file.scan(s.From, s.From, s.Before) // cut between two transactions
 	r.is(err, binlog.ErrCorrupt)
+}
+
+func TestIncidentEndsFile(t *testing.T) {
+	r := newRig(t)
+	incident := []byte{0: 9, 4: 26, 9: 26, 19: 1, 21: 0} // time, type, size, LOST_EVENTS
+	incident = binary.LittleEndian.AppendUint32(incident, crc32.ChecksumIEEE(incident))
+	cut := r.segments[5].To
+	archive := func(data []byte, want int) Segment {
+		r.restart(data)
+		var err error
+		for err == nil {
+			err = r.extend(t.Context(), r.file)
+		}
+		r.is(err, io.EOF)
+		return r.stock(want)[want-1]
+	}
+	r.Group = "alone"
+	if s := archive(slices.Concat(r.data[:r.firstTransaction()], incident), 1); !s.Incident {
+		t.Errorf("a file without transactions: %+v", s)
+	}
+	r.Group = "growing"
+	if s := archive(slices.Concat(r.data[:cut], incident), 2); !s.Incident || s.FirstTime.Unix() != 9 || s.Before != s.After {
+		t.Errorf("at the end: %+v", s)
+	}
+	if s := archive(slices.Concat(r.data[:cut], incident, r.data[cut:]), 2); s.Incident || s.From != cut {
+		t.Errorf("before a transaction: %+v", s)
+	}
+}
+
+func (r *rig) firstTransaction() int64 {
+	reader, err := binlog.NewReader(bytes.NewReader(r.data))
+	r.is(err, nil)
+	first, err := reader.Peek()
+	r.is(err, nil)
+	return first.From
 }
 
 func TestUnreadableLedgerForbidsPurges(t *testing.T) {

@@ -218,12 +218,6 @@ func (c *continuous) checkGap(f *logFile) {
 	c.reached = c.reached.Merge(f.initial)
 }
 
-// reportGap is no lasting failure, because another server's archive may have the transactions.
-func (c *continuous) reportGap(why string) {
-	c.Logger.Warn("this server's binlog archive has a gap: run zeroctl backup verify", "reason", why)
-	c.metrics.failures.WithLabelValues("gap").Inc()
-}
-
 // claim keeps continuous mode away from a file until the next claim. Two writers would make overlapping segments.
 func (c *continuous) claim(id string) {
 	c.turn.Lock()

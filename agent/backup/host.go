@@ -14,7 +14,8 @@ type host struct {
 	Config
 	files   *mysql.BinlogFiles
 	metrics *metrics
-	purged  atomic.Value // the mysql.GTIDState at the end of the last file that a job purged
+	purged  atomic.Value // the mysql.GTIDState at the end of the last file that a job purged, or that is held
+	holding atomic.Bool  // held files may exist
 }
 
 func (h *host) uploader(a Archive) *uploader {
@@ -49,4 +50,10 @@ func (h *host) tidy(ctx context.Context, c *chain, f *logFile, limit int) {
 		c.spare = nil
 		h.Logger.Warn("cannot remove duplicate binlog segments", "error", err)
 	}
+}
+
+// reportGap is no lasting failure, because another server's archive may have the transactions.
+func (h *host) reportGap(why string) {
+	h.Logger.Warn("this server's binlog archive has a gap: run zeroctl backup verify", "reason", why)
+	h.metrics.failures.WithLabelValues("gap").Inc()
 }

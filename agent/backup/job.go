@@ -151,10 +151,8 @@ func (j *job) secure(ctx context.Context, up *uploader, f *logFile, trusted bool
 	}
 	j.enter(phaseVerify)
 	delete(j.ledger.Verified, f.id)
-	for _, s := range c.segments {
-		if err := up.verify(ctx, f, s); err != nil {
-			return nil, err
-		}
+	if err := c.verifyAll(ctx, f); err != nil {
+		return nil, err
 	}
 	j.verified[f.id] = up.name()
 	j.tidy(ctx, c, f, len(c.spare))

@@ -23,7 +23,7 @@ const segmentSize = 64 << 20
 type logFile struct {
 	*os.File
 	info     os.FileInfo
-	id       string // empty while the file has no committed transaction
+	id       string // empty while the file has no committed transaction and no incident
 	serverID uint32
 	header   []byte
 	initial  mysql.GTIDState
@@ -77,11 +77,12 @@ func (f *logFile) identify(committed int64) (err error) {
 	}
 	created, serverID := r.Created()
 	f.header, f.initial, f.serverID, f.end = r.Header(), r.Initial(), serverID, min(committed, f.info.Size())
-	if err == nil && first.From < f.end {
+	begun := err == nil && first.From < f.end
+	if begun || err != nil && first.Incident {
 		sum := sha256.Sum256(fmt.Appendf(nil, "%x %s %s %d", f.header, f.initial, first.GTID, first.Time.Unix()))
-		f.id = fmt.Sprintf("%s-%d-%s-%x", created.Format("20060102T150405Z"), serverID, store.Name(f.info.Name()), sum[:6])
+		f.id = fmt.Sprintf("%s-%d-%s-%x", created.Format("20060102T150405Z"), serverID, store.Name(f.base()), sum[:6])
 	}
-	f.settled = f.id != "" || filepath.Base(r.Checkpoint()) == f.info.Name()
+	f.settled = begun || filepath.Base(r.Checkpoint()) == f.info.Name()
 	return nil
 }
 
@@ -96,9 +97,9 @@ func (f *logFile) content(from, to int64) io.Reader {
 }
 
 // scan describes the segment that begins at from with the state before, and ends by limit. It returns io.EOF if no
-// transaction is left.
+// transaction and no incident is left.
 func (f *logFile) scan(from, limit int64, before string) (Segment, error) {
-	s := Segment{Format: format, Log: f.id, ServerID: f.serverID, File: f.info.Name(), From: from, Before: before}
+	s := Segment{Format: format, Log: f.id, ServerID: f.serverID, File: f.base(), From: from, Before: before}
 	state, err := mysql.ParseGTIDState(before)
 	if err != nil {
 		return s, err
@@ -115,15 +116,21 @@ func (f *logFile) scan(from, limit int64, before string) (Segment, error) {
 		last, state[mysql.Origin{Domain: t.GTID.Domain, Server: t.GTID.Server}] = t, t.GTID.Seq
 		s.count(t)
 	}
+	shift := max(0, from-int64(len(f.header))) // from offsets in the segment to offsets in the file
 	switch {
 	case s.Transactions > 0: // the next scan meets the error again
-		s.Size, s.To = last.To, last.To+max(0, from-int64(len(f.header)))
+		s.Size, s.To = last.To, last.To+shift
 		s.LastGTID, s.After = last.GTID.String(), state.String()
 		return s, nil
-	case err == io.EOF && f.final != nil && (t.Incident || !state.Contains(f.final)):
+	case err == io.EOF && f.final != nil && !state.Contains(f.final):
 		err = fmt.Errorf("%w: transactions are missing at the end", binlog.ErrCorrupt)
 	case err == io.EOF, torn(err) && f.final != nil && maps.Equal(state, f.final): // crash recovery dropped the torn end too
-		return s, io.EOF
+		if !t.Incident {
+			return s, io.EOF
+		}
+		s.Size, s.To = limit-shift, limit
+		s.Incident, s.After, s.FirstTime, s.LastTime = true, before, t.Time, t.Time
+		return s, nil
 	}
 	return s, fmt.Errorf("%s after offset %d: %w", f.Name(), from, err)
 }

@@ -21,7 +21,7 @@ func newMetrics(registry prometheus.Registerer) *metrics {
 		duration: with.NewGauge(prometheus.GaugeOpts{Name: "zero_backup_binlog_duration_seconds", Help: "Duration of the last binlog backup or flush."}),
 		failures: with.NewCounterVec(prometheus.CounterOpts{Name: "zero_backup_binlog_failures_total", Help: "Failed jobs, and failed rounds and gaps of continuous mode."}, []string{"phase"}),
 	}
-	for _, phase := range []string{phaseCheck, phaseFlush, phaseUpload, phaseVerify, phaseManifest, phasePurge, "continuous", "gap"} {
+	for _, phase := range []string{phaseCheck, phaseFlush, phaseUpload, phaseVerify, phaseManifest, phasePurge, "continuous", "gap", "held"} {
 		m.failures.WithLabelValues(phase) // an alert sees the first failure only as a rise from 0
 	}
 	return m

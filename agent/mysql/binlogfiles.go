@@ -45,17 +45,19 @@ func (f *BinlogFiles) Committed(ctx context.Context) (CommittedEnd, error) {
 
 // List returns the files' paths, oldest first.
 func (f *BinlogFiles) List(ctx context.Context) ([]string, error) {
-	return ask(ctx, f.s, f.inFlight, func(ctx context.Context, c *session) (paths []string, _ error) {
-		dir, err := c.binlogDirectory(ctx)
-		if err != nil {
-			return nil, err
-		}
-		rows, err := c.query(ctx, "show binary logs", "SHOW BINARY LOGS")
-		for _, r := range rows {
-			paths = append(paths, filepath.Join(dir, filepath.Base(r["Log_name"])))
-		}
-		return paths, err
-	})
+	return ask(ctx, f.s, f.inFlight, func(ctx context.Context, c *session) ([]string, error) { return c.binlogPaths(ctx) })
+}
+
+func (c *session) binlogPaths(ctx context.Context) (paths []string, _ error) {
+	dir, err := c.binlogDirectory(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := c.query(ctx, "show binary logs", "SHOW BINARY LOGS")
+	for _, r := range rows {
+		paths = append(paths, filepath.Join(dir, filepath.Base(r["Log_name"])))
+	}
+	return paths, err
 }
 
 // Flush closes the current file. The statement is not replicated.

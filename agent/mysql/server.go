@@ -55,6 +55,8 @@ type Server struct {
 	fences   atomic.Uint64             // counts SetReadOnly calls
 	swept    atomic.Bool               // open transactions were killed since the server became read-only
 	trxRead  atomic.Pointer[time.Time] // of our last reading of INNODB_TRX
+
+	beforeReset atomic.Pointer[func([]string, GTIDState) error]
 }
 
 // New checks cfg. It does no I/O.

@@ -89,8 +89,10 @@ func (s *Server) takeBack(ctx context.Context, c *session, source GTIDState) err
 	moved := false
 	if err == nil {
 		left := logged.without(errant, source)
-		moved = applied.retreat(errant, left)
-		err = c.beginLogAnew(ctx, left, applied, moved)
+		if err = s.announceReset(ctx, c, left); err == nil {
+			moved = applied.retreat(errant, left)
+			err = c.beginLogAnew(ctx, left, applied, moved)
+		}
 	}
 	if receives && !moved { // a running IO thread keeps the relay log; otherwise Follow restarts the applier
 		err = errors.Join(err, c.exec(ctx, "start applying", "START SLAVE SQL_THREAD"))
@@ -99,6 +101,24 @@ func (s *Server) takeBack(ctx context.Context, c *session, source GTIDState) err
 		s.log.Warn("errant transactions without data were taken back, and the binary log was reset: FLUSH LOCAL writes none", "errant", joinGTIDs(errant), "statements", what)
 	}
 	return err
+}
+
+// BeforeReset makes TakeBack call keep before it deletes the binary log. keep gets the files, and the state with which the
+// new log begins. An error of keep prevents the reset.
+func (s *Server) BeforeReset(keep func(paths []string, next GTIDState) error) {
+	s.beforeReset.Store(&keep)
+}
+
+func (s *Server) announceReset(ctx context.Context, c *session, next GTIDState) error {
+	keep := s.beforeReset.Load()
+	if keep == nil {
+		return nil
+	}
+	paths, err := c.binlogPaths(ctx)
+	if err != nil {
+		return err
+	}
+	return (*keep)(paths, next)
 }
 
 // errant returns the logged transactions that the source lacks, and the server's positions. On a receiving replica only

@@ -42,6 +42,12 @@ func TestTakeBackFlush(t *testing.T) {
 	if !must[State](t)(s.State(t.Context())).OwnWrites() {
 		t.Error("what it wrote itself is not seen")
 	}
+	before, refusal := b.state(t), errors.New("the files cannot be kept")
+	s.BeforeReset(func([]string, GTIDState) error { return refusal })
+	if err := s.TakeBack(t.Context(), a.state(t)); !errors.Is(err, refusal) || b.state(t) != before {
+		t.Fatalf("%v, and the state went from %s to %s", err, before, b.state(t))
+	}
+	refusal = nil
 	if err := s.TakeBack(t.Context(), a.state(t)); err != nil {
 		t.Fatal(err)
 	}

@@ -105,6 +105,7 @@ func (r *Reader) Initial() mysql.GTIDState { return r.initial }
 func (r *Reader) Checkpoint() string { return r.checkpoint }
 
 // Next returns the next transaction, or io.EOF between transactions.
+// With io.EOF, Incident and Time describe an incident after the last transaction.
 func (r *Reader) Next() (Transaction, error) {
 	return r.Copy(nil, func(Transaction) bool { return false })
 }
@@ -163,7 +164,7 @@ func (r *Reader) Peek() (Transaction, error) {
 		case checkpointEvent:
 			r.checkpoint = string(e.body[min(4, len(e.body)):])
 		case incidentEvent:
-			t.Incident = true
+			t.Incident, t.Time = true, time.Unix(int64(e.time), 0).UTC()
 		case encryptionEvent:
 			err = ErrEncrypted
 		case queryEvent, compressedQueryEvent, xidEvent:

@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -15,9 +13,6 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
-
-// ErrIncident means that a server changed data without logging the change.
-var ErrIncident = errors.New("the binary log reports lost events")
 
 const magicSize = 4 // of a binary log file
 
@@ -170,7 +165,7 @@ func (c *copier) step(r *binlog.Reader) error {
 	case err != nil:
 		return err
 	case tx.Incident && (wanted || tx.GTID == c.Next.GTID):
-		return fmt.Errorf("%w after %s: restore to that GTID, or from a later full backup", ErrIncident, c.Position)
+		return Incident{After: c.Position}.Err()
 	case wanted:
 		c.Position[tx.GTID.Domain] = tx.GTID
 		c.Transactions++

@@ -121,6 +121,12 @@ func (w *world) segment(server uint32, l log, from int) string {
 	return key
 }
 
+// incident archives the manifest of an incident that follows l and ends its file.
+func (w *world) incident(server uint32, l log) {
+	s := backup.Segment{Log: fmt.Sprint(w.tick().Unix()), ServerID: server, To: 1, Before: l.state(), After: l.state(), Incident: true, FirstTime: w.now, Archived: w.now}
+	w.put(fmt.Sprintf("binlog/%s/%012d-%012d.json", s.Log, 0, s.To), s)
+}
+
 func (w *world) backup(id string, l log) {
 	w.put("full/"+id+".json", full.Manifest{ID: id, GTID: l.position().String(), Provenance: mysql.Provenance{State: l.state()}, Ended: w.tick(), Parts: 1})
 }

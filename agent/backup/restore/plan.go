@@ -91,8 +91,22 @@ func (p plan) collect(ctx context.Context, path string) (w history.Walk, proof s
 	if err = errors.Join(err, f.Close()); err != nil {
 		return w, "", err
 	}
+	for _, incident := range p.line.Incidents() {
+		if p.crosses(incident, w.Position) {
+			return w, "", incident.Err()
+		}
+	}
 	proof, err = p.prove(w)
 	return w, proof, err
+}
+
+// crosses reports whether an incident lies between the backup and the target. The replay ends at end.
+func (p plan) crosses(i history.Incident, end mysql.GTIDPos) bool {
+	inBackup := !i.After.Covers(p.base.Position()) || p.base.ServerID == i.ServerID && p.base.Started.After(i.Archived)
+	if inBackup || !end.Covers(i.After) {
+		return false
+	}
+	return !i.After.Covers(end) || p.target.GTID == nil && (p.target.Time.IsZero() || i.Time.Before(p.target.Time))
 }
 
 func (p plan) prove(w history.Walk) (string, error) {

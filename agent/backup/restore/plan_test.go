@@ -90,6 +90,29 @@ func TestIncident(t *testing.T) {
 	w.replays(Target{GTID: l[:6].position()}, "a", l[2:6])
 }
 
+func TestIncidentEndsFile(t *testing.T) {
+	w, l := begin(t)
+	w.segment(1, l, 0)
+	w.mark(1, l)
+	w.incident(2, l[:5]) // a replica's own changes
+	w.incident(2, l)
+	w.replays(Target{}, "a", l[2:])
+
+	before := w.tick()
+	w.incident(1, l)
+	w.mark(1, l)
+	w.refuses(Target{}, history.ErrIncident, "0-1-10")
+	w.refuses(Target{Time: w.now}, history.ErrIncident, "0-1-10")
+	w.replays(Target{Time: before}, "a", l[2:])
+
+	l = w.write(l, 1, 2)
+	w.segment(1, l, 10)
+	w.refuses(Target{GTID: l[:11].position()}, history.ErrIncident, "0-1-10")
+	w.replays(Target{GTID: l[:10].position()}, "a", l[2:10])
+	w.backup("b", l[:11])
+	w.replays(Target{}, "b", l[11:])
+}
+
 func TestUnconfirmedBranch(t *testing.T) {
 	w, lost := begin(t)
 	w.mark(1, lost)
