@@ -155,9 +155,10 @@ var monitorDiscoveries = monitorList[api.MonitorDiscovery]{
 
 var monitorUnknown = monitorList[api.MonitorContact]{
 	api.MonitorKindUnknown, "unknown", func(l api.MonitorListAnswer) []api.MonitorContact { return l.Unknown },
-	"KIND NAME FROM VERSION KEEPER REQUESTS SEEN ANSWER",
+	"KIND NAME FROM VERSION KEEPER REQUESTS SEEN CAUSE",
 	func(c api.MonitorContact) []any {
-		return []any{c.Kind, c.Name, c.Peer, c.Version, c.Keeper, c.Requests, clock(c.Seen), c.Error}
+		// The quotes reveal a stray space in the caller's configuration.
+		return []any{c.Kind, fmt.Sprintf("%q", c.Name), c.Peer, c.Version, c.Keeper, c.Requests, clock(c.Seen), c.Error}
 	},
 }
 
