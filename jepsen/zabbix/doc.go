@@ -1,6 +1,6 @@
 // Package zabbix tests both sides of the monitoring exchange against Debian's Zabbix 6.0 programs.
 //
-// Each test of the keepers has a lab of four hosts. Each host is a network namespace without a route out of the lab.
+// Each test of the keepers as a Zabbix server has a lab of four hosts. Each host is a network namespace without a route out of the lab.
 //
 //	k1 k2 k3   keepers
 //	branch     zabbix_proxy and the Zabbix agents

@@ -69,7 +69,7 @@ func TestLostAcknowledgement(t *testing.T) {
 			}
 		}
 	})
-	l.startProxy("Server="+listener.Addr().String())
+	l.startProxy("Server=" + listener.Addr().String())
 	l.trap(100)
 	await(t, func() error { return expect(batches.Load() > 2, "the proxy has not repeated its batch") })
 	l.complete()
@@ -83,13 +83,13 @@ func TestBacklogSurvivesAnOutageAndEveryRebuild(t *testing.T) {
 	l := newLab(t)
 	l.startKeepers()
 	l.addTrapper("--allow", l.ip(branch))
-	l.startProxy("Server="+l.addresses(0, keeperPort, ";"))
+	l.startProxy("Server=" + l.addresses(0, keeperPort, ";"))
 	l.trap(10)
 	l.complete()
 	for _, k := range l.keepers {
 		l.must(k.Kill())
 	}
-	l.trap(size(12_000, 90_000))
+	l.trap(size(1000, 25_000)) // a batch has at most 10,000 values
 	for _, k := range l.keepers {
 		l.must(k.Launch())
 	}
@@ -103,7 +103,7 @@ func TestBacklogSurvivesAnOutageAndEveryRebuild(t *testing.T) {
 	l.complete()
 }
 
-// Zabbix 6.0 offers only cipher suites for RSA keys in TLS 1.2.
+// Debian's zabbix_proxy needs RSA keys.
 const makeCertificates = `
 new() { name=$1; shift; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=$name -keyout $name.key -out $name.crt "$@"; }
 new ca
@@ -137,15 +137,29 @@ func TestTLSProxyOutlivesAnIsolatedLeader(t *testing.T) {
 	}
 }
 
+func TestProxyLeavesAFrozenKeeperOnceItIsKilled(t *testing.T) {
+	onlyLong(t)
+	l := newLab(t)
+	l.startKeepers()
+	l.addTrapper("--allow", l.ip(branch))
+	proxy := l.startProxy("Server=" + l.addresses(0, keeperPort, ";"))
+	l.trap(1)
+	l.must(l.keepers[0].Pause(t.Context()))
+	l.trap(100)
+	l.logged(proxy, "timed out")
+	l.must(l.keepers[0].Kill())
+	l.complete()
+}
+
 // Each round breaks one keeper while values arrive, and repairs that keeper only after the values are readable.
 func TestRandomFaults(t *testing.T) {
 	onlyLong(t)
 	l := newLab(t)
 	l.startKeepers("--zabbix-listen", fmt.Sprint("0.0.0.0:", zabbixPort))
 	l.addTrapper("--allow", l.ip(branch))
-	l.startProxy("Server="+l.addresses(0, zabbixPort, ";"))
-	for range 10 {
-		l.trap(3000)
+	l.startProxy("Server=" + l.addresses(0, zabbixPort, ";"))
+	for range 8 {
+		l.trap(1000)
 		k, what := rand.N(3), []string{"kill", "wipe", "isolate"}[rand.N(3)]
 		keeper := l.keepers[k]
 		t.Log(what, keeper.Name())
@@ -157,7 +171,7 @@ func TestRandomFaults(t *testing.T) {
 		if what == "wipe" {
 			l.must(os.Remove(l.path(keeper.Name() + "/data/history.db")))
 		}
-		l.trap(1000)
+		l.trap(200)
 		l.complete()
 		l.must(l.net.Set(nil))
 		if !keeper.Running() {

@@ -10,10 +10,19 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
+// queryProxy runs Python code in which db is the proxy's SQLite file.
+func (l *lab) queryProxy(code string) string {
+	l.Helper()
+	const open = `import sqlite3; db = sqlite3.connect("file:memory/proxy.db?mode=ro", uri=True, timeout=60)`
+	return l.exits(0, l.run(open+"\n"+code, "python3", "-I", "-S"))
+}
+
+const countTraps = `print(*db.execute("select count(*) from proxy_history join items using (itemid) where key_ = 'trap'").fetchone())`
+
 const dumpProxy = `
-import json, sqlite3
+import json
 items = {}
-for key, item, clock, ns, value, state in sqlite3.connect("file:memory/proxy.db?mode=ro", uri=True, timeout=60).execute(
+for key, item, clock, ns, value, state in db.execute(
         "select key_, itemid, clock, ns, value, h.state from proxy_history h join items using (itemid) order by clock, ns").fetchall():
     items.setdefault(key, []).append(dict(itemid=item, clock=clock, ns=ns, value=value, unsupported=state == 1))
 print(json.dumps(items))
@@ -22,7 +31,7 @@ print(json.dumps(items))
 // collected returns the values in the SQLite file of the proxy dc1, by item key.
 func (l *lab) collected() (items map[string][]api.HistoryValue) {
 	l.Helper()
-	l.must(json.Unmarshal([]byte(l.exits(0, l.run(dumpProxy, "python3", "-I", "-S"))), &items))
+	l.must(json.Unmarshal([]byte(l.queryProxy(dumpProxy)), &items))
 	return items
 }
 

@@ -35,6 +35,7 @@ type lab struct {
 	net           fault.Net
 	bin, programs string // the directories of zero's and Zabbix's programs
 	keepers       [3]*fleet.Proc
+	trapped       int // values handed to the proxy
 }
 
 // newLab makes the hosts and starts nothing.

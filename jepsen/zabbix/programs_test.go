@@ -67,7 +67,7 @@ func (l *lab) addItem(host, key, kind, valueType string, flags ...string) {
 // trap hands n values to the proxy, and waits until they are in the proxy's file. The first value waits for the proxy's configuration.
 func (l *lab) trap(n int) {
 	l.Helper()
-	want := len(l.collected()["trap"]) + n
+	l.trapped += n
 	await(l.T, func() error {
 		res := l.send(l.at(branch, zabbixPort), `db1 trap "größe <&> \"quoted\"\nsecond line"`)
 		return expect(res.Code == 0, "zabbix_sender: %+v", res)
@@ -75,12 +75,12 @@ func (l *lab) trap(n int) {
 	if n > 1 {
 		var lines strings.Builder
 		for i := 1; i < n; i++ {
-			fmt.Fprintln(&lines, "db1 trap", want-i)
+			fmt.Fprintln(&lines, "db1 trap", l.trapped-i)
 		}
 		l.exits(0, l.send(l.at(branch, zabbixPort), lines.String()))
 	}
 	await(l.T, func() error {
-		got := len(l.collected()["trap"])
-		return expect(got == want, "the proxy has %d of %d values", got, want)
+		got := strings.TrimSpace(l.queryProxy(countTraps))
+		return expect(got == fmt.Sprint(l.trapped), "the proxy has %s of %d values", got, l.trapped)
 	})
 }

@@ -94,7 +94,7 @@ func (l *lab) checkTasks() {
 func TestUnknownProxyIsAdded(t *testing.T) {
 	l := newLab(t)
 	l.startKeepers()
-	proxy := l.startProxy("Server="+l.at((l.leader()+1)%3, keeperPort))
+	proxy := l.startProxy("Server=" + l.at((l.leader()+1)%3, keeperPort))
 	l.logged(proxy, `proxy "dc1" not found`)
 	l.lists("unknown", func(a api.MonitorListAnswer) bool { return len(a.Unknown) == 1 && a.Unknown[0].Name == "dc1" })
 	l.addTrapper()
