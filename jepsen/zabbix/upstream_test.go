@@ -175,7 +175,7 @@ func (s *site) switchDuringOutage() {
 		s.metric(r, "zero_zabbix_proxy_sent_values_total", 1)
 	}
 	must(t, s.server.Stop(ctx))
-	s.collect(size(0, 45)) // the long form needs several batches
+	s.collect(size(0, 40)) // the long form needs several batches
 	s.switchSlowly()
 	for _, r := range s.reporters {
 		r.sent = s.metric(r, "zero_zabbix_proxy_sent_values_total", 0)
@@ -281,7 +281,12 @@ func (s *site) checkAlarms() {
 	s.alarms("The keeper does not answer", 2*len(s.reporters))
 	must(s.t, s.reporters[1].Kill())
 	killed := time.Now()
-	s.shows(1, "SELECT MAX(clock) > ? FROM zabbix.history_uint", killed.Unix()+30)
+	must(s.t, s.reporters[1].Start(s.t.Context(), "--zabbix-name", "misspelt"))
+	await(s.t, func() error {
+		log := s.reporters[1].LogTail(5)
+		return expect(strings.Contains(log, `misspelt\" not found`), "the log lacks the server's reason:\n%s", log)
+	})
+	s.shows(1, "SELECT MAX(clock) > ? FROM zabbix.history_uint", killed.Unix()+30) // the server's timer takes up to 30 s more
 	s.alarms("zeroproxy sends no data", 1)
 	for _, quiet := range []string{"The agent is silent", "The database is down", "The proxy is not up"} {
 		s.alarms(quiet, 0)

@@ -81,7 +81,7 @@ func (r *Reporter) call(ctx context.Context, server string, send request) (time.
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // interrupts the request
 	wait, err := send(conn)
 	if errors.Is(err, io.EOF) {
-		err = fmt.Errorf("closed without an answer (%w): check the address and the encryption of the active proxy %q in Zabbix", err, r.cfg.Name)
+		err = fmt.Errorf("closed without an answer (%w): the server is stopping, or its log says why it refuses the proxy %q", err, r.cfg.Name)
 	}
 	return wait, err
 }
