@@ -44,11 +44,15 @@ func TestUpstreamSeesTheFleet(t *testing.T) {
 	s.switchDuringOutage()
 	s.checkFailures()
 	s.checkNothingLost(since)
-	if *long {
-		s.checkTasks()
-		s.checkRefusals()
-		s.checkAlarms()
-	}
+}
+
+func TestUpstreamTasksAndAlarms(t *testing.T) {
+	onlyLong(t)
+	s := newSite(t)
+	s.checkFleet()
+	s.checkTasks()
+	s.checkRefusals()
+	s.checkAlarms()
 }
 
 func newSite(t *testing.T) *site {
@@ -242,9 +246,10 @@ func (s *site) checkNothingLost(since time.Time) {
 	s.shows("", "SELECT GROUP_CONCAT(error) FROM zabbix.item_rtdata WHERE state = 1")
 }
 
-// checkTasks adds a foreign item, deletes a host, and presses "Execute now". The items' interval is a day.
+// checkTasks adds a foreign item, deletes a host, and presses "Execute now".
 func (s *site) checkTasks() {
 	const checkNow = 6
+	s.setMacro("{$ZERO.INTERVAL}", "1d")
 	for _, r := range s.reporters {
 		host := s.hostID(r.Name() + "-cluster")
 		s.call("item.create", object{"hostid": host, "name": "foreign", "key_": "system.uptime", "type": 0, "value_type": 3, "delay": "1s",
@@ -276,6 +281,7 @@ func (s *site) checkRefusals() {
 func (s *site) checkAlarms() {
 	s.setMacro("{$ZERO.INTERVAL}", "1s")
 	s.setMacro("{$ZERO.NODATA}", "30s")
+	must(s.t, s.stage.Keepers[0].Kill())
 	must(s.t, s.stage.Keepers[1].Kill())
 	s.alarms("No leader of the keepers answers", len(s.reporters))
 	s.alarms("The keeper does not answer", 2*len(s.reporters))
