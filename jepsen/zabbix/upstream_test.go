@@ -18,7 +18,9 @@ import (
 type reporter struct {
 	*fleet.Proc
 	http string
-	sent int // by earlier runs
+
+	killed         time.Time
+	sent, buffered int // just before the kill
 }
 
 // site is one fleet that three zeroproxies report to one Zabbix server.
@@ -183,10 +185,11 @@ func (s *site) switchDuringOutage() {
 	s.switchSlowly()
 	for _, r := range s.reporters {
 		r.sent = s.metric(r, "zero_zabbix_proxy_sent_values_total", 0)
-		buffered := s.metric(r, "zero_zabbix_proxy_buffered_values", 1)
+		r.buffered = s.metric(r, "zero_zabbix_proxy_buffered_values", 1)
 		must(t, r.Kill())
+		r.killed = time.Now()
 		must(t, r.Start(ctx))
-		s.metric(r, "zero_zabbix_proxy_buffered_values", buffered+1)
+		s.metric(r, "zero_zabbix_proxy_buffered_values", r.buffered+1)
 	}
 	must(t, s.server.Start(ctx))
 	s.received("group-orders", "zero.group.held", "1")
@@ -232,6 +235,9 @@ func (s *site) checkFailures() {
 func (s *site) checkNothingLost(since time.Time) {
 	s.setMacro("{$ZERO.INTERVAL}", "1d")
 	for _, r := range s.reporters {
+		// The restarted process cannot count what it has lost, so the killed process is a second witness.
+		s.shows(r.sent+r.buffered, "SELECT LEAST(COUNT(*), ?) FROM"+siteValues+"WHERE host LIKE ? AND clock * 1000000000 + ns BETWEEN ? AND ?",
+			r.sent+r.buffered, r.Name()+"-%", since.UnixNano(), r.killed.UnixNano())
 		var stored string
 		await(s.t, func() error {
 			stored = s.value("SELECT COUNT(*) FROM"+siteValues+"WHERE host LIKE ? AND (clock, ns) > (?, ?)", r.Name()+"-%", since.Unix(), since.Nanosecond())
