@@ -36,7 +36,7 @@ const (
 	kindRecall
 	kindVerdict
 	kindOffer
-	kindHandshake
+	kindFlight
 	kindSealed
 )
 
@@ -46,15 +46,15 @@ type connID [idSize]byte
 
 // payloadSizes bounds the payload of each kind. The other kinds have none.
 var payloadSizes = [kindSealed + 1]struct{ least, most int }{
-	kindReady:     {idSize, idSize},
-	kindOpen:      {2, 2 + MaxHeader + MaxFirst},
-	kindRefuse:    {1, 1 + maxReason},
-	kindData:      {0, maxData},
-	kindReset:     {0, maxReason},
-	kindRecall:    {idSize + 4, idSize + 4},
-	kindVerdict:   {1, 1},
-	kindOffer:     {1, 1},
-	kindHandshake: {1, tlsRecord},
+	kindReady:   {idSize, idSize},
+	kindOpen:    {2, 2 + MaxHeader + MaxFirst},
+	kindRefuse:  {1, 1 + maxReason},
+	kindData:    {0, maxData},
+	kindReset:   {0, maxReason},
+	kindRecall:  {idSize + 4, idSize + 4},
+	kindVerdict: {1, 1},
+	kindOffer:   {1, 1},
+	kindFlight:  {1, tlsRecord},
 }
 
 var le = binary.LittleEndian

@@ -31,8 +31,8 @@
 //	8 reset     both    reason
 //	9 recall    opener  connection id [16] | stream u32; takes the place of a stream
 //	10 verdict  server  u8: 1 if the recall succeeded
-//	11 offer    server  u8: 1 if the chunk has passed a bridge
-//	12 handshake both   bytes of a TLS handshake
+//	11 offer    opener  u8: 1 if the chunk has passed a bridge
+//	12 flight   both    bytes of a TLS handshake
 //	13 sealed   both    none; the sender's last chunk in the hop's TLS
 //
 // Each direction of an accepted stream ends with exactly one fin or reset. The connection is then free again.
@@ -43,9 +43,9 @@
 // A seal replaces the TLS sessions of all hops by one session between the stream's ends. A bridge then splices the
 // bytes and keeps no TLS state. Kinds 11 to 13 travel only on hops that have negotiated ALPNSeal.
 //
-// Join makes the offer after 4 MiB or 15 seconds. If the offer has passed a bridge, the opener starts a TLS 1.3 handshake.
+// If the offer has passed a bridge, the server starts a TLS 1.3 handshake as the client, after 4 MiB or 15 seconds.
 // The whole handshake travels inside the hops' TLS, which authenticates it. A seal therefore still trusts the bridges.
-// Data flows meanwhile. A direction that ends or stalls before its last handshake chunk leaves the stream unsealed.
+// Data flows meanwhile. A direction that ends or stalls before its last flight leaves the stream unsealed.
 //
 // After the handshake, each end sends a sealed chunk. The records of the new session follow directly on the socket.
 // They carry data, fin and reset chunks with stream 0. The connections of a sealed stream close with that stream.

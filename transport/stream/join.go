@@ -21,7 +21,7 @@ type joint struct {
 	tcp     *net.TCPConn
 	meter   Meter
 	writing atomic.Bool  // a write to tcp is running or has failed
-	volume  atomic.Int64 // bytes in both directions
+	young   atomic.Int64 // bytes until the stream is mature, in both directions
 	mature  *time.Timer
 }
 
@@ -31,10 +31,13 @@ func Join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter) error {
 	defer s.release()
 	relay.Unfinished(conn)
 	j := &joint{s: s, tcp: conn, meter: m}
+	if j.young.Store(sealFrom); s.pool != nil {
+		j.young.Store(offerFrom)
+	}
 	s.onSeal = s.takeSeal
 	j.mature = time.AfterFunc(matureAfter, func() {
 		conn.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true})
-		s.offerSeal()
+		s.wantSeal()
 	})
 	defer j.mature.Stop()
 	j.abort = func() {
@@ -51,7 +54,7 @@ func Join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter) error {
 // count also lets a bulk stream mature early.
 func (j *joint) count(meter func(int), n int) {
 	j.duplex.count(meter, n)
-	if sum := j.volume.Add(int64(n)); sum >= sealFrom && sum-int64(n) < sealFrom && j.mature.Stop() {
+	if left := j.young.Add(-int64(n)); left <= 0 && left > -int64(n) && j.mature.Stop() {
 		j.mature.Reset(0)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -14,6 +13,8 @@ import (
 const (
 	// sealFrom is the number of bytes after which a seal saves more than its handshakes cost.
 	sealFrom = 4 << 20
+	// offerFrom is less, so that the offer arrives before data fills the buffers on the way.
+	offerFrom = sealFrom / 16
 	// maxFlights bounds the unread handshake chunks. A TLS handshake has at most three in a row.
 	maxFlights = 4
 )
@@ -51,9 +52,14 @@ type seal struct {
 	bare             bool // the handshake has succeeded
 }
 
-// offerSeal invites the opener to start the handshake. It does nothing at the opener.
-func (s *Stream) offerSeal() {
-	if s.pool == nil && s.conn.sealable {
+// wantSeal is each end's consent. The opener sends the offer, and the server may then start the handshake.
+func (s *Stream) wantSeal() {
+	if s.pool == nil {
+		select {
+		case s.mature <- struct{}{}:
+		default:
+		}
+	} else if s.conn.sealable {
 		_ = s.interject(kindOffer, []byte{0}) // an ended or broken stream needs no seal
 	}
 }
@@ -72,11 +78,11 @@ func (s *Stream) interject(k kind, payload []byte) error {
 func (s *Stream) takeSeal(k kind, payload []byte) error {
 	switch opener := s.pool != nil; {
 	case k == kindOffer:
-		if opener && s.seal == nil && payload[0] == 1 {
+		if !opener && s.seal == nil && payload[0] == 1 {
 			s.startSeal(tls.Client)
 		}
 		return nil
-	case k == kindHandshake && !opener && s.seal == nil:
+	case k == kindFlight && opener && s.seal == nil:
 		s.startSeal(tls.Server)
 	case s.seal == nil:
 		return s.conn.unexpected(k)
@@ -97,11 +103,24 @@ func (s *Stream) startSeal(side func(net.Conn, *tls.Config) *tls.Conn) {
 	s.seal, e.session = e, side(e, sealConfig)
 	e.shaking.Add(1)
 	e.running.Go(func() {
-		e.bare = e.session.Handshake() == nil
+		e.bare = e.due() && e.session.Handshake() == nil
 		if e.shaking.Done(); e.bare {
 			e.switchWriter()
 		}
 	})
+}
+
+// due lets the server wait until its stream is mature. It reports false if the stream ends first.
+func (e *seal) due() bool {
+	if e.s.pool != nil {
+		return true
+	}
+	select {
+	case <-e.s.mature:
+		return true
+	case <-e.flights:
+		return false
+	}
 }
 
 func (e *seal) switchWriter() {
@@ -116,7 +135,7 @@ func (e *seal) switchWriter() {
 func (e *seal) switchReader() error {
 	e.endFlights()
 	if e.shaking.Wait(); !e.bare {
-		return e.s.conn.broken(fmt.Errorf("%w: sealed after a failed handshake: %v", ErrProtocol, e.session.Handshake()))
+		return e.s.conn.unexpected(kindSealed)
 	}
 	e.s.conn.r.Reset(e.session)
 	return nil
@@ -153,5 +172,5 @@ func (e *seal) Write(b []byte) (int, error) {
 	if e.bare {
 		return e.Conn.Write(b)
 	}
-	return len(b), e.s.interject(kindHandshake, b)
+	return len(b), e.s.interject(kindFlight, b)
 }

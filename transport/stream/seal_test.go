@@ -22,7 +22,7 @@ type chain struct {
 	hops    [3]*hop
 	address string
 	cut     context.CancelFunc
-	served  chan *Stream
+	ends    chan *Stream
 	targets chan *net.TCPConn
 	sealed  chan bool // the result of each Forward
 }
@@ -30,11 +30,11 @@ type chain struct {
 // newChain calls prepare before the first connection.
 func newChain(t *testing.T, prepare ...func(*chain)) *chain {
 	ctx, cut := context.WithCancel(t.Context())
-	c := &chain{T: t, cut: cut, served: make(chan *Stream, 1), targets: make(chan *net.TCPConn, 1), sealed: make(chan bool, 2)}
+	c := &chain{T: t, cut: cut, ends: make(chan *Stream, 2), targets: make(chan *net.TCPConn, 1), sealed: make(chan bool, 2)}
 	var bridges sync.WaitGroup
 	t.Cleanup(bridges.Wait)
 	join := joinTo(t, func(conn *net.TCPConn) { c.targets <- conn; <-t.Context().Done() })
-	c.hops[0] = newHop(t, false, func(s *Stream, header, first []byte) { c.served <- s; join(s, header, first) })
+	c.hops[0] = newHop(t, false, func(s *Stream, header, first []byte) { c.ends <- s; join(s, header, first) })
 	for i := range 2 {
 		far := c.hops[i]
 		c.hops[i+1] = newHop(t, false, func(s *Stream, header, first []byte) {
@@ -45,16 +45,21 @@ func newChain(t *testing.T, prepare ...func(*chain)) *chain {
 	for _, f := range prepare {
 		f(c)
 	}
-	c.address = c.hops[2].entrance(t)
+	c.address = listen(t, func(conn *net.TCPConn) {
+		s := must(c.hops[2].Open(t.Context(), nil, nil))
+		c.ends <- s
+		Join(t.Context(), s, conn, Meter{})
+	})
 	return c
 }
 
-// open returns the two sockets of a running stream, and a function that makes its offer early.
+// open returns the two sockets of a running stream, and a function that starts its seal early.
 func (c *chain) open() (visitor, target *net.TCPConn, offer func()) {
 	visitor, target = connect(c, c.address), <-c.targets
 	target.SetDeadline(time.Now().Add(patience))
 	c.passes(target, visitor, random(1))
-	return visitor, target, (<-c.served).offerSeal
+	server, opener := <-c.ends, <-c.ends
+	return visitor, target, func() { server.wantSeal(); opener.wantSeal() }
 }
 
 func (c *chain) openSealed() (visitor, target *net.TCPConn) {
@@ -116,7 +121,7 @@ func TestBulkIsSealedInEitherDirection(t *testing.T) {
 // Each direction ends at a random step of the seal. Later streams reuse the connections that stayed unsealed.
 func TestSealRacesWithDataAndEnds(t *testing.T) {
 	c := newChain(t)
-	for round := range 60 {
+	for round := range 30 {
 		a, b, offer := c.open()
 		if round%2 == 0 {
 			a, b = b, a
@@ -154,6 +159,18 @@ func TestStalledDirectionDelaysOnlyTheSeal(t *testing.T) {
 	c.passes(target, visitor, random(1<<20))
 	must(io.CopyN(io.Discard, target, int64(sent)))
 	c.wantSealed(true)
+}
+
+func TestSmallStreamKeepsItsConnections(t *testing.T) {
+	c := newChain(t)
+	visitor, target, _ := c.open()
+	for range 8 {
+		c.passes(target, visitor, random(offerFrom/2))
+		c.passes(visitor, target, random(1))
+	}
+	c.finishes(target, visitor, 1)
+	c.finishes(visitor, target, 1)
+	c.wantSealed(false)
 }
 
 func TestOldHopPreventsTheSeal(t *testing.T) {

@@ -111,7 +111,7 @@ func (srv *Server) serveNext(c *Conn, book *ledger, handle func(s *Stream, heade
 	if !book.take(c.stream) {
 		return c.Close()
 	}
-	s := &Stream{conn: c, owed: true, hadFirst: len(payload) > length}
+	s := &Stream{conn: c, mature: make(chan struct{}, 1), owed: true, hadFirst: len(payload) > length}
 	slow := time.AfterFunc(pendingAfter, s.pending)
 	handle(s, payload[:length:length], payload[length:])
 	if slow.Stop(); c.detached {

@@ -17,13 +17,14 @@ type Stream struct {
 	conn     *Conn
 	pool     *Pool // nil at the serving end
 	released bool
+	mature   chan struct{} // at the serving end: the stream is worth a seal
 
 	// The reader's state.
 	left    int // unread bytes of the current data chunk
 	inEnded bool
 	torn    bool                               // the next chunk is unreadable: a splice has failed, or a bridge has met a seal
 	onSeal  func(k kind, payload []byte) error // takes the chunks of a seal; nil declines an offer
-	seal    *seal                              // at an end, once the handshake has started
+	seal    *seal                              // at an end, from the first chunk of a seal
 
 	// The writer's state.
 	outEnd   kind // the chunk that ended this direction
