@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // Conn is an accepted connection.
@@ -14,6 +16,8 @@ type Conn struct {
 	Host string
 	// Arrived is the number of bytes that had arrived when the handler was chosen.
 	Arrived int
+	// Head is the first of those bytes, which are still unread. It holds the whole header of a frame.
+	Head [wire.HeaderSize]byte
 
 	server          *Server
 	settled, closed atomic.Bool

@@ -52,6 +52,7 @@ func (s *Server) sniff(c *Conn) (h Handler, err error) {
 				return true
 			}
 			c.Arrived = n
+			copy(c.Head[:], head[:n])
 			if h, c.Host, err = s.cfg.choose(head[:n]); err != errShort || n == maxHead || ended {
 				return true
 			}

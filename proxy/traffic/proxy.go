@@ -98,7 +98,7 @@ func (p *Proxy) current(name string) *service {
 // Serve is the [ingress.Handler] for op 1. It returns once the relay runs.
 func (p *Proxy) Serve(ctx context.Context, c *ingress.Conn) {
 	client := relay.Direct(c)
-	q, err := p.requests.read(client)
+	q, err := p.requests.read(client, c.Head[:])
 	if err != nil {
 		p.refuse(c, nil, badFrame, "error", err)
 		return

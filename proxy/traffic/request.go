@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -24,13 +25,9 @@ type request struct {
 
 type requestReader struct{ large atomic.Int32 }
 
-// read reads one frame of op 1, and no byte after it.
-func (rr *requestReader) read(r io.Reader) (request, error) {
-	buf := make([]byte, 128)
-	if _, err := io.ReadFull(r, buf[:wire.HeaderSize]); err != nil {
-		return request{}, err
-	}
-	h, err := wire.ParseHeader(buf)
+// read reads one frame of op 1, and no byte after it. head is a copy of the unread header.
+func (rr *requestReader) read(r io.Reader, head []byte) (request, error) {
+	h, err := wire.ParseHeader(head)
 	if err != nil {
 		return request{}, err
 	}
@@ -40,7 +37,11 @@ func (rr *requestReader) read(r io.Reader) (request, error) {
 			return request{}, errManyLarge
 		}
 	}
-	payload, err := wire.ReadPayload(r, h, buf)
+	frame := make([]byte, wire.HeaderSize+h.PayloadLen)
+	if _, err := io.ReadFull(r, frame); err != nil {
+		return request{}, err
+	}
+	payload, err := wire.ReadPayload(bytes.NewReader(frame[wire.HeaderSize:]), h, nil)
 	if err != nil {
 		return request{}, err
 	}

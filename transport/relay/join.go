@@ -74,7 +74,7 @@ func newPair(ctx context.Context, client, target Conn, o Options, done func(erro
 	c, t := socketOf(client), socketOf(target)
 	Unfinished(c)
 	Unfinished(t)
-	p.up = pump{Flow: o.Up, pair: p, from: c, to: t}
+	p.up = pump{Flow: o.Up, pair: p, from: c, to: t, greeted: true} // a client rarely ends with its first message
 	p.down = pump{Flow: o.Down, pair: p, from: t, to: c}
 	p.up.active.Store(int64(now()))
 	p.down.active.Store(p.up.active.Load())

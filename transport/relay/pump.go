@@ -24,7 +24,7 @@ type pump struct {
 	from, to *socket
 	active   atomic.Int64 // time of the last progress, by now
 	bulk     bool
-	greeted  bool // the first read is done
+	greeted  bool // the next read needs no lookAhead
 
 	load       // of the last read
 	n    int   // its size
@@ -92,11 +92,13 @@ func (p *pump) tryRead(fd uintptr) bool {
 	if !p.greeted && p.err == nil && p.n < len(room) {
 		p.lookAhead(fd, room[p.n:])
 	}
-	p.greeted = true
+	if p.greeted = true; p.err == nil { // after a whole answer, the relay's FIN carries the ACK
+		p.from.acknowledge(fd)
+	}
 	return true
 }
 
-// lookAhead reads again, because a first message is often the last. The message and the FIN then share a packet.
+// lookAhead reads again, because a first answer is often the last. The answer and the FIN then share a packet.
 func (p *pump) lookAhead(fd uintptr, room []byte) {
 	n, err := p.from.receive(fd, room)
 	if err != syscall.EAGAIN {

@@ -22,7 +22,7 @@ type socket struct {
 	Conn
 	raw      syscall.RawConn
 	in, out  transfer
-	lateAcks bool // until the first write; see DialTCP
+	lateAcks bool // until the first answer; see DialTCP
 
 	// The kernel reports a reset once. If a write gets the report, the next read looks like a clean end.
 	sending  sync.Mutex // held during each system call that writes
@@ -123,8 +123,18 @@ func (s *socket) Read(b []byte) (int, error) {
 }
 
 func (s *socket) tryRead(fd uintptr) bool {
-	s.in.n, s.in.err = s.receive(fd, s.in.bytes)
+	if s.in.n, s.in.err = s.receive(fd, s.in.bytes); s.in.err == nil {
+		s.acknowledge(fd)
+	}
 	return s.in.err != syscall.EAGAIN
+}
+
+// acknowledge ends the late ACKs after a read. A target with Nagle's algorithm would hold its next bytes for 40 ms.
+func (s *socket) acknowledge(fd uintptr) {
+	if s.lateAcks {
+		s.lateAcks = false
+		quickAck(fd, 1)
+	}
 }
 
 // receive reads once. It returns io.EOF only after the peer's FIN.
@@ -174,10 +184,6 @@ func (s *socket) tryWrite(fd uintptr) bool {
 	}
 	if s.out.err == syscall.EAGAIN {
 		return false
-	}
-	if s.lateAcks { // a target with Nagle's algorithm would wait 40 ms in its first answer
-		s.lateAcks = false
-		quickAck(fd, 1)
 	}
 	if s.out.err != nil && s.out.err != syscall.EPIPE { // EPIPE: the peer's FIN came first
 		s.wasReset = true
