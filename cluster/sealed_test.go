@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
+	"github.com/zerokeeper/zero/cluster/boltpages"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -302,7 +303,7 @@ func BenchmarkScan(b *testing.B) {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		if err := checkPages(filepath.Join(dir, raftFile)); err != nil {
+		if err := boltpages.Check(filepath.Join(dir, raftFile)); err != nil {
 			b.Fatal(err)
 		}
 		if r, err := scan(s, snapshots, ""); err != nil || r.Entries != 10_000 {

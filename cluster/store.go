@@ -14,6 +14,8 @@ import (
 	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
 	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/cluster/boltpages"
 )
 
 const (
@@ -168,7 +170,7 @@ func checkFile(dir string, readOnly bool) error {
 		}
 		time.Sleep(lockPause)
 	}
-	if err := checkPages(path); err != nil {
+	if err := boltpages.Check(path); err != nil {
 		return fmt.Errorf("%w: %s: %w. %s", ErrDamaged, path, err, rejoinHint)
 	}
 	return nil

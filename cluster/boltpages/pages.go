@@ -1,4 +1,4 @@
-package cluster
+package boltpages
 
 import (
 	"bytes"
@@ -16,7 +16,7 @@ import (
 //	u64 id | u16 kind | u16 count | u32 pages that follow it
 //
 // and then has count elements of 16 bytes, each with the place of its key (and
-// value) relative to itself. Numbers are the machine's; raft.db is not moved
+// value) relative to itself. Numbers are the machine's; a file is not moved
 // between machines of different byte orders.
 const (
 	boltMagic      = 0xED0CDAED
@@ -32,16 +32,17 @@ const (
 	minBoltPage    = 512
 	maxBoltPage    = 64 << 10
 	freelistPage   = 16
+	longFreelist   = 0xFFFF // as a count: the first element holds the real count
 	noFreelistPage = 1<<64 - 1
 )
 
-// checkPages checks the structure of every reachable page in a bbolt file, but
+// Check checks the structure of every reachable page in a bbolt file, but
 // not the values. bbolt would panic on damage, even in its own goroutines, or
 // read beyond its map. An empty file is valid.
 //
 // Both roots must be valid. bbolt would fall back to the older root and lose
 // the last write, perhaps a vote.
-func checkPages(path string) error {
+func Check(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return fmt.Errorf("open: %w", err)
@@ -54,7 +55,7 @@ func checkPages(path string) error {
 	if info.Size() == 0 {
 		return nil
 	}
-	w := &pageWalk{file: f, size: info.Size(), seen: make(map[uint64]bool)}
+	w := &pageWalk{file: f, size: info.Size()}
 	root, err := w.roots()
 	if err != nil {
 		return err
@@ -68,7 +69,7 @@ type pageWalk struct {
 	size  int64
 	page0 int64  // size of a page
 	count uint64 // pages ever allocated
-	seen  map[uint64]bool
+	seen  []bool // by page
 }
 
 // boltRoot is what a good meta page says.
@@ -97,24 +98,31 @@ func (w *pageWalk) roots() (uint64, error) {
 	if w.count > uint64(w.size/w.page0) {
 		return 0, fmt.Errorf("the file was cut: %d bytes, want %d pages of %d", w.size, w.count, w.page0)
 	}
+	w.seen = make([]bool, w.count)
 	if newest.freelist != noFreelistPage {
-		return newest.root, w.noneFree(newest.freelist)
+		return newest.root, w.freelist(newest.freelist)
 	}
 	return newest.root, nil
 }
 
-// noneFree checks the list of free pages that a file has before the first
-// transaction; later ones write none.
-func (w *pageWalk) noneFree(id uint64) error {
-	var head [pageHeader]byte
-	if id < 2 || id >= w.count {
-		return fmt.Errorf("page %d of %d as the list of free pages", id, w.count)
+// freelist checks the list of free pages. bbolt would overwrite a used page that the list names.
+func (w *pageWalk) freelist(id uint64) error {
+	buf, err := w.read(id)
+	if err != nil {
+		return fmt.Errorf("the list of free pages: %w", err)
 	}
-	if _, err := w.file.ReadAt(head[:], int64(id)*w.page0); err != nil {
-		return fmt.Errorf("page %d: %w", id, err)
+	order := binary.NativeEndian
+	count, ids := uint64(order.Uint16(buf[10:])), buf[pageHeader:]
+	if count == longFreelist {
+		count, ids = order.Uint64(ids), ids[8:]
 	}
-	if order := binary.NativeEndian; order.Uint64(head[:]) != id || order.Uint16(head[8:]) != freelistPage || order.Uint16(head[10:]) != 0 {
-		return fmt.Errorf("page %d is no empty list of free pages", id)
+	if order.Uint16(buf[8:]) != freelistPage || count > uint64(len(ids)/8) {
+		return fmt.Errorf("page %d is no list of free pages", id)
+	}
+	for i := range count {
+		if err := w.claim(order.Uint64(ids[8*i:])); err != nil {
+			return fmt.Errorf("the list of free pages: %w", err)
+		}
 	}
 	return nil
 }
@@ -132,41 +140,61 @@ func (w *pageWalk) meta(at int64) (boltRoot, error) {
 	case order.Uint32(m) != boltMagic || order.Uint32(m[4:]) != boltVersion:
 		return r, errors.New("not a database of this format")
 	case order.Uint64(m[metaSize-8:]) != sum.Sum64():
-		return r, errSeal
+		return r, errors.New("its checksum is wrong")
 	case r.pageSize < minBoltPage || r.pageSize > maxBoltPage || r.pageSize&(r.pageSize-1) != 0:
 		return r, fmt.Errorf("pages of %d bytes", r.pageSize)
 	}
 	return r, nil
 }
 
-// page checks a page and what is below it. Its keys must be in [low, high).
-func (w *pageWalk) page(id uint64, low, high []byte, depth int) error {
+// claim records the only permitted reference to a page.
+func (w *pageWalk) claim(id uint64) error {
 	if id < 2 || id >= w.count {
 		return fmt.Errorf("page %d of %d is referred to", id, w.count)
 	}
+	if w.seen[id] {
+		return fmt.Errorf("page %d is referred to twice", id)
+	}
+	w.seen[id] = true
+	return nil
+}
+
+// read claims and returns a page with the pages that follow it.
+func (w *pageWalk) read(id uint64) ([]byte, error) {
+	if err := w.claim(id); err != nil {
+		return nil, err
+	}
+	buf := make([]byte, w.page0)
+	if _, err := w.file.ReadAt(buf, int64(id)*w.page0); err != nil {
+		return nil, fmt.Errorf("page %d: %w", id, err)
+	}
+	if own := binary.NativeEndian.Uint64(buf); own != id {
+		return nil, fmt.Errorf("page %d says it is %d", id, own)
+	}
+	more := uint64(binary.NativeEndian.Uint32(buf[12:]))
+	if more >= w.count-id {
+		return nil, fmt.Errorf("page %d: %d pages follow it, of %d", id, more, w.count)
+	}
+	for i := range more {
+		if err := w.claim(id + 1 + i); err != nil {
+			return nil, err
+		}
+	}
+	buf = append(buf, make([]byte, int64(more)*w.page0)...)
+	if _, err := w.file.ReadAt(buf[w.page0:], int64(id+1)*w.page0); err != nil {
+		return nil, fmt.Errorf("page %d: %w", id, err)
+	}
+	return buf, nil
+}
+
+// page checks a page and what is below it. Its keys must be in [low, high).
+func (w *pageWalk) page(id uint64, low, high []byte, depth int) error {
 	if depth > maxPageDepth {
 		return fmt.Errorf("page %d: too deep", id)
 	}
-	var head [pageHeader]byte
-	if _, err := w.file.ReadAt(head[:], int64(id)*w.page0); err != nil {
-		return fmt.Errorf("page %d: %w", id, err)
-	}
-	more := uint64(binary.NativeEndian.Uint32(head[12:]))
-	if more >= w.count-id {
-		return fmt.Errorf("page %d: %d pages follow it, of %d", id, more, w.count)
-	}
-	for p := id; p <= id+more; p++ {
-		if w.seen[p] {
-			return fmt.Errorf("page %d is referred to twice", p)
-		}
-		w.seen[p] = true
-	}
-	buf := make([]byte, int64(more+1)*w.page0)
-	if _, err := w.file.ReadAt(buf, int64(id)*w.page0); err != nil {
-		return fmt.Errorf("page %d: %w", id, err)
-	}
-	if own := binary.NativeEndian.Uint64(buf); own != id {
-		return fmt.Errorf("page %d says it is %d", id, own)
+	buf, err := w.read(id)
+	if err != nil {
+		return err
 	}
 	if err := w.content(buf, low, high, depth); err != nil {
 		return fmt.Errorf("page %d: %w", id, err)
