@@ -9,6 +9,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -73,8 +74,15 @@ func parseHooks(data []byte, dev bool) (specs []hook.Spec, err error) {
 			specs, err = nil, fmt.Errorf("not readable as YAML (%v)", r)
 		}
 	}()
+	body, err := settings.Document(data)
+	if err != nil {
+		return nil, err
+	}
 	var file hooksFile
-	if err := yaml.UnmarshalWithOptions(data, &file, yaml.Strict()); err != nil {
+	if body != nil {
+		err = yaml.NodeToValue(body, &file, yaml.Strict())
+	}
+	if err != nil {
 		return nil, errors.New(yaml.FormatError(err, false, false)) // without the source: it may hold a URL's token
 	}
 	if len(file.Hooks) == 0 {

@@ -53,6 +53,8 @@ func TestLoadHooks(t *testing.T) {
 		{"others may write it", goodHooks, 0o602, "others may write"},
 		{"the group may write it", goodHooks, 0o660, "others may write"},
 		{"empty", "", 0o600, "no hooks"},
+		{"two documents", goodHooks + "---\n" + goodHooks, 0o600, "second document"},
+		{"an empty document between two", goodHooks + "---\n---\n" + goodHooks, 0o600, "second document"},
 		{"unknown key", strings.Replace(goodHooks, "timeout", "time_out", 1), 0o600, "time_out"},
 		{"no YAML", "hooks: [", 0o600, ""},
 		{"a literal secret", strings.Replace(goodHooks, "${env:ZERO_TEST_HOOK_SECRET}", "s3cret", 1), 0o600, "literal"},
@@ -74,5 +76,14 @@ func TestLoadHooks(t *testing.T) {
 	}
 	if _, err := loadHooks(filepath.Join(t.TempDir(), "none"), false); err == nil {
 		t.Error("a file that is not there")
+	}
+}
+
+func TestHooksAsPeopleSaveThem(t *testing.T) {
+	const hooks = "hooks:\n  - name: a # first\n    on: &on [switch/before]\n    program: [/bin/true]\n  - {name: b, on: *on, program: [/bin/true]}\n"
+	for _, head := range []string{"", "\ufeff", "---\n# generated\n---\n", "%YAML 1.2\n---\n"} {
+		if specs, err := parseHooks([]byte(head+hooks+"---\n"), false); err != nil || len(specs) != 2 || len(specs[1].On) != 1 {
+			t.Errorf("%q: %+v, %v", head, specs, err)
+		}
 	}
 }

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
+	"github.com/goccy/go-yaml/token"
 )
 
 // Limits of a settings file: bytes, list entries, and occurrences of each YAML indicator character. The parser's
@@ -55,23 +58,14 @@ func parseFile(data []byte, flags []Flag) ([]entry, error) {
 			return nil, fmt.Errorf("  line 1: %d times %q; at most %d. Is it the right file?", n, mark, maxMarks)
 		}
 	}
-	file, err := parseYAML(data)
+	body, err := Document(data)
 	if err != nil {
-		return nil, fmt.Errorf("  %s", oneLine(err))
+		return nil, fmt.Errorf("  %w", err)
 	}
-	var bodies []ast.Node
-	for _, doc := range file.Docs {
-		if doc.Body != nil {
-			bodies = append(bodies, doc.Body)
-		}
-	}
-	if len(bodies) == 0 {
+	if body == nil {
 		return nil, nil
 	}
-	if len(bodies) > 1 {
-		return nil, fmt.Errorf("  line %d: a second document; want one", lineOf(bodies[1]))
-	}
-	pairs, err := pairsOf(bodies[0])
+	pairs, err := pairsOf(body)
 	if err != nil {
 		return nil, err
 	}
@@ -94,14 +88,31 @@ func parseFile(data []byte, flags []Flag) ([]entry, error) {
 	return entries, errors.Join(wrong...)
 }
 
-// parseYAML turns a panic of the YAML library into an error.
-func parseYAML(data []byte) (file *ast.File, err error) {
+// Document returns the only YAML document that has content, or nil. A second such document is an error.
+func Document(data []byte) (body ast.Node, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("not readable as YAML (%v)", r)
 		}
 	}()
-	return parser.ParseBytes(data, 0)
+	// The library ignores everything after two "---" in a row.
+	tokens := lexer.Tokenize(strings.TrimPrefix(string(data), "\ufeff"))
+	tokens = slices.DeleteFunc(tokens, func(t *token.Token) bool { return t.Type == token.CommentType })
+	tokens = slices.CompactFunc(tokens, func(a, b *token.Token) bool { return a.Type == token.DocumentHeaderType && b.Type == a.Type })
+	file, err := parser.Parse(tokens, 0)
+	if err != nil {
+		return nil, errors.New(oneLine(err))
+	}
+	for _, doc := range file.Docs {
+		if doc.Body == nil || doc.Body.Type() == ast.DirectiveType {
+			continue
+		}
+		if body != nil {
+			return nil, fmt.Errorf("line %d: a second document; want one", lineOf(doc.Body))
+		}
+		body = doc.Body
+	}
+	return body, nil
 }
 
 // pairsOf is the content of the file's one mapping.
