@@ -33,6 +33,7 @@ var layers = []layer{
 	{dir: "cluster/keeper/*", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
+	{dir: "cluster/keeper/monitor/history", own: []string{"cluster/boltpages", "transport"}},
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport"}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},

@@ -84,6 +84,7 @@ func (s *Store) submit(ctx context.Context, p part) error {
 type committer struct {
 	*Store
 	last  uint64   // the next stamp exceeds this one
+	asked bool     // a majority has answered a request for the time
 	slots sync.Map // member id to a channel that counts the unanswered blocks
 }
 
@@ -123,8 +124,15 @@ func (c *committer) commit(ctx context.Context, body []byte) error {
 			return err
 		}
 	}
+	if !c.asked && !c.clock.known() {
+		rs := ask(ctx, c.group, callTimeout, api.HistoryMarks, marksRequest{}, c.clock.learn)
+		if c.asked = rs.quorate(); !c.asked {
+			return rs.failure()
+		}
+		c.clock.learn(rs)
+	}
 	for try := 1; ; try++ {
-		stamp := max(stampOf(c.cfg.now()), max(c.last, c.replica.usage.Load().Newest)+stampStep)
+		stamp := max(stampOf(c.clock.now()), max(c.last, c.replica.usage.Load().Newest)+stampStep)
 		c.last = stamp
 		rs := c.send(ctx, block{stamp, body}.appendTo(nil))
 		if rs.quorate() {

@@ -13,7 +13,8 @@ import (
 func (s *Store) catchUp(ctx context.Context) {
 	for warned := false; ; {
 		err := s.replica.tidy(ctx)
-		created, reports := s.replica.usage.Load().Created, s.survey(ctx)
+		created, reports := s.replica.usage.Load().Created, s.survey(ctx, marksRequest{})
+		s.clock.learn(reports)
 		if pause(ctx, s.cfg.round) != nil { // blocks in flight arrive meanwhile, and need no copy
 			return
 		}

@@ -15,6 +15,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 	"golang.org/x/sys/unix"
 
+	"github.com/zerokeeper/zero/cluster/boltpages"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -51,6 +52,7 @@ type usage struct {
 // file is this keeper's bbolt file. It opens on first use, and replaces itself after damage.
 type file struct {
 	cfg     *Config
+	clock   *clock
 	metrics *metrics
 	usage   atomic.Pointer[usage]
 
@@ -64,13 +66,18 @@ type file struct {
 	released time.Time
 }
 
-func newFile(cfg *Config, m *metrics) *file {
-	f := &file{cfg: cfg, metrics: m, turn: make(chan struct{}, 1)}
+func newFile(cfg *Config, c *clock, m *metrics) *file {
+	f := &file{cfg: cfg, clock: c, metrics: m, turn: make(chan struct{}, 1)}
 	f.usage.Store(&usage{})
 	return f
 }
 
 func (f *file) path() string { return filepath.Join(f.cfg.Dir, fileName) }
+
+// unused reports that nothing has needed the file yet.
+func (f *file) unused() bool {
+	return f.cfg.Used != nil && !f.cfg.Used() && f.usage.Load().Created == 0
+}
 
 // use runs work with the open file. Errors of the file have the code StoreOperation.
 func (f *file) use(ctx context.Context, work func() error) error {
@@ -111,27 +118,34 @@ func (f *file) guarded(work func() error) (err error) {
 }
 
 func (f *file) open() (err error) {
-	f.db, err = bbolt.Open(f.path(), 0o600, &bbolt.Options{Timeout: time.Millisecond, OpenFile: f.openHandle})
+	if f.cfg.Dir != "" { // a cycle among the pages would overflow bbolt's stack, which ends the process
+		err = boltpages.Check(f.path())
+	}
+	if errors.Is(err, unix.EIO) { // an unreadable sector
+		return fmt.Errorf("%w: %v", errDamaged, err)
+	}
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		f.db, err = bbolt.Open(f.path(), 0o600, &bbolt.Options{Timeout: time.Millisecond, OpenFile: f.openHandle})
+	}
 	if _, system := errors.AsType[unix.Errno](err); system || errors.Is(err, bolterrors.ErrTimeout) {
 		return err
 	} else if err != nil {
 		return fmt.Errorf("%w: %v", errDamaged, err)
 	}
 	f.db.AllocSize = 256 << 10
-	info, err := f.handle.Stat()
-	if err != nil {
-		return err
-	}
 	u := usage{marks: marks{Created: time.Now().UnixNano()}}
-	err = f.db.Update(func(tx *bbolt.Tx) error {
-		if u.size = tx.Size(); u.size > info.Size() {
-			return fmt.Errorf("%w: it has %d of %d bytes", errDamaged, info.Size(), u.size)
-		}
-		if name, _ := tx.Cursor().First(); name == nil {
-			return createTables(tx)
+	empty := false
+	// A read suffices for an existing file. A write could fail on a full disk, and each retry would check all pages again.
+	err = f.db.View(func(tx *bbolt.Tx) error {
+		name, _ := tx.Cursor().First()
+		if u.size, empty = tx.Size(), name == nil; empty {
+			return nil
 		}
 		return tablesOf(tx).meta.getJSON(marksKey, &u.marks)
 	})
+	if empty {
+		err = f.db.Update(createTables)
+	}
 	if err == nil {
 		f.publish(u)
 	}
@@ -216,7 +230,8 @@ func (f *file) write(change func(*tables) error) error {
 }
 
 func (f *file) publish(u usage) {
-	u.used = u.size - int64(f.db.Stats().FreeAlloc)
+	stats := f.db.Stats() // FreeAlloc is 0 until the first write
+	u.used = u.size - int64(stats.FreePageN+stats.PendingPageN)*int64(f.db.Info().PageSize)
 	f.usage.Store(&u)
 }
 

@@ -3,6 +3,7 @@ package history
 import (
 	"bytes"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ func TestDamagedFileIsRebuilt(t *testing.T) {
 		"not bbolt":         {false, func([]byte) []byte { return []byte("text") }},
 		"truncated":         {false, func(b []byte) []byte { return b[:roots] }},
 		"zeroed pages":      {false, func(b []byte) []byte { clear(b[roots:]); return b }},
+		"one bad root":      {false, func(b []byte) []byte { clear(b[roots/2 : roots]); return b }},
 		"changed value":     {false, func(b []byte) []byte { return bytes.ReplaceAll(b, []byte("v12345"), []byte("v12346")) }},
 		"emptied when open": {true, func([]byte) []byte { return nil }},
 	} {
@@ -86,23 +88,77 @@ func TestSizeLimit(t *testing.T) {
 	equal(t, batch.Lost, true)
 }
 
+func TestFreePagesStayFreeOverARestart(t *testing.T) {
+	n := startNodes(t, 1)[0]
+	n.add(at(1))
+	n.stop()
+	before := *n.replica.usage.Load()
+	n.start()
+	n.awaitValues(1)
+	equal(t, *n.replica.usage.Load(), before)
+}
+
 func TestAgeLimit(t *testing.T) {
 	n := startNodes(t, 1)[0]
 	n.add(at(1))
-	n.skew.Store(int64(2 * time.Hour))
+	setClocks(2*time.Hour, n)
 	n.add(at(2))
 	n.skew.Store(int64(DefaultMaxAge + time.Hour))
 	n.awaitValues(1)
 	n.wantAll(at(2))
 }
 
-func TestOneWrongClockLosesNothing(t *testing.T) {
-	k := startNodes(t, 3)
-	k[0].add(at(1))
-	k[2].awaitValues(1)
-	k[2].skew.Store(int64(10 * DefaultMaxAge))
-	k[2].awaitValues(0)
-	k[0].add(at(2))
-	k[2].skew.Store(0)
-	k[2].awaitValues(2)
+func TestOneWrongClockChangesNothing(t *testing.T) {
+	for name, skew := range map[string]time.Duration{"ahead": 10 * DefaultMaxAge, "behind": -DefaultMaxAge / 2} {
+		t.Run(name, func(t *testing.T) {
+			k := startNodes(t, 3)
+			k[2].skew.Store(int64(skew))
+			k[2].add(at(1))
+			k[2].stop()
+			k[2].start()
+			k[2].add(at(2))
+			for _, n := range k {
+				n.awaitValues(2)
+				u := n.replica.usage.Load()
+				if u.Dropped != 0 || time.Since(Cursor(u.Oldest).Time()) > time.Hour || time.Until(Cursor(u.Newest).Time()) > time.Hour {
+					t.Errorf("%+v", u.marks)
+				}
+			}
+			batch, err := k[2].Next(t.Context(), 0)
+			must(t, err)
+			equal(t, batch.Skew.Round(time.Hour), -skew)
+		})
+	}
+}
+
+func TestUnusedHistoryHasNoFile(t *testing.T) {
+	k := startNodes(t, 2)
+	var used atomic.Bool
+	var polls atomic.Int64
+	for _, n := range k {
+		n.wipe()
+		n.config.Used = func() bool { polls.Add(1); return used.Load() }
+	}
+	k[0].start()
+	k[1].start()
+	eventually(t, func() bool { return polls.Load() > 20 })
+	for i, status := range k[0].Status(t.Context()).Keepers {
+		_, err := os.Stat(k[i].replica.path())
+		equal(t, os.IsNotExist(err), true)
+		equal(t, status.CaughtUp, true)
+	}
+	used.Store(true)
+	k[0].awaitValues(0)
+	k[1].awaitValues(0)
+}
+
+func TestHangingDiskStopsNoShutdown(t *testing.T) {
+	n := startNodes(t, 1)[0]
+	n.stop()
+	n.config.closing = time.Millisecond
+	n.start()
+	n.add(at(1))
+	n.hang()
+	go n.stop()
+	eventually(t, func() bool { return n.serving.Load() == nil })
 }

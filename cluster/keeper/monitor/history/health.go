@@ -34,15 +34,19 @@ func (s *Store) watch(ctx context.Context) {
 }
 
 // survey waits for the report of every voter.
-func (s *Store) survey(ctx context.Context) replies[report] {
-	return ask(ctx, s.group, callTimeout, api.HistoryMarks, marksRequest{}, func(replies[report]) bool { return false })
+func (s *Store) survey(ctx context.Context, req marksRequest) replies[report] {
+	return ask(ctx, s.group, callTimeout, api.HistoryMarks, req, func(replies[report]) bool { return false })
 }
 
 // Status describes the file of every voter.
 func (s *Store) Status(ctx context.Context) api.HistoryStatusAnswer {
 	keepers := []api.HistoryKeeper{}
-	for _, r := range s.survey(ctx) {
+	reports := s.survey(ctx, marksRequest{Peek: true})
+	for _, r := range reports {
 		k := r.answer.Status
+		if r.err == nil && r.answer.Created == 0 { // the keeper has no file
+			k.CaughtUp = s.replica.unused() && !inUse(reports)
+		}
 		if k.Name = r.from.Name; r.err != nil {
 			_, k.Problem = api.CodeOf(r.err)
 		}

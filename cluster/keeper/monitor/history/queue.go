@@ -28,6 +28,8 @@ type Batch struct {
 	Next   Cursor
 	// Lost means that retention on some keeper has passed the cursor, so values may be missing.
 	Lost bool
+	// Skew is how far this keeper's clock is behind the clocks of the majority.
+	Skew time.Duration
 }
 
 // Next waits for blocks after a cursor, and returns their values. No later append is acknowledged below the batch's Next.
@@ -41,7 +43,7 @@ func (s *Store) Next(ctx context.Context, after Cursor) (Batch, error) {
 	if !covering(rs) {
 		return Batch{}, cmp.Or(ctx.Err(), rs.failure())
 	}
-	batch := Batch{Next: Cursor(last)}
+	batch := Batch{Next: Cursor(last), Skew: s.clock.now().Sub(s.cfg.now())}
 	var blocks []block
 	for _, p := range rs.answers() {
 		more, err := parseBlocks(p.Blocks)

@@ -45,7 +45,7 @@ func TestSlowClockCannotAppendBehindTheCursor(t *testing.T) {
 		n.stop()
 		n.start()
 	}
-	k[2].skew.Store(int64(-time.Hour))
+	setClocks(-time.Hour, k...)
 	k[2].add(at(2))
 	k[0].add(at(3))
 	equal(t, slices.Contains(k[1].drain(1), at(2)), true)

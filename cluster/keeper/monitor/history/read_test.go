@@ -14,8 +14,8 @@ func scatter(k []*node, batches ...[]Value) {
 	deafen(api.HistoryDigest, k...)
 	for i, batch := range batches {
 		absent, origin := k[i%3], k[(i+1)%3]
+		setClocks(time.Duration(i)*time.Hour, k...)
 		absent.stop()
-		origin.skew.Store(int64(i) * int64(time.Hour))
 		origin.add(batch...)
 		absent.start()
 	}
@@ -85,8 +85,8 @@ func TestLogPositions(t *testing.T) {
 	rotated := Value{Item: 1, Clock: 10, Log: &api.HistoryLog{LastLogSize: 20, MTime: 3, PositionOnly: true}}
 	scatter(k, []Value{line}, []Value{rotated})
 	k[1].wantAll(line)
+	setClocks(2*DefaultMaxAge, k...)
 	for _, n := range k {
-		n.skew.Store(int64(2 * DefaultMaxAge))
 		eventually(t, func() bool { return n.replica.usage.Load().Values == 0 })
 	}
 	got, err := k[1].Positions(t.Context(), []uint64{1, 2})

@@ -41,7 +41,7 @@ func (r *replica) put(ctx context.Context, req *wire.Request) (*wire.Response, e
 	var answer wire.Response
 	return &answer, r.use(ctx, func() error {
 		if u := r.usage.Load(); blocks[0].stamp <= max(u.Fence, u.Dropped, r.expiry()) {
-			answer.Data = key(max(u.Fence, u.Newest, stampOf(r.cfg.now())))
+			answer.Data = key(max(u.Fence, u.Newest, stampOf(r.clock.now())))
 			return nil
 		}
 		return r.store(blocks...)
@@ -143,17 +143,22 @@ func (r *replica) digest(ctx context.Context, in stamps) (d digest, err error) {
 type marksRequest struct {
 	Cursor   uint64 `json:"cursor,omitempty"`   // raise the saved cursor to this stamp
 	Writable bool   `json:"writable,omitempty"` // fail unless the file takes blocks
+	Peek     bool   `json:"peek,omitempty"`     // do not create an unused file
 }
 
 // report describes a file to the other keepers.
 type report struct {
 	marks
 	Status api.HistoryKeeper `json:"status"`
+	Now    int64             `json:"now"` // Unix nanoseconds on the keeper's own clock
 }
 
 func (r report) complete() bool { return r.Complete }
 
 func (r *replica) report(ctx context.Context, req marksRequest) (report, error) {
+	if req.Peek && r.unused() {
+		return report{Status: api.HistoryKeeper{MaxBytes: r.cfg.MaxBytes}}, nil
+	}
 	var problem error
 	err := r.mark(ctx, func(m *marks) {
 		m.Cursor = max(m.Cursor, req.Cursor)
@@ -167,5 +172,5 @@ func (r *replica) report(ctx context.Context, req marksRequest) (report, error) 
 			err = api.Errorf(api.StoreOperation, "%v", problem)
 		}
 	}
-	return report{u.marks, status}, err
+	return report{u.marks, status, r.cfg.now().UnixNano()}, err
 }

@@ -14,8 +14,13 @@ const (
 	trimBlocks = 8192
 )
 
-// expiry returns the highest stamp that is too old.
-func (f *file) expiry() uint64 { return stampOf(f.cfg.now().Add(-f.cfg.MaxAge)) }
+// expiry returns the highest stamp that is too old. Nothing expires until a majority has confirmed the time.
+func (f *file) expiry() uint64 {
+	if !f.clock.known() {
+		return 0
+	}
+	return stampOf(f.clock.now().Add(-f.cfg.MaxAge))
+}
 
 func stampOf(t time.Time) uint64 { return uint64(max(0, t.UnixNano())) }
 

@@ -45,7 +45,7 @@ func startNodes(t *testing.T, size int) (nodes []*node) {
 			Dir: t.TempDir(), MaxBytes: 2 * MinBytes, CallAt: n.client(api.RoleKeeper, name).CallAt,
 			Self: func() string { return name }, Members: func() []api.Member { return members },
 			now:  func() time.Time { return time.Now().Add(time.Duration(n.skew.Load())) },
-			free: func(uintptr) (int64, error) { return int64(oneIf(!n.full.Load())) << 40, nil }, round: 25 * time.Millisecond,
+			free: func(uintptr) (int64, error) { return int64(oneIf(!n.full.Load())) << 40, nil }, round: 25 * time.Millisecond, closing: time.Minute,
 		}
 		nodes, members = append(nodes, n), append(members, api.Member{ID: name, Name: name, Address: n.address, Voter: true})
 	}
@@ -134,6 +134,16 @@ func series(first, count, size int) (values []Value) {
 		values = append(values, Value{Item: 1, Clock: int64(first + i), Value: strings.Repeat("x", size)})
 	}
 	return values
+}
+
+// setClocks moves the clocks of a majority, and waits until those nodes follow.
+func setClocks(skew time.Duration, nodes ...*node) {
+	for _, n := range nodes {
+		n.skew.Store(int64(skew))
+	}
+	for _, n := range nodes {
+		eventually(n.t, func() bool { return n.clock.known() && (time.Until(n.clock.now())-skew).Abs() < maxSkew })
+	}
 }
 
 // deafen makes the nodes fail one kind of request from other nodes.

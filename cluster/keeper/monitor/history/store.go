@@ -32,6 +32,8 @@ type Config struct {
 	MaxBytes int64
 	// KeepFree is how many bytes of the volume the history leaves to Raft.
 	KeepFree int64
+	// Used reports whether monitoring was ever used. Until then the store creates no file and calls no keeper. Nil means true.
+	Used func() bool
 	// Self returns this keeper's member id.
 	Self func() string
 	// Members returns the keepers. Only voters count towards a majority.
@@ -41,15 +43,17 @@ type Config struct {
 	Log    hclog.Logger
 
 	// Tests replace these.
-	now   func() time.Time
-	free  func(fd uintptr) (int64, error)
-	round time.Duration // between two checks of the other keepers
+	now     func() time.Time
+	free    func(fd uintptr) (int64, error)
+	round   time.Duration // between two checks of the other keepers
+	closing time.Duration // how long Run waits for the file to close
 }
 
 // Store is the history of all keepers, as one keeper serves it. It is also a Prometheus collector.
 type Store struct {
 	*metrics
 	cfg     Config
+	clock   *clock
 	replica *replica
 	group   *group
 
@@ -67,27 +71,54 @@ func New(cfg Config) *Store {
 		cfg.Log = hclog.NewNullLogger()
 	}
 	if cfg.now == nil {
-		cfg.now, cfg.free, cfg.round = time.Now, freeBytes, time.Second
+		cfg.now, cfg.free, cfg.round, cfg.closing = time.Now, freeBytes, time.Second, callTimeout
 	}
-	s := &Store{cfg: cfg, parts: make(chan part)}
+	s := &Store{cfg: cfg, clock: &clock{own: cfg.now}, parts: make(chan part)}
 	s.metrics = newMetrics(s)
-	s.replica = &replica{file: newFile(&s.cfg, s.metrics), searches: make(chan struct{}, maxSearches)}
+	s.replica = &replica{file: newFile(&s.cfg, s.clock, s.metrics), searches: make(chan struct{}, maxSearches)}
 	s.group = &group{cfg: &s.cfg, local: s.replica.handlers()}
 	s.refusal.Store(new(error))
 	return s
 }
 
 // Run commits, copies and expires values until ctx ends, and then closes the file. Every keeper calls it once.
+// Run abandons a file on a hanging disk. Every acknowledged value is already synced.
 func (s *Store) Run(ctx context.Context) {
+	closed := make(chan struct{})
+	go func() {
+		defer close(closed)
+		s.run(ctx)
+	}()
+	<-ctx.Done()
+	select {
+	case <-closed:
+	case <-time.After(s.cfg.closing):
+		s.cfg.Log.Warn("the history file is still busy, and stays open: check the disk", "waited", s.cfg.closing)
+	}
+}
+
+func (s *Store) run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { (&committer{Store: s}).run(ctx) })
-	loops.Go(func() { s.watch(ctx) })
-	loops.Go(func() { s.catchUp(ctx) })
+	if s.awaitUse(ctx) {
+		loops.Go(func() { s.watch(ctx) })
+		loops.Go(func() { s.catchUp(ctx) })
+	}
 	loops.Wait()
 	s.group.close()
 	if err := s.replica.close(); err != nil {
 		s.cfg.Log.Warn("cannot close the history file", "error", err)
 	}
+}
+
+// awaitUse returns false if ctx ends before anything needs the file.
+func (s *Store) awaitUse(ctx context.Context) bool {
+	for s.replica.unused() {
+		if pause(ctx, s.cfg.round/4) != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // Handlers lists the requests of operators and of other keepers.

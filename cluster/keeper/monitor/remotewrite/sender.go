@@ -72,13 +72,13 @@ func (s *Sender) Run(ctx context.Context) {
 
 // forward delivers a batch and moves the cursor. It returns false if ctx ends first.
 func (s *Sender) forward(ctx context.Context, series *order, batch history.Batch) bool {
-	s.arrived.Store(new(batch.Next.Time()))
+	s.arrived.Store(new(batch.Next.Time().Add(-batch.Skew)))
 	defer s.arrived.Store(nil)
 	if batch.Lost {
 		s.gaps.Inc()
 		s.warn("the history dropped values before remote write sent them; raise --history-max-size or --history-max-age")
 	}
-	samples := series.samples(s.state(), batch.Values, s.count)
+	samples := series.samples(s.state(), batch.Values, time.Now().Add(batch.Skew), s.count)
 	// The oldest samples go first, because Prometheus measures a sample's age from its newest sample of any series.
 	slices.SortFunc(samples, byTime)
 	for part := range slices.Chunk(samples, maxSamples) {

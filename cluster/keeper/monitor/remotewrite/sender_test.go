@@ -198,3 +198,11 @@ func TestBadConfig(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowClockOfTheLeaderDropsNothing(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer server.Close()
+	q := queueOf(value(load, -3600, "1"), value(load, -7200, "2"))
+	q.batches[0].Skew = time.Hour
+	term(t, Config{URL: server.URL}, q, "future=1 sent=1")
+}

@@ -15,7 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// maxAhead bounds a sample's lead over this keeper's clock.
+// maxAhead bounds a sample's lead over the keepers' clocks.
 // One sample from the far future can make Prometheus refuse the current samples of all series.
 const maxAhead = 5 * time.Minute
 
@@ -32,12 +32,12 @@ type order struct {
 }
 
 // samples converts values that are sorted by item and time. It calls omit with the result of each value that it leaves out.
-func (o *order) samples(state *fsm.State, values []api.HistoryValue, omit func(result string, n int)) []sample {
+func (o *order) samples(state *fsm.State, values []api.HistoryValue, now time.Time, omit func(result string, n int)) []sample {
 	if revision := state.MonitorRevision(); revision != o.revision {
 		o.revision = revision
 		maps.DeleteFunc(o.newest, func(id uint64, _ int64) bool { return state.MonitorItem(id) == nil })
 	}
-	horizon := time.Now().Add(maxAhead).UnixMilli()
+	horizon := now.Add(maxAhead).UnixMilli()
 	samples := make([]sample, 0, len(values))
 	for _, v := range values {
 		item, ms := state.MonitorItem(v.Item), v.Time().UnixMilli()
