@@ -46,8 +46,15 @@ func (f *Feature) samples(ctx context.Context) (samples []sample) {
 	return samples
 }
 
+// feeder stores zero's own figures during one term.
+type feeder struct {
+	*Feature
+	full   error  // the last refusal by a full table
+	fullAt uint64 // the revision of that refusal
+}
+
 // feed stores one round of zero's own figures.
-func (f *Feature) feed(ctx context.Context) error {
+func (f *feeder) feed(ctx context.Context) error {
 	var values []api.HistoryValue
 	var failure error
 	now := f.env.Now()
@@ -70,12 +77,18 @@ func (f *Feature) feed(ctx context.Context) error {
 }
 
 // define adds a sample's host and items if any is missing.
-func (f *Feature) define(ctx context.Context, s sample) error {
+func (f *feeder) define(ctx context.Context, s sample) error {
 	state := f.env.Store.State()
 	if !slices.ContainsFunc(s.items, func(i fsm.MonitorItem) bool { return state.MonitorItemByKey(s.host, i.Key) == nil }) {
 		return nil
 	}
+	if f.full != nil && f.fullAt == state.MonitorRevision() { // a refused command costs a log entry too
+		return f.full
+	}
 	// Unlike ProposeInTerm, Propose leaves the last free disk space to the switches.
-	_, err := feature.Refused(f.env.Store.Propose(ctx, fsm.Header{}, &fsm.PutMonitor{Hosts: []fsm.MonitorHost{{Name: s.host}}, Items: s.items, Own: true, Replace: true}))
+	result, err := f.env.Store.Propose(ctx, fsm.Header{}, &fsm.PutMonitor{Hosts: []fsm.MonitorHost{{Name: s.host}}, Items: s.items, Own: true, Replace: true})
+	if _, err = feature.Refused(result, err); result.Code == fsm.CodeRateLimited {
+		f.full, f.fullAt = err, state.MonitorRevision()
+	}
 	return err
 }

@@ -1,6 +1,7 @@
 package monitor_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -49,4 +50,26 @@ func TestFeedStoresOwnFigures(t *testing.T) {
 	}
 	takeover := api.MonitorPutRequest{Hosts: []api.MonitorHost{{Name: "zero-group-g"}}, Replace: true}
 	keepertest.WantCode(t, "replace one of zero's hosts", g.Ask(api.MonitorPut, takeover, nil), api.Conflict)
+}
+
+func TestFeedWaitsForRoom(t *testing.T) {
+	t.Parallel()
+	g := keepertest.Start(t, 1)
+	for i := range 10 {
+		var r api.MonitorPutRequest
+		for j := range 1000 {
+			r.Hosts = append(r.Hosts, api.MonitorHost{Name: fmt.Sprint("h", i*1000+j)})
+		}
+		g.Must(api.MonitorPut, r, nil)
+	}
+	const rounds = 20
+	feed, before := g.Leader().Keeper.Monitor().Feeder(), g.State().Index()
+	for range rounds {
+		keepertest.WantCode(t, "feed", feed(t.Context()), api.RateLimited)
+	}
+	if entries := g.State().Index() - before; entries > rounds/2 {
+		t.Errorf("%d rounds wrote %d entries", rounds, entries)
+	}
+	g.Must(api.MonitorRemove, api.MonitorRemoveRequest{Kind: "host", Name: "h0"}, nil)
+	must(t, feed(t.Context()))
 }

@@ -41,6 +41,7 @@ type Feature struct {
 func New(env *feature.Env, cfg Config) (f *Feature, err error) {
 	f = &Feature{env: env, cfg: cfg, link: newLink(env)}
 	cfg.History.Self, cfg.History.Members, cfg.History.CallAt, cfg.History.Log = env.MemberID, env.Members, env.CallAt, env.Log.Named("history")
+	cfg.History.Used = func() bool { return env.Store.State().MonitorRevision() != 0 }
 	f.history = history.New(cfg.History)
 	if cfg.RemoteWrite.URL != "" {
 		if f.sender, err = remotewrite.New(cfg.RemoteWrite, f.history, env.Store.State, env.Log.Named("remote-write")); err != nil {
@@ -93,7 +94,9 @@ func (f *Feature) Lead(ctx context.Context, term uint64) {
 		duties.Go(func() { f.sender.Run(ctx) })
 	}
 	if f.cfg.Feed > 0 {
-		duties.Go(func() { f.repeat(ctx, f.cfg.Feed, "zero's own figures were not all stored", f.feed) })
+		duties.Go(func() {
+			f.repeat(ctx, f.cfg.Feed, "zero's own figures were not all stored", (&feeder{Feature: f}).feed)
+		})
 	}
 	duties.Wait()
 }
