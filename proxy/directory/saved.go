@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"time"
@@ -17,20 +18,25 @@ const (
 	restoreAfter = 3 * time.Second
 	// saveRetry is the wait after a failed save.
 	saveRetry = 10 * time.Second
+	// maxSavedAge bounds how long a forgotten or unwritable file can bring back a revoked token.
+	maxSavedAge = 24 * time.Hour
+	// saveEvery keeps the file young while nothing changes.
+	saveEvery = time.Hour
 )
 
 // saved is the content of the file. Tokens are digests.
 type saved struct {
-	Services []api.Service `json:"services"`
+	Confirmed time.Time     `json:"confirmed"` // by a leader
+	Services  []api.Service `json:"services"`
 }
 
-// KeepServices saves the services in a file until ctx ends. If no leader answers in the first three seconds,
-// the directory serves the file's services until a leader answers.
+// KeepServices saves the services in a file until ctx ends. If no fetch succeeds in the first three seconds,
+// the directory serves the file's services until a fetch succeeds.
 func (d *Directory) KeepServices(ctx context.Context, path string) {
 	select {
 	case <-time.After(restoreAfter):
 		if err := d.restore(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			d.log.Warn("cannot read the saved services: the proxy has none until a keeper answers", "file", path, "error", err)
+			d.log.Warn("cannot use the saved services: the proxy has none until a keeper answers", "file", path, "error", err)
 		}
 	case <-d.loaded:
 	case <-ctx.Done():
@@ -52,6 +58,10 @@ func (d *Directory) restore(path string) error {
 	if err := json.Unmarshal(text, &file); err != nil {
 		return err
 	}
+	age := time.Since(file.Confirmed).Round(time.Second)
+	if age > maxSavedAge {
+		return fmt.Errorf("a leader confirmed them %v ago, and the limit is %v", age, maxSavedAge)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.moved != d.loaded || len(file.Services) == 0 { // the first update replaces moved
@@ -60,7 +70,7 @@ func (d *Directory) restore(path string) error {
 	for _, row := range file.Services {
 		d.services[row.Name] = &row
 	}
-	d.log.Warn("no keeper answers: serving the saved services", "file", path, "services", len(file.Services))
+	d.log.Warn("the keepers are unreachable or refuse this proxy: serving the saved services", "file", path, "age", age, "services", len(file.Services))
 	return nil
 }
 
@@ -72,14 +82,14 @@ func (d *Directory) saveChanges(ctx context.Context, path string) {
 		}
 	})()
 	for {
-		var retry <-chan time.Time
+		wait := saveEvery
 		if err := d.save(path); err != nil {
 			d.log.Warn("cannot save the services for a restart without keepers; trying again", "error", err)
-			retry = time.After(saveRetry)
+			wait = saveRetry
 		}
 		select {
 		case <-changed:
-		case <-retry:
+		case <-time.After(wait):
 		case <-ctx.Done():
 			if len(changed) == 0 {
 				return
@@ -91,7 +101,7 @@ func (d *Directory) saveChanges(ctx context.Context, path string) {
 
 // save removes a file that it cannot replace, because the old content may admit a revoked token.
 func (d *Directory) save(path string) error {
-	var file saved
+	file := saved{Confirmed: *d.fetched.Load()}
 	for _, row := range d.Services() {
 		file.Services = append(file.Services, *row)
 	}

@@ -25,6 +25,7 @@ func TestSavedServicesServeOnlyWithoutALeader(t *testing.T) {
 			synctest.Wait()
 			ctx, cancel := context.WithCancel(t.Context())
 			d, stop = &Directory{replica: newReplica(), log: hclog.New(&hclog.LoggerOptions{Output: &log})}, cancel
+			d.fetched.Store(new(time.Now()))
 			go d.KeepServices(ctx, path)
 		}
 		lead := func(token string) {
@@ -62,11 +63,20 @@ func TestSavedServicesServeOnlyWithoutALeader(t *testing.T) {
 			t.Fatal(err)
 		}
 		restart()
-		if admits(restoreAfter, "third", false); !strings.Contains(log.String(), "cannot read the saved services") {
+		if admits(restoreAfter, "third", false); !strings.Contains(log.String(), "cannot use the saved services") {
 			t.Errorf("the log hides the damaged file:\n%s", &log)
 		}
 		lead("fourth")
 		restart()
 		admits(restoreAfter, "fourth", true)
+
+		lead("fifth")
+		admits(2*maxSavedAge, "fifth", true)
+		d.fetched.Store(new(time.Now())) // a fetch without changes
+		admits(saveEvery, "fifth", true)
+		restart()
+		admits(maxSavedAge, "fifth", true)
+		restart()
+		admits(restoreAfter, "fifth", false)
 	})
 }
