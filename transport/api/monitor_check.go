@@ -45,7 +45,7 @@ func (p *MonitorProxy) Normalize() error {
 			fillSeconds("data interval", &p.DataEveryS, 1, 3600),
 		)
 	}
-	return invalid("proxy", p.Name, checkName("name", p.Name), mode,
+	return invalid("proxy", p.Name, checkProxyName("name", p.Name), mode,
 		fillAddress(&p.Address, "10051"), fillAllow(&p.Allow, p.Address == ""), checkLine("subject", p.Subject, 1024))
 }
 
@@ -87,7 +87,7 @@ func (m *MonitorMacro) Normalize() error {
 func (r *MonitorRule) Normalize() error {
 	r.Range = strings.ReplaceAll(r.Range, ", ", ",")
 	problems := []error{
-		checkName("name", r.Name), checkName("proxy", r.Proxy), checkRange(r.Range), fillSeconds("interval", &r.DelayS, 3600, 7*secondsPerDay),
+		checkName("name", r.Name), checkProxyName("proxy", r.Proxy), checkRange(r.Range), fillSeconds("interval", &r.DelayS, 3600, 7*secondsPerDay),
 		require(len(r.Checks) >= 1 && len(r.Checks) <= 16, "a rule needs 1 to 16 checks"),
 	}
 	for _, c := range r.Checks {

@@ -8,10 +8,10 @@ import (
 
 func TestMonitorDefaults(t *testing.T) {
 	r := MonitorPutRequest{
-		Proxies: []MonitorProxy{{Name: "a"}, {Name: "b", Address: "::1"}},
-		Hosts:   []MonitorHost{{Name: "db 1", Address: "db", Allow: []string{"::ffff:10.0.0.1", "10.1.2.3/16"}}},
+		Proxies: []MonitorProxy{{Name: "Proxy #12"}, {Name: "b", Address: "::1"}},
+		Hosts:   []MonitorHost{{Name: "db 1", Address: "db", Allow: []string{"::ffff:10.0.0.1", " 10.1.2.3/16"}}},
 		Items:   []MonitorItem{{Host: "h", Key: `k[/,,"a,\"b]", [x,"y"],{$M}]`}},
-		Rules:   []MonitorRule{{Name: "r", Proxy: "a", Range: "10.0.0-3.1-20, 10.1.0.0/16,::1", Checks: []MonitorCheck{{Type: "tcp", Ports: "22,80-90"}}}},
+		Rules:   []MonitorRule{{Name: "r", Proxy: "Proxy #12", Range: "10.0.0-3.1-20, 10.1.0.0/16,::1", Checks: []MonitorCheck{{Type: "tcp", Ports: "22,80-90"}}}},
 	}
 	for range 2 { // zeroctl normalizes, and the leader does so again
 		err := r.Normalize()

@@ -83,6 +83,11 @@ func checkName(what, name string) error {
 		"the %s needs 1 to 128 letters, digits, dots, dashes, underscores or inner spaces", what)
 }
 
+// checkProxyName also takes "#", because the examples of the protocol's manual call a proxy "Proxy #12".
+func checkProxyName(what, name string) error {
+	return checkName(what, strings.ReplaceAll(name, "#", "_"))
+}
+
 func checkLine(what, text string, most int) error {
 	return require(len(text) <= most && utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl), "the %s must be one line of at most %d bytes", what, most)
 }
@@ -129,6 +134,7 @@ func fillAllow(list *[]string, needed bool) error {
 	}
 	var prefixes []string
 	for _, entry := range *list {
+		entry = strings.TrimSpace(entry)
 		prefix, err := netip.ParsePrefix(entry)
 		if ip, notIP := netip.ParseAddr(entry); notIP == nil {
 			prefix, err = ip.Unmap().Prefix(ip.Unmap().BitLen())

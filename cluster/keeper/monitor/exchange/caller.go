@@ -72,7 +72,7 @@ func (c caller) proxy(state *fsm.State, name string) (*fsm.MonitorProxy, error) 
 	if name == "" {
 		return nil, &refusal{info: "missing name of proxy"}
 	}
-	if err := checkName(name); err != nil {
+	if err := checkName(strings.ReplaceAll(name, "#", "_")); err != nil { // the protocol's manual has "Proxy #12"
 		return nil, &refusal{info: fmt.Sprintf("invalid proxy name %.128q: %v", name, err)}
 	}
 	switch p := state.MonitorProxy(name); {

@@ -38,6 +38,8 @@ func (s *Server) take(ctx context.Context, proxy string, m *zabbix.Message) erro
 	s.metrics.skip(skipUnwanted, dropped)
 	if b.cause != nil {
 		s.contacts.trouble(proxy, caller{}, b.cause)
+	} else if n := m.Bad.Total(); n > 0 {
+		s.contacts.trouble(proxy, caller{}, fmt.Errorf("skipped unreadable or incomplete records: %d", n))
 	}
 	return nil
 }
@@ -81,14 +83,13 @@ type batch struct {
 
 // store makes the new and wanted values durable.
 func (s *Server) store(ctx context.Context, from session, values []zabbix.Value, find itemFinder) (batch, error) {
-	mark := s.sessions.mark(from)
-	b := s.sift(s.cfg.Cluster.State(), values, mark, find)
+	b := s.sift(s.cfg.Cluster.State(), from, values, find)
 	if b.unwanted > 0 { // the sender may have a newer configuration than this keeper
 		state, err := s.fresh.read(ctx)
 		if err != nil {
 			return batch{}, err
 		}
-		b = s.sift(state, values, mark, find)
+		b = s.sift(state, from, values, find)
 	}
 	if len(b.values) > 0 {
 		if err := s.cfg.History.Append(ctx, b.values); err != nil {
@@ -103,7 +104,8 @@ func (s *Server) store(ctx context.Context, from session, values []zabbix.Value,
 	return b, nil
 }
 
-func (s *Server) sift(state *fsm.State, values []zabbix.Value, mark uint64, find itemFinder) batch {
+func (s *Server) sift(state *fsm.State, from session, values []zabbix.Value, find itemFinder) batch {
+	mark, conceal := s.sessions.mark(from), s.concealer(state)
 	b := batch{values: make([]api.HistoryValue, 0, len(values))}
 	for i := range values {
 		v := &values[i]
@@ -118,6 +120,12 @@ func (s *Server) sift(state *fsm.State, values []zabbix.Value, mark uint64, find
 			continue
 		}
 		value, ok := valueOf(item, v)
+		if !ok && from.proxy != "" {
+			continue // a proxy also reports each check whose value a preprocessing step has discarded
+		}
+		if value.Unsupported {
+			value.Value = conceal(item, value.Value)
+		}
 		value.Clock, value.NS = s.arrivals.timeOf(v)
 		if !ok || !history.Valid(value) {
 			b.invalid++

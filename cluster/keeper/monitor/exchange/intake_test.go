@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -65,7 +66,7 @@ func TestBadRecordsDoNotBlockAProxy(t *testing.T) {
 	equal(t, r.values(990001), `7|2|!the value "-1" does not fit the type unsigned`)
 	equal(t, r.values(990002), `!the value "NaN" does not fit the type float`)
 	equal(t, r.values(1), "") // not this proxy's item
-	equal(t, r.metric("skipped_records_total", skipInvalid), 4)
+	equal(t, r.metric("skipped_records_total", skipInvalid), 3)
 	equal(t, r.metric("skipped_records_total", skipUnwanted), 2)
 }
 
@@ -74,4 +75,52 @@ func TestABatchAboveAProxysOwnLimit(t *testing.T) {
 	equal(t, r.data(records(990001, 1, 10001)), acknowledged)
 	equal(t, r.metric("values_total"), 10001)
 	contains(t, r.values(990001), "|10000|10001")
+}
+
+func TestOnlyLostRecordsAreAProxysError(t *testing.T) {
+	r := newRig(t, Config{})
+	equal(t, r.data(`"history data":[{"id":1,"itemid":990001,"clock":1,"ns":1}]`), acknowledged) // discarded as unchanged
+	equal(t, r.metric("skipped_records_total", skipInvalid), 0)
+	equal(t, r.contact("zero-proxy").Error, "")
+	equal(t, r.data(`"history data":[{"id":2,"itemid":990001,"clock":"noon","value":"1"}]`), acknowledged)
+	contains(t, r.contact("zero-proxy").Error, "unreadable or incomplete records: 1")
+	equal(t, r.values(990001), "")
+}
+
+func TestAProxyNamedAsInTheManual(t *testing.T) {
+	r := newRig(t, Config{})
+	const from = `"host":"Proxy #12","version":"5.4.0"}`
+	contains(t, r.ask(`{"request":"proxy heartbeat",`+from), "not found")
+	r.put(fsm.PutMonitor{Proxies: []fsm.MonitorProxy{{Name: "Proxy #12", Allow: loopback}}})
+	equal(t, r.ask(`{"request":"proxy heartbeat",`+from), `{"response":"success"}`)
+	contains(t, r.ask(`{"request":"proxy config",`+from), `"hosts":`)
+	equal(t, r.ask(`{"request":"proxy data",`+from), acknowledged)
+}
+
+func TestNumbersAsScriptsPrintThem(t *testing.T) {
+	for text, want := range map[string]string{
+		"\"5\"\r\n": "5", "+18446744073709551615": "18446744073709551615", "0x1p4": "", "1_000": "", "Inf": "", "1e999": "", `""`: "",
+	} {
+		for _, valueType := range []int{fsm.ValueFloat, fsm.ValueUnsigned} {
+			if got, ok := number(text, valueType); got != want || ok != (want != "") {
+				t.Errorf("%q as type %d: got %q, %v", text, valueType, got, ok)
+			}
+		}
+	}
+}
+
+func TestAnAgentsErrorStoresNoSecret(t *testing.T) {
+	dir := t.TempDir()
+	must(t, os.WriteFile(dir+"/token", []byte("hunter2\n"), 0o600))
+	r := newRig(t, Config{SecretsDir: dir})
+	r.put(fsm.PutMonitor{
+		Items:  []fsm.MonitorItem{{ID: 7, Host: "zero-host-1", Key: "log[{$DIR}/{$TOKEN:a}]"}},
+		Macros: []fsm.MonitorMacro{{Name: "{$DIR}", Value: "/srv"}, {Name: "{$TOKEN}", Secret: "token"}},
+	})
+	const record = `"history data":[{"itemid":7,"state":1,"value":"no file /srv/hunter2"}]`
+	equal(t, r.data(record), acknowledged)
+	must(t, os.Remove(dir+"/token"))
+	equal(t, r.data(record), acknowledged)
+	contains(t, r.values(7), "!no file /srv/{$TOKEN}|!the keeper hides this error")
+	lacks(t, r.values(7), "hunter2")
 }

@@ -25,7 +25,7 @@ func (s *Server) expandKey(key string, macros map[string]*fsm.MonitorMacro) (str
 	}
 	var failed error
 	lookUp := func(macro string) string {
-		m := macros[macro[:strings.IndexAny(macro, ":}")]+"}"] // no stored macro has a context
+		m := macros[storedName(macro)]
 		if m == nil {
 			return macro
 		}
@@ -50,6 +50,9 @@ func (s *Server) expandKey(key string, macros map[string]*fsm.MonitorMacro) (str
 	})
 	return name + "[" + parameters, failed
 }
+
+// storedName cuts the context from a macro, because no stored macro has a context.
+func storedName(macro string) string { return macro[:strings.IndexAny(macro, ":}")] + "}" }
 
 // macrosOf returns a host's macros and the global macros by name. The host's macros win.
 func macrosOf(state *fsm.State, host string) map[string]*fsm.MonitorMacro {

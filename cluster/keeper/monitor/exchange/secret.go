@@ -25,6 +25,34 @@ func (s *Server) macroValue(m *fsm.MonitorMacro) (string, error) {
 	return value, nil
 }
 
+// concealer returns a function that replaces secrets with the names of their macros in an item's error message.
+// Agents quote the parameters of a key in such messages. The function serves one batch, and reads each secret once.
+func (s *Server) concealer(state *fsm.State) func(item *fsm.MonitorItem, message string) string {
+	var host string
+	var macros map[string]*fsm.MonitorMacro // of that host
+	secrets := make(map[string]string)
+	return func(item *fsm.MonitorItem, message string) string {
+		var pairs []string
+		for _, name := range userMacro.FindAllString(item.Key, -1) {
+			if host != item.Host {
+				host, macros = item.Host, macrosOf(state, item.Host)
+			}
+			m := macros[storedName(name)]
+			if m == nil || m.Secret == "" {
+				continue
+			}
+			if secrets[m.Secret] == "" {
+				var err error
+				if secrets[m.Secret], err = s.macroValue(m); err != nil {
+					return "the keeper hides this error, because it may quote a secret: " + err.Error()
+				}
+			}
+			pairs = append(pairs, secrets[m.Secret], m.Name)
+		}
+		return strings.NewReplacer(pairs...).Replace(message)
+	}
+}
+
 // readSecret returns the text of a file in dir, without a byte order mark and final line breaks.
 // Neither the name nor a link can lead out of dir. The empty name gives the empty text.
 func readSecret(dir, name string) (string, error) {

@@ -39,9 +39,9 @@ func valueOf(item *fsm.MonitorItem, v *zabbix.Value) (_ api.HistoryValue, ok boo
 	return out, true
 }
 
-// number checks the value of a numeric item. An unsigned value loses its fraction, as in Zabbix.
+// number checks the value of a numeric item. As in Zabbix, a number may have quotes or a plus sign, and an unsigned value loses its fraction.
 func number(text string, valueType int) (string, bool) {
-	text = strings.TrimSpace(text)
+	text = strings.TrimPrefix(strings.Trim(text, "\" \t\r\n"), "+")
 	if valueType == fsm.ValueUnsigned {
 		if _, err := strconv.ParseUint(text, 10, 64); err == nil {
 			return text, true
@@ -49,7 +49,7 @@ func number(text string, valueType int) (string, bool) {
 	}
 	f, err := strconv.ParseFloat(text, 64)
 	switch {
-	case err != nil || math.IsNaN(f) || math.IsInf(f, 0):
+	case err != nil || strings.Trim(text, "0123456789+-.eE") != "": // Go also reads NaN, Inf, hexadecimal digits and underscores
 		return "", false
 	case valueType == fsm.ValueUnsigned:
 		return strconv.FormatUint(uint64(f), 10), f >= 0 && f < math.MaxUint64
