@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +16,7 @@ import (
 type monitorList[T any] struct {
 	kind, member string // in the request, and in the JSON output
 	pick         func(api.MonitorListAnswer) []T
-	header       string
+	header       string // an underscore joins the words of one column
 	row          func(T) []any
 }
 
@@ -53,7 +54,8 @@ func (l monitorList[T]) command(a *app, use, short string, filters ...string) *c
 			answer["silent"] = silent
 			a.note("The list lacks the contacts of these keepers, which did not answer: %s.", strings.Join(silent, ", "))
 		}
-		return a.answer(view{JSON: answer, Text: func(t *text) { t.Table(strings.Fields(l.header), each(rows, l.row)) }})
+		header := each(strings.Fields(l.header), strings.NewReplacer("_", " ").Replace)
+		return a.answer(view{JSON: answer, Text: func(t *text) { t.Table(header, each(rows, l.row)) }})
 	}}
 	fields := map[string]*string{"proxy": &filter.Proxy, "host": &filter.Host}
 	for _, name := range filters {
@@ -71,19 +73,27 @@ func (a *app) note(format string, args ...any) {
 
 var monitorProxies = monitorList[api.MonitorProxyView]{
 	api.MonitorKindProxy, "proxies", func(l api.MonitorListAnswer) []api.MonitorProxyView { return l.Proxies },
-	"NAME MODE ADDRESS SUBJECT COMMANDS HOSTS VERSION SEEN KEEPER BACKLOG PROBLEM",
+	"NAME MODE ADDRESS SUBJECT COMMANDS HOSTS VERSION SEEN KEEPER BACKLOG LAST_ERROR",
 	func(p api.MonitorProxyView) []any {
 		mode, c := "active", p.Contact
 		if p.Address != "" {
 			mode = "passive"
 		}
-		var problem cell
-		if c.Error != "" {
-			problem = cell{clock(c.ErrorAt) + " " + c.Error, bad}
-		}
 		return []any{p.Name, mode, cmp.Or(p.Address, strings.Join(p.Allow, ",")), p.Subject, yesNo(p.Commands), p.Hosts,
-			c.Version, clock(c.Seen), c.Keeper, secondsText(int(c.BacklogS)), problem}
+			c.Version, clock(c.Seen), c.Keeper, secondsText(int(c.BacklogS)), lastErrorCell(c)}
 	},
+}
+
+// lastErrorCell dims an error once the proxy has been served for another minute.
+func lastErrorCell(c api.MonitorContact) cell {
+	switch text := clock(c.ErrorAt) + " " + c.Error; {
+	case c.Error == "":
+		return cell{}
+	case c.Seen.Sub(c.ErrorAt) > time.Minute:
+		return cell{text, weak}
+	default:
+		return cell{text, bad}
+	}
 }
 
 var monitorHosts = monitorList[api.MonitorHostView]{
@@ -155,10 +165,10 @@ var monitorDiscoveries = monitorList[api.MonitorDiscovery]{
 
 var monitorUnknown = monitorList[api.MonitorContact]{
 	api.MonitorKindUnknown, "unknown", func(l api.MonitorListAnswer) []api.MonitorContact { return l.Unknown },
-	"KIND NAME FROM VERSION KEEPER REQUESTS SEEN CAUSE",
+	"KIND NAME FROM KEEPER REQUESTS SEEN CAUSE",
 	func(c api.MonitorContact) []any {
 		// The quotes reveal a stray space in the caller's configuration.
-		return []any{c.Kind, fmt.Sprintf("%q", c.Name), c.Peer, c.Version, c.Keeper, c.Requests, clock(c.Seen), c.Error}
+		return []any{c.Kind, fmt.Sprintf("%q", c.Name), c.Peer, c.Keeper, c.Requests, clock(c.Seen), c.Error}
 	},
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -150,5 +151,14 @@ func TestMonitorCompletion(t *testing.T) {
 		if got := monitored().run("__complete monitor " + line); !strings.HasPrefix(got.out, want+"\n") {
 			t.Errorf("%s: %+v", line, got)
 		}
+	}
+}
+
+func TestAProxysOldErrorIsDimmed(t *testing.T) {
+	c := api.MonitorContact{Error: "refused", ErrorAt: time.Unix(1000, 0)}
+	text, current := clock(c.ErrorAt)+" refused", lastErrorCell(c)
+	c.Seen = c.ErrorAt.Add(time.Hour)
+	if old := lastErrorCell(c); current != (cell{text, bad}) || old != (cell{text, weak}) {
+		t.Error(current, old)
 	}
 }
