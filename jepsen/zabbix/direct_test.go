@@ -73,7 +73,7 @@ func TestActiveAgent(t *testing.T) {
 func TestActiveAgent2(t *testing.T) {
 	l := newLab(t)
 	acceptAgent(l, func(servers string) *fleet.Proc {
-		return l.startZabbix("zabbix_agent2", "web", servers, "BufferSend=1", "PluginSocket="+l.path("plugins"), "ControlSocket="+l.path("control"))
+		return l.startZabbix("zabbix_agent2", "web", servers, longTimeout, "BufferSend=1", "PluginSocket="+l.path("plugins"), "ControlSocket="+l.path("control"))
 	})
 }
 

@@ -12,6 +12,9 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
+// longTimeout replaces Zabbix's 3 seconds. After one timeout, an agent waits minutes for its checks, and a passive proxy loses a task.
+const longTimeout = "Timeout=30"
+
 // startZabbix runs a Zabbix daemon at the branch.
 func (l *lab) startZabbix(program, name string, settings ...string) *fleet.Proc {
 	settings = append(settings, "Hostname="+name, "LogType=console", "PidFile="+l.path(name+"/pid"))
@@ -37,7 +40,7 @@ func (l *lab) startProxy(settings ...string) *fleet.Proc {
 
 func (l *lab) startAgent(name string, settings ...string) *fleet.Proc {
 	return l.startZabbix("zabbix_agentd", name,
-		append(settings, "AllowRoot=1", "Server=127.0.0.1", "StartAgents=1", "BufferSend=1", "AllowKey=system.run[*]")...)
+		append(settings, longTimeout, "AllowRoot=1", "Server=127.0.0.1", "StartAgents=1", "BufferSend=1", "AllowKey=system.run[*]")...)
 }
 
 // send gives zabbix_sender lines of the form HOST KEY VALUE.
