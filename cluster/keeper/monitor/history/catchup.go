@@ -11,11 +11,11 @@ import (
 
 // catchUp maintains the local file. Each round applies retention and copies the blocks that only other keepers have.
 func (s *Store) catchUp(ctx context.Context) {
-	for warned := false; ; {
+	for warned, wait := false, time.Duration(0); ; wait = s.cfg.round { // reads may be partial until the first round ends
 		err := s.replica.tidy(ctx)
 		created, reports := s.replica.usage.Load().Created, s.survey(ctx, marksRequest{})
 		s.clock.learn(reports)
-		if pause(ctx, s.cfg.round) != nil { // blocks in flight arrive meanwhile, and need no copy
+		if pause(ctx, wait) != nil { // blocks in flight arrive meanwhile, and need no copy
 			return
 		}
 		if err == nil {
