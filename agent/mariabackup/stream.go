@@ -87,8 +87,19 @@ func (l Login) flush(ctx context.Context, password string) error {
 
 // Hurried is a writer that wants to know when the server's clients begin to wait for it.
 type Hurried interface {
-	// Hurry is called, concurrently with Write, before the backup blocks commits.
+	// Hurry is called, concurrently with Write, before the backup blocks any statement.
 	Hurry()
+}
+
+// stages follows the locks in mariadb-backup's messages.
+type stages struct{ started bool }
+
+// blockClients reports whether a line announces a lock for which clients wait. Older versions take all locks after the
+// copy of InnoDB. Newer versions print the same line for the stage START, which precedes the copy and blocks nobody.
+func (s *stages) blockClients(line string) bool {
+	s.started = s.started || strings.Contains(line, "BACKUP STAGE START")
+	return strings.Contains(line, "BACKUP STAGE FLUSH") || strings.Contains(line, "BACKUP STAGE BLOCK_") ||
+		!s.started && strings.Contains(line, "Acquiring BACKUP LOCKS")
 }
 
 // Stream writes a backup of the server to w. The end of ctx kills the backup, which releases its locks. Stream still
@@ -123,8 +134,9 @@ func StreamPosition(ctx context.Context, login Login, w io.Writer) (Position, er
 	p := program{name: "mariadb-backup", files: []*os.File{options}, stdout: w, args: []string{
 		"--defaults-file=/proc/self/fd/3", "--backup", "--stream=mbstream", "--target-dir=" + scratch,
 	}}
+	var locks stages
 	p.log.watch = func(line string) {
-		if h, ok := w.(Hurried); ok && (strings.Contains(line, "BACKUP STAGE BLOCK_") || strings.Contains(line, "Acquiring BACKUP LOCKS")) {
+		if h, ok := w.(Hurried); ok && locks.blockClients(line) {
 			h.Hurry()
 		}
 		if m := positionLine.FindStringSubmatch(line); m != nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
@@ -41,7 +42,7 @@ func TestExternalDonor(t *testing.T) {
 	donor, h := s.plain(), s.plain()
 	donor.seed()
 	donor.sql("CREATE EVENT app.e ON SCHEDULE EVERY 1 DAY DO DELETE FROM app.t")
-	donor.startAgent("--clone-token-ref", s.ref("theirs", "their token"), "--clone-rate", "16MiB")
+	donor.startAgent("--clone-token-ref", s.ref("theirs", "their token"), "--clone-rate", "8MiB")
 	h.startAgent("--clone-external-donor", donor.ip+":7302", "--clone-external-secret-ref", s.ref("external", secret), "--clone-keep-old", "1s")
 	stop := s.write(donor)
 	external := &agentpb.CloneRequest{External: true}
@@ -58,9 +59,12 @@ func TestExternalDonor(t *testing.T) {
 	s.sh("test ! -e db2/data.zero-clone")
 	donor.metric("zero_clone_donating 0")
 
-	s.must(h.clone(external))
-	stop()
+	began := time.Now()
+	s.must(h.clone(&agentpb.CloneRequest{External: true, NoWait: true}))
+	h.until(func(p *agentpb.CloneProgress) bool { return p.Bytes > 9<<20 }) // less than the InnoDB files
+	s.must(expect(time.Since(began) > time.Second*9/10, "the donor ignores its rate"))
 	p = h.ends("done")
+	stop()
 	s.must(expect(h.value("SELECT @@gtid_binlog_state") == p.Gtid, "the binary log does not continue at %s", p.Gtid))
 	s.must(expect(h.value("SELECT status FROM mysql.event") == "SLAVESIDE_DISABLED", "the donor's event would run twice"))
 	s.fails(h.clone(external), "FailedPrecondition desc = recipient is not empty")
