@@ -14,7 +14,7 @@
 //	P  both       the proof of the token
 //	O  donor      the offer, JSON: version, format and size
 //	G  recipient  go on
-//	D  donor      at most 256 KiB of the backup, as one S2 block
+//	D  donor      at most 256 KiB of the backup, as one S2 block, which may be a single literal
 //	W  donor      wait: the donor lives, but has no data yet
 //	E  donor      the end, JSON: length and CRC-32C of the backup, and the donor's GTID state
 //	F  donor      a failure, as text

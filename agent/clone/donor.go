@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -60,7 +61,7 @@ func (d *Donor) Serve(ctx context.Context, listener net.Listener) error {
 		}
 		select {
 		case slots <- struct{}{}:
-			callers.Go(func() { d.answer(ctx, tls.Server(conn, config)); <-slots })
+			callers.Go(func() { d.answer(ctx, tls.Server(newBatchConn(conn), config)); <-slots })
 		default:
 			conn.Close()
 		}
@@ -140,11 +141,12 @@ func (d *Donor) stream(ctx context.Context, l *link) (summary, error) {
 	defer helpers.Wait()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	out := &sender{ctx: ctx, link: l, rate: cmp.Or(d.Rate, DefaultRate), total: &d.sent}
+	out := &sender{ctx: ctx, fail: fail, link: l, rate: cmp.Or(d.Rate, DefaultRate), total: &d.sent}
 	helpers.Go(func() { fail(out.watch()) })
 	helpers.Go(func() { fail(out.keepAlive()) })
 	helpers.Go(func() { fail(d.watchCommits(ctx)) })
-	err = mariabackup.Stream(ctx, d.Login, out)
+	helpers.Go(func() { d.pace(ctx, out) })
+	err = out.send(func(w io.Writer) error { return mariabackup.Stream(ctx, d.Login, w) })
 	return out.sum, err
 }
 

@@ -2,6 +2,7 @@ package clone
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/hmac"
@@ -49,6 +50,7 @@ var (
 // link carries frames. Any goroutine may send, and one may receive.
 type link struct {
 	conn    net.Conn
+	raw     *batchConn // below conn
 	close   func()
 	sending sync.Mutex
 	body    []byte // reused by each receive
@@ -56,20 +58,21 @@ type link struct {
 
 // newLink makes a link that ends with ctx. Closing skips TLS's last message, which could block.
 func newLink(ctx context.Context, conn *tls.Conn) *link {
-	raw := conn.NetConn()
+	raw := conn.NetConn().(*batchConn)
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
-	return &link{conn: conn, close: func() { stop(); raw.Close() }}
+	return &link{conn: conn, raw: raw, close: func() { stop(); raw.Close() }}
 }
 
 func (l *link) send(kind byte, body []byte) error {
 	l.sending.Lock()
 	defer l.sending.Unlock()
-	err := l.conn.SetWriteDeadline(time.Now().Add(stallLimit))
-	if err == nil {
-		frame := net.Buffers{binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(body))), body}
-		_, err = frame.WriteTo(l.conn)
+	if err := l.conn.SetWriteDeadline(time.Now().Add(stallLimit)); err != nil {
+		return err
 	}
-	return err
+	l.raw.gather()
+	frame := net.Buffers{binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(body))), body}
+	_, err := frame.WriteTo(l.conn)
+	return cmp.Or(err, l.raw.flush())
 }
 
 func (l *link) sendJSON(kind byte, v any) error {
@@ -144,7 +147,7 @@ func dial(ctx context.Context, address string, token func() (string, error)) (_ 
 	if err != nil {
 		return nil, err
 	}
-	conn := tls.Client(raw, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true}) // the proofs authenticate
+	conn := tls.Client(newBatchConn(raw), &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true}) // the proofs authenticate
 	l := newLink(ctx, conn)
 	late := time.AfterFunc(greetLimit, l.close)
 	defer func() {

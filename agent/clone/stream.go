@@ -8,7 +8,9 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/klauspost/compress/s2"
@@ -56,46 +58,108 @@ const (
 	idleLimit = 30 * time.Minute
 	// burst is how much unused time the throttle carries over.
 	burst = 100 * time.Millisecond
+	// queued is how many blocks wait for the link. mariadb-backup reads 10 MiB and then writes them, and its disk would
+	// idle while the link takes them.
+	queued = 40
 )
 
 // sender compresses and throttles a backup.
 type sender struct {
 	ctx     context.Context
+	fail    context.CancelCauseFunc // ends ctx
 	link    *link
 	rate    int64
+	yielded atomic.Int64 // the part of rate that a busy server gets back
 	total   *atomic.Int64
 	sum     summary
-	packed  []byte
+	packer  packer
 	due     time.Time // of the next block
 	hurried atomic.Bool
 	steps   atomic.Int64 // odd while a block is being sent
+
+	free, queue chan []byte // each has room for all buffers
 }
 
 // Hurry lifts the throttle, which would prolong the backup's locks.
 func (s *sender) Hurry() { s.hurried.Store(true) }
 
+// send passes the sender to produce, and returns when the link has taken all that produce wrote.
+func (s *sender) send(produce func(io.Writer) error) error {
+	// On the heap, the queue would let as much garbage pile up between collections.
+	memory, err := syscall.Mmap(-1, 0, queued*maxFrame, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	if err != nil {
+		return fmt.Errorf("reserve memory for the stream: %w", err)
+	}
+	defer syscall.Munmap(memory)
+	s.free, s.queue = make(chan []byte, queued), make(chan []byte, queued)
+	for buffer := range slices.Chunk(memory, maxFrame) {
+		s.free <- buffer
+	}
+	var draining sync.WaitGroup
+	draining.Go(s.drain)
+	if err := produce(s); err != nil {
+		s.fail(err)
+	}
+	close(s.queue)
+	draining.Wait()
+	return context.Cause(s.ctx)
+}
+
+func (s *sender) drain() {
+	for buffer := range s.queue {
+		s.steps.Add(1)
+		if err := s.link.send(kindData, buffer); err != nil {
+			s.fail(fmt.Errorf("send to the recipient: %w", err))
+		}
+		if s.steps.Add(1); s.ctx.Err() != nil {
+			return
+		}
+		s.free <- buffer
+	}
+}
+
 func (s *sender) Write(p []byte) (int, error) {
 	for block := range slices.Chunk(p, maxBlock) {
-		if earliest := time.Now().Add(-burst); s.due.Before(earliest) {
-			s.due = earliest
+		if err := s.throttle(len(block)); err != nil {
+			return 0, err
 		}
-		for time.Now().Before(s.due) && !s.hurried.Load() {
-			if !sleep(s.ctx, min(burst, time.Until(s.due))) {
-				return 0, context.Cause(s.ctx)
-			}
-		}
-		s.due = s.due.Add(time.Duration(int64(len(block)) * int64(time.Second) / s.rate))
-		s.packed = s2.Encode(s.packed[:cap(s.packed)], block)
-		s.steps.Add(1)
-		err := s.link.send(kindData, s.packed)
-		s.steps.Add(1)
-		if err != nil {
-			return 0, fmt.Errorf("send to the recipient: %w", err)
+		began := time.Now()
+		select {
+		case <-s.ctx.Done():
+			return 0, context.Cause(s.ctx)
+		case buffer := <-s.free:
+			waited := time.Since(began)
+			buffer = s.packer.pack(buffer, block)
+			s.packer.waited(waited - timeFor(len(buffer), fastLink))
+			s.queue <- buffer
 		}
 		s.sum.add(block)
 		s.total.Add(int64(len(block)))
 	}
 	return len(p), nil
+}
+
+// throttle waits until a block of that size is due.
+func (s *sender) throttle(size int) error {
+	began := time.Now()
+	if earliest := began.Add(-burst); s.due.Before(earliest) {
+		s.due = earliest
+	}
+	for time.Now().Before(s.due) && !s.hurried.Load() {
+		if !sleep(s.ctx, min(burst, time.Until(s.due))) {
+			return context.Cause(s.ctx)
+		}
+	}
+	yielded := s.yielded.Load()
+	if yielded == 0 { // otherwise the server needs the processors
+		s.packer.waited(time.Since(began))
+	}
+	s.due = s.due.Add(timeFor(size, s.rate-yielded))
+	return nil
+}
+
+func timeFor(bytes int, rate int64) time.Duration {
+	return time.Duration(bytes) * time.Second / time.Duration(rate)
 }
 
 // watch returns the reason to give the backup up. It never blocks on the link.

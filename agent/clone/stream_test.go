@@ -30,13 +30,22 @@ func (tape) SetReadDeadline(time.Time) error  { return nil }
 func (tape) SetWriteDeadline(time.Time) error { return nil }
 
 func newSender(ctx context.Context, conn net.Conn) *sender {
-	return &sender{ctx: ctx, link: &link{conn: conn}, rate: 4 << 20, total: new(atomic.Int64)}
+	raw := newBatchConn(conn)
+	ctx, fail := context.WithCancelCause(ctx)
+	return &sender{ctx: ctx, fail: fail, link: &link{conn: raw, raw: raw}, rate: 4 << 20, total: new(atomic.Int64)}
+}
+
+func (s *sender) sendBytes(data []byte) error {
+	return s.send(func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	})
 }
 
 func encode(t testing.TB, data []byte) []byte {
 	var stream bytes.Buffer
 	s := newSender(t.Context(), tape{data: &stream})
-	_, err := s.Write(data)
+	err := s.sendBytes(data)
 	must(t, errors.Join(err, s.link.send(kindWait, nil), s.link.sendJSON(kindEnd, s.sum)))
 	return stream.Bytes()
 }
@@ -81,13 +90,59 @@ func TestThrottle(t *testing.T) {
 	})
 }
 
+// slowTape is a link with a speed.
+type slowTape struct {
+	tape
+	rate int64
+}
+
+func (c slowTape) Write(p []byte) (int, error) {
+	<-time.After(timeFor(len(p), c.rate))
+	return c.tape.Write(p)
+}
+
+func TestCompressesOnlyInSpareTime(t *testing.T) {
+	const fast, slow = 1 << 40, 1 << 20
+	data := make([]byte, 3*queued*maxBlock)
+	for name, c := range map[string]struct {
+		rate, yielded, link int64
+		compressed          bool
+	}{"fast": {fast, 0, fast, false}, "throttled": {slow, 0, fast, true}, "a slow link": {fast, 0, slow, true}, "a busy server": {fast, fast - slow, fast, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			var stream bytes.Buffer
+			s, began := newSender(t.Context(), slowTape{tape{data: &stream}, c.link}), time.Now()
+			s.rate = c.rate
+			s.yielded.Store(c.yielded)
+			err := s.sendBytes(data)
+			must(t, errors.Join(err, s.link.sendJSON(kindEnd, s.sum)))
+			got, err := decode(stream.Bytes())
+			if took := time.Since(began); err != nil || !bytes.Equal(got, data) || stream.Len() < len(data)/2 != c.compressed || took > 20*time.Second != (c.rate-c.yielded == slow) {
+				t.Errorf("%s: %d bytes in %v: %v", name, stream.Len(), took, err)
+			}
+		})
+	}
+}
+
+func TestYields(t *testing.T) {
+	before := mysql.Activity{At: time.Now()}
+	for name, c := range map[string]struct {
+		processor  time.Duration
+		redo, want int64
+	}{"spare cores": {time.Second, 0, 0}, "reads": {4 * time.Second, 0, 85}, "writes": {4 * time.Second, 5, 70}, "much redo": {4 * time.Second, 40, 0}} {
+		now := mysql.Activity{At: before.At.Add(time.Second), Processor: c.processor, Redo: c.redo}
+		if got := yielded(100, before, now, 8); got != c.want || yielded(100, mysql.Activity{}, now, 8)+yielded(100, now, mysql.Activity{}, 8) != 0 {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestStalledRecipientDoesNotHoldLocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
 		s, began := newSender(t.Context(), near), time.Now()
 		s.Hurry()
-		go s.Write([]byte("rows"))
+		go s.sendBytes([]byte("rows"))
 		if err := s.watch(); err == nil || time.Since(began) > 2*lockedLimit {
 			t.Fatalf("after %v: %v", time.Since(began), err)
 		}

@@ -1,8 +1,6 @@
 package rebuilds
 
 import (
-	"fmt"
-	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -11,73 +9,101 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
-// TestNumbers copies 1 GB. The rows are random digits, as those of sysbench are. The test checks the memory, and only
-// reports the two ratios. Both miss their targets where donor and recipient share two cores.
+// bench is a donor with 1 GB of sysbench's rows, and a recipient.
+type bench struct {
+	*scene
+	donor, recipient *host
+	sysbench         string
+}
+
+// TestNumbers checks the targets of docs/benchmarks-agent.md. It needs a machine that does nothing else.
 func TestNumbers(t *testing.T) {
 	onlyLong(t)
 	s := newScene(t)
 	donor, h := s.plain("--innodb-buffer-pool-size=512M", "--innodb-log-file-size=512M"), s.plain()
 	donor.seed()
-	sysbench := "sysbench oltp_write_only --mysql-user=root --mysql-db=app --table-size=100000 --threads=4 --time=0 --mysql-socket=" + donor.db.Socket()
-	s.sh("%s prepare", sysbench)
-	for i := range 36 {
-		donor.sql(fmt.Sprintf("SET STATEMENT sql_log_bin=0 FOR CREATE TABLE app.bulk%d SELECT * FROM app.sbtest1", i))
-	}
+	b := bench{s, donor, h, "sysbench oltp_write_only --mysql-user=root --mysql-db=app --table-size=100000 --threads=4 --time=0 --mysql-socket=" + donor.db.Socket()}
+	s.sh("%s prepare", b.sysbench)
+	s.sh("seq 36 | xargs -P3 -I@ mariadb --no-defaults -S %s -e 'SET sql_log_bin=0, unique_checks=0, foreign_key_checks=0; CREATE TABLE app.bulk@ SELECT * FROM app.sbtest1'", donor.db.Socket())
 	s.must(donor.db.Restart(s.Context())) // writes the dirty pages
 	donor.db.ExpectEnd()
 	donor.startAgent()
 	h.startAgent("--clone-external-donor", donor.ip+":7302", "--clone-external-secret-ref", s.ref("external", secret))
-	copyOnce := func() {
-		s.must(h.clone(&agentpb.CloneRequest{External: true, Force: true, NoWait: true}))
-		h.until(func(p *agentpb.CloneProgress) bool { return p.Phase != "connect" && p.Phase != "copy" })
-	}
-	timed := func(f func()) float64 {
-		began := time.Now()
-		f()
-		return time.Since(began).Seconds()
-	}
-	number := func(text string) float64 {
-		n, err := strconv.ParseFloat(text, 64)
-		s.must(err)
-		return n
-	}
+	s.run("speed", b.speed)
+	s.run("writes", b.writes)
+}
 
-	s.must(donor.agent.Restart(s.Context(), "--clone-rate", "10GiB"))
-	stop := s.write(donor)
-	var pipes, copies []float64
-	for range 3 {
-		s.sh("mkdir bare; sync -f .")
-		pipes = append(pipes, timed(func() {
-			s.sh("mariadb-backup --no-defaults --backup --stream=mbstream -uroot -S %s 2>bare.log | mbstream -x -C bare", donor.db.Socket())
-		}))
-		s.sh("rm -rf bare db2/data.zero-clone; sync -f .")
-		copies = append(copies, timed(copyOnce))
-		p := h.ends("done")
-		t.Logf("%d MB: the whole clone took %v", p.Bytes/1e6, p.Ended.AsTime().Sub(p.Started.AsTime()))
-	}
-	stop()
-	slices.Sort(pipes)
-	slices.Sort(copies)
-	t.Logf("bare pipe %.2f s, copy %.2f s: %.2f of the pipe's speed (target 0.8)", pipes, copies, pipes[1]/copies[1])
-	for _, h := range s.hosts {
-		peak := number(s.sh("awk '/VmHWM/ {print $2}' /proc/%d/status", h.agent.PID())) / 1024
-		t.Logf("the agent of %s: at most %.0f MiB resident", h.name, peak)
-		s.must(expect(peak <= 64, "the limit is 64 MiB"))
-	}
+func timed(f func()) float64 {
+	began := time.Now()
+	f()
+	return time.Since(began).Seconds()
+}
 
-	s.must(donor.agent.Restart(s.Context()))
-	load, err := s.fleet.NewProc(fleet.ProcConfig{Name: "load", Path: "sh", Args: []string{"-c", "exec " + sysbench + " run"}, KillOnClose: true})
-	s.must(err)
-	s.must(load.Start(s.Context()))
+func (b bench) number(text string) float64 {
+	n, err := strconv.ParseFloat(text, 64)
+	b.must(err)
+	return n
+}
+
+// copy returns when the recipient has extracted the backup, which is all that a bare pipe does.
+func (b bench) copy() {
+	b.must(b.recipient.clone(&agentpb.CloneRequest{External: true, Force: true, NoWait: true}))
+	b.recipient.until(func(p *agentpb.CloneProgress) bool { return p.Phase != "connect" && p.Phase != "copy" })
+}
+
+func (b bench) finish() {
+	p := b.recipient.ends("done")
+	b.Logf("%d MB: the whole clone took %v", p.Bytes/1e6, p.Ended.AsTime().Sub(p.Started.AsTime()))
+}
+
+// check compares a ratio and the agents' memory with their targets.
+func (b bench) check(ratio, target float64) {
+	if b.Logf("the ratio is %.2f", ratio); ratio < target {
+		b.Errorf("the target is %v", target)
+	}
+	for _, h := range b.hosts {
+		peak := b.number(b.sh("awk '/VmHWM/ {print $2}' /proc/%d/status", h.agent.PID())) / 1024
+		if b.Logf("the agent of %s: at most %.0f MiB resident", h.name, peak); peak > 64 {
+			b.Error("the limit is 64 MiB")
+		}
+	}
+}
+
+func (b bench) speed() {
+	b.must(b.donor.agent.Restart(b.Context(), "--clone-rate", "10GiB"))
+	defer b.write(b.donor)() // on an idle server, mariadb-backup waits for seconds at its end
+	const rounds = 3
+	var pipes, copies float64 // sums, because mariadb-backup ends only at whole seconds
+	for range rounds {        // each side starts just after 1 GB was deleted
+		b.sh("rm -rf db2/data.zero-clone; mkdir bare; sync -f .")
+		pipe := timed(func() {
+			b.sh("mariadb-backup --no-defaults --backup --stream=mbstream -uroot -S %s 2>bare.log | mbstream -x -C bare", b.donor.db.Socket())
+		})
+		b.sh("rm -r bare; sync -f .")
+		copied := timed(b.copy)
+		b.Logf("bare pipe %.2f s, copy %.2f s", pipe, copied)
+		pipes, copies = pipes+pipe, copies+copied
+		b.finish()
+	}
+	b.check(pipes/copies, 0.8)
+}
+
+func (b bench) writes() {
+	b.must(b.donor.agent.Restart(b.Context()))
+	load, err := b.fleet.NewProc(fleet.ProcConfig{Name: "load", Path: "sh", Args: []string{"-c", "exec " + b.sysbench + " run"}, KillOnClose: true})
+	b.must(err)
+	b.must(load.Start(b.Context()))
 	rate := func(f func()) float64 {
 		const commits = "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='COM_COMMIT'"
-		before, took := number(donor.value(commits)), timed(f)
-		return (number(donor.value(commits)) - before) / took
+		before, took := b.number(b.donor.value(commits)), timed(f)
+		return (b.number(b.donor.value(commits)) - before) / took
 	}
 	window := func() { <-time.After(5 * time.Second) }
 	window()
-	alone, donating := rate(window), rate(copyOnce)
-	s.must(load.Kill())
-	h.ends("done")
-	t.Logf("the donor commits %.0f/s alone and %.0f/s during the copy: %.2f (target 0.7)", alone, donating, donating/alone)
+	before, during := rate(window), rate(b.copy)
+	b.finish()
+	after := rate(window)
+	b.must(load.Kill())
+	b.Logf("the donor commits %.0f/s before, %.0f/s during and %.0f/s after the copy", before, during, after)
+	b.check(during/((before+after)/2), 0.7)
 }
