@@ -53,6 +53,8 @@ type Segment struct {
 	Stored   int64     `json:"stored"` // bytes after compression
 	SHA256   string    `json:"sha256"` // before compression
 	Archived time.Time `json:"archived"`
+
+	hashed bool // this process has computed SHA256 from the bytes that it uploaded
 }
 
 // span is a segment as a listing shows it.

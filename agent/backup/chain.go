@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"io"
 	"slices"
 )
 
@@ -67,34 +69,47 @@ func (c *chain) end(f *logFile) (int64, string) {
 	return last.To, last.After
 }
 
-// extend uploads the next segment, or returns io.EOF.
-func (c *chain) extend(ctx context.Context, f *logFile) error {
+// extend uploads the rest of the file, width segments at a time. The manifests appear in order, so a failure leaves no hole.
+func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 	// In a file that has grown, the incident belongs to the next transaction's segment.
 	if last := len(c.segments) - 1; last >= 0 && c.segments[last].Incident && c.segments[last].To < f.end {
 		c.spare = append(c.spare, c.segments[last].span())
 		c.segments, c.unmerged = c.segments[:last], max(0, c.unmerged-1)
 	}
 	from, before := c.end(f)
-	s, err := f.scan(from, max(from, f.end), before)
-	if err != nil {
-		return err
+	uploads := newLanes(ctx, width)
+	for uploads.ctx.Err() == nil {
+		s, err := f.scan(from, max(from, f.end), before)
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return cmp.Or(uploads.wait(), err)
+		}
+		from, before = s.To, s.After
+		uploads.start(func(ctx context.Context, earlier <-chan struct{}) error {
+			s, err := c.putData(ctx, f, s)
+			if err != nil {
+				return err
+			}
+			if <-earlier; ctx.Err() != nil {
+				return ctx.Err()
+			}
+			c.segments = append(c.segments, s)
+			c.unmerged++
+			return c.putManifest(ctx, s)
+		})
 	}
-	if s, err = c.put(ctx, f, s); err != nil {
-		return err
-	}
-	c.segments = append(c.segments, s)
-	c.unmerged++
-	return nil
+	return uploads.wait()
 }
 
-// verifyAll reads every segment back.
-func (c *chain) verifyAll(ctx context.Context, f *logFile) error {
+// verifyAll reads every segment back, width segments at a time.
+func (c *chain) verifyAll(ctx context.Context, f *logFile, width int) error {
+	checks := newLanes(ctx, width)
 	for _, s := range c.segments {
-		if err := c.verify(ctx, f, s); err != nil {
-			return err
-		}
+		checks.start(func(ctx context.Context, _ <-chan struct{}) error { return c.verify(ctx, f, s) })
 	}
-	return nil
+	return checks.wait()
 }
 
 // mergeDue decides whether to merge the small segments at the end. An earlier segment joins if it is no larger than

@@ -38,7 +38,7 @@ func newRig(t *testing.T) *rig {
 	r.is(err, nil)
 	for x, err := reader.Next(); err == nil; x, err = reader.Next() {
 		r.file.end = x.To
-		r.is(r.extend(t.Context(), r.file), nil)
+		r.is(r.extend(t.Context(), r.file, jobWidth), nil)
 	}
 	return r
 }
@@ -121,7 +121,7 @@ func TestDamagedSegmentIsReplaced(t *testing.T) {
 		_, err := r.Segments(t.Context())
 		r.is(errors.Join(err, r.Verify(t.Context(), r.segments[3])), store.ErrCorrupt)
 		r.restart(r.data)
-		r.is(r.extend(t.Context(), r.file), nil)
+		r.is(r.extend(t.Context(), r.file, jobWidth), nil)
 		r.stock(4)
 	}
 }
@@ -132,7 +132,7 @@ func TestShortenedFileRemovesNothing(t *testing.T) {
 	r.is(r.mergeFrom(t.Context(), r.file, 0), nil)
 	r.stock(1)
 	r.restart(r.data[:cut])
-	r.is(r.extend(t.Context(), r.file), nil)
+	r.is(r.extend(t.Context(), r.file, jobWidth), nil)
 	r.stock(2)
 }
 
@@ -164,11 +164,7 @@ func TestIncidentEndsFile(t *testing.T) {
 	cut := r.segments[5].To
 	archive := func(data []byte, want int) Segment {
 		r.restart(data)
-		var err error
-		for err == nil {
-			err = r.extend(t.Context(), r.file)
-		}
-		r.is(err, io.EOF)
+		r.is(r.extend(t.Context(), r.file, jobWidth), nil)
 		return r.stock(want)[want-1]
 	}
 	r.Group = "alone"

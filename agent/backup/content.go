@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -16,15 +17,21 @@ import (
 )
 
 const (
-	// zstdWindow is gzip's. A larger window spends its time on chance matches in numbers and ids.
-	zstdWindow = 32 << 10
-	maxWindow  = 8 << 20  // accepted in a stored object
-	maxHeader  = 64 << 10 // of a binary log
+	maxWindow = 8 << 20  // accepted in a stored object
+	maxHeader = 64 << 10 // of a binary log
 )
 
 // Open returns a segment as a binary log file. If the size or the checksum is wrong, store.ErrCorrupt replaces io.EOF.
 // A segment stays readable after continuous mode has merged it into a larger segment.
 func (a Archive) Open(ctx context.Context, s Segment) (io.ReadCloser, error) {
+	c, err := a.find(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+func (a Archive) find(ctx context.Context, s Segment) (*content, error) {
 	c, err := a.open(ctx, s, s.span())
 	if !errors.Is(err, store.ErrNotFound) {
 		return c, err
@@ -42,9 +49,8 @@ func (a Archive) Open(ctx context.Context, s Segment) (io.ReadCloser, error) {
 }
 
 // Verify reads a segment, and compares it with its manifest.
-func (a Archive) Verify(ctx context.Context, s Segment) error { return drain(a.Open(ctx, s)) }
-
-func drain(r io.ReadCloser, err error) error {
+func (a Archive) Verify(ctx context.Context, s Segment) error {
+	r, err := a.Open(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -54,14 +60,14 @@ func drain(r io.ReadCloser, err error) error {
 }
 
 // open reads s from the object of in, which contains s.
-func (a Archive) open(ctx context.Context, s Segment, in span) (io.ReadCloser, error) {
+func (a Archive) open(ctx context.Context, s Segment, in span) (*content, error) {
 	key := a.key(in, dataSuffix)
 	body, err := a.Store.Get(ctx, key)
 	if err != nil {
 		return nil, err
 	}
 	c := &content{key: key, want: s, body: meter{ReadCloser: body}, sum: sha256.New()}
-	if c.decoder, err = zstd.NewReader(&c.body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(maxWindow)); err != nil {
+	if c.decoder, err = zstd.NewReader(bufio.NewReaderSize(&c.body, chunkSize), zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(maxWindow)); err != nil {
 		return nil, errors.Join(err, body.Close())
 	}
 	c.plain = c.decoder
@@ -80,7 +86,7 @@ type content struct {
 	body    meter
 	decoder *zstd.Decoder
 	plain   io.Reader
-	sum     hash.Hash
+	sum     hash.Hash // nil: the caller checks the bytes
 	size    int64
 }
 
@@ -101,10 +107,12 @@ func (c *content) narrow(in span) error {
 
 func (c *content) Read(p []byte) (int, error) {
 	n, err := c.plain.Read(p)
-	c.sum.Write(p[:n])
+	if c.sum != nil {
+		c.sum.Write(p[:n])
+	}
 	c.size += int64(n)
 	switch {
-	case c.size > c.want.Size, err == io.EOF && (c.size < c.want.Size || hex.EncodeToString(c.sum.Sum(nil)) != c.want.SHA256):
+	case c.size > c.want.Size, err == io.EOF && (c.size < c.want.Size || c.sum != nil && hex.EncodeToString(c.sum.Sum(nil)) != c.want.SHA256):
 		return 0, c.explain(errors.New("its size or SHA-256 differs from its manifest"))
 	case err != nil && err != io.EOF:
 		return 0, c.explain(err)

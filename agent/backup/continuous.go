@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 	"sync"
@@ -188,10 +187,10 @@ func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err e
 	if ch == nil {
 		ch, err = c.up.load(ctx, f)
 	}
-	for err == nil {
-		err = ch.extend(ctx, f)
+	if err == nil {
+		err = ch.extend(ctx, f, 1)
 	}
-	if err != io.EOF {
+	if err != nil {
 		return p, err
 	}
 	if first, due := ch.mergeDue(); due {

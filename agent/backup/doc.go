@@ -5,6 +5,7 @@
 //	GROUP/flush/ID.json             the manifest of a requested backup, written after its segments are verified
 //
 // LOG identifies one file by its first bytes, because RESET MASTER and clones reuse file names.
+// An incident at a file's end gets a segment without transactions.
 // A segment is a valid binary log of whole, committed transactions. A file's chain is a sequence of segments from offset 0
 // without gap or overlap. The storage is the only record of the chain, so a killed agent resumes from a listing.
 package backup

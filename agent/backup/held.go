@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"os"
@@ -122,13 +121,11 @@ func (u *uploader) archiveWhole(ctx context.Context, path string) error {
 		return nil
 	}
 	c, err := u.load(ctx, f)
-	for err == nil {
-		err = c.extend(ctx, f)
-	}
-	if err == io.EOF {
-		err = nil
-	} else if !torn(err) {
+	if err != nil {
 		return err
 	}
-	return cmp.Or(c.verifyAll(ctx, f), err)
+	if err = c.extend(ctx, f, 1); err != nil && !torn(err) {
+		return err
+	}
+	return cmp.Or(c.verifyAll(ctx, f, 1), err)
 }

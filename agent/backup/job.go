@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"fmt"
-	"io"
 	"sync"
 	"time"
 )
@@ -138,20 +137,22 @@ func (j *job) secure(ctx context.Context, up *uploader, f *logFile, trusted bool
 	}
 	j.enter(phaseUpload)
 	c, err := up.load(ctx, f)
-	for err == nil {
-		if err = c.extend(ctx, f); err == nil {
-			trusted = false
-		}
-	}
-	if err != io.EOF {
+	if err != nil {
 		return nil, err
 	}
-	if trusted {
+	width := jobWidth
+	if j.continuous != nil { // little is left to upload, and continuous mode needs memory too
+		width = 1
+	}
+	if err := c.extend(ctx, f, width); err != nil {
+		return nil, err
+	}
+	if trusted && c.unmerged == 0 {
 		return c.segments, nil
 	}
 	j.enter(phaseVerify)
 	delete(j.ledger.Verified, f.id)
-	if err := c.verifyAll(ctx, f); err != nil {
+	if err := c.verifyAll(ctx, f, jobWidth); err != nil {
 		return nil, err
 	}
 	j.verified[f.id] = up.name()

@@ -22,13 +22,14 @@ const segmentSize = 64 << 20
 // logFile is an open binary log file of the server.
 type logFile struct {
 	*os.File
-	info     os.FileInfo
-	id       string // empty while the file has no committed transaction and no incident
-	serverID uint32
-	header   []byte
-	initial  mysql.GTIDState
-	end      int64           // of the committed part
-	final    mysql.GTIDState // the next file's initial state; nil for the current file
+	info        os.FileInfo
+	id          string // empty while the file has no committed transaction and no incident
+	segmentSize int64
+	serverID    uint32
+	header      []byte
+	initial     mysql.GTIDState
+	end         int64           // of the committed part
+	final       mysql.GTIDState // the next file's initial state; nil for the current file
 	// settled means that every transaction of the earlier files is committed.
 	settled bool
 }
@@ -55,7 +56,7 @@ func openLog(path string, committed int64) (*logFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &logFile{File: file}
+	f := &logFile{File: file, segmentSize: segmentSize}
 	if err := f.identify(committed); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), file.Close())
 	}
@@ -109,7 +110,7 @@ func (f *logFile) scan(from, limit int64, before string) (Segment, error) {
 		return s, err
 	}
 	var t, last binlog.Transaction
-	for last.To < segmentSize {
+	for last.To < f.segmentSize {
 		if t, err = r.Next(); err != nil {
 			break
 		}

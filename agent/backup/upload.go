@@ -1,96 +1,80 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/zerokeeper/zero/agent/backup/store"
 )
 
-// uploader writes one server's segments, one at a time.
+// uploader writes one server's segments. It is safe for concurrent use.
 type uploader struct {
 	Archive
-	server  string
-	stored  prometheus.Counter
-	encoder *zstd.Encoder // made at first use
+	server string
+	stored prometheus.Counter
 }
 
 // put stores a scanned segment, and then its manifest. It returns the completed manifest.
-func (u *uploader) put(ctx context.Context, f *logFile, s Segment) (_ Segment, err error) {
-	if u.encoder == nil {
-		u.encoder, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
-			zstd.WithWindowSize(zstdWindow), zstd.WithAllLitEntropyCompression(true), zstd.WithLowerEncoderMem(true))
-		if err != nil {
-			return s, err
-		}
-	}
-	r, w := io.Pipe()
-	var sum string
-	var compressing sync.WaitGroup
-	compressing.Go(func() {
-		var err error
-		u.encoder.Reset(w)
-		if sum, err = f.copy(u.encoder, s); err == nil {
-			err = u.encoder.Close()
-		}
-		w.CloseWithError(err)
-	})
-	body := &meter{ReadCloser: r}
-	err = u.Store.Put(ctx, u.key(s.span(), dataSuffix), body)
-	r.Close()
-	compressing.Wait()
+func (u *uploader) put(ctx context.Context, f *logFile, s Segment) (Segment, error) {
+	s, err := u.putData(ctx, f, s)
 	if err != nil {
 		return s, err
 	}
-	u.stored.Add(float64(body.bytes))
-	s.Server, s.SHA256, s.Stored, s.Archived = u.server, sum, body.bytes, time.Now().UTC()
-	return s, store.PutJSON(ctx, u.Store, u.key(s.span(), manifestSuffix), s)
+	return s, u.putManifest(ctx, s)
 }
 
-// copy writes a segment's bytes to w, and returns their SHA-256.
-func (f *logFile) copy(w io.Writer, s Segment) (string, error) {
+func (u *uploader) putData(ctx context.Context, f *logFile, s Segment) (Segment, error) {
 	sum := sha256.New()
-	n, err := io.Copy(io.MultiWriter(sum, w), f.content(s.From, s.To))
-	if err == nil && n != s.Size {
-		err = fmt.Errorf("%s has %d bytes for a segment of %d", f.Name(), n, s.Size)
+	packed, err := compress(io.TeeReader(f.content(s.From, s.To), sum), s.Size)
+	if err != nil {
+		return s, err
 	}
-	return hex.EncodeToString(sum.Sum(nil)), err
+	body := &meter{ReadCloser: packed}
+	defer body.Close()
+	if err := u.Store.Put(ctx, u.key(s.span(), dataSuffix), body); err != nil {
+		return s, err
+	}
+	u.stored.Add(float64(body.bytes))
+	s.Server, s.SHA256, s.Stored, s.Archived = u.server, hex.EncodeToString(sum.Sum(nil)), body.bytes, time.Now().UTC()
+	s.hashed = true
+	return s, nil
+}
+
+func (u *uploader) putManifest(ctx context.Context, s Segment) error {
+	return store.PutJSON(ctx, u.Store, u.key(s.span(), manifestSuffix), s)
 }
 
 // verify reads a segment back, and compares it with the file. It uploads a damaged object once more.
 func (u *uploader) verify(ctx context.Context, f *logFile, s Segment) error {
-	var stored error
-	var reading sync.WaitGroup
-	reading.Go(func() { stored = u.readBack(ctx, s) })
-	sum, err := f.copy(io.Discard, s)
-	reading.Wait()
-	switch {
-	case err != nil:
+	err := u.readBack(ctx, f, s)
+	if !damaged(err) {
 		return err
-	case sum != s.SHA256: // the object may be the only good copy
+	}
+	sum := sha256.New()
+	if _, err := io.Copy(sum, f.content(s.From, s.To)); err != nil {
+		return err
+	}
+	if hex.EncodeToString(sum.Sum(nil)) != s.SHA256 { // the object may be the only good copy
 		return fmt.Errorf("%s differs from %s: check both with mariadb-binlog", f.Name(), u.key(s.span(), manifestSuffix))
-	case !damaged(stored):
-		return stored
 	}
 	if s, err = u.put(ctx, f, s); err != nil {
 		return err
 	}
-	if err = u.readBack(ctx, s); errors.Is(err, store.ErrNotFound) {
+	if err = u.readBack(ctx, f, s); errors.Is(err, store.ErrNotFound) {
 		return fmt.Errorf("%w: the storage lost a confirmed upload: %v", store.ErrCorrupt, err)
 	}
 	return err
 }
 
-func (u *uploader) readBack(ctx context.Context, s Segment) error {
+func (u *uploader) readBack(ctx context.Context, f *logFile, s Segment) error {
 	stored, err := u.manifest(ctx, s.span())
 	if err != nil {
 		return err
@@ -98,5 +82,39 @@ func (u *uploader) readBack(ctx context.Context, s Segment) error {
 	if stored.SHA256 != s.SHA256 || stored.Before != s.Before || stored.After != s.After {
 		return fmt.Errorf("%s: %w", u.key(s.span(), manifestSuffix), store.ErrCorrupt)
 	}
-	return drain(u.open(ctx, stored, s.span()))
+	object, err := u.open(ctx, stored, s.span())
+	if err != nil {
+		return err
+	}
+	defer object.Close()
+	if s.hashed { // the comparison with the file proves as much
+		object.sum = nil
+	}
+	same, err := equal(object, f.content(s.From, s.To))
+	if err == nil && !same {
+		return fmt.Errorf("%s: %w: it differs from %s", u.key(s.span(), dataSuffix), store.ErrCorrupt, f.Name())
+	}
+	return err
+}
+
+// equal compares two streams to their ends.
+func equal(object, file io.Reader) (bool, error) {
+	got, want := make([]byte, chunkSize), make([]byte, chunkSize+1)
+	for {
+		n, err := object.Read(got)
+		ended := err == io.EOF
+		if err != nil && !ended {
+			return false, err
+		}
+		size := n
+		if ended {
+			size++ // shows a longer file
+		}
+		if size, err = io.ReadFull(file, want[:size]); err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
+			return false, err
+		}
+		if same := bytes.Equal(got[:n], want[:size]); ended || !same {
+			return same, nil
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"hash"
 	"io"
 	"sync"
+	"syscall"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -67,8 +68,14 @@ func (w *partWriter) send() error {
 
 // write stores the output of produce as the parts of m, and fills in Parts, Stored and SHA256.
 func (m *Manifest) write(ctx context.Context, a backup.Archive, produce func(io.Writer) error) error {
+	// On the heap, the two parts would let as much garbage pile up between collections.
+	memory, err := syscall.Mmap(-1, 0, 2*partSize, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	if err != nil {
+		return fmt.Errorf("reserve memory for the backup's parts: %w", err)
+	}
+	defer syscall.Munmap(memory)
 	ctx, cancel := context.WithCancel(ctx)
-	parts := &partWriter{ctx: ctx, archive: a, manifest: m, sum: sha256.New(), filling: make([]byte, 0, partSize), spare: make([]byte, 0, partSize)}
+	parts := &partWriter{ctx: ctx, archive: a, manifest: m, sum: sha256.New(), filling: memory[:0], spare: memory[partSize:partSize]}
 	defer parts.upload.Wait()
 	defer cancel()
 	encoder, err := zstd.NewWriter(parts, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(zstdWindow))

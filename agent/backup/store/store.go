@@ -48,6 +48,7 @@ type Object struct {
 // Store is safe for concurrent use.
 type Store interface {
 	// Put stores what r yields, at most MaxObject bytes, and replaces an older object. An error of r stores nothing.
+	// Put does not use r after it returns.
 	Put(ctx context.Context, key string, r io.Reader) error
 	// Get opens an object, or returns ErrNotFound.
 	Get(ctx context.Context, key string) (io.ReadCloser, error)
