@@ -29,10 +29,11 @@ type Walk struct {
 type route struct {
 	Line
 	ahead, near []piece
+	lastResort  map[string]bool // by file
 }
 
 func (l Line) route() *route {
-	return &route{Line: l, ahead: slices.SortedStableFunc(slices.Values(l.tree.pieces), func(a, b piece) int {
+	return &route{Line: l, lastResort: l.doubtful(), ahead: slices.SortedStableFunc(slices.Values(l.tree.pieces), func(a, b piece) int {
 		return cmp.Compare(l.depth(a.before), l.depth(b.before))
 	})}
 }
@@ -72,7 +73,8 @@ func (r *route) next(pos mysql.GTIDPos) (p piece, ok bool) {
 	})
 	best := -1
 	for i, p := range r.near {
-		if end, firsthand := r.follow(p, pos); firsthand || best < 0 && !maps.Equal(end, pos) {
+		end, firsthand := r.follow(p, pos)
+		if !maps.Equal(end, pos) && (best < 0 || !r.lastResort[p.Log] && (firsthand || r.lastResort[r.near[best].Log])) {
 			best = i
 		}
 	}

@@ -109,6 +109,9 @@ func TestIncidentEndsFile(t *testing.T) {
 	w.segment(1, l, 10)
 	w.refuses(Target{GTID: l[:11].position()}, history.ErrIncident, "0-1-10")
 	w.replays(Target{GTID: l[:10].position()}, "a", l[2:10])
+	if s, err := List(t.Context(), w.archive); err != nil || len(s.Problems) != 1 || s.Backups[0].ToGTID != "0-1-10" {
+		t.Fatalf("%+v, %v", s, err)
+	}
 	w.backup("b", l[:11])
 	w.replays(Target{}, "b", l[11:])
 }
@@ -125,6 +128,19 @@ func TestUnconfirmedBranch(t *testing.T) {
 	w.mark(2, lost[:5])
 	w.segment(3, l, 4)
 	w.replays(Target{}, "a", l[2:])
+}
+
+// The crashed primary truncates its last transaction, which the successor has. Then root writes on the old primary.
+func TestTruncatedGTIDIsReused(t *testing.T) {
+	for writes := range 2 {
+		w, l := begin(t)
+		w.segment(1, l[:9], 0)
+		l = w.write(l, 2, writes)
+		w.segment(2, l, 0)
+		w.segment(1, w.write(l[:9], 1, 1), 9)
+		w.mark(2, l)
+		w.replays(Target{}, "a", l[2:])
+	}
 }
 
 func TestDomains(t *testing.T) {

@@ -77,12 +77,19 @@ func survey(c full.Catalog) Survey {
 		window := Window{Manifest: m, Lost: !line.Passes(m.Position(), m.Ended), FromTime: earliest(m), ToGTID: m.GTID}
 		if !window.Lost {
 			w := line.Reach(m.Position())
-			window.ToGTID = w.Position.String()
-			if to := latest(c, w); !to.Before(window.FromTime) {
-				window.ToTime = to
-			}
 			if !w.Position.Covers(end) {
 				s.Problems = append(s.Problems, fmt.Sprintf("the binary logs have a gap after %q", w.Position))
+			}
+			to := latest(c, w)
+			for _, incident := range line.Incidents() {
+				if (plan{base: m}).crosses(incident, w.Position) {
+					w.Position, to = incident.After, incident.Time
+					s.Problems = append(s.Problems, incident.Err().Error())
+				}
+			}
+			window.ToGTID = w.Position.String()
+			if !to.Before(window.FromTime) {
+				window.ToTime = to
 			}
 		}
 		s.Backups = append(s.Backups, window)
