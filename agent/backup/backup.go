@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"path/filepath"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/store"
@@ -94,10 +95,8 @@ func (j *job) backup(ctx context.Context, id string, to store.Store) error {
 	if err != nil {
 		return err
 	}
-	if j.Storage == nil { // otherwise the held files go to the configured storage
-		if _, err := j.archiveHeld(ctx, up); err != nil {
-			return err
-		}
+	if _, err := j.archiveHeld(ctx, j.uploader(Archive{cmp.Or(j.Storage, to), group}), filepath.Dir(paths[0])); err != nil {
+		return err
 	}
 	j.enter(phaseManifest)
 	if _, err := up.findBackup(ctx, id); err != nil { // another server may have taken the id meanwhile

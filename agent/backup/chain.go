@@ -86,6 +86,9 @@ func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 		if err != nil {
 			return cmp.Or(uploads.wait(), err)
 		}
+		if s.Incident {
+			c.gap(s.File + " reports lost events: take a full backup")
+		}
 		from, before = s.To, s.After
 		uploads.start(func(ctx context.Context, earlier <-chan struct{}) error {
 			s, err := c.putData(ctx, f, s)

@@ -32,7 +32,7 @@ func newRig(t *testing.T) *rig {
 	r.is(err, nil)
 	r.data, err = os.ReadFile("binlog/testdata/kinds.bin")
 	r.is(err, nil)
-	r.chain = &chain{uploader: &uploader{Archive: Archive{storage, "a/b"}, stored: newMetrics(nil).stored}}
+	r.chain = &chain{uploader: &uploader{Archive: Archive{storage, "a/b"}, stored: newMetrics(nil).stored, gap: func(string) {}}}
 	r.restart(r.data)
 	reader, err := binlog.NewReader(bytes.NewReader(r.data))
 	r.is(err, nil)

@@ -104,7 +104,7 @@ func (c *continuous) round(ctx context.Context) error {
 		return err
 	}
 	p, err := c.archive(ctx, f)
-	if err == nil && whole && !p.claimed {
+	if err == nil && whole && !p.claimed && !c.behind.Load() {
 		c.mu.Lock()
 		c.asOf, c.archived = start, p.state
 		c.mu.Unlock()

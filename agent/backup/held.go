@@ -6,13 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"syscall"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -22,29 +25,67 @@ import (
 // heldRetry is the pause between two attempts to archive the held files.
 const heldRetry = 2 * time.Second
 
-// heldPrefix has the file's inode, because a reset reuses names.
-var heldPrefix = regexp.MustCompile(`^zero-held-\d+-`)
+// heldPrefix has the file's inode, because a reset reuses names. The length to archive follows.
+var heldPrefix = regexp.MustCompile(`^zero-held-\d+-(\d{1,18})-`)
 
 // base returns the name that the server gave the file.
 func (f *logFile) base() string { return heldPrefix.ReplaceAllString(f.info.Name(), "") }
 
 // hold links the files that a reset is about to delete. The new binary log begins with the state next.
-func (h *host) hold(paths []string, next mysql.GTIDState) error {
+func (h *host) hold(ctx context.Context, paths []string, next mysql.GTIDState) error {
 	if h.Storage == nil && !readLedger(h.Dir, h.Logger).HadStorage {
 		return nil
 	}
 	defer h.holding.Store(true)
-	for _, path := range paths {
+	clean := false // no errant transaction precedes the file seen last
+	for _, path := range slices.Backward(paths) {
 		info, err := os.Stat(path)
 		if err == nil {
-			err = os.Link(path, fmt.Sprintf("%s/zero-held-%d-%s", filepath.Dir(path), info.Sys().(*syscall.Stat_t).Ino, info.Name()))
+			end := info.Size()
+			if !clean {
+				end, clean = h.beforeErrant(ctx, path, end, next)
+			}
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			err = os.Link(path, fmt.Sprintf("%s/zero-held-%d-%d-%s", filepath.Dir(path), info.Sys().(*syscall.Stat_t).Ino, end, info.Name()))
+		}
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) { // no retry helps, and the source has the transactions
+			h.reportGap("the agent may not keep the binary logs during a reset: " + err.Error())
+			break
 		}
 		if err != nil && !errors.Is(err, fs.ErrExist) && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("keep the binary logs for their backup: %w", err)
 		}
 	}
 	h.purged.Store(next)
+	h.behind.Store(true)
+	h.Logger.Warn("files named zero-held-* keep the old binary logs on the disk until their backup", "files", len(paths))
 	return nil
+}
+
+// beforeErrant returns the offset of a file's first transaction that kept lacks, or size. That transaction is not
+// held, because its GTID may also name a real write. clean means that kept has all earlier files' transactions.
+func (h *host) beforeErrant(ctx context.Context, path string, size int64, kept mysql.GTIDState) (end int64, clean bool) {
+	file, err := os.Open(path)
+	if err != nil {
+		return size, false // the upload reports an unreadable file
+	}
+	defer file.Close()
+	r, err := binlog.NewReader(file)
+	if err != nil {
+		return size, false
+	}
+	end = size
+	for t, err := r.Next(); err == nil && ctx.Err() == nil; t, err = r.Next() {
+		if t.GTID.Seq > kept[mysql.Origin{Domain: t.GTID.Domain, Server: t.GTID.Server}] {
+			end = min(end, t.From)
+		} else if end < size {
+			h.reportGap(fmt.Sprintf("%s follows an errant transaction in %s", t.GTID, path))
+			break
+		}
+	}
+	return end, kept.Contains(r.Initial())
 }
 
 // drainHeld moves held files to the configured storage until ctx ends.
@@ -60,7 +101,11 @@ func (h *host) drainHeld(ctx context.Context) {
 		if err != nil || !h.holding.Swap(false) {
 			continue
 		}
-		left, err := h.archiveHeld(ctx, h.uploader(Archive{h.Storage, group}))
+		left := false
+		current, err := h.files.Committed(ctx)
+		if err == nil {
+			left, err = h.archiveHeld(ctx, h.uploader(Archive{h.Storage, group}), filepath.Dir(current.Path))
+		}
 		if left || err != nil {
 			h.holding.Store(true)
 		}
@@ -76,30 +121,34 @@ func (h *host) drainHeld(ctx context.Context) {
 }
 
 // archiveHeld archives and removes the held files, and reports whether it has seen a file that stays.
-func (h *host) archiveHeld(ctx context.Context, up *uploader) (left bool, err error) {
-	current, err := h.files.Committed(ctx)
-	if err != nil {
-		return false, err
-	}
-	dir := filepath.Dir(current.Path)
+func (h *host) archiveHeld(ctx context.Context, up *uploader, dir string) (left bool, err error) {
+	h.draining.Lock()
+	defer h.draining.Unlock()
+	defer func() { h.behind.Store(err != nil) }()
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if !heldPrefix.MatchString(e.Name()) || !e.Type().IsRegular() {
+		prefix := heldPrefix.FindStringSubmatch(e.Name())
+		if prefix == nil || !e.Type().IsRegular() {
 			continue
 		}
 		path := filepath.Join(dir, e.Name())
-		if sameFile(path, filepath.Join(dir, heldPrefix.ReplaceAllString(e.Name(), ""))) { // the reset has not happened
+		if sameFile(path, filepath.Join(dir, e.Name()[len(prefix[0]):])) { // the reset has not happened
 			left = true
 			continue
 		}
-		if err := up.archiveWhole(ctx, path); torn(err) {
-			h.reportGap(err.Error())
-		} else if err != nil {
-			return true, err
+		end, _ := strconv.ParseInt(prefix[1], 10, 64) // 18 digits fit
+		h.behind.Store(true)
+		failure := up.archiveUpTo(ctx, path, end)
+		switch {
+		case errors.Is(failure, store.ErrUnavailable):
+			return true, failure
+		case torn(failure), errors.Is(failure, binlog.ErrEncrypted):
+			h.reportGap(failure.Error())
+			fallthrough
+		case failure == nil:
+			failure = os.Remove(path)
 		}
-		if err := os.Remove(path); err != nil {
-			return true, err
-		}
+		left, err = left || failure != nil, cmp.Or(err, failure)
 	}
 	return left, err
 }
@@ -110,9 +159,9 @@ func sameFile(a, b string) bool {
 	return err1 == nil && err2 == nil && os.SameFile(first, second)
 }
 
-// archiveWhole uploads and verifies the readable part of a file that no server writes.
-func (u *uploader) archiveWhole(ctx context.Context, path string) error {
-	f, err := openLog(path, math.MaxInt64)
+// archiveUpTo uploads and verifies the readable part of a file that no server writes.
+func (u *uploader) archiveUpTo(ctx context.Context, path string, end int64) error {
+	f, err := openLog(path, end)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -12,14 +13,16 @@ import (
 // host is what jobs and continuous mode share.
 type host struct {
 	Config
-	files   *mysql.BinlogFiles
-	metrics *metrics
-	purged  atomic.Value // the mysql.GTIDState at the end of the last file that a job purged, or that is held
-	holding atomic.Bool  // held files may exist
+	files    *mysql.BinlogFiles
+	metrics  *metrics
+	purged   atomic.Value // the mysql.GTIDState at the end of the last file that a job purged, or that is held
+	holding  atomic.Bool  // held files may exist
+	behind   atomic.Bool  // held files are known to wait
+	draining sync.Mutex   // one goroutine archives the held files
 }
 
 func (h *host) uploader(a Archive) *uploader {
-	return &uploader{Archive: a, server: h.Server.Address(), stored: h.metrics.stored}
+	return &uploader{Archive: a, server: h.Server.Address(), stored: h.metrics.stored, gap: h.reportGap}
 }
 
 // openCurrent opens the file that the server writes.

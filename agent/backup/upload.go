@@ -20,6 +20,7 @@ type uploader struct {
 	Archive
 	server string
 	stored prometheus.Counter
+	gap    func(why string)
 }
 
 // put stores a scanned segment, and then its manifest. It returns the completed manifest.

@@ -27,8 +27,8 @@ type places []place
 
 var (
 	numbered = regexp.MustCompile(`\.(\d{6,}(\.idx)?|index|state)$`)
-	// No database's directory has a dot or a plus sign in its name.
-	hostFile = regexp.MustCompile(`\.(cnf|pem|key|crt|enc|flag)$|^(mysql|mariadb)_upgrade_info$|^lost\+found$`)
+	// No database's directory has a dot, a hyphen or a plus sign in its name.
+	hostFile = regexp.MustCompile(`\.(cnf|pem|key|crt|enc|flag)$|^(mysql|mariadb)_upgrade_info$|^lost\+found$|^zero-held-`)
 )
 
 // moves reports whether an entry belongs to the server's data.

@@ -56,7 +56,7 @@ type Server struct {
 	swept    atomic.Bool               // open transactions were killed since the server became read-only
 	trxRead  atomic.Pointer[time.Time] // of our last reading of INNODB_TRX
 
-	beforeReset atomic.Pointer[func([]string, GTIDState) error]
+	beforeReset atomic.Pointer[func(context.Context, []string, GTIDState) error]
 }
 
 // New checks cfg. It does no I/O.

@@ -105,7 +105,7 @@ func (s *Server) takeBack(ctx context.Context, c *session, source GTIDState) err
 
 // BeforeReset makes TakeBack call keep before it deletes the binary log. keep gets the files, and the state with which the
 // new log begins. An error of keep prevents the reset.
-func (s *Server) BeforeReset(keep func(paths []string, next GTIDState) error) {
+func (s *Server) BeforeReset(keep func(ctx context.Context, paths []string, next GTIDState) error) {
 	s.beforeReset.Store(&keep)
 }
 
@@ -118,7 +118,7 @@ func (s *Server) announceReset(ctx context.Context, c *session, next GTIDState) 
 	if err != nil {
 		return err
 	}
-	return (*keep)(paths, next)
+	return (*keep)(ctx, paths, next)
 }
 
 // errant returns the logged transactions that the source lacks, and the server's positions. On a receiving replica only

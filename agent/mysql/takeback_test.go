@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -43,7 +44,7 @@ func TestTakeBackFlush(t *testing.T) {
 		t.Error("what it wrote itself is not seen")
 	}
 	before, refusal := b.state(t), errors.New("the files cannot be kept")
-	s.BeforeReset(func([]string, GTIDState) error { return refusal })
+	s.BeforeReset(func(context.Context, []string, GTIDState) error { return refusal })
 	if err := s.TakeBack(t.Context(), a.state(t)); !errors.Is(err, refusal) || b.state(t) != before {
 		t.Fatalf("%v, and the state went from %s to %s", err, before, b.state(t))
 	}

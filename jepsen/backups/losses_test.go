@@ -16,9 +16,11 @@ func TestResetKeepsUnarchivedLogs(t *testing.T) {
 		return len(paths)
 	}
 	reset := func() {
-		s.note(0)
-		s.must(s.dbs[1].WaitCaughtUp(s.Context(), s.dbs[0]))
-		s.sql(1, "FLUSH LOCAL BINARY LOGS", "FLUSH HOSTS")
+		for _, flush := range []string{"FLUSH LOCAL BINARY LOGS", "FLUSH HOSTS"} {
+			s.note(0)
+			s.must(s.dbs[1].WaitCaughtUp(s.Context(), s.dbs[0]))
+			s.sql(1, flush)
+		}
 		const state = "SELECT @@gtid_binlog_state"
 		s.await(func() error { return expect(s.value(1, state) == s.value(0, state), "the FLUSH is not taken back") })
 		s.healthy()
@@ -30,13 +32,13 @@ func TestResetKeepsUnarchivedLogs(t *testing.T) {
 	s.relay.heal()
 	s.must(s.agents[1].Start(s.Context()))
 	s.await(func() error { return expect(held() == 0, "files are still held") })
-	s.archived(1)
+	s.archiveIsExact(1)
 
 	s.must(s.agents[1].Restart(s.Context(), noStorage...))
 	reset()
 	s.binlogBackup(1, "requested")
 	s.must(expect(held() == 0, "a requested backup leaves held files"))
-	s.archived(1)
+	s.archiveIsExact(1)
 }
 
 func TestIncompleteLogs(t *testing.T) {
@@ -56,6 +58,7 @@ func TestIncompleteLogs(t *testing.T) {
 		err := s.dbs[0].Exec(s.Context(), "INSERT INTO app.plain VALUES (REPEAT('x', 60000))")
 		s.must(expect(err != nil && s.value(0, "SELECT COUNT(*) FROM app.plain") == "1", "no unlogged row: %v", err))
 		s.binlogBackup(0, "incident")
+		s.must(expect(s.binlogMetric(0, `failures_total{phase="gap"}`) > 0, "no gap is counted"))
 		s.note(0)
 		s.archived(0)
 		s.restoreFails(s.TempDir(), "lost events")
