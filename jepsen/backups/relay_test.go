@@ -48,7 +48,8 @@ func newRelay(t *testing.T, host, target string) *relay {
 }
 
 func (r *relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	if rule := r.rule.Load(); rule != nil && req.Method == rule.method && strings.Contains(req.URL.Path, rule.path) {
+	mark := strings.HasSuffix(req.URL.Path, "/primary.json") // written at any time, and no segment's manifest
+	if rule := r.rule.Load(); rule != nil && !mark && req.Method == rule.method && strings.Contains(req.URL.Path, rule.path) {
 		rule.do(w, req, r.pass)
 		return
 	}
