@@ -12,7 +12,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
-// longTimeout replaces Zabbix's 3 seconds. After one timeout, an agent waits minutes for its checks, and a passive proxy loses a task.
+// longTimeout replaces an agent's 3 seconds. After one timeout, an agent waits a minute for its checks.
 const longTimeout = "Timeout=30"
 
 // startZabbix runs a Zabbix daemon at the branch.

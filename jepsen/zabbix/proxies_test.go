@@ -26,7 +26,7 @@ func acceptProxy(l *lab, passive bool) {
 	}
 	l.addTrapper(append(flags, "--commands")...)
 	l.addChecks()
-	l.startProxy(append(settings, longTimeout)...)
+	l.startProxy(settings...)
 	l.trap(1)
 	agent := l.startAgent("newcomer", "ServerActive=127.0.0.1", "HostMetadata=rack 7")
 	l.measures("db1", "agent.ping", "1")
