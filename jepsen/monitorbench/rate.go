@@ -104,8 +104,8 @@ func (r *run) switches(ctx context.Context, f *fleet.Fleet) error {
 			return switchPause(ctx, st, writers, primary)
 		})
 		if err == nil {
-			// The target has a margin, because the keepers share their processors and their disk with the databases here.
-			r.atMost("switch_pause_added_ms", gauge.Median(pairs, func(p pair) float64 { return p.beside - p.alone }), 25)
+			// The margin covers noise and the simulated proxies, which share the processors.
+			r.atMost("switch_pause_added_ms", gauge.Median(pairs, func(p pair) float64 { return p.beside - p.alone }), 10)
 			r.atMost("switch_client_errors", float64(len(writers.Failures(load.Span{To: time.Now()}))), 0)
 		}
 		return err

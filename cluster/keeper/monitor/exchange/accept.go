@@ -107,6 +107,7 @@ func (s *Server) laneOf(address netip.Addr) *lane {
 
 // converse answers the one request of a connection.
 func (s *Server) converse(ctx context.Context, l *link, v *visit) error {
+	s.switches.wait(ctx, s.cfg.Cluster.State())
 	m, err := s.readRequest(l, v)
 	l.lane.connections.heard(v)
 	if err != nil {

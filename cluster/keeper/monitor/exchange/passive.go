@@ -170,6 +170,7 @@ func (p *poller) configure(ctx context.Context, name string) (*zabbix.Message, e
 }
 
 func (s *Server) dial(ctx context.Context, proxy *fsm.MonitorProxy) (*link, error) {
+	s.switches.wait(ctx, s.cfg.Cluster.State())
 	deadline := time.Now().Add(handshakeTimeout)
 	conn, err := (&net.Dialer{Deadline: deadline}).DialContext(ctx, "tcp", proxy.Address)
 	if err != nil {

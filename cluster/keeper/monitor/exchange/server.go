@@ -72,6 +72,7 @@ type Server struct {
 	building        semaphore // of configurations
 
 	sessions sessions
+	switches switchYield
 	arrivals uniqueClock
 }
 
@@ -90,6 +91,7 @@ func New(cfg Config) (*Server, error) {
 		proxies:  newLane(maxFrame),
 		others:   newLane(maxFrame / 4),
 		building: make(semaphore, 2),
+		switches: switchYield{served: make(map[string]uint64)},
 	}
 	var err error
 	if cfg.Port.CertFile != "" {
