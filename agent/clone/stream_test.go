@@ -35,9 +35,9 @@ func newSender(ctx context.Context, conn net.Conn) *sender {
 	return &sender{ctx: ctx, fail: fail, link: &link{conn: raw, raw: raw}, rate: 4 << 20, total: new(atomic.Int64)}
 }
 
-func (s *sender) sendBytes(data []byte) error {
+func (s *sender) sendBytes(blocks ...[]byte) error {
 	return s.send(func(w io.Writer) error {
-		_, err := w.Write(data)
+		_, err := (*net.Buffers)(&blocks).WriteTo(w)
 		return err
 	})
 }
@@ -102,8 +102,8 @@ func (c slowTape) Write(p []byte) (int, error) {
 }
 
 func TestCompressesOnlyInSpareTime(t *testing.T) {
-	const fast, slow = 1 << 40, 1 << 20
-	data := make([]byte, 3*queued*maxBlock)
+	const fast, slow, block = 1 << 40, 16 << 10, 4 << 10
+	data := make([]byte, 3*queued*block)
 	for name, c := range map[string]struct {
 		rate, yielded, link int64
 		compressed          bool
@@ -113,7 +113,7 @@ func TestCompressesOnlyInSpareTime(t *testing.T) {
 			s, began := newSender(t.Context(), slowTape{tape{data: &stream}, c.link}), time.Now()
 			s.rate = c.rate
 			s.yielded.Store(c.yielded)
-			err := s.sendBytes(data)
+			err := s.sendBytes(slices.Collect(slices.Chunk(data, block))...)
 			must(t, errors.Join(err, s.link.sendJSON(kindEnd, s.sum)))
 			got, err := decode(stream.Bytes())
 			if took := time.Since(began); err != nil || !bytes.Equal(got, data) || stream.Len() < len(data)/2 != c.compressed || took > 20*time.Second != (c.rate-c.yielded == slow) {
