@@ -63,6 +63,9 @@ func newSite(t *testing.T) *site {
 	t.Parallel()
 	f := fleet.ForTest(t, fleet.Options{})
 	ports, err := f.FreePorts(6)
+	for err == nil && ports[0] > 32767 { // zabbix_server refuses a higher ListenPort
+		ports, err = f.FreePorts(6)
+	}
 	must(t, err)
 	at := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
 	const server, web, standby, passive, firstHTTP = 0, 1, 2, 3, 4
