@@ -140,7 +140,11 @@ var (
 		r.hush.Lock() // silence the clients during the copy
 		defer r.hush.Unlock()
 		// The other keeper may write during the copy. An inexact copy is still a foreign directory.
-		if _, err := disk.ReplaceTree(n.Data(), other.Data()); err != nil && !errors.Is(err, disk.ErrVoid) {
+		_, err := disk.ReplaceTree(n.Data(), other.Data())
+		for left := 5; left > 0 && errors.Is(err, os.ErrNotExist); left-- { // that keeper has renamed or deleted a snapshot
+			_, err = disk.ReplaceTree(n.Data(), other.Data())
+		}
+		if err != nil && !errors.Is(err, disk.ErrVoid) {
 			return "", err
 		}
 		return "put a copy of " + other.Data() + " in the place of " + n.Data(), nil
