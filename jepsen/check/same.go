@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"slices"
 )
 
 // SameLog checks I3 on keepers that had caught up when they stopped. Their entries must be equal up to the lowest last index. Each pair's
@@ -106,20 +107,47 @@ func sameStates(f *finding, logs []*RaftLog) {
 		}
 	}
 	var reference []byte
-	name := ""
+	var compared []*RaftLog
+	missed := map[*RaftLog]error{}
 	for _, l := range logs {
 		hash, index, err := l.hashAt(common)
 		switch {
 		case err != nil:
-			f.undecided("%v", err)
+			missed[l] = err
+			continue
 		case reference == nil:
-			reference, name = hash, l.Name
+			reference = hash
 			f.stat("index", index)
 			f.stat("hash", fmt.Sprintf("%x", hash))
 		case !bytes.Equal(hash, reference):
-			f.problem("at index %d the state of %s has hash %x…, that of %s %x…", common, l.Name, hash[:8], name, reference[:8])
+			f.problem("at index %d the state of %s has hash %x…, that of %s %x…", common, l.Name, hash[:8], compared[0].Name, reference[:8])
+		}
+		compared = append(compared, l)
+	}
+	for _, l := range logs {
+		if err := missed[l]; err != nil && !l.compareAhead(f, common, compared) {
+			f.undecided("%v", err)
 		}
 	}
+}
+
+// compareAhead compares a snapshot after the common index with another keeper's log, and reports whether that was possible.
+// A majority can commit and compact further entries after the first keeper has stopped.
+func (l *RaftLog) compareAhead(f *finding, common uint64, others []*RaftLog) bool {
+	for _, s := range slices.Backward(l.Snapshots) {
+		for _, other := range others {
+			if last, _ := other.Last(); s.Index <= common || s.Index > last {
+				continue
+			}
+			if want, _, err := other.hashAt(s.Index); err == nil {
+				if got := s.State.Hash(); !bytes.Equal(got[:], want) {
+					f.problem("at index %d the state of %s has hash %x…, that of %s %x…", s.Index, l.Name, got[:8], other.Name, want[:8])
+				}
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // checkSnapshots plays the log from its oldest state and compares it with each newer snapshot. An error means that the

@@ -62,9 +62,21 @@ func TestSameState(t *testing.T) {
 		{"one is a little behind", func(_, _, c *keeperDir) {
 			c.store(func(b *raftboltdb.BoltStore) error { return b.DeleteRange(9, 10) })
 		}, ""},
-		{"one is behind what the others have compacted", func(a, _, c *keeperDir) {
+		{"one log reaches both the straggler and the snapshot", func(a, _, c *keeperDir) {
 			a.snapshot(9, 1, s.state(9), "a", "b", "c")
 			a.forget(9)
+			c.store(func(b *raftboltdb.BoltStore) error { return b.DeleteRange(8, 10) })
+		}, ""},
+		{"a snapshot ahead of the straggler diverged", func(a, _, c *keeperDir) {
+			a.snapshot(9, 1, other.state(9), "a", "b", "c")
+			a.forget(9)
+			c.store(func(b *raftboltdb.BoltStore) error { return b.DeleteRange(8, 10) })
+		}, "at index 9"},
+		{"one is behind what the others have compacted", func(a, b, c *keeperDir) {
+			for _, d := range []*keeperDir{a, b} {
+				d.snapshot(9, 1, s.state(9), "a", "b", "c")
+				d.forget(9)
+			}
 			c.store(func(b *raftboltdb.BoltStore) error { return b.DeleteRange(8, 10) })
 		}, "?Let all catch up"},
 		{"a log diverged", func(_, b, _ *keeperDir) {
