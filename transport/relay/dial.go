@@ -21,15 +21,7 @@ func Dial(ctx context.Context, network, address string, check func(netip.AddrPor
 // DialTCP is Dial for TCP. A caller that will write at once sets eager. The first bytes then carry the last ACK of the
 // handshake, which saves a packet and wakes the target only once. Without bytes, that ACK waits 200 ms.
 func DialTCP(ctx context.Context, address string, check func(netip.AddrPort) error, eager bool) (Conn, error) {
-	var c any
-	target, err := netip.ParseAddrPort(address)
-	if err != nil || target.Addr() != bare(target.Addr()) {
-		c, err = dial(ctx, "tcp", address, check, eager)
-	} else if err = check(target); err == nil {
-		if c, err = dialLiteral(ctx, target, eager); err != nil {
-			err = fmt.Errorf("dial tcp %s: %w", target, err)
-		}
-	}
+	c, err := dial(ctx, "tcp", address, check, eager)
 	if err != nil {
 		return nil, err
 	}

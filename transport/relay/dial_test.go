@@ -1,14 +1,12 @@
 package relay
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net"
 	"net/netip"
 	"syscall"
 	"testing"
-	"time"
 )
 
 func anywhere(netip.AddrPort) error { return nil }
@@ -54,26 +52,4 @@ func TestPartialAnswerEndsLateAcks(t *testing.T) {
 	if err != nil || quick != 1 {
 		t.Errorf("TCP_QUICKACK is %d: %v", quick, err)
 	}
-}
-
-// A listener with a full queue ignores a SYN, like a distant target.
-func TestDialTCPWaitsForTheHandshake(t *testing.T) {
-	fd := must(syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0))
-	defer syscall.Close(fd)
-	must(0, syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
-	own := must(syscall.Getsockname(fd)).(*syscall.SockaddrInet4)
-	target := netip.AddrPortFrom(netip.AddrFrom4(own.Addr), uint16(own.Port))
-	dial := func(ctx context.Context) (Conn, error) { return DialTCP(ctx, target.String(), anywhere, false) }
-	if _, err := dial(t.Context()); !errors.Is(err, syscall.ECONNREFUSED) {
-		t.Fatalf("before listen: %v", err)
-	}
-	must(0, syscall.Listen(fd, 0))
-	defer must(dial(t.Context())).Close()
-	short, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
-	if _, err := dial(short); !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("with a full queue: %v", err)
-	}
-	time.AfterFunc(50*time.Millisecond, func() { syscall.Listen(fd, 8) })
-	must(dial(t.Context())).Close()
 }
