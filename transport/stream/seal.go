@@ -59,7 +59,7 @@ func (s *Stream) wantSeal() {
 		case s.mature <- struct{}{}:
 		default:
 		}
-	} else if s.conn.sealable {
+	} else if s.conn.sealable && !s.offered.Swap(true) {
 		_ = s.interject(kindOffer, []byte{0}) // an ended or broken stream needs no seal
 	}
 }

@@ -66,6 +66,7 @@ func (c *chain) openSealed() (visitor, target *net.TCPConn) {
 	visitor, target, offer := c.open()
 	offer()
 	c.wantSealed(true)
+	offer() // a second offer would reset the stream
 	return visitor, target
 }
 

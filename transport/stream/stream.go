@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,6 +19,7 @@ type Stream struct {
 	pool     *Pool // nil at the serving end
 	released bool
 	mature   chan struct{} // at the serving end: the stream is worth a seal
+	offered  atomic.Bool   // at the opening end
 
 	// The reader's state.
 	left    int // unread bytes of the current data chunk
