@@ -45,16 +45,15 @@ func TestBinlogSpeed(t *testing.T) {
 	s.must(s.agents[0].Restart(s.Context(), "--backup-storage", s.TempDir(), "--binlog-retention=1h"))
 	direct := s.request("S3")
 	direct.BucketHost, direct.BucketPort = s.net.Addr(s3Host).String(), s3Port
-	// The target is 150 MB/s. S3 misses it where the S3 server shares two cores, so that limit only catches a regression.
-	least := map[string]float64{"directory": 150, "S3": 110}
+	const least = 150 // MB/s
 	for _, request := range []*backupRequest{{BackupId: "directory"}, direct} {
 		syscall.Sync()
 		start := time.Now()
 		job, err := s.tryBinlogBackup(0, request)
 		s.must(err)
 		rate := float64(job.Bytes) / 1e6 / time.Since(start).Seconds()
-		if s.Logf("%s: %d MB stored as %d MB and read back, at %.0f MB/s", job.Id, job.Bytes/1e6, job.Stored/1e6, rate); rate < least[job.Id] {
-			s.Errorf("less than %v MB/s", least[job.Id])
+		if s.Logf("%s: %d MB stored as %d MB and read back, at %.0f MB/s", job.Id, job.Bytes/1e6, job.Stored/1e6, rate); rate < least {
+			s.Errorf("less than %v MB/s", least)
 		}
 		s.checkAgentMemory()
 	}
