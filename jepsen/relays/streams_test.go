@@ -27,7 +27,7 @@ func (l lab) pairs(via route) func(lab) (visitor, server *net.TCPConn) {
 	}
 }
 
-// sealedPairs is pairs for a tunnel whose nodes no longer decrypt the connection.
+// sealedPairs returns a function that opens a tunnel connection and waits for its seal.
 func (l lab) sealedPairs() func(lab) (visitor, server *net.TCPConn) {
 	pair := l.pairs(routes["tunnel"])
 	return func(l lab) (visitor, server *net.TCPConn) {
