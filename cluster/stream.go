@@ -45,7 +45,8 @@ type stream struct {
 	log   hclog.Logger
 
 	accepted chan net.Conn
-	closing  chan struct{}
+	open     context.Context // ends with Close
+	cancel   context.CancelFunc
 	owned    sync.WaitGroup
 
 	mu      sync.Mutex
@@ -63,7 +64,7 @@ func (a advertised) String() string { return string(a) }
 // start accepts connections until Close.
 func (s *stream) start() {
 	s.accepted = make(chan net.Conn)
-	s.closing = make(chan struct{})
+	s.open, s.cancel = context.WithCancel(context.Background())
 	s.conns = make(map[*trackedConn]struct{})
 	s.owned.Go(s.acceptLoop)
 }
@@ -76,7 +77,7 @@ func (s *stream) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.accepted:
 		return c, nil
-	case <-s.closing:
+	case <-s.open.Done():
 		return nil, net.ErrClosed
 	}
 }
@@ -89,7 +90,7 @@ func (s *stream) Close() error {
 		return nil
 	}
 	s.closed = true
-	close(s.closing)
+	s.cancel()
 	conns := s.conns
 	s.conns = nil
 	s.mu.Unlock()
@@ -110,14 +111,14 @@ func (s *stream) acceptLoop() {
 		c, err := s.listener.Accept()
 		if err != nil {
 			select {
-			case <-s.closing:
+			case <-s.open.Done():
 				return
 			default:
 			}
 			delay = min(max(2*delay, 5*time.Millisecond), maxAcceptDelay)
 			s.log.Warn("cannot accept Raft connections", "error", err, "retry_in", delay)
 			select {
-			case <-s.closing:
+			case <-s.open.Done():
 				return
 			case <-time.After(delay):
 			}
@@ -200,7 +201,7 @@ func (s *stream) handshake(c *trackedConn) {
 	_ = c.SetDeadline(time.Time{})
 	select {
 	case s.accepted <- &inbound{Conn: c, stall: s.stall, log: s.log}:
-	case <-s.closing:
+	case <-s.open.Done():
 		_ = c.Close()
 	}
 }
@@ -230,13 +231,14 @@ func target(id, address string) raft.ServerAddress {
 	return raft.ServerAddress(id + "@" + address)
 }
 
-// Dial connects to a target and waits for the verdict.
+// Dial connects to a target and waits for the verdict. Close ends all dials, because
+// raft's shutdown waits for several in a row to a silent host.
 func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	id, hostport, ok := strings.Cut(string(address), "@")
 	if !ok {
 		return nil, fmt.Errorf("dial keeper %s: no member is known at this address", address)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), min(timeout, dialTimeout))
+	ctx, cancel := context.WithTimeout(s.open, min(timeout, dialTimeout))
 	defer cancel()
 	c, err := s.dial(ctx, hostport)
 	if err != nil {

@@ -295,3 +295,21 @@ func TestDialRefused(t *testing.T) {
 		t.Errorf("%d connections are still tracked", len(s.conns))
 	}
 }
+
+func TestCloseEndsDials(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &stream{listener: listener, log: hclog.NewNullLogger()}
+	s.dial = func(ctx context.Context, _ string) (net.Conn, error) {
+		if err := s.Close(); err != nil || ctx.Err() == nil {
+			t.Errorf("the dial continues after Close: %v", err)
+		}
+		return nil, net.ErrClosed
+	}
+	s.start()
+	if _, err := s.Dial(target("id", "silent"), time.Minute); !errors.Is(err, net.ErrClosed) {
+		t.Error(err)
+	}
+}
