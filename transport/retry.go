@@ -30,8 +30,9 @@ type request struct {
 	manner manner
 	taker  func() func(part []byte) error // streams only; called for each attempt
 
-	unknown bool // an attempt may have happened (callWrite)
-	reached bool // an attempt had a connection
+	unknown bool  // an attempt may have happened (callWrite)
+	reached bool  // an attempt had a connection
+	denial  error // the latest answer, if its keeper could not serve as the leader
 }
 
 // send makes one attempt on a connection.
@@ -149,6 +150,8 @@ func (c *Client) gaveUp(ctx context.Context, r *request, last error) error {
 		return fmt.Errorf("call %s: %w: %w (last attempt: %w)", r.name, api.ErrOutcomeUnknown, ctx.Err(), last)
 	case !r.reached:
 		return fmt.Errorf("call %s: %w: %w (last attempt: %w)", r.name, ErrNoKeeper, ctx.Err(), last)
+	case r.denial != nil && errors.Is(last, wire.ErrNotSent): // a dead keeper's turn must not hide the cause
+		return fmt.Errorf("call %s: %w: %w (last attempt: %w)", r.name, ctx.Err(), r.denial, last)
 	case errors.Is(last, api.ErrOutcomeUnknown): // of a query, where it does not matter
 		return fmt.Errorf("call %s: %w (last attempt: %v)", r.name, ctx.Err(), last)
 	}
@@ -172,7 +175,13 @@ func (c *Client) attempt(ctx context.Context, r *request) (*wire.Response, error
 		r.reached = true
 		resp, err := r.send(ctx, e.inv)
 		c.pool.put(e)
-		switch code, _ := api.CodeOf(err); {
+		code, _ := api.CodeOf(err)
+		if code == api.NotLeader || code == api.NoLeader || code == api.NotReady {
+			r.denial = err
+		} else if resp != nil {
+			r.denial = nil
+		}
+		switch {
 		case resp != nil && code == api.NotLeader:
 			next, ok := c.guide.follow(address, hintOf(err), time.Now())
 			if ok && hop < maxHops {

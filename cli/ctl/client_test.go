@@ -202,3 +202,28 @@ func TestKeepersOfTwoGroups(t *testing.T) {
 		t.Errorf("keepers of one group: %v", err)
 	}
 }
+
+// The last attempt goes to a dead keeper here, because the survivor names that keeper as the leader.
+func TestExitWithoutMajority(t *testing.T) {
+	dead, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dead.Close()
+	survivor := newPeer(t, func(*peer, *wire.Request) (any, error) {
+		hint, _ := json.Marshal(api.LeaderHint{Address: dead.Addr().String(), Term: 1})
+		return nil, &api.Error{Code: api.NotLeader, Data: string(hint)}
+	})
+	k := connectReal(t, Connection{Endpoints: []string{survivor.address}})
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		conn, err := dead.Accept()
+		cancel()
+		if err == nil {
+			conn.Close()
+		}
+	}()
+	if err := k.Read(ctx, api.MonitorList, struct{}{}, nil); exitOf(err) != ExitUnreachable || !strings.Contains(advice(err), "majority") {
+		t.Errorf("exit %d: %v. %s", exitOf(err), err, advice(err))
+	}
+}
