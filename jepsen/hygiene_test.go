@@ -149,6 +149,7 @@ func TestNoMachinePathsCanFail(t *testing.T) {
 		{name: "in code", files: map[string]string{"fsm/a.go": "package a\nconst p = \"/wo" + "rk/main\"\n"}, want: "fsm/a.go:2: a path"},
 		{name: "in a script", files: map[string]string{".ci/run": "cd /ro" + "ot/zero\n"}, want: ".ci/run:1"},
 		{name: "in data", files: map[string]string{"fsm/testdata/a": "x=/ho" + "me/alice/x\n"}, want: "testdata/a:1"},
+		{name: "a failed run", files: map[string]string{"jepsen-runs/G1/k1.log": "/ro" + "ot/zero", "jepsen-report.json": "/ro" + "ot/zero"}},
 		{name: "job directory", files: map[string]string{"a.md": "see /tmp/ba" + "sh_jobs\n"}, want: "a.md:1"},
 		{name: "binary", files: map[string]string{"fsm/testdata/b": "\xff /wo" + "rk/main"}},
 	})
@@ -167,6 +168,7 @@ func TestNoEmptyPromisesCanFail(t *testing.T) {
 func TestTopLevelCanFail(t *testing.T) {
 	canFail(t, topLevel, []badCase{
 		{name: "good", files: map[string]string{"fsm/a.go": "package a\n", "README.md": "", ".ci/run": "", "bin/zeroctl": "", ".git/HEAD": ""}},
+		{name: "a failed run", files: map[string]string{"jepsen-runs/G1/k1.log": ""}},
 		{name: "another folder", files: map[string]string{"pkg/a.go": "package a\n"}, want: "pkg: the top-level folders"},
 		{name: "a package at the top", files: map[string]string{"main.go": "package main\n"}, want: "main.go: no package"},
 	})

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -19,7 +20,7 @@ func brokenLinks(t *tree) []string {
 		if err != nil {
 			return err
 		}
-		if e.IsDir() && (name == ".git" || name == "bin" || e.Name() == "node_modules") {
+		if e.IsDir() && (slices.Contains(notSource, name) || e.Name() == "node_modules") {
 			return fs.SkipDir
 		}
 		if path.Ext(name) != ".md" {

@@ -37,8 +37,8 @@ type sourceFile struct {
 	ast       *ast.File
 }
 
-// notSource are the top-level directories that hold no source: git's own and the build's.
-var notSource = []string{".git", "bin"}
+// notSource are the top-level directories that hold no source: git's own, the build's, and the remains of failed runs.
+var notSource = []string{".git", "bin", "jepsen-runs"}
 
 func load(fsys fs.FS) (*tree, error) {
 	t := &tree{fsys: fsys, fset: token.NewFileSet()}
@@ -60,7 +60,7 @@ func load(fsys fs.FS) (*tree, error) {
 			}
 			return nil
 		}
-		if d.Type().IsRegular() {
+		if report := path.Dir(p) == "." && path.Ext(p) == ".json"; d.Type().IsRegular() && !report {
 			t.files = append(t.files, p)
 		}
 		return nil
