@@ -49,7 +49,7 @@ func live(t *testing.T, dir string) map[string]string {
 func TestSwapInterruptedAnywhere(t *testing.T) {
 	defer func() { rename = os.Rename }()
 	errCrash := errors.New("crash")
-	stay := []string{"data/ca.pem", "data/lost+found/x", "data/host.err", "logs/other.000001", "logs/ibdata1"}
+	stay := []string{"data/ca.pem", "data/zero-held-7-4-binlog.000001", "data/lost+found/x", "data/host.err", "logs/other.000001", "logs/ibdata1"}
 	copied := []string{"ibdata1", "aria_log_control", "app/t.ibd", "fresh/t.ibd"}
 	want := t.TempDir()
 	put(t, want, "old", stay...)

@@ -1,7 +1,9 @@
 package backups
 
 import (
+	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -62,5 +64,17 @@ func TestIncompleteLogs(t *testing.T) {
 		s.note(0)
 		s.archived(0)
 		s.restoreFails(s.TempDir(), "lost events")
+	})
+	s.step("a held file counts for backups and for the lag", func(s *scene) {
+		s.relay.set(http.MethodPut, "-old.000001-", answer(http.StatusForbidden))
+		data, err := os.ReadFile("../../agent/backup/binlog/testdata/kinds.bin")
+		s.must(err)
+		s.must(os.WriteFile(fmt.Sprintf("%s/zero-held-1-%d-old.000001", s.dbs[0].DataDir(), len(data)), data, 0o644))
+		_, err = s.tryBinlogBackup(0, s.request("held"))
+		s.must(expect(err != nil, "a backup succeeds without the held file"))
+		s.await(func() error { return expect(s.binlogMetric(0, "lag_seconds") > 3, "the lag ignores the held file") })
+		s.relay.heal()
+		s.binlogBackup(0, "held")
+		s.await(func() error { return expect(s.binlogMetric(0, "lag_seconds") < 3, "the lag stays") })
 	})
 }
