@@ -2,12 +2,11 @@ package agent
 
 import (
 	"context"
-	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/json"
 
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/auth"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -43,8 +42,7 @@ func (a *Agent) PeerHello(agents, proxies func() (string, error)) transport.Hell
 			return caller, nil, api.Errorf(api.NotReady, "Hello: the token of the role %s cannot be read here", caller.Role)
 		}
 		got := req.Meta.Get(api.MetaToken)
-		a1, a2 := sha256.Sum256([]byte(want)), sha256.Sum256([]byte(got)) // the comparison's time must not reveal the length
-		if want == "" || len(got) > maxToken || subtle.ConstantTimeCompare(a1[:], a2[:]) != 1 {
+		if len(got) > maxToken || !auth.SameToken(want, got) {
 			return caller, nil, api.Errorf(api.Unauthenticated, "Hello: not the token of the role %s", caller.Role)
 		}
 		if caller.Hello.ID == "" || caller.Role == api.RoleAgent && caller.Hello.Address == "" {

@@ -3,7 +3,6 @@ package mysql
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -11,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/auth"
 )
 
 // maxSaved bounds the binary logs that SaveErrant copies, in bytes.
@@ -76,17 +77,13 @@ func (t ReplicationTLS) client(host string) (*tls.Config, error) {
 	}
 	cfg := &tls.Config{ServerName: host, InsecureSkipVerify: !t.Verify, MinVersion: tls.VersionTLS12} // as MASTER_SSL_VERIFY_SERVER_CERT
 	if t.CA != "" {
-		pem, err := os.ReadFile(t.CA)
-		if err != nil {
+		var err error
+		if cfg.RootCAs, err = auth.ReadCA(t.CA); err != nil {
 			return nil, err
-		}
-		cfg.RootCAs = x509.NewCertPool()
-		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s has no certificates", t.CA)
 		}
 	}
 	if t.Cert != "" {
-		pair, err := tls.LoadX509KeyPair(t.Cert, t.Key)
+		pair, err := auth.ReadKeyPair(t.Cert, t.Key)
 		if err != nil {
 			return nil, err
 		}

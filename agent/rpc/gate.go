@@ -2,8 +2,6 @@ package rpc
 
 import (
 	"context"
-	"crypto/sha256"
-	"crypto/subtle"
 	"crypto/x509"
 	"strings"
 
@@ -88,8 +86,7 @@ func (g *gate) byToken(ctx context.Context) error {
 	if err != nil || want == "" {
 		return status.Error(codes.Unavailable, "the agent cannot read its token: check --grpc-token-ref")
 	}
-	a, b := sha256.Sum256([]byte(want)), sha256.Sum256([]byte(got)) // the comparison's time must not reveal the length
-	if subtle.ConstantTimeCompare(a[:], b[:]) != 1 {
+	if !auth.SameToken(want, got) {
 		return status.Error(codes.Unauthenticated, "wrong token")
 	}
 	return nil

@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -63,7 +62,7 @@ func (a *app) await(ctx context.Context, wait time.Duration, what string, pendin
 func (a *app) secret(flag, ref string) (string, error) {
 	s, err := conf.ResolveSecret(ref, func(name string) ([]byte, error) {
 		content, err := os.ReadFile(name)
-		return []byte(strings.TrimPrefix(string(content), "\ufeff")), err
+		return []byte(conf.TrimBOM(string(content))), err
 	}, a.streams.LookupEnv, false)
 	if err != nil {
 		return "", badInput("--%s: %w", flag, err)

@@ -2,7 +2,10 @@ package daemon
 
 import (
 	"os"
+	"sync"
+	"sync/atomic"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/pflag"
 
 	"github.com/zerokeeper/zero/transport/conf"
@@ -45,5 +48,21 @@ func (s *Secret) Given() bool { return s.ref != "" }
 // Resolve reads the secret on every call, so a changed file takes effect. dev allows a literal. Errors hold no
 // secret.
 func (s *Secret) Resolve(dev bool) (conf.Secret, error) {
-	return s.ref.Resolve(os.ReadFile, os.LookupEnv, dev)
+	return s.ref.Resolve(ReadSecretFile, os.LookupEnv, dev)
+}
+
+var (
+	secretLog   atomic.Pointer[hclog.Logger] // nil until the daemon serves
+	markedFiles sync.Map                     // the paths that ReadSecretFile has warned of
+)
+
+// ReadSecretFile reads a file for [conf.ResolveSecret]. A serving daemon warns once of each file with a byte order mark.
+func ReadSecretFile(path string) ([]byte, error) {
+	content, err := os.ReadFile(path)
+	if log := secretLog.Load(); log != nil && len(conf.TrimBOM(string(content))) < len(content) {
+		if _, warned := markedFiles.LoadOrStore(path, true); !warned {
+			(*log).Warn("a secret file begins with a byte order mark, which can count as part of the secret: see Secret files in SECURITY.md", "file", path)
+		}
+	}
+	return content, err
 }

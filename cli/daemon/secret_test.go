@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/pflag"
 
 	"github.com/zerokeeper/zero/cli/daemon/settings"
@@ -61,5 +62,27 @@ func TestSecret(t *testing.T) {
 		if err := s.Set(bad); err == nil || s.Given() {
 			t.Errorf("%q was taken: %v", bad, err)
 		}
+	}
+}
+
+// An account may have been created with the mark in its password.
+func TestByteOrderMarkStaysAndIsReported(t *testing.T) {
+	var out strings.Builder
+	log := hclog.New(&hclog.LoggerOptions{Output: &out})
+	defer secretLog.Store(secretLog.Swap(&log))
+	for _, password := range []string{"hunter2", "\ufeffhunter2"} {
+		path := filepath.Join(t.TempDir(), "password")
+		if err := os.WriteFile(path, []byte(password+"\r\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s := NewSecret("${file:" + path + "}")
+		for range 2 {
+			if got, err := s.Resolve(false); err != nil || got.Reveal() != password {
+				t.Errorf("got %q, want %q: %v", got.Reveal(), password, err)
+			}
+		}
+	}
+	if strings.Count(out.String(), "byte order mark") != 1 || strings.Contains(out.String(), "hunter2") {
+		t.Errorf("want one warning without the password: %s", &out)
 	}
 }

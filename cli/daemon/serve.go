@@ -19,6 +19,7 @@ var errStopping = errors.New("stopping")
 // serve sets up log and HTTP port, and runs the daemon until it ends.
 func (f *frame) serve(ctx context.Context) (int, error) {
 	log := newLogger(f.app.Name, f.level, f.logJSON, f.process.err)
+	secretLog.Store(&log)
 	registry := newRegistry()
 	state := newHealth(registry)
 	mux := http.NewServeMux()

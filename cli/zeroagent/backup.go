@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 )
 
 type backupOptions struct {
@@ -70,12 +71,21 @@ func (o *options) validateBackup() error {
 	return nil
 }
 
-func (o *options) openStorage() (_ store.Store, err error) {
-	cfg := o.backup.storage
+func (o *options) storageConfig() (cfg store.Config, err error) {
+	cfg = o.backup.storage
 	if o.backup.secretKey.Given() {
 		if cfg.SecretAccessKey, err = o.token(&o.backup.secretKey)(); err != nil {
-			return nil, fmt.Errorf("--backup-s3-secret-key-ref: %w", err)
+			return cfg, fmt.Errorf("--backup-s3-secret-key-ref: %w", err)
 		}
+		cfg.SecretAccessKey = conf.TrimBOM(cfg.SecretAccessKey)
+	}
+	return cfg, nil
+}
+
+func (o *options) openStorage() (store.Store, error) {
+	cfg, err := o.storageConfig()
+	if err != nil {
+		return nil, err
 	}
 	storage, err := store.Open(cfg)
 	if err != nil {

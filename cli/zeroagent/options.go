@@ -131,7 +131,7 @@ func (o *options) validate() error {
 // secret rereads the password on every use.
 func (o *options) secret(ref string) func() (string, error) {
 	return func() (string, error) {
-		s, err := conf.ResolveSecret(ref, os.ReadFile, os.LookupEnv, o.dev)
+		s, err := conf.ResolveSecret(ref, daemon.ReadSecretFile, os.LookupEnv, o.dev)
 		return s.Reveal(), err
 	}
 }

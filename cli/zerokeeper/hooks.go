@@ -9,6 +9,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
@@ -97,7 +98,7 @@ func parseHooks(data []byte, dev bool) (specs []hook.Spec, err error) {
 		}
 		if e.Secret != "" {
 			spec.Secret = func() (string, error) {
-				secret, err := conf.ResolveSecret(e.Secret, os.ReadFile, os.LookupEnv, dev)
+				secret, err := conf.ResolveSecret(e.Secret, daemon.ReadSecretFile, os.LookupEnv, dev)
 				return secret.Reveal(), err
 			}
 			if _, err := spec.Secret(); err != nil {

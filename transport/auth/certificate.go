@@ -1,6 +1,8 @@
 package auth
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -111,7 +113,7 @@ func (p *pair) read() error {
 	if err != nil {
 		return fmt.Errorf("certificate: %w", err)
 	}
-	cert, err := tls.LoadX509KeyPair(p.certFile, p.keyFile)
+	cert, err := ReadKeyPair(p.certFile, p.keyFile)
 	if err != nil {
 		return fmt.Errorf("certificate %s with key %s: %w", p.certFile, p.keyFile, err)
 	}
@@ -127,7 +129,7 @@ var ErrExpired = errors.New("it has expired")
 
 // ReadCA reads CA certificates from a PEM file.
 func ReadCA(file string) (*x509.CertPool, error) {
-	text, err := os.ReadFile(file)
+	text, err := readPEM(file)
 	if err != nil {
 		return nil, fmt.Errorf("CA: %w", err)
 	}
@@ -136,4 +138,23 @@ func ReadCA(file string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("CA %s: there is no certificate in it (PEM)", file)
 	}
 	return pool, nil
+}
+
+// ReadKeyPair reads a certificate and its key from PEM files.
+func ReadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, certErr := readPEM(certFile)
+	key, keyErr := readPEM(keyFile)
+	if err := cmp.Or(certErr, keyErr); err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
+// readPEM drops byte order marks, of which joined files have several. Package pem silently skips the block after a mark.
+func readPEM(file string) ([]byte, error) {
+	text, err := os.ReadFile(file)
+	if bytes.Contains(text, []byte("B\x00E\x00G\x00I\x00N")) && !bytes.Contains(text, []byte("BEGIN")) {
+		return nil, fmt.Errorf("%s is UTF-16: save the file as UTF-8", file)
+	}
+	return bytes.ReplaceAll(text, []byte("\ufeff"), nil), err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -132,5 +133,30 @@ func TestBadFiles(t *testing.T) {
 	}
 	if _, err := ReadCA(empty); err == nil || !strings.Contains(err.Error(), empty) {
 		t.Errorf("an empty CA: %v", err)
+	}
+}
+
+func TestFilesFromWindows(t *testing.T) {
+	own, err := Own(t.TempDir(), "p1", hclog.NewNullLogger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := own.pairs[0].certFile
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, content := range map[string]string{
+		"<nil>":  strings.NewReplacer("-----BEGIN", "\ufeff-----BEGIN", "\n", "\r\n").Replace(string(text)),
+		"UTF-16": "\xfe\xff\x00" + strings.Join(strings.Split(string(text), ""), "\x00"),
+	} {
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, caErr := ReadCA(file)
+		_, pairErr := ReadKeyPair(file, file)
+		if got := fmt.Sprint(caErr, pairErr); strings.Count(got, want) != 2 {
+			t.Errorf("got %s, want %s twice", got, want)
+		}
 	}
 }

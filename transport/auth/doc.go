@@ -1,2 +1,2 @@
-// Package auth loads, reloads and creates the TLS certificates of zero's programs.
+// Package auth loads, reloads and creates the TLS certificates of zero's programs, and compares tokens.
 package auth

@@ -14,10 +14,10 @@ import (
 // Pinned returns the self-signed certificate in file, and creates the file if needed.
 // Peers know the certificate by its [Fingerprint], so Pinned ignores the expiry and never replaces the key.
 func Pinned(file string) (tls.Certificate, error) {
-	cert, err := tls.LoadX509KeyPair(file, file)
+	cert, err := ReadKeyPair(file, file)
 	if errors.Is(err, fs.ErrNotExist) {
 		if err = makeOwn(file, "zero", newP256); err == nil {
-			cert, err = tls.LoadX509KeyPair(file, file)
+			cert, err = ReadKeyPair(file, file)
 		}
 	}
 	if err != nil {

@@ -62,6 +62,10 @@ type Secret string
 // Reveal returns the plain secret, for logging in.
 func (s Secret) Reveal() string { return string(s) }
 
+// TrimBOM returns a secret without the byte order mark that some editors write.
+// Use it to compare a received token, and for a key that another system issued.
+func TrimBOM(secret string) string { return strings.TrimPrefix(secret, string(byteOrderMark)) }
+
 // String is "[redacted]".
 func (s Secret) String() string { return redacted }
 
@@ -147,6 +151,8 @@ func checkSecret(s string) error {
 
 // ResolveSecret resolves a reference on this host, with readFile (os.ReadFile) or getenv (os.LookupEnv). It drops
 // one trailing newline. A secret is one line of 1 to [MaxSecret] bytes. dev also allows empty and literal secrets.
+//
+// A byte order mark stays in the secret, because database accounts and peers may know the secret with that mark.
 //
 // Errors name the reference, never its value. They wrap [ErrLiteralSecret], [ErrBadReference], [ErrSecret] or
 // readFile's error.

@@ -3,12 +3,11 @@ package store
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
-	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/auth"
 )
 
 const (
@@ -21,13 +20,9 @@ const (
 func newTransport(caFile string, stall time.Duration) (*http.Transport, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if caFile != "" {
-		pem, err := os.ReadFile(caFile)
-		if err != nil {
+		var err error
+		if config.RootCAs, err = auth.ReadCA(caFile); err != nil {
 			return nil, err
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s has no PEM certificate", caFile)
 		}
 	}
 	return &http.Transport{

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/conf"
 )
 
 const maxSecret = 2048 // bytes; the width of a macro's value in Zabbix
@@ -63,7 +64,7 @@ func readSecret(dir, name string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read the secret %q: %w", name, err)
 	}
-	text := strings.TrimRight(strings.TrimPrefix(string(content), "\ufeff"), "\r\n")
+	text := strings.TrimRight(conf.TrimBOM(string(content)), "\r\n")
 	if text == "" || len(text) > maxSecret || !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return "", fmt.Errorf("the secret %q must be UTF-8 text of 1 to %d bytes", name, maxSecret)
 	}

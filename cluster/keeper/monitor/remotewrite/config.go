@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
@@ -50,7 +51,7 @@ func (c Config) secret() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("--remote-write-secret-file: %w", err)
 	}
-	secret := strings.TrimRight(strings.TrimPrefix(string(content), "\ufeff"), "\r\n")
+	secret := strings.TrimRight(conf.TrimBOM(string(content)), "\r\n")
 	if secret == "" || strings.ContainsFunc(secret, unicode.IsControl) {
 		return "", fmt.Errorf("--remote-write-secret-file: %s must hold one line of UTF-8 text", c.SecretFile)
 	}
