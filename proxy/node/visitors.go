@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"regexp"
 	"sync"
 	"time"
 
@@ -75,16 +76,13 @@ type web struct {
 	quiet    *log.Logger // for broken bodies, which peers can cause at will
 }
 
-// visitorKey finds the visitor's connection in a request's context.
-type visitorKey struct{}
-
 func newWeb(n *Node) *web {
 	w := &web{node: n, visitors: make(chan net.Conn), quiet: n.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug})}
 	w.server = &http.Server{
 		Handler: http.HandlerFunc(w.serve), ReadHeaderTimeout: strangerTime, IdleTimeout: 75 * time.Second, MaxHeaderBytes: 64 << 10,
 		DisableGeneralOptionsHandler: true,
 		ErrorLog:                     n.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Warn}),
-		ConnContext:                  func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, visitorKey{}, c) },
+		ConnContext:                  withVisitor,
 	}
 	return w
 }
@@ -118,7 +116,7 @@ func (w *web) run() {
 }
 
 func (w *web) serve(answer http.ResponseWriter, req *http.Request) {
-	n, socket := w.node, req.Context().Value(visitorKey{}).(*ingress.Conn)
+	n, socket := w.node, visitorOf(req.Context()).socket
 	f := n.byHost(api.TransferHTTP, (&url.URL{Host: req.Host}).Hostname())
 	if f == nil {
 		fail(answer, http.StatusNotFound, "No tunnel serves this host name.")
@@ -140,24 +138,35 @@ func (w *web) serve(answer http.ResponseWriter, req *http.Request) {
 			relay.Reset(socket)
 		}
 	}()
-	control := http.NewResponseController(answer)
+	w.forward(f, answer, req)
+	complete = true
+}
+
+// forward relays one request and its answer.
+func (w *web) forward(f *flow, answer http.ResponseWriter, req *http.Request) {
+	body := &upload{ReadCloser: req.Body}
 	proxy := httputil.ReverseProxy{
-		Rewrite: rewrite, Transport: w.transport(f), BufferPool: &w.buffers, FlushInterval: 10 * time.Millisecond, ErrorLog: w.quiet,
-		ModifyResponse: func(*http.Response) error {
+		Rewrite: rewrite, Transport: visitorOf(req.Context()).transport(w.transport(f), req),
+		BufferPool: &w.buffers, FlushInterval: 10 * time.Millisecond, ErrorLog: w.quiet,
+		ModifyResponse: func(resp *http.Response) error {
 			answer.Header()["Content-Type"] = nil // the server would guess a missing type
-			return control.EnableFullDuplex()
+			if req.ContentLength != 0 && !body.ended.Load() && resp.StatusCode != http.StatusSwitchingProtocols {
+				answer.Header().Set("Connection", "close") // in full duplex, the server panics if it reads on after an unfinished body
+			}
+			return http.NewResponseController(answer).EnableFullDuplex()
 		},
 		ErrorHandler: func(answer http.ResponseWriter, _ *http.Request, err error) {
 			if req.Context().Err() == nil && !errors.Is(err, stream.ErrNotOpened) {
-				n.warn("transfer "+f.ID, "an HTTP request failed", "transfer", f.ID, "error", err)
+				w.node.warn("transfer "+f.ID, "an HTTP request failed", "transfer", f.ID, "error", err)
 			}
 			fail(answer, http.StatusBadGateway, "The tunnel's target is not reachable.")
 		},
 	}
 	ctx, cancel := outlast(req.Context(), halfCloseGrace)
 	defer cancel()
-	proxy.ServeHTTP(answer, req.WithContext(ctx))
-	complete = true
+	out := req.WithContext(ctx)
+	out.Body = body
+	proxy.ServeHTTP(upgradable{answer}, out)
 }
 
 // halfCloseGrace is how long a request continues after the visitor's FIN.
@@ -176,9 +185,13 @@ func fail(answer http.ResponseWriter, status int, text string) {
 	http.Error(answer, text, status)
 }
 
+// unescaped matches the bytes that net/url rejects in a raw path. That package would then decode the path's other escapes, such as %2F.
+var unescaped = regexp.MustCompile(`[^\w.~!$&'()*+,;=:@\[\]/%-]+`)
+
 // rewrite keeps the Host and the query as they came. The visitor's address is the last one in X-Forwarded-For.
 func rewrite(r *httputil.ProxyRequest) {
 	r.Out.URL.Scheme, r.Out.URL.Host, r.Out.URL.RawQuery = "http", "target", r.In.URL.RawQuery
+	r.Out.URL.RawPath = unescaped.ReplaceAllStringFunc(r.In.URL.RawPath, url.PathEscape)
 	r.Out.Header["X-Forwarded-For"] = r.In.Header["X-Forwarded-For"]
 	r.SetXForwarded()
 	if r.In.Header.Get("X-Forwarded-Proto") == "https" { // a proxy in front has ended TLS
@@ -195,7 +208,7 @@ func (w *web) transport(f *flow) *http.Transport {
 		DisableCompression: true, MaxIdleConnsPerHost: 64, MaxResponseHeaderBytes: 256 << 10, ExpectContinueTimeout: time.Second,
 		IdleConnTimeout: time.Second, // a target that closes first can lose a request, and some close after two seconds
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			source := ctx.Value(visitorKey{}).(*ingress.Conn).Source()
+			source := visitorOf(ctx).socket.Source()
 			s, err := w.node.open(f.ctx, f, tunnel.Open{Source: source.String()}, nil)
 			if err != nil {
 				return nil, err

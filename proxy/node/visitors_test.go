@@ -54,8 +54,8 @@ func TestEachRequestIsRoutedByItsHost(t *testing.T) {
 	}
 	v := r.visit(a)
 	for sent, host := range map[string]string{"one.test": "one.test", "TWO.test.:80": "two.test"} {
-		got, err := io.ReadAll(v.ask("GET //a%2Fb/../c?d;e HTTP/1.1\r\nHost: "+sent, 200))
-		if want := fmt.Sprintln(host, sent, "//a%2Fb/../c?d;e 127.0.0.1"); string(got) != want {
+		got, err := io.ReadAll(v.ask("GET //a%2Fb/../c|é?d;e HTTP/1.1\r\nHost: "+sent, 200))
+		if want := fmt.Sprintln(host, sent, "//a%2Fb/../c%7C%C3%A9?d;e 127.0.0.1"); string(got) != want {
 			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	}
@@ -80,10 +80,10 @@ func TestUpgradesAndBrokenBodiesPass(t *testing.T) {
 		conn.Write(all)
 	})
 	v := r.visit(n)
-	v.ask("GET / HTTP/1.1\r\nHost: raw.test\r\nConnection: Upgrade\r\nUpgrade: echo", 101)
+	v.ask("GET / HTTP/1.1\r\nHost: raw.test\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\nearly", 101)
 	io.WriteString(v.conn, "raw")
 	v.conn.CloseWrite()
-	if got, err := io.ReadAll(v.in); string(got) != "raw" || err != nil {
+	if got, err := io.ReadAll(v.in); string(got) != "early\r\n\r\nraw" || err != nil {
 		t.Errorf("after the upgrade: %q, %v", got, err)
 	}
 	v = r.visit(n)
