@@ -3,7 +3,9 @@ package tunnel
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -20,6 +22,10 @@ const (
 	overlap = 5 * time.Second
 	// warmConnections is the number of idle connections that a listener keeps.
 	warmConnections = 2
+	// balancerTries is how often a connection for streams may reach a wrong node before it bypasses the load balancer.
+	balancerTries = 4
+	// maxLag bounds the patience that a slow answer adds for the next answer.
+	maxLag = 2 * time.Second
 )
 
 // login is a command tunnel after its login.
@@ -31,6 +37,7 @@ type login struct {
 	pools    map[bool]*stream.Pool // by plain
 	listing  atomic.Pointer[protocol.Listing]
 	silent   atomic.Bool     // the node is late with an answer
+	lag      time.Duration   // how long the last answer took; only follow uses it
 	flows    context.Context // of UDP visitors; ends as soon as the login has a successor
 	endFlows context.CancelFunc
 }
@@ -49,13 +56,32 @@ func newLogin(l *link, clientID string, answer protocol.LoginAnswer) *login {
 }
 
 // dialStreams connects to the tunnel's resolved address, because a name may stand for several nodes.
+// If that address keeps leading to other nodes, the node's own address is the last resort.
 func (in *login) dialStreams(ctx context.Context, connectionType string, plain bool) (*stream.Conn, error) {
 	var trust *tls.Config
 	if !plain {
 		trust = protocol.TLS(in.fingerprint)
 	}
 	hello := protocol.Hello{Type: connectionType, TerminalID: in.clientID, ConnectionID: in.ConnectionID}
-	return stream.Dial(ctx, in.RemoteAddr().String(), trust, hello.Encode(), in.Key)
+	own := in.ownAddress()
+	for range balancerTries {
+		conn, err := stream.Dial(ctx, in.RemoteAddr().String(), trust, hello.Encode(), in.Key)
+		wrongNode := errors.Is(err, protocol.ErrFingerprint) || plain && errors.Is(err, io.EOF)
+		if !wrongNode || own == in.address {
+			return conn, err
+		}
+	}
+	return stream.Dial(ctx, own, trust, hello.Encode(), in.Key)
+}
+
+// ownAddress returns the address that the login's node advertises.
+func (in *login) ownAddress() string {
+	for _, n := range in.listing.Load().Nodes {
+		if n.ID == in.NodeID {
+			return n.Address
+		}
+	}
+	return in.address
 }
 
 func (in *login) inUse() bool {
@@ -130,14 +156,16 @@ func (c *Client) follow(in *login) {
 }
 
 // timed marks a login with transfers as silent while call is overdue.
+// The limit follows the last answer's delay, because an upload can fill the queue of the client's own line.
 func (c *Client) timed(in *login, call func() error) error {
-	marked := newSignal()
-	overdue := time.AfterFunc(in.patience, func() {
+	marked, began := newSignal(), time.Now()
+	overdue := time.AfterFunc(in.patience+in.lag, func() {
 		in.silent.Store(in.inUse())
 		c.news.announce()
 		marked.raise()
 	})
 	err := call()
+	in.lag = min(time.Since(began), maxLag)
 	if !overdue.Stop() {
 		<-marked
 		in.silent.Store(false)

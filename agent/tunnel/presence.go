@@ -98,6 +98,10 @@ func (p *presence) replace(old *login) error {
 	if err != nil {
 		return err
 	}
+	if old != nil && old.Err() == nil && old.whyLeave() == "" { // the other node was no faster
+		l.Stop(nil)
+		return nil
+	}
 	in, err := p.logIn(l)
 	if err != nil {
 		l.Close()

@@ -52,6 +52,7 @@ type rig struct {
 	*testing.T
 	a, b   *scriptedNode
 	opts   Options
+	client *Client // the last that was started
 	echo   string
 	events map[string]chan Event
 	late   time.Duration // the client's patience; long, so that a busy machine causes no move
@@ -176,7 +177,7 @@ func (r *rig) call(name string, body any) error {
 func (r *rig) start(want error) (stop func(), ended chan struct{}) {
 	ctx, cancel := context.WithTimeout(r.Context(), 2*patience)
 	client, ended := must(New(r.opts)), make(chan struct{})
-	client.patience = r.late
+	r.client, client.patience = client, r.late
 	go func() {
 		defer close(ended)
 		if err := client.Run(ctx); !errors.Is(err, want) {
