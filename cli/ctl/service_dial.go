@@ -21,6 +21,7 @@ import (
 const (
 	maxDialed     = 8192            // connections at once; further ones wait in the listener's queue
 	proxyTimeout  = 2 * time.Second // to connect to a proxy while another proxy is left to try
+	proxyCheckAge = time.Second     // how long a check of the proxies stays valid
 	dialHalfClose = 24 * time.Hour  // long, so that the service's own half-close timeout decides
 )
 
@@ -34,6 +35,9 @@ type serviceDialer struct {
 	token          func() (string, error)
 	timeout        time.Duration
 	last           atomic.Int64 // index of the proxy that accepted last
+
+	checking sync.Mutex
+	checked  time.Time
 }
 
 func (a *app) serviceDialCommand() *cobra.Command {
@@ -95,6 +99,37 @@ func (d *serviceDialer) frame() ([]byte, error) {
 	return wire.AppendFrame(nil, wire.OpTraffic, mask, request.Append(nil))
 }
 
+// preferred returns the index of the proxy to try first. A connect proves too little, because the kernel accepts for a frozen proxy.
+func (d *serviceDialer) preferred(ctx context.Context) int {
+	d.checking.Lock()
+	defer d.checking.Unlock()
+	if len(d.proxies) > 1 && time.Since(d.checked) > proxyCheckAge {
+		first := int(d.last.Load())
+		for n := range d.proxies {
+			if i := (first + n) % len(d.proxies); d.responds(ctx, d.proxies[i]) {
+				d.last.Store(int64(i))
+				break
+			}
+		}
+		d.checked = time.Now()
+	}
+	return int(d.last.Load())
+}
+
+// responds reports whether a proxy closes an empty connection, as a running proxy does at once.
+func (d *serviceDialer) responds(ctx context.Context, proxy string) bool {
+	ctx, cancel := context.WithTimeout(ctx, min(d.timeout, proxyTimeout))
+	defer cancel()
+	c, err := new(net.Dialer).DialContext(ctx, "tcp", proxy)
+	if err != nil {
+		return false
+	}
+	context.AfterFunc(ctx, func() { c.Close() })
+	_ = c.(*net.TCPConn).CloseWrite() // a broken connection also ends the read below
+	_, err = c.Read(make([]byte, 1))
+	return err != nil && ctx.Err() == nil
+}
+
 // open sends the frame to the first proxy that accepts.
 func (d *serviceDialer) open(ctx context.Context) (*net.TCPConn, error) {
 	frame, err := d.frame()
@@ -102,7 +137,7 @@ func (d *serviceDialer) open(ctx context.Context) (*net.TCPConn, error) {
 		return nil, err
 	}
 	var errs []error
-	first := int(d.last.Load())
+	first := d.preferred(ctx)
 	for n := range d.proxies {
 		i, dialer := (first+n)%len(d.proxies), net.Dialer{Timeout: d.timeout}
 		if n < len(d.proxies)-1 {

@@ -83,3 +83,18 @@ func TestDialListensAndRereadsTheToken(t *testing.T) {
 		t.Errorf("exit %d", code)
 	}
 }
+
+func TestDialSkipsAFrozenProxy(t *testing.T) {
+	t.Parallel()
+	frozen, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer frozen.Close()
+	defer time.AfterFunc(30*time.Second, func() { frozen.Close() }).Stop()
+	got := run{stdin: "hello"}.do("service", "dial", "web", "--proxy", frozen.Addr().String()+","+frameEcho(t),
+		"--token-ref", "${file:"+writeFile(t, "secret")+"}")
+	if got != (outcome{out: "web  secret hello"}) {
+		t.Errorf("%+v", got)
+	}
+}
