@@ -19,6 +19,12 @@ func (f *Feature) transferAdd(ctx context.Context, c *rpc.Request[api.TransferAd
 	if err := cmp.Or(err, checkOptionalID("transfer", b.ID), checkTransferTarget(b.TransferSpec), checkDigest("AuthCode", b.AuthCodeDigest)); err != nil {
 		return api.Written{}, err
 	}
+	if port, local := strings.CutPrefix(b.TargetAddr, "localhost:"); local && b.Kind == api.TransferUDP {
+		b.TargetAddr = "127.0.0.1:" + port // a UDP dial cannot fail over from ::1
+	}
+	if err := f.refuseLoop(ctx, b.TransferSpec, address); err != nil {
+		return api.Written{}, err
+	}
 	written, err := f.write(ctx, c.Raw, &fsm.AddTransfer{
 		ID: b.ID, Kind: b.Kind, Listener: b.ListenClientID, ListenAddr: address, Claim: claim,
 		Target: b.TargetTunnelID, TargetAddr: b.TargetAddr, AuthCode: b.AuthCodeDigest, Plain: b.Plain, By: c.Caller.ID,
@@ -32,6 +38,29 @@ func (f *Feature) transferAdd(ctx context.Context, c *rpc.Request[api.TransferAd
 	}
 	f.audit(ctx, c.Raw, written.Index, "transfer", written.ID, "listen", address, "tunnel", b.TargetTunnelID, "target", b.TargetAddr)
 	return written, nil
+}
+
+// refuseLoop refuses a transfer whose target is its own listener. One visitor would use up the client's descriptors.
+func (f *Feature) refuseLoop(ctx context.Context, t api.TransferSpec, listen string) error {
+	from, _ := parseLocal(listen)
+	to, err := parseLocal(t.TargetAddr)
+	wildcard := from.Addr().IsUnspecified() && to.Addr().IsLoopback() && (from.Addr().Is6() || to.Addr().Is4())
+	if err != nil || from.Port() != to.Port() || from != to && !wildcard {
+		return nil
+	}
+	state, err := f.env.Store.Linearizable(ctx)
+	if err != nil {
+		return err
+	}
+	if client, missing := state.FindClient(t.ListenClientID); missing == nil && (client.TunnelID == t.TargetTunnelID || client.ID == t.TargetTunnelID) {
+		return bad("the target %s is the transfer's own listener: name another client or another port", t.TargetAddr)
+	}
+	return nil
+}
+
+// parseLocal parses IP:port, and takes localhost for 127.0.0.1.
+func parseLocal(address string) (netip.AddrPort, error) {
+	return netip.ParseAddrPort(strings.Replace(address, "localhost:", "127.0.0.1:", 1))
 }
 
 // listenerOf returns a listener's canonical address, and the claim that no second transfer may make.
@@ -48,7 +77,7 @@ func listenerOf(t api.TransferSpec) (address, claim string, err error) {
 }
 
 func clientListener(t api.TransferSpec, network string) (address, claim string, err error) {
-	at, err := netip.ParseAddrPort(strings.Replace(t.ListenAddr, "localhost:", "127.0.0.1:", 1))
+	at, err := parseLocal(t.ListenAddr)
 	switch {
 	case t.ListenClientID == "":
 		return "", "", bad("a %s transfer needs a client that listens", t.Kind)

@@ -21,13 +21,13 @@ func TestTransfers(t *testing.T) {
 		want                               api.Code
 	}{
 		{"tcp", "tunnel-a", "localhost:53", "db:53", "wrong", api.Unauthenticated},
-		{"tcp", "tunnel-a", "localhost:53", "db:53", "code", api.OK},
-		{"udp", "a", "127.0.0.1:53", "[::1]:domain", "code", api.OK},
+		{"tcp", "tunnel-a", "localhost:53", "localhost:53", "code", api.OK},
+		{"udp", "a", "127.0.0.1:53", "localhost:domain", "code", api.OK},
 		{"socks5", "a", "[::ffff:127.0.0.1]:053", "", "code", api.Conflict},
 		{"socks5", "b", "127.0.0.1:53", "", "code", api.OK},
 		{"http", "", "App.Test.", "web:80", "code", api.OK},
 		{"http", "", "app.test", "web:81", "code", api.Conflict},
-		{"tls", "", "app.test", "web:443", "code", api.OK},
+		{"tls", "", "app.test", "[::1]:443", "code", api.OK},
 		{"tcp", "nobody", "127.0.0.1:1", "db:1", "code", api.KeyMissing},
 		{"tcp", "", "127.0.0.1:1", "db:1", "code", api.BadRequest},
 		{"tcp", "a", ":1", "db:1", "code", api.BadRequest},
@@ -36,6 +36,8 @@ func TestTransfers(t *testing.T) {
 		{"http", "a", "x.test", "db:1", "code", api.BadRequest},
 		{"http", "", "x.test:80", "db:1", "code", api.BadRequest},
 		{"tls", "", "*.test", "db:1", "code", api.BadRequest},
+		{"tcp", "b", "127.0.0.1:1", "localhost:1", "code", api.BadRequest},
+		{"udp", "tunnel-b", "0.0.0.0:1", "127.0.0.1:1", "code", api.BadRequest},
 		{"quic", "a", "127.0.0.1:1", "db:1", "code", api.BadRequest},
 	} {
 		spec := api.TransferSpec{Kind: c.kind, ListenClientID: c.client, ListenAddr: c.listen, TargetTunnelID: "tunnel-b", TargetAddr: c.target}
@@ -45,6 +47,11 @@ func TestTransfers(t *testing.T) {
 	g.Must(api.TransferList, api.TransferListRequest{Client: "tunnel-a"}, &list)
 	if l := list.Transfers; len(l) != 2 || l[0].ListenClientID != "a" || l[0].ListenNodeID != "" || l[0].TargetNodeID != "n1" {
 		t.Fatalf("client a has %+v", l)
+	}
+	for _, row := range list.Transfers {
+		if want := map[string]string{"tcp": "localhost:53", "udp": "127.0.0.1:domain"}[row.Kind]; row.TargetAddr != want {
+			t.Errorf("the %s target is %s, want %s", row.Kind, row.TargetAddr, want)
+		}
 	}
 	n.sees(g, api.TransferDelete, api.TransferRequest{ID: list.Transfers[0].ID})
 	if len(n.TransfersOf("a")) != 1 || len(n.TransfersOf("b")) != 4 || n.TransferByHost("http", "APP.test").TargetAddr != "web:80" {
