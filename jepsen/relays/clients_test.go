@@ -3,6 +3,7 @@ package relays
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -40,8 +41,31 @@ func TestClients(t *testing.T) {
 		l.must(ends(running))
 		l.givesUp(l.target, "delete")
 	})
+	l.run("zeroagent", agentAsClient)
 	l.run("enrolment and fingerprints", enrolment)
 }
+
+// agentAsClient reaches a database host while its server is down. The agent outlives its deleted client.
+func agentAsClient(l lab) {
+	l.target = &client{dir: "agent/tunnel", Proc: l.start(plant, "plant-agent", filepath.Join(l.bin, "zeroagent"),
+		"--name", "db1", "--data", l.path("agent"), "--keepers", l.keeperList(), "--http", l.at(plant, httpPort),
+		"--mysql", l.at(plant, 3306), "--socket", l.path("none"), "--password-ref", l.randomRef(), "--replication-password-ref", l.randomRef(),
+		"--tunnel-node", l.at(n2, framePort), "--tunnel-allow", "127.0.0.1:*")}
+	online := func(want float64) {
+		await(l.T, func() error {
+			return expect(l.metric(plant, "zero_agent_tunnel_online", "") == want, "the agent's metric is not %v", want)
+		})
+	}
+	l.identify(l.target)
+	online(1)
+	l.hold(door{address: l.transfer(l.echo())})
+	l.ctl("client", "delete", l.target.ClientID)
+	l.logged(l.target.Proc, agentGivesUp)
+	online(0)
+	l.must(l.target.Stop(l.Context()))
+}
+
+const agentGivesUp = "the tunnel client has stopped"
 
 // givesUp waits until a client exits with an error and its reason.
 func (l lab) givesUp(c *client, reason string) {

@@ -106,7 +106,7 @@ func newLabOn[N fault.Net](t *testing.T, connect func(netns.Config) (N, error)) 
 func (l lab) checkFiles() {
 	logs, err := filepath.Glob(l.path("*.log"))
 	l.must(err)
-	allowed, err := check.Allow(`\[ERROR\] +\S*raft`) // Raft reports each peer that a fault takes away
+	allowed, err := check.Allow(`\[ERROR\] +\S*raft`, agentGivesUp) // Raft reports each peer that a fault takes away
 	l.must(err)
 	if err := check.LogScan(allowed, logs...).Err(); err != nil {
 		l.Error(err)

@@ -49,7 +49,7 @@ func (l lab) dialer(s service, node int, flags ...string) string {
 
 func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
 
-// client is a `zeroctl tunnel run`.
+// client is a `zeroctl tunnel run` or a zeroagent.
 type client struct {
 	*fleet.Proc
 	tunnel.Identity
@@ -78,7 +78,9 @@ func (l lab) launchClient(host, node int, dir string, flags ...string) *client {
 // identify waits for a client's first login and reads its file.
 func (l lab) identify(c *client) {
 	l.Helper()
-	l.logged(c.Proc, `"online"`)
+	await(l.T, func() error {
+		return expect(len(c.events("online")) > 0 || strings.Contains(c.LogTail(500), "online at node"), "%s has no login:\n%s", c.Name(), c.LogTail(5))
+	})
 	text, err := os.ReadFile(l.path(c.dir, "client.json"))
 	l.must(err)
 	c.Identity = decode[tunnel.Identity](l, string(text))
