@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"crypto/rand"
-	"crypto/subtle"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
@@ -171,7 +170,7 @@ func (c *command) register(ctx context.Context, req *rpc.Request[tunnel.Register
 	if source := sourceKey(c.socket.Source().Addr()); !n.newcomers.take(source, time.Now()) {
 		return nil, api.Errorf(api.RateLimited, "too many registrations from %s: wait a minute, or raise the node's --register-rate", source)
 	}
-	if n.cfg.EnrolKey != "" && subtle.ConstantTimeCompare(api.Digest(n.cfg.EnrolKey), api.Digest(req.Body.EnrolKey)) != 1 {
+	if n.cfg.EnrolKey != "" && !auth.SameToken(n.cfg.EnrolKey, req.Body.EnrolKey) {
 		return nil, api.Errorf(api.Unauthenticated, "the enrolment key is missing or wrong: ask the operator of node %s", n.cfg.ID)
 	}
 	c.socket.Established()

@@ -14,7 +14,7 @@ import (
 
 func TestRefusalsCloseTheTunnel(t *testing.T) {
 	r := newRig(t)
-	n := r.node("a", func(c *Config) { c.EnrolKey, c.RegisterRate = "key", 2 })
+	n := r.node("a", func(c *Config) { c.EnrolKey, c.RegisterRate = "\ufeffkey", 2 }) // zeroctl drops the file's byte order mark
 	var id tunnel.Identity
 	enrol := tunnel.RegisterRequest{EnrolKey: "key"}
 	r.must(r.dial(n).call(tunnel.Register, nil, enrol, &id))
