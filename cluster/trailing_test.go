@@ -48,7 +48,7 @@ func TestSlowFollowerLargeSnapshot(t *testing.T) {
 	link := &slowLink{rate: 12 << 20}
 	f.setup = func(_ string, c *Config) {
 		c.SnapshotThreshold, c.SnapshotInterval, c.TrailingLogs = 100, 300*time.Millisecond, 20
-		c.Timing.Heartbeat, c.Timing.Election, c.DiskTimeout = 2*time.Second, 2*time.Second, 10*time.Second // no term ends on a busy machine
+		c.Timing.Heartbeat, c.Timing.Election, c.Timing.Lease, c.DiskTimeout = 2*time.Second, 2*time.Second, 2*time.Second, 10*time.Second // no term ends on a busy machine
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 			if err == nil && address == join[2] {
