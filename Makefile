@@ -12,7 +12,7 @@ BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
 # The packages of `make unit`, listed when a recipe asks.
-UNITS = $$(go list ./... | grep -vE '^$(MODULE)/jepsen/(e2e|hosts|mirror|relays|rebuilds|backups|zabbix)')
+UNITS = $$(go list ./... | grep -vE '^$(MODULE)/jepsen($$|/(e2e|hosts|mirror|relays|rebuilds|backups|zabbix))')
 
 ONCE     ?=
 PARTS    ?=
@@ -64,7 +64,10 @@ test: ## all tests, with the seconds of each part; PARTS="unit e2e" picks
 	@.ci/test.sh $(PARTS)
 
 unit: ## the tests of all packages, with the race detector
-	go test -race -vet=off -shuffle=on -timeout 10m $(UNITS)
+	@# By default, the race detector sleeps for a second at the end of each package.
+	GORACE="atexit_sleep_ms=50 $$GORACE" go test -race -vet=off -shuffle=on -timeout 10m $(UNITS)
+	@# The house rules only read the tree.
+	go test -vet=off -shuffle=on ./jepsen
 	@# The tests that skip themselves under the race detector.
 	go test -count=1 -vet=off -run '^Test(AddressesChange|Parted|Controls)$$' ./cluster ./jepsen/sim
 	go test -count=1 -tags faultpoint ./transport/faultpoint

@@ -2,6 +2,9 @@ module github.com/zerokeeper/zero
 
 go 1.26.0
 
+// The tests unpack programs there while `go vet ./...` walks the tree.
+ignore ./bin
+
 require (
 	filippo.io/edwards25519 v1.2.0
 	github.com/anishathalye/porcupine v1.3.1

@@ -46,7 +46,7 @@ mkdir -p "$binaries"
 
 # build compiles the tests of a directory; one binary serves all its targets.
 # Only this module is instrumented for coverage, because -fuzz would compile every library again.
-build() { [ -e "$2" ] || go test -c -vet=off -gcflags='./...=-d=libfuzzer' -ldflags=-w -o "$2" "./$1"; }
+build() { [ -e "$2" ] || go test -c -vet=off -gcflags='./...=-d=libfuzzer -dwarf=false' -ldflags=-w -o "$2" "./$1"; }
 # run fuzzes one target for a time, with its output in $out.
 run() {
 	local dir=$1 name=$2 binary=$3 time=$4

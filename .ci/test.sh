@@ -3,12 +3,12 @@
 #
 #	.ci/test.sh [PART …]     all parts when none is named
 #
-# The end-to-end tests and the demo mostly wait for timeouts. The parts verify, compat and compile only compute.
-# When named before e2e, these parts run concurrently at idle priority, and their output is printed when they end.
+# Most tests wait for timeouts. The parts compile, verify and compat only compute. When named before e2e, these three
+# run in turn at idle priority beside the tests. Their output is printed after they end.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
-readonly ALL=(deps build verify compat compile e2e hosts demo demo-control relays rebuilds backups zabbix go-install mirror unit jepsen fuzz-smoke)
+readonly ALL=(deps build compile verify compat e2e hosts demo demo-control mirror zabbix rebuilds relays backups go-install unit jepsen fuzz-smoke)
 parts=("$@")
 [ ${#parts[@]} -gt 0 ] || parts=("${ALL[@]}")
 
@@ -53,22 +53,24 @@ over() {
 # idle gets only what others leave; where that may not be asked for, the least share.
 idle=(chrt --idle 0)
 "${idle[@]}" true 2>/dev/null || idle=(nice -n 19)
-# begin starts a part beside the next ones. With a process group of its own all of it can be ended.
+# begin queues a part in the background. Its own process group lets clean end all of it.
 begin() {
 	set -m
 	(
+		[ ${#beside[@]} -eq 0 ] || tail --pid="${beside[-1]#* }" -f /dev/null
 		begin=$SECONDS
-		"${idle[@]}" make --no-print-directory "$1" >"$logs/$1" 2>&1
+		GOGC=400 GOMEMLIMIT=2GiB "${idle[@]}" make --no-print-directory "$1" >"$logs/$1" 2>&1
 		echo "$((SECONDS - begin)) $?" >"$logs/$1.over"
 	) &
 	set +m
 	beside+=("$1 $!")
 }
-# join waits for the parts that were started beside others.
+# join reports the background parts that have ended. It waits for those that match the regular expression $1.
 join() {
 	local part pid seconds code
 	while [ ${#beside[@]} -gt 0 ]; do
 		read -r part pid <<<"${beside[0]}"
+		[[ -e $logs/$part.over || ${beside[*]} =~ $1 ]] || return 0
 		wait "$pid"
 		beside=("${beside[@]:1}")
 		printf '\n=== %s\n' "$part"
@@ -90,13 +92,14 @@ for i in "${!parts[@]}"; do
 			continue
 		fi
 		;;
-	e2e | hosts | demo | demo-control) ;; # they leave time to others
-	*) join ;;
+	e2e | hosts | demo | demo-control | mirror | zabbix | rebuilds | relays) join none ;;
+	backups | go-install | unit) join compile ;; # they use its results
+	*) join . ;;
 	esac
 	printf '\n=== %s\n' "$part"
 	begin=$SECONDS
 	ONCE=1 make --no-print-directory "$part" 2>&1 | tee "$logs/$part"
 	over "$part" $((SECONDS - begin)) "${PIPESTATUS[0]}"
 done
-join
+join .
 finish
