@@ -13,6 +13,7 @@ import (
 type Conn struct {
 	*net.TCPConn
 	// Host is the TLS server name or the HTTP host, in lower case and without a port or a final dot.
+	// It is empty for an HTTP head that is malformed or longer than 32 KiB.
 	Host string
 	// Arrived is the number of bytes that had arrived when the handler was chosen.
 	Arrived int

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// maxHead bounds a ClientHello or the head of an HTTP request, in bytes.
+	// maxHead bounds a ClientHello or the first line of an HTTP request, in bytes.
 	maxHead = 32 << 10
 
 	tunnelALPN   = "zero-tunnel"
@@ -121,16 +121,20 @@ func hostName(host string) string {
 	return strings.ToLower(strings.TrimSuffix((&url.URL{Host: host}).Hostname(), "."))
 }
 
+// requestHost returns no host for a malformed or long head. The HTTP handler answers such a request,
+// because a load balancer takes a reset for a dead node.
 func requestHost(head []byte) (string, error) {
-	if line, _, whole := bytes.Cut(head, []byte("\n")); whole && !bytes.Contains(line, []byte(" HTTP/1.")) {
+	line, _, whole := bytes.Cut(head, []byte("\n"))
+	if whole && !bytes.Contains(line, []byte(" HTTP/1.")) {
 		return "", errUnknown
 	}
-	if !bytes.Contains(head, []byte("\n\r\n")) && !bytes.Contains(head, []byte("\n\n")) {
+	long := whole && len(head) == maxHead
+	if !long && !bytes.Contains(head, []byte("\n\r\n")) && !bytes.Contains(head, []byte("\n\n")) {
 		return "", errShort
 	}
 	request, err := http.ReadRequest(bufio.NewReaderSize(bytes.NewReader(head), 512))
 	if err != nil {
-		return "", errors.New("malformed HTTP request") // err may quote a secret
+		return "", nil
 	}
 	return request.Host, nil
 }

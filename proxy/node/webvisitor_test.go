@@ -3,6 +3,7 @@ package node
 import (
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 )
 
@@ -50,4 +51,13 @@ func TestOnlyAnAnswerDuringAnUploadEndsTheConnection(t *testing.T) {
 			t.Errorf("%q: status %d, close %v", c.rest, resp.StatusCode, resp.Close)
 		}
 	}
+}
+
+func TestABadOrLongFirstRequestGetsAnAnswer(t *testing.T) {
+	r := newRig(t)
+	n := r.node("a")
+	r.site("one.test", r.join(n), func(http.ResponseWriter, *http.Request) {})
+	r.visit(n).ask("GET /100% HTTP/1.1\r\nHost: one.test", 400)
+	r.visit(n).ask("GET / HTTP/1.1\r\nHost: one.test\r\nHost: two.test", 400)
+	r.visit(n).ask("GET / HTTP/1.1\r\nHost: one.test\r\nCookie: "+strings.Repeat("a", 40<<10), 200)
 }
