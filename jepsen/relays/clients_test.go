@@ -3,6 +3,7 @@ package relays
 import (
 	"errors"
 	"fmt"
+	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -151,6 +152,22 @@ func TestSlowLink(t *testing.T) {
 	times := requests.stop()
 	l.must(echoes(running))
 	t.Logf("%d requests, p99 %v, %d logins", len(times), p99(times), len(l.target.events("online")))
+}
+
+// An upload fills the queue of the target's line. The pool must still grow beyond its warm connections.
+func TestFullLine(t *testing.T) {
+	onlyLong(t)
+	l := newLabOn(t, netns.NewSwitch).startClients()
+	d := door{address: l.transfer(l.echo())}
+	l.hold(d)
+	l.must(l.net.Set(between(plant, nodes, fault.Rule{Delay: 900 * time.Millisecond})))
+	var visitors []net.Conn
+	for range 6 {
+		visitors = append(visitors, l.open(d))
+	}
+	for _, c := range visitors {
+		l.must(echoes(c))
+	}
 }
 
 // A standby that is older than the handshake's deadline must still take the login.

@@ -41,13 +41,18 @@ func TestSlowHandshakes(t *testing.T) {
 	promised(t, "p99 of the other requests", p99(requests.stop()), 50*time.Millisecond)
 }
 
+// limitNode restarts n1 under a program that takes something away.
+func (l lab) limitNode(program string, flags ...string) {
+	kill(l, n1)
+	l.daemons[n1] = l.start(n1, "n1-limited", program, append(flags, filepath.Join(l.bin, "zeroproxy"), "--name", "n1",
+		"--data", l.path("n1", "data"), "--keepers", l.keeperList(), "--frame-listen", l.at(n1, framePort), "--http", l.at(n1, httpPort))...)
+	l.ready(n1)
+}
+
 func TestDescriptorsRunOut(t *testing.T) {
 	const limit = 1024
 	l := newLab(t)
-	kill(l, n1)
-	l.daemons[n1] = l.start(n1, "n1-limited", "prlimit", fmt.Sprint("--nofile=", limit), filepath.Join(l.bin, "zeroproxy"), "--name", "n1",
-		"--data", l.path("n1", "data"), "--keepers", l.keeperList(), "--frame-listen", l.at(n1, framePort), "--http", l.at(n1, httpPort))
-	l.ready(n1)
+	l.limitNode("prlimit", fmt.Sprint("--nofile=", limit))
 	d := l.door(l.service(l.echo()), n1)
 	var held []net.Conn
 	for range limit {
@@ -158,9 +163,17 @@ func TestIdleRelays(t *testing.T) {
 	}
 }
 
+// An unprivileged user has a small quota of pipes. Idle relays must leave that quota to the busy ones.
 func TestOnlyBulkIsSpliced(t *testing.T) {
 	onlyLong(t)
 	l := newLab(t)
+	l.sh("chown -R 65534 n1/data")
+	l.limitNode("setpriv", "--reuid=65534", "--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search", "--pdeathsig=keep")
+	idle := l.pairs(routes["service"])
+	for range 200 {
+		visitor, server := idle(l)
+		l.must(deliver(server, visitor, 1<<20))
+	}
 	splices := func(work func()) bool {
 		trace := l.start(fault.Driver, unique("strace"), "strace", "-fe", "trace=splice", "-p", strconv.Itoa(l.daemons[n1].PID()))
 		l.logged(trace, "attached")
