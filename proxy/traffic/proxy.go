@@ -97,8 +97,7 @@ func (p *Proxy) current(name string) *service {
 
 // Serve is the [ingress.Handler] for op 1. It returns once the relay runs.
 func (p *Proxy) Serve(ctx context.Context, c *ingress.Conn) {
-	client := relay.Direct(c)
-	q, err := p.requests.read(client, c.Head[:])
+	q, err := p.requests.read(relay.Direct(c), c.Head[:])
 	if err != nil {
 		p.refuse(c, nil, badFrame, "error", err)
 		return
@@ -113,24 +112,7 @@ func (p *Proxy) Serve(ctx context.Context, c *ingress.Conn) {
 	}
 	p.open.Add(1)
 	c.Established()
-	target, why, err := p.connect(ctx, c, t, c.Arrived > q.size)
-	if err != nil {
-		p.release(t.service)
-		p.refuse(c, t.service, why, "target", t.target, "error", err)
-		return
-	}
-	s := t.service
-	s.relayed.Add(1)
-	p.relays.Add(1)
-	relay.Start(t.ctx, client.(relay.Conn), target, t.options, func(err error) {
-		defer p.relays.Done()
-		p.cfg.Files.Give(1)
-		p.release(s)
-		if err != nil {
-			s.resets.Add(1)
-			s.log.Debug("reset a connection", "source", c.Source(), "reason", err)
-		}
-	})
+	p.forward(c, t, c.Arrived > q.size)
 }
 
 func (p *Proxy) admit(q request, source netip.Addr) (ticket, reason) {
@@ -156,26 +138,39 @@ func (p *Proxy) catchUp(ctx context.Context) bool {
 
 var errNoFiles = errors.New("no file descriptor is free: raise the open-file limit")
 
-// connect dials the ticket's target, which then holds one descriptor of the budget.
-func (p *Proxy) connect(ctx context.Context, c *ingress.Conn, t ticket, dataWaits bool) (relay.Conn, reason, error) {
+// forward starts the relay of an admitted connection. Its target holds one descriptor of the budget.
+func (p *Proxy) forward(c *ingress.Conn, t ticket, dataWaits bool) {
+	s, address := t.service, t.target
 	if !p.cfg.Files.Take(1) {
-		return nil, tooMany, errNoFiles
+		p.release(s)
+		p.refuse(c, s, tooMany, "target", address, "error", errNoFiles)
+		return
 	}
-	target, err := relay.DialTCP(ctx, t.target, p.cfg.Check, dataWaits || t.proxyProtocol != 0)
-	if err == nil && t.proxyProtocol != 0 { // the header fits an empty send buffer, so the write cannot block
-		if _, err = proxyproto.HeaderProxyFromAddrs(byte(t.proxyProtocol), c.RemoteAddr(), c.LocalAddr()).WriteTo(target); err != nil {
-			relay.Reset(target)
-			err = fmt.Errorf("send the PROXY header: %w", err)
+	p.relays.Add(1)
+	done := func(err error) {
+		defer p.relays.Done()
+		p.cfg.Files.Give(1)
+		p.release(s)
+		switch {
+		case errors.Is(err, relay.ErrForbidden):
+			p.refuse(c, s, forbidden, "target", address, "error", err)
+		case errors.Is(err, relay.ErrNotConnected):
+			p.refuse(c, s, unreachable, "target", address, "error", err)
+		case err != nil:
+			s.resets.Add(1)
+			s.log.Debug("reset a connection", "source", c.Source(), "reason", err)
+		}
+		_ = c.Close() // returns the client's descriptor to the budget
+	}
+	target := relay.Target{Address: address, Check: p.cfg.Check, Eager: dataWaits, Reached: func() { s.relayed.Add(1) }}
+	if t.proxyProtocol != 0 {
+		var err error
+		if target.Preamble, err = proxyproto.HeaderProxyFromAddrs(byte(t.proxyProtocol), c.RemoteAddr(), c.LocalAddr()).Format(); err != nil {
+			done(fmt.Errorf("%w: make the PROXY header: %w", relay.ErrNotConnected, err))
+			return
 		}
 	}
-	if err == nil {
-		return target, admitted, nil
-	}
-	p.cfg.Files.Give(1)
-	if errors.Is(err, relay.ErrForbidden) {
-		return nil, forbidden, err
-	}
-	return nil, unreachable, err
+	relay.Forward(t.ctx, c.TCPConn, target, t.options, done)
 }
 
 // refuse closes a connection. s is nil for an unknown service, whose name may be a misplaced secret.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -58,7 +59,11 @@ func TestRefusalsSendNothingAndAreCounted(t *testing.T) {
 	} {
 		r.change(c.edit)
 		before := r.count("refused_total", c.reason)
-		if got := r.finish(r.dial(), c.frame); got != "" || r.count("refused_total", c.reason) != before+1 {
+		got := r.finish(r.dial(), c.frame)
+		for began := time.Now(); r.count("refused_total", c.reason) == before && time.Since(began) < time.Minute; {
+			runtime.Gosched() // a relay closes first and reports afterwards
+		}
+		if got != "" || r.count("refused_total", c.reason) != before+1 {
 			t.Errorf("%s: not counted, or answered with %q", c.reason, got)
 		}
 	}

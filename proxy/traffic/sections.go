@@ -49,7 +49,7 @@ func (s *Sections) Serve(ctx context.Context, c *ingress.Conn) {
 			failures = errors.Join(failures, err)
 			continue
 		}
-		if err := relay.Join(ctx, c, keeper.(*net.TCPConn), relay.Options{Idle: keeperSilence}); err != nil {
+		if err := relay.Join(ctx, c.TCPConn, keeper.(*net.TCPConn), relay.Options{Idle: keeperSilence}); err != nil {
 			s.Logger.Debug("reset a connection", "source", c.Source(), "reason", err)
 		}
 		return

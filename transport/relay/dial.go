@@ -39,11 +39,7 @@ func dial(ctx context.Context, network, address string, check func(netip.AddrPor
 		if err := check(netip.AddrPortFrom(bare(target.Addr()), target.Port())); err != nil || !eager {
 			return err
 		}
-		return raw.Control(func(fd uintptr) { quickAck(fd, 0) })
+		return raw.Control(func(fd uintptr) { descriptor(fd).quickAck(0) })
 	}}
 	return d.DialContext(ctx, network, address)
-}
-
-func quickAck(fd uintptr, on int) {
-	_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_QUICKACK, on) // a failure costs only time
 }

@@ -37,19 +37,17 @@ func TestDialTCP(t *testing.T) {
 
 // A target with Nagle's algorithm sends the second part of its answer only after the ACK of the first part.
 func TestPartialAnswerEndsLateAcks(t *testing.T) {
-	ln := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer ln.Close()
-	c := socketOf(must(DialTCP(t.Context(), ln.Addr().String(), anywhere, true)))
-	defer c.Close()
-	must(c.Write([]byte("x")))
+	ln := listening(t)
+	client, inner := connected(t)
+	p := newPair(Options{}, func(error) {})
+	must(0, p.target.adopt(must(DialTCP(t.Context(), ln.Addr().String(), anywhere, true))))
+	p.start(t.Context(), inner)
+	must(client.Write([]byte("x")))
 	peer := must(ln.Accept())
 	defer peer.Close()
 	must(peer.Write([]byte("part")))
-	p, quick := &pump{from: c}, 0
-	err := errors.Join(c.raw.Read(p.tryRead), c.raw.Control(func(fd uintptr) {
-		quick = must(syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_QUICKACK))
-	}))
-	if err != nil || quick != 1 {
-		t.Errorf("TCP_QUICKACK is %d: %v", quick, err)
+	must(client.Read(make([]byte, 4)))
+	if quick := must(syscall.GetsockoptInt(int(p.target.fd), syscall.IPPROTO_TCP, syscall.TCP_QUICKACK)); quick != 1 {
+		t.Errorf("TCP_QUICKACK is %d", quick)
 	}
 }

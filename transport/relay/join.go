@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,62 +36,118 @@ type Flow struct {
 	Bytes *atomic.Int64
 }
 
-// Join relays until both directions have ended, and closes both connections. After an error, a timeout or the end
-// of ctx, Join resets both connections and returns the cause.
+// Join relays until both directions have ended, and closes both sockets. After an error, a timeout or the end
+// of ctx, Join resets both sockets and returns the cause. Join takes the sockets over, so it calls each Close at once.
 func Join(ctx context.Context, client, target Conn, o Options) error {
 	done := make(chan error, 1)
-	p := newPair(ctx, client, target, o, func(err error) { done <- err })
-	go p.down.run()
-	p.up.run()
+	Start(ctx, client, target, o, func(err error) { done <- err })
 	return <-done
 }
 
-// Start is Join in the background, and calls done with the result. The caller's goroutine can then end. That frees
-// its stack, which would be most of an idle relay's memory.
+// Start is Join in the background, and calls done with the result.
 func Start(ctx context.Context, client, target Conn, o Options, done func(error)) {
-	p := newPair(ctx, client, target, o, done)
-	go p.down.run()
-	go p.up.run()
+	p := newPair(o, func(err error) { go done(err) })
+	if err := p.target.adopt(target); err != nil {
+		Reset(client)
+		p.done(err)
+		return
+	}
+	p.start(ctx, client)
 }
 
-// pair is a running relay.
+// pair is a running relay. It has no goroutine: a poller, timers and the context call it through locked.
 type pair struct {
-	up, down        pump
 	idle, halfClose time.Duration
 	done            func(error)
-	unwatch         func() bool
-	aborted         chan struct{}
 
-	mu      sync.Mutex
-	timer   *time.Timer
-	running int   // directions
-	probing bool  // keep-alive is on
-	closed  bool  // both connections
-	err     error // the first
+	mu             sync.Mutex
+	client, target side
+	up, down       pump
+	dialing        *Target // until the target is connected
+	unwatch        func() bool
+	timer          *time.Timer
+	active         time.Duration // time of the last progress, by now
+	running        int           // directions
+	probing        bool          // keep-alive is on
+	closed         bool          // both sockets
+	err            error         // the first
 }
 
-func newPair(ctx context.Context, client, target Conn, o Options, done func(error)) *pair {
-	p := &pair{idle: o.Idle, halfClose: cmp.Or(o.HalfClose, DefaultHalfClose), done: done, aborted: make(chan struct{}), running: 2}
-	c, t := socketOf(client), socketOf(target)
-	Unfinished(c)
-	Unfinished(t)
-	p.up = pump{Flow: o.Up, pair: p, from: c, to: t, greeted: true} // a client rarely ends with its first message
-	p.down = pump{Flow: o.Down, pair: p, from: t, to: c}
-	p.up.active.Store(int64(now()))
-	p.down.active.Store(p.up.active.Load())
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.timer = time.AfterFunc(min(probeEvery, p.halfClose, cmp.Or(p.idle, p.halfClose)), p.check)
-	p.unwatch = context.AfterFunc(ctx, func() { p.abort(context.Cause(ctx)) })
+func newPair(o Options, done func(error)) *pair {
+	p := &pair{idle: o.Idle, halfClose: cmp.Or(o.HalfClose, DefaultHalfClose), done: done, running: 2}
+	p.client.pair, p.target.pair = p, p
+	p.up = pump{Flow: o.Up, from: &p.client, to: &p.target}
+	p.down = pump{Flow: o.Down, from: &p.target, to: &p.client}
 	return p
+}
+
+// start runs a pair that has its target's socket.
+func (p *pair) start(ctx context.Context, client Conn) {
+	if err := p.client.adopt(client); err != nil {
+		p.target.fd.reset()
+		p.done(err)
+		return
+	}
+	p.client.fd.unfinished()
+	p.target.fd.unfinished()
+	p.locked(func(p *pair) {
+		p.moved()
+		p.timer = time.AfterFunc(p.firstCheck(), func() { p.locked((*pair).check) })
+		p.unwatch = context.AfterFunc(ctx, func() { p.locked(func(p *pair) { p.close(context.Cause(ctx)) }) })
+		poller := nextPoller()
+		for _, s := range []*side{&p.client, &p.target} {
+			var err error
+			if s.watch, err = poller.add(s.fd, sideEvents, s); err != nil {
+				p.close(err)
+				return
+			}
+		}
+	})
+}
+
+// locked runs f unless the sockets are closed, because their numbers may then belong to another relay.
+// It reports the result if f closes the sockets.
+func (p *pair) locked(f func(*pair)) {
+	p.mu.Lock()
+	if p.closed {
+		p.mu.Unlock()
+		return
+	}
+	f(p)
+	closed := p.closed
+	p.mu.Unlock()
+	if closed && p.err != nil {
+		go p.done(p.err) // the caller may log the error, and a poller must not wait for that
+	} else if closed {
+		p.done(nil)
+	}
+}
+
+// The methods below need mu.
+
+func (p *pair) advance() {
+	if p.dialing == nil {
+		p.up.turn()
+		p.down.turn()
+	}
+}
+
+func (p *pair) moved() { p.active = max(p.active, now()) }
+
+func (p *pair) firstCheck() time.Duration {
+	return min(dialTimeout, p.halfClose, cmp.Or(p.idle, p.halfClose))
 }
 
 // check enforces the timeouts. It runs at least once per half-close timeout, so a half-close needs no timer.
 // The first check enables keep-alive, which saves short connections eight system calls.
 func (p *pair) check() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	silence := min(p.up.silence(), p.down.silence())
+	silence := now() - p.active
+	if p.dialing != nil {
+		if p.timer.Reset(min(p.firstCheck(), dialTimeout-silence)); silence >= dialTimeout {
+			p.unreached(os.ErrDeadlineExceeded)
+		}
+		return
+	}
 	next, cause := p.halfClose, ErrHalfClosed
 	if p.running == 1 {
 		next -= silence
@@ -98,73 +155,49 @@ func (p *pair) check() {
 	if p.idle > 0 && p.idle-silence < next {
 		next, cause = p.idle-silence, ErrIdle
 	}
-	if p.closed || p.err != nil || next <= 0 {
-		p.reset(cause)
+	if p.err != nil || next <= 0 {
+		p.close(cause)
 		return
 	}
 	p.timer.Reset(next)
 	if !p.probing {
 		p.probing = true
-		_, _ = KeepAlive(p.up.from.raw), KeepAlive(p.up.to.raw) // fails only on a closed connection
+		_, _ = p.client.fd.keepAlive(), p.target.fd.keepAlive() // an open TCP socket accepts the options
 	}
-}
-
-func (p *pair) abort(cause error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.reset(cause)
-}
-
-// reset needs mu. It does nothing after the connections are closed.
-func (p *pair) reset(cause error) {
-	if p.closed {
-		return
-	}
-	if p.err == nil {
-		p.err = cause
-	}
-	p.closed = true
-	close(p.aborted)
-	Reset(p.up.from)
-	Reset(p.up.to)
-}
-
-// halfClosed reports whether one direction has ended cleanly.
-func (p *pair) halfClosed() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.running == 1 && p.err == nil
 }
 
 // ended is the last call of each direction, with the error of its last write.
-func (p *pair) ended(writeErr error) {
-	p.mu.Lock()
+func (p *pair) ended(direction *pump, writeErr error) {
+	direction.over = true
+	p.moved()
 	if writeErr != nil && p.err == nil {
 		p.err = writeErr
 		p.timer.Reset(lastWords)
 	}
-	if p.running--; p.running > 0 {
-		p.mu.Unlock()
-		return
+	if p.running--; p.running == 0 {
+		p.close(nil)
 	}
-	p.timer.Stop()
-	p.unwatch()
-	err := p.err
-	if err != nil {
-		p.reset(err)
-	}
-	p.closed = true
-	p.mu.Unlock()
-	if err == nil {
-		_, _ = p.up.from.Close(), p.up.to.Close() // every byte is written
-	}
-	p.done(err)
 }
 
-// sleep waits for d, or until the relay is reset.
-func (p *pair) sleep(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-p.aborted:
+// close closes both sockets. After an error, both peers see a reset.
+func (p *pair) close(cause error) {
+	if p.err == nil {
+		p.err = cause
+	}
+	if p.err != nil {
+		p.client.fd.unfinished()
+		p.target.fd.unfinished()
+	}
+	p.release()
+}
+
+func (p *pair) release() {
+	p.closed = true
+	p.timer.Stop()
+	p.unwatch()
+	for _, direction := range []*pump{&p.down, &p.up} {
+		direction.release()
+		direction.to.fd.close()
+		direction.to.watch.forget()
 	}
 }

@@ -55,7 +55,7 @@ func sendAll(t *testing.T, from, to *net.TCPConn, size int) {
 	rand.Read(data)
 	go func() { from.Write(data); from.CloseWrite() }()
 	if got, err := io.ReadAll(to); err != nil || !bytes.Equal(got, data) {
-		t.Fatalf("got %d bytes that differ from the %d sent: %v", len(got), size, err)
+		t.Errorf("got %d bytes that differ from the %d sent: %v", len(got), size, err)
 	}
 }
 

@@ -2,154 +2,148 @@ package relay
 
 import (
 	"io"
-	"sync"
-	"sync/atomic"
-	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
-	bufferSize = 32 << 10
-	// bulkFrom is the size of a read that predicts more.
-	bulkFrom = 16 << 10
+	sideEvents = unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLRDHUP | unix.EPOLLPRI | unix.EPOLLET
+	broken     = unix.EPOLLHUP | unix.EPOLLERR
+	// marks are the events after which a short read proves nothing. A read stops at a FIN, an error and urgent data.
+	marks = unix.EPOLLRDHUP | unix.EPOLLPRI | broken
 )
 
-var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
+// side is one socket of a relay. Epoll reports only changes, so the side remembers what the socket can do.
+type side struct {
+	pair  *pair
+	fd    descriptor
+	watch watch
+	resets
 
-// pump moves one direction of a relay.
+	readable, writable bool
+	marked             bool // see marks
+	lateAcks           bool // until the first answer; see DialTCP
+}
+
+func (s *side) adopt(c Conn) (err error) {
+	if dialed, ok := c.(*socket); ok {
+		s.lateAcks = dialed.lateAcks
+	}
+	s.fd, err = adopt(c)
+	return err
+}
+
+func (s *side) ready(events uint32) {
+	s.pair.locked(func(p *pair) {
+		s.marked = s.marked || events&marks != 0
+		s.readable = s.readable || events&(unix.EPOLLIN|marks) != 0
+		s.writable = s.writable || events&(unix.EPOLLOUT|broken) != 0
+		if p.dialing != nil && s == &p.target {
+			p.dialed(events&unix.EPOLLERR != 0)
+		}
+		p.advance()
+	})
+}
+
+// pump moves one direction of a relay. Its pair's lock guards it, and no method blocks.
 type pump struct {
 	Flow
-	pair     *pair       // nil in Copy
-	count    func(n int) // only in Copy
-	from, to *socket
-	active   atomic.Int64 // time of the last progress, by now
-	bulk     bool
-	greeted  bool // the next read needs no lookAhead
-
-	load       // of the last read
-	n    int   // its size
-	err  error // its error
+	from, to *side
+	load
+	end   error // what follows the load: io.EOF, or the error of a read
+	paced bool  // the load waits for the limiter
+	over  bool
 }
 
-// Copy moves bytes until the FIN of src, and reports each write to count. It closes nothing and has no timeout.
-func Copy(dst, src Conn, count func(n int)) error {
-	p := &pump{from: socketOf(src), to: socketOf(dst), count: count, greeted: true}
-	if err := p.move(); err != nil || p.err == io.EOF {
-		return err
+// turn does at most one read and its writes, so that a bulk relay cannot starve its poller's other relays.
+func (p *pump) turn() {
+	pair := p.from.pair
+	if p.over || pair.closed {
+		return
 	}
-	return p.err
+	if p.empty() && p.end == nil && p.from.readable {
+		p.read()
+	}
+	switch err := p.write(); {
+	case err != nil:
+		pair.ended(p, err)
+	case !p.empty():
+	case p.end == io.EOF:
+		if p.to.fd.finished(); pair.running > 1 || pair.err != nil { // otherwise the close sends the FIN
+			err = p.to.fd.closeWrite()
+		}
+		pair.ended(p, err)
+	case p.end != nil:
+		pair.close(p.end)
+	case p.from.readable: // epoll repeats the event, if there is more to read
+		p.from.readable = false
+		if err := p.from.watch.control(unix.EPOLL_CTL_MOD, p.from.fd, sideEvents); err != nil {
+			pair.close(err)
+		}
+	}
 }
 
-// move returns the error of a write, or nil once p.err has ended the reads.
-func (p *pump) move() error {
-	try := p.tryRead
-	for p.err == nil {
-		p.n = 0
-		if err := p.from.raw.Read(try); err != nil {
-			p.err = err
+func (p *pump) read() {
+	fd, most := uintptr(p.from.fd), p.Limit.portion()
+	err := p.fill(fd, most)
+	if room := min(most, bufferSize); p.buffer != nil && p.size < room {
+		if err = unix.EAGAIN; p.from.marked { // the last bytes and their FIN can then share a packet
+			var n int
+			if n, err = receive(fd, p.buffer[p.size:room]); n == 0 && err == nil {
+				err = io.EOF
+			}
+			p.size += n
 		}
-		p.bulk = p.n >= bulkFrom
-		err := p.write()
-		p.release()
-		if err != nil {
+	}
+	if err == unix.EAGAIN {
+		p.from.readable = false
+	} else {
+		p.end = p.from.afterRead(err)
+	}
+	if p.empty() {
+		return
+	}
+	if p.from.lateAcks && p.end == nil { // after a whole answer, the relay's FIN carries the ACK
+		p.from.lateAcks = false
+		p.from.fd.quickAck(1)
+	}
+	p.pace()
+}
+
+// pace holds the load until the limiter allows it. The wait does not count as silence.
+func (p *pump) pace() {
+	at, pair := now(), p.from.pair
+	due := p.Limit.reserve(p.size, at)
+	pair.active = max(pair.active, due)
+	if p.paced = due > at; p.paced {
+		time.AfterFunc(due-at, func() { pair.locked(p.resume) })
+	}
+}
+
+func (p *pump) resume(*pair) {
+	p.paced = false
+	p.turn()
+}
+
+func (p *pump) write() error {
+	flags := 0
+	if p.end == io.EOF {
+		flags = unix.MSG_MORE
+	}
+	for !p.empty() && !p.paced && p.to.writable {
+		n, err := p.drain(uintptr(p.to.fd), flags)
+		if err == unix.EAGAIN {
+			p.to.writable = false
+			break
+		} else if err != nil {
+			p.to.afterWrite(err)
 			return err
+		}
+		p.to.pair.moved()
+		if p.Bytes != nil {
+			p.Bytes.Add(int64(n))
 		}
 	}
 	return nil
 }
-
-func (p *pump) run() {
-	err := p.move()
-	switch {
-	case err != nil:
-	case p.err != io.EOF:
-		p.pair.abort(p.err)
-	default:
-		if Finished(p.to); !p.pair.halfClosed() { // otherwise Close sends the FIN
-			err = p.to.CloseWrite()
-		}
-	}
-	p.pair.ended(err)
-}
-
-// tryRead keeps a pipe or a buffer only if the socket has something to report.
-func (p *pump) tryRead(fd uintptr) bool {
-	most := p.Limit.portion()
-	if p.bulk {
-		if p.pipe = pipes.get(); p.pipe != nil {
-			if p.n, p.err = p.pipe.fill(fd, most); p.n > 0 || p.err != nil && p.err != syscall.EAGAIN && p.err != syscall.EINTR {
-				return true
-			}
-			p.release() // splice also stops at urgent data, so a read must decide
-		}
-	}
-	p.bytes = buffers.Get().(*[bufferSize]byte)[:]
-	room := p.bytes[:min(len(p.bytes), most)]
-	if p.n, p.err = p.from.receive(fd, room); p.err == syscall.EAGAIN {
-		p.release()
-		return false
-	}
-	if !p.greeted && p.err == nil && p.n < len(room) {
-		p.lookAhead(fd, room[p.n:])
-	}
-	if p.greeted = true; p.err == nil { // after a whole answer, the relay's FIN carries the ACK
-		p.from.acknowledge(fd)
-	}
-	return true
-}
-
-// lookAhead reads again, because a first answer is often the last. The answer and the FIN then share a packet.
-func (p *pump) lookAhead(fd uintptr, room []byte) {
-	n, err := p.from.receive(fd, room)
-	if err != syscall.EAGAIN {
-		p.n, p.err = p.n+n, err
-	}
-	if err == io.EOF {
-		p.flags = syscall.MSG_MORE
-	}
-}
-
-// write delivers the last read.
-func (p *pump) write() (err error) {
-	p.pace()
-	for sent := 0; sent < p.n && err == nil; {
-		rest := p.load
-		if rest.pipe == nil {
-			rest.bytes = rest.bytes[sent:p.n]
-		}
-		var n int
-		n, err = p.to.writeSome(rest)
-		sent += n
-		p.active.Store(int64(now()))
-		if p.Bytes != nil {
-			p.Bytes.Add(int64(n))
-		} else if p.count != nil {
-			p.count(n)
-		}
-	}
-	return err
-}
-
-// pace waits for the limiter. The wait does not count as silence.
-func (p *pump) pace() {
-	at := now()
-	due := at
-	if p.n > 0 {
-		due = p.Limit.reserve(p.n, at)
-	}
-	p.active.Store(int64(due))
-	if due > at {
-		p.pair.sleep(due - at)
-	}
-}
-
-func (p *pump) release() {
-	if p.pipe != nil {
-		pipes.put(p.pipe)
-	} else if p.bytes != nil {
-		buffers.Put((*[bufferSize]byte)(p.bytes))
-	}
-	p.load = load{}
-}
-
-func (p *pump) silence() time.Duration { return now() - time.Duration(p.active.Load()) }

@@ -6,7 +6,6 @@ import (
 	"net"
 	"sync"
 	"syscall"
-	"time"
 )
 
 // Conn is a TCP connection, such as a *net.TCPConn. A relay uses its descriptor, and bypasses its Read and Write.
@@ -22,27 +21,37 @@ type socket struct {
 	Conn
 	raw      syscall.RawConn
 	in, out  transfer
+	parked   parked
 	lateAcks bool // until the first answer; see DialTCP
 
-	// The kernel reports a reset once. If a write gets the report, the next read looks like a clean end.
-	sending  sync.Mutex // held during each system call that writes
-	wasReset bool
+	sending sync.Mutex // held during each system call that writes
+	resets
+}
+
+// resets remembers a reset. The kernel reports a reset once. If a write gets the report, the next read looks like a clean end.
+type resets struct{ seen bool }
+
+func (r *resets) afterWrite(err error) {
+	if err != nil && err != syscall.EAGAIN && err != syscall.EPIPE { // EPIPE: the peer's FIN came first
+		r.seen = true
+	}
+}
+
+// afterRead leaves io.EOF only for the peer's FIN.
+func (r *resets) afterRead(err error) error {
+	if err == io.EOF && r.seen {
+		return syscall.ECONNRESET
+	}
+	return err
 }
 
 // transfer is a system call in flight.
 type transfer struct {
 	sync.Mutex
-	load
-	n   int
-	err error
-	try func(fd uintptr) (done bool) // made once, to avoid an allocation for each call
-}
-
-// load is bytes on their way: in a pipe, or else in memory.
-type load struct {
 	bytes []byte
-	flags int // for sending bytes
-	pipe  *pipe
+	n     int
+	err   error
+	try   func(fd uintptr) (done bool) // made once, to avoid an allocation for each call
 }
 
 // Direct gives a TCP connection a cheaper Read and Write. Direct returns other connections unchanged.
@@ -76,18 +85,9 @@ func socketOf(c Conn) *socket {
 	return s
 }
 
-// probeEvery is the silence before each keep-alive probe.
-const probeEvery = 15 * time.Second
-
 // KeepAlive makes a socket find a vanished peer in a minute. Connections inherit the setting from their listener.
 func KeepAlive(raw syscall.RawConn) (err error) {
-	failed := raw.Control(func(fd uintptr) {
-		err = errors.Join(
-			syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE, 1),
-			syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPIDLE, int(probeEvery.Seconds())),
-			syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPINTVL, int(probeEvery.Seconds())),
-			syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_KEEPCNT, 3))
-	})
+	failed := raw.Control(func(fd uintptr) { err = descriptor(fd).keepAlive() })
 	return errors.Join(failed, err)
 }
 
@@ -123,32 +123,26 @@ func (s *socket) Read(b []byte) (int, error) {
 }
 
 func (s *socket) tryRead(fd uintptr) bool {
-	if s.in.n, s.in.err = s.receive(fd, s.in.bytes); s.in.err == nil {
-		s.acknowledge(fd)
+	n, err := receive(fd, s.in.bytes)
+	if n == 0 && err == nil {
+		err = io.EOF
 	}
-	return s.in.err != syscall.EAGAIN
+	s.in.n, s.in.err = n, s.received(fd, err)
+	return err != syscall.EAGAIN
 }
 
-// acknowledge ends the late ACKs after a read. A target with Nagle's algorithm would hold its next bytes for 40 ms.
-func (s *socket) acknowledge(fd uintptr) {
-	if s.lateAcks {
+// received follows each read. It ends the late ACKs, because a target with Nagle's algorithm would hold its next bytes for 40 ms.
+func (s *socket) received(fd uintptr, err error) error {
+	if err == nil && s.lateAcks {
 		s.lateAcks = false
-		quickAck(fd, 1)
+		descriptor(fd).quickAck(1)
 	}
-}
-
-// receive reads once. It returns io.EOF only after the peer's FIN.
-func (s *socket) receive(fd uintptr, b []byte) (int, error) {
-	n, err := receive(fd, b)
-	if n > 0 || err != nil {
-		return n, err
+	if err != io.EOF {
+		return err
 	}
 	s.sending.Lock()
 	defer s.sending.Unlock()
-	if s.wasReset {
-		return 0, syscall.ECONNRESET
-	}
-	return 0, io.EOF
+	return s.afterRead(err)
 }
 
 // Write implements net.Conn.
@@ -156,37 +150,53 @@ func (s *socket) Write(b []byte) (n int, err error) {
 	s.out.Lock()
 	defer s.out.Unlock()
 	for n < len(b) && err == nil {
-		var m int
-		m, err = s.writeSome(load{bytes: b[n:]})
-		n += m
+		s.out.bytes = b[n:]
+		if err = s.raw.Write(s.out.try); err == nil {
+			n, err = n+s.out.n, s.out.err
+		}
 	}
+	s.out.bytes = nil
 	return n, err
-}
-
-// writeSome waits until the kernel takes a part of l. The caller must be the only writer.
-func (s *socket) writeSome(l load) (int, error) {
-	s.out.load = l
-	err := s.raw.Write(s.out.try)
-	s.out.load = load{}
-	if err != nil {
-		return 0, err
-	}
-	return s.out.n, s.out.err
 }
 
 func (s *socket) tryWrite(fd uintptr) bool {
 	s.sending.Lock()
 	defer s.sending.Unlock()
-	if s.out.pipe != nil {
-		s.out.n, s.out.err = s.out.pipe.drain(fd)
-	} else {
-		s.out.n, s.out.err = send(fd, s.out.bytes, s.out.flags)
+	s.out.n, s.out.err = send(fd, s.out.bytes, 0)
+	s.afterWrite(s.out.err)
+	return s.out.err != syscall.EAGAIN
+}
+
+// Copy moves bytes until the FIN of src, and reports each write to count. It closes nothing and has no timeout.
+// Copy loses no bytes at a read deadline, so another call can continue.
+func Copy(dst, src Conn, count func(n int)) (err error) {
+	from, to, n := socketOf(src), socketOf(dst), 0
+	var l load
+	defer l.release()
+	fill := func(fd uintptr) bool {
+		err = from.received(fd, l.fill(fd, pipeSize))
+		return err != syscall.EAGAIN
 	}
-	if s.out.err == syscall.EAGAIN {
-		return false
+	drain := func(fd uintptr) bool {
+		to.sending.Lock()
+		defer to.sending.Unlock()
+		n, err = l.drain(fd, 0)
+		to.afterWrite(err)
+		return err != syscall.EAGAIN
 	}
-	if s.out.err != nil && s.out.err != syscall.EPIPE { // EPIPE: the peer's FIN came first
-		s.wasReset = true
+	for err == nil {
+		var failed error
+		if l.empty() {
+			failed = from.raw.Read(fill)
+		} else if failed = to.raw.Write(drain); failed == nil && count != nil {
+			count(n)
+		}
+		if failed != nil {
+			return failed
+		}
 	}
-	return true
+	if err == io.EOF {
+		return nil
+	}
+	return err
 }
