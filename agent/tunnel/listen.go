@@ -130,13 +130,18 @@ func (l *listener) serveTCP(network, address string, open opener) error {
 }
 
 func (l *listener) visit(conn *net.TCPConn, open opener) {
-	defer l.client.files.Give(streamFiles)
-	s, err := open(conn)
-	if err == nil {
-		err = stream.Join(l.ctx, s, conn, stream.Meter{})
+	l.client.tasks.Add(1) // a parked stream outlives this call
+	done := func(err error) {
+		if err != nil {
+			l.client.report.log.Debug("a visitor's connection failed", "transfer", l.Transfer, "visitor", conn.RemoteAddr(), "error", err)
+		}
+		l.client.files.Give(streamFiles)
+		l.client.tasks.Done()
 	}
-	if err != nil {
-		l.client.report.log.Debug("a visitor's connection failed", "transfer", l.Transfer, "visitor", conn.RemoteAddr(), "error", err)
+	if s, err := open(conn); err != nil {
+		done(err)
+	} else {
+		stream.Attach(l.ctx, s, conn, stream.Meter{}, done)
 	}
 }
 

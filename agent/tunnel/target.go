@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/relay"
@@ -22,14 +23,15 @@ func (c *Client) offerTarget(in *login, plain bool) {
 		return
 	}
 	c.tasks.Go(func() {
-		defer c.files.Give(streamFiles)
 		conn, err := in.dialStreams(in.ctx, wire.ConnectionTarget, plain)
 		if err != nil {
+			c.files.Give(streamFiles)
 			if in.ctx.Err() == nil {
 				c.report.warn("cannot make a connection for streams", "node", in.NodeID, "error", err)
 			}
 			return
 		}
+		conn.OnClose(func() { c.files.Give(streamFiles) })
 		err = c.server.Serve(in.ctx, conn, func(s *stream.Stream, header, first []byte) { c.serveTarget(in, s, header, first) })
 		c.report.log.Trace("a connection for streams ended", "node", in.NodeID, "error", err)
 	})
@@ -46,15 +48,21 @@ func (c *Client) serveTarget(in *login, s *stream.Stream, header, first []byte) 
 		s.Fail(err)
 		return
 	}
+	c.tasks.Add(1) // a parked stream outlives this call
+	done := func(err error) {
+		if errors.Is(err, syscall.ECONNREFUSED) { // the visitor sees only silence
+			c.report.warn("the target's UDP port is closed", "transfer", open.Transfer, "target", open.Address)
+		} else if err != nil {
+			c.report.log.Debug("a stream was reset", "transfer", open.Transfer, "visitor", open.Source, "error", err)
+		}
+		c.tasks.Done()
+	}
 	switch conn := conn.(type) {
 	case *net.TCPConn:
-		err = joinTarget(c.ctx, s, conn, first)
+		attachTarget(c.ctx, s, conn, first, done)
 	case *net.UDPConn:
 		conn.SetReadBuffer(udpSocketBuffer)
-		err = stream.JoinPackets(in.ctx, s, conn)
-	}
-	if err != nil {
-		c.report.log.Debug("a stream was reset", "transfer", open.Transfer, "visitor", open.Source, "error", err)
+		done(stream.JoinPackets(in.ctx, s, conn))
 	}
 }
 
@@ -73,15 +81,16 @@ func (c *Client) dialTarget(in *login, open protocol.Open) (net.Conn, error) {
 	return conn, nil
 }
 
-func joinTarget(ctx context.Context, s *stream.Stream, conn *net.TCPConn, first []byte) error {
+func attachTarget(ctx context.Context, s *stream.Stream, conn *net.TCPConn, first []byte, done func(error)) {
 	if len(first) > 0 {
 		conn.SetWriteDeadline(time.Now().Add(callTimeout))
 		if _, err := relay.Direct(conn).Write(first); err != nil {
 			relay.Reset(conn)
 			s.Fail(err)
-			return err
+			done(err)
+			return
 		}
 		conn.SetWriteDeadline(time.Time{})
 	}
-	return stream.Join(ctx, s, conn, stream.Meter{})
+	stream.Attach(ctx, s, conn, stream.Meter{}, done)
 }

@@ -161,19 +161,25 @@ func (f *flow) silence() time.Duration {
 	return time.Since(f.port.opened) - time.Duration(f.used.Load())
 }
 
-// Read returns the visitor's next datagram, or io.EOF once the flow is idle or closed.
+// Read copies the result of Next.
 func (f *flow) Read(b []byte) (int, error) {
+	datagram, err := f.Next()
+	return copy(b, datagram), err
+}
+
+// Next returns the visitor's next datagram, or io.EOF once the flow is idle or closed.
+func (f *flow) Next() ([]byte, error) {
 	for {
 		select {
 		case datagram := <-f.queue:
 			f.port.queued.Add(-int64(len(datagram)))
-			return copy(b, datagram), nil
+			return datagram, nil
 		case <-f.check.C:
 			if f.silence() >= flowIdle {
 				f.cancel()
 			}
 		case <-f.ctx.Done():
-			return 0, io.EOF
+			return nil, io.EOF
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (p *plan) measure(ctx context.Context) (*report, error) {
 			return r, err
 		}
 	}
-	names := slices.DeleteFunc([]string{"tunnel", "frp_stcp", "service", "haproxy"}, func(name string) bool { return !slices.Contains(p.routes, name) })
+	names := slices.DeleteFunc([]string{"tunnel", "tunnel_plain", "frp_stcp", "service", "haproxy"}, func(name string) bool { return !slices.Contains(p.routes, name) })
 	if slices.Contains(p.points, "idle") && len(names) > 0 {
 		if err := p.idle(ctx, names, r); err != nil {
 			return r, fmt.Errorf("idle: %w", err)

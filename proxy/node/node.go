@@ -110,7 +110,6 @@ func (n *Node) Run(ctx context.Context) {
 	wg.Go(func() { n.registration.keep(ctx) })
 	wg.Go(func() { n.registration.watch(ctx) })
 	wg.Go(func() { n.logOutOrphans(ctx) })
-	wg.Go(func() { n.trim(ctx) })
 	wg.Go(n.web.run)
 	<-ctx.Done()
 	n.stop()

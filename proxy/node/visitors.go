@@ -40,22 +40,28 @@ func (n *Node) byHost(kind, host string) (f *flow) {
 
 // ServeTLS relays a visitor's TLS connection by its server name. The node does not decrypt the connection.
 func (n *Node) ServeTLS(_ context.Context, socket *ingress.Conn) {
-	defer socket.Close()
 	f := n.byHost(api.TransferTLS, socket.Host)
 	if f == nil {
+		socket.Close()
 		return
 	}
 	n.metrics.running.Add(1)
-	defer n.metrics.running.Add(-1)
 	socket.Established()
 	s, err := n.open(f.ctx, f, tunnel.Open{Source: socket.Source().String()}, nil)
 	if err != nil {
 		relay.Reset(socket)
+		n.metrics.running.Add(-1)
 		return
 	}
-	if err := stream.Join(f.ctx, s.Stream, socket.TCPConn, stream.Meter{In: n.metrics.fromTarget, Out: n.metrics.toTarget}); err != nil {
-		n.log.Debug("a stream was reset", "transfer", f.ID, "error", err)
-	}
+	release := socket.Retain()
+	stream.Attach(f.ctx, s.Stream, socket.TCPConn, stream.Meter{In: n.metrics.fromTarget, Out: n.metrics.toTarget}, func(err error) {
+		if err != nil {
+			n.log.Debug("a stream was reset", "transfer", f.ID, "error", err)
+		}
+		socket.Close()
+		n.metrics.running.Add(-1)
+		release()
+	})
 }
 
 // ServeHTTP routes each request of a visitor's connection by its Host header.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 
 	"github.com/zerokeeper/zero/transport/relay"
@@ -16,8 +15,7 @@ var errSealed = errors.New("the direction is sealed")
 // bridge relays between two streams.
 type bridge struct {
 	duplex
-	users atomic.Int32 // Forward, and each sealed direction
-	done  func()
+	sealed atomic.Bool
 }
 
 // Bridge relays between two streams until both directions have ended, and then releases both.
@@ -28,53 +26,43 @@ func Bridge(ctx context.Context, a, b *Stream, m Meter) error {
 	return <-done
 }
 
-// Forward is Bridge, but calls done with the result. It returns early for a sealed stream, which continues in the
-// background. That frees the caller's stack. The meter then counts encrypted bytes.
+// Forward is Bridge, but calls done with the result. It returns early for a sealed or parked stream, which continues
+// in the background. That frees the caller's stack. The meter counts the encrypted bytes of a sealed stream.
 func Forward(ctx context.Context, a, b *Stream, m Meter, done func(error)) (sealed bool) {
+	if !a.conn.sealable || !b.conn.sealable { // otherwise the stream parks after its seal
+		a.allowParking()
+		b.allowParking()
+	}
 	d := new(bridge)
+	d.streams = []*Stream{a, b}
 	d.abort = func() {
 		a.conn.Close()
 		b.conn.Close()
 	}
-	unwatch := d.watch(ctx)
-	d.done = func() {
-		unwatch()
+	d.done = func(err error) {
 		b.release()
 		a.release()
-		done(d.err)
+		done(err)
 	}
-	d.users.Add(1)
-	defer d.leave()
-	var second sync.WaitGroup
-	second.Go(func() { d.carry(b, a, m.In) })
-	d.carry(a, b, m.Out)
-	second.Wait()
-	sealed = a.conn.sealedIn || b.conn.sealedIn
-	a.conn.detached, b.conn.detached = sealed, sealed
-	return sealed
+	d.run(ctx, d.direction(a, b, m.Out), d.direction(b, a, m.In))
+	return d.sealed.Load()
 }
 
-func (d *bridge) leave() {
-	if d.users.Add(-1) == 0 {
-		d.done()
-	}
-}
-
-// carry relays one direction until its end or its seal.
-func (d *bridge) carry(dst, src *Stream, meter func(int)) {
+func (d *bridge) direction(dst, src *Stream, meter func(int)) direction {
 	src.onSeal = func(k kind, payload []byte) error { return passSeal(dst, src, k, payload) }
-	err := d.pass(dst, src, meter)
-	if src.onSeal = src.dropSeal; err != errSealed {
-		d.finish(err)
-		return
-	}
-	src.conn.r, dst.conn.top = nil, nil // both directions together free the TLS sessions
-	d.users.Add(1)
-	go func() {
-		d.finish(d.passSealed(dst.conn.sock, src.conn.sock, meter))
-		src.inEnded = true
-		d.leave()
-	}()
+	return direction{source: src.conn.sock.Conn, move: func() error {
+		if src.conn.sealedIn {
+			return d.passSealed(dst, src, meter)
+		}
+		err := d.pass(dst, src, meter)
+		if err != errSilent {
+			src.onSeal = src.dropSeal
+		}
+		if err == errSealed {
+			return d.leaveTLS(dst, src, meter)
+		}
+		return err
+	}}
 }
 
 // passSeal relays a chunk of a seal. An offer ends at a hop that knows no seals.
@@ -99,16 +87,28 @@ func (s *Stream) dropSeal(k kind, _ []byte) error {
 	return errSealed
 }
 
-// passSealed relays bytes that only the ends can read. A FIN also reports a failure, because an end that has got no
-// fin chunk takes the stream as reset.
-func (d *bridge) passSealed(dst, src *socket, meter func(int)) error {
-	defer dst.tcp.CloseWrite()
-	n, err := dst.Conn.Write(src.records.ahead)
+// leaveTLS relays the bytes that have arrived with a seal, and parks the direction.
+func (d *bridge) leaveTLS(dst, src *Stream, meter func(int)) error {
+	d.sealed.Store(true)
+	src.conn.r, src.conn.source, dst.conn.top = nil, nil, nil // both directions together free the TLS sessions
+	src.inEnded = true                                        // no chunk follows
+	n, err := dst.conn.sock.Conn.Write(src.conn.sock.records.ahead)
 	d.count(meter, n)
-	if src.records.drop(); err != nil {
-		return err
+	src.conn.sock.records.drop()
+	return cmp.Or(err, errSilent)
+}
+
+// passSealed relays bytes that only the ends can read. It parks regularly, and a busy direction resumes at once.
+// A FIN also reports a failure, because an end that has got no fin chunk takes the stream as reset.
+func (d *bridge) passSealed(dst, src *Stream, meter func(int)) error {
+	to, from := dst.conn.sock, src.conn.sock
+	err := parking{after: parkAfter}.await(from, func() error {
+		return relay.Copy(to.Conn.(relay.Conn), from.Conn.(relay.Conn), func(n int) { d.count(meter, n) })
+	})
+	if err != errSilent {
+		to.tcp.CloseWrite()
 	}
-	return relay.Copy(dst.Conn.(relay.Conn), src.Conn.(relay.Conn), func(n int) { d.count(meter, n) })
+	return err
 }
 
 // pass relays the chunks of one direction.
@@ -117,7 +117,7 @@ func (d *bridge) pass(dst, src *Stream, meter func(int)) (err error) {
 		err = dst.accept()
 	}
 	for err == nil && dst.outEnd == 0 {
-		if err = src.next(); err == errSealed {
+		if err = src.next(); err == errSealed || err == errSilent {
 			return err
 		} else if err != nil {
 			return dst.end(nil, err)

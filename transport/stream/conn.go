@@ -62,8 +62,9 @@ var le = binary.LittleEndian
 // Conn is an authenticated connection that carries one stream after another.
 type Conn struct {
 	sock    *socket
-	top     net.Conn // sock, or TLS above sock
-	r       *bufio.Reader
+	top     net.Conn      // for writing: sock, or TLS above sock
+	source  io.Reader     // the same for reading
+	r       *bufio.Reader // above source; without a buffer while parked
 	stream  uint32        // the number of the current stream
 	setup   time.Duration // the duration of the handshake, which is at least a round trip
 	closed  atomic.Bool
@@ -71,7 +72,7 @@ type Conn struct {
 
 	secure, sealable    bool // the hop has TLS; its peer knows seals
 	sealedIn, sealedOut bool // the direction has left the hop's TLS
-	detached            bool // a bridge keeps the connection after the stream's handler has returned
+	detached            bool // a relay keeps the connection after the stream's handler has returned
 
 	id        connID    // at the opening end: the server's name for the connection
 	idleSince time.Time // in a pool

@@ -50,6 +50,11 @@
 // After the handshake, each end sends a sealed chunk. The records of the new session follow directly on the socket.
 // They carry data, fin and reset chunks with stream 0. The connections of a sealed stream close with that stream.
 //
+// # Parking
+//
+// A stream that is older than 15 seconds parks each direction that is silent for 2 seconds. A parked direction has no
+// goroutine until its socket is readable. A connection closes with its stream if that stream has outlived its handler.
+//
 // # Recall
 //
 // An open without an answer may have arrived or not, so repeating it could deliver its data twice.

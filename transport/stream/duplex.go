@@ -3,9 +3,12 @@ package stream
 import (
 	"context"
 	"errors"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/relay"
 )
 
 // halfCloseTimeout is the least time that a half-closed stream may stay silent. It is reset within twice that time.
@@ -19,10 +22,21 @@ type Meter struct {
 	Out func(n int) // bytes written to that stream
 }
 
+// direction is one half of a relay.
+type direction struct {
+	move   func() error // returns at the end, or errSilent
+	source net.Conn     // from relay.Direct; where the direction parks
+}
+
 // duplex runs the two directions of a relay, and bounds the one that ends last.
 type duplex struct {
-	abort func() // closes both sides, which ends both directions
-	moved atomic.Bool
+	streams []*Stream   // detached if the relay outlives run
+	abort   func()      // closes both sides, which ends both directions
+	done    func(error) // gets the first error; no call of abort follows
+
+	unwatch func() bool
+	users   atomic.Int32 // run, and each direction that has parked
+	moved   atomic.Bool
 
 	mu    sync.Mutex
 	ended int // directions
@@ -30,23 +44,44 @@ type duplex struct {
 	timer *time.Timer
 }
 
-// run returns the first error once both directions have ended. No call of abort follows its return.
-func (d *duplex) run(ctx context.Context, one, other func() error) error {
-	defer d.watch(ctx)()
-	var second sync.WaitGroup
-	second.Go(func() { d.finish(other()) })
-	d.finish(one())
-	second.Wait()
-	return d.err
-}
-
-// watch aborts the relay when ctx ends.
-func (d *duplex) watch(ctx context.Context) (stop func() bool) {
-	return context.AfterFunc(ctx, func() {
+// run returns once each direction has ended or parked. The end of ctx aborts the relay.
+func (d *duplex) run(ctx context.Context, one, other direction) {
+	d.unwatch = context.AfterFunc(ctx, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.cut(context.Cause(ctx))
 	})
+	d.users.Add(1)
+	var second sync.WaitGroup
+	second.Go(func() { d.drive(other) })
+	d.drive(one)
+	second.Wait()
+	if d.users.Load() > 1 {
+		for _, s := range d.streams {
+			s.conn.detached = true
+		}
+		afterParking()
+	}
+	d.leave()
+}
+
+func (d *duplex) drive(way direction) {
+	if err := way.move(); err != errSilent {
+		d.finish(err)
+		return
+	}
+	d.users.Add(1)
+	relay.Park(way.source, func() {
+		d.drive(way)
+		d.leave()
+	})
+}
+
+func (d *duplex) leave() {
+	if d.users.Add(-1) == 0 {
+		d.unwatch()
+		d.done(d.err)
+	}
 }
 
 // count records n bytes of progress.

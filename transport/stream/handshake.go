@@ -22,7 +22,9 @@ const (
 	ALPNSeal = "zero-stream/2"
 
 	handshakeTimeout = 5 * time.Second
-	nonceSize        = 16
+	// dialTimeout covers six round trips on a line whose queue is full.
+	dialTimeout = 12 * time.Second
+	nonceSize   = 16
 )
 
 // Dial connects to addr and authenticates both ends by key. The acceptor finds the key from hello.
@@ -32,7 +34,7 @@ func Dial(ctx context.Context, addr string, cfg *tls.Config, hello, key []byte) 
 	if len(hello) > MaxHeader {
 		return nil, fmt.Errorf("a hello of %d bytes exceeds the limit of %d", len(hello), MaxHeader)
 	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	tcp, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -72,7 +74,7 @@ func handshake(ctx context.Context, conn net.Conn, exchange func(*Conn) error) (
 		below.Close()
 		return nil, fmt.Errorf("a pooled connection needs a stream.Socket, not a %T", below)
 	}
-	c := &Conn{sock: sock, top: conn, secure: secure, r: bufio.NewReaderSize(conn, readAhead)}
+	c := &Conn{sock: sock, top: conn, source: conn, secure: secure, r: bufio.NewReaderSize(conn, readAhead)}
 	began := time.Now()
 	if err := c.within(ctx, func() error { return exchange(c) }); err != nil {
 		return nil, c.broken(fmt.Errorf("handshake: %w", err))

@@ -19,6 +19,7 @@ type joint struct {
 	duplex
 	s       *Stream
 	tcp     *net.TCPConn
+	direct  net.Conn // tcp, for writes and for a close that wakes a parked direction
 	meter   Meter
 	writing atomic.Bool  // a write to tcp is running or has failed
 	young   atomic.Int64 // bytes until the stream is mature, in both directions
@@ -27,10 +28,21 @@ type joint struct {
 
 // Join relays between s and conn until both directions have ended, and then releases s and closes conn.
 // A half-close passes in either direction. An error or the end of ctx resets both sides.
-func Join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter) error {
-	defer s.release()
+func Join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter) (result error) {
+	join(ctx, s, conn, m, func(err error) { result = err })
+	return result
+}
+
+// Attach is Join, but calls done with the result. It returns early for a parked stream, which continues in the
+// background. That frees the caller's stack. The caller must not close conn before done.
+func Attach(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter, done func(error)) {
+	s.allowParking()
+	join(ctx, s, conn, m, done)
+}
+
+func join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter, done func(error)) {
 	relay.Unfinished(conn)
-	j := &joint{s: s, tcp: conn, meter: m}
+	j := &joint{s: s, tcp: conn, direct: relay.Direct(conn), meter: m}
 	if j.young.Store(sealFrom); s.pool != nil {
 		j.young.Store(offerFrom)
 	}
@@ -39,16 +51,21 @@ func Join(ctx context.Context, s *Stream, conn *net.TCPConn, m Meter) error {
 		conn.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true})
 		s.wantSeal()
 	})
-	defer j.mature.Stop()
+	j.streams = []*Stream{s}
 	j.abort = func() {
 		s.conn.Close()
-		relay.Reset(conn)
+		relay.Reset(j.direct)
 	}
-	if err := j.run(ctx, j.toStream, j.toSocket); err != nil {
-		relay.Reset(conn)
-		return err
+	j.done = func(err error) {
+		if j.mature.Stop(); err != nil {
+			relay.Reset(conn)
+		} else {
+			err = conn.Close()
+		}
+		s.release()
+		done(err)
 	}
-	return conn.Close()
+	j.run(ctx, direction{j.toStream, j.direct}, direction{j.toSocket, s.conn.sock.Conn})
 }
 
 // count also lets a bulk stream mature early.
@@ -61,6 +78,9 @@ func (j *joint) count(meter func(int), n int) {
 
 func (j *joint) toStream() error {
 	cause := j.fromSocket()
+	if cause == errSilent {
+		return cause
+	}
 	j.s.writing.Lock()
 	defer j.s.writing.Unlock()
 	return j.s.end(nil, cause)
@@ -70,6 +90,7 @@ func (j *joint) toStream() error {
 func (j *joint) fromSocket() error {
 	in, err := newIntake(j.tcp, copySize)
 	if err == nil && j.s.hadFirst {
+		j.s.hadFirst = false
 		_, err = j.forward(in.readSoon(j.tcp))
 	}
 	if err == nil {
@@ -81,7 +102,7 @@ func (j *joint) fromSocket() error {
 		if n >= spliceFrom && j.s.conn.Plain() {
 			n, err = j.spliceUnread()
 		} else {
-			n, err = j.forward(in.read())
+			n, err = j.forward(j.read(in))
 		}
 	}
 	// The kernel reports a reset only once. If a write got that report, the read sees a mere end of input.
@@ -90,6 +111,14 @@ func (j *joint) fromSocket() error {
 		return syscall.ECONNRESET
 	}
 	return err
+}
+
+func (j *joint) read(in *intake) (buf *buffer, n int, err error) {
+	err = j.s.parking.await(j.tcp, func() error {
+		buf, n, err = in.read()
+		return err
+	})
+	return buf, n, err
 }
 
 // forward sends the result of a read.
@@ -115,7 +144,6 @@ func (j *joint) spliceUnread() (int, error) {
 }
 
 func (j *joint) toSocket() error {
-	out := relay.Direct(j.tcp)
 	for {
 		err := j.s.next()
 		if err == io.EOF {
@@ -123,22 +151,22 @@ func (j *joint) toSocket() error {
 			return j.tcp.CloseWrite()
 		}
 		if err == nil {
-			err = j.deliver(out)
+			err = j.deliver()
 		}
 		if err == nil {
 			continue
 		}
 		// If only the socket has failed, its last bytes may still be readable.
-		if j.s.inEnded || j.s.conn.closed.Load() {
+		if err != errSilent && (j.s.inEnded || j.s.conn.closed.Load()) {
 			j.fail(err)
-			relay.Reset(j.tcp)
+			relay.Reset(j.direct)
 		}
 		return err
 	}
 }
 
 // deliver writes bytes of the current data chunk to the socket.
-func (j *joint) deliver(out io.Writer) (err error) {
+func (j *joint) deliver() (err error) {
 	buf := buffers.Get().(*buffer)
 	defer buffers.Put(buf)
 	j.writing.Store(true)
@@ -148,7 +176,7 @@ func (j *joint) deliver(out io.Writer) (err error) {
 	} else {
 		n = min(n, copySize)
 		if _, err = j.s.take(buf[:0], n); err == nil {
-			_, err = out.Write(buf[:n])
+			_, err = j.direct.Write(buf[:n])
 		}
 	}
 	if err == nil {

@@ -163,7 +163,7 @@ func (p *Pool) dropIdle(before time.Time) {
 }
 
 func (p *Pool) dial() {
-	ctx, cancel := context.WithTimeout(p.ctx, handshakeTimeout)
+	ctx, cancel := context.WithTimeout(p.ctx, dialTimeout)
 	defer cancel()
 	c, err := p.opts.Dial(ctx)
 	if err == nil {

@@ -115,7 +115,7 @@ func joinTo(t *testing.T, target func(*net.TCPConn)) handler {
 	return func(s *Stream, _, first []byte) {
 		conn := connect(t, address)
 		conn.Write(first)
-		Join(t.Context(), s, conn, Meter{})
+		joinFor(t, s, conn)
 	}
 }
 
@@ -126,7 +126,7 @@ func twoHops(ctx context.Context, t *testing.T, plain bool, handle handler) *hop
 		if out, err := far.Open(ctx, header, first); err != nil {
 			s.Fail(err)
 		} else {
-			Bridge(ctx, s, out, Meter{})
+			Bridge(ctx, parksFor(t, s), parksFor(t, out), Meter{})
 		}
 	})
 }
@@ -136,7 +136,7 @@ func (h *hop) entrance(t *testing.T) string {
 	return listen(t, func(conn *net.TCPConn) {
 		if first, err := ReadFirst(conn); err == nil {
 			if s, err := h.Open(t.Context(), nil, first); err == nil {
-				Join(t.Context(), s, conn, Meter{})
+				joinFor(t, s, conn)
 			}
 		}
 	})

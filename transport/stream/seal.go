@@ -20,8 +20,10 @@ const (
 )
 
 // sealConfig serves both ends of a seal. The hops authenticate the whole handshake, so the certificate proves nothing.
+// The hops also hide the key shares. A post-quantum exchange would add only buffers, which a session never frees.
 var sealConfig = &tls.Config{
 	MinVersion:                  tls.VersionTLS13,
+	CurvePreferences:            []tls.CurveID{tls.X25519, tls.CurveP256},
 	InsecureSkipVerify:          true,
 	SessionTicketsDisabled:      true,
 	DynamicRecordSizingDisabled: true,
@@ -106,6 +108,7 @@ func (s *Stream) startSeal(side func(net.Conn, *tls.Config) *tls.Conn) {
 		e.bare = e.due() && e.session.Handshake() == nil
 		if e.shaking.Done(); e.bare {
 			e.switchWriter()
+			afterSeal()
 		}
 	})
 }
@@ -137,6 +140,7 @@ func (e *seal) switchReader() error {
 	if e.shaking.Wait(); !e.bare {
 		return e.s.conn.unexpected(kindSealed)
 	}
+	e.s.conn.source = e.session
 	e.s.conn.r.Reset(e.session)
 	return nil
 }

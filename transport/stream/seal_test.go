@@ -48,7 +48,7 @@ func newChain(t *testing.T, prepare ...func(*chain)) *chain {
 	c.address = listen(t, func(conn *net.TCPConn) {
 		s := must(c.hops[2].Open(t.Context(), nil, nil))
 		c.ends <- s
-		Join(t.Context(), s, conn, Meter{})
+		joinFor(t, s, conn)
 	})
 	return c
 }

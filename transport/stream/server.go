@@ -61,8 +61,8 @@ func (l *ledger) recall(stream uint32) bool {
 	return true
 }
 
-// Serve passes each stream of c to handle, which returns when the stream has ended or is sealed.
-// Serve closes c, unless [Forward] keeps c for a sealed stream.
+// Serve passes each stream of c to handle, which returns when the stream has ended, is sealed or has parked.
+// Serve closes c, unless [Forward] or [Attach] keeps c for such a stream.
 // The end of ctx lets a running stream finish. Serve returns nil after that, or when the peer closes c.
 func (srv *Server) Serve(ctx context.Context, c *Conn, handle func(s *Stream, header, first []byte)) error {
 	if err := c.splitRecords(); err != nil {

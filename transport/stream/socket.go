@@ -115,8 +115,8 @@ type intake struct {
 // headroom is the space before the bytes of an intake: for an accept chunk and the header of a data chunk.
 const headroom = 2 * headSize
 
-func newIntake(tcp *net.TCPConn, most uintptr) (*intake, error) {
-	raw, err := tcp.SyscallConn()
+func newIntake(conn syscall.Conn, most uintptr) (*intake, error) {
+	raw, err := conn.SyscallConn()
 	in := &intake{raw: raw}
 	in.step = func(fd uintptr) bool {
 		buf := buffers.Get().(*buffer)

@@ -12,12 +12,13 @@ import (
 // resetGrace is how long an aborted stream may take to end in order. After that its connection is closed.
 const resetGrace = time.Second
 
-// Stream is one stream on a Conn. Its owner passes it to Join, JoinPackets, Bridge, Forward or Fail, exactly once.
+// Stream is one stream on a Conn. Its owner passes it to Join, Attach, JoinPackets, Bridge, Forward or Fail, exactly once.
 // An opener may instead use Read, Write and Close, which may run concurrently.
 type Stream struct {
 	conn     *Conn
 	pool     *Pool // nil at the serving end
 	released bool
+	parking  parking
 	mature   chan struct{} // at the serving end: the stream is worth a seal
 	offered  atomic.Bool   // at the opening end
 
@@ -48,10 +49,10 @@ func (s *Stream) next() error {
 	if s.left > 0 {
 		return nil
 	}
-	k, length, err := s.conn.readHead()
+	k, length, err := s.readHead()
 	for err == nil && k >= kindOffer {
 		if err = s.readSeal(k, length); err == nil {
-			k, length, err = s.conn.readHead()
+			k, length, err = s.readHead()
 		}
 	}
 	switch {
@@ -181,14 +182,14 @@ func (s *Stream) Fail(err error) {
 
 // release frees the connection for the next stream if both directions end in order. Otherwise it closes the connection.
 func (s *Stream) release() {
-	s.released = true
+	s.released, s.parking = true, parking{}
 	if s.outEnd == kindReset && !s.inEnded {
 		s.discard()
 	}
 	if s.seal != nil {
 		s.seal.stop()
 	}
-	if s.outEnd == 0 || !s.inEnded || s.conn.sealedIn || s.conn.sealedOut {
+	if s.outEnd == 0 || !s.inEnded || s.conn.sealedIn || s.conn.sealedOut || s.conn.detached {
 		s.conn.Close()
 	}
 	if s.pool != nil {
