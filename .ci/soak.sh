@@ -16,6 +16,7 @@ esac
 	exit 64
 }
 export ZERO_BIN="$PWD/bin" ZERO_KEEP_FAILED=1
+churn=$((limit / 16 < 1800 ? limit / 16 : 1800)) # the search for leaks in relays gets 30 minutes of an 8-hour soak
 round=0
 while [ $SECONDS -lt "$limit" ]; do
 	round=$((round + 1))
@@ -24,7 +25,7 @@ while [ $SECONDS -lt "$limit" ]; do
 		bin/zerodemo -bin bin -once -report demo-report.json &&
 			go test -count=1 -shuffle=on -timeout 15m ./jepsen/e2e/... &&
 			go test -count=1 -timeout 30m ./jepsen/hosts -long &&
-			go test -count=1 -timeout 30m ./jepsen/relays -long &&
+			go test -count=1 -timeout 1h ./jepsen/relays -long -churn "${churn}s" &&
 			go test -count=1 -timeout 30m ./jepsen/rebuilds -long &&
 			ZERO_PEERS=$PWD/bin/peers go test -count=1 -timeout 30m ./jepsen/backups -long &&
 			CI=true go test -count=1 -timeout 30m ./jepsen/zabbix -long &&

@@ -34,11 +34,13 @@ var loads = map[string]load{
 	"bulk_4":   {4, askFlood, "MB/s", 1e-6},
 	"short":    {16, askOnce, "connections/s", 1},
 	"pingpong": {16, askEcho, "round trips/s", 1},
+	"latency":  {1, askEcho, "round trips/s", 1},
 }
 
 // seen is one load on one route.
 type seen struct {
 	Rate  float64 `json:"rate"`
+	P50MS float64 `json:"p50_ms,omitempty"`
 	P99MS float64 `json:"p99_ms,omitempty"`
 	Cores float64 `json:"cores"` // that the route's processes used
 }
@@ -80,7 +82,8 @@ func (l load) run(ctx context.Context, r route, duration time.Duration) (seen, e
 	if count == 0 {
 		return seen{}, errors.New("nothing arrived")
 	}
-	return seen{Rate: count * l.scale / seconds, P99MS: t.latency.Quantile(0.99).Seconds() * 1000, Cores: (after - before).Seconds() / seconds}, nil
+	ms := func(q float64) float64 { return t.latency.Quantile(q).Seconds() * 1000 }
+	return seen{Rate: count * l.scale / seconds, P50MS: ms(0.5), P99MS: ms(0.99), Cores: (after - before).Seconds() / seconds}, nil
 }
 
 // visit is one connection of the load.

@@ -37,9 +37,13 @@ type plan struct {
 	pairs, clients  int
 }
 
-var pointNames = []string{"bulk_1", "bulk_4", "short", "pingpong", "idle", "storm"}
+var pointNames = []string{"bulk_1", "bulk_4", "short", "pingpong", "latency", "idle", "storm"}
 
 func main() {
+	if len(os.Args) == 3 && os.Args[1] == spliceCommand {
+		fmt.Fprintln(os.Stderr, "relaybench:", runSplice(os.Args[2]))
+		os.Exit(1)
+	}
 	p, err := parse(os.Args[1:])
 	if errors.Is(err, flag.ErrHelp) {
 		return

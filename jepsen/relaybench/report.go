@@ -40,12 +40,13 @@ type storm struct {
 	HalfSeconds float64 `json:"half_seconds"`
 	AllSeconds  float64 `json:"all_seconds"`
 	LeaderCPU   float64 `json:"leader_cpu_seconds"`
+	CommitP99MS float64 `json:"commit_p99_ms"` // the upper bound of its bucket
 	SurvivorMiB float64 `json:"survivor_mib"`
 }
 
 // peersOf pairs encrypted routes with encrypted routes, and plain with plain.
 var peersOf = map[string][]string{
-	"service":      {"haproxy"},
+	"service":      {"haproxy", "splice"},
 	"tunnel":       {"frp_stcp", "frp_stcp_nomux", "frp_tcp"},
 	"tunnel_sni":   {"frp_tcp"},
 	"tunnel_plain": {"frp_stcp_plain", "frp_stcp_nomux_plain", "frp_tcp_plain"},
@@ -56,6 +57,7 @@ func summary(point string, rounds []round) figures {
 	for name := range rounds[0] {
 		f.Routes[name] = seen{
 			Rate:  gauge.Median(rounds, func(r round) float64 { return r[name].Rate }),
+			P50MS: gauge.Median(rounds, func(r round) float64 { return r[name].P50MS }),
 			P99MS: gauge.Median(rounds, func(r round) float64 { return r[name].P99MS }),
 			Cores: gauge.Median(rounds, func(r round) float64 { return r[name].Cores }),
 		}
@@ -76,24 +78,24 @@ func (r *report) print(w io.Writer) {
 		fmt.Fprintf(w, "%s: MiB of each process with %d idle pairs %.1f, after a rest %.1f, with none %.1f\n", i.Route, i.Pairs, i.IdleMiB, i.RestedMiB, i.EmptyMiB)
 	}
 	if s := r.Storm; s != nil {
-		fmt.Fprintf(w, "storm: %d clients back %.2f s after the kill, half of them after %.2f s; the leader used %.2f s of processor time; the other node has %.0f MiB\n",
-			s.Clients, s.AllSeconds, s.HalfSeconds, s.LeaderCPU, s.SurvivorMiB)
+		fmt.Fprintf(w, "storm: %d clients back %.2f s after the kill, half of them after %.2f s; the leader used %.2f s of processor time and committed 99 %% within %.0f ms; the other node has %.0f MiB\n",
+			s.Clients, s.AllSeconds, s.HalfSeconds, s.LeaderCPU, s.CommitP99MS, s.SurvivorMiB)
 	}
 }
 
 func (f figures) print(w io.Writer) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(t, "%s\t%s\tp99 ms\tcores\tratio\n", f.Name, f.Unit)
+	fmt.Fprintf(t, "%s\t%s\tp50 ms\tp99 ms\tcores\tratio\n", f.Name, f.Unit)
 	for _, name := range routeNames {
 		s, ran := f.Routes[name]
 		if !ran {
 			continue
 		}
-		p99 := "-"
+		times := "-\t-"
 		if s.P99MS > 0 {
-			p99 = fmt.Sprintf("%.2f", s.P99MS)
+			times = fmt.Sprintf("%.3f\t%.3f", s.P50MS, s.P99MS)
 		}
-		fmt.Fprintf(t, "  %s\t%.0f\t%s\t%.2f\t", name, s.Rate, p99, s.Cores)
+		fmt.Fprintf(t, "  %s\t%.0f\t%s\t%.2f\t", name, s.Rate, times, s.Cores)
 		for _, peer := range peersOf[name] {
 			if ratio, ran := f.Ratios[name+"/"+peer]; ran {
 				fmt.Fprintf(t, "%.2f of %s  ", ratio, peer)

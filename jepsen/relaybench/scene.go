@@ -20,7 +20,7 @@ import (
 )
 
 var routeNames = []string{
-	"direct", "service", "haproxy",
+	"direct", "service", "haproxy", "splice",
 	"tunnel", "tunnel_sni", "frp_stcp", "frp_stcp_nomux", "frp_tcp",
 	"tunnel_plain", "frp_stcp_plain", "frp_stcp_nomux_plain", "frp_tcp_plain",
 }
@@ -99,6 +99,8 @@ func (s *scene) route(ctx context.Context, name string) (r route, err error) {
 		r, err = s.service(ctx)
 	case "haproxy":
 		r, err = s.haproxy(ctx)
+	case "splice":
+		r, err = s.splice(ctx)
 	case "tunnel", "tunnel_sni", "tunnel_plain":
 		r, err = s.tunnel(ctx, name)
 	default:

@@ -4,8 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -94,6 +98,10 @@ func (s *scene) killNode(ctx context.Context, c *census) (*storm, error) {
 	if err != nil {
 		return nil, err
 	}
+	earlier, err := commits(ctx, leader)
+	if err != nil {
+		return nil, err
+	}
 	got, began := &storm{Clients: s.plan.clients}, time.Now()
 	if err := errors.Join(s.nodes[0].Kill(), c.await(ctx, tunnel.Online, s.nodes[1], got.Clients/2)); err != nil {
 		return nil, err
@@ -108,6 +116,32 @@ func (s *scene) killNode(ctx context.Context, c *census) (*storm, error) {
 		return nil, err
 	}
 	got.LeaderCPU = (after - before).Seconds()
+	later, err := commits(ctx, leader)
+	if err != nil {
+		return nil, err
+	}
+	all := later[math.Inf(1)] - earlier[math.Inf(1)]
+	for _, bound := range slices.Sorted(maps.Keys(later)) {
+		if got.CommitP99MS = bound * 1000; later[bound]-earlier[bound] >= 0.99*all {
+			break
+		}
+	}
 	got.SurvivorMiB, err = gauge.Memory(s.nodes[1].PID())
 	return got, err
+}
+
+// commits counts a keeper's successful proposals by the upper bound of their duration, in seconds.
+func commits(ctx context.Context, k *fleet.Keeper) (map[float64]float64, error) {
+	_, body, err := fleet.Get(ctx, k.URL("/metrics"))
+	counts := make(map[float64]float64)
+	for line := range strings.Lines(string(body)) {
+		var bound, count float64
+		if n, _ := fmt.Sscanf(line, `zero_cluster_propose_seconds_bucket{outcome="ok",le="%g"} %g`, &bound, &count); n == 2 {
+			counts[bound] = count
+		}
+	}
+	if err == nil && counts[math.Inf(1)] == 0 {
+		err = fmt.Errorf("keeper %s reports no proposals", k.Name())
+	}
+	return counts, err
 }

@@ -21,12 +21,17 @@ const (
 	tlsHeader    = 5
 )
 
-// serveTarget is the server at the end of every route. It returns when ctx and all connections have ended.
+// serveTarget is the server at the end of every route.
 func serveTarget(ctx context.Context, ln net.Listener) {
+	block := make([]byte, blockSize)
+	serve(ctx, ln, func(c net.Conn) { answer(c, block) })
+}
+
+// serve returns when ctx and all connections have ended.
+func serve(ctx context.Context, ln net.Listener, handle func(net.Conn)) {
 	var conns sync.WaitGroup
 	defer conns.Wait()
 	defer context.AfterFunc(ctx, func() { ln.Close() })()
-	block := make([]byte, blockSize)
 	for {
 		c, err := ln.Accept()
 		if err != nil {
@@ -35,7 +40,7 @@ func serveTarget(ctx context.Context, ln net.Listener) {
 		conns.Go(func() {
 			defer c.Close()
 			defer context.AfterFunc(ctx, func() { c.Close() })()
-			answer(c, block)
+			handle(c)
 		})
 	}
 }

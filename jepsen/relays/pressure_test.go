@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -160,6 +161,35 @@ func TestIdleRelays(t *testing.T) {
 	l.must(expect(l.seals() > 0, "the idle tunnel connection is not sealed"))
 	for _, c := range held {
 		l.must(echoes(c))
+	}
+}
+
+// Idle tunnel connections park. They must then be cheap, wake up, and end with their transfer's client.
+func TestIdleTunnels(t *testing.T) {
+	onlyLong(t)
+	l := newLab(t).startClients()
+	d := door{address: l.transfer(l.echo())}
+	held, before := []net.Conn{l.hold(d)}, make(map[*fleet.Proc]usage)
+	for _, p := range []*fleet.Proc{l.daemons[n1], l.daemons[n2], l.listener.Proc, l.target.Proc} {
+		before[p] = l.usage(p)
+	}
+	for range 1000 {
+		held = append(held, l.hold(d))
+	}
+	await(t, func() error { return expect(l.seals() >= 1000, "the connections are not sealed") })
+	for p, was := range before {
+		await(t, func() error {
+			added := l.usage(p).kilobytes - was.kilobytes
+			return expect(added*1024 <= 20e6, "%s has added %d KiB", p.Name(), added)
+		})
+	}
+	for _, c := range held[:500] {
+		l.must(echoes(c))
+	}
+	l.must(l.target.Stop(l.Context()))
+	for _, c := range held {
+		_, err := c.Read(make([]byte, 1))
+		l.must(expect(errors.Is(err, syscall.ECONNRESET), "a connection ended with %v, want a reset", err))
 	}
 }
 
