@@ -24,6 +24,8 @@ var layers = []layer{
 	{dir: "transport", own: []string{"transport"}, libs: []string{hclog}},
 	{dir: "transport/conf", own: []string{"transport"}, libs: []string{yaml}},
 	{dir: "transport/api", own: []string{"transport/api"}, libs: []string{}},
+	// Package syscall lacks some of epoll's and TCP's constants.
+	{dir: "transport/relay", own: []string{}, libs: []string{"golang.org/x/sys/unix"}},
 	{dir: "transport/rpc", own: []string{"transport/api", "transport/wire"}, libs: []string{}},
 	{dir: "transport/zabbix", own: []string{}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},
