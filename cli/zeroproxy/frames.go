@@ -81,7 +81,7 @@ func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int)
 		return o.keepers
 	}}
 	f.ingress = ingress.New(ingress.Config{
-		Traffic: f.traffic.Serve, Sections: sections.Serve, Files: files, Logger: env.Log.Named("ingress"),
+		Traffic: f.traffic.Serve, Express: f.traffic.Express, Sections: sections.Serve, Files: files, Logger: env.Log.Named("ingress"),
 		Tunnel: f.node.ServeTunnel, Plain: f.node.ServePlain, PlainMagic: stream.Magic, TLS: f.node.ServeTLS, HTTP: f.node.ServeHTTP,
 	})
 	env.Registry.MustRegister(f.ingress, f.traffic, f.node.Metrics())

@@ -21,6 +21,7 @@ type Conn struct {
 	Head [wire.HeaderSize]byte
 
 	server          *Server
+	silent          bool // the kernel has held the connection for relay.Silence
 	settled, closed atomic.Bool
 }
 
@@ -58,7 +59,6 @@ func (c *Conn) Close() error {
 	}
 	c.settle()
 	err := c.TCPConn.Close()
-	c.server.cfg.Files.Give(1)
-	c.server.Counters.Open.Add(-1)
+	c.server.release()
 	return err
 }

@@ -9,4 +9,6 @@
 //
 // The package only peeks, so a handler gets a bare socket with all its bytes. Until the handler calls
 // [Conn.Established], a connection has a deadline, and a newer connection may evict it.
+//
+// A whole frame of op 1 goes first to Config.Express, in the goroutine that accepts.
 package ingress

@@ -34,6 +34,8 @@ type Handler func(ctx context.Context, c *Conn)
 type Config struct {
 	Traffic, Sections, Tunnel, Plain, TLS, HTTP Handler
 	PlainMagic                                  string
+	// Express may take a connection before Traffic gets it. Express must not block, and reads nothing unless it returns true.
+	Express func(Arrival) bool
 
 	Files            *relay.Files  // each accepted connection takes one
 	HandshakeTimeout time.Duration // from accept to Established; 5 s
@@ -80,8 +82,8 @@ func New(cfg Config) *Server {
 
 // Serve accepts connections until ln is closed. ln must return *net.TCPConn.
 func (s *Server) Serve(ln net.Listener) {
-	for {
-		nc, err := ln.Accept()
+	for port := (&acceptor{server: s, ln: ln}); ; {
+		c, err := port.next()
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
@@ -89,11 +91,11 @@ func (s *Server) Serve(ln net.Listener) {
 			s.warn("cannot accept connections; trying again", "address", ln.Addr(), "error", err)
 			time.Sleep(acceptPause)
 		case s.makeRoom():
-			s.begin(&Conn{TCPConn: nc.(*net.TCPConn), server: s})
+			s.begin(c)
 		default:
 			s.Counters.Full.Add(1)
 			s.warn("refusing connections: too many are open; raise the open-file limit or add a proxy", "open", s.Counters.Open.Load())
-			_ = nc.Close()
+			_ = c.TCPConn.Close()
 		}
 	}
 }
@@ -105,13 +107,27 @@ func (s *Server) Handshakes() int {
 	return s.pending.Len()
 }
 
-// makeRoom takes a descriptor, and leaves another for the connection's target. At a limit, the oldest handshakes go.
+// takeFile takes a descriptor, and leaves another for the connection's target.
+func (s *Server) takeFile() bool {
+	if !s.cfg.Files.Take(2) {
+		return false
+	}
+	s.cfg.Files.Give(1)
+	return true
+}
+
+// release follows the close of a connection.
+func (s *Server) release() {
+	s.cfg.Files.Give(1)
+	s.Counters.Open.Add(-1)
+}
+
+// makeRoom calls takeFile. At a limit, the oldest handshakes go.
 // While every handshake is too young for that, new connections wait in the listener's queue.
 func (s *Server) makeRoom() bool {
 	for {
 		handshakes := s.Handshakes()
-		if handshakes < s.cfg.MaxHandshakes && s.cfg.Files.Take(2) {
-			s.cfg.Files.Give(1)
+		if handshakes < s.cfg.MaxHandshakes && s.takeFile() {
 			return true
 		}
 		if handshakes == 0 {
@@ -160,7 +176,11 @@ func (s *Server) await() *Conn {
 }
 
 func (s *Server) serve(c *Conn) {
-	_ = c.SetDeadline(time.Now().Add(s.cfg.HandshakeTimeout)) // fails only on a closed connection
+	timeout := s.cfg.HandshakeTimeout
+	if c.silent {
+		timeout -= min(relay.Silence, timeout/2)
+	}
+	_ = c.SetDeadline(time.Now().Add(timeout)) // fails only on a closed connection
 	handle, err := s.sniff(c)
 	switch {
 	case err == nil:

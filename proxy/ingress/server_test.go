@@ -126,8 +126,10 @@ func TestMalformedOpeningsAreClosedAtOnce(t *testing.T) {
 
 func TestSlowHandshakeEnds(t *testing.T) {
 	s, send := start(t, Config{HandshakeTimeout: 20 * time.Millisecond})
-	if rest(t, send("h")); s.Counters.Slow.Load() != 1 {
-		t.Fatal("not counted")
+	for i, opening := range []string{"h", ""} {
+		if rest(t, send(opening)); s.Counters.Slow.Load() != int64(i+1) {
+			t.Fatalf("%q is not counted", opening)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -66,7 +67,7 @@ func New(cfg Config) *Proxy {
 // Open returns the number of admitted connections.
 func (p *Proxy) Open() int { return int(p.open.Load()) }
 
-// Close resets all relays and waits for them. Every call of Serve must have returned.
+// Close resets all relays and waits for them. Every call of Serve and Express must have returned.
 func (p *Proxy) Close() {
 	p.unsubscribe()
 	p.mu.Lock()
@@ -99,7 +100,8 @@ func (p *Proxy) current(name string) *service {
 func (p *Proxy) Serve(ctx context.Context, c *ingress.Conn) {
 	q, err := p.requests.read(relay.Direct(c), c.Head[:])
 	if err != nil {
-		p.refuse(c, nil, badFrame, "error", err)
+		p.refused(c.Source(), nil, badFrame, "error", err)
+		c.Close()
 		return
 	}
 	t, why := p.admit(q, c.Source().Addr())
@@ -107,21 +109,49 @@ func (p *Proxy) Serve(ctx context.Context, c *ingress.Conn) {
 		t, why = p.admit(q, c.Source().Addr())
 	}
 	if why != admitted {
-		p.refuse(c, t.service, why)
+		p.refused(c.Source(), t.service, why)
+		c.Close()
 		return
 	}
-	p.open.Add(1)
 	c.Established()
-	p.forward(c, t, c.Arrived > q.size)
+	client, err := relay.Adopt(c.TCPConn)
+	if err != nil {
+		p.release(t.service)
+		p.refused(c.Source(), t.service, tooMany, "error", err)
+		c.Close()
+		return
+	}
+	p.forward(client, t, c.Arrived > q.size, func() { c.Close() })
 }
 
+// Express is the shortcut of [ingress.Config]. It leaves every connection that it cannot admit to Serve.
+func (p *Proxy) Express(a ingress.Arrival) bool {
+	q, err := decode(a.Frame)
+	if err != nil {
+		return false
+	}
+	t, why := p.admit(q, a.Peer.Addr())
+	if why != admitted {
+		return false
+	}
+	a.Skip(a.Frame)
+	p.forward(a.Bare, t, a.More, a.Release)
+	return true
+}
+
+// admit checks a request. An admitted connection counts as open until release.
 func (p *Proxy) admit(q request, source netip.Addr) (ticket, reason) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if s := p.current(q.service); s != nil {
-		return s.admit(q, source)
+	s := p.current(q.service)
+	if s == nil {
+		return ticket{}, noService
 	}
-	return ticket{}, noService
+	t, why := s.admit(q, source)
+	if why == admitted {
+		p.open.Add(1)
+	}
+	return t, why
 }
 
 func (p *Proxy) release(s *service) {
@@ -138,47 +168,60 @@ func (p *Proxy) catchUp(ctx context.Context) bool {
 
 var errNoFiles = errors.New("no file descriptor is free: raise the open-file limit")
 
-// forward starts the relay of an admitted connection. Its target holds one descriptor of the budget.
-func (p *Proxy) forward(c *ingress.Conn, t ticket, dataWaits bool) {
-	s, address := t.service, t.target
-	if !p.cfg.Files.Take(1) {
-		p.release(s)
-		p.refuse(c, s, tooMany, "target", address, "error", errNoFiles)
-		return
-	}
+// forward starts the relay of an admitted connection, and calls closed after its end. The target holds one descriptor of the budget.
+func (p *Proxy) forward(client relay.Bare, t ticket, dataWaits bool, closed func()) {
+	s, address, hasFile := t.service, t.target, p.cfg.Files.Take(1)
 	p.relays.Add(1)
 	done := func(err error) {
 		defer p.relays.Done()
-		p.cfg.Files.Give(1)
+		if hasFile {
+			p.cfg.Files.Give(1)
+		}
+		closed()
 		p.release(s)
 		switch {
+		case err == errNoFiles:
+			p.refused(client.Peer, s, tooMany, "target", address, "error", err)
 		case errors.Is(err, relay.ErrForbidden):
-			p.refuse(c, s, forbidden, "target", address, "error", err)
+			p.refused(client.Peer, s, forbidden, "target", address, "error", err)
 		case errors.Is(err, relay.ErrNotConnected):
-			p.refuse(c, s, unreachable, "target", address, "error", err)
+			p.refused(client.Peer, s, unreachable, "target", address, "error", err)
 		case err != nil:
 			s.resets.Add(1)
-			s.log.Debug("reset a connection", "source", c.Source(), "reason", err)
-		}
-		_ = c.Close() // returns the client's descriptor to the budget
-	}
-	target := relay.Target{Address: address, Check: p.cfg.Check, Eager: dataWaits, Reached: func() { s.relayed.Add(1) }}
-	if t.proxyProtocol != 0 {
-		var err error
-		if target.Preamble, err = proxyproto.HeaderProxyFromAddrs(byte(t.proxyProtocol), c.RemoteAddr(), c.LocalAddr()).Format(); err != nil {
-			done(fmt.Errorf("%w: make the PROXY header: %w", relay.ErrNotConnected, err))
-			return
+			s.log.Debug("reset a connection", "source", client.Peer, "reason", err)
 		}
 	}
-	relay.Forward(t.ctx, c.TCPConn, target, t.options, done)
+	preamble, err := proxyHeader(t.proxyProtocol, client)
+	if !hasFile {
+		err = errNoFiles
+	}
+	if err != nil {
+		client.Close()
+		go done(err) // the log may block
+		return
+	}
+	target := relay.Target{Address: address, Check: p.cfg.Check, Preamble: preamble, Eager: dataWaits, Reached: func() { s.relayed.Add(1) }}
+	relay.Forward(t.ctx, client, target, t.options, done)
 }
 
-// refuse closes a connection. s is nil for an unknown service, whose name may be a misplaced secret.
-func (p *Proxy) refuse(c *ingress.Conn, s *service, why reason, details ...any) {
+// proxyHeader names the client in a version of the PROXY protocol. Version 0 has no header.
+func proxyHeader(version int, client relay.Bare) ([]byte, error) {
+	if version == 0 {
+		return nil, nil
+	}
+	from, to := net.TCPAddrFromAddrPort(client.Peer), net.TCPAddrFromAddrPort(client.Local())
+	header, err := proxyproto.HeaderProxyFromAddrs(byte(version), from, to).Format()
+	if err != nil {
+		return nil, fmt.Errorf("%w: make the PROXY header: %w", relay.ErrNotConnected, err)
+	}
+	return header, nil
+}
+
+// refused counts and logs a refusal. s is nil for an unknown service, whose name may be a misplaced secret.
+func (p *Proxy) refused(source netip.AddrPort, s *service, why reason, details ...any) {
 	counts, log := &p.strangers, p.cfg.Logger
 	if s != nil {
 		counts, log = &s.refusals, s.log
 	}
-	counts.note(log, why, c.Source(), details)
-	_ = c.Close()
+	counts.note(log, why, source, details)
 }

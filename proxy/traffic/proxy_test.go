@@ -20,8 +20,10 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-func TestFieldChoosesTheHost(t *testing.T) {
-	r, data := start(t), strings.Repeat("x", 1<<20)
+func TestFieldChoosesTheHost(t *testing.T) { bothWays(t, fieldChoosesTheHost) }
+
+func fieldChoosesTheHost(t *testing.T, r *rig) {
+	data := strings.Repeat("x", 1<<20)
 	r.expect(r.dial(), frame("web", "a", "old")+data, "a:"+data)
 	if up, down, n := r.count("bytes_total", "up"), r.count("bytes_total", "down"), r.count("relays_total", "web"); up != len(data) || down != len(data)+2 || n != 1 {
 		t.Errorf("counted %d up and %d down in %d relays", up, down, n)
@@ -32,8 +34,29 @@ func TestFieldChoosesTheHost(t *testing.T) {
 	r.expect(r.dial(), frame("web", "a", "anything"), "a:")
 }
 
+func TestExpressTakesOnlyWholeFrames(t *testing.T) {
+	r, good := start(t), frame("web", "a", "old")
+	for range 20 { // the kernel also hands over a connection that is silent for a second, as on a busy machine
+		r.expect(r.dial(), good+"data", "a:data")
+	}
+	before := r.serves.Load()
+	if before > 10 {
+		t.Errorf("Express left %d of 20 whole frames to Serve", before)
+	}
+	split := r.dial()
+	must(io.WriteString(split, good[:len(good)-1]))
+	for began := time.Now(); r.serves.Load() == before && time.Since(began) < time.Minute; {
+		runtime.Gosched()
+	}
+	r.expect(split, good[len(good)-1:]+"data", "a:data")
+}
+
 func TestRefusalsSendNothingAndAreCounted(t *testing.T) {
-	r, good, same := start(t), frame("web", "a", "old"), func(*api.Service) {}
+	bothWays(t, refusalsSendNothingAndAreCounted)
+}
+
+func refusalsSendNothingAndAreCounted(t *testing.T, r *rig) {
+	good, same := frame("web", "a", "old"), func(*api.Service) {}
 	corrupt := []byte(good)
 	corrupt[2]++
 	for _, c := range []struct {
@@ -115,8 +138,9 @@ func TestLimitsReachTheRelay(t *testing.T) {
 	wantReset(t, idle)
 }
 
-func TestProxyProtocolNamesTheClient(t *testing.T) {
-	r := start(t)
+func TestProxyProtocolNamesTheClient(t *testing.T) { bothWays(t, proxyProtocolNamesTheClient) }
+
+func proxyProtocolNamesTheClient(t *testing.T, r *rig) {
 	for _, version := range []int{1, 2} {
 		r.change(func(s *api.Service) { s.ProxyProtocol = version })
 		c := r.open("old")

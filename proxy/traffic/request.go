@@ -41,6 +41,15 @@ func (rr *requestReader) read(r io.Reader, head []byte) (request, error) {
 	if _, err := io.ReadFull(r, frame); err != nil {
 		return request{}, err
 	}
+	return decode(frame)
+}
+
+// decode leaves the whole frame of op 1 unchanged.
+func decode(frame []byte) (request, error) {
+	h, err := wire.ParseHeader(frame)
+	if err != nil {
+		return request{}, err
+	}
 	payload, err := wire.ReadPayload(bytes.NewReader(frame[wire.HeaderSize:]), h, nil)
 	if err != nil {
 		return request{}, err
@@ -52,5 +61,5 @@ func (rr *requestReader) read(r io.Reader, head []byte) (request, error) {
 	if q.Operation != wire.TrafficProxyDataOp {
 		return request{}, fmt.Errorf("traffic operation %d is unknown", q.Operation)
 	}
-	return request{string(q.Service), string(q.Field), string(q.Token), wire.HeaderSize + h.PayloadLen}, nil
+	return request{string(q.Service), string(q.Field), string(q.Token), len(frame)}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -70,6 +71,14 @@ type rig struct {
 	sections Sections
 	address  string
 	hosts    []api.ServiceHost
+	serves   atomic.Int32 // connections that Express has not taken
+	ordinary bool         // the port has no Express
+}
+
+// bothWays runs a test with and without Express.
+func bothWays(t *testing.T, test func(*testing.T, *rig)) {
+	t.Run("express", func(t *testing.T) { test(t, start(t)) })
+	t.Run("ordinary", func(t *testing.T) { test(t, start(t, func(r *rig) { r.ordinary = true })) })
 }
 
 // start runs a proxy with the service "web". At the end, every descriptor must be back in the budget.
@@ -81,15 +90,24 @@ func start(t *testing.T, setup ...func(*rig)) *rig {
 		f(r)
 	}
 	r.proxy = New(Config{Directory: r, Check: relay.Guard{Allow: loopback}.Check, Files: files, Logger: log})
-	port := ingress.New(ingress.Config{Traffic: r.proxy.Serve, Sections: r.sections.Serve, Files: files, HandshakeTimeout: time.Hour})
+	cfg := ingress.Config{Sections: r.sections.Serve, Files: files, HandshakeTimeout: time.Hour, Traffic: func(ctx context.Context, c *ingress.Conn) {
+		r.serves.Add(1)
+		r.proxy.Serve(ctx, c)
+	}}
+	if !r.ordinary {
+		cfg.Express = r.proxy.Express
+	}
+	port := ingress.New(cfg)
 	ln := must(ingress.Listen(t.Context(), "127.0.0.1:0"))
 	r.address = ln.Addr().String()
-	go port.Serve(ln)
+	var accepting sync.WaitGroup
+	accepting.Go(func() { port.Serve(ln) })
 	t.Cleanup(func() {
 		ln.Close()
+		accepting.Wait()
 		port.Close()
-		if r.proxy.Close(); files.Left() != 100 || r.proxy.Open() != 0 {
-			t.Errorf("%d of 100 descriptors are free, and %d connections open", files.Left(), r.proxy.Open())
+		if r.proxy.Close(); files.Left() != 100 || r.proxy.Open() != 0 || port.Counters.Open.Load() != 0 {
+			t.Errorf("%d of 100 descriptors are free; %d relays and %d connections are open", files.Left(), r.proxy.Open(), port.Counters.Open.Load())
 		}
 	})
 	r.change(func(*api.Service) {})

@@ -47,6 +47,24 @@ type sockaddr struct {
 	_      uint32
 }
 
+// addrPort drops the zone and the IPv4 mapping.
+func (a sockaddr) addrPort() netip.AddrPort {
+	host := netip.AddrFrom16(a.v6).Unmap()
+	if a.family == unix.AF_INET {
+		host = netip.AddrFrom4(a.v4)
+	}
+	return netip.AddrPortFrom(host, binary.BigEndian.Uint16(a.port[:]))
+}
+
+// accept takes a connection from a listening socket.
+func (d descriptor) accept() (Bare, error) {
+	var peer sockaddr
+	size := uint32(unsafe.Sizeof(peer))
+	fd, _, errno := unix.RawSyscall6(unix.SYS_ACCEPT4, uintptr(d), uintptr(unsafe.Pointer(&peer)), uintptr(unsafe.Pointer(&size)),
+		unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0, 0)
+	return Bare{peer.addrPort(), descriptor(fd)}, failure("accept", errno)
+}
+
 // connect starts a connection to an address without a zone or IPv4 mapping. See DialTCP for eager.
 func connect(to netip.AddrPort, eager bool) (descriptor, error) {
 	remote := sockaddr{family: unix.AF_INET6, v6: to.Addr().As16()}
@@ -59,7 +77,7 @@ func connect(to netip.AddrPort, eager bool) (descriptor, error) {
 		return 0, failure("socket", errno)
 	}
 	d := descriptor(fd)
-	_ = d.set(unix.IPPROTO_TCP, unix.TCP_NODELAY, 1) // a failure costs only time
+	d.noDelay()
 	if eager {
 		d.quickAck(0)
 	}
@@ -87,9 +105,12 @@ func (d descriptor) set(level, name uintptr, value ...int32) error {
 	return failure("setsockopt", errno)
 }
 
-func (d descriptor) quickAck(on int32) {
-	_ = d.set(unix.IPPROTO_TCP, unix.TCP_QUICKACK, on) // a failure costs only time
+// A failure of these options costs only time.
+func (d descriptor) deferAccept() {
+	_ = d.set(unix.IPPROTO_TCP, unix.TCP_DEFER_ACCEPT, int32(Silence.Seconds()))
 }
+func (d descriptor) noDelay()          { _ = d.set(unix.IPPROTO_TCP, unix.TCP_NODELAY, 1) }
+func (d descriptor) quickAck(on int32) { _ = d.set(unix.IPPROTO_TCP, unix.TCP_QUICKACK, on) }
 
 // probeEvery is the silence before each keep-alive probe.
 const probeEvery = 15 * time.Second

@@ -9,5 +9,6 @@
 //
 // Pipes are limited in number. A direction that gets no pipe copies instead.
 //
+// A [Listener] hands sockets to [Forward] before Go's runtime knows them.
 // [Direct], [Copy] and [Park] serve callers that read in goroutines of their own.
 package relay

@@ -24,16 +24,16 @@ type Target struct {
 }
 
 // Forward connects to a target in the background, and then relays like [Start].
-// Forward closes the client without a reset after ErrNotConnected. done must not block if its error is nil.
-func Forward(ctx context.Context, client Conn, t Target, o Options, done func(error)) {
+// Forward never blocks. It closes the client without a reset after ErrNotConnected. done must not block if its error is nil.
+func Forward(ctx context.Context, client Bare, t Target, o Options, done func(error)) {
 	p, eager := newPair(o, done), t.Eager || len(t.Preamble) > 0
-	p.dialing, p.target.lateAcks = &t, eager
+	p.client.fd, p.dialing, p.target.lateAcks = client.fd, &t, eager
 	to, err := netip.ParseAddrPort(t.Address)
 	if err == nil && to.Addr() == bare(to.Addr()) {
 		if err = t.Check(to); err == nil {
 			p.target.fd, err = connect(to, eager)
 		}
-		p.startUnless(ctx, client, err)
+		p.startUnless(ctx, err)
 		return
 	}
 	go func() { // package net knows names and zones
@@ -41,17 +41,17 @@ func Forward(ctx context.Context, client Conn, t Target, o Options, done func(er
 		if err == nil {
 			err = p.target.adopt(c)
 		}
-		p.startUnless(ctx, client, err)
+		p.startUnless(ctx, err)
 	}()
 }
 
-func (p *pair) startUnless(ctx context.Context, client Conn, dialErr error) {
+func (p *pair) startUnless(ctx context.Context, dialErr error) {
 	if dialErr == nil {
-		p.start(ctx, client)
+		p.start(ctx)
 		return
 	}
-	_ = client.Close()
-	p.done(fmt.Errorf("%w: %w", ErrNotConnected, dialErr))
+	p.client.fd.close()
+	go p.done(fmt.Errorf("%w: %w", ErrNotConnected, dialErr))
 }
 
 // dialed takes the target's first event, which ends its handshake. It needs mu.

@@ -28,7 +28,7 @@ func forwarded(ctx context.Context, t *testing.T, to Target, o Options) (*net.TC
 	}
 	client, inner := connected(t)
 	done := make(chan error, 1)
-	Forward(ctx, inner, to, o, func(err error) { done <- err })
+	Forward(ctx, must(Adopt(inner)), to, o, func(err error) { done <- err })
 	return client, done
 }
 
@@ -86,7 +86,8 @@ func TestTargetThatLeavesBeforeItsFirstEventIsHeard(t *testing.T) {
 	must(target.Write([]byte("too many connections")))
 	Reset(target)
 	client, inner := connected(t)
-	p.start(t.Context(), inner)
+	p.client.fd = must(adopt(inner))
+	p.start(t.Context())
 	if got, err := io.ReadAll(client); string(got) != "too many connections" || err == nil || errors.Is(<-done, ErrNotConnected) {
 		t.Fatalf("got %q, %v", got, err)
 	}
@@ -106,7 +107,8 @@ func TestSilentTarget(t *testing.T) {
 
 	p, done := dialing(ln, Options{Idle: time.Millisecond})
 	_, inner := connected(t)
-	p.start(t.Context(), inner)
+	p.client.fd = must(adopt(inner))
+	p.start(t.Context())
 	p.locked(func(p *pair) { p.active -= dialTimeout - 20*time.Millisecond })
 	if err := <-done; !errors.Is(err, ErrNotConnected) || !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %v, want the timeout of the connection", err)

@@ -50,9 +50,12 @@ func Start(ctx context.Context, client, target Conn, o Options, done func(error)
 	if err := p.target.adopt(target); err != nil {
 		Reset(client)
 		p.done(err)
-		return
+	} else if err := p.client.adopt(client); err != nil {
+		p.target.fd.reset()
+		p.done(err)
+	} else {
+		p.start(ctx)
 	}
-	p.start(ctx, client)
 }
 
 // pair is a running relay. It has no goroutine: a poller, timers and the context call it through locked.
@@ -81,13 +84,8 @@ func newPair(o Options, done func(error)) *pair {
 	return p
 }
 
-// start runs a pair that has its target's socket.
-func (p *pair) start(ctx context.Context, client Conn) {
-	if err := p.client.adopt(client); err != nil {
-		p.target.fd.reset()
-		p.done(err)
-		return
-	}
+// start runs a pair that has both sockets.
+func (p *pair) start(ctx context.Context) {
 	p.client.fd.unfinished()
 	p.target.fd.unfinished()
 	p.locked(func(p *pair) {

@@ -85,7 +85,7 @@ func socketOf(c Conn) *socket {
 	return s
 }
 
-// KeepAlive makes a socket find a vanished peer in a minute. Connections inherit the setting from their listener.
+// KeepAlive makes a socket find a vanished peer in a minute.
 func KeepAlive(raw syscall.RawConn) (err error) {
 	failed := raw.Control(func(fd uintptr) { err = descriptor(fd).keepAlive() })
 	return errors.Join(failed, err)
