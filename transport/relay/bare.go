@@ -32,10 +32,7 @@ func (b Bare) Local() netip.AddrPort { return b.fd.local().addrPort() }
 
 // Peek copies the bytes that have arrived into buffer, and leaves them unread. It never waits.
 func (b Bare) Peek(buffer []byte) []byte {
-	n, _, errno := unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(b.fd), uintptr(unsafe.Pointer(&buffer[0])), uintptr(len(buffer)), unix.MSG_PEEK, 0, 0)
-	if errno != 0 {
-		return nil
-	}
+	n, _ := result(unix.RawSyscall6(unix.SYS_RECVFROM, uintptr(b.fd), uintptr(unsafe.Pointer(&buffer[0])), uintptr(len(buffer)), unix.MSG_PEEK, 0, 0))
 	return buffer[:n]
 }
 

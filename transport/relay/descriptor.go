@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// descriptor is a non-blocking TCP socket. Its system calls bypass Go's scheduler, for the reason given at call.
+// descriptor is a non-blocking TCP socket. Its system calls bypass Go's scheduler, as the package's comment explains.
 type descriptor uintptr
 
 // adopt takes a socket away from Go's runtime, and closes c. After an error, the peer sees a reset.
@@ -29,6 +29,14 @@ func adopt(c Conn) (descriptor, error) {
 	}
 	_ = c.Close() // the socket stays open
 	return descriptor(own), nil
+}
+
+// result converts what a call returns that moves bytes.
+func result(n, _ uintptr, errno unix.Errno) (int, error) {
+	if errno != 0 {
+		return 0, errno
+	}
+	return int(n), nil
 }
 
 func failure(call string, errno unix.Errno) error {

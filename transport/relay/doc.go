@@ -9,6 +9,9 @@
 //
 // Pipes are limited in number. A direction that gets no pipe copies instead.
 //
+// No system call here blocks, so the calls bypass Go's scheduler. The scheduler hands the processor to another thread
+// after 20 µs in an ordinary call, and that costs more than the call.
+//
 // A [Listener] hands sockets to [Forward] before Go's runtime knows them.
 // [Direct], [Copy] and [Park] serve callers that read in goroutines of their own.
 package relay

@@ -2,8 +2,9 @@ package relay
 
 import (
 	"sync"
-	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -12,9 +13,6 @@ const (
 	maxPipes = 16
 	// pipeLife is the time between two sweeps, which close the unused pipes.
 	pipeLife = time.Second
-
-	setPipeSize    = 1031 // F_SETPIPE_SZ
-	spliceNonblock = 2    // SPLICE_F_NONBLOCK
 )
 
 // pipe carries bytes between two sockets inside the kernel.
@@ -23,21 +21,21 @@ type pipe struct {
 	held int // bytes
 }
 
+func splice(to, from uintptr, most int) (int, error) {
+	return result(unix.RawSyscall6(unix.SYS_SPLICE, from, 0, to, 0, uintptr(most), unix.SPLICE_F_NONBLOCK))
+}
+
 // fill moves bytes from a socket into the empty pipe.
-func (p *pipe) fill(fd uintptr, most int) (int, error) {
-	n, err := syscall.Splice(int(fd), nil, p.fds[1], nil, most, spliceNonblock)
-	p.held = max(int(n), 0)
+func (p *pipe) fill(fd uintptr, most int) (n int, err error) {
+	p.held, err = splice(uintptr(p.fds[1]), fd, most)
 	return p.held, err
 }
 
 // drain moves bytes from the pipe into a socket.
 func (p *pipe) drain(fd uintptr) (int, error) {
-	n, err := syscall.Splice(p.fds[0], nil, int(fd), nil, p.held, spliceNonblock)
-	if err != nil {
-		return 0, err
-	}
-	p.held -= int(n)
-	return int(n), nil
+	n, err := splice(fd, uintptr(p.fds[0]), p.held)
+	p.held -= n
+	return n, err
 }
 
 // pipePool lends a pipe for one read and its write. Package net holds a pipe for a connection's life, so that idle
@@ -65,9 +63,9 @@ func (pp *pipePool) get() *pipe {
 		return nil
 	}
 	p := new(pipe)
-	if syscall.Pipe2(p.fds[:], syscall.O_CLOEXEC|syscall.O_NONBLOCK) == nil {
+	if unix.Pipe2(p.fds[:], unix.O_CLOEXEC|unix.O_NONBLOCK) == nil {
 		pp.open++
-		if _, _, errno := syscall.Syscall(syscall.SYS_FCNTL, uintptr(p.fds[0]), setPipeSize, pipeSize); errno == 0 {
+		if _, err := unix.FcntlInt(uintptr(p.fds[0]), unix.F_SETPIPE_SZ, pipeSize); err == nil {
 			return p
 		}
 		pp.close(p) // a small pipe is slower than a copy
@@ -89,7 +87,7 @@ func (pp *pipePool) put(p *pipe) {
 }
 
 func (pp *pipePool) close(p *pipe) {
-	_, _ = syscall.Close(p.fds[0]), syscall.Close(p.fds[1])
+	_, _ = unix.Close(p.fds[0]), unix.Close(p.fds[1])
 	pp.open--
 }
 
