@@ -137,7 +137,7 @@ func (d *bridge) passChunks(dst, src *Stream, meter func(int)) (err error) {
 		return dst.conn.broken(src.spliceTo(dst.conn.sock.tcp, dst.appendHead(b, kindData, src.left)))
 	}
 	for {
-		n := min(src.left, copySize)
+		n := src.portion()
 		if b, err = src.take(dst.appendHead(b, kindData, n), n); err != nil {
 			return dst.end(b[:len(b)-n-headSize], err)
 		}

@@ -174,7 +174,7 @@ func (j *joint) deliver() (err error) {
 	if j.s.conn.Plain() && reservePipe(n) {
 		err = j.s.spliceTo(j.tcp, buf[:0])
 	} else {
-		n = min(n, copySize)
+		n = j.s.portion()
 		if _, err = j.s.take(buf[:0], n); err == nil {
 			_, err = j.direct.Write(buf[:n])
 		}

@@ -28,6 +28,20 @@ func TestReplyAfterHalfClose(t *testing.T) {
 	})
 }
 
+// On a slow line, the end of a chunk arrives long after its start.
+func TestStartOfAChunkDoesNotWaitForItsEnd(t *testing.T) {
+	bothModes(t, func(t *testing.T, plain bool) {
+		s := must(twoHops(t.Context(), t, plain, joinTo(t, echo)).Open(t.Context(), nil, nil))
+		defer s.conn.Close()
+		s.conn.sock.SetDeadline(time.Now().Add(patience))
+		data, got := random(copySize-1), make([]byte, maxDatagram)
+		go s.conn.write(append(s.appendHead(nil, kindData, copySize), data...))
+		if _, err := io.ReadFull(s, got); err != nil || !bytes.HasPrefix(data, got) {
+			t.Errorf("the first bytes differ: %v", err)
+		}
+	})
+}
+
 func TestTargetSpeaksAndClosesFirst(t *testing.T) {
 	bothModes(t, func(t *testing.T, plain bool) {
 		data, done := random(1<<20), make(chan struct{})

@@ -13,8 +13,15 @@ import (
 	"github.com/zerokeeper/zero/transport/relay"
 )
 
-// copySize is the most payload that one write copies. With its header, the chunk fills eight TLS records.
-const copySize = 128<<10 - headSize
+const (
+	// copySize is the most payload that one write copies. With its header, the chunk fills 16 TLS records.
+	copySize = 256<<10 - headSize
+	// maxUnsent bounds the bytes that a connection queues in the kernel, besides those in flight. The kernel's default
+	// lets megabytes wait at each hop. They leave the processor's cache, and delay a seal and a reset.
+	maxUnsent = 256 << 10
+
+	notSentLowWater = 25 // TCP_NOTSENT_LOWAT
+)
 
 // buffer has room for a copied chunk and the overhead of TLS. An idle stream holds none.
 type buffer [copySize + 8<<10]byte
@@ -32,7 +39,12 @@ type socket struct {
 }
 
 // Socket prepares an accepted connection for Accept. A TLS server goes on top of the result.
-func Socket(tcp *net.TCPConn) net.Conn { return &socket{Conn: relay.Direct(tcp), tcp: tcp} }
+func Socket(tcp *net.TCPConn) net.Conn {
+	control(tcp, func(fd uintptr) {
+		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, notSentLowWater, maxUnsent) // a failure costs only time
+	})
+	return &socket{Conn: relay.Direct(tcp), tcp: tcp}
+}
 
 func (s *socket) Read(b []byte) (int, error) {
 	if s.records.in != nil {

@@ -90,6 +90,12 @@ func (s *Stream) readSeal(k kind, length int) error {
 	return s.onSeal(k, payload)
 }
 
+// portion is how much of the current data chunk the next write copies. On a slow line, the bytes must not wait for
+// the whole chunk. A datagram stays whole.
+func (s *Stream) portion() int {
+	return min(s.left, copySize, max(maxDatagram, len(s.conn.sock.records.ahead)))
+}
+
 // take appends n bytes of the current data chunk to b, which has the capacity.
 func (s *Stream) take(b []byte, n int) ([]byte, error) {
 	s.left -= n
