@@ -70,12 +70,16 @@ func (l lab) iperf(via route, flags string) received {
 	target := newPort()
 	l.logged(l.start(plant, unique("iperf"), "iperf3", "-s", "--forceflush", "-p", strconv.Itoa(target)), "listening")
 	host, port := l.split(via(l, target))
+	program := "iperf3"
+	if strings.Contains(flags, "--bidir") { // iperf3 tells its directions apart by the order of two connections, which no relay keeps
+		program = "strace -fo /dev/null --seccomp-bpf -e trace=connect -e inject=connect:delay_enter=300ms iperf3"
+	}
 	report := decode[struct {
 		Error string
 		End   struct {
 			Sum received `json:"sum_received"`
 		}
-	}](l, l.sh("iperf3 -J -c %s -p %s %s", host, port, flags))
+	}](l, l.sh("%s -J -c %s -p %s %s", program, host, port, flags))
 	l.must(expect(report.Error == "" && report.End.Sum.Bytes > 0, "iperf3 %s: %+v", flags, report))
 	l.Logf("iperf3 %s: %.1f Mbit/s", flags, report.End.Sum.Rate/1e6)
 	return report.End.Sum
