@@ -23,8 +23,6 @@ const (
 	acceptPause = 10 * time.Millisecond
 	// warnEvery is the least time between two warnings.
 	warnEvery = time.Minute
-	// maxSpare bounds the goroutines that wait for another connection. Reuse saves growing a stack each time.
-	maxSpare = 16
 )
 
 // Handler serves a connection and must close it, possibly after returning. ctx ends with [Server.Close].
@@ -60,8 +58,6 @@ type Server struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	workers sync.WaitGroup
-	next    chan *Conn // to a spare worker
-	spare   atomic.Int32
 	warned  atomic.Int64 // unix nanoseconds
 
 	mu      sync.Mutex
@@ -75,7 +71,7 @@ func New(cfg Config) *Server {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
-	s := &Server{cfg: cfg, next: make(chan *Conn)}
+	s := &Server{cfg: cfg}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -155,24 +151,7 @@ func (s *Server) begin(c *Conn) {
 	}
 	defer s.mu.Unlock()
 	s.pending.Add(c)
-	select {
-	case s.next <- c:
-	default:
-		s.workers.Go(func() {
-			for ; c != nil; c = s.await() {
-				s.serve(c)
-			}
-		})
-	}
-}
-
-// await returns a worker's next connection, or nil if the worker must end.
-func (s *Server) await() *Conn {
-	defer s.spare.Add(-1)
-	if s.spare.Add(1) > maxSpare {
-		return nil
-	}
-	return <-s.next
+	s.workers.Go(func() { s.serve(c) })
 }
 
 func (s *Server) serve(c *Conn) {
@@ -204,10 +183,7 @@ func (s *Server) warn(msg string, args ...any) {
 // Close ends the handshakes and the handlers' context, and waits for the handlers. The caller closes the listeners.
 func (s *Server) Close() {
 	s.mu.Lock()
-	if s.ctx.Err() == nil {
-		s.cancel()
-		close(s.next)
-	}
+	s.cancel()
 	pending := slices.Collect(s.pending.All())
 	s.mu.Unlock()
 	for _, c := range pending {
