@@ -21,7 +21,7 @@ type Conn struct {
 	Head [wire.HeaderSize]byte
 
 	server          *Server
-	silent          bool // the kernel has held the connection for relay.Silence
+	silent          bool // no byte had arrived at the accept; see relay.Silence
 	settled, closed atomic.Bool
 }
 

@@ -7,7 +7,7 @@
 //	16                 other TLS, with a server name        TLS
 //	A to Z             an HTTP/1 request with a host        HTTP
 //
-// The package only peeks, so a handler gets a bare socket with all its bytes. Until the handler calls
+// The package only peeks, so a handler gets a plain socket with all its bytes. Until the handler calls
 // [Conn.Established], a connection has a deadline, and a newer connection may evict it.
 //
 // A whole frame of op 1 goes first to Config.Express, in the goroutine that accepts.

@@ -118,7 +118,7 @@ func (s *Server) release() {
 	s.Counters.Open.Add(-1)
 }
 
-// makeRoom calls takeFile. At a limit, the oldest handshakes go.
+// makeRoom takes a descriptor for a handshake. At a limit, the oldest handshakes go.
 // While every handshake is too young for that, new connections wait in the listener's queue.
 func (s *Server) makeRoom() bool {
 	for {
@@ -155,11 +155,6 @@ func (s *Server) begin(c *Conn) {
 }
 
 func (s *Server) serve(c *Conn) {
-	timeout := s.cfg.HandshakeTimeout
-	if c.silent {
-		timeout -= min(relay.Silence, timeout/2)
-	}
-	_ = c.SetDeadline(time.Now().Add(timeout)) // fails only on a closed connection
 	handle, err := s.sniff(c)
 	switch {
 	case err == nil:

@@ -133,6 +133,23 @@ func TestSlowHandshakeEnds(t *testing.T) {
 	}
 }
 
+// A client with a round trip above a second arrives without bytes, and needs the whole time.
+func TestLateFirstByteKeepsTheWholeDeadline(t *testing.T) {
+	const timeout = time.Second
+	s := New(Config{HandshakeTimeout: timeout})
+	ln := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer ln.Close()
+	client := must(net.Dial("tcp", ln.Addr().String()))
+	defer client.Close()
+	must(io.WriteString(client, "h"))
+	c := &Conn{TCPConn: must(ln.Accept()).(*net.TCPConn), silent: true}
+	defer c.TCPConn.Close()
+	began := time.Now()
+	if _, err := s.sniff(c); !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(began) < timeout {
+		t.Errorf("the handshake ended after %v: %v", time.Since(began), err)
+	}
+}
+
 func served(c net.Conn) bool {
 	_, err := c.Read(make([]byte, 1))
 	return err == nil

@@ -13,9 +13,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -34,8 +36,14 @@ var (
 	heads = sync.Pool{New: func() any { return new([maxHead]byte) }}
 )
 
-// sniff waits until the first bytes choose a handler. It holds no buffer while it waits.
+// sniff sets the handshake's deadline, and waits until the first bytes choose a handler. It holds no buffer while it waits.
+// The kernel's wait counts only against a connection that stays silent, because a distant client also arrives without bytes.
 func (s *Server) sniff(c *Conn) (h Handler, err error) {
+	deadline, waited := time.Now().Add(s.cfg.HandshakeTimeout), time.Duration(0)
+	if c.silent {
+		waited = min(relay.Silence, s.cfg.HandshakeTimeout/2)
+	}
+	_ = c.SetDeadline(deadline.Add(-waited)) // fails only on a closed connection
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return nil, err
@@ -51,7 +59,9 @@ func (s *Server) sniff(c *Conn) (h Handler, err error) {
 				err = io.EOF
 				return true
 			}
-			c.Arrived = n
+			if c.Arrived = n; c.silent {
+				_ = c.SetDeadline(deadline)
+			}
 			copy(c.Head[:], head[:n])
 			if h, c.Host, err = s.cfg.choose(head[:n]); err != errShort || n == maxHead || ended {
 				return true

@@ -31,7 +31,7 @@ func adopt(c Conn) (descriptor, error) {
 	return descriptor(own), nil
 }
 
-// result converts what a call returns that moves bytes.
+// result converts the return values of a call that moves bytes.
 func result(n, _ uintptr, errno unix.Errno) (int, error) {
 	if errno != 0 {
 		return 0, errno
@@ -114,11 +114,9 @@ func (d descriptor) set(level, name uintptr, value ...int32) error {
 }
 
 // A failure of these options costs only time.
-func (d descriptor) deferAccept() {
-	_ = d.set(unix.IPPROTO_TCP, unix.TCP_DEFER_ACCEPT, int32(Silence.Seconds()))
-}
-func (d descriptor) noDelay()          { _ = d.set(unix.IPPROTO_TCP, unix.TCP_NODELAY, 1) }
-func (d descriptor) quickAck(on int32) { _ = d.set(unix.IPPROTO_TCP, unix.TCP_QUICKACK, on) }
+func (d descriptor) deferAccept(secs int32) { _ = d.set(unix.IPPROTO_TCP, unix.TCP_DEFER_ACCEPT, secs) }
+func (d descriptor) noDelay()               { _ = d.set(unix.IPPROTO_TCP, unix.TCP_NODELAY, 1) }
+func (d descriptor) quickAck(on int32)      { _ = d.set(unix.IPPROTO_TCP, unix.TCP_QUICKACK, on) }
 
 // probeEvery is the silence before each keep-alive probe.
 const probeEvery = 15 * time.Second

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -112,6 +113,25 @@ func TestSilentTarget(t *testing.T) {
 	p.locked(func(p *pair) { p.active -= dialTimeout - 20*time.Millisecond })
 	if err := <-done; !errors.Is(err, ErrNotConnected) || !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %v, want the timeout of the connection", err)
+	}
+}
+
+// A firewall forgets a connection without packets.
+func TestSilentRelayProbesBothPeers(t *testing.T) {
+	p, done := dialing(listening(t), Options{HalfClose: time.Millisecond})
+	_, inner := connected(t)
+	must(0, inner.SetKeepAlive(false))
+	p.client.fd = must(adopt(inner))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	p.start(ctx)
+	for probing := 0; probing < 2 && ctx.Err() == nil; runtime.Gosched() {
+		p.locked(func(p *pair) {
+			probing = must(syscall.GetsockoptInt(int(p.client.fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE)) +
+				must(syscall.GetsockoptInt(int(p.target.fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE))
+		})
+	}
+	if cancel(); <-done != context.Canceled {
+		t.Error("a socket has no keep-alive")
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Listener is a TCP port whose connections can bypass Go's runtime. That spares a short relay several system calls,
-// and the runtime's monitor thread, which every accept and close of package net wakes.
+// Listener is a TCP port whose connections can bypass Go's runtime. A short relay then saves several system calls.
+// The runtime's monitor thread also stays asleep, whereas every accept and close of package net wakes that thread.
 type Listener struct {
 	file   *os.File // package net cannot wait for a listener without accepting
 	raw    syscall.RawConn
@@ -22,7 +22,7 @@ type Listener struct {
 	closed atomic.Bool
 }
 
-// Silence is how long the kernel keeps a connection without bytes from a [Listener].
+// Silence is how long the kernel delays the accept of a connection that has sent no byte.
 const Silence = time.Second
 
 // Listen opens a port for clients that speak first. Their first bytes have then arrived at the accept.
@@ -30,7 +30,7 @@ func Listen(ctx context.Context, address string) (*Listener, error) {
 	config := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
 		return raw.Control(func(fd uintptr) {
 			descriptor(fd).noDelay() // connections inherit the option
-			descriptor(fd).deferAccept()
+			descriptor(fd).deferAccept(int32(Silence.Seconds()))
 		})
 	}}
 	config.SetMultipathTCP(false) // Go's default makes every accept slower
