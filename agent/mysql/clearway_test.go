@@ -21,19 +21,13 @@ func TestDrainClearsItsWay(t *testing.T) {
 			t.Errorf("%+v", rec)
 		}
 	}
-	eventually(t, "the ALTER is received", func() bool {
-		r := must[State](t)(s.State(t.Context())).Replication
-		return r != nil && r.GtidIOPos == must[State](t)(a.server(t).State(t.Context())).GTIDBinlogPos
-	})
+	hasReceived(t, a, b)
 	drained()
 	b.exec(t, "START SLAVE") // it follows a again
 	caughtUp(t, a, b)
 	b.exec(t, "FLUSH TABLES WITH READ LOCK")
 	a.exec(t, "INSERT INTO app.t(v) VALUES (2)")
-	eventually(t, "the row is received", func() bool {
-		r := must[State](t)(s.State(t.Context())).Replication
-		return r != nil && r.GtidIOPos == must[State](t)(a.server(t).State(t.Context())).GTIDBinlogPos
-	})
+	hasReceived(t, a, b)
 	drained()
 }
 

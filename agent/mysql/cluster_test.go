@@ -387,6 +387,16 @@ func caughtUp(t *testing.T, primary *node, replicas ...*node) {
 	}
 }
 
+// hasReceived waits for a replica's relay log. A commit waits for only one of the replicas.
+func hasReceived(t *testing.T, primary, replica *node) {
+	t.Helper()
+	pos, s := primary.value(t, "SELECT @@gtid_binlog_pos"), replica.server(t)
+	eventually(t, pos+" is received", func() bool {
+		r := must[State](t)(s.State(t.Context())).Replication
+		return r != nil && r.GtidIOPos == pos
+	})
+}
+
 func must[T any](t *testing.T) func(T, error) T {
 	return func(v T, err error) T {
 		t.Helper()

@@ -14,9 +14,7 @@ func TestDrainLiftsDelay(t *testing.T) {
 	for range 3 {
 		a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	}
-	eventually(t, "b has received all", func() bool {
-		return must[State](t)(s.State(t.Context())).Replication.GtidIOPos == "0-1-3"
-	})
+	hasReceived(t, a, b)
 	a.exec(t, "SET GLOBAL read_only=1; RESET MASTER") // nobody can send it again
 	rec := must[Received](t)(s.Drain(t.Context(), 5*time.Second))
 	if rec.GTID != "0-1-3" || rec.Applied != "0-1-3" || b.rows(t) != "3" {
@@ -33,6 +31,7 @@ func TestDrainSaysWhetherItIsAtWork(t *testing.T) {
 	a.exec(t, "USE app; CREATE TABLE app.pages(n INT, page VARCHAR(40)); INSERT INTO app.pages SELECT seq, MD5(seq) FROM seq_1_to_20000")
 	caughtUp(t, a, b)
 	a.exec(t, "UPDATE app.pages SET n=n+1") // without a key each row is looked for among all
+	hasReceived(t, a, b)
 	late := func() *PositionTimeoutError {
 		_, err := s.Drain(t.Context(), time.Second)
 		late, ok := errors.AsType[*PositionTimeoutError](err)

@@ -17,6 +17,7 @@ func skips(t *testing.T, behind int) (a, b *node, s *Server) {
 	for range behind {
 		a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	}
+	hasReceived(t, a, b)
 	b.exec(t, "FLUSH TABLES")
 	return a, b, b.server(t)
 }
