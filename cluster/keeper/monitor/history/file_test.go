@@ -132,11 +132,10 @@ func TestOneWrongClockChangesNothing(t *testing.T) {
 }
 
 func TestUnusedHistoryHasNoFile(t *testing.T) {
-	k := startNodes(t, 2)
+	k := newNodes(t, 2)
 	var used atomic.Bool
 	var polls atomic.Int64
 	for _, n := range k {
-		n.wipe()
 		n.config.Used = func() bool { polls.Add(1); return used.Load() }
 	}
 	k[0].start()

@@ -35,7 +35,7 @@ type node struct {
 	full    atomic.Bool  // the volume
 }
 
-func startNodes(t *testing.T, size int) (nodes []*node) {
+func newNodes(t *testing.T, size int) (nodes []*node) {
 	t.Parallel()
 	var members []api.Member
 	for i := range size {
@@ -49,6 +49,11 @@ func startNodes(t *testing.T, size int) (nodes []*node) {
 		}
 		nodes, members = append(nodes, n), append(members, api.Member{ID: name, Name: name, Address: n.address, Voter: true})
 	}
+	return nodes
+}
+
+func startNodes(t *testing.T, size int) []*node {
+	nodes := newNodes(t, size)
 	for _, n := range nodes {
 		n.start()
 	}
