@@ -15,7 +15,7 @@ const (
 )
 
 // Binlog is a position. For RoleMaster it is the end of the server's binary log. For RoleSlave it is the executed
-// position in the source's binary log, so the two are comparable.
+// position in the source's binary log. Decide by the GTIDs: a replica advances File and Position a moment later.
 type Binlog struct {
 	File     string `json:"file"`
 	Position uint64 `json:"position"` // bytes

@@ -397,6 +397,16 @@ func hasReceived(t *testing.T, primary, replica *node) {
 	})
 }
 
+// awaitOffset waits until a replica reports exactly its source's file and offset, and returns that report.
+func awaitOffset(t *testing.T, replica *Server, source Binlog) (got Binlog) {
+	t.Helper()
+	eventually(t, fmt.Sprintf("the replica is at %s:%d", source.File, source.Position), func() bool {
+		got = must[Binlog](t)(replica.Binlog(t.Context(), RoleSlave))
+		return got.File == source.File && got.Position == source.Position
+	})
+	return got
+}
+
 func must[T any](t *testing.T) func(T, error) T {
 	return func(v T, err error) T {
 		t.Helper()

@@ -88,10 +88,10 @@ func TestBinlog(t *testing.T) {
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1),(2)")
 	caughtUp(t, a, b)
 	m := must[Binlog](t)(a.server(t).Binlog(t.Context(), RoleMaster))
-	s := must[Binlog](t)(b.server(t).Binlog(t.Context(), RoleSlave))
-	if m.File == "" || m.File != s.File || m.Position != s.Position {
-		t.Errorf("master %+v and slave %+v differ", m, s)
+	if m.File == "" || m.Position == 0 {
+		t.Errorf("master %+v", m)
 	}
+	s := awaitOffset(t, b.server(t), m)
 	if m.GTIDBinlogPos != "0-1-1" || s.GTIDSlavePos != "0-1-1" || s.GTIDIOPos != "0-1-1" || s.GTIDBinlogState != "0-1-1" {
 		t.Errorf("gtids: master %+v, slave %+v", m, s)
 	}

@@ -290,10 +290,11 @@ func TestPlannedSwitches(t *testing.T) {
 		if err := servers[to].WaitPosition(t.Context(), fence.Binlog.GTIDBinlogPos, 10*time.Second); err != nil {
 			t.Fatal(err)
 		}
-		master, slave := fence.Binlog, must[Binlog](t)(servers[to].Binlog(t.Context(), RoleSlave))
-		if master.File != slave.File || master.Position != slave.Position {
-			t.Errorf("positions differ: %+v, %+v", master, slave)
+		// The agent compares these states at once. File and offset may still trail.
+		if got := must[Binlog](t)(servers[to].Binlog(t.Context(), RoleSlave)); got.GTIDBinlogState != fence.Binlog.GTIDBinlogState {
+			t.Errorf("the candidate has %+v, and the primary %+v", got, fence.Binlog)
 		}
+		awaitOffset(t, servers[to], fence.Binlog)
 		p := promote(t, servers[to])
 		gate.Store(to)
 		blackout := time.Since(start)
