@@ -117,7 +117,9 @@ func (p *Proxy) Serve(ctx context.Context, c *ingress.Conn) {
 	client, err := relay.Adopt(c.TCPConn)
 	if err != nil {
 		p.release(t.service)
-		p.refused(c.Source(), t.service, tooMany, "error", err)
+		if !errors.Is(err, net.ErrClosed) { // the port has counted its own eviction
+			p.refused(c.Source(), t.service, tooMany, "error", err)
+		}
 		c.Close()
 		return
 	}

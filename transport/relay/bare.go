@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// errGone means that the peer has reset a connection before its accept.
+// errGone means that a peer has reset its connection or vanished, and no read or write has reported that.
 var errGone = errors.New("the peer is gone")
 
 // Bare is an accepted socket that Go's runtime does not know. Its owner calls either [Forward] or Close, exactly once.

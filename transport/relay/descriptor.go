@@ -107,6 +107,12 @@ func (d descriptor) local() (a sockaddr) {
 	return a
 }
 
+// unacknowledged returns the number of written bytes that the peer has not confirmed.
+func (d descriptor) unacknowledged() (n int32) {
+	unix.RawSyscall(unix.SYS_IOCTL, uintptr(d), unix.SIOCOUTQ, uintptr(unsafe.Pointer(&n)))
+	return n
+}
+
 // set sets a socket option that consists of integers.
 func (d descriptor) set(level, name uintptr, value ...int32) error {
 	_, _, errno := unix.RawSyscall6(unix.SYS_SETSOCKOPT, uintptr(d), level, name, uintptr(unsafe.Pointer(&value[0])), uintptr(4*len(value)), 0)

@@ -46,12 +46,16 @@ func Forward(ctx context.Context, client Bare, t Target, o Options, done func(er
 }
 
 func (p *pair) startUnless(ctx context.Context, dialErr error) {
-	if dialErr == nil {
+	switch {
+	case dialErr == nil:
 		p.start(ctx)
-		return
+	case ctx.Err() != nil: // the target is not at fault
+		p.client.fd.reset()
+		go p.done(context.Cause(ctx))
+	default:
+		p.client.fd.close()
+		go p.done(fmt.Errorf("%w: %w", ErrNotConnected, dialErr))
 	}
-	p.client.fd.close()
-	go p.done(fmt.Errorf("%w: %w", ErrNotConnected, dialErr))
 }
 
 // dialed takes the target's first event, which ends its handshake. It needs mu.

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -99,11 +100,13 @@ func TestSilentTarget(t *testing.T) {
 	must(ln.SyscallConn()).Control(func(fd uintptr) { must(0, syscall.Listen(int(fd), 0)) })
 	defer must(net.Dial("tcp", ln.Addr().String())).Close() // fills the queue, so the kernel drops further SYNs
 
-	ctx, cancel := context.WithCancel(t.Context())
-	client, done := forwarded(ctx, t, Target{Address: ln.Addr().String()}, Options{})
-	cancel()
-	if wantReset(t, client); <-done != context.Canceled {
-		t.Error("the cause is not the context")
+	for _, host := range []string{"127.0.0.1", "localhost"} {
+		ctx, cancel := context.WithCancel(t.Context())
+		client, done := forwarded(ctx, t, Target{Address: strings.Replace(ln.Addr().String(), "127.0.0.1", host, 1)}, Options{})
+		cancel()
+		if wantReset(t, client); <-done != context.Canceled {
+			t.Errorf("%s: the cause is not the context", host)
+		}
 	}
 
 	p, done := dialing(ln, Options{Idle: time.Millisecond})

@@ -147,7 +147,7 @@ func (p *pair) check() {
 		return
 	}
 	next, cause := p.halfClose, ErrHalfClosed
-	if p.running == 1 {
+	if p.running == 1 || p.client.gone || p.target.gone {
 		next -= silence
 	}
 	if p.idle > 0 && p.idle-silence < next {
@@ -156,6 +156,13 @@ func (p *pair) check() {
 	if p.err != nil || next <= 0 {
 		p.close(cause)
 		return
+	}
+	if p.client.gone || p.target.gone {
+		if p.up.abandoned() || p.down.abandoned() {
+			p.close(errGone)
+			return
+		}
+		next = min(next, lastWords)
 	}
 	p.timer.Reset(next)
 	if !p.probing {

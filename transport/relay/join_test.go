@@ -87,6 +87,65 @@ func TestResetPassesBothWays(t *testing.T) {
 	withRelay(t, Options{}, func(r rig) { r.cancel(); wantReset(t, r.client); wantReset(t, r.target) })
 }
 
+func (r rig) wantEnd(t *testing.T, want error) {
+	t.Helper()
+	select {
+	case err := <-r.done:
+		if !errors.Is(err, want) {
+			t.Fatalf("the relay ended with %v, want %v", err, want)
+		}
+	case <-time.After(20 * time.Second):
+		t.Fatal("the relay outlives its client")
+	}
+}
+
+// fill writes until no buffer on the way has room.
+func fill(c net.Conn) {
+	for n, block := 1, make([]byte, 1<<20); n > 0; {
+		c.SetWriteDeadline(time.Now().Add(100 * time.Millisecond))
+		n, _ = c.Write(block)
+	}
+}
+
+func TestResetAfterAHalfCloseEndsTheRelay(t *testing.T) {
+	t.Parallel()
+	withRelay(t, Options{}, func(r rig) {
+		sendAll(t, r.client, r.target, 1)
+		Reset(r.client)
+		r.wantEnd(t, errGone)
+	})
+}
+
+func TestResetBehindAStalledTargetEndsTheRelay(t *testing.T) {
+	t.Parallel()
+	withRelay(t, Options{HalfClose: 50 * time.Millisecond}, func(r rig) {
+		fill(r.client)
+		Reset(r.client)
+		r.wantEnd(t, ErrHalfClosed)
+	})
+}
+
+func TestSlowReaderGetsAWholeAnswerThatAResetFollows(t *testing.T) {
+	t.Parallel()
+	client, a := connected(t)
+	target, b := connected(t)
+	answer := make([]byte, 100<<10) // more than the client's kernel takes, and less than the relay's
+	client.SetReadBuffer(32 << 10)
+	a.SetWriteBuffer(1 << 20)
+	r := rig{done: make(chan error, 1)}
+	Start(t.Context(), a, b, Options{}, func(err error) { r.done <- err })
+	must(target.Write(answer))
+	target.Close()
+	must(client.Write([]byte("late"))) // the target's kernel answers with a reset
+	select {
+	case err := <-r.done:
+		t.Fatalf("the relay did not wait for its client: %v", err)
+	case <-time.After(3 * lastWords / 2):
+	}
+	must(io.ReadFull(client, answer))
+	r.wantEnd(t, errGone)
+}
+
 func TestResetThatAWriteSawIsNoCleanEnd(t *testing.T) {
 	peer, c := connected(t)
 	s := Direct(c)

@@ -23,6 +23,7 @@ type side struct {
 
 	readable, writable bool
 	marked             bool // see marks
+	gone               bool // the peer has reset the connection, or has stopped answering
 	lateAcks           bool // until the first answer; see DialTCP
 }
 
@@ -39,10 +40,14 @@ func (s *side) ready(events uint32) {
 		s.marked = s.marked || events&marks != 0
 		s.readable = s.readable || events&(unix.EPOLLIN|marks) != 0
 		s.writable = s.writable || events&(unix.EPOLLOUT|broken) != 0
+		failed := events&unix.EPOLLERR != 0
 		if p.dialing != nil && s == &p.target {
-			p.dialed(events&unix.EPOLLERR != 0)
+			p.dialed(failed)
 		}
-		p.advance()
+		if p.advance(); failed && !s.gone && !p.closed { // no read has met the error
+			s.gone = true
+			p.timer.Reset(min(p.firstCheck(), lastWords))
+		}
 	})
 }
 
@@ -83,6 +88,9 @@ func (p *pump) turn() {
 		}
 	}
 }
+
+// abandoned reports whether the source is gone, and the other peer has received all of its bytes.
+func (p *pump) abandoned() bool { return p.from.gone && p.over && p.to.fd.unacknowledged() == 0 }
 
 func (p *pump) read() {
 	fd, most := uintptr(p.from.fd), p.Limit.portion()
