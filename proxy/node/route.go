@@ -107,8 +107,11 @@ func (n *Node) open(ctx context.Context, f *flow, open tunnel.Open, first []byte
 	if f.Kind != api.TransferSOCKS5 {
 		open.Address = f.TargetAddr
 	}
+	deadline := time.Now().Add(stream.OpenTimeout)
 	s, err := n.attempt(ctx, f, open, first, false)
 	if mayRepeat(err, first) || codeOf(err) == stream.Offline {
+		ctx, cancel := context.WithDeadline(ctx, deadline) // the opener has left by then
+		defer cancel()
 		s, err = n.retry(ctx, f, open, first)
 	}
 	n.metrics.opened(err)

@@ -3,15 +3,19 @@ package node
 import (
 	"bufio"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/stream"
 )
 
 func (r *rig) site(host string, target *terminal, handle http.HandlerFunc) {
@@ -91,6 +95,34 @@ func TestUpgradesAndBrokenBodiesPass(t *testing.T) {
 	if got, err := io.ReadAll(v.in); err == nil {
 		t.Errorf("a broken body ended cleanly: %q", got)
 	}
+}
+
+func TestABrokenUpgradeIsNoCleanEnd(t *testing.T) {
+	r := newRig(t)
+	n := r.node("a")
+	r.site("raw.test", r.join(n), func(w http.ResponseWriter, _ *http.Request) {
+		conn, in, _ := http.NewResponseController(w).Hijack()
+		io.WriteString(conn, "HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n")
+		in.ReadByte()
+		relay.Reset(conn)
+	})
+	v := r.visit(n)
+	v.ask("GET / HTTP/1.1\r\nHost: raw.test\r\nConnection: Upgrade\r\nUpgrade: tcp", 101)
+	io.WriteString(v.conn, "x")
+	if _, err := io.ReadAll(v.in); !errors.Is(err, syscall.ECONNRESET) {
+		t.Errorf("the connection ended with %v, want a reset", err)
+	}
+}
+
+func TestAllAttemptsOfAnOpenShareOneTimeout(t *testing.T) {
+	r := newRig(t)
+	n := r.node("a")
+	target := r.join(n)
+	target.address = "no address" // the client supplies no connection
+	r.site("one.test", target, func(http.ResponseWriter, *http.Request) {})
+	v := r.visit(n)
+	v.conn.SetDeadline(time.Now().Add(stream.OpenTimeout + 8*time.Second)) // two whole attempts take longer
+	v.ask("GET / HTTP/1.1\r\nHost: one.test", 502)
 }
 
 func TestAVisitorMayHalfCloseOrLeave(t *testing.T) {

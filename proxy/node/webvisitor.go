@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/ingress"
+	"github.com/zerokeeper/zero/transport/relay"
 )
 
 // privateIdle is how long a visitor's own stream waits for the next request. A login takes several requests.
@@ -68,11 +69,13 @@ type upgradable struct{ http.ResponseWriter }
 func (u upgradable) Unwrap() http.ResponseWriter { return u.ResponseWriter }
 
 // Hijack returns a connection that starts with the bytes in the server's buffer.
+// The visitor sees a reset unless the target's FIN has passed.
 func (u upgradable) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	conn, buffer, err := http.NewResponseController(u.ResponseWriter).Hijack()
 	if err != nil {
 		return nil, nil, err
 	}
+	relay.Unfinished(conn.(*ingress.Conn))
 	early := io.LimitReader(buffer, int64(buffer.Reader.Buffered()))
 	return upgraded{conn, io.MultiReader(early, conn)}, buffer, nil
 }
@@ -85,4 +88,8 @@ type upgraded struct {
 func (u upgraded) Read(b []byte) (int, error) { return u.in.Read(b) }
 
 // CloseWrite passes the target's half-close on.
-func (u upgraded) CloseWrite() error { return u.Conn.(*ingress.Conn).CloseWrite() }
+func (u upgraded) CloseWrite() error {
+	socket := u.Conn.(*ingress.Conn)
+	relay.Finished(socket)
+	return socket.CloseWrite()
+}

@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	openTimeout = 15 * time.Second
+	// OpenTimeout is how long an opener waits for the answer.
+	OpenTimeout = 15 * time.Second
 	// maxAttempts limits the connections that one open or one recall tries.
 	maxAttempts = 4
 )
@@ -22,16 +23,17 @@ func (p *Pool) Open(ctx context.Context, header, first []byte) (*Stream, error) 
 	if len(header) > MaxHeader || len(first) > MaxFirst {
 		return nil, &Refusal{Failed, fmt.Sprintf("an open with a header of %d bytes and %d bytes of data is too long", len(header), len(first))}
 	}
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	ctx, cancel := context.WithTimeout(ctx, OpenTimeout)
 	defer cancel()
 	for range maxAttempts {
 		c, err := p.take(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrNotOpened, err)
 		}
+		began := time.Now()
 		err = c.within(ctx, func() error { return p.openOn(ctx, c, header, first) })
 		if err == nil {
-			return &Stream{conn: c, pool: p}, nil
+			return &Stream{conn: c, pool: p, opened: began}, nil
 		}
 		p.free(c)
 		if err != errRecalled {

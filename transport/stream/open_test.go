@@ -42,6 +42,17 @@ func TestConnectionIsReused(t *testing.T) {
 	}
 }
 
+func TestConnectionOfAMatureStreamIsNotReused(t *testing.T) {
+	h := newHop(t, true, joinTo(t, echo))
+	s := must(h.Open(t.Context(), nil, nil))
+	s.opened = s.opened.Add(-matureAfter)
+	s.CloseWrite()
+	must(io.ReadAll(s))
+	if s.Close(); !s.conn.closed.Load() {
+		t.Error("the pool keeps a connection that a parked server would close")
+	}
+}
+
 type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(b []byte) (int, error) { return f(b) }

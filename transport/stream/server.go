@@ -12,7 +12,7 @@ const (
 	// pendingAfter is how long a handler may take before the opener hears that its open has arrived.
 	pendingAfter = 100 * time.Millisecond
 	// recallMemory is how long a closed connection's ledger stays. No open lasts that long.
-	recallMemory = 2 * openTimeout
+	recallMemory = 2 * OpenTimeout
 )
 
 // Server serves streams. All connections of a Pool must reach the same Server. The zero value is ready for use.

@@ -16,7 +16,8 @@ const resetGrace = time.Second
 // An opener may instead use Read, Write and Close, which may run concurrently.
 type Stream struct {
 	conn     *Conn
-	pool     *Pool // nil at the serving end
+	pool     *Pool     // nil at the serving end
+	opened   time.Time // at the opening end
 	released bool
 	parking  parking
 	mature   chan struct{} // at the serving end: the stream is worth a seal
@@ -198,9 +199,13 @@ func (s *Stream) release() {
 	if s.outEnd == 0 || !s.inEnded || s.conn.sealedIn || s.conn.sealedOut || s.conn.detached {
 		s.conn.Close()
 	}
-	if s.pool != nil {
-		s.pool.free(s.conn)
+	if s.pool == nil {
+		return
 	}
+	if time.Since(s.opened) >= matureAfter { // the server may have parked, and then closes its end
+		s.conn.Close()
+	}
+	s.pool.free(s.conn)
 }
 
 // discard drops what the peer sent before it saw the reset.
