@@ -227,7 +227,7 @@ func (s *Server) repoint(ctx context.Context, c *session, src Source, change str
 	if err := c.stopIO(ctx); err != nil {
 		return err
 	}
-	if err := c.exec(ctx, "stop slave", "STOP SLAVE"); err != nil {
+	if _, err := c.stopApplying(ctx); err != nil {
 		return err
 	}
 	if err := src.ready(ctx); err != nil {

@@ -89,7 +89,7 @@ func (c *session) restart(ctx context.Context, r *Replication, timeout time.Dura
 	if _, err := c.drain(ctx, timeout); err != nil {
 		return err
 	}
-	if err := c.exec(ctx, "stop slave", "STOP SLAVE"); err != nil {
+	if _, err := c.stopApplying(ctx); err != nil {
 		return err
 	}
 	if err := c.exec(ctx, "use gtid", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos"); err != nil {
@@ -138,10 +138,7 @@ func (c *session) drain(ctx context.Context, timeout time.Duration) (Received, e
 		return rec, err
 	}
 	if r.SQLRunning == "Yes" && r.SQLDelay > 0 { // the delay only guards against mistakes on a live primary
-		if err := c.exec(ctx, "lift the delay", "STOP SLAVE SQL_THREAD"); err != nil {
-			return rec, err
-		}
-		if r, err = c.replica(ctx); err != nil {
+		if r, err = c.stopApplying(ctx); err != nil {
 			return rec, err
 		}
 		if scan, err = c.received(ctx); err != nil {
@@ -160,14 +157,7 @@ func (c *session) drain(ctx context.Context, timeout time.Duration) (Received, e
 	if err := c.waitPosition(ctx, want, timeout); err != nil {
 		return rec, err
 	}
-	// The thread may report a skipped transaction just after reaching the position.
-	if err := c.exec(ctx, "stop sql thread", "STOP SLAVE SQL_THREAD"); err != nil {
-		return rec, err
-	}
-	if r, err = c.replica(ctx); err == nil {
-		err = c.skipped(ctx, r)
-	}
-	if err != nil {
+	if _, err := c.stopApplying(ctx); err != nil { // the thread may report a gap just after reaching the position
 		return rec, err
 	}
 	rec.Applied, err = c.value(ctx, "read position", "SELECT @@global.gtid_slave_pos")

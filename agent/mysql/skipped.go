@@ -9,6 +9,19 @@ import (
 // outOfOrder names the transaction that was not logged.
 var outOfOrder = regexp.MustCompile(`binlog GTID (\d+-\d+-\d+) `)
 
+// stopApplying stops the SQL thread, and refuses a replica whose last transactions have left a gap (see skipped).
+// The next START SLAVE or CHANGE MASTER would erase the error that reveals the gap.
+func (c *session) stopApplying(ctx context.Context) (*Replication, error) {
+	if err := c.exec(ctx, "stop sql thread", "STOP SLAVE SQL_THREAD"); err != nil {
+		return nil, err
+	}
+	r, err := c.singleSource(ctx)
+	if err == nil {
+		err = c.skipped(ctx, r)
+	}
+	return r, err
+}
+
 // skipped refuses a replica that counts a rolled-back transaction as applied. This happens when a local write, even a
 // FLUSH, takes the number of a transaction being applied. Parallel threads still commit later transactions and advance
 // gtid_slave_pos, so restarted replication would skip the gap.

@@ -13,13 +13,50 @@ func skips(t *testing.T, behind int) (a, b *node, s *Server) {
 	a, b, _ = servers(t)
 	a.exec(t, "CREATE TABLE app.visits (n INT, page CHAR(32)); INSERT INTO app.visits SELECT seq, MD5(seq) FROM app.seq_1_to_3000")
 	caughtUp(t, a, b)
+	reader := b.login(t, "app") // holds the update back until the FLUSH, even on a slow disk
+	run(t, reader, "BEGIN")
+	run(t, reader, "SELECT COUNT(*) FROM visits LOCK IN SHARE MODE")
 	a.exec(t, "UPDATE app.visits SET n = n + 1")
 	for range behind {
 		a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	}
 	hasReceived(t, a, b)
 	b.exec(t, "FLUSH TABLES")
+	run(t, reader, "ROLLBACK")
 	return a, b, b.server(t)
+}
+
+// awaitErrant waits until an errant transaction has stopped the SQL thread. A worker reports the error before that.
+func awaitErrant(t *testing.T, s *Server) {
+	t.Helper()
+	eventually(t, "the SQL thread stops", func() bool {
+		r := must[State](t)(s.State(t.Context())).Replication
+		return r.SQLRunning == "No" && errors.Is(r.Err(), ErrErrant)
+	})
+}
+
+// TestFollowWhileApplying: the update fails only while Follow stops replication. A new source would erase the error.
+func TestFollowWhileApplying(t *testing.T) {
+	a, b, s := skips(t, 2)
+	c := cluster.nodes[2]
+	caughtUp(t, a, c)
+	_, err := s.Follow(t.Context(), c.source())
+	wholeOrRefused(t, a, b, err)
+}
+
+// wholeOrRefused checks the result of an operation on the replica of skips.
+func wholeOrRefused(t *testing.T, a, b *node, err error) {
+	t.Helper()
+	if err != nil {
+		if !errors.Is(err, ErrErrant) {
+			t.Fatal(err)
+		}
+		return
+	}
+	caughtUp(t, a, b)
+	if have, want := b.value(t, "SELECT SUM(n) FROM app.visits"), a.value(t, "SELECT SUM(n) FROM app.visits"); have != want {
+		t.Errorf("the sum is %s, want %s: the update is missing in silence", have, want)
+	}
 }
 
 // TestDrainFindsSkipped: the position that a failover waits for is reached, and a transaction before it is not there.
@@ -34,9 +71,7 @@ func TestDrainFindsSkipped(t *testing.T) {
 // and counts it as applied; whoever started it again would have a replica that lacks it in silence.
 func TestSkippedIsNotApplied(t *testing.T) {
 	a, b, s := skips(t, 8)
-	eventually(t, "the SQL thread stops", func() bool {
-		return errors.Is(must[State](t)(s.State(t.Context())).Replication.Err(), ErrErrant)
-	})
+	awaitErrant(t, s)
 	refused := func(what string, err error) {
 		t.Helper()
 		if !errors.Is(err, ErrErrant) || !strings.Contains(err.Error(), "0-1-3 is missing here") {
@@ -58,14 +93,5 @@ func TestSkippedIsNotApplied(t *testing.T) {
 // committed. Then nothing is missing, or the replica says so.
 func TestTakeBackWhileApplying(t *testing.T) {
 	a, b, s := skips(t, 2)
-	if err := s.TakeBack(t.Context(), a.value(t, "SELECT @@gtid_binlog_state")); err != nil {
-		if !errors.Is(err, ErrErrant) {
-			t.Fatal(err)
-		}
-		return
-	}
-	caughtUp(t, a, b)
-	if have, want := b.value(t, "SELECT SUM(n) FROM app.visits"), a.value(t, "SELECT SUM(n) FROM app.visits"); have != want {
-		t.Errorf("the sum is %s, want %s: the update is missing in silence", have, want)
-	}
+	wholeOrRefused(t, a, b, s.TakeBack(t.Context(), a.value(t, "SELECT @@gtid_binlog_state")))
 }

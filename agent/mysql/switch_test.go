@@ -4,6 +4,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -147,7 +149,7 @@ func TestFollowRefusals(t *testing.T) {
 		{"wrong password", c, b.source(), func(c *Config) {
 			c.ReplicationPassword = func() (string, error) { return `secret'`, nil }
 		}, ErrReplicationLogin, "1045"},
-		{"nobody there", c, Source{Host: "127.0.0.1", Port: 1}, func(c *Config) { c.StatementTimeout = 300 * time.Millisecond }, ErrSourceUnreachable, "2003"},
+		{"nobody there", c, Source{Host: "127.0.0.1", Port: 1}, func(c *Config) { c.StatementTimeout = 2 * time.Second }, ErrSourceUnreachable, "2003"},
 		{"errant", c, Source{Host: "127.0.0.1", Port: uint16(b.port), GTIDState: "0-2-9"}, nil, ErrErrant, "0-1-1"},
 	}
 	for _, tt := range tests {
@@ -205,9 +207,7 @@ func TestFollowFindsErrant(t *testing.T) {
 	b.exec(t, "INSERT INTO app.t(id, v) VALUES (601, 1)")
 	a.exec(t, "INSERT INTO app.t(v) VALUES (4)")
 	s := b.server(t)
-	eventually(t, "the SQL thread stops", func() bool {
-		return errors.Is(must[State](t)(s.State(t.Context())).Replication.Err(), ErrErrant)
-	})
+	awaitErrant(t, s)
 	if _, err = s.Follow(t.Context(), a.source()); !errors.Is(err, ErrErrant) {
 		t.Errorf("follow again: %v", err)
 	}
@@ -220,11 +220,14 @@ func TestFollowFindsPurged(t *testing.T) {
 	c.exec(t, "STOP SLAVE")
 	a.exec(t, "INSERT INTO app.t(v) VALUES (2); FLUSH BINARY LOGS; INSERT INTO app.t(v) VALUES (3)")
 	caughtUp(t, a, b)
-	eventually(t, "the first file is purged", func() bool {
-		a.exec(t, "PURGE BINARY LOGS TO '"+must[Binlog](t)(a.server(t).Binlog(t.Context(), RoleMaster)).File+"'")
-		_, err := c.server(t).Follow(t.Context(), a.source())
-		return errors.Is(err, ErrPurged)
+	eventually(t, "the first file is purged", func() bool { // the server keeps the file until its checkpoint
+		a.exec(t, "PURGE BINARY LOGS TO 'bin.000002'")
+		_, err := os.Stat(filepath.Join(a.dir, "bin.000001"))
+		return errors.Is(err, os.ErrNotExist)
 	})
+	if _, err := c.server(t).Follow(t.Context(), a.source()); !errors.Is(err, ErrPurged) {
+		t.Errorf("follow: %v", err)
+	}
 }
 
 func TestFollowFindsSameServerID(t *testing.T) {

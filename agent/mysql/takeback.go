@@ -72,13 +72,7 @@ func (s *Server) takeBack(ctx context.Context, c *session, source GTIDState) err
 		return err
 	}
 	if r != nil {
-		if err := c.exec(ctx, "stop applying", "STOP SLAVE SQL_THREAD"); err != nil {
-			return err
-		}
-		if r, err = c.replica(ctx); err == nil {
-			err = c.skipped(ctx, r) // the transaction in flight may have hit the errant number
-		}
-		if err != nil {
+		if _, err := c.stopApplying(ctx); err != nil {
 			return err
 		}
 	}
