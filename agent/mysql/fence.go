@@ -79,15 +79,13 @@ func (s *Server) fence(ctx context.Context, res *FenceResult, start time.Time, r
 	}
 	defer c.close()
 	w, err := s.beforeFence(ctx, c, res)
+	if err == nil && ready != nil {
+		err = ready(ctx)
+	}
+	if err == nil {
+		err = s.boundedReadOnly(ctx, c, res)
+	}
 	if err != nil {
-		return err
-	}
-	if ready != nil {
-		if err := ready(ctx); err != nil {
-			return errors.Join(err, s.undoScheduler(ctx, res))
-		}
-	}
-	if err := s.boundedReadOnly(ctx, c, res); err != nil {
 		return errors.Join(err, s.undoScheduler(ctx, res))
 	}
 	res.ReadOnlyMS = milliseconds(time.Since(start))
