@@ -140,6 +140,7 @@ func TestRealNamesAndFlush(t *testing.T) {
 		return beat.Source == a.me.Address && beat.Receiving && beat.Unfit == ""
 	})
 	a.exec(t, "CREATE DATABASE app; CREATE TABLE app.t(id INT PRIMARY KEY)")
+	eventually(t, "the replica is idle", func() bool { return b.value(t, "SELECT @@gtid_slave_pos") == a.value(t, "SELECT @@gtid_binlog_pos") })
 	b.exec(t, "FLUSH PRIVILEGES; SET GLOBAL rpl_semi_sync_master_enabled=1") // the second is what a my.cnf may have
 	a.exec(t, "INSERT INTO app.t VALUES (1)")
 	eventually(t, "the row is on both", func() bool {

@@ -90,9 +90,11 @@ func TestRealLease(t *testing.T) {
 	n.startAgent(t)
 	stop := n.runUntil(n.keeper)
 	eventually(t, "it is writable by its lease", func() bool { return n.keeper.last().Role == "primary" })
-	if beat := n.keeper.beats[0]; !beat.ReadOnly && beat.Role == "primary" {
-		t.Errorf("it beat before it was read-only: %+v", beat)
-	}
+	n.keeper.set(func() {
+		if beat := n.keeper.beats[0]; !beat.ReadOnly && beat.Role == "primary" {
+			t.Errorf("it beat before it was read-only: %+v", beat)
+		}
+	})
 	eventually(t, "semi-sync is off, as recorded", func() bool { return n.value(t, "SELECT @@global.rpl_semi_sync_master_enabled") == "0" })
 	n.open(t)
 	n.plain(t)

@@ -33,7 +33,7 @@ func TestAbsent(t *testing.T) {
 		return !gone && dumps() != before && b.status(t, "Slave_running") == "ON"
 	})
 	b.exec(t, "STOP SLAVE IO_THREAD")
-	a.exec(t, "CREATE DATABASE absent")
+	a.exec(t, "CREATE TABLE app.absent(id INT)")
 	eventually(t, "it is absent", func() bool { _, gone := absent(false); return gone })
 	if upTo, _ := absent(false); upTo == "" || upTo != a.value(t, "SELECT @@gtid_binlog_pos") {
 		t.Errorf("it may have acknowledged up to %q", upTo)

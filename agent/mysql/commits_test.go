@@ -121,8 +121,9 @@ func TestCommitsThatStandStill(t *testing.T) {
 		t.Run(test.waits, func(t *testing.T) {
 			n, volume := onVolume(t)
 			s := n.server(t)
-			if st := must[State](t)(s.State(t.Context())); len(st.Commits.List) != 0 {
-				t.Fatalf("an idle server: %+v", st.Commits)
+			idle := must[State](t)(s.State(t.Context()))
+			if len(idle.Commits.List) != 0 {
+				t.Fatalf("an idle server: %+v", idle.Commits)
 			}
 			client := n.login(t, "app")
 			var writing sync.WaitGroup
@@ -136,6 +137,9 @@ func TestCommitsThatStandStill(t *testing.T) {
 			var first, st State
 			eventually(t, "a commit waits for "+test.waits, func() bool {
 				first, st = st, must[State](t)(s.State(t.Context())) // it moves the binary log's position before it waits for the disk
+				if test.waits == WaitsForDisk && first.GTIDBinlogPos == idle.GTIDBinlogPos {
+					return false
+				}
 				return first.Commits != nil && len(first.Commits.List) == 1 && len(st.Commits.List) == 1 && st.Commits.List[0].For == test.waits
 			})
 			for end := time.Now().Add(8 * positionTimeout); time.Now().Before(end); {

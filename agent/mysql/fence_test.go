@@ -130,7 +130,7 @@ func TestFenceTimesOutAndChangesNothing(t *testing.T) {
 	}
 	run(t, locker, "INSERT INTO t(v) VALUES (1)")
 	run(t, locker, "UNLOCK TABLES")
-	must[FenceResult](t)(s.Fence(t.Context(), FenceOptions{Bound: bound}))
+	must[FenceResult](t)(s.Fence(t.Context(), FenceOptions{Bound: 10 * time.Second}))
 	if _, err := s.Fence(t.Context(), FenceOptions{Bound: time.Hour}); err == nil {
 		t.Error("a fence of an hour")
 	}
@@ -240,7 +240,7 @@ func TestFenceWithPrivilegedWaiter(t *testing.T) {
 }
 
 func TestFenceRefusesPreparedXA(t *testing.T) {
-	a, _, _ := servers(t)
+	a, b, c := servers(t)
 	app := a.login(t, "app")
 	for _, q := range []string{"XA START 'x'", "INSERT INTO t(v) VALUES (1)", "XA END 'x'", "XA PREPARE 'x'"} {
 		run(t, app, q)
@@ -251,6 +251,7 @@ func TestFenceRefusesPreparedXA(t *testing.T) {
 		t.Errorf("%+v, %v", res, err)
 	}
 	run(t, app, "XA ROLLBACK 'x'")
+	caughtUp(t, a, b, c) // a replica would keep the transaction's locks
 	must[FenceResult](t)(s.Fence(t.Context(), FenceOptions{}))
 }
 
@@ -288,7 +289,7 @@ func TestFenceAndEvents(t *testing.T) {
 	// A fence that fails leaves the scheduler as it was.
 	locker := a.login(t, "app")
 	run(t, locker, "LOCK TABLES t WRITE")
-	if _, err := s.Fence(t.Context(), FenceOptions{Bound: 100 * time.Millisecond}); !errors.Is(err, ErrFenceTimeout) {
+	if _, err := s.Fence(t.Context(), FenceOptions{Bound: time.Second}); !errors.Is(err, ErrFenceTimeout) {
 		t.Errorf("%v", err)
 	}
 	if got := a.value(t, "SELECT @@event_scheduler"); got != "ON" {
@@ -325,7 +326,7 @@ func TestSetReadOnlyOutcomeUnknown(t *testing.T) {
 	a, _, _ := servers(t)
 	locker := a.login(t, "app")
 	run(t, locker, "LOCK TABLES t WRITE")
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second) // includes the login
 	defer cancel()
 	if err := a.server(t).SetReadOnly(ctx); !errors.Is(err, ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("%v", err)

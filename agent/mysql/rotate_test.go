@@ -33,8 +33,6 @@ func TestRotate(t *testing.T) {
 		t.Errorf("%s was %s before", after, before)
 	}
 	// One that is promoted with a file that is very long begins another.
-	a.exec(t, "SET GLOBAL max_allowed_packet=64<<20")
-	b.exec(t, "SET GLOBAL max_allowed_packet=64<<20")
 	for range 10 {
 		a.exec(t, "INSERT INTO app.big SELECT REPEAT('y', 1<<20)")
 	}

@@ -31,7 +31,12 @@ func TestStateOfPrimaryAndReplica(t *testing.T) {
 		t.Errorf("connections %d, data directory %q", p.Connections, p.DataDir)
 	}
 
-	r := must[State](t)(b.server(t).State(t.Context()))
+	var r State
+	s := b.server(t)
+	eventually(t, "the replica is idle", func() bool {
+		r = must[State](t)(s.State(t.Context()))
+		return r.Replication == nil || r.Replication.SecondsBehind == 0
+	})
 	if !r.ReadOnly || r.Replication == nil || !r.SemiSync.ReplicaEnabled || !r.SemiSync.ReplicaActive {
 		t.Fatalf("replica: %+v", r)
 	}

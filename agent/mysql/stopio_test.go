@@ -73,6 +73,10 @@ func silence(t *testing.T, n *node) (mend func()) {
 	}
 	mend = func() { _ = n.cmd.Process.Signal(syscall.SIGCONT) }
 	t.Cleanup(mend)
+	eventually(t, "all threads have stopped", func() bool {
+		var status syscall.WaitStatus
+		return must[int](t)(syscall.Wait4(n.cmd.Process.Pid, &status, syscall.WUNTRACED|syscall.WNOHANG, nil)) > 0
+	})
 	return mend
 }
 
