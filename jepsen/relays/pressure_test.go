@@ -76,6 +76,35 @@ func TestDescriptorsRunOut(t *testing.T) {
 	await(t, func() error { return d.ping(l.Context()) })
 }
 
+// Each connection leaves a local port in TIME_WAIT, and the kernel's search for the next port grows slow.
+func TestLocalPortsRunOut(t *testing.T) {
+	onlyLong(t)
+	l := newLab(t)
+	l.sh("echo 1000 >/proc/sys/net/ipv4/tcp_max_tw_buckets") // the visitor keeps its own ports
+	busy, other := l.door(l.service(l.echo()), n1), l.door(l.service(l.echo()), n1)
+	crowd, disperse := context.WithCancel(l.Context())
+	var tried atomic.Int64
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer disperse()
+	for range 64 {
+		wg.Go(func() {
+			for crowd.Err() == nil {
+				ctx, cancel := context.WithCancel(crowd)
+				if c, err := busy.open(ctx); err == nil {
+					_ = deliver(c, c, 1) // fails once no port is left
+					tried.Add(1)
+				}
+				cancel()
+			}
+		})
+	}
+	await(t, func() error { return expect(tried.Load() > 14500, "half of the 28,232 ports are still free") })
+	requests := l.loop(other.ping)
+	requests.goOn(10 * time.Second)
+	promised(t, "p99 of another service's requests", p99(requests.stop()), 100*time.Millisecond)
+}
+
 // usage is what a process holds.
 type usage struct{ files, kilobytes int }
 

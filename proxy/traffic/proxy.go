@@ -202,7 +202,7 @@ func (p *Proxy) forward(client relay.Bare, t ticket, dataWaits bool, closed func
 		go done(err) // the log may block
 		return
 	}
-	target := relay.Target{Address: address, Check: p.cfg.Check, Preamble: preamble, Eager: dataWaits, Reached: func() { s.relayed.Add(1) }}
+	target := relay.Target{Address: address, Check: p.cfg.Check, Lane: &s.lane, Preamble: preamble, Eager: dataWaits, Reached: func() { s.relayed.Add(1) }}
 	relay.Forward(t.ctx, client, target, t.options, done)
 }
 

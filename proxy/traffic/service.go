@@ -31,6 +31,7 @@ type service struct {
 	up, down              relay.Flow
 	open, relayed, resets atomic.Int64
 	refusals              refusals
+	lane                  relay.Lane
 
 	// Proxy.mu guards these.
 	row     *api.Service

@@ -74,7 +74,7 @@ func (d descriptor) accept() (Bare, error) {
 }
 
 // connect starts a connection to an address without a zone or IPv4 mapping. See DialTCP for eager.
-func connect(to netip.AddrPort, eager bool) (descriptor, error) {
+func connect(to netip.AddrPort, eager, anyPort bool) (descriptor, error) {
 	remote := sockaddr{family: unix.AF_INET6, v6: to.Addr().As16()}
 	if to.Addr().Is4() {
 		remote = sockaddr{family: unix.AF_INET, v4: to.Addr().As4()}
@@ -88,6 +88,9 @@ func connect(to netip.AddrPort, eager bool) (descriptor, error) {
 	d.noDelay()
 	if eager {
 		d.quickAck(0)
+	}
+	if anyPort {
+		d.anyPort()
 	}
 	_, _, errno = unix.RawSyscall(unix.SYS_CONNECT, fd, uintptr(unsafe.Pointer(&remote)), unsafe.Sizeof(remote))
 	if errno == 0 || errno == unix.EINPROGRESS {
@@ -123,6 +126,10 @@ func (d descriptor) set(level, name uintptr, value ...int32) error {
 func (d descriptor) deferAccept(secs int32) { _ = d.set(unix.IPPROTO_TCP, unix.TCP_DEFER_ACCEPT, secs) }
 func (d descriptor) noDelay()               { _ = d.set(unix.IPPROTO_TCP, unix.TCP_NODELAY, 1) }
 func (d descriptor) quickAck(on int32)      { _ = d.set(unix.IPPROTO_TCP, unix.TCP_QUICKACK, on) }
+
+// anyPort spares connect its search through all even ports before it takes an odd one. The range is 1 to 65535, and the
+// kernel narrows that to the host's range. An old kernel refuses or ignores the option.
+func (d descriptor) anyPort() { _ = d.set(unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE, -1<<16|1) }
 
 // probeEvery is the silence before each keep-alive probe.
 const probeEvery = 15 * time.Second

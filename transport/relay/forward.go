@@ -18,6 +18,7 @@ var ErrNotConnected = errors.New("cannot connect")
 type Target struct {
 	Address  string                     // as for Dial
 	Check    func(netip.AddrPort) error // as for Dial
+	Lane     *Lane                      // shared by the relays of one service
 	Preamble []byte                     // at most 1 KiB that precede the client's bytes, such as a PROXY header
 	Eager    bool                       // the client's first bytes have arrived; see DialTCP
 	Reached  func()                     // called once the target is connected; may be nil, and must not block
@@ -30,10 +31,19 @@ func Forward(ctx context.Context, client Bare, t Target, o Options, done func(er
 	p.client.fd, p.dialing, p.target.lateAcks = client.fd, &t, eager
 	to, err := netip.ParseAddrPort(t.Address)
 	if err == nil && to.Addr() == bare(to.Addr()) {
-		if err = t.Check(to); err == nil {
-			p.target.fd, err = connect(to, eager)
+		switch err = t.Check(to); {
+		case err != nil:
+			p.startUnless(ctx, err)
+		case t.Lane.slow():
+			go func() {
+				var err error
+				p.target.fd, err = t.Lane.connectInTurn(ctx, to, eager)
+				p.startUnless(ctx, err)
+			}()
+		default:
+			p.target.fd, err = t.Lane.connect(to, eager)
+			p.startUnless(ctx, err)
 		}
-		p.startUnless(ctx, err)
 		return
 	}
 	go func() { // package net knows names and zones

@@ -28,6 +28,9 @@ func forwarded(ctx context.Context, t *testing.T, to Target, o Options) (*net.TC
 	if to.Check == nil {
 		to.Check = anywhere
 	}
+	if to.Lane == nil {
+		to.Lane = new(Lane)
+	}
 	client, inner := connected(t)
 	done := make(chan error, 1)
 	Forward(ctx, must(Adopt(inner)), to, o, func(err error) { done <- err })
@@ -73,11 +76,31 @@ func TestForward(t *testing.T) {
 	}
 }
 
+func TestSlowConnectsDoNotHoldTheCaller(t *testing.T) {
+	ln, lane := listening(t), new(Lane)
+	to := Target{Address: ln.Addr().String(), Lane: lane}
+	lane.left.Store(1)
+	lane.turn.Lock() // a connect that is searching for a port
+	ctx, cancel := context.WithCancel(t.Context())
+	_, cancelled := forwarded(ctx, t, to, Options{})
+	client, done := forwarded(t.Context(), t, to, Options{})
+	cancel()
+	lane.turn.Unlock()
+
+	target := must(ln.Accept()).(*net.TCPConn)
+	defer target.Close()
+	sendAll(t, client, target, 1)
+	sendAll(t, target, client, 1)
+	if cause, err := <-cancelled, <-done; cause != context.Canceled || err != nil {
+		t.Errorf("the relays ended with %v and %v", cause, err)
+	}
+}
+
 // dialing returns a pair that has started its connection, and has seen no event yet.
 func dialing(ln net.Listener, o Options) (*pair, chan error) {
 	done := make(chan error, 1)
 	p := newPair(o, func(err error) { done <- err })
-	p.dialing, p.target.fd = new(Target), must(connect(netip.MustParseAddrPort(ln.Addr().String()), false))
+	p.dialing, p.target.fd = new(Target), must(connect(netip.MustParseAddrPort(ln.Addr().String()), false, false))
 	return p, done
 }
 
