@@ -114,7 +114,8 @@ func (a Archive) manifest(ctx context.Context, s span) (Segment, error) {
 	return seg, nil
 }
 
-// Segments returns the segments of all servers, ordered by their files' creation and by offset.
+// Segments returns the segments of all servers, ordered by their files' second of creation, by name and by offset.
+// Only the GTIDs give the order of the transactions, because a reset begins the names again.
 // If manifests are damaged, Segments returns the other segments and an error that wraps store.ErrCorrupt.
 func (a Archive) Segments(ctx context.Context) ([]Segment, error) {
 	known := map[span]Segment{}

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 )
@@ -153,7 +155,14 @@ var gtidLine = regexp.MustCompile(`(?m)^#.*\tGTID (\d+-\d+-(\d+))`)
 func (s *scene) archiveIsExact(db int) {
 	s.Helper()
 	count, last := 0, ""
-	for _, segment := range s.segmentsOf(db) {
+	sequence := func(segment backup.Segment) uint64 {
+		first, err := mysql.ParseGTID(segment.FirstGTID)
+		s.must(err)
+		return first.Seq
+	}
+	segments := s.segmentsOf(db) // a reset can reverse two files of the same second
+	slices.SortFunc(segments, func(a, b backup.Segment) int { return cmp.Compare(sequence(a), sequence(b)) })
+	for _, segment := range segments {
 		r, err := s.archive.Open(s.Context(), segment)
 		s.must(err)
 		data, err := io.ReadAll(r)
