@@ -2,7 +2,6 @@ package agent
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 	"time"
 
@@ -139,15 +138,12 @@ func TestRealLostAcknowledgements(t *testing.T) {
 	for _, n := range nodes {
 		n.named(stamp(0, api.StepIdle), 0, a, true)
 		if n != a {
-			n.exec(t, fmt.Sprintf(`SET GLOBAL rpl_semi_sync_slave_enabled=1; CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%s,
-MASTER_USER='zero_repl', MASTER_PASSWORD='rp', MASTER_CONNECT_RETRY=1, MASTER_USE_GTID=slave_pos; START SLAVE`, a.me.Address[len("127.0.0.1:"):]))
+			n.replicate(t, a)
 		}
 		n.run(n.keeper)
 	}
 	eventually(t, "the primary is writable", func() bool { return a.keeper.last().Role == "primary" })
-	eventually(t, "both replicas acknowledge", func() bool {
-		return a.value(t, "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='Rpl_semi_sync_master_clients'") == "2"
-	})
+	a.awaitAcknowledgers(t, 2)
 	a.open(t)
 	w := a.write(t)
 	for range 3 {

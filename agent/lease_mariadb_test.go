@@ -176,12 +176,12 @@ func TestRealFailover(t *testing.T) {
 	for _, n := range nodes {
 		n.named(stamp(0, api.StepIdle), 0, a, true)
 		if n != a {
-			n.exec(t, fmt.Sprintf(`SET GLOBAL rpl_semi_sync_slave_enabled=1; CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%s,
-MASTER_USER='zero_repl', MASTER_PASSWORD='rp', MASTER_CONNECT_RETRY=1, MASTER_USE_GTID=slave_pos; START SLAVE`, a.me.Address[len("127.0.0.1:"):]))
+			n.replicate(t, a)
 		}
 		n.run(n.keeper)
 	}
 	eventually(t, "the primary is writable", func() bool { return a.keeper.last().Role == "primary" })
+	a.awaitAcknowledgers(t, 2)
 	eventually(t, "both replicas receive", func() bool { return b.keeper.last().Receiving && c.keeper.last().Receiving })
 	a.open(t)
 	w := a.write(t)

@@ -172,6 +172,20 @@ func (n *node) value(t *testing.T, query string) string {
 	return v
 }
 
+// replicate leaves acknowledgements to the agent. A starting agent would turn them off until its keeper answers.
+func (n *node) replicate(t *testing.T, source *node) {
+	t.Helper()
+	n.exec(t, fmt.Sprintf(`CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%s, MASTER_USER='zero_repl', MASTER_PASSWORD='rp',
+MASTER_CONNECT_RETRY=1, MASTER_USE_GTID=slave_pos; START SLAVE`, source.me.Address[len("127.0.0.1:"):]))
+}
+
+func (n *node) awaitAcknowledgers(t *testing.T, count int) {
+	t.Helper()
+	eventually(t, "the replicas acknowledge", func() bool {
+		return n.value(t, "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='Rpl_semi_sync_master_clients'") == strconv.Itoa(count)
+	})
+}
+
 // order gives an order and says how long it took.
 func (n *node) order(t *testing.T, s api.Stamp, name string, body any) api.AgentState {
 	t.Helper()
@@ -192,8 +206,7 @@ func TestRealPair(t *testing.T) {
 		g.Primary, g.Acknowledge = n.me, true
 		return []api.Grant{g}
 	}
-	b.exec(t, fmt.Sprintf(`SET GLOBAL rpl_semi_sync_slave_enabled=1; CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%s,
-MASTER_USER='zero_repl', MASTER_PASSWORD='rp', MASTER_CONNECT_RETRY=1, MASTER_USE_GTID=slave_pos; START SLAVE`, a.me.Address[len("127.0.0.1:"):]))
+	b.replicate(t, a)
 	for _, n := range []*node{a, b} {
 		n.keeper.grants = named(stamp(0, api.StepIdle), 0, a)
 		n.run(n.keeper)
@@ -202,6 +215,7 @@ MASTER_USER='zero_repl', MASTER_PASSWORD='rp', MASTER_CONNECT_RETRY=1, MASTER_US
 	if on := a.value(t, "SELECT @@global.rpl_semi_sync_master_enabled"); on != "1" {
 		t.Error("it acknowledges commits that nobody else has")
 	}
+	a.awaitAcknowledgers(t, 1)
 	eventually(t, "the replica is one", func() bool {
 		s, err := b.ask(t.Context())
 		return err == nil && s.Replication != nil && s.Replication.Running()

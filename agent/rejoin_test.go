@@ -100,14 +100,13 @@ func TestAgainAsReplica(t *testing.T) {
 func crashed(t *testing.T, ahead bool) (a, b *node, say func(step uint8, primary *node, committed uint64, open bool)) {
 	t.Helper()
 	a, b = pair(t)
-	b.exec(t, fmt.Sprintf(`SET GLOBAL rpl_semi_sync_slave_enabled=1; CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%s,
-MASTER_USER='zero_repl', MASTER_PASSWORD='rp', MASTER_CONNECT_RETRY=1, MASTER_USE_GTID=slave_pos; START SLAVE`, a.me.Address[len("127.0.0.1:"):]))
+	b.replicate(t, a)
 	for _, n := range []*node{a, b} {
 		n.named(stamp(0, api.StepIdle), 0, a, true)
 		n.run(n.keeper)
 	}
 	eventually(t, "the primary is writable", func() bool { return a.keeper.last().Role == "primary" })
-	eventually(t, "the replica acknowledges", func() bool { return a.keeper.last().SemiSync.Clients == 1 })
+	a.awaitAcknowledgers(t, 1)
 	a.exec(t, "CREATE DATABASE app; CREATE TABLE app.t(id INT PRIMARY KEY)")
 	say = func(step uint8, primary *node, committed uint64, open bool) {
 		for _, n := range []*node{a, b} {
