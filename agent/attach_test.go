@@ -9,20 +9,25 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-// processless is a server that /proc does not show.
-type processless struct{ *database }
+// processless is a server whose process cannot be found.
+type processless struct {
+	*database
+	cause syscall.Errno
+}
 
-func (processless) Attach(context.Context, string) (mysql.Process, error) {
-	return mysql.Process{}, fmt.Errorf("%w: %w", mysql.ErrNoProcess, syscall.ENOENT)
+func (p processless) Attach(context.Context, string) (mysql.Process, error) {
+	return mysql.Process{}, fmt.Errorf("%w: %w", mysql.ErrNoProcess, p.cause)
 }
 
 func TestDyingServerRaisesNoKillAlarm(t *testing.T) {
-	r := newLeased(t, fenced())
-	r.Agent.db = processless{r.db}
-	for _, answers := range []bool{true, false, true} {
-		r.attach(t.Context(), fenced(), answers)
-		r.alarmed("")
+	for _, cause := range []syscall.Errno{syscall.ENOENT, syscall.ESRCH, syscall.ECONNREFUSED} {
+		r := newLeased(t, fenced())
+		r.Agent.db = processless{r.db, cause}
+		for _, answers := range []bool{true, false, true} {
+			r.attach(t.Context(), fenced(), answers)
+			r.alarmed("")
+		}
+		r.attach(t.Context(), fenced(), true)
+		r.alarmed("cannot kill")
 	}
-	r.attach(t.Context(), fenced(), true)
-	r.alarmed("cannot kill")
 }

@@ -125,7 +125,8 @@ func (a *Agent) mourn(ctx context.Context) {
 func (a *Agent) attach(ctx context.Context, seen mysql.State, answers bool) {
 	p, err := a.db.Attach(ctx, a.DataDir())
 	// A server can die between its answer and the search for its process. Only a repetition deserves an alarm.
-	vanished := answers && (errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESRCH))
+	// A killed server leaves its socket behind, which refuses connections.
+	vanished := answers && (errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ESRCH) || errors.Is(err, syscall.ECONNREFUSED))
 	a.mu.Lock()
 	excused := vanished && !a.vanished
 	a.vanished = vanished
