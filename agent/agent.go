@@ -72,6 +72,7 @@ type Agent struct {
 	kept      refusal           // errant transactions that carry data
 	pid       int               // of the server's process, 0: not known
 	dead      bool              // the process is gone
+	rejoined  bool              // Rejoin has started replication since the last check, so cameBack cannot judge the start
 	wasDead   bool              // the server answers again, and cameBack is due
 	vanished  bool              // the server answered the last check, but had no process
 	mute      muteness          // how long the server has not answered

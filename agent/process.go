@@ -139,10 +139,10 @@ func (a *Agent) attach(ctx context.Context, seen mysql.State, answers bool) {
 	}
 	a.warn(warnKill, "")
 	a.mu.Lock()
-	before, dead := a.pid, a.wasDead
+	before, dead, rejoined := a.pid, a.wasDead, a.rejoined
 	a.pid = p.PID
 	if answers {
-		a.wasDead = false
+		a.wasDead, a.rejoined = false, false
 	}
 	a.mu.Unlock()
 	if before != p.PID {
@@ -152,7 +152,7 @@ func (a *Agent) attach(ctx context.Context, seen mysql.State, answers bool) {
 		}
 		a.attached <- p // never blocks: one slot, one sender
 	}
-	if answers && (dead || before != 0 && before != p.PID) {
+	if answers && !rejoined && (dead || before != 0 && before != p.PID) {
 		a.cameBack(ctx, seen)
 	}
 }

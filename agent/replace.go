@@ -209,6 +209,9 @@ func (a *Agent) followAsClone(ctx context.Context, primary api.Datasource) error
 	if err := hasOwnWrites(s, source.GTIDState); err != nil {
 		return err
 	}
+	a.mu.Lock()
+	a.rejoined = true
+	a.mu.Unlock()
 	source.Async = true
 	result, err := a.db.Follow(ctx, source)
 	if err == nil {

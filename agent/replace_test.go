@@ -146,7 +146,11 @@ func TestSuspended(t *testing.T) {
 	r.answerWith(unlisted(stamp(2, api.StepIdle), other))
 	r.did()
 
+	r.db.set(func() { r.db.gone = make(chan struct{}) })
+	r.pid = 41 // the old server
 	ok(t, r.Rejoin(t.Context()))
+	r.attach(t.Context(), r.lastState(), true) // the restart is noticed only now, when the server replicates
+	r.alarmed("")
 	resume()
 	r.SetCloning(false)
 	if beat := r.heartbeat(2); beat.Source != other || beat.Unfit != "" || beat.SemiSync.Replica {
