@@ -120,7 +120,7 @@ compile: ## what the parts of `make test` compile before they run, into Go's bui
 	.ci/go-install.sh --build
 	$(MAKE) --no-print-directory backup-peers
 
-compat: ## another module compiles a use of every exported name of the first release
+compat: ## another module compiles a use of every exported name of each release
 	.ci/compat.sh
 
 model: ## search the model of the datasource switch: every scope must hold, every rule's removal be caught

@@ -1,24 +1,34 @@
 #!/usr/bin/env bash
-# Checks that programs written for the first release still compile. jepsen/compat writes a use of every exported name
-# of that release, and a separate module compiles those uses against this tree. The check needs the full git history.
+# Checks that programs written for each release still compile. jepsen/compat writes a use of every exported name
+# of a release, and a separate module compiles those uses against this tree. The check needs the full git history.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-readonly RELEASED=a4829d8188e77c047e74fe77a74cf7d99c46487e MODULE=github.com/zerokeeper/zero
-# A fixed path lets Go's build cache recognize the released sources. The underscore hides them from a concurrent `go vet ./...`.
+readonly MODULE=github.com/zerokeeper/zero
+# The underscore hides these directories from `go vet ./...`.
 readonly DIR=$PWD/bin/_compat
+# jepsen/release builds the released programs from the same path, so Go's build cache serves both.
+readonly SOURCE=$PWD/bin/_source
 rm -rf "$DIR"
-mkdir -p "$DIR/released" "$DIR/user"
-trap 'rm -rf "$DIR/released"' EXIT
-git archive "$RELEASED" | tar -x -C "$DIR/released"
+mkdir -p "$DIR"
+trap 'rm -rf "$SOURCE"' EXIT
 go build -o "$DIR/compat" ./jepsen/compat
 
-cp go.mod go.sum "$DIR/user"
-cd "$DIR/user"
-go mod edit -module example.org/user -require "$MODULE@v0.0.0" -replace "$MODULE=../../.."
-(cd ../released && ../compat ./{agent,cli,cluster,fsm,proxy,transport}/...) >uses.go
-if ! go build -gcflags=-e .; then
-	echo "compat: FAILED: bin/_compat/user/uses.go does not compile. Keep each released name in its package's compat.go." >&2
-	exit 1
-fi
-echo "compat: ok: $(grep -c '^func ' uses.go) exported names of ${RELEASED:0:7} compile, with their fields and methods"
+failed=0
+for commit in $(<jepsen/release/commits.txt); do
+	release=${commit:0:7}
+	user=$DIR/$release
+	rm -rf "$SOURCE"
+	mkdir "$SOURCE" "$user"
+	git archive "$commit" | tar -x -C "$SOURCE"
+	(cd "$SOURCE" && "$DIR/compat" -release "$release" ./{agent,cli,cluster,fsm,proxy,transport}/...) >"$user/uses.go"
+	cp go.mod go.sum "$user"
+	go mod edit -C "$user" -module example.org/user -require "$MODULE@v0.0.0" -replace "$MODULE=../../.."
+	if go build -C "$user" -gcflags=-e .; then
+		echo "compat: ok: $(grep -c '^func ' "$user/uses.go") exported names of $release compile, with their fields and methods"
+	else
+		echo "compat: FAILED: bin/_compat/$release/uses.go does not compile. Keep each released name in its package's compat.go." >&2
+		failed=1
+	fi
+done
+exit $failed

@@ -1,14 +1,15 @@
 // Command compat prints a Go file that uses every exported name of some packages, each with its exact type.
 //
-//	compat PACKAGE …
+//	compat -release COMMIT PACKAGE …
 //
-// `make compat` runs the command in the released sources. A separate module then compiles the file against the current sources.
+// `make compat` runs the command in the sources of each release. A separate module then compiles the file against the current sources.
 // The file covers constants, variables, functions, types, fields, methods, comparisons and implementations of interfaces.
 // The values of constants and struct literals without field names are not covered.
 package main
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"go/importer"
 	"go/token"
@@ -23,9 +24,11 @@ import (
 )
 
 func main() {
-	packages, err := load(os.Args[1:])
+	release := flag.String("release", "", "the first seven digits of the sources' commit")
+	flag.Parse()
+	packages, err := load(flag.Args())
 	if err == nil {
-		_, err = fmt.Print(uses(packages))
+		_, err = fmt.Print(uses(packages, notComparable[*release]))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "compat:", err)
@@ -45,6 +48,9 @@ func load(patterns []string) ([]*types.Package, error) {
 	var packages []*types.Package
 	for line := range strings.Lines(string(out)) {
 		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if slices.Contains(strings.Split(path, "/"), "internal") {
+			continue
+		}
 		open := func(string) (io.ReadCloser, error) { return os.Open(file) }
 		p, err := importer.ForCompiler(token.NewFileSet(), "gc", open).Import(path)
 		if err != nil {
@@ -63,21 +69,23 @@ var (
 	unexported = regexp.MustCompile(`\w\.[a-z]`) // in a printed type
 )
 
-// notComparable lists the known breaks: released structs that have gained a slice, map or function field. Callers cannot use == on them.
-var notComparable = []string{
+// notComparable lists the known breaks by release: structs that have gained a slice, map or function field since. Callers cannot use ==
+// on them. The list is closed.
+var notComparable = map[string][]string{"a4829d8": {
 	"zero_agent.Config", "zero_fsm.SetReplica",
 	"zero_transport_api.GroupMember", "zero_transport_api.NodeStatusAnswer", "zero_transport_api.Probe", "zero_transport_api.SemiSync",
-}
+}}
 
 // source is the file that is being written.
 type source struct {
 	body    strings.Builder
 	imports map[string]string // paths by local name
+	exempt  []string          // structs that need not stay comparable
 }
 
-// uses returns the file for the packages.
-func uses(packages []*types.Package) string {
-	s := &source{imports: map[string]string{}}
+// uses returns the file for the packages. The exempt structs need not stay comparable.
+func uses(packages []*types.Package, exempt []string) string {
+	s := &source{imports: map[string]string{}, exempt: exempt}
 	for _, p := range packages {
 		for _, name := range p.Scope().Names() {
 			if token.IsExported(name) {
@@ -162,7 +170,7 @@ func (s *source) members(t types.Type, name string) {
 			s.line("\t_ = (*%s)(%s)", text, pointer)
 		}
 	}
-	if types.Comparable(t) && !opaque(t) && !slices.Contains(notComparable, name) {
+	if types.Comparable(t) && !opaque(t) && !slices.Contains(s.exempt, name) {
 		s.line("\tvar _ map[%s]bool", name)
 	}
 	s.methods(t, name)

@@ -45,7 +45,7 @@ func TestOnlyBreakingChangesFail(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := uses([]*types.Package{old})
+	file := uses([]*types.Package{old}, nil)
 	for _, tt := range []struct {
 		from, to string
 		breaks   bool
