@@ -123,6 +123,7 @@ func (a *app) readHistory(ctx context.Context, host, key string, request api.His
 func (a *app) writeCSV(values []api.HistoryValue) error {
 	records := [][]string{{"time", "value", "unsupported"}}
 	for _, v := range values {
+		v.Value = csvCell(v.Value)
 		if a.streams.OutTTY {
 			v.Value = printable(v.Value, true)
 		}
