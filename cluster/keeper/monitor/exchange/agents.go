@@ -102,7 +102,7 @@ func (s *Server) takeValues(ctx context.Context, from caller, m *zabbix.Message)
 	if m.Request == zabbix.AgentData {
 		itemType = fsm.ItemActive
 	}
-	return s.store(ctx, session{agent: from.address, token: m.Session}, m.Values, func(state *fsm.State, v *zabbix.Value) (*fsm.MonitorItem, error) {
+	return s.store(ctx, session{agent: from.address, host: m.Host, token: m.Session}, m.Values, func(state *fsm.State, v *zabbix.Value) (*fsm.MonitorItem, error) {
 		h, err := from.host(state, cmp.Or(v.Host, m.Host))
 		if err != nil {
 			return nil, err

@@ -75,7 +75,7 @@ type itemFinder func(*fsm.State, *zabbix.Value) (*fsm.MonitorItem, error)
 // batch is the values of one request, sorted by their fate.
 type batch struct {
 	values                       []api.HistoryValue
-	lastID                       uint64
+	lastIDs                      map[session]uint64
 	duplicate, unwanted, invalid int
 	cause                        error  // why the first unwanted or invalid value was skipped
 	host                         string // of that value, if it names one
@@ -95,7 +95,9 @@ func (s *Server) store(ctx context.Context, from session, values []zabbix.Value,
 		if err := s.cfg.History.Append(ctx, b.values); err != nil {
 			return batch{}, fmt.Errorf("store values: %w", err)
 		}
-		s.sessions.advance(from, b.lastID)
+		for of, id := range b.lastIDs {
+			s.sessions.advance(of, id)
+		}
 	}
 	s.metrics.values.Add(float64(len(b.values)))
 	s.metrics.skip(skipDuplicate, b.duplicate)
@@ -105,10 +107,14 @@ func (s *Server) store(ctx context.Context, from session, values []zabbix.Value,
 }
 
 func (s *Server) sift(state *fsm.State, from session, values []zabbix.Value, find itemFinder) batch {
-	mark, conceal := s.sessions.mark(from), s.concealer(state)
-	b := batch{values: make([]api.HistoryValue, 0, len(values))}
+	conceal := s.concealer(state)
+	b := batch{values: make([]api.HistoryValue, 0, len(values)), lastIDs: map[session]uint64{}}
+	current, mark := from, s.sessions.mark(from)
 	for i := range values {
 		v := &values[i]
+		if of := from.of(v); of != current {
+			current, mark = of, s.sessions.mark(of)
+		}
 		if v.ID != 0 && v.ID <= mark {
 			b.duplicate++
 			continue
@@ -132,7 +138,8 @@ func (s *Server) sift(state *fsm.State, from session, values []zabbix.Value, fin
 			b.blame(v, fmt.Errorf("skipped a record of %q without a value, or with a clock that is not in Unix seconds", item.Key))
 			continue
 		}
-		b.values, b.lastID = append(b.values, value), max(b.lastID, v.ID)
+		b.values = append(b.values, value)
+		b.lastIDs[current] = max(b.lastIDs[current], v.ID)
 	}
 	return b
 }

@@ -1,9 +1,12 @@
 package exchange
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"sync"
+
+	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
 const (
@@ -15,7 +18,16 @@ const (
 type session struct {
 	proxy string
 	agent netip.Addr
+	host  string // of an agent, which counts for each of its hosts and may give them all the same token
 	token string // empty: the ids mean nothing
+}
+
+// of returns the session that numbered v. A proxy counts once for all its hosts.
+func (s session) of(v *zabbix.Value) session {
+	if s.proxy == "" {
+		s.host = cmp.Or(v.Host, s.host)
+	}
+	return s
 }
 
 func checkSession(token string) error {
@@ -44,7 +56,7 @@ func (s *sessions) advance(of session, id uint64) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.marks == nil || len(s.marks) >= maxSessions {
+	if _, known := s.marks[of]; s.marks == nil || !known && len(s.marks) >= maxSessions {
 		s.marks = make(map[session]uint64)
 	}
 	s.marks[of] = max(s.marks[of], id)
