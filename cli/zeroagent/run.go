@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/guard"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/expiry"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -27,6 +28,7 @@ const (
 
 // run runs the agent until ctx ends, and then leaves the server unchanged.
 func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
+	defer expiry.Watch(env.Log, env.Registry, o.certificateFiles)()
 	cfg := o.database()
 	cfg.Logger = env.Log.Named("mysql")
 	db, err := mysql.New(cfg)

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/expiry"
 	"github.com/zerokeeper/zero/proxy"
 	"github.com/zerokeeper/zero/transport/durable"
 )
@@ -24,6 +25,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return final(err)
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
+	defer expiry.Watch(env.Log, env.Registry, func() []expiry.File { return o.certificateFiles(p) })()
 	stopZabbix, err := o.startZabbix(ctx, env)
 	if err != nil {
 		return err
@@ -52,6 +54,7 @@ func (o *options) runWithoutMySQL(ctx context.Context, env *daemon.Env) (err err
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
+	defer expiry.Watch(env.Log, env.Registry, o.zabbixFiles)()
 	stopZabbix, err := o.startZabbix(ctx, env)
 	if err != nil {
 		return err

@@ -29,6 +29,8 @@ var rare = map[string]string{
 	"zero_backup_full_interval_seconds":             "../../agent/backup/full/backups.go",
 	"zero_backup_full_newest_timestamp_seconds":     "../../agent/backup/full/backups.go",
 	"zero_cluster_state_comparisons_total":          "../../cluster/metrics.go",
+	"zero_daemon_certificate_expiry_seconds":        "../../cli/internal/expiry/expiry.go",
+	"zero_daemon_certificate_start_seconds":         "../../cli/internal/expiry/expiry.go",
 	"zero_remote_write_gaps_total":                  "../../cluster/keeper/monitor/remotewrite/metrics.go",
 	"zero_remote_write_lag_seconds":                 "../../cluster/keeper/monitor/remotewrite/metrics.go",
 	"zero_remote_write_values_total":                "../../cluster/keeper/monitor/remotewrite/metrics.go",

@@ -2,10 +2,6 @@ package monitor
 
 import (
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
-	"errors"
 	"fmt"
 
 	"github.com/hashicorp/go-hclog"
@@ -15,7 +11,7 @@ import (
 
 // LoadTLS returns the TLS settings for both modes. The server needs a certificate from the CA, with the given subject.
 func LoadTLS(caFile, certFile, keyFile, subject string, log hclog.Logger) (*tls.Config, error) {
-	roots, err := auth.ReadCA(caFile)
+	roots, err := auth.LoadCA(caFile, log)
 	if err != nil {
 		return nil, err
 	}
@@ -23,35 +19,20 @@ func LoadTLS(caFile, certFile, keyFile, subject string, log hclog.Logger) (*tls.
 	if err != nil {
 		return nil, err
 	}
+	verify := func(s tls.ConnectionState) error {
+		if err := roots.VerifySubject(s.PeerCertificates, subject); err != nil {
+			return fmt.Errorf("the Zabbix server does not match --zabbix-tls-ca-file and --zabbix-tls-subject %q: %w", subject, err)
+		}
+		return nil
+	}
 	return &tls.Config{
 		MinVersion:           tls.VersionTLS12,
 		GetCertificate:       own.Get,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own.Get(nil) },
-		// Zabbix identifies a peer by its subject, so its certificates often have no host name. verifyServer replaces the standard check.
+		// Zabbix identifies a peer by its subject, so its certificates often have no host name. VerifyConnection replaces the standard check.
 		InsecureSkipVerify:     true,
 		ClientAuth:             tls.RequireAnyClientCert,
-		VerifyConnection:       func(s tls.ConnectionState) error { return verifyServer(s.PeerCertificates, roots, subject) },
+		VerifyConnection:       verify,
 		SessionTicketsDisabled: true,
 	}, nil
-}
-
-func verifyServer(chain []*x509.Certificate, roots *x509.CertPool, subject string) error {
-	if len(chain) == 0 {
-		return errors.New("the Zabbix server sent no certificate")
-	}
-	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
-	for _, cert := range chain[1:] {
-		options.Intermediates.AddCert(cert)
-	}
-	if _, err := chain[0].Verify(options); err != nil {
-		return fmt.Errorf("verify the Zabbix server's certificate: %w", err)
-	}
-	var name pkix.RDNSequence
-	if _, err := asn1.Unmarshal(chain[0].RawSubject, &name); err != nil {
-		return fmt.Errorf("read the Zabbix server's subject: %w", err)
-	}
-	if name.String() != subject {
-		return fmt.Errorf("the Zabbix server's certificate has the subject %q, but --zabbix-tls-subject is %q", name, subject)
-	}
-	return nil
 }

@@ -4,18 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 )
-
-// lookEvery is the minimum time between two checks of the files.
-const lookEvery = time.Second
 
 // Certificates holds a server's certificates and reloads them when their files change.
 type Certificates struct {
@@ -27,18 +21,18 @@ type Certificates struct {
 type pair struct {
 	certFile, keyFile string
 
-	mu      sync.Mutex
+	reloader
 	current *tls.Certificate
-	looked  time.Time
-	seen    [2]time.Time // when the files were changed last
-	broken  string       // the last read error that was logged
 }
 
-// Load reads a certificate chain and its key.
+// Load reads a certificate chain and its key. It accepts a certificate that has expired or is not valid yet, and logs that.
 func Load(certFile, keyFile string, log hclog.Logger) (*Certificates, error) {
 	p := &pair{certFile: certFile, keyFile: keyFile}
-	if err := p.read(); err != nil {
+	if err := p.open(); err != nil {
 		return nil, err
+	}
+	if err := validityOf(p.current.Leaf).Check(time.Now()); err != nil {
+		log.Warn("starting with a certificate that is not valid now", "file", certFile, "error", err)
 	}
 	return &Certificates{log: log, pairs: []*pair{p}}, nil
 }
@@ -70,74 +64,26 @@ func (c *Certificates) Expiry() time.Time {
 func (p *pair) get(log hclog.Logger) *tls.Certificate {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now := time.Now(); now.Sub(p.looked) >= lookEvery {
-		p.looked = now
-		if p.changed() {
-			p.reload(log)
-		}
+	if p.reload(log, p.read, p.certFile, p.keyFile) {
+		log.Info("certificate read again", "file", p.certFile, "valid-until", p.current.Leaf.NotAfter.Format(time.DateOnly))
 	}
 	return p.current
 }
 
-// changed reports whether a file's modification time differs from the last read.
-func (p *pair) changed() bool {
-	seen, err := p.stamps()
-	return err != nil || seen != p.seen
-}
+func (p *pair) open() error { return p.load(p.read, p.certFile, p.keyFile) }
 
-func (p *pair) stamps() (seen [2]time.Time, err error) {
-	for i, name := range []string{p.certFile, p.keyFile} {
-		info, err := os.Stat(name)
-		if err != nil {
-			return seen, err
-		}
-		seen[i] = info.ModTime()
-	}
-	return seen, nil
-}
-
-func (p *pair) reload(log hclog.Logger) {
-	err := p.read()
-	switch {
-	case err == nil:
-		p.broken = ""
-		log.Info("certificate read again", "file", p.certFile, "valid-until", p.current.Leaf.NotAfter.Format(time.DateOnly))
-	case err.Error() != p.broken: // log each error once
-		p.broken = err.Error()
-		log.Error("the certificate was changed and cannot be used: the former one stays", "error", err)
-	}
-}
-
+// read takes the files' certificate, unless that would replace a valid certificate with one outside its period.
 func (p *pair) read() error {
-	seen, err := p.stamps()
-	if err != nil {
-		return fmt.Errorf("certificate: %w", err)
-	}
 	cert, err := ReadKeyPair(p.certFile, p.keyFile)
 	if err != nil {
 		return fmt.Errorf("certificate %s with key %s: %w", p.certFile, p.keyFile, err)
 	}
-	if time.Now().After(cert.Leaf.NotAfter) {
-		return fmt.Errorf("certificate %s: %w since %s", p.certFile, ErrExpired, cert.Leaf.NotAfter.Format(time.DateOnly))
+	now := time.Now()
+	if err := validityOf(cert.Leaf).Check(now); err != nil && p.current != nil && validityOf(p.current.Leaf).Check(now) == nil {
+		return fmt.Errorf("certificate %s: %w", p.certFile, err)
 	}
-	p.current, p.seen = &cert, seen
+	p.current = &cert
 	return nil
-}
-
-// ErrExpired reports an expired certificate.
-var ErrExpired = errors.New("it has expired")
-
-// ReadCA reads CA certificates from a PEM file.
-func ReadCA(file string) (*x509.CertPool, error) {
-	text, err := readPEM(file)
-	if err != nil {
-		return nil, fmt.Errorf("CA: %w", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("CA %s: there is no certificate in it (PEM)", file)
-	}
-	return pool, nil
 }
 
 // ReadKeyPair reads a certificate and its key from PEM files.

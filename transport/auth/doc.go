@@ -1,2 +1,2 @@
-// Package auth loads, reloads and creates the TLS certificates of zero's programs, and compares tokens.
+// Package auth loads, reloads and creates the TLS certificates of zero's programs, checks the subjects of Zabbix peers, and compares tokens.
 package auth

@@ -38,10 +38,13 @@ func Own(dir, name string, log hclog.Logger) (*Certificates, error) {
 	} {
 		file := filepath.Join(dir, kind.file)
 		p := &pair{certFile: file, keyFile: file}
-		err := p.read()
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrExpired) || err == nil && time.Until(p.current.Leaf.NotAfter) < ownSpare {
+		err := p.open()
+		if errors.Is(err, fs.ErrNotExist) || err == nil && time.Until(p.current.Leaf.NotAfter) < ownSpare {
 			if err = makeOwn(file, name, kind.key); err == nil {
-				err = p.read()
+				err = p.open()
+			} else if p.current != nil {
+				log.Error("cannot renew this program's own certificate: the former one stays until a restart renews it", "file", file, "error", err)
+				err = nil
 			}
 		}
 		if err != nil {

@@ -149,16 +149,29 @@ groups:
         annotations:
           summary: "No keeper answers proxy {{ $labels.instance }}."
       - alert: ZeroCertificateExpiring
-        expr: zero_proxy_certificate_expiry_seconds - time() < 14 * 86400
+        # Only the proxy's own metric covers its self-signed certificate.
+        expr: >-
+          (zero_daemon_certificate_expiry_seconds or
+          zero_proxy_certificate_expiry_seconds unless on (instance) zero_daemon_certificate_expiry_seconds{setting="tls-cert"})
+          - time() < 14 * 86400
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of proxy {{ $labels.instance }} has under 14 days left."
+          summary: "Certificate {{ $labels.file }} of {{ $labels.instance }} has under 14 days left."
       - alert: ZeroCertificateExpired
-        expr: zero_proxy_certificate_expiry_seconds < time()
+        expr: >-
+          (zero_daemon_certificate_expiry_seconds or
+          zero_proxy_certificate_expiry_seconds unless on (instance) zero_daemon_certificate_expiry_seconds{setting="tls-cert"})
+          < time()
         labels: {severity: critical}
         annotations:
-          summary: "The certificate of proxy {{ $labels.instance }} has expired."
+          summary: "Certificate {{ $labels.file }} of {{ $labels.instance }} has expired."
+      - alert: ZeroCertificateNotYetValid
+        expr: zero_daemon_certificate_start_seconds > time()
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Certificate {{ $labels.file }} of {{ $labels.instance }} is not valid yet."
       - alert: ZeroDatabaseDown
         expr: zero_agent_database_up == 0
         for: 2m

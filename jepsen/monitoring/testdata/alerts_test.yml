@@ -240,6 +240,23 @@ tests:
           - {labels: '{alertname="ZeroCertificateExpired"}', value: 1}
       - {expr: *firing, eval_time: 15m, exp_samples: []}
 
+  - name: the certificates of a keeper, a proxy and an agent are outside their periods
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zerokeeper", instance="k1"}', values: 1x60}
+      - {series: 'zero_daemon_certificate_expiry_seconds{job="zerokeeper", instance="k1", setting="zabbix-tls-ca-file"}', values: 0x9 7776000x9}
+      - {series: 'zero_daemon_certificate_expiry_seconds{job="zeroproxy", instance="p1", setting="tls-cert"}', values: 0x9 7776000x9}
+      - {series: 'zero_proxy_certificate_expiry_seconds{job="zeroproxy", instance="p1"}', values: 0x9 7776000x9}
+      - {series: 'zero_daemon_certificate_start_seconds{job="zeroagent", instance="a1", setting="grpc-tls-cert"}', values: 600x19}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="ZeroCertificateExpiring"}', value: 2}
+          - {labels: '{alertname="ZeroCertificateExpired"}', value: 2}
+          - {labels: '{alertname="ZeroCertificateNotYetValid"}', value: 1}
+      - {expr: *firing, eval_time: 11m, exp_samples: []}
+
   - name: a server dies
     interval: 1m
     input_series:

@@ -137,11 +137,11 @@ func (s *Server) readRequest(l *link, v *visit) (*zabbix.Message, error) {
 	if err := l.conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return nil, err
 	}
-	conn, subject, err := s.credentials.accept(l.conn)
+	conn, certificate, err := s.credentials.accept(l.conn)
 	if err != nil {
 		return nil, err
 	}
-	l.conn, v.subject = conn, subject
+	l.conn, v.certificate = conn, certificate
 	return l.receive()
 }
 

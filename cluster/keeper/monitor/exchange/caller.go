@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/auth"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -43,8 +45,8 @@ func failure(err error) *zabbix.Message {
 
 // caller is the other end of a connection.
 type caller struct {
-	address netip.Addr
-	subject string // of its verified certificate; empty without TLS
+	address     netip.Addr
+	certificate *x509.Certificate // verified; nil without TLS
 }
 
 func callerAt(remote net.Addr) caller {
@@ -82,11 +84,14 @@ func (c caller) proxy(state *fsm.State, name string) (*fsm.MonitorProxy, error) 
 		return nil, &refusal{info: fmt.Sprintf("proxy %q is configured for passive mode", name)}
 	case !allows(p.Allow, c.address):
 		return nil, &refusal{info: notAllowed, cause: fmt.Sprintf("%s is not on the proxy's allow-list", c)}
-	case p.Subject != "" && c.subject == "":
+	case p.Subject == "":
+		return p, nil
+	case c.certificate == nil:
 		return nil, &refusal{info: notAllowed, cause: fmt.Sprintf("%s showed no certificate; set TLSConnect=cert on the proxy", c)}
-	case p.Subject != "" && c.subject != p.Subject:
-		return nil, &refusal{info: notAllowed, cause: fmt.Sprintf("%s showed another subject: %s", c, c.subject)}
 	default:
+		if err := auth.CheckSubject(c.certificate, p.Subject); err != nil {
+			return nil, &refusal{info: notAllowed, cause: fmt.Sprintf("%s: %v", c, err)}
+		}
 		return p, nil
 	}
 }

@@ -88,16 +88,6 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-func TestSubjectAsOpenSSLPrintsIt(t *testing.T) {
-	cert := &x509.Certificate{Subject: pkix.Name{Names: []pkix.AttributeTypeAndValue{
-		{Type: []int{0, 9, 2342, 19200300, 100, 1, 25}, Value: "org"},
-		{Type: []int{2, 5, 4, 3}, Value: "dc1"},
-		{Type: []int{2, 5, 4, 10}, Value: "Example, Inc."},
-		{Type: []int{1, 2, 840, 113549, 1, 9, 1}, Value: "a+b@example.org"},
-	}}}
-	equal(t, subjectOf(cert), `emailAddress=a\+b@example.org,O=Example\, Inc.,CN=dc1,DC=org`)
-}
-
 func TestBadSettings(t *testing.T) {
 	absent := filepath.Join(t.TempDir(), "absent")
 	for want, cfg := range map[string]Config{

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/history"
 )
 
@@ -97,7 +99,7 @@ func TestPrometheus(t *testing.T) {
 	stored(t, base, "zabbix_ping", "90000:1 2000:0 1000:1")
 
 	t.Log("the empty request, which tests a receiver, is accepted")
-	r, err := newReceiver(c)
+	r, err := newReceiver(c, hclog.NewNullLogger())
 	must(t, err)
 	must(t, r.post(t.Context(), nil))
 }

@@ -7,11 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/transport/auth"
 )
@@ -27,7 +30,7 @@ type receiver struct {
 	client *http.Client
 }
 
-func newReceiver(c Config) (*receiver, error) {
+func newReceiver(c Config, log hclog.Logger) (*receiver, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
@@ -36,11 +39,14 @@ func newReceiver(c Config) (*receiver, error) {
 	}
 	transport := &http.Transport{MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: requestTimeout}
 	if c.CAFile != "" {
-		roots, err := auth.ReadCA(c.CAFile)
+		roots, err := auth.LoadCA(c.CAFile, log)
 		if err != nil {
 			return nil, fmt.Errorf("--remote-write-ca-file: %w", err)
 		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
+		transport.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+			dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: requestTimeout}, Config: &tls.Config{RootCAs: roots.Pool()}}
+			return dialer.DialContext(ctx, network, address)
+		}
 	}
 	return &receiver{c, &http.Client{
 		Transport: transport, Timeout: requestTimeout,

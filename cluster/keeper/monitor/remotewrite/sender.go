@@ -40,7 +40,7 @@ type Sender struct {
 
 // New checks the configuration and its files. It does not contact the receiver.
 func New(c Config, queue Queue, state func() *fsm.State, log hclog.Logger) (*Sender, error) {
-	r, err := newReceiver(c)
+	r, err := newReceiver(c, log)
 	if err != nil {
 		return nil, err
 	}
