@@ -1,7 +1,11 @@
 // Package remotewrite sends the history's numbers to a receiver of Prometheus remote write 1.0.
 //
 // The history is the queue. The leader sends one batch at a time, and then saves a cursor on a majority of the keepers.
-// The next leader therefore repeats at most one batch.
+// The next leader therefore repeats at most one batch, unless a series is held.
+//
+// A refused request is halved until single samples remain. A sample that is refused for good is dropped.
+// Status 500 can also be an outage, so such a sample's series is held in memory while the other series go on.
+// The saved cursor stays before the held samples.
 //
 // A request's body is a Snappy block with these protobuf messages:
 //

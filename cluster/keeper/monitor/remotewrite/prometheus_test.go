@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -22,16 +23,18 @@ import (
 )
 
 // startPrometheus returns the base URL of an empty Prometheus.
-func startPrometheus(t *testing.T) string {
+func startPrometheus(t *testing.T, config string) string {
 	if _, missing := exec.LookPath("prometheus"); missing != nil {
 		if ci, err := strconv.ParseBool(os.Getenv("CI")); err == nil && ci {
 			t.Fatalf("%v, and CI skips nothing", missing)
 		}
 		t.Skipf("NOT TESTED: %v; run make deps", missing)
 	}
+	file := filepath.Join(t.TempDir(), "prometheus.yml")
+	must(t, os.WriteFile(file, []byte(config), 0o600))
 	ctx, kill := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(kill)
-	cmd := exec.CommandContext(ctx, "prometheus", "--config.file", os.DevNull, "--storage.tsdb.path", t.TempDir(),
+	cmd := exec.CommandContext(ctx, "prometheus", "--config.file", file, "--storage.tsdb.path", t.TempDir(),
 		"--web.listen-address", "127.0.0.1:0", "--web.enable-remote-write-receiver")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	stderr, err := cmd.StderrPipe()
@@ -75,7 +78,7 @@ func stored(t *testing.T, base, selector, want string) {
 }
 
 func TestPrometheus(t *testing.T) {
-	base := startPrometheus(t)
+	base := startPrometheus(t, "")
 	c, loads := Config{URL: base + "/api/v1/write"}, fmt.Sprintf(`zabbix_system_cpu_load{host="db 1", key=%q}`, loadKey)
 
 	t.Log("an empty Prometheus takes old values, and only numbers of the present and the past are sent")
@@ -102,4 +105,15 @@ func TestPrometheus(t *testing.T) {
 	r, err := newReceiver(c, hclog.NewNullLogger())
 	must(t, err)
 	must(t, r.post(t.Context(), nil))
+}
+
+func TestPrometheusWithTheManualsWindow(t *testing.T) {
+	base := startPrometheus(t, "storage:\n  tsdb:\n    out_of_order_time_window: 7d\n")
+	const week = 7 * 86400
+	q := queueOf(value(load, 90, "1"))
+	// The series ping is new, for which some versions answer with status 500. The other values lie close to the window's edge.
+	q.batches = append(q.batches, history.Batch{Values: []history.Value{{Item: ping, Clock: 300, Value: "0"}, value(ping, week+200, "1"), value(load, 80, "2")}})
+	term(t, Config{URL: base + "/api/v1/write"}, q, "refused=2 sent=2")
+	term(t, Config{URL: base + "/api/v1/write"}, queueOf(value(ping, week+150, "2"), value(load, week, "0")), "refused=1 sent=1")
+	stored(t, base, "zabbix_system_cpu_load", fmt.Sprint(week, ":0 90:1 80:2"))
 }

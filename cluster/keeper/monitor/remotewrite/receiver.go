@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -130,14 +131,21 @@ func (r *refusal) permanent() bool {
 	return false
 }
 
-// tooOld reports that Prometheus stored nothing because of a sample's age.
-func (r *refusal) tooOld() bool {
-	return r.text == "out of bounds" || r.text == "too old sample"
+// says reports that Prometheus gave one of the reasons. Version 2.42 sends some of them with status 500.
+func (r *refusal) says(reasons ...string) bool {
+	return (r.permanent() || r.status == http.StatusInternalServerError) &&
+		slices.ContainsFunc(reasons, func(reason string) bool { return strings.HasPrefix(r.text, reason) })
 }
 
-// divisible reports that the receiver stored nothing, but may take parts of the request.
-// Prometheus discards a whole request because of one sample. The texts are those of Prometheus.
-func (r *refusal) divisible() bool {
-	return r.status == http.StatusRequestEntityTooLarge ||
-		strings.HasPrefix(r.text, "out of order sample") || strings.HasPrefix(r.text, "duplicate sample")
+// tooOld reports that Prometheus stored nothing because of a sample's age.
+func (r *refusal) tooOld() bool { return r.says("out of bounds", "too old sample") }
+
+// explained reports that the answer leaves no doubt that the samples are to blame.
+func (r *refusal) explained() bool {
+	return r.status == http.StatusRequestEntityTooLarge || r.tooOld() || r.says("out of order sample", "duplicate sample")
+}
+
+// unexplained reports a failure that either a sample or an outage has caused.
+func (r *refusal) unexplained() bool {
+	return r.status == http.StatusInternalServerError && r.wait == 0 && !r.explained()
 }

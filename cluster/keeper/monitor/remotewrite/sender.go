@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -36,6 +35,18 @@ type Sender struct {
 	state    func() *fsm.State
 	log      hclog.Logger
 	warned   map[string]time.Time // by message
+	progress
+
+	patience, maxReviewPause time.Duration // tests shorten them
+}
+
+// progress is what the sender knows during one term.
+type progress struct {
+	order       order
+	holds       holds
+	read, saved history.Cursor
+	stored      uint64 // requests that the receiver took
+	streak      int    // unexplained failures in a row
 }
 
 // New checks the configuration and its files. It does not contact the receiver.
@@ -44,96 +55,74 @@ func New(c Config, queue Queue, state func() *fsm.State, log hclog.Logger) (*Sen
 	if err != nil {
 		return nil, err
 	}
-	return &Sender{newMetrics(), r, queue, state, log, map[string]time.Time{}}, nil
+	return &Sender{
+		metrics: newMetrics(), receiver: r, queue: queue, state: state, log: log, warned: map[string]time.Time{},
+		patience: patience, maxReviewPause: maxPause,
+	}, nil
 }
 
 // Run sends until ctx ends. Only the leader calls Run, and calls must not overlap.
 func (s *Sender) Run(ctx context.Context) {
 	defer s.receiver.client.CloseIdleConnections()
-	var batch history.Batch
+	defer s.arrived.Store(nil)
+	var read history.Cursor
 	if !s.retry(ctx, "remote write cannot read its cursor", func() (err error) {
-		batch.Next, err = s.queue.Cursor(ctx)
+		read, err = s.queue.Cursor(ctx)
 		return err
 	}) {
 		return
 	}
-	series := &order{newest: map[uint64]int64{}}
-	for {
-		after := batch.Next
-		read := s.retry(ctx, "remote write cannot read the history", func() (err error) {
-			batch, err = s.queue.Next(ctx, after)
-			return err
-		})
-		if !read || !s.forward(ctx, series, batch) {
+	s.progress = progress{order: order{newest: map[uint64]int64{}}, holds: holds{}, read: read, saved: read}
+	for pause := firstPause; ctx.Err() == nil; {
+		if len(s.holds) == 0 {
+			pause = firstPause
+			s.step(ctx, ctx)
+			continue
+		}
+		reading, stop := context.WithTimeout(ctx, pause)
+		for !s.holds.full() && reading.Err() == nil {
+			s.step(ctx, reading)
+		}
+		<-reading.Done()
+		stop()
+		released, ok := s.review(ctx)
+		if !ok {
 			return
+		}
+		s.saveCursor(ctx)
+		if pause = min(2*pause, s.maxReviewPause); released {
+			pause = firstPause
 		}
 	}
 }
 
-// forward delivers a batch and moves the cursor. It returns false if ctx ends first.
-func (s *Sender) forward(ctx context.Context, series *order, batch history.Batch) bool {
-	s.arrived.Store(new(batch.Next.Time().Add(-batch.Skew)))
-	defer s.arrived.Store(nil)
+// step delivers the next batch, unless reading ends before there is one.
+func (s *Sender) step(ctx, reading context.Context) {
+	var batch history.Batch
+	if !s.retry(reading, "remote write cannot read the history", func() (err error) {
+		batch, err = s.queue.Next(reading, s.read)
+		return err
+	}) {
+		return
+	}
+	s.arrived.Store(cmp.Or(s.holds.oldest(), new(batch.Next.Time().Add(-batch.Skew))))
 	if batch.Lost {
 		s.gaps.Inc()
 		s.warn("the history dropped values before remote write sent them; raise --history-max-size or --history-max-age")
 	}
-	samples := series.samples(s.state(), batch.Values, time.Now().Add(batch.Skew), s.count)
-	// The oldest samples go first, because Prometheus measures a sample's age from its newest sample of any series.
-	slices.SortFunc(samples, byTime)
-	for part := range slices.Chunk(samples, maxSamples) {
-		if !s.deliver(ctx, part) {
-			return false
-		}
+	if s.deliverAll(ctx, s.order.samples(s.state(), batch, s.read, s.count)) {
+		s.read = batch.Next
+		s.saveCursor(ctx)
 	}
-	return s.retry(ctx, "remote write cannot save its cursor", func() error { return s.queue.SaveCursor(ctx, batch.Next) })
 }
 
-func byTime(a, b sample) int { return cmp.Compare(a.ms, b.ms) }
-
-// deliver sends samples, which are sorted by time, until each is stored or permanently refused.
-// It returns false if ctx ends first.
-func (s *Sender) deliver(ctx context.Context, samples []sample) bool {
-	if len(samples) == 0 {
-		return true
+// saveCursor records how far all samples are stored or dropped. It gives up only when ctx ends.
+func (s *Sender) saveCursor(ctx context.Context) {
+	done := s.holds.limit(s.read)
+	if done != s.saved && s.retry(ctx, "remote write cannot save its cursor", func() error { return s.queue.SaveCursor(ctx, done) }) {
+		s.saved = done
 	}
-	var refused *refusal
-	if !s.retry(ctx, "remote write fails; the values wait in the history", func() (err error) {
-		refused, err = s.offer(ctx, samples)
-		return err
-	}) {
-		return false
-	}
-	first, lost := samples[0], len(samples)
-	switch {
-	case refused == nil:
-		s.count(resultSent, len(samples))
-		return true
-	case refused.divisible() && len(samples) > 1:
-		return s.deliver(ctx, samples[:len(samples)/2]) && s.deliver(ctx, samples[len(samples)/2:])
-	case refused.tooOld():
-		// The receiver's limit is unknown. Steps of a sixteenth of the age reach that limit in few requests.
-		lost, _ = slices.BinarySearchFunc(samples, sample{ms: first.ms + max((time.Now().UnixMilli()-first.ms)/16, 1000)}, byTime)
-	}
-	s.count(resultRefused, lost)
-	s.warn("the receiver of remote write refuses values", "values", lost, "first_host", first.item.Host, "first_itemid", first.item.ID, "error", refused)
-	return s.deliver(ctx, samples[lost:])
-}
-
-// offer sends samples once. It returns a refusal that is permanent, or an error that is worth a retry.
-func (s *Sender) offer(ctx context.Context, samples []sample) (*refusal, error) {
-	err := s.receiver.post(ctx, samples)
-	refused, ok := errors.AsType[*refusal](err)
-	if !ok || !refused.permanent() {
-		return nil, err
-	}
-	if !refused.tooOld() && !refused.divisible() {
-		// A wrong URL can give status 400 too. The samples are not to blame if an empty request also fails.
-		if err := s.receiver.post(ctx, nil); err != nil {
-			return nil, err
-		}
-	}
-	return refused, nil
+	s.arrived.Store(s.holds.oldest())
 }
 
 // retry repeats a call until it succeeds. It returns false if ctx ends first.
@@ -148,11 +137,19 @@ func (s *Sender) retry(ctx context.Context, problem string, call func() error) b
 		if refused, ok := errors.AsType[*refusal](err); ok {
 			pause = max(pause, min(refused.wait, maxWait))
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, pause) {
 			return false
-		case <-time.After(pause):
 		}
+	}
+}
+
+// sleep returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
 	}
 }
 

@@ -133,7 +133,10 @@ func TestAnswers(t *testing.T) {
 		"a redirect":                  {[]int{302}, "", "failures=1 sent=2"},
 		"a web page":                  {[]int{200}, "<!doctype html>", "failures=1 sent=2"},
 		"an empty request is refused": {[]int{400, 400}, "unsupported path", "failures=1 sent=2"},
-		"the samples are refused":     {[]int{400}, "series limit", "refused=2"},
+		"one sample is refused":       {[]int{400, 204, 400}, "series limit", "refused=1 sent=1"},
+		"a passing failure":           {[]int{500}, "", "failures=1 sent=2"},
+		"an outage with status 500":   {[]int{500, 500, 500}, "", "failures=2 sent=2"},
+		"a gateway quotes Prometheus": {[]int{503}, "too old sample", "failures=1 sent=2"},
 		"the request is too large":    {[]int{413}, "", "sent=2"},
 	} {
 		t.Run(name, func(t *testing.T) {

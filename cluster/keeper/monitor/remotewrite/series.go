@@ -1,6 +1,7 @@
 package remotewrite
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"regexp"
@@ -11,8 +12,8 @@ import (
 	"github.com/klauspost/compress/snappy"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/zerokeeper/zero/cluster/keeper/monitor/history"
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/transport/api"
 )
 
 // maxAhead bounds a sample's lead over the keepers' clocks.
@@ -23,7 +24,10 @@ type sample struct {
 	item  *fsm.MonitorItem
 	ms    int64
 	value float64
+	after history.Cursor // from which the queue gives the sample again
 }
+
+func byTime(a, b sample) int { return cmp.Compare(a.ms, b.ms) }
 
 // order keeps each series ascending during one term.
 type order struct {
@@ -31,15 +35,15 @@ type order struct {
 	revision uint64           // of the state at which removed items were last forgotten
 }
 
-// samples converts values that are sorted by item and time. It calls omit with the result of each value that it leaves out.
-func (o *order) samples(state *fsm.State, values []api.HistoryValue, now time.Time, omit func(result string, n int)) []sample {
+// samples converts the batch that follows a cursor. It calls omit with the result of each value that it leaves out.
+func (o *order) samples(state *fsm.State, batch history.Batch, after history.Cursor, omit func(result string, n int)) []sample {
 	if revision := state.MonitorRevision(); revision != o.revision {
 		o.revision = revision
 		maps.DeleteFunc(o.newest, func(id uint64, _ int64) bool { return state.MonitorItem(id) == nil })
 	}
-	horizon := now.Add(maxAhead).UnixMilli()
-	samples := make([]sample, 0, len(values))
-	for _, v := range values {
+	horizon := time.Now().Add(batch.Skew + maxAhead).UnixMilli()
+	samples := make([]sample, 0, len(batch.Values))
+	for _, v := range batch.Values {
 		item, ms := state.MonitorItem(v.Item), v.Time().UnixMilli()
 		if item == nil || v.Unsupported || item.ValueType != fsm.ValueFloat && item.ValueType != fsm.ValueUnsigned {
 			omit(resultSkipped, 1)
@@ -54,7 +58,7 @@ func (o *order) samples(state *fsm.State, values []api.HistoryValue, now time.Ti
 			omit(resultLate, 1)
 		default:
 			o.newest[v.Item] = ms
-			samples = append(samples, sample{item, ms, number})
+			samples = append(samples, sample{item, ms, number, after})
 		}
 	}
 	return samples
