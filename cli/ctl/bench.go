@@ -3,14 +3,18 @@ package ctl
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/zerokeeper/zero/cli/bench"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // benchCommand is "zeroctl bench".
@@ -29,7 +33,7 @@ and stay until "zeroctl bench clean".`
 func loadFlags(cmd *cobra.Command, load *bench.Load) *cobra.Command {
 	f := cmd.Flags()
 	f.IntVar(&load.Clients, "clients", 64, "number of connections, each with one request in flight")
-	f.IntVar(&load.Size, "size", 256, "value size in bytes")
+	valueSizeFlag(f, &load.Size)
 	f.IntVar(&load.Keys, "keys", 10_000, "number of keys, picked at random")
 	f.DurationVar(&load.Duration, "duration", 10*time.Second, "how long to measure")
 	f.DurationVar(&load.Warmup, "warmup", time.Second, "warm-up time before measuring")
@@ -148,4 +152,16 @@ func benchError(r *bench.Report) error {
 		}
 	}
 	return failed(api.Common, "no request was answered")
+}
+
+// valueSizeFlag adds --size.
+func valueSizeFlag(f *pflag.FlagSet, bytes *int) {
+	const preset = 256
+	*bytes = preset
+	f.Func("size", "value `size` in bytes, or with a unit such as 4KiB", func(text string) error {
+		n, err := literal.Size(text)
+		*bytes = int(min(n, math.MaxInt32))
+		return err
+	})
+	f.Lookup("size").DefValue = strconv.Itoa(preset)
 }

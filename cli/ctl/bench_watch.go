@@ -23,7 +23,7 @@ start of a write to the arrival of its event at one watcher.` + benchLong,
 	f := cmd.Flags()
 	f.IntVar(&load.Clients, "clients", 64, "number of watching connections")
 	f.IntVar(&load.Rate, "rate", 50, "maximum writes per second")
-	f.IntVar(&load.Size, "size", 256, "value size in bytes")
+	valueSizeFlag(f, &load.Size)
 	f.IntVar(&load.Keys, "keys", 10_000, "number of keys, written in turn")
 	f.DurationVar(&load.Duration, "duration", 10*time.Second, "how long to measure")
 	f.DurationVar(&load.Warmup, "warmup", time.Second, "warm-up time before measuring")

@@ -9,13 +9,14 @@ import (
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 	"github.com/spf13/pflag"
 
+	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 const (
@@ -49,6 +50,9 @@ func parseMonitorFile(name string, content []byte, bare *monitorForm) (request a
 		f.document(d.Body, bare)
 	}
 	if len(f.issues) > 0 {
+		if line, column, advice := literal.Stray(string(content)); line > 0 {
+			f.issues = append(f.issues, conf.Issue{Line: line, Column: column, Msg: advice})
+		}
 		return request, invalid(name, &conf.Errors{Issues: f.issues})
 	}
 	if f.objects == 0 {
@@ -66,10 +70,8 @@ func parseYAML(text string) (documents []*ast.DocumentNode, err error) {
 			err = fmt.Errorf("the YAML parser failed: %v", r)
 		}
 	}()
-	// The library misreads folded text that ends without a newline. It also ignores everything after an empty document.
-	tokens := slices.DeleteFunc(lexer.Tokenize(text+"\n"), func(t *token.Token) bool { return t.Type == token.CommentType })
-	tokens = slices.CompactFunc(tokens, func(a, b *token.Token) bool { return a.Type == token.DocumentHeaderType && b.Type == a.Type })
-	file, err := parser.Parse(tokens, 0)
+	// The library misreads folded text that ends without a newline.
+	file, err := parser.Parse(settings.Tokens(text+"\n"), 0)
 	if err != nil {
 		return nil, err
 	}
@@ -176,6 +178,7 @@ func (f *monitorFile) object(form *monitorForm, mapping *ast.MappingNode, host s
 	f.objects++
 	flags := pflag.NewFlagSet(form.kind, pflag.ContinueOnError)
 	add, args := form.bind(flags), make([]string, len(form.args))
+	settings.Extend(flags)
 	for i, name := range form.args {
 		flags.StringVar(&args[i], name, "", "")
 	}
@@ -235,8 +238,6 @@ func (f *monitorFile) set(flags *pflag.FlagSet, key string, value ast.Node) erro
 			return errors.New("want one value; text that starts with a sign such as { or [ needs quotes")
 		}
 		switch err := flag.Value.Set(text); {
-		case err != nil && flag.Value.Type() == "bool":
-			return errors.New("want true or false")
 		case err != nil && flag.Value.Type() == "uint64":
 			return errors.New("want a whole number")
 		case err != nil:

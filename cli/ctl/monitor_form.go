@@ -4,13 +4,13 @@ import (
 	"encoding/csv"
 	"errors"
 	"math"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // monitorForm defines the settings of one kind of object. They are the flags of "add" and the keys of an imported file.
@@ -156,20 +156,11 @@ func secondsFlag(f *pflag.FlagSet, seconds *int, name, usage string) {
 
 // parseSeconds reads an interval as Go or Zabbix writes it: 1h30m, 90, 2d or 1w.
 func parseSeconds(text string) (int, error) {
-	var seconds float64
-	if d, err := time.ParseDuration(text); err == nil {
-		seconds = d.Seconds()
-	}
-	for suffix, unit := range map[string]float64{"": 1, "d": 86400, "w": 7 * 86400} {
-		digits, found := strings.CutSuffix(text, suffix)
-		if n, err := strconv.ParseUint(digits, 10, 32); found && err == nil {
-			seconds = float64(n) * unit
-		}
-	}
-	if seconds < 1 || seconds > math.MaxInt32 || seconds != math.Trunc(seconds) {
+	d, err := literal.Seconds(text)
+	if err != nil || d < time.Second || d > math.MaxInt32*time.Second || d%time.Second != 0 {
 		return 0, errors.New("want whole seconds above 0, such as 30s, 5m or 1d")
 	}
-	return int(seconds), nil
+	return int(d / time.Second), nil
 }
 
 func secondsText(seconds int) string {

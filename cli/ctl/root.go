@@ -164,6 +164,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 		a.backupCommand(), a.tunnelCommand(), a.watchCommand(), a.benchCommand(),
 		a.versionCommand(), &cobra.Command{Use: "exit-codes", Short: "Exit codes of zeroctl", Long: exitHelp()},
 	)
+	settings.ExtendCommands(root)
 	if err := root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{formatTable, formatJSON}, cobra.ShellCompDirectiveNoFileComp)); err != nil {
 		return nil, fmt.Errorf("complete --output: %w", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // condition is the expected version or index of a compare-and-set.
@@ -209,7 +210,7 @@ func (c fileChange) change(asHex bool) (api.SectionChange, error) {
 	if change.Data, err = bytesOf("data", c.Data, asHex); err != nil || c.TTL == "" {
 		return change, err
 	}
-	ttl, err := time.ParseDuration(c.TTL)
+	ttl, err := literal.Duration(c.TTL)
 	if err == nil {
 		change.TTL, err = secondsOf(ttl)
 	}

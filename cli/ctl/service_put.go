@@ -2,14 +2,13 @@ package ctl
 
 import (
 	"net"
-	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // serviceFlags are the flags of "service put".
@@ -93,7 +92,7 @@ func (f *serviceFlags) apply(given func(string) bool, s *api.ServiceSpec) (err e
 	}
 	setIf(given("no-token") || given("token-ref"), &s.Open, f.open)
 	setIf(given("drain"), &s.Draining, f.drain)
-	setIf(given("allow-from"), &s.Allow, each(f.allow, strings.TrimSpace))
+	setIf(given("allow-from"), &s.Allow, f.allow)
 	setIf(given("proxy-protocol"), &s.ProxyProtocol, f.proxyProtocol)
 	setIf(given("max-connections"), &s.MaxConnections, f.maxConnections)
 	setIf(given("idle-timeout"), &s.IdleTimeoutMs, f.idle.Milliseconds())
@@ -115,7 +114,7 @@ func setIf[T any](given bool, field *T, value T) {
 
 func parseHosts(list []string) (hosts []api.ServiceHost, _ error) {
 	for _, entry := range list {
-		field, address, named := strings.Cut(strings.TrimSpace(entry), "=")
+		field, address, named := strings.Cut(entry, "=")
 		if !named {
 			field, address = api.DefaultField, field
 		}
@@ -128,22 +127,14 @@ func parseHosts(list []string) (hosts []api.ServiceHost, _ error) {
 	return hosts, nil
 }
 
-// rateUnits are in bytes. "Mb" and "M" are missing, because people mean bits or bytes by them.
-var rateUnits = map[string]float64{
-	"B": 1, "kB": 1e3, "KB": 1e3, "MB": 1e6, "GB": 1e9, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30,
-	"kbit": 1e3 / 8, "Kbit": 1e3 / 8, "Mbit": 1e6 / 8, "Gbit": 1e9 / 8,
-}
-
 // parseRate returns bytes a second.
 func parseRate(rate string) (int64, error) {
-	if rate == "0" {
-		return 0, nil
+	n, err := literal.Rate(rate)
+	if err != nil {
+		return 0, usage("--bandwidth %q: %w", rate, err)
 	}
-	amount := strings.TrimSuffix(rate, "/s")
-	number := strings.TrimRightFunc(amount, unicode.IsLetter)
-	n, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
-	if n *= rateUnits[amount[len(number):]]; err == nil && n >= 1 && n < 1<<50 {
-		return int64(n), nil
+	if n >= 1<<50 {
+		return 0, usage("--bandwidth %q: want less than 1024TiB", rate)
 	}
-	return 0, usage("--bandwidth %q: want 0, or a number with B, kB, MB, GB, KiB, MiB, GiB, kbit, Mbit or Gbit", rate)
+	return n, nil
 }

@@ -158,6 +158,7 @@ func (f *frame) command() (*cobra.Command, error) {
 	f.settings = set
 	root.AddCommand(f.versionCommand(), f.settingsCommand())
 	root.AddCommand(f.app.Commands...)
+	settings.ExtendCommands(root)
 	return root, nil
 }
 
@@ -186,6 +187,11 @@ func (f *frame) load(cmd *cobra.Command) error {
 		return usageError{errors.New("--shutdown-timeout must be above 0")}
 	}
 	f.level = level
+	if cmd.HasParent() { // the daemon itself logs them
+		for _, warning := range f.settings.Warnings() {
+			fmt.Fprintf(f.process.err, "%s: warning: %s\n", f.app.Name, warning)
+		}
+	}
 	if !cmd.HasParent() && f.app.Validate != nil {
 		if err := f.app.Validate(); err != nil {
 			return usageError{err}

@@ -20,6 +20,9 @@ var errStopping = errors.New("stopping")
 func (f *frame) serve(ctx context.Context) (int, error) {
 	log := newLogger(f.app.Name, f.level, f.logJSON, f.process.err)
 	secretLog.Store(&log)
+	for _, warning := range f.settings.Warnings() {
+		log.Warn("a setting is probably not meant as it was read", "setting", warning)
+	}
 	registry := newRegistry()
 	state := newHealth(registry)
 	mux := http.NewServeMux()

@@ -7,6 +7,7 @@
 //
 //   - The order of precedence is flag, environment, file, default. One source decides; lists are never
 //     merged.
+//   - Package literal reads every boolean, number, size, duration and list.
 //   - An empty environment variable counts as unset.
 //   - Any unknown, repeated or unreadable key makes the whole file invalid, and is reported with its line.
 //   - Help, the example file and the reference are generated from the table.

@@ -95,11 +95,7 @@ func Document(data []byte) (body ast.Node, err error) {
 			err = fmt.Errorf("not readable as YAML (%v)", r)
 		}
 	}()
-	// The library ignores everything after two "---" in a row.
-	tokens := lexer.Tokenize(strings.TrimPrefix(string(data), "\ufeff"))
-	tokens = slices.DeleteFunc(tokens, func(t *token.Token) bool { return t.Type == token.CommentType })
-	tokens = slices.CompactFunc(tokens, func(a, b *token.Token) bool { return a.Type == token.DocumentHeaderType && b.Type == a.Type })
-	file, err := parser.Parse(tokens, 0)
+	file, err := parser.Parse(Tokens(string(data)), 0)
 	if err != nil {
 		return nil, errors.New(oneLine(err))
 	}
@@ -113,6 +109,19 @@ func Document(data []byte) (body ast.Node, err error) {
 		body = doc.Body
 	}
 	return body, nil
+}
+
+// Tokens returns the tokens of a YAML text without comments, and mends two faults of the library. It ignores
+// everything after two "---" in a row, and it drops the tabs inside unquoted text.
+func Tokens(text string) token.Tokens {
+	tokens := lexer.Tokenize(strings.TrimPrefix(text, "\ufeff"))
+	tokens = slices.DeleteFunc(tokens, func(t *token.Token) bool { return t.Type == token.CommentType })
+	for _, t := range tokens {
+		if written := strings.Trim(t.Origin, " \t\r\n"); strings.ReplaceAll(written, "\t", "") == t.Value {
+			t.Value = written
+		}
+	}
+	return slices.CompactFunc(tokens, func(a, b *token.Token) bool { return a.Type == token.DocumentHeaderType && b.Type == a.Type })
 }
 
 // pairsOf is the content of the file's one mapping.

@@ -1,13 +1,12 @@
 package settings
 
 import (
-	"fmt"
-	"math"
 	"strconv"
-	"strings"
+
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
-// Size is a number of bytes on the command line: 64MiB, 1GiB, 4096.
+// Size is a number of bytes, as [literal.Size] reads it: 64MiB, 100MB, 4096.
 type Size int64
 
 var sizeUnits = []struct {
@@ -17,19 +16,11 @@ var sizeUnits = []struct {
 
 // Set implements pflag.Value.
 func (s *Size) Set(text string) error {
-	unit, number := int64(1), text
-	for _, u := range sizeUnits {
-		if head, ok := strings.CutSuffix(text, u.name); ok {
-			unit, number = u.bytes, head
-			break
-		}
+	n, err := literal.Size(text)
+	if err == nil {
+		*s = Size(n)
 	}
-	n, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || n < 0 || n > math.MaxInt64/unit {
-		return fmt.Errorf("%q: want a size like 64MiB, 1GiB or 0", text)
-	}
-	*s = Size(n * unit)
-	return nil
+	return err
 }
 
 // String is the size in the largest unit that fits exactly.

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // EnvPrefix starts the name of every environment variable of zero.
@@ -41,12 +43,13 @@ func (f Flag) Env() string {
 // Set is a program's table with the values in use. It is not safe for
 // concurrent use; Load runs once, at the start.
 type Set struct {
-	program string
-	flags   []Flag
-	path    string // of --config
-	root    string // /etc/zero, except in tests
-	fs      *pflag.FlagSet
-	sources map[string]Source
+	program  string
+	flags    []Flag
+	path     string // of --config
+	root     string // /etc/zero, except in tests
+	fs       *pflag.FlagSet
+	sources  map[string]Source
+	warnings []string
 }
 
 // Source says where a value comes from.
@@ -79,7 +82,7 @@ func New(program string, flags []Flag, fs *pflag.FlagSet) (*Set, error) {
 		case f.Usage == "" || strings.Contains(f.Usage, "\n"):
 			return nil, fmt.Errorf("%w: --%s needs a usage of one line", ErrTable, f.Name)
 		}
-		if err := register(fs, f); err != nil {
+		if err := s.register(f); err != nil {
 			return nil, err
 		}
 	}
@@ -92,8 +95,9 @@ func (s *Set) DefaultPath() string {
 	return filepath.Join(s.root, s.program+".yaml")
 }
 
-// register adds a row to fs under the name that help shows for its value.
-func register(fs *pflag.FlagSet, f Flag) error {
+// register adds a row to the flag set, under the name that help shows for its value.
+func (s *Set) register(f Flag) error {
+	fs := s.fs
 	switch p := f.Value.(type) {
 	case *string:
 		fs.StringVarP(p, f.Name, f.Short, *p, f.Usage)
@@ -111,12 +115,15 @@ func register(fs *pflag.FlagSet, f Flag) error {
 		fs.Float64VarP(p, f.Name, f.Short, *p, f.Usage)
 	case *time.Duration:
 		fs.DurationVarP(p, f.Name, f.Short, *p, f.Usage)
+	case *Size:
+		fs.VarP(checkedSize{p, func(advice string) { s.warn(f.Name, advice) }}, f.Name, f.Short, f.Usage)
 	case pflag.Value:
 		fs.VarP(p, f.Name, f.Short, f.Usage)
 	default:
 		return fmt.Errorf("%w: --%s has a value of type %T", ErrTable, f.Name, f.Value)
 	}
 	added := fs.Lookup(f.Name)
+	extend(added)
 	if f.Secret {
 		added.DefValue = ""
 	}
@@ -184,20 +191,25 @@ func (s *Set) loadFile() error {
 	if err != nil {
 		return fmt.Errorf("read settings: %w", err)
 	}
+	if err := s.applyFile(data); err != nil {
+		if line, column, advice := literal.Stray(string(data)); line > 0 {
+			err = errors.Join(err, fmt.Errorf("  line %d:%d: %s", line, column, advice))
+		}
+		return fmt.Errorf("settings file %s:\n%w", path, err)
+	}
+	return nil
+}
+
+func (s *Set) applyFile(data []byte) error {
 	entries, err := parseFile(data, s.flags)
 	if err != nil {
-		return fmt.Errorf("settings file %s:\n%w", path, err)
+		return err
 	}
 	var wrong []error
 	for _, e := range entries {
-		if err := s.apply(e); err != nil {
-			wrong = append(wrong, err)
-		}
+		wrong = append(wrong, s.apply(e))
 	}
-	if len(wrong) > 0 {
-		return fmt.Errorf("settings file %s:\n%w", path, errors.Join(wrong...))
-	}
-	return nil
+	return errors.Join(wrong...)
 }
 
 // apply sets a flag from the file, unless the command line or the environment has set it.
@@ -217,6 +229,11 @@ func (s *Set) apply(e entry) error {
 	} else if err := value.Set(e.values[0]); err != nil {
 		return fmt.Errorf("  line %d: %w", e.line, valueError(e.flag, e.flag.Name, e.values[0], err))
 	}
+	if text, ok := e.flag.Value.(*string); ok {
+		if _, _, advice := literal.Stray(*text); advice != "" {
+			s.warn(e.flag.Name, fmt.Sprintf("the value in line %d has %s", e.line, advice))
+		}
+	}
 	s.sources[e.flag.Name] = FromFile
 	return nil
 }
@@ -226,14 +243,10 @@ func valueError(f Flag, where, text string, err error) error {
 	if f.Secret {
 		return fmt.Errorf("%s: %w", where, err)
 	}
-	want := ""
-	switch f.Value.(type) {
-	case *bool:
-		want = "; want true or false"
-	case *time.Duration:
-		want = "; want a duration such as 250ms or 30s"
-	case *int, *int64, *uint64, *float64:
-		want = "; want a number"
-	}
-	return fmt.Errorf("%s: %q cannot be used%s (%w)", where, text, want, err)
+	return fmt.Errorf("%s: %q cannot be used: %w", where, text, err)
 }
+
+// Warnings lists the accepted values that are probably not what their author meant, after Load.
+func (s *Set) Warnings() []string { return s.warnings }
+
+func (s *Set) warn(name, advice string) { s.warnings = append(s.warnings, name+": "+advice) }
