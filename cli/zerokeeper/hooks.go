@@ -1,19 +1,23 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"time"
+	"os/exec"
 
 	"github.com/goccy/go-yaml"
+	"github.com/goccy/go-yaml/ast"
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // maxHooksFile bounds the file of --hooks, in bytes.
@@ -25,13 +29,13 @@ type hooksFile struct {
 }
 
 type hookEntry struct {
-	Name    string   `yaml:"name"`
-	On      []string `yaml:"on"`
-	Program []string `yaml:"program"`
-	URL     string   `yaml:"url"`
-	Secret  string   `yaml:"secret"`  // a reference
-	Timeout string   `yaml:"timeout"` // a duration
-	Veto    bool     `yaml:"veto"`
+	Name    string `yaml:"name"`
+	On      any    `yaml:"on"`      // a list, or comma-separated text
+	Program any    `yaml:"program"` // a list, or a path
+	URL     string `yaml:"url"`
+	Secret  string `yaml:"secret"`  // a reference
+	Timeout string `yaml:"timeout"` // a duration
+	Veto    string `yaml:"veto"`    // a boolean
 }
 
 // loadHooks reads the --hooks file. The keeper runs the programs listed there, so only the owner may write the
@@ -63,6 +67,9 @@ func loadHooks(path string, dev bool) ([]hook.Spec, error) {
 	}
 	specs, err := parseHooks(data, dev)
 	if err != nil {
+		if line, column, advice := literal.Stray(string(data)); line > 0 {
+			err = fmt.Errorf("%w; line %d:%d has %s", err, line, column, advice)
+		}
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return specs, nil
@@ -81,6 +88,7 @@ func parseHooks(data []byte, dev bool) (specs []hook.Spec, err error) {
 	}
 	var file hooksFile
 	if body != nil {
+		ast.Walk(verbatim{}, body)
 		err = yaml.NodeToValue(body, &file, yaml.Strict())
 	}
 	if err != nil {
@@ -90,22 +98,57 @@ func parseHooks(data []byte, dev bool) (specs []hook.Spec, err error) {
 		return nil, errors.New("no hooks: want a list \"hooks:\"")
 	}
 	for _, e := range file.Hooks {
-		spec := hook.Spec{Name: e.Name, On: e.On, Program: e.Program, URL: e.URL, Veto: e.Veto}
-		if e.Timeout != "" {
-			if spec.Timeout, err = time.ParseDuration(e.Timeout); err != nil || spec.Timeout <= 0 {
-				return nil, fmt.Errorf("hook %s: timeout %q: want a duration such as 5s, at most %s", e.Name, e.Timeout, hook.MaxTimeout)
-			}
-		}
-		if e.Secret != "" {
-			spec.Secret = func() (string, error) {
-				secret, err := conf.ResolveSecret(e.Secret, daemon.ReadSecretFile, os.LookupEnv, dev)
-				return secret.Reveal(), err
-			}
-			if _, err := spec.Secret(); err != nil {
-				return nil, fmt.Errorf("hook %s: secret: %w", e.Name, err)
-			}
+		spec, err := e.spec(dev)
+		if err != nil {
+			return nil, fmt.Errorf("hook %s: %w", e.Name, err)
 		}
 		specs = append(specs, spec)
 	}
 	return specs, keeper.ValidateHooks(specs)
+}
+
+func (e hookEntry) spec(dev bool) (spec hook.Spec, err error) {
+	spec = hook.Spec{Name: e.Name, URL: e.URL}
+	if spec.On, err = textsOf(e.On, literal.List); err != nil {
+		return spec, fmt.Errorf("on: %w", err)
+	}
+	if spec.Program, err = textsOf(e.Program, programOf); err != nil {
+		return spec, fmt.Errorf("program: %w", err)
+	}
+	if spec.Veto, err = literal.Bool(cmp.Or(e.Veto, "false")); err != nil {
+		return spec, fmt.Errorf("veto: %w", err)
+	}
+	if e.Timeout != "" {
+		if spec.Timeout, err = literal.Seconds(e.Timeout); err != nil || spec.Timeout <= 0 {
+			return spec, fmt.Errorf("timeout %q: want a duration such as 5s, at most %s", e.Timeout, hook.MaxTimeout)
+		}
+	}
+	if e.Secret != "" {
+		spec.Secret = func() (string, error) {
+			secret, err := conf.ResolveSecret(e.Secret, daemon.ReadSecretFile, os.LookupEnv, dev)
+			return secret.Reveal(), err
+		}
+		if _, err := spec.Secret(); err != nil {
+			return spec, fmt.Errorf("secret: %w", err)
+		}
+	}
+	return spec, nil
+}
+
+// warnOfPrograms reports the hooks that cannot start, or that have a stray character in an argument. Neither is an
+// error, because the program may be installed later, and the character may be meant.
+func warnOfPrograms(log hclog.Logger, specs []hook.Spec) {
+	for _, spec := range specs {
+		if len(spec.Program) == 0 {
+			continue
+		}
+		if _, err := exec.LookPath(spec.Program[0]); err != nil {
+			log.Warn("a hook's program cannot run: install it, and give each argument its own entry in the list", "hook", spec.Name, "error", err)
+		}
+		for i, arg := range spec.Program {
+			if _, _, advice := literal.Stray(arg); advice != "" {
+				log.Warn("a hook's argument has a stray character", "hook", spec.Name, "argument", i, "character", advice)
+			}
+		}
+	}
 }

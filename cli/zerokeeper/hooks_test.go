@@ -3,9 +3,12 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 )
 
 const goodHooks = `hooks:
@@ -64,6 +67,11 @@ func TestLoadHooks(t *testing.T) {
 		{"event", strings.Replace(goodHooks, "promoting/after", "promoting/during", 1), 0o600, "promoting/during"},
 		{"veto too late", strings.Replace(goodHooks, "[switch/before]", "[switch/after]", 1), 0o600, "veto needs"},
 		{"twice", strings.Replace(goodHooks, "freeze", "vip", 1), 0o600, "twice"},
+		{"veto", strings.Replace(goodHooks, "veto: true", "veto: perhaps", 1), 0o600, "hook freeze: veto: want true or false"},
+		{"a command line", strings.Replace(goodHooks, "[/usr/local/sbin/may-switch]", "/bin/echo -n", 1), 0o600, "with arguments is a list"},
+		{"a mapping as argument", strings.Replace(goodHooks, "orders", "a: b", 1), 0o600, "may need quotes"},
+		{"no-break space", strings.Replace(goodHooks, "veto: ", "veto:\u00a0", 1), 0o600, "line 13:10 has a no-break space"},
+		{"UTF-16", "\xff\xfeh\x00o\x00", 0o600, "save the file as UTF-8"},
 		{"too large", goodHooks + strings.Repeat("#\n", maxHooksFile), 0o600, "larger than"},
 	} {
 		_, err := loadHooks(write(test.content, test.mode), false)
@@ -85,5 +93,48 @@ func TestHooksAsPeopleSaveThem(t *testing.T) {
 		if specs, err := parseHooks([]byte(head+hooks+"---\n"), false); err != nil || len(specs) != 2 || len(specs[1].On) != 1 {
 			t.Errorf("%q: %+v, %v", head, specs, err)
 		}
+	}
+}
+
+func TestHookArgumentsArriveAsWritten(t *testing.T) {
+	args := []string{"/bin/echo", "0100", "1.10", "0x1F", "1_000", "+1", "1e3", "-0", "True", "no", "null", "~", ".inf", ".NaN", "2026-01-02", "12:30", "a\tb", "1\t2", "18446744073709551616"}
+	for _, program := range []string{"[" + strings.Join(args, ", ") + "]", "\n      - " + strings.Join(args, "\n      - ")} {
+		specs, err := parseHooks([]byte("hooks:\n  - name: 007\n    on: [switch/after]\n    timeout:\n    program: "+program+"\n"), false)
+		if err != nil || specs[0].Name != "007" || !slices.Equal(specs[0].Program, args) {
+			t.Errorf("%s: %+v, %v", program, specs, err)
+		}
+	}
+	const shared = `hooks:
+  - name: a
+    <<: &shared {on: [switch/after], program: [/bin/echo, &mode 0644, *mode, !!str 010, !!int 020, "a, b", ' ']}
+  - name: b
+    <<: *shared
+`
+	specs, err := parseHooks([]byte(shared), false)
+	if err != nil || !slices.Equal(specs[1].Program, []string{"/bin/echo", "0644", "0644", "010", "020", "a, b", " "}) {
+		t.Errorf("%+v, %v", specs, err)
+	}
+}
+
+func TestHookSpellings(t *testing.T) {
+	const hooks = `hooks:
+  - name: there
+    on: switch/before, switch/after
+    program: /bin/true
+    veto: yes
+    timeout: 010
+  - {name: absent, on: switch/after, program: ["/bin/echo -n", "a\_b"]}
+`
+	specs, err := parseHooks([]byte(hooks), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s := specs[0]; !slices.Equal(s.On, []string{"switch/before", "switch/after"}) || !slices.Equal(s.Program, []string{"/bin/true"}) || !s.Veto || s.Timeout != 10*time.Second {
+		t.Errorf("%+v", s)
+	}
+	var log strings.Builder
+	warnOfPrograms(hclog.New(&hclog.LoggerOptions{Output: &log}), specs)
+	if strings.Count(log.String(), "hook=absent") != 2 || !strings.Contains(log.String(), "no-break space") || strings.Contains(log.String(), "hook=there") {
+		t.Errorf("logged %s", &log)
 	}
 }

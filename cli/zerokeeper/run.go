@@ -35,6 +35,7 @@ const closeTimeout = 5 * time.Second
 func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	o.memory.apply(env.Log)
 	calmMonitor(env.Log)
+	warnOfPrograms(env.Log, o.hooks)
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.listen)
 	if err != nil {
 		return fmt.Errorf("listen for machines: %w", err)
