@@ -27,13 +27,16 @@ type PublishConfig struct {
 	Comment  string
 	Of       string
 	Groups   []GroupSpec
+	// Extended marks a Content that older keepers cannot parse, and would hand to proxies that refuse it. The field
+	// only demands the feature level.
+	Extended bool `level:"8"`
 }
 
 // GroupSpec is a host group as a configuration names it.
 type GroupSpec struct {
 	Name        string
 	Datasources []string
-	ActiveWrite int // first primary of a new group; ignored afterwards
+	ActiveWrite int // primary of a new or returning group; ignored for a live group
 	Settings    Settings
 }
 

@@ -12,6 +12,9 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
+// basicSyntax says how to write a configuration that older keepers can parse.
+const basicSyntax = "write true and false, sizes in bytes, durations without d or w, prefer and never without brackets, no leading zeros and no tabs"
+
 // edition is a version that is about to be published.
 type edition struct {
 	parsed  *conf.Config
@@ -63,7 +66,13 @@ func (k *Keeper) publish(ctx context.Context, req *wire.Request, draft func(*fsm
 	if err != nil {
 		return "", nil, err
 	}
+	if p.Extended && conf.Extended(conf.ForProxies(p.Content)) {
+		warnings = append(warnings, "older proxies will refuse this version, because it is too large in the basic syntax that they read: upgrade them first")
+	}
 	result, err = k.env.Propose(ctx, req, p)
+	if old, ok := errors.AsType[*api.Error](err); ok && old.Code == api.UpgradeFirst && p.Extended {
+		return "", nil, &api.Error{Code: old.Code, Data: old.Data, Msg: old.Msg + "; until then, " + basicSyntax}
+	}
 	if err != nil {
 		return "", nil, notBusy(result, err)
 	}
@@ -83,6 +92,7 @@ func notBusy(result fsm.Result, err error) error {
 func (e *edition) command(state *fsm.State) (*fsm.PublishConfig, error) {
 	p := &fsm.PublishConfig{
 		Cluster: e.parsed.Name, Content: e.content, Digest: conf.Digest(e.content), Author: e.author, Comment: e.comment, Of: e.of, Groups: groupSpecs(e.parsed),
+		Extended: conf.Extended(e.content),
 	}
 	version := conf.Version{}
 	if live := state.LiveConfig(p.Cluster); live != nil {
@@ -93,7 +103,7 @@ func (e *edition) command(state *fsm.State) (*fsm.PublishConfig, error) {
 		version, p.Previous = v, live.ConfigID
 	}
 	if e.expect != "" && e.expect != p.Previous {
-		return nil, api.Errorf(api.StaleGeneration, "the live version of cluster %s is %q, not %q: look at it and push again", p.Cluster, p.Previous, e.expect)
+		return nil, api.Errorf(api.StaleGeneration, "the live version of cluster %s is %q, not %q: look at it and try again", p.Cluster, p.Previous, e.expect)
 	}
 	if p.ConfigID = version.NextFull().String(); e.edit && p.Previous != "" {
 		p.ConfigID = version.NextEdit().String()

@@ -15,9 +15,9 @@
 //
 // # Notation
 //
-//   - A duration is an integer (seconds) or a Go duration (250ms, 1m30s).
-//   - write and read are comma-separated strings or YAML lists. A datasource's index is its position in
-//     write.
+//   - Package literal reads booleans, numbers, sizes and durations. A duration without a unit is seconds.
+//   - write, read, prefer and never are comma-separated strings or YAML lists. A datasource's index is its
+//     position in write.
 //   - A password is a reference, ${file:/absolute/path} or ${env:NAME}. [Parse] checks only its syntax.
 //     [ResolveSecret] resolves it on the host that needs it. A literal needs [Options].Dev.
 //

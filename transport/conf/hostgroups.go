@@ -2,9 +2,12 @@ package conf
 
 import (
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
+
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // placed is where a server was first seen.
@@ -50,13 +53,13 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 		ActiveWrite:  int(m.integer("active_write").or(preset("host_groups[].active_write"))),
 		activeGiven:  m.has("active_write"),
 	}
-	for _, e := range r.addresses(m, "write") {
+	for _, e := range m.addresses("write") {
 		ds, err := ParseDatasource(e.text)
 		if r.accept(m, e, index, ds, err) {
 			g.Write = append(g.Write, ds)
 		}
 	}
-	for _, e := range r.addresses(m, "read") {
+	for _, e := range m.addresses("read") {
 		source, err := parseReadSource(e.text)
 		if r.accept(m, e, index, source.Datasource, err) {
 			g.Read = append(g.Read, source)
@@ -89,6 +92,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 	section := m.section("switch", "switch")
 	g.Switch = readSwitch(section).over(global).resolve()
 	checkSwitch(section, g.Switch)
+	checkCandidates(section, g.Switch, []HostGroup{g}, "this host group")
 	if len(g.Write) == 1 && (g.EnableSwitch || g.Switch.Policy == PolicyLossless) {
 		m.warnf(m.where("write"), m.keyPath("write"), "there is one datasource: nothing can be switched to, and writes cannot be lossless")
 	}
@@ -102,9 +106,9 @@ type entry struct {
 	at         position
 }
 
-// addresses returns the entries of write or read, from a comma-separated string or a YAML list. It reports and
+// addresses returns the entries of a list of addresses, from a comma-separated string or a YAML list. It reports and
 // skips entries that are not strings.
-func (r *groupReader) addresses(m *mapping, name string) []entry {
+func (m *mapping) addresses(name string) []entry {
 	n, ok := m.node(name)
 	if !ok {
 		return nil
@@ -118,14 +122,26 @@ func (r *groupReader) addresses(m *mapping, name string) []entry {
 		if strings.TrimSpace(n.Value) == "" {
 			break
 		}
-		for text := range strings.SplitSeq(n.Value, ",") {
+		texts, err := literal.List(n.Value)
+		if err != nil {
+			m.fail(name, "%s", err)
+			return nil
+		}
+		for _, text := range texts {
 			add(text, positionOf(n))
+		}
+		if !basicList(n.Value, texts) {
+			m.respell(n, strconv.Quote(strings.Join(texts, ",")))
 		}
 	case *ast.SequenceNode:
 		for i, value := range n.Values {
 			s, ok := value.(*ast.StringNode)
 			if !ok {
-				m.errorf(positionOf(value), indexed(m.keyPath(name), i), "must be text, not %s (an IPv6 address needs quotes)", describe(value))
+				hint := "an IPv6 address needs quotes"
+				if value.Type() == ast.MappingType {
+					hint = "write host:port without a space, and inside { } in quotes"
+				}
+				m.errorf(positionOf(value), indexed(m.keyPath(name), i), "must be text, not %s (%s)", describe(value), hint)
 				continue
 			}
 			add(s.Value, positionOf(value))
@@ -147,15 +163,20 @@ func (r *groupReader) addresses(m *mapping, name string) []entry {
 	return entries
 }
 
+// refuse reports an entry that is no address.
+func (m *mapping) refuse(e entry, err error) {
+	if e.text == "" {
+		m.errorf(e.at, e.path, "is empty; is there a comma too many?")
+	} else {
+		m.errorf(e.at, e.path, "%s", err)
+	}
+}
+
 // accept reports whether an entry is valid, unique in its list and in no other host group. A server may be in both
 // write and read of one group.
 func (r *groupReader) accept(m *mapping, e entry, group int, ds Datasource, err error) bool {
 	if err != nil {
-		if e.text == "" {
-			m.errorf(e.at, e.path, "is empty; is there a comma too many?")
-		} else {
-			m.errorf(e.at, e.path, "%s", err)
-		}
+		m.refuse(e, err)
 		return false
 	}
 	first, seen := r.servers[ds.Address]

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/goccy/go-yaml/ast"
 )
 
 // ErrInvalid matches every error of [Parse] with errors.Is.
@@ -64,6 +66,10 @@ type findings struct {
 	errors   []Issue
 	dropped  int
 	warnings []Issue
+	// respelled has the basic spelling of each value that is written in the extended syntax.
+	respelled map[ast.Node]string
+	// tabs reports that the document has tabs, which belong to the extended syntax too.
+	tabs bool
 }
 
 func (f *findings) errorf(at position, path, format string, args ...any) {

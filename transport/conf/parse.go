@@ -3,21 +3,17 @@ package conf
 import (
 	"fmt"
 	"slices"
+
+	"github.com/goccy/go-yaml/ast"
+
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // Parse reads and validates a document. Its error is an *[Errors] that matches [ErrInvalid]. Parse is pure: it
 // checks only the syntax of secret references.
 func Parse(content []byte, opts Options) (*Config, error) {
 	p := &reader{opts: opts, findings: &findings{}}
-	text := checkSource(p.findings, content)
-	if err := p.err(); err != nil {
-		return nil, err
-	}
-	root := parseDocument(p.findings, text)
-	if root == nil {
-		return nil, p.err()
-	}
-	c := p.config(newMapping(p.findings, root, "", ""))
+	c, _ := p.read(content)
 	if err := p.err(); err != nil {
 		return nil, err
 	}
@@ -31,6 +27,23 @@ func Parse(content []byte, opts Options) (*Config, error) {
 type reader struct {
 	*findings
 	opts Options
+}
+
+// read returns a document's configuration and its tree. Both are valid only if no error was found.
+func (p *reader) read(content []byte) (c *Config, root *ast.MappingNode) {
+	text := checkSource(p.findings, content)
+	if len(p.errors) > 0 {
+		return nil, nil
+	}
+	if root = parseDocument(p.findings, text); root != nil {
+		c = p.config(newMapping(p.findings, root, "", ""))
+	}
+	if len(p.errors) > 0 {
+		if line, column, advice := literal.Stray(string(text)); line > 0 {
+			p.errorf(position{line, column}, "", "%s", advice)
+		}
+	}
+	return c, root
 }
 
 func (p *reader) config(root *mapping) *Config {
@@ -56,6 +69,7 @@ func (p *reader) config(root *mapping) *Config {
 	checkSwitch(section, c.Switch)
 
 	p.hostGroups(root, c, account, global)
+	checkCandidates(section, c.Switch, c.HostGroups, "any host group")
 	p.users(root, c)
 	return c
 }

@@ -12,30 +12,30 @@ import (
 // keepersKey is read only by keepers. Older proxies refuse it as unknown.
 const keepersKey = "auto_clone"
 
-// ForProxies returns a valid document without the keys that only keepers read, so that older proxies accept it.
-// The document stays unchanged if the shorter text would mean anything else to a proxy.
+// ForProxies returns a valid document in a form that older proxies accept: in the basic syntax, and without the keys
+// that only keepers read. The document stays unchanged if the new text would mean anything else to a proxy.
 func ForProxies(content []byte) []byte {
-	if !bytes.Contains(content, []byte(keepersKey)) {
+	p := &reader{opts: Options{Dev: true}, findings: &findings{}}
+	_, root := p.read(content)
+	if len(p.errors) > 0 || !p.extended() && !bytes.Contains(content, []byte(keepersKey)) {
 		return content
 	}
-	want := proxiesView(content)
-	if want == nil {
-		return content
-	}
-	root := parseDocument(&findings{}, checkSource(&findings{}, content))
-	if short := []byte(withoutKeepersKey(root, "") + "\n"); reflect.DeepEqual(proxiesView(short), want) {
-		return short
+	if basic := []byte(p.render(root, "") + "\n"); reflect.DeepEqual(proxiesView(basic), proxiesView(content)) {
+		return basic
 	}
 	return content
 }
 
-// withoutKeepersKey renders a node in block style, without comments. A mapping with nothing left gives "".
-func withoutKeepersKey(n ast.Node, indent string) string {
+// render writes a node for proxies, in block style and without comments. A node with nothing left gives "".
+func (f *findings) render(n ast.Node, indent string) string {
+	if text, ok := f.respelled[n]; ok {
+		return strings.TrimRight(" "+text, " ")
+	}
 	var b strings.Builder
 	switch n := n.(type) {
 	case *ast.SequenceNode:
 		for _, entry := range n.Values {
-			b.WriteString("\n" + indent + "-" + withoutKeepersKey(entry, indent+"  "))
+			b.WriteString("\n" + indent + "-" + f.render(entry, indent+"  "))
 		}
 		return cmp.Or(b.String(), " []")
 	case *ast.MappingNode:
@@ -43,7 +43,7 @@ func withoutKeepersKey(n ast.Node, indent string) string {
 			return " {}"
 		}
 		for _, v := range n.Values {
-			if key, value := v.Key.GetToken().Value, withoutKeepersKey(v.Value, indent+"  "); key != keepersKey && value != "" {
+			if key, value := v.Key.GetToken().Value, f.render(v.Value, indent+"  "); key != keepersKey && value != "" {
 				b.WriteString("\n" + indent + key + ":" + value)
 			}
 		}
@@ -58,9 +58,11 @@ func proxiesView(content []byte) *Config {
 	if err != nil {
 		return nil
 	}
-	c.Warnings, c.digest, c.Switch.AutoClone = nil, "", false
+	forget := func(s *Switch) { s.AutoClone, s.Prefer, s.Never = false, "", "" } // only keepers act on these
+	c.Warnings, c.digest = nil, ""
+	forget(&c.Switch)
 	for i := range c.HostGroups {
-		c.HostGroups[i].Switch.AutoClone = false
+		forget(&c.HostGroups[i].Switch)
 	}
 	return c
 }

@@ -1,14 +1,14 @@
 package conf
 
 import (
-	"math"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/token"
+
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // optional is a value that a document may leave out.
@@ -56,107 +56,87 @@ func quoteHint(n ast.Node) string {
 	return ""
 }
 
-// unquoteHint helps where text was meant as a number.
-func unquoteHint(n ast.Node) string {
-	if t := n.GetToken().Type; t == token.DoubleQuoteType || t == token.SingleQuoteType {
-		return "; write it without quotes"
+// scalar reads a key's value from the text as written, because YAML readers disagree on 010 and yes. want describes
+// the values that read takes.
+func scalar[T any](m *mapping, name, want string, read func(string) (T, error)) (n ast.Node, value T, ok bool) {
+	if n, ok = m.node(name); !ok {
+		return nil, value, false
 	}
-	return ""
+	if _, single := n.(ast.ScalarNode); !single {
+		m.fail(name, "must be %s, not %s", want, describe(n))
+		return nil, value, false
+	}
+	value, err := read(n.GetToken().Value)
+	if err != nil {
+		m.fail(name, "must be %s", want)
+	}
+	return n, value, err == nil
 }
 
 func (m *mapping) boolean(name string) (o optional[bool]) {
-	n, ok := m.node(name)
+	n, v, ok := scalar(m, name, "true or false", literal.Bool)
 	if !ok {
 		return o
 	}
-	b, ok := n.(*ast.BoolNode)
-	if !ok {
-		m.fail(name, "must be true or false, not %s", describe(n))
-		return o
-	}
-	return given(b.Value)
-}
-
-// number returns a key's decimal number without checking its range.
-func (m *mapping) number(name string) (o optional[float64]) {
-	n, ok := m.node(name)
-	if !ok {
-		return o
-	}
-	switch n.(type) {
-	case *ast.IntegerNode, *ast.FloatNode:
-	default:
-		m.fail(name, "must be a number, not %s%s", describe(n), unquoteHint(n))
-		return o
-	}
-	digits := n.GetToken().Value
-	v, err := strconv.ParseFloat(digits, 64)
-	if err != nil || strings.Trim(digits, "+-.0123456789eE") != "" || math.IsInf(v, 0) || math.IsNaN(v) {
-		m.fail(name, "must be a decimal number")
-		return o
+	if n.Type() != ast.BoolType {
+		m.respell(n, strconv.FormatBool(v))
 	}
 	return given(v)
 }
 
-// decimal is the value of an integer node. Only plain decimal digits count:
-// YAML readers do not agree on 010, 0x10 and 1_000.
-func decimal(n ast.Node) (int64, bool) {
-	digits := n.GetToken().Value
-	unsigned := strings.TrimPrefix(digits, "-")
-	if strings.Trim(unsigned, "0123456789") != "" || len(unsigned) > 1 && unsigned[0] == '0' {
-		return 0, false
+// number returns a key's number without checking its range.
+func (m *mapping) number(name string) (o optional[float64]) {
+	n, v, ok := scalar(m, name, "a number such as 8 or 1.5", literal.Float)
+	if !ok {
+		return o
 	}
-	v, err := strconv.ParseInt(digits, 10, 64)
-	return v, err == nil
+	if !basicNumber(n) {
+		m.respell(n, strconv.FormatFloat(v, 'f', -1, 64))
+	}
+	return given(v)
 }
 
-// integer is a key's integer, in the range of the schema.
+// fewBytes is the size below which a number without a unit is probably meant as KiB or MiB.
+const fewBytes = 1000
+
+// integer is a key's integer or size, in the range of the schema.
 func (m *mapping) integer(name string) (o optional[int64]) {
-	n, ok := m.node(name)
+	if !m.has(name) {
+		return o
+	}
+	key, want, read := m.key(name), "an integer below 2^63", literal.Int
+	if key.Kind == KindSize {
+		want, read = "a size such as 16MiB or 100MB", literal.Size
+	}
+	n, v, ok := scalar(m, name, want, read)
 	if !ok {
 		return o
 	}
-	if _, ok := n.(*ast.IntegerNode); !ok {
-		m.fail(name, "must be an integer, not %s%s", describe(n), unquoteHint(n))
-		return o
-	}
-	v, ok := decimal(n)
-	if !ok {
-		m.fail(name, "must be a decimal integer below 2^63, without leading zeros")
-		return o
-	}
-	key := m.key(name)
 	if v < key.lowest || v > key.highest {
 		m.fail(name, "is %d; must be %s", v, key.Range)
 		return o
+	}
+	if _, err := literal.Int(n.GetToken().Value); err == nil && key.Kind == KindSize && v < fewBytes {
+		m.warnf(m.where(name), m.keyPath(name), "has no unit, so it means %d bytes; write %[1]dMiB, or %[1]dB if you mean bytes", v)
+	}
+	if !basicInteger(n) {
+		m.respell(n, strconv.FormatInt(v, 10))
 	}
 	return given(v)
 }
 
 // duration is a key's duration, in the range of the schema.
 func (m *mapping) duration(name string) (o optional[time.Duration]) {
-	n, ok := m.node(name)
+	n, d, ok := scalar(m, name, "an integer (seconds) or a duration such as 250ms or 1m30s", literal.Seconds)
 	if !ok {
 		return o
 	}
+	if !basicDuration(n) {
+		m.respell(n, formatDuration(d))
+	}
 	key := m.key(name)
-	var d time.Duration
-	switch n := n.(type) {
-	case *ast.IntegerNode:
-		seconds, ok := decimal(n)
-		if !ok || seconds < 0 || seconds > math.MaxInt64/int64(time.Second) {
-			m.fail(name, "must be a number of seconds; allowed: %s", key.Range)
-			return o
-		}
-		d = time.Duration(seconds) * time.Second
-	case *ast.StringNode:
-		var err error
-		if d, err = time.ParseDuration(n.Value); err != nil {
-			m.fail(name, "must be an integer (seconds) or a duration such as 250ms or 1m30s")
-			return o
-		}
-	default:
-		m.fail(name, "must be an integer (seconds) or a duration such as 250ms, not %s", describe(n))
+	if d < 0 && basicInteger(n) {
+		m.fail(name, "must be a number of seconds; allowed: %s", key.Range)
 		return o
 	}
 	if d == 0 && name == "backend_ping_interval" {

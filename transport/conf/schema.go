@@ -14,8 +14,9 @@ type Kind string
 const (
 	KindText      Kind = "text"
 	KindReference Kind = "reference" // ${file:/path} or ${env:NAME}
-	KindBoolean   Kind = "boolean"   // true or false
+	KindBoolean   Kind = "boolean"   // true or false, yes or no
 	KindInteger   Kind = "integer"   // decimal
+	KindSize      Kind = "size"      // bytes, or text such as 16MiB
 	KindNumber    Kind = "number"    // decimal, with or without a fraction
 	KindDuration  Kind = "duration"  // integer seconds, or text such as 250ms
 	KindAddresses Kind = "addresses" // comma list in text, or list of text
@@ -63,7 +64,7 @@ var schema = markUnused([]Key{
 	boolean("switch.need_load_check", "false", "Refuse a switch to a host whose load is above safe_load."),
 	number("switch.safe_load", "none; required by need_load_check", "above 0, at most 10000", "Highest 1-minute load average of the new primary's host."),
 	boolean("switch.need_binlog_check", "true", "Refuse a switch at preflight if the new primary lags by more than safe_binlog_delay."),
-	integer("switch.safe_binlog_delay", 16<<20, 1, 1<<40, "bytes", "Maximum lag of the new primary behind the old primary's binlog when the switch starts."),
+	size("switch.safe_binlog_delay", 16<<20, 1, 1<<40, "Maximum lag of the new primary behind the old primary's binlog when the switch starts."),
 	duration("switch.binlog_wait_time", 5*time.Second, 10*time.Millisecond, 2*time.Minute, "Timeout for the new primary to catch up once writes have stopped. On timeout the switch rolls back."),
 	duration("switch.frequency", 10*time.Second, time.Second, 24*time.Hour, "Cooldown of a host group after a switch ended."),
 	duration("switch.backend_ping_interval", 250*time.Millisecond, 50*time.Millisecond, time.Minute, "Time between a proxy's probes of a datasource. 0 means the default."),
@@ -78,17 +79,17 @@ var schema = markUnused([]Key{
 		lowest:  int64(minHold), highest: int64(maxHold),
 	},
 	integer("switch.max_held", 10000, 1, 1000000, "requests", "Maximum number of requests that one proxy holds for one host group. Further requests fail at once."),
-	integer("switch.max_held_bytes", 64<<20, 1<<20, 4<<30, "bytes", "Maximum total size of the requests that one proxy holds for one host group. Further requests fail at once."),
+	size("switch.max_held_bytes", 64<<20, 1<<20, 4<<30, "Maximum total size of the requests that one proxy holds for one host group. Further requests fail at once."),
 
 	boolean("switch.auto_failover", "false", "Replace a dead primary automatically, on request of a proxy or the keepers' failure detector. If false, an operator starts each failover."),
 	text("switch.policy", PolicyLossless, PolicyLossless+" or "+PolicyAvailable, "With lossless, the keepers refuse a failover that might lose an acknowledged write. With available, they promote the best remaining replica and record the possible loss."),
-	text("switch.prefer", "none", fmt.Sprintf("at most %d datasource addresses, separated by commas", MaxDatasources), "Preferred failover candidates, best first. The order decides between replicas that are equally up to date."),
+	addresses("switch.prefer", "none", fmt.Sprintf("at most %d datasources, spelled as in write", MaxDatasources), "Preferred failover candidates, best first. The order decides between replicas that are equally up to date."),
 	{
 		Path: "switch.hung_after", Kind: KindDuration, Default: "10s", Range: "0 (never), or " + durationRange(minHung, maxHung),
 		Doc:    "How long a primary may hang before it is killed and replaced. A hung primary runs, but its agent, most proxies and all replicas hear nothing from it. The same time applies to a primary that completes no commit, or that is read-only because its agent is gone. Needs auto_failover.",
 		preset: int64(10 * time.Second), lowest: 0, highest: int64(maxHung),
 	},
-	text("switch.never", "none", fmt.Sprintf("at most %d datasource addresses, separated by commas", MaxDatasources), "Datasources that become the primary only when an operator names them."),
+	addresses("switch.never", "none", fmt.Sprintf("at most %d datasources, spelled as in write", MaxDatasources), "Datasources that become the primary only when an operator names them."),
 	duration("switch.safe_lag", 10*time.Second, 0, 24*time.Hour, "A failover skips a replica that lagged by more and has not caught up, if another eligible replica has received as much. 0 disables the check."),
 	duration("switch.auto_ack_after", time.Hour, 0, 30*24*time.Hour, "An automatic failover blocks the host group's next automatic failover for this long, or until an operator acknowledges it (zeroctl switch ack). 0 disables the block."),
 	boolean("switch.failsafe", "false", "Keep the primary writable while no keeper is reachable, provided that the agents of all replicas promise to refuse promotion. Every agent of the group then needs --listen, and every proxy --lend-token-ref."),
@@ -98,7 +99,7 @@ var schema = markUnused([]Key{
 	text("host_groups[].name", "required", nameRange+", unique", "Name of the host group."),
 	addresses("host_groups[].write", "required", fmt.Sprintf("1 to %d datasources, each in one host group only", MaxDatasources), "The datasources that can be the primary, as ip:port, name:port or [ipv6]:port. A datasource's index is its position in this list, from 0."),
 	addresses("host_groups[].read", "none", fmt.Sprintf("at most %d datasources", MaxDatasources), "The datasources that serve reads, each with @weight (1 to 1000, default 1). They may also be listed in write."),
-	integer("host_groups[].active_write", 0, 0, MaxDatasources-1, "", "Index into write of the first primary of a new host group. An existing group keeps its primary, and a different value causes a warning."),
+	integer("host_groups[].active_write", 0, 0, MaxDatasources-1, "", "Index into write of the first primary of a new host group. An existing or returning group keeps its primary, and a different value causes a warning."),
 	boolean("host_groups[].enable_switch", "true", "Let proxies and the failure detector request a switch of the host group. An operator can always switch."),
 	integer("host_groups[].max_conn", 1024, 1024, 1000000, "connections", "Backend connections of one proxy to one datasource."),
 	integer("host_groups[].init_conn", 0, 0, 1000000, "connections", "Backend connections that a proxy opens beforehand; at most max_conn."),
@@ -210,6 +211,12 @@ func integer(path string, preset, lowest, highest int64, unit, doc string) Key {
 		Default: fmt.Sprint(preset), Range: strings.TrimSpace(fmt.Sprintf("%d to %d %s", lowest, highest, unit)),
 		preset: preset, lowest: lowest, highest: highest,
 	}
+}
+
+func size(path string, preset, lowest, highest int64, doc string) Key {
+	key := integer(path, preset, lowest, highest, "bytes", doc)
+	key.Kind = KindSize
+	return key
 }
 
 func duration(path string, preset, lowest, highest time.Duration, doc string) Key {

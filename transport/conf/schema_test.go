@@ -192,7 +192,7 @@ func TestSchemaTexts(t *testing.T) {
 		if key.Range == "" && key.Kind != KindSection {
 			t.Errorf("%s has no range", key.Path)
 		}
-		if (key.Kind == KindInteger || key.Kind == KindDuration) && key.Path != "switch.hold_timeout" &&
+		if (key.Kind == KindInteger || key.Kind == KindSize || key.Kind == KindDuration) && key.Path != "switch.hold_timeout" &&
 			(key.preset < key.lowest || key.preset > key.highest) {
 			t.Errorf("%s: the default %d is out of range", key.Path, key.preset)
 		}

@@ -9,7 +9,7 @@ import (
 // byteOrderMark is what some editors put before the first line.
 var byteOrderMark = []byte("\xef\xbb\xbf")
 
-// checkSource validates the raw bytes and returns them with plain newlines. The line limits matter: the YAML
+// checkSource validates the raw bytes and returns them with plain newlines and no tabs. The line limits matter: the YAML
 // library takes quadratic time on long runs of blank lines, tabs and some other characters.
 func checkSource(f *findings, content []byte) []byte {
 	if len(content) > MaxContent {
@@ -25,7 +25,7 @@ func checkSource(f *findings, content []byte) []byte {
 		f.errorf(position{1, 1}, "", "the document takes %d bytes as a JSON string; at most %d fit in a frame (newlines and quotes count twice, each of < > & six times)", n, MaxEncoded)
 		return nil
 	}
-	return text
+	return withoutTabs(f, text)
 }
 
 // checkCharacters refuses unprintable characters. It reports only the first per line, because binary input has
@@ -57,7 +57,7 @@ func badCharacter(r rune, size int) string {
 	case r == 0:
 		return "a NUL byte; the file is not text"
 	case r == '\t':
-		return `a tab; indent with spaces (inside double quotes write \t)`
+		return "" // withoutTabs decides
 	case r == '\r':
 		return "a carriage return without a newline; end lines with a newline"
 	case unicode.IsControl(r), r == 0xFEFF, r == 0xFFFE, r == 0xFFFF, r == 0x2028, r == 0x2029:
@@ -72,7 +72,7 @@ func checkLines(f *findings, content []byte) bool {
 		line++
 		text = bytes.TrimSuffix(text, []byte("\n"))
 		blank++
-		if len(bytes.Trim(text, " ")) > 0 {
+		if len(bytes.Trim(text, " \t")) > 0 {
 			blank = 0
 		}
 		switch {

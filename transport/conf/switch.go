@@ -1,9 +1,6 @@
 package conf
 
-import (
-	"strings"
-	"time"
-)
+import "time"
 
 // Switch has the rules and times of a datasource switch.
 type Switch struct {
@@ -108,8 +105,8 @@ func readSwitch(m *mapping) switchValues {
 		maxHeldBytes:     m.integer("max_held_bytes"),
 		autoFailover:     m.boolean("auto_failover"),
 		policy:           readPolicy(m),
-		prefer:           readServers(m, "prefer"),
-		never:            readServers(m, "never"),
+		prefer:           readCandidates(m, "prefer"),
+		never:            readCandidates(m, "never"),
 		safeLag:          m.duration("safe_lag"),
 		autoAckAfter:     m.duration("auto_ack_after"),
 		failsafe:         m.boolean("failsafe"),
@@ -143,28 +140,6 @@ func readPolicy(m *mapping) optional[string] {
 		ok = false
 	}
 	return optional[string]{set: ok, value: policy}
-}
-
-// readServers reads comma-separated addresses and makes them canonical.
-func readServers(m *mapping, name string) optional[string] {
-	list, ok := m.text(name)
-	if !ok {
-		return optional[string]{}
-	}
-	entries := strings.Split(list, ",")
-	if len(entries) > MaxDatasources {
-		m.fail(name, "has %d entries; at most %d are allowed", len(entries), MaxDatasources)
-		return optional[string]{}
-	}
-	for i, entry := range entries {
-		ds, err := ParseDatasource(strings.TrimSpace(entry))
-		if err != nil {
-			m.fail(name, "%s", err)
-			return optional[string]{}
-		}
-		entries[i] = ds.Address
-	}
-	return given(strings.Join(entries, ","))
 }
 
 // over fills the unset values of v from base.

@@ -3,7 +3,8 @@
 # are checked and change nothing. Check a file with
 # `zeroctl config validate FILE`, make it live with `zeroctl config push FILE`.
 #
-# A duration is an integer (seconds) or a text such as 250ms, 5s or 1m30s.
+# A duration is an integer (seconds) or a text such as 250ms, 1m30s or 14d.
+# A size is an integer (bytes) or a text such as 16MiB or 100MB.
 # A password is a reference, resolved on each host that needs it:
 #   ${file:/absolute/path}   the file's one line
 #   ${env:NAME}              an environment variable of the daemon

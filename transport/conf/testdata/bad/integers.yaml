@@ -5,11 +5,11 @@ host_groups:
 users:
   - {name: app, password: "${env:A}", host_group: g}
 switch:
-  vote_approve_ratio: 0x32
-  safe_binlog_delay: 1_000
-  max_held: 0100
+  vote_approve_ratio: 50%
+  safe_binlog_delay: 16 Mbit
+  max_held: 1,000
   backend_ping_count: 99999999999999999999
-  frequency: 0b1
-  drain_timeout: 5 s
+  frequency: 1M
+  drain_timeout: 5 s 5
   fence_timeout: 1.5
   safe_load: .inf

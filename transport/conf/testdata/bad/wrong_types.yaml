@@ -1,8 +1,8 @@
 basic: [a]
 stop_service: yes
 switch:
-  need_vote: yes
-  vote_approve_ratio: "50"
+  need_vote: perhaps
+  vote_approve_ratio: half
   safe_load: high
   frequency: [1]
   backend_ping_count: 2.5
@@ -13,5 +13,5 @@ host_groups:
     max_conn: many
   - name: h
     write: [10.0.0.1:3306, 5, [a]]
-    enable_switch: 1
+    enable_switch: 2
 users: app
