@@ -22,7 +22,7 @@ const (
 
 type pushFlags struct {
 	comment, expect string
-	edit, dev       bool
+	edit, dev, yes  bool
 	wait            time.Duration
 }
 
@@ -33,7 +33,11 @@ func (a *app) configPushCommand() *cobra.Command {
 		Long: `Checks the file, publishes it as a new version and waits until every connected proxy has
 applied it. If a proxy refuses the version, the keepers roll back and the exit code is
 4. With push_when_fail the version stays live and the exit code is 5. A push never moves
-a primary: use "zeroctl switch start".`,
+a primary: use "zeroctl switch start".
+
+The file replaces the cluster's whole configuration. The command names every host group
+and user that the file lacks. If the standard input is a terminal, it asks before it
+removes them.`,
 		Example: `  zeroctl config push zero.yaml --comment "two more replicas"
   zeroctl config show | sed s/1024/2048/ | zeroctl config push - --edit --expect 1.0.3`,
 		RunE: func(cmd *cobra.Command, args []string) error { return a.configPush(cmd.Context(), args[0], f) },
@@ -41,6 +45,7 @@ a primary: use "zeroctl switch start".`,
 	cmd.Flags().StringVar(&f.comment, "comment", "", "comment to store with the version")
 	cmd.Flags().BoolVar(&f.edit, "edit", false, "a small change: raises the last digit of the version, not the first")
 	cmd.Flags().StringVar(&f.expect, "expect", "", "refuse unless this is the live version")
+	yesFlag(cmd, &f.yes)
 	cmd.Flags().DurationVar(&f.wait, "wait", pushWait, "timeout for the proxies to apply the version")
 	return cmd
 }
@@ -58,13 +63,19 @@ func (a *app) configPush(ctx context.Context, name string, f pushFlags) error {
 	if err != nil {
 		return err
 	}
-	if _, err := conf.Parse(content, conf.Options{Dev: f.dev}); err != nil {
+	parsed, err := conf.Parse(content, conf.Options{Dev: f.dev})
+	if err != nil {
 		if wrong, ok := errors.AsType[*conf.Errors](err); ok {
 			return invalid(name, wrong)
 		}
 		return badInput("%s: %w", name, err)
 	}
 	request := api.ConfigPushRequest{Content: string(content), Comment: f.comment, Edit: f.edit, Expect: f.expect, WaitMS: f.wait.Milliseconds()}
+	if a.streams.InTTY && !f.yes {
+		if err := a.confirmPush(ctx, name, parsed, &request); err != nil {
+			return err
+		}
+	}
 	done := a.progress("pushing %s; waiting for the proxies", name)
 	defer done()
 	var pushed api.ConfigPushAnswer
@@ -132,11 +143,16 @@ func pushedText(t *text, p *api.ConfigPushAnswer) {
 
 func (a *app) configRollbackCommand(f *configFlags) *cobra.Command {
 	var comment string
+	var yes bool
 	wait := pushWait
 	cmd := clusterFlag(&cobra.Command{
 		Use: "rollback [VERSION]", Short: "Publish the content of an older version again", Args: cobra.MaximumNArgs(1),
 		Long: `Publishes the content of VERSION, or of the version before the live one, as a new
-version. A rollback never moves the primary of a host group.`,
+version. A rollback never moves the primary of a host group. A removed group returns
+with the primary that it had.
+
+The command names every host group and user that it removes. If the standard input is a
+terminal, it asks first.`,
 		Example: "  zeroctl config rollback\n  zeroctl config rollback 1.0.3 --comment \"too many connections\"",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkWait(wait); err != nil {
@@ -149,6 +165,11 @@ version. A rollback never moves the primary of a host group.`,
 				}
 				request.ConfigID = args[0]
 			}
+			if a.streams.InTTY && !yes {
+				if err := a.confirmRollback(cmd.Context(), &request); err != nil {
+					return err
+				}
+			}
 			done := a.progress("rolling back; waiting for the proxies")
 			defer done()
 			var pushed api.ConfigPushAnswer
@@ -160,6 +181,7 @@ version. A rollback never moves the primary of a host group.`,
 		},
 	}, f)
 	cmd.Flags().StringVar(&comment, "comment", "", "comment to store with the version")
+	yesFlag(cmd, &yes)
 	cmd.Flags().DurationVar(&wait, "wait", wait, "timeout for the proxies to apply the version")
 	a.completeArg(cmd, a.configVersions(f))
 	return cmd

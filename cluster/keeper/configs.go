@@ -52,6 +52,7 @@ func (k *Keeper) configPush(ctx context.Context, c *rpc.Request[api.ConfigPushRe
 	if err != nil {
 		return api.ConfigPushAnswer{}, err
 	}
+	warnings = append(warnings, removalsOf(k.cfg.Store.State(), parsed.Name, id)...)
 	answer, err := carryOn(ctx, k, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
 		return k.spread(ctx, term, parsed.Name, id, c.Caller.ID, c.Body.WaitMS, !parsed.PushWhenFail)
 	})
@@ -78,11 +79,14 @@ func (k *Keeper) configRollback(ctx context.Context, c *rpc.Request[api.ConfigRo
 		if target == nil {
 			return edition{}, api.Errorf(api.KeyMissing, "cluster %s has no version %q to return to: `zeroctl config list` shows them", cluster, c.Body.ConfigID)
 		}
-		return k.editionOf(target, c.Caller.ID, c.Body.Comment)
+		e, err := k.editionOf(target, c.Caller.ID, c.Body.Comment)
+		e.expect = c.Body.Expect
+		return e, err
 	})
 	if err != nil {
 		return api.ConfigPushAnswer{}, err
 	}
+	warnings = append(warnings, removalsOf(k.cfg.Store.State(), cluster, id)...)
 	answer, err := carryOn(ctx, k, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
 		return k.spread(ctx, term, cluster, id, c.Caller.ID, c.Body.WaitMS, false)
 	})

@@ -66,6 +66,11 @@ func (k *Keeper) publish(ctx context.Context, req *wire.Request, draft func(*fsm
 	if err != nil {
 		return "", nil, err
 	}
+	kept, err := e.keepPrimaries(state, p.Groups)
+	if err != nil {
+		return "", nil, err
+	}
+	warnings = append(warnings, kept...)
 	if p.Extended && conf.Extended(conf.ForProxies(p.Content)) {
 		warnings = append(warnings, "older proxies will refuse this version, because it is too large in the basic syntax that they read: upgrade them first")
 	}

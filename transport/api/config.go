@@ -91,6 +91,7 @@ type ConfigRollbackRequest struct {
 	ConfigID string `json:"configId,omitempty"`
 	Comment  string `json:"comment,omitempty"`
 	WaitMS   int64  `json:"waitMs,omitempty"`
+	Expect   string `json:"expect,omitempty"` // refuse unless this is the live version
 }
 
 // ConfigFetchRequest asks for the live configuration. Data of the answer is

@@ -1,0 +1,34 @@
+package conf
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Removals says which host groups and users next lacks that live has, in one sentence for each.
+func Removals(live, next *Config) []string {
+	var lines []string
+	for i := range live.HostGroups {
+		g := &live.HostGroups[i]
+		if _, kept := next.HostGroup(g.Name); kept {
+			continue
+		}
+		effect := "the proxies stop serving it, and its primary becomes read-only"
+		if j := slices.IndexFunc(next.HostGroups, func(h HostGroup) bool { return holdsAll(&h, g) }); j >= 0 {
+			effect = "its servers move to host group " + next.HostGroups[j].Name
+		}
+		lines = append(lines, fmt.Sprintf("removes host group %s (%s): %s", g.Name, strings.Join(g.Addresses(), ", "), effect))
+	}
+	for _, u := range live.Users {
+		if _, kept := next.User(u.Name); !kept {
+			lines = append(lines, fmt.Sprintf("removes user %s of host group %s: its clients can no longer log in", u.Name, u.HostGroup))
+		}
+	}
+	return lines
+}
+
+// holdsAll reports whether h has every datasource of g.
+func holdsAll(h, g *HostGroup) bool {
+	return !slices.ContainsFunc(g.Write, func(ds Datasource) bool { return h.IndexOf(ds.Address) < 0 })
+}
