@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/expiry"
 	"github.com/zerokeeper/zero/cluster"
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/transport"
@@ -36,6 +37,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	o.memory.apply(env.Log)
 	calmMonitor(env.Log)
 	warnOfPrograms(env.Log, o.hooks)
+	defer expiry.Watch(env.Log, env.Registry, o.certificateFiles)()
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.listen)
 	if err != nil {
 		return fmt.Errorf("listen for machines: %w", err)
