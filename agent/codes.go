@@ -16,6 +16,7 @@ var databaseErrors = []struct {
 	{errGaveWay, api.Busy},
 	{errNoLease, api.NotReady},
 	{mysql.ErrUnknown, api.OutcomeUnknown},
+	{mysql.ErrTLS, api.SetDatabase},
 	{mysql.ErrUnreachable, api.MySQLUnreachable},
 	{mysql.ErrFencedMeanwhile, api.Busy},
 	{mysql.ErrPositionTimeout, api.PositionTimeout},

@@ -2,11 +2,9 @@ package mysql
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"math"
-	"net"
 	"strconv"
 	"time"
 )
@@ -161,30 +159,9 @@ func (c *session) gtidAt(ctx context.Context, r *Replication) (GTIDPos, error) {
 
 // askSource logs in to the source with the replication account.
 func (s *Server) askSource(ctx context.Context, r *Replication) (c *session, conn *dumpConn, end func(), err error) {
-	if s.cfg.ReplicationUser == "" {
-		return nil, nil, nil, errors.New("no replication account is configured")
-	}
-	t, err := s.cfg.ReplicationTLS.client(r.SourceHost)
+	source, err := s.dialSource(ctx, r.SourceHost, r.SourcePort)
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	connector, err := newConnector(dialConfig{address: r.Source(), user: s.cfg.ReplicationUser, password: s.cfg.ReplicationPassword,
-		timeout: s.cfg.StatementTimeout, log: s.cfg.Logger, wrap: func(raw net.Conn) net.Conn {
-			conn = newDumpConn(raw, t)
-			return conn
-		}})
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	db := sql.OpenDB(connector)
-	db.SetMaxOpenConns(1)
-	c, err = s.session(ctx, db)
-	if err != nil {
-		_ = db.Close() // nothing is open
-		return nil, nil, nil, err
-	}
-	return c, conn, func() {
-		c.discard()
-		_ = db.Close() // the connection is gone
-	}, nil
+	return source.session, source.wire, source.end, nil
 }

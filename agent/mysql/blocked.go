@@ -12,7 +12,7 @@ const maxConnectErrors = "4294967295"
 // proxy abandons, and then blocks the proxy's host (error 1129). A server with skip_name_resolve counts nothing and is
 // left alone. raised reports that the limit was lower.
 func (s *Server) UnblockHosts(ctx context.Context) (raised bool, err error) {
-	c, err := s.session(ctx, s.work)
+	c, err := s.workSession(ctx)
 	if err != nil {
 		return false, fmt.Errorf("unblock hosts: %w", err)
 	}

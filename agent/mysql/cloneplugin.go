@@ -12,6 +12,15 @@ import (
 // errRestartFailed ends a successful CLONE on a server without a supervisor. The server then shuts down.
 const errRestartFailed = 3707
 
+// pluginSession takes a connection that may change a MySQL server. Only an operator's request for a clone leads here.
+func (s *Server) pluginSession(ctx context.Context) (*session, error) {
+	c, err := s.session(ctx, s.work)
+	if err == nil {
+		c.anyFlavor = true
+	}
+	return c, err
+}
+
 // CloneInstance runs MySQL's CLONE INSTANCE, which deletes the server's data, copies the donor's, and ends the server.
 // A nil error is no success, because the connection may end with the server: ask PluginStatus.
 func (s *Server) CloneInstance(ctx context.Context, donor, user, password string) error {
@@ -19,7 +28,7 @@ func (s *Server) CloneInstance(ctx context.Context, donor, user, password string
 	if err != nil {
 		return err
 	}
-	c, err := s.session(ctx, s.work)
+	c, err := s.pluginSession(ctx)
 	if err != nil {
 		return err
 	}
@@ -49,7 +58,7 @@ type PluginStatus struct {
 
 // PluginStatus reads the state of MySQL's clone plugin.
 func (s *Server) PluginStatus(ctx context.Context) (PluginStatus, error) {
-	c, err := s.session(ctx, s.work)
+	c, err := s.pluginSession(ctx)
 	if err != nil {
 		return PluginStatus{}, err
 	}
@@ -65,7 +74,7 @@ FROM performance_schema.clone_status, (SELECT SUM(DATA) done, SUM(ESTIMATE) tota
 
 // KillClone interrupts the CLONE statement of a PluginStatus.
 func (s *Server) KillClone(ctx context.Context, of PluginStatus) error {
-	c, err := s.session(ctx, s.work)
+	c, err := s.pluginSession(ctx)
 	if err != nil {
 		return err
 	}
@@ -76,7 +85,7 @@ func (s *Server) KillClone(ctx context.Context, of PluginStatus) error {
 // SaveAccounts returns statements that create the agent's and the replication account again on MySQL. The statements
 // hold password hashes.
 func (s *Server) SaveAccounts(ctx context.Context) (statements []string, err error) {
-	c, err := s.session(ctx, s.work)
+	c, err := s.pluginSession(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +120,7 @@ func (s *Server) SaveAccounts(ctx context.Context) (statements []string, err err
 
 // RestoreAccounts runs the statements of SaveAccounts without the binary log, and turns super_read_only on.
 func (s *Server) RestoreAccounts(ctx context.Context, statements []string) error {
-	c, err := s.session(ctx, s.work)
+	c, err := s.pluginSession(ctx)
 	if err != nil {
 		return err
 	}

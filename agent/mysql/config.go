@@ -38,9 +38,11 @@ type Config struct {
 	// in to its source. Needed by Follow only.
 	ReplicationUser     string
 	ReplicationPassword func() (string, error)
-	// ReplicationTLS encrypts replication. Follow always sets every TLS option, because manual settings survive a
-	// promotion only until the next restart.
+	// ReplicationTLS is the least TLS that replication uses. Follow adds these settings to those that the server has or
+	// last had, and takes none away.
 	ReplicationTLS ReplicationTLS
+	// TLSMemory is a file that keeps the server's TLS settings while it has no source. Optional.
+	TLSMemory string
 
 	// DataDir is where free disk space is measured; empty means the server's
 	// own @@datadir.
@@ -61,16 +63,6 @@ type Config struct {
 	Logger           hclog.Logger
 }
 
-// ReplicationTLS is the TLS of a replica's connection to its source. Paths are
-// read by the database server, not by the agent.
-type ReplicationTLS struct {
-	Enabled bool
-	CA      string // path of the PEM file with the authorities; empty: the system's
-	Cert    string // path of the client certificate; optional
-	Key     string // path of the client key; optional
-	Verify  bool   // check that the certificate names the source's host
-}
-
 // Validate reports everything that is wrong with the configuration.
 func (c Config) Validate() error {
 	var errs []error
@@ -86,9 +78,7 @@ func (c Config) Validate() error {
 	if (c.ReplicationUser == "") != (c.ReplicationPassword == nil) {
 		errs = append(errs, errors.New("replication user and password: give both or neither"))
 	}
-	if t := c.ReplicationTLS; !t.Enabled && (t.CA != "" || t.Cert != "" || t.Key != "" || t.Verify) {
-		errs = append(errs, errors.New("replication TLS: settings given but not enabled"))
-	}
+	errs = append(errs, c.ReplicationTLS.validate())
 	if c.ReplicationUser != "" && c.ReplicationUser == c.User {
 		errs = append(errs, errors.New("replication user: must not be the agent's own"))
 	}

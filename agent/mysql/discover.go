@@ -3,7 +3,6 @@ package mysql
 import (
 	"context"
 	"crypto/tls"
-	"database/sql"
 	"errors"
 	"fmt"
 	"maps"
@@ -26,7 +25,11 @@ const MaxReplicas = 64
 type Login struct {
 	User     string
 	Password func() (string, error)
-	TLS      *tls.Config
+	// TLS, if set, takes the place of Secure.
+	TLS *tls.Config
+	// Secure encrypts and verifies the login as a replica with these settings would. The zero value uses TLS if the
+	// server offers it, and verifies nothing.
+	Secure ReplicationTLS
 }
 
 // Member is a server that Discover found.
@@ -142,29 +145,34 @@ func (c *session) registered(ctx context.Context, address string) (found []Membe
 
 // visit runs f on a temporary connection to a server.
 func (o DiscoverOptions) visit(ctx context.Context, address string, f func(*session) error) error {
-	if _, _, err := splitAddress(address); err != nil {
+	host, _, err := splitAddress(address)
+	if err != nil {
 		return err
 	}
-	login, err := o.Login(address)
+	l, err := o.Login(address)
 	if err != nil {
 		return fmt.Errorf("login for %s: %w", address, err)
 	}
-	connector, err := newConnector(dialConfig{address: address, user: login.User, password: login.Password,
-		tls: login.TLS, timeout: o.Timeout, log: o.Logger})
+	client, err := l.client(host)
+	if err != nil {
+		return fmt.Errorf("login for %s: %w", address, err)
+	}
+	r, err := logIn(ctx, dialConfig{address: address, user: l.User, password: l.Password, tls: l.TLS, timeout: o.Timeout, log: o.Logger}, client)
 	if err != nil {
 		return err
 	}
-	db := sql.OpenDB(connector)
-	defer db.Close()
-	cctx, cancel := context.WithTimeout(ctx, o.Timeout)
-	defer cancel()
-	conn, err := db.Conn(cctx)
-	if err != nil {
-		return fmt.Errorf("connect to %s: %w: %w", address, ErrUnreachable, err)
+	defer r.end()
+	return f(r.session)
+}
+
+func (l Login) client(host string) (*tlsClient, error) {
+	switch {
+	case l.TLS != nil:
+		return nil, nil // the driver handles TLS
+	case !l.Secure.Enabled:
+		return anyTLS(), nil
 	}
-	c := &session{conn: conn, timeout: o.Timeout}
-	defer c.close()
-	return f(c)
+	return l.Secure.client(host)
 }
 
 func (o DiscoverOptions) primaryFindings(st State) []Finding {

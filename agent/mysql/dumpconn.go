@@ -34,40 +34,55 @@ const (
 const dumpWake = 200 * time.Millisecond
 
 // dumpConn lets the driver log in and then requests a dump, which the driver cannot do. dumpConn handles TLS below the
-// driver, so the driver's login runs one sequence number behind the wire.
+// driver, which also cannot verify a certificate by the password. So the driver's login runs one sequence number behind
+// the wire.
 type dumpConn struct {
-	net.Conn          // raw; any goroutine may close it or set deadlines
-	rw       net.Conn // Conn, or TLS over Conn
-	tls      *tls.Config
-	behind   bool         // the driver's sequence numbers are one behind
+	net.Conn            // raw; any goroutine may close it or set deadlines
+	rw       net.Conn   // Conn, or TLS over Conn
+	tls      *tlsClient // nil: clear text
+	password string
+	greeting greeting
+	wrote    bool         // the login was sent
+	behind   bool         // the driver's sequence numbers are one behind, until the login's OK
 	in       bytes.Reader // rest of a renumbered packet
+	fault    error        // of TLS, which ended the login
 }
 
-func newDumpConn(conn net.Conn, t *tls.Config) *dumpConn {
-	return &dumpConn{Conn: conn, rw: conn, tls: t}
+func newDumpConn(conn net.Conn, t *tlsClient, password string) *dumpConn {
+	d := &dumpConn{Conn: conn, tls: t, password: password}
+	d.rw = &greetedConn{Conn: conn, tell: func(g greeting) { d.greeting = g }}
+	return d
 }
 
 // Write sends one whole packet of the driver. The first packet is the login.
 func (d *dumpConn) Write(p []byte) (int, error) {
-	if d.tls == nil && !d.behind {
+	first := !d.wrote && d.tls != nil && (d.greeting.tls || !d.tls.optional)
+	if d.wrote = true; !first && !d.behind {
 		return d.rw.Write(p)
 	}
 	if len(p) < packetHeader {
 		return 0, fmt.Errorf("a packet of %d bytes", len(p))
 	}
 	p = bytes.Clone(p)
-	if d.tls != nil {
+	if first {
 		if err := d.secure(p); err != nil {
-			return 0, fmt.Errorf("tls: %w", err)
+			_ = d.Close() // nothing may follow in clear text
+			return 0, d.failed(err)
 		}
 	}
-	if p[3] == 0 { // a command: the login is over
-		d.behind = false
-	}
-	if d.behind {
-		p[3]++
-	}
+	p[3]++
 	return d.rw.Write(p)
+}
+
+// failed records an error of a login under TLS, unless the network caused it.
+func (d *dumpConn) failed(err error) error {
+	op, network := errors.AsType[*net.OpError](err)
+	if alert := network && op.Op == "remote error"; alert {
+		d.fault = fmt.Errorf("it refuses this client or its certificate: %w", op.Err)
+	} else if !network && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		d.fault = err
+	}
+	return err
 }
 
 // secure begins TLS before the login is sent.
@@ -75,17 +90,20 @@ func (d *dumpConn) secure(login []byte) error {
 	if len(login) < packetHeader+sslRequest || login[3] != 1 {
 		return errors.New("the first packet is no login")
 	}
+	if !d.greeting.tls {
+		return errNoTLS
+	}
 	login[5] |= capabilityTLS >> 8
 	request := bytes.Clone(login[:packetHeader+sslRequest])
 	request[0], request[1], request[2] = sslRequest, 0, 0
 	if _, err := d.rw.Write(request); err != nil {
 		return err
 	}
-	secured := tls.Client(d.Conn, d.tls)
+	secured := tls.Client(d.Conn, d.tls.config())
 	if err := secured.Handshake(); err != nil { // bounded by the driver's login deadline
 		return err
 	}
-	d.rw, d.tls, d.behind = secured, nil, true
+	d.rw, d.behind = secured, true
 	return nil
 }
 
@@ -94,7 +112,7 @@ func (d *dumpConn) Read(p []byte) (int, error) {
 	if d.in.Len() == 0 && d.behind {
 		packet := make([]byte, packetHeader)
 		if _, err := io.ReadFull(d.rw, packet); err != nil {
-			return 0, err
+			return 0, d.failed(err) // TLS 1.3 refuses a client's certificate after the handshake
 		}
 		n := int(packet[0]) | int(packet[1])<<8 | int(packet[2])<<16
 		if n > maxLoginReply {
@@ -104,6 +122,12 @@ func (d *dumpConn) Read(p []byte) (int, error) {
 		packet = append(packet, make([]byte, n)...)
 		if _, err := io.ReadFull(d.rw, packet[packetHeader:]); err != nil {
 			return 0, err
+		}
+		if n > 0 && packet[packetHeader] == 0 { // OK
+			if err := d.tls.loggedIn(packet, d.greeting.scramble, d.password); err != nil {
+				return 0, d.failed(err)
+			}
+			d.behind = false
 		}
 		d.in.Reset(packet)
 	}

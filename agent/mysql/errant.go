@@ -2,16 +2,12 @@ package mysql
 
 import (
 	"context"
-	"crypto/tls"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/zerokeeper/zero/transport/auth"
 )
 
 // maxSaved bounds the binary logs that SaveErrant copies, in bytes.
@@ -20,11 +16,11 @@ const maxSaved = 8 << 30
 // SourceState reads a source's State.Executed as text, using the replication account.
 // The result omits GTIDs that name other transactions on this server.
 func (s *Server) SourceState(ctx context.Context, src Source) (string, error) {
-	c, end, err := s.dialSource(ctx, src.Host, src.Port)
+	c, err := s.dialSource(ctx, src.Host, src.Port)
 	if err != nil {
 		return "", fmt.Errorf("ask the source what it has: %w", err)
 	}
-	defer end()
+	defer c.end()
 	_, state, pos, err := c.gtids(ctx)
 	if err != nil {
 		return "", fmt.Errorf("ask %s what it has: %w", src.address(), err)
@@ -42,54 +38,6 @@ func (s *Server) SourceState(ctx context.Context, src Source) (string, error) {
 		return "", fmt.Errorf("check %s for reused GTIDs: %w", s.cfg.Address, err)
 	}
 	return all.String(), nil
-}
-
-// dialSource logs in to another server with the replication account. end closes the connection.
-func (s *Server) dialSource(ctx context.Context, host string, port uint16) (c *session, end func(), err error) {
-	if s.cfg.ReplicationUser == "" {
-		return nil, nil, errors.New("no replication account is configured")
-	}
-	t, err := s.cfg.ReplicationTLS.client(host)
-	if err != nil {
-		return nil, nil, err
-	}
-	connector, err := newConnector(dialConfig{address: Source{Host: host, Port: port}.address(), user: s.cfg.ReplicationUser, password: s.cfg.ReplicationPassword,
-		tls: t, timeout: s.cfg.StatementTimeout, log: s.cfg.Logger})
-	if err != nil {
-		return nil, nil, err
-	}
-	db := sql.OpenDB(connector)
-	if c, err = s.session(ctx, db); err != nil {
-		_ = db.Close() // nothing is open
-		return nil, nil, err
-	}
-	return c, func() {
-		c.close()
-		_ = db.Close() // nothing was written
-	}, nil
-}
-
-// client returns the TLS configuration for the agent's own connection to a source, or nil without TLS. The agent reads
-// the same files as the server.
-func (t ReplicationTLS) client(host string) (*tls.Config, error) {
-	if !t.Enabled {
-		return nil, nil
-	}
-	cfg := &tls.Config{ServerName: host, InsecureSkipVerify: !t.Verify, MinVersion: tls.VersionTLS12} // as MASTER_SSL_VERIFY_SERVER_CERT
-	if t.CA != "" {
-		var err error
-		if cfg.RootCAs, err = auth.ReadCA(t.CA); err != nil {
-			return nil, err
-		}
-	}
-	if t.Cert != "" {
-		pair, err := auth.ReadKeyPair(t.Cert, t.Key)
-		if err != nil {
-			return nil, err
-		}
-		cfg.Certificates = []tls.Certificate{pair}
-	}
-	return cfg, nil
 }
 
 // SaveErrant copies the binary logs with errant transactions into a new directory below dir and returns its path.

@@ -60,6 +60,8 @@ var (
 	ErrLogin = errors.New("login refused")
 	// ErrReplicationLogin is returned if the source refuses the replication account.
 	ErrReplicationLogin = errors.New("source refuses the replication account")
+	// ErrTLS is returned if a login to another server, or replication from it, fails because of TLS.
+	ErrTLS = errors.New("TLS fails")
 	// ErrSameServerID is returned if the source has the server's own server_id.
 	ErrSameServerID = errors.New("source has the same server_id")
 	// ErrReplication is returned for any other replication error.
@@ -86,6 +88,8 @@ const (
 	errCannotConnect = 2003 // CR_CONN_HOST_ERROR
 	errUnknownHost   = 2005 // CR_UNKNOWN_HOST
 	errServerLost    = 2013 // CR_SERVER_LOST
+	errTLS           = 2026 // CR_SSL_CONNECTION_ERROR
+	errInsecure      = 3159 // ER_SECURE_TRANSPORT_REQUIRED
 	errTooManyConns  = 1040 // ER_CON_COUNT_ERROR
 	errShutdown      = 1053 // ER_SERVER_SHUTDOWN
 )
@@ -191,6 +195,8 @@ func (e *ReplicationError) kind() error {
 		}
 	case errAccessDenied, errDBAccess, errHostForbidden:
 		return ErrReplicationLogin
+	case errTLS, errInsecure:
+		return ErrTLS
 	case errHostBlocked:
 		return ErrHostBlocked
 	case errUnknownHost:

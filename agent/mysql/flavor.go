@@ -76,6 +76,20 @@ func (v Version) truncates() bool {
 	return known && v.Patch >= first || v.AtLeast(11, 6)
 }
 
+// unsupported returns an error that wraps ErrUnsupported if zero does not drive the server that last greeted. A greeting
+// precedes every connection's first statement, so the check costs no query. It also holds for a server that hangs since.
+func (s *Server) unsupported() error {
+	version := s.version.Load()
+	if version == nil {
+		return nil
+	}
+	v, err := ParseVersion(*version)
+	if err != nil {
+		return err
+	}
+	return v.Supported()
+}
+
 func (c *session) version(ctx context.Context) (Version, error) {
 	s, err := c.value(ctx, "read version", "SELECT @@global.version")
 	if err != nil {

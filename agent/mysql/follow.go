@@ -80,7 +80,7 @@ func (s *Server) Follow(ctx context.Context, src Source) (Following, error) {
 }
 
 func (s *Server) follow(ctx context.Context, c *session, src Source, f *Following) error {
-	change, err := s.changeMaster(src)
+	options, err := s.sourceOptions(src)
 	if err != nil {
 		return err
 	}
@@ -101,6 +101,10 @@ func (s *Server) follow(ctx context.Context, c *session, src Source, f *Followin
 	}
 	if f.Already, err = s.follows(ctx, c, r, src); err != nil || f.Already {
 		f.Replication = r
+		return err
+	}
+	change, err := s.changeMaster(ctx, src, options, same)
+	if err != nil {
 		return err
 	}
 	if r == nil || same { // a demotion or a drain does more than stop replication
@@ -130,13 +134,13 @@ func (s *Server) follow(ctx context.Context, c *session, src Source, f *Followin
 	if err == nil {
 		err = f.Replication.Err()
 	}
-	return err
+	return s.explained(ctx, src, err)
 }
 
 // follows reports whether everything is as Follow would make it.
 func (s *Server) follows(ctx context.Context, c *session, r *Replication, src Source) (bool, error) {
 	if r == nil || r.SourceHost != src.Host || r.SourcePort != src.Port || r.SourceUser != s.cfg.ReplicationUser ||
-		r.UsingGTID != usingSlavePos || r.TLS != s.cfg.ReplicationTLS.Enabled || !r.Running() {
+		r.UsingGTID != usingSlavePos || s.LacksTLS(r) || !r.Running() {
 		return false, nil
 	}
 	v, err := c.settings(ctx, "read semi-sync", `SHOW GLOBAL VARIABLES WHERE Variable_name IN
@@ -278,46 +282,57 @@ func (c *session) keepReceived(ctx context.Context, r *Replication, timeout time
 }
 
 // changeMaster builds the statement for src, without MASTER_DEMOTE_TO_SLAVE. The statement holds a password: keep it
-// out of logs and errors.
-func (s *Server) changeMaster(src Source) (string, error) {
+// out of logs and errors. If no TLS settings are known, the server's defaults apply.
+func (s *Server) changeMaster(ctx context.Context, src Source, options []string, same bool) (string, error) {
+	t, err := s.sourceTLS(ctx)
+	if err == nil && !same {
+		err = s.checkOffersTLS(ctx, src, t)
+	}
+	if err != nil {
+		return "", err
+	}
+	var l literals
+	if t != nil {
+		options = slices.Concat(options, t.options(l.quote))
+	}
+	return "CHANGE MASTER TO " + strings.Join(options, ", "), l.err
+}
+
+// sourceOptions returns the options of CHANGE MASTER that do not depend on the server's state.
+func (s *Server) sourceOptions(src Source) ([]string, error) {
 	if src.Host == "" || src.Port == 0 {
-		return "", fmt.Errorf("source %q port %d: host and port are needed", clip(src.Host), src.Port)
+		return nil, fmt.Errorf("source %q port %d: host and port are needed", clip(src.Host), src.Port)
 	}
 	if host, port, err := splitAddress(s.cfg.Address); err == nil && host == src.Host && port == src.Port {
-		return "", fmt.Errorf("%w: a server cannot follow itself", ErrSameServerID)
+		return nil, fmt.Errorf("%w: a server cannot follow itself", ErrSameServerID)
 	}
 	if s.cfg.ReplicationUser == "" {
-		return "", errors.New("no replication account is configured")
+		return nil, errors.New("no replication account is configured")
 	}
 	password, err := s.cfg.ReplicationPassword()
 	if err != nil {
-		return "", fmt.Errorf("read password of %s: %w", s.cfg.ReplicationUser, err)
+		return nil, fmt.Errorf("read password of %s: %w", s.cfg.ReplicationUser, err)
 	}
-	var errs []error
-	q := func(what, v string, limit int) string {
-		literal, err := quoteMax(what, v, limit)
-		errs = append(errs, err)
-		return literal
-	}
-	t := s.cfg.ReplicationTLS
-	set := []string{
-		"MASTER_HOST=" + q("source host", src.Host, maxHostLiteral),
+	var l literals
+	options := []string{
+		"MASTER_HOST=" + l.quote("source host", src.Host, maxHostLiteral),
 		"MASTER_PORT=" + strconv.Itoa(int(src.Port)),
-		"MASTER_USER=" + q("replication user", s.cfg.ReplicationUser, maxUserLiteral),
-		"MASTER_PASSWORD=" + q("replication password", password, maxPasswordLiteral),
+		"MASTER_USER=" + l.quote("replication user", s.cfg.ReplicationUser, maxUserLiteral),
+		"MASTER_PASSWORD=" + l.quote("replication password", password, maxPasswordLiteral),
 		"MASTER_CONNECT_RETRY=" + connectRetry,
 		"MASTER_HEARTBEAT_PERIOD=" + heartbeatSeconds,
-		"MASTER_SSL=" + bit(t.Enabled),
-		"MASTER_SSL_CA=" + q("replication CA", t.CA, maxPathLiteral),
-		"MASTER_SSL_CERT=" + q("replication certificate", t.Cert, maxPathLiteral),
-		"MASTER_SSL_KEY=" + q("replication key", t.Key, maxPathLiteral),
-		"MASTER_SSL_VERIFY_SERVER_CERT=" + bit(t.Verify),
 		"MASTER_USE_GTID=slave_pos",
 	}
-	if err := errors.Join(errs...); err != nil {
-		return "", err
-	}
-	return "CHANGE MASTER TO " + strings.Join(set, ", "), nil
+	return options, l.err
+}
+
+// literals quotes the values of one statement, and collects the errors.
+type literals struct{ err error }
+
+func (l *literals) quote(what, v string, limit int) string {
+	literal, err := quoteMax(what, v, limit)
+	l.err = errors.Join(l.err, err)
+	return literal
 }
 
 func bit(b bool) string {

@@ -21,6 +21,8 @@ type InitParams struct {
 	ReplicationHost     string // host pattern that replicas connect from; empty: %
 	ReplicationPassword string
 	ReplicationTLS      bool // require TLS of replicas
+	ReplicationX509     bool // require a client certificate too
+	KeepRequire         bool // without ReplicationTLS, an existing account keeps its REQUIRE clause
 
 	ProbeUser     string // account for the proxies' probes; empty: none
 	ProbeHost     string // host pattern that proxies connect from; empty: %
@@ -108,9 +110,14 @@ func InitSQL(p InitParams) (string, error) {
 // writeRemote writes the accounts of replicas and proxies.
 func writeRemote(b *strings.Builder, p InitParams) {
 	r := account{p.ReplicationUser, p.ReplicationHost}.String()
-	require := " REQUIRE NONE"
-	if p.ReplicationTLS {
+	require := ""
+	switch {
+	case p.ReplicationX509:
+		require = " REQUIRE X509"
+	case p.ReplicationTLS:
 		require = " REQUIRE SSL"
+	case !p.KeepRequire:
+		require = " REQUIRE NONE"
 	}
 	writeAccount(b, r, p.ReplicationPassword, require)
 	fmt.Fprintf(b, "GRANT REPLICATION SLAVE ON *.* TO %s;\n", r)

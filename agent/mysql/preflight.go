@@ -206,8 +206,8 @@ func (s *Server) replicationFindings(r *Replication, o PreflightOptions) []Findi
 		check(RuleReplication, running, "io "+r.IORunning+", sql "+r.SQLRunning, detail),
 		check(RuleUsingGTID, r.UsingGTID == usingSlavePos, r.UsingGTID, "set MASTER_USE_GTID=slave_pos"),
 		check(RuleLag, lag >= 0 && lag <= maxLag && r.SQLDelay == 0, behind, "at most "+maxLag.String()+" is allowed"),
-		check(RuleReplicationTLS, r.TLS == s.cfg.ReplicationTLS.Enabled, onOff(r.TLS),
-			"replication TLS differs from the agent's configuration, which a switch applies"),
+		check(RuleReplicationTLS, !s.LacksTLS(r), r.TLSSettings.describe(),
+			"replication lacks TLS settings that its agent was given: `zeroctl status` says why they cannot be applied"),
 	)
 }
 

@@ -82,8 +82,11 @@ func (s *Server) Attach(ctx context.Context, dataDir string) (Process, error) {
 }
 
 // Kill sends SIGKILL to the server and waits until the process is gone or ctx ends. It also works on a stopped or hung
-// server, and can be repeated.
+// server, and can be repeated. It refuses an unsupported server.
 func (s *Server) Kill(ctx context.Context, dataDir string) error {
+	if err := s.unsupported(); err != nil {
+		return fmt.Errorf("kill %s: %w", s.cfg.Address, err)
+	}
 	p := &s.processes
 	p.mu.Lock()
 	h := p.held

@@ -11,8 +11,11 @@ import (
 	"github.com/zerokeeper/zero/transport/host"
 )
 
-// Plain shortens a connection error for an operator, to the server's message or the unresolved name.
+// Plain shortens a connection error for an operator, to the fault of TLS, the server's message or the unresolved name.
 func Plain(err error) string {
+	if cause, ok := errors.AsType[*tlsError](err); ok {
+		return cause.Error()
+	}
 	if said, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		if said.Number == errHostBlocked {
 			return host.Blocked
@@ -26,13 +29,13 @@ func Plain(err error) string {
 }
 
 // Reach logs in to another server as replication would, and returns its server_id. It fails as replication would: on an
-// unresolved name, a blocked host or a refused account.
+// unresolved name, a blocked host, a refused account or TLS.
 func (s *Server) Reach(ctx context.Context, src Source) (serverID string, err error) {
-	c, end, err := s.dialSource(ctx, src.Host, src.Port)
+	c, err := s.dialSource(ctx, src.Host, src.Port)
 	if err != nil {
 		return "", refusedLogin(err)
 	}
-	defer end()
+	defer c.end()
 	return c.value(ctx, "read server_id", "SELECT @@global.server_id")
 }
 
@@ -53,6 +56,9 @@ func (s *Server) Login(ctx context.Context) error {
 
 // refusedLogin makes an error match ErrLogin if the server refused the account, or the host.
 func refusedLogin(err error) error {
+	if errors.Is(err, ErrTLS) {
+		return err
+	}
 	switch errNumber(err) {
 	case errAccessDenied, errHostForbidden, errHostBlocked:
 		return fmt.Errorf("%w: %w", ErrLogin, err)

@@ -11,7 +11,7 @@ import (
 // SetReadOnly removes write access at the end of a lease, limited only by ctx. New writes stay queued while it waits
 // for running statements. It waits for no other operation and kills no session. A concurrent Promote yields.
 //
-// After ErrUnknown the statement may still take effect within about a second.
+// After ErrUnknown the statement may still take effect within about a second. After ErrUnsupported nothing was sent.
 func (s *Server) SetReadOnly(ctx context.Context) error {
 	s.fences.Add(1)
 	start := time.Now()
@@ -20,6 +20,9 @@ func (s *Server) SetReadOnly(ctx context.Context) error {
 		return fmt.Errorf("set read-only: %w", err)
 	}
 	defer c.close()
+	if err := s.unsupported(); err != nil {
+		return fmt.Errorf("set %s read-only: %w", s.cfg.Address, err)
+	}
 	if _, err := c.conn.ExecContext(ctx, "SET GLOBAL read_only=1"); err != nil {
 		return fmt.Errorf("set %s read-only: %w", s.cfg.Address, execError("set read_only", err))
 	}

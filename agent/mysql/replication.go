@@ -15,6 +15,8 @@ type Replication struct {
 	SourceUser     string `json:"sourceUser"`
 	SourceServerID uint32 `json:"sourceServerId"`
 	TLS            bool   `json:"tls"`
+	// TLSSettings are zero without TLS.
+	TLSSettings ReplicationTLS `json:"-"`
 
 	IORunning  string `json:"ioRunning"`  // Yes, No, Connecting or Preparing
 	SQLRunning string `json:"sqlRunning"` // Yes or No
@@ -84,6 +86,9 @@ func (c *session) replication(ctx context.Context) (*Replication, int, error) {
 			r = parseReplication(row)
 		}
 	}
+	if c.local != nil {
+		c.local.tls.saw(r)
+	}
 	return r, named, nil
 }
 
@@ -113,6 +118,7 @@ func parseReplication(row record) *Replication {
 		SourceUser:     row["Master_User"],
 		SourceServerID: uint32(row.uint("Master_Server_Id")),
 		TLS:            row["Master_SSL_Allowed"] == "Yes",
+		TLSSettings:    parseTLS(row),
 
 		IORunning:  row["Slave_IO_Running"],
 		SQLRunning: row["Slave_SQL_Running"],

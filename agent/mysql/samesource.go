@@ -13,16 +13,16 @@ func (s *Server) Replicates(ctx context.Context, r *Replication, src Source) (bo
 	if r.Source() == src.address() {
 		return true, nil
 	}
-	there, end, err := s.dialSource(ctx, src.Host, src.Port)
+	there, err := s.dialSource(ctx, src.Host, src.Port)
 	if err != nil {
 		return false, err
 	}
-	defer end()
-	now, endNow, err := s.dialSource(ctx, r.SourceHost, r.SourcePort)
+	defer there.end()
+	now, err := s.dialSource(ctx, r.SourceHost, r.SourcePort)
 	if err != nil {
 		return false, err
 	}
-	defer endNow()
+	defer now.end()
 	name := "zero-" + rand.Text() // the lock ends with its connection
 	got, err := there.value(ctx, "take a lock", "SELECT GET_LOCK(?, 0)", name)
 	if err != nil {

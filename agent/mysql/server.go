@@ -38,6 +38,8 @@ type Server struct {
 	connector driver.Connector // of all three lanes
 
 	processes processes
+	version   atomic.Pointer[string] // in the server's newest greeting
+	tls       tlsMemory
 	ready     atomic.Pointer[time.Time] // when the fence lane last worked
 
 	life   context.Context // until Close
@@ -67,9 +69,11 @@ func New(cfg Config) (*Server, error) {
 	cfg = cfg.withDefaults()
 	s := &Server{cfg: cfg, log: cfg.Logger.With("server", cfg.Address), changing: make(chan struct{}, 1),
 		stateOf: newQuestion(), binlogEnd: newQuestion(), bypassing: newQuestion(), viewing: newQuestion(), waking: newQuestion()}
+	s.tls.path, s.tls.log = cfg.TLSMemory, s.log
 	connector, err := newConnector(dialConfig{
 		address: cfg.Address, socket: cfg.Socket, user: cfg.User, password: cfg.Password,
 		tls: cfg.TLS, timeout: cfg.StatementTimeout, log: cfg.Logger, peer: s.processes.dialed,
+		greeted: func(g greeting) { s.version.Store(&g.version) },
 	})
 	if err != nil {
 		return nil, err
@@ -140,10 +144,13 @@ func (s *Server) session(ctx context.Context, lane *sql.DB) (*session, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.StatementTimeout)
 	defer cancel()
 	conn, err := lane.Conn(ctx)
+	if foreign := s.unsupported(); foreign != nil && Answered(err) { // zero's accounts cannot be made there
+		return nil, fmt.Errorf("%w; it also refuses the login: %w", foreign, err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w: %w", s.cfg.Address, ErrUnreachable, err)
 	}
-	return &session{conn: conn, timeout: s.cfg.StatementTimeout, nudge: s.nudge, effort: s.effort}, nil
+	return &session{conn: conn, timeout: s.cfg.StatementTimeout, local: s, nudge: s.nudge, effort: s.effort}, nil
 }
 
 // workSession takes a connection from the work lane and refuses an unsupported server.

@@ -29,6 +29,7 @@ type dialConfig struct {
 	timeout               time.Duration
 	log                   hclog.Logger
 	peer                  func(pid int)           // receives the PID behind a socket connection
+	greeted               func(greeting)          // optional
 	wrap                  func(net.Conn) net.Conn // optional
 }
 
@@ -69,19 +70,21 @@ func newConnector(d dialConfig) (driver.Connector, error) {
 
 var dialer = net.Dialer{KeepAlive: 30 * time.Second}
 
-// dial connects and reports the peer's PID.
+// dial connects and reports the peer's PID and greeting.
 func (d dialConfig) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := dialer.DialContext(ctx, network, address)
-	if err == nil && d.wrap != nil {
+	if err != nil {
+		return nil, err
+	}
+	if network == "unix" && d.peer != nil {
+		if pid, err := peerPID(conn); err == nil { // without the PID the server cannot be killed, which raises an alarm
+			d.peer(pid)
+		}
+	}
+	if d.wrap != nil {
 		return d.wrap(conn), nil
 	}
-	if err != nil || network != "unix" || d.peer == nil {
-		return conn, err
-	}
-	if pid, err := peerPID(conn); err == nil { // without the PID the server cannot be killed, which raises an alarm
-		d.peer(pid)
-	}
-	return conn, nil
+	return &greetedConn{Conn: conn, tell: d.greeted}, nil
 }
 
 // peerPID is the process that listens at the other end of a unix connection.
@@ -107,11 +110,13 @@ func peerPID(conn net.Conn) (int, error) {
 
 // session is one connection, held by one operation.
 type session struct {
-	conn    *sql.Conn
-	timeout time.Duration
-	nudge   func(context.Context) // see stopIO; nil in Discover
-	effort  func(context.Context, *session) (uint64, error)
-	waiting func(context.Context, *session) error // called repeatedly by waitPosition; optional
+	conn      *sql.Conn
+	timeout   time.Duration
+	local     *Server               // nil on another server
+	anyFlavor bool                  // the operation is made for MySQL, so exec accepts an unsupported server
+	nudge     func(context.Context) // see stopIO; nil in Discover
+	effort    func(context.Context, *session) (uint64, error)
+	waiting   func(context.Context, *session) error // called repeatedly by waitPosition; optional
 }
 
 func (c *session) close() { _ = c.conn.Close() }
@@ -123,6 +128,7 @@ func (c *session) discard() {
 }
 
 // exec runs a modifying statement within the statement timeout. Errors carry the label what, never the statement.
+// An unsupported server is sent nothing.
 func (c *session) exec(ctx context.Context, what, statement string) error {
 	return c.execWithin(ctx, c.timeout, what, statement)
 }
@@ -132,6 +138,11 @@ func (c *session) execWithin(ctx context.Context, timeout time.Duration, what, s
 	defer cancel()
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s: not sent: %w", what, err)
+	}
+	if c.local != nil && !c.anyFlavor {
+		if err := c.local.unsupported(); err != nil {
+			return fmt.Errorf("%s: not sent: %w", what, err)
+		}
 	}
 	if _, err := c.conn.ExecContext(ctx, statement); err != nil {
 		return execError(what, err)

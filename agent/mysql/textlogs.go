@@ -8,7 +8,7 @@ import (
 // TextLogs returns the server's data directory, and the absolute paths of its slow log and its error log. A log that is
 // off, or that goes to the standard error, is left out.
 func (s *Server) TextLogs(ctx context.Context) (dataDir string, paths []string, err error) {
-	c, err := s.session(ctx, s.work)
+	c, err := s.workSession(ctx)
 	if err != nil {
 		return "", nil, err
 	}
@@ -32,7 +32,7 @@ IF(@@global.slow_query_log AND FIND_IN_SET('FILE', @@global.log_output), @@globa
 
 // ReopenLogs makes the server open its slow log and its error log again. The statement is not replicated.
 func (s *Server) ReopenLogs(ctx context.Context) error {
-	c, err := s.session(ctx, s.work)
+	c, err := s.workSession(ctx)
 	if err != nil {
 		return err
 	}
