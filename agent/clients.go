@@ -34,7 +34,7 @@ func (a *Agent) keepClients(ctx context.Context) {
 	for told := false; ctx.Err() == nil; {
 		pause := a.wakeEvents(ctx, db)
 		_, err := a.clientView(ctx, db)
-		failed := err != nil && ctx.Err() == nil && !errors.Is(err, mysql.ErrUnreachable)
+		failed := err != nil && ctx.Err() == nil && !errors.Is(err, mysql.ErrUnreachable) && !errors.Is(a.View().Trouble, mysql.ErrUnsupported)
 		if failed && !told {
 			a.log.Warn("cannot see what clients depend on: no switch compares it", "datasource", a.db.Address(), "error", err)
 		}

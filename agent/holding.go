@@ -206,8 +206,9 @@ func (h *holding) resume(dir, boot string, m memory) (pid int, resumed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	defer h.tell()
-	h.loose, h.bound = true, m.Role == rolePrimary
-	if err != nil || !found || boot == "" || f.Boot != boot {
+	driven := m.ServerID != "" // a server that never said what it is may be unsupported, and is not killed
+	h.loose, h.bound = true, driven && m.Role == rolePrimary
+	if !driven || err != nil || !found || boot == "" || f.Boot != boot {
 		return 0, false
 	}
 	times := lease.For(f.Lease)

@@ -111,20 +111,25 @@ func (a *Agent) tryLogin(ctx context.Context, db repairs) {
 	}
 }
 
-// renewed judges a replica whose stored password is refused, or that retries rarely (MASTER_CONNECT_RETRY defaults to
-// 60 s). If the agent can log in, replication is set up again.
+// renewed judges a replica whose stored password or TLS settings are out of date, or that retries rarely
+// (MASTER_CONNECT_RETRY defaults to 60 s). If the agent can log in, replication is set up again.
 func (a *Agent) renewed(ctx context.Context, v verdict, primary api.Datasource) (verdict, error) {
 	db, able := a.db.(repairs)
 	v.do = nothing
 	if !able {
 		return v, nil
 	}
-	if err := a.reach(ctx, db, primary); err != nil {
-		if a.setAlarm(v.alarm); errors.Is(err, mysql.ErrLogin) {
-			a.setAlarm(v.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
-		}
-		return v, err
+	err := a.reach(ctx, db, primary)
+	switch {
+	case err == nil:
+		a.log.Info("the primary lets this host in: setting replication up again", "primary", primary.Address, "why", v.alarm)
+		return verdict{do: follow}, nil
+	case errors.Is(err, mysql.ErrTLS): // the server's own error may be "Access denied"
+		a.setAlarm("replication cannot be set up: " + mysql.Plain(err))
+	case errors.Is(err, mysql.ErrLogin):
+		a.setAlarm(v.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
+	default:
+		a.setAlarm(v.alarm)
 	}
-	a.log.Info("the primary lets this host in, and replication does not connect: setting it up again", "primary", primary.Address)
-	return verdict{do: follow}, nil
+	return v, err
 }

@@ -127,6 +127,11 @@ func (w *watch) takeAway(ctx context.Context, fence, kill lease.Instant) {
 				w.log.Warn("the agent did not renew its lease: the server is read-only", "agent_lives", !w.orphan())
 				return
 			}
+			if errors.Is(err, mysql.ErrUnsupported) {
+				w.over = fence
+				w.log.Warn("the agent did not renew its lease, and the server is left alone", "error", err)
+				return
+			}
 			failure = err
 			sleep(ctx, fenceTick)
 		case <-time.After(fenceTick):
