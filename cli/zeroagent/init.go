@@ -48,6 +48,8 @@ func (o *options) initCommand() *cobra.Command {
 and probe. Proxies use the probe account, which has no privilege. Run the SQL as an
 administrator on every server of the group. The SQL is safe to repeat and contains the
 passwords as hashes. With --backup-password-ref, init adds an account for mariadb-backup.
+With --replication-tls the replication account requires TLS, and with
+--replication-tls-cert a client certificate. Otherwise it keeps what it requires.
 
 The settings appear as comments in the SQL. If the SQL goes to a pipe or a file, init
 also prints the settings on stderr. You can restart a server with these settings at any
@@ -85,11 +87,15 @@ func (o *options) printInit(f initFlags, out, notes io.Writer) error {
 	if f.sql == f.settings {
 		return fmt.Errorf("init changes nothing: add --print-sql and run its output, or add --print-settings")
 	}
+	if err := o.replTLS.validate(); err != nil {
+		return err
+	}
 	p := mysql.InitParams{
 		AgentUser: o.user, AgentHosts: f.hosts, ReplicationUser: o.replUser, ReplicationHost: f.replHost,
 		ProbeUser: f.probeUser, ProbeHost: f.probeHost,
 		ManageEvents: o.events, SemiSync: o.semiSync, ServerID: f.serverID, ServerConf: o.serverConf, LogBin: f.logBin, HTTP: f.http,
 	}
+	o.replTLS.require(&p)
 	var err error
 	if p.ReportHost, p.ReportPort, err = o.reported(); err != nil {
 		return err

@@ -83,3 +83,16 @@ func TestInitForAnImport(t *testing.T) {
 		t.Errorf("without a password: %v", err)
 	}
 }
+
+// TestInitRequiresTLS: the SQL is run again for a new password, and must not weaken the account then.
+func TestInitRequiresTLS(t *testing.T) {
+	for want, flags := range map[string]replicationTLSOptions{"';": {}, "' REQUIRE SSL;": {verify: true}, "' REQUIRE X509;": {cert: "/cert", key: "/key"}} {
+		o := initOptions(t)
+		o.replTLS = flags
+		sql, _, err := initWith(o, "--print-sql")
+		_, rest, _ := strings.Cut(sql, "ALTER USER 'zero_repl'")
+		if line, _, _ := strings.Cut(rest, "\n"); err != nil || !strings.HasSuffix(line, want) {
+			t.Errorf("%+v: %v: %s", flags, err, line)
+		}
+	}
+}

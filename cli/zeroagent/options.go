@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -37,10 +38,11 @@ type options struct {
 	peerToken         daemon.Secret // among agents
 	lendToken         daemon.Secret // of proxies
 
-	grpc   grpcOptions
-	clone  cloneOptions
-	backup backupOptions
-	rotate rotateOptions
+	replTLS replicationTLSOptions
+	grpc    grpcOptions
+	clone   cloneOptions
+	backup  backupOptions
+	rotate  rotateOptions
 
 	tunnel   tunnel.Options
 	enrolKey daemon.Secret
@@ -83,7 +85,7 @@ func (o *options) app() daemon.App {
 		Validate: o.validate,
 		Run:      o.run,
 	}
-	app.Flags = slices.Concat(app.Flags, o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
+	app.Flags = slices.Concat(app.Flags, o.replTLS.flags(), o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
 	app.Commands = append(app.Commands, o.initCommand(), o.awaitStartCommand(), o.guardCommand())
 	return app
 }
@@ -125,7 +127,7 @@ func (o *options) validate() error {
 	if _, err = o.secret(o.replPass)(); err != nil {
 		return fmt.Errorf("--replication-password-ref: %w", err)
 	}
-	return cmp.Or(o.validateGRPC(), o.validateClone(), o.validateBackup(), o.rotate.validate(), o.validateTunnel())
+	return cmp.Or(o.replTLS.validate(), o.validateGRPC(), o.validateClone(), o.validateBackup(), o.rotate.validate(), o.validateTunnel())
 }
 
 // secret rereads the password on every use.
@@ -140,6 +142,7 @@ func (o *options) database() mysql.Config {
 	return mysql.Config{
 		Address: o.mysql, Socket: o.socket, User: o.user, Password: o.secret(o.password),
 		ReplicationUser: o.replUser, ReplicationPassword: o.secret(o.replPass),
+		ReplicationTLS: o.replTLS.settings(), TLSMemory: filepath.Join(o.data, tlsMemoryName),
 		AdminUsers: o.adminUsers, SemiSync: o.semiSync, ManageEvents: o.events,
 	}
 }

@@ -30,6 +30,9 @@ func TestFlagsOfTasks(t *testing.T) {
 		"--backup-storage /not/mounted/yet":     "",
 		"--backup-offset 3h":                    "less than --backup-every",
 		"--backup-password-ref " + missing:      "--backup-password-ref",
+		"--replication-tls-ca /not/mounted/yet": "",
+		"--replication-tls-ca ca.pem":           "absolute path",
+		"--replication-tls-cert /cert.pem":      "both or neither",
 		"--rotate-logs-keep 0":                  "want 1",
 	} {
 		app, flags := new(options).app(), pflag.NewFlagSet("", pflag.ContinueOnError)
