@@ -13,7 +13,7 @@ import (
 
 // DiscoverMySQL is Discover on real servers.
 func DiscoverMySQL(ctx context.Context, r DiscoverRequest) (*Topology, error) {
-	login := mysql.Login{User: r.User, Password: func() (string, error) { return r.Password.Reveal(), nil }}
+	login := mysql.Login{User: r.User, Password: func() (string, error) { return r.Password.Reveal(), nil }, Secure: mysql.ReplicationTLS(r.TLS)}
 	found, err := mysql.Discover(ctx, r.Primary, mysql.DiscoverOptions{
 		Login:    func(string) (mysql.Login, error) { return login, nil },
 		SemiSync: true,
@@ -43,7 +43,11 @@ func topologyOf(found mysql.Topology) *Topology {
 }
 
 func serverOf(m mysql.Member) Server {
-	return Server{Address: m.Address, Version: m.State.Version, ReadOnly: m.State.ReadOnly, Reachable: m.State.Reachable}
+	s := Server{Address: m.Address, Version: m.State.Version, ReadOnly: m.State.ReadOnly, Reachable: m.State.Reachable}
+	if r := m.State.Replication; r != nil && r.TLS {
+		s.ReplicationTLS = new(api.ReplicationTLS(r.TLSSettings))
+	}
+	return s
 }
 
 // findingsAbout lists a server's failed rules. Two are only advice: the agent enables semi-sync, and an old patch

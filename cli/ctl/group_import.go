@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
@@ -21,6 +22,7 @@ type DiscoverRequest struct {
 	Primary  string // host:port
 	User     string
 	Password conf.Secret
+	TLS      api.ReplicationTLS // of the logins; zero: TLS if a server offers it
 }
 
 // Topology is a replication setup.
@@ -36,6 +38,8 @@ type Server struct {
 	Version   string `json:"version"`
 	ReadOnly  bool   `json:"readOnly"`
 	Reachable bool   `json:"reachable"` // from here
+
+	ReplicationTLS *api.ReplicationTLS `json:"replicationTls,omitempty"` // of a replica; nil: clear text
 }
 
 // Finding is a requirement of zero that a server does not meet.
@@ -51,6 +55,7 @@ type importFlags struct {
 	primary, user, passwordRef string
 	probeUser, probeRef        string // the proxies' probe account
 	group, cluster             string
+	tls                        api.ReplicationTLS
 }
 
 func (a *app) groupImportCommand() *cobra.Command {
@@ -60,7 +65,8 @@ func (a *app) groupImportCommand() *cobra.Command {
 		Long: `Logs in to the primary, finds its replicas and prints a configuration for them on
 stdout. Problems of the setup go to stderr and cause exit code 5. The command changes
 nothing and contacts no keeper. "zeroagent init --print-sql --import-host HOST" prints a
-suitable account.`,
+suitable account. If the replicas use TLS, comments give the matching settings for
+their agents.`,
 		Example: `  zeroctl group import --primary 10.0.0.21:3306 --user zero_import --password-ref '${file:/etc/zero/import.password}' \
           --probe-password-ref '${file:/etc/zero/probe.password}' > zero.yaml
   zeroctl config validate zero.yaml`,
@@ -74,6 +80,7 @@ suitable account.`,
 	flags.StringVar(&f.probeRef, "probe-password-ref", "", "password of --probe-user on the proxies' hosts: ${file:/path} or ${env:NAME} (default: --password-ref)")
 	flags.StringVar(&f.group, "group", f.group, "name of the host group in the configuration")
 	flags.StringVar(&f.cluster, "cluster", f.cluster, "name of the cluster in the configuration")
+	importTLSFlags(flags, &f.tls)
 	require(cmd, "primary")
 	return cmd
 }
@@ -83,7 +90,11 @@ func (a *app) groupImport(ctx context.Context, f importFlags) error {
 	if err != nil {
 		return badInput("--primary: %w", err)
 	}
-	request := DiscoverRequest{Primary: primary.Address, User: f.user}
+	if (f.tls.Cert == "") != (f.tls.Key == "") {
+		return usage("--tls-cert and --tls-key: give both or neither")
+	}
+	f.tls.Enabled = f.tls != api.ReplicationTLS{}
+	request := DiscoverRequest{Primary: primary.Address, User: f.user, TLS: f.tls}
 	f.probeRef = cmp.Or(f.probeRef, f.passwordRef)
 	if f.passwordRef != "" {
 		if request.Password, err = conf.ResolveSecret(f.passwordRef, os.ReadFile, a.streams.LookupEnv, false); err != nil {
@@ -103,6 +114,7 @@ func (a *app) groupImport(ctx context.Context, f importFlags) error {
 		found.Findings = append(found.Findings, Finding{Server: primary.Address, Rule: "replicas", Input: "none",
 			Detail: "nobody replicates from it now: nothing can be switched to. If there should be replicas, fix their replication first"})
 	}
+	found.Findings = append(found.Findings, tlsFindings(found.Replicas)...)
 	content := importYAML(f, found, a.deps.Now())
 	if _, err := conf.Parse([]byte(content), conf.Options{Dev: f.probeRef == ""}); err != nil {
 		found.Findings = append(found.Findings, Finding{
@@ -162,6 +174,7 @@ func importYAML(f importFlags, found *Topology, now time.Time) string {
 		}
 		fmt.Fprintf(&b, "      %s- %q%s\n", mark, r.Address, comment(r.Version))
 	}
+	b.WriteString(tlsComment(found.Replicas))
 	fmt.Fprintf(&b, "# The users that clients log in with, for example:\n# users:\n#   - name: app\n#     password: \"${file:/etc/zero/app.pw}\"\n#     host_group: %q\n", f.group)
 	return b.String()
 }

@@ -121,3 +121,29 @@ func TestGroupImportFails(t *testing.T) {
 		})
 	}
 }
+
+// TestGroupImportTLS: the configuration stays valid, names the agents' settings, and weak replicas get advice.
+func TestGroupImportTLS(t *testing.T) {
+	found := Topology{Primary: setup.Primary, Replicas: []Server{
+		{Address: "10.0.1.2:3306", Reachable: true, ReplicationTLS: &api.ReplicationTLS{Enabled: true, Verify: true, CA: "/ca.pem\nevil: true"}},
+		{Address: "10.0.1.3:3306", Reachable: true, ReplicationTLS: &api.ReplicationTLS{Enabled: true}},
+		{Address: "10.0.1.4:3306", Reachable: true},
+	}}
+	var login api.ReplicationTLS
+	r := run{env: map[string]string{"DB_PW": "pw"}, discover: func(_ context.Context, asked DiscoverRequest) (*Topology, error) {
+		login = asked.TLS
+		return &found, nil
+	}}
+	got := r.do(importArgs("${env:DB_PW}", "--tls-ca", "/ca.pem")...)
+	if got.code != 0 || login != (api.ReplicationTLS{Enabled: true, CA: "/ca.pem"}) {
+		t.Fatalf("exit %d, login %+v: %s", got.code, login, got.err)
+	}
+	for _, want := range []string{
+		"# For 10.0.1.2:3306:\n#   replication-tls: true\n#   replication-tls-ca: \"/ca.pem\\nevil: true\"\n#   replication-tls-verify: true\n",
+		"10.0.1.3:3306: advice: replication_tls is on, without verification", "10.0.1.4:3306: advice: replication_tls is off",
+	} {
+		if !strings.Contains(got.out+got.err, want) {
+			t.Errorf("%q is missing in:\n%s%s", want, got.out, got.err)
+		}
+	}
+}
