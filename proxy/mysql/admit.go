@@ -13,7 +13,7 @@ import (
 var (
 	errNoPrimary    = errors.New("it has no writable datasource yet")
 	errGroupUnknown = errors.New("unknown host group")
-	errClientGone   = errors.New("client has gone while its statement was held")
+	errClientGone   = errors.New("the client has gone")
 )
 
 // Bounds of the backoff while a server is unreachable.
@@ -39,7 +39,7 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend, error) {
 		}
 		return s.backend, nil
 	}
-	var giveUp time.Time
+	var since, denied time.Time
 	pause := retryMin
 	for {
 		b, err := s.tryAdmit(ctx, x)
@@ -47,14 +47,21 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend, error) {
 			return b, nil
 		}
 		s.release()
-		if !worthWaiting(err) {
+		if since.IsZero() {
+			since = time.Now()
+		}
+		switch {
+		case accessDenied(err) && s.epochs > 0: // the account has worked, so its password may be changing
+			if denied.IsZero() {
+				denied = time.Now()
+			}
+			if pause = retryMax; time.Since(denied) > rotationWait {
+				return nil, err
+			}
+		case !worthWaiting(err):
 			return nil, err
 		}
-		now := time.Now()
-		if giveUp.IsZero() {
-			giveUp = now.Add(s.backendWait())
-		}
-		if now.After(giveUp) {
+		if time.Since(since) > s.backendWait() {
 			return nil, err
 		}
 		if werr := s.pause(ctx, pause); werr != nil {
@@ -72,7 +79,7 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend, error) {
 	}
 	s.group = group
 	primary, _, known := group.Gate.Current()
-	if x.info.NeedsTicket(!s.connected || s.autocommit()) {
+	if x.info.NeedsTicket(s.autocommit()) {
 		t, err := s.acquire(ctx, len(x.cmd.raw))
 		if err != nil {
 			return nil, err
@@ -153,7 +160,7 @@ func (s *session) waiting(ctx context.Context) (_ context.Context, done func(), 
 	}, nil
 }
 
-// pause waits for d, or until the gate changes.
+// pause waits for d, or until the gate changes. It fails if the client has gone meanwhile.
 func (s *session) pause(ctx context.Context, d time.Duration) error {
 	ctx, done, err := s.waiting(ctx)
 	if err != nil {
@@ -171,6 +178,9 @@ func (s *session) pause(ctx context.Context, d time.Duration) error {
 	case <-changed:
 	case <-ctx.Done():
 		return context.Cause(ctx)
+	}
+	if gone(s.client.nc) {
+		return errClientGone
 	}
 	return nil
 }
@@ -218,6 +228,7 @@ func (s *session) connection(ctx context.Context, primary gate.Primary) (*backen
 	s.srv.stats.backends.Add(1)
 	if !s.connected {
 		s.connected, s.status = true, b.status
+		s.start = start{flags: b.status}
 	}
 	return b, nil
 }
@@ -267,7 +278,7 @@ func (s *session) open(ctx context.Context, primary gate.Primary) (*backend, err
 		return nil, err
 	}
 	defer release()
-	nc, res, err := s.srv.cfg.Dialer.dial(ctx, primary.Address, s.loginParams())
+	nc, res, err := s.logIn(ctx, primary.Address)
 	if err != nil {
 		return nil, err
 	}
@@ -279,7 +290,8 @@ func (s *session) open(ctx context.Context, primary gate.Primary) (*backend, err
 		epoch:    s.epochs,
 		caps:     res.caps,
 		extended: s.extended,
-		status:   res.status &^ packet.StatusStateChanged,
+		status:   res.status & sessionFlags,
+		welcome:  res.welcome,
 		mariaDB:  res.greeting.mariaDB(),
 		opened:   lease.Now(),
 	}
@@ -288,24 +300,4 @@ func (s *session) open(ctx context.Context, primary gate.Primary) (*backend, err
 		return nil, err
 	}
 	return b, nil
-}
-
-// loginParams is how the session logs in to a server.
-func (s *session) loginParams() loginParams {
-	p := s.srv.loginParams(s.user)
-	p.caps, p.extended, p.maxPacket, p.collation, p.changedTo = s.caps, s.extended, s.maxPacket, s.collation, s.changedTo
-	p.database, p.attrs, p.track = s.state.db, s.attrs, true
-	return p
-}
-
-// loginParams returns a user's login to a server, without the options that a client negotiates.
-func (srv *Server) loginParams(user User) loginParams {
-	p := loginParams{user: user.BackendUser, password: user.BackendPassword, maxPacket: 1 << 24, collation: 45}
-	if p.user == "" {
-		p.user, p.password = user.Name, user.Password
-	}
-	if g, ok := srv.cfg.Directory.LookupGroup(user.HostGroup); ok {
-		p.tls = g.TLS
-	}
-	return p
 }

@@ -21,6 +21,9 @@ func (s *session) handshake(ctx context.Context) error {
 	}
 	// The link must not replace the deadline of the whole handshake.
 	s.client.writeTimeout = 0
+	if cfg.AwaitGreeting != nil {
+		cfg.AwaitGreeting(ctx)
+	}
 	as := cfg.greets()
 	relayed := capAdvertised
 	if as.QueryAttributes {
@@ -35,7 +38,7 @@ func (s *session) handshake(ctx context.Context) error {
 		offered &^= packet.CapLongPassword // announces the extended capabilities
 	}
 	g := packet.Greeting{Version: as.Version, ConnectionID: s.id, Salt: s.salt, Caps: offered, Extended: extended,
-		Collation: as.Collation, Status: packet.StatusAutocommit, Plugin: packet.PluginNative}
+		Collation: as.Collation, Status: as.status(), Plugin: packet.PluginNative}
 	if err := s.client.write(packet.AppendPacket(nil, 0, packet.AppendGreeting(nil, g))); err != nil {
 		return fmt.Errorf("send greeting: %w", err)
 	}
@@ -67,15 +70,11 @@ func (s *session) handshake(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.status = packet.StatusAutocommit
 	s.state = sessionState{db: r.Database, limit: cfg.MaxStateBytes}
-	if r.Database != "" {
-		if err := s.connectEarly(ctx); err != nil {
-			return errors.Join(err, s.sendError(seq, err))
-		}
-	}
-	if err := s.sendWelcome(seq); err != nil {
-		return fmt.Errorf("send OK: %w", err)
+	s.presume()
+	s.believe(g.Status)
+	if err := s.finishLogin(ctx, seq); err != nil {
+		return err
 	}
 	s.compress(r.Caps)
 	if err := s.client.nc.SetDeadline(time.Time{}); err != nil {
@@ -141,9 +140,13 @@ func (s *session) authenticate(r packet.HandshakeResponse, seq byte) (byte, erro
 	s.mu.Lock()
 	s.user = user
 	s.mu.Unlock()
+	if now, ok := s.srv.cfg.Directory.LookupUser(user.Name); !ok || now.HostGroup != user.HostGroup {
+		// The user was removed during the login, and CloseUser may have missed this session.
+		return seq, errors.Join(errStopped, s.sendError(seq, errUserRemoved()))
+	}
 	s.group = Group{Name: user.HostGroup}
 	s.attrs = r.Attrs
-	s.welcome = s.proof(plugin, password)
+	s.certificateProof = s.proof(plugin, password)
 	return seq, nil
 }
 
@@ -159,36 +162,6 @@ func (s *session) challenge(plugin string, seq byte) (response []byte, _ byte, e
 		return nil, seq, fmt.Errorf("read answer to AuthSwitchRequest: %w", err)
 	}
 	return response, seq, nil
-}
-
-// sendWelcome ends a login.
-func (s *session) sendWelcome(seq byte) error {
-	return s.client.write(packet.AppendPacket(nil, seq+1, packet.AppendOKSaying(nil, s.status, s.welcome)))
-}
-
-// connectEarly connects to the server during the login, so that an unknown or forbidden database
-// fails the login. The login succeeds if no server is available.
-func (s *session) connectEarly(ctx context.Context) *packet.Error {
-	group, ok := s.srv.cfg.Directory.LookupGroup(s.user.HostGroup)
-	if !ok {
-		return nil
-	}
-	s.group = group
-	primary, open, known := group.Gate.Current()
-	if !open || !known {
-		return nil
-	}
-	ctx, stop := s.whileNamed(ctx, primary, true)
-	defer stop()
-	_, err := s.connection(ctx, primary)
-	var e *packet.Error
-	if errors.As(err, &e) && !worthWaiting(e) {
-		return e
-	}
-	if err != nil {
-		s.log.Debug("cannot connect at login", "host_group", group.Name, "error", err)
-	}
-	return nil
 }
 
 // maxRefusedChanges is how often a client may fail to change its user, as on MariaDB.
@@ -222,12 +195,8 @@ func (s *session) changeUser(ctx context.Context, cmd *command) error {
 	}
 	s.changedTo = new(r.Collation)
 	s.state.db = r.Database
-	if r.Database != "" {
-		if err := s.connectEarly(ctx); err != nil {
-			return errors.Join(err, s.sendError(seq, err))
-		}
-	}
-	return s.sendWelcome(seq)
+	s.presume() // the new user may have another host group
+	return s.finishLogin(ctx, seq)
 }
 
 // remoteOf returns the client's address for messages.

@@ -37,6 +37,8 @@ type Group struct {
 	// TLS encrypts connections to the group's servers. Without RootCAs a server proves its certificate with the
 	// account's password, which MariaDB does from 11.4 on. Nil: connections are not encrypted.
 	TLS *tls.Config
+	// Greeting is the primary's latest. A login that reaches no server gets its status flags. Nil: unknown.
+	Greeting *ServerGreeting
 }
 
 // Directory looks up users and host groups. Every login and statement consults the Directory, so
@@ -72,6 +74,9 @@ type Config struct {
 	// Greeting returns the greeting for the next client, and must answer from memory. If Greeting
 	// is nil or returns no version, the proxy greets as MariaDB 10.11 with utf8mb4.
 	Greeting func() ServerGreeting
+	// AwaitGreeting, if set, is called before Greeting. It may wait briefly for a greeting that is
+	// about to become known.
+	AwaitGreeting func(ctx context.Context)
 
 	// TLS, if set, is offered to clients.
 	TLS *tls.Config
@@ -95,8 +100,8 @@ type Config struct {
 	// BackendWait bounds how long an unsent statement waits for an unreachable primary. Default:
 	// the host group's hold timeout.
 	BackendWait time.Duration
-	// SweepInterval is how often idle transactions are checked for a dead server connection.
-	// Default 500 ms.
+	// SweepInterval is how often idle transactions are checked for a dead server connection, and
+	// running statements for a dead client. Default 500 ms.
 	SweepInterval time.Duration
 
 	MaxBufferedBytes int // of a command kept in memory; longer ones are streamed. Default 1 MiB

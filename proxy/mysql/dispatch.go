@@ -12,6 +12,11 @@ import (
 // dispatch serves one command.
 func (s *session) dispatch(ctx context.Context, cmd command) error {
 	c := &cmd
+	if s.belief.quoting && (c.code() == packet.ComQuery || c.code() == packet.ComStmtPrepare) {
+		if err := s.keepQuoting(c); err != nil {
+			return err
+		}
+	}
 	switch c.code() {
 	case packet.ComQuit:
 		return errSessionOver
@@ -158,6 +163,7 @@ func (s *session) resetConnection(ctx context.Context, cmd *command) error {
 			s.state.reset()
 			s.backend.tracking, s.backend.values, s.unverified, s.unread = tracking{}, nil, false, nil
 			s.stmts, s.longBytes = nil, 0
+			s.start = start{flags: s.status & sessionFlags}
 			return s.concluded(s.backend, x)
 		}
 		if err == nil || x.began {
@@ -170,6 +176,9 @@ func (s *session) resetConnection(ctx context.Context, cmd *command) error {
 	if err := s.skipCommand(cmd); err != nil {
 		return err
 	}
+	if err := s.connectEarly(ctx); err != nil {
+		s.log.Debug("the server refuses a session after its reset; its next statement tries again", "user", s.user.Name, "error", err)
+	}
 	return s.sendOK(cmd.seq)
 }
 
@@ -181,5 +190,6 @@ func (s *session) forget() {
 	s.state.reset()
 	s.stmts, s.longBytes = nil, 0
 	s.connected = false
-	s.status = packet.StatusAutocommit
+	s.belief = belief{}
+	s.presume()
 }

@@ -66,7 +66,10 @@ func (s *session) perform(b *backend, x *exchange) error {
 	}
 	b.busy = true
 	b.passTo(&s.client)
-	if err := x.read(s, b, x); err != nil {
+	s.awaiting.Store(!s.pipelined(x.cmd))
+	err := x.read(s, b, x)
+	s.awaiting.Store(false)
+	if err != nil {
 		return err
 	}
 	if err := b.pass(); err != nil {
@@ -215,20 +218,29 @@ func (s *session) learnStatus(b *backend) error {
 	if err := b.readWithin(s.srv.cfg.ReadTimeout); err != nil {
 		return err
 	}
-	if err := b.write([]byte{1, 0, 0, 0, packet.ComPing}); err != nil {
-		return fmt.Errorf("ask for status: %w", err)
-	}
-	payload, _, err := b.readPayload(packet.MaxLoginPacket)
+	ok, _, err := b.ping()
 	if err != nil {
-		return fmt.Errorf("read status: %w", err)
-	}
-	b.settle()
-	ok, err := packet.ParseOK(payload)
-	if err != nil {
-		return fmt.Errorf("read status: %w", err)
+		return fmt.Errorf("ask for status: %v", err) // not wrapped: a refusal is not the answer to the client's command
 	}
 	s.status = ok.Status
 	return nil
+}
+
+// ping returns the server's answer to COM_PING, and its payload.
+func (b *backend) ping() (packet.OK, []byte, error) {
+	if err := b.write([]byte{1, 0, 0, 0, packet.ComPing}); err != nil {
+		return packet.OK{}, nil, err
+	}
+	payload, _, err := b.readPayload(packet.MaxLoginPacket)
+	if err != nil {
+		return packet.OK{}, nil, err
+	}
+	b.settle()
+	if len(payload) > 0 && payload[0] == packet.HeadERR {
+		return packet.OK{}, nil, serverError(payload)
+	}
+	ok, err := packet.ParseOK(payload)
+	return ok, payload, err
 }
 
 // lost handles a server connection that failed after a complete answer. Inside a transaction the
@@ -267,13 +279,16 @@ func (s *session) failed(b *backend, x *exchange, err error) (again bool, _ erro
 	}
 	split := b.split || b.pass() != nil
 	s.mu.Lock()
-	lapsed := s.lapsed
+	lapsed, deserted := s.lapsed, b.deserted
 	if s.killing {
 		stopped = stopKilled
 	}
 	s.mu.Unlock()
 	s.loseBackend()
 	defer s.release()
+	if deserted && x.sent {
+		return false, errClientGone // the server has abandoned the statement, which must not run again
+	}
 	s.log.Debug("server connection failed", "address", b.primary.Address, "sent", x.sent, "began", x.began,
 		"in_transaction", x.inTx, "error", err)
 	retry := (stopped == stopNone || stopped == stopDrain) &&

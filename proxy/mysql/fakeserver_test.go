@@ -81,10 +81,14 @@ func (f *fakeServer) serve(nc net.Conn, n int) {
 		reply = f.login(n)
 	}
 	_ = l.write(packet.AppendPacket(nil, 2, reply))
-	for {
+	for first := true; ; first = false {
 		cmd, _, err := l.readPayload(1 << 20)
 		if err != nil || cmd[0] == packet.ComQuit {
 			return
+		}
+		if first && cmd[0] == packet.ComPing { // belongs to the login
+			_ = l.write(packet.AppendPacket(nil, 1, packet.AppendOK(nil, packet.StatusAutocommit)))
+			continue
 		}
 		f.mu.Lock()
 		f.cmds = append(f.cmds, string(rune('0'+n))+":"+string(cmd[1:]))

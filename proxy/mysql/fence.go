@@ -71,7 +71,7 @@ func (s *session) afterFence(x *exchange) (again bool, _ error) {
 	}
 	s.srv.stats.retries.Add(1)
 	err := s.pause(s.srv.ctx, pause)
-	if err == nil || open && !errors.Is(err, errQueryKilled) {
+	if err == nil || open && !errors.Is(err, errQueryKilled) && !errors.Is(err, errClientGone) {
 		return true, nil // in a transaction, the next try reports why the wait ended
 	}
 	return false, s.refuse(x, err)

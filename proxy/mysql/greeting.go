@@ -14,10 +14,36 @@ type ServerGreeting struct {
 	Extended  uint32 `json:"extended,omitempty"` // MariaDB's capabilities
 
 	QueryAttributes bool `json:"queryAttributes,omitempty"` // MySQL has them from 8.0.23 on
+
+	// The status flags. Connectors decide by them whether to send SET autocommit, and how to quote.
+	// False is a server's default.
+	NoAutocommit       bool `json:"noAutocommit,omitempty"`
+	NoBackslashEscapes bool `json:"noBackslashEscapes,omitempty"`
+	ANSIQuotes         bool `json:"ansiQuotes,omitempty"` // only MariaDB reports it
 }
 
 func greetingOf(g packet.Greeting) ServerGreeting {
-	return ServerGreeting{g.Version, g.Collation, g.Extended, g.Caps&packet.CapQueryAttributes != 0}
+	return ServerGreeting{
+		Version: g.Version, Collation: g.Collation, Extended: g.Extended, QueryAttributes: g.Caps&packet.CapQueryAttributes != 0,
+		NoAutocommit:       g.Status&packet.StatusAutocommit == 0,
+		NoBackslashEscapes: g.Status&packet.StatusNoBackslashEscapes != 0,
+		ANSIQuotes:         g.Status&statusANSIQuotes != 0,
+	}
+}
+
+// status returns the greeting's status flags.
+func (g ServerGreeting) status() uint16 {
+	var status uint16
+	if !g.NoAutocommit {
+		status |= packet.StatusAutocommit
+	}
+	if g.NoBackslashEscapes {
+		status |= packet.StatusNoBackslashEscapes
+	}
+	if g.ANSIQuotes {
+		status |= statusANSIQuotes
+	}
+	return status
 }
 
 func (g ServerGreeting) mariaDB() bool {

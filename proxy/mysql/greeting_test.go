@@ -32,7 +32,7 @@ func greetingAt(t *testing.T, address string) ServerGreeting {
 func TestGreetsAsTheServer(t *testing.T) {
 	a, _ := servers(t)
 	fake := func(version string, collation byte) string {
-		return (&fakeServer{greeting: packet.Greeting{Version: version, Caps: capAdvertised, Collation: collation, Plugin: packet.PluginNative}}).start(t).addr
+		return (&fakeServer{greeting: packet.Greeting{Version: version, Caps: capAdvertised, Collation: collation, Status: packet.StatusAutocommit, Plugin: packet.PluginNative}}).start(t).addr
 	}
 	for name, address := range map[string]string{
 		"the server of the tests": a.addr,

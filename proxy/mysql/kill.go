@@ -54,7 +54,7 @@ func (s *session) kill(ctx context.Context, cmd *command, id uint32, query bool)
 // killSession kills a session or its current statement on behalf of by. The session may be on
 // another proxy.
 func (srv *Server) killSession(ctx context.Context, by *session, id uint32, query bool) *packet.Error {
-	found, err := srv.killFor(ctx, by.user, by.loginParams(), id, query)
+	found, err := srv.killFor(ctx, by.user, by.loginParams(by.account()), id, query)
 	if elsewhere := srv.cfg.KillElsewhere; !found && elsewhere != nil {
 		found, err = elsewhere(ctx, by.user.Name, id, query)
 	}

@@ -34,6 +34,7 @@ type loginResult struct {
 	threadID uint32
 	caps     uint32 // agreed
 	status   uint16
+	welcome  welcome
 }
 
 // keepAlive detects a vanished peer within about 30 s.
@@ -136,14 +137,15 @@ func login(ctx context.Context, l *link, p loginParams) (loginResult, error) {
 	}
 	res.status, err = a.run(l)
 	if err == nil && p.changedTo != nil && *p.changedTo != uint16(p.collation) {
-		res.status, err = changeCollation(l, r, *p.changedTo, a)
+		res.status, err = changeCollation(l, r, *p.changedTo, &a)
 	}
+	res.welcome = a.welcome
 	return res, err
 }
 
 // changeCollation repeats a login as COM_CHANGE_USER, which has room for collations above 255. A
 // later COM_RESET_CONNECTION also depends on the server having seen that command.
-func changeCollation(l *link, r packet.HandshakeResponse, collation uint16, a authentication) (status uint16, err error) {
+func changeCollation(l *link, r packet.HandshakeResponse, collation uint16, a *authentication) (status uint16, err error) {
 	r.Collation = collation
 	r.Auth, r.Plugin = nil, "" // forces a new challenge
 	if err := l.write(packet.AppendPacket(nil, 0, packet.AppendChangeUser(nil, r))); err != nil {

@@ -43,6 +43,12 @@ func errReadLost(group, why string) *packet.Error {
 		"Lost connection to server during query (host group [%s]: %s)", group, why)
 }
 
+// errUserRemoved answers a command or login that had not reached a server when its user was removed.
+func errUserRemoved() *packet.Error {
+	return packet.Errorf(packet.CodeConnectionKilled, packet.StateConnectionFailure,
+		"Connection was closed: its user was removed from the configuration, or from its host group")
+}
+
 func errUnreachable(group string, err error) *packet.Error {
 	return packet.Errorf(packet.CodeCannotReach, packet.StateGeneral,
 		"host group [%s]: cannot reach its writable datasource: %v; nothing was executed", group, err)

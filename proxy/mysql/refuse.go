@@ -22,6 +22,8 @@ func (s *session) refuse(x *exchange, err error) error {
 		over = true // the server refuses the session, or the session cannot move
 	case errors.Is(err, errStopped) && s.stopped() == stopKilled:
 		e, over = packet.Errorf(packet.CodeConnectionKilled, packet.StateConnectionFailure, "Connection was killed"), true
+	case errors.Is(err, errStopped) && s.stopped() == stopRemoved:
+		e, over = errUserRemoved(), true
 	case errors.Is(err, errStopped):
 		e, over = packet.Errorf(packet.CodeServerShutdown, packet.StateConnectionFailure, "Server shutdown in progress"), true
 	case errors.Is(err, errQueryKilled):
@@ -62,7 +64,7 @@ func (s *session) countedOn(x *exchange) bool {
 	if x.prepares != nil {
 		info = x.prepares
 	}
-	return !s.inTransaction() && (info.CountedOn || info.Class > sqltext.ClassRead && s.connected && !s.autocommit())
+	return !s.inTransaction() && (info.CountedOn || info.Class > sqltext.ClassRead && !s.autocommit())
 }
 
 // reject answers a command with the proxy's own error. The session continues.

@@ -86,6 +86,7 @@ func (s *session) relayEnd(b *backend, x *exchange, h head, parse func([]byte) (
 	if err != nil {
 		return err
 	}
+	isOK := h.data[0] == packet.HeadOK
 	if s.ticket != nil && !s.ticket.Valid() {
 		if err := s.mayRelay(b, ok); err != nil { // R12c
 			return err
@@ -100,6 +101,9 @@ func (s *session) relayEnd(b *backend, x *exchange, h head, parse func([]byte) (
 		return err
 	}
 	s.status, s.changedRows = ok.Status&^packet.StatusStateChanged, ok.Affected > 0
+	if s.belief.quoting && (s.belief.readsEOF || isOK) {
+		s.belief = belief{} // the client has the right flags now
+	}
 	if ok.InsertID != 0 {
 		s.state.setInsertID(ok.InsertID)
 		if b.mariaDB {
@@ -258,6 +262,7 @@ func (s *session) relayInfile(b *backend, x *exchange, request head) error {
 	c := &s.client
 	c.passTo(&b.link)
 	defer c.passTo(nil)
+	defer s.awaiting.Store(s.awaiting.Swap(false)) // the file's last bytes may still be on their way to the server
 	for {
 		if err := c.readWithin(s.srv.cfg.ReadTimeout); err != nil {
 			return &passError{err}

@@ -17,16 +17,15 @@ const (
 
 // restore gives a new connection the session's state.
 func (s *session) restore(b *backend) error {
-	texts := s.state.replay()
-	if s.connected && (s.status^b.status)&packet.StatusAutocommit != 0 {
-		on := "0"
-		if s.autocommit() {
-			on = "1"
-		}
-		texts = append(texts, "SET autocommit="+on)
-	}
 	if err := b.readWithin(s.srv.cfg.Dialer.Timeout); err != nil {
 		return err
+	}
+	if err := s.align(b); err != nil { // first, because the replayed texts were quoted for these flags
+		return err
+	}
+	texts := s.state.replay()
+	if s.connected && (s.status^b.status)&packet.StatusAutocommit != 0 {
+		texts = append(texts, setAutocommit(s.autocommit()))
 	}
 	var err error
 	if len(s.stmts) > 0 {
@@ -67,9 +66,13 @@ func runAll(b *backend, texts []string) (refused string, first error) {
 			if first == nil {
 				refused, first = text, serverError(payload)
 			}
-		} else if _, err := packet.ParseOK(payload); err != nil {
+			continue
+		}
+		ok, err := packet.ParseOK(payload)
+		if err != nil {
 			return text, err
 		}
+		b.status = ok.Status & sessionFlags
 	}
 	return refused, first
 }

@@ -24,6 +24,8 @@ type authentication struct {
 
 	certificate []byte // SHA-256 of the server's certificate; nil: no TLS
 	trusted     bool   // a CA has verified the certificate
+
+	welcome welcome // of the OK that ended the login
 }
 
 // known reports whether the proxy speaks the plugin.
@@ -64,6 +66,9 @@ func (a *authentication) run(l *link) (status uint16, err error) {
 			ok, err := packet.ParseOK(payload)
 			if err == nil {
 				err = a.checkProof(payload)
+			}
+			if err == nil {
+				a.welcome, err = welcomeOf(payload)
 			}
 			return ok.Status, err
 		case packet.HeadERR:

@@ -9,6 +9,7 @@ import (
 	"os"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -29,8 +30,8 @@ type session struct {
 	local  bool   // over a unix socket, which needs no TLS
 	salt   []byte // of the latest challenge
 
-	fingerprint []byte // of the certificate that the client was shown; nil: no TLS
-	welcome     string // text in the OK of the login
+	fingerprint      []byte // of the certificate that the client was shown; nil: no TLS
+	certificateProof string // text in the OK of the login
 
 	group     Group  // as last looked up
 	counted   string // user name that this session counts for
@@ -42,6 +43,9 @@ type session struct {
 	changedTo *uint16 // collation of the latest COM_CHANGE_USER; nil: none came
 	attrs     []byte
 	status    uint16 // latest server status
+	start     start  // flags before the first statement
+	greeted   uint16 // status in the greeting
+	belief    belief // how the client still acts on greeted
 	connected bool   // a server connection was opened since the login or reset
 	epochs    uint64 // server connections opened
 	state     sessionState
@@ -55,6 +59,8 @@ type session struct {
 
 	unverified  bool // verify has something to compare
 	changedRows bool // ROW_COUNT() is positive
+
+	awaiting atomic.Bool // the server has all that the client sent, and its answer is due
 
 	mu      sync.Mutex
 	user    User
@@ -80,10 +86,11 @@ const (
 	stopSevered             // now: the work in flight is aborted
 	stopKilled              // now: KILL CONNECTION
 	stopShutdown            // now: the shutdown has run out of time
+	stopRemoved             // now: the user is no longer configured
 )
 
 func (r stopReason) String() string {
-	return [...]string{"none", "shutdown", "severed", "killed", "shutdown"}[r]
+	return [...]string{"none", "shutdown", "severed", "killed", "shutdown", "the user was removed"}[r]
 }
 
 var (
@@ -100,8 +107,10 @@ type backend struct {
 	epoch    uint64 // number among the session's server connections, from 1
 	caps     uint32
 	extended uint32
-	status   uint16 // at login
-	busy     bool   // between the first byte of a command and the last of its answer
+	status   uint16  // sessionFlags after the login, or after the proxy's own latest statement
+	welcome  welcome // of the login
+	deserted bool    // the server was told that the client has gone; guarded by the session's mu
+	busy     bool    // between the first byte of a command and the last of its answer
 	opened   lease.Instant
 	mariaDB  bool
 	tracking tracking
@@ -396,5 +405,6 @@ func (s *session) sendError(seq byte, e *packet.Error) error {
 
 // sendOK answers the client with a plain OK.
 func (s *session) sendOK(seq byte) error {
+	s.belief = belief{}
 	return s.client.write(packet.AppendPacket(nil, seq+1, packet.AppendOK(nil, s.status)))
 }

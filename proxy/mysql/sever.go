@@ -5,28 +5,29 @@ import "time"
 // Sever aborts the host group's sessions that hold a ticket, and returns their number. A client
 // with a running write gets "outcome unknown". Sever does not wait: drain the gate afterwards.
 func (srv *Server) Sever(group string) int {
-	return srv.endWhere(func(s *session) bool { return s.user.HostGroup == group && s.ticket != nil })
+	return srv.endWhere(stopSevered, func(s *session) bool { return s.user.HostGroup == group && s.ticket != nil })
 }
 
 // CloseGroup aborts every session of a host group and returns their number.
 func (srv *Server) CloseGroup(group string) int {
-	return srv.endWhere(func(s *session) bool { return s.user.Name != "" && s.user.HostGroup == group })
+	return srv.endWhere(stopSevered, func(s *session) bool { return s.user.Name != "" && s.user.HostGroup == group })
 }
 
-// CloseUser ends every session of a user at once, and returns their number.
+// CloseUser ends every session of a user at once, and returns their number. Call it after the
+// Directory has dropped the user, so that no login slips through.
 func (srv *Server) CloseUser(name string) int {
-	return srv.endWhere(func(s *session) bool { return s.user.Name == name })
+	return srv.endWhere(stopRemoved, func(s *session) bool { return s.user.Name == name })
 }
 
-// endWhere severs the sessions that match, and returns their number. match is called with the session's mu held.
-func (srv *Server) endWhere(match func(*session) bool) int {
+// endWhere ends the sessions that match, and returns their number. match is called with the session's mu held.
+func (srv *Server) endWhere(reason stopReason, match func(*session) bool) int {
 	n := 0
 	for _, s := range srv.all() {
 		s.mu.Lock()
 		hit := (s.stop == stopNone || s.stop == stopDrain) && match(s)
 		s.mu.Unlock()
 		if hit {
-			s.end(stopSevered)
+			s.end(reason)
 			n++
 		}
 	}
@@ -35,7 +36,8 @@ func (srv *Server) endWhere(match func(*session) bool) int {
 
 // sweep aborts idle transactions whose server connection has died, every SweepInterval. Their
 // tickets would otherwise block a drain until the client's next command. sweep also makes resting
-// sessions verify their state, so that a switch need not ask them.
+// sessions verify their state, so that a switch need not ask them, and finds running statements
+// whose client has gone.
 func (srv *Server) sweep() {
 	tick := time.NewTicker(srv.cfg.SweepInterval)
 	defer tick.Stop()
@@ -51,6 +53,7 @@ func (srv *Server) sweep() {
 			if s.idle && s.ticket != nil && s.lapsed == nil && s.backend != nil && !quiet(s.backend.nc) {
 				s.giveUp(errServerGone)
 			}
+			s.passOnHangUp()
 			if s.idle && s.sweeps > 0 {
 				if s.sweeps--; s.sweeps == 0 {
 					s.wake()

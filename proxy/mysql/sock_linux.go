@@ -31,6 +31,19 @@ func quiet(nc net.Conn) bool { return peekSocket(nc) == peekNothing }
 // gone reports whether the peer has closed the connection.
 func gone(nc net.Conn) bool { return peekSocket(nc) == peekClosed }
 
+// closeWrite ends the sending half of a connection's socket, as the death of a process does. It
+// fails only on a broken connection, which the next read reports.
+func closeWrite(nc net.Conn) {
+	nc, _ = socketOf(nc)
+	sc, ok := nc.(syscall.Conn)
+	if !ok {
+		return
+	}
+	if raw, err := sc.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_WR) })
+	}
+}
+
 type peekResult uint8
 
 const (

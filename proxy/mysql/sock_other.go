@@ -7,9 +7,12 @@ import (
 	"syscall"
 )
 
-// Outside Linux, a dead idle connection is detected only at its next use.
+// Outside Linux, a dead idle connection is detected only at its next use, and a dead client only
+// after its statement.
 
 func limitUnacked(_, _ string, _ syscall.RawConn) error { return nil }
+
+func closeWrite(net.Conn) {}
 
 type peekResult uint8
 

@@ -1,0 +1,124 @@
+package mysql
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+)
+
+const (
+	// statusANSIQuotes is MariaDB's flag for the sql_mode ANSI_QUOTES.
+	statusANSIQuotes uint16 = 1 << 15
+	// modeFlags are the status flags that follow sql_mode. Connectors quote by them.
+	modeFlags = packet.StatusNoBackslashEscapes | statusANSIQuotes
+	// sessionFlags are the status flags that describe a session's settings.
+	sessionFlags = packet.StatusAutocommit | modeFlags
+)
+
+// start holds the sessionFlags of a session before its first statement. A client acts on the flags
+// that it was told, so a new server connection must not change them unnoticed.
+type start struct {
+	flags   uint16
+	fixed   uint16 // the flags that every connection gets, whatever its server and init_connect say
+	told    bool   // the client got the flags before any server connection existed
+	guessed bool   // no server of the host group had greeted this proxy by then
+}
+
+// presume gives a session without a server connection the flags of its primary's latest greeting.
+func (s *session) presume() {
+	var g ServerGreeting
+	if group, ok := s.srv.cfg.Directory.LookupGroup(s.user.HostGroup); ok && group.Greeting != nil {
+		g = *group.Greeting
+	}
+	s.status = g.status()
+	s.start = start{flags: s.status, told: true, guessed: g.Version == ""}
+}
+
+// fix gives the flags in mask their values, for all of the session's future server connections.
+func (s *session) fix(mask, flags uint16) {
+	s.start.fixed |= mask
+	s.start.flags = s.start.flags&^mask | flags&mask
+	s.status = s.status&^mask | flags&mask
+}
+
+// align gives a new connection the flags that the session started with.
+func (s *session) align(b *backend) error {
+	atLogin := b.status
+	if err := b.awaitInitConnect(); err != nil {
+		return err
+	}
+	mask := s.start.fixed
+	switch {
+	case s.connected:
+		mask = modeFlags // restore sets the current autocommit
+	case s.start.told:
+		// The server is not as presumed. A flag that init_connect has changed stays, as on a direct connection.
+		wrong := (s.start.flags ^ atLogin) & (s.start.flags ^ b.status) & sessionFlags &^ mask
+		if wrong != 0 && s.start.guessed {
+			return errUnmovable(s.group.Name, "it logged in before this proxy had reached a server, and was told another autocommit or sql_mode")
+		}
+		mask |= wrong
+	}
+	return s.adopt(b, mask, s.start.flags)
+}
+
+// awaitInitConnect reads the status of a new connection. A server runs init_connect after the OK of
+// the login, so only the next answer describes the session.
+func (b *backend) awaitInitConnect() error {
+	ok, payload, err := b.ping()
+	if err != nil {
+		return fmt.Errorf("first command after the login: %w", err)
+	}
+	b.status = ok.Status & sessionFlags // a transaction of init_connect must not spare the first write its ticket
+	changes, err := changesOf(payload)
+	b.welcome.changes = append(b.welcome.changes, changes...)
+	return err
+}
+
+// adopt sets the flags in mask on a connection whose b.status is current. It changes no other part of sql_mode.
+func (s *session) adopt(b *backend, mask, flags uint16) error {
+	if !b.mariaDB {
+		mask &^= statusANSIQuotes
+	}
+	differing := (b.status ^ flags) & mask
+	if differing == 0 {
+		return nil
+	}
+	var texts []string
+	if differing&packet.StatusNoBackslashEscapes != 0 {
+		texts = append(texts, setMode("NO_BACKSLASH_ESCAPES", flags&packet.StatusNoBackslashEscapes != 0))
+	}
+	if differing&statusANSIQuotes != 0 {
+		texts = append(texts, setMode("ANSI_QUOTES", flags&statusANSIQuotes != 0))
+	}
+	if differing&packet.StatusAutocommit != 0 {
+		texts = append(texts, setAutocommit(flags&packet.StatusAutocommit != 0))
+	}
+	_, err := runAll(b, texts)
+	if e, refused := errors.AsType[*packet.Error](err); refused {
+		return errUnmovable(s.group.Name, fmt.Sprintf("the server refuses the session's autocommit or sql_mode: %v", e))
+	}
+	if err != nil {
+		return fmt.Errorf("set autocommit or sql_mode: %w", err)
+	}
+	if (b.status^flags)&mask != 0 { // a combined mode, such as ANSI, brings its parts back
+		return errUnmovable(s.group.Name, "the server's sql_mode reads quotes otherwise than the session was told")
+	}
+	return nil
+}
+
+func setAutocommit(on bool) string {
+	if on {
+		return "SET autocommit=1"
+	}
+	return "SET autocommit=0"
+}
+
+// setMode returns the statement that adds a mode to the session's sql_mode, or removes it.
+func setMode(mode string, on bool) string {
+	if on {
+		return "SET sql_mode=TRIM(LEADING ',' FROM CONCAT(@@sql_mode,'," + mode + "'))"
+	}
+	return "SET sql_mode=TRIM(BOTH ',' FROM REPLACE(CONCAT(',',@@sql_mode,','),'," + mode + ",',','))"
+}

@@ -1,0 +1,273 @@
+package mysql
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+)
+
+const (
+	noEscapes = packet.StatusNoBackslashEscapes
+	// plainUser has no global privileges, so init_connect runs for it.
+	plainUser = "plain"
+)
+
+// setGlobal changes a server's variable until the test ends.
+func (s *mariadb) setGlobal(t *testing.T, name, value string) {
+	t.Helper()
+	before := s.scalar(t, "SELECT @@GLOBAL."+name)
+	if name != "autocommit" {
+		before = "'" + before + "'"
+	}
+	s.exec(t, "SET GLOBAL "+name+"="+value)
+	t.Cleanup(func() { s.exec(t, "SET GLOBAL "+name+"="+before) })
+}
+
+// plainProxy is a proxy for plainUser. It knows the server's present greeting, and no later one.
+func plainProxy(t *testing.T, s *mariadb, change ...func(*Config)) *testProxy {
+	t.Helper()
+	s.exec(t, "CREATE OR REPLACE USER plain@'%' IDENTIFIED BY 'app-password'; GRANT ALL ON shop.* TO plain@'%'")
+	t.Cleanup(func() { s.exec(t, "DROP USER plain@'%'") })
+	var heard ServerGreeting
+	if err := (Dialer{Greeted: func(g ServerGreeting) { heard = g }}).Probe(t.Context(), s.addr, testUser, testPassword); err != nil {
+		t.Fatal(err)
+	}
+	p := newProxy(t, s.addr, append(change, func(cfg *Config) { cfg.Greeting = func() ServerGreeting { return heard } })...)
+	p.dir.setGroup(Group{Name: "main", Gate: p.gate, Greeting: &heard})
+	p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main"})
+	return p
+}
+
+// logInWith logs in as plainUser. change may alter how.
+func logInWith(t *testing.T, address string, change ...func(*loginParams)) (*rawClient, loginResult) {
+	t.Helper()
+	login := loginParams{user: plainUser, password: testPassword, caps: rawCaps &^ packet.CapNoSchema, collation: 45, maxPacket: 1 << 24}
+	for _, f := range change {
+		f(&login)
+	}
+	nc, res, err := Dialer{}.dial(t.Context(), address, login)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { nc.Close() })
+	if err := nc.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
+		t.Fatal(err)
+	}
+	return &rawClient{t: t, l: link{nc: nc}, caps: res.caps, id: res.threadID}, res
+}
+
+func connector(name string) func(*loginParams) {
+	return func(p *loginParams) {
+		p.attrs = fmt.Appendf(nil, "\x04_pid\x0242\x0c_client_name%c%s", len(name), name)
+	}
+}
+
+// has checks a session's variables against status flags.
+func (c *rawClient) has(when string, flags uint16) {
+	c.t.Helper()
+	got := c.value("SELECT @@autocommit*2+(LOCATE('NO_BACKSLASH',@@sql_mode)>0)*512+(LOCATE('ANSI_QUOTES',@@sql_mode)>0)*32768")
+	if got != fmt.Sprint(flags) {
+		c.t.Errorf("%s: the session's variables make the flags %s, want %d", when, got, flags)
+	}
+}
+
+var flagSettings = []struct {
+	name, variable, value string
+	flags                 uint16
+}{
+	{"autocommit off", "autocommit", "0", 0},
+	{"no backslash escapes", "sql_mode", "'NO_BACKSLASH_ESCAPES'", packet.StatusAutocommit | noEscapes},
+	{"ANSI quotes", "sql_mode", "'ANSI_QUOTES,STRICT_ALL_TABLES'", packet.StatusAutocommit | statusANSIQuotes},
+	{"init_connect", "init_connect", `'SET autocommit=0, sql_mode="NO_BACKSLASH_ESCAPES"'`, noEscapes},
+}
+
+// TestGreetingHasTheServersFlags also covers a login that gets no server connection.
+func TestGreetingHasTheServersFlags(t *testing.T) {
+	_, b := servers(t)
+	for _, tt := range flagSettings {
+		t.Run(tt.name, func(t *testing.T) {
+			b.setGlobal(t, tt.variable, tt.value)
+			p := plainProxy(t, b)
+			_, want := logInWith(t, b.addr)
+			p.gate.Hold()
+			c, got := logInWith(t, p.addr)
+			if got.greeting.status() != want.greeting.status() || got.greeting.status() != want.status || got.status != want.status {
+				t.Errorf("greeting and OK have %#x and %#x, directly %#x and %#x", got.greeting.status(), got.status, want.greeting.status(), want.status)
+			}
+			p.open(t, b.addr)
+			c.has("after a login during a hold", tt.flags)
+		})
+	}
+}
+
+// TestOKDescribesTheSession: each OK that begins a session has that session's flags, although the greeting is out of date.
+func TestOKDescribesTheSession(t *testing.T) {
+	_, b := servers(t)
+	for _, tt := range flagSettings {
+		t.Run(tt.name, func(t *testing.T) {
+			p := plainProxy(t, b)
+			b.setGlobal(t, tt.variable, tt.value)
+			check := func(when string, c *rawClient, told uint16) {
+				t.Helper()
+				if told != tt.flags {
+					t.Errorf("%s: told %#x, want %#x", when, told, tt.flags)
+				}
+				c.has(when, told)
+			}
+			c, res := logInWith(t, p.addr)
+			c.send(packet.ComPing)
+			check("ping", c, c.result().ok.Status)
+			check("login", c, res.status)
+			c, res = logInWith(t, p.addr, func(p *loginParams) { p.database = "shop" })
+			check("login with a database", c, res.status)
+			change := func(p *loginParams) { p.changedTo = new(uint16(8)) }
+			_, want := logInWith(t, b.addr, change)
+			changed, got := logInWith(t, p.addr, change)
+			if changed.has("COM_CHANGE_USER", got.status); got.status != want.status {
+				t.Errorf("COM_CHANGE_USER: told %#x, directly %#x", got.status, want.status)
+			}
+
+			p.moveTo(t, b.addr)
+			c.send(packet.ComResetConnection)
+			check("reset after a switch", c, c.result().ok.Status)
+			c.must("SET autocommit=1, sql_mode=''")
+			c.send(packet.ComResetConnection)
+			told := c.result().ok.Status & sessionFlags // a server's reset runs no init_connect
+			p.moveTo(t, b.addr)
+			c.has("a switch after a reset", told)
+		})
+	}
+}
+
+// TestFlagsOutlastAServersChange: a client acts on the flags that it has seen, so a new connection must have them too.
+func TestFlagsOutlastAServersChange(t *testing.T) {
+	_, b := servers(t)
+	for _, tt := range flagSettings {
+		t.Run(tt.name, func(t *testing.T) {
+			p := plainProxy(t, b)
+			before, _ := logInWith(t, p.addr)
+			before.must(`SET @path='C:\\temp'`)
+			var during *rawClient
+			t.Run("changed", func(inner *testing.T) {
+				b.setGlobal(inner, tt.variable, tt.value)
+				during, _ = logInWith(t, p.addr)
+				p.moveTo(t, b.addr)
+				before.has("moved to the changed server", packet.StatusAutocommit)
+				if got := before.value("SELECT @path"); got != `C:\temp` {
+					t.Errorf("the moved variable is %s", got)
+				}
+			})
+			p.moveTo(t, b.addr)
+			during.has("moved to the server that was changed back", tt.flags)
+		})
+	}
+}
+
+func TestLoginWithoutAServer(t *testing.T) {
+	_, b := servers(t)
+	p := plainProxy(t, b)
+	p.gate.Hold()
+	presumed, _ := logInWith(t, p.addr)
+	p.dir.setGroup(Group{Name: "main", Gate: p.gate})
+	guessed, _ := logInWith(t, p.addr)
+	b.setGlobal(t, "autocommit", "0")
+	p.open(t, b.addr)
+	presumed.has("told by the last greeting", packet.StatusAutocommit)
+	if r := guessed.query("DO 1"); r.err == nil || r.err.Code != packet.CodeConnectionKilled {
+		t.Errorf("a session that was told a wrong guess got %+v", r)
+	}
+}
+
+// TestTransactionOfInitConnect: a write needs a ticket, even if the server began the session with a transaction.
+func TestTransactionOfInitConnect(t *testing.T) {
+	_, b := servers(t)
+	p := plainProxy(t, b)
+	b.setGlobal(t, "init_connect", "'BEGIN'")
+	c, _ := logInWith(t, p.addr)
+	p.gate.Hold()
+	c.send(packet.ComQuery, []byte("CREATE TEMPORARY TABLE shop.held (a INT)")...)
+	eventually(t, "the write is held", func() bool { return p.Stats().Held == 1 })
+}
+
+func TestOKCarriesTheTrackers(t *testing.T) {
+	_, b := servers(t)
+	p := plainProxy(t, b)
+	for _, caps := range []uint32{rawCaps, rawCaps | packet.CapSessionTrack} {
+		login := func(p *loginParams) { p.caps, p.database = caps, "shop" }
+		_, want := logInWith(t, b.addr, login)
+		_, got := logInWith(t, p.addr, login)
+		if tracked := caps&packet.CapSessionTrack != 0; tracked != bytes.Contains(want.welcome.changes, []byte("shop")) {
+			t.Fatalf("capabilities %#x: the server reports %q", caps, want.welcome.changes)
+		}
+		if !bytes.Equal(got.welcome.changes, want.welcome.changes) || got.status&sessionFlags != want.status&sessionFlags {
+			t.Errorf("capabilities %#x: the OK has %#x and %q, directly %#x and %q", caps, got.status, got.welcome.changes, want.status, want.welcome.changes)
+		}
+	}
+}
+
+// TestGreetingIsKeptTrue plays the connectors that ignore the login's OK, behind a greeting that is wrong for their server.
+func TestGreetingIsKeptTrue(t *testing.T) {
+	_, b := servers(t)
+	p := plainProxy(t, b)
+	b.setGlobal(t, "autocommit", "0")
+	b.setGlobal(t, "sql_mode", "'NO_BACKSLASH_ESCAPES'")
+	const byGreeting, byServer = `SELECT 'C:\\temp'`, `SELECT 'C:\temp'`
+	for _, tt := range []struct {
+		connector, first, quoted string
+		flags                    uint16
+	}{
+		{"pymysql", "", byGreeting, packet.StatusAutocommit},
+		{"pymysql", "SELECT 1", byGreeting, packet.StatusAutocommit},
+		{"pymysql", "DO 1", byServer, packet.StatusAutocommit | noEscapes},
+		{"mysqlnd", "", byGreeting, 0},
+		{"mysqlnd", "SELECT 1", byServer, noEscapes},
+		{"libmariadb", "", byServer, noEscapes},
+	} {
+		for _, held := range []bool{false, true} {
+			if held && (tt.first != "" || tt.quoted == byServer) {
+				continue // the proxy has only its outdated greeting to go by
+			}
+			t.Run(fmt.Sprintf("%s after %q, held %v", tt.connector, tt.first, held), func(t *testing.T) {
+				want := tt.flags
+				if held {
+					p.gate.Hold()
+					want |= packet.StatusAutocommit
+				}
+				c, _ := logInWith(t, p.addr, connector(tt.connector))
+				if held {
+					p.open(t, b.addr)
+				}
+				if tt.first != "" {
+					c.must(tt.first)
+				}
+				if got := c.value(tt.quoted); got != `C:\temp` {
+					t.Errorf("the server read %s", got)
+				}
+				c.must("COMMIT")
+				p.moveTo(t, b.addr)
+				c.has("after a switch", want)
+			})
+		}
+	}
+}
+
+func FuzzWelcome(f *testing.F) {
+	f.Add(welcome{1, []byte("\x01\x05\x04shop")}.payload(packet.StatusAutocommit, "proof"))
+	f.Add([]byte("\x0c_client_name\x07pymysql"))
+	f.Add([]byte{0, 0, 0, 0, 0x40, 0, 0, 0xfe, 1})
+	f.Fuzz(func(t *testing.T, p []byte) {
+		if name := clientName(p); !bytes.Contains(p, []byte(name)) {
+			t.Errorf("the name %q is not in the attributes", name)
+		}
+		w, err := welcomeOf(p)
+		if err != nil {
+			return
+		}
+		if again, err := welcomeOf(w.payload(0, "text")); err != nil || again.warnings != w.warnings || !bytes.Equal(again.changes, w.changes) {
+			t.Errorf("%+v comes back as %+v, %v", w, again, err)
+		}
+	})
+}
