@@ -3,13 +3,12 @@ package proxy
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
+	"slices"
 	"time"
 	"unicode/utf8"
 
 	"github.com/zerokeeper/zero/proxy/gate"
-	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -20,10 +19,19 @@ import (
 // without a lock.
 type live struct {
 	version
-	conf     *conf.Config // nil before the first configuration
-	users    map[string]mysql.User
-	accounts map[string]account // of probes, by host group
-	groups   map[string]*group
+	secrets
+	conf   *conf.Config // nil before the first configuration
+	groups map[string]*group
+}
+
+// configured finds a user of the configuration, who may be locked out.
+func (l *live) configured(name string) (conf.User, bool) {
+	if l.conf != nil {
+		if i := slices.IndexFunc(l.conf.Users, func(u conf.User) bool { return u.Name == name }); i >= 0 {
+			return l.conf.Users[i], true
+		}
+	}
+	return conf.User{}, false
 }
 
 // account logs in to the servers of a host group.
@@ -39,7 +47,7 @@ const maxConfError = 2000
 func (p *Proxy) PushConfigProcessor(_ context.Context, _ *wire.Request, body api.PushConfigRequest) (any, error) {
 	p.applying.Lock()
 	defer p.applying.Unlock()
-	return nil, p.apply(version{body.ConfigID, body.Content})
+	return nil, p.report(body.ConfigID, p.change(version{body.ConfigID, body.Content}, true))
 }
 
 // RollbackConfigProcessor restores the configuration from before the last push. A request that
@@ -63,11 +71,13 @@ func (p *Proxy) RollbackConfigProcessor(_ context.Context, _ *wire.Request, body
 
 // apply checks a configuration, stores it, and makes it live. After a failure the old configuration
 // stays, and heartbeats report the reason. The caller holds applying.
-func (p *Proxy) apply(v version) error {
-	err := p.change(v)
+func (p *Proxy) apply(v version) error { return p.report(v.ConfigID, p.change(v, false)) }
+
+// report records the outcome of a change for the heartbeats, and returns it.
+func (p *Proxy) report(configID string, err error) error {
 	p.mu.Lock()
 	if err != nil {
-		p.confError, p.refused, p.refusedAt = clip(err.Error(), maxConfError), v.ConfigID, time.Now()
+		p.confError, p.refused, p.refusedAt = clip(err.Error(), maxConfError), configID, time.Now()
 	} else {
 		p.confError, p.refused = "", ""
 	}
@@ -76,12 +86,13 @@ func (p *Proxy) apply(v version) error {
 	return err
 }
 
-func (p *Proxy) change(v version) error {
+// change does the work of apply. pushed says that the version is new, and not yet live in the cluster.
+func (p *Proxy) change(v version, pushed bool) error {
 	again := p.kept.Applied != nil && *p.kept.Applied == v
 	if again && p.live.Load().version == v {
 		return nil
 	}
-	next, err := p.prepare(v)
+	next, err := p.prepare(v, pushed)
 	if err != nil {
 		return err
 	}
@@ -99,7 +110,7 @@ func (p *Proxy) change(v version) error {
 
 // prepare checks a configuration, resolves its secrets and makes its new host
 // groups. It changes nothing.
-func (p *Proxy) prepare(v version) (*live, error) {
+func (p *Proxy) prepare(v version, pushed bool) (*live, error) {
 	if _, err := conf.ParseVersion(v.ConfigID); err != nil {
 		return nil, api.Errorf(api.ConfigCheck, "the version %q: %v", clip(v.ConfigID, 64), err)
 	}
@@ -110,8 +121,8 @@ func (p *Proxy) prepare(v version) (*live, error) {
 	if parsed.Name != p.cfg.Cluster {
 		return nil, api.Errorf(api.ConfigCheck, "the configuration is of cluster %q, this proxy of %q", parsed.Name, p.cfg.Cluster)
 	}
-	next := &live{version: v, conf: parsed, users: map[string]mysql.User{}, accounts: map[string]account{}, groups: map[string]*group{}}
-	if err := p.resolve(next); err != nil {
+	next := &live{version: v, conf: parsed, secrets: p.readSecrets(parsed), groups: map[string]*group{}}
+	if err := unusable(p.live.Load(), next, pushed); err != nil {
 		return nil, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}
 	old := p.live.Load().groups
@@ -132,7 +143,7 @@ func (p *Proxy) prepare(v version) (*live, error) {
 }
 
 // commit makes a prepared configuration live. Remaining host groups keep their gates and their work
-// in flight. Removed groups refuse their waiting statements.
+// in flight. Removed groups refuse their waiting statements, and removed users lose their sessions.
 func (p *Proxy) commit(next *live) {
 	for i := range next.conf.HostGroups {
 		hg := &next.conf.HostGroups[i]
@@ -146,41 +157,25 @@ func (p *Proxy) commit(next *live) {
 			g.gate.Close()
 		}
 	}
+	p.dismiss(before, next)
+	p.logLockouts(before, next)
 	p.reprobe()
 }
 
-// resolve reads the secrets that the configuration refers to.
-func (p *Proxy) resolve(next *live) error {
-	secret := func(ref conf.Ref, format string, name string) (string, error) {
-		s, err := ref.Resolve(p.cfg.ReadSecretFile, p.cfg.Getenv, p.cfg.Dev)
-		if err != nil {
-			return "", fmt.Errorf("password of "+format+": %w", name, err)
+// dismiss ends the sessions of the users whom next has removed, or has moved to another host group.
+func (p *Proxy) dismiss(before, next *live) {
+	sessions, ok := p.clients.(userCloser)
+	if !ok || before.conf == nil {
+		return
+	}
+	for _, was := range before.conf.Users {
+		if is, ok := next.configured(was.Name); ok && is.HostGroup == was.HostGroup {
+			continue
 		}
-		return s.Reveal(), nil
-	}
-	var errs []error
-	for i := range next.conf.Users {
-		u := &next.conf.Users[i]
-		user := mysql.User{Name: u.Name, HostGroup: u.HostGroup, MaxConnections: u.MaxConnections, RequireTLS: u.RequireTLS}
-		var err error
-		user.Password, err = secret(u.Password, "user %s", u.Name)
-		errs = append(errs, err)
-		if u.Mapped {
-			user.BackendUser = u.BackendUser
-			user.BackendPassword, err = secret(u.BackendPassword, "backend user %s", u.BackendUser)
-			errs = append(errs, err)
+		if n := sessions.CloseUser(was.Name); n > 0 {
+			p.log.Info("a user has left its host group, and its sessions are closed", "user", was.Name, "group", was.HostGroup, "sessions", n)
 		}
-		next.users[u.Name] = user
 	}
-	for i := range next.conf.HostGroups {
-		g := &next.conf.HostGroups[i]
-		password, err := secret(g.Password, "host group %s", g.Name)
-		errs = append(errs, err)
-		encrypted, err := serversTLS(g)
-		errs = append(errs, err)
-		next.accounts[g.Name] = account{g.User, password, encrypted}
-	}
-	return errors.Join(errs...)
 }
 
 // serversTLS returns the TLS configuration for a host group's servers, or nil without TLS.
@@ -212,7 +207,7 @@ func (p *Proxy) newGroup(hg *conf.HostGroup) (*group, error) {
 	}
 	g := &group{
 		name: hg.Name, gate: gt, log: p.log, serving: &p.serving, poke: p.poke, state: state, write: hg.Addresses(),
-		save: func(s groupState) error { return p.store.saveGroup(hg.Name, s) },
+		save: func(s groupState) error { return p.store.saveGroup(hg.Name, s) }, probed: make(chan struct{}),
 	}
 	g.greeted(state.Greeting)
 	return g, g.start(hg)

@@ -1,10 +1,14 @@
 package proxy
 
-import "github.com/zerokeeper/zero/proxy/mysql"
+import (
+	"context"
+
+	"github.com/zerokeeper/zero/proxy/mysql"
+)
 
 // Greeting returns the greeting of the first host group's primary, because a client names its user
 // only afterwards. Groups whose greeting is unknown are skipped. The greeting offers only
-// capabilities that all known primaries have.
+// capabilities that all known primaries have. A status flag on which they differ has its default.
 func (p *Proxy) Greeting() mysql.ServerGreeting {
 	now := p.live.Load()
 	if now.conf == nil {
@@ -18,9 +22,26 @@ func (p *Proxy) Greeting() mysql.ServerGreeting {
 			}
 			common.Extended &= g.Extended
 			common.QueryAttributes = common.QueryAttributes && g.QueryAttributes
+			common.NoAutocommit = common.NoAutocommit && g.NoAutocommit
+			common.NoBackslashEscapes = common.NoBackslashEscapes && g.NoBackslashEscapes
+			common.ANSIQuotes = common.ANSIQuotes && g.ANSIQuotes
 		}
 	}
 	return common
+}
+
+// AwaitGreeting waits until each host group's primary has been probed once, for at most a second. A
+// proxy that has just started would otherwise greet with a stored or a default greeting.
+func (p *Proxy) AwaitGreeting(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, probeFloor)
+	defer cancel()
+	for _, g := range p.live.Load().groups {
+		select {
+		case <-g.probed:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // greeted records the primary's greeting in memory, so that probes never wait for the disk.

@@ -47,3 +47,27 @@ func TestGreetingOfMixedGroups(t *testing.T) {
 	ok(t, r.push("1.0.1", document("", "orders "+a, "another "+b)))
 	eventually(t, "only what both have is offered", func() bool { return r.Greeting() == mysql.ServerGreeting{Version: "9.7.4"} })
 }
+
+// TestFirstGreetingHasThePrimarysFlags: no client is greeted before the first probe, and flags that the groups dispute have their default.
+func TestFirstGreetingHasThePrimarysFlags(t *testing.T) {
+	greets := func(g mysql.ServerGreeting) string {
+		address, _ := datasource(t, func(cfg *mysql.Config) { cfg.Greeting = func() mysql.ServerGreeting { return g } })
+		return address
+	}
+	first := mysql.ServerGreeting{Version: "11.8.3-MariaDB", NoAutocommit: true, NoBackslashEscapes: true, ANSIQuotes: true}
+	second := mysql.ServerGreeting{Version: first.Version, NoBackslashEscapes: true}
+	a, b := greets(first), greets(second)
+	r := newRig(t)
+	defer r.probing()()
+	ok(t, r.push("1.0.0", document("", "orders "+a)))
+	if r.AwaitGreeting(t.Context()); r.Greeting() != first {
+		t.Errorf("the first greeting is %+v", r.Greeting())
+	}
+	ok(t, r.push("1.0.1", document("", "orders "+a, "another "+b)))
+	if r.AwaitGreeting(t.Context()); r.Greeting() != second {
+		t.Errorf("the greeting of both groups is %+v", r.Greeting())
+	}
+	if g, _ := r.LookupGroup("orders"); g.Greeting == nil || *g.Greeting != first {
+		t.Errorf("the first group's own greeting is %+v", g.Greeting)
+	}
+}

@@ -75,6 +75,9 @@ type group struct {
 	greeting atomic.Pointer[mysql.ServerGreeting] // the primary's latest; nil: unknown
 	members  atomic.Pointer[[]api.Datasource]     // from the latest grant; nil: none yet
 
+	probed     chan struct{} // closed after the first probe of the primary
+	probedOnce sync.Once
+
 	readOnly sync.Map // bool by address, from the latest probe
 
 	mu           sync.Mutex // held during an order or a grant, except during a drain

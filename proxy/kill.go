@@ -17,7 +17,13 @@ type Clients interface {
 	AskAhead(ctx context.Context, hostGroup string)
 }
 
-// Serves sets the sessions that switches and forwarded KILLs act on. Call it before Run.
+// userCloser is the part of the data plane that a released Clients need not have.
+type userCloser interface{ CloseUser(name string) int }
+
+var _ userCloser = (*mysql.Server)(nil)
+
+// Serves sets the sessions that switches and forwarded KILLs act on. If clients has the method
+// CloseUser, as a *mysql.Server does, a removed user's sessions end. Call Serves before Run.
 func (p *Proxy) Serves(clients Clients) { p.clients = clients }
 
 // clientKill kills a connection for a client of another proxy.

@@ -214,6 +214,7 @@ func (p *Proxy) newProber(name string, g *group) *prober {
 			if primary, _, _ := g.gate.Current(); address != primary.Address {
 				return p.probe(ctx, g, address, nil) // a replica may run another version
 			}
+			defer g.probedOnce.Do(func() { close(g.probed) })
 			return p.probe(ctx, g, address, g.greeted)
 		},
 		request: func(ctx context.Context, found probeResult) { p.request(ctx, g, found) },

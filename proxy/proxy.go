@@ -106,7 +106,7 @@ func (p *Proxy) Hello() api.HelloRequest {
 	return api.HelloRequest{Version: api.ProtocolVersion, Role: api.RoleProxy, ID: p.cfg.ID, Cluster: p.cfg.Cluster, Incarnation: p.incarnation, Address: p.cfg.Address}
 }
 
-// LookupUser finds an account that clients log in with.
+// LookupUser finds an account that clients log in with. A user whose password is unreadable is not found.
 func (p *Proxy) LookupUser(name string) (mysql.User, bool) {
 	u, ok := p.live.Load().users[name]
 	return u, ok
@@ -119,7 +119,7 @@ func (p *Proxy) LookupGroup(name string) (mysql.Group, bool) {
 	if !ok {
 		return mysql.Group{}, false
 	}
-	return mysql.Group{Name: name, Gate: g.gate, TLS: now.accounts[name].tls}, true
+	return mysql.Group{Name: name, Gate: g.gate, TLS: now.accounts[name].tls, Greeting: g.greeting.Load()}, true
 }
 
 var _ mysql.Directory = (*Proxy)(nil)

@@ -87,7 +87,8 @@ func (p *Proxy) findings() map[string]api.Probe {
 		if r.Address == "" {
 			continue
 		}
-		probe := api.Probe{Address: r.Address, Failures: r.Failures, LastSuccessMS: -1, Error: r.Error, NoLogin: pr.noLogin(), Users: pr.userLogins()}
+		probe := api.Probe{Address: r.Address, Failures: r.Failures, LastSuccessMS: -1, Error: r.Error, NoLogin: pr.noLogin()}
+		probe.Users = p.live.Load().withUnread(name, pr.userLogins())
 		probe.ReadOnly = r.Failures == 0 && pr.group.isReadOnly(r.Address)
 		if !r.LastSuccess.IsZero() {
 			probe.LastSuccessMS = time.Since(r.LastSuccess).Milliseconds()

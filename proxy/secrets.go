@@ -2,34 +2,101 @@ package proxy
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 )
 
 // secretsEvery is how often the password files are read.
 const secretsEvery = 2 * time.Second
 
+// secrets are the passwords and certificates that a configuration refers to.
+type secrets struct {
+	users    map[string]mysql.User // those who may log in
+	accounts map[string]account    // of probes, by host group
+	// unreadUsers and unreadGroups say why the latest reading failed, by name. A user who is not also
+	// in users is locked out.
+	unreadUsers, unreadGroups map[string]error
+}
+
+// readSecrets reads each secret on its own, so that one unreadable file affects only its user or host group.
+func (p *Proxy) readSecrets(c *conf.Config) secrets {
+	s := secrets{users: map[string]mysql.User{}, accounts: map[string]account{}, unreadUsers: map[string]error{}, unreadGroups: map[string]error{}}
+	for i := range c.Users {
+		if user, err := p.readUser(&c.Users[i]); err != nil {
+			s.unreadUsers[user.Name] = err
+		} else {
+			s.users[user.Name] = user
+		}
+	}
+	for i := range c.HostGroups {
+		g := &c.HostGroups[i]
+		password, err := p.readPassword(g.Password, "host group "+g.Name)
+		encrypted, tlsErr := serversTLS(g)
+		if err := errors.Join(err, tlsErr); err != nil {
+			s.unreadGroups[g.Name] = err
+		} else {
+			s.accounts[g.Name] = account{g.User, password, encrypted}
+		}
+	}
+	return s
+}
+
+func (p *Proxy) readUser(u *conf.User) (user mysql.User, err error) {
+	user = mysql.User{Name: u.Name, HostGroup: u.HostGroup, MaxConnections: u.MaxConnections, RequireTLS: u.RequireTLS}
+	user.Password, err = p.readPassword(u.Password, "user "+u.Name)
+	if err == nil && u.Mapped {
+		user.BackendUser = u.BackendUser
+		user.BackendPassword, err = p.readPassword(u.BackendPassword, "backend user "+u.BackendUser)
+	}
+	return user, err
+}
+
+func (p *Proxy) readPassword(ref conf.Ref, owner string) (string, error) {
+	s, err := ref.Resolve(p.cfg.ReadSecretFile, p.cfg.Getenv, p.cfg.Dev)
+	if err != nil {
+		return "", fmt.Errorf("password of %s: %w", owner, err)
+	}
+	return s.Reveal(), nil
+}
+
+// unusable returns why the secrets of next refuse that configuration, or nil. A host group needs its
+// secrets. A user's unreadable password only locks that user out, unless a push brings the reference:
+// an operator then waits for the answer, and a mistyped path must not lock out a working user.
+func unusable(now, next *live, pushed bool) error {
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(next.unreadGroups)) {
+		errs = append(errs, next.unreadGroups[name])
+	}
+	for _, u := range next.conf.Users {
+		why, unread := next.unreadUsers[u.Name]
+		if !unread || !pushed {
+			continue
+		}
+		if before, ok := now.configured(u.Name); !ok || before.Password != u.Password || before.BackendPassword != u.BackendPassword {
+			errs = append(errs, why)
+		}
+	}
+	return errors.Join(errs...)
+}
+
 // keepSecrets rereads the configuration's secrets until ctx ends, so that a changed password needs
-// no push. A lasting error is logged once.
+// no push.
 func (p *Proxy) keepSecrets(ctx context.Context) {
-	told := false
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(secretsEvery):
-		}
-		err := p.renewSecrets()
-		if err != nil && !told {
-			p.log.Warn("cannot reread a password: the previous passwords stay in use", "error", err)
-		}
-		told = err != nil
+	for sleep(ctx, secretsEvery) {
+		_ = p.renewSecrets() // logged when it begins, and reported in every heartbeat
 	}
 }
 
-// renewSecrets applies the changed secrets. If any secret is unreadable, none changes.
+// renewSecrets applies the changed secrets, and returns why others are unreadable. A user keeps the
+// previous password for one failed reading, because a file may be missing while it is replaced. A host
+// group keeps its secrets for good.
 func (p *Proxy) renewSecrets() error {
 	p.applying.Lock()
 	defer p.applying.Unlock()
@@ -38,16 +105,76 @@ func (p *Proxy) renewSecrets() error {
 		return nil
 	}
 	next := *now
-	next.users, next.accounts = map[string]mysql.User{}, map[string]account{}
-	if err := p.resolve(&next); err != nil {
-		return err
+	next.secrets = p.readSecrets(now.conf)
+	var errs []error
+	for name, why := range next.unreadUsers {
+		if _, again := now.unreadUsers[name]; !again {
+			next.users[name] = now.users[name]
+		}
+		errs = append(errs, why)
 	}
-	if maps.Equal(next.users, now.users) && maps.EqualFunc(next.accounts, now.accounts, account.same) {
+	for name, why := range next.unreadGroups {
+		next.accounts[name] = now.accounts[name]
+		if _, again := now.unreadGroups[name]; !again {
+			p.log.Warn("cannot reread a host group's password or CA: the previous one stays in use", "group", name, "error", why)
+		}
+		errs = append(errs, why)
+	}
+	sameError := func(a, b error) bool { return a.Error() == b.Error() }
+	changed := !maps.Equal(next.users, now.users) || !maps.EqualFunc(next.accounts, now.accounts, account.same)
+	if changed || !maps.EqualFunc(next.unreadUsers, now.unreadUsers, sameError) || !maps.EqualFunc(next.unreadGroups, now.unreadGroups, sameError) {
+		p.live.Store(&next)
+		p.logLockouts(now, &next)
+	}
+	if changed {
+		p.log.Info("passwords or certificates were changed, and are used from now on", "config", now.ConfigID)
+	}
+	return errors.Join(errs...)
+}
+
+// lockedOut returns why a configured user cannot log in, or nil.
+func (s secrets) lockedOut(name string) error {
+	if _, ok := s.users[name]; ok {
 		return nil
 	}
-	p.live.Store(&next)
-	p.log.Info("passwords or certificates were changed, and are used from now on", "config", now.ConfigID)
-	return nil
+	return s.unreadUsers[name]
+}
+
+// logLockouts logs the users who are locked out in next, and were not before.
+func (p *Proxy) logLockouts(before, next *live) {
+	for _, name := range slices.Sorted(maps.Keys(next.unreadUsers)) {
+		if why := next.lockedOut(name); why != nil && before.lockedOut(name) == nil {
+			p.log.Warn("a user is locked out until its password can be read; its open sessions continue", "user", name, "error", why)
+		}
+	}
+}
+
+// withUnread adds a host group's unreadable secrets to the results of its test logins, which may be nil.
+func (l *live) withUnread(hostGroup string, tried *api.UserLogins) *api.UserLogins {
+	if len(l.unreadUsers)+len(l.unreadGroups) == 0 {
+		return tried
+	}
+	var report api.UserLogins
+	if tried != nil {
+		report = *tried
+	}
+	if why := l.unreadGroups[hostGroup]; why != nil {
+		report.Unread = clip(why.Error(), maxLoginError)
+	}
+	report.Locked = map[string]string{}
+	for _, u := range l.conf.Users {
+		switch why := l.lockedOut(u.Name); {
+		case why == nil || u.HostGroup != hostGroup:
+		case len(report.Locked) < api.MaxRefused:
+			report.Locked[u.Name] = clip(why.Error(), maxLoginError)
+		default:
+			report.MoreLocked++
+		}
+	}
+	if report.Unread == "" && len(report.Locked) == 0 {
+		return tried
+	}
+	return &report
 }
 
 // same compares two accounts by value, because each reading of a CA creates a new tls.Config.

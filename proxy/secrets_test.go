@@ -1,14 +1,17 @@
 package proxy
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
 )
 
@@ -40,6 +43,117 @@ func TestRenewedSecrets(t *testing.T) {
 		t.Errorf("a file that is gone: %v", err)
 	}
 	uses("new")
+}
+
+// passwordFiles returns a configuration with the users app and old, their password files, and the option that reads them.
+func passwordFiles() (files map[string]string, reads func(*Config), content string) {
+	files = map[string]string{"/app.pw": "first", "/old.pw": "first", "/probe.pw": "probe-password"}
+	reads = func(c *Config) {
+		c.ReadSecretFile = func(path string) ([]byte, error) {
+			if text, found := files[path]; found {
+				return []byte(text), nil
+			}
+			return nil, fs.ErrNotExist
+		}
+	}
+	content = strings.ReplaceAll(docAB, "probe-password", "${file:/probe.pw}") + "users:\n"
+	for _, name := range []string{"app", "old"} {
+		content += "  - name: " + name + "\n    password: ${file:/" + name + ".pw}\n    host_group: orders\n"
+	}
+	return files, reads, content
+}
+
+// closedUsers is a data plane that records whose sessions it was told to end.
+type closedUsers struct {
+	Clients
+	names []string
+}
+
+func (c *closedUsers) CloseUser(name string) int {
+	c.names = append(c.names, name)
+	return 1
+}
+
+// TestOneMissingPassword: only that user is locked out, also after a push and a restart, and heartbeats say so.
+func TestOneMissingPassword(t *testing.T) {
+	files, reads, content := passwordFiles()
+	r, sessions := newRig(t, reads), &closedUsers{}
+	r.Serves(sessions)
+	ok(t, r.push("1.0.0", content))
+	onlyOldIsOut := func(when string) {
+		t.Helper()
+		app, _ := r.LookupUser("app")
+		if _, found := r.LookupUser("old"); found || app.Password != "second" {
+			t.Errorf("%s: old may log in: %v; app has the password %q", when, found, app.Password)
+		}
+		r.probers["orders"] = &prober{group: r.live.Load().groups["orders"], result: probeResult{Address: addrA}}
+		defer clear(r.probers)
+		if got := r.heartbeat(1, api.StatusUp).Probes["orders"].Users; got == nil || len(got.Locked) != 1 || !strings.Contains(got.Locked["old"], "/old.pw") {
+			t.Errorf("%s: the heartbeat has %+v", when, got)
+		}
+	}
+	delete(files, "/old.pw")
+	files["/app.pw"] = "second"
+	for range 2 {
+		if err := r.renewSecrets(); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("a reading without the file: %v", err)
+		}
+	}
+	onlyOldIsOut("running")
+	ok(t, r.push("1.0.1", content))
+	onlyOldIsOut("after a push")
+	refused(t, r.push("1.0.2", strings.ReplaceAll(content, "/app.pw", "/mistyped.pw")), api.ConfigCheck)
+	onlyOldIsOut("after a push with a mistyped path")
+	if len(sessions.names) > 0 {
+		t.Errorf("the sessions of %v were closed", sessions.names)
+	}
+	ok(t, r.Close())
+	r = reopen(t, r.dir, reads)
+	onlyOldIsOut("after a restart")
+
+	files["/old.pw"] = "first"
+	ok(t, r.renewSecrets())
+	if _, found := r.LookupUser("old"); !found || r.live.Load().withUnread("orders", nil) != nil {
+		t.Error("the user stays locked out although its file is back")
+	}
+}
+
+func TestMissingProbePassword(t *testing.T) {
+	files, reads, content := passwordFiles()
+	r := newRig(t, reads)
+	ok(t, r.push("1.0.0", content))
+	delete(files, "/probe.pw")
+	files["/app.pw"] = "second"
+	for range 2 {
+		if err := r.renewSecrets(); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("a reading without the file: %v", err)
+		}
+	}
+	now := r.live.Load()
+	if now.users["app"].Password != "second" || now.accounts["orders"].password != "probe-password" {
+		t.Error("the user's new password is not in use, or the probes have lost theirs")
+	}
+	if got := now.withUnread("orders", nil); got == nil || !strings.Contains(got.Unread, "/probe.pw") {
+		t.Errorf("the heartbeat has %+v", got)
+	}
+}
+
+// TestRemovedUsersLoseTheirSessions: so does a user who changes its host group, and one who was locked out.
+func TestRemovedUsersLoseTheirSessions(t *testing.T) {
+	files, reads, content := passwordFiles()
+	r, sessions := newRig(t, reads), &closedUsers{}
+	r.Serves(sessions)
+	ok(t, r.push("1.0.0", content))
+	delete(files, "/old.pw")
+	ok(t, r.push("1.0.1", content))
+	ok(t, r.push("1.0.2", docAB+userApp))
+	if !slices.Equal(sessions.names, []string{"old"}) {
+		t.Errorf("after the removal of old, closed are %v", sessions.names)
+	}
+	ok(t, r.push("1.0.3", document("", "orders "+addrA, "other "+addrC)+strings.ReplaceAll(userApp, "orders", "other")))
+	if !slices.Equal(sessions.names, []string{"old", "app"}) {
+		t.Errorf("after app has changed its group, closed are %v", sessions.names)
+	}
 }
 
 // TestRenewedCA: the certificates of host groups' servers are read again with the passwords, and only a change counts.

@@ -52,8 +52,8 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 	if err != nil {
 		return err
 	}
-	server, err := mysql.New(mysql.Config{Directory: p, TLS: encryption, Balancers: balancers, Greeting: p.Greeting, KillElsewhere: p.KillElsewhere,
-		Logger: env.Log.Named("mysql"), MaxConnections: clients})
+	server, err := mysql.New(mysql.Config{Directory: p, TLS: encryption, Balancers: balancers, Greeting: p.Greeting, AwaitGreeting: p.AwaitGreeting,
+		KillElsewhere: p.KillElsewhere, Logger: env.Log.Named("mysql"), MaxConnections: clients})
 	if err != nil {
 		return err
 	}

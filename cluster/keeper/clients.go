@@ -114,7 +114,7 @@ func (k *Keeper) compared(state *fsm.State, g *fsm.HostGroup, primary, candidate
 	list := k.taking(state, g.Cluster)
 	for _, p := range list {
 		beat, _, _ := k.presence.proxy(proxyKey(p.Cluster, p.ID))
-		if u := beat.Probes[g.Name].Users; u != nil {
+		if u := beat.Probes[g.Name].Users; u != nil && u.Users > 0 {
 			users, proxies = max(users, u.Users), proxies+1
 		}
 	}

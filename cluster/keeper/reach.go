@@ -54,8 +54,9 @@ func (k *Keeper) unfollowedBy(g *fsm.HostGroup, address string) map[string]strin
 	return found
 }
 
-// reachProblems reports the proxies and replicas that cannot reach a running server.
+// reachProblems reports the proxies and replicas that cannot reach a running server, or lack a password for it.
 func (k *Keeper) reachProblems(state *fsm.State, g *fsm.HostGroup, add func(format string, args ...any)) {
+	k.passwordProblems(state, g, add)
 	for _, address := range g.Datasources {
 		if beat, _, heard := k.presence.agent(address); !heard || beat.MySQL.Status != 1 || k.silentFor(address) > 0 {
 			continue // already reported as a server or agent problem

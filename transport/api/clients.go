@@ -38,7 +38,13 @@ type UserLogins struct {
 	Users int `json:"users"` // number of users tried
 	// Refused are the errors by address and user; at most MaxRefused.
 	Refused map[string]map[string]string `json:"refused,omitempty"`
+	// Locked are the users whose password the proxy cannot read, with the reason; at most MaxRefused. They
+	// cannot log in at that proxy. MoreLocked counts the rest.
+	Locked     map[string]string `json:"locked,omitempty"`
+	MoreLocked int               `json:"moreLocked,omitempty"`
+	// Unread is why the proxy cannot read the host group's own password or CA. It uses those that it read before.
+	Unread string `json:"unread,omitempty"`
 }
 
-// MaxRefused is how many refused logins a UserLogins names.
+// MaxRefused is how many refused logins, and how many locked users, a UserLogins names.
 const MaxRefused = 50
