@@ -114,10 +114,11 @@ var ruleForm = &monitorForm{
 	bind: func(f *pflag.FlagSet) monitorAdd {
 		var r api.MonitorRule
 		f.StringVar(&r.Proxy, "proxy", "", "Zabbix proxy that scans")
-		f.StringVar(&r.Range, "range", "", "`addresses` to scan, such as 10.0.0.1-20,10.0.1.0/24")
+		ranges := f.StringSlice("range", nil, "`addresses` to scan, such as 10.0.0.1-20,10.0.1.0/24")
 		secondsFlag(f, &r.DelayS, "every", "`interval` between scans; default: 1h")
 		checks := f.StringArray("check", nil, "check as `type[:ports[:key]]`; repeatable; types: "+api.MonitorCheckTypes.String())
 		return func(to *api.MonitorPutRequest, args []string) error {
+			r.Range = strings.Join(*ranges, ",")
 			r.Name, r.Checks = args[0], each(*checks, func(check string) api.MonitorCheck {
 				kind, rest, _ := strings.Cut(check, ":")
 				ports, key, _ := strings.Cut(rest, ":")
