@@ -80,6 +80,9 @@ func checkConfig(t *testing.T, c *Config, content []byte) {
 	if !validName(c.Name) || len(c.HostGroups) == 0 || c.SlowLogTime <= 0 {
 		t.Fatalf("%+v", c)
 	}
+	if sent := ForProxies(content); len(content) < MaxLine/2 && Extended(sent) {
+		t.Fatalf("older proxies refuse\n%s", sent)
+	}
 	servers := map[string]string{}
 	for _, g := range c.HostGroups {
 		if !validName(g.Name) || len(g.Write) == 0 || g.ActiveWrite >= len(g.Write) || g.InitConn > g.MaxConn || g.User == "" {
