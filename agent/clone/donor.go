@@ -146,7 +146,16 @@ func (d *Donor) stream(ctx context.Context, l *link) (summary, error) {
 	helpers.Go(func() { fail(out.keepAlive()) })
 	helpers.Go(func() { fail(d.watchCommits(ctx)) })
 	helpers.Go(func() { d.pace(ctx, out) })
-	err = out.send(func(w io.Writer) error { return mariabackup.Stream(ctx, d.Login, w) })
+	var at mariabackup.Position
+	err = out.send(func(w io.Writer) (err error) {
+		at, err = mariabackup.StreamPosition(ctx, d.Login, w)
+		return err
+	})
+	if err != nil {
+		return summary{}, err
+	}
+	logged, err := d.Server.LoggedAt(ctx, at.File, at.Offset)
+	out.sum.Logged = logged.String()
 	return out.sum, err
 }
 

@@ -27,7 +27,7 @@ type staged struct {
 	plan
 	*Recipient
 	dir        string
-	position   string
+	position   string // of the copy's rows, as far as it is known so far
 	donorState string
 }
 
@@ -122,7 +122,7 @@ func (s *staged) fetch(ctx context.Context) error {
 	if !in.complete {
 		return fmt.Errorf("%w: mbstream stopped before its end", errDamaged)
 	}
-	s.donorState = in.sum.State
+	s.position, s.donorState = in.sum.Logged, in.sum.State
 	s.progress(in.sum.Bytes, in.sum.Bytes)
 	return nil
 }
@@ -138,7 +138,9 @@ func (s *staged) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.position = at.GTID
+	if err := s.advance(at.GTID); err != nil {
+		return err
+	}
 	for _, name := range s.places[0].Stay {
 		if tables, _ := filepath.Glob(filepath.Join(s.dir, name, "*.frm")); len(tables) > 0 {
 			return fmt.Errorf("the donor has the database %s, and this server keeps other files under that name: move them", name)
@@ -155,6 +157,18 @@ func (s *staged) prepare(ctx context.Context) error {
 		return fmt.Errorf("restore zero's accounts: %w", err)
 	}
 	return s.own()
+}
+
+// advance adds a position that the copy has certainly reached. No single source tells the whole position:
+// mariadb-backup reports gtid_current_pos, which a replica advances only after a commit.
+func (s *staged) advance(reached string) error {
+	known, badKnown := mysql.ParseGTIDPos(s.position)
+	more, badMore := mysql.ParseGTIDPos(reached)
+	if err := errors.Join(badKnown, badMore); err != nil {
+		return fmt.Errorf("the position of the copy: %w", err)
+	}
+	s.position = known.Merge(more).String()
+	return nil
 }
 
 // own gives the copy to the owner of the server's system tables, or else of the data directory.
@@ -183,6 +197,14 @@ func (s *staged) recheck(ctx context.Context) error {
 
 func (s *staged) follow(ctx context.Context) error {
 	if err := s.cfg.Server.SetReadOnly(ctx); err != nil {
+		return err
+	}
+	// A replica commits its position together with the rows. That covers a donor that sends no position.
+	state, err := s.cfg.Server.State(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.advance(state.GTIDSlavePos); err != nil {
 		return err
 	}
 	if err := s.cfg.Server.ContinueAt(ctx, s.position, s.donorState); err != nil {

@@ -42,6 +42,8 @@ type summary struct {
 	Bytes int64  `json:"bytes"`
 	CRC   uint32 `json:"crc"`
 	State string `json:"state"`
+	// Logged is the position of the copy in the donor's binary log. An older donor leaves it out.
+	Logged string `json:"logged,omitempty"`
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -36,15 +36,21 @@ func Prepare(ctx context.Context, dir string) error {
 	return p.complete(ctx)
 }
 
+// rollBackPrepared makes a starting server roll back the transactions that the copy caught between prepare and commit.
+// A replica's parallel worker waits there for its turn. Such a transaction is not in the binary log yet, so the copy's
+// position leaves it out. The option does not touch what an application has prepared with XA PREPARE.
+const rollBackPrepared = "--tc-heuristic-recover=ROLLBACK"
+
 // Bootstrap runs SQL on a prepared directory, with all privileges, no network and no binary log. Each statement ends its
-// line with a semicolon. Statements on accounts need FLUSH PRIVILEGES first.
+// line with a semicolon. Statements on accounts need FLUSH PRIVILEGES first. Afterwards the directory holds no
+// prepared transactions except applications' XA transactions.
 func Bootstrap(ctx context.Context, dir, sql string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err
 	}
 	p := program{name: "mariadbd", stdin: strings.NewReader(sql), args: []string{
-		ownOptions(dir), "--bootstrap", "--datadir=" + dir,
+		ownOptions(dir), "--bootstrap", rollBackPrepared, "--datadir=" + dir,
 		"--tmpdir=" + dir, // a starting server deletes the temporary tables in its tmpdir
 		"--innodb-undo-directory=" + dir, "--innodb-log-file-size=16M",
 		"--innodb-buffer-pool-load-at-startup=0", "--innodb-buffer-pool-dump-at-shutdown=0",

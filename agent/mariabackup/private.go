@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 var series = regexp.MustCompile(`(\d+\.\d+)\.\d+(-\d+)?-MariaDB`)
@@ -28,18 +29,27 @@ func Fits(ctx context.Context, version string) error {
 }
 
 // Serve runs a server on a prepared directory until it shuts down. The end of ctx kills the server. Whatever the options say,
-// the server opens no port, runs no events and starts no replication. dir is an absolute path.
+// the server opens no port, runs no events and starts no replication. It rolls back prepared transactions as
+// Bootstrap does. dir is an absolute path.
 func Serve(ctx context.Context, dir string, options ...string) error {
-	p := program{name: "mariadbd", args: slices.Concat([]string{"--defaults-file=" + filepath.Join(dir, "backup-my.cnf")}, options, []string{
+	args := slices.Concat([]string{"--defaults-file=" + filepath.Join(dir, "backup-my.cnf")}, options, []string{
 		"--datadir=" + dir, "--innodb-undo-directory=" + dir,
 		"--skip-networking", "--event-scheduler=OFF", "--skip-slave-start", "--skip-log-bin",
 		"--skip-symbolic-links", // DATA DIRECTORY must not lead out of dir
 		"--innodb-buffer-pool-load-at-startup=0", "--innodb-buffer-pool-dump-at-shutdown=0",
 		// These engines would write to other servers.
 		"--loose-plugin-federated=OFF", "--loose-plugin-spider=OFF", "--loose-plugin-connect=OFF",
-	})}
+	})
 	if os.Geteuid() == 0 {
-		p.args = append(p.args, "--user=root")
+		args = append(args, "--user=root")
 	}
+	// With a second transactional engine, the server exits after the rollback and asks for another start.
+	again := false
+	p := program{name: "mariadbd", args: append(slices.Clip(args), rollBackPrepared)}
+	p.log.watch = func(line string) { again = again || strings.Contains(line, "without --tc-heuristic-recover") }
+	if err := p.run(ctx); err == nil || !again {
+		return err
+	}
+	p = program{name: "mariadbd", args: args}
 	return p.run(ctx)
 }
