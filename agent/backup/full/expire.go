@@ -80,9 +80,11 @@ func expired(segments []backup.Segment, kept []Manifest, cutoff time.Time) []bac
 	for _, m := range kept {
 		positions = append(positions, m.Position())
 	}
-	needed, newest := map[string]bool{}, map[string]string{}
+	needed, newest := map[string]bool{}, map[string]backup.Segment{}
 	for _, s := range segments {
-		newest[s.Server] = s.Log
+		if !s.Archived.Before(newest[s.Server].Archived) { // the date in a file's name may be a session's SET timestamp
+			newest[s.Server] = s
+		}
 		after, err := mysql.ParseGTIDState(s.After)
 		keep := err != nil || s.Archived.After(cutoff)
 		for o, seq := range after {
@@ -90,7 +92,7 @@ func expired(segments []backup.Segment, kept []Manifest, cutoff time.Time) []bac
 		}
 		needed[s.Log] = needed[s.Log] || keep
 	}
-	return slices.DeleteFunc(slices.Clone(segments), func(s backup.Segment) bool { return needed[s.Log] || newest[s.Server] == s.Log })
+	return slices.DeleteFunc(slices.Clone(segments), func(s backup.Segment) bool { return needed[s.Log] || newest[s.Server].Log == s.Log })
 }
 
 // remove deletes a backup, the manifest first.

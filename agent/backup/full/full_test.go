@@ -159,3 +159,14 @@ func TestStallGivesWayOnlyUnderLocks(t *testing.T) {
 		}
 	})
 }
+
+// A rotation by a session under SET timestamp gives a file a wild name, which sorts last.
+func TestWildFileNameIsNotNewest(t *testing.T) {
+	segments := []backup.Segment{
+		{Server: "a", Log: "2020", After: "0-1-4", Archived: day(2)},
+		{Server: "a", Log: "2037", After: "0-1-3", Archived: day(1)},
+	}
+	if got := expired(segments, []Manifest{{GTID: "0-1-8"}}, day(9)); !slices.Equal(got, segments[1:]) {
+		t.Errorf("%+v", got)
+	}
+}

@@ -9,4 +9,7 @@
 // But a state's two highest entries prove a reign: one server wrote everything between them. A line is a chain of reigns.
 //
 // A [Walk] reads a line from the segments of all servers. It accepts a transaction only directly after that transaction's predecessor.
+//
+// A session can give its transactions any timestamp. Such a wild timestamp dates nothing: the transaction's neighbours and
+// the time of its upload do.
 package history

@@ -26,8 +26,12 @@ func (i Incident) Err() error {
 // Incidents returns the line's incidents at the ends of files. Copy meets the other incidents itself.
 func (l Line) Incidents() (list []Incident) {
 	for _, p := range l.tree.pieces {
-		if p.Incident && l.Passes(p.before, p.FirstTime) && l.continuedBy(p.ServerID, p.before) {
-			list = append(list, Incident{p.before, p.ServerID, p.FirstTime, p.Archived})
+		if p.Incident && l.Passes(p.before, p.began()) && l.continuedBy(p.ServerID, p.before) {
+			earliest := p.FirstTime
+			if p.wild() {
+				earliest = p.floor
+			}
+			list = append(list, Incident{p.before, p.ServerID, earliest, p.Archived})
 		}
 	}
 	return list

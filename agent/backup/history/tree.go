@@ -44,6 +44,7 @@ type run struct {
 	parent mysql.GTID // precedes the first transaction
 	first  uint64
 	began  time.Time
+	dated  time.Time // the latest credible timestamp; zero if there is none
 }
 
 func (r run) holds(g mysql.GTID) bool {
@@ -55,6 +56,7 @@ type piece struct {
 	*backup.Segment
 	before mysql.GTIDPos
 	runs   []run
+	floor  time.Time // a credible timestamp of an earlier transaction; zero if none is known
 }
 
 // rewind says that a server began at some time to reuse its sequence numbers above to.Seq. A restored server does that.
@@ -73,7 +75,7 @@ func Damaged(err error) bool {
 		errors.Is(err, binlog.ErrCorrupt) || errors.Is(err, binlog.ErrTruncated)
 }
 
-// Load reads the archive's manifests, and the few segments in which the writing server changes.
+// Load reads the archive's manifests, and the few segments in which the writing server changes or a timestamp is wild.
 // It ignores the segments that begin after asOf, and a later mark. The zero time is no limit.
 func Load(ctx context.Context, a backup.Archive, sightings []Sighting, asOf time.Time) (*Tree, error) {
 	t := &Tree{archive: a}
@@ -84,25 +86,42 @@ func Load(ctx context.Context, a backup.Archive, sightings []Sighting, asOf time
 	if t.Segments, err = a.Segments(ctx); !t.Survives(err) {
 		return nil, err
 	}
-	if !asOf.IsZero() {
-		t.Segments = slices.DeleteFunc(t.Segments, func(s backup.Segment) bool { return s.FirstTime.After(asOf) })
-		if t.Mark.Time.After(asOf) {
-			t.Mark = Mark{}
-		}
+	if !asOf.IsZero() && t.Mark.Time.After(asOf) {
+		t.Mark = Mark{}
 	}
-	for i := range t.Segments {
-		s := &t.Segments[i]
-		runs, ok := runsOf(s)
-		if !ok {
-			if runs, err = t.scan(ctx, s); !t.Survives(err) {
-				return nil, err
-			}
-		}
-		t.pieces = append(t.pieces, piece{s, position(parse(s.Before)), runs})
+	if err := t.findPieces(ctx, asOf); err != nil {
+		return nil, err
 	}
 	t.findRewinds()
 	t.findReigns(sightings)
 	return t, nil
+}
+
+// findPieces describes the segments that begin by asOf, and drops the others.
+func (t *Tree) findPieces(ctx context.Context, asOf time.Time) error {
+	all := piecesOf(t.Segments)
+	closer := worthReading(all)
+	t.Segments = nil
+	for _, p := range all {
+		late := func() bool { return !asOf.IsZero() && p.began().After(asOf) }
+		if !p.wild() && late() {
+			continue
+		}
+		var whole bool
+		if p.runs, whole = runsOf(p); !whole || closer[p.Segment] {
+			runs, err := t.scan(ctx, p)
+			if !t.Survives(err) {
+				return err
+			}
+			if err == nil {
+				p.runs = runs
+			}
+		}
+		if !late() {
+			t.pieces, t.Segments = append(t.pieces, p), append(t.Segments, *p.Segment)
+		}
+	}
+	return nil
 }
 
 func (t *Tree) findReigns(sightings []Sighting) {
@@ -133,14 +152,15 @@ func (t *Tree) Survives(err error) bool {
 }
 
 // runsOf derives the runs from the manifest. That fails if two servers wrote in one domain.
-func runsOf(s *backup.Segment) (runs []run, ok bool) {
+func runsOf(s piece) (runs []run, ok bool) {
 	before := parse(s.Before)
+	began, written, dated := s.times()
 	for i, last := range mysql.Errant(parse(s.After), before) {
 		if i > 0 && runs[i-1].last.Domain == last.Domain {
 			return nil, false
 		}
 		parent := position(before)[last.Domain]
-		r := run{reign{since(before, last), last, s.LastTime, s.Archived}, parent, parent.Seq + 1, s.FirstTime}
+		r := run{reign{since(before, last), last, written, s.Archived}, parent, parent.Seq + 1, began, dated}
 		if first, err := mysql.ParseGTID(s.FirstGTID); err == nil && first.Domain == last.Domain {
 			r.first = first.Seq
 		}
@@ -150,19 +170,25 @@ func runsOf(s *backup.Segment) (runs []run, ok bool) {
 }
 
 // scan reads the runs from the segment itself.
-func (t *Tree) scan(ctx context.Context, s *backup.Segment) (runs []run, err error) {
-	state, open := parse(s.Before), map[uint32]int{}
-	err = t.read(ctx, s, func(r *binlog.Reader) error {
+func (t *Tree) scan(ctx context.Context, s piece) (runs []run, err error) {
+	state, open, latest := parse(s.Before), map[uint32]int{}, s.floor
+	err = t.read(ctx, s.Segment, func(r *binlog.Reader) error {
 		tx, err := r.Next()
 		if err != nil {
 			return err
 		}
 		g := tx.GTID
-		if i, ok := open[g.Domain]; ok && runs[i].last.Server == g.Server {
-			runs[i].last, runs[i].written = g, tx.Time
-		} else {
+		if i, ok := open[g.Domain]; !ok || runs[i].last.Server != g.Server {
 			open[g.Domain] = len(runs)
-			runs = append(runs, run{reign{since(state, g), g, tx.Time, s.Archived}, position(state)[g.Domain], g.Seq, tx.Time})
+			runs = append(runs, run{reign: reign{since: since(state, g), seen: s.Archived}, parent: position(state)[g.Domain], first: g.Seq, began: s.Archived})
+		}
+		current := &runs[open[g.Domain]]
+		current.last, current.written = g, s.Archived
+		if !ahead(tx.Time, s.Archived, g.Server == s.ServerID) && !behind(tx.Time, latest) {
+			if current.dated.IsZero() {
+				current.began = tx.Time
+			}
+			current.written, current.dated, latest = tx.Time, later(current.dated, tx.Time), later(latest, tx.Time)
 		}
 		state[origin(g)] = g.Seq
 		return nil

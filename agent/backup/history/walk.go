@@ -19,10 +19,14 @@ const magicSize = 4 // of a binary log file
 // Walk is the progress along a line.
 type Walk struct {
 	Position     mysql.GTIDPos
-	Time         time.Time // of the latest transaction; zero before the first
+	Time         time.Time // the latest credible timestamp; zero before the first
 	Transactions int64
 	Secondhand   bool               // the last transaction came from a replica's log
 	Next         binlog.Transaction // the transaction at which Copy stopped for its time; otherwise zero
+	// Seen is Position, advanced over the transactions that Copy left out because nothing tells their time.
+	Seen mysql.GTIDPos
+	// Doubts describe the timestamps that Copy did not believe, or that contradict its stop.
+	Doubts []string
 }
 
 // route yields the pieces that continue a position.
@@ -106,8 +110,8 @@ func (l Line) Reach(from mysql.GTIDPos) Walk {
 	for p, ok := route.next(w.Position); ok; p, ok = route.next(w.Position) {
 		w.Position, _ = l.follow(p, w.Position)
 		for _, r := range p.runs {
-			if w.Position[r.last.Domain] == r.last && r.written.After(w.Time) {
-				w.Time = r.written
+			if w.Position[r.last.Domain] == r.last {
+				w.Time = later(w.Time, r.dated)
 			}
 		}
 	}
@@ -115,80 +119,75 @@ func (l Line) Reach(from mysql.GTIDPos) Walk {
 }
 
 // Copy writes the transactions after from into an empty file, as one binary log. It stops at the tip, at a gap, or at the
-// first transaction that is not before until. The zero time is no limit. Another server's copy replaces a damaged segment.
+// first transaction that is not before until. The zero time is no limit. A wild timestamp stops nothing.
+// Another server's copy replaces a damaged segment.
 func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until time.Time) (Walk, error) {
-	w, route := Walk{Position: from}, l.route()
-	for p, ok := route.next(w.Position); ok && w.Next.Time.IsZero(); p, ok = route.next(w.Position) {
-		err := Retry(ctx, func() error { return w.cross(ctx, l, p, to, until) })
+	cut, route, copied := newCutter(from, until), l.route(), from
+	for p, ok := route.next(copied); ok && !cut.done; p, ok = route.next(copied) {
+		var c copier
+		err := Retry(ctx, func() error {
+			c = copier{line: l, piece: p, position: copied.Merge(nil), previous: maps.Clone(p.before)}
+			return c.cross(ctx, to)
+		})
 		if !l.tree.Survives(err) {
-			return w, err
+			return cut.Walk, err
+		}
+		if err == nil {
+			copied = c.position
+			cut.add(c.entries, p.baseline())
 		}
 	}
-	return w, nil
+	w, err := cut.finish()
+	return w, cmp.Or(err, to.Truncate(cut.size))
 }
 
-// cross appends a piece's share of the line to a file. An error of the storage changes neither the walk nor the file.
-func (w *Walk) cross(ctx context.Context, l Line, p piece, to *os.File, until time.Time) error {
+// copier appends a piece's share of the line to a file.
+type copier struct {
+	line     Line
+	piece    piece
+	position mysql.GTIDPos // at the file's end
+	previous mysql.GTIDPos // in the piece
+	out      *bufio.Writer
+	size     int64 // of the file
+	entries  []entry
+}
+
+// cross leaves the file as it was after an error of the storage.
+func (c *copier) cross(ctx context.Context, to *os.File) error {
 	size, err := to.Seek(0, io.SeekEnd)
 	if err != nil {
 		return err
 	}
-	c := copier{Walk: *w, line: l, piece: p, until: until, out: bufio.NewWriterSize(to, 256<<10), previous: maps.Clone(p.before), skip: min(size, magicSize)}
-	c.Position = w.Position.Merge(nil)
-	if err := l.tree.read(ctx, p.Segment, c.step); err != nil {
+	c.size, c.out = size, bufio.NewWriterSize(to, 256<<10)
+	if err := c.line.tree.read(ctx, c.piece.Segment, c.step); err != nil {
 		return cmp.Or(to.Truncate(size), err)
 	}
-	*w = c.Walk
 	return c.out.Flush()
-}
-
-// copier continues a walk through one piece.
-type copier struct {
-	Walk
-	line     Line
-	piece    piece
-	until    time.Time
-	out      *bufio.Writer
-	previous mysql.GTIDPos // in the piece
-	skip     int64         // bytes of the header that the file needs only once
-	begun    bool
 }
 
 func (c *copier) step(r *binlog.Reader) error {
 	wanted := false
 	tx, err := r.Copy(c.out, func(tx binlog.Transaction) bool {
-		if wanted = c.wants(tx); wanted && !c.begun {
-			c.begun = true
-			_, _ = c.out.Write(r.Header()[c.skip:]) // the next write repeats an error
+		if wanted = c.wants(tx.GTID); wanted && len(c.entries) == 0 {
+			header := r.Header()[min(c.size, magicSize):] // the file needs the magic bytes only once
+			_, _ = c.out.Write(header)                    // the next write repeats an error
+			c.size += int64(len(header))
 		}
 		return wanted
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case tx.Incident && (wanted || tx.GTID == c.Next.GTID):
-		return Incident{After: c.Position}.Err()
-	case wanted:
-		c.Position[tx.GTID.Domain] = tx.GTID
-		c.Transactions++
-		c.Secondhand = tx.GTID.Server != c.piece.ServerID
-		if tx.Time.After(c.Time) {
-			c.Time = tx.Time
-		}
+	}
+	if wanted {
+		c.position[tx.GTID.Domain] = tx.GTID
+		c.size += tx.To - tx.From
+		c.entries = append(c.entries, entry{gtid: tx.GTID, time: tx.Time, incident: tx.Incident, end: c.size, in: c.piece.Segment})
 	}
 	c.previous[tx.GTID.Domain] = tx.GTID
 	return nil
 }
 
-func (c *copier) wants(tx binlog.Transaction) bool {
-	g := tx.GTID
+func (c *copier) wants(g mysql.GTID) bool {
 	onLine := slices.ContainsFunc(c.piece.runs, func(r run) bool { return r.holds(g) && g.Seq <= c.line.share(r).Seq })
-	if !onLine || c.previous[g.Domain] != c.Position[g.Domain] || !c.Next.Time.IsZero() {
-		return false
-	}
-	if !c.until.IsZero() && !tx.Time.Before(c.until) {
-		c.Next = tx
-		return false
-	}
-	return true
+	return onLine && c.previous[g.Domain] == c.position[g.Domain]
 }

@@ -121,8 +121,12 @@ func (p plan) prove(w history.Walk) (string, error) {
 			return "the archive has no later transaction on this branch", nil
 		}
 	case !w.Next.Time.IsZero():
-		return fmt.Sprintf("the next transaction, %s, is of %s", w.Next.GTID, stamp(w.Next.Time)), nil
-	case p.marked() && w.Position.Covers(mark.Position()):
+		next := "the next transaction"
+		if !maps.Equal(w.Seen, w.Position) {
+			next += " with a credible timestamp"
+		}
+		return fmt.Sprintf("%s, %s, is of %s", next, w.Next.GTID, stamp(w.Next.Time)), nil
+	case p.marked() && w.Seen.Covers(mark.Position()):
 		return fmt.Sprintf("the primary %s had no later transaction at %s", mark.Server, stamp(mark.Time)), nil
 	}
 	return "", p.shortfall(w)
@@ -168,6 +172,7 @@ func (p plan) warnings(w history.Walk) []string {
 		}
 		return list
 	}
+	list = append(list, w.Doubts...)
 	if w.Secondhand && !p.target.Time.IsZero() {
 		note("the last transactions come from a replica's log, which lacks the times of the commits: they may have committed after the target")
 	}

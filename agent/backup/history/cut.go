@@ -1,0 +1,161 @@
+package history
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+const (
+	// lookAhead is how many later transactions the cutter sees when it judges a timestamp.
+	lookAhead = 64
+	// spike is how far a timestamp must stand above its neighbours on both sides to be wild. Statements that waited for
+	// a lock commit after the lock's holder, and have earlier timestamps.
+	spike = 5 * time.Minute
+	// overlap is a step back in time that is not worth a word.
+	overlap = 10 * time.Second
+)
+
+// entry is a transaction in the copied file.
+type entry struct {
+	gtid     mysql.GTID
+	time     time.Time
+	incident bool
+	end      int64 // offset in the file
+	in       *backup.Segment
+}
+
+func (e entry) firsthand() bool { return e.gtid.Server == e.in.ServerID }
+
+// tally counts transactions, and remembers the first.
+type tally struct {
+	count int64
+	first entry
+}
+
+func (t *tally) add(e entry) {
+	if t.count++; t.count == 1 {
+		t.first = e
+	}
+}
+
+func (t tally) String() string {
+	text := fmt.Sprintf("%s has the wild timestamp %s", t.first.gtid, t.first.time.Format(time.RFC3339))
+	if t.count > 1 {
+		text += fmt.Sprintf(", and %d later transactions have wild timestamps too", t.count-1)
+	}
+	return text
+}
+
+// cutter finds the last transaction before a time. A transaction with a wild timestamp precedes that time if its upload
+// does, or if a later transaction does.
+type cutter struct {
+	Walk
+	size int64 // of the file up to Position
+	done bool
+
+	until   time.Time
+	waiting []entry   // not judged yet
+	latest  time.Time // credible timestamp
+	undated tally     // the wild transactions between Position and Seen
+	kept    tally     // the wild transactions up to Position
+	err     error
+}
+
+func newCutter(from mysql.GTIDPos, until time.Time) *cutter {
+	return &cutter{Walk: Walk{Position: from.Merge(nil), Seen: from.Merge(nil)}, until: until}
+}
+
+// add takes the next transactions. baseline is a credible timestamp from about their start, or zero.
+func (c *cutter) add(entries []entry, baseline time.Time) {
+	if c.latest.IsZero() && len(c.waiting) == 0 {
+		c.latest = baseline
+	}
+	c.waiting = append(c.waiting, entries...)
+	c.judge(lookAhead)
+}
+
+// finish judges the last transactions, and returns the result.
+func (c *cutter) finish() (Walk, error) {
+	c.judge(0)
+	if c.until.IsZero() {
+		return c.Walk, c.err
+	}
+	if c.kept.count > 0 {
+		c.doubt("%v: the order of the log or the time of the upload puts that before the target", c.kept)
+	}
+	if c.undated.count > 0 {
+		c.doubt("%v: nothing tells whether that precedes the target, so it is left out; --to-gtid %s includes it", c.undated, c.Seen)
+	}
+	return c.Walk, c.err
+}
+
+func (c *cutter) doubt(format string, args ...any) {
+	c.Doubts = append(c.Doubts, fmt.Sprintf(format, args...))
+}
+
+// judge decides on all waiting transactions but the last few.
+func (c *cutter) judge(few int) {
+	for ; len(c.waiting) > few && !c.done; c.waiting = c.waiting[1:] {
+		e := c.waiting[0]
+		next := successors(e, c.waiting[1:])
+		wild := ahead(e.time, e.in.Archived, e.firsthand()) || behind(e.time, c.latest) || c.spikes(e, next)
+		switch {
+		case e.incident:
+			c.done, c.err = true, Incident{After: c.Seen}.Err()
+		case wild:
+			c.Seen[e.gtid.Domain] = e.gtid
+			if c.undated.add(e); c.until.IsZero() || !e.in.Archived.After(c.until) {
+				c.keep(e, 0)
+			}
+		case c.until.IsZero() || e.time.Before(c.until):
+			c.Seen[e.gtid.Domain] = e.gtid
+			c.Time, c.latest = later(c.Time, e.time), later(c.latest, e.time)
+			c.keep(e, 1)
+		default:
+			c.stop(e, next)
+		}
+	}
+}
+
+// keep moves the cut behind e, and thus behind the undated transactions. dated is 1 if e is not among them.
+func (c *cutter) keep(e entry, dated int64) {
+	if c.kept.count == 0 {
+		c.kept.first = c.undated.first
+	}
+	c.kept.count += c.undated.count
+	c.Transactions += c.undated.count + dated
+	c.undated, c.size, c.Secondhand = tally{}, e.end, !e.firsthand()
+	maps.Copy(c.Position, c.Seen)
+}
+
+func (c *cutter) stop(e entry, next []entry) {
+	c.done, c.Next = true, binlog.Transaction{GTID: e.gtid, Time: e.time}
+	if len(next) > 0 && next[0].time.Before(c.until) && e.time.Sub(next[0].time) > overlap && !behind(next[0].time, c.latest) {
+		c.doubt("the restore stops before %s of %s, but the later %s is of %s: either that statement ran long, or the first timestamp is wrong and --to-gtid must name the target",
+			e.gtid, e.time.Format(time.RFC3339), next[0].gtid, next[0].time.Format(time.RFC3339))
+	}
+}
+
+// successors returns up to two transactions after e. It skips those with e's timestamp, which one SET timestamp may explain.
+func successors(e entry, rest []entry) []entry {
+	rest = rest[:min(len(rest), lookAhead)]
+	for len(rest) > 0 && rest[0].time.Equal(e.time) {
+		rest = rest[1:]
+	}
+	return rest[:min(len(rest), 2)]
+}
+
+// spikes reports whether time jumps ahead for e alone. That shows a wild timestamp in a segment that was uploaded much later.
+func (c *cutter) spikes(e entry, next []entry) bool {
+	level := e.time.Add(-spike)
+	if len(next) < 2 || c.latest.IsZero() || !c.latest.Before(level) || e.in.Archived.Sub(e.time).Abs() <= overlap {
+		return false
+	}
+	return !slices.ContainsFunc(next, func(n entry) bool { return !n.time.Before(level) || n.time.Before(c.latest.Add(-spike)) })
+}
