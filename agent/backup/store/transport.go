@@ -18,15 +18,8 @@ const (
 
 // newTransport returns a transport whose requests fail once no byte moves for stall.
 func newTransport(caFile string, stall time.Duration) (*http.Transport, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if caFile != "" {
-		var err error
-		if config.RootCAs, err = auth.ReadCA(caFile); err != nil {
-			return nil, err
-		}
-	}
-	return &http.Transport{
-		TLSClientConfig: config, DisableCompression: true, MaxIdleConnsPerHost: 16, IdleConnTimeout: stall / 2,
+	t := &http.Transport{
+		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, DisableCompression: true, MaxIdleConnsPerHost: 16, IdleConnTimeout: stall / 2,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			c, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
 			if err != nil {
@@ -34,7 +27,25 @@ func newTransport(caFile string, stall time.Duration) (*http.Transport, error) {
 			}
 			return watchedConn{c, stall}, nil
 		},
-	}, nil
+	}
+	if caFile == "" {
+		return t, nil
+	}
+	// Each connection reads the file, so that a renewed CA needs no restart.
+	t.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		roots, err := auth.ReadCA(caFile)
+		if err != nil {
+			return nil, err
+		}
+		c, err := t.DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		host, _, _ := net.SplitHostPort(address) // the dial has checked the address
+		return tls.Client(c, &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots, ServerName: host}), nil
+	}
+	_, err := auth.ReadCA(caFile)
+	return t, err
 }
 
 // watchedConn moves both deadlines with each call, because the read of an answer is pending throughout an upload.
