@@ -73,9 +73,13 @@ func (r Request) run(ctx context.Context, dir string, check bool, finish func(*s
 	}
 	r.Phase(fmt.Sprintf("replaying %d transactions up to %q", w.Transactions, w.Position))
 	var tables []Table
+	var prepared []map[string]string
 	options := append([]string{fmt.Sprint("--lower-case-table-names=", p.base.LowerCaseTableNames)}, r.Options...)
 	err = serve(ctx, s, options, func(ctx context.Context, db session) (err error) {
-		if err = db.replay(ctx, p.base.Position(), w, s.path(relayLog)); err == nil && check {
+		if err := db.replay(ctx, p.base.Position(), w, s.path(relayLog)); err != nil {
+			return err
+		}
+		if prepared, err = db.query(ctx, "XA RECOVER"); err == nil && check {
 			r.Phase("checking every table")
 			tables, err = db.checkTables(ctx)
 		}
@@ -87,9 +91,13 @@ func (r Request) run(ctx context.Context, dir string, check bool, finish func(*s
 	if err != nil {
 		return report, err
 	}
+	warnings := p.warnings(w)
+	if len(prepared) > 0 {
+		warnings = append(warnings, fmt.Sprintf("the result has prepared XA transactions (%d), which hold their locks: see XA RECOVER, and commit or roll them back", len(prepared)))
+	}
 	return Report{
 		Backup: p.base.ID, From: p.base.GTID, Position: w.Position.String(), Transactions: w.Transactions, LastTime: w.Time,
-		Proof: proof, Warnings: p.warnings(w), Tables: tables, Seconds: time.Since(began).Seconds(),
+		Proof: proof, Warnings: warnings, Tables: tables, Seconds: time.Since(began).Seconds(),
 	}, nil
 }
 
