@@ -75,6 +75,9 @@ func (j *job) backup(ctx context.Context, id string, to store.Store) error {
 	if err != nil {
 		return err
 	}
+	if err := j.Unfiltered(ctx); err != nil {
+		return err
+	}
 	up := j.uploader(Archive{to, group})
 	if m, err := up.findBackup(ctx, id); err != nil {
 		return err

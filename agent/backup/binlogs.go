@@ -26,7 +26,7 @@ var (
 
 const maxID = 128
 
-// Config connects Binlogs to its agent. Storage, Logger, Registry and Report may be nil.
+// Config connects Binlogs to its agent. Storage, Logger, Registry, Report, Unfiltered and Guard may be nil.
 type Config struct {
 	Server *mysql.Server
 	// Group names the host group. An error, as during a clone, stops all work.
@@ -37,6 +37,10 @@ type Config struct {
 	Needs func(context.Context) ([]api.BinlogNeed, error)
 	// Report receives each job's phases and outcome. It must not block.
 	Report func(Job)
+	// Unfiltered refuses a server whose binary log is incomplete.
+	Unfiltered func(context.Context) error
+	// Guard wraps the storage that a request names, so that it refuses writes to another cluster's archive.
+	Guard func(store.Store) store.Store
 
 	Storage    store.Store
 	Continuous bool
@@ -101,6 +105,9 @@ func New(cfg Config) (*Binlogs, error) {
 	if cfg.Report == nil {
 		cfg.Report = func(Job) {}
 	}
+	if cfg.Unfiltered == nil {
+		cfg.Unfiltered = func(context.Context) error { return nil }
+	}
 	b := &Binlogs{
 		host:   &host{Config: cfg, files: cfg.Server.BinlogFiles(), metrics: newMetrics(cfg.Registry)},
 		ledger: readLedger(cfg.Dir, cfg.Logger), queue: make(chan *job, 1), stopped: make(chan struct{}),
@@ -156,6 +163,9 @@ func (b *Binlogs) Backup(ctx context.Context, id string, to *store.Config) (Job,
 		var err error
 		if storage, err = store.Open(*to); err != nil {
 			return Job{}, err
+		}
+		if b.host.Guard != nil {
+			storage = b.host.Guard(storage)
 		}
 	}
 	if storage == nil {

@@ -52,7 +52,7 @@ func (c *continuous) run(ctx context.Context) {
 	}
 }
 
-// note logs only the start and the end of a failure.
+// note logs only the start and the end of a failure. A filter lasts, so its refusal is logged after another error too.
 func (c *continuous) note(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,7 +63,7 @@ func (c *continuous) note(err error) {
 		c.failure = ""
 		return
 	}
-	if c.failure == "" {
+	if c.failure == "" || errors.Is(err, mysql.ErrFiltered) && c.failure != err.Error() {
 		c.Logger.Warn("continuous binlog backup failed and will retry", "error", err)
 	}
 	c.failure = err.Error()

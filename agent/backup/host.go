@@ -22,7 +22,7 @@ type host struct {
 }
 
 func (h *host) uploader(a Archive) *uploader {
-	return &uploader{Archive: a, server: h.Server.Address(), stored: h.metrics.stored, gap: h.reportGap}
+	return &uploader{Archive: a, server: h.Server.Address(), stored: h.metrics.stored, gap: h.reportGap, unfiltered: h.Unfiltered}
 }
 
 // openCurrent opens the file that the server writes.

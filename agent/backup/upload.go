@@ -21,6 +21,8 @@ type uploader struct {
 	server string
 	stored prometheus.Counter
 	gap    func(why string)
+	// unfiltered is asked after a segment was scanned, so no filter comes too late. It may be nil.
+	unfiltered func(context.Context) error
 }
 
 // put stores a scanned segment, and then its manifest. It returns the completed manifest.
@@ -33,6 +35,11 @@ func (u *uploader) put(ctx context.Context, f *logFile, s Segment) (Segment, err
 }
 
 func (u *uploader) putData(ctx context.Context, f *logFile, s Segment) (Segment, error) {
+	if u.unfiltered != nil {
+		if err := u.unfiltered(ctx); err != nil {
+			return s, err
+		}
+	}
 	sum := sha256.New()
 	packed, err := compress(io.TeeReader(f.content(s.From, s.To), sum), s.Size)
 	if err != nil {

@@ -35,6 +35,8 @@ type Donor struct {
 	Logger hclog.Logger
 	// Lend permits a backup until the returned context ends. The donor calls the returned function afterwards.
 	Lend func(context.Context) (context.Context, func(), error)
+	// Unfiltered refuses a server whose copy would be incomplete. It may be nil.
+	Unfiltered func(context.Context) error
 
 	busy atomic.Bool
 	sent atomic.Int64
@@ -105,7 +107,7 @@ func (d *Donor) donate(ctx context.Context, l *link) error {
 	if err != nil {
 		return err
 	}
-	has, err := d.Server.Contents(ctx)
+	has, err := d.contents(ctx) // a filter may have been set during the copy
 	if err != nil {
 		return err
 	}
@@ -113,8 +115,17 @@ func (d *Donor) donate(ctx context.Context, l *link) error {
 	return l.sendJSON(kindEnd, sum)
 }
 
-func (d *Donor) offer(ctx context.Context) (offer, error) {
+// contents describes the server, unless the server is a filtered replica.
+func (d *Donor) contents(ctx context.Context) (mysql.Contents, error) {
 	has, err := d.Server.Contents(ctx)
+	if err == nil && d.Unfiltered != nil && has.Version.Flavor == mysql.MariaDB {
+		err = d.Unfiltered(ctx)
+	}
+	return has, err
+}
+
+func (d *Donor) offer(ctx context.Context) (offer, error) {
+	has, err := d.contents(ctx)
 	if err != nil {
 		return offer{}, err
 	}

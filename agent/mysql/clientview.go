@@ -10,12 +10,6 @@ import (
 	"github.com/zerokeeper/zero/transport/fit"
 )
 
-// replicationFilters are the server's variables that leave something out of replication.
-var replicationFilters = []string{
-	"replicate_do_db", "replicate_ignore_db", "replicate_do_table", "replicate_ignore_table",
-	"replicate_wild_do_table", "replicate_wild_ignore_table", "replicate_rewrite_db",
-}
-
 // zoneQuery asks for the clock of new sessions at two moments, which are midnight in UTC.
 const zoneQuery = `SET STATEMENT time_zone=@@global.time_zone FOR
 SELECT CONCAT('UTC ', TIMEDIFF(FROM_UNIXTIME(1704067200), '2024-01-01 00:00:00'), ', in July ', TIMEDIFF(FROM_UNIXTIME(1719792000), '2024-07-01 00:00:00')) AS zone,
@@ -38,9 +32,8 @@ func (s *Server) ClientView(ctx context.Context) (api.ClientView, error) {
 }
 
 func (c *session) clientView(ctx context.Context) (api.ClientView, error) {
-	view := api.ClientView{Settings: map[string]string{}, Filters: map[string]string{}}
-	names := append(fit.Variables(), replicationFilters...)
-	all, err := c.settings(ctx, "read what clients depend on", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('"+strings.Join(names, "','")+"')")
+	view := api.ClientView{Settings: map[string]string{}}
+	all, err := c.settings(ctx, "read what clients depend on", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('"+strings.Join(fit.Variables(), "','")+"')")
 	if err != nil {
 		return view, err
 	}
@@ -49,10 +42,8 @@ func (c *session) clientView(ctx context.Context) (api.ClientView, error) {
 			view.Settings[name] = value
 		}
 	}
-	for _, name := range replicationFilters {
-		if all[name] != "" {
-			view.Filters[name] = all[name]
-		}
+	if view.Filters, err = c.replicationFilters(ctx); err != nil {
+		return view, err
 	}
 	zone, err := c.one(ctx, "read the time zone", zoneQuery)
 	if err != nil {

@@ -154,7 +154,10 @@ func (h *host) reportClones(ctx context.Context, r *clone.Recipient, changed <-c
 
 // openDonor serves copies of the server's data to the agents that connect.
 func (h *host) openDonor(o *options, l net.Listener) {
-	d := &clone.Donor{Server: h.db, Login: o.backupLogin(), Token: o.cloneToken(), Rate: int64(o.clone.rate), Lend: h.agent.Lend, Logger: h.Log.Named("donor")}
+	d := &clone.Donor{
+		Server: h.db, Login: o.backupLogin(), Token: o.cloneToken(), Rate: int64(o.clone.rate),
+		Lend: h.agent.Lend, Unfiltered: h.agent.Unfiltered, Logger: h.Log.Named("donor"),
+	}
 	h.Registry.MustRegister(d)
 	h.serve("the port for clones", func(ctx context.Context) error { return d.Serve(ctx, l) })
 }

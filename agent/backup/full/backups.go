@@ -30,7 +30,7 @@ const (
 	rememberedIDs = 16
 )
 
-// Config connects Backups to an agent. Only the durations and Registry may be zero.
+// Config connects Backups to an agent. Only the durations, Unfiltered and Registry may be zero.
 type Config struct {
 	Server  *mysql.Server
 	Login   mariabackup.Login
@@ -42,6 +42,8 @@ type Config struct {
 	// Lend permits a copy of the server. Its context ends when the copy must give way.
 	Lend   func(context.Context) (context.Context, func(), error)
 	Report func(api.TaskReport) // must not block
+	// Unfiltered refuses a server whose copy would be incomplete.
+	Unfiltered func(context.Context) error
 
 	Every, Offset time.Duration // a backup is due at each multiple of Every, plus Offset; 0: no schedule
 	Retention     time.Duration // how far back restores stay possible; 0: no backup expires
@@ -73,6 +75,9 @@ func New(cfg Config) (*Backups, error) {
 		return nil, fmt.Errorf("--backup-offset %s: want at least 0, and less than --backup-every", cfg.Offset)
 	case cfg.Retention < 0:
 		return nil, fmt.Errorf("--backup-retention %s: want at least 0", cfg.Retention)
+	}
+	if cfg.Unfiltered == nil {
+		cfg.Unfiltered = func(context.Context) error { return nil }
 	}
 	metrics := promauto.With(cfg.Registry)
 	b := &Backups{
@@ -176,6 +181,9 @@ func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
 	if err != nil {
 		return err
 	}
+	if err := b.cfg.Unfiltered(ctx); err != nil {
+		return err
+	}
 	release, err := b.hold(ctx, a)
 	if err != nil {
 		return err
@@ -199,14 +207,16 @@ func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
 	return nil
 }
 
-// warnOnce returns a function that logs the first error after a success.
+// warnOnce returns a function that logs the first error after a success. A filter lasts, so its refusal is logged
+// after another error too.
 func (b *Backups) warnOnce(ctx context.Context, message string) func(error) {
-	failing := false
+	var last error
 	return func(err error) {
-		if err != nil && !failing && ctx.Err() == nil {
+		news := last == nil || errors.Is(err, mysql.ErrFiltered) && !errors.Is(last, mysql.ErrFiltered)
+		if err != nil && news && ctx.Err() == nil {
 			b.cfg.Logger.Warn(message, "error", err)
 		}
-		failing = err != nil
+		last = err
 	}
 }
 

@@ -44,6 +44,9 @@ func (b *Backups) create(ctx context.Context, a backup.Archive, m *Manifest, tas
 	if err := b.copy(ctx, a, m, task); err != nil {
 		return err
 	}
+	if err := b.cfg.Unfiltered(ctx); err != nil { // a filter may have been set during the copy
+		return err
+	}
 	task.Phase, task.Bytes, task.Position = phaseVerify, m.Size, m.GTID
 	b.record(*task)
 	if err := m.Verify(ctx, a); err != nil {

@@ -68,6 +68,9 @@ func (s *scheduler) round(ctx context.Context) error {
 	} else if r == nil || r.IORunning != "Yes" || r.SQLRunning != "Yes" {
 		return errors.New("the server does not replicate, so its data may be stale")
 	}
+	if err := s.cfg.Unfiltered(ctx); err != nil { // without a claim, so that another server takes the backup
+		return err
+	}
 	return s.compete(ctx, a)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/fit"
 )
 
 // maxLag is the lag above which the primary is a better source than a replica.
@@ -53,7 +54,7 @@ func (v view) source(job, named, recipient string, unable func(address string, s
 		}
 		candidates = []string{named}
 	}
-	var fit, objections []string
+	var sound, objections []string
 	for _, address := range candidates {
 		why := "has a silent agent"
 		if s := v.servers[address]; s.fresh {
@@ -63,12 +64,12 @@ func (v view) source(job, named, recipient string, unable func(address string, s
 			objections = append(objections, address+" "+why)
 			continue
 		}
-		fit = append(fit, address)
+		sound = append(sound, address)
 	}
-	if len(fit) == 0 {
+	if len(sound) == 0 {
 		return "", refused("found no server that can %s: %s", job, strings.Join(objections, "; "))
 	}
-	return slices.MinFunc(fit, func(a, b string) int {
+	return slices.MinFunc(sound, func(a, b string) int {
 		return cmp.Or(cmp.Compare(v.rank(a, recipient), v.rank(b, recipient)), cmp.Compare(v.servers[a].LagMS, v.servers[b].LagMS))
 	}), nil
 }
@@ -86,6 +87,8 @@ func (v view) unsound(address string) string {
 		return "has commits that wait for a replica and would block the copy (set `policy: available` meanwhile)"
 	case address == v.primary():
 		return ""
+	case s.Clients != nil && len(s.Clients.Filters) > 0:
+		return fit.Filtered(s.Clients.Filters)
 	case s.Unfit != "" || s.Tasks.Rebuild != "":
 		return fmt.Sprintf("is unfit (%s)", cmp.Or(s.Tasks.Rebuild, s.Unfit))
 	case v.group.Replica(address) != fsm.ReplicaMember || !s.Receiving || s.Source != v.primary() || s.LagMS < 0:

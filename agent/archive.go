@@ -1,0 +1,47 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/fit"
+)
+
+const warnStorage = "storage"
+
+// filtering is an optional part of Database, which mysql.Server implements.
+type filtering interface {
+	Filters(ctx context.Context) (map[string]string, error)
+}
+
+// Unfiltered returns nil if the server's data and binary log may stand for its host group's. The primary always may.
+// The error for a filtered replica wraps mysql.ErrFiltered.
+func (a *Agent) Unfiltered(ctx context.Context) error {
+	db, able := a.db.(filtering)
+	if !able || a.place().primary == a.db.Address() {
+		return nil
+	}
+	filters, err := db.Filters(ctx)
+	if why := fit.Filtered(filters); why != "" {
+		return fmt.Errorf("%w: %s %s", mysql.ErrFiltered, a.db.Address(), why)
+	}
+	return err
+}
+
+// ClusterID asks the keepers for the id of their cluster.
+func (a *Agent) ClusterID(ctx context.Context) (string, error) {
+	var status api.NodeStatusAnswer
+	if err := a.askLeader(ctx, api.NodeStatus, struct{}{}, &status); err != nil {
+		return "", err
+	}
+	if status.ClusterID == "" {
+		return "", errors.New("the keepers have formed no cluster yet")
+	}
+	return status.ClusterID, nil
+}
+
+// WarnOfStorage shows in the keepers' status why the agent must not use its backup storage. An empty text clears that.
+func (a *Agent) WarnOfStorage(text string) { a.warn(warnStorage, text) }
