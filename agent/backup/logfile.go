@@ -2,7 +2,6 @@ package backup
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
-	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/backup/internal/logname"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -76,12 +75,11 @@ func (f *logFile) identify(committed int64) (err error) {
 	if err != nil && (err != io.EOF && !torn(err) || r.Checkpoint() == "") {
 		return err
 	}
-	created, serverID := r.Created()
+	_, serverID := r.Created()
 	f.header, f.initial, f.serverID, f.end = r.Header(), r.Initial(), serverID, min(committed, f.info.Size())
 	begun := err == nil && first.From < f.end
 	if begun || err != nil && first.Incident {
-		sum := sha256.Sum256(fmt.Appendf(nil, "%x %s %s %d", f.header, f.initial, first.GTID, first.Time.Unix()))
-		f.id = fmt.Sprintf("%s-%d-%s-%x", created.Format("20060102T150405Z"), serverID, store.Name(f.base()), sum[:6])
+		f.id = logname.Of(r, first, f.base())
 	}
 	f.settled = begun || filepath.Base(r.Checkpoint()) == f.info.Name()
 	return nil

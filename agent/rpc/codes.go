@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/owner"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/clone"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -22,7 +23,10 @@ var causes = []struct {
 	{codes.Aborted, []error{clone.ErrFailed}},
 	{codes.ResourceExhausted, []error{clone.ErrBusy, backup.ErrBusy, store.ErrFull}},
 	{codes.InvalidArgument, []error{clone.ErrBadRequest, backup.ErrBadID, backup.ErrIDTaken, store.ErrConfig}},
-	{codes.FailedPrecondition, []error{clone.ErrNotEmpty, clone.ErrRefused, backup.ErrNoStorage, backup.ErrNotNow, mysql.ErrBinlogOff, mysql.ErrUnsupported}},
+	{codes.FailedPrecondition, []error{
+		clone.ErrNotEmpty, clone.ErrRefused, backup.ErrNoStorage, backup.ErrNotNow, owner.ErrForeign,
+		mysql.ErrBinlogOff, mysql.ErrUnsupported, mysql.ErrFiltered,
+	}},
 	{codes.NotFound, []error{clone.ErrUnknown, store.ErrNoBucket}},
 	{codes.PermissionDenied, []error{store.ErrDenied}},
 	{codes.DataLoss, []error{store.ErrCorrupt}},

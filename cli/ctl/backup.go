@@ -20,7 +20,8 @@ import (
 // backupCommand is "zeroctl backup".
 func (a *app) backupCommand() *cobra.Command {
 	return group("backup", "Full backups, and restores to a point in time",
-		a.backupCreateCommand(), a.backupStatusCommand(), a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupDrillCommand())
+		a.backupCreateCommand(), a.backupStatusCommand(), a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupDrillCommand(),
+		a.backupAdoptCommand())
 }
 
 func (a *app) backupCreateCommand() *cobra.Command {

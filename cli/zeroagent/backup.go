@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/backup/owner"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/cli/daemon"
@@ -107,11 +108,17 @@ func (o *options) backupLogin() mariabackup.Login {
 // openBackups sets up the archive of binary logs, and with a storage also full backups.
 func (h *host) openBackups(o *options) (_ *backup.Binlogs, err error) {
 	var storage store.Store
+	guard := owner.New(owner.Config{
+		Server: h.db, Dir: o.data, Group: h.groupName, Cluster: h.agent.ClusterID, Peers: h.peers, Logger: h.Log.Named("backup"),
+	})
 	if o.canBackup() {
 		if storage, err = o.openStorage(); err != nil {
 			return nil, err
 		}
 		h.closers = append(h.closers, storage)
+		guarded := guard.Wrap(storage)
+		h.loops = append(h.loops, abandonable(func(ctx context.Context) { guarded.Watch(ctx, h.agent.WarnOfStorage) }))
+		storage = guarded
 		if err := h.openFullBackups(o, storage); err != nil {
 			return nil, err
 		}
@@ -119,10 +126,7 @@ func (h *host) openBackups(o *options) (_ *backup.Binlogs, err error) {
 	binlogs, err := backup.New(backup.Config{
 		Server: h.db, Switching: h.agent.Switching, Needs: h.agent.BinlogNeeds, Report: h.reportBinlogs,
 		Storage: storage, Continuous: o.backup.continuous, Retention: o.backup.binlogRetention, Dir: o.data, Logger: h.Log.Named("binlog"), Registry: h.Registry,
-		Group: func() (string, error) {
-			name, _, err := h.agent.Group()
-			return name, err
-		},
+		Group: h.groupName, Unfiltered: h.agent.Unfiltered, Guard: func(s store.Store) store.Store { return guard.Wrap(s) },
 	})
 	if err != nil {
 		return nil, err
@@ -131,10 +135,25 @@ func (h *host) openBackups(o *options) (_ *backup.Binlogs, err error) {
 	return binlogs, nil
 }
 
+func (h *host) groupName() (string, error) {
+	name, _, err := h.agent.Group()
+	return name, err
+}
+
+// peers returns the addresses of the group's other datasources.
+func (h *host) peers(ctx context.Context) (addresses []string, _ error) {
+	needs, err := h.agent.BinlogNeeds(ctx)
+	for _, need := range needs {
+		addresses = append(addresses, need.Address)
+	}
+	return addresses, err
+}
+
 func (h *host) openFullBackups(o *options, storage store.Store) error {
 	backups, err := full.New(full.Config{
 		Server: h.db, Login: o.backupLogin(), Storage: storage, Dir: o.data, Group: h.agent.Group, Lend: h.agent.Lend, Report: h.agent.Report,
 		Every: o.backup.every, Offset: o.backup.offset, Retention: o.backup.retention, Logger: h.Log.Named("backup"), Registry: h.Registry,
+		Unfiltered: h.agent.Unfiltered,
 	})
 	if err != nil {
 		return err

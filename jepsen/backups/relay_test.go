@@ -48,7 +48,7 @@ func newRelay(t *testing.T, host, target string) *relay {
 }
 
 func (r *relay) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	mark := strings.HasSuffix(req.URL.Path, "/primary.json") // written at any time, and no segment's manifest
+	mark := strings.HasSuffix(req.URL.Path, "/primary.json") || strings.HasSuffix(req.URL.Path, "/owner.json") // written at any time, and no segment's manifest
 	if rule := r.rule.Load(); rule != nil && !mark && req.Method == rule.method && strings.Contains(req.URL.Path, rule.path) {
 		rule.do(w, req, r.pass)
 		return

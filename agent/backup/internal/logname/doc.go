@@ -1,0 +1,2 @@
+// Package logname names a binary log file in the archive: CREATED-SERVERID-FILE-HASH.
+package logname

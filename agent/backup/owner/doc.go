@@ -1,0 +1,9 @@
+// Package owner keeps a host group's archive for one cluster.
+//
+//	GROUP/owner.json   the id of the cluster whose agents may write and delete below GROUP
+//
+// A [Guard] wraps a storage, and compares that record with the keepers' cluster id before it writes or deletes.
+// Recovered keepers have a new id, and older archives have no record. An agent then adopts the archive if its server
+// provably continues the archive. Names, addresses and GTIDs prove nothing alone, because a staging copy of the settings
+// produces the same ones. [Assign] is the operator's way around a missing proof.
+package owner

@@ -1,0 +1,113 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/backup/internal/logname"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// server is what the local server can show as a proof.
+type server struct {
+	id        uint32
+	executed  mysql.GTIDState
+	applied   mysql.GTIDPos // gtid_slave_pos
+	hasSource bool
+	logs      []logFile // the readable files with transactions, oldest first
+	unread    bool      // some files are encrypted, damaged or closed to the agent
+}
+
+// logFile describes a binary log file by its start.
+type logFile struct {
+	name    string // in the archive
+	initial mysql.GTIDState
+	first   mysql.GTID
+	began   time.Time // the earlier of its creation and its first transaction, because either may be wild
+}
+
+func inspect(ctx context.Context, db *mysql.Server, files *mysql.BinlogFiles) (server, error) {
+	state, err := db.State(ctx)
+	if err != nil {
+		return server{}, err
+	}
+	s := server{id: state.ServerID, hasSource: state.Replication != nil}
+	if s.executed, err = state.Executed(); err != nil {
+		return s, err
+	}
+	if s.applied, err = mysql.ParseGTIDPos(state.GTIDSlavePos); err != nil {
+		return s, err
+	}
+	paths, err := files.List(ctx)
+	if err != nil {
+		return s, err
+	}
+	for _, path := range paths {
+		switch f, err := readStart(path); {
+		case err == nil:
+			s.logs = append(s.logs, f)
+		case errors.Is(err, io.EOF): // no transaction
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission),
+			errors.Is(err, binlog.ErrEncrypted), errors.Is(err, binlog.ErrTruncated), errors.Is(err, binlog.ErrCorrupt):
+			s.unread = true
+		default:
+			return s, err
+		}
+	}
+	return s, nil
+}
+
+func readStart(path string) (logFile, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return logFile{}, err
+	}
+	defer file.Close()
+	r, err := binlog.NewReader(file)
+	if err != nil {
+		return logFile{}, err
+	}
+	first, err := r.Peek()
+	if err != nil {
+		return logFile{}, err
+	}
+	began, _ := r.Created()
+	if first.Time.Before(began) {
+		began = first.Time
+	}
+	return logFile{logname.Of(r, first, filepath.Base(path)), r.Initial(), first.GTID, began}, nil
+}
+
+// has reports whether the archive's file of that name is one of the server's.
+func (s server) has(log string) bool {
+	return slices.ContainsFunc(s.logs, func(f logFile) bool { return f.name == log })
+}
+
+// holder returns the file in which the server reached a state. There is none if the file was purged.
+func (s server) holder(state mysql.GTIDState) (logFile, bool) {
+	for _, f := range slices.Backward(s.logs) {
+		if !f.initial.Contains(state) {
+			return f, true
+		}
+	}
+	return logFile{}, false
+}
+
+// lived reports whether the server's history can have passed through a state by the given time.
+func (s server) lived(state mysql.GTIDState, by time.Time) bool {
+	f, found := s.holder(state)
+	return s.executed.Contains(state) && !(found && f.began.After(by.Add(time.Second)))
+}
+
+// restored reports whether the server got the data up to its applied position from a copy, and follows nobody.
+func (s server) restored() bool {
+	return len(s.applied) > 0 && !s.hasSource && !s.unread &&
+		!slices.ContainsFunc(s.logs, func(f logFile) bool { return f.first.Seq <= s.applied[f.first.Domain].Seq })
+}
