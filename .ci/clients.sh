@@ -38,15 +38,16 @@ settings() {
 
 # debian unpacks packages of another suite, with their dependencies: debian SUITE PACKAGE ….
 debian() {
-	local suite=$1 wanted=${*:2} to=$CACHE/$1 apt=$CACHE/apt deb
+	local suite=$1 wanted=${*:2} to=$CACHE/$1 apt=$CACHE/apt deb mirror
 	if [ "$(cat "$to/unpacked" 2>/dev/null)" = "$wanted" ]; then
 		return
 	fi
 	say "unpacking Debian $suite's $wanted"
+	mirror=$(.ci/debian-mirror.sh)
 	rm -rf "$apt" # what a run that failed has left
 	mkdir -p "$apt/state/lists/partial" "$apt/cache/archives/partial" "$to"
 	touch "$apt/status"
-	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian $suite main" >"$apt/sources.list"
+	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $suite main" >"$apt/sources.list"
 	settings "$apt" >"$apt/apt.conf"
 	export APT_CONFIG=$apt/apt.conf
 	apt-get --quiet update
