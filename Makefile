@@ -31,7 +31,7 @@ ROUNDS   ?= 5
 WITH     ?=
 LOGSTORE ?=
 
-.PHONY: help build package go-install compat demo demo-control test unit e2e hosts relays rebuilds backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build compile model verify tools deps fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-control test unit e2e hosts relays rebuilds backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released compile model verify tools deps fmt soak fuzz fuzz-smoke clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | sort | expand -t 15
@@ -103,8 +103,11 @@ mirror: build clients ## real clients, directly and through a proxy, with equal 
 clients: ## bin/clients: connectors that Debian 12 has no package of; FULL=1 for those that only make soak needs
 	.ci/clients.sh $(if $(filter-out 0 false no,$(FULL)),all)
 
-jepsen-build: build
+released: ## bin/released: the programs of each release, built from git history
 	go build -o bin/zerojepsen ./jepsen/zerojepsen
+	bin/zerojepsen -build-released -bin bin
+
+jepsen-build: build released
 	bin/zerojepsen -build -bin bin
 
 jepsen: deps jepsen-build ## break a quorum in every way; ONLY=G2 picks, SEED=7 repeats, RUNS=20 runs each so often, FULL=1 ONLY=G8 the whole matrix, LOGSTORE=wal all with that log store, ALONE=1 one at a time

@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 
@@ -10,7 +9,7 @@ import (
 )
 
 // Build compiles the test variants into dir, from the sources around the working directory. The variants have a movable wall clock,
-// deliberate bugs (tag "control") or fault points. Build also compiles the first release.
+// deliberate bugs (tag "control") or fault points.
 func Build(ctx context.Context, dir string) error {
 	for program, tags := range map[string]string{programClock: "", programControl: "control"} {
 		if err := clock.Build(ctx, clock.BuildConfig{
@@ -19,5 +18,5 @@ func Build(ctx context.Context, dir string) error {
 			return fmt.Errorf("build %s: %w", program, err)
 		}
 	}
-	return errors.Join(buildPoints(ctx, dir), buildReleased(ctx, dir))
+	return buildPoints(ctx, dir)
 }

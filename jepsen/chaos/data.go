@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -47,8 +48,8 @@ type dataPlan struct {
 	Bin string
 	// Unguarded: nothing fences a server whose agent is dead.
 	Unguarded bool
-	// Released: proxies and agents are those of the first release.
-	Released bool
+	// Released names the release of the proxies and agents. Empty: today's programs.
+	Released string
 	// Env returns extra environment variables by process name (k1, p1, db1, agent1). It may be nil.
 	Env func(r *Run, name string) []string
 }
@@ -162,7 +163,7 @@ func (d *Data) newHost(ctx context.Context, i, place int) (*DBHost, error) {
 		"--mysql", h.Addr(), "--socket", h.Socket(), "--http", http, "--server-conf", h.conf,
 		"--user", "zero_agent", "--password-ref", d.secret, "--replication-user", "zero_repl", "--replication-password-ref", d.secret,
 	}
-	if d.plan.Released { // released agents do not know Debian's mysql account
+	if d.plan.Released == release.First { // its agents do not know Debian's mysql account
 		args = append(args, "--admin-users", "root,mysql")
 	}
 	if d.plan.Unguarded {
@@ -180,8 +181,8 @@ func (d *Data) newDaemon(program, name string, place int, http string, args []st
 		env = d.plan.Env(d.run, name)
 	}
 	dir := d.run.binDir()
-	if d.plan.Released {
-		dir = filepath.Join(d.run.BinDir, dirReleased)
+	if d.plan.Released != "" {
+		dir = release.Dir(d.run.BinDir, d.plan.Released)
 	}
 	all := append([]string{"--name", name, "--data", filepath.Join(d.fleet.Dir(), name, "data"), "--keepers", strings.Join(d.run.Quorum.addrs()[:d.run.Nodes], ",")}, args...)
 	return d.fleet.NewProc(fleet.ProcConfig{

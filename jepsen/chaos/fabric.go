@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fault/relay"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/release"
 )
 
 // The builds of zerokeeper.
@@ -31,7 +32,7 @@ func (r *Run) newNet() (fault.Net, error) {
 	switch {
 	case r.Tier == fault.TierC && r.Scenario.Data != nil:
 		return nil, errNoPlaces(r.Tier)
-	case r.Tier == fault.TierC && r.Scenario.Released:
+	case r.Tier == fault.TierC && r.Scenario.Released != "":
 		return nil, fmt.Errorf("tier %s has relays between keepers, of which released ones know nothing: %w", r.Tier, fault.ErrUnsupported)
 	case r.Tier == fault.TierC:
 		return relay.New(relay.Config{Nodes: places, Port: machinePort, Seed: r.Seed})
@@ -54,8 +55,8 @@ func (r *Run) quorumConfig(f *fleet.Fleet, net fault.Net) quorumConfig {
 		cfg.program = filepath.Join(r.BinDir, programClock)
 		cfg.clock = func(_ int, path string) (fault.Clock, error) { return clock.New(path) }
 	}
-	if s.Released {
-		cfg.first = filepath.Join(r.BinDir, dirReleased, program)
+	if s.Released != "" {
+		cfg.first = filepath.Join(release.Dir(r.BinDir, s.Released), program)
 	}
 	relays, _ := net.(*relay.Net)
 	if s.Control != "" && s.Data == nil || relays != nil {

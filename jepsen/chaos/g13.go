@@ -11,22 +11,26 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/check"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 func init() {
-	for name, store := range map[string]string{"G13": "boltdb", "G13-wal": "wal"} {
+	for _, from := range release.Names() {
+		for family, store := range map[string]string{"G13": "boltdb", "G13-wal": "wal"} {
+			register(&Scenario{
+				Name: family + "-" + from, Family: family, Title: "released keepers are upgraded one by one, and back", Invariants: "I1 I2 I3 I12 I14",
+				Nodes: 3, Fabric: bridged, Released: from, Args: append([]string{"--log-store", store}, smallLogs...), Longer: store == "wal",
+				Play: playUpgrade,
+			})
+		}
 		register(&Scenario{
-			Name: name, Title: "keepers of the first release are upgraded one by one, and back", Invariants: "I1 I2 I3 I12 I14",
-			Nodes: 3, Fabric: bridged, Released: true, Args: append([]string{"--log-store", store}, smallLogs...), Longer: store == "wal",
-			Play: playUpgrade,
+			Name: "G13-fleet-" + from, Family: "G13-fleet",
+			Title: "planned switches of released proxies and agents by new keepers", Invariants: "I3 I4 I5 I6 I8 I12 I14",
+			Nodes: 3, Fabric: bridged, Limit: 4 * time.Minute, Play: playCalm,
+			Data: &dataPlan{Proxies: 2, Databases: 2, Switch: []string{"auto_failover: true", "policy: lossless"}, Released: from},
 		})
 	}
-	register(&Scenario{
-		Name: "G13-fleet", Title: "planned switches of released proxies and agents by new keepers", Invariants: "I3 I4 I5 I6 I8 I12 I14",
-		Nodes: 3, Fabric: bridged, Longer: true, Limit: 4 * time.Minute, Play: playCalm,
-		Data: &dataPlan{Proxies: 2, Databases: 2, Switch: []string{"auto_failover: true", "policy: lossless"}, Released: true},
-	})
 }
 
 // What happens to keepers during an upgrade.
@@ -93,7 +97,7 @@ func (r *Run) replace(ctx context.Context, kind string, n *Node, program string)
 	if err != nil {
 		return err
 	}
-	if (status.Version == dirReleased) == (program == r.Quorum.first) {
+	if (status.Version == r.Scenario.Released) == (program == r.Quorum.first) {
 		r.Timeline.Bite(kind, fmt.Sprintf("%s runs version %s", n.Name(), status.Version))
 	}
 	return nil

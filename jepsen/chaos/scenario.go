@@ -29,6 +29,7 @@ const (
 // Scenario is a workload, the faults it runs under and what must hold.
 type Scenario struct {
 	Name       string // G1
+	Family     string // a name that picks this scenario together with its siblings; may be empty
 	Title      string
 	Invariants string // the checked invariants: "I1 I3"
 	Nodes      int    // in the smoke run
@@ -36,7 +37,7 @@ type Scenario struct {
 	Spare      int    // places for keepers that join
 	Fabric     fabric
 	Volume     volume
-	Released   bool          // begins with keepers of the first release
+	Released   string        // the release whose keepers begin; may be empty
 	Clock      bool          // with a wall clock that can be moved
 	Args       []string      // of the keepers
 	Control    string        // the deliberate bug that the run must find
@@ -58,8 +59,8 @@ var scenarios []*Scenario
 
 func register(s *Scenario) { scenarios = append(scenarios, s) }
 
-// Scenarios returns the scenarios named in only, where G18 means all controls. An empty list selects the smoke run, or everything for a
-// soak.
+// Scenarios returns the scenarios named in only. A family's name means its members, and G18 means all controls. An empty list selects the
+// smoke run, or everything for a soak.
 func Scenarios(only []string, soak bool) ([]*Scenario, error) {
 	all := slices.Clone(scenarios)
 	slices.SortStableFunc(all, func(a, b *Scenario) int { return strings.Compare(order(a), order(b)) })
@@ -70,7 +71,7 @@ func Scenarios(only []string, soak bool) ([]*Scenario, error) {
 	for _, name := range only {
 		before := len(picked)
 		for _, s := range all {
-			if s.Name == name || (name == "G18" && s.Control != "") {
+			if s.Name == name || (name != "" && s.Family == name) || (name == "G18" && s.Control != "") {
 				picked = append(picked, s)
 			}
 		}

@@ -2,17 +2,18 @@
 // flags and may run for hours.
 //
 //	zerojepsen [-bin DIR] [-only G1,G2] [-seed N] [-count N] [-nodes N]
-//	           [-duration D] [-soak D] [-keep DIR] [-report FILE] [-list] [-build] [-full] [-sound] [-alone]
+//	           [-duration D] [-soak D] [-keep DIR] [-report FILE] [-list] [-full] [-sound] [-alone]
 //	           [-log-store boltdb|wal]
 //	           [-kills N | -calm D | -dbkill N | -dbcut N | -dbcutleader N]
 //	           [-profile default|fast]
 //	zerojepsen -switches N | -elections N [-bin DIR] [-with DIR] [-report FILE]
+//	zerojepsen -build | -build-released [-bin DIR]
 //
 // Without -only it runs the standard scenarios and all controls once. The same seed gives the same schedule of faults. ZERO_CHAOS_TIER
 // sets the minimum tier. CI requires A, because only that tier can cut a disk's power.
 //
 // Scenarios use the ordinary zerokeeper where possible. zerokeeper-clock differs only in time.Now. zerokeeper-control serves the controls,
-// and tier C because it can dial through relays. -build compiles these variants.
+// and tier C because it can dial through relays. -build compiles these variants. -build-released compiles the releases for G13.
 //
 // The exit code is 0 only if no run failed.
 package main
@@ -33,6 +34,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/enter"
 	"github.com/zerokeeper/zero/jepsen/fault/proc"
+	"github.com/zerokeeper/zero/jepsen/release"
 )
 
 type flags struct {
@@ -40,7 +42,7 @@ type flags struct {
 	seed                    uint64
 	count, nodes            int
 	duration, soak          time.Duration
-	list, build             bool
+	list, build, released   bool
 	sound, full, alone      bool
 	kills                   int
 	calm                    time.Duration
@@ -76,6 +78,7 @@ func main() {
 	flag.BoolVar(&f.sound, "sound", false, "run the controls of the switch with programs that are whole: they must not be found out")
 	flag.BoolVar(&f.alone, "alone", false, "run one scenario at a time, as a machine needs that has other work")
 	flag.BoolVar(&f.build, "build", false, "build the other programs that runs need into -bin, and end")
+	flag.BoolVar(&f.released, "build-released", false, "build the programs of the releases into -bin, and end")
 	flag.IntVar(&f.kills, "kills", 0, "measure so many deaths of the leader instead")
 	flag.DurationVar(&f.calm, "calm", 0, "count the elections under full load for so long instead")
 	for i, l := range lossFlags {
@@ -95,6 +98,12 @@ func main() {
 	}
 	if f.build {
 		if err := chaos.Build(context.Background(), f.bin); err != nil {
+			fail(err)
+		}
+		return
+	}
+	if f.released {
+		if err := release.Build(context.Background(), f.bin); err != nil {
 			fail(err)
 		}
 		return
