@@ -1,0 +1,220 @@
+package upgrade
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/release"
+	"github.com/zerokeeper/zero/jepsen/stage"
+)
+
+func TestStoredData(t *testing.T) {
+	fleet.NeedMaria(t)
+	today := os.Getenv("ZERO_BIN")
+	if today == "" {
+		t.Skip("NOT TESTED: `make upgrade` builds the releases and runs this test")
+	}
+	for _, name := range release.Names() {
+		if name == release.First { // it has no history, tunnels or backups; G13 opens its keepers' data
+			continue
+		}
+		t.Run(name, func(t *testing.T) { upgrade(newSite(t, release.Dir(today, name)), name, today) })
+	}
+}
+
+func upgrade(s *site, from, today string) {
+	s.runsRelease(from, true)
+	s.addSections()
+	s.addTunnel()
+	s.addMonitoring()
+	s.addRows()
+	answers, certificate := s.answers(), s.certificate()
+	outage := s.stopAll()
+	archive, memories := s.archive(), s.memories()
+	stopped := time.Now()
+
+	s.install(today)
+	s.same("backup list", archive, s.archive())
+	s.restores(3 * batch)
+
+	// Without keepers, the daemons have only their own files.
+	ready := s.startAlone()
+	s.reaches(s.serviceURL, "zero_")
+	if s.certificate() != certificate {
+		s.t.Error("the proxy has another certificate")
+	}
+	s.reads(3 * batch)
+	s.same("agent.json", memories, s.memories(), "highWater") // the mark may rise
+
+	s.startKeepers()
+	s.must(ready())
+	s.runsRelease(from, false)
+	s.reaches(s.tunnelURL, "zero_")
+	s.must(s.Healthy(s.ctx))
+	for line, now := range s.answers() {
+		s.same("zeroctl "+line, answers[line], now, s.questions()[line]...)
+	}
+	s.eventually("the proxy sends what the release had buffered", func() error { return s.hasValue("zero-cluster", "zero.up", "0", outage, stopped) })
+
+	// The installation goes on, and extends the release's archive.
+	s.send("rows", "43")
+	s.insert()
+	s.switchTo(0)
+	s.insert()
+	s.archived(0)
+	s.restores(5 * batch)
+	s.ctl("backup", "create", stage.Group)
+	s.ctl("backup", "verify", stage.Group, "--storage", s.store)
+}
+
+// questions returns zeroctl's commands about stored data. Each has the keys of its answer that describe running processes instead.
+func (s *site) questions() map[string][]string {
+	return map[string][]string{
+		"section list --data": nil, "config list": nil, "config show": {"proxies"}, "config show 1.0.0": {"proxies"},
+		"group show " + stage.Group: {"detail"}, "switch list": nil, "backup status": nil,
+		"service list": nil, "transfer list": nil,
+		"node list": {"connectionId", "connectionTime", "since", "version"}, "client list": {"login", "since"},
+		"tunnel show --dir " + s.laptopDir(): nil, "tunnel show --dir " + s.agentTunnelDir(): nil,
+		"monitor proxy list": {"contact"}, "monitor host list": {"availability", "since", "error"},
+		"monitor item list": nil, "monitor macro list": nil,
+		"monitor history batch rows --since 1h": nil, "monitor history batch note --since 1h": nil,
+	}
+}
+
+// answers returns the answer to each question.
+func (s *site) answers() map[string]any {
+	answers := map[string]any{}
+	for line := range s.questions() {
+		var answer any
+		s.eventually(line, func() error { return s.ask(&answer, strings.Fields(line)...) })
+		answers[line] = answer
+	}
+	return answers
+}
+
+// archive returns the list of backups.
+func (s *site) archive() map[string]any {
+	var list map[string]any
+	s.must(s.ask(&list, "backup", "list", stage.Group, "--storage", s.store))
+	return list
+}
+
+// memories returns each agent's agent.json.
+func (s *site) memories() map[string]any {
+	memories := map[string]any{}
+	for _, a := range s.Agents {
+		text, err := os.ReadFile(filepath.Join(s.dataDir(a.Proc), "agent.json"))
+		s.must(err)
+		var memory any
+		s.must(json.Unmarshal(text, &memory))
+		memories[a.Name()] = memory
+	}
+	return memories
+}
+
+// same requires that the JSON value now still holds all of was.
+func (s *site) same(what string, was, now any, ignored ...string) {
+	s.t.Helper()
+	if path := missing(was, now, ignored); path != "" {
+		s.t.Errorf("%s has changed at %s", what, path)
+	}
+}
+
+// runsRelease checks which programs the keepers run.
+func (s *site) runsRelease(name string, want bool) {
+	for _, k := range s.Keepers {
+		_, body, err := fleet.Get(s.ctx, k.URL("/version"))
+		s.must(err)
+		if strings.Contains(string(body), `"`+name+`"`) != want {
+			s.t.Fatalf("%s has the version %s; want release %s: %t", k.Name(), body, name, want)
+		}
+	}
+}
+
+// stopAll stops the keepers first, so that the proxy buffers values. It returns when that outage began.
+func (s *site) stopAll() time.Time {
+	outage := time.Now()
+	for _, k := range s.Keepers {
+		s.must(k.Stop(s.ctx))
+	}
+	s.eventually("the proxy buffers values", func() error {
+		_, body, err := fleet.Get(s.ctx, s.Proxies[0].URL("/metrics"))
+		_, line, _ := strings.Cut(string(body), "\nzero_zabbix_proxy_buffered_values ")
+		var values int
+		if _, unreadable := fmt.Sscan(line, &values); err != nil || unreadable != nil || values < 2 {
+			return errors.Join(fmt.Errorf("%d values wait", values), err, unreadable)
+		}
+		return nil
+	})
+	for _, p := range slices.Backward(s.daemons()) {
+		s.must(p.Stop(s.ctx))
+	}
+	return outage
+}
+
+// startAlone starts everything but the keepers. ready waits until the proxy and the agents are ready, which takes keepers.
+func (s *site) startAlone() (ready func() error) {
+	proxy := s.together(1, func(int) error { return s.Proxies[0].Start(s.ctx, s.reportArgs()...) })
+	agents := s.together(len(s.Agents), func(i int) error { return s.Agents[i].Start(s.ctx, s.agentArgs(i)...) })
+	for _, p := range []*fleet.Proc{s.node.Proc, s.laptop, s.dial} {
+		s.must(p.Start(s.ctx))
+	}
+	for _, a := range s.Agents {
+		s.reaches(a.URL("/metrics"), "zero_agent_database_up 1")
+	}
+	return func() error { return errors.Join(proxy(), agents()) }
+}
+
+// reads counts the rows through the proxy.
+func (s *site) reads(want int) {
+	db, err := s.Open(s.Proxies[0])
+	s.must(err)
+	defer db.Close()
+	var rows int
+	s.must(db.QueryRowContext(s.ctx, "SELECT COUNT(*) FROM notes").Scan(&rows))
+	if rows != want {
+		s.t.Errorf("the proxy shows %d rows, want %d", rows, want)
+	}
+}
+
+func (s *site) startKeepers() {
+	s.must(s.together(len(s.Keepers), func(i int) error { return s.Keepers[i].Start(s.ctx) })())
+}
+
+// together calls fn for 0 … n-1 in the background.
+func (s *site) together(n int, fn func(i int) error) (wait func() error) {
+	var wg sync.WaitGroup
+	s.t.Cleanup(wg.Wait)
+	errs := make([]error, n)
+	for i := range n {
+		wg.Go(func() { errs[i] = fn(i) })
+	}
+	return func() error {
+		wg.Wait()
+		return errors.Join(errs...)
+	}
+}
+
+// restores verifies the archive, and restores its end from the release's full backup.
+func (s *site) restores(rows int) {
+	s.t.Helper()
+	s.ctl("backup", "verify", stage.Group, "--storage", s.store)
+	type table struct {
+		Schema, Name string
+		Rows         int
+	}
+	var drill struct{ Tables []table }
+	s.must(s.ask(&drill, "backup", "drill", stage.Group, "--storage", s.store, "--scratch", os.TempDir()))
+	if want := (table{stage.Database, "notes", rows}); !slices.Contains(drill.Tables, want) {
+		s.t.Errorf("the restored tables are %v, want %v among them", drill.Tables, want)
+	}
+}
