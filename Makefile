@@ -11,8 +11,26 @@ LDFLAGS  := $(if $(VERSION),-X $(MODULE)/cli/daemon.Version=$(VERSION))
 BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
-# The packages of `make unit`, listed when a recipe asks.
-UNITS = $$(go list ./... | grep -vE '^$(MODULE)/jepsen($$|/(e2e|hosts|mirror|relays|rebuilds|backups|zabbix))')
+# The parts of the two tiers. Each part is a target.
+TEST_MAIN := deps-main build lint unit-main e2e-main demo
+TEST_MORE := deps build lint-more compat unit-more e2e-more upgrade hosts demo-control go-install mirror zabbix rebuilds relays backups jepsen fuzz-smoke
+
+# The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
+UNIT_MAIN := ./agent ./cluster/keeper ./proxy ./agent/guard ./fsm ./proxy/gate ./transport/lease
+E2E_MAIN  := ^Test(Fleet|Failover)$$
+# The house rules and the list of exported names. They only read the tree.
+RULES     := ./jepsen ./jepsen/compat
+# The packages with a target of their own.
+SUITES    := $(addprefix ./jepsen/,e2e upgrade hosts mirror zabbix rebuilds relays backups)
+# The packages whose tests call the compiler. They run alone.
+COMPILING := ./cli/ctl ./jepsen/fault/clock
+UNIT_MORE  = $(filter-out $(UNIT_MAIN) $(RULES) $(SUITES) $(COMPILING),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
+
+# Fills Go's build cache, so that go test compiles no package while it runs another's tests.
+RACE_BUILD := GOGC=400 GOMEMLIMIT=2GiB go list -race -test -export -f '{{"" -}}'
+# By default, the race detector sleeps for a second at the end of each package.
+RACE_TEST  := ZERO_BIN=$(CURDIR)/bin GORACE="atexit_sleep_ms=50 $$GORACE" go test -race -vet=off -shuffle=on -timeout 10m
+E2E_TEST   := ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -timeout 20m
 
 ONCE     ?=
 PARTS    ?=
@@ -31,7 +49,13 @@ ROUNDS   ?= 5
 WITH     ?=
 LOGSTORE ?=
 
-.PHONY: help build package go-install compat demo demo-control test unit e2e hosts relays rebuilds backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released compile model verify tools deps fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-control test test-more unit unit-main unit-more e2e e2e-main e2e-more upgrade hosts relays rebuilds backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
+.NOTPARALLEL:
+
+# These targets only compile. Go's tools are faster when they collect less garbage.
+COMPILERS := build package lint lint-more compat released jepsen-build backup-peers
+$(COMPILERS): export GOGC = 400
+$(COMPILERS): export GOMEMLIMIT = 2GiB
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | sort | expand -t 15
@@ -48,11 +72,11 @@ package: ## bin/zero_VERSION_ARCH.deb: programs, systemd units, completion and e
 go-install: ## `go install` of the last commit from a git URL, then a planned switch with those programs
 	.ci/go-install.sh
 
-demo: deps build ## the main job on one machine; ONCE=1 ends after the report
+demo: deps-main build ## the main job on one machine; ONCE=1 ends after the report
 	go build -o bin/zerodemo ./jepsen/demo
 	bin/zerodemo -bin bin -report demo-report.json $(if $(filter-out 0 false no,$(ONCE)),-once)
 
-demo-control: deps build ## the demo with a proxy that holds nothing: ok only if clients saw errors
+demo-control: deps-main build ## the demo with a proxy that holds nothing: ok only if clients saw errors
 	@mkdir -p bin/control
 	@for p in $(PROGRAMS); do ln -sf ../$$p bin/control/$$p || exit 1; done
 	@rm -f bin/control/zeroproxy
@@ -60,20 +84,37 @@ demo-control: deps build ## the demo with a proxy that holds nothing: ok only if
 	go build -o bin/zerodemo ./jepsen/demo
 	.ci/demo-control.sh
 
-test: ## all tests, with the seconds of each part; PARTS="unit e2e" picks
-	@.ci/test.sh $(PARTS)
+test: ## the first tier: lint and the main job, with the seconds of each part; PARTS="unit e2e" picks
+	@.ci/test.sh $(or $(PARTS),$(TEST_MAIN))
 
-unit: ## the tests of all packages, with the race detector
-	@# By default, the race detector sleeps for a second at the end of each package.
-	GORACE="atexit_sleep_ms=50 $$GORACE" go test -race -vet=off -shuffle=on -timeout 10m $(UNITS)
-	@# The house rules only read the tree.
-	go test -vet=off -shuffle=on ./jepsen
+test-more: ## the second tier: every other test, with the seconds of each part; PARTS picks
+	@.ci/test.sh $(or $(PARTS),$(TEST_MORE))
+
+unit: unit-main unit-more ## the tests of all packages, with the race detector
+
+unit-main: build ## the house rules, and the packages that decide and guard a switch
+	go test -count=1 -vet=off -shuffle=on $(RULES)
+	$(RACE_BUILD) $(UNIT_MAIN)
+	$(RACE_TEST) $(UNIT_MAIN)
+
+unit-more: build ## the other packages
+	$(RACE_BUILD) $(UNIT_MORE) $(COMPILING)
+	$(RACE_TEST) $(UNIT_MORE)
+	$(RACE_TEST) -p 1 $(COMPILING)
 	@# The tests that skip themselves under the race detector.
-	go test -count=1 -vet=off -run '^Test(AddressesChange|Parted|Controls)$$' ./cluster ./jepsen/sim
+	go test -count=1 -vet=off -p 1 -run '^Test(AddressesChange|Parted|Controls)$$' ./cluster ./jepsen/sim
 	go test -count=1 -tags faultpoint ./transport/faultpoint
 
-e2e: build ## the end-to-end tests, with real processes
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -timeout 15m ./jepsen/e2e/...
+e2e: e2e-main e2e-more ## the end-to-end tests, with real processes
+
+e2e-main: build ## planned switches and failovers of a whole fleet
+	$(E2E_TEST) -run '$(E2E_MAIN)' ./jepsen/e2e
+
+e2e-more: build ## the other end-to-end tests
+	$(E2E_TEST) -skip '$(E2E_MAIN)' ./jepsen/e2e
+
+upgrade: build released ## today's programs open what released programs stored
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m ./jepsen/upgrade
 
 hosts: package ## install the package and run the commands of the manual on separate hosts; LONG=1 adds the long drills
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -v -timeout 30m ./jepsen/hosts $(if $(filter-out 0 false no,$(LONG)),-long)
@@ -98,6 +139,7 @@ zabbix-programs: ## bin/zabbix: Debian's Zabbix proxy, agents, server and fronte
 	.ci/zabbix.sh
 
 mirror: build clients ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
+	go build -o /dev/null ./jepsen/mirror/clients/gosql
 	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m ./jepsen/mirror
 
 clients: ## bin/clients: connectors that Debian 12 has no package of; FULL=1 for those that only make soak needs
@@ -113,24 +155,19 @@ jepsen-build: build released
 jepsen: deps jepsen-build ## break a quorum in every way; ONLY=G2 picks, SEED=7 repeats, RUNS=20 runs each so often, FULL=1 ONLY=G8 the whole matrix, LOGSTORE=wal all with that log store, ALONE=1 one at a time
 	bin/zerojepsen -bin bin -only '$(ONLY)' -seed $(SEED) -count $(RUNS) $(if $(filter-out 0 false no,$(FULL)),-full) $(if $(filter-out 0 false no,$(ALONE)),-alone) -log-store '$(LOGSTORE)' -report jepsen-report.json
 
-compile: ## what the parts of `make test` compile before they run, into Go's build cache and bin/
-	@mkdir -p bin
-	go tool -modfile=jepsen/tools/go.mod -n nfpm
-	go list -race -test -export -f '{{"" -}}' $(UNITS)
-	go build -o bin/zerojepsen ./jepsen/zerojepsen
-	bin/zerojepsen -build -bin bin
-	.ci/fuzz.sh --build
-	.ci/go-install.sh --build
-	$(MAKE) --no-print-directory backup-peers
-
 compat: ## another module compiles a use of every exported name of each release
 	.ci/compat.sh
 
 model: ## search the model of the datasource switch: every scope must hold, every rule's removal be caught
 	go run ./jepsen/zeromodel -all -trace=false
 
-verify: tools ## gofmt, vet, staticcheck, module files, shell syntax
-	@.ci/verify.sh
+verify: lint lint-more ## gofmt, vet, staticcheck, module files, shell syntax
+
+lint: tools ## those checks for the ordinary build and the main module
+	@.ci/lint.sh
+
+lint-more: ## those checks for the builds with tags and the other modules
+	@.ci/lint.sh more
 
 tools: ## bin/tools: staticcheck and benchstat, at the versions of jepsen/tools/go.mod
 	@mkdir -p bin/tools
@@ -164,6 +201,9 @@ bench-monitor: deps build ## monitored values on three keepers: rate, latency, r
 	bin/zeromonitorbench -bin bin -rounds $(ROUNDS) -only '$(ONLY)' -report bench-monitor.json
 
 deps: ## install the Debian packages that the tests need; check Go
+	@.ci/deps.sh --more
+
+deps-main: ## install only what the first tier and the demo need
 	@.ci/deps.sh
 
 fmt: ## format the sources

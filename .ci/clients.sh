@@ -2,7 +2,7 @@
 # Gets the clients of jepsen/mirror that Debian 12 has no package of, into bin/clients; nothing is installed on the machine. Does nothing,
 # quickly and without a network, when all is there.
 #
-#	.ci/clients.sh         what `make test` plays with: MariaDB's and MySQL's connectors for Node.js
+#	.ci/clients.sh         what `make test-more` plays with: MariaDB's and MySQL's connectors for Node.js
 #	.ci/clients.sh all     what only `make soak` plays with, too: ORMs, Oracle's Connector/Python, clients and servers of MariaDB 11.8 and MySQL 9
 set -euo pipefail
 cd "$(dirname "$0")/.."

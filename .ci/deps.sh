@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs what the tests and the demo need and this machine lacks: Debian packages, by name. Does nothing, quickly and
-# without a network, when all is there. It starts no daemon. `make deps` calls it, and `make soak` with --soak, for what only that needs.
+# without a network, when all is there. It starts no daemon. Without an option it covers `make test` and the demo.
+# --more adds what `make test-more` needs, and --soak adds that and what only `make soak` needs.
 # Other arguments are what one target alone needs beside that, as "package:test": `make bench-mysql` calls `deps.sh haproxy:haproxy`.
 set -euo pipefail
 
@@ -20,12 +21,15 @@ WANTED=(
 	libc6-dev:/usr/include/stdlib.h # only recommended by gcc; the race detector needs it
 	python3:python3
 	git:git
+	openssl:openssl
+)
+# What only `make test-more` plays with.
+readonly MORE=(
 	prometheus:promtool     # jepsen/monitoring loads the alert rules
 	systemd:systemd-analyze # checks the units of the package
 	# the tools of jepsen/relays
 	curl:curl
 	nginx:nginx
-	openssl:openssl
 	redis-server:redis-server
 	openssh-server:sshd
 	iperf3:iperf3
@@ -124,10 +128,10 @@ if [ "${1:-}" = --install ]; then # the part that needs root
 	exit 0
 fi
 
-if [ "${1:-}" = --soak ]; then
-	WANTED+=("${SOAK[@]}")
-	shift
-fi
+case ${1:-} in
+--more) WANTED+=("${MORE[@]}") && shift ;;
+--soak) WANTED+=("${MORE[@]}" "${SOAK[@]}") && shift ;;
+esac
 check_go
 mapfile -t packages < <(missing "$@")
 if [ ${#packages[@]} -eq 0 ]; then

@@ -3,9 +3,8 @@
 #
 #	.ci/fuzz.sh TIME             each target for TIME (a Go duration)
 #	.ci/fuzz.sh --budget SECONDS all targets in about SECONDS altogether, 1 to 3 s each, compilation not counted
-#	.ci/fuzz.sh --build          none: only compiles what the others run, into $ZERO_FUZZ_BIN
 #
-# FUZZ=regexp in the environment picks targets by name. Binaries that are in the directory $ZERO_FUZZ_BIN are not built again.
+# FUZZ=regexp in the environment picks targets by name.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -30,10 +29,9 @@ case ${1:-} in
 	[ "$milliseconds" -ge 1000 ] || milliseconds=1000
 	time=${milliseconds}ms
 	;;
---build) time=0 ;;
 ?*) time=$1 ;;
 *)
-	echo "usage: .ci/fuzz.sh TIME | --budget SECONDS | --build" >&2
+	echo "usage: .ci/fuzz.sh TIME | --budget SECONDS" >&2
 	exit 64
 	;;
 esac
@@ -41,8 +39,6 @@ esac
 cache=$(go env GOCACHE)/fuzz/zero
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-binaries=${ZERO_FUZZ_BIN:-$scratch}
-mkdir -p "$binaries"
 
 # build compiles the tests of a directory; one binary serves all its targets.
 # Only this module is instrumented for coverage, because -fuzz would compile every library again.
@@ -61,7 +57,7 @@ late() {
 }
 executed() { grep -Eq 'execs: [1-9]' "$out"; }
 
-binary_of() { echo "$binaries/${1//\//-}.test"; }
+binary_of() { echo "$scratch/${1//\//-}.test"; }
 
 # fuzz runs one target: DIRECTORY NAME.
 fuzz() {
@@ -82,7 +78,6 @@ fuzz() {
 for target in "${targets[@]}"; do
 	build "${target% *}" "$(binary_of "${target% *}")"
 done
-[ "$time" != 0 ] || exit 0
 
 echo "fuzz: ${#targets[@]} targets, $time each"
 pids=() failed=0

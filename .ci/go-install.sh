@@ -1,8 +1,6 @@
 #!/usr/bin/env bash
 # Installs the last commit with `go install`, outside of the checkout. Git maps the module's URL to a local repository.
 # The programs must report the module's version, and switch the primary under writes without an error or a lost row.
-#
-#	.ci/go-install.sh [--build]     --build only fills Go's build cache
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -17,7 +15,6 @@ cd "$dir"
 
 GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$dir/zero.git.insteadOf" GIT_CONFIG_VALUE_0="https://$MODULE" \
 	GOPRIVATE=$MODULE GOBIN=$dir/bin go install "$MODULE/cli/...@main"
-[ "${1:-}" != --build ] || exit 0
 
 for program in zerokeeper zeroproxy zeroagent zeroctl; do
 	version=$("bin/$program" --version)

@@ -8,7 +8,7 @@ import (
 )
 
 // long adds the drills that take minutes. make soak sets it.
-var long = flag.Bool("long", false, "every drill and every task, not only those of make test")
+var long = flag.Bool("long", false, "every drill and every task, not only those of make test-more")
 
 // typed runs the commands below headings of a page, as zero's operator would.
 func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...string) {

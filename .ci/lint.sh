@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# The checks that run nothing of zero: form, vet, staticcheck, module files, shell syntax. All are run, even after a failure.
+#
+#	.ci/lint.sh          the ordinary build and the main module
+#	.ci/lint.sh more     the builds with tags, and the modules of tools and peers
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit 1
+
+failed=0
+check() {
+	local what=$1 begin=$SECONDS
+	shift
+	if "$@"; then
+		printf 'lint: %-24s ok (%d s)\n' "$what" $((SECONDS - begin))
+	else
+		printf 'lint: %-24s FAILED\n' "$what"
+		failed=1
+	fi
+}
+
+formatted() {
+	local files
+	files=$(gofmt -l .ci agent cli cluster fsm jepsen proxy transport) || return 1
+	[ -z "$files" ] && return 0
+	printf 'not formatted (make fmt does it):\n%s\n' "$files"
+	return 1
+}
+module_tidy() { (cd "$1" && go mod tidy -diff); }
+shell_syntax() {
+	local script
+	for script in .ci/run .ci/*.sh cli/deploy/debian/*; do bash -n "$script" || return 1; done
+}
+
+if [ "${1:-}" = more ]; then
+	check 'go vet -tags nohold' go vet -tags nohold ./proxy/... ./cli/zeroproxy/...
+	check 'go vet -tags nolease' go vet -tags nolease ./proxy/... ./cli/zeroproxy/...
+	check 'go vet with fault tags' go vet -tags control,faultpoint ./transport/faultpoint/... ./fsm/... ./cluster/... ./agent/... ./proxy/... ./cli/...
+	check 'go mod tidy (tools)' module_tidy jepsen/tools
+	check 'go mod tidy (peers)' module_tidy jepsen/peers
+	check 'go mod tidy (frp)' module_tidy jepsen/peers/frp
+	check 'go mod tidy (s3)' module_tidy jepsen/peers/s3
+	check 'go mod tidy (probe)' module_tidy jepsen/peers/probe
+else
+	check gofmt formatted
+	check 'go vet' go vet ./...
+	check staticcheck bin/tools/staticcheck ./...
+	check 'go mod tidy' go mod tidy -diff
+	check 'bash -n' shell_syntax
+fi
+exit $failed
