@@ -20,6 +20,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/history"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/auth"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -187,6 +188,30 @@ func TestARotatedSecretOverTLS(t *testing.T) {
 		if log := term(t, c, queueOf(value(load, 1, "1")), "failures=1 sent=1"); !strings.Contains(log, " ***") {
 			t.Errorf("the log does not mask the echoed secret: %s", log)
 		}
+	}
+}
+
+func TestARenewedCANeedsNoRestart(t *testing.T) {
+	t.Parallel()
+	c := Config{CAFile: filepath.Join(t.TempDir(), "ca")}
+	_, err := auth.Pinned(c.CAFile)
+	must(t, err)
+	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer server.Close()
+	c.URL = server.URL
+	q := queueOf(value(load, 1, "1"))
+	s, err := New(c, q, itemState(t), hclog.NewNullLogger())
+	must(t, err)
+	if err := s.receiver.post(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "unknown authority") {
+		t.Fatalf("with another CA: %v", err)
+	}
+	must(t, os.WriteFile(c.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
+	must(t, os.Chtimes(c.CAFile, time.Time{}, time.Now().Add(time.Minute)))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	q.end = cancel
+	if s.Run(ctx); q.saved != 1 {
+		t.Error("the value was not sent")
 	}
 }
 
