@@ -76,12 +76,12 @@ func (s *Sender) Run(ctx context.Context) {
 	for pause := firstPause; ctx.Err() == nil; {
 		if len(s.holds) == 0 {
 			pause = firstPause
-			s.step(ctx, ctx)
+			s.forward(ctx, ctx)
 			continue
 		}
 		reading, stop := context.WithTimeout(ctx, pause)
 		for !s.holds.full() && reading.Err() == nil {
-			s.step(ctx, reading)
+			s.forward(ctx, reading)
 		}
 		<-reading.Done()
 		stop()
@@ -96,8 +96,8 @@ func (s *Sender) Run(ctx context.Context) {
 	}
 }
 
-// step delivers the next batch, unless reading ends before there is one.
-func (s *Sender) step(ctx, reading context.Context) {
+// forward delivers the next batch, unless reading ends before there is one.
+func (s *Sender) forward(ctx, reading context.Context) {
 	var batch history.Batch
 	if !s.retry(reading, "remote write cannot read the history", func() (err error) {
 		batch, err = s.queue.Next(reading, s.read)
