@@ -8,5 +8,7 @@ func (o *options) certificateFiles() []expiry.File {
 		expiry.Chain("grpc-tls-cert", o.grpc.Cert, o.grpc.Key),
 		expiry.CA("grpc-tls-ca", o.grpc.CA),
 		expiry.CA("backup-s3-ca", o.backup.storage.CAFile),
+		expiry.Chain("replication-tls-cert", o.replTLS.cert, o.replTLS.key),
+		expiry.CA("replication-tls-ca", o.replTLS.ca),
 	}
 }
