@@ -38,6 +38,8 @@ const (
 	typeSetReplica        Type = 80
 	typeSetDegraded       Type = 81
 	typeBeginReign        Type = 82
+	typeMarkStranger      Type = 83
+	typeSetShortfall      Type = 84
 
 	typePutService         Type = 100
 	typeDeleteService      Type = 101
@@ -112,6 +114,7 @@ func init() {
 		(*PutMonitor)(nil), (*RemoveMonitor)(nil), (*RecordMonitorReport)(nil),
 		(*StartMonitorTask)(nil), (*ClaimMonitorTasks)(nil), (*ExpireMonitor)(nil),
 	)
+	enter(8, (*MarkStranger)(nil), (*SetShortfall)(nil))
 }
 
 // enter puts commands of one level into the table.

@@ -84,6 +84,7 @@ var chapters = []struct {
 	{"testdata/level5.golden", servicesAndTunnels},
 	{"testdata/level6.golden", clonesAndBackups},
 	{"testdata/level7.golden", monitoring},
+	{"testdata/level8.golden", strangersAndShortfalls},
 }
 
 // story is a run through every command.

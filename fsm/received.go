@@ -42,11 +42,13 @@ func (c *BeginReign) apply(t *txn) ([]byte, *Refusal) {
 // begin starts a reign. Agents learn its number and forget their earlier positions.
 func (g *HostGroup) begin(index uint64, received []Received) {
 	g.Reign, g.Received = index, received
+	g.Stranger.Until = "" // a position of the earlier history
 }
 
 // restart begins a reign without known positions. A group without a reign gets none, so that older
 // keepers reach the same state.
 func (g *HostGroup) restart(index uint64) {
+	g.Shortfall = Shortfall{}
 	if g.Reign != 0 {
 		g.begin(index, nil)
 	}

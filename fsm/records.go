@@ -99,6 +99,8 @@ type HostGroup struct {
 	Degraded      Degraded
 	Reign         uint64     `level:"3"` // index of the entry from which Received counts; 0: no reign recorded
 	Received      []Received `level:"3"` // the servers' known positions in this reign (R27)
+	Stranger      Stranger   `level:"8"`
+	Shortfall     Shortfall  `level:"8"`
 }
 
 // Settings are a group's rules of switching, parsed by the leader.

@@ -242,6 +242,7 @@ func (t *txn) recordCommit(g *HostGroup, s *Switch, joining bool) *Refusal {
 		rows = append(rows, Recorded{Address: s.FromAddress, State: ReplicaMember, Index: t.index, Since: t.header.Time, Why: s.ID})
 	}
 	g.Recorded, g.RecordVersion = rows, t.index
+	g.Stranger, g.Shortfall = Stranger{}, Shortfall{} // both describe the old primary
 	// The new primary is promoted with semi-sync on.
 	g.Degraded = Degraded{}
 	if len(rows) == 0 && cmp.Or(s.Policy, g.Settings.Policy) == PolicyAvailable && g.Settings.Policy == PolicyAvailable {

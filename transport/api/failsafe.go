@@ -25,6 +25,8 @@ type PromiseFailsafeRequest struct {
 	Stamp     Stamp  `json:"stamp"`   // highest that the caller has seen
 	Round     uint64 `json:"round"`   // rises within an incarnation of the caller
 	LeaseMS   int64  `json:"leaseMs"` // length of the requested failsafe lease
+
+	Restart *Restart `json:"restart,omitempty"` // of a restarted primary, which the replica must compare with itself (R29)
 }
 
 // PromiseFailsafeAnswer is a promise that the replica's agent has stored durably.
@@ -32,6 +34,7 @@ type PromiseFailsafeAnswer struct {
 	Address   string `json:"address"` // of the replica
 	Round     uint64 `json:"round"`   // copied from the request
 	PromiseMS int64  `json:"promiseMs"`
+	Compared  bool   `json:"compared,omitempty"` // the restarted primary has all that the replica received
 }
 
 // BorrowLeaseRequest asks the primary's agent for a lease. A proxy sends it when no keeper is reachable.

@@ -103,6 +103,8 @@ type Grant struct {
 	// Events lists for the primary's agent the events that ran on the previous primary and are disabled on this
 	// one.
 	Events []string `json:"events,omitempty"`
+
+	Admission *Admission `json:"admission,omitempty"` // to an agent (R29)
 }
 
 // MySQLStatus describes the database server in an agent's heartbeat.
@@ -173,4 +175,9 @@ type AgentHeartbeatRequest struct {
 	Clients *ClientView `json:"clients,omitempty"` // as last seen; kept when the server is dead
 
 	Tasks AgentTasks `json:"tasks,omitzero"`
+
+	Acknowledgers *Acknowledgers `json:"acknowledgers,omitempty"` // of a primary (R28); nil: unknown
+	// Started is when the server's process started, in unix seconds. Restart asks for that process's admission (R29).
+	Started int64    `json:"started,omitempty"`
+	Restart *Restart `json:"restart,omitempty"`
 }

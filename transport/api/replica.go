@@ -41,6 +41,15 @@ type SemiSync struct {
 	Absent map[string]string `json:"absent,omitempty"`
 }
 
+// Acknowledgers compares the sessions that acknowledge a primary's commits with the record (R28).
+type Acknowledgers struct {
+	// Surplus is the number of acknowledging sessions minus the number of the recorded replicas' sessions.
+	Surplus    int          `json:"surplus"`
+	Recorded   []string     `json:"recorded,omitempty"`   // the server_id of each session of a recorded replica
+	Unrecorded []Datasource `json:"unrecorded,omitempty"` // the other sessions that read the binary log
+	Position   string       `json:"position"`             // of the primary, read after the sessions
+}
+
 // ReplicaDropRequest forcibly removes a replica from its group's record, without confirmation that it
 // stopped acknowledging. Writes that only this replica acknowledged lose their protection.
 type ReplicaDropRequest struct {

@@ -1,0 +1,36 @@
+package api
+
+// GroupReopen is a request from an operator to a keeper.
+const GroupReopen = "GroupReopen"
+
+// GroupReopenRequest lets a restarted primary open for writes although replicas have, or may have, more (R29).
+type GroupReopenRequest struct {
+	HostGroup string `json:"hostGroup"`
+	Reason    string `json:"reason"`
+}
+
+// GroupReopenAnswer says what the group gives up.
+type GroupReopenAnswer struct {
+	GivenUp string `json:"givenUp"`
+}
+
+// Restart describes a server process that the keepers have not admitted as the primary yet (R29).
+type Restart struct {
+	AtStart string `json:"atStart"` // GTID position with which the process started, before any privileged write
+	// Before is the previous process's last position. It is empty unless this agent process saw that process.
+	Before     string `json:"before,omitempty"`
+	SyncBinlog bool   `json:"syncBinlog,omitempty"` // the binary log survives a power loss
+	Error      string `json:"error,omitempty"`      // why AtStart is unknown
+}
+
+// Admission is the keepers' verdict on the primary's server process (R29). Older keepers send none.
+type Admission struct {
+	// Started names the process that may open for writes. 0 means that the keepers vouch for none now.
+	Started int64 `json:"started,omitempty"`
+	// Skip means that some replica may have transactions under the next GTIDs. Before it opens, the server must skip far
+	// past its own position and the position Past.
+	Skip bool   `json:"skip,omitempty"`
+	Past string `json:"past,omitempty"`
+	// Behind means that the primary lacks what replicas have received. Replicas take nothing from it.
+	Behind bool `json:"behind,omitempty"`
+}
