@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/guard"
+	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -32,7 +33,8 @@ type Agent struct {
 	ahead sync.WaitGroup // rotateAhead, standByAhead, acknowledgeAgain
 	owed  owed           // acknowledgements that may have been lost
 
-	loans loans
+	loans     loans
+	strangers replication.Strangers
 
 	turn    turn   // serializes changes of the server's role and of the memory
 	ordered string // the order that has the turn, empty when none has
@@ -86,6 +88,7 @@ type Agent struct {
 	done      api.Moment        // of the newest fully applied answer
 	unacked   unacked           // commits that wait for an acknowledgement
 	lost      lost              // replicas of this primary without an agent
+	restart   restart           // the server's processes
 	still     standstill        // commits that wait for something else
 	interval  time.Duration     // between heartbeats
 	heard     bool              // a keeper answered since the start

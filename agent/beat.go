@@ -42,6 +42,7 @@ func (a *Agent) Run(ctx context.Context, link Link) {
 	all.Go(func() { a.rehearse(ctx) })
 	all.Go(func() { a.keepGuard(ctx) })
 	all.Go(func() { a.keepTrail(ctx) })
+	all.Go(func() { a.watchStrangers(ctx) })
 	a.beat(ctx, link)
 	all.Wait()
 	a.ahead.Wait()
@@ -62,6 +63,7 @@ func (a *Agent) watch(ctx context.Context) {
 		a.listen(ctx, err)
 		a.sayStandstill()
 		if err == nil {
+			a.lookAtStart(ctx, state)
 			a.reportBypass(ctx)
 		}
 		if ctx.Err() == nil && !a.isDead() {
@@ -180,6 +182,7 @@ func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatA
 	if answer.Seq != seq {
 		return answer, fmt.Errorf("heartbeat %d was answered as %d", seq, answer.Seq)
 	}
+	a.strangers.Told(beat.Acknowledgers) // R28: the keepers record a stranger before they answer
 	return answer, nil
 }
 
@@ -199,6 +202,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		SemiSync: a.semiSyncNow(), Position: s.GTIDBinlogPos,
 		HighWater: a.highWater.String(), Reign: m.Reign, Forgot: m.Forgot, UptimeS: int64(s.Uptime),
 		NoFollow: a.noFollow, Clients: a.clients, Tasks: a.tasksNow(),
+		Started: s.Started, Restart: a.restartNow(), Acknowledgers: a.strangers.Report(),
 	}
 	if m.Role == rolePrimary {
 		beat.ReplicaSet, beat.ReplicaVersion = m.set(), m.ReplicaVersion

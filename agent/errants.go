@@ -63,7 +63,7 @@ func (a *Agent) condemn(ctx context.Context, s mysql.State, source mysql.Source,
 	if needsRebuild(why) {
 		var err error
 		if source.GTIDState == "" && a.cfg.CanClone { // a replica's transactions are saved only if a clone may replace them
-			source.GTIDState, err = a.db.SourceState(ctx, source)
+			source.GTIDState, err = a.sourceState(ctx, source)
 		}
 		saved := false
 		if source.GTIDState != "" && now.copies < maxCopies {
@@ -116,7 +116,7 @@ func (a *Agent) lookAgain(ctx context.Context, primary api.Datasource, s mysql.S
 	if was.judged == judgedAs(s, source) && was.rebuild != "" {
 		return
 	}
-	state, err := a.db.SourceState(ctx, source)
+	state, err := a.sourceState(ctx, source)
 	if err != nil {
 		a.log.Debug("the primary does not say whether it has what this server has: asked again", "error", err)
 		return

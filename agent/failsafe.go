@@ -252,6 +252,7 @@ func (a *Agent) wantWritable(m memory) {
 	a.grants = []api.Grant{{
 		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
 		ReplicaSet: strings.Split(m.ReplicaSet, ","), Failsafe: m.Failsafe, Peers: api.SplitPeers(m.Peers),
+		Admission: &api.Admission{}, // R29: no keeper has admitted a restarted server
 	}}
 }
 

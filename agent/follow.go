@@ -30,7 +30,7 @@ type repairs interface {
 // and leaves the server for a rebuild.
 func (a *Agent) followSafely(ctx context.Context, source mysql.Source) (mysql.Following, error) {
 	if a.lastState().Replication == nil { // on a replica, transactions arriving meanwhile would seem errant
-		state, err := a.db.SourceState(ctx, source)
+		state, err := a.sourceState(ctx, source)
 		if err != nil {
 			a.log.Debug("the source does not say what it has; it will refuse what it lacks", "error", err)
 		} else {
@@ -38,6 +38,11 @@ func (a *Agent) followSafely(ctx context.Context, source mysql.Source) (mysql.Fo
 		}
 	}
 	result, err := a.db.Follow(ctx, source)
+	if errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
+		if behind := a.sourceBehind(ctx, source); behind != nil {
+			return result, behind
+		}
+	}
 	if errors.Is(err, mysql.ErrErrant) {
 		if kept := a.takeBack(ctx, source); kept != nil {
 			err = notTakenBack(err, kept)
@@ -138,7 +143,7 @@ func (a *Agent) takeBack(ctx context.Context, source mysql.Source) error {
 	if kept.stands(now) {
 		return kept.why
 	}
-	state, err := a.db.SourceState(ctx, source)
+	state, err := a.sourceState(ctx, source)
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ const (
 	nothing deed = iota
 	promote
 	setReadOnly
+	stopReceiving
 	follow
 	rename // follow, if the source is the primary under another name
 	renew  // follow, if the agent can log in while replication is refused or retries too rarely
@@ -64,6 +65,10 @@ func (m memory) asReplica(grant api.Grant, s mysql.State) verdict {
 		return verdict{do: setReadOnly, quiet: true}
 	case inSwitch(grant.Stamp.Step) || grant.Stamp.Step == api.StepRollingBack || m.stopped(grant.Stamp):
 		return verdict{quiet: true} // R19: replication that an order stopped stays stopped
+	case r != nil && behind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
+		return verdict{do: stopReceiving, quiet: true}
+	case behind(grant):
+		return verdict{quiet: true}
 	case r != nil && r.Source() == primary && r.IORunning == "Yes" && r.SourceServerID != 0 && grant.Primary.ServerID != "" && strconv.FormatUint(uint64(r.SourceServerID), 10) != grant.Primary.ServerID: // R24
 		return verdict{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
 	case r != nil && r.Source() == primary && r.IORunning != "No" && r.SQLRunning == "Yes":
@@ -190,6 +195,14 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 	if v.do == promote && a.lease.Holds() != nil {
 		return nil // R14: only a lease makes the server writable
 	}
+	if v.do == promote {
+		if err := a.admit(taken, seen); errors.Is(err, api.ErrNotReady) {
+			return nil // R29: the next answer decides
+		} else if err != nil {
+			wait.ended(err)
+			return err
+		}
+	}
 	if v.do == nothing {
 		wait.ended(nil)
 		if !v.quiet {
@@ -240,7 +253,7 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory, ok bool, 
 	if !m.stopped(grant.Stamp) {
 		m.Stopped = 0
 	}
-	m = a.inReign(m, grant)
+	m = a.noteAdmission(a.inReign(m, grant), grant)
 	return m, true, a.remember(m) // R16
 }
 
@@ -271,6 +284,10 @@ func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error
 		a.log.Warn("this server is not the primary, but writable: making it read-only", "primary", primary, "stamp", grant.Stamp)
 		err = a.db.SetReadOnly(ctx)
 		now, wrong = func(s *mysql.State) { s.ReadOnly = true }, "this server is writable and should not be"
+	case stopReceiving:
+		a.log.Warn("the primary lacks what replicas have received: taking nothing more from it", "primary", primary)
+		_, err = a.db.StopReceiving(ctx)
+		now, wrong = func(*mysql.State) {}, "this server receives from a primary that lacks transactions"
 	case follow:
 		var source mysql.Source
 		var result mysql.Following

@@ -55,6 +55,12 @@ type memory struct {
 	Before    string `json:"before,omitempty"`
 	Reign     uint64 `json:"reign,omitempty"`
 	Forgot    bool   `json:"forgot,omitempty"`
+
+	// Admitted is the start time of the last server process that was allowed to be the primary (R29). Forked means that the
+	// server logged transactions after the position Fork while it lacked what its replicas had received.
+	Admitted int64  `json:"admitted,omitempty"`
+	Forked   bool   `json:"forked,omitempty"`
+	Fork     string `json:"fork,omitempty"`
 }
 
 // in returns the memory for a host group. A change of group resets the memory, because each group counts its own

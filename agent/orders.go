@@ -99,6 +99,7 @@ func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Reques
 	}
 	defer o.release()
 	o.Prepared, o.Role = o.Stamp.Generation, roleNotPrimary
+	o.Admitted = a.lastState().Started           // R29: the switch compares this process with the others
 	if err := a.remember(o.memory); err != nil { // R13, R16
 		return api.AgentState{}, err
 	}
@@ -128,6 +129,10 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 	if o.Prepared != o.Stamp.Generation {
 		return api.AgentState{}, api.Errorf(api.NotPrepared, "this agent was prepared for generation %d, not %d", o.Prepared, o.Stamp.Generation)
 	}
+	if err := a.admit(o.ctx, a.lastState()); err != nil { // R29: the candidate may have restarted
+		return api.AgentState{}, err
+	}
+	o.Admitted = a.notes.Admitted
 	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped = rolePrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0
 	a.takeSet(&o.memory, body.ReplicaSet, body.ReplicaVersion) // R17: the role and the set are stored together
 	permit, remembered := a.rememberMeanwhile(o.memory)
@@ -210,6 +215,9 @@ func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Reques
 	}
 	o.Role = rolePrimary
 	if err := a.remember(o.memory); err != nil {
+		return api.AgentState{}, err
+	}
+	if err := a.admit(o.ctx, s); err != nil { // R29
 		return api.AgentState{}, err
 	}
 	// read_only=0 is not enough: a restarted server has semi-sync off, and would confirm commits that no replica has.

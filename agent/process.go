@@ -20,14 +20,15 @@ const (
 	warnGuard   = "guard"
 	warnErrants = "errant"
 
-	warnUnacked  = "unacknowledged" // commits wait for an acknowledgement
-	warnUnsynced = "unsynced"       // commits should wait, but do not
-	warnBypass   = "bypass"
-	warnHung     = "hung"
-	warnEvents   = "events"
-	warnLogin    = "login"
-	warnBlocked  = "blocked"    // the server may block hosts
-	warnStill    = "standstill" // commits wait for something else
+	warnUnacked   = "unacknowledged" // commits wait for an acknowledgement
+	warnUnsynced  = "unsynced"       // commits should wait, but do not
+	warnBypass    = "bypass"
+	warnHung      = "hung"
+	warnEvents    = "events"
+	warnLogin     = "login"
+	warnBlocked   = "blocked"    // the server may block hosts
+	warnStrangers = "strangers"  // who acknowledges cannot be checked
+	warnStill     = "standstill" // commits wait for something else
 )
 
 // deadLook is the pause between checks for a dead server's return.

@@ -167,6 +167,11 @@ func (a *Agent) PromiseFailsafeProcessor(ctx context.Context, _ *wire.Request, b
 	if asker != body.Primary || asker == a.db.Address() {
 		return answer, api.Errorf(api.Forbidden, "%s: the agent of %q asks for %q", api.PromiseFailsafe, asker, body.Primary)
 	}
+	if body.Restart != nil {
+		if err := a.receivedNoMore(ctx, body.Restart); err != nil { // R29
+			return answer, err
+		}
+	}
 	length := timesOf(body.LeaseMS).Promise
 	err := a.promises.give(received, body.Primary, body.Stamp, length, func() error {
 		m := a.remembered()
@@ -181,5 +186,5 @@ func (a *Agent) PromiseFailsafeProcessor(ctx context.Context, _ *wire.Request, b
 	if a.failsafe.promised() {
 		a.log.Warn("promised to accept no promotion: the primary hears no keeper", "primary", body.Primary, "stamp", body.Stamp, "for", length.Round(time.Millisecond))
 	}
-	return api.PromiseFailsafeAnswer{Address: a.db.Address(), Round: body.Round, PromiseMS: length.Milliseconds()}, nil
+	return api.PromiseFailsafeAnswer{Address: a.db.Address(), Round: body.Round, PromiseMS: length.Milliseconds(), Compared: body.Restart != nil}, nil
 }

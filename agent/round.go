@@ -36,8 +36,18 @@ func (a *Agent) round(ctx context.Context) error {
 		defer f.mu.Unlock()
 		f.asking = 0
 	}()
+	a.mu.Lock()
+	restart, started := a.restartNow(), a.state.Started
+	a.mu.Unlock()
 	if err == nil {
-		err = a.collect(ctx, m, times, api.PromiseFailsafeRequest{HostGroup: m.HostGroup, Primary: a.db.Address(), Stamp: stamp, Round: id, LeaseMS: times.Failsafe.Milliseconds()})
+		err = a.collect(ctx, m, times, api.PromiseFailsafeRequest{
+			HostGroup: m.HostGroup, Primary: a.db.Address(), Stamp: stamp, Round: id, LeaseMS: times.Failsafe.Milliseconds(), Restart: restart,
+		})
+	}
+	if err == nil && restart != nil { // R29: every recorded replica has compared the process with itself
+		a.mu.Lock()
+		a.restart.promised = started
+		a.mu.Unlock()
 	}
 	if err == nil {
 		err = a.holdFailsafe(taken, m, times, end)
@@ -72,7 +82,7 @@ func (a *Agent) collect(ctx context.Context, m memory, times lease.Times, body a
 		}
 		n++
 		all.Go(func() {
-			err := a.askOne(ctx, listen, address, body.Round, data)
+			err := a.askOne(ctx, listen, address, body, data)
 			select {
 			case answers <- err:
 			case <-ctx.Done():
@@ -92,7 +102,7 @@ func (a *Agent) collect(ctx context.Context, m memory, times lease.Times, body a
 	return nil
 }
 
-func (a *Agent) askOne(ctx context.Context, listen, address string, round uint64, body []byte) error {
+func (a *Agent) askOne(ctx context.Context, listen, address string, asked api.PromiseFailsafeRequest, body []byte) error {
 	resp, err := a.peers.CallAt(ctx, listen, api.PromiseFailsafe, nil, body)
 	if err != nil {
 		return fmt.Errorf("the agent of %s does not promise: %w", address, err)
@@ -101,8 +111,11 @@ func (a *Agent) askOne(ctx context.Context, listen, address string, round uint64
 	if err := json.Unmarshal(resp.Data, &answer); err != nil {
 		return fmt.Errorf("the promise of %s cannot be read: %w", address, err)
 	}
-	if answer.Address != address || answer.Round != round { // R18d
-		return fmt.Errorf("round %d of %s was answered as round %d by %s", round, address, answer.Round, answer.Address)
+	if answer.Address != address || answer.Round != asked.Round { // R18d
+		return fmt.Errorf("round %d of %s was answered as round %d by %s", asked.Round, address, answer.Round, answer.Address)
+	}
+	if asked.Restart != nil && !answer.Compared {
+		return fmt.Errorf("this server was restarted, and the agent of %s is too old to compare it with its own: upgrade that agent", address)
 	}
 	return nil
 }

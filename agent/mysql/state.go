@@ -51,6 +51,8 @@ type State struct {
 
 	Connections uint64 `json:"connections"` // open now
 	Uptime      uint64 `json:"uptime"`      // seconds
+	// Started is when the server's process started, in unix seconds. It tells one process from the next.
+	Started int64 `json:"started,omitempty"`
 }
 
 // SemiSync is the server's part in semi-synchronous replication.
@@ -92,9 +94,11 @@ const variablesQuery = `SHOW GLOBAL VARIABLES WHERE Variable_name IN (
 'rpl_semi_sync_master_enabled','rpl_semi_sync_master_wait_point','rpl_semi_sync_master_timeout',
 'rpl_semi_sync_master_wait_no_slave','rpl_semi_sync_slave_enabled')`
 
-const statusQuery = `SHOW GLOBAL STATUS WHERE Variable_name IN (
-'Threads_connected','Uptime','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients',
-'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx','Rpl_semi_sync_slave_status')`
+// statusQuery reads the clock with the uptime. Both count to the statement's start, so their difference is exact.
+const statusQuery = `SELECT LOWER(VARIABLE_NAME) AS Variable_name, VARIABLE_VALUE AS Value FROM information_schema.GLOBAL_STATUS
+WHERE VARIABLE_NAME IN ('Threads_connected','Uptime','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients',
+'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx','Rpl_semi_sync_slave_status')
+UNION ALL SELECT 'now', UNIX_TIMESTAMP()`
 
 // State reads the state in four round trips, plus one while the binary log does not advance. For an unreachable server
 // Reachable is false, and the error says why.
@@ -161,12 +165,13 @@ func (c *session) state(ctx context.Context) (State, error) {
 	if err != nil {
 		return st, err
 	}
-	st.Connections, st.Uptime = status.uint("Threads_connected"), status.uint("Uptime")
-	st.SemiSync.SourceActive = status.on("Rpl_semi_sync_master_status")
-	st.SemiSync.Clients = status.uint("Rpl_semi_sync_master_clients")
-	st.SemiSync.WaitSessions = status.uint("Rpl_semi_sync_master_wait_sessions")
-	st.SemiSync.Acknowledged = status.uint("Rpl_semi_sync_master_yes_tx")
-	st.SemiSync.ReplicaActive = status.on("Rpl_semi_sync_slave_status")
+	st.Connections, st.Uptime = status.uint("threads_connected"), status.uint("uptime")
+	st.Started = int64(status.uint("now") - st.Uptime)
+	st.SemiSync.SourceActive = status.on("rpl_semi_sync_master_status")
+	st.SemiSync.Clients = status.uint("rpl_semi_sync_master_clients")
+	st.SemiSync.WaitSessions = status.uint("rpl_semi_sync_master_wait_sessions")
+	st.SemiSync.Acknowledged = status.uint("rpl_semi_sync_master_yes_tx")
+	st.SemiSync.ReplicaActive = status.on("rpl_semi_sync_slave_status")
 
 	st.Replication, st.NamedConnections, err = c.replication(ctx)
 	return st, err

@@ -1,0 +1,2 @@
+// Package replication holds what an agent knows about the replication around its server.
+package replication

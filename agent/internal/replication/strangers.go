@@ -1,0 +1,91 @@
+package replication
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// maxSessions bounds the sessions of each kind that one heartbeat names.
+const maxSessions = 64
+
+// Strangers compares the sessions that acknowledge a primary's commits with the record (R28). The zero value is ready.
+type Strangers struct {
+	mu       sync.Mutex
+	latest   *api.Acknowledgers // nil: unknown
+	untold   *api.Acknowledgers // a sighting that no keeper has confirmed; it outlasts the stranger's session
+	sighting bool               // latest shows a stranger
+}
+
+// Look reads the sessions, and reports whether a stranger has appeared. A stranger must show in two readings in a row,
+// because a replica that reconnects during one reading can seem to be one.
+func (s *Strangers) Look(ctx context.Context, read func(context.Context) (mysql.Readers, error), grant api.Grant) (appeared bool, err error) {
+	var found *api.Acknowledgers
+	for range 2 {
+		var readers mysql.Readers
+		if readers, err = read(ctx); err != nil {
+			found = nil
+			break
+		}
+		if found = compare(readers, grant); !sighted(found) {
+			break
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	appeared = sighted(found) && !s.sighting
+	if s.latest, s.sighting = found, sighted(found); s.sighting {
+		s.untold = found
+	}
+	return appeared, err
+}
+
+// Report returns what the next heartbeat says, or nil.
+func (s *Strangers) Report() *api.Acknowledgers {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.untold != nil {
+		return s.untold
+	}
+	return s.latest
+}
+
+// Told notes that a keeper has answered the heartbeat with that report.
+func (s *Strangers) Told(report *api.Acknowledgers) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.untold == report {
+		s.untold = nil
+	}
+}
+
+// Forget drops all findings, because the server is not the primary.
+func (s *Strangers) Forget() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.latest, s.untold, s.sighting = nil, nil, false
+}
+
+func sighted(a *api.Acknowledgers) bool { return a != nil && a.Surplus > 0 && len(a.Unrecorded) > 0 }
+
+// compare assumes that every session of a recorded replica acknowledges, stale sessions too.
+func compare(readers mysql.Readers, grant api.Grant) *api.Acknowledgers {
+	found := &api.Acknowledgers{Surplus: readers.Acknowledging, Position: readers.Position}
+	for _, r := range readers.Sessions {
+		recorded := r.ServerID != "" && slices.ContainsFunc(grant.Members, func(m api.Datasource) bool {
+			return m.ServerID == r.ServerID && slices.Contains(grant.ReplicaSet, m.Address)
+		})
+		switch {
+		case recorded:
+			if found.Surplus--; len(found.Recorded) < maxSessions {
+				found.Recorded = append(found.Recorded, r.ServerID)
+			}
+		case len(found.Unrecorded) < maxSessions:
+			found.Unrecorded = append(found.Unrecorded, api.Datasource{Address: r.Host, ServerID: r.ServerID})
+		}
+	}
+	return found
+}

@@ -1,0 +1,78 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+)
+
+// sequenceGap is the least number of GTIDs that SkipSequence leaves out. No replica is that far ahead of a known position.
+const sequenceGap = 1_000_000_000
+
+// PositionAtStart returns the position with which the running process started. Later writes of privileged accounts do
+// not raise it. The result is later if the binary log of the start was purged.
+func (s *Server) PositionAtStart(ctx context.Context) (GTIDPos, error) {
+	c, err := s.session(ctx, s.work)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	pos, err := c.positionAtStart(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("position of %s at its start: %w", s.cfg.Address, err)
+	}
+	return pos, nil
+}
+
+func (c *session) positionAtStart(ctx context.Context) (GTIDPos, error) {
+	v, err := c.one(ctx, "read gtid_slave_pos", "SELECT @@global.gtid_slave_pos AS s, @@global.log_bin_basename AS base")
+	if err != nil {
+		return nil, err
+	}
+	pos, err := ParseGTIDPos(v["s"])
+	if err != nil || v["base"] == "" { // without a binary log, only replication has a position
+		return pos, err
+	}
+	began, err := c.stateAtStart(ctx, filepath.Dir(v["base"]))
+	for _, g := range began.list() {
+		pos.advance(g)
+	}
+	return pos, err
+}
+
+// SkipSequence makes a read-only primary continue its GTIDs far past its own position and past (R29). In GTID strict mode
+// the server then refuses every replica whose position lies in the gap, so no GTID names two transactions.
+//
+// Setting gtid_slave_pos raises the server's counters. A logged FLUSH then makes the gap of the server's own domain durable.
+func (s *Server) SkipSequence(ctx context.Context, past GTIDPos) error {
+	return s.change(ctx, "skipping GTIDs", func(c *session) error {
+		v, err := c.one(ctx, "read gtid positions",
+			"SELECT @@global.gtid_binlog_pos AS b, @@global.gtid_slave_pos AS s, @@global.server_id AS id, @@global.gtid_domain_id AS domain")
+		if err != nil {
+			return err
+		}
+		logged, err := ParseGTIDPos(v["b"])
+		if err != nil {
+			return err
+		}
+		applied, err := ParseGTIDPos(v["s"])
+		if err != nil {
+			return err
+		}
+		has := logged.Merge(applied)
+		far := has.Merge(past)
+		far.advance(GTID{Domain: uint32(v.uint("domain"))})
+		for domain, g := range far {
+			far[domain] = GTID{Domain: domain, Server: uint32(v.uint("id")), Seq: (g.Seq/sequenceGap + 2) * sequenceGap}
+		}
+		if err := c.stopSource(ctx); err != nil { // the FLUSH must not wait for a replica
+			return err
+		}
+		for _, pos := range []GTIDPos{far, has} {
+			if err := c.exec(ctx, "set gtid_slave_pos", "SET GLOBAL gtid_slave_pos='"+pos.String()+"'"); err != nil {
+				return err
+			}
+		}
+		return c.exec(ctx, "log the first GTID after the gap", "FLUSH USER_RESOURCES")
+	})
+}

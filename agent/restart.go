@@ -1,0 +1,221 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// A primary's server may start with less than it had: from an older image, from a backup, or without the end of its binary
+// log. Each server process therefore needs the keepers' admission before it opens for writes (R29).
+
+// restarter is a database that knows its position at its start, and can skip GTIDs.
+type restarter interface {
+	PositionAtStart(ctx context.Context) (mysql.GTIDPos, error)
+	SkipSequence(ctx context.Context, past mysql.GTIDPos) error
+}
+
+// errSourceBehind marks a replica that has more than its source, and is the good copy.
+var errSourceBehind = errors.New("the primary lacks what this replica has received, and this replica keeps its data")
+
+// restart is what the agent knows about its server's processes. Agent.mu guards it.
+type restart struct {
+	before  string // the last position of an admitted process
+	started int64  // the process that atStart describes
+	atStart mysql.GTIDPos
+	err     error // why atStart is unknown
+
+	promised int64 // the process that all replicas accepted in a failsafe round
+}
+
+// admits reports whether the server's process may open without asking. An agent that has never admitted a process
+// accepts a writable one, so that an upgrade stops no write.
+func (m memory) admits(s mysql.State) bool {
+	return s.Started == m.Admitted || m.Admitted == 0 && !s.ReadOnly
+}
+
+// lookAtStart notes an admitted process's position, or reads the position with which another process started.
+func (a *Agent) lookAtStart(ctx context.Context, s mysql.State) {
+	a.mu.Lock()
+	admitted, known := a.notes.admits(s), a.restart.started == s.Started && a.restart.err == nil
+	if admitted {
+		a.restart.before = s.GTIDBinlogPos
+	}
+	a.mu.Unlock()
+	db, able := a.db.(restarter)
+	if admitted || known || !able {
+		return
+	}
+	atStart, err := db.PositionAtStart(ctx)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.restart.started, a.restart.atStart, a.restart.err = s.Started, atStart, err
+	if err == nil {
+		poke(a.hurry)
+	}
+}
+
+// restartNow builds a heartbeat's request for an admission, or returns nil. The caller holds mu.
+func (a *Agent) restartNow() *api.Restart {
+	s, r := a.state, a.restart
+	if !s.Reachable || a.notes.admits(s) {
+		return nil
+	}
+	report := &api.Restart{AtStart: r.atStart.String(), Before: r.before, SyncBinlog: s.SyncBinlog == 1}
+	switch fork, forked := a.notes.fork(s); {
+	case forked:
+		report.AtStart = fork.String()
+	case r.started != s.Started:
+		report.Error = "its agent has not read its first position yet"
+	case r.err != nil:
+		report.Error = r.err.Error()
+	}
+	return report
+}
+
+// noteAdmission updates the memory of a primary's agent from a grant. A privileged write on a primary that is behind takes
+// a GTID that replicas know as another transaction. The memory keeps the fork, because a further restart would hide it.
+func (a *Agent) noteAdmission(m memory, grant api.Grant) memory {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s := a.state
+	_, forked := m.fork(s)
+	switch mine := grant.Primary.Address == m.Address; {
+	case !s.Reachable:
+	case mine && grant.Open && m.admits(s):
+		m.Admitted, m.Forked, m.Fork = s.Started, false, ""
+	case mine && behind(grant) && !forked && a.restart.started == s.Started && a.restart.err == nil:
+		m.Forked, m.Fork = true, a.restart.atStart.String()
+		if _, forked = m.fork(s); !forked {
+			m.Forked, m.Fork = false, ""
+		}
+	case !forked || s.Replication != nil && !mine:
+		m.Forked, m.Fork = false, "" // the server was restored again, or rebuilt
+	}
+	return m
+}
+
+func behind(grant api.Grant) bool { return grant.Admission != nil && grant.Admission.Behind }
+
+// fork returns the position after which the server has logged transactions under reused GTIDs.
+func (m memory) fork(s mysql.State) (at mysql.GTIDPos, forked bool) {
+	if !m.Forked {
+		return nil, false
+	}
+	at, err1 := mysql.ParseGTIDPos(m.Fork)
+	now, err2 := mysql.ParseGTIDPos(s.GTIDBinlogPos)
+	return at, err1 != nil || err2 != nil || !at.Covers(now)
+}
+
+// admit returns nil if the server's process may open for writes (R29). The caller holds the turn.
+func (a *Agent) admit(ctx context.Context, s mysql.State) error {
+	m := a.notes.memory
+	if m.admits(s) {
+		return nil
+	}
+	a.mu.Lock()
+	grants, promised := a.grants, a.restart.promised
+	a.mu.Unlock()
+	switch {
+	case len(grants) > 0 && behind(grants[0]):
+		return api.Errorf(api.MayLoseWrites, "%s was restarted, and lacks what its replicas have received", a.db.Address())
+	case promised == s.Started:
+	case len(grants) == 0 || grants[0].Admission != nil && grants[0].Admission.Started != s.Started:
+		poke(a.hurry)
+		return api.Errorf(api.NotReady, "%s was restarted, and the keepers have not compared it with its replicas yet", a.db.Address())
+	case grants[0].Admission != nil && grants[0].Admission.Skip:
+		if err := a.skipSequence(ctx, grants[0].Admission.Past); err != nil {
+			a.setAlarm("this server should be writable and is not: " + err.Error())
+			return databaseError(err)
+		}
+	}
+	m.Admitted, m.Forked, m.Fork = s.Started, false, ""
+	return a.remember(m)
+}
+
+// receivedNoMore refuses a restarted primary that lacks what this replica has received. Failsafe asks in the keepers' place.
+func (a *Agent) receivedNoMore(ctx context.Context, primary *api.Restart) error {
+	has, err := mysql.ParseGTIDPos(primary.AtStart)
+	if err != nil || primary.Error != "" {
+		return api.Errorf(api.NoPromise, "the primary was restarted, and its position is not known: %s", cmp.Or(primary.Error, primary.AtStart))
+	}
+	if _, err := a.ask(ctx); err != nil {
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !has.Covers(a.highWater) {
+		return api.Errorf(api.NoPromise, "the primary was restarted at %q, and %s has received %s", primary.AtStart, a.db.Address(), a.highWater)
+	}
+	return nil
+}
+
+func (a *Agent) skipSequence(ctx context.Context, position string) error {
+	db, able := a.db.(restarter)
+	if !able {
+		return fmt.Errorf("skip GTIDs: %w", errors.ErrUnsupported)
+	}
+	past, err := mysql.ParseGTIDPos(position)
+	if err != nil {
+		return err
+	}
+	a.log.Warn("skipping GTIDs, because a replica may have other transactions under the next ones", "datasource", a.db.Address(), "past", position)
+	return db.SkipSequence(ctx, past)
+}
+
+// sourceState returns what a source has. It leaves out the GTIDs that this server reused while it was behind, so that
+// those transactions count as errant.
+func (a *Agent) sourceState(ctx context.Context, source mysql.Source) (string, error) {
+	text, err := a.db.SourceState(ctx, source)
+	s := a.lastState()
+	at, forked := a.remembered().fork(s)
+	if err != nil || !forked {
+		return text, err
+	}
+	state, err := mysql.ParseGTIDState(text)
+	for origin, seq := range state {
+		if origin.Server == s.ServerID {
+			state[origin] = min(seq, at[origin.Domain].Seq)
+		}
+	}
+	maps.DeleteFunc(state, func(_ mysql.Origin, seq uint64) bool { return seq == 0 })
+	return state.String(), err
+}
+
+// sourceBehind returns errSourceBehind if the primary lacks what this replica received from it in this reign (R29). Such a
+// replica is not errant. Transactions of other origins count only while the keepers vouch for no process of the primary,
+// because a failover may have given them up.
+func (a *Agent) sourceBehind(ctx context.Context, source mysql.Source) error {
+	a.mu.Lock()
+	received, grants, own := maps.Clone(a.highWater), a.grants, a.state.ServerID
+	a.mu.Unlock()
+	if len(grants) == 0 || grants[0].Admission == nil {
+		return nil // older keepers would never resolve the case
+	}
+	maps.DeleteFunc(received, func(_ uint32, g mysql.GTID) bool {
+		return g.Server == own || grants[0].Admission.Started != 0 && strconv.FormatUint(uint64(g.Server), 10) != grants[0].Primary.ServerID
+	})
+	if len(received) == 0 {
+		return nil
+	}
+	text, err := a.db.SourceState(ctx, source)
+	if err != nil {
+		return fmt.Errorf("the primary refuses this replica's position, and does not say what it has: %w", err)
+	}
+	state, err := mysql.ParseGTIDState(text)
+	if err != nil {
+		return err
+	}
+	for _, g := range received {
+		if state[mysql.Origin{Domain: g.Domain, Server: g.Server}] < g.Seq {
+			return fmt.Errorf("%w: %s", errSourceBehind, received)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+package agent
+
+import (
+	"testing"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// R29: a lease does not open a new server process. The keepers must name that process, and the next agent remembers that.
+func TestRestartNeedsAdmission(t *testing.T) {
+	state := fenced()
+	state.Started = 1000
+	r := newLeased(t, state)
+	open := grant(stamp(1, api.StepIdle), 1, own, true)
+	hear := func(a *api.Admission) {
+		t.Helper()
+		open.Admission = a
+		r.grants = []api.Grant{open}
+		ok(t, r.hear(open))
+	}
+	hear(&api.Admission{})
+	hear(&api.Admission{Started: 999})
+	if r.did(); r.heartbeat(1).Restart == nil {
+		t.Error("the heartbeat asks for no admission")
+	}
+	_, err := r.restore(2)
+	refused(t, err, api.NotReady)
+	r.did()
+
+	open.Stamp = stamp(2, api.StepIdle)
+	hear(&api.Admission{Started: 1000})
+	r.did("Promote")
+
+	r = r.restart()
+	r.db.set(func() { r.db.state.ReadOnly = true })
+	hear(&api.Admission{})
+	r.did("Promote", "Promote")
+
+	r.db.set(func() { r.db.state.ReadOnly, r.db.state.Started = true, 2000 })
+	hear(&api.Admission{Started: 1000})
+	r.did("Promote", "Promote")
+	hear(nil) // older keepers judge no restart
+	r.did("Promote", "Promote", "Promote")
+}
+
+// R29: a replica takes nothing from a primary that is behind, and follows again afterwards.
+func TestReplicaLeavesAPrimaryThatIsBehind(t *testing.T) {
+	r := newLeased(t, replica())
+	g := grant(stamp(1, api.StepIdle), 1, primary, true)
+	g.Admission = &api.Admission{Behind: true}
+	for range 2 {
+		ok(t, r.hear(g))
+	}
+	r.did("StopReceiving")
+	g.Admission = &api.Admission{Started: 7}
+	ok(t, r.hear(g))
+	r.did("StopReceiving", "Follow")
+}
+
+// R29: without keepers, the replicas compare a restarted primary with what they received.
+func TestFailsafeComparesARestart(t *testing.T) {
+	g := newTrio(t)
+	g.start()
+	g.keepersGone(true)
+	eventually(t, "failsafe holds", g.holds)
+	restarted, ahead := g.agents[0], g.agents[1]
+	ahead.mu.Lock()
+	ahead.highWater = mysql.GTIDPos{0: {Server: 1, Seq: 8}}
+	ahead.mu.Unlock()
+	startsAt := func(started int64, seq uint64) {
+		restarted.mu.Lock()
+		last := restarted.grants[0]
+		last.Admission = &api.Admission{}
+		restarted.grants = []api.Grant{last}
+		restarted.Agent.restart = restart{started: started, atStart: mysql.GTIDPos{0: {Server: 1, Seq: seq}}}
+		restarted.mu.Unlock()
+		restarted.db.set(func() { restarted.db.state.Started, restarted.db.state.ReadOnly = started, true })
+	}
+	startsAt(1000, 5)
+	eventually(t, "failsafe ends", func() bool { return !g.holds() })
+	if !restarted.lastState().ReadOnly {
+		t.Error("the older copy is writable")
+	}
+	startsAt(2000, 8)
+	eventually(t, "the whole copy opens", func() bool { s := restarted.lastState(); return s.Started == 2000 && !s.ReadOnly })
+}
