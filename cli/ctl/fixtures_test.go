@@ -169,6 +169,7 @@ func healthy() *fake {
 			api.ConfigRollback: say(api.ConfigPushAnswer{ConfigID: "1.0.4", Cluster: "prod", Proxies: acks}),
 			api.ConfigList:     say(api.ConfigListAnswer{Configs: []api.ConfigInfo{liveConfig, oldConfig}}),
 			api.ConfigShow:     say(api.ConfigShowAnswer{ConfigInfo: liveConfig, Content: "basic:\n  config_name: prod\n", Proxies: acks}),
+			api.GroupReopen:    say(api.GroupReopenAnswer{GivenUp: "what 10.0.0.2:3306 has received up to 0-1-9"}),
 			api.ReplicaDrop:    say(struct{}{}),
 			api.SwitchAck:      say(struct{}{}), api.SwitchDryRun: say(dryRun), api.GroupMaintenance: say(struct{}{}), api.BrakeSet: say(struct{}{}),
 			api.SnapshotSave: sendSnapshot(api.SnapshotSaved{Index: 120, Term: 4, Hash: "aa"}, "state"),

@@ -28,7 +28,13 @@ func (k *Keeper) AgentHeartbeatProcessor(ctx context.Context, c *rpc.Request[api
 	}
 	k.recordChanges(c.Body)
 	state := k.cfg.Store.State()
-	if g, _ := state.GroupOf(c.Body.Address); g != nil {
+	if g, i := state.GroupOf(c.Body.Address); g != nil {
+		if i == g.Writable && !g.IsFrozen() {
+			if err := k.noteStranger(ctx, state, g, c.Body); err != nil { // R28
+				return api.HeartbeatAnswer{}, err
+			}
+			k.checkRestart(ctx, g, c.Body) // R29
+		}
 		k.receipts.note(g, c.Body)
 	}
 	row := state.Agent(c.Body.Address)
@@ -76,7 +82,8 @@ func (k *Keeper) agentAnswer(state *fsm.State, address, incarnation string, seq 
 	answer.Moment = api.Moment{Epoch: state.Epoch(), Index: state.Index()}
 	if g != nil {
 		one := grant(state, g)
-		one.Open = agentOpen(g)
+		admission, held := k.admission(g) // R29
+		one.Open, one.Admission = agentOpen(g) && !(held && one.Primary.Address == address), &admission
 		one.Policy = cmp.Or(g.Settings.Policy, fsm.PolicyLossless)
 		one.ReplicaSet, one.ReplicaVersion = g.ReplicaSet(), g.RecordVersion // R17
 		replica := g.Replica(address)

@@ -29,6 +29,7 @@ type evidence struct {
 	closed  int           // proxies whose probes find the primary read-only
 	unused  bool          // committed but never opened, so no proxy probes the primary yet
 	zabbix  string        // the Zabbix proxy that has lost the primary's host since the agent fell silent
+	behind  bool          // the restarted primary lacks what replicas have received
 	tieWins bool          // the votes of half the proxies would permit a failover
 }
 
@@ -46,6 +47,8 @@ func (e evidence) verdict() (bool, string) {
 	switch {
 	case e.dead >= max(e.probes, 1):
 		return true, fmt.Sprintf("its agent says that mysqld is dead (%d heartbeats in a row)", e.dead)
+	case e.behind:
+		return true, "it was restarted, and lacks what its replicas have received"
 	case e.dead > 0:
 		return false, fmt.Sprintf("its agent says that mysqld is dead, in %d of %d heartbeats so far", e.dead, e.probes)
 	case e.silent <= e.lease && e.hangs():
@@ -116,6 +119,7 @@ func (e evidence) abandoned() bool {
 func (k *Keeper) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 	primary := g.Datasources[g.Writable]
 	e := evidence{lease: k.times.Lease, probes: g.Settings.Probes, unused: g.Step == fsm.StepPromoting, patient: time.Duration(g.Settings.HungAfter)}
+	e.behind = k.shortfall(g) != ""
 	e.dead, e.silent = k.presence.deadBeats(primary)
 	if e.silent > e.lease {
 		e.zabbix = lostByZabbix(state.MonitorHostsAt(primary), k.cfg.Now(), e.silent)

@@ -37,6 +37,7 @@ func (k *Keeper) handlerTable() wire.Handlers {
 		api.ConfigRollback:  rpc.Handle(k.configRollback, nil, api.RoleOperator),
 		api.GroupList:       rpc.Handle(k.groupList, nil, api.RoleOperator),
 		api.GroupThaw:       rpc.Handle(k.groupThaw, []string{"hostGroup", "primary"}, api.RoleOperator),
+		api.GroupReopen:     rpc.Handle(k.groupReopen, []string{"hostGroup", "reason"}, api.RoleOperator),
 		api.ProxyList:       rpc.Handle(k.proxyList, nil, api.RoleOperator),
 		api.ProxyActivate:   rpc.Handle(k.proxyActivate, []string{"id"}, api.RoleOperator),
 		api.ProxyDrop:       rpc.Handle(k.proxyDrop, []string{"id"}, api.RoleOperator),

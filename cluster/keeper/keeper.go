@@ -137,6 +137,7 @@ type Keeper struct {
 	term       atomic.Uint64 // the term whose duties run; 0 on a follower
 	presence   *presence
 	receipts   receipts
+	restarts   restarts
 	applying   sync.Map // by switch: the candidate's progress while a failover waits for it
 	accepted   sync.Map // switches started with --accept-differences
 	leases     *leases

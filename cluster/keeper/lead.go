@@ -28,6 +28,7 @@ func (k *Keeper) lead(ctx context.Context, term uint64) error {
 	d := &drivers{ctx: ctx, term: term, switches: map[string]bool{}}
 	k.presence.reset()
 	k.receipts.reset()
+	k.restarts.reset()
 	k.frozen.reset()
 	k.leases.reset() // R2: earlier grants count from now
 	k.mu.Lock()

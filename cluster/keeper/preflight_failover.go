@@ -15,6 +15,7 @@ const (
 	ruleReceived = "nothing that was received is missing"
 	ruleMember   = "the candidate is a recorded replica"
 	ruleDegraded = "commits were acknowledged by a replica"
+	ruleStranger = "only recorded replicas acknowledged"
 )
 
 // examineFailover is a failover's preflight. It does not need the old primary.
@@ -31,6 +32,7 @@ func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check
 		d.checkReplicas(s),
 		d.checkReceived(s),
 		d.checkDegraded(s),
+		d.checkStranger(state, s),
 		d.checkLoad(ctx, s),
 		d.checkFitFailover(s),
 		{Rule: ruleBinlog, OK: true, Input: "skipped: in a failover everything that was received is applied before the commit"},

@@ -61,6 +61,8 @@ func (r *receipts) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
 		}
 	}
 	switch {
+	case beat.Address == primary && beat.Restart != nil:
+		return // R29: the previous process's position counts until this one is admitted
 	case beat.Address == primary:
 		has = own(beat)
 	case g.Replica(beat.Address) == "":

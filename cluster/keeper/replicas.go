@@ -75,6 +75,8 @@ func (k *Keeper) tellChange(g *fsm.HostGroup, change fsm.Command) {
 	switch c := change.(type) {
 	case *fsm.BeginReign:
 		k.log.Warn("what replicas had received before does not count any more", "group", c.Group, "why", c.Why)
+	case *fsm.MarkStranger:
+		k.log.Info("a recorded replica has all that a stranger may have acknowledged", "group", c.Group, "stranger", g.Stranger.Hosts)
 	case *fsm.SetReplica:
 		k.log.Info("replica", "group", c.Group, "datasource", c.Address, "was", cmp.Or(c.From, "not recorded"), "is", cmp.Or(c.To, "not recorded"), "why", c.Why)
 	case *fsm.SetDegraded:
@@ -95,6 +97,9 @@ func (k *Keeper) nextChange(state *fsm.State, g *fsm.HostGroup) fsm.Command {
 	}
 	if g.OpenSwitch != "" {
 		return nil // R17: the record is fixed during a switch
+	}
+	if c := v.strangerCovered(); c != nil {
+		return c
 	}
 	if c := v.bereft(k.receipts.last(v.primary)); c != nil && k.asRecorded(c.Received...) != nil {
 		return c
@@ -359,6 +364,8 @@ func (k *Keeper) recordProblems(state *fsm.State, g *fsm.HostGroup, add func(for
 	if g.Degraded.On() {
 		add("host group %s is %s; what is written now may be lost with %s", g.Name, k.degradedText(g.Name), g.Datasources[g.Writable])
 	}
+	k.strangerProblems(state, g, add)
+	k.restartProblems(g, add)
 	v := k.viewRecord(state, g)
 	if stuck := v.stuck(); stuck != "" {
 		add("host group %s: %s (policy %s)", g.Name, stuck, cmp.Or(g.Settings.Policy, fsm.PolicyLossless))

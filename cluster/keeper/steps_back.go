@@ -65,5 +65,5 @@ func (d *driver) restore(ctx context.Context, s *fsm.Switch, wait time.Duration)
 // cannotRestore reports whether retrying the restore is useless. If a dead server returns, its agent's grant reopens it.
 func cannotRestore(err error) bool {
 	code, _ := api.CodeOf(err)
-	return stale(err) || code == api.ServerDead
+	return stale(err) || code == api.ServerDead || code == api.MayLoseWrites
 }

@@ -57,7 +57,7 @@ func (d *driver) preflighted(checks []fsm.Check) outcome {
 			code = api.BinlogInconsistent
 		case ruleGone:
 			code = api.PrimaryAlive
-		case ruleReplicas, ruleReceived, ruleDegraded:
+		case ruleReplicas, ruleReceived, ruleDegraded, ruleStranger:
 			code = api.MayLoseWrites
 		case ruleMember:
 			code = api.NotRecorded

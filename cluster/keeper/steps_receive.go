@@ -27,7 +27,7 @@ func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
 func (d *driver) hasAll(s *fsm.Switch) bool {
 	g := d.cfg.Store.State().Group(s.Group)
 	has, err := parseGTIDs(s.Position.GTIDPos)
-	return !failover(s) || g == nil || err != nil || missing(d.marks(g), has) == ""
+	return !failover(s) || g == nil || err != nil || d.shortfall(g) == "" && missing(d.marks(g), has) == ""
 }
 
 // reachPosition waits until the candidate has applied all that the fenced
@@ -103,6 +103,12 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 		return back(err)
 	}
 	chosen := list[slices.IndexFunc(list, func(c contender) bool { return c.address == found.address })]
+	if text := d.strangerRisk(s.Group, chosen.received); text != "" { // R28
+		if policy != fsm.PolicyAvailable {
+			return back(api.Errorf(api.MayLoseWrites, "an acknowledged write might be missing: %s; %s", text, strangerRemedy))
+		}
+		found.lost = strings.Join(append(nonEmpty(found.lost), text), "; ")
+	}
 	drained, err := d.drain(ctx, s, chosen, marks)
 	if err != nil {
 		return back(err)

@@ -76,6 +76,8 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 	}
 	if state := d.cfg.Store.State(); rule == "" && failover(s) && state.Group(s.Group) != nil {
 		switch e := d.evidenceOf(state, state.Group(s.Group)); {
+		case e.behind:
+			rule = "skipped: the primary lacks transactions, which the probes of proxies do not see"
 		case e.stalls():
 			rule = "skipped: the primary ends no commit, which the probes of proxies do not see"
 		case e.abandoned():

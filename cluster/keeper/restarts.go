@@ -1,0 +1,305 @@
+package keeper
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+)
+
+// restarts holds what this leader knows about each primary's server process (R29).
+type restarts struct {
+	mu sync.Mutex
+	of map[string]primaryProcess // by host group
+}
+
+// primaryProcess is the state of one group's primary in one reign.
+type primaryProcess struct {
+	reign
+	admitted int64 // start time of the last process that was reported as admitted
+	owed     gtids // what replicas had received while that process ran or lay dead
+
+	checking bool  // the last heartbeat showed a process without an admission
+	started  int64 // that process; 0: its agent is too old to say
+	since    time.Time
+	verdict  restartVerdict
+	short    gtids // the shortfall, while a keeper is too old to store it
+}
+
+func (r *restarts) reset() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.of = map[string]primaryProcess{}
+}
+
+func (r *restarts) get(g *fsm.HostGroup) primaryProcess {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p := r.of[g.Name]; p.reign == reignOf(g) {
+		return p
+	}
+	return primaryProcess{reign: reignOf(g)}
+}
+
+func (r *restarts) put(p primaryProcess) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.of[p.group] = p
+}
+
+// checkRestart judges the server process in a primary's heartbeat.
+func (k *Keeper) checkRestart(ctx context.Context, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
+	p := k.restarts.get(g)
+	was, runs := p.verdict, beat.MySQL.Status == 1
+	switch {
+	case beat.Restart != nil:
+		if !p.checking || p.started != beat.Started {
+			p.since = time.Now()
+		}
+		p.checking, p.started = true, beat.Started
+		p.verdict = k.judgeRestart(ctx, g, beat, p)
+		k.recordShortfall(ctx, g, &p)
+	case runs && beat.Started == 0:
+		p.verdict = k.judgeOldAgent(g, beat)
+		p.checking, p.started = p.verdict.lacks != "", 0
+	case runs || beat.Dead && !p.checking:
+		p.checking, p.verdict, p.owed = false, restartVerdict{}, k.receivedFromPrimary(g, k.marks(g))
+		p.admitted = cmp.Or(beat.Started, p.admitted)
+	}
+	if p.verdict.lacks != "" && was.lacks == "" {
+		k.log.Error("the restarted primary lacks what replicas have received: it stays read-only", "group", g.Name, "datasource", beat.Address, "lacks", p.verdict.lacks)
+	}
+	k.restarts.put(p)
+}
+
+// judgeRestart asks the group's servers for their positions, and judges the primary.
+func (k *Keeper) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.AgentHeartbeatRequest, p primaryProcess) restartVerdict {
+	short := positionIn(k.shortfall(g))
+	if g.Shortfall.Waived == beat.Started {
+		return restartVerdict{admitted: true, skip: true, position: positionIn(g.Shortfall.Position)}
+	}
+	if beat.Restart.Error != "" {
+		return restartVerdict{doubt: beat.Restart.Error}
+	}
+	f := restartFacts{atStart: positionIn(beat.Restart.AtStart), owed: short, patient: time.Since(p.since) < k.times.Lease}
+	if p.admitted != beat.Started {
+		f.owed = f.owed.union(p.owed)
+	}
+	k.askReplicas(ctx, g, own(beat), &f)
+	var log api.Binlog // after the replicas, which would otherwise seem ahead of a privileged writer
+	ctx, cancel := context.WithTimeout(ctx, k.cfg.HeartbeatInterval)
+	defer cancel()
+	if err := order(ctx, &k.agents, beat.Address, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log); err != nil {
+		return restartVerdict{doubt: "its position cannot be read: " + oneLine(err)}
+	}
+	texts := []string{beat.Restart.AtStart, beat.Restart.Before, log.GTIDBinlogPos, log.GTIDSlavePos, g.Shortfall.Position}
+	for _, m := range g.Received {
+		texts = append(texts, m.Position)
+	}
+	if err := readable(texts...); err != nil {
+		return restartVerdict{doubt: err.Error()}
+	}
+	f.now = own(api.AgentHeartbeatRequest{Position: log.GTIDBinlogPos, Applied: log.GTIDSlavePos})
+	if last := k.receipts.last(beat.Address); last.reign == reignOf(g) {
+		f.unbroken = time.Duration(beat.UptimeS)*time.Second >= time.Since(last.at)+uptimeSlack && f.now.covers(last.position)
+		if beat.Restart.SyncBinlog { // otherwise a power loss may have cut the log since the last heartbeat
+			f.witnessed = last.position
+		}
+	}
+	if before, err := parseGTIDs(beat.Restart.Before); err == nil {
+		f.witnessed = f.witnessed.union(before)
+	}
+	v := f.judge()
+	if waived := positionIn(g.Shortfall.Position); v.admitted && g.Shortfall.Waived != 0 && !f.now.covers(waived) { // it restarted again before it skipped
+		v.skip, v.position = true, v.position.union(waived)
+	}
+	return v
+}
+
+// askReplicas adds the other servers' positions to f.
+func (k *Keeper) askReplicas(ctx context.Context, g *fsm.HostGroup, has gtids, f *restartFacts) {
+	ctx, cancel := context.WithTimeout(ctx, k.cfg.HeartbeatInterval)
+	defer cancel()
+	state, primary := k.cfg.Store.State(), g.Datasources[g.Writable]
+	addresses := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slices.Concat(g.Datasources, g.ReplicaSet())))), func(a string) bool {
+		return a == primary || state.Agent(a) == nil && g.Replica(a) == ""
+	})
+	answers, errs := make([]api.AgentState, len(addresses)), make([]error, len(addresses))
+	var all sync.WaitGroup
+	for i, address := range addresses {
+		all.Go(func() {
+			errs[i] = order(ctx, &k.agents, address, api.StateFetch, nil, api.StateFetchRequest{}, &answers[i])
+		})
+	}
+	all.Wait()
+	marks := k.marks(g)
+	for i, address := range addresses {
+		answer := answers[i]
+		errs[i] = cmp.Or(errs[i], readable(answer.HighWater))
+		position := positionIn(withoutServer(answer.HighWater, answer.ServerID))
+		if beat, _, _ := k.presence.agent(address); beat.Committed != g.Committed || beat.Reign != g.Reign {
+			position = nil // of another history
+		}
+		switch recorded := g.Replica(address) != ""; {
+		case !recorded:
+			f.unsure = f.unsure || errs[i] != nil || !has.covers(position)
+		case errs[i] != nil:
+			f.silent = append(f.silent, address)
+		case len(position) > 0:
+			marks = addMark(marks, address, position)
+		}
+	}
+	if g.Stranger.Marked() { // R28
+		f.silent = append(f.silent, g.Stranger.Hosts)
+	}
+	f.received = k.receivedFromPrimary(g, marks)
+}
+
+// judgeOldAgent compares a restarted primary with the marks, although its agent asks for no admission.
+func (k *Keeper) judgeOldAgent(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) restartVerdict {
+	last := k.receipts.last(beat.Address)
+	up := time.Duration(beat.UptimeS) * time.Second
+	if !beat.ReadOnly || up == 0 || last.reign != reignOf(g) || up >= time.Since(last.at)+uptimeSlack {
+		return restartVerdict{}
+	}
+	return restartVerdict{lacks: shortBy(own(beat), k.receivedFromPrimary(g, k.marks(g)))}
+}
+
+// receivedFromPrimary unites the marks. It leaves out replicas' transactions that another server of the group wrote. The reign's
+// first position covers those, unless a failover gave them up.
+func (k *Keeper) receivedFromPrimary(g *fsm.HostGroup, marks []fsm.Received) gtids {
+	state, primary := k.cfg.Store.State(), g.Datasources[g.Writable]
+	all := gtids{}
+	for _, m := range marks {
+		position := positionIn(m.Position)
+		maps.DeleteFunc(position, func(_ uint32, last gtid) bool {
+			return m.Address != primary && slices.ContainsFunc(g.Datasources, func(a string) bool {
+				return a != primary && datasource(state, a).ServerID == strconv.FormatUint(uint64(last.server), 10)
+			})
+		})
+		all = all.union(position)
+	}
+	return all
+}
+
+// readable fails for the first position that is neither empty nor valid.
+func readable(positions ...string) error {
+	for _, text := range positions {
+		if _, err := parseGTIDs(text); text != "" && err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// positionIn parses a position that is empty or readable.
+func positionIn(text string) gtids {
+	position, _ := parseGTIDs(text)
+	return position
+}
+
+// recordShortfall stores a new shortfall for the next leader, or clears one that the primary has made up. The next
+// heartbeat repeats a failed attempt.
+func (k *Keeper) recordShortfall(ctx context.Context, g *fsm.HostGroup, p *primaryProcess) {
+	if !p.verdict.compared {
+		return
+	}
+	if p.short = nil; p.verdict.lacks != "" {
+		p.short = p.verdict.position
+	}
+	change := &fsm.SetShortfall{Group: g.Name, Committed: g.Committed, Reign: g.Reign, Shortfall: fsm.Shortfall{Position: p.short.String()}}
+	if g.Shortfall.Holds() == (p.short != nil) || !k.knownByAll(change) {
+		return
+	}
+	if err := k.record(ctx, change); err != nil && ctx.Err() == nil {
+		k.log.Warn("what the restarted primary lacks cannot be recorded", "group", g.Name, "error", err)
+	}
+}
+
+// shortfall returns the position that a group's primary is known to lack, or "".
+func (k *Keeper) shortfall(g *fsm.HostGroup) string {
+	if g.Shortfall.Holds() {
+		return g.Shortfall.Position
+	}
+	return k.restarts.get(g).short.String()
+}
+
+// admission returns the verdict for a group's agents. held means that the primary's agent gets no lease.
+func (k *Keeper) admission(g *fsm.HostGroup) (a api.Admission, held bool) {
+	p := k.restarts.get(g)
+	switch beat, age, heard := k.presence.agent(g.Datasources[g.Writable]); {
+	case k.shortfall(g) != "" || p.checking && p.verdict.lacks != "":
+		return api.Admission{Behind: true}, true
+	case p.checking && p.verdict.admitted:
+		a = api.Admission{Started: p.started, Skip: p.verdict.skip, Past: p.verdict.position.String()}
+	case p.checking:
+		return a, true
+	case heard && age <= k.times.Lease && beat.MySQL.Status == 1 && beat.Restart == nil:
+		a.Started = beat.Started
+	}
+	return a, false
+}
+
+// restartProblems reports a primary that is held back.
+func (k *Keeper) restartProblems(g *fsm.HostGroup, add func(format string, args ...any)) {
+	p, primary := k.restarts.get(g), g.Datasources[g.Writable]
+	reopen := fmt.Sprintf("`zeroctl group reopen %s --reason TEXT`", g.Name)
+	switch short := k.shortfall(g); {
+	case short != "" || p.checking && p.verdict.lacks != "":
+		add("host group %s: %s was restarted without %s, which replicas have received, and stays read-only: keep them with `zeroctl switch start --group %s --failover --reason TEXT`, or give them up with %s",
+			g.Name, primary, cmp.Or(p.verdict.lacks, "the transactions up to "+short), g.Name, reopen)
+	case !p.checking || p.verdict.admitted:
+	case p.verdict.compared && time.Since(p.since) >= k.times.Lease:
+		add("host group %s: %s was restarted, and stays read-only: %s; bring that server and its agent back, or open the primary with %s", g.Name, primary, p.verdict.doubt, reopen)
+	default:
+		add("host group %s: %s was restarted, and stays read-only: %s", g.Name, primary, p.verdict.doubt)
+	}
+}
+
+// groupReopen lets a held primary open, and gives up what only replicas have.
+func (k *Keeper) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopenRequest]) (api.GroupReopenAnswer, error) {
+	var answer api.GroupReopenAnswer
+	if err := k.leads(); err != nil {
+		return answer, err
+	}
+	state := k.cfg.Store.State()
+	if _, again, err := k.replied(state, c.Raw); again || err != nil {
+		return answer, err
+	}
+	g := state.Group(c.Body.HostGroup)
+	if g == nil || g.Removed {
+		return answer, api.Errorf(api.KeyMissing, "no host group %q", c.Body.HostGroup)
+	}
+	p, primary := k.restarts.get(g), g.Datasources[g.Writable]
+	beat, age, _ := k.presence.agent(primary)
+	switch {
+	case c.Body.Reason == "":
+		return answer, api.Errorf(api.BadRequest, "%s: a reason is needed: it is what the others will read", c.Raw.Name)
+	case p.checking && p.started == 0:
+		return answer, api.Errorf(api.InvalidSwitch, "the agent of %s is too old to keep the replicas' GTIDs from being reused: upgrade it first", primary)
+	case !p.checking || p.verdict.admitted || !p.verdict.compared || beat.Restart == nil || age > k.times.Lease:
+		return answer, api.Errorf(api.InvalidSwitch, "%s is not a running primary that is held back for its replicas: see `zeroctl status`", primary)
+	case p.verdict.lacks != "" && !positionIn(beat.Restart.AtStart).covers(own(beat)):
+		return answer, api.Errorf(api.InvalidSwitch, "%s has logged transactions after %s under GTIDs that its replicas know as others: restore it again and write nothing on it, or fail over",
+			primary, beat.Restart.AtStart)
+	}
+	answer.GivenUp = cmp.Or(p.verdict.lacks, "whatever only the silent servers have received")
+	waiver := &fsm.SetShortfall{
+		Group: g.Name, Committed: g.Committed, Reign: g.Reign, Why: c.Body.Reason,
+		Shortfall: fsm.Shortfall{Position: p.verdict.position.String(), Waived: p.started},
+		Received:  []fsm.Received{{Address: primary, Position: own(beat).String()}},
+	}
+	if _, err := k.env.Propose(ctx, c.Raw, waiver); err != nil {
+		return api.GroupReopenAnswer{}, err
+	}
+	k.log.Warn("a restarted primary was reopened by force", "group", g.Name, "datasource", primary, "given_up", answer.GivenUp, "by", c.Caller.ID, "reason", c.Body.Reason)
+	return answer, nil
+}

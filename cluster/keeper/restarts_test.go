@@ -1,0 +1,68 @@
+package keeper
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// R29: a primary opens if it has all that is known, and in doubt only with a witness and a gap.
+func TestRestartVerdict(t *testing.T) {
+	at100, at103, silent := positionIn("0-1-100"), positionIn("0-1-103"), []string{db2}
+	for name, test := range map[string]struct {
+		facts restartFacts
+		want  string
+	}{
+		"a plain crash":                   {restartFacts{atStart: at103, now: at103, owed: at103, received: at103}, "opens"},
+		"a lost tail that nobody has":     {restartFacts{atStart: at100, now: at100, received: at100, witnessed: at103}, "opens"},
+		"an older image":                  {restartFacts{atStart: at100, now: at100, received: at103}, "lacks the transactions 101 to 103 of GTID domain 0"},
+		"an empty server":                 {restartFacts{received: at103}, "lacks the transactions 1 to 103 of GTID domain 0"},
+		"a lost domain":                   {restartFacts{atStart: at103, now: at103, received: positionIn("0-1-103,7-1-2")}, "lacks the transactions 1 to 2 of GTID domain 7"},
+		"root has caught up the numbers":  {restartFacts{atStart: at100, now: at103, owed: at103, received: at103}, "lacks the transactions 101 to 103 of GTID domain 0"},
+		"replicas got root's writes":      {restartFacts{atStart: at100, now: at103, owed: at100, received: at103}, "opens"},
+		"a silent replica and a witness":  {restartFacts{atStart: at103, now: at103, silent: silent, witnessed: at103}, "skips"},
+		"a silent replica may yet answer": {restartFacts{atStart: at103, now: at103, silent: silent, witnessed: at103, patient: true}, "waits"},
+		"a silent replica and no witness": {restartFacts{atStart: at103, now: at103, silent: silent}, "waits"},
+		"the witness saw more":            {restartFacts{atStart: at100, now: at100, silent: silent, witnessed: at103}, "waits"},
+		"only the agent is new":           {restartFacts{now: at103, silent: silent, unbroken: true, patient: true}, "opens"},
+		"an unrecorded replica":           {restartFacts{atStart: at103, now: at103, unsure: true}, "skips"},
+	} {
+		got := "waits"
+		switch v := test.facts.judge(); {
+		case v.admitted && v.skip:
+			got = "skips"
+		case v.admitted:
+			got = "opens"
+		case v.lacks != "":
+			got = "lacks " + v.lacks
+		}
+		if got != test.want {
+			t.Errorf("%s: it %s, want: it %s", name, got, test.want)
+		}
+	}
+}
+
+// R29: an agent of an earlier release asks for no admission, and gets no lease for a primary that came back with less.
+func TestOldAgentIsHeld(t *testing.T) {
+	t.Parallel()
+	f := world(t, 1, plainDocument, short)
+	returns := func(position string) api.Grant {
+		f.agents[0].set(func(a *actor) {
+			a.readOnly, a.says = true, func(b *api.AgentHeartbeatRequest) { b.Position, b.Applied, b.UptimeS = position, "", 1 }
+		})
+		return only(t, f.agents[0].beat())
+	}
+	if returns("0-1-90").Open {
+		t.Error("the older copy may open")
+	}
+	var view api.ClusterViewAnswer
+	f.must(api.ClusterView, nil, &view)
+	if text := strings.Join(view.Problems, "\n"); !strings.Contains(text, "without the transactions 91 to 99") {
+		t.Errorf("problems: %s", text)
+	}
+	wantCode(t, "reopen", f.ask(api.GroupReopen, api.GroupReopenRequest{HostGroup: "orders", Reason: "r"}, nil), api.InvalidSwitch)
+	if !returns("0-1-99").Open {
+		t.Error("the whole copy stays closed")
+	}
+}

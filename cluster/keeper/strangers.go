@@ -1,0 +1,161 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// A stranger is a server outside the record that acknowledges the primary's commits (R28). A failover cannot ask it, and it
+// may have the only copy of an acknowledged write.
+
+const strangerRemedy = "bring the primary back, or fail over with policy " + fsm.PolicyAvailable + ", which records the risk"
+
+// strangersIn names the strangers in a primary's heartbeat, or returns "". The record may be newer than the agent's copy.
+// A recorded replica that is known not to acknowledge would hide a stranger in the count.
+func (k *Keeper) strangersIn(state *fsm.State, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) string {
+	seen := beat.Acknowledgers
+	if seen == nil || len(seen.Unrecorded) == 0 || beat.Committed != g.Committed {
+		return ""
+	}
+	recorded := map[string]string{} // address by server_id
+	for _, address := range g.ReplicaSet() {
+		if id := datasource(state, address).ServerID; id != "" {
+			recorded[id] = address
+		}
+	}
+	surplus := seen.Surplus
+	for _, id := range seen.Recorded {
+		if b, _, heard := k.presence.agent(recorded[id]); heard && b.SemiSync.Known && !b.SemiSync.Managed && !b.SemiSync.Replica {
+			surplus++
+		}
+	}
+	var names []string
+	for _, session := range seen.Unrecorded {
+		switch {
+		case recorded[session.ServerID] != "":
+			surplus--
+		case session.ServerID == "":
+			names = append(names, session.Address)
+		default:
+			names = append(names, fmt.Sprintf("%s (server_id %s)", session.Address, session.ServerID))
+		}
+	}
+	if surplus <= 0 {
+		return ""
+	}
+	separator := " and "
+	if surplus < len(names) {
+		separator = " or " // the server does not say which sessions acknowledge
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), separator)
+}
+
+// noteStranger records what a primary's heartbeat says about strangers. The agent repeats a sighting until it has an answer,
+// so the mark must be durable first.
+func (k *Keeper) noteStranger(ctx context.Context, state *fsm.State, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) error {
+	if beat.Acknowledgers == nil || beat.Committed != g.Committed {
+		return nil
+	}
+	mark, hosts := g.Stranger, k.strangersIn(state, g, beat)
+	change := &fsm.MarkStranger{Group: g.Name, Committed: g.Committed, Index: mark.Index, Hosts: hosts}
+	switch {
+	case hosts != "" && (!mark.Marked() || mark.Until != ""):
+	case hosts == "" && mark.Marked() && mark.Until == "" && beat.Restart == nil:
+		if change.Until = beat.Acknowledgers.Position; change.Until != "" { // otherwise nothing was ever written
+			change.Hosts = mark.Hosts
+		}
+	default:
+		return nil
+	}
+	if !k.knownByAll(change) {
+		return nil // strangerOf uses the last heartbeat
+	}
+	err := k.record(ctx, change)
+	if errors.Is(err, api.ErrUpgradeFirst) {
+		return nil
+	}
+	if err == nil && hosts != "" {
+		k.log.Warn("a server outside the record acknowledges writes", "group", g.Name, "stranger", hosts)
+	}
+	return err
+}
+
+// strangerOf returns a group's mark. The primary's last heartbeat names the current strangers, also while a keeper is too old to
+// store the mark.
+func (k *Keeper) strangerOf(state *fsm.State, g *fsm.HostGroup) fsm.Stranger {
+	mark := g.Stranger
+	beat, age, _ := k.presence.agent(g.Datasources[g.Writable])
+	if hosts := k.strangersIn(state, g, beat); hosts != "" {
+		if mark.Hosts, mark.Until = hosts, ""; !mark.Marked() {
+			mark.Since = k.cfg.Now().Add(-age).UnixNano()
+		}
+	}
+	return mark
+}
+
+// strangerCovered clears the mark of a stranger that has stopped, once a recorded replica has all that the primary had then.
+func (v recordView) strangerCovered() *fsm.MarkStranger {
+	g := v.group
+	if g.Stranger.Until == "" || v.holder("", g.Stranger.Until) == "" {
+		return nil
+	}
+	return &fsm.MarkStranger{Group: g.Name, Committed: g.Committed, Index: g.Stranger.Index}
+}
+
+// strangerRisk describes what only a stranger may have beyond a replica's position, or returns "".
+func (k *Keeper) strangerRisk(group, position string) string {
+	state := k.cfg.Store.State()
+	g := state.Group(group)
+	if g == nil {
+		return ""
+	}
+	mark := k.strangerOf(state, g)
+	if !mark.Marked() {
+		return ""
+	}
+	has, err1 := parseGTIDs(position)
+	until, err2 := parseGTIDs(mark.Until)
+	if err1 == nil && err2 == nil && has.covers(until) {
+		return ""
+	}
+	return mark.Hosts + " acknowledged writes outside the record, and may have the only copy of some"
+}
+
+// checkStranger refuses a lossless failover that cannot account for a stranger. A running primary has all that the stranger
+// acknowledged. gatherReceived compares the candidate with a stranger that has stopped.
+func (d *driver) checkStranger(state *fsm.State, s *fsm.Switch) fsm.Check {
+	check := fsm.Check{Rule: ruleStranger, OK: true, Input: "no stranger is known"}
+	g := state.Group(s.Group)
+	if g == nil {
+		return check
+	}
+	mark := d.strangerOf(state, g)
+	if !mark.Marked() {
+		return check
+	}
+	check.Input = d.strangerRisk(s.Group, "")
+	beat, age, heard := d.presence.agent(s.FromAddress)
+	if runs := heard && age <= d.times.Lease && beat.MySQL.Status == 1; !runs && mark.Until == "" && s.Policy != fsm.PolicyAvailable {
+		check.OK, check.Detail = false, strangerRemedy
+	}
+	return check
+}
+
+// strangerProblems reports a group's stranger.
+func (k *Keeper) strangerProblems(state *fsm.State, g *fsm.HostGroup, add func(format string, args ...any)) {
+	switch mark := k.strangerOf(state, g); {
+	case mark.Until != "":
+		add("host group %s: %s acknowledged writes outside the record, and has stopped: a lossless failover needs a recorded replica with %s", g.Name, mark.Hosts, mark.Until)
+	case mark.Marked():
+		add("host group %s: %s acknowledges writes since %s and is not a recorded replica, so no failover is lossless: run `%s` there and correct its my.cnf, or add it to the group with an agent",
+			g.Name, mark.Hosts, unixTime(mark.Since).UTC().Format(time.RFC3339), "STOP SLAVE IO_THREAD; SET GLOBAL rpl_semi_sync_slave_enabled=0; START SLAVE IO_THREAD")
+	}
+}

@@ -1,0 +1,78 @@
+package keeper
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+var reporting = api.Datasource{Address: "reports:3306", ServerID: "9"}
+
+// sees makes the primary's agent report its sessions.
+func (f *fleet) sees(seen api.Acknowledgers) {
+	f.agents[0].set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.Acknowledgers = &seen } })
+	f.agents[0].beat()
+}
+
+// R28: the record keeps a stranger until a recorded replica covers it. Meanwhile no failover is called lossless.
+func TestStrangerRefusesFailover(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"it acknowledges", "it has stopped", "a replica covers it"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := world(t, 1, plainDocument, short)
+			f.recordsReceived()
+			f.sees(api.Acknowledgers{Surplus: 1, Unrecorded: []api.Datasource{reporting}, Position: "0-1-99"})
+			if name != "it acknowledges" {
+				f.sees(api.Acknowledgers{Position: "0-1-120"})
+			}
+			if mark := f.state().Group("orders").Stranger; !strings.Contains(mark.Hosts, reporting.Address) {
+				t.Fatalf("the mark is %+v", mark)
+			}
+			if name == "a replica covers it" {
+				f.agents[1].set(func(a *actor) { a.received = "0-1-120" })
+				eventually(t, "the mark is cleared", func() bool {
+					f.agents[0].beat()
+					f.agents[1].beat()
+					return !f.state().Group("orders").Stranger.Marked()
+				})
+			}
+			f.agents[0].set(func(a *actor) { a.dead, a.says = true, nil })
+			f.agents[0].beat()
+			s := f.ended(f.failOver(api.AnyIndex, ""))
+			if name == "a replica covers it" {
+				wantStates(t, s, wayDone...)
+				return
+			}
+			if s.Code != api.MayLoseWrites || !strings.Contains(s.Error, reporting.Address) {
+				t.Fatalf("the lossless failover ended with %d %s", s.Code, s.Error)
+			}
+			f.cooldown()
+			s = f.ended(f.failOver(api.AnyIndex, api.PolicyAvailable))
+			if wantStates(t, s, wayDone...); !strings.Contains(s.MayBeLost, reporting.Address) || f.state().Group("orders").Stranger != (fsm.Stranger{}) {
+				t.Errorf("may be lost: %q; the mark is %+v", s.MayBeLost, f.state().Group("orders").Stranger)
+			}
+		})
+	}
+}
+
+// R28: the leader corrects the agent's count with its newer record.
+func TestStrangersIn(t *testing.T) {
+	t.Parallel()
+	f := world(t, 1, plainDocument, short)
+	f.agents[2].set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.SemiSync = api.SemiSync{Known: true} } })
+	f.agents[2].beat()
+	other, joined := api.Datasource{Address: "cdc@10.1.1.1:4711"}, api.Datasource{Address: db1, ServerID: "server-1"}
+	for want, seen := range map[string]api.Acknowledgers{
+		"":                           {Surplus: 1, Unrecorded: []api.Datasource{joined, reporting}},
+		"reports:3306 (server_id 9)": {Recorded: []string{"server-1", "server-2"}, Unrecorded: []api.Datasource{reporting}},
+		"cdc@10.1.1.1:4711 or reports:3306 (server_id 9)":  {Surplus: 1, Unrecorded: []api.Datasource{reporting, other}},
+		"cdc@10.1.1.1:4711 and reports:3306 (server_id 9)": {Surplus: 2, Unrecorded: []api.Datasource{reporting, other}},
+	} {
+		if got := f.leader().keeper.Load().strangersIn(f.state(), f.state().Group("orders"), api.AgentHeartbeatRequest{Acknowledgers: &seen}); got != want {
+			t.Errorf("%+v names %q, want %q", seen, got, want)
+		}
+	}
+}
