@@ -184,6 +184,24 @@ func Rules() []Rule {
 			},
 			Without: "A replication restart deletes a relay log, and the next failover finds nothing missing.",
 		},
+		{
+			ID: "R28", Title: "Somebody checks who acknowledges", Modelled: true, Mutants: strangerGuards,
+			Text: "A lossless failover needs a server that has everything that a known stranger may have acknowledged.",
+			Details: []string{
+				"A stranger is a server outside the record that acknowledges writes. The primary's agent looks for strangers once per heartbeat.",
+				"The keepers remember a stranger until it has stopped, and a recorded replica has all that the primary had at that moment.",
+			},
+			Without: "A reporting replica holds the only copy of a write, and the failover says that no write is missing.",
+		},
+		{
+			ID: "R29", Title: "A restarted primary is compared first", Modelled: true, Mutants: restartGuards,
+			Text: "A primary's server process opens for writes only after the keepers have compared it with what its replicas received.",
+			Details: []string{
+				"Beside a silent replica, the process must have the last known position of the process before it.",
+				"A primary that opens beside a silent replica, or by an operator's order, skips GTIDs first. No GTID then names two transactions.",
+			},
+			Without: "A primary returns from an older image and reuses GTIDs, and the group looks healthy with different data.",
+		},
 	}
 	for i := range rules {
 		for _, m := range Mutants() {

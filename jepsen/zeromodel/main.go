@@ -14,6 +14,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -41,6 +42,7 @@ func main() {
 type plan struct {
 	scopes  []model.Scope
 	mutants []job
+	small   []model.Small
 	limits  model.Limits
 	all     bool // every scope must end
 	trace   bool
@@ -99,6 +101,9 @@ func parse(args []string, errs io.Writer) (*plan, error) {
 	if *mutants == "" {
 		p.scopes = pickedScopes
 	}
+	if *mutants == "" && *scopes == "" {
+		p.small = model.SmallModels()
+	}
 	if *mutants == "" && *scopes != "" {
 		return p, nil
 	}
@@ -153,6 +158,9 @@ func (p *plan) execute(ctx context.Context, out io.Writer) bool {
 			bad++
 		}
 	}
+	for _, m := range p.small {
+		bad += searchSmall(m, out)
+	}
 	fmt.Fprintf(out, "%d scopes, %d of them open; %d mutants; %d wrong; %d states in %.0f s\n",
 		len(p.scopes), open, len(p.mutants), bad, states, time.Since(start).Seconds())
 	if ctx.Err() != nil {
@@ -160,6 +168,24 @@ func (p *plan) execute(ctx context.Context, out io.Writer) bool {
 		return false
 	}
 	return bad == 0 && (open == 0 || !p.all)
+}
+
+// searchSmall searches one rule's own model and each of its mutants, and counts the wrong results.
+func searchSmall(m model.Small, out io.Writer) (bad int) {
+	for _, without := range append([]string{""}, m.Mutants...) {
+		states, wrong, way := m.Search(without)
+		kind, text := "mutant", fmt.Sprintf("caught in %d steps: %s", len(way), wrong)
+		switch {
+		case without == "" && wrong == "":
+			kind, text = "scope", "holds"
+		case without == "":
+			kind, text, bad = "scope", fmt.Sprintf("BROKEN %s: %q", wrong, way), bad+1
+		case wrong == "":
+			text, bad = "NOT CAUGHT", bad+1
+		}
+		fmt.Fprintf(out, "%-6s %-22s %-20s %9d states  %s\n", kind, cmp.Or(without, "all rules"), m.Rule, states, text)
+	}
+	return bad
 }
 
 // verdict on a scope.

@@ -1,0 +1,215 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/stage"
+)
+
+// TestAcknowledgedRows (R28, R29): a stranger acknowledges, and a primary returns with less than it had.
+func TestAcknowledgedRows(t *testing.T) {
+	ctx := limit(t, 4*time.Minute)
+	s := newScene(t, ctx, stage.Config{Proxies: 1})
+	s.notes(t, ctx)
+	s.play(t, ctx, []act{
+		{"a stranger acknowledges", s.strangerAcknowledges},
+		{"a crash beside a silent replica", s.crashBesideSilentReplica},
+		{"an older image", s.olderImage},
+	})
+	// These two leave errant servers behind.
+	for _, a := range []act{{"reused GTIDs", s.reusedGTIDs}, {"reopened on purpose", s.reopened}} {
+		if !t.Failed() {
+			t.Run(a.name, func(t *testing.T) { a.run(t, ctx) })
+		}
+	}
+}
+
+// complains waits until status fails with all the parts, and returns its output.
+func (s *scene) complains(t *testing.T, ctx context.Context, parts ...string) (text string) {
+	t.Helper()
+	eventually(t, ctx, settled, "status complains", func(ctx context.Context) error {
+		result, err := s.Fleet.Zeroctl(ctx, "status")
+		text = result.Stdout
+		for _, part := range parts {
+			if err == nil && (result.Code == exitOK || !strings.Contains(text, part)) {
+				err = fmt.Errorf("exit %d without %q:\n%s", result.Code, part, text)
+			}
+		}
+		return err
+	})
+	return text
+}
+
+// refuses repeats a command until the keepers refuse it for that reason. The command must never succeed.
+func (s *scene) refuses(t *testing.T, ctx context.Context, reason string, args ...string) {
+	t.Helper()
+	eventually(t, ctx, settled, "the refusal", func(ctx context.Context) error {
+		result, err := s.Fleet.Zeroctl(ctx, args...)
+		if err == nil && result.Code == exitOK {
+			t.Fatalf("%v succeeded: %s", args, result.Stdout)
+		}
+		if err == nil && !strings.Contains(result.Stdout+result.Stderr, reason) {
+			err = fmt.Errorf("exit %d: %s%s", result.Code, result.Stdout, result.Stderr)
+		}
+		return err
+	})
+}
+
+func succeeds(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// writes stores notes through the proxy.
+func (s *scene) writes(t *testing.T, ctx context.Context, note string, n int) {
+	t.Helper()
+	conn := s.client(t, ctx, s.Proxies[0])
+	for range n {
+		do(t, ctx, conn, insert(note))
+	}
+}
+
+var failOver = []string{"switch", "start", "--group", stage.Group, "--failover", "--reason", "end-to-end test"}
+
+func (s *scene) strangerAcknowledges(t *testing.T, ctx context.Context) {
+	stranger, err := s.Fleet.StartMaria(ctx, fleet.MariaConfig{Name: "reports"})
+	succeeds(t, err)
+	primary := s.Servers[0]
+	succeeds(t, primary.Exec(ctx, "CREATE USER reports IDENTIFIED BY 'reports'", "GRANT REPLICATION SLAVE ON *.* TO reports"))
+	position, err := primary.Value(ctx, "SELECT @@gtid_binlog_pos")
+	succeeds(t, err, stranger.Exec(ctx, "SET GLOBAL gtid_slave_pos='"+position+"'"),
+		stranger.Follow(ctx, primary, fleet.Account{User: "reports", Password: "reports"}), stranger.Exec(ctx, "STOP SLAVE SQL_THREAD"))
+	name := fmt.Sprintf(":%d (server_id %d)", stranger.Port(), stranger.ServerID())
+	s.complains(t, ctx, name+" acknowledges writes", "rpl_semi_sync_slave_enabled=0")
+
+	succeeds(t, primary.Kill())
+	s.ctl(t, ctx, exitOK, "leader", "transfer")
+	s.refuses(t, ctx, name+" acknowledged writes outside the record", failOver...)
+
+	s.startServer(t, ctx, 0)
+	s.readOnly(t, ctx, 0, "0")
+	// The remedy leaves an asynchronous reader, which is no stranger.
+	succeeds(t, stranger.Exec(ctx, "STOP SLAVE IO_THREAD", "SET GLOBAL rpl_semi_sync_slave_enabled=0", "START SLAVE IO_THREAD"))
+}
+
+func (s *scene) crashBesideSilentReplica(t *testing.T, ctx context.Context) {
+	s.writes(t, ctx, "silent", 1)
+	s.noted(t, ctx, "silent", 1)
+	s.loses(t, ctx, 2)
+	succeeds(t, s.Servers[0].Kill())
+	s.startServer(t, ctx, 0)
+	s.readOnly(t, ctx, 0, "0")
+	s.writes(t, ctx, "silent", 1)
+	succeeds(t, s.Servers[2].Start(ctx), s.Agents[2].Start(ctx))
+	s.follows(t, ctx, 2)
+	s.noted(t, ctx, "silent", 2)
+}
+
+// returnsOlder takes an image of the primary, writes three notes, and starts the primary on the image. Status must hold
+// the primary back, and blame no replica.
+func (s *scene) returnsOlder(t *testing.T, ctx context.Context, note string) (old int) {
+	t.Helper()
+	old = s.group(t, ctx).Writable
+	server, image := s.Servers[old], filepath.Join(s.Servers[old].Dir(), "image")
+	succeeds(t, server.Stop(ctx), os.CopyFS(image, os.DirFS(server.DataDir())), server.Start(ctx))
+	s.readOnly(t, ctx, old, "0")
+	s.writes(t, ctx, note, 3)
+	succeeds(t, server.Stop(ctx), os.RemoveAll(server.DataDir()), os.Rename(image, server.DataDir()), server.Start(ctx))
+	s.complains(t, ctx, server.Addr()+" was restarted without the transactions", "--failover", "group reopen")
+	s.readOnly(t, ctx, old, "1")
+	return old
+}
+
+// failsOverByHand waits out the cooldown, and wants a lossless failover.
+func (s *scene) failsOverByHand(t *testing.T, ctx context.Context) {
+	t.Helper()
+	eventually(t, ctx, settled, "the failover", func(ctx context.Context) error { return s.Zeroctl(ctx, nil, failOver...) })
+	if record, err := s.record(ctx, s.group(t, ctx).LastSwitch); err != nil || record.MayBeLost != "" {
+		t.Fatalf("may be lost: %q, %v", record.MayBeLost, err)
+	}
+}
+
+func (s *scene) olderImage(t *testing.T, ctx context.Context) {
+	old := s.returnsOlder(t, ctx, "image")
+	s.ctl(t, ctx, exitOK, "leader", "transfer")
+	if text := s.complains(t, ctx, "was restarted without"); strings.Contains(text, "rebuild") {
+		t.Errorf("status blames the good copies:\n%s", text)
+	}
+	s.failsOverByHand(t, ctx)
+	s.follows(t, ctx, old)
+	s.noted(t, ctx, "image", 3)
+}
+
+// reusedGTIDs: root's writes take the GTIDs of the three missing notes, and a restart hides when they were written.
+func (s *scene) reusedGTIDs(t *testing.T, ctx context.Context) {
+	old := s.returnsOlder(t, ctx, "real")
+	for i := range s.Servers {
+		eventually(t, ctx, settled, "the replica takes nothing", func(ctx context.Context) error {
+			row, err := s.Servers[i].Row(ctx, "SHOW SLAVE STATUS")
+			if i == old || row["Slave_IO_Running"] == "No" {
+				return nil
+			}
+			return errors.Join(err, errors.New("its IO thread runs"))
+		})
+	}
+	for range 3 {
+		succeeds(t, s.Servers[old].Exec(ctx, "USE "+stage.Database, insert("root")))
+	}
+	eventually(t, ctx, settled, "the agent remembers the fork", func(context.Context) error {
+		memory, err := os.ReadFile(filepath.Join(s.Agents[old].Dir(), "data", "agent.json"))
+		if err == nil && !strings.Contains(string(memory), `"forked"`) {
+			err = errors.New(string(memory))
+		}
+		return err
+	})
+	succeeds(t, s.Servers[old].Restart(ctx))
+	s.refuses(t, ctx, "under GTIDs that its replicas know as others", "group", "reopen", stage.Group, "--reason", "end-to-end test")
+	s.failsOverByHand(t, ctx)
+	s.complains(t, ctx, "datasource "+s.Servers[old].Addr()+" of host group "+stage.Group+": this server does not follow", "errant")
+	s.counts(t, ctx, s.primary(t, ctx), "real", 3)
+	s.counts(t, ctx, s.primary(t, ctx), "root", 0)
+}
+
+// reopened: the replica with the notes that were given up never follows, however much is written.
+func (s *scene) reopened(t *testing.T, ctx context.Context) {
+	var replica *fleet.Maria
+	for _, m := range s.group(t, ctx).Datasources {
+		if m.Replica == "member" && m.Role == "replica" {
+			replica = s.Servers[m.Index]
+		}
+	}
+	old := s.returnsOlder(t, ctx, "given up")
+	has(t, "reopen", s.ctl(t, ctx, exitOK, "group", "reopen", stage.Group, "--reason", "end-to-end test").Stdout, "given up: the transactions")
+	s.readOnly(t, ctx, old, "0")
+	s.complains(t, ctx, "datasource "+replica.Addr()+" of host group "+stage.Group+": this server does not follow", "rebuild")
+	position, err := s.Servers[old].Value(ctx, "SELECT SUBSTRING_INDEX(@@gtid_binlog_pos, '-', -1)")
+	succeeds(t, err)
+	ahead, err := replica.Value(ctx, "SELECT SUBSTRING_INDEX(@@gtid_slave_pos, '-', -1)")
+	succeeds(t, err)
+	next, err1 := strconv.Atoi(position)
+	given, err2 := strconv.Atoi(ahead)
+	if succeeds(t, err1, err2); next < given+1_000_000_000 {
+		t.Errorf("the primary continues at %d, and the replica has %d", next, given)
+	}
+	s.counts(t, ctx, replica, "given up", 3)
+}
+
+// counts wants so many rows with a note on one server.
+func (s *scene) counts(t *testing.T, ctx context.Context, server *fleet.Maria, note string, want int) {
+	t.Helper()
+	got, err := server.Value(ctx, "SELECT COUNT(*) FROM "+stage.Database+".notes WHERE note = ?", note)
+	if err != nil || got != strconv.Itoa(want) {
+		t.Errorf("%s has %s rows %q, want %d: %v", server.Name(), got, note, want, err)
+	}
+}

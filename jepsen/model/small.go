@@ -1,0 +1,59 @@
+package model
+
+import "slices"
+
+// Small is a model of one rule, apart from the steps of a switch. Its search takes well under a second.
+type Small struct {
+	Rule    string
+	Mutants []string
+	// Search visits every state, without the named guard. It returns the first violation and a shortest way to it.
+	Search func(without string) (states int, wrong string, way []string)
+}
+
+// SmallModels returns the models of R28 and R29.
+func SmallModels() []Small {
+	return []Small{
+		{"R28", strangerGuards, func(without string) (int, string, []string) { return explore(strangerState{}, strangerSteps(without)) }},
+		{"R29", restartGuards, func(without string) (int, string, []string) { return explore(firstRestartState, restartSteps(without)) }},
+	}
+}
+
+// judged is a state that knows its own violation, or "".
+type judged interface {
+	comparable
+	violated() string
+}
+
+// steps offers each step that may follow a state. f changes a copy of that state.
+type steps[S judged] func(s S, step func(may bool, what string, f func(n *S)))
+
+// explore searches breadth first.
+func explore[S judged](start S, next steps[S]) (states int, wrong string, way []string) {
+	type visit struct {
+		state S
+		from  int
+		by    string
+	}
+	queue, seen := []visit{{state: start}}, map[S]bool{start: true}
+	for i := 0; i < len(queue); i++ {
+		s := queue[i].state
+		if wrong = s.violated(); wrong != "" {
+			for at := i; at > 0; at = queue[at].from {
+				way = append(way, queue[at].by)
+			}
+			slices.Reverse(way)
+			break
+		}
+		next(s, func(may bool, what string, f func(n *S)) {
+			if !may {
+				return
+			}
+			n := s
+			if f(&n); !seen[n] {
+				seen[n] = true
+				queue = append(queue, visit{n, i, what})
+			}
+		})
+	}
+	return len(queue), wrong, way
+}

@@ -1,0 +1,19 @@
+package model
+
+import "testing"
+
+// TestSmallModels (R28, R29): each rule holds with all its guards, and fails without any one.
+func TestSmallModels(t *testing.T) {
+	for _, m := range SmallModels() {
+		if states, wrong, way := m.Search(""); wrong != "" || states < 1000 {
+			t.Errorf("%s with all guards: %d states, %s: %q", m.Rule, states, wrong, way)
+		}
+		for _, guard := range m.Mutants {
+			states, wrong, way := m.Search(guard)
+			if wrong == "" {
+				t.Errorf("%s without %s: %d states, and nothing is wrong", m.Rule, guard, states)
+			}
+			t.Logf("without %s: %s: %q", guard, wrong, way)
+		}
+	}
+}
