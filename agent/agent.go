@@ -282,7 +282,7 @@ func (a *Agent) unfitness() string {
 	if a.replaced.runs() {
 		return underClone
 	}
-	return cmp.Or(a.unfit, a.warnings[warnErrants])
+	return cmp.Or(a.warnings[warnUnsupported], a.unfit, a.warnings[warnErrants])
 }
 
 // ask reads the server's state and caches it for heartbeats, unless an action changed the server meanwhile.

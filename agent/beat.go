@@ -61,6 +61,7 @@ func (a *Agent) watch(ctx context.Context) {
 			a.checkDead(ctx)
 		}
 		a.listen(ctx, err)
+		foreign := a.checkSupport(ctx)
 		a.sayStandstill()
 		if err == nil {
 			a.lookAtStart(ctx, state)
@@ -76,7 +77,7 @@ func (a *Agent) watch(ctx context.Context) {
 			return
 		}
 		switch {
-		case err != nil && !told:
+		case err != nil && !told && !foreign:
 			a.log.Warn("the database server does not answer", "datasource", a.db.Address(), "error", err)
 		case err == nil && told:
 			a.log.Info("the database server answers again", "datasource", a.db.Address())
@@ -148,6 +149,9 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) (time.Durat
 	a.beating.Store(true)
 	answer, err := a.send(ctx, link, seq)
 	a.beating.Store(false)
+	if a.leavesAlone() {
+		answer.Grants = nil
+	}
 	if err == nil {
 		a.failsafe.answered(sent, answer) // R18f: before the grants
 		a.granted(sent, answer)
@@ -203,6 +207,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		HighWater: a.highWater.String(), Reign: m.Reign, Forgot: m.Forgot, UptimeS: int64(s.Uptime),
 		NoFollow: a.noFollow, Clients: a.clients, Tasks: a.tasksNow(),
 		Started: s.Started, Restart: a.restartNow(), Acknowledgers: a.strangers.Report(),
+		ReplicationTLS: a.ownTLS(), MySQL: api.MySQLStatus{Unsupported: a.unsupported()},
 	}
 	if m.Role == rolePrimary {
 		beat.ReplicaSet, beat.ReplicaVersion = m.set(), m.ReplicaVersion

@@ -128,6 +128,11 @@ func (a *Agent) takeAway(ctx context.Context) {
 				a.secure()
 				return
 			}
+			if errors.Is(err, mysql.ErrUnsupported) { // left alone; checkSupport raises the alarm
+				a.lease.settle(count)
+				a.secure()
+				return
+			}
 			failure = err
 		case <-timer.C:
 		}

@@ -179,7 +179,7 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 			return err
 		}
 	}
-	if v.do == renew {
+	if v = a.withTLS(v, grant.Primary, seen.Replication); v.do == renew {
 		if v, err = a.renewed(taken, v, grant.Primary); err != nil {
 			wait.ended(err)
 			return err
@@ -230,6 +230,7 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory, ok bool, 
 	if grant.Stamp.Compare(m.Stamp) < 0 && !ignoreStamps { // R8
 		return m, false, nil
 	}
+	a.learnTLS(grant.ReplicationTLS)
 	mine := grant.Primary.Address == a.db.Address()
 	if mine {
 		if err := a.isMe(ctx, grant.Primary); errors.Is(err, &api.Error{Code: api.IdentityMismatch}) {

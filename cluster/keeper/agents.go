@@ -94,7 +94,7 @@ func (k *Keeper) agentAnswer(state *fsm.State, address, incarnation string, seq 
 			one.Events = k.eventsToWake(state, g)
 		}
 		one.Failsafe, one.Peers = failsafe(state, g)
-		one.Members = members(state, g)
+		one.Members, one.ReplicationTLS = members(state, g), k.groupTLS(g, address)
 		one.Reign, one.Position = g.Reign, k.reminder(g, address)
 		answer.Grants = append(answer.Grants, one)
 		if one.Open && one.Primary.Address == address {

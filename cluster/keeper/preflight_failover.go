@@ -40,7 +40,7 @@ func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check
 	if g := state.Group(s.Group); s.Any && g != nil {
 		checks = append(checks, d.choiceSoFar(g, d.takesJoining(s)))
 	}
-	return checks
+	return append(checks, d.checkSupported(s)...)
 }
 
 // settleIn waits for connections to a new leader. An established leader does not wait: an absent process may have died with the primary.

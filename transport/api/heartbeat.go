@@ -105,6 +105,9 @@ type Grant struct {
 	Events []string `json:"events,omitempty"`
 
 	Admission *Admission `json:"admission,omitempty"` // to an agent (R29)
+	// ReplicationTLS tells an agent how the group's other servers replicate, for a server that never had a source.
+	// nil: no agent has said.
+	ReplicationTLS *ReplicationTLS `json:"replicationTls,omitempty"`
 }
 
 // MySQLStatus describes the database server in an agent's heartbeat.
@@ -112,6 +115,8 @@ type MySQLStatus struct {
 	Status    int    `json:"status"`    // 0 dead, 1 live
 	Connected int    `json:"connected"` // threads
 	Memory    uint64 `json:"memory"`    // bytes resident, 0 when unknown
+	// Unsupported means that zero does not drive this server. Status is then 0, although the server may run.
+	Unsupported bool `json:"unsupported,omitempty"`
 }
 
 // AgentHeartbeatRequest reports the state of an agent and its server to the leader.
@@ -171,6 +176,8 @@ type AgentHeartbeatRequest struct {
 
 	// NoFollow are the group's other servers that this one could not replicate from, with the reason.
 	NoFollow map[string]string `json:"noFollow,omitempty"`
+	// ReplicationTLS is how the server replicates, or last did; nil: unknown.
+	ReplicationTLS *ReplicationTLS `json:"replicationTls,omitempty"`
 
 	Clients *ClientView `json:"clients,omitempty"` // as last seen; kept when the server is dead
 
