@@ -58,5 +58,7 @@ func (a *Agent) Group() (name string, primary bool, err error) {
 	case a.replacing().runs():
 		return "", false, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), underClone)
 	}
-	return p.group, p.primary == a.db.Address() && p.fresh && !p.switching(), nil
+	s := a.lastState()
+	held := s.Reachable && !a.remembered().admits(s) // R29: its history may not be the group's
+	return p.group, p.primary == a.db.Address() && p.fresh && !p.switching() && !held, nil
 }

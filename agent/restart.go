@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +28,6 @@ type restart struct {
 	before  string // the last position of an admitted process
 	started int64  // the process that atStart describes
 	atStart mysql.GTIDPos
-	err     error // why atStart is unknown
 
 	promised int64 // the process that all replicas accepted in a failsafe round
 }
@@ -43,7 +41,7 @@ func (m memory) admits(s mysql.State) bool {
 // lookAtStart notes an admitted process's position, or reads the position with which another process started.
 func (a *Agent) lookAtStart(ctx context.Context, s mysql.State) {
 	a.mu.Lock()
-	admitted, known := a.notes.admits(s), a.restart.started == s.Started && a.restart.err == nil
+	admitted, known := a.notes.admits(s), a.restart.started == s.Started
 	if admitted {
 		a.restart.before = s.GTIDBinlogPos
 	}
@@ -53,12 +51,18 @@ func (a *Agent) lookAtStart(ctx context.Context, s mysql.State) {
 		return
 	}
 	atStart, err := db.PositionAtStart(ctx)
+	if err != nil {
+		a.log.Warn("privileged writes since the server's start cannot be told from older ones", "datasource", a.db.Address(), "error", err)
+		logged, err1 := mysql.ParseGTIDPos(s.GTIDBinlogPos)
+		applied, err2 := mysql.ParseGTIDPos(s.GTIDSlavePos)
+		if atStart = logged.Merge(applied); err1 != nil || err2 != nil {
+			return
+		}
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.restart.started, a.restart.atStart, a.restart.err = s.Started, atStart, err
-	if err == nil {
-		poke(a.hurry)
-	}
+	a.restart.started, a.restart.atStart = s.Started, atStart
+	poke(a.hurry)
 }
 
 // restartNow builds a heartbeat's request for an admission, or returns nil. The caller holds mu.
@@ -67,14 +71,9 @@ func (a *Agent) restartNow() *api.Restart {
 	if !s.Reachable || a.notes.admits(s) {
 		return nil
 	}
-	report := &api.Restart{AtStart: r.atStart.String(), Before: r.before, SyncBinlog: s.SyncBinlog == 1}
-	switch fork, forked := a.notes.fork(s); {
-	case forked:
-		report.AtStart = fork.String()
-	case r.started != s.Started:
-		report.Error = "its agent has not read its first position yet"
-	case r.err != nil:
-		report.Error = r.err.Error()
+	report := &api.Restart{AtStart: r.atStart.String(), Before: r.before, SyncBinlog: s.SyncBinlog == 1, Unread: r.started != s.Started}
+	if fork, forked := a.notes.fork(s); forked {
+		report.AtStart, report.Unread = fork.String(), false
 	}
 	return report
 }
@@ -90,7 +89,7 @@ func (a *Agent) noteAdmission(m memory, grant api.Grant) memory {
 	case !s.Reachable:
 	case mine && grant.Open && m.admits(s):
 		m.Admitted, m.Forked, m.Fork = s.Started, false, ""
-	case mine && behind(grant) && !forked && a.restart.started == s.Started && a.restart.err == nil:
+	case mine && behind(grant) && !forked && a.restart.started == s.Started:
 		m.Forked, m.Fork = true, a.restart.atStart.String()
 		if _, forked = m.fork(s); !forked {
 			m.Forked, m.Fork = false, ""
@@ -142,8 +141,8 @@ func (a *Agent) admit(ctx context.Context, s mysql.State) error {
 // receivedNoMore refuses a restarted primary that lacks what this replica has received. Failsafe asks in the keepers' place.
 func (a *Agent) receivedNoMore(ctx context.Context, primary *api.Restart) error {
 	has, err := mysql.ParseGTIDPos(primary.AtStart)
-	if err != nil || primary.Error != "" {
-		return api.Errorf(api.NoPromise, "the primary was restarted, and its position is not known: %s", cmp.Or(primary.Error, primary.AtStart))
+	if err != nil || primary.Unread {
+		return api.Errorf(api.NoPromise, "the primary was restarted, and its position is not known yet")
 	}
 	if _, err := a.ask(ctx); err != nil {
 		return err

@@ -15,6 +15,9 @@ import (
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
+// restartAsking bounds each question about a restart, because the primary's heartbeat waits for the answers.
+const restartAsking = 400 * time.Millisecond
+
 // restarts holds what this leader knows about each primary's server process (R29).
 type restarts struct {
 	mu sync.Mutex
@@ -71,7 +74,7 @@ func (k *Keeper) checkRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 		p.verdict = k.judgeOldAgent(g, beat)
 		p.checking, p.started = p.verdict.lacks != "", 0
 	case runs || beat.Dead && !p.checking:
-		p.checking, p.verdict, p.owed = false, restartVerdict{}, k.receivedFromPrimary(g, k.marks(g))
+		p.checking, p.verdict, p.owed = false, restartVerdict{}, k.receivedFromPrimary(g, beat, k.marks(g))
 		p.admitted = cmp.Or(beat.Started, p.admitted)
 	}
 	if p.verdict.lacks != "" && was.lacks == "" {
@@ -82,32 +85,33 @@ func (k *Keeper) checkRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 
 // judgeRestart asks the group's servers for their positions, and judges the primary.
 func (k *Keeper) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.AgentHeartbeatRequest, p primaryProcess) restartVerdict {
-	short := positionIn(k.shortfall(g))
-	if g.Shortfall.Waived == beat.Started {
-		return restartVerdict{admitted: true, skip: true, position: positionIn(g.Shortfall.Position)}
-	}
-	if beat.Restart.Error != "" {
-		return restartVerdict{doubt: beat.Restart.Error}
-	}
-	f := restartFacts{atStart: positionIn(beat.Restart.AtStart), owed: short, patient: time.Since(p.since) < k.times.Lease}
-	if p.admitted != beat.Started {
-		f.owed = f.owed.union(p.owed)
-	}
-	k.askReplicas(ctx, g, own(beat), &f)
-	var log api.Binlog // after the replicas, which would otherwise seem ahead of a privileged writer
-	ctx, cancel := context.WithTimeout(ctx, k.cfg.HeartbeatInterval)
-	defer cancel()
-	if err := order(ctx, &k.agents, beat.Address, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log); err != nil {
-		return restartVerdict{doubt: "its position cannot be read: " + oneLine(err)}
-	}
-	texts := []string{beat.Restart.AtStart, beat.Restart.Before, log.GTIDBinlogPos, log.GTIDSlavePos, g.Shortfall.Position}
+	texts := []string{beat.Restart.AtStart, beat.Restart.Before, beat.Position, beat.Applied, g.Shortfall.Position}
 	for _, m := range g.Received {
 		texts = append(texts, m.Position)
 	}
-	if err := readable(texts...); err != nil {
+	switch err := readable(texts...); {
+	case g.Shortfall.Waived == beat.Started:
+		return restartVerdict{admitted: true, skip: true, position: positionIn(g.Shortfall.Position)}
+	case err != nil:
 		return restartVerdict{doubt: err.Error()}
+	case beat.Restart.Unread:
+		return restartVerdict{doubt: "its agent is reading its position"}
 	}
-	f.now = own(api.AgentHeartbeatRequest{Position: log.GTIDBinlogPos, Applied: log.GTIDSlavePos})
+	f := restartFacts{atStart: positionIn(beat.Restart.AtStart), now: own(beat), owed: positionIn(k.shortfall(g)), patient: time.Since(p.since) < k.times.Lease}
+	if p.admitted != beat.Started {
+		f.owed = f.owed.union(p.owed)
+	}
+	k.askReplicas(ctx, g, beat, &f)
+	if !f.now.covers(f.received) { // a privileged writer makes the replicas seem ahead of the heartbeat
+		var log api.Binlog
+		ctx, cancel := context.WithTimeout(ctx, min(k.cfg.HeartbeatInterval, restartAsking))
+		defer cancel()
+		err := order(ctx, &k.agents, beat.Address, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log)
+		if err = cmp.Or(err, readable(log.GTIDBinlogPos, log.GTIDSlavePos)); err != nil {
+			return restartVerdict{doubt: "its position cannot be read: " + oneLine(err)}
+		}
+		f.now = own(api.AgentHeartbeatRequest{Position: log.GTIDBinlogPos, Applied: log.GTIDSlavePos})
+	}
 	if last := k.receipts.last(beat.Address); last.reign == reignOf(g) {
 		f.unbroken = time.Duration(beat.UptimeS)*time.Second >= time.Since(last.at)+uptimeSlack && f.now.covers(last.position)
 		if beat.Restart.SyncBinlog { // otherwise a power loss may have cut the log since the last heartbeat
@@ -125,8 +129,8 @@ func (k *Keeper) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 }
 
 // askReplicas adds the other servers' positions to f.
-func (k *Keeper) askReplicas(ctx context.Context, g *fsm.HostGroup, has gtids, f *restartFacts) {
-	ctx, cancel := context.WithTimeout(ctx, k.cfg.HeartbeatInterval)
+func (k *Keeper) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat api.AgentHeartbeatRequest, f *restartFacts) {
+	ctx, cancel := context.WithTimeout(ctx, min(k.cfg.HeartbeatInterval, restartAsking))
 	defer cancel()
 	state, primary := k.cfg.Store.State(), g.Datasources[g.Writable]
 	addresses := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slices.Concat(g.Datasources, g.ReplicaSet())))), func(a string) bool {
@@ -150,7 +154,7 @@ func (k *Keeper) askReplicas(ctx context.Context, g *fsm.HostGroup, has gtids, f
 		}
 		switch recorded := g.Replica(address) != ""; {
 		case !recorded:
-			f.unsure = f.unsure || errs[i] != nil || !has.covers(position)
+			f.unsure = f.unsure || errs[i] != nil || !f.now.covers(position)
 		case errs[i] != nil:
 			f.silent = append(f.silent, address)
 		case len(position) > 0:
@@ -160,7 +164,7 @@ func (k *Keeper) askReplicas(ctx context.Context, g *fsm.HostGroup, has gtids, f
 	if g.Stranger.Marked() { // R28
 		f.silent = append(f.silent, g.Stranger.Hosts)
 	}
-	f.received = k.receivedFromPrimary(g, marks)
+	f.received = k.receivedFromPrimary(g, primaryBeat, marks)
 }
 
 // judgeOldAgent compares a restarted primary with the marks, although its agent asks for no admission.
@@ -170,19 +174,27 @@ func (k *Keeper) judgeOldAgent(g *fsm.HostGroup, beat api.AgentHeartbeatRequest)
 	if !beat.ReadOnly || up == 0 || last.reign != reignOf(g) || up >= time.Since(last.at)+uptimeSlack {
 		return restartVerdict{}
 	}
-	return restartVerdict{lacks: shortBy(own(beat), k.receivedFromPrimary(g, k.marks(g)))}
+	return restartVerdict{lacks: shortBy(own(beat), k.receivedFromPrimary(g, beat, k.marks(g)))}
 }
 
-// receivedFromPrimary unites the marks. It leaves out replicas' transactions that another server of the group wrote. The reign's
-// first position covers those, unless a failover gave them up.
-func (k *Keeper) receivedFromPrimary(g *fsm.HostGroup, marks []fsm.Received) gtids {
-	state, primary := k.cfg.Store.State(), g.Datasources[g.Writable]
+// receivedFromPrimary unites the marks, without what replicas have from elsewhere. The reign's first position covers the
+// writes of the group's other servers, unless a failover gave them up. A foreign domain is left from an earlier source.
+func (k *Keeper) receivedFromPrimary(g *fsm.HostGroup, primary api.AgentHeartbeatRequest, marks []fsm.Received) gtids {
+	state, domains := k.cfg.Store.State(), own(primary)
+	if last := k.receipts.last(primary.Address); last.reign == reignOf(g) {
+		domains = domains.union(last.position)
+	}
 	all := gtids{}
 	for _, m := range marks {
 		position := positionIn(m.Position)
-		maps.DeleteFunc(position, func(_ uint32, last gtid) bool {
-			return m.Address != primary && slices.ContainsFunc(g.Datasources, func(a string) bool {
-				return a != primary && datasource(state, a).ServerID == strconv.FormatUint(uint64(last.server), 10)
+		maps.DeleteFunc(position, func(domain uint32, last gtid) bool {
+			writer := strconv.FormatUint(uint64(last.server), 10)
+			if m.Address == primary.Address || writer == primary.ServerID {
+				return false
+			}
+			_, known := domains[domain]
+			return !known && len(domains) > 0 || slices.ContainsFunc(g.Datasources, func(a string) bool {
+				return a != primary.Address && datasource(state, a).ServerID == writer
 			})
 		})
 		all = all.union(position)

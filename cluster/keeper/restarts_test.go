@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -64,5 +65,27 @@ func TestOldAgentIsHeld(t *testing.T) {
 	wantCode(t, "reopen", f.ask(api.GroupReopen, api.GroupReopenRequest{HostGroup: "orders", Reason: "r"}, nil), api.InvalidSwitch)
 	if !returns("0-1-99").Open {
 		t.Error("the whole copy stays closed")
+	}
+}
+
+// R29: only what a replica can have from the primary holds that primary back.
+func TestReceivedFromPrimary(t *testing.T) {
+	t.Parallel()
+	f := world(t, 1, plainDocument, short)
+	f.agents[2].set(func(a *actor) { a.serverID = "3" })
+	f.agents[2].beat()
+	k := f.leader().keeper.Load()
+	k.receipts.reset()
+	for name, test := range map[string]struct{ primary, replica, want string }{
+		"the primary's writes":            {"0-1-90", "0-1-99,7-1-5", "0-1-99,7-1-5"},
+		"under an earlier server_id":      {"0-8-90", "0-8-99", "0-8-99"},
+		"an emptied primary":              {"", "0-8-99", "0-8-99"},
+		"writes that a failover gave up":  {"0-1-90", "0-3-120", ""},
+		"a domain from an earlier source": {"0-1-90", "0-1-90,7-77-5", "0-1-90"},
+	} {
+		beat := api.AgentHeartbeatRequest{Address: db0, ServerID: "1", Position: test.primary}
+		if got := k.receivedFromPrimary(f.state().Group("orders"), beat, []fsm.Received{{Address: db1, Position: test.replica}}); got.String() != test.want {
+			t.Errorf("%s: %q counts, want %q", name, got, test.want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,14 +79,15 @@ func (k *Keeper) noteStranger(ctx context.Context, state *fsm.State, g *fsm.Host
 	if !k.knownByAll(change) {
 		return nil // strangerOf uses the last heartbeat
 	}
-	err := k.record(ctx, change)
-	if errors.Is(err, api.ErrUpgradeFirst) {
-		return nil
-	}
-	if err == nil && hosts != "" {
+	switch err := k.record(ctx, change); {
+	case errors.Is(err, api.ErrStaleGeneration):
+		return err // the agent repeats its report
+	case err != nil: // such as full disks, which must not cost the primary its lease
+		k.log.Warn("a stranger cannot be recorded", "group", g.Name, "stranger", cmp.Or(hosts, mark.Hosts), "error", err)
+	case hosts != "":
 		k.log.Warn("a server outside the record acknowledges writes", "group", g.Name, "stranger", hosts)
 	}
-	return err
+	return nil
 }
 
 // strangerOf returns a group's mark. The primary's last heartbeat names the current strangers, also while a keeper is too old to

@@ -20,7 +20,7 @@ type Restart struct {
 	// Before is the previous process's last position. It is empty unless this agent process saw that process.
 	Before     string `json:"before,omitempty"`
 	SyncBinlog bool   `json:"syncBinlog,omitempty"` // the binary log survives a power loss
-	Error      string `json:"error,omitempty"`      // why AtStart is unknown
+	Unread     bool   `json:"unread,omitempty"`     // AtStart is not known yet
 }
 
 // Admission is the keepers' verdict on the primary's server process (R29). Older keepers send none.
