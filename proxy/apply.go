@@ -47,7 +47,7 @@ const maxConfError = 2000
 func (p *Proxy) PushConfigProcessor(_ context.Context, _ *wire.Request, body api.PushConfigRequest) (any, error) {
 	p.applying.Lock()
 	defer p.applying.Unlock()
-	return nil, p.report(body.ConfigID, p.change(version{body.ConfigID, body.Content}, true))
+	return nil, p.apply(version{body.ConfigID, body.Content})
 }
 
 // RollbackConfigProcessor restores the configuration from before the last push. A request that
@@ -71,13 +71,11 @@ func (p *Proxy) RollbackConfigProcessor(_ context.Context, _ *wire.Request, body
 
 // apply checks a configuration, stores it, and makes it live. After a failure the old configuration
 // stays, and heartbeats report the reason. The caller holds applying.
-func (p *Proxy) apply(v version) error { return p.report(v.ConfigID, p.change(v, false)) }
-
-// report records the outcome of a change for the heartbeats, and returns it.
-func (p *Proxy) report(configID string, err error) error {
+func (p *Proxy) apply(v version) error {
+	err := p.change(v)
 	p.mu.Lock()
 	if err != nil {
-		p.confError, p.refused, p.refusedAt = clip(err.Error(), maxConfError), configID, time.Now()
+		p.confError, p.refused, p.refusedAt = clip(err.Error(), maxConfError), v.ConfigID, time.Now()
 	} else {
 		p.confError, p.refused = "", ""
 	}
@@ -86,13 +84,12 @@ func (p *Proxy) report(configID string, err error) error {
 	return err
 }
 
-// change does the work of apply. pushed says that the version is new, and not yet live in the cluster.
-func (p *Proxy) change(v version, pushed bool) error {
+func (p *Proxy) change(v version) error {
 	again := p.kept.Applied != nil && *p.kept.Applied == v
 	if again && p.live.Load().version == v {
 		return nil
 	}
-	next, err := p.prepare(v, pushed)
+	next, err := p.prepare(v)
 	if err != nil {
 		return err
 	}
@@ -110,7 +107,7 @@ func (p *Proxy) change(v version, pushed bool) error {
 
 // prepare checks a configuration, resolves its secrets and makes its new host
 // groups. It changes nothing.
-func (p *Proxy) prepare(v version, pushed bool) (*live, error) {
+func (p *Proxy) prepare(v version) (*live, error) {
 	if _, err := conf.ParseVersion(v.ConfigID); err != nil {
 		return nil, api.Errorf(api.ConfigCheck, "the version %q: %v", clip(v.ConfigID, 64), err)
 	}
@@ -122,7 +119,7 @@ func (p *Proxy) prepare(v version, pushed bool) (*live, error) {
 		return nil, api.Errorf(api.ConfigCheck, "the configuration is of cluster %q, this proxy of %q", parsed.Name, p.cfg.Cluster)
 	}
 	next := &live{version: v, conf: parsed, secrets: p.readSecrets(parsed), groups: map[string]*group{}}
-	if err := unusable(p.live.Load(), next, pushed); err != nil {
+	if err := unusable(p.live.Load(), next); err != nil {
 		return nil, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}
 	old := p.live.Load().groups

@@ -67,16 +67,16 @@ func (p *Proxy) readPassword(ref conf.Ref, owner string) (string, error) {
 }
 
 // unusable returns why the secrets of next refuse that configuration, or nil. A host group needs its
-// secrets. A user's unreadable password only locks that user out, unless a push brings the reference:
-// an operator then waits for the answer, and a mistyped path must not lock out a working user.
-func unusable(now, next *live, pushed bool) error {
+// secrets. A user's unreadable password only locks that user out, unless the reference is new to a
+// running configuration: a mistyped path must not lock out a working user.
+func unusable(now, next *live) error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(next.unreadGroups)) {
 		errs = append(errs, next.unreadGroups[name])
 	}
 	for _, u := range next.conf.Users {
 		why, unread := next.unreadUsers[u.Name]
-		if !unread || !pushed {
+		if !unread || now.conf == nil {
 			continue
 		}
 		if before, ok := now.configured(u.Name); !ok || before.Password != u.Password || before.BackendPassword != u.BackendPassword {

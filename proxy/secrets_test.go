@@ -74,7 +74,7 @@ func (c *closedUsers) CloseUser(name string) int {
 	return 1
 }
 
-// TestOneMissingPassword: only that user is locked out, also after a push and a restart, and heartbeats say so.
+// TestOneMissingPassword: only that user is locked out, also after a push, after a restart and on a new proxy, and heartbeats say so.
 func TestOneMissingPassword(t *testing.T) {
 	files, reads, content := passwordFiles()
 	r, sessions := newRig(t, reads), &closedUsers{}
@@ -110,6 +110,9 @@ func TestOneMissingPassword(t *testing.T) {
 	ok(t, r.Close())
 	r = reopen(t, r.dir, reads)
 	onlyOldIsOut("after a restart")
+	r = newRig(t, reads)
+	ok(t, r.push("1.0.1", content))
+	onlyOldIsOut("on a new proxy")
 
 	files["/old.pw"] = "first"
 	ok(t, r.renewSecrets())
