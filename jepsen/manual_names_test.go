@@ -22,6 +22,7 @@ var foreignNames = []string{
 	"mysql_native_password", "pseudo_slave_mode", "pseudo_thread_id", "rand_seed1", "rand_seed2", "read_only", "server_id",
 	"skip_replication", "sql_auto_is_null", "sql_mode", "wait_timeout",
 	"binlog_expire_logs_seconds", "clone_max_data_bandwidth", "encrypt_binlog", "innodb_log_file_size", "innodb_page_size", "lower_case_table_names",
+	"ssl_ca", "ssl_cert", "ssl_key",
 	"binlog_do_db", "binlog_ignore_db", "replicate_do_db", "replicate_do_table", "replicate_events_marked_for_skip", "replicate_ignore_db",
 	"replicate_ignore_table", "replicate_rewrite_db", "replicate_wild_do_table", "replicate_wild_ignore_table",
 	// Keys that the manual lists as unsupported.
