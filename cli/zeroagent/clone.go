@@ -100,6 +100,7 @@ func (o *options) canDonate() bool { return o.canClone() || o.clone.donate }
 // with the host patterns that the operator chose.
 func (o *options) accounts(external bool) (string, error) {
 	p := mysql.InitParams{AgentUser: o.user, ReplicationUser: o.replUser, ProbeUser: probeUser, ManageEvents: o.events, LocalOnly: !external}
+	o.replTLS.require(&p)
 	if err := o.passwords(&p); err != nil {
 		return "", err
 	}
