@@ -125,6 +125,8 @@ func mysqlCell(g *api.Agent) cell {
 	switch {
 	case g.Status != api.StatusUp:
 		return cell{"unknown", plain}
+	case g.MySQL.Unsupported:
+		return cell{"unsupported", bad}
 	case g.MySQL.Status == 1:
 		return cell{fmt.Sprintf("live, %d threads", g.MySQL.Connected), plain}
 	}
