@@ -10,7 +10,9 @@ import (
 // TestGuardSparesUnsupportedServer: another server took the place of the one that the lease was for.
 func TestGuardSparesUnsupportedServer(t *testing.T) {
 	withGuard(t, func(s *stand) {
+		s.server.mu.Lock()
 		s.server.refuses = mysql.ErrUnsupported
+		s.server.mu.Unlock()
 		s.renew()
 		s.agentDies()
 		time.Sleep(2 * times.Lease) // of the fake clock

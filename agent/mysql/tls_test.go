@@ -9,12 +9,18 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"math/big"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // writeCertificate makes a self-signed certificate for 127.0.0.1 that is its
@@ -29,7 +35,7 @@ func writeCertificate(dir string) error {
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true,
 		KeyUsage:    x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
@@ -95,5 +101,189 @@ func TestAgentTLS(t *testing.T) {
 	})
 	if err := s.Ping(t.Context()); !errors.Is(err, ErrUnreachable) {
 		t.Errorf("a foreign authority: %v", err)
+	}
+}
+
+// fullTLS are settings that use every file of the test's servers.
+func fullTLS() ReplicationTLS {
+	cert := filepath.Join(cluster.dir, "cert.pem")
+	return ReplicationTLS{Enabled: true, Verify: true, CA: cert, Cert: cert, Key: filepath.Join(cluster.dir, "key.pem"), Cipher: "HIGH"}
+}
+
+// encrypt gives a replica TLS by hand.
+func (n *node) encrypt(t *testing.T, with ReplicationTLS) {
+	t.Helper()
+	n.exec(t, "STOP SLAVE; CHANGE MASTER TO "+strings.Join(with.options(new(literals).quote), ", ")+"; START SLAVE")
+	t.Cleanup(func() { n.dropTLS(t) })
+}
+
+// dropTLS removes the settings that RESET SLAVE ALL keeps until a restart.
+func (n *node) dropTLS(t *testing.T) {
+	t.Helper()
+	n.exec(t, "STOP SLAVE; CHANGE MASTER TO MASTER_HOST='none', "+strings.Join(ReplicationTLS{}.options(new(literals).quote), ", ")+"; RESET SLAVE ALL")
+}
+
+// demand sets the REQUIRE clause of the replication account for the rest of the test.
+func demand(t *testing.T, clause string, on ...*node) {
+	t.Helper()
+	const alter = "SET STATEMENT sql_log_bin=0 FOR ALTER USER '" + replUser + "'@localhost REQUIRE "
+	for _, n := range on {
+		n.exec(t, alter+clause)
+		t.Cleanup(func() { n.exec(t, alter+"NONE") })
+	}
+}
+
+// startedWith restarts a server with further options, and again without them after the test.
+func (n *node) startedWith(t *testing.T, options ...string) {
+	t.Helper()
+	again := func(wrap func(*exec.Cmd)) {
+		n.kill()
+		n.wrap = wrap
+		if err := errors.Join(n.start(), n.await()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	again(func(c *exec.Cmd) { c.Args = append(c.Args, options...) })
+	t.Cleanup(func() { again(nil) })
+}
+
+// TestTLSIsKept takes a group through two switches without any configured TLS. The account admits nobody without a
+// certificate, so every login of the agent has to use the settings too.
+func TestTLSIsKept(t *testing.T) {
+	a, b, c := servers(t)
+	want := fullTLS()
+	b.encrypt(t, want)
+	c.encrypt(t, want)
+	t.Cleanup(func() { a.dropTLS(t) })
+	demand(t, "X509", a, b, c)
+	agentOf := func(n *node, dir string) *Server {
+		return n.server(t, func(cfg *Config) { cfg.TLSMemory = filepath.Join(dir, "tls.json") })
+	}
+	follows := func(who string, s *Server, source *node) {
+		t.Helper()
+		must[string](t)(s.Reach(t.Context(), source.source()))
+		must[string](t)(s.SourceState(t.Context(), source.source()))
+		if got := must[Following](t)(s.Follow(t.Context(), source.source())).Replication.TLSSettings; got != want {
+			t.Errorf("%s replicates with %+v, want %+v", who, got, want)
+		}
+	}
+	dirA, dirB := t.TempDir(), t.TempDir()
+	sb := agentOf(b, dirB)
+	if f := must[Following](t)(sb.Follow(t.Context(), a.source())); f.Replication.TLSSettings != want {
+		t.Fatalf("the same source: %+v", f.Replication.TLSSettings)
+	}
+
+	// The first primary hears of another host's files, and its agent restarts.
+	sa, theirs := agentOf(a, dirA), *sb.OwnTLS()
+	theirs.CA, theirs.Cert, theirs.Key = "/elsewhere/ca.pem", "/elsewhere/b.pem", "/elsewhere/b.key"
+	sa.SetGroupTLS(theirs)
+	must[State](t)(sa.State(t.Context()))
+	a.exec(t, "SET GLOBAL read_only=1")
+	promote(t, sb)
+	follows("a repointed replica", c.server(t), b)
+	sa = agentOf(a, dirA)
+	follows("the first primary", sa, b)
+
+	// The promoted server forgets its settings, as after a restart or a clone, and so does its agent's process.
+	b.dropTLS(t)
+	b.exec(t, "SET GLOBAL read_only=1")
+	promote(t, sa)
+	sb = agentOf(b, dirB)
+	sb.SetGroupTLS(api.ReplicationTLS{Enabled: true})
+	follows("a promoted replica", sb, a)
+}
+
+// TestTLSMemoryDamaged: an unreadable memory is not taken for clear text.
+func TestTLSMemoryDamaged(t *testing.T) {
+	a, b, _ := servers(t)
+	path := filepath.Join(t.TempDir(), "tls.json")
+	if err := os.WriteFile(path, []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	damaged := func(cfg *Config) { cfg.TLSMemory = path }
+	if _, err := a.server(t, damaged).Reach(t.Context(), b.source()); !errors.Is(err, durable.ErrDamaged) {
+		t.Errorf("a server without a source: %v", err)
+	}
+	must[string](t)(b.server(t, damaged).Reach(t.Context(), a.source())) // a replica shows its settings, which mends the file
+	must[string](t)(a.server(t, damaged).Reach(t.Context(), b.source()))
+}
+
+// TestTLSFaults: the agent's login and replication fail alike, and neither blames the password.
+func TestTLSFaults(t *testing.T) {
+	a, b, _ := servers(t)
+	foreign := t.TempDir()
+	if err := writeCertificate(foreign); err != nil {
+		t.Fatal(err)
+	}
+	ca, full := fullTLS().CA, fullTLS()
+	stranger := ReplicationTLS{Enabled: true, Cert: filepath.Join(foreign, "cert.pem"), Key: filepath.Join(foreign, "key.pem")}
+	for _, c := range []struct {
+		name, require, host string
+		tls                 ReplicationTLS
+		want                string
+	}{
+		{"clear text", "SSL", "127.0.0.1", ReplicationTLS{}, "demands TLS"},
+		{"no certificate", "X509", "127.0.0.1", ReplicationTLS{Enabled: true}, "needs a client certificate"},
+		{"another subject", "SUBJECT '/CN=other'", "127.0.0.1", full, "does not meet the REQUIRE clause"},
+		{"a foreign authority", "NONE", "127.0.0.1", ReplicationTLS{Enabled: true, CA: stranger.Cert}, "unknown authority"},
+		{"no authority", "NONE", "127.0.0.1", ReplicationTLS{Enabled: true, Verify: true}, "name the authority"},
+		{"another host", "NONE", "localhost", ReplicationTLS{Enabled: true, CA: ca, Verify: true}, "match localhost"},
+		{"a missing file", "NONE", "127.0.0.1", ReplicationTLS{Enabled: true, CA: ca + ".gone"}, "no such file"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			demand(t, c.require, a, b)
+			b.dropTLS(t)
+			b.follow(t, a)
+			b.exec(t, "STOP SLAVE")
+			t.Cleanup(func() { b.dropTLS(t) })
+			s, source := b.server(t, func(cfg *Config) { cfg.ReplicationTLS = c.tls }), Source{Host: c.host, Port: uint16(a.port)}
+			_, reach := s.Reach(t.Context(), source)
+			_, follow := s.Follow(t.Context(), source)
+			for what, err := range map[string]error{"Reach": reach, "Follow": follow} {
+				text := fmt.Sprint(err)
+				if !errors.Is(err, ErrTLS) || errors.Is(err, ErrLogin) || !strings.Contains(text, c.want) || strings.Contains(text, "password:") {
+					t.Errorf("%s: %v, want %q", what, err, c.want)
+				}
+			}
+		})
+	}
+	demand(t, "X509", a, b)
+	// The replica itself sees only a lost connection here.
+	if _, err := b.server(t, func(cfg *Config) { cfg.ReplicationTLS = stranger }).Reach(t.Context(), a.source()); !errors.Is(err, ErrTLS) {
+		t.Errorf("a foreign certificate: %v", err)
+	}
+	wrong := b.server(t, func(cfg *Config) {
+		cfg.ReplicationTLS, cfg.ReplicationPassword = full, func() (string, error) { return "wrong", nil }
+	})
+	if _, err := wrong.Reach(t.Context(), a.source()); !errors.Is(err, ErrLogin) || errors.Is(err, ErrTLS) {
+		t.Errorf("a wrong password: %v", err)
+	}
+}
+
+// TestSourceWithoutTLS: MariaDB itself would go on in clear text, and still show Master_SSL_Allowed.
+func TestSourceWithoutTLS(t *testing.T) {
+	a, b, c := servers(t)
+	b.encrypt(t, ReplicationTLS{Enabled: true})
+	c.startedWith(t, "--skip-ssl")
+	s := b.server(t)
+	if _, err := s.Follow(t.Context(), c.source()); !errors.Is(err, ErrTLS) || !strings.Contains(err.Error(), "offers no TLS") {
+		t.Errorf("Follow: %v", err)
+	}
+	if r := must[State](t)(s.State(t.Context())).Replication; r.Source() != a.address() {
+		t.Errorf("the source is %s", r.Source())
+	}
+}
+
+func TestConfiguredTLSOnlyAdds(t *testing.T) {
+	had := ReplicationTLS{Enabled: true, Verify: true, CA: "/ca", Cert: "/cert", Key: "/key", CAPath: "/cas", CRL: "/crl", Cipher: "HIGH"}
+	for _, configured := range []ReplicationTLS{{}, {Enabled: true}, {Enabled: true, CA: "/ca"}} {
+		if got := configured.over(had); got != had {
+			t.Errorf("%+v makes it %+v", configured, got)
+		}
+	}
+	want := had
+	want.CA, want.Cert, want.Key = "/new", "/both.pem", ""
+	if got := (ReplicationTLS{Enabled: true, CA: "/new", Cert: "/both.pem"}).over(had); got != want {
+		t.Errorf("other files: %+v", got)
 	}
 }
