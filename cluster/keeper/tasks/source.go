@@ -85,6 +85,8 @@ func (v view) unsound(address string) string {
 		return "is being backed up"
 	case s.SemiSync.Waiting > 0 && s.SemiSync.WaitMS >= ackStuck.Milliseconds():
 		return "has commits that wait for a replica and would block the copy (set `policy: available` meanwhile)"
+	case address == v.primary() && s.Restart != nil: // R29
+		return "was restarted, and may lack what its replicas have"
 	case address == v.primary():
 		return ""
 	case s.Clients != nil && len(s.Clients.Filters) > 0:
