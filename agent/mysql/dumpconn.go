@@ -123,11 +123,8 @@ func (d *dumpConn) Read(p []byte) (int, error) {
 		if _, err := io.ReadFull(d.rw, packet[packetHeader:]); err != nil {
 			return 0, err
 		}
-		if n > 0 && packet[packetHeader] == 0 { // OK
-			if err := d.tls.loggedIn(packet, d.greeting.scramble, d.password); err != nil {
-				return 0, d.failed(err)
-			}
-			d.behind = false
+		if err := d.answered(packet[packetHeader:]); err != nil {
+			return 0, d.failed(err)
 		}
 		d.in.Reset(packet)
 	}
@@ -135,6 +132,21 @@ func (d *dumpConn) Read(p []byte) (int, error) {
 		return d.in.Read(p)
 	}
 	return d.rw.Read(p)
+}
+
+// answered checks one of the server's packets during a login under TLS.
+func (d *dumpConn) answered(payload []byte) error {
+	switch {
+	case len(payload) == 0:
+		return errors.New("an empty answer to a login")
+	case payload[0] != 0:
+		return d.tls.asked(payload)
+	}
+	if err := d.tls.loggedIn(payload, d.greeting.scramble, d.password); err != nil {
+		return err
+	}
+	d.behind = false
+	return nil
 }
 
 // dump requests the binary log from a position and returns once the source starts or ends the dump. It closes the

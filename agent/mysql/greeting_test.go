@@ -47,6 +47,11 @@ func TestPasswordProvesCertificate(t *testing.T) {
 	if c.loggedIn(ok, make([]byte, len(g.scramble)), "secret") == nil {
 		t.Error("the answer to another login is accepted")
 	}
+	for request, granted := range map[string]bool{"\xfemysql_native_password\x00salt": true, "\xfesha256_password\x00salt": false, "\x01\x04": false} {
+		if err := c.asked([]byte(request)); (err == nil) != granted {
+			t.Errorf("the unproven server asks for %q: %v", request, err)
+		}
+	}
 	if c.leaf.Raw[len(der)-1]++; c.loggedIn(ok, g.scramble, "secret") == nil {
 		t.Error("another certificate is accepted")
 	}

@@ -125,6 +125,14 @@ func (c *tlsClient) loggedIn(ok, scramble []byte, password string) error {
 	return fmt.Errorf("%w: name the authority that signed it", c.unproven)
 }
 
+// asked refuses another kind of login while the certificate is not proven. Some kinds would hand over the password.
+func (c *tlsClient) asked(payload []byte) error {
+	if c.unproven == nil || payload[0] == firstOfError || bytes.HasPrefix(payload, []byte("\xfemysql_native_password\x00")) {
+		return nil
+	}
+	return fmt.Errorf("%w: name the authority that signed it, or give the account mysql_native_password", c.unproven)
+}
+
 // errNoTLS is a server whose greeting offers no TLS. A replica without verification would go on in clear text.
 var errNoTLS = errors.New("it offers no TLS: give it ssl_cert and ssl_key, and restart it")
 
