@@ -9,20 +9,20 @@
 // # Files
 //
 //	start here           keeper.go, lead.go (the leader's duties), handlers.go (the requests), features.go
-//	heartbeats           hello.go, proxies.go, agents.go, presence.go, missing.go, pause.go
+//	heartbeats           hello.go, proxies.go, agents.go, presence.go, missing_proxies.go, pause.go
 //	leases               leases.go, proofs*.go, draining.go, writable.go, failsafe.go
 //	starting a switch    switches.go, dryrun.go
-//	driving a switch     drive*.go (the loop), steps_*.go, votes.go, orders.go, heard.go
-//	preflight            steps_before.go, preflight_failover.go, clients.go, distinct.go, inflight.go, reach.go
+//	driving a switch     drive*.go (the loop), steps_*.go, votes.go, orders.go, silent_peers.go
+//	preflight            steps_before.go, preflight_failover.go, clients.go, server_identity.go, inflight.go, reach.go
 //	dead primaries       evidence.go (decides), detect.go (requests the failover)
-//	choosing a primary   choose.go, rules.go, received.go, outside.go, ahead.go, position.go
-//	recorded replicas    replicas.go, joining.go, lost.go
-//	frozen groups        restore.go, adopt.go, thaw.go, rivals.go
+//	choosing a primary   choose.go, candidate_ranking.go, received.go, errant_servers.go, ignored_servers.go, position.go
+//	recorded replicas    replicas.go, joining.go, lost_replicas.go
+//	frozen groups        restore.go, adopt.go, thaw.go, split_cluster.go
 //	configurations       configs.go, publish.go, push.go
-//	hooks                hooks.go, happenings.go
-//	status and metrics   views.go, obstacles.go, metrics*.go
-//	other requests       operators.go, operations.go, snapshot.go, kill.go, sessions.go
-//	test controls        control.go, sound.go
+//	hooks                hooks.go, hook_events.go
+//	status and metrics   views.go, failover_obstacles.go, metrics*.go
+//	other requests       admin_requests.go, maintenance.go, snapshot.go, kill.go, sessions.go
+//	test controls        control.go, control_off.go
 //
 // # Invariants
 //
