@@ -57,6 +57,9 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 		if c.forgot {
 			lost = append(lost, c.forgetful())
 		}
+		if err := readable(c.highWater); err != nil {
+			lost = append(lost, fmt.Sprintf("what %s once received cannot be read (%v)", c.address, err))
+		}
 		position, err := parseGTIDs(c.received)
 		if c.outside && c.received == "" {
 			position, err = gtids{}, nil
@@ -80,9 +83,10 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 	}
 	left := most
 	for _, m := range marks {
-		if had, err := parseGTIDs(m.Position); err == nil {
-			most = most.union(had)
+		if err := readable(m.Position); err != nil {
+			lost = append(lost, fmt.Sprintf("what %s once received cannot be read (%v)", m.Address, err))
 		}
+		most = most.union(positionIn(m.Position))
 	}
 	full := slices.DeleteFunc(slices.Clone(eligible), func(i int) bool { return !known[i].covers(most) })
 	switch {

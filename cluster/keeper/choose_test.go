@@ -175,3 +175,24 @@ func FuzzParseGTIDs(f *testing.F) {
 		}
 	})
 }
+
+// R27: an unreadable position is not an empty one.
+func TestUnreadablePositionRefuses(t *testing.T) {
+	const foreign = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"
+	sound := contender{address: db1, stopped: true, received: "0-1-9", applied: "0-1-9"}
+	remembers := sound
+	remembers.highWater = foreign
+	for name, test := range map[string]struct {
+		replica contender
+		marks   []fsm.Received
+	}{
+		"in the record":  {sound, addMark([]fsm.Received{{Address: db1, Position: foreign}}, db1, positionIn("0-1-9"))},
+		"from the agent": {remembers, nil},
+	} {
+		_, err := choose([]contender{test.replica}, test.marks, fsm.PolicyLossless)
+		wantCode(t, name, err, api.MayLoseWrites)
+		if found, err := choose([]contender{test.replica}, test.marks, fsm.PolicyAvailable); err != nil || !strings.Contains(found.lost, foreign) {
+			t.Errorf("%s, policy available: may be lost %q, %v", name, found.lost, err)
+		}
+	}
+}

@@ -39,6 +39,22 @@ func parseGTIDs(text string) (gtids, error) {
 	return position, nil
 }
 
+// readable fails for the first position that is neither empty nor valid.
+func readable(positions ...string) error {
+	for _, text := range positions {
+		if _, err := parseGTIDs(text); text != "" && err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// positionIn parses a position that is empty or readable.
+func positionIn(text string) gtids {
+	position, _ := parseGTIDs(text)
+	return position
+}
+
 // raise moves a domain up to a transaction, never back.
 func (g gtids) raise(domain uint32, last gtid) {
 	if have, ok := g[domain]; !ok || have.sequence < last.sequence {

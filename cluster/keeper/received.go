@@ -135,10 +135,9 @@ func addMark(list []fsm.Received, address string, position gtids) []fsm.Received
 	if i < 0 {
 		return append(list, fsm.Received{Address: address, Position: position.String()})
 	}
-	if had, err := parseGTIDs(list[i].Position); err == nil {
-		position = position.union(had)
+	if readable(list[i].Position) == nil { // an unreadable mark stays, and refuses a lossless failover
+		list[i].Position = position.union(positionIn(list[i].Position)).String()
 	}
-	list[i].Position = position.String()
 	return list
 }
 
@@ -148,6 +147,9 @@ func missing(marks []fsm.Received, has gtids) string {
 	for _, m := range marks {
 		had, err := parseGTIDs(m.Position)
 		if err != nil {
+			if m.Position != "" {
+				said = append(said, fmt.Sprintf("what %s had received cannot be read (%v)", m.Address, err))
+			}
 			continue
 		}
 		lacks := has.lacks(had)

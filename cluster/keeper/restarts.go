@@ -202,22 +202,6 @@ func (k *Keeper) receivedFromPrimary(g *fsm.HostGroup, primary api.AgentHeartbea
 	return all
 }
 
-// readable fails for the first position that is neither empty nor valid.
-func readable(positions ...string) error {
-	for _, text := range positions {
-		if _, err := parseGTIDs(text); text != "" && err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// positionIn parses a position that is empty or readable.
-func positionIn(text string) gtids {
-	position, _ := parseGTIDs(text)
-	return position
-}
-
 // recordShortfall stores a new shortfall for the next leader, or clears one that the primary has made up. The next
 // heartbeat repeats a failed attempt.
 func (k *Keeper) recordShortfall(ctx context.Context, g *fsm.HostGroup, p *primaryProcess) {

@@ -27,7 +27,7 @@ func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
 func (d *driver) hasAll(s *fsm.Switch) bool {
 	g := d.cfg.Store.State().Group(s.Group)
 	has, err := parseGTIDs(s.Position.GTIDPos)
-	return !failover(s) || g == nil || err != nil || d.shortfall(g) == "" && missing(d.marks(g), has) == ""
+	return !failover(s) || g == nil || err == nil && d.shortfall(g) == "" && missing(d.marks(g), has) == ""
 }
 
 // reachPosition waits until the candidate has applied all that the fenced
