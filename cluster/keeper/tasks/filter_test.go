@@ -7,7 +7,9 @@ import (
 )
 
 func TestFilteredReplicaIsNotCopied(t *testing.T) {
-	filtered := func(s *server) { s.Clients = &api.ClientView{Filters: map[string]string{"binlog_ignore_db": "billing"}} }
+	filtered := func(s *server) {
+		s.Clients = &api.ClientView{Filters: map[string]string{"binlog_ignore_db": "billing"}}
+	}
 	for _, choose := range []func(v view, named string) (string, error){
 		view.backupSource,
 		func(v view, named string) (string, error) { return v.donor("x", named) },
