@@ -114,7 +114,7 @@ func (s *site) send(key, value string) {
 	s.eventually("the value is stored", func() error { return s.hasValue("batch", key, value, begin, time.Now().Add(time.Second)) })
 }
 
-// hasValue looks for a value in the history of an item, between two times.
+// hasValue looks for a value in the history of an item, between two times. An empty value stands for any.
 func (s *site) hasValue(host, key, value string, from, to time.Time) error {
 	var history struct {
 		Values []struct {
@@ -126,7 +126,7 @@ func (s *site) hasValue(host, key, value string, from, to time.Time) error {
 		return err
 	}
 	for _, v := range history.Values {
-		if at := time.Unix(v.Clock, v.NS); v.Value == value && at.After(from) && at.Before(to) {
+		if at := time.Unix(v.Clock, v.NS); (value == "" || v.Value == value) && at.After(from) && at.Before(to) {
 			return nil
 		}
 	}

@@ -47,6 +47,7 @@ func upgrade(s *site, from, today string) {
 	s.restores(3 * batch)
 
 	// Without keepers, the daemons have only their own files.
+	s.agentsKnowTheirServers()
 	ready := s.startAlone()
 	s.reaches(s.serviceURL, "zero_")
 	if s.certificate() != certificate {
@@ -63,7 +64,7 @@ func upgrade(s *site, from, today string) {
 	for line, now := range s.answers() {
 		s.same("zeroctl "+line, answers[line], now, s.questions()[line]...)
 	}
-	s.eventually("the proxy sends what the release had buffered", func() error { return s.hasValue("zero-cluster", "zero.up", "0", outage, stopped) })
+	s.eventually("the proxy sends what the release had buffered", func() error { return s.hasValue("zero-cluster", "zero.up", "", outage, stopped) })
 
 	// The installation goes on, and extends the release's archive.
 	s.send("rows", "43")
@@ -140,25 +141,43 @@ func (s *site) runsRelease(name string, want bool) {
 	}
 }
 
-// stopAll stops the keepers first, so that the proxy buffers values. It returns when that outage began.
+// stopAll first stops k1, to which the proxy reports. It returns a time after which the proxy has buffered a value.
 func (s *site) stopAll() time.Time {
+	s.must(s.Keepers[0].Stop(s.ctx))
 	outage := time.Now()
-	for _, k := range s.Keepers {
-		s.must(k.Stop(s.ctx))
-	}
+	before, err := s.buffered()
+	s.must(err)
 	s.eventually("the proxy buffers values", func() error {
-		_, body, err := fleet.Get(s.ctx, s.Proxies[0].URL("/metrics"))
-		_, line, _ := strings.Cut(string(body), "\nzero_zabbix_proxy_buffered_values ")
-		var values int
-		if _, unreadable := fmt.Sscan(line, &values); err != nil || unreadable != nil || values < 2 {
-			return errors.Join(fmt.Errorf("%d values wait", values), err, unreadable)
+		values, err := s.buffered()
+		if err == nil && values < before+2 { // the first may have been collected earlier
+			err = fmt.Errorf("%d values wait, and %d waited before", values, before)
 		}
-		return nil
+		return err
 	})
-	for _, p := range slices.Backward(s.daemons()) {
+	for _, p := range s.daemons()[1:] {
 		s.must(p.Stop(s.ctx))
 	}
 	return outage
+}
+
+// buffered returns the number of values that the proxy could not report yet.
+func (s *site) buffered() (values int, err error) {
+	_, body, err := fleet.Get(s.ctx, s.Proxies[0].URL("/metrics"))
+	if err != nil {
+		return 0, err
+	}
+	_, line, _ := strings.Cut(string(body), "\nzero_zabbix_proxy_buffered_values ")
+	_, err = fmt.Sscan(line, &values)
+	return values, err
+}
+
+// agentsKnowTheirServers shows that the agents read agent.json: each refuses its directory for another server.
+func (s *site) agentsKnowTheirServers() {
+	for _, a := range s.Agents {
+		if err := a.Start(s.ctx, "--mysql", s.freeAddr()); err == nil || !strings.Contains(err.Error(), "is of "+a.Maria.Addr()) {
+			s.t.Fatalf("%s must refuse another server, and name its own: %v", a.Name(), err)
+		}
+	}
 }
 
 // startAlone starts everything but the keepers. ready waits until the proxy and the agents are ready, which takes keepers.
