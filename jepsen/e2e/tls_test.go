@@ -70,7 +70,9 @@ func TestReplicationOverTLS(t *testing.T) {
 			verified(t, ctx, 0)
 			verified(t, ctx, 2)
 		}},
-		{"stop", func(t *testing.T, ctx context.Context) { t.Run("unsupported", func(t *testing.T) { s.unsupportedPrimary(t, ctx) }) }},
+		{"stop", func(t *testing.T, ctx context.Context) {
+			t.Run("unsupported", func(t *testing.T) { s.unsupportedPrimary(t, ctx) })
+		}},
 	})
 }
 
@@ -99,4 +101,3 @@ func (s *scene) unsupportedPrimary(t *testing.T, ctx context.Context) {
 	has(t, "a failover", refused.Stdout+refused.Stderr, "is an unsupported server")
 	s.readOnly(t, ctx, i, "0")
 }
-
