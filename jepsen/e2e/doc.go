@@ -1,5 +1,5 @@
 // Package e2e holds the end-to-end tests. They run zero's four programs, MariaDB and ordinary clients: the mariadb command line,
-// sysbench and a Python script. DESIGN.md lists the tests.
+// sysbench and a Python script.
 //
 // # Invariants
 //
