@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
@@ -59,26 +60,30 @@ var codeWord = regexp.MustCompile(`"(zero\w+ [^"]+)"|(\$\{[^}]+\}|--[a-z][a-z-]*
 func markCode(text string) string { return codeWord.ReplaceAllString(text, "`$1$2`") }
 
 func TestManualConfiguration(t *testing.T) {
-	var b strings.Builder
+	var b, unused strings.Builder
+	unusedSections := map[string]bool{}
 	for _, key := range conf.Schema() {
 		doc := markCode(key.Doc)
-		if key.Unused {
-			doc = "**No effect yet.** " + doc
-		}
-		if _, name, nested := strings.Cut(key.Path, "."); nested {
+		section, name, nested := strings.Cut(key.Path, ".")
+		switch {
+		case key.Unused && !nested:
+			unusedSections[section] = true
+		case key.Unused || unusedSections[section]:
+			fmt.Fprintf(&unused, "| `%s` | %s | %s |\n", key.Path, key.Kind, markCode(key.Range))
+		case nested:
 			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", name, key.Kind, key.Default, markCode(key.Range), doc)
-			continue
+		default:
+			if key.Kind == conf.KindList {
+				doc += " A list of " + key.Range + "."
+			}
+			absent := "Required."
+			if key.Default != "required" {
+				absent = "If absent: " + key.Default + "."
+			}
+			fmt.Fprintf(&b, "\n## %s\n\n%s %s\n\n| key | kind | default | allowed | meaning |\n|---|---|---|---|---|\n", key.Path, doc, absent)
 		}
-		if key.Kind == conf.KindList {
-			doc += " A list of " + key.Range + "."
-		}
-		absent := "Required."
-		if key.Default != "required" {
-			absent = "If absent: " + key.Default + "."
-		}
-		fmt.Fprintf(&b, "\n## %s\n\n%s %s\n\n| key | kind | default | allowed | meaning |\n| --- | --- | --- | --- | --- |\n", key.Path, doc, absent)
 	}
-	holdPage(t, "configuration.md", map[string]string{"keys": b.String()})
+	holdPage(t, "configuration.md", map[string]string{"keys": b.String(), "unused": "| key | kind | allowed |\n|---|---|---|\n" + unused.String()})
 
 	_, example, _ := strings.Cut(fileText(t, "../../docs/configuration.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
@@ -87,10 +92,26 @@ func TestManualConfiguration(t *testing.T) {
 	}
 }
 
+const settingsHead = "| flag and key | default | meaning |\n|---|---|---|\n"
+
+// settingRows returns the rows of a program's "settings reference" without the variables, which follow from the flags.
+func settingRows(t *testing.T, table string) (rows []string) {
+	t.Helper()
+	for _, row := range slices.Collect(strings.Lines(table))[2:] {
+		cells := strings.SplitN(row, " | ", 4)
+		if len(cells) != 4 {
+			t.Fatalf("the row %q does not have four cells", row)
+		}
+		rows = append(rows, cells[0]+" | "+cells[2]+" | "+markCode(cells[3]))
+	}
+	return rows
+}
+
 // TestManualFlags runs the daemons, because a test cannot import the table of a main package.
 func TestManualFlags(t *testing.T) {
-	parts := map[string]string{}
-	for _, name := range []string{"zerokeeper", "zeroproxy", "zeroagent"} {
+	daemons := []string{"zerokeeper", "zeroproxy", "zeroagent"}
+	rows, count := map[string][]string{}, map[string]int{}
+	for _, name := range daemons {
 		fileText(t, "../"+name+"/options.go") // makes go test drop its cached result when the table changes
 		cmd := exec.CommandContext(t.Context(), "go", "run", "../"+name, "settings", "reference")
 		cmd.Stderr = t.Output()
@@ -98,12 +119,44 @@ func TestManualFlags(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", cmd, err)
 		}
-		for row := range strings.Lines(string(table)) {
-			meaning := strings.LastIndex(row, " | ")
-			parts[name] += row[:meaning] + markCode(row[meaning:])
+		rows[name] = settingRows(t, strings.ReplaceAll(string(table), "/etc/zero/"+name+".yaml", "/etc/zero/PROGRAM.yaml"))
+		for _, row := range rows[name] {
+			count[row]++
+		}
+	}
+	parts := map[string]string{"common": settingsHead}
+	for _, name := range daemons {
+		parts[name] = settingsHead
+		for _, row := range rows[name] {
+			if count[row] < len(daemons) {
+				parts[name] += row
+			} else if name == daemons[0] {
+				parts["common"] += row
+			}
 		}
 	}
 	holdPage(t, "flags.md", parts)
+}
+
+func TestManualErrorCodes(t *testing.T) {
+	refused, _, _ := strings.Cut(fileText(t, "testdata/json/refused.txt"), "--- stderr ---")
+	parts := map[string]string{
+		"exits":        "| code | name | meaning |\n|---|---|---|\n",
+		"json/refused": "```text\n" + refused + "```\n",
+	}
+	for _, e := range exitText {
+		parts["exits"] += fmt.Sprintf("| %d | %s | %s |\n", e.code, e.name, e.means)
+		var list string
+		for _, code := range api.Codes() {
+			if code != api.OK && apiExit[code] == e.code {
+				list += fmt.Sprintf("- %d: %s\n", int32(code), code)
+			}
+		}
+		if list != "" {
+			parts["answers"] += fmt.Sprintf("\n### Exit code %d: %s\n\n%s", e.code, e.name, list)
+		}
+	}
+	holdPage(t, "error-codes.md", parts)
 }
 
 func TestManualZeroctl(t *testing.T) {
@@ -112,51 +165,49 @@ func TestManualZeroctl(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	reads, storage := flagList(a.consistencyFlag(&cobra.Command{})), flagList(a.onStorage(&cobra.Command{}, nil))
 	parts := map[string]string{
-		"global": a.settings.Reference(),
-		"reads":  flagList(a.consistencyFlag(&cobra.Command{})),
-		"exits":  "| code | name | meaning |\n| --- | --- | --- |\n",
+		"global":  settingsHead + strings.Join(settingRows(t, a.settings.Reference()), ""),
+		"reads":   strings.Join(reads, ""),
+		"storage": strings.Join(storage, ""),
 	}
-	reads := strings.SplitAfter(parts["reads"], "\n")
-	short := strings.NewReplacer(reads[0], "- `--consistency`, `--max-age`: see [Read flags](zeroctl.md#read-flags)\n", reads[1], "")
-	commands := map[string]string{}
+	shared := []sharedFlags{{"- [read flags](#read-flags)\n", reads}, {"- [storage flags](#storage-flags)\n", storage}}
 	for _, cmd := range root.Commands() {
-		page := "zeroctl-fleet.md"
-		if slices.Contains([]string{"client", "node", "service", "transfer", "tunnel"}, cmd.Name()) {
-			page = "zeroctl-tunnels.md"
+		if cmd.HasSubCommands() {
+			parts["commands"] += fmt.Sprintf("\n## %s\n", cmd.CommandPath())
+			parts["commands"] += commandPages(cmd, "###", shared)
+		} else {
+			parts["commands"] += commandPages(cmd, "##", shared)
 		}
-		if cmd.Name() == "clone" || cmd.Name() == "backup" {
-			page = "zeroctl-data.md"
-		}
-		if cmd.Name() == "monitor" {
-			page = "zeroctl-monitor.md"
-		}
-		commands[page] += short.Replace(commandPages(cmd))
-	}
-	for page, text := range commands {
-		holdPage(t, page, map[string]string{"commands": text})
-	}
-	for _, e := range exitText {
-		parts["exits"] += fmt.Sprintf("| %d | %s | %s |\n", e.code, e.name, e.means)
-	}
-	for _, name := range []string{"table/status", "table/switch-start", "table/config-list", "json/refused"} {
-		stdout, _, _ := strings.Cut(fileText(t, "testdata/"+name+".txt"), "--- stderr ---")
-		parts[name] = "```text\n" + stdout + "```\n"
 	}
 	holdPage(t, "zeroctl.md", parts)
 }
 
-// commandPages renders the help of every runnable leaf below cmd.
-func commandPages(cmd *cobra.Command) (page string) {
+// sharedFlags is a set of flags that the page lists once. A command that has all of them gets the link instead.
+type sharedFlags struct {
+	link  string
+	flags []string
+}
+
+func (s sharedFlags) shorten(flags []string) []string {
+	own := slices.DeleteFunc(slices.Clone(flags), func(f string) bool { return slices.Contains(s.flags, f) })
+	if len(own)+len(s.flags) != len(flags) {
+		return flags
+	}
+	return append(own, s.link)
+}
+
+// commandPages renders the help of every runnable leaf below cmd, each under a heading of that level.
+func commandPages(cmd *cobra.Command, level string, shared []sharedFlags) (page string) {
 	for _, below := range cmd.Commands() {
-		page += commandPages(below)
+		page += commandPages(below, level, shared)
 	}
 	if cmd.HasSubCommands() || !cmd.Runnable() {
 		return page
 	}
-	page = fmt.Sprintf("\n## %s\n\n", cmd.CommandPath())
-	if cmd.Use != cmd.Name() {
-		page += fmt.Sprintf("`%s %s`\\\n", cmd.Parent().CommandPath(), cmd.Use)
+	page = fmt.Sprintf("\n%s %s\n\n", level, cmd.CommandPath())
+	if args := strings.TrimPrefix(cmd.Use, cmd.Name()+" "); cmd.Use != cmd.Name() {
+		page += fmt.Sprintf("Takes `%s`.\n", args)
 	}
 	var blocks []string
 	for paragraph := range strings.SplitSeq(cmp.Or(cmd.Long, cmd.Short+"."), "\n\n") {
@@ -166,10 +217,14 @@ func commandPages(cmd *cobra.Command) (page string) {
 			blocks = append(blocks, markCode(strings.ReplaceAll(paragraph, "\n", " "))+"\n")
 		}
 	}
-	return page + strings.Join(blocks, "\n") + flagList(cmd)
+	flags := flagList(cmd)
+	for _, s := range shared {
+		flags = s.shorten(flags)
+	}
+	return page + strings.Join(blocks, "\n") + strings.Join(flags, "")
 }
 
-func flagList(cmd *cobra.Command) (list string) {
+func flagList(cmd *cobra.Command) (list []string) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		arg, usage := pflag.UnquoteUsage(f)
 		switch f.DefValue {
@@ -177,7 +232,7 @@ func flagList(cmd *cobra.Command) (list string) {
 		default:
 			usage += " (default `" + f.DefValue + "`)"
 		}
-		list += fmt.Sprintf("- `%s`: %s\n", strings.TrimSpace("--"+f.Name+" "+arg), markCode(usage))
+		list = append(list, fmt.Sprintf("- `%s`: %s\n", strings.TrimSpace("--"+f.Name+" "+arg), markCode(usage)))
 	})
 	return list
 }

@@ -41,8 +41,8 @@ func (a *app) snapshotSaveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Save the state of the keepers to a file", Args: cobra.ExactArgs(1),
 		Long: `Writes the leader's current state to FILE, atomically, and syncs the file to disk.
-zeroctl then reads the snapshot as a restore would; exit code 5 means that this check
-failed. Overwriting an existing file needs --force.`,
+zeroctl then reads the snapshot back; exit code 5 means that this check failed.
+Overwriting an existing file needs --force. No command restores such a file.`,
 		Example: "  zeroctl snapshot save zero-$(date +%F).snap",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := os.Lstat(args[0]); err == nil && !force {
@@ -112,7 +112,7 @@ func (s *snapshot) take(part []byte) error {
 	return nil
 }
 
-// verify reads a snapshot as a restore would. An unreadable snapshot is still kept: it may be newer than this
+// verify reads a snapshot as a keeper would. An unreadable snapshot is still kept: it may be newer than this
 // zeroctl.
 func (s *snapshot) verify() error {
 	state, err := fsm.ReadSnapshot(bytes.NewReader(s.data))

@@ -4,8 +4,8 @@
 // The hosts run Debian's MariaDB and zero's daemons from their packaged unit files.
 //
 //	docs/install.md    ──┐                     k1 k2 k3   p1 p2   db1 db2 db3   ops
-//	docs/hosts.md      ──┼─ Block ─▶ Lab.Type ─▶ bash, on the hosts that the block's first line names
-//	docs/operations.md ──┘
+//	docs/operating.md  ──┼─ Block ─▶ Lab.Type ─▶ bash, on the hosts that the block's first line names
+//	docs/runbook.md    ──┘
 //
 // A block of the manual is fenced as "sh". Its first line is a comment that begins with "# on" and names hosts.
 // A block that was not run fails the test.

@@ -10,6 +10,15 @@ import (
 // long adds the drills that take minutes. make soak sets it.
 var long = flag.Bool("long", false, "every drill and every task, not only those of make test-more")
 
+func page(t *testing.T, name string) *Page {
+	t.Helper()
+	p, err := ReadPage("../../docs/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
 // typed runs the commands below headings of a page, as zero's operator would.
 func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...string) {
 	t.Helper()
@@ -32,14 +41,11 @@ func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...strin
 	}
 }
 
-// TestManual installs the package as docs/install.md says, injects faults, and follows docs/operations.md and docs/hosts.md.
+// TestManual installs the package as docs/install.md says, injects faults, and follows docs/operating.md and docs/runbook.md.
 // An application writes throughout and must lose nothing.
 func TestManual(t *testing.T) {
 	ctx := limit(t, 20*time.Minute)
-	install, err := ReadPage("../../docs/install.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	install, operating, runbook := page(t, "install.md"), page(t, "operating.md"), page(t, "runbook.md")
 	l := newLab(t, ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops")
 	o := &operator{T: t, ctx: ctx, lab: l}
 	typed(t, ctx, l, install, "Package")
@@ -59,9 +65,9 @@ func TestManual(t *testing.T) {
 	}
 	o.rights()
 	o.reinstall("k1")
-	o.backup()
+	o.backup(operating, runbook)
 	o.drills()
-	o.tasks()
+	o.tasks(operating)
 	o.whole("db1", "db2", "db4")
 	o.purge("k1")
 }

@@ -101,12 +101,8 @@ func (o *operator) cut(hosts ...string) {
 	}
 }
 
-// tasks are those of docs/hosts.md.
-func (o *operator) tasks() {
-	p, err := ReadPage("../../docs/hosts.md")
-	if err != nil {
-		o.Fatal(err)
-	}
+// tasks adds, replaces and removes hosts. No block of the page may be left afterwards.
+func (o *operator) tasks(p *Page) {
 	task := func(heading string, errors int, hosts ...string) {
 		if err := o.lab.Add(o.ctx, hosts...); err != nil {
 			o.Fatal(err)

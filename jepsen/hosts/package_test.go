@@ -76,18 +76,14 @@ func (o *operator) purge(host string) {
 	o.prints(host, "stat -c %U /var/lib/zero/keeper/raft.db /etc/zero/zerokeeper.yaml", "zero\nroot")
 }
 
-// backup follows docs/operations.md.
-func (o *operator) backup() {
-	p, err := ReadPage("../../docs/operations.md")
-	if err != nil {
-		o.Fatal(err)
-	}
-	o.drill("a backup", 0, func() { typed(o.T, o.ctx, o.lab, p, "Backup") })
+// backup backs up a keeper. The long run also restores the keepers.
+func (o *operator) backup(operating, runbook *Page) {
+	o.drill("a backup", 0, func() { typed(o.T, o.ctx, o.lab, operating, "Back up the keepers") })
 	if !*long {
 		return
 	}
-	o.drill("a restore", noProxy, func() { typed(o.T, o.ctx, o.lab, p, "Restore") })
-	for _, b := range p.Untyped() {
+	o.drill("a restore", noProxy, func() { typed(o.T, o.ctx, o.lab, runbook, "Restore the keepers") })
+	for _, b := range runbook.Untyped() {
 		o.Errorf("the commands of %s were not run", b)
 	}
 }

@@ -23,8 +23,8 @@ const (
 	rulesFile     = "../../cli/deploy/prometheus/alerts.yml"
 	dashboardFile = "../../cli/deploy/grafana/zero.json"
 	pageFile      = "../../docs/monitoring.md"
+	metricsFile   = "../../docs/metrics.md"
 	servicesFile  = "../../docs/services.md"
-	framePortFile = "../../docs/frame-port.md"
 	casesFile     = "testdata/alerts_test.yml"
 )
 

@@ -113,11 +113,7 @@ func TestFleet(t *testing.T) {
 func checkNames(t *testing.T, p server) {
 	var series []map[string]string
 	must(t, p.get(t.Context(), "series?match[]="+url.QueryEscape(`{__name__=~"zero_.*"}`), &series))
-	page, exported := read(t, pageFile), map[string]bool{}
-	var topics string
-	for _, name := range []string{"services", "frame-port", "clone", "backup", "full-backups", "log-rotation", "agent-api", "history", "zabbix-server", "zabbix-proxy", "remote-write"} {
-		topics += read(t, "../../docs/"+name+".md")
-	}
+	page, exported := read(t, metricsFile), map[string]bool{}
 	histogramPart := regexp.MustCompile(`_(bucket|sum|count)$`)
 	for _, labels := range series {
 		if exported[labels["__name__"]] {
@@ -125,26 +121,23 @@ func checkNames(t *testing.T, p server) {
 		}
 		name := histogramPart.ReplaceAllString(labels["__name__"], "")
 		exported[name], exported[labels["__name__"]] = true, true
-		if regexp.MustCompile("(?m)^\\|[^|]*`" + name + "[`{]").MatchString(topics) {
-			continue
-		}
 		cells := find("(?m)^\\|[^|]*`"+name+"`[^|]*\\|([^|]*)\\|", page)
 		if len(cells) != 1 {
-			t.Errorf("%s needs one row in %s", name, pageFile)
+			t.Errorf("%s needs one row in %s", name, metricsFile)
 			continue
 		}
 		for label := range labels {
 			if !slices.Contains(append(find(`(\w+)`, cells[0]), "__name__", "job", "instance", "le"), label) {
-				t.Errorf("%s lacks the label %s of %s", pageFile, label, name)
+				t.Errorf("%s lacks the label %s of %s", metricsFile, label, name)
 			}
 		}
 	}
 	for name, file := range rare {
-		if exported[name] = strings.Contains(read(t, file), `"`+name+`"`); !strings.Contains(page+topics, name) {
-			t.Errorf("%s lacks %s", pageFile, name)
+		if exported[name] = strings.Contains(read(t, file), `"`+name+`"`); !strings.Contains(page, name) {
+			t.Errorf("%s lacks %s", metricsFile, name)
 		}
 	}
-	for _, file := range []string{pageFile, servicesFile, framePortFile, rulesFile, dashboardFile} {
+	for _, file := range []string{pageFile, metricsFile, servicesFile, rulesFile, dashboardFile} {
 		for _, name := range find(`\b(zero_\w+)`, read(t, file)) {
 			if !exported[name] {
 				t.Errorf("%s names %s, which no program exports", file, name)
@@ -193,7 +186,7 @@ func checkQueries(t *testing.T, p server) {
 	queries, err := dashboardQueries(read(t, dashboardFile))
 	must(t, err)
 	variables := strings.NewReplacer("$keepers", "zerokeeper", "$proxies", "zeroproxy", "$agents", "zeroagent", "$host_group", stage.Group, "$__rate_interval", "1m")
-	for _, query := range append(queries, find("(?s)```promql\n(.*?)```", read(t, pageFile))...) {
+	for _, query := range append(queries, find("(?s)```promql\n(.*?)```", read(t, pageFile)+read(t, metricsFile))...) {
 		// Some panels hide their zeros, and are empty while the fleet is healthy.
 		p.await(variables.Replace(query + " or " + strings.TrimSuffix(query, " > 0")))
 	}
