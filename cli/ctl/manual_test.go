@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"regexp"
@@ -171,14 +172,20 @@ func TestManualZeroctl(t *testing.T) {
 		"reads":   strings.Join(reads, ""),
 		"storage": strings.Join(storage, ""),
 	}
-	shared := []sharedFlags{{"- [read flags](#read-flags)\n", reads}, {"- [storage flags](#storage-flags)\n", storage}}
+	list := commandList{
+		shared: []sharedFlags{{"- [read flags](#read-flags)\n", reads}, {"- [storage flags](#storage-flags)\n", storage}},
+		topics: maps.Clone(topics),
+		said:   map[string]string{},
+	}
 	for _, cmd := range root.Commands() {
 		if cmd.HasSubCommands() {
-			parts["commands"] += fmt.Sprintf("\n## %s\n", cmd.CommandPath())
-			parts["commands"] += commandPages(cmd, "###", shared)
+			parts["commands"] += "\n## " + cmd.CommandPath() + "\n" + list.render(cmd, "###")
 		} else {
-			parts["commands"] += commandPages(cmd, "##", shared)
+			parts["commands"] += list.render(cmd, "##")
 		}
+	}
+	for path := range list.topics {
+		t.Errorf("topics names %q, which is no command", path)
 	}
 	holdPage(t, "zeroctl.md", parts)
 }
@@ -197,31 +204,68 @@ func (s sharedFlags) shorten(flags []string) []string {
 	return append(own, s.link)
 }
 
-// commandPages renders the help of every runnable leaf below cmd, each under a heading of that level.
-func commandPages(cmd *cobra.Command, level string, shared []sharedFlags) (page string) {
+// topics links the commands that another page explains. The list gives that link instead of their long help.
+var topics = map[string]string{
+	"zeroctl backup adopt":      "backups.md#one-cluster-for-each-archive",
+	"zeroctl backup restore":    "backups.md#restore-to-a-point-in-time",
+	"zeroctl brake":             "switching.md#pausing-automatic-failover",
+	"zeroctl clone start":       "rebuilds.md",
+	"zeroctl config rollback":   "configuration.md#changing-the-configuration",
+	"zeroctl group maintenance": "switching.md#pausing-automatic-failover",
+	"zeroctl group reopen":      "switching.md#restart-of-the-primary",
+	"zeroctl group thaw":        "runbook.md#frozen-groups",
+	"zeroctl monitor import":    "zabbix-server.md#import-files",
+	"zeroctl switch abort":      "switching.md#steps",
+	"zeroctl switch ack":        "switching.md#after-a-failover",
+	"zeroctl switch start":      "switching.md",
+}
+
+// commandList renders the help of the commands, and says each thing once.
+type commandList struct {
+	shared []sharedFlags
+	topics map[string]string // those that no command has used yet
+	said   map[string]string // the first command with each paragraph
+}
+
+// text is the description of a command.
+func (l commandList) text(cmd *cobra.Command) string {
+	if link, ok := l.topics[cmd.CommandPath()]; ok {
+		delete(l.topics, cmd.CommandPath())
+		return fmt.Sprintf("[%s](%s).\n", cmd.Short, link)
+	}
+	var blocks []string
+	for i, paragraph := range strings.Split(cmp.Or(cmd.Long, cmd.Short+"."), "\n\n") {
+		first := cmp.Or(l.said[paragraph], cmd.CommandPath())
+		l.said[paragraph] = first
+		switch {
+		case i > 0 && first != cmd.CommandPath():
+			blocks = append(blocks, "The note on `"+first+"` applies too.\n")
+		case strings.HasPrefix(paragraph, " "):
+			blocks = append(blocks, "```text\n"+paragraph+"\n```\n")
+		default:
+			blocks = append(blocks, markCode(strings.ReplaceAll(paragraph, "\n", " "))+"\n")
+		}
+	}
+	return strings.Join(blocks, "\n")
+}
+
+// render returns every runnable leaf below cmd, each under a heading of that level.
+func (l commandList) render(cmd *cobra.Command, level string) (page string) {
 	for _, below := range cmd.Commands() {
-		page += commandPages(below, level, shared)
+		page += l.render(below, level)
 	}
 	if cmd.HasSubCommands() || !cmd.Runnable() {
 		return page
 	}
 	page = fmt.Sprintf("\n%s %s\n\n", level, cmd.CommandPath())
 	if args := strings.TrimPrefix(cmd.Use, cmd.Name()+" "); cmd.Use != cmd.Name() {
-		page += fmt.Sprintf("Takes `%s`.\n", args)
-	}
-	var blocks []string
-	for paragraph := range strings.SplitSeq(cmp.Or(cmd.Long, cmd.Short+"."), "\n\n") {
-		if strings.HasPrefix(paragraph, " ") {
-			blocks = append(blocks, "```text\n"+paragraph+"\n```\n")
-		} else {
-			blocks = append(blocks, markCode(strings.ReplaceAll(paragraph, "\n", " "))+"\n")
-		}
+		page += fmt.Sprintf("`%s`\\\n", args)
 	}
 	flags := flagList(cmd)
-	for _, s := range shared {
+	for _, s := range l.shared {
 		flags = s.shorten(flags)
 	}
-	return page + strings.Join(blocks, "\n") + strings.Join(flags, "")
+	return page + l.text(cmd) + strings.Join(flags, "")
 }
 
 func flagList(cmd *cobra.Command) (list []string) {
