@@ -145,6 +145,7 @@ func wantNames(t *testing.T, f *fleet) {
 	from := api.Datasource{Address: db0, ServerID: "server-0"}
 	to := api.Datasource{Address: db1, ServerID: "server-1"}
 	identities := map[string]string{db0: "server-0", db1: "server-1", db2: "server-2"}
+	reign := f.state().Group("orders").Reign // 0 until the keeper has registered its feature level
 	for _, g := range f.tape.of("") {
 		var want any
 		switch g.name {
@@ -157,7 +158,7 @@ func wantNames(t *testing.T, f *fleet) {
 		case api.WaitPosition:
 			want = api.WaitPositionRequest{HostGroup: "orders", Candidate: to, GTID: "0-1-99", State: "0-1-99", TimeoutMS: 1000}
 		case api.PromoteDatasource:
-			want = api.PromoteDatasourceRequest{HostGroup: "orders", Primary: to, ReplicaSet: []string{db2, db0}, ReplicaVersion: f.state().Group("orders").RecordVersion}
+			want = api.PromoteDatasourceRequest{HostGroup: "orders", Primary: to, ReplicaSet: []string{db2, db0}, ReplicaVersion: f.state().Group("orders").RecordVersion, Reign: reign}
 		case api.SwitchProxyDatasource:
 			want = api.SwitchProxyDatasourceRequest{HostGroup: "orders", ToIndex: 1, Primary: to}
 		case api.RecoverWritingProxyDatasource:
@@ -167,7 +168,7 @@ func wantNames(t *testing.T, f *fleet) {
 			if g.to == "a2" {
 				replica = api.Datasource{Address: db2, ServerID: "server-2"}
 			}
-			want = api.FollowDatasourceRequest{HostGroup: "orders", Replica: replica, Primary: to, Acknowledge: true}
+			want = api.FollowDatasourceRequest{HostGroup: "orders", Replica: replica, Primary: to, Acknowledge: true, Reign: reign}
 		case api.PreflightDatasource:
 			role, state := api.BinlogSlave, ""
 			if g.to == "a0" {
