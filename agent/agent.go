@@ -35,6 +35,8 @@ type Agent struct {
 
 	loans     loans
 	strangers replication.Strangers
+	released  replication.Released
+	redo      replication.Redo // owned by watch
 
 	turn    turn   // serializes changes of the server's role and of the memory
 	ordered string // the order that has the turn, empty when none has
@@ -126,6 +128,9 @@ func Open(cfg Config) (*Agent, error) {
 		return nil, errors.Join(err, notes.lock.Close())
 	}
 	a.trail, a.highWater = trail, a.highWater.Merge(left)
+	if a.redo, err = replication.ReadRedo(cfg.DataDir); err != nil { // the file is not synced, so a host's crash may damage it
+		a.log.Warn("older data files beside current binary logs would go unnoticed at this start", "error", err)
+	}
 	a.lease = newHolding(func() { poke(a.hurry) })
 	a.failsafe = newFailsafe(notes.memory)
 	if a.promises, err = openPromises(cfg.DataDir, a.boot, notes.fresh); err != nil {

@@ -46,6 +46,7 @@ var databaseErrors = []struct {
 	{mysql.ErrEventsAsleep, api.NotReady},
 	{mysql.ErrHostBlocked, api.NotReady},
 	{mysql.ErrNoErrants, api.NotReady},
+	{mysql.ErrFiltered, api.TaskRefused},
 	{mysql.ErrLogin, api.SetDatabase},
 }
 

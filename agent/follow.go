@@ -29,7 +29,7 @@ type repairs interface {
 // followSafely follows source unless the server has errant data. In that case it saves the errant transactions to files
 // and leaves the server for a rebuild.
 func (a *Agent) followSafely(ctx context.Context, source mysql.Source) (mysql.Following, error) {
-	if a.lastState().Replication == nil { // on a replica, transactions arriving meanwhile would seem errant
+	if _, givenUp := a.givenUp(); a.lastState().Replication == nil || len(givenUp) > 0 { // on a replica, transactions arriving meanwhile would seem errant
 		state, err := a.sourceState(ctx, source)
 		if err != nil {
 			a.log.Debug("the source does not say what it has; it will refuse what it lacks", "error", err)

@@ -64,6 +64,9 @@ func (a *Agent) watch(ctx context.Context) {
 		foreign := a.checkSupport(ctx)
 		a.sayStandstill()
 		if err == nil {
+			if a.released.Look(state) {
+				poke(a.hurry)
+			}
 			a.lookAtStart(ctx, state)
 			a.reportBypass(ctx)
 		}
@@ -187,6 +190,7 @@ func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatA
 		return answer, fmt.Errorf("heartbeat %d was answered as %d", seq, answer.Seq)
 	}
 	a.strangers.Told(beat.Acknowledgers) // R28: the keepers record a stranger before they answer
+	a.released.Told(beat.Released)
 	return answer, nil
 }
 
@@ -206,7 +210,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		SemiSync: a.semiSyncNow(), Position: s.GTIDBinlogPos,
 		HighWater: a.highWater.String(), Reign: m.Reign, Forgot: m.Forgot, UptimeS: int64(s.Uptime),
 		NoFollow: a.noFollow, Clients: a.clients, Tasks: a.tasksNow(),
-		Started: s.Started, Restart: a.restartNow(), Acknowledgers: a.strangers.Report(),
+		Started: s.Started, Restart: a.restartNow(), Acknowledgers: a.strangers.Report(), Released: a.released.Report(),
 		ReplicationTLS: a.ownTLS(), MySQL: api.MySQLStatus{Unsupported: a.unsupported()},
 	}
 	if m.Role == rolePrimary {

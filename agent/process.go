@@ -27,6 +27,7 @@ const (
 	warnEvents    = "events"
 	warnLogin     = "login"
 	warnBlocked   = "blocked"    // the server may block hosts
+	warnRewound   = "rewound"    // the data files are older than the binary log
 	warnStrangers = "strangers"  // who acknowledges cannot be checked
 	warnStill     = "standstill" // commits wait for something else
 )

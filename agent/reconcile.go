@@ -242,7 +242,7 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory, ok bool, 
 	m = a.failsafe.adopt(m, grant)
 	m.Stamp, m.Committed, m.Primary = grant.Stamp, grant.Committed, grant.Primary.Address
 	switch {
-	case mine && grant.Open:
+	case mine && (grant.Open || behind(grant) && grant.Stamp.Step == api.StepIdle): // R29: a failover needs members
 		m.Role = rolePrimary
 		a.takeSet(&m, grant.ReplicaSet, grant.ReplicaVersion)
 	case !mine:

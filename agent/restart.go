@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"strconv"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -18,16 +16,16 @@ import (
 type restarter interface {
 	PositionAtStart(ctx context.Context) (mysql.GTIDPos, error)
 	SkipSequence(ctx context.Context, past mysql.GTIDPos) error
+	Crashed(ctx context.Context) (bool, error)
 }
-
-// errSourceBehind marks a replica that has more than its source, and is the good copy.
-var errSourceBehind = errors.New("the primary lacks what this replica has received, and this replica keeps its data")
 
 // restart is what the agent knows about its server's processes. Agent.mu guards it.
 type restart struct {
 	before  string // the last position of an admitted process
 	started int64  // the process that atStart describes
 	atStart mysql.GTIDPos
+	rewound bool // that process has older data files than its binary log
+	ahead   bool // its data files may have more than its binary log
 
 	promised int64 // the process that all replicas accepted in a failsafe round
 }
@@ -46,6 +44,7 @@ func (a *Agent) lookAtStart(ctx context.Context, s mysql.State) {
 		a.restart.before = s.GTIDBinlogPos
 	}
 	a.mu.Unlock()
+	a.keepRedo(s, admitted)
 	db, able := a.db.(restarter)
 	if admitted || known || !able {
 		return
@@ -59,9 +58,10 @@ func (a *Agent) lookAtStart(ctx context.Context, s mysql.State) {
 			return
 		}
 	}
+	rewound := a.dataBehindLog(ctx, db, s)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.restart.started, a.restart.atStart = s.Started, atStart
+	a.restart.started, a.restart.atStart, a.restart.rewound, a.restart.ahead = s.Started, atStart, rewound, a.redo.MayBeAhead(s)
 	poke(a.hurry)
 }
 
@@ -72,8 +72,8 @@ func (a *Agent) restartNow() *api.Restart {
 		return nil
 	}
 	report := &api.Restart{AtStart: r.atStart.String(), Before: r.before, SyncBinlog: s.SyncBinlog == 1, Unread: r.started != s.Started}
-	if fork, forked := a.notes.fork(s); forked {
-		report.AtStart, report.Unread = fork.String(), false
+	if fork, forked := a.forkOf(s); forked {
+		report.AtStart, report.Unread, report.Rewound = fork.String(), false, r.rewound && r.started == s.Started
 	}
 	return report
 }
@@ -102,16 +102,6 @@ func (a *Agent) noteAdmission(m memory, grant api.Grant) memory {
 
 func behind(grant api.Grant) bool { return grant.Admission != nil && grant.Admission.Behind }
 
-// fork returns the position after which the server has logged transactions under reused GTIDs.
-func (m memory) fork(s mysql.State) (at mysql.GTIDPos, forked bool) {
-	if !m.Forked {
-		return nil, false
-	}
-	at, err1 := mysql.ParseGTIDPos(m.Fork)
-	now, err2 := mysql.ParseGTIDPos(s.GTIDBinlogPos)
-	return at, err1 != nil || err2 != nil || !at.Covers(now)
-}
-
 // admit returns nil if the server's process may open for writes (R29). The caller holds the turn.
 func (a *Agent) admit(ctx context.Context, s mysql.State) error {
 	m := a.notes.memory
@@ -134,6 +124,7 @@ func (a *Agent) admit(ctx context.Context, s mysql.State) error {
 			return databaseError(err)
 		}
 	}
+	a.warn(warnRewound, "") // a single server opens with what it has
 	m.Admitted, m.Forked, m.Fork = s.Started, false, ""
 	return a.remember(m)
 }
@@ -141,8 +132,8 @@ func (a *Agent) admit(ctx context.Context, s mysql.State) error {
 // receivedNoMore refuses a restarted primary that lacks what this replica has received. Failsafe asks in the keepers' place.
 func (a *Agent) receivedNoMore(ctx context.Context, primary *api.Restart) error {
 	has, err := mysql.ParseGTIDPos(primary.AtStart)
-	if err != nil || primary.Unread {
-		return api.Errorf(api.NoPromise, "the primary was restarted, and its position is not known yet")
+	if err != nil || primary.Unread || primary.Rewound {
+		return api.Errorf(api.NoPromise, "the primary was restarted, and its position is not known")
 	}
 	if _, err := a.ask(ctx); err != nil {
 		return err
@@ -166,55 +157,4 @@ func (a *Agent) skipSequence(ctx context.Context, position string) error {
 	}
 	a.log.Warn("skipping GTIDs, because a replica may have other transactions under the next ones", "datasource", a.db.Address(), "past", position)
 	return db.SkipSequence(ctx, past)
-}
-
-// sourceState returns what a source has. It leaves out the GTIDs that this server reused while it was behind, so that
-// those transactions count as errant.
-func (a *Agent) sourceState(ctx context.Context, source mysql.Source) (string, error) {
-	text, err := a.db.SourceState(ctx, source)
-	s := a.lastState()
-	at, forked := a.remembered().fork(s)
-	if err != nil || !forked {
-		return text, err
-	}
-	state, err := mysql.ParseGTIDState(text)
-	for origin, seq := range state {
-		if origin.Server == s.ServerID {
-			state[origin] = min(seq, at[origin.Domain].Seq)
-		}
-	}
-	maps.DeleteFunc(state, func(_ mysql.Origin, seq uint64) bool { return seq == 0 })
-	return state.String(), err
-}
-
-// sourceBehind returns errSourceBehind if the primary lacks what this replica received from it in this reign (R29). Such a
-// replica is not errant. Transactions of other origins count only while the keepers vouch for no process of the primary,
-// because a failover may have given them up.
-func (a *Agent) sourceBehind(ctx context.Context, source mysql.Source) error {
-	a.mu.Lock()
-	received, grants, own := maps.Clone(a.highWater), a.grants, a.state.ServerID
-	a.mu.Unlock()
-	if len(grants) == 0 || grants[0].Admission == nil {
-		return nil // older keepers would never resolve the case
-	}
-	maps.DeleteFunc(received, func(_ uint32, g mysql.GTID) bool {
-		return g.Server == own || grants[0].Admission.Started != 0 && strconv.FormatUint(uint64(g.Server), 10) != grants[0].Primary.ServerID
-	})
-	if len(received) == 0 {
-		return nil
-	}
-	text, err := a.db.SourceState(ctx, source)
-	if err != nil {
-		return fmt.Errorf("the primary refuses this replica's position, and does not say what it has: %w", err)
-	}
-	state, err := mysql.ParseGTIDState(text)
-	if err != nil {
-		return err
-	}
-	for _, g := range received {
-		if state[mysql.Origin{Domain: g.Domain, Server: g.Server}] < g.Seq {
-			return fmt.Errorf("%w: %s", errSourceBehind, received)
-		}
-	}
-	return nil
 }

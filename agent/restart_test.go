@@ -1,8 +1,11 @@
 package agent
 
 import (
+	"context"
+	"errors"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -85,3 +88,34 @@ func TestFailsafeComparesARestart(t *testing.T) {
 	startsAt(2000, 8)
 	eventually(t, "the whole copy opens", func() bool { s := restarted.lastState(); return s.Started == 2000 && !s.ReadOnly })
 }
+
+// R29: an old primary whose unsynced binary log lost its end may still have those rows, and must not apply them again.
+func TestUnsyncedLogIsNotTrusted(t *testing.T) {
+	for synced, want := range map[bool]string{true: "0-7-9", false: ""} {
+		state := fenced()
+		state.ServerID, state.GTIDBinlogState, state.Started, state.RedoCurrent = 7, "0-7-5", 1000, 600
+		r := newLeased(t, state)
+		r.Agent.db = restartedAt{r.db, "0-7-9"}
+		r.redo = replication.Redo{Flushed: 500, Position: "0-7-4", Unsynced: !synced}
+		seen, err := r.ask(t.Context())
+		ok(t, err)
+		r.lookAtStart(t.Context(), seen)
+		if got, err := r.sourceState(t.Context(), mysql.Source{}); err != nil || got != want {
+			t.Errorf("sync_binlog %v: the source counts as %q, want %q: %v", synced, got, want, err)
+		}
+	}
+}
+
+// restartedAt is a restarted server whose source has that state.
+type restartedAt struct {
+	*database
+	source string
+}
+
+func (d restartedAt) SourceState(context.Context, mysql.Source) (string, error) { return d.source, nil }
+
+func (restartedAt) PositionAtStart(context.Context) (mysql.GTIDPos, error) { return nil, nil }
+
+func (restartedAt) SkipSequence(context.Context, mysql.GTIDPos) error { return errors.ErrUnsupported }
+
+func (restartedAt) Crashed(context.Context) (bool, error) { return true, nil }

@@ -2,12 +2,22 @@ package mysql
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
+	"time"
 )
 
 // sequenceGap is the least number of GTIDs that SkipSequence leaves out. No replica is that far ahead of a known position.
 const sequenceGap = 1_000_000_000
+
+// afterGap returns the sequence number at which a domain continues. The clock keeps two restores of one image apart,
+// because no server commits a transaction per microsecond.
+func afterGap(seq uint64, now time.Time) uint64 {
+	return max(seq+sequenceGap, uint64(max(now.Unix(), 0))*1_000_000)
+}
 
 // PositionAtStart returns the position with which the running process started. Later writes of privileged accounts do
 // not raise it. The result is later if the binary log of the start was purged.
@@ -63,7 +73,7 @@ func (s *Server) SkipSequence(ctx context.Context, past GTIDPos) error {
 		far := has.Merge(past)
 		far.advance(GTID{Domain: uint32(v.uint("domain"))})
 		for domain, g := range far {
-			far[domain] = GTID{Domain: domain, Server: uint32(v.uint("id")), Seq: (g.Seq/sequenceGap + 2) * sequenceGap}
+			far[domain] = GTID{Domain: domain, Server: uint32(v.uint("id")), Seq: afterGap(g.Seq, time.Now())}
 		}
 		if err := c.stopSource(ctx); err != nil { // the FLUSH must not wait for a replica
 			return err
@@ -75,4 +85,48 @@ func (s *Server) SkipSequence(ctx context.Context, past GTIDPos) error {
 		}
 		return c.exec(ctx, "log the first GTID after the gap", "FLUSH USER_RESOURCES")
 	})
+}
+
+// Crashed reports whether the process before the running one ended without a shutdown. It reads the end of that process's
+// last binary log, and says false if that file is gone.
+func (s *Server) Crashed(ctx context.Context) (bool, error) {
+	c, err := s.session(ctx, s.work)
+	if err != nil {
+		return false, err
+	}
+	defer c.close()
+	base, err := c.value(ctx, "read log_bin_basename", "SELECT @@global.log_bin_basename")
+	if err != nil {
+		return false, err
+	}
+	logs, err := c.query(ctx, "show binary logs", "SHOW BINARY LOGS")
+	if err != nil {
+		return false, err
+	}
+	path := func(i int) string { return filepath.Join(filepath.Dir(base), filepath.Base(logs[i]["Log_name"])) }
+	for i := len(logs) - 1; i > 0; i-- {
+		if !rotatedInto(path(i)) {
+			stopped, err := endsWithStop(path(i - 1))
+			return err == nil && !stopped, err
+		}
+	}
+	return false, nil
+}
+
+// endsWithStop looks for a shutdown's event, which is only a header and perhaps a checksum. Its length is never encrypted.
+func endsWithStop(path string) (bool, error) {
+	const header, lengthAt, checksum = 19, 9, 4
+	f, err := os.Open(path)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	var tail [header + checksum]byte
+	if _, err := f.Seek(-int64(len(tail)), io.SeekEnd); err != nil {
+		return false, err
+	}
+	if _, err := io.ReadFull(f, tail[:]); err != nil {
+		return false, err
+	}
+	return binary.LittleEndian.Uint32(tail[lengthAt:]) == header+checksum || binary.LittleEndian.Uint32(tail[checksum+lengthAt:]) == header, nil
 }

@@ -53,6 +53,11 @@ type State struct {
 	Uptime      uint64 `json:"uptime"`      // seconds
 	// Started is when the server's process started, in unix seconds. It tells one process from the next.
 	Started int64 `json:"started,omitempty"`
+	// Sequence numbers of InnoDB's redo log: its end, and the part that is on disk.
+	RedoCurrent uint64 `json:"-"`
+	RedoFlushed uint64 `json:"-"`
+	RedoPolicy  string `json:"-"` // innodb_flush_log_at_trx_commit
+	Kills       uint64 `json:"-"` // KILL statements since the start
 }
 
 // SemiSync is the server's part in semi-synchronous replication.
@@ -65,6 +70,8 @@ type SemiSync struct {
 	Clients       uint64 `json:"clients"`       // replicas that acknowledge
 	WaitSessions  uint64 `json:"waitSessions"`  // sessions that wait now
 	Acknowledged  uint64 `json:"acknowledged"`  // commits, since the server's start
+	// Unacknowledged counts the commits that were confirmed without an acknowledgement.
+	Unacknowledged uint64 `json:"-"`
 
 	ReplicaEnabled bool `json:"replicaEnabled"`
 	ReplicaActive  bool `json:"replicaActive"`
@@ -89,7 +96,7 @@ func executed(binlogState, slavePos string) (GTIDState, error) {
 }
 
 const variablesQuery = `SHOW GLOBAL VARIABLES WHERE Variable_name IN (
-'version','server_id','server_uid','datadir','read_only','log_bin','log_slave_updates','sync_binlog',
+'version','server_id','server_uid','datadir','read_only','log_bin','log_slave_updates','sync_binlog','innodb_flush_log_at_trx_commit',
 'gtid_strict_mode','gtid_domain_id','gtid_binlog_pos','gtid_binlog_state','gtid_slave_pos','gtid_current_pos','event_scheduler',
 'rpl_semi_sync_master_enabled','rpl_semi_sync_master_wait_point','rpl_semi_sync_master_timeout',
 'rpl_semi_sync_master_wait_no_slave','rpl_semi_sync_slave_enabled')`
@@ -97,7 +104,8 @@ const variablesQuery = `SHOW GLOBAL VARIABLES WHERE Variable_name IN (
 // statusQuery reads the clock with the uptime. Both count to the statement's start, so their difference is exact.
 const statusQuery = `SELECT LOWER(VARIABLE_NAME) AS Variable_name, VARIABLE_VALUE AS Value FROM information_schema.GLOBAL_STATUS
 WHERE VARIABLE_NAME IN ('Threads_connected','Uptime','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients',
-'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx','Rpl_semi_sync_slave_status')
+'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_master_yes_tx','Rpl_semi_sync_slave_status',
+'Innodb_lsn_current','Innodb_lsn_flushed','Com_kill','Rpl_semi_sync_master_no_tx')
 UNION ALL SELECT 'now', UNIX_TIMESTAMP()`
 
 // State reads the state in four round trips, plus one while the binary log does not advance. For an unreachable server
@@ -167,6 +175,9 @@ func (c *session) state(ctx context.Context) (State, error) {
 	}
 	st.Connections, st.Uptime = status.uint("threads_connected"), status.uint("uptime")
 	st.Started = int64(status.uint("now") - st.Uptime)
+	st.RedoCurrent, st.RedoFlushed = status.uint("innodb_lsn_current"), status.uint("innodb_lsn_flushed")
+	st.SemiSync.Unacknowledged = status.uint("rpl_semi_sync_master_no_tx")
+	st.Kills = status.uint("com_kill")
 	st.SemiSync.SourceActive = status.on("rpl_semi_sync_master_status")
 	st.SemiSync.Clients = status.uint("rpl_semi_sync_master_clients")
 	st.SemiSync.WaitSessions = status.uint("rpl_semi_sync_master_wait_sessions")
@@ -182,7 +193,7 @@ func (st *State) fill(v record) {
 	st.Identity = strconv.FormatUint(uint64(st.ServerID), 10)
 	st.ServerUID, st.DataDir = v["server_uid"], v["datadir"]
 	st.ReadOnly, st.LogBin, st.LogSlaveUpdates = v.on("read_only"), v.on("log_bin"), v.on("log_slave_updates")
-	st.SyncBinlog = v.uint("sync_binlog")
+	st.SyncBinlog, st.RedoPolicy = v.uint("sync_binlog"), v["innodb_flush_log_at_trx_commit"]
 	st.GTIDStrict, st.EventScheduler = v.on("gtid_strict_mode"), v["event_scheduler"]
 	st.GTIDBinlogPos, st.GTIDBinlogState = v["gtid_binlog_pos"], v["gtid_binlog_state"]
 	st.GTIDSlavePos, st.GTIDCurrentPos = v["gtid_slave_pos"], v["gtid_current_pos"]

@@ -23,7 +23,8 @@ every replica that has more needs a rebuild. To keep the writes, fail over inste
 			if err := a.write(cmd.Context(), 0, api.GroupReopen, request, &answer); err != nil {
 				return err
 			}
-			return a.done("group", request.HostGroup, "its primary opens for writes; given up: "+answer.GivenUp)
+			return a.done("group", request.HostGroup, "its primary opens for writes; given up: "+answer.GivenUp+
+				"; now rebuild the replicas that status names, and take a full backup, because older backups do not lead to the new history")
 		},
 	}
 	cmd.Flags().StringVar(&request.Reason, "reason", "", "reason to record")

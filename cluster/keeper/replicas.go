@@ -169,7 +169,8 @@ func (v recordView) replica(address string) (to, why string) {
 	now, b := v.group.Replica(address), v.beats[address]
 	i := slices.IndexFunc(v.group.Recorded, func(r fsm.Recorded) bool { return r.Address == address })
 	named := slices.Contains(v.group.Datasources, address)
-	follows := b.fresh && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Receiving && b.Source == v.primary && b.Unfit == ""
+	follows := b.fresh && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Source == v.primary && b.Unfit == "" &&
+		(b.Receiving || v.group.Shortfall.Holds()) // R29: replicas stop receiving from a primary that is behind
 	// Record an old primary before it follows. MariaDB takes back events with its own server_id only over an acknowledging
 	// connection, and otherwise skips them.
 	returns := b.fresh && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Role == "none" && b.Unfit == "" &&

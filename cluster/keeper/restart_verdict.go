@@ -12,8 +12,10 @@ type restartFacts struct {
 	atStart, now gtids    // the process's positions; now was read after the replicas' positions
 	owed         gtids    // what replicas had received before the process started
 	received     gtids    // what recorded replicas have received until now
-	silent       []string // servers that may have acknowledged more, and did not say
-	unsure       bool     // an unrecorded server of the group has more, or did not say
+	silent       []string // recorded replicas that may have acknowledged more, and did not say
+	stranger     string   // a server outside the record that may have acknowledged more
+	rewound      bool     // the data files are older than the binary log
+	unsure       bool     // an errant server of the group has more, or an unrecorded one did not say
 	witnessed    gtids    // the previous process's last known position; nil: nobody who watched it is left
 	unbroken     bool     // the leader has watched this process all along, and only its agent is new
 	patient      bool     // the silent servers have had no time to answer yet
@@ -36,8 +38,10 @@ type restartVerdict struct {
 // a plain crash. It skips GTIDs, so that such a replica can never mistake the new transactions for its own.
 func (f restartFacts) judge() restartVerdict {
 	v := restartVerdict{position: f.owed.union(f.received), compared: true}
-	silent := strings.Join(f.silent, ", ")
+	silent := strings.Join(append(slices.Clone(f.silent), nonEmpty(f.stranger)...), ", ")
 	switch {
+	case f.rewound && len(v.position) > 0:
+		v.lacks = "the data of its last transactions"
 	case !f.now.covers(v.position):
 		v.lacks = shortBy(f.now, v.position)
 	case !f.atStart.covers(f.owed):

@@ -98,6 +98,9 @@ func (k *Keeper) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 		return restartVerdict{doubt: "its agent is reading its position"}
 	}
 	f := restartFacts{atStart: positionIn(beat.Restart.AtStart), now: own(beat), owed: positionIn(k.shortfall(g)), patient: time.Since(p.since) < k.times.Lease}
+	if f.rewound = beat.Restart.Rewound; f.rewound && len(g.Datasources) > 1 {
+		f.owed = f.owed.union(f.now) // replicas that are silent have it too
+	}
 	if p.admitted != beat.Started {
 		f.owed = f.owed.union(p.owed)
 	}
@@ -147,22 +150,24 @@ func (k *Keeper) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 	marks := k.marks(g)
 	for i, address := range addresses {
 		answer := answers[i]
-		errs[i] = cmp.Or(errs[i], readable(answer.HighWater))
-		position := positionIn(withoutServer(answer.HighWater, answer.ServerID))
+		has := answer.HighWater
 		if beat, _, _ := k.presence.agent(address); beat.Committed != g.Committed || beat.Reign != g.Reign {
-			position = nil // of another history
+			if has = ""; answer.Source == primary { // its agent has yet to hear of this reign
+				has = cmp.Or(answer.Received, answer.Applied)
+			}
 		}
-		switch recorded := g.Replica(address) != ""; {
-		case !recorded:
-			f.unsure = f.unsure || errs[i] != nil || !f.now.covers(position)
-		case errs[i] != nil:
+		position := positionIn(withoutServer(has, answer.ServerID))
+		switch err, recorded := cmp.Or(errs[i], readable(has)), g.Replica(address) != ""; {
+		case err != nil && recorded:
 			f.silent = append(f.silent, address)
+		case err != nil || !recorded && answer.Unfit != "": // an errant server is no good copy
+			f.unsure = f.unsure || err != nil || !f.now.covers(position)
 		case len(position) > 0:
 			marks = addMark(marks, address, position)
 		}
 	}
-	if g.Stranger.Marked() { // R28
-		f.silent = append(f.silent, g.Stranger.Hosts)
+	if g.Stranger.Hosts != releasingKill { // R28
+		f.stranger = g.Stranger.Hosts
 	}
 	f.received = k.receivedFromPrimary(g, primaryBeat, marks)
 }
@@ -241,6 +246,9 @@ func (k *Keeper) admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 	case heard && age <= k.times.Lease && beat.MySQL.Status == 1 && beat.Restart == nil:
 		a.Started = beat.Started
 	}
+	if i := slices.IndexFunc(g.Received, func(r fsm.Received) bool { return r.Address == g.Datasources[g.Writable] }); i >= 0 && g.Shortfall.Waived != 0 {
+		a.Kept, a.Waived = g.Received[i].Position, g.Shortfall.Position
+	}
 	return a, false
 }
 
@@ -253,6 +261,8 @@ func (k *Keeper) restartProblems(g *fsm.HostGroup, add func(format string, args 
 		add("host group %s: %s was restarted without %s, which replicas have received, and stays read-only: keep them with `zeroctl switch start --group %s --failover --reason TEXT`, or give them up with %s",
 			g.Name, primary, cmp.Or(p.verdict.lacks, "the transactions up to "+short), g.Name, reopen)
 	case !p.checking || p.verdict.admitted:
+	case p.verdict.compared && time.Since(p.since) >= k.times.Lease && g.Stranger.Marked():
+		add("host group %s: %s was restarted, and stays read-only: %s; put the primary's newest data back, or save what only that server has and open the primary with %s", g.Name, primary, p.verdict.doubt, reopen)
 	case p.verdict.compared && time.Since(p.since) >= k.times.Lease:
 		add("host group %s: %s was restarted, and stays read-only: %s; bring that server and its agent back, or open the primary with %s", g.Name, primary, p.verdict.doubt, reopen)
 	default:
@@ -283,8 +293,11 @@ func (k *Keeper) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 		return answer, api.Errorf(api.InvalidSwitch, "the agent of %s is too old to keep the replicas' GTIDs from being reused: upgrade it first", primary)
 	case !p.checking || p.verdict.admitted || !p.verdict.compared || beat.Restart == nil || age > k.times.Lease:
 		return answer, api.Errorf(api.InvalidSwitch, "%s is not a running primary that is held back for its replicas: see `zeroctl status`", primary)
+	case beat.Restart.Rewound:
+		return answer, api.Errorf(api.InvalidSwitch, "the binary log of %s has transactions that its data files lack: fail over, or restore it with `zeroctl backup restore` and without that log", primary)
 	case p.verdict.lacks != "" && !positionIn(beat.Restart.AtStart).covers(own(beat)):
-		return answer, api.Errorf(api.InvalidSwitch, "%s has logged transactions after %s under GTIDs that its replicas know as others: restore it again and write nothing on it, or fail over",
+		return answer, api.Errorf(api.InvalidSwitch, "%s has logged transactions after %s under GTIDs that its replicas know as others: fail over, or restore it again and keep "+
+			"all clients away, because the first read of a MEMORY table is logged too",
 			primary, beat.Restart.AtStart)
 	}
 	answer.GivenUp = cmp.Or(p.verdict.lacks, "whatever only the silent servers have received")

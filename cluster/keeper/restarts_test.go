@@ -26,6 +26,8 @@ func TestRestartVerdict(t *testing.T) {
 		"a silent replica may yet answer": {restartFacts{atStart: at103, now: at103, silent: silent, witnessed: at103, patient: true}, "waits"},
 		"a silent replica and no witness": {restartFacts{atStart: at103, now: at103, silent: silent}, "waits"},
 		"the witness saw more":            {restartFacts{atStart: at100, now: at100, silent: silent, witnessed: at103}, "waits"},
+		"a stranger may have more":        {restartFacts{atStart: at100, now: at100, stranger: "reports:3306", witnessed: at103}, "waits"},
+		"older data files":                {restartFacts{now: at103, received: at103, rewound: true}, "lacks the data of its last transactions"},
 		"only the agent is new":           {restartFacts{now: at103, silent: silent, unbroken: true, patient: true}, "opens"},
 		"an unrecorded replica":           {restartFacts{atStart: at103, now: at103, unsure: true}, "skips"},
 	} {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -61,6 +62,9 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 		note += fmt.Sprintf(", executed to %s:%d", reached.Binlog.File, reached.Binlog.Position)
 	}
 	out := next(fsm.StatePromoting, note)
+	if failover(s) {
+		out.MayBeLost = d.filtered(s.ToAddress)
+	}
 	out.Received = d.asRecorded(fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
 	return out
 }
@@ -120,12 +124,13 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 		found.lost = strings.Join(append(nonEmpty(found.lost), "the group was "+text), "; ")
 	}
 	found.lost = strings.Join(append(nonEmpty(found.lost), nonEmpty(d.unstored(s, found.address))...), "; ")
+	found.lost = strings.Join(append(nonEmpty(found.lost), nonEmpty(d.filtered(found.address))...), "; ")
 	note := fmt.Sprintf("%s has applied all that it received, %s", found.address, chosen.received)
 	if found.lost == "" {
 		note += ", and no replica ever had more"
 	} else {
 		note += "; may be lost: " + found.lost
-		d.log.Warn("a failover may lose writes, as its policy allows", "switch", s.ID, "lost", found.lost)
+		d.log.Warn("a failover may lose writes", "switch", s.ID, "lost", found.lost)
 	}
 	passed := ignored(list, d.bystanders(d.cfg.Store.State().Group(s.Group), s.FromAddress), found.address)
 	for _, what := range passed {
@@ -139,6 +144,15 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 	out.Received = d.asRecorded(fsm.Received{Address: found.address, Position: chosen.received})
 	out.Joining = d.membership(s.Group, found.address) == fsm.ReplicaJoining
 	return out
+}
+
+// filtered describes what a replica's filters have dropped although its GTIDs are complete, or returns "".
+func (d *driver) filtered(address string) string {
+	beat, _, _ := d.presence.agent(address)
+	if beat.Clients == nil || len(beat.Clients.Filters) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("whatever the filters of %s have dropped (%s)", address, strings.Join(slices.Sorted(maps.Keys(beat.Clients.Filters)), ", "))
 }
 
 func nonEmpty(text string) []string {

@@ -18,6 +18,9 @@ import (
 
 const strangerRemedy = "bring the primary back, or fail over with policy " + fsm.PolicyAvailable + ", which records the risk"
 
+// releasingKill stands in the mark for a KILL that confirmed commits in a replica's place.
+const releasingKill = "a KILL on the primary"
+
 // strangersIn names the strangers in a primary's heartbeat, or returns "". The record may be newer than the agent's copy.
 // A recorded replica that is known not to acknowledge would hide a stranger in the count.
 func (k *Keeper) strangersIn(state *fsm.State, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) string {
@@ -62,14 +65,16 @@ func (k *Keeper) strangersIn(state *fsm.State, g *fsm.HostGroup, beat api.AgentH
 // noteStranger records what a primary's heartbeat says about strangers. The agent repeats a sighting until it has an answer,
 // so the mark must be durable first.
 func (k *Keeper) noteStranger(ctx context.Context, state *fsm.State, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) error {
-	if beat.Acknowledgers == nil || beat.Committed != g.Committed {
+	if beat.Committed != g.Committed {
 		return nil
 	}
 	mark, hosts := g.Stranger, k.strangersIn(state, g, beat)
 	change := &fsm.MarkStranger{Group: g.Name, Committed: g.Committed, Index: mark.Index, Hosts: hosts}
 	switch {
 	case hosts != "" && (!mark.Marked() || mark.Until != ""):
-	case hosts == "" && mark.Marked() && mark.Until == "" && beat.Restart == nil:
+	case hosts == "" && beat.Released != "" && beat.Released != mark.Until && (!mark.Marked() || mark.Until != ""):
+		change.Hosts, change.Until = cmp.Or(mark.Hosts, releasingKill), beat.Released
+	case hosts == "" && mark.Marked() && mark.Until == "" && beat.Restart == nil && beat.Acknowledgers != nil:
 		if change.Until = beat.Acknowledgers.Position; change.Until != "" { // otherwise nothing was ever written
 			change.Hosts = mark.Hosts
 		}
@@ -128,7 +133,7 @@ func (k *Keeper) strangerRisk(group, position string) string {
 	if err1 == nil && err2 == nil && has.covers(until) {
 		return ""
 	}
-	return mark.Hosts + " acknowledged writes outside the record, and may have the only copy of some"
+	return mark.Hosts + " acknowledged writes outside the record, and no recorded replica is known to have them"
 }
 
 // checkStranger refuses a lossless failover that cannot account for a stranger. A running primary has all that the stranger
@@ -155,7 +160,7 @@ func (d *driver) checkStranger(state *fsm.State, s *fsm.Switch) fsm.Check {
 func (k *Keeper) strangerProblems(state *fsm.State, g *fsm.HostGroup, add func(format string, args ...any)) {
 	switch mark := k.strangerOf(state, g); {
 	case mark.Until != "":
-		add("host group %s: %s acknowledged writes outside the record, and has stopped: a lossless failover needs a recorded replica with %s", g.Name, mark.Hosts, mark.Until)
+		add("host group %s: %s acknowledged writes outside the record: a lossless failover needs a recorded replica with %s", g.Name, mark.Hosts, mark.Until)
 	case mark.Marked():
 		add("host group %s: %s acknowledges writes since %s and is not a recorded replica, so no failover is lossless: run `STOP SLAVE IO_THREAD; SET GLOBAL rpl_semi_sync_slave_enabled=0; START SLAVE IO_THREAD` there and correct its my.cnf, or add it to the group with an agent",
 			g.Name, mark.Hosts, unixTime(mark.Since).UTC().Format(time.RFC3339))

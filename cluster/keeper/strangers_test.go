@@ -76,3 +76,19 @@ func TestStrangersIn(t *testing.T) {
 		}
 	}
 }
+
+// A filtered replica has every GTID and not every row, so a failover to it never says that no write is missing.
+func TestFailoverToAFilteredReplica(t *testing.T) {
+	t.Parallel()
+	f := world(t, 1, plainDocument, short)
+	f.agents[1].set(func(a *actor) {
+		a.says = func(b *api.AgentHeartbeatRequest) {
+			b.Clients = &api.ClientView{Filters: map[string]string{"replicate_ignore_table": "shop.u"}}
+		}
+	})
+	f.agents[1].beat()
+	f.agents[0].set(func(a *actor) { a.dead = true })
+	if s := f.ended(f.failOver(1, "")); !strings.Contains(s.MayBeLost, "replicate_ignore_table") {
+		t.Errorf("it ended in %s, and may be lost: %q", s.State, s.MayBeLost)
+	}
+}

@@ -22,8 +22,11 @@ func TestAcknowledgedRows(t *testing.T) {
 	s.notes(t, ctx)
 	s.play(t, ctx, []act{
 		{"a stranger acknowledges", s.strangerAcknowledges},
+		{"a waiting commit is killed", s.waitingCommitKilled},
 		{"a crash beside a silent replica", s.crashBesideSilentReplica},
 		{"an older image", s.olderImage},
+		{"a clean stop with a lazy redo log", s.lazyRedoLog},
+		{"older data files beside current binary logs", s.olderDataFiles},
 	})
 	// These two leave errant servers behind.
 	for _, a := range []act{{"reused GTIDs", s.reusedGTIDs}, {"reopened on purpose", s.reopened}} {
@@ -103,6 +106,29 @@ func (s *scene) strangerAcknowledges(t *testing.T, ctx context.Context) {
 	succeeds(t, stranger.Exec(ctx, "STOP SLAVE IO_THREAD", "SET GLOBAL rpl_semi_sync_slave_enabled=0", "START SLAVE IO_THREAD"))
 }
 
+// waitingCommitKilled: a KILL on the server confirms a commit that no replica has.
+func (s *scene) waitingCommitKilled(t *testing.T, ctx context.Context) {
+	primary := s.Servers[0]
+	var resume []func()
+	for i, replica := range s.Servers[1:] {
+		resume = append(resume, pause(t, ctx, s.Agents[i+1].Proc))
+		succeeds(t, replica.Exec(ctx, "STOP SLAVE IO_THREAD"))
+	}
+	conn, confirmed := s.client(t, ctx, s.Proxies[0]), make(chan error, 1)
+	go func() {
+		_, err := conn.ExecContext(ctx, insert("killed"))
+		confirmed <- err
+	}()
+	s.complains(t, ctx, "commits wait for an acknowledgement")
+	id, err := primary.Value(ctx, "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'")
+	succeeds(t, err, primary.Exec(ctx, "KILL QUERY "+id))
+	t.Logf("the client's answer: %v", <-confirmed)
+	s.complains(t, ctx, "a KILL on the primary acknowledged writes outside the record")
+	for _, f := range resume {
+		f()
+	}
+}
+
 func (s *scene) crashBesideSilentReplica(t *testing.T, ctx context.Context) {
 	s.writes(t, ctx, "silent", 1)
 	s.noted(t, ctx, "silent", 1)
@@ -151,6 +177,56 @@ func (s *scene) olderImage(t *testing.T, ctx context.Context) {
 	s.noted(t, ctx, "image", 3)
 }
 
+// lazyRedoLog: only a crash makes such a primary suspect.
+func (s *scene) lazyRedoLog(t *testing.T, ctx context.Context) {
+	i := s.group(t, ctx).Writable
+	succeeds(t, s.Servers[i].Exec(ctx, "SET GLOBAL innodb_flush_log_at_trx_commit=0"))
+	s.agentHasSeen(t, ctx, i, `"policy":"0"`)
+	s.writes(t, ctx, "lazy", 5)
+	succeeds(t, s.Servers[i].Restart(ctx))
+	s.readOnly(t, ctx, i, "0")
+	s.noted(t, ctx, "lazy", 5)
+}
+
+// agentHasSeen waits until an agent has stored that fact of its primary's logs.
+func (s *scene) agentHasSeen(t *testing.T, ctx context.Context, i int, fact string) {
+	t.Helper()
+	eventually(t, ctx, settled, "the agent has seen "+fact, func(context.Context) error {
+		redo, err := os.ReadFile(filepath.Join(s.Agents[i].Dir(), "data", "redo.json"))
+		if err == nil && !strings.Contains(string(redo), fact) {
+			err = errors.New(string(redo))
+		}
+		return err
+	})
+}
+
+// olderDataFiles: the GTIDs are complete, and the rows are not. The primary opens once the current files are back.
+func (s *scene) olderDataFiles(t *testing.T, ctx context.Context) {
+	i := s.group(t, ctx).Writable
+	server := s.Servers[i]
+	data, image, current := server.DataDir(), filepath.Join(server.Dir(), "image"), filepath.Join(server.Dir(), "current")
+	succeeds(t, server.Stop(ctx), os.CopyFS(image, os.DirFS(data)), server.Start(ctx))
+	s.readOnly(t, ctx, i, "0")
+	s.writes(t, ctx, "files", 100)
+	position, err := server.Value(ctx, "SELECT @@gtid_binlog_pos")
+	succeeds(t, err)
+	s.agentHasSeen(t, ctx, i, position)
+	succeeds(t, server.Stop(ctx), s.Agents[i].Stop(ctx), os.Rename(data, current), os.Rename(image, data))
+	logs, err := filepath.Glob(filepath.Join(current, "binlog.*"))
+	succeeds(t, err)
+	for _, log := range logs {
+		content, err := os.ReadFile(log)
+		succeeds(t, err, os.WriteFile(filepath.Join(data, filepath.Base(log)), content, 0o600))
+	}
+	succeeds(t, server.Start(ctx), s.Agents[i].Start(ctx))
+	s.complains(t, ctx, "was restarted without the data of its last transactions", "its data files are older than its binary log")
+	s.refuses(t, ctx, "that its data files lack", "group", "reopen", stage.Group, "--reason", "end-to-end test")
+	s.readOnly(t, ctx, i, "1")
+	succeeds(t, server.Stop(ctx), os.RemoveAll(data), os.Rename(current, data), server.Start(ctx))
+	s.readOnly(t, ctx, i, "0")
+	s.noted(t, ctx, "files", 100)
+}
+
 // reusedGTIDs: root's writes take the GTIDs of the three missing notes, and a restart hides when they were written.
 func (s *scene) reusedGTIDs(t *testing.T, ctx context.Context) {
 	old := s.returnsOlder(t, ctx, "real")
@@ -192,7 +268,7 @@ func (s *scene) reopened(t *testing.T, ctx context.Context) {
 	old := s.returnsOlder(t, ctx, "given up")
 	has(t, "reopen", s.ctl(t, ctx, exitOK, "group", "reopen", stage.Group, "--reason", "end-to-end test").Stdout, "given up: the transactions")
 	s.readOnly(t, ctx, old, "0")
-	s.complains(t, ctx, "datasource "+replica.Addr()+" of host group "+stage.Group+": this server does not follow", "rebuild")
+	s.complains(t, ctx, "datasource "+replica.Addr()+" of host group "+stage.Group+": this server does not follow", "rebuild", "errant transactions were saved")
 	position, err := s.Servers[old].Value(ctx, "SELECT SUBSTRING_INDEX(@@gtid_binlog_pos, '-', -1)")
 	succeeds(t, err)
 	ahead, err := replica.Value(ctx, "SELECT SUBSTRING_INDEX(@@gtid_slave_pos, '-', -1)")

@@ -184,6 +184,8 @@ type AgentHeartbeatRequest struct {
 	Tasks AgentTasks `json:"tasks,omitzero"`
 
 	Acknowledgers *Acknowledgers `json:"acknowledgers,omitempty"` // of a primary (R28); nil: unknown
+	// Released is a position that covers commits which a KILL released without an acknowledgement (R28).
+	Released string `json:"released,omitempty"`
 	// Started is when the server's process started, in unix seconds. Restart asks for that process's admission (R29).
 	Started int64    `json:"started,omitempty"`
 	Restart *Restart `json:"restart,omitempty"`

@@ -21,6 +21,7 @@ type Restart struct {
 	Before     string `json:"before,omitempty"`
 	SyncBinlog bool   `json:"syncBinlog,omitempty"` // the binary log survives a power loss
 	Unread     bool   `json:"unread,omitempty"`     // AtStart is not known yet
+	Rewound    bool   `json:"rewound,omitempty"`    // the data files are older than the binary log, so no position is true
 }
 
 // Admission is the keepers' verdict on the primary's server process (R29). Older keepers send none.
@@ -31,6 +32,9 @@ type Admission struct {
 	// past its own position and the position Past.
 	Skip bool   `json:"skip,omitempty"`
 	Past string `json:"past,omitempty"`
+	// An operator has given up the transactions after the position Kept, up to Waived. A replica that has them is errant.
+	Kept   string `json:"kept,omitempty"`
+	Waived string `json:"waived,omitempty"`
 	// Behind means that the primary lacks what replicas have received. Replicas take nothing from it.
 	Behind bool `json:"behind,omitempty"`
 }

@@ -1,0 +1,47 @@
+package replication
+
+import (
+	"path/filepath"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/durable"
+)
+
+// Redo is a primary's durable place in its redo log and its binary log. MariaDB takes its GTIDs from the binary log alone,
+// so older data files beside current binary logs look complete. Only the redo log's sequence number shows them.
+type Redo struct {
+	Flushed  uint64 `json:"flushed"`
+	Position string `json:"position"`
+	Unsynced bool   `json:"unsynced,omitempty"` // sync_binlog was not 1
+	Current  uint64 `json:"current"`
+	Policy   string `json:"policy,omitempty"` // innodb_flush_log_at_trx_commit
+	Boot     string `json:"boot,omitempty"`   // of the host
+}
+
+// RedoFile names the file in an agent's directory that holds the last Redo. An old content only weakens the check.
+func RedoFile(dir string) string { return filepath.Join(dir, "redo.json") }
+
+// ReadRedo returns the stored Redo, or the zero value if there is none.
+func ReadRedo(dir string) (Redo, error) {
+	var r Redo
+	_, err := durable.ReadJSON(RedoFile(dir), &r)
+	return r, err
+}
+
+// Rewound reports whether a restarted server has its earlier binary log, but older data files. No crash loses flushed redo.
+func (r Redo) Rewound(s mysql.State) bool {
+	had, err1 := mysql.ParseGTIDPos(r.Position)
+	has, err2 := mysql.ParseGTIDPos(s.GTIDBinlogPos)
+	return err1 == nil && err2 == nil && len(had) > 0 && has.Covers(had) && s.RedoCurrent != 0 && s.RedoCurrent < r.Flushed
+}
+
+// MayBeAhead reports whether a restarted server's data files may hold transactions that its binary log has lost. Such a
+// server would apply them a second time as a replica.
+func (r Redo) MayBeAhead(s mysql.State) bool { return r.Unsynced && s.RedoCurrent >= r.Flushed }
+
+// CrashLoses reports whether a crash can have cost a restarted server commits that its binary log has kept. With the
+// policy 0 the process's end is enough, and with 2 the host's. A server that was idle has lost nothing.
+func (r Redo) CrashLoses(s mysql.State, boot string) bool {
+	idle := s.GTIDBinlogPos == r.Position && s.RedoCurrent >= r.Current
+	return (r.Policy == "0" || r.Policy == "2" && r.Boot != boot) && !idle && s.GTIDBinlogPos != ""
+}
