@@ -44,7 +44,7 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 		}
 		x.inTx = s.inTransaction()
 		if err == nil {
-			err = s.perform(b, x)
+			err = s.performSparingCommits(ctx, b, x)
 		}
 		if err == nil {
 			return s.concluded(b, x)
@@ -58,6 +58,9 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 
 // perform sends the command and passes the answer on.
 func (s *session) perform(b *backend, x *exchange) error {
+	if x.mayCommit() {
+		s.kills.take() // earlier KILLs do not concern this command
+	}
 	if err := b.readWithin(s.srv.cfg.AnswerTimeout); err != nil {
 		return err
 	}
@@ -263,7 +266,7 @@ func (s *session) failed(b *backend, x *exchange, err error) (again bool, _ erro
 	}
 	var refused *packet.Error
 	if errors.As(err, &refused) && !x.sent {
-		// The prepared statement could not be restored. The client gets that error.
+		// The prepared statement could not be restored, or a KILL was refused. The client gets that error.
 		s.finishCommand(x.cmd)
 		return false, errors.Join(s.settleTicket(b), s.deny(x, refused, false))
 	}
@@ -338,7 +341,7 @@ func failureReason(err error, stopped stopReason, lapsed error) string {
 		return lapseReason(lapsed)
 	case errors.Is(err, errLeaseOver):
 		return errLeaseOver.Error()
-	case errors.Is(err, errInvalidTicket), errors.Is(err, errFenceEnded):
+	case errors.Is(err, errInvalidTicket), errors.Is(err, errFenceEnded), errors.Is(err, errCommitHit):
 		return err.Error()
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return "the server did not answer in time"

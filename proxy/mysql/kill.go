@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
@@ -87,8 +86,9 @@ func (srv *Server) killFor(ctx context.Context, by User, login loginParams, id u
 	held := target.wait
 	var address string
 	var threadID uint32
+	var mariaDB bool
 	if b := target.backend; b != nil && held == nil {
-		address, threadID = b.primary.Address, b.threadID
+		address, threadID, mariaDB = b.primary.Address, b.threadID, b.mariaDB
 		target.killing = target.killing || !query
 	}
 	if address == "" && owner == by.Name && query && held != nil {
@@ -97,7 +97,11 @@ func (srv *Server) killFor(ctx context.Context, by User, login loginParams, id u
 	target.mu.Unlock()
 
 	if address != "" {
-		if e := srv.killThread(ctx, login, address, threadID, query); e != nil {
+		e := srv.killThread(ctx, login, serverThread{address, threadID, mariaDB, &target.kills}, query)
+		if e == errCommitting && !query && owner == by.Name {
+			e = nil // the commit goes on waiting, and only the client's connection ends
+		}
+		if e != nil {
 			if !query {
 				target.mu.Lock()
 				target.killing = false
@@ -114,27 +118,45 @@ func (srv *Server) killFor(ctx context.Context, by User, login loginParams, id u
 	return true, nil
 }
 
-// killThread sends a KILL to a server on a connection of its own.
-func (srv *Server) killThread(ctx context.Context, p loginParams, address string, threadID uint32, query bool) *packet.Error {
+// serverThread is the server's side of a session.
+type serverThread struct {
+	address string
+	id      uint32
+	mariaDB bool
+	kills   *killWatch
+}
+
+// killThread sends a KILL to a server on a connection of its own, unless the thread is committing.
+func (srv *Server) killThread(ctx context.Context, p loginParams, t serverThread, query bool) *packet.Error {
 	p.database, p.attrs, p.caps, p.extended, p.changedTo = "", nil, 0, 0, nil
-	nc, res, err := srv.cfg.Dialer.dial(ctx, address, p)
+	nc, res, err := srv.cfg.Dialer.dial(ctx, t.address, p)
 	if err != nil {
 		return killError(err)
 	}
-	l := link{nc: nc, writeTimeout: srv.cfg.WriteTimeout}
+	l := &backend{link: link{nc: nc, writeTimeout: srv.cfg.WriteTimeout}, caps: res.caps, mariaDB: t.mariaDB}
 	defer l.close()
 	if isProxyID(uint64(res.threadID)) {
 		return packet.Errorf(packet.CodeUnknownError, packet.StateGeneral, "KILL was not sent: after %d connections to %s its ids are like "+
-			"those of the proxy, and the id may be of either; use KILL on the server itself", res.threadID, address)
+			"those of the proxy, and the id may be of either; use KILL on the server itself", res.threadID, t.address)
 	}
-	if err := l.readWithin(srv.cfg.Dialer.withDefaults().Timeout); err != nil {
+	defer func() {
+		_ = l.nc.SetWriteDeadline(soon())
+		_ = l.write([]byte{1, 0, 0, 0, packet.ComQuit}) // a courtesy: the server logs no aborted connection
+	}()
+	timeout := srv.cfg.Dialer.withDefaults().Timeout
+	if _, err := l.awaitKillable(ctx, t.id, timeout); err != nil {
 		return killError(err)
 	}
+	if err := l.readWithin(timeout); err != nil {
+		return killError(err)
+	}
+	done, refused := t.kills.begin(), false
+	defer func() { done(!refused) }()
 	verb := "KILL "
 	if query {
 		verb = "KILL QUERY "
 	}
-	if err := l.write(packet.AppendQuery(nil, res.caps, fmt.Sprint(verb, threadID))); err != nil {
+	if err := l.write(packet.AppendQuery(nil, res.caps, fmt.Sprint(verb, t.id))); err != nil {
 		return killError(err)
 	}
 	payload, _, err := l.readPayload(packet.MaxLoginPacket)
@@ -142,14 +164,13 @@ func (srv *Server) killThread(ctx context.Context, p loginParams, address string
 		return killError(err)
 	}
 	if len(payload) > 0 && payload[0] == packet.HeadERR {
+		refused = true
 		e, err := packet.ParseERR(payload)
 		if err != nil {
 			return killError(err)
 		}
 		return e
 	}
-	_ = l.nc.SetWriteDeadline(time.Now().Add(time.Second))
-	_ = l.write([]byte{1, 0, 0, 0, packet.ComQuit}) // a courtesy: the server logs no aborted connection
 	return nil
 }
 

@@ -86,6 +86,9 @@ func (s *session) relayEnd(b *backend, x *exchange, h head, parse func([]byte) (
 	if err != nil {
 		return err
 	}
+	if x.mayHaveCommitted(ok) && s.kills.take() {
+		return errCommitHit
+	}
 	isOK := h.data[0] == packet.HeadOK
 	if s.ticket != nil && !s.ticket.Valid() {
 		if err := s.mayRelay(b, ok); err != nil { // R12c

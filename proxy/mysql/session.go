@@ -59,6 +59,9 @@ type session struct {
 
 	unverified  bool // verify has something to compare
 	changedRows bool // ROW_COUNT() is positive
+	storedKill  bool // a variable or a PREPAREd statement may hold a KILL
+
+	kills killWatch
 
 	awaiting atomic.Bool // the server has all that the client sent, and its answer is due
 

@@ -100,6 +100,8 @@ type Analysis struct {
 	CountedOn bool
 	Count     int // of statements
 	Kill      *killTarget
+	// Kills: one of the statements is a KILL, in any form.
+	Kills bool
 }
 
 // NeedsTicket reports whether the text, sent outside a transaction, may write or open a

@@ -192,6 +192,7 @@ func (c *classifier) prepare() {
 
 // killStatement reads what follows KILL.
 func (c *classifier) killStatement() {
+	c.out.Kills = true
 	c.accept("HARD", "SOFT")
 	k := killTarget{}
 	switch {
@@ -210,5 +211,7 @@ func (c *classifier) killStatement() {
 		return
 	}
 	k.ID, k.start, k.end = id, c.tok.start, c.tok.end
-	c.out.Kill = &k
+	if c.advance(); c.atEnd() { // otherwise the number starts an expression
+		c.out.Kill = &k
+	}
 }

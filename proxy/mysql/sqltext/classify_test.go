@@ -295,7 +295,7 @@ func TestKill(t *testing.T) {
 		{"kill user 'x'", ""},
 		{"kill 99999999999", ""},
 		{"kill 1; kill 2", ""},
-		{"kill 1 + 1", "1 false"},
+		{"kill 1 + 1", ""},
 		{"select 1", ""},
 	}
 	for _, tt := range tests {
