@@ -97,8 +97,7 @@ func (a *Agent) sourceState(ctx context.Context, source mysql.Source) (string, e
 		}
 		state[origin] = seq
 	}
-	maps.DeleteFunc(state, func(_ mysql.Origin, seq uint64) bool { return seq == 0 })
-	return state.String(), err
+	return state.String(), err // entries at 0 stay, because Follow takes an empty state for an unknown one
 }
 
 // lostOwnWrites reports whether a source has transactions of this server that the server's GTIDs lack.

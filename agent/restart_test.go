@@ -91,7 +91,7 @@ func TestFailsafeComparesARestart(t *testing.T) {
 
 // R29: an old primary whose unsynced binary log lost its end may still have those rows, and must not apply them again.
 func TestUnsyncedLogIsNotTrusted(t *testing.T) {
-	for synced, want := range map[bool]string{true: "0-7-9", false: ""} {
+	for synced, want := range map[bool]string{true: "0-7-9", false: "0-7-0"} {
 		state := fenced()
 		state.ServerID, state.GTIDBinlogState, state.Started, state.RedoCurrent = 7, "0-7-5", 1000, 600
 		r := newLeased(t, state)

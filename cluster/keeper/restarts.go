@@ -256,7 +256,10 @@ func (k *Keeper) admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 func (k *Keeper) restartProblems(g *fsm.HostGroup, add func(format string, args ...any)) {
 	p, primary := k.restarts.get(g), g.Datasources[g.Writable]
 	reopen := fmt.Sprintf("`zeroctl group reopen %s --reason TEXT`", g.Name)
+	beat, _, _ := k.presence.agent(primary)
 	switch short := k.shortfall(g); {
+	case short != "" && beat.Restart != nil && beat.Restart.Rewound:
+		add("host group %s: %s was restarted without the data of its last transactions, and stays read-only: run `zeroctl switch start --group %s --failover --reason TEXT`", g.Name, primary, g.Name)
 	case short != "" || p.checking && p.verdict.lacks != "":
 		add("host group %s: %s was restarted without %s, which replicas have received, and stays read-only: keep them with `zeroctl switch start --group %s --failover --reason TEXT`, or give them up with %s",
 			g.Name, primary, cmp.Or(p.verdict.lacks, "the transactions up to "+short), g.Name, reopen)

@@ -36,6 +36,14 @@ func TestAcknowledgedRows(t *testing.T) {
 	}
 }
 
+// TestLazyRedoLog (R29): a primary crashes with innodb_flush_log_at_trx_commit=0.
+func TestLazyRedoLog(t *testing.T) {
+	ctx := limit(t, 2*time.Minute)
+	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2})
+	s.notes(t, ctx)
+	s.crashedLazily(t, ctx)
+}
+
 // complains waits until status fails with all the parts, and returns its output.
 func (s *scene) complains(t *testing.T, ctx context.Context, parts ...string) (text string) {
 	t.Helper()
@@ -255,6 +263,22 @@ func (s *scene) reusedGTIDs(t *testing.T, ctx context.Context) {
 	s.complains(t, ctx, "datasource "+s.Servers[old].Addr()+" of host group "+stage.Group+": this server does not follow", "errant")
 	s.counts(t, ctx, s.primary(t, ctx), "real", 3)
 	s.counts(t, ctx, s.primary(t, ctx), "root", 0)
+}
+
+// crashedLazily: the GTIDs of a primary that crashed without flushing prove nothing, also after its failover.
+func (s *scene) crashedLazily(t *testing.T, ctx context.Context) {
+	old := s.group(t, ctx).Writable
+	succeeds(t, s.Servers[old].Exec(ctx, "SET GLOBAL innodb_flush_log_at_trx_commit=0, GLOBAL innodb_flush_log_at_timeout=600"))
+	s.agentHasSeen(t, ctx, old, `"policy":"0"`)
+	resume := pause(t, ctx, s.Agents[old].Proc) // the agent must not see the last writes flushed
+	s.writes(t, ctx, "lazy", 5)
+	succeeds(t, s.Servers[old].Kill())
+	resume()
+	s.startServer(t, ctx, old)
+	s.complains(t, ctx, "was restarted without the data of its last transactions", "innodb_flush_log_at_trx_commit=0")
+	s.failsOverByHand(t, ctx)
+	s.complains(t, ctx, "datasource "+s.Servers[old].Addr()+" of host group "+stage.Group+": this server does not follow", "errant")
+	s.counts(t, ctx, s.primary(t, ctx), "lazy", 5)
 }
 
 // reopened: the replica with the notes that were given up never follows, however much is written.
