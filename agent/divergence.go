@@ -39,7 +39,7 @@ func (a *Agent) keepRedo(s mysql.State, admitted bool) {
 	switch {
 	case s.Replication != nil:
 	case admitted:
-		now = replication.Redo{Flushed: s.RedoFlushed, Position: s.GTIDBinlogPos, Unsynced: s.SyncBinlog != 1, Current: s.RedoCurrent, Policy: s.RedoPolicy, Boot: a.boot}
+		now = replication.Redo{Flushed: s.RedoFlushed, Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos, Unsynced: s.SyncBinlog != 1, Current: s.RedoCurrent, Policy: s.RedoPolicy, Boot: a.boot}
 	default:
 		return
 	}

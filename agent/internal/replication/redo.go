@@ -1,6 +1,8 @@
 package replication
 
 import (
+	"errors"
+	"maps"
 	"path/filepath"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -12,6 +14,7 @@ import (
 type Redo struct {
 	Flushed  uint64 `json:"flushed"`
 	Position string `json:"position"`
+	Applied  string `json:"applied,omitempty"`  // gtid_slave_pos, which a table holds and a primary never changes
 	Unsynced bool   `json:"unsynced,omitempty"` // sync_binlog was not 1
 	Current  uint64 `json:"current"`
 	Policy   string `json:"policy,omitempty"` // innodb_flush_log_at_trx_commit
@@ -29,10 +32,16 @@ func ReadRedo(dir string) (Redo, error) {
 }
 
 // Rewound reports whether a restarted server has its earlier binary log, but older data files. No crash loses flushed redo.
+// Files from another server's backup have an unrelated redo log, and show by their gtid_slave_pos.
 func (r Redo) Rewound(s mysql.State) bool {
 	had, err1 := mysql.ParseGTIDPos(r.Position)
 	has, err2 := mysql.ParseGTIDPos(s.GTIDBinlogPos)
-	return err1 == nil && err2 == nil && len(had) > 0 && has.Covers(had) && s.RedoCurrent != 0 && s.RedoCurrent < r.Flushed
+	applied, err3 := mysql.ParseGTIDPos(r.Applied)
+	applies, err4 := mysql.ParseGTIDPos(s.GTIDSlavePos)
+	if errors.Join(err1, err2, err3, err4) != nil || len(had) == 0 || !has.Covers(had) {
+		return false // the comparison of GTIDs judges another binary log
+	}
+	return s.RedoCurrent != 0 && s.RedoCurrent < r.Flushed || !maps.Equal(applied, applies) && !applies.Covers(has)
 }
 
 // MayBeAhead reports whether a restarted server's data files may hold transactions that its binary log has lost. Such a

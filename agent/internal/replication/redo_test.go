@@ -24,6 +24,11 @@ func TestRewound(t *testing.T) {
 			t.Errorf("%s: rewound is %v", name, got)
 		}
 	}
+	for applied, want := range map[string]bool{"0-1-5": true, "0-1-9": false} {
+		if got := last.Rewound(mysql.State{RedoCurrent: 9000, GTIDBinlogPos: "0-1-9", GTIDSlavePos: applied}); got != want {
+			t.Errorf("a replica's backup, restored to %s: rewound is %v", applied, got)
+		}
+	}
 }
 
 // R29: a crash loses commits only where the redo log was not flushed with each.
