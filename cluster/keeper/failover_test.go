@@ -144,6 +144,9 @@ func TestFailoverOfStalledPrimary(t *testing.T) {
 		p := f.leader().keeper.Load().presence
 		p.mu.Lock()
 		defer p.mu.Unlock()
+		if p.agents[db1].beat.StalledMS == 0 { // the failover must know of both
+			return false
+		}
 		for _, address := range []string{db1, db2} {
 			b, heard := p.agents[address]
 			if !heard {
