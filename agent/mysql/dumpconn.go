@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/go-sql-driver/mysql"
@@ -71,7 +72,14 @@ func (d *dumpConn) Write(p []byte) (int, error) {
 		}
 	}
 	p[3]++
-	return d.rw.Write(p)
+	n, err := d.rw.Write(p)
+	if errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) {
+		// TLS 1.3 refuses a certificate after the handshake. The alert is waiting if the server closed before this write.
+		if _, alert := d.rw.Read(make([]byte, 1)); alert != nil {
+			_ = d.failed(alert) // the caller gets the write's error
+		}
+	}
+	return n, err
 }
 
 // failed records an error of a login under TLS, unless the network caused it.
