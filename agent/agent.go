@@ -260,10 +260,16 @@ func (a *Agent) remember(m memory) error {
 }
 
 // setAlarm sets the level's alarm and logs each change. An empty text clears the alarm.
-func (a *Agent) setAlarm(text string) {
+func (a *Agent) setAlarm(text string) { a.replaceAlarm(text, "") }
+
+// setUnfit sets an alarm that bars this server from any promotion.
+func (a *Agent) setUnfit(text string) { a.replaceAlarm(text, text) }
+
+// replaceAlarm sets both texts at once, so that no heartbeat calls an unfit server fit between them.
+func (a *Agent) replaceAlarm(text, unfit string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.unfit = ""
+	a.unfit = unfit
 	if text == a.alarm {
 		return
 	}
@@ -272,14 +278,6 @@ func (a *Agent) setAlarm(text string) {
 	} else {
 		a.log.Info("alarm is over", "datasource", a.db.Address())
 	}
-}
-
-// setUnfit sets an alarm that bars this server from any promotion.
-func (a *Agent) setUnfit(text string) {
-	a.setAlarm(text)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.unfit = text
 }
 
 // unfitness is why this server cannot become the primary. The caller holds a.mu.

@@ -19,7 +19,11 @@ type judged struct {
 }
 
 func judgedAs(s mysql.State, source mysql.Source) judged {
-	return judged{s.GTIDBinlogState, s.GTIDSlavePos, net.JoinHostPort(source.Host, strconv.Itoa(int(source.Port)))}
+	return judged{s.GTIDBinlogState, s.GTIDSlavePos, addressOf(source)}
+}
+
+func addressOf(source mysql.Source) string {
+	return net.JoinHostPort(source.Host, strconv.Itoa(int(source.Port)))
 }
 
 // sentence is the outcome of a failure to follow.
@@ -77,6 +81,11 @@ func (a *Agent) condemn(ctx context.Context, s mysql.State, source mysql.Source,
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.errant = now
+}
+
+// cannotFollow raises the alarm of a condemned server, with the cause and the remedy.
+func (a *Agent) cannotFollow(source mysql.Source, why error) {
+	a.setUnfit("this server does not follow " + addressOf(source) + ": " + because(why) + a.remedy(why))
 }
 
 // saveErrant copies the transactions that the source's state lacks, and reports whether a rebuild would lose none.
@@ -140,7 +149,7 @@ func (a *Agent) lookAgain(ctx context.Context, primary api.Datasource, s mysql.S
 			err = notTakenBack(&mysql.ErrantError{GTIDs: errant}, kept)
 			source.GTIDState = state
 			a.condemn(ctx, s, source, err)
-			a.setUnfit("this server does not follow " + primary.Address + ": " + because(err) + a.remedy(err))
+			a.cannotFollow(source, err)
 			return
 		}
 	}

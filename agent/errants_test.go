@@ -81,3 +81,20 @@ func TestErrantCopiesAreBounded(t *testing.T) {
 		}
 	}
 }
+
+// The keepers do not record a server whose order to follow has failed, so no grant makes that server try again.
+func TestFailedOrderToFollowNamesTheRemedy(t *testing.T) {
+	state := fenced()
+	state.GTIDBinlogState = "0-7-9"
+	r := newLeased(t, state)
+	r.db.set(func() {
+		r.db.fail["Follow"] = &mysql.ErrantError{GTIDs: []mysql.GTID{{Server: 7, Seq: 9}}}
+		r.db.fail["TakeBack"] = mysql.ErrErrantData
+	})
+	if _, err := r.follow(stamp(1, api.StepPromoting), primary); err == nil {
+		t.Fatal("the server follows")
+	}
+	ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, primary, true)))
+	r.alarmed("this server does not follow " + primary + ": errant transactions")
+	r.alarmed("rebuild the server")
+}

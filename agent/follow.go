@@ -56,6 +56,7 @@ func (a *Agent) followSafely(ctx context.Context, source mysql.Source) (mysql.Fo
 		a.acquit()
 	case errors.Is(err, mysql.ErrErrant), errors.Is(err, mysql.ErrPurged):
 		a.condemn(ctx, a.lastState(), source, err)
+		a.cannotFollow(source, err)
 	}
 	return result, err
 }
