@@ -94,7 +94,9 @@ func TestFailedOrderToFollowNamesTheRemedy(t *testing.T) {
 	if _, err := r.follow(stamp(1, api.StepPromoting), primary); err == nil {
 		t.Fatal("the server follows")
 	}
-	ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, primary, true)))
+	unrecorded := grant(stamp(1, api.StepIdle), 1, primary, true)
+	unrecorded.Acknowledge = false
+	ok(t, r.hear(unrecorded))
 	r.alarmed("this server does not follow " + primary + ": errant transactions")
 	r.alarmed("rebuild the server")
 }
