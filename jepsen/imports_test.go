@@ -23,7 +23,8 @@ var layers = []layer{
 	{dir: "fsm", own: []string{"fsm"}, libs: []string{memdb}, noStd: impure},
 	{dir: "transport", own: []string{"transport"}, libs: []string{hclog}},
 	{dir: "transport/conf", own: []string{"transport"}, libs: []string{yaml}},
-	{dir: "transport/api", own: []string{"transport/api"}, libs: []string{}},
+	{dir: "transport/api", own: []string{"transport/api", "transport/gtid"}, libs: []string{}},
+	{dir: "transport/gtid", own: []string{}, libs: []string{}},
 	// Package syscall lacks some of epoll's and TCP's constants.
 	{dir: "transport/relay", own: []string{}, libs: []string{"golang.org/x/sys/unix"}},
 	{dir: "transport/rpc", own: []string{"transport/api", "transport/wire"}, libs: []string{}},

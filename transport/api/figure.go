@@ -3,6 +3,8 @@ package api
 import (
 	"strconv"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // Figure is one of zero's own measurements, taken from a view of type T.
@@ -84,15 +86,11 @@ func seconds(ms *int64) string {
 	return decimal(float64(*ms) / 1000)
 }
 
-// transactions adds up the sequence numbers of a GTID position, which gives a number that can be drawn.
+// transactions counts the transactions of a GTID position, which gives a number that can be drawn.
 func transactions(position string) string {
-	var sum uint64
-	for gtid := range strings.SplitSeq(position, ",") {
-		n, err := strconv.ParseUint(gtid[strings.LastIndexByte(gtid, '-')+1:], 10, 64)
-		if err != nil {
-			return ""
-		}
-		sum += n
+	set, err := gtid.Parse(position)
+	if err != nil || set.Empty() {
+		return ""
 	}
-	return unsigned(sum)
+	return unsigned(set.Count())
 }
