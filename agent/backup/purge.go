@@ -97,10 +97,8 @@ func (j *job) neededBy(ctx context.Context, f *logFile) string {
 		if n.Unknown != "" {
 			return fmt.Sprintf("the position of %s is unknown: %s", n.Address, n.Unknown)
 		}
-		for origin, seq := range f.final {
-			if position[origin.Domain].Seq < seq {
-				return fmt.Sprintf("%s is at %q and still needs the file", n.Address, n.Position)
-			}
+		if !position.Set().Covers(f.final.Set().Position()) {
+			return fmt.Sprintf("%s is at %q and still needs the file", n.Address, n.Position)
 		}
 	}
 	return ""

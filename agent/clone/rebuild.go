@@ -1,6 +1,7 @@
 package clone
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 const (
@@ -162,12 +164,13 @@ func (s *staged) prepare(ctx context.Context) error {
 // advance adds a position that the copy has certainly reached. No single source tells the whole position:
 // mariadb-backup reports gtid_current_pos, which a replica advances only after a commit.
 func (s *staged) advance(reached string) error {
-	known, badKnown := mysql.ParseGTIDPos(s.position)
-	more, badMore := mysql.ParseGTIDPos(reached)
-	if err := errors.Join(badKnown, badMore); err != nil {
+	known, badKnown := gtid.Parse(s.position)
+	more, badMore := gtid.Parse(reached)
+	both := known.Union(more)
+	if err := cmp.Or(badKnown, badMore, both.Err()); err != nil {
 		return fmt.Errorf("the position of the copy: %w", err)
 	}
-	s.position = known.Merge(more).String()
+	s.position = both.String()
 	return nil
 }
 

@@ -53,9 +53,6 @@ func lastLast(list []GTID) []GTID {
 // Forgotten lists the transactions missing from a candidate's state although later transactions of the domain are
 // present. Such a candidate is a clone without history, and its replicas would seem errant.
 func Forgotten(candidate, source GTIDState) []GTID {
-	last := map[uint32]uint64{}
-	for origin, seq := range candidate {
-		last[origin.Domain] = max(last[origin.Domain], seq)
-	}
-	return slices.DeleteFunc(Errant(source, candidate), func(g GTID) bool { return g.Seq >= last[g.Domain] })
+	position := candidate.Set().Position()
+	return slices.DeleteFunc(Errant(source, candidate), func(g GTID) bool { return g.Seq >= position.Last(g.Domain).Seq })
 }

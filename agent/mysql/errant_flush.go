@@ -8,8 +8,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // takeBackTimeout bounds the search for errant transactions in one file of the binary log.
@@ -23,21 +26,14 @@ var ErrErrantData = errors.New("an errant transaction carries data")
 var harmless = regexp.MustCompile("(?is)^(use `[^`]*`; *)?(/\\*[^!M*][^*]*\\*/ *)*flush\\s")
 
 // OwnWrites reports whether a replica's last logged transaction is local and ahead of replication.
+// An unreadable position counts as such a write, so that TakeBack reads it again and reports the error.
 func (s State) OwnWrites() bool {
 	if s.Replication == nil {
 		return false
 	}
-	logged, err1 := ParseGTIDPos(s.GTIDBinlogPos)
-	applied, err2 := ParseGTIDPos(s.GTIDSlavePos)
-	if err1 != nil || err2 != nil {
-		return false
-	}
-	for domain, last := range logged {
-		if last.Server == s.ServerID && last.Seq > applied[domain].Seq {
-			return true
-		}
-	}
-	return false
+	logged, err1 := gtid.Parse(s.GTIDBinlogPos)
+	applied, err2 := gtid.Parse(s.GTIDSlavePos)
+	return err1 != nil || err2 != nil || !applied.Covers(logged.From(strconv.FormatUint(uint64(s.ServerID), 10)))
 }
 
 // TakeBack makes a read-only server forget errant transactions that carry no data. A FLUSH without LOCAL is such a
@@ -171,10 +167,8 @@ func (p GTIDPos) retreat(errant []GTID, left GTIDState) (moved bool) {
 			continue
 		}
 		delete(p, g.Domain)
-		for _, l := range left.list() {
-			if l.Domain == g.Domain {
-				p.advance(l)
-			}
+		if last := left.Set().Last(g.Domain); last.Seq > 0 {
+			p[g.Domain] = GTID(last)
 		}
 		moved = true
 	}

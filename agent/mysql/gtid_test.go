@@ -108,10 +108,10 @@ func FuzzParseGTIDState(f *testing.F) {
 		if len(Errant(st, st)) != 0 || !st.Contains(GTIDState{}) {
 			t.Fatalf("%q does not contain itself", text)
 		}
-		for o := range st {
+		for o, seq := range st {
 			less := maps.Clone(st)
 			delete(less, o)
-			if len(Errant(st, less)) != 1 {
+			if len(Errant(st, less)) != int(min(seq, 1)) { // an entry at 0 holds no transaction
 				t.Fatalf("%q without %v misses %v", text, o, Errant(st, less))
 			}
 		}
@@ -119,4 +119,22 @@ func FuzzParseGTIDState(f *testing.F) {
 			t.Fatalf("%q does not cover itself", text)
 		}
 	})
+}
+
+func TestOwnWrites(t *testing.T) {
+	for _, tt := range []struct {
+		name, logged, applied string
+		want                  bool
+	}{
+		{"replicated only", "0-1-5", "0-1-5", false},
+		{"a local write", "0-2-6", "0-1-5", true},
+		{"a local write that replication has passed", "0-2-6", "0-1-7", false},
+		{"an unreadable log", "0-2", "0-1-7", true},
+		{"an unreadable applied position", "0-1-5", "x", true},
+	} {
+		s := State{ServerID: 2, GTIDBinlogPos: tt.logged, GTIDSlavePos: tt.applied, Replication: &Replication{}}
+		if s.OwnWrites() != tt.want {
+			t.Errorf("%s: %t", tt.name, !tt.want)
+		}
+	}
 }

@@ -227,10 +227,7 @@ func (c *session) scanRelayLog(ctx context.Context, r *Replication, applied stri
 	if err != nil || r.RelayFile == "" {
 		return scan, err
 	}
-	g := groupReader{applied: have, got: GTIDPos{}}
-	for _, gtid := range have {
-		g.got.advance(gtid)
-	}
+	g := groupReader{applied: have, got: have}
 	file, from := r.RelayFile, r.RelayPos
 	for range maxRelayFiles {
 		name, err := quoteMax("relay log", file, maxPathLiteral)
@@ -295,10 +292,11 @@ func (g *groupReader) event(file string, row record) error {
 	default:
 		return nil
 	}
-	if g.file == "" && !g.applied.Covers(GTIDPos{g.open.Domain: *g.open}) {
+	whole := GTIDPos{g.open.Domain: *g.open}
+	if g.file == "" && !g.applied.Covers(whole) {
 		g.file, g.pos = g.openFile, g.openPos
 	}
-	g.got.advance(*g.open)
+	g.got = g.got.Merge(whole)
 	g.open = nil
 	return nil
 }

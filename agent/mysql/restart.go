@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // sequenceGap is the least number of GTIDs that SkipSequence leaves out. No replica is that far ahead of a known position.
@@ -44,10 +46,7 @@ func (c *session) positionAtStart(ctx context.Context) (GTIDPos, error) {
 		return pos, err
 	}
 	began, err := c.stateAtStart(ctx, filepath.Dir(v["base"]))
-	for _, g := range began.list() {
-		pos.advance(g)
-	}
-	return pos, err
+	return pos.with(began.Set().Position()), err
 }
 
 // SkipSequence makes a read-only primary continue its GTIDs far past its own position and past (R29). In GTID strict mode
@@ -70,8 +69,7 @@ func (s *Server) SkipSequence(ctx context.Context, past GTIDPos) error {
 			return err
 		}
 		has := logged.Merge(applied)
-		far := has.Merge(past)
-		far.advance(GTID{Domain: uint32(v.uint("domain"))})
+		far := has.Merge(past).with(gtid.PositionOf(gtid.ID{Domain: uint32(v.uint("domain"))}))
 		for domain, g := range far {
 			far[domain] = GTID{Domain: domain, Server: uint32(v.uint("id")), Seq: afterGap(g.Seq, time.Now())}
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // abandoned is the age at which parts without a manifest are removed.
@@ -76,20 +76,17 @@ func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 
 // expired returns the segments of whole files that end before every kept backup. A server's newest file may grow, and stays.
 func expired(segments []backup.Segment, kept []Manifest, cutoff time.Time) []backup.Segment {
-	var positions []mysql.GTIDPos
+	var positions []gtid.Set
 	for _, m := range kept {
-		positions = append(positions, m.Position())
+		positions = append(positions, m.Position().Set())
 	}
 	needed, newest := map[string]bool{}, map[string]backup.Segment{}
 	for _, s := range segments {
 		if !s.Archived.Before(newest[s.Server].Archived) { // the date in a file's name may be a session's SET timestamp
 			newest[s.Server] = s
 		}
-		after, err := mysql.ParseGTIDState(s.After)
-		keep := err != nil || s.Archived.After(cutoff)
-		for o, seq := range after {
-			keep = keep || slices.ContainsFunc(positions, func(p mysql.GTIDPos) bool { return p[o.Domain].Seq < seq })
-		}
+		after, err := gtid.ParseState(s.After)
+		keep := err != nil || s.Archived.After(cutoff) || slices.ContainsFunc(positions, func(p gtid.Set) bool { return !p.Covers(after.Position()) })
 		needed[s.Log] = needed[s.Log] || keep
 	}
 	return slices.DeleteFunc(slices.Clone(segments), func(s backup.Segment) bool { return needed[s.Log] || newest[s.Server].Log == s.Log })

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // Tree holds all branches of an archive.
@@ -151,7 +152,7 @@ func (t *Tree) Survives(err error) bool {
 	return err == nil
 }
 
-// runsOf derives the runs from the manifest. That fails if two servers wrote in one domain.
+// runsOf derives the runs from the manifest. That fails if two servers wrote in one domain, or if the first GTID is unreadable.
 func runsOf(s piece) (runs []run, ok bool) {
 	before := parse(s.Before)
 	began, written, dated := s.times()
@@ -161,7 +162,11 @@ func runsOf(s piece) (runs []run, ok bool) {
 		}
 		parent := position(before)[last.Domain]
 		r := run{reign{since(before, last), last, written, s.Archived}, parent, parent.Seq + 1, began, dated}
-		if first, err := mysql.ParseGTID(s.FirstGTID); err == nil && first.Domain == last.Domain {
+		first, err := gtid.ParseID(s.FirstGTID)
+		if err != nil {
+			return nil, false
+		}
+		if first.Domain == last.Domain {
 			r.first = first.Seq
 		}
 		runs = append(runs, r)
@@ -262,12 +267,7 @@ func parse(state string) mysql.GTIDState {
 func origin(g mysql.GTID) mysql.Origin { return mysql.Origin{Domain: g.Domain, Server: g.Server} }
 
 func position(s mysql.GTIDState) mysql.GTIDPos {
-	pos := mysql.GTIDPos{}
-	for _, g := range mysql.Errant(s, nil) {
-		if g.Seq > pos[g.Domain].Seq {
-			pos[g.Domain] = g
-		}
-	}
+	pos, _ := mysql.PosOf(s.Set().Drop(func(last gtid.ID) bool { return last.Seq == 0 })) // a GTIDState is always MariaDB's
 	return pos
 }
 
