@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -27,7 +28,7 @@ func (n *Node) duties(ctx context.Context, term uint64) error {
 		}
 		n.forgetRemoved(ctx, term)
 		n.promote(ctx, looks)
-		sleep(ctx, dutyInterval)
+		wait.Sleep(ctx, dutyInterval)
 	}
 	return nil
 }

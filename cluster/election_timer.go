@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // promptStep is the reduction of Heartbeat that makes raft check the last
@@ -26,12 +28,12 @@ func (n *Node) promptLoop(ctx context.Context) {
 		silence := time.Since(n.raft.LastContact())
 		switch {
 		case n.raft.State() != raft.Follower || n.Leader().ID == "":
-			sleep(ctx, heartbeat/4)
+			wait.Sleep(ctx, heartbeat/4)
 		case silence < due:
-			sleep(ctx, due-silence)
+			wait.Sleep(ctx, due-silence)
 		default:
 			n.prompt(heartbeat)
-			sleep(ctx, heartbeat/4)
+			wait.Sleep(ctx, heartbeat/4)
 		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -216,7 +217,7 @@ func eventually(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-func pause(ctx context.Context, d time.Duration) { sleep(ctx, d) }
+func pause(ctx context.Context, d time.Duration) { wait.Sleep(ctx, d) }
 
 // crash stops a node without a word to the others.
 func (f *fleet) crash(n *Node) {

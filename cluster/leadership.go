@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -163,7 +164,7 @@ func (n *Node) serve(ctx context.Context, t *tenure, f func(ctx context.Context,
 		if err := n.transferWithin(tctx, transferTimeout); err != nil && tctx.Err() == nil {
 			n.log.Warn("leadership was not given away, trying the duties again", "term", t.term, "error", err)
 		}
-		sleep(tctx, dutyPause)
+		wait.Sleep(tctx, dutyPause)
 	}
 }
 
@@ -177,19 +178,9 @@ func (n *Node) finishTerm(ctx context.Context, term uint64) bool {
 			n.tenures.setBarrier(term)
 			return true
 		}
-		sleep(ctx, barrierPause)
+		wait.Sleep(ctx, barrierPause)
 	}
 	return false
-}
-
-// sleep waits for d or ctx.
-func sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }
 
 // endWith makes a future fail when raft stops. raft v1.7.3 never answers a

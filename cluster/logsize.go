@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -29,7 +31,7 @@ type logSize struct {
 func (n *Node) logLoop(ctx context.Context) {
 	var since, before, last uint64 // bytes at the last snapshot; bytes and index at the last check
 	for ctx.Err() == nil {
-		sleep(ctx, logLook)
+		wait.Sleep(ctx, logLook)
 		bytes, index := n.size.written.Load(), n.raft.LastIndex()
 		if entries := index - min(last, index); entries >= minTrailing {
 			n.keepBehind(uint64(n.cfg.logBytes) / max((bytes-before)/entries, 1))

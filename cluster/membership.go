@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -128,7 +129,7 @@ func (n *Node) membershipLoop(ctx context.Context) {
 			n.fail(err)
 			return
 		}
-		sleep(ctx, pause)
+		wait.Sleep(ctx, pause)
 	}
 }
 

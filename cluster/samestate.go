@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // The leader periodically commits a MarkState. Each keeper hashes the state at
@@ -208,7 +209,7 @@ func (n *Node) compareDuty(ctx context.Context, term uint64) error {
 	last := time.Now()
 	undecided := false
 	for ctx.Err() == nil {
-		sleep(ctx, min(markLook, n.cfg.CompareInterval/4))
+		wait.Sleep(ctx, min(markLook, n.cfg.CompareInterval/4))
 		if !n.due(time.Since(last)) {
 			continue
 		}
@@ -266,7 +267,8 @@ func (n *Node) askHashes(ctx context.Context, index uint64) (hashes map[raft.Ser
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.compareWithin)
 	defer cancel()
 	hashes = make(map[raft.ServerID]string)
-	for poll := comparePoll; ; poll = min(2*poll, 10*comparePoll) {
+	polls := wait.Backoff{Min: comparePoll, Max: 10 * comparePoll}
+	for {
 		var waiting []raft.ServerID
 		voters = 0
 		for _, s := range n.configuration().Servers {
@@ -287,7 +289,7 @@ func (n *Node) askHashes(ctx context.Context, index uint64) (hashes map[raft.Ser
 		if len(hashes) >= voters || ctx.Err() != nil {
 			return hashes, "", voters
 		}
-		sleep(ctx, poll)
+		wait.Sleep(ctx, polls.Next())
 	}
 }
 

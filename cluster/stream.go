@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -106,43 +107,29 @@ func (s *stream) Close() error {
 }
 
 func (s *stream) acceptLoop() {
-	delay := time.Duration(0)
-	for {
-		c, err := s.listener.Accept()
-		if err != nil {
-			select {
-			case <-s.open.Done():
-				return
-			default:
-			}
-			delay = min(max(2*delay, 5*time.Millisecond), maxAcceptDelay)
-			s.log.Warn("cannot accept Raft connections", "error", err, "retry_in", delay)
-			select {
-			case <-s.open.Done():
-				return
-			case <-time.After(delay):
-			}
-			if errors.Is(err, net.ErrClosed) {
-				s.log.Warn("the Raft listener was closed before the node: no other keeper can reach this one")
-				return
-			}
-			continue
-		}
-		delay = 0
-		t := s.track(c)
-		if t == nil {
-			_ = c.Close()
-			continue
-		}
-		if oldest := s.await(t); oldest != nil {
-			s.log.Warn("too many Raft connections without a preamble: the one that has waited longest is closed", "remote", oldest.RemoteAddr())
-			_ = oldest.Close()
-		}
-		s.owned.Go(func() {
-			defer s.awaited(t)
-			s.handshake(t)
-		})
+	wait.Accept(s.open, wait.Backoff{Min: 5 * time.Millisecond, Max: maxAcceptDelay}, s.listener.Accept, s.admit, func(err error, _ bool) {
+		s.log.Warn("cannot accept Raft connections", "error", err)
+	})
+	if s.open.Err() == nil {
+		s.log.Warn("the Raft listener was closed before the node: no other keeper can reach this one")
 	}
+}
+
+// admit starts the handshake of an accepted connection.
+func (s *stream) admit(c net.Conn) {
+	t := s.track(c)
+	if t == nil {
+		_ = c.Close()
+		return
+	}
+	if oldest := s.await(t); oldest != nil {
+		s.log.Warn("too many Raft connections without a preamble: the one that has waited longest is closed", "remote", oldest.RemoteAddr())
+		_ = oldest.Close()
+	}
+	s.owned.Go(func() {
+		defer s.awaited(t)
+		s.handshake(t)
+	})
 }
 
 // await registers a connection whose preamble is pending. At the limit it

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // transferLook is the pause between checks of a transfer's progress.
@@ -109,7 +110,7 @@ func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server) error 
 		return fmt.Errorf("end the log: %w", waiting.Err())
 	}
 	for n.progress.of(to.ID, term) < n.raft.LastIndex() {
-		if sleep(waiting, transferLook); waiting.Err() != nil {
+		if !wait.Sleep(waiting, transferLook) {
 			return fmt.Errorf("it has not caught up: %w", waiting.Err())
 		}
 	}
@@ -132,7 +133,7 @@ func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server) error 
 			}
 		default:
 		}
-		if sleep(waiting, transferLook); waiting.Err() != nil {
+		if !wait.Sleep(waiting, transferLook) {
 			return fmt.Errorf("it was not elected: %w", waiting.Err())
 		}
 	}
@@ -178,7 +179,7 @@ func (n *Node) abdicate(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return api.Errorf(api.NoLeader, "this keeper does not lead any more, and no other took over within %v", transferTimeout)
 		}
-		sleep(ctx, barrierPause/10)
+		wait.Sleep(ctx, barrierPause/10)
 	}
 }
 

@@ -25,6 +25,7 @@ var layers = []layer{
 	{dir: "transport/conf", own: []string{"transport"}, libs: []string{yaml}},
 	{dir: "transport/api", own: []string{"transport/api", "transport/gtid"}, libs: []string{}},
 	{dir: "transport/gtid", own: []string{}, libs: []string{}},
+	{dir: "transport/wait", own: []string{}, libs: []string{}},
 	// Package syscall lacks some of epoll's and TCP's constants.
 	{dir: "transport/relay", own: []string{}, libs: []string{"golang.org/x/sys/unix"}},
 	{dir: "transport/rpc", own: []string{"transport/api", "transport/wire"}, libs: []string{}},

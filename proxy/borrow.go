@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -45,12 +46,7 @@ func (p *Proxy) borrow(ctx context.Context) {
 				asking.Go(func() { p.borrowOnce(ctx, g, peer, times) })
 			}
 		}
-		timer := time.NewTimer(borrowLook)
-		select {
-		case <-ctx.Done():
-		case <-timer.C:
-		}
-		timer.Stop()
+		wait.Sleep(ctx, borrowLook)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/host"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -42,10 +43,8 @@ func (pr *prober) lookAround(ctx context.Context) {
 			}
 		}
 		pr.noteLogins(found)
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, loginPause) {
 			return
-		case <-time.After(loginPause):
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/host"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -170,10 +171,8 @@ func (pr *prober) run(ctx context.Context) {
 			}
 		}
 		pause, _ := pr.times()
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause-time.Since(sent)) {
 			return
-		case <-time.After(pause - time.Since(sent)):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // secretsEvery is how often the password files are read.
@@ -89,7 +90,7 @@ func unusable(now, next *live) error {
 // keepSecrets rereads the configuration's secrets until ctx ends, so that a changed password needs
 // no push.
 func (p *Proxy) keepSecrets(ctx context.Context) {
-	for sleep(ctx, secretsEvery) {
+	for wait.Sleep(ctx, secretsEvery) {
 		_ = p.renewSecrets() // logged when it begins, and reported in every heartbeat
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Pace of the test logins. Each login closes cleanly, so that no server counts it towards
@@ -72,23 +73,14 @@ func (pr *prober) tryUsers(ctx context.Context, users func() []mysql.User, encry
 				now.refused, now.known = before.refused, before.known
 			}
 			attempts[l] = now
-			if !sleep(ctx, usersGap) {
+			if !wait.Sleep(ctx, usersGap) {
 				return
 			}
 		}
 		pr.noteUsers(summary(needed, attempts))
-		if !sleep(ctx, usersLook) {
+		if !wait.Sleep(ctx, usersLook) {
 			return
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }
 

@@ -138,16 +138,3 @@ func hintOf(err error) api.LeaderHint {
 	}
 	return hint
 }
-
-// backoff is the wait between attempts: it doubles, and half of it is random, so that
-// many clients that lost the same leader do not come back at once.
-type backoff struct{ min, max, next time.Duration }
-
-func (b *backoff) wait() time.Duration {
-	b.next = min(max(b.next, b.min), b.max)
-	d := b.next/2 + rand.N(b.next/2+1)
-	b.next *= 2
-	return d
-}
-
-func (b *backoff) reset() { b.next = 0 }

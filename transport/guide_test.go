@@ -91,21 +91,6 @@ func TestGuidePicks(t *testing.T) {
 	}
 }
 
-func TestBackoff(t *testing.T) {
-	b := backoff{min: 20 * time.Millisecond, max: 500 * time.Millisecond}
-	limit := b.min
-	for range 10 {
-		if d := b.wait(); d < limit/2 || d > limit {
-			t.Errorf("wait %v, want %v to %v", d, limit/2, limit)
-		}
-		limit = min(2*limit, b.max)
-	}
-	b.reset()
-	if d := b.wait(); d > b.min {
-		t.Errorf("after reset: %v", d)
-	}
-}
-
 func TestHintOf(t *testing.T) {
 	hint := hintOf(&api.Error{Code: api.NotLeader, Data: `{"id":"k2","address":"h:1","term":3}`})
 	if hint != (api.LeaderHint{ID: "k2", Address: "h:1", Term: 3}) {

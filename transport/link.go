@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -44,7 +45,7 @@ func (c *Client) Run(ctx context.Context) error {
 		return errors.New("run client: already running")
 	}
 
-	pause := pace{backoff: backoff{min: c.cfg.BackoffMin, max: c.cfg.BackoffMax}}
+	pause := pace{backoff: wait.Backoff{Min: c.cfg.BackoffMin, Max: c.cfg.BackoffMax}}
 	hops := 0
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -62,7 +63,7 @@ func (c *Client) Run(ctx context.Context) error {
 			continue
 		}
 		hops = 0
-		pauseFor(ctx, pause.pause(time.Now()))
+		wait.Sleep(ctx, pause.pause(time.Now()))
 	}
 	c.link.Store(nil)
 	l.end()

@@ -1,6 +1,10 @@
 package transport
 
-import "time"
+import (
+	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
+)
 
 const (
 	// elections is how long the keepers are presumed to be electing after a
@@ -13,22 +17,22 @@ const (
 
 // pace is the pause between two tries to connect: short while the keepers are likely electing, then a back-off.
 type pace struct {
-	backoff
-	since time.Time // when a steady connection was last lost
+	backoff wait.Backoff
+	since   time.Time // when a steady connection was last lost
 }
 
 // lost restarts the short pauses.
 func (p *pace) lost(now time.Time) {
-	p.reset()
+	p.backoff.Reset()
 	p.since = now
 }
 
 func (p *pace) pause(now time.Time) time.Duration {
-	if p.since.IsZero() || now.Sub(p.since) > elections {
-		return p.wait()
+	least, most := p.backoff.Min, p.backoff.Max
+	if !p.since.IsZero() && now.Sub(p.since) <= elections {
+		p.backoff.Min, p.backoff.Max = min(least, electing), min(most, electing)
 	}
-	hasty := backoff{min: min(p.min, electing), max: min(p.max, electing), next: p.next}
-	d := hasty.wait()
-	p.next = hasty.next
-	return d
+	d := p.backoff.Next()
+	p.backoff.Min, p.backoff.Max = least, most
+	return wait.Jitter(d)
 }

@@ -3,6 +3,8 @@ package transport
 import (
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // TestPace: whoever lost its leader asks often while the next one is elected, and less and less after that; whoever never
@@ -10,7 +12,7 @@ import (
 func TestPace(t *testing.T) {
 	const longest = 500 * time.Millisecond
 	start := time.Now()
-	p := pace{backoff: backoff{min: 20 * time.Millisecond, max: longest}}
+	p := pace{backoff: wait.Backoff{Min: 20 * time.Millisecond, Max: longest}}
 	first := time.Duration(0)
 	for range 20 {
 		first = p.pause(start)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -99,7 +100,7 @@ func unexecuted(err error) bool {
 func (c *Client) do(ctx context.Context, r *request) (*wire.Response, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	pause := backoff{min: c.cfg.BackoffMin, max: c.cfg.BackoffMax}
+	pause := wait.Backoff{Min: c.cfg.BackoffMin, Max: c.cfg.BackoffMax}
 	var last error // the latest error, preferably one that ctx did not cause
 	for {
 		resp, err := c.attempt(ctx, r)
@@ -125,20 +126,11 @@ func (c *Client) do(ctx context.Context, r *request) (*wire.Response, error) {
 			last = err
 		}
 		if ctx.Err() == nil {
-			pauseFor(ctx, pause.wait())
+			wait.Sleep(ctx, wait.Jitter(pause.Next()))
 		}
 		if ctx.Err() != nil {
 			return nil, c.gaveUp(ctx, r, last)
 		}
-	}
-}
-
-func pauseFor(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
 	}
 }
 

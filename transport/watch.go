@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -21,7 +22,7 @@ import (
 // was too slow. Read the state linearizably and watch from that answer's index.
 func (c *Client) Watch(ctx context.Context, r api.WatchRequest, each func(api.WatchLine) error) error {
 	w := &watcher{client: c, request: r, each: each}
-	pause := backoff{min: c.cfg.BackoffMin, max: c.cfg.BackoffMax}
+	pause := wait.Backoff{Min: c.cfg.BackoffMin, Max: c.cfg.BackoffMax}
 	for next := rand.IntN(len(c.cfg.Endpoints)); ; {
 		w.begun = false
 		err := w.attempt(ctx, c.cfg.Endpoints[next%len(c.cfg.Endpoints)])
@@ -37,12 +38,12 @@ func (c *Client) Watch(ctx context.Context, r api.WatchRequest, each func(api.Wa
 		}
 		c.cfg.Logger.Debug("resuming a watch", "after", w.request.After, "because", err)
 		if w.begun {
-			pause.reset()
+			pause.Reset()
 		}
 		if !errors.Is(err, wire.ErrBehind) {
 			next++
 		}
-		pauseFor(ctx, pause.wait())
+		wait.Sleep(ctx, wait.Jitter(pause.Next()))
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // The phases of a job.
@@ -120,9 +122,7 @@ func (j *job) settledFiles(ctx context.Context) ([]string, error) {
 		if f.settled {
 			return j.listThrough(ctx, f)
 		}
-		select {
-		case <-time.After(settlePoll):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, settlePoll) {
 			return nil, ctx.Err()
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // DefaultRate is how many bytes a second a donor reads.
@@ -88,7 +89,7 @@ func (d *Donor) answer(ctx context.Context, conn *tls.Conn) {
 func (d *Donor) donate(ctx context.Context, l *link) error {
 	// A cancelled clone's successor may arrive before the donor has noticed the end.
 	for end := time.Now().Add(lockedLimit); !d.busy.CompareAndSwap(false, true); {
-		if time.Now().After(end) || !sleep(ctx, poll) {
+		if time.Now().After(end) || !wait.Sleep(ctx, poll) {
 			return errors.New("it serves another clone")
 		}
 	}
@@ -173,7 +174,7 @@ func (d *Donor) stream(ctx context.Context, l *link) (summary, error) {
 // watchCommits fails if the server's commits wait for a replica. The backup would wait for those commits, and the only
 // replica may be the recipient.
 func (d *Donor) watchCommits(ctx context.Context) error {
-	for moving := time.Now(); sleep(ctx, time.Second); {
+	for moving := time.Now(); wait.Sleep(ctx, time.Second); {
 		if stuck, err := d.Server.Unacknowledged(ctx); err != nil || !stuck { // mariadb-backup reports a server that fails
 			moving = time.Now()
 		} else if time.Since(moving) > stuckLimit {

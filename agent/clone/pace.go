@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // A copy gives way to a busy server by its rate. A low priority would also slow mariadb-backup while it blocks commits,
@@ -33,7 +34,7 @@ func yielded(rate int64, before, now mysql.Activity, cores int) int64 {
 // pace adjusts the sender to the server's activity until ctx ends. Unknown activity means the full rate.
 func (d *Donor) pace(ctx context.Context, out *sender) {
 	var before mysql.Activity
-	for again := true; again; again = sleep(ctx, paceLook) {
+	for again := true; again; again = wait.Sleep(ctx, paceLook) {
 		now, err := d.Server.Activity(ctx)
 		if err != nil {
 			now = mysql.Activity{}

@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -217,7 +218,7 @@ func (s *staged) follow(ctx context.Context) error {
 		err := s.cfg.Host.Rejoin(ctx)
 		hopeless := errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) || errors.Is(err, &api.Error{Code: api.TaskRefused}) ||
 			!(service{&s.cfg, s.places[0].Dir}).up()
-		if err == nil || hopeless || time.Now().After(end) || !sleep(ctx, retryPause) {
+		if err == nil || hopeless || time.Now().After(end) || !wait.Sleep(ctx, retryPause) {
 			return err
 		}
 	}
@@ -250,7 +251,7 @@ func (r *Recipient) undo(cause error, copyTo string, resume func()) error {
 			}
 		}
 		show(also(cause, fmt.Errorf("the undo is retried: %w", err)))
-		if !sleep(r.life, undoPause) {
+		if !wait.Sleep(r.life, undoPause) {
 			return cause
 		}
 	}
@@ -269,16 +270,6 @@ func restore(server service, ps places, copyTo string) error {
 		return err
 	}
 	return ps.unswap(copyTo)
-}
-
-// sleep reports whether the time passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // also joins two errors in one line. Either may be nil.

@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // offer describes the donor's data.
@@ -148,7 +149,7 @@ func (s *sender) throttle(size int) error {
 		s.due = earliest
 	}
 	for time.Now().Before(s.due) && !s.hurried.Load() {
-		if !sleep(s.ctx, min(burst, time.Until(s.due))) {
+		if !wait.Sleep(s.ctx, min(burst, time.Until(s.due))) {
 			return context.Cause(s.ctx)
 		}
 	}
@@ -166,7 +167,7 @@ func timeFor(bytes int, rate int64) time.Duration {
 
 // watch returns the reason to give the backup up. It never blocks on the link.
 func (s *sender) watch() error {
-	for seen, since := s.steps.Load(), time.Now(); sleep(s.ctx, burst); {
+	for seen, since := s.steps.Load(), time.Now(); wait.Sleep(s.ctx, burst); {
 		switch now := s.steps.Load(); {
 		case now != seen:
 			seen, since = now, time.Now()
@@ -181,7 +182,7 @@ func (s *sender) watch() error {
 
 // keepAlive shows the recipient that the donor lives, and notices a recipient that has gone.
 func (s *sender) keepAlive() (err error) {
-	for err == nil && sleep(s.ctx, 2*burst) {
+	for err == nil && wait.Sleep(s.ctx, 2*burst) {
 		err = s.link.send(kindWait, nil)
 	}
 	return err

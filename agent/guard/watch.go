@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -84,7 +85,7 @@ func (w *watch) run(ctx context.Context) {
 			}
 			pause = min(pause, due)
 		}
-		sleep(ctx, pause)
+		wait.Sleep(ctx, pause)
 	}
 }
 
@@ -133,7 +134,7 @@ func (w *watch) takeAway(ctx context.Context, fence, kill lease.Instant) {
 				return
 			}
 			failure = err
-			sleep(ctx, fenceTick)
+			wait.Sleep(ctx, fenceTick)
 		case <-time.After(fenceTick):
 		}
 		w.post.beats.Add(1)
@@ -183,15 +184,6 @@ func (w *watch) tend(ctx context.Context) {
 			w.log.Debug("the server cannot be reached", "error", err) // the agent raises the alarm
 		}
 		told = err
-		sleep(ctx, tendEvery)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
+		wait.Sleep(ctx, tendEvery)
 	}
 }

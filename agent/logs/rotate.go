@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // lookEvery is the pause between two checks of the sizes.
@@ -66,10 +67,7 @@ func (r *Rotation) Run(ctx context.Context) {
 				r.cfg.Logger.Warn("the server's logs cannot be rotated", "error", err)
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(lookEvery):
-		}
+		wait.Sleep(ctx, lookEvery)
 	}
 }
 

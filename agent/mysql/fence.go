@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Bounds of a fence.
@@ -190,8 +192,8 @@ func (s *Server) stablePosition(ctx context.Context, c *session, first Binlog) (
 			break
 		}
 		first = second
-		if err := sleep(ctx, stablePause); err != nil {
-			return first, fmt.Errorf("position is not stable at %s: %w", first.GTIDBinlogPos, err)
+		if !wait.Sleep(ctx, stablePause) {
+			return first, fmt.Errorf("position is not stable at %s: %w", first.GTIDBinlogPos, ctx.Err())
 		}
 	}
 	on, err := c.readOnly(ctx)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // sweep kills a read-only server's possible writers, the accounts in w, and waits until they are gone. Other open
@@ -11,11 +13,11 @@ import (
 // INNODB_TRX. Otherwise it skips a possibly stale list, so that no session dies for a finished transaction.
 func (s *Server) sweep(ctx context.Context, c *session, w *writers, patient bool, killed *[]Killed) error {
 	transactions := !s.swept.Load()
-	if wait := s.transactionsFresh(); transactions && wait > 0 {
+	if pause := s.transactionsFresh(); transactions && pause > 0 {
 		if !patient {
 			transactions = false
-		} else if err := sleep(ctx, wait); err != nil {
-			return err
+		} else if !wait.Sleep(ctx, pause) {
+			return ctx.Err()
 		}
 	}
 	for {
@@ -66,8 +68,8 @@ func (c *session) awaitAcks(ctx context.Context) ([]client, error) {
 		if ack == nil {
 			return now, nil
 		}
-		if err := sleep(ctx, ackPause); err != nil {
-			return nil, fmt.Errorf("%w: %w", ack, err)
+		if !wait.Sleep(ctx, ackPause) {
+			return nil, fmt.Errorf("%w: %w", ack, ctx.Err())
 		}
 	}
 }

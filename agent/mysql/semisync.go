@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // ackTimeoutMS is ten years, so that semi-sync never silently turns itself off. A day would be too short: a lossless
@@ -140,7 +142,8 @@ func (c *session) acknowledges(ctx context.Context) (bool, error) {
 // awaitConnected waits until the IO thread receives or fails permanently.
 func (c *session) awaitConnected(ctx context.Context, timeout time.Duration) (*Replication, error) {
 	start := time.Now()
-	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
+	pauses := wait.Backoff{Min: time.Millisecond, Max: 50 * time.Millisecond}
+	for {
 		r, err := c.replica(ctx)
 		if err != nil {
 			return r, err
@@ -157,8 +160,8 @@ func (c *session) awaitConnected(ctx context.Context, timeout time.Duration) (*R
 		if late {
 			return r, fmt.Errorf("%w: io thread is %q after %s", ErrSourceUnreachable, r.IORunning, timeout)
 		}
-		if err := sleep(ctx, pause); err != nil {
-			return r, err
+		if !wait.Sleep(ctx, pauses.Next()) {
+			return r, ctx.Err()
 		}
 	}
 }

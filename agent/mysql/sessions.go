@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Killed is a session that was killed, for the record.
@@ -145,7 +147,8 @@ func (c *session) awaitGone(ctx context.Context, list []Killed) error {
 	if len(list) == 0 {
 		return nil
 	}
-	for pause := time.Millisecond; ; pause = min(2*pause, 20*time.Millisecond) {
+	pauses := wait.Backoff{Min: time.Millisecond, Max: 20 * time.Millisecond}
+	for {
 		now, err := c.clients(ctx, clientsQuery)
 		if err != nil {
 			return err
@@ -156,9 +159,9 @@ func (c *session) awaitGone(ctx context.Context, list []Killed) error {
 		if left < 0 {
 			return nil
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if !wait.Sleep(ctx, pauses.Next()) {
 			p := now[left]
-			return fmt.Errorf("session %d of %s was killed and is still there (%s): %w", p.id, p.user, p.state, err)
+			return fmt.Errorf("session %d of %s was killed and is still there (%s): %w", p.id, p.user, p.state, ctx.Err())
 		}
 	}
 }
@@ -187,18 +190,6 @@ func (c *session) enabledEvents(ctx context.Context) ([]string, error) {
 		names[i] = r["db"] + "." + r["name"]
 	}
 	return names, nil
-}
-
-// sleep waits for d or the end of ctx.
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // timedOut reports whether a statement hit a timeout of the server or the context.

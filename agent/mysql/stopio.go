@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // A stopping semi-sync IO thread logs in to the source to kill its dump thread. A silent source therefore delays STOP
@@ -49,7 +51,7 @@ func (c *session) stopIO(ctx context.Context) error {
 
 // nudge interrupts the stopping IO thread repeatedly until ctx ends.
 func (s *Server) nudge(ctx context.Context) {
-	for wait := nudgeAfter; sleep(ctx, wait) == nil; wait = nudgeEvery {
+	for pause := nudgeAfter; wait.Sleep(ctx, pause); pause = nudgeEvery {
 		if err := s.nudgeOnce(ctx); err != nil {
 			if ctx.Err() == nil { // the stop only takes longer
 				s.log.Debug("cannot hurry the IO thread", "error", err)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -78,10 +79,8 @@ func (s healthService) Watch(req *healthpb.HealthCheckRequest, stream healthpb.H
 			}
 			sent = now
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, watchLook) {
 			return status.FromContextError(ctx.Err()).Err()
-		case <-time.After(watchLook):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/stream"
 	protocol "github.com/zerokeeper/zero/transport/tunnel"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // routeWait is how long a visitor waits for a failover or a move.
@@ -66,7 +67,7 @@ func (l *listener) run() {
 			said = err.Error()
 			l.client.report.log.Warn("cannot listen; trying again", "transfer", l.Transfer, "address", l.Address, "error", err)
 		}
-		pause(l.ctx, backoff(failures, time.Second))
+		wait.Sleep(l.ctx, backoff(failures, time.Second))
 	}
 }
 
@@ -113,20 +114,20 @@ func (l *listener) serveTCP(network, address string, open opener) error {
 		return err
 	}
 	defer l.hold(port.Addr(), port.Close)()
-	for c := l.client; ; {
-		switch conn, err := port.(*net.TCPListener).AcceptTCP(); {
-		case errors.Is(err, net.ErrClosed):
-			return err
-		case err != nil:
-			c.report.warn("cannot accept a connection", "transfer", l.Transfer, "error", err)
-			pause(l.ctx, 100*time.Millisecond)
-		case !c.files.Take(streamFiles):
+	c := l.client
+	admit := func(conn *net.TCPConn) {
+		if !c.files.Take(streamFiles) {
 			c.report.warn(tooManyStreams)
 			relay.Reset(conn)
-		default:
-			c.tasks.Go(func() { l.visit(conn, open) })
+			return
 		}
+		c.tasks.Go(func() { l.visit(conn, open) })
 	}
+	const pause = 100 * time.Millisecond
+	wait.Accept(l.ctx, wait.Backoff{Min: pause, Max: pause}, port.(*net.TCPListener).AcceptTCP, admit, func(err error, _ bool) {
+		c.report.warn("cannot accept a connection", "transfer", l.Transfer, "error", err)
+	})
+	return net.ErrClosed
 }
 
 func (l *listener) visit(conn *net.TCPConn, open opener) {
@@ -171,7 +172,7 @@ func (l *listener) open(visitor, destination string, first []byte) (s *stream.St
 			l.client.report.warn("cannot open a stream", "transfer", l.Transfer, "visitor", visitor, "error", err)
 			return nil, nil, err
 		}
-		if !pause(l.ctx, 5*time.Millisecond+waited/8) {
+		if !wait.Sleep(l.ctx, 5*time.Millisecond+waited/8) {
 			return nil, nil, err
 		}
 	}

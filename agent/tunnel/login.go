@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/stream"
 	protocol "github.com/zerokeeper/zero/transport/tunnel"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -104,7 +105,7 @@ func (in *login) whyLeave() string {
 // retire ends a login that has a successor. Opens that are under way may still succeed, even at a slow node.
 func (in *login) retire() {
 	in.endFlows()
-	pause(in.ctx, overlap)
+	wait.Sleep(in.ctx, overlap)
 	in.Stop(fmt.Errorf("the client has left node %s", in.NodeID))
 }
 
@@ -149,7 +150,7 @@ func (c *Client) follow(in *login) {
 			err = c.timed(in, func() error { return in.ping(callTimeout) })
 		}
 		if err != nil {
-			pause(in.ctx, probeInterval) // a node that has ended the login may be about to say why
+			wait.Sleep(in.ctx, probeInterval) // a node that has ended the login may be about to say why
 			in.Stop(err)
 		}
 	}

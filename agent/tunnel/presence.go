@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	protocol "github.com/zerokeeper/zero/transport/tunnel"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -85,7 +86,7 @@ func (p *presence) replace(old *login) error {
 		if last := p.newest.Load(); last != nil && !last.inUse() {
 			most = retryMostIdle
 		}
-		pause(p.ctx, backoff(p.failures-2, most))
+		wait.Sleep(p.ctx, backoff(p.failures-2, most))
 	}
 	if old != nil && (old.ctx.Err() != nil || !p.shouldLeave(old)) {
 		return nil

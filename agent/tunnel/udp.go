@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/stream"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -132,7 +133,7 @@ func (p *udpPort) carry(f *flow) {
 	defer p.forget(f)
 	s, in, err := p.open(f.visitor.String(), "", nil)
 	if err != nil {
-		pause(f.ctx, flowRetry)
+		wait.Sleep(f.ctx, flowRetry)
 		return
 	}
 	// A flow ends with its login. The visitor's next datagram then takes the new route.

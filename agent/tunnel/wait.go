@@ -1,10 +1,10 @@
 package tunnel
 
 import (
-	"context"
-	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // signal wakes one goroutine. Signals that it has not seen yet merge.
@@ -43,17 +43,7 @@ func (b *broadcast) announce() {
 	}
 }
 
-// pause waits for d, and reports whether ctx is still alive.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}
-
 // backoff returns a random pause that doubles with each failure, up to most.
 func backoff(failures int, most time.Duration) time.Duration {
-	d := min(20*time.Millisecond<<min(failures, 16), most)
-	return d/2 + rand.N(d/2)
+	return wait.Jitter(min(20*time.Millisecond<<min(failures, 16), most))
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Limits of a load.
@@ -212,12 +214,13 @@ func (r *run) client(ctx context.Context, client int) error {
 // mend pauses after an error and redials a lost connection. It fails only when ctx ends.
 func (r *run) mend(ctx context.Context, client int, err error) error {
 	if _, refused := errors.AsType[*Refused](err); refused {
-		return pause(ctx, errorPause)
+		wait.Sleep(ctx, errorPause)
+		return ctx.Err()
 	}
 	_ = r.conns[client].Close() // it is broken
 	for time.Now().Before(r.until) {
-		if err := pause(ctx, dialPause); err != nil {
-			return err
+		if !wait.Sleep(ctx, dialPause) {
+			return ctx.Err()
 		}
 		conn, err := r.Dial(ctx)
 		if err == nil {
@@ -227,13 +230,4 @@ func (r *run) mend(ctx context.Context, client int, err error) error {
 		r.errors.add(err)
 	}
 	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

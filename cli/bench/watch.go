@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // MinWatched is the smallest value size of a Watch: each value carries its write time.
@@ -165,8 +167,8 @@ func (r *watching) write(ctx context.Context, conn Conn) (written int64, err err
 // settle waits for the last events and counts those that are missing then.
 func (r *watching) settle(ctx context.Context, want int64, timeout time.Duration) error {
 	for end := time.Now().Add(timeout); r.arrived.Load() < want && time.Now().Before(end); {
-		if err := pause(ctx, errorPause); err != nil {
-			return err
+		if !wait.Sleep(ctx, errorPause) {
+			return ctx.Err()
 		}
 	}
 	if missing := want - r.arrived.Load(); missing > 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -218,16 +219,7 @@ func (d *serviceDialer) serve(ctx context.Context, ln *net.TCPListener, log hclo
 	defer relays.Wait()
 	defer context.AfterFunc(ctx, func() { ln.Close() })()
 	slots := make(chan struct{}, maxDialed)
-	for ctx.Err() == nil {
-		local, err := ln.AcceptTCP()
-		if err != nil {
-			select {
-			case <-ctx.Done():
-			case <-time.After(time.Second): // descriptors may become free
-				log.Warn("cannot accept a connection", "error", err)
-			}
-			continue
-		}
+	admit := func(local *net.TCPConn) {
 		slots <- struct{}{}
 		relays.Go(func() {
 			defer func() { <-slots }()
@@ -236,6 +228,9 @@ func (d *serviceDialer) serve(ctx context.Context, ln *net.TCPListener, log hclo
 			}
 		})
 	}
+	wait.Accept(ctx, wait.Backoff{Min: time.Second, Max: time.Second}, ln.AcceptTCP, admit, func(err error, _ bool) {
+		log.Warn("cannot accept a connection", "error", err)
+	})
 }
 
 // forward relays a local connection. It returns an error only if the service never answered. The local program

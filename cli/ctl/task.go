@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -51,10 +52,8 @@ func (a *app) followTask(ctx context.Context, task *api.Task) error {
 			phase = task.Phase
 			fmt.Fprintln(a.streams.Err, line)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, progressEvery) {
 			return ctx.Err()
-		case <-time.After(progressEvery):
 		}
 		var answer api.TaskListAnswer
 		switch err := a.read(ctx, api.TaskList, api.TaskListRequest{ID: task.ID, Kind: task.Kind, Address: task.Address}, &answer); {

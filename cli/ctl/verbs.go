@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // oneName requires one argument. It refuses an empty one, such as an unset variable, which some requests read as "all".
@@ -33,9 +34,9 @@ func (a *app) nameCommand(use, short string, names source, kind, result, request
 
 // await follows a change that the keepers have accepted. It polls until pending, which says what is still missing,
 // returns "". It keeps polling while no keeper answers.
-func (a *app) await(ctx context.Context, wait time.Duration, what string, pending func(context.Context) (string, error)) error {
+func (a *app) await(ctx context.Context, limit time.Duration, what string, pending func(context.Context) (string, error)) error {
 	defer a.progress("waiting for %s", what)()
-	ctx, cancel := context.WithTimeout(ctx, wait)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	state := "no keeper answered"
 	for {
@@ -50,10 +51,8 @@ func (a *app) await(ctx context.Context, wait time.Duration, what string, pendin
 		case ctx.Err() == nil:
 			state = err.Error()
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pollEvery) {
 			return failed(api.Common, "%s is not finished and continues: %s", what, state)
-		case <-time.After(pollEvery):
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -114,12 +115,8 @@ func awaitStart(ctx context.Context, url string) error {
 		if err == nil {
 			return nil
 		}
-		pause := time.NewTimer(startLook)
-		select {
-		case <-ctx.Done():
-			pause.Stop()
+		if !wait.Sleep(ctx, startLook) {
 			return err
-		case <-pause.C:
 		}
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/zerokeeper/zero/transport/newcomers"
 	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/stream"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -139,9 +140,7 @@ func (f *frames) drain(timeout time.Duration) {
 	f.node.Drain(ctx) // needs the ports until the clients have moved
 	f.closeListeners()
 	for closed := time.Now(); f.ingress.Handshakes() > 0 && time.Since(closed) < newcomers.Patience || f.traffic.Open()+f.node.Running() > 0; {
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
 			f.log.Warn("resetting connections after --drain-timeout", "services", f.traffic.Open(), "tunnels", f.node.Running())
 			return
 		}

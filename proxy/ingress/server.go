@@ -16,6 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/newcomers"
 	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -78,22 +79,21 @@ func New(cfg Config) *Server {
 
 // Serve accepts connections until ln is closed. ln must return *net.TCPConn.
 func (s *Server) Serve(ln net.Listener) {
-	for port := (&acceptor{server: s, ln: ln}); ; {
-		c, err := port.next()
-		switch {
-		case errors.Is(err, net.ErrClosed):
-			return
-		case err != nil:
-			s.warn("cannot accept connections; trying again", "address", ln.Addr(), "error", err)
-			time.Sleep(acceptPause)
-		case s.makeRoom():
-			s.begin(c)
-		default:
-			s.Counters.Full.Add(1)
-			s.warn("refusing connections: too many are open; raise the open-file limit or add a proxy", "open", s.Counters.Open.Load())
-			_ = c.TCPConn.Close()
-		}
+	port := &acceptor{server: s, ln: ln}
+	wait.Accept(s.ctx, wait.Backoff{Min: acceptPause, Max: acceptPause}, port.next, s.admit, func(err error, _ bool) {
+		s.warn("cannot accept connections; trying again", "address", ln.Addr(), "error", err)
+	})
+}
+
+// admit serves an accepted connection, or closes it if there is no room.
+func (s *Server) admit(c *Conn) {
+	if s.makeRoom() {
+		s.begin(c)
+		return
 	}
+	s.Counters.Full.Add(1)
+	s.warn("refusing connections: too many are open; raise the open-file limit or add a proxy", "open", s.Counters.Open.Load())
+	_ = c.TCPConn.Close()
 }
 
 // Handshakes returns the number of connections that are not yet established.

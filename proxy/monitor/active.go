@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -50,16 +51,16 @@ type request func(net.Conn) (time.Duration, error)
 // repeat sends a request again and again. It stays with a server node until that node fails.
 func (r *Reporter) repeat(ctx context.Context, health *condition, retry time.Duration, send request) {
 	node := 0
-	for wait := time.Duration(0); pause(ctx, wait); {
+	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
 		var failures error
 		for range r.cfg.Servers {
 			var err error
-			if wait, err = r.call(ctx, r.cfg.Servers[node], send); err == nil {
+			if pause, err = r.call(ctx, r.cfg.Servers[node], send); err == nil {
 				failures = nil
 				break
 			}
 			failures = errors.Join(failures, fmt.Errorf("%s: %w", r.cfg.Servers[node], err))
-			wait, node = retry, (node+1)%len(r.cfg.Servers)
+			pause, node = retry, (node+1)%len(r.cfg.Servers)
 		}
 		if ctx.Err() == nil {
 			health.set(failures)
@@ -79,11 +80,11 @@ func (r *Reporter) call(ctx context.Context, server string, send request) (time.
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // interrupts the request
-	wait, err := send(conn)
+	pause, err := send(conn)
 	if errors.Is(err, io.EOF) {
 		err = fmt.Errorf("closed without an answer (%w): the server is stopping, or its log says why it refuses the proxy %q", err, r.cfg.Name)
 	}
-	return wait, err
+	return pause, err
 }
 
 func (r *Reporter) fetchConfig(conn net.Conn) (time.Duration, error) {

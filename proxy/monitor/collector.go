@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -65,7 +66,7 @@ func (c *collector) takeDue(now time.Time) (plan, map[uint64]bool) {
 // run looks for due items at each full second. Without due items it still surveys the fleet, to register new hosts.
 func (c *collector) run(ctx context.Context) {
 	var surveyed time.Time
-	for wait := time.Duration(0); pause(ctx, wait); wait = time.Second - time.Duration(time.Now().Nanosecond()) {
+	for pause := time.Duration(0); wait.Sleep(ctx, pause); pause = time.Second - time.Duration(time.Now().Nanosecond()) {
 		now := time.Now()
 		p, due := c.takeDue(now)
 		if len(due) == 0 && now.Sub(surveyed) < c.refresh {

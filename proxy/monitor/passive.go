@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -35,7 +36,7 @@ func (r *Reporter) runPassive(ctx context.Context) {
 			}
 		})
 	}
-	for pause(ctx, pollPatience) {
+	for wait.Sleep(ctx, pollPatience) {
 		if !r.polled.Swap(false) {
 			r.delivering.set(fmt.Errorf("no server has asked for data in %v: check the passive proxy's interface in Zabbix", pollPatience))
 		}
@@ -48,7 +49,7 @@ func (r *Reporter) runPassive(ctx context.Context) {
 func (r *Reporter) accept(ctx context.Context) error {
 	tcp, err := r.cfg.Listener.Accept()
 	if err != nil {
-		pause(ctx, time.Second)
+		wait.Sleep(ctx, time.Second)
 		return err
 	}
 	conn := tcp

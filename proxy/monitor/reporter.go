@@ -144,12 +144,3 @@ func (r refusal) Error() string {
 	}
 	return "refused without a reason: see the server's log, and check that its version is 6.0"
 }
-
-// pause waits, and returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
-}

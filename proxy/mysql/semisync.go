@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // On MariaDB a KILL ends a commit's wait for a replica's acknowledgement. The server then answers OK
@@ -84,9 +85,7 @@ func (b *backend) awaitKillable(ctx context.Context, thread uint32, timeout time
 			return seen, refusal
 		}
 		before = acknowledged
-		select {
-		case <-time.After(commitPoll):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, commitPoll) {
 			return seen, refusal
 		}
 	}

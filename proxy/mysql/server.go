@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/newcomers"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // ErrServerClosed is returned by Serve after a shutdown has begun.
@@ -93,26 +94,13 @@ func (srv *Server) Serve(ctx context.Context, ln net.Listener) error {
 	defer srv.unlisten(ln)
 	stop := context.AfterFunc(ctx, func() { _ = ln.Close() })
 	defer stop()
-	pause := time.Duration(0)
-	for {
-		nc, err := ln.Accept()
-		switch {
-		case err == nil:
-			pause = 0
-			srv.welcome(nc)
-			continue
-		case errors.Is(err, net.ErrClosed):
-			return ErrServerClosed
-		}
-		// Out of file descriptors, most likely: clients wait in the backlog meanwhile.
-		pause = min(max(2*pause, 5*time.Millisecond), time.Second)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(srv.ctx, cancel)()
+	wait.Accept(ctx, wait.Backoff{Min: 5 * time.Millisecond, Max: time.Second}, ln.Accept, srv.welcome, func(err error, _ bool) {
 		srv.warn("cannot accept clients; trying again until it passes", "address", ln.Addr().String(), "error", err)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		case <-srv.ctx.Done():
-		}
-	}
+	})
+	return ErrServerClosed
 }
 
 func (srv *Server) listen(ln net.Listener) bool {

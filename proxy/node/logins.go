@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -96,11 +97,11 @@ func (n *Node) orphaned(c *api.TunnelClient) bool {
 
 // logOutOrphans is the only sender of logouts. A logout names its connection, so it never ends a newer login.
 func (n *Node) logOutOrphans(ctx context.Context) {
-	for pause(ctx, sweepPause) {
+	for wait.Sleep(ctx, sweepPause) {
 		select {
 		case <-ctx.Done():
 		case <-n.logins.orphans:
-			if !n.sweep(ctx) && pause(ctx, api.NodeBeat) {
+			if !n.sweep(ctx) && wait.Sleep(ctx, api.NodeBeat) {
 				signal(n.logins.orphans)
 			}
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/stream"
 	"github.com/zerokeeper/zero/transport/tunnel"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // DefaultRegisterRate is the default of [Config.RegisterRate].
@@ -181,7 +182,7 @@ func (n *Node) Drain(ctx context.Context) {
 		if clients == 0 || !moving && streams == 0 {
 			return
 		}
-		if !pause(ctx, 20*time.Millisecond) {
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
 			n.log.Warn("the drain ran out of time", "clients", clients, "streams", streams)
 			return
 		}
@@ -213,16 +214,6 @@ func (n *Node) catchUp(ctx context.Context) {
 func (n *Node) warn(subject, msg string, args ...any) {
 	if n.ctx.Err() == nil && n.warnings.take(subject, time.Now()) {
 		n.log.Warn(msg, args...)
-	}
-}
-
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/directory"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Times without an answered heartbeat.
@@ -81,7 +82,7 @@ func (r *registration) keep(ctx context.Context) {
 			r.log.Warn("the keepers do not confirm the node, so it refuses logins", "error", err)
 			logged = time.Now()
 		}
-		if !pause(ctx, api.NodeBeat-lease.Since(sent)) || ctx.Err() != nil {
+		if !wait.Sleep(ctx, api.NodeBeat-lease.Since(sent)) {
 			return
 		}
 	}
@@ -133,7 +134,7 @@ func (r *registration) withdraw() {
 // watch notices pauses and silence. It never waits for the network.
 func (r *registration) watch(ctx context.Context) {
 	var before [2]bool
-	for pause(ctx, api.NodeBeat/4) {
+	for wait.Sleep(ctx, api.NodeBeat/4) {
 		r.tick(lease.Now())
 		silence := r.silence()
 		if passed := [2]bool{silence > doubtAfter, silence > abandonAfter}; passed != before {

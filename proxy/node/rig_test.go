@@ -22,6 +22,7 @@ import (
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/stream"
 	"github.com/zerokeeper/zero/transport/tunnel"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -55,7 +56,7 @@ func (r *rig) must(err error) {
 
 func (r *rig) until(what string, holds func() bool) {
 	r.Helper()
-	for start := time.Now(); !holds(); pause(r.Context(), 2*time.Millisecond) {
+	for start := time.Now(); !holds(); wait.Sleep(r.Context(), 2*time.Millisecond) {
 		if time.Since(start) > patience {
 			r.Fatal("still waiting until", what)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/tunnel"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // mustRotate returns the client's row if this login has to replace the token, and otherwise nil.
@@ -30,7 +31,7 @@ func (l *login) rotate() {
 			l.node.log.Info("a client has a new token", "client", l.ClientID)
 			return
 		}
-		if !pause(l.ctx, time.Second) {
+		if !wait.Sleep(l.ctx, time.Second) {
 			return
 		}
 		l.node.warn("rotation", "a token rotation will be repeated", "client", l.ClientID, "error", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/stream"
 	"github.com/zerokeeper/zero/transport/tunnel"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -127,9 +128,10 @@ func (n *Node) open(ctx context.Context, f *flow, open tunnel.Open, first []byte
 func (n *Node) retry(ctx context.Context, f *flow, open tunnel.Open, first []byte) (*leg, error) {
 	start := time.Now()
 	n.catchUp(ctx)
-	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+	pauses := wait.Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
+	for {
 		s, err := n.attempt(ctx, f, open, first, true)
-		if !mayRepeat(err, first) || open.Hops > 0 || time.Since(start) > routePatience || !pause(ctx, wait) {
+		if !mayRepeat(err, first) || open.Hops > 0 || time.Since(start) > routePatience || !wait.Sleep(ctx, pauses.Next()) {
 			return s, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -34,13 +35,8 @@ func (t *Targets) Check(target netip.AddrPort) error { return t.guard.Load().Che
 
 // Run calls Refresh regularly until ctx ends.
 func (t *Targets) Run(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(refreshEvery):
-			t.Refresh(ctx)
-		}
+	for wait.Sleep(ctx, refreshEvery) {
+		t.Refresh(ctx)
 	}
 }
 

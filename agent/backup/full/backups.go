@@ -219,13 +219,3 @@ func (b *Backups) warnOnce(ctx context.Context, message string) func(error) {
 		last = err
 	}
 }
-
-// sleep reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}

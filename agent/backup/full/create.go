@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -133,7 +134,7 @@ func (m *meter) Write(p []byte) (int, error) {
 // watch reports the progress until ctx ends or the stream is stuck.
 func (m *meter) watch(ctx context.Context, report func(bytes int64)) error {
 	var bytes int64
-	for moved := time.Now(); sleep(ctx, watchInterval); report(bytes) {
+	for moved := time.Now(); wait.Sleep(ctx, watchInterval); report(bytes) {
 		switch now := m.bytes.Load(); {
 		case now != bytes:
 			bytes, moved = now, time.Now()

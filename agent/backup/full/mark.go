@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -16,7 +17,7 @@ const (
 // markPrimary renews the archive's mark while this server is the confirmed primary.
 func (b *Backups) markPrimary(ctx context.Context) {
 	warn := b.warnOnce(ctx, "cannot name the primary in the backup storage; a restore may need --to-gtid")
-	for marked := (time.Time{}); sleep(ctx, roleInterval); {
+	for marked := (time.Time{}); wait.Sleep(ctx, roleInterval); {
 		if a, primary, err := b.archive(); err != nil || !primary {
 			marked = time.Time{}
 		} else if time.Since(marked) >= markInterval {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // A short --backup-every shortens the first three times.
@@ -33,7 +34,7 @@ func (b *Backups) schedule(ctx context.Context) {
 	s := scheduler{Backups: b}
 	warn := b.warnOnce(ctx, "cannot start the scheduled full backup")
 	// Two claims that meet both withdraw. The random wait parts them.
-	for poll := min(pollInterval, b.cfg.Every/8); sleep(ctx, poll/2+rand.N(poll)); {
+	for poll := min(pollInterval, b.cfg.Every/8); wait.Sleep(ctx, poll/2+rand.N(poll)); {
 		warn(s.round(ctx))
 	}
 }
@@ -138,7 +139,7 @@ func (b *Backups) hold(ctx context.Context, a backup.Archive) (release func(), e
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
 		warn := b.warnOnce(ctx, "cannot update the full backup's claim")
-		for sleep(held, claimLife/4) {
+		for wait.Sleep(held, claimLife/4) {
 			warn(b.claim(ctx, a))
 		}
 		warn(a.Store.Delete(ctx, b.claimKey(a)))

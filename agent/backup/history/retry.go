@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -15,15 +16,13 @@ const (
 
 // Retry repeats a transfer during a short outage of the storage. One broken connection must not waste hours of work.
 func Retry(ctx context.Context, transfer func() error) error {
-	for wait := firstRetry; ; wait *= 2 {
+	for pause := firstRetry; ; pause *= 2 {
 		err := transfer()
-		if !errors.Is(err, store.ErrUnavailable) || wait > lastRetry {
+		if !errors.Is(err, store.ErrUnavailable) || pause > lastRetry {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return err
-		case <-time.After(wait):
 		}
 	}
 }

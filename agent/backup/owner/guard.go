@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // ErrForeign means that an archive is not known to be this cluster's.
@@ -150,7 +151,7 @@ func (s *Storage) Close() error { return s.storage.Close() }
 // Watch seeks the ownership until ctx ends, because the agent with the proof may have nothing to write.
 // It passes a lasting refusal to alarm, and "" when the refusal is over.
 func (s *Storage) Watch(ctx context.Context, alarm func(string)) {
-	for refused := false; pause(ctx, watchStep) == nil; {
+	for refused := false; wait.Sleep(ctx, watchStep); {
 		group, err := s.guard.cfg.Group()
 		if err == nil && !s.owned.Load() {
 			err = s.check(ctx, group)
@@ -236,8 +237,8 @@ func (s *Storage) take(ctx context.Context, a backup.Archive, old record, cluste
 	if err := old.pass(ctx, a, cluster, s.guard.address); err != nil {
 		return err
 	}
-	if err := pause(ctx, settle); err != nil {
-		return err
+	if !wait.Sleep(ctx, settle) {
+		return context.Cause(ctx)
 	}
 	switch now, err := read(ctx, a); {
 	case err != nil:
@@ -261,13 +262,4 @@ func (r record) describe() string {
 func refuse(a backup.Archive, why string) error {
 	return fmt.Errorf("%w: the archive of host group %s in %s %s: give this cluster another --backup-storage, "+
 		"or run `zeroctl backup adopt %[2]s` if the archive is this cluster's", ErrForeign, a.Group, a.Store, why)
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
 }

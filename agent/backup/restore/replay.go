@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // ErrReplay means that the private server did not apply exactly the planned transactions.
@@ -45,13 +46,19 @@ func (s session) replay(ctx context.Context, from mysql.GTIDPos, w history.Walk,
 func (s session) apply(ctx context.Context, size int64) (applied int64, err error) {
 	err = s.exec(ctx, "CHANGE MASTER TO MASTER_HOST='none.invalid', MASTER_USE_GTID=no, RELAY_LOG_FILE='../"+relayLog+"', RELAY_LOG_POS=4",
 		fmt.Sprintf("START SLAVE SQL_THREAD UNTIL RELAY_LOG_FILE='%s', RELAY_LOG_POS=%d", relayLog, size))
-	for ; err == nil; err = pause(ctx, pollInterval) {
+	if err != nil {
+		return 0, err
+	}
+	for {
 		rows, err := s.query(ctx, "SHOW ALL SLAVES STATUS")
 		if err != nil || len(rows) != 1 {
 			return 0, errors.Join(fmt.Errorf("%w: the applier has no status", ErrReplay), err)
 		}
 		status := rows[0]
 		if status["Slave_SQL_Running"] == "Yes" {
+			if !wait.Sleep(ctx, pollInterval) {
+				return 0, context.Cause(ctx)
+			}
 			continue
 		}
 		if why := status["Last_SQL_Error"]; why != "" {
@@ -63,5 +70,4 @@ func (s session) apply(ctx context.Context, size int64) (applied int64, err erro
 		}
 		return applied, s.exec(ctx, "RESET SLAVE ALL")
 	}
-	return 0, err
 }

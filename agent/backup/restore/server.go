@@ -13,6 +13,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -63,7 +64,7 @@ func serve(ctx context.Context, s *stage, options []string, work func(context.Co
 		return <-exit
 	}
 	if errors.Is(err, mysql.ErrInvalidConn) {
-		_ = pause(running, time.Second) // a dying server's last words explain more
+		wait.Sleep(running, time.Second) // a dying server's last words explain more
 	}
 	stop(err)
 	<-exit
@@ -84,15 +85,6 @@ func serverOptions(s *stage, own []string) []string {
 	})
 }
 
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
-}
-
 // connect waits for the server to start.
 func connect(ctx context.Context, login *mysql.Config, work func(session) error) error {
 	connector, err := mysql.NewConnector(login)
@@ -109,7 +101,7 @@ func connect(ctx context.Context, login *mysql.Config, work func(session) error)
 			defer conn.Close()
 			return work(session{conn})
 		}
-		if _, refused := errors.AsType[*mysql.MySQLError](err); refused || pause(ctx, pollInterval) != nil {
+		if _, refused := errors.AsType[*mysql.MySQLError](err); refused || !wait.Sleep(ctx, pollInterval) {
 			return fmt.Errorf("log in to the private server: %w", err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -57,13 +58,8 @@ func Watch(log hclog.Logger, registry prometheus.Registerer, files func() []File
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(lookEvery):
-				w.look(time.Now())
-			}
+		for wait.Sleep(ctx, lookEvery) {
+			w.look(time.Now())
 		}
 	})
 	return func() { cancel(); running.Wait() }

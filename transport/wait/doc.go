@@ -1,0 +1,2 @@
+// Package wait has the pauses of loops: a sleep that ends with its context, a back-off, and an accept loop that outlasts errors.
+package wait
