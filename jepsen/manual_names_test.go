@@ -24,10 +24,7 @@ var foreignNames = []string{
 	"binlog_expire_logs_seconds", "clone_max_data_bandwidth", "encrypt_binlog", "ignore_db_dirs", "innodb_log_file_size",
 	"innodb_page_size", "lower_case_table_names",
 	"ssl_ca", "ssl_cert", "ssl_key",
-	"binlog_do_db", "binlog_ignore_db", "replicate_do_db", "replicate_do_table", "replicate_events_marked_for_skip", "replicate_ignore_db",
-	"replicate_ignore_table", "replicate_rewrite_db", "replicate_wild_do_table", "replicate_wild_ignore_table",
-	// Keys that the manual lists as unsupported.
-	"host_group_clusters", "schema_configs",
+	"binlog_do_db", "binlog_ignore_db", "replicate_events_marked_for_skip", "replicate_rewrite_db",
 	// Fields of gRPC requests.
 	"backup_id", "no_wait",
 	// Values of metric labels.

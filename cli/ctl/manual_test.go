@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -58,7 +57,18 @@ func fileText(t *testing.T, path string) string {
 var codeWord = regexp.MustCompile(`"(zero\w+ [^"]+)"|(\$\{[^}]+\}|--[a-z][a-z-]*)`)
 
 // markCode puts the commands, secret references and flags of a help text in backticks.
-func markCode(text string) string { return codeWord.ReplaceAllString(text, "`$1$2`") }
+// It drops the syntax of a reference from the end of a flag's text, because the pages state that syntax once.
+func markCode(text string) string {
+	return codeWord.ReplaceAllString(strings.ReplaceAll(text, ": ${file:/path} or ${env:NAME}", ""), "`$1$2`")
+}
+
+// allowed is the kind of a key, with its range if the kind does not imply it.
+func allowed(key conf.Key) string {
+	if key.Range == "" || key.Kind == conf.KindBoolean || key.Kind == conf.KindReference {
+		return string(key.Kind)
+	}
+	return fmt.Sprintf("%s: %s", key.Kind, key.Range)
+}
 
 func TestManualConfiguration(t *testing.T) {
 	var b, unused strings.Builder
@@ -70,9 +80,9 @@ func TestManualConfiguration(t *testing.T) {
 		case key.Unused && !nested:
 			unusedSections[section] = true
 		case key.Unused || unusedSections[section]:
-			fmt.Fprintf(&unused, "| `%s` | %s | %s |\n", key.Path, key.Kind, markCode(key.Range))
+			fmt.Fprintf(&unused, "| `%s` | %s |\n", key.Path, allowed(key))
 		case nested:
-			fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", name, key.Kind, key.Default, markCode(key.Range), doc)
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", name, allowed(key), key.Default, doc)
 		default:
 			if key.Kind == conf.KindList {
 				doc += " A list of " + key.Range + "."
@@ -81,10 +91,10 @@ func TestManualConfiguration(t *testing.T) {
 			if key.Default != "required" {
 				absent = "If absent: " + key.Default + "."
 			}
-			fmt.Fprintf(&b, "\n## %s\n\n%s %s\n\n| key | kind | default | allowed | meaning |\n|---|---|---|---|---|\n", key.Path, doc, absent)
+			fmt.Fprintf(&b, "\n## %s\n\n%s %s\n\n| key | value | default | meaning |\n|---|---|---|---|\n", key.Path, doc, absent)
 		}
 	}
-	holdPage(t, "configuration.md", map[string]string{"keys": b.String(), "unused": "| key | kind | allowed |\n|---|---|---|\n" + unused.String()})
+	holdPage(t, "configuration.md", map[string]string{"keys": b.String(), "unused": "| key | value |\n|---|---|\n" + unused.String()})
 
 	_, example, _ := strings.Cut(fileText(t, "../../docs/configuration.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
@@ -140,11 +150,7 @@ func TestManualFlags(t *testing.T) {
 }
 
 func TestManualErrorCodes(t *testing.T) {
-	refused, _, _ := strings.Cut(fileText(t, "testdata/json/refused.txt"), "--- stderr ---")
-	parts := map[string]string{
-		"exits":        "| code | name | meaning |\n|---|---|---|\n",
-		"json/refused": "```text\n" + refused + "```\n",
-	}
+	parts := map[string]string{"exits": "| code | name | meaning |\n|---|---|---|\n"}
 	for _, e := range exitText {
 		parts["exits"] += fmt.Sprintf("| %d | %s | %s |\n", e.code, e.name, e.means)
 		var list string
@@ -173,26 +179,25 @@ func TestManualZeroctl(t *testing.T) {
 		"storage": strings.Join(storage, ""),
 	}
 	list := commandList{
-		shared: []sharedFlags{{"- [read flags](#read-flags)\n", reads}, {"- [storage flags](#storage-flags)\n", storage}},
-		topics: maps.Clone(topics),
-		said:   map[string]string{},
+		shared:    []sharedFlags{{nil, reads}, {[]string{"- [storage flags](#storage-flags)\n"}, storage}},
+		topics:    maps.Clone(topics),
+		explained: slices.Clone(explained),
 	}
 	for _, cmd := range root.Commands() {
-		if cmd.HasSubCommands() {
-			parts["commands"] += "\n## " + cmd.CommandPath() + "\n" + list.render(cmd, "###")
-		} else {
-			parts["commands"] += list.render(cmd, "##")
+		list.said = map[string]string{}
+		if entries := list.render(cmd); entries != "" {
+			parts["commands"] += "\n## " + cmd.CommandPath() + "\n\n" + entries
 		}
 	}
-	for path := range list.topics {
-		t.Errorf("topics names %q, which is no command", path)
+	for _, path := range slices.AppendSeq(list.explained, maps.Keys(list.topics)) {
+		t.Errorf("topics or explained names %q, which is no command", path)
 	}
 	holdPage(t, "zeroctl.md", parts)
 }
 
-// sharedFlags is a set of flags that the page lists once. A command that has all of them gets the link instead.
+// sharedFlags is a set of flags that the page lists once. A command that has all of them gets the link instead, if there is one.
 type sharedFlags struct {
-	link  string
+	link  []string
 	flags []string
 }
 
@@ -201,15 +206,16 @@ func (s sharedFlags) shorten(flags []string) []string {
 	if len(own)+len(s.flags) != len(flags) {
 		return flags
 	}
-	return append(own, s.link)
+	return append(own, s.link...)
 }
 
-// topics links the commands that another page explains. The list gives that link instead of their long help.
+// topics links the commands that another page explains.
 var topics = map[string]string{
 	"zeroctl backup adopt":      "backups.md#one-cluster-for-each-archive",
 	"zeroctl backup restore":    "backups.md#restore-to-a-point-in-time",
 	"zeroctl brake":             "switching.md#pausing-automatic-failover",
 	"zeroctl clone start":       "rebuilds.md",
+	"zeroctl config push":       "configuration.md#changing-the-configuration",
 	"zeroctl config rollback":   "configuration.md#changing-the-configuration",
 	"zeroctl group maintenance": "switching.md#pausing-automatic-failover",
 	"zeroctl group reopen":      "switching.md#restart-of-the-primary",
@@ -220,53 +226,74 @@ var topics = map[string]string{
 	"zeroctl switch start":      "switching.md",
 }
 
-// commandList renders the help of the commands, and says each thing once.
-type commandList struct {
-	shared []sharedFlags
-	topics map[string]string // those that no command has used yet
-	said   map[string]string // the first command with each paragraph
+// explained are the commands whose long help has a risk, a format or an exit code that no other page gives.
+// All other commands get their summary.
+var explained = []string{
+	"zeroctl bench get", "zeroctl clone status", "zeroctl config diff", "zeroctl group drop-replica", "zeroctl group import",
+	"zeroctl member remove", "zeroctl node drain", "zeroctl section apply", "zeroctl snapshot save", "zeroctl watch",
 }
 
-// text is the description of a command.
-func (l commandList) text(cmd *cobra.Command) string {
+// commandList renders the help of the commands, and explains each flag once below a heading.
+type commandList struct {
+	shared    []sharedFlags
+	topics    map[string]string // those that no command has used yet
+	explained []string          // likewise
+	said      map[string]string // the latest entry of each flag below the current heading
+}
+
+// text is the description of a command, indented for a list.
+func (l *commandList) text(cmd *cobra.Command) string {
 	if link, ok := l.topics[cmd.CommandPath()]; ok {
 		delete(l.topics, cmd.CommandPath())
 		return fmt.Sprintf("[%s](%s).\n", cmd.Short, link)
 	}
+	at := slices.Index(l.explained, cmd.CommandPath())
+	if at < 0 {
+		return markCode(cmd.Short) + ".\n"
+	}
+	l.explained = slices.Delete(l.explained, at, at+1)
 	var blocks []string
-	for i, paragraph := range strings.Split(cmp.Or(cmd.Long, cmd.Short+"."), "\n\n") {
-		first := cmp.Or(l.said[paragraph], cmd.CommandPath())
-		l.said[paragraph] = first
-		switch {
-		case i > 0 && first != cmd.CommandPath():
-			blocks = append(blocks, "The note on `"+first+"` applies too.\n")
-		case strings.HasPrefix(paragraph, " "):
-			blocks = append(blocks, "```text\n"+paragraph+"\n```\n")
-		default:
+	for paragraph := range strings.SplitSeq(cmd.Long, "\n\n") {
+		if strings.HasPrefix(paragraph, " ") {
+			blocks = append(blocks, "```text\n"+paragraph+"\n  ```\n")
+		} else {
 			blocks = append(blocks, markCode(strings.ReplaceAll(paragraph, "\n", " "))+"\n")
 		}
 	}
-	return strings.Join(blocks, "\n")
+	return strings.Join(blocks, "  ")
 }
 
-// render returns every runnable leaf below cmd, each under a heading of that level.
-func (l commandList) render(cmd *cobra.Command, level string) (page string) {
+// render returns an entry for every runnable leaf below cmd.
+func (l *commandList) render(cmd *cobra.Command) (page string) {
 	for _, below := range cmd.Commands() {
-		page += l.render(below, level)
+		page += l.render(below)
 	}
 	if cmd.HasSubCommands() || !cmd.Runnable() {
 		return page
 	}
-	page = fmt.Sprintf("\n%s %s\n\n", level, cmd.CommandPath())
-	if args := strings.TrimPrefix(cmd.Use, cmd.Name()+" "); cmd.Use != cmd.Name() {
-		page += fmt.Sprintf("`%s`\\\n", args)
-	}
+	usage := strings.TrimPrefix(cmd.Parent().CommandPath()+" "+cmd.Use, "zeroctl ")
+	page = fmt.Sprintf("- **`%s`**: %s", usage, l.text(cmd))
 	flags := flagList(cmd)
 	for _, s := range l.shared {
 		flags = s.shorten(flags)
 	}
-	return page + l.text(cmd) + strings.Join(flags, "")
+	var repeated []string
+	for _, flag := range flags {
+		name := flagWord.FindString(flag)
+		if name != "" && l.said[name] == flag {
+			repeated = append(repeated, "`"+name+"`")
+			continue
+		}
+		l.said[name] = flag
+		page += "  " + flag
+	}
+	if len(repeated) > 0 {
+		page += "  - as above: " + strings.Join(repeated, ", ") + "\n"
+	}
+	return page
 }
+
+var flagWord = regexp.MustCompile(`--[a-z0-9-]+`)
 
 func flagList(cmd *cobra.Command) (list []string) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
