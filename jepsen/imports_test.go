@@ -38,13 +38,15 @@ var layers = []layer{
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
 	{dir: "cluster/keeper/monitor/history", own: []string{"cluster/boltpages", "transport"}},
-	{dir: keepertest, own: []string{"cluster", "fsm", "transport"}},
+	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},
 	{dir: "proxy/mysql/sqltext", own: []string{}, libs: []string{}},
 	{dir: "agent", own: []string{"agent", "transport"}},
 	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},
 	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
+	// The kit imports nothing of zero, so the tests of every layer may import it.
+	{dir: testkit, own: []string{}, libs: []string{"github.com/go-sql-driver/mysql"}},
 }
 
 const (
@@ -55,7 +57,10 @@ const (
 	yaml    = "github.com/goccy/go-yaml"
 )
 
-const keepertest = "cluster/keeper/internal/keepertest"
+const (
+	keepertest = "cluster/keeper/internal/keepertest"
+	testkit    = "jepsen/testkit"
+)
 
 // impure are the packages through which a state machine could see anything but the log.
 var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log", "runtime", "plugin", "unsafe"}
@@ -124,7 +129,7 @@ func importRules(t *tree) []string {
 // refuses says why a file of the layer may not import p, or nothing.
 func (l layer) refuses(f sourceFile, p string) string {
 	if own, ok := strings.CutPrefix(p, module+"/"); ok {
-		if f.test && anyWithin(own, l.tests) {
+		if f.test && (own == testkit || anyWithin(own, l.tests)) {
 			return ""
 		}
 		if !anyWithin(own, l.own) || anyWithin(own, l.not) {
@@ -215,6 +220,9 @@ func TestImportRulesCanFail(t *testing.T) {
 		{name: "cobra in agent", files: file("agent/a.go", "github.com/spf13/cobra"), want: "only cli"},
 		{name: "cli with jepsen", files: file("cli/a.go", z("jepsen/fleet")), want: "cli may import of zero only"},
 		{name: "a test with jepsen", files: file("proxy/a_test.go", z("jepsen/fleet")), want: "only proxy, transport"},
+		{name: "a test with the kit", files: file("proxy/a_test.go", z(testkit))},
+		{name: "a program with the kit", files: file("proxy/a.go", z(testkit)), want: "only proxy, transport"},
+		{name: "the kit with a layer", files: file(testkit+"/a.go", z("agent/mysql")), want: "jepsen/testkit may import of zero only"},
 		{name: "goleak in a test", files: file("fsm/a_test.go", "go.uber.org/goleak")},
 		{name: "goleak in a program", files: file("cli/a.go", "go.uber.org/goleak"), want: "for tests"},
 		{name: "porcupine in jepsen", files: file("jepsen/model/a.go", "github.com/anishathalye/porcupine", z("fsm"))},

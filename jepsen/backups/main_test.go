@@ -12,7 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/enter"
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // patience bounds a wait for which the product promises no time.
@@ -62,7 +62,7 @@ func await(t *testing.T, cond func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	must(t, fleet.Eventually(ctx, 50*time.Millisecond, func(context.Context) error { return cond() }))
+	must(t, testkit.Poll(ctx, 50*time.Millisecond, func(context.Context) error { return cond() }))
 }
 
 // peer returns the path of a program of jepsen/peers. A missing program is a failure only if ZERO_PEERS is set.

@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // The hosts of a scene.
@@ -93,7 +94,7 @@ func newStorage(t *testing.T, servers int) *scene {
 
 // newScene returns once the group is healthy. agentArgs override the agents' flags.
 func newScene(t *testing.T, servers int, agentArgs ...string) *scene {
-	fleet.NeedMaria(t)
+	testkit.NeedMaria(t)
 	s := newStorage(t, servers)
 	t.Cleanup(s.checkLogs)
 	var err error

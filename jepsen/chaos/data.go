@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/release"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -294,7 +295,7 @@ func (d *Data) zeroctl(ctx context.Context, args ...string) error {
 
 // healthy waits until `zeroctl status` exits with 0.
 func (d *Data) healthy(ctx context.Context) error {
-	return fleet.Eventually(ctx, 100*time.Millisecond, func(ctx context.Context) error { return d.zeroctl(ctx, "status") })
+	return testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error { return d.zeroctl(ctx, "status") })
 }
 
 // ready waits until a dry-run switch to each replica passes. Replicas need a moment after the start until they acknowledge.
@@ -302,7 +303,7 @@ func (d *Data) ready(ctx context.Context) error {
 	if err := d.healthy(ctx); err != nil {
 		return err
 	}
-	return fleet.Eventually(ctx, 100*time.Millisecond, func(ctx context.Context) error {
+	return testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
 		for i := range d.Hosts[1:] {
 			if err := d.zeroctl(ctx, "switch", "start", "--group", dataGroup, "--to", strconv.Itoa(i+1), "--dry-run"); err != nil {
 				return err

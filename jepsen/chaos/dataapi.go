@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -60,7 +60,7 @@ func (d *Data) Switch(ctx context.Context, id string) (api.Switch, error) {
 // Ended waits until a switch is over, either way.
 func (d *Data) Ended(ctx context.Context, id string) (api.Switch, error) {
 	var s api.Switch
-	err := fleet.Eventually(ctx, 20*time.Millisecond, func(ctx context.Context) (err error) {
+	err := testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) (err error) {
 		if s, err = d.Switch(ctx, id); err == nil && s.Open {
 			err = fmt.Errorf("switch %s is in %s", id, s.State)
 		}
@@ -73,7 +73,7 @@ func (d *Data) Ended(ctx context.Context, id string) (api.Switch, error) {
 func (d *Data) noSwitch(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, wholeAgain)
 	defer cancel()
-	return fleet.Eventually(ctx, 20*time.Millisecond, func(ctx context.Context) error {
+	return testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
 		g, err := d.Group(ctx)
 		if err == nil && g.OpenSwitch != "" {
 			err = fmt.Errorf("switch %s is open", g.OpenSwitch)

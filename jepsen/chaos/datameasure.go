@@ -12,7 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/check"
 	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // Loss is a way to lose the primary.
@@ -153,7 +153,7 @@ func (r *Run) loseOnce(ctx context.Context, kind Loss) (time.Duration, LossSteps
 	waiting, stop := context.WithTimeout(ctx, lossLimit)
 	defer stop()
 	var first time.Duration
-	err = fleet.Eventually(waiting, 5*time.Millisecond, func(context.Context) (err error) {
+	err = testkit.Poll(waiting, 5*time.Millisecond, func(context.Context) (err error) {
 		first, err = r.writers.otherAcked()
 		return err
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // rebuildTime is the timeout for rebuilding a server.
@@ -18,7 +19,7 @@ const rebuildTime = 30 * time.Second
 // automatically.
 func (r *Run) mend(ctx context.Context) (int, error) {
 	built := 0
-	err := fleet.Eventually(ctx, 200*time.Millisecond, func(attempt context.Context) error {
+	err := testkit.Poll(ctx, 200*time.Millisecond, func(attempt context.Context) error {
 		g, err := r.Data.Group(attempt)
 		if err != nil {
 			return err
@@ -87,7 +88,7 @@ func (h *DBHost) rebuild(ctx context.Context, r *Run, primary *DBHost) error {
 	if err := h.Agent.Launch(); err != nil {
 		return err
 	}
-	return fleet.Eventually(ctx, 100*time.Millisecond, func(ctx context.Context) error { // the keepers still hold the agent's old report
+	return testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error { // the keepers still hold the agent's old report
 		g, err := r.Data.Group(ctx)
 		if err != nil {
 			return err

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // Recovery timeouts of the data plane after the last fault.
@@ -89,7 +89,7 @@ func (r *Run) settleData(ctx context.Context) error {
 // order waits until the fleet is settled and healthy. The error is the last problem seen.
 func (r *Run) order(ctx context.Context) error {
 	var last error
-	err := fleet.Eventually(ctx, 100*time.Millisecond, func(attempt context.Context) error {
+	err := testkit.Poll(ctx, 100*time.Millisecond, func(attempt context.Context) error {
 		verdict, err := r.Data.settled(attempt)
 		if err == nil {
 			err = verdict.Err()
@@ -147,7 +147,7 @@ func (r *Run) healData(ctx context.Context) error {
 
 // writesThrough waits until each proxy has acknowledged a write that began after since.
 func (r *Run) writesThrough(ctx context.Context, since time.Duration) error {
-	return fleet.Eventually(ctx, 20*time.Millisecond, func(context.Context) error {
+	return testkit.Poll(ctx, 20*time.Millisecond, func(context.Context) error {
 		var silent []string
 		for _, p := range r.Data.Proxies {
 			if r.writers.lastAcked(p.Name()) <= since {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/check"
 	"github.com/zerokeeper/zero/jepsen/fault/netns"
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -77,7 +77,7 @@ func (r *Run) playWatches(ctx context.Context, all []nemesis, p pace) error {
 		return nil
 	}
 	for _, w := range r.watches {
-		if err := fleet.Eventually(settling, 10*time.Millisecond, func(context.Context) error { return w.behind(last) }); err != nil {
+		if err := testkit.Poll(settling, 10*time.Millisecond, func(context.Context) error { return w.behind(last) }); err != nil {
 			r.Violation("I11: %v, %v after the end of all faults", err, settleTime)
 		}
 	}

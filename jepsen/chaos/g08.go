@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -326,7 +327,7 @@ func (g *striking) ends(ctx context.Context, s strike, before api.Group, struck 
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, strikeTime-(g.Timeline.Since()-struck))
-	err := fleet.Eventually(limited, 5*time.Millisecond, over)
+	err := testkit.Poll(limited, 5*time.Millisecond, over)
 	cancel()
 	took := g.Timeline.Since() - struck
 	if came && err == nil {
@@ -359,7 +360,7 @@ func (g *striking) ends(ctx context.Context, s strike, before api.Group, struck 
 	}
 	limited, cancel = context.WithTimeout(ctx, strikeTime)
 	defer cancel()
-	if err := fleet.Eventually(limited, 5*time.Millisecond, over); err != nil {
+	if err := testkit.Poll(limited, 5*time.Millisecond, over); err != nil {
 		g.late("I8: %s: the switch had not ended %v after everybody was back: %v", s, strikeTime, err)
 	}
 	return nil
@@ -389,7 +390,7 @@ func (g *striking) usable(ctx context.Context, s strike) error {
 	limited, cancel := context.WithTimeout(ctx, usableTime)
 	defer cancel()
 	acked := g.writers.Acked()
-	err := fleet.Eventually(limited, 20*time.Millisecond, func(ctx context.Context) error {
+	err := testkit.Poll(limited, 20*time.Millisecond, func(ctx context.Context) error {
 		if now := g.writers.Acked(); now <= acked {
 			return errors.New("no write was acknowledged")
 		}

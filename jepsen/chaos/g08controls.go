@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -100,7 +101,7 @@ func (d *directed) failover(ctx context.Context, leader *Node, limit time.Durati
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return fleet.Eventually(ctx, 5*time.Millisecond, func(ctx context.Context) error {
+	return testkit.Poll(ctx, 5*time.Millisecond, func(ctx context.Context) error {
 		for i, h := range d.Data.Hosts {
 			if i == d.from {
 				continue
@@ -117,7 +118,7 @@ func (d *directed) failover(ctx context.Context, leader *Node, limit time.Durati
 func (d *directed) startFailover(ctx context.Context, leader *Node) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	return fleet.Eventually(ctx, 20*time.Millisecond, func(ctx context.Context) error {
+	return testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
 		body := []byte(`{"hostGroup":"` + dataGroup + `","toIndex":-1,"kind":"failover","reason":"control"}`)
 		_, err := d.Quorum.peers.CallAt(ctx, leader.Addr(), api.SwitchStart, nil, body)
 		if err == nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/check"
 	"github.com/zerokeeper/zero/jepsen/fault/disk"
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func init() {
@@ -264,11 +264,11 @@ func (r *Run) keepOlder(ctx context.Context, n *Node) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, settleTime)
 	defer cancel()
-	if err := fleet.Eventually(ctx, 20*time.Millisecond, n.ready); err != nil {
+	if err := testkit.Poll(ctx, 20*time.Millisecond, n.ready); err != nil {
 		return err
 	}
 	// The group must record this start, because it recognizes an older copy by the start count.
-	return fleet.Eventually(ctx, 50*time.Millisecond, func(ctx context.Context) error { return r.recordedStart(ctx, n) })
+	return testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error { return r.recordedStart(ctx, n) })
 }
 
 // recordedStart returns nil once the group has recorded the keeper's current start.
@@ -292,7 +292,7 @@ func (r *Run) startDamaged(ctx context.Context, n *Node) (refused string, err er
 	n.ExpectEnd()
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	err = fleet.Eventually(ctx, 20*time.Millisecond, func(ctx context.Context) error {
+	err = testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
 		if !n.Running() {
 			return nil
 		}

@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -36,7 +36,7 @@ func (r *Run) remove(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return fleet.Eventually(ctx, 50*time.Millisecond, func(ctx context.Context) error {
+	return testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error {
 		_, err := r.Quorum.peers.Call(ctx, api.MemberRemove, nil, body)
 		if errors.Is(err, api.ErrKeyMissing) {
 			return nil // an attempt whose answer was lost
@@ -66,7 +66,7 @@ func (r *Run) rejoin(ctx context.Context, n *Node, memberID string) error {
 func (r *Run) voting(ctx context.Context, n *Node) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*settleTime)
 	defer cancel()
-	return fleet.Eventually(ctx, 50*time.Millisecond, func(ctx context.Context) error {
+	return testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error {
 		if err := n.ready(ctx); err != nil {
 			return err
 		}
@@ -96,7 +96,7 @@ func (r *Run) members(ctx context.Context) ([]api.Member, error) {
 func (r *Run) memberID(ctx context.Context, n *Node) (id string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, settleTime)
 	defer cancel()
-	err = fleet.Eventually(ctx, 50*time.Millisecond, func(ctx context.Context) error {
+	err = testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error {
 		status, err := r.Quorum.status(ctx, n)
 		id = status.MemberID
 		return err

@@ -10,8 +10,8 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/check"
-	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/release"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -112,7 +112,7 @@ func (r *Run) lead(ctx context.Context, kind string, n *Node) error {
 	if err != nil {
 		return err
 	}
-	err = fleet.Eventually(ctx, 50*time.Millisecond, func(ctx context.Context) error {
+	err = testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error {
 		if n.leads(ctx) {
 			return nil
 		}
@@ -138,7 +138,7 @@ func (r *Run) sendSnapshot(ctx context.Context, kind string, leader, n *Node) er
 		return err
 	}
 	var has uint64
-	err = fleet.Eventually(ctx, 50*time.Millisecond, func(context.Context) (err error) {
+	err = testkit.Poll(ctx, 50*time.Millisecond, func(context.Context) (err error) {
 		// The log is cut after a snapshot and before the next.
 		if has, err = lastButOneSnapshot(leader); err == nil && has <= before.Index+keptBySmall+100 {
 			err = fmt.Errorf("%s has a snapshot of entry %d, and %s is at %d", leader.Name(), has, n.Name(), before.Index)
@@ -200,7 +200,7 @@ func (r *Run) serves(ctx context.Context) error {
 		return err
 	}
 	defer probe.conn.Close()
-	return fleet.Eventually(ctx, 10*time.Millisecond, func(ctx context.Context) error {
+	return testkit.Poll(ctx, 10*time.Millisecond, func(ctx context.Context) error {
 		if op := probe.put(ctx, "probe", "upgrade", "x", nil); op.Outcome != check.OK {
 			return errors.New(op.Error)
 		}

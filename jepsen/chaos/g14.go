@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -180,7 +180,7 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 	}
 	mending, cancel := context.WithTimeout(ctx, wholeAgain+rebuildTime)
 	defer cancel()
-	if err := fleet.Eventually(mending, 50*time.Millisecond, func(ctx context.Context) error { // nothing is rebuilt from a dead primary
+	if err := testkit.Poll(mending, 50*time.Millisecond, func(ctx context.Context) error { // nothing is rebuilt from a dead primary
 		now, err := r.Data.primary(ctx)
 		if err != nil {
 			return err
@@ -228,7 +228,7 @@ func (r *Run) lay(ctx context.Context, h hand, replicas []*DBHost, late bool) er
 func (h hand) lay(ctx context.Context, replica *DBHost) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTime)
 	defer cancel()
-	return fleet.Eventually(ctx, 20*time.Millisecond, func(ctx context.Context) error { return replica.Exec(ctx, h.statements...) })
+	return testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error { return replica.Exec(ctx, h.statements...) })
 }
 
 // moreAcked waits for ackedAfter more acknowledged writes.
@@ -236,7 +236,7 @@ func (r *Run) moreAcked(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, writeAgain)
 	defer cancel()
 	want := r.writers.Acked() + ackedAfter
-	return fleet.Eventually(ctx, 5*time.Millisecond, func(context.Context) error {
+	return testkit.Poll(ctx, 5*time.Millisecond, func(context.Context) error {
 		if now := r.writers.Acked(); now < want {
 			return fmt.Errorf("%d writes were acknowledged, want %d", now, want)
 		}
@@ -250,7 +250,7 @@ func (r *Run) failOver(ctx context.Context, waits func(context.Context) error) (
 	defer cancel()
 	var started api.SwitchStarted
 	var refused error
-	err := fleet.Eventually(ctx, 50*time.Millisecond, func(ctx context.Context) error { // it may come too soon after the last one
+	err := testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error { // it may come too soon after the last one
 		err := r.Data.call(ctx, api.SwitchStart, api.SwitchStartRequest{HostGroup: dataGroup, ToIndex: api.AnyIndex, Kind: api.KindFailover, Reason: "it died"}, &started)
 		if errors.Is(err, &api.Error{Code: api.NoCandidate}) { // every replica needs a rebuild
 			refused, err = err, nil
@@ -261,7 +261,7 @@ func (r *Run) failOver(ctx context.Context, waits func(context.Context) error) (
 		return api.Switch{State: "refused", Code: api.NoCandidate, Error: fmt.Sprint(refused)}, err
 	}
 	var s api.Switch
-	err = fleet.Eventually(ctx, 5*time.Millisecond, func(ctx context.Context) (err error) {
+	err = testkit.Poll(ctx, 5*time.Millisecond, func(ctx context.Context) (err error) {
 		if s, err = r.Data.Switch(ctx, started.ID); err == nil && s.Open && s.State != fsm.StateCatchingUp {
 			err = fmt.Errorf("switch %s is in %s", s.ID, s.State)
 		}

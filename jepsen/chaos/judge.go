@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/check"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // checkTime bounds the search for a linearization.
@@ -37,7 +38,7 @@ func (r *Run) settle(ctx context.Context, w *workload) error {
 		return err
 	}
 	defer probe.conn.Close()
-	err = fleet.Eventually(settling, 10*time.Millisecond, func(ctx context.Context) error {
+	err = testkit.Poll(settling, 10*time.Millisecond, func(ctx context.Context) error {
 		if op := probe.put(ctx, "probe", "settled", "x", nil); op.Outcome != check.OK {
 			return errors.New(op.Error)
 		}

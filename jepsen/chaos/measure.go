@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/check"
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // MeasureKills kills the leader of three keepers count times, and prints the time until a new write is acknowledged.
@@ -57,7 +57,7 @@ func (r *Run) killOnce(ctx context.Context, c *client, i int) (time.Duration, er
 	}
 	waiting, cancel := context.WithTimeout(ctx, 2*settleTime)
 	defer cancel()
-	err = fleet.Eventually(waiting, time.Millisecond, func(ctx context.Context) error {
+	err = testkit.Poll(waiting, time.Millisecond, func(ctx context.Context) error {
 		if op := c.put(ctx, setID, "after", fmt.Sprint(i), nil); op.Outcome != check.OK {
 			return errors.New(op.Error)
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // sides holds the places by kind, and the roles at the start of a partition.
@@ -62,7 +62,7 @@ func (r *Run) sides(ctx context.Context) (sides, error) {
 		return s, err
 	}
 	s.leader = leader.index
-	return s, fleet.Eventually(ctx, 20*time.Millisecond, func(ctx context.Context) error {
+	return s, testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
 		primary, err := r.Data.primary(ctx)
 		if err == nil {
 			s.primary = primary.Place

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // pointsDir is where a process's fault points are armed, in its own directory.
@@ -77,7 +78,7 @@ func (a armed) reached() bool {
 
 // await waits until the point is reached, or errors when ctx ends before.
 func (a armed) await(ctx context.Context) error {
-	return fleet.Eventually(ctx, time.Millisecond, func(context.Context) error {
+	return testkit.Poll(ctx, time.Millisecond, func(context.Context) error {
 		if !a.reached() {
 			return fmt.Errorf("%s has not come to %s", a.proc.Name(), a.name)
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -162,7 +163,7 @@ func (q *Quorum) revive(ctx context.Context) error {
 
 // allReady waits until every member says that it is ready.
 func (q *Quorum) allReady(ctx context.Context) error {
-	return fleet.Eventually(ctx, 20*time.Millisecond, func(ctx context.Context) error {
+	return testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
 		return q.each(func(n *Node) error { return n.ready(ctx) })
 	})
 }
@@ -181,7 +182,7 @@ func (q *Quorum) each(f func(n *Node) error) error {
 // leader waits for a keeper that claims to lead. The highest term wins among several.
 func (q *Quorum) leader(ctx context.Context) (*Node, error) {
 	var leader *Node
-	err := fleet.Eventually(ctx, 10*time.Millisecond, func(ctx context.Context) error {
+	err := testkit.Poll(ctx, 10*time.Millisecond, func(ctx context.Context) error {
 		terms := make([]uint64, len(q.nodes))
 		_ = q.each(func(n *Node) error {
 			if n.Running() && n.leads(ctx) {
@@ -229,7 +230,7 @@ func (q *Quorum) heal() error {
 
 // agree waits until all members have the same state at one index, and returns that index.
 func (q *Quorum) agree(ctx context.Context) (index uint64, err error) {
-	err = fleet.Eventually(ctx, 50*time.Millisecond, func(ctx context.Context) error {
+	err = testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error {
 		answers := make([]api.NodeStatusAnswer, len(q.members()))
 		if err := q.each(func(n *Node) (err error) {
 			answers[n.index], err = q.status(ctx, n)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -32,7 +32,7 @@ func (d *demo) rejoin(ctx context.Context) error {
 		return err
 	}
 	var clones api.TaskListAnswer
-	err := fleet.Eventually(ctx, 4*lookEvery, func(ctx context.Context) error {
+	err := testkit.Poll(ctx, 4*lookEvery, func(ctx context.Context) error {
 		group, err := d.group(ctx)
 		if err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // tailLines is how much of each log a failed test shows; of a database's less.
@@ -144,7 +145,7 @@ func eventually(t *testing.T, ctx context.Context, d time.Duration, what string,
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	if err := fleet.Eventually(ctx, 20*time.Millisecond, fn); err != nil {
+	if err := testkit.Poll(ctx, 20*time.Millisecond, fn); err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}
 }

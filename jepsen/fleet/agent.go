@@ -74,7 +74,7 @@ func (f *Fleet) InitAccounts(ctx context.Context, m *Maria, own, replication Acc
 	if err != nil {
 		return fmt.Errorf("init the accounts on %s: %w", m.Name(), err)
 	}
-	ctx, cancel := bounded(ctx)
+	ctx, cancel := context.WithTimeout(ctx, zeroctlTimeout)
 	defer cancel()
 	res, err := f.Run(ctx, filepath.Join(bin, "zeroagent"), append([]string{"init", "--print-sql"}, flags...)...)
 	if err == nil && res.Code != 0 {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // outputDelay limits the wait for output after a command exits. A grandchild outside the process group may hold the pipe open.
@@ -33,7 +35,7 @@ func (f *Fleet) RunInput(ctx context.Context, stdin, name string, args ...string
 }
 
 func (f *Fleet) runIn(ctx context.Context, dir, stdin, name string, args ...string) (Result, error) {
-	path, err := lookProgram(name)
+	path, err := testkit.LookProgram(name)
 	if err != nil {
 		return Result{}, err
 	}

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // actors makes a directory in which zero's programs are this test binary; see actDaemon.
@@ -95,15 +97,20 @@ func TestDaemons(t *testing.T) {
 	wantArgs(t, "p1", argsOf(t, p.URL("/args")), map[string]string{"name": "p1", "data": filepath.Join(p.Dir(), "data"),
 		"keepers": addrs, "cluster": "shop", "mysql": p.MySQL(), "http": p.HTTP(), "extra": "e"})
 
-	m := &Maria{host: "127.0.0.1", port: 3306, socket: filepath.Join(f.Dir(), "db1", "mysqld.sock")}
-	a, err := f.StartAgent(ctx, AgentConfig{Name: "a1", Maria: m, Account: Account{"zero_agent", "agent's"},
-		Replication: Account{"zero_repl", "replica's"}})
+	m, err := f.NewMaria(ctx, MariaConfig{Name: "db1", Programs: testkit.Programs{
+		Install: []string{"sh", "-c", `mkdir "${0#--datadir=}"`}, Server: []string{"true"},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a, err := f.StartAgent(ctx, AgentConfig{Name: "a1", Maria: m, Account: Account{User: "zero_agent", Password: "agent's"},
+		Replication: Account{User: "zero_repl", Password: "replica's"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	got := argsOf(t, a.URL("/args"))
 	wantArgs(t, "a1", got, map[string]string{"name": "a1", "data": filepath.Join(a.Dir(), "data"), "keepers": addrs,
-		"mysql": "127.0.0.1:3306", "socket": m.Socket(), "user": "zero_agent", "replication-user": "zero_repl", "http": a.HTTP()})
+		"mysql": m.Addr(), "socket": m.Socket(), "user": "zero_agent", "replication-user": "zero_repl", "http": a.HTTP()})
 	for flag, want := range map[string]string{"password-ref": "agent's", "replication-password-ref": "replica's"} {
 		path, ok := strings.CutPrefix(got[flag], "${file:")
 		password, err := os.ReadFile(strings.TrimSuffix(path, "}"))

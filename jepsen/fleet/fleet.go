@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // ErrClosed is returned by any start in a closed fleet.
@@ -37,7 +39,7 @@ type Fleet struct {
 	opts    Options
 	log     hclog.Logger
 	dir     string
-	ports   *Ports
+	ports   *testkit.Ports
 	spawner *spawner
 	janitor *janitor
 
@@ -58,10 +60,6 @@ type Fleet struct {
 	build    sync.Once
 	buildDir string
 	buildErr error
-
-	template    sync.Once
-	templateDir string
-	templateErr error
 }
 
 // New makes the directory and starts the janitor. The caller must Close the fleet.
@@ -82,7 +80,7 @@ func New(opts Options) (*Fleet, error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return nil, fmt.Errorf("make the fleet's directory: %w", err)
 	}
-	f := &Fleet{opts: opts, log: opts.Logger.Named("fleet"), dir: dir, ports: NewPorts(), spawner: newSpawner(),
+	f := &Fleet{opts: opts, log: opts.Logger.Named("fleet"), dir: dir, ports: testkit.NewPorts(), spawner: newSpawner(),
 		names: make(map[string]bool)}
 	f.closing, f.close = context.WithCancel(context.Background())
 	if f.janitor, err = startJanitor(f.spawner, dir, opts.Keep); err != nil {

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // TestNothingIsLeftBehind lets a program that uses a fleet die in every way there is, and looks for its processes and files.
@@ -55,7 +57,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, pid := range []int{parent, child} {
-				if _, err := processState(pid); err != nil {
+				if _, err := testkit.ProcessState(pid); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -77,7 +79,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 				}
 				return
 			}
-			err = Eventually(limited(t), time.Millisecond, func(context.Context) error {
+			err = testkit.Poll(limited(t), time.Millisecond, func(context.Context) error {
 				if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 					return fmt.Errorf("the directory is there: %v", err)
 				}
@@ -127,7 +129,7 @@ func TestJanitorForgetsWhatHasEnded(t *testing.T) {
 	if ws, ok := listed.ProcessState.Sys().(syscall.WaitStatus); !ok || ws.Signal() != syscall.SIGKILL {
 		t.Errorf("the listed group ended with %v, want SIGKILL", listed.ProcessState)
 	}
-	if state, err := processState(forgotten.Process.Pid); err != nil || state == 'Z' {
+	if state, err := testkit.ProcessState(forgotten.Process.Pid); err != nil || state == 'Z' {
 		t.Errorf("the janitor ended a group that it had been told to forget: %c %v", state, err)
 	}
 	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {

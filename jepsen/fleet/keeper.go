@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // Keeper is a zerokeeper of the fleet.
@@ -83,7 +85,7 @@ func (f *Fleet) Leader(ctx context.Context) (*Keeper, error) {
 	ctx, cancel := context.WithTimeout(ctx, DefaultReadyTimeout)
 	defer cancel()
 	var leader atomic.Pointer[Keeper]
-	err := Eventually(ctx, readyInterval, func(ctx context.Context) error {
+	err := testkit.Poll(ctx, readyInterval, func(ctx context.Context) error {
 		// Ask concurrently and stop at the first yes, so that a paused keeper delays nothing.
 		asked, found := context.WithTimeout(ctx, leaderTimeout)
 		defer found()

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // TestMain lets the test binary play two more parts: under the name of one of zero's programs, a daemon that only answers
@@ -91,7 +93,7 @@ func actDying(how string) {
 	if err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		err = Eventually(ctx, time.Millisecond, func(context.Context) error {
+		err = testkit.Poll(ctx, time.Millisecond, func(context.Context) error {
 			if !strings.Contains(said(p), "child") {
 				return errors.New("no child yet")
 			}
@@ -149,8 +151,8 @@ func shell(t *testing.T, f *Fleet, name, script string, change ...func(*ProcConf
 // gone waits until no process has the id; a zombie counts as gone, for it is its parent's to bury.
 func gone(t *testing.T, pid int) {
 	t.Helper()
-	err := Eventually(limited(t), time.Millisecond, func(context.Context) error {
-		state, err := processState(pid)
+	err := testkit.Poll(limited(t), time.Millisecond, func(context.Context) error {
+		state, err := testkit.ProcessState(pid)
 		if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ESRCH) || state == 'Z' || state == 'X' {
 			return nil
 		}
@@ -175,7 +177,7 @@ func said(p *Proc) string {
 // waitLog waits until the process has said text.
 func waitLog(t *testing.T, p *Proc, text string) {
 	t.Helper()
-	err := Eventually(limited(t), time.Millisecond, func(context.Context) error {
+	err := testkit.Poll(limited(t), time.Millisecond, func(context.Context) error {
 		if log := said(p); !strings.Contains(log, text) {
 			return fmt.Errorf("the log of %s does not say %q: %s", p.Name(), text, log)
 		}

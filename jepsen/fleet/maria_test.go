@@ -9,11 +9,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // TestMaria takes three real servers through what the chaos tests and the demo ask of them.
 func TestMaria(t *testing.T) {
-	NeedMaria(t)
+	testkit.NeedMaria(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	f := ForTest(t, Options{})
@@ -42,7 +44,7 @@ func TestMaria(t *testing.T) {
 			}
 		}
 	})
-	if err := f.Replicate(ctx, primary, Account{"zero_repl", `it's a \ secret`}, replicas...); err != nil {
+	if err := f.Replicate(ctx, primary, Account{User: "zero_repl", Password: `it's a \ secret`}, replicas...); err != nil {
 		t.Fatal(err)
 	}
 	if err := primary.Exec(ctx, "CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY)",
@@ -124,17 +126,8 @@ func TestMaria(t *testing.T) {
 		if _, err := primary.Row(ctx, "SELECT 1 FROM DUAL WHERE 0"); !errors.Is(err, sql.ErrNoRows) {
 			t.Errorf("got %v, want ErrNoRows", err)
 		}
-		if err := replicas[0].Exec(ctx, "STOP SLAVE"); err != nil {
-			t.Fatal(err)
-		}
-		if err := replicas[0].caughtUp(ctx, ""); err == nil || !strings.Contains(err.Error(), "does not replicate") {
-			t.Errorf("got %v, want the state of replication", err)
-		}
 		if err := replicas[1].WaitCaughtUp(ctx, primary); err != nil { // it comes back to a restarted primary automatically
 			t.Fatal(err)
-		}
-		if err := replicas[1].caughtUp(ctx, "0-1-99999999"); err == nil || !strings.Contains(err.Error(), "has not reached") {
-			t.Errorf("got %v, want the position", err)
 		}
 	})
 }
@@ -147,7 +140,7 @@ func wantRows(t *testing.T, ctx context.Context, m *Maria, want string) {
 }
 
 func TestMariaThatCannotStart(t *testing.T) {
-	NeedMaria(t)
+	testkit.NeedMaria(t)
 	f := newTestFleet(t)
 	_, err := f.StartMaria(limited(t), MariaConfig{Name: "db", Args: []string{"--no-such-option"}})
 	if err == nil || !strings.Contains(err.Error(), "no-such-option") {
@@ -159,31 +152,5 @@ func TestMariaThatCannotStart(t *testing.T) {
 	}
 	if err := f.Close(); err != nil {
 		t.Error(err)
-	}
-}
-
-func TestNeedMaria(t *testing.T) {
-	for ci, want := range map[string]string{"": "skip", "false": "skip", "true": "fatal"} {
-		t.Setenv("CI", ci)
-		rec := &recorder{}
-		needed(rec, "mariadbd", errors.New("not found"))
-		if rec.said != want {
-			t.Errorf("CI=%q: %q, want %q", ci, rec.said, want)
-		}
-	}
-}
-
-// recorder is a TB that remembers how a test was ended.
-type recorder struct {
-	TB
-	said string
-}
-
-func (r *recorder) Helper()               {}
-func (r *recorder) Fatalf(string, ...any) { r.end("fatal") }
-func (r *recorder) Skipf(string, ...any)  { r.end("skip") }
-func (r *recorder) end(how string) {
-	if r.said == "" { // a real TB does not come back from either
-		r.said = how
 	}
 }

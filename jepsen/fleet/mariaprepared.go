@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // HoldPrepared brings a replica's parallel workers to a stand behind one slow transaction, as any mix of long and short
@@ -25,16 +27,16 @@ func (m *Maria) HoldPrepared(ctx context.Context, primary *Maria) (release func(
 	); err != nil {
 		return nil, err
 	}
-	reader, err := m.db.BeginTx(ctx, nil)
+	reader, err := m.DB().BeginTx(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
 	_, err = reader.ExecContext(ctx, "SELECT id FROM app.held WHERE id = 1 LOCK IN SHARE MODE")
 	err = errors.Join(err, primary.Exec(ctx, "UPDATE app.held SET v = 'slow' WHERE id = 1", "INSERT INTO app.held VALUES (3, 'quick')"), prepare("late", 4))
 	if err == nil {
-		waiting, cancel := bounded(ctx)
+		waiting, cancel := context.WithTimeout(ctx, ReplicationTimeout)
 		defer cancel()
-		err = Eventually(waiting, 50*time.Millisecond, func(ctx context.Context) error {
+		err = testkit.Poll(waiting, 50*time.Millisecond, func(ctx context.Context) error {
 			n, err := m.Value(ctx, "SELECT COUNT(*) FROM information_schema.processlist WHERE state LIKE 'Waiting for prior transaction to commit%'")
 			if err == nil && n != "2" {
 				err = fmt.Errorf("%s workers wait for their turn, want 2", n)

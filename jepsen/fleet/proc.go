@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const (
@@ -68,21 +69,25 @@ type Proc struct {
 
 // NewProc registers a process with the fleet and makes its directory; Start starts it.
 func (f *Fleet) NewProc(cfg ProcConfig) (*Proc, error) {
+	dir, err := f.subdir(cfg.Name)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", cfg.Name, err)
+	}
+	return f.newProcIn(dir, cfg)
+}
+
+func (f *Fleet) newProcIn(dir string, cfg ProcConfig) (*Proc, error) {
 	if cfg.StopTimeout <= 0 {
 		cfg.StopTimeout = DefaultStopTimeout
 	}
 	if cfg.ReadyTimeout <= 0 {
 		cfg.ReadyTimeout = DefaultReadyTimeout
 	}
-	path, err := lookProgram(cfg.Path)
+	path, err := testkit.LookProgram(cfg.Path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", cfg.Name, err)
 	}
 	cfg.Path = path
-	dir, err := f.subdir(cfg.Name)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", cfg.Name, err)
-	}
 	p := &Proc{fleet: f, cfg: cfg, dir: dir, log: dir + ".log"}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -244,19 +249,3 @@ func (p *Proc) Dir() string { return p.dir }
 
 // LogPath is the file with the output of all runs.
 func (p *Proc) LogPath() string { return p.log }
-
-// lookProgram finds a program: daemons of Debian live in directories that an ordinary user's PATH lacks.
-func lookProgram(name string) (string, error) {
-	path, err := exec.LookPath(name)
-	if err == nil {
-		return filepath.Abs(path)
-	}
-	if filepath.Base(name) == name {
-		for _, dir := range []string{"/usr/sbin", "/usr/local/sbin"} {
-			if path, err2 := exec.LookPath(filepath.Join(dir, name)); err2 == nil {
-				return path, nil
-			}
-		}
-	}
-	return "", fmt.Errorf("%w (`make deps` installs what the tests need)", err)
-}

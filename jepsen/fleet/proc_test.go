@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func TestProcStopAndExitStatus(t *testing.T) {
@@ -87,7 +89,7 @@ func TestProcPauseStandsStill(t *testing.T) {
 	p := shell(t, f, "p", "while :; do echo x >> ticks; sleep 0.002; done")
 	ticks := filepath.Join(p.Dir(), "ticks")
 	grows := func(from int64) error {
-		return Eventually(limited(t), time.Millisecond, func(context.Context) error {
+		return testkit.Poll(limited(t), time.Millisecond, func(context.Context) error {
 			info, err := os.Stat(ticks)
 			if err == nil && info.Size() <= from {
 				err = fmt.Errorf("%d bytes", info.Size())
@@ -101,7 +103,7 @@ func TestProcPauseStandsStill(t *testing.T) {
 	if err := p.Pause(limited(t)); err != nil {
 		t.Fatal(err)
 	}
-	if err := standsStill(p.PID()); err != nil {
+	if err := testkit.StandsStill(p.PID()); err != nil {
 		t.Fatalf("after Pause: %v", err)
 	}
 	before, err := os.Stat(ticks)
@@ -111,13 +113,13 @@ func TestProcPauseStandsStill(t *testing.T) {
 	if err := p.Resume(); err != nil {
 		t.Fatal(err)
 	}
-	if err := Eventually(limited(t), time.Microsecond, func(context.Context) error {
-		if standsStill(p.PID()) == nil {
+	if err := testkit.Poll(limited(t), time.Microsecond, func(context.Context) error {
+		if testkit.StandsStill(p.PID()) == nil {
 			return errors.New("still paused")
 		}
 		return nil
 	}); err != nil {
-		t.Fatalf("standsStill sees no difference: %v", err)
+		t.Fatalf("StandsStill sees no difference: %v", err)
 	}
 	if err := grows(before.Size() + 10); err != nil {
 		t.Fatalf("after Resume: %v", err)
@@ -145,7 +147,7 @@ func TestProcRestartKeepsTheLogAndTheDirectory(t *testing.T) {
 	if err := p.Start(limited(t)); err != nil {
 		t.Fatal(err)
 	}
-	if err := Eventually(limited(t), time.Millisecond, func(context.Context) error {
+	if err := testkit.Poll(limited(t), time.Millisecond, func(context.Context) error {
 		if n := strings.Count(said(p), "run <"); n != 3 {
 			return fmt.Errorf("the log tells of %d runs, want 3", n)
 		}

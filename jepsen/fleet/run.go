@@ -1,18 +1,17 @@
 package fleet
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // run is one execution of a Proc. pgid is valid until reaped is set. Reaping and signalling both hold mu, so no signal hits a reused
@@ -165,48 +164,7 @@ func (r *run) pause(ctx context.Context) error {
 	if err := r.signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	return Eventually(ctx, time.Millisecond, func(context.Context) error { return standsStill(r.pgid) })
-}
-
-// standsStill returns nil when every thread is stopped, dead, or in the kernel with the stop pending. A vfork waits in the kernel for its
-// stopped child.
-func standsStill(pid int) error {
-	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-	if err != nil {
-		return err
-	}
-	for _, thread := range threads {
-		tid, err := strconv.Atoi(thread.Name())
-		if err != nil {
-			return err
-		}
-		state, err := processState(tid)
-		if errors.Is(err, os.ErrNotExist) || errors.Is(err, unix.ESRCH) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		if !bytes.ContainsRune([]byte("TtDZX"), rune(state)) {
-			return fmt.Errorf("thread %d is in state %c, not stopped", tid, state)
-		}
-	}
-	return nil
-}
-
-// processState is the one-letter state of a process or thread in /proc/PID/stat. The name before it may hold anything, ")" included.
-func processState(pid int) (byte, error) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0, err
-	}
-	i := bytes.LastIndexByte(stat, ')')
-	if i < 0 || i+2 >= len(stat) {
-		return 0, fmt.Errorf("/proc/%d/stat has an unknown form", pid)
-	}
-	return stat[i+2], nil
+	return testkit.WaitStopped(ctx, r.pgid)
 }
 
 // until calls ready until it returns nil, the run ends, or ctx is done.
@@ -222,7 +180,7 @@ func (r *run) until(ctx context.Context, ready func(context.Context) error) erro
 		case <-stop:
 		}
 	})
-	err := Eventually(ctx, readyInterval, ready)
+	err := testkit.Poll(ctx, readyInterval, ready)
 	close(stop)
 	wg.Wait()
 	return err

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // newNetNS makes a network namespace that lasts as long as the test, and returns its path. It has no name and no mount: it
@@ -42,7 +44,7 @@ func newNetNS(t *testing.T) string {
 	})
 	m := <-ready
 	if errors.Is(m.err, unix.EPERM) {
-		needed(t, "the right to make network namespaces (root)", m.err)
+		testkit.Missing(t, "the right to make network namespaces (root)", m.err)
 	}
 	if m.err != nil {
 		t.Fatal(m.err)

@@ -8,6 +8,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const (
@@ -16,29 +18,6 @@ const (
 	maxProbeBody  = 1 << 20               // bytes of an HTTP answer that a probe reads
 	maxLogTail    = 64 << 10              // bytes that LogTail reads
 )
-
-// Eventually calls fn at once and then every interval, until fn returns nil. Each call has a timeout of two seconds. When ctx ends, the
-// error holds the cause and fn's last error. Eventually refuses a ctx that cannot end.
-func Eventually(ctx context.Context, interval time.Duration, fn func(context.Context) error) error {
-	if _, bounded := ctx.Deadline(); !bounded && ctx.Done() == nil {
-		return fmt.Errorf("wait: the context has neither deadline nor cancellation")
-	}
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
-		attempt, cancel := context.WithTimeout(ctx, probeTimeout)
-		err := fn(attempt)
-		cancel()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w (last: %w)", context.Cause(ctx), err)
-		case <-ticker.C:
-		}
-	}
-}
 
 // probeClient keeps no connections, because servers restart and tests check for leaked goroutines.
 var probeClient = &http.Client{
@@ -74,7 +53,7 @@ func StatusOK(status int, body []byte) error {
 
 // WaitHTTP fetches url until cond returns nil or ctx ends.
 func WaitHTTP(ctx context.Context, url string, cond func(status int, body []byte) error) error {
-	err := Eventually(ctx, readyInterval, probeHTTP(url, cond))
+	err := testkit.Poll(ctx, readyInterval, probeHTTP(url, cond))
 	if err != nil {
 		return fmt.Errorf("wait for %s: %w", url, err)
 	}

@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -10,34 +9,6 @@ import (
 	"testing"
 	"time"
 )
-
-func TestEventually(t *testing.T) {
-	calls := 0
-	if err := Eventually(limited(t), time.Microsecond, func(ctx context.Context) error {
-		if _, has := ctx.Deadline(); !has {
-			t.Error("an attempt without a deadline")
-		}
-		if calls++; calls < 3 {
-			return errors.New("not yet")
-		}
-		return nil
-	}); err != nil || calls != 3 {
-		t.Errorf("%d calls, %v", calls, err)
-	}
-
-	notYet, cause := errors.New("not yet"), errors.New("the operator gave up")
-	ctx, cancel := context.WithCancelCause(t.Context())
-	err := Eventually(ctx, time.Hour, func(context.Context) error {
-		cancel(cause)
-		return notYet
-	})
-	if !errors.Is(err, notYet) || !errors.Is(err, cause) {
-		t.Errorf("got %v, want the cause and the last error", err)
-	}
-	if err := Eventually(context.Background(), time.Millisecond, func(context.Context) error { return nil }); err == nil {
-		t.Error("a wait without a bound was accepted")
-	}
-}
 
 func TestWaitHTTP(t *testing.T) {
 	var asked atomic.Int32

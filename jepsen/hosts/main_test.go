@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/enter"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // tier is what these tests run in.
@@ -43,7 +44,7 @@ func newLab(t *testing.T, ctx context.Context, names ...string) *Lab {
 	if tier < fault.TierA {
 		t.Skipf("NOT TESTED: this runs in tier %s and needs A: run as root", tier)
 	}
-	fleet.NeedMaria(t)
+	testkit.NeedMaria(t)
 	f := fleet.ForTest(t, fleet.Options{})
 	l, err := NewLab(f, debianPackage(t, ctx, f))
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const (
@@ -31,7 +32,7 @@ type scene struct{ *stage.Stage }
 
 func newScene(t *testing.T, ctx context.Context) *scene {
 	t.Helper()
-	fleet.NeedMaria(t)
+	testkit.NeedMaria(t)
 	f := fleet.ForTest(t, fleet.Options{})
 	encryption, err := certificate(f.Dir())
 	if err != nil {

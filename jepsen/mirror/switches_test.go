@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -84,7 +85,7 @@ func (s *scene) working(t *testing.T, ctx context.Context, primary *fleet.Maria,
 		}
 		begin, err := count(ctx)
 		if err == nil {
-			err = fleet.Eventually(ctx, 20*time.Millisecond, func(ctx context.Context) error {
+			err = testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
 				if n, err := count(ctx); err != nil || n < begin+moved {
 					return fmt.Errorf("%d more writes, %w", n-begin, err)
 				}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -150,7 +151,7 @@ func (s *site) caughtUp(ctx context.Context) (status api.HistoryStatusAnswer, er
 	ctx, cancel := context.WithTimeout(ctx, 5*patience)
 	defer cancel()
 	behind := func(k api.HistoryKeeper) bool { return !k.CaughtUp || k.Values != s.values() }
-	err = fleet.Eventually(ctx, 50*time.Millisecond, func(ctx context.Context) error {
+	err = testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error {
 		err := rpc.Call(ctx, s.operator.Query, api.HistoryStatus, nil, struct{}{}, &status)
 		if err == nil && (len(status.Keepers) != 3 || slices.ContainsFunc(status.Keepers, behind)) {
 			err = fmt.Errorf("want %d values on each keeper: %+v", s.values(), status.Keepers)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/auth"
 )
 
@@ -53,7 +54,7 @@ func shakeHands(ctx context.Context, address, file string) error {
 
 func TestDaemonsStartWithExpiredCertificatesAndTakeUpRenewals(t *testing.T) {
 	t.Parallel()
-	fleet.NeedMaria(t)
+	testkit.NeedMaria(t)
 	ctx, f := t.Context(), fleet.ForTest(t, fleet.Options{})
 	file, until := filepath.Join(f.Dir(), "site.pem"), time.Now().Add(-time.Hour)
 	writeCertificate(t, file, until)

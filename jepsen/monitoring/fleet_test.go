@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const hooks = `hooks:
@@ -57,7 +58,7 @@ var rare = map[string]string{
 func TestFleet(t *testing.T) {
 	t.Parallel()
 	need(t, "prometheus")
-	fleet.NeedMaria(t)
+	testkit.NeedMaria(t)
 	ctx, f := t.Context(), fleet.ForTest(t, fleet.Options{})
 	hooksFile := filepath.Join(f.Dir(), "hooks.yaml")
 	must(t, os.WriteFile(hooksFile, []byte(hooks), 0o600))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // patience bounds each wait. Only a failing test uses it up.
@@ -77,7 +78,7 @@ func eventually(t *testing.T, check func(context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	must(t, fleet.Eventually(ctx, 200*time.Millisecond, check))
+	must(t, testkit.Poll(ctx, 200*time.Millisecond, check))
 }
 
 // await waits until each query, in turn, has a result.

@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // host is a server and its agent.
@@ -75,7 +76,7 @@ func (h *host) killServer() {
 	h.must(mysql.Signal(h.db.DataDir(), unix.SIGKILL))
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	h.must(fleet.Eventually(ctx, 10*time.Millisecond, func(context.Context) error {
+	h.must(testkit.Poll(ctx, 10*time.Millisecond, func(context.Context) error {
 		return expect(!mysql.Runs(h.db.DataDir()), "%s survives", h.name)
 	}))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const (
@@ -41,7 +42,7 @@ func newScene(t *testing.T, build ...string) *scene {
 	if tier < fault.TierA {
 		t.Skipf("NOT TESTED: this runs in tier %s and needs A: run as root", tier)
 	}
-	fleet.NeedMaria(t)
+	testkit.NeedMaria(t)
 	if !*long {
 		t.Parallel()
 	}
@@ -99,7 +100,7 @@ func (s *scene) await(cond func() error) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), patience)
 	defer cancel()
-	s.must(fleet.Eventually(ctx, 50*time.Millisecond, func(context.Context) error { return cond() }))
+	s.must(testkit.Poll(ctx, 50*time.Millisecond, func(context.Context) error { return cond() }))
 }
 
 func (s *scene) command(name string, args ...string) (string, error) {

@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/agent/tunnel"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -107,7 +108,7 @@ func (s *scene) route(ctx context.Context, name string) (r route, err error) {
 		r, err = s.frp(ctx, name, frpModes[name])
 	}
 	if err == nil {
-		err = fleet.Eventually(ctx, poll, func(ctx context.Context) error {
+		err = testkit.Poll(ctx, poll, func(ctx context.Context) error {
 			c, err := r.reach(ctx)
 			if err != nil {
 				return err

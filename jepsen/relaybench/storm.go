@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/gauge"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // arriving is how many clients register at once.
@@ -50,7 +51,7 @@ func (c *census) observer() func(tunnel.Event) {
 func (c *census) await(ctx context.Context, event string, at *stage.Node, want int) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*patience)
 	defer cancel()
-	return fleet.Eventually(ctx, poll, func(context.Context) error {
+	return testkit.Poll(ctx, poll, func(context.Context) error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if got := c.counts[place{event, at.Name()}]; got < want {

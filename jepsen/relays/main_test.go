@@ -14,7 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/enter"
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // patience bounds a wait for which the product promises no time.
@@ -103,7 +103,7 @@ func await(t *testing.T, cond func() error) time.Duration {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	start := time.Now()
-	must(t, fleet.Eventually(ctx, 20*time.Millisecond, func(context.Context) error { return cond() }))
+	must(t, testkit.Poll(ctx, 20*time.Millisecond, func(context.Context) error { return cond() }))
 	return time.Since(start)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // Names on the stage.
@@ -275,7 +276,7 @@ func (s *Stage) ServerOptions(i int) ([]string, error) {
 func (s *Stage) Healthy(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settle)
 	defer cancel()
-	return fleet.Eventually(ctx, 100*time.Millisecond, func(ctx context.Context) error {
+	return testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
 		return s.Zeroctl(ctx, nil, "status")
 	})
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // patience bounds each wait.
@@ -99,7 +100,7 @@ func (s *site) eventually(what string, fn func() error) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, patience)
 	defer cancel()
-	if err := fleet.Eventually(ctx, 100*time.Millisecond, func(context.Context) error { return fn() }); err != nil {
+	if err := testkit.Poll(ctx, 100*time.Millisecond, func(context.Context) error { return fn() }); err != nil {
 		s.t.Fatalf("%s: %v", what, err)
 	}
 }

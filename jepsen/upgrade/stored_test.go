@@ -15,10 +15,11 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func TestStoredData(t *testing.T) {
-	fleet.NeedMaria(t)
+	testkit.NeedMaria(t)
 	today := os.Getenv("ZERO_BIN")
 	if today == "" {
 		t.Skip("NOT TESTED: `make upgrade` builds the releases and runs this test")

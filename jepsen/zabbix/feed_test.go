@@ -6,11 +6,12 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 func TestReplicaFeedsTheHistory(t *testing.T) {
-	fleet.NeedMaria(t)
+	testkit.NeedMaria(t)
 	t.Parallel()
 	f := fleet.ForTest(t, fleet.Options{})
 	s, err := stage.Set(t.Context(), f, stage.Config{Proxies: 1, Servers: 2, KeeperArgs: []string{"--monitor-feed", "1s"}})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/enter"
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // patience bounds a wait for which the product promises no time.
@@ -69,6 +69,6 @@ func await(t *testing.T, cond func() error) time.Duration {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	start := time.Now()
-	must(t, fleet.Eventually(ctx, 250*time.Millisecond, func(context.Context) error { return cond() }))
+	must(t, testkit.Poll(ctx, 250*time.Millisecond, func(context.Context) error { return cond() }))
 	return time.Since(start)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // reporter is a zeroproxy that reports to Zabbix. Its name is also its name in Zabbix and the prefix of its hosts.
@@ -59,7 +60,7 @@ func TestUpstreamTasksAndAlarms(t *testing.T) {
 
 func newSite(t *testing.T) *site {
 	root := fleet.NeedZabbix(t)
-	fleet.NeedMaria(t)
+	testkit.NeedMaria(t)
 	t.Parallel()
 	f := fleet.ForTest(t, fleet.Options{})
 	ports, err := f.FreePorts(6)

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -33,7 +33,7 @@ type world struct {
 
 func newWorld(t *testing.T, nodes int) *world {
 	t.Helper()
-	ports := fleet.NewPorts()
+	ports := testkit.NewPorts()
 	port, err := ports.Take(1)
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package fleet
+package testkit
 
 import (
 	"errors"
@@ -80,8 +80,8 @@ func TestPortsAllOrNone(t *testing.T) {
 	if err := p.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.Take(1); !errors.Is(err, ErrClosed) {
-		t.Errorf("Take after Close: %v, want ErrClosed", err)
+	if _, err := p.Take(1); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("Take after Close: %v, want net.ErrClosed", err)
 	}
 }
 

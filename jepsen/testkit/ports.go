@@ -1,4 +1,4 @@
-package fleet
+package testkit
 
 import (
 	"errors"
@@ -53,7 +53,7 @@ func (p *Ports) Take(n int) ([]int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
-		return nil, ErrClosed
+		return nil, net.ErrClosed
 	}
 	ports := make([]int, 0, n)
 	claims := make([]net.PacketConn, 0, n)

@@ -1,4 +1,4 @@
-package fleet
+package testkit
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
-	"github.com/hashicorp/go-hclog"
 )
 
 // sqlTimeout bounds a statement whose context has no deadline.
@@ -19,9 +18,9 @@ const sqlTimeout = 30 * time.Second
 func openSocket(socket string) (*sql.DB, error) {
 	cfg := mysql.NewConfig()
 	cfg.User, cfg.Net, cfg.Addr = "root", "unix", socket
-	cfg.Timeout = probeTimeout
+	cfg.Timeout = AttemptTimeout
 	cfg.InterpolateParams, cfg.MultiStatements = true, true
-	cfg.Logger = hclog.NewNullLogger().StandardLogger(nil)
+	cfg.Logger = &mysql.NopLogger{}
 	connector, err := mysql.NewConnector(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("root's connections to %s: %w", socket, err)
@@ -41,39 +40,39 @@ func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 
 // Exec runs statements as root on a private connection, and stops at the first error. Session variables last for this call only. One
 // string may hold several statements.
-func (m *Maria) Exec(ctx context.Context, statements ...string) error {
+func (m *Instance) Exec(ctx context.Context, statements ...string) error {
 	ctx, cancel := bounded(ctx)
 	defer cancel()
 	conn, err := m.db.Conn(ctx)
 	if err != nil {
-		return fmt.Errorf("%s: %w", m.Name(), err)
+		return fmt.Errorf("%s: %w", m.cfg.Name, err)
 	}
 	defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }() // discards the connection with its session
 	for _, s := range statements {
 		if _, err = conn.ExecContext(ctx, s); err != nil {
-			return fmt.Errorf("%s: %s: %w", m.Name(), s, err)
+			return fmt.Errorf("%s: %s: %w", m.cfg.Name, s, err)
 		}
 	}
 	return nil
 }
 
 // Value runs a query as root and returns the first column of the first row as text ("" for NULL). No row is sql.ErrNoRows.
-func (m *Maria) Value(ctx context.Context, query string, args ...any) (string, error) {
+func (m *Instance) Value(ctx context.Context, query string, args ...any) (string, error) {
 	ctx, cancel := bounded(ctx)
 	defer cancel()
 	var v sql.NullString
 	if err := m.db.QueryRowContext(ctx, query, args...).Scan(&v); err != nil {
-		return "", fmt.Errorf("%s: %s: %w", m.Name(), query, err)
+		return "", fmt.Errorf("%s: %s: %w", m.cfg.Name, query, err)
 	}
 	return v.String, nil
 }
 
 // Row runs a query as root and returns its first row by column name, NULL as "". It suits SHOW SLAVE STATUS and its like.
 // No row is sql.ErrNoRows.
-func (m *Maria) Row(ctx context.Context, query string, args ...any) (map[string]string, error) {
+func (m *Instance) Row(ctx context.Context, query string, args ...any) (map[string]string, error) {
 	rows, err := m.Rows(ctx, query, args...)
 	if err == nil && len(rows) == 0 {
-		err = fmt.Errorf("%s: %s: %w", m.Name(), query, sql.ErrNoRows)
+		err = fmt.Errorf("%s: %s: %w", m.cfg.Name, query, sql.ErrNoRows)
 	}
 	if err != nil {
 		return nil, err
@@ -82,17 +81,17 @@ func (m *Maria) Row(ctx context.Context, query string, args ...any) (map[string]
 }
 
 // Rows runs a query as root and returns all rows by column name, NULL as "".
-func (m *Maria) Rows(ctx context.Context, query string, args ...any) ([]map[string]string, error) {
+func (m *Instance) Rows(ctx context.Context, query string, args ...any) ([]map[string]string, error) {
 	ctx, cancel := bounded(ctx)
 	defer cancel()
 	rows, err := m.db.QueryContext(ctx, query, args...)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %s: %w", m.Name(), query, err)
+		return nil, fmt.Errorf("%s: %s: %w", m.cfg.Name, query, err)
 	}
 	defer rows.Close()
 	names, err := rows.Columns()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %s: %w", m.Name(), query, err)
+		return nil, fmt.Errorf("%s: %s: %w", m.cfg.Name, query, err)
 	}
 	var all []map[string]string
 	for rows.Next() {
@@ -102,7 +101,7 @@ func (m *Maria) Rows(ctx context.Context, query string, args ...any) ([]map[stri
 			targets[i] = &values[i]
 		}
 		if err := rows.Scan(targets...); err != nil {
-			return nil, fmt.Errorf("%s: %s: %w", m.Name(), query, err)
+			return nil, fmt.Errorf("%s: %s: %w", m.cfg.Name, query, err)
 		}
 		row := make(map[string]string, len(names))
 		for i, name := range names {
@@ -111,7 +110,7 @@ func (m *Maria) Rows(ctx context.Context, query string, args ...any) ([]map[stri
 		all = append(all, row)
 	}
 	if err := rows.Err(); err != nil {
-		return nil, fmt.Errorf("%s: %s: %w", m.Name(), query, err)
+		return nil, fmt.Errorf("%s: %s: %w", m.cfg.Name, query, err)
 	}
 	return all, nil
 }
