@@ -68,7 +68,7 @@ func (d *driver) checkFit(s *fsm.Switch, primary, candidate *api.ClientView) []f
 	if g == nil {
 		return nil
 	}
-	list := fit.Compare(d.clientsOf(state, g, s.FromAddress, primary), d.clientsOf(state, g, s.ToAddress, candidate))
+	list := fit.Compare(d.survey.clientsOf(state, g, s.FromAddress, primary), d.survey.clientsOf(state, g, s.ToAddress, candidate))
 	_, accepted := d.accepted.Load(s.ID)
 	checks := make([]fsm.Check, 0, len(list)+1)
 	for _, one := range list {
@@ -84,7 +84,7 @@ func (d *driver) checkFit(s *fsm.Switch, primary, candidate *api.ClientView) []f
 		checks = append(checks, check)
 	}
 	if len(checks) == 0 {
-		checks = append(checks, fsm.Check{Rule: ruleFit, OK: true, Input: d.compared(state, g, primary, candidate)})
+		checks = append(checks, fsm.Check{Rule: ruleFit, OK: true, Input: d.survey.compared(state, g, primary, candidate)})
 	}
 	return checks
 }
@@ -96,8 +96,8 @@ func (d *driver) checkFitFailover(s *fsm.Switch) fsm.Check {
 	if g := state.Group(s.Group); g != nil {
 		primary, _, _ := d.presence.agent(s.FromAddress)
 		candidate, _, _ := d.presence.agent(s.ToAddress)
-		check.Input = d.compared(state, g, primary.Clients, candidate.Clients)
-		if list := d.differences(state, g, s.FromAddress, s.ToAddress); len(list) > 0 {
+		check.Input = d.survey.compared(state, g, primary.Clients, candidate.Clients)
+		if list := d.survey.differences(state, g, s.FromAddress, s.ToAddress); len(list) > 0 {
 			check.Input, check.Detail = differencesText(list), "no failover is refused for it"
 		}
 	}

@@ -6,9 +6,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
+	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // outcome is a step's result: the next state and the data for the switch record.
@@ -34,7 +38,22 @@ func undo(to string, err error) outcome {
 
 // driver drives one switch in one term.
 type driver struct {
-	*Keeper
+	cfg                Config
+	log                hclog.Logger
+	times              lease.Times
+	waits              waits
+	proxies, agents    *wire.InvokeRoute
+	presence           *presence
+	leases             *leases
+	proofs             *proofs
+	hooks              *hooks
+	refusals           *refusals
+	applying, accepted *sync.Map
+	roster             roster
+	record             record
+	survey             survey
+	hookCalls          hookCalls
+
 	term     uint64
 	id       string
 	accepts  bool           // a dry run accepts differences; real switches use Keeper.accepted
@@ -92,7 +111,7 @@ const refusedPause = 50 * time.Millisecond
 func (k *Keeper) drive(ctx context.Context, term uint64, id string) {
 	ctx, superseded := context.WithCancel(ctx) // also cancels d.work
 	defer superseded()
-	d := &driver{Keeper: k, term: term, id: id}
+	d := k.newDriver(term, id)
 	defer d.work.Wait()
 	defer k.hooks.poke(id)
 	defer k.accepted.Delete(id)

@@ -85,7 +85,8 @@ func (k *Keeper) switchDryRun(ctx context.Context, c *rpc.Request[api.SwitchStar
 	if names := k.vetoes(); len(names) > 0 {
 		answer.Warnings = append(answer.Warnings, "not asked in a dry run: the hooks that may say no, "+strings.Join(names, ", "))
 	}
-	d := &driver{Keeper: k, term: k.term.Load(), id: s.ID, accepts: c.Body.AcceptDifferences}
+	d := k.newDriver(k.term.Load(), s.ID)
+	d.accepts = c.Body.AcceptDifferences
 	out := d.preflight(ctx, s)
 	for _, check := range out.Checks {
 		answer.Checks = append(answer.Checks, api.Check(check))

@@ -32,7 +32,7 @@ func (k *Keeper) obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 		Members: g.Datasources, Settings: g.Settings, Policy: cmp.Or(g.Settings.Policy, fsm.PolicyLossless),
 	}
 	s.ToServer = datasource(state, s.ToAddress).ServerID
-	d := &driver{Keeper: k}
+	d := k.newDriver(0, "")
 	for _, c := range []fsm.Check{identityCheck("candidate identity", d.candidate(s), state), checkDistinct(state, s), d.checkDegraded(s)} {
 		if !c.OK {
 			list = append(list, c.Rule+": "+detailOf(c))
@@ -41,7 +41,7 @@ func (k *Keeper) obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 	if beat, _, heard := k.presence.agent(s.ToAddress); heard && g.Settings.NeedLoadCheck && beat.SystemInfo.LoadAvg.Avg1Min*1000 > float64(g.Settings.SafeLoad) {
 		list = append(list, fmt.Sprintf("the load of %s is %.2f, safe_load is %.2f", s.ToAddress, beat.SystemInfo.LoadAvg.Avg1Min, float64(g.Settings.SafeLoad)/1000))
 	}
-	for _, address := range d.recorded(s) {
+	for _, address := range d.record.recorded(s) {
 		if beat, _, _ := k.presence.agent(address); beat.Forgot && s.Policy != fsm.PolicyAvailable { // R27
 			list = append(list, contender{address: address}.forgetful())
 		}

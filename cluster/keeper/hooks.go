@@ -345,13 +345,13 @@ func (d *driver) mayBegin(ctx context.Context, s *fsm.Switch) error {
 		all.Go(func() {
 			result := resultOf(s, spec.Name, beforeSwitch) // the previous leader's result counts
 			if result == nil {
-				r := d.runHook(ctx, spec, s, happenings(s)[0])
+				r := d.hookCalls.runHook(ctx, spec, s, happenings(s)[0])
 				if ctx.Err() != nil {
 					return
 				}
 				result = &r
 				t := &told{result: r}
-				recorded := d.recordHook(ctx, d.term, s, t)
+				recorded := d.hookCalls.recordHook(ctx, d.term, s, t)
 				d.hooks.keep(s.ID, r, recorded)
 			}
 			if !result.OK {

@@ -26,25 +26,25 @@ func (k *Keeper) takesJoining(s *fsm.Switch) bool {
 // checkMember requires a member as the candidate (R17). A failover that takes a joining replica must prepare every
 // recorded replica. Promises of unprepared agents could keep the old primary writable.
 func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
-	state := d.membership(s.Group, s.ToAddress)
+	state := d.record.membership(s.Group, s.ToAddress)
 	check := fsm.Check{Rule: ruleMember, OK: state == fsm.ReplicaMember, Input: s.ToAddress + " is " + cmp.Or(state, "not recorded"), Detail: notMember(state)}
 	if state != fsm.ReplicaJoining {
 		return check
 	}
-	if !d.takesJoining(s) {
+	if !d.record.takesJoining(s) {
 		if g := d.cfg.Store.State().Group(s.Group); g != nil && failover(s) {
-			check.Detail += d.wayOut(g)
+			check.Detail += d.record.wayOut(g)
 		}
 		return check
 	}
-	silent := slices.DeleteFunc(d.recorded(s), func(address string) bool {
+	silent := slices.DeleteFunc(d.record.recorded(s), func(address string) bool {
 		_, connected := d.agents.Get(address)
 		return connected
 	})
 	switch {
 	case len(silent) > 0:
 		check.Detail = stillPromises(s.Group, silent)
-	case !d.knownByAll(&fsm.AdvanceSwitch{Joining: true}):
+	case !d.record.knownByAll(&fsm.AdvanceSwitch{Joining: true}):
 		check.Detail += "; an operator's failover may take it when every keeper runs this version"
 	default:
 		check.OK, check.Detail = true, "an operator takes it though the primary's agent has not stored the set with it: every recorded replica is asked to promise that primary nothing"
@@ -73,7 +73,7 @@ func failoverCommand(group string) string {
 
 // unstored describes what promoting a joining replica may lose. It is empty for a member.
 func (d *driver) unstored(s *fsm.Switch, address string) string {
-	if d.membership(s.Group, address) == fsm.ReplicaMember {
+	if d.record.membership(s.Group, address) == fsm.ReplicaMember {
 		return ""
 	}
 	return fmt.Sprintf("%s was silent since the host group was thawed: what only that server has, or one that these keepers do not know", s.FromAddress)
@@ -92,7 +92,7 @@ func (k *Keeper) nobody(g *fsm.HostGroup) string {
 
 // allPrepared fails unless every recorded replica is prepared (R13).
 func (d *driver) allPrepared(s *fsm.Switch, prepared []fsm.Prepared) error {
-	silent := slices.DeleteFunc(d.recorded(s), func(address string) bool {
+	silent := slices.DeleteFunc(d.record.recorded(s), func(address string) bool {
 		return slices.ContainsFunc(prepared, func(p fsm.Prepared) bool { return p.Address == address })
 	})
 	if len(silent) == 0 {

@@ -78,13 +78,13 @@ func (d *driver) meta() wire.Meta { return stamped(d.stamp, d.id) }
 // agent gives an order to the agent of a datasource.
 func (d *driver) agent(ctx context.Context, address, name string, meta wire.Meta, body any) (api.AgentState, error) {
 	var state api.AgentState
-	err := order(ctx, &d.agents, address, name, meta, body, &state)
+	err := order(ctx, d.agents, address, name, meta, body, &state)
 	return state, err
 }
 
 // tell gives an order to a proxy.
 func (d *driver) tell(ctx context.Context, p *fsm.Proxy, name string, meta wire.Meta, body any) error {
-	return order(ctx, &d.proxies, proxyKey(p.Cluster, p.ID), name, meta, body, nil)
+	return order(ctx, d.proxies, proxyKey(p.Cluster, p.ID), name, meta, body, nil)
 }
 
 // everyProxy sends an order to all proxies concurrently, retries until wait ends, and counts the proxies that obeyed. A
@@ -99,7 +99,7 @@ func (d *driver) everyProxy(ctx context.Context, s *fsm.Switch, wait time.Durati
 		errs []error
 		done int
 	)
-	for _, p := range d.taking(d.cfg.Store.State(), s.Cluster) {
+	for _, p := range d.roster.taking(d.cfg.Store.State(), s.Cluster) {
 		all.Go(func() {
 			ctx, cancel := d.heardProxy(ctx, p)
 			defer cancel()

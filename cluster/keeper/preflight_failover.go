@@ -38,7 +38,7 @@ func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check
 		{Rule: ruleBinlog, OK: true, Input: "skipped: in a failover everything that was received is applied before the commit"},
 	}
 	if g := state.Group(s.Group); s.Any && g != nil {
-		checks = append(checks, d.choiceSoFar(g, d.takesJoining(s)))
+		checks = append(checks, d.survey.choiceSoFar(g, d.record.takesJoining(s)))
 	}
 	return append(checks, d.checkSupported(s)...)
 }
@@ -59,7 +59,7 @@ func (d *driver) connected(s *fsm.Switch) bool {
 			return false
 		}
 	}
-	for _, address := range d.recorded(s) {
+	for _, address := range d.record.recorded(s) {
 		if _, ok := d.agents.Get(address); !ok {
 			return false
 		}
@@ -73,7 +73,7 @@ func (d *driver) checkGone(state *fsm.State, s *fsm.Switch) fsm.Check {
 	if g == nil {
 		return fsm.Check{Rule: ruleGone, Input: "the host group is gone"}
 	}
-	e := d.evidenceOf(state, g)
+	e := d.survey.evidenceOf(state, g)
 	e.unused = d.unused(s)
 	ok, why := e.gone()
 	check := fsm.Check{Rule: ruleGone, OK: ok, Input: why}
@@ -98,7 +98,7 @@ func checkFenceable(state *fsm.State, s *fsm.Switch) fsm.Check {
 func (d *driver) checkReachable(state *fsm.State, s *fsm.Switch) fsm.Check {
 	count := 0
 	var missing []string
-	for _, p := range d.taking(state, s.Cluster) {
+	for _, p := range d.roster.taking(state, s.Cluster) {
 		count++
 		if _, ok := d.proxies.Get(proxyKey(p.Cluster, p.ID)); !ok {
 			missing = append(missing, p.ID)
@@ -115,7 +115,7 @@ func (d *driver) checkReachable(state *fsm.State, s *fsm.Switch) fsm.Check {
 // acknowledged nothing and does not count.
 func (d *driver) checkReplicas(s *fsm.Switch) fsm.Check {
 	var missing []string
-	recorded := d.recorded(s)
+	recorded := d.record.recorded(s)
 	for _, address := range recorded {
 		if _, ok := d.agents.Get(address); !ok {
 			missing = append(missing, address)

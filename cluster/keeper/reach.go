@@ -100,8 +100,8 @@ func (d *driver) checkReached(ctx context.Context, s *fsm.Switch) fsm.Check {
 	if g == nil {
 		return check
 	}
-	suspects := d.unreachedBy(state, g, s.ToAddress)
-	for id := range d.unreachedBy(state, g, s.FromAddress) {
+	suspects := d.survey.unreachedBy(state, g, s.ToAddress)
+	for id := range d.survey.unreachedBy(state, g, s.FromAddress) {
 		delete(suspects, id)
 	}
 	var (
@@ -109,7 +109,7 @@ func (d *driver) checkReached(ctx context.Context, s *fsm.Switch) fsm.Check {
 		mu    sync.Mutex
 		found = map[string]string{}
 	)
-	for _, p := range d.taking(state, s.Cluster) {
+	for _, p := range d.roster.taking(state, s.Cluster) {
 		if suspects[p.ID] == "" {
 			continue
 		}
@@ -136,7 +136,7 @@ func (d *driver) checkFollowed(s *fsm.Switch) fsm.Check {
 	if g == nil {
 		return check
 	}
-	found := d.unfollowedBy(g, s.ToAddress)
+	found := d.survey.unfollowedBy(g, s.ToAddress)
 	if who, why := nameAll(found); who != "" {
 		check.OK, check.Input, check.Detail = len(found) < len(g.Datasources)-1, "not "+who, why
 	}

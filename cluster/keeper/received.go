@@ -201,7 +201,7 @@ func (k *Keeper) reminder(g *fsm.HostGroup, address string) string {
 func (d *driver) everReceived(s *fsm.Switch, list []contender) []fsm.Received {
 	var marks []fsm.Received
 	if g := d.cfg.Store.State().Group(s.Group); g != nil {
-		marks = d.marks(g)
+		marks = d.record.marks(g)
 	}
 	for _, c := range list {
 		for _, text := range []string{c.highWater, c.received} {
@@ -218,7 +218,7 @@ func (d *driver) agreeAhead(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.CallTimeout)
 	defer cancel()
 	level, _ := fsm.Needs(fsm.Header{}, &fsm.BeginReign{})
-	if d.cfg.Store.State().FeatureLevel() >= level || d.asRecorded(fsm.Received{Address: "any"}) == nil {
+	if d.cfg.Store.State().FeatureLevel() >= level || d.record.asRecorded(fsm.Received{Address: "any"}) == nil {
 		return
 	}
 	if _, err := feature.Refused(d.cfg.Store.ProposeInTerm(ctx, d.term, fsm.Header{}, &fsm.RaiseFeatureLevel{Level: level})); err != nil && ctx.Err() == nil {
@@ -265,7 +265,7 @@ func (d *driver) checkReceived(s *fsm.Switch) fsm.Check {
 		return check
 	}
 	left := gtids{}
-	for _, address := range d.recorded(s) {
+	for _, address := range d.record.recorded(s) {
 		beat, _, _ := d.presence.agent(address)
 		if beat.Forgot {
 			check.OK, check.Detail = s.Policy == fsm.PolicyAvailable, contender{address: address}.forgetful()
@@ -279,7 +279,7 @@ func (d *driver) checkReceived(s *fsm.Switch) fsm.Check {
 		left = left.union(position)
 	}
 	check.Input = "the replicas have " + left.String()
-	if check.Detail = missing(d.marks(g), left); check.Detail != "" {
+	if check.Detail = missing(d.record.marks(g), left); check.Detail != "" {
 		check.OK = s.Policy == fsm.PolicyAvailable
 	}
 	return check

@@ -318,7 +318,7 @@ func notMember(state string) string {
 // may have.
 func (d *driver) checkDegraded(s *fsm.Switch) fsm.Check {
 	check := fsm.Check{Rule: ruleDegraded, OK: true, Input: "not degraded"}
-	text := d.degradedText(s.Group)
+	text := d.record.degradedText(s.Group)
 	if text == "" {
 		return check
 	}

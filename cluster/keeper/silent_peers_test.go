@@ -66,7 +66,7 @@ func TestSwitchEndsWithoutThoseWhoDoNotCome(t *testing.T) {
 // to follow at once.
 func TestFirstFollowers(t *testing.T) {
 	f := world(t, 1, plainDocument, tuning{})
-	d := &driver{Keeper: f.leader().keeper.Load()}
+	d := f.leader().keeper.Load().newDriver(0, "")
 	s := &fsm.Switch{Group: "orders", Members: []string{db0, db1, db2}, FromAddress: db0, ToAddress: db1}
 	if got := d.firstFollowers(s); len(got) != 1 || got[0] != db2 {
 		t.Errorf("%v are told first, want %s, which acknowledges", got, db2)

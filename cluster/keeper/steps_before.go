@@ -114,7 +114,7 @@ func (d *driver) checkProxies(s *fsm.Switch) fsm.Check {
 	check := fsm.Check{Rule: ruleProxies, OK: true}
 	count := 0
 	var missing []string
-	for _, p := range d.taking(d.cfg.Store.State(), s.Cluster) {
+	for _, p := range d.roster.taking(d.cfg.Store.State(), s.Cluster) {
 		count++
 		if _, ok := d.proxies.Get(proxyKey(p.Cluster, p.ID)); p.Status != fsm.StatusUp || !ok {
 			check.OK = false
@@ -141,7 +141,7 @@ func identityCheck(rule string, want api.Datasource, state *fsm.State) fsm.Check
 // examineServers runs both agents' checks. The candidate goes first, because a replica read after its primary could seem errant.
 func (d *driver) examineServers(ctx context.Context, s *fsm.Switch, primary api.Datasource) ([]fsm.Check, error) {
 	var state api.AgentState
-	if err := order(ctx, &d.agents, s.FromAddress, api.StateFetch, nil, api.StateFetchRequest{}, &state); err != nil {
+	if err := order(ctx, d.agents, s.FromAddress, api.StateFetch, nil, api.StateFetchRequest{}, &state); err != nil {
 		return nil, fmt.Errorf("primary %s: %w", s.FromAddress, err)
 	}
 	body := api.PreflightDatasourceRequest{
@@ -167,7 +167,7 @@ func (d *driver) examineServers(ctx context.Context, s *fsm.Switch, primary api.
 }
 
 func (d *driver) examine(ctx context.Context, address string, body api.PreflightDatasourceRequest) (answer api.PreflightAnswer, err error) {
-	err = order(ctx, &d.agents, address, api.PreflightDatasource, d.meta(), body, &answer)
+	err = order(ctx, d.agents, address, api.PreflightDatasource, d.meta(), body, &answer)
 	return answer, err
 }
 
@@ -199,7 +199,7 @@ func (d *driver) checkLoad(ctx context.Context, s *fsm.Switch) fsm.Check {
 		return fsm.Check{Rule: ruleLoad, OK: true, Input: "skipped: need_load_check is false"}
 	}
 	var load api.Load
-	if err := order(ctx, &d.agents, s.ToAddress, api.LoadFetch, nil, api.LoadFetchRequest{}, &load); err != nil {
+	if err := order(ctx, d.agents, s.ToAddress, api.LoadFetch, nil, api.LoadFetchRequest{}, &load); err != nil {
 		return fsm.Check{Rule: ruleLoadFetch, Input: err.Error(), Detail: "the load could not be fetched"}
 	}
 	safe := float64(s.Settings.SafeLoad) / 1000
@@ -213,9 +213,9 @@ func (d *driver) checkBinlog(ctx context.Context, s *fsm.Switch) fsm.Check {
 		return fsm.Check{Rule: ruleBinlog, OK: true, Input: "skipped: need_binlog_check is false"}
 	}
 	var executed, written api.Binlog
-	err := order(ctx, &d.agents, s.ToAddress, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogSlave}, &executed)
+	err := order(ctx, d.agents, s.ToAddress, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogSlave}, &executed)
 	if err == nil {
-		err = order(ctx, &d.agents, s.FromAddress, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &written)
+		err = order(ctx, d.agents, s.FromAddress, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &written)
 	}
 	if err != nil {
 		return fsm.Check{Rule: ruleBinlog, Input: err.Error(), Detail: "a position could not be fetched"}

@@ -59,7 +59,7 @@ func (d *driver) drainOnce(ctx context.Context, s *fsm.Switch, address string, b
 // returned reports whether a heartbeat after since shows the old primary running, with every marked transaction.
 func (d *driver) returned(s *fsm.Switch, marks []fsm.Received, since time.Time) bool {
 	beat, age, heard := d.presence.agent(s.FromAddress)
-	if g := d.cfg.Store.State().Group(s.Group); g != nil && d.shortfall(g) != "" { // R29
+	if g := d.cfg.Store.State().Group(s.Group); g != nil && d.record.shortfall(g) != "" { // R29
 		return false
 	}
 	return heard && age <= min(d.times.Lease, time.Since(since)) && !beat.Dead && beat.MySQL.Status == 1 && beat.Source == "" && missing(marks, own(beat)) == ""

@@ -28,7 +28,7 @@ func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
 func (d *driver) hasAll(s *fsm.Switch) bool {
 	g := d.cfg.Store.State().Group(s.Group)
 	has, err := parseGTIDs(s.Position.GTIDPos)
-	return !failover(s) || g == nil || err == nil && d.shortfall(g) == "" && missing(d.marks(g), has) == ""
+	return !failover(s) || g == nil || err == nil && d.record.shortfall(g) == "" && missing(d.record.marks(g), has) == ""
 }
 
 // reachPosition waits until the candidate has applied all that the fenced
@@ -65,7 +65,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	if failover(s) {
 		out.MayBeLost = d.filtered(s.ToAddress)
 	}
-	out.Received = d.asRecorded(fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
+	out.Received = d.record.asRecorded(fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
 	return out
 }
 
@@ -99,7 +99,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 		if abort := d.aborted(); abort != nil {
 			out = undo(fsm.StateRollingBack, abort)
 		}
-		out.Replicas, out.Received = rows, d.asRecorded(marks...)
+		out.Replicas, out.Received = rows, d.record.asRecorded(marks...)
 		return out
 	}
 	found, err := choose(list, marks, policy)
@@ -107,7 +107,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 		return back(err)
 	}
 	chosen := list[slices.IndexFunc(list, func(c contender) bool { return c.address == found.address })]
-	if text := d.strangerRisk(s.Group, chosen.received); text != "" { // R28
+	if text := d.record.strangerRisk(s.Group, chosen.received); text != "" { // R28
 		if policy != fsm.PolicyAvailable {
 			return back(api.Errorf(api.MayLoseWrites, "an acknowledged write might be missing: %s; %s", text, strangerRemedy))
 		}
@@ -120,7 +120,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 	if d.aborted() != nil {
 		return back(d.aborted())
 	}
-	if text := d.degradedText(s.Group); text != "" { // the preflight checked that the policy allows this
+	if text := d.record.degradedText(s.Group); text != "" { // the preflight checked that the policy allows this
 		found.lost = strings.Join(append(nonEmpty(found.lost), "the group was "+text), "; ")
 	}
 	found.lost = strings.Join(append(nonEmpty(found.lost), nonEmpty(d.unstored(s, found.address))...), "; ")
@@ -132,7 +132,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 		note += "; may be lost: " + found.lost
 		d.log.Warn("a failover may lose writes", "switch", s.ID, "lost", found.lost)
 	}
-	passed := ignored(list, d.bystanders(d.cfg.Store.State().Group(s.Group), s.FromAddress), found.address)
+	passed := ignored(list, d.survey.bystanders(d.cfg.Store.State().Group(s.Group), s.FromAddress), found.address)
 	for _, what := range passed {
 		note += "; " + what
 		d.log.Warn("a failover passes over a server that has more", "switch", s.ID, "what", what)
@@ -141,8 +141,8 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 	out := next(fsm.StatePromoting, note)
 	out.Chosen, out.Replicas, out.MayBeLost, out.Incarnation = found.address, rows, found.lost, drained.Incarnation
 	out.Checks = []fsm.Check{choiceCheck(list, found)}
-	out.Received = d.asRecorded(fsm.Received{Address: found.address, Position: chosen.received})
-	out.Joining = d.membership(s.Group, found.address) == fsm.ReplicaJoining
+	out.Received = d.record.asRecorded(fsm.Received{Address: found.address, Position: chosen.received})
+	out.Joining = d.record.membership(s.Group, found.address) == fsm.ReplicaJoining
 	return out
 }
 
@@ -169,7 +169,7 @@ func (d *driver) stopReceiving(ctx context.Context, s *fsm.Switch, policy string
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	addresses := d.recorded(s)
+	addresses := d.record.recorded(s)
 	rows, list := make([]fsm.Replica, len(addresses)), make([]contender, len(addresses))
 	var all sync.WaitGroup
 	for i, address := range addresses {
@@ -205,10 +205,10 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 		return row, c
 	}
 	c.forgot = state.Forgot // R27
-	d.rank(&c, d.cfg.Store.State(), s.Settings, s.FromAddress)
+	d.survey.rank(&c, d.cfg.Store.State(), s.Settings, s.FromAddress)
 	switch prepared := incarnationOf(s, address); {
-	case !d.promotable(s, address):
-		c.excluded = notMember(d.membership(s.Group, address))
+	case !d.record.promotable(s, address):
+		c.excluded = notMember(d.record.membership(s.Group, address))
 	case !slices.Contains(d.candidates(s), address):
 		c.excluded = "another was asked for"
 		if s.Any {
@@ -253,7 +253,7 @@ func (d *driver) resume(ctx context.Context, s *fsm.Switch, wait time.Duration) 
 	defer cancel()
 	meta := d.meta()
 	var all sync.WaitGroup
-	for _, address := range d.recorded(s) {
+	for _, address := range d.record.recorded(s) {
 		all.Go(func() {
 			err := d.retry(ctx, d.waits.role, lasting, func(ctx context.Context) error {
 				_, err := d.agent(ctx, address, api.ResumeDatasource, meta, api.ResumeDatasourceRequest{HostGroup: s.Group, Primary: d.source(s)})

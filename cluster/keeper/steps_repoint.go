@@ -32,7 +32,7 @@ func (d *driver) firstFollowers(s *fsm.Switch) []string {
 
 // acknowledges reports whether the record lets a server acknowledge (R20).
 func (d *driver) acknowledges(s *fsm.Switch, address string) bool {
-	state := d.membership(s.Group, address)
+	state := d.record.membership(s.Group, address)
 	return state == fsm.ReplicaJoining || state == fsm.ReplicaMember
 }
 

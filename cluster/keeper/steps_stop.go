@@ -69,7 +69,7 @@ func (d *driver) candidates(s *fsm.Switch) []string {
 	}
 	list := []string{s.ToAddress}
 	for i, address := range s.Members {
-		if i != s.From && address != s.ToAddress && !slices.Contains(s.Settings.Never, address) && d.promotable(s, address) {
+		if i != s.From && address != s.ToAddress && !slices.Contains(s.Settings.Never, address) && d.record.promotable(s, address) {
 			list = append(list, address)
 		}
 	}
@@ -79,9 +79,9 @@ func (d *driver) candidates(s *fsm.Switch) []string {
 // prepare prepares the candidates. When the keeper chooses, one is enough, and slow candidates drop out. A failover that
 // takes joining replicas must prepare every recorded replica.
 func (d *driver) prepare(ctx context.Context, s *fsm.Switch) ([]fsm.Prepared, error) {
-	list, joining := d.candidates(s), d.takesJoining(s)
+	list, joining := d.candidates(s), d.record.takesJoining(s)
 	if joining {
-		others := slices.DeleteFunc(d.recorded(s), func(a string) bool { return slices.Contains(list, a) })
+		others := slices.DeleteFunc(d.record.recorded(s), func(a string) bool { return slices.Contains(list, a) })
 		list = append(list, others...)
 	}
 	if s.Any {
@@ -147,7 +147,7 @@ func (d *driver) stopWriting(ctx context.Context, s *fsm.Switch, wait time.Durat
 		stopped []fsm.Stopped
 	)
 	// All other proxies have no lease (R5).
-	for _, p := range d.taking(d.cfg.Store.State(), s.Cluster) {
+	for _, p := range d.roster.taking(d.cfg.Store.State(), s.Cluster) {
 		all.Go(func() {
 			how, err := d.stopProxy(ctx, s, p, wait)
 			if err != nil && lasting(err) {

@@ -144,11 +144,11 @@ func (d *driver) checkStranger(state *fsm.State, s *fsm.Switch) fsm.Check {
 	if g == nil {
 		return check
 	}
-	mark := d.strangerOf(state, g)
+	mark := d.record.strangerOf(state, g)
 	if !mark.Marked() {
 		return check
 	}
-	check.Input = d.strangerRisk(s.Group, "")
+	check.Input = d.record.strangerRisk(s.Group, "")
 	beat, age, heard := d.presence.agent(s.FromAddress)
 	if runs := heard && age <= d.times.Lease && beat.MySQL.Status == 1; !runs && mark.Until == "" && s.Policy != fsm.PolicyAvailable {
 		check.OK, check.Detail = false, strangerRemedy

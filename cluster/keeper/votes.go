@@ -75,7 +75,7 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 		rule = "skipped: the primary that " + s.Supersedes + " committed was never opened, no proxy has probed it"
 	}
 	if state := d.cfg.Store.State(); rule == "" && failover(s) && state.Group(s.Group) != nil {
-		switch e := d.evidenceOf(state, state.Group(s.Group)); {
+		switch e := d.survey.evidenceOf(state, state.Group(s.Group)); {
 		case e.behind:
 			rule = "skipped: the primary lacks transactions, which the probes of proxies do not see"
 		case e.stalls():
@@ -103,7 +103,7 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 	}
 	witness := ""
 	if state := d.cfg.Store.State(); failover(s) && state.Group(s.Group) != nil {
-		witness = d.evidenceOf(state, state.Group(s.Group)).witness()
+		witness = d.survey.evidenceOf(state, state.Group(s.Group)).witness()
 	}
 	rule = t.rule(witness)
 	out := next(fsm.StateStopping, rule)
@@ -122,7 +122,7 @@ func (d *driver) poll(ctx context.Context, s *fsm.Switch) (tally, error) {
 		failure error
 		t       = tally{ratio: s.Settings.VoteRatio}
 	)
-	for _, p := range d.taking(d.cfg.Store.State(), s.Cluster) {
+	for _, p := range d.roster.taking(d.cfg.Store.State(), s.Cluster) {
 		t.listed++
 		all.Go(func() {
 			v, lapsed := d.voteOf(ctx, s, p)
@@ -158,12 +158,12 @@ func (d *driver) voteOf(ctx context.Context, s *fsm.Switch, p *fsm.Proxy) (v fsm
 		switch {
 		case v.Vote || ctx.Err() != nil:
 			return v, false
-		case v.NoAnswer != "" && d.lapsed(p):
+		case v.NoAnswer != "" && d.roster.lapsed(p):
 			v.NoAnswer = "it is silent and has no lease, so it has no vote: " + v.NoAnswer
 			return v, true
 		}
 		patience := d.waits.grace
-		if _, connected := d.proxies.Get(proxyKey(p.Cluster, p.ID)); v.NoAnswer != "" && (!connected || d.proxySilent(p)) {
+		if _, connected := d.proxies.Get(proxyKey(p.Cluster, p.ID)); v.NoAnswer != "" && (!connected || d.roster.proxySilent(p)) {
 			patience += d.times.Wait
 		}
 		if time.Since(began) >= patience {
@@ -187,7 +187,7 @@ func (d *driver) vote(ctx context.Context, s *fsm.Switch, p *fsm.Proxy) fsm.Vote
 	defer cancel()
 	v := fsm.Vote{Switch: s.ID, Proxy: p.ID, FromIndex: s.From, ToIndex: s.To}
 	var answer api.ProxyVote
-	err := order(ctx, &d.proxies, proxyKey(p.Cluster, p.ID), api.ProxyVoteFetch, d.meta(), api.ProxyVoteFetchRequest{HostGroup: s.Group, ToIndex: s.To}, &answer)
+	err := order(ctx, d.proxies, proxyKey(p.Cluster, p.ID), api.ProxyVoteFetch, d.meta(), api.ProxyVoteFetchRequest{HostGroup: s.Group, ToIndex: s.To}, &answer)
 	switch {
 	case err != nil:
 		v.NoAnswer = err.Error()

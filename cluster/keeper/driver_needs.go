@@ -1,0 +1,62 @@
+package keeper
+
+import (
+	"context"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// roster says which proxies take part in a switch, and who is silent.
+type roster interface {
+	taking(state *fsm.State, cluster string) []*fsm.Proxy
+	lapsed(p *fsm.Proxy) bool
+	proxySilent(p *fsm.Proxy) bool
+	silentFor(address string) time.Duration
+}
+
+// record says which replicas may have acknowledged writes, and what they received.
+type record interface {
+	marks(g *fsm.HostGroup) []fsm.Received
+	shortfall(g *fsm.HostGroup) string
+	strangerOf(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
+	strangerRisk(group, position string) string
+	asRecorded(marks ...fsm.Received) []fsm.Received
+	knownByAll(c fsm.Command) bool
+	degradedText(group string) string
+	membership(group, address string) string
+	recorded(s *fsm.Switch) []string
+	promotable(s *fsm.Switch, address string) bool
+	takesJoining(s *fsm.Switch) bool
+	wayOut(g *fsm.HostGroup) string
+}
+
+// survey judges the servers by their heartbeats.
+type survey interface {
+	evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence
+	choiceSoFar(g *fsm.HostGroup, joining bool) fsm.Check
+	rank(c *contender, state *fsm.State, settings fsm.Settings, from string)
+	bystanders(g *fsm.HostGroup, from string) []bystander
+	clientsOf(state *fsm.State, g *fsm.HostGroup, address string, said *api.ClientView) *api.ClientView
+	differences(state *fsm.State, g *fsm.HostGroup, primary, address string) []api.Difference
+	compared(state *fsm.State, g *fsm.HostGroup, primary, candidate *api.ClientView) string
+	unreachedBy(state *fsm.State, g *fsm.HostGroup, address string) map[string]string
+	unfollowedBy(g *fsm.HostGroup, address string) map[string]string
+}
+
+// hookCalls runs a veto hook and records its result.
+type hookCalls interface {
+	runHook(ctx context.Context, spec hook.Spec, s *fsm.Switch, what happening) fsm.HookResult
+	recordHook(ctx context.Context, term uint64, s *fsm.Switch, t *told) bool
+}
+
+// newDriver gives a driver the parts of the keeper that it may use.
+func (k *Keeper) newDriver(term uint64, id string) *driver {
+	return &driver{
+		cfg: k.cfg, log: k.log, times: k.times, waits: k.waits, proxies: &k.proxies, agents: &k.agents,
+		presence: k.presence, leases: k.leases, proofs: k.proofs, hooks: k.hooks, refusals: &k.refusals, applying: &k.applying, accepted: &k.accepted,
+		roster: k, record: k, survey: k, hookCalls: k, term: term, id: id,
+	}
+}
