@@ -32,12 +32,15 @@ var layers = []layer{
 	{dir: "transport/zabbix", own: []string{}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},
 	// The keeper's duties see the node through interfaces of their own; a test may bring both together.
-	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest}, tests: []string{"cluster"}},
+	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest, roomtest}, tests: []string{"cluster"}},
 	// A feature imports neither the keeper nor another feature. Its tests may run whole keepers.
 	{dir: "cluster/keeper/*", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
 	{dir: "cluster/keeper/monitor/history", own: []string{"cluster/boltpages", "transport"}},
+	// The keeper's rooms. None imports the keeper, and each imports only rooms above it in this list.
+	room("*"),
+	room("fleet"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},
@@ -58,9 +61,17 @@ const (
 )
 
 const (
-	keepertest = "cluster/keeper/internal/keepertest"
+	rooms      = "cluster/keeper/internal/"
+	keepertest = rooms + "keepertest"
+	roomtest   = rooms + "roomtest"
 	testkit    = "jepsen/testkit"
 )
+
+// room is the row for a room of the keeper. Every room may import the contract of features and the helpers that have no state.
+func room(name string, others ...string) layer {
+	own := []string{"cluster/keeper/feature", rooms + "control", rooms + "propose", rooms + "wait", "fsm", "transport"}
+	return layer{dir: rooms + name, own: append(own, others...), tests: []string{roomtest}}
+}
 
 // impure are the packages through which a state machine could see anything but the log.
 var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log", "runtime", "plugin", "unsafe"}
@@ -208,6 +219,10 @@ func TestImportRulesCanFail(t *testing.T) {
 		{name: "the contract with a feature", files: file("cluster/keeper/feature/a.go", z("cluster/keeper/watch")), want: "may import of zero only"},
 		{name: "a feature with keepertest", files: file("cluster/keeper/x/a.go", z(keepertest)), want: "may import of zero only"},
 		{name: "a feature's test with keepertest", files: file("cluster/keeper/x/a_test.go", z(keepertest))},
+		{name: "a new room", files: file(rooms+"x/a.go", z("cluster/keeper/feature"), z(rooms+"propose"), z(rooms+"x/y"))},
+		{name: "a room with the keeper", files: file(rooms+"fleet/a.go", z("cluster/keeper")), want: "fleet may import of zero only"},
+		{name: "a room with roomtest", files: file(rooms+"fleet/a.go", z(roomtest)), want: "fleet may import of zero only"},
+		{name: "a feature with a room", files: file("cluster/keeper/x/a.go", z(rooms+"fleet")), want: "cluster/keeper/x may import of zero only"},
 		{name: "rpc with the client", files: file("transport/rpc/a.go", z("transport")), want: "only transport/api, transport/wire"},
 		{name: "proxy with agent", files: file("proxy/a.go", z("agent/mysql")), want: "only proxy, transport"},
 		{name: "proxy with cluster", files: file("proxy/mysql/a.go", z("cluster")), want: "only proxy, transport"},

@@ -18,10 +18,10 @@ import (
 // something is refused, lost or found when it does not. A test is named by its
 // package and its name, a scenario of zerojepsen by its own.
 var shown = map[string][]string{
-	"R1":  {"cluster/keeper.TestCommitBringsTheLease", "cluster/keeper.TestFailedEntryProvesNothing", "cluster/keeper.TestLeaseOnlyOnProof", "cluster/keeper.TestDeposedLeaderGrantsNothing", "cluster.TestVerifyLeaderCountsOldAnswersInRaft173", "G18-noproof"},
-	"R2":  {"cluster/keeper.TestOut", "cluster/keeper.TestUnreachableProxyIsWaitedFor", "cluster/keeper.TestFailoverOfSilentHost", "G18-nowait"},
+	"R1":  {"cluster/keeper.TestCommitBringsTheLease", "cluster/keeper/internal/fleet.TestFailedEntryProvesNothing", "cluster/keeper/internal/fleet.TestLeaseOnlyOnProof", "cluster/keeper/internal/fleet.TestDeposedLeaderGrantsNothing", "cluster.TestVerifyLeaderCountsOldAnswersInRaft173", "G18-noproof"},
+	"R2":  {"cluster/keeper/internal/fleet.TestOut", "cluster/keeper.TestUnreachableProxyIsWaitedFor", "cluster/keeper.TestFailoverOfSilentHost", "G18-nowait"},
 	"R3":  {"transport/lease.TestTimes"},
-	"R4":  {"cluster/keeper.TestGrantsDuringSwitch", "cluster/keeper.TestProxyAwaitsWritable", "proxy.TestGrants"},
+	"R4":  {"cluster/keeper.TestGrantsDuringSwitch", "cluster/keeper/internal/fleet.TestProxyAwaitsWritable", "proxy.TestGrants"},
 	"R5":  {"cluster/keeper.TestLeavingTakesALease", "cluster/keeper.TestAnotherProcessWaits", "proxy.TestLeave"},
 	"R6":  {"cluster/keeper.TestResume", "cluster/keeper.TestLeaderMovesDuringSwitch", "G8"},
 	"R7":  {"fsm.TestTermOfTheDecidingLeader", "fsm.TestSwitchRollsBackOnlyBeforeTheCommit"},

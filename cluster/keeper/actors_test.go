@@ -7,7 +7,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -90,7 +92,7 @@ type answer func(ctx context.Context, g given) (any, error)
 // actor is a scripted proxy or agent: a real client in link mode that records
 // every order and answers what the test says.
 type actor struct {
-	f      *fleet
+	f      *rig
 	id     string
 	hello  api.HelloRequest
 	client *transport.Client
@@ -129,12 +131,13 @@ type actor struct {
 	told    api.HeartbeatAnswer
 	absent  map[string]string // replicas that are not connected to an agent's server, with what they can have acknowledged
 
+	leased    time.Time      // when it sent the last heartbeat that brought a lease
 	leaseless []string       // host groups that a proxy has no lease for
 	inFlight  []api.InFlight // through a proxy, to host group orders
 }
 
 // start connects an actor and waits until the leader can reach it.
-func (f *fleet) start(a *actor) *actor {
+func (f *rig) start(a *actor) *actor {
 	f.t.Helper()
 	a.f, a.answers = f, map[string]answer{}
 	a.client = f.client(a.hello, a.handle)
@@ -150,24 +153,16 @@ func (f *fleet) start(a *actor) *actor {
 // connected waits until the leader can reach the actor.
 func (a *actor) connected() {
 	a.f.t.Helper()
-	eventually(a.f.t, a.id+" is connected", func() bool {
-		_, ok := a.route(a.f.leader().keeper.Load()).Get(a.key())
-		return ok
-	})
+	eventually(a.f.t, a.id+" is connected", a.reachable)
 }
 
-func (a *actor) route(k *Keeper) *wire.InvokeRoute {
+// reachable reports whether the leader has the actor's command connection.
+func (a *actor) reachable() bool {
+	conns := a.f.leader().keeper.Load().fleet.Connections
 	if a.hello.Role == api.RoleProxy {
-		return &k.proxies
+		return conns.HasProxy(&fsm.Proxy{Cluster: a.hello.Cluster, ID: a.hello.ID})
 	}
-	return &k.agents
-}
-
-func (a *actor) key() string {
-	if a.hello.Role == api.RoleProxy {
-		return proxyKey(a.hello.Cluster, a.hello.ID)
-	}
-	return a.hello.Address
+	return conns.HasAgent(a.hello.Address)
 }
 
 // set changes what the actor says of itself.
@@ -269,8 +264,5 @@ func says(data any) answer {
 
 // disconnected waits until the leader has noticed that the actor is gone.
 func (a *actor) disconnected() {
-	eventually(a.f.t, a.id+" is gone", func() bool {
-		_, ok := a.route(a.f.leader().keeper.Load()).Get(a.key())
-		return !ok
-	})
+	eventually(a.f.t, a.id+" is gone", func() bool { return !a.reachable() })
 }

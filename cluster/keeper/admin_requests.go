@@ -2,13 +2,11 @@ package keeper
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"github.com/zerokeeper/zero/cluster/keeper/directory"
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
-	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
@@ -104,91 +102,15 @@ func (k *Keeper) proxyList(ctx context.Context, c *rpc.Request[api.ProxyListRequ
 	if err != nil {
 		return api.ProxyListAnswer{}, err
 	}
-	proxies, next, err := feature.Page(k.viewProxies(state), c.Body.Page, func(p api.Proxy) string { return proxyKey(p.Cluster, p.ID) })
+	proxies, next, err := feature.Page(k.viewProxies(state), c.Body.Page, func(p api.Proxy) string { return fleet.ProxyKey(p.Cluster, p.ID) })
 	return api.ProxyListAnswer{Proxies: proxies, Next: next}, err
 }
 
-// proxyNamed finds a proxy by id or by cluster/id.
-func (k *Keeper) proxyNamed(name string) (*fsm.Proxy, error) {
-	var found []*fsm.Proxy
-	for _, p := range k.cfg.Store.State().Proxies("") {
-		if p.ID == name || proxyKey(p.Cluster, p.ID) == name {
-			found = append(found, p)
-		}
-	}
-	switch len(found) {
-	case 0:
-		return nil, api.Errorf(api.KeyMissing, "no proxy %q: `zeroctl proxy list` shows them", name)
-	case 1:
-		return found[0], nil
-	}
-	return nil, api.Errorf(api.BadRequest, "%d clusters have a proxy %q: name it CLUSTER/ID", len(found), name)
-}
-
-// proxyActivate puts an unregistered proxy back to work.
-func (k *Keeper) proxyActivate(ctx context.Context, c *rpc.Request[api.ProxyRef]) (rpc.None, error) {
-	if err := k.leads(); err != nil {
-		return rpc.None{}, err
-	}
-	p, err := k.proxyNamed(c.Body.ID)
+func (k *Keeper) agentList(ctx context.Context, c *rpc.Request[api.AgentListRequest]) (api.AgentListAnswer, error) {
+	state, err := feature.Read(ctx, k.env, c)
 	if err != nil {
-		return rpc.None{}, err
+		return api.AgentListAnswer{}, err
 	}
-	if p.Status == fsm.StatusUnreg {
-		if _, err := k.env.Propose(ctx, c.Raw, &fsm.SetProxyStatus{Cluster: p.Cluster, ID: p.ID, To: fsm.StatusReady, Reason: c.Body.Reason}); err != nil {
-			return rpc.None{}, err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, k.cfg.PushTimeout)
-	defer cancel()
-	return rpc.None{}, order(ctx, &k.proxies, proxyKey(p.Cluster, p.ID), api.ActivateProxy, nil, api.ActivateProxyRequest{}, nil)
-}
-
-// proxyDrop unregisters a proxy after it has stopped writing, so that a concurrent switch still counts the proxy. Dropping
-// the last running proxy needs Force. If the state machine refuses for that reason, proxyDrop reactivates the proxy.
-func (k *Keeper) proxyDrop(ctx context.Context, c *rpc.Request[api.ProxyRef]) (rpc.None, error) {
-	if err := k.leads(); err != nil {
-		return rpc.None{}, err
-	}
-	p, err := k.proxyNamed(c.Body.ID)
-	if err != nil {
-		return rpc.None{}, err
-	}
-	if err := k.lastProxy(p, c.Body.Force); err != nil {
-		return rpc.None{}, err
-	}
-	told := false
-	key := proxyKey(p.Cluster, p.ID)
-	if _, ok := k.proxies.Get(key); ok {
-		attempt, cancel := context.WithTimeout(ctx, k.cfg.CallTimeout)
-		err := order(attempt, &k.proxies, key, api.UnregisterProxy, nil, api.UnregisterProxyRequest{Reason: c.Body.Reason}, nil)
-		cancel()
-		if err != nil && lasting(err) {
-			return rpc.None{}, fmt.Errorf("proxy %s did not confirm that it stopped, and stays on the list: %w", p.ID, err)
-		}
-		told = err == nil
-	}
-	err = k.unregister(ctx, c.Raw, p.Cluster, p.ID, c.Body.Reason, c.Body.Force, told)
-	if errors.Is(err, &api.Error{Code: api.LastProxy}) { // another proxy left concurrently
-		k.activateInBackground(p.Cluster, p.ID)
-	}
-	return rpc.None{}, err
-}
-
-// lastProxy refuses to take the last proxy that is up off the list.
-func (k *Keeper) lastProxy(p *fsm.Proxy, force bool) error {
-	if p.Status == fsm.StatusUp && !force && k.proxiesUp(p.Cluster) <= 1 {
-		return api.Errorf(api.LastProxy, "proxy %s is the last one of cluster %s that is up: unregistering it would leave clients without a way; force it if that is meant", p.ID, p.Cluster)
-	}
-	return nil
-}
-
-func (k *Keeper) proxiesUp(cluster string) int {
-	up := 0
-	for _, p := range k.cfg.Store.State().Proxies(cluster) {
-		if p.Status == fsm.StatusUp {
-			up++
-		}
-	}
-	return up
+	agents, next, err := feature.Page(k.viewAgents(state), c.Body.Page, func(a api.Agent) string { return a.Address })
+	return api.AgentListAnswer{Agents: agents, Next: next}, err
 }

@@ -90,7 +90,7 @@ func TestFollowers(t *testing.T) {
 }
 
 // wantNotLeader asks a follower, again while none leads.
-func wantNotLeader(t *testing.T, f *fleet, follower *member, name, body string) {
+func wantNotLeader(t *testing.T, f *rig, follower *member, name, body string) {
 	t.Helper()
 	var code api.Code
 	eventually(t, name+" is answered", func() bool {
@@ -104,7 +104,7 @@ func wantNotLeader(t *testing.T, f *fleet, follower *member, name, body string) 
 }
 
 func TestConfigValidate(t *testing.T) {
-	node := newFleet(t, 1, tuning{}).members[0]
+	node := newRig(t, 1, tuning{}).members[0]
 	good := Config{Store: node.node, Group: node.node, Leadership: node.node, Peer: node.peers}
 	tests := []struct {
 		name   string

@@ -3,6 +3,7 @@ package keeper
 import (
 	"context"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -12,13 +13,13 @@ type agentsLink struct{ k *Keeper }
 
 // Beat implements feature.Agents.
 func (l agentsLink) Beat(address string) (api.AgentHeartbeatRequest, bool) {
-	beat, age, heard := l.k.presence.agent(address)
-	return beat, heard && age <= l.k.times.Lease
+	beat := l.k.presence.Agent(address)
+	return beat.AgentHeartbeatRequest, beat.Fresh()
 }
 
 // Order implements feature.Agents.
 func (l agentsLink) Order(ctx context.Context, address, name string, body, answer any) error {
-	return order(ctx, &l.k.agents, address, name, nil, body, answer)
+	return l.k.conns.OrderAgent(ctx, address, name, nil, body, answer)
 }
 
 // PrimaryLacks implements feature.Agents. It reads the marks first, because a busy primary's last heartbeat
@@ -47,9 +48,9 @@ func (l agentsLink) PrimaryLacks(ctx context.Context, g *fsm.HostGroup) (string,
 // as received, although a failover has given them up. The primary's own mark covers the writes that survived.
 func (l agentsLink) ofThisReign(g *fsm.HostGroup, marks []fsm.Received) []fsm.Received {
 	state, primary := l.k.cfg.Store.State(), g.Datasources[g.Writable]
-	for _, other := range members(state, g) {
+	for _, other := range fleet.Members(state, g) {
 		for i, m := range marks {
-			if m.Address != primary && other.ServerID != "" && other.ServerID != datasource(state, primary).ServerID {
+			if m.Address != primary && other.ServerID != "" && other.ServerID != fleet.Datasource(state, primary).ServerID {
 				marks[i].Position = withoutServer(m.Position, other.ServerID)
 			}
 		}

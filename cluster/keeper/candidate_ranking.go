@@ -33,8 +33,8 @@ func (k *Keeper) rank(c *contender, state *fsm.State, settings fsm.Settings, fro
 	if old := state.Agent(from); old != nil {
 		c.near = old.Zone != "" && old.Zone == c.zone
 	}
-	beat, _, heard := k.presence.agent(c.address)
-	if c.behind = -1; heard && beat.LastLagMS >= 0 {
+	beat := k.presence.Agent(c.address)
+	if c.behind = -1; beat.Heard && beat.LastLagMS >= 0 {
 		c.behind = time.Duration(beat.LastLagMS) * time.Millisecond
 	}
 	c.delay, c.misfit = time.Duration(beat.DelayS)*time.Second, k.misfit(state, from, c.address)

@@ -3,7 +3,6 @@ package keeper
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/fsm"
@@ -21,10 +20,10 @@ func (k *Keeper) clientsOf(state *fsm.State, g *fsm.HostGroup, address string, s
 		view = *said
 	}
 	view.Refused = map[string]string{}
-	for _, p := range k.taking(state, g.Cluster) {
-		beat, _, _ := k.presence.proxy(proxyKey(p.Cluster, p.ID))
+	for _, p := range k.roster.Active(state, g.Cluster) {
+		beat := k.presence.Proxy(p)
 		users := beat.Probes[g.Name].Users
-		if users == nil || k.proxySilent(p) {
+		if users == nil || beat.Silent {
 			continue
 		}
 		for user, why := range users.Refused[address] {
@@ -39,8 +38,8 @@ func (k *Keeper) clientsOf(state *fsm.State, g *fsm.HostGroup, address string, s
 
 // differences compares a datasource with the primary, using their last heartbeats.
 func (k *Keeper) differences(state *fsm.State, g *fsm.HostGroup, primary, address string) []api.Difference {
-	was, _, _ := k.presence.agent(primary)
-	is, _, _ := k.presence.agent(address)
+	was := k.presence.Agent(primary)
+	is := k.presence.Agent(address)
 	return fit.Compare(k.clientsOf(state, g, primary, was.Clients), k.clientsOf(state, g, address, is.Clients))
 }
 
@@ -94,8 +93,8 @@ func (d *driver) checkFitFailover(s *fsm.Switch) fsm.Check {
 	state := d.cfg.Store.State()
 	check := fsm.Check{Rule: ruleFit, OK: true, Input: "the host group is gone"}
 	if g := state.Group(s.Group); g != nil {
-		primary, _, _ := d.presence.agent(s.FromAddress)
-		candidate, _, _ := d.presence.agent(s.ToAddress)
+		primary := d.presence.Agent(s.FromAddress)
+		candidate := d.presence.Agent(s.ToAddress)
 		check.Input = d.survey.compared(state, g, primary.Clients, candidate.Clients)
 		if list := d.survey.differences(state, g, s.FromAddress, s.ToAddress); len(list) > 0 {
 			check.Input, check.Detail = differencesText(list), "no failover is refused for it"
@@ -111,9 +110,9 @@ func (k *Keeper) compared(state *fsm.State, g *fsm.HostGroup, primary, candidate
 		settings = "settings, filters and events are not known: an agent is older, or has not said yet"
 	}
 	users, proxies := 0, 0
-	list := k.taking(state, g.Cluster)
+	list := k.roster.Active(state, g.Cluster)
 	for _, p := range list {
-		beat, _, _ := k.presence.proxy(proxyKey(p.Cluster, p.ID))
+		beat := k.presence.Proxy(p)
 		if u := beat.Probes[g.Name].Users; u != nil && u.Users > 0 {
 			users, proxies = max(users, u.Users), proxies+1
 		}
@@ -136,50 +135,11 @@ func (k *Keeper) fitProblems(state *fsm.State, g *fsm.HostGroup, add func(format
 	}
 	primary := g.Datasources[g.Writable]
 	for _, address := range g.Datasources {
-		if address == primary || k.silentFor(address) > 0 {
+		if address == primary || k.presence.Agent(address).FellSilent() {
 			continue
 		}
 		if list := fit.Refusing(k.differences(state, g, primary, address)); len(list) > 0 {
 			add("datasource %s of host group %s is not fit for clients, so no planned switch goes to it: it differs from the primary in %s", address, g.Name, names(list))
 		}
 	}
-}
-
-// eventsToWake lists the scheduled events that ran on a former primary and that replication disabled on this one. For each
-// event, the latest former primary on which the event was not asleep decides.
-func (k *Keeper) eventsToWake(state *fsm.State, g *fsm.HostGroup) []string {
-	primary := g.Datasources[g.Writable]
-	beat, _, _ := k.presence.agent(primary)
-	if beat.Clients == nil || len(beat.Clients.Asleep) == 0 {
-		return nil
-	}
-	var wake []string
-	asleep := slices.Clone(beat.Clients.Asleep)
-	for _, former := range formerPrimaries(state, g) {
-		beat, _, _ := k.presence.agent(former)
-		if beat.Clients == nil {
-			break // earlier primaries may be out of date
-		}
-		asleep = slices.DeleteFunc(asleep, func(name string) bool {
-			if slices.Contains(beat.Clients.Events, name) {
-				wake = append(wake, name)
-				return true
-			}
-			return !slices.Contains(beat.Clients.Asleep, name)
-		})
-	}
-	return wake
-}
-
-// formerPrimaries lists the group's earlier primaries, latest first, except the current one.
-func formerPrimaries(state *fsm.State, g *fsm.HostGroup) []string {
-	switches := slices.DeleteFunc(state.Switches(), func(s *fsm.Switch) bool { return s.Group != g.Name || !went(s, fsm.StatePromoting) })
-	slices.SortFunc(switches, func(a, b *fsm.Switch) int { return cmp.Compare(b.Number, a.Number) })
-	var list []string
-	for _, s := range switches {
-		if s.FromAddress != g.Datasources[g.Writable] && !slices.Contains(list, s.FromAddress) {
-			list = append(list, s.FromAddress)
-		}
-	}
-	return list
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // push pushes a configuration that must be accepted.
-func (f *fleet) push(req api.ConfigPushRequest) api.ConfigPushAnswer {
+func (f *rig) push(req api.ConfigPushRequest) api.ConfigPushAnswer {
 	f.t.Helper()
 	var answer api.ConfigPushAnswer
 	f.must(api.ConfigPush, req, &answer)
@@ -20,7 +20,7 @@ func (f *fleet) push(req api.ConfigPushRequest) api.ConfigPushAnswer {
 }
 
 // live is the version that is live.
-func (f *fleet) live() string {
+func (f *rig) live() string {
 	f.t.Helper()
 	var answer api.ConfigShowAnswer
 	f.must(api.ConfigShow, api.ConfigShowRequest{}, &answer)
@@ -171,7 +171,7 @@ func TestRollback(t *testing.T) {
 }
 
 func TestClusters(t *testing.T) {
-	f := newFleet(t, 1, tuning{})
+	f := newRig(t, 1, tuning{})
 	wantCode(t, "nothing was published", f.ask(api.ConfigShow, api.ConfigShowRequest{}, nil), api.KeyMissing)
 	_, err := f.op.Call(within(t), api.ConfigFetch, nil, []byte(`{"clusterName":"shop"}`))
 	wantCode(t, "nothing to fetch", err, api.KeyMissing)

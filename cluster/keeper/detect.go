@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -34,7 +35,7 @@ func (k *Keeper) detect(ctx context.Context, term uint64) {
 		case <-tick.C:
 		}
 		// A paused keeper heard nothing, and must not mistake that for silence.
-		if paused = round.Late(time.Now()) || paused; paused && !k.resume(ctx) {
+		if paused = round.Late(time.Now()) || paused; paused && !k.roster.Resume(ctx) {
 			continue
 		}
 		paused = false
@@ -70,7 +71,7 @@ func (k *Keeper) watchPrimary(ctx context.Context, term uint64, state *fsm.State
 	log := k.log.With("group", g.Name, "primary", g.Datasources[g.Writable], "why", why)
 	if planned != nil {
 		log.Warn("the primary is gone: a planned switch gives way", "switch", planned.ID)
-		if _, err := feature.Refused(k.cfg.Store.ProposeInTerm(ctx, term, fsm.Header{}, &fsm.AbortSwitch{ID: planned.ID, Reason: "the primary is gone: " + why})); err != nil && ctx.Err() == nil {
+		if err := propose.InTerm(ctx, k.env, term, &fsm.AbortSwitch{ID: planned.ID, Reason: "the primary is gone: " + why}); err != nil && ctx.Err() == nil {
 			log.Warn("the planned switch goes on", "switch", planned.ID, "error", err)
 		}
 		delete(tried, g.Name) // the failover is due right after the rollback

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // TestDrainingIsCounted (R2, R4): while a planned switch waits for a proxy, it has a
@@ -17,15 +17,12 @@ func TestDrainingIsCounted(t *testing.T) {
 	entered, release := p2.block(api.StopWritingProxyDatasource)
 	id := f.startSwitch(1)
 	<-entered
+	asked := time.Now()
 	answer := p2.beat()
 	if g := only(t, answer); g.Open || !g.Drain || answer.LeaseMS == 0 || g.Stamp.Step != api.StepStopping {
 		t.Errorf("while it drains it is told %+v", answer)
 	}
-	k := f.leader().keeper.Load()
-	k.leases.mu.Lock()
-	last, counted := k.leases.last[granted{proxyHolder("shop", "p2"), "orders"}]
-	k.leases.mu.Unlock()
-	if !counted || last < k.leases.since {
+	if left := f.leader().keeper.Load().fleet.Leases.ProxyLeft(f.state().Proxy("shop", "p2"), "orders"); left < lease.For(lease.Default).Wait-time.Since(asked) {
 		t.Error("the lease for what is in flight is not on record")
 	}
 	fenced, goOn := f.agents[0].block(api.FenceDatasource)
@@ -38,17 +35,10 @@ func TestDrainingIsCounted(t *testing.T) {
 	wantStates(t, f.ended(id), wayDone...)
 }
 
-// TestDraining: only in stopping, and only of a planned switch.
+// TestDraining: only in a planned switch.
 func TestDraining(t *testing.T) {
 	t.Parallel()
 	f := world(t, 1, plainDocument, tuning{})
-	state := f.state()
-	g := *state.Group("orders")
-	for _, step := range []uint8{fsm.StepRequested, fsm.StepStopping, fsm.StepFencing, fsm.StepCatchingUp, fsm.StepPromoting, fsm.StepRollingBack, fsm.StepIdle} {
-		if g.Step = step; draining(state, &g) {
-			t.Errorf("without a switch, in step %d", step)
-		}
-	}
 	entered, release := f.proxies[0].block(api.StopWritingProxyDatasource)
 	id := f.failOver(1, "")
 	select {

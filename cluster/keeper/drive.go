@@ -8,11 +8,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
-	"github.com/zerokeeper/zero/transport/lease"
-	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // outcome is a step's result: the next state and the data for the switch record.
@@ -38,14 +39,15 @@ func undo(to string, err error) outcome {
 
 // driver drives one switch in one term.
 type driver struct {
+	env                *feature.Env
 	cfg                Config
 	log                hclog.Logger
-	times              lease.Times
+	times              fleet.Timing
 	waits              waits
-	proxies, agents    *wire.InvokeRoute
-	presence           *presence
-	leases             *leases
-	proofs             *proofs
+	conns              *fleet.Connections
+	presence           *fleet.Presence
+	leases             *fleet.Leases
+	proofs             *fleet.Proofs
 	hooks              *hooks
 	refusals           *refusals
 	applying, accepted *sync.Map
@@ -198,7 +200,7 @@ func (d *driver) advance(ctx context.Context, s *fsm.Switch, out outcome, took t
 		return
 	}
 	log.Warn("a step's entry was refused, beginning the step again", "error", err)
-	pause(ctx, refusedPause)
+	wait.Sleep(ctx, refusedPause)
 }
 
 // settle waits until the state shows every entry of this term that was in
@@ -211,16 +213,7 @@ func (d *driver) settle(ctx context.Context) {
 		if err == nil {
 			return
 		}
-		pause(ctx, refusedPause)
-	}
-}
-
-func pause(ctx context.Context, wait time.Duration) {
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
+		wait.Sleep(ctx, refusedPause)
 	}
 }
 

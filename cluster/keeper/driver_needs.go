@@ -2,19 +2,16 @@ package keeper
 
 import (
 	"context"
-	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// roster says which proxies take part in a switch, and who is silent.
+// roster says which proxies take part in a switch.
 type roster interface {
-	taking(state *fsm.State, cluster string) []*fsm.Proxy
-	lapsed(p *fsm.Proxy) bool
-	proxySilent(p *fsm.Proxy) bool
-	silentFor(address string) time.Duration
+	Active(state *fsm.State, cluster string) []*fsm.Proxy
+	Lapsed(p *fsm.Proxy) bool
 }
 
 // record says which replicas may have acknowledged writes, and what they received.
@@ -24,7 +21,6 @@ type record interface {
 	strangerOf(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
 	strangerRisk(group, position string) string
 	asRecorded(marks ...fsm.Received) []fsm.Received
-	knownByAll(c fsm.Command) bool
 	degradedText(group string) string
 	membership(group, address string) string
 	recorded(s *fsm.Switch) []string
@@ -55,8 +51,8 @@ type hookCalls interface {
 // newDriver gives a driver the parts of the keeper that it may use.
 func (k *Keeper) newDriver(term uint64, id string) *driver {
 	return &driver{
-		cfg: k.cfg, log: k.log, times: k.times, waits: k.waits, proxies: &k.proxies, agents: &k.agents,
+		cfg: k.cfg, env: k.env, log: k.log, times: k.times, waits: k.waits, conns: k.conns,
 		presence: k.presence, leases: k.leases, proofs: k.proofs, hooks: k.hooks, refusals: &k.refusals, applying: &k.applying, accepted: &k.accepted,
-		roster: k, record: k, survey: k, hookCalls: k, term: term, id: id,
+		roster: k.roster, record: k, survey: k, hookCalls: k, term: term, id: id,
 	}
 }

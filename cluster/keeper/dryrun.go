@@ -122,7 +122,7 @@ func (k *Keeper) votesNeeded(state *fsm.State, g *fsm.HostGroup) string {
 	if !g.Settings.NeedVote {
 		return "none: need_vote is false"
 	}
-	return fmt.Sprintf("more than %d%% of %d proxies, or all", g.Settings.VoteRatio, len(k.taking(state, g.Cluster)))
+	return fmt.Sprintf("more than %d%% of %d proxies, or all", g.Settings.VoteRatio, len(k.roster.Active(state, g.Cluster)))
 }
 
 // viewCandidates lists the current candidates for a failover.

@@ -109,10 +109,10 @@ func TestErrantServerDoesNotKeepFailoversOut(t *testing.T) {
 func TestAbsentAgentDelaysNothing(t *testing.T) {
 	for _, test := range []struct {
 		name  string
-		leave func(f *fleet, silence func(*actor))
+		leave func(f *rig, silence func(*actor))
 	}{
-		{"gone", func(f *fleet, silence func(*actor)) { silence(f.agents[2]); f.agents[2].stop() }},
-		{"silent, its connection stands", func(f *fleet, silence func(*actor)) {
+		{"gone", func(f *rig, silence func(*actor)) { silence(f.agents[2]); f.agents[2].stop() }},
+		{"silent, its connection stands", func(f *rig, silence func(*actor)) {
 			silence(f.agents[2])
 			f.agents[2].on(api.FollowDatasource, func(ctx context.Context, _ given) (any, error) {
 				<-ctx.Done()
@@ -125,10 +125,7 @@ func TestAbsentAgentDelaysNothing(t *testing.T) {
 			f := world(t, 1, plainDocument, short)
 			test.leave(f, f.beating())
 			k := f.leader().keeper.Load()
-			eventually(t, "its lease is over", func() bool {
-				_, age, _ := k.presence.agent(db2)
-				return age > k.times.Lease && k.presence.age() > k.times.Lease
-			})
+			eventually(t, "its lease is over", func() bool { return k.fleet.Presence.Agent(db2).Silent && k.fleet.Presence.Age() > k.times.Lease })
 			s := f.ended(f.startSwitch(1))
 			if s.State != fsm.StateDone {
 				t.Fatalf("%s: %s", s.State, s.Error)
@@ -145,7 +142,7 @@ func TestAbsentAgentDelaysNothing(t *testing.T) {
 // TestPrimaryWithoutAnAgent: nothing can fence it. It is never failed over, and that
 // is said, not tried again and again.
 func TestPrimaryWithoutAnAgent(t *testing.T) {
-	f := newFleet(t, 1, short)
+	f := newRig(t, 1, short)
 	f.must(api.ConfigPush, api.ConfigPushRequest{Content: autoDocument("")}, nil)
 	f.agents = append(f.agents, f.agent("a1", db1, "server-1"), f.agent("a2", db2, "server-2"))
 	f.proxies = append(f.proxies, f.proxy("p1"))

@@ -120,18 +120,17 @@ func (k *Keeper) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 	primary := g.Datasources[g.Writable]
 	e := evidence{lease: k.times.Lease, probes: g.Settings.Probes, unused: g.Step == fsm.StepPromoting, patient: time.Duration(g.Settings.HungAfter)}
 	e.behind = k.shortfall(g) != ""
-	e.dead, e.silent = k.presence.deadBeats(primary)
+	agent := k.presence.Agent(primary)
+	e.dead, e.silent = agent.DeadBeats, agent.Age
 	if e.silent > e.lease {
 		e.zabbix = lostByZabbix(state.MonitorHostsAt(primary), k.cfg.Now(), e.silent)
 		e.tieWins = !g.Settings.NeedVote || g.Settings.VoteRatio < 50
 	}
-	if beat, _, heard := k.presence.agent(primary); heard {
-		e.hung = time.Duration(max(0, beat.HungMS)) * time.Millisecond
-		e.stalled = time.Duration(max(0, beat.StalledMS)) * time.Millisecond
-	}
+	e.hung = time.Duration(max(0, agent.HungMS)) * time.Millisecond
+	e.stalled = time.Duration(max(0, agent.StalledMS)) * time.Millisecond
 	for _, p := range state.Proxies(g.Cluster) {
-		beat, age, heard := k.presence.proxy(proxyKey(p.Cluster, p.ID))
-		if p.Status != fsm.StatusUp || !heard || age > k.times.Lease {
+		beat := k.presence.Proxy(p)
+		if p.Status != fsm.StatusUp || !beat.Fresh() {
 			continue
 		}
 		e.proxies++
@@ -140,21 +139,21 @@ func (k *Keeper) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 		}
 		if probe, ok := beat.Probes[g.Name]; ok && probe.Address == primary && probe.Failures >= max(g.Settings.Probes, 1) {
 			e.failing++
-			if probe.LastSuccessMS < 0 || time.Duration(probe.LastSuccessMS)*time.Millisecond+age >= e.patient {
+			if probe.LastSuccessMS < 0 || time.Duration(probe.LastSuccessMS)*time.Millisecond+beat.Age >= e.patient {
 				e.stuck++
 			}
 		}
 	}
 	for _, address := range g.Datasources {
-		beat, age, heard := k.presence.agent(address)
-		if address == primary || !heard || age > k.times.Lease || beat.Source != primary {
+		beat := k.presence.Agent(address)
+		if address == primary || !beat.Fresh() || beat.Source != primary {
 			continue
 		}
-		if quiet := k.presence.unmoved(address); e.quiet == 0 || quiet < e.quiet {
-			e.quiet = quiet
+		if e.quiet == 0 || beat.Unmoved < e.quiet {
+			e.quiet = beat.Unmoved
 		}
 		// An idle connection proves nothing: TCP does not notice a vanished host.
-		if beat.Receiving && (beat.HeardMS < 0 || time.Duration(beat.HeardMS)*time.Millisecond+age <= k.times.Lease) {
+		if beat.Receiving && (beat.HeardMS < 0 || time.Duration(beat.HeardMS)*time.Millisecond+beat.Age <= k.times.Lease) {
 			e.hearing = append(e.hearing, address)
 		} else {
 			e.deaf = append(e.deaf, address)
@@ -171,11 +170,11 @@ func (k *Keeper) contenders(g *fsm.HostGroup, joining bool) []contender {
 		if r := g.Replica(address); address == primary || r != fsm.ReplicaMember && !(joining && r == fsm.ReplicaJoining) { // R17
 			continue
 		}
-		beat, age, heard := k.presence.agent(address)
+		beat := k.presence.Agent(address)
 		c := contender{address: address, stopped: true, received: beat.Received, applied: beat.Applied}
 		k.rank(&c, state, g.Settings, primary)
 		switch {
-		case !heard || age > k.times.Lease:
+		case !beat.Fresh():
 			c.stopped, c.excluded = false, "its agent is silent"
 		case beat.Dead || beat.MySQL.Status == 0 && beat.Received == "":
 			c.excluded = "its server does not answer"

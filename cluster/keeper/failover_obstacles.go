@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -31,18 +32,18 @@ func (k *Keeper) obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 		Kind: fsm.KindFailover, Group: g.Name, Cluster: g.Cluster, From: g.Writable, To: to, FromAddress: primary, ToAddress: g.Datasources[to],
 		Members: g.Datasources, Settings: g.Settings, Policy: cmp.Or(g.Settings.Policy, fsm.PolicyLossless),
 	}
-	s.ToServer = datasource(state, s.ToAddress).ServerID
+	s.ToServer = fleet.Datasource(state, s.ToAddress).ServerID
 	d := k.newDriver(0, "")
 	for _, c := range []fsm.Check{identityCheck("candidate identity", d.candidate(s), state), checkDistinct(state, s), d.checkDegraded(s)} {
 		if !c.OK {
 			list = append(list, c.Rule+": "+detailOf(c))
 		}
 	}
-	if beat, _, heard := k.presence.agent(s.ToAddress); heard && g.Settings.NeedLoadCheck && beat.SystemInfo.LoadAvg.Avg1Min*1000 > float64(g.Settings.SafeLoad) {
+	if beat := k.presence.Agent(s.ToAddress); beat.Heard && g.Settings.NeedLoadCheck && beat.SystemInfo.LoadAvg.Avg1Min*1000 > float64(g.Settings.SafeLoad) {
 		list = append(list, fmt.Sprintf("the load of %s is %.2f, safe_load is %.2f", s.ToAddress, beat.SystemInfo.LoadAvg.Avg1Min, float64(g.Settings.SafeLoad)/1000))
 	}
 	for _, address := range d.record.recorded(s) {
-		if beat, _, _ := k.presence.agent(address); beat.Forgot && s.Policy != fsm.PolicyAvailable { // R27
+		if beat := k.presence.Agent(address); beat.Forgot && s.Policy != fsm.PolicyAvailable { // R27
 			list = append(list, contender{address: address}.forgetful())
 		}
 	}
@@ -57,7 +58,7 @@ func (k *Keeper) unasked(g *fsm.HostGroup) []string {
 	recorded := slices.DeleteFunc(g.ReplicaSet(), func(a string) bool { return a == g.Datasources[g.Writable] })
 	var silent []string
 	for _, address := range recorded {
-		if _, connected := k.agents.Get(address); !connected || k.silentFor(address) > 0 {
+		if !k.conns.HasAgent(address) || k.presence.Agent(address).FellSilent() {
 			silent = append(silent, address)
 		}
 	}
@@ -78,14 +79,13 @@ func (k *Keeper) unvoted(state *fsm.State, s *fsm.Switch) string {
 	}
 	t := tally{ratio: s.Settings.VoteRatio}
 	var cannot []string
-	for _, p := range k.taking(state, s.Cluster) {
+	for _, p := range k.roster.Active(state, s.Cluster) {
 		t.listed++
-		key := proxyKey(p.Cluster, p.ID)
-		beat, _, _ := k.presence.proxy(key)
-		_, connected := k.proxies.Get(key)
+		beat := k.presence.Proxy(p)
+		connected := k.conns.HasProxy(p)
 		refused := beat.Probes[s.Group].NoLogin[s.ToAddress]
 		switch {
-		case k.lapsed(p):
+		case k.roster.Lapsed(p):
 			t.lapsed = append(t.lapsed, p.ID)
 		case !connected:
 			cannot = append(cannot, p.ID+" is not connected")

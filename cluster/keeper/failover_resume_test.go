@@ -14,7 +14,7 @@ func TestResumeFailover(t *testing.T) {
 	tests := []struct {
 		state string
 		order string
-		actor func(f *fleet) *actor
+		actor func(f *rig) *actor
 		fails bool // Drain fails: it is rolled back
 	}{
 		{fsm.StateVoting, api.ProxyVoteFetch, first, false},
@@ -26,7 +26,7 @@ func TestResumeFailover(t *testing.T) {
 		{fsm.StatePromoting, api.PromoteDatasource, candidate, false},
 		{fsm.StateSwitching, api.SwitchProxyDatasource, first, false},
 		{fsm.StateRecovering, api.RecoverWritingProxyDatasource, first, false},
-		{fsm.StateRepointing, api.FollowDatasource, func(f *fleet) *actor { return f.agents[2] }, false},
+		{fsm.StateRepointing, api.FollowDatasource, func(f *rig) *actor { return f.agents[2] }, false},
 		{fsm.StateRollingBack, api.ResumeDatasource, candidate, true},
 	}
 	for _, test := range tests {
@@ -67,6 +67,7 @@ func TestStuckFailoverIsSuperseded(t *testing.T) {
 	f.kill()
 	eventually(t, "the promotion is stuck", func() bool { return len(f.tape.of(api.PromoteDatasource)) > 1 })
 	silence(f.agents[1])
+	f.agents[1].beat() // it has a lease for certain
 	f.agents[1].stop()
 	f.agents[1].disconnected()
 	id := f.failOver(2, api.PolicyAvailable)
@@ -76,7 +77,7 @@ func TestStuckFailoverIsSuperseded(t *testing.T) {
 	if s.Supersedes != "orders-1" || s.From != db1 || old.State != fsm.StateSuperseded || old.Open || f.group().Writable != 2 {
 		t.Errorf("superseded %+v by %+v", old, s)
 	}
-	wantWaited(t, f, s, agentHolder(db1))
+	wantWaited(t, f, s, f.agents[1])
 }
 
 // The detector does so automatically, as far as the policy lets it.
@@ -88,6 +89,7 @@ func TestDetectorSupersedes(t *testing.T) {
 	f.kill()
 	eventually(t, "the promotion is stuck", func() bool { return len(f.tape.of(api.PromoteDatasource)) > 1 })
 	silence(f.agents[1])
+	f.agents[1].beat() // it has a lease for certain
 	f.agents[1].stop()
 	f.agents[1].disconnected()
 	eventually(t, "it is superseded", func() bool { return f.state().Switch("orders-2") != nil })
@@ -96,7 +98,7 @@ func TestDetectorSupersedes(t *testing.T) {
 	if s.To != db2 || s.RequestedBy != "detector" || !strings.Contains(s.VoteRule, "never opened") || f.show("orders-1").State != fsm.StateSuperseded {
 		t.Errorf("superseded by %+v", s)
 	}
-	wantWaited(t, f, s, agentHolder(db1))
+	wantWaited(t, f, s, f.agents[1])
 }
 
 // TestLeaderMovesDuringFailover: the next of three keepers ends it, and waits

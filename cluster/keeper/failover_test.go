@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -19,7 +20,7 @@ func autoDocument(more string) string {
 
 // beating sends heartbeats for everybody, as often as the answers say, until the
 // test ends; those that fail are tried again.
-func (f *fleet) beating() (silence func(a *actor)) {
+func (f *rig) beating() (silence func(a *actor)) {
 	stops := map[*actor]func(){}
 	for _, a := range slices.Concat(f.proxies, f.agents) {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -27,7 +28,7 @@ func (f *fleet) beating() (silence func(a *actor)) {
 		run.Go(func() {
 			for ctx.Err() == nil {
 				_, _ = a.tryBeat() // while nobody leads it fails
-				pause(ctx, 20*time.Millisecond)
+				wait.Sleep(ctx, 20*time.Millisecond)
 			}
 		})
 		stops[a] = func() { cancel(); run.Wait() }
@@ -38,7 +39,7 @@ func (f *fleet) beating() (silence func(a *actor)) {
 
 // probesFail makes the probes of all proxies fail, as those of replicas' IO
 // threads do.
-func (f *fleet) probesFail() {
+func (f *rig) probesFail() {
 	for _, p := range f.proxies {
 		p.set(func(p *actor) { p.failing = true })
 	}
@@ -48,13 +49,13 @@ func (f *fleet) probesFail() {
 }
 
 // kill makes the primary's mysqld die under a live agent.
-func (f *fleet) kill() {
+func (f *rig) kill() {
 	f.probesFail()
 	f.agents[0].set(func(a *actor) { a.dead = true })
 }
 
 // failOver asks for a failover as an operator.
-func (f *fleet) failOver(to int, policy string) string {
+func (f *rig) failOver(to int, policy string) string {
 	f.t.Helper()
 	var started api.SwitchStarted
 	f.must(api.SwitchStart, api.SwitchStartRequest{HostGroup: "orders", ToIndex: to, Reason: "it burns", Kind: api.KindFailover, Policy: policy}, &started)
@@ -62,7 +63,7 @@ func (f *fleet) failOver(to int, policy string) string {
 }
 
 // opened waits until the detector has requested a switch, and for its end.
-func (f *fleet) opened() api.Switch {
+func (f *rig) opened() api.Switch {
 	f.t.Helper()
 	eventually(f.t, "a failover is requested", func() bool { return f.state().Switch("orders-1") != nil })
 	return f.ended("orders-1")
@@ -100,7 +101,7 @@ func TestFailoverOfDeadServer(t *testing.T) {
 	wantStampsRise(t, f)
 }
 
-func wantStampsRise(t *testing.T, f *fleet) {
+func wantStampsRise(t *testing.T, f *rig) {
 	t.Helper()
 	last := map[string]api.Stamp{}
 	for _, g := range f.tape.of("") {
@@ -125,7 +126,7 @@ func TestFailoverOfSilentHost(t *testing.T) {
 	if s.Fenced != api.LeaseOut || !strings.Contains(s.Reason, "silent") || s.MayBeLost != "" {
 		t.Errorf("the record: %+v", s)
 	}
-	wantWaited(t, f, s, agentHolder(db0))
+	wantWaited(t, f, s, f.agents[0])
 	if took := stepTime(s, fsm.StateRecovering).Sub(stepTime(s, fsm.StateRequested)); took > time.Second {
 		t.Errorf("it took %v, though the lease was out when the host was taken for gone", took)
 	}
@@ -140,24 +141,7 @@ func TestFailoverOfStalledPrimary(t *testing.T) {
 	for _, a := range f.agents[:2] { // the second has no room either
 		a.set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.StalledMS = 6000 } })
 	}
-	eventually(t, "replicas have received nothing for as long", func() bool {
-		p := f.leader().keeper.Load().presence
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if p.agents[db1].beat.StalledMS == 0 { // the failover must know of both
-			return false
-		}
-		for _, address := range []string{db1, db2} {
-			b, heard := p.agents[address]
-			if !heard {
-				return false
-			}
-			b.moved = b.moved.Add(-10 * time.Second)
-			p.agents[address] = b
-		}
-		return true
-	})
-	s := f.opened()
+	s := f.opened() // when the replicas have received nothing for hung_after
 	wantStates(t, s, wayDone...)
 	if s.ToIndex != 2 || !strings.Contains(s.Reason, "no commit has ended") || !strings.Contains(s.VoteRule, "probes of proxies do not see") {
 		t.Errorf("the record: %+v", s)
@@ -176,7 +160,7 @@ func TestOverloadedPrimaryStays(t *testing.T) {
 	f.agents[2].beat()
 	silence(f.agents[0])
 	k := f.leader().keeper.Load()
-	eventually(t, "its agent is silent", func() bool { _, age := k.presence.deadBeats(db0); return age > k.times.Lease+100*time.Millisecond })
+	eventually(t, "its agent is silent", func() bool { return k.fleet.Presence.Agent(db0).Age > k.times.Lease+100*time.Millisecond })
 	// What is refused leaves no record: proxies ask again and again, and each would be a page for every hook.
 	if state := f.state(); len(state.Switches()) != 0 || state.Group("orders").Writable != 0 || state.Group("orders").Generation != 0 {
 		t.Errorf("it was failed over, or recorded: %+v", state.Switches())
@@ -287,7 +271,7 @@ func TestFailoverNeedsThePreparedProcess(t *testing.T) {
 // A primary that nobody fences is not failed over, not even by an operator.
 func TestFailoverNeedsAnAgentOfThePrimary(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, 1, short)
+	f := newRig(t, 1, short)
 	f.must(api.ConfigPush, api.ConfigPushRequest{Content: autoDocument("")}, nil)
 	f.agents = append(f.agents, f.agent("a1", db1, "server-1"), f.agent("a2", db2, "server-2"))
 	s := f.ended(f.failOver(1, ""))

@@ -6,23 +6,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
-
-// failsafe returns whether a group uses failsafe, and where its agents listen. Agents and proxies need these addresses
-// when no keeper is reachable.
-func failsafe(state *fsm.State, g *fsm.HostGroup) (on bool, peers []api.Peer) {
-	if !g.Settings.Failsafe {
-		return false, nil
-	}
-	for _, address := range g.Datasources {
-		if a := state.Agent(address); a != nil && a.Listen != "" {
-			peers = append(peers, api.Peer{Address: address, Listen: a.Listen})
-		}
-	}
-	return true, peers
-}
 
 // promiseWait is the extra time for a candidate's failsafe promise to expire (R13). It ignores the group's settings: an
 // agent without keepers uses older settings, and a wiped agent waits too.
@@ -50,8 +37,8 @@ func (d *driver) outlivePromise(ctx context.Context, address string, err error, 
 		return err
 	}
 	more()
-	wait := min(time.Duration(min(data.WaitMS, d.times.Promise.Milliseconds()))*time.Millisecond, d.times.Promise)
-	d.log.Info("a candidate waits for the end of its failsafe promise", "switch", d.id, "datasource", address, "wait", wait)
-	pause(ctx, wait)
+	left := min(time.Duration(min(data.WaitMS, d.times.Promise.Milliseconds()))*time.Millisecond, d.times.Promise)
+	d.log.Info("a candidate waits for the end of its failsafe promise", "switch", d.id, "datasource", address, "wait", left)
+	wait.Sleep(ctx, left)
 	return err
 }

@@ -24,9 +24,9 @@ func promised(a *actor, until time.Time) answer {
 // TestOutlivesAPromise (R13): a candidate that has promised is waited for, in a
 // planned switch and in a failover, where the others are not.
 func TestOutlivesAPromise(t *testing.T) {
-	for name, start := range map[string]func(f *fleet) string{
-		"planned": func(f *fleet) string { return f.startSwitch(1) },
-		"failover": func(f *fleet) string {
+	for name, start := range map[string]func(f *rig) string{
+		"planned": func(f *rig) string { return f.startSwitch(1) },
+		"failover": func(f *rig) string {
 			f.agents[0].set(func(a *actor) { a.dead = true })
 			return f.failOver(api.AnyIndex, "")
 		},

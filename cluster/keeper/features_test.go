@@ -29,7 +29,7 @@ func (s *sample) Lead(ctx context.Context, term uint64) {
 // idleKeeper returns a keeper that does not run yet.
 func idleKeeper(t *testing.T) *Keeper {
 	t.Helper()
-	m := newFleet(t, 1, tuning{}).leader()
+	m := newRig(t, 1, tuning{}).leader()
 	m.stop()
 	k, err := New(m.keeper.Load().cfg)
 	if err != nil {

@@ -25,21 +25,21 @@ func noteAt(s api.Switch, state string) string {
 func TestForwardAfterCommit(t *testing.T) {
 	tests := []struct {
 		name  string
-		fail  func(f *fleet)
+		fail  func(f *rig)
 		waits func(w *waits)
 		state string // whose note says it
 		says  string
-		more  func(t *testing.T, f *fleet)
+		more  func(t *testing.T, f *rig)
 	}{
 		{name: "the new primary is not promoted for a while", state: fsm.StatePromoting, says: "is writable",
-			fail: func(f *fleet) { f.agents[1].on(api.PromoteDatasource, f.agents[1].untilNth(4, api.MySQLUnreachable)) },
-			more: func(t *testing.T, f *fleet) {
+			fail: func(f *rig) { f.agents[1].on(api.PromoteDatasource, f.agents[1].untilNth(4, api.MySQLUnreachable)) },
+			more: func(t *testing.T, f *rig) {
 				if got := f.tape.of(api.PromoteDatasource); len(got) != 4 {
 					t.Errorf("promoted by %d orders, want 4", len(got))
 				}
 			}},
 		{name: "the new primary stays read-only for a while", state: fsm.StatePromoting, says: "is writable",
-			fail: func(f *fleet) {
+			fail: func(f *rig) {
 				a := f.agents[1]
 				a.on(api.PromoteDatasource, func(ctx context.Context, g given) (any, error) {
 					if g.nth < 3 {
@@ -48,13 +48,13 @@ func TestForwardAfterCommit(t *testing.T) {
 					return a.usual(ctx, g)
 				})
 			},
-			more: func(t *testing.T, f *fleet) {
+			more: func(t *testing.T, f *rig) {
 				if got := f.tape.of(api.PromoteDatasource); len(got) != 3 {
 					t.Errorf("promoted by %d orders, want 3", len(got))
 				}
 			}},
 		{name: "the new primary's agent comes back", state: fsm.StatePromoting, says: "is writable",
-			fail: func(f *fleet) {
+			fail: func(f *rig) {
 				a := f.agents[1]
 				a.on(api.PromoteDatasource, func(ctx context.Context, g given) (any, error) {
 					if g.nth == 1 {
@@ -66,7 +66,7 @@ func TestForwardAfterCommit(t *testing.T) {
 			}},
 		{name: "a proxy does not answer SwitchProxyDatasource", state: fsm.StateSwitching, says: "1 proxies switched; not yet: proxy p1",
 			waits: func(w *waits) { w.point = 100 * time.Millisecond },
-			fail: func(f *fleet) {
+			fail: func(f *rig) {
 				p := f.proxies[0]
 				p.on(api.SwitchProxyDatasource, func(ctx context.Context, g given) (any, error) {
 					if g.nth == 1 {
@@ -76,7 +76,7 @@ func TestForwardAfterCommit(t *testing.T) {
 				})
 				p.on(api.RecoverWritingProxyDatasource, p.untilNth(2, api.IdentityMismatch))
 			},
-			more: func(t *testing.T, f *fleet) { // it is pointed when it is told to recover
+			more: func(t *testing.T, f *rig) { // it is pointed when it is told to recover
 				var got []string
 				for _, g := range f.tape.of("") {
 					if g.to == "p1" && g.stamp.Step == api.StepIdle {
@@ -93,15 +93,15 @@ func TestForwardAfterCommit(t *testing.T) {
 			}},
 		{name: "a proxy does not answer RecoverWritingProxyDatasource", state: fsm.StateRecovering, says: "1 proxies write again; not yet: proxy p2",
 			waits: func(w *waits) { w.inform = 100 * time.Millisecond },
-			fail:  func(f *fleet) { f.proxies[1].on(api.RecoverWritingProxyDatasource, silent) },
-			more: func(t *testing.T, f *fleet) {
+			fail:  func(f *rig) { f.proxies[1].on(api.RecoverWritingProxyDatasource, silent) },
+			more: func(t *testing.T, f *rig) {
 				if grant := only(t, f.proxies[1].beat()); !grant.Open || grant.Primary.Address != db1 {
 					t.Errorf("its heartbeat says %+v", grant)
 				}
 			}},
 		{name: "a proxy is away", state: fsm.StateSwitching, says: "1 proxies switched; not yet: proxy p2",
 			waits: func(w *waits) { w.point, w.inform = 100*time.Millisecond, 100*time.Millisecond },
-			fail: func(f *fleet) {
+			fail: func(f *rig) {
 				a, p := f.agents[1], f.proxies[1]
 				a.on(api.WaitPosition, func(ctx context.Context, g given) (any, error) {
 					p.stop()
@@ -110,17 +110,17 @@ func TestForwardAfterCommit(t *testing.T) {
 				})
 			}},
 		{name: "a replica cannot follow", state: fsm.StateRepointing, says: "1 replicas follow " + db1 + "; not yet, their agents go on: " + db2,
-			fail: func(f *fleet) { f.agents[2].on(api.FollowDatasource, refuses(api.BinlogInconsistent, "errant")) }},
+			fail: func(f *rig) { f.agents[2].on(api.FollowDatasource, refuses(api.BinlogInconsistent, "errant")) }},
 		{name: "a replica's agent is away", state: fsm.StateRepointing, says: db2 + ": call FollowDatasource",
 			waits: func(w *waits) { w.grace = 100 * time.Millisecond },
-			fail:  func(f *fleet) { f.agents[2].stop(); f.agents[2].disconnected() }},
+			fail:  func(f *rig) { f.agents[2].stop(); f.agents[2].disconnected() }},
 		{name: "a replica follows when it is asked once more", state: fsm.StateRepointing, says: "2 replicas follow",
-			fail: func(f *fleet) { f.agents[2].on(api.FollowDatasource, f.agents[2].untilNth(2, api.MySQLUnreachable)) }},
+			fail: func(f *rig) { f.agents[2].on(api.FollowDatasource, f.agents[2].untilNth(2, api.MySQLUnreachable)) }},
 		{name: "the old primary follows late", state: fsm.StateRepointing, says: "2 replicas follow",
-			fail: func(f *fleet) { f.agents[0].on(api.FollowDatasource, f.agents[0].untilNth(3, api.NotReady)) }},
+			fail: func(f *rig) { f.agents[0].on(api.FollowDatasource, f.agents[0].untilNth(3, api.NotReady)) }},
 		{name: "the old primary does not answer", state: fsm.StateRepointing, says: db0,
 			waits: func(w *waits) { w.role, w.repoint = 100*time.Millisecond, 100*time.Millisecond },
-			fail:  func(f *fleet) { f.agents[0].on(api.FollowDatasource, silent) }},
+			fail:  func(f *rig) { f.agents[0].on(api.FollowDatasource, silent) }},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

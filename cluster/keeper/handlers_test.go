@@ -131,7 +131,7 @@ var doors = map[string]door{
 const digest = `"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="`
 
 // callers are a client of each role.
-func callers(f *fleet) map[string]*transport.Client {
+func callers(f *rig) map[string]*transport.Client {
 	clients := map[string]*transport.Client{}
 	for role, hello := range map[string]api.HelloRequest{
 		api.RoleKeeper: {}, api.RoleOperator: {}, api.RoleClient: {}, api.RoleNode: {},
@@ -144,7 +144,7 @@ func callers(f *fleet) map[string]*transport.Client {
 }
 
 func TestRoles(t *testing.T) {
-	f := newFleet(t, 1, tuning{})
+	f := newRig(t, 1, tuning{})
 	f.settled()
 	before := f.state().Index()
 	for role, client := range callers(f) {
@@ -162,7 +162,7 @@ func TestRoles(t *testing.T) {
 }
 
 func TestBadBodies(t *testing.T) {
-	f := newFleet(t, 1, tuning{})
+	f := newRig(t, 1, tuning{})
 	clients := callers(f)
 	f.settled()
 	before := f.state().Index()
@@ -212,7 +212,7 @@ func badBodies(t *testing.T, d door) []string {
 
 // TestEmptyBody: a request without needed members may come with no body.
 func TestEmptyBody(t *testing.T) {
-	f := newFleet(t, 1, tuning{})
+	f := newRig(t, 1, tuning{})
 	for _, name := range []string{api.ClusterView, api.MemberList, api.NodeStatus, api.ProxyList, api.ConfigList} {
 		if _, err := f.op.Call(within(t), name, nil, nil); err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -227,7 +227,7 @@ func TestEmptyBody(t *testing.T) {
 }
 
 func TestHello(t *testing.T) {
-	f := newFleet(t, 1, tuning{})
+	f := newRig(t, 1, tuning{})
 	long := strings.Repeat("x", maxHello+1)
 	for i, hello := range []api.HelloRequest{
 		{}, {Role: "king", ID: "x"}, {Role: api.RoleOperator}, {Role: api.RoleClient, ID: long},

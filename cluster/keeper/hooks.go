@@ -10,8 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -222,7 +223,7 @@ func (k *Keeper) runHook(ctx context.Context, spec hook.Spec, s *fsm.Switch, wha
 		tries = webhookTries
 	}
 	result := fsm.HookResult{Hook: spec.Name, Event: what.event(), Keeper: k.name()}
-	began, wait := time.Now(), hookPause
+	began, gap := time.Now(), hookPause
 	for {
 		note, err := spec.Run(ctx, k.eventOf(s, what))
 		result.Tries++
@@ -232,8 +233,8 @@ func (k *Keeper) runHook(ctx context.Context, spec hook.Spec, s *fsm.Switch, wha
 		if err == nil || result.Tries >= tries || ctx.Err() != nil {
 			break
 		}
-		pause(ctx, wait)
-		wait *= 2
+		wait.Sleep(ctx, gap)
+		gap *= 2
 	}
 	result.Took = int64(time.Since(began))
 	if !result.OK && ctx.Err() == nil {
@@ -272,7 +273,7 @@ func (k *Keeper) recordSwitch(ctx context.Context, term uint64, s *fsm.Switch) {
 	if s.IsOpen() || !k.toldWhole(s) {
 		return
 	}
-	if _, err := feature.Refused(k.cfg.Store.ProposeInTerm(ctx, term, fsm.Header{}, &fsm.RecordHook{ID: s.ID, Generation: s.Generation, Closed: true})); err != nil && ctx.Err() == nil {
+	if err := propose.InTerm(ctx, k.env, term, &fsm.RecordHook{ID: s.ID, Generation: s.Generation, Closed: true}); err != nil && ctx.Err() == nil {
 		k.log.Debug("that all hooks were run is not recorded yet", "switch", s.ID, "error", err)
 	}
 }
@@ -291,7 +292,7 @@ func (h *hooks) unrecorded(id string) []*told {
 
 // recordHook proposes one result, and returns false when the caller must retry. A permanently refused result is only logged.
 func (k *Keeper) recordHook(ctx context.Context, term uint64, s *fsm.Switch, t *told) bool {
-	_, err := feature.Refused(k.cfg.Store.ProposeInTerm(ctx, term, fsm.Header{}, &fsm.RecordHook{ID: s.ID, Generation: s.Generation, Result: t.result}))
+	err := propose.InTerm(ctx, k.env, term, &fsm.RecordHook{ID: s.ID, Generation: s.Generation, Result: t.result})
 	switch code, _ := api.CodeOf(err); {
 	case err != nil && code != api.TooLarge && code != api.KeyMissing && code != api.StaleGeneration:
 		return false

@@ -83,7 +83,7 @@ func everyEvent() []string {
 }
 
 // results waits until all of a switch's hooks were told and recorded.
-func (f *fleet) results(id string) map[string]fsm.HookResult {
+func (f *rig) results(id string) map[string]fsm.HookResult {
 	f.t.Helper()
 	eventually(f.t, "the hooks of "+id+" are over", func() bool { s := f.state().Switch(id); return s != nil && !s.HooksOpen })
 	got := map[string]fsm.HookResult{}

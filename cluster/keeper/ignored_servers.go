@@ -49,8 +49,8 @@ func (k *Keeper) bystanders(g *fsm.HostGroup, from string) []bystander {
 		return nil
 	}
 	for _, address := range g.Datasources {
-		beat, _, heard := k.presence.agent(address)
-		if address == from || g.Replica(address) != "" || !heard {
+		beat := k.presence.Agent(address)
+		if address == from || g.Replica(address) != "" || !beat.Heard {
 			continue
 		}
 		list = append(list, bystander{address, cmp.Or(beat.Received, beat.Position, beat.Applied)})

@@ -18,8 +18,8 @@ func (d *driver) checkInFlight(s *fsm.Switch) fsm.Check {
 	check := fsm.Check{Rule: "no transaction is open for long", OK: true, Input: "none for " + least.String()}
 	var long []string
 	for _, p := range d.cfg.Store.State().Proxies(s.Cluster) {
-		beat, age, heard := d.presence.proxy(proxyKey(p.Cluster, p.ID))
-		if !heard || age > d.times.Lease {
+		beat := d.presence.Proxy(p)
+		if !beat.Fresh() {
 			continue // checkProxies reports this proxy
 		}
 		for _, f := range beat.InFlight[s.Group] {

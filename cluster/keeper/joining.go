@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -38,13 +39,13 @@ func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
 		return check
 	}
 	silent := slices.DeleteFunc(d.record.recorded(s), func(address string) bool {
-		_, connected := d.agents.Get(address)
+		connected := d.conns.HasAgent(address)
 		return connected
 	})
 	switch {
 	case len(silent) > 0:
 		check.Detail = stillPromises(s.Group, silent)
-	case !d.record.knownByAll(&fsm.AdvanceSwitch{Joining: true}):
+	case !propose.Supported(d.env, &fsm.AdvanceSwitch{Joining: true}):
 		check.Detail += "; an operator's failover may take it when every keeper runs this version"
 	default:
 		check.OK, check.Detail = true, "an operator takes it though the primary's agent has not stored the set with it: every recorded replica is asked to promise that primary nothing"
@@ -61,7 +62,7 @@ func stillPromises(group string, silent []string) string {
 // the primary leads there. Otherwise the result is empty.
 func (k *Keeper) wayOut(g *fsm.HostGroup) string {
 	joining := slices.ContainsFunc(g.Recorded, func(r fsm.Recorded) bool { return r.State == fsm.ReplicaJoining })
-	if _, age, _ := k.presence.agent(g.Datasources[g.Writable]); !joining || age <= k.times.Lease || !g.TakesJoining(true, fsm.PolicyAvailable) {
+	if beat := k.presence.Agent(g.Datasources[g.Writable]); !joining || !beat.Silent || !g.TakesJoining(true, fsm.PolicyAvailable) {
 		return ""
 	}
 	return "; that agent is silent. If its server is lost, this promotes the replica that has most: " + failoverCommand(g.Name)

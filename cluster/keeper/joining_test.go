@@ -11,7 +11,7 @@ import (
 
 // lostSite is a fleet whose keepers were recovered, and whose primary is gone, with these replicas. The others
 // follow that primary still, and the second one has received most.
-func lostSite(t *testing.T, lost ...int) *fleet {
+func lostSite(t *testing.T, lost ...int) *rig {
 	f := world(t, 1, plainDocument, shortLived)
 	f.agents[2].set(func(a *actor) { a.received = "0-1-120" })
 	f.probesFail()
@@ -35,7 +35,7 @@ func lostSite(t *testing.T, lost ...int) *fleet {
 	return f
 }
 
-func (f *fleet) thaw(primary string) (api.GroupThawAnswer, error) {
+func (f *rig) thaw(primary string) (api.GroupThawAnswer, error) {
 	var answer api.GroupThawAnswer
 	err := f.ask(api.GroupThaw, api.GroupThawRequest{HostGroup: "orders", Primary: primary, Reason: "its site burnt", Apply: true}, &answer)
 	return answer, err

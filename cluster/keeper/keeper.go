@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/fsm"
@@ -96,6 +97,13 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
+func (c Config) timing() fleet.Timing {
+	return fleet.Timing{
+		Times: lease.For(c.Lease), HeartbeatInterval: c.HeartbeatInterval, LostAfter: c.LostAfter, RemoveAfter: c.RemoveAfter,
+		CallTimeout: c.CallTimeout, PushTimeout: c.PushTimeout, VoteTimeout: c.VoteTimeout,
+	}
+}
+
 // Validate refuses a configuration that cannot work.
 func (c Config) Validate() error {
 	switch {
@@ -129,19 +137,21 @@ type Keeper struct {
 	name     func() string // of this keeper; never changes
 	memberID func() string
 	waits    waits
-	times    lease.Times
+	times    fleet.Timing
 
-	proxies wire.InvokeRoute // by proxy key
-	agents  wire.InvokeRoute // by datasource address
+	fleet  fleet.Fleet
+	server *fleet.Server
+	conns  *fleet.Connections
+	roster *fleet.Roster
 
 	term       atomic.Uint64 // the term whose duties run; 0 on a follower
-	presence   *presence
+	presence   *fleet.Presence
 	receipts   receipts
 	restarts   restarts
 	applying   sync.Map // by switch: the candidate's progress while a failover waits for it
 	accepted   sync.Map // switches started with --accept-differences
-	leases     *leases
-	proofs     *proofs
+	leases     *fleet.Leases
+	proofs     *fleet.Proofs
 	pushes     *pushes
 	frozen     frozen
 	rivals     rivals
@@ -165,20 +175,24 @@ func New(cfg Config) (*Keeper, error) {
 		return nil, err
 	}
 	k := &Keeper{
-		cfg: cfg, log: cfg.Logger, waits: defaultWaits, times: lease.For(cfg.Lease), presence: newPresence(), leases: newLeases(), proofs: newProofs(), pushes: newPushes(), recordDue: make(chan struct{}, 1), publishing: make(chan struct{}, 1), hooks: newHooks(cfg.Hooks, cfg.Now()),
+		cfg: cfg, log: cfg.Logger, waits: defaultWaits, times: cfg.timing(), pushes: newPushes(), recordDue: make(chan struct{}, 1), publishing: make(chan struct{}, 1), hooks: newHooks(cfg.Hooks, cfg.Now()),
 		name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		memberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}
 	k.env = &feature.Env{
 		Store: cfg.Store, Log: k.log, Name: k.name, MemberID: k.memberID, Members: cfg.Group.Members, Leader: cfg.Leadership.Leader,
-		Leads: k.leads, Resume: k.resume, CallAt: cfg.Peer.CallAt, Now: cfg.Now, Agents: agentsLink{k}, Fleet: k.viewFleet,
+		Leads: k.leads, CallAt: cfg.Peer.CallAt, Now: cfg.Now, Agents: agentsLink{k}, Fleet: k.viewFleet,
 	}
+	k.fleet = fleet.New(k.env, k.times, k.term.Load)
+	k.conns, k.presence, k.proofs, k.leases, k.roster = k.fleet.Connections, k.fleet.Presence, k.fleet.Proofs, k.fleet.Leases, k.fleet.Roster
+	k.env.Resume = k.roster.Resume
+	k.server = k.fleet.Serve(fleet.Observers{Stamps: observer{k}, Replicas: observer{k}, Configs: observer{k}})
 	k.handlers = k.handlerTable()
 	var err error
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
 		return nil, err
 	}
-	for _, f := range append(features(k.env), k.monitor) {
+	for _, f := range append(features(k.env), k.server, k.monitor) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err
@@ -216,3 +230,10 @@ func (k *Keeper) leads() error {
 	}
 	return notLeader(hint)
 }
+
+// Connected is called after Hello. It registers a proxy's or agent's command connection, which carries orders. A newer
+// connection replaces the older one.
+func (k *Keeper) Connected(inv *wire.Invoker) { k.fleet.Connections.Connected(inv) }
+
+// Closed is called when a connection that said Hello is over.
+func (k *Keeper) Closed(inv *wire.Invoker) { k.fleet.Connections.Closed(inv) }

@@ -26,21 +26,17 @@ const maxBackground = 256
 func (k *Keeper) lead(ctx context.Context, term uint64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	d := &drivers{ctx: ctx, term: term, switches: map[string]bool{}}
-	k.presence.reset()
+	k.fleet.BeginTerm()
 	k.receipts.reset()
 	k.restarts.reset()
 	k.frozen.reset()
-	k.leases.reset() // R2: earlier grants count from now
 	k.mu.Lock()
 	k.drivers = d
 	k.mu.Unlock()
-	k.proofs.begins()
 	k.term.Store(term)
 	k.log.Info("leading", "term", term)
 
-	d.wg.Go(func() { k.watchPresence(ctx, term) })
 	d.wg.Go(func() { k.expireSessions(ctx, term) })
-	d.wg.Go(func() { k.proveLeadership(ctx) })
 	d.wg.Go(func() { k.detect(ctx, term) })
 	d.wg.Go(func() { k.watchFrozen(ctx, term) })
 	d.wg.Go(func() { k.watchRivals(ctx) })

@@ -10,13 +10,13 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-func (f *fleet) maintenance(on bool, length time.Duration) {
+func (f *rig) maintenance(on bool, length time.Duration) {
 	f.t.Helper()
 	f.must(api.GroupMaintenance, api.GroupMaintenanceRequest{HostGroup: "orders", On: on, Reason: "new disks", ForMS: length.Milliseconds()}, nil)
 }
 
 // proxyAsks asks for a switch as a proxy does.
-func (f *fleet) proxyAsks(kind string, to int) error {
+func (f *rig) proxyAsks(kind string, to int) error {
 	f.t.Helper()
 	from := f.state().Group("orders").Writable
 	return send(f.t, f.proxies[0].client, api.ClusterDatasourcesSwitch, nil, api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", FromIndex: from, ToIndex: to, Reason: "my probes fail", Kind: kind}, nil)
@@ -99,7 +99,7 @@ func TestAcknowledgement(t *testing.T) {
 }
 
 // dryRun asks for a dry run, and fails if it left anything behind.
-func (f *fleet) dryRun(body api.SwitchStartRequest) api.SwitchDryRunAnswer {
+func (f *rig) dryRun(body api.SwitchStartRequest) api.SwitchDryRunAnswer {
 	f.t.Helper()
 	g, before := f.group(), len(f.state().Switches())
 	var answer api.SwitchDryRunAnswer

@@ -102,9 +102,9 @@ func (c *collector) group(out samples, state *fsm.State, g *fsm.HostGroup) {
 			replicas++
 		}
 		// A new leader has heard no agent yet. The recorded status counts during its first lease.
-		_, silence, _ := k.presence.agent(address)
+		beat := k.presence.Agent(address)
 		row := state.Agent(address)
-		out.flag(metricAgentUp, row != nil && row.Status == fsm.StatusUp && silence <= k.times.Lease, g.Name, address)
+		out.flag(metricAgentUp, row != nil && row.Status == fsm.StatusUp && !beat.Silent, g.Name, address)
 	}
 	out.gauge(metricReplicas, replicas, g.Name)
 	broken, backupFailed := tasks.Health(k.env, state, g)
@@ -116,8 +116,8 @@ func (c *collector) writesBlocked(out samples, state *fsm.State, g *fsm.HostGrou
 	k := c.keeper
 	e := k.evidenceOf(state, g)
 	gone, _ := e.gone()
-	beat, silence, _ := k.presence.agent(g.Datasources[g.Writable])
-	readOnly := beat.ReadOnly && silence <= k.times.Lease || e.closed*2 > e.proxies
+	beat := k.presence.Agent(g.Datasources[g.Writable])
+	readOnly := beat.ReadOnly && !beat.Silent || e.closed*2 > e.proxies
 	for reason, on := range map[string]bool{
 		"gone":        gone,
 		"unreachable": !gone && k.cutOff(state, g),

@@ -7,9 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -39,14 +40,9 @@ const (
 	orderPauseMax = 200 * time.Millisecond
 )
 
-// order calls a proxy or agent over its command connection. answer may be nil. Without a connection the error is NetConnect.
-func order(ctx context.Context, route *wire.InvokeRoute, id, name string, meta wire.Meta, body, answer any) error {
-	return rpc.Call(ctx, rpc.To(route.Call, id), name, meta, body, answer)
-}
-
 // retry calls f until f succeeds, the error is final, or ctx ends, and returns the last error. Each attempt gets CallTimeout plus takes.
 func (d *driver) retry(ctx context.Context, takes time.Duration, final func(error) bool, f func(ctx context.Context) error) error {
-	wait := orderPauseMin
+	gap := orderPauseMin
 	for {
 		attempt, cancel := context.WithTimeout(ctx, d.cfg.CallTimeout+takes)
 		err := f(attempt)
@@ -54,19 +50,9 @@ func (d *driver) retry(ctx context.Context, takes time.Duration, final func(erro
 		if err == nil || final(err) || ctx.Err() != nil {
 			return err
 		}
-		pause(ctx, wait)
-		wait = min(2*wait, orderPauseMax)
+		wait.Sleep(ctx, gap)
+		gap = min(2*gap, orderPauseMax)
 	}
-}
-
-// lasting reports whether an error is a permanent refusal. A missing connection, a timeout or an unknown outcome deserves a retry (R9).
-func lasting(err error) bool {
-	code, _ := api.CodeOf(err)
-	switch code {
-	case api.NetConnect, api.Deadline, api.OutcomeUnknown, api.Busy, api.NotReady, api.Cancelled, api.PromiseAlive:
-		return false
-	}
-	return true
 }
 
 // stale reports whether the receiver has seen a higher stamp, which makes this order obsolete.
@@ -78,13 +64,13 @@ func (d *driver) meta() wire.Meta { return stamped(d.stamp, d.id) }
 // agent gives an order to the agent of a datasource.
 func (d *driver) agent(ctx context.Context, address, name string, meta wire.Meta, body any) (api.AgentState, error) {
 	var state api.AgentState
-	err := order(ctx, d.agents, address, name, meta, body, &state)
+	err := d.conns.OrderAgent(ctx, address, name, meta, body, &state)
 	return state, err
 }
 
 // tell gives an order to a proxy.
 func (d *driver) tell(ctx context.Context, p *fsm.Proxy, name string, meta wire.Meta, body any) error {
-	return order(ctx, d.proxies, proxyKey(p.Cluster, p.ID), name, meta, body, nil)
+	return d.conns.OrderProxy(ctx, p, name, meta, body, nil)
 }
 
 // everyProxy sends an order to all proxies concurrently, retries until wait ends, and counts the proxies that obeyed. A
@@ -99,11 +85,11 @@ func (d *driver) everyProxy(ctx context.Context, s *fsm.Switch, wait time.Durati
 		errs []error
 		done int
 	)
-	for _, p := range d.roster.taking(d.cfg.Store.State(), s.Cluster) {
+	for _, p := range d.roster.Active(d.cfg.Store.State(), s.Cluster) {
 		all.Go(func() {
 			ctx, cancel := d.heardProxy(ctx, p)
 			defer cancel()
-			err := d.retry(ctx, wait, lasting, func(ctx context.Context) error { return give(ctx, p) })
+			err := d.retry(ctx, wait, fleet.Refused, func(ctx context.Context) error { return give(ctx, p) })
 			if errors.Is(err, api.ErrNoSuchGroup) {
 				err = nil
 			}

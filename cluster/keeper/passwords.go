@@ -12,10 +12,10 @@ func (k *Keeper) passwordProblems(state *fsm.State, g *fsm.HostGroup, add func(f
 	locked := map[string]map[string]string{} // reasons by user and proxy
 	unread := map[string]string{}
 	more := 0
-	for _, p := range k.taking(state, g.Cluster) {
-		beat, _, _ := k.presence.proxy(proxyKey(p.Cluster, p.ID))
+	for _, p := range k.roster.Active(state, g.Cluster) {
+		beat := k.presence.Proxy(p)
 		users := beat.Probes[g.Name].Users
-		if users == nil || k.proxySilent(p) {
+		if users == nil || beat.Silent {
 			continue
 		}
 		for user, why := range users.Locked {

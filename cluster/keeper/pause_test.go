@@ -12,15 +12,11 @@ func TestResumeAfterPause(t *testing.T) {
 	f.settled()
 	leader := f.leader()
 	for _, m := range f.members {
-		k := m.keeper.Load()
-		k.presence.mu.Lock()
-		k.presence.since = time.Now().Add(-time.Hour) // it stood still for an hour
-		k.presence.proxies, k.presence.agents = map[string]proxyBeat{}, map[string]agentBeat{}
-		k.presence.mu.Unlock()
-		leads := k.resume(within(t))
+		k, paused := m.keeper.Load().fleet, time.Now()
+		leads := k.Roster.Resume(within(t))
 		if m == leader {
-			eventually(t, "it proves that it leads", func() bool { return leads || k.resume(within(t)) || f.leader() != leader })
-			if _, age, heard := k.presence.proxy("nobody"); !heard && age > time.Minute && f.leader() == leader {
+			eventually(t, "it proves that it leads", func() bool { return leads || k.Roster.Resume(within(t)) || f.leader() != leader })
+			if age := k.Presence.Age(); age > time.Since(paused) && f.leader() == leader {
 				t.Errorf("silence is counted from before the pause: %v", age)
 			}
 		} else if leads && f.leader() == leader {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -47,20 +47,20 @@ func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check
 func (d *driver) settleIn(ctx context.Context, s *fsm.Switch) {
 	ctx, cancel := context.WithTimeout(ctx, d.waits.grace)
 	defer cancel()
-	for ctx.Err() == nil && d.presence.age() < d.times.Lease && !d.connected(s) {
-		pause(ctx, orderPauseMin)
+	for ctx.Err() == nil && d.presence.Age() < d.times.Lease && !d.connected(s) {
+		wait.Sleep(ctx, orderPauseMin)
 	}
 }
 
 // connected reports whether all recorded replicas' agents and all running proxies are connected.
 func (d *driver) connected(s *fsm.Switch) bool {
 	for _, p := range d.cfg.Store.State().Proxies(s.Cluster) {
-		if _, ok := d.proxies.Get(proxyKey(p.Cluster, p.ID)); p.Status == fsm.StatusUp && !ok {
+		if p.Status == fsm.StatusUp && !d.conns.HasProxy(p) {
 			return false
 		}
 	}
 	for _, address := range d.record.recorded(s) {
-		if _, ok := d.agents.Get(address); !ok {
+		if !d.conns.HasAgent(address) {
 			return false
 		}
 	}
@@ -98,9 +98,9 @@ func checkFenceable(state *fsm.State, s *fsm.Switch) fsm.Check {
 func (d *driver) checkReachable(state *fsm.State, s *fsm.Switch) fsm.Check {
 	count := 0
 	var missing []string
-	for _, p := range d.roster.taking(state, s.Cluster) {
+	for _, p := range d.roster.Active(state, s.Cluster) {
 		count++
-		if _, ok := d.proxies.Get(proxyKey(p.Cluster, p.ID)); !ok {
+		if !d.conns.HasProxy(p) {
 			missing = append(missing, p.ID)
 		}
 	}
@@ -117,7 +117,7 @@ func (d *driver) checkReplicas(s *fsm.Switch) fsm.Check {
 	var missing []string
 	recorded := d.record.recorded(s)
 	for _, address := range recorded {
-		if _, ok := d.agents.Get(address); !ok {
+		if !d.conns.HasAgent(address) {
 			missing = append(missing, address)
 		}
 	}
@@ -130,11 +130,4 @@ func (d *driver) checkReplicas(s *fsm.Switch) fsm.Check {
 		check.OK = s.Policy == fsm.PolicyAvailable && len(missing) < len(recorded)
 	}
 	return check
-}
-
-// age is the time since the term began or the keeper resumed.
-func (p *presence) age() time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return time.Since(p.since)
 }

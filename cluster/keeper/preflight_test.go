@@ -27,76 +27,76 @@ func TestPreflight(t *testing.T) {
 	tests := []struct {
 		name    string
 		content string // of the configuration; plain when empty
-		before  func(f *fleet)
+		before  func(f *rig)
 		code    api.Code // OK: it passes
 		rule    string
 	}{
-		{name: "a proxy is not up", code: api.ClusterStatus, rule: "every proxy is up", before: func(f *fleet) {
+		{name: "a proxy is not up", code: api.ClusterStatus, rule: "every proxy is up", before: func(f *rig) {
 			p := f.proxyOf("p3", "p3-1")
 			if err := send(f.t, p.client, api.ProxyRegister, nil, api.ProxyRegisterRequest{}, nil); err != nil {
 				f.t.Fatal(err)
 			}
 		}},
-		{name: "a proxy is not connected", code: api.ClusterStatus, rule: "every proxy is up", before: func(f *fleet) {
+		{name: "a proxy is not connected", code: api.ClusterStatus, rule: "every proxy is up", before: func(f *rig) {
 			f.proxies[1].stop()
 			f.proxies[1].disconnected()
 		}},
-		{name: "a transaction is open for long", code: api.PreflightFailed, rule: "no transaction is open for long", before: func(f *fleet) {
+		{name: "a transaction is open for long", code: api.PreflightFailed, rule: "no transaction is open for long", before: func(f *rig) {
 			f.proxies[0].set(func(p *actor) { p.inFlight = []api.InFlight{{Client: "connection 7 of app", ForMS: 5000}} })
 			f.proxies[0].beat()
 		}},
-		{name: "a transaction is open for a moment", code: api.OK, before: func(f *fleet) {
+		{name: "a transaction is open for a moment", code: api.OK, before: func(f *rig) {
 			f.proxies[0].set(func(p *actor) { p.inFlight = []api.InFlight{{Client: "connection 7 of app", ForMS: 4000}} })
 			f.proxies[0].beat()
 		}},
-		{name: "a proxy was unregistered", code: api.OK, before: func(f *fleet) {
+		{name: "a proxy was unregistered", code: api.OK, before: func(f *rig) {
 			f.must(api.ProxyDrop, api.ProxyRef{ID: "p2", Reason: "repair"}, nil)
 		}},
-		{name: "no proxies", code: api.ClusterStatus, rule: "every proxy is up", before: func(f *fleet) {
+		{name: "no proxies", code: api.ClusterStatus, rule: "every proxy is up", before: func(f *rig) {
 			for _, p := range f.proxies {
 				f.must(api.ProxyDrop, api.ProxyRef{ID: p.id, Reason: "repair", Force: true}, nil)
 			}
 		}},
-		{name: "the candidate is not known by name", code: api.PreflightFailed, rule: "candidate identity", before: func(f *fleet) {
+		{name: "the candidate is not known by name", code: api.PreflightFailed, rule: "candidate identity", before: func(f *rig) {
 			f.must(api.ConfigPush, api.ConfigPushRequest{Content: document(db0+", 10.0.0.9:3306", "", "")}, nil)
 			f.agent("a9", "10.0.0.9:3306", "")
 		}},
-		{name: "the candidate's agent is away", code: api.PreflightFailed, rule: "both agents answer", before: func(f *fleet) {
+		{name: "the candidate's agent is away", code: api.PreflightFailed, rule: "both agents answer", before: func(f *rig) {
 			f.agents[1].stop()
 			f.agents[1].disconnected()
 		}},
-		{name: "the primary's agent is away", code: api.PreflightFailed, rule: "both agents answer", before: func(f *fleet) {
+		{name: "the primary's agent is away", code: api.PreflightFailed, rule: "both agents answer", before: func(f *rig) {
 			f.agents[0].stop()
 			f.agents[0].disconnected()
 		}},
-		{name: "a rule of the candidate", code: api.PreflightFailed, rule: "candidate lag", before: func(f *fleet) {
+		{name: "a rule of the candidate", code: api.PreflightFailed, rule: "candidate lag", before: func(f *rig) {
 			f.agents[1].on(api.PreflightDatasource, finding("lag"))
 		}},
-		{name: "a rule of the primary", code: api.PreflightFailed, rule: "primary events", before: func(f *fleet) {
+		{name: "a rule of the primary", code: api.PreflightFailed, rule: "primary events", before: func(f *rig) {
 			f.agents[0].on(api.PreflightDatasource, finding("events"))
 		}},
-		{name: "load too high", content: loads, code: api.LoadHigh, rule: "candidate load", before: func(f *fleet) {
+		{name: "load too high", content: loads, code: api.LoadHigh, rule: "candidate load", before: func(f *rig) {
 			f.agents[1].on(api.LoadFetch, says(api.Load{Load1: 1.51}))
 		}},
-		{name: "load just low enough", content: loads, code: api.OK, before: func(f *fleet) {
+		{name: "load just low enough", content: loads, code: api.OK, before: func(f *rig) {
 			f.agents[1].on(api.LoadFetch, says(api.Load{Load1: 1.5}))
 		}},
-		{name: "load not known", content: loads, code: api.LoadFetchFailed, rule: "candidate load is known", before: func(f *fleet) {
+		{name: "load not known", content: loads, code: api.LoadFetchFailed, rule: "candidate load is known", before: func(f *rig) {
 			f.agents[1].on(api.LoadFetch, refuses(api.Common, "no /proc"))
 		}},
-		{name: "another binlog file", code: api.BinlogInconsistent, rule: "candidate binlog delay", before: func(f *fleet) {
+		{name: "another binlog file", code: api.BinlogInconsistent, rule: "candidate binlog delay", before: func(f *rig) {
 			f.agents[1].on(api.BinlogFetch, at("bin.000006", 4711))
 		}},
-		{name: "too far behind", content: delays, code: api.BinlogInconsistent, rule: "candidate binlog delay", before: func(f *fleet) {
+		{name: "too far behind", content: delays, code: api.BinlogInconsistent, rule: "candidate binlog delay", before: func(f *rig) {
 			f.agents[1].on(api.BinlogFetch, at("bin.000007", 4610))
 		}},
-		{name: "behind by what is allowed", content: delays, code: api.OK, before: func(f *fleet) {
+		{name: "behind by what is allowed", content: delays, code: api.OK, before: func(f *rig) {
 			f.agents[1].on(api.BinlogFetch, at("bin.000007", 4611))
 		}},
-		{name: "position not known", code: api.BinlogInconsistent, rule: "candidate binlog delay", before: func(f *fleet) {
+		{name: "position not known", code: api.BinlogInconsistent, rule: "candidate binlog delay", before: func(f *rig) {
 			f.agents[0].on(api.BinlogFetch, refuses(api.MySQLUnreachable, "gone"))
 		}},
-		{name: "behind, and not looked at", content: document(db0+", "+db1, "", "  need_binlog_check: false"), code: api.OK, before: func(f *fleet) {
+		{name: "behind, and not looked at", content: document(db0+", "+db1, "", "  need_binlog_check: false"), code: api.OK, before: func(f *rig) {
 			f.agents[1].on(api.BinlogFetch, at("bin.000001", 4))
 		}},
 	}

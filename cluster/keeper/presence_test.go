@@ -2,15 +2,14 @@ package keeper
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // hasty notices silence soon; who is to stay beats much more often.
@@ -29,21 +28,21 @@ func (a *actor) keepBeating() (stop func()) {
 			if _, err := a.tryBeat(); err != nil && ctx.Err() == nil && a.f.t.Context().Err() == nil {
 				a.f.t.Errorf("%s: heartbeat: %v", a.id, err)
 			}
-			pause(ctx, 20*time.Millisecond)
+			wait.Sleep(ctx, 20*time.Millisecond)
 		}
 	})
 	return func() { cancel(); run.Wait() }
 }
 
 // status is what the keepers hold of a proxy; empty when it is not on the list.
-func (f *fleet) status(id string) string {
+func (f *rig) status(id string) string {
 	if row := f.state().Proxy("shop", id); row != nil {
 		return row.Status
 	}
 	return ""
 }
 
-func (f *fleet) becomes(id, status string) {
+func (f *rig) becomes(id, status string) {
 	f.t.Helper()
 	eventually(f.t, id+" is "+status, func() bool { return f.status(id) == status })
 }
@@ -155,7 +154,7 @@ func TestMissingProxy(t *testing.T) {
 	}
 	f.cooldown()
 	k := f.leader().keeper.Load()
-	eventually(t, "both are missing", func() bool { return len(k.taking(f.state(), "shop")) == 1 })
+	eventually(t, "both are missing", func() bool { return len(k.fleet.Roster.Active(f.state(), "shop")) == 1 })
 	if text := f.problems(); !strings.Contains(text, "proxy p2 is missing since") || !strings.Contains(text, "proxy p3 is missing since") {
 		t.Errorf("problems:\n%s", text)
 	}
@@ -169,72 +168,21 @@ func TestMissingProxy(t *testing.T) {
 	if text := f.problems(); strings.Contains(text, "missing") {
 		t.Errorf("problems:\n%s", text)
 	}
-	eventually(t, "only those on the list are remembered", func() bool { return k.presence.size() == 5 })
-}
-
-// TestMissingProxiesAreBounded: where each process has a new name nobody unregisters them.
-func TestMissingProxiesAreBounded(t *testing.T) {
-	f := newFleet(t, 1, tuning{config: func(c *Config) { c.LostAfter, c.RemoveAfter = time.Hour, time.Hour }})
-	k := f.leader().keeper.Load()
-	for i := range maxMissing + 3 {
-		if _, err := k.cfg.Store.ProposeInTerm(t.Context(), k.term.Load(), fsm.Header{}, &fsm.RegisterProxy{Cluster: "shop", ID: fmt.Sprintf("p%d", i), Address: "x:1"}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	k.presence.mu.Lock()
-	k.presence.since = time.Now().Add(-2 * time.Hour)
-	k.presence.mu.Unlock()
-	k.leases.mu.Lock()
-	k.leases.since -= lease.Instant(time.Hour)
-	k.leases.mu.Unlock()
-	if list := k.forgotten(f.state()); len(list) != 3 || list[0].ID != "p0" {
-		t.Errorf("too many are %+v", list)
-	}
-}
-
-// size is how many are remembered.
-func (p *presence) size() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return len(p.proxies) + len(p.agents)
-}
-
-// TestNewTermExpiresNobodyEarly: whom this leader did not hear yet counts as
-// heard when its term began.
-func TestNewTermExpiresNobodyEarly(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{config: func(c *Config) {
-		c.LostAfter, c.RemoveAfter = time.Hour, time.Hour
-	}})
-	k := f.leader().keeper.Load()
-	k.presence.reset()
-	if got := k.expired(f.state()); len(got) != 0 {
-		t.Errorf("expired at once: %v", got)
-	}
-	k.presence.mu.Lock()
-	k.presence.since = time.Now().Add(-61 * time.Minute)
-	k.presence.mu.Unlock()
-	f.proxies[0].beat()
-	if got := k.expired(f.state()); len(got) != 4 { // p2 and three agents
-		t.Errorf("expired after an hour: %v", got)
-	}
+	eventually(t, "only those on the list are remembered", func() bool { return !k.fleet.Presence.Proxy(&fsm.Proxy{Cluster: "shop", ID: "p2"}).Heard })
 }
 
 // TestEachTermStartsAfresh: what an earlier term heard is forgotten.
 func TestEachTermStartsAfresh(t *testing.T) {
-	m := newFleet(t, 1, tuning{}).members[0]
-	k, err := New(Config{Store: m.node, Group: m.node, Leadership: m.node, Peer: m.peers})
-	if err != nil {
-		t.Fatal(err)
-	}
-	k.presence.beatProxy("shop/p1", api.ProxyHeartbeatRequest{})
-	k.presence.since = time.Now().Add(-time.Hour)
+	m := world(t, 1, plainDocument, tuning{}).members[0]
+	m.stop()
+	k, began := m.keeper.Load(), time.Now()
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := k.lead(ended, 7); err != nil {
 		t.Error(err)
 	}
-	if _, age, heard := k.presence.proxy("shop/p1"); heard || age > time.Minute {
-		t.Errorf("heard: %v, %v ago", heard, age)
+	if beat := k.fleet.Presence.Agent(db0); beat.Heard || beat.Age > time.Since(began) {
+		t.Errorf("heard: %v, %v ago", beat.Heard, beat.Age)
 	}
 	if k.term.Load() != 0 || k.startDriver("x") || k.background(func(context.Context, uint64) {}) {
 		t.Error("work is taken after the term")
@@ -256,13 +204,11 @@ func TestSecondConnectionTakesOver(t *testing.T) {
 	}
 	f.proxies[0].stop() // it would come again and again
 	eventually(t, "the second is the one", func() bool {
-		inv, ok := f.leader().keeper.Load().proxies.Get("shop/p1")
-		return ok && inv.Err() == nil && inv.Principal().Hello.Incarnation == "p1-2"
+		f.tape.clear()
+		err := f.ask(api.ProxyActivate, api.ProxyRef{ID: "p1"}, nil)
+		got := f.tape.of(api.ActivateProxy)
+		return err == nil && len(got) == 1 && got[0].to == "p1 again"
 	})
-	f.must(api.ProxyActivate, api.ProxyRef{ID: "p1"}, nil)
-	if got := f.tape.of(api.ActivateProxy); len(got) != 1 || got[0].to != "p1 again" {
-		t.Errorf("the order went to %v", got)
-	}
 
 	// A connection that is not for orders takes nobody's place.
 	command := second.client.CommandConnection()
@@ -277,7 +223,7 @@ func TestSecondConnectionTakesOver(t *testing.T) {
 }
 
 func TestIdleSessionsAreForgotten(t *testing.T) {
-	f := newFleet(t, 1, tuning{config: func(c *Config) { c.SessionIdle = 300 * time.Millisecond }})
+	f := newRig(t, 1, tuning{config: func(c *Config) { c.SessionIdle = 300 * time.Millisecond }})
 	busy := f.op.NewSession()
 	put := func() {
 		if _, err := busy.Do(within(t), api.SectionPut, nil, []byte(`{"id":"YQ==","section":"Yg=="}`)); err != nil {
@@ -294,28 +240,4 @@ func TestIdleSessionsAreForgotten(t *testing.T) {
 		t.Error("the one in use was forgotten")
 	}
 	eventually(t, "the other one too", func() bool { return len(f.state().Sessions()) == 0 })
-}
-
-// TestBeatBesideAnExpiry: a heartbeat that comes in after somebody was found silent,
-// and before that is recorded, is not lost: its sender is up when it has the answer.
-func TestBeatBesideAnExpiry(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{config: func(c *Config) { c.LostAfter, c.RemoveAfter = time.Hour, time.Hour }})
-	k := f.leader().keeper.Load()
-	k.presence.reset()
-	k.presence.mu.Lock()
-	k.presence.since = time.Now().Add(-61 * time.Minute)
-	k.presence.mu.Unlock()
-	silent := k.expired(f.state())
-	f.proxies[0].beat()
-	f.agents[0].beat()
-	for _, e := range silent {
-		k.expire(t.Context(), f.state().Term(), e)
-	}
-	f.agents[1].beat() // it was recorded as lost
-	if p, a, b := f.state().Proxy("shop", "p1"), f.state().Agent(db0), f.state().Agent(db1); p.Status != fsm.StatusUp || a.Status != fsm.StatusUp || b.Status != fsm.StatusUp {
-		t.Errorf("the proxy that was heard is %s, the agents are %s and %s", p.Status, a.Status, b.Status)
-	}
-	if s := f.state().Agent(db2).Status; s != fsm.StatusLost {
-		t.Errorf("an agent that was not heard is %s", s)
-	}
 }

@@ -2,11 +2,11 @@ package keeper
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -56,14 +56,14 @@ func TestCommitBringsTheLease(t *testing.T) {
 		store.held.Store(true)
 		go func() { _, _ = f.proxies[0].tryBeat() }() // its own proof does not end: the next one waits
 		for store.waits.Load() == 0 && ctx.Err() == nil {
-			pause(ctx, time.Millisecond/4)
+			wait.Sleep(ctx, time.Millisecond/4)
 		}
 		go func() {
 			answer, err := candidate.tryBeat()
 			came <- brought{answer, err}
 		}()
-		for !k.proofs.wanted() && ctx.Err() == nil {
-			pause(ctx, time.Millisecond/4)
+		for !k.fleet.Proofs.Wanted() && ctx.Err() == nil {
+			wait.Sleep(ctx, time.Millisecond/4)
 		}
 		return candidate.usual(ctx, g)
 	})
@@ -86,40 +86,5 @@ func TestCommitBringsTheLease(t *testing.T) {
 	wantStates(t, s, wayDone...)
 	if store.commits.Load() != 1 {
 		t.Errorf("%d commits went into the log together with the fence", store.commits.Load())
-	}
-}
-
-// An entry that was not committed proves nothing (R1), to those who waited for it; the
-// next one may.
-func TestFailedEntryProvesNothing(t *testing.T) {
-	p := newProofs()
-	p.begins()
-	got := make(chan error, 1)
-	go func() { got <- p.await(t.Context(), false) }()
-	eventually(t, "one waits", p.wanted)
-	mine := p.byEntry()
-	if p.wanted() {
-		t.Error("who waits for an entry waits for the next proof as well")
-	}
-	if p.byEntry() != nil {
-		t.Error("nobody waits, and there is a proof to bring")
-	}
-	mine.proven(api.ErrOutcomeUnknown)
-	eventually(t, "it waits again", p.wanted)
-	select {
-	case err := <-got:
-		t.Fatalf("answered by an entry that failed: %v", err)
-	default:
-	}
-	p.byEntry().proven(nil)
-	if err := <-got; err != nil {
-		t.Error(err)
-	}
-	p.ends()
-	if err := p.await(t.Context(), false); !errors.Is(err, api.ErrNoLeader) {
-		t.Errorf("after the term: %v", err)
-	}
-	if p.byEntry() != nil {
-		t.Error("a term that is over proves something")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -49,7 +50,7 @@ func (k *Keeper) publish(ctx context.Context, req *wire.Request, draft func(*fsm
 		return "", nil, err
 	}
 	e, err := draft(state)
-	result, again, replyErr := k.replied(state, req)
+	result, again, replyErr := propose.Replied(state, req)
 	if replyErr != nil {
 		return "", nil, notBusy(result, replyErr)
 	}

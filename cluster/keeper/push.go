@@ -6,7 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -56,23 +58,18 @@ func (p *pushes) end(key, refused string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.busy, key)
+	maps.DeleteFunc(p.failed, func(_ string, f failedPush) bool { return time.Since(f.at) > refusalKept })
 	if delete(p.failed, key); err != nil {
 		p.failed[key] = failedPush{time.Now(), refused}
 	}
 }
 
-// wasRefused reports whether the proxy refused that configuration last.
+// wasRefused reports whether the proxy refused that configuration last, within refusalKept.
 func (p *pushes) wasRefused(key, config string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.failed[key].config == config
-}
-
-// forget drops failures older than refusalKept.
-func (p *pushes) forget() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	maps.DeleteFunc(p.failed, func(_ string, f failedPush) bool { return time.Since(f.at) > refusalKept })
+	f := p.failed[key]
+	return f.config == config && time.Since(f.at) <= refusalKept
 }
 
 // delivery is the result of a push to one proxy.
@@ -86,7 +83,7 @@ type delivery struct {
 func (k *Keeper) deliver(ctx context.Context, term uint64, cluster, id, of string, waitMS int64) []delivery {
 	ctx, cancel := context.WithTimeout(ctx, waitFor(waitMS))
 	defer cancel()
-	rows := k.taking(k.cfg.Store.State(), cluster)
+	rows := k.roster.Active(k.cfg.Store.State(), cluster)
 	list := make([]delivery, len(rows))
 	slots := make(chan struct{}, maxDeliveries)
 	var all sync.WaitGroup
@@ -103,18 +100,18 @@ func (k *Keeper) deliver(ctx context.Context, term uint64, cluster, id, of strin
 
 // deliverTo waits for its turn with the proxy.
 func (k *Keeper) deliverTo(ctx context.Context, term uint64, row *fsm.Proxy, id, of string) delivery {
-	key := proxyKey(row.Cluster, row.ID)
+	key := fleet.ProxyKey(row.Cluster, row.ID)
 	d := delivery{ack: api.ProxyAck{ID: row.ID}}
 	if row.ConfVersion == id && row.ConfError == "" {
 		d.ack.Applied = true
 		return d
 	}
-	if _, ok := k.proxies.Get(key); !ok {
+	if !k.conns.HasProxy(row) {
 		d.ack.Error = "not connected: it takes the configuration when it comes back"
 		return d
 	}
 	for !k.pushes.begin(key, false) {
-		if pause(ctx, pushTurn); ctx.Err() != nil {
+		if wait.Sleep(ctx, pushTurn); ctx.Err() != nil {
 			d.ack.Error = "no answer yet: another delivery is under way"
 			return d
 		}
@@ -143,8 +140,8 @@ func (k *Keeper) pushTo(ctx context.Context, term uint64, row *fsm.Proxy, id, of
 	}
 	order, cancel := context.WithTimeout(ctx, k.cfg.PushTimeout)
 	defer cancel()
-	err = k.giveConfig(order, proxyKey(row.Cluster, row.ID), live, of)
-	if err != nil && !lasting(err) {
+	err = k.giveConfig(order, row, live, of)
+	if err != nil && !fleet.Refused(err) {
 		return "", err
 	}
 	ack := &fsm.AckConfig{Cluster: row.Cluster, ID: row.ID, Incarnation: row.Incarnation, ConfigID: id}
@@ -156,7 +153,7 @@ func (k *Keeper) pushTo(ctx context.Context, term uint64, row *fsm.Proxy, id, of
 		}
 	}
 	// Bound to this term, because another leader may have pushed a later version.
-	if _, ackErr := feature.Refused(k.cfg.Store.ProposeInTerm(ctx, term, fsm.Header{}, ack)); ackErr != nil {
+	if ackErr := propose.InTerm(ctx, k.env, term, ack); ackErr != nil {
 		k.log.Debug("an acknowledgement was not recorded, the proxy's heartbeat repeats it", "proxy", row.ID, "error", ackErr)
 	}
 	return refusal, err
@@ -164,26 +161,20 @@ func (k *Keeper) pushTo(ctx context.Context, term uint64, row *fsm.Proxy, id, of
 
 // giveConfig pushes a version. A rollback tries RollbackConfig first. A proxy that has not kept the older version answers
 // NothingToUndo and gets PushConfig.
-func (k *Keeper) giveConfig(ctx context.Context, key string, version *fsm.Config, of string) error {
+func (k *Keeper) giveConfig(ctx context.Context, row *fsm.Proxy, version *fsm.Config, of string) error {
 	if of != "" {
 		body := api.RollbackConfigRequest{ConfigID: of, NewConfigID: version.ConfigID}
-		if err := order(ctx, &k.proxies, key, api.RollbackConfig, nil, body, nil); err == nil || !lasting(err) {
+		if err := k.conns.OrderProxy(ctx, row, api.RollbackConfig, nil, body, nil); err == nil || !fleet.Refused(err) {
 			return err
 		}
 	}
-	return order(ctx, &k.proxies, key, api.PushConfig, nil, api.PushConfigRequest{ConfigID: version.ConfigID, Content: string(conf.ForProxies(version.Content))}, nil)
-}
-
-// record proposes a proxy's or agent's report, which is valid in any term.
-func (k *Keeper) record(ctx context.Context, c fsm.Command) error {
-	_, err := feature.Refused(k.cfg.Store.Propose(ctx, fsm.Header{}, c))
-	return err
+	return k.conns.OrderProxy(ctx, row, api.PushConfig, nil, api.PushConfigRequest{ConfigID: version.ConfigID, Content: string(conf.ForProxies(version.Content))}, nil)
 }
 
 // pushInBackground gives the live version to a proxy whose heartbeat shows
 // another one.
 func (k *Keeper) pushInBackground(cluster, id string) {
-	key := proxyKey(cluster, id)
+	key := fleet.ProxyKey(cluster, id)
 	if !k.pushes.begin(key, true) {
 		return
 	}
@@ -204,14 +195,14 @@ func (k *Keeper) pushInBackground(cluster, id string) {
 
 // activateInBackground orders an unlisted proxy to register again.
 func (k *Keeper) activateInBackground(cluster, id string) {
-	key := proxyKey(cluster, id)
+	key := fleet.ProxyKey(cluster, id)
 	if !k.pushes.begin(key, true) {
 		return
 	}
 	if !k.background(func(ctx context.Context, _ uint64) {
 		ctx, cancel := context.WithTimeout(ctx, k.cfg.PushTimeout)
 		defer cancel()
-		err := order(ctx, &k.proxies, key, api.ActivateProxy, nil, api.ActivateProxyRequest{}, nil)
+		err := k.conns.OrderProxy(ctx, &fsm.Proxy{Cluster: cluster, ID: id}, api.ActivateProxy, nil, api.ActivateProxyRequest{}, nil)
 		k.pushes.end(key, "", err)
 		if err != nil && ctx.Err() == nil {
 			k.log.Warn("a proxy could not be activated", "cluster", cluster, "proxy", id, "error", err)
@@ -230,5 +221,13 @@ func waitFor(ms int64) time.Duration {
 		return 10 * time.Minute
 	default:
 		return wait
+	}
+}
+
+// offer pushes the live version to a proxy whose heartbeat shows another, unless the proxy has refused that version.
+func (k *Keeper) offer(row *fsm.Proxy, beat api.ProxyHeartbeatRequest) {
+	live := k.cfg.Store.State().LiveConfig(row.Cluster)
+	if live != nil && beat.ConfVersion != live.ConfigID && (beat.ConfError == "" || !k.pushes.wasRefused(fleet.ProxyKey(row.Cluster, row.ID), live.ConfigID)) {
+		k.pushInBackground(row.Cluster, row.ID)
 	}
 }

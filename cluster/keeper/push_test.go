@@ -256,7 +256,7 @@ func TestPushesOfOneProxyInTurn(t *testing.T) {
 		t.Error("after a success nothing waits")
 	}
 	p.failed["c"] = failedPush{at: time.Now().Add(-2 * refusalKept)}
-	if p.forget(); len(p.failed) != 0 {
+	if p.end("a", "", nil); len(p.failed) != 0 {
 		t.Error("old failures are kept")
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/transport/api"
 )
 
 const (
@@ -17,23 +16,14 @@ const (
 	ruleFollowed = "the others can follow the candidate"
 )
 
-// members are the servers of a group, with the identities that their agents reported.
-func members(state *fsm.State, g *fsm.HostGroup) []api.Datasource {
-	list := make([]api.Datasource, len(g.Datasources))
-	for i, address := range g.Datasources {
-		list[i] = datasource(state, address)
-	}
-	return list
-}
-
 // unreachedBy maps each proxy that cannot reach a datasource to the reason.
 func (k *Keeper) unreachedBy(state *fsm.State, g *fsm.HostGroup, address string) map[string]string {
 	found := map[string]string{}
-	for _, p := range k.taking(state, g.Cluster) {
-		beat, _, _ := k.presence.proxy(proxyKey(p.Cluster, p.ID))
+	for _, p := range k.roster.Active(state, g.Cluster) {
+		beat := k.presence.Proxy(p)
 		probe := beat.Probes[g.Name]
 		switch text := probe.NoLogin[address]; {
-		case k.proxySilent(p):
+		case beat.Silent:
 		case text != "":
 			found[p.ID] = text
 		case probe.Address == address && probe.Failures > 0 && probe.Failures >= int(g.Settings.Probes):
@@ -47,7 +37,7 @@ func (k *Keeper) unreachedBy(state *fsm.State, g *fsm.HostGroup, address string)
 func (k *Keeper) unfollowedBy(g *fsm.HostGroup, address string) map[string]string {
 	found := map[string]string{}
 	for _, other := range g.Datasources {
-		if beat, _, heard := k.presence.agent(other); heard && k.silentFor(other) == 0 && beat.MySQL.Status == 1 && beat.NoFollow[address] != "" {
+		if beat := k.presence.Agent(other); beat.Fresh() && beat.MySQL.Status == 1 && beat.NoFollow[address] != "" {
 			found[other] = beat.NoFollow[address]
 		}
 	}
@@ -58,7 +48,7 @@ func (k *Keeper) unfollowedBy(g *fsm.HostGroup, address string) map[string]strin
 func (k *Keeper) reachProblems(state *fsm.State, g *fsm.HostGroup, add func(format string, args ...any)) {
 	k.passwordProblems(state, g, add)
 	for _, address := range g.Datasources {
-		if beat, _, heard := k.presence.agent(address); !heard || beat.MySQL.Status != 1 || k.silentFor(address) > 0 {
+		if beat := k.presence.Agent(address); !beat.Fresh() || beat.MySQL.Status != 1 {
 			continue // already reported as a server or agent problem
 		}
 		if who, why := nameAll(k.unreachedBy(state, g, address)); who != "" {
@@ -75,9 +65,9 @@ func (k *Keeper) reachProblems(state *fsm.State, g *fsm.HostGroup, add func(form
 
 // cutOff reports whether every proxy's probes of the primary fail. A refused login counts as an answer.
 func (k *Keeper) cutOff(state *fsm.State, g *fsm.HostGroup) bool {
-	proxies := k.taking(state, g.Cluster)
+	proxies := k.roster.Active(state, g.Cluster)
 	return len(proxies) > 0 && !slices.ContainsFunc(proxies, func(p *fsm.Proxy) bool {
-		beat, _, _ := k.presence.proxy(proxyKey(p.Cluster, p.ID))
+		beat := k.presence.Proxy(p)
 		return beat.Probes[g.Name].Failures < max(int(g.Settings.Probes), 1)
 	})
 }
@@ -109,7 +99,7 @@ func (d *driver) checkReached(ctx context.Context, s *fsm.Switch) fsm.Check {
 		mu    sync.Mutex
 		found = map[string]string{}
 	)
-	for _, p := range d.roster.taking(state, s.Cluster) {
+	for _, p := range d.roster.Active(state, s.Cluster) {
 		if suspects[p.ID] == "" {
 			continue
 		}

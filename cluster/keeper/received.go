@@ -9,7 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/control"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -115,7 +116,7 @@ func own(beat api.AgentHeartbeatRequest) gtids {
 
 // marks returns the highest positions that recorded replicas received in this reign (R27), from the record and from heartbeats.
 func (k *Keeper) marks(g *fsm.HostGroup) []fsm.Received {
-	if noMarks {
+	if control.NoMarks {
 		return nil
 	}
 	list := slices.Clone(g.Received)
@@ -168,7 +169,7 @@ const uptimeSlack = 2 * time.Second
 // count.
 func (v recordView) bereft(last receipt) *fsm.BeginReign {
 	p := v.beats[v.primary]
-	if !p.fresh || p.ReadOnly || p.UptimeS == 0 || p.Committed != v.group.Committed || last.reign != reignOf(v.group) {
+	if !p.Fresh() || p.ReadOnly || p.UptimeS == 0 || p.Committed != v.group.Committed || last.reign != reignOf(v.group) {
 		return nil
 	}
 	has, up := own(p.AgentHeartbeatRequest), time.Duration(p.UptimeS)*time.Second
@@ -187,14 +188,14 @@ func (r *receipts) last(address string) receipt {
 // reminder returns the running primary's position for an agent that lost its high-water mark, otherwise "".
 func (k *Keeper) reminder(g *fsm.HostGroup, address string) string {
 	primary := g.Datasources[g.Writable]
-	if beat, _, heard := k.presence.agent(address); !heard || !beat.Forgot || address == primary {
+	if beat := k.presence.Agent(address); !beat.Heard || !beat.Forgot || address == primary {
 		return ""
 	}
-	beat, age, heard := k.presence.agent(primary)
-	if !heard || age > k.times.Lease || beat.Dead || beat.MySQL.Status != 1 || beat.Committed != g.Committed {
+	beat := k.presence.Agent(primary)
+	if !beat.Fresh() || beat.Dead || beat.MySQL.Status != 1 || beat.Committed != g.Committed {
 		return ""
 	}
-	return own(beat).String()
+	return own(beat.AgentHeartbeatRequest).String()
 }
 
 // everReceived returns the marks after all replicas have stopped receiving.
@@ -205,7 +206,7 @@ func (d *driver) everReceived(s *fsm.Switch, list []contender) []fsm.Received {
 	}
 	for _, c := range list {
 		for _, text := range []string{c.highWater, c.received} {
-			if position, err := parseGTIDs(text); err == nil && !c.outside && !noMarks {
+			if position, err := parseGTIDs(text); err == nil && !c.outside && !control.NoMarks {
 				marks = addMark(marks, c.address, position)
 			}
 		}
@@ -221,23 +222,17 @@ func (d *driver) agreeAhead(ctx context.Context) {
 	if d.cfg.Store.State().FeatureLevel() >= level || d.record.asRecorded(fsm.Received{Address: "any"}) == nil {
 		return
 	}
-	if _, err := feature.Refused(d.cfg.Store.ProposeInTerm(ctx, d.term, fsm.Header{}, &fsm.RaiseFeatureLevel{Level: level})); err != nil && ctx.Err() == nil {
+	if err := propose.InTerm(ctx, d.env, d.term, &fsm.RaiseFeatureLevel{Level: level}); err != nil && ctx.Err() == nil {
 		d.log.Debug("the commit's entry will have to raise the feature level", "switch", d.id, "error", err)
 	}
 }
 
 // asRecorded returns marks, or nil while a keeper is too old to store them.
 func (k *Keeper) asRecorded(marks ...fsm.Received) []fsm.Received {
-	if !k.knownByAll(&fsm.AdvanceSwitch{Received: marks}) {
+	if !propose.Supported(k.env, &fsm.AdvanceSwitch{Received: marks}) {
 		return nil
 	}
 	return marks
-}
-
-// knownByAll reports whether every keeper supports the command.
-func (k *Keeper) knownByAll(c fsm.Command) bool {
-	level, _ := fsm.Needs(fsm.Header{}, c)
-	return !slices.ContainsFunc(k.cfg.Group.Members(), func(m api.Member) bool { return m.FeatureLevel < level })
 }
 
 // without returns the marks of the other replicas, and describes what only the given replica had.
@@ -266,7 +261,7 @@ func (d *driver) checkReceived(s *fsm.Switch) fsm.Check {
 	}
 	left := gtids{}
 	for _, address := range d.record.recorded(s) {
-		beat, _, _ := d.presence.agent(address)
+		beat := d.presence.Agent(address)
 		if beat.Forgot {
 			check.OK, check.Detail = s.Policy == fsm.PolicyAvailable, contender{address: address}.forgetful()
 			return check

@@ -10,7 +10,7 @@ import (
 )
 
 // recordsReceived waits until every keeper is known to keep the record of what was received.
-func (f *fleet) recordsReceived() {
+func (f *rig) recordsReceived() {
 	f.t.Helper()
 	eventually(f.t, "every keeper is known to keep the record", func() bool {
 		return f.leader().keeper.Load().asRecorded(fsm.Received{Address: db1}) != nil
@@ -19,7 +19,7 @@ func (f *fleet) recordsReceived() {
 
 // lessThanOnce is a fleet whose primary is dead, and whose replicas have less than they once
 // received: a person has restarted their replication.
-func lessThanOnce(t *testing.T) *fleet {
+func lessThanOnce(t *testing.T) *rig {
 	f := world(t, 1, plainDocument, short)
 	f.recordsReceived()
 	for _, a := range f.agents[1:] {
@@ -191,7 +191,7 @@ func TestDroppedReplicaTakesItsMark(t *testing.T) {
 	f.agents[2].stop()
 	f.agents[2].disconnected()
 	f.agents[0].set(func(a *actor) { a.dead = true })
-	f.leader().keeper.Load().presence.reset() // long ago
+	f.leader().keeper.Load().fleet.Presence.Reset() // long ago
 	var answer api.ReplicaDropAnswer
 	f.must(api.ReplicaDrop, api.ReplicaDropRequest{HostGroup: "orders", Address: db2, Reason: "burnt"}, &answer)
 	if !strings.Contains(answer.GivenUp, db2+" had received up to 0-1-120") {

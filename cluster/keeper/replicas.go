@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -38,7 +40,7 @@ func (k *Keeper) keepRecord(ctx context.Context, term uint64) {
 		for _, g := range k.cfg.Store.State().Groups() {
 			k.keepGroup(ctx, term, g.Name)
 		}
-		pause(ctx, recordGap)
+		wait.Sleep(ctx, recordGap)
 	}
 }
 
@@ -55,7 +57,7 @@ func (k *Keeper) keepGroup(ctx context.Context, term uint64, name string) {
 			return
 		}
 		attempt, cancel := context.WithTimeout(ctx, k.cfg.CallTimeout)
-		_, err := feature.Refused(k.cfg.Store.ProposeInTerm(attempt, term, fsm.Header{}, change))
+		err := propose.InTerm(attempt, k.env, term, change)
 		cancel()
 		switch {
 		case err == nil:
@@ -132,36 +134,29 @@ func elsewhere(state *fsm.State, g *fsm.HostGroup, address string) bool {
 	return slices.ContainsFunc(state.Groups(), func(o *fsm.HostGroup) bool { return o.Name != g.Name && o.Replica(address) != "" })
 }
 
-// heardBeat is an agent's last heartbeat, which is fresh for one lease.
-type heardBeat struct {
-	api.AgentHeartbeatRequest
-	fresh  bool
-	before string // GTID position of its server one heartbeat earlier
-}
-
 // recordView is the input to all decisions about a group's record.
 type recordView struct {
 	group   *fsm.HostGroup
 	epoch   uint64
 	primary string
-	beats   map[string]heardBeat
+	beats   map[string]fleet.AgentBeat
 	lost    map[string]bool // servers whose agents are lost
 }
 
 func (k *Keeper) viewRecord(state *fsm.State, g *fsm.HostGroup) recordView {
-	v := recordView{group: g, epoch: state.Epoch(), primary: g.Datasources[g.Writable], beats: map[string]heardBeat{}, lost: map[string]bool{}}
+	v := recordView{group: g, epoch: state.Epoch(), primary: g.Datasources[g.Writable], beats: map[string]fleet.AgentBeat{}, lost: map[string]bool{}}
 	for _, address := range slices.Concat(g.Datasources, g.ReplicaSet()) {
-		beat, age, heard := k.presence.agent(address)
-		v.beats[address] = heardBeat{beat, heard && age <= k.times.Lease, k.presence.positionBefore(address)}
+		beat := k.presence.Agent(address)
+		v.beats[address] = beat
 		a := state.Agent(address)
-		v.lost[address] = a != nil && a.Status == fsm.StatusLost && age >= k.waits.lost
+		v.lost[address] = a != nil && a.Status == fsm.StatusLost && beat.Age >= k.waits.lost
 	}
 	return v
 }
 
 // acted reports whether an agent has acted on the record as of that log index.
-func (v recordView) acted(b heardBeat, index uint64) bool {
-	return b.fresh && b.SemiSync.Acted.Epoch == v.epoch && b.SemiSync.Acted.Index >= index
+func (v recordView) acted(b fleet.AgentBeat, index uint64) bool {
+	return b.Fresh() && b.SemiSync.Acted.Epoch == v.epoch && b.SemiSync.Acted.Index >= index
 }
 
 // replica is the state that a replica should have in the record, and why.
@@ -169,11 +164,11 @@ func (v recordView) replica(address string) (to, why string) {
 	now, b := v.group.Replica(address), v.beats[address]
 	i := slices.IndexFunc(v.group.Recorded, func(r fsm.Recorded) bool { return r.Address == address })
 	named := slices.Contains(v.group.Datasources, address)
-	follows := b.fresh && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Source == v.primary && b.Unfit == "" &&
+	follows := b.Fresh() && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Source == v.primary && b.Unfit == "" &&
 		(b.Receiving || v.group.Shortfall.Holds()) // R29: replicas stop receiving from a primary that is behind
 	// Record an old primary before it follows. MariaDB takes back events with its own server_id only over an acknowledging
 	// connection, and otherwise skips them.
-	returns := b.fresh && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Role == "none" && b.Unfit == "" &&
+	returns := b.Fresh() && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Role == "none" && b.Unfit == "" &&
 		b.SemiSync.Managed && v.group.Committed != 0
 	switch now {
 	case "":
@@ -185,16 +180,16 @@ func (v recordView) replica(address string) (to, why string) {
 		}
 	case fsm.ReplicaJoining:
 		switch p := v.beats[v.primary]; {
-		case b.fresh && b.Unfit != "":
+		case b.Fresh() && b.Unfit != "":
 			return fsm.ReplicaLeaving, b.Unfit
 		case v.mayLeave(address):
 			return fsm.ReplicaLeaving, itsAgentIsLost
-		case follows && p.fresh && p.ReplicaVersion >= v.group.Recorded[i].Index && slices.Contains(p.ReplicaSet, address): // R17
+		case follows && p.Fresh() && p.ReplicaVersion >= v.group.Recorded[i].Index && slices.Contains(p.ReplicaSet, address): // R17
 			return fsm.ReplicaMember, "the agent of " + v.primary + " has stored the set with it"
 		}
 	case fsm.ReplicaMember:
 		switch {
-		case b.fresh && b.Unfit != "":
+		case b.Fresh() && b.Unfit != "":
 			return fsm.ReplicaLeaving, b.Unfit
 		case v.mayLeave(address):
 			return fsm.ReplicaLeaving, itsAgentIsLost
@@ -217,7 +212,7 @@ const itsAgentIsLost = "its agent is lost, and others have all that was written"
 // stuck is why commits wait in vain, empty when they do not.
 func (v recordView) stuck() string {
 	s := v.beats[v.primary].SemiSync
-	if !v.beats[v.primary].fresh || !s.Managed || s.Waiting == 0 || time.Duration(s.WaitMS)*time.Millisecond < ackStuck {
+	if !v.beats[v.primary].Fresh() || !s.Managed || s.Waiting == 0 || time.Duration(s.WaitMS)*time.Millisecond < ackStuck {
 		return ""
 	}
 	who := "none of " + strings.Join(v.group.ReplicaSet(), ", ") + " acknowledges"
@@ -230,14 +225,14 @@ func (v recordView) stuck() string {
 // caughtUp names a recorded replica that is connected and has what the primary had
 // a heartbeat ago.
 func (v recordView) caughtUp() string {
-	want, err := parseGTIDs(v.beats[v.primary].before)
+	want, err := parseGTIDs(v.beats[v.primary].PositionBefore)
 	if err != nil {
 		return ""
 	}
 	for _, r := range v.group.Recorded {
 		b := v.beats[r.Address]
 		got, err := parseGTIDs(b.Received)
-		if r.State != fsm.ReplicaLeaving && b.fresh && b.Receiving && b.Source == v.primary && b.SemiSync.Replica && v.acted(b, r.Index) && err == nil && got.covers(want) {
+		if r.State != fsm.ReplicaLeaving && b.Fresh() && b.Receiving && b.Source == v.primary && b.SemiSync.Replica && v.acted(b, r.Index) && err == nil && got.covers(want) {
 			return r.Address
 		}
 	}
@@ -275,13 +270,6 @@ func (k *Keeper) recordChanges(beat api.AgentHeartbeatRequest) {
 	case k.recordDue <- struct{}{}:
 	default:
 	}
-}
-
-// positionBefore returns the position in the last heartbeat but one.
-func (p *presence) positionBefore(address string) string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.agents[address].before
 }
 
 // recorded lists the replicas that a lossless failover counts (R19), without the old primary.
@@ -344,12 +332,12 @@ func (k *Keeper) replicaDrop(ctx context.Context, c *rpc.Request[api.ReplicaDrop
 	if c.Body.Reason == "" {
 		return api.ReplicaDropAnswer{}, api.Errorf(api.BadRequest, "%s: a reason is needed: it is what the others will read", c.Raw.Name)
 	}
-	if _, again, err := k.replied(k.cfg.Store.State(), c.Raw); again || err != nil {
+	if _, again, err := propose.Replied(k.cfg.Store.State(), c.Raw); again || err != nil {
 		return api.ReplicaDropAnswer{}, err
 	}
-	beat, age, heard := k.presence.agent(c.Body.Address)
-	if g := k.cfg.Store.State().Group(c.Body.HostGroup); g != nil && heard && age <= k.times.Lease && !beat.Dead && beat.Receiving && beat.Source == g.Datasources[g.Writable] {
-		return api.ReplicaDropAnswer{}, api.Errorf(api.InvalidSwitch, "%s follows the primary, its agent was heard %v ago: it would be recorded again at once. Stop its server, or take it out of the configuration", c.Body.Address, age.Round(time.Millisecond))
+	beat := k.presence.Agent(c.Body.Address)
+	if g := k.cfg.Store.State().Group(c.Body.HostGroup); g != nil && beat.Fresh() && !beat.Dead && beat.Receiving && beat.Source == g.Datasources[g.Writable] {
+		return api.ReplicaDropAnswer{}, api.Errorf(api.InvalidSwitch, "%s follows the primary, its agent was heard %v ago: it would be recorded again at once. Stop its server, or take it out of the configuration", c.Body.Address, beat.Age.Round(time.Millisecond))
 	}
 	others, forgone := k.without(c.Body.HostGroup, c.Body.Address)
 	_, err := k.env.Propose(ctx, c.Raw, &fsm.SetReplica{Group: c.Body.HostGroup, Address: c.Body.Address, Force: true, Why: c.Body.Reason, Received: k.asRecorded(others...)})
@@ -377,8 +365,24 @@ func (k *Keeper) recordProblems(state *fsm.State, g *fsm.HostGroup, add func(for
 		case address == g.Datasources[g.Writable] || state == fsm.ReplicaMember || g.OpenSwitch != "":
 		case !slices.Contains(g.Datasources, address):
 			add("%s is not in host group %s any more, and has not confirmed that it acknowledges nothing", address, g.Name)
-		case v.beats[address].fresh || k.term.Load() == 0: // a silent agent is already reported
+		case v.beats[address].Fresh() || k.term.Load() == 0: // a silent agent is already reported
 			add("datasource %s of host group %s cannot take over: %s", address, g.Name, notMember(state))
 		}
 	}
+}
+
+// observe takes an agent's heartbeat before it is answered. An error refuses the heartbeat.
+func (k *Keeper) observe(ctx context.Context, beat api.AgentHeartbeatRequest) error {
+	k.recordChanges(beat)
+	state := k.cfg.Store.State()
+	if g, i := state.GroupOf(beat.Address); g != nil {
+		if i == g.Writable && !g.IsFrozen() {
+			if err := k.noteStranger(ctx, state, g, beat); err != nil { // R28
+				return err
+			}
+			k.checkRestart(ctx, g, beat) // R29
+		}
+		k.receipts.note(g, beat)
+	}
+	return nil
 }

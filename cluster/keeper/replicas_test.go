@@ -10,12 +10,12 @@ import (
 )
 
 // replicaIs waits until a replica is in that state of the record.
-func (f *fleet) replicaIs(address, state string) {
+func (f *rig) replicaIs(address, state string) {
 	f.t.Helper()
 	eventually(f.t, address+" is "+state+" in the record", func() bool { return f.state().Group("orders").Replica(address) == state })
 }
 
-func (f *fleet) problems() string {
+func (f *rig) problems() string {
 	f.t.Helper()
 	var view api.ClusterViewAnswer
 	f.must(api.ClusterView, struct{}{}, &view)
@@ -25,7 +25,7 @@ func (f *fleet) problems() string {
 // TestReplicaJoins (R17, R20): it is recorded, then told that it may acknowledge;
 // it is a member when the primary's agent has stored the set with it.
 func TestReplicaJoins(t *testing.T) {
-	f := newFleet(t, 1, tuning{})
+	f := newRig(t, 1, tuning{})
 	f.must(api.ConfigPush, api.ConfigPushRequest{Content: plainDocument}, nil)
 	a0, a1 := f.agent("a0", db0, "server-0"), f.agent("a1", db1, "server-1")
 	f.agents = []*actor{a0, a1}

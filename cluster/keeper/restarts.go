@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -109,7 +111,7 @@ func (k *Keeper) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 		var log api.Binlog
 		ctx, cancel := context.WithTimeout(ctx, min(k.cfg.HeartbeatInterval, restartAsking))
 		defer cancel()
-		err := order(ctx, &k.agents, beat.Address, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log)
+		err := k.conns.OrderAgent(ctx, beat.Address, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log)
 		if err = cmp.Or(err, readable(log.GTIDBinlogPos, log.GTIDSlavePos)); err != nil {
 			return restartVerdict{doubt: "its position cannot be read: " + oneLine(err)}
 		}
@@ -143,7 +145,7 @@ func (k *Keeper) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 	var all sync.WaitGroup
 	for i, address := range addresses {
 		all.Go(func() {
-			errs[i] = order(ctx, &k.agents, address, api.StateFetch, nil, api.StateFetchRequest{}, &answers[i])
+			errs[i] = k.conns.OrderAgent(ctx, address, api.StateFetch, nil, api.StateFetchRequest{}, &answers[i])
 		})
 	}
 	all.Wait()
@@ -151,7 +153,7 @@ func (k *Keeper) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 	for i, address := range addresses {
 		answer := answers[i]
 		has := answer.HighWater
-		if beat, _, _ := k.presence.agent(address); beat.Committed != g.Committed || beat.Reign != g.Reign {
+		if beat := k.presence.Agent(address); beat.Committed != g.Committed || beat.Reign != g.Reign {
 			if has = ""; answer.Source == primary { // its agent has yet to hear of this reign
 				has = cmp.Or(answer.Received, answer.Applied)
 			}
@@ -199,7 +201,7 @@ func (k *Keeper) receivedFromPrimary(g *fsm.HostGroup, primary api.AgentHeartbea
 			}
 			_, known := domains[domain]
 			return !known && len(domains) > 0 || slices.ContainsFunc(g.Datasources, func(a string) bool {
-				return a != primary.Address && datasource(state, a).ServerID == writer
+				return a != primary.Address && fleet.Datasource(state, a).ServerID == writer
 			})
 		})
 		all = all.union(position)
@@ -217,10 +219,10 @@ func (k *Keeper) recordShortfall(ctx context.Context, g *fsm.HostGroup, p *prima
 		p.short = p.verdict.position
 	}
 	change := &fsm.SetShortfall{Group: g.Name, Committed: g.Committed, Reign: g.Reign, Shortfall: fsm.Shortfall{Position: p.short.String()}}
-	if g.Shortfall.Holds() == (p.short != nil) || !k.knownByAll(change) {
+	if g.Shortfall.Holds() == (p.short != nil) || !propose.Supported(k.env, change) {
 		return
 	}
-	if err := k.record(ctx, change); err != nil && ctx.Err() == nil {
+	if err := propose.Report(ctx, k.env, change); err != nil && ctx.Err() == nil {
 		k.log.Warn("what the restarted primary lacks cannot be recorded", "group", g.Name, "error", err)
 	}
 }
@@ -236,14 +238,14 @@ func (k *Keeper) shortfall(g *fsm.HostGroup) string {
 // admission returns the verdict for a group's agents. held means that the primary's agent gets no lease.
 func (k *Keeper) admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 	p := k.restarts.get(g)
-	switch beat, age, heard := k.presence.agent(g.Datasources[g.Writable]); {
+	switch beat := k.presence.Agent(g.Datasources[g.Writable]); {
 	case k.shortfall(g) != "" || p.checking && p.verdict.lacks != "":
 		return api.Admission{Behind: true}, true
 	case p.checking && p.verdict.admitted:
 		a = api.Admission{Started: p.started, Skip: p.verdict.skip, Past: p.verdict.position.String()}
 	case p.checking:
 		return a, true
-	case heard && age <= k.times.Lease && beat.MySQL.Status == 1 && beat.Restart == nil:
+	case beat.Fresh() && beat.MySQL.Status == 1 && beat.Restart == nil:
 		a.Started = beat.Started
 	}
 	if i := slices.IndexFunc(g.Received, func(r fsm.Received) bool { return r.Address == g.Datasources[g.Writable] }); i >= 0 && g.Shortfall.Waived != 0 {
@@ -256,7 +258,7 @@ func (k *Keeper) admission(g *fsm.HostGroup) (a api.Admission, held bool) {
 func (k *Keeper) restartProblems(g *fsm.HostGroup, add func(format string, args ...any)) {
 	p, primary := k.restarts.get(g), g.Datasources[g.Writable]
 	reopen := fmt.Sprintf("`zeroctl group reopen %s --reason TEXT`", g.Name)
-	beat, _, _ := k.presence.agent(primary)
+	beat := k.presence.Agent(primary)
 	switch short := k.shortfall(g); {
 	case short != "" && beat.Restart != nil && beat.Restart.Rewound:
 		add("host group %s: %s was restarted without the data of its last transactions, and stays read-only: run `zeroctl switch start --group %s --failover --reason TEXT`", g.Name, primary, g.Name)
@@ -280,7 +282,7 @@ func (k *Keeper) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 		return answer, err
 	}
 	state := k.cfg.Store.State()
-	if _, again, err := k.replied(state, c.Raw); again || err != nil {
+	if _, again, err := propose.Replied(state, c.Raw); again || err != nil {
 		return answer, err
 	}
 	g := state.Group(c.Body.HostGroup)
@@ -288,17 +290,17 @@ func (k *Keeper) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 		return answer, api.Errorf(api.KeyMissing, "no host group %q", c.Body.HostGroup)
 	}
 	p, primary := k.restarts.get(g), g.Datasources[g.Writable]
-	beat, age, _ := k.presence.agent(primary)
+	beat := k.presence.Agent(primary)
 	switch {
 	case c.Body.Reason == "":
 		return answer, api.Errorf(api.BadRequest, "%s: a reason is needed: it is what the others will read", c.Raw.Name)
 	case p.checking && p.started == 0:
 		return answer, api.Errorf(api.InvalidSwitch, "the agent of %s is too old to keep the replicas' GTIDs from being reused: upgrade it first", primary)
-	case !p.checking || p.verdict.admitted || !p.verdict.compared || beat.Restart == nil || age > k.times.Lease:
+	case !p.checking || p.verdict.admitted || !p.verdict.compared || beat.Restart == nil || beat.Silent:
 		return answer, api.Errorf(api.InvalidSwitch, "%s is not a running primary that is held back for its replicas: see `zeroctl status`", primary)
 	case beat.Restart.Rewound:
 		return answer, api.Errorf(api.InvalidSwitch, "the binary log of %s has transactions that its data files lack: fail over, or restore it with `zeroctl backup restore` and without that log", primary)
-	case p.verdict.lacks != "" && !positionIn(beat.Restart.AtStart).covers(own(beat)):
+	case p.verdict.lacks != "" && !positionIn(beat.Restart.AtStart).covers(own(beat.AgentHeartbeatRequest)):
 		return answer, api.Errorf(api.InvalidSwitch, "%s has logged transactions after %s under GTIDs that its replicas know as others: fail over, or restore it again and keep "+
 			"all clients away, because the first read of a MEMORY table is logged too",
 			primary, beat.Restart.AtStart)
@@ -307,7 +309,7 @@ func (k *Keeper) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 	waiver := &fsm.SetShortfall{
 		Group: g.Name, Committed: g.Committed, Reign: g.Reign, Why: c.Body.Reason,
 		Shortfall: fsm.Shortfall{Position: p.verdict.position.String(), Waived: p.started},
-		Received:  []fsm.Received{{Address: primary, Position: own(beat).String()}},
+		Received:  []fsm.Received{{Address: primary, Position: own(beat.AgentHeartbeatRequest).String()}},
 	}
 	if _, err := k.env.Propose(ctx, c.Raw, waiver); err != nil {
 		return api.GroupReopenAnswer{}, err

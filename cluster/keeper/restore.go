@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -72,7 +73,7 @@ func (k *Keeper) heard(ctx context.Context, group string, stamp api.Stamp, by st
 		return nil
 	case !sensible:
 		if k.frozen.tell(by + group) {
-			k.log.Error("a stamp is reported that no restore explains; it is not believed", "group", group, "by", by, "stamp", stamp, "record", stampOf(state, g))
+			k.log.Error("a stamp is reported that no restore explains; it is not believed", "group", group, "by", by, "stamp", stamp, "record", fleet.StampOf(state, g))
 		}
 		return nil
 	}
@@ -86,20 +87,6 @@ func (k *Keeper) heard(ctx context.Context, group string, stamp api.Stamp, by st
 	return nil
 }
 
-// heardAll calls heard for each stamp that a proxy reports for its cluster.
-func (k *Keeper) heardAll(ctx context.Context, cluster, id string, stamps map[string]api.Stamp) error {
-	state := k.cfg.Store.State()
-	for _, name := range slices.Sorted(maps.Keys(stamps)) {
-		if g := state.Group(name); g == nil || g.Cluster != cluster {
-			continue
-		}
-		if err := k.heard(ctx, name, stamps[name], "proxy "+id); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // adoptionOf finds a frozen group's primary from heartbeats. Only heartbeats from W after the freeze count, because they
 // reflect every order from before the restore.
 func (k *Keeper) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []witness) {
@@ -108,10 +95,10 @@ func (k *Keeper) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []wit
 	var witnesses []witness
 	for _, address := range g.Datasources {
 		w := witness{address: address}
-		beat, age, heard := k.presence.agent(address)
+		beat := k.presence.Agent(address)
 		row := state.Agent(address)
-		if heard && age <= k.times.Lease {
-			w.has = holds(beat)
+		if beat.Fresh() {
+			w.has = holds(beat.AgentHeartbeatRequest)
 			if beat.Primary != address {
 				w.follows = beat.Source
 			}
@@ -119,11 +106,11 @@ func (k *Keeper) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []wit
 		switch {
 		case row == nil:
 			w.missing = "has no agent: an operator decides"
-		case !heard || age > k.times.Lease:
+		case !beat.Fresh():
 			w.missing = "its agent is silent"
 		case beat.HostGroup == "":
 			w.missing = "its agent remembers nothing: an operator decides"
-		case age+k.times.Wait > passed:
+		case beat.Age+k.times.Wait > passed:
 			w.missing = "its agent is asked when every lease is over"
 		case beat.HostGroup == g.Name:
 			w.stamp, w.committed, w.primary = beat.Stamp, beat.Committed, beat.Primary
@@ -132,7 +119,7 @@ func (k *Keeper) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []wit
 	}
 	var seen []api.Stamp
 	for _, p := range state.Proxies(g.Cluster) {
-		if beat, age, heard := k.presence.proxy(proxyKey(p.Cluster, p.ID)); heard && age <= k.times.Lease {
+		if beat := k.presence.Proxy(p); beat.Fresh() {
 			if stamp, ok := beat.Stamps[g.Name]; ok {
 				seen = append(seen, stamp)
 			}
@@ -173,9 +160,9 @@ func (k *Keeper) thawIfKnown(ctx context.Context, term uint64, state *fsm.State,
 		}
 		return
 	}
-	_, err := feature.Refused(k.cfg.Store.ProposeInTerm(ctx, term, fsm.Header{}, &fsm.ThawGroup{
+	err := propose.InTerm(ctx, k.env, term, &fsm.ThawGroup{
 		Group: g.Name, FrozenAt: g.FrozenAt, Primary: a.primary, Committed: a.committed, Generation: a.generation, By: "the keepers", Reason: a.reason,
-	}))
+	})
 	switch {
 	case err == nil:
 		k.log.Warn("host group thawed", "group", g.Name, "primary", a.primary, "was", g.Datasources[g.Writable], "reason", a.reason)
@@ -197,8 +184,8 @@ func (k *Keeper) frozenProblems(state *fsm.State, add func(format string, args .
 			add("%s", text)
 		}
 		for _, address := range g.Datasources {
-			beat, _, heard := k.presence.agent(address)
-			if s := beat.Stamp; heard && beat.HostGroup == g.Name {
+			beat := k.presence.Agent(address)
+			if s := beat.Stamp; beat.Heard && beat.HostGroup == g.Name {
 				if ahead, sensible := g.Ahead(state.Epoch(), s.Epoch, s.Generation, s.Step); ahead && !sensible {
 					add("the agent of %s says that it has seen the stamp %s of host group %s, which no restore explains; it obeys nothing lower: give it an empty data directory", address, s, g.Name)
 				}

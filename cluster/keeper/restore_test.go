@@ -27,28 +27,28 @@ func (a *actor) remembers(generation, committed uint64, primary string) {
 }
 
 // beatAll keeps everybody's heartbeats going until the test ends.
-func (f *fleet) beatAll(actors ...*actor) {
+func (f *rig) beatAll(actors ...*actor) {
 	for _, a := range actors {
 		f.t.Cleanup(a.keepBeating())
 	}
 }
 
 // raise does what a recovery does.
-func (f *fleet) raise(epoch uint64) {
+func (f *rig) raise(epoch uint64) {
 	f.t.Helper()
 	if _, err := feature.Refused(f.leader().node.Propose(within(f.t), fsm.Header{}, &fsm.RaiseClusterEpoch{Epoch: epoch})); err != nil {
 		f.t.Fatal(err)
 	}
 }
 
-func (f *fleet) thawed() *fsm.HostGroup {
+func (f *rig) thawed() *fsm.HostGroup {
 	f.t.Helper()
 	eventually(f.t, "orders is thawed", func() bool { return !f.state().Group("orders").IsFrozen() })
 	return f.state().Group("orders")
 }
 
 // problem waits for one that has that text.
-func (f *fleet) problem(text string) {
+func (f *rig) problem(text string) {
 	f.t.Helper()
 	eventually(f.t, "a problem with "+text, func() bool {
 		var view api.ClusterViewAnswer
@@ -116,10 +116,10 @@ func TestWaitsAfterAFreeze(t *testing.T) {
 func TestHigherStampFreezes(t *testing.T) {
 	for _, test := range []struct {
 		name string
-		tell func(f *fleet)
+		tell func(f *rig)
 	}{
-		{"an agent", func(f *fleet) { f.agents[1].remembers(4, 4, db1); f.agents[1].beat() }},
-		{"a proxy", func(f *fleet) {
+		{"an agent", func(f *rig) { f.agents[1].remembers(4, 4, db1); f.agents[1].beat() }},
+		{"a proxy", func(f *rig) {
 			f.proxies[0].set(func(p *actor) { p.stamps = map[string]api.Stamp{"orders": {Generation: 4, Step: api.StepIdle}} })
 			f.proxies[0].beat()
 		}},

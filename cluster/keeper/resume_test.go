@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -19,8 +20,8 @@ func TestResume(t *testing.T) {
 	tests := []struct {
 		state string
 		order string
-		actor func(f *fleet) *actor
-		fails map[string]func(f *fleet) *actor // orders that fail, and where: then it is rolled back
+		actor func(f *rig) *actor
+		fails map[string]func(f *rig) *actor // orders that fail, and where: then it is rolled back
 	}{
 		{state: fsm.StatePreflight, order: api.StateFetch, actor: primary},
 		{state: fsm.StatePreflight, order: api.PreflightDatasource, actor: candidate},
@@ -28,14 +29,14 @@ func TestResume(t *testing.T) {
 		{state: fsm.StateStopping, order: api.PrepareDatasource, actor: candidate},
 		{state: fsm.StateStopping, order: api.StopWritingProxyDatasource, actor: first},
 		{state: fsm.StateFencing, order: api.FenceDatasource, actor: primary},
-		{state: fsm.StateFencing, order: api.FenceDatasource, actor: primary, fails: map[string]func(f *fleet) *actor{api.WaitPosition: candidate}},
+		{state: fsm.StateFencing, order: api.FenceDatasource, actor: primary, fails: map[string]func(f *rig) *actor{api.WaitPosition: candidate}},
 		{state: fsm.StateCatchingUp, order: api.WaitPosition, actor: candidate},
 		{state: fsm.StatePromoting, order: api.PromoteDatasource, actor: candidate},
 		{state: fsm.StateSwitching, order: api.SwitchProxyDatasource, actor: first},
 		{state: fsm.StateRecovering, order: api.RecoverWritingProxyDatasource, actor: first},
 		{state: fsm.StateRepointing, order: api.FollowDatasource, actor: primary},
-		{state: fsm.StateRollingBack, order: api.RestoreDatasource, actor: primary, fails: map[string]func(f *fleet) *actor{api.WaitPosition: candidate}},
-		{state: fsm.StateRollingBack, order: api.RollbackProxyDatasource, actor: first, fails: map[string]func(f *fleet) *actor{api.FenceDatasource: primary}},
+		{state: fsm.StateRollingBack, order: api.RestoreDatasource, actor: primary, fails: map[string]func(f *rig) *actor{api.WaitPosition: candidate}},
+		{state: fsm.StateRollingBack, order: api.RollbackProxyDatasource, actor: first, fails: map[string]func(f *rig) *actor{api.FenceDatasource: primary}},
 	}
 	for _, test := range tests {
 		name := test.state + " " + test.order
@@ -72,7 +73,7 @@ func TestResume(t *testing.T) {
 
 // wantEnded holds a switch that was taken over to one way: all of the steps
 // once each, and nothing of the other way.
-func wantEnded(t *testing.T, f *fleet, s api.Switch) {
+func wantEnded(t *testing.T, f *rig, s api.Switch) {
 	t.Helper()
 	g := f.group()
 	switch s.State {
@@ -115,7 +116,7 @@ func TestLeaderMovesDuringSwitch(t *testing.T) {
 		beats.Go(func() {
 			for ctx.Err() == nil {
 				_, _ = a.tryBeat() // while nobody leads it fails
-				pause(ctx, 20*time.Millisecond)
+				wait.Sleep(ctx, 20*time.Millisecond)
 			}
 		})
 	}

@@ -16,48 +16,48 @@ import (
 func TestFailureBeforeCommit(t *testing.T) {
 	tests := []struct {
 		name  string
-		fail  func(f *fleet)
+		fail  func(f *rig)
 		state string // in which it fails
 		code  api.Code
 		says  string
 	}{
 		{name: "the candidate cannot be prepared", state: fsm.StateStopping, code: api.NotReplica, says: "prepare " + db1,
-			fail: func(f *fleet) { f.agents[1].on(api.PrepareDatasource, refuses(api.NotReplica, "no source")) }},
+			fail: func(f *rig) { f.agents[1].on(api.PrepareDatasource, refuses(api.NotReplica, "no source")) }},
 		{name: "the candidate does not say that it is prepared", state: fsm.StateStopping, code: api.NotPrepared, says: "generation 1",
-			fail: func(f *fleet) { f.agents[1].on(api.PrepareDatasource, says(api.AgentState{Incarnation: "x"})) }},
+			fail: func(f *rig) { f.agents[1].on(api.PrepareDatasource, says(api.AgentState{Incarnation: "x"})) }},
 		{name: "the candidate does not say who was prepared", state: fsm.StateStopping, code: api.NotPrepared, says: "generation 1",
-			fail: func(f *fleet) { f.agents[1].on(api.PrepareDatasource, says(api.AgentState{Prepared: 1})) }},
+			fail: func(f *rig) { f.agents[1].on(api.PrepareDatasource, says(api.AgentState{Prepared: 1})) }},
 		{name: "a proxy does not drain", state: fsm.StateStopping, code: api.DrainTimeout, says: "proxy p1",
-			fail: func(f *fleet) {
+			fail: func(f *rig) {
 				f.proxies[0].on(api.StopWritingProxyDatasource, f.refusesLast(api.DrainTimeout, "2 in flight"))
 			}},
 		{name: "a proxy refuses to stop", state: fsm.StateStopping, code: api.ProxyNotStopped, says: "proxy p2",
-			fail: func(f *fleet) {
+			fail: func(f *rig) {
 				f.proxies[1].on(api.StopWritingProxyDatasource, f.refusesLast(api.IdentityMismatch, "another configuration"))
 			}},
 		{name: "a proxy does not answer", state: fsm.StateStopping, code: api.ProxyNotStopped, says: "proxy p2",
-			fail: func(f *fleet) {
+			fail: func(f *rig) {
 				f.proxies[1].on(api.StopWritingProxyDatasource, silent)
 				f.t.Cleanup(f.proxies[1].keepBeating())
 			}},
 		{name: "the old primary cannot be fenced", state: fsm.StateFencing, code: api.FenceFailed, says: "fence " + db0,
-			fail: func(f *fleet) { f.agents[0].on(api.FenceDatasource, refuses(api.FenceTimeout, "locked")) }},
+			fail: func(f *rig) { f.agents[0].on(api.FenceDatasource, refuses(api.FenceTimeout, "locked")) }},
 		{name: "the old primary's agent does not answer", state: fsm.StateFencing, code: api.FenceFailed, says: "fence " + db0,
-			fail: func(f *fleet) { f.agents[0].on(api.FenceDatasource, silent); f.t.Cleanup(f.agents[0].keepBeating()) }},
+			fail: func(f *rig) { f.agents[0].on(api.FenceDatasource, silent); f.t.Cleanup(f.agents[0].keepBeating()) }},
 		{name: "the old primary stays writable", state: fsm.StateFencing, code: api.FenceFailed, says: "did not confirm",
-			fail: func(f *fleet) {
+			fail: func(f *rig) {
 				f.agents[0].on(api.FenceDatasource, says(api.AgentState{ReadOnly: false, Binlog: &api.Binlog{}}))
 			}},
 		{name: "the old primary's position is not known", state: fsm.StateFencing, code: api.FenceFailed, says: "did not confirm",
-			fail: func(f *fleet) { f.agents[0].on(api.FenceDatasource, says(api.AgentState{ReadOnly: true})) }},
+			fail: func(f *rig) { f.agents[0].on(api.FenceDatasource, says(api.AgentState{ReadOnly: true})) }},
 		{name: "the candidate does not catch up", state: fsm.StateCatchingUp, code: api.BinlogInconsistent, says: "did not reach 0-1-99",
-			fail: func(f *fleet) { f.agents[1].on(api.WaitPosition, refuses(api.PositionTimeout, "behind")) }},
+			fail: func(f *rig) { f.agents[1].on(api.WaitPosition, refuses(api.PositionTimeout, "behind")) }},
 		{name: "the candidate's agent does not answer", state: fsm.StateCatchingUp, code: api.BinlogInconsistent, says: "did not reach 0-1-99",
-			fail: func(f *fleet) { f.agents[1].on(api.WaitPosition, silent) }},
+			fail: func(f *rig) { f.agents[1].on(api.WaitPosition, silent) }},
 		{name: "the candidate forgot that it was prepared", state: fsm.StateCatchingUp, code: api.NotPrepared, says: "prepared for",
-			fail: func(f *fleet) { f.agents[1].on(api.WaitPosition, refuses(api.NotPrepared, "prepared for 0")) }},
+			fail: func(f *rig) { f.agents[1].on(api.WaitPosition, refuses(api.NotPrepared, "prepared for 0")) }},
 		{name: "the candidate's agent was restarted", state: fsm.StateCatchingUp, code: api.NotPrepared, says: "restarted",
-			fail: func(f *fleet) { f.agents[1].on(api.WaitPosition, says(api.AgentState{Incarnation: "a1-2"})) }},
+			fail: func(f *rig) { f.agents[1].on(api.WaitPosition, says(api.AgentState{Incarnation: "a1-2"})) }},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -79,7 +79,7 @@ func TestFailureBeforeCommit(t *testing.T) {
 }
 
 // refusesLast refuses an order when it has come in everywhere.
-func (f *fleet) refusesLast(code api.Code, msg string) answer {
+func (f *rig) refusesLast(code api.Code, msg string) answer {
 	return func(_ context.Context, g given) (any, error) {
 		f.allGiven(g.name)
 		return nil, api.Errorf(code, "%s", msg)
@@ -94,7 +94,7 @@ func brief(w *waits) {
 
 // wantUndone holds what follows a failure: the old primary is writable, the
 // proxies point at it and write, nothing moved; stamps 5 and then 6.
-func wantUndone(t *testing.T, f *fleet) {
+func wantUndone(t *testing.T, f *rig) {
 	t.Helper()
 	eventually(t, "the proxies write again", func() bool { return len(f.tape.of(api.RecoverWritingProxyDatasource)) == 2 })
 	orders := f.tape.of("")
@@ -158,7 +158,7 @@ func TestAbort(t *testing.T) {
 	tests := []struct {
 		state string
 		order string
-		actor func(f *fleet) *actor
+		actor func(f *rig) *actor
 	}{
 		{fsm.StatePreflight, api.StateFetch, primary},
 		{fsm.StateVoting, api.ProxyVoteFetch, first},

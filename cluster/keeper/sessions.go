@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -39,7 +40,7 @@ func (k *Keeper) expireSessions(ctx context.Context, term uint64) {
 		case <-tick.C:
 		}
 		for batch := range slices.Chunk(k.idleSessions(ctx, &w, time.Now()), maxExpired) {
-			if _, err := feature.Refused(k.cfg.Store.ProposeInTerm(ctx, term, fsm.Header{}, &fsm.ExpireSessions{Sessions: batch})); err != nil {
+			if err := propose.InTerm(ctx, k.env, term, &fsm.ExpireSessions{Sessions: batch}); err != nil {
 				if ctx.Err() == nil {
 					k.log.Warn("cannot expire idle client sessions", "sessions", len(batch), "error", err)
 				}
@@ -53,7 +54,7 @@ func (k *Keeper) expireSessions(ctx context.Context, term uint64) {
 // pause and a proof of leadership.
 func (k *Keeper) idleSessions(ctx context.Context, w *sessionWatch, now time.Time) (idle []fsm.SessionUse) {
 	if w.paused = w.round.Late(now) || w.paused; w.paused {
-		if !k.resume(ctx) {
+		if !k.roster.Resume(ctx) {
 			return nil
 		}
 		w.paused, w.seen = false, nil

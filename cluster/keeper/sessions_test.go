@@ -14,7 +14,7 @@ import (
 // TestSessionOfAnother: who uses the session of another client neither reads its
 // answers nor takes its sequences, and is told when it is none of his.
 func TestSessionOfAnother(t *testing.T) {
-	f := newFleet(t, 1, tuning{})
+	f := newRig(t, 1, tuning{})
 	put := func(id, session, seq, acked, data string) (version uint64, err error) {
 		body, err := json.Marshal(api.SectionRequest{ID: []byte("of " + id), Section: []byte("s"), Data: []byte(data)})
 		if err != nil {
@@ -50,7 +50,7 @@ func TestSessionOfAnother(t *testing.T) {
 // TestSessionsOutliveAPause: a leader that stood still for longer than the idle time
 // does not take that for idleness of its clients: they could reach nobody.
 func TestSessionsOutliveAPause(t *testing.T) {
-	f := newFleet(t, 1, tuning{})
+	f := newRig(t, 1, tuning{})
 	k := f.leader().keeper.Load()
 	if _, err := feature.Refused(f.leader().node.Propose(within(t), fsm.Header{Session: "s1", Seq: 1}, &fsm.PutSection{ID: "i"})); err != nil {
 		t.Fatal(err)

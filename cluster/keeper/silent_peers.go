@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -20,7 +21,7 @@ func (d *driver) whileHeard(ctx context.Context, silent func() time.Duration) (_
 				cancel()
 				return
 			}
-			pause(ctx, max(d.times.Lease-age, recheck))
+			wait.Sleep(ctx, max(d.times.Lease-age, recheck))
 		}
 	})
 	return ctx, cancel
@@ -31,10 +32,7 @@ const muteChance = 50 * time.Millisecond
 
 // heardProxy is whileHeard for a proxy, with muteChance. An open connection proves nothing: the host may be gone or the process stopped.
 func (d *driver) heardProxy(ctx context.Context, p *fsm.Proxy) (context.Context, context.CancelFunc) {
-	silent := func() time.Duration {
-		_, age, _ := d.presence.proxy(proxyKey(p.Cluster, p.ID))
-		return age
-	}
+	silent := func() time.Duration { return d.presence.Proxy(p).Age }
 	if silent() > d.times.Lease {
 		return context.WithTimeout(ctx, muteChance)
 	}

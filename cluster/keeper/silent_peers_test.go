@@ -39,11 +39,11 @@ func TestSwitchEndsWithoutThoseWhoDoNotCome(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		who   int
-		ended func(f *fleet) api.Switch
+		ended func(f *rig) api.Switch
 		waits func(w *waits)
 	}{
-		{"an agent that is stopped", 2, func(f *fleet) api.Switch { return f.ended(f.startSwitch(1)) }, stubborn},
-		{"the old primary of a failover, which hangs", 0, func(f *fleet) api.Switch {
+		{"an agent that is stopped", 2, func(f *rig) api.Switch { return f.ended(f.startSwitch(1)) }, stubborn},
+		{"the old primary of a failover, which hangs", 0, func(f *rig) api.Switch {
 			f.beating()
 			f.kill()
 			return f.opened()
@@ -66,6 +66,7 @@ func TestSwitchEndsWithoutThoseWhoDoNotCome(t *testing.T) {
 // to follow at once.
 func TestFirstFollowers(t *testing.T) {
 	f := world(t, 1, plainDocument, tuning{})
+	f.agents[2].beat()
 	d := f.leader().keeper.Load().newDriver(0, "")
 	s := &fsm.Switch{Group: "orders", Members: []string{db0, db1, db2}, FromAddress: db0, ToAddress: db1}
 	if got := d.firstFollowers(s); len(got) != 1 || got[0] != db2 {
@@ -75,9 +76,7 @@ func TestFirstFollowers(t *testing.T) {
 	if got := d.firstFollowers(s); len(got) != 1 || got[0] != db0 {
 		t.Errorf("of two servers %v are told first, want %s", got, db0)
 	}
-	d.presence.mu.Lock()
-	d.presence.agents[db2] = agentBeat{at: time.Now().Add(-time.Hour)}
-	d.presence.mu.Unlock()
+	eventually(t, "the replica is silent", func() bool { return d.presence.Agent(db2).Silent })
 	s.Members = []string{db0, db1, db2}
 	if got := d.firstFollowers(s); len(got) != 2 {
 		t.Errorf("%v are told first, though %s is silent: nobody acknowledges", got, db2)

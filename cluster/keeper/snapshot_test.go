@@ -13,7 +13,7 @@ import (
 )
 
 // saveSnapshot is one snapshot, as an operator gets it.
-func saveSnapshot(ctx context.Context, f *fleet) (saved api.SnapshotSaved, data []byte, err error) {
+func saveSnapshot(ctx context.Context, f *rig) (saved api.SnapshotSaved, data []byte, err error) {
 	err = f.op.QueryStream(ctx, api.SnapshotSave, nil, []byte(`{}`), func() func([]byte) error {
 		saved, data = api.SnapshotSaved{}, nil
 		return func(part []byte) error {

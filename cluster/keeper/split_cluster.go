@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
@@ -106,7 +107,7 @@ func (k *Keeper) keeperStamps(context.Context, *rpc.Request[struct{}]) (api.Keep
 	answer := api.KeeperStampsAnswer{ClusterID: state.ClusterID(), Groups: make(map[string]api.ServedGroup)}
 	for _, g := range state.Groups() {
 		if !g.IsFrozen() {
-			answer.Groups[g.Name] = api.ServedGroup{Stamp: stampOf(state, g), Datasources: g.Datasources}
+			answer.Groups[g.Name] = api.ServedGroup{Stamp: fleet.StampOf(state, g), Datasources: g.Datasources}
 		}
 	}
 	return answer, nil

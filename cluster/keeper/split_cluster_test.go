@@ -11,7 +11,7 @@ import (
 // meeting is a group that meets the keepers of another one.
 type meeting struct {
 	Group
-	other *atomic.Pointer[fleet]
+	other *atomic.Pointer[rig]
 }
 
 func (m meeting) Foreign() []api.ForeignKeeper {
@@ -24,7 +24,7 @@ func (m meeting) Foreign() []api.ForeignKeeper {
 }
 
 // meets lets the keepers of a fleet meet those of another one.
-func meets(other *atomic.Pointer[fleet]) tuning {
+func meets(other *atomic.Pointer[rig]) tuning {
 	return tuning{config: func(c *Config) {
 		shortLived.config(c)
 		c.Group = meeting{c.Group, other}
@@ -36,7 +36,7 @@ func meets(other *atomic.Pointer[fleet]) tuning {
 // what its agents say. When an operator thaws it nevertheless, the old one stops granting,
 // although no proxy and no agent ever changed sides.
 func TestTwoGroupsOnePrimary(t *testing.T) {
-	var old, recovered atomic.Pointer[fleet]
+	var old, recovered atomic.Pointer[rig]
 	o := world(t, 1, plainDocument, meets(&recovered))
 	r := world(t, 1, plainDocument, meets(&old))
 	r.raise(1)
@@ -74,8 +74,8 @@ func TestTwoGroupsOnePrimary(t *testing.T) {
 // TestAnotherFleetsGroup: a keeper of another fleet, met by a wrong address, freezes nothing,
 // though its host group has the same name and a higher stamp.
 func TestAnotherFleetsGroup(t *testing.T) {
-	var other atomic.Pointer[fleet]
-	far := newFleet(t, 1, shortLived)
+	var other atomic.Pointer[rig]
+	far := newRig(t, 1, shortLived)
 	far.must(api.ConfigPush, api.ConfigPushRequest{Content: document("10.9.9.1:3306", "", "")}, nil)
 	far.raise(1)
 	far.must(api.GroupThaw, api.GroupThawRequest{HostGroup: "orders", Primary: "10.9.9.1:3306", Reason: "a higher stamp", Apply: true}, nil)

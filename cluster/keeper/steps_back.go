@@ -18,7 +18,7 @@ func (d *driver) rollingBack(ctx context.Context, s *fsm.Switch) outcome {
 	if fenced {
 		wait = d.waits.restore
 	}
-	if _, connected := d.agents.Get(s.FromAddress); s.Fenced == api.FencedDead || failover(s) && !connected {
+	if s.Fenced == api.FencedDead || failover(s) && !d.conns.HasAgent(s.FromAddress) {
 		wait = d.waits.point // the old primary is gone
 	}
 	var resumed sync.WaitGroup
@@ -35,7 +35,7 @@ func (d *driver) rollingBack(ctx context.Context, s *fsm.Switch) outcome {
 	note := noteOf(fmt.Sprintf("%d proxies point at %s again", n, s.FromAddress), errBack)
 	switch err := <-restored; {
 	case err == nil:
-		d.presence.confirm(s.FromAddress, d.stamp.Epoch, d.stamp.Generation)
+		d.presence.Confirm(s.FromAddress, d.stamp.Epoch, d.stamp.Generation)
 		note += "; it is writable"
 	case !fenced:
 		note += "; it was not fenced, its agent did not confirm: " + oneLine(err)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -91,18 +93,18 @@ func (d *driver) gather(ctx context.Context, s *fsm.Switch) {
 	ctx, cancel := context.WithTimeout(ctx, d.waits.grace)
 	defer cancel()
 	for !d.gathered(s) && ctx.Err() == nil {
-		pause(ctx, orderPauseMin)
+		wait.Sleep(ctx, orderPauseMin)
 	}
 }
 
 func (d *driver) gathered(s *fsm.Switch) bool {
 	for _, address := range []string{s.FromAddress, s.ToAddress} {
-		if _, ok := d.agents.Get(address); !ok {
+		if !d.conns.HasAgent(address) {
 			return false
 		}
 	}
 	for _, p := range d.cfg.Store.State().Proxies(s.Cluster) {
-		if _, ok := d.proxies.Get(proxyKey(p.Cluster, p.ID)); p.Status == fsm.StatusUp && !ok {
+		if p.Status == fsm.StatusUp && !d.conns.HasProxy(p) {
 			return false
 		}
 	}
@@ -114,9 +116,9 @@ func (d *driver) checkProxies(s *fsm.Switch) fsm.Check {
 	check := fsm.Check{Rule: ruleProxies, OK: true}
 	count := 0
 	var missing []string
-	for _, p := range d.roster.taking(d.cfg.Store.State(), s.Cluster) {
+	for _, p := range d.roster.Active(d.cfg.Store.State(), s.Cluster) {
 		count++
-		if _, ok := d.proxies.Get(proxyKey(p.Cluster, p.ID)); p.Status != fsm.StatusUp || !ok {
+		if ok := d.conns.HasProxy(p); p.Status != fsm.StatusUp || !ok {
 			check.OK = false
 			missing = append(missing, fmt.Sprintf("%s is %s (connected: %v)", p.ID, p.Status, ok))
 		}
@@ -131,7 +133,7 @@ func (d *driver) checkProxies(s *fsm.Switch) fsm.Check {
 
 // identityCheck verifies that the server at an address has not changed since the request (R24).
 func identityCheck(rule string, want api.Datasource, state *fsm.State) fsm.Check {
-	is := datasource(state, want.Address)
+	is := fleet.Datasource(state, want.Address)
 	return fsm.Check{
 		Rule: rule, OK: want.ServerID != "" && is.ServerID == want.ServerID,
 		Input: fmt.Sprintf("%s: requested for %q, is %q", want.Address, want.ServerID, is.ServerID),
@@ -141,7 +143,7 @@ func identityCheck(rule string, want api.Datasource, state *fsm.State) fsm.Check
 // examineServers runs both agents' checks. The candidate goes first, because a replica read after its primary could seem errant.
 func (d *driver) examineServers(ctx context.Context, s *fsm.Switch, primary api.Datasource) ([]fsm.Check, error) {
 	var state api.AgentState
-	if err := order(ctx, d.agents, s.FromAddress, api.StateFetch, nil, api.StateFetchRequest{}, &state); err != nil {
+	if err := d.conns.OrderAgent(ctx, s.FromAddress, api.StateFetch, nil, api.StateFetchRequest{}, &state); err != nil {
 		return nil, fmt.Errorf("primary %s: %w", s.FromAddress, err)
 	}
 	body := api.PreflightDatasourceRequest{
@@ -167,7 +169,7 @@ func (d *driver) examineServers(ctx context.Context, s *fsm.Switch, primary api.
 }
 
 func (d *driver) examine(ctx context.Context, address string, body api.PreflightDatasourceRequest) (answer api.PreflightAnswer, err error) {
-	err = order(ctx, d.agents, address, api.PreflightDatasource, d.meta(), body, &answer)
+	err = d.conns.OrderAgent(ctx, address, api.PreflightDatasource, d.meta(), body, &answer)
 	return answer, err
 }
 
@@ -176,7 +178,7 @@ func (d *driver) identities(s *fsm.Switch) map[string]string {
 	known := map[string]string{}
 	state := d.cfg.Store.State()
 	for _, address := range s.Members {
-		if id := datasource(state, address).ServerID; id != "" {
+		if id := fleet.Datasource(state, address).ServerID; id != "" {
 			known[address] = id
 		}
 	}
@@ -199,7 +201,7 @@ func (d *driver) checkLoad(ctx context.Context, s *fsm.Switch) fsm.Check {
 		return fsm.Check{Rule: ruleLoad, OK: true, Input: "skipped: need_load_check is false"}
 	}
 	var load api.Load
-	if err := order(ctx, d.agents, s.ToAddress, api.LoadFetch, nil, api.LoadFetchRequest{}, &load); err != nil {
+	if err := d.conns.OrderAgent(ctx, s.ToAddress, api.LoadFetch, nil, api.LoadFetchRequest{}, &load); err != nil {
 		return fsm.Check{Rule: ruleLoadFetch, Input: err.Error(), Detail: "the load could not be fetched"}
 	}
 	safe := float64(s.Settings.SafeLoad) / 1000
@@ -213,9 +215,9 @@ func (d *driver) checkBinlog(ctx context.Context, s *fsm.Switch) fsm.Check {
 		return fsm.Check{Rule: ruleBinlog, OK: true, Input: "skipped: need_binlog_check is false"}
 	}
 	var executed, written api.Binlog
-	err := order(ctx, d.agents, s.ToAddress, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogSlave}, &executed)
+	err := d.conns.OrderAgent(ctx, s.ToAddress, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogSlave}, &executed)
 	if err == nil {
-		err = order(ctx, d.agents, s.FromAddress, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &written)
+		err = d.conns.OrderAgent(ctx, s.FromAddress, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &written)
 	}
 	if err != nil {
 		return fsm.Check{Rule: ruleBinlog, Input: err.Error(), Detail: "a position could not be fetched"}

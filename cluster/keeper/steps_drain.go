@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -12,11 +14,11 @@ import (
 // primary may have another copy of those acknowledged writes. If the old primary returns first with all of them, the
 // failover rolls back.
 func (d *driver) drain(ctx context.Context, s *fsm.Switch, chosen contender, marks []fsm.Received) (api.AgentState, error) {
-	wait := time.Duration(s.Settings.BinlogWait)
-	body := api.DrainDatasourceRequest{HostGroup: s.Group, Candidate: d.member(s, chosen.address), TimeoutMS: wait.Milliseconds()}
+	limit := time.Duration(s.Settings.BinlogWait)
+	body := api.DrainDatasourceRequest{HostGroup: s.Group, Candidate: d.member(s, chosen.address), TimeoutMS: limit.Milliseconds()}
 	defer d.applying.Delete(s.ID)
 	for began := time.Now(); ; {
-		state, err := d.drainOnce(ctx, s, chosen.address, body, wait)
+		state, err := d.drainOnce(ctx, s, chosen.address, body, limit)
 		if code, msg := api.CodeOf(err); code == api.StillApplying && ctx.Err() == nil {
 			if d.returned(s, marks, began) {
 				return state, api.Errorf(api.PrimaryAlive, "%s is back with all that was acknowledged, and %s is still applying", s.FromAddress, chosen.address)
@@ -24,7 +26,7 @@ func (d *driver) drain(ctx context.Context, s *fsm.Switch, chosen contender, mar
 			if _, told := d.applying.Swap(s.ID, msg); !told {
 				d.log.Warn("a failover waits: its new primary applies what it has received. Do not restart its replication", "switch", s.ID, "datasource", chosen.address, "after", time.Since(began).Round(time.Second), "state", msg)
 			}
-			pause(ctx, orderPauseMax)
+			wait.Sleep(ctx, orderPauseMax)
 			continue
 		}
 		if err != nil {
@@ -49,7 +51,7 @@ func (d *driver) drain(ctx context.Context, s *fsm.Switch, chosen contender, mar
 func (d *driver) drainOnce(ctx context.Context, s *fsm.Switch, address string, body api.DrainDatasourceRequest, wait time.Duration) (state api.AgentState, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait+d.waits.grace)
 	defer cancel()
-	err = d.retry(ctx, wait, lasting, func(ctx context.Context) (err error) {
+	err = d.retry(ctx, wait, fleet.Refused, func(ctx context.Context) (err error) {
 		state, err = d.agent(ctx, address, api.DrainDatasource, d.meta(), body)
 		return err
 	})
@@ -58,11 +60,11 @@ func (d *driver) drainOnce(ctx context.Context, s *fsm.Switch, address string, b
 
 // returned reports whether a heartbeat after since shows the old primary running, with every marked transaction.
 func (d *driver) returned(s *fsm.Switch, marks []fsm.Received, since time.Time) bool {
-	beat, age, heard := d.presence.agent(s.FromAddress)
+	beat := d.presence.Agent(s.FromAddress)
 	if g := d.cfg.Store.State().Group(s.Group); g != nil && d.record.shortfall(g) != "" { // R29
 		return false
 	}
-	return heard && age <= min(d.times.Lease, time.Since(since)) && !beat.Dead && beat.MySQL.Status == 1 && beat.Source == "" && missing(marks, own(beat)) == ""
+	return beat.Heard && beat.Age <= min(d.times.Lease, time.Since(since)) && !beat.Dead && beat.MySQL.Status == 1 && beat.Source == "" && missing(marks, own(beat.AgentHeartbeatRequest)) == ""
 }
 
 // progress returns a colon and the candidate's progress while a failover waits for it, otherwise "".

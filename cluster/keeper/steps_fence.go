@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -28,7 +29,7 @@ func (d *driver) fencing(ctx context.Context, s *fsm.Switch) outcome {
 	meta := d.meta()
 	asking.Go(func() {
 		var r result
-		r.err = d.retry(ctx, bound, lasting, func(ctx context.Context) error {
+		r.err = d.retry(ctx, bound, fleet.Refused, func(ctx context.Context) error {
 			r.state = api.AgentState{}
 			return d.fenceOnce(ctx, s, meta, bound, &r.state)
 		})
@@ -53,7 +54,7 @@ func (d *driver) fencing(ctx context.Context, s *fsm.Switch) outcome {
 				refusal = r.err
 			}
 			if !failover(s) || ctx.Err() != nil {
-				if out, ok := d.primaryOut(s, refusal); ok && (r.err != nil && !lasting(r.err)) {
+				if out, ok := d.primaryOut(s, refusal); ok && (r.err != nil && !fleet.Refused(r.err)) {
 					return out
 				}
 				return undo(fsm.StateRollingBack, api.Errorf(api.FenceFailed, "fence %s: %v", s.FromAddress, refusal))
@@ -103,14 +104,14 @@ func (d *driver) fenced(s *fsm.Switch, state api.AgentState) (outcome, bool) {
 // killed its server (R15). A planned switch accepts that only from a silent or disconnected agent, because a live agent
 // may refuse.
 func (d *driver) primaryOut(s *fsm.Switch, reason error) (outcome, bool) {
-	_, age, _ := d.presence.agent(s.FromAddress)
-	if _, connected := d.agents.Get(s.FromAddress); !failover(s) && connected && age < d.times.Lease {
+	beat := d.presence.Agent(s.FromAddress)
+	if !failover(s) && d.conns.HasAgent(s.FromAddress) && beat.Age < d.times.Lease {
 		return outcome{}, false
 	}
-	if d.leases.out(agentHolder(s.FromAddress), s.Group, d.times.Wait) > 0 {
+	if d.leases.AgentLeft(s.FromAddress, s.Group) > 0 {
 		return outcome{}, false
 	}
-	note := fmt.Sprintf("the agent of %s did not confirm, silent for %v: its lease is out", s.FromAddress, age.Round(time.Millisecond))
+	note := fmt.Sprintf("the agent of %s did not confirm, silent for %v: its lease is out", s.FromAddress, beat.Age.Round(time.Millisecond))
 	if reason != nil {
 		note += " (" + oneLine(reason) + ")"
 	}

@@ -22,7 +22,7 @@ func (d *driver) propose(ctx context.Context, s *fsm.Switch, out *outcome) error
 	if out.then != nil {
 		row = append(row, out.then.command(s, out.to))
 	}
-	heartbeats := d.proofs.byEntry() // R1: these arrived before the entry
+	proven := d.proofs.ByEntry() // R1: for the heartbeats that arrived before the entry
 	results, err := d.cfg.Store.ProposeRowInTerm(ctx, d.term, row...)
 	var refusal error // a refusal proves nothing: the entry may belong to a later term
 	for _, result := range results {
@@ -30,9 +30,9 @@ func (d *driver) propose(ctx context.Context, s *fsm.Switch, out *outcome) error
 			break
 		}
 	}
-	heartbeats.proven(cmp.Or(err, refusal))
+	proven(cmp.Or(err, refusal))
 	if now := out.last(); now == fsm.StatePromoting || now == fsm.StateRollingBack {
-		d.proofs.hurry() // the primary's heartbeat may have arrived meanwhile
+		d.proofs.Hurry() // the primary's heartbeat may have arrived meanwhile
 	}
 	return cmp.Or(refusal, err)
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -40,7 +41,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	body := waitPosition(s, s.Position, wait)
 	reached, err := d.reachedEarly()
 	if err != nil {
-		err = d.retry(ctx, wait, lasting, func(ctx context.Context) (err error) {
+		err = d.retry(ctx, wait, fleet.Refused, func(ctx context.Context) (err error) {
 			reached, err = d.agent(ctx, s.ToAddress, api.WaitPosition, d.meta(), body)
 			return err
 		})
@@ -148,7 +149,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 
 // filtered describes what a replica's filters have dropped although its GTIDs are complete, or returns "".
 func (d *driver) filtered(address string) string {
-	beat, _, _ := d.presence.agent(address)
+	beat := d.presence.Agent(address)
 	if beat.Clients == nil || len(beat.Clients.Filters) == 0 {
 		return ""
 	}
@@ -183,7 +184,7 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	var state api.AgentState
 	body := api.StopReceivingDatasourceRequest{HostGroup: s.Group, Primary: d.source(s)}
 	final := func(err error) bool {
-		return lasting(err) || policy == fsm.PolicyAvailable && d.away(err)
+		return fleet.Refused(err) || policy == fsm.PolicyAvailable && d.away(err)
 	}
 	err := d.retry(ctx, 0, final, func(ctx context.Context) (err error) {
 		if state, err = d.agent(ctx, address, api.StopReceivingDatasource, d.meta(), body); err == nil && state.Receiving {
@@ -229,7 +230,7 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 
 // away reports whether the receiver is still not connected one lease into the term.
 func (d *driver) away(err error) bool {
-	return errors.Is(err, wire.ErrNotConnected) && d.presence.age() > d.times.Lease
+	return errors.Is(err, wire.ErrNotConnected) && d.presence.Age() > d.times.Lease
 }
 
 func receivedOf(s api.AgentState) string {
@@ -255,7 +256,7 @@ func (d *driver) resume(ctx context.Context, s *fsm.Switch, wait time.Duration) 
 	var all sync.WaitGroup
 	for _, address := range d.record.recorded(s) {
 		all.Go(func() {
-			err := d.retry(ctx, d.waits.role, lasting, func(ctx context.Context) error {
+			err := d.retry(ctx, d.waits.role, fleet.Refused, func(ctx context.Context) error {
 				_, err := d.agent(ctx, address, api.ResumeDatasource, meta, api.ResumeDatasourceRequest{HostGroup: s.Group, Primary: d.source(s)})
 				return err
 			})

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -85,7 +86,7 @@ func (d *driver) repoint(ctx context.Context, s *fsm.Switch, addresses []string,
 	began := time.Now()
 	for _, address := range addresses {
 		all.Go(func() {
-			ctx, cancel := d.whileHeard(ctx, func() time.Duration { _, age, _ := d.presence.agent(address); return age })
+			ctx, cancel := d.whileHeard(ctx, func() time.Duration { return d.presence.Agent(address).Age })
 			defer cancel()
 			if failover(s) && address == s.FromAddress {
 				var moment context.CancelFunc
@@ -110,10 +111,10 @@ func (d *driver) follow(ctx context.Context, s *fsm.Switch, address string, meta
 	if err := d.silent(address); err != nil {
 		return err
 	}
-	body := api.FollowDatasourceRequest{HostGroup: s.Group, Replica: datasource(d.cfg.Store.State(), address), Primary: d.candidate(s), Reign: d.reign(s)}
+	body := api.FollowDatasourceRequest{HostGroup: s.Group, Replica: fleet.Datasource(d.cfg.Store.State(), address), Primary: d.candidate(s), Reign: d.reign(s)}
 	body.Acknowledge = d.acknowledges(s, address) // R20
 	final := func(err error) bool {
-		return lasting(err) || d.away(err) || errors.Is(err, wire.ErrNotConnected) && time.Since(began) > d.waits.grace
+		return fleet.Refused(err) || d.away(err) || errors.Is(err, wire.ErrNotConnected) && time.Since(began) > d.waits.grace
 	}
 	err := d.retry(ctx, d.waits.role, final, func(ctx context.Context) error {
 		_, err := d.agent(ctx, address, api.FollowDatasource, meta, body)
@@ -130,8 +131,8 @@ func (d *driver) follow(ctx context.Context, s *fsm.Switch, address string, meta
 
 // silent returns an error if an agent has been silent for a lease. A vanished host's connection may still be open.
 func (d *driver) silent(address string) error {
-	if _, age, _ := d.presence.agent(address); age > d.times.Lease {
-		return fmt.Errorf("%s: its agent is silent for %v", address, age.Round(time.Millisecond))
+	if beat := d.presence.Agent(address); beat.Silent {
+		return fmt.Errorf("%s: its agent is silent for %v", address, beat.Age.Round(time.Millisecond))
 	}
 	return nil
 }

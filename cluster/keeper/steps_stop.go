@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -109,7 +110,7 @@ func (d *driver) prepare(ctx context.Context, s *fsm.Switch) ([]fsm.Prepared, er
 func (d *driver) prepareOne(ctx context.Context, s *fsm.Switch, address string) (fsm.Prepared, error) {
 	var state api.AgentState
 	body := api.PrepareDatasourceRequest{HostGroup: s.Group, Candidate: d.member(s, address), LeaseMS: d.times.Lease.Milliseconds()}
-	final := func(err error) bool { return lasting(err) || s.Any && d.away(err) }
+	final := func(err error) bool { return fleet.Refused(err) || s.Any && d.away(err) }
 	ctx, more, cancel := d.patient(ctx, s)
 	defer cancel()
 	err := d.retry(ctx, 0, final, func(ctx context.Context) (err error) {
@@ -133,7 +134,7 @@ func (d *driver) member(s *fsm.Switch, address string) api.Datasource {
 	case s.FromAddress:
 		return d.source(s)
 	}
-	return datasource(d.cfg.Store.State(), address)
+	return fleet.Datasource(d.cfg.Store.State(), address)
 }
 
 // stopWriting stops every proxy. One refusal cancels the rest, which would hold writes in vain.
@@ -147,10 +148,10 @@ func (d *driver) stopWriting(ctx context.Context, s *fsm.Switch, wait time.Durat
 		stopped []fsm.Stopped
 	)
 	// All other proxies have no lease (R5).
-	for _, p := range d.roster.taking(d.cfg.Store.State(), s.Cluster) {
+	for _, p := range d.roster.Active(d.cfg.Store.State(), s.Cluster) {
 		all.Go(func() {
 			how, err := d.stopProxy(ctx, s, p, wait)
-			if err != nil && lasting(err) {
+			if err != nil && fleet.Refused(err) {
 				giveUp(fmt.Errorf("proxy %s: %w", p.ID, err))
 			}
 			mu.Lock()
@@ -183,7 +184,7 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 	defer asking.Wait()
 	defer cancel()
 	asking.Go(func() {
-		answered <- d.retry(ctx, wait, lasting, func(ctx context.Context) error {
+		answered <- d.retry(ctx, wait, fleet.Refused, func(ctx context.Context) error {
 			return d.tell(ctx, p, api.StopWritingProxyDatasource, meta, body)
 		})
 	})
@@ -199,7 +200,7 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 			case errors.Is(err, api.ErrNoSuchGroup): // the proxy cannot write to an unknown group
 				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped, Note: "it does not have the host group"}, nil
 			case ctx.Err() != nil || !failover(s):
-				if how, ok := d.proxyOut(s, p, oneLine(err)); ok && !lasting(err) {
+				if how, ok := d.proxyOut(s, p, oneLine(err)); ok && !fleet.Refused(err) {
 					return how, nil
 				}
 				return fsm.Stopped{}, err
@@ -220,13 +221,12 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 
 // proxyOut reports whether a proxy's lease for the group has expired.
 func (d *driver) proxyOut(s *fsm.Switch, p *fsm.Proxy, reason string) (fsm.Stopped, bool) {
-	key := proxyKey(p.Cluster, p.ID)
-	_, age, _ := d.presence.proxy(key)
-	if _, connected := d.proxies.Get(key); !failover(s) && connected && age < d.times.Lease {
+	beat := d.presence.Proxy(p)
+	if !failover(s) && d.conns.HasProxy(p) && beat.Age < d.times.Lease {
 		return fsm.Stopped{}, false // the proxy is alive and draining
 	}
-	if d.leases.out(proxyHolder(p.Cluster, p.ID), s.Group, d.times.Wait) > 0 {
+	if d.leases.ProxyLeft(p, s.Group) > 0 {
 		return fsm.Stopped{}, false
 	}
-	return fsm.Stopped{Proxy: p.ID, How: api.LeaseOut, Note: fmt.Sprintf("%s, silent for %v", reason, age.Round(time.Millisecond))}, true
+	return fsm.Stopped{Proxy: p.ID, How: api.LeaseOut, Note: fmt.Sprintf("%s, silent for %v", reason, beat.Age.Round(time.Millisecond))}, true
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -30,13 +32,13 @@ func (k *Keeper) strangersIn(state *fsm.State, g *fsm.HostGroup, beat api.AgentH
 	}
 	recorded := map[string]string{} // address by server_id
 	for _, address := range g.ReplicaSet() {
-		if id := datasource(state, address).ServerID; id != "" {
+		if id := fleet.Datasource(state, address).ServerID; id != "" {
 			recorded[id] = address
 		}
 	}
 	surplus := seen.Surplus
 	for _, id := range seen.Recorded {
-		if b, _, heard := k.presence.agent(recorded[id]); heard && b.SemiSync.Known && !b.SemiSync.Managed && !b.SemiSync.Replica {
+		if b := k.presence.Agent(recorded[id]); b.Heard && b.SemiSync.Known && !b.SemiSync.Managed && !b.SemiSync.Replica {
 			surplus++
 		}
 	}
@@ -81,10 +83,10 @@ func (k *Keeper) noteStranger(ctx context.Context, state *fsm.State, g *fsm.Host
 	default:
 		return nil
 	}
-	if !k.knownByAll(change) {
+	if !propose.Supported(k.env, change) {
 		return nil // strangerOf uses the last heartbeat
 	}
-	switch err := k.record(ctx, change); {
+	switch err := propose.Report(ctx, k.env, change); {
 	case errors.Is(err, api.ErrStaleGeneration):
 		return err // the agent repeats its report
 	case err != nil: // such as full disks, which must not cost the primary its lease
@@ -99,10 +101,10 @@ func (k *Keeper) noteStranger(ctx context.Context, state *fsm.State, g *fsm.Host
 // store the mark.
 func (k *Keeper) strangerOf(state *fsm.State, g *fsm.HostGroup) fsm.Stranger {
 	mark := g.Stranger
-	beat, age, _ := k.presence.agent(g.Datasources[g.Writable])
-	if hosts := k.strangersIn(state, g, beat); hosts != "" {
+	beat := k.presence.Agent(g.Datasources[g.Writable])
+	if hosts := k.strangersIn(state, g, beat.AgentHeartbeatRequest); hosts != "" {
 		if mark.Hosts, mark.Until = hosts, ""; !mark.Marked() {
-			mark.Since = k.cfg.Now().Add(-age).UnixNano()
+			mark.Since = k.cfg.Now().Add(-beat.Age).UnixNano()
 		}
 	}
 	return mark
@@ -149,8 +151,8 @@ func (d *driver) checkStranger(state *fsm.State, s *fsm.Switch) fsm.Check {
 		return check
 	}
 	check.Input = d.record.strangerRisk(s.Group, "")
-	beat, age, heard := d.presence.agent(s.FromAddress)
-	if runs := heard && age <= d.times.Lease && beat.MySQL.Status == 1; !runs && mark.Until == "" && s.Policy != fsm.PolicyAvailable {
+	beat := d.presence.Agent(s.FromAddress)
+	if runs := beat.Fresh() && beat.MySQL.Status == 1; !runs && mark.Until == "" && s.Policy != fsm.PolicyAvailable {
 		check.OK, check.Detail = false, strangerRemedy
 	}
 	return check

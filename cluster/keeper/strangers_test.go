@@ -11,7 +11,7 @@ import (
 var reporting = api.Datasource{Address: "reports:3306", ServerID: "9"}
 
 // sees makes the primary's agent report its sessions.
-func (f *fleet) sees(seen api.Acknowledgers) {
+func (f *rig) sees(seen api.Acknowledgers) {
 	f.agents[0].set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.Acknowledgers = &seen } })
 	f.agents[0].beat()
 }

@@ -25,17 +25,17 @@ func TestPlannedSwitch(t *testing.T) {
 	seed := api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", FromIndex: 0, ToIndex: 1, Reason: "maintenance"}
 	tests := []struct {
 		name  string
-		ask   func(*fleet) error
+		ask   func(*rig) error
 		votes bool
 		by    string
 	}{
-		{name: "SwitchStart", by: "operator dba", ask: func(f *fleet) error {
+		{name: "SwitchStart", by: "operator dba", ask: func(f *rig) error {
 			return f.ask(api.SwitchStart, api.SwitchStartRequest{HostGroup: "orders", ToIndex: 1, Reason: "maintenance"}, nil)
 		}},
-		{name: "ClusterDatasourcesSwitch of an operator", by: "operator dba", ask: func(f *fleet) error {
+		{name: "ClusterDatasourcesSwitch of an operator", by: "operator dba", ask: func(f *rig) error {
 			return f.ask(api.ClusterDatasourcesSwitch, seed, nil)
 		}},
-		{name: "ClusterDatasourcesSwitch of a proxy", by: "proxy p1", votes: true, ask: func(f *fleet) error {
+		{name: "ClusterDatasourcesSwitch of a proxy", by: "proxy p1", votes: true, ask: func(f *rig) error {
 			return send(f.t, f.proxies[0].client, api.ClusterDatasourcesSwitch, nil, seed, nil)
 		}},
 	}
@@ -59,7 +59,7 @@ func TestPlannedSwitch(t *testing.T) {
 }
 
 // wantOrders holds the orders of a switch to their order.
-func wantOrders(t *testing.T, f *fleet, votes bool) {
+func wantOrders(t *testing.T, f *rig, votes bool) {
 	t.Helper()
 	var phases, followers []string
 	waited := false
@@ -109,7 +109,7 @@ func wantOrders(t *testing.T, f *fleet, votes bool) {
 
 // wantStamps holds every order to its stamp and switch id, and the stamps at
 // each receiver to rise.
-func wantStamps(t *testing.T, f *fleet, generation uint64) {
+func wantStamps(t *testing.T, f *rig, generation uint64) {
 	t.Helper()
 	last := map[string]api.Stamp{}
 	for _, g := range f.tape.of("") {
@@ -140,7 +140,7 @@ func wantStamps(t *testing.T, f *fleet, generation uint64) {
 }
 
 // wantNames holds the orders to naming servers, not positions alone (R24).
-func wantNames(t *testing.T, f *fleet) {
+func wantNames(t *testing.T, f *rig) {
 	t.Helper()
 	from := api.Datasource{Address: db0, ServerID: "server-0"}
 	to := api.Datasource{Address: db1, ServerID: "server-1"}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -25,7 +27,7 @@ func (k *Keeper) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawRequ
 	if err != nil {
 		return answer, err
 	}
-	if _, done, err := k.replied(state, c.Raw); done || err != nil {
+	if _, done, err := propose.Replied(state, c.Raw); done || err != nil {
 		return api.GroupThawAnswer{Done: done}, err
 	}
 	g := state.Group(c.Body.HostGroup)
@@ -67,7 +69,7 @@ func (k *Keeper) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawRequ
 		return answer, nil
 	}
 	if left := k.times.Wait - lease.Since(k.frozen.since(g)); left > 0 { // R2: also for an operator
-		pause(ctx, left)
+		wait.Sleep(ctx, left)
 	}
 	if err := ctx.Err(); err != nil {
 		return answer, api.Errorf(api.Deadline, "host group %s: leases may still be held: %v", g.Name, err)
@@ -129,7 +131,7 @@ func replicates(g *fsm.HostGroup, primary string, witnesses []witness) error {
 
 // afterThaw returns advice for a thaw whose primary has a silent agent, otherwise "".
 func (k *Keeper) afterThaw(g *fsm.HostGroup, primary string, agents []api.GroupWitness) string {
-	if _, age, _ := k.presence.agent(primary); age <= k.times.Lease {
+	if beat := k.presence.Agent(primary); !beat.Silent {
 		return ""
 	}
 	var most []string

@@ -24,7 +24,7 @@ func TestLostAnswers(t *testing.T) {
 	tests := []struct {
 		name  string
 		order string
-		actor func(f *fleet) *actor
+		actor func(f *rig) *actor
 		how   func(a *actor) answer // nil: the connection drops
 	}{
 		{name: "StopWriting, busy at first", order: api.StopWritingProxyDatasource, actor: first, how: func(a *actor) answer { return a.untilNth(2, api.Busy) }},
@@ -66,9 +66,9 @@ func TestLostAnswers(t *testing.T) {
 	}
 }
 
-func first(f *fleet) *actor     { return f.proxies[0] }
-func primary(f *fleet) *actor   { return f.agents[0] }
-func candidate(f *fleet) *actor { return f.agents[1] }
+func first(f *rig) *actor     { return f.proxies[0] }
+func primary(f *rig) *actor   { return f.agents[0] }
+func candidate(f *rig) *actor { return f.agents[1] }
 
 // TestLostRestore: the old primary is asked again until it is writable.
 func TestLostRestore(t *testing.T) {

@@ -5,7 +5,7 @@ import "github.com/zerokeeper/zero/fsm"
 // checkSupported refuses a failover from a running server that its agent leaves alone. That agent's lease ends, and the
 // server stays writable. A supported server adds no check.
 func (d *driver) checkSupported(s *fsm.Switch) []fsm.Check {
-	if beat, _, heard := d.presence.agent(s.FromAddress); !heard || !beat.MySQL.Unsupported || beat.Dead || d.roster.silentFor(s.FromAddress) > 0 {
+	if beat := d.presence.Agent(s.FromAddress); !beat.Fresh() || !beat.MySQL.Unsupported || beat.Dead {
 		return nil
 	}
 	return []fsm.Check{{

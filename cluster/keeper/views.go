@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -14,12 +15,11 @@ import (
 func (k *Keeper) viewProxies(state *fsm.State) []api.Proxy {
 	list := []api.Proxy{}
 	for _, row := range state.Proxies("") {
-		key := proxyKey(row.Cluster, row.ID)
-		beat, age, heard := k.presence.proxy(key)
-		_, connected := k.proxies.Get(key)
+		beat := k.presence.Proxy(row)
+		connected := k.conns.HasProxy(row)
 		list = append(list, api.Proxy{
 			ID: row.ID, Cluster: row.Cluster, Address: row.Address, Status: row.Status, ConfVersion: row.ConfVersion, ConfError: row.ConfError,
-			Version: row.Version, Connected: connected, SystemInfo: beat.SystemInfo, AgeMS: ageOf(age, heard),
+			Version: row.Version, Connected: connected, SystemInfo: beat.SystemInfo, AgeMS: ageOf(beat.Contact),
 		})
 	}
 	return list
@@ -28,23 +28,23 @@ func (k *Keeper) viewProxies(state *fsm.State) []api.Proxy {
 // unfenceable is the alarm for a primary that never had an agent.
 const unfenceable = "no agent was ever seen beside it: nothing can fence it, so it is never failed over; start a zeroagent"
 
-func ageOf(age time.Duration, heard bool) int64 {
-	if !heard {
+func ageOf(c fleet.Contact) int64 {
+	if !c.Heard {
 		return -1
 	}
-	return age.Milliseconds()
+	return c.Age.Milliseconds()
 }
 
 // viewAgents joins the stored agents with their last heartbeats.
 func (k *Keeper) viewAgents(state *fsm.State) []api.Agent {
 	list := []api.Agent{}
 	for _, row := range state.Agents() {
-		beat, age, heard := k.presence.agent(row.Address)
-		_, connected := k.agents.Get(row.Address)
+		beat := k.presence.Agent(row.Address)
+		connected := k.conns.HasAgent(row.Address)
 		list = append(list, api.Agent{
 			ID: row.ID, Address: row.Address, Status: row.Status, Version: row.Version, ServerID: row.ServerID, Role: beat.Role, ReadOnly: beat.ReadOnly,
-			Alarm: beat.Alarm, Zone: row.Zone, Connected: connected, MySQL: beat.MySQL, SystemInfo: beat.SystemInfo, AgeMS: ageOf(age, heard),
-			LagMS: lagOf(beat), Position: beat.Position, Received: beat.Received, Applied: beat.Applied,
+			Alarm: beat.Alarm, Zone: row.Zone, Connected: connected, MySQL: beat.MySQL, SystemInfo: beat.SystemInfo, AgeMS: ageOf(beat.Contact),
+			LagMS: lagOf(beat.AgentHeartbeatRequest), Position: beat.Position, Received: beat.Received, Applied: beat.Applied,
 		})
 	}
 	return list
@@ -53,7 +53,7 @@ func (k *Keeper) viewAgents(state *fsm.State) []api.Agent {
 func (k *Keeper) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 	view := api.Group{
 		Name: g.Name, Cluster: g.Cluster, Writable: g.Writable, Primary: g.Datasources[g.Writable], Datasources: []api.GroupMember{},
-		Stamp: stampOf(state, g), Committed: g.Committed, OpenSwitch: g.OpenSwitch, LastSwitch: g.LastSwitch,
+		Stamp: fleet.StampOf(state, g), Committed: g.Committed, OpenSwitch: g.OpenSwitch, LastSwitch: g.LastSwitch,
 		Failsafe: g.Settings.Failsafe,
 		Policy:   cmp.Or(g.Settings.Policy, fsm.PolicyLossless),
 	}
@@ -73,9 +73,9 @@ func (k *Keeper) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 			member.Says = known[i].String()
 		}
 		if a := state.Agent(address); a != nil {
-			beat, _, heard := k.presence.agent(address)
+			beat := k.presence.Agent(address)
 			member.ServerID, member.Agent, member.Listen = a.ServerID, a.Status, a.Listen
-			if heard {
+			if beat.Heard {
 				member.Role, member.ReadOnly, member.Alarm = beat.Role, beat.ReadOnly, beat.Alarm
 			}
 		}
@@ -123,7 +123,7 @@ func (k *Keeper) worstLag(g *fsm.HostGroup) (worst *int64) {
 // heldWrites counts the writes for a group that wait in the proxies.
 func (k *Keeper) heldWrites(state *fsm.State, g *fsm.HostGroup) (held int) {
 	for _, p := range state.Proxies(g.Cluster) {
-		if beat, age, _ := k.presence.proxy(proxyKey(p.Cluster, p.ID)); age <= k.times.Lease {
+		if beat := k.presence.Proxy(p); !beat.Silent {
 			held += beat.Held[g.Name]
 		}
 	}
@@ -204,7 +204,7 @@ func (k *Keeper) problems(state *fsm.State, members []api.Member) []string {
 	for _, p := range k.viewProxies(state) {
 		row := state.Proxy(p.Cluster, p.ID)
 		switch {
-		case row != nil && k.term.Load() != 0 && k.missing(row):
+		case row != nil && k.term.Load() != 0 && k.roster.Missing(row):
 			add("proxy %s is missing since %s: start it, or take it off the list with `zeroctl proxy unregister %s --reason TEXT`", p.ID, unixTime(row.Since).UTC().Format(time.RFC3339), p.ID)
 		case p.Status == api.StatusReady && p.ConfError != "":
 			add("proxy %s is not up, it cannot use the configuration: %s", p.ID, p.ConfError)
@@ -234,8 +234,8 @@ func (k *Keeper) problems(state *fsm.State, members []api.Member) []string {
 				add("datasource %s is the writable one of host group %s: %s", m.Address, g.Name, unfenceable)
 			case m.Agent != fsm.StatusUp:
 				add("datasource %s of host group %s: agent %s", m.Address, g.Name, m.Agent)
-			case k.silentFor(m.Address) > 0:
-				add("datasource %s of host group %s: its agent is silent for %s; what is shown is what it said last", m.Address, g.Name, k.silentFor(m.Address).Round(time.Second))
+			case k.presence.Agent(m.Address).FellSilent():
+				add("datasource %s of host group %s: its agent is silent for %s; what is shown is what it said last", m.Address, g.Name, k.presence.Agent(m.Address).Age.Round(time.Second))
 			case view.Failsafe && m.Listen == "" && len(view.Datasources) > 1:
 				add("datasource %s of host group %s: failsafe is on, and its agent does not listen: without --listen the primary cannot stay writable when no keeper is reachable", m.Address, g.Name)
 			case m.Alarm == "" && k.serverMute(m.Address) && g.OpenSwitch == "":
@@ -252,16 +252,8 @@ func (k *Keeper) problems(state *fsm.State, members []api.Member) []string {
 	return list
 }
 
-// silentFor returns the age of an agent's last heartbeat if that exceeds a lease, otherwise 0.
-func (k *Keeper) silentFor(address string) time.Duration {
-	if _, age, heard := k.presence.agent(address); heard && age > k.times.Lease {
-		return age
-	}
-	return 0
-}
-
 // serverMute reports whether an agent says that its server does not answer it.
 func (k *Keeper) serverMute(address string) bool {
-	beat, _, heard := k.presence.agent(address)
-	return heard && beat.Role == "" && beat.MySQL.Status != 1
+	beat := k.presence.Agent(address)
+	return beat.Heard && beat.Role == "" && beat.MySQL.Status != 1
 }

@@ -9,7 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -47,17 +48,6 @@ func (e evidence) witness() string {
 		return strings.Join(e.deaf, ", ") + " does not hear the primary"
 	}
 	return ""
-}
-
-// lapsed reports whether a proxy is silent and all its leases, from any leader, have expired (R2).
-func (k *Keeper) lapsed(p *fsm.Proxy) bool {
-	return k.proxySilent(p) && k.outOfAll(k.cfg.Store.State(), p.Cluster, proxyHolder(p.Cluster, p.ID)) == 0
-}
-
-// proxySilent reports whether a proxy was not heard for a lease.
-func (k *Keeper) proxySilent(p *fsm.Proxy) bool {
-	_, age, _ := k.presence.proxy(proxyKey(p.Cluster, p.ID))
-	return age > k.times.Lease
 }
 
 // voting polls the proxies, unless the switch needs no votes. A missing answer is a missing vote, and never aborts the switch.
@@ -122,11 +112,11 @@ func (d *driver) poll(ctx context.Context, s *fsm.Switch) (tally, error) {
 		failure error
 		t       = tally{ratio: s.Settings.VoteRatio}
 	)
-	for _, p := range d.roster.taking(d.cfg.Store.State(), s.Cluster) {
+	for _, p := range d.roster.Active(d.cfg.Store.State(), s.Cluster) {
 		t.listed++
 		all.Go(func() {
 			v, lapsed := d.voteOf(ctx, s, p)
-			_, err := feature.Refused(d.cfg.Store.ProposeInTerm(ctx, d.term, fsm.Header{}, &fsm.CastVote{Generation: s.Generation, Vote: v}))
+			err := propose.InTerm(ctx, d.env, d.term, &fsm.CastVote{Generation: s.Generation, Vote: v})
 			mu.Lock()
 			defer mu.Unlock()
 			if v.Vote {
@@ -151,19 +141,19 @@ func (d *driver) voteOf(ctx context.Context, s *fsm.Switch, p *fsm.Proxy) (v fsm
 	if !failover(s) {
 		return d.vote(ctx, s, p), false
 	}
-	for began := time.Now(); ; pause(ctx, votePause) {
+	for began := time.Now(); ; wait.Sleep(ctx, votePause) {
 		heard, cancel := d.heardProxy(ctx, p)
 		v = d.vote(heard, s, p)
 		cancel()
 		switch {
 		case v.Vote || ctx.Err() != nil:
 			return v, false
-		case v.NoAnswer != "" && d.roster.lapsed(p):
+		case v.NoAnswer != "" && d.roster.Lapsed(p):
 			v.NoAnswer = "it is silent and has no lease, so it has no vote: " + v.NoAnswer
 			return v, true
 		}
 		patience := d.waits.grace
-		if _, connected := d.proxies.Get(proxyKey(p.Cluster, p.ID)); v.NoAnswer != "" && (!connected || d.roster.proxySilent(p)) {
+		if v.NoAnswer != "" && (!d.conns.HasProxy(p) || d.presence.Proxy(p).Silent) {
 			patience += d.times.Wait
 		}
 		if time.Since(began) >= patience {
@@ -187,7 +177,7 @@ func (d *driver) vote(ctx context.Context, s *fsm.Switch, p *fsm.Proxy) fsm.Vote
 	defer cancel()
 	v := fsm.Vote{Switch: s.ID, Proxy: p.ID, FromIndex: s.From, ToIndex: s.To}
 	var answer api.ProxyVote
-	err := order(ctx, d.proxies, proxyKey(p.Cluster, p.ID), api.ProxyVoteFetch, d.meta(), api.ProxyVoteFetchRequest{HostGroup: s.Group, ToIndex: s.To}, &answer)
+	err := d.conns.OrderProxy(ctx, p, api.ProxyVoteFetch, d.meta(), api.ProxyVoteFetchRequest{HostGroup: s.Group, ToIndex: s.To}, &answer)
 	switch {
 	case err != nil:
 		v.NoAnswer = err.Error()

@@ -42,9 +42,9 @@ host_groups:
 var plainDocument = document(db0+", "+db1+", "+db2, "", "")
 
 // world starts keepers with the usual configuration and everything up.
-func world(t *testing.T, size int, content string, tune tuning) *fleet {
+func world(t *testing.T, size int, content string, tune tuning) *rig {
 	t.Helper()
-	f := newFleet(t, size, tune)
+	f := newRig(t, size, tune)
 	f.must(api.ConfigPush, api.ConfigPushRequest{Content: content}, nil)
 	for i, address := range []string{db0, db1, db2} {
 		f.agents = append(f.agents, f.agent(fmt.Sprintf("a%d", i), address, fmt.Sprintf("server-%d", i)))
@@ -60,7 +60,7 @@ func world(t *testing.T, size int, content string, tune tuning) *fleet {
 }
 
 // recorded waits until every replica is a member of the record.
-func (f *fleet) recorded() {
+func (f *rig) recorded() {
 	f.t.Helper()
 	eventually(f.t, "the replicas are recorded", func() bool {
 		for _, a := range f.agents {
@@ -72,7 +72,7 @@ func (f *fleet) recorded() {
 }
 
 // agent starts the agent of a read-only server and lets it beat once.
-func (f *fleet) agent(id, address, serverID string) *actor {
+func (f *rig) agent(id, address, serverID string) *actor {
 	f.t.Helper()
 	a := &actor{id: id, hello: api.HelloRequest{Role: api.RoleAgent, ID: id, Address: address, Incarnation: id + "-1"}, readOnly: true, serverID: serverID, receiving: true, received: "0-1-99", applied: "0-1-98", source: db0, synced: true}
 	a.usual = a.obeyAgent
@@ -82,7 +82,7 @@ func (f *fleet) agent(id, address, serverID string) *actor {
 }
 
 // proxy starts a proxy with the live configuration and brings it up.
-func (f *fleet) proxy(id string) *actor {
+func (f *rig) proxy(id string) *actor {
 	f.t.Helper()
 	p := f.proxyOf(id, id+"-1")
 	p.up()
@@ -90,7 +90,7 @@ func (f *fleet) proxy(id string) *actor {
 }
 
 // proxyOf starts a proxy process that only connects.
-func (f *fleet) proxyOf(id, incarnation string) *actor {
+func (f *rig) proxyOf(id, incarnation string) *actor {
 	f.t.Helper()
 	p := &actor{id: id, hello: api.HelloRequest{Role: api.RoleProxy, ID: id, Cluster: "shop", Address: id + ":3307", Incarnation: incarnation}, status: api.StatusReady}
 	p.usual = p.obeyProxy
@@ -157,7 +157,7 @@ func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
 		}
 		name, body = api.AgentHeartbeat, beat
 	}
-	seq := a.seq
+	seq, sent := a.seq, time.Now()
 	a.mu.Unlock()
 	var answer api.HeartbeatAnswer
 	err := send(a.f.t, a.client, name, nil, body, &answer)
@@ -165,9 +165,19 @@ func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
 		err = fmt.Errorf("heartbeat %d was answered as %d", seq, answer.Seq)
 	}
 	if err == nil {
-		a.set(func(a *actor) { a.obey(answer) })
+		a.set(func(a *actor) {
+			if slices.ContainsFunc(answer.Grants, a.leases) {
+				a.leased = sent
+			}
+			a.obey(answer)
+		})
 	}
 	return answer, err
+}
+
+// leases reports whether a grant is a lease for the actor.
+func (a *actor) leases(g api.Grant) bool {
+	return g.Drain || g.Open && (a.hello.Role == api.RoleProxy || g.Primary.Address == a.hello.Address)
 }
 
 // obey does what an answer says of semi-sync. The lock is held.
@@ -273,7 +283,7 @@ func (a *actor) isReadOnly() bool {
 
 // allGiven waits until an order that goes to several has come in everywhere: one
 // that is cancelled on its way may come in late, and is refused for its stamp.
-func (f *fleet) allGiven(order string) {
+func (f *rig) allGiven(order string) {
 	f.t.Helper()
 	receivers := 1
 	switch order {
@@ -284,7 +294,7 @@ func (f *fleet) allGiven(order string) {
 }
 
 // startSwitch asks for a switch as an operator and returns its id.
-func (f *fleet) startSwitch(to int) string {
+func (f *rig) startSwitch(to int) string {
 	f.t.Helper()
 	var started api.SwitchStarted
 	f.must(api.SwitchStart, api.SwitchStartRequest{HostGroup: "orders", ToIndex: to, Reason: "maintenance"}, &started)
@@ -292,7 +302,7 @@ func (f *fleet) startSwitch(to int) string {
 }
 
 // ended waits until a switch is over and returns its record.
-func (f *fleet) ended(id string) api.Switch {
+func (f *rig) ended(id string) api.Switch {
 	f.t.Helper()
 	eventually(f.t, "switch "+id+" is over", func() bool {
 		s := f.state().Switch(id)
@@ -301,7 +311,7 @@ func (f *fleet) ended(id string) api.Switch {
 	return f.show(id)
 }
 
-func (f *fleet) show(id string) api.Switch {
+func (f *rig) show(id string) api.Switch {
 	f.t.Helper()
 	var s api.Switch
 	f.must(api.SwitchShow, api.SwitchRef{ID: id}, &s)
@@ -309,7 +319,7 @@ func (f *fleet) show(id string) api.Switch {
 }
 
 // group is the host group orders as the operator sees it.
-func (f *fleet) group() api.Group {
+func (f *rig) group() api.Group {
 	f.t.Helper()
 	var answer api.GroupListAnswer
 	f.must(api.GroupList, api.GroupListRequest{Name: "orders"}, &answer)
@@ -353,7 +363,7 @@ func undoneFrom(state string) []string {
 }
 
 // cooldown ends the cooldown of the last switch.
-func (f *fleet) cooldown() { f.clock.advance(time.Minute) }
+func (f *rig) cooldown() { f.clock.advance(time.Minute) }
 
 // alarm is what an agent whose server does not receive says of it: with a primary
 // that is gone every replica's does. The lock is held.

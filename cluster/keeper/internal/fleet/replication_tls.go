@@ -1,4 +1,4 @@
-package keeper
+package fleet
 
 import (
 	"github.com/zerokeeper/zero/fsm"
@@ -7,9 +7,9 @@ import (
 
 // groupTLS returns the strongest TLS that a group's servers other than except replicate with, or nil if no agent has said.
 // A primary that never had a source follows with these settings.
-func (k *Keeper) groupTLS(g *fsm.HostGroup, except string) (strongest *api.ReplicationTLS) {
+func (s *Server) groupTLS(g *fsm.HostGroup, except string) (strongest *api.ReplicationTLS) {
 	for _, address := range g.Datasources {
-		if beat, _, heard := k.presence.agent(address); heard && address != except && strength(beat.ReplicationTLS) > strength(strongest) {
+		if beat := s.fleet.Presence.Agent(address); beat.Heard && address != except && strength(beat.ReplicationTLS) > strength(strongest) {
 			strongest = beat.ReplicationTLS
 		}
 	}

@@ -1,4 +1,4 @@
-package keeper
+package fleet
 
 import "errors"
 
@@ -8,30 +8,25 @@ import "errors"
 // errNothingProven: the entry failed, so its heartbeats wait for the next proof.
 var errNothingProven = errors.New("nothing was proven")
 
-// byEntry takes the proof for the waiting heartbeats, or returns nil if none waits. Call byEntry before proposing the
-// entry, and proven afterwards.
-func (p *proofs) byEntry() *proof {
+// ByEntry takes the proof for the waiting heartbeats. Call ByEntry before proposing the entry, and proven exactly once
+// afterwards. A nil error means that the entry committed in this term.
+func (p *Proofs) ByEntry() (proven func(error)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.open || p.next.waiting == 0 {
-		return nil
+		return func(error) {}
 	}
-	return p.take()
+	mine := p.take()
+	return func(err error) {
+		if err != nil {
+			mine.err = errNothingProven // await tries again
+		}
+		close(mine.done)
+	}
 }
 
-// proven ends a proof. A nil err means that the entry committed in this term.
-func (m *proof) proven(err error) {
-	if m == nil {
-		return
-	}
-	if err != nil {
-		m.err = errNothingProven // await tries again
-	}
-	close(m.done)
-}
-
-// hurry makes the next proof urgent, because the agent of the switch's primary may be waiting.
-func (p *proofs) hurry() {
+// Hurry makes the next proof urgent, because the agent of the switch's primary may be waiting.
+func (p *Proofs) Hurry() {
 	p.mu.Lock()
 	wanted := p.open && p.next.waiting > 0
 	p.urgent = p.urgent || wanted
@@ -41,8 +36,8 @@ func (p *proofs) hurry() {
 	}
 }
 
-// wanted reports whether a heartbeat waits for the next proof.
-func (p *proofs) wanted() bool {
+// Wanted reports whether a heartbeat waits for the next proof.
+func (p *Proofs) Wanted() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.next.waiting > 0

@@ -1,4 +1,4 @@
-package keeper
+package fleet
 
 import (
 	"context"
@@ -9,24 +9,23 @@ import (
 
 // clientKill forwards a KILL to the cluster's other proxies. A proxy that times out or does not know the request counts as
 // not having the connection.
-func (k *Keeper) clientKill(ctx context.Context, c *rpc.Request[api.ClientKillRequest]) (api.ClientKillAnswer, error) {
-	if err := k.leads(); err != nil {
+func (s *Server) clientKill(ctx context.Context, c *rpc.Request[api.ClientKillRequest]) (api.ClientKillAnswer, error) {
+	if err := s.env.Leads(); err != nil {
 		return api.ClientKillAnswer{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, k.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.times.CallTimeout)
 	defer cancel()
 	asked := 0
 	answers := make(chan api.ClientKillAnswer)
-	for _, p := range k.cfg.Store.State().Proxies(c.Caller.Hello.Cluster) {
-		key := proxyKey(p.Cluster, p.ID)
-		if _, linked := k.proxies.Get(key); !linked || p.ID == c.Caller.ID {
+	for _, p := range s.env.Store.State().Proxies(c.Caller.Hello.Cluster) {
+		if !s.fleet.Connections.HasProxy(p) || p.ID == c.Caller.ID {
 			continue
 		}
 		asked++
 		go func() { // ends with ctx
 			var answer api.ClientKillAnswer
-			if err := order(ctx, &k.proxies, key, api.ClientKill, nil, c.Body, &answer); err != nil {
-				k.log.Debug("a proxy did not answer a KILL", "proxy", key, "error", err)
+			if err := s.fleet.Connections.OrderProxy(ctx, p, api.ClientKill, nil, c.Body, &answer); err != nil {
+				s.env.Log.Debug("a proxy did not answer a KILL", "proxy", ProxyKey(p.Cluster, p.ID), "error", err)
 				answer = api.ClientKillAnswer{}
 			}
 			select {

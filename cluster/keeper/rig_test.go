@@ -188,8 +188,8 @@ type clock struct{ ahead atomic.Int64 }
 func (c *clock) now() time.Time          { return time.Now().Add(time.Duration(c.ahead.Load())) }
 func (c *clock) advance(d time.Duration) { c.ahead.Add(int64(d)) }
 
-// fleet is a keeper, or three, and what is connected to them.
-type fleet struct {
+// rig is a keeper, or three, and what is connected to them.
+type rig struct {
 	t       *testing.T
 	members []*member
 	clock   *clock
@@ -200,10 +200,10 @@ type fleet struct {
 	agents  []*actor
 }
 
-// newFleet starts keepers, without anything connected.
-func newFleet(t *testing.T, size int, tune tuning) *fleet {
+// newRig starts keepers, without anything connected.
+func newRig(t *testing.T, size int, tune tuning) *rig {
 	t.Helper()
-	f := &fleet{t: t, clock: new(clock), tape: new(tape), logs: new(syncBuffer)}
+	f := &rig{t: t, clock: new(clock), tape: new(tape), logs: new(syncBuffer)}
 	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: f.logs, IndependentLevels: true})
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -232,7 +232,7 @@ func newFleet(t *testing.T, size int, tune tuning) *fleet {
 }
 
 // settled waits until the keepers have recorded what they record of themselves.
-func (f *fleet) settled() {
+func (f *rig) settled() {
 	f.t.Helper()
 	eventually(f.t, "the keepers have recorded each other", func() bool {
 		for _, m := range f.members {
@@ -245,7 +245,7 @@ func (f *fleet) settled() {
 }
 
 // client is a client of all keepers, closed with the test.
-func (f *fleet) client(hello api.HelloRequest, handler wire.Handler) *transport.Client {
+func (f *rig) client(hello api.HelloRequest, handler wire.Handler) *transport.Client {
 	f.t.Helper()
 	var endpoints []string
 	for _, m := range f.members {
@@ -266,7 +266,7 @@ func (f *fleet) client(hello api.HelloRequest, handler wire.Handler) *transport.
 }
 
 // leader waits for the keeper whose duties run.
-func (f *fleet) leader() *member {
+func (f *rig) leader() *member {
 	f.t.Helper()
 	var leader *member
 	eventually(f.t, "a keeper leads", func() bool {
@@ -281,17 +281,17 @@ func (f *fleet) leader() *member {
 }
 
 // state is what the leader's node has applied.
-func (f *fleet) state() *fsm.State { return f.leader().node.State() }
+func (f *rig) state() *fsm.State { return f.leader().node.State() }
 
 // ask sends a request of the operator's and decodes the answer into answer.
-func (f *fleet) ask(name string, body, answer any) error {
+func (f *rig) ask(name string, body, answer any) error {
 	f.t.Helper()
 	return send(f.t, f.op, name, nil, body, answer)
 }
 
 // must is ask for what must succeed, and happen once: also when the leader
 // changes meanwhile.
-func (f *fleet) must(name string, body, answer any) {
+func (f *rig) must(name string, body, answer any) {
 	f.t.Helper()
 	if err := sendBy(f.t, f.op.NewSession().Do, name, nil, body, answer); err != nil {
 		f.t.Fatalf("%s: %v", name, err)

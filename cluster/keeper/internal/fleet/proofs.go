@@ -1,4 +1,4 @@
-package keeper
+package fleet
 
 import (
 	"context"
@@ -6,13 +6,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// proofs shares one proof of leadership among all waiting heartbeats. A heartbeat that arrives during a proof waits for
+// Proofs shares one proof of leadership among all waiting heartbeats. A heartbeat that arrives during a proof waits for
 // the next proof (R1).
-type proofs struct {
+type Proofs struct {
 	mu     sync.Mutex
 	next   *proof
 	open   bool // a term is running
@@ -27,12 +28,12 @@ type proof struct {
 	waiting int // heartbeats
 }
 
-func newProofs() *proofs {
-	return &proofs{next: &proof{done: make(chan struct{})}, kick: make(chan struct{}, 1), rush: make(chan struct{}, 1)}
+func newProofs() *Proofs {
+	return &Proofs{next: &proof{done: make(chan struct{})}, kick: make(chan struct{}, 1), rush: make(chan struct{}, 1)}
 }
 
 // await waits for a proof that starts after the call. An urgent proof starts at once.
-func (p *proofs) await(ctx context.Context, urgent bool) error {
+func (p *Proofs) await(ctx context.Context, urgent bool) error {
 	for {
 		p.mu.Lock()
 		mine, open := p.next, p.open
@@ -58,18 +59,18 @@ func (p *proofs) await(ctx context.Context, urgent bool) error {
 	}
 }
 
-// errTermOver: answers heartbeats at the end of a term. Waiting would keep their senders from the next leader.
+// errTermOver answers heartbeats at the end of a term. Waiting would keep their senders from the next leader.
 var errTermOver = api.Errorf(api.NoLeader, "this keeper does not lead any more")
 
 // begins opens a term.
-func (p *proofs) begins() {
+func (p *Proofs) begins() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.open = true
 }
 
 // ends fails all waiting heartbeats, and new ones until the next term.
-func (p *proofs) ends() {
+func (p *Proofs) ends() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.open, p.urgent = false, false
@@ -79,14 +80,14 @@ func (p *proofs) ends() {
 }
 
 // hurried reports whether the next proof is urgent.
-func (p *proofs) hurried() bool {
+func (p *Proofs) hurried() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.urgent
 }
 
 // gather waits for more heartbeats, unless the proof is urgent.
-func (p *proofs) gather(ctx context.Context, wait time.Duration) {
+func (p *Proofs) gather(ctx context.Context, wait time.Duration) {
 	if p.hurried() {
 		return
 	}
@@ -100,59 +101,59 @@ func (p *proofs) gather(ctx context.Context, wait time.Duration) {
 }
 
 // begin takes the proof for the heartbeats that wait now.
-func (p *proofs) begin() *proof {
+func (p *Proofs) begin() *proof {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.take()
 }
 
 // take is begin with the lock held.
-func (p *proofs) take() *proof {
+func (p *Proofs) take() *proof {
 	mine := p.next
 	p.urgent = false
 	p.next = &proof{done: make(chan struct{})}
 	return mine
 }
 
-// proveLeadership asks the voters when a heartbeat waits, at most twice per heartbeat interval. Heartbeats that are
+// run asks the voters when a heartbeat waits, at most twice per heartbeat interval. Heartbeats that are
 // answered together return together, so the first waits briefly for the rest. The rate is eight times higher during a
 // switch, and at the start of a term, when leases are about to expire. An urgent proof never waits.
-func (k *Keeper) proveLeadership(ctx context.Context) {
-	gap, gather := k.cfg.HeartbeatInterval/2, k.cfg.HeartbeatInterval/80
+func (p *Proofs) run(ctx context.Context, store feature.Store, times Timing) {
+	gap, gather := times.HeartbeatInterval/2, times.HeartbeatInterval/80
 	began, last := time.Now(), time.Time{}
 	for {
 		select {
 		case <-ctx.Done():
-			k.proofs.ends()
+			p.ends()
 			return
-		case <-k.proofs.kick:
-		case <-k.proofs.rush:
+		case <-p.kick:
+		case <-p.rush:
 		}
-		k.proofs.gather(ctx, gather)
-		for ctx.Err() == nil && !k.proofs.hurried() { // in small steps: a switch may begin meanwhile
+		p.gather(ctx, gather)
+		for ctx.Err() == nil && !p.hurried() { // in small steps: a switch may begin meanwhile
 			apart := gap
-			if time.Since(began) < k.times.Lease || k.switching() {
+			if time.Since(began) < times.Lease || switchOpen(store.State()) {
 				apart = gap / 8
 			}
 			left := apart - time.Since(last)
 			if left <= 0 {
 				break
 			}
-			k.proofs.gather(ctx, min(left, gather))
+			p.gather(ctx, min(left, gather))
 		}
-		if !k.proofs.wanted() {
+		if !p.Wanted() {
 			continue // a switch's entry served as the proof
 		}
 		last = time.Now()
-		mine := k.proofs.begin()
-		attempt, cancel := context.WithTimeout(ctx, k.times.Lease)
-		_, mine.err = k.cfg.Store.Linearizable(attempt)
+		mine := p.begin()
+		attempt, cancel := context.WithTimeout(ctx, times.Lease)
+		_, mine.err = store.Linearizable(attempt)
 		cancel()
 		close(mine.done)
 	}
 }
 
-// switching reports whether a switch is open.
-func (k *Keeper) switching() bool {
-	return slices.ContainsFunc(k.cfg.Store.State().Groups(), func(g *fsm.HostGroup) bool { return g.OpenSwitch != "" })
+// switchOpen reports whether a switch is open.
+func switchOpen(state *fsm.State) bool {
+	return slices.ContainsFunc(state.Groups(), func(g *fsm.HostGroup) bool { return g.OpenSwitch != "" })
 }

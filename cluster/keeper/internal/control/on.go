@@ -1,0 +1,6 @@
+//go:build control
+
+package control
+
+// The safeguards that keeper.Break disables. off.go explains them.
+var WallClock, UnprovenGrants, NoWaits, NoMarks bool

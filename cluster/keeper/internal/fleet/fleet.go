@@ -1,0 +1,41 @@
+package fleet
+
+import (
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/transport/lease"
+)
+
+// Timing holds the keeper's durations that concern proxies and agents. keeper.Config explains them.
+type Timing struct {
+	lease.Times
+	HeartbeatInterval, LostAfter, RemoveAfter time.Duration
+	CallTimeout, PushTimeout, VoteTimeout     time.Duration
+}
+
+// Fleet is what a keeper knows about proxies and agents beyond the replicated state.
+type Fleet struct {
+	Connections *Connections
+	Presence    *Presence
+	Proofs      *Proofs
+	Leases      *Leases
+	Roster      *Roster
+}
+
+// New returns a fleet without connections. term returns the term in which this keeper leads, or 0.
+func New(env *feature.Env, times Timing, term func() uint64) Fleet {
+	f := Fleet{Connections: &Connections{log: env.Log}, Presence: &Presence{lease: times.Lease}, Proofs: newProofs()}
+	f.Leases = &Leases{env: env, times: times, term: term, proofs: f.Proofs}
+	f.Roster = &Roster{env: env, times: times, presence: f.Presence, leases: f.Leases}
+	f.Presence.Reset()
+	f.Leases.reset()
+	return f
+}
+
+// BeginTerm forgets the previous term. Call it after the term's barrier is applied, and before any heartbeat is answered.
+func (f Fleet) BeginTerm() {
+	f.Presence.Reset()
+	f.Leases.reset() // R2: earlier grants count from now
+	f.Proofs.begins()
+}

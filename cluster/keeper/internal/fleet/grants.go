@@ -1,0 +1,156 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// proxyAnswer returns a proxy's status, the live version and a grant per host group (R4), and the groups that the lease
+// covers. An unlisted or leaving proxy gets no lease and must hold, because no switch would stop it.
+func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.ProxyHeartbeatRequest, leaving bool) (api.HeartbeatAnswer, []string) {
+	cluster := who.Hello.Cluster
+	answer := api.HeartbeatAnswer{Seq: beat.Seq, Grants: []api.Grant{}}
+	var counts []string
+	listed := false
+	if row := state.Proxy(cluster, who.ID); row != nil && row.Incarnation == who.Hello.Incarnation {
+		answer.Status = row.Status
+		listed = row.Status != fsm.StatusUnreg && !leaving
+	}
+	if listed {
+		answer.LeaseMS = s.times.Lease.Milliseconds()
+	}
+	if live := state.LiveConfig(cluster); live != nil {
+		answer.ConfVersion = live.ConfigID
+	}
+	for _, g := range state.Groups() {
+		if g.Cluster == cluster && !g.IsFrozen() { // R25: a frozen group gets no grant
+			one := grant(state, g)
+			one.Open = one.Open && listed
+			if one.Open && slices.Contains(beat.Leaseless, g.Name) && s.awaitsWritable(state, g) {
+				one.Open, answer.IntervalMS = false, max(s.times.HeartbeatInterval.Milliseconds()/8, 1) // the proxy asks again soon
+			}
+			one.Failsafe, one.Peers = failsafe(state, g)
+			one.Members = Members(state, g)
+			one.Drain = listed && draining(state, g)
+			answer.Grants = append(answer.Grants, one)
+			if one.Open || one.Drain { // R2, R4: a drain lease counts too
+				counts = append(counts, g.Name)
+			}
+		}
+	}
+	return answer, counts
+}
+
+// agentAnswer builds an agent's grant, which names the primary and says whether it may be writable. It also returns the
+// group that the agent's lease covers.
+func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq uint64) (api.HeartbeatAnswer, []string) {
+	answer := api.HeartbeatAnswer{Seq: seq, Status: fsm.StatusUp, Grants: []api.Grant{}}
+	var counts []string
+	if row := state.Agent(address); row == nil || row.Incarnation != incarnation {
+		return answer, nil // a newer process answers for the server
+	}
+	answer.LeaseMS = s.times.Lease.Milliseconds()
+	g, _ := state.GroupOf(address)
+	if g != nil && g.IsFrozen() {
+		return answer, nil // R25: a grant would overwrite the agent's memory; replicas keep acknowledging
+	}
+	answer.Moment = api.Moment{Epoch: state.Epoch(), Index: state.Index()}
+	if g != nil {
+		one := grant(state, g)
+		admission, held := s.Replicas.Admission(g) // R29
+		one.Open, one.Admission = agentOpen(g) && !(held && one.Primary.Address == address), &admission
+		one.Policy = cmp.Or(g.Settings.Policy, fsm.PolicyLossless)
+		one.ReplicaSet, one.ReplicaVersion = g.ReplicaSet(), g.RecordVersion // R17
+		replica := g.Replica(address)
+		one.Acknowledge = replica == fsm.ReplicaJoining || replica == fsm.ReplicaMember    // R20
+		one.Degraded = g.Degraded.On() && !g.Degraded.Restoring || len(g.Datasources) == 1 // only a single server waits for no replica; an absent replica still counts
+		if one.Primary.Address == address {
+			one.Lost = lostReplicas(state, g)
+			one.Events = s.eventsToWake(state, g)
+		}
+		one.Failsafe, one.Peers = failsafe(state, g)
+		one.Members, one.ReplicationTLS = Members(state, g), s.groupTLS(g, address)
+		one.Reign, one.Position = g.Reign, s.Replicas.Reminder(g, address)
+		answer.Grants = append(answer.Grants, one)
+		if one.Open && one.Primary.Address == address {
+			counts = append(counts, g.Name)
+		}
+	}
+	return answer, counts
+}
+
+// agentOpen reports whether the primary of g may be writable (R4). No server may be writable from the start of fencing
+// until the commit or the rollback.
+func agentOpen(g *fsm.HostGroup) bool {
+	return g.Step != fsm.StepFencing && g.Step != fsm.StepCatchingUp
+}
+
+// grant builds a group's basic grant, which is open unless a switch holds writes.
+func grant(state *fsm.State, g *fsm.HostGroup) api.Grant {
+	return api.Grant{
+		HostGroup: g.Name,
+		Stamp:     StampOf(state, g),
+		Committed: g.Committed,
+		Index:     g.Writable,
+		Primary:   Datasource(state, g.Datasources[g.Writable]),
+		Open:      g.Open(),
+	}
+}
+
+// draining reports whether proxies get a drain lease, which lets work in flight finish and nothing begin. Only a planned
+// switch grants drain leases, in *stopping*. They count for R2: fencing waits until each proxy has drained, or until W
+// after its last grant. A drain lease cannot revive a proxy that was counted out, because a proxy only extends a live
+// lease (R3).
+func draining(state *fsm.State, g *fsm.HostGroup) bool {
+	if g.Step != fsm.StepStopping {
+		return false
+	}
+	s := state.Switch(g.OpenSwitch)
+	return s != nil && s.State == fsm.StateStopping && s.Kind == fsm.KindPlanned
+}
+
+// awaitsWritable reports whether a proxy without a lease must wait for the primary to become writable. After an outage of
+// all keepers, the primary is read-only until its agent has a lease again (R4). A proxy that opened earlier would give
+// clients error 1290 instead of holding their writes. A proxy with a lease never waits: its primary is still writable.
+//
+// A silent agent delays proxies for one lease at most, counted from its last heartbeat or the term's start.
+func (s *Server) awaitsWritable(state *fsm.State, g *fsm.HostGroup) bool {
+	primary := g.Datasources[g.Writable]
+	if state.Agent(primary) == nil {
+		return false
+	}
+	beat := s.fleet.Presence.Agent(primary)
+	return !beat.Silent && (beat.shut || !beat.Heard)
+}
+
+// failsafe returns whether a group uses failsafe, and where its agents listen. Agents and proxies need these addresses
+// when no keeper is reachable.
+func failsafe(state *fsm.State, g *fsm.HostGroup) (on bool, peers []api.Peer) {
+	if !g.Settings.Failsafe {
+		return false, nil
+	}
+	for _, address := range g.Datasources {
+		if a := state.Agent(address); a != nil && a.Listen != "" {
+			peers = append(peers, api.Peer{Address: address, Listen: a.Listen})
+		}
+	}
+	return true, peers
+}
+
+// lostReplicas lists the leaving or unrecorded replicas whose agents are lost. The primary's agent watches their connections.
+func lostReplicas(state *fsm.State, g *fsm.HostGroup) []api.Datasource {
+	var list []api.Datasource
+	addresses := slices.Concat(g.Datasources, g.ReplicaSet())
+	slices.Sort(addresses)
+	for _, address := range slices.Compact(addresses) {
+		recorded := g.Replica(address)
+		if a := state.Agent(address); a != nil && a.Status == fsm.StatusLost && address != g.Datasources[g.Writable] && (recorded == "" || recorded == fsm.ReplicaLeaving) {
+			list = append(list, Datasource(state, address))
+		}
+	}
+	return list
+}

@@ -1,0 +1,152 @@
+package fleet
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// ProxyHeartbeat keeps the proxy listed and answers with its grants. Only changes go through the log.
+func (s *Server) ProxyHeartbeat(ctx context.Context, c *rpc.Request[api.ProxyHeartbeatRequest]) (api.HeartbeatAnswer, error) {
+	if err := s.env.Leads(); err != nil {
+		return api.HeartbeatAnswer{}, err
+	}
+	if known := []string{api.StatusReady, api.StatusUp, api.StatusLost, api.StatusUnreg}; !slices.Contains(known, c.Body.Status) {
+		return api.HeartbeatAnswer{}, api.Errorf(api.BadRequest, "%s: no status %q: one of %v", c.Raw.Name, c.Body.Status, known)
+	}
+	received, hello := lease.Now(), c.Caller.Hello
+	row := s.env.Store.State().Proxy(hello.Cluster, c.Caller.ID)
+	if row != nil && row.Incarnation != hello.Incarnation {
+		row = nil // the row belongs to the previous process
+	}
+	switch {
+	case row == nil && c.Body.Status == api.StatusReady:
+		if err := s.register(ctx, &wire.Request{}, c.Caller, c.Body.Address, ""); err != nil {
+			return api.HeartbeatAnswer{}, err
+		}
+	case row == nil && c.Body.Status == api.StatusUp:
+		// An unlisted proxy that reports up must fetch its configuration first.
+		s.Configs.Activate(hello.Cluster, c.Caller.ID)
+	}
+	s.fleet.Presence.beatProxy(ProxyKey(hello.Cluster, c.Caller.ID), c.Body)
+	if now := s.env.Store.State().Proxy(hello.Cluster, c.Caller.ID); row != nil && now != nil && now.Incarnation == row.Incarnation {
+		row = now // the proxy may have been marked lost meanwhile
+	}
+	if err := s.heardAll(ctx, hello.Cluster, c.Caller.ID, c.Body.Stamps); err != nil { // R25
+		return api.HeartbeatAnswer{}, err
+	}
+	if row != nil && row.Status != fsm.StatusUnreg {
+		if err := s.followProxy(ctx, row, c.Body); err != nil {
+			return api.HeartbeatAnswer{}, err
+		}
+	}
+	by := process{proxyHolder(hello.Cluster, c.Caller.ID), hello.Incarnation}
+	return s.fleet.Leases.lend(ctx, by, received, func(state *fsm.State, leaving bool) (api.HeartbeatAnswer, []string) {
+		return s.proxyAnswer(state, c.Caller, c.Body, leaving)
+	})
+}
+
+// followProxy records changes of a proxy's status and applied configuration.
+func (s *Server) followProxy(ctx context.Context, row *fsm.Proxy, beat api.ProxyHeartbeatRequest) error {
+	if beat.Status == fsm.StatusUnreg { // the proxy has left; the list is behind
+		return s.unregister(ctx, &wire.Request{}, row.Cluster, row.ID, "it says so", true, true)
+	}
+	if row.Status == fsm.StatusLost || (row.Status == fsm.StatusReady && beat.Status == api.StatusUp) {
+		if err := propose.Report(ctx, s.env, &fsm.SetProxyStatus{Cluster: row.Cluster, ID: row.ID, From: row.Status, To: fsm.StatusUp}); err != nil {
+			return err
+		}
+		s.env.Log.Info("proxy up", "cluster", row.Cluster, "proxy", row.ID, "was", row.Status)
+	}
+	if beat.ConfVersion != row.ConfVersion || beat.ConfError != row.ConfError {
+		ack := &fsm.AckConfig{Cluster: row.Cluster, ID: row.ID, Incarnation: row.Incarnation, ConfigID: beat.ConfVersion, Error: beat.ConfError}
+		if err := propose.Report(ctx, s.env, ack); err != nil {
+			return err
+		}
+	}
+	s.Configs.Offer(row, beat)
+	return nil
+}
+
+// AgentHeartbeat registers the agent and answers with the grant for its datasource.
+func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHeartbeatRequest]) (api.HeartbeatAnswer, error) {
+	if err := s.env.Leads(); err != nil {
+		return api.HeartbeatAnswer{}, err
+	}
+	hello := c.Caller.Hello
+	if c.Body.Address != hello.Address {
+		return api.HeartbeatAnswer{}, api.Errorf(api.BadRequest, "agent %s said Hello for datasource %s and beats for %s", c.Caller.ID, hello.Address, c.Body.Address)
+	}
+	received := lease.Now()
+	s.fleet.Presence.beatAgent(c.Body.Address, c.Body)
+	if err := s.Stamps.Heard(ctx, c.Body.HostGroup, c.Body.Stamp, "the agent of "+c.Body.Address); err != nil { // R25
+		return api.HeartbeatAnswer{}, err
+	}
+	if err := s.Replicas.Observe(ctx, c.Body); err != nil {
+		return api.HeartbeatAnswer{}, err
+	}
+	if err := s.followAgent(ctx, c.Caller, c.Body); err != nil {
+		return api.HeartbeatAnswer{}, err
+	}
+	if g, i := s.env.Store.State().GroupOf(c.Body.Address); c.Body.Dead && g != nil && i == g.Writable && g.OpenSwitch == "" {
+		// A dead server needs no lease. Ask again at once, because a failover needs several such reports in a row.
+		return api.HeartbeatAnswer{Seq: c.Body.Seq, Status: fsm.StatusUp, IntervalMS: max(s.times.HeartbeatInterval.Milliseconds()/16, 1), Grants: []api.Grant{}}, nil
+	}
+	by := process{agentHolder(c.Body.Address), hello.Incarnation}
+	return s.fleet.Leases.lend(ctx, by, received, func(state *fsm.State, _ bool) (api.HeartbeatAnswer, []string) {
+		return s.agentAnswer(state, c.Body.Address, hello.Incarnation, c.Body.Seq)
+	})
+}
+
+// heardAll passes on each stamp that a proxy reports for its cluster.
+func (s *Server) heardAll(ctx context.Context, cluster, id string, stamps map[string]api.Stamp) error {
+	state := s.env.Store.State()
+	for _, name := range slices.Sorted(maps.Keys(stamps)) {
+		if g := state.Group(name); g == nil || g.Cluster != cluster {
+			continue
+		}
+		if err := s.Stamps.Heard(ctx, name, stamps[name], "proxy "+id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// followAgent records a new or changed agent, and the return of a lost one.
+func (s *Server) followAgent(ctx context.Context, who wire.Principal, beat api.AgentHeartbeatRequest) error {
+	row := s.env.Store.State().Agent(beat.Address)
+	want := fsm.RegisterAgent{
+		Address: beat.Address, ID: who.ID, Listen: beat.Listen, Version: beat.Version, ServerID: beat.ServerID, Incarnation: who.Hello.Incarnation, Zone: beat.Zone,
+	}
+	if row != nil && want.ServerID == "" {
+		want.ServerID = row.ServerID
+	}
+	if row == nil || want != registered(row) {
+		if row != nil && row.ServerID != "" && want.ServerID != row.ServerID {
+			s.env.Log.Warn("another server answers at a datasource's address", "datasource", row.Address, "was", row.ServerID, "is", want.ServerID)
+		}
+		if err := propose.Report(ctx, s.env, &want); err != nil {
+			return err
+		}
+		s.env.Log.Info("agent registered", "datasource", want.Address, "agent", want.ID)
+	} else if row.Status == fsm.StatusLost {
+		if err := propose.Report(ctx, s.env, &fsm.SetAgentStatus{Address: row.Address, Incarnation: row.Incarnation, Status: fsm.StatusUp}); err != nil {
+			return err
+		}
+		s.env.Log.Info("agent up", "datasource", row.Address)
+	}
+	return nil
+}
+
+// registered returns the command that would write an agent's row as it is.
+func registered(row *fsm.Agent) fsm.RegisterAgent {
+	return fsm.RegisterAgent{
+		Address: row.Address, ID: row.ID, Listen: row.Listen, Version: row.Version, ServerID: row.ServerID, Incarnation: row.Incarnation, Zone: row.Zone,
+	}
+}

@@ -1,0 +1,170 @@
+package fleet
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/control"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Presence holds the last heartbeats of one term, on the monotonic clock. Silence counts from the term's start, so an
+// election expires no proxy or agent early.
+type Presence struct {
+	lease time.Duration
+
+	deciding sync.RWMutex // locked by expire, read-locked by heartbeats; taken before mu
+
+	mu      sync.Mutex
+	since   time.Time // the term's start
+	proxies map[string]proxyEntry
+	agents  map[string]agentEntry
+}
+
+type proxyEntry struct {
+	at   time.Time
+	beat api.ProxyHeartbeatRequest
+}
+
+type agentEntry struct {
+	at   time.Time
+	beat api.AgentHeartbeatRequest
+	dead int // consecutive heartbeats that reported the server dead
+
+	before string    // GTID position in the previous heartbeat
+	moved  time.Time // when the received position last changed
+
+	shut      bool      // the server answers, and is read-only
+	confirmed api.Stamp // an order below this stamp made the server writable
+}
+
+// Contact says when a proxy or agent was last heard.
+type Contact struct {
+	Heard  bool          // a heartbeat came in this term
+	Age    time.Duration // of that heartbeat; without one, of the term
+	Silent bool          // Age exceeds a lease
+}
+
+// Fresh reports whether a heartbeat came within the last lease.
+func (c Contact) Fresh() bool { return c.Heard && !c.Silent }
+
+// FellSilent reports whether heartbeats came in this term, and have stopped for a lease.
+func (c Contact) FellSilent() bool { return c.Heard && c.Silent }
+
+// ProxyBeat is a proxy's last heartbeat. The request is empty unless the proxy was heard.
+type ProxyBeat struct {
+	api.ProxyHeartbeatRequest
+	Contact
+}
+
+// AgentBeat is an agent's last heartbeat. The request is empty unless the agent was heard.
+type AgentBeat struct {
+	api.AgentHeartbeatRequest
+	Contact
+	DeadBeats      int           // consecutive heartbeats that reported the server dead
+	PositionBefore string        // GTID position one heartbeat earlier
+	Unmoved        time.Duration // how long the server has received nothing new
+
+	shut bool // see agentEntry
+}
+
+// now is the clock for silence.
+func now() time.Time {
+	if control.WallClock {
+		return time.Now().Round(0) // without its monotonic reading
+	}
+	return time.Now()
+}
+
+// Reset forgets all heartbeats, and counts silence from now.
+func (p *Presence) Reset() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.since = now()
+	p.proxies, p.agents = map[string]proxyEntry{}, map[string]agentEntry{}
+}
+
+// Age is the time since the term began or the keeper resumed.
+func (p *Presence) Age() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.since)
+}
+
+// Proxy returns a proxy's last heartbeat.
+func (p *Presence) Proxy(row *fsm.Proxy) ProxyBeat {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	e, heard := p.proxies[ProxyKey(row.Cluster, row.ID)]
+	return ProxyBeat{e.beat, p.contact(e.at, heard)}
+}
+
+// Agent returns the last heartbeat of a datasource's agent.
+func (p *Presence) Agent(address string) AgentBeat {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	e, heard := p.agents[address]
+	return AgentBeat{
+		AgentHeartbeatRequest: e.beat, Contact: p.contact(e.at, heard),
+		DeadBeats: e.dead, PositionBefore: e.before, Unmoved: time.Since(e.moved), shut: e.shut,
+	}
+}
+
+// contact needs the lock.
+func (p *Presence) contact(at time.Time, heard bool) Contact {
+	if !heard {
+		at = p.since
+	}
+	age := time.Since(at)
+	return Contact{Heard: heard, Age: age, Silent: age > p.lease}
+}
+
+func (p *Presence) beatProxy(key string, beat api.ProxyHeartbeatRequest) {
+	p.deciding.RLock()
+	defer p.deciding.RUnlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.proxies[key] = proxyEntry{now(), beat}
+}
+
+func (p *Presence) beatAgent(address string, beat api.AgentHeartbeatRequest) {
+	p.deciding.RLock()
+	defer p.deciding.RUnlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last := p.agents[address]
+	e := agentEntry{at: now(), beat: beat, before: last.beat.Position, moved: last.moved, confirmed: last.confirmed}
+	e.shut = beat.MySQL.Status == 1 && beat.ReadOnly && beat.Stamp.Compare(last.confirmed) >= 0
+	if beat.Dead {
+		e.dead = last.dead + 1
+	}
+	if e.moved.IsZero() || beat.Received != last.beat.Received {
+		e.moved = e.at
+	}
+	p.agents[address] = e
+}
+
+// Confirm notes that a switch's order made a server writable. Heartbeats stamped before that switch's end may predate the
+// order, so they cannot mark the server read-only.
+func (p *Presence) Confirm(address string, epoch, generation uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if e, heard := p.agents[address]; heard {
+		e.shut, e.confirmed = false, api.Stamp{Epoch: epoch, Generation: generation, Step: api.StepIdle}
+		p.agents[address] = e
+	}
+}
+
+// forget drops the heartbeats of unlisted proxies and agents.
+func (p *Presence) forget(state *fsm.State) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	listed := map[string]bool{}
+	for _, row := range state.Proxies("") {
+		listed[ProxyKey(row.Cluster, row.ID)] = true
+	}
+	maps.DeleteFunc(p.proxies, func(key string, _ proxyEntry) bool { return !listed[key] })
+	maps.DeleteFunc(p.agents, func(address string, _ agentEntry) bool { return state.Agent(address) == nil })
+}

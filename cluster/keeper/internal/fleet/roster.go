@@ -1,0 +1,54 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/fsm"
+)
+
+// Roster says which proxies take part in switches, and records which proxies and agents are lost.
+type Roster struct {
+	env      *feature.Env
+	times    Timing
+	presence *Presence
+	leases   *Leases
+}
+
+// maxMissing limits the missing proxies on the list, because containers get a new name at each start. The oldest entry goes first.
+const maxMissing = 100
+
+// Active lists the proxies that take part in a cluster's switches: all except unregistered and missing proxies.
+func (r *Roster) Active(state *fsm.State, cluster string) []*fsm.Proxy {
+	return slices.DeleteFunc(state.Proxies(cluster), func(p *fsm.Proxy) bool { return p.Status == fsm.StatusUnreg || r.Missing(p) })
+}
+
+// Missing reports whether a proxy has been away so long that switches ignore it. The proxy stays listed until an operator
+// unregisters it. Its lease must have expired according to this leader's grants; the wall clock does not suffice (R5).
+func (r *Roster) Missing(p *fsm.Proxy) bool {
+	away := r.presence.Proxy(p).Age
+	switch p.Status {
+	case fsm.StatusReady:
+	case fsm.StatusLost: // time under earlier leaders counts too
+		away = max(away-r.times.LostAfter, time.Duration(r.env.Now().UnixNano()-p.Since))
+	default:
+		return false
+	}
+	return away >= r.times.RemoveAfter && r.Lapsed(p)
+}
+
+// forgotten lists the oldest missing proxies beyond maxMissing.
+func (r *Roster) forgotten(state *fsm.State) []*fsm.Proxy {
+	list := slices.DeleteFunc(state.Proxies(""), func(p *fsm.Proxy) bool { return !r.Missing(p) })
+	slices.SortFunc(list, func(a, b *fsm.Proxy) int {
+		return cmp.Compare(a.Since, b.Since)
+	})
+	return list[:max(0, len(list)-maxMissing)]
+}
+
+// Lapsed reports whether a proxy is silent and all its leases, from any leader, have expired (R2).
+func (r *Roster) Lapsed(p *fsm.Proxy) bool {
+	return r.presence.Proxy(p).Silent && r.leases.proxyLeftAnywhere(r.env.Store.State(), p) == 0
+}

@@ -1,0 +1,49 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/zerokeeper/zero/fsm"
+)
+
+// eventsToWake lists the scheduled events that ran on a former primary and that replication disabled on this one. For each
+// event, the latest former primary on which the event was not asleep decides.
+func (s *Server) eventsToWake(state *fsm.State, g *fsm.HostGroup) []string {
+	primary := g.Datasources[g.Writable]
+	beat := s.fleet.Presence.Agent(primary)
+	if beat.Clients == nil || len(beat.Clients.Asleep) == 0 {
+		return nil
+	}
+	var wake []string
+	asleep := slices.Clone(beat.Clients.Asleep)
+	for _, former := range formerPrimaries(state, g) {
+		beat := s.fleet.Presence.Agent(former)
+		if beat.Clients == nil {
+			break // earlier primaries may be out of date
+		}
+		asleep = slices.DeleteFunc(asleep, func(name string) bool {
+			if slices.Contains(beat.Clients.Events, name) {
+				wake = append(wake, name)
+				return true
+			}
+			return !slices.Contains(beat.Clients.Asleep, name)
+		})
+	}
+	return wake
+}
+
+// formerPrimaries lists the group's earlier primaries, latest first, except the current one.
+func formerPrimaries(state *fsm.State, g *fsm.HostGroup) []string {
+	switches := slices.DeleteFunc(state.Switches(), func(sw *fsm.Switch) bool {
+		return sw.Group != g.Name || !slices.ContainsFunc(sw.Steps, func(step fsm.Step) bool { return step.State == fsm.StatePromoting })
+	})
+	slices.SortFunc(switches, func(a, b *fsm.Switch) int { return cmp.Compare(b.Number, a.Number) })
+	var list []string
+	for _, sw := range switches {
+		if sw.FromAddress != g.Datasources[g.Writable] && !slices.Contains(list, sw.FromAddress) {
+			list = append(list, sw.FromAddress)
+		}
+	}
+	return list
+}

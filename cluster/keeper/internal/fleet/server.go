@@ -1,0 +1,82 @@
+package fleet
+
+import (
+	"context"
+	"sync"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// Server answers proxies and agents, and an operator's requests to them.
+type Server struct {
+	fleet Fleet
+	env   *feature.Env
+	times Timing
+	term  func() uint64
+	Observers
+}
+
+// Observers are the rooms that act on heartbeats. They need the fleet themselves, so the fleet cannot import them.
+type Observers struct {
+	Stamps   Stamps
+	Replicas Replicas
+	Configs  Configs
+}
+
+// Stamps notices that the keepers have forgotten a switch (R25).
+type Stamps interface {
+	// Heard freezes a host group if the stamp is ahead of the record.
+	Heard(ctx context.Context, group string, stamp api.Stamp, by string) error
+}
+
+// Replicas knows which servers may have acknowledged writes.
+// Admission and Reminder run under the leases' lock: they must not block, or call [Leases] or [Roster].
+type Replicas interface {
+	// Observe takes an agent's heartbeat before it is answered. An error refuses the heartbeat.
+	Observe(ctx context.Context, beat api.AgentHeartbeatRequest) error
+	// Admission judges the process of a group's primary (R29). A held primary gets no lease.
+	Admission(g *fsm.HostGroup) (a api.Admission, held bool)
+	// Reminder returns a position for an agent that lost its high-water mark (R27), otherwise "".
+	Reminder(g *fsm.HostGroup, address string) string
+}
+
+// Configs brings proxies to the live configuration. Both methods return at once.
+type Configs interface {
+	// Offer pushes the live version to a proxy whose heartbeat shows another.
+	Offer(p *fsm.Proxy, beat api.ProxyHeartbeatRequest)
+	// Activate orders a proxy to fetch its configuration and to register again.
+	Activate(cluster, id string)
+}
+
+// Serve returns the fleet's server.
+func (f Fleet) Serve(observers Observers) *Server {
+	return &Server{fleet: f, env: f.Leases.env, times: f.Leases.times, term: f.Leases.term, Observers: observers}
+}
+
+// Handlers implements feature.Feature.
+func (s *Server) Handlers() wire.Handlers {
+	return wire.Handlers{
+		api.ProxyRegister:   rpc.Handle(s.ProxyRegister, nil, api.RoleProxy),
+		api.ProxyUnregister: rpc.Handle(s.ProxyUnregister, []string{"reason"}, api.RoleProxy),
+		api.ProxyHeartbeat:  rpc.Handle(s.ProxyHeartbeat, []string{"status"}, api.RoleProxy),
+		api.ClientKill:      rpc.Handle(s.clientKill, []string{"id", "user"}, api.RoleProxy),
+		api.AgentHeartbeat:  rpc.Handle(s.AgentHeartbeat, []string{"address"}, api.RoleAgent),
+		api.ProxyActivate:   rpc.Handle(s.proxyActivate, []string{"id"}, api.RoleOperator),
+		api.ProxyDrop:       rpc.Handle(s.proxyDrop, []string{"id"}, api.RoleOperator),
+		api.AgentLoad:       rpc.Handle(s.agentLoad, []string{"address"}, api.RoleOperator),
+		api.AgentBinlog:     rpc.Handle(s.agentBinlog, []string{"address"}, api.RoleOperator),
+		api.AgentStateFetch: rpc.Handle(s.agentState, []string{"address"}, api.RoleOperator),
+	}
+}
+
+// Lead implements feature.Feature.
+func (s *Server) Lead(ctx context.Context, term uint64) {
+	var proving sync.WaitGroup
+	proving.Go(func() { s.fleet.Proofs.run(ctx, s.env.Store, s.times) })
+	s.fleet.Roster.watch(ctx, term)
+	proving.Wait()
+}

@@ -1,0 +1,2 @@
+// Package wait sleeps until a context ends.
+package wait

@@ -1,0 +1,22 @@
+package keeper
+
+import (
+	"context"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// observer passes the news of heartbeats to the rest of the keeper.
+type observer struct{ k *Keeper }
+
+func (o observer) Heard(ctx context.Context, group string, stamp api.Stamp, by string) error {
+	return o.k.heard(ctx, group, stamp, by)
+}
+func (o observer) Observe(ctx context.Context, beat api.AgentHeartbeatRequest) error {
+	return o.k.observe(ctx, beat)
+}
+func (o observer) Admission(g *fsm.HostGroup) (api.Admission, bool)   { return o.k.admission(g) }
+func (o observer) Reminder(g *fsm.HostGroup, address string) string   { return o.k.reminder(g, address) }
+func (o observer) Offer(p *fsm.Proxy, beat api.ProxyHeartbeatRequest) { o.k.offer(p, beat) }
+func (o observer) Activate(cluster, id string)                        { o.k.activateInBackground(cluster, id) }
