@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -19,7 +20,7 @@ func (k *Keeper) choiceSoFar(g *fsm.HostGroup, joining bool) fsm.Check {
 	found, err := choose(list, k.marks(g), fsm.PolicyAvailable)
 	check := choiceCheck(list, found)
 	if check.Rule += " (as it stands)"; err != nil {
-		check.OK, check.Detail = false, oneLine(err)
+		check.OK, check.Detail = false, display.Line(err)
 	}
 	return check
 }

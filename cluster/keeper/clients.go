@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/fit"
@@ -117,7 +118,7 @@ func (k *Keeper) compared(state *fsm.State, g *fsm.HostGroup, primary, candidate
 			users, proxies = max(users, u.Users), proxies+1
 		}
 	}
-	return fmt.Sprintf("%s; %s tried by %d of %d proxies", settings, counted(users, "user", "users"), proxies, len(list))
+	return fmt.Sprintf("%s; %s tried by %d of %d proxies", settings, display.Count(users, "user", "users"), proxies, len(list))
 }
 
 func differencesText(list []api.Difference) string {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -176,7 +177,7 @@ func (k *Keeper) configShow(ctx context.Context, c *rpc.Request[api.ConfigShowRe
 func configInfo(state *fsm.State, v *fsm.Config) api.ConfigInfo {
 	live := state.LiveConfig(v.Cluster)
 	return api.ConfigInfo{
-		Cluster: v.Cluster, ConfigID: v.ConfigID, Live: live != nil && live.ConfigID == v.ConfigID, Time: unixTime(v.Time),
+		Cluster: v.Cluster, ConfigID: v.ConfigID, Live: live != nil && live.ConfigID == v.ConfigID, Time: display.Time(v.Time),
 		Author: v.Author, Comment: v.Comment, Digest: v.Digest, Of: v.Of, Size: len(v.Content),
 	}
 }

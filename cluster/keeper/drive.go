@@ -1,6 +1,7 @@
 package keeper
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -48,13 +50,12 @@ type driver struct {
 	presence           *fleet.Presence
 	leases             *fleet.Leases
 	proofs             *fleet.Proofs
-	hooks              *hooks
+	hooks              *hooks.Delivery
 	refusals           *refusals
 	applying, accepted *sync.Map
 	roster             roster
 	record             record
 	survey             survey
-	hookCalls          hookCalls
 
 	term     uint64
 	id       string
@@ -115,7 +116,7 @@ func (k *Keeper) drive(ctx context.Context, term uint64, id string) {
 	defer superseded()
 	d := k.newDriver(term, id)
 	defer d.work.Wait()
-	defer k.hooks.poke(id)
+	defer k.hooks.Changed(id)
 	defer k.accepted.Delete(id)
 	for ctx.Err() == nil {
 		// Read record and stamp from one state. A deposed leader may apply its successor's entries, and must not put their stamp
@@ -126,7 +127,7 @@ func (k *Keeper) drive(ctx context.Context, term uint64, id string) {
 			return
 		}
 		d.stamp = stampOfSwitch(state, s)
-		k.hooks.poke(id)
+		k.hooks.Changed(id)
 		step, ok := steps[s.State] // R6: of the state that is applied
 		if !ok {
 			d.over(ctx, s)
@@ -245,7 +246,8 @@ func went(s *fsm.Switch, state string) bool {
 }
 
 func (d *driver) requested(ctx context.Context, s *fsm.Switch) outcome {
-	if err := d.mayBegin(ctx, s); err != nil {
+	veto := d.hooks.Ask(ctx, d.term, s)
+	if err := cmp.Or(d.aborted(), veto); err != nil {
 		return undo(fsm.StateRolledBack, err)
 	}
 	d.agreeAhead(ctx)

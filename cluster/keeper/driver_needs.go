@@ -1,9 +1,6 @@
 package keeper
 
 import (
-	"context"
-
-	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -42,17 +39,11 @@ type survey interface {
 	unfollowedBy(g *fsm.HostGroup, address string) map[string]string
 }
 
-// hookCalls runs a veto hook and records its result.
-type hookCalls interface {
-	runHook(ctx context.Context, spec hook.Spec, s *fsm.Switch, what happening) fsm.HookResult
-	recordHook(ctx context.Context, term uint64, s *fsm.Switch, t *told) bool
-}
-
 // newDriver gives a driver the parts of the keeper that it may use.
 func (k *Keeper) newDriver(term uint64, id string) *driver {
 	return &driver{
 		cfg: k.cfg, env: k.env, log: k.log, times: k.times, waits: k.waits, conns: k.conns,
 		presence: k.presence, leases: k.leases, proofs: k.proofs, hooks: k.hooks, refusals: &k.refusals, applying: &k.applying, accepted: &k.accepted,
-		roster: k.roster, record: k, survey: k, hookCalls: k, term: term, id: id,
+		roster: k.roster, record: k, survey: k, term: term, id: id,
 	}
 }

@@ -82,7 +82,7 @@ func (k *Keeper) switchDryRun(ctx context.Context, c *rpc.Request[api.SwitchStar
 		return refuse(&api.Error{Code: api.Code(refusal.Code), Msg: refusal.Msg})
 	}
 	answer.Policy, answer.Warnings = s.Policy, s.Warnings
-	if names := k.vetoes(); len(names) > 0 {
+	if names := k.hooks.Vetoes(); len(names) > 0 {
 		answer.Warnings = append(answer.Warnings, "not asked in a dry run: the hooks that may say no, "+strings.Join(names, ", "))
 	}
 	d := k.newDriver(k.term.Load(), s.ID)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -86,7 +87,7 @@ const zabbixFresh = 2 * time.Minute
 // An earlier report shows only that the Zabbix agent is down.
 func lostByZabbix(hosts []*fsm.MonitorHost, now time.Time, silent time.Duration) (proxy string) {
 	for _, h := range hosts {
-		switch age := now.Sub(unixTime(h.Availability.Since)); {
+		switch age := now.Sub(display.Time(h.Availability.Since)); {
 		case h.Availability.State == fsm.Available:
 			return ""
 		case h.Availability.State == fsm.Unavailable && age >= 0 && age <= min(silent, zabbixFresh):

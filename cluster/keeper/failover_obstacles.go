@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -117,14 +118,7 @@ func (k *Keeper) obstacleProblems(state *fsm.State, g *fsm.HostGroup, add func(f
 		add("host group %s would not fail over automatically: %s", g.Name, strings.Join(list, "; "))
 	}
 	if last := k.refusals.of(g.Name); last != nil && last.Failovers > 0 {
-		add("host group %s: its primary is gone, and %s refused, the last one %s ago: %s", g.Name, counted(last.Failovers, "failover was", "failovers were"),
+		add("host group %s: its primary is gone, and %s refused, the last one %s ago: %s", g.Name, display.Count(last.Failovers, "failover was", "failovers were"),
 			k.cfg.Now().Sub(last.Time).Round(time.Second), last.Error)
 	}
-}
-
-func counted(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

@@ -55,7 +55,7 @@ func TestRefusedFailoversAreSaid(t *testing.T) {
 	veto := short
 	veto.config = func(c *Config) {
 		short.config(c)
-		c.Hooks = []hook.Spec{{Name: "freeze", On: []string{beforeSwitch}, Program: []string{"/bin/false"}, Veto: true}}
+		c.Hooks = []hook.Spec{{Name: "freeze", On: []string{"switch/before"}, Program: []string{"/bin/false"}, Veto: true}}
 	}
 	f := world(t, 1, autoDocument(""), veto)
 	f.beating()

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -81,6 +80,3 @@ func notLeader(hint api.LeaderHint) error {
 func stamped(stamp api.Stamp, switchID string) wire.Meta {
 	return wire.Meta{{Key: api.MetaStamp, Value: stamp.String()}, {Key: api.MetaSwitchID, Value: switchID}}
 }
-
-// unixTime converts a stored time to UTC.
-func unixTime(nanos int64) time.Time { return time.Unix(0, nanos).UTC() }

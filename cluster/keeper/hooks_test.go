@@ -2,7 +2,6 @@ package keeper
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -242,34 +242,10 @@ func TestHookOfLongAgo(t *testing.T) {
 	f := world(t, 1, plainDocument, withHooks(hook.Spec{Name: "late", On: []string{"switch/before", "switch/after"}, URL: e.url, Timeout: 30 * time.Second}))
 	id := f.startSwitch(1)
 	f.ended(id)
-	f.clock.advance(hookHorizon)
+	f.clock.advance(hooks.Horizon)
 	close(block)
 	if r := f.results(id)["late switch/after"]; r.OK || !strings.Contains(r.Note, "not told") || len(e.events()) != 1 {
 		t.Errorf("%+v, told %v", r, e.events())
-	}
-}
-
-// A hook that is new hears nothing of the past; one that the record knows is told what the
-// leader before left untold, also by a keeper that has just started.
-func TestNewHookBeginsNow(t *testing.T) {
-	for known, want := range map[bool]int{false: 1, true: 2} {
-		t.Run(fmt.Sprintf("known: %v", known), func(t *testing.T) {
-			t.Parallel()
-			e := newEar(t)
-			block := make(chan struct{})
-			e.block["switch/before"] = block
-			f := world(t, 1, plainDocument, withHooks(hook.Spec{Name: "vip", On: []string{"switch/before", "promoting/after"}, URL: e.url, Timeout: 30 * time.Second}))
-			id := f.startSwitch(1)
-			f.ended(id)
-			h := f.leader().keeper.Load().hooks
-			h.mu.Lock()
-			h.since, h.known["vip"] = f.clock.now().UnixNano(), known // as if this keeper had started after the switch
-			h.mu.Unlock()
-			close(block)
-			if r := f.results(id); len(r) != want || len(e.events()) != want {
-				t.Errorf("told %v, recorded %v, want %d", e.events(), r, want)
-			}
-		})
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -65,11 +66,7 @@ func (k *Keeper) wayOut(g *fsm.HostGroup) string {
 	if beat := k.presence.Agent(g.Datasources[g.Writable]); !joining || !beat.Silent || !g.TakesJoining(true, fsm.PolicyAvailable) {
 		return ""
 	}
-	return "; that agent is silent. If its server is lost, this promotes the replica that has most: " + failoverCommand(g.Name)
-}
-
-func failoverCommand(group string) string {
-	return fmt.Sprintf("`zeroctl switch start --group %s --failover --policy %s --reason …`", group, fsm.PolicyAvailable)
+	return "; that agent is silent. If its server is lost, this promotes the replica that has most: " + display.FailoverCommand(g.Name)
 }
 
 // unstored describes what promoting a joining replica may lose. It is empty for a member.

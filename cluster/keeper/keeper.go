@@ -3,6 +3,7 @@ package keeper
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/fsm"
@@ -165,7 +167,7 @@ type Keeper struct {
 	saving  sync.Mutex   // held while a snapshot is sent to an operator
 
 	refusals refusals // of switches that never began
-	hooks    *hooks
+	hooks    *hooks.Delivery
 }
 
 // New returns a Keeper that answers requests at once. Run starts the leader's duties.
@@ -175,7 +177,7 @@ func New(cfg Config) (*Keeper, error) {
 		return nil, err
 	}
 	k := &Keeper{
-		cfg: cfg, log: cfg.Logger, waits: defaultWaits, times: cfg.timing(), pushes: newPushes(), recordDue: make(chan struct{}, 1), publishing: make(chan struct{}, 1), hooks: newHooks(cfg.Hooks, cfg.Now()),
+		cfg: cfg, log: cfg.Logger, waits: defaultWaits, times: cfg.timing(), pushes: newPushes(), recordDue: make(chan struct{}, 1), publishing: make(chan struct{}, 1),
 		name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		memberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}
@@ -186,13 +188,14 @@ func New(cfg Config) (*Keeper, error) {
 	k.fleet = fleet.New(k.env, k.times, k.term.Load)
 	k.conns, k.presence, k.proofs, k.leases, k.roster = k.fleet.Connections, k.fleet.Presence, k.fleet.Proofs, k.fleet.Leases, k.fleet.Roster
 	k.env.Resume = k.roster.Resume
+	k.hooks = hooks.New(k.env, cfg.Hooks)
 	k.server = k.fleet.Serve(fleet.Observers{Stamps: observer{k}, Replicas: observer{k}, Configs: observer{k}})
 	k.handlers = k.handlerTable()
 	var err error
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
 		return nil, err
 	}
-	for _, f := range append(features(k.env), k.server, k.monitor) {
+	for _, f := range append(features(k.env), k.server, k.hooks, k.monitor) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err
@@ -237,3 +240,27 @@ func (k *Keeper) Connected(inv *wire.Invoker) { k.fleet.Connections.Connected(in
 
 // Closed is called when a connection that said Hello is over.
 func (k *Keeper) Closed(inv *wire.Invoker) { k.fleet.Connections.Closed(inv) }
+
+// HookSteps are the steps of a switch that hooks may subscribe to.
+var HookSteps = []string{
+	fsm.StatePreflight, fsm.StateVoting, fsm.StateStopping, fsm.StateFencing, fsm.StateCatchingUp, fsm.StatePromoting, fsm.StateSwitching,
+	fsm.StateRecovering, fsm.StateRepointing, fsm.StateRollingBack,
+}
+
+// ValidateHooks refuses hooks that cannot work.
+func ValidateHooks(specs []hook.Spec) error {
+	if len(specs) > hook.MaxHooks {
+		return fmt.Errorf("%d hooks: at most %d", len(specs), hook.MaxHooks)
+	}
+	var errs []error
+	names := map[string]bool{}
+	for _, spec := range specs {
+		if err := spec.Validate(HookSteps); err != nil {
+			errs = append(errs, err)
+		} else if names[spec.Name] {
+			errs = append(errs, fmt.Errorf("hook %s is there twice: its results could not be told apart", spec.Name))
+		}
+		names[spec.Name] = true
+	}
+	return errors.Join(errs...)
+}

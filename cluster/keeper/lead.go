@@ -40,7 +40,6 @@ func (k *Keeper) lead(ctx context.Context, term uint64) error {
 	d.wg.Go(func() { k.detect(ctx, term) })
 	d.wg.Go(func() { k.watchFrozen(ctx, term) })
 	d.wg.Go(func() { k.watchRivals(ctx) })
-	d.wg.Go(func() { k.runHooks(ctx, term) })
 	d.wg.Go(func() { k.keepRecord(ctx, term) })
 	for _, f := range k.features {
 		d.wg.Go(func() { f.Lead(ctx, term) })

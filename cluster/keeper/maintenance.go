@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -106,9 +107,9 @@ func viewHold(h fsm.Hold, now time.Time) *api.Hold {
 	if !h.Active(now.UnixNano()) {
 		return nil
 	}
-	view := &api.Hold{By: h.By, Reason: h.Reason, Since: unixTime(h.Since)}
+	view := &api.Hold{By: h.By, Reason: h.Reason, Since: display.Time(h.Since)}
 	if h.Until != 0 {
-		until := unixTime(h.Until)
+		until := display.Time(h.Until)
 		view.Until = &until
 	}
 	return view
@@ -119,7 +120,7 @@ func viewPending(g *fsm.HostGroup, now time.Time) *api.PendingAck {
 	if id == "" {
 		return nil
 	}
-	return &api.PendingAck{Switch: id, Until: unixTime(until)}
+	return &api.PendingAck{Switch: id, Until: display.Time(until)}
 }
 
 // viewHeld adds the holds on a group's automatic switches.
@@ -131,7 +132,7 @@ func (k *Keeper) viewHeld(view *api.Group, state *fsm.State, g *fsm.HostGroup) {
 
 // viewDetail is everything about one group.
 func (k *Keeper) viewDetail(state *fsm.State, g *fsm.HostGroup) *api.GroupDetail {
-	view := &api.GroupDetail{Settings: viewSettings(g.Settings), Refused: k.refusals.of(g.Name), Proxies: []api.Proxy{}, Agents: []api.Agent{}, Obstacles: k.obstacles(state, g), Vetoes: k.vetoes()}
+	view := &api.GroupDetail{Settings: viewSettings(g.Settings), Refused: k.refusals.of(g.Name), Proxies: []api.Proxy{}, Agents: []api.Agent{}, Obstacles: k.obstacles(state, g), Vetoes: k.hooks.Vetoes()}
 	for id, into := range map[string]**api.Switch{g.OpenSwitch: &view.Open, g.LastSwitch: &view.Last} {
 		if s := state.Switch(id); s != nil {
 			one := k.viewSwitch(state, s)
@@ -169,14 +170,14 @@ func viewSettings(s fsm.Settings) api.GroupSettings {
 func (k *Keeper) viewNight(view *api.Switch, state *fsm.State, s *fsm.Switch) {
 	view.Warnings = s.Warnings
 	if s.Acked.By != "" {
-		view.Ack = &api.Ack{By: s.Acked.By, Reason: s.Acked.Reason, Time: unixTime(s.Acked.Time)}
+		view.Ack = &api.Ack{By: s.Acked.By, Reason: s.Acked.Reason, Time: display.Time(s.Acked.Time)}
 	}
 	if g := state.Group(s.Group); g != nil && g.Pending.Switch == s.ID {
 		view.AckPending = viewPending(g, k.cfg.Now())
 	}
 	for _, h := range s.Hooks {
 		view.Hooks = append(view.Hooks, api.SwitchHook{
-			Hook: h.Hook, Event: h.Event, OK: h.OK, Note: h.Note, Keeper: h.Keeper, Time: unixTime(h.Time), TookMS: milliseconds(h.Took), Tries: h.Tries,
+			Hook: h.Hook, Event: h.Event, OK: h.OK, Note: h.Note, Keeper: h.Keeper, Time: display.Time(h.Time), TookMS: milliseconds(h.Took), Tries: h.Tries,
 		})
 	}
 }
@@ -192,7 +193,7 @@ func (k *Keeper) heldProblems(state *fsm.State, add func(format string, args ...
 			add("host group %s is in maintenance, %s", g.Name, g.Maintenance)
 		}
 		if id, until := g.AckPending(now.UnixNano()); id != "" {
-			add("failover %s of host group %s is not acknowledged: the next automatic failover waits for `zeroctl switch ack %s`, or until %s", id, g.Name, id, unixTime(until).Format(time.RFC3339))
+			add("failover %s of host group %s is not acknowledged: the next automatic failover waits for `zeroctl switch ack %s`, or until %s", id, g.Name, id, display.Time(until).Format(time.RFC3339))
 		}
 	}
 }

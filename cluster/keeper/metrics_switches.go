@@ -121,3 +121,5 @@ func (c *collector) history(out samples, state *fsm.State, records []*fsm.Switch
 		out.gauge(metricHookFailed, time.Duration(failures[spec.Name]).Seconds(), spec.Name)
 	}
 }
+
+func lastTime(s *fsm.Switch) int64 { return s.Steps[len(s.Steps)-1].Time }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -30,13 +31,13 @@ func (k *Keeper) passwordProblems(state *fsm.State, g *fsm.HostGroup, add func(f
 		}
 	}
 	for _, user := range slices.Sorted(maps.Keys(locked)) {
-		who, why := nameAll(locked[user])
+		who, why := display.Names(locked[user])
 		add("user %s of host group %s is locked out on %s: %s; make the password readable there, or remove the user", user, g.Name, who, why)
 	}
 	if more > 0 {
 		add("host group %s has %d more users whose password is unreadable: the proxies' logs name them", g.Name, more)
 	}
-	if who, why := nameAll(unread); who != "" {
+	if who, why := display.Names(unread); who != "" {
 		add("host group %s: its password or CA is unreadable on %s, which would serve nobody after a restart: %s", g.Name, who, why)
 	}
 }

@@ -3,11 +3,10 @@ package keeper
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"sync"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -51,13 +50,13 @@ func (k *Keeper) reachProblems(state *fsm.State, g *fsm.HostGroup, add func(form
 		if beat := k.presence.Agent(address); !beat.Fresh() || beat.MySQL.Status != 1 {
 			continue // already reported as a server or agent problem
 		}
-		if who, why := nameAll(k.unreachedBy(state, g, address)); who != "" {
+		if who, why := display.Names(k.unreachedBy(state, g, address)); who != "" {
 			add("datasource %s of host group %s: the probes of proxies cannot log in from %s: %s", address, g.Name, who, why)
 			if address == g.Datasources[g.Writable] && k.cutOff(state, g) {
 				add("host group %s: no proxy gets through to its primary, which lives, so nobody can write: fix the network, or `zeroctl switch start --group %s --failover --reason TEXT`", g.Name, g.Name)
 			}
 		}
-		if who, why := nameAll(k.unfollowedBy(g, address)); who != "" {
+		if who, why := display.Names(k.unfollowedBy(g, address)); who != "" {
 			add("datasource %s of host group %s: replication from it could not be set up on %s: %s", address, g.Name, who, why)
 		}
 	}
@@ -70,15 +69,6 @@ func (k *Keeper) cutOff(state *fsm.State, g *fsm.HostGroup) bool {
 		beat := k.presence.Proxy(p)
 		return beat.Probes[g.Name].Failures < max(int(g.Settings.Probes), 1)
 	})
-}
-
-// nameAll returns the sorted names and the first name's reason.
-func nameAll(found map[string]string) (who, why string) {
-	names := slices.Sorted(maps.Keys(found))
-	if len(names) == 0 {
-		return "", ""
-	}
-	return strings.Join(names, ", "), found[names[0]]
 }
 
 // checkReached fails if a proxy reaches the primary but not the candidate. If both refuse the probes, only the probe
@@ -113,7 +103,7 @@ func (d *driver) checkReached(ctx context.Context, s *fsm.Switch) fsm.Check {
 		})
 	}
 	all.Wait()
-	if who, why := nameAll(found); who != "" {
+	if who, why := display.Names(found); who != "" {
 		check.OK, check.Input, check.Detail = false, fmt.Sprintf("%s: not from %s", s.ToAddress, who), why
 	}
 	return check
@@ -127,7 +117,7 @@ func (d *driver) checkFollowed(s *fsm.Switch) fsm.Check {
 		return check
 	}
 	found := d.survey.unfollowedBy(g, s.ToAddress)
-	if who, why := nameAll(found); who != "" {
+	if who, why := display.Names(found); who != "" {
 		check.OK, check.Input, check.Detail = len(found) < len(g.Datasources)-1, "not "+who, why
 	}
 	return check

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
@@ -321,7 +322,7 @@ func (k *Keeper) degradedText(group string) string {
 	if g == nil || !g.Degraded.On() {
 		return ""
 	}
-	return fmt.Sprintf("degraded since %s: %s", unixTime(g.Degraded.Since).UTC().Format(time.RFC3339), g.Degraded.Why)
+	return fmt.Sprintf("degraded since %s: %s", display.Time(g.Degraded.Since).Format(time.RFC3339), g.Degraded.Why)
 }
 
 // replicaDrop forces a replica out of the record. A permanently lost replica cannot confirm that it stopped acknowledging.

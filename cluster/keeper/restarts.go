@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
@@ -113,7 +114,7 @@ func (k *Keeper) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 		defer cancel()
 		err := k.conns.OrderAgent(ctx, beat.Address, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log)
 		if err = cmp.Or(err, readable(log.GTIDBinlogPos, log.GTIDSlavePos)); err != nil {
-			return restartVerdict{doubt: "its position cannot be read: " + oneLine(err)}
+			return restartVerdict{doubt: "its position cannot be read: " + display.Line(err)}
 		}
 		f.now = own(api.AgentHeartbeatRequest{Position: log.GTIDBinlogPos, Applied: log.GTIDSlavePos})
 	}

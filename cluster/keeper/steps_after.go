@@ -3,9 +3,9 @@ package keeper
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -111,8 +111,5 @@ func noteOf(text string, err error) string {
 	if err == nil {
 		return text
 	}
-	return text + "; not yet: " + oneLine(err)
+	return text + "; not yet: " + display.Line(err)
 }
-
-// oneLine joins the lines of joined errors.
-func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }

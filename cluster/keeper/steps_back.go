@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -38,9 +39,9 @@ func (d *driver) rollingBack(ctx context.Context, s *fsm.Switch) outcome {
 		d.presence.Confirm(s.FromAddress, d.stamp.Epoch, d.stamp.Generation)
 		note += "; it is writable"
 	case !fenced:
-		note += "; it was not fenced, its agent did not confirm: " + oneLine(err)
+		note += "; it was not fenced, its agent did not confirm: " + display.Line(err)
 	default:
-		note += "; it is not writable yet, its agent goes on: " + oneLine(err)
+		note += "; it is not writable yet, its agent goes on: " + display.Line(err)
 		if ctx.Err() == nil {
 			d.log.Error("the old primary is not writable after a rollback: see to its agent", "switch", s.ID, "datasource", s.FromAddress, "error", err)
 		}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -113,7 +114,7 @@ func (d *driver) primaryOut(s *fsm.Switch, reason error) (outcome, bool) {
 	}
 	note := fmt.Sprintf("the agent of %s did not confirm, silent for %v: its lease is out", s.FromAddress, beat.Age.Round(time.Millisecond))
 	if reason != nil {
-		note += " (" + oneLine(reason) + ")"
+		note += " (" + display.Line(reason) + ")"
 	}
 	out := next(fsm.StateCatchingUp, note)
 	out.Fenced = api.LeaseOut

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -195,7 +196,7 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	row := fsm.Replica{Address: address}
 	c := contender{address: address}
 	if err != nil {
-		row.Note, c.excluded = oneLine(err), oneLine(err)
+		row.Note, c.excluded = display.Line(err), display.Line(err)
 		return row, c
 	}
 	row.Stopped, row.Received = true, receivedOf(state)

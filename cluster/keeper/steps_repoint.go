@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -66,7 +67,7 @@ func (d *driver) repointing(ctx context.Context, s *fsm.Switch) outcome {
 		if ctx.Err() == nil {
 			d.log.Warn("not every replica follows the new primary", "switch", s.ID, "error", err)
 		}
-		return next(fsm.StateDone, fmt.Sprintf("%d replicas follow %s; not yet, their agents go on: %s", n, s.ToAddress, oneLine(err)))
+		return next(fsm.StateDone, fmt.Sprintf("%d replicas follow %s; not yet, their agents go on: %s", n, s.ToAddress, display.Line(err)))
 	}
 	return next(fsm.StateDone, fmt.Sprintf("%d replicas follow %s", n, s.ToAddress))
 }

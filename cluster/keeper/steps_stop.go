@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -41,7 +42,7 @@ func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 		if code != api.DrainTimeout {
 			code = api.ProxyNotStopped
 		}
-		return undo(fsm.StateRollingBack, api.Errorf(code, "stop writing: %s", oneLine(err)))
+		return undo(fsm.StateRollingBack, api.Errorf(code, "stop writing: %s", display.Line(err)))
 	}
 	out := next(fsm.StateFencing, stoppedNote(stopped)+", candidate prepared")
 	out.Incarnation, out.Prepared, out.Stopped = prepared[0].Incarnation, prepared, stopped
@@ -99,7 +100,7 @@ func (d *driver) prepare(ctx context.Context, s *fsm.Switch) ([]fsm.Prepared, er
 	prepared = slices.DeleteFunc(prepared, func(p fsm.Prepared) bool { return p.Address == "" })
 	if len(prepared) == 0 {
 		code, _ := api.CodeOf(errs[0])
-		return nil, api.Errorf(code, "%s", oneLine(errors.Join(errs...)))
+		return nil, api.Errorf(code, "%s", display.Line(errors.Join(errs...)))
 	}
 	if joining {
 		return prepared, d.allPrepared(s, prepared)
@@ -200,12 +201,12 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 			case errors.Is(err, api.ErrNoSuchGroup): // the proxy cannot write to an unknown group
 				return fsm.Stopped{Proxy: p.ID, How: api.ProxyStopped, Note: "it does not have the host group"}, nil
 			case ctx.Err() != nil || !failover(s):
-				if how, ok := d.proxyOut(s, p, oneLine(err)); ok && !fleet.Refused(err) {
+				if how, ok := d.proxyOut(s, p, display.Line(err)); ok && !fleet.Refused(err) {
 					return how, nil
 				}
 				return fsm.Stopped{}, err
 			}
-			reason, answered = oneLine(err), nil // there is no second answer
+			reason, answered = display.Line(err), nil // there is no second answer
 		case <-tick.C:
 			if how, ok := d.proxyOut(s, p, reason); ok {
 				return how, nil

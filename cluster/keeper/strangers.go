@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
@@ -165,6 +166,6 @@ func (k *Keeper) strangerProblems(state *fsm.State, g *fsm.HostGroup, add func(f
 		add("host group %s: %s acknowledged writes outside the record: a lossless failover needs a recorded replica with %s", g.Name, mark.Hosts, mark.Until)
 	case mark.Marked():
 		add("host group %s: %s acknowledges writes since %s and is not a recorded replica, so no failover is lossless: run `STOP SLAVE IO_THREAD; SET GLOBAL rpl_semi_sync_slave_enabled=0; START SLAVE IO_THREAD` there and correct its my.cnf, or add it to the group with an agent",
-			g.Name, mark.Hosts, unixTime(mark.Since).UTC().Format(time.RFC3339))
+			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
@@ -49,7 +50,7 @@ func (k *Keeper) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawRequ
 		if c.Body.Apply {
 			return answer, replica
 		}
-		answer.Warnings = append(answer.Warnings, oneLine(replica))
+		answer.Warnings = append(answer.Warnings, display.Line(replica))
 	}
 	for _, w := range witnesses {
 		if w.address == c.Body.Primary && w.missing == "" && w.has == nil {
@@ -123,7 +124,7 @@ func holds(beat api.AgentHeartbeatRequest) gtids {
 func replicates(g *fsm.HostGroup, primary string, witnesses []witness) error {
 	for _, w := range witnesses {
 		if w.address == primary && w.follows != primary && slices.Contains(g.Datasources, w.follows) {
-			return api.Errorf(api.InvalidSwitch, "%s is a replica of %s: thaw the group with --primary %s, though that may be lost. Then %s promotes the replica that has most", primary, w.follows, w.follows, failoverCommand(g.Name))
+			return api.Errorf(api.InvalidSwitch, "%s is a replica of %s: thaw the group with --primary %s, though that may be lost. Then %s promotes the replica that has most", primary, w.follows, w.follows, display.FailoverCommand(g.Name))
 		}
 	}
 	return nil
@@ -140,5 +141,5 @@ func (k *Keeper) afterThaw(g *fsm.HostGroup, primary string, agents []api.GroupW
 			most = append(most, w.Address)
 		}
 	}
-	return fmt.Sprintf("the agent of %s is silent, and nobody can write while it is. If its server is lost, %s promotes the replica that has most (now %s)", primary, failoverCommand(g.Name), cmp.Or(strings.Join(most, ", "), "nobody is heard"))
+	return fmt.Sprintf("the agent of %s is silent, and nobody can write while it is. If its server is lost, %s promotes the replica that has most (now %s)", primary, display.FailoverCommand(g.Name), cmp.Or(strings.Join(most, ", "), "nobody is heard"))
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -139,7 +140,7 @@ func (k *Keeper) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 	}
 	var stopped, recovered int64
 	for i, step := range s.Steps {
-		v := api.SwitchStep{State: step.State, Time: unixTime(step.Time), Term: step.Term, Note: step.Note}
+		v := api.SwitchStep{State: step.State, Time: display.Time(step.Time), Term: step.Term, Note: step.Note}
 		if i+1 < len(s.Steps) {
 			v.TookMS = milliseconds(s.Steps[i+1].Time - step.Time)
 		}
@@ -173,7 +174,7 @@ func (k *Keeper) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 			Vote: v.Vote, HostGroup: s.Group, FromIndex: v.FromIndex, ToIndex: v.ToIndex, Failures: v.Failures, Error: v.Error, TargetReachable: v.TargetReachable,
 		}}
 		if v.LastSuccess != 0 {
-			at := unixTime(v.LastSuccess)
+			at := display.Time(v.LastSuccess)
 			vote.LastSuccess = &at
 		}
 		view.Votes = append(view.Votes, vote)
@@ -205,7 +206,7 @@ func (k *Keeper) problems(state *fsm.State, members []api.Member) []string {
 		row := state.Proxy(p.Cluster, p.ID)
 		switch {
 		case row != nil && k.term.Load() != 0 && k.roster.Missing(row):
-			add("proxy %s is missing since %s: start it, or take it off the list with `zeroctl proxy unregister %s --reason TEXT`", p.ID, unixTime(row.Since).UTC().Format(time.RFC3339), p.ID)
+			add("proxy %s is missing since %s: start it, or take it off the list with `zeroctl proxy unregister %s --reason TEXT`", p.ID, display.Time(row.Since).Format(time.RFC3339), p.ID)
 		case p.Status == api.StatusReady && p.ConfError != "":
 			add("proxy %s is not up, it cannot use the configuration: %s", p.ID, p.ConfError)
 		case p.Status != api.StatusUp:

@@ -1,33 +1,28 @@
-package keeper
+package hooks
 
 import (
 	"fmt"
 
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 )
 
-// HookSteps are the steps of a switch that hooks may subscribe to.
-var HookSteps = []string{
-	fsm.StatePreflight, fsm.StateVoting, fsm.StateStopping, fsm.StateFencing, fsm.StateCatchingUp, fsm.StatePromoting, fsm.StateSwitching,
-	fsm.StateRecovering, fsm.StateRepointing, fsm.StateRollingBack,
-}
-
 const beforeSwitch = hook.Switch + "/" + hook.Before
 
-// happening is one event of a switch.
-type happening struct {
+// event is one event of a switch.
+type event struct {
 	subject string // hook.Switch or a step
 	phase   string
 	time    int64
 }
 
-func (h happening) event() string { return h.subject + "/" + h.phase }
+func (e event) name() string { return e.subject + "/" + e.phase }
 
-// happenings lists a switch's events so far, in order. They derive from the record alone, so every leader finds the same list.
-func happenings(s *fsm.Switch) []happening {
-	var list []happening
-	add := func(subject, phase string, at int64) { list = append(list, happening{subject, phase, at}) }
+// eventsOf lists a switch's events so far, in order. They derive from the record alone, so every leader finds the same list.
+func eventsOf(s *fsm.Switch) []event {
+	var list []event
+	add := func(subject, phase string, at int64) { list = append(list, event{subject, phase, at}) }
 	for i, step := range s.Steps {
 		if i > 0 && s.Steps[i-1].State != fsm.StateRequested {
 			add(s.Steps[i-1].State, ended(s.Steps[i-1].State, step.State), step.Time)
@@ -59,14 +54,14 @@ func ended(state, next string) string {
 	return hook.After
 }
 
-// eventOf builds a hook's payload.
-func (k *Keeper) eventOf(s *fsm.Switch, h happening) hook.Event {
+// payload builds a hook's payload.
+func (h *Delivery) payload(s *fsm.Switch, what event) hook.Event {
 	e := hook.Event{
-		ID: fmt.Sprintf("%s/%d/%s", s.ID, s.Generation, h.event()), Event: h.event(), Switch: s.ID, Generation: s.Generation, Step: h.subject,
+		ID: fmt.Sprintf("%s/%d/%s", s.ID, s.Generation, what.name()), Event: what.name(), Switch: s.ID, Generation: s.Generation, Step: what.subject,
 		Group: s.Group, Cluster: s.Cluster, Kind: s.Kind, From: s.FromAddress, To: s.ToAddress, FromIndex: s.From, ToIndex: s.To,
-		Reason: s.Reason, RequestedBy: s.RequestedBy, Time: unixTime(h.time), Keeper: k.name(),
+		Reason: s.Reason, RequestedBy: s.RequestedBy, Time: display.Time(what.time), Keeper: h.env.Name(),
 	}
-	if h.phase == hook.Failure {
+	if what.phase == hook.Failure {
 		e.Error = s.Error
 	}
 	return e

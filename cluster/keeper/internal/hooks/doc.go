@@ -1,0 +1,8 @@
+// Package hooks delivers the events of switches to the keeper's hooks, and asks the hooks that may veto a switch.
+// Package hook runs a single program or webhook.
+//
+//	events.go     derives a switch's events from its record
+//	delivery.go   runs the hooks for pending events
+//	results.go    writes the results into the switch's record
+//	veto.go       asks before a switch begins
+package hooks
