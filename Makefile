@@ -16,7 +16,7 @@ TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps build lint-more compat unit-more e2e-more upgrade hosts demo-control go-install mirror zabbix rebuilds relays backups jepsen fuzz-smoke
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
-UNIT_MAIN := ./agent ./cluster/keeper ./cluster/keeper/internal/fleet ./proxy ./agent/guard ./fsm ./proxy/gate ./transport/lease
+UNIT_MAIN := ./agent ./cluster/keeper ./cluster/keeper/internal/configs ./cluster/keeper/internal/fleet ./proxy ./agent/guard ./fsm ./proxy/gate ./transport/lease
 E2E_MAIN  := ^Test(Fleet|Failover)$$
 # The house rules and the list of exported names. They only read the tree.
 RULES     := ./jepsen ./jepsen/compat

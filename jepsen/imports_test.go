@@ -41,6 +41,7 @@ var layers = []layer{
 	// The keeper's rooms. None imports the keeper, and each imports only rooms above it in this list.
 	room("*"),
 	room("fleet"),
+	room("configs", rooms+"fleet"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},

@@ -32,3 +32,8 @@ func (k *Keeper) ProxyHeartbeatProcessor(ctx context.Context, c *rpc.Request[api
 func (k *Keeper) AgentHeartbeatProcessor(ctx context.Context, c *rpc.Request[api.AgentHeartbeatRequest]) (api.HeartbeatAnswer, error) {
 	return k.server.AgentHeartbeat(ctx, c)
 }
+
+// ConfigFetchProcessor returns the live configuration of the caller's cluster, with the version in the metadata.
+func (k *Keeper) ConfigFetchProcessor(ctx context.Context, c *rpc.Request[api.ConfigFetchRequest]) (rpc.Text, error) {
+	return k.configs.Fetch(ctx, c)
+}

@@ -15,17 +15,12 @@ import (
 func (k *Keeper) handlerTable() wire.Handlers {
 	return wire.Handlers{
 		// proxies
-		api.ConfigFetch:              rpc.Handle(k.ConfigFetchProcessor, nil, api.RoleProxy, api.RoleOperator),
 		api.ClusterDatasourcesSwitch: rpc.Handle(k.ClusterDatasourcesSwitchProcessor, []string{"hostGroup", "fromIndex", "toIndex", "reason"}, api.RoleProxy, api.RoleOperator),
 		// operators
 		api.ClusterView:    rpc.Handle(k.clusterView, nil, api.RoleOperator),
 		api.MemberList:     rpc.Handle(k.memberList, nil, api.RoleOperator),
 		api.MemberRemove:   rpc.Handle(k.memberRemove, []string{"member"}, api.RoleOperator),
 		api.LeaderTransfer: rpc.Handle(k.leaderTransfer, nil, api.RoleOperator),
-		api.ConfigPush:     rpc.Handle(k.configPush, []string{"content"}, api.RoleOperator),
-		api.ConfigList:     rpc.Handle(k.configList, nil, api.RoleOperator),
-		api.ConfigShow:     rpc.Handle(k.configShow, nil, api.RoleOperator),
-		api.ConfigRollback: rpc.Handle(k.configRollback, nil, api.RoleOperator),
 		api.GroupList:      rpc.Handle(k.groupList, nil, api.RoleOperator),
 		api.GroupThaw:      rpc.Handle(k.groupThaw, []string{"hostGroup", "primary"}, api.RoleOperator),
 		api.GroupReopen:    rpc.Handle(k.groupReopen, []string{"hostGroup", "reason"}, api.RoleOperator),

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/configs"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
@@ -146,19 +147,18 @@ type Keeper struct {
 	conns  *fleet.Connections
 	roster *fleet.Roster
 
-	term       atomic.Uint64 // the term whose duties run; 0 on a follower
-	presence   *fleet.Presence
-	receipts   receipts
-	restarts   restarts
-	applying   sync.Map // by switch: the candidate's progress while a failover waits for it
-	accepted   sync.Map // switches started with --accept-differences
-	leases     *fleet.Leases
-	proofs     *fleet.Proofs
-	pushes     *pushes
-	frozen     frozen
-	rivals     rivals
-	recordDue  chan struct{} // wakes keepRecord
-	publishing chan struct{} // one token, which serialises publishing
+	term      atomic.Uint64 // the term whose duties run; 0 on a follower
+	presence  *fleet.Presence
+	receipts  receipts
+	restarts  restarts
+	applying  sync.Map // by switch: the candidate's progress while a failover waits for it
+	accepted  sync.Map // switches started with --accept-differences
+	leases    *fleet.Leases
+	proofs    *fleet.Proofs
+	configs   *configs.Publisher
+	frozen    frozen
+	rivals    rivals
+	recordDue chan struct{} // wakes keepRecord
 
 	mu      sync.Mutex
 	drivers *drivers // of the running term, nil when this keeper does not lead
@@ -177,7 +177,7 @@ func New(cfg Config) (*Keeper, error) {
 		return nil, err
 	}
 	k := &Keeper{
-		cfg: cfg, log: cfg.Logger, waits: defaultWaits, times: cfg.timing(), pushes: newPushes(), recordDue: make(chan struct{}, 1), publishing: make(chan struct{}, 1),
+		cfg: cfg, log: cfg.Logger, waits: defaultWaits, times: cfg.timing(), recordDue: make(chan struct{}, 1),
 		name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		memberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}
@@ -189,13 +189,16 @@ func New(cfg Config) (*Keeper, error) {
 	k.conns, k.presence, k.proofs, k.leases, k.roster = k.fleet.Connections, k.fleet.Presence, k.fleet.Proofs, k.fleet.Leases, k.fleet.Roster
 	k.env.Resume = k.roster.Resume
 	k.hooks = hooks.New(k.env, cfg.Hooks)
-	k.server = k.fleet.Serve(fleet.Observers{Stamps: observer{k}, Replicas: observer{k}, Configs: observer{k}})
+	k.configs = configs.New(configs.Needs{
+		Env: k.env, Times: k.times, Dev: cfg.Dev, Roster: k.roster, Connections: k.conns, Settled: cfg.Store.Settled, Background: k.background,
+	})
+	k.server = k.fleet.Serve(fleet.Observers{Stamps: observer{k}, Replicas: observer{k}, Configs: k.configs})
 	k.handlers = k.handlerTable()
 	var err error
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
 		return nil, err
 	}
-	for _, f := range append(features(k.env), k.server, k.hooks, k.monitor) {
+	for _, f := range append(features(k.env), k.server, k.configs, k.hooks, k.monitor) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err

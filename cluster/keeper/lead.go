@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 )
 
@@ -90,29 +89,6 @@ func (k *Keeper) background(f func(ctx context.Context, term uint64)) bool {
 		f(d.ctx, d.term)
 	})
 	return true
-}
-
-// carryOn runs f within the term, even if the request ends. It returns OutcomeUnknown when the request or the term ends before f.
-func carryOn[T any](ctx context.Context, k *Keeper, f func(ctx context.Context, term uint64) T) (T, error) {
-	answer := make(chan T, 1)
-	var none T
-	if !k.background(func(ctx context.Context, term uint64) {
-		if t := f(ctx, term); ctx.Err() == nil {
-			answer <- t
-		}
-		close(answer)
-	}) {
-		return none, api.Errorf(api.OutcomeUnknown, "this keeper does not lead any more, or has too much to do")
-	}
-	select {
-	case t, ok := <-answer:
-		if !ok {
-			return none, api.Errorf(api.OutcomeUnknown, "this keeper does not lead any more")
-		}
-		return t, nil
-	case <-ctx.Done():
-		return none, api.Errorf(api.OutcomeUnknown, "the request's time is over: %v", ctx.Err())
-	}
 }
 
 // startDriver starts an open switch's driver. It returns false if the switch has a driver or no term runs. The next leader

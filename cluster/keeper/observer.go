@@ -16,7 +16,5 @@ func (o observer) Heard(ctx context.Context, group string, stamp api.Stamp, by s
 func (o observer) Observe(ctx context.Context, beat api.AgentHeartbeatRequest) error {
 	return o.k.observe(ctx, beat)
 }
-func (o observer) Admission(g *fsm.HostGroup) (api.Admission, bool)   { return o.k.admission(g) }
-func (o observer) Reminder(g *fsm.HostGroup, address string) string   { return o.k.reminder(g, address) }
-func (o observer) Offer(p *fsm.Proxy, beat api.ProxyHeartbeatRequest) { o.k.offer(p, beat) }
-func (o observer) Activate(cluster, id string)                        { o.k.activateInBackground(cluster, id) }
+func (o observer) Admission(g *fsm.HostGroup) (api.Admission, bool) { return o.k.admission(g) }
+func (o observer) Reminder(g *fsm.HostGroup, address string) string { return o.k.reminder(g, address) }

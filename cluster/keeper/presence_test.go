@@ -187,9 +187,6 @@ func TestEachTermStartsAfresh(t *testing.T) {
 	if k.term.Load() != 0 || k.startDriver("x") || k.background(func(context.Context, uint64) {}) {
 		t.Error("work is taken after the term")
 	}
-	if _, err := carryOn(t.Context(), k, func(context.Context, uint64) int { return 1 }); err == nil {
-		t.Error("work is carried on after the term")
-	}
 }
 
 func TestSecondConnectionTakesOver(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -217,12 +216,6 @@ func TestBackgroundPush(t *testing.T) {
 	again.on(api.PushConfig, refuses(api.ConfigCheck, "no"))
 	f.push(api.ConfigPushRequest{Content: strings.Replace(plainDocument, "basic:\n", "basic:\n  push_when_fail: true\n", 1)})
 	again.set(func(a *actor) { a.confError = "no" })
-	k := f.leader().keeper.Load()
-	k.pushes.mu.Lock()
-	failed := k.pushes.failed["shop/p2"]
-	failed.at = failed.at.Add(-time.Minute) // the pause between tries is over
-	k.pushes.failed["shop/p2"] = failed
-	k.pushes.mu.Unlock()
 	f.tape.clear()
 	for range 3 {
 		again.beat()
@@ -236,48 +229,5 @@ func TestBackgroundPush(t *testing.T) {
 	var view api.ClusterViewAnswer
 	if f.must(api.ClusterView, struct{}{}, &view); !slices.ContainsFunc(view.Problems, func(s string) bool { return strings.Contains(s, "proxy p2 refused a configuration") }) {
 		t.Errorf("problems %q", view.Problems)
-	}
-}
-
-// TestPushesOfOneProxyInTurn: what is old does not come after what is new.
-func TestPushesOfOneProxyInTurn(t *testing.T) {
-	p := newPushes()
-	if !p.begin("a", false) || p.begin("a", false) || !p.begin("b", true) {
-		t.Error("one at a time for each proxy")
-	}
-	p.end("a", "2.0.0", context.DeadlineExceeded)
-	if p.begin("a", true) || !p.wasRefused("a", "2.0.0") || p.wasRefused("a", "3.0.0") {
-		t.Error("after a failure the background waits")
-	}
-	if !p.begin("a", false) {
-		t.Error("after a failure an operator does not wait")
-	}
-	if p.end("a", "", nil); !p.begin("a", true) || p.wasRefused("a", "2.0.0") {
-		t.Error("after a success nothing waits")
-	}
-	p.failed["c"] = failedPush{at: time.Now().Add(-2 * refusalKept)}
-	if p.end("a", "", nil); len(p.failed) != 0 {
-		t.Error("old failures are kept")
-	}
-}
-
-// What an order of an older term brought is not recorded in this one: another
-// leader may have given the proxy something else since.
-func TestAnswerToAnOlderTerm(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{})
-	f.proxies[0].on(api.PushConfig, refusesVersion(f.proxies[0], "1.0.0"))
-	k := f.leader().keeper.Load()
-	for _, test := range []struct {
-		name     string
-		term     uint64
-		recorded bool
-	}{{"older", k.term.Load() - 1, false}, {"this", k.term.Load(), true}} {
-		row := f.state().Proxy("shop", "p1")
-		if refusal, err := k.pushTo(within(t), test.term, row, "1.0.0", ""); refusal != "1.0.0" || err == nil {
-			t.Fatalf("%s term: pushed: %q, %v", test.name, refusal, err)
-		}
-		if got := f.state().Proxy("shop", "p1").ConfError != ""; got != test.recorded {
-			t.Errorf("%s term: recorded is %v", test.name, got)
-		}
 	}
 }

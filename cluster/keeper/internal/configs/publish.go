@@ -1,4 +1,4 @@
-package keeper
+package configs
 
 import (
 	"context"
@@ -28,8 +28,8 @@ type edition struct {
 }
 
 // editionOf makes an edition from an older version's content.
-func (k *Keeper) editionOf(target *fsm.Config, author, comment string) (edition, error) {
-	parsed, err := conf.Parse(target.Content, conf.Options{Dev: k.cfg.Dev})
+func (pub *Publisher) editionOf(target *fsm.Config, author, comment string) (edition, error) {
+	parsed, err := conf.Parse(target.Content, conf.Options{Dev: pub.Dev})
 	if err != nil {
 		return edition{}, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}
@@ -38,14 +38,14 @@ func (k *Keeper) editionOf(target *fsm.Config, author, comment string) (edition,
 
 // publish makes a configuration live, once per session and sequence, and returns its version. Calls are serialised, and
 // draft gets the newest state.
-func (k *Keeper) publish(ctx context.Context, req *wire.Request, draft func(*fsm.State) (edition, error)) (id string, warnings []string, err error) {
+func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func(*fsm.State) (edition, error)) (id string, warnings []string, err error) {
 	select {
-	case k.publishing <- struct{}{}:
-		defer func() { <-k.publishing }()
+	case pub.publishing <- struct{}{}:
+		defer func() { <-pub.publishing }()
 	case <-ctx.Done():
 		return "", nil, api.Errorf(api.Deadline, "another configuration is being published: %v", ctx.Err())
 	}
-	state, err := k.cfg.Store.Settled(ctx) // includes a version whose outcome was in doubt
+	state, err := pub.Settled(ctx) // includes a version whose outcome was in doubt
 	if err != nil {
 		return "", nil, err
 	}
@@ -75,14 +75,14 @@ func (k *Keeper) publish(ctx context.Context, req *wire.Request, draft func(*fsm
 	if p.Extended && conf.Extended(conf.ForProxies(p.Content)) {
 		warnings = append(warnings, "older proxies will refuse this version, because it is too large in the basic syntax that they read: upgrade them first")
 	}
-	result, err = k.env.Propose(ctx, req, p)
+	result, err = pub.Env.Propose(ctx, req, p)
 	if old, ok := errors.AsType[*api.Error](err); ok && old.Code == api.UpgradeFirst && p.Extended {
 		return "", nil, &api.Error{Code: old.Code, Data: old.Data, Msg: old.Msg + "; until then, " + basicSyntax}
 	}
 	if err != nil {
 		return "", nil, notBusy(result, err)
 	}
-	k.log.Info("configuration published", "cluster", p.Cluster, "config", p.ConfigID, "replaces", p.Previous, "of", p.Of, "author", p.Author)
+	pub.Env.Log.Info("configuration published", "cluster", p.Cluster, "config", p.ConfigID, "replaces", p.Previous, "of", p.Of, "author", p.Author)
 	return string(result.Data), warnings, nil
 }
 
@@ -115,58 +115,6 @@ func (e *edition) command(state *fsm.State) (*fsm.PublishConfig, error) {
 		p.ConfigID = version.NextEdit().String()
 	}
 	return p, nil
-}
-
-// spread delivers a published version to the proxies. With undo, a refusal restores the previous content, unless another
-// version was published meanwhile. For a replaced version spread only reports the outcome.
-func (k *Keeper) spread(ctx context.Context, term uint64, cluster, id, author string, waitMS int64, undo bool) api.ConfigPushAnswer {
-	answer := api.ConfigPushAnswer{ConfigID: id, Cluster: cluster, Proxies: []api.ProxyAck{}}
-	state := k.cfg.Store.State()
-	version, live := configOf(state, cluster, id), state.LiveConfig(cluster)
-	if version == nil || live == nil || live.ConfigID != id {
-		answer.Proxies, answer.RolledBack = acks(state, cluster, id), undoneBy(state, cluster, id)
-		return answer
-	}
-	refusedBy := ""
-	for _, d := range k.deliver(ctx, term, cluster, id, version.Of, waitMS) {
-		if answer.Proxies = append(answer.Proxies, d.ack); d.refused {
-			refusedBy = d.ack.ID
-		}
-	}
-	if refusedBy == "" || !undo || ctx.Err() != nil {
-		return answer
-	}
-	undone, _, err := k.publish(ctx, &wire.Request{}, func(state *fsm.State) (edition, error) {
-		target := before(state, cluster, id)
-		if target == nil {
-			return edition{}, api.Errorf(api.KeyMissing, "there is no version before %s", id)
-		}
-		e, err := k.editionOf(target, author, undoComment(id))
-		e.expect = id
-		return e, err
-	})
-	if err != nil {
-		k.log.Error("a configuration that a proxy refused stays live: it could not be rolled back", "cluster", cluster, "config", id, "proxy", refusedBy, "error", err)
-		answer.RolledBack = undoneBy(k.cfg.Store.State(), cluster, id)
-		return answer
-	}
-	k.log.Warn("a configuration was rolled back: a proxy refused it", "cluster", cluster, "config", id, "proxy", refusedBy, "by", undone)
-	answer.RolledBack = undone
-	k.spread(ctx, term, cluster, undone, author, waitMS, false)
-	return answer
-}
-
-// undoComment marks the version that replaces a refused version.
-func undoComment(id string) string { return "a proxy refused " + id }
-
-// undoneBy returns the version that replaced the refused version id, or "".
-func undoneBy(state *fsm.State, cluster, id string) string {
-	versions := state.Configs(cluster)
-	i := slices.IndexFunc(versions, func(v *fsm.Config) bool { return v.ConfigID == id })
-	if i >= 0 && i+1 < len(versions) && versions[i+1].Of != "" && versions[i+1].Comment == undoComment(id) {
-		return versions[i+1].ConfigID
-	}
-	return ""
 }
 
 // groupSpecs is what the state machine needs of a configuration.

@@ -1,4 +1,4 @@
-package keeper
+package configs
 
 import (
 	"context"
@@ -13,9 +13,9 @@ import (
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
-// ConfigFetchProcessor returns the live configuration of the caller's cluster, with the version in the metadata.
-func (k *Keeper) ConfigFetchProcessor(ctx context.Context, c *rpc.Request[api.ConfigFetchRequest]) (rpc.Text, error) {
-	state, err := feature.Read(ctx, k.env, c)
+// Fetch returns the live configuration of the caller's cluster, with the version in the metadata.
+func (pub *Publisher) Fetch(ctx context.Context, c *rpc.Request[api.ConfigFetchRequest]) (rpc.Text, error) {
+	state, err := feature.Read(ctx, pub.Env, c)
 	if err != nil {
 		return "", err
 	}
@@ -34,17 +34,17 @@ func (k *Keeper) ConfigFetchProcessor(ctx context.Context, c *rpc.Request[api.Co
 	return rpc.Text(live.Content), nil
 }
 
-// configPush validates and publishes a configuration, then waits for the proxies. If a proxy refuses and push_when_fail is
+// push validates and publishes a configuration, then waits for the proxies. If a proxy refuses and push_when_fail is
 // off, the previous content is published as a new version.
-func (k *Keeper) configPush(ctx context.Context, c *rpc.Request[api.ConfigPushRequest]) (api.ConfigPushAnswer, error) {
-	if err := k.leads(); err != nil {
+func (pub *Publisher) push(ctx context.Context, c *rpc.Request[api.ConfigPushRequest]) (api.ConfigPushAnswer, error) {
+	if err := pub.Env.Leads(); err != nil {
 		return api.ConfigPushAnswer{}, err
 	}
-	parsed, err := conf.Parse([]byte(c.Body.Content), conf.Options{Dev: k.cfg.Dev})
+	parsed, err := conf.Parse([]byte(c.Body.Content), conf.Options{Dev: pub.Dev})
 	if err != nil {
 		return api.ConfigPushAnswer{}, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}
-	id, warnings, err := k.publish(ctx, c.Raw, func(*fsm.State) (edition, error) {
+	id, warnings, err := pub.publish(ctx, c.Raw, func(*fsm.State) (edition, error) {
 		return edition{
 			parsed: parsed, content: []byte(c.Body.Content), author: c.Caller.ID, comment: c.Body.Comment,
 			edit: c.Body.Edit, expect: c.Body.Expect,
@@ -53,22 +53,22 @@ func (k *Keeper) configPush(ctx context.Context, c *rpc.Request[api.ConfigPushRe
 	if err != nil {
 		return api.ConfigPushAnswer{}, err
 	}
-	warnings = append(warnings, removalsOf(k.cfg.Store.State(), parsed.Name, id)...)
-	answer, err := carryOn(ctx, k, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
-		return k.spread(ctx, term, parsed.Name, id, c.Caller.ID, c.Body.WaitMS, !parsed.PushWhenFail)
+	warnings = append(warnings, removalsOf(pub.Env.Store.State(), parsed.Name, id)...)
+	answer, err := pub.carryOn(ctx, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
+		return pub.spread(ctx, term, parsed.Name, id, c.Caller.ID, c.Body.WaitMS, !parsed.PushWhenFail)
 	})
 	answer.Warnings = warnings
 	return answer, published(id, err)
 }
 
-// configRollback publishes the content of an older version as a new one. It
+// rollback publishes the content of an older version as a new one. It
 // never moves a writable datasource.
-func (k *Keeper) configRollback(ctx context.Context, c *rpc.Request[api.ConfigRollbackRequest]) (api.ConfigPushAnswer, error) {
-	if err := k.leads(); err != nil {
+func (pub *Publisher) rollback(ctx context.Context, c *rpc.Request[api.ConfigRollbackRequest]) (api.ConfigPushAnswer, error) {
+	if err := pub.Env.Leads(); err != nil {
 		return api.ConfigPushAnswer{}, err
 	}
 	cluster := c.Body.Cluster
-	id, warnings, err := k.publish(ctx, c.Raw, func(state *fsm.State) (edition, error) {
+	id, warnings, err := pub.publish(ctx, c.Raw, func(state *fsm.State) (edition, error) {
 		var err error
 		if cluster, err = onlyCluster(state, c.Body.Cluster); err != nil {
 			return edition{}, err
@@ -80,16 +80,16 @@ func (k *Keeper) configRollback(ctx context.Context, c *rpc.Request[api.ConfigRo
 		if target == nil {
 			return edition{}, api.Errorf(api.KeyMissing, "cluster %s has no version %q to return to: `zeroctl config list` shows them", cluster, c.Body.ConfigID)
 		}
-		e, err := k.editionOf(target, c.Caller.ID, c.Body.Comment)
+		e, err := pub.editionOf(target, c.Caller.ID, c.Body.Comment)
 		e.expect = c.Body.Expect
 		return e, err
 	})
 	if err != nil {
 		return api.ConfigPushAnswer{}, err
 	}
-	warnings = append(warnings, removalsOf(k.cfg.Store.State(), cluster, id)...)
-	answer, err := carryOn(ctx, k, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
-		return k.spread(ctx, term, cluster, id, c.Caller.ID, c.Body.WaitMS, false)
+	warnings = append(warnings, removalsOf(pub.Env.Store.State(), cluster, id)...)
+	answer, err := pub.carryOn(ctx, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
+		return pub.spread(ctx, term, cluster, id, c.Caller.ID, c.Body.WaitMS, false)
 	})
 	answer.Warnings = warnings
 	return answer, published(id, err)
@@ -142,8 +142,8 @@ func onlyCluster(state *fsm.State, name string) (string, error) {
 	return "", api.Errorf(api.BadRequest, "there are the clusters %v: name one", names)
 }
 
-func (k *Keeper) configList(ctx context.Context, c *rpc.Request[api.ConfigListRequest]) (api.ConfigListAnswer, error) {
-	state, err := feature.Read(ctx, k.env, c)
+func (pub *Publisher) list(ctx context.Context, c *rpc.Request[api.ConfigListRequest]) (api.ConfigListAnswer, error) {
+	state, err := feature.Read(ctx, pub.Env, c)
 	if err != nil {
 		return api.ConfigListAnswer{}, err
 	}
@@ -155,8 +155,8 @@ func (k *Keeper) configList(ctx context.Context, c *rpc.Request[api.ConfigListRe
 	return api.ConfigListAnswer{Configs: infos, Next: next}, err
 }
 
-func (k *Keeper) configShow(ctx context.Context, c *rpc.Request[api.ConfigShowRequest]) (api.ConfigShowAnswer, error) {
-	state, err := feature.Read(ctx, k.env, c)
+func (pub *Publisher) show(ctx context.Context, c *rpc.Request[api.ConfigShowRequest]) (api.ConfigShowAnswer, error) {
+	state, err := feature.Read(ctx, pub.Env, c)
 	if err != nil {
 		return api.ConfigShowAnswer{}, err
 	}
@@ -197,4 +197,27 @@ func acks(state *fsm.State, cluster, id string) []api.ProxyAck {
 		list = append(list, ack)
 	}
 	return list
+}
+
+// carryOn runs f within the term, even if the request ends. It returns OutcomeUnknown when the request or the term ends before f.
+func (pub *Publisher) carryOn(ctx context.Context, f func(ctx context.Context, term uint64) api.ConfigPushAnswer) (api.ConfigPushAnswer, error) {
+	answer := make(chan api.ConfigPushAnswer, 1)
+	var none api.ConfigPushAnswer
+	if !pub.Background(func(ctx context.Context, term uint64) {
+		if t := f(ctx, term); ctx.Err() == nil {
+			answer <- t
+		}
+		close(answer)
+	}) {
+		return none, api.Errorf(api.OutcomeUnknown, "this keeper does not lead any more, or has too much to do")
+	}
+	select {
+	case t, ok := <-answer:
+		if !ok {
+			return none, api.Errorf(api.OutcomeUnknown, "this keeper does not lead any more")
+		}
+		return t, nil
+	case <-ctx.Done():
+		return none, api.Errorf(api.OutcomeUnknown, "the request's time is over: %v", ctx.Err())
+	}
 }

@@ -1,0 +1,62 @@
+package configs
+
+import (
+	"context"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// Needs is what the room takes from the keeper and the fleet.
+type Needs struct {
+	Env         *feature.Env
+	Times       fleet.Timing
+	Dev         bool // literal passwords are accepted
+	Roster      Roster
+	Connections Connections
+	// Settled returns the state after every proposal in doubt has been decided.
+	Settled func(ctx context.Context) (*fsm.State, error)
+	// Background runs a task until the term ends. It returns false without a term, or with too many tasks.
+	Background func(task func(ctx context.Context, term uint64)) bool
+}
+
+// Roster is the part of [fleet.Roster] that says who gets a version.
+type Roster interface {
+	Active(state *fsm.State, cluster string) []*fsm.Proxy
+}
+
+// Connections is the part of [fleet.Connections] that reaches proxies.
+type Connections interface {
+	HasProxy(p *fsm.Proxy) bool
+	OrderProxy(ctx context.Context, p *fsm.Proxy, name string, meta wire.Meta, body, answer any) error
+}
+
+// Publisher publishes and delivers configurations.
+type Publisher struct {
+	Needs
+	publishing chan struct{} // one token, which serialises publishing
+	pushes     *pushes
+}
+
+// New returns a Publisher.
+func New(needs Needs) *Publisher {
+	return &Publisher{Needs: needs, publishing: make(chan struct{}, 1), pushes: newPushes()}
+}
+
+// Handlers implements feature.Feature.
+func (pub *Publisher) Handlers() wire.Handlers {
+	return wire.Handlers{
+		api.ConfigFetch:    rpc.Handle(pub.Fetch, nil, api.RoleProxy, api.RoleOperator),
+		api.ConfigPush:     rpc.Handle(pub.push, []string{"content"}, api.RoleOperator),
+		api.ConfigList:     rpc.Handle(pub.list, nil, api.RoleOperator),
+		api.ConfigShow:     rpc.Handle(pub.show, nil, api.RoleOperator),
+		api.ConfigRollback: rpc.Handle(pub.rollback, nil, api.RoleOperator),
+	}
+}
+
+// Lead implements feature.Feature. Heartbeats prompt every later delivery, so no loop is needed.
+func (*Publisher) Lead(context.Context, uint64) {}
