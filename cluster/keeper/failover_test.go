@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // autoDocument is a configuration whose keepers fail over automatically.

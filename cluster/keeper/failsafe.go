@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // promiseWait is the extra time for a candidate's failsafe promise to expire (R13). It ignores the group's settings: an

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

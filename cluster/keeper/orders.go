@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -42,7 +42,7 @@ const (
 
 // retry calls f until f succeeds, the error is final, or ctx ends, and returns the last error. Each attempt gets CallTimeout plus takes.
 func (d *driver) retry(ctx context.Context, takes time.Duration, final func(error) bool, f func(ctx context.Context) error) error {
-	gap := orderPauseMin
+	backoff := wait.Backoff{Min: orderPauseMin, Max: orderPauseMax}
 	for {
 		attempt, cancel := context.WithTimeout(ctx, d.cfg.CallTimeout+takes)
 		err := f(attempt)
@@ -50,8 +50,7 @@ func (d *driver) retry(ctx context.Context, takes time.Duration, final func(erro
 		if err == nil || final(err) || ctx.Err() != nil {
 			return err
 		}
-		wait.Sleep(ctx, gap)
-		gap = min(2*gap, orderPauseMax)
+		wait.Sleep(ctx, backoff.Next())
 	}
 }
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // hasty notices silence soon; who is to stay beats much more often.

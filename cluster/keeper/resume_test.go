@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // TestResume stops the duties while an order of each step is on its way, and

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // The driver does not wait for a proxy or agent that has been silent for a lease. That process cannot write, and its next

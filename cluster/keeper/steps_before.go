@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // preflight runs all checks before the switch touches anything. It records each check's input and verdict.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/wait"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // tally counts the proxies' votes.

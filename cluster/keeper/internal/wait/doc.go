@@ -1,2 +1,0 @@
-// Package wait sleeps until a context ends.
-package wait
