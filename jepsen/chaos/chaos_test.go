@@ -207,7 +207,7 @@ func TestScenarios(t *testing.T) {
 	if err != nil || len(picked) != 11 {
 		t.Errorf("G18 picks %v, %v; want the five controls of the quorum and the six of the switch", names(picked), err)
 	}
-	if full, err := Scenarios(Full([]string{"G8", "G2"}), false); err != nil || !slices.Equal(names(full), []string{"G8-full", "G2"}) {
+	if full, err := Scenarios(Full([]string{"G8", "G2"}), false); err != nil || !slices.Equal(names(full), []string{"G8-full-1", "G8-full-2", "G2"}) {
 		t.Errorf("G8 and G2 in full are %v, %v", names(full), err)
 	}
 	for _, s := range picked {
@@ -220,8 +220,7 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// TestLanes: at no time do two scenarios run that each need most of a core, and
-// none is left out.
+// TestLanes: a lane has scenarios of one kind, and none is left out.
 func TestLanes(t *testing.T) {
 	smoke, err := Scenarios(nil, false)
 	if err != nil {
@@ -236,11 +235,14 @@ func TestLanes(t *testing.T) {
 			}
 		}
 	}
-	if len(split) != 2 || len(split[0]) == 0 || len(split[1]) == 0 || count != len(smoke) {
-		t.Errorf("%d scenarios in %d lanes, want %d in 2", count, len(split), len(smoke))
+	if len(split) != 2*lanesPerKind || count != len(smoke) {
+		t.Errorf("%d scenarios in %d lanes, want %d in %d", count, len(split), len(smoke), 2*lanesPerKind)
 	}
-	if alone := lanes(smoke, true); len(alone[0]) != len(smoke) || len(alone[1]) != 0 {
-		t.Errorf("alone there are %d and %d in the lanes, want %d and none", len(alone[0]), len(alone[1]), len(smoke))
+	if alone := lanes(smoke, true); len(alone) != 1 || len(alone[0]) != len(smoke) {
+		t.Errorf("alone there are %d lanes, want one with %d scenarios", len(alone), len(smoke))
+	}
+	if one := lanes(smoke[:1], false); len(one) != 1 {
+		t.Errorf("one scenario has %d lanes", len(one))
 	}
 }
 

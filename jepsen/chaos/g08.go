@@ -60,15 +60,18 @@ func init() {
 			return r.playStrikes(ctx, smoke(rand.New(rand.NewPCG(r.Seed, 0x68))))
 		},
 	})
-	register(&Scenario{
-		Name: "G8-full", Title: "everybody killed and stopped before and after every step, planned and failing over", Invariants: "I3 I4 I5 I8 I12 I14",
-		Nodes: 3, Fabric: bridged, Limit: 2 * time.Hour, Most: 0.3, Longer: true, Quiet: deadLines, Data: pointed(nil),
-		Play: func(ctx context.Context, r *Run) error {
-			all := matrix()
-			rand.New(rand.NewPCG(r.Seed, 0x68f)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-			return r.playStrikes(ctx, all)
-		},
-	})
+	for lane := range lanesPerKind { // one seed gives both the same order, so each case is played once
+		register(&Scenario{
+			Name: fmt.Sprintf("G8-full-%d", lane+1), Family: "G8-full", Invariants: "I3 I4 I5 I8 I12 I14",
+			Title: "everybody killed and stopped before and after every step, planned and failing over",
+			Nodes: 3, Fabric: bridged, Limit: time.Hour, Most: 0.3, Longer: true, Quiet: deadLines, Data: pointed(nil),
+			Play: func(ctx context.Context, r *Run) error {
+				all := matrix()
+				rand.New(rand.NewPCG(r.Seed, 0x68f)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+				return r.playStrikes(ctx, all[lane*len(all)/lanesPerKind:(lane+1)*len(all)/lanesPerKind])
+			},
+		})
+	}
 }
 
 // striking plays strikes, one after the other, on one stage.

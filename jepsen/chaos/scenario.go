@@ -82,11 +82,11 @@ func Scenarios(only []string, soak bool) ([]*Scenario, error) {
 	return picked, nil
 }
 
-// Full replaces each name with its "-full" variant, if that exists.
+// Full replaces each name with its "-full" family, if that exists.
 func Full(only []string) []string {
 	full := slices.Clone(only)
 	for i, name := range full {
-		if slices.Contains(names(scenarios), name+"-full") {
+		if slices.ContainsFunc(scenarios, func(s *Scenario) bool { return s.Family == name+"-full" }) {
 			full[i] = name + "-full"
 		}
 	}

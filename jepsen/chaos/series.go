@@ -27,7 +27,7 @@ func Series(ctx context.Context, out io.Writer, picked []*Scenario, opts Options
 	}
 	wg.Wait()
 	all := slices.Concat(results...)
-	if len(results[0]) > 0 && len(results[1]) > 0 {
+	if len(split) > 1 {
 		alone(all, func(r Result) Result {
 			s := picked[slices.IndexFunc(picked, func(s *Scenario) bool { return s.Name == r.Scenario })]
 			o := opts
@@ -48,17 +48,26 @@ func alone(results []Result, play func(Result) Result) {
 	}
 }
 
-// lanes separates scenarios without databases from those with databases, which need most of a core. With alone, all go in the first lane.
+// lanesPerKind bounds the concurrent scenarios with databases, and those without. A scenario uses about two fifths of a core.
+const lanesPerKind = 2
+
+// lanes deals the scenarios of each kind to that kind's lanes, and returns the lanes that have work. With alone, there is one lane.
 func lanes(picked []*Scenario, alone bool) [][]*Scenario {
-	split := make([][]*Scenario, 2)
-	for _, s := range picked {
-		lane := 0
-		if s.Data != nil && !alone {
-			lane = 1
-		}
-		split[lane] = append(split[lane], s)
+	if alone {
+		return [][]*Scenario{picked}
 	}
-	return split
+	split := make([][]*Scenario, 2*lanesPerKind)
+	var dealt [2]int
+	for _, s := range picked {
+		kind := 0
+		if s.Data != nil {
+			kind = 1
+		}
+		lane := kind*lanesPerKind + dealt[kind]%lanesPerKind
+		split[lane] = append(split[lane], s)
+		dealt[kind]++
+	}
+	return slices.DeleteFunc(split, func(lane []*Scenario) bool { return len(lane) == 0 })
 }
 
 func inTurn(ctx context.Context, out io.Writer, lane []*Scenario, opts Options, count int) []Result {

@@ -40,6 +40,7 @@ func fromEnv(t *testing.T, name string, preset int) int {
 // TestDisturbed plays on a smaller stage: what is killed here takes part of the
 // service with it.
 func TestDisturbed(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute+time.Duration(fromEnv(t, "ZERO_E2E_ROUNDS", chaosRounds))*10*time.Second)
 	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2})
 	s.play(t, ctx, []act{

@@ -13,6 +13,7 @@ import (
 // waited for by a planned switch whose drain_timeout allows it, and ends well; so do
 // the writes of everybody else, which are held meanwhile.
 func TestDrainOutlivesLease(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	const length = 4 * time.Second
 	s := newScene(t, ctx, stage.Config{Lease: 2 * time.Second, Drain: 6 * time.Second})

@@ -33,6 +33,7 @@ const perProxy = 6
 // TestFailover plays with primaries that are gone, under load, with nobody who
 // orders anything.
 func TestFailover(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 3*time.Minute)
 	s := newScene(t, ctx, stage.Config{Switch: []string{"  auto_failover: true", "  policy: lossless", "  auto_ack_after: 0"}})
 	s.play(t, ctx, []act{

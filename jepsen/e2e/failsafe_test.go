@@ -19,6 +19,7 @@ import (
 // TestFailsafe (R18): every keeper dies, and the fleet goes on as long as the agents
 // of all replicas promise, and no longer.
 func TestFailsafe(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Failsafe: true, Switch: []string{"  auto_failover: true"}})
 	s.play(t, ctx, []act{

@@ -16,6 +16,7 @@ import (
 // TestFitForClients: a replica that follows, and is another server for clients, takes nobody's place unasked. What the scheduler ran goes on
 // on the new primary.
 func TestFitForClients(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, ManageEvents: true})
 	s.play(t, ctx, []act{

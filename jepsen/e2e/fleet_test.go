@@ -26,6 +26,7 @@ const settled = 20 * time.Second
 // two replicas, an agent each. What disturbs nothing comes first, and then the
 // logs must be quiet; what is refused, and what is stopped, comes after.
 func TestFleet(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{})
 	s.play(t, ctx, []act{

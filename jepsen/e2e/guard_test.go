@@ -19,6 +19,7 @@ import (
 
 // TestGuard: a primary whose agent is dead or hangs is read-only before its lease ends.
 func TestGuard(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, Switch: []string{"  auto_failover: true", "  auto_ack_after: 0", "  hung_after: 5s"}})
 	s.play(t, ctx, []act{

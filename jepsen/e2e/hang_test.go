@@ -16,6 +16,7 @@ import (
 // TestHangs plays with parts that are there and do not answer, which is worse
 // than parts that are gone.
 func TestHangs(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{})
 	s.play(t, ctx, []act{

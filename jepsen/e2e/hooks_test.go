@@ -63,6 +63,7 @@ func (p *pager) of(id string) []told {
 // TestHooks kills the leading keeper while a hook is told of something, so that nobody knows whether it was: the next leader
 // ends the switch, and tells again what may have been told.
 func TestHooks(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	p := &pager{trap: map[string]func(told){}}
 	server := httptest.NewServer(p)

@@ -21,6 +21,7 @@ const back = 5 * time.Second
 
 // TestQuorum plays with three keepers and nothing else.
 func TestQuorum(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 90*time.Second)
 	q := &quorum{f: newFleet(t)}
 	if _, err := q.f.StartKeepers(ctx, 3); err != nil {

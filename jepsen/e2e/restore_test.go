@@ -17,6 +17,7 @@ import (
 // TestRestore puts back keepers of an older day, under load: the fleet went on
 // after the copy was made, and what it knows counts (R25).
 func TestRestore(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1})
 	s.play(t, ctx, []act{

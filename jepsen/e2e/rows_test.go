@@ -17,6 +17,7 @@ import (
 
 // TestAcknowledgedRows (R28, R29): a stranger acknowledges, and a primary returns with less than it had.
 func TestAcknowledgedRows(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 4*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1})
 	s.notes(t, ctx)
@@ -38,6 +39,7 @@ func TestAcknowledgedRows(t *testing.T) {
 
 // TestLazyRedoLog (R29): a primary crashes with innodb_flush_log_at_trx_commit=0.
 func TestLazyRedoLog(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2})
 	s.notes(t, ctx)

@@ -18,6 +18,7 @@ import (
 // TestSiteLost: two of three keepers and the primary are lost together, under load. An operator types
 // what the programs tell him, and no SQL.
 func TestSiteLost(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1})
 	s.play(t, ctx, []act{

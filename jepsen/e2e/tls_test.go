@@ -14,6 +14,7 @@ import (
 
 // TestReplicationOverTLS gives TLS to the replicas' agents only. The first primary has no flag and never had a source.
 func TestReplicationOverTLS(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")

@@ -12,6 +12,7 @@ const exitUsage = 64
 // TestUsage: a command line that cannot be right ends the program at once, with
 // what is wrong with it, and nothing is made or bound.
 func TestUsage(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 30*time.Second)
 	f := newFleet(t)
 	data := filepath.Join(f.Dir(), "never-made")

@@ -15,6 +15,7 @@ import (
 // TestVotesCanBeGiven: what would refuse a failover is said before the primary dies, and neither a proxy that dies with
 // it nor a replica that died before keeps it from being replaced.
 func TestVotesCanBeGiven(t *testing.T) {
+	t.Parallel()
 	ctx := limit(t, 3*time.Minute)
 	s := newScene(t, ctx, stage.Config{Switch: []string{"  auto_failover: true", "  auto_ack_after: 0"}, KeeperArgs: []string{"--lost-after", "4s", "--remove-after", "5s"}})
 	s.play(t, ctx, []act{
