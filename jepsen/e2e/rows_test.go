@@ -161,6 +161,7 @@ func (s *scene) returnsOlder(t *testing.T, ctx context.Context, note string) (ol
 	succeeds(t, server.Stop(ctx), os.CopyFS(image, os.DirFS(server.DataDir())), server.Start(ctx))
 	s.readOnly(t, ctx, old, "0")
 	s.writes(t, ctx, note, 3)
+	s.agentHasPosition(t, ctx, old) // an agent that missed the notes sees only older data files
 	succeeds(t, server.Stop(ctx), os.RemoveAll(server.DataDir()), os.Rename(image, server.DataDir()), server.Start(ctx))
 	s.complains(t, ctx, server.Addr()+" was restarted without the transactions", "--failover", "group reopen")
 	s.readOnly(t, ctx, old, "1")
@@ -210,6 +211,13 @@ func (s *scene) agentHasSeen(t *testing.T, ctx context.Context, i int, fact stri
 	})
 }
 
+func (s *scene) agentHasPosition(t *testing.T, ctx context.Context, i int) {
+	t.Helper()
+	position, err := s.Servers[i].Value(ctx, "SELECT @@gtid_binlog_pos")
+	succeeds(t, err)
+	s.agentHasSeen(t, ctx, i, strconv.Quote(position))
+}
+
 // olderDataFiles: the GTIDs are complete, and the rows are not. The primary opens once the current files are back.
 func (s *scene) olderDataFiles(t *testing.T, ctx context.Context) {
 	i := s.group(t, ctx).Writable
@@ -218,9 +226,7 @@ func (s *scene) olderDataFiles(t *testing.T, ctx context.Context) {
 	succeeds(t, server.Stop(ctx), os.CopyFS(image, os.DirFS(data)), server.Start(ctx))
 	s.readOnly(t, ctx, i, "0")
 	s.writes(t, ctx, "files", 100)
-	position, err := server.Value(ctx, "SELECT @@gtid_binlog_pos")
-	succeeds(t, err)
-	s.agentHasSeen(t, ctx, i, position)
+	s.agentHasPosition(t, ctx, i)
 	succeeds(t, server.Stop(ctx), s.Agents[i].Stop(ctx), os.Rename(data, current), os.Rename(image, data))
 	logs, err := filepath.Glob(filepath.Join(current, "binlog.*"))
 	succeeds(t, err)
