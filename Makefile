@@ -11,9 +11,11 @@ LDFLAGS  := $(if $(VERSION),-X $(MODULE)/cli/daemon.Version=$(VERSION))
 BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
-# The parts of the two tiers. Each part is a target.
-TEST_MAIN := deps-main build lint unit-main e2e-main demo
-TEST_MORE := deps build lint-more compat unit-more e2e-more upgrade hosts demo-control go-install mirror zabbix rebuilds relays backups jepsen fuzz-smoke
+# The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
+TEST_MAIN := deps-main build demo-build lint unit-main e2e-main+demo
+TEST_MORE := deps-main \
+	deps,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
+	unit-more e2e-more hosts,upgrade,demo-control,rebuilds+mirror,zabbix,relays,backups go-install jepsen fuzz-smoke
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
 UNIT_MAIN := ./agent ./cluster/keeper ./cluster/keeper/internal/configs ./cluster/keeper/internal/fleet ./proxy ./agent/guard ./fsm ./proxy/gate ./transport/lease
@@ -30,7 +32,7 @@ UNIT_MORE  = $(filter-out $(UNIT_MAIN) $(RULES) $(SUITES) $(COMPILING),$(patsubs
 RACE_BUILD := GOGC=400 GOMEMLIMIT=2GiB go list -race -test -export -f '{{"" -}}'
 # By default, the race detector sleeps for a second at the end of each package.
 RACE_TEST  := ZERO_BIN=$(CURDIR)/bin GORACE="atexit_sleep_ms=50 $$GORACE" go test -race -vet=off -shuffle=on -timeout 10m
-E2E_TEST   := ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -timeout 20m
+E2E_TEST   := ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 3 -timeout 20m
 
 ONCE     ?=
 PARTS    ?=
@@ -49,11 +51,11 @@ ROUNDS   ?= 5
 WITH     ?=
 LOGSTORE ?=
 
-.PHONY: help build package go-install compat demo demo-control test test-more unit unit-main unit-more e2e e2e-main e2e-more upgrade hosts relays rebuilds backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more e2e e2e-main e2e-more upgrade hosts relays rebuilds backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
-COMPILERS := build package lint lint-more compat released jepsen-build backup-peers
+COMPILERS := build demo-build control-build suites-build package lint lint-more compat released jepsen-build backup-peers
 $(COMPILERS): export GOGC = 400
 $(COMPILERS): export GOMEMLIMIT = 2GiB
 
@@ -72,17 +74,25 @@ package: ## bin/zero_VERSION_ARCH.deb: programs, systemd units, completion and e
 go-install: ## `go install` of the last commit from a git URL, then a planned switch with those programs
 	.ci/go-install.sh
 
-demo: deps-main build ## the main job on one machine; ONCE=1 ends after the report
+demo-build:
 	go build -o bin/zerodemo ./jepsen/demo
+
+demo: deps-main build demo-build ## the main job on one machine; ONCE=1 ends after the report
 	bin/zerodemo -bin bin -report demo-report.json $(if $(filter-out 0 false no,$(ONCE)),-once)
 
-demo-control: deps-main build ## the demo with a proxy that holds nothing: ok only if clients saw errors
+control-build: build
 	@mkdir -p bin/control
 	@for p in $(PROGRAMS); do ln -sf ../$$p bin/control/$$p || exit 1; done
 	@rm -f bin/control/zeroproxy
 	$(GOBUILD) -tags nohold -o bin/control/ ./cli/zeroproxy
-	go build -o bin/zerodemo ./jepsen/demo
+
+demo-control: deps-main demo-build control-build ## the demo with a proxy that holds nothing: ok only if clients saw errors
 	.ci/demo-control.sh
+
+# Fills Go's build cache, so that no suite compiles while another runs.
+suites-build:
+	go list -test -export -f '{{"" -}}' $(SUITES)
+	go build -o /dev/null ./jepsen/mirror/clients/gosql
 
 test: ## the first tier: lint and the main job, with the seconds of each part; PARTS="unit e2e" picks
 	@.ci/test.sh $(or $(PARTS),$(TEST_MAIN))
@@ -138,8 +148,7 @@ zabbix: build zabbix-programs ## the monitoring exchange against real Zabbix pro
 zabbix-programs: ## bin/zabbix: Debian's Zabbix proxy, agents, server and frontend, unpacked
 	.ci/zabbix.sh
 
-mirror: build clients ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
-	go build -o /dev/null ./jepsen/mirror/clients/gosql
+mirror: build clients suites-build ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
 	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m ./jepsen/mirror
 
 clients: ## bin/clients: connectors that Debian 12 has no package of; FULL=1 for those that only make soak needs
@@ -209,10 +218,9 @@ deps-main: ## install only what the first tier and the demo need
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport
 
-soak: deps package jepsen-build backup-peers zabbix-programs ## everything again and again for DURATION (1h), until something fails
+soak: deps package demo-build jepsen-build backup-peers zabbix-programs ## everything again and again for DURATION (1h), until something fails
 	.ci/deps.sh --soak
 	.ci/clients.sh all
-	go build -o bin/zerodemo ./jepsen/demo
 	.ci/soak.sh $(DURATION)
 
 fuzz: ## every fuzz target for FUZZTIME (30s); FUZZ=regexp picks

@@ -1,39 +1,77 @@
 #!/usr/bin/env bash
-# Runs targets of the Makefile in turn, stops at the first that fails, and ends with the seconds of each.
+# Runs targets of the Makefile, stops after the first failure, and ends with the seconds of each.
 #
-#	.ci/test.sh PART …
+#	.ci/test.sh STAGE …
 #
-# The parts never overlap, and each compiles before it tests. So no compiler disturbs a test that measures time.
+# Stages run in turn. A stage is one part, or lanes that run side by side: in a,b+c the parts a and b run in turn, beside c.
+# Lanes that compile and lanes that test never share a stage, so no compiler disturbs a test that measures time.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
 if [ $# -eq 0 ]; then
-	echo "usage: .ci/test.sh PART …" >&2
+	echo "usage: .ci/test.sh STAGE …" >&2
 	exit 64
 fi
-log=$(mktemp)
-trap 'rm -f "$log"' EXIT
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+touch "$dir/made" "$dir/failed"
 
 # What failed, once more at the very end: where only the end of a log is kept, it is all that can be read.
 why() {
 	printf '\nwhy %s failed:\n' "$1"
 	{
-		grep -aE '^[[:space:]]*--- FAIL|^FAIL|^panic:|^fatal error:|DATA RACE|^[[:space:]]+[a-z0-9_]+_test\.go:[0-9]+:|^lint: .* FAILED|\.go:[0-9]+:[0-9]+: ' "$log"
-		sed -n '/ runs green, /,$p' "$log" # jepsen says it itself
+		grep -aE '^[[:space:]]*--- FAIL|^FAIL|^panic:|^fatal error:|DATA RACE|^[[:space:]]+[a-z0-9_]+_test\.go:[0-9]+:|^lint: .* FAILED|\.go:[0-9]+:[0-9]+: ' "$dir/$1.log" |
+			grep -av ': the end of [^ ]*\.log:$'
+		sed -n '/ runs green, /,$p' "$dir/$1.log" # jepsen says it itself
 	} | cut -c1-300 | tail -n 25
 }
 
-rows=()
-for part in "$@"; do
+# busy prints the seconds that the machine's cores have worked since its start.
+busy() { awk -v hz="$(getconf CLK_TCK)" '$1 == "cpu" { printf "%d", ($2 + $3 + $4 + $7 + $8) / hz }' /proc/stat; }
+
+row() { printf '%-18s %8s %8s  %s\n' "$@" >>"$dir/table"; }
+
+# run makes one part. make takes the parts before it as done, so that no lane rebuilds what another lane uses.
+run() {
+	local part=$1 begin=$SECONDS result=ok made
+	mapfile -t made <"$dir/made"
 	printf '\n=== %s\n' "$part"
-	begin=$SECONDS result=ok
-	ONCE=1 make --no-print-directory "$part" 2>&1 | tee "$log"
-	code=${PIPESTATUS[0]}
-	[ "$code" -eq 0 ] || result=FAILED
-	rows+=("$part" $((SECONDS - begin)) "$result")
-	[ "$code" -eq 0 ] || break
+	# bash starts a lane with Ctrl-C ignored.
+	if env --default-signal=INT,QUIT ONCE=1 make --no-print-directory "${made[@]/#/--old-file=}" "$part" 2>&1 | tee "$dir/$part.log"; then
+		echo "$part" >>"$dir/made"
+	else
+		result=FAILED
+		echo "$part" >>"$dir/failed"
+	fi
+	row "$part" $((SECONDS - begin)) '' $result
+}
+
+# lane runs parts in turn, and prints each part's output in one piece.
+lane() {
+	local part
+	for part in ${1//,/ }; do
+		[ -s "$dir/failed" ] && return
+		run "$part" >"$dir/$part.out"
+		flock "$dir/made" cat "$dir/$part.out"
+	done
+}
+
+row part seconds 'of cores' result
+start=$(busy)
+for stage in "$@"; do
+	begin=$SECONDS before=$(busy)
+	if [[ $stage == *[+,]* ]]; then
+		printf '\n=== side by side: %s\n' "${stage//+/ | }"
+		for parts in ${stage//+/ }; do lane "$parts" & done
+		wait
+	else
+		run "$stage"
+	fi
+	row '  stage' $((SECONDS - begin)) $(($(busy) - before)) ''
+	[ -s "$dir/failed" ] && break
 done
+row total $SECONDS $(($(busy) - start)) ''
 echo
-printf '%-14s %8s  %s\n' part seconds result "${rows[@]}" total $SECONDS ''
-[ "$code" -eq 0 ] || why "$part"
-exit "$code"
+cat "$dir/table"
+for part in $(<"$dir/failed"); do why "$part"; done
+[ ! -s "$dir/failed" ]

@@ -28,7 +28,7 @@ func dryRun(t *testing.T, targets ...string) (commands [][]string) {
 func TestTiersRunEveryPackageOnce(t *testing.T) {
 	var parts []string
 	for _, script := range dryRun(t, "test", "test-more") {
-		parts = append(parts, script[1:]...)
+		parts = append(parts, strings.FieldsFunc(strings.Join(script[1:], ","), func(r rune) bool { return r == ',' || r == '+' })...)
 	}
 	whole, picked, skipped := map[string]int{}, map[string][]string{}, map[string][]string{}
 	for _, words := range dryRun(t, parts...) {
