@@ -2,6 +2,7 @@ package clone
 
 import (
 	"context"
+	"net"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -31,6 +32,8 @@ type Config struct {
 	Server   *mysql.Server
 	Host     Host
 	Token    func() (string, error) // shared with the group's donors
+	// Dial connects to a donor's agent; nil: TCP.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	// StartCommand and StopCommand run in sh. MariaDB needs StartCommand, which may stay in the foreground. Without
 	// StopCommand the server gets SIGTERM.

@@ -141,9 +141,19 @@ func (l *link) expectProof(want []byte) error {
 	return err
 }
 
+// connect opens the connection that a link runs on.
+func (c Config) connect(ctx context.Context, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, greetLimit)
+	defer cancel()
+	if c.Dial != nil {
+		return c.Dial(ctx, address)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
+
 // dial connects to a donor that knows the token.
-func dial(ctx context.Context, address string, token func() (string, error)) (_ *link, err error) {
-	raw, err := (&net.Dialer{Timeout: greetLimit}).DialContext(ctx, "tcp", address)
+func (c Config) dial(ctx context.Context, address string, token func() (string, error)) (_ *link, err error) {
+	raw, err := c.connect(ctx, address)
 	if err != nil {
 		return nil, err
 	}

@@ -93,7 +93,7 @@ func (r *Recipient) rebuild(ctx context.Context, p plan) error {
 
 // fetch copies the donor's backup into the work directory.
 func (s *staged) fetch(ctx context.Context) error {
-	l, err := dial(ctx, s.from.Address, s.from.Secret)
+	l, err := s.cfg.dial(ctx, s.from.Address, s.from.Secret)
 	if err != nil {
 		return fmt.Errorf("connect to the donor's agent at %s: %w", s.from.Address, err)
 	}

@@ -167,7 +167,7 @@ func TestDonorMustKnowTheToken(t *testing.T) {
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if _, err := dial(ctx, listener.Addr().String(), func() (string, error) { return "token", nil }); !errors.Is(err, errToken) {
+	if _, err := (Config{}).dial(ctx, listener.Addr().String(), func() (string, error) { return "token", nil }); !errors.Is(err, errToken) {
 		t.Fatalf("a donor that echoes the proof: %v", err)
 	}
 }

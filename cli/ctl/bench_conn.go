@@ -17,9 +17,11 @@ const benchTimeout = 10 * time.Second
 // dialFirst connects to the first address that accepts. Any keeper will do: it
 // forwards to the leader.
 func dialFirst(ctx context.Context, addresses []string) (conn net.Conn, err error) {
-	dialer := net.Dialer{Timeout: time.Second}
 	for _, address := range addresses {
-		if conn, err = dialer.DialContext(ctx, "tcp", address); err == nil {
+		dialing, cancel := context.WithTimeout(ctx, time.Second)
+		conn, err = network.Dial(dialing, address)
+		cancel()
+		if err == nil {
 			return conn, nil
 		}
 	}

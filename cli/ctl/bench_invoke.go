@@ -22,9 +22,7 @@ type invokeConn struct {
 
 // dialInvoke connects to one keeper; writes go to the leader wherever it is.
 func dialInvoke(ctx context.Context, address, consistency string) (bench.Conn, error) {
-	client, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: []string{address}, Hello: api.HelloRequest{Role: api.RoleOperator, ID: Operator()},
-	})
+	client, err := network.Keepers(asOperator([]string{address}))
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/cli/bench"
-	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -50,9 +49,7 @@ func (a *app) benchWatch(ctx context.Context, load *bench.Watch) error {
 
 // followSections watches the load's sections with its own client, starting at a random keeper.
 func followSections(ctx context.Context, addresses []string, begun func(), each func([]byte)) error {
-	client, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: addresses, Hello: api.HelloRequest{Role: api.RoleOperator, ID: Operator()},
-	})
+	client, err := network.Keepers(asOperator(addresses))
 	if err != nil {
 		return err
 	}

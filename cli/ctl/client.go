@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -31,15 +32,20 @@ const greetGrace = 50 * time.Millisecond
 
 var _ Keepers = (*ClientKeepers)(nil)
 
+// network makes all of zeroctl's connections to keepers and proxies.
+var network link.Network
+
+// asOperator introduces zeroctl to the given keepers.
+func asOperator(keepers []string) link.Caller {
+	return link.Caller{Keepers: keepers, Hello: api.HelloRequest{Role: api.RoleOperator, ID: Operator()}}
+}
+
 // NewClientKeepers makes a client that introduces itself as an operator. It
 // connects with the first request.
 func NewClientKeepers(c Connection) (*ClientKeepers, error) {
-	client, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: c.Endpoints,
-		Hello:     api.HelloRequest{Role: api.RoleOperator, ID: Operator()},
-		MaxConns:  2 * maxKeepers,
-		Logger:    c.Logger,
-	})
+	caller := asOperator(c.Endpoints)
+	caller.MaxConns, caller.Logger = 2*maxKeepers, c.Logger
+	client, err := network.Keepers(caller)
 	if err != nil {
 		return nil, fmt.Errorf("keepers: %w", err)
 	}

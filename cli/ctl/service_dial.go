@@ -121,12 +121,12 @@ func (d *serviceDialer) preferred(ctx context.Context) int {
 func (d *serviceDialer) responds(ctx context.Context, proxy string) bool {
 	ctx, cancel := context.WithTimeout(ctx, min(d.timeout, proxyTimeout))
 	defer cancel()
-	c, err := new(net.Dialer).DialContext(ctx, "tcp", proxy)
+	c, err := network.DialFramePort(ctx, proxy)
 	if err != nil {
 		return false
 	}
 	context.AfterFunc(ctx, func() { c.Close() })
-	_ = c.(*net.TCPConn).CloseWrite() // a broken connection also ends the read below
+	_ = c.CloseWrite() // a broken connection also ends the read below
 	_, err = c.Read(make([]byte, 1))
 	return err != nil && ctx.Err() == nil
 }
@@ -140,16 +140,18 @@ func (d *serviceDialer) open(ctx context.Context) (*net.TCPConn, error) {
 	var errs []error
 	first := d.preferred(ctx)
 	for n := range d.proxies {
-		i, dialer := (first+n)%len(d.proxies), net.Dialer{Timeout: d.timeout}
+		i, timeout := (first+n)%len(d.proxies), d.timeout
 		if n < len(d.proxies)-1 {
-			dialer.Timeout = min(d.timeout, proxyTimeout)
+			timeout = min(d.timeout, proxyTimeout)
 		}
-		c, err := dialer.DialContext(ctx, "tcp", d.proxies[i])
+		dialing, cancel := context.WithTimeout(ctx, timeout)
+		c, err := network.DialFramePort(dialing, d.proxies[i])
+		cancel()
 		if err == nil {
 			// The frame fits into the empty send buffer, so the write does not wait.
 			if _, err = c.Write(frame); err == nil {
 				d.last.Store(int64(i))
-				return c.(*net.TCPConn), nil
+				return c, nil
 			}
 			c.Close()
 		}

@@ -112,7 +112,8 @@ func (h *host) openClones(o *options) (*clone.Recipient, error) {
 	c, changed := &o.clone, make(chan struct{}, 1)
 	c.external.Secret, c.external.InitPassword = o.token(&c.secret), o.token(&c.initPassword)
 	r, err := clone.Open(clone.Config{
-		StateDir: o.data, Server: h.db, Host: h.agent, Token: o.cloneToken(), StartCommand: c.start, StopCommand: c.stop, Accounts: o.accounts,
+		StateDir: o.data, Server: h.db, Host: h.agent, Token: o.cloneToken(), Dial: o.network.Dial,
+		StartCommand: c.start, StopCommand: c.stop, Accounts: o.accounts,
 		External: c.external, DonorUser: o.replUser, DonorPassword: o.secret(o.replPass), KeepOld: c.keepOld, Logger: h.Log.Named("clone"),
 		Changed: func() {
 			select {

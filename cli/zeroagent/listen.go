@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/clone"
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -78,36 +79,28 @@ func (h *host) openPeers(ctx context.Context, o *options) error {
 		return nil
 	}
 	a, log := h.agent, h.Log.Named("peers")
-	server, err := transport.NewServer(transport.ServerConfig{
+	peers, err := o.network.Agents(link.Caller{Keepers: o.keepers, Hello: a.Hello(), MaxConns: maxReached, Logger: log}, o.sentPeerToken(log))
+	if err != nil {
+		return err
+	}
+	h.closers = append(h.closers, peers)
+	a.Reach(peers)
+	port, err := o.network.Listen(ctx, o.listen, maxPeers, log)
+	if err != nil {
+		return fmt.Errorf("listen for other agents and proxies: %w", err)
+	}
+	h.closers = append(h.closers, port)
+	server, err := port.Frames(transport.ServerConfig{
 		Hello: a.PeerHello(o.token(&o.peerToken), o.token(&o.lendToken)), Invoker: wire.Config{Handler: a.PeerHandler()},
 		MaxConns: maxPeers, Logger: log,
 	})
 	if err != nil {
 		return err
 	}
-	peers, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: o.keepers, // unused: the keepers supply the peers' addresses
-		Hello:     a.Hello(), Token: o.sentPeerToken(log), MaxConns: maxReached, Logger: log,
-	})
-	if err != nil {
-		return err
-	}
-	h.closers = append(h.closers, peers)
-	a.Reach(peers)
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.listen)
-	if err != nil {
-		return fmt.Errorf("listen for other agents and proxies: %w", err)
-	}
-	h.closers = append(h.closers, listener)
 	if o.canDonate() {
-		mux, err := transport.NewMux(listener, transport.MuxConfig{Logger: log})
-		if err != nil {
-			return err
-		}
-		listener = mux.Match(transport.PrefixFrames)
-		h.openDonor(o, mux.Match(clone.Prefix))
-		h.serve("the port of --listen", mux.Serve)
+		h.openDonor(o, port.Match(clone.Prefix))
 	}
-	h.serve("the port for other agents and proxies", func(ctx context.Context) error { return server.Serve(ctx, listener) })
+	h.serve("the port of --listen", port.Serve)
+	h.serve("the port for other agents and proxies", server.Run)
 	return nil
 }

@@ -12,11 +12,14 @@ import (
 	"github.com/zerokeeper/zero/agent/tunnel"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
 // options are the agent's flags.
 type options struct {
+	network link.Network
+
 	name       string
 	zone       string
 	data       string

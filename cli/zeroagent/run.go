@@ -12,19 +12,12 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
-	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport/durable"
-	"github.com/zerokeeper/zero/transport/wire"
 )
 
-const (
-	// The agent pings a keeper after pingInterval of silence, and drops it after a further pingTimeout. Another keeper
-	// may lead by then.
-	pingInterval = 250 * time.Millisecond
-	pingTimeout  = 500 * time.Millisecond
-	// redialMost is the longest pause between two tries to reach the leader.
-	redialMost = 100 * time.Millisecond
-)
+// redialMost is the longest pause between two tries to reach the leader.
+const redialMost = 100 * time.Millisecond
 
 // run runs the agent until ctx ends, and then leaves the server unchanged.
 func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
@@ -50,10 +43,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return final(err)
 	}
 	defer func() { err = errors.Join(err, a.Close()) }()
-	client, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: o.keepers, Hello: a.Hello(), Handler: a.Handler(), Logger: env.Log.Named("link"), BackoffMax: redialMost,
-		Invoker: wire.Config{PingInterval: pingInterval, PingTimeout: pingTimeout},
-	})
+	client, err := o.network.Leader(link.Caller{Keepers: o.keepers, Hello: a.Hello(), Logger: env.Log.Named("link")}, redialMost, a.Handler())
 	if err != nil {
 		return err
 	}

@@ -3,12 +3,11 @@
 package main
 
 import (
-	"context"
-	"net"
 	"os"
 	"strings"
 
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/fsm"
@@ -27,7 +26,7 @@ const (
 	brokenMarks    = "nomarks"    // the keeper forgets received positions (R27)
 )
 
-var dial func(ctx context.Context, network, address string) (net.Conn, error)
+var network link.Network
 
 func init() {
 	broken := daemon.Broken(brokenSync, brokenReads, brokenTTL, brokenSums, brokenSessions, brokenProofs, brokenWaits, brokenMarks)
@@ -35,21 +34,16 @@ func init() {
 	keeper.Break(broken[brokenTTL], broken[brokenProofs], broken[brokenWaits], broken[brokenMarks])
 	fsm.Break(broken[brokenSums], broken[brokenSessions])
 	if relays := os.Getenv("ZERO_DIAL_MAP"); relays != "" {
-		dial = through(relays)
+		network.Relays = parseRelays(relays)
 	}
 }
 
-// through dials the relay in place of the keeper.
-func through(relays string) func(ctx context.Context, network, address string) (net.Conn, error) {
+// parseRelays maps each keeper to the relay that is dialled in its place.
+func parseRelays(relays string) map[string]string {
 	instead := map[string]string{}
 	for pair := range strings.SplitSeq(relays, ",") {
 		from, to, _ := strings.Cut(pair, "=")
 		instead[from] = to
 	}
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		if relay := instead[address]; relay != "" {
-			address = relay
-		}
-		return new(net.Dialer).DialContext(ctx, network, address)
-	}
+	return instead
 }

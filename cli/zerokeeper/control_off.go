@@ -2,10 +2,7 @@
 
 package main
 
-import (
-	"context"
-	"net"
-)
+import "github.com/zerokeeper/zero/cli/internal/link"
 
-// dial is nil, so keepers dial each other directly. A "control" build lets tests place relays between them.
-var dial func(ctx context.Context, network, address string) (net.Conn, error)
+// network has no relays, so keepers dial each other directly. A "control" build lets tests place relays between them.
+var network link.Network

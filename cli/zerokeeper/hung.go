@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"net"
+	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,10 +31,10 @@ func (v *verdict) code(frame int) int {
 // abandon shuts down without waiting for the disk. A thread stuck in the kernel keeps the sockets open even after
 // exit, so abandon closes them first. Otherwise clients and keepers would wait for answers. A timer ends the
 // process if a later step, such as logging, hangs too.
-func (v *verdict) abandon(listener net.Listener, stopServing context.CancelFunc, servers *sync.WaitGroup) {
+func (v *verdict) abandon(port io.Closer, stopServing context.CancelFunc, servers *sync.WaitGroup) {
 	v.hung.Store(true)
 	time.AfterFunc(2*hungGrace, func() { v.exit(exitDiskHung) })
-	_ = listener.Close() // the process is exiting, and logging may hang
+	_ = port.Close() // the process is exiting, and logging may hang
 	stopServing()
 	ended := make(chan struct{})
 	go func() {

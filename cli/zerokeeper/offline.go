@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
-	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -168,9 +168,7 @@ func skipEntry(w io.Writer, dir *cluster.Offline, index uint64, yes bool) error 
 }
 
 func (o *options) alone(ctx context.Context, w io.Writer, dir *cluster.Offline, yes bool) error {
-	peers, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: []string{o.listen}, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: "recover"}, Dial: dial,
-	})
+	peers, err := network.Keepers(link.Caller{Keepers: []string{o.listen}, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: "recover"}})
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/transport"
@@ -38,16 +39,12 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	calmMonitor(env.Log)
 	warnOfPrograms(env.Log, o.hooks)
 	defer expiry.Watch(env.Log, env.Registry, o.certificateFiles)()
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.listen)
+	files := daemon.MaxFiles()
+	port, err := network.Listen(ctx, o.listen, min(files/4, 1024), env.Log.Named("mux"))
 	if err != nil {
 		return fmt.Errorf("listen for machines: %w", err)
 	}
-	files := daemon.MaxFiles()
-	mux, err := transport.NewMux(listener, transport.MuxConfig{MaxSniffing: min(files/4, 1024), Logger: env.Log.Named("mux")})
-	if err != nil {
-		return errors.Join(err, listener.Close())
-	}
-	raftListener, frames, zabbix := mux.Match(transport.PrefixRaft), mux.Match(transport.PrefixFrames), mux.Match(transport.PrefixZabbix)
+	raftListener, zabbix := port.Match(transport.PrefixRaft), port.Match(transport.PrefixZabbix)
 
 	// Everything that serves goes on until the node has handed leadership over.
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
@@ -66,7 +63,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 			}
 		})
 	}
-	serve("port for machines", mux.Serve)
+	serve("port for machines", port.Serve)
 
 	peers, err := o.peerClient(env)
 	if err != nil {
@@ -85,7 +82,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if err != nil {
 		return errors.Join(err, node.Close(ctx))
 	}
-	server, err := transport.NewServer(transport.ServerConfig{
+	server, err := port.Frames(transport.ServerConfig{
 		MaxConns: min(files/2, 10_000),
 		Agent:    k.Sections(), Hello: k.Hello, Invoker: wire.Config{Handler: k.Handler()},
 		OnConnect: k.Connected, OnClose: func(inv *wire.Invoker, _ error) { k.Closed(inv) }, Logger: env.Log.Named("server"),
@@ -94,11 +91,11 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		k.Monitor().Close()
 		return errors.Join(err, node.Close(ctx))
 	}
-	countConnections(env.Registry, server)
+	countConnections(env.Registry, server.Server)
 	env.Registry.MustRegister(k.Collector())
 	env.Registry.MustRegister(k.Monitor().Collectors()...)
 	servers.Go(func() { k.Monitor().Serve(serving, zabbix) })
-	serve("frames", func(ctx context.Context) error { return server.Serve(ctx, frames) })
+	serve("frames", server.Run)
 	serve("duties", k.Run)
 
 	for _, c := range node.Checks() {
@@ -106,7 +103,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	}
 	env.HTTP.Handle("GET /leaderz", leaderHandler(node))
 	env.Ready(true)
-	env.Log.Info("serving", "name", o.name, "member", node.ID(), "listen", listener.Addr(), "http", env.HTTPAddr)
+	env.Log.Info("serving", "name", o.name, "member", node.ID(), "listen", port.Addr(), "http", env.HTTPAddr)
 
 	select {
 	case <-ctx.Done():
@@ -120,7 +117,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		}
 	}
 	if errors.Is(err, cluster.ErrDiskHung) {
-		o.end.abandon(listener, stopServing, &servers)
+		o.end.abandon(port, stopServing, &servers)
 		return err // and the node stays as it is: to close it is to wait for the disk
 	}
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
@@ -144,8 +141,8 @@ func (o *options) peerClient(env *daemon.Env) (*transport.Client, error) {
 	if len(endpoints) == 0 {
 		endpoints = []string{o.advertise}
 	}
-	return transport.NewClient(transport.ClientConfig{
-		Endpoints: endpoints, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: o.name, Address: o.advertise}, Dial: dial, Logger: env.Log.Named("peers"),
+	return network.Keepers(link.Caller{
+		Keepers: endpoints, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: o.name, Address: o.advertise}, Logger: env.Log.Named("peers"),
 	})
 }
 
@@ -159,12 +156,9 @@ func (o *options) openNode(ctx context.Context, env *daemon.Env, raftListener ne
 	cfg.Advertise, cfg.HTTPAdvertise, cfg.Version = o.advertise, env.HTTPAddr, daemon.Version
 	cfg.BootstrapExpect, cfg.Join, cfg.Timing = o.expect, o.join, timing
 	cfg.Listener, cfg.Logger, cfg.Registry = raftListener, env.Log.Named("cluster"), env.Registry
-	cfg.Peers = cluster.PeersOver(peers)
+	cfg.Peers, cfg.Dial = cluster.PeersOver(peers), network.Dial
 	cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = o.snapshotEntries, o.trailingEntries, o.snapshotInterval
 	cfg.DiskTimeout, cfg.DiskReserve, cfg.LogStore = o.diskTimeout, int64(o.diskReserve), o.logStore
-	if dial != nil {
-		cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) { return dial(ctx, "tcp", address) }
-	}
 	return cluster.Open(ctx, cfg)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/proxy/directory"
 	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/proxy/node"
@@ -23,7 +24,6 @@ import (
 	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/stream"
 	"github.com/zerokeeper/zero/transport/wait"
-	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // frames is everything behind the frame ports: the traffic proxy and the tunnel node.
@@ -52,17 +52,15 @@ func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int)
 	}()
 	var bound []string
 	for _, address := range o.frames.listen {
-		ln, err := ingress.Listen(ctx, address)
+		ln, err := o.network.ListenFramePort(ctx, address)
 		if err != nil {
 			return nil, fmt.Errorf("--frame-listen: %w", err)
 		}
 		f.listeners, bound = append(f.listeners, ln), append(bound, ln.Addr().String())
 	}
 	advertised, files := cmp.Or(o.frames.advertise, bound[0]), relay.NewFiles(relayFiles(maxFiles))
-	if f.keepers, err = transport.NewClient(transport.ClientConfig{
-		Endpoints: o.keepers, Hello: api.HelloRequest{Role: api.RoleNode, ID: o.name}, Logger: env.Log.Named("directory"), BackoffMax: redialMost,
-		Invoker: wire.Config{PingInterval: pingInterval, PingTimeout: pingTimeout},
-	}); err != nil {
+	caller := link.Caller{Keepers: o.keepers, Hello: api.HelloRequest{Role: api.RoleNode, ID: o.name}, Logger: env.Log.Named("directory")}
+	if f.keepers, err = o.network.Leader(caller, redialMost, nil); err != nil {
 		return nil, err
 	}
 	f.directory = directory.New(f.keepers, env.Log.Named("directory"))
@@ -75,7 +73,7 @@ func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int)
 	log := env.Log.Named("traffic")
 	f.targets = &traffic.Targets{Allow: o.frames.targets, Own: append(bound, advertised), Internal: o.internalPorts(env), Logger: log}
 	f.traffic = traffic.New(traffic.Config{Directory: f.directory, Check: f.targets.Check, Files: files, Logger: log})
-	sections := &traffic.Sections{From: o.frames.sectionSources, Files: files, Logger: env.Log.Named("sections"), Keepers: func() []string {
+	sections := &traffic.Sections{From: o.frames.sectionSources, Dial: o.network.Dial, Files: files, Logger: env.Log.Named("sections"), Keepers: func() []string {
 		if leader := f.keepers.Leader().Address; leader != "" {
 			return append([]string{leader}, o.keepers...)
 		}

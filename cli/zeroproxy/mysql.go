@@ -8,29 +8,22 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/proxy"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport"
-	"github.com/zerokeeper/zero/transport/wire"
 )
 
 const (
 	// leaveTimeout bounds unregistering from the keepers.
 	leaveTimeout = 2 * time.Second
-	// The proxy pings a keeper after pingInterval of silence, and drops it after a further pingTimeout. Another keeper
-	// may lead by then.
-	pingInterval = 250 * time.Millisecond
-	pingTimeout  = 500 * time.Millisecond
 	// redialMost is the longest pause between two tries to reach the leader.
 	redialMost = 250 * time.Millisecond
 )
 
 // serveMySQL serves MySQL clients until ctx ends, and then drains running transactions. It may use that many files.
 func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Proxy, files int) error {
-	client, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: o.keepers, Hello: p.Hello(), Handler: p.Handler(), Logger: env.Log.Named("link"), BackoffMax: redialMost,
-		Invoker: wire.Config{PingInterval: pingInterval, PingTimeout: pingTimeout},
-	})
+	client, err := o.network.Leader(link.Caller{Keepers: o.keepers, Hello: p.Hello(), Logger: env.Log.Named("link")}, redialMost, p.Handler())
 	if err != nil {
 		return err
 	}
@@ -114,15 +107,12 @@ func leave(ctx context.Context, env *daemon.Env, p *proxy.Proxy, client *transpo
 	}
 }
 
-// lenders returns the client that borrows failsafe leases from agents. The keepers supply the agents' addresses,
-// so Endpoints is unused.
+// lenders returns the client that borrows failsafe leases from agents. The keepers supply the agents' addresses.
 func (o *options) lenders(env *daemon.Env, p *proxy.Proxy) (*transport.Client, error) {
-	return transport.NewClient(transport.ClientConfig{
-		Endpoints: o.keepers, Hello: p.Hello(), Logger: env.Log.Named("lenders"), MaxConns: maxLenders,
-		Token: func() (string, error) {
-			s, err := o.lendToken.Resolve(o.dev)
-			return s.Reveal(), err
-		},
+	caller := link.Caller{Keepers: o.keepers, Hello: p.Hello(), Logger: env.Log.Named("lenders"), MaxConns: maxLenders}
+	return o.network.Agents(caller, func() (string, error) {
+		s, err := o.lendToken.Resolve(o.dev)
+		return s.Reveal(), err
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql"
 )
 
@@ -16,6 +17,8 @@ const defaultMySQL = "127.0.0.1:3306"
 
 // options are the proxy's flags.
 type options struct {
+	network link.Network
+
 	name      string
 	cluster   string
 	data      string

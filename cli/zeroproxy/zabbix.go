@@ -16,9 +16,9 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/proxy/monitor"
 	"github.com/zerokeeper/zero/proxy/mysql"
-	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -123,7 +123,7 @@ func (o *options) startZabbix(ctx context.Context, env *daemon.Env) (stop func()
 		}
 	}
 	// The reports have their own connections, so that no heartbeat waits behind them.
-	keepers, err := transport.NewClient(transport.ClientConfig{Endpoints: o.keepers, Hello: api.HelloRequest{Role: api.RoleOperator, ID: o.name}})
+	keepers, err := o.network.Keepers(link.Caller{Keepers: o.keepers, Hello: api.HelloRequest{Role: api.RoleOperator, ID: o.name}})
 	if err != nil {
 		return nil, err
 	}

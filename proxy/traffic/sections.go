@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"time"
@@ -25,6 +26,8 @@ type Sections struct {
 	Keepers func() []string // addresses, the leader's first
 	Files   *relay.Files
 	Logger  hclog.Logger
+	// Dial connects to a keeper; nil: TCP. The relay needs a *net.TCPConn.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	refusals refusals
 }
@@ -44,15 +47,34 @@ func (s *Sections) Serve(ctx context.Context, c *ingress.Conn) {
 	c.Established()
 	var failures error
 	for _, address := range s.Keepers() {
-		keeper, err := (&net.Dialer{Timeout: keeperDialTimeout}).DialContext(ctx, "tcp", address)
+		keeper, err := s.dial(ctx, address)
 		if err != nil {
 			failures = errors.Join(failures, err)
 			continue
 		}
-		if err := relay.Join(ctx, c.TCPConn, keeper.(*net.TCPConn), relay.Options{Idle: keeperSilence}); err != nil {
+		if err := relay.Join(ctx, c.TCPConn, keeper, relay.Options{Idle: keeperSilence}); err != nil {
 			s.Logger.Debug("reset a connection", "source", c.Source(), "reason", err)
 		}
 		return
 	}
 	s.refusals.note(s.Logger, unreachable, c.Source(), []any{"error", failures})
+}
+
+func (s *Sections) dial(ctx context.Context, address string) (_ *net.TCPConn, err error) {
+	ctx, cancel := context.WithTimeout(ctx, keeperDialTimeout)
+	defer cancel()
+	var conn net.Conn
+	if s.Dial != nil {
+		conn, err = s.Dial(ctx, address)
+	} else {
+		conn, err = new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	if err != nil {
+		return nil, err
+	}
+	tcp, ok := conn.(*net.TCPConn)
+	if !ok {
+		return nil, errors.Join(fmt.Errorf("the connection to %s is a %T, which cannot be relayed", address, conn), conn.Close())
+	}
+	return tcp, nil
 }

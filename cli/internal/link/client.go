@@ -1,0 +1,56 @@
+package link
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// Caller describes the program that opens a link.
+type Caller struct {
+	Keepers  []string         // host:port, at least one
+	Hello    api.HelloRequest // at least Role and ID
+	MaxConns int              // 0: the default of transport.ClientConfig
+	Logger   hclog.Logger     // nil: quiet
+}
+
+// An agent or a proxy pings after pingInterval of silence, and drops the keeper after a further pingTimeout.
+// Another keeper may lead by then.
+const (
+	pingInterval = 250 * time.Millisecond
+	pingTimeout  = 500 * time.Millisecond
+)
+
+// Keepers returns a client for requests to the keepers. It connects with the first request.
+func (n Network) Keepers(c Caller) (*transport.Client, error) {
+	return transport.NewClient(n.config(c))
+}
+
+// Leader returns a client that follows the leader. redialMost is the longest pause between two tries to reach it.
+// orders serves the leader's requests; nil serves none.
+func (n Network) Leader(c Caller, redialMost time.Duration, orders wire.Handler) (*transport.Client, error) {
+	cfg := n.config(c)
+	cfg.Handler, cfg.BackoffMax = orders, redialMost
+	cfg.Invoker = wire.Config{PingInterval: pingInterval, PingTimeout: pingTimeout}
+	return transport.NewClient(cfg)
+}
+
+// Agents returns a client for the agents' failsafe ports. Each call names its agent. token is read for each new connection.
+func (n Network) Agents(c Caller, token func() (string, error)) (*transport.Client, error) {
+	cfg := n.config(c)
+	cfg.Token = token
+	return transport.NewClient(cfg)
+}
+
+func (n Network) config(c Caller) transport.ClientConfig {
+	return transport.ClientConfig{
+		Endpoints: c.Keepers, Hello: c.Hello, MaxConns: c.MaxConns, Logger: c.Logger,
+		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return n.Dial(ctx, address) },
+	}
+}

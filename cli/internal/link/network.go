@@ -1,0 +1,27 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"net"
+)
+
+// Network is how one program reaches the others and lets them in. The zero value uses plain TCP.
+type Network struct {
+	// Relays maps an address to the one that is dialled in its place. Only builds for tests set it.
+	Relays map[string]string
+}
+
+// Dial connects to a keeper's or an agent's port. ctx bounds the attempt, and not the connection.
+func (n Network) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", cmp.Or(n.Relays[address], address))
+}
+
+// DialFramePort connects to a proxy as a client of a service. The connection is bare, so that the kernel can relay it.
+func (n Network) DialFramePort(ctx context.Context, address string) (*net.TCPConn, error) {
+	conn, err := n.Dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	return conn.(*net.TCPConn), nil
+}

@@ -1,0 +1,68 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"net"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/proxy/ingress"
+	"github.com/zerokeeper/zero/transport"
+)
+
+// Port is a keeper's or an agent's port for the other programs. It carries frames, and each protocol that Match adds.
+type Port struct {
+	listener net.Listener
+	mux      *transport.Mux
+	frames   net.Listener
+}
+
+// Listen opens a port. maxUndecided bounds the connections that have not named their protocol; 0 is the default of
+// transport.MuxConfig. The end of Serve closes the port, and so does Close.
+func (n Network) Listen(ctx context.Context, address string, maxUndecided int, log hclog.Logger) (*Port, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	mux, err := transport.NewMux(listener, transport.MuxConfig{MaxSniffing: maxUndecided, Logger: log})
+	if err != nil {
+		return nil, errors.Join(err, listener.Close())
+	}
+	return &Port{listener: listener, mux: mux, frames: mux.Match(transport.PrefixFrames)}, nil
+}
+
+// ListenFramePort opens a proxy's port for services, tunnels and op 0.
+func (n Network) ListenFramePort(ctx context.Context, address string) (net.Listener, error) {
+	return ingress.Listen(ctx, address)
+}
+
+// Match returns a listener for the connections that begin with prefix. Call it before Serve.
+func (p *Port) Match(prefix string) net.Listener { return p.mux.Match(prefix) }
+
+// Serve hands each connection to its protocol until ctx ends.
+func (p *Port) Serve(ctx context.Context) error { return p.mux.Serve(ctx) }
+
+// Addr returns the address that the port is bound to.
+func (p *Port) Addr() net.Addr { return p.listener.Addr() }
+
+// Close refuses further connections.
+func (p *Port) Close() error { return p.listener.Close() }
+
+// Server answers the frames of one port.
+type Server struct {
+	*transport.Server
+	frames net.Listener
+}
+
+// Frames returns the server for the port's frames.
+func (p *Port) Frames(cfg transport.ServerConfig) (*Server, error) {
+	server, err := transport.NewServer(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return &Server{server, p.frames}, nil
+}
+
+// Run serves until ctx ends or the port closes.
+func (s *Server) Run(ctx context.Context) error { return s.Serve(ctx, s.frames) }
