@@ -49,7 +49,7 @@ func newMapping(f *findings, n *ast.MappingNode, path, kind string) *mapping {
 		}
 		m.fields[name] = value.Value
 		if keyByPath[strings.TrimPrefix(kind+"."+name, ".")].Unused {
-			f.warnf(at, m.keyPath(name), "has no effect yet")
+			f.warnf(at, m.keyPath(name), "has no effect")
 		}
 	}
 	return m

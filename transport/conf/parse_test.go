@@ -38,7 +38,7 @@ func mustParse(t testing.TB, content string) *Config {
 
 func TestExample(t *testing.T) {
 	c := mustParse(t, example(t))
-	const mark = "no effect yet"
+	const mark = "no effect"
 	lines := strings.Split(example(t), "\n")
 	for _, w := range c.Warnings {
 		if !strings.Contains(w.Msg, mark) || !strings.Contains(lines[w.Line-2]+lines[w.Line-1], mark) {

@@ -33,7 +33,7 @@ type Key struct {
 	Default, Range string
 	// Doc says what the key does.
 	Doc string
-	// Unused: the key is checked, and changes nothing yet.
+	// Unused: the key is checked, and changes nothing.
 	Unused bool
 
 	// Range and default of integers (in their unit) and durations (in nanoseconds).

@@ -1,5 +1,5 @@
 # The configuration of one cluster: every key that zero knows, with what it
-# means. Keys that show "default" may be left out; those marked (no effect yet)
+# means. Keys that show "default" may be left out; those marked (no effect)
 # are checked and change nothing. Check a file with
 # `zeroctl config validate FILE`, make it live with `zeroctl config push FILE`.
 #
@@ -14,10 +14,10 @@ basic:
   config_name: shop                  # the cluster's name; required
   user: zero_probe                   # backend account of the host groups that name none:
   password: ${file:/etc/zero/probe.pw} # the proxies probe and warm up with it
-  slow_log_time: 1                   # log statements above this (no effect yet; default 1s)
+  slow_log_time: 1                   # log statements above this (no effect; default 1s)
   push_when_fail: false              # keep a push live even if a proxy refuses it (default false)
 
-# When a proxy takes itself out of service (no effect yet).
+# When a proxy takes itself out of service (no effect).
 stop_service:
   offline_on_lost_keeper: false      # also close the MySQL port (default false)
   offline_swh_rejected_num: 3        # refused switches in a row after which a group counts as down (default 3)
@@ -60,12 +60,12 @@ host_groups:
     # The datasources that can be the primary; the position is the index. Also
     # host names and [ipv6]:port, in quotes.
     write: 10.0.1.11:3306, 10.0.1.12:3306
-    # The servers that serve reads, with @weight (no effect yet; default 1).
+    # The servers that serve reads, with @weight (no effect; default 1).
     read: 10.0.1.12:3306@10, 10.0.1.13:3306@5
     active_write: 0                  # the primary of a NEW group (default 0); later it is ignored
     enable_switch: true              # proxies and the detector may switch (default true)
-    max_conn: 2048                   # connections of one proxy to one datasource (no effect yet; default 1024)
-    init_conn: 16                    # of them opened beforehand (no effect yet; default 0)
+    max_conn: 2048                   # connections of one proxy to one datasource (no effect; default 1024)
+    init_conn: 16                    # of them opened beforehand (no effect; default 0)
     switch:                          # overrides for this group
       frequency: 30
       safe_load: 12.5
@@ -74,7 +74,7 @@ host_groups:
     write:                           # a YAML list works too
       - db-cat-1.example.net:3306
       - db-cat-2.example.net:3306
-    read: ["[2001:db8::13]:3306@2"]  # (no effect yet)
+    read: ["[2001:db8::13]:3306@2"]  # (no effect)
     tls: true                        # connections to these servers are encrypted (default false)
     tls_ca: /etc/zero/db-ca.pem      # on the proxies' hosts; without it MariaDB 11.4 and later prove themselves by the password
     user: catalog_probe              # an account of its own
