@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/transport/host"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 
 // beat sends heartbeats and applies the answers until ctx ends. It logs an outage once.
 func (p *Proxy) beat(ctx context.Context, link Link) {
-	interval, retry := defaultBeat, firstRetry
+	interval, retries := defaultBeat, wait.Backoff{Min: firstRetry, Max: lastRetry}
 	told, disobeyed, heard := false, false, time.Now()
 	for seq := uint64(1); ctx.Err() == nil; seq++ {
 		sent := p.now() // R10: before any redirect or wait
@@ -41,12 +42,13 @@ func (p *Proxy) beat(ctx context.Context, link Link) {
 				told = true
 				p.log.Warn("no keeper answers; keeping the last known state", "error", err)
 			}
-			pause, retry = min(retry, interval), min(2*retry, lastRetry)
+			pause = min(retries.Next(), interval)
 		} else {
 			if told {
 				p.log.Info("keepers answer again", "after", time.Since(heard).Round(time.Millisecond))
 			}
-			told, heard, retry = false, time.Now(), firstRetry
+			told, heard = false, time.Now()
+			retries.Reset()
 			p.answered.Store(int64(time.Since(p.started)))
 			if answer.IntervalMS > 0 {
 				interval = min(max(time.Duration(min(answer.IntervalMS, maxBeat.Milliseconds()))*time.Millisecond, minBeat), maxBeat)

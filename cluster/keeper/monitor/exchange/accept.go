@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/newcomers"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -68,15 +69,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener) {
 	defer context.AfterFunc(ctx, func() { l.Close() })()
 	var running sync.WaitGroup
 	defer running.Wait()
-	for {
-		conn, err := l.Accept()
-		if err != nil {
-			if errors.Is(err, net.ErrClosed) || !sleep(ctx, acceptPause) {
-				return
-			}
-			s.contacts.stranger(kindAddress, l.Addr().String(), caller{}, err)
-			continue
-		}
+	admit := func(conn net.Conn) {
 		ctx, cancel := context.WithCancel(ctx)
 		v := &visit{caller: callerAt(conn.RemoteAddr()), evict: cancel}
 		lane := s.laneOf(v.address)
@@ -84,7 +77,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener) {
 			s.metrics.dropped.WithLabelValues(dropBusy).Inc()
 			cancel()
 			conn.Close()
-			continue
+			return
 		}
 		running.Go(func() {
 			defer cancel()
@@ -96,6 +89,9 @@ func (s *Server) accept(ctx context.Context, l net.Listener) {
 			}
 		})
 	}
+	wait.Accept(ctx, wait.Backoff{Min: acceptPause, Max: acceptPause}, l.Accept, admit, func(err error, _ bool) {
+		s.contacts.stranger(kindAddress, l.Addr().String(), caller{}, err)
+	})
 }
 
 func (s *Server) laneOf(address netip.Addr) *lane {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -31,7 +32,7 @@ func (f *freshReader) read(ctx context.Context) (*fsm.State, error) {
 	}
 	defer f.turn.release()
 	if !f.began.After(arrived) {
-		if !sleep(ctx, freshInterval-time.Since(f.began)) {
+		if !wait.Sleep(ctx, freshInterval-time.Since(f.began)) {
 			return nil, ctx.Err()
 		}
 		began := time.Now()

@@ -54,12 +54,3 @@ func (p *pacer) allow() bool {
 	p.events++
 	return p.events <= 10
 }
-
-// sleep waits for d, and reports whether ctx is still alive.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}

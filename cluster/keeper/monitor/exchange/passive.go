@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -24,7 +25,7 @@ func (s *Server) Poll(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	pollers := make(map[target]context.CancelFunc)
-	for alive := true; alive; alive = sleep(ctx, s.tick) {
+	for alive := true; alive; alive = wait.Sleep(ctx, s.tick) {
 		state := s.cfg.Cluster.State()
 		for t, stop := range pollers {
 			if p := state.MonitorProxy(t.name); p == nil || t != (target{p.Name, p.Address, p.Subject}) {
@@ -62,7 +63,7 @@ func (p *poller) run(ctx context.Context, name string) {
 			more = p.round(ctx, proxy, began)
 		}
 		if !more {
-			sleep(ctx, s.tick-time.Since(began))
+			wait.Sleep(ctx, s.tick-time.Since(began))
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/history"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -320,7 +321,7 @@ func await(t *testing.T, what string, done func() bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	for !done() {
-		if !sleep(ctx, 5*time.Millisecond) {
+		if !wait.Sleep(ctx, 5*time.Millisecond) {
 			t.Fatalf("waited in vain for %s", what)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // yieldFor covers the time in which an ordinary switch holds the clients' writes.
@@ -22,10 +23,7 @@ type switchYield struct {
 // wait returns when requests may go on, or when ctx ends.
 func (y *switchYield) wait(ctx context.Context, state *fsm.State) {
 	if left := y.left(state.Groups(), time.Now()); left > 0 {
-		select {
-		case <-time.After(left):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, left)
 	}
 }
 

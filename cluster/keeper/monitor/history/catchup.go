@@ -7,15 +7,16 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // catchUp maintains the local file. Each round applies retention and copies the blocks that only other keepers have.
 func (s *Store) catchUp(ctx context.Context) {
-	for warned, wait := false, time.Duration(0); ; wait = s.cfg.round { // reads may be partial until the first round ends
+	for warned, pause := false, time.Duration(0); ; pause = s.cfg.round { // reads may be partial until the first round ends
 		err := s.replica.tidy(ctx)
 		created, reports := s.replica.usage.Load().Created, s.survey(ctx, marksRequest{})
 		s.clock.learn(reports)
-		if pause(ctx, wait) != nil { // blocks in flight arrive meanwhile, and need no copy
+		if !wait.Sleep(ctx, pause) { // blocks in flight arrive meanwhile, and need no copy
 			return
 		}
 		if err == nil {
@@ -117,8 +118,8 @@ func (s *Store) copy(ctx context.Context, peer api.Member, in stamps) error {
 			return err
 		}
 		s.copied.Add(float64(len(p.Blocks)))
-		if err := pause(ctx, time.Since(began)); err != nil {
-			return err
+		if !wait.Sleep(ctx, time.Since(began)) {
+			return ctx.Err()
 		}
 		in.First = p.Last + 1
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Accepting returns why senders should hold their values back, or nil. It never waits.
@@ -24,11 +25,11 @@ func (s *Store) probe(ctx context.Context) error {
 
 // watch keeps the answer of Accepting current.
 func (s *Store) watch(ctx context.Context) {
-	for wait := s.cfg.round; pause(ctx, wait) == nil; {
+	for pause := s.cfg.round; wait.Sleep(ctx, pause); {
 		err := s.probe(ctx)
 		s.refusal.Store(&err)
-		if wait = s.cfg.round; err != nil {
-			wait /= 4
+		if pause = s.cfg.round; err != nil {
+			pause /= 4
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Cursor is a place in the order of arrival. It means the same on every keeper. Zero is the beginning.
@@ -65,8 +66,8 @@ func (s *Store) settled(ctx context.Context, after uint64) (uint64, error) {
 		if err != nil || m.Fence > after {
 			return m.Fence, err
 		}
-		if err := pause(ctx, s.cfg.round/2); err != nil || m.Newest > after {
-			return m.Newest, err
+		if !wait.Sleep(ctx, s.cfg.round/2) || m.Newest > after {
+			return m.Newest, ctx.Err()
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -80,8 +81,8 @@ func (r *replica) find(ctx context.Context, q query) (found, error) {
 			s.cut()
 			return s.found, err
 		}
-		if err := pause(ctx, searchSlice*time.Duration(len(r.searches))); err != nil {
-			return found{}, err
+		if !wait.Sleep(ctx, searchSlice*time.Duration(len(r.searches))) {
+			return found{}, ctx.Err()
 		}
 	}
 }

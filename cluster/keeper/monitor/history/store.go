@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -114,7 +115,7 @@ func (s *Store) run(ctx context.Context) {
 // awaitUse returns false if ctx ends before anything needs the file.
 func (s *Store) awaitUse(ctx context.Context) bool {
 	for s.replica.unused() {
-		if pause(ctx, s.cfg.round/4) != nil {
+		if !wait.Sleep(ctx, s.cfg.round/4) {
 			return false
 		}
 	}
@@ -142,13 +143,4 @@ func (s *Store) Handlers() wire.Handlers {
 
 func handle[B, A any](f func(context.Context, B) (A, error), required []string, roles ...string) wire.Handler {
 	return rpc.Handle(func(ctx context.Context, r *rpc.Request[B]) (A, error) { return f(ctx, r.Body) }, required, roles...)
-}
-
-// pause waits for d, or returns the error of ctx.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err()
 }

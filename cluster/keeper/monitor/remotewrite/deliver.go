@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -38,7 +40,7 @@ func (s *Sender) deliver(ctx context.Context, samples []sample) bool {
 	if !ok || refused == nil {
 		return ok
 	}
-	if refused.unexplained() && s.streak%burst == 0 && !sleep(ctx, min(firstPause<<min(s.streak/burst, 16), maxPause)) {
+	if refused.unexplained() && s.streak%burst == 0 && !wait.Sleep(ctx, min(firstPause<<min(s.streak/burst, 16), maxPause)) {
 		return false
 	}
 	switch n := len(samples); {

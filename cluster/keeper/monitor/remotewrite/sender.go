@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/history"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -137,19 +138,9 @@ func (s *Sender) retry(ctx context.Context, problem string, call func() error) b
 		if refused, ok := errors.AsType[*refusal](err); ok {
 			pause = max(pause, min(refused.wait, maxWait))
 		}
-		if !sleep(ctx, pause) {
+		if !wait.Sleep(ctx, pause) {
 			return false
 		}
-	}
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }
 
