@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // ErrRecovery is the base of the refusals of Skip and Alone: nothing was changed.
@@ -113,7 +114,7 @@ func (o *Offline) backup(suffix string) (string, error) {
 		}
 		names[i] = to
 	}
-	if err := syncDir(o.dir); err != nil {
+	if err := durable.SyncDir(o.dir); err != nil {
 		return "", fmt.Errorf("back up: %w", err)
 	}
 	return strings.Join(names, ", "), nil
@@ -133,7 +134,7 @@ func copyDir(from, to string) error {
 			return err
 		}
 	}
-	return syncDir(to)
+	return durable.SyncDir(to)
 }
 
 // copyFile copies a file to a new one, which is durable.

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/cluster/boltpages"
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 const (
@@ -127,7 +128,7 @@ func openBoltAs(dir string, readOnly bool) (store *raftboltdb.BoltStore, err err
 	case err == nil && readOnly:
 		return store, nil
 	case err == nil:
-		return store, syncDir(dir)
+		return store, durable.SyncDir(dir)
 	case errors.Is(err, ErrDamaged):
 		return nil, err
 	case errors.Is(err, bbolterrors.ErrTimeout):
@@ -172,18 +173,6 @@ func checkFile(dir string, readOnly bool) error {
 	}
 	if err := boltpages.Check(path); err != nil {
 		return fmt.Errorf("%w: %s: %w. %s", ErrDamaged, path, err, rejoinHint)
-	}
-	return nil
-}
-
-// syncDir makes a new file in dir durable.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("sync %s: %w", dir, err)
-	}
-	if err := errors.Join(d.Sync(), d.Close()); err != nil {
-		return fmt.Errorf("sync %s: %w", dir, err)
 	}
 	return nil
 }

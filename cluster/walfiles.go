@@ -11,6 +11,8 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // walFiles stores a WAL's segments. Unlike raft-wal's own files, they also work
@@ -69,7 +71,7 @@ func (f walFiles) Delete(dir, name string) error {
 	if err := os.Remove(filepath.Join(dir, name)); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return durable.SyncDir(dir)
 }
 
 // OpenReader opens a segment that is full.
@@ -107,7 +109,7 @@ func (f *walFile) Sync() error {
 		return &fs.PathError{Op: "sync", Path: f.Name(), Err: err}
 	}
 	var err error
-	f.named.Do(func() { err = syncDir(f.dir) })
+	f.named.Do(func() { err = durable.SyncDir(f.dir) })
 	return err
 }
 

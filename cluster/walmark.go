@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
+
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 const (
@@ -37,7 +39,7 @@ func openMark(dir string, fresh, readOnly bool) (*walMark, error) {
 	}
 	m := &walMark{file: file}
 	if fresh {
-		err = errors.Join(m.set(0, 0), m.sync(), syncDir(dir))
+		err = errors.Join(m.set(0, 0), m.sync(), durable.SyncDir(dir))
 	} else {
 		err = m.read()
 	}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // inventory summarizes a data directory. The agent's account sees no user's table, so the files must tell.
@@ -85,11 +86,7 @@ func removeEmpty(dirs ...string) {
 
 func syncDirs(dirs ...string) error {
 	for _, dir := range dirs {
-		f, err := os.Open(dir)
-		if err == nil {
-			err = errors.Join(f.Sync(), f.Close())
-		}
-		if err != nil {
+		if err := durable.SyncDir(dir); err != nil {
 			return err
 		}
 	}

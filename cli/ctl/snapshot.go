@@ -16,6 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // snapshotCommand is "zeroctl snapshot".
@@ -153,7 +154,7 @@ func saveFile(path string, data []byte, overwrite bool) (err error) {
 	if err = giveName(temp.Name(), path, overwrite); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return durable.SyncDir(dir)
 }
 
 // giveName gives the temporary file its name. A link, unlike a rename, fails when
@@ -174,19 +175,6 @@ func giveName(temp, path string, overwrite bool) error {
 	}
 	if err := os.Remove(temp); err != nil {
 		return fmt.Errorf("save %s: %w", path, err)
-	}
-	return nil
-}
-
-// syncDir makes a new directory entry durable.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("sync %s: %w", dir, err)
-	}
-	defer d.Close()
-	if err := d.Sync(); err != nil {
-		return fmt.Errorf("sync %s: %w", dir, err)
 	}
 	return nil
 }

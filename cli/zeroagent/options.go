@@ -93,13 +93,9 @@ func (o *options) app() daemon.App {
 	return app
 }
 
-func (o *options) validate() error {
-	if o.name == "" {
-		name, err := os.Hostname()
-		if err != nil {
-			return fmt.Errorf("--name is needed: this host does not know its own: %w", err)
-		}
-		o.name = name
+func (o *options) validate() (err error) {
+	if o.name, err = link.Name(o.name); err != nil {
+		return err
 	}
 	if _, err := conf.ParseDatasource(o.mysql); err != nil {
 		return fmt.Errorf("--mysql: %w", err)
@@ -107,10 +103,8 @@ func (o *options) validate() error {
 	if host, _, err := net.SplitHostPort(o.mysql); err != nil || host == "" {
 		return fmt.Errorf("--mysql %q: want host:port", o.mysql)
 	}
-	for _, k := range o.keepers {
-		if _, port, err := net.SplitHostPort(k); err != nil || port == "" {
-			return fmt.Errorf("--keepers: %q: want host:port", k)
-		}
+	if err := link.CheckKeepers(o.keepers); err != nil {
+		return err
 	}
 	switch {
 	case o.data == "":
@@ -123,7 +117,7 @@ func (o *options) validate() error {
 	if err := o.validateListen(); err != nil {
 		return err
 	}
-	_, err := o.secret(o.password)()
+	_, err = o.secret(o.password)()
 	if err != nil {
 		return fmt.Errorf("--password-ref: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -88,13 +89,9 @@ func (o *options) app() daemon.App {
 	}
 }
 
-func (o *options) validate() error {
-	if o.name == "" {
-		name, err := hostname()
-		if err != nil {
-			return err
-		}
-		o.name = name
+func (o *options) validate() (err error) {
+	if o.name, err = link.Name(o.name); err != nil {
+		return err
 	}
 	if o.advertise == "" {
 		o.advertise = o.listen

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"sync"
 	"time"
 
@@ -21,14 +20,6 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
-
-func hostname() (string, error) {
-	name, err := os.Hostname()
-	if err != nil {
-		return "", fmt.Errorf("--name is needed: this host does not know its own: %w", err)
-	}
-	return name, nil
-}
 
 // closeTimeout bounds how long leadership is handed over and stores are closed.
 const closeTimeout = 5 * time.Second

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"time"
 
@@ -72,13 +71,9 @@ func (o *options) app() daemon.App {
 	}
 }
 
-func (o *options) validate() error {
-	if o.name == "" {
-		name, err := os.Hostname()
-		if err != nil {
-			return fmt.Errorf("--name is needed: this host does not know its own: %w", err)
-		}
-		o.name = name
+func (o *options) validate() (err error) {
+	if o.name, err = link.Name(o.name); err != nil {
+		return err
 	}
 	if o.advertise == "" {
 		o.advertise = o.mysql
@@ -86,10 +81,8 @@ func (o *options) validate() error {
 	if _, _, err := net.SplitHostPort(o.mysql); err != nil {
 		return fmt.Errorf("--mysql: %w", err)
 	}
-	for _, k := range o.keepers {
-		if _, port, err := net.SplitHostPort(k); err != nil || port == "" {
-			return fmt.Errorf("--keepers: %q: want host:port", k)
-		}
+	if err := link.CheckKeepers(o.keepers); err != nil {
+		return err
 	}
 	if o.lendToken.Given() {
 		if _, err := o.lendToken.Resolve(o.dev); err != nil {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/token"
+
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // mapping is a checked mapping node: its keys are known and given once. A nil
@@ -78,39 +80,10 @@ func (m *mapping) hint(name string) string {
 	if places := sectionOfKey[name]; len(places) > 0 {
 		return "; it belongs in " + strings.Join(places, " or ")
 	}
-	best, distance := "", 3
-	for _, known := range keysOf[m.kind] {
-		if d := editDistance(name, known); d < distance {
-			best, distance = known, d
-		}
-	}
-	if best != "" {
+	if best := literal.Closest(name, keysOf[m.kind]); best != "" {
 		return "; did you mean " + best + "?"
 	}
 	return "; known here: " + strings.Join(keysOf[m.kind], ", ")
-}
-
-// editDistance returns the Levenshtein distance, or MaxName if either string is longer than MaxName.
-func editDistance(a, b string) int {
-	if len(a) > MaxName || len(b) > MaxName {
-		return MaxName
-	}
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := 1
-			if a[i] == b[j] {
-				cost = 0
-			}
-			diagonal, row[j+1] = row[j+1], min(row[j+1]+1, row[j]+1, diagonal+cost)
-		}
-	}
-	return row[len(b)]
 }
 
 // has reports whether the key is present, valid or not.

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 const (
@@ -81,13 +83,7 @@ func (d directory) mkdir(dir string) error {
 	return d.sync(path.Dir(dir))
 }
 
-func (d directory) sync(dir string) error {
-	f, err := os.Open(d.path(dir))
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
+func (d directory) sync(dir string) error { return durable.SyncDir(d.path(dir)) }
 
 func (d directory) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	if err := checkKey(key); err != nil {

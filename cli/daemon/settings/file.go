@@ -14,6 +14,8 @@ import (
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
+
+	"github.com/zerokeeper/zero/transport/literal"
 )
 
 // Limits of a settings file: bytes, list entries, and occurrences of each YAML indicator character. The parser's
@@ -210,38 +212,15 @@ func oneLine(err error) string {
 
 // suggestion offers the closest flag name for a likely typo.
 func suggestion(flags []Flag, name string) string {
-	if len(name) > 64 {
-		return ""
-	}
-	best, least := "", 3
+	var names []string
 	for _, f := range flags {
-		if d := distance(name, f.Name); d < least && f.Name != ConfigFlag {
-			best, least = f.Name, d
+		if f.Name != ConfigFlag {
+			names = append(names, f.Name)
 		}
 	}
+	best := literal.Closest(name, names)
 	if best == "" {
 		return ""
 	}
 	return fmt.Sprintf("; did you mean %q?", best)
-}
-
-// distance is the number of single-byte edits from a to b.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }
