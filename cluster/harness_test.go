@@ -18,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -206,16 +207,7 @@ func (f *fleet) eventually(what string, ok func() bool) {
 	eventually(f.t, what, ok)
 }
 
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(15 * time.Second)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("never: %s", what)
-		}
-		pause(t.Context(), 5*time.Millisecond)
-	}
-}
+var eventually = testkit.Patience(15 * time.Second).Eventually
 
 func pause(ctx context.Context, d time.Duration) { wait.Sleep(ctx, d) }
 

@@ -2,15 +2,9 @@ package transport
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
 	"io"
-	"math/big"
 	"net"
 	"os"
 	"sync"
@@ -18,6 +12,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -60,17 +56,7 @@ func background(t testing.TB, f func(ctx context.Context) error) (stop func()) {
 	return stop
 }
 
-// eventually waits for a condition, for ten seconds at most.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("never: %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
+var eventually = testkit.Patience(10 * time.Second).Eventually
 
 func write(t testing.TB, conn net.Conn, b []byte) {
 	t.Helper()
@@ -94,25 +80,6 @@ func wantClosed(t testing.TB, conn net.Conn) {
 // certificates makes a server's and a client's TLS configuration for 127.0.0.1.
 func certificates(t testing.TB) (server, client *tls.Config) {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "keeper"},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, &template, &template, &key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	leaf, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pool := x509.NewCertPool()
-	pool.AddCert(leaf)
-	own := tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}
-	return &tls.Config{Certificates: []tls.Certificate{own}, ClientCAs: pool}, &tls.Config{RootCAs: pool, Certificates: []tls.Certificate{own}}
+	own := testkit.Issue(t, testkit.CertificateConfig{Name: "keeper"})
+	return &tls.Config{Certificates: own.Chain(), ClientCAs: own.Pool()}, &tls.Config{RootCAs: own.Pool(), Certificates: own.Chain()}
 }

@@ -1,18 +1,16 @@
 package rpc
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc/codes"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // changes checks the code of every call that changes the server. Health answers in any case.
@@ -54,18 +52,9 @@ func TestToken(t *testing.T) {
 
 // issue writes a self-signed certificate and its key into one file.
 func issue(t *testing.T, file string, usage x509.ExtKeyUsage) []tls.Certificate {
-	public, private, err := ed25519.GenerateKey(rand.Reader)
-	ok(t, err)
-	template := &x509.Certificate{NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, ExtKeyUsage: []x509.ExtKeyUsage{usage}}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	ok(t, err)
-	key, err := x509.MarshalPKCS8PrivateKey(private)
-	ok(t, err)
-	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
-	ok(t, os.WriteFile(file, text, 0o600))
-	pair, err := tls.X509KeyPair(text, text)
-	ok(t, err)
-	return []tls.Certificate{pair}
+	cert := testkit.Issue(t, testkit.CertificateConfig{Usage: []x509.ExtKeyUsage{usage}})
+	ok(t, cert.Write(file, file))
+	return cert.Chain()
 }
 
 func TestCertificates(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func (s *scene) is(err, want error) {
@@ -68,13 +69,12 @@ func TestStorage(t *testing.T) {
 		s.must(os.WriteFile(s.path("hosts"), []byte("127.0.0.1 localhost s3.test backups.s3.test\n"), 0o644))
 		s.must(unix.Mount(s.path("hosts"), "/etc/hosts", "", unix.MS_BIND, ""))
 		defer unix.Unmount("/etc/hosts", unix.MNT_DETACH)
-		made, err := s.fleet.Run(s.Context(), "openssl", strings.Fields(
-			"req -x509 -newkey ed25519 -nodes -keyout key.pem -out cert.pem -subj /CN=s3 -addext subjectAltName=DNS:backups.s3.test")...)
-		s.must(expect(err == nil && made.Code == 0, "openssl: %+v, %v", made, err))
+		cert := testkit.Issue(s, testkit.CertificateConfig{Name: "s3", Hosts: []string{"backups.s3.test"}})
+		s.must(cert.Write(s.path("cert.pem"), s.path("key.pem")))
 		s.startS3("tls", fault.Driver, "127.0.0.1:7443", "--cert", s.path("cert.pem"), "--key", s.path("key.pem"), "--virtual-domain", "s3.test")
 		cfg := storageAt("https://s3.test:7443")
 		cfg.VirtualHost = true
-		_, err = s.open(cfg).List(s.Context(), "")
+		_, err := s.open(cfg).List(s.Context(), "")
 		s.must(expect(err != nil && strings.Contains(err.Error(), "unknown authority"), "without the CA: %v", err))
 		cfg.CAFile = s.path("cert.pem")
 		s.roundTrip(s.open(cfg), part+1)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const (
@@ -47,25 +49,13 @@ func (o *operator) on(host, script string) string {
 	return strings.TrimSpace(out)
 }
 
-// eventually waits for what must become true.
+// eventually waits for what must become true. A command of the manual may take the whole time.
 func (o *operator) eventually(d time.Duration, what string, fn func(ctx context.Context) error) {
 	o.Helper()
 	ctx, cancel := context.WithTimeout(o.ctx, d)
 	defer cancel()
-	var last error
-	for {
-		err := fn(ctx)
-		if err == nil {
-			return
-		}
-		if ctx.Err() == nil || last == nil { // keep the cause, not the timeout
-			last = err
-		}
-		select {
-		case <-ctx.Done():
-			o.Fatalf("%s: not within %v: %v", what, d, last)
-		case <-time.After(200 * time.Millisecond):
-		}
+	if err := testkit.Poll(ctx, 200*time.Millisecond, func(context.Context) error { return fn(ctx) }); err != nil {
+		o.Fatalf("%s: %v", what, err)
 	}
 }
 

@@ -34,10 +34,11 @@ func newScene(t *testing.T, ctx context.Context) *scene {
 	t.Helper()
 	testkit.NeedMaria(t)
 	f := fleet.ForTest(t, fleet.Options{})
-	encryption, err := certificate(f.Dir())
-	if err != nil {
+	cert := filepath.Join(f.Dir(), "server.pem")
+	if err := testkit.Issue(t, testkit.CertificateConfig{Name: "mirror", Hosts: []string{}}).Write(cert, cert); err != nil {
 		t.Fatal(err)
 	}
+	encryption := []string{"--ssl-cert=" + cert, "--ssl-key=" + cert}
 	s, err := stage.Set(ctx, f, stage.Config{Servers: 2, Lease: lease, ServerArgs: append(encryption, fmt.Sprintf("--max-allowed-packet=%d", maxPacket), "--local-infile=1")})
 	if err != nil {
 		t.Fatal(err)

@@ -2,17 +2,9 @@ package monitoring
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/rsa"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
-	"net"
-	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,14 +16,7 @@ import (
 
 // writeCertificate replaces a file with a key and a self-signed certificate, which also serves as its own CA.
 func writeCertificate(t *testing.T, file string, until time.Time) {
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	must(t, err)
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "site"}, NotAfter: until, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	must(t, err)
-	must(t, os.WriteFile(file, slices.Concat(
-		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
-		pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})), 0o600))
+	must(t, testkit.Issue(t, testkit.CertificateConfig{NotAfter: until, RSA: true}).Write(file, file))
 }
 
 // shakeHands verifies a port by the file, and shows the file's certificate. With TLS 1.2, the client learns of a refusal at once.

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // curl ignores the user's settings and proxies.
@@ -27,7 +29,8 @@ http {
 
 // startNginx serves the lab's directory at the plant.
 func (l lab) startNginx() {
-	l.sh("openssl req -x509 -newkey ed25519 -nodes -keyout key.pem -out cert.pem -subj /CN=secure.test")
+	cert := testkit.Issue(l, testkit.CertificateConfig{Name: "secure.test", Hosts: []string{"secure.test"}})
+	l.must(cert.Write(l.path("cert.pem"), l.path("key.pem")))
 	l.startServer(80, "nginx", "-e", "stderr", "-p", l.path("nginx"), "-c", l.write("nginx.conf", nginxConfig))
 }
 

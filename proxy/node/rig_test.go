@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/proxy/directory"
 	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/transport"
@@ -22,7 +23,6 @@ import (
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/stream"
 	"github.com/zerokeeper/zero/transport/tunnel"
-	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -56,11 +56,7 @@ func (r *rig) must(err error) {
 
 func (r *rig) until(what string, holds func() bool) {
 	r.Helper()
-	for start := time.Now(); !holds(); wait.Sleep(r.Context(), 2*time.Millisecond) {
-		if time.Since(start) > patience {
-			r.Fatal("still waiting until", what)
-		}
-	}
+	testkit.Patience(patience).Eventually(r, what, holds)
 }
 
 func next[T any](r *rig, c <-chan T) (v T) {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func TestSpellingsOfASubject(t *testing.T) {
@@ -35,8 +37,8 @@ func TestSpellingsOfASubject(t *testing.T) {
 
 func TestPeersAreVerifiedByTheLatestCA(t *testing.T) {
 	peer := func(untilHour int, usage x509.ExtKeyUsage) ([]*x509.Certificate, []byte) {
-		cert, text := selfSigned(t, x509.Certificate{Subject: pkix.Name{CommonName: "dc1"}, NotAfter: hour(untilHour), ExtKeyUsage: []x509.ExtKeyUsage{usage}})
-		return []*x509.Certificate{cert}, text
+		cert := testkit.Issue(t, testkit.CertificateConfig{Name: "dc1", NotBefore: hour(-2), NotAfter: hour(untilHour), Usage: []x509.ExtKeyUsage{usage}})
+		return []*x509.Certificate{cert.Leaf}, cert.PEM()
 	}
 	expired, expiredCA := peer(-1, x509.ExtKeyUsageServerAuth)
 	renewed, renewedCA := peer(1, x509.ExtKeyUsageClientAuth)

@@ -1,9 +1,6 @@
 package auth
 
 import (
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"os"
 	"path/filepath"
@@ -13,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 var began = time.Now().Truncate(time.Second)
@@ -26,22 +25,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// selfSigned returns a certificate, and its PEM text with the key.
-func selfSigned(t *testing.T, template x509.Certificate) (*x509.Certificate, []byte) {
-	key, err := newP256()
-	must(t, err)
-	der, err := x509.CreateCertificate(rand.Reader, &template, &template, key.Public(), key)
-	must(t, err)
-	cert, err := x509.ParseCertificate(der)
-	must(t, err)
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	must(t, err)
-	return cert, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)
-}
-
 func validIn(t *testing.T, fromHour, untilHour int) []byte {
-	_, text := selfSigned(t, x509.Certificate{NotBefore: hour(fromHour), NotAfter: hour(untilHour)})
-	return text
+	return testkit.Issue(t, testkit.CertificateConfig{NotBefore: hour(fromHour), NotAfter: hour(untilHour)}).PEM()
 }
 
 // replace gives the file a new content and a new modification time.

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // TestMain is also the process that the tests kill and stop.
@@ -60,14 +62,7 @@ func exists(path string) bool {
 	return err == nil
 }
 
-func eventually(t *testing.T, what string, f func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !f(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not in time: %s", what)
-		}
-	}
-}
+var eventually = testkit.Patience(10 * time.Second).Eventually
 
 func TestNothingIsArmed(t *testing.T) {
 	dir, _ := arm(t, "")

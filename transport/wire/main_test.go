@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -61,17 +63,7 @@ func start(t testing.TB, inv *Invoker) {
 	})
 }
 
-// eventually waits for a condition, for ten seconds at most.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(10 * time.Second)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("never: %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
+var eventually = testkit.Patience(10 * time.Second).Eventually
 
 // rawFrame is one op-2 frame with m.
 func rawFrame(t testing.TB, m *Message) []byte {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/enter"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // bound is for all that should happen soon.
@@ -112,13 +113,7 @@ func nothingLeft(t *testing.T, dir string) {
 	}
 }
 
-// eventually waits for a condition.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	if err := waitFor(t.Context(), bound, func() (bool, error) { return ok(), nil }); err != nil {
-		t.Fatalf("%s: %v", what, err)
-	}
-}
+var eventually = testkit.Patience(bound).Eventually
 
 func must(t *testing.T, err error) {
 	t.Helper()

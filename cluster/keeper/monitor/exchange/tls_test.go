@@ -1,62 +1,33 @@
 package exchange
 
 import (
-	"crypto/rand"
-	"crypto/rsa"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
-var testKey = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
-
-// issue returns a certificate. Without an issuer, the certificate is a self-signed authority.
-func issue(t *testing.T, name string, issuer *x509.Certificate) tls.Certificate {
-	key, err := testKey()
-	must(t, err)
-	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: name, Organization: []string{"Site"}}, NotAfter: time.Now().Add(time.Hour),
-		IsCA: issuer == nil, BasicConstraintsValid: true,
-	}
-	if issuer == nil {
-		issuer = template
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, issuer, key.Public(), key)
-	must(t, err)
-	leaf, err := x509.ParseCertificate(der)
-	must(t, err)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}
-}
-
 func TestTLS(t *testing.T) {
 	const subject = "CN=proxy,O=Site"
-	ca, dir := issue(t, "ca", nil), t.TempDir()
-	write := func(name, kind string, der []byte) string {
-		must(t, os.WriteFile(filepath.Join(dir, name), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
-		return filepath.Join(dir, name)
+	issue := func(name string, issuer *testkit.Certificate) *testkit.Certificate {
+		return testkit.Issue(t, testkit.CertificateConfig{Name: name, Organization: "Site", Issuer: issuer, RSA: true})
 	}
-	port := Port{
-		CAFile:   write("ca", "CERTIFICATE", ca.Leaf.Raw),
-		CertFile: write("cert", "CERTIFICATE", issue(t, "keeper", ca.Leaf).Leaf.Raw),
-		KeyFile:  write("key", "RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(ca.PrivateKey.(*rsa.PrivateKey))),
-	}
+	ca, dir := issue("ca", nil), t.TempDir()
+	port := Port{CAFile: filepath.Join(dir, "ca"), CertFile: filepath.Join(dir, "cert"), KeyFile: filepath.Join(dir, "key")}
+	must(t, os.WriteFile(port.CAFile, ca.CertPEM, 0o600))
+	must(t, issue("keeper", ca).Write(port.CertFile, port.KeyFile))
 	for name, c := range map[string]struct {
 		cert  tls.Certificate
 		cause string
 	}{
-		"right":           {issue(t, "proxy", ca.Leaf), ""},
-		"other subject":   {issue(t, "other", ca.Leaf), "another subject: CN=other,O=Site"},
-		"other authority": {issue(t, "proxy", nil), "unknown authority"},
+		"right":           {issue("proxy", ca).Certificate, ""},
+		"other subject":   {issue("other", ca).Certificate, "another subject: CN=other,O=Site"},
+		"other authority": {issue("proxy", nil).Certificate, "unknown authority"},
 	} {
 		peer := &tls.Config{
 			Certificates: []tls.Certificate{c.cert}, ClientAuth: tls.RequireAnyClientCert, InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12,

@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -169,13 +170,7 @@ func background(t *testing.T, run func(context.Context)) (stop func()) {
 
 func eventually(t *testing.T, ok func() bool) {
 	t.Helper()
-	for late, tick := time.After(30*time.Second), time.Tick(2*time.Millisecond); !ok(); {
-		select {
-		case <-late:
-			t.Fatal("the condition never held")
-		case <-tick:
-		}
-	}
+	testkit.Eventually(t, "the condition", ok)
 }
 
 func must(t *testing.T, err error) {
