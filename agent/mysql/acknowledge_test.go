@@ -62,6 +62,7 @@ func released(t *testing.T, written chan error) {
 // TestLostAcknowledgements: no write releases commits that wait for a lost
 // acknowledgement while others wait behind them, and any replica that has them does.
 func TestLostAcknowledgements(t *testing.T) {
+	t.Parallel()
 	for _, commits := range []int{1, 3} {
 		a, b, c := servers(t)
 		written := lose(t, a, b, c, commits)
@@ -94,6 +95,7 @@ func TestLostAcknowledgements(t *testing.T) {
 
 // TestNobodyWaits: nothing is acknowledged, and nobody asked for the turn.
 func TestNobodyWaits(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b, c)
@@ -108,6 +110,7 @@ func TestNobodyWaits(t *testing.T) {
 // TestAcknowledgesOnlyInItsTurn (R19, R20): not when it may not, does not acknowledge, was stopped, or
 // was stopped between its first look and its turn.
 func TestAcknowledgesOnlyInItsTurn(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	written := lose(t, a, b, c, 2)
 	sb := b.server(t)
@@ -153,6 +156,7 @@ func TestAcknowledgesOnlyInItsTurn(t *testing.T) {
 // TestVouchesForWhatItReceived: a position that a replica names counts only for what
 // it has received in GTIDs.
 func TestVouchesForWhatItReceived(t *testing.T) {
+	t.Parallel()
 	tests := []struct {
 		name, received, want string
 		ok                   bool
@@ -190,6 +194,7 @@ func TestVouchesForWhatItReceived(t *testing.T) {
 
 // TestAcknowledgesOverTLS: the login and the dump are on the wire as the source wants them.
 func TestAcknowledgesOverTLS(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	written := lose(t, a, b, c, 2)
 	a.exec(t, "SET SESSION sql_log_bin=0; ALTER USER '"+replUser+"'@localhost REQUIRE SSL")
@@ -197,7 +202,7 @@ func TestAcknowledgesOverTLS(t *testing.T) {
 	if _, err := b.server(t).AcknowledgeReceived(t.Context(), always); err == nil {
 		t.Error("an account that must use TLS was let in without")
 	}
-	pem := filepath.Join(filepath.Dir(a.dir), "cert.pem")
+	pem := filepath.Join(certificates, "cert.pem")
 	foreign := b.server(t, func(cfg *Config) { cfg.ReplicationTLS = ReplicationTLS{Enabled: true, Verify: true} })
 	if _, err := foreign.AcknowledgeReceived(t.Context(), always); err == nil {
 		t.Error("a certificate that nobody vouches for was accepted")
@@ -210,6 +215,7 @@ func TestAcknowledgesOverTLS(t *testing.T) {
 // TestFenceOfLostAcknowledgements: a fence that waits for such commits ends with the
 // acknowledgement, kills none of them, and what they wrote is before its position.
 func TestFenceOfLostAcknowledgements(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	written := lose(t, a, b, c, 2)
 	type fenced struct {

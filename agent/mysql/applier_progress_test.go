@@ -8,6 +8,7 @@ import (
 
 // TestDrainLiftsDelay: a replica that applies an hour late on purpose is drained at once.
 func TestDrainLiftsDelay(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	s := b.server(t)
 	b.exec(t, "STOP SLAVE; CHANGE MASTER TO MASTER_DELAY=3600; START SLAVE")
@@ -26,6 +27,7 @@ func TestDrainLiftsDelay(t *testing.T) {
 // TestDrainSaysWhetherItIsAtWork: within one transaction no position moves; one that waits for a
 // lock is not at work.
 func TestDrainSaysWhetherItIsAtWork(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	s := b.server(t)
 	a.exec(t, "USE app; CREATE TABLE app.pages(n INT, page VARCHAR(40)); INSERT INTO app.pages SELECT seq, MD5(seq) FROM seq_1_to_20000")

@@ -9,8 +9,8 @@ import (
 
 // A proxy that gave up too many logins is refused, until the agent lets it in. 127.0.0.1 is never counted, 127.0.0.2 is.
 func TestUnblockHosts(t *testing.T) {
-	needCluster(t)
-	n := cluster.nodes[0]
+	t.Parallel()
+	n := loneServer(t)
 	n.exec(t, "SET SESSION sql_log_bin=0; CREATE USER visitor@'127.0.0.2'; SET GLOBAL max_connect_errors=2")
 	t.Cleanup(func() { n.exec(t, "SET SESSION sql_log_bin=0; DROP USER visitor@'127.0.0.2'") })
 	greeting := func() string {

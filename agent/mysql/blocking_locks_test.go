@@ -1,12 +1,14 @@
 package mysql
 
 import (
+	"database/sql"
 	"testing"
 	"time"
 )
 
 // TestDrainClearsItsWay: a report that reads on the replica, and a backup's lock, hold up no failover.
 func TestDrainClearsItsWay(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	s := b.server(t)
 	report := b.login(t, "app")
@@ -25,7 +27,9 @@ func TestDrainClearsItsWay(t *testing.T) {
 	drained()
 	b.exec(t, "START SLAVE") // it follows a again
 	caughtUp(t, a, b)
-	b.exec(t, "FLUSH TABLES WITH READ LOCK")
+	backup := must[*sql.Conn](t)(b.proc.DB().Conn(t.Context()))
+	defer backup.Close()
+	run(t, backup, "FLUSH TABLES WITH READ LOCK")
 	a.exec(t, "INSERT INTO app.t(v) VALUES (2)")
 	hasReceived(t, a, b)
 	drained()
@@ -33,6 +37,7 @@ func TestDrainClearsItsWay(t *testing.T) {
 
 // TestFollowClearsItsWay: another primary is followed although a report reads what an ALTER waits for.
 func TestFollowClearsItsWay(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	report := b.login(t, "app")
 	run(t, report, "START TRANSACTION")

@@ -11,6 +11,7 @@ import (
 // TestBypass: the accounts that read_only does not stop are found, except the
 // agent's and the administrators'.
 func TestBypass(t *testing.T) {
+	t.Parallel()
 	_, b, _ := servers(t)
 	s := b.server(t, func(c *Config) { c.AdminUsers = []string{"root", "boss"} })
 	if got, err := s.Bypass(t.Context()); err != nil || len(got) != 0 {
@@ -30,6 +31,7 @@ func TestBypass(t *testing.T) {
 // TestGreets: a server that is stopped says nothing to a new connection, one that
 // goes on does, also to somebody whom it would not let in.
 func TestGreets(t *testing.T) {
+	t.Parallel()
 	_, b, _ := servers(t)
 	s := b.server(t, func(c *Config) { c.User = "nobody" })
 	if err := s.Greets(within(t, 5*time.Second)); err != nil {

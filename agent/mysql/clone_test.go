@@ -43,6 +43,7 @@ func TestForgotten(t *testing.T) {
 // A server is rebuilt from a copy of the primary's data, as mariadb-dump and mariadb-backup leave it: with a position, and
 // an empty binary log. When it is the primary later, the others follow it.
 func TestCloneInherits(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b, c)
@@ -82,6 +83,7 @@ func TestCloneInherits(t *testing.T) {
 // What a replica has received since its source was asked is not errant: an order to
 // follow that was cut short when replication ran already, and came again.
 func TestFollowAgainWithAnOldState(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (0)")
 	src := a.source()

@@ -13,54 +13,41 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // onVolume starts a server whose binary log has a small volume of its own, in a mount
 // namespace that ends with it. It returns the volume's directory as this process sees it.
 func onVolume(t *testing.T) (n *node, volume string) {
 	t.Helper()
-	needCluster(t)
+	testkit.NeedMaria(t)
 	if os.Getuid() != 0 {
 		t.Skip("mounting a volume needs root")
 	}
 	dir := t.TempDir()
-	n = &node{id: 9, dir: filepath.Join(dir, "d"), sock: filepath.Join(dir, "s")}
 	inside, image := filepath.Join(dir, "log"), filepath.Join(dir, "img")
-	if err := errors.Join(os.CopyFS(n.dir, os.DirFS(filepath.Join(cluster.dir, "t"))), os.Mkdir(inside, 0o700), os.WriteFile(image, nil, 0o600), os.Truncate(image, 24<<20)); err != nil {
+	if err := errors.Join(os.Mkdir(inside, 0o700), os.WriteFile(image, nil, 0o600), os.Truncate(image, 24<<20)); err != nil {
 		t.Fatal(err)
-	}
-	// The servers' certificates are beside their data directories.
-	for _, name := range []string{"cert.pem", "key.pem"} {
-		if err := os.Link(filepath.Join(cluster.dir, name), filepath.Join(dir, name)); err != nil {
-			t.Fatal(err)
-		}
 	}
 	if out, err := exec.Command("mkfs.ext4", "-q", "-F", image).CombinedOutput(); err != nil {
 		t.Skipf("mkfs.ext4: %v: %s", err, out)
 	}
-	n.wrap = func(c *exec.Cmd) {
+	cfg := pool.Config
+	cfg.ID = 9
+	s := must[*testkit.Server](t)(testkit.NewServer(t.Context(), cfg))
+	t.Cleanup(func() { succeed(t, s.Close()) })
+	s.Wrap = func(c *exec.Cmd) {
 		script := fmt.Sprintf(`mount -o loop %s %s && exec "$0" "$@" --log-bin=%s/bin`, image, inside, inside)
 		c.Args = append([]string{"sh", "-c", script, c.Path}, c.Args[1:]...)
 		c.Path = "/bin/sh"
 		c.SysProcAttr.Unshareflags = syscall.CLONE_NEWNS
 	}
-	if err := n.start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		n.kill()
-		if n.root != nil {
-			n.root.Close()
-		}
-	})
-	if err := n.await(); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.prepare(); err != nil {
-		t.Fatal(err)
-	}
+	n = newNode(&testkit.Group{Servers: []*testkit.Server{s}}, 0)
+	restart(t, n)
+	n.exec(t, pool.Prepare)
 	n.exec(t, "CREATE DATABASE app; CREATE TABLE app.t(id INT PRIMARY KEY AUTO_INCREMENT, v MEDIUMBLOB); SET GLOBAL read_only=0")
-	return n, fmt.Sprintf("/proc/%d/root%s", n.cmd.Process.Pid, inside)
+	return n, fmt.Sprintf("/proc/%d/root%s", n.proc.PID(), inside)
 }
 
 // fill leaves no room on a volume.
@@ -110,6 +97,7 @@ func freeze(t *testing.T, volume string) {
 // TestCommitsThatStandStill: State says what they wait for, and who may hold the lock;
 // asking again and again leaves one statement hanging in the server, not one for each look.
 func TestCommitsThatStandStill(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		waits   string
 		arrange func(t *testing.T, n *node, volume string)

@@ -6,6 +6,7 @@ import (
 )
 
 func TestUnfence(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	s := a.server(t)
 	must[FenceResult](t)(s.Fence(t.Context(), FenceOptions{}))

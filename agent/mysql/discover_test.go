@@ -12,6 +12,7 @@ func loginAgent(string) (Login, error) {
 }
 
 func TestDiscover(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b, c)
@@ -34,6 +35,7 @@ func TestDiscover(t *testing.T) {
 }
 
 func TestDiscoverFindsWhatIsWrong(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	b.exec(t, "STOP SLAVE; SET GLOBAL rpl_semi_sync_slave_enabled=0, GLOBAL read_only=0; CHANGE MASTER TO MASTER_USE_GTID=no; START SLAVE")
 	eventually(t, "b reads", func() bool {

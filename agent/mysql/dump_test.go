@@ -12,6 +12,7 @@ const dumps = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND
 // TestDemotionEndsDumpThreads: an old primary does not keep the dump thread of a
 // replica that has fallen silent; a replica that was not pointed elsewhere yet goes on.
 func TestDemotionEndsDumpThreads(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b, c)
@@ -67,6 +68,7 @@ func TestPromotionEndsOldDumpThreads(t *testing.T) {
 // TestKilledDumpThreadsReleaseNobody: a commit that waits for its acknowledgement goes
 // on waiting when the last dump thread is killed (R22), and ends with the acknowledgement.
 func TestKilledDumpThreadsReleaseNobody(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	mendB, mendC := silence(t, b), silence(t, c)
 	app := a.login(t, "app")

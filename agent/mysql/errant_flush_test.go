@@ -27,6 +27,7 @@ func (n *node) state(t *testing.T) string {
 
 // A FLUSH on a replica, as error 1129 advises: the next write of the primary ends replication.
 func TestTakeBackFlush(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b, c)
@@ -70,6 +71,7 @@ func TestTakeBackFlush(t *testing.T) {
 
 // The same between the fence of a planned switch and the time at which the old primary follows, which also a sibling heard.
 func TestTakeBackAfterFence(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1); SET GLOBAL read_only=1")
 	caughtUp(t, a, b, c)
@@ -97,6 +99,7 @@ func TestTakeBackAfterFence(t *testing.T) {
 }
 
 func TestTakeBackRefusesData(t *testing.T) {
+	t.Parallel()
 	for statement, want := range map[string]string{
 		"FLUSH HOSTS; INSERT INTO app.t(v) VALUES (9)":                        "changes rows",
 		"CREATE USER hidden@localhost IDENTIFIED BY 'topsecret'; FLUSH HOSTS": "CREATE USER",

@@ -14,6 +14,7 @@ import (
 // TestWakeEvents: what ran on the old primary runs on the new one, as the same account and with the same character set, and no more on the
 // old one. What was disabled stays so.
 func TestWakeEvents(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	const look = "SELECT CONCAT_WS(' ', definer, sql_mode, character_set_client, collation_connection, on_completion) FROM mysql.event WHERE name='tick'"
 	a.exec(t, `SET SESSION sql_mode='ANSI_QUOTES', character_set_client=latin1, collation_connection=latin1_general_ci;
@@ -71,6 +72,7 @@ func (denied) Holds() error                { return errors.New("no lease") }
 
 // TestClientView reads a real server, and one that was set otherwise.
 func TestClientView(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	b.exec(t, "STOP SLAVE; SET GLOBAL replicate_ignore_db='scratch', time_zone='+05:30', sql_mode=''; START SLAVE")
 	t.Cleanup(func() {

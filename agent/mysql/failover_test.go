@@ -12,6 +12,7 @@ import (
 // in the middle of writes, and promotes that replica after a restart: every row
 // that a client was told is safe must be there.
 func TestLosslessFailover(t *testing.T) {
+	t.Parallel()
 	t.Run("while it applies", func(t *testing.T) { failOver(t, false) })
 	t.Run("with much received and not applied", func(t *testing.T) { failOver(t, true) })
 }
@@ -50,7 +51,6 @@ func failOver(t *testing.T, backlog bool) {
 	b.kill()
 	wg.Wait()
 	restart(t, b)
-	t.Cleanup(func() { restart(t, a) })
 
 	s := b.server(t)
 	if backlog {
@@ -61,7 +61,7 @@ func failOver(t *testing.T, backlog bool) {
 	rec := must[Received](t)(s.Drain(t.Context(), 5*time.Second))
 	p := promote(t, s)
 	t.Logf("%d acknowledged, drained to %s, promoted at %s", count(), rec.GTID, p.GTIDBinlogPos)
-	rows, err := b.root.Query("SELECT id FROM app.t")
+	rows, err := b.proc.DB().Query("SELECT id FROM app.t")
 	if err != nil {
 		t.Fatal(err)
 	}

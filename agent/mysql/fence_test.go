@@ -18,6 +18,7 @@ func others(list []Killed) []Killed {
 func restless(t *testing.T) { t.Helper(); <-time.After(transactionCache) }
 
 func TestPromoteUndoesFence(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	s := a.server(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
@@ -45,6 +46,7 @@ func TestPromoteUndoesFence(t *testing.T) {
 }
 
 func TestFenceKillsOpenTransactions(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	writer, locker, reader := a.login(t, "app"), a.login(t, "app"), a.login(t, "app")
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
@@ -70,6 +72,7 @@ func TestFenceKillsOpenTransactions(t *testing.T) {
 }
 
 func TestFenceKillsPrivilegedWriters(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "SET SESSION sql_log_bin=0; CREATE ROLE IF NOT EXISTS adm; GRANT READ_ONLY ADMIN ON *.* TO adm; "+
 		"CREATE USER IF NOT EXISTS sly@localhost IDENTIFIED BY 'app'; GRANT ALL ON app.* TO sly@localhost; GRANT adm TO sly@localhost")
@@ -137,6 +140,7 @@ func TestFenceTimesOutAndChangesNothing(t *testing.T) {
 }
 
 func TestFenceIgnoresCancellationWhileItSetsReadOnly(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	locker := a.login(t, "app")
 	run(t, locker, "LOCK TABLES t WRITE")
@@ -210,6 +214,7 @@ func TestFenceSparesWhoWaitsForAck(t *testing.T) {
 }
 
 func TestFenceWithPrivilegedWaiter(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	s := a.server(t)
 	a.exec(t, "SET GLOBAL read_only=1")
@@ -240,6 +245,7 @@ func TestFenceWithPrivilegedWaiter(t *testing.T) {
 }
 
 func TestFenceRefusesPreparedXA(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	app := a.login(t, "app")
 	for _, q := range []string{"XA START 'x'", "INSERT INTO t(v) VALUES (1)", "XA END 'x'", "XA PREPARE 'x'"} {
@@ -256,6 +262,7 @@ func TestFenceRefusesPreparedXA(t *testing.T) {
 }
 
 func TestFenceAndEvents(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	const count = "SELECT COUNT(*) FROM app.t"
 	a.exec(t, "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO app.t(v) VALUES (1); SET GLOBAL event_scheduler=ON")
@@ -299,6 +306,7 @@ func TestFenceAndEvents(t *testing.T) {
 }
 
 func TestSetReadOnlyWaitsAndBlocks(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	s := a.server(t)
 	locker, app := a.login(t, "app"), a.login(t, "app")
@@ -323,6 +331,7 @@ func TestSetReadOnlyWaitsAndBlocks(t *testing.T) {
 }
 
 func TestSetReadOnlyOutcomeUnknown(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	locker := a.login(t, "app")
 	run(t, locker, "LOCK TABLES t WRITE")
@@ -335,6 +344,7 @@ func TestSetReadOnlyOutcomeUnknown(t *testing.T) {
 }
 
 func TestOperationsTakeTurns(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	s := a.server(t)
 	end, err := s.begin(t.Context(), "test")
@@ -358,6 +368,7 @@ func TestOperationsTakeTurns(t *testing.T) {
 // TestPositionIsReadTwice: a position that somebody wrote behind is not where the history
 // ends (R26).
 func TestPositionIsReadTwice(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	s := a.server(t)
 	old := must[Binlog](t)(s.Binlog(t.Context(), RoleMaster))

@@ -9,6 +9,7 @@ import (
 )
 
 func TestEveryKindOfFilter(t *testing.T) {
+	t.Parallel()
 	_, b, _ := servers(t)
 	b.exec(t, "STOP SLAVE")
 	s := b.server(t)

@@ -89,6 +89,7 @@ func TestInitSQLRefuses(t *testing.T) {
 
 // TestInitSQLAgain runs it on a replica and with another password.
 func TestInitSQLAgain(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	p := initParams()
 	p.AgentPassword = "another"
@@ -109,6 +110,7 @@ func TestInitSQLAgain(t *testing.T) {
 
 // TestProbeAccount logs in, and may do nothing.
 func TestProbeAccount(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	c := mysql.NewConfig()
 	c.User, c.Passwd, c.Net, c.Addr = "zero_probe", appPassword, "tcp", a.address()
@@ -126,6 +128,7 @@ func TestProbeAccount(t *testing.T) {
 
 // TestGrantsAreMinimal takes each grant away and checks that an operation fails.
 func TestGrantsAreMinimal(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	ctx := t.Context()
 	on := func(n *node, f func(s *Server) error) func(t *testing.T) error {

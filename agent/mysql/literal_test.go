@@ -32,6 +32,7 @@ func TestQuote(t *testing.T) {
 
 // TestQuoteAtTheServer has the server read literals back in a session of ours.
 func TestQuoteAtTheServer(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	c := must[*session](t)(a.server(t).session(t.Context(), a.server(t).work))
 	defer c.close()

@@ -20,6 +20,7 @@ func broken(list []Finding) (rules []string) {
 }
 
 func TestPreflight(t *testing.T) {
+	t.Parallel()
 	type options = PreflightOptions
 	tests := []struct {
 		name    string
@@ -72,7 +73,7 @@ func TestPreflight(t *testing.T) {
 				if _, err := conn.ExecContext(context.WithoutCancel(t.Context()), "XA ROLLBACK 'x'"); err != nil {
 					t.Error(err)
 				}
-				caughtUp(t, a, cluster.nodes[1:]...) // a replica would keep the transaction's locks
+				caughtUp(t, a, a.peer(2), a.peer(3)) // a replica would keep the transaction's locks
 			})
 		}, func(o *options, _, _ *node) { o.Role = RoleMaster }, nil, []string{RulePreparedXA}},
 		{"long transaction", func(t *testing.T, a, _ *node) {

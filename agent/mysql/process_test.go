@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"os/exec"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -13,6 +12,7 @@ import (
 // TestKill ends servers that answer, that are stopped, and those that nobody has
 // talked to yet, and tells when one is dead.
 func TestKill(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	for _, test := range []struct {
 		name string
@@ -22,12 +22,11 @@ func TestKill(t *testing.T) {
 	}{{"answers", a, true, false}, {"is stopped", b, true, true}, {"was stopped before the agent started", c, false, true}} {
 		t.Run(test.name, func(t *testing.T) {
 			s := test.n.server(t)
-			t.Cleanup(func() { restart(t, test.n) })
 			if test.met {
 				must[State](t)(s.State(t.Context()))
 				p := must[Process](t)(s.Attach(t.Context(), test.n.dir))
-				if p.PID != test.n.cmd.Process.Pid {
-					t.Errorf("attached to %d, the server is %d", p.PID, test.n.cmd.Process.Pid)
+				if p.PID != test.n.proc.PID() {
+					t.Errorf("attached to %d, the server is %d", p.PID, test.n.proc.PID())
 				}
 				if again := must[Process](t)(s.Attach(t.Context(), test.n.dir)); again != p {
 					t.Errorf("attached to %+v, before to %+v", again, p)
@@ -37,7 +36,7 @@ func TestKill(t *testing.T) {
 				t.Error("dead while it lives")
 			}
 			if test.stop {
-				if err := test.n.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+				if err := test.n.proc.Pause(t.Context()); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -51,26 +50,27 @@ func TestKill(t *testing.T) {
 					t.Error("not dead")
 				}
 			}
-			<-test.n.exited
+			<-test.n.proc.Exited()
 		})
 	}
 }
 
 // TestNotTheServer: nothing but the server at this data directory is held.
 func TestNotTheServer(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	sleeper := exec.Command("sleep", "60")
 	if err := sleeper.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = sleeper.Process.Kill(); _ = sleeper.Wait() })
-	for name, pid := range map[string]int{"another program": sleeper.Process.Pid, "init": 1, "itself": os.Getpid(), "none": 0, "another server": b.cmd.Process.Pid} {
+	for name, pid := range map[string]int{"another program": sleeper.Process.Pid, "init": 1, "itself": os.Getpid(), "none": 0, "another server": b.proc.PID()} {
 		if h, err := hold(pid, a.dir); !errors.Is(err, ErrNoProcess) {
 			t.Errorf("%s: %+v, %v", name, h, err)
 		}
 	}
-	if pid := findProcess(a.dir); pid != a.cmd.Process.Pid {
-		t.Errorf("found %d, want %d", pid, a.cmd.Process.Pid)
+	if pid := findProcess(a.dir); pid != a.proc.PID() {
+		t.Errorf("found %d, want %d", pid, a.proc.PID())
 	}
 	s := a.server(t, func(c *Config) { c.Socket = "" })
 	if _, err := s.Attach(t.Context(), a.dir); !errors.Is(err, ErrNoProcess) {

@@ -18,6 +18,7 @@ func promote(t *testing.T, s *Server) Promoted {
 // TestPromoteForgetsAfterwards: clients wait until the server is writable, and not
 // until its source is forgotten; whatever else changes the server comes after that.
 func TestPromoteForgetsAfterwards(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	a.exec(t, "SET GLOBAL read_only=1")
 	s := b.server(t)
@@ -50,6 +51,7 @@ func (permit) Holds() error                  { return nil }
 // TestPromoteFinishesAnotherPromotion: a server that was made writable, and whose agent
 // died before the source was forgotten, is promoted again by its level.
 func TestPromoteFinishesAnotherPromotion(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b)
@@ -67,6 +69,7 @@ func TestPromoteFinishesAnotherPromotion(t *testing.T) {
 // TestStandBy: what Promote does first can be done ahead, and is undone by following the
 // source on; nothing that was received gets lost by it.
 func TestStandBy(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b)
@@ -99,6 +102,7 @@ func TestStandBy(t *testing.T) {
 // TestFollowWaitsUntilReady: until the agent's memory is on the disk (R16, R20) a replica
 // is stopped at most.
 func TestFollowWaitsUntilReady(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	s := c.server(t)
 	source := b.source()

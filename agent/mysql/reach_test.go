@@ -10,8 +10,8 @@ import (
 
 // TestReach: a login that only the next connection needs is tried before.
 func TestReach(t *testing.T) {
-	needCluster(t)
-	n := cluster.nodes[0]
+	t.Parallel()
+	n := loneServer(t)
 	host, text, err := net.SplitHostPort(n.address())
 	if err != nil {
 		t.Fatal(err)

@@ -27,6 +27,7 @@ func TestReadersOf(t *testing.T) {
 
 // TestImportAccount looks at a setup with nothing but what init grants for it, and changes nothing with it.
 func TestImportAccount(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	p := initParams()
 	p.ImportUser, p.ImportHost, p.ImportPassword = "zero_import", "127.0.0.%", "look"

@@ -8,6 +8,7 @@ import (
 )
 
 func TestStopReceivingAndResume(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	s := b.server(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
@@ -40,6 +41,7 @@ func TestStopReceivingAndResume(t *testing.T) {
 }
 
 func TestPromoteRefusesUndrained(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	s := b.server(t)
 	b.exec(t, "STOP SLAVE SQL_THREAD")
@@ -67,6 +69,7 @@ func TestPromoteRefusesUndrained(t *testing.T) {
 // TestReceivedAfterChangeMaster: what was deleted is not received any more. An order
 // to follow was cut short there once, behind a CHANGE MASTER whose answer was lost.
 func TestReceivedAfterChangeMaster(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	s := b.server(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
@@ -88,6 +91,7 @@ func TestReceivedAfterChangeMaster(t *testing.T) {
 // TestDrainAfterCrash has a replica acknowledge transactions, die before it
 // applies them, and be promoted without its source, which is dead too.
 func TestDrainAfterCrash(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	s := b.server(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (0)")
@@ -106,7 +110,6 @@ func TestDrainAfterCrash(t *testing.T) {
 	b.kill()
 	a.kill()
 	restart(t, b)
-	t.Cleanup(func() { restart(t, a) })
 
 	if _, err := s.Promote(t.Context(), free{}); !errors.Is(err, ErrRelayNotDrained) {
 		t.Fatalf("promotion of a replica that forgot what it received: %v", err)
@@ -130,6 +133,7 @@ func TestDrainAfterCrash(t *testing.T) {
 // TestResumeAfterCrash restarts a replica whose source is alive: nothing may be
 // lost on the way either.
 func TestResumeAfterCrash(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	s := b.server(t)
 	b.exec(t, "STOP SLAVE SQL_THREAD")
@@ -150,6 +154,7 @@ func TestResumeAfterCrash(t *testing.T) {
 // TestReplicaWithSemiSyncSourceOn is a replica after a start of its server, whose
 // configuration turns the source's side on: applying would wait for a day.
 func TestReplicaWithSemiSyncSourceOn(t *testing.T) {
+	t.Parallel()
 	operations := map[string]func(*Server, *node) error{
 		"resume": func(s *Server, _ *node) error { return s.Resume(t.Context()) },
 		"drain":  func(s *Server, _ *node) error { _, err := s.Drain(t.Context(), 5*time.Second); return err },
@@ -164,13 +169,10 @@ func TestReplicaWithSemiSyncSourceOn(t *testing.T) {
 					b.exec(t, "STOP SLAVE SQL_THREAD")
 				}
 				a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
-				eventually(t, "it is received", func() bool {
-					return must[State](t)(b.server(t).State(t.Context())).Replication.GtidIOPos == "0-1-1"
-				})
 				if err := op(b.server(t), a); err != nil {
 					t.Fatal(err)
 				}
-				caughtUp(t, a, b)
+				eventually(t, "it is applied", func() bool { return b.value(t, "SELECT @@gtid_slave_pos") == "0-1-1" }) // a drain stops the threads
 			})
 		}
 	}
@@ -179,6 +181,7 @@ func TestReplicaWithSemiSyncSourceOn(t *testing.T) {
 // TestReplicaOperationsReleaseNobody has a client that writes past read_only wait
 // for an acknowledgement on a replica (R22).
 func TestReplicaOperationsReleaseNobody(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	b.exec(t, "STOP SLAVE; SET GLOBAL rpl_semi_sync_master_timeout=86400000, GLOBAL rpl_semi_sync_master_enabled=1")
 	boss := b.login(t, "boss")
@@ -201,17 +204,6 @@ func TestReplicaOperationsReleaseNobody(t *testing.T) {
 	}
 	b.exec(t, "SET GLOBAL rpl_semi_sync_master_enabled=0")
 	<-done
-}
-
-// restart starts a server that was killed.
-func restart(t *testing.T, n *node) {
-	t.Helper()
-	if err := n.start(); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.await(); err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestGroupReader(t *testing.T) {

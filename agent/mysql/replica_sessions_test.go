@@ -1,13 +1,13 @@
 package mysql
 
 import (
-	"errors"
 	"testing"
 )
 
 // TestAbsent: a replica that is connected is not absent, also right after it was cut off: it lives, and connects
 // again. One whose IO thread stopped is, and everything that it can have acknowledged is named.
 func TestAbsent(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	b.awaitReplication(t)
 	c.awaitReplication(t)
@@ -43,6 +43,7 @@ func TestAbsent(t *testing.T) {
 // TestOffWhileDisconnected: a replica that is turned off while it has lost its source does not acknowledge when it
 // connects again.
 func TestOffWhileDisconnected(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	b.awaitReplication(t)
 	c.awaitReplication(t)
@@ -53,9 +54,7 @@ func TestOffWhileDisconnected(t *testing.T) {
 	if err := b.server(t).SemiSyncReplica(t.Context(), false); err != nil {
 		t.Error(err)
 	}
-	if err := errors.Join(a.start(), a.await()); err != nil {
-		t.Fatal(err)
-	}
+	restart(t, a)
 	b.awaitReplication(t)
 	if got := b.status(t, "Rpl_semi_sync_slave_status"); got != "OFF" {
 		t.Errorf("it acknowledges again: %s", got)

@@ -2,11 +2,13 @@ package mysql
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 )
 
 // A crashed primary has truncated a row that its successor has. Then root runs a statement on the old primary.
 func TestReusedGTID(t *testing.T) {
+	t.Parallel()
 	for statement, want := range map[string]struct{ follow, takeBack error }{
 		"DO 0":             {},
 		"FLUSH PRIVILEGES": {follow: ErrErrant},
@@ -19,7 +21,7 @@ func TestReusedGTID(t *testing.T) {
 			c.exec(t, "STOP SLAVE")
 			a.kill()
 			must[Promoted](t)(b.server(t).Promote(t.Context(), free{}))
-			b.exec(t, "SET GLOBAL rpl_semi_sync_master_enabled=0; SET server_id=?; INSERT INTO app.t(v) VALUES (2); SET server_id=?", a.id, b.id)
+			b.exec(t, fmt.Sprintf("SET GLOBAL rpl_semi_sync_master_enabled=0; SET server_id=%d; INSERT INTO app.t(v) VALUES (2); SET server_id=%d", a.id, b.id))
 			b.exec(t, "INSERT INTO app.t(v) VALUES (3)")
 			restart(t, a)
 			a.exec(t, statement)

@@ -8,6 +8,7 @@ import (
 // TestRotate: the file that a replica's position is looked for in is short when clients
 // wait for the replica, and nothing of that is replicated.
 func TestRotate(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	s := b.server(t)
 	file := func() string {

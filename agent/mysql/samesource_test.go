@@ -4,6 +4,7 @@ import "testing"
 
 // Replication was set up with another name for the source. Another server with the same server_id is another server.
 func TestReplicates(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	s := b.server(t)
 	r := must[State](t)(s.State(t.Context())).Replication
@@ -24,6 +25,7 @@ func TestReplicates(t *testing.T) {
 
 // What was received is applied before the name of the source is changed, which deletes the relay log.
 func TestFollowUnderAnotherName(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	b.exec(t, "STOP SLAVE SQL_THREAD")
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")

@@ -9,6 +9,7 @@ import (
 // confirms it, and a commit that only it has waits; so does one when no replica is there,
 // for ever, until the source is told not to wait.
 func TestOnlyWhoIsToldAcknowledges(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	sa, sb, sc := a.server(t), b.server(t), c.server(t)
 	if err := sa.SemiSyncSource(t.Context(), true); err != nil {
@@ -77,6 +78,7 @@ func TestOnlyWhoIsToldAcknowledges(t *testing.T) {
 // TestReturnOfOwnTransactions is why an old primary acknowledges from its first
 // connection on: what it lost in a crash, and others have, has its own server_id.
 func TestReturnOfOwnTransactions(t *testing.T) {
+	t.Parallel()
 	for _, async := range []bool{false, true} {
 		a, b, c := servers(t)
 		a.exec(t, "INSERT INTO app.t(v) VALUES (1)")

@@ -9,17 +9,14 @@ import (
 // TestSettingsKeepReplication restarts a primary and its replica with the printed settings, while no agent runs, and starts
 // replication by hand: the primary has its history, and nothing waits for an acknowledgement that nobody gives.
 func TestSettingsKeepReplication(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b)
 	before := a.value(t, "SELECT @@gtid_binlog_state")
 	for _, n := range []*node{a, b} {
 		n.kill()
-		for _, err := range []error{n.start(), n.await()} {
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
+		restart(t, n)
 	}
 	if after := a.value(t, "SELECT @@gtid_binlog_state"); after != before {
 		t.Errorf("the primary had %s and has %q", before, after)
@@ -45,6 +42,7 @@ func TestSettingsRefuse(t *testing.T) {
 
 // TestReleaseApplier: a replica with a my.cnf that makes it a semi-sync source stands still, and both its threads say that they run.
 func TestReleaseApplier(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	b.exec(t, semiSyncSourceOn)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")

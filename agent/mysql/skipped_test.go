@@ -37,8 +37,9 @@ func awaitErrant(t *testing.T, s *Server) {
 
 // TestFollowWhileApplying: the update fails only while Follow stops replication. A new source would erase the error.
 func TestFollowWhileApplying(t *testing.T) {
+	t.Parallel()
 	a, b, s := skips(t, 2)
-	c := cluster.nodes[2]
+	c := a.peer(3)
 	caughtUp(t, a, c)
 	_, err := s.Follow(t.Context(), c.source())
 	wholeOrRefused(t, a, b, err)
@@ -61,6 +62,7 @@ func wholeOrRefused(t *testing.T, a, b *node, err error) {
 
 // TestDrainFindsSkipped: the position that a failover waits for is reached, and a transaction before it is not there.
 func TestDrainFindsSkipped(t *testing.T) {
+	t.Parallel()
 	_, _, s := skips(t, 2) // the other threads have all of them
 	if rec, err := s.Drain(t.Context(), time.Minute); !errors.Is(err, ErrErrant) {
 		t.Errorf("drained: %+v, %v", rec, err)
@@ -70,6 +72,7 @@ func TestDrainFindsSkipped(t *testing.T) {
 // TestSkippedIsNotApplied: somebody flushes tables on a replica that applies a large update. The server rolls that back
 // and counts it as applied; whoever started it again would have a replica that lacks it in silence.
 func TestSkippedIsNotApplied(t *testing.T) {
+	t.Parallel()
 	a, b, s := skips(t, 8)
 	awaitErrant(t, s)
 	refused := func(what string, err error) {
@@ -92,6 +95,7 @@ func TestSkippedIsNotApplied(t *testing.T) {
 // TestTakeBackWhileApplying: a FLUSH is taken back before the update that it is going to spoil was
 // committed. Then nothing is missing, or the replica says so.
 func TestTakeBackWhileApplying(t *testing.T) {
+	t.Parallel()
 	a, b, s := skips(t, 2)
 	wholeOrRefused(t, a, b, s.TakeBack(t.Context(), a.value(t, "SELECT @@gtid_binlog_state")))
 }

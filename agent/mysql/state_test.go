@@ -10,6 +10,7 @@ import (
 )
 
 func TestStateOfPrimaryAndReplica(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b)
@@ -72,6 +73,7 @@ func TestUnreachable(t *testing.T) {
 }
 
 func TestPasswordIsReadAgain(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	password := "wrong"
 	s := a.server(t, func(c *Config) { c.Password = func() (string, error) { return password, nil } })
@@ -89,6 +91,7 @@ func TestPasswordIsReadAgain(t *testing.T) {
 }
 
 func TestBinlog(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1),(2)")
 	caughtUp(t, a, b)
@@ -114,6 +117,7 @@ func TestBinlog(t *testing.T) {
 }
 
 func TestLoad(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	l := must[Load](t)(a.server(t).Load(t.Context()))
 	if l.Cores < 1 || l.MemTotal == 0 || l.MemAvailable == 0 || l.MemAvailable > l.MemTotal || l.DiskFree == 0 || l.Connections == 0 {

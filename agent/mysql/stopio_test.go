@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -48,6 +47,7 @@ func TestStopWithSilentSource(t *testing.T) {
 // TestResumeAcknowledgesAtOnce: a replica that was stopped for a failover acknowledges
 // again as soon as it receives: a lossless primary waits for it (R19).
 func TestResumeAcknowledgesAtOnce(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	c.exec(t, "STOP SLAVE")
 	s := b.server(t)
@@ -68,16 +68,9 @@ func TestResumeAcknowledgesAtOnce(t *testing.T) {
 // nothing refuses.
 func silence(t *testing.T, n *node) (mend func()) {
 	t.Helper()
-	if err := n.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	mend = func() { _ = n.cmd.Process.Signal(syscall.SIGCONT) }
-	t.Cleanup(mend)
-	eventually(t, "all threads have stopped", func() bool {
-		var status syscall.WaitStatus
-		return must[int](t)(syscall.Wait4(n.cmd.Process.Pid, &status, syscall.WUNTRACED|syscall.WNOHANG, nil)) > 0
-	})
-	return mend
+	t.Cleanup(n.proc.Resume)
+	succeed(t, n.proc.Pause(t.Context()))
+	return n.proc.Resume
 }
 
 func TestWakeable(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestPromote(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b)
@@ -37,6 +38,7 @@ func TestPromote(t *testing.T) {
 }
 
 func TestPromoteGivesWay(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	a.exec(t, "SET GLOBAL read_only=1")
 	s := b.server(t)
@@ -68,6 +70,7 @@ func TestPromoteGivesWay(t *testing.T) {
 }
 
 func TestFollow(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b, c)
@@ -109,6 +112,7 @@ func TestFollow(t *testing.T) {
 }
 
 func TestSemiSyncSource(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	s := a.server(t)
 	outcome := unacknowledged(t, a, b, c)
@@ -127,6 +131,7 @@ func TestSemiSyncSource(t *testing.T) {
 }
 
 func TestFollowRefusals(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b, c)
@@ -177,6 +182,7 @@ func TestFollowRefusals(t *testing.T) {
 }
 
 func TestFollowFindsErrant(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b, c)
@@ -214,6 +220,7 @@ func TestFollowFindsErrant(t *testing.T) {
 }
 
 func TestFollowFindsPurged(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b)
@@ -231,6 +238,7 @@ func TestFollowFindsPurged(t *testing.T) {
 }
 
 func TestFollowFindsSameServerID(t *testing.T) {
+	t.Parallel()
 	a, _, c := servers(t)
 	c.exec(t, "STOP SLAVE; SET GLOBAL server_id=1")
 	t.Cleanup(func() { c.exec(t, "SET GLOBAL server_id=3") })
@@ -240,6 +248,7 @@ func TestFollowFindsSameServerID(t *testing.T) {
 }
 
 func TestFollowWithoutDemoteOption(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	// What is done before 10.10, where MASTER_DEMOTE_TO_SLAVE does not exist.
 	if (Version{MariaDB, 10, 6, 16}).demotes() || !(Version{MariaDB, 10, 10, 2}).demotes() {

@@ -1,61 +1,31 @@
 package mysql
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
-// writeCertificate makes a self-signed certificate for 127.0.0.1 that is its
-// own authority: cert.pem and key.pem in dir.
+// writeCertificate writes cert.pem and key.pem for 127.0.0.1. The certificate is its own authority.
 func writeCertificate(dir string) error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	cert, err := testkit.NewCertificate(testkit.CertificateConfig{})
 	if err != nil {
 		return err
 	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "127.0.0.1"},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true,
-		KeyUsage:    x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}
-	cert, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		return err
-	}
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return err
-	}
-	for name, block := range map[string]*pem.Block{
-		"cert.pem": {Type: "CERTIFICATE", Bytes: cert}, "key.pem": {Type: "PRIVATE KEY", Bytes: der},
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), pem.EncodeToMemory(block), 0o600); err != nil {
-			return err
-		}
-	}
-	return nil
+	return cert.Write(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))
 }
 
 func TestReplicationTLS(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	a.exec(t, "SET SESSION sql_log_bin=0; ALTER USER '"+replUser+"'@localhost REQUIRE SSL")
 	t.Cleanup(func() { a.exec(t, "SET SESSION sql_log_bin=0; ALTER USER '"+replUser+"'@localhost REQUIRE NONE") })
@@ -64,7 +34,7 @@ func TestReplicationTLS(t *testing.T) {
 		t.Errorf("without TLS: %v", err)
 	}
 	secured := func(c *Config) {
-		c.ReplicationTLS = ReplicationTLS{Enabled: true, CA: filepath.Join(filepath.Dir(a.dir), "cert.pem"), Verify: true}
+		c.ReplicationTLS = ReplicationTLS{Enabled: true, CA: filepath.Join(certificates, "cert.pem"), Verify: true}
 	}
 	s := b.server(t, secured)
 	f := must[Following](t)(s.Follow(t.Context(), a.source()))
@@ -84,9 +54,10 @@ func TestReplicationTLS(t *testing.T) {
 }
 
 func TestAgentTLS(t *testing.T) {
+	t.Parallel()
 	a, _, _ := servers(t)
 	pool := x509.NewCertPool()
-	cert, err := os.ReadFile(filepath.Join(filepath.Dir(a.dir), "cert.pem"))
+	cert, err := os.ReadFile(filepath.Join(certificates, "cert.pem"))
 	if err != nil || !pool.AppendCertsFromPEM(cert) {
 		t.Fatal("no certificate", err)
 	}
@@ -106,8 +77,8 @@ func TestAgentTLS(t *testing.T) {
 
 // fullTLS are settings that use every file of the test's servers.
 func fullTLS() ReplicationTLS {
-	cert := filepath.Join(cluster.dir, "cert.pem")
-	return ReplicationTLS{Enabled: true, Verify: true, CA: cert, Cert: cert, Key: filepath.Join(cluster.dir, "key.pem"), Cipher: "HIGH"}
+	cert := filepath.Join(certificates, "cert.pem")
+	return ReplicationTLS{Enabled: true, Verify: true, CA: cert, Cert: cert, Key: filepath.Join(certificates, "key.pem"), Cipher: "HIGH"}
 }
 
 // encrypt gives a replica TLS by hand.
@@ -133,23 +104,17 @@ func demand(t *testing.T, clause string, on ...*node) {
 	}
 }
 
-// startedWith restarts a server with further options, and again without them after the test.
+// startedWith restarts a server with further options.
 func (n *node) startedWith(t *testing.T, options ...string) {
 	t.Helper()
-	again := func(wrap func(*exec.Cmd)) {
-		n.kill()
-		n.wrap = wrap
-		if err := errors.Join(n.start(), n.await()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	again(func(c *exec.Cmd) { c.Args = append(c.Args, options...) })
-	t.Cleanup(func() { again(nil) })
+	n.kill()
+	restart(t, n, options...)
 }
 
 // TestTLSIsKept takes a group through two switches without any configured TLS. The account admits nobody without a
 // certificate, so every login of the agent has to use the settings too.
 func TestTLSIsKept(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	want := fullTLS()
 	b.encrypt(t, want)
@@ -195,6 +160,7 @@ func TestTLSIsKept(t *testing.T) {
 
 // TestTLSMemoryDamaged: an unreadable memory is not taken for clear text.
 func TestTLSMemoryDamaged(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	path := filepath.Join(t.TempDir(), "tls.json")
 	if err := os.WriteFile(path, []byte("{"), 0o600); err != nil {
@@ -210,6 +176,7 @@ func TestTLSMemoryDamaged(t *testing.T) {
 
 // TestTLSFaults: the agent's login and replication fail alike, and neither blames the password.
 func TestTLSFaults(t *testing.T) {
+	t.Parallel()
 	a, b, _ := servers(t)
 	foreign := t.TempDir()
 	if err := writeCertificate(foreign); err != nil {
@@ -262,6 +229,7 @@ func TestTLSFaults(t *testing.T) {
 
 // TestSourceWithoutTLS: MariaDB itself would go on in clear text, and still show Master_SSL_Allowed.
 func TestSourceWithoutTLS(t *testing.T) {
+	t.Parallel()
 	a, b, c := servers(t)
 	b.encrypt(t, ReplicationTLS{Enabled: true})
 	c.startedWith(t, "--skip-ssl")

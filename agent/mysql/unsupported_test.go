@@ -2,26 +2,15 @@ package mysql
 
 import (
 	"errors"
-	"os/exec"
-	"syscall"
 	"testing"
 )
 
 // TestUnsupportedServerGetsNoStatement: no operation changes or kills a server that names another version, even as the
 // first operation of a process.
 func TestUnsupportedServerGetsNoStatement(t *testing.T) {
+	t.Parallel()
 	a, _, c := servers(t)
-	start := func(wrap func(*exec.Cmd)) {
-		c.kill()
-		c.wrap = wrap
-		if err := errors.Join(c.start(), c.await()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	start(func(cmd *exec.Cmd) {
-		cmd.Args = append(cmd.Args, "--version=8.4.2", "--read-only=0", "--max-connect-errors=100")
-	})
-	t.Cleanup(func() { start(nil) })
+	c.startedWith(t, "--version=8.4.2", "--read-only=0", "--max-connect-errors=100")
 	const changes = `SELECT CONCAT_WS(' ', @@read_only, @@max_connect_errors, SUM(VARIABLE_VALUE)) FROM information_schema.GLOBAL_STATUS
 WHERE VARIABLE_NAME RLIKE '^Com_(kill|flush|stop|start|change|reset|purge|alter)'`
 	before, ctx := c.value(t, changes), t.Context()
@@ -48,10 +37,10 @@ WHERE VARIABLE_NAME RLIKE '^Com_(kill|flush|stop|start|change|reset|purge|alter)
 	if _, err := s.State(ctx); !errors.Is(err, ErrUnsupported) {
 		t.Errorf("State without an account: %v", err)
 	}
-	if err := c.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := c.proc.Pause(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Kill(ctx, c.dir); !errors.Is(err, ErrUnsupported) || closed(c.exited) {
+	if err := s.Kill(ctx, c.dir); !errors.Is(err, ErrUnsupported) || closed(c.proc.Exited()) {
 		t.Errorf("Kill: %v", err)
 	}
 }

@@ -42,6 +42,7 @@ func TestWaitPosition(t *testing.T) {
 }
 
 func TestWaitPositionCancelled(t *testing.T) {
+	t.Parallel()
 	_, b, _ := servers(t)
 	s := b.server(t)
 	ctx, cancel := context.WithCancel(t.Context())

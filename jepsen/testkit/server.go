@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -22,6 +23,8 @@ type Server struct {
 
 	process *os.Process
 	exited  chan struct{}
+	altered bool // the run has extra options, or was wrapped
+	paused  atomic.Bool
 }
 
 // NewServer prepares a server, which Start starts. The caller must Close the server.
@@ -112,7 +115,8 @@ func (s *Server) launch(extra []string) error {
 	if err := <-started; err != nil {
 		return err
 	}
-	s.process, s.exited = cmd.Process, exited
+	s.process, s.exited, s.altered = cmd.Process, exited, len(extra) > 0 || s.Wrap != nil
+	s.paused.Store(false)
 	return nil
 }
 
@@ -142,6 +146,7 @@ func (s *Server) Kill() {
 
 // Pause sends SIGSTOP and waits until every thread has stopped. Until then the server may still answer.
 func (s *Server) Pause(ctx context.Context) error {
+	s.paused.Store(true)
 	if err := s.process.Signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
@@ -151,6 +156,7 @@ func (s *Server) Pause(ctx context.Context) error {
 // Resume lets a paused server go on. Resume does nothing after an exit.
 func (s *Server) Resume() {
 	_ = s.process.Signal(syscall.SIGCONT) // it may be dead
+	s.paused.Store(false)
 }
 
 func (s *Server) logFile() string { return filepath.Join(s.dir, "log") }

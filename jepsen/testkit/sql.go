@@ -41,6 +41,11 @@ func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 // Exec runs statements as root on a private connection, and stops at the first error. Session variables last for this call only. One
 // string may hold several statements.
 func (m *Instance) Exec(ctx context.Context, statements ...string) error {
+	return m.session(ctx, statements, "", nil)
+}
+
+// session is Exec, followed by a query for one value in the same session. The query may be empty.
+func (m *Instance) session(ctx context.Context, statements []string, query string, value *string) error {
 	ctx, cancel := bounded(ctx)
 	defer cancel()
 	conn, err := m.db.Conn(ctx)
@@ -53,7 +58,10 @@ func (m *Instance) Exec(ctx context.Context, statements ...string) error {
 			return fmt.Errorf("%s: %s: %w", m.cfg.Name, s, err)
 		}
 	}
-	return nil
+	if query == "" {
+		return nil
+	}
+	return conn.QueryRowContext(ctx, query).Scan(value)
 }
 
 // Value runs a query as root and returns the first column of the first row as text ("" for NULL). No row is sql.ErrNoRows.

@@ -16,6 +16,7 @@ func (d *directory) removeUser(name string) {
 
 // TestRotatedPassword: a session moves at every stage of a rotation, in either order.
 func TestRotatedPassword(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	onServer := func(t *testing.T) { b.exec(t, "ALTER USER plain@'%' IDENTIFIED BY 'second'") }
 	rotated := User{Name: plainUser, Password: "second", HostGroup: "main"}
@@ -65,6 +66,7 @@ func TestRotatedPassword(t *testing.T) {
 }
 
 func TestRemovedUser(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	p := plainProxy(t, b)
 	b.exec(t, "CREATE OR REPLACE TABLE shop.leaver (a INT)")

@@ -1,47 +1,28 @@
 package mysql
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"math/big"
 	"net"
 	"testing"
 	"time"
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
-// selfSigned is a certificate that nobody has a reason to trust.
-func selfSigned() (tls.Certificate, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	now := time.Now()
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: now.Add(-time.Hour), NotAfter: now.Add(time.Hour),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
-}
-
 func offersTLS(t testing.TB) (func(*Config), []byte) {
 	t.Helper()
-	cert, err := selfSigned()
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert := testkit.Issue(t, testkit.CertificateConfig{}).Certificate // nobody has a reason to trust it
 	print := sha256.Sum256(cert.Certificate[0])
 	return func(cfg *Config) { cfg.TLS = &tls.Config{Certificates: []tls.Certificate{cert}} }, print[:]
 }
 
 func TestEncryptedClients(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	offer, _ := offersTLS(t)
 	p := newProxy(t, a.addr, offer)

@@ -11,6 +11,7 @@ import (
 
 // TestCharacterSets: the character sets of a session are those that the server itself gives to such a client.
 func TestCharacterSets(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	for name, value := range map[string]string{"character_set_client": "latin1", "character_set_results": "latin1", "collation_connection": "latin1_swedish_ci"} {
 		before := b.scalar(t, "SELECT @@GLOBAL."+name)

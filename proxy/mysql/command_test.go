@@ -12,6 +12,7 @@ import (
 )
 
 func TestResultsInBothModes(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	bothModes(t, func(t *testing.T, caps uint32) {
@@ -42,6 +43,7 @@ func TestResultsInBothModes(t *testing.T) {
 }
 
 func TestCursor(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	bothModes(t, func(t *testing.T, caps uint32) {
@@ -86,6 +88,7 @@ func TestCursor(t *testing.T) {
 }
 
 func TestPreparedTypesAreRemembered(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	bothModes(t, func(t *testing.T, caps uint32) {
@@ -135,6 +138,7 @@ func TestPreparedTypesAreRemembered(t *testing.T) {
 }
 
 func TestLongData(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr, func(cfg *Config) { cfg.MaxLongDataBytes = 5 << 20 })
 	c := raw(t, p.addr, rawCaps)
@@ -185,6 +189,7 @@ func TestLongData(t *testing.T) {
 }
 
 func TestLongDataIsForgottenAfterARefusal(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	if err := p.gate.Configure(gateConfig(50)); err != nil {
@@ -212,6 +217,7 @@ func TestLongDataIsForgottenAfterARefusal(t *testing.T) {
 }
 
 func TestOtherCommands(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	bothModes(t, func(t *testing.T, caps uint32) {
@@ -271,6 +277,7 @@ func TestOtherCommands(t *testing.T) {
 }
 
 func TestResetConnection(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	c := raw(t, p.addr, rawCaps)
@@ -310,6 +317,7 @@ func TestResetConnection(t *testing.T) {
 }
 
 func TestChangeUser(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	p.dir.addUser(User{Name: "second", Password: "2nd", HostGroup: "main", BackendUser: testUser, BackendPassword: testPassword})
@@ -392,6 +400,7 @@ func (p *testProxy) saltOf(id uint32) []byte {
 }
 
 func TestSessionTrackingIsRelayed(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := raw(t, p.addr, rawCaps|packet.CapSessionTrack)

@@ -16,6 +16,7 @@ import (
 
 // TestCompressedClients: a driver and the command-line client, over what shrinks and what does not.
 func TestCompressedClients(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	offer, _ := offersTLS(t)
 	p := newProxy(t, a.addr, offer)

@@ -29,10 +29,11 @@ func (p *testProxy) deserted() bool {
 
 // TestDeadClientsStatementIsAbandoned: the server drops what waits for a metadata lock, and the proxy repeats nothing.
 func TestDeadClientsStatementIsAbandoned(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	offer, _ := offersTLS(t)
 	p, encrypted := plainProxy(t, b), newProxy(t, b.addr, offer)
-	encrypted.dir.setGroup(Group{Name: "main", Gate: encrypted.gate, TLS: &tls.Config{RootCAs: fleet.ca}})
+	encrypted.dir.setGroup(Group{Name: "main", Gate: encrypted.gate, TLS: &tls.Config{RootCAs: serverCA}})
 	b.exec(t, "CREATE OR REPLACE TABLE shop.deserted (id INT, note TEXT)")
 	locker := raw(t, b.addr, rawCaps)
 	locker.must("LOCK TABLES deserted WRITE")
@@ -59,6 +60,7 @@ func TestDeadClientsStatementIsAbandoned(t *testing.T) {
 
 // TestDeadClientsWriteKeepsItsTicket: a server finishes a write that waits for a row, so a drain must wait for it.
 func TestDeadClientsWriteKeepsItsTicket(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	p := newProxy(t, b.addr)
 	b.exec(t, "CREATE OR REPLACE TABLE shop.deserted (id INT PRIMARY KEY, n INT); INSERT INTO shop.deserted VALUES (1, 0)")
@@ -82,6 +84,7 @@ func TestDeadClientsWriteKeepsItsTicket(t *testing.T) {
 
 // TestDeadClientsPipelineRuns: a server takes a client for alive while it has commands to read.
 func TestDeadClientsPipelineRuns(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	p := newProxy(t, b.addr)
 	c := raw(t, p.addr, rawCaps)

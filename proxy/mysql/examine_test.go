@@ -10,6 +10,7 @@ import (
 // TestUnseenStateMoves: what a routine has set goes along, when the old server is asked at the move, and when the
 // session was idle and that server ends all connections after it was fenced.
 func TestUnseenStateMoves(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	for _, s := range []*mariadb{a, b} {
 		s.exec(t, `SET sql_log_bin=0; CREATE OR REPLACE TABLE shop.basket (id INT AUTO_INCREMENT PRIMARY KEY);
@@ -42,6 +43,7 @@ func TestUnseenStateMoves(t *testing.T) {
 
 // TestUnseenStateMovesWithAHeldWrite: a session whose write came just after the hold is not idle, and is asked about too.
 func TestUnseenStateMovesWithAHeldWrite(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	for _, s := range []*mariadb{a, b} {
 		s.exec(t, "SET sql_log_bin=0; CREATE OR REPLACE TABLE shop.basket (n INT); CREATE OR REPLACE PROCEDURE shop.sets() SET @v=5; SET sql_log_bin=1")
@@ -65,6 +67,7 @@ func TestUnseenStateMovesWithAHeldWrite(t *testing.T) {
 // TestLocksThatTheQuestionTakes: the question frees the locks of GET_LOCK, so a session that had some is closed even if
 // the switch is rolled back.
 func TestLocksThatTheQuestionTakes(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	a.exec(t, "SET sql_log_bin=0; CREATE OR REPLACE PROCEDURE shop.locks() DO GET_LOCK('unseen', 1); SET sql_log_bin=1")
 	p := newProxy(t, a.addr)

@@ -27,6 +27,7 @@ func asMariaDB(cfg *Config) {
 
 // TestMetadata: clients are told that a column is JSON, as the server tells them.
 func TestMetadata(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	a.exec(t, "CREATE OR REPLACE TABLE shop.documents (j JSON)")
 	p := newProxy(t, a.addr, asMariaDB)
@@ -50,6 +51,7 @@ func TestMetadata(t *testing.T) {
 // TestBulk: many rows go in with one command, also after a move, when the client leaves out the types that the former
 // server knew.
 func TestBulk(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	for _, s := range []*mariadb{a, b} {
 		s.exec(t, "SET sql_log_bin=0; CREATE OR REPLACE TABLE shop.many (n INT); SET sql_log_bin=1")
@@ -86,6 +88,7 @@ func TestBulk(t *testing.T) {
 
 // TestVariablesAreReadUnseen: the proxy reads back what only the server knows, and the client does not see it.
 func TestVariablesAreReadUnseen(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	a.exec(t, "CREATE OR REPLACE TABLE shop.numbers AS SELECT seq id FROM shop.seq_1_to_5")
 	p := newProxy(t, a.addr)

@@ -230,6 +230,7 @@ func TestRestoreFails(t *testing.T) {
 
 // TestPrepareAgainFails: the answer to the execution is what the new server says to the prepare.
 func TestPrepareAgainFails(t *testing.T) {
+	t.Parallel()
 	good, bad := servers(t)
 	good.exec(t, "SET sql_log_bin=0; CREATE OR REPLACE TABLE shop.only_here (n INT); SET sql_log_bin=1")
 	p := newProxy(t, good.addr)

@@ -13,6 +13,7 @@ import (
 // TestFencedPrimary: a write that a read-only primary refuses waits until it is writable again, or replaced. In the
 // end the client is told.
 func TestFencedPrimary(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	for _, s := range []*mariadb{a, b} {
 		s.exec(t, "CREATE OR REPLACE TABLE shop.fenced (a VARCHAR(100))")
@@ -65,6 +66,7 @@ func TestFencedPrimary(t *testing.T) {
 // TestFencedTransaction: a write inside of a transaction waits for its server to be writable again, and the transaction
 // goes on. When it cannot, the client is told at once.
 func TestFencedTransaction(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	a.exec(t, "CREATE OR REPLACE TABLE shop.fenced (a INT)")
 	t.Cleanup(func() { a.exec(t, "SET GLOBAL read_only=0") })
@@ -118,6 +120,7 @@ func TestFencedTransaction(t *testing.T) {
 
 // TestPrimaryIsKilled: of clients that retry nothing only what was in flight fails, until the next primary is there.
 func TestPrimaryIsKilled(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	for _, s := range []*mariadb{a, b} {
 		s.exec(t, "SET GLOBAL read_only=0; CREATE OR REPLACE TABLE shop.killed (a INT)")

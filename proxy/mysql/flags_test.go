@@ -86,6 +86,7 @@ var flagSettings = []struct {
 
 // TestGreetingHasTheServersFlags also covers a login that gets no server connection.
 func TestGreetingHasTheServersFlags(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	for _, tt := range flagSettings {
 		t.Run(tt.name, func(t *testing.T) {
@@ -105,6 +106,7 @@ func TestGreetingHasTheServersFlags(t *testing.T) {
 
 // TestOKDescribesTheSession: each OK that begins a session has that session's flags, although the greeting is out of date.
 func TestOKDescribesTheSession(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	for _, tt := range flagSettings {
 		t.Run(tt.name, func(t *testing.T) {
@@ -144,6 +146,7 @@ func TestOKDescribesTheSession(t *testing.T) {
 
 // TestFlagsOutlastAServersChange: a client acts on the flags that it has seen, so a new connection must have them too.
 func TestFlagsOutlastAServersChange(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	for _, tt := range flagSettings {
 		t.Run(tt.name, func(t *testing.T) {
@@ -167,6 +170,7 @@ func TestFlagsOutlastAServersChange(t *testing.T) {
 }
 
 func TestLoginWithoutAServer(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	p := plainProxy(t, b)
 	p.gate.Hold()
@@ -183,6 +187,7 @@ func TestLoginWithoutAServer(t *testing.T) {
 
 // TestTransactionOfInitConnect: a write needs a ticket, even if the server began the session with a transaction.
 func TestTransactionOfInitConnect(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	p := plainProxy(t, b)
 	b.setGlobal(t, "init_connect", "'BEGIN'")
@@ -193,6 +198,7 @@ func TestTransactionOfInitConnect(t *testing.T) {
 }
 
 func TestOKCarriesTheTrackers(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	p := plainProxy(t, b)
 	for _, caps := range []uint32{rawCaps, rawCaps | packet.CapSessionTrack} {
@@ -210,6 +216,7 @@ func TestOKCarriesTheTrackers(t *testing.T) {
 
 // TestGreetingIsKeptTrue plays the connectors that ignore the login's OK, behind a greeting that is wrong for their server.
 func TestGreetingIsKeptTrue(t *testing.T) {
+	t.Parallel()
 	_, b := servers(t)
 	p := plainProxy(t, b)
 	b.setGlobal(t, "autocommit", "0")

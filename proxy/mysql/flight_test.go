@@ -9,6 +9,7 @@ import (
 // TestOpenTransactionIsNamed: a switch waits for a transaction that only reads, so whoever has it is named, by
 // the id that KILL takes here.
 func TestOpenTransactionIsNamed(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := raw(t, p.addr, rawCaps)

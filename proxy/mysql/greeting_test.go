@@ -30,6 +30,7 @@ func greetingAt(t *testing.T, address string) ServerGreeting {
 
 // TestGreetsAsTheServer: what a login to the server hears, refused or not, is what clients are told.
 func TestGreetsAsTheServer(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	fake := func(version string, collation byte) string {
 		return (&fakeServer{greeting: packet.Greeting{Version: version, Caps: capAdvertised, Collation: collation, Status: packet.StatusAutocommit, Plugin: packet.PluginNative}}).start(t).addr

@@ -70,6 +70,7 @@ func (c *rawClient) answerTo(code byte) string {
 // TestLatestStatement compares what the proxy answers to commands with statement id -1 with what the server answers:
 // sent in bursts, and with the session moved before each command.
 func TestLatestStatement(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	play := func(address string, between func()) (answers []string) {

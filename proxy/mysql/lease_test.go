@@ -44,6 +44,7 @@ const short = time.Second
 
 // TestWritesWaitForALease: who writes without one waits, and sees no error when the next one comes in time.
 func TestWritesWaitForALease(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, "")
 	primary := leaseFor(t, p, a.addr, short)
@@ -80,6 +81,7 @@ func TestWritesWaitForALease(t *testing.T) {
 // TestTransactionEndsWithTheLease (R12d): its connection is closed and the client is told, at its next command, that it
 // was rolled back.
 func TestTransactionEndsWithTheLease(t *testing.T) {
+	t.Parallel()
 	if !leases {
 		t.Skip("in this build it goes on")
 	}
@@ -122,6 +124,7 @@ func TestTransactionEndsWithTheLease(t *testing.T) {
 
 // TestRenewedInTime: a lease that is renewed before it ends is noticed by nobody.
 func TestRenewedInTime(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, "")
 	primary := leaseFor(t, p, a.addr, short)
@@ -142,6 +145,7 @@ func TestRenewedInTime(t *testing.T) {
 // TestOKIsKept (R12c): an OK that comes when the lease is over waits. A lease of the same primary lets it go; another
 // primary, another reign of the same one, or the hold timeout makes its outcome unknown.
 func TestOKIsKept(t *testing.T) {
+	t.Parallel()
 	if !leases {
 		t.Skip("this build does not check")
 	}
@@ -270,6 +274,7 @@ func TestRunningWriteEndsWithTheLease(t *testing.T) {
 // TestLoadDataEndsWithTheLease: rules R12b and R12d, for a file that is being sent, by a client that goes on and by one
 // that takes its time.
 func TestLoadDataEndsWithTheLease(t *testing.T) {
+	t.Parallel()
 	if !leases {
 		t.Skip("in this build it goes on")
 	}

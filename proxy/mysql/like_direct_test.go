@@ -33,6 +33,7 @@ func (c *rawClient) say(statement any) (answer string) {
 // TestMovedLikeDirect plays what users of other proxies have lost: settings, transactions, ids. The session is moved
 // before each statement that finds no transaction open, and must answer as the server does.
 func TestMovedLikeDirect(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	a.exec(t, "CREATE OR REPLACE TABLE shop.dirty (a INT)")

@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -19,17 +17,15 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/proxy/gate"
 )
 
-// mariadb is a server started for the tests.
+// mariadb is a server of one test.
 type mariadb struct {
-	dir    string
-	addr   string
-	socket string
-	cmd    *exec.Cmd
-	exited chan error
-	root   *sql.DB // as root, past the proxy
+	addr string
+	proc *testkit.Server
+	root *sql.DB // as root, past the proxy
 }
 
 const (
@@ -37,146 +33,59 @@ const (
 	testPassword = "app-password"
 )
 
-// fleet is the two servers of the test binary, started by the first test that needs them.
-var fleet struct {
-	once sync.Once
-	err  error
-	dir  string
-	ca   *x509.CertPool // knows the certificate of both
-	a, b *mariadb
+// serverPool lends the servers. TestMain adds their certificate.
+var serverPool = &testkit.Pool{
+	Size: 2,
+	Config: testkit.ServerConfig{Args: []string{
+		"--log-bin=binlog", "--log-slave-updates", "--gtid-strict-mode=1", "--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2",
+		"--innodb-buffer-pool-size=64M", "--innodb-use-native-aio=0", "--max-allowed-packet=32M", "--local-infile=1", "--max-connections=300",
+		"--skip-name-resolve", "--slave-parallel-threads=2", "--character-set-server=utf8mb4", "--plugin-load-add=auth_ed25519",
+	}},
+	Prepare: `CREATE USER app@'%' IDENTIFIED BY 'app-password'; GRANT ALL ON *.* TO app@'%'; REVOKE READ_ONLY ADMIN ON *.* FROM app@'%';
+		CREATE USER repl@'%' IDENTIFIED BY 'repl'; GRANT REPLICATION SLAVE ON *.* TO repl@'%'`,
 }
 
-// dieWithTests makes a server end with the test binary, where the operating system can do that.
-var dieWithTests = func(*exec.Cmd) {}
+// serverCA trusts the certificate of every server.
+var serverCA *x509.CertPool
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	for _, s := range []*mariadb{fleet.a, fleet.b} {
-		if s != nil {
-			s.stop()
-		}
-	}
-	if fleet.dir != "" {
-		_ = os.RemoveAll(fleet.dir)
+	code, err := runTests(m)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		code = 1
 	}
 	os.Exit(code)
 }
 
-// servers returns two servers: a, with the databases of the tests, and b, which replicates nothing until told.
+func runTests(m *testing.M) (code int, err error) {
+	dir, err := os.MkdirTemp("", "zero-tls-")
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, serverPool.Close(), os.RemoveAll(dir)) }()
+	cert, err := testkit.NewCertificate(testkit.CertificateConfig{})
+	if err != nil {
+		return 0, err
+	}
+	file := filepath.Join(dir, "server.pem")
+	if err := cert.Write(file, file); err != nil {
+		return 0, err
+	}
+	serverCA = cert.Pool()
+	serverPool.Config.Args = append(serverPool.Config.Args, "--ssl-cert="+file, "--ssl-key="+file)
+	return m.Run(), nil
+}
+
+// servers returns two servers with the empty database shop. Neither replicates until told.
 func servers(t *testing.T) (a, b *mariadb) {
 	t.Helper()
-	if _, err := exec.LookPath("mariadbd"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("mariadbd is not installed: install mariadb-server")
-		}
-		t.Skip("SKIPPED: mariadbd is not installed, so nothing of the proxy was tested against a server; install mariadb-server")
+	var pair []*mariadb
+	for _, server := range serverPool.Take(t).Servers {
+		s := &mariadb{addr: server.Addr(), proc: server, root: server.DB()}
+		s.exec(t, "SET STATEMENT sql_log_bin=0 FOR CREATE DATABASE shop")
+		pair = append(pair, s)
 	}
-	fleet.once.Do(func() { fleet.err = startFleet() })
-	if fleet.err != nil {
-		t.Fatal(fleet.err)
-	}
-	return fleet.a, fleet.b
-}
-
-func startFleet() error {
-	dir, err := os.MkdirTemp("", "zero-mysql-")
-	if err != nil {
-		return err
-	}
-	fleet.dir = dir
-	template := filepath.Join(dir, "template")
-	install := exec.Command("mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal",
-		"--skip-test-db", "--user=root", "--datadir="+template, "--tmpdir="+dir, "--innodb-log-file-size=16M", "--innodb-use-native-aio=0")
-	if out, err := install.CombinedOutput(); err != nil {
-		return fmt.Errorf("mariadb-install-db: %w\n%s", err, out)
-	}
-	if fleet.ca, err = writeCertificate(filepath.Join(dir, "server.pem")); err != nil {
-		return err
-	}
-	for i, s := range []**mariadb{&fleet.a, &fleet.b} {
-		data := filepath.Join(dir, fmt.Sprintf("data%d", i+1))
-		if err := os.CopyFS(data, os.DirFS(template)); err != nil {
-			return err
-		}
-		if *s, err = startMariaDB(data, i+1); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// startMariaDB starts a server on a port that was free a moment ago; if it was taken meanwhile, on another.
-func startMariaDB(data string, id int) (*mariadb, error) {
-	var last error
-	for range 5 {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		addr := ln.Addr().(*net.TCPAddr)
-		ln.Close()
-		s := &mariadb{dir: data, addr: addr.String(), socket: data + ".sock", exited: make(chan error, 1)}
-		s.cmd = exec.Command("mariadbd", "--no-defaults", "--user=root", "--datadir="+data, "--socket="+s.socket,
-			"--tmpdir="+data, // not shared: a starting server deletes what others have in it
-			"--port="+strconv.Itoa(addr.Port), "--bind-address=127.0.0.1", "--pid-file="+data+".pid",
-			"--server-id="+strconv.Itoa(id), "--log-bin=binlog", "--log-slave-updates", "--gtid-strict-mode=1",
-			"--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2", "--innodb-buffer-pool-size=64M",
-			"--innodb-log-file-size=16M", "--innodb-use-native-aio=0", "--max-allowed-packet=32M", "--local-infile=1", "--log-error="+data+".err",
-			"--max-connections=300", "--skip-name-resolve", "--slave-parallel-threads=2",
-			"--character-set-server=utf8mb4", "--plugin-load-add=auth_ed25519", "--ssl-cert="+fleet.dir+"/server.pem", "--ssl-key="+fleet.dir+"/server.pem")
-		dieWithTests(s.cmd)
-		if err := s.cmd.Start(); err != nil {
-			return nil, err
-		}
-		go func() { s.exited <- s.cmd.Wait() }()
-		if last = s.prepare(); last == nil {
-			return s, nil
-		}
-		s.stop()
-	}
-	log, _ := os.ReadFile(data + ".err")
-	return nil, fmt.Errorf("start mariadbd: %w\n%s", last, log)
-}
-
-// prepare waits until the server answers and creates the account of the tests.
-func (s *mariadb) prepare() error {
-	cfg := driver.NewConfig()
-	cfg.User, cfg.Net, cfg.Addr = "root", "unix", s.socket
-	cfg.Logger = &driver.NopLogger{}
-	cfg.MultiStatements = true
-	connector, err := driver.NewConnector(cfg)
-	if err != nil {
-		return err
-	}
-	s.root = sql.OpenDB(connector)
-	deadline := time.Now().Add(20 * time.Second)
-	for {
-		if err = s.root.Ping(); err == nil {
-			break
-		}
-		select {
-		case werr := <-s.exited:
-			s.exited <- werr
-			return fmt.Errorf("mariadbd ended: %w", errors.Join(werr, err))
-		case <-time.After(20 * time.Millisecond):
-		}
-		if time.Now().After(deadline) {
-			return err
-		}
-	}
-	_, err = s.root.Exec(`SET sql_log_bin=0;
-		CREATE USER app@'%' IDENTIFIED BY 'app-password'; GRANT ALL ON *.* TO app@'%'; REVOKE READ_ONLY ADMIN ON *.* FROM app@'%';
-		CREATE USER repl@'%' IDENTIFIED BY 'repl'; GRANT REPLICATION SLAVE ON *.* TO repl@'%';
-		CREATE DATABASE shop; SET sql_log_bin=1`)
-	return err
-}
-
-func (s *mariadb) stop() {
-	if s.root != nil {
-		s.root.Close()
-	}
-	_ = s.cmd.Process.Kill()
-	<-s.exited
+	return pair[0], pair[1]
 }
 
 // exec runs a statement on the server itself.
@@ -387,20 +296,7 @@ func wantError(t *testing.T, err error, code uint16, text string) {
 	}
 }
 
-// eventually waits until cond holds.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	giveUp := time.After(10 * time.Second)
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-giveUp:
-			t.Fatalf("never happened: %s", what)
-		}
-	}
-}
+var eventually = testkit.Patience(10 * time.Second).Eventually
 
 // gateConfig is a gate's configuration with a hold timeout in milliseconds.
 func gateConfig(holdMillis int) gate.Config {

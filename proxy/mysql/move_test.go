@@ -13,6 +13,7 @@ import (
 )
 
 func TestStateIsRestored(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t)
@@ -55,6 +56,7 @@ func TestStateIsRestored(t *testing.T) {
 }
 
 func TestOneShotTransactionSettings(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t)
@@ -72,6 +74,7 @@ func TestOneShotTransactionSettings(t *testing.T) {
 }
 
 func TestTextPreparedStatementsAreMoved(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t)
@@ -88,6 +91,7 @@ func TestTextPreparedStatementsAreMoved(t *testing.T) {
 }
 
 func TestUnmovable(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	tests := []struct {
 		name string
@@ -138,6 +142,7 @@ func TestUnmovable(t *testing.T) {
 }
 
 func TestTooMuchState(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr, func(cfg *Config) { cfg.MaxStateBytes = 1000 })
 	c := p.conn(t)
@@ -154,6 +159,7 @@ func TestTooMuchState(t *testing.T) {
 
 // TestHoldRule checks what waits during a hold and what does not.
 func TestHoldRule(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	for _, s := range []*mariadb{a, b} {
@@ -221,6 +227,7 @@ func TestHoldRule(t *testing.T) {
 }
 
 func TestHoldTimeout(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	if err := p.gate.Configure(gateConfig(30)); err != nil {
@@ -253,6 +260,7 @@ func TestHoldTimeout(t *testing.T) {
 }
 
 func TestStartsHeld(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, "")
 	c := make(chan string, 1)
@@ -273,6 +281,7 @@ func TestStartsHeld(t *testing.T) {
 }
 
 func TestGroupIsReplaced(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t)
@@ -301,6 +310,7 @@ func TestGroupIsReplaced(t *testing.T) {
 }
 
 func TestKilledWhileIdleIsReopened(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t, func(cfg *driver.Config) { cfg.DBName = "" })
@@ -322,6 +332,7 @@ func TestKilledWhileIdleIsReopened(t *testing.T) {
 }
 
 func TestTransactionLostWhileIdle(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t)
@@ -344,6 +355,7 @@ func TestTransactionLostWhileIdle(t *testing.T) {
 
 // TestOutcomeUnknown: a write whose connection ends after it was sent is not sent again.
 func TestOutcomeUnknown(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	tests := []struct {
@@ -393,6 +405,7 @@ func TestOutcomeUnknown(t *testing.T) {
 
 // TestReadIsRepeated: a read whose connection ends before the first byte of its answer is sent again, once.
 func TestReadIsRepeated(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	relay := newCutter(t, a.addr)
 	p := newProxy(t, relay.addr)
@@ -415,6 +428,7 @@ func TestReadIsRepeated(t *testing.T) {
 
 // TestPingTellsOfLoss: the proxy answers pings itself, but not for a session that cannot go on.
 func TestPingTellsOfLoss(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr, func(cfg *Config) { cfg.SweepInterval = time.Hour }) // or the sweeper might be first
 	tests := []struct {

@@ -11,6 +11,7 @@ import (
 // TestRefusedStatementThatOthersCountOn: a client sends a transaction, or a statement that sets up its session, and a
 // write behind it at once. When the proxy refuses the first, the write must not be executed alone.
 func TestRefusedStatementThatOthersCountOn(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	a.exec(t, "CREATE OR REPLACE TABLE shop.halves (a INT); CREATE OR REPLACE PROCEDURE shop.opens() START TRANSACTION")
 	tests := []struct {
@@ -105,6 +106,7 @@ func TestRefusedStatementThatOthersCountOn(t *testing.T) {
 
 // TestFencedBegin: a read-only server refuses these. The write behind them must not find it writable again, alone.
 func TestFencedBegin(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	a.exec(t, "CREATE OR REPLACE TABLE shop.halves (a INT)")
 	t.Cleanup(func() { a.exec(t, "SET GLOBAL read_only=0") })

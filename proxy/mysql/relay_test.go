@@ -15,6 +15,7 @@ import (
 )
 
 func TestQueryResults(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	for _, mode := range []string{"text", "binary"} {
@@ -51,6 +52,7 @@ func TestQueryResults(t *testing.T) {
 }
 
 func TestManyRows(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t)
@@ -77,6 +79,7 @@ func TestManyRows(t *testing.T) {
 
 // TestHugePackets sends and reads values that need continued packets, at the lengths where continuation begins.
 func TestHugePackets(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t, func(cfg *driver.Config) { cfg.MaxAllowedPacket = 120 << 20 })
@@ -113,6 +116,7 @@ func TestHugePackets(t *testing.T) {
 }
 
 func TestTooBigForTheServer(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t, func(cfg *driver.Config) { cfg.MaxAllowedPacket = 200 << 20 })
@@ -126,6 +130,7 @@ func TestTooBigForTheServer(t *testing.T) {
 }
 
 func TestMultipleResults(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t, func(cfg *driver.Config) { cfg.MultiStatements = true })
@@ -176,6 +181,7 @@ func TestMultipleResults(t *testing.T) {
 }
 
 func TestTransactions(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	db := p.db(t)
@@ -211,6 +217,7 @@ func TestTransactions(t *testing.T) {
 // TestTicketFollowsTheTransaction checks, statement by statement, that exactly what the server takes for an open
 // transaction is in flight.
 func TestTicketFollowsTheTransaction(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t, func(cfg *driver.Config) { cfg.MultiStatements = true })
@@ -266,6 +273,7 @@ func TestTicketFollowsTheTransaction(t *testing.T) {
 }
 
 func TestErrorsAreVerbatim(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t)
@@ -284,6 +292,7 @@ func TestErrorsAreVerbatim(t *testing.T) {
 }
 
 func TestWarningsAndPings(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t)
@@ -305,6 +314,7 @@ func TestWarningsAndPings(t *testing.T) {
 }
 
 func TestLoadDataLocal(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := p.conn(t)
@@ -335,6 +345,7 @@ func TestLoadDataLocal(t *testing.T) {
 }
 
 func TestDatabaseIsFollowed(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	for _, s := range []*mariadb{a, b} {
 		s.exec(t, "SET sql_log_bin=0; CREATE DATABASE IF NOT EXISTS other; SET sql_log_bin=1")

@@ -11,6 +11,7 @@ import (
 // TestOKOfAReplacedPrimaryIsNotRelayed: rule R12c. The answer of a write came from a server that the gate no longer
 // names as primary: the client must not take it for acknowledged.
 func TestOKOfAReplacedPrimaryIsNotRelayed(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	for _, mode := range []string{"autocommit", "commit", "rows"} {
 		t.Run(mode, func(t *testing.T) {
@@ -62,6 +63,7 @@ func TestOKOfAReplacedPrimaryIsNotRelayed(t *testing.T) {
 
 // TestLoadDataStopsWithItsPrimary: rule R12b, for the chunks of LOAD DATA LOCAL.
 func TestLoadDataStopsWithItsPrimary(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	c := raw(t, p.addr, rawCaps)
@@ -93,6 +95,7 @@ func TestLoadDataStopsWithItsPrimary(t *testing.T) {
 
 // TestHeldWriteOfAGoneClientIsNotExecuted: nobody waits for it any more, and nothing of it was sent.
 func TestHeldWriteOfAGoneClientIsNotExecuted(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	c := raw(t, p.addr, rawCaps)
@@ -114,6 +117,7 @@ func TestHeldWriteOfAGoneClientIsNotExecuted(t *testing.T) {
 // TestPrewarm: the connection to the new primary is opened while the session is held, and given up again when the
 // switch is rolled back.
 func TestPrewarm(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	c := raw(t, p.addr, rawCaps)

@@ -12,6 +12,7 @@ import (
 // TestSameAfterAMove runs each session twice: on a server itself, and through the proxy with a planned switch before the last
 // statement. Both runs must give the same answer. A session that cannot be moved must end with the reason.
 func TestSameAfterAMove(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	const schema = `SET sql_log_bin=0; CREATE OR REPLACE DATABASE east; CREATE OR REPLACE DATABASE west;
 		CREATE TABLE east.side AS SELECT 'east' s; CREATE TABLE west.side AS SELECT 'west' s; CREATE SEQUENCE east.tickets;

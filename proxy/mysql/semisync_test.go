@@ -33,6 +33,7 @@ func commitUntil(t *testing.T, a *mariadb, c *rawClient, state string) string {
 
 // TestKillSparesAWaitingCommit: MariaDB answers OK to a whole commit group when a KILL ends the wait of its leader.
 func TestKillSparesAWaitingCommit(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	a.exec(t, "CREATE USER blind IDENTIFIED BY 'x'; GRANT CONNECTION ADMIN ON *.* TO blind")

@@ -21,6 +21,7 @@ import (
 )
 
 func TestLogin(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	p.dir.addUser(User{Name: "mapped", Password: "", HostGroup: "main", BackendUser: testUser, BackendPassword: testPassword, MaxConnections: 1})
@@ -63,6 +64,7 @@ func TestLogin(t *testing.T) {
 
 // TestPlugins: clients log in with the plugin that they name if the proxy has it, otherwise with the oldest.
 func TestPlugins(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	for _, tt := range []struct{ named, password string }{
@@ -132,6 +134,7 @@ func TestHandshakeIsBounded(t *testing.T) {
 }
 
 func TestConnectionLimits(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr, func(cfg *Config) { cfg.MaxConnections = 3 })
 	p.dir.addUser(User{Name: "few", Password: "x", HostGroup: "main", MaxConnections: 1, BackendUser: testUser, BackendPassword: testPassword})
@@ -156,6 +159,7 @@ func TestConnectionLimits(t *testing.T) {
 
 // TestSilentClientsMakeRoom: those that connect and do not log in keep nobody out.
 func TestSilentClientsMakeRoom(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr, func(cfg *Config) { cfg.MaxConnections, cfg.Patience = 3, 1 })
 	p.conn(t)
@@ -188,6 +192,7 @@ func TestSilentClientsMakeRoom(t *testing.T) {
 
 // TestClientsComeBackAtOnce: as many as may log in do, and do not drive each other out.
 func TestClientsComeBackAtOnce(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr, func(cfg *Config) { cfg.MaxConnections = 5 })
 	var clients sync.WaitGroup
@@ -211,6 +216,7 @@ func TestClientsComeBackAtOnce(t *testing.T) {
 }
 
 func TestKillQuery(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	p.dir.addUser(User{Name: "second", Password: "x", HostGroup: "main", BackendUser: testUser, BackendPassword: testPassword})
@@ -267,6 +273,7 @@ func TestKillQuery(t *testing.T) {
 }
 
 func TestCommandLineClient(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	_, portNumber, err := net.SplitHostPort(p.addr)
@@ -314,6 +321,7 @@ func TestCommandLineClient(t *testing.T) {
 }
 
 func TestShutdownIsGraceful(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	p := newProxy(t, a.addr)
 	idle := raw(t, p.addr, rawCaps)
@@ -370,6 +378,7 @@ func TestShutdownIsGraceful(t *testing.T) {
 }
 
 func TestSever(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, a.addr)
 	p.dir.addUser(User{Name: "second", Password: "x", HostGroup: "main", BackendUser: testUser, BackendPassword: testPassword})
@@ -415,6 +424,7 @@ func TestSever(t *testing.T) {
 }
 
 func TestProbe(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	if err := Probe(t.Context(), a.addr, testUser, testPassword); err != nil {
 		t.Error(err)
@@ -443,6 +453,7 @@ func TestProbe(t *testing.T) {
 }
 
 func TestUnreachable(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	p := newProxy(t, "127.0.0.1:1", func(cfg *Config) { cfg.BackendWait = 100 * time.Millisecond })
 	c := p.conn(t)

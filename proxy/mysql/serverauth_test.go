@@ -10,37 +10,20 @@ import (
 	"encoding/pem"
 	"errors"
 	"net"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
-// writeCertificate writes a certificate for 127.0.0.1 with its key, and returns who trusts it.
-func writeCertificate(path string) (*x509.CertPool, error) {
-	cert, err := selfSigned()
-	if err != nil {
-		return nil, err
-	}
-	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
-	if err != nil {
-		return nil, err
-	}
-	chain := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]})
-	text := append(chain, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
-	pool := x509.NewCertPool()
-	pool.AppendCertsFromPEM(chain)
-	return pool, os.WriteFile(path, text, 0o600)
-}
-
 // TestLoginToServers: with each plugin, with TLS and without, on a real server.
 func TestLoginToServers(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	a.exec(t, `SET sql_log_bin=0; CREATE USER signs@'%' IDENTIFIED VIA ed25519 USING PASSWORD('a longer password, with ümlaut');
 		CREATE USER encrypts@'%' IDENTIFIED BY 'x' REQUIRE SSL; SET sql_log_bin=1`)
 	t.Cleanup(func() { a.exec(t, "SET sql_log_bin=0; DROP USER signs@'%', encrypts@'%'; SET sql_log_bin=1") })
-	trusting, strangers := &tls.Config{RootCAs: fleet.ca}, &tls.Config{RootCAs: x509.NewCertPool()}
+	trusting, strangers := &tls.Config{RootCAs: serverCA}, &tls.Config{RootCAs: x509.NewCertPool()}
 	for name, tt := range map[string]struct {
 		user, password string
 		tls            *tls.Config

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,19 +14,11 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 )
 
-// replicate makes b an empty, read-only replica of an empty a.
+// replicate makes b a read-only replica of a.
 func replicate(t *testing.T, a, b *mariadb) {
 	t.Helper()
-	for _, s := range []*mariadb{a, b} {
-		s.exec(t, "SET GLOBAL read_only=0; STOP SLAVE; RESET SLAVE ALL; DROP DATABASE IF EXISTS sw; RESET MASTER; SET GLOBAL gtid_slave_pos=''")
-	}
 	b.follow(t, a)
 	b.exec(t, "SET GLOBAL read_only=1")
-	t.Cleanup(func() {
-		for _, s := range []*mariadb{a, b} {
-			_, _ = s.root.Exec("STOP SLAVE; RESET SLAVE ALL; SET GLOBAL read_only=0")
-		}
-	})
 }
 
 // follow makes s a replica of primary.
@@ -72,7 +63,7 @@ func (p *testProxy) switchTo(t *testing.T, from, to *mariadb) (blackout time.Dur
 	}
 	pos := from.scalar(t, "SELECT @@gtid_binlog_pos")
 	if got := to.scalar(t, "SELECT MASTER_GTID_WAIT(?, 10)", pos); got != "0" {
-		log, _ := os.ReadFile(to.dir + ".err")
+		log := to.proc.Log()
 		t.Fatalf("the replica does not catch up to %s: its log ends with\n%s", pos, log[max(0, len(log)-2000):])
 	}
 	to.exec(t, "STOP SLAVE; RESET SLAVE ALL; SET GLOBAL read_only=0")

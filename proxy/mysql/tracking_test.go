@@ -65,6 +65,7 @@ func (p *testProxy) event(t *testing.T, step string, from, to *mariadb) {
 
 // TestHiddenStateIsSameOrClosed compares the last answer of each script with that of a direct connection.
 func TestHiddenStateIsSameOrClosed(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	a.exec(t, hiddenSchema)
 	b.exec(t, hiddenSchema)
@@ -132,6 +133,7 @@ func withoutBareFlag(p []byte) []byte {
 
 // TestTrackingIsInvisible compares answers byte for byte, while the client turns its own trackers on and off.
 func TestTrackingIsInvisible(t *testing.T) {
+	t.Parallel()
 	a, _ := servers(t)
 	a.exec(t, hiddenSchema)
 	p := newProxy(t, a.addr)

@@ -70,6 +70,7 @@ func TestUnseen(t *testing.T) {
 // TestUnseenStateIsNotMoved: a session whose routine made what cannot be moved is closed when it needs another server.
 // Moved, it would write into the permanent table what is meant for the temporary one.
 func TestUnseenStateIsNotMoved(t *testing.T) {
+	t.Parallel()
 	a, b := servers(t)
 	for _, s := range []*mariadb{a, b} {
 		s.exec(t, "SET GLOBAL log_bin_trust_function_creators=1; CREATE OR REPLACE TABLE shop.basket (n INT); INSERT INTO shop.basket VALUES (0)")
