@@ -49,7 +49,7 @@ func TestBinlogBackup(t *testing.T) {
 			s.must(expect(s.binlogMetric(0, name) > 0, "%s is 0", name))
 		}
 	})
-	s.step("the agent is killed", func(s *scene) { s.killDuring(binlogPhases[2], s.agents[0]) })
+	s.step("the agent is killed", func(s *scene) { s.killDuring(binlogPhases[2], s.agents[0].Proc) })
 	s.step("the server is down", func(s *scene) {
 		s.probe(0, "SERVING")
 		s.must(s.dbs[0].Kill())

@@ -128,7 +128,7 @@ func (s *scene) note(db int) string {
 
 func (s *scene) binlogMetric(db int, name string) float64 {
 	s.Helper()
-	_, body, err := fleet.Get(s.Context(), "http://"+s.at(firstDBHost+db, httpPort)+"/metrics")
+	_, body, err := fleet.Get(s.Context(), s.agents[db].URL("/metrics"))
 	s.must(err)
 	_, rest, _ := strings.Cut(string(body), "\nzero_backup_binlog_"+name+" ")
 	var value float64

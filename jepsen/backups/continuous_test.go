@@ -11,7 +11,6 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 func TestContinuous(t *testing.T) {
@@ -46,8 +45,7 @@ func TestContinuous(t *testing.T) {
 		s.must(s.agents[0].Start(s.Context()))
 	})
 	step("a switch", 1, func(s *scene) {
-		s.start(keeperHost, fleet.ProcConfig{Name: "p1", Path: filepath.Join(s.bin, "zeroproxy"), Args: []string{"--name", "p1", "--cluster", "shop",
-			"--keepers", s.at(keeperHost, keeperPort), "--data", s.path("p1", "data"), "--mysql", s.at(keeperHost, 3306), "--http", s.at(keeperHost, httpPort+1)}})
+		s.startProxy()
 		s.awaitZeroctl("switch", "start", "--group", group, "--to", "1", "--reason", "test")
 	})
 	s.step("a manual purge during an outage is a gap", func(s *scene) {

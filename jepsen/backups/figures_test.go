@@ -44,7 +44,7 @@ func TestBinlogSpeed(t *testing.T) {
 	}
 	s.must(s.agents[0].Restart(s.Context(), "--backup-storage", s.TempDir(), "--binlog-retention=1h"))
 	direct := s.request("S3")
-	direct.BucketHost, direct.BucketPort = s.net.Addr(s3Host).String(), s3Port
+	direct.BucketHost, direct.BucketPort = s.fleet.Net().Addr(s3Host).String(), s3Port
 	const least = 150 // MB/s
 	for _, request := range []*backupRequest{{BackupId: "directory"}, direct} {
 		syscall.Sync()

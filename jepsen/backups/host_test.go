@@ -58,7 +58,7 @@ func (s *scene) awaitPage(db int, path string, status int, text string) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), patience)
 	defer cancel()
-	s.must(fleet.WaitHTTP(ctx, "http://"+s.at(firstDBHost+db, httpPort)+path, func(got int, body []byte) error {
+	s.must(fleet.WaitHTTP(ctx, s.agents[db].URL(path), func(got int, body []byte) error {
 		return expect(got == status && bytes.Contains(body, []byte(text)), "%s: %d without %q: %.300s", path, got, text, body)
 	}))
 }

@@ -40,7 +40,7 @@ func (s *scene) killDuring(phase binlogPhase, victim *fleet.Proc) {
 func TestBinlogBackupKills(t *testing.T) {
 	onlyLong(t)
 	s := newScene(t, 1, "--binlog-retention=0")
-	for _, victim := range []*fleet.Proc{s.agents[0], s.s3, s.dbs[0].Proc} {
+	for _, victim := range []*fleet.Proc{s.agents[0].Proc, s.s3, s.dbs[0].Proc} {
 		for _, phase := range binlogPhases {
 			s.step(victim.Name()+" in "+phase.name, func(s *scene) {
 				s.healthy()

@@ -50,7 +50,7 @@ func TestOwner(t *testing.T) {
 		s.must(errors.Join(os.RemoveAll(s.dbs[0].DataDir()), os.RemoveAll(s.path("agent1", "data")), os.RemoveAll(s.path("k1", "data"))))
 		s.fromStorage(new(restore.Report), "restore", "--dir", s.dbs[0].DataDir(), "--owner", "root")
 		s.must(errors.Join(s.dbs[0].Start(s.Context()), s.keeper.Start(s.Context()), s.agents[0].Start(s.Context())))
-		s.awaitZeroctl("config", "push", s.path("zero.yaml"))
+		s.publish()
 		s.must(expect(s.adopted() != lost, "the cluster id has not changed"))
 	})
 	s.step("another cluster is refused until the operator decides", func(s *scene) {

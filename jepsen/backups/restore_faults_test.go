@@ -36,8 +36,7 @@ func TestFullBackupFaults(t *testing.T) {
 	s := newScene(t, 2, "--backup-continuous")
 	s.sql(0, ballast)
 	stop := s.tally(0)
-	s.start(keeperHost, fleet.ProcConfig{Name: "p1", Path: filepath.Join(s.bin, "zeroproxy"), Args: []string{"--name", "p1", "--cluster", "shop",
-		"--keepers", s.at(keeperHost, keeperPort), "--data", s.path("p1", "data"), "--mysql", s.at(keeperHost, 3306), "--http", s.at(keeperHost, httpPort+1)}})
+	s.startProxy()
 	start := func(s *scene, db int) {
 		s.awaitZeroctl("backup", "create", group, "--no-wait", "--from", s.dbs[db].Addr())
 	}
@@ -177,6 +176,6 @@ func TestScheduleAndRetention(t *testing.T) {
 	stop()
 	s.archived(0)
 	s.restores(s.momentOf(s.dbs[0]))
-	_, metrics, err := fleet.Get(s.Context(), "http://"+s.at(firstDBHost, httpPort)+"/metrics")
+	_, metrics, err := fleet.Get(s.Context(), s.agents[0].URL("/metrics"))
 	s.must(expect(strings.Contains(string(metrics), "\nzero_backup_full_newest_timestamp_seconds 1."), "no newest backup: %v", err))
 }

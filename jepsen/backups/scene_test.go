@@ -8,14 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
@@ -29,13 +27,12 @@ const (
 
 // Ports can be fixed, because each host has its own namespace.
 const (
-	keeperPort = 4880
-	httpPort   = 4881
-	grpcPort   = 9080
-	s3Port     = 7070
+	grpcPort = 9080
+	s3Port   = 7070
 )
 
 const (
+	cluster   = "shop"
 	group     = "orders"
 	bucket    = "backups"
 	accessKey = "scene-access-key"
@@ -43,22 +40,16 @@ const (
 	password  = "scene-password-and-token"
 )
 
-var (
-	agentAccount       = fleet.Account{User: "zero_agent", Password: password}
-	replicationAccount = fleet.Account{User: "zero_repl", Password: password}
-
-	subnets atomic.Int32
-)
+var agentAccount, replicationAccount = fleet.Accounts(password)
 
 // scene is a host group with its storage. dbs[0] starts as the primary, and has the empty database app.
 type scene struct {
 	*testing.T
 	fleet  *fleet.Fleet
-	net    fault.Net
 	bin    string
-	keeper *fleet.Proc
+	keeper *fleet.Keeper
 	dbs    []*fleet.Maria
-	agents []*fleet.Proc
+	agents []*fleet.Agent
 
 	s3        *fleet.Proc
 	relay     *relay
@@ -70,16 +61,11 @@ type scene struct {
 
 // newStorage starts only the S3 server and the relay. It leaves hosts for the database servers.
 func newStorage(t *testing.T, servers int) *scene {
-	if tier < fault.TierA {
-		t.Skipf("NOT TESTED: this runs in tier %s and needs A: run as root", tier)
-	}
 	if !*long {
 		t.Parallel()
 	}
-	network, err := netns.NewBridge(netns.Config{Nodes: firstDBHost + servers, Subnet: byte(subnets.Add(1))})
-	must(t, err)
-	t.Cleanup(func() { must(t, network.Close()) })
-	s := &scene{T: t, fleet: fleet.ForTest(t, fleet.Options{}), net: network}
+	s := &scene{T: t, fleet: fleet.ForTest(t, fleet.Options{Hosts: firstDBHost + servers})}
+	var err error
 	s.passwordRef, err = s.fleet.Secret("password", password)
 	s.must(err)
 	s.secretKeyRef, err = s.fleet.Secret("s3", secretKey+"\n")
@@ -87,7 +73,7 @@ func newStorage(t *testing.T, servers int) *scene {
 	s.bucketDir = s.path("objects", bucket)
 	s.must(os.MkdirAll(s.bucketDir, 0o700))
 	s.s3 = s.startS3("s3", s3Host, s.at(s3Host, s3Port))
-	s.relay = newRelay(t, network.Addr(fault.Driver).String(), s.at(s3Host, s3Port))
+	s.relay = newRelay(t, s.fleet.Host(fault.Driver).IP(), s.at(s3Host, s3Port))
 	s.archive = backup.Archive{Store: s.open(storageAt("http://" + s.at(s3Host, s3Port))), Group: group}
 	return s
 }
@@ -100,49 +86,54 @@ func newScene(t *testing.T, servers int, agentArgs ...string) *scene {
 	var err error
 	s.bin, err = s.fleet.BinDir(t.Context())
 	s.must(err)
-	s.keeper = s.daemon(keeperHost, "zerokeeper", "k1", "--listen", s.at(keeperHost, keeperPort), "--bootstrap-expect", "1", "--lease", "4s")
+	keepers, err := s.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{Process: s.process(keeperHost), Args: []string{"--lease", "4s"}})
+	s.must(err)
+	s.keeper = keepers[0]
+	s.must(s.keeper.Start(t.Context()))
 	s.startServers(servers)
-	var addresses []string
 	for i, db := range s.dbs {
-		addresses = append(addresses, db.Addr())
-		s.agents = append(s.agents, s.daemon(firstDBHost+i, "zeroagent", fmt.Sprint("agent", i+1), slices.Concat([]string{
-			"--keepers", s.at(keeperHost, keeperPort), "--mysql", db.Addr(), "--socket", db.Socket(),
-			"--password-ref", s.passwordRef, "--replication-password-ref", s.passwordRef,
-			"--grpc", s.at(firstDBHost+i, grpcPort), "--grpc-token-ref", s.passwordRef,
-		}, s.storageFlags("backup-"), agentArgs)...))
+		grpc := []string{"--grpc", s.at(firstDBHost+i, grpcPort), "--grpc-token-ref", s.passwordRef}
+		agent, err := s.fleet.NewAgent(t.Context(), fleet.AgentConfig{
+			Name: fmt.Sprint("agent", i+1), Process: s.process(firstDBHost + i), Maria: db, Account: agentAccount, Replication: replicationAccount,
+			Args: slices.Concat(grpc, s.storageFlags("backup-"), agentArgs),
+		})
+		s.must(err)
+		s.agents = append(s.agents, agent)
 	}
-	s.must(os.WriteFile(s.path("zero.yaml"), fmt.Appendf(nil, configuration, s.passwordRef, group, strings.Join(addresses, ", ")), 0o600))
-	s.awaitZeroctl("config", "push", s.path("zero.yaml"))
+	s.must(fleet.StartAll(t.Context(), s.agents...))
+	s.publish()
 	s.healthy()
 	return s
 }
 
-const configuration = `basic:
-  config_name: shop
-  user: zero_probe
-  password: %[1]s
-switch:
-  frequency: 1s
-host_groups:
-  - name: %[2]s
-    write: "%[3]s"
-users:
-  - name: app
-    password: %[1]s
-    host_group: %[2]s
-`
-
 func (s *scene) startServers(n int) {
 	for i := range n {
-		db, err := s.fleet.StartMaria(s.Context(), fleet.MariaConfig{
-			Name: fmt.Sprint("db", i+1), Host: s.net.Addr(firstDBHost + i).String(), Port: 3306, NetNS: s.net.Namespace(firstDBHost + i),
-		})
+		db, err := s.fleet.NewMaria(s.Context(), fleet.MariaConfig{Name: fmt.Sprint("db", i+1), Host: s.fleet.Host(firstDBHost + i)})
 		s.must(err)
-		s.must(s.fleet.InitAccounts(s.Context(), db, agentAccount, replicationAccount))
 		s.dbs = append(s.dbs, db)
 	}
-	s.must(s.fleet.Replicate(s.Context(), s.dbs[0], replicationAccount, s.dbs[1:]...))
+	s.must(s.fleet.StartGroup(s.Context(), s.dbs, password))
 	s.sql(0, "CREATE DATABASE app")
+}
+
+func (s *scene) process(host int) fleet.Process {
+	return fleet.Process{Host: s.fleet.Host(host), KillOnClose: true}
+}
+
+func (s *scene) publish() {
+	s.Helper()
+	s.await(func() error {
+		return s.fleet.Push(s.Context(), fleet.Configuration{
+			Cluster: cluster, Group: group, Servers: s.dbs, ProbeUser: "zero_probe", User: "app", PasswordRef: s.passwordRef, Switch: []string{"frequency: 1s"},
+		})
+	})
+}
+
+// startProxy starts the proxy that a switch needs for its votes.
+func (s *scene) startProxy() {
+	s.Helper()
+	_, err := s.fleet.StartProxy(s.Context(), fleet.ProxyConfig{Name: "p1", Process: s.process(keeperHost), Cluster: cluster, NotReady: true})
+	s.must(err)
 }
 
 func (s *scene) startS3(name string, host int, address string, flags ...string) *fleet.Proc {
@@ -159,20 +150,8 @@ func (s *scene) startS3(name string, host int, address string, flags ...string) 
 	})
 }
 
-func (s *scene) daemon(host int, program, name string, args ...string) *fleet.Proc {
-	return s.start(host, fleet.ProcConfig{
-		Name: name, Path: filepath.Join(s.bin, program),
-		Args: append(args, "--name", name, "--data", s.path(name, "data"), "--http", s.at(host, httpPort)),
-		Ready: func(ctx context.Context) error {
-			return fleet.WaitHTTP(ctx, "http://"+s.at(host, httpPort)+"/readyz", fleet.StatusOK)
-		},
-	})
-}
-
 func (s *scene) start(host int, cfg fleet.ProcConfig) *fleet.Proc {
-	if cfg.KillOnClose = true; host != fault.Driver {
-		cfg.NetNS = s.net.Namespace(host)
-	}
+	cfg.KillOnClose, cfg.NetNS = true, s.fleet.Host(host).Namespace()
 	p, err := s.fleet.NewProc(cfg)
 	s.must(err)
 	s.must(p.Start(s.Context()))
@@ -209,7 +188,7 @@ func (s *scene) storageFlags(prefix string) []string {
 	return []string{p + "storage", "s3://" + bucket, p + "s3-endpoint", s.relay.url, p + "s3-access-key-id", accessKey, p + "s3-secret-key-ref", s.secretKeyRef}
 }
 
-func (s *scene) at(host, port int) string { return fmt.Sprintf("%s:%d", s.net.Addr(host), port) }
+func (s *scene) at(host, port int) string { return s.fleet.Host(host).Addr(port) }
 
 func (s *scene) path(parts ...string) string {
 	return filepath.Join(s.fleet.Dir(), filepath.Join(parts...))
@@ -240,7 +219,7 @@ func (s *scene) zeroctl(args ...string) fleet.Result {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.Context(), 3*patience)
 	defer cancel()
-	result, err := s.fleet.Run(ctx, filepath.Join(s.bin, "zeroctl"), append([]string{"--keepers", s.at(keeperHost, keeperPort)}, args...)...)
+	result, err := s.fleet.Zeroctl(ctx, args...)
 	s.must(err)
 	return result
 }

@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -26,11 +23,6 @@ const (
 	dataDatabase = "zero_chaos"
 	dataUser     = "app"
 	dataSecret   = "chaos-password"
-
-	mysqlPort  = 3306
-	agentHTTP  = 7301
-	proxyMySQL = 4306
-	proxyHTTP  = 7201
 
 	dataSettle = 60 * time.Second // from the first start to a healthy fleet
 )
@@ -57,27 +49,17 @@ type dataPlan struct {
 
 // ProxyHost is a host with a zeroproxy.
 type ProxyHost struct {
-	*fleet.Proc
+	*fleet.Proxy
 	Place int
-	addr  string
 }
-
-// MySQL is host:port for clients.
-func (p *ProxyHost) MySQL() string { return net.JoinHostPort(p.addr, strconv.Itoa(proxyMySQL)) }
-
-// HTTP is the host:port of the HTTP endpoint.
-func (p *ProxyHost) HTTP() string { return net.JoinHostPort(p.addr, strconv.Itoa(proxyHTTP)) }
 
 // DBHost is a host with a MariaDB server and its agent.
 type DBHost struct {
 	*fleet.Maria
-	Agent *fleet.Proc
+	Agent *fleet.Agent
 	Place int
 
-	agentHTTP string
-
-	conf   string // the agent's option file for the server's next start
-	errant bool   // forced to write alone, so excluded from comparisons
+	errant bool // forced to write alone, so excluded from comparisons
 	host   *supervisor
 }
 
@@ -121,7 +103,7 @@ func (r *Run) newData(ctx context.Context, f *fleet.Fleet) (*Data, error) {
 	}
 	place := r.Nodes + r.Scenario.Spare
 	for i := range d.plan.Proxies {
-		p, err := d.newProxy(fmt.Sprintf("p%d", i+1), place)
+		p, err := d.newProxy(ctx, fmt.Sprintf("p%d", i+1), place)
 		if err != nil {
 			return nil, err
 		}
@@ -137,66 +119,44 @@ func (r *Run) newData(ctx context.Context, f *fleet.Fleet) (*Data, error) {
 	return d, nil
 }
 
-func (d *Data) newProxy(name string, place int) (*ProxyHost, error) {
-	net := d.run.Quorum.net
-	p := &ProxyHost{Place: place, addr: net.Addr(place).String()}
-	args := []string{
-		"--cluster", dataCluster, "--mysql", p.MySQL(), "--http", p.HTTP(),
-		"--shutdown-timeout", "10s", "--drain-timeout", "2s",
-	}
-	var err error
-	p.Proc, err = d.newDaemon("zeroproxy", name, place, p.HTTP(), args)
-	return p, err
+func (d *Data) newProxy(ctx context.Context, name string, place int) (*ProxyHost, error) {
+	proxy, err := d.fleet.NewProxy(ctx, fleet.ProxyConfig{
+		Name: name, Process: d.process("zeroproxy", name, place), Cluster: dataCluster, Args: []string{"--shutdown-timeout", "10s", "--drain-timeout", "2s"},
+	})
+	return &ProxyHost{Proxy: proxy, Place: place}, err
 }
 
-func (d *Data) newHost(ctx context.Context, i, place int) (*DBHost, error) {
-	net := d.run.Quorum.net
-	name := fmt.Sprintf("db%d", i+1)
-	h := &DBHost{Place: place, conf: filepath.Join(d.fleet.Dir(), name+".cnf")}
-	var err error
-	h.Maria, err = d.fleet.NewMaria(ctx, fleet.MariaConfig{Name: name, Host: net.Addr(place).String(), Port: mysqlPort, NetNS: net.Namespace(place)})
+func (d *Data) newHost(ctx context.Context, i, place int) (_ *DBHost, err error) {
+	h := &DBHost{Place: place}
+	h.host = &supervisor{run: d.run, host: h}
+	h.Maria, err = d.fleet.NewMaria(ctx, fleet.MariaConfig{Name: fmt.Sprint("db", i+1), Host: fleet.HostOn(d.run.Quorum.net, place)})
 	if err != nil {
 		return nil, err
 	}
-	http := fmt.Sprintf("%s:%d", net.Addr(place), agentHTTP)
-	h.agentHTTP = http
-	args := []string{
-		"--mysql", h.Addr(), "--socket", h.Socket(), "--http", http, "--server-conf", h.conf,
-		"--user", "zero_agent", "--password-ref", d.secret, "--replication-user", "zero_repl", "--replication-password-ref", d.secret,
-	}
+	cfg := fleet.AgentConfig{Name: fmt.Sprint("agent", i+1), Maria: h.Maria, ServerConf: true}
+	cfg.Process = d.process("zeroagent", cfg.Name, place)
+	cfg.Account, cfg.Replication = fleet.Accounts(dataSecret)
 	if d.plan.Released == release.First { // its agents do not know Debian's mysql account
-		args = append(args, "--admin-users", "root,mysql")
+		cfg.Args = append(cfg.Args, "--admin-users", "root,mysql")
 	}
 	if d.plan.Unguarded {
-		args = append(args, "--guard=false")
+		cfg.Args = append(cfg.Args, "--guard=false")
 	}
-	h.Agent, err = d.newDaemon("zeroagent", fmt.Sprintf("agent%d", i+1), place, http, args)
-	h.host = &supervisor{run: d.run, host: h}
+	h.Agent, err = d.fleet.NewAgent(ctx, cfg)
 	return h, err
 }
 
-// newDaemon registers one of zero's programs on the host of a place.
-func (d *Data) newDaemon(program, name string, place int, http string, args []string) (*fleet.Proc, error) {
-	var env []string
-	if d.plan.Env != nil {
-		env = d.plan.Env(d.run, name)
-	}
+// process describes one of zero's programs on the host of a place.
+func (d *Data) process(program, name string, place int) fleet.Process {
 	dir := d.run.binDir()
 	if d.plan.Released != "" {
 		dir = release.Dir(d.run.BinDir, d.plan.Released)
 	}
-	all := append([]string{"--name", name, "--data", filepath.Join(d.fleet.Dir(), name, "data"), "--keepers", strings.Join(d.run.Quorum.addrs()[:d.run.Nodes], ",")}, args...)
-	return d.fleet.NewProc(fleet.ProcConfig{
-		Name: name, Path: filepath.Join(dir, program), Args: all, Env: env, NetNS: d.run.Quorum.net.Namespace(place),
-		KillOnClose: true,
-		Ready: func(ctx context.Context) error {
-			status, body, err := fleet.Get(ctx, "http://"+http+"/readyz")
-			if err != nil {
-				return err
-			}
-			return fleet.StatusOK(status, body)
-		},
-	})
+	p := fleet.Process{Host: fleet.HostOn(d.run.Quorum.net, place), Path: filepath.Join(dir, program), KillOnClose: true}
+	if d.plan.Env != nil {
+		p.Env = d.plan.Env(d.run, name)
+	}
+	return p
 }
 
 // start starts the data plane and waits until it is healthy, with the first database writable. The keepers must be running.
@@ -213,7 +173,7 @@ func (d *Data) start(ctx context.Context) error {
 	if err := d.publish(ctx); err != nil {
 		return err
 	}
-	if err := each(len(d.Proxies), func(i int) error { return d.Proxies[i].Start(ctx) }); err != nil {
+	if err := fleet.StartAll(ctx, d.Proxies...); err != nil {
 		return err
 	}
 	if err := d.ready(ctx); err != nil {
@@ -226,77 +186,45 @@ func (d *Data) start(ctx context.Context) error {
 
 // startServers makes the first database the primary of the others, with all accounts.
 func (d *Data) startServers(ctx context.Context) error {
-	account := func(user string) fleet.Account { return fleet.Account{User: user, Password: dataSecret} }
-	err := each(len(d.Hosts), func(i int) error {
-		if err := d.Hosts[i].Maria.Start(ctx); err != nil {
-			return err
-		}
-		d.Hosts[i].ExpectEnd() // its agent may kill it; the host starts it again
-		return d.fleet.InitAccounts(ctx, d.Hosts[i].Maria, account("zero_agent"), account("zero_repl"))
-	})
-	if err != nil {
+	if err := d.fleet.StartGroup(ctx, d.servers(), dataSecret); err != nil {
 		return err
 	}
-	var replicas []*fleet.Maria
-	for _, h := range d.Hosts[1:] {
-		replicas = append(replicas, h.Maria)
+	for _, h := range d.Hosts {
+		h.ExpectEnd() // its agent may kill it; the host starts it again
 	}
-	primary := d.Hosts[0]
-	if err := d.fleet.Replicate(ctx, primary.Maria, account("zero_repl"), replicas...); err != nil {
-		return err
-	}
-	return primary.Exec(ctx,
+	return d.Hosts[0].Exec(ctx,
 		"CREATE DATABASE "+dataDatabase,
 		fmt.Sprintf("CREATE TABLE %s (n BIGINT AUTO_INCREMENT PRIMARY KEY, id BIGINT NOT NULL, part INT NOT NULL, KEY (id)) ENGINE=InnoDB", dataTable),
 		fmt.Sprintf("CREATE USER '%s'@'%%' IDENTIFIED BY '%s'", dataUser, dataSecret),
 		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s.* TO '%s'@'%%'", dataDatabase, dataUser))
 }
 
+func (d *Data) servers() (servers []*fleet.Maria) {
+	for _, h := range d.Hosts {
+		servers = append(servers, h.Maria)
+	}
+	return servers
+}
+
 // publish pushes a new version of the configuration with zeroctl.
 func (d *Data) publish(ctx context.Context) error {
-	var write []string
-	for _, h := range d.Hosts {
-		write = append(write, h.Addr())
-	}
-	lines := append([]string{"need_vote: true", "frequency: 1s", "auto_ack_after: 0", "drain_timeout: 1s", "binlog_wait_time: 5s", "fence_timeout: 2s", fmt.Sprintf("hold_timeout: %dms", 15000+d.published.Add(1))}, d.plan.Switch...)
-	text := fmt.Sprintf(`basic:
-  config_name: %s
-  user: %s
-  password: %s
-switch:
-  %s
-host_groups:
-  - name: %s
-    write: "%s"
-users:
-  - name: %s
-    password: %s
-    host_group: %s
-`, dataCluster, dataUser, d.secret, strings.Join(lines, "\n  "), dataGroup, strings.Join(write, ", "), dataUser, d.secret, dataGroup)
-	file := filepath.Join(d.fleet.Dir(), "chaos.yaml")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		return err
-	}
-	return d.zeroctl(ctx, "config", "push", file)
+	return d.fleet.Push(ctx, fleet.Configuration{
+		Cluster: dataCluster, Group: dataGroup, Servers: d.servers(), ProbeUser: dataUser, User: dataUser, PasswordRef: d.secret,
+		Switch: append([]string{
+			"need_vote: true", "frequency: 1s", "auto_ack_after: 0", "drain_timeout: 1s", "binlog_wait_time: 5s", "fence_timeout: 2s",
+			fmt.Sprintf("hold_timeout: %dms", 15000+d.published.Add(1)),
+		}, d.plan.Switch...),
+	})
 }
 
 // zeroctl runs zeroctl from where the clients are, and fails unless it exits 0.
 func (d *Data) zeroctl(ctx context.Context, args ...string) error {
-	keepers := strings.Join(d.run.Quorum.addrs()[:d.run.Nodes], ",")
-	result, err := d.fleet.Run(ctx, filepath.Join(d.run.BinDir, "zeroctl"), append([]string{"--keepers", keepers}, args...)...)
-	if err == nil && result.Code != 0 {
-		err = fmt.Errorf("exit %d: %s%s", result.Code, result.Stdout, result.Stderr)
-	}
-	if err != nil {
-		return fmt.Errorf("zeroctl %s: %w", strings.Join(args, " "), err)
-	}
-	return nil
+	_, err := d.fleet.Ctl(ctx, args...)
+	return err
 }
 
 // healthy waits until `zeroctl status` exits with 0.
-func (d *Data) healthy(ctx context.Context) error {
-	return testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error { return d.zeroctl(ctx, "status") })
-}
+func (d *Data) healthy(ctx context.Context) error { return d.fleet.WaitHealthy(ctx) }
 
 // ready waits until a dry-run switch to each replica passes. Replicas need a moment after the start until they acknowledge.
 func (d *Data) ready(ctx context.Context) error {
@@ -319,7 +247,7 @@ func (d *Data) processes() []*fleet.Proc {
 		all = append(all, p.Proc)
 	}
 	for _, h := range d.Hosts {
-		all = append(all, h.Agent, h.Maria.Proc)
+		all = append(all, h.Agent.Proc, h.Maria.Proc)
 	}
 	return all
 }

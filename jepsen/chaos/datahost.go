@@ -3,9 +3,7 @@ package chaos
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
-	"strings"
 	"sync"
 	"time"
 
@@ -61,11 +59,7 @@ func (s *supervisor) mayStart(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	status, body, err := fleet.Get(ctx, "http://"+s.host.agentHTTP+"/startz")
-	if err != nil {
-		return err
-	}
-	return fleet.StatusOK(status, body)
+	return s.host.Agent.Probe(ctx, "/startz")
 }
 
 // restart starts the server if it should run.
@@ -75,31 +69,13 @@ func (s *supervisor) restart(ctx context.Context) error {
 	if s.down || s.host.Running() {
 		return nil
 	}
-	options, err := s.host.options()
-	if err != nil {
+	options, err := s.host.Agent.ServerOptions()
+	if err != nil && !errors.Is(err, os.ErrNotExist) { // the agent may not have written the file yet
 		return err
 	}
 	err = s.host.Start(ctx, options...)
 	s.host.ExpectEnd() // its agent may kill it
 	return err
-}
-
-// options reads the agent's option file, which may not exist yet.
-func (h *DBHost) options() ([]string, error) {
-	data, err := os.ReadFile(h.conf)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read what %s is to be started with: %w", h.Name(), err)
-	}
-	var options []string
-	for line := range strings.Lines(string(data)) {
-		if key, value, ok := strings.Cut(line, "="); ok && !strings.HasPrefix(line, "#") {
-			options = append(options, "--"+strings.TrimSpace(key)+"="+strings.TrimSpace(value))
-		}
-	}
-	return options, nil
 }
 
 // KillServer is kill -9 of the database. It stays down until Raise.
@@ -118,7 +94,7 @@ func (h *DBHost) Raise() error {
 	if err := h.Resume(); err != nil && !errors.Is(err, fleet.ErrNotRunning) && h.Running() {
 		return err
 	}
-	return up(h.Agent)
+	return up(h.Agent.Proc)
 }
 
 // up resumes or starts a process. It does not wait, because readiness may depend on other processes.

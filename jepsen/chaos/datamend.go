@@ -70,11 +70,11 @@ func (h *DBHost) rebuild(ctx context.Context, r *Run, primary *DBHost) error {
 		return err
 	}
 	h.ExpectEnd()
-	account := func(user string) fleet.Account { return fleet.Account{User: user, Password: dataSecret} }
-	if err := r.Data.fleet.InitAccounts(ctx, h.Maria, account("zero_agent"), account("zero_repl")); err != nil {
+	agent, replication := fleet.Accounts(dataSecret)
+	if err := r.Data.fleet.InitAccounts(ctx, h.Maria, agent, replication); err != nil {
 		return err
 	}
-	if err := h.Follow(ctx, primary.Maria, account("zero_repl")); err != nil {
+	if err := h.Follow(ctx, primary.Maria, replication); err != nil {
 		return err
 	}
 	if err := h.WaitCaughtUp(ctx, primary.Maria); err != nil {

@@ -57,7 +57,7 @@ func (s *sampler) agentSights(h *DBHost) {
 		Stamp     api.Stamp `json:"stamp"`
 		Committed uint64    `json:"committed"`
 	}
-	if held(h.Agent, "agent.json", &memory) {
+	if held(h.Agent.Proc, "agent.json", &memory) {
 		s.sight(h.Agent.Name(), "stamp", memory.Stamp.Epoch, memory.Stamp.Generation)
 		s.sight(h.Agent.Name(), "last commit", memory.Stamp.Epoch, memory.Committed)
 	}

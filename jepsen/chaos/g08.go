@@ -220,7 +220,7 @@ func (g *striking) aim(s strike, leader *Node, from, to int) (*hit, error) {
 		target = others[g.draw.IntN(len(others))].Proc
 	case hitAgent:
 		h.excuse = g.side(s.point, from, to)
-		target = g.Data.Hosts[h.excuse].Agent
+		target = g.Data.Hosts[h.excuse].Agent.Proc
 	case hitProxy:
 		target = g.Data.Proxies[g.draw.IntN(len(g.Data.Proxies))].Proc
 	case hitPrimary:

@@ -299,7 +299,7 @@ func (d *directed) forgottenPreparation(ctx context.Context) error {
 	kind := "agent killed at the commit"
 	to := (d.from + 1) % len(d.Data.Hosts)
 	agent := d.Data.Hosts[to].Agent
-	point, err := d.arm(agent, "agent/"+api.PromoteDatasource+"/before", actKill)
+	point, err := d.arm(agent.Proc, "agent/"+api.PromoteDatasource+"/before", actKill)
 	if err != nil {
 		return err
 	}
@@ -318,7 +318,7 @@ func (d *directed) forgottenPreparation(ctx context.Context) error {
 		return err
 	}
 	d.Timeline.Bite(kind, "it died with the order to promote")
-	if err := up(agent); err != nil {
+	if err := up(agent.Proc); err != nil {
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, strikeTime)

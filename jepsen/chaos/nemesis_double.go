@@ -57,7 +57,7 @@ func (r *Run) victims() []victim {
 		add(p.Proc, -1)
 	}
 	for i, h := range r.Data.Hosts {
-		add(h.Agent, i)
+		add(h.Agent.Proc, i)
 		all = append(all, victim{proc: h.Maria.Proc, kill: h.KillServer, raise: h.Raise, host: -1})
 	}
 	return all

@@ -16,14 +16,13 @@ import (
 )
 
 const (
-	machinePort = 7001
-	peoplePort  = 7101
+	machinePort = fleet.KeeperPort
 	askTimeout  = 400 * time.Millisecond // for one probe of a keeper
 )
 
 // Node is one keeper, its place in the network and its disk.
 type Node struct {
-	*fleet.Proc
+	*fleet.Daemon
 	index  int
 	port   int // for frames and Raft
 	quorum *Quorum
@@ -39,11 +38,6 @@ type writes struct{ sum, count float64 }
 // Addr is the host:port for frames and Raft.
 func (n *Node) Addr() string {
 	return fmt.Sprintf("%s:%d", n.quorum.net.Addr(n.index), n.port)
-}
-
-// HTTP is the host:port of the HTTP endpoint.
-func (n *Node) HTTP() string {
-	return fmt.Sprintf("%s:%d", n.quorum.net.Addr(n.index), peoplePort)
 }
 
 // Data is the keeper's data directory.

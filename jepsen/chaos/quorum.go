@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -33,10 +32,8 @@ type Quorum struct {
 	peers   *transport.Client // for questions to one keeper
 	program string
 	first   string // the initial program in an upgrade; see Node.use
-	args    []string
-	env     func(i int) []string
-	expect  int  // how many bootstrap
-	backing bool // the volumes are served by this process
+	expect  int    // how many bootstrap
+	backing bool   // the volumes are served by this process
 }
 
 type quorumConfig struct {
@@ -56,7 +53,7 @@ type quorumConfig struct {
 // newQuorum makes the keepers without starting them.
 func newQuorum(ctx context.Context, cfg quorumConfig) (_ *Quorum, err error) {
 	q := &Quorum{
-		fleet: cfg.fleet, net: cfg.net, program: cfg.program, first: cfg.first, args: cfg.args, env: cfg.env, expect: cfg.nodes, backing: cfg.backing,
+		fleet: cfg.fleet, net: cfg.net, program: cfg.program, first: cfg.first, expect: cfg.nodes, backing: cfg.backing,
 		http: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
 	}
 	defer func() {
@@ -64,6 +61,7 @@ func newQuorum(ctx context.Context, cfg quorumConfig) (_ *Quorum, err error) {
 			err = errors.Join(err, q.close())
 		}
 	}()
+	var configs []fleet.KeeperConfig
 	for i := range cfg.nodes + cfg.spare {
 		n := &Node{index: i, port: machinePort, quorum: q, mount: filepath.Join(cfg.fleet.Dir(), "disk"+strconv.Itoa(i+1))}
 		q.nodes = append(q.nodes, n)
@@ -84,9 +82,18 @@ func newQuorum(ctx context.Context, cfg quorumConfig) (_ *Quorum, err error) {
 			}
 			n.clock = clock
 		}
-		if err := q.newProc(n, "k"+strconv.Itoa(i+1)); err != nil {
+		keeper, err := cfg.keeper(n)
+		if err != nil {
 			return nil, err
 		}
+		configs = append(configs, keeper)
+	}
+	keepers, err := cfg.fleet.NewKeepers(ctx, configs...)
+	if err != nil {
+		return nil, err
+	}
+	for i, keeper := range keepers {
+		q.nodes[i].Daemon = keeper.Daemon
 	}
 	q.peers, err = transport.NewClient(transport.ClientConfig{
 		Endpoints: q.addrs(), Hello: api.HelloRequest{Role: api.RoleOperator, ID: "chaos"},
@@ -94,30 +101,20 @@ func newQuorum(ctx context.Context, cfg quorumConfig) (_ *Quorum, err error) {
 	return q, err
 }
 
-// newProc gives a node its process.
-func (q *Quorum) newProc(n *Node, name string) (err error) {
-	args := []string{
-		"--name", name, "--data", n.Data(), "--listen", n.Addr(), "--http", n.HTTP(),
-		"--bootstrap-expect", strconv.Itoa(q.expect), "--join", strings.Join(q.addrs()[:q.expect], ","),
-	}
-	var env []string
-	if q.env != nil {
-		env = append(env, q.env(n.index)...)
+// keeper describes a node's process. Its Start does not wait, because readiness depends on the other keepers.
+func (cfg quorumConfig) keeper(n *Node) (fleet.KeeperConfig, error) {
+	p := fleet.Process{Host: fleet.HostOn(cfg.net, n.index), Path: cfg.program, Data: n.Data(), Ready: fleet.AtOnce, KillOnClose: true}
+	if cfg.env != nil {
+		p.Env = append(p.Env, cfg.env(n.index)...)
 	}
 	if n.clock != nil {
-		env = append(env, n.clock.Env()...)
+		p.Env = append(p.Env, n.clock.Env()...)
 	}
-	path := q.program
-	if q.first != "" {
-		path = n.link()
-		if err := n.use(q.first); err != nil {
-			return err
-		}
+	var err error
+	if cfg.first != "" {
+		p.Path, err = n.link(), n.use(cfg.first)
 	}
-	n.Proc, err = q.fleet.NewProc(fleet.ProcConfig{
-		Name: name, Path: path, Args: append(args, q.args...), Env: env, NetNS: q.net.Namespace(n.index), KillOnClose: true,
-	})
-	return err
+	return fleet.KeeperConfig{Process: p, Spare: n.index >= cfg.nodes, Args: cfg.args}, err
 }
 
 // addrs returns the address of every keeper, including spares.
@@ -270,7 +267,7 @@ func (q *Quorum) close() error {
 		errs = append(errs, q.peers.Close())
 	}
 	for _, n := range q.nodes {
-		if n.Proc != nil {
+		if n.Daemon != nil {
 			errs = append(errs, n.Kill())
 		}
 		if n.disk != nil {

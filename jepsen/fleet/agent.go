@@ -2,91 +2,113 @@ package fleet
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // AgentConfig describes a zeroagent and its server.
 type AgentConfig struct {
 	// Name names the process in the fleet.
 	Name string
-	// Maria is the server that the agent manages.
+	Process
+	// Maria is the server that the agent manages. The agent runs on that server's host.
 	Maria *Maria
+	// Address and Socket stand in for Maria, where the fleet does not run the server.
+	Address, Socket string
 	// Account is the agent's login, and Replication the replication login.
 	Account, Replication Account
+	// ServerConf lets the agent write the options of its server's next start. See Agent.ServerOptions.
+	ServerConf bool
 	// Args come at the end of the command line.
 	Args []string
 }
 
 // Agent is a zeroagent of the fleet.
 type Agent struct {
-	*Proc
-	Maria *Maria // the managed server
-	http  string
+	*Daemon
+	Maria      *Maria // the managed server
+	serverConf string
 }
 
-// HTTP is the host:port of the HTTP endpoint.
-func (a *Agent) HTTP() string { return a.http }
-
-// URL is a URL of the agent's HTTP port; path begins with a slash.
-func (a *Agent) URL(path string) string { return "http://" + a.http + path }
-
-// StartAgent starts a zeroagent on the fleet's keepers and waits until it is ready. Passwords go through private files. Call InitAccounts
-// first.
+// StartAgent starts a zeroagent on the fleet's keepers and waits until it is ready. Call InitAccounts first.
 func (f *Fleet) StartAgent(ctx context.Context, cfg AgentConfig) (*Agent, error) {
-	a, err := f.newAgent(ctx, cfg)
+	a, err := f.NewAgent(ctx, cfg)
 	if err != nil {
-		return nil, fmt.Errorf("start %s: %w", cfg.Name, err)
+		return nil, err
 	}
 	return a, a.Start(ctx)
 }
 
-func (f *Fleet) newAgent(ctx context.Context, cfg AgentConfig) (*Agent, error) {
-	if cfg.Maria == nil {
-		return nil, errors.New("an agent needs a server")
+// NewAgent makes a zeroagent that is started later. Passwords go through private files.
+func (f *Fleet) NewAgent(ctx context.Context, cfg AgentConfig) (*Agent, error) {
+	if cfg.Maria != nil {
+		cfg.Host, cfg.Address, cfg.Socket = cfg.Maria.host, cfg.Maria.Addr(), cfg.Maria.Socket()
 	}
-	ports, err := f.FreePorts(1)
+	if cfg.Address == "" {
+		return nil, fmt.Errorf("make %s: an agent needs a server", cfg.Name)
+	}
+	a, own := &Agent{Maria: cfg.Maria}, []string{"--keepers", f.KeeperAddrs(), "--mysql", cfg.Address, "--socket", cfg.Socket}
+	if cfg.ServerConf {
+		a.serverConf = filepath.Join(f.dir, cfg.Name+".cnf")
+		own = append(own, "--server-conf", a.serverConf)
+	}
+	accounts, err := f.accountFlags(cfg.Name, cfg.Account, cfg.Replication)
+	if err == nil {
+		a.Daemon, err = f.newDaemon(ctx, "zeroagent", cfg.Name, AgentHTTPPort, cfg.Process, own, accounts, f.opts.Flags.Agent, cfg.Args)
+	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("make %s: %w", cfg.Name, err)
 	}
-	a := &Agent{Maria: cfg.Maria, http: loopback(ports[0])}
-	flags, err := f.accountFlags(cfg.Name, cfg.Account, cfg.Replication)
-	if err != nil {
-		return nil, err
-	}
-	a.Proc, err = f.newDaemon(ctx, "zeroagent", cfg.Name, a.URL("/readyz"), slices.Concat(
-		[]string{"--keepers", f.KeeperAddrs(), "--mysql", cfg.Maria.Addr(), "--socket", cfg.Maria.Socket(), "--http", a.http},
-		flags, cfg.Args))
-	return a, err
+	return a, nil
 }
 
-// InitAccounts creates the agent's and the replication account with the SQL of `zeroagent init --print-sql`. It writes no binary log, so
-// call it for each server.
-func (f *Fleet) InitAccounts(ctx context.Context, m *Maria, own, replication Account) error {
-	flags, err := f.accountFlags("init-"+m.Name(), own, replication)
+// ServerOptions returns the options that the agent wrote for its server. The server's my.cnf does not include that file, so pass the
+// options to Start. The error wraps os.ErrNotExist until the agent has written the file.
+func (a *Agent) ServerOptions() ([]string, error) {
+	data, err := os.ReadFile(a.serverConf)
 	if err != nil {
-		return fmt.Errorf("init the accounts on %s: %w", m.Name(), err)
+		return nil, fmt.Errorf("read the options that %s wrote for its server: %w", a.Name(), err)
 	}
-	bin, err := f.BinDir(ctx)
-	if err != nil {
-		return fmt.Errorf("init the accounts on %s: %w", m.Name(), err)
+	var options []string
+	for line := range strings.Lines(string(data)) {
+		if key, value, ok := strings.Cut(line, "="); ok && !strings.HasPrefix(line, "#") {
+			options = append(options, "--"+strings.TrimSpace(key)+"="+strings.TrimSpace(value))
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, zeroctlTimeout)
-	defer cancel()
-	res, err := f.Run(ctx, filepath.Join(bin, "zeroagent"), append([]string{"init", "--print-sql"}, flags...)...)
-	if err == nil && res.Code != 0 {
-		err = fmt.Errorf("zeroagent init: exit %d: %s", res.Code, res.Stderr)
-	}
-	if err == nil {
-		err = m.Exec(ctx, res.Stdout)
-	}
-	if err != nil {
+	return options, nil
+}
+
+// InitAccounts creates the agent's and the replication account with the SQL of `zeroagent init --print-sql`, which also gets the extra
+// flags. It writes no binary log, so call it for each server.
+func (f *Fleet) InitAccounts(ctx context.Context, m *Maria, own, replication Account, extra ...string) error {
+	if err := f.initAccounts(ctx, m, own, replication, extra); err != nil {
 		return fmt.Errorf("init the accounts on %s: %w", m.Name(), err)
 	}
 	return nil
+}
+
+func (f *Fleet) initAccounts(ctx context.Context, m *Maria, own, replication Account, extra []string) error {
+	flags, err := f.accountFlags("init-"+m.Name(), own, replication)
+	if err != nil {
+		return err
+	}
+	bin, err := f.BinDir(ctx)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, zeroctlTimeout)
+	defer cancel()
+	res, err := f.Run(ctx, filepath.Join(bin, "zeroagent"), slices.Concat([]string{"init", "--print-sql"}, flags, extra)...)
+	if err != nil {
+		return err
+	}
+	if res.Code != 0 {
+		return fmt.Errorf("zeroagent init: exit %d: %s", res.Code, res.Stderr)
+	}
+	return m.Exec(ctx, res.Stdout)
 }
 
 func (f *Fleet) accountFlags(name string, own, replication Account) ([]string, error) {

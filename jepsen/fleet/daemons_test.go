@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -51,7 +52,10 @@ func wantArgs(t *testing.T, who string, got, want map[string]string) {
 func TestDaemons(t *testing.T) {
 	t.Setenv("GORACE", "atexit_sleep_ms=0") // a program built with -race sleeps a second at its end
 	ctx := limited(t)
-	f := ForTest(t, Options{TempDir: t.TempDir(), BinDir: actors(t)})
+	f := ForTest(t, Options{TempDir: t.TempDir(), BinDir: actors(t), Flags: Flags{
+		Keeper: []string{"--all", "keepers", "--extra", "overridden"}, Proxy: []string{"--all", "proxies"}, Agent: []string{"--all", "agents"},
+		Ctl: []string{"--all"},
+	}})
 	if _, err := f.Leader(ctx); err == nil {
 		t.Error("a fleet without keepers has a leader")
 	}
@@ -69,7 +73,7 @@ func TestDaemons(t *testing.T) {
 	for i, k := range keepers {
 		wantArgs(t, k.Name(), argsOf(t, k.URL("/args")), map[string]string{
 			"name": []string{"k1", "k2", "k3"}[i], "data": filepath.Join(k.Dir(), "data"), "listen": k.Addr(), "http": k.HTTP(),
-			"bootstrap-expect": "3", "join": addrs, "extra": "e",
+			"bootstrap-expect": "3", "join": addrs, "extra": "e", "all": "keepers",
 		})
 	}
 	leader, err := f.Leader(ctx)
@@ -95,7 +99,7 @@ func TestDaemons(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantArgs(t, "p1", argsOf(t, p.URL("/args")), map[string]string{"name": "p1", "data": filepath.Join(p.Dir(), "data"),
-		"keepers": addrs, "cluster": "shop", "mysql": p.MySQL(), "http": p.HTTP(), "extra": "e"})
+		"keepers": addrs, "cluster": "shop", "mysql": p.MySQL(), "http": p.HTTP(), "extra": "e", "all": "proxies"})
 
 	m, err := f.NewMaria(ctx, MariaConfig{Name: "db1", Programs: testkit.Programs{
 		Install: []string{"sh", "-c", `mkdir "${0#--datadir=}"`}, Server: []string{"true"},
@@ -110,7 +114,7 @@ func TestDaemons(t *testing.T) {
 	}
 	got := argsOf(t, a.URL("/args"))
 	wantArgs(t, "a1", got, map[string]string{"name": "a1", "data": filepath.Join(a.Dir(), "data"), "keepers": addrs,
-		"mysql": m.Addr(), "socket": m.Socket(), "user": "zero_agent", "replication-user": "zero_repl", "http": a.HTTP()})
+		"mysql": m.Addr(), "socket": m.Socket(), "user": "zero_agent", "replication-user": "zero_repl", "http": a.HTTP(), "all": "agents"})
 	for flag, want := range map[string]string{"password-ref": "agent's", "replication-password-ref": "replica's"} {
 		path, ok := strings.CutPrefix(got[flag], "${file:")
 		password, err := os.ReadFile(strings.TrimSuffix(path, "}"))
@@ -129,7 +133,7 @@ func TestDaemons(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "--keepers " + addrs + " config push -\n"; res.Stdout != want || res.Stderr != "host_groups: []\n" || res.Code != 4 {
+	if want := "--keepers " + addrs + " --all config push -\n"; res.Stdout != want || res.Stderr != "host_groups: []\n" || res.Code != 4 {
 		t.Errorf("zeroctl: got %+v, want %q", res, want)
 	}
 }
@@ -150,5 +154,11 @@ func TestBinDir(t *testing.T) {
 	h := ForTest(t, Options{TempDir: t.TempDir()})
 	if _, err := h.BinDir(limited(t)); err == nil || !strings.Contains(err.Error(), "ZERO_BIN") {
 		t.Errorf("outside of the sources: %v, want advice", err)
+	}
+}
+
+func TestHostsNeedIsolation(t *testing.T) {
+	if _, err := New(Options{TempDir: t.TempDir(), Hosts: 2}); !errors.Is(err, ErrNotIsolated) {
+		t.Errorf("got %v, want ErrNotIsolated", err)
 	}
 }

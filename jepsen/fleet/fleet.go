@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -22,6 +23,16 @@ var ErrClosed = errors.New("the fleet is closed")
 type Options struct {
 	// BinDir holds zero's four programs. The default is $ZERO_BIN. Without either, the fleet builds the programs at their first use.
 	BinDir string
+	// Server installs and runs the database servers. The zero value stands for MariaDB.
+	Server testkit.Programs
+	// ServerSettings returns a server's my.cnf. Nil: what `zeroagent init` prints.
+	ServerSettings func(id uint32, host string, port uint16) (string, error)
+	// Flags are further flags of zero's programs.
+	Flags Flags
+	// Hosts is the number of hosts with a network namespace of their own. It needs Isolate. Zero: everything runs on loopback.
+	Hosts int
+	// Shaped connects the hosts with a packet switch that can delay packets. The default is a kernel bridge, which can only drop them.
+	Shaped bool
 	// TempDir is where the fleet's directory is made. Empty: os.TempDir(). It must be short: socket paths have 107 bytes.
 	TempDir string
 	// Keep leaves the directory in place at Close. KEEP=1 and KEEP=0 in the environment overrule Keep and KeepOnFailure.
@@ -40,6 +51,7 @@ type Fleet struct {
 	log     hclog.Logger
 	dir     string
 	ports   *testkit.Ports
+	net     fault.Net // nil on loopback
 	spawner *spawner
 	janitor *janitor
 
@@ -70,6 +82,9 @@ func New(opts Options) (*Fleet, error) {
 	if opts.Logger == nil {
 		opts.Logger = hclog.NewNullLogger()
 	}
+	if opts.ServerSettings == nil {
+		opts.ServerSettings = zeroSettings
+	}
 	if keep, err := strconv.ParseBool(os.Getenv("KEEP")); err == nil {
 		opts.Keep, opts.KeepOnFailure = keep, keep
 	}
@@ -87,6 +102,11 @@ func New(opts Options) (*Fleet, error) {
 		f.close()
 		f.spawner.stop()
 		return nil, errors.Join(fmt.Errorf("start the janitor: %w", err), os.RemoveAll(dir))
+	}
+	if opts.Hosts > 0 {
+		if err := f.connect(); err != nil {
+			return nil, errors.Join(err, f.Close())
+		}
 	}
 	return f, nil
 }

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"errors"
 	"os"
 	"strconv"
 
@@ -8,13 +9,16 @@ import (
 )
 
 // ForTest makes a fleet that closes with the test. An unexpected exit or an ignored SIGTERM fails the test. ZERO_KEEP_FAILED=1 keeps a
-// failed test's directory.
+// failed test's directory. Without root, a test with hosts is skipped, or fails with CI=true.
 func ForTest(t testkit.TB, opts Options) *Fleet {
 	t.Helper()
 	if keep, err := strconv.ParseBool(os.Getenv("ZERO_KEEP_FAILED")); err == nil && keep {
 		opts.KeepOnFailure = true
 	}
 	f, err := New(opts)
+	if errors.Is(err, ErrNotIsolated) {
+		testkit.Missing(t, "root", err)
+	}
 	if err != nil {
 		t.Fatalf("new fleet: %v", err)
 	}

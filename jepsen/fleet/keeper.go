@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -12,55 +11,66 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
+// KeeperConfig describes a zerokeeper. Keepers are named k1, k2, … by their order.
+type KeeperConfig struct {
+	Process
+	// Spare keeps the keeper out of the first quorum. It joins when it is started.
+	Spare bool
+	// Args come at the end of the command line.
+	Args []string
+}
+
 // Keeper is a zerokeeper of the fleet.
 type Keeper struct {
-	*Proc
+	*Daemon
 	addr string
-	http string
 }
 
 // Addr is the host:port for frames and Raft.
 func (k *Keeper) Addr() string { return k.addr }
 
-// HTTP is the host:port of the HTTP endpoint.
-func (k *Keeper) HTTP() string { return k.http }
-
-// URL is a URL of the keeper's HTTP port; path begins with a slash.
-func (k *Keeper) URL(path string) string { return "http://" + k.http + path }
-
-// StartKeepers starts keepers k1 … kn concurrently and waits until all are ready. It appends extra to each command line. A fleet has only
-// one quorum.
+// StartKeepers starts a quorum of n keepers on the first n hosts, and waits until all are ready. It appends extra to each command line.
 func (f *Fleet) StartKeepers(ctx context.Context, n int, extra ...string) ([]*Keeper, error) {
-	if len(f.Keepers()) > 0 {
-		return nil, errors.New("start keepers: the fleet has keepers already")
+	configs := make([]KeeperConfig, n)
+	for i := range configs {
+		configs[i] = KeeperConfig{Process: Process{Host: f.Host(i)}, Args: extra}
 	}
-	ports, err := f.FreePorts(2 * n)
+	keepers, err := f.NewKeepers(ctx, configs...)
 	if err != nil {
-		return nil, fmt.Errorf("start keepers: %w", err)
+		return nil, err
 	}
-	addrs := make([]string, n)
-	for i := range addrs {
-		addrs[i] = loopback(ports[i])
-	}
-	keepers := make([]*Keeper, n)
-	for i := range keepers {
-		k := &Keeper{addr: addrs[i], http: loopback(ports[n+i])}
-		name := "k" + strconv.Itoa(i+1)
-		k.Proc, err = f.newDaemon(ctx, "zerokeeper", name, k.URL("/readyz"), append([]string{
-			"--listen", k.addr, "--bootstrap-expect", strconv.Itoa(n), "--join", strings.Join(addrs, ","), "--http", k.http,
-		}, extra...))
-		if err != nil {
-			return nil, fmt.Errorf("start keepers: %w", err)
-		}
-		keepers[i] = k
-	}
-	f.mu.Lock()
-	f.keepers = keepers
-	f.mu.Unlock()
-	return keepers, each(ctx, n, func(ctx context.Context, i int) error { return keepers[i].Start(ctx) })
+	return keepers, StartAll(ctx, keepers...)
 }
 
-// Keepers are the keepers of the fleet's quorum.
+// NewKeepers makes the fleet's only quorum, and starts nothing.
+func (f *Fleet) NewKeepers(ctx context.Context, configs ...KeeperConfig) (keepers []*Keeper, err error) {
+	if len(f.Keepers()) > 0 {
+		return nil, errors.New("make keepers: the fleet has keepers already")
+	}
+	var members []*Keeper
+	for _, cfg := range configs {
+		k := new(Keeper)
+		if k.addr, err = f.Listen(cfg.Host, KeeperPort); err != nil {
+			return nil, fmt.Errorf("make keepers: %w", err)
+		}
+		if keepers = append(keepers, k); !cfg.Spare {
+			members = append(members, k)
+		}
+	}
+	for i, k := range keepers {
+		own := []string{"--listen", k.addr, "--bootstrap-expect", strconv.Itoa(len(members)), "--join", joinAddrs(members)}
+		k.Daemon, err = f.newDaemon(ctx, "zerokeeper", fmt.Sprint("k", i+1), KeeperHTTPPort, configs[i].Process, own, f.opts.Flags.Keeper, configs[i].Args)
+		if err != nil {
+			return nil, fmt.Errorf("make keepers: %w", err)
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.keepers = members
+	return keepers, nil
+}
+
+// Keepers are the keepers of the fleet's first quorum.
 func (f *Fleet) Keepers() []*Keeper {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -68,9 +78,11 @@ func (f *Fleet) Keepers() []*Keeper {
 }
 
 // KeeperAddrs is "a,b,c", as --keepers takes it.
-func (f *Fleet) KeeperAddrs() string {
+func (f *Fleet) KeeperAddrs() string { return joinAddrs(f.Keepers()) }
+
+func joinAddrs(keepers []*Keeper) string {
 	var addrs []string
-	for _, k := range f.Keepers() {
+	for _, k := range keepers {
 		addrs = append(addrs, k.Addr())
 	}
 	return strings.Join(addrs, ",")
@@ -90,7 +102,7 @@ func (f *Fleet) Leader(ctx context.Context) (*Keeper, error) {
 		asked, found := context.WithTimeout(ctx, leaderTimeout)
 		defer found()
 		err := each(asked, len(keepers), func(ctx context.Context, i int) error {
-			if err := probeHTTP(keepers[i].URL("/leaderz"), StatusOK)(ctx); err != nil {
+			if err := keepers[i].Probe(ctx, "/leaderz"); err != nil {
 				return fmt.Errorf("%s: %w", keepers[i].Name(), err)
 			}
 			leader.Store(keepers[i])
@@ -107,22 +119,3 @@ func (f *Fleet) Leader(ctx context.Context) (*Keeper, error) {
 	}
 	return leader.Load(), nil
 }
-
-// newDaemon registers one of zero's daemons, with the flags that all share.
-func (f *Fleet) newDaemon(ctx context.Context, program, name, readyURL string, args []string) (*Proc, error) {
-	bin, err := f.BinDir(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return f.newDaemonAt(filepath.Join(bin, program), name, readyURL, args)
-}
-
-func (f *Fleet) newDaemonAt(path, name, readyURL string, args []string) (*Proc, error) {
-	data := filepath.Join(f.dir, name, "data")
-	return f.NewProc(ProcConfig{
-		Name: name, Path: path, Args: append([]string{"--name", name, "--data", data}, args...),
-		Ready: probeHTTP(readyURL, StatusOK),
-	})
-}
-
-func loopback(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }

@@ -19,16 +19,12 @@ const (
 type MariaConfig struct {
 	// Name names the process in the fleet.
 	Name string
-	// Programs install and run the server. The zero value stands for MariaDB.
+	// Programs install and run the server. The zero value stands for the fleet's.
 	Programs testkit.Programs
 	// ServerID is @@server_id. Zero: the fleet gives 1, 2, 3, ….
 	ServerID uint32
-	// Port is the TCP port on Host. Zero: the fleet claims one.
-	Port int
-	// Host is the listen address, inside NetNS if that is set. Empty: 127.0.0.1.
-	Host string
-	// NetNS is the path of the server's network namespace. Empty: this program's. The Unix socket stays reachable.
-	NetNS string
+	// Host is where the server runs and listens. Its Unix socket is reachable from everywhere.
+	Host Host
 	// Args are extra mariadbd options, which override the fleet's.
 	Args []string
 }
@@ -40,7 +36,11 @@ type MariaConfig struct {
 type Maria struct {
 	*Proc
 	*testkit.Instance
+	host Host
 }
+
+// Host is where the server runs.
+func (m *Maria) Host() Host { return m.host }
 
 // StartMaria makes a data directory and starts a server on it. It returns when the server answers a query.
 func (f *Fleet) StartMaria(ctx context.Context, cfg MariaConfig) (*Maria, error) {
@@ -60,7 +60,7 @@ func (f *Fleet) NewMaria(ctx context.Context, cfg MariaConfig) (*Maria, error) {
 	return m, nil
 }
 
-// StartMarias starts n servers named prefix1, prefix2, … at the same time.
+// StartMarias starts n servers on loopback, named prefix1, prefix2, … at the same time.
 func (f *Fleet) StartMarias(ctx context.Context, prefix string, n int, args ...string) ([]*Maria, error) {
 	servers := make([]*Maria, n)
 	for i := range servers { // one after the other: server ids and names follow the index
@@ -70,7 +70,7 @@ func (f *Fleet) StartMarias(ctx context.Context, prefix string, n int, args ...s
 		}
 		servers[i] = m
 	}
-	return servers, each(ctx, n, func(ctx context.Context, i int) error { return servers[i].Start(ctx) })
+	return servers, StartAll(ctx, servers...)
 }
 
 func (f *Fleet) newMaria(ctx context.Context, cfg MariaConfig) (*Maria, error) {
@@ -81,23 +81,30 @@ func (f *Fleet) newMaria(ctx context.Context, cfg MariaConfig) (*Maria, error) {
 	if err != nil {
 		return nil, err
 	}
-	instance, err := testkit.NewInstance(ctx, dir, testkit.ServerConfig{
-		Name: cfg.Name, Programs: cfg.Programs, ID: cfg.ServerID, Host: cfg.Host, Port: cfg.Port, Settings: zeroSettings,
+	server := testkit.ServerConfig{
+		Name: cfg.Name, Programs: cfg.Programs, ID: cfg.ServerID, Host: cfg.Host.IP(), Settings: f.opts.ServerSettings,
 		Args: append([]string{"--max-connections=500", "--innodb-buffer-pool-size=64M", "--character-set-server=utf8mb4"}, cfg.Args...),
-	})
+	}
+	if cfg.Programs.Server == nil {
+		server.Programs = f.opts.Server
+	}
+	if cfg.Host.ip != "" {
+		server.Port = ServerPort
+	}
+	instance, err := testkit.NewInstance(ctx, dir, server)
 	if err != nil {
 		return nil, err
 	}
 	f.onClose(instance.Close)
 	command := instance.Command()
 	proc, err := f.newProcIn(dir, ProcConfig{
-		Name: cfg.Name, Path: command[0], Args: command[1:], NetNS: cfg.NetNS,
+		Name: cfg.Name, Path: command[0], Args: command[1:], NetNS: cfg.Host.netNS,
 		StopTimeout: mariaStopTimeout, KillOnClose: true, Ready: instance.Ping,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Maria{Proc: proc, Instance: instance}, nil
+	return &Maria{Proc: proc, Instance: instance, host: cfg.Host}, nil
 }
 
 // zeroSettings returns the settings that "zeroagent init" prints.

@@ -6,7 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const (
@@ -102,5 +106,22 @@ func (f *Fleet) ZeroctlInput(ctx context.Context, stdin string, args ...string) 
 		ctx, cancel = context.WithTimeout(ctx, zeroctlTimeout)
 		defer cancel()
 	}
-	return f.RunInput(ctx, stdin, filepath.Join(bin, "zeroctl"), append([]string{"--keepers", f.KeeperAddrs()}, args...)...)
+	return f.RunInput(ctx, stdin, filepath.Join(bin, "zeroctl"), slices.Concat([]string{"--keepers", f.KeeperAddrs()}, f.opts.Flags.Ctl, args)...)
+}
+
+// Ctl is Zeroctl for a command that must succeed. It returns the standard output in either case.
+func (f *Fleet) Ctl(ctx context.Context, args ...string) (string, error) {
+	res, err := f.Zeroctl(ctx, args...)
+	if err == nil && res.Code != 0 {
+		err = fmt.Errorf("zeroctl %s: exit %d: %s%s", strings.Join(args, " "), res.Code, res.Stdout, res.Stderr)
+	}
+	return res.Stdout, err
+}
+
+// WaitHealthy waits until `zeroctl status` exits with 0, or ctx ends.
+func (f *Fleet) WaitHealthy(ctx context.Context) error {
+	return testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
+		_, err := f.Ctl(ctx, "status")
+		return err
+	})
 }

@@ -40,7 +40,7 @@ func TestProcWaitHTTPSeesTheEnd(t *testing.T) {
 	}
 	p := shell(t, f, "p", "sleep 0.05; echo the disk is full; exit 1")
 	p.ExpectEnd()
-	err = p.WaitHTTP(limited(t), "http://"+loopback(ports[0])+"/readyz", StatusOK)
+	err = p.WaitHTTP(limited(t), "http://"+Host{}.Addr(ports[0])+"/readyz", StatusOK)
 	if err == nil || !strings.Contains(err.Error(), "exit 1") || !strings.Contains(err.Error(), "the disk is full") {
 		t.Errorf("got %v, want the end of the process and its log", err)
 	}

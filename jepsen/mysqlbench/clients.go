@@ -127,7 +127,7 @@ func (s *scene) connector(encrypted bool) (driver.Connector, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.DBName = "" // a login that names a database opens a server connection
+	cfg.DBName = "" // the login alone is measured; the proxy opens a server connection for it in any case
 	if encrypted {
 		cfg.TLS = &tls.Config{InsecureSkipVerify: true} // the certificate was made for this run
 	}

@@ -60,7 +60,7 @@ func (p *plan) set(ctx context.Context, f *fleet.Fleet) (*scene, error) {
 	}
 	s.ways = []way{{name: direct, addr: st.Servers[0].Addr()}, haproxy, {name: zero, addr: st.Proxies[0].MySQL(), pid: st.Proxies[0].PID()}}
 	if p.with != "" {
-		proxy, err := f.StartProxy(ctx, fleet.ProxyConfig{Name: other, Cluster: stage.Cluster, Path: p.with, Args: args})
+		proxy, err := f.StartProxy(ctx, fleet.ProxyConfig{Name: other, Cluster: stage.Cluster, Process: fleet.Process{Path: p.with}, Args: args})
 		if err != nil {
 			return nil, err
 		}

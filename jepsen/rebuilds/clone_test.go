@@ -15,7 +15,7 @@ import (
 func TestAutoClone(t *testing.T) {
 	s := newScene(t)
 	old, next := s.mounted(), s.plain()
-	s.group("auto_clone: true, policy: available")
+	s.group([]string{"auto_clone: true", "policy: available"})
 	s.fails(s.zeroctl("clone", "start", old.db.Addr(), "--force"), "primary")
 	s.fails(old.clone(&agentpb.CloneRequest{Force: true}), "FailedPrecondition")
 
@@ -81,7 +81,7 @@ func TestBrokenRecipients(t *testing.T) {
 	onlyLong(t)
 	s := newScene(t)
 	primary, donor, h := s.plain(), s.mounted(), s.plain()
-	s.group("")
+	s.group(nil)
 	rebuild := func(h, from *host) {
 		stop := s.write(primary)
 		s.must(s.zeroctl("clone", "start", h.db.Addr(), "--force", "--from", from.db.Addr()))

@@ -20,7 +20,7 @@ func newTrial(t *testing.T) trial {
 	onlyLong(t)
 	s := newScene(t, "-tags=faultpoint")
 	tr := trial{scene: s, primary: s.plain(), donor: s.plain(), recipient: s.mounted()}
-	s.group("", "--clone-rate", "16MiB")
+	s.group(nil, "--clone-rate", "16MiB")
 	tr.recipient.sql("SET STATEMENT sql_log_bin=0 FOR CREATE TABLE app.mine SELECT 'old' v")
 	tr.stopWrites = s.write(tr.primary)
 	return tr
@@ -102,7 +102,7 @@ func TestDiskFull(t *testing.T) {
 
 func TestDonorFails(t *testing.T) {
 	tr := newTrial(t)
-	for _, p := range []*fleet.Proc{tr.donor.agent, tr.donor.db.Proc} {
+	for _, p := range []*fleet.Proc{tr.donor.agent.Proc, tr.donor.db.Proc} {
 		for _, phase := range []string{"connect", "copy"} {
 			tr.run(fmt.Sprint(p.Name(), " killed in ", phase), func() {
 				if phase == "connect" {
@@ -172,7 +172,7 @@ func TestDonorWaitsForTheRecipient(t *testing.T) {
 	onlyLong(t)
 	s := newScene(t)
 	primary, h := s.plain(), s.plain()
-	s.group("", "--clone-rate", "8MiB")
+	s.group(nil, "--clone-rate", "8MiB")
 	h.killServer()
 	s.await(func() error { return s.zeroctl("clone", "start", h.db.Addr(), "--force", "--no-wait") })
 	written := make(chan error, 1)

@@ -22,15 +22,16 @@ import (
 // host is a server and its agent.
 type host struct {
 	*scene
-	name, index, ip, netns string
-	db                     *fleet.Maria
-	agent                  *fleet.Proc
-	conn                   *grpc.ClientConn
+	name, index, ip string
+	place           fleet.Host
+	db              *fleet.Maria
+	agent           *fleet.Agent
+	conn            *grpc.ClientConn
 }
 
 func (s *scene) newHost() *host {
 	i := len(s.hosts)
-	h := &host{scene: s, name: fmt.Sprint("db", i+1), index: fmt.Sprint(i), ip: s.net.Addr(i).String(), netns: s.net.Namespace(i)}
+	h := &host{scene: s, name: fmt.Sprint("db", i+1), index: fmt.Sprint(i), ip: s.fleet.Host(i).IP(), place: s.fleet.Host(i)}
 	s.hosts = append(s.hosts, h)
 	return h
 }
@@ -58,16 +59,21 @@ func (h *host) file(name string) string { return h.path(h.name, name) }
 
 func (h *host) install(args ...string) {
 	var err error
-	h.db, err = h.fleet.NewMaria(h.Context(), fleet.MariaConfig{Name: h.name, Host: h.ip, Port: 3306, NetNS: h.netns, Args: args})
+	h.db, err = h.fleet.NewMaria(h.Context(), fleet.MariaConfig{Name: h.name, Host: h.place, Args: args})
 	h.must(err)
 }
 
-// boot starts the server, and writes the script with which the agent starts it. Each agent has its own password.
+// account has a password that no other agent knows.
+func (h *host) account() fleet.Account {
+	return fleet.Account{User: "zero_agent", Password: secret + h.name}
+}
+
+// boot starts the server, and writes the script with which the agent starts it.
 func (h *host) boot() {
 	h.must(h.db.Start(h.Context()))
 	h.db.ExpectEnd()
 	h.Cleanup(h.killServer)
-	h.must(h.fleet.InitAccounts(h.Context(), h.db, fleet.Account{User: "zero_agent", Password: secret + h.name}, replication))
+	h.must(h.fleet.InitAccounts(h.Context(), h.db, h.account(), replication))
 	// The fleet does not know a server that the agent starts. The timeout ends that server if the test is killed.
 	h.sh(`echo "exec timeout -s KILL 30m $(tr '\0' ' ' </proc/%d/cmdline)" >%s`, h.db.PID(), h.file("start"))
 }
@@ -94,18 +100,20 @@ func (h *host) startAgent(args ...string) {
 	var err error
 	h.conn, err = grpc.NewClient(h.ip+":7303", grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	h.must(err)
-	h.agent, err = h.fleet.NewProc(fleet.ProcConfig{
-		Name: "agent-" + h.name, Path: "setpriv", NetNS: h.netns, Env: []string{"ZERO_FAULTPOINT_DIR=" + h.file("points"), "TMPDIR=" + h.fleet.Dir()},
-		Args: append([]string{h.capabilities(), h.bin + "/zeroagent", "--name", h.name, "--data", h.file("agent"), "--keepers", h.keeper,
-			"--mysql", h.ip + ":3306", "--socket", h.file("mysqld.sock"), "--http", h.ip + ":7301", "--listen", h.ip + ":7302", "--grpc", h.ip + ":7303",
-			"--password-ref", h.ref(h.name, secret+h.name), "--replication-password-ref", h.ref("replication-"+h.name, replication.Password),
+	h.agent, err = h.fleet.NewAgent(h.Context(), fleet.AgentConfig{
+		Name: "agent-" + h.name, Address: h.place.Addr(fleet.ServerPort), Socket: h.file("mysqld.sock"), Account: h.account(), Replication: replication,
+		Process: fleet.Process{
+			Host: h.place, Wrapper: []string{"setpriv", h.capabilities()}, Data: h.file("agent"),
+			Env: []string{"ZERO_FAULTPOINT_DIR=" + h.file("points"), "TMPDIR=" + h.fleet.Dir()},
+			Ready: func(context.Context) error {
+				h.conn.ResetConnectBackoff()
+				_, err := agentpb.NewTaskServiceClient(h.conn).CloneStatus(h.authorized(), &agentpb.CloneStatusRequest{})
+				return err
+			},
+		},
+		Args: append([]string{"--name", h.name, "--listen", h.place.Addr(fleet.PeerPort), "--grpc", h.ip + ":7303",
 			"--peer-token-ref", token, "--lend-token-ref", h.ref("lend-"+h.name, "lend"), "--grpc-token-ref", token,
 			"--clone-start-command", ". " + h.file("start")}, args...),
-		Ready: func(context.Context) error {
-			h.conn.ResetConnectBackoff()
-			_, err := agentpb.NewTaskServiceClient(h.conn).CloneStatus(h.authorized(), &agentpb.CloneStatusRequest{})
-			return err
-		},
 	})
 	h.must(err)
 	h.Cleanup(func() {
@@ -183,7 +191,7 @@ func (h *host) seed() {
 func (h *host) metric(line string) {
 	h.Helper()
 	h.await(func() error {
-		_, body, err := fleet.Get(h.Context(), "http://"+h.ip+":7301/metrics")
+		_, body, err := fleet.Get(h.Context(), h.agent.URL("/metrics"))
 		return expect(strings.Contains(string(body), "\n"+line+"\n"), "%s lacks the metric %s: %v", h.name, line, err)
 	})
 }

@@ -6,21 +6,13 @@ import (
 	"os"
 	"testing"
 
-	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fault/enter"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
-var (
-	long = flag.Bool("long", false, "also run the fault matrices, MySQL and the measurements")
-	tier fault.Tier
-)
+var long = flag.Bool("long", false, "also run the fault matrices, MySQL and the measurements")
 
 func TestMain(m *testing.M) {
-	want, err := enter.Wanted()
-	if err == nil {
-		tier, err = enter.Enter(want)
-	}
-	if err != nil {
+	if _, err := fleet.Isolate(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

@@ -25,7 +25,7 @@ func (s *scene) oracle() oracle {
 	_, err = os.Stat(usr + "/sbin/mysqld")
 	s.must(expect(err == nil, "run .ci/clients.sh all: %v", err))
 	h := oracle{host: s.newHost()}
-	p, err := s.fleet.NewProc(fleet.ProcConfig{Name: h.name, Path: "sh", Args: []string{h.file("start")}, NetNS: h.netns, KillOnClose: true})
+	p, err := s.fleet.NewProc(fleet.ProcConfig{Name: h.name, Path: "sh", Args: []string{h.file("start")}, NetNS: h.place.Namespace(), KillOnClose: true})
 	s.must(err)
 	server := fmt.Sprintf("%s/lib64/ld-linux-x86-64.so.2 --library-path %[1]s/lib/x86_64-linux-gnu %[1]s/sbin/mysqld --no-defaults --user=root --basedir=%[1]s "+
 		"--datadir=%s/data --tmpdir=%[2]s --socket=%[2]s/mysqld.sock --pid-file=%[2]s/pid --secure-file-priv=NULL --innodb-redo-log-capacity=16M", usr, h.file(""))

@@ -8,7 +8,7 @@ import (
 func TestReplicaAsDonor(t *testing.T) {
 	s := newScene(t)
 	primary, donor, h := s.plain(), s.plain(), s.plain()
-	s.group("")
+	s.group(nil)
 	clone := func() error { return s.zeroctl("clone", "start", h.db.Addr(), "--force", "--from", donor.db.Addr()) }
 
 	s.run("with prepared transactions", func() {

@@ -3,7 +3,6 @@ package rebuilds
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -11,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
@@ -23,49 +20,37 @@ const (
 	secret = `s3cr"e\t#'x`
 )
 
-var (
-	subnets     atomic.Int32
-	replication = fleet.Account{User: "zero_repl", Password: "replication-password"}
-)
+// keeperHost follows the database hosts, and also carries the proxy.
+const keeperHost = 3
+
+var replication = fleet.Account{User: "zero_repl", Password: "replication-password"}
 
 // scene is a keeper and up to three database hosts.
 type scene struct {
 	*testing.T
-	fleet       *fleet.Fleet
-	net         fault.Net
-	bin, keeper string
-	hosts       []*host
+	fleet *fleet.Fleet
+	hosts []*host
 }
 
 // newScene starts the keeper. With flags for go build, the scene builds its own programs.
 func newScene(t *testing.T, build ...string) *scene {
-	if tier < fault.TierA {
-		t.Skipf("NOT TESTED: this runs in tier %s and needs A: run as root", tier)
-	}
 	testkit.NeedMaria(t)
 	if !*long {
 		t.Parallel()
 	}
-	s := &scene{T: t}
-	var err error
-	s.net, err = netns.NewBridge(netns.Config{Nodes: 4, Subnet: byte(subnets.Add(1))})
-	s.must(err)
-	t.Cleanup(func() { s.must(s.net.Close()) })
+	opts := fleet.Options{Hosts: keeperHost + 1}
 	if len(build) > 0 {
-		s.bin = t.TempDir()
+		opts.BinDir = t.TempDir()
 	}
-	s.fleet = fleet.ForTest(t, fleet.Options{BinDir: s.bin})
+	s := &scene{T: t, fleet: fleet.ForTest(t, opts)}
 	if len(build) > 0 {
-		s.must(s.fleet.Build(t.Context(), s.bin, build...))
+		s.must(s.fleet.Build(t.Context(), opts.BinDir, build...))
 	}
-	s.bin, err = s.fleet.BinDir(t.Context())
+	keepers, err := s.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{
+		Process: fleet.Process{Host: s.fleet.Host(keeperHost), Ready: fleet.AtOnce}, Args: []string{"--lease", "6s"},
+	})
 	s.must(err)
-	s.keeper = s.net.Addr(3).String() + ":4880"
-	keeper, err := s.fleet.NewProc(fleet.ProcConfig{Name: "k1", Path: s.bin + "/zerokeeper", NetNS: s.net.Namespace(3), Args: []string{
-		"--name", "k1", "--data", s.path("k1", "data"), "--listen", s.keeper, "--join", s.keeper, "--bootstrap-expect", "1", "--lease", "6s",
-	}})
-	s.must(err)
-	s.must(keeper.Start(t.Context()))
+	s.must(keepers[0].Start(t.Context()))
 	return s
 }
 
@@ -118,7 +103,9 @@ func (s *scene) sh(format string, args ...any) string {
 }
 
 func (s *scene) zeroctl(args ...string) error {
-	_, err := s.command(s.bin+"/zeroctl", append([]string{"--keepers", s.keeper}, args...)...)
+	ctx, cancel := context.WithTimeout(s.Context(), 2*patience)
+	defer cancel()
+	_, err := s.fleet.Ctl(ctx, args...)
 	return err
 }
 
@@ -139,38 +126,35 @@ func (s *scene) ref(name, text string) string {
 }
 
 // group makes the first host the primary of the others, and starts the agents and a proxy.
-func (s *scene) group(settings string, agentArgs ...string) {
-	var servers []*fleet.Maria
-	for _, h := range s.hosts {
-		servers = append(servers, h.db)
-	}
+func (s *scene) group(settings []string, agentArgs ...string) {
+	servers := s.servers()
 	s.must(s.fleet.Replicate(s.Context(), servers[0], replication, servers[1:]...))
 	s.hosts[0].seed()
 	s.hosts[0].sql("CREATE USER app IDENTIFIED BY 'app'")
 	for _, h := range s.hosts {
 		h.startAgent(agentArgs...)
 	}
-	s.configure(settings)
-	proxy, err := s.fleet.NewProc(fleet.ProcConfig{Name: "p1", Path: s.bin + "/zeroproxy", NetNS: s.net.Namespace(3), KillOnClose: true, Args: []string{
-		"--name", "p1", "--data", s.path("p1", "data"), "--keepers", s.keeper, "--cluster", "shop", "--http", "127.0.0.1:7300",
-	}})
+	s.configure(settings...)
+	_, err := s.fleet.StartProxy(s.Context(), fleet.ProxyConfig{
+		Name: "p1", Process: fleet.Process{Host: s.fleet.Host(keeperHost), KillOnClose: true}, Cluster: "shop", NotReady: true,
+	})
 	s.must(err)
-	s.must(proxy.Start(s.Context()))
 	s.settled(s.hosts[0])
 }
 
-// configure pushes the group with more settings of the switch section.
-func (s *scene) configure(settings string) {
-	var addresses []string
+func (s *scene) servers() (servers []*fleet.Maria) {
 	for _, h := range s.hosts {
-		addresses = append(addresses, h.db.Addr())
+		servers = append(servers, h.db)
 	}
-	s.must(os.WriteFile(s.path("config.yaml"), fmt.Appendf(nil, `basic: {config_name: shop, user: app, password: %q}
-switch: {frequency: 1s, %s}
-host_groups: [{name: orders, write: %q}]
-users: [{name: app, password: %[1]q, host_group: orders}]
-`, s.ref("app", "app"), settings, strings.Join(addresses, ", ")), 0o600))
-	s.must(s.zeroctl("config", "push", s.path("config.yaml")))
+	return servers
+}
+
+// configure pushes the group with more lines of the switch section.
+func (s *scene) configure(settings ...string) {
+	s.must(s.fleet.Push(s.Context(), fleet.Configuration{
+		Cluster: "shop", Group: "orders", Servers: s.servers(), ProbeUser: "app", User: "app", PasswordRef: s.ref("app", "app"),
+		Switch: append([]string{"frequency: 1s"}, settings...),
+	}))
 }
 
 // settled waits until every other server acknowledges the primary's writes, and the keepers know that.

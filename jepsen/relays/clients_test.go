@@ -1,16 +1,16 @@
 package relays
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fault/netns"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -48,10 +48,16 @@ func TestClients(t *testing.T) {
 
 // agentAsClient reaches a database host while its server is down. The agent outlives its deleted client.
 func agentAsClient(l lab) {
-	l.target = &client{dir: "agent/tunnel", Proc: l.start(plant, "plant-agent", filepath.Join(l.bin, "zeroagent"),
-		"--name", "db1", "--data", l.path("agent"), "--keepers", l.keeperList(), "--http", l.at(plant, httpPort),
-		"--mysql", l.at(plant, 3306), "--socket", l.path("none"), "--password-ref", l.randomRef(), "--replication-password-ref", l.randomRef(),
-		"--tunnel-node", l.at(n2, framePort), "--tunnel-allow", "127.0.0.1:*")}
+	password := rand.Text()
+	l.secrets = append(l.secrets, password)
+	account, replication := fleet.Accounts(password)
+	agent, err := l.fleet.StartAgent(l.Context(), fleet.AgentConfig{
+		Name: "plant-agent", Process: l.process(plant), Address: l.at(plant, fleet.ServerPort), Socket: l.path("none"),
+		Account: account, Replication: replication,
+		Args: []string{"--name", "db1", "--tunnel-node", l.at(n2, fleet.FramePort), "--tunnel-allow", "127.0.0.1:*"},
+	})
+	l.must(err)
+	l.daemons[plant], l.target = agent.Daemon, &client{dir: "plant-agent/data/tunnel", Proc: agent.Proc}
 	online := func(want float64) {
 		await(l.T, func() error {
 			return expect(l.metric(plant, "zero_agent_tunnel_online", "") == want, "the agent's metric is not %v", want)
@@ -113,7 +119,7 @@ func enrolment(l lab) {
 // The target's host disappears without closing its connections.
 func TestClientLosesItsNetwork(t *testing.T) {
 	l := newLab(t).startClients()
-	d, address := door{address: l.transfer(l.echo())}, l.net.Addr(plant)
+	d, address := door{address: l.transfer(l.echo())}, l.fleet.Net().Addr(plant)
 	renumber := func(l lab) {
 		address = address.Next()
 		l.shAt(plant, fmt.Sprintf("ip address flush dev eth0; ip address add %s/24 dev eth0", address))
@@ -143,8 +149,8 @@ func TestClientLosesItsNetwork(t *testing.T) {
 // A distant target on a lossy line must lose no connection.
 func TestSlowLink(t *testing.T) {
 	onlyLong(t)
-	l := newLabOn(t, netns.NewSwitch)
-	l.must(l.net.Set(between(plant, nodes, fault.Rule{Delay: 150 * time.Millisecond, Loss: 0.02})))
+	l := newShapedLab(t)
+	l.must(l.fleet.Net().Set(between(plant, nodes, fault.Rule{Delay: 150 * time.Millisecond, Loss: 0.02})))
 	l.startClients()
 	d := door{address: l.transfer(l.echo())}
 	running, requests := l.hold(d), l.loop(d.ping)
@@ -157,10 +163,10 @@ func TestSlowLink(t *testing.T) {
 // An upload fills the queue of the target's line. The pool must still grow beyond its warm connections.
 func TestFullLine(t *testing.T) {
 	onlyLong(t)
-	l := newLabOn(t, netns.NewSwitch).startClients()
+	l := newShapedLab(t).startClients()
 	d := door{address: l.transfer(l.echo())}
 	l.hold(d)
-	l.must(l.net.Set(between(plant, nodes, fault.Rule{Delay: 900 * time.Millisecond})))
+	l.must(l.fleet.Net().Set(between(plant, nodes, fault.Rule{Delay: 900 * time.Millisecond})))
 	var visitors []net.Conn
 	for range 6 {
 		visitors = append(visitors, l.open(d))
@@ -176,7 +182,7 @@ func TestStandbyTakesOver(t *testing.T) {
 	l := newLab(t).startClients()
 	d := door{address: l.transfer(l.echo())}
 	l.logged(l.target.Proc, `"standby"`)
-	l.must(ends(l.open(door{address: l.at(n3, framePort)}))) // lasts for that deadline
+	l.must(ends(l.open(door{address: l.at(n3, fleet.FramePort)}))) // lasts for that deadline
 	node := l.nodeOf(l.target)
 	standbys := l.target.events("standby")
 	kill(l, node)

@@ -34,14 +34,14 @@ func isolate(l lab, host int) func() { return l.cut(host, k1, k2, k3, n1, n2, n3
 
 // cut drops the packets between a host and others. The repair waits until the cut has had an effect.
 func (l lab) cut(host int, others ...int) (heal func()) {
-	before, err := l.net.Affected()
-	l.must(errors.Join(err, l.net.Set(between(host, others, fault.Rule{Cut: true}))))
+	before, err := l.fleet.Net().Affected()
+	l.must(errors.Join(err, l.fleet.Net().Set(between(host, others, fault.Rule{Cut: true}))))
 	return func() {
 		await(l.T, func() error {
-			after, err := l.net.Affected()
+			after, err := l.fleet.Net().Affected()
 			return errors.Join(err, expect(after > before, "the cut has dropped no packet"))
 		})
-		l.must(l.net.Set(nil))
+		l.must(l.fleet.Net().Set(nil))
 	}
 }
 
@@ -59,7 +59,7 @@ func (l lab) leader() (leader int) {
 	l.Helper()
 	await(l.T, func() error {
 		leader = slices.IndexFunc(keepers, func(host int) bool {
-			status, _, err := fleet.Get(l.Context(), "http://"+l.at(host, httpPort)+"/leaderz")
+			status, _, err := fleet.Get(l.Context(), l.daemons[host].URL("/leaderz"))
 			return err == nil && status == http.StatusOK
 		})
 		return expect(leader >= 0, "no keeper leads")
@@ -139,7 +139,7 @@ func nodeFails(t *testing.T, strike nemesis, limit time.Duration) {
 		l.awaitStatus(node, api.NodeOnline)
 		l.ready(node)
 		requests.goOn(size(0, 2*time.Second))
-		l.equal("the answer through the returned node", l.sh("%s -H 'Host: a.test' %s/port", curl, l.at(node, framePort)), "80")
+		l.equal("the answer through the returned node", l.sh("%s -H 'Host: a.test' %s/port", curl, l.at(node, fleet.FramePort)), "80")
 		requests.stop()
 		if now := l.nodeOf(c); *long {
 			l.equal("the owner after the node's return", hostNames[now], hostNames[owner])
@@ -227,12 +227,12 @@ func TestDrain(t *testing.T) {
 			l.ctl("node", "drain", hostNames[node])
 			l.must(expect(l.nodeOf(c) != node, "the drain has returned before the client moved"))
 		}
-		process := l.daemons[node]
+		process := l.daemons[node].Proc
 		process.ExpectEnd()
 		l.must(process.Signal(syscall.SIGTERM))
 		await(t, func() error { return expect(l.nodeOf(c) != node, "the client stays at a node that stops") })
 		await(t, func() error { // new visitors must go elsewhere while the stream runs
-			c, err := door{address: l.at(node, framePort)}.open(l.Context())
+			c, err := door{address: l.at(node, fleet.FramePort)}.open(l.Context())
 			if err == nil {
 				c.Close()
 			}
@@ -264,7 +264,7 @@ func TestKilledEndsReset(t *testing.T) {
 		l.must(passes(server, visitor, 1))
 		ends[name+" visitor"], ends[name+" server"] = visitor, server
 	}
-	ends["HTTP/1.0 visitor"] = l.open(door{l.at(n1, framePort), []byte("GET / HTTP/1.0\r\nHost: old.test\r\n\r\n")})
+	ends["HTTP/1.0 visitor"] = l.open(door{l.at(n1, fleet.FramePort), []byte("GET / HTTP/1.0\r\nHost: old.test\r\n\r\n")})
 	l.must(ln.SetDeadline(time.Now().Add(patience)))
 	server, err := ln.Accept()
 	l.must(err)

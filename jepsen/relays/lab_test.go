@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/check"
-	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
@@ -35,19 +33,12 @@ const (
 	hostCount
 )
 
-// Ports can be fixed, because each host has its own namespace.
-const (
-	keeperPort = 4880
-	httpPort   = 4881
-	framePort  = 4885
-)
-
 var (
 	hostNames = []string{"k1", "k2", "k3", "n1", "n2", "n3", "office", "plant"}
 	keepers   = []int{k1, k2, k3}
 	nodes     = []int{n1, n2, n3}
 
-	subnets, serial atomic.Int32
+	serial atomic.Int32
 )
 
 // lab is an installation as one test or subtest sees it.
@@ -59,47 +50,62 @@ type lab struct {
 // site is what a test shares with its subtests.
 type site struct {
 	fleet            *fleet.Fleet
-	net              fault.Net
 	bin              string
-	daemons          [n3 + 1]*fleet.Proc
+	daemons          [plant + 1]*fleet.Daemon // by host; the office has none
 	operator         *transport.Client
 	listener, target *client  // set by startClients
 	secrets          []string // must appear in no log and in no keeper's files
 }
 
 // newLab starts the keepers and the nodes.
-func newLab(t *testing.T) lab { return newLabOn(t, netns.NewBridge) }
+func newLab(t *testing.T) lab { return newLabWith(t, fleet.Options{}) }
 
-func newLabOn[N fault.Net](t *testing.T, connect func(netns.Config) (N, error)) lab {
-	if tier < fault.TierA {
-		t.Skipf("NOT TESTED: this runs in tier %s and needs A: run as root", tier)
-	}
+// newShapedLab is newLab on a network that can delay packets.
+func newShapedLab(t *testing.T) lab { return newLabWith(t, fleet.Options{Shaped: true}) }
+
+func newLabWith(t *testing.T, opts fleet.Options) lab {
 	if !*long {
 		t.Parallel()
 	}
-	network, err := connect(netns.Config{Nodes: hostCount, Subnet: byte(subnets.Add(1))})
-	must(t, err)
-	t.Cleanup(func() { must(t, network.Close()) })
-	l := lab{t, &site{fleet: fleet.ForTest(t, fleet.Options{}), net: network}}
+	opts.Hosts = hostCount
+	l := lab{t, &site{fleet: fleet.ForTest(t, opts)}}
 	t.Cleanup(l.checkFiles)
+	var err error
 	l.bin, err = l.fleet.BinDir(t.Context())
 	l.must(err)
-	for host := range l.daemons {
-		program, args := "zeroproxy", []string{"--keepers", l.keeperList(), "--frame-listen", l.at(host, framePort)}
-		if host <= k3 {
-			program, args = "zerokeeper", []string{"--join", l.keeperList(), "--listen", l.at(host, keeperPort), "--bootstrap-expect", "3"}
-		}
-		name := hostNames[host]
-		l.daemons[host] = l.start(host, name, filepath.Join(l.bin, program),
-			append(args, "--name", name, "--data", l.path(name, "data"), "--http", l.at(host, httpPort))...)
+	var configs []fleet.KeeperConfig
+	for _, host := range keepers {
+		configs = append(configs, fleet.KeeperConfig{Process: l.process(host)})
+	}
+	quorum, err := l.fleet.NewKeepers(t.Context(), configs...)
+	l.must(err)
+	for host, keeper := range quorum {
+		l.daemons[host] = keeper.Daemon
+	}
+	l.must(fleet.StartAll(t.Context(), quorum...))
+	for _, host := range nodes {
+		l.startNode(host, fleet.ProxyConfig{Name: hostNames[host], Process: l.process(host)})
 	}
 	l.ready(k1, k2, k3, n1, n2, n3)
 	l.operator, err = transport.NewClient(transport.ClientConfig{
-		Endpoints: strings.Split(l.keeperList(), ","), Hello: api.HelloRequest{Role: api.RoleOperator, ID: "relays"},
+		Endpoints: strings.Split(l.fleet.KeeperAddrs(), ","), Hello: api.HelloRequest{Role: api.RoleOperator, ID: "relays"},
 	})
 	l.must(err)
 	t.Cleanup(func() { l.must(l.operator.Close()) })
 	return l
+}
+
+// process describes a daemon on a host. Its Start does not wait: see ready.
+func (l lab) process(host int) fleet.Process {
+	return fleet.Process{Host: l.fleet.Host(host), Ready: fleet.AtOnce, KillOnClose: true}
+}
+
+func (l lab) startNode(host int, cfg fleet.ProxyConfig) {
+	l.Helper()
+	cfg.Frames = true
+	node, err := l.fleet.StartProxy(l.Context(), cfg)
+	l.must(err)
+	l.daemons[host] = node.Daemon
 }
 
 // checkFiles looks for crashes and secrets. After a failure it shows the end of each log.
@@ -133,11 +139,7 @@ func (l lab) run(name string, test func(lab)) {
 	l.Run(name, func(t *testing.T) { test(lab{t, l.site}) })
 }
 
-func (l lab) at(host, port int) string { return fmt.Sprintf("%s:%d", l.net.Addr(host), port) }
-
-func (l lab) keeperList() string {
-	return l.at(k1, keeperPort) + "," + l.at(k2, keeperPort) + "," + l.at(k3, keeperPort)
-}
+func (l lab) at(host, port int) string { return l.fleet.Host(host).Addr(port) }
 
 func (l lab) path(parts ...string) string {
 	return filepath.Join(l.fleet.Dir(), filepath.Join(parts...))
@@ -167,7 +169,7 @@ func (l lab) randomRef() string { return l.ref(unique("secret"), rand.Text()) }
 func (l lab) start(host int, name, program string, args ...string) *fleet.Proc {
 	l.Helper()
 	p, err := l.fleet.NewProc(fleet.ProcConfig{
-		Name: name, Path: program, Args: args, NetNS: l.net.Namespace(host), KillOnClose: true, StopTimeout: patience,
+		Name: name, Path: program, Args: args, NetNS: l.fleet.Host(host).Namespace(), KillOnClose: true, StopTimeout: patience,
 	})
 	l.must(err)
 	l.must(p.Launch())
@@ -185,7 +187,7 @@ func (l lab) restart(host int, flags ...string) {
 func (l lab) ready(hosts ...int) {
 	l.Helper()
 	for _, host := range hosts {
-		l.must(l.daemons[host].WaitHTTP(l.within(patience), "http://"+l.at(host, httpPort)+"/readyz", fleet.StatusOK))
+		l.must(l.daemons[host].WaitHTTP(l.within(patience), l.daemons[host].URL("/readyz"), fleet.StatusOK))
 	}
 }
 
@@ -222,7 +224,7 @@ func (l lab) sh(format string, args ...any) string {
 // shAt runs a script on a host.
 func (l lab) shAt(host int, script string) {
 	l.Helper()
-	_, err := l.exec("nsenter", "--net="+l.net.Namespace(host), "sh", "-ec", script)
+	_, err := l.exec("nsenter", "--net="+l.fleet.Host(host).Namespace(), "sh", "-ec", script)
 	l.must(err)
 }
 
@@ -234,7 +236,8 @@ func (l lab) equal(what, got, want string) {
 }
 
 func (l lab) tryCtl(args ...string) (string, error) {
-	return l.exec(filepath.Join(l.bin, "zeroctl"), append([]string{"--keepers", l.keeperList(), "-o", "json"}, args...)...)
+	out, err := l.fleet.Ctl(l.within(4*patience), append([]string{"-o", "json"}, args...)...)
+	return strings.TrimSpace(out), err
 }
 
 func (l lab) ctl(args ...string) string {
@@ -260,7 +263,7 @@ func (l lab) query(name string, body, answer any) error {
 // metric sums a daemon's series that start with the name and contain the label.
 func (l lab) metric(host int, name, label string) (sum float64) {
 	l.Helper()
-	_, body, err := fleet.Get(l.Context(), "http://"+l.at(host, httpPort)+"/metrics")
+	_, body, err := fleet.Get(l.Context(), l.daemons[host].URL("/metrics"))
 	l.must(err)
 	found := false
 	for line := range strings.Lines(string(body)) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/check"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/tunnel"
@@ -21,7 +22,7 @@ import (
 
 // tryCommand opens a command tunnel that acknowledges every call and never closes by itself.
 func (l lab) tryCommand(ctx context.Context, node int) (*wire.Invoker, error) {
-	inv, _, err := tunnel.Dial(ctx, l.at(node, framePort), tunnel.TLS(), wire.Config{
+	inv, _, err := tunnel.Dial(ctx, l.at(node, fleet.FramePort), tunnel.TLS(), wire.Config{
 		Handler: func(context.Context, *wire.Request) (*wire.Response, error) { return &wire.Response{}, nil },
 	})
 	if err == nil {
@@ -244,7 +245,7 @@ func badLogins(l lab) {
 		garbage = append(garbage, append(frame(2, append([]byte{byte(i % 6), 0}, random(i)...)), make([]byte, 13)...))
 	}
 	for _, bytes := range garbage {
-		c := tls.Client(l.open(door{address: l.at(n1, framePort)}), tunnel.TLS())
+		c := tls.Client(l.open(door{address: l.at(n1, fleet.FramePort)}), tunnel.TLS())
 		_, err := c.Write(bytes)
 		l.must(errors.Join(err, ends(c)))
 	}

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fault/enter"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -23,14 +23,10 @@ const patience = 30 * time.Second
 var (
 	long  = flag.Bool("long", false, "use full sizes and check the promised times")
 	churn = flag.Duration("churn", 20*time.Second, "with -long, how long connections come and go in the search for leaks")
-	tier  fault.Tier
 )
 
 func TestMain(m *testing.M) {
-	want, err := enter.Wanted()
-	if err == nil {
-		tier, err = enter.Enter(want)
-	}
+	tier, err := fleet.Isolate()
 	if err == nil && tier == fault.TierA {
 		err = privateFiles()
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -45,8 +44,9 @@ func TestSlowHandshakes(t *testing.T) {
 // limitNode restarts n1 under a program that takes something away.
 func (l lab) limitNode(program string, flags ...string) {
 	kill(l, n1)
-	l.daemons[n1] = l.start(n1, "n1-limited", program, append(flags, filepath.Join(l.bin, "zeroproxy"), "--name", "n1",
-		"--data", l.path("n1", "data"), "--keepers", l.keeperList(), "--frame-listen", l.at(n1, framePort), "--http", l.at(n1, httpPort))...)
+	limited := l.process(n1)
+	limited.Wrapper, limited.Data = append([]string{program}, flags...), l.path("n1", "data")
+	l.startNode(n1, fleet.ProxyConfig{Name: "n1-limited", Process: limited, Args: []string{"--name", "n1"}})
 	l.ready(n1)
 }
 
@@ -69,7 +69,7 @@ func TestDescriptorsRunOut(t *testing.T) {
 	used := l.metric(n1, "process_open_fds", "")
 	t.Logf("%d relays use %.0f of %d descriptors", len(held), used, limit)
 	l.must(expect(used > 0.7*limit && used <= 0.9*limit, "want 70 to 90 %% of the descriptors in use"))
-	l.logged(l.daemons[n1], "descriptor")
+	l.logged(l.daemons[n1].Proc, "descriptor")
 	for _, c := range held {
 		l.must(errors.Join(echoes(c), c.Close()))
 	}
@@ -130,7 +130,7 @@ func TestChurnLeaksNothing(t *testing.T) {
 	l.churn(doors, size[int64](100, 5000), 0)
 	goroutines := func() float64 { return l.metric(n1, "go_goroutines", "") + l.metric(n2, "go_goroutines", "") }
 	before, running := make(map[*fleet.Proc]usage), goroutines()
-	for _, p := range []*fleet.Proc{l.daemons[n1], l.daemons[n2], l.listener.Proc, l.target.Proc} {
+	for _, p := range []*fleet.Proc{l.daemons[n1].Proc, l.daemons[n2].Proc, l.listener.Proc, l.target.Proc} {
 		before[p] = l.usage(p)
 	}
 	l.churn(doors, size[int64](1500, 50000), size(0, *churn))
@@ -177,11 +177,11 @@ func TestIdleRelays(t *testing.T) {
 	l := newLab(t).startClients()
 	port := l.echo()
 	d, held := l.door(l.service(port), n3), []net.Conn{l.hold(door{address: l.transfer(port)})}
-	n, before := min(10000, int(0.4*l.metric(n3, "process_max_fds", ""))), l.usage(l.daemons[n3])
+	n, before := min(10000, int(0.4*l.metric(n3, "process_max_fds", ""))), l.usage(l.daemons[n3].Proc)
 	for range n {
 		held = append(held, l.hold(d))
 	}
-	each := float64(l.usage(l.daemons[n3]).kilobytes-before.kilobytes) / float64(n)
+	each := float64(l.usage(l.daemons[n3].Proc).kilobytes-before.kilobytes) / float64(n)
 	t.Logf("%d idle relays take %.1f KiB each", n, each)
 	l.must(expect(each*1024 <= 20000, "want at most 20 kB each"))
 	requests := l.loop(d.ping)
@@ -199,7 +199,7 @@ func TestIdleTunnels(t *testing.T) {
 	l := newLab(t).startClients()
 	d := door{address: l.transfer(l.echo())}
 	held, before := []net.Conn{l.hold(d)}, make(map[*fleet.Proc]usage)
-	for _, p := range []*fleet.Proc{l.daemons[n1], l.daemons[n2], l.listener.Proc, l.target.Proc} {
+	for _, p := range []*fleet.Proc{l.daemons[n1].Proc, l.daemons[n2].Proc, l.listener.Proc, l.target.Proc} {
 		before[p] = l.usage(p)
 	}
 	for range 1000 {

@@ -42,7 +42,7 @@ func (l lab) dialer(s service, node int, flags ...string) string {
 	l.Helper()
 	address := loopback(newPort())
 	l.logged(l.start(fault.Driver, unique("dial"), filepath.Join(l.bin, "zeroctl"), append([]string{
-		"service", "dial", s.Service, "--proxy", l.at(node, framePort), "--token-ref", l.ref(s.Service, s.Token), "--listen", address,
+		"service", "dial", s.Service, "--proxy", l.at(node, fleet.FramePort), "--token-ref", l.ref(s.Service, s.Token), "--listen", address,
 	}, flags...)...), "listening on")
 	return address
 }
@@ -62,7 +62,7 @@ type event struct{ Event, NodeID, Address string }
 // startClients starts the listener at n1 and the target at n2.
 func (l lab) startClients() lab {
 	l.Helper()
-	l.listener = l.launchClient(office, n1, unique("identity"), "--allow-listen", l.net.Addr(office).String())
+	l.listener = l.launchClient(office, n1, unique("identity"), "--allow-listen", l.fleet.Net().Addr(office).String())
 	l.target = l.launchClient(plant, n2, unique("identity"), "--allow", "127.0.0.1:*")
 	l.identify(l.listener)
 	l.identify(l.target)
@@ -72,7 +72,7 @@ func (l lab) startClients() lab {
 
 func (l lab) launchClient(host, node int, dir string, flags ...string) *client {
 	return &client{dir: dir, Proc: l.start(host, unique(hostNames[host]), filepath.Join(l.bin, "zeroctl"),
-		append([]string{"-o", "json", "tunnel", "run", "--node", l.at(node, framePort), "--dir", l.path(dir)}, flags...)...)}
+		append([]string{"-o", "json", "tunnel", "run", "--node", l.at(node, fleet.FramePort), "--dir", l.path(dir)}, flags...)...)}
 }
 
 // identify waits for a client's first login and reads its file.

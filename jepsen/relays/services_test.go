@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -34,12 +35,12 @@ func pythonFrames(l lab) {
 	s := l.put("--host", "echo="+l.at(plant, port))
 	script, err := filepath.Abs("testdata/frames.py")
 	l.must(err)
-	l.sh("python3 %q %s %d %s %s", script, l.net.Addr(n1), framePort, s.Service, l.write("token", s.Token))
+	l.sh("python3 %q %s %d %s %s", script, l.fleet.Net().Addr(n1), fleet.FramePort, s.Service, l.write("token", s.Token))
 	l.must(expect(accepted.Load() == 6, "the server got %d connections for six good frames", accepted.Load()))
 }
 
 func fields(l lab) {
-	s := l.service(81, "--host", "named="+l.net.Addr(plant).String()+":http")
+	s := l.service(81, "--host", "named="+l.fleet.Net().Addr(plant).String()+":http")
 	for field, want := range map[string]string{"named": "80", "unknown": "81"} {
 		l.equal("the port of the field "+field, l.sh("%s %s/port", curl, l.dialer(s, n2, "--field", field)), want)
 	}
@@ -109,7 +110,7 @@ func proxyProtocol(l lab) {
 	l.restart(n3, "--frame-listen", "[::1]:80")
 	for _, version := range []string{"1", "2"} {
 		s := l.service(82, "--proxy-protocol", version)
-		l.equal("the source in version "+version, l.sh("%s %s/source", curl, l.dialer(s, n3)), l.net.Addr(fault.Driver).String())
+		l.equal("the source in version "+version, l.sh("%s %s/source", curl, l.dialer(s, n3)), l.fleet.Net().Addr(fault.Driver).String())
 		l.write("request", string(l.door(s, n3).first)+"GET /source HTTP/1.0\r\n\r\n")
 		l.shAt(n3, "nc.openbsd ::1 80 <request | grep -x ::1")
 	}
@@ -117,8 +118,8 @@ func proxyProtocol(l lab) {
 
 func serviceLimits(l lab) {
 	port := l.echo()
-	l.hold(l.door(l.service(port, "--allow-from", l.net.Addr(fault.Driver).String()+"/32"), n1))
-	l.must(l.refused(l.door(l.service(port, "--allow-from", l.net.Addr(office).String()+"/32"), n1)))
+	l.hold(l.door(l.service(port, "--allow-from", l.fleet.Net().Addr(fault.Driver).String()+"/32"), n1))
+	l.must(l.refused(l.door(l.service(port, "--allow-from", l.fleet.Net().Addr(office).String()+"/32"), n1)))
 
 	d := l.door(l.service(port, "--max-connections", "2"), n1)
 	first, _ := l.hold(d), l.hold(d)
@@ -188,10 +189,10 @@ func forbiddenTargets(l lab) {
 	}
 	l.must(expect(accepted.Load() == 0, "the mock got %d connections", accepted.Load()))
 
-	own := l.door(l.put("--host", l.at(n3, httpPort)), n3)
+	own := l.door(l.put("--host", l.daemons[n3].HTTP()), n3)
 	own.first = append(own.first, "GET /metrics HTTP/1.0\r\n\r\n"...)
 	l.must(l.refused(own))
-	circle := l.door(l.put("--host", l.at(n3, framePort)), n3)
+	circle := l.door(l.put("--host", l.at(n3, fleet.FramePort)), n3)
 	circle.first = append(circle.first, l.door(l.service(l.echo()), n3).first...)
 	l.must(l.refused(circle))
 

@@ -15,11 +15,12 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault/netns"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // listen opens a port on all addresses of a host.
 func (l lab) listen(host, port int) (ln *net.TCPListener) {
-	l.must(netns.In(l.net.Namespace(host), func() (err error) {
+	l.must(netns.In(l.fleet.Net().Namespace(host), func() (err error) {
 		ln, err = net.ListenTCP("tcp", &net.TCPAddr{Port: port})
 		return err
 	}))
@@ -60,7 +61,7 @@ func (l lab) echo() int {
 func (l lab) echoUDP() int {
 	var c net.PacketConn
 	port := newPort()
-	l.must(netns.In(l.net.Namespace(plant), func() (err error) {
+	l.must(netns.In(l.fleet.Net().Namespace(plant), func() (err error) {
 		c, err = net.ListenPacket("udp", loopback(port))
 		return err
 	}))
@@ -90,7 +91,7 @@ func (l lab) door(s service, node int) door {
 	for _, text := range []string{s.Service, "", s.Token} {
 		payload = append(binary.LittleEndian.AppendUint32(payload, uint32(len(text))), text...)
 	}
-	return door{l.at(node, framePort), frame(1, payload)}
+	return door{l.at(node, fleet.FramePort), frame(1, payload)}
 }
 
 func frame(op byte, payload []byte) []byte {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -111,7 +112,7 @@ func TestUnmodifiedTools(t *testing.T) {
 	l.run("ProxyCommand", func(l lab) {
 		s := l.service(22)
 		script := l.write("via", fmt.Sprintf("exec %q/zeroctl service dial %s --proxy %s --token-ref '%s'",
-			l.bin, s.Service, l.at(n3, framePort), l.ref(s.Service, s.Token)))
+			l.bin, s.Service, l.at(n3, fleet.FramePort), l.ref(s.Service, s.Token)))
 		l.equal("the output", l.sh("echo hello | ssh -F ssh_config -o 'ProxyCommand sh %s' plant cat", script), "hello")
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 func TestTransfers(t *testing.T) {
@@ -61,7 +62,7 @@ func allowLists(l lab) {
 	port, accepted := l.echoAt(plant)
 	socks := "curl -q -sS -m 30 --noproxy '' --socks5-hostname " + l.listenAt(newPort(), "--type", "socks5")
 	l.equal("the port behind socks5", l.sh("%s inside.test:81/port 127.0.0.1/port", socks), "81 80")
-	for _, host := range []string{"127.0.0.2", "[::ffff:127.0.0.2]", "0.0.0.0", l.net.Addr(plant).String()} {
+	for _, host := range []string{"127.0.0.2", "[::ffff:127.0.0.2]", "0.0.0.0", l.fleet.Net().Addr(plant).String()} {
 		target := fmt.Sprint(host, ":", port)
 		l.must(l.refused(door{address: l.listenAt(newPort(), "--target", target)}))
 		l.equal("curl's exit code for a refusal by socks5", l.sh("%s '%s' || echo $?", socks, target), "97")
@@ -98,7 +99,7 @@ func hostNamesRoute(l lab) {
 	l.addTransfer("--type", "http", "--host", "b.test", "--target", loopback(81))
 	for _, node := range nodes {
 		// A load balancer sends requests for different names over one connection.
-		c := l.open(door{address: l.at(node, framePort)})
+		c := l.open(door{address: l.at(node, fleet.FramePort)})
 		in := bufio.NewReader(c)
 		for _, step := range [][2]string{{"a.test", "200 80"}, {"b.test", "200 81"}, {"A.Test:4885", "200 80"}, {"b.test.", "200 81"}, {"c.test", "404"}} {
 			fmt.Fprintf(c, "GET /port HTTP/1.1\r\nHost: %s\r\n\r\n", step[0])
@@ -109,8 +110,8 @@ func hostNamesRoute(l lab) {
 			l.must(errors.Join(err, expect(strings.HasPrefix(got, step[1]), "%s answers %q, want %s", step[0], got, step[1])))
 		}
 	}
-	visit := curl + " -f --connect-to ::" + l.at(n3, framePort)
-	l.equal("the source", l.sh("%s -H 'X-Forwarded-For: 192.0.2.1' a.test/source", visit), "192.0.2.1, "+l.net.Addr(fault.Driver).String())
+	visit := curl + " -f --connect-to ::" + l.at(n3, fleet.FramePort)
+	l.equal("the source", l.sh("%s -H 'X-Forwarded-For: 192.0.2.1' a.test/source", visit), "192.0.2.1, "+l.fleet.Net().Addr(fault.Driver).String())
 	l.sh("openssl rand -out blob %d; cat blob | %s -T - a.test/copy; %[2]s b.test/copy | cmp - blob", size(2<<20, 64<<20), visit)
 }
 
@@ -121,7 +122,7 @@ func httpStreams(l lab) {
 	l.must(ln.SetDeadline(time.Now().Add(patience)))
 	l.addTransfer("--type", "http", "--host", "live.test", "--target", loopback(port))
 	exchange := func(headers, reply string) (visitor, server net.Conn, body io.Reader) {
-		visitor = l.open(door{l.at(n1, framePort), []byte("GET / HTTP/1.1\r\nHost: live.test\r\n" + headers + "\r\n")})
+		visitor = l.open(door{l.at(n1, fleet.FramePort), []byte("GET / HTTP/1.1\r\nHost: live.test\r\n" + headers + "\r\n")})
 		server, err := ln.Accept()
 		l.must(err)
 		l.Cleanup(func() { server.Close() })
@@ -147,10 +148,10 @@ func httpStreams(l lab) {
 func serverNamesRoute(l lab) {
 	l.addTransfer("--type", "tls", "--host", "secure.test", "--target", loopback(443), "--plain")
 	for _, node := range nodes {
-		l.equal("the port", l.sh("%s --cacert cert.pem --connect-to ::%s https://secure.test/port", curl, l.at(node, framePort)), "443")
+		l.equal("the port", l.sh("%s --cacert cert.pem --connect-to ::%s https://secure.test/port", curl, l.at(node, fleet.FramePort)), "443")
 	}
 	handshake := func(name string) error {
-		return tls.Client(dribble{l.open(door{address: l.at(n1, framePort)})}, &tls.Config{ServerName: name, InsecureSkipVerify: true}).Handshake()
+		return tls.Client(dribble{l.open(door{address: l.at(n1, fleet.FramePort)})}, &tls.Config{ServerName: name, InsecureSkipVerify: true}).Handshake()
 	}
 	l.must(handshake("Secure.Test"))
 	l.must(expect(handshake("other.test") != nil, "an unknown name has reached a server"))

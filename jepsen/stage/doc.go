@@ -1,4 +1,4 @@
-// Package stage sets up a working installation on a fleet, for the demo and the tests.
+// Package stage is the standard installation, put together from package fleet's parts for the demo and the tests.
 // A stage has keepers, proxies, a MariaDB primary with replicas, their agents, and one host group with an application account.
 //
 // The setup takes an operator's steps, so it meets an operator's problems: zeroagent init --print-sql, plain SQL, zeroctl config push and password files.

@@ -1,6 +1,6 @@
 package stage
 
-import "fmt"
+import "github.com/zerokeeper/zero/jepsen/fleet"
 
 // failsafe returns the failsafe flags of each agent and of all proxies. Clones need the same port.
 func (s *Stage) failsafe(cfg Config) (agents [][]string, proxies []string, err error) {
@@ -16,12 +16,12 @@ func (s *Stage) failsafe(cfg Config) (agents [][]string, proxies []string, err e
 	if err != nil {
 		return nil, nil, err
 	}
-	ports, err := s.Fleet.FreePorts(cfg.Servers)
-	if err != nil {
-		return nil, nil, err
-	}
-	for i, port := range ports {
-		agents[i] = []string{"--listen", fmt.Sprintf("127.0.0.1:%d", port), "--peer-token-ref", peer, "--lend-token-ref", lend}
+	for i, server := range s.Servers {
+		listen, err := s.Fleet.Listen(server.Host(), fleet.PeerPort)
+		if err != nil {
+			return nil, nil, err
+		}
+		agents[i] = []string{"--listen", listen, "--peer-token-ref", peer, "--lend-token-ref", lend}
 	}
 	return agents, []string{"--lend-token-ref", lend}, nil
 }

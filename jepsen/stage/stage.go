@@ -15,7 +15,6 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
-	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // Names on the stage.
@@ -83,55 +82,30 @@ type Stage struct {
 	secret string // password of every account
 }
 
-// Set starts everything and returns when all is up, with the first server
-// writable.
+// Set starts everything and returns when all is up, with the first server writable.
+// A fleet with hosts needs one for each keeper, proxy and server, in that order.
 func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
-	for _, d := range []struct {
-		value  *int
-		preset int
-	}{{&cfg.Keepers, 3}, {&cfg.Proxies, 2}, {&cfg.Servers, 3}} {
-		if *d.value == 0 {
-			*d.value = d.preset
-		}
-	}
+	cfg.Keepers, cfg.Proxies, cfg.Servers = cmp.Or(cfg.Keepers, 3), cmp.Or(cfg.Proxies, 2), cmp.Or(cfg.Servers, 3)
 	if cfg.Say == nil {
 		cfg.Say = func(string, ...any) {}
 	}
 	s := &Stage{Fleet: f, secret: "demo-password"}
-	var err error
-	cfg.Say("starting %d MariaDB servers", cfg.Servers)
-	if s.Servers, err = f.StartMarias(ctx, "db", cfg.Servers, cfg.ServerArgs...); err != nil {
+	if err := s.make(ctx, cfg); err != nil {
 		return nil, err
 	}
-	if err := s.accounts(ctx, cfg); err != nil {
-		return nil, fmt.Errorf("create accounts: %w", err)
+	cfg.Say("starting %d MariaDB servers and %d keepers", cfg.Servers, cfg.Keepers)
+	elected := make(chan error, 1)
+	go func() { elected <- fleet.StartAll(ctx, s.Keepers...) }()
+	if err := errors.Join(f.StartGroup(ctx, s.Servers, s.secret, cfg.eventArgs()...), <-elected); err != nil {
+		return nil, err
 	}
 	cfg.Say("%s is the primary; the others replicate from it, semi-synchronously", s.Servers[0].Name())
-	if err := f.Replicate(ctx, s.Servers[0], fleet.Account{User: "zero_repl", Password: s.secret}, s.Servers[1:]...); err != nil {
-		return nil, err
-	}
 	if err := s.application(ctx); err != nil {
 		return nil, fmt.Errorf("create the application's account and tables: %w", err)
 	}
-	cfg.Say("starting %d keepers", cfg.Keepers)
-	if s.Keepers, err = f.StartKeepers(ctx, cfg.Keepers, append([]string{"--lease", cmp.Or(cfg.Lease, Lease).String()}, cfg.KeeperArgs...)...); err != nil {
-		return nil, err
-	}
-	listen, borrow, err := s.failsafe(cfg)
-	if err != nil {
-		return nil, err
-	}
 	cfg.Say("starting an agent beside each server")
-	for i, server := range s.Servers {
-		agent, err := f.StartAgent(ctx, fleet.AgentConfig{
-			Name: fmt.Sprintf("agent%d", i+1), Maria: server,
-			Account: fleet.Account{User: "zero_agent", Password: s.secret}, Replication: fleet.Account{User: "zero_repl", Password: s.secret},
-			Args: slices.Concat([]string{"--server-conf", s.serverConf(i)}, listen[i], cfg.eventArgs(), s.cloneArgs(cfg, i)),
-		})
-		if err != nil {
-			return nil, err
-		}
-		s.Agents = append(s.Agents, agent)
+	if err := fleet.StartAll(ctx, s.Agents...); err != nil {
+		return nil, err
 	}
 	begun := time.Now()
 	cfg.Say("publishing the configuration")
@@ -139,12 +113,8 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 		return nil, err
 	}
 	cfg.Say("starting %d proxies", cfg.Proxies)
-	for i := range cfg.Proxies {
-		proxy, err := f.StartProxy(ctx, fleet.ProxyConfig{Name: fmt.Sprintf("p%d", i+1), Cluster: Cluster, Args: slices.Concat(borrow, cfg.ProxyArgs)})
-		if err != nil {
-			return nil, err
-		}
-		s.Proxies = append(s.Proxies, proxy)
+	if err := fleet.StartAll(ctx, s.Proxies...); err != nil {
+		return nil, err
 	}
 	if err := s.Healthy(ctx); err != nil {
 		return s, err
@@ -157,37 +127,49 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 	}
 }
 
-// accounts runs on every server what `zeroagent init --print-sql` prints.
-func (s *Stage) accounts(ctx context.Context, cfg Config) error {
-	file := s.secretFile()
-	if err := os.WriteFile(file, []byte(s.secret), 0o600); err != nil {
-		return err
-	}
-	bin, err := s.Fleet.BinDir(ctx)
-	if err != nil {
-		return err
-	}
-	ref := "${file:" + file + "}"
-	result, err := s.Fleet.Run(ctx, filepath.Join(bin, "zeroagent"), append([]string{"init", "--print-sql", "--password-ref", ref, "--replication-password-ref", ref}, cfg.eventArgs()...)...)
-	if err != nil {
-		return err
-	}
-	if result.Code != 0 {
-		return fmt.Errorf("zeroagent init: exit %d: %s", result.Code, result.Stderr)
-	}
-	for _, server := range s.Servers {
-		loaded, err := s.Fleet.RunInput(ctx, result.Stdout, "mariadb", "--no-defaults", "--socket", server.Socket(), "--user", "root")
+// make registers the processes and starts none. The fleet stops them in reverse order.
+func (s *Stage) make(ctx context.Context, cfg Config) (err error) {
+	f := s.Fleet
+	for i := range cfg.Servers {
+		server, err := f.NewMaria(ctx, fleet.MariaConfig{Name: fmt.Sprint("db", i+1), Host: f.Host(cfg.Keepers + cfg.Proxies + i), Args: cfg.ServerArgs})
 		if err != nil {
 			return err
 		}
-		if loaded.Code != 0 {
-			return fmt.Errorf("%s: mariadb: exit %d: %s", server.Name(), loaded.Code, loaded.Stderr)
+		s.Servers = append(s.Servers, server)
+	}
+	keepers := make([]fleet.KeeperConfig, cfg.Keepers)
+	for i := range keepers {
+		keepers[i].Host, keepers[i].Args = f.Host(i), append([]string{"--lease", cmp.Or(cfg.Lease, Lease).String()}, cfg.KeeperArgs...)
+	}
+	if s.Keepers, err = f.NewKeepers(ctx, keepers...); err != nil {
+		return err
+	}
+	listen, borrow, err := s.failsafe(cfg)
+	if err != nil {
+		return err
+	}
+	account, replication := fleet.Accounts(s.secret)
+	for i, server := range s.Servers {
+		agent, err := f.NewAgent(ctx, fleet.AgentConfig{
+			Name: fmt.Sprint("agent", i+1), Maria: server, Account: account, Replication: replication, ServerConf: true,
+			Args: slices.Concat(listen[i], cfg.eventArgs(), s.cloneArgs(cfg, i)),
+		})
+		if err != nil {
+			return err
 		}
+		s.Agents = append(s.Agents, agent)
+	}
+	for i := range cfg.Proxies {
+		proxy, err := f.NewProxy(ctx, fleet.ProxyConfig{
+			Name: fmt.Sprint("p", i+1), Process: fleet.Process{Host: f.Host(cfg.Keepers + i)}, Cluster: Cluster, Args: slices.Concat(borrow, cfg.ProxyArgs),
+		})
+		if err != nil {
+			return err
+		}
+		s.Proxies = append(s.Proxies, proxy)
 	}
 	return nil
 }
-
-func (s *Stage) secretFile() string { return filepath.Join(s.Fleet.Dir(), "password") }
 
 // application makes the application's database and account on the primary, from
 // where they replicate. The account may not bypass read_only.
@@ -201,84 +183,45 @@ func (s *Stage) application(ctx context.Context) error {
 
 // publish pushes the configuration as an operator would.
 func (s *Stage) publish(ctx context.Context, cfg Config) error {
-	var write []string
-	for _, server := range s.Servers {
-		write = append(write, server.Addr())
+	password := filepath.Join(s.Fleet.Dir(), "password")
+	if err := os.WriteFile(password, []byte(s.secret), 0o600); err != nil {
+		return err
 	}
-	ref := "${file:" + s.secretFile() + "}"
+	c := fleet.Configuration{
+		Cluster: Cluster, Group: Group, Servers: s.Servers, ProbeUser: "zero_probe", User: AppUser, PasswordRef: "${file:" + password + "}",
+		MaxConnections: cfg.AppConnections,
+		Switch: []string{
+			"need_vote: true", "frequency: 1s", fmt.Sprint("drain_timeout: ", cmp.Or(cfg.Drain, 2*time.Second)),
+			"binlog_wait_time: 5s", "fence_timeout: 2s", "hold_timeout: 15s",
+		},
+	}
+	for _, line := range cfg.Switch {
+		c.Switch = append(c.Switch, strings.TrimPrefix(line, "  "))
+	}
 	if cfg.Failsafe {
-		cfg.Switch = append(slices.Clone(cfg.Switch), "  failsafe: true")
+		c.Switch = append(c.Switch, "failsafe: true")
 	}
-	lines := append([]string{"  need_vote: true", "  frequency: 1s", fmt.Sprintf("  drain_timeout: %v", cmp.Or(cfg.Drain, 2*time.Second)), "  binlog_wait_time: 5s", "  fence_timeout: 2s", "  hold_timeout: 15s"}, cfg.Switch...)
-	var connections string
-	if cfg.AppConnections > 0 {
-		connections = fmt.Sprintf("    max_connections: %d\n", cfg.AppConnections)
-	}
-	s.Config = fmt.Sprintf(`basic:
-  config_name: %s
-  user: %s
-  password: %s
-switch:
-%s
-host_groups:
-  - name: %s
-    write: "%s"
-users:
-  - name: %s
-    password: %s
-    host_group: %s
-%s`, Cluster, "zero_probe", ref, strings.Join(lines, "\n"), Group, strings.Join(write, ", "), AppUser, ref, Group, connections)
-	file := filepath.Join(s.Fleet.Dir(), "demo.yaml")
-	if err := os.WriteFile(file, []byte(s.Config), 0o600); err != nil {
-		return err
-	}
-	return s.Zeroctl(ctx, nil, "config", "push", file)
+	s.Config = c.YAML()
+	return s.Fleet.Push(ctx, c)
 }
 
-// Zeroctl runs zeroctl and fails unless it exits 0. What it prints goes to out,
-// if that is not nil.
+// Zeroctl runs zeroctl and fails unless it exits 0. What it prints goes to out, if that is not nil.
 func (s *Stage) Zeroctl(ctx context.Context, out *string, args ...string) error {
-	result, err := s.Fleet.Zeroctl(ctx, args...)
-	if err != nil {
-		return err
-	}
+	printed, err := s.Fleet.Ctl(ctx, args...)
 	if out != nil {
-		*out = result.Stdout
+		*out = printed
 	}
-	if result.Code != 0 {
-		return fmt.Errorf("zeroctl %s: exit %d: %s%s", strings.Join(args, " "), result.Code, result.Stdout, result.Stderr)
-	}
-	return nil
+	return err
 }
 
-// serverConf is the file that a server's my.cnf would include, and its agent writes.
-func (s *Stage) serverConf(i int) string {
-	return filepath.Join(s.Fleet.Dir(), s.Servers[i].Name()+".cnf")
-}
-
-// ServerOptions returns the options that the agent of server i wrote. The fleet's servers do not include that file, so pass the options to
-// Start.
-func (s *Stage) ServerOptions(i int) ([]string, error) {
-	data, err := os.ReadFile(s.serverConf(i))
-	if err != nil {
-		return nil, fmt.Errorf("read what %s is to be started with: %w", s.Servers[i].Name(), err)
-	}
-	var options []string
-	for line := range strings.Lines(string(data)) {
-		if key, value, ok := strings.Cut(line, "="); ok && !strings.HasPrefix(line, "#") {
-			options = append(options, "--"+strings.TrimSpace(key)+"="+strings.TrimSpace(value))
-		}
-	}
-	return options, nil
-}
+// ServerOptions returns the options that the agent of server i wrote. Pass them to the server's Start.
+func (s *Stage) ServerOptions(i int) ([]string, error) { return s.Agents[i].ServerOptions() }
 
 // Healthy waits until `zeroctl status` exits with 0.
 func (s *Stage) Healthy(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settle)
 	defer cancel()
-	return testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
-		return s.Zeroctl(ctx, nil, "status")
-	})
+	return s.Fleet.WaitHealthy(ctx)
 }
 
 // DSN is the application's data source name for a proxy. Callers hold single connections, so that the driver never retries.

@@ -21,9 +21,9 @@ func TestSenders(t *testing.T) {
 	l.addItem("locked", "rows", "trapper", "unsigned")
 	l.addItem("batch", "rows", "trapper", "unsigned")
 	for k := range l.keepers {
-		l.exits(0, l.send(l.at(k, keeperPort), fmt.Sprint("batch rows ", k)))
+		l.exits(0, l.send(l.at(k, fleet.KeeperPort), fmt.Sprint("batch rows ", k)))
 	}
-	keeper := l.at(0, keeperPort)
+	keeper := l.at(0, fleet.KeeperPort)
 	l.measures("zero-keeper-k1", "zero.keeper.ready", "1")
 	for _, refused := range []string{"ghost rows 1", "batch ghost 1", "locked rows 1", "db1 trap 1", "zero-keeper-k1 zero.keeper.ready 0"} {
 		l.exits(2, l.send(keeper, refused))
@@ -95,7 +95,7 @@ func acceptAgent(l *lab, start func(servers string) *fleet.Proc) {
 		l.holds("web", "log[{$FILE}]", lines...)
 	}
 	leader := l.leader()
-	agent := start("ServerActive=" + l.addresses(leader, keeperPort, ";"))
+	agent := start("ServerActive=" + l.addresses(leader, fleet.KeeperPort, ";"))
 	l.measures("web", "agent.ping", "1")
 	appendLine("at the start")
 	l.must(l.keepers[leader].Kill())

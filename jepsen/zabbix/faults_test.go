@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
@@ -64,7 +65,7 @@ func TestLostAcknowledgement(t *testing.T) {
 	defer listener.Close()
 	relaying.Go(func() {
 		for c, err := listener.Accept(); err == nil; c, err = listener.Accept() {
-			if err := relay(c, l.at(0, keeperPort), &batches); err != nil {
+			if err := relay(c, l.at(0, fleet.KeeperPort), &batches); err != nil {
 				t.Log("relay:", err)
 			}
 		}
@@ -83,7 +84,7 @@ func TestBacklogSurvivesAnOutageAndEveryRebuild(t *testing.T) {
 	l := newLab(t)
 	l.startKeepers()
 	l.addTrapper("--allow", l.ip(branch))
-	l.startProxy("Server=" + l.addresses(0, keeperPort, ";"))
+	l.startProxy("Server=" + l.addresses(0, fleet.KeeperPort, ";"))
 	l.trap(10)
 	l.complete()
 	for _, k := range l.keepers {
@@ -103,19 +104,12 @@ func TestBacklogSurvivesAnOutageAndEveryRebuild(t *testing.T) {
 	l.complete()
 }
 
-// Debian's zabbix_proxy needs RSA keys.
-const makeCertificates = `
-new() { name=$1; shift; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=$name -keyout $name.key -out $name.crt "$@"; }
-new ca
-for peer in keeper dc1; do new $peer -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE; done
-`
-
 func TestTLSProxyOutlivesAnIsolatedLeader(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"active", "passive"} {
 		t.Run(mode, func(t *testing.T) {
 			l := newLab(t)
-			l.exits(0, l.run(makeCertificates, "sh", "-e"))
+			writeCertificates(t, l.fleet.Dir(), "", "keeper", "dc1")
 			l.startKeepers("--zabbix-listen", fmt.Sprint("0.0.0.0:", zabbixPort), "--zabbix-tls-ca-file", l.path("ca.crt"),
 				"--zabbix-tls-cert-file", l.path("keeper.crt"), "--zabbix-tls-key-file", l.path("keeper.key"))
 			leader := l.leader()
@@ -142,7 +136,7 @@ func TestProxyLeavesAFrozenKeeperOnceItIsKilled(t *testing.T) {
 	l := newLab(t)
 	l.startKeepers()
 	l.addTrapper("--allow", l.ip(branch))
-	proxy := l.startProxy("Server=" + l.addresses(0, keeperPort, ";"))
+	proxy := l.startProxy("Server=" + l.addresses(0, fleet.KeeperPort, ";"))
 	l.trap(1)
 	l.must(l.keepers[0].Pause(t.Context()))
 	l.trap(100)
@@ -173,7 +167,7 @@ func TestRandomFaults(t *testing.T) {
 		}
 		l.trap(200)
 		l.complete()
-		l.must(l.net.Set(nil))
+		l.must(l.fleet.Net().Set(nil))
 		if !keeper.Running() {
 			l.must(keeper.Launch())
 		}
@@ -188,7 +182,7 @@ func TestLeaderSurvivesZlibBombs(t *testing.T) {
 	l.monitor("host", "add", "batch", "--allow", l.ip(fault.Driver))
 	l.addItem("batch", "result", "trapper", "text")
 	leader := l.leader()
-	address := l.at(leader, keeperPort)
+	address := l.at(leader, fleet.KeeperPort)
 	for _, n := range []int{1 << 20, 16 << 20, zabbix.DefaultMaxSize - 100} {
 		const record = `{"itemid":1},`
 		bomb := zabbix.Encode(zabbix.Compressed, []byte(`{"history data":[`+strings.Repeat(record, n/len(record))+`{}]}`))
@@ -203,7 +197,7 @@ func TestLeaderSurvivesZlibBombs(t *testing.T) {
 		flood.Wait()
 	}
 	l.exits(0, l.send(address, "batch result alive"))
-	l.must(l.probe(leader, "/leaderz"))
+	l.must(l.keepers[leader].Probe(l.Context(), "/leaderz"))
 	var peak int
 	_, err := fmt.Sscanf(l.run("", "grep", "VmHWM", fmt.Sprintf("/proc/%d/status", l.keepers[leader].PID())).Stdout, "VmHWM: %d", &peak)
 	l.must(err)

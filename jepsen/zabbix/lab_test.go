@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/zerokeeper/zero/jepsen/check"
 	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -20,38 +19,23 @@ import (
 // The keepers are the hosts 0 to 2.
 const branch = 3
 
-// Ports can be fixed, because each host has its own namespace.
-const (
-	keeperPort = 4880
-	httpPort   = 4881
-	zabbixPort = 10051
-)
-
-var subnets atomic.Int32
+// zabbixPort can be fixed, because each host has its own namespace.
+const zabbixPort = 10051
 
 type lab struct {
 	*testing.T
-	fleet         *fleet.Fleet
-	net           fault.Net
-	bin, programs string // the directories of zero's and Zabbix's programs
-	keepers       [3]*fleet.Proc
-	trapped       int // values handed to the proxy
+	fleet    *fleet.Fleet
+	programs string // the directory of Zabbix's programs
+	keepers  []*fleet.Keeper
+	trapped  int // values handed to the proxy
 }
 
 // newLab makes the hosts and starts nothing.
 func newLab(t *testing.T) *lab {
-	if tier < fault.TierA {
-		t.Skipf("NOT TESTED: this runs in tier %s and needs A: run as root", tier)
-	}
 	programs := fleet.NeedZabbix(t)
 	t.Parallel()
-	network, err := netns.NewBridge(netns.Config{Nodes: branch + 1, Subnet: byte(subnets.Add(1))})
-	must(t, err)
-	t.Cleanup(func() { must(t, network.Close()) })
-	l := &lab{T: t, fleet: fleet.ForTest(t, fleet.Options{}), net: network, programs: programs}
+	l := &lab{T: t, fleet: fleet.ForTest(t, fleet.Options{Hosts: branch + 1}), programs: programs}
 	t.Cleanup(l.checkLogs)
-	l.bin, err = l.fleet.BinDir(t.Context())
-	l.must(err)
 	return l
 }
 
@@ -83,8 +67,8 @@ func (l *lab) must(err error) {
 	must(l.T, err)
 }
 
-func (l *lab) ip(host int) string       { return l.net.Addr(host).String() }
-func (l *lab) at(host, port int) string { return fmt.Sprintf("%s:%d", l.ip(host), port) }
+func (l *lab) ip(host int) string       { return l.fleet.Host(host).IP() }
+func (l *lab) at(host, port int) string { return l.fleet.Host(host).Addr(port) }
 func (l *lab) path(name string) string  { return filepath.Join(l.fleet.Dir(), name) }
 
 // addresses lists a port of all keepers, starting at the given keeper.
@@ -102,7 +86,7 @@ func (l *lab) write(name, text string) string {
 func (l *lab) start(host int, name, program string, args ...string) *fleet.Proc {
 	l.Helper()
 	p, err := l.fleet.NewProc(fleet.ProcConfig{
-		Name: name, Path: program, Args: args, NetNS: l.net.Namespace(host), KillOnClose: true, StopTimeout: patience,
+		Name: name, Path: program, Args: args, NetNS: l.fleet.Host(host).Namespace(), KillOnClose: true, StopTimeout: patience,
 	})
 	l.must(err)
 	l.must(p.Launch())
@@ -110,34 +94,23 @@ func (l *lab) start(host int, name, program string, args ...string) *fleet.Proc 
 }
 
 func (l *lab) startKeepers(flags ...string) {
-	for k := range l.keepers {
-		name := fmt.Sprint("k", k+1)
-		l.keepers[k] = l.start(k, name, filepath.Join(l.bin, "zerokeeper"), append([]string{
-			"--name", name, "--data", l.path(name + "/data"), "--listen", l.at(k, keeperPort), "--http", l.at(k, httpPort),
-			"--join", l.addresses(0, keeperPort, ","), "--bootstrap-expect", "3",
-		}, flags...)...)
+	l.Helper()
+	var configs []fleet.KeeperConfig
+	for k := range branch {
+		configs = append(configs, fleet.KeeperConfig{Process: fleet.Process{Host: l.fleet.Host(k), KillOnClose: true}, Args: flags})
 	}
-	for k := range l.keepers {
-		await(l.T, func() error { return l.probe(k, "/readyz") })
-	}
+	var err error
+	l.keepers, err = l.fleet.NewKeepers(l.Context(), configs...)
+	l.must(err)
+	l.must(fleet.StartAll(l.Context(), l.keepers...))
 	l.caughtUp()
 }
 
-func (l *lab) probe(keeper int, path string) error {
-	status, body, err := fleet.Get(l.Context(), "http://"+l.at(keeper, httpPort)+path)
-	if err != nil {
-		return err
-	}
-	return fleet.StatusOK(status, body)
-}
-
-func (l *lab) leader() (k int) {
+func (l *lab) leader() int {
 	l.Helper()
-	await(l.T, func() error {
-		k = (k + 1) % 3
-		return l.probe(k, "/leaderz")
-	})
-	return k
+	leader, err := l.fleet.Leader(l.Context())
+	l.must(err)
+	return slices.Index(l.keepers, leader)
 }
 
 // isolate cuts a keeper off from the other keepers. The branch still reaches that keeper.
@@ -147,7 +120,7 @@ func (l *lab) isolate(k int) {
 		rules[fault.Pair{From: k, To: other}] = fault.Rule{Cut: true}
 		rules[fault.Pair{From: other, To: k}] = fault.Rule{Cut: true}
 	}
-	l.must(l.net.Set(rules))
+	l.must(l.fleet.Net().Set(rules))
 }
 
 // logged waits for a text in a process's log.
@@ -177,7 +150,9 @@ func (l *lab) exits(code int, res fleet.Result) string {
 // tryMonitor runs zeroctl monitor.
 func (l *lab) tryMonitor(args ...string) fleet.Result {
 	l.Helper()
-	return l.run("", filepath.Join(l.bin, "zeroctl"), append([]string{"--keepers", l.addresses(0, keeperPort, ","), "monitor"}, args...)...)
+	res, err := l.fleet.Zeroctl(l.Context(), append([]string{"monitor"}, args...)...)
+	l.must(err)
+	return res
 }
 
 func (l *lab) monitor(args ...string) string {

@@ -8,25 +8,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/jepsen/fault"
-	"github.com/zerokeeper/zero/jepsen/fault/enter"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // patience bounds a wait for which the product promises no time.
 const patience = time.Minute
 
-var (
-	long = flag.Bool("long", false, "add random faults and use full sizes")
-	tier fault.Tier
-)
+var long = flag.Bool("long", false, "add random faults and use full sizes")
 
 func TestMain(m *testing.M) {
-	want, err := enter.Wanted()
-	if err == nil {
-		tier, err = enter.Enter(want)
-	}
-	if err != nil {
+	if _, err := fleet.Isolate(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}

@@ -6,10 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"testing"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // longTimeout replaces an agent's 3 seconds. After one timeout, an agent waits a minute for its checks.
@@ -86,4 +88,18 @@ func (l *lab) trap(n int) {
 		got := strings.TrimSpace(l.queryProxy(countTraps))
 		return expect(got == fmt.Sprint(l.trapped), "the proxy has %s of %d values", got, l.trapped)
 	})
+}
+
+// writeCertificates writes NAME.crt and NAME.key for an authority "ca" and for each peer. Debian's Zabbix needs RSA keys.
+func writeCertificates(t *testing.T, dir, organization string, peers ...string) {
+	t.Helper()
+	issue := func(name string, issuer *testkit.Certificate) *testkit.Certificate {
+		cert := testkit.Issue(t, testkit.CertificateConfig{Name: name, Organization: organization, Issuer: issuer, RSA: true})
+		must(t, cert.Write(filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key")))
+		return cert
+	}
+	ca := issue("ca", nil)
+	for _, peer := range peers {
+		issue(peer, ca)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -20,7 +21,7 @@ func acceptProxy(l *lab, passive bool) {
 	secret := rand.Text()
 	l.write("secrets/token", secret+"\n")
 	l.startKeepers("--monitor-commands", "--monitor-secrets-dir", l.path("secrets"))
-	flags, settings := []string{"--allow", l.ip(branch)}, []string{"Server=" + l.addresses(l.leader(), keeperPort, ";")}
+	flags, settings := []string{"--allow", l.ip(branch)}, []string{"Server=" + l.addresses(l.leader(), fleet.KeeperPort, ";")}
 	if passive {
 		flags, settings = []string{"--address", l.ip(branch), "--config-every", "2s"}, []string{"ProxyMode=1", "Server=" + l.ip(0) + "/24"}
 	}
@@ -94,7 +95,7 @@ func (l *lab) checkTasks() {
 func TestUnknownProxyIsAdded(t *testing.T) {
 	l := newLab(t)
 	l.startKeepers()
-	proxy := l.startProxy("Server=" + l.at((l.leader()+1)%3, keeperPort))
+	proxy := l.startProxy("Server=" + l.at((l.leader()+1)%3, fleet.KeeperPort))
 	l.logged(proxy, `proxy "dc1" not found`)
 	l.lists("unknown", func(a api.MonitorListAnswer) bool { return len(a.Unknown) == 1 && a.Unknown[0].Name == "dc1" })
 	l.addTrapper()

@@ -41,10 +41,6 @@ sed -i "s|/etc/zabbix|$PWD/web/conf|" web/include/classes/core/CConfigFile.php
 touch web/conf/maintenance.inc.php
 echo '<?php $DB = ["TYPE" => "MYSQL", "SERVER" => "localhost", "DATABASE" => "zabbix", "USER" => "zabbix", "PASSWORD" => "zabbix", "DOUBLE_IEEE754" => true];
 $ZBX_SERVER = "127.0.0.1"; $ZBX_SERVER_PORT = '"$3;" >web/conf/zabbix.conf.php
-
-new() { name=$1; shift; openssl req -x509 -newkey rsa:2048 -nodes -subj /O=Example/CN=$name -keyout $name.key -out $name.crt "$@"; }
-new ca
-for peer in zabbix zero; do new $peer -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE; done
 `
 
 const upstreamSettings = `
@@ -88,6 +84,7 @@ func newUpstream(t *testing.T, f *fleet.Fleet, root string, serverPort, webPort 
 		"--read-only=0", "--skip-log-bin", "--innodb-flush-log-at-trx-commit=0", "--innodb-file-per-table=0", "--debug-no-sync",
 	}})
 	must(t, err)
+	writeCertificates(t, f.Dir(), "Example", "zabbix", "zero")
 	res, err := f.RunInput(t.Context(), installUpstream, "bash", "-seo", "pipefail", root, u.db.Socket(), fmt.Sprint(serverPort))
 	must(t, err)
 	must(t, expect(res.Code == 0, "install Zabbix: %s", res.Stderr))

@@ -1,4 +1,3 @@
-// Gosql is the mirror's script for github.com/go-sql-driver/mysql.
 package main
 
 import (
