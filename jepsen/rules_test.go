@@ -44,7 +44,7 @@ var shown = map[string][]string{
 	"R24": {"proxy.TestOrdersAreRefused", "agent.TestOrdersAreRefused", "fsm.TestConfigRemapsTheWritableByAddress"},
 	"R25": {"fsm.TestRecoveryFreezes", "fsm.TestHeardStamps", "cluster/keeper.TestRestoredKeeperAsks", "cluster/keeper.TestHigherStampFreezes", "jepsen/e2e.TestRestore"},
 	"R26": {"agent/mysql.TestPositionIsReadTwice", "agent/mysql.TestPreflight", "agent/mysql.TestBypass", "agent.TestBypassIsReported"},
-	"R27": {"fsm.TestReceived", "cluster/keeper.TestLessThanWasOnceReceived", "cluster/keeper.TestAgentRemembersWhatWasReceived", "cluster/keeper.TestFailoverWaitsForAnApplier", "cluster/keeper.TestDeletedHistoryCountsNoMore", "cluster/keeper.TestLeavingReplicaLeavesItsMark", "agent.TestReceivedIsRemembered", "agent.TestForgottenUntilCaughtUp", "agent.TestReceivedBeforeTheReign", "jepsen/e2e.TestHistoryDeleted", "G14", "G18-nomarks"},
+	"R27": {"fsm.TestReceived", "cluster/keeper.TestLessThanWasOnceReceived", "cluster/keeper.TestUnreadablePositionIsNotSkipped", "cluster/keeper.TestAgentRemembersWhatWasReceived", "cluster/keeper.TestFailoverWaitsForAnApplier", "cluster/keeper.TestDeletedHistoryCountsNoMore", "cluster/keeper.TestLeavingReplicaLeavesItsMark", "agent.TestReceivedIsRemembered", "agent.TestForgottenUntilCaughtUp", "agent.TestReceivedBeforeTheReign", "jepsen/e2e.TestHistoryDeleted", "G14", "G18-nomarks"},
 	"R28": {"fsm.TestStranger", "cluster/keeper.TestStrangerRefusesFailover", "cluster/keeper.TestStrangersIn", "agent/internal/replication.TestStrangers", "jepsen/e2e.TestAcknowledgedRows"},
 	"R29": {"fsm.TestShortfall", "cluster/keeper.TestRestartVerdict", "cluster/keeper.TestOldAgentIsHeld", "agent.TestRestartNeedsAdmission", "jepsen/e2e.TestAcknowledgedRows"},
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // witness is one agent's report on a frozen group.
@@ -15,10 +16,10 @@ type witness struct {
 	address   string
 	missing   string // why the report does not count yet; empty when it counts
 	stamp     api.Stamp
-	committed uint64 // generation of the last commit that the agent knows
-	primary   string // the primary of that commit
-	has       gtids  // the server's applied or received position; nil when unknown
-	follows   string // the server's replication source; empty when the agent takes its server for the primary
+	committed uint64   // generation of the last commit that the agent knows
+	primary   string   // the primary of that commit
+	has       gtid.Set // the server's applied or received position; empty when it reports none
+	follows   string   // the server's replication source; empty when the agent takes its server for the primary
 }
 
 func (w witness) String() string {

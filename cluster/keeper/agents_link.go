@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -28,8 +29,8 @@ func (l agentsLink) PrimaryLacks(ctx context.Context, g *fsm.HostGroup) (string,
 	marks := l.k.marks(g)
 	for _, address := range g.Datasources { // a server that has left the record still knows its mark
 		beat, _ := l.Beat(address)
-		if position, err := parseGTIDs(beat.HighWater); err == nil && beat.Committed == g.Committed && beat.Reign == g.Reign {
-			marks = addMark(marks, address, position)
+		if beat.Committed == g.Committed && beat.Reign == g.Reign {
+			marks = addMark(marks, address, position.Read(beat.HighWater))
 		}
 	}
 	marks = l.ofThisReign(g, marks)
@@ -40,8 +41,7 @@ func (l agentsLink) PrimaryLacks(ctx context.Context, g *fsm.HostGroup) (string,
 		return "", err
 	}
 	beat, _ := l.Beat(g.Datasources[g.Writable])
-	beat.Position = has.GTIDBinlogPos
-	return missing(marks, own(beat)), nil
+	return missing(marks, position.OfPrimary(has.GTIDBinlogPos, beat.Applied)), nil
 }
 
 // ofThisReign removes the writes of earlier primaries from the replicas' marks. An errant replica reports such writes
@@ -51,7 +51,7 @@ func (l agentsLink) ofThisReign(g *fsm.HostGroup, marks []fsm.Received) []fsm.Re
 	for _, other := range fleet.Members(state, g) {
 		for i, m := range marks {
 			if m.Address != primary && other.ServerID != "" && other.ServerID != fleet.Datasource(state, primary).ServerID {
-				marks[i].Position = withoutServer(m.Position, other.ServerID)
+				marks[i].Position = position.Read(m.Position).Without(other.ServerID).String()
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -44,12 +45,7 @@ func (k *Keeper) rank(c *contender, state *fsm.State, settings fsm.Settings, fro
 
 // caughtUp reports whether the replica has applied everything it received. Earlier lag then does not count.
 func (c contender) caughtUp() bool {
-	received, err := parseGTIDs(c.received)
-	if err != nil {
-		return false
-	}
-	applied, err := parseGTIDs(c.applied)
-	return err == nil && applied.covers(received)
+	return position.Required(c.applied).Covers(position.Required(c.received))
 }
 
 // passOver drops replicas that are unfit for clients, then lagging replicas. It skips a filter that would leave none.
@@ -69,9 +65,8 @@ func precedes(list []contender, a, b int) int {
 	if order := cmp.Or(list[a].prefer-list[b].prefer, far(list[a])-far(list[b])); order != 0 {
 		return order
 	}
-	x, _ := parseGTIDs(list[a].applied) // unknown: nothing is applied
-	y, _ := parseGTIDs(list[b].applied)
-	return cmp.Or(y.compare(x), a-b)
+	applied := func(i int) uint64 { return position.Read(list[i].applied).Count() } // an unreadable position comes last
+	return cmp.Or(cmp.Compare(applied(b), applied(a)), a-b)
 }
 
 func far(c contender) int {

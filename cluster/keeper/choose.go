@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // contender is a replica that might become the primary.
@@ -50,28 +52,28 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 		lost     []string
 		eligible []int
 		reasons  []string
-		most     gtids
+		most     gtid.Set
 	)
-	known := make([]gtids, len(list))
+	known := make([]gtid.Set, len(list))
 	for i, c := range list {
 		if c.forgot {
 			lost = append(lost, c.forgetful())
 		}
-		if err := readable(c.highWater); err != nil {
+		if err := position.Check(c.highWater); err != nil {
 			lost = append(lost, fmt.Sprintf("what %s once received cannot be read (%v)", c.address, err))
 		}
-		position, err := parseGTIDs(c.received)
-		if c.outside && c.received == "" {
-			position, err = gtids{}, nil
+		received := position.Required(c.received)
+		if c.outside {
+			received = position.Read(c.received)
 		}
 		switch {
 		case !c.stopped:
 			lost = append(lost, fmt.Sprintf("%s was not reached (%s): what it alone has received", c.address, cmp.Or(c.excluded, "no answer")))
-		case err != nil:
-			lost = append(lost, fmt.Sprintf("%s does not say what it has received (%v)", c.address, err))
+		case received.Err() != nil:
+			lost = append(lost, fmt.Sprintf("%s does not say what it has received (%v)", c.address, received.Err()))
 		default:
-			known[i] = position
-			most = most.union(position)
+			known[i] = received
+			most = most.Union(received)
 			if c.excluded == "" {
 				eligible = append(eligible, i)
 				continue
@@ -83,23 +85,24 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 	}
 	left := most
 	for _, m := range marks {
-		if err := readable(m.Position); err != nil {
+		if err := position.Check(m.Position); err != nil {
 			lost = append(lost, fmt.Sprintf("what %s once received cannot be read (%v)", m.Address, err))
+			continue
 		}
-		most = most.union(positionIn(m.Position))
+		most = most.Union(position.Read(m.Position))
 	}
-	full := slices.DeleteFunc(slices.Clone(eligible), func(i int) bool { return !known[i].covers(most) })
+	full := slices.DeleteFunc(slices.Clone(eligible), func(i int) bool { return !known[i].Covers(most) })
 	switch {
 	case policy != fsm.PolicyAvailable && len(lost) > 0:
 		return choice{}, api.Errorf(api.MayLoseWrites, "an acknowledged write might be missing: %s (policy %s; an operator may override it)", strings.Join(lost, "; "), policy)
 	case len(eligible) == 0:
 		return choice{}, api.Errorf(api.NoCandidate, "no replica can become the primary: %s", cmp.Or(strings.Join(append(reasons, lost...), "; "), "none is a member of the record; the alarms in zeroctl status say why"))
-	case len(full) == 0 && policy != fsm.PolicyAvailable && !left.covers(most):
+	case len(full) == 0 && policy != fsm.PolicyAvailable && !left.Covers(most):
 		return choice{}, api.Errorf(api.MayLoseWrites, "acknowledged writes are missing: %s. Bring back the server that has them, the old primary above all; or fail over with policy %s, which records the loss", missing(marks, left), fsm.PolicyAvailable)
 	case len(full) == 0 && policy != fsm.PolicyAvailable:
 		return choice{}, api.Errorf(api.MayLoseWrites, "no replica that can become the primary has all of %s: %s", most, strings.Join(reasons, "; "))
 	case len(full) == 0:
-		full = []int{slices.MaxFunc(eligible, func(a, b int) int { return known[a].compare(known[b]) })}
+		full = []int{slices.MaxFunc(eligible, func(a, b int) int { return cmp.Compare(known[a].Count(), known[b].Count()) })}
 		lost = append(lost, fmt.Sprintf("%s has %s of %s", list[full[0]].address, known[full[0]], most))
 		if text := missing(marks, left); text != "" {
 			lost = append(lost, text)

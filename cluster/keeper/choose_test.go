@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -161,21 +162,6 @@ func (e *evidence) stall() {
 	e.hearing = []string{"b:1"}
 }
 
-func FuzzParseGTIDs(f *testing.F) {
-	for _, seed := range []string{"0-1-99", "0-1-99,1-2-3", "0-1-99, 0-2-100", "", "x", "4294967296-1-1", "0-1-18446744073709551615"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		position, err := parseGTIDs(text)
-		if err != nil {
-			return
-		}
-		if len(position) == 0 || !position.covers(position) || position.compare(position) != 0 || !position.union(nil).covers(position) {
-			t.Errorf("%q is %v", text, position)
-		}
-	})
-}
-
 // R27: an unreadable position is not an empty one.
 func TestUnreadablePositionRefuses(t *testing.T) {
 	const foreign = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"
@@ -186,7 +172,7 @@ func TestUnreadablePositionRefuses(t *testing.T) {
 		replica contender
 		marks   []fsm.Received
 	}{
-		"in the record":  {sound, addMark([]fsm.Received{{Address: db1, Position: foreign}}, db1, positionIn("0-1-9"))},
+		"in the record":  {sound, addMark([]fsm.Received{{Address: db1, Position: foreign}}, db1, position.Read("0-1-9"))},
 		"from the agent": {remembers, nil},
 	} {
 		_, err := choose([]contender{test.replica}, test.marks, fsm.PolicyLossless)

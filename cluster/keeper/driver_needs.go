@@ -16,7 +16,7 @@ type record interface {
 	marks(g *fsm.HostGroup) []fsm.Received
 	shortfall(g *fsm.HostGroup) string
 	strangerOf(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
-	strangerRisk(group, position string) string
+	strangerRisk(group, received string) string
 	asRecorded(marks ...fsm.Received) []fsm.Received
 	degradedText(group string) string
 	membership(group, address string) string

@@ -1,8 +1,7 @@
 package keeper
 
 import (
-	"strings"
-
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -10,13 +9,13 @@ import (
 // isOutside reports whether a server takes no part in its group's replication. Either the server has no source, or it is
 // errant and its received position includes its own transaction.
 func isOutside(state api.AgentState) bool {
-	return state.Outside || state.Unfit != "" && state.ServerID != "" && ofServer(receivedOf(state), state.ServerID) != ""
+	return state.Outside || state.Unfit != "" && position.State(receivedOf(state)).From(state.ServerID).Count() > 0
 }
 
 // outside describes such a server for a failover (R19), for example a former primary that awaits a rebuild. Its agent
 // keeps the server from receiving. Two things count: transactions received from others, and binary log entries with the
 // old primary's server_id. The server's own writes are errant and do not count. If that server_id is unknown, the server
-// counts as unreachable.
+// counts as unreachable. An unreadable position or state gives an unreadable result, which choose refuses.
 func outside(c contender, s *fsm.Switch, state api.AgentState) contender {
 	c.outside, c.excluded = true, "it is errant"
 	if state.Outside {
@@ -29,28 +28,8 @@ func outside(c contender, s *fsm.Switch, state api.AgentState) contender {
 		c.stopped, c.received = false, ""
 		return c
 	}
-	c.own = ofServer(state.Binlog.GTIDBinlogState, state.ServerID)
-	var has []string
-	for part := range strings.SplitSeq(receivedOf(state), ",") {
-		if part = strings.TrimSpace(part); part != "" && ofServer(part, state.ServerID) == "" {
-			has = append(has, part)
-		}
-	}
-	if own := ofServer(state.Binlog.GTIDBinlogState, s.FromServer); own != "" {
-		has = append(has, own)
-	}
-	c.received = strings.Join(has, ",")
+	logged, received := position.State(state.Binlog.GTIDBinlogState), position.State(receivedOf(state))
+	c.own = logged.From(state.ServerID).Position().String()
+	c.received = received.Without(state.ServerID).Union(logged.From(s.FromServer)).Position().String()
 	return c
-}
-
-// ofServer filters a GTID state by server_id.
-func ofServer(state, server string) string {
-	var own []string
-	for part := range strings.SplitSeq(state, ",") {
-		part = strings.TrimSpace(part)
-		if fields := strings.Split(part, "-"); len(fields) == 3 && fields[1] == server {
-			own = append(own, part)
-		}
-	}
-	return strings.Join(own, ",")
 }

@@ -10,20 +10,6 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-func TestOfServer(t *testing.T) {
-	for _, test := range []struct{ state, server, want string }{
-		{"0-1-100,0-2-90,1-1-4", "1", "0-1-100,1-1-4"},
-		{"0-1-100, 0-2-90", "2", "0-2-90"},
-		{"0-11-100", "1", ""},
-		{"", "1", ""},
-		{"nonsense,1-1", "1", ""},
-	} {
-		if got := ofServer(test.state, test.server); got != test.want {
-			t.Errorf("of %q server %s has %q, want %q", test.state, test.server, got, test.want)
-		}
-	}
-}
-
 func TestOutside(t *testing.T) {
 	const from = "2"
 	state := func(received, binlog, unfit string) api.AgentState {

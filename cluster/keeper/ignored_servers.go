@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -18,14 +19,14 @@ func ignored(list []contender, others []bystander, chosen string) []string {
 	if i < 0 {
 		return nil
 	}
-	has, err := parseGTIDs(list[i].received)
-	if err != nil {
-		return nil
-	}
+	has := position.Read(list[i].received)
 	var said []string
-	ahead := func(address, what, position string) {
-		if has2, err := parseGTIDs(position); err == nil && !has.covers(has2) {
-			said = append(said, fmt.Sprintf("%s has %s, which %s lacks, and is ignored: %s", address, position, chosen, what))
+	ahead := func(address, what, text string) {
+		switch other := position.Read(text); {
+		case other.Err() != nil:
+			said = append(said, fmt.Sprintf("what %s has cannot be read (%v), and is ignored: %s", address, other.Err(), what))
+		case !has.Covers(other):
+			said = append(said, fmt.Sprintf("%s has %s, which %s lacks, and is ignored: %s", address, text, chosen, what))
 		}
 	}
 	for _, c := range list {

@@ -1,6 +1,9 @@
 package keeper
 
-import "github.com/zerokeeper/zero/fsm"
+import (
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/fsm"
+)
 
 // A dead replica cannot confirm that it stopped acknowledging, but can leave the record while the primary lives (R20). The
 // primary's agent must report the replica disconnected. Another member must have everything that the replica may have
@@ -22,17 +25,17 @@ func (v recordView) hasLeft(address string, since uint64) string {
 	return v.holder(address, upTo)
 }
 
-// holder names a member, other than lost, that receives from the primary, acknowledges, and has reached position.
-func (v recordView) holder(lost, position string) string {
+// holder names a member, other than lost, that receives from the primary, acknowledges, and has reached upTo.
+func (v recordView) holder(lost, upTo string) string {
 	p := v.beats[v.primary]
-	want, err := parseGTIDs(position)
-	if err != nil || !p.Fresh() || p.Dead || p.MySQL.Status != 1 || p.ReadOnly {
+	want := position.Required(upTo)
+	if !p.Fresh() || p.Dead || p.MySQL.Status != 1 || p.ReadOnly {
 		return ""
 	}
 	for _, r := range v.group.Recorded {
 		b := v.beats[r.Address]
-		got, err := parseGTIDs(b.Received)
-		if r.Address != lost && r.State == fsm.ReplicaMember && b.Fresh() && b.Receiving && b.Source == v.primary && b.SemiSync.Replica && err == nil && got.covers(want) {
+		if r.Address != lost && r.State == fsm.ReplicaMember && b.Fresh() && b.Receiving && b.Source == v.primary && b.SemiSync.Replica &&
+			position.Required(b.Received).Covers(want) {
 			return r.Address
 		}
 	}

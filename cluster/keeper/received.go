@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/control"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // receipts holds the highest position that each server reported to this leader (R27).
@@ -25,7 +27,7 @@ type receipts struct {
 type receipt struct {
 	reign
 	recorded bool // the server was a recorded replica
-	position gtids
+	position gtid.Set
 	at       time.Time // when the server last reported
 }
 
@@ -50,33 +52,29 @@ func (r *receipts) forget(address string) {
 }
 
 // note updates a server's receipt. It ignores a replica's own writes, and writes from another source or reign.
+// A replica's unreadable position makes its mark unknown for the rest of the reign.
 func (r *receipts) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
 	primary := g.Datasources[g.Writable]
 	if beat.Committed != g.Committed {
 		return
 	}
-	has := gtids{}
-	add := func(text string) {
-		if position, err := parseGTIDs(text); err == nil {
-			has = has.union(position)
-		}
-	}
+	var has gtid.Set
 	switch {
 	case beat.Address == primary && beat.Restart != nil:
 		return // R29: the previous process's position counts until this one is admitted
 	case beat.Address == primary:
-		has = own(beat)
+		has = position.OfPrimary(beat.Position, beat.Applied)
 	case g.Replica(beat.Address) == "":
 		return
 	default:
 		if beat.Source == primary && beat.UptimeS == 0 { // an agent of the first release, which remembers nothing
-			add(withoutServer(beat.Received, beat.ServerID))
+			has = position.Read(beat.Received).Without(beat.ServerID)
 		}
 		if beat.Reign == g.Reign {
-			add(beat.HighWater)
+			has = has.Union(position.Read(beat.HighWater))
 		}
 	}
-	if len(has) == 0 {
+	if has.Empty() {
 		return
 	}
 	r.mu.Lock()
@@ -85,33 +83,11 @@ func (r *receipts) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
 	if last.reign != reignOf(g) {
 		last = receipt{reign: reignOf(g)}
 	}
-	if beat.Address == primary && !has.covers(last.position) {
+	if beat.Address == primary && !has.Covers(last.position) {
 		return // see bereft
 	}
-	last.recorded, last.position, last.at = beat.Address != primary, last.position.union(has), time.Now()
+	last.recorded, last.position, last.at = beat.Address != primary, last.position.Union(has), time.Now()
 	r.of[beat.Address] = last
-}
-
-// withoutServer leaves out what a server wrote itself.
-func withoutServer(position, server string) string {
-	var others []string
-	for part := range strings.SplitSeq(position, ",") {
-		if part = strings.TrimSpace(part); part != "" && ofServer(part, server) == "" {
-			others = append(others, part)
-		}
-	}
-	return strings.Join(others, ",")
-}
-
-// own returns a primary's position. The binary log decides for each domain that it contains.
-func own(beat api.AgentHeartbeatRequest) gtids {
-	has := gtids{}
-	for _, text := range []string{beat.Applied, beat.Position} {
-		if position, err := parseGTIDs(text); err == nil {
-			maps.Copy(has, position)
-		}
-	}
-	return has
 }
 
 // marks returns the highest positions that recorded replicas received in this reign (R27), from the record and from heartbeats.
@@ -130,32 +106,32 @@ func (k *Keeper) marks(g *fsm.HostGroup) []fsm.Received {
 	return list
 }
 
-// addMark raises a server's mark.
-func addMark(list []fsm.Received, address string, position gtids) []fsm.Received {
-	i := slices.IndexFunc(list, func(r fsm.Received) bool { return r.Address == address })
-	if i < 0 {
-		return append(list, fsm.Received{Address: address, Position: position.String()})
-	}
-	if readable(list[i].Position) == nil { // an unreadable mark stays, and refuses a lossless failover
-		list[i].Position = position.union(positionIn(list[i].Position)).String()
+// addMark raises a server's mark. An unreadable mark stays, and an unknown position makes the mark unreadable. Either refuses a
+// lossless failover.
+func addMark(list []fsm.Received, address string, had gtid.Set) []fsm.Received {
+	switch i := slices.IndexFunc(list, func(r fsm.Received) bool { return r.Address == address }); {
+	case had.Empty():
+	case i < 0:
+		list = append(list, fsm.Received{Address: address, Position: had.String()})
+	case position.Check(list[i].Position) == nil:
+		list[i].Position = had.Union(position.Read(list[i].Position)).String()
 	}
 	return list
 }
 
-// missing describes the marked transactions that has lacks, and which servers had them.
-func missing(marks []fsm.Received, has gtids) string {
+// missing describes the marked transactions that has lacks, and which servers had them. It is empty only if has covers every mark.
+func missing(marks []fsm.Received, has gtid.Set) string {
+	if err := has.Err(); err != nil {
+		return fmt.Sprintf("what is left cannot be read (%v)", err)
+	}
 	var said []string
 	for _, m := range marks {
-		had, err := parseGTIDs(m.Position)
+		lacks, err := position.Read(m.Position).Minus(has).IDs()
 		if err != nil {
-			if m.Position != "" {
-				said = append(said, fmt.Sprintf("what %s had received cannot be read (%v)", m.Address, err))
-			}
-			continue
+			said = append(said, fmt.Sprintf("what %s had received cannot be read (%v)", m.Address, err))
 		}
-		lacks := has.lacks(had)
-		for _, domain := range slices.Sorted(maps.Keys(lacks)) {
-			said = append(said, fmt.Sprintf("%s had received up to %d-%d-%d, and %d-*-%d is the last that is left", m.Address, domain, lacks[domain].server, lacks[domain].sequence, domain, has[domain].sequence))
+		for _, id := range lacks {
+			said = append(said, fmt.Sprintf("%s had received up to %s, and %d-*-%d is the last that is left", m.Address, id, id.Domain, has.Last(id.Domain).Seq))
 		}
 	}
 	return strings.Join(said, "; ")
@@ -172,8 +148,8 @@ func (v recordView) bereft(last receipt) *fsm.BeginReign {
 	if !p.Fresh() || p.ReadOnly || p.UptimeS == 0 || p.Committed != v.group.Committed || last.reign != reignOf(v.group) {
 		return nil
 	}
-	has, up := own(p.AgentHeartbeatRequest), time.Duration(p.UptimeS)*time.Second
-	if has.covers(last.position) || up < time.Since(last.at)+uptimeSlack {
+	has, up := position.OfPrimary(p.Position, p.Applied), time.Duration(p.UptimeS)*time.Second
+	if has.Err() != nil || has.Covers(last.position) || up < time.Since(last.at)+uptimeSlack {
 		return nil
 	}
 	return &fsm.BeginReign{Group: v.group.Name, Reign: v.group.Reign, Received: []fsm.Received{{Address: v.primary, Position: has.String()}}, Why: "the history of " + v.primary + " was deleted while it ran"}
@@ -192,10 +168,11 @@ func (k *Keeper) reminder(g *fsm.HostGroup, address string) string {
 		return ""
 	}
 	beat := k.presence.Agent(primary)
-	if !beat.Fresh() || beat.Dead || beat.MySQL.Status != 1 || beat.Committed != g.Committed {
+	has := position.OfPrimary(beat.Position, beat.Applied)
+	if !beat.Fresh() || beat.Dead || beat.MySQL.Status != 1 || beat.Committed != g.Committed || has.Err() != nil {
 		return ""
 	}
-	return own(beat.AgentHeartbeatRequest).String()
+	return has.String()
 }
 
 // everReceived returns the marks after all replicas have stopped receiving.
@@ -206,8 +183,8 @@ func (d *driver) everReceived(s *fsm.Switch, list []contender) []fsm.Received {
 	}
 	for _, c := range list {
 		for _, text := range []string{c.highWater, c.received} {
-			if position, err := parseGTIDs(text); err == nil && !c.outside && !control.NoMarks {
-				marks = addMark(marks, c.address, position)
+			if had := position.Read(text); had.Err() == nil && !c.outside && !control.NoMarks { // choose refuses an unreadable answer
+				marks = addMark(marks, c.address, had)
 			}
 		}
 	}
@@ -241,10 +218,10 @@ func (k *Keeper) without(group, address string) (others []fsm.Received, forgone 
 	if g == nil {
 		return nil, ""
 	}
-	all, rest := k.marks(g), gtids{}
+	all, rest := k.marks(g), gtid.Set{}
 	for _, m := range all {
-		if position, err := parseGTIDs(m.Position); err == nil && m.Address != address {
-			rest = rest.union(position)
+		if had := position.Read(m.Position); had.Err() == nil && m.Address != address { // missing names an unreadable mark
+			rest = rest.Union(had)
 		}
 	}
 	others = slices.DeleteFunc(slices.Clone(all), func(m fsm.Received) bool { return m.Address == address })
@@ -259,19 +236,23 @@ func (d *driver) checkReceived(s *fsm.Switch) fsm.Check {
 	if g == nil {
 		return check
 	}
-	left := gtids{}
+	left := gtid.Set{}
 	for _, address := range d.record.recorded(s) {
 		beat := d.presence.Agent(address)
 		if beat.Forgot {
 			check.OK, check.Detail = s.Policy == fsm.PolicyAvailable, contender{address: address}.forgetful()
 			return check
 		}
-		position, err := parseGTIDs(beat.Received)
-		if err != nil {
+		received := position.Read(beat.Received)
+		switch {
+		case received.Empty():
 			check.Input = address + " reports its position when it stops receiving"
 			return check
+		case received.Err() != nil:
+			check.OK, check.Input = s.Policy == fsm.PolicyAvailable, fmt.Sprintf("%s does not say what it has received (%v)", address, received.Err())
+			return check
 		}
-		left = left.union(position)
+		left = left.Union(received)
 	}
 	check.Input = "the replicas have " + left.String()
 	if check.Detail = missing(d.record.marks(g), left); check.Detail != "" {

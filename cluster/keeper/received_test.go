@@ -199,3 +199,40 @@ func TestDroppedReplicaTakesItsMark(t *testing.T) {
 	}
 	wantStates(t, f.ended(f.failOver(1, "")), wayDone...)
 }
+
+// R27: a position that the leader cannot read refuses a lossless failover, wherever it comes from and though it is not repeated.
+func TestUnreadablePositionIsNotSkipped(t *testing.T) {
+	t.Parallel()
+	const foreign = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"
+	once := func(says func(*api.AgentHeartbeatRequest)) func(*actor) {
+		return func(replica *actor) {
+			replica.set(func(a *actor) { a.says = says })
+			replica.beat()
+			replica.set(func(a *actor) { a.says = nil })
+			replica.beat()
+		}
+	}
+	for name, spoil := range map[string]func(replica *actor){
+		"a high-water mark":   once(func(b *api.AgentHeartbeatRequest) { b.HighWater = foreign }),
+		"a received position": once(func(b *api.AgentHeartbeatRequest) { b.Received = "0-1" }),
+		"an errant server's binary log": func(replica *actor) {
+			replica.on(api.StopReceivingDatasource, func(context.Context, given) (any, error) {
+				return api.AgentState{Outside: true, ServerID: "3", Binlog: &api.Binlog{GTIDBinlogState: "0-1-120,nonsense"}}, nil
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := world(t, 1, plainDocument, short)
+			spoil(f.agents[2])
+			f.agents[0].set(func(a *actor) { a.dead = true })
+			if s := f.ended(f.failOver(1, "")); s.Code != api.MayLoseWrites || !strings.Contains(s.Error, "is not a GTID position") {
+				t.Errorf("it ended in %s with %d %s", s.State, s.Code, s.Error)
+			}
+			f.cooldown()
+			if s := f.ended(f.failOver(1, api.PolicyAvailable)); s.State != fsm.StateDone || !strings.Contains(s.MayBeLost, db2) {
+				t.Errorf("under policy available it ended in %s, and may be lost: %q", s.State, s.MayBeLost)
+			}
+		})
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -226,14 +227,11 @@ func (v recordView) stuck() string {
 // caughtUp names a recorded replica that is connected and has what the primary had
 // a heartbeat ago.
 func (v recordView) caughtUp() string {
-	want, err := parseGTIDs(v.beats[v.primary].PositionBefore)
-	if err != nil {
-		return ""
-	}
+	want := position.Required(v.beats[v.primary].PositionBefore)
 	for _, r := range v.group.Recorded {
 		b := v.beats[r.Address]
-		got, err := parseGTIDs(b.Received)
-		if r.State != fsm.ReplicaLeaving && b.Fresh() && b.Receiving && b.Source == v.primary && b.SemiSync.Replica && v.acted(b, r.Index) && err == nil && got.covers(want) {
+		if r.State != fsm.ReplicaLeaving && b.Fresh() && b.Receiving && b.Source == v.primary && b.SemiSync.Replica && v.acted(b, r.Index) &&
+			position.Required(b.Received).Covers(want) {
 			return r.Address
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -12,9 +11,11 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
@@ -30,14 +31,14 @@ type restarts struct {
 // primaryProcess is the state of one group's primary in one reign.
 type primaryProcess struct {
 	reign
-	admitted int64 // start time of the last process that was reported as admitted
-	owed     gtids // what replicas had received while that process ran or lay dead
+	admitted int64    // start time of the last process that was reported as admitted
+	owed     gtid.Set // what replicas had received while that process ran or lay dead
 
 	checking bool  // the last heartbeat showed a process without an admission
 	started  int64 // that process; 0: its agent is too old to say
 	since    time.Time
 	verdict  restartVerdict
-	short    gtids // the shortfall, while a keeper is too old to store it
+	short    gtid.Set // the shortfall, while a keeper is too old to store it
 }
 
 func (r *restarts) reset() {
@@ -92,44 +93,42 @@ func (k *Keeper) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 	for _, m := range g.Received {
 		texts = append(texts, m.Position)
 	}
-	switch err := readable(texts...); {
-	case g.Shortfall.Waived == beat.Started:
-		return restartVerdict{admitted: true, skip: true, position: positionIn(g.Shortfall.Position)}
+	switch err := position.Check(texts...); {
+	case g.Shortfall.Waived == beat.Started && position.Check(g.Shortfall.Position) == nil:
+		return restartVerdict{admitted: true, skip: true, position: position.Read(g.Shortfall.Position)}
 	case err != nil:
 		return restartVerdict{doubt: err.Error()}
 	case beat.Restart.Unread:
 		return restartVerdict{doubt: "its agent is reading its position"}
 	}
-	f := restartFacts{atStart: positionIn(beat.Restart.AtStart), now: own(beat), owed: positionIn(k.shortfall(g)), patient: time.Since(p.since) < k.times.Lease}
+	f := restartFacts{atStart: position.Read(beat.Restart.AtStart), now: position.OfPrimary(beat.Position, beat.Applied), owed: position.Read(k.shortfall(g)), patient: time.Since(p.since) < k.times.Lease}
 	if f.rewound = beat.Restart.Rewound; f.rewound && len(g.Datasources) > 1 {
-		f.owed = f.owed.union(f.now) // replicas that are silent have it too
+		f.owed = f.owed.Union(f.now) // replicas that are silent have it too
 	}
 	if p.admitted != beat.Started {
-		f.owed = f.owed.union(p.owed)
+		f.owed = f.owed.Union(p.owed)
 	}
 	k.askReplicas(ctx, g, beat, &f)
-	if !f.now.covers(f.received) { // a privileged writer makes the replicas seem ahead of the heartbeat
+	if !f.now.Covers(f.received) { // a privileged writer makes the replicas seem ahead of the heartbeat
 		var log api.Binlog
 		ctx, cancel := context.WithTimeout(ctx, min(k.cfg.HeartbeatInterval, restartAsking))
 		defer cancel()
 		err := k.conns.OrderAgent(ctx, beat.Address, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log)
-		if err = cmp.Or(err, readable(log.GTIDBinlogPos, log.GTIDSlavePos)); err != nil {
+		if err = cmp.Or(err, position.Check(log.GTIDBinlogPos, log.GTIDSlavePos)); err != nil {
 			return restartVerdict{doubt: "its position cannot be read: " + display.Line(err)}
 		}
-		f.now = own(api.AgentHeartbeatRequest{Position: log.GTIDBinlogPos, Applied: log.GTIDSlavePos})
+		f.now = position.OfPrimary(log.GTIDBinlogPos, log.GTIDSlavePos)
 	}
 	if last := k.receipts.last(beat.Address); last.reign == reignOf(g) {
-		f.unbroken = time.Duration(beat.UptimeS)*time.Second >= time.Since(last.at)+uptimeSlack && f.now.covers(last.position)
+		f.unbroken = time.Duration(beat.UptimeS)*time.Second >= time.Since(last.at)+uptimeSlack && f.now.Covers(last.position)
 		if beat.Restart.SyncBinlog { // otherwise a power loss may have cut the log since the last heartbeat
 			f.witnessed = last.position
 		}
 	}
-	if before, err := parseGTIDs(beat.Restart.Before); err == nil {
-		f.witnessed = f.witnessed.union(before)
-	}
+	f.witnessed = f.witnessed.Union(position.Read(beat.Restart.Before))
 	v := f.judge()
-	if waived := positionIn(g.Shortfall.Position); v.admitted && g.Shortfall.Waived != 0 && !f.now.covers(waived) { // it restarted again before it skipped
-		v.skip, v.position = true, v.position.union(waived)
+	if waived := position.Read(g.Shortfall.Position); v.admitted && g.Shortfall.Waived != 0 && !f.now.Covers(waived) { // it restarted again before it skipped
+		v.skip, v.position = true, v.position.Union(waived)
 	}
 	return v
 }
@@ -159,14 +158,14 @@ func (k *Keeper) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 				has = cmp.Or(answer.Received, answer.Applied)
 			}
 		}
-		position := positionIn(withoutServer(has, answer.ServerID))
-		switch err, recorded := cmp.Or(errs[i], readable(has)), g.Replica(address) != ""; {
+		received := position.Read(has).Without(answer.ServerID)
+		switch err, recorded := cmp.Or(errs[i], received.Err()), g.Replica(address) != ""; {
 		case err != nil && recorded:
 			f.silent = append(f.silent, address)
 		case err != nil || !recorded && answer.Unfit != "": // an errant server is no good copy
-			f.unsure = f.unsure || err != nil || !f.now.covers(position)
-		case len(position) > 0:
-			marks = addMark(marks, address, position)
+			f.unsure = f.unsure || err != nil || !f.now.Covers(received)
+		default:
+			marks = addMark(marks, address, received)
 		}
 	}
 	if g.Stranger.Hosts != releasingKill { // R28
@@ -182,30 +181,28 @@ func (k *Keeper) judgeOldAgent(g *fsm.HostGroup, beat api.AgentHeartbeatRequest)
 	if !beat.ReadOnly || up == 0 || last.reign != reignOf(g) || up >= time.Since(last.at)+uptimeSlack {
 		return restartVerdict{}
 	}
-	return restartVerdict{lacks: shortBy(own(beat), k.receivedFromPrimary(g, beat, k.marks(g)))}
+	return restartVerdict{lacks: shortBy(position.OfPrimary(beat.Position, beat.Applied), k.receivedFromPrimary(g, beat, k.marks(g)))}
 }
 
 // receivedFromPrimary unites the marks, without what replicas have from elsewhere. The reign's first position covers the
 // writes of the group's other servers, unless a failover gave them up. A foreign domain is left from an earlier source.
-func (k *Keeper) receivedFromPrimary(g *fsm.HostGroup, primary api.AgentHeartbeatRequest, marks []fsm.Received) gtids {
-	state, domains := k.cfg.Store.State(), own(primary)
+func (k *Keeper) receivedFromPrimary(g *fsm.HostGroup, primary api.AgentHeartbeatRequest, marks []fsm.Received) gtid.Set {
+	state, domains := k.cfg.Store.State(), position.OfPrimary(primary.Position, primary.Applied)
 	if last := k.receipts.last(primary.Address); last.reign == reignOf(g) {
-		domains = domains.union(last.position)
+		domains = domains.Union(last.position)
 	}
-	all := gtids{}
+	all := gtid.Set{}
 	for _, m := range marks {
-		position := positionIn(m.Position)
-		maps.DeleteFunc(position, func(domain uint32, last gtid) bool {
-			writer := strconv.FormatUint(uint64(last.server), 10)
+		all = all.Union(position.Read(m.Position).Drop(func(last gtid.ID) bool {
+			writer := strconv.FormatUint(uint64(last.Server), 10)
 			if m.Address == primary.Address || writer == primary.ServerID {
 				return false
 			}
-			_, known := domains[domain]
-			return !known && len(domains) > 0 || slices.ContainsFunc(g.Datasources, func(a string) bool {
+			foreign := domains.Err() == nil && !domains.Empty() && domains.Last(last.Domain) == gtid.ID{}
+			return foreign || slices.ContainsFunc(g.Datasources, func(a string) bool {
 				return a != primary.Address && fleet.Datasource(state, a).ServerID == writer
 			})
-		})
-		all = all.union(position)
+		}))
 	}
 	return all
 }
@@ -216,11 +213,11 @@ func (k *Keeper) recordShortfall(ctx context.Context, g *fsm.HostGroup, p *prima
 	if !p.verdict.compared {
 		return
 	}
-	if p.short = nil; p.verdict.lacks != "" {
+	if p.short = (gtid.Set{}); p.verdict.lacks != "" {
 		p.short = p.verdict.position
 	}
 	change := &fsm.SetShortfall{Group: g.Name, Committed: g.Committed, Reign: g.Reign, Shortfall: fsm.Shortfall{Position: p.short.String()}}
-	if g.Shortfall.Holds() == (p.short != nil) || !propose.Supported(k.env, change) {
+	if g.Shortfall.Holds() == !p.short.Empty() || !propose.Supported(k.env, change) {
 		return
 	}
 	if err := propose.Report(ctx, k.env, change); err != nil && ctx.Err() == nil {
@@ -292,6 +289,7 @@ func (k *Keeper) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 	}
 	p, primary := k.restarts.get(g), g.Datasources[g.Writable]
 	beat := k.presence.Agent(primary)
+	has := position.OfPrimary(beat.Position, beat.Applied)
 	switch {
 	case c.Body.Reason == "":
 		return answer, api.Errorf(api.BadRequest, "%s: a reason is needed: it is what the others will read", c.Raw.Name)
@@ -299,9 +297,11 @@ func (k *Keeper) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 		return answer, api.Errorf(api.InvalidSwitch, "the agent of %s is too old to keep the replicas' GTIDs from being reused: upgrade it first", primary)
 	case !p.checking || p.verdict.admitted || !p.verdict.compared || beat.Restart == nil || beat.Silent:
 		return answer, api.Errorf(api.InvalidSwitch, "%s is not a running primary that is held back for its replicas: see `zeroctl status`", primary)
+	case has.Err() != nil:
+		return answer, api.Errorf(api.InvalidSwitch, "the position of %s cannot be read: %v", primary, has.Err())
 	case beat.Restart.Rewound:
 		return answer, api.Errorf(api.InvalidSwitch, "the binary log of %s has transactions that its data files lack: fail over, or restore it with `zeroctl backup restore` and without that log", primary)
-	case p.verdict.lacks != "" && !positionIn(beat.Restart.AtStart).covers(own(beat.AgentHeartbeatRequest)):
+	case p.verdict.lacks != "" && !position.Read(beat.Restart.AtStart).Covers(has):
 		return answer, api.Errorf(api.InvalidSwitch, "%s has logged transactions after %s under GTIDs that its replicas know as others: fail over, or restore it again and keep "+
 			"all clients away, because the first read of a MEMORY table is logged too",
 			primary, beat.Restart.AtStart)
@@ -310,7 +310,7 @@ func (k *Keeper) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 	waiver := &fsm.SetShortfall{
 		Group: g.Name, Committed: g.Committed, Reign: g.Reign, Why: c.Body.Reason,
 		Shortfall: fsm.Shortfall{Position: p.verdict.position.String(), Waived: p.started},
-		Received:  []fsm.Received{{Address: primary, Position: own(beat.AgentHeartbeatRequest).String()}},
+		Received:  []fsm.Received{{Address: primary, Position: has.String()}},
 	}
 	if _, err := k.env.Propose(ctx, c.Raw, waiver); err != nil {
 		return api.GroupReopenAnswer{}, err

@@ -4,13 +4,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // R29: a primary opens if it has all that is known, and in doubt only with a witness and a gap.
 func TestRestartVerdict(t *testing.T) {
-	at100, at103, silent := positionIn("0-1-100"), positionIn("0-1-103"), []string{db2}
+	at100, at103, silent := position.Read("0-1-100"), position.Read("0-1-103"), []string{db2}
 	for name, test := range map[string]struct {
 		facts restartFacts
 		want  string
@@ -19,7 +20,7 @@ func TestRestartVerdict(t *testing.T) {
 		"a lost tail that nobody has":     {restartFacts{atStart: at100, now: at100, received: at100, witnessed: at103}, "opens"},
 		"an older image":                  {restartFacts{atStart: at100, now: at100, received: at103}, "lacks the transactions 101 to 103 of GTID domain 0"},
 		"an empty server":                 {restartFacts{received: at103}, "lacks the transactions 1 to 103 of GTID domain 0"},
-		"a lost domain":                   {restartFacts{atStart: at103, now: at103, received: positionIn("0-1-103,7-1-2")}, "lacks the transactions 1 to 2 of GTID domain 7"},
+		"a lost domain":                   {restartFacts{atStart: at103, now: at103, received: position.Read("0-1-103,7-1-2")}, "lacks the transactions 1 to 2 of GTID domain 7"},
 		"root has caught up the numbers":  {restartFacts{atStart: at100, now: at103, owed: at103, received: at103}, "lacks the transactions 101 to 103 of GTID domain 0"},
 		"replicas got root's writes":      {restartFacts{atStart: at100, now: at103, owed: at100, received: at103}, "opens"},
 		"a silent replica and a witness":  {restartFacts{atStart: at103, now: at103, silent: silent, witnessed: at103}, "skips"},
@@ -27,6 +28,7 @@ func TestRestartVerdict(t *testing.T) {
 		"a silent replica and no witness": {restartFacts{atStart: at103, now: at103, silent: silent}, "waits"},
 		"the witness saw more":            {restartFacts{atStart: at100, now: at100, silent: silent, witnessed: at103}, "waits"},
 		"a stranger may have more":        {restartFacts{atStart: at100, now: at100, stranger: "reports:3306", witnessed: at103}, "waits"},
+		"an unreadable mark":              {restartFacts{atStart: at103, now: at103, received: position.Read("0-1")}, "waits"},
 		"older data files":                {restartFacts{now: at103, received: at103, rewound: true}, "lacks the data of its last transactions"},
 		"only the agent is new":           {restartFacts{now: at103, silent: silent, unbroken: true, patient: true}, "opens"},
 		"an unrecorded replica":           {restartFacts{atStart: at103, now: at103, unsure: true}, "skips"},

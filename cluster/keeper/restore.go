@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -98,7 +99,7 @@ func (k *Keeper) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []wit
 		beat := k.presence.Agent(address)
 		row := state.Agent(address)
 		if beat.Fresh() {
-			w.has = holds(beat.AgentHeartbeatRequest)
+			w.has = position.OfPrimary(beat.Position, beat.Applied).Union(position.Read(beat.Received))
 			if beat.Primary != address {
 				w.follows = beat.Source
 			}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -36,12 +37,7 @@ func (d *driver) drain(ctx context.Context, s *fsm.Switch, chosen contender, mar
 		if state.Incarnation != incarnationOf(s, chosen.address) { // R13
 			return state, api.Errorf(api.NotPrepared, "the agent of %s was restarted since it was prepared", chosen.address)
 		}
-		received, err := parseGTIDs(chosen.received)
-		if err != nil {
-			return state, err
-		}
-		applied, err := parseGTIDs(appliedOf(state))
-		if err != nil || !applied.covers(received) {
+		if !position.Required(appliedOf(state)).Covers(position.Required(chosen.received)) {
 			return state, api.Errorf(api.NotDrained, "%s had received %s, and has only %q: its relay log was deleted, as a restart of replication does", chosen.address, chosen.received, appliedOf(state))
 		}
 		return state, nil
@@ -64,7 +60,7 @@ func (d *driver) returned(s *fsm.Switch, marks []fsm.Received, since time.Time) 
 	if g := d.cfg.Store.State().Group(s.Group); g != nil && d.record.shortfall(g) != "" { // R29
 		return false
 	}
-	return beat.Heard && beat.Age <= min(d.times.Lease, time.Since(since)) && !beat.Dead && beat.MySQL.Status == 1 && beat.Source == "" && missing(marks, own(beat.AgentHeartbeatRequest)) == ""
+	return beat.Heard && beat.Age <= min(d.times.Lease, time.Since(since)) && !beat.Dead && beat.MySQL.Status == 1 && beat.Source == "" && missing(marks, position.OfPrimary(beat.Position, beat.Applied)) == ""
 }
 
 // progress returns a colon and the candidate's progress while a failover waits for it, otherwise "".

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -29,8 +30,8 @@ func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
 // failover then uses the replicas' positions.
 func (d *driver) hasAll(s *fsm.Switch) bool {
 	g := d.cfg.Store.State().Group(s.Group)
-	has, err := parseGTIDs(s.Position.GTIDPos)
-	return !failover(s) || g == nil || err == nil && d.record.shortfall(g) == "" && missing(d.record.marks(g), has) == ""
+	has := position.Required(s.Position.GTIDPos)
+	return !failover(s) || g == nil || d.record.shortfall(g) == "" && missing(d.record.marks(g), has) == ""
 }
 
 // reachPosition waits until the candidate has applied all that the fenced

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -121,7 +122,7 @@ func (v recordView) strangerCovered() *fsm.MarkStranger {
 }
 
 // strangerRisk describes what only a stranger may have beyond a replica's position, or returns "".
-func (k *Keeper) strangerRisk(group, position string) string {
+func (k *Keeper) strangerRisk(group, received string) string {
 	state := k.cfg.Store.State()
 	g := state.Group(group)
 	if g == nil {
@@ -131,9 +132,7 @@ func (k *Keeper) strangerRisk(group, position string) string {
 	if !mark.Marked() {
 		return ""
 	}
-	has, err1 := parseGTIDs(position)
-	until, err2 := parseGTIDs(mark.Until)
-	if err1 == nil && err2 == nil && has.covers(until) {
+	if position.Required(received).Covers(position.Required(mark.Until)) {
 		return ""
 	}
 	return mark.Hosts + " acknowledged writes outside the record, and no recorded replica is known to have them"

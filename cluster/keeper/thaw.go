@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -53,7 +54,7 @@ func (k *Keeper) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawRequ
 		answer.Warnings = append(answer.Warnings, display.Line(replica))
 	}
 	for _, w := range witnesses {
-		if w.address == c.Body.Primary && w.missing == "" && w.has == nil {
+		if w.address == c.Body.Primary && w.missing == "" && w.has.Empty() {
 			answer.Warnings = append(answer.Warnings, w.address+": its agent is heard, and its server does not answer: nobody can write before it does")
 		}
 		switch {
@@ -91,33 +92,21 @@ func (k *Keeper) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawRequ
 
 // testimony lists each agent's idea of the primary, and its server's position.
 func testimony(witnesses []witness) []api.GroupWitness {
-	var most gtids
+	var most gtid.Set
 	for _, w := range witnesses {
-		if w.has != nil && (most == nil || w.has.compare(most) > 0) {
+		if w.has.Count() > most.Count() {
 			most = w.has
 		}
 	}
 	list := make([]api.GroupWitness, 0, len(witnesses))
 	for _, w := range witnesses {
 		one := api.GroupWitness{Address: w.address, Says: w.String()}
-		if w.has != nil {
-			one.Has, one.Most = w.has.String(), w.has.compare(most) == 0
+		if !w.has.Empty() {
+			one.Has, one.Most = w.has.String(), w.has.Covers(most)
 		}
 		list = append(list, one)
 	}
 	return list
-}
-
-// holds returns a server's position, including unapplied transactions.
-func holds(beat api.AgentHeartbeatRequest) gtids {
-	has := own(beat)
-	if received, err := parseGTIDs(beat.Received); err == nil {
-		has = has.union(received)
-	}
-	if len(has) == 0 {
-		return nil
-	}
-	return has
 }
 
 // replicates refuses a primary that follows another server of the group. A thaw would not stop its replication.

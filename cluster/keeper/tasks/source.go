@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/fit"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // maxLag is the lag above which the primary is a better source than a replica.
@@ -116,9 +117,11 @@ func (v view) rank(address, recipient string) int {
 	return near
 }
 
-// wroteLocally reports whether a domain of a replica's binary log ends with a write that was not replicated.
+// wroteLocally reports whether a domain of a replica's binary log ends with a write that was not replicated. An unreadable
+// position counts as such a write.
 func (s server) wroteLocally() bool {
-	return slices.ContainsFunc(strings.Split(s.Position, ","), func(gtid string) bool {
-		return strings.Contains(gtid, "-"+s.ServerID+"-") && !slices.Contains(strings.Split(s.Applied, ","), gtid)
-	})
+	logged, err := gtid.Parse(s.Position)
+	applied, errApplied := gtid.Parse(s.Applied)
+	replicated := func(id gtid.ID) bool { return applied.Last(id.Domain) == id }
+	return err != nil || errApplied != nil || !logged.From(s.ServerID).Drop(replicated).Empty()
 }
