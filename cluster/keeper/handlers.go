@@ -22,7 +22,6 @@ func (k *Keeper) handlerTable() wire.Handlers {
 		api.MemberRemove:   rpc.Handle(k.memberRemove, []string{"member"}, api.RoleOperator),
 		api.LeaderTransfer: rpc.Handle(k.leaderTransfer, nil, api.RoleOperator),
 		api.GroupList:      rpc.Handle(k.groupList, nil, api.RoleOperator),
-		api.GroupThaw:      rpc.Handle(k.groupThaw, []string{"hostGroup", "primary"}, api.RoleOperator),
 		api.GroupReopen:    rpc.Handle(k.groupReopen, []string{"hostGroup", "reason"}, api.RoleOperator),
 		api.ProxyList:      rpc.Handle(k.proxyList, nil, api.RoleOperator),
 		api.AgentList:      rpc.Handle(k.agentList, nil, api.RoleOperator),
@@ -40,7 +39,6 @@ func (k *Keeper) handlerTable() wire.Handlers {
 		// any keeper, leader or not
 		api.NodeStatus:     rpc.Handle(k.nodeStatus, nil),
 		api.KeeperDiscover: rpc.Handle(k.keeperDiscover, []string{"memberId"}, api.RoleKeeper),
-		api.KeeperStamps:   rpc.Handle(k.keeperStamps, nil, api.RoleKeeper),
 		api.KeeperJoin:     rpc.Handle(k.keeperJoin, []string{"memberId", "address"}, api.RoleKeeper),
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/configs"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/freeze"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
@@ -156,8 +157,7 @@ type Keeper struct {
 	leases    *fleet.Leases
 	proofs    *fleet.Proofs
 	configs   *configs.Publisher
-	frozen    frozen
-	rivals    rivals
+	freezer   *freeze.Freezer
 	recordDue chan struct{} // wakes keepRecord
 
 	mu      sync.Mutex
@@ -192,13 +192,14 @@ func New(cfg Config) (*Keeper, error) {
 	k.configs = configs.New(configs.Needs{
 		Env: k.env, Times: k.times, Dev: cfg.Dev, Roster: k.roster, Connections: k.conns, Settled: cfg.Store.Settled, Background: k.background,
 	})
-	k.server = k.fleet.Serve(fleet.Observers{Stamps: observer{k}, Replicas: observer{k}, Configs: k.configs})
+	k.freezer = freeze.New(freeze.Needs{Env: k.env, Times: k.times, Presence: k.presence, Term: k.term.Load, Foreign: foreignOf(cfg.Group)})
+	k.server = k.fleet.Serve(fleet.Observers{Stamps: k.freezer, Replicas: observer{k}, Configs: k.configs})
 	k.handlers = k.handlerTable()
 	var err error
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
 		return nil, err
 	}
-	for _, f := range append(features(k.env), k.server, k.configs, k.hooks, k.monitor) {
+	for _, f := range append(features(k.env), k.server, k.freezer, k.configs, k.hooks, k.monitor) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err

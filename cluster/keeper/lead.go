@@ -28,7 +28,7 @@ func (k *Keeper) lead(ctx context.Context, term uint64) error {
 	k.fleet.BeginTerm()
 	k.receipts.reset()
 	k.restarts.reset()
-	k.frozen.reset()
+	k.freezer.BeginTerm()
 	k.mu.Lock()
 	k.drivers = d
 	k.mu.Unlock()
@@ -37,8 +37,6 @@ func (k *Keeper) lead(ctx context.Context, term uint64) error {
 
 	d.wg.Go(func() { k.expireSessions(ctx, term) })
 	d.wg.Go(func() { k.detect(ctx, term) })
-	d.wg.Go(func() { k.watchFrozen(ctx, term) })
-	d.wg.Go(func() { k.watchRivals(ctx) })
 	d.wg.Go(func() { k.keepRecord(ctx, term) })
 	for _, f := range k.features {
 		d.wg.Go(func() { f.Lead(ctx, term) })

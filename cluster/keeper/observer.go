@@ -10,9 +10,6 @@ import (
 // observer passes the news of heartbeats to the rest of the keeper.
 type observer struct{ k *Keeper }
 
-func (o observer) Heard(ctx context.Context, group string, stamp api.Stamp, by string) error {
-	return o.k.heard(ctx, group, stamp, by)
-}
 func (o observer) Observe(ctx context.Context, beat api.AgentHeartbeatRequest) error {
 	return o.k.observe(ctx, beat)
 }

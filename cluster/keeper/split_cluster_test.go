@@ -70,21 +70,3 @@ func TestTwoGroupsOnePrimary(t *testing.T) {
 	}
 	o.problem("keeper " + r.members[0].address + " of cluster " + r.state().ClusterID() + " has seen the stamp")
 }
-
-// TestAnotherFleetsGroup: a keeper of another fleet, met by a wrong address, freezes nothing,
-// though its host group has the same name and a higher stamp.
-func TestAnotherFleetsGroup(t *testing.T) {
-	var other atomic.Pointer[rig]
-	far := newRig(t, 1, shortLived)
-	far.must(api.ConfigPush, api.ConfigPushRequest{Content: document("10.9.9.1:3306", "", "")}, nil)
-	far.raise(1)
-	far.must(api.GroupThaw, api.GroupThawRequest{HostGroup: "orders", Primary: "10.9.9.1:3306", Reason: "a higher stamp", Apply: true}, nil)
-	f := world(t, 1, plainDocument, meets(&other))
-	k := f.leader().keeper.Load()
-	if err := k.askRival(t.Context(), api.ForeignKeeper{Address: far.members[0].address}); err != nil {
-		t.Fatal(err)
-	}
-	if _, rival := k.rivals.serves("orders"); rival || f.state().Group("orders").IsFrozen() {
-		t.Error("another fleet's host group counts as this one's")
-	}
-}

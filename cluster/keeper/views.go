@@ -63,15 +63,14 @@ func (k *Keeper) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 	}
 	view.HungAfterMS = time.Duration(g.Settings.HungAfter).Milliseconds()
 	view.Frozen, view.Thawed = g.Frozen, g.Thawed
-	var known []witness
+	var says []string
 	if g.IsFrozen() && k.term.Load() != 0 {
-		a, all := k.adoptionOf(state, g)
-		view.Waits, known = a.waits, all
+		view.Waits, says = k.freezer.Progress(state, g)
 	}
 	for i, address := range g.Datasources {
 		member := api.GroupMember{Index: i, Address: address, Agent: "none", Replica: g.Replica(address)}
-		if known != nil {
-			member.Says = known[i].String()
+		if says != nil {
+			member.Says = says[i]
 		}
 		if a := state.Agent(address); a != nil {
 			beat := k.presence.Agent(address)

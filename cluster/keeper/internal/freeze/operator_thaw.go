@@ -1,4 +1,4 @@
-package keeper
+package freeze
 
 import (
 	"cmp"
@@ -19,13 +19,13 @@ import (
 )
 
 // groupThaw thaws a group with the primary that an operator names. Without Apply it only reports.
-func (k *Keeper) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawRequest]) (api.GroupThawAnswer, error) {
+func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawRequest]) (api.GroupThawAnswer, error) {
 	var answer api.GroupThawAnswer
-	if err := k.leads(); err != nil {
+	if err := f.Env.Leads(); err != nil {
 		return answer, err
 	}
-	term := k.term.Load()
-	state, err := k.cfg.Store.Linearizable(ctx)
+	term := f.Term()
+	state, err := f.Env.Store.Linearizable(ctx)
 	if err != nil {
 		return answer, err
 	}
@@ -43,9 +43,9 @@ func (k *Keeper) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawRequ
 	case c.Body.Apply && c.Body.Reason == "":
 		return answer, api.Errorf(api.BadRequest, "a thaw needs a reason: it is what the others will read")
 	}
-	a, witnesses := k.adoptionOf(state, g)
+	a, witnesses := f.adoptionOf(state, g)
 	answer.Frozen, answer.Waits, answer.Agents = g.Frozen, a.waits, testimony(witnesses)
-	answer.Next = k.afterThaw(g, c.Body.Primary, answer.Agents)
+	answer.Next = f.afterThaw(g, c.Body.Primary, answer.Agents)
 	replica := replicates(g, c.Body.Primary, witnesses)
 	if replica != nil {
 		if c.Body.Apply {
@@ -64,13 +64,13 @@ func (k *Keeper) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawRequ
 			answer.Warnings = append(answer.Warnings, fmt.Sprintf("%s knows %s as the primary since generation %d. If that is so, what was written there is lost", w.address, cmp.Or(w.primary, "nobody"), w.committed))
 		}
 	}
-	if other, ok := k.rivals.serves(g.Name); ok {
+	if other, ok := f.rivals.serves(g.Name); ok {
 		answer.Warnings = append(answer.Warnings, fmt.Sprintf("the keepers of another group (cluster %s, at %s) serve it too, and freeze it when it is thawed here. What was written there since the two parted may be lost", other.ClusterID, other.Address))
 	}
 	if !c.Body.Apply {
 		return answer, nil
 	}
-	if left := k.times.Wait - lease.Since(k.frozen.since(g)); left > 0 { // R2: also for an operator
+	if left := f.Times.Wait - lease.Since(f.frozen.since(g)); left > 0 { // R2: also for an operator
 		wait.Sleep(ctx, left)
 	}
 	if err := ctx.Err(); err != nil {
@@ -80,12 +80,12 @@ func (k *Keeper) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawRequ
 	if err != nil {
 		return answer, err
 	}
-	_, err = feature.Refused(k.cfg.Store.ProposeInTerm(ctx, term, h, &fsm.ThawGroup{
+	_, err = feature.Refused(f.Env.Store.ProposeInTerm(ctx, term, h, &fsm.ThawGroup{
 		Group: g.Name, FrozenAt: g.FrozenAt, Primary: c.Body.Primary, Generation: a.generation, By: "operator " + c.Caller.ID, ByOperator: true, Reason: c.Body.Reason,
 	}))
 	if err == nil {
 		answer.Done = true
-		k.log.Warn("host group thawed by an operator", "group", g.Name, "primary", c.Body.Primary, "by", c.Caller.ID, "reason", c.Body.Reason)
+		f.Env.Log.Warn("host group thawed by an operator", "group", g.Name, "primary", c.Body.Primary, "by", c.Caller.ID, "reason", c.Body.Reason)
 	}
 	return answer, err
 }
@@ -120,8 +120,8 @@ func replicates(g *fsm.HostGroup, primary string, witnesses []witness) error {
 }
 
 // afterThaw returns advice for a thaw whose primary has a silent agent, otherwise "".
-func (k *Keeper) afterThaw(g *fsm.HostGroup, primary string, agents []api.GroupWitness) string {
-	if beat := k.presence.Agent(primary); !beat.Silent {
+func (f *Freezer) afterThaw(g *fsm.HostGroup, primary string, agents []api.GroupWitness) string {
+	if beat := f.Presence.Agent(primary); !beat.Silent {
 		return ""
 	}
 	var most []string

@@ -1,4 +1,4 @@
-package keeper
+package freeze
 
 import (
 	"context"
@@ -50,20 +50,16 @@ func (r *rivals) note(group string, keeper api.ForeignKeeper) {
 
 // watchRivals polls foreign keepers for their stamps. A higher stamp freezes the host group here (R25), so the keeper
 // group that thawed last serves.
-func (k *Keeper) watchRivals(ctx context.Context) {
-	group, ok := k.cfg.Group.(interface{ Foreign() []api.ForeignKeeper })
-	if !ok {
-		return // this Group does not track foreign keepers
-	}
+func (f *Freezer) watchRivals(ctx context.Context) {
 	tick := time.NewTicker(rivalLook)
 	defer tick.Stop()
 	for {
-		foreign := group.Foreign()
+		foreign := f.Foreign()
 		var asking sync.WaitGroup
 		for _, keeper := range foreign[:min(len(foreign), maxRivals)] {
 			asking.Go(func() {
-				if err := k.askRival(ctx, keeper); err != nil && ctx.Err() == nil {
-					k.log.Debug("cannot ask a keeper of another group for its stamps", "address", keeper.Address, "error", err)
+				if err := f.askRival(ctx, keeper); err != nil && ctx.Err() == nil {
+					f.Env.Log.Debug("cannot ask a keeper of another group for its stamps", "address", keeper.Address, "error", err)
 				}
 			})
 		}
@@ -76,14 +72,14 @@ func (k *Keeper) watchRivals(ctx context.Context) {
 	}
 }
 
-func (k *Keeper) askRival(ctx context.Context, keeper api.ForeignKeeper) error {
+func (f *Freezer) askRival(ctx context.Context, keeper api.ForeignKeeper) error {
 	asking, cancel := context.WithTimeout(ctx, rivalAsk)
 	defer cancel()
 	var answer api.KeeperStampsAnswer
-	if err := rpc.Call(asking, rpc.To(k.cfg.Peer.CallAt, keeper.Address), api.KeeperStamps, nil, struct{}{}, &answer); err != nil {
+	if err := rpc.Call(asking, rpc.To(f.Env.CallAt, keeper.Address), api.KeeperStamps, nil, struct{}{}, &answer); err != nil {
 		return err
 	}
-	state := k.cfg.Store.State()
+	state := f.Env.Store.State()
 	if answer.ClusterID == "" || answer.ClusterID == state.ClusterID() {
 		return nil
 	}
@@ -93,8 +89,8 @@ func (k *Keeper) askRival(ctx context.Context, keeper api.ForeignKeeper) error {
 		if !slices.ContainsFunc(served.Datasources, func(address string) bool { return slices.Contains(g.Datasources, address) }) {
 			continue // another fleet's host group with the same name
 		}
-		k.rivals.note(g.Name, keeper)
-		if err := k.heard(ctx, g.Name, served.Stamp, fmt.Sprintf("keeper %s of cluster %s", keeper.Address, keeper.ClusterID)); err != nil {
+		f.rivals.note(g.Name, keeper)
+		if err := f.Heard(ctx, g.Name, served.Stamp, fmt.Sprintf("keeper %s of cluster %s", keeper.Address, keeper.ClusterID)); err != nil {
 			return err
 		}
 	}
@@ -102,8 +98,8 @@ func (k *Keeper) askRival(ctx context.Context, keeper api.ForeignKeeper) error {
 }
 
 // keeperStamps returns the stamps of all host groups that are not frozen.
-func (k *Keeper) keeperStamps(context.Context, *rpc.Request[struct{}]) (api.KeeperStampsAnswer, error) {
-	state := k.cfg.Store.State()
+func (f *Freezer) keeperStamps(context.Context, *rpc.Request[struct{}]) (api.KeeperStampsAnswer, error) {
+	state := f.Env.Store.State()
 	answer := api.KeeperStampsAnswer{ClusterID: state.ClusterID(), Groups: make(map[string]api.ServedGroup)}
 	for _, g := range state.Groups() {
 		if !g.IsFrozen() {
