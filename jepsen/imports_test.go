@@ -43,6 +43,7 @@ var layers = []layer{
 	room("fleet"),
 	room("configs", rooms+"fleet"),
 	room("freeze", rooms+"fleet"),
+	room("replicas", rooms+"fleet"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},

@@ -45,8 +45,8 @@ var shown = map[string][]string{
 	"R25": {"fsm.TestRecoveryFreezes", "fsm.TestHeardStamps", "cluster/keeper.TestRestoredKeeperAsks", "cluster/keeper.TestHigherStampFreezes", "jepsen/e2e.TestRestore"},
 	"R26": {"agent/mysql.TestPositionIsReadTwice", "agent/mysql.TestPreflight", "agent/mysql.TestBypass", "agent.TestBypassIsReported"},
 	"R27": {"fsm.TestReceived", "cluster/keeper.TestLessThanWasOnceReceived", "cluster/keeper.TestUnreadablePositionIsNotSkipped", "cluster/keeper.TestAgentRemembersWhatWasReceived", "cluster/keeper.TestFailoverWaitsForAnApplier", "cluster/keeper.TestDeletedHistoryCountsNoMore", "cluster/keeper.TestLeavingReplicaLeavesItsMark", "agent.TestReceivedIsRemembered", "agent.TestForgottenUntilCaughtUp", "agent.TestReceivedBeforeTheReign", "jepsen/e2e.TestHistoryDeleted", "G14", "G18-nomarks"},
-	"R28": {"fsm.TestStranger", "cluster/keeper.TestStrangerRefusesFailover", "cluster/keeper.TestStrangersIn", "agent/internal/replication.TestStrangers", "jepsen/e2e.TestAcknowledgedRows"},
-	"R29": {"fsm.TestShortfall", "cluster/keeper.TestRestartVerdict", "cluster/keeper.TestOldAgentIsHeld", "agent.TestRestartNeedsAdmission", "jepsen/e2e.TestAcknowledgedRows"},
+	"R28": {"fsm.TestStranger", "cluster/keeper.TestStrangerRefusesFailover", "cluster/keeper/internal/replicas.TestStrangersIn", "agent/internal/replication.TestStrangers", "jepsen/e2e.TestAcknowledgedRows"},
+	"R29": {"fsm.TestShortfall", "cluster/keeper/internal/replicas.TestRestartVerdict", "cluster/keeper.TestOldAgentIsHeld", "agent.TestRestartNeedsAdmission", "jepsen/e2e.TestAcknowledgedRows"},
 }
 
 // pending are the rules that nothing enforces yet, and why. One that has a place

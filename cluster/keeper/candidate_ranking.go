@@ -18,7 +18,7 @@ const ruleChoice = "choice of the new primary"
 // choiceSoFar records the provisional choice.
 func (k *Keeper) choiceSoFar(g *fsm.HostGroup, joining bool) fsm.Check {
 	list := k.contenders(g, joining)
-	found, err := choose(list, k.marks(g), fsm.PolicyAvailable)
+	found, err := choose(list, k.replicas.Marks(g), fsm.PolicyAvailable)
 	check := choiceCheck(list, found)
 	if check.Rule += " (as it stands)"; err != nil {
 		check.OK, check.Detail = false, display.Line(err)

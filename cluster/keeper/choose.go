@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -98,13 +99,13 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 	case len(eligible) == 0:
 		return choice{}, api.Errorf(api.NoCandidate, "no replica can become the primary: %s", cmp.Or(strings.Join(append(reasons, lost...), "; "), "none is a member of the record; the alarms in zeroctl status say why"))
 	case len(full) == 0 && policy != fsm.PolicyAvailable && !left.Covers(most):
-		return choice{}, api.Errorf(api.MayLoseWrites, "acknowledged writes are missing: %s. Bring back the server that has them, the old primary above all; or fail over with policy %s, which records the loss", missing(marks, left), fsm.PolicyAvailable)
+		return choice{}, api.Errorf(api.MayLoseWrites, "acknowledged writes are missing: %s. Bring back the server that has them, the old primary above all; or fail over with policy %s, which records the loss", replicas.Missing(marks, left), fsm.PolicyAvailable)
 	case len(full) == 0 && policy != fsm.PolicyAvailable:
 		return choice{}, api.Errorf(api.MayLoseWrites, "no replica that can become the primary has all of %s: %s", most, strings.Join(reasons, "; "))
 	case len(full) == 0:
 		full = []int{slices.MaxFunc(eligible, func(a, b int) int { return cmp.Compare(known[a].Count(), known[b].Count()) })}
 		lost = append(lost, fmt.Sprintf("%s has %s of %s", list[full[0]].address, known[full[0]], most))
-		if text := missing(marks, left); text != "" {
+		if text := replicas.Missing(marks, left); text != "" {
 			lost = append(lost, text)
 		}
 	}

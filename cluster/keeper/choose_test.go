@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -172,7 +173,7 @@ func TestUnreadablePositionRefuses(t *testing.T) {
 		replica contender
 		marks   []fsm.Received
 	}{
-		"in the record":  {sound, addMark([]fsm.Received{{Address: db1, Position: foreign}}, db1, position.Read("0-1-9"))},
+		"in the record":  {sound, replicas.AddMark([]fsm.Received{{Address: db1, Position: foreign}}, db1, position.Read("0-1-9"))},
 		"from the agent": {remembers, nil},
 	} {
 		_, err := choose([]contender{test.replica}, test.marks, fsm.PolicyLossless)

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -54,6 +55,7 @@ type driver struct {
 	refusals           *refusals
 	applying, accepted *sync.Map
 	roster             roster
+	replicas           *replicas.Record
 	record             record
 	survey             survey
 

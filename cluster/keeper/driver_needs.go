@@ -11,14 +11,8 @@ type roster interface {
 	Lapsed(p *fsm.Proxy) bool
 }
 
-// record says which replicas may have acknowledged writes, and what they received.
+// record says which replicas may have acknowledged writes.
 type record interface {
-	marks(g *fsm.HostGroup) []fsm.Received
-	shortfall(g *fsm.HostGroup) string
-	strangerOf(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
-	strangerRisk(group, received string) string
-	asRecorded(marks ...fsm.Received) []fsm.Received
-	degradedText(group string) string
 	membership(group, address string) string
 	recorded(s *fsm.Switch) []string
 	promotable(s *fsm.Switch, address string) bool
@@ -44,6 +38,6 @@ func (k *Keeper) newDriver(term uint64, id string) *driver {
 	return &driver{
 		cfg: k.cfg, env: k.env, log: k.log, times: k.times, waits: k.waits, conns: k.conns,
 		presence: k.presence, leases: k.leases, proofs: k.proofs, hooks: k.hooks, refusals: &k.refusals, applying: &k.applying, accepted: &k.accepted,
-		roster: k.roster, record: k, survey: k, term: term, id: id,
+		roster: k.roster, record: k, replicas: k.replicas, survey: k, term: term, id: id,
 	}
 }

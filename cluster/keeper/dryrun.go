@@ -128,7 +128,7 @@ func (k *Keeper) votesNeeded(state *fsm.State, g *fsm.HostGroup) string {
 // viewCandidates lists the current candidates for a failover.
 func (k *Keeper) viewCandidates(g *fsm.HostGroup, joining bool) []api.SwitchCandidate {
 	list := k.contenders(g, joining)
-	found, err := choose(list, k.marks(g), fsm.PolicyAvailable)
+	found, err := choose(list, k.replicas.Marks(g), fsm.PolicyAvailable)
 	views := make([]api.SwitchCandidate, len(list))
 	for i, c := range list {
 		views[i] = api.SwitchCandidate{

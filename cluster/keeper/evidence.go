@@ -120,7 +120,7 @@ func (e evidence) abandoned() bool {
 func (k *Keeper) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 	primary := g.Datasources[g.Writable]
 	e := evidence{lease: k.times.Lease, probes: g.Settings.Probes, unused: g.Step == fsm.StepPromoting, patient: time.Duration(g.Settings.HungAfter)}
-	e.behind = k.shortfall(g) != ""
+	e.behind = k.replicas.Shortfall(g) != ""
 	agent := k.presence.Agent(primary)
 	e.dead, e.silent = agent.DeadBeats, agent.Age
 	if e.silent > e.lease {
@@ -205,7 +205,7 @@ func (k *Keeper) provisional(g *fsm.HostGroup, joining bool) (int, error) {
 	if len(list) == 0 {
 		return 0, api.Errorf(api.NoCandidate, "no replica can become the primary: %s", k.nobody(g))
 	}
-	found, err := choose(list, k.marks(g), fsm.PolicyAvailable)
+	found, err := choose(list, k.replicas.Marks(g), fsm.PolicyAvailable)
 	if err != nil {
 		return 0, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -29,7 +30,7 @@ func (k *Keeper) takesJoining(s *fsm.Switch) bool {
 // recorded replica. Promises of unprepared agents could keep the old primary writable.
 func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
 	state := d.record.membership(s.Group, s.ToAddress)
-	check := fsm.Check{Rule: ruleMember, OK: state == fsm.ReplicaMember, Input: s.ToAddress + " is " + cmp.Or(state, "not recorded"), Detail: notMember(state)}
+	check := fsm.Check{Rule: ruleMember, OK: state == fsm.ReplicaMember, Input: s.ToAddress + " is " + cmp.Or(state, "not recorded"), Detail: replicas.NotMember(state)}
 	if state != fsm.ReplicaJoining {
 		return check
 	}
@@ -82,7 +83,7 @@ func (k *Keeper) nobody(g *fsm.HostGroup) string {
 	var why []string
 	for i, address := range g.Datasources {
 		if i != g.Writable {
-			why = append(why, address+": "+notMember(g.Replica(address)))
+			why = append(why, address+": "+replicas.NotMember(g.Replica(address)))
 		}
 	}
 	return cmp.Or(strings.Join(why, "; "), "the host group has no other datasource") + k.wayOut(g)
@@ -97,4 +98,21 @@ func (d *driver) allPrepared(s *fsm.Switch, prepared []fsm.Prepared) error {
 		return nil
 	}
 	return api.Errorf(api.NotPrepared, "%s", stillPromises(s.Group, silent))
+}
+
+// recorded lists the replicas that a lossless failover counts (R19), without the old primary.
+func (k *Keeper) recorded(s *fsm.Switch) []string {
+	g := k.cfg.Store.State().Group(s.Group)
+	if g == nil {
+		return nil
+	}
+	return slices.DeleteFunc(g.ReplicaSet(), func(a string) bool { return a == s.FromAddress })
+}
+
+// membership is the state of a replica in the record, "" when it has none.
+func (k *Keeper) membership(group, address string) string {
+	if g := k.cfg.Store.State().Group(group); g != nil {
+		return g.Replica(address)
+	}
+	return ""
 }

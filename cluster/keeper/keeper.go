@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/freeze"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/fsm"
@@ -148,17 +149,15 @@ type Keeper struct {
 	conns  *fleet.Connections
 	roster *fleet.Roster
 
-	term      atomic.Uint64 // the term whose duties run; 0 on a follower
-	presence  *fleet.Presence
-	receipts  receipts
-	restarts  restarts
-	applying  sync.Map // by switch: the candidate's progress while a failover waits for it
-	accepted  sync.Map // switches started with --accept-differences
-	leases    *fleet.Leases
-	proofs    *fleet.Proofs
-	configs   *configs.Publisher
-	freezer   *freeze.Freezer
-	recordDue chan struct{} // wakes keepRecord
+	term     atomic.Uint64 // the term whose duties run; 0 on a follower
+	presence *fleet.Presence
+	replicas *replicas.Record
+	applying sync.Map // by switch: the candidate's progress while a failover waits for it
+	accepted sync.Map // switches started with --accept-differences
+	leases   *fleet.Leases
+	proofs   *fleet.Proofs
+	configs  *configs.Publisher
+	freezer  *freeze.Freezer
 
 	mu      sync.Mutex
 	drivers *drivers // of the running term, nil when this keeper does not lead
@@ -177,7 +176,7 @@ func New(cfg Config) (*Keeper, error) {
 		return nil, err
 	}
 	k := &Keeper{
-		cfg: cfg, log: cfg.Logger, waits: defaultWaits, times: cfg.timing(), recordDue: make(chan struct{}, 1),
+		cfg: cfg, log: cfg.Logger, waits: defaultWaits, times: cfg.timing(),
 		name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		memberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}
@@ -193,13 +192,14 @@ func New(cfg Config) (*Keeper, error) {
 		Env: k.env, Times: k.times, Dev: cfg.Dev, Roster: k.roster, Connections: k.conns, Settled: cfg.Store.Settled, Background: k.background,
 	})
 	k.freezer = freeze.New(freeze.Needs{Env: k.env, Times: k.times, Presence: k.presence, Term: k.term.Load, Foreign: foreignOf(cfg.Group)})
-	k.server = k.fleet.Serve(fleet.Observers{Stamps: k.freezer, Replicas: observer{k}, Configs: k.configs})
+	k.replicas = replicas.New(replicas.Needs{Env: k.env, Times: k.times, Presence: k.presence, Connections: k.conns})
+	k.server = k.fleet.Serve(fleet.Observers{Stamps: k.freezer, Replicas: k.replicas, Configs: k.configs})
 	k.handlers = k.handlerTable()
 	var err error
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
 		return nil, err
 	}
-	for _, f := range append(features(k.env), k.server, k.freezer, k.configs, k.hooks, k.monitor) {
+	for _, f := range append(features(k.env), k.server, k.replicas, k.freezer, k.configs, k.hooks, k.monitor) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err

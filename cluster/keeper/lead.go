@@ -26,8 +26,7 @@ func (k *Keeper) lead(ctx context.Context, term uint64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	d := &drivers{ctx: ctx, term: term, switches: map[string]bool{}}
 	k.fleet.BeginTerm()
-	k.receipts.reset()
-	k.restarts.reset()
+	k.replicas.BeginTerm()
 	k.freezer.BeginTerm()
 	k.mu.Lock()
 	k.drivers = d
@@ -37,7 +36,6 @@ func (k *Keeper) lead(ctx context.Context, term uint64) error {
 
 	d.wg.Go(func() { k.expireSessions(ctx, term) })
 	d.wg.Go(func() { k.detect(ctx, term) })
-	d.wg.Go(func() { k.keepRecord(ctx, term) })
 	for _, f := range k.features {
 		d.wg.Go(func() { f.Lead(ctx, term) })
 	}

@@ -96,17 +96,17 @@ func (c *collector) group(out samples, state *fsm.State, g *fsm.HostGroup) {
 	out.flag(metricFrozen, g.IsFrozen(), g.Name)
 	out.flag(metricDegraded, g.Degraded.On(), g.Name)
 	out.flag(metricMaintenance, g.Maintenance.Active(k.cfg.Now().UnixNano()), g.Name)
-	replicas := 0.0
+	members := 0.0
 	for i, address := range g.Datasources {
 		if i != g.Writable && g.Replica(address) == fsm.ReplicaMember {
-			replicas++
+			members++
 		}
 		// A new leader has heard no agent yet. The recorded status counts during its first lease.
 		beat := k.presence.Agent(address)
 		row := state.Agent(address)
 		out.flag(metricAgentUp, row != nil && row.Status == fsm.StatusUp && !beat.Silent, g.Name, address)
 	}
-	out.gauge(metricReplicas, replicas, g.Name)
+	out.gauge(metricReplicas, members, g.Name)
 	broken, backupFailed := tasks.Health(k.env, state, g)
 	out.gauge(metricRebuildNeeded, float64(broken), g.Name)
 	out.flag(metricBackupFailed, backupFailed, g.Name)
@@ -122,7 +122,7 @@ func (c *collector) writesBlocked(out samples, state *fsm.State, g *fsm.HostGrou
 		"gone":        gone,
 		"unreachable": !gone && k.cutOff(state, g),
 		"read_only":   !gone && readOnly && g.Open(), // a switch or a freeze makes the primary read-only on purpose
-		"no_ack":      k.viewRecord(state, g).stuck() != "",
+		"no_ack":      k.replicas.Stuck(state, g) != "",
 	} {
 		out.flag(metricWritesBlocked, on, g.Name, reason)
 	}

@@ -23,14 +23,12 @@ type waits struct {
 	restore time.Duration // reopening the old primary; heartbeats take over afterwards
 	repoint time.Duration // ordering replicas to follow; heartbeats take over afterwards
 	sweep   time.Duration // between checks for open switches without a driver
-	lost    time.Duration // minimum silence before a replica leaves the record; a cut-off agent has stopped acknowledgements by then
 	ahead   time.Duration // a fence's entry waits this long for the candidate, about the cost of the entry saved
 }
 
 var defaultWaits = waits{
 	grace: time.Second, role: 10 * time.Second, point: 250 * time.Millisecond, inform: 2 * time.Second,
 	restore: 5 * time.Second, repoint: 10 * time.Second, sweep: time.Second,
-	lost:  5 * time.Second,
 	ahead: 5 * time.Millisecond,
 }
 

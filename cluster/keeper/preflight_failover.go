@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -128,6 +131,74 @@ func (d *driver) checkReplicas(s *fsm.Switch) fsm.Check {
 	case len(missing) > 0:
 		check.Detail = "what only these have received would be lost: " + strings.Join(missing, ", ")
 		check.OK = s.Policy == fsm.PolicyAvailable && len(missing) < len(recorded)
+	}
+	return check
+}
+
+// checkReceived compares the replicas' positions with their marks (R27). A restarted server knows its position only after
+// its relay log is read. gatherReceived decides in that case.
+func (d *driver) checkReceived(s *fsm.Switch) fsm.Check {
+	check := fsm.Check{Rule: ruleReceived, OK: true}
+	g := d.cfg.Store.State().Group(s.Group)
+	if g == nil {
+		return check
+	}
+	left := gtid.Set{}
+	for _, address := range d.record.recorded(s) {
+		beat := d.presence.Agent(address)
+		if beat.Forgot {
+			check.OK, check.Detail = s.Policy == fsm.PolicyAvailable, contender{address: address}.forgetful()
+			return check
+		}
+		received := position.Read(beat.Received)
+		switch {
+		case received.Empty():
+			check.Input = address + " reports its position when it stops receiving"
+			return check
+		case received.Err() != nil:
+			check.OK, check.Input = s.Policy == fsm.PolicyAvailable, fmt.Sprintf("%s does not say what it has received (%v)", address, received.Err())
+			return check
+		}
+		left = left.Union(received)
+	}
+	check.Input = "the replicas have " + left.String()
+	if check.Detail = replicas.Missing(d.replicas.Marks(g), left); check.Detail != "" {
+		check.OK = s.Policy == fsm.PolicyAvailable
+	}
+	return check
+}
+
+// checkDegraded: a degraded group has acknowledged writes that only its primary
+// may have.
+func (d *driver) checkDegraded(s *fsm.Switch) fsm.Check {
+	check := fsm.Check{Rule: ruleDegraded, OK: true, Input: "not degraded"}
+	text := replicas.Degradation(d.cfg.Store.State().Group(s.Group))
+	if text == "" {
+		return check
+	}
+	check.Input, check.OK = text, s.Policy == fsm.PolicyAvailable
+	check.Detail = "what was acknowledged since then may be on the primary alone"
+	return check
+}
+
+const strangerRemedy = "bring the primary back, or fail over with policy " + fsm.PolicyAvailable + ", which records the risk"
+
+// checkStranger refuses a lossless failover that cannot account for a stranger. A running primary has all that the stranger
+// acknowledged. gatherReceived compares the candidate with a stranger that has stopped.
+func (d *driver) checkStranger(state *fsm.State, s *fsm.Switch) fsm.Check {
+	check := fsm.Check{Rule: ruleStranger, OK: true, Input: "no stranger is known"}
+	g := state.Group(s.Group)
+	if g == nil {
+		return check
+	}
+	mark := d.replicas.Stranger(state, g)
+	if !mark.Marked() {
+		return check
+	}
+	check.Input = d.replicas.StrangerRisk(s.Group, "")
+	beat := d.presence.Agent(s.FromAddress)
+	if runs := beat.Fresh() && beat.MySQL.Status == 1; !runs && mark.Until == "" && s.Policy != fsm.PolicyAvailable {
+		check.OK, check.Detail = false, strangerRemedy
 	}
 	return check
 }

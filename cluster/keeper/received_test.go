@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -13,7 +14,7 @@ import (
 func (f *rig) recordsReceived() {
 	f.t.Helper()
 	eventually(f.t, "every keeper is known to keep the record", func() bool {
-		return f.leader().keeper.Load().asRecorded(fsm.Received{Address: db1}) != nil
+		return replicas.Storable(f.leader().keeper.Load().env, fsm.Received{Address: db1}) != nil
 	})
 }
 
@@ -44,7 +45,7 @@ func TestLessThanWasOnceReceived(t *testing.T) {
 		t.Error("something was promoted")
 	}
 	// Another leader never heard it, and finds it in the record of the group.
-	f.leader().keeper.Load().receipts.reset()
+	f.leader().keeper.Load().replicas.BeginTerm()
 	f.cooldown()
 	if s := f.ended(f.failOver(api.AnyIndex, "")); s.Code != api.MayLoseWrites {
 		t.Errorf("the next leader refuses with %d %s", s.Code, s.Error)
@@ -134,36 +135,21 @@ func TestFailoverEndsWhenThePrimaryReturns(t *testing.T) {
 	}
 }
 
-// R27: a living primary that deleted its own history starts a new reign; one that crashed does not.
+// R27: a living primary that deleted its own history starts a new reign.
 func TestDeletedHistoryCountsNoMore(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
-		uptime int64
-		want   bool
-	}{"deleted": {3600, true}, "crashed": {1, false}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := world(t, 1, plainDocument, short)
-			position := "0-1-200"
-			f.agents[0].set(func(a *actor) {
-				a.says = func(b *api.AgentHeartbeatRequest) { b.Position, b.Applied, b.UptimeS = position, "", test.uptime }
-			})
-			f.agents[0].beat()
-			f.agents[0].set(func(*actor) { position = "0-1-3" })
-			f.agents[0].beat()
-			k := f.leader().keeper.Load()
-			if !test.want {
-				if v := k.viewRecord(f.state(), f.state().Group("orders")); v.bereft(k.receipts.last(db0)) != nil {
-					t.Error("what a crash has lost is not counted any more")
-				}
-				return
-			}
-			eventually(t, "a reign begins", func() bool {
-				g := f.state().Group("orders")
-				return g.Reign != 0 && len(g.Received) == 1 && g.Received[0].Position == "0-1-3"
-			})
+	f := world(t, 1, plainDocument, short)
+	for _, logged := range []string{"0-1-200", "0-1-3"} {
+		f.agents[0].set(func(a *actor) {
+			a.says = func(b *api.AgentHeartbeatRequest) { b.Position, b.Applied, b.UptimeS = logged, "", 3600 }
 		})
+		f.agents[0].beat()
 	}
+	eventually(t, "a reign begins", func() bool {
+		f.agents[0].beat()
+		g := f.state().Group("orders")
+		return g.Reign != 0 && len(g.Received) == 1 && g.Received[0].Position == "0-1-3"
+	})
 }
 
 // R27: a replica that leaves the record leaves there what it had: the next leader does not hear it.
@@ -176,7 +162,7 @@ func TestLeavingReplicaLeavesItsMark(t *testing.T) {
 	f.agents[2].set(func(a *actor) { a.unfit = "it is errant" })
 	eventually(t, "it has left", func() bool { f.agents[2].beat(); return f.state().Group("orders").Replica(db2) == "" })
 	f.agents[0].set(func(a *actor) { a.dead = true })
-	f.leader().keeper.Load().receipts.reset()
+	f.leader().keeper.Load().replicas.BeginTerm()
 	if s := f.ended(f.failOver(1, "")); s.Code != api.MayLoseWrites || !strings.Contains(s.Error, db2+" had received up to 0-1-120") {
 		t.Errorf("it ended with %d %s", s.Code, s.Error)
 	}

@@ -152,6 +152,7 @@ func (m *member) replaceKeeper() {
 		m.t.Fatal(err)
 	}
 	k.waits = waits{grace: 2 * time.Second, role: 2 * time.Second, point: 2 * time.Second, inform: 2 * time.Second, restore: 3 * time.Second, repoint: 2 * time.Second, sweep: 50 * time.Millisecond, ahead: 5 * time.Millisecond}
+	k.replicas.MinSilence = 0
 	if m.tuning.waits != nil {
 		m.tuning.waits(&k.waits)
 	}

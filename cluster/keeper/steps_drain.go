@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -57,10 +58,10 @@ func (d *driver) drainOnce(ctx context.Context, s *fsm.Switch, address string, b
 // returned reports whether a heartbeat after since shows the old primary running, with every marked transaction.
 func (d *driver) returned(s *fsm.Switch, marks []fsm.Received, since time.Time) bool {
 	beat := d.presence.Agent(s.FromAddress)
-	if g := d.cfg.Store.State().Group(s.Group); g != nil && d.record.shortfall(g) != "" { // R29
+	if g := d.cfg.Store.State().Group(s.Group); g != nil && d.replicas.Shortfall(g) != "" { // R29
 		return false
 	}
-	return beat.Heard && beat.Age <= min(d.times.Lease, time.Since(since)) && !beat.Dead && beat.MySQL.Status == 1 && beat.Source == "" && missing(marks, position.OfPrimary(beat.Position, beat.Applied)) == ""
+	return beat.Heard && beat.Age <= min(d.times.Lease, time.Since(since)) && !beat.Dead && beat.MySQL.Status == 1 && beat.Source == "" && replicas.Missing(marks, position.OfPrimary(beat.Position, beat.Applied)) == ""
 }
 
 // progress returns a colon and the candidate's progress while a failover waits for it, otherwise "".

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -31,7 +32,7 @@ func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
 func (d *driver) hasAll(s *fsm.Switch) bool {
 	g := d.cfg.Store.State().Group(s.Group)
 	has := position.Required(s.Position.GTIDPos)
-	return !failover(s) || g == nil || d.record.shortfall(g) == "" && missing(d.record.marks(g), has) == ""
+	return !failover(s) || g == nil || d.replicas.Shortfall(g) == "" && replicas.Missing(d.replicas.Marks(g), has) == ""
 }
 
 // reachPosition waits until the candidate has applied all that the fenced
@@ -68,7 +69,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	if failover(s) {
 		out.MayBeLost = d.filtered(s.ToAddress)
 	}
-	out.Received = d.record.asRecorded(fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
+	out.Received = replicas.Storable(d.env, fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
 	return out
 }
 
@@ -102,7 +103,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 		if abort := d.aborted(); abort != nil {
 			out = undo(fsm.StateRollingBack, abort)
 		}
-		out.Replicas, out.Received = rows, d.record.asRecorded(marks...)
+		out.Replicas, out.Received = rows, replicas.Storable(d.env, marks...)
 		return out
 	}
 	found, err := choose(list, marks, policy)
@@ -110,7 +111,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 		return back(err)
 	}
 	chosen := list[slices.IndexFunc(list, func(c contender) bool { return c.address == found.address })]
-	if text := d.record.strangerRisk(s.Group, chosen.received); text != "" { // R28
+	if text := d.replicas.StrangerRisk(s.Group, chosen.received); text != "" { // R28
 		if policy != fsm.PolicyAvailable {
 			return back(api.Errorf(api.MayLoseWrites, "an acknowledged write might be missing: %s; %s", text, strangerRemedy))
 		}
@@ -123,7 +124,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 	if d.aborted() != nil {
 		return back(d.aborted())
 	}
-	if text := d.record.degradedText(s.Group); text != "" { // the preflight checked that the policy allows this
+	if text := replicas.Degradation(d.cfg.Store.State().Group(s.Group)); text != "" { // the preflight checked that the policy allows this
 		found.lost = strings.Join(append(nonEmpty(found.lost), "the group was "+text), "; ")
 	}
 	found.lost = strings.Join(append(nonEmpty(found.lost), nonEmpty(d.unstored(s, found.address))...), "; ")
@@ -144,7 +145,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 	out := next(fsm.StatePromoting, note)
 	out.Chosen, out.Replicas, out.MayBeLost, out.Incarnation = found.address, rows, found.lost, drained.Incarnation
 	out.Checks = []fsm.Check{choiceCheck(list, found)}
-	out.Received = d.record.asRecorded(fsm.Received{Address: found.address, Position: chosen.received})
+	out.Received = replicas.Storable(d.env, fsm.Received{Address: found.address, Position: chosen.received})
 	out.Joining = d.record.membership(s.Group, found.address) == fsm.ReplicaJoining
 	return out
 }
@@ -211,7 +212,7 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	d.survey.rank(&c, d.cfg.Store.State(), s.Settings, s.FromAddress)
 	switch prepared := incarnationOf(s, address); {
 	case !d.record.promotable(s, address):
-		c.excluded = notMember(d.record.membership(s.Group, address))
+		c.excluded = replicas.NotMember(d.record.membership(s.Group, address))
 	case !slices.Contains(d.candidates(s), address):
 		c.excluded = "another was asked for"
 		if s.Any {

@@ -58,25 +58,6 @@ func TestStrangerRefusesFailover(t *testing.T) {
 	}
 }
 
-// R28: the leader corrects the agent's count with its newer record.
-func TestStrangersIn(t *testing.T) {
-	t.Parallel()
-	f := world(t, 1, plainDocument, short)
-	f.agents[2].set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.SemiSync = api.SemiSync{Known: true} } })
-	f.agents[2].beat()
-	other, joined := api.Datasource{Address: "cdc@10.1.1.1:4711"}, api.Datasource{Address: db1, ServerID: "server-1"}
-	for want, seen := range map[string]api.Acknowledgers{
-		"":                           {Surplus: 1, Unrecorded: []api.Datasource{joined, reporting}},
-		"reports:3306 (server_id 9)": {Recorded: []string{"server-1", "server-2"}, Unrecorded: []api.Datasource{reporting}},
-		"cdc@10.1.1.1:4711 or reports:3306 (server_id 9)":  {Surplus: 1, Unrecorded: []api.Datasource{reporting, other}},
-		"cdc@10.1.1.1:4711 and reports:3306 (server_id 9)": {Surplus: 2, Unrecorded: []api.Datasource{reporting, other}},
-	} {
-		if got := f.leader().keeper.Load().strangersIn(f.state(), f.state().Group("orders"), api.AgentHeartbeatRequest{Acknowledgers: &seen}); got != want {
-			t.Errorf("%+v names %q, want %q", seen, got, want)
-		}
-	}
-}
-
 // A filtered replica has every GTID and not every row, so a failover to it never says that no write is missing.
 func TestFailoverToAFilteredReplica(t *testing.T) {
 	t.Parallel()

@@ -1,4 +1,4 @@
-package keeper
+package replicas
 
 import (
 	"cmp"
@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
@@ -20,14 +18,12 @@ import (
 // A stranger is a server outside the record that acknowledges the primary's commits (R28). A failover cannot ask it, and it
 // may have the only copy of an acknowledged write.
 
-const strangerRemedy = "bring the primary back, or fail over with policy " + fsm.PolicyAvailable + ", which records the risk"
-
 // releasingKill stands in the mark for a KILL that confirmed commits in a replica's place.
 const releasingKill = "a KILL on the primary"
 
 // strangersIn names the strangers in a primary's heartbeat, or returns "". The record may be newer than the agent's copy.
 // A recorded replica that is known not to acknowledge would hide a stranger in the count.
-func (k *Keeper) strangersIn(state *fsm.State, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) string {
+func (r *Record) strangersIn(state *fsm.State, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) string {
 	seen := beat.Acknowledgers
 	if seen == nil || len(seen.Unrecorded) == 0 || beat.Committed != g.Committed {
 		return ""
@@ -40,7 +36,7 @@ func (k *Keeper) strangersIn(state *fsm.State, g *fsm.HostGroup, beat api.AgentH
 	}
 	surplus := seen.Surplus
 	for _, id := range seen.Recorded {
-		if b := k.presence.Agent(recorded[id]); b.Heard && b.SemiSync.Known && !b.SemiSync.Managed && !b.SemiSync.Replica {
+		if b := r.Presence.Agent(recorded[id]); b.Heard && b.SemiSync.Known && !b.SemiSync.Managed && !b.SemiSync.Replica {
 			surplus++
 		}
 	}
@@ -68,11 +64,11 @@ func (k *Keeper) strangersIn(state *fsm.State, g *fsm.HostGroup, beat api.AgentH
 
 // noteStranger records what a primary's heartbeat says about strangers. The agent repeats a sighting until it has an answer,
 // so the mark must be durable first.
-func (k *Keeper) noteStranger(ctx context.Context, state *fsm.State, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) error {
+func (r *Record) noteStranger(ctx context.Context, state *fsm.State, g *fsm.HostGroup, beat api.AgentHeartbeatRequest) error {
 	if beat.Committed != g.Committed {
 		return nil
 	}
-	mark, hosts := g.Stranger, k.strangersIn(state, g, beat)
+	mark, hosts := g.Stranger, r.strangersIn(state, g, beat)
 	change := &fsm.MarkStranger{Group: g.Name, Committed: g.Committed, Index: mark.Index, Hosts: hosts}
 	switch {
 	case hosts != "" && (!mark.Marked() || mark.Until != ""):
@@ -85,28 +81,28 @@ func (k *Keeper) noteStranger(ctx context.Context, state *fsm.State, g *fsm.Host
 	default:
 		return nil
 	}
-	if !propose.Supported(k.env, change) {
-		return nil // strangerOf uses the last heartbeat
+	if !propose.Supported(r.Env, change) {
+		return nil // Stranger uses the last heartbeat
 	}
-	switch err := propose.Report(ctx, k.env, change); {
+	switch err := propose.Report(ctx, r.Env, change); {
 	case errors.Is(err, api.ErrStaleGeneration):
 		return err // the agent repeats its report
 	case err != nil: // such as full disks, which must not cost the primary its lease
-		k.log.Warn("a stranger cannot be recorded", "group", g.Name, "stranger", cmp.Or(hosts, mark.Hosts), "error", err)
+		r.Env.Log.Warn("a stranger cannot be recorded", "group", g.Name, "stranger", cmp.Or(hosts, mark.Hosts), "error", err)
 	case hosts != "":
-		k.log.Warn("a server outside the record acknowledges writes", "group", g.Name, "stranger", hosts)
+		r.Env.Log.Warn("a server outside the record acknowledges writes", "group", g.Name, "stranger", hosts)
 	}
 	return nil
 }
 
-// strangerOf returns a group's mark. The primary's last heartbeat names the current strangers, also while a keeper is too old to
+// Stranger returns a group's mark. The primary's last heartbeat names the current strangers, also while a keeper is too old to
 // store the mark.
-func (k *Keeper) strangerOf(state *fsm.State, g *fsm.HostGroup) fsm.Stranger {
+func (r *Record) Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger {
 	mark := g.Stranger
-	beat := k.presence.Agent(g.Datasources[g.Writable])
-	if hosts := k.strangersIn(state, g, beat.AgentHeartbeatRequest); hosts != "" {
+	beat := r.Presence.Agent(g.Datasources[g.Writable])
+	if hosts := r.strangersIn(state, g, beat.AgentHeartbeatRequest); hosts != "" {
 		if mark.Hosts, mark.Until = hosts, ""; !mark.Marked() {
-			mark.Since = k.cfg.Now().Add(-beat.Age).UnixNano()
+			mark.Since = r.Env.Now().Add(-beat.Age).UnixNano()
 		}
 	}
 	return mark
@@ -121,14 +117,14 @@ func (v recordView) strangerCovered() *fsm.MarkStranger {
 	return &fsm.MarkStranger{Group: g.Name, Committed: g.Committed, Index: g.Stranger.Index}
 }
 
-// strangerRisk describes what only a stranger may have beyond a replica's position, or returns "".
-func (k *Keeper) strangerRisk(group, received string) string {
-	state := k.cfg.Store.State()
+// StrangerRisk describes what only a stranger may have beyond a replica's position, or returns "".
+func (r *Record) StrangerRisk(group, received string) string {
+	state := r.Env.Store.State()
 	g := state.Group(group)
 	if g == nil {
 		return ""
 	}
-	mark := k.strangerOf(state, g)
+	mark := r.Stranger(state, g)
 	if !mark.Marked() {
 		return ""
 	}
@@ -136,35 +132,4 @@ func (k *Keeper) strangerRisk(group, received string) string {
 		return ""
 	}
 	return mark.Hosts + " acknowledged writes outside the record, and no recorded replica is known to have them"
-}
-
-// checkStranger refuses a lossless failover that cannot account for a stranger. A running primary has all that the stranger
-// acknowledged. gatherReceived compares the candidate with a stranger that has stopped.
-func (d *driver) checkStranger(state *fsm.State, s *fsm.Switch) fsm.Check {
-	check := fsm.Check{Rule: ruleStranger, OK: true, Input: "no stranger is known"}
-	g := state.Group(s.Group)
-	if g == nil {
-		return check
-	}
-	mark := d.record.strangerOf(state, g)
-	if !mark.Marked() {
-		return check
-	}
-	check.Input = d.record.strangerRisk(s.Group, "")
-	beat := d.presence.Agent(s.FromAddress)
-	if runs := beat.Fresh() && beat.MySQL.Status == 1; !runs && mark.Until == "" && s.Policy != fsm.PolicyAvailable {
-		check.OK, check.Detail = false, strangerRemedy
-	}
-	return check
-}
-
-// strangerProblems reports a group's stranger.
-func (k *Keeper) strangerProblems(state *fsm.State, g *fsm.HostGroup, add func(format string, args ...any)) {
-	switch mark := k.strangerOf(state, g); {
-	case mark.Until != "":
-		add("host group %s: %s acknowledged writes outside the record: a lossless failover needs a recorded replica with %s", g.Name, mark.Hosts, mark.Until)
-	case mark.Marked():
-		add("host group %s: %s acknowledges writes since %s and is not a recorded replica, so no failover is lossless: run `STOP SLAVE IO_THREAD; SET GLOBAL rpl_semi_sync_slave_enabled=0; START SLAVE IO_THREAD` there and correct its my.cnf, or add it to the group with an agent",
-			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339))
-	}
 }

@@ -1,8 +1,7 @@
-package keeper
+package replicas
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -39,7 +38,10 @@ type restartVerdict struct {
 // a plain crash. It skips GTIDs, so that such a replica can never mistake the new transactions for its own.
 func (f restartFacts) judge() restartVerdict {
 	v := restartVerdict{position: f.owed.Union(f.received), compared: true}
-	silent := strings.Join(append(slices.Clone(f.silent), nonEmpty(f.stranger)...), ", ")
+	silent := strings.Join(f.silent, ", ")
+	if f.stranger != "" {
+		silent = strings.TrimPrefix(silent+", "+f.stranger, ", ")
+	}
 	switch {
 	case v.position.Err() != nil:
 		return restartVerdict{doubt: "what its replicas have received cannot be read: " + v.position.Err().Error()}

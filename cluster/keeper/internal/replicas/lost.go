@@ -1,4 +1,4 @@
-package keeper
+package replicas
 
 import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"

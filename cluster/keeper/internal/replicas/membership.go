@@ -1,0 +1,96 @@
+package replicas
+
+import (
+	"slices"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/fsm"
+)
+
+// recordView is the input to all decisions about a group's record.
+type recordView struct {
+	group   *fsm.HostGroup
+	epoch   uint64
+	primary string
+	beats   map[string]fleet.AgentBeat
+	lost    map[string]bool // servers whose agents are lost
+}
+
+func (r *Record) viewRecord(state *fsm.State, g *fsm.HostGroup) recordView {
+	v := recordView{group: g, epoch: state.Epoch(), primary: g.Datasources[g.Writable], beats: map[string]fleet.AgentBeat{}, lost: map[string]bool{}}
+	for _, address := range slices.Concat(g.Datasources, g.ReplicaSet()) {
+		beat := r.Presence.Agent(address)
+		v.beats[address] = beat
+		a := state.Agent(address)
+		v.lost[address] = a != nil && a.Status == fsm.StatusLost && beat.Age >= r.MinSilence
+	}
+	return v
+}
+
+// acted reports whether an agent has acted on the record as of that log index.
+func (v recordView) acted(b fleet.AgentBeat, index uint64) bool {
+	return b.Fresh() && b.SemiSync.Acted.Epoch == v.epoch && b.SemiSync.Acted.Index >= index
+}
+
+// replica is the state that a replica should have in the record, and why.
+func (v recordView) replica(address string) (to, why string) {
+	now, b := v.group.Replica(address), v.beats[address]
+	i := slices.IndexFunc(v.group.Recorded, func(r fsm.Recorded) bool { return r.Address == address })
+	named := slices.Contains(v.group.Datasources, address)
+	follows := b.Fresh() && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Source == v.primary && b.Unfit == "" &&
+		(b.Receiving || v.group.Shortfall.Holds()) // R29: replicas stop receiving from a primary that is behind
+	// Record an old primary before it follows. MariaDB takes back events with its own server_id only over an acknowledging
+	// connection, and otherwise skips them.
+	returns := b.Fresh() && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Role == "none" && b.Unfit == "" &&
+		b.SemiSync.Managed && v.group.Committed != 0
+	switch now {
+	case "":
+		switch {
+		case follows:
+			return fsm.ReplicaJoining, "it follows " + v.primary
+		case returns:
+			return fsm.ReplicaJoining, "it is about to follow " + v.primary
+		}
+	case fsm.ReplicaJoining:
+		switch p := v.beats[v.primary]; {
+		case b.Fresh() && b.Unfit != "":
+			return fsm.ReplicaLeaving, b.Unfit
+		case v.mayLeave(address):
+			return fsm.ReplicaLeaving, itsAgentIsLost
+		case follows && p.Fresh() && p.ReplicaVersion >= v.group.Recorded[i].Index && slices.Contains(p.ReplicaSet, address): // R17
+			return fsm.ReplicaMember, "the agent of " + v.primary + " has stored the set with it"
+		}
+	case fsm.ReplicaMember:
+		switch {
+		case b.Fresh() && b.Unfit != "":
+			return fsm.ReplicaLeaving, b.Unfit
+		case v.mayLeave(address):
+			return fsm.ReplicaLeaving, itsAgentIsLost
+		}
+	case fsm.ReplicaLeaving:
+		switch {
+		case follows:
+			return fsm.ReplicaJoining, "it follows " + v.primary + " again"
+		case v.acted(b, v.group.Recorded[i].Index) && b.SemiSync.Known && !b.SemiSync.Replica: // R20
+			return "", "it confirmed that it acknowledges nothing"
+		case v.hasLeft(address, v.group.Recorded[i].Index) != "":
+			return "", "its agent is lost, it is not connected to " + v.primary + ", and " + v.hasLeft(address, v.group.Recorded[i].Index) + " has all that it can have acknowledged"
+		}
+	}
+	return now, ""
+}
+
+const itsAgentIsLost = "its agent is lost, and others have all that was written"
+
+// NotMember is why a replica that is not a member cannot be the primary (R17).
+func NotMember(state string) string {
+	switch state {
+	case fsm.ReplicaMember:
+		return ""
+	case fsm.ReplicaJoining:
+		return "it is joining the recorded replicas: the primary's agent has not stored the set with it yet"
+	case fsm.ReplicaLeaving:
+		return "it is leaving the recorded replicas"
+	}
+	return "it is not a recorded replica"
+}
