@@ -44,6 +44,7 @@ var layers = []layer{
 	room("configs", rooms+"fleet"),
 	room("freeze", rooms+"fleet"),
 	room("replicas", rooms+"fleet"),
+	room("switching", rooms+"fleet", rooms+"replicas"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},

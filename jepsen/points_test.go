@@ -14,7 +14,7 @@ import (
 // orders of an agent, one for those of a proxy.
 const (
 	fileStates      = "fsm/switch.go"
-	fileDriver      = "cluster/keeper/drive.go"
+	fileDriver      = "cluster/keeper/internal/switching/driver.go"
 	fileAgent       = "agent/handlers.go"
 	filePeers       = "agent/peers.go"
 	fileAgentMemory = "agent/agent.go"

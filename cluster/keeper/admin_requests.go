@@ -1,12 +1,15 @@
 package keeper
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/directory"
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
@@ -113,4 +116,36 @@ func (k *Keeper) agentList(ctx context.Context, c *rpc.Request[api.AgentListRequ
 	}
 	agents, next, err := feature.Page(k.viewAgents(state), c.Body.Page, func(a api.Agent) string { return a.Address })
 	return api.AgentListAnswer{Agents: agents, Next: next}, err
+}
+
+func (k *Keeper) switchList(ctx context.Context, c *rpc.Request[api.SwitchListRequest]) (api.SwitchListAnswer, error) {
+	state, err := feature.Read(ctx, k.env, c)
+	if err != nil {
+		return api.SwitchListAnswer{}, err
+	}
+	rows := slices.DeleteFunc(state.Switches(), func(s *fsm.Switch) bool {
+		return c.Body.HostGroup != "" && s.Group != c.Body.HostGroup
+	})
+	slices.SortFunc(rows, func(a, b *fsm.Switch) int { return cmp.Compare(b.Number, a.Number) })
+	rows, next, err := feature.Page(rows, c.Body.Page, func(s *fsm.Switch) string { return s.ID })
+	if err != nil {
+		return api.SwitchListAnswer{}, err
+	}
+	answer := api.SwitchListAnswer{Switches: []api.Switch{}, Next: next}
+	for _, s := range rows {
+		answer.Switches = append(answer.Switches, k.viewSwitch(state, s))
+	}
+	return answer, nil
+}
+
+func (k *Keeper) switchShow(ctx context.Context, c *rpc.Request[api.SwitchRef]) (api.Switch, error) {
+	state, err := feature.Read(ctx, k.env, c)
+	if err != nil {
+		return api.Switch{}, err
+	}
+	s := state.Switch(c.Body.ID)
+	if s == nil {
+		return api.Switch{}, api.Errorf(api.KeyMissing, "no switch %q: `zeroctl switch list` shows them", c.Body.ID)
+	}
+	return k.viewSwitch(state, s), nil
 }

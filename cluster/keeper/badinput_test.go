@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -40,7 +41,7 @@ func TestBadInputServerTwice(t *testing.T) {
 	}
 }
 
-func brisk() tuning { return tuning{waits: func(w *waits) { w.grace = 1e8 }} }
+func brisk() tuning { return tuning{waits: func(w *switching.Waits) { w.Grace = 1e8 }} }
 
 // The server behind the candidate's address is another one than was named.
 func TestBadInputCandidateWithAnotherServerID(t *testing.T) {

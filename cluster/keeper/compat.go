@@ -37,3 +37,8 @@ func (k *Keeper) AgentHeartbeatProcessor(ctx context.Context, c *rpc.Request[api
 func (k *Keeper) ConfigFetchProcessor(ctx context.Context, c *rpc.Request[api.ConfigFetchRequest]) (rpc.Text, error) {
 	return k.configs.Fetch(ctx, c)
 }
+
+// ClusterDatasourcesSwitchProcessor requests a switch and answers when the switch ends.
+func (k *Keeper) ClusterDatasourcesSwitchProcessor(ctx context.Context, c *rpc.Request[api.ClusterDatasourcesSwitchRequest]) (rpc.None, error) {
+	return k.switches.ClusterDatasourcesSwitch(ctx, c)
+}

@@ -165,7 +165,7 @@ func TestOverloadedPrimaryStays(t *testing.T) {
 	if state := f.state(); len(state.Switches()) != 0 || state.Group("orders").Writable != 0 || state.Group("orders").Generation != 0 {
 		t.Errorf("it was failed over, or recorded: %+v", state.Switches())
 	}
-	if last := k.refusals.of("orders"); last == nil || !strings.Contains(last.Error, "does not say that mysqld is dead") {
+	if last := k.switches.LastRefusal("orders"); last == nil || !strings.Contains(last.Error, "does not say that mysqld is dead") {
 		t.Errorf("what was refused last: %+v", last)
 	}
 }

@@ -58,7 +58,7 @@ func TestFeatureServesAndLeads(t *testing.T) {
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- k.Run(ctx) }()
-	eventually(t, "the feature leads in the keeper's term", func() bool { return s.began.Load() != 0 && s.began.Load() == k.term.Load() })
+	eventually(t, "the feature leads in the keeper's term", func() bool { return s.began.Load() != 0 && s.began.Load() == k.term.current() })
 	cancel()
 	if err := <-done; s.ended.Load() != s.began.Load() {
 		t.Errorf("Run returned %v before Lead did", err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -26,7 +27,7 @@ func TestForwardAfterCommit(t *testing.T) {
 	tests := []struct {
 		name  string
 		fail  func(f *rig)
-		waits func(w *waits)
+		waits func(w *switching.Waits)
 		state string // whose note says it
 		says  string
 		more  func(t *testing.T, f *rig)
@@ -65,7 +66,7 @@ func TestForwardAfterCommit(t *testing.T) {
 				})
 			}},
 		{name: "a proxy does not answer SwitchProxyDatasource", state: fsm.StateSwitching, says: "1 proxies switched; not yet: proxy p1",
-			waits: func(w *waits) { w.point = 100 * time.Millisecond },
+			waits: func(w *switching.Waits) { w.Point = 100 * time.Millisecond },
 			fail: func(f *rig) {
 				p := f.proxies[0]
 				p.on(api.SwitchProxyDatasource, func(ctx context.Context, g given) (any, error) {
@@ -92,7 +93,7 @@ func TestForwardAfterCommit(t *testing.T) {
 				}
 			}},
 		{name: "a proxy does not answer RecoverWritingProxyDatasource", state: fsm.StateRecovering, says: "1 proxies write again; not yet: proxy p2",
-			waits: func(w *waits) { w.inform = 100 * time.Millisecond },
+			waits: func(w *switching.Waits) { w.Inform = 100 * time.Millisecond },
 			fail:  func(f *rig) { f.proxies[1].on(api.RecoverWritingProxyDatasource, silent) },
 			more: func(t *testing.T, f *rig) {
 				if grant := only(t, f.proxies[1].beat()); !grant.Open || grant.Primary.Address != db1 {
@@ -100,7 +101,7 @@ func TestForwardAfterCommit(t *testing.T) {
 				}
 			}},
 		{name: "a proxy is away", state: fsm.StateSwitching, says: "1 proxies switched; not yet: proxy p2",
-			waits: func(w *waits) { w.point, w.inform = 100*time.Millisecond, 100*time.Millisecond },
+			waits: func(w *switching.Waits) { w.Point, w.Inform = 100*time.Millisecond, 100*time.Millisecond },
 			fail: func(f *rig) {
 				a, p := f.agents[1], f.proxies[1]
 				a.on(api.WaitPosition, func(ctx context.Context, g given) (any, error) {
@@ -112,14 +113,14 @@ func TestForwardAfterCommit(t *testing.T) {
 		{name: "a replica cannot follow", state: fsm.StateRepointing, says: "1 replicas follow " + db1 + "; not yet, their agents go on: " + db2,
 			fail: func(f *rig) { f.agents[2].on(api.FollowDatasource, refuses(api.BinlogInconsistent, "errant")) }},
 		{name: "a replica's agent is away", state: fsm.StateRepointing, says: db2 + ": call FollowDatasource",
-			waits: func(w *waits) { w.grace = 100 * time.Millisecond },
+			waits: func(w *switching.Waits) { w.Grace = 100 * time.Millisecond },
 			fail:  func(f *rig) { f.agents[2].stop(); f.agents[2].disconnected() }},
 		{name: "a replica follows when it is asked once more", state: fsm.StateRepointing, says: "2 replicas follow",
 			fail: func(f *rig) { f.agents[2].on(api.FollowDatasource, f.agents[2].untilNth(2, api.MySQLUnreachable)) }},
 		{name: "the old primary follows late", state: fsm.StateRepointing, says: "2 replicas follow",
 			fail: func(f *rig) { f.agents[0].on(api.FollowDatasource, f.agents[0].untilNth(3, api.NotReady)) }},
 		{name: "the old primary does not answer", state: fsm.StateRepointing, says: db0,
-			waits: func(w *waits) { w.role, w.repoint = 100*time.Millisecond, 100*time.Millisecond },
+			waits: func(w *switching.Waits) { w.Role, w.Repoint = 100*time.Millisecond, 100*time.Millisecond },
 			fail:  func(f *rig) { f.agents[0].on(api.FollowDatasource, silent) }},
 	}
 	for _, test := range tests {
@@ -148,7 +149,7 @@ func TestForwardAfterCommit(t *testing.T) {
 // TestSlowProxyDoesNotHoldTheOthers: the others recover while one is not
 // pointed yet.
 func TestSlowProxyDoesNotHoldTheOthers(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{waits: func(w *waits) { w.point = 50 * time.Millisecond }})
+	f := world(t, 1, plainDocument, tuning{waits: func(w *switching.Waits) { w.Point = 50 * time.Millisecond }})
 	f.proxies[0].on(api.SwitchProxyDatasource, silent)
 	entered, release := f.proxies[0].block(api.RecoverWritingProxyDatasource)
 	defer release()

@@ -7,13 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // TestGrantsDuringSwitch looks, at each order, at what the heartbeats of the
 // same moment say (R4).
 func TestGrantsDuringSwitch(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{waits: func(w *waits) { w.ahead = time.Minute }})
+	f := world(t, 1, plainDocument, tuning{waits: func(w *switching.Waits) { w.Ahead = time.Minute }})
 	type seen struct{ proxy, primary, candidate api.Grant }
 	var mu sync.Mutex
 	grants := map[string]seen{}

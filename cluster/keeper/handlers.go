@@ -1,8 +1,6 @@
 package keeper
 
 import (
-	"encoding/json"
-	"fmt"
 	"slices"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -15,7 +13,6 @@ import (
 func (k *Keeper) handlerTable() wire.Handlers {
 	return wire.Handlers{
 		// proxies
-		api.ClusterDatasourcesSwitch: rpc.Handle(k.ClusterDatasourcesSwitchProcessor, []string{"hostGroup", "fromIndex", "toIndex", "reason"}, api.RoleProxy, api.RoleOperator),
 		// operators
 		api.ClusterView:    rpc.Handle(k.clusterView, nil, api.RoleOperator),
 		api.MemberList:     rpc.Handle(k.memberList, nil, api.RoleOperator),
@@ -24,16 +21,10 @@ func (k *Keeper) handlerTable() wire.Handlers {
 		api.GroupList:      rpc.Handle(k.groupList, nil, api.RoleOperator),
 		api.ProxyList:      rpc.Handle(k.proxyList, nil, api.RoleOperator),
 		api.AgentList:      rpc.Handle(k.agentList, nil, api.RoleOperator),
-		api.SwitchStart:    rpc.Handle(k.switchStart, []string{"hostGroup", "toIndex", "reason"}, api.RoleOperator),
 		api.SwitchList:     rpc.Handle(k.switchList, nil, api.RoleOperator),
 		api.SwitchShow:     rpc.Handle(k.switchShow, []string{"id"}, api.RoleOperator),
-		api.SwitchAbort:    rpc.Handle(k.switchAbort, []string{"id", "reason"}, api.RoleOperator),
 		api.SnapshotSave:   rpc.Handle(k.snapshotSave, nil, api.RoleOperator),
 
-		api.GroupMaintenance: rpc.Handle(k.groupMaintenance, []string{"hostGroup", "on"}, api.RoleOperator),
-		api.BrakeSet:         rpc.Handle(k.brakeSet, []string{"on"}, api.RoleOperator),
-		api.SwitchAck:        rpc.Handle(k.switchAck, []string{"id"}, api.RoleOperator),
-		api.SwitchDryRun:     rpc.Handle(k.switchDryRun, []string{"hostGroup", "toIndex", "reason"}, api.RoleOperator),
 		// any keeper, leader or not
 		api.NodeStatus:     rpc.Handle(k.nodeStatus, nil),
 		api.KeeperDiscover: rpc.Handle(k.keeperDiscover, []string{"memberId"}, api.RoleKeeper),
@@ -56,18 +47,4 @@ func owned(req *wire.Request, who wire.Principal) *wire.Request {
 		}
 	}
 	return &own
-}
-
-// notLeader is a follower's answer.
-func notLeader(hint api.LeaderHint) error {
-	data, err := json.Marshal(hint)
-	if err != nil {
-		return fmt.Errorf("encode leader: %w", err)
-	}
-	return &api.Error{Code: api.NotLeader, Msg: "ask the leader " + hint.Address, Data: string(data)}
-}
-
-// stamped is the metadata of an order.
-func stamped(stamp api.Stamp, switchID string) wire.Meta {
-	return wire.Meta{{Key: api.MetaStamp, Value: stamp.String()}, {Key: api.MetaSwitchID, Value: switchID}}
 }

@@ -258,8 +258,8 @@ func TestHooksThatCannotWork(t *testing.T) {
 			t.Errorf("%s: accepted", name)
 		}
 	}
-	for state := range steps {
-		if state != fsm.StateRequested && !slices.Contains(HookSteps, state) {
+	for _, state := range fsm.States() {
+		if s := (fsm.Switch{State: state}); s.IsOpen() && state != fsm.StateRequested && !slices.Contains(HookSteps, state) {
 			t.Errorf("hooks cannot be told of %s", state)
 		}
 	}

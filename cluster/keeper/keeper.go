@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/freeze"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/fsm"
@@ -141,7 +141,6 @@ type Keeper struct {
 
 	name     func() string // of this keeper; never changes
 	memberID func() string
-	waits    waits
 	times    fleet.Timing
 
 	fleet  fleet.Fleet
@@ -149,24 +148,16 @@ type Keeper struct {
 	conns  *fleet.Connections
 	roster *fleet.Roster
 
-	term     atomic.Uint64 // the term whose duties run; 0 on a follower
+	term     term
+	switches *switching.Switches
 	presence *fleet.Presence
 	replicas *replicas.Record
-	applying sync.Map // by switch: the candidate's progress while a failover waits for it
-	accepted sync.Map // switches started with --accept-differences
-	leases   *fleet.Leases
-	proofs   *fleet.Proofs
 	configs  *configs.Publisher
 	freezer  *freeze.Freezer
 
-	mu      sync.Mutex
-	drivers *drivers // of the running term, nil when this keeper does not lead
+	saving sync.Mutex // held while a snapshot is sent to an operator
 
-	backlog atomic.Int32 // number of running background tasks
-	saving  sync.Mutex   // held while a snapshot is sent to an operator
-
-	refusals refusals // of switches that never began
-	hooks    *hooks.Delivery
+	hooks *hooks.Delivery
 }
 
 // New returns a Keeper that answers requests at once. Run starts the leader's duties.
@@ -176,7 +167,7 @@ func New(cfg Config) (*Keeper, error) {
 		return nil, err
 	}
 	k := &Keeper{
-		cfg: cfg, log: cfg.Logger, waits: defaultWaits, times: cfg.timing(),
+		cfg: cfg, log: cfg.Logger, times: cfg.timing(),
 		name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		memberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}
@@ -184,22 +175,26 @@ func New(cfg Config) (*Keeper, error) {
 		Store: cfg.Store, Log: k.log, Name: k.name, MemberID: k.memberID, Members: cfg.Group.Members, Leader: cfg.Leadership.Leader,
 		Leads: k.leads, CallAt: cfg.Peer.CallAt, Now: cfg.Now, Agents: agentsLink{k}, Fleet: k.viewFleet,
 	}
-	k.fleet = fleet.New(k.env, k.times, k.term.Load)
-	k.conns, k.presence, k.proofs, k.leases, k.roster = k.fleet.Connections, k.fleet.Presence, k.fleet.Proofs, k.fleet.Leases, k.fleet.Roster
+	k.fleet = fleet.New(k.env, k.times, k.term.current)
+	k.conns, k.presence, k.roster = k.fleet.Connections, k.fleet.Presence, k.fleet.Roster
 	k.env.Resume = k.roster.Resume
 	k.hooks = hooks.New(k.env, cfg.Hooks)
 	k.configs = configs.New(configs.Needs{
-		Env: k.env, Times: k.times, Dev: cfg.Dev, Roster: k.roster, Connections: k.conns, Settled: cfg.Store.Settled, Background: k.background,
+		Env: k.env, Times: k.times, Dev: cfg.Dev, Roster: k.roster, Connections: k.conns, Settled: cfg.Store.Settled, Background: k.term.background,
 	})
-	k.freezer = freeze.New(freeze.Needs{Env: k.env, Times: k.times, Presence: k.presence, Term: k.term.Load, Foreign: foreignOf(cfg.Group)})
+	k.freezer = freeze.New(freeze.Needs{Env: k.env, Times: k.times, Presence: k.presence, Term: k.term.current, Foreign: foreignOf(cfg.Group)})
 	k.replicas = replicas.New(replicas.Needs{Env: k.env, Times: k.times, Presence: k.presence, Connections: k.conns})
+	k.switches = switching.New(switching.Needs{
+		Env: k.env, Times: k.times, Waits: switching.DefaultWaits, Entries: cfg.Store, Replicas: k.replicas, Hooks: k.hooks,
+		Presence: k.fleet.Presence, Connections: k.fleet.Connections, Roster: k.fleet.Roster, Leases: k.fleet.Leases, Proofs: k.fleet.Proofs,
+	})
 	k.server = k.fleet.Serve(fleet.Observers{Stamps: k.freezer, Replicas: k.replicas, Configs: k.configs})
 	k.handlers = k.handlerTable()
 	var err error
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
 		return nil, err
 	}
-	for _, f := range append(features(k.env), k.server, k.replicas, k.freezer, k.configs, k.hooks, k.monitor) {
+	for _, f := range append(features(k.env), k.server, k.switches, k.replicas, k.freezer, k.configs, k.hooks, k.monitor) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err
@@ -224,18 +219,6 @@ func (k *Keeper) Monitor() *monitor.Feature { return k.monitor }
 // Run drives the fleet whenever this keeper leads, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
 	return k.cfg.Leadership.Lead(ctx, k.lead)
-}
-
-// leads fails unless this keeper leads and its duties run.
-func (k *Keeper) leads() error {
-	if k.term.Load() != 0 {
-		return nil
-	}
-	hint := k.cfg.Leadership.Leader()
-	if hint.ID == "" || hint.ID == k.memberID() {
-		return api.Errorf(api.NoLeader, "no leader: the keepers are electing one, try again")
-	}
-	return notLeader(hint)
 }
 
 // Connected is called after Hello. It registers a proxy's or agent's command connection, which carries orders. A newer

@@ -33,7 +33,7 @@ func TestMaintenanceHoldsTheDetector(t *testing.T) {
 	wantCode(t, "a proxy's request", f.proxyAsks(fsm.KindFailover, api.AnyIndex), api.Maintenance)
 	k := f.leader().keeper.Load()
 	eventually(t, "the detector was refused", func() bool {
-		last := k.refusals.of("orders")
+		last := k.switches.LastRefusal("orders")
 		return last != nil && last.By == "detector" && last.Code == api.Maintenance
 	})
 	g := f.group()

@@ -114,14 +114,11 @@ func (c *collector) group(out samples, state *fsm.State, g *fsm.HostGroup) {
 
 func (c *collector) writesBlocked(out samples, state *fsm.State, g *fsm.HostGroup) {
 	k := c.keeper
-	e := k.evidenceOf(state, g)
-	gone, _ := e.gone()
-	beat := k.presence.Agent(g.Datasources[g.Writable])
-	readOnly := beat.ReadOnly && !beat.Silent || e.closed*2 > e.proxies
+	primary := k.switches.Survey.Diagnose(state, g)
 	for reason, on := range map[string]bool{
-		"gone":        gone,
-		"unreachable": !gone && k.cutOff(state, g),
-		"read_only":   !gone && readOnly && g.Open(), // a switch or a freeze makes the primary read-only on purpose
+		"gone":        primary.Gone,
+		"unreachable": !primary.Gone && k.switches.Survey.CutOff(state, g),
+		"read_only":   !primary.Gone && primary.ReadOnly && g.Open(), // a switch or a freeze makes the primary read-only on purpose
 		"no_ack":      k.replicas.Stuck(state, g) != "",
 	} {
 		out.flag(metricWritesBlocked, on, g.Name, reason)
@@ -140,7 +137,7 @@ func (c *collector) failoverRefused(out samples, state *fsm.State, g *fsm.HostGr
 		"maintenance":    g.Maintenance.Active(now),
 		"unacknowledged": pending != "",
 		"cooldown":       last != nil && last.Kind == fsm.KindFailover && g.CooldownLeft(now) > 0,
-		"obstacle":       enabled && len(c.keeper.obstacles(state, g)) > 0,
+		"obstacle":       enabled && len(c.keeper.switches.Survey.Obstacles(state, g)) > 0,
 	} {
 		out.flag(metricFailoverRefused, on, g.Name, reason)
 	}

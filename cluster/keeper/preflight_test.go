@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -106,7 +107,7 @@ func TestPreflight(t *testing.T) {
 			if test.content == "" {
 				test.content = plainDocument
 			}
-			f := world(t, 1, test.content, tuning{waits: func(w *waits) { w.grace = 1e8 }})
+			f := world(t, 1, test.content, tuning{waits: func(w *switching.Waits) { w.Grace = 1e8 }})
 			test.before(f)
 			f.tape.clear()
 			s := f.ended(f.startSwitch(1))

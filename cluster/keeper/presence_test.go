@@ -184,7 +184,7 @@ func TestEachTermStartsAfresh(t *testing.T) {
 	if beat := k.fleet.Presence.Agent(db0); beat.Heard || beat.Age > time.Since(began) {
 		t.Errorf("heard: %v, %v ago", beat.Heard, beat.Age)
 	}
-	if k.term.Load() != 0 || k.startDriver("x") || k.background(func(context.Context, uint64) {}) {
+	if k.term.current() != 0 || k.term.background(func(context.Context, uint64) {}) {
 		t.Error("work is taken after the term")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -44,7 +45,7 @@ func (r *rows) ProposeRowInTerm(ctx context.Context, term uint64, row ...fsm.Com
 // the log together with the fence.
 func TestCommitBringsTheLease(t *testing.T) {
 	var store *rows
-	f := world(t, 1, plainDocument, tuning{config: func(c *Config) { store = &rows{Store: c.Store, released: make(chan struct{})}; c.Store = store }, waits: func(w *waits) { w.ahead = time.Minute }})
+	f := world(t, 1, plainDocument, tuning{config: func(c *Config) { store = &rows{Store: c.Store, released: make(chan struct{})}; c.Store = store }, waits: func(w *switching.Waits) { w.Ahead = time.Minute }})
 	k := f.leader().keeper.Load()
 	candidate := f.agents[1]
 	type brought struct {

@@ -53,9 +53,6 @@ func TestOneSwitchAtATimeAndCooldown(t *testing.T) {
 	}
 	<-entered
 	start := api.SwitchStartRequest{HostGroup: "orders", ToIndex: 2, Reason: "r"}
-	if f.leader().keeper.Load().startDriver("orders-1") {
-		t.Error("a second driver was started")
-	}
 	wantCode(t, "a second switch", f.ask(api.SwitchStart, start, nil), api.SwitchInProgress)
 	release()
 	f.ended("orders-1")

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/cluster"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
@@ -50,7 +51,7 @@ type member struct {
 // tuning is what a test changes of a keeper before it runs.
 type tuning struct {
 	config func(*Config)
-	waits  func(*waits)
+	waits  func(*switching.Waits)
 }
 
 // startMember starts a keeper alone in memory, or one of a group with data
@@ -151,10 +152,10 @@ func (m *member) replaceKeeper() {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	k.waits = waits{grace: 2 * time.Second, role: 2 * time.Second, point: 2 * time.Second, inform: 2 * time.Second, restore: 3 * time.Second, repoint: 2 * time.Second, sweep: 50 * time.Millisecond, ahead: 5 * time.Millisecond}
+	k.switches.Waits = switching.Waits{Grace: 2 * time.Second, Role: 2 * time.Second, Point: 2 * time.Second, Inform: 2 * time.Second, Restore: 3 * time.Second, Repoint: 2 * time.Second, Sweep: 50 * time.Millisecond, Ahead: 5 * time.Millisecond}
 	k.replicas.MinSilence = 0
 	if m.tuning.waits != nil {
-		m.tuning.waits(&k.waits)
+		m.tuning.waits(&k.switches.Waits)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var run sync.WaitGroup

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -14,7 +15,7 @@ import (
 func TestRollbackDoesNotWaitForADeadPrimary(t *testing.T) {
 	t.Parallel()
 	const long = time.Minute
-	f := world(t, 1, plainDocument, tuning{waits: func(w *waits) { brief(w); w.restore = long }})
+	f := world(t, 1, plainDocument, tuning{waits: func(w *switching.Waits) { brief(w); w.Restore = long }})
 	f.agents[0].on(api.FenceDatasource, says(api.AgentState{Dead: true}))
 	f.agents[0].on(api.RestoreDatasource, silent)
 	f.agents[2].set(func(a *actor) { a.received = "0-1-100" })
@@ -33,7 +34,7 @@ func TestRollbackDoesNotWaitForADeadPrimary(t *testing.T) {
 func TestRollbackTakesDeadForAnAnswer(t *testing.T) {
 	t.Parallel()
 	const long = time.Minute
-	f := world(t, 1, plainDocument, tuning{waits: func(w *waits) { brief(w); w.restore = long }})
+	f := world(t, 1, plainDocument, tuning{waits: func(w *switching.Waits) { brief(w); w.Restore = long }})
 	f.agents[0].on(api.RestoreDatasource, refuses(api.ServerDead, "it is dead"))
 	f.agents[1].on(api.WaitPosition, refuses(api.BinlogInconsistent, "it is errant"))
 	begin := time.Now()

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -87,9 +88,9 @@ func (f *rig) refusesLast(code api.Code, msg string) answer {
 }
 
 // brief are waits for tests in which somebody does not answer.
-func brief(w *waits) {
+func brief(w *switching.Waits) {
 	const short = 500 * time.Millisecond
-	*w = waits{grace: short, role: short, point: short, inform: short, restore: short, repoint: short, sweep: short}
+	*w = switching.Waits{Grace: short, Role: short, Point: short, Inform: short, Restore: short, Repoint: short, Sweep: short}
 }
 
 // wantUndone holds what follows a failure: the old primary is writable, the

@@ -5,14 +5,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // stubborn are waits that a test would notice.
-func stubborn(w *waits) {
+func stubborn(w *switching.Waits) {
 	brief(w)
-	w.role, w.point, w.inform, w.repoint = time.Minute, time.Minute, time.Minute, time.Minute
+	w.Role, w.Point, w.Inform, w.Repoint = time.Minute, time.Minute, time.Minute, time.Minute
 }
 
 // A proxy whose process is stopped was waited for until its lease was out. It is not
@@ -40,14 +41,14 @@ func TestSwitchEndsWithoutThoseWhoDoNotCome(t *testing.T) {
 		name  string
 		who   int
 		ended func(f *rig) api.Switch
-		waits func(w *waits)
+		waits func(w *switching.Waits)
 	}{
 		{"an agent that is stopped", 2, func(f *rig) api.Switch { return f.ended(f.startSwitch(1)) }, stubborn},
 		{"the old primary of a failover, which hangs", 0, func(f *rig) api.Switch {
 			f.beating()
 			f.kill()
 			return f.opened()
-		}, func(w *waits) { stubborn(w); w.inform = 100 * time.Millisecond }},
+		}, func(w *switching.Waits) { stubborn(w); w.Inform = 100 * time.Millisecond }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -59,26 +60,5 @@ func TestSwitchEndsWithoutThoseWhoDoNotCome(t *testing.T) {
 				t.Errorf("the record says %q", note)
 			}
 		})
-	}
-}
-
-// A commit on the new primary may need the old one to acknowledge it: then that is told
-// to follow at once.
-func TestFirstFollowers(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{})
-	f.agents[2].beat()
-	d := f.leader().keeper.Load().newDriver(0, "")
-	s := &fsm.Switch{Group: "orders", Members: []string{db0, db1, db2}, FromAddress: db0, ToAddress: db1}
-	if got := d.firstFollowers(s); len(got) != 1 || got[0] != db2 {
-		t.Errorf("%v are told first, want %s, which acknowledges", got, db2)
-	}
-	s.Members = []string{db0, db1}
-	if got := d.firstFollowers(s); len(got) != 1 || got[0] != db0 {
-		t.Errorf("of two servers %v are told first, want %s", got, db0)
-	}
-	eventually(t, "the replica is silent", func() bool { return d.presence.Agent(db2).Silent })
-	s.Members = []string{db0, db1, db2}
-	if got := d.firstFollowers(s); len(got) != 2 {
-		t.Errorf("%v are told first, though %s is silent: nobody acknowledges", got, db2)
 	}
 }

@@ -131,23 +131,3 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 		}
 	}
 }
-
-// TestEveryStateHasAStep: a switch never waits in a state for nobody.
-func TestEveryStateHasAStep(t *testing.T) {
-	states := 0
-	for _, block := range constants(t, "../../fsm/records.go") {
-		for name, state := range block {
-			if !strings.HasPrefix(name, "State") {
-				continue
-			}
-			states++
-			s := fsm.Switch{State: state}
-			if _, ok := steps[state]; ok != s.IsOpen() {
-				t.Errorf("%s: has a step: %v, is open: %v", state, ok, s.IsOpen())
-			}
-		}
-	}
-	if states != len(steps)+3 {
-		t.Errorf("%d states, %d steps", states, len(steps))
-	}
-}

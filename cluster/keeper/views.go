@@ -3,11 +3,12 @@ package keeper
 import (
 	"cmp"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -25,9 +26,6 @@ func (k *Keeper) viewProxies(state *fsm.State) []api.Proxy {
 	}
 	return list
 }
-
-// unfenceable is the alarm for a primary that never had an agent.
-const unfenceable = "no agent was ever seen beside it: nothing can fence it, so it is never failed over; start a zeroagent"
 
 func ageOf(c fleet.Contact) int64 {
 	if !c.Heard {
@@ -64,7 +62,7 @@ func (k *Keeper) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 	view.HungAfterMS = time.Duration(g.Settings.HungAfter).Milliseconds()
 	view.Frozen, view.Thawed = g.Frozen, g.Thawed
 	var says []string
-	if g.IsFrozen() && k.term.Load() != 0 {
+	if g.IsFrozen() && k.term.current() != 0 {
 		view.Waits, says = k.freezer.Progress(state, g)
 	}
 	for i, address := range g.Datasources {
@@ -80,10 +78,10 @@ func (k *Keeper) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 			}
 		}
 		if i == g.Writable && member.Agent == "none" {
-			member.Alarm = unfenceable
+			member.Alarm = switching.Unfenceable
 		}
 		if i != g.Writable && g.OpenSwitch == "" {
-			member.Differences = k.differences(state, g, view.Primary, address)
+			member.Differences = k.switches.Survey.Differences(state, g, view.Primary, address)
 		}
 		view.Datasources = append(view.Datasources, member)
 	}
@@ -179,7 +177,7 @@ func (k *Keeper) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 		view.Votes = append(view.Votes, vote)
 	}
 	if view.Open {
-		view.Progress = strings.TrimPrefix(k.progress(s.ID), ": ")
+		view.Progress = k.switches.Progress(s.ID)
 	}
 	k.viewNight(&view, state, s)
 	return view
@@ -204,7 +202,7 @@ func (k *Keeper) problems(state *fsm.State, members []api.Member) []string {
 	for _, p := range k.viewProxies(state) {
 		row := state.Proxy(p.Cluster, p.ID)
 		switch {
-		case row != nil && k.term.Load() != 0 && k.roster.Missing(row):
+		case row != nil && k.term.current() != 0 && k.roster.Missing(row):
 			add("proxy %s is missing since %s: start it, or take it off the list with `zeroctl proxy unregister %s --reason TEXT`", p.ID, display.Time(row.Since).Format(time.RFC3339), p.ID)
 		case p.Status == api.StatusReady && p.ConfError != "":
 			add("proxy %s is not up, it cannot use the configuration: %s", p.ID, p.ConfError)
@@ -212,7 +210,7 @@ func (k *Keeper) problems(state *fsm.State, members []api.Member) []string {
 			add("proxy %s is %s", p.ID, p.Status)
 		case p.ConfError != "":
 			add("proxy %s refused a configuration: %s", p.ID, p.ConfError)
-		case !p.Connected && k.term.Load() != 0: // only the leader knows
+		case !p.Connected && k.term.current() != 0: // only the leader knows
 			add("proxy %s is not connected to the leader", p.ID)
 		}
 		if live := state.LiveConfig(p.Cluster); live != nil && p.Status == api.StatusUp && p.ConfError == "" && p.ConfVersion != live.ConfigID {
@@ -226,12 +224,16 @@ func (k *Keeper) problems(state *fsm.State, members []api.Member) []string {
 		k.obstacleProblems(state, g, add)
 		k.fitProblems(state, g, add)
 		if g.OpenSwitch != "" {
-			add("switch %s of host group %s is open%s", g.OpenSwitch, g.Name, k.progress(g.OpenSwitch))
+			progress := k.switches.Progress(g.OpenSwitch)
+			if progress != "" {
+				progress = ": " + progress
+			}
+			add("switch %s of host group %s is open%s", g.OpenSwitch, g.Name, progress)
 		}
 		for _, m := range view.Datasources {
 			switch {
 			case m.Agent == "none" && m.Index == g.Writable:
-				add("datasource %s is the writable one of host group %s: %s", m.Address, g.Name, unfenceable)
+				add("datasource %s is the writable one of host group %s: %s", m.Address, g.Name, switching.Unfenceable)
 			case m.Agent != fsm.StatusUp:
 				add("datasource %s of host group %s: agent %s", m.Address, g.Name, m.Agent)
 			case k.presence.Agent(m.Address).FellSilent():
@@ -256,4 +258,84 @@ func (k *Keeper) problems(state *fsm.State, members []api.Member) []string {
 func (k *Keeper) serverMute(address string) bool {
 	beat := k.presence.Agent(address)
 	return beat.Heard && beat.Role == "" && beat.MySQL.Status != 1
+}
+
+// viewHold returns an active hold, or nil.
+func viewHold(h fsm.Hold, now time.Time) *api.Hold {
+	if !h.Active(now.UnixNano()) {
+		return nil
+	}
+	view := &api.Hold{By: h.By, Reason: h.Reason, Since: display.Time(h.Since)}
+	if h.Until != 0 {
+		until := display.Time(h.Until)
+		view.Until = &until
+	}
+	return view
+}
+
+func viewPending(g *fsm.HostGroup, now time.Time) *api.PendingAck {
+	id, until := g.AckPending(now.UnixNano())
+	if id == "" {
+		return nil
+	}
+	return &api.PendingAck{Switch: id, Until: display.Time(until)}
+}
+
+// viewHeld adds the holds on a group's automatic switches.
+func (k *Keeper) viewHeld(view *api.Group, state *fsm.State, g *fsm.HostGroup) {
+	now := k.cfg.Now()
+	view.Maintenance, view.Brake = viewHold(g.Maintenance, now), viewHold(state.Brake(), now)
+	view.AckPending, view.CooldownLeftMS = viewPending(g, now), g.CooldownLeft(now.UnixNano()).Milliseconds()
+}
+
+// viewDetail is everything about one group.
+func (k *Keeper) viewDetail(state *fsm.State, g *fsm.HostGroup) *api.GroupDetail {
+	view := &api.GroupDetail{Settings: viewSettings(g.Settings), Refused: k.switches.LastRefusal(g.Name), Proxies: []api.Proxy{}, Agents: []api.Agent{}, Obstacles: k.switches.Survey.Obstacles(state, g), Vetoes: k.hooks.Vetoes()}
+	for id, into := range map[string]**api.Switch{g.OpenSwitch: &view.Open, g.LastSwitch: &view.Last} {
+		if s := state.Switch(id); s != nil {
+			one := k.viewSwitch(state, s)
+			*into = &one
+		}
+	}
+	for _, p := range k.viewProxies(state) {
+		if p.Cluster == g.Cluster {
+			view.Proxies = append(view.Proxies, p)
+		}
+	}
+	for _, a := range k.viewAgents(state) {
+		if slices.Contains(g.Datasources, a.Address) {
+			view.Agents = append(view.Agents, a)
+		}
+	}
+	return view
+}
+
+func viewSettings(s fsm.Settings) api.GroupSettings {
+	ms := func(nanos int64) int64 { return time.Duration(nanos).Milliseconds() }
+	policy := s.Policy
+	if policy == "" {
+		policy = fsm.PolicyLossless
+	}
+	return api.GroupSettings{
+		EnableSwitch: s.EnableSwitch, AutoFailover: s.AutoFailover, Policy: policy, NeedVote: s.NeedVote, VoteRatio: s.VoteRatio, Probes: s.Probes,
+		NeedLoadCheck: s.NeedLoadCheck, SafeLoad: float64(s.SafeLoad) / 1000, NeedBinlogCheck: s.NeedBinlogCheck, SafeBinlogDelay: s.SafeBinlogDelay,
+		BinlogWaitMS: ms(s.BinlogWait), FrequencyMS: ms(s.Cooldown), DrainTimeoutMS: ms(s.DrainTimeout), FenceTimeoutMS: ms(s.FenceTimeout),
+		AutoAckAfterMS: ms(s.AckAfter), SafeLagMS: ms(s.SafeLag), Prefer: s.Prefer, Never: s.Never, AutoClone: s.AutoClone,
+	}
+}
+
+// viewNight adds a switch's warnings, acknowledgement and hook results.
+func (k *Keeper) viewNight(view *api.Switch, state *fsm.State, s *fsm.Switch) {
+	view.Warnings = s.Warnings
+	if s.Acked.By != "" {
+		view.Ack = &api.Ack{By: s.Acked.By, Reason: s.Acked.Reason, Time: display.Time(s.Acked.Time)}
+	}
+	if g := state.Group(s.Group); g != nil && g.Pending.Switch == s.ID {
+		view.AckPending = viewPending(g, k.cfg.Now())
+	}
+	for _, h := range s.Hooks {
+		view.Hooks = append(view.Hooks, api.SwitchHook{
+			Hook: h.Hook, Event: h.Event, OK: h.OK, Note: h.Note, Keeper: h.Keeper, Time: display.Time(h.Time), TookMS: milliseconds(h.Took), Tries: h.Tries,
+		})
+	}
 }

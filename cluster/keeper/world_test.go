@@ -373,3 +373,12 @@ func (a *actor) alarm() string {
 	}
 	return "this server does not receive from its source: connection refused"
 }
+
+// The names of checks, as an operator reads them in a switch's record.
+const (
+	ruleDistinct = "every datasource is a server of its own"
+	ruleFit      = "fit for clients"
+	ruleChoice   = "choice of the new primary"
+	ruleReached  = "proxies reach the candidate"
+	ruleFollowed = "the others can follow the candidate"
+)

@@ -44,7 +44,7 @@ func New(t testing.TB) (*feature.Env, *Store) {
 // Must applies a command that the state machine must accept.
 func (s *Store) Must(c fsm.Command) {
 	s.t.Helper()
-	if _, err := feature.Refused(s.Propose(s.t.Context(), fsm.Header{}, c)); err != nil {
+	if _, err := feature.Refused(s.ProposeInTerm(s.t.Context(), Term, fsm.Header{}, c)); err != nil {
 		s.t.Fatalf("%T: %v", c, err)
 	}
 }

@@ -1,0 +1,118 @@
+package switching
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/fsm"
+)
+
+// ruleChoice is the rule under which the choice of a new primary is recorded.
+const ruleChoice = "choice of the new primary"
+
+// caughtUp reports whether the replica has applied everything it received. Earlier lag then does not count.
+func (c contender) caughtUp() bool {
+	return position.Required(c.applied).Covers(position.Required(c.received))
+}
+
+// passOver drops replicas that are unfit for clients, then lagging replicas. It skips a filter that would leave none.
+func passOver(list []contender, full []int) []int {
+	if fit := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].misfit != "" }); len(fit) > 0 {
+		full = fit
+	}
+	brisk := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].lagging })
+	if len(brisk) == 0 {
+		return full
+	}
+	return brisk
+}
+
+// precedes orders replicas with equal received positions: by preference, the old primary's zone, applied position, then list order.
+func precedes(list []contender, a, b int) int {
+	if order := cmp.Or(list[a].prefer-list[b].prefer, far(list[a])-far(list[b])); order != 0 {
+		return order
+	}
+	applied := func(i int) uint64 { return position.Read(list[i].applied).Count() } // an unreadable position comes last
+	return cmp.Or(cmp.Compare(applied(b), applied(a)), a-b)
+}
+
+func far(c contender) int {
+	if c.near {
+		return 0
+	}
+	return 1
+}
+
+// slowness explains why a replica counts as lagging.
+func (c contender) slowness() string {
+	if c.delay > 0 {
+		return fmt.Sprintf("applies %v late on purpose (MASTER_DELAY), which a failover to it ends", c.delay)
+	}
+	return fmt.Sprintf("was %v behind, more than safe_lag", c.behind)
+}
+
+// String lists the facts that the choice uses.
+func (c contender) String() string {
+	var facts []string
+	if c.excluded != "" {
+		facts = append(facts, "cannot be: "+c.excluded)
+	}
+	if c.received != "" {
+		facts = append(facts, "received "+c.received)
+	}
+	if c.applied != "" && !c.caughtUp() {
+		facts = append(facts, "applied "+c.applied)
+	}
+	if c.zone != "" {
+		facts = append(facts, "zone "+c.zone)
+	}
+	if c.misfit != "" {
+		facts = append(facts, "not fit for clients: "+c.misfit)
+	}
+	if c.lagging || c.delay > 0 {
+		facts = append(facts, c.slowness())
+	}
+	if len(facts) == 0 {
+		facts = append(facts, "nothing is known of it")
+	}
+	return c.address + " (" + strings.Join(facts, ", ") + ")"
+}
+
+// choiceCheck records the choice and its inputs.
+func choiceCheck(list []contender, found choice) fsm.Check {
+	inputs := make([]string, len(list))
+	for i, c := range list {
+		inputs[i] = c.String()
+	}
+	return fsm.Check{Rule: ruleChoice, OK: true, Input: strings.Join(inputs, "; "), Detail: found.address + ": " + found.why}
+}
+
+// reason explains why best was chosen from full, which is not empty.
+func reason(list []contender, eligible, full []int, best int) string {
+	c := list[best]
+	passed := ""
+	for _, i := range eligible {
+		if list[i].misfit != "" && c.misfit == "" {
+			passed += "; " + list[i].address + " was passed over, it is not fit for clients: " + list[i].misfit
+		} else if list[i].lagging && i != best {
+			passed += "; " + list[i].address + " was passed over, it " + list[i].slowness()
+		}
+	}
+	var why string
+	switch {
+	case len(eligible) == 1:
+		why = "the only one that can be"
+	case len(full) == 1 && passed == "":
+		why = "it alone has received most"
+	case !slices.ContainsFunc(full, func(i int) bool { return i != best && list[i].prefer <= c.prefer }):
+		why = "it has all that was received, and is preferred"
+	case c.near && !slices.ContainsFunc(full, func(i int) bool { return i != best && list[i].prefer == c.prefer && list[i].near }):
+		why = "it has all that was received, and is in the zone of the old primary"
+	default:
+		why = "it has all that was received, and has applied most, or is the first of these"
+	}
+	return why + passed
+}

@@ -1,0 +1,93 @@
+package switching
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+)
+
+// dryRun runs the preflight without side effects. It spends no generation, writes no record, starts no cooldown, and
+// only reads from agents.
+func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRequest]) (api.SwitchDryRunAnswer, error) {
+	if err := sw.Env.Leads(); err != nil {
+		return api.SwitchDryRunAnswer{}, err
+	}
+	if c.Body.Reason == "" {
+		return api.SwitchDryRunAnswer{}, api.Errorf(api.BadRequest, "a switch needs a reason: it is what the others will read")
+	}
+	state, err := sw.Env.Store.Linearizable(ctx)
+	if err != nil {
+		return api.SwitchDryRunAnswer{}, err
+	}
+	request := operatorRequest(state, c.Caller.ID, c.Body)
+	answer := api.SwitchDryRunAnswer{HostGroup: request.Group, Kind: request.Kind, FromIndex: request.From, ToIndex: request.To, Checks: []api.Check{}}
+	g := state.Group(request.Group)
+	if g == nil || g.Removed {
+		return api.SwitchDryRunAnswer{}, api.Errorf(api.KeyMissing, "no host group %q: `zeroctl group list` shows them", request.Group)
+	}
+	answer.From = addressAt(g, request.From)
+	if request.Kind == fsm.KindFailover {
+		answer.Candidates = sw.Survey.viewCandidates(g, g.TakesJoining(request.ByOperator, request.Policy))
+	}
+	refuse := func(err error) (api.SwitchDryRunAnswer, error) {
+		answer.Code, answer.Error = api.CodeOf(err)
+		return answer, nil
+	}
+	now := sw.Env.Now().UnixNano()
+	answer.Automatic = sw.Survey.wouldRefuse(state, g, now)
+	answer.VoteRule, answer.VoteAuto = "skipped: operator", sw.Survey.votesNeeded(state, g)
+	if err := sw.Survey.choosing(state, request); err != nil {
+		return refuse(err)
+	}
+	answer.ToIndex, answer.To = request.To, addressAt(g, request.To)
+	s, refusal := state.Preview(request, now)
+	if refusal != nil {
+		return refuse(&api.Error{Code: api.Code(refusal.Code), Msg: refusal.Msg})
+	}
+	answer.Policy, answer.Warnings = s.Policy, s.Warnings
+	if names := sw.Hooks.Vetoes(); len(names) > 0 {
+		answer.Warnings = append(answer.Warnings, "not asked in a dry run: the hooks that may say no, "+strings.Join(names, ", "))
+	}
+	d := sw.newDriver(0, s.ID) // without a term: a preflight proposes nothing
+	d.accepts = c.Body.AcceptDifferences
+	out := d.preflight(ctx, s)
+	for _, check := range out.Checks {
+		answer.Checks = append(answer.Checks, api.Check(check))
+	}
+	if answer.Would = out.to == fsm.StateVoting; !answer.Would {
+		answer.Code, answer.Error = api.Code(out.Code), out.Error
+	}
+	return answer, nil
+}
+
+func addressAt(g *fsm.HostGroup, index int) string {
+	if index < 0 || index >= len(g.Datasources) {
+		return ""
+	}
+	return g.Datasources[index]
+}
+
+// wouldRefuse returns why an automatic failover would be refused now.
+func (v Survey) wouldRefuse(state *fsm.State, g *fsm.HostGroup, now int64) string {
+	if len(g.Datasources) < 2 {
+		return v.nobody(g)
+	}
+	var why []string
+	to := (g.Writable + 1) % len(g.Datasources) // any target will do; obstacles judges the real one
+	if _, refusal := state.Preview(&fsm.RequestSwitch{Group: g.Name, From: g.Writable, To: to, Any: true, Kind: fsm.KindFailover, RequestedBy: "detector"}, now); refusal != nil {
+		why = append(why, refusal.Msg)
+	}
+	return strings.Join(append(why, v.Obstacles(state, g)...), "; ")
+}
+
+// votesNeeded describes the votes that an automatic switch needs.
+func (v Survey) votesNeeded(state *fsm.State, g *fsm.HostGroup) string {
+	if !g.Settings.NeedVote {
+		return "none: need_vote is false"
+	}
+	return fmt.Sprintf("more than %d%% of %d proxies, or all", g.Settings.VoteRatio, len(v.Roster.Active(state, g.Cluster)))
+}

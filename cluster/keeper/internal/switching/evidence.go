@@ -1,0 +1,176 @@
+package switching
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/fsm"
+)
+
+// evidence is what proxies and agents report about a primary.
+type evidence struct {
+	lease   time.Duration
+	probes  int           // consecutive failures needed
+	dead    int           // consecutive heartbeats that reported mysqld dead
+	silent  time.Duration // time since the agent's last heartbeat
+	proxies int           // proxies that are up and heard
+	failing int           // of these, proxies with enough failed probes
+	hearing []string      // replicas that still receive from the primary
+	deaf    []string      // replicas that report receiving nothing from the primary
+	hung    time.Duration // how long the running server has not answered its agent; 0: it answers
+	patient time.Duration // hung_after; 0: no limit
+	stuck   int           // proxies whose probes have failed for hung_after
+	stalled time.Duration // how long no commit has ended, with none waiting for an acknowledgement or lock; 0: commits end
+	quiet   time.Duration // how long no replica has received anything new; 0: no replica reports
+	closed  int           // proxies whose probes find the primary read-only
+	unused  bool          // committed but never opened, so no proxy probes the primary yet
+	zabbix  string        // the Zabbix proxy that has lost the primary's host since the agent fell silent
+	behind  bool          // the restarted primary lacks what replicas have received
+	tieWins bool          // the votes of half the proxies would permit a failover
+}
+
+// gone reports whether the primary is gone, with the reason. An overloaded primary is not gone: its agent, its replicas or
+// most proxies still reach it.
+func (e evidence) gone() (bool, string) {
+	gone, why := e.verdict()
+	if e.zabbix != "" {
+		why += fmt.Sprintf("; Zabbix proxy %s reports its host unavailable", e.zabbix)
+	}
+	return gone, why
+}
+
+func (e evidence) verdict() (bool, string) {
+	switch {
+	case e.dead >= max(e.probes, 1):
+		return true, fmt.Sprintf("its agent says that mysqld is dead (%d heartbeats in a row)", e.dead)
+	case e.behind:
+		return true, "it was restarted, and lacks what its replicas have received"
+	case e.dead > 0:
+		return false, fmt.Sprintf("its agent says that mysqld is dead, in %d of %d heartbeats so far", e.dead, e.probes)
+	case e.silent <= e.lease && e.hangs():
+		return true, fmt.Sprintf("its agent says that mysqld runs, and has answered nothing for %v; the probes of %d of %d proxies fail as long, and no replica hears it", e.hung.Round(time.Millisecond), e.stuck, e.proxies)
+	case e.silent <= e.lease && e.hung > 0:
+		return false, fmt.Sprintf("its agent says that mysqld runs, and has answered nothing for %v (hung_after is %v); %d of %d proxies have not reached it for that long, it is heard by %s", e.hung.Round(time.Millisecond), e.patient, e.stuck, e.proxies, cmp.Or(strings.Join(e.hearing, ", "), "no replica"))
+	case e.silent <= e.lease && e.stalls():
+		return true, fmt.Sprintf("its agent says that no commit has ended for %v, and that none waits for an acknowledgement or a lock; no replica has received anything for as long", e.stalled.Round(time.Millisecond))
+	case e.silent <= e.lease && e.stalled > 0:
+		return false, fmt.Sprintf("its agent says that no commit has ended for %v (hung_after is %v); a replica received something %v ago", e.stalled.Round(time.Millisecond), e.patient, e.quiet.Round(time.Millisecond))
+	case e.silent <= e.lease:
+		return false, fmt.Sprintf("its agent was heard %v ago and does not say that mysqld is dead", e.silent.Round(time.Millisecond))
+	case e.abandoned():
+		return true, fmt.Sprintf("its agent is silent for %v, and %d of %d proxies find it read-only: only that agent could make it writable", e.silent.Round(time.Millisecond), e.closed, e.proxies)
+	case len(e.hearing) > 0:
+		return false, fmt.Sprintf("its agent is silent for %v, but it is heard by %s", e.silent.Round(time.Millisecond), strings.Join(e.hearing, ", "))
+	case e.unused:
+		return true, fmt.Sprintf("it was to be promoted, its agent is silent for %v, and no replica hears it", e.silent.Round(time.Millisecond))
+	case e.failing*2 <= e.proxies && !e.tieBroken() || e.proxies == 0:
+		return false, fmt.Sprintf("its agent is silent for %v, but the probes of only %d of %d proxies fail", e.silent.Round(time.Millisecond), e.failing, e.proxies)
+	}
+	return true, fmt.Sprintf("its agent is silent for %v, the probes of %d of %d proxies fail, and no replica hears it", e.silent.Round(time.Millisecond), e.failing, e.proxies)
+}
+
+// tieBroken reports whether Zabbix and a replica side with the half of the proxies that lost the primary.
+// Zabbix has no vote. A failover that must lose the vote is not started, because its backoff would delay the next one.
+func (e evidence) tieBroken() bool {
+	return e.zabbix != "" && len(e.deaf) > 0 && e.failing*2 == e.proxies && e.tieWins
+}
+
+// zabbixFresh is how long a report counts. A Zabbix proxy reports only changes, and may have died since.
+const zabbixFresh = 2 * time.Minute
+
+// lostByZabbix names a Zabbix proxy that reported one of the hosts unavailable during the agent's silence, or returns "".
+// An earlier report shows only that the Zabbix agent is down.
+func lostByZabbix(hosts []*fsm.MonitorHost, now time.Time, silent time.Duration) (proxy string) {
+	for _, h := range hosts {
+		switch age := now.Sub(display.Time(h.Availability.Since)); {
+		case h.Availability.State == fsm.Available:
+			return ""
+		case h.Availability.State == fsm.Unavailable && age >= 0 && age <= min(silent, zabbixFresh):
+			proxy = h.Proxy
+		}
+	}
+	return proxy
+}
+
+// hangs reports whether a running primary has answered neither its agent nor most proxies for hung_after, and no replica
+// hears it. An overloaded primary still answers sometimes, and is left alone. The failover kills a hung primary before
+// replacing it.
+func (e evidence) hangs() bool {
+	return e.patient > 0 && e.hung >= e.patient && len(e.hearing) == 0 && e.proxies > 0 && e.stuck*2 > e.proxies
+}
+
+// stalls reports whether the primary answers but completes no writes. For hung_after, its agent saw no progress on any
+// commit and no replica received anything. An overloaded primary still makes progress.
+func (e evidence) stalls() bool {
+	return e.patient > 0 && e.stalled >= e.patient && e.quiet >= e.patient
+}
+
+// abandoned reports whether a running primary stays read-only because its agent has been gone for hung_after. After a
+// clean stop of its agent a primary stays writable, and is left alone.
+func (e evidence) abandoned() bool {
+	return e.patient > 0 && e.silent >= max(e.patient, e.lease) && e.closed*2 > e.proxies
+}
+
+// evidenceOf gathers the evidence on a group's primary from heartbeats.
+func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
+	primary := g.Datasources[g.Writable]
+	e := evidence{lease: v.Times.Lease, probes: g.Settings.Probes, unused: g.Step == fsm.StepPromoting, patient: time.Duration(g.Settings.HungAfter)}
+	e.behind = v.Replicas.Shortfall(g) != ""
+	agent := v.Presence.Agent(primary)
+	e.dead, e.silent = agent.DeadBeats, agent.Age
+	if e.silent > e.lease {
+		e.zabbix = lostByZabbix(state.MonitorHostsAt(primary), v.Env.Now(), e.silent)
+		e.tieWins = !g.Settings.NeedVote || g.Settings.VoteRatio < 50
+	}
+	e.hung = time.Duration(max(0, agent.HungMS)) * time.Millisecond
+	e.stalled = time.Duration(max(0, agent.StalledMS)) * time.Millisecond
+	for _, p := range state.Proxies(g.Cluster) {
+		beat := v.Presence.Proxy(p)
+		if p.Status != fsm.StatusUp || !beat.Fresh() {
+			continue
+		}
+		e.proxies++
+		if probe := beat.Probes[g.Name]; probe.Address == primary && probe.ReadOnly {
+			e.closed++
+		}
+		if probe, ok := beat.Probes[g.Name]; ok && probe.Address == primary && probe.Failures >= max(g.Settings.Probes, 1) {
+			e.failing++
+			if probe.LastSuccessMS < 0 || time.Duration(probe.LastSuccessMS)*time.Millisecond+beat.Age >= e.patient {
+				e.stuck++
+			}
+		}
+	}
+	for _, address := range g.Datasources {
+		beat := v.Presence.Agent(address)
+		if address == primary || !beat.Fresh() || beat.Source != primary {
+			continue
+		}
+		if e.quiet == 0 || beat.Unmoved < e.quiet {
+			e.quiet = beat.Unmoved
+		}
+		// An idle connection proves nothing: TCP does not notice a vanished host.
+		if beat.Receiving && (beat.HeardMS < 0 || time.Duration(beat.HeardMS)*time.Millisecond+beat.Age <= v.Times.Lease) {
+			e.hearing = append(e.hearing, address)
+		} else {
+			e.deaf = append(e.deaf, address)
+		}
+	}
+	return e
+}
+
+// Diagnosis is the verdict on a group's primary.
+type Diagnosis struct {
+	Gone     bool
+	Why      string
+	ReadOnly bool // by its agent's word, or by the probes of most proxies
+}
+
+// Diagnose judges a group's primary as the detector does.
+func (v Survey) Diagnose(state *fsm.State, g *fsm.HostGroup) Diagnosis {
+	e, beat := v.evidenceOf(state, g), v.Presence.Agent(g.Datasources[g.Writable])
+	gone, why := e.gone()
+	return Diagnosis{Gone: gone, Why: why, ReadOnly: beat.ReadOnly && !beat.Silent || e.closed*2 > e.proxies}
+}

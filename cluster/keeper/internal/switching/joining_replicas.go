@@ -1,0 +1,118 @@
+package switching
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// promotable reports whether a switch may promote a replica. The replica must be a member (R17), unless the switch takes
+// joining replicas.
+func (v Survey) promotable(s *fsm.Switch, address string) bool {
+	state := v.membership(s.Group, address)
+	return state == fsm.ReplicaMember || state == fsm.ReplicaJoining && v.takesJoining(s)
+}
+
+// takesJoining reports whether a failover may promote a joining replica.
+func (v Survey) takesJoining(s *fsm.Switch) bool {
+	g := v.Env.Store.State().Group(s.Group)
+	return g != nil && failover(s) && g.TakesJoining(s.ByOperator, s.Policy)
+}
+
+// checkMember requires a member as the candidate (R17). A failover that takes a joining replica must prepare every
+// recorded replica. Promises of unprepared agents could keep the old primary writable.
+func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
+	state := d.survey.membership(s.Group, s.ToAddress)
+	check := fsm.Check{Rule: ruleMember, OK: state == fsm.ReplicaMember, Input: s.ToAddress + " is " + cmp.Or(state, "not recorded"), Detail: replicas.NotMember(state)}
+	if state != fsm.ReplicaJoining {
+		return check
+	}
+	if !d.survey.takesJoining(s) {
+		if g := d.Env.Store.State().Group(s.Group); g != nil && failover(s) {
+			check.Detail += d.survey.wayOut(g)
+		}
+		return check
+	}
+	silent := slices.DeleteFunc(d.survey.recorded(s), func(address string) bool {
+		connected := d.Connections.HasAgent(address)
+		return connected
+	})
+	switch {
+	case len(silent) > 0:
+		check.Detail = stillPromises(s.Group, silent)
+	case !propose.Supported(d.Env, &fsm.AdvanceSwitch{Joining: true}):
+		check.Detail += "; an operator's failover may take it when every keeper runs this version"
+	default:
+		check.OK, check.Detail = true, "an operator takes it though the primary's agent has not stored the set with it: every recorded replica is asked to promise that primary nothing"
+	}
+	return check
+}
+
+// stillPromises explains why silent agents prevent the promotion of a joining replica.
+func stillPromises(group string, silent []string) string {
+	return fmt.Sprintf("no replica is a member of the record, and the agent of %s is silent: by its promise the old primary may still be writable. Bring it back, or `zeroctl group drop-replica %s %s` if it is permanently gone", strings.Join(silent, ", "), group, silent[0])
+}
+
+// wayOut returns advice, after a semicolon, when no replica is a member and the primary's agent is silent. A thaw without
+// the primary leads there. Otherwise the result is empty.
+func (v Survey) wayOut(g *fsm.HostGroup) string {
+	joining := slices.ContainsFunc(g.Recorded, func(r fsm.Recorded) bool { return r.State == fsm.ReplicaJoining })
+	if beat := v.Presence.Agent(g.Datasources[g.Writable]); !joining || !beat.Silent || !g.TakesJoining(true, fsm.PolicyAvailable) {
+		return ""
+	}
+	return "; that agent is silent. If its server is lost, this promotes the replica that has most: " + display.FailoverCommand(g.Name)
+}
+
+// unstored describes what promoting a joining replica may lose. It is empty for a member.
+func (d *driver) unstored(s *fsm.Switch, address string) string {
+	if d.survey.membership(s.Group, address) == fsm.ReplicaMember {
+		return ""
+	}
+	return fmt.Sprintf("%s was silent since the host group was thawed: what only that server has, or one that these keepers do not know", s.FromAddress)
+}
+
+// nobody explains why a group has no member replica, and what an operator can do.
+func (v Survey) nobody(g *fsm.HostGroup) string {
+	var why []string
+	for i, address := range g.Datasources {
+		if i != g.Writable {
+			why = append(why, address+": "+replicas.NotMember(g.Replica(address)))
+		}
+	}
+	return cmp.Or(strings.Join(why, "; "), "the host group has no other datasource") + v.wayOut(g)
+}
+
+// allPrepared fails unless every recorded replica is prepared (R13).
+func (d *driver) allPrepared(s *fsm.Switch, prepared []fsm.Prepared) error {
+	silent := slices.DeleteFunc(d.survey.recorded(s), func(address string) bool {
+		return slices.ContainsFunc(prepared, func(p fsm.Prepared) bool { return p.Address == address })
+	})
+	if len(silent) == 0 {
+		return nil
+	}
+	return api.Errorf(api.NotPrepared, "%s", stillPromises(s.Group, silent))
+}
+
+// recorded lists the replicas that a lossless failover counts (R19), without the old primary.
+func (v Survey) recorded(s *fsm.Switch) []string {
+	g := v.Env.Store.State().Group(s.Group)
+	if g == nil {
+		return nil
+	}
+	return slices.DeleteFunc(g.ReplicaSet(), func(a string) bool { return a == s.FromAddress })
+}
+
+// membership is the state of a replica in the record, "" when it has none.
+func (v Survey) membership(group, address string) string {
+	if g := v.Env.Store.State().Group(group); g != nil {
+		return g.Replica(address)
+	}
+	return ""
+}

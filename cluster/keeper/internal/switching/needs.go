@@ -1,0 +1,104 @@
+package switching
+
+import (
+	"context"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// Needs is what the room takes from the keeper and from other rooms.
+type Needs struct {
+	Env         *feature.Env
+	Times       fleet.Timing
+	Waits       Waits
+	Entries     Entries
+	Presence    Presence
+	Connections Connections
+	Roster      Roster
+	Leases      Leases
+	Proofs      Proofs
+	Replicas    Replicas
+	Hooks       Hooks
+}
+
+// Entries is the part of the store that only a driver needs. keeper.Store explains it.
+type Entries interface {
+	ProposeRowInTerm(ctx context.Context, term uint64, row ...fsm.Command) ([]fsm.Result, error)
+	Settled(ctx context.Context) (*fsm.State, error)
+}
+
+// Presence has the last heartbeats: see [fleet.Presence].
+type Presence interface {
+	Agent(address string) fleet.AgentBeat
+	Proxy(p *fsm.Proxy) fleet.ProxyBeat
+	Age() time.Duration
+	Confirm(address string, epoch, generation uint64)
+}
+
+// Connections carries orders: see [fleet.Connections].
+type Connections interface {
+	HasAgent(address string) bool
+	HasProxy(p *fsm.Proxy) bool
+	OrderAgent(ctx context.Context, address, name string, meta wire.Meta, body, answer any) error
+	OrderProxy(ctx context.Context, p *fsm.Proxy, name string, meta wire.Meta, body, answer any) error
+}
+
+// Roster says which proxies take part in a switch: see [fleet.Roster].
+type Roster interface {
+	Active(state *fsm.State, cluster string) []*fsm.Proxy
+	Lapsed(p *fsm.Proxy) bool
+}
+
+// Leases says when a lease has certainly expired (R2): see [fleet.Leases]. A switch grants nothing.
+// The driver may ask only after the step that holds the group is applied.
+type Leases interface {
+	AgentLeft(address, group string) time.Duration
+	ProxyLeft(p *fsm.Proxy, group string) time.Duration
+}
+
+// Proofs lets a switch's entries serve as proofs of leadership (R1): see [fleet.Proofs].
+type Proofs interface {
+	ByEntry() (proven func(error))
+	Hurry()
+}
+
+// Replicas says what a failover must not lose: see [replicas.Record].
+type Replicas interface {
+	Marks(g *fsm.HostGroup) []fsm.Received
+	Shortfall(g *fsm.HostGroup) string
+	Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
+	StrangerRisk(group, received string) string
+}
+
+// Hooks tells the keeper's hooks about switches.
+type Hooks interface {
+	// Changed says that a switch's record has changed. It returns at once.
+	Changed(id string)
+	// Ask runs the hooks that may veto a switch, and fails on a veto.
+	Ask(ctx context.Context, term uint64, s *fsm.Switch) error
+	// Vetoes names those hooks.
+	Vetoes() []string
+}
+
+// Waits holds a switch's timeouts that are not configurable.
+type Waits struct {
+	Grace   time.Duration // round trip, added to an order's own wait
+	Role    time.Duration // one attempt to promote, restore or follow
+	Point   time.Duration // pointing a slow proxy at a datasource, while all others wait
+	Inform  time.Duration // an order that the next heartbeat would repeat
+	Restore time.Duration // reopening the old primary; heartbeats take over afterwards
+	Repoint time.Duration // ordering replicas to follow; heartbeats take over afterwards
+	Sweep   time.Duration // between checks for open switches without a driver
+	Ahead   time.Duration // a fence's entry waits this long for the candidate, about the cost of the entry saved
+}
+
+// DefaultWaits are the timeouts outside tests.
+var DefaultWaits = Waits{
+	Grace: time.Second, Role: 10 * time.Second, Point: 250 * time.Millisecond, Inform: 2 * time.Second,
+	Restore: 5 * time.Second, Repoint: 10 * time.Second, Sweep: time.Second,
+	Ahead: 5 * time.Millisecond,
+}

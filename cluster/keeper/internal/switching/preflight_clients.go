@@ -1,0 +1,130 @@
+package switching
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/fit"
+)
+
+// ruleFit names the check that compares candidate and primary as clients see them.
+const ruleFit = "fit for clients"
+
+// clientsOf joins an agent's client view with the users whose logins from proxies fail. It returns nil when nothing is known.
+func (v Survey) clientsOf(state *fsm.State, g *fsm.HostGroup, address string, said *api.ClientView) *api.ClientView {
+	var view api.ClientView
+	if said != nil {
+		view = *said
+	}
+	view.Refused = map[string]string{}
+	for _, p := range v.Roster.Active(state, g.Cluster) {
+		beat := v.Presence.Proxy(p)
+		users := beat.Probes[g.Name].Users
+		if users == nil || beat.Silent {
+			continue
+		}
+		for user, why := range users.Refused[address] {
+			view.Refused[user] = cmp.Or(view.Refused[user], why+", from "+p.ID)
+		}
+	}
+	if said == nil && len(view.Refused) == 0 {
+		return nil
+	}
+	return &view
+}
+
+// Differences compares a datasource with the primary, using their last heartbeats.
+func (v Survey) Differences(state *fsm.State, g *fsm.HostGroup, primary, address string) []api.Difference {
+	was := v.Presence.Agent(primary)
+	is := v.Presence.Agent(address)
+	return fit.Compare(v.clientsOf(state, g, primary, was.Clients), v.clientsOf(state, g, address, is.Clients))
+}
+
+// Misfit names what would make clients fail, or alter data, if the server took the place of the primary.
+func (v Survey) Misfit(state *fsm.State, primary, address string) string {
+	g, _ := state.GroupOf(address)
+	if g == nil {
+		return ""
+	}
+	return names(fit.Refusing(v.Differences(state, g, primary, address)))
+}
+
+func names(list []api.Difference) string {
+	all := make([]string, len(list))
+	for i, d := range list {
+		all[i] = d.Name
+	}
+	return strings.Join(all, ", ")
+}
+
+// checkFit compares a planned switch's candidate with the primary. It returns one check per difference, or one passing check.
+func (d *driver) checkFit(s *fsm.Switch, primary, candidate *api.ClientView) []fsm.Check {
+	state := d.Env.Store.State()
+	g := state.Group(s.Group)
+	if g == nil {
+		return nil
+	}
+	list := fit.Compare(d.survey.clientsOf(state, g, s.FromAddress, primary), d.survey.clientsOf(state, g, s.ToAddress, candidate))
+	_, accepted := d.memory.accepted.Load(s.ID)
+	checks := make([]fsm.Check, 0, len(list)+1)
+	for _, one := range list {
+		check := fsm.Check{Rule: ruleFit + ": " + one.Name, Input: fmt.Sprintf("%s; on the primary %s", cmp.Or(one.Candidate, "empty"), cmp.Or(one.Primary, "empty")), Detail: one.Effect}
+		switch {
+		case !one.Refuses:
+			check.OK = true
+		case accepted || d.accepts:
+			check.OK, check.Detail = true, one.Effect+"; accepted by "+s.RequestedBy
+		default:
+			check.Detail += "; --accept-differences goes on all the same"
+		}
+		checks = append(checks, check)
+	}
+	if len(checks) == 0 {
+		checks = append(checks, fsm.Check{Rule: ruleFit, OK: true, Input: d.survey.compared(state, g, primary, candidate)})
+	}
+	return checks
+}
+
+// checkFitFailover records the differences and never fails. passOver prefers a fit replica.
+func (d *driver) checkFitFailover(s *fsm.Switch) fsm.Check {
+	state := d.Env.Store.State()
+	check := fsm.Check{Rule: ruleFit, OK: true, Input: "the host group is gone"}
+	if g := state.Group(s.Group); g != nil {
+		primary := d.Presence.Agent(s.FromAddress)
+		candidate := d.Presence.Agent(s.ToAddress)
+		check.Input = d.survey.compared(state, g, primary.Clients, candidate.Clients)
+		if list := d.survey.Differences(state, g, s.FromAddress, s.ToAddress); len(list) > 0 {
+			check.Input, check.Detail = differencesText(list), "no failover is refused for it"
+		}
+	}
+	return check
+}
+
+// compared describes a comparison that found no difference.
+func (v Survey) compared(state *fsm.State, g *fsm.HostGroup, primary, candidate *api.ClientView) string {
+	settings := "settings, filters and events are the same"
+	if primary == nil || candidate == nil {
+		settings = "settings, filters and events are not known: an agent is older, or has not said yet"
+	}
+	users, proxies := 0, 0
+	list := v.Roster.Active(state, g.Cluster)
+	for _, p := range list {
+		beat := v.Presence.Proxy(p)
+		if u := beat.Probes[g.Name].Users; u != nil && u.Users > 0 {
+			users, proxies = max(users, u.Users), proxies+1
+		}
+	}
+	return fmt.Sprintf("%s; %s tried by %d of %d proxies", settings, display.Count(users, "user", "users"), proxies, len(list))
+}
+
+func differencesText(list []api.Difference) string {
+	texts := make([]string, len(list))
+	for i, d := range list {
+		texts[i] = fit.Text(d)
+	}
+	return strings.Join(texts, "; ")
+}

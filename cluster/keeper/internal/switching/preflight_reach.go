@@ -1,0 +1,105 @@
+package switching
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/fsm"
+)
+
+const (
+	ruleReached  = "proxies reach the candidate"
+	ruleFollowed = "the others can follow the candidate"
+)
+
+// UnreachedBy maps each proxy that cannot reach a datasource to the reason.
+func (v Survey) UnreachedBy(state *fsm.State, g *fsm.HostGroup, address string) map[string]string {
+	found := map[string]string{}
+	for _, p := range v.Roster.Active(state, g.Cluster) {
+		beat := v.Presence.Proxy(p)
+		probe := beat.Probes[g.Name]
+		switch text := probe.NoLogin[address]; {
+		case beat.Silent:
+		case text != "":
+			found[p.ID] = text
+		case probe.Address == address && probe.Failures > 0 && probe.Failures >= int(g.Settings.Probes):
+			found[p.ID] = probe.Error
+		}
+	}
+	return found
+}
+
+// UnfollowedBy maps each server that could not replicate from a datasource to the reason.
+func (v Survey) UnfollowedBy(g *fsm.HostGroup, address string) map[string]string {
+	found := map[string]string{}
+	for _, other := range g.Datasources {
+		if beat := v.Presence.Agent(other); beat.Fresh() && beat.MySQL.Status == 1 && beat.NoFollow[address] != "" {
+			found[other] = beat.NoFollow[address]
+		}
+	}
+	return found
+}
+
+// CutOff reports whether every proxy's probes of the primary fail. A refused login counts as an answer.
+func (v Survey) CutOff(state *fsm.State, g *fsm.HostGroup) bool {
+	proxies := v.Roster.Active(state, g.Cluster)
+	return len(proxies) > 0 && !slices.ContainsFunc(proxies, func(p *fsm.Proxy) bool {
+		beat := v.Presence.Proxy(p)
+		return beat.Probes[g.Name].Failures < max(int(g.Settings.Probes), 1)
+	})
+}
+
+// checkReached fails if a proxy reaches the primary but not the candidate. If both refuse the probes, only the probe
+// account is wrong; clients use other accounts. checkReached asks each suspect proxy again.
+func (d *driver) checkReached(ctx context.Context, s *fsm.Switch) fsm.Check {
+	state := d.Env.Store.State()
+	check := fsm.Check{Rule: ruleReached, OK: true, Input: "all do"}
+	g := state.Group(s.Group)
+	if g == nil {
+		return check
+	}
+	suspects := d.survey.UnreachedBy(state, g, s.ToAddress)
+	for id := range d.survey.UnreachedBy(state, g, s.FromAddress) {
+		delete(suspects, id)
+	}
+	var (
+		all   sync.WaitGroup
+		mu    sync.Mutex
+		found = map[string]string{}
+	)
+	for _, p := range d.Roster.Active(state, s.Cluster) {
+		if suspects[p.ID] == "" {
+			continue
+		}
+		all.Go(func() {
+			v := d.vote(ctx, s, p)
+			mu.Lock()
+			defer mu.Unlock()
+			if v.NoAnswer == "" && !v.TargetReachable {
+				found[p.ID] = suspects[p.ID]
+			}
+		})
+	}
+	all.Wait()
+	if who, why := display.Names(found); who != "" {
+		check.OK, check.Input, check.Detail = false, fmt.Sprintf("%s: not from %s", s.ToAddress, who), why
+	}
+	return check
+}
+
+// checkFollowed fails if no server can replicate from the candidate, because its commits would get no acknowledgement.
+func (d *driver) checkFollowed(s *fsm.Switch) fsm.Check {
+	check := fsm.Check{Rule: ruleFollowed, OK: true, Input: "all can"}
+	g := d.Env.Store.State().Group(s.Group)
+	if g == nil {
+		return check
+	}
+	found := d.survey.UnfollowedBy(g, s.ToAddress)
+	if who, why := display.Names(found); who != "" {
+		check.OK, check.Input, check.Detail = len(found) < len(g.Datasources)-1, "not "+who, why
+	}
+	return check
+}

@@ -1,0 +1,272 @@
+package switching
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// catchingUp waits until the candidate has every write that counts. The following transition is the commit point.
+func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
+	if s.Position.GTIDPos != "" && d.hasAll(s) {
+		return d.reachPosition(ctx, s)
+	}
+	return d.gatherReceived(ctx, s)
+}
+
+// hasAll reports whether the fenced primary has everything that its replicas ever received. A crash may cut off its log; a
+// failover then uses the replicas' positions.
+func (d *driver) hasAll(s *fsm.Switch) bool {
+	g := d.Env.Store.State().Group(s.Group)
+	has := position.Required(s.Position.GTIDPos)
+	return !failover(s) || g == nil || d.Replicas.Shortfall(g) == "" && replicas.Missing(d.Replicas.Marks(g), has) == ""
+}
+
+// reachPosition waits until the candidate has applied all that the fenced
+// primary has.
+func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
+	wait := time.Duration(s.Settings.BinlogWait)
+	ctx, cancel := context.WithTimeout(ctx, wait+d.Waits.Grace)
+	defer cancel()
+	body := waitPosition(s, s.Position, wait)
+	reached, err := d.reachedEarly()
+	if err != nil {
+		err = d.retry(ctx, wait, fleet.Refused, func(ctx context.Context) (err error) {
+			reached, err = d.agent(ctx, s.ToAddress, api.WaitPosition, d.meta(), body)
+			return err
+		})
+	}
+	switch {
+	case d.aborted() != nil:
+		return undo(fsm.StateRollingBack, d.aborted())
+	case err != nil:
+		code, _ := api.CodeOf(err)
+		if code != api.NotPrepared && code != api.IdentityMismatch {
+			code = api.BinlogInconsistent
+		}
+		return undo(fsm.StateRollingBack, api.Errorf(code, "%s did not reach %s in %s: %v", s.ToAddress, s.Position.GTIDPos, wait, err))
+	case reached.Incarnation != incarnationOf(s, s.ToAddress): // R13
+		return undo(fsm.StateRollingBack, api.Errorf(api.NotPrepared, "the agent of %s was restarted since it was prepared", s.ToAddress))
+	}
+	note := s.ToAddress + " has applied all of it"
+	if reached.Binlog != nil {
+		note += fmt.Sprintf(", executed to %s:%d", reached.Binlog.File, reached.Binlog.Position)
+	}
+	out := next(fsm.StatePromoting, note)
+	if failover(s) {
+		out.MayBeLost = d.filtered(s.ToAddress)
+	}
+	out.Received = replicas.Storable(d.Env, fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
+	return out
+}
+
+// incarnationOf returns the prepared agent's incarnation, or "".
+func incarnationOf(s *fsm.Switch, address string) string {
+	for _, p := range s.Prepared {
+		if p.Address == address {
+			return p.Incarnation
+		}
+	}
+	if address == s.ToAddress && len(s.Prepared) == 0 { // recorded by an older keeper
+		return s.Incarnation
+	}
+	return ""
+}
+
+// gatherReceived catches up without the old primary's position.
+//
+// R19: every recorded replica may have acknowledged a write, and permanently stops receiving before positions are
+// compared. The new primary must apply everything that any of them received. A lossless failover fails if a replica does
+// not answer.
+func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
+	policy := s.Policy
+	if policy == "" { // of a planned switch
+		policy = fsm.PolicyLossless
+	}
+	rows, list := d.stopReceiving(ctx, s, policy, time.Duration(s.Settings.BinlogWait))
+	marks := d.everReceived(s, list)
+	back := func(err error) outcome {
+		out := undo(fsm.StateRollingBack, err)
+		if abort := d.aborted(); abort != nil {
+			out = undo(fsm.StateRollingBack, abort)
+		}
+		out.Replicas, out.Received = rows, replicas.Storable(d.Env, marks...)
+		return out
+	}
+	found, err := choose(list, marks, policy)
+	if err != nil {
+		return back(err)
+	}
+	chosen := list[slices.IndexFunc(list, func(c contender) bool { return c.address == found.address })]
+	if text := d.Replicas.StrangerRisk(s.Group, chosen.received); text != "" { // R28
+		if policy != fsm.PolicyAvailable {
+			return back(api.Errorf(api.MayLoseWrites, "an acknowledged write might be missing: %s; %s", text, strangerRemedy))
+		}
+		found.lost = strings.Join(append(nonEmpty(found.lost), text), "; ")
+	}
+	drained, err := d.drain(ctx, s, chosen, marks)
+	if err != nil {
+		return back(err)
+	}
+	if d.aborted() != nil {
+		return back(d.aborted())
+	}
+	if text := replicas.Degradation(d.Env.Store.State().Group(s.Group)); text != "" { // the preflight checked that the policy allows this
+		found.lost = strings.Join(append(nonEmpty(found.lost), "the group was "+text), "; ")
+	}
+	found.lost = strings.Join(append(nonEmpty(found.lost), nonEmpty(d.unstored(s, found.address))...), "; ")
+	found.lost = strings.Join(append(nonEmpty(found.lost), nonEmpty(d.filtered(found.address))...), "; ")
+	note := fmt.Sprintf("%s has applied all that it received, %s", found.address, chosen.received)
+	if found.lost == "" {
+		note += ", and no replica ever had more"
+	} else {
+		note += "; may be lost: " + found.lost
+		d.Env.Log.Warn("a failover may lose writes", "switch", s.ID, "lost", found.lost)
+	}
+	passed := ignored(list, d.survey.bystanders(d.Env.Store.State().Group(s.Group), s.FromAddress), found.address)
+	for _, what := range passed {
+		note += "; " + what
+		d.Env.Log.Warn("a failover passes over a server that has more", "switch", s.ID, "what", what)
+	}
+	found.why = strings.Join(append([]string{found.why}, passed...), "; ")
+	out := next(fsm.StatePromoting, note)
+	out.Chosen, out.Replicas, out.MayBeLost, out.Incarnation = found.address, rows, found.lost, drained.Incarnation
+	out.Checks = []fsm.Check{choiceCheck(list, found)}
+	out.Received = replicas.Storable(d.Env, fsm.Received{Address: found.address, Position: chosen.received})
+	out.Joining = d.survey.membership(s.Group, found.address) == fsm.ReplicaJoining
+	return out
+}
+
+// filtered describes what a replica's filters have dropped although its GTIDs are complete, or returns "".
+func (d *driver) filtered(address string) string {
+	beat := d.Presence.Agent(address)
+	if beat.Clients == nil || len(beat.Clients.Filters) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("whatever the filters of %s have dropped (%s)", address, strings.Join(slices.Sorted(maps.Keys(beat.Clients.Filters)), ", "))
+}
+
+func nonEmpty(text string) []string {
+	if text == "" {
+		return nil
+	}
+	return []string{text}
+}
+
+// stopReceiving stops every recorded replica's receiver and returns the positions. Under PolicyAvailable the timeout is short.
+func (d *driver) stopReceiving(ctx context.Context, s *fsm.Switch, policy string, wait time.Duration) ([]fsm.Replica, []contender) {
+	if policy == fsm.PolicyAvailable {
+		wait = min(wait, d.Waits.Grace)
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	addresses := d.survey.recorded(s)
+	rows, list := make([]fsm.Replica, len(addresses)), make([]contender, len(addresses))
+	var all sync.WaitGroup
+	for i, address := range addresses {
+		all.Go(func() { rows[i], list[i] = d.stopReceivingOne(ctx, s, policy, address) })
+	}
+	all.Wait()
+	return rows, list
+}
+
+func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, address string) (fsm.Replica, contender) {
+	var state api.AgentState
+	body := api.StopReceivingDatasourceRequest{HostGroup: s.Group, Primary: source(s)}
+	final := func(err error) bool {
+		return fleet.Refused(err) || policy == fsm.PolicyAvailable && d.away(err)
+	}
+	err := d.retry(ctx, 0, final, func(ctx context.Context) (err error) {
+		if state, err = d.agent(ctx, address, api.StopReceivingDatasource, d.meta(), body); err == nil && state.Receiving {
+			err = api.Errorf(api.NotReady, "it still receives")
+		}
+		return err
+	})
+	row := fsm.Replica{Address: address}
+	c := contender{address: address}
+	if err != nil {
+		row.Note, c.excluded = display.Line(err), display.Line(err)
+		return row, c
+	}
+	row.Stopped, row.Received = true, receivedOf(state)
+	c.stopped, c.received, c.applied, c.highWater = true, row.Received, appliedOf(state), state.HighWater
+	if isOutside(state) {
+		c = outside(c, s, state)
+		row.Stopped, row.Received, row.Note = c.stopped, c.received, c.excluded
+		return row, c
+	}
+	c.forgot = state.Forgot // R27
+	d.survey.rank(&c, d.Env.Store.State(), s.Settings, s.FromAddress)
+	switch prepared := incarnationOf(s, address); {
+	case !d.survey.promotable(s, address):
+		c.excluded = replicas.NotMember(d.survey.membership(s.Group, address))
+	case !slices.Contains(d.candidates(s), address):
+		c.excluded = "another was asked for"
+		if s.Any {
+			c.excluded = "it is in never"
+		}
+	case prepared == "":
+		c.excluded = "it was not prepared"
+	case prepared != state.Incarnation: // R13
+		c.excluded = "its agent was restarted since it was prepared"
+	case state.Dead:
+		c.excluded = "its server is dead"
+	case state.Unfit != "":
+		c.excluded = state.Unfit
+	}
+	row.Note = c.excluded
+	return row, c
+}
+
+// away reports whether the receiver is still not connected one lease into the term.
+func (d *driver) away(err error) bool {
+	return errors.Is(err, wire.ErrNotConnected) && d.Presence.Age() > d.Times.Lease
+}
+
+func receivedOf(s api.AgentState) string {
+	if s.Received == "" && s.Binlog != nil {
+		return s.Binlog.GTIDIOPos
+	}
+	return s.Received
+}
+
+func appliedOf(s api.AgentState) string {
+	if s.Applied == "" && s.Binlog != nil {
+		return s.Binlog.GTIDSlavePos
+	}
+	return s.Applied
+}
+
+// resume lets the replicas receive from the old primary again, after a failover
+// that was rolled back.
+func (d *driver) resume(ctx context.Context, s *fsm.Switch, wait time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	meta := d.meta()
+	var all sync.WaitGroup
+	for _, address := range d.survey.recorded(s) {
+		all.Go(func() {
+			err := d.retry(ctx, d.Waits.Role, fleet.Refused, func(ctx context.Context) error {
+				_, err := d.agent(ctx, address, api.ResumeDatasource, meta, api.ResumeDatasourceRequest{HostGroup: s.Group, Primary: source(s)})
+				return err
+			})
+			if err != nil {
+				d.Env.Log.Warn("a replica was not told to receive again; its heartbeat tells it whom to follow", "switch", s.ID, "datasource", address, "error", err)
+			}
+		})
+	}
+	all.Wait()
+}

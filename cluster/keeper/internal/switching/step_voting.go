@@ -1,0 +1,197 @@
+package switching
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// tally counts the proxies' votes.
+type tally struct {
+	listed int      // proxies on the list
+	yes    int      // of these, for the switch
+	lapsed []string // of these, without a vote: silent, and without a lease
+	ratio  int      // percentage that the yes votes must exceed
+}
+
+// passed reports whether the votes suffice. Lapsed proxies have no vote in a failover. The rest may be a minority around a
+// cut-off leader, so they need a witness that is not a proxy.
+func (t tally) passed(witness string) bool {
+	enough := func(asked int) bool { return t.yes > 0 && (t.yes*100 > asked*t.ratio || t.yes == asked) }
+	return enough(t.listed) || witness != "" && enough(t.listed-len(t.lapsed))
+}
+
+// rule describes the count.
+func (t tally) rule(witness string) string {
+	text := fmt.Sprintf("%d of %d proxies voted for it; more than %d%% needed, or all", t.yes, t.listed-len(t.lapsed), t.ratio)
+	if len(t.lapsed) > 0 {
+		text += fmt.Sprintf("; silent and without a lease, so without a vote: %s; beside the proxies, %s", strings.Join(t.lapsed, ", "), cmp.Or(witness, "nobody says that the primary is gone"))
+	}
+	return text
+}
+
+// witness describes the agent or replicas that saw the primary fail, or returns "".
+func (e evidence) witness() string {
+	switch {
+	case e.dead >= max(e.probes, 1):
+		return "its agent says that mysqld is dead"
+	case len(e.deaf) > 0 && len(e.hearing) == 0:
+		return strings.Join(e.deaf, ", ") + " does not hear the primary"
+	}
+	return ""
+}
+
+// voting polls the proxies, unless the switch needs no votes. A missing answer is a missing vote, and never aborts the switch.
+func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
+	if err := d.aborted(); err != nil {
+		return undo(fsm.StateRolledBack, err)
+	}
+	rule := ""
+	switch {
+	case s.ByOperator:
+		rule = "skipped: operator"
+	case !s.Settings.NeedVote:
+		rule = "skipped: config"
+	case d.unused(s):
+		rule = "skipped: the primary that " + s.Supersedes + " committed was never opened, no proxy has probed it"
+	}
+	if state := d.Env.Store.State(); rule == "" && failover(s) && state.Group(s.Group) != nil {
+		switch e := d.survey.evidenceOf(state, state.Group(s.Group)); {
+		case e.behind:
+			rule = "skipped: the primary lacks transactions, which the probes of proxies do not see"
+		case e.stalls():
+			rule = "skipped: the primary ends no commit, which the probes of proxies do not see"
+		case e.abandoned():
+			rule = "skipped: most proxies have said that the primary is read-only, and its agent is gone"
+		}
+	}
+	if rule != "" {
+		out := next(fsm.StateStopping, rule)
+		out.VoteRule = rule
+		return out
+	}
+	if failover(s) {
+		d.settleIn(ctx, s)
+	} else {
+		d.gather(ctx, s)
+	}
+	t, err := d.poll(ctx, s)
+	switch {
+	case d.aborted() != nil:
+		return undo(fsm.StateRolledBack, d.aborted())
+	case err != nil:
+		return undo(fsm.StateRolledBack, err)
+	}
+	witness := ""
+	if state := d.Env.Store.State(); failover(s) && state.Group(s.Group) != nil {
+		witness = d.survey.evidenceOf(state, state.Group(s.Group)).witness()
+	}
+	rule = t.rule(witness)
+	out := next(fsm.StateStopping, rule)
+	if !t.passed(witness) {
+		out = undo(fsm.StateRolledBack, api.Errorf(api.TooFewVotes, "too few votes: %s", rule))
+	}
+	out.VoteRule = rule
+	return out
+}
+
+// poll collects the votes concurrently, and records each.
+func (d *driver) poll(ctx context.Context, s *fsm.Switch) (tally, error) {
+	var (
+		all     sync.WaitGroup
+		mu      sync.Mutex
+		failure error
+		t       = tally{ratio: s.Settings.VoteRatio}
+	)
+	for _, p := range d.Roster.Active(d.Env.Store.State(), s.Cluster) {
+		t.listed++
+		all.Go(func() {
+			v, lapsed := d.voteOf(ctx, s, p)
+			err := propose.InTerm(ctx, d.Env, d.term, &fsm.CastVote{Generation: s.Generation, Vote: v})
+			mu.Lock()
+			defer mu.Unlock()
+			if v.Vote {
+				t.yes++
+			}
+			if lapsed {
+				t.lapsed = append(t.lapsed, p.ID)
+			}
+			if err != nil {
+				failure = fmt.Errorf("record the vote of %s: %w", v.Proxy, err)
+			}
+		})
+	}
+	all.Wait()
+	slices.Sort(t.lapsed)
+	return t, failure
+}
+
+// voteOf gets one proxy's vote. A failover retries briefly, because the proxy's probes may be behind. It retries an
+// unreachable proxy until that proxy lapses.
+func (d *driver) voteOf(ctx context.Context, s *fsm.Switch, p *fsm.Proxy) (v fsm.Vote, lapsed bool) {
+	if !failover(s) {
+		return d.vote(ctx, s, p), false
+	}
+	for began := time.Now(); ; wait.Sleep(ctx, votePause) {
+		heard, cancel := d.heardProxy(ctx, p)
+		v = d.vote(heard, s, p)
+		cancel()
+		switch {
+		case v.Vote || ctx.Err() != nil:
+			return v, false
+		case v.NoAnswer != "" && d.Roster.Lapsed(p):
+			v.NoAnswer = "it is silent and has no lease, so it has no vote: " + v.NoAnswer
+			return v, true
+		}
+		patience := d.Waits.Grace
+		if v.NoAnswer != "" && (!d.Connections.HasProxy(p) || d.Presence.Proxy(p).Silent) {
+			patience += d.Times.Wait
+		}
+		if time.Since(began) >= patience {
+			return v, false
+		}
+	}
+}
+
+// unused reports whether s leaves a primary that no proxy ever wrote to.
+func (d *driver) unused(s *fsm.Switch) bool {
+	old := d.Env.Store.State().Switch(s.Supersedes)
+	return old != nil && !went(old, fsm.StateRecovering)
+}
+
+// votePause is the pause before a proxy is asked again in a failover.
+const votePause = 50 * time.Millisecond
+
+// vote is one proxy's vote, or why there is none.
+func (d *driver) vote(ctx context.Context, s *fsm.Switch, p *fsm.Proxy) fsm.Vote {
+	ctx, cancel := context.WithTimeout(ctx, d.Times.VoteTimeout)
+	defer cancel()
+	v := fsm.Vote{Switch: s.ID, Proxy: p.ID, FromIndex: s.From, ToIndex: s.To}
+	var answer api.ProxyVote
+	err := d.Connections.OrderProxy(ctx, p, api.ProxyVoteFetch, d.meta(), api.ProxyVoteFetchRequest{HostGroup: s.Group, ToIndex: s.To}, &answer)
+	switch {
+	case err != nil:
+		v.NoAnswer = err.Error()
+		return v
+	case answer.HostGroup != s.Group || answer.FromIndex != s.From || answer.ToIndex != s.To:
+		v.NoAnswer = fmt.Sprintf("it voted on %s from %d to %d", answer.HostGroup, answer.FromIndex, answer.ToIndex)
+		return v
+	}
+	v.Vote, v.Failures, v.Error, v.TargetReachable = answer.Vote, answer.Failures, answer.Error, answer.TargetReachable
+	if answer.TargetError != "" {
+		v.Error = strings.TrimPrefix(fmt.Sprintf("%s; it cannot log in to %s: %s", answer.Error, s.ToAddress, answer.TargetError), "; ")
+	}
+	if answer.LastSuccess != nil {
+		v.LastSuccess = answer.LastSuccess.UnixNano()
+	}
+	return v
+}
