@@ -18,7 +18,7 @@ TEST_MORE := deps-main \
 	unit-more e2e-more hosts,upgrade,demo-control,rebuilds+mirror,zabbix,relays,backups go-install jepsen fuzz-smoke
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
-KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze hooks position replicas switching)
+KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze health hooks position replicas switching)
 UNIT_MAIN := ./agent ./cluster/keeper $(KEEPER_ROOMS) ./proxy ./agent/guard ./fsm ./proxy/gate ./transport/lease
 E2E_MAIN  := ^Test(Fleet|Failover)$$
 # The house rules and the list of exported names. They only read the tree.

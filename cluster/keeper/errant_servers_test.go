@@ -77,7 +77,9 @@ func TestAbsentAgentDelaysNothing(t *testing.T) {
 			f := world(t, 1, plainDocument, short)
 			test.leave(f, f.beating())
 			k := f.leader().keeper.Load()
-			eventually(t, "its lease is over", func() bool { return k.fleet.Presence.Agent(db2).Silent && k.fleet.Presence.Age() > k.times.Lease })
+			eventually(t, "its lease is over", func() bool {
+				return k.fleet.Presence.Agent(db2).Silent && k.fleet.Presence.Age() > k.cfg.timing().Lease
+			})
 			s := f.ended(f.startSwitch(1))
 			if s.State != fsm.StateDone {
 				t.Fatalf("%s: %s", s.State, s.Error)

@@ -160,7 +160,7 @@ func TestOverloadedPrimaryStays(t *testing.T) {
 	f.agents[2].beat()
 	silence(f.agents[0])
 	k := f.leader().keeper.Load()
-	eventually(t, "its agent is silent", func() bool { return k.fleet.Presence.Agent(db0).Age > k.times.Lease+100*time.Millisecond })
+	eventually(t, "its agent is silent", func() bool { return k.fleet.Presence.Agent(db0).Age > k.cfg.timing().Lease+100*time.Millisecond })
 	// What is refused leaves no record: proxies ask again and again, and each would be a page for every hook.
 	if state := f.state(); len(state.Switches()) != 0 || state.Group("orders").Writable != 0 || state.Group("orders").Generation != 0 {
 		t.Errorf("it was failed over, or recorded: %+v", state.Switches())
@@ -301,7 +301,7 @@ func TestFailoverOutlivesAProxy(t *testing.T) {
 				}
 			}
 			stopped := stepTime(s, fsm.StateFencing).Sub(stepTime(s, fsm.StateStopping))
-			if least := f.leader().keeper.Load().times.Wait - 200*time.Millisecond; stopped < least {
+			if least := f.leader().keeper.Load().cfg.timing().Wait - 200*time.Millisecond; stopped < least {
 				t.Errorf("it was waited for %v only, want at least %v", stopped, least)
 			}
 		})

@@ -8,7 +8,6 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/cluster/keeper/watch"
-	"github.com/zerokeeper/zero/transport/api"
 )
 
 // features lists the keeper's features. A new feature is one folder and one line here.
@@ -31,13 +30,5 @@ func (k *Keeper) add(f feature.Feature) error {
 		k.handlers[name] = handler
 	}
 	k.features = append(k.features, f)
-	return nil
-}
-
-// foreignOf returns the group's method that lists foreign keepers, or nil. Group is released, and cannot gain the method.
-func foreignOf(g Group) func() []api.ForeignKeeper {
-	if g, ok := g.(interface{ Foreign() []api.ForeignKeeper }); ok {
-		return g.Foreign
-	}
 	return nil
 }

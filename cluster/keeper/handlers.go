@@ -8,23 +8,15 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// handlerTable lists the keeper's own requests with their required fields and roles. Features add theirs in
-// features.go.
+// handlerTable lists the keeper's own requests with their required fields and roles. Each room and each feature
+// lists its own.
 func (k *Keeper) handlerTable() wire.Handlers {
 	return wire.Handlers{
-		// proxies
 		// operators
-		api.ClusterView:    rpc.Handle(k.clusterView, nil, api.RoleOperator),
 		api.MemberList:     rpc.Handle(k.memberList, nil, api.RoleOperator),
 		api.MemberRemove:   rpc.Handle(k.memberRemove, []string{"member"}, api.RoleOperator),
 		api.LeaderTransfer: rpc.Handle(k.leaderTransfer, nil, api.RoleOperator),
-		api.GroupList:      rpc.Handle(k.groupList, nil, api.RoleOperator),
-		api.ProxyList:      rpc.Handle(k.proxyList, nil, api.RoleOperator),
-		api.AgentList:      rpc.Handle(k.agentList, nil, api.RoleOperator),
-		api.SwitchList:     rpc.Handle(k.switchList, nil, api.RoleOperator),
-		api.SwitchShow:     rpc.Handle(k.switchShow, []string{"id"}, api.RoleOperator),
 		api.SnapshotSave:   rpc.Handle(k.snapshotSave, nil, api.RoleOperator),
-
 		// any keeper, leader or not
 		api.NodeStatus:     rpc.Handle(k.nodeStatus, nil),
 		api.KeeperDiscover: rpc.Handle(k.keeperDiscover, []string{"memberId"}, api.RoleKeeper),

@@ -81,7 +81,7 @@ func wantWaited(t *testing.T, f *rig, s api.Switch, holder *actor) {
 	if holder.set(func(a *actor) { asked = a.leased }); asked.IsZero() {
 		t.Fatalf("%s never had a lease", holder.id)
 	}
-	if waited, want := stepTime(s, fsm.StatePromoting).Sub(asked), f.leader().keeper.Load().times.Wait; waited < want {
+	if waited, want := stepTime(s, fsm.StatePromoting).Sub(asked), f.leader().keeper.Load().cfg.timing().Wait; waited < want {
 		t.Errorf("the commit came %v after the last lease was asked for, want %v at least", waited, want)
 	}
 }
@@ -129,7 +129,7 @@ func TestLeavingTakesALease(t *testing.T) {
 		t.Error("it is off the list already")
 	}
 	wantCode(t, "the answer", <-left, api.OK)
-	if took := time.Since(granted); took < k.times.Wait-300*time.Millisecond || f.status("p1") != api.StatusUnreg {
+	if took := time.Since(granted); took < k.cfg.timing().Wait-300*time.Millisecond || f.status("p1") != api.StatusUnreg {
 		t.Errorf("off the list %v after its lease was granted, as %q", took, f.status("p1"))
 	}
 }
@@ -143,7 +143,7 @@ func TestAnotherProcessWaits(t *testing.T) {
 	f.proxies[0].stop()
 	f.proxies[0].disconnected()
 	f.proxyOf("p1", "p1-2").up()
-	if took := time.Since(asked); took < f.leader().keeper.Load().times.Wait {
+	if took := time.Since(asked); took < f.leader().keeper.Load().cfg.timing().Wait {
 		t.Errorf("the new process is up %v after the old one asked for a lease", took)
 	}
 }

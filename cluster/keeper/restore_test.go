@@ -76,7 +76,7 @@ func TestRestoredKeeperAsks(t *testing.T) {
 	}
 	wantCode(t, "a switch of a frozen group", f.ask(api.SwitchStart, api.SwitchStartRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, nil), api.GroupFrozen)
 	k := f.leader().keeper.Load()
-	eventually(t, "W is over", func() bool { return time.Since(began) > k.times.Wait })
+	eventually(t, "W is over", func() bool { return time.Since(began) > k.cfg.timing().Wait })
 	f.problem("orders is FROZEN")
 	f.problem(db2 + ": its agent is silent")
 	if !f.state().Group("orders").IsFrozen() {
@@ -106,7 +106,7 @@ func TestWaitsAfterAFreeze(t *testing.T) {
 	began := time.Now()
 	f.raise(1)
 	f.thawed()
-	if took := time.Since(began); took < f.leader().keeper.Load().times.Wait {
+	if took := time.Since(began); took < f.leader().keeper.Load().cfg.timing().Wait {
 		t.Errorf("thawed after %v: a lease of before may live", took)
 	}
 }

@@ -42,7 +42,7 @@ func (k *Keeper) expireSessions(ctx context.Context, term uint64) {
 		for batch := range slices.Chunk(k.idleSessions(ctx, &w, time.Now()), maxExpired) {
 			if err := propose.InTerm(ctx, k.env, term, &fsm.ExpireSessions{Sessions: batch}); err != nil {
 				if ctx.Err() == nil {
-					k.log.Warn("cannot expire idle client sessions", "sessions", len(batch), "error", err)
+					k.env.Log.Warn("cannot expire idle client sessions", "sessions", len(batch), "error", err)
 				}
 				break
 			}
@@ -54,7 +54,7 @@ func (k *Keeper) expireSessions(ctx context.Context, term uint64) {
 // pause and a proof of leadership.
 func (k *Keeper) idleSessions(ctx context.Context, w *sessionWatch, now time.Time) (idle []fsm.SessionUse) {
 	if w.paused = w.round.Late(now) || w.paused; w.paused {
-		if !k.roster.Resume(ctx) {
+		if !k.env.Resume(ctx) {
 			return nil
 		}
 		w.paused, w.seen = false, nil

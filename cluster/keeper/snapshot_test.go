@@ -56,7 +56,7 @@ func TestSnapshotSave(t *testing.T) {
 	k := f.leader().keeper.Load()
 	k.saving.Lock()
 	defer k.saving.Unlock()
-	ctx, cancel := context.WithTimeout(within(t), k.times.Beat)
+	ctx, cancel := context.WithTimeout(within(t), k.cfg.timing().Beat)
 	defer cancel()
 	_, _, err := saveSnapshot(ctx, f)
 	wantCode(t, "while another is saved", err, api.Busy)

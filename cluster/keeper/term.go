@@ -29,12 +29,9 @@ type term struct {
 
 // lead runs the duties of one term. The term's barrier is already applied, so the state is current.
 func (k *Keeper) lead(ctx context.Context, term uint64) error {
-	// No request may see the new term together with the memory of an earlier one.
-	k.fleet.BeginTerm()
-	k.replicas.BeginTerm()
-	k.freezer.BeginTerm()
+	k.rooms.beginTerm() // first: no request may see the new term with the memory of an earlier one
 	k.term.begin(ctx, term)
-	k.log.Info("leading", "term", term)
+	k.env.Log.Info("leading", "term", term)
 
 	var duties sync.WaitGroup
 	duties.Go(func() { k.expireSessions(ctx, term) })
@@ -46,7 +43,7 @@ func (k *Keeper) lead(ctx context.Context, term uint64) error {
 	faultpoint.Reach(pointOver)
 	k.term.end()
 	duties.Wait()
-	k.log.Info("not leading any more", "term", term)
+	k.env.Log.Info("not leading any more", "term", term)
 	return nil
 }
 
@@ -56,7 +53,7 @@ func (k *Keeper) leads() error {
 		return nil
 	}
 	hint := k.cfg.Leadership.Leader()
-	if hint.ID == "" || hint.ID == k.memberID() {
+	if hint.ID == "" || hint.ID == k.env.MemberID() {
 		return api.Errorf(api.NoLeader, "no leader: the keepers are electing one, try again")
 	}
 	return notLeader(hint)

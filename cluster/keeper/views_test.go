@@ -30,8 +30,7 @@ func TestSilentAgentIsSaid(t *testing.T) {
 func TestMuteServerIsSaid(t *testing.T) {
 	t.Parallel()
 	f := world(t, 1, plainDocument, tuning{})
-	k := f.leader().keeper.Load()
-	if k.serverMute(db1) {
+	if strings.Contains(f.problems(), "does not answer it") {
 		t.Error("it is said to be mute before it is")
 	}
 	f.agents[1].set(func(a *actor) {

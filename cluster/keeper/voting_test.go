@@ -127,7 +127,7 @@ func TestSilentProxiesHaveNoVote(t *testing.T) {
 			if !strings.Contains(s.VoteRule, "1 of 1 proxies voted for it") || !strings.Contains(s.VoteRule, "without a vote: p2; beside the proxies, its agent says that mysqld is dead") {
 				t.Errorf("the rule: %s", s.VoteRule)
 			}
-			if took := stepTime(s, fsm.StateRecovering).Sub(stepTime(s, fsm.StateRequested)); took > 2*f.leader().keeper.Load().times.Wait {
+			if took := stepTime(s, fsm.StateRecovering).Sub(stepTime(s, fsm.StateRequested)); took > 2*f.leader().keeper.Load().cfg.timing().Wait {
 				t.Errorf("it took %v", took)
 			}
 		})

@@ -1,4 +1,4 @@
-package keeper
+package health
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
@@ -33,12 +33,12 @@ func groupMetric(name, help string, labels ...string) *prometheus.Desc {
 //
 // A scrape reads only memory: the replicated state and the last heartbeats.
 // Gauges are computed for each scrape, so no gauge outlives its cause or the leader's term.
-func (k *Keeper) Collector() prometheus.Collector {
-	return &collector{keeper: k, counts: switchCounts{since: k.cfg.Now().UnixNano()}}
+func (r *Reporter) Collector() prometheus.Collector {
+	return &collector{r: r, counts: switchCounts{since: r.Env.Now().UnixNano()}}
 }
 
 type collector struct {
-	keeper *Keeper
+	r      *Reporter
 	counts switchCounts
 }
 
@@ -55,9 +55,8 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(out chan<- prometheus.Metric) {
-	k := c.keeper
-	state, records := c.counts.export(out, k.cfg)
-	if k.leads() != nil {
+	state, records := c.counts.export(out, c.r.Env.Store, c.r.Hooks)
+	if c.r.Env.Leads() != nil {
 		return
 	}
 	for _, g := range state.Groups() {
@@ -90,43 +89,41 @@ func (out samples) flag(d *prometheus.Desc, on bool, labels ...string) {
 }
 
 func (c *collector) group(out samples, state *fsm.State, g *fsm.HostGroup) {
-	k := c.keeper
 	out.gauge(metricPrimary, 1, g.Name, g.Datasources[g.Writable])
 	out.gauge(metricGeneration, float64(g.Generation), g.Name)
 	out.flag(metricFrozen, g.IsFrozen(), g.Name)
 	out.flag(metricDegraded, g.Degraded.On(), g.Name)
-	out.flag(metricMaintenance, g.Maintenance.Active(k.cfg.Now().UnixNano()), g.Name)
+	out.flag(metricMaintenance, g.Maintenance.Active(c.r.Env.Now().UnixNano()), g.Name)
 	members := 0.0
 	for i, address := range g.Datasources {
 		if i != g.Writable && g.Replica(address) == fsm.ReplicaMember {
 			members++
 		}
 		// A new leader has heard no agent yet. The recorded status counts during its first lease.
-		beat := k.presence.Agent(address)
+		beat := c.r.Presence.Agent(address)
 		row := state.Agent(address)
 		out.flag(metricAgentUp, row != nil && row.Status == fsm.StatusUp && !beat.Silent, g.Name, address)
 	}
 	out.gauge(metricReplicas, members, g.Name)
-	broken, backupFailed := tasks.Health(k.env, state, g)
+	broken, backupFailed := tasks.Health(c.r.Env, state, g)
 	out.gauge(metricRebuildNeeded, float64(broken), g.Name)
 	out.flag(metricBackupFailed, backupFailed, g.Name)
 }
 
 func (c *collector) writesBlocked(out samples, state *fsm.State, g *fsm.HostGroup) {
-	k := c.keeper
-	primary := k.switches.Survey.Diagnose(state, g)
+	primary := c.r.Survey.Diagnose(state, g)
 	for reason, on := range map[string]bool{
 		"gone":        primary.Gone,
-		"unreachable": !primary.Gone && k.switches.Survey.CutOff(state, g),
+		"unreachable": !primary.Gone && c.r.Survey.CutOff(state, g),
 		"read_only":   !primary.Gone && primary.ReadOnly && g.Open(), // a switch or a freeze makes the primary read-only on purpose
-		"no_ack":      k.replicas.Stuck(state, g) != "",
+		"no_ack":      c.r.Replicas.Stuck(state, g) != "",
 	} {
 		out.flag(metricWritesBlocked, on, g.Name, reason)
 	}
 }
 
 func (c *collector) failoverRefused(out samples, state *fsm.State, g *fsm.HostGroup) {
-	now := c.keeper.cfg.Now().UnixNano()
+	now := c.r.Env.Now().UnixNano()
 	enabled := g.Settings.AutoFailover && g.Settings.EnableSwitch
 	pending, _ := g.AckPending(now)
 	last := state.Switch(g.LastSwitch)
@@ -137,7 +134,7 @@ func (c *collector) failoverRefused(out samples, state *fsm.State, g *fsm.HostGr
 		"maintenance":    g.Maintenance.Active(now),
 		"unacknowledged": pending != "",
 		"cooldown":       last != nil && last.Kind == fsm.KindFailover && g.CooldownLeft(now) > 0,
-		"obstacle":       enabled && len(c.keeper.switches.Survey.Obstacles(state, g)) > 0,
+		"obstacle":       enabled && len(c.r.Survey.Obstacles(state, g)) > 0,
 	} {
 		out.flag(metricFailoverRefused, on, g.Name, reason)
 	}

@@ -1,4 +1,4 @@
-package keeper
+package health
 
 import (
 	"sync"
@@ -6,6 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/fsm"
 )
 
@@ -42,10 +44,10 @@ type switchCounts struct {
 
 // export updates and exports the counters. It returns the state that it read, and that state's switches.
 // Every series exists from the start, because increase() misses a series that appears with the value 1.
-func (c *switchCounts) export(out samples, cfg Config) (*fsm.State, []*fsm.Switch) {
+func (c *switchCounts) export(out samples, store feature.Store, specs []hook.Spec) (*fsm.State, []*fsm.Switch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	state := cfg.Store.State() // under the lock: concurrent scrapes must see states in order
+	state := store.State() // under the lock: concurrent scrapes must see states in order
 	records := state.Switches()
 	c.add(records)
 	for _, g := range state.Groups() {
@@ -55,7 +57,7 @@ func (c *switchCounts) export(out samples, cfg Config) (*fsm.State, []*fsm.Switc
 			}
 		}
 	}
-	for _, spec := range cfg.Hooks {
+	for _, spec := range specs {
 		out.counter(metricHookRuns, c.hooks[hookSeries{spec.Name, true}], spec.Name, "ok")
 		out.counter(metricHookRuns, c.hooks[hookSeries{spec.Name, false}], spec.Name, "failed")
 	}
@@ -87,11 +89,11 @@ func (c *collector) switches(out samples, state *fsm.State, g *fsm.HostGroup) {
 	var age time.Duration
 	if s := state.Switch(g.OpenSwitch); s != nil {
 		// The age stays above 0 even when the previous leader's clock was ahead.
-		age = max(time.Duration(c.keeper.cfg.Now().UnixNano()-s.Steps[0].Time), time.Millisecond)
+		age = max(time.Duration(c.r.Env.Now().UnixNano()-s.Steps[0].Time), time.Millisecond)
 	}
 	out.gauge(metricSwitchOpen, age.Seconds(), g.Name)
 	if s := state.Switch(g.LastSwitch); s != nil {
-		view := c.keeper.viewSwitch(state, s)
+		view := c.r.viewSwitch(state, s)
 		out.gauge(metricLastSwitch, 1, g.Name, s.Kind, s.State)
 		out.gauge(metricLastDuration, view.TotalMS/1000, g.Name)
 		out.gauge(metricLastBlackout, view.BlackoutMS/1000, g.Name)
@@ -117,7 +119,7 @@ func (c *collector) history(out samples, state *fsm.State, records []*fsm.Switch
 			out.gauge(metricSwitchEnded, time.Duration(at).Seconds(), key.group, key.kind, key.outcome)
 		}
 	}
-	for _, spec := range c.keeper.cfg.Hooks {
+	for _, spec := range c.r.Hooks {
 		out.gauge(metricHookFailed, time.Duration(failures[spec.Name]).Seconds(), spec.Name)
 	}
 }

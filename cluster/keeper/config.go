@@ -1,0 +1,112 @@
+package keeper
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/monitor"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/lease"
+)
+
+// Config configures a Keeper. Zero durations mean the defaults.
+type Config struct {
+	Store      Store
+	Group      Group
+	Leadership Leadership
+	Peer       Peer // to forward op 0 to the leader
+	Logger     hclog.Logger
+	Version    string
+	Dev        bool             // literal passwords are accepted in configurations
+	Now        func() time.Time // the clock that stamps proposals; time.Now
+	Hooks      []hook.Spec      // this keeper's own, run while it leads
+	Monitor    monitor.Config
+
+	Lease             time.Duration // of a proxy or an agent, from the sending of its heartbeat; 2 s
+	HeartbeatInterval time.Duration // of proxies and agents; a fifth of a lease
+	LostAfter         time.Duration // silence after which a proxy or agent is lost; 15 s
+	RemoveAfter       time.Duration // silence after which switches ignore a lost or ready proxy, and an unregistered proxy is removed; 25 s
+	SessionIdle       time.Duration // after which a client session is forgotten; 1 h
+	CallTimeout       time.Duration // of one request to a proxy or agent, added to the order's own wait; 3 s
+	PushTimeout       time.Duration // of one PushConfig; 20 s
+	VoteTimeout       time.Duration // of one ProxyVoteFetch; 8 s
+}
+
+func (c Config) withDefaults() Config {
+	if c.Logger == nil {
+		c.Logger = hclog.NewNullLogger()
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	for _, d := range []struct {
+		value  *time.Duration
+		preset time.Duration
+	}{
+		{&c.Lease, lease.Default}, {&c.HeartbeatInterval, lease.For(cmp.Or(c.Lease, lease.Default)).Beat}, {&c.LostAfter, 15 * time.Second}, {&c.RemoveAfter, 25 * time.Second},
+		{&c.SessionIdle, time.Hour}, {&c.CallTimeout, 3 * time.Second}, {&c.PushTimeout, 20 * time.Second}, {&c.VoteTimeout, 8 * time.Second},
+	} {
+		if *d.value == 0 {
+			*d.value = d.preset
+		}
+	}
+	return c
+}
+
+func (c Config) timing() fleet.Timing {
+	return fleet.Timing{
+		Times: lease.For(c.Lease), HeartbeatInterval: c.HeartbeatInterval, LostAfter: c.LostAfter, RemoveAfter: c.RemoveAfter,
+		CallTimeout: c.CallTimeout, PushTimeout: c.PushTimeout, VoteTimeout: c.VoteTimeout,
+	}
+}
+
+// Validate refuses a configuration that cannot work.
+func (c Config) Validate() error {
+	switch {
+	case c.Store == nil || c.Group == nil || c.Leadership == nil || c.Peer == nil:
+		return fmt.Errorf("keeper config: store, group, leadership and peer are needed")
+	case c.HeartbeatInterval < 0 || c.SessionIdle < 0 || c.CallTimeout < 0 || c.PushTimeout < 0 || c.VoteTimeout < 0:
+		return fmt.Errorf("keeper config: a duration is negative")
+	case c.HeartbeatInterval > lease.For(c.Lease).Beat:
+		return fmt.Errorf("keeper config: a heartbeat every %s, want at most %s for a lease of %s", c.HeartbeatInterval, lease.For(c.Lease).Beat, c.Lease)
+	case c.LostAfter < 3*c.HeartbeatInterval || c.RemoveAfter < c.LostAfter:
+		return fmt.Errorf("keeper config: lost after %s, removed after %s: want at least three heartbeats of %s, and the second not below the first", c.LostAfter, c.RemoveAfter, c.HeartbeatInterval)
+	}
+	if err := ValidateHooks(c.Hooks); err != nil {
+		return fmt.Errorf("keeper config: %w", err)
+	}
+	if err := lease.For(c.Lease).Validate(); err != nil {
+		return fmt.Errorf("keeper config: %w", err)
+	}
+	return nil
+}
+
+// HookSteps are the steps of a switch that hooks may subscribe to.
+var HookSteps = []string{
+	fsm.StatePreflight, fsm.StateVoting, fsm.StateStopping, fsm.StateFencing, fsm.StateCatchingUp, fsm.StatePromoting, fsm.StateSwitching,
+	fsm.StateRecovering, fsm.StateRepointing, fsm.StateRollingBack,
+}
+
+// ValidateHooks refuses hooks that cannot work.
+func ValidateHooks(specs []hook.Spec) error {
+	if len(specs) > hook.MaxHooks {
+		return fmt.Errorf("%d hooks: at most %d", len(specs), hook.MaxHooks)
+	}
+	var errs []error
+	names := map[string]bool{}
+	for _, spec := range specs {
+		if err := spec.Validate(HookSteps); err != nil {
+			errs = append(errs, err)
+		} else if names[spec.Name] {
+			errs = append(errs, fmt.Errorf("hook %s is there twice: its results could not be told apart", spec.Name))
+		}
+		names[spec.Name] = true
+	}
+	return errors.Join(errs...)
+}

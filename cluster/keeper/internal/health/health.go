@@ -1,0 +1,101 @@
+package health
+
+import (
+	"context"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// Needs is what the room reads.
+type Needs struct {
+	Env         *feature.Env
+	Times       fleet.Timing
+	Dev         bool        // a single keeper is no problem
+	Hooks       []hook.Spec // this keeper's own
+	Vetoes      []string    // the names of those that may veto a switch
+	Presence    Presence
+	Connections Connections
+	Roster      Roster
+	Replicas    Replicas
+	Freezer     Freezer
+	Survey      Survey
+	Switches    Switches
+}
+
+// Presence has the last heartbeats: see [fleet.Presence].
+type Presence interface {
+	Agent(address string) fleet.AgentBeat
+	Proxy(p *fsm.Proxy) fleet.ProxyBeat
+}
+
+// Connections says who is connected: see [fleet.Connections].
+type Connections interface {
+	HasAgent(address string) bool
+	HasProxy(p *fsm.Proxy) bool
+}
+
+// Roster says which proxies count: see [fleet.Roster].
+type Roster interface {
+	Active(state *fsm.State, cluster string) []*fsm.Proxy
+	Missing(p *fsm.Proxy) bool
+}
+
+// Replicas says what endangers acknowledged writes: see [replicas.Record].
+type Replicas interface {
+	Stuck(state *fsm.State, g *fsm.HostGroup) string
+	Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
+	Hold(g *fsm.HostGroup) (_ replicas.Hold, held bool)
+}
+
+// Freezer says what a frozen group waits for, and what each of its agents says.
+type Freezer interface {
+	Progress(state *fsm.State, g *fsm.HostGroup) (waits, says []string)
+}
+
+// Survey says what a switch would find: see [switching.Survey].
+type Survey interface {
+	Diagnose(state *fsm.State, g *fsm.HostGroup) switching.Diagnosis
+	Obstacles(state *fsm.State, g *fsm.HostGroup) []string
+	Differences(state *fsm.State, g *fsm.HostGroup, primary, address string) []api.Difference
+	Misfit(state *fsm.State, primary, address string) string
+	UnreachedBy(state *fsm.State, g *fsm.HostGroup, address string) map[string]string
+	UnfollowedBy(g *fsm.HostGroup, address string) map[string]string
+	CutOff(state *fsm.State, g *fsm.HostGroup) bool
+}
+
+// Switches has what no switch record holds: see [switching.Switches].
+type Switches interface {
+	LastRefusal(group string) *api.Refused
+	Progress(id string) string
+}
+
+// Reporter answers an operator's questions. It has no state. On a follower it lacks the heartbeats, and shows less.
+type Reporter struct{ Needs }
+
+// New returns a Reporter.
+func New(needs Needs) *Reporter { return &Reporter{needs} }
+
+// Handlers implements feature.Feature.
+func (r *Reporter) Handlers() wire.Handlers {
+	return wire.Handlers{
+		api.ClusterView: rpc.Handle(r.clusterView, nil, api.RoleOperator),
+		api.GroupList:   rpc.Handle(r.groupList, nil, api.RoleOperator),
+		api.ProxyList:   rpc.Handle(r.proxyList, nil, api.RoleOperator),
+		api.AgentList:   rpc.Handle(r.agentList, nil, api.RoleOperator),
+		api.SwitchList:  rpc.Handle(r.switchList, nil, api.RoleOperator),
+		api.SwitchShow:  rpc.Handle(r.switchShow, []string{"id"}, api.RoleOperator),
+	}
+}
+
+// Lead implements feature.Feature. Every view is made on request.
+func (*Reporter) Lead(context.Context, uint64) {}
+
+func (r *Reporter) leading() bool { return r.Env.Leads() == nil }

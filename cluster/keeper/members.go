@@ -1,0 +1,49 @@
+package keeper
+
+import (
+	"context"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+)
+
+func (k *Keeper) nodeStatus(context.Context, *rpc.Request[struct{}]) (api.NodeStatusAnswer, error) {
+	status := k.cfg.Group.Status()
+	status.Version = k.cfg.Version
+	return status, nil
+}
+
+func (k *Keeper) keeperDiscover(ctx context.Context, c *rpc.Request[api.KeeperDiscoverRequest]) (api.KeeperDiscoverAnswer, error) {
+	return k.cfg.Group.HandleDiscover(ctx, c.Body)
+}
+
+func (k *Keeper) keeperJoin(ctx context.Context, c *rpc.Request[api.KeeperJoinRequest]) (rpc.None, error) {
+	return rpc.None{}, k.cfg.Group.HandleJoin(ctx, c.Body)
+}
+
+func (k *Keeper) memberList(ctx context.Context, c *rpc.Request[struct{}]) (api.MemberListAnswer, error) {
+	if _, err := feature.Read(ctx, k.env, c); err != nil {
+		return api.MemberListAnswer{}, err
+	}
+	return api.MemberListAnswer{Members: k.cfg.Group.Members()}, nil
+}
+
+func (k *Keeper) memberRemove(ctx context.Context, c *rpc.Request[api.MemberRemoveRequest]) (rpc.None, error) {
+	if c.Body.Member == "" {
+		return rpc.None{}, api.Errorf(api.BadRequest, "%s: name the member by its id, name or address", c.Raw.Name)
+	}
+	if err := k.leads(); err != nil {
+		return rpc.None{}, err
+	}
+	k.env.Log.Info("a keeper is to be removed", "member", c.Body.Member, "by", c.Caller.ID)
+	return rpc.None{}, k.cfg.Group.RemoveMember(ctx, c.Body.Member)
+}
+
+func (k *Keeper) leaderTransfer(ctx context.Context, c *rpc.Request[api.LeaderTransferRequest]) (rpc.None, error) {
+	if err := k.leads(); err != nil {
+		return rpc.None{}, err
+	}
+	k.env.Log.Info("leadership is to be transferred", "to", c.Body.To, "by", c.Caller.ID)
+	return rpc.None{}, k.cfg.Group.TransferLeadership(ctx, c.Body.To)
+}

@@ -1,0 +1,93 @@
+package keeper
+
+import (
+	"context"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/configs"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/freeze"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/health"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// rooms are the parts of the keeper that fail over MySQL. Each is a package below internal, with its own state and locks.
+type rooms struct {
+	fleet    fleet.Fleet
+	server   *fleet.Server
+	replicas *replicas.Record
+	freezer  *freeze.Freezer
+	hooks    *hooks.Delivery
+	configs  *configs.Publisher
+	switches *switching.Switches
+	health   *health.Reporter
+}
+
+// newRooms connects the rooms. Each takes only parts of those that were made before it.
+func newRooms(cfg Config, env *feature.Env, t *term) rooms {
+	times := cfg.timing()
+	f := fleet.New(env, times, t.current)
+	r := rooms{fleet: f, hooks: hooks.New(env, cfg.Hooks)}
+	r.replicas = replicas.New(replicas.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections})
+	r.freezer = freeze.New(freeze.Needs{Env: env, Times: times, Presence: f.Presence, Term: t.current, Foreign: foreignOf(cfg.Group)})
+	r.configs = configs.New(configs.Needs{
+		Env: env, Times: times, Dev: cfg.Dev, Roster: f.Roster, Connections: f.Connections, Settled: cfg.Store.Settled, Background: t.background,
+	})
+	r.server = f.Serve(fleet.Observers{Stamps: r.freezer, Replicas: r.replicas, Configs: r.configs})
+	r.switches = switching.New(switching.Needs{
+		Env: env, Times: times, Waits: switching.DefaultWaits, Entries: cfg.Store, Replicas: r.replicas, Hooks: r.hooks,
+		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Leases: f.Leases, Proofs: f.Proofs,
+	})
+	r.health = health.New(health.Needs{
+		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
+		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster,
+		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches,
+	})
+	return r
+}
+
+// list returns the rooms, which answer requests and lead as features do.
+func (r rooms) list() []feature.Feature {
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.configs, r.switches, r.health}
+}
+
+// beginTerm makes the rooms forget what earlier terms heard and granted.
+func (r rooms) beginTerm() {
+	r.fleet.BeginTerm()
+	r.replicas.BeginTerm()
+	r.freezer.BeginTerm()
+}
+
+// foreignOf returns the group's method that lists foreign keepers, or nil. Group is released, and cannot gain the method.
+func foreignOf(g Group) func() []api.ForeignKeeper {
+	if g, ok := g.(interface{ Foreign() []api.ForeignKeeper }); ok {
+		return g.Foreign
+	}
+	return nil
+}
+
+// agentsLink gives features their view of the agents.
+type agentsLink struct {
+	fleet    fleet.Fleet
+	replicas *replicas.Record
+}
+
+// Beat implements feature.Agents.
+func (l agentsLink) Beat(address string) (api.AgentHeartbeatRequest, bool) {
+	beat := l.fleet.Presence.Agent(address)
+	return beat.AgentHeartbeatRequest, beat.Fresh()
+}
+
+// Order implements feature.Agents.
+func (l agentsLink) Order(ctx context.Context, address, name string, body, answer any) error {
+	return l.fleet.Connections.OrderAgent(ctx, address, name, nil, body, answer)
+}
+
+// PrimaryLacks implements feature.Agents.
+func (l agentsLink) PrimaryLacks(ctx context.Context, g *fsm.HostGroup) (string, error) {
+	return l.replicas.PrimaryLacks(ctx, g)
+}
