@@ -24,7 +24,7 @@ const (
 	// unless five heartbeats are longer.
 	minContact = 2 * time.Second
 	// largeState is the section count from which Status reports the newest
-	// mark's hash (samestate.go). A fresh hash would take seconds.
+	// mark's hash (state_hashes.go). A fresh hash would take seconds.
 	largeState = 50_000
 	// digestShare bounds the time spent on state hashes: one that took d is not
 	// made again for d times this.

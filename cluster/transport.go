@@ -7,7 +7,7 @@ import (
 )
 
 // raftTransport wraps raft's transport. It retains entries for slow followers
-// (trailing.go) and holds answers until the local disk has caught up
+// (trailing_logs.go) and holds answers until the local disk has caught up
 // (writebehind.go). It also splits large requests and drops those of an old
 // term (outbox.go).
 type raftTransport struct {

@@ -5,7 +5,7 @@
 //
 // A [Server] runs one session, in one goroutine, for each client. The session:
 //
-//   - logs the client in, and tells it its server's status flags (clientauth.go, welcome.go, flags.go);
+//   - logs the client in, and tells it its server's status flags (clientauth.go, login_ok.go, flags.go);
 //   - reads a command (session.go, dispatch.go) and classifies its text (package sqltext);
 //   - gets a ticket from the host group's gate, and a server connection (admit.go);
 //   - sends the command and relays the answer (exchange.go, relay.go);
