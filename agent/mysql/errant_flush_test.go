@@ -84,6 +84,8 @@ func TestTakeBackAfterFence(t *testing.T) {
 		if _, err := s.Follow(t.Context(), src); !errors.Is(err, ErrErrant) {
 			t.Fatalf("server %d follows with a transaction of its own: %v", n.id, err)
 		}
+		// The IO thread reports its error before it ends. Until then TakeBack counts only the server's own writes.
+		eventually(t, "the IO thread ends", func() bool { return must[State](t)(s.State(t.Context())).Replication.IORunning == "No" })
 		if err := s.TakeBack(t.Context(), b.state(t)); err != nil {
 			t.Fatalf("server %d: %v", n.id, err)
 		}
