@@ -16,7 +16,7 @@ import (
 
 // writeCertificate replaces a file with a key and a self-signed certificate, which also serves as its own CA.
 func writeCertificate(t *testing.T, file string, until time.Time) {
-	must(t, testkit.Issue(t, testkit.CertificateConfig{NotAfter: until, RSA: true}).Write(file, file))
+	must(t, testkit.Issue(t, testkit.CertificateConfig{Name: "site", NotBefore: until.AddDate(-2, 0, 0), NotAfter: until, RSA: true}).Write(file, file))
 }
 
 // shakeHands verifies a port by the file, and shows the file's certificate. With TLS 1.2, the client learns of a refusal at once.
