@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/auth"
@@ -28,9 +29,10 @@ func TestNewerServers(t *testing.T) {
 		t.Skip("these servers come from other suites of Debian: make mirror FULL=1")
 	}
 	t.Run("MySQL 9", func(t *testing.T) {
-		n := newNewer(t, "sid", "usr/sbin/mysqld")
-		n.run("", slices.Concat(n.server, []string{"--initialize-insecure"})...)
-		n.start("INSTALL COMPONENT 'file://component_query_attributes';", "--mysqlx=0")
+		server, options := newerServer(t, "sid", "usr/sbin/mysqld")
+		n := startNewer(t, "sid", testkit.Programs{
+			Install: slices.Concat(server, []string{"--no-defaults", "--initialize-insecure"}, options), Server: server, Options: append(options, "--mysqlx=0"),
+		}, "INSTALL COMPONENT 'file://component_query_attributes'")
 		port := n.proxy(nil) // the account's first login: the proxy needs the server's RSA key
 		for _, option := range []string{"--batch", "--ssl-mode=DISABLED", "--compression-algorithms=zstd", "--compression-algorithms=zlib"} {
 			const script = "SET @a = CONCAT('x', 1);\nquery_attributes trace abc\nSELECT @a, mysql_query_attribute_string('trace');\n"
@@ -47,9 +49,8 @@ func TestNewerServers(t *testing.T) {
 		}
 	})
 	t.Run("MariaDB 11.8", func(t *testing.T) {
-		n := newNewer(t, "trixie", "usr/sbin/mariadbd")
-		n.run("", "mariadb-install-db", "--no-defaults", "--skip-test-db", "--datadir="+filepath.Join(n.fleet.Dir(), "data"))
-		n.start("")
+		server, options := newerServer(t, "trixie", "usr/sbin/mariadbd")
+		n := startNewer(t, "trixie", testkit.Programs{Install: testkit.MariaDB().Install, Server: server, Options: options})
 		port := n.proxy(&tls.Config{}) // no CA: the server proves its certificate with the password
 		if got := n.client("usr/bin/mariadb", port, "SHOW STATUS LIKE 'Ssl_version'"); !strings.Contains(got, "TLSv1.3") {
 			t.Errorf("the connection between proxy and server: %q", got)
@@ -64,16 +65,23 @@ type newer struct {
 	t           *testing.T
 	fleet       *fleet.Fleet
 	suite, port string
-	server      []string
 	group       mysql.Group
 }
 
-func newNewer(t *testing.T, suite, program string) *newer {
-	n := &newer{t: t, fleet: fleet.ForTest(t, fleet.Options{}), suite: suite}
+// newerServer returns the command and the options that run a server from the directory where its suite is unpacked.
+func newerServer(t *testing.T, suite, program string) (command, options []string) {
 	me, err := user.Current()
-	n.must(err)
-	n.server = append(foreign(suite, program), "--no-defaults", "--user="+me.Username,
-		"--basedir="+absolute(filepath.Join(cache, suite, "usr")), "--datadir="+filepath.Join(n.fleet.Dir(), "data"), "--secure-file-priv=")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return foreign(suite, program), []string{"--user=" + me.Username, "--basedir=" + absolute(filepath.Join(cache, suite, "usr")), "--secure-file-priv="}
+}
+
+// startNewer starts a server with the application's account, and runs further statements.
+func startNewer(t *testing.T, suite string, programs testkit.Programs, statements ...string) *newer {
+	server := testkit.StartServer(t, testkit.ServerConfig{Programs: programs})
+	n := &newer{t: t, fleet: fleet.ForTest(t, fleet.Options{}), suite: suite, port: strconv.Itoa(server.Port())}
+	n.must(server.Exec(t.Context(), append(statements, "CREATE USER "+newerUser+" IDENTIFIED BY '"+newerPassword+"'")...))
 	return n
 }
 
@@ -97,27 +105,6 @@ func (n *newer) client(program, port, input string, options ...string) string {
 	n.t.Helper()
 	login := []string{"--no-defaults", "-N", "-h127.0.0.1", "-P" + port, "-u" + newerUser, "-p" + newerPassword}
 	return n.run(input, slices.Concat(foreign(n.suite, program), login, options)...)
-}
-
-func (n *newer) start(sql string, options ...string) {
-	ports, err := n.fleet.FreePorts(1)
-	n.must(err)
-	n.port = strconv.Itoa(ports[0])
-	dir := n.fleet.Dir()
-	n.must(os.WriteFile(dir+"/init.sql", []byte("CREATE USER "+newerUser+" IDENTIFIED BY '"+newerPassword+"';\n"+sql+"\n"), 0o600))
-	p, err := n.fleet.NewProc(fleet.ProcConfig{
-		Name: "server", Path: n.server[0], KillOnClose: true,
-		Args: slices.Concat(n.server[1:], options, []string{"--bind-address=127.0.0.1", "--port=" + n.port, "--socket=" + dir + "/socket",
-			"--pid-file=" + dir + "/pid", "--tmpdir=" + dir, "--init-file=" + dir + "/init.sql"}),
-		Ready: func(ctx context.Context) error {
-			if err := mysql.Probe(ctx, "127.0.0.1:"+n.port, "nobody", ""); !mysql.Refused(err) {
-				return err
-			}
-			return nil
-		},
-	})
-	n.must(err)
-	n.must(p.Start(n.t.Context()))
 }
 
 // proxy starts a proxy in front of the server and returns the proxy's port.

@@ -68,12 +68,17 @@ func (h *host) account() fleet.Account {
 	return fleet.Account{User: "zero_agent", Password: secret + h.name}
 }
 
-// boot starts the server, and writes the script with which the agent starts it.
+// boot starts the server, and creates the accounts.
 func (h *host) boot() {
+	h.startServer()
+	h.must(h.fleet.InitAccounts(h.Context(), h.db, h.account(), replication))
+}
+
+// startServer starts the server, and writes the script with which the agent starts it.
+func (h *host) startServer() {
 	h.must(h.db.Start(h.Context()))
 	h.db.ExpectEnd()
 	h.Cleanup(h.killServer)
-	h.must(h.fleet.InitAccounts(h.Context(), h.db, h.account(), replication))
 	// The fleet does not know a server that the agent starts. The timeout ends that server if the test is killed.
 	h.sh(`echo "exec timeout -s KILL 30m $(tr '\0' ' ' </proc/%d/cmdline)" >%s`, h.db.PID(), h.file("start"))
 }

@@ -2,57 +2,59 @@ package rebuilds
 
 import (
 	"context"
-	"database/sql"
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // oracle is a host with MySQL.
-type oracle struct {
-	*host
-	root *sql.DB
+type oracle struct{ *host }
+
+// newMySQLScene is a scene whose servers are MySQL.
+func newMySQLScene(t *testing.T) *scene {
+	usr, err := filepath.Abs("../../bin/clients/sid/usr")
+	if err == nil {
+		_, err = os.Stat(usr + "/sbin/mysqld")
+	}
+	if err != nil {
+		t.Fatalf("run .ci/clients.sh all: %v", err)
+	}
+	server := []string{usr + "/lib64/ld-linux-x86-64.so.2", "--library-path", usr + "/lib/x86_64-linux-gnu", usr + "/sbin/mysqld"}
+	options := []string{"--user=root", "--basedir=" + usr, "--secure-file-priv=NULL", "--innodb-redo-log-capacity=16M"}
+	return newSceneWith(t, fleet.Options{
+		Server: testkit.Programs{Install: slices.Concat(server, []string{"--no-defaults", "--initialize-insecure"}, options), Server: server, Options: options},
+		ServerSettings: func(uint32, string, uint16) (string, error) {
+			return "[mysqld]\nmysqlx=0\nread_only=1\ngtid_mode=ON\nenforce_gtid_consistency=ON\nplugin_load_add=mysql_clone.so\n", nil
+		},
+	})
 }
 
 func (s *scene) oracle() oracle {
-	usr, err := filepath.Abs("../../bin/clients/sid/usr")
-	s.must(err)
-	_, err = os.Stat(usr + "/sbin/mysqld")
-	s.must(expect(err == nil, "run .ci/clients.sh all: %v", err))
-	h := oracle{host: s.newHost()}
-	p, err := s.fleet.NewProc(fleet.ProcConfig{Name: h.name, Path: "sh", Args: []string{h.file("start")}, NetNS: h.place.Namespace(), KillOnClose: true})
-	s.must(err)
-	server := fmt.Sprintf("%s/lib64/ld-linux-x86-64.so.2 --library-path %[1]s/lib/x86_64-linux-gnu %[1]s/sbin/mysqld --no-defaults --user=root --basedir=%[1]s "+
-		"--datadir=%s/data --tmpdir=%[2]s --socket=%[2]s/mysqld.sock --pid-file=%[2]s/pid --secure-file-priv=NULL --innodb-redo-log-capacity=16M", usr, h.file(""))
-	s.sh("%s --initialize-insecure; echo 'exec timeout -s KILL 30m %[1]s --bind-address=%s --skip-name-resolve --mysqlx=0 --read-only "+
-		"--gtid-mode=ON --enforce-gtid-consistency --plugin-load-add=mysql_clone.so' >%s", server, h.ip, h.file("start"))
-	s.must(p.Start(s.Context()))
-	p.ExpectEnd()
-	h.root, err = sql.Open("mysql", "root@unix("+h.file("mysqld.sock")+")/?multiStatements=true&interpolateParams=true")
-	s.must(err)
-	h.root.SetMaxIdleConns(0)
-	s.Cleanup(func() {
-		_, err := s.fleet.Run(context.Background(), "sh", "-c", "kill -9 $(cat "+h.file("pid")+")")
-		s.must(errors.Join(err, h.root.Close()))
+	h := s.newHost()
+	h.install()
+	h.startServer()
+	s.Cleanup(func() { // killServer does not recognize a server that the dynamic loader runs
+		_, err := s.fleet.Run(context.Background(), "sh", "-c", "kill -9 $(cat "+h.file("mysqld.pid")+")")
+		s.must(err)
 	})
-	s.await(h.root.Ping)
-	return h
+	h.db.DB().SetMaxIdleConns(0) // the tests set session variables
+	return oracle{h}
 }
 
 func (h oracle) exec(statements string, args ...any) {
 	h.Helper()
-	_, err := h.root.ExecContext(h.Context(), statements, args...)
+	_, err := h.db.DB().ExecContext(h.Context(), statements, args...)
 	h.must(err)
 }
 
 func (h oracle) digest() (text string) {
 	h.Helper()
-	h.must(h.root.QueryRowContext(h.Context(), "SELECT CONCAT(@@gtid_executed, GROUP_CONCAT(v ORDER BY v)) FROM app.t").Scan(&text))
+	h.must(h.db.DB().QueryRowContext(h.Context(), "SELECT CONCAT(@@gtid_executed, GROUP_CONCAT(v ORDER BY v)) FROM app.t").Scan(&text))
 	return text
 }
 
@@ -62,7 +64,7 @@ GRANT SELECT ON performance_schema.* TO zero_agent@localhost; GRANT SELECT ON my
 
 func TestMySQL(t *testing.T) {
 	onlyLong(t)
-	s := newScene(t)
+	s := newMySQLScene(t)
 	donor, h := s.oracle(), s.oracle()
 	donor.exec(`CREATE DATABASE app; CREATE TABLE app.t (v CHAR(36)); INSERT INTO app.t VALUES (UUID()), (UUID());
 		CREATE USER donor IDENTIFIED BY ?, admin@localhost IDENTIFIED BY ?, zero_repl IDENTIFIED BY ?;

@@ -35,10 +35,14 @@ type scene struct {
 // newScene starts the keeper. With flags for go build, the scene builds its own programs.
 func newScene(t *testing.T, build ...string) *scene {
 	testkit.NeedMaria(t)
+	return newSceneWith(t, fleet.Options{}, build...)
+}
+
+func newSceneWith(t *testing.T, opts fleet.Options, build ...string) *scene {
 	if !*long {
 		t.Parallel()
 	}
-	opts := fleet.Options{Hosts: keeperHost + 1}
+	opts.Hosts = keeperHost + 1
 	if len(build) > 0 {
 		opts.BinDir = t.TempDir()
 	}
