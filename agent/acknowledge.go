@@ -77,16 +77,16 @@ func (a *Agent) acknowledgeAgain(ctx context.Context, grants []api.Grant, s mysq
 
 // mayAcknowledge requires a recorded replica (R20) that follows the primary and that no order has stopped (R19).
 func (a *Agent) mayAcknowledge(grant api.Grant, source string) bool {
-	m := a.remembered()
-	return m.Acks && grant.Acknowledge && grant.Primary.Address == source && !m.stopped(grant.Stamp) && grant.Stamp.Compare(m.Stamp) >= 0
+	m := a.memory.Get()
+	return m.Acks && grant.Acknowledge && grant.Primary.Address == source && !m.StoppedAt(grant.Stamp) && grant.Stamp.Compare(m.Stamp) >= 0
 }
 
 // acknowledgeTurn takes the turn for the acknowledgement, which excludes a concurrent stop or change of the record. An
 // incoming order cancels the acknowledgement (R19, R20).
 func (a *Agent) acknowledgeTurn(source string) mysql.Turn {
 	return func(ctx context.Context) (context.Context, func(), error) {
-		taken, release, busy := a.turn.try(ctx, rankLevel)
-		if busy != nil {
+		taken, release, free := a.turn.Try(ctx)
+		if !free {
 			return nil, nil, errNotMine
 		}
 		a.mu.Lock()

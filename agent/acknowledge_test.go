@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -71,17 +72,22 @@ func TestAcknowledgesAgain(t *testing.T) {
 	}{
 		{"a replica", func(*rig, *mysql.State, *api.Grant) {}, true, true},
 		{"not named", func(_ *rig, _ *mysql.State, g *api.Grant) { g.Acknowledge = false }, false, false},
-		{"not named in the memory", func(r *rig, _ *mysql.State, _ *api.Grant) { r.notes.memory.Acks = false }, false, false},
-		{"stopped by an order", func(r *rig, _ *mysql.State, g *api.Grant) {
-			r.notes.memory.Stopped, g.Stamp.Step = g.Stamp.Generation, api.StepFencing
+		{"not named in the memory", func(r *rig, _ *mysql.State, _ *api.Grant) {
+			r.amend(func(m *memory.Memory) { m.Acks = false })
 		}, false, false},
-		{"an old grant", func(r *rig, _ *mysql.State, g *api.Grant) { r.notes.memory.Stamp.Generation = 9 }, false, false},
+		{"stopped by an order", func(r *rig, _ *mysql.State, g *api.Grant) {
+			r.amend(func(m *memory.Memory) { m.Stopped = g.Stamp.Generation })
+			g.Stamp.Step = api.StepFencing
+		}, false, false},
+		{"an old grant", func(r *rig, _ *mysql.State, g *api.Grant) {
+			r.amend(func(m *memory.Memory) { m.Stamp.Generation = 9 })
+		}, false, false},
 		{"another source", func(_ *rig, s *mysql.State, _ *api.Grant) { s.Replication = replicating(other) }, false, false},
 		{"not receiving", func(_ *rig, s *mysql.State, _ *api.Grant) { s.Replication.IORunning = "Connecting" }, false, false},
 		{"not acknowledging", func(_ *rig, s *mysql.State, _ *api.Grant) { s.SemiSync.ReplicaActive = false }, false, false},
 		{"a primary", func(_ *rig, s *mysql.State, _ *api.Grant) { s.Replication = nil }, false, false},
 		{"an order runs", func(r *rig, _ *mysql.State, _ *api.Grant) {
-			_, release, _ := r.turn.try(t.Context(), rankOrder)
+			_, release, _ := r.turn.Try(t.Context())
 			t.Cleanup(release)
 		}, true, false},
 		{"not named meanwhile", func(r *rig, _ *mysql.State, _ *api.Grant) {
@@ -100,9 +106,9 @@ func TestAcknowledgesAgain(t *testing.T) {
 			if n := r.db.called("acknowledged"); (n == 1) != tt.acked {
 				t.Errorf("acknowledged %d times", n)
 			}
-			if _, release, busy := r.turn.try(t.Context(), rankLevel); tt.name != "an order runs" && busy != nil {
+			if _, release, free := r.turn.Try(t.Context()); tt.name != "an order runs" && !free {
 				t.Error("the turn was not given back")
-			} else if busy == nil {
+			} else if free {
 				release()
 			}
 		})
@@ -119,7 +125,7 @@ func TestAcknowledgingWaitsForNobody(t *testing.T) {
 		r.owed.since, r.owed.asked = r.owed.since.Add(-time.Hour), time.Time{}
 	}
 	eventually(t, "it asks", func() bool { return r.db.called("AcknowledgeReceived") == 1 })
-	if _, release, busy := r.turn.try(t.Context(), rankLevel); busy != nil {
+	if _, release, free := r.turn.Try(t.Context()); !free {
 		t.Error("it has the turn while it asks")
 	} else {
 		release()

@@ -14,12 +14,17 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/guard"
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/replication"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 	"github.com/zerokeeper/zero/transport/wire"
 )
+
+// ErrForeign is returned by Open if the data directory belongs to another server's agent.
+var ErrForeign = memory.ErrForeign
 
 // Agent is one zeroagent.
 type Agent struct {
@@ -38,11 +43,9 @@ type Agent struct {
 	released  replication.Released
 	redo      replication.Redo // owned by watch
 
-	turn    turn   // serializes changes of the server's role and of the memory
-	ordered string // the order that has the turn, empty when none has
-	// Writing notes needs both the turn and mu. Reading needs either.
-	notes *notebook
-	conf  serverConf // guarded by the turn
+	turn    rolelock.Lock // serializes changes of the server's role and of the memory
+	ordered string        // the order that has the turn, empty when none has
+	memory  *memory.Store
 
 	look    chan struct{} // wakes watch
 	act     chan struct{} // wakes enforce
@@ -55,49 +58,47 @@ type Agent struct {
 	post       *guard.Post // shared with the guard process; nil: no guard
 	failsafe   *failsafe
 	promises   *promises
-	trail      *trail             // owned by keepTrail
 	peers      Peers              // client for the other agents; may be nil
 	boot       string             // the host's boot id
 	attached   chan mysql.Process // the newest server process, for mourn
 	secured    chan struct{}      // closed when the server is not writable without a lease
 	secureOnce sync.Once
 
-	mu        sync.Mutex
-	state     mysql.State       // from the last query or action
-	changes   uint64            // counts the actions that changed state
-	seen      bool              // state comes from a query
-	trouble   error             // why the last query failed
-	identity  string            // of the server, as last seen
-	alarm     string            // the level's alarm
-	unfit     string            // the alarm, if it bars a promotion
-	warnings  map[string]string // other alarms, by topic
-	noFollow  unreached         // servers of the group that this one could not follow
-	errant    sentence          // why the server could not follow
-	kept      refusal           // errant transactions that carry data
-	pid       int               // of the server's process, 0: not known
-	dead      bool              // the process is gone
-	rejoined  bool              // Rejoin has started replication since the last check, so cameBack cannot judge the start
-	wasDead   bool              // the server answers again, and cameBack is due
-	vanished  bool              // the server answered the last check, but had no process
-	mute      muteness          // how long the server has not answered
-	bypassAt  time.Time         // when the accounts were last checked
-	heardOf   hearing           // when the server last heard from its source
-	highWater mysql.GTIDPos     // highest position received from the primary in this reign
-	lag       int64             // last known replication lag, ms; -1: unknown
-	grants    []api.Grant       // of the last answer
-	clients   *api.ClientView   // what clients depend on, as last seen; nil: never
-	moment    api.Moment        // of the last answer
-	done      api.Moment        // of the newest fully applied answer
-	unacked   unacked           // commits that wait for an acknowledgement
-	lost      lost              // replicas of this primary without an agent
-	restart   restart           // the server's processes
-	still     standstill        // commits that wait for something else
-	interval  time.Duration     // between heartbeats
-	heard     bool              // a keeper answered since the start
-	answered  time.Time
-	contact   time.Time // start of the unbroken contact with the keepers
-	diedAt    time.Time // when the server was last found dead
-	guarded   bool      // the guard process works
+	mu       sync.Mutex
+	state    mysql.State       // from the last query or action
+	changes  uint64            // counts the actions that changed state
+	seen     bool              // state comes from a query
+	trouble  error             // why the last query failed
+	identity string            // of the server, as last seen
+	alarm    string            // the level's alarm
+	unfit    string            // the alarm, if it bars a promotion
+	warnings map[string]string // other alarms, by topic
+	noFollow unreached         // servers of the group that this one could not follow
+	errant   sentence          // why the server could not follow
+	kept     refusal           // errant transactions that carry data
+	pid      int               // of the server's process, 0: not known
+	dead     bool              // the process is gone
+	rejoined bool              // Rejoin has started replication since the last check, so cameBack cannot judge the start
+	wasDead  bool              // the server answers again, and cameBack is due
+	vanished bool              // the server answered the last check, but had no process
+	mute     muteness          // how long the server has not answered
+	bypassAt time.Time         // when the accounts were last checked
+	heardOf  hearing           // when the server last heard from its source
+	lag      int64             // last known replication lag, ms; -1: unknown
+	grants   []api.Grant       // of the last answer
+	clients  *api.ClientView   // what clients depend on, as last seen; nil: never
+	moment   api.Moment        // of the last answer
+	done     api.Moment        // of the newest fully applied answer
+	unacked  unacked           // commits that wait for an acknowledgement
+	lost     lost              // replicas of this primary without an agent
+	restart  restart           // the server's processes
+	still    standstill        // commits that wait for something else
+	interval time.Duration     // between heartbeats
+	heard    bool              // a keeper answered since the start
+	answered time.Time
+	contact  time.Time // start of the unbroken contact with the keepers
+	diedAt   time.Time // when the server was last found dead
+	guarded  bool      // the guard process works
 
 	link     Link // nil before Run
 	replaced replacement
@@ -111,37 +112,29 @@ func Open(cfg Config) (*Agent, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	notes, err := openNotebook(cfg.DataDir, cfg.Database.Address())
+	store, err := memory.Open(cfg.DataDir, cfg.Database.Address(), cfg.ServerConf)
 	if err != nil {
 		return nil, err
 	}
 	a := &Agent{
-		cfg: cfg, log: cfg.Logger, db: cfg.Database, incarnation: newIncarnation(), notes: notes, started: time.Now(), interval: defaultBeat, lag: -1,
+		cfg: cfg, log: cfg.Logger, db: cfg.Database, incarnation: newIncarnation(), memory: store, started: time.Now(), interval: defaultBeat, lag: -1,
 		look: make(chan struct{}, 1), act: make(chan struct{}, 1), looked: make(chan struct{}), hurry: make(chan struct{}, 1), wake: make(chan struct{}, 1),
 		attached: make(chan mysql.Process, 1), secured: make(chan struct{}), warnings: map[string]string{}, boot: bootID(),
 	}
-	if a.highWater, err = mysql.ParseGTIDPos(notes.HighWater); err != nil {
-		return nil, errors.Join(fmt.Errorf("what the agent remembers to have been received: %w", err), notes.lock.Close())
-	}
-	trail, left, err := openTrail(cfg.DataDir, notes.memory)
-	if err != nil {
-		return nil, errors.Join(err, notes.lock.Close())
-	}
-	a.trail, a.highWater = trail, a.highWater.Merge(left)
 	if a.redo, err = replication.ReadRedo(cfg.DataDir); err != nil { // the file is not synced, so a host's crash may damage it
 		a.log.Warn("older data files beside current binary logs would go unnoticed at this start", "error", err)
 	}
 	a.lease = newHolding(func() { poke(a.hurry) })
-	a.failsafe = newFailsafe(notes.memory)
-	if a.promises, err = openPromises(cfg.DataDir, a.boot, notes.fresh); err != nil {
-		return nil, errors.Join(err, notes.lock.Close())
+	a.failsafe = newFailsafe(store.Get())
+	if a.promises, err = openPromises(cfg.DataDir, a.boot, store.Fresh()); err != nil {
+		return nil, errors.Join(err, store.Close())
 	}
 	a.lease.barred = a.promises.alive
 	a.takePost()
-	if pid, resumed := a.lease.resume(cfg.DataDir, a.boot, notes.memory); resumed { // R14: a planned restart interrupts no writes
+	if pid, resumed := a.lease.resume(cfg.DataDir, a.boot, store.Get()); resumed { // R14: a planned restart interrupts no writes
 		a.pid = pid
 		a.secure()
-		a.log.Info("took up the lease of the process before", "stamp", notes.Stamp)
+		a.log.Info("took up the lease of the process before", "stamp", store.Get().Stamp)
 	}
 	a.answered = a.started
 	a.handlers = a.handlerTable()
@@ -156,7 +149,7 @@ func newIncarnation() string {
 
 // Close unlocks the data directory. Call it after Run has returned.
 func (a *Agent) Close() error {
-	return errors.Join(a.leavePost(), a.trail.close(), a.notes.lock.Close())
+	return errors.Join(a.leavePost(), a.memory.Close())
 }
 
 // Handler answers the keepers' orders.
@@ -211,46 +204,16 @@ func (a *Agent) View() View {
 	}
 }
 
-// remembered returns a copy of the memory.
-func (a *Agent) remembered() memory {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.notes.memory
-}
-
-// remember writes m to disk, then replaces the memory. An error leaves the memory unchanged. The caller holds the turn.
-func (a *Agent) remember(m memory) error {
-	another := m.Committed != a.notes.Committed || m.Reign != a.notes.Reign
-	if another { // R27: the new primary started with everything received earlier
-		m.HighWater, m.Before = "", a.hadBefore(m)
+// remember stores a memory that may have another role or reign. The caller has the turn.
+func (a *Agent) remember(m memory.Memory) error {
+	was := a.memory.Get()
+	if !m.SameReign(was) {
+		m.Before = hadBefore(was, m, a.lastState().Replication)
 	}
-	if m.Role == rolePrimary {
-		m.Lent = 0
-	} else {
-		m.ReplicaSet, m.ReplicaVersion = "", 0 // R17: a set belongs to one reign
-	}
-	// Sync both files concurrently, because clients may be waiting. After a host crash in between, the server may start
-	// with its previous role's file; no answer was sent yet.
-	var conf chan error
-	if m.Role != a.notes.Role || m.lost() != a.notes.lost() {
-		conf = make(chan error, 1)
-		go func() { conf <- a.conf.write(a.cfg.ServerConf, m.lost()) }()
-	}
-	err := a.notes.write(m)
-	if conf != nil {
-		err = errors.Join(<-conf, err)
-	}
-	if err != nil {
+	if err := a.memory.Write(m); err != nil {
 		return err
 	}
-	a.mu.Lock()
-	lost := m.lost() && !a.notes.lost()
-	a.notes.memory = m
-	if another {
-		a.highWater = nil
-	}
-	a.mu.Unlock()
-	if lost {
+	if m.Lost() && !was.Lost() {
 		a.againAsReplica()
 	}
 	if a.ordered != "" {
@@ -308,7 +271,7 @@ func (a *Agent) ask(ctx context.Context) (mysql.State, error) {
 		a.identity = state.Identity
 		a.heardOf.look(state.Replication)
 		a.still.look(time.Now(), state.Commits)
-		a.raise(state)
+		a.memory.RaiseHighWater(state.Replication)
 	}
 	switch {
 	case err != nil:
@@ -360,7 +323,8 @@ func roleOf(s mysql.State) string {
 // answer builds the reply to a keeper's request.
 func (a *Agent) answer(s mysql.State, binlog *api.Binlog) api.AgentState {
 	a.mu.Lock()
-	m, alarm, unfit, identity, dead, highWater := a.notes.memory, a.alarms(), a.unfitness(), a.identity, a.dead, a.highWater.String()
+	alarm, unfit, identity, dead := a.alarms(), a.unfitness(), a.identity, a.dead
+	m, highWater := a.memory.WithHighWater()
 	a.mu.Unlock()
 	if identity == "" {
 		identity = m.ServerID
@@ -368,7 +332,7 @@ func (a *Agent) answer(s mysql.State, binlog *api.Binlog) api.AgentState {
 	answer := api.AgentState{
 		Address: a.db.Address(), Incarnation: a.incarnation, ServerID: identity, Version: s.Version, ReadOnly: s.ReadOnly, Role: roleOf(s),
 		LagSeconds: -1, Prepared: m.Prepared, Stamp: m.Stamp, Alarm: alarm, Unfit: unfit, SemiSync: semiSync(s.SemiSync), Binlog: binlog,
-		Alive: s.Reachable && !dead, Dead: dead, Applied: s.GTIDSlavePos, HighWater: highWater, Forgot: m.Forgot,
+		Alive: s.Reachable && !dead, Dead: dead, Applied: s.GTIDSlavePos, HighWater: highWater.String(), Forgot: m.Forgot,
 	}
 	if r := s.Replication; r != nil {
 		answer.Receiving, answer.Received = r.IORunning != "No", r.GtidIOPos

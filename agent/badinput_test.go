@@ -3,6 +3,7 @@ package agent
 import (
 	"math"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -78,14 +79,14 @@ func TestBadInputOrders(t *testing.T) {
 			r := newLeased(t, writable())
 			_, _, err := r.adopt(r.call, grant(stamp(1, api.StepIdle), 1, own, true))
 			ok(t, err)
-			before := r.remembered()
+			before := r.memory.Get()
 			if _, err := r.give(test.stamp, api.FenceDatasource, test.body); err == nil {
 				t.Error("it was obeyed")
 			} else if code, _ := api.CodeOf(err); code != test.want {
 				t.Errorf("refused with %v, want %d", err, test.want)
 			}
-			if r.remembered() != before || r.db.called("Fence") != 0 || r.db.readOnly() {
-				t.Errorf("something was done: %+v, was %+v", r.remembered(), before)
+			if r.memory.Get() != before || r.db.called("Fence") != 0 || r.db.readOnly() {
+				t.Errorf("something was done: %+v, was %+v", r.memory.Get(), before)
 			}
 		})
 	}
@@ -94,7 +95,7 @@ func TestBadInputOrders(t *testing.T) {
 // TestBadInputMemory: a memory that was damaged is refused, not taken for an empty one.
 func TestBadInputMemory(t *testing.T) {
 	r := newRig(t, replica())
-	path := r.notes.path
+	path := filepath.Join(r.dir, "agent.json")
 	ok(t, r.Close())
 	for _, text := range []string{"{", "null and void", `{"address":"` + other + `"}`} {
 		ok(t, writeFile(path, text))

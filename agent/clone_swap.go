@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -43,7 +44,7 @@ func (a *Agent) MayReplace(ctx context.Context, id, donor string, external bool)
 
 // permit combines the keepers' decision (R27) with the agent's own knowledge, which may be newer.
 func (a *Agent) permit(ctx context.Context, req api.ClonePermitRequest) (api.Peer, error) {
-	if a.remembered().HostGroup == "" && errors.Is(a.View().Trouble, mysql.ErrUnsupported) {
+	if a.memory.Get().HostGroup == "" && errors.Is(a.View().Trouble, mysql.ErrUnsupported) {
 		return api.Peer{}, nil // zero gives such a server no role
 	}
 	var answer api.ClonePermitAnswer
@@ -101,7 +102,7 @@ func (a *Agent) suspend(ctx context.Context, id string, check bool) error {
 			return err
 		}
 	}
-	taken, release, err := a.turn.take(ctx, rankClone)
+	taken, release, err := a.turn.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return err
 	}
@@ -122,8 +123,8 @@ func (a *Agent) mayStop(ctx context.Context, id string) error {
 	if _, err := a.permit(ctx, api.ClonePermitRequest{ID: id, Swap: true}); err != nil {
 		return err
 	}
-	m := a.notes.memory
-	m.HighWater = a.mostReceived() // R27: the mark outlives the data
+	m := a.memory.Get()
+	m.HighWater = a.memory.HighWater().String() // R27: the mark outlives the data
 	return errors.Join(a.remember(m), context.Cause(ctx))
 }
 
@@ -138,7 +139,7 @@ func (a *Agent) killHung(ctx context.Context, id string) error {
 	if !hung() {
 		return nil
 	}
-	taken, release, err := a.turn.take(ctx, rankClone)
+	taken, release, err := a.turn.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return err
 	}
@@ -162,7 +163,7 @@ func (a *Agent) unrecorded() error {
 	case p.group == "":
 	case p.switching():
 		return p.errSwitch()
-	case p.grant.Acknowledge || a.remembered().Acks || a.db.ManagesSemiSync() && slices.Contains(p.grant.ReplicaSet, a.db.Address()):
+	case p.grant.Acknowledge || a.memory.Get().Acks || a.db.ManagesSemiSync() && slices.Contains(p.grant.ReplicaSet, a.db.Address()):
 		return api.Errorf(api.NotReady, "%s is still a recorded replica of %s, and a failover would wait for it: check the keepers, and kill the server if it hangs", a.db.Address(), p.group)
 	}
 	return nil
@@ -173,7 +174,7 @@ func (a *Agent) unrecorded() error {
 func (a *Agent) Rejoin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.RoleTimeout)
 	defer cancel()
-	ctx, release, err := a.turn.take(ctx, rankClone)
+	ctx, release, err := a.turn.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -121,7 +122,7 @@ func TestSuspendGivesWay(t *testing.T) {
 	<-asked
 	_, err := r.prepare(2)
 	ok(t, err)
-	if err := <-ended; !errors.Is(err, errGaveWay) {
+	if err := <-ended; !errors.Is(err, rolelock.ErrGaveWay) {
 		t.Errorf("the suspension ended with %v", err)
 	}
 }
@@ -135,7 +136,7 @@ func TestSuspended(t *testing.T) {
 	resume, err := r.Suspend(t.Context(), "c", true)
 	ok(t, err)
 	ok(t, r.MayStart(t.Context()))
-	if m := r.remembered(); m.HighWater != "0-1-5" || r.heartbeat(1).Unfit == "" {
+	if m := r.memory.Get(); m.HighWater != "0-1-5" || r.heartbeat(1).Unfit == "" {
 		t.Errorf("high-water mark %q, unfit %q", m.HighWater, r.heartbeat(1).Unfit)
 	}
 

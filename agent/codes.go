@@ -3,6 +3,7 @@ package agent
 import (
 	"errors"
 
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -13,7 +14,7 @@ var databaseErrors = []struct {
 	err  error
 	code api.Code
 }{
-	{errGaveWay, api.Busy},
+	{rolelock.ErrGaveWay, api.Busy},
 	{errNoLease, api.NotReady},
 	{mysql.ErrUnknown, api.OutcomeUnknown},
 	{mysql.ErrTLS, api.SetDatabase},

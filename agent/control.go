@@ -2,8 +2,8 @@
 
 package agent
 
-var ignoreStamps, forgetful bool
+import "github.com/zerokeeper/zero/agent/internal/memory"
 
 // Break disables the stamp checks (R8) or the memory's writes (R16), to prove that tests notice. It exists only under
 // the build tag "control". Call it before Open.
-func Break(stamps, memory bool) { ignoreStamps, forgetful = stamps, memory }
+func Break(stamps, writes bool) { memory.Break(stamps, writes) }

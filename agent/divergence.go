@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -54,14 +55,14 @@ func (a *Agent) keepRedo(s mysql.State, admitted bool) {
 
 // forkOf returns the position after which the server's binary log is not the group's history. The caller holds mu.
 func (a *Agent) forkOf(s mysql.State) (at mysql.GTIDPos, forked bool) {
-	if a.restart.rewound && a.restart.started == s.Started && !a.notes.admits(s) {
+	if a.restart.rewound && a.restart.started == s.Started && !a.memory.Get().Admits(s) {
 		return nil, true
 	}
-	return a.notes.fork(s)
+	return fork(a.memory.Get(), s)
 }
 
 // fork returns the position after which the server has logged transactions under reused GTIDs.
-func (m memory) fork(s mysql.State) (at mysql.GTIDPos, forked bool) {
+func fork(m memory.Memory, s mysql.State) (at mysql.GTIDPos, forked bool) {
 	if !m.Forked {
 		return nil, false
 	}
@@ -78,7 +79,7 @@ func (a *Agent) sourceState(ctx context.Context, source mysql.Source) (string, e
 	a.mu.Lock()
 	s := a.state
 	at, forked := a.forkOf(s)
-	ahead := a.restart.ahead && a.restart.started == s.Started && s.Replication == nil && !a.notes.admits(s)
+	ahead := a.restart.ahead && a.restart.started == s.Started && s.Replication == nil && !a.memory.Get().Admits(s)
 	a.mu.Unlock()
 	if err != nil || !forked && !ahead && len(givenUp) == 0 {
 		return text, err
@@ -131,7 +132,7 @@ func (a *Agent) givenUp() (kept, waived mysql.GTIDPos) {
 // because a failover may have given them up.
 func (a *Agent) sourceBehind(ctx context.Context, source mysql.Source) error {
 	a.mu.Lock()
-	received, grants, own := maps.Clone(a.highWater), a.grants, a.state.ServerID
+	received, grants, own := maps.Clone(a.memory.HighWater()), a.grants, a.state.ServerID
 	a.mu.Unlock()
 	if len(grants) == 0 || grants[0].Admission == nil {
 		return nil // older keepers would never resolve the case

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -15,17 +17,17 @@ import (
 // server unchanged. It succeeds once the server is read-only or dead. A planned fence gives up at its bound. A
 // failover's fence kills a server that misses the bound or whose sessions wait for an acknowledgement (R22).
 func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request, body api.FenceDatasourceRequest) (api.AgentState, error) {
-	o, err := a.begin(ctx, req, rankOrder, body.HostGroup, body.Primary, api.StepFencing)
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Primary, api.StepFencing)
 	if err != nil {
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	if o.Role != roleNotPrimary { // even a failover rolls back if a replica is missing
+	if o.Role != memory.RoleNotPrimary { // even a failover rolls back if a replica is missing
 		o.Lent = o.Stamp.Generation
 	}
-	o.Role = roleNotPrimary
+	o.Role = memory.RoleNotPrimary
 	a.lease.shut()
-	permit, remembered := a.rememberMeanwhile(o.memory)
+	permit, remembered := a.rememberMeanwhile(o.Memory)
 	defer remembered()
 	if a.checkDead(o.ctx) {
 		if err := permit.durable(o.ctx); err != nil {
@@ -100,13 +102,13 @@ func (a *Agent) here() api.Datasource { return api.Datasource{Address: a.db.Addr
 // StopReceivingDatasourceProcessor stops the IO thread, and so all acknowledgements, for the rest of the switch (R19).
 // It stores the stop first (R16), and answers with the received position.
 func (a *Agent) StopReceivingDatasourceProcessor(ctx context.Context, req *wire.Request, body api.StopReceivingDatasourceRequest) (api.AgentState, error) {
-	o, err := a.begin(ctx, req, rankOrder, body.HostGroup, a.here(), api.StepStopping, api.StepFencing, api.StepCatchingUp)
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, a.here(), api.StepStopping, api.StepFencing, api.StepCatchingUp)
 	if err != nil {
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	o.Role, o.Stopped, o.HighWater = roleNotPrimary, o.Stamp.Generation, a.mostReceived()
-	if err := a.remember(o.memory); err != nil {
+	o.Role, o.Stopped, o.HighWater = memory.RoleNotPrimary, o.Stamp.Generation, a.memory.HighWater().String()
+	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}
 	a.lease.shut()
@@ -166,7 +168,7 @@ func (a *Agent) received(o *order, what string, got mysql.Received) (api.AgentSt
 
 // DrainDatasourceProcessor applies everything that the candidate received.
 func (a *Agent) DrainDatasourceProcessor(ctx context.Context, req *wire.Request, body api.DrainDatasourceRequest) (api.AgentState, error) {
-	o, err := a.begin(ctx, req, rankOrder, body.HostGroup, body.Candidate, api.StepFencing, api.StepCatchingUp)
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Candidate, api.StepFencing, api.StepCatchingUp)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -175,7 +177,7 @@ func (a *Agent) DrainDatasourceProcessor(ctx context.Context, req *wire.Request,
 		return api.AgentState{}, api.Errorf(api.NotPrepared, "this agent was prepared for generation %d, not %d", o.Prepared, o.Stamp.Generation)
 	}
 	o.Stopped = o.Stamp.Generation // draining stops the IO thread as well
-	if err := a.remember(o.memory); err != nil {
+	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}
 	got, err := a.db.Drain(o.ctx, milliseconds(body.TimeoutMS))
@@ -191,13 +193,13 @@ func (a *Agent) DrainDatasourceProcessor(ctx context.Context, req *wire.Request,
 // ResumeDatasourceProcessor restarts replication after a rolled-back failover. The level handles a server whose source
 // has changed.
 func (a *Agent) ResumeDatasourceProcessor(ctx context.Context, req *wire.Request, body api.ResumeDatasourceRequest) (api.AgentState, error) {
-	o, err := a.begin(ctx, req, rankFollow, body.HostGroup, a.here(), api.StepRollingBack, api.StepIdle)
+	o, err := a.begin(ctx, req, rolelock.Follow, body.HostGroup, a.here(), api.StepRollingBack, api.StepIdle)
 	if err != nil {
 		return api.AgentState{}, err
 	}
 	defer o.release()
 	o.Stopped = 0
-	if err := a.remember(o.memory); err != nil {
+	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}
 	s, err := a.ask(o.ctx)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 )
@@ -57,7 +58,7 @@ type FailsafeView struct {
 	FailsafeCounts
 }
 
-func newFailsafe(m memory) *failsafe {
+func newFailsafe(m memory.Memory) *failsafe {
 	f := &failsafe{heard: lease.Now()}
 	if m.ReplicaSet != "" { // R17: outwait the previous process's leases
 		f.before = f.heard.Add(timesOf(m.LeaseMS).Promise)
@@ -111,7 +112,7 @@ func (f *failsafe) settle() (done func()) {
 }
 
 // adopt copies a grant's failsafe settings into m.
-func (f *failsafe) adopt(m memory, grant api.Grant) memory {
+func (f *failsafe) adopt(m memory.Memory, grant api.Grant) memory.Memory {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	m.Failsafe, m.Peers = grant.Failsafe, api.JoinPeers(grant.Peers)
@@ -146,17 +147,6 @@ func (f *failsafe) silent(times lease.Times) bool {
 	return lease.Since(f.heard) >= times.Silence()
 }
 
-// stepOnDisk reduces the step to the part worth a disk write. Only failsafe needs a part: whether a switch is open.
-func (m memory) stepOnDisk() uint8 {
-	switch {
-	case !m.Failsafe || m.Stamp.Step == api.StepRequested:
-		return 0
-	case m.Stamp.Step == api.StepIdle:
-		return api.StepIdle
-	}
-	return api.StepStopping
-}
-
 // Reasons why failsafe ends.
 const (
 	endedByKeeper   = "keeper answers"
@@ -168,16 +158,16 @@ var errNotNow = errors.New("failsafe cannot be used")
 
 // mayAsk returns the stamp for rounds and lending. It fails unless the stored role is primary (R18a) and no switch is
 // known to be open (R18f).
-func (a *Agent) mayAsk(m memory) (api.Stamp, error) {
+func (a *Agent) mayAsk(m memory.Memory) (api.Stamp, error) {
 	newest := a.failsafe.newest(m.HostGroup)
 	switch {
 	case !m.Failsafe || a.peers == nil:
 		return m.Stamp, fmt.Errorf("%w: it is off", errNotNow)
-	case m.Role != rolePrimary || m.ReplicaSet == "": // R18a
+	case m.Role != memory.RolePrimary || m.ReplicaSet == "": // R18a
 		return m.Stamp, fmt.Errorf("%w: this server is not the primary, or its replicas are not known", errNotNow)
 	case newest.Compare(m.Stamp) > 0:
 		return m.Stamp, fmt.Errorf("%w: stamp %s was heard of, and is not on the disk yet", errNotNow, newest)
-	case inSwitch(m.Stamp.Step): // R18f
+	case memory.InSwitch(m.Stamp.Step): // R18f
 		return m.Stamp, fmt.Errorf("%w: a switch is open (stamp %s)", errNotNow, m.Stamp)
 	case a.isDead():
 		return m.Stamp, fmt.Errorf("%w: the database server is dead", errNotNow)
@@ -205,7 +195,7 @@ func (a *Agent) keepFailsafe(ctx context.Context) {
 // failsafeOnce runs a round if one is due, and returns the next pause.
 func (a *Agent) failsafeOnce(ctx context.Context) time.Duration {
 	f := a.failsafe
-	m := a.remembered()
+	m := a.memory.Get()
 	times := timesOf(m.LeaseMS)
 	if !f.silent(times) {
 		a.endFailsafe(endedByKeeper, nil)
@@ -215,7 +205,7 @@ func (a *Agent) failsafeOnce(ctx context.Context) time.Duration {
 	began := lease.Now()
 	if err == nil {
 		err = a.round(ctx)
-	} else if !m.Failsafe || m.Role != rolePrimary {
+	} else if !m.Failsafe || m.Role != memory.RolePrimary {
 		a.endFailsafe(endedByRole, err)
 		return failsafeLook
 	}
@@ -240,7 +230,7 @@ func (a *Agent) failsafeOnce(ctx context.Context) time.Duration {
 
 // wantWritable wakes the level if the server is read-only. The memory stands in for the grant if no keeper has answered
 // since the start.
-func (a *Agent) wantWritable(m memory) {
+func (a *Agent) wantWritable(m memory.Memory) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.state.ReadOnly {
@@ -275,7 +265,7 @@ func (a *Agent) endFailsafe(why string, reason error) {
 }
 
 func (a *Agent) viewFailsafe() FailsafeView {
-	m, promise := a.remembered(), a.promises.alive()
+	m, promise := a.memory.Get(), a.promises.alive()
 	f := a.failsafe
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 )
@@ -18,7 +19,7 @@ func (a *Agent) round(ctx context.Context) error {
 	f := a.failsafe
 	taken := a.lease.begun() // before reading the role, so that no revocation is missed
 	f.set.Lock()
-	m := a.remembered()
+	m := a.memory.Get()
 	stamp, err := a.mayAsk(m)
 	times := timesOf(m.LeaseMS)
 	f.mu.Lock()
@@ -61,7 +62,7 @@ func (a *Agent) round(ctx context.Context) error {
 }
 
 // collect returns nil when every other member of the set has promised in time.
-func (a *Agent) collect(ctx context.Context, m memory, times lease.Times, body api.PromiseFailsafeRequest) error {
+func (a *Agent) collect(ctx context.Context, m memory.Memory, times lease.Times, body api.PromiseFailsafeRequest) error {
 	data, err := json.Marshal(body)
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ func (a *Agent) collect(ctx context.Context, m memory, times lease.Times, body a
 		if address == a.db.Address() {
 			continue
 		}
-		listen, ok := m.peer(address)
+		listen, ok := m.Peer(address)
 		if !ok {
 			return fmt.Errorf("the agent of %s is needed, and listens nowhere that is known: start it with --listen", address)
 		}
@@ -121,8 +122,8 @@ func (a *Agent) askOne(ctx context.Context, listen, address string, asked api.Pr
 }
 
 // holdFailsafe takes the lease that a round has won, unless a change during the round forbids it.
-func (a *Agent) holdFailsafe(taken uint64, asked memory, times lease.Times, end lease.Instant) error {
-	m := a.remembered()
+func (a *Agent) holdFailsafe(taken uint64, asked memory.Memory, times lease.Times, end lease.Instant) error {
+	m := a.memory.Get()
 	stamp, err := a.mayAsk(m)
 	switch {
 	case err != nil:

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -129,9 +130,9 @@ func (g *trio) start() (stop []func()) {
 		g.t.Cleanup(once)
 	}
 	for _, r := range g.agents {
-		eventually(g.t, "all know the group", func() bool { m := r.remembered(); return m.Failsafe && m.Peers != "" })
+		eventually(g.t, "all know the group", func() bool { m := r.memory.Get(); return m.Failsafe && m.Peers != "" })
 	}
-	eventually(g.t, "the primary is writable", func() bool { return !g.agents[0].db.readOnly() && g.agents[0].remembered().ReplicaSet != "" })
+	eventually(g.t, "the primary is writable", func() bool { return !g.agents[0].db.readOnly() && g.agents[0].memory.Get().ReplicaSet != "" })
 	return stop
 }
 
@@ -239,7 +240,7 @@ func TestSetIsAgreedWhenQuiet(t *testing.T) {
 		k.set(func() { k.grants = []api.Grant{g.grant} })
 	}
 	g.start()
-	eventually(t, "the set of two is stored", func() bool { return g.agents[0].remembered().ReplicaSet == own+","+primary })
+	eventually(t, "the set of two is stored", func() bool { return g.agents[0].memory.Get().ReplicaSet == own+","+primary })
 	g.keepersGone(true)
 	eventually(t, "it holds by the promise of one", g.holds)
 	if g.count(listens(other)) > 0 {
@@ -252,7 +253,7 @@ func TestSetIsAgreedWhenQuiet(t *testing.T) {
 	seen := false
 	eventually(t, "the set of three is stored", func() bool {
 		left := g.agents[0].failsafe.quiet()
-		stored := g.agents[0].remembered().ReplicaSet
+		stored := g.agents[0].memory.Get().ReplicaSet
 		seen = seen || stored == own+","+primary && left > 0
 		if stored == own+","+primary+","+other && left > 0 {
 			t.Fatalf("stored while %v of failsafe are left", left)
@@ -263,7 +264,7 @@ func TestSetIsAgreedWhenQuiet(t *testing.T) {
 		t.Log("the machine was too slow to see it wait") // it cannot be said then
 	}
 
-	f := newFailsafe(memory{ReplicaSet: own}) // a start: Q later
+	f := newFailsafe(memory.Memory{ReplicaSet: own}) // a start: Q later
 	if f.quiet() == 0 {
 		t.Error("after a start the set is replaced at once")
 	}
@@ -286,24 +287,24 @@ func TestWhoAsks(t *testing.T) {
 	r.Reach(view{})
 	ok(t, r.hear(groupGrant(stamp(2, api.StepIdle), own, true, members...)))
 	r.failsafe.learn("orders", stamp(2, api.StepIdle))
-	_, err := r.mayAsk(r.remembered())
+	_, err := r.mayAsk(r.memory.Get())
 	ok(t, err)
-	for name, change := range map[string]func(*memory){
-		"not the primary":            func(m *memory) { m.Role = roleNotPrimary },
-		"off":                        func(m *memory) { m.Failsafe = false },
-		"no replica set":             func(m *memory) { m.ReplicaSet = "" },
-		"a switch stops it":          func(m *memory) { m.Stamp = stamp(3, api.StepStopping) },
-		"fenced, and not said so":    func(m *memory) { m.Stamp = stamp(3, api.StepFencing) },
-		"an older stamp than it saw": func(m *memory) { m.Stamp = stamp(1, api.StepIdle) },
+	for name, change := range map[string]func(*memory.Memory){
+		"not the primary":            func(m *memory.Memory) { m.Role = memory.RoleNotPrimary },
+		"off":                        func(m *memory.Memory) { m.Failsafe = false },
+		"no replica set":             func(m *memory.Memory) { m.ReplicaSet = "" },
+		"a switch stops it":          func(m *memory.Memory) { m.Stamp = stamp(3, api.StepStopping) },
+		"fenced, and not said so":    func(m *memory.Memory) { m.Stamp = stamp(3, api.StepFencing) },
+		"an older stamp than it saw": func(m *memory.Memory) { m.Stamp = stamp(1, api.StepIdle) },
 	} {
-		m := r.remembered()
+		m := r.memory.Get()
 		change(&m)
 		if _, err := r.mayAsk(m); err == nil {
 			t.Errorf("it asks: %s", name)
 		}
 	}
 	r.failsafe.learn("orders", stamp(3, api.StepStopping)) // before it is on the disk
-	if _, err := r.mayAsk(r.remembered()); err == nil {
+	if _, err := r.mayAsk(r.memory.Get()); err == nil {
 		t.Error("it asks although it heard of a switch")
 	}
 }
@@ -318,13 +319,13 @@ func TestOpenSwitchIsRemembered(t *testing.T) {
 	ok(t, r.hear(groupGrant(stamp(3, api.StepStopping), own, true, members...)))
 	r = r.restart()
 	r.Reach(view{})
-	if _, err := r.mayAsk(r.remembered()); err == nil {
+	if _, err := r.mayAsk(r.memory.Get()); err == nil {
 		t.Error("a restart forgot the open switch")
 	}
 	ok(t, r.hear(groupGrant(stamp(3, api.StepIdle), own, true, members...)))
 	r = r.restart()
 	r.Reach(view{})
-	if _, err := r.mayAsk(r.remembered()); err != nil {
+	if _, err := r.mayAsk(r.memory.Get()); err != nil {
 		t.Error("a restart forgot that it is over:", err)
 	}
 }
@@ -342,7 +343,7 @@ func TestTakenAwayInARound(t *testing.T) {
 			r.failsafe.learn("orders", stamp(2, api.StepStopping))
 		},
 		"another set": func(t *testing.T, r *rig) {
-			m := r.remembered()
+			m := r.memory.Get()
 			m.ReplicaSet = own + "," + primary + "," + other
 			ok(t, r.remember(m))
 		},
@@ -404,7 +405,7 @@ func TestRound(t *testing.T) {
 				<-time.After(test.slow) // the thing tested
 				return test.peers(t, body)
 			}))
-			m := r.remembered()
+			m := r.memory.Get()
 			sent := lease.Now()
 			err := r.round(t.Context())
 			if (err == nil) != test.holds {

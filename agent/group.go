@@ -18,7 +18,7 @@ type place struct {
 
 func (a *Agent) place() place {
 	a.mu.Lock()
-	m, grants := a.notes.memory, a.grants
+	m, grants := a.memory.Get(), a.grants
 	told := a.moment != api.Moment{} // the answer for a frozen group has neither grant nor moment
 	recent := time.Since(a.answered) < max(lease.Default, 5*a.interval)
 	a.mu.Unlock()
@@ -59,6 +59,6 @@ func (a *Agent) Group() (name string, primary bool, err error) {
 		return "", false, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), underClone)
 	}
 	s := a.lastState()
-	held := s.Reachable && !a.remembered().admits(s) // R29: its history may not be the group's
+	held := s.Reachable && !a.memory.Get().Admits(s) // R29: its history may not be the group's
 	return p.group, p.primary == a.db.Address() && p.fresh && !p.switching() && !held, nil
 }

@@ -33,14 +33,14 @@ var fullGrace = lease.For(lease.Default).Fence - lease.For(lease.Default).Kill
 // granted updates the lease from an answer. sent is the heartbeat's send time.
 func (a *Agent) granted(sent lease.Instant, answer api.HeartbeatAnswer) {
 	a.mu.Lock()
-	m, identity, pid := a.notes.memory, a.identity, a.pid
+	m, identity, pid := a.memory.Get(), a.identity, a.pid
 	a.mu.Unlock()
 	if identity == "" {
 		identity = m.ServerID
 	}
 	open := false
 	for _, g := range answer.Grants {
-		if g.HostGroup == m.HostGroup && g.Stamp.Compare(m.Stamp) < 0 && !ignoreStamps {
+		if g.HostGroup == m.HostGroup && m.Stale(g.Stamp) {
 			return // R8: a stale grant changes nothing
 		}
 		if !g.Open || g.Primary.Address != a.db.Address() || g.Primary.ServerID != "" && g.Primary.ServerID != identity {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -151,8 +152,8 @@ func TestStarts(t *testing.T) {
 	next = reopen(t, r.dir, r.db)
 	next.lease.grant(lease.Now(), lease.For(lease.Longest), stamp(2, 0))
 	ok(t, next.lease.save(r.dir, "another boot", "7", 42))
-	m := next.remembered()
-	m.Role = rolePrimary
+	m := next.memory.Get()
+	m.Role = memory.RolePrimary
 	ok(t, next.remember(m))
 	if _, resumed := newHolding(nil).resume(r.dir, next.boot, m); resumed {
 		t.Error("a lease of another boot was taken up")
@@ -171,10 +172,10 @@ func TestStartOfAHungPrimary(t *testing.T) {
 		role   string
 		fail   error
 		killed bool
-	}{{"it was the primary", rolePrimary, nil, true}, {"it was not", roleNotPrimary, nil, false}} {
+	}{{"it was the primary", memory.RolePrimary, nil, true}, {"it was not", memory.RoleNotPrimary, nil, false}} {
 		t.Run(test.name, func(t *testing.T) {
 			r := newRig(t, writable())
-			m := r.remembered()
+			m := r.memory.Get()
 			m.Role, m.HostGroup, m.ServerID = test.role, "orders", "7"
 			ok(t, r.remember(m))
 			ok(t, r.Close())
@@ -204,7 +205,7 @@ func TestDeath(t *testing.T) {
 	eventually(t, "the keepers hear of it", func() bool { return k.last().Dead })
 	answer, err := r.fence(2)
 	ok(t, err)
-	if !answer.Dead || answer.Alive || r.remembered().Role != roleNotPrimary {
+	if !answer.Dead || answer.Alive || r.memory.Get().Role != memory.RoleNotPrimary {
 		t.Errorf("%+v", answer)
 	}
 	k.set(func() { k.grants = []api.Grant{grant(stamp(2, api.StepFencing), 1, own, false)} })
@@ -231,12 +232,12 @@ func TestFailoverOrders(t *testing.T) {
 	}
 	r = r.restart()
 	ok(t, r.hear(grant(stamp(2, api.StepRollingBack), 1, primary, true)))
-	if n := r.db.called("Follow"); n != 0 || r.remembered().Stopped != 2 {
-		t.Errorf("followed %d times, %+v", n, r.remembered())
+	if n := r.db.called("Follow"); n != 0 || r.memory.Get().Stopped != 2 {
+		t.Errorf("followed %d times, %+v", n, r.memory.Get())
 	}
 	resumed, err := r.give(stamp(2, api.StepRollingBack), api.ResumeDatasource, api.ResumeDatasourceRequest{HostGroup: "orders", Primary: api.Datasource{Address: primary}})
 	ok(t, err)
-	if !resumed.Receiving || r.remembered().Stopped != 0 {
+	if !resumed.Receiving || r.memory.Get().Stopped != 0 {
 		t.Errorf("%+v", resumed)
 	}
 	// The next one goes through.
@@ -246,7 +247,7 @@ func TestFailoverOrders(t *testing.T) {
 	ok(t, err)
 	_, err = r.promote(3)
 	ok(t, err)
-	if m := r.remembered(); m.Stopped != 0 || m.Role != rolePrimary {
+	if m := r.memory.Get(); m.Stopped != 0 || m.Role != memory.RolePrimary {
 		t.Errorf("%+v", m)
 	}
 	_, err = r.give(stamp(4, api.StepFencing), api.DrainDatasource, api.DrainDatasourceRequest{HostGroup: "orders", Candidate: me(), TimeoutMS: 100})

@@ -52,7 +52,7 @@ func (a *Agent) dismissGuard() {
 	if a.post == nil {
 		return
 	}
-	s, set := a.lastState().SemiSync, a.remembered().ReplicaSet
+	s, set := a.lastState().SemiSync, a.memory.Get().ReplicaSet
 	sound, _ := s.Sound()
 	if s.SourceEnabled && s.SourceActive && sound || set == a.db.Address() {
 		a.post.Disarm()

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -70,7 +71,7 @@ func TestStoppedAgentAndItsGuard(t *testing.T) {
 			r := newLeased(t, mysql.State{Reachable: true, Identity: "7", SemiSync: test.state}, guarded)
 			_, err := r.ask(t.Context()) // it is writable
 			ok(t, err)
-			r.notes.ReplicaSet = test.set
+			r.amend(func(m *memory.Memory) { m.Role, m.ReplicaSet = memory.RolePrimary, test.set })
 			r.dismissGuard()
 			if fence, _ := r.post.Armed(); (fence != 0) != test.armed {
 				t.Errorf("the guard fences at %v, want one: %v", fence, test.armed)

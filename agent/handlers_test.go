@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -146,7 +147,7 @@ func TestDatabaseError(t *testing.T) {
 		{fmt.Errorf("x: %w: %w", mysql.ErrUnknown, context.DeadlineExceeded), api.OutcomeUnknown},
 		{fmt.Errorf("x: %w: %w", mysql.ErrFenceTimeout, context.DeadlineExceeded), api.FenceTimeout},
 		{fmt.Errorf("x: %w", context.DeadlineExceeded), api.Deadline},
-		{fmt.Errorf("%w: %w", errGaveWay, mysql.ErrUnknown), api.Busy},
+		{fmt.Errorf("%w: %w", rolelock.ErrGaveWay, mysql.ErrUnknown), api.Busy},
 		{&mysql.ReplicationError{Thread: "io", Errno: 2003}, api.NotReady},
 		{api.Errorf(api.BadRequest, "x"), api.BadRequest},
 	} {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/host"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -41,7 +42,7 @@ func (a *Agent) Run(ctx context.Context, link Link) {
 	all.Go(func() { a.keepClients(ctx) })
 	all.Go(func() { a.rehearse(ctx) })
 	all.Go(func() { a.keepGuard(ctx) })
-	all.Go(func() { a.keepTrail(ctx) })
+	all.Go(func() { a.memory.KeepHighWater(ctx, a.log) })
 	all.Go(func() { a.watchStrangers(ctx) })
 	a.beat(ctx, link)
 	all.Wait()
@@ -199,7 +200,8 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	info := host.SystemInfo()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	m, s := a.notes.memory, a.state
+	s := a.state
+	m, highWater := a.memory.WithHighWater()
 	beat := api.AgentHeartbeatRequest{
 		Address: a.db.Address(), SystemInfo: info, Seq: seq, Incarnation: a.incarnation, Version: a.cfg.Version, Listen: a.cfg.Listen,
 		ServerID: s.Identity, ReadOnly: s.ReadOnly, Role: roleOf(s), Stamp: m.Stamp, HostGroup: m.HostGroup, Alarm: a.alarms(), Unfit: a.unfitness(),
@@ -208,13 +210,13 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		StalledMS: a.still.broken(time.Now()).Milliseconds(),
 		Committed: m.Committed, Primary: m.Primary,
 		SemiSync: a.semiSyncNow(), Position: s.GTIDBinlogPos,
-		HighWater: a.highWater.String(), Reign: m.Reign, Forgot: m.Forgot, UptimeS: int64(s.Uptime),
+		HighWater: highWater.String(), Reign: m.Reign, Forgot: m.Forgot, UptimeS: int64(s.Uptime),
 		NoFollow: a.noFollow, Clients: a.clients, Tasks: a.tasksNow(),
 		Started: s.Started, Restart: a.restartNow(), Acknowledgers: a.strangers.Report(), Released: a.released.Report(),
 		ReplicationTLS: a.ownTLS(), MySQL: api.MySQLStatus{Unsupported: a.unsupported()},
 	}
-	if m.Role == rolePrimary {
-		beat.ReplicaSet, beat.ReplicaVersion = m.set(), m.ReplicaVersion
+	if m.Role == memory.RolePrimary {
+		beat.ReplicaSet, beat.ReplicaVersion = m.Set(), m.ReplicaVersion
 	}
 	if beat.ServerID == "" {
 		beat.ServerID = m.ServerID

@@ -107,7 +107,7 @@ func TestLifeWithKeepers(t *testing.T) {
 	k.set(func() { k.seq, k.grants = 1, []api.Grant{grant(stamp(3, api.StepIdle), 2, own, true)} })
 	n := k.count()
 	eventually(t, "time goes by", func() bool { return k.count() > n+3 })
-	if m := r.remembered(); m.Stamp.Generation != 2 {
+	if m := r.memory.Get(); m.Stamp.Generation != 2 {
 		t.Errorf("it took %+v", m)
 	}
 

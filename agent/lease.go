@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/guard"
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -200,14 +201,14 @@ const leaseName = "lease.json"
 // resume adopts the previous process's lease (R14) and returns the server's PID of that time. The lease must be live
 // and match this boot and the memory's generation and role. An agent stores a lost role before answering, so a revoked
 // lease is never resumed.
-func (h *holding) resume(dir, boot string, m memory) (pid int, resumed bool) {
+func (h *holding) resume(dir, boot string, m memory.Memory) (pid int, resumed bool) {
 	var f leaseFile
 	found, err := durable.ReadJSON(filepath.Join(dir, leaseName), &f)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	defer h.tell()
 	driven := m.ServerID != "" // a server that never said what it is may be unsupported, and is not killed
-	h.loose, h.bound = true, driven && m.Role == rolePrimary
+	h.loose, h.bound = true, driven && m.Role == memory.RolePrimary
 	if !driven || err != nil || !found || boot == "" || f.Boot != boot {
 		return 0, false
 	}
@@ -218,7 +219,7 @@ func (h *holding) resume(dir, boot string, m memory) (pid int, resumed bool) {
 	}
 	h.end, h.times, h.bound = f.End, times, true
 	sameStamp := f.Stamp.Epoch == m.Stamp.Epoch && f.Stamp.Generation == m.Stamp.Generation
-	if m.Role != rolePrimary || !sameStamp || f.Identity != m.ServerID || now >= f.End.Add(-times.Fence) {
+	if m.Role != memory.RolePrimary || !sameStamp || f.Identity != m.ServerID || now >= f.End.Add(-times.Fence) {
 		// Keepers may still rely on the lease's end: fence or kill the server by then.
 		h.end = lease.Now().Add(times.Fence) // overdue now, killed Fence − Kill later
 		h.end = min(h.end, f.End)

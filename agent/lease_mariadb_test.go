@@ -162,7 +162,7 @@ func TestRealLease(t *testing.T) {
 // serverConf is what the file that the agent writes makes a server start with.
 func (n *node) serverConf() []string {
 	text, err := os.ReadFile(filepath.Join(n.agents, "server.cnf"))
-	if err == nil && string(text) == confReplica {
+	if err == nil && strings.Contains(string(text), "init_rpl_role = SLAVE") {
 		return []string{"--init-rpl-role=SLAVE"}
 	}
 	return nil

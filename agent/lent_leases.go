@@ -12,7 +12,7 @@ import (
 // BorrowLeaseProcessor lends a proxy a lease within the failsafe lease (R18e), together with a grant.
 func (a *Agent) BorrowLeaseProcessor(_ context.Context, _ *wire.Request, body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, error) {
 	var answer api.BorrowLeaseAnswer
-	m := a.remembered()
+	m := a.memory.Get()
 	if m.HostGroup == "" || m.HostGroup != body.HostGroup {
 		return answer, api.Errorf(api.NoSuchGroup, "%s belongs to host group %q, not %q", m.Address, m.HostGroup, body.HostGroup)
 	}

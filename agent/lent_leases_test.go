@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -38,7 +39,7 @@ func TestLends(t *testing.T) {
 			r := newLeased(t, writable())
 			r.Reach(view{})
 			ok(t, r.hear(groupGrant(now, own, true, members...)))
-			m := r.remembered()
+			m := r.memory.Get()
 			m.LeaseMS = lease.Longest.Milliseconds()
 			ok(t, r.remember(m))
 			r.failsafe.heard, r.failsafe.until = 1, lease.Now().Add(lease.Longest/2)
@@ -107,7 +108,7 @@ func TestPeerHello(t *testing.T) {
 // before the promises behind it are.
 func TestFrozenLender(t *testing.T) {
 	times := lease.For(brief)
-	f := newFailsafe(memory{})
+	f := newFailsafe(memory.Memory{})
 	sent := lease.Now()
 	f.heard, f.until = 1, sent.Add(times.Failsafe)
 	lent, err := f.lend("", api.Stamp{}, times)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -13,14 +15,14 @@ import (
 
 // order is a validated order of a switch that holds the turn.
 type order struct {
-	memory                  // the memory after the order
-	ctx     context.Context // for the order's operations on the server
-	release func()          // gives the turn back
+	memory.Memory                 // the memory after the order
+	ctx           context.Context // for the order's operations on the server
+	release       func()          // gives the turn back
 }
 
 // begin takes the turn and validates an order. The order must name this server (R24), and its stamp must be current
 // (R8) and in one of steps. The caller stores the order's memory and releases the turn.
-func (a *Agent) begin(ctx context.Context, req *wire.Request, r rank, hostGroup string, d api.Datasource, steps ...uint8) (*order, error) {
+func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, hostGroup string, d api.Datasource, steps ...uint8) (*order, error) {
 	text, ok := req.Meta.Lookup(api.MetaStamp)
 	if !ok {
 		return nil, api.Errorf(api.BadRequest, "%s without a stamp: an order says which switch it belongs to", req.Name)
@@ -29,16 +31,16 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rank, hostGroup 
 	if err != nil {
 		return nil, err
 	}
-	taken, release, err := a.turn.take(ctx, r)
+	taken, release, err := a.turn.Take(ctx, r)
 	if err != nil {
 		return nil, api.Errorf(api.Busy, "%s: another change of this server runs: %v", req.Name, err)
 	}
 	a.ordered = req.Name
-	m, clone := a.notes.memory, a.replacing()
+	m, clone := a.memory.Get(), a.replacing()
 	switch {
 	case m.HostGroup != "" && m.HostGroup != hostGroup:
 		err = api.Errorf(api.IdentityMismatch, "%s: %s belongs to host group %s, not %s", req.Name, a.db.Address(), m.HostGroup, hostGroup)
-	case stamp.Compare(m.Stamp) < 0 && !ignoreStamps: // R8
+	case m.Stale(stamp): // R8
 		err = api.Errorf(api.StaleGeneration, "%s: this agent has seen stamp %s, the order has %s", req.Name, m.Stamp, stamp)
 	case !slices.Contains(steps, stamp.Step):
 		err = api.Errorf(api.BadRequest, "%s: this order is not given in the step of stamp %s", req.Name, stamp)
@@ -55,13 +57,13 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rank, hostGroup 
 	m.HostGroup, m.Stamp = hostGroup, stamp
 	a.failsafe.learn(hostGroup, stamp) // R18f
 	a.loans.recall(ErrSwitch)
-	return &order{memory: m, ctx: taken, release: func() { a.ordered = ""; release() }}, nil
+	return &order{Memory: m, ctx: taken, release: func() { a.ordered = ""; release() }}, nil
 }
 
 // failed adds the wire code to the error of an order's action.
 func (o *order) failed(err error) error {
-	if context.Cause(o.ctx) == errGaveWay {
-		err = fmt.Errorf("%w: %w", errGaveWay, err)
+	if rolelock.GaveWay(o.ctx) {
+		err = fmt.Errorf("%w: %w", rolelock.ErrGaveWay, err)
 	}
 	return databaseError(err)
 }
@@ -74,7 +76,7 @@ func (a *Agent) isMe(ctx context.Context, d api.Datasource) error {
 	a.mu.Lock()
 	identity := a.identity
 	if identity == "" && a.dead {
-		identity = a.notes.ServerID // a dead server cannot be queried
+		identity = a.memory.Get().ServerID // a dead server cannot be queried
 	}
 	a.mu.Unlock()
 	if identity == "" {
@@ -93,14 +95,14 @@ func (a *Agent) isMe(ctx context.Context, d api.Datasource) error {
 // PrepareDatasourceProcessor readies the candidate (R13): it remembers the
 // generation before it answers.
 func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Request, body api.PrepareDatasourceRequest) (api.AgentState, error) {
-	o, err := a.begin(ctx, req, rankOrder, body.HostGroup, body.Candidate, api.StepStopping)
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Candidate, api.StepStopping)
 	if err != nil {
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	o.Prepared, o.Role = o.Stamp.Generation, roleNotPrimary
+	o.Prepared, o.Role = o.Stamp.Generation, memory.RoleNotPrimary
 	o.Admitted = a.lastState().Started           // R29: the switch compares this process with the others
-	if err := a.remember(o.memory); err != nil { // R13, R16
+	if err := a.remember(o.Memory); err != nil { // R13, R16
 		return api.AgentState{}, err
 	}
 	a.lease.shut()
@@ -121,7 +123,7 @@ func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Reques
 
 // PromoteDatasourceProcessor makes the new primary writable, after the switch has committed.
 func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Request, body api.PromoteDatasourceRequest) (api.AgentState, error) {
-	o, err := a.begin(ctx, req, rankOrder, body.HostGroup, body.Primary, api.StepPromoting)
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Primary, api.StepPromoting)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -132,10 +134,10 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 	if err := a.admit(o.ctx, a.lastState()); err != nil { // R29: the candidate may have restarted
 		return api.AgentState{}, err
 	}
-	o.Admitted = a.notes.Admitted
-	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped = rolePrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0
-	a.takeSet(&o.memory, body.ReplicaSet, body.ReplicaVersion) // R17: the role and the set are stored together
-	permit, remembered := a.rememberMeanwhile(o.memory)
+	o.Admitted = a.memory.Get().Admitted
+	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped = memory.RolePrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0
+	a.takeSet(&o.Memory, body.ReplicaSet, body.ReplicaVersion) // R17: the role and the set are stored together
+	permit, remembered := a.rememberMeanwhile(o.Memory)
 	defer remembered()
 	if a.lease.Holds() != nil && !a.beating.Load() {
 		poke(a.hurry) // fetch the lease while replication stops
@@ -156,16 +158,16 @@ func (a *Agent) FollowDatasourceProcessor(ctx context.Context, req *wire.Request
 	if err != nil {
 		return api.AgentState{}, err
 	}
-	o, err := a.begin(ctx, req, rankFollow, body.HostGroup, body.Replica, api.StepPromoting, api.StepIdle)
+	o, err := a.begin(ctx, req, rolelock.Follow, body.HostGroup, body.Replica, api.StepPromoting, api.StepIdle)
 	if err != nil {
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped, o.Lent = roleNotPrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0, 0
+	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped, o.Lent = memory.RoleNotPrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0, 0
 	o.Acks = o.Acks || body.Acknowledge && a.db.ManagesSemiSync() // R20: stored before acknowledging starts
 	source.Async = !body.Acknowledge
 	a.lease.shut()
-	disk, remembered := a.rememberMeanwhile(o.memory) // replication stops concurrently: the first commit may be waiting for this replica
+	disk, remembered := a.rememberMeanwhile(o.Memory) // replication stops concurrently: the first commit may be waiting for this replica
 	defer remembered()
 	source.Ready = disk.durable // R16, R20
 	if a.notYet(body.Acknowledge, a.lastState()) {
@@ -197,7 +199,7 @@ func (a *Agent) followed(result mysql.Following, source mysql.Source) func(*mysq
 // RestoreDatasourceProcessor makes the old primary writable again after a rollback. It refuses a server that has become
 // a replica.
 func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Request, body api.RestoreDatasourceRequest) (_ api.AgentState, err error) {
-	o, err := a.begin(ctx, req, rankOrder, body.HostGroup, body.Primary, api.StepRollingBack)
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Primary, api.StepRollingBack)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -213,8 +215,8 @@ func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Reques
 	if r := s.Replication; r != nil {
 		return api.AgentState{}, api.Errorf(api.StillReplica, "%s replicates from %s: it is not made writable", a.db.Address(), r.Source())
 	}
-	o.Role = rolePrimary
-	if err := a.remember(o.memory); err != nil {
+	o.Role = memory.RolePrimary
+	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}
 	if err := a.admit(o.ctx, s); err != nil { // R29
@@ -232,14 +234,14 @@ func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Reques
 // WaitPositionProcessor waits until the candidate has exactly the fenced primary's transactions. The wait changes
 // nothing, so only the validation holds the turn.
 func (a *Agent) WaitPositionProcessor(ctx context.Context, req *wire.Request, body api.WaitPositionRequest) (api.AgentState, error) {
-	o, err := a.begin(ctx, req, rankOrder, body.HostGroup, body.Candidate, api.StepFencing, api.StepCatchingUp)
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Candidate, api.StepFencing, api.StepCatchingUp)
 	if err != nil {
 		return api.AgentState{}, err
 	}
 	if o.Prepared != o.Stamp.Generation {
 		err = api.Errorf(api.NotPrepared, "this agent was prepared for generation %d, not %d", o.Prepared, o.Stamp.Generation)
 	} else {
-		err = a.remember(o.memory)
+		err = a.remember(o.Memory)
 	}
 	o.release()
 	if err != nil {

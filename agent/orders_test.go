@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -87,7 +88,7 @@ func TestOldPrimary(t *testing.T) {
 	_, err = r.give(stamp(4, api.StepRollingBack), api.RestoreDatasource, api.RestoreDatasourceRequest{HostGroup: "orders", Primary: me()})
 	refused(t, err, api.StillReplica)
 	r.did("Fence", "Promote", "Fence", "Follow", "Follow")
-	if m := r.remembered(); m.Role != roleNotPrimary || m.Committed != 3 {
+	if m := r.memory.Get(); m.Role != memory.RoleNotPrimary || m.Committed != 3 {
 		t.Errorf("%+v", m)
 	}
 }
@@ -116,7 +117,7 @@ func TestOrdersAreRefused(t *testing.T) {
 	r := newLeased(t, replica())
 	_, err := r.prepare(2)
 	ok(t, err)
-	before := r.remembered()
+	before := r.memory.Get()
 	stranger, elsewhere := me(), me()
 	stranger.ServerID, elsewhere.Address = "8", other
 	fence := func(d api.Datasource) api.FenceDatasourceRequest {
@@ -150,7 +151,7 @@ func TestOrdersAreRefused(t *testing.T) {
 			t.Errorf("%s: %v, want code %d", test.name, err, test.code)
 		}
 	}
-	if m := r.remembered(); m != before {
+	if m := r.memory.Get(); m != before {
 		t.Errorf("a refused order changed the memory: %+v, was %+v", m, before)
 	}
 	r.did()
@@ -192,11 +193,11 @@ func TestDiskBeforeTheServer(t *testing.T) {
 			ok(t, err)
 			r.db.set(func() { r.db.state = test.state })
 			mend := r.broken()
-			before := r.remembered()
+			before := r.memory.Get()
 			if _, err := test.give(r); err == nil || !strings.Contains(err.Error(), "remember") {
 				t.Errorf("done without memory: %v", err)
 			}
-			if m := r.remembered(); m != before {
+			if m := r.memory.Get(); m != before {
 				t.Errorf("promised %+v, remembered %+v", m, before)
 			}
 			r.did()
@@ -204,9 +205,9 @@ func TestDiskBeforeTheServer(t *testing.T) {
 			if _, err := test.give(r); err != nil {
 				t.Errorf("once it can be remembered: %v", err)
 			}
-			after := r.remembered()
+			after := r.memory.Get()
 			r = r.restart()
-			if m := r.remembered(); m != after {
+			if m := r.memory.Get(); m != after {
 				t.Errorf("the next process remembers %+v, want %+v", m, after)
 			}
 			if test.name != "promote" && test.name != "prepare" {
@@ -281,6 +282,30 @@ func TestOpenRefuses(t *testing.T) {
 		if a, err := Open(cfg); err == nil {
 			t.Errorf("%s: it was opened", name)
 			ok(t, a.Close())
+		}
+	}
+}
+
+// TestFollowGivesWay: the order to follow is given again, the others are not
+// kept waiting by it.
+func TestFollowGivesWay(t *testing.T) {
+	r := newLeased(t, fenced())
+	r.db.hang["Follow"] = true
+	following := make(chan error, 2)
+	follow := func() { _, err := r.follow(stamp(2, api.StepIdle), primary); following <- err }
+	go follow()
+	eventually(t, "it is at it", func() bool { return r.db.called("Follow") == 1 })
+	go follow() // waits for the first: two of them must not chase each other
+	_, err := r.give(stamp(3, api.StepStopping), api.PrepareDatasource, api.PrepareDatasourceRequest{HostGroup: "orders", Candidate: me()})
+	refused(t, err, api.NotReplica) // its turn came
+	codes := map[api.Code]int{}
+	for range 2 {
+		code, _ := api.CodeOf(<-following)
+		codes[code]++
+	}
+	if codes[api.Busy] != 1 || codes[api.StaleGeneration] != 1 {
+		if codes[api.Busy] != 2 { // the second may have had its turn before the order, and gave way too
+			t.Errorf("the two orders to follow ended with %v", codes)
 		}
 	}
 }

@@ -66,13 +66,3 @@ func (a *Agent) PeerHandler() wire.Handler {
 func peerHandle[B, A any](a *Agent, role string, f func(context.Context, *wire.Request, B) (A, error), required ...string) wire.Handler {
 	return handleFrom(a, func(p wire.Principal) bool { return p.Role == role && p.Auth != "" }, f, required...)
 }
-
-// peer returns the listen address of a datasource's agent.
-func (m memory) peer(address string) (listen string, ok bool) {
-	for _, p := range api.SplitPeers(m.Peers) {
-		if p.Address == address {
-			return p.Listen, true
-		}
-	}
-	return "", false
-}

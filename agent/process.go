@@ -69,7 +69,7 @@ func (a *Agent) DataDir() string {
 	if a.state.DataDir != "" {
 		return a.state.DataDir
 	}
-	return a.notes.DataDir
+	return a.memory.Get().DataDir
 }
 
 func (a *Agent) isDead() bool {
@@ -163,8 +163,8 @@ func (a *Agent) attach(ctx context.Context, seen mysql.State, answers bool) {
 // replicating nor acknowledging.
 func (a *Agent) cameBack(ctx context.Context, seen mysql.State) {
 	var wrong []string
-	_, release, busy := a.turn.try(ctx, rankLevel)
-	if busy != nil {
+	_, release, free := a.turn.Try(ctx)
+	if !free {
 		a.lease.suspect() // an order is already changing the server
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -137,7 +138,7 @@ func timesOf(leaseMS int64) lease.Times {
 }
 
 // refuses returns the reason why the memory forbids a promise (R18c), or nil.
-func (m memory) refuses(body api.PromiseFailsafeRequest, newest api.Stamp) error {
+func refuses(m memory.Memory, body api.PromiseFailsafeRequest, newest api.Stamp) error {
 	if newest.Compare(m.Stamp) < 0 {
 		newest = m.Stamp
 	}
@@ -148,9 +149,9 @@ func (m memory) refuses(body api.PromiseFailsafeRequest, newest api.Stamp) error
 		return api.Errorf(api.NoPromise, "host group %s does not use failsafe, as far as is known here", m.HostGroup)
 	case body.Stamp.Compare(newest) < 0: // R18c
 		return api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the primary %s", newest, body.Stamp)
-	case m.Role != roleNotPrimary:
+	case m.Role != memory.RoleNotPrimary:
 		return api.Errorf(api.NoPromise, "%s is the primary itself, or nobody has said that it is not", m.Address)
-	case inSwitch(newest.Step):
+	case memory.InSwitch(newest.Step):
 		return api.Errorf(api.NoPromise, "a switch of host group %s is open: stamp %s", m.HostGroup, newest)
 	case m.Prepared != 0 && m.Prepared >= newest.Generation && newest.Step != api.StepIdle:
 		return api.Errorf(api.NoPromise, "%s is prepared to become the primary in generation %d", m.Address, m.Prepared)
@@ -174,11 +175,11 @@ func (a *Agent) PromiseFailsafeProcessor(ctx context.Context, _ *wire.Request, b
 	}
 	length := timesOf(body.LeaseMS).Promise
 	err := a.promises.give(received, body.Primary, body.Stamp, length, func() error {
-		m := a.remembered()
-		if _, ok := m.peer(asker); !ok {
+		m := a.memory.Get()
+		if _, ok := m.Peer(asker); !ok {
 			return api.Errorf(api.Forbidden, "%s: %s is no member of host group %q here", api.PromiseFailsafe, asker, m.HostGroup)
 		}
-		return m.refuses(body, a.failsafe.newest(m.HostGroup))
+		return refuses(m, body, a.failsafe.newest(m.HostGroup))
 	})
 	if err != nil {
 		return answer, err

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -48,7 +49,7 @@ func TestRefusesToPromise(t *testing.T) {
 		{"prepared, and nothing heard of the end", func(t *testing.T, r *rig) {
 			_, err := r.prepare(3)
 			ok(t, err)
-			m := r.remembered()
+			m := r.memory.Get()
 			m.Stamp.Step = api.StepPromoting
 			ok(t, r.remember(m))
 		}, primary, stamp(3, api.StepIdle), api.NoPromise},
@@ -56,8 +57,8 @@ func TestRefusesToPromise(t *testing.T) {
 			_ = r.hear(groupGrant(stamp(3, api.StepFencing), primary, false, members...))
 		}, primary, stamp(3, api.StepFencing), api.NoPromise},
 		{"primary itself", func(t *testing.T, r *rig) {
-			m := r.remembered()
-			m.Role = rolePrimary
+			m := r.memory.Get()
+			m.Role = memory.RolePrimary
 			ok(t, r.remember(m))
 		}, primary, now, api.NoPromise},
 		{"failsafe is off here", func(t *testing.T, r *rig) { ok(t, r.hear(grant(now, 1, primary, true))) }, primary, now, api.Forbidden},
@@ -112,7 +113,7 @@ func TestPromiseIsKept(t *testing.T) {
 	if err := json.Unmarshal([]byte(e.Data), &wait); err != nil || wait.WaitMS <= 0 || wait.WaitMS > lease.For(brief).Promise.Milliseconds() {
 		t.Errorf("wait %+v, %v", wait, err)
 	}
-	if m := r.remembered(); m.Prepared != 3 {
+	if m := r.memory.Get(); m.Prepared != 3 {
 		t.Errorf("it is not prepared while it waits: %+v, %+v", m, answer)
 	}
 	refused(t, r.askPromise(primary, stamp(2, api.StepIdle)), api.StaleGeneration)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -18,7 +19,7 @@ type meanwhile struct {
 
 // rememberMeanwhile writes the memory concurrently with an order's preparatory steps. The caller holds the turn until
 // remembered returns.
-func (a *Agent) rememberMeanwhile(m memory) (permit *meanwhile, remembered func()) {
+func (a *Agent) rememberMeanwhile(m memory.Memory) (permit *meanwhile, remembered func()) {
 	p := &meanwhile{Permit: a.lease, done: make(chan struct{})}
 	go func() {
 		defer close(p.done)
@@ -60,7 +61,7 @@ func (a *Agent) rotateAhead() {
 // a promotion. After a rollback the level restarts replication at the next heartbeat.
 func (a *Agent) standByAhead(stamp api.Stamp) {
 	a.ahead.Go(func() {
-		if now := a.remembered().Stamp; now.Generation != stamp.Generation || now.Step > api.StepPromoting {
+		if now := a.memory.Get().Stamp; now.Generation != stamp.Generation || now.Step > api.StepPromoting {
 			return // the switch moved on while this goroutine was paused
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), aheadTimeout)

@@ -1,8 +1,11 @@
 package agent
 
 import (
+	"context"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync"
 	"testing"
 )
 
@@ -16,9 +19,16 @@ func TestReceivedOutlivesAKill(t *testing.T) {
 		ok(t, r.hear(follows(3, reign)))
 	}
 	hear(30, "0-1-9,7-1-1000000")
-	r.noteReceived()
+	ctx, stop := context.WithCancel(t.Context())
+	var keeping sync.WaitGroup
+	keeping.Go(func() { r.memory.KeepHighWater(ctx, r.log) })
 	hear(30, "0-1-20,7-1-1000001")
-	r.noteReceived()
+	eventually(t, "the file has the mark", func() bool {
+		text, _ := os.ReadFile(filepath.Join(r.dir, "received.json")) // it may not exist yet
+		return strings.Contains(string(text), "0-1-20,7-1-1000001")
+	})
+	stop()
+	keeping.Wait()
 	r.has("0-1-5", "Connecting") // while no agent looks
 	r = r.restart()
 	r.wantHighWater("0-1-20,7-1-1000001")
@@ -31,7 +41,7 @@ func TestReceivedOutlivesAKill(t *testing.T) {
 }
 
 // A crash of the host leaves anything in a file that was not synced.
-func TestTrailAfterACrash(t *testing.T) {
+func TestReceivedFileAfterACrash(t *testing.T) {
 	r := newLeased(t, replica())
 	for _, left := range []string{"", "\x00\x00\x00", `{"hostGroup":"or`, `{"position":"no position"}`} {
 		ok(t, os.WriteFile(filepath.Join(r.dir, "received.json"), []byte(left), 0o600))

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -41,13 +43,13 @@ type verdict struct {
 
 // compareWith is the level's rule (R14): it derives the required action from the newest grant and the server's state.
 // During a switch only orders act. The exception is a second writable server, which is always made read-only.
-func (m memory) compareWith(grant api.Grant, s mysql.State) verdict {
+func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 	r := s.Replication
 	if grant.Primary.Address != m.Address {
-		return m.asReplica(grant, s)
+		return asReplica(m, grant, s)
 	}
 	switch {
-	case !grant.Open || inSwitch(grant.Stamp.Step):
+	case !grant.Open || memory.InSwitch(grant.Stamp.Step):
 		return verdict{quiet: true}
 	case r == nil && !s.ReadOnly:
 		return verdict{}
@@ -57,13 +59,13 @@ func (m memory) compareWith(grant api.Grant, s mysql.State) verdict {
 	return verdict{alarm: fmt.Sprintf("the configuration names this server as writable, but it replicates from %s: correct active_write, or switch to it", r.Source())}
 }
 
-func (m memory) asReplica(grant api.Grant, s mysql.State) verdict {
+func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 	r := s.Replication
 	primary := grant.Primary.Address
 	switch {
 	case !s.ReadOnly:
 		return verdict{do: setReadOnly, quiet: true}
-	case inSwitch(grant.Stamp.Step) || grant.Stamp.Step == api.StepRollingBack || m.stopped(grant.Stamp):
+	case memory.InSwitch(grant.Stamp.Step) || grant.Stamp.Step == api.StepRollingBack || m.StoppedAt(grant.Stamp):
 		return verdict{quiet: true} // R19: replication that an order stopped stays stopped
 	case r != nil && behind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
 		return verdict{do: stopReceiving, quiet: true}
@@ -86,11 +88,6 @@ func (m memory) asReplica(grant api.Grant, s mysql.State) verdict {
 		return verdict{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
 	}
 	return verdict{do: follow}
-}
-
-// inSwitch reports whether only orders may act during a step.
-func inSwitch(step uint8) bool {
-	return step == api.StepStopping || step == api.StepFencing || step == api.StepCatchingUp
 }
 
 // enforce runs the level: it reconciles the server with the newest grants until ctx ends.
@@ -145,20 +142,20 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 	if !wait.over(grant.Stamp) {
 		return nil
 	}
-	taken, release, busy := a.turn.try(ctx, rankLevel)
-	if busy != nil {
+	taken, release, free := a.turn.Try(ctx)
+	if !free {
 		return nil // an order runs: retry at the next answer
 	}
 	defer release()
 	defer func() {
-		if context.Cause(taken) == errGaveWay {
+		if rolelock.GaveWay(taken) {
 			err = nil // the order takes over
 		}
 	}()
 	reachable = reachable && !a.replacing().suspended
-	before := a.notes.Before
+	before := a.memory.Get().Before
 	m, ok, err := a.adopt(taken, grant)
-	if err == nil && reachable && a.notes.Before != before && a.notes.Before != "" {
+	if err == nil && reachable && a.memory.Get().Before != before && a.memory.Get().Before != "" {
 		err = a.reconnect(taken)
 	}
 	if err != nil || !ok || !reachable {
@@ -166,12 +163,12 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 		return err
 	}
 	seen := a.lastState()
-	v := m.compareWith(grant, seen)
+	v := compareWith(m, grant, seen)
 	if v.do != nothing { // the cached state may be stale
 		if seen, err = a.ask(taken); err != nil {
 			return err
 		}
-		v = m.compareWith(grant, seen)
+		v = compareWith(m, grant, seen)
 	}
 	if v.do == rename {
 		if v, err = a.renamed(taken, v, grant.Primary, seen); err != nil {
@@ -218,16 +215,16 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 		return nil
 	}
 	err = a.do(ctx, taken, v.do, grant)
-	if context.Cause(taken) != errGaveWay {
+	if !rolelock.GaveWay(taken) {
 		wait.ended(err)
 	}
 	return err
 }
 
 // adopt stores a grant in the memory. ok is false if the grant is stale or names another server at this address.
-func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory, ok bool, err error) {
-	m = a.notes.in(grant.HostGroup)
-	if grant.Stamp.Compare(m.Stamp) < 0 && !ignoreStamps { // R8
+func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok bool, err error) {
+	m = a.memory.Get().In(grant.HostGroup)
+	if m.Stale(grant.Stamp) { // R8
 		return m, false, nil
 	}
 	a.learnTLS(grant.ReplicationTLS)
@@ -243,24 +240,19 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory, ok bool, 
 	m.Stamp, m.Committed, m.Primary = grant.Stamp, grant.Committed, grant.Primary.Address
 	switch {
 	case mine && (grant.Open || behind(grant) && grant.Stamp.Step == api.StepIdle): // R29: a failover needs members
-		m.Role = rolePrimary
+		m.Role = memory.RolePrimary
 		a.takeSet(&m, grant.ReplicaSet, grant.ReplicaVersion)
 	case !mine:
-		m.Role, m.Lent, m.Acks = roleNotPrimary, 0, m.Acks || grant.Acknowledge && a.db.ManagesSemiSync() // R20: stored before acknowledging starts
+		m.Role, m.Lent, m.Acks = memory.RoleNotPrimary, 0, m.Acks || grant.Acknowledge && a.db.ManagesSemiSync() // R20: stored before acknowledging starts
 	}
 	a.mu.Lock()
 	m.ServerID, m.DataDir = cmp.Or(a.identity, m.ServerID), cmp.Or(a.state.DataDir, m.DataDir)
 	a.mu.Unlock()
-	if !m.stopped(grant.Stamp) {
+	if !m.StoppedAt(grant.Stamp) {
 		m.Stopped = 0
 	}
 	m = a.noteAdmission(a.inReign(m, grant), grant)
 	return m, true, a.remember(m) // R16
-}
-
-// stopped reports whether an order to stop receiving still applies at stamp s (R19).
-func (m memory) stopped(s api.Stamp) bool {
-	return m.Stopped != 0 && m.Stopped == s.Generation && s.Step != api.StepPromoting && s.Step != api.StepIdle
 }
 
 // do changes the server's role. Orders do not interrupt a promotion, which is short and unsafe to leave half done.
@@ -308,7 +300,7 @@ func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error
 	}
 	late, _ := errors.AsType[*mysql.PositionTimeoutError](err)
 	switch {
-	case context.Cause(yielding) == errGaveWay:
+	case rolelock.GaveWay(yielding):
 	case late != nil && late.Working: // R27: no alarm, which would tempt an operator to restart the replica
 		a.log.Info("the replica applies what it has received before it follows: leave it alone", "primary", primary, "applied", late.Have, "of", late.Want)
 	case err != nil:

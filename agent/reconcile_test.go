@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -70,8 +71,8 @@ func TestCompareWith(t *testing.T) {
 		{name: "the old primary, before the commit", grant: grant(stamp(5, api.StepFencing), 3, primary, false), state: fenced(), quiet: true},
 		{name: "a broken replica in a rollback", grant: grant(stamp(5, api.StepRollingBack), 3, primary, true), state: with(replica(), source(primary, "No", "No")), quiet: true},
 	} {
-		m := memory{Address: own, HostGroup: "orders", Prepared: test.prepared}
-		v := m.compareWith(test.grant, test.state)
+		m := memory.Memory{Address: own, HostGroup: "orders", Prepared: test.prepared}
+		v := compareWith(m, test.grant, test.state)
 		if v.do != test.do || v.quiet != test.quiet || (v.alarm == "") != (test.alarm == "") || !strings.Contains(v.alarm, test.alarm) {
 			t.Errorf("%s: %+v, want deed %d, quiet %v, alarm %q", test.name, v, test.do, test.quiet, test.alarm)
 		}
@@ -96,7 +97,7 @@ func TestObey(t *testing.T) {
 				ok(t, r.hear(test.grant))
 			}
 			r.did(test.did...)
-			if m := r.remembered(); m.Stamp != test.grant.Stamp || m.HostGroup != "orders" {
+			if m := r.memory.Get(); m.Stamp != test.grant.Stamp || m.HostGroup != "orders" {
 				t.Errorf("remembered: %+v", m)
 			}
 		})
@@ -111,7 +112,7 @@ func TestLateGrants(t *testing.T) {
 	r.db.set(func() { r.db.state = fenced() })
 	ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)))
 	r.did()
-	if m := r.remembered(); m.Prepared != 2 || m.Stamp != stamp(2, api.StepStopping) {
+	if m := r.memory.Get(); m.Prepared != 2 || m.Stamp != stamp(2, api.StepStopping) {
 		t.Errorf("%+v", m)
 	}
 }
@@ -125,7 +126,7 @@ func TestAnotherGroup(t *testing.T) {
 	moved.HostGroup, moved.Committed = "users", 5
 	ok(t, r.hear(moved))
 	r.did() // prepared for generation 5 of orders, not of users
-	if m := r.remembered(); m.HostGroup != "users" || m.Prepared != 0 || m.Stamp != stamp(2, api.StepIdle) {
+	if m := r.memory.Get(); m.HostGroup != "users" || m.Prepared != 0 || m.Stamp != stamp(2, api.StepIdle) {
 		t.Errorf("%+v", m)
 	}
 	_, err = r.prepare(6)

@@ -31,7 +31,7 @@ func (a *Agent) MayStart(ctx context.Context) error {
 	dead := a.checkDead(ctx)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	m, now := a.notes.memory, time.Now()
+	m, now := a.memory.Get(), time.Now()
 	heard := a.heard && a.answered.After(a.diedAt) && now.Sub(a.answered) < silence
 	settled := len(a.grants) == 0 || m.Stamp.Step == api.StepIdle || m.Stamp.Generation == 0
 	since := a.diedAt
@@ -41,7 +41,7 @@ func (a *Agent) MayStart(ctx context.Context) error {
 	switch {
 	case !dead: // running, or never seen
 		return nil
-	case m.lost():
+	case m.Lost():
 		return nil
 	case !heard:
 		return fmt.Errorf("no keeper has answered since the server died: whether it is still the primary is not known")

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -23,26 +24,29 @@ func TestMayStart(t *testing.T) {
 		wants string // in the reason; empty: it may
 	}{
 		{"it runs", func(r *rig) { r.dead = false; r.db.set(func() { r.db.dead = false }) }, ""},
-		{"the role is lost", func(r *rig) { r.notes.Role, r.heard = roleNotPrimary, false }, ""},
+		{"the role is lost", func(r *rig) { r.amend(func(m *memory.Memory) { m.Role = memory.RoleNotPrimary }); r.heard = false }, ""},
 		{"no keeper was heard", func(r *rig) { r.heard = false }, "no keeper has answered"},
 		{"none since the death", func(r *rig) { r.answered = r.diedAt.Add(-time.Millisecond) }, "no keeper has answered"},
 		{"none now", func(r *rig) { r.answered = time.Now().Add(-2 * silence) }, "no keeper has answered"},
 		{"it died a moment ago", func(r *rig) { r.diedAt = time.Now().Add(-time.Millisecond); r.answered = time.Now() }, "may take another"},
 		{"keepers came back a moment ago", func(r *rig) { r.contact = time.Now() }, "may take another"},
-		{"a switch is open", func(r *rig) { r.notes.Stamp = stamp(3, api.StepRequested); r.grants = []api.Grant{{}} }, "a switch is open"},
+		{"a switch is open", func(r *rig) {
+			r.amend(func(m *memory.Memory) { m.Stamp = stamp(3, api.StepRequested) })
+			r.grants = []api.Grant{{}}
+		}, "a switch is open"},
 		{"fenced, and not committed", func(r *rig) {
-			r.notes.Role, r.notes.Lent, r.notes.Stamp = roleNotPrimary, 3, stamp(3, api.StepFencing)
+			r.amend(func(m *memory.Memory) { m.Role, m.Lent, m.Stamp = memory.RoleNotPrimary, 3, stamp(3, api.StepFencing) })
 			r.grants = []api.Grant{{}}
 		}, "a switch is open"},
 		{"nobody took its place", func(*rig) {}, ""},
-		{"and nothing is said of the group", func(r *rig) { r.notes.Stamp = stamp(3, api.StepRollingBack) }, ""},
+		{"and nothing is said of the group", func(r *rig) { r.amend(func(m *memory.Memory) { m.Stamp = stamp(3, api.StepRollingBack) }) }, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			r := newRig(t, writable())
 			close(r.looked)
 			r.db.set(r.db.die)
 			r.dead, r.heard, r.answered, r.diedAt, r.contact = true, true, time.Now(), time.Now().Add(-time.Minute), time.Now().Add(-time.Hour)
-			r.notes.Role, r.notes.Stamp = rolePrimary, idle
+			r.amend(func(m *memory.Memory) { m.Role, m.Stamp = memory.RolePrimary, idle })
 			test.is(r)
 			err := r.MayStart(t.Context())
 			if text := fmt.Sprint(err); (err == nil) != (test.wants == "") || !strings.Contains(text, test.wants) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -30,16 +31,10 @@ type restart struct {
 	promised int64 // the process that all replicas accepted in a failsafe round
 }
 
-// admits reports whether the server's process may open without asking. An agent that has never admitted a process
-// accepts a writable one, so that an upgrade stops no write.
-func (m memory) admits(s mysql.State) bool {
-	return s.Started == m.Admitted || m.Admitted == 0 && !s.ReadOnly
-}
-
 // lookAtStart notes an admitted process's position, or reads the position with which another process started.
 func (a *Agent) lookAtStart(ctx context.Context, s mysql.State) {
 	a.mu.Lock()
-	admitted, known := a.notes.admits(s), a.restart.started == s.Started
+	admitted, known := a.memory.Get().Admits(s), a.restart.started == s.Started
 	if admitted {
 		a.restart.before = s.GTIDBinlogPos
 	}
@@ -68,7 +63,7 @@ func (a *Agent) lookAtStart(ctx context.Context, s mysql.State) {
 // restartNow builds a heartbeat's request for an admission, or returns nil. The caller holds mu.
 func (a *Agent) restartNow() *api.Restart {
 	s, r := a.state, a.restart
-	if !s.Reachable || a.notes.admits(s) {
+	if !s.Reachable || a.memory.Get().Admits(s) {
 		return nil
 	}
 	report := &api.Restart{AtStart: r.atStart.String(), Before: r.before, SyncBinlog: s.SyncBinlog == 1, Unread: r.started != s.Started}
@@ -80,18 +75,18 @@ func (a *Agent) restartNow() *api.Restart {
 
 // noteAdmission updates the memory of a primary's agent from a grant. A privileged write on a primary that is behind takes
 // a GTID that replicas know as another transaction. The memory keeps the fork, because a further restart would hide it.
-func (a *Agent) noteAdmission(m memory, grant api.Grant) memory {
+func (a *Agent) noteAdmission(m memory.Memory, grant api.Grant) memory.Memory {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s := a.state
-	_, forked := m.fork(s)
+	_, forked := fork(m, s)
 	switch mine := grant.Primary.Address == m.Address; {
 	case !s.Reachable:
-	case mine && grant.Open && m.admits(s):
+	case mine && grant.Open && m.Admits(s):
 		m.Admitted, m.Forked, m.Fork = s.Started, false, ""
 	case mine && behind(grant) && !forked && a.restart.started == s.Started:
 		m.Forked, m.Fork = true, a.restart.atStart.String()
-		if _, forked = m.fork(s); !forked {
+		if _, forked = fork(m, s); !forked {
 			m.Forked, m.Fork = false, ""
 		}
 	case !forked || s.Replication != nil && !mine:
@@ -104,8 +99,8 @@ func behind(grant api.Grant) bool { return grant.Admission != nil && grant.Admis
 
 // admit returns nil if the server's process may open for writes (R29). The caller holds the turn.
 func (a *Agent) admit(ctx context.Context, s mysql.State) error {
-	m := a.notes.memory
-	if m.admits(s) {
+	m := a.memory.Get()
+	if m.Admits(s) {
 		return nil
 	}
 	a.mu.Lock()
@@ -140,8 +135,8 @@ func (a *Agent) receivedNoMore(ctx context.Context, primary *api.Restart) error 
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !has.Covers(a.highWater) {
-		return api.Errorf(api.NoPromise, "the primary was restarted at %q, and %s has received %s", primary.AtStart, a.db.Address(), a.highWater)
+	if !has.Covers(a.memory.HighWater()) {
+		return api.Errorf(api.NoPromise, "the primary was restarted at %q, and %s has received %s", primary.AtStart, a.db.Address(), a.memory.HighWater())
 	}
 	return nil
 }

@@ -68,9 +68,7 @@ func TestFailsafeComparesARestart(t *testing.T) {
 	g.keepersGone(true)
 	eventually(t, "failsafe holds", g.holds)
 	restarted, ahead := g.agents[0], g.agents[1]
-	ahead.mu.Lock()
-	ahead.highWater = mysql.GTIDPos{0: {Server: 1, Seq: 8}}
-	ahead.mu.Unlock()
+	ahead.has("0-1-8", "Yes")
 	startsAt := func(started int64, seq uint64) {
 		restarted.mu.Lock()
 		last := restarted.grants[0]

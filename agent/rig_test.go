@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
@@ -175,6 +176,14 @@ func (r *rig) hear(g api.Grant) error {
 	r.granted(lease.Now(), api.HeartbeatAnswer{LeaseMS: lease.Longest.Milliseconds(), Grants: []api.Grant{g}})
 	_, err := r.ask(r.t.Context())
 	return r.obey(r.t.Context(), g, err == nil, new(backoff))
+}
+
+// amend changes the memory.
+func (r *rig) amend(change func(*memory.Memory)) {
+	r.t.Helper()
+	m := r.memory.Get()
+	change(&m)
+	ok(r.t, r.memory.Write(m))
 }
 
 // broken makes the memory impossible to write, until mend is called.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -51,28 +53,20 @@ func (a *Agent) semiSyncNow() api.SemiSync {
 	now := api.SemiSync{Managed: a.db.ManagesSemiSync(), Known: a.state.Reachable, Acted: a.done, Replica: true}
 	switch {
 	case a.dead: // my.cnf and keepSemiSync turn semi-sync off at the next start
-		now.Known, now.Replica = true, a.notes.Acks
+		now.Known, now.Replica = true, a.memory.Get().Acks
 	case a.state.Reachable:
 		now.Source, now.Clients, now.Waiting = s.SourceEnabled && s.SourceActive, int(s.Clients), int(s.WaitSessions)
 		now.WaitMS, now.Absent = a.unacked.waited().Milliseconds(), a.lost.absent
-		now.Replica = a.notes.Acks || s.ReplicaEnabled || s.ReplicaActive
+		now.Replica = a.memory.Get().Acks || s.ReplicaEnabled || s.ReplicaActive
 	}
 	return now
 }
 
-// set returns the addresses of the replica set.
-func (m memory) set() []string {
-	if m.ReplicaSet == "" {
-		return nil
-	}
-	return strings.Split(m.ReplicaSet, ",")
-}
-
 // takeSet copies the recorded replica set into a primary's memory, which is stored before it is reported (R16, R17). It
 // clears Acks, because a primary acknowledges nothing.
-func (a *Agent) takeSet(m *memory, set []string, version uint64) {
+func (a *Agent) takeSet(m *memory.Memory, set []string, version uint64) {
 	m.Acks = false
-	if slices.Equal(m.set(), set) && m.ReplicaVersion == version || !a.setIsQuiet() {
+	if slices.Equal(m.Set(), set) && m.ReplicaVersion == version || !a.setIsQuiet() {
 		return
 	}
 	m.ReplicaSet, m.ReplicaVersion = strings.Join(set, ","), version
@@ -101,8 +95,8 @@ func (a *Agent) keepSemiSync(ctx context.Context, grants []api.Grant, moment api
 	if !state.Reachable && !(dead && told) || !a.db.ManagesSemiSync() && !told {
 		return
 	}
-	taken, release, busy := a.turn.try(ctx, rankLevel)
-	if busy != nil {
+	taken, release, free := a.turn.Try(ctx)
+	if !free {
 		return
 	}
 	defer release()
@@ -110,7 +104,7 @@ func (a *Agent) keepSemiSync(ctx context.Context, grants []api.Grant, moment api
 	if len(grants) > 0 {
 		stamp = grants[0].Stamp
 	}
-	m := a.notes.memory
+	m := a.memory.Get()
 	if !wait.over(stamp) || stamp.Compare(m.Stamp) < 0 && len(grants) > 0 {
 		return
 	}
@@ -126,7 +120,7 @@ func (a *Agent) keepSemiSync(ctx context.Context, grants []api.Grant, moment api
 		if !m.Acks {
 			_, err = a.acknowledge(ctx, false, state, dead)
 		}
-	case !told || m.stopped(stamp) || stamp.Step != api.StepRequested && stamp.Step != api.StepIdle:
+	case !told || m.StoppedAt(stamp) || stamp.Step != api.StepRequested && stamp.Step != api.StepIdle:
 		return // only orders act now (R19)
 	case grants[0].Primary.Address == a.db.Address():
 		if id := grants[0].Primary.ServerID; id != "" && id != state.Identity {
@@ -139,7 +133,7 @@ func (a *Agent) keepSemiSync(ctx context.Context, grants []api.Grant, moment api
 		a.loseNobody()
 		ok, err = a.acknowledge(ctx, grants[0].Acknowledge && !a.cutOff(state), a.replicating(grants[0], state), dead)
 	}
-	if context.Cause(taken) == errGaveWay {
+	if rolelock.GaveWay(taken) {
 		return // an order goes first
 	}
 	wait.ended(err)
@@ -171,7 +165,7 @@ func (a *Agent) replicating(grant api.Grant, s mysql.State) mysql.State {
 // memory is written.
 func (a *Agent) acknowledge(ctx context.Context, want bool, s mysql.State, dead bool) (bool, error) {
 	on := s.SemiSync.ReplicaEnabled || s.SemiSync.ReplicaActive
-	m := a.notes.memory
+	m := a.memory.Get()
 	if want {
 		if !m.Acks { // R16: stored before acknowledging starts
 			m.Acks = true

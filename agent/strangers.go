@@ -27,7 +27,7 @@ func (a *Agent) watchStrangers(ctx context.Context) {
 
 func (a *Agent) lookForStrangers(ctx context.Context, db sessionLister) {
 	a.mu.Lock()
-	grants, state, m := a.grants, a.state, a.notes.memory
+	grants, state, m := a.grants, a.state, a.memory.Get()
 	a.mu.Unlock()
 	switch {
 	case len(grants) == 0 || len(grants[0].Members) == 0:
@@ -36,7 +36,7 @@ func (a *Agent) lookForStrangers(ctx context.Context, db sessionLister) {
 		a.strangers.Forget()
 		a.warn(warnStrangers, "")
 		return
-	case !state.Reachable || !m.admits(state):
+	case !state.Reachable || !m.Admits(state):
 		return
 	}
 	appeared, err := a.strangers.Look(ctx, db.Readers, grants[0])

@@ -48,7 +48,7 @@ func (a *Agent) tasksNow() api.AgentTasks {
 	s := a.state
 	// An operator may be repairing the server. New data or another primary needs a new judgement.
 	changed := s.GTIDBinlogState != a.errant.binlog || s.GTIDSlavePos != a.errant.slave || s.Replication != nil && s.Replication.Running()
-	if a.errant.source == a.notes.Primary && !(s.Reachable && changed) {
+	if a.errant.source == a.memory.Get().Primary && !(s.Reachable && changed) {
 		t.Rebuild, t.Unsaved = a.errant.rebuild, a.errant.unsaved
 	}
 	return t

@@ -47,15 +47,15 @@ func (a *Agent) leavesAlone() bool {
 // disown forgets the identity of a supported server that ran here before. The next agent process then kills nothing, even
 // if the server hangs and cannot say what it is.
 func (a *Agent) disown(ctx context.Context) {
-	if a.remembered().ServerID == "" {
+	if a.memory.Get().ServerID == "" {
 		return
 	}
-	_, release, busy := a.turn.try(ctx, rankLevel)
-	if busy != nil {
+	_, release, free := a.turn.Try(ctx)
+	if !free {
 		return // the next check tries again
 	}
 	defer release()
-	m := a.notes.memory
+	m := a.memory.Get()
 	m.ServerID = ""
 	if err := a.remember(m); err != nil {
 		a.log.Warn("cannot store that the server is unsupported", "datasource", a.db.Address(), "error", err)

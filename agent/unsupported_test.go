@@ -26,7 +26,7 @@ func TestUnsupportedServerTakesNoGrant(t *testing.T) {
 	if !b.MySQL.Unsupported || b.Dead || b.HungMS != 0 || !strings.Contains(b.Alarm, "mysql 8.4.2") || b.Unfit == "" {
 		t.Errorf("heartbeat: %+v", b)
 	}
-	if m := r.remembered(); m.Role != "" || r.lease.Holds() == nil || r.db.called("Kill") != 0 {
+	if m := r.memory.Get(); m.Role != "" || r.lease.Holds() == nil || r.db.called("Kill") != 0 {
 		t.Errorf("role %q, lease %v, %d kills", m.Role, r.lease.Holds(), r.db.called("Kill"))
 	}
 	r.db.set(func() { clear(r.db.fail) })

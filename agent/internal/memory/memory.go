@@ -1,25 +1,20 @@
-package agent
+package memory
 
 import (
-	"errors"
-	"fmt"
-	"path/filepath"
+	"strings"
 
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/durable"
 )
-
-// ErrForeign is returned by Open if the data directory belongs to another server's agent.
-var ErrForeign = errors.New("the data directory belongs to the agent of another server")
 
 // Roles that an agent remembers for its server.
 const (
-	rolePrimary    = "primary"
-	roleNotPrimary = "not primary"
+	RolePrimary    = "primary"
+	RoleNotPrimary = "not primary"
 )
 
-// memory is the agent's durable state (R16). It is on disk before any answer that depends on it.
-type memory struct {
+// Memory is the agent's durable state (R16). It is on disk before any answer that depends on it.
+type Memory struct {
 	Address   string    `json:"address"` // of the server
 	HostGroup string    `json:"hostGroup,omitempty"`
 	Stamp     api.Stamp `json:"stamp"`              // highest seen
@@ -63,58 +58,69 @@ type memory struct {
 	Fork     string `json:"fork,omitempty"`
 }
 
-// in returns the memory for a host group. A change of group resets the memory, because each group counts its own
+// In returns the memory for a host group. A change of group resets the memory, because each group counts its own
 // generations.
-func (m memory) in(hostGroup string) memory {
+func (m Memory) In(hostGroup string) Memory {
 	if m.HostGroup != "" && m.HostGroup != hostGroup {
-		m = memory{Address: m.Address, ServerID: m.ServerID, DataDir: m.DataDir, Forgot: true}
+		m = Memory{Address: m.Address, ServerID: m.ServerID, DataDir: m.DataDir, Forgot: true}
 	}
 	m.HostGroup = hostGroup
 	return m
 }
 
 // onDisk returns the part of the memory whose change needs a write. A new step alone changes no role.
-func (m memory) onDisk() memory {
+func (m Memory) onDisk() Memory {
 	m.Stamp.Step = m.stepOnDisk()
 	return m
 }
 
-// notebook locks the data directory and keeps the memory in agent.json.
-type notebook struct {
-	path string
-	lock *durable.DirLock
-	memory
-	fresh bool // agent.json did not exist
-}
-
-func openNotebook(dir, address string) (*notebook, error) {
-	lock, err := durable.Lock(dir)
-	if err != nil {
-		return nil, err
-	}
-	n := &notebook{path: filepath.Join(dir, "agent.json"), lock: lock}
-	found, err := durable.ReadJSON(n.path, &n.memory)
+// stepOnDisk reduces the step to the part worth a disk write. Only failsafe needs a part: whether a switch is open.
+func (m Memory) stepOnDisk() uint8 {
 	switch {
-	case err != nil:
-		err = fmt.Errorf("read what the agent remembers: %w", err)
-	case found && n.Address != address:
-		err = fmt.Errorf("%w: %s is of %s, not %s: use another directory", ErrForeign, dir, n.Address, address)
+	case !m.Failsafe || m.Stamp.Step == api.StepRequested:
+		return 0
+	case m.Stamp.Step == api.StepIdle:
+		return api.StepIdle
 	}
-	if err != nil {
-		return nil, errors.Join(err, lock.Close())
-	}
-	n.Address, n.fresh = address, !found
-	n.Forgot = n.Forgot || n.fresh
-	return n, nil
+	return api.StepStopping
 }
 
-// write stores m if it differs from the stored memory.
-func (n *notebook) write(m memory) error {
-	if m.onDisk() == n.onDisk() || forgetful {
+// Stale reports whether a stamp is below the highest one seen (R8).
+func (m Memory) Stale(s api.Stamp) bool { return s.Compare(m.Stamp) < 0 && !ignoreStamps }
+
+// SameReign reports whether both memories count received positions in the same reign (R27).
+func (m Memory) SameReign(o Memory) bool { return m.Committed == o.Committed && m.Reign == o.Reign }
+
+// InSwitch reports whether only orders may act during a step.
+func InSwitch(step uint8) bool {
+	return step == api.StepStopping || step == api.StepFencing || step == api.StepCatchingUp
+}
+
+// StoppedAt reports whether an order to stop receiving still applies at stamp s (R19).
+func (m Memory) StoppedAt(s api.Stamp) bool {
+	return m.Stopped != 0 && m.Stopped == s.Generation && s.Step != api.StepPromoting && s.Step != api.StepIdle
+}
+
+// Admits reports whether the server's process may open without asking. An agent that has never admitted a process
+// accepts a writable one, so that an upgrade stops no write.
+func (m Memory) Admits(s mysql.State) bool {
+	return s.Started == m.Admitted || m.Admitted == 0 && !s.ReadOnly
+}
+
+// Set returns the addresses of the replica set.
+func (m Memory) Set() []string {
+	if m.ReplicaSet == "" {
 		return nil
 	}
-	if err := durable.WriteJSON(n.path, m); err != nil {
-		return fmt.Errorf("remember: %w", err)
+	return strings.Split(m.ReplicaSet, ",")
+}
+
+// Peer returns the listen address of a datasource's agent.
+func (m Memory) Peer(address string) (listen string, ok bool) {
+	for _, p := range api.SplitPeers(m.Peers) {
+		if p.Address == address {
+			return p.Listen, true
+		}
 	}
-	return nil
+	return "", false
 }

@@ -1,6 +1,6 @@
 //go:build !control
 
-package agent
+package memory
 
 // A build with the tag "control" can set these switches, to prove that tests notice.
 const (

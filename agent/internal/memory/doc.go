@@ -1,0 +1,7 @@
+// Package memory is an agent's durable state: its role, its stamp and the highest position that its server has received.
+//
+//	file           content                               synced
+//	agent.json     Memory                                before any answer or change that depends on it (R16)
+//	received.json  the high-water mark of a reign (R27)  never
+//	ServerConf     init_rpl_role for the next start      together with agent.json
+package memory

@@ -1,0 +1,117 @@
+package memory
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/durable"
+)
+
+// ErrForeign is returned by Open if the data directory belongs to another server's agent.
+var ErrForeign = errors.New("the data directory belongs to the agent of another server")
+
+// Store locks the data directory, and keeps the memory and the high-water mark. They share a lock, because a new reign
+// resets the mark.
+type Store struct {
+	path     string
+	lock     *durable.DirLock
+	fresh    bool
+	conf     serverConf // guarded by the turn
+	markFile *markFile  // owned by KeepHighWater
+
+	mu        sync.Mutex // a leaf, and never held during I/O
+	memory    Memory
+	highWater mysql.GTIDPos
+}
+
+// Open loads the memory of the server at address, and locks dir until Close. confPath names the optional file that
+// my.cnf includes. Errors include ErrForeign, durable.ErrInUse and durable.ErrDamaged.
+func Open(dir, address, confPath string) (*Store, error) {
+	lock, err := durable.Lock(dir)
+	if err != nil {
+		return nil, err
+	}
+	s := &Store{path: filepath.Join(dir, "agent.json"), lock: lock, conf: serverConf{path: confPath}}
+	if err := s.load(dir, address); err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	return s, nil
+}
+
+func (s *Store) load(dir, address string) error {
+	m := &s.memory
+	found, err := durable.ReadJSON(s.path, m)
+	switch {
+	case err != nil:
+		return fmt.Errorf("read what the agent remembers: %w", err)
+	case found && m.Address != address:
+		return fmt.Errorf("%w: %s is of %s, not %s: use another directory", ErrForeign, dir, m.Address, address)
+	}
+	s.fresh = !found
+	m.Address, m.Forgot = address, m.Forgot || s.fresh
+	stored, err := mysql.ParseGTIDPos(m.HighWater)
+	if err != nil {
+		return fmt.Errorf("what the agent remembers to have been received: %w", err)
+	}
+	s.markFile = &markFile{path: filepath.Join(dir, "received.json")}
+	left, err := s.markFile.read(*m)
+	s.highWater = stored.Merge(left)
+	return err
+}
+
+// Close unlocks the data directory.
+func (s *Store) Close() error { return errors.Join(s.markFile.close(), s.lock.Close()) }
+
+// Fresh reports whether Open found no memory.
+func (s *Store) Fresh() bool { return s.fresh }
+
+// Get returns a copy of the memory. The copy stays current while the caller has the turn.
+func (s *Store) Get() Memory {
+	m, _ := s.WithHighWater()
+	return m
+}
+
+// Write puts m on disk, then replaces the memory. An error leaves the memory unchanged. The caller has the turn.
+func (s *Store) Write(m Memory) error {
+	was := s.Get()
+	if !m.SameReign(was) { // R27: the new primary started with everything received earlier
+		m.HighWater = ""
+	}
+	if m.Role == RolePrimary {
+		m.Lent = 0
+	} else {
+		m.ReplicaSet, m.ReplicaVersion = "", 0 // R17: a set belongs to one reign
+	}
+	if err := s.writeFiles(was, m); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.memory = m
+	if !m.SameReign(was) {
+		s.highWater = nil
+	}
+	return nil
+}
+
+// writeFiles syncs the files that change. It does so concurrently, because clients may be waiting. After a host crash in
+// between, the server may start with its previous role's file; no answer was sent yet.
+func (s *Store) writeFiles(was, m Memory) error {
+	var (
+		conf         sync.WaitGroup
+		confErr, err error
+	)
+	if m.Role != was.Role || m.Lost() != was.Lost() {
+		conf.Go(func() { confErr = s.conf.write(m.Lost()) })
+	}
+	if m.onDisk() != was.onDisk() && !forgetful {
+		if err = durable.WriteJSON(s.path, m); err != nil {
+			err = fmt.Errorf("remember: %w", err)
+		}
+	}
+	conf.Wait()
+	return errors.Join(confErr, err)
+}
