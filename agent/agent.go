@@ -7,13 +7,15 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/agent/guard"
+	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
@@ -54,15 +56,13 @@ type Agent struct {
 	beating atomic.Bool   // a heartbeat is in flight
 	looked  chan struct{} // closed after the first check of the server
 
-	lease      *holding
-	post       *guard.Post // shared with the guard process; nil: no guard
-	failsafe   *failsafe
-	promises   *promises
-	peers      Peers              // client for the other agents; may be nil
-	boot       string             // the host's boot id
-	attached   chan mysql.Process // the newest server process, for mourn
-	secured    chan struct{}      // closed when the server is not writable without a lease
-	secureOnce sync.Once
+	lease    *lease.Lease
+	fencer   lease.Fencer
+	failsafe *failsafe
+	promises *promises
+	peers    Peers              // client for the other agents; may be nil
+	boot     string             // the host's boot id
+	attached chan mysql.Process // the newest server process, for mourn
 
 	mu       sync.Mutex
 	state    mysql.State       // from the last query or action
@@ -98,7 +98,6 @@ type Agent struct {
 	answered time.Time
 	contact  time.Time // start of the unbroken contact with the keepers
 	diedAt   time.Time // when the server was last found dead
-	guarded  bool      // the guard process works
 
 	link     Link // nil before Run
 	replaced replacement
@@ -119,23 +118,19 @@ func Open(cfg Config) (*Agent, error) {
 	a := &Agent{
 		cfg: cfg, log: cfg.Logger, db: cfg.Database, incarnation: newIncarnation(), memory: store, started: time.Now(), interval: defaultBeat, lag: -1,
 		look: make(chan struct{}, 1), act: make(chan struct{}, 1), looked: make(chan struct{}), hurry: make(chan struct{}, 1), wake: make(chan struct{}, 1),
-		attached: make(chan mysql.Process, 1), secured: make(chan struct{}), warnings: map[string]string{}, boot: bootID(),
+		attached: make(chan mysql.Process, 1), warnings: map[string]string{}, boot: bootID(),
 	}
 	if a.redo, err = replication.ReadRedo(cfg.DataDir); err != nil { // the file is not synced, so a host's crash may damage it
 		a.log.Warn("older data files beside current binary logs would go unnoticed at this start", "error", err)
 	}
-	a.lease = newHolding(func() { poke(a.hurry) })
 	a.failsafe = newFailsafe(store.Get())
 	if a.promises, err = openPromises(cfg.DataDir, a.boot, store.Fresh()); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	a.lease.barred = a.promises.alive
-	a.takePost()
-	if pid, resumed := a.lease.resume(cfg.DataDir, a.boot, store.Get()); resumed { // R14: a planned restart interrupts no writes
-		a.pid = pid
-		a.secure()
-		a.log.Info("took up the lease of the process before", "stamp", store.Get().Stamp)
-	}
+	a.lease, a.pid = lease.Open(lease.Config{
+		Dir: cfg.DataDir, Boot: a.boot, Guard: cfg.Guard, Promised: a.promises.alive, Hurry: func() { poke(a.hurry) }, Alarms: server{a}, Log: a.log,
+	}, store.Get())
+	a.fencer = lease.Fencer{Lease: a.lease, Database: a.db, Server: server{a}, EndBackups: func() { a.loans.recall(ErrSwitch) }, Log: a.log}
 	a.answered = a.started
 	a.handlers = a.handlerTable()
 	return a, nil
@@ -149,7 +144,7 @@ func newIncarnation() string {
 
 // Close unlocks the data directory. Call it after Run has returned.
 func (a *Agent) Close() error {
-	return errors.Join(a.leavePost(), a.memory.Close())
+	return errors.Join(a.lease.Close(), a.memory.Close())
 }
 
 // Handler answers the keepers' orders.
@@ -197,7 +192,7 @@ func (a *Agent) View() View {
 	defer a.mu.Unlock()
 	return View{
 		Failsafe:  failsafe,
-		Guard:     GuardView{On: a.cfg.Guard != nil, Works: a.guarded},
+		Guard:     GuardView{On: a.cfg.Guard != nil, Works: a.lease.Guarded()},
 		Reachable: a.state.Reachable, Trouble: a.trouble, ReadOnly: a.state.ReadOnly, Role: roleOf(a.state),
 		Alarm: a.alarms(), Heard: a.heard, Silence: time.Since(a.answered),
 		Cloning: a.replaced.runs(), Threads: a.state.Replication.Threads(),
@@ -284,7 +279,7 @@ func (a *Agent) ask(ctx context.Context) (mysql.State, error) {
 			a.dead, a.wasDead = false, true // the server is back
 		}
 		if !state.ReadOnly {
-			a.lease.suspect()
+			a.lease.Suspect()
 		}
 	}
 	return state, databaseError(err)
@@ -364,4 +359,19 @@ func poke(c chan<- struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
+}
+
+// bootID returns the host's boot id, or "" if unknown.
+func bootID() string {
+	b, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSpace(string(b))
+}
+
+// GuardView is the guard's status, for metrics.
+type GuardView struct {
+	On    bool // a guard is configured
+	Works bool
 }

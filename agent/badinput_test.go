@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
 // TestBadInputGrants: what a keeper that is wrong, or somebody who passes for one,
@@ -49,7 +49,7 @@ func TestBadInputGrants(t *testing.T) {
 		r := newRig(t, fenced())
 		r.run(k)
 		eventually(t, "it is writable", func() bool { return !r.db.readOnly() })
-		if left := lease.Until(r.lease.moment()); left > lease.Longest {
+		if left := clock.Until(r.leaseEnd()); left > clock.Longest {
 			t.Errorf("it holds for %v", left)
 		}
 	})

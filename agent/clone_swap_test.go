@@ -289,7 +289,7 @@ func TestRealPreflightBreaksBackupLock(t *testing.T) {
 	ok(t, err)
 	_, err = b.db.Follow(t.Context(), source)
 	ok(t, err)
-	b.secure()
+	b.lease.Secure()
 	loan, done, err := b.Lend(t.Context())
 	ok(t, err)
 	defer done()

@@ -3,6 +3,7 @@ package agent
 import (
 	"errors"
 
+	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -15,7 +16,7 @@ var databaseErrors = []struct {
 	code api.Code
 }{
 	{rolelock.ErrGaveWay, api.Busy},
-	{errNoLease, api.NotReady},
+	{lease.ErrNoLease, api.NotReady},
 	{mysql.ErrUnknown, api.OutcomeUnknown},
 	{mysql.ErrTLS, api.SetDatabase},
 	{mysql.ErrUnreachable, api.MySQLUnreachable},

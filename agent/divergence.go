@@ -48,7 +48,7 @@ func (a *Agent) keepRedo(s mysql.State, admitted bool) {
 		return
 	}
 	a.redo = now
-	if err := writeUnsynced(replication.RedoFile(a.cfg.DataDir), now); err != nil {
+	if err := memory.WriteUnsynced(replication.RedoFile(a.cfg.DataDir), now); err != nil {
 		a.log.Debug("the next agent process will know an older place in the redo log", "error", err)
 	}
 }

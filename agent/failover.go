@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -26,7 +27,7 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 		o.Lent = o.Stamp.Generation
 	}
 	o.Role = memory.RoleNotPrimary
-	a.lease.shut()
+	a.lease.Revoke()
 	permit, remembered := a.rememberMeanwhile(o.Memory)
 	defer remembered()
 	if a.checkDead(o.ctx) {
@@ -35,7 +36,7 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 		}
 		return a.fencedDead(o)
 	}
-	_, count, _ := a.lease.overdue()
+	confirm := a.lease.BeginFence()
 	if body.Kill && a.hangs() {
 		if err := permit.durable(o.ctx); err != nil {
 			return api.AgentState{}, err
@@ -63,7 +64,7 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 		poke(a.look) // the server may be read-only despite the error
 		return api.AgentState{}, o.failed(err)
 	}
-	a.lease.settle(count)
+	confirm()
 	for _, k := range result.Killed {
 		a.log.Warn("killed a session that could still write", "session", k)
 	}
@@ -77,8 +78,8 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 
 // fencedDead answers for a dead server. my.cnf restarts the server read-only (R21), and cameBack enforces that.
 func (a *Agent) fencedDead(o *order) (api.AgentState, error) {
-	_, count, _ := a.lease.overdue()
-	a.lease.settle(count)
+	confirm := a.lease.BeginFence()
+	confirm()
 	a.log.Info("fenced: the server is dead", "stamp", o.Stamp)
 	return a.answer(a.acted(func(s *mysql.State) { s.Reachable = false }), nil), nil
 }
@@ -90,7 +91,8 @@ const minFence = 100 * time.Millisecond
 // kill, so that the rollback's grant arrives first.
 func (a *Agent) fenceBound(body api.FenceDatasourceRequest) time.Duration {
 	bound := milliseconds(body.BoundMS)
-	if left, times := a.lease.left(); !body.Kill && left > 0 {
+	end, times := a.lease.Term()
+	if left := clock.Until(end.Add(-times.Fence)); !body.Kill && left > 0 {
 		bound = min(bound, max(left-times.Beat, minFence))
 	}
 	return min(bound, mysql.MaxFenceBound)
@@ -111,7 +113,7 @@ func (a *Agent) StopReceivingDatasourceProcessor(ctx context.Context, req *wire.
 	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}
-	a.lease.shut()
+	a.lease.Revoke()
 	got, err := a.db.StopReceiving(o.ctx)
 	if errors.Is(err, mysql.ErrNotReplica) {
 		return a.outside(o)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
 // failsafeLook is the pause between checks for a due round.
@@ -25,14 +25,14 @@ type failsafe struct {
 	set sync.Mutex // held to replace the replica set or start a round; taken before mu
 
 	mu      sync.Mutex
-	heard   lease.Instant // send time of the last answered heartbeat; initially the start
+	heard   clock.Instant // send time of the last answered heartbeat; initially the start
 	leaseMS int64         // from the keepers; 0: unknown
 	group   string
 	stamp   api.Stamp     // the group's newest stamp, possibly ahead of the memory
-	asking  lease.Instant // lease end that the round in flight may win; 0: no round
-	until   lease.Instant // end of the failsafe lease
-	lent    lease.Instant // latest end of a lent lease
-	before  lease.Instant // latest possible end of the previous process's leases
+	asking  clock.Instant // lease end that the round in flight may win; 0: no round
+	until   clock.Instant // end of the failsafe lease
+	lent    clock.Instant // latest end of a lent lease
+	before  clock.Instant // latest possible end of the previous process's leases
 	rounds  uint64
 
 	since    time.Time // when failsafe began to hold; zero: not holding
@@ -40,7 +40,7 @@ type failsafe struct {
 	ended    string    // why failsafe ended
 	endedAt  time.Time
 	counts   FailsafeCounts
-	promisAt lease.Instant // time of the last promise given
+	promisAt clock.Instant // time of the last promise given
 }
 
 // FailsafeCounts count since the start.
@@ -59,7 +59,7 @@ type FailsafeView struct {
 }
 
 func newFailsafe(m memory.Memory) *failsafe {
-	f := &failsafe{heard: lease.Now()}
+	f := &failsafe{heard: clock.Now()}
 	if m.ReplicaSet != "" { // R17: outwait the previous process's leases
 		f.before = f.heard.Add(timesOf(m.LeaseMS).Promise)
 	}
@@ -67,7 +67,7 @@ func newFailsafe(m memory.Memory) *failsafe {
 }
 
 // answered records a keeper's answer, which stops rounds and lending (R18f).
-func (f *failsafe) answered(sent lease.Instant, answer api.HeartbeatAnswer) {
+func (f *failsafe) answered(sent clock.Instant, answer api.HeartbeatAnswer) {
 	f.mu.Lock()
 	f.heard, f.told = max(f.heard, sent), false
 	if answer.LeaseMS > 0 {
@@ -127,24 +127,24 @@ func (f *failsafe) adopt(m memory.Memory, grant api.Grant) memory.Memory {
 func (f *failsafe) quiet() time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return max(0, lease.Until(max(f.asking, f.until, f.lent, f.before)))
+	return max(0, clock.Until(max(f.asking, f.until, f.lent, f.before)))
 }
 
 // promised counts a promise and reports whether it starts a series.
 func (f *failsafe) promised() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	first := f.promisAt == 0 || lease.Since(f.promisAt) > lease.Default
-	f.promisAt = lease.Now()
+	first := f.promisAt == 0 || clock.Since(f.promisAt) > clock.Default
+	f.promisAt = clock.Now()
 	f.counts.Promised++
 	return first
 }
 
 // silent reports whether the keepers have been silent long enough to start rounds.
-func (f *failsafe) silent(times lease.Times) bool {
+func (f *failsafe) silent(times clock.Times) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return lease.Since(f.heard) >= times.Silence()
+	return clock.Since(f.heard) >= times.Silence()
 }
 
 // Reasons why failsafe ends.
@@ -180,7 +180,7 @@ func (a *Agent) mayAsk(m memory.Memory) (api.Stamp, error) {
 func (a *Agent) keepFailsafe(ctx context.Context) {
 	select {
 	case <-ctx.Done():
-	case <-a.secured: // R14: read-only first
+	case <-a.lease.Secured(): // R14: read-only first
 	}
 	for ctx.Err() == nil {
 		timer := time.NewTimer(a.failsafeOnce(ctx))
@@ -202,7 +202,7 @@ func (a *Agent) failsafeOnce(ctx context.Context) time.Duration {
 		return failsafeLook
 	}
 	_, err := a.mayAsk(m)
-	began := lease.Now()
+	began := clock.Now()
 	if err == nil {
 		err = a.round(ctx)
 	} else if !m.Failsafe || m.Role != memory.RolePrimary {
@@ -213,10 +213,10 @@ func (a *Agent) failsafeOnce(ctx context.Context) time.Duration {
 		return 0
 	}
 	if err == nil {
-		return max(times.Again-lease.Since(began), failsafeLook)
+		return max(times.Again-clock.Since(began), failsafeLook)
 	}
 	f.mu.Lock()
-	out, tell := lease.Until(f.until) <= times.Fence, !f.told && f.since.IsZero()
+	out, tell := clock.Until(f.until) <= times.Fence, !f.told && f.since.IsZero()
 	f.told = f.told || tell
 	f.mu.Unlock()
 	if tell {
@@ -270,7 +270,7 @@ func (a *Agent) viewFailsafe() FailsafeView {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return FailsafeView{
-		On: m.Failsafe, Holds: !f.since.IsZero(), Since: f.since, Left: max(0, lease.Until(f.until)), Ended: f.ended, EndedAt: f.endedAt,
+		On: m.Failsafe, Holds: !f.since.IsZero(), Since: f.since, Left: max(0, clock.Until(f.until)), Ended: f.ended, EndedAt: f.endedAt,
 		Promise: promise, FailsafeCounts: f.counts,
 	}
 }

@@ -10,14 +10,14 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
 // round asks all other agents of the stored replica set for promises (R18b). If all promise, the lease starts at the
 // round's send time (R18d).
 func (a *Agent) round(ctx context.Context) error {
 	f := a.failsafe
-	taken := a.lease.begun() // before reading the role, so that no revocation is missed
+	taken := a.lease.Revocations() // before reading the role, so that no revocation is missed
 	f.set.Lock()
 	m := a.memory.Get()
 	stamp, err := a.mayAsk(m)
@@ -25,7 +25,7 @@ func (a *Agent) round(ctx context.Context) error {
 	f.mu.Lock()
 	f.rounds++
 	f.counts.Rounds++
-	id, sent := f.rounds, lease.Now()
+	id, sent := f.rounds, clock.Now()
 	end := sent.Add(times.Failsafe)
 	if err == nil {
 		f.asking = end // R17: pins the replica set
@@ -62,7 +62,7 @@ func (a *Agent) round(ctx context.Context) error {
 }
 
 // collect returns nil when every other member of the set has promised in time.
-func (a *Agent) collect(ctx context.Context, m memory.Memory, times lease.Times, body api.PromiseFailsafeRequest) error {
+func (a *Agent) collect(ctx context.Context, m memory.Memory, times clock.Times, body api.PromiseFailsafeRequest) error {
 	data, err := json.Marshal(body)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (a *Agent) askOne(ctx context.Context, listen, address string, asked api.Pr
 }
 
 // holdFailsafe takes the lease that a round has won, unless a change during the round forbids it.
-func (a *Agent) holdFailsafe(taken uint64, asked memory.Memory, times lease.Times, end lease.Instant) error {
+func (a *Agent) holdFailsafe(taken uint64, asked memory.Memory, times clock.Times, end clock.Instant) error {
 	m := a.memory.Get()
 	stamp, err := a.mayAsk(m)
 	switch {
@@ -133,11 +133,11 @@ func (a *Agent) holdFailsafe(taken uint64, asked memory.Memory, times lease.Time
 	}
 	f := a.failsafe
 	f.mu.Lock()
-	if lease.Since(f.heard) < times.Silence() {
+	if clock.Since(f.heard) < times.Silence() {
 		f.mu.Unlock()
 		return fmt.Errorf("%w: a keeper answered while promises were asked for", errNotNow)
 	}
-	if !a.lease.extend(taken, end, times, stamp) {
+	if !a.lease.Extend(taken, end, times, stamp) {
 		f.mu.Unlock()
 		return fmt.Errorf("%w: the role was taken away while promises were asked for", errNotNow)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -148,7 +148,7 @@ func (g *trio) holds() bool { return g.agents[0].View().Failsafe.Holds }
 // writableFor checks that the primary's server stays writable.
 func (g *trio) writableFor(d time.Duration) {
 	g.t.Helper()
-	for end := lease.Now().Add(d); lease.Until(end) > 0; <-time.After(10 * time.Millisecond) {
+	for end := clock.Now().Add(d); clock.Until(end) > 0; <-time.After(10 * time.Millisecond) {
 		if g.agents[0].db.readOnly() {
 			g.t.Fatal("the primary became read-only: ", g.agents[0].View().Failsafe)
 		}
@@ -268,9 +268,9 @@ func TestSetIsAgreedWhenQuiet(t *testing.T) {
 	if f.quiet() == 0 {
 		t.Error("after a start the set is replaced at once")
 	}
-	f.before = lease.Now()
-	for name, at := range map[string]*lease.Instant{"round": &f.asking, "lease": &f.until, "lent": &f.lent} {
-		*at = lease.Now().Add(time.Minute)
+	f.before = clock.Now()
+	for name, at := range map[string]*clock.Instant{"round": &f.asking, "lease": &f.until, "lent": &f.lent} {
+		*at = clock.Now().Add(time.Minute)
 		if f.quiet() == 0 {
 			t.Errorf("the set is replaced while a %s is alive", name)
 		}
@@ -336,9 +336,9 @@ func TestTakenAwayInARound(t *testing.T) {
 	for name, happens := range map[string]func(t *testing.T, r *rig){
 		"fenced": func(t *testing.T, r *rig) { _, err := r.fence(2); ok(t, err) },
 		"another is granted": func(t *testing.T, r *rig) {
-			r.granted(lease.Now(), api.HeartbeatAnswer{Grants: []api.Grant{grant(stamp(2, api.StepIdle), 2, primary, true)}})
+			r.renewLease(clock.Now(), api.HeartbeatAnswer{Grants: []api.Grant{grant(stamp(2, api.StepIdle), 2, primary, true)}})
 		},
-		"a keeper answers": func(_ *testing.T, r *rig) { r.failsafe.answered(lease.Now(), api.HeartbeatAnswer{}) },
+		"a keeper answers": func(_ *testing.T, r *rig) { r.failsafe.answered(clock.Now(), api.HeartbeatAnswer{}) },
 		"a switch begins": func(_ *testing.T, r *rig) {
 			r.failsafe.learn("orders", stamp(2, api.StepStopping))
 		},
@@ -351,7 +351,8 @@ func TestTakenAwayInARound(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newLeased(t, writable())
 			ok(t, r.hear(groupGrant(stamp(1, api.StepIdle), own, true, own, primary)))
-			r.failsafe.heard, r.lease.end = 1, 0
+			r.failsafe.heard = 1
+			r.lease.Grant(0, clock.Times{}, api.Stamp{}) // no lease
 			r.Reach(peersFunc(func(body []byte) (*wire.Response, error) {
 				happens(t, r)
 				return promiseOf(t, body, primary), nil
@@ -400,18 +401,19 @@ func TestRound(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			r := newLeased(t, writable())
 			ok(t, r.hear(groupGrant(stamp(1, api.StepIdle), own, true, test.set...)))
-			r.failsafe.heard, r.lease.end = 1, 0
+			r.failsafe.heard = 1
+			r.lease.Grant(0, clock.Times{}, api.Stamp{}) // no lease
 			r.Reach(peersFunc(func(body []byte) (*wire.Response, error) {
 				<-time.After(test.slow) // the thing tested
 				return test.peers(t, body)
 			}))
 			m := r.memory.Get()
-			sent := lease.Now()
+			sent := clock.Now()
 			err := r.round(t.Context())
 			if (err == nil) != test.holds {
 				t.Fatalf("it holds: %v, want %v", err, test.holds)
 			}
-			if end := sent.Add(timesOf(m.LeaseMS).Failsafe); test.holds && (r.failsafe.until < end || r.failsafe.until > end.Add(80*time.Millisecond) || r.lease.moment() != r.failsafe.until) {
+			if end := sent.Add(timesOf(m.LeaseMS).Failsafe); test.holds && (r.failsafe.until < end || r.failsafe.until > end.Add(80*time.Millisecond) || r.leaseEnd() != r.failsafe.until) {
 				t.Errorf("the lease ends %v after it should", r.failsafe.until.Sub(end))
 			}
 		})

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
 // place is the server's place in its host group, from the newest of memory, grant and orders.
@@ -20,7 +20,7 @@ func (a *Agent) place() place {
 	a.mu.Lock()
 	m, grants := a.memory.Get(), a.grants
 	told := a.moment != api.Moment{} // the answer for a frozen group has neither grant nor moment
-	recent := time.Since(a.answered) < max(lease.Default, 5*a.interval)
+	recent := time.Since(a.answered) < max(clock.Default, 5*a.interval)
 	a.mu.Unlock()
 	p := place{group: m.HostGroup, primary: m.Primary, stamp: m.Stamp}
 	switch {

@@ -121,3 +121,18 @@ func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, req *wire.Requ
 	}
 	return answer, nil
 }
+
+// awaitSecure holds a request until the server is not writable without a lease (R14), and fails when ctx ends.
+func (a *Agent) awaitSecure(ctx context.Context) error {
+	select {
+	case <-a.lease.Secured(): // wins over a ctx that has ended too
+		return nil
+	default:
+	}
+	select {
+	case <-a.lease.Secured():
+		return nil
+	case <-ctx.Done():
+		return api.Errorf(api.NotReady, "this agent was just started and has not seen yet that its server is read-only: %v", ctx.Err())
+	}
+}

@@ -17,7 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -191,11 +191,11 @@ func FuzzOrders(f *testing.F) {
 	f.Add("Nope", "", []byte(`[`))
 	a, err := Open(config(f.TempDir(), &database{state: replica(), fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}))
 	ok(f, err)
-	a.secure()
+	a.lease.Secure()
 	f.Cleanup(func() { ok(f, a.Close()) })
 	keeper := asRole(f, api.RoleKeeper)
 	f.Fuzz(func(t *testing.T, name, stamp string, body []byte) {
-		a.lease.grant(lease.Now(), lease.For(lease.Longest), api.Stamp{}) // so that nothing waits for one
+		a.lease.Grant(clock.Now(), clock.For(clock.Longest), api.Stamp{}) // so that nothing waits for one
 		_, err := a.Handler()(keeper, &wire.Request{Name: name, Meta: wire.Meta{{Key: api.MetaStamp, Value: stamp}}, Body: body})
 		if code, msg := api.CodeOf(err); code == api.Common {
 			t.Errorf("%s was refused without a code: %s", name, msg)

@@ -1,16 +1,19 @@
 package agent
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/host"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
@@ -34,20 +37,20 @@ func (a *Agent) Run(ctx context.Context, link Link) {
 	a.link = link
 	a.mu.Unlock()
 	var all sync.WaitGroup
-	all.Go(func() { a.guard(ctx) })
+	all.Go(func() { a.fencer.Run(ctx) })
 	all.Go(func() { a.mourn(ctx) })
 	all.Go(func() { a.watch(ctx) })
 	all.Go(func() { a.enforce(ctx) })
 	all.Go(func() { a.keepFailsafe(ctx) })
 	all.Go(func() { a.keepClients(ctx) })
 	all.Go(func() { a.rehearse(ctx) })
-	all.Go(func() { a.keepGuard(ctx) })
+	all.Go(func() { a.lease.KeepGuard(ctx) })
 	all.Go(func() { a.memory.KeepHighWater(ctx, a.log) })
 	all.Go(func() { a.watchStrangers(ctx) })
 	a.beat(ctx, link)
 	all.Wait()
 	a.ahead.Wait()
-	a.dismissGuard()
+	a.lease.DismissGuard(a.memory.Get(), a.lastState().SemiSync)
 }
 
 // watch reads the server's state after each answer of a keeper, and periodically without answers.
@@ -113,7 +116,7 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 	}
 	select {
 	case <-ctx.Done():
-	case <-a.secured: // R14: read-only before the first heartbeat
+	case <-a.lease.Secured(): // R14: read-only before the first heartbeat
 	}
 	retry, told, heard := firstRetry, false, time.Now()
 	for seq := uint64(1); ctx.Err() == nil; seq++ {
@@ -149,7 +152,7 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) (time.Durat
 	if err := connected(link); err != nil { // waiting for a connection would shorten the lease
 		return a.beatInterval(), err
 	}
-	sent := lease.Now() // R10
+	sent := clock.Now() // R10
 	a.beating.Store(true)
 	answer, err := a.send(ctx, link, seq)
 	a.beating.Store(false)
@@ -158,7 +161,7 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) (time.Durat
 	}
 	if err == nil {
 		a.failsafe.answered(sent, answer) // R18f: before the grants
-		a.granted(sent, answer)
+		a.renewLease(sent, answer)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -182,7 +185,7 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) (time.Durat
 func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatAnswer, error) {
 	var answer api.HeartbeatAnswer
 	beat := a.heartbeat(seq)
-	ctx, cancel := context.WithTimeout(ctx, a.lease.patience(a.cfg.CallTimeout))
+	ctx, cancel := context.WithTimeout(ctx, a.beatTimeout())
 	defer cancel()
 	if err := rpc.Call(ctx, link.Call, api.AgentHeartbeat, nil, beat, &answer); err != nil {
 		return answer, fmt.Errorf("%s: %w", api.AgentHeartbeat, err)
@@ -238,4 +241,38 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		beat.MySQL = api.MySQLStatus{Status: 1, Connected: int(s.Connections)}
 	}
 	return beat
+}
+
+// renewLease passes a keeper's answer to the lease. sent is the heartbeat's send time.
+func (a *Agent) renewLease(sent clock.Instant, answer api.HeartbeatAnswer) {
+	a.mu.Lock()
+	m, identity, pid := a.memory.Get(), a.identity, a.pid
+	a.mu.Unlock()
+	a.lease.Renew(sent, answer, lease.Holder{Memory: m, Identity: cmp.Or(identity, m.ServerID), PID: pid})
+}
+
+// beatTimeout limits a heartbeat to half a lease. A later answer is worth less than a new heartbeat, which another keeper
+// may answer.
+func (a *Agent) beatTimeout() time.Duration {
+	if _, times := a.lease.Term(); times.Lease != 0 {
+		return min(a.cfg.CallTimeout, times.Lease/2)
+	}
+	return a.cfg.CallTimeout
+}
+
+var errNotConnected = errors.New("not connected to a keeper that leads")
+
+// connected fails if the link knows that it has no connection. A lease starts when the heartbeat is sent (R10), so
+// waiting for a connection would shorten the lease.
+func connected(link Link) error {
+	if l, knows := link.(interface{ Connected() bool }); knows && !l.Connected() {
+		return errNotConnected
+	}
+	return nil
+}
+
+func (a *Agent) beatInterval() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.interval
 }

@@ -14,14 +14,14 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
 // writers insert rows until they fail, and count what was acknowledged.
 type writers struct {
 	mu    sync.Mutex
 	acked map[int]bool
-	last  atomic.Int64 // lease.Instant of the newest acknowledgement
+	last  atomic.Int64 // clock.Instant of the newest acknowledgement
 	all   sync.WaitGroup
 }
 
@@ -41,7 +41,7 @@ func (n *node) write(t *testing.T) *writers {
 				if _, err := conn.ExecContext(context.Background(), fmt.Sprintf("INSERT INTO app.t VALUES (%d)", id)); err != nil {
 					return
 				}
-				w.last.Store(int64(lease.Now()))
+				w.last.Store(int64(clock.Now()))
 				w.mu.Lock()
 				w.acked[id] = true
 				w.mu.Unlock()
@@ -121,8 +121,8 @@ func TestRealLease(t *testing.T) {
 	n.keeper.set(func() { n.keeper.down = true })
 	n.root.SetMaxIdleConns(2)
 	w.all.Wait()
-	end := n.lease.moment()
-	if last := lease.Instant(w.last.Load()); last >= end.Add(-lease.For(length).Kill) {
+	end := n.leaseEnd()
+	if last := clock.Instant(w.last.Load()); last >= end.Add(-clock.For(length).Kill) {
 		t.Errorf("the last write was acknowledged %v before the end of the lease", end.Sub(last))
 	} else {
 		t.Logf("the last of %d writes was acknowledged %v before the end of the lease", w.count(), end.Sub(last))
@@ -143,7 +143,7 @@ func TestRealLease(t *testing.T) {
 	case <-time.After(20 * time.Second):
 		t.Fatal("a stopped server was not killed")
 	}
-	if left := lease.Until(n.lease.moment()); left < 0 {
+	if left := clock.Until(n.leaseEnd()); left < 0 {
 		t.Errorf("killed %v after the end of the lease", -left)
 	} else {
 		t.Logf("a stopped server was killed %v before the end of the lease", left)

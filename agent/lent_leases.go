@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -39,16 +39,16 @@ func (a *Agent) BorrowLeaseProcessor(_ context.Context, _ *wire.Request, body ap
 }
 
 // lend returns a lease length within the failsafe lease. The lock keeps newer stamps from arriving meanwhile (R18f).
-func (f *failsafe) lend(group string, stamp api.Stamp, times lease.Times) (time.Duration, error) {
+func (f *failsafe) lend(group string, stamp api.Stamp, times clock.Times) (time.Duration, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case lease.Since(f.heard) < times.Silence():
+	case clock.Since(f.heard) < times.Silence():
 		return 0, api.Errorf(api.NoFailsafe, "nothing is lent: a keeper answered a moment ago, ask the keepers")
 	case f.newestOf(group).Compare(stamp) > 0:
 		return 0, api.Errorf(api.NoFailsafe, "nothing is lent: stamp %s was heard of", f.stamp)
 	}
-	now := lease.Now()
+	now := clock.Now()
 	length := times.Lent(f.until.Sub(now)).Truncate(time.Millisecond)
 	if length < minLent {
 		return 0, api.Errorf(api.NoFailsafe, "there is no failsafe lease to lend from now")

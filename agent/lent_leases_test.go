@@ -10,7 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -29,8 +29,8 @@ func TestLends(t *testing.T) {
 		{"to one that saw more", nil, stamp(2, api.StepRequested), "orders", api.StaleGeneration},
 		{"another group", nil, now, "others", api.NoSuchGroup},
 		{"from a keeper's lease", func(_ *testing.T, r *rig) { r.failsafe.until = 0 }, now, "orders", api.NoFailsafe},
-		{"nothing but what the fence needs is left", func(_ *testing.T, r *rig) { r.failsafe.until = lease.Now().Add(lease.For(lease.Longest).Fence) }, now, "orders", api.NoFailsafe},
-		{"a keeper has answered", func(_ *testing.T, r *rig) { r.failsafe.answered(lease.Now(), api.HeartbeatAnswer{}) }, now, "orders", api.NoFailsafe},
+		{"nothing but what the fence needs is left", func(_ *testing.T, r *rig) { r.failsafe.until = clock.Now().Add(clock.For(clock.Longest).Fence) }, now, "orders", api.NoFailsafe},
+		{"a keeper has answered", func(_ *testing.T, r *rig) { r.failsafe.answered(clock.Now(), api.HeartbeatAnswer{}) }, now, "orders", api.NoFailsafe},
 		{"a switch was heard of", func(_ *testing.T, r *rig) { r.failsafe.learn("orders", stamp(2, api.StepStopping)) }, now, "orders", api.NoFailsafe},
 		{"fenced", func(t *testing.T, r *rig) { _, err := r.fence(2); ok(t, err) }, now, "orders", api.NoFailsafe},
 		{"read-only", func(_ *testing.T, r *rig) { r.acted(func(s *mysql.State) { s.ReadOnly = true }) }, now, "orders", api.NoFailsafe},
@@ -40,9 +40,9 @@ func TestLends(t *testing.T) {
 			r.Reach(view{})
 			ok(t, r.hear(groupGrant(now, own, true, members...)))
 			m := r.memory.Get()
-			m.LeaseMS = lease.Longest.Milliseconds()
+			m.LeaseMS = clock.Longest.Milliseconds()
 			ok(t, r.remember(m))
-			r.failsafe.heard, r.failsafe.until = 1, lease.Now().Add(lease.Longest/2)
+			r.failsafe.heard, r.failsafe.until = 1, clock.Now().Add(clock.Longest/2)
 			if test.before != nil {
 				test.before(t, r)
 			}
@@ -55,7 +55,7 @@ func TestLends(t *testing.T) {
 			}
 			var answer api.BorrowLeaseAnswer
 			ok(t, json.Unmarshal(resp.Data, &answer))
-			most := lease.For(lease.Longest).Lent(lease.Longest / 2).Milliseconds()
+			most := clock.For(clock.Longest).Lent(clock.Longest / 2).Milliseconds()
 			if answer.LeaseMS <= 0 || answer.LeaseMS > most || answer.Grant.Stamp != now || !answer.Grant.Open || answer.Grant.Primary.Address != own {
 				t.Errorf("%+v, at most %d ms", answer, most)
 			}
@@ -107,13 +107,13 @@ func TestPeerHello(t *testing.T) {
 // TestFrozenLender (R18e, time 3): whatever a lender that stands still has lent is over
 // before the promises behind it are.
 func TestFrozenLender(t *testing.T) {
-	times := lease.For(brief)
+	times := clock.For(brief)
 	f := newFailsafe(memory.Memory{})
-	sent := lease.Now()
+	sent := clock.Now()
 	f.heard, f.until = 1, sent.Add(times.Failsafe)
 	lent, err := f.lend("", api.Stamp{}, times)
 	ok(t, err)
-	asked := lease.Now() // the proxy's request was sent before
+	asked := clock.Now() // the proxy's request was sent before
 	if end := asked.Add(lent); end > f.until.Add(-times.Fence) || f.until >= sent.Add(times.Promise) {
 		t.Errorf("lent until %v, the failsafe lease ends at %v, the promises at %v at the earliest", end, f.until, sent.Add(times.Promise))
 	}

@@ -105,7 +105,7 @@ func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Reques
 	if err := a.remember(o.Memory); err != nil { // R13, R16
 		return api.AgentState{}, err
 	}
-	a.lease.shut()
+	a.lease.Revoke()
 	a.rotateAhead()
 	if err := a.promises.over(body.LeaseMS); err != nil { // R13: the preparation stays stored, but is not confirmed yet
 		return api.AgentState{}, err
@@ -166,7 +166,7 @@ func (a *Agent) FollowDatasourceProcessor(ctx context.Context, req *wire.Request
 	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped, o.Lent = memory.RoleNotPrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0, 0
 	o.Acks = o.Acks || body.Acknowledge && a.db.ManagesSemiSync() // R20: stored before acknowledging starts
 	source.Async = !body.Acknowledge
-	a.lease.shut()
+	a.lease.Revoke()
 	disk, remembered := a.rememberMeanwhile(o.Memory) // replication stops concurrently: the first commit may be waiting for this replica
 	defer remembered()
 	source.Ready = disk.durable // R16, R20

@@ -16,8 +16,6 @@ import (
 const (
 	warnKill    = "kill"
 	warnStart   = "start"
-	warnLease   = "lease"
-	warnGuard   = "guard"
 	warnErrants = "errant"
 
 	warnUnacked   = "unacknowledged" // commits wait for an acknowledgement
@@ -165,13 +163,13 @@ func (a *Agent) cameBack(ctx context.Context, seen mysql.State) {
 	var wrong []string
 	_, release, free := a.turn.Try(ctx)
 	if !free {
-		a.lease.suspect() // an order is already changing the server
+		a.lease.Suspect() // an order is already changing the server
 		return
 	}
 	defer release()
 	if !seen.ReadOnly {
 		wrong = append(wrong, "it came up writable: set read_only=1")
-		a.lease.suspect()
+		a.lease.Suspect()
 		if err := a.db.SetReadOnly(ctx); err != nil {
 			wrong = append(wrong, "it could not be made read-only: "+err.Error())
 		} else {
@@ -191,3 +189,31 @@ func (a *Agent) cameBack(ctx context.Context, seen mysql.State) {
 	a.log.Info("the database server was restarted", "datasource", a.db.Address(), "read_only", seen.ReadOnly)
 	a.warn(warnStart, text)
 }
+
+// kill ends the server's process. Queued statements die with it, and no session that waits for an acknowledgement gets
+// an OK (R22).
+func (a *Agent) kill(ctx context.Context, why string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), killTimeout)
+	defer cancel()
+	a.log.Error("killing the database server", "datasource", a.db.Address(), "why", why)
+	if err := a.db.Kill(ctx, a.DataDir()); err != nil {
+		a.warn(warnKill, "cannot kill the server: "+err.Error())
+		a.log.Error("the database server could not be killed", "datasource", a.db.Address(), "error", err)
+		return err
+	}
+	a.died()
+	return nil
+}
+
+// killTimeout bounds the wait for a killed server to be gone.
+const killTimeout = 5 * time.Second
+
+// server shows the agent's knowledge of its server to the lease.
+type server struct{ a *Agent }
+
+func (s server) Dead() bool                                  { return s.a.isDead() }
+func (s server) CheckDead(ctx context.Context) bool          { return s.a.checkDead(ctx) }
+func (s server) Kill(ctx context.Context, why string) error  { return s.a.kill(ctx, why) }
+func (s server) Acted(change func(*mysql.State)) mysql.State { return s.a.acted(change) }
+func (s server) Recheck()                                    { poke(s.a.look) }
+func (s server) SetWarning(topic, text string)               { s.a.warn(topic, text) }

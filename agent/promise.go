@@ -11,7 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -20,10 +20,10 @@ type promise struct {
 	To     string        `json:"to,omitempty"` // the primary; empty: no promise
 	Stamp  api.Stamp     `json:"stamp"`
 	Boot   string        `json:"boot"` // boot id of the instants' clock
-	End    lease.Instant `json:"end"`
+	End    clock.Instant `json:"end"`
 	Length time.Duration `json:"length"`
 	// Fresh is when the data directory was created; earlier promises are unknown. 0 means that they have expired.
-	Fresh lease.Instant `json:"fresh,omitempty"`
+	Fresh clock.Instant `json:"fresh,omitempty"`
 }
 
 // promises keeps the promise in the file promise.json of the data directory.
@@ -42,7 +42,7 @@ func openPromises(dir, boot string, fresh bool) (*promises, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read what the agent has promised: %w", err)
 	}
-	now := lease.Now()
+	now := clock.Now()
 	switch {
 	case found && (boot == "" || p.Boot != boot):
 		p.Boot = boot
@@ -79,7 +79,7 @@ func (p *promises) left() time.Duration {
 	if p.To == "" {
 		return 0
 	}
-	return max(0, lease.Until(p.End))
+	return max(0, clock.Until(p.End))
 }
 
 // unknown returns how long a promise from before a new data directory could still last.
@@ -87,7 +87,7 @@ func (p *promises) unknown(length time.Duration) time.Duration {
 	if p.Fresh == 0 {
 		return 0
 	}
-	return max(0, lease.Until(p.Fresh.Add(length)))
+	return max(0, clock.Until(p.Fresh.Add(length)))
 }
 
 // over refuses while a promise is, or may be, alive (R13). The error's data says
@@ -111,7 +111,7 @@ func (p *promises) over(leaseMS int64) error {
 
 // give stores a promise that starts at received, if may allows it. The lock orders promises and preparations, so the
 // second sees the first (R13).
-func (p *promises) give(received lease.Instant, to string, stamp api.Stamp, length time.Duration, may func() error) error {
+func (p *promises) give(received clock.Instant, to string, stamp api.Stamp, length time.Duration, may func() error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := may(); err != nil {
@@ -129,12 +129,12 @@ func (p *promises) give(received lease.Instant, to string, stamp api.Stamp, leng
 }
 
 // timesOf returns the times for a received lease length, clamped to the valid range.
-func timesOf(leaseMS int64) lease.Times {
+func timesOf(leaseMS int64) clock.Times {
 	if leaseMS <= 0 {
-		return lease.For(lease.Default)
+		return clock.For(clock.Default)
 	}
-	length := time.Duration(min(leaseMS, lease.Longest.Milliseconds())) * time.Millisecond
-	return lease.For(max(length, lease.Shortest))
+	length := time.Duration(min(leaseMS, clock.Longest.Milliseconds())) * time.Millisecond
+	return clock.For(max(length, clock.Shortest))
 }
 
 // refuses returns the reason why the memory forbids a promise (R18c), or nil.
@@ -162,7 +162,7 @@ func refuses(m memory.Memory, body api.PromiseFailsafeRequest, newest api.Stamp)
 // PromiseFailsafeProcessor promises the primary's agent to accept no promotion for
 // a while (R18). The promise is on the disk before the answer (R16).
 func (a *Agent) PromiseFailsafeProcessor(ctx context.Context, _ *wire.Request, body api.PromiseFailsafeRequest) (api.PromiseFailsafeAnswer, error) {
-	received := lease.Now()
+	received := clock.Now()
 	asker := wire.PrincipalFrom(ctx).Hello.Address
 	var answer api.PromiseFailsafeAnswer
 	if asker != body.Primary || asker == a.db.Address() {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -110,7 +110,7 @@ func TestPromiseIsKept(t *testing.T) {
 	refused(t, err, api.PromiseAlive)
 	var wait api.PromiseAliveData
 	e, _ := errors.AsType[*api.Error](err)
-	if err := json.Unmarshal([]byte(e.Data), &wait); err != nil || wait.WaitMS <= 0 || wait.WaitMS > lease.For(brief).Promise.Milliseconds() {
+	if err := json.Unmarshal([]byte(e.Data), &wait); err != nil || wait.WaitMS <= 0 || wait.WaitMS > clock.For(brief).Promise.Milliseconds() {
 		t.Errorf("wait %+v, %v", wait, err)
 	}
 	if m := r.memory.Get(); m.Prepared != 3 {
@@ -122,8 +122,8 @@ func TestPromiseIsKept(t *testing.T) {
 		t.Error("a server is promoted while its agent's promise is alive")
 	}
 	eventually(t, "it is prepared when the promise is over", func() bool { _, err := r.prepare(3); return err == nil })
-	if lease.Until(end) > 0 {
-		t.Errorf("prepared %v before the end of its promise", lease.Until(end))
+	if clock.Until(end) > 0 {
+		t.Errorf("prepared %v before the end of its promise", clock.Until(end))
 	}
 	r = r.restart()
 	refused(t, r.askPromise(primary, stamp(2, api.StepIdle)), api.StaleGeneration)
@@ -135,8 +135,8 @@ func TestPromiseOfAnotherBoot(t *testing.T) {
 	ok(t, r.askPromise(primary, stamp(2, api.StepIdle)))
 	for name, change := range map[string]func(*promise){
 		"over, on that clock":  func(p *promise) { p.End = 1 },
-		"far, on that clock":   func(p *promise) { p.End = lease.Now().Add(time.Hour) },
-		"this clock, far away": func(p *promise) { p.End, p.Boot = lease.Now().Add(time.Hour), r.boot },
+		"far, on that clock":   func(p *promise) { p.End = clock.Now().Add(time.Hour) },
+		"this clock, far away": func(p *promise) { p.End, p.Boot = clock.Now().Add(time.Hour), r.boot },
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := r.promises.promise
@@ -165,16 +165,16 @@ func TestWiped(t *testing.T) {
 		p, err := openPromises(dir, "boot", true)
 		ok(t, err)
 		refused(t, p.over(brief.Milliseconds()), api.PromiseAlive)
-		refused(t, p.give(lease.Now(), primary, stamp(1, 0), lease.For(brief).Promise, func() error { return nil }), api.NoPromise)
+		refused(t, p.give(clock.Now(), primary, stamp(1, 0), clock.For(brief).Promise, func() error { return nil }), api.NoPromise)
 		if p.alive() > 0 {
 			t.Error("a new server cannot become writable")
 		}
 	}
 	p, err := openPromises(dir, "another boot", false)
 	ok(t, err)
-	refused(t, p.over(lease.Longest.Milliseconds()), api.PromiseAlive)
-	p.Fresh = lease.Now().Add(-lease.For(brief).Promise)
+	refused(t, p.over(clock.Longest.Milliseconds()), api.PromiseAlive)
+	p.Fresh = clock.Now().Add(-clock.For(brief).Promise)
 	ok(t, p.over(brief.Milliseconds()))
-	refused(t, p.over(lease.Longest.Milliseconds()), api.PromiseAlive) // keepers with longer leases
-	ok(t, p.give(lease.Now(), primary, stamp(1, 0), lease.For(brief).Promise, func() error { return nil }))
+	refused(t, p.over(clock.Longest.Milliseconds()), api.PromiseAlive) // keepers with longer leases
+	ok(t, p.give(clock.Now(), primary, stamp(1, 0), clock.For(brief).Promise, func() error { return nil }))
 }

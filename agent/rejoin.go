@@ -8,12 +8,12 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
 // startAfter is how long keepers must know of a primary's death without a failover before the server restarts as
 // primary. A failover begins much sooner.
-const startAfter = lease.Default
+const startAfter = clock.Default
 
 // MayStart returns nil if the dead server may start with the current ServerConf, otherwise the reason to wait. A
 // replaced primary must truncate its unacknowledged transactions. A primary that keeps its role must not, because

@@ -17,7 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -51,13 +51,18 @@ func newRig(t *testing.T, state mysql.State, change ...func(*Config)) *rig {
 func newLeased(t *testing.T, state mysql.State, change ...func(*Config)) *rig {
 	t.Helper()
 	r := newRig(t, state, change...)
-	r.secure()
+	r.lease.Secure()
 	r.lend()
 	return r
 }
 
 // lend gives the agent a lease, longer than the test.
-func (r *rig) lend() { r.lease.grant(lease.Now(), lease.For(lease.Longest), stamp(1, 0)) }
+func (r *rig) lend() { r.lease.Grant(clock.Now(), clock.For(clock.Longest), stamp(1, 0)) }
+
+func (r *rig) leaseEnd() clock.Instant {
+	end, _ := r.lease.Term()
+	return end
+}
 
 func reopen(t *testing.T, dir string, db *database, change ...func(*Config)) *rig {
 	t.Helper()
@@ -84,7 +89,7 @@ func (r *rig) restart() *rig {
 	r.t.Helper()
 	ok(r.t, r.Close())
 	next := reopen(r.t, r.dir, r.db)
-	next.secure()
+	next.lease.Secure()
 	return next
 }
 
@@ -173,7 +178,7 @@ func grant(s api.Stamp, committed uint64, address string, open bool) api.Grant {
 // hear is one look at the server and what a grant makes of it.
 func (r *rig) hear(g api.Grant) error {
 	r.t.Helper()
-	r.granted(lease.Now(), api.HeartbeatAnswer{LeaseMS: lease.Longest.Milliseconds(), Grants: []api.Grant{g}})
+	r.renewLease(clock.Now(), api.HeartbeatAnswer{LeaseMS: clock.Longest.Milliseconds(), Grants: []api.Grant{g}})
 	_, err := r.ask(r.t.Context())
 	return r.obey(r.t.Context(), g, err == nil, new(backoff))
 }

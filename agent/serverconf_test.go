@@ -36,7 +36,7 @@ func TestServerConf(t *testing.T) {
 	restarted := func(r *rig) error {
 		ok(t, r.Close())
 		next := reopen(r.t, r.dir, r.db, func(c *Config) { c.ServerConf = r.cfg.ServerConf })
-		next.secure()
+		next.lease.Secure()
 		*r = *next
 		return nil
 	}

@@ -42,7 +42,11 @@ func TestUnsupportedServerIsNotKilledLater(t *testing.T) {
 		t.Fatal("the server counts as supported")
 	}
 	r.db.set(func() { r.db.hang["SetReadOnly"] = true })
-	if next := r.restart(); !next.spare(nil) {
-		t.Error("the server would be killed")
+	ok(t, r.Close())
+	k := new(keeper)
+	reopen(t, r.dir, r.db).run(k)
+	eventually(t, "the fence has missed its deadline", func() bool { return k.count() > 0 })
+	if r.db.called("Kill") != 0 {
+		t.Error("the server was killed")
 	}
 }

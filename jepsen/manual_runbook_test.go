@@ -26,7 +26,7 @@ var (
 		"agent":                regexp.MustCompile(`^alarm$`),
 	}
 	// alarmSetters are the agent's methods that raise an alarm.
-	alarmSetters = []string{"warn", "setAlarm", "setUnfit"}
+	alarmSetters = []string{"warn", "SetWarning", "setAlarm", "setUnfit"}
 )
 
 // wording returns the text of a string expression, with "…" for each part that varies.
@@ -69,7 +69,7 @@ func problemSources(f sourceFile) (found []ast.Node) {
 				found = append(found, fn)
 			}
 		}
-		if f.dir != "agent" {
+		if f.dir != "agent" && !within(f.dir, "agent/internal") {
 			continue
 		}
 		assigned := map[string][]ast.Node{}

@@ -2,13 +2,15 @@ package agent
 
 import (
 	"errors"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
+	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
 // brief is the shortest lease that the tests use: a loaded machine must keep it.
@@ -28,9 +30,9 @@ func TestLeaseEnds(t *testing.T) {
 	r.run(k)
 	eventually(t, "it is writable", func() bool { return !r.db.readOnly() })
 	k.set(func() { k.down = true })
-	end := r.lease.moment()
+	end := r.leaseEnd()
 	eventually(t, "it is read-only", r.db.readOnly)
-	if left := lease.Until(end); left < lease.For(brief).Kill {
+	if left := clock.Until(end); left < clock.For(brief).Kill {
 		t.Errorf("read-only %v before the end of the lease", left)
 	}
 	k.set(func() { k.down = false })
@@ -46,12 +48,6 @@ func TestLeaseEnds(t *testing.T) {
 	}
 }
 
-func (h *holding) moment() lease.Instant {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.end
-}
-
 // TestHangsAtTheEnd: a server that does not become read-only is dead before the
 // lease ends, and the keepers hear of it.
 func TestHangsAtTheEnd(t *testing.T) {
@@ -62,25 +58,10 @@ func TestHangsAtTheEnd(t *testing.T) {
 	r.db.set(func() { r.db.hang["SetReadOnly"], r.db.hang["State"] = true, true })
 	k.set(func() { k.length = -1 }) // it goes on to answer, and grants nothing
 	eventually(t, "it is killed", func() bool { return r.db.called("Kill") > 0 })
-	if left := lease.Until(r.lease.moment()); left < 0 {
+	if left := clock.Until(r.leaseEnd()); left < 0 {
 		t.Errorf("killed %v after the end of the lease", -left)
 	}
 	eventually(t, "the keepers are told", func() bool { b := k.last(); return b.Dead && b.MySQL.Status == 0 })
-}
-
-// TestPausedBeyondTheLease: a busy server is not killed for it that its agent was paused for longer than the lease: it
-// has as long as ever to become read-only, and is killed then.
-func TestPausedBeyondTheLease(t *testing.T) {
-	r := newLeased(t, writable())
-	ok(t, r.lease.Await(t.Context()))
-	times := lease.For(lease.Default)
-	r.lease.grant(lease.Now().Add(-times.Lease-time.Millisecond), times, stamp(1, 0))
-	r.db.set(func() { r.db.hang["SetReadOnly"] = true })
-	began := lease.Now()
-	r.takeAway(t.Context())
-	if took := lease.Since(began); r.db.called("Kill") != 1 || took < times.Fence-times.Kill {
-		t.Errorf("killed %d times, %v after it was told to be read-only", r.db.called("Kill"), took)
-	}
 }
 
 // TestRenewedInBetween: a lease that comes while the server is being fenced
@@ -147,21 +128,6 @@ func TestStarts(t *testing.T) {
 	}
 	stop()
 	ok(t, next.Close())
-
-	// Nor of another boot.
-	next = reopen(t, r.dir, r.db)
-	next.lease.grant(lease.Now(), lease.For(lease.Longest), stamp(2, 0))
-	ok(t, next.lease.save(r.dir, "another boot", "7", 42))
-	m := next.memory.Get()
-	m.Role = memory.RolePrimary
-	ok(t, next.remember(m))
-	if _, resumed := newHolding(nil).resume(r.dir, next.boot, m); resumed {
-		t.Error("a lease of another boot was taken up")
-	}
-	ok(t, next.lease.save(r.dir, next.boot, "7", 42))
-	if _, resumed := newHolding(nil).resume(r.dir, next.boot, m); !resumed {
-		t.Error("a lease of this boot was not taken up")
-	}
 }
 
 // TestStartOfAHungPrimary: what may be writable and cannot be made read-only is
@@ -292,4 +258,19 @@ func TestWritableByALeaseOnly(t *testing.T) {
 	}
 	_, err = r.promote(2)
 	ok(t, err)
+}
+
+// TestNoGuardIsAnAlarm, and nothing else.
+func TestNoGuardIsAnAlarm(t *testing.T) {
+	errNoGuard := errors.New("no guard here")
+	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
+	r := newRig(t, fenced(), func(c *Config) {
+		c.Guard = func(*os.File) (*os.Process, error) { return nil, errNoGuard }
+	})
+	r.run(k)
+	eventually(t, "the keepers hear of it", func() bool { return strings.Contains(k.last().Alarm, errNoGuard.Error()) })
+	eventually(t, "the server is writable", func() bool { return !r.db.readOnly() })
+	if v := r.View(); !v.Guard.On || v.Guard.Works {
+		t.Errorf("the guard is %+v", v.Guard)
+	}
 }

@@ -1,0 +1,191 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	clock "github.com/zerokeeper/zero/transport/lease"
+)
+
+const (
+	// clockTick is how often the clock is read while a lease is held. Go's timers
+	// do not count the time that the machine was suspended.
+	clockTick = 50 * time.Millisecond
+	// fenceRetry is the pause after a fence that failed at once.
+	fenceRetry = 20 * time.Millisecond
+	// shortGrace is the least time that a server gets to become read-only as its lease ends.
+	shortGrace = 50 * time.Millisecond
+)
+
+// fullGrace is a server's time to become read-only when no lease deadline remains: at the agent's start, or after a
+// pause longer than the lease. A busy server needs tens of milliseconds, so an immediate kill would turn each pause
+// into an outage. Waiting is no worse than a slightly longer pause.
+var fullGrace = clock.For(clock.Default).Fence - clock.For(clock.Default).Kill
+
+// Database is the statement that fences.
+type Database interface {
+	SetReadOnly(ctx context.Context) error
+}
+
+// Server is the agent's knowledge of the server and its process.
+type Server interface {
+	Dead() bool
+	CheckDead(ctx context.Context) bool
+	Kill(ctx context.Context, why string) error
+	Acted(change func(*mysql.State)) mysql.State
+	Recheck()
+}
+
+// Fencer makes the server read-only before the lease ends, or kills the server (R15).
+type Fencer struct {
+	Lease      *Lease
+	Database   Database
+	Server     Server
+	EndBackups func() // their locks would block the fence
+	Log        hclog.Logger
+}
+
+// Run fences whenever that is due, until ctx ends. It needs its own goroutine, so that no hung operation delays it.
+func (f *Fencer) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		due, pause := f.Lease.fenceDue()
+		if due {
+			f.fence(ctx)
+			pause = fenceRetry
+		}
+		select {
+		case <-ctx.Done():
+		case <-f.Lease.wake:
+		case <-time.After(pause):
+		}
+	}
+}
+
+// fence makes the server read-only, Times.Fence before the lease ends or at a start without a lease. It returns when
+// the server is read-only or dead, or when a new lease arrives.
+func (f *Fencer) fence(ctx context.Context) {
+	began := clock.Now()
+	f.EndBackups()
+	killAt := f.Lease.killTime(began)
+	confirm := f.Lease.BeginFence()
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan error, 1)
+	setReadOnly := func() { done <- f.Database.SetReadOnly(ctx) } // R15: without a statement limit
+	go setReadOnly()
+	running, renewed := true, false
+	defer func() {
+		cancel()
+		if running {
+			<-done
+		}
+		if renewed { // the level undoes the statement if it still took effect
+			f.Server.Recheck()
+		}
+	}()
+	var failure error
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case failure = <-done:
+			running = false
+			if failure == nil {
+				confirm()
+				f.Server.Acted(func(s *mysql.State) { s.ReadOnly = true })
+				f.Log.Info("read-only: no lease allows this server to be writable", "after", clock.Since(began))
+				f.Lease.Secure()
+				return
+			}
+		case <-time.After(min(max(clock.Until(killAt), fenceRetry/4), fenceRetry)):
+		}
+		// An unsupported server is left alone, and has its own alarm.
+		if errors.Is(failure, mysql.ErrUnsupported) || f.Server.Dead() || !running && f.Server.CheckDead(ctx) {
+			break
+		}
+		if due, _ := f.Lease.fenceDue(); !due {
+			renewed = true
+			return
+		}
+		if clock.Now() >= killAt && !f.spare(failure) {
+			if f.Server.Kill(ctx, "it could not be made read-only before its lease ends") == nil {
+				break
+			}
+			killAt = clock.Now().Add(4 * fenceRetry)
+		}
+		if !running && clock.Since(began) > fenceRetry {
+			running = true
+			go setReadOnly()
+		}
+	}
+	confirm()
+	f.Lease.Secure()
+}
+
+// spare reports whether a server that missed the deadline escapes the kill. A server without a lease does. So does a
+// server that refuses the agent, as for a wrong password, if this process never held a lease. In that second case the
+// agent sends no heartbeats.
+func (f *Fencer) spare(failure error) bool {
+	bound, held := f.Lease.standing()
+	switch {
+	case !bound:
+		f.Lease.Secure()
+		return true
+	case held || failure == nil:
+		return false
+	}
+	return mysql.Answered(failure)
+}
+
+// BeginFence is called before any fence. confirm records that the server is read-only or dead, unless Await has let a
+// promotion pass in between.
+func (l *Lease) BeginFence() (confirm func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before := l.loosened
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.loosened == before {
+			l.loose, l.bound = false, false
+			l.tellGuard()
+		}
+	}
+}
+
+// fenceDue reports whether the server must be fenced now, or else the time until the next check.
+func (l *Lease) fenceDue() (due bool, pause time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.loose {
+		return false, time.Second
+	}
+	left := clock.Until(l.end.Add(-l.times.Fence))
+	if l.end == 0 || left <= 0 {
+		return true, 0
+	}
+	return false, min(left, clockTick)
+}
+
+// killTime returns when to kill a server whose fence began at that time.
+func (l *Lease) killTime(began clock.Instant) clock.Instant {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at := l.end.Add(-l.times.Kill)
+	switch {
+	case l.held && began < l.end:
+		return max(at, began.Add(shortGrace))
+	case at < began:
+		return began.Add(fullGrace)
+	}
+	return at
+}
+
+func (l *Lease) standing() (bound, held bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.bound, l.held
+}

@@ -1,0 +1,46 @@
+package lease
+
+import (
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/transport/api"
+	clock "github.com/zerokeeper/zero/transport/lease"
+)
+
+// Holder is the agent and the server that a grant must name.
+type Holder struct {
+	Memory   memory.Memory
+	Identity string // of the server
+	PID      int    // of the server; 0: unknown
+}
+
+// Renew updates the lease from a keeper's answer. sent is the heartbeat's send time.
+func (l *Lease) Renew(sent clock.Instant, answer api.HeartbeatAnswer, h Holder) {
+	m, open := h.Memory, false
+	for _, g := range answer.Grants {
+		if g.HostGroup == m.HostGroup && m.Stale(g.Stamp) {
+			return // R8: a stale grant changes nothing
+		}
+		if !g.Open || g.Primary.Address != m.Address || g.Primary.ServerID != "" && g.Primary.ServerID != h.Identity {
+			continue
+		}
+		open = true
+		if answer.LeaseMS <= 0 {
+			continue // R1: the keeper could not prove that it leads
+		}
+		times := clock.For(time.Duration(min(answer.LeaseMS, clock.Longest.Milliseconds())) * time.Millisecond)
+		if err := times.Validate(); err != nil {
+			l.cfg.Alarms.SetWarning(topicLease, "the keepers grant leases that cannot be kept: "+err.Error())
+			continue
+		}
+		l.cfg.Alarms.SetWarning(topicLease, "")
+		l.Grant(sent, times, g.Stamp) // R10
+		if err := l.save(h); err != nil {
+			l.cfg.Log.Warn("a restart of this agent will make the server read-only for a moment", "error", err)
+		}
+	}
+	if !open {
+		l.Revoke() // R4
+	}
+}
