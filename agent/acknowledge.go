@@ -90,7 +90,7 @@ func (a *Agent) acknowledgeTurn(source string) mysql.Turn {
 			return nil, nil, errNotMine
 		}
 		a.mu.Lock()
-		grants := a.grants
+		grants := a.contact.Grants()
 		a.mu.Unlock()
 		if len(grants) == 0 || !a.mayAcknowledge(grants[0], source) {
 			release()

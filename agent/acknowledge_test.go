@@ -53,9 +53,7 @@ func acknowledging(t *testing.T) (*rig, mysql.State, api.Grant) {
 	r := newLeased(t, s)
 	g := replicaSays(true)
 	r.keep(1, g)
-	r.mu.Lock()
-	r.grants = []api.Grant{g}
-	r.mu.Unlock()
+	r.granted(g)
 	r.acknowledgeAgain(t.Context(), []api.Grant{g}, s)
 	r.owed.since = time.Now().Add(-time.Minute)
 	return r, s, g
@@ -91,7 +89,7 @@ func TestAcknowledgesAgain(t *testing.T) {
 			t.Cleanup(release)
 		}, true, false},
 		{"not named meanwhile", func(r *rig, _ *mysql.State, _ *api.Grant) {
-			r.grants[0].Acknowledge = false // the newest answer
+			r.granted(replicaSays(false)) // the newest answer
 		}, true, false},
 	}
 	for _, tt := range tests {

@@ -44,4 +44,4 @@ func (a *Agent) ClusterID(ctx context.Context) (string, error) {
 }
 
 // WarnOfStorage shows in the keepers' status why the agent must not use its backup storage. An empty text clears that.
-func (a *Agent) WarnOfStorage(text string) { a.warn(warnStorage, text) }
+func (a *Agent) WarnOfStorage(text string) { a.alarms.SetWarning(warnStorage, text) }

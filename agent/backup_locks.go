@@ -57,7 +57,7 @@ func (a *Agent) recallAhead(ctx context.Context) {
 	if !a.loans.recall(ErrSwitch) {
 		return
 	}
-	s, err := a.ask(ctx)
+	s, err := a.server.Probe(ctx)
 	if err == nil && s.Replication != nil {
 		err = a.db.WaitPosition(ctx, s.Replication.GtidIOPos, catchUp)
 	}
@@ -71,12 +71,10 @@ func (a *Agent) recallAhead(ctx context.Context) {
 func (a *Agent) Lend(ctx context.Context) (_ context.Context, done func(), err error) {
 	// The keepers may order a copy before this agent has heard that the switch is over.
 	for until := time.Now().Add(hearEnd); a.Switching() && ctx.Err() == nil && time.Now().Before(until); time.Sleep(suspendLook) {
-		poke(a.hurry)
+		a.contact.Hurry()
 	}
 	ctx, done = a.loans.add(ctx) // before the checks, so that no recall is missed
-	a.mu.Lock()
-	unfit := a.unfitness()
-	a.mu.Unlock()
+	unfit := a.server.Status().Unfit
 	switch p := a.place(); {
 	case p.switching():
 		err = p.errSwitch()

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -18,23 +20,7 @@ const (
 	// suspendWait bounds a clone's wait for the end of a switch, and for the server to leave the record.
 	suspendWait = time.Minute
 	suspendLook = 50 * time.Millisecond
-
-	underClone = "a clone replaces this server's data"
 )
-
-// replacement is how far a clone has taken over the server.
-type replacement struct {
-	cloning   bool // the server is unfit, so the keepers drop it from the record
-	suspended bool // neither orders nor the level change the server; set only under the turn
-}
-
-func (r replacement) runs() bool { return r.cloning || r.suspended }
-
-func (a *Agent) replacing() replacement {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.replaced
-}
 
 // MayReplace asks the keepers whether the clone id may replace this server's data, and returns the donor. An empty
 // donor lets the keepers choose. The result is zero for an external donor, and for a server outside every host group.
@@ -44,7 +30,7 @@ func (a *Agent) MayReplace(ctx context.Context, id, donor string, external bool)
 
 // permit combines the keepers' decision (R27) with the agent's own knowledge, which may be newer.
 func (a *Agent) permit(ctx context.Context, req api.ClonePermitRequest) (api.Peer, error) {
-	if a.memory.Get().HostGroup == "" && errors.Is(a.View().Trouble, mysql.ErrUnsupported) {
+	if a.memory.Get().HostGroup == "" && errors.Is(a.server.Status().Trouble, mysql.ErrUnsupported) {
 		return api.Peer{}, nil // zero gives such a server no role
 	}
 	var answer api.ClonePermitAnswer
@@ -63,13 +49,11 @@ func (a *Agent) permit(ctx context.Context, req api.ClonePermitRequest) (api.Pee
 
 // SetCloning marks the server as the recipient of a clone. A recipient is no candidate and no donor.
 func (a *Agent) SetCloning(on bool) {
-	a.mu.Lock()
-	a.replaced.cloning = on
-	a.mu.Unlock()
+	a.server.SetCloning(on)
 	if on {
-		a.loans.recall(errors.New(underClone))
+		a.loans.recall(errors.New(health.UnderClone))
 	}
-	poke(a.hurry)
+	a.contact.Hurry()
 }
 
 // Suspend leaves the server to the clone id until resume is called. Meanwhile the agent refuses orders, and only stores
@@ -112,9 +96,7 @@ func (a *Agent) suspend(ctx context.Context, id string, check bool) error {
 			return err
 		}
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.replaced.suspended = true
+	a.server.SetSuspended(true)
 	return nil
 }
 
@@ -131,12 +113,7 @@ func (a *Agent) mayStop(ctx context.Context, id string) error {
 // killHung kills a hung server that the group can spare. Such a server could wake up and acknowledge a write, so only its
 // death lets it leave the record (R20).
 func (a *Agent) killHung(ctx context.Context, id string) error {
-	hung := func() bool {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		return a.hungFor() >= hangsAfter
-	}
-	if !hung() {
+	if !a.server.Status().Hangs() {
 		return nil
 	}
 	taken, release, err := a.turn.Take(ctx, rolelock.Clone)
@@ -144,17 +121,15 @@ func (a *Agent) killHung(ctx context.Context, id string) error {
 		return err
 	}
 	defer release()
-	if err := a.mayStop(taken, id); err != nil || !hung() {
+	if err := a.mayStop(taken, id); err != nil || !a.server.Status().Hangs() {
 		return err
 	}
-	return a.kill(taken, "it hangs, and a clone is ready to replace its data")
+	return a.server.Kill(taken, "it hangs, and a clone is ready to replace its data")
 }
 
 func (a *Agent) resume() {
-	a.mu.Lock()
-	a.replaced.suspended = false
-	a.mu.Unlock()
-	poke(a.look)
+	a.server.SetSuspended(false)
+	a.server.Recheck()
 }
 
 // unrecorded fails while a failover would need this server's answer (R19).
@@ -191,16 +166,16 @@ func (a *Agent) Rejoin(ctx context.Context) error {
 		}
 	}
 	a.acquit()
-	a.setAlarm("")
+	a.alarms.SetAlarm("")
 	return nil
 }
 
 func (a *Agent) followAsClone(ctx context.Context, primary api.Datasource) error {
-	source, err := sourceOf(primary)
+	source, err := convert.Source(primary)
 	if err != nil {
 		return err
 	}
-	s, err := a.ask(ctx)
+	s, err := a.server.Probe(ctx)
 	if err != nil {
 		return err
 	}
@@ -210,13 +185,11 @@ func (a *Agent) followAsClone(ctx context.Context, primary api.Datasource) error
 	if err := hasOwnWrites(s, source.GTIDState); err != nil {
 		return err
 	}
-	a.mu.Lock()
-	a.rejoined = true
-	a.mu.Unlock()
+	a.server.Rejoining()
 	source.Async = true
 	result, err := a.db.Follow(ctx, source)
 	if err == nil {
-		a.acted(a.followed(result, source))
+		a.server.Acted(a.followed(result, source))
 	}
 	return err
 }

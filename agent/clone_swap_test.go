@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -40,7 +41,7 @@ func unlisted(s api.Stamp, address string) api.Grant {
 // answerWith is one heartbeat with that answer, and one turn of the level.
 func (r *rig) answerWith(g api.Grant) {
 	r.t.Helper()
-	_, err := r.beatOnce(r.t.Context(), &keeper{grants: []api.Grant{g}}, 1)
+	err := r.beatOnce(r.t.Context(), &keeper{grants: []api.Grant{g}}, 1)
 	ok(r.t, errors.Join(err, r.hear(g)))
 }
 
@@ -71,14 +72,14 @@ func TestSuspendRefuses(t *testing.T) {
 		"no keeper":             {func(r *rig) { r.link = &keeper{down: true} }, api.NoLeader},
 		"the primary of a frozen group": {func(r *rig) {
 			r.answerWith(unlisted(idle, own))
-			r.grants, r.moment = nil, api.Moment{}
+			r.told(func(w *word) { w.grants, w.moment = nil, api.Moment{} })
 		}, api.TaskRefused},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := recipient(t)
 			c.before(r)
 			refused(t, r.suspend(t.Context(), "c", true), c.want)
-			if r.replacing().suspended {
+			if r.server.Status().Clone.Suspended {
 				t.Error("the agent is suspended")
 			}
 		})
@@ -92,16 +93,21 @@ func TestSuspendKillsHungServer(t *testing.T) {
 		silent time.Duration
 		kills  int
 	}{
-		"a recorded replica": {func(r *rig) { r.answerWith(grant(idle, 1, primary, true)) }, hangsAfter, 1},
+		"a recorded replica": {func(r *rig) { r.answerWith(grant(idle, 1, primary, true)) }, hang, 1},
 		"a short silence":    {func(r *rig) { r.answerWith(grant(idle, 1, primary, true)) }, 0, 0},
-		"the primary":        {func(r *rig) { r.answerWith(unlisted(idle, own)) }, hangsAfter, 0},
-		"a switch":           {func(r *rig) { r.answerWith(unlisted(stamp(2, api.StepRequested), primary)) }, hangsAfter, 0},
-		"no keeper":          {func(r *rig) { r.link = &keeper{down: true} }, hangsAfter, 0},
+		"the primary":        {func(r *rig) { r.answerWith(unlisted(idle, own)) }, hang, 0},
+		"a switch":           {func(r *rig) { r.answerWith(unlisted(stamp(2, api.StepRequested), primary)) }, hang, 0},
+		"no keeper":          {func(r *rig) { r.link = &keeper{down: true} }, hang, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := recipient(t)
 			c.before(r)
-			r.pid, r.mute = 7, muteness{since: time.Now().Add(-c.silent), last: time.Now(), looks: muteLooks}
+			r.server.Check(t.Context()) // finds the process
+			r.db.fail["State"], r.db.fail["Greets"] = mysql.ErrUnreachable, mysql.ErrUnreachable
+			for range muteLooks {
+				r.server.Check(t.Context())
+			}
+			r.later(c.silent)
 			if err := r.suspend(t.Context(), "c", true); err == nil || r.db.called("Kill") != c.kills {
 				t.Errorf("%v after %d kills", err, r.db.called("Kill"))
 			}
@@ -147,10 +153,10 @@ func TestSuspended(t *testing.T) {
 	r.answerWith(unlisted(stamp(2, api.StepIdle), other))
 	r.did()
 
-	r.db.set(func() { r.db.gone = make(chan struct{}) })
-	r.pid = 41 // the old server
+	r.server.Check(t.Context()) // finds the old server's process
+	r.db.set(func() { r.db.gone, r.db.starts = make(chan struct{}), 1 })
 	ok(t, r.Rejoin(t.Context()))
-	r.attach(t.Context(), r.lastState(), true) // the restart is noticed only now, when the server replicates
+	r.server.Check(t.Context()) // the restart is noticed only now, when the server replicates
 	r.alarmed("")
 	resume()
 	r.SetCloning(false)
@@ -191,8 +197,8 @@ func TestLoansGiveWay(t *testing.T) {
 func TestLendAwaitsEndOfSwitch(t *testing.T) {
 	r := recipient(t)
 	r.answerWith(unlisted(stamp(2, api.StepPromoting), primary))
-	for len(r.hurry) > 0 {
-		<-r.hurry
+	for len(r.contact.hurry) > 0 {
+		<-r.contact.hurry
 	}
 	lent := make(chan error, 1)
 	go func() {
@@ -202,7 +208,7 @@ func TestLendAwaitsEndOfSwitch(t *testing.T) {
 	select {
 	case err := <-lent:
 		t.Fatalf("Lend asked for no heartbeat: %v", err)
-	case <-r.hurry:
+	case <-r.contact.hurry:
 	}
 	r.answerWith(unlisted(stamp(2, api.StepIdle), primary))
 	ok(t, <-lent)
@@ -285,7 +291,7 @@ func TestRealPurgedAsksForRebuild(t *testing.T) {
 func TestRealPreflightBreaksBackupLock(t *testing.T) {
 	a, b := pair(t)
 	b.root.SetMaxIdleConns(0) // closing a connection releases its locks
-	source, err := sourceOf(a.me)
+	source, err := convert.Source(a.me)
 	ok(t, err)
 	_, err = b.db.Follow(t.Context(), source)
 	ok(t, err)
@@ -302,10 +308,10 @@ func TestRealPreflightBreaksBackupLock(t *testing.T) {
 	preflight := func(s api.Stamp) mysql.State {
 		_, err := b.give(s, api.PreflightDatasource, api.PreflightDatasourceRequest{HostGroup: "orders", Role: api.BinlogSlave, Primary: a.me})
 		ok(t, err)
-		return b.lastState()
+		return b.server.State()
 	}
 	eventually(t, "the write arrives", func() bool { return preflight(api.Stamp{}).Replication.GtidIOPos != "" })
-	if s := b.lastState(); loan.Err() != nil || s.GTIDSlavePos != "" {
+	if s := b.server.State(); loan.Err() != nil || s.GTIDSlavePos != "" {
 		t.Fatalf("a dry run ended the backup: applied %q", s.GTIDSlavePos)
 	}
 	began := time.Now()

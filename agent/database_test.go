@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -24,6 +25,7 @@ type database struct {
 	gone  chan struct{} // of its process; nil: it cannot be found
 	dead  bool
 
+	starts  int // counts the server's restarts
 	rotated int // how often Rotate was called
 
 	bypass []string
@@ -47,7 +49,7 @@ func fenced() mysql.State {
 }
 
 func replicating(from string) *mysql.Replication {
-	source, err := sourceOf(api.Datasource{Address: from})
+	source, err := convert.Source(api.Datasource{Address: from})
 	if err != nil {
 		panic(err)
 	}
@@ -257,7 +259,7 @@ func (d *database) Attach(context.Context, string) (mysql.Process, error) {
 	if d.gone == nil || d.dead {
 		return mysql.Process{}, mysql.ErrNoProcess
 	}
-	return mysql.Process{PID: 42, Gone: d.gone}, nil
+	return mysql.Process{PID: 42 + d.starts, Gone: d.gone}, nil
 }
 
 func (d *database) Greets(ctx context.Context) error { return d.begin(ctx, "Greets") }

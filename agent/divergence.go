@@ -21,16 +21,16 @@ var errSourceBehind = errors.New("the primary lacks what this replica has receiv
 // dataBehindLog reports whether a restarted primary may lack rows that its GTIDs claim, and sets the alarm.
 func (a *Agent) dataBehindLog(ctx context.Context, db restarter, s mysql.State) bool {
 	if a.redo.Rewound(s) {
-		a.warn(warnRewound, "its data files are older than its binary log, so it lacks rows that its GTIDs claim: put the current files back, or rebuild it after a failover")
+		a.alarms.SetWarning(warnRewound, "its data files are older than its binary log, so it lacks rows that its GTIDs claim: put the current files back, or rebuild it after a failover")
 		return true
 	}
 	if a.redo.CrashLoses(s, a.boot) {
 		if crashed, err := db.Crashed(ctx); crashed || err != nil { // unknown is not clean
-			a.warn(warnRewound, "its data files may be older than its binary log, because it crashed with innodb_flush_log_at_trx_commit="+a.redo.Policy+": set that to 1, and rebuild it after a failover")
+			a.alarms.SetWarning(warnRewound, "its data files may be older than its binary log, because it crashed with innodb_flush_log_at_trx_commit="+a.redo.Policy+": set that to 1, and rebuild it after a failover")
 			return true
 		}
 	}
-	a.warn(warnRewound, "")
+	a.alarms.SetWarning(warnRewound, "")
 	return false
 }
 
@@ -77,7 +77,7 @@ func (a *Agent) sourceState(ctx context.Context, source mysql.Source) (string, e
 	text, err := a.db.SourceState(ctx, source)
 	kept, givenUp := a.givenUp()
 	a.mu.Lock()
-	s := a.state
+	s := a.server.State()
 	at, forked := a.forkOf(s)
 	ahead := a.restart.ahead && a.restart.started == s.Started && s.Replication == nil && !a.memory.Get().Admits(s)
 	a.mu.Unlock()
@@ -86,7 +86,7 @@ func (a *Agent) sourceState(ctx context.Context, source mysql.Source) (string, e
 	}
 	state, err := mysql.ParseGTIDState(text)
 	if ahead && lostOwnWrites(s, state) {
-		a.warn(warnRewound, "its binary log lost transactions that its data files may hold, because sync_binlog was not 1: set sync_binlog=1, and rebuild it")
+		a.alarms.SetWarning(warnRewound, "its binary log lost transactions that its data files may hold, because sync_binlog was not 1: set sync_binlog=1, and rebuild it")
 		at, forked = nil, true
 	}
 	for origin, seq := range state {
@@ -112,12 +112,12 @@ func lostOwnWrites(s mysql.State, source mysql.GTIDState) bool {
 func (a *Agent) givenUp() (kept, waived mysql.GTIDPos) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.grants) == 0 || a.grants[0].Admission == nil {
+	if len(a.contact.Grants()) == 0 || a.contact.Grants()[0].Admission == nil {
 		return nil, nil
 	}
-	kept, err1 := mysql.ParseGTIDPos(a.grants[0].Admission.Kept)
-	waived, err2 := mysql.ParseGTIDPos(a.grants[0].Admission.Waived)
-	has, err3 := mysql.ParseGTIDPos(a.state.GTIDSlavePos)
+	kept, err1 := mysql.ParseGTIDPos(a.contact.Grants()[0].Admission.Kept)
+	waived, err2 := mysql.ParseGTIDPos(a.contact.Grants()[0].Admission.Waived)
+	has, err3 := mysql.ParseGTIDPos(a.server.State().GTIDSlavePos)
 	if errors.Join(err1, err2, err3) != nil {
 		return nil, nil // the primary itself refuses a position in its gap
 	}
@@ -132,7 +132,7 @@ func (a *Agent) givenUp() (kept, waived mysql.GTIDPos) {
 // because a failover may have given them up.
 func (a *Agent) sourceBehind(ctx context.Context, source mysql.Source) error {
 	a.mu.Lock()
-	received, grants, own := maps.Clone(a.memory.HighWater()), a.grants, a.state.ServerID
+	received, grants, own := maps.Clone(a.memory.HighWater()), a.contact.Grants(), a.server.State().ServerID
 	a.mu.Unlock()
 	if len(grants) == 0 || grants[0].Admission == nil {
 		return nil // older keepers would never resolve the case

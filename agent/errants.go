@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -85,7 +87,7 @@ func (a *Agent) condemn(ctx context.Context, s mysql.State, source mysql.Source,
 
 // cannotFollow raises the alarm of a condemned server, with the cause and the remedy.
 func (a *Agent) cannotFollow(source mysql.Source, why error) {
-	a.setUnfit("this server does not follow " + addressOf(source) + ": " + because(why) + a.remedy(why))
+	a.alarms.SetUnfit("this server does not follow " + addressOf(source) + ": " + because(why) + a.remedy(why))
 }
 
 // saveErrant copies the transactions that the source's state lacks, and reports whether a rebuild would lose none.
@@ -97,10 +99,10 @@ func (a *Agent) saveErrant(ctx context.Context, s mysql.State, state string, why
 	}
 	path, err := a.db.SaveErrant(ctx, state, filepath.Join(a.cfg.DataDir, "errant"))
 	if err != nil {
-		a.warn(warnErrants, "its errant transactions could not be saved: "+err.Error())
+		a.alarms.SetWarning(health.TopicErrants, "its errant transactions could not be saved: "+err.Error())
 		return false
 	}
-	a.warn(warnErrants, "the binary logs with its errant transactions were saved in "+path)
+	a.alarms.SetWarning(health.TopicErrants, "the binary logs with its errant transactions were saved in "+path)
 	return errors.Is(why, mysql.ErrErrantData) // otherwise the binary logs may not hold those transactions
 }
 
@@ -109,7 +111,7 @@ func (a *Agent) acquit() {
 	a.mu.Lock()
 	a.errant = sentence{}
 	a.mu.Unlock()
-	a.warn(warnErrants, "")
+	a.alarms.SetWarning(health.TopicErrants, "")
 }
 
 // lookAgain rechecks a condemned server if the case is undecided, or if the positions changed, as after a rebuild. The alarm
@@ -118,7 +120,7 @@ func (a *Agent) lookAgain(ctx context.Context, primary api.Datasource, s mysql.S
 	a.mu.Lock()
 	was := a.errant
 	a.mu.Unlock()
-	source, err := sourceOf(primary)
+	source, err := convert.Source(primary)
 	if err != nil || was == (sentence{}) || s.GTIDBinlogState == "" && s.GTIDSlavePos == "" {
 		return
 	}
@@ -155,5 +157,5 @@ func (a *Agent) lookAgain(ctx context.Context, primary api.Datasource, s mysql.S
 	}
 	a.log.Info("the primary has all that this server has: the server may follow", "datasource", a.db.Address(), "primary", primary.Address)
 	a.acquit()
-	a.setAlarm("")
+	a.alarms.SetAlarm("")
 }

@@ -30,18 +30,18 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 	a.lease.Revoke()
 	permit, remembered := a.rememberMeanwhile(o.Memory)
 	defer remembered()
-	if a.checkDead(o.ctx) {
+	if a.server.CheckDead(o.ctx) {
 		if err := permit.durable(o.ctx); err != nil {
 			return api.AgentState{}, err
 		}
 		return a.fencedDead(o)
 	}
 	confirm := a.lease.BeginFence()
-	if body.Kill && a.hangs() {
+	if body.Kill && a.server.Status().Unfenceable() {
 		if err := permit.durable(o.ctx); err != nil {
 			return api.AgentState{}, err
 		}
-		if err := a.kill(o.ctx, "it has to be fenced for a failover, and hangs"); err != nil {
+		if err := a.server.Kill(o.ctx, "it has to be fenced for a failover, and hangs"); err != nil {
 			return api.AgentState{}, o.failed(err)
 		}
 		return a.fencedDead(o)
@@ -50,18 +50,18 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 	if notDurable := permit.durable(o.ctx); notDurable != nil {
 		return api.AgentState{}, notDurable
 	}
-	if err != nil && a.checkDead(o.ctx) {
+	if err != nil && a.server.CheckDead(o.ctx) {
 		return a.fencedDead(o)
 	}
 	if err != nil && body.Kill {
 		a.log.Warn("not fenced in time", "stamp", o.Stamp, "error", err)
-		if kerr := a.kill(o.ctx, "it has to be fenced for a failover and was not in time"); kerr != nil {
+		if kerr := a.server.Kill(o.ctx, "it has to be fenced for a failover and was not in time"); kerr != nil {
 			return api.AgentState{}, o.failed(errors.Join(err, kerr))
 		}
 		return a.fencedDead(o)
 	}
 	if err != nil {
-		poke(a.look) // the server may be read-only despite the error
+		a.server.Recheck() // the server may be read-only despite the error
 		return api.AgentState{}, o.failed(err)
 	}
 	confirm()
@@ -73,15 +73,15 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 		return api.AgentState{}, err
 	}
 	a.log.Info("fenced", "stamp", o.Stamp, "position", binlog.GTIDBinlogPos)
-	return a.answer(a.acted(func(s *mysql.State) { s.Reachable, s.ReadOnly = true, result.ReadOnly }), &binlog), nil
+	return a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable, s.ReadOnly = true, result.ReadOnly }), &binlog), nil
 }
 
-// fencedDead answers for a dead server. my.cnf restarts the server read-only (R21), and cameBack enforces that.
+// fencedDead answers for a dead server. my.cnf restarts the server read-only (R21), and the check of its start enforces that.
 func (a *Agent) fencedDead(o *order) (api.AgentState, error) {
 	confirm := a.lease.BeginFence()
 	confirm()
 	a.log.Info("fenced: the server is dead", "stamp", o.Stamp)
-	return a.answer(a.acted(func(s *mysql.State) { s.Reachable = false }), nil), nil
+	return a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable = false }), nil), nil
 }
 
 // minFence is the floor to which a lease can shorten a planned fence.
@@ -127,7 +127,7 @@ func (a *Agent) StopReceivingDatasourceProcessor(ctx context.Context, req *wire.
 // outside answers with the executed position of a server that has no source and no relay log. The memory keeps
 // replication from starting.
 func (a *Agent) outside(o *order) (api.AgentState, error) {
-	s, err := a.ask(o.ctx)
+	s, err := a.server.Probe(o.ctx)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -156,7 +156,7 @@ func (a *Agent) received(o *order, what string, got mysql.Received) (api.AgentSt
 	}
 	binlog.GTIDIOPos = got.GTID
 	a.log.Info(what, "stamp", o.Stamp, "received", got.GTID, "applied", got.Applied)
-	answer := a.answer(a.acted(func(s *mysql.State) {
+	answer := a.answer(a.server.Acted(func(s *mysql.State) {
 		s.Reachable, s.GTIDSlavePos = true, got.Applied
 		if s.Replication != nil {
 			r := *s.Replication
@@ -204,7 +204,7 @@ func (a *Agent) ResumeDatasourceProcessor(ctx context.Context, req *wire.Request
 	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}
-	s, err := a.ask(o.ctx)
+	s, err := a.server.Probe(o.ctx)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -212,11 +212,11 @@ func (a *Agent) ResumeDatasourceProcessor(ctx context.Context, req *wire.Request
 		return api.AgentState{}, api.Errorf(api.NotReplica, "%s does not replicate from %s", a.db.Address(), body.Primary.Address)
 	}
 	if err := a.db.Resume(o.ctx); err != nil {
-		poke(a.look)
+		a.server.Recheck()
 		return api.AgentState{}, o.failed(err)
 	}
 	a.log.Info("receives again", "stamp", o.Stamp, "primary", body.Primary.Address)
-	if s, err = a.ask(o.ctx); err != nil {
+	if s, err = a.server.Probe(o.ctx); err != nil {
 		return api.AgentState{}, err
 	}
 	return a.answer(s, nil), nil

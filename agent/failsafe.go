@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -169,7 +168,7 @@ func (a *Agent) mayAsk(m memory.Memory) (api.Stamp, error) {
 		return m.Stamp, fmt.Errorf("%w: stamp %s was heard of, and is not on the disk yet", errNotNow, newest)
 	case memory.InSwitch(m.Stamp.Step): // R18f
 		return m.Stamp, fmt.Errorf("%w: a switch is open (stamp %s)", errNotNow, m.Stamp)
-	case a.isDead():
+	case a.server.Dead():
 		return m.Stamp, fmt.Errorf("%w: the database server is dead", errNotNow)
 	}
 	return m.Stamp, nil
@@ -231,19 +230,14 @@ func (a *Agent) failsafeOnce(ctx context.Context) time.Duration {
 // wantWritable wakes the level if the server is read-only. The memory stands in for the grant if no keeper has answered
 // since the start.
 func (a *Agent) wantWritable(m memory.Memory) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.state.ReadOnly {
+	a.contact.standIn(api.Grant{
+		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
+		ReplicaSet: m.Set(), Failsafe: m.Failsafe, Peers: api.SplitPeers(m.Peers),
+		Admission: &api.Admission{}, // R29: no keeper has admitted a restarted server
+	})
+	if a.server.State().ReadOnly {
 		poke(a.act)
 	}
-	if a.heard {
-		return
-	}
-	a.grants = []api.Grant{{
-		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
-		ReplicaSet: strings.Split(m.ReplicaSet, ","), Failsafe: m.Failsafe, Peers: api.SplitPeers(m.Peers),
-		Admission: &api.Admission{}, // R29: no keeper has admitted a restarted server
-	}}
 }
 
 // endFailsafe records why failsafe ended, if it was holding.

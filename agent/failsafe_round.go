@@ -38,7 +38,7 @@ func (a *Agent) round(ctx context.Context) error {
 		f.asking = 0
 	}()
 	a.mu.Lock()
-	restart, started := a.restartNow(), a.state.Started
+	restart, started := a.restartNow(), a.server.State().Started
 	a.mu.Unlock()
 	if err == nil {
 		err = a.collect(ctx, m, times, api.PromiseFailsafeRequest{

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -18,18 +19,12 @@ type repairs interface {
 	TakeBack(ctx context.Context, sourceState string) error
 	// ReleaseApplier stops a replica's applier from waiting for acknowledgements.
 	ReleaseApplier(ctx context.Context) error
-	// UnblockHosts lets hosts in whose logins failed too often.
-	UnblockHosts(ctx context.Context) (raised bool, err error)
-	// Reach logs in to another server as replication does, and returns its server_id.
-	Reach(ctx context.Context, source mysql.Source) (serverID string, err error)
-	// Login tests a new login to the local server.
-	Login(ctx context.Context) error
 }
 
 // followSafely follows source unless the server has errant data. In that case it saves the errant transactions to files
 // and leaves the server for a rebuild.
 func (a *Agent) followSafely(ctx context.Context, source mysql.Source) (mysql.Following, error) {
-	if _, givenUp := a.givenUp(); a.lastState().Replication == nil || len(givenUp) > 0 { // on a replica, transactions arriving meanwhile would seem errant
+	if _, givenUp := a.givenUp(); a.server.State().Replication == nil || len(givenUp) > 0 { // on a replica, transactions arriving meanwhile would seem errant
 		state, err := a.sourceState(ctx, source)
 		if err != nil {
 			a.log.Debug("the source does not say what it has; it will refuse what it lacks", "error", err)
@@ -55,7 +50,7 @@ func (a *Agent) followSafely(ctx context.Context, source mysql.Source) (mysql.Fo
 	case err == nil:
 		a.acquit()
 	case errors.Is(err, mysql.ErrErrant), errors.Is(err, mysql.ErrPurged):
-		a.condemn(ctx, a.lastState(), source, err)
+		a.condemn(ctx, a.server.State(), source, err)
 		a.cannotFollow(source, err)
 	}
 	return result, err
@@ -65,7 +60,7 @@ func (a *Agent) followSafely(ctx context.Context, source mysql.Source) (mysql.Fo
 // without a query.
 func (a *Agent) recognises(ctx context.Context, r *mysql.Replication, primary api.Datasource) (bool, error) {
 	db, able := a.db.(repairs)
-	source, err := sourceOf(primary)
+	source, err := convert.Source(primary)
 	if err != nil || !able || r == nil || r.Source() == primary.Address {
 		return false, err
 	}
@@ -85,7 +80,7 @@ func (a *Agent) renamed(ctx context.Context, v verdict, primary api.Datasource, 
 	}
 	v.do = nothing
 	if err != nil {
-		a.setUnfit(v.alarm + "; whether they are one server cannot be seen from here: " + err.Error())
+		a.alarms.SetUnfit(v.alarm + "; whether they are one server cannot be seen from here: " + err.Error())
 	}
 	return v, err
 }
@@ -98,17 +93,17 @@ func (a *Agent) keepApplying(ctx context.Context, primary api.Datasource, s mysq
 			a.log.Warn("this replica waits for acknowledgements of what it applies", "error", err)
 			return
 		}
-		a.acted(func(s *mysql.State) {
+		a.server.Acted(func(s *mysql.State) {
 			s.SemiSync.SourceEnabled, s.SemiSync.SourceActive, s.SemiSync.WaitSessions = false, false, 0
 		})
 		a.log.Warn("this replica was a semi-sync source, and waited for acknowledgements of what it applied: turned off. Set rpl_semi_sync_master_enabled=0 in my.cnf", "datasource", a.db.Address())
 	}
-	source, err := sourceOf(primary)
+	source, err := convert.Source(primary)
 	if err != nil || !s.OwnWrites() || s.Replication.IORunning != "Yes" {
 		return
 	}
 	if err := a.takeBack(ctx, source); err == nil {
-		poke(a.look)
+		a.server.Recheck()
 	}
 }
 
@@ -133,7 +128,7 @@ func (a *Agent) takeBack(ctx context.Context, source mysql.Source) error {
 	if !able {
 		return errors.ErrUnsupported
 	}
-	s, err := a.ask(ctx)
+	s, err := a.server.Probe(ctx)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package agent
 import (
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
@@ -17,11 +18,10 @@ type place struct {
 }
 
 func (a *Agent) place() place {
-	a.mu.Lock()
-	m, grants := a.memory.Get(), a.grants
-	told := a.moment != api.Moment{} // the answer for a frozen group has neither grant nor moment
-	recent := time.Since(a.answered) < max(clock.Default, 5*a.interval)
-	a.mu.Unlock()
+	word := a.contact.last()
+	m, grants := a.memory.Get(), word.grants
+	told := word.moment != api.Moment{} // the answer for a frozen group has neither grant nor moment
+	recent := time.Since(word.answered) < max(clock.Default, 5*word.interval)
 	p := place{group: m.HostGroup, primary: m.Primary, stamp: m.Stamp}
 	switch {
 	case len(grants) > 0:
@@ -55,10 +55,10 @@ func (a *Agent) Group() (name string, primary bool, err error) {
 	switch {
 	case p.group == "":
 		return "", false, api.Errorf(api.TaskRefused, "no keeper names a host group for %s", a.db.Address())
-	case a.replacing().runs():
-		return "", false, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), underClone)
+	case a.server.Status().Clone.Runs():
+		return "", false, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), health.UnderClone)
 	}
-	s := a.lastState()
+	s := a.server.State()
 	held := s.Reachable && !a.memory.Get().Admits(s) // R29: its history may not be the group's
 	return p.group, p.primary == a.db.Address() && p.fresh && !p.switching() && !held, nil
 }

@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -60,7 +62,7 @@ func point(order, when string) string { return "agent/" + order + "/" + when }
 // LoadFetchProcessor answers the load of the host.
 func (a *Agent) LoadFetchProcessor(ctx context.Context, _ *wire.Request, _ api.LoadFetchRequest) (mysql.Load, error) {
 	load, err := a.db.Load(ctx)
-	return load, databaseError(err)
+	return load, convert.Error(err)
 }
 
 // BinlogFetchProcessor returns the server's own binlog position (master) or the executed position in its
@@ -70,12 +72,12 @@ func (a *Agent) BinlogFetchProcessor(ctx context.Context, _ *wire.Request, body 
 		return mysql.Binlog{}, api.Errorf(api.BadRequest, "role %q: want %s or %s", body.Role, api.BinlogMaster, api.BinlogSlave)
 	}
 	b, err := a.db.Binlog(ctx, mysql.Role(body.Role))
-	return b, databaseError(err)
+	return b, convert.Error(err)
 }
 
 // StateFetchProcessor returns the server's state.
 func (a *Agent) StateFetchProcessor(ctx context.Context, _ *wire.Request, _ api.StateFetchRequest) (api.AgentState, error) {
-	s, err := a.ask(ctx)
+	s, err := a.server.Probe(ctx)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -93,18 +95,16 @@ func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, req *wire.Requ
 	}
 	findings, err := a.db.Preflight(ctx, options)
 	if err != nil {
-		return api.PreflightAnswer{}, databaseError(err)
+		return api.PreflightAnswer{}, convert.Error(err)
 	}
-	s, err := a.ask(ctx)
+	s, err := a.server.Probe(ctx)
 	if err != nil {
 		return api.PreflightAnswer{}, err
 	}
-	a.mu.Lock()
-	cannot, cloning := a.warnings[warnKill], a.replaced.runs()
-	a.mu.Unlock()
-	findings = append(findings, mysql.Finding{Rule: "can be killed (R15)", OK: cannot == "", Input: "process of the server", Detail: cannot})
-	if cloning && body.Role == api.BinlogSlave {
-		findings = append(findings, mysql.Finding{Rule: "is not being cloned", Input: "tasks of the agent", Detail: underClone})
+	now := a.server.Status()
+	findings = append(findings, mysql.Finding{Rule: "can be killed (R15)", OK: now.Unkillable == "", Input: "process of the server", Detail: now.Unkillable})
+	if now.Clone.Runs() && body.Role == api.BinlogSlave {
+		findings = append(findings, mysql.Finding{Rule: "is not being cloned", Input: "tasks of the agent", Detail: health.UnderClone})
 	}
 	if body.CandidateState != "" {
 		findings = append(findings, errantCheck(body.CandidateState, s))
@@ -114,9 +114,9 @@ func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, req *wire.Requ
 	for _, f := range findings {
 		answer.Checks = append(answer.Checks, api.Check(f))
 	}
-	if db, able := a.db.(hosting); able {
-		if answer.Clients, err = a.clientView(ctx, db); err != nil {
-			return api.PreflightAnswer{}, databaseError(err)
+	if a.clients != nil {
+		if answer.Clients, err = a.clients.ReadView(ctx); err != nil {
+			return api.PreflightAnswer{}, convert.Error(err)
 		}
 	}
 	return answer, nil

@@ -1,11 +1,9 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -38,81 +36,30 @@ func (a *Agent) Run(ctx context.Context, link Link) {
 	a.mu.Unlock()
 	var all sync.WaitGroup
 	all.Go(func() { a.fencer.Run(ctx) })
-	all.Go(func() { a.mourn(ctx) })
-	all.Go(func() { a.watch(ctx) })
+	all.Go(func() { a.server.WatchProcess(ctx) })
+	all.Go(func() { a.server.Watch(ctx) })
 	all.Go(func() { a.enforce(ctx) })
 	all.Go(func() { a.keepFailsafe(ctx) })
-	all.Go(func() { a.keepClients(ctx) })
-	all.Go(func() { a.rehearse(ctx) })
 	all.Go(func() { a.lease.KeepGuard(ctx) })
 	all.Go(func() { a.memory.KeepHighWater(ctx, a.log) })
 	all.Go(func() { a.watchStrangers(ctx) })
+	if a.clients != nil {
+		all.Go(func() { a.clients.Run(ctx) })
+	}
+	if a.logins != nil {
+		all.Go(func() { a.logins.Run(ctx) })
+	}
 	a.beat(ctx, link)
 	all.Wait()
 	a.ahead.Wait()
-	a.lease.DismissGuard(a.memory.Get(), a.lastState().SemiSync)
-}
-
-// watch reads the server's state after each answer of a keeper, and periodically without answers.
-func (a *Agent) watch(ctx context.Context) {
-	told := false
-	for first := true; ctx.Err() == nil; first = false {
-		state, err := a.ask(ctx)
-		if first && err == nil && !a.lastState().Reachable { // the start's fence overtook the query, so nothing was cached
-			state, err = a.ask(ctx)
-		}
-		if err != nil && ctx.Err() == nil {
-			a.checkDead(ctx)
-		}
-		a.listen(ctx, err)
-		foreign := a.checkSupport(ctx)
-		a.sayStandstill()
-		if err == nil {
-			if a.released.Look(state) {
-				poke(a.hurry)
-			}
-			a.lookAtStart(ctx, state)
-			a.reportBypass(ctx)
-		}
-		if ctx.Err() == nil && !a.isDead() {
-			a.attach(ctx, state, err == nil)
-		}
-		if first {
-			close(a.looked)
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		switch {
-		case err != nil && !told && !foreign:
-			a.log.Warn("the database server does not answer", "datasource", a.db.Address(), "error", err)
-		case err == nil && told:
-			a.log.Info("the database server answers again", "datasource", a.db.Address())
-		}
-		told = err != nil
-		poke(a.act)
-		a.mu.Lock()
-		pause := 2 * a.interval
-		switch waited := a.unacked.waited(); {
-		case a.dead:
-			pause = deadLook // R21: a returning server must be made read-only at once
-		case waited > 0:
-			pause = ackLook
-		}
-		a.mu.Unlock()
-		select {
-		case <-ctx.Done():
-		case <-a.look:
-		case <-time.After(pause):
-		}
-	}
+	a.lease.DismissGuard(a.memory.Get(), a.server.State().SemiSync)
 }
 
 // beat sends heartbeats until ctx ends. It logs an outage once.
 func (a *Agent) beat(ctx context.Context, link Link) {
 	select {
 	case <-ctx.Done():
-	case <-a.looked: // the first heartbeat identifies the server
+	case <-a.server.FirstCheck(): // the first heartbeat identifies the server
 	}
 	select {
 	case <-ctx.Done():
@@ -120,7 +67,8 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 	}
 	retry, told, heard := firstRetry, false, time.Now()
 	for seq := uint64(1); ctx.Err() == nil; seq++ {
-		pause, err := a.beatOnce(ctx, link, seq)
+		err := a.beatOnce(ctx, link, seq)
+		pause := a.contact.Interval()
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -141,45 +89,41 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-a.hurry:
+		case <-a.contact.hurry:
 		case <-time.After(pause):
 		}
 	}
 }
 
-// beatOnce sends one heartbeat, stores the answer for enforce, and returns the next pause.
-func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) (time.Duration, error) {
-	if err := connected(link); err != nil { // waiting for a connection would shorten the lease
-		return a.beatInterval(), err
+// beatOnce sends one heartbeat, and passes the answer on.
+func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) error {
+	if err := connected(link); err != nil {
+		return err
 	}
 	sent := clock.Now() // R10
 	a.beating.Store(true)
 	answer, err := a.send(ctx, link, seq)
 	a.beating.Store(false)
-	if a.leavesAlone() {
+	if err != nil {
+		return err
+	}
+	if a.server.Status().Unsupported {
 		answer.Grants = nil
 	}
-	if err == nil {
-		a.failsafe.answered(sent, answer) // R18f: before the grants
-		a.renewLease(sent, answer)
+	a.failsafe.answered(sent, answer) // R18f: before the grants
+	a.renewLease(sent, answer)
+	a.contact.record(answer)
+	if a.clients != nil {
+		a.clients.Granted(answer.Grants)
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if err != nil {
-		return a.interval, err
-	}
-	if !a.heard || time.Since(a.answered) > silence {
-		a.contact = time.Now()
-	}
-	if events := eventsToWake(answer.Grants, a.db.Address()); !slices.Equal(events, eventsToWake(a.grants, a.db.Address())) {
-		poke(a.wake)
-	}
-	a.heard, a.answered, a.grants, a.moment = true, time.Now(), answer.Grants, answer.Moment
-	if answer.IntervalMS > 0 {
-		a.interval = min(max(time.Duration(min(answer.IntervalMS, maxBeat.Milliseconds()))*time.Millisecond, minBeat), maxBeat)
-	}
-	poke(a.look)
-	return a.interval, nil
+	a.server.Recheck() // the level follows the check
+	return nil
+}
+
+// renewLease passes a keeper's answer to the lease. sent is the heartbeat's send time.
+func (a *Agent) renewLease(sent clock.Instant, answer api.HeartbeatAnswer) {
+	now := a.server.Status()
+	a.lease.Renew(sent, answer, lease.Holder{Memory: now.Memory, Identity: now.ServerID(), PID: now.PID})
 }
 
 func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatAnswer, error) {
@@ -203,20 +147,26 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	info := host.SystemInfo()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	s := a.state
-	m, highWater := a.memory.WithHighWater()
+	now := a.server.Status()
+	m, s := now.Memory, now.State
 	beat := api.AgentHeartbeatRequest{
 		Address: a.db.Address(), SystemInfo: info, Seq: seq, Incarnation: a.incarnation, Version: a.cfg.Version, Listen: a.cfg.Listen,
-		ServerID: s.Identity, ReadOnly: s.ReadOnly, Role: roleOf(s), Stamp: m.Stamp, HostGroup: m.HostGroup, Alarm: a.alarms(), Unfit: a.unfitness(),
-		Dead: a.dead, HeardMS: -1, LagMS: -1, Zone: a.cfg.Zone, Applied: s.GTIDSlavePos,
-		HungMS:    a.hungFor().Milliseconds(),
-		StalledMS: a.still.broken(time.Now()).Milliseconds(),
+		ServerID: s.Identity, ReadOnly: s.ReadOnly, Role: roleOf(s), Stamp: m.Stamp, HostGroup: m.HostGroup, Alarm: now.Alarm, Unfit: now.Unfit,
+		Dead: now.Dead, HeardMS: -1, LagMS: -1, Zone: a.cfg.Zone, Applied: s.GTIDSlavePos,
+		HungMS:    now.Hung.Milliseconds(),
+		StalledMS: now.Stalled.Milliseconds(),
 		Committed: m.Committed, Primary: m.Primary,
-		SemiSync: a.semiSyncNow(), Position: s.GTIDBinlogPos,
-		HighWater: highWater.String(), Reign: m.Reign, Forgot: m.Forgot, UptimeS: int64(s.Uptime),
-		NoFollow: a.noFollow, Clients: a.clients, Tasks: a.tasksNow(),
+		SemiSync: a.semiSyncNow(now), Position: s.GTIDBinlogPos,
+		HighWater: now.HighWater.String(), Reign: m.Reign, Forgot: m.Forgot, UptimeS: int64(s.Uptime),
+		Tasks:   a.tasksNow(now),
 		Started: s.Started, Restart: a.restartNow(), Acknowledgers: a.strangers.Report(), Released: a.released.Report(),
-		ReplicationTLS: a.ownTLS(), MySQL: api.MySQLStatus{Unsupported: a.unsupported()},
+		ReplicationTLS: a.ownTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
+	}
+	if a.logins != nil {
+		beat.NoFollow = a.logins.Unreached()
+	}
+	if a.clients != nil {
+		beat.Clients = a.clients.View()
 	}
 	if m.Role == memory.RolePrimary {
 		beat.ReplicaSet, beat.ReplicaVersion = m.Set(), m.ReplicaVersion
@@ -226,7 +176,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	}
 	if r := s.Replication; r != nil && s.Reachable {
 		beat.Source, beat.Receiving, beat.Received = r.Source(), r.IORunning == "Yes", r.GtidIOPos
-		beat.HeardMS, beat.DelayS = a.heardOf.ago(), r.SQLDelay
+		beat.HeardMS, beat.DelayS = now.SourceHeardMS, r.SQLDelay
 		if r.SecondsBehind >= 0 {
 			beat.LagMS = r.SecondsBehind * 1000
 			a.lag = beat.LagMS
@@ -241,14 +191,6 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		beat.MySQL = api.MySQLStatus{Status: 1, Connected: int(s.Connections)}
 	}
 	return beat
-}
-
-// renewLease passes a keeper's answer to the lease. sent is the heartbeat's send time.
-func (a *Agent) renewLease(sent clock.Instant, answer api.HeartbeatAnswer) {
-	a.mu.Lock()
-	m, identity, pid := a.memory.Get(), a.identity, a.pid
-	a.mu.Unlock()
-	a.lease.Renew(sent, answer, lease.Holder{Memory: m, Identity: cmp.Or(identity, m.ServerID), PID: pid})
 }
 
 // beatTimeout limits a heartbeat to half a lease. A later answer is worth less than a new heartbeat, which another keeper
@@ -269,10 +211,4 @@ func connected(link Link) error {
 		return errNotConnected
 	}
 	return nil
-}
-
-func (a *Agent) beatInterval() time.Duration {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.interval
 }

@@ -118,7 +118,7 @@ func TestLifeWithKeepers(t *testing.T) {
 	k.set(func() { k.down, k.grants = false, nil })
 	n = k.count()
 	eventually(t, "it knows of no group", func() bool { return k.count() > n+3 })
-	r.setAlarm("x")
+	r.alarms.SetAlarm("x")
 	eventually(t, "the alarm is over with the group", func() bool { return r.View().Alarm == "" })
 }
 
@@ -184,8 +184,8 @@ func TestKeeperThatMakesNoSense(t *testing.T) {
 			data, err := json.Marshal(api.HeartbeatAnswer{Seq: 1, IntervalMS: ms})
 			return &wire.Response{Data: data}, err
 		})
-		pause, err := r.beatOnce(t.Context(), link, 1)
-		if err != nil || pause < minBeat || pause > maxBeat {
+		err := r.beatOnce(t.Context(), link, 1)
+		if pause := r.contact.Interval(); err != nil || pause < minBeat || pause > maxBeat {
 			t.Errorf("an interval of %d ms makes a pause of %v, %v", ms, pause, err)
 		}
 	}

@@ -23,7 +23,7 @@ func (a *Agent) BorrowLeaseProcessor(_ context.Context, _ *wire.Request, body ap
 	if body.Stamp.Compare(stamp) > 0 {
 		return answer, api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the proxy %s", stamp, body.Stamp)
 	}
-	if s := a.lastState(); !s.Reachable || s.ReadOnly {
+	if s := a.server.State(); !s.Reachable || s.ReadOnly {
 		return answer, api.Errorf(api.NoFailsafe, "nothing is lent: %s is not writable now", m.Address)
 	}
 	length, err := a.failsafe.lend(m.HostGroup, stamp, timesOf(m.LeaseMS))

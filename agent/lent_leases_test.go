@@ -33,7 +33,7 @@ func TestLends(t *testing.T) {
 		{"a keeper has answered", func(_ *testing.T, r *rig) { r.failsafe.answered(clock.Now(), api.HeartbeatAnswer{}) }, now, "orders", api.NoFailsafe},
 		{"a switch was heard of", func(_ *testing.T, r *rig) { r.failsafe.learn("orders", stamp(2, api.StepStopping)) }, now, "orders", api.NoFailsafe},
 		{"fenced", func(t *testing.T, r *rig) { _, err := r.fence(2); ok(t, err) }, now, "orders", api.NoFailsafe},
-		{"read-only", func(_ *testing.T, r *rig) { r.acted(func(s *mysql.State) { s.ReadOnly = true }) }, now, "orders", api.NoFailsafe},
+		{"read-only", func(_ *testing.T, r *rig) { r.server.Acted(func(s *mysql.State) { s.ReadOnly = true }) }, now, "orders", api.NoFailsafe},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			r := newLeased(t, writable())

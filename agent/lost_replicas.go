@@ -71,8 +71,5 @@ const cutOffAfter = 2500 * time.Millisecond
 // must not acknowledge after reconnecting (R20). A replica with a live promise is exempt, because the primary relies on
 // it.
 func (a *Agent) cutOff(s mysql.State) bool {
-	a.mu.Lock()
-	silent := time.Since(a.answered)
-	a.mu.Unlock()
-	return silent > cutOffAfter && s.Replication != nil && s.Replication.IORunning != "Yes" && a.promises.alive() == 0
+	return a.contact.Silence() > cutOffAfter && s.Replication != nil && s.Replication.IORunning != "Yes" && a.promises.alive() == 0
 }

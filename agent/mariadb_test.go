@@ -217,7 +217,7 @@ func TestRealPair(t *testing.T) {
 	}
 	a.awaitAcknowledgers(t, 1)
 	eventually(t, "the replica is one", func() bool {
-		s, err := b.ask(t.Context())
+		s, err := b.server.Probe(t.Context())
 		return err == nil && s.Replication != nil && s.Replication.Running()
 	})
 	a.exec(t, "CREATE DATABASE app; CREATE TABLE app.t(id INT PRIMARY KEY); INSERT INTO app.t VALUES (1)")
@@ -271,7 +271,7 @@ func TestRealPair(t *testing.T) {
 	b.exec(t, "SET GLOBAL read_only=1")
 	eventually(t, "the primary is writable again", func() bool { return b.value(t, "SELECT @@global.read_only") == "0" })
 	eventually(t, "the other one follows again, read-only", func() bool {
-		s, err := a.ask(t.Context())
+		s, err := a.server.Probe(t.Context())
 		return err == nil && s.ReadOnly && s.Replication != nil && s.Replication.Running()
 	})
 	b.exec(t, "INSERT INTO app.t VALUES (3)")

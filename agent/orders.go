@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -36,7 +38,7 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 		return nil, api.Errorf(api.Busy, "%s: another change of this server runs: %v", req.Name, err)
 	}
 	a.ordered = req.Name
-	m, clone := a.memory.Get(), a.replacing()
+	m, clone := a.memory.Get(), a.server.Status().Clone
 	switch {
 	case m.HostGroup != "" && m.HostGroup != hostGroup:
 		err = api.Errorf(api.IdentityMismatch, "%s: %s belongs to host group %s, not %s", req.Name, a.db.Address(), m.HostGroup, hostGroup)
@@ -44,8 +46,8 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 		err = api.Errorf(api.StaleGeneration, "%s: this agent has seen stamp %s, the order has %s", req.Name, m.Stamp, stamp)
 	case !slices.Contains(steps, stamp.Step):
 		err = api.Errorf(api.BadRequest, "%s: this order is not given in the step of stamp %s", req.Name, stamp)
-	case clone.suspended || clone.cloning && req.Name == api.PrepareDatasource:
-		err = api.Errorf(api.NotRecorded, "%s: %s: %s", req.Name, a.db.Address(), underClone)
+	case clone.Suspended || clone.Receiving && req.Name == api.PrepareDatasource:
+		err = api.Errorf(api.NotRecorded, "%s: %s: %s", req.Name, a.db.Address(), health.UnderClone)
 	default:
 		err = a.isMe(taken, d)
 	}
@@ -65,7 +67,7 @@ func (o *order) failed(err error) error {
 	if rolelock.GaveWay(o.ctx) {
 		err = fmt.Errorf("%w: %w", rolelock.ErrGaveWay, err)
 	}
-	return databaseError(err)
+	return convert.Error(err)
 }
 
 // isMe refuses a datasource that is not this server. It queries the server if the identity is unknown.
@@ -73,14 +75,13 @@ func (a *Agent) isMe(ctx context.Context, d api.Datasource) error {
 	if d.Address != a.db.Address() {
 		return api.Errorf(api.IdentityMismatch, "this is the agent of %s, not of %s", a.db.Address(), d.Address)
 	}
-	a.mu.Lock()
-	identity := a.identity
-	if identity == "" && a.dead {
-		identity = a.memory.Get().ServerID // a dead server cannot be queried
+	now := a.server.Status()
+	identity := now.Identity
+	if now.Dead {
+		identity = now.ServerID() // a dead server cannot be queried
 	}
-	a.mu.Unlock()
 	if identity == "" {
-		state, err := a.ask(ctx)
+		state, err := a.server.Probe(ctx)
 		if err != nil {
 			return err
 		}
@@ -101,7 +102,7 @@ func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Reques
 	}
 	defer o.release()
 	o.Prepared, o.Role = o.Stamp.Generation, memory.RoleNotPrimary
-	o.Admitted = a.lastState().Started           // R29: the switch compares this process with the others
+	o.Admitted = a.server.State().Started        // R29: the switch compares this process with the others
 	if err := a.remember(o.Memory); err != nil { // R13, R16
 		return api.AgentState{}, err
 	}
@@ -110,7 +111,7 @@ func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Reques
 	if err := a.promises.over(body.LeaseMS); err != nil { // R13: the preparation stays stored, but is not confirmed yet
 		return api.AgentState{}, err
 	}
-	s, err := a.ask(o.ctx)
+	s, err := a.server.Probe(o.ctx)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -131,7 +132,7 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 	if o.Prepared != o.Stamp.Generation {
 		return api.AgentState{}, api.Errorf(api.NotPrepared, "this agent was prepared for generation %d, not %d", o.Prepared, o.Stamp.Generation)
 	}
-	if err := a.admit(o.ctx, a.lastState()); err != nil { // R29: the candidate may have restarted
+	if err := a.admit(o.ctx, a.server.State()); err != nil { // R29: the candidate may have restarted
 		return api.AgentState{}, err
 	}
 	o.Admitted = a.memory.Get().Admitted
@@ -140,13 +141,13 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 	permit, remembered := a.rememberMeanwhile(o.Memory)
 	defer remembered()
 	if a.lease.Holds() != nil && !a.beating.Load() {
-		poke(a.hurry) // fetch the lease while replication stops
+		a.contact.Hurry() // fetch the lease while replication stops
 	}
 	if _, err := a.db.Promote(o.ctx, permit); err != nil { // R14: a hint; the lease decides
 		return api.AgentState{}, o.failed(err)
 	}
 	a.log.Info("promoted", "stamp", o.Stamp)
-	return a.answer(a.acted(promoted), nil), nil
+	return a.answer(a.server.Acted(promoted), nil), nil
 }
 
 // promoted applies a promotion to the cached state.
@@ -154,7 +155,7 @@ func promoted(s *mysql.State) { s.Reachable, s.ReadOnly, s.Replication = true, f
 
 // FollowDatasourceProcessor makes this server a replica of the new primary.
 func (a *Agent) FollowDatasourceProcessor(ctx context.Context, req *wire.Request, body api.FollowDatasourceRequest) (api.AgentState, error) {
-	source, err := sourceOf(body.Primary)
+	source, err := convert.Source(body.Primary)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -170,7 +171,7 @@ func (a *Agent) FollowDatasourceProcessor(ctx context.Context, req *wire.Request
 	disk, remembered := a.rememberMeanwhile(o.Memory) // replication stops concurrently: the first commit may be waiting for this replica
 	defer remembered()
 	source.Ready = disk.durable // R16, R20
-	if a.notYet(body.Acknowledge, a.lastState()) {
+	if a.notYet(body.Acknowledge, a.server.State()) {
 		err := api.Errorf(api.NotRecorded, "%s was a primary, and follows when the record names it", a.db.Address())
 		return api.AgentState{}, errors.Join(disk.durable(o.ctx), err)
 	}
@@ -179,11 +180,11 @@ func (a *Agent) FollowDatasourceProcessor(ctx context.Context, req *wire.Request
 		return api.AgentState{}, notDurable
 	}
 	if err != nil {
-		poke(a.look)
+		a.server.Recheck()
 		return api.AgentState{}, o.failed(err)
 	}
 	a.log.Info("following", "stamp", o.Stamp, "primary", body.Primary.Address)
-	return a.answer(a.acted(a.followed(result, source)), nil), nil
+	return a.answer(a.server.Acted(a.followed(result, source)), nil), nil
 }
 
 // followed applies the result of Follow to the cached state.
@@ -204,11 +205,11 @@ func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Reques
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	defer func() { err = a.unlessDead(ctx, err) }()
-	living, over := a.whileAlive(o.ctx)
+	defer func() { err = a.server.UnlessDead(ctx, err) }()
+	living, over := a.server.WhileAlive(o.ctx)
 	defer over()
 	o.ctx = living
-	s, err := a.ask(o.ctx)
+	s, err := a.server.Probe(o.ctx)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -223,12 +224,12 @@ func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Reques
 		return api.AgentState{}, err
 	}
 	// read_only=0 is not enough: a restarted server has semi-sync off, and would confirm commits that no replica has.
-	poke(a.hurry)
+	a.contact.Hurry()
 	if _, err := a.db.Promote(o.ctx, a.lease); err != nil { // R14
 		return api.AgentState{}, o.failed(err)
 	}
 	a.log.Info("writable again after a rollback", "stamp", o.Stamp)
-	return a.answer(a.acted(promoted), nil), nil
+	return a.answer(a.server.Acted(promoted), nil), nil
 }
 
 // WaitPositionProcessor waits until the candidate has exactly the fenced primary's transactions. The wait changes
@@ -248,12 +249,12 @@ func (a *Agent) WaitPositionProcessor(ctx context.Context, req *wire.Request, bo
 		return api.AgentState{}, err
 	}
 	if err := a.db.WaitPosition(ctx, body.GTID, milliseconds(body.TimeoutMS)); err != nil {
-		return api.AgentState{}, databaseError(err)
+		return api.AgentState{}, convert.Error(err)
 	}
-	poke(a.hurry) // the commit is next, and an answer after the commit carries the lease
+	a.contact.Hurry() // the commit is next, and an answer after the commit carries the lease
 	mine, err := a.db.Binlog(ctx, mysql.RoleSlave)
 	if err != nil {
-		return api.AgentState{}, databaseError(err)
+		return api.AgentState{}, convert.Error(err)
 	}
 	binlog, err := executed(mine)
 	if err == nil {
@@ -264,7 +265,7 @@ func (a *Agent) WaitPositionProcessor(ctx context.Context, req *wire.Request, bo
 	}
 	a.log.Info("caught up", "stamp", o.Stamp, "position", body.GTID)
 	a.standByAhead(o.Stamp)
-	return a.answer(a.lastState(), &binlog), nil
+	return a.answer(a.server.State(), &binlog), nil
 }
 
 // executed merges gtid_slave_pos into a position's state, because a clone's binary log lacks the cloned transactions.

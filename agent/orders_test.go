@@ -97,12 +97,12 @@ func TestOldPrimary(t *testing.T) {
 // what that did.
 func TestOvertaken(t *testing.T) {
 	r := newLeased(t, writable())
-	_, err := r.ask(t.Context())
+	_, err := r.server.Probe(t.Context())
 	ok(t, err)
 	slow := make(chan struct{})
 	r.db.set(func() { r.db.slow = slow })
 	looked := make(chan error, 1)
-	go func() { _, err := r.ask(context.Background()); looked <- err }()
+	go func() { _, err := r.server.Probe(context.Background()); looked <- err }()
 	eventually(t, "it looks", func() bool { return r.db.called("State") == 2 })
 	_, err = r.fence(2)
 	ok(t, err)

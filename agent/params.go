@@ -2,25 +2,12 @@ package agent
 
 import (
 	"fmt"
-	"net"
 	"strconv"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
-
-func sourceOf(d api.Datasource) (mysql.Source, error) {
-	host, text, err := net.SplitHostPort(d.Address)
-	if err != nil {
-		return mysql.Source{}, api.Errorf(api.BadRequest, "the primary's address %q: %v", d.Address, err)
-	}
-	port, err := strconv.ParseUint(text, 10, 16)
-	if err != nil || port == 0 {
-		return mysql.Source{}, api.Errorf(api.BadRequest, "the primary's address %q has no port", d.Address)
-	}
-	return mysql.Source{Host: host, Port: uint16(port)}, nil
-}
 
 // maxBound is the longest timeout that a request may set.
 const maxBound = 10 * time.Minute

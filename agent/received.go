@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -21,18 +22,18 @@ func hadBefore(was, m memory.Memory, r *mysql.Replication) string {
 // The level then follows again, and the primary checks the position. Otherwise a replica that needs a rebuild would
 // seem the best failover candidate.
 func (a *Agent) reconnect(ctx context.Context) error {
-	defer poke(a.look)
+	defer a.server.Recheck()
 	a.log.Info("connecting to the primary again: a reign began, and its history may be another", "had", a.memory.Get().Before)
 	_, err := a.db.StopReceiving(ctx)
-	return databaseError(err)
+	return convert.Error(err)
 }
 
 // inReign updates the memory's reign and high-water mark from a grant.
 func (a *Agent) inReign(m memory.Memory, grant api.Grant) memory.Memory {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	r := a.state.Replication
-	hears := a.state.Reachable && r != nil && r.Source() == grant.Primary.Address && r.IORunning == "Yes" && a.heardOf.ago() <= silence.Milliseconds()
+	r := a.server.State().Replication
+	hears := a.server.State().Reachable && r != nil && r.Source() == grant.Primary.Address && r.IORunning == "Yes" && a.server.Status().SourceHeardMS <= silence.Milliseconds()
 	m.Reign = grant.Reign
 	if grant.Primary.Address == m.Address {
 		m.Forgot = m.Forgot && !grant.Open // the primary has everything that its replicas received

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -99,18 +100,16 @@ func (a *Agent) enforce(ctx context.Context) {
 			return
 		case <-a.act:
 		}
-		a.mu.Lock()
-		grants, moment, reachable := a.grants, a.moment, a.state.Reachable
-		a.mu.Unlock()
-		if len(grants) == 0 {
-			a.setAlarm("") // no host group: nothing is asked of this server
+		word, reachable := a.contact.last(), a.server.State().Reachable
+		if len(word.grants) == 0 {
+			a.alarms.SetAlarm("") // no host group: nothing is asked of this server
 		}
-		for _, grant := range grants {
+		for _, grant := range word.grants {
 			if err := a.obey(ctx, grant, reachable, &wait); err != nil && ctx.Err() == nil {
 				a.log.Warn("what the keepers answer cannot be done now", "group", grant.HostGroup, "stamp", grant.Stamp, "error", err, "again_in", wait.pause)
 			}
 		}
-		a.keepSemiSync(ctx, grants, moment, &ackWait)
+		a.keepSemiSync(ctx, word.grants, word.moment, &ackWait)
 	}
 }
 
@@ -152,7 +151,7 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 			err = nil // the order takes over
 		}
 	}()
-	reachable = reachable && !a.replacing().suspended
+	reachable = reachable && !a.server.Status().Clone.Suspended
 	before := a.memory.Get().Before
 	m, ok, err := a.adopt(taken, grant)
 	if err == nil && reachable && a.memory.Get().Before != before && a.memory.Get().Before != "" {
@@ -162,10 +161,10 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 		wait.ended(err)
 		return err
 	}
-	seen := a.lastState()
+	seen := a.server.State()
 	v := compareWith(m, grant, seen)
 	if v.do != nothing { // the cached state may be stale
-		if seen, err = a.ask(taken); err != nil {
+		if seen, err = a.server.Probe(taken); err != nil {
 			return err
 		}
 		v = compareWith(m, grant, seen)
@@ -204,9 +203,9 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 		wait.ended(nil)
 		if !v.quiet {
 			if v.unfit {
-				a.setUnfit(v.alarm)
+				a.alarms.SetUnfit(v.alarm)
 			} else {
-				a.setAlarm(v.alarm)
+				a.alarms.SetAlarm(v.alarm)
 			}
 			if seen.Replication != nil {
 				a.lookAgain(taken, grant.Primary, seen) // an operator may have rebuilt the server and set up replication
@@ -231,7 +230,7 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok
 	mine := grant.Primary.Address == a.db.Address()
 	if mine {
 		if err := a.isMe(ctx, grant.Primary); errors.Is(err, &api.Error{Code: api.IdentityMismatch}) {
-			a.setAlarm(err.Error())
+			a.alarms.SetAlarm(err.Error())
 			return m, false, nil
 		}
 	}
@@ -245,9 +244,8 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok
 	case !mine:
 		m.Role, m.Lent, m.Acks = memory.RoleNotPrimary, 0, m.Acks || grant.Acknowledge && a.db.ManagesSemiSync() // R20: stored before acknowledging starts
 	}
-	a.mu.Lock()
-	m.ServerID, m.DataDir = cmp.Or(a.identity, m.ServerID), cmp.Or(a.state.DataDir, m.DataDir)
-	a.mu.Unlock()
+	now := a.server.Status()
+	m.ServerID, m.DataDir = cmp.Or(now.Identity, m.ServerID), cmp.Or(now.State.DataDir, m.DataDir)
 	if !m.StoppedAt(grant.Stamp) {
 		m.Stopped = 0
 	}
@@ -284,10 +282,10 @@ func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error
 	case follow:
 		var source mysql.Source
 		var result mysql.Following
-		if source, err = sourceOf(grant.Primary); err == nil {
+		if source, err = convert.Source(grant.Primary); err == nil {
 			source.Async = !grant.Acknowledge // R20
 			var unseen error
-			if source.Known, unseen = a.recognises(ctx, a.lastState().Replication, grant.Primary); unseen != nil {
+			if source.Known, unseen = a.recognises(ctx, a.server.State().Replication, grant.Primary); unseen != nil {
 				a.log.Debug("whether the source of before is the primary under another name is not known", "error", unseen)
 			}
 			result, err = a.followSafely(ctx, source)
@@ -295,7 +293,7 @@ func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error
 		now, wrong = a.followed(result, source), "this server does not follow "+primary
 		if errors.Is(err, mysql.ErrWaitingForAck) {
 			// R22: no replica will acknowledge an old primary's commits. Only killing the process ends them without an OK.
-			err = errors.Join(err, a.kill(ctx, "sessions wait for an acknowledgement that never comes"))
+			err = errors.Join(err, a.server.Kill(ctx, "sessions wait for an acknowledgement that never comes"))
 		}
 	}
 	late, _ := errors.AsType[*mysql.PositionTimeoutError](err)
@@ -305,20 +303,20 @@ func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error
 		a.log.Info("the replica applies what it has received before it follows: leave it alone", "primary", primary, "applied", late.Have, "of", late.Want)
 	case err != nil:
 		if alarm := wrong + ": " + because(err) + a.remedy(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
-			a.setUnfit(alarm)
+			a.alarms.SetUnfit(alarm)
 		} else {
-			a.setAlarm(alarm)
+			a.alarms.SetAlarm(alarm)
 		}
 	default:
-		a.acted(now)
-		a.setAlarm("")
-		a.log.Info("the server is what the keepers say", "role", roleOf(a.lastState()), "primary", primary, "stamp", grant.Stamp)
-		poke(a.look) // another action may be due
+		a.server.Acted(now)
+		a.alarms.SetAlarm("")
+		a.log.Info("the server is what the keepers say", "role", roleOf(a.server.State()), "primary", primary, "stamp", grant.Stamp)
+		a.server.Recheck() // another action may be due
 		if d == promote {
-			poke(a.hurry) // proxies without a lease wait for this heartbeat
+			a.contact.Hurry() // proxies without a lease wait for this heartbeat
 		}
 	}
-	return databaseError(err)
+	return convert.Error(err)
 }
 
 // because returns an error's cause, for an alarm that already names the operation.
@@ -352,4 +350,26 @@ func remedy(err error) string {
 		return "; its commits wait for replicas: fix the replicas, or kill the server"
 	}
 	return ""
+}
+
+// renewed judges a replica whose stored password or TLS settings are out of date, or that retries rarely
+// (MASTER_CONNECT_RETRY defaults to 60 s). If the agent can log in, replication is set up again.
+func (a *Agent) renewed(ctx context.Context, v verdict, primary api.Datasource) (verdict, error) {
+	v.do = nothing
+	if a.logins == nil {
+		return v, nil
+	}
+	err := a.logins.Reach(ctx, primary)
+	switch {
+	case err == nil:
+		a.log.Info("the primary lets this host in: setting replication up again", "primary", primary.Address, "why", v.alarm)
+		return verdict{do: follow}, nil
+	case errors.Is(err, mysql.ErrTLS): // the server's own error may be "Access denied"
+		a.alarms.SetAlarm("replication cannot be set up: " + mysql.Plain(err))
+	case errors.Is(err, mysql.ErrLogin):
+		a.alarms.SetAlarm(v.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
+	default:
+		a.alarms.SetAlarm(v.alarm)
+	}
+	return v, err
 }

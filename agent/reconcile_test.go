@@ -185,7 +185,7 @@ func TestAlarms(t *testing.T) {
 func TestBackoff(t *testing.T) {
 	r := newLeased(t, fenced())
 	r.db.fail["Follow"] = errors.New("no")
-	_, err := r.ask(t.Context())
+	_, err := r.server.Probe(t.Context())
 	ok(t, err)
 	wait := new(backoff)
 	for range 5 {
@@ -259,4 +259,34 @@ func TestOrderWaitsForAPromotion(t *testing.T) {
 	<-level
 	_, err = r.fence(2)
 	ok(t, err)
+}
+
+// TestRenewed: replication whose password was changed is set up again as soon as the agent has the new one.
+func TestRenewed(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		errno   uint
+		retry   int64
+		reach   error
+		did     []string
+		alarmed string
+	}{
+		{"the agent has the new password", 1045, 1, nil, []string{"Reach", "Follow"}, ""},
+		{"it has the old one as well", 1045, 1, fmt.Errorf("%w: no", mysql.ErrLogin), []string{"Reach"}, "the agents' password for it is refused as well"},
+		{"the source is away", 2003, 1, nil, nil, "source not reachable"},
+		{"the source is back, and the next try is far", 2003, 60, nil, []string{"Reach", "Follow"}, ""},
+		{"the source is away, and the next try is far", 2003, 60, errors.New("refused"), []string{"Reach"}, "source not reachable"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			state := replica()
+			state.Replication.IORunning, state.Replication.IOErrno, state.Replication.ConnectRetry = "Connecting", c.errno, c.retry
+			r := newLeased(t, state)
+			r.db.set(func() { r.db.fail["Reach"] = c.reach })
+			if err := r.hear(grant(stamp(1, api.StepIdle), 1, primary, true)); err != nil && c.reach == nil {
+				t.Error(err)
+			}
+			r.did(c.did...)
+			r.alarmed(c.alarmed)
+		})
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -57,12 +58,12 @@ func (a *Agent) lookAtStart(ctx context.Context, s mysql.State) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.restart.started, a.restart.atStart, a.restart.rewound, a.restart.ahead = s.Started, atStart, rewound, a.redo.MayBeAhead(s)
-	poke(a.hurry)
+	a.contact.Hurry()
 }
 
 // restartNow builds a heartbeat's request for an admission, or returns nil. The caller holds mu.
 func (a *Agent) restartNow() *api.Restart {
-	s, r := a.state, a.restart
+	s, r := a.server.State(), a.restart
 	if !s.Reachable || a.memory.Get().Admits(s) {
 		return nil
 	}
@@ -78,7 +79,7 @@ func (a *Agent) restartNow() *api.Restart {
 func (a *Agent) noteAdmission(m memory.Memory, grant api.Grant) memory.Memory {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	s := a.state
+	s := a.server.State()
 	_, forked := fork(m, s)
 	switch mine := grant.Primary.Address == m.Address; {
 	case !s.Reachable:
@@ -104,22 +105,22 @@ func (a *Agent) admit(ctx context.Context, s mysql.State) error {
 		return nil
 	}
 	a.mu.Lock()
-	grants, promised := a.grants, a.restart.promised
+	grants, promised := a.contact.Grants(), a.restart.promised
 	a.mu.Unlock()
 	switch {
 	case len(grants) > 0 && behind(grants[0]):
 		return api.Errorf(api.MayLoseWrites, "%s was restarted, and lacks what its replicas have received", a.db.Address())
 	case promised == s.Started:
 	case len(grants) == 0 || grants[0].Admission != nil && grants[0].Admission.Started != s.Started:
-		poke(a.hurry)
+		a.contact.Hurry()
 		return api.Errorf(api.NotReady, "%s was restarted, and the keepers have not compared it with its replicas yet", a.db.Address())
 	case grants[0].Admission != nil && grants[0].Admission.Skip:
 		if err := a.skipSequence(ctx, grants[0].Admission.Past); err != nil {
-			a.setAlarm("this server should be writable and is not: " + err.Error())
-			return databaseError(err)
+			a.alarms.SetAlarm("this server should be writable and is not: " + err.Error())
+			return convert.Error(err)
 		}
 	}
-	a.warn(warnRewound, "") // a single server opens with what it has
+	a.alarms.SetWarning(warnRewound, "") // a single server opens with what it has
 	m.Admitted, m.Forked, m.Fork = s.Started, false, ""
 	return a.remember(m)
 }
@@ -130,7 +131,7 @@ func (a *Agent) receivedNoMore(ctx context.Context, primary *api.Restart) error 
 	if err != nil || primary.Unread || primary.Rewound {
 		return api.Errorf(api.NoPromise, "the primary was restarted, and its position is not known")
 	}
-	if _, err := a.ask(ctx); err != nil {
+	if _, err := a.server.Probe(ctx); err != nil {
 		return err
 	}
 	a.mu.Lock()

@@ -19,7 +19,7 @@ func TestRestartNeedsAdmission(t *testing.T) {
 	hear := func(a *api.Admission) {
 		t.Helper()
 		open.Admission = a
-		r.grants = []api.Grant{open}
+		r.granted(open)
 		ok(t, r.hear(open))
 	}
 	hear(&api.Admission{})
@@ -71,20 +71,20 @@ func TestFailsafeComparesARestart(t *testing.T) {
 	ahead.has("0-1-8", "Yes")
 	startsAt := func(started int64, seq uint64) {
 		restarted.mu.Lock()
-		last := restarted.grants[0]
+		last := restarted.contact.Grants()[0]
 		last.Admission = &api.Admission{}
-		restarted.grants = []api.Grant{last}
+		restarted.granted(last)
 		restarted.Agent.restart = restart{started: started, atStart: mysql.GTIDPos{0: {Server: 1, Seq: seq}}}
 		restarted.mu.Unlock()
 		restarted.db.set(func() { restarted.db.state.Started, restarted.db.state.ReadOnly = started, true })
 	}
 	startsAt(1000, 5)
 	eventually(t, "failsafe ends", func() bool { return !g.holds() })
-	if !restarted.lastState().ReadOnly {
+	if !restarted.server.State().ReadOnly {
 		t.Error("the older copy is writable")
 	}
 	startsAt(2000, 8)
-	eventually(t, "the whole copy opens", func() bool { s := restarted.lastState(); return s.Started == 2000 && !s.ReadOnly })
+	eventually(t, "the whole copy opens", func() bool { s := restarted.server.State(); return s.Started == 2000 && !s.ReadOnly })
 }
 
 // R29: an old primary whose unsynced binary log lost its end may still have those rows, and must not apply them again.
@@ -95,7 +95,7 @@ func TestUnsyncedLogIsNotTrusted(t *testing.T) {
 		r := newLeased(t, state)
 		r.Agent.db = restartedAt{r.db, "0-7-9"}
 		r.redo = replication.Redo{Flushed: 500, Position: "0-7-4", Unsynced: !synced}
-		seen, err := r.ask(t.Context())
+		seen, err := r.server.Probe(t.Context())
 		ok(t, err)
 		r.lookAtStart(t.Context(), seen)
 		if got, err := r.sourceState(t.Context(), mysql.Source{}); err != nil || got != want {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,6 +37,7 @@ type rig struct {
 	dir  string
 	db   *database
 	call context.Context // of a keeper's connection
+	skew *atomic.Int64   // of the clock that measures hangs
 }
 
 func config(dir string, db Database) Config {
@@ -70,11 +72,12 @@ func reopen(t *testing.T, dir string, db *database, change ...func(*Config)) *ri
 	for _, f := range change {
 		f(&cfg)
 	}
-	a, err := Open(cfg)
+	skew := new(atomic.Int64)
+	a, err := open(cfg, func() time.Time { return time.Now().Add(time.Duration(skew.Load())) })
 	ok(t, err)
 	t.Cleanup(func() { _ = a.Close() }) // restart has closed it already
 	a.mature()
-	return &rig{Agent: a, t: t, dir: dir, db: db, call: asRole(t, api.RoleKeeper)}
+	return &rig{Agent: a, t: t, dir: dir, db: db, skew: skew, call: asRole(t, api.RoleKeeper)}
 }
 
 // mature makes a memory count as one that was there for long (R16).
@@ -179,9 +182,22 @@ func grant(s api.Stamp, committed uint64, address string, open bool) api.Grant {
 func (r *rig) hear(g api.Grant) error {
 	r.t.Helper()
 	r.renewLease(clock.Now(), api.HeartbeatAnswer{LeaseMS: clock.Longest.Milliseconds(), Grants: []api.Grant{g}})
-	_, err := r.ask(r.t.Context())
+	_, err := r.server.Probe(r.t.Context())
 	return r.obey(r.t.Context(), g, err == nil, new(backoff))
 }
+
+// later lets time pass for the checks of hangs, stalls and accounts.
+func (r *rig) later(d time.Duration) { r.skew.Add(int64(d)) }
+
+// told changes what the agent has heard from the keepers.
+func (r *rig) told(change func(*word)) {
+	r.contact.mu.Lock()
+	defer r.contact.mu.Unlock()
+	change(&r.contact.word)
+}
+
+// granted makes these the newest grants.
+func (r *rig) granted(grants ...api.Grant) { r.told(func(w *word) { w.grants = grants }) }
 
 // amend changes the memory.
 func (r *rig) amend(change func(*memory.Memory)) {

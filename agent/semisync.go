@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -14,50 +15,23 @@ import (
 )
 
 const (
-	// ackLook is the pause between checks of a server whose commits wait.
-	ackLook = 100 * time.Millisecond
 	// Commits count as stuck after ackStuck without any acknowledgement. The agent then sends extra heartbeats until
 	// ackUrgent.
 	ackStuck  = time.Second
 	ackUrgent = 10 * time.Second
 )
 
-// unacked tracks commits that wait for an acknowledgement. Under load some always wait, so only time without any
-// acknowledgement counts.
-type unacked struct {
-	since        time.Time // zero: no commit waits
-	acknowledged uint64
-}
-
-func (u *unacked) look(s mysql.SemiSync, now time.Time) {
-	switch {
-	case s.WaitSessions == 0 || !s.SourceActive:
-		u.since = time.Time{}
-	case u.since.IsZero() || s.Acknowledged != u.acknowledged:
-		u.since = now
-	}
-	u.acknowledged = s.Acknowledged
-}
-
-// waited returns how long commits have waited without progress, or 0.
-func (u *unacked) waited() time.Duration {
-	if u.since.IsZero() {
-		return 0
-	}
-	return max(time.Since(u.since), 1)
-}
-
 // semiSyncNow builds a heartbeat's semi-sync report. The caller holds mu.
-func (a *Agent) semiSyncNow() api.SemiSync {
-	s := a.state.SemiSync
-	now := api.SemiSync{Managed: a.db.ManagesSemiSync(), Known: a.state.Reachable, Acted: a.done, Replica: true}
+func (a *Agent) semiSyncNow(st health.Status) api.SemiSync {
+	s := st.State.SemiSync
+	now := api.SemiSync{Managed: a.db.ManagesSemiSync(), Known: st.State.Reachable, Acted: a.done, Replica: true}
 	switch {
-	case a.dead: // my.cnf and keepSemiSync turn semi-sync off at the next start
-		now.Known, now.Replica = true, a.memory.Get().Acks
-	case a.state.Reachable:
+	case st.Dead: // my.cnf and keepSemiSync turn semi-sync off at the next start
+		now.Known, now.Replica = true, st.Memory.Acks
+	case st.State.Reachable:
 		now.Source, now.Clients, now.Waiting = s.SourceEnabled && s.SourceActive, int(s.Clients), int(s.WaitSessions)
-		now.WaitMS, now.Absent = a.unacked.waited().Milliseconds(), a.lost.absent
-		now.Replica = a.memory.Get().Acks || s.ReplicaEnabled || s.ReplicaActive
+		now.WaitMS, now.Absent = st.Unacknowledged.Milliseconds(), a.lost.absent
+		now.Replica = st.Memory.Acks || s.ReplicaEnabled || s.ReplicaActive
 	}
 	return now
 }
@@ -82,16 +56,15 @@ func (a *Agent) setIsQuiet() bool { return a.failsafe.quiet() == 0 }
 // my.cnf may have enabled them.
 func (a *Agent) keepSemiSync(ctx context.Context, grants []api.Grant, moment api.Moment, wait *backoff) {
 	a.mu.Lock()
-	state, heard, done, dead := a.state, a.heard, a.done, a.dead
-	looked := a.seen
-	stuck := a.unacked.waited()
+	now := a.server.Status()
+	state, done, dead, looked, stuck := now.State, a.done, now.Dead, now.Probed, now.Unacknowledged
 	if dead { // a dead server has no waiting commits
 		stuck = 0
 	}
 	a.mu.Unlock()
 	a.sayStuck(stuck, state.SemiSync)
 	a.acknowledgeAgain(ctx, grants, state)
-	told := heard && moment != api.Moment{} && moment.Compare(done) >= 0
+	told := moment != api.Moment{} && moment.Compare(done) >= 0
 	if !state.Reachable && !(dead && told) || !a.db.ManagesSemiSync() && !told {
 		return
 	}
@@ -148,7 +121,7 @@ func (a *Agent) keepSemiSync(ctx context.Context, grants []api.Grant, moment api
 		a.done = moment
 		a.mu.Unlock()
 		if len(grants) > 0 && grants[0].ReplicaVersion > done.Index {
-			poke(a.hurry) // the keepers wait for this confirmation
+			a.contact.Hurry() // the keepers wait for this confirmation
 		}
 	}
 }
@@ -180,7 +153,7 @@ func (a *Agent) acknowledge(ctx context.Context, want bool, s mysql.State, dead 
 		if err := a.db.SemiSyncReplica(ctx, true); err != nil {
 			return false, err
 		}
-		a.acted(func(s *mysql.State) { s.SemiSync.ReplicaEnabled, s.SemiSync.ReplicaActive = true, true })
+		a.server.Acted(func(s *mysql.State) { s.SemiSync.ReplicaEnabled, s.SemiSync.ReplicaActive = true, true })
 		a.log.Info("acknowledges what it receives", "datasource", a.db.Address())
 		return true, nil
 	}
@@ -188,7 +161,7 @@ func (a *Agent) acknowledge(ctx context.Context, want bool, s mysql.State, dead 
 		if err := a.db.SemiSyncReplica(ctx, false); err != nil {
 			return false, err
 		}
-		a.acted(func(s *mysql.State) { s.SemiSync.ReplicaEnabled, s.SemiSync.ReplicaActive = false, false })
+		a.server.Acted(func(s *mysql.State) { s.SemiSync.ReplicaEnabled, s.SemiSync.ReplicaActive = false, false })
 		a.log.Info("acknowledges nothing: the record does not name it", "datasource", a.db.Address())
 	}
 	if !m.Acks {
@@ -212,17 +185,14 @@ func (a *Agent) await(ctx context.Context, grant api.Grant, s mysql.State, looke
 		if err := a.db.SemiSyncSource(ctx, false); err != nil {
 			return false, err
 		}
-		a.acted(func(s *mysql.State) {
-			s.SemiSync.SourceEnabled, s.SemiSync.SourceActive, s.SemiSync.WaitSessions = false, false, 0
-			a.unacked.since = time.Time{}
-		})
+		a.server.StoppedWaiting()
 	case !grant.Degraded && (!s.SemiSync.SourceEnabled || !sound):
 		if err := a.db.SemiSyncSource(ctx, true); err != nil {
 			return false, err
 		}
-		a.acted(func(s *mysql.State) { s.SemiSync = s.SemiSync.SourceOn() })
+		a.server.Acted(func(s *mysql.State) { s.SemiSync = s.SemiSync.SourceOn() })
 		a.log.Info("semi-sync is on", "group", grant.HostGroup, "was_on", s.SemiSync.SourceEnabled, "why", why)
-		poke(a.look) // only the server knows whether commits wait
+		a.server.Recheck() // only the server knows whether commits wait
 	}
 	if !looked {
 		return true, nil // only a queried state changes the alarm
@@ -231,23 +201,23 @@ func (a *Agent) await(ctx context.Context, grant api.Grant, s mysql.State, looke
 	if !grant.Degraded && s.SemiSync.SourceEnabled && sound && !s.SemiSync.SourceActive {
 		text = "semi-sync has turned itself off: writes are acknowledged that nobody else has; look at rpl_semi_sync_master_timeout and rpl_semi_sync_master_wait_no_slave"
 	}
-	a.warn(warnUnsynced, text)
+	a.alarms.SetWarning(warnUnsynced, text)
 	return true, nil
 }
 
 // sayStuck raises or clears the alarm for unacknowledged commits, and reports it to the keepers at once.
 func (a *Agent) sayStuck(waited time.Duration, s mysql.SemiSync) {
 	if waited < ackStuck {
-		a.warn(warnUnacked, "")
+		a.alarms.SetWarning(warnUnacked, "")
 		return
 	}
 	why := fmt.Sprintf("%d replicas that acknowledge are connected, and none answers", s.Clients)
 	if s.Clients == 0 {
 		why = "no replica that acknowledges is connected"
 	}
-	a.warn(warnUnacked, "commits wait for an acknowledgement: "+why)
+	a.alarms.SetWarning(warnUnacked, "commits wait for an acknowledgement: "+why)
 	if waited < ackUrgent {
-		poke(a.hurry)
+		a.contact.Hurry()
 	}
 }
 
@@ -257,3 +227,10 @@ func (a *Agent) sayStuck(waited time.Duration, s mysql.SemiSync) {
 func (a *Agent) notYet(named bool, s mysql.State) bool {
 	return !named && s.Replication == nil && a.db.ManagesSemiSync()
 }
+
+const (
+	warnUnacked   = "unacknowledged"
+	warnUnsynced  = "unsynced"
+	warnRewound   = "rewound"
+	warnStrangers = "strangers"
+)

@@ -20,10 +20,7 @@ func replicaSays(acknowledge bool) api.Grant {
 // keep is one look at what the record says of semi-sync, at that moment.
 func (r *rig) keep(index uint64, grants ...api.Grant) {
 	r.t.Helper()
-	r.mu.Lock()
-	r.heard = index > 0
-	r.mu.Unlock()
-	if _, err := r.ask(r.t.Context()); err != nil {
+	if _, err := r.server.Probe(r.t.Context()); err != nil {
 		r.t.Log(err)
 	}
 	for _, g := range grants {
@@ -191,29 +188,6 @@ func TestPrimarySetIsDurable(t *testing.T) {
 	r = r.restart()
 	if beat := r.heartbeat(1); beat.ReplicaVersion != 9 || len(beat.ReplicaSet) != 2 {
 		t.Errorf("after a restart: %v of version %d", beat.ReplicaSet, beat.ReplicaVersion)
-	}
-}
-
-// TestUnacked: commits that wait are stuck only if none is acknowledged meanwhile.
-func TestUnacked(t *testing.T) {
-	var u unacked
-	now := time.Now()
-	at := func(ago time.Duration, waiting, acknowledged uint64) {
-		u.look(mysql.SemiSync{SourceActive: true, WaitSessions: waiting, Acknowledged: acknowledged}, now.Add(-ago))
-	}
-	at(5*time.Second, 3, 10)
-	at(3*time.Second, 3, 11) // under load some always wait
-	if w := u.waited(); w < 3*time.Second || w > 5*time.Second {
-		t.Errorf("waited %v", w)
-	}
-	at(time.Second, 0, 11)
-	if w := u.waited(); w != 0 {
-		t.Errorf("none waits, for %v", w)
-	}
-	at(0, 1, 11)
-	u.look(mysql.SemiSync{WaitSessions: 1, Acknowledged: 11}, now)
-	if w := u.waited(); w != 0 {
-		t.Errorf("semi-sync is off, and they wait for %v", w)
 	}
 }
 

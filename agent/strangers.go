@@ -19,7 +19,7 @@ func (a *Agent) watchStrangers(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(a.beatInterval()):
+		case <-time.After(a.contact.Interval()):
 			a.lookForStrangers(ctx, db)
 		}
 	}
@@ -27,14 +27,14 @@ func (a *Agent) watchStrangers(ctx context.Context) {
 
 func (a *Agent) lookForStrangers(ctx context.Context, db sessionLister) {
 	a.mu.Lock()
-	grants, state, m := a.grants, a.state, a.memory.Get()
+	grants, state, m := a.contact.Grants(), a.server.State(), a.memory.Get()
 	a.mu.Unlock()
 	switch {
 	case len(grants) == 0 || len(grants[0].Members) == 0:
 		return // the record is unknown
 	case grants[0].Primary.Address != a.db.Address() || len(grants[0].Members) == 1:
 		a.strangers.Forget()
-		a.warn(warnStrangers, "")
+		a.alarms.SetWarning(warnStrangers, "")
 		return
 	case !state.Reachable || !m.Admits(state):
 		return
@@ -42,13 +42,13 @@ func (a *Agent) lookForStrangers(ctx context.Context, db sessionLister) {
 	appeared, err := a.strangers.Look(ctx, db.Readers, grants[0])
 	switch {
 	case appeared:
-		poke(a.hurry)
+		a.contact.Hurry()
 	case mysql.Answered(err):
-		a.warn(warnStrangers, "cannot check which replicas acknowledge writes: "+err.Error()+"; grant the agent's account what `zeroagent init --print-sql` prints")
+		a.alarms.SetWarning(warnStrangers, "cannot check which replicas acknowledge writes: "+err.Error()+"; grant the agent's account what `zeroagent init --print-sql` prints")
 	case err != nil: // a server that does not answer has its own alarm
 		a.log.Debug("which replicas acknowledge writes is not known", "error", err)
 	}
 	if err == nil {
-		a.warn(warnStrangers, "")
+		a.alarms.SetWarning(warnStrangers, "")
 	}
 }

@@ -26,7 +26,7 @@ var (
 		"agent":                regexp.MustCompile(`^alarm$`),
 	}
 	// alarmSetters are the agent's methods that raise an alarm.
-	alarmSetters = []string{"warn", "SetWarning", "setAlarm", "setUnfit"}
+	alarmSetters = []string{"SetWarning", "SetAlarm", "SetUnfit"}
 )
 
 // wording returns the text of a string expression, with "…" for each part that varies.
@@ -145,8 +145,8 @@ func TestRunbookCanFail(t *testing.T) {
 		{name: "only a comment", files: with(row, "agent", "// proxy … is on fire"), want: "does not print"},
 		{name: "keeper", files: with("", "cluster/keeper/fleet", problem), want: missing},
 		{name: "zeroctl", files: with("", "cli/ctl", `func troubles() { use("proxy " + id + " is on fire") }`), want: missing},
-		{name: "alarm", files: with("", "agent", `func f() { a.warn(x, "proxy %s is on fire") }`), want: missing},
-		{name: "alarm in a variable", files: with("", "agent", `func f() { s := "proxy %s is on fire"; a.setAlarm(s) }`), want: missing},
+		{name: "alarm", files: with("", "agent", `func f() { a.SetWarning(x, "proxy %s is on fire") }`), want: missing},
+		{name: "alarm in a variable", files: with("", "agent", `func f() { s := "proxy %s is on fire"; a.SetAlarm(s) }`), want: missing},
 		{name: "alarm in a verdict", files: with("", "agent", `func f() { use(verdict{alarm: "proxy %s is on fire"}) }`), want: missing},
 		{name: "log line", files: with("", "agent", `func f() { a.log.Warn("proxy %s is on fire") }`)},
 	})

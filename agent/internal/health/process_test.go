@@ -1,4 +1,4 @@
-package agent
+package health
 
 import (
 	"context"
@@ -6,12 +6,14 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 // processless is a server whose process cannot be found.
 type processless struct {
-	*database
+	Database
 	cause syscall.Errno
 }
 
@@ -21,13 +23,14 @@ func (p processless) Attach(context.Context, string) (mysql.Process, error) {
 
 func TestDyingServerRaisesNoKillAlarm(t *testing.T) {
 	for _, cause := range []syscall.Errno{syscall.ENOENT, syscall.ESRCH, syscall.ECONNREFUSED} {
-		r := newLeased(t, fenced())
-		r.Agent.db = processless{r.db, cause}
+		alarms := NewAlarms(own, hclog.NewNullLogger())
+		s := New(Config{Database: processless{cause: cause}, Alarms: alarms})
+		s.state.DataDir = "/data"
 		for _, answers := range []bool{true, false, true} {
-			r.attach(t.Context(), fenced(), answers)
-			r.alarmed("")
+			s.attach(t.Context(), s.state, answers)
+			wantAlarm(t, alarms, "")
 		}
-		r.attach(t.Context(), fenced(), true)
-		r.alarmed("cannot kill")
+		s.attach(t.Context(), s.state, true)
+		wantAlarm(t, alarms, "cannot kill")
 	}
 }

@@ -1,4 +1,4 @@
-package agent
+package convert
 
 import (
 	"errors"
@@ -52,8 +52,8 @@ var databaseErrors = []struct {
 	{mysql.ErrLogin, api.SetDatabase},
 }
 
-// databaseError gives an error of the database its code.
-func databaseError(err error) error {
+// Error gives an error of the database its code.
+func Error(err error) error {
 	if err == nil {
 		return nil
 	}

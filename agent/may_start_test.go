@@ -10,52 +10,54 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// TestMayStart: a server that died is started when it is decided what it is.
-func TestMayStart(t *testing.T) {
-	idle := stamp(2, api.StepIdle)
+// TestMayRestart: a server that died is started when it is decided what it is.
+func TestMayRestart(t *testing.T) {
+	now := time.Now()
 	for _, test := range []struct {
 		name  string
-		is    func(r *rig)
+		is    func(w *word, s *health.Status)
 		wants string // in the reason; empty: it may
 	}{
-		{"it runs", func(r *rig) { r.dead = false; r.db.set(func() { r.db.dead = false }) }, ""},
-		{"the role is lost", func(r *rig) { r.amend(func(m *memory.Memory) { m.Role = memory.RoleNotPrimary }); r.heard = false }, ""},
-		{"no keeper was heard", func(r *rig) { r.heard = false }, "no keeper has answered"},
-		{"none since the death", func(r *rig) { r.answered = r.diedAt.Add(-time.Millisecond) }, "no keeper has answered"},
-		{"none now", func(r *rig) { r.answered = time.Now().Add(-2 * silence) }, "no keeper has answered"},
-		{"it died a moment ago", func(r *rig) { r.diedAt = time.Now().Add(-time.Millisecond); r.answered = time.Now() }, "may take another"},
-		{"keepers came back a moment ago", func(r *rig) { r.contact = time.Now() }, "may take another"},
-		{"a switch is open", func(r *rig) {
-			r.amend(func(m *memory.Memory) { m.Stamp = stamp(3, api.StepRequested) })
-			r.grants = []api.Grant{{}}
+		{"the role is lost", func(w *word, s *health.Status) { s.Memory.Role, w.heard = memory.RoleNotPrimary, false }, ""},
+		{"no keeper was heard", func(w *word, _ *health.Status) { w.heard = false }, "no keeper has answered"},
+		{"none since the death", func(w *word, s *health.Status) { w.answered = s.DiedAt.Add(-time.Millisecond) }, "no keeper has answered"},
+		{"none now", func(w *word, _ *health.Status) { w.answered = now.Add(-2 * silence) }, "no keeper has answered"},
+		{"it died a moment ago", func(_ *word, s *health.Status) { s.DiedAt = now.Add(-time.Millisecond) }, "may take another"},
+		{"keepers came back a moment ago", func(w *word, _ *health.Status) { w.since = now }, "may take another"},
+		{"a switch is open", func(w *word, s *health.Status) {
+			s.Memory.Stamp, w.grants = stamp(3, api.StepRequested), []api.Grant{{}}
 		}, "a switch is open"},
-		{"fenced, and not committed", func(r *rig) {
-			r.amend(func(m *memory.Memory) { m.Role, m.Lent, m.Stamp = memory.RoleNotPrimary, 3, stamp(3, api.StepFencing) })
-			r.grants = []api.Grant{{}}
+		{"fenced, and not committed", func(w *word, s *health.Status) {
+			s.Memory, w.grants = memory.Memory{Role: memory.RoleNotPrimary, Lent: 3, Stamp: stamp(3, api.StepFencing)}, []api.Grant{{}}
 		}, "a switch is open"},
-		{"nobody took its place", func(*rig) {}, ""},
-		{"and nothing is said of the group", func(r *rig) { r.amend(func(m *memory.Memory) { m.Stamp = stamp(3, api.StepRollingBack) }) }, ""},
+		{"nobody took its place", func(*word, *health.Status) {}, ""},
+		{"and nothing is said of the group", func(_ *word, s *health.Status) { s.Memory.Stamp = stamp(3, api.StepRollingBack) }, ""},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			r := newRig(t, writable())
-			close(r.looked)
-			r.db.set(r.db.die)
-			r.dead, r.heard, r.answered, r.diedAt, r.contact = true, true, time.Now(), time.Now().Add(-time.Minute), time.Now().Add(-time.Hour)
-			r.amend(func(m *memory.Memory) { m.Role, m.Stamp = memory.RolePrimary, idle })
-			test.is(r)
-			err := r.MayStart(t.Context())
-			if text := fmt.Sprint(err); (err == nil) != (test.wants == "") || !strings.Contains(text, test.wants) {
-				t.Errorf("%v, want %q", err, test.wants)
-			}
-		})
+		keepers := word{heard: true, answered: now, since: now.Add(-time.Hour)}
+		server := health.Status{DiedAt: now.Add(-time.Minute), Memory: memory.Memory{Role: memory.RolePrimary, Stamp: stamp(2, api.StepIdle)}}
+		test.is(&keepers, &server)
+		if err := mayRestart(keepers, server, now); (err == nil) != (test.wants == "") || !strings.Contains(fmt.Sprint(err), test.wants) {
+			t.Errorf("%s: %v, want %q", test.name, err, test.wants)
+		}
 	}
-	if err := newRig(t, writable()).MayStart(t.Context()); err == nil {
-		t.Error("it may be started before the agent has looked")
+}
+
+func TestMayStart(t *testing.T) {
+	r := newRig(t, writable())
+	if r.MayStart(t.Context()) == nil {
+		t.Error("the server may start before the agent has looked")
+	}
+	r.server.Check(t.Context())
+	ok(t, r.MayStart(t.Context())) // it runs
+	r.db.set(r.db.die)
+	if r.MayStart(t.Context()) == nil {
+		t.Error("a dead server may start before a keeper has answered")
 	}
 }
 
@@ -84,7 +86,8 @@ func TestAgainAsReplica(t *testing.T) {
 			_, _, err := r.adopt(r.call, grant(stamp(1, api.StepIdle), 1, own, true))
 			ok(t, err)
 			if test.dead {
-				r.died()
+				r.db.set(r.db.die)
+				r.server.CheckDead(t.Context())
 			}
 			r.db.set(func() { r.db.fail["Kill"] = test.fail })
 			for range 2 { // told twice, done once

@@ -1,4 +1,4 @@
-package agent
+package health
 
 import (
 	"fmt"
@@ -96,16 +96,16 @@ func (s *standstill) alarm() string {
 	return "commits stand still: the server's disk does not write. Look at the disk and the kernel's log; or let a replica take over: zeroctl switch start --failover"
 }
 
-// sayStandstill raises or clears the alarm for stalled commits.
-func (a *Agent) sayStandstill() {
-	a.mu.Lock()
+// checkStandstill raises or clears the alarm for stalled commits.
+func (s *Server) checkStandstill() {
+	s.mu.Lock()
 	text := ""
-	if a.dead {
-		a.still = standstill{}
+	if s.dead {
+		s.still = standstill{}
 	}
-	if a.still.duration(time.Now()) >= hangsAfter {
-		text = a.still.alarm()
+	if s.still.duration(s.cfg.Now()) >= hangsAfter {
+		text = s.still.alarm()
 	}
-	a.mu.Unlock()
-	a.warn(warnStill, text)
+	s.mu.Unlock()
+	s.alarms.SetWarning(topicStandstill, text)
 }

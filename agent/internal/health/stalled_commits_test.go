@@ -1,12 +1,10 @@
-package agent
+package health
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/transport/api"
 )
 
 func TestStandstill(t *testing.T) {
@@ -51,34 +49,6 @@ func TestStandstill(t *testing.T) {
 			if d := s.duration(now.Add(time.Minute)); d != 0 {
 				t.Errorf("after a pause of this agent: %v", d)
 			}
-		})
-	}
-}
-
-// TestStandstillIsReported: the alarm names the session in the way; only what a lock does
-// not explain is told to the keepers, and lets a failover's fence kill at once.
-func TestStandstillIsReported(t *testing.T) {
-	for on, says := range map[string]string{mysql.WaitsForLock: "session 6 of backup", mysql.WaitsForRoom: "Make room there", mysql.WaitsForDisk: "does not write"} {
-		t.Run(on, func(t *testing.T) {
-			k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
-			state := fenced()
-			state.Commits = &mysql.Commits{List: []mysql.Commit{{Query: 1, For: on, Measured: true}}, Blockers: "session 6 of backup"}
-			r := newRig(t, state)
-			r.run(k)
-			looks := r.db.called("State")
-			eventually(t, "it was looked at", func() bool { return r.db.called("State") > looks+2*muteLooks })
-			if alarm := k.last().Alarm; alarm != "" {
-				t.Errorf("an alarm after a moment: %s", alarm)
-			}
-			r.mu.Lock()
-			r.still.since, r.still.worked = r.still.since.Add(-2*hangsAfter), r.still.worked.Add(-2*hangsAfter) // so long ago
-			r.mu.Unlock()
-			eventually(t, "a person is told", func() bool { return strings.Contains(k.last().Alarm, says) })
-			if told := k.last().StalledMS > 0; told != (on != mysql.WaitsForLock) || r.hangs() != told {
-				t.Errorf("told the keepers: %d ms; the fence does not wait: %v", k.last().StalledMS, r.hangs())
-			}
-			r.db.set(func() { r.db.state.Commits = &mysql.Commits{} })
-			eventually(t, "the alarm is over", func() bool { return k.last().Alarm == "" && k.last().StalledMS == 0 })
 		})
 	}
 }

@@ -1,4 +1,4 @@
-package agent
+package health
 
 import (
 	"context"
@@ -48,49 +48,35 @@ func (m *muteness) duration(now time.Time) time.Duration {
 	return now.Sub(m.since)
 }
 
-// listen records whether the server answered the query that returned err. A refusal counts as an answer, and so does a
+// checkHung records whether the server answered the query that returned err. A refusal counts as an answer, and so does a
 // busy server's greeting.
-func (a *Agent) listen(ctx context.Context, err error) {
-	began := time.Now()
+func (s *Server) checkHung(ctx context.Context, err error) {
+	began := s.cfg.Now()
 	answered := err == nil || mysql.Answered(err)
-	if !answered && !a.isDead() {
+	if !answered && !s.Dead() {
 		bounded, cancel := context.WithTimeout(ctx, greetTimeout)
-		answered = a.db.Greets(bounded) == nil
+		answered = s.db.Greets(bounded) == nil
 		cancel()
 	}
 	if ctx.Err() != nil {
 		return
 	}
-	a.mu.Lock()
-	a.mute.look(began, answered || a.dead)
-	hung := a.hungFor()
-	a.mu.Unlock()
-	if hung > 0 {
-		if hung >= hangsAfter {
-			a.warn(warnHung, fmt.Sprintf("the server hangs: its process %d is there and answers nothing, not even a new connection", a.processID()))
-		}
-		return
+	s.mu.Lock()
+	s.mute.look(began, answered || s.dead)
+	hung, pid := s.hungFor(), s.pid
+	s.mu.Unlock()
+	switch {
+	case hung == 0:
+		s.alarms.SetWarning(topicHung, "")
+	case hung >= hangsAfter:
+		s.alarms.SetWarning(topicHung, fmt.Sprintf("the server hangs: its process %d is there and answers nothing, not even a new connection", pid))
 	}
-	a.warn(warnHung, "")
-}
-
-func (a *Agent) processID() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.pid
 }
 
 // hungFor returns how long a live server process has been silent, or 0. The caller holds mu.
-func (a *Agent) hungFor() time.Duration {
-	if a.dead || a.pid == 0 {
+func (s *Server) hungFor() time.Duration {
+	if s.dead || s.pid == 0 {
 		return 0
 	}
-	return a.mute.duration(time.Now())
-}
-
-// hangs reports whether a fence would wait in vain, because the server is silent or its commits are stalled.
-func (a *Agent) hangs() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return max(a.hungFor(), a.still.broken(time.Now())) >= hangsAfter
+	return s.mute.duration(s.cfg.Now())
 }

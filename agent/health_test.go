@@ -1,0 +1,186 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const (
+	// hang is long enough for a silent server to be killed, and too short to seem a pause of the agent.
+	hang = 6 * time.Second
+	// muteLooks is how many failed checks make a server count as silent.
+	muteLooks = 3
+)
+
+// TestHungServerIsReported: one that answers nothing is said to hang, and is killed
+// at once when it has to be fenced. One that answers anything is not.
+func TestHungServerIsReported(t *testing.T) {
+	for _, test := range []struct {
+		name  string
+		state error // what asking it brings
+		greet error
+		want  bool
+	}{
+		{"not even a greeting", mysql.ErrUnreachable, errors.New("i/o timeout"), true},
+		{"it greets: overloaded", mysql.ErrUnreachable, nil, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
+			r := newRig(t, fenced())
+			r.run(k)
+			eventually(t, "it is writable", func() bool { return !r.db.readOnly() })
+			r.db.set(func() { r.db.fail["State"], r.db.fail["Greets"] = test.state, test.greet })
+			looks := r.db.called("State")
+			eventually(t, "it was looked at", func() bool { return r.db.called("State") > looks+2*muteLooks })
+			if got := k.last().HungMS > 0; got != test.want {
+				t.Errorf("reported as hung: %v, want %v (%d ms)", got, test.want, k.last().HungMS)
+			}
+			if k.last().Dead {
+				t.Error("it is reported as dead")
+			}
+			if !test.want {
+				return
+			}
+			r.later(hang)
+			eventually(t, "a person is told", func() bool { return strings.Contains(k.last().Alarm, "the server hangs") })
+			answer, err := r.give(stamp(2, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: me(), BoundMS: 20_000, Kill: true})
+			if err != nil || !answer.Dead || r.db.called("Kill") != 1 || r.db.called("Fence") != 0 {
+				t.Errorf("fenced: %+v, %v; killed %d times, fenced %d times", answer, err, r.db.called("Kill"), r.db.called("Fence"))
+			}
+			if alarm := k.last().Alarm; r.db.called("Kill") == 1 {
+				eventually(t, "the alarm is over ("+alarm+")", func() bool { return !strings.Contains(k.last().Alarm, "the server hangs") })
+			}
+		})
+	}
+}
+
+// TestBypassIsReported: accounts that read_only does not stop are an alarm, also
+// when nobody wants to switch (R26).
+func TestBypassIsReported(t *testing.T) {
+	k := &keeper{}
+	r := newRig(t, replica())
+	r.db.bypass = []string{"'batch'@'%'", "'b'@'%'", "'c'@'%'", "'d'@'%'", "'e'@'%'", "'f'@'%'"}
+	r.run(k)
+	eventually(t, "a person is told", func() bool { return strings.Contains(k.last().Alarm, "read_only does not stop 'batch'@'%'") })
+	if alarm := k.last().Alarm; !strings.Contains(alarm, ", …") || strings.Contains(alarm, "'f'") {
+		t.Errorf("six accounts: %s", alarm)
+	}
+	if k.last().Unfit != "" {
+		t.Errorf("it cannot become the primary: %s", k.last().Unfit)
+	}
+	looks := r.db.called("State")
+	eventually(t, "some looks", func() bool { return r.db.called("State") > looks+5 })
+	if n := r.db.called("Bypass"); n != 1 {
+		t.Errorf("the accounts were read %d times", n)
+	}
+	r.db.set(func() { r.db.bypass = nil })
+	r.later(time.Minute)
+	eventually(t, "the alarm is over", func() bool { return k.last().Alarm == "" })
+}
+
+// TestStandstillIsReported: the alarm names the session in the way; only what a lock does
+// not explain is told to the keepers, and lets a failover's fence kill at once.
+func TestStandstillIsReported(t *testing.T) {
+	for on, says := range map[string]string{mysql.WaitsForLock: "session 6 of backup", mysql.WaitsForRoom: "Make room there", mysql.WaitsForDisk: "does not write"} {
+		t.Run(on, func(t *testing.T) {
+			k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
+			state := fenced()
+			state.Commits = &mysql.Commits{List: []mysql.Commit{{Query: 1, For: on, Measured: true}}, Blockers: "session 6 of backup"}
+			r := newRig(t, state)
+			r.run(k)
+			looks := r.db.called("State")
+			eventually(t, "it was looked at", func() bool { return r.db.called("State") > looks+2*muteLooks })
+			if alarm := k.last().Alarm; alarm != "" {
+				t.Errorf("an alarm after a moment: %s", alarm)
+			}
+			r.later(hang)
+			eventually(t, "a person is told", func() bool { return strings.Contains(k.last().Alarm, says) })
+			if told := k.last().StalledMS > 0; told != (on != mysql.WaitsForLock) || r.server.Status().Unfenceable() != told {
+				t.Errorf("told the keepers: %d ms; the fence does not wait: %v", k.last().StalledMS, r.server.Status().Unfenceable())
+			}
+			r.db.set(func() { r.db.state.Commits = &mysql.Commits{} })
+			eventually(t, "the alarm is over", func() bool { return k.last().Alarm == "" && k.last().StalledMS == 0 })
+		})
+	}
+}
+
+// TestUnsupportedServerTakesNoGrant: the keepers name the server as primary. Its agent says why it stays out, reports
+// neither a death nor a hang, and takes the role once a supported server answers.
+func TestUnsupportedServerTakesNoGrant(t *testing.T) {
+	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
+	r := newRig(t, fenced())
+	foreign := fmt.Errorf("%w: mysql 8.4.2", mysql.ErrUnsupported)
+	r.db.fail["State"], r.db.fail["SetReadOnly"] = foreign, foreign
+	r.db.dead = true // a supported server ran here before
+	r.server.CheckDead(t.Context())
+	r.db.dead = false
+	r.run(k)
+	eventually(t, "the keepers have answered", func() bool { return k.count() > 2 })
+	r.db.set(func() { r.db.fail["State"], r.db.fail["Greets"] = mysql.ErrUnreachable, mysql.ErrUnreachable })
+	looks := r.db.called("State")
+	eventually(t, "it has been silent for some checks", func() bool { return r.db.called("State") > looks+2*muteLooks })
+	b := k.last()
+	if !b.MySQL.Unsupported || b.Dead || b.HungMS != 0 || !strings.Contains(b.Alarm, "mysql 8.4.2") || b.Unfit == "" {
+		t.Errorf("heartbeat: %+v", b)
+	}
+	if m := r.memory.Get(); m.Role != "" || r.lease.Holds() == nil || r.db.called("Kill") != 0 {
+		t.Errorf("role %q, lease %v, %d kills", m.Role, r.lease.Holds(), r.db.called("Kill"))
+	}
+	r.db.set(func() { clear(r.db.fail) })
+	eventually(t, "a supported server is made writable", func() bool { return !r.db.readOnly() && !k.last().MySQL.Unsupported })
+}
+
+// TestUnsupportedServerIsNotKilledLater: the next agent process cannot ask a server that hangs what it is.
+func TestUnsupportedServerIsNotKilledLater(t *testing.T) {
+	r := newLeased(t, fenced())
+	ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)))
+	r.db.set(func() { r.db.fail["State"] = mysql.ErrUnsupported })
+	if r.server.Check(t.Context()); !r.server.Status().Unsupported {
+		t.Fatal("the server counts as supported")
+	}
+	r.db.set(func() { r.db.hang["SetReadOnly"] = true })
+	ok(t, r.Close())
+	k := new(keeper)
+	reopen(t, r.dir, r.db).run(k)
+	eventually(t, "the fence has missed its deadline", func() bool { return k.count() > 0 })
+	if r.db.called("Kill") != 0 {
+		t.Error("the server was killed")
+	}
+}
+
+// TestRestoreOfADeadServer: the order to re-open a server that is dead, or dies under
+// it, is refused at once, and finally.
+func TestRestoreOfADeadServer(t *testing.T) {
+	for _, test := range []struct {
+		name  string
+		under bool // it dies while it is being made writable
+	}{{"dead before", false}, {"dies under it", true}} {
+		t.Run(test.name, func(t *testing.T) {
+			r := newLeased(t, fenced())
+			_, err := r.fence(1)
+			ok(t, err)
+			if test.under {
+				r.db.set(func() { r.db.hang["Promote"] = true })
+			} else {
+				r.db.set(r.db.die)
+			}
+			began := time.Now()
+			refusal := make(chan error, 1)
+			go func() { _, err := r.restore(1); refusal <- err }()
+			if test.under {
+				eventually(t, "it is being made writable", func() bool { return r.db.called("Promote") == 1 })
+				r.db.set(r.db.die)
+			}
+			refused(t, <-refusal, api.ServerDead)
+			if took := time.Since(began); took > 3*time.Second {
+				t.Errorf("took %s", took)
+			}
+		})
+	}
+}

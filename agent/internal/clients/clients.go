@@ -1,0 +1,153 @@
+package clients
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// viewEvery is how often the agent reads the client view and retries enabling events.
+const viewEvery = 5 * time.Second
+
+// eventsAgain is the pause before events are enabled on a server that was still read-only.
+const eventsAgain = 200 * time.Millisecond
+
+const topicEvents = "events"
+
+// Database is a database that says what its clients depend on.
+type Database interface {
+	Address() string
+	// ClientView reads the settings, filters and events that clients depend on.
+	ClientView(ctx context.Context) (api.ClientView, error)
+	// WakeEvents enables the named events that replication disabled.
+	WakeEvents(ctx context.Context, may mysql.Permit, names []string) ([]string, error)
+}
+
+// Alarms shows problems to an operator.
+type Alarms interface {
+	SetWarning(topic, text string)
+}
+
+// Config is what a Watcher needs.
+type Config struct {
+	Database Database
+	Lease    mysql.Permit
+	Trouble  func() error // why the server's last probe failed
+	Alarms   Alarms
+	Log      hclog.Logger
+	Timeout  time.Duration // of one call of the database
+}
+
+// Watcher reads the client view for heartbeats, and enables the old primary's events on a new primary.
+type Watcher struct {
+	cfg  Config
+	wake chan struct{} // the events have changed
+
+	mu     sync.Mutex      // a leaf
+	view   *api.ClientView // nil: never seen
+	events []string        // to enable here
+}
+
+// New returns a Watcher that has read nothing yet.
+func New(cfg Config) *Watcher { return &Watcher{cfg: cfg, wake: make(chan struct{}, 1)} }
+
+// Granted takes the events to enable from a keeper's answer.
+func (w *Watcher) Granted(grants []api.Grant) {
+	events := eventsToWake(grants, w.cfg.Database.Address())
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if slices.Equal(events, w.events) {
+		return
+	}
+	w.events = events
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// View returns the view as last read, or nil.
+func (w *Watcher) View() *api.ClientView {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.view
+}
+
+// Run refreshes the client view and enables the old primary's events until ctx ends. It has its own goroutine,
+// because ALTER EVENT waits for an acknowledgement like any commit.
+func (w *Watcher) Run(ctx context.Context) {
+	for told := false; ctx.Err() == nil; {
+		pause := w.wakeEvents(ctx)
+		_, err := w.ReadView(ctx)
+		failed := err != nil && ctx.Err() == nil && !errors.Is(err, mysql.ErrUnreachable) && !errors.Is(w.cfg.Trouble(), mysql.ErrUnsupported)
+		if failed && !told {
+			w.cfg.Log.Warn("cannot see what clients depend on: no switch compares it", "datasource", w.cfg.Database.Address(), "error", err)
+		}
+		told = failed || told && err != nil
+		select {
+		case <-ctx.Done():
+		case <-w.wake:
+		case <-time.After(pause):
+		}
+	}
+}
+
+// ReadView reads the view and caches it for heartbeats. The cache outlives the server, for comparison in a failover.
+func (w *Watcher) ReadView(ctx context.Context) (*api.ClientView, error) {
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
+	defer cancel()
+	view, err := w.cfg.Database.ClientView(ctx)
+	if err != nil {
+		return nil, err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.view = &view
+	return &view, nil
+}
+
+// eventsToWake returns the events that the keepers want enabled here.
+func eventsToWake(grants []api.Grant, address string) []string {
+	for _, g := range grants {
+		if g.Open && g.Primary.Address == address {
+			return g.Events
+		}
+	}
+	return nil
+}
+
+// wakeEvents enables the granted events and returns the pause until the next check.
+func (w *Watcher) wakeEvents(ctx context.Context) time.Duration {
+	w.mu.Lock()
+	names := w.events
+	w.mu.Unlock()
+	if len(names) == 0 {
+		w.cfg.Alarms.SetWarning(topicEvents, "")
+		return viewEvery
+	}
+	limited, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
+	defer cancel()
+	woken, err := w.cfg.Database.WakeEvents(limited, w.cfg.Lease, names)
+	if len(woken) > 0 {
+		w.cfg.Log.Info("enabled events that ran on the old primary", "events", strings.Join(woken, ", "))
+	}
+	switch {
+	case err == nil:
+		w.cfg.Alarms.SetWarning(topicEvents, "")
+	case errors.Is(err, mysql.ErrEventsAsleep):
+		w.cfg.Alarms.SetWarning(topicEvents, err.Error())
+	case errors.Is(err, mysql.ErrFencedMeanwhile):
+		return eventsAgain // a promotion is in flight
+	case ctx.Err() == nil:
+		w.cfg.Log.Warn("events of the old primary may still be disabled here", "error", err)
+	}
+	return viewEvery
+}

@@ -1,0 +1,2 @@
+// Package clients looks after what a server's clients depend on beyond its rows: settings, filters and scheduled events.
+package clients

@@ -1,0 +1,43 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// killTimeout bounds the wait for a killed server to be gone.
+const killTimeout = 5 * time.Second
+
+// Kill ends the server's process. Queued statements die with it, and no session that waits for an acknowledgement gets
+// an OK (R22).
+func (s *Server) Kill(ctx context.Context, why string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), killTimeout)
+	defer cancel()
+	s.log.Error("killing the database server", "datasource", s.db.Address(), "why", why)
+	if err := s.db.Kill(ctx, s.DataDir()); err != nil {
+		s.alarms.SetWarning(topicKill, "cannot kill the server: "+err.Error())
+		s.log.Error("the database server could not be killed", "datasource", s.db.Address(), "error", err)
+		return err
+	}
+	s.died()
+	return nil
+}
+
+// KillInRecovery kills a server that has not answered since its death, because its role is now permanently lost. The next
+// start reads the new ServerConf and truncates the transactions that crash recovery has not committed.
+func (s *Server) KillInRecovery() {
+	if now := s.Status(); !now.Dead || now.Clone.Suspended {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
+	defer cancel()
+	switch err := s.db.Kill(ctx, s.DataDir()); {
+	case err == nil:
+		s.log.Warn("the server was being started as a primary, and is not one any more: killed, to be started as a replica", "datasource", s.db.Address())
+	case !errors.Is(err, mysql.ErrNoProcess):
+		s.log.Warn("the server is being started as a primary, and is not one any more: it may have to be rebuilt", "datasource", s.db.Address(), "error", err)
+	}
+}

@@ -1,0 +1,39 @@
+package health
+
+import (
+	"context"
+	"strings"
+	"time"
+)
+
+// bypassEvery is how often the accounts are checked.
+const bypassEvery = time.Minute
+
+// maxBypass is how many accounts an alarm names.
+const maxBypass = 5
+
+// checkBypass raises an alarm for accounts that bypass read_only, even outside a switch (R26). A fence does not stop
+// them, and their writes make an old primary diverge.
+func (s *Server) checkBypass(ctx context.Context) {
+	now := s.cfg.Now()
+	if !s.bypassAt.IsZero() && now.Sub(s.bypassAt) < bypassEvery {
+		return
+	}
+	s.bypassAt = now
+	bounded, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
+	accounts, err := s.db.Bypass(bounded) // R26
+	switch {
+	case err != nil && ctx.Err() == nil:
+		s.log.Warn("cannot see which accounts read_only does not stop", "error", err)
+	case err != nil:
+	case len(accounts) == 0:
+		s.alarms.SetWarning(topicBypass, "")
+	default:
+		names := strings.Join(accounts[:min(len(accounts), maxBypass)], ", ")
+		if len(accounts) > maxBypass {
+			names += ", …"
+		}
+		s.alarms.SetWarning(topicBypass, "read_only does not stop "+names+": revoke READ_ONLY ADMIN (and SUPER) from them, or name them with --admin-users; until then preflight refuses switches")
+	}
+}

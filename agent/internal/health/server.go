@@ -1,0 +1,157 @@
+package health
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// Database is what health asks of the server.
+type Database interface {
+	Address() string
+	State(ctx context.Context) (mysql.State, error)
+	Greets(ctx context.Context) error
+	Bypass(ctx context.Context) ([]string, error)
+	SetReadOnly(ctx context.Context) error // for a server that starts writable
+	Attach(ctx context.Context, dataDir string) (mysql.Process, error)
+	Dead(ctx context.Context, dataDir string) bool
+	Kill(ctx context.Context, dataDir string) error
+}
+
+// Heartbeats is the agent's reporting to the keepers.
+type Heartbeats interface {
+	Hurry()
+	Interval() time.Duration
+}
+
+// Lease fences a server that was seen writable, unless a lease allows that.
+type Lease interface {
+	Suspect()
+}
+
+// Config is what a Server needs. Only PID is optional.
+type Config struct {
+	Database   Database
+	Heartbeats Heartbeats
+	Lease      Lease
+	Memory     *memory.Store
+	Turn       *rolelock.Lock
+	Alarms     *Alarms
+	Log        hclog.Logger
+	Now        func() time.Time // measures hangs, stalls and the pause between checks of the accounts
+	Timeout    time.Duration    // of one probe
+	PID        int              // of the server, as the previous agent process knew it
+
+	// Answered gets the state of each check that the server answers. Checked ends every check. Both run on Watch's goroutine.
+	Answered func(context.Context, mysql.State)
+	Checked  func()
+}
+
+// Server is what an agent knows about its database server.
+type Server struct {
+	cfg      Config
+	db       Database
+	log      hclog.Logger
+	alarms   *Alarms
+	recheck  chan struct{}      // wakes Watch
+	checked  chan struct{}      // closed after the first check
+	attached chan mysql.Process // the newest server process, for WatchProcess
+
+	// Watch's goroutine owns these.
+	silent   bool      // the server's silence was logged
+	vanished bool      // the server answered the last check, but had no process
+	bypassAt time.Time // when the accounts were last checked
+
+	mu       sync.Mutex  // taken before the locks of the alarms, the lease and the memory
+	state    mysql.State // from the last probe or action
+	changes  uint64      // counts the actions that changed state
+	probed   bool        // state comes from a probe
+	trouble  error       // why the last probe failed
+	identity string      // as last seen
+	pid      int         // 0: not known
+	dead     bool        // the process is gone
+	diedAt   time.Time
+	wasDead  bool // the server answers again, and checkStart is due
+	rejoined bool // a clone has started replication since the last check, so checkStart cannot judge the start
+	clone    Clone
+	mute     muteness
+	still    standstill
+	unacked  unacked
+	heardOf  hearing
+}
+
+// New returns the knowledge of a server that was not probed yet.
+func New(cfg Config) *Server {
+	return &Server{
+		cfg: cfg, db: cfg.Database, log: cfg.Log, alarms: cfg.Alarms, pid: cfg.PID,
+		recheck: make(chan struct{}, 1), checked: make(chan struct{}), attached: make(chan mysql.Process, 1),
+	}
+}
+
+// Probe reads the server's state and caches it, unless an action changed the server meanwhile. The error has its wire code.
+func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
+	bounded, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
+	s.mu.Lock()
+	before := s.changes
+	s.mu.Unlock()
+	state, err := s.db.State(bounded)
+	if err != nil && ctx.Err() != nil {
+		return state, convert.Error(err) // the caller gave up: that says nothing about the server
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.trouble = err; err != nil {
+		state.Reachable, state.DataDir = false, s.state.DataDir
+		s.state = state
+		return state, convert.Error(err)
+	}
+	s.identity = state.Identity
+	s.heardOf.look(state.Replication)
+	s.still.look(s.cfg.Now(), state.Commits)
+	s.cfg.Memory.RaiseHighWater(state.Replication)
+	if s.changes != before {
+		return state, nil
+	}
+	s.state, s.probed = state, true
+	s.unacked.look(state.SemiSync, time.Now())
+	if s.dead {
+		s.dead, s.wasDead = false, true // the server is back
+	}
+	if !state.ReadOnly {
+		s.cfg.Lease.Suspect()
+	}
+	return state, nil
+}
+
+// State returns the cached state.
+func (s *Server) State() mysql.State {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state
+}
+
+// Acted applies an action's effect to the cached state, which saves a probe. change must take no lock.
+func (s *Server) Acted(change func(*mysql.State)) mysql.State {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.changes++
+	s.probed = false
+	change(&s.state)
+	return s.state
+}
+
+// StoppedWaiting records that semi-sync was turned off on a primary, which released its waiting commits.
+func (s *Server) StoppedWaiting() {
+	s.Acted(func(state *mysql.State) {
+		state.SemiSync.SourceEnabled, state.SemiSync.SourceActive, state.SemiSync.WaitSessions = false, false, 0
+		s.unacked.since = time.Time{}
+	})
+}

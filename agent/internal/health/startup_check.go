@@ -1,0 +1,41 @@
+package health
+
+import (
+	"context"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// checkStart checks a restarted server before any other action (R21). The server must start read-only, neither
+// replicating nor acknowledging.
+func (s *Server) checkStart(ctx context.Context, seen mysql.State) {
+	var wrong []string
+	_, release, free := s.cfg.Turn.Try(ctx)
+	if !free {
+		s.cfg.Lease.Suspect() // an order is already changing the server
+		return
+	}
+	defer release()
+	if !seen.ReadOnly {
+		wrong = append(wrong, "it came up writable: set read_only=1")
+		s.cfg.Lease.Suspect()
+		if err := s.db.SetReadOnly(ctx); err != nil {
+			wrong = append(wrong, "it could not be made read-only: "+err.Error())
+		} else {
+			s.Acted(func(state *mysql.State) { state.ReadOnly = true })
+		}
+	}
+	if r := seen.Replication; r != nil && (r.IORunning != "No" || r.SQLRunning != "No") {
+		wrong = append(wrong, "it began to replicate automatically, which deletes its relay log: set skip_slave_start")
+	}
+	if seen.SemiSync.ReplicaEnabled {
+		wrong = append(wrong, "it acknowledges before the record names it: set rpl_semi_sync_slave_enabled=0")
+	}
+	text := ""
+	if len(wrong) > 0 {
+		text = "my.cnf: when the server was started, " + strings.Join(wrong, "; ")
+	}
+	s.log.Info("the database server was restarted", "datasource", s.db.Address(), "read_only", seen.ReadOnly)
+	s.alarms.SetWarning(topicStart, text)
+}

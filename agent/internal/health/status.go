@@ -1,0 +1,63 @@
+package health
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// Status is the server, its alarms and the agent's memory at one instant.
+type Status struct {
+	State    mysql.State // from the last probe or action
+	Probed   bool        // State comes from a probe
+	Trouble  error       // why the last probe failed
+	Identity string      // as this process last saw it; empty: not seen
+	PID      int         // 0: not known
+	Dead     bool
+	DiedAt   time.Time
+	Clone    Clone
+
+	Hung           time.Duration // a live process has answered nothing for so long
+	Stalled        time.Duration // commits have made no progress for so long, and a failover would help
+	Unacknowledged time.Duration // commits have waited for so long without any acknowledgement
+	SourceHeardMS  int64         // since a replica last heard from its source; -1: unknown
+
+	Alarm       string // the alarm and all warnings
+	Unfit       string // why this server cannot become the primary
+	Unkillable  string // why the agent could not kill this server
+	Unsupported bool   // zero does not drive the server that last answered
+
+	Memory    memory.Memory
+	HighWater mysql.GTIDPos // of the memory's reign
+}
+
+// Status returns the current status. It waits for no I/O.
+func (s *Server) Status() Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.alarms
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := Status{
+		State: s.state, Probed: s.probed, Trouble: s.trouble, Identity: s.identity, PID: s.pid, Dead: s.dead, DiedAt: s.diedAt, Clone: s.clone,
+		Hung: s.hungFor(), Stalled: s.still.broken(s.cfg.Now()), Unacknowledged: s.unacked.waited(), SourceHeardMS: s.heardOf.ago(),
+		Alarm: a.joined(), Unfit: cmp.Or(a.warnings[topicUnsupported], a.unfit, a.warnings[TopicErrants]),
+		Unkillable: a.warnings[topicKill], Unsupported: a.warnings[topicUnsupported] != "",
+	}
+	if s.clone.Runs() {
+		now.Unfit = UnderClone
+	}
+	now.Memory, now.HighWater = s.cfg.Memory.WithHighWater()
+	return now
+}
+
+// ServerID returns the server's identity, from the memory if this process has not seen the server.
+func (s Status) ServerID() string { return cmp.Or(s.Identity, s.Memory.ServerID) }
+
+// Hangs reports whether the server has answered nothing for long enough to be killed.
+func (s Status) Hangs() bool { return s.Hung >= hangsAfter }
+
+// Unfenceable reports whether a fence would wait in vain, because the server hangs or its commits are stalled.
+func (s Status) Unfenceable() bool { return s.Hangs() || s.Stalled >= hangsAfter }

@@ -1,0 +1,54 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/transport/api"
+	clock "github.com/zerokeeper/zero/transport/lease"
+)
+
+// startAfter is how long keepers must know of a primary's death without a failover before the server restarts as
+// primary. A failover begins much sooner.
+const startAfter = clock.Default
+
+// MayStart returns nil if the dead server may start with the current ServerConf, otherwise the reason to wait. A
+// replaced primary must truncate its unacknowledged transactions. A primary that keeps its role must not, because
+// MariaDB also truncates recently acknowledged transactions. So the start waits for the keepers' decision. Starting
+// earlier risks only a rebuild.
+func (a *Agent) MayStart(ctx context.Context) error {
+	if a.server.Status().Clone.Suspended {
+		return nil // the clone starts the server
+	}
+	select {
+	case <-a.server.FirstCheck():
+	default:
+		return errors.New("this agent was just started, and has not looked at the server yet")
+	}
+	if !a.server.CheckDead(ctx) {
+		return nil // running, or never seen
+	}
+	return mayRestart(a.contact.last(), a.server.Status(), time.Now())
+}
+
+// mayRestart is MayStart's decision for a dead server.
+func mayRestart(keepers word, server health.Status, now time.Time) error {
+	m := server.Memory
+	heard := keepers.heard && keepers.answered.After(server.DiedAt) && now.Sub(keepers.answered) < silence
+	settled := len(keepers.grants) == 0 || m.Stamp.Step == api.StepIdle || m.Stamp.Generation == 0
+	known := min(now.Sub(server.DiedAt), now.Sub(keepers.since))
+	switch {
+	case m.Lost():
+		return nil
+	case !heard:
+		return errors.New("no keeper has answered since the server died: whether it is still the primary is not known")
+	case !settled:
+		return fmt.Errorf("a switch is open, and takes the role away or gives it back (stamp %s)", m.Stamp)
+	case known < startAfter:
+		return fmt.Errorf("the keepers have known for %v that the server is dead, and may take another within %v", known.Round(time.Millisecond), startAfter)
+	}
+	return nil
+}
