@@ -10,41 +10,6 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// TestOwed: a replica that receives asks nothing; one that does not asks soon, then ever
-// more seldom, at most once at a time and once in a second.
-func TestOwed(t *testing.T) {
-	var o owed
-	start := time.Now()
-	at := func(ms int, gtid string, want bool) {
-		t.Helper()
-		r := replicating(primary)
-		r.GtidIOPos = gtid
-		if got := o.due(r, start.Add(time.Duration(ms)*time.Millisecond)); got != want {
-			t.Errorf("after %d ms at %s: due %v", ms, gtid, got)
-		}
-	}
-	done := func() { o.running.Store(false) }
-	at(0, "0-1-1", false)
-	at(300, "0-1-2", false)
-	at(500, "0-1-2", false)
-	at(600, "0-1-2", true) // 300 ms
-	at(1700, "0-1-2", false)
-	done()
-	at(1700, "0-1-2", true)
-	done()
-	at(2900, "0-1-2", false) // 2 × 1.4 s
-	at(3200, "0-1-2", true)
-	done()
-	at(3300, "0-1-3", false)
-	at(3700, "0-1-3", false) // 1 s apart
-	at(4200, "0-1-3", true)
-	done()
-	at(3_600_000, "0-1-3", true)
-	done()
-	at(3_629_000, "0-1-3", false)
-	at(3_631_000, "0-1-3", true)
-}
-
 // acknowledging is a replica that does, and has done so for long.
 func acknowledging(t *testing.T) (*rig, mysql.State, api.Grant) {
 	t.Helper()
@@ -54,8 +19,8 @@ func acknowledging(t *testing.T) (*rig, mysql.State, api.Grant) {
 	g := replicaSays(true)
 	r.keep(1, g)
 	r.granted(g)
-	r.acknowledgeAgain(t.Context(), []api.Grant{g}, s)
-	r.owed.since = time.Now().Add(-time.Minute)
+	r.semiSync.AcknowledgeAgain(t.Context(), []api.Grant{g}, s)
+	r.later(time.Minute)
 	return r, s, g
 }
 
@@ -96,8 +61,8 @@ func TestAcknowledgesAgain(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			r, s, g := acknowledging(t)
 			tt.change(r, &s, &g)
-			r.acknowledgeAgain(t.Context(), []api.Grant{g}, s)
-			r.ahead.Wait()
+			r.semiSync.AcknowledgeAgain(t.Context(), []api.Grant{g}, s)
+			r.semiSync.Wait()
 			if n := r.db.called("AcknowledgeReceived"); (n == 1) != tt.asked {
 				t.Errorf("asked %d times", n)
 			}
@@ -119,8 +84,8 @@ func TestAcknowledgingWaitsForNobody(t *testing.T) {
 	r, s, g := acknowledging(t)
 	r.db.set(func() { r.db.hang["AcknowledgeReceived"] = true })
 	for range 3 {
-		r.acknowledgeAgain(t.Context(), []api.Grant{g}, s)
-		r.owed.since, r.owed.asked = r.owed.since.Add(-time.Hour), time.Time{}
+		r.semiSync.AcknowledgeAgain(t.Context(), []api.Grant{g}, s)
+		r.later(time.Hour)
 	}
 	eventually(t, "it asks", func() bool { return r.db.called("AcknowledgeReceived") == 1 })
 	if _, release, free := r.turn.Try(t.Context()); !free {

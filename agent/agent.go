@@ -37,13 +37,11 @@ type Agent struct {
 	incarnation string
 	handlers    wire.Handlers
 
-	ahead sync.WaitGroup // rotateAhead, standByAhead, acknowledgeAgain
-	owed  owed           // acknowledgements that may have been lost
+	ahead sync.WaitGroup // rotateAhead, standByAhead
 
 	loans     loans
 	strangers replication.Strangers
 	released  replication.Released
-	redo      replication.Redo // owned by watch
 
 	turn    rolelock.Lock // serializes changes of the server's role and of the memory
 	ordered string        // the order that has the turn, empty when none has
@@ -52,25 +50,24 @@ type Agent struct {
 	act     chan struct{} // wakes enforce
 	beating atomic.Bool   // a heartbeat is in flight
 
-	contact  *contact
-	alarms   *health.Alarms
-	server   *health.Server
-	logins   *health.Logins   // nil: the database tests no logins
-	clients  *clients.Watcher // nil: the database has no client view
-	lease    *lease.Lease
-	fencer   lease.Fencer
-	failsafe *failsafe
-	promises *promises
-	peers    Peers  // client for the other agents; may be nil
-	boot     string // the host's boot id
+	contact     *contact
+	alarms      *health.Alarms
+	server      *health.Server
+	logins      *health.Logins   // nil: the database tests no logins
+	clients     *clients.Watcher // nil: the database has no client view
+	lease       *lease.Lease
+	fencer      lease.Fencer
+	replication replication.Env
+	follower    *replication.Follower
+	semiSync    *replication.SemiSync
+	restarts    *replication.Restarts
+	failsafe    *failsafe
+	promises    *promises
+	peers       Peers  // client for the other agents; may be nil
+	boot        string // the host's boot id
 
-	mu      sync.Mutex
-	errant  sentence   // why the server could not follow
-	kept    refusal    // errant transactions that carry data
-	lag     int64      // last known replication lag, ms; -1: unknown
-	done    api.Moment // of the newest fully applied answer
-	lost    lost       // replicas of this primary without an agent
-	restart restart    // the server's processes
+	mu  sync.Mutex
+	lag int64 // last known replication lag, ms; -1: unknown
 
 	link    Link             // nil before Run
 	reports []api.TaskReport // oldest first
@@ -94,9 +91,6 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		cfg: cfg, log: cfg.Logger, db: cfg.Database, incarnation: newIncarnation(), memory: store, lag: -1,
 		act: make(chan struct{}, 1), boot: bootID(), contact: newContact(), alarms: health.NewAlarms(cfg.Database.Address(), cfg.Logger),
 	}
-	if a.redo, err = replication.ReadRedo(cfg.DataDir); err != nil { // the file is not synced, so a host's crash may damage it
-		a.log.Warn("older data files beside current binary logs would go unnoticed at this start", "error", err)
-	}
 	a.failsafe = newFailsafe(store.Get())
 	if a.promises, err = openPromises(cfg.DataDir, a.boot, store.Fresh()); err != nil {
 		return nil, errors.Join(err, store.Close())
@@ -115,6 +109,17 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	if db, able := a.db.(clients.Database); able {
 		trouble := func() error { return a.server.Status().Trouble }
 		a.clients = clients.New(clients.Config{Database: db, Lease: a.lease, Trouble: trouble, Alarms: a.alarms, Log: a.log, Timeout: cfg.StateTimeout})
+	}
+	env := replication.Env{Address: a.db.Address(), Server: a.server, Keepers: a.contact, Alarms: a.alarms, Log: a.log, Now: now}
+	a.replication = env
+	a.restarts = &replication.Restarts{Env: env, Database: optional[replication.RestartDatabase](a.db), Memory: store, Dir: cfg.DataDir, Boot: a.boot}
+	a.restarts.LoadRedo()
+	a.follower = &replication.Follower{
+		Env: env, Database: a.db, Repairs: optional[replication.RepairDatabase](a.db), Restarts: a.restarts, Dir: cfg.DataDir, CanClone: cfg.CanClone,
+	}
+	a.semiSync = &replication.SemiSync{
+		Env: env, Database: a.db, Replicas: optional[replication.ReplicaDatabase](a.db), Memory: store, Turn: &a.turn,
+		Promised: a.promises.alive, Timeout: cfg.RoleTimeout,
 	}
 	a.fencer = lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.loans.recall(ErrSwitch) }, Log: a.log}
 	a.handlers = a.handlerTable()
@@ -190,14 +195,14 @@ func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
 	if a.released.Look(s) {
 		a.contact.Hurry()
 	}
-	a.lookAtStart(ctx, s)
+	a.restarts.Look(ctx, s)
 }
 
 // remember stores a memory that may have another role or reign. The caller has the turn.
 func (a *Agent) remember(m memory.Memory) error {
 	was := a.memory.Get()
 	if !m.SameReign(was) {
-		m.Before = hadBefore(was, m, a.server.State().Replication)
+		m.Before = replication.PositionBefore(was, m, a.server.State().Replication)
 	}
 	if err := a.memory.Write(m); err != nil {
 		return err
@@ -230,7 +235,7 @@ func (a *Agent) answer(s mysql.State, binlog *api.Binlog) api.AgentState {
 	answer := api.AgentState{
 		Address: a.db.Address(), Incarnation: a.incarnation, ServerID: now.ServerID(), Version: s.Version, ReadOnly: s.ReadOnly, Role: roleOf(s),
 		LagSeconds: -1, Prepared: now.Memory.Prepared, Stamp: now.Memory.Stamp, Alarm: now.Alarm, Unfit: now.Unfit,
-		SemiSync: semiSync(s.SemiSync), Binlog: binlog, Alive: s.Reachable && !now.Dead, Dead: now.Dead,
+		SemiSync: semiSyncInWords(s.SemiSync), Binlog: binlog, Alive: s.Reachable && !now.Dead, Dead: now.Dead,
 		Applied: s.GTIDSlavePos, HighWater: now.HighWater.String(), Forgot: now.Memory.Forgot,
 	}
 	if r := s.Replication; r != nil {
@@ -243,7 +248,7 @@ func (a *Agent) answer(s mysql.State, binlog *api.Binlog) api.AgentState {
 	return answer
 }
 
-func semiSync(s mysql.SemiSync) string {
+func semiSyncInWords(s mysql.SemiSync) string {
 	switch {
 	case s.SourceEnabled && s.SourceActive:
 		return fmt.Sprintf("source, %d replicas acknowledge", s.Clients)
@@ -278,4 +283,10 @@ func bootID() string {
 type GuardView struct {
 	On    bool // a guard is configured
 	Works bool
+}
+
+// optional returns db as a room's view T, or nil if db lacks a method of T.
+func optional[T any](db Database) T {
+	view, _ := db.(T)
+	return view
 }

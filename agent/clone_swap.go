@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -161,51 +160,11 @@ func (a *Agent) Rejoin(ctx context.Context) error {
 	case p.switching():
 		return p.errSwitch()
 	default:
-		if err := a.followAsClone(ctx, p.grant.Primary); err != nil {
+		if err := a.follower.FollowAsClone(ctx, p.grant.Primary); err != nil {
 			return err
 		}
 	}
-	a.acquit()
+	a.follower.ClearErrant()
 	a.alarms.SetAlarm("")
-	return nil
-}
-
-func (a *Agent) followAsClone(ctx context.Context, primary api.Datasource) error {
-	source, err := convert.Source(primary)
-	if err != nil {
-		return err
-	}
-	s, err := a.server.Probe(ctx)
-	if err != nil {
-		return err
-	}
-	if source.GTIDState, err = a.db.SourceState(ctx, source); err != nil {
-		return err
-	}
-	if err := hasOwnWrites(s, source.GTIDState); err != nil {
-		return err
-	}
-	a.server.Rejoining()
-	source.Async = true
-	result, err := a.db.Follow(ctx, source)
-	if err == nil {
-		a.server.Acted(a.followed(result, source))
-	}
-	return err
-}
-
-// hasOwnWrites refuses a copy that ends before transactions which this server wrote as a primary. Asynchronous
-// replication would skip those transactions silently.
-func hasOwnWrites(s mysql.State, primaryState string) error {
-	theirs, err1 := mysql.ParseGTIDState(primaryState)
-	copied, err2 := mysql.ParseGTIDPos(s.GTIDSlavePos)
-	if err := errors.Join(err1, err2); err != nil {
-		return err
-	}
-	for origin, seq := range theirs {
-		if origin.Server == s.ServerID && seq > copied[origin.Domain].Seq {
-			return api.Errorf(api.TaskRefused, "the copy ends at %q, before this server's own transaction %d-%d-%d: clone from the primary", s.GTIDSlavePos, origin.Domain, origin.Server, seq)
-		}
-	}
 	return nil
 }

@@ -165,14 +165,6 @@ func TestSuspended(t *testing.T) {
 	}
 }
 
-func TestCopyHasOwnWrites(t *testing.T) {
-	for position, good := range map[string]bool{"0-1-12": true, "0-7-9": true, "0-7-8": false, "1-1-20": false} {
-		if err := hasOwnWrites(mysql.State{ServerID: 7, GTIDSlavePos: position}, "0-7-9,0-1-15"); (err == nil) != good {
-			t.Errorf("a copy at %s: %v", position, err)
-		}
-	}
-}
-
 func TestLoansGiveWay(t *testing.T) {
 	for name, event := range map[string]func(*rig){
 		"an order":    func(r *rig) { _, err := r.prepare(2); ok(r.t, err) },
@@ -237,7 +229,8 @@ func TestRebuildNeedsProof(t *testing.T) {
 			if beat := r.heartbeat(1); beat.Tasks.Rebuild != "" || beat.Unfit == "" || strings.Contains(beat.Alarm, "rebuild") {
 				t.Fatalf("after a timeout: %+v", beat)
 			}
-			r.db.fail["TakeBack"], r.db.fail["SaveErrant"], r.kept = c.takeBack, c.save, refusal{}
+			r.db.fail["TakeBack"], r.db.fail["SaveErrant"] = c.takeBack, c.save
+			r.later(time.Minute)
 			ok(t, r.hear(unlisted(stamp(1, api.StepIdle), primary)))
 			beat := r.heartbeat(2)
 			if (beat.Tasks.Rebuild != "") != c.rebuild || beat.Tasks.Unsaved != c.unsaved || strings.Contains(beat.Unfit, "zeroctl clone start") != c.rebuild || (beat.Unfit != "") != c.rebuild {
@@ -279,7 +272,7 @@ func TestRealPurgedAsksForRebuild(t *testing.T) {
 	})
 	b.exec(t, "SET GLOBAL gtid_slave_pos='0-1-1'")
 	b.root.SetMaxIdleConns(0) // following kills the sessions of root
-	b.cfg.CanClone, b.keeper.grants = true, []api.Grant{grant(stamp(1, api.StepIdle), 1, a.me.Address, true)}
+	b.follower.CanClone, b.keeper.grants = true, []api.Grant{grant(stamp(1, api.StepIdle), 1, a.me.Address, true)}
 	b.run(b.keeper)
 	eventually(t, "the agent asks for a rebuild", func() bool {
 		tasks := b.heartbeat(1).Tasks

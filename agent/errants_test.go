@@ -68,20 +68,6 @@ func TestPreflightFindsAForgetfulClone(t *testing.T) {
 	}
 }
 
-// A job of root keeps writing on an errant server.
-func TestErrantCopiesAreBounded(t *testing.T) {
-	state := fenced()
-	r := newLeased(t, state)
-	why := notTakenBack(&mysql.ErrantError{GTIDs: []mysql.GTID{{Server: 7, Seq: 9}}}, mysql.ErrErrantData)
-	for i := range 2 * maxCopies {
-		state.GTIDBinlogState = fmt.Sprintf("0-7-%d", 9+i)
-		r.condemn(t.Context(), state, mysql.Source{Host: "db1", Port: 3306, GTIDState: "0-1-5"}, why)
-		if got := r.errant; got.rebuild == "" || got.unsaved != (i >= maxCopies) {
-			t.Errorf("after write %d: %+v", i+1, got)
-		}
-	}
-}
-
 // The keepers do not record a server whose order to follow has failed, so no grant makes that server try again.
 func TestFailedOrderToFollowNamesTheRemedy(t *testing.T) {
 	state := fenced()

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -268,3 +270,16 @@ func (a *Agent) viewFailsafe() FailsafeView {
 		Promise: promise, FailsafeCounts: f.counts,
 	}
 }
+
+// takeSet copies the recorded replica set into a primary's memory, which is stored before it is reported (R16, R17). It
+// clears Acks, because a primary acknowledges nothing.
+func (a *Agent) takeSet(m *memory.Memory, set []string, version uint64) {
+	m.Acks = false
+	if slices.Equal(m.Set(), set) && m.ReplicaVersion == version || !a.setIsQuiet() {
+		return
+	}
+	m.ReplicaSet, m.ReplicaVersion = strings.Join(set, ","), version
+}
+
+// setIsQuiet reports whether the stored replica set may be replaced, because no round or lease relies on it (R17).
+func (a *Agent) setIsQuiet() bool { return a.failsafe.quiet() == 0 }

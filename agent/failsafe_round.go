@@ -37,18 +37,14 @@ func (a *Agent) round(ctx context.Context) error {
 		defer f.mu.Unlock()
 		f.asking = 0
 	}()
-	a.mu.Lock()
-	restart, started := a.restartNow(), a.server.State().Started
-	a.mu.Unlock()
+	restart, started := a.restarts.Unadmitted()
 	if err == nil {
 		err = a.collect(ctx, m, times, api.PromiseFailsafeRequest{
 			HostGroup: m.HostGroup, Primary: a.db.Address(), Stamp: stamp, Round: id, LeaseMS: times.Failsafe.Milliseconds(), Restart: restart,
 		})
 	}
 	if err == nil && restart != nil { // R29: every recorded replica has compared the process with itself
-		a.mu.Lock()
-		a.restart.promised = started
-		a.mu.Unlock()
+		a.restarts.Promised(started)
 	}
 	if err == nil {
 		err = a.holdFailsafe(taken, m, times, end)

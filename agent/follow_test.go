@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -116,9 +117,7 @@ func TestTakeBackRetries(t *testing.T) {
 		ok(t, r.hear(g))
 		ok(t, r.hear(g))
 		r.did([]string{"TakeBack", "TakeBack"}[:i+1]...)
-		r.mu.Lock()
-		r.kept.at = r.kept.at.Add(-takeBackPause)
-		r.mu.Unlock()
+		r.later(time.Minute)
 	}
 	ok(t, r.hear(g))
 	r.did("TakeBack", "TakeBack")

@@ -73,7 +73,7 @@ func TestSemiSyncInWords(t *testing.T) {
 		"off": {}, "source, 2 replicas acknowledge": {SourceEnabled: true, SourceActive: true, Clients: 2},
 		"source, waiting for no acknowledgement": {SourceEnabled: true}, "replica, not acknowledging": {ReplicaEnabled: true},
 	} {
-		if got := semiSync(s); got != want {
+		if got := semiSyncInWords(s); got != want {
 			t.Errorf("%+v is %q, want %q", s, got, want)
 		}
 	}

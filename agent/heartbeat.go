@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/host"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -42,7 +43,9 @@ func (a *Agent) Run(ctx context.Context, link Link) {
 	all.Go(func() { a.keepFailsafe(ctx) })
 	all.Go(func() { a.lease.KeepGuard(ctx) })
 	all.Go(func() { a.memory.KeepHighWater(ctx, a.log) })
-	all.Go(func() { a.watchStrangers(ctx) })
+	if db, able := a.db.(replication.SessionDatabase); able {
+		all.Go(func() { a.strangers.Watch(ctx, a.replication, db) })
+	}
 	if a.clients != nil {
 		all.Go(func() { a.clients.Run(ctx) })
 	}
@@ -52,6 +55,7 @@ func (a *Agent) Run(ctx context.Context, link Link) {
 	a.beat(ctx, link)
 	all.Wait()
 	a.ahead.Wait()
+	a.semiSync.Wait()
 	a.lease.DismissGuard(a.memory.Get(), a.server.State().SemiSync)
 }
 
@@ -147,6 +151,12 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	info := host.SystemInfo()
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	semiSync, release := a.semiSync.Hold()
+	defer release()
+	errant, release := a.follower.Hold()
+	defer release()
+	start, release := a.restarts.Hold()
+	defer release()
 	now := a.server.Status()
 	m, s := now.Memory, now.State
 	beat := api.AgentHeartbeatRequest{
@@ -156,12 +166,13 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		HungMS:    now.Hung.Milliseconds(),
 		StalledMS: now.Stalled.Milliseconds(),
 		Committed: m.Committed, Primary: m.Primary,
-		SemiSync: a.semiSyncNow(now), Position: s.GTIDBinlogPos,
+		SemiSync: semiSync.Report(now), Position: s.GTIDBinlogPos,
 		HighWater: now.HighWater.String(), Reign: m.Reign, Forgot: m.Forgot, UptimeS: int64(s.Uptime),
-		Tasks:   a.tasksNow(now),
-		Started: s.Started, Restart: a.restartNow(), Acknowledgers: a.strangers.Report(), Released: a.released.Report(),
+		Tasks:   api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
+		Started: s.Started, Restart: start.Report(now), Acknowledgers: a.strangers.Report(), Released: a.released.Report(),
 		ReplicationTLS: a.ownTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
 	}
+	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
 	if a.logins != nil {
 		beat.NoFollow = a.logins.Unreached()
 	}

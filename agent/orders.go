@@ -132,7 +132,7 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 	if o.Prepared != o.Stamp.Generation {
 		return api.AgentState{}, api.Errorf(api.NotPrepared, "this agent was prepared for generation %d, not %d", o.Prepared, o.Stamp.Generation)
 	}
-	if err := a.admit(o.ctx, a.server.State()); err != nil { // R29: the candidate may have restarted
+	if err := a.restarts.Admit(o.ctx, a.server.State()); err != nil { // R29: the candidate may have restarted
 		return api.AgentState{}, err
 	}
 	o.Admitted = a.memory.Get().Admitted
@@ -171,11 +171,11 @@ func (a *Agent) FollowDatasourceProcessor(ctx context.Context, req *wire.Request
 	disk, remembered := a.rememberMeanwhile(o.Memory) // replication stops concurrently: the first commit may be waiting for this replica
 	defer remembered()
 	source.Ready = disk.durable // R16, R20
-	if a.notYet(body.Acknowledge, a.server.State()) {
+	if a.follower.NeedsRecord(body.Acknowledge, a.server.State()) {
 		err := api.Errorf(api.NotRecorded, "%s was a primary, and follows when the record names it", a.db.Address())
 		return api.AgentState{}, errors.Join(disk.durable(o.ctx), err)
 	}
-	result, err := a.followSafely(o.ctx, source)
+	result, err := a.follower.Follow(o.ctx, source)
 	if notDurable := disk.durable(o.ctx); notDurable != nil {
 		return api.AgentState{}, notDurable
 	}
@@ -184,17 +184,7 @@ func (a *Agent) FollowDatasourceProcessor(ctx context.Context, req *wire.Request
 		return api.AgentState{}, o.failed(err)
 	}
 	a.log.Info("following", "stamp", o.Stamp, "primary", body.Primary.Address)
-	return a.answer(a.server.Acted(a.followed(result, source)), nil), nil
-}
-
-// followed applies the result of Follow to the cached state.
-func (a *Agent) followed(result mysql.Following, source mysql.Source) func(*mysql.State) {
-	return func(s *mysql.State) {
-		s.Reachable, s.ReadOnly, s.Replication, s.SemiSync.SourceEnabled = true, true, result.Replication, false
-		if a.db.ManagesSemiSync() {
-			s.SemiSync.ReplicaEnabled, s.SemiSync.ReplicaActive = !source.Async, !source.Async
-		}
-	}
+	return a.answer(a.server.Acted(a.follower.Followed(result, source)), nil), nil
 }
 
 // RestoreDatasourceProcessor makes the old primary writable again after a rollback. It refuses a server that has become
@@ -220,7 +210,7 @@ func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Reques
 	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}
-	if err := a.admit(o.ctx, s); err != nil { // R29
+	if err := a.restarts.Admit(o.ctx, s); err != nil { // R29
 		return api.AgentState{}, err
 	}
 	// read_only=0 is not enough: a restarted server has semi-sync off, and would confirm commits that no replica has.

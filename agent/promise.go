@@ -169,7 +169,7 @@ func (a *Agent) PromiseFailsafeProcessor(ctx context.Context, _ *wire.Request, b
 		return answer, api.Errorf(api.Forbidden, "%s: the agent of %q asks for %q", api.PromiseFailsafe, asker, body.Primary)
 	}
 	if body.Restart != nil {
-		if err := a.receivedNoMore(ctx, body.Restart); err != nil { // R29
+		if err := a.restarts.ReceivedNoMore(ctx, body.Restart); err != nil { // R29
 			return answer, err
 		}
 	}

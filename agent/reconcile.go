@@ -6,19 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-)
-
-// Pauses after a change of the server that failed; they double.
-const (
-	firstPause = 400 * time.Millisecond
-	lastPause  = 5 * time.Second
 )
 
 // deed is the action that a grant requires.
@@ -68,15 +62,15 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 		return verdict{do: setReadOnly, quiet: true}
 	case memory.InSwitch(grant.Stamp.Step) || grant.Stamp.Step == api.StepRollingBack || m.StoppedAt(grant.Stamp):
 		return verdict{quiet: true} // R19: replication that an order stopped stays stopped
-	case r != nil && behind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
+	case r != nil && replication.PrimaryBehind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
 		return verdict{do: stopReceiving, quiet: true}
-	case behind(grant):
+	case replication.PrimaryBehind(grant):
 		return verdict{quiet: true}
 	case r != nil && r.Source() == primary && r.IORunning == "Yes" && r.SourceServerID != 0 && grant.Primary.ServerID != "" && strconv.FormatUint(uint64(r.SourceServerID), 10) != grant.Primary.ServerID: // R24
 		return verdict{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
 	case r != nil && r.Source() == primary && r.IORunning != "No" && r.SQLRunning == "Yes":
 		if err := r.Err(); err != nil { // the server keeps retrying
-			v := verdict{alarm: fmt.Sprintf("this server does not receive from %s: %v%s", primary, err, remedy(err))}
+			v := verdict{alarm: fmt.Sprintf("this server does not receive from %s: %v%s", primary, err, replication.Remedy(err))}
 			if errors.Is(err, mysql.ErrReplicationLogin) || errors.Is(err, mysql.ErrSourceUnreachable) && r.ConnectRetry > 1 {
 				v.do = renew
 			}
@@ -93,7 +87,7 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 
 // enforce runs the level: it reconciles the server with the newest grants until ctx ends.
 func (a *Agent) enforce(ctx context.Context) {
-	var wait, ackWait backoff
+	var wait, ackWait rolelock.Backoff
 	for {
 		select {
 		case <-ctx.Done():
@@ -106,39 +100,17 @@ func (a *Agent) enforce(ctx context.Context) {
 		}
 		for _, grant := range word.grants {
 			if err := a.obey(ctx, grant, reachable, &wait); err != nil && ctx.Err() == nil {
-				a.log.Warn("what the keepers answer cannot be done now", "group", grant.HostGroup, "stamp", grant.Stamp, "error", err, "again_in", wait.pause)
+				a.log.Warn("what the keepers answer cannot be done now", "group", grant.HostGroup, "stamp", grant.Stamp, "error", err, "again_in", wait.Pause())
 			}
 		}
-		a.keepSemiSync(ctx, word.grants, word.moment, &ackWait)
+		a.semiSync.AcknowledgeAgain(ctx, word.grants, a.server.State())
+		a.semiSync.Reconcile(ctx, word.grants, word.moment, &ackWait)
 	}
-}
-
-// backoff delays retries. A new stamp resets the delay.
-type backoff struct {
-	of    api.Stamp
-	until time.Time
-	pause time.Duration
-}
-
-func (b *backoff) over(stamp api.Stamp) bool {
-	if b.of != stamp {
-		*b = backoff{of: stamp}
-	}
-	return !time.Now().Before(b.until)
-}
-
-func (b *backoff) ended(err error) {
-	if err == nil {
-		b.pause, b.until = 0, time.Time{}
-		return
-	}
-	b.pause = min(max(2*b.pause, firstPause), lastPause)
-	b.until = time.Now().Add(b.pause)
 }
 
 // obey stores a grant and applies it to the server. It yields to orders.
-func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait *backoff) (err error) {
-	if !wait.over(grant.Stamp) {
+func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait *rolelock.Backoff) (err error) {
+	if !wait.Over(grant.Stamp) {
 		return nil
 	}
 	taken, release, free := a.turn.Try(ctx)
@@ -155,10 +127,10 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 	before := a.memory.Get().Before
 	m, ok, err := a.adopt(taken, grant)
 	if err == nil && reachable && a.memory.Get().Before != before && a.memory.Get().Before != "" {
-		err = a.reconnect(taken)
+		err = a.follower.Reconnect(taken)
 	}
 	if err != nil || !ok || !reachable {
-		wait.ended(err)
+		wait.Ended(err)
 		return err
 	}
 	seen := a.server.State()
@@ -171,36 +143,36 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 	}
 	if v.do == rename {
 		if v, err = a.renamed(taken, v, grant.Primary, seen); err != nil {
-			wait.ended(err)
+			wait.Ended(err)
 			return err
 		}
 	}
 	if v = a.withTLS(v, grant.Primary, seen.Replication); v.do == renew {
 		if v, err = a.renewed(taken, v, grant.Primary); err != nil {
-			wait.ended(err)
+			wait.Ended(err)
 			return err
 		}
 	}
 	if v.do == nothing && !v.quiet && grant.Primary.Address != a.db.Address() {
-		a.keepApplying(taken, grant.Primary, seen)
+		a.follower.KeepApplying(taken, grant.Primary, seen)
 	}
-	if v.do == follow && a.notYet(grant.Acknowledge, seen) {
-		a.lookAgain(taken, grant.Primary, seen)
+	if v.do == follow && a.follower.NeedsRecord(grant.Acknowledge, seen) {
+		a.follower.RecheckErrant(taken, grant.Primary, seen)
 		return nil // R20: the keepers record the replica first
 	}
 	if v.do == promote && a.lease.Holds() != nil {
 		return nil // R14: only a lease makes the server writable
 	}
 	if v.do == promote {
-		if err := a.admit(taken, seen); errors.Is(err, api.ErrNotReady) {
+		if err := a.restarts.Admit(taken, seen); errors.Is(err, api.ErrNotReady) {
 			return nil // R29: the next answer decides
 		} else if err != nil {
-			wait.ended(err)
+			wait.Ended(err)
 			return err
 		}
 	}
 	if v.do == nothing {
-		wait.ended(nil)
+		wait.Ended(nil)
 		if !v.quiet {
 			if v.unfit {
 				a.alarms.SetUnfit(v.alarm)
@@ -208,14 +180,14 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, wait 
 				a.alarms.SetAlarm(v.alarm)
 			}
 			if seen.Replication != nil {
-				a.lookAgain(taken, grant.Primary, seen) // an operator may have rebuilt the server and set up replication
+				a.follower.RecheckErrant(taken, grant.Primary, seen) // an operator may have rebuilt the server and set up replication
 			}
 		}
 		return nil
 	}
 	err = a.do(ctx, taken, v.do, grant)
 	if !rolelock.GaveWay(taken) {
-		wait.ended(err)
+		wait.Ended(err)
 	}
 	return err
 }
@@ -238,7 +210,7 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok
 	m = a.failsafe.adopt(m, grant)
 	m.Stamp, m.Committed, m.Primary = grant.Stamp, grant.Committed, grant.Primary.Address
 	switch {
-	case mine && (grant.Open || behind(grant) && grant.Stamp.Step == api.StepIdle): // R29: a failover needs members
+	case mine && (grant.Open || replication.PrimaryBehind(grant) && grant.Stamp.Step == api.StepIdle): // R29: a failover needs members
 		m.Role = memory.RolePrimary
 		a.takeSet(&m, grant.ReplicaSet, grant.ReplicaVersion)
 	case !mine:
@@ -249,7 +221,7 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok
 	if !m.StoppedAt(grant.Stamp) {
 		m.Stopped = 0
 	}
-	m = a.noteAdmission(a.inReign(m, grant), grant)
+	m = a.restarts.NoteAdmission(replication.NoteReign(m, grant, now), grant)
 	return m, true, a.remember(m) // R16
 }
 
@@ -285,12 +257,12 @@ func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error
 		if source, err = convert.Source(grant.Primary); err == nil {
 			source.Async = !grant.Acknowledge // R20
 			var unseen error
-			if source.Known, unseen = a.recognises(ctx, a.server.State().Replication, grant.Primary); unseen != nil {
+			if source.Known, unseen = a.follower.Recognises(ctx, a.server.State().Replication, grant.Primary); unseen != nil {
 				a.log.Debug("whether the source of before is the primary under another name is not known", "error", unseen)
 			}
-			result, err = a.followSafely(ctx, source)
+			result, err = a.follower.Follow(ctx, source)
 		}
-		now, wrong = a.followed(result, source), "this server does not follow "+primary
+		now, wrong = a.follower.Followed(result, source), "this server does not follow "+primary
 		if errors.Is(err, mysql.ErrWaitingForAck) {
 			// R22: no replica will acknowledge an old primary's commits. Only killing the process ends them without an OK.
 			err = errors.Join(err, a.server.Kill(ctx, "sessions wait for an acknowledgement that never comes"))
@@ -302,7 +274,7 @@ func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error
 	case late != nil && late.Working: // R27: no alarm, which would tempt an operator to restart the replica
 		a.log.Info("the replica applies what it has received before it follows: leave it alone", "primary", primary, "applied", late.Have, "of", late.Want)
 	case err != nil:
-		if alarm := wrong + ": " + because(err) + a.remedy(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
+		if alarm := wrong + ": " + a.follower.Explain(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
 			a.alarms.SetUnfit(alarm)
 		} else {
 			a.alarms.SetAlarm(alarm)
@@ -317,39 +289,6 @@ func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error
 		}
 	}
 	return convert.Error(err)
-}
-
-// because returns an error's cause, for an alarm that already names the operation.
-func because(err error) string {
-	if errant, ok := errors.AsType[*mysql.ErrantError](err); ok && !errors.Is(err, mysql.ErrErrantData) && !errors.Is(err, errUndecided) { // these have more detail
-		return errant.Error()
-	}
-	return err.Error()
-}
-
-// remedy prefers a clone to a rebuild by hand.
-func (a *Agent) remedy(err error) string {
-	if a.cfg.CanClone && needsRebuild(err) {
-		return "; rebuild the server: zeroctl clone start " + a.db.Address() + " --force"
-	}
-	return remedy(err)
-}
-
-// remedy returns advice for an operator on a persistent error.
-func remedy(err error) string {
-	switch {
-	case errors.Is(err, errUndecided):
-		return "; the agent tries again"
-	case needsRebuild(err):
-		return "; stop this agent, rebuild the server from the primary, start the agent"
-	case errors.Is(err, mysql.ErrUnresolved):
-		return "; check DNS or /etc/hosts on this server's host"
-	case errors.Is(err, mysql.ErrHostBlocked):
-		return "; the source's agent lets this host in within seconds; by hand, SET GLOBAL max_connect_errors=4294967295 there"
-	case errors.Is(err, mysql.ErrWaitingForAck):
-		return "; its commits wait for replicas: fix the replicas, or kill the server"
-	}
-	return ""
 }
 
 // renewed judges a replica whose stored password or TLS settings are out of date, or that retries rarely
@@ -370,6 +309,21 @@ func (a *Agent) renewed(ctx context.Context, v verdict, primary api.Datasource) 
 		a.alarms.SetAlarm(v.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
 	default:
 		a.alarms.SetAlarm(v.alarm)
+	}
+	return v, err
+}
+
+// renamed judges a replica whose source's name differs from the primary's. If both are one server, the replica moves to
+// the configured name, which keepers compare.
+func (a *Agent) renamed(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (verdict, error) {
+	known, err := a.follower.Recognises(ctx, s.Replication, primary)
+	if known {
+		a.log.Info("replication was set up with another name for the primary", "name", s.Replication.Source(), "primary", primary.Address)
+		return verdict{do: follow}, nil
+	}
+	v.do = nothing
+	if err != nil {
+		a.alarms.SetUnfit(v.alarm + "; whether they are one server cannot be seen from here: " + err.Error())
 	}
 	return v, err
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -187,7 +188,7 @@ func TestBackoff(t *testing.T) {
 	r.db.fail["Follow"] = errors.New("no")
 	_, err := r.server.Probe(t.Context())
 	ok(t, err)
-	wait := new(backoff)
+	wait := new(rolelock.Backoff)
 	for range 5 {
 		_ = r.obey(t.Context(), grant(stamp(1, api.StepIdle), 1, primary, true), true, wait) // what it says is counted
 	}
@@ -196,19 +197,6 @@ func TestBackoff(t *testing.T) {
 	}
 	if err := r.obey(t.Context(), grant(stamp(2, api.StepIdle), 1, primary, true), true, wait); err == nil {
 		t.Error("another grant was not tried at once")
-	}
-	for range 10 {
-		wait.ended(err)
-		wait.ended(errors.New("no"))
-	}
-	if wait.pause != firstPause {
-		t.Errorf("a success did not start it afresh: %v", wait.pause)
-	}
-	for range 10 {
-		wait.ended(errors.New("no"))
-	}
-	if wait.pause != lastPause {
-		t.Errorf("it grew to %v", wait.pause)
 	}
 }
 
@@ -246,7 +234,7 @@ func TestOrderWaitsForAPromotion(t *testing.T) {
 	r.db.hang["Promote"] = true
 	ctx, stop := context.WithCancel(t.Context())
 	level := make(chan error, 1)
-	go func() { level <- r.obey(ctx, grant(stamp(1, api.StepIdle), 1, own, true), true, new(backoff)) }()
+	go func() { level <- r.obey(ctx, grant(stamp(1, api.StepIdle), 1, own, true), true, new(rolelock.Backoff)) }()
 	eventually(t, "the level is at it", func() bool { return r.db.called("Promote") == 1 })
 	hurry, cancel := context.WithTimeout(r.call, 20*time.Millisecond)
 	defer cancel()

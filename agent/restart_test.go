@@ -5,7 +5,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -69,51 +68,30 @@ func TestFailsafeComparesARestart(t *testing.T) {
 	eventually(t, "failsafe holds", g.holds)
 	restarted, ahead := g.agents[0], g.agents[1]
 	ahead.has("0-1-8", "Yes")
-	startsAt := func(started int64, seq uint64) {
-		restarted.mu.Lock()
-		last := restarted.contact.Grants()[0]
-		last.Admission = &api.Admission{}
-		restarted.granted(last)
-		restarted.Agent.restart = restart{started: started, atStart: mysql.GTIDPos{0: {Server: 1, Seq: seq}}}
-		restarted.mu.Unlock()
-		restarted.db.set(func() { restarted.db.state.Started, restarted.db.state.ReadOnly = started, true })
+	eventually(t, "the replica's agent has seen that", func() bool { return ahead.heartbeat(1).HighWater == "0-1-8" })
+	last := restarted.contact.Grants()[0]
+	last.Admission = &api.Admission{}
+	restarted.granted(last)
+	startsAt := func(started int64, position string) {
+		s := &restarted.db.state
+		restarted.db.set(func() { s.Started, s.GTIDBinlogPos, s.ReadOnly = started, position, true })
 	}
-	startsAt(1000, 5)
+	startsAt(1000, "0-1-5")
 	eventually(t, "failsafe ends", func() bool { return !g.holds() })
 	if !restarted.server.State().ReadOnly {
 		t.Error("the older copy is writable")
 	}
-	startsAt(2000, 8)
+	startsAt(2000, "0-1-8")
 	eventually(t, "the whole copy opens", func() bool { s := restarted.server.State(); return s.Started == 2000 && !s.ReadOnly })
 }
 
-// R29: an old primary whose unsynced binary log lost its end may still have those rows, and must not apply them again.
-func TestUnsyncedLogIsNotTrusted(t *testing.T) {
-	for synced, want := range map[bool]string{true: "0-7-9", false: "0-7-0"} {
-		state := fenced()
-		state.ServerID, state.GTIDBinlogState, state.Started, state.RedoCurrent = 7, "0-7-5", 1000, 600
-		r := newLeased(t, state)
-		r.Agent.db = restartedAt{r.db, "0-7-9"}
-		r.redo = replication.Redo{Flushed: 500, Position: "0-7-4", Unsynced: !synced}
-		seen, err := r.server.Probe(t.Context())
-		ok(t, err)
-		r.lookAtStart(t.Context(), seen)
-		if got, err := r.sourceState(t.Context(), mysql.Source{}); err != nil || got != want {
-			t.Errorf("sync_binlog %v: the source counts as %q, want %q: %v", synced, got, want, err)
-		}
-	}
+// PositionAtStart takes the server as one without writes since its start.
+func (d at) PositionAtStart(context.Context) (mysql.GTIDPos, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return mysql.ParseGTIDPos(d.state.GTIDBinlogPos)
 }
 
-// restartedAt is a restarted server whose source has that state.
-type restartedAt struct {
-	*database
-	source string
-}
+func (at) SkipSequence(context.Context, mysql.GTIDPos) error { return errors.ErrUnsupported }
 
-func (d restartedAt) SourceState(context.Context, mysql.Source) (string, error) { return d.source, nil }
-
-func (restartedAt) PositionAtStart(context.Context) (mysql.GTIDPos, error) { return nil, nil }
-
-func (restartedAt) SkipSequence(context.Context, mysql.GTIDPos) error { return errors.ErrUnsupported }
-
-func (restartedAt) Crashed(context.Context) (bool, error) { return true, nil }
+func (at) Crashed(context.Context) (bool, error) { return false, nil }

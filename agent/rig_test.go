@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
@@ -183,10 +184,10 @@ func (r *rig) hear(g api.Grant) error {
 	r.t.Helper()
 	r.renewLease(clock.Now(), api.HeartbeatAnswer{LeaseMS: clock.Longest.Milliseconds(), Grants: []api.Grant{g}})
 	_, err := r.server.Probe(r.t.Context())
-	return r.obey(r.t.Context(), g, err == nil, new(backoff))
+	return r.obey(r.t.Context(), g, err == nil, new(rolelock.Backoff))
 }
 
-// later lets time pass for the checks of hangs, stalls and accounts.
+// later lets time pass for the checks of hangs and stalls, and for the pauses between attempts.
 func (r *rig) later(d time.Duration) { r.skew.Add(int64(d)) }
 
 // told changes what the agent has heard from the keepers.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -28,7 +28,7 @@ func (r *rig) keep(index uint64, grants ...api.Grant) {
 			r.t.Log(err)
 		}
 	}
-	r.keepSemiSync(r.t.Context(), grants, api.Moment{Index: index}, new(backoff))
+	r.semiSync.Reconcile(r.t.Context(), grants, api.Moment{Index: index}, new(rolelock.Backoff))
 }
 
 func (r *rig) says() api.SemiSync {
@@ -95,7 +95,7 @@ func TestFrozenGroupGoesOnAcknowledging(t *testing.T) {
 	r := newLeased(t, replica())
 	r.keep(1, replicaSays(true))
 	r.did("SemiSyncReplica true")
-	r.keepSemiSync(r.t.Context(), nil, api.Moment{}, new(backoff))
+	r.semiSync.Reconcile(r.t.Context(), nil, api.Moment{}, new(rolelock.Backoff))
 	r.did("SemiSyncReplica true")
 	if s := r.says(); !s.Replica {
 		t.Errorf("it says %+v", s)
@@ -159,7 +159,7 @@ func TestPrimaryWaitsAsRecorded(t *testing.T) {
 	// What an action left it as says nothing of whether commits wait: that is no alarm yet.
 	r.db.set(func() { r.db.state.SemiSync.SourceEnabled, r.db.state.SemiSync.SourceActive = false, false })
 	r.keep(5, mine(false))
-	r.keepSemiSync(t.Context(), []api.Grant{mine(false)}, api.Moment{Index: 5}, new(backoff))
+	r.semiSync.Reconcile(t.Context(), []api.Grant{mine(false)}, api.Moment{Index: 5}, new(rolelock.Backoff))
 	if text := r.View().Alarm; text != "" {
 		t.Errorf("an alarm before the server was asked: %s", text)
 	}
@@ -191,19 +191,6 @@ func TestPrimarySetIsDurable(t *testing.T) {
 	}
 }
 
-// TestStuckCommitsAreAnAlarm, which is taken back.
-func TestStuckCommitsAreAnAlarm(t *testing.T) {
-	r := newLeased(t, writable())
-	r.sayStuck(2*time.Second, mysql.SemiSync{})
-	if text := r.View().Alarm; text != "commits wait for an acknowledgement: no replica that acknowledges is connected" {
-		t.Errorf("alarm %q", text)
-	}
-	r.sayStuck(0, mysql.SemiSync{})
-	if text := r.View().Alarm; text != "" {
-		t.Errorf("alarm %q", text)
-	}
-}
-
 // TestOldPrimaryWaitsForTheRecord: it follows only over a connection that
 // acknowledges, so not before the record names it.
 func TestOldPrimaryWaitsForTheRecord(t *testing.T) {
@@ -225,7 +212,7 @@ func TestNoAlarmBeforeTheServerWasAsked(t *testing.T) {
 	g := grant(stamp(1, api.StepIdle), 1, own, true)
 	r.keep(1, g)
 	r.did("SemiSyncSource true")
-	r.keepSemiSync(t.Context(), []api.Grant{g}, api.Moment{Index: 1}, new(backoff)) // a heartbeat's answer comes before the look
+	r.semiSync.Reconcile(t.Context(), []api.Grant{g}, api.Moment{Index: 1}, new(rolelock.Backoff)) // a heartbeat's answer comes before the look
 	if text := r.View().Alarm; text != "" {
 		t.Errorf("alarm %q", text)
 	}

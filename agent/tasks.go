@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -41,18 +40,6 @@ func (a *Agent) Report(r api.TaskReport) {
 	}
 	slices.Reverse(kept)
 	a.reports = append(kept, r)
-}
-
-// tasksNow builds a heartbeat's part about clones and backups. The caller holds mu.
-func (a *Agent) tasksNow(now health.Status) api.AgentTasks {
-	t := api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports}
-	s := now.State
-	// An operator may be repairing the server. New data or another primary needs a new judgement.
-	changed := s.GTIDBinlogState != a.errant.binlog || s.GTIDSlavePos != a.errant.slave || s.Replication != nil && s.Replication.Running()
-	if a.errant.source == now.Memory.Primary && !(s.Reachable && changed) {
-		t.Rebuild, t.Unsaved = a.errant.rebuild, a.errant.unsaved
-	}
-	return t
 }
 
 // BinlogNeeds asks the keepers which transactions the group's other servers still need.

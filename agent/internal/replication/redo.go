@@ -1,10 +1,12 @@
 package replication
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"path/filepath"
 
+	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/durable"
 )
@@ -19,16 +21,6 @@ type Redo struct {
 	Current  uint64 `json:"current"`
 	Policy   string `json:"policy,omitempty"` // innodb_flush_log_at_trx_commit
 	Boot     string `json:"boot,omitempty"`   // of the host
-}
-
-// RedoFile names the file in an agent's directory that holds the last Redo. An old content only weakens the check.
-func RedoFile(dir string) string { return filepath.Join(dir, "redo.json") }
-
-// ReadRedo returns the stored Redo, or the zero value if there is none.
-func ReadRedo(dir string) (Redo, error) {
-	var r Redo
-	_, err := durable.ReadJSON(RedoFile(dir), &r)
-	return r, err
 }
 
 // Rewound reports whether a restarted server has its earlier binary log, but older data files. No crash loses flushed redo.
@@ -53,4 +45,49 @@ func (r Redo) MayBeAhead(s mysql.State) bool { return r.Unsynced && s.RedoCurren
 func (r Redo) CrashLoses(s mysql.State, boot string) bool {
 	idle := s.GTIDBinlogPos == r.Position && s.RedoCurrent >= r.Current
 	return (r.Policy == "0" || r.Policy == "2" && r.Boot != boot) && !idle && s.GTIDBinlogPos != ""
+}
+
+// LoadRedo reads what the agent's previous process stored. Call it before Look.
+func (r *Restarts) LoadRedo() {
+	if _, err := durable.ReadJSON(r.redoFile(), &r.redo); err != nil { // the file is not synced, so a host's crash may damage it
+		r.Log.Warn("older data files beside current binary logs would go unnoticed at this start", "error", err)
+	}
+}
+
+// redoFile holds the last Redo. An old content only weakens the check.
+func (r *Restarts) redoFile() string { return filepath.Join(r.Dir, "redo.json") }
+
+// dataBehindLog reports whether a restarted primary may lack rows that its GTIDs claim, and sets the alarm.
+func (r *Restarts) dataBehindLog(ctx context.Context, s mysql.State) bool {
+	if r.redo.Rewound(s) {
+		r.Alarms.SetWarning(topicRewound, "its data files are older than its binary log, so it lacks rows that its GTIDs claim: put the current files back, or rebuild it after a failover")
+		return true
+	}
+	if r.redo.CrashLoses(s, r.Boot) {
+		if crashed, err := r.Database.Crashed(ctx); crashed || err != nil { // unknown is not clean
+			r.Alarms.SetWarning(topicRewound, "its data files may be older than its binary log, because it crashed with innodb_flush_log_at_trx_commit="+r.redo.Policy+": set that to 1, and rebuild it after a failover")
+			return true
+		}
+	}
+	r.Alarms.SetWarning(topicRewound, "")
+	return false
+}
+
+// keepRedo stores an admitted primary's place in its logs. A replica has none, because a clone replaces its redo log.
+func (r *Restarts) keepRedo(s mysql.State, admitted bool) {
+	var now Redo
+	switch {
+	case s.Replication != nil:
+	case admitted:
+		now = Redo{Flushed: s.RedoFlushed, Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos, Unsynced: s.SyncBinlog != 1, Current: s.RedoCurrent, Policy: s.RedoPolicy, Boot: r.Boot}
+	default:
+		return
+	}
+	if now == r.redo || now.Flushed == 0 && r.redo.Flushed == 0 {
+		return
+	}
+	r.redo = now
+	if err := memory.WriteUnsynced(r.redoFile(), now); err != nil {
+		r.Log.Debug("the next agent process will know an older place in the redo log", "error", err)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -11,6 +12,11 @@ import (
 
 // maxSessions bounds the sessions of each kind that one heartbeat names.
 const maxSessions = 64
+
+// SessionDatabase is a database that lists its replication sessions.
+type SessionDatabase interface {
+	Readers(ctx context.Context) (mysql.Readers, error)
+}
 
 // Strangers compares the sessions that acknowledge a primary's commits with the record (R28). The zero value is ready.
 type Strangers struct {
@@ -88,4 +94,42 @@ func compare(readers mysql.Readers, grant api.Grant) *api.Acknowledgers {
 		}
 	}
 	return found
+}
+
+// Watch checks once per heartbeat who acknowledges a primary's commits, until ctx ends.
+func (s *Strangers) Watch(ctx context.Context, env Env, db SessionDatabase) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(env.Keepers.Interval()):
+			s.check(ctx, env, db)
+		}
+	}
+}
+
+func (s *Strangers) check(ctx context.Context, env Env, db SessionDatabase) {
+	grants, now := env.Keepers.Grants(), env.Server.Status()
+	switch {
+	case len(grants) == 0 || len(grants[0].Members) == 0:
+		return // the record is unknown
+	case grants[0].Primary.Address != env.Address || len(grants[0].Members) == 1:
+		s.Forget()
+		env.Alarms.SetWarning(topicStrangers, "")
+		return
+	case !now.State.Reachable || !now.Memory.Admits(now.State):
+		return
+	}
+	appeared, err := s.Look(ctx, db.Readers, grants[0])
+	switch {
+	case appeared:
+		env.Keepers.Hurry()
+	case mysql.Answered(err):
+		env.Alarms.SetWarning(topicStrangers, "cannot check which replicas acknowledge writes: "+err.Error()+"; grant the agent's account what `zeroagent init --print-sql` prints")
+	case err != nil: // a server that does not answer has its own alarm
+		env.Log.Debug("which replicas acknowledge writes is not known", "error", err)
+	}
+	if err == nil {
+		env.Alarms.SetWarning(topicStrangers, "")
+	}
 }

@@ -1,4 +1,4 @@
-package agent
+package replication
 
 import (
 	"context"
@@ -48,51 +48,52 @@ func (o *owed) due(r *mysql.Replication, now time.Time) bool {
 	return true
 }
 
-// acknowledgeAgain makes an idle, recorded replica repeat its acknowledgement, in the background. A commit whose
-// acknowledgement was lost would otherwise wait forever. Only enforce's goroutine may call it.
-func (a *Agent) acknowledgeAgain(ctx context.Context, grants []api.Grant, s mysql.State) {
+// AcknowledgeAgain makes an idle, recorded replica repeat its acknowledgement, in the background. A commit whose
+// acknowledgement was lost would otherwise wait forever.
+func (ss *SemiSync) AcknowledgeAgain(ctx context.Context, grants []api.Grant, s mysql.State) {
 	r := s.Replication
-	if len(grants) == 0 || !s.Reachable || r == nil || r.IORunning != "Yes" || !s.SemiSync.ReplicaActive || !a.mayAcknowledge(grants[0], r.Source()) {
+	if len(grants) == 0 || !s.Reachable || r == nil || r.IORunning != "Yes" || !s.SemiSync.ReplicaActive || !ss.mayAcknowledge(grants[0], r.Source()) {
 		return
 	}
-	if !a.owed.due(r, time.Now()) {
+	if !ss.owed.due(r, ss.Now()) {
 		return
 	}
-	a.ahead.Go(func() {
-		defer a.owed.running.Store(false)
+	ss.asking.Go(func() {
+		defer ss.owed.running.Store(false)
 		ctx, cancel := context.WithTimeout(ctx, owedTimeout)
 		defer cancel()
-		done, err := a.db.AcknowledgeReceived(ctx, a.acknowledgeTurn(r.Source()))
+		done, err := ss.Database.AcknowledgeReceived(ctx, ss.acknowledgeTurn(r.Source()))
 		switch {
 		case ctx.Err() != nil || errors.Is(err, errNotMine):
 		case err != nil && done.Waiting > 0:
-			a.log.Warn("commits wait at the source, and cannot be acknowledged from here now", "source", r.Source(), "error", err)
+			ss.Log.Warn("commits wait at the source, and cannot be acknowledged from here now", "source", r.Source(), "error", err)
 		case err != nil: // the source's own trouble is seen elsewhere
-			a.log.Debug("whether commits wait at the source is not known", "source", r.Source(), "error", err)
+			ss.Log.Debug("whether commits wait at the source is not known", "source", r.Source(), "error", err)
 		case done.File != "":
-			a.log.Info("acknowledged again what was received: commits waited for it", "source", r.Source(), "gtid", done.GTID, "file", done.File, "position", done.Position)
+			ss.Log.Info("acknowledged again what was received: commits waited for it", "source", r.Source(), "gtid", done.GTID, "file", done.File, "position", done.Position)
 		}
 	})
 }
 
+// Wait returns when the question of AcknowledgeAgain has ended.
+func (ss *SemiSync) Wait() { ss.asking.Wait() }
+
 // mayAcknowledge requires a recorded replica (R20) that follows the primary and that no order has stopped (R19).
-func (a *Agent) mayAcknowledge(grant api.Grant, source string) bool {
-	m := a.memory.Get()
+func (ss *SemiSync) mayAcknowledge(grant api.Grant, source string) bool {
+	m := ss.Memory.Get()
 	return m.Acks && grant.Acknowledge && grant.Primary.Address == source && !m.StoppedAt(grant.Stamp) && grant.Stamp.Compare(m.Stamp) >= 0
 }
 
 // acknowledgeTurn takes the turn for the acknowledgement, which excludes a concurrent stop or change of the record. An
 // incoming order cancels the acknowledgement (R19, R20).
-func (a *Agent) acknowledgeTurn(source string) mysql.Turn {
+func (ss *SemiSync) acknowledgeTurn(source string) mysql.Turn {
 	return func(ctx context.Context) (context.Context, func(), error) {
-		taken, release, free := a.turn.Try(ctx)
+		taken, release, free := ss.Turn.Try(ctx)
 		if !free {
 			return nil, nil, errNotMine
 		}
-		a.mu.Lock()
-		grants := a.contact.Grants()
-		a.mu.Unlock()
-		if len(grants) == 0 || !a.mayAcknowledge(grants[0], source) {
+		grants := ss.Keepers.Grants()
+		if len(grants) == 0 || !ss.mayAcknowledge(grants[0], source) {
 			release()
 			return nil, nil, errNotMine
 		}

@@ -1,0 +1,64 @@
+package replication
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Topics of alarms.
+const (
+	topicUnacked   = "unacknowledged" // commits wait for an acknowledgement
+	topicUnsynced  = "unsynced"       // commits should wait, but do not
+	topicRewound   = "rewound"        // the data files are older than the binary log
+	topicStrangers = "strangers"      // who acknowledges cannot be checked
+)
+
+// Server is the agent's knowledge of its server. health.Server implements it.
+type Server interface {
+	Status() health.Status
+	State() mysql.State
+	Probe(ctx context.Context) (mysql.State, error)
+	Recheck()
+	// These record what this package has done to the server.
+	Acted(change func(*mysql.State)) mysql.State
+	StoppedWaiting()
+	Rejoining()
+}
+
+// Keepers is the agent's contact with the keepers.
+type Keepers interface {
+	Grants() []api.Grant
+	Interval() time.Duration
+	Silence() time.Duration
+	Hurry()
+}
+
+// Alarms shows problems to an operator.
+type Alarms interface {
+	SetAlarm(text string)
+	SetUnfit(text string)
+	SetWarning(topic, text string)
+}
+
+// Memory is the agent's durable state. Write needs the turn. This package changes neither the role nor the reign.
+type Memory interface {
+	Get() memory.Memory
+	Write(memory.Memory) error
+}
+
+// Env is what every part of this package needs.
+type Env struct {
+	Address string // of the server
+	Server  Server
+	Keepers Keepers
+	Alarms  Alarms
+	Log     hclog.Logger
+	Now     func() time.Time // measures the pauses between attempts
+}

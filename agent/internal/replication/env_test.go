@@ -1,0 +1,60 @@
+package replication
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const own = "127.0.0.1:3301"
+
+// scene is a server, its keepers, its memory and its alarms, as a test has set them.
+type scene struct {
+	Server
+	Keepers
+	Memory
+	now      health.Status
+	warnings map[string]string
+}
+
+func newScene(s mysql.State) *scene {
+	return &scene{now: health.Status{State: s}, warnings: map[string]string{}}
+}
+
+func (s *scene) Status() health.Status         { return s.now }
+func (s *scene) State() mysql.State            { return s.now.State }
+func (s *scene) Get() memory.Memory            { return s.now.Memory }
+func (s *scene) Grants() []api.Grant           { return nil }
+func (s *scene) Hurry()                        {}
+func (s *scene) SetAlarm(text string)          { s.warnings[""] = text }
+func (s *scene) SetUnfit(text string)          { s.warnings[""] = text }
+func (s *scene) SetWarning(topic, text string) { s.warnings[topic] = text }
+
+func (s *scene) env() Env {
+	return Env{Address: own, Server: s, Keepers: s, Alarms: s, Log: hclog.NewNullLogger(), Now: time.Now}
+}
+
+// database is a server that has crashed, and whose source has that state.
+type database struct {
+	FollowDatabase
+	RestartDatabase
+	source string
+}
+
+func (d database) SourceState(context.Context, mysql.Source) (string, error) { return d.source, nil }
+func (database) SaveErrant(context.Context, string, string) (string, error) {
+	return "errant-0-7-9", nil
+}
+func (database) PositionAtStart(context.Context) (mysql.GTIDPos, error) { return nil, nil }
+func (database) Crashed(context.Context) (bool, error)                  { return true, nil }
+
+func (s *scene) follower(t *testing.T, db database) *Follower {
+	return &Follower{Env: s.env(), Database: db, Restarts: &Restarts{Env: s.env(), Database: db, Memory: s, Dir: t.TempDir()}}
+}

@@ -1,0 +1,51 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// refusal caches a failure of takeBack.
+type refusal struct {
+	of  judged
+	why error
+	at  time.Time
+}
+
+// takeBackPause is the time between two attempts of takeBack after a failure that may pass.
+const takeBackPause = 30 * time.Second
+
+// stands reports whether another attempt is pointless for now. Only errant data is a permanent cause.
+func (r refusal) stands(of judged, now time.Time) bool {
+	return r.of == of && (errors.Is(r.why, mysql.ErrErrantData) || now.Sub(r.at) < takeBackPause)
+}
+
+// takeBack removes errant transactions without data. It caches a failure, because each attempt reads the binary log.
+func (f *Follower) takeBack(ctx context.Context, source mysql.Source) error {
+	if f.Repairs == nil {
+		return errors.ErrUnsupported
+	}
+	s, err := f.Server.Probe(ctx)
+	if err != nil {
+		return err
+	}
+	positions := judgedAs(s, source)
+	if f.kept.stands(positions, f.Now()) {
+		return f.kept.why
+	}
+	state, err := f.sourceState(ctx, source)
+	if err != nil {
+		return err
+	}
+	if err = f.Repairs.TakeBack(ctx, state); errors.Is(err, mysql.ErrNoErrants) {
+		return err // the server was still becoming a replica; the next check is accurate
+	}
+	if err != nil && ctx.Err() == nil {
+		f.Log.Warn("could not take back the transactions that the source lacks", "error", err)
+		f.kept = refusal{positions, err, f.Now()}
+	}
+	return err
+}

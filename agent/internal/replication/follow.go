@@ -1,0 +1,144 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"sync"
+
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// FollowDatabase is what a Follower asks of the server and its source.
+type FollowDatabase interface {
+	Follow(ctx context.Context, source mysql.Source) (mysql.Following, error)
+	StopReceiving(ctx context.Context) (mysql.Received, error)
+	SourceState(ctx context.Context, source mysql.Source) (string, error)
+	SaveErrant(ctx context.Context, sourceState, dir string) (path string, err error)
+	ManagesSemiSync() bool
+}
+
+// RepairDatabase is a database that can mend a replica.
+type RepairDatabase interface {
+	// Replicates reports whether the source of r is that server, whatever its name.
+	Replicates(ctx context.Context, r *mysql.Replication, source mysql.Source) (bool, error)
+	// TakeBack makes the server forget errant transactions without data.
+	TakeBack(ctx context.Context, sourceState string) error
+	// ReleaseApplier stops a replica's applier from waiting for acknowledgements.
+	ReleaseApplier(ctx context.Context) error
+}
+
+// Follower makes the server a replica of the primary. Callers of methods that take a context have the turn.
+type Follower struct {
+	Env
+	Database FollowDatabase
+	Repairs  RepairDatabase // optional
+	Restarts *Restarts
+	Dir      string // for copies of errant transactions
+	CanClone bool   // a clone may rebuild this server
+
+	kept refusal // guarded by the turn
+
+	mu     sync.Mutex // taken before the server's lock
+	errant Errant     // writing needs the turn and mu; reading needs either
+}
+
+// Follow follows source unless the server has errant data. In that case it saves the errant transactions to files
+// and leaves the server for a rebuild.
+func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Following, error) {
+	if _, givenUp := f.givenUp(); f.Server.State().Replication == nil || len(givenUp) > 0 { // on a replica, transactions arriving meanwhile would seem errant
+		state, err := f.sourceState(ctx, source)
+		if err != nil {
+			f.Log.Debug("the source does not say what it has; it will refuse what it lacks", "error", err)
+		} else {
+			source.GTIDState = state
+		}
+	}
+	result, err := f.Database.Follow(ctx, source)
+	if errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
+		if behind := f.sourceBehind(ctx, source); behind != nil {
+			return result, behind
+		}
+	}
+	if errors.Is(err, mysql.ErrErrant) {
+		if kept := f.takeBack(ctx, source); kept != nil {
+			err = notTakenBack(err, kept)
+		} else {
+			source.GTIDState = "" // takeBack has compared the states
+			result, err = f.Database.Follow(ctx, source)
+		}
+	}
+	switch {
+	case err == nil:
+		f.ClearErrant()
+	case errors.Is(err, mysql.ErrErrant), errors.Is(err, mysql.ErrPurged):
+		f.markErrant(ctx, f.Server.State(), source, err)
+		f.cannotFollow(source, err)
+	}
+	return result, err
+}
+
+// Recognises reports whether a replica's source is the primary under another name. A different server_id rules that out
+// without a query.
+func (f *Follower) Recognises(ctx context.Context, r *mysql.Replication, primary api.Datasource) (bool, error) {
+	source, err := convert.Source(primary)
+	if err != nil || f.Repairs == nil || r == nil || r.Source() == primary.Address {
+		return false, err
+	}
+	if r.SourceServerID != 0 && primary.ServerID != "" && strconv.FormatUint(uint64(r.SourceServerID), 10) != primary.ServerID {
+		return false, nil
+	}
+	return f.Repairs.Replicates(ctx, r, source)
+}
+
+// KeepApplying fixes two causes of stalled replication. The applier may be waiting for acknowledgements, or a local
+// write may clash with the primary's next write.
+func (f *Follower) KeepApplying(ctx context.Context, primary api.Datasource, s mysql.State) {
+	if f.Repairs != nil && s.Replication != nil && s.SemiSync.SourceEnabled {
+		if err := f.Repairs.ReleaseApplier(ctx); err != nil {
+			f.Log.Warn("this replica waits for acknowledgements of what it applies", "error", err)
+			return
+		}
+		f.Server.Acted(func(s *mysql.State) {
+			s.SemiSync.SourceEnabled, s.SemiSync.SourceActive, s.SemiSync.WaitSessions = false, false, 0
+		})
+		f.Log.Warn("this replica was a semi-sync source, and waited for acknowledgements of what it applied: turned off. Set rpl_semi_sync_master_enabled=0 in my.cnf", "datasource", f.Address)
+	}
+	source, err := convert.Source(primary)
+	if err != nil || !s.OwnWrites() || s.Replication.IORunning != "Yes" {
+		return
+	}
+	if err := f.takeBack(ctx, source); err == nil {
+		f.Server.Recheck()
+	}
+}
+
+// Followed returns the change of the cached state after a successful Follow.
+func (f *Follower) Followed(result mysql.Following, source mysql.Source) func(*mysql.State) {
+	managed := f.Database.ManagesSemiSync()
+	return func(s *mysql.State) {
+		s.Reachable, s.ReadOnly, s.Replication, s.SemiSync.SourceEnabled = true, true, result.Replication, false
+		if managed {
+			s.SemiSync.ReplicaEnabled, s.SemiSync.ReplicaActive = !source.Async, !source.Async
+		}
+	}
+}
+
+// NeedsRecord reports whether a server must be recorded before it follows. An old primary with a truncated binary log must
+// receive transactions with its own server_id. In GTID strict mode MariaDB accepts those only over a semi-sync
+// connection, and otherwise skips them silently.
+func (f *Follower) NeedsRecord(named bool, s mysql.State) bool {
+	return !named && s.Replication == nil && f.Database.ManagesSemiSync()
+}
+
+// Reconnect drops the connection to a primary whose history was deleted, because that connection stays open and silent.
+// The level then follows again, and the primary checks the position. Otherwise a replica that needs a rebuild would
+// seem the best failover candidate.
+func (f *Follower) Reconnect(ctx context.Context) error {
+	defer f.Server.Recheck()
+	f.Log.Info("connecting to the primary again: a reign began, and its history may be another", "had", f.Server.Status().Memory.Before)
+	_, err := f.Database.StopReceiving(ctx)
+	return convert.Error(err)
+}

@@ -1,0 +1,193 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// A primary's server may start with less than it had: from an older image, from a backup, or without the end of its binary
+// log. Each server process therefore needs the keepers' admission before it opens for writes (R29).
+
+// RestartDatabase is a database that knows its position at its start, and can skip GTIDs.
+type RestartDatabase interface {
+	PositionAtStart(ctx context.Context) (mysql.GTIDPos, error)
+	SkipSequence(ctx context.Context, past mysql.GTIDPos) error
+	Crashed(ctx context.Context) (bool, error)
+}
+
+// Restarts tracks the server's processes and their admission.
+type Restarts struct {
+	Env
+	Database RestartDatabase // optional
+	Memory   Memory
+	Dir      string // the agent's data directory
+	Boot     string // the host's boot id
+
+	redo Redo // owned by Look's caller
+
+	mu    sync.Mutex // taken before the server's lock
+	start Start
+}
+
+// Start is what the agent knows about the start of its server's process.
+type Start struct {
+	started  int64 // the process that the next three fields describe
+	position mysql.GTIDPos
+	rewound  bool // its data files are older than its binary log
+	ahead    bool // its data files may have more than its binary log
+
+	before   string // the last position of an admitted process
+	promised int64  // the process that all replicas accepted in a failsafe round
+}
+
+// Hold returns the state, which cannot change before release.
+func (r *Restarts) Hold() (_ Start, release func()) {
+	r.mu.Lock()
+	return r.start, r.mu.Unlock
+}
+
+// now returns the state and the server's status at one instant.
+func (r *Restarts) now() (Start, health.Status) {
+	start, release := r.Hold()
+	defer release()
+	return start, r.Server.Status()
+}
+
+// Look notes an admitted process's position, or reads the position with which another process started.
+func (r *Restarts) Look(ctx context.Context, s mysql.State) {
+	r.mu.Lock()
+	admitted, known := r.Memory.Get().Admits(s), r.start.started == s.Started
+	if admitted {
+		r.start.before = s.GTIDBinlogPos
+	}
+	r.mu.Unlock()
+	r.keepRedo(s, admitted)
+	if admitted || known || r.Database == nil {
+		return
+	}
+	atStart, err := r.Database.PositionAtStart(ctx)
+	if err != nil {
+		r.Log.Warn("privileged writes since the server's start cannot be told from older ones", "datasource", r.Address, "error", err)
+		logged, err1 := mysql.ParseGTIDPos(s.GTIDBinlogPos)
+		applied, err2 := mysql.ParseGTIDPos(s.GTIDSlavePos)
+		if atStart = logged.Merge(applied); err1 != nil || err2 != nil {
+			return
+		}
+	}
+	rewound := r.dataBehindLog(ctx, s)
+	r.mu.Lock()
+	r.start.started, r.start.position, r.start.rewound, r.start.ahead = s.Started, atStart, rewound, r.redo.MayBeAhead(s)
+	r.mu.Unlock()
+	r.Keepers.Hurry()
+}
+
+// Report builds the request for an admission, or returns nil if the process needs none.
+func (st Start) Report(now health.Status) *api.Restart {
+	s := now.State
+	if !s.Reachable || now.Memory.Admits(s) {
+		return nil
+	}
+	report := &api.Restart{AtStart: st.position.String(), Before: st.before, SyncBinlog: s.SyncBinlog == 1, Unread: st.started != s.Started}
+	if at, forked := st.fork(now); forked {
+		report.AtStart, report.Unread, report.Rewound = at.String(), false, st.rewound && st.started == s.Started
+	}
+	return report
+}
+
+// Unadmitted returns the request for an admission, or nil, and the process that it is about.
+func (r *Restarts) Unadmitted() (_ *api.Restart, started int64) {
+	start, now := r.now()
+	return start.Report(now), now.State.Started
+}
+
+// Promised records that every recorded replica has compared that process with itself, and has promised.
+func (r *Restarts) Promised(started int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.start.promised = started
+}
+
+// PrimaryBehind reports whether the keepers found that the restarted primary lacks what its replicas have received.
+func PrimaryBehind(grant api.Grant) bool { return grant.Admission != nil && grant.Admission.Behind }
+
+// NoteAdmission updates the memory of a primary's agent from a grant. A privileged write on a primary that is behind takes
+// a GTID that replicas know as another transaction. The memory keeps the fork, because a further restart would hide it.
+func (r *Restarts) NoteAdmission(m memory.Memory, grant api.Grant) memory.Memory {
+	start, now := r.now()
+	s := now.State
+	_, forked := storedFork(m, s)
+	switch mine := grant.Primary.Address == m.Address; {
+	case !s.Reachable:
+	case mine && grant.Open && m.Admits(s):
+		m.Admitted, m.Forked, m.Fork = s.Started, false, ""
+	case mine && PrimaryBehind(grant) && !forked && start.started == s.Started:
+		m.Forked, m.Fork = true, start.position.String()
+		if _, forked = storedFork(m, s); !forked {
+			m.Forked, m.Fork = false, ""
+		}
+	case !forked || s.Replication != nil && !mine:
+		m.Forked, m.Fork = false, "" // the server was restored again, or rebuilt
+	}
+	return m
+}
+
+// Admit returns nil if the server's process may open for writes (R29). The caller holds the turn.
+func (r *Restarts) Admit(ctx context.Context, s mysql.State) error {
+	m := r.Memory.Get()
+	if m.Admits(s) {
+		return nil
+	}
+	start, _ := r.now()
+	grants := r.Keepers.Grants()
+	switch {
+	case len(grants) > 0 && PrimaryBehind(grants[0]):
+		return api.Errorf(api.MayLoseWrites, "%s was restarted, and lacks what its replicas have received", r.Address)
+	case start.promised == s.Started:
+	case len(grants) == 0 || grants[0].Admission != nil && grants[0].Admission.Started != s.Started:
+		r.Keepers.Hurry()
+		return api.Errorf(api.NotReady, "%s was restarted, and the keepers have not compared it with its replicas yet", r.Address)
+	case grants[0].Admission != nil && grants[0].Admission.Skip:
+		if err := r.skipSequence(ctx, grants[0].Admission.Past); err != nil {
+			r.Alarms.SetAlarm("this server should be writable and is not: " + err.Error())
+			return convert.Error(err)
+		}
+	}
+	r.Alarms.SetWarning(topicRewound, "") // a single server opens with what it has
+	m.Admitted, m.Forked, m.Fork = s.Started, false, ""
+	return r.Memory.Write(m)
+}
+
+// ReceivedNoMore refuses a restarted primary that lacks what this replica has received. Failsafe asks in the keepers' place.
+func (r *Restarts) ReceivedNoMore(ctx context.Context, primary *api.Restart) error {
+	has, err := mysql.ParseGTIDPos(primary.AtStart)
+	if err != nil || primary.Unread || primary.Rewound {
+		return api.Errorf(api.NoPromise, "the primary was restarted, and its position is not known")
+	}
+	if _, err := r.Server.Probe(ctx); err != nil {
+		return err
+	}
+	if mark := r.Server.Status().HighWater; !has.Covers(mark) {
+		return api.Errorf(api.NoPromise, "the primary was restarted at %q, and %s has received %s", primary.AtStart, r.Address, mark)
+	}
+	return nil
+}
+
+func (r *Restarts) skipSequence(ctx context.Context, position string) error {
+	if r.Database == nil {
+		return fmt.Errorf("skip GTIDs: %w", errors.ErrUnsupported)
+	}
+	past, err := mysql.ParseGTIDPos(position)
+	if err != nil {
+		return err
+	}
+	r.Log.Warn("skipping GTIDs, because a replica may have other transactions under the next ones", "datasource", r.Address, "past", position)
+	return r.Database.SkipSequence(ctx, past)
+}

@@ -1,0 +1,23 @@
+package replication
+
+import (
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+func TestStuckCommitsAreAnAlarm(t *testing.T) {
+	s := newScene(mysql.State{})
+	semiSync := SemiSync{Env: s.env()}
+	semiSync.checkStuck(health.Status{Unacknowledged: 2 * time.Second})
+	if text := s.warnings[topicUnacked]; text != "commits wait for an acknowledgement: no replica that acknowledges is connected" {
+		t.Errorf("alarm %q", text)
+	}
+	for _, now := range []health.Status{{}, {Unacknowledged: 2 * time.Second, Dead: true}} {
+		if semiSync.checkStuck(now); s.warnings[topicUnacked] != "" {
+			t.Errorf("alarm %q for a server that is dead: %v", s.warnings[topicUnacked], now.Dead)
+		}
+	}
+}
