@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/clients"
+	"github.com/zerokeeper/zero/agent/internal/failsafe"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/memory"
@@ -61,9 +62,8 @@ type Agent struct {
 	follower    *replication.Follower
 	semiSync    *replication.SemiSync
 	restarts    *replication.Restarts
-	failsafe    *failsafe
-	promises    *promises
-	peers       Peers  // client for the other agents; may be nil
+	failsafe    *failsafe.Failsafe
+	promises    *failsafe.Promises
 	boot        string // the host's boot id
 
 	mu  sync.Mutex
@@ -91,13 +91,12 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		cfg: cfg, log: cfg.Logger, db: cfg.Database, incarnation: newIncarnation(), memory: store, lag: -1,
 		act: make(chan struct{}, 1), boot: bootID(), contact: newContact(), alarms: health.NewAlarms(cfg.Database.Address(), cfg.Logger),
 	}
-	a.failsafe = newFailsafe(store.Get())
-	if a.promises, err = openPromises(cfg.DataDir, a.boot, store.Fresh()); err != nil {
+	if a.promises, err = failsafe.OpenPromises(cfg.DataDir, a.boot, store.Fresh()); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
 	var pid int
 	a.lease, pid = lease.Open(lease.Config{
-		Dir: cfg.DataDir, Boot: a.boot, Guard: cfg.Guard, Promised: a.promises.alive, Hurry: a.contact.Hurry, Alarms: a.alarms, Log: a.log,
+		Dir: cfg.DataDir, Boot: a.boot, Guard: cfg.Guard, Promised: a.promises.Left, Hurry: a.contact.Hurry, Alarms: a.alarms, Log: a.log,
 	}, store.Get())
 	a.server = health.New(health.Config{
 		Database: a.db, Heartbeats: a.contact, Lease: a.lease, Memory: store, Turn: &a.turn, Alarms: a.alarms, Log: a.log,
@@ -119,8 +118,11 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	}
 	a.semiSync = &replication.SemiSync{
 		Env: env, Database: a.db, Replicas: optional[replication.ReplicaDatabase](a.db), Memory: store, Turn: &a.turn,
-		Promised: a.promises.alive, Timeout: cfg.RoleTimeout,
+		Promised: a.promises.Left, Timeout: cfg.RoleTimeout,
 	}
+	a.failsafe = failsafe.New(failsafe.Config{
+		Memory: store, Promises: a.promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Won: a.wantWritable, Log: a.log,
+	})
 	a.fencer = lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.loans.recall(ErrSwitch) }, Log: a.log}
 	a.handlers = a.handlerTable()
 	return a, nil
@@ -143,48 +145,6 @@ func (a *Agent) Handler() wire.Handler { return a.handlers.Serve }
 // Hello introduces the agent to a keeper.
 func (a *Agent) Hello() api.HelloRequest {
 	return api.HelloRequest{Version: api.ProtocolVersion, Role: api.RoleAgent, ID: a.cfg.ID, Incarnation: a.incarnation, Address: a.db.Address()}
-}
-
-// Ready returns nil if the server answers and a keeper has answered since the start. View.Silence shows a later loss of
-// the keepers.
-func (a *Agent) Ready() error {
-	v := a.View()
-	switch {
-	case v.Trouble != nil:
-		return fmt.Errorf("the database server %s: %w", a.db.Address(), v.Trouble)
-	case !v.Reachable:
-		return fmt.Errorf("the database server %s was not asked yet", a.db.Address())
-	case !v.Heard:
-		return errors.New("no keeper has answered yet")
-	}
-	return nil
-}
-
-// View is an agent's status, for health checks and metrics.
-type View struct {
-	Reachable bool  // the server answers
-	Trouble   error // why not
-	ReadOnly  bool
-	Role      string        // primary, replica or none; empty if unreachable
-	Alarm     string        // problems that need an operator
-	Heard     bool          // a keeper answered since the start
-	Silence   time.Duration // since a keeper answered
-	Cloning   bool          // a clone replaces the server's data
-	Threads   mysql.Threads
-	Failsafe  FailsafeView
-	Guard     GuardView
-}
-
-// View returns the current status.
-func (a *Agent) View() View {
-	word, now := a.contact.last(), a.server.Status()
-	s := now.State
-	return View{
-		Reachable: s.Reachable, Trouble: now.Trouble, ReadOnly: s.ReadOnly, Role: roleOf(s), Alarm: now.Alarm,
-		Heard: word.heard, Silence: time.Since(word.answered), Cloning: now.Clone.Runs(), Threads: s.Replication.Threads(),
-		Failsafe: a.viewFailsafe(),
-		Guard:    GuardView{On: a.cfg.Guard != nil, Works: a.lease.Guarded()},
-	}
 }
 
 // DataDir is the server's data directory, empty if it was never seen.
@@ -277,12 +237,6 @@ func bootID() string {
 		return ""
 	}
 	return strings.TrimSpace(string(b))
-}
-
-// GuardView is the guard's status, for metrics.
-type GuardView struct {
-	On    bool // a guard is configured
-	Works bool
 }
 
 // optional returns db as a room's view T, or nil if db lacks a method of T.

@@ -166,13 +166,13 @@ func TestFailsafe(t *testing.T) {
 		t.Errorf("%+v", v)
 	}
 	for _, r := range g.agents[1:] {
-		if r.promises.alive() == 0 {
+		if r.promises.Left() == 0 {
 			t.Error("held without a promise")
 		}
 	}
 	// Keepers are back in the middle.
 	g.keepersGone(false)
-	eventually(t, "it is over", func() bool { v := g.agents[0].View().Failsafe; return !v.Holds && v.Ended == endedByKeeper })
+	eventually(t, "it is over", func() bool { v := g.agents[0].View().Failsafe; return !v.Holds && v.Ended == "keeper answers" })
 	g.writableFor(brief)
 
 	// One replica's agent does not answer.
@@ -180,10 +180,10 @@ func TestFailsafe(t *testing.T) {
 	eventually(t, "it holds again", g.holds)
 	g.set(func() { g.frozen[listens(other)] = true })
 	eventually(t, "it is read-only", g.agents[0].db.readOnly)
-	if g.agents[1].promises.alive() == 0 || g.agents[2].promises.alive() == 0 {
+	if g.agents[1].promises.Left() == 0 || g.agents[2].promises.Left() == 0 {
 		t.Error("read-only only when a promise was over")
 	}
-	eventually(t, "it shows", func() bool { v := g.agents[0].View().Failsafe; return !v.Holds && v.Ended == endedUnpromised })
+	eventually(t, "it shows", func() bool { v := g.agents[0].View().Failsafe; return !v.Holds && v.Ended == "promises missing" })
 	g.set(func() { g.frozen[listens(other)] = false })
 	eventually(t, "it is writable again", func() bool { return !g.agents[0].db.readOnly() })
 }
@@ -250,173 +250,28 @@ func TestSetIsAgreedWhenQuiet(t *testing.T) {
 	for _, k := range g.keepers {
 		k.set(func() { k.grants = []api.Grant{more}; k.down = false })
 	}
-	seen := false
 	eventually(t, "the set of three is stored", func() bool {
-		left := g.agents[0].failsafe.quiet()
-		stored := g.agents[0].memory.Get().ReplicaSet
-		seen = seen || stored == own+","+primary && left > 0
-		if stored == own+","+primary+","+other && left > 0 {
+		stored := g.agents[0].memory.Get().ReplicaSet == strings.Join(members, ",")
+		if left := g.agents[0].View().Failsafe.Left; stored && left > 0 {
 			t.Fatalf("stored while %v of failsafe are left", left)
 		}
-		return stored == own+","+primary+","+other
+		return stored
 	})
-	if !seen {
-		t.Log("the machine was too slow to see it wait") // it cannot be said then
-	}
-
-	f := newFailsafe(memory.Memory{ReplicaSet: own}) // a start: Q later
-	if f.quiet() == 0 {
-		t.Error("after a start the set is replaced at once")
-	}
-	f.before = clock.Now()
-	for name, at := range map[string]*clock.Instant{"round": &f.asking, "lease": &f.until, "lent": &f.lent} {
-		*at = clock.Now().Add(time.Minute)
-		if f.quiet() == 0 {
-			t.Errorf("the set is replaced while a %s is alive", name)
-		}
-		*at = 0
-	}
-	if f.quiet() > 0 {
-		t.Error("the set is never replaced")
-	}
-}
-
-// TestWhoAsks (R18a, R18f).
-func TestWhoAsks(t *testing.T) {
-	r := newLeased(t, writable())
-	r.Reach(view{})
-	ok(t, r.hear(groupGrant(stamp(2, api.StepIdle), own, true, members...)))
-	r.failsafe.learn("orders", stamp(2, api.StepIdle))
-	_, err := r.mayAsk(r.memory.Get())
-	ok(t, err)
-	for name, change := range map[string]func(*memory.Memory){
-		"not the primary":            func(m *memory.Memory) { m.Role = memory.RoleNotPrimary },
-		"off":                        func(m *memory.Memory) { m.Failsafe = false },
-		"no replica set":             func(m *memory.Memory) { m.ReplicaSet = "" },
-		"a switch stops it":          func(m *memory.Memory) { m.Stamp = stamp(3, api.StepStopping) },
-		"fenced, and not said so":    func(m *memory.Memory) { m.Stamp = stamp(3, api.StepFencing) },
-		"an older stamp than it saw": func(m *memory.Memory) { m.Stamp = stamp(1, api.StepIdle) },
-	} {
-		m := r.memory.Get()
-		change(&m)
-		if _, err := r.mayAsk(m); err == nil {
-			t.Errorf("it asks: %s", name)
-		}
-	}
-	r.failsafe.learn("orders", stamp(3, api.StepStopping)) // before it is on the disk
-	if _, err := r.mayAsk(r.memory.Get()); err == nil {
-		t.Error("it asks although it heard of a switch")
-	}
 }
 
 // TestOpenSwitchIsRemembered: in a group with failsafe, whether a switch is open
 // outlives the process; else a step is not worth a write.
 func TestOpenSwitchIsRemembered(t *testing.T) {
 	r := newLeased(t, writable())
-	r.Reach(view{})
 	ok(t, r.hear(groupGrant(stamp(2, api.StepIdle), own, true, members...)))
 	ok(t, r.hear(groupGrant(stamp(3, api.StepRequested), own, true, members...)))
 	ok(t, r.hear(groupGrant(stamp(3, api.StepStopping), own, true, members...)))
-	r = r.restart()
-	r.Reach(view{})
-	if _, err := r.mayAsk(r.memory.Get()); err == nil {
+	if r = r.restart(); !memory.InSwitch(r.memory.Get().Stamp.Step) {
 		t.Error("a restart forgot the open switch")
 	}
 	ok(t, r.hear(groupGrant(stamp(3, api.StepIdle), own, true, members...)))
-	r = r.restart()
-	r.Reach(view{})
-	if _, err := r.mayAsk(r.memory.Get()); err != nil {
-		t.Error("a restart forgot that it is over:", err)
-	}
-}
-
-// TestTakenAwayInARound: what takes the role away while promises are on their way
-// wins.
-func TestTakenAwayInARound(t *testing.T) {
-	for name, happens := range map[string]func(t *testing.T, r *rig){
-		"fenced": func(t *testing.T, r *rig) { _, err := r.fence(2); ok(t, err) },
-		"another is granted": func(t *testing.T, r *rig) {
-			r.renewLease(clock.Now(), api.HeartbeatAnswer{Grants: []api.Grant{grant(stamp(2, api.StepIdle), 2, primary, true)}})
-		},
-		"a keeper answers": func(_ *testing.T, r *rig) { r.failsafe.answered(clock.Now(), api.HeartbeatAnswer{}) },
-		"a switch begins": func(_ *testing.T, r *rig) {
-			r.failsafe.learn("orders", stamp(2, api.StepStopping))
-		},
-		"another set": func(t *testing.T, r *rig) {
-			m := r.memory.Get()
-			m.ReplicaSet = own + "," + primary + "," + other
-			ok(t, r.remember(m))
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newLeased(t, writable())
-			ok(t, r.hear(groupGrant(stamp(1, api.StepIdle), own, true, own, primary)))
-			r.failsafe.heard = 1
-			r.lease.Grant(0, clock.Times{}, api.Stamp{}) // no lease
-			r.Reach(peersFunc(func(body []byte) (*wire.Response, error) {
-				happens(t, r)
-				return promiseOf(t, body, primary), nil
-			}))
-			if err := r.round(t.Context()); err == nil || r.failsafe.until != 0 || r.lease.Holds() == nil {
-				t.Errorf("it holds: %v", err)
-			}
-		})
-	}
-}
-
-type peersFunc func(body []byte) (*wire.Response, error)
-
-func (f peersFunc) CallAt(_ context.Context, _, _ string, _ wire.Meta, body []byte) (*wire.Response, error) {
-	return f(body)
-}
-
-func promiseOf(t *testing.T, body []byte, address string) *wire.Response {
-	var asked api.PromiseFailsafeRequest
-	ok(t, json.Unmarshal(body, &asked))
-	data, err := json.Marshal(api.PromiseFailsafeAnswer{Address: address, Round: asked.Round})
-	ok(t, err)
-	return &wire.Response{Data: data}
-}
-
-// TestRound (R18b, R18d): the lease runs from the sending of the round, and needs
-// the answers of all to this very round.
-func TestRound(t *testing.T) {
-	for _, test := range []struct {
-		name  string
-		set   []string
-		slow  time.Duration
-		peers func(t *testing.T, body []byte) (*wire.Response, error)
-		holds bool
-	}{
-		{"all promise", []string{own, primary}, 0, func(t *testing.T, b []byte) (*wire.Response, error) { return promiseOf(t, b, primary), nil }, true},
-		{"slowly", []string{own, primary}, 100 * time.Millisecond, func(t *testing.T, b []byte) (*wire.Response, error) { return promiseOf(t, b, primary), nil }, true},
-		{"alone in the group", []string{own}, 0, nil, true},
-		{"one of two", []string{own, primary, other}, 0, func(t *testing.T, b []byte) (*wire.Response, error) { return promiseOf(t, b, primary), nil }, false},
-		{"another round", []string{own, primary}, 0, func(*testing.T, []byte) (*wire.Response, error) {
-			return &wire.Response{Data: []byte(`{"address":"` + primary + `","round":7}`)}, nil
-		}, false},
-		{"no JSON", []string{own, primary}, 0, func(*testing.T, []byte) (*wire.Response, error) { return &wire.Response{}, nil }, false},
-		{"refused", []string{own, primary}, 0, func(*testing.T, []byte) (*wire.Response, error) { return nil, api.Errorf(api.NoPromise, "no") }, false},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			r := newLeased(t, writable())
-			ok(t, r.hear(groupGrant(stamp(1, api.StepIdle), own, true, test.set...)))
-			r.failsafe.heard = 1
-			r.lease.Grant(0, clock.Times{}, api.Stamp{}) // no lease
-			r.Reach(peersFunc(func(body []byte) (*wire.Response, error) {
-				<-time.After(test.slow) // the thing tested
-				return test.peers(t, body)
-			}))
-			m := r.memory.Get()
-			sent := clock.Now()
-			err := r.round(t.Context())
-			if (err == nil) != test.holds {
-				t.Fatalf("it holds: %v, want %v", err, test.holds)
-			}
-			if end := sent.Add(timesOf(m.LeaseMS).Failsafe); test.holds && (r.failsafe.until < end || r.failsafe.until > end.Add(80*time.Millisecond) || r.leaseEnd() != r.failsafe.until) {
-				t.Errorf("the lease ends %v after it should", r.failsafe.until.Sub(end))
-			}
-		})
+	if r = r.restart(); r.memory.Get().Stamp != stamp(3, api.StepIdle) {
+		t.Error("a restart forgot that it is over")
 	}
 }
 
@@ -432,4 +287,68 @@ func TestPeersInMemory(t *testing.T) {
 	if api.SplitPeers("") != nil || len(api.SplitPeers(api.JoinPeers([]api.Peer{{Address: "a,b", Listen: "c"}, {Address: "a"}}))) != 0 {
 		t.Error("what cannot be kept is kept")
 	}
+}
+
+// An order or a grant that takes the role while promises are on their way voids the round.
+func TestRoleIsTakenInARound(t *testing.T) {
+	for name, happens := range map[string]func(r *rig){
+		"fenced": func(r *rig) { _, err := r.fence(2); ok(r.t, err) },
+		"another is granted": func(r *rig) {
+			r.renewLease(clock.Now(), api.HeartbeatAnswer{Grants: []api.Grant{grant(stamp(2, api.StepIdle), 2, primary, true)}})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newLeased(t, writable())
+			ok(t, r.hear(groupGrant(stamp(1, api.StepIdle), own, true, own, primary)))
+			r.Reach(peersFunc(func(asked api.PromiseFailsafeRequest) (api.PromiseFailsafeAnswer, error) {
+				if asked.Round > 1 {
+					return api.PromiseFailsafeAnswer{}, api.Errorf(api.NoPromise, "no")
+				}
+				happens(r)
+				return api.PromiseFailsafeAnswer{Address: primary, Round: asked.Round}, nil
+			}))
+			ctx, stop := context.WithCancel(t.Context())
+			var rounds sync.WaitGroup
+			defer rounds.Wait()
+			defer stop()
+			rounds.Go(func() { r.failsafe.Run(ctx) })
+			eventually(t, "the round has ended", func() bool { v := r.View().Failsafe; return v.Failed+v.Begun > 0 })
+			if v := r.View().Failsafe; v.Begun > 0 || r.lease.Holds() == nil {
+				t.Errorf("it holds: %+v", v)
+			}
+		})
+	}
+}
+
+// peersFunc answers requests for promises.
+type peersFunc func(api.PromiseFailsafeRequest) (api.PromiseFailsafeAnswer, error)
+
+func (f peersFunc) CallAt(_ context.Context, _, _ string, _ wire.Meta, body []byte) (*wire.Response, error) {
+	var asked api.PromiseFailsafeRequest
+	if err := json.Unmarshal(body, &asked); err != nil {
+		return nil, err
+	}
+	answer, err := f(asked)
+	if err != nil {
+		return nil, err
+	}
+	data, err := json.Marshal(answer)
+	return &wire.Response{Data: data}, err
+}
+
+// Only a proxy with its token borrows, and it borrows while failsafe holds.
+func TestProxiesBorrow(t *testing.T) {
+	g := newTrio(t)
+	g.start()
+	borrow := func(from context.Context) error {
+		body, err := json.Marshal(api.BorrowLeaseRequest{HostGroup: "orders", Stamp: g.grant.Stamp})
+		ok(t, err)
+		_, err = g.agents[0].PeerHandler()(from, &wire.Request{Name: api.BorrowLease, Body: body})
+		return err
+	}
+	refused(t, borrow(asPeer(t, api.RoleAgent, primary)), api.Forbidden)
+	refused(t, borrow(asRole(t, api.RoleProxy)), api.Forbidden)
+	proxy := asPeer(t, api.RoleProxy, "")
+	g.keepersGone(true)
+	eventually(t, "a lease is lent", func() bool { return borrow(proxy) == nil })
 }

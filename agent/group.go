@@ -31,7 +31,7 @@ func (a *Agent) place() place {
 	case told:
 		return place{}
 	}
-	if ordered := a.failsafe.newest(p.group); ordered.Compare(p.stamp) > 0 {
+	if ordered := a.failsafe.Newest(p.group); ordered.Compare(p.stamp) > 0 {
 		p.stamp = ordered
 	}
 	p.fresh = len(grants) > 0 && recent && p.stamp == p.grant.Stamp

@@ -40,7 +40,7 @@ func (a *Agent) Run(ctx context.Context, link Link) {
 	all.Go(func() { a.server.WatchProcess(ctx) })
 	all.Go(func() { a.server.Watch(ctx) })
 	all.Go(func() { a.enforce(ctx) })
-	all.Go(func() { a.keepFailsafe(ctx) })
+	all.Go(func() { a.failsafe.Run(ctx) })
 	all.Go(func() { a.lease.KeepGuard(ctx) })
 	all.Go(func() { a.memory.KeepHighWater(ctx, a.log) })
 	if db, able := a.db.(replication.SessionDatabase); able {
@@ -114,7 +114,7 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) error {
 	if a.server.Status().Unsupported {
 		answer.Grants = nil
 	}
-	a.failsafe.answered(sent, answer) // R18f: before the grants
+	a.failsafe.Answered(sent, answer) // R18f: before the grants
 	a.renewLease(sent, answer)
 	a.contact.record(answer)
 	if a.clients != nil {

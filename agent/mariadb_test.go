@@ -149,10 +149,10 @@ func (n *node) openAgent(t *testing.T) {
 	t.Helper()
 	cfg := config(n.agents, n.db)
 	cfg.StateTimeout, cfg.ServerConf = 10*time.Second, filepath.Join(n.agents, "server.cnf")
+	mature(t, n.agents)
 	a, err := Open(cfg)
 	ok(t, err)
 	t.Cleanup(func() { _ = a.Close() }) // a test may have closed it
-	a.mature()
 	n.rig = &rig{Agent: a, t: t, call: asRole(t, api.RoleKeeper)}
 }
 

@@ -57,7 +57,7 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 		return nil, err
 	}
 	m.HostGroup, m.Stamp = hostGroup, stamp
-	a.failsafe.learn(hostGroup, stamp) // R18f
+	a.failsafe.Learn(hostGroup, stamp) // R18f
 	a.loans.recall(ErrSwitch)
 	return &order{Memory: m, ctx: taken, release: func() { a.ordered = ""; release() }}, nil
 }
@@ -108,7 +108,7 @@ func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Reques
 	}
 	a.lease.Revoke()
 	a.rotateAhead()
-	if err := a.promises.over(body.LeaseMS); err != nil { // R13: the preparation stays stored, but is not confirmed yet
+	if err := a.promises.RefuseWhileAlive(body.LeaseMS); err != nil { // R13: the preparation stays stored, but is not confirmed yet
 		return api.AgentState{}, err
 	}
 	s, err := a.server.Probe(o.ctx)
@@ -137,7 +137,8 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 	}
 	o.Admitted = a.memory.Get().Admitted
 	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped = memory.RolePrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0
-	a.takeSet(&o.Memory, body.ReplicaSet, body.ReplicaVersion) // R17: the role and the set are stored together
+	o.Acks = false
+	a.failsafe.TakeSet(&o.Memory, body.ReplicaSet, body.ReplicaVersion) // R17: the role and the set are stored together
 	permit, remembered := a.rememberMeanwhile(o.Memory)
 	defer remembered()
 	if a.lease.Holds() != nil && !a.beating.Load() {

@@ -192,7 +192,7 @@ func TestDiskBeforeTheServer(t *testing.T) {
 			_, err := r.prepare(2)
 			ok(t, err)
 			r.db.set(func() { r.db.state = test.state })
-			mend := r.broken()
+			mend := r.broken("agent.json")
 			before := r.memory.Get()
 			if _, err := test.give(r); err == nil || !strings.Contains(err.Error(), "remember") {
 				t.Errorf("done without memory: %v", err)

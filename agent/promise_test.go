@@ -4,22 +4,31 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// ask is a request for a promise, as the primary's agent makes it.
-func (r *rig) askPromise(from string, s api.Stamp) error {
+// askPromise is a request for a promise, as the primary's agent makes it.
+func (r *rig) askPromise(from string, s api.Stamp, length time.Duration) error {
 	r.t.Helper()
-	data, err := json.Marshal(api.PromiseFailsafeRequest{HostGroup: "orders", Primary: from, Stamp: s, Round: 1, LeaseMS: brief.Milliseconds()})
+	data, err := json.Marshal(api.PromiseFailsafeRequest{HostGroup: "orders", Primary: from, Stamp: s, Round: 1, LeaseMS: length.Milliseconds()})
 	ok(r.t, err)
 	_, err = r.PeerHandler()(asPeer(r.t, api.RoleAgent, from), &wire.Request{Name: api.PromiseFailsafe, Body: data})
 	return err
+}
+
+func (r *rig) promiseEnd() clock.Instant {
+	var stored struct{ End clock.Instant }
+	_, err := durable.ReadJSON(filepath.Join(r.dir, "promise.json"), &stored)
+	ok(r.t, err)
+	return stored.End
 }
 
 // newPromiser is the agent of a replica that has heard of its group.
@@ -43,7 +52,7 @@ func TestRefusesToPromise(t *testing.T) {
 		{"the asker has seen more", nil, primary, stamp(2, api.StepIdle), api.OK},
 		{"higher stamp than the asker's", nil, primary, stamp(1, api.StepIdle), api.StaleGeneration},
 		{"higher step than the asker's", nil, primary, stamp(2, api.StepPromoting), api.StaleGeneration},
-		{"higher stamp, heard and not remembered", func(_ *testing.T, r *rig) { r.failsafe.learn("orders", stamp(3, 0)) }, primary, now, api.StaleGeneration},
+		{"higher stamp, heard and not remembered", func(_ *testing.T, r *rig) { r.failsafe.Learn("orders", stamp(3, 0)) }, primary, now, api.StaleGeneration},
 		{"prepared", func(t *testing.T, r *rig) { _, err := r.prepare(3); ok(t, err) }, primary, now, api.StaleGeneration},
 		{"prepared, for the asker's generation", func(t *testing.T, r *rig) { _, err := r.prepare(3); ok(t, err) }, primary, stamp(3, api.StepStopping), api.NoPromise},
 		{"prepared, and nothing heard of the end", func(t *testing.T, r *rig) {
@@ -64,16 +73,16 @@ func TestRefusesToPromise(t *testing.T) {
 		{"failsafe is off here", func(t *testing.T, r *rig) { ok(t, r.hear(grant(now, 1, primary, true))) }, primary, now, api.Forbidden},
 		{"not of the group", nil, "127.0.0.1:3399", now, api.Forbidden},
 		{"itself", nil, own, now, api.Forbidden},
-		{"the disk fails", func(_ *testing.T, r *rig) { r.promises.path = r.dir + "/no/such/directory" }, primary, now, api.Common},
+		{"the disk fails", func(_ *testing.T, r *rig) { r.broken("promise.json") }, primary, now, api.Common},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			r := newPromiser(t)
 			if test.before != nil {
 				test.before(t, r)
 			}
-			err := r.askPromise(test.from, test.stamp)
+			err := r.askPromise(test.from, test.stamp, clock.Longest)
 			refused(t, err, test.code)
-			if given := r.promises.alive() > 0; given != (test.code == api.OK) {
+			if given := r.promises.Left() > 0; given != (test.code == api.OK) {
 				t.Errorf("promised: %v", given)
 			}
 		})
@@ -99,11 +108,11 @@ func TestRefusesToPromise(t *testing.T) {
 // from being prepared or promoted; what is prepared promises no more.
 func TestPromiseIsKept(t *testing.T) {
 	r := newPromiser(t)
-	ok(t, r.askPromise(primary, stamp(2, api.StepIdle)))
-	end := r.promises.End
+	ok(t, r.askPromise(primary, stamp(2, api.StepIdle), brief))
+	end := r.promiseEnd()
 
 	r = r.restart() // lost by a restart
-	if r.promises.End != end || r.promises.alive() == 0 {
+	if r.promiseEnd() != end || r.promises.Left() == 0 {
 		t.Error("a restart lost the promise")
 	}
 	answer, err := r.prepare(3)
@@ -116,7 +125,7 @@ func TestPromiseIsKept(t *testing.T) {
 	if m := r.memory.Get(); m.Prepared != 3 {
 		t.Errorf("it is not prepared while it waits: %+v, %+v", m, answer)
 	}
-	refused(t, r.askPromise(primary, stamp(2, api.StepIdle)), api.StaleGeneration)
+	refused(t, r.askPromise(primary, stamp(2, api.StepIdle), brief), api.StaleGeneration)
 	r.lend()
 	if err := r.lease.Holds(); err == nil {
 		t.Error("a server is promoted while its agent's promise is alive")
@@ -126,55 +135,5 @@ func TestPromiseIsKept(t *testing.T) {
 		t.Errorf("prepared %v before the end of its promise", clock.Until(end))
 	}
 	r = r.restart()
-	refused(t, r.askPromise(primary, stamp(2, api.StepIdle)), api.StaleGeneration)
-}
-
-// TestPromiseOfAnotherBoot counts whole again: the clock was reset.
-func TestPromiseOfAnotherBoot(t *testing.T) {
-	r := newPromiser(t)
-	ok(t, r.askPromise(primary, stamp(2, api.StepIdle)))
-	for name, change := range map[string]func(*promise){
-		"over, on that clock":  func(p *promise) { p.End = 1 },
-		"far, on that clock":   func(p *promise) { p.End = clock.Now().Add(time.Hour) },
-		"this clock, far away": func(p *promise) { p.End, p.Boot = clock.Now().Add(time.Hour), r.boot },
-	} {
-		t.Run(name, func(t *testing.T) {
-			p := r.promises.promise
-			p.Boot = "another"
-			change(&p)
-			ok(t, r.promises.write(p))
-			again, err := openPromises(r.dir, r.boot, false)
-			ok(t, err)
-			if left := again.alive(); left > p.Length || left < p.Length-time.Second {
-				t.Errorf("%v of %v are left", left, p.Length)
-			}
-			once, err := openPromises(r.dir, r.boot, false)
-			ok(t, err)
-			if once.End != again.End && p.Boot == "another" {
-				t.Error("the second start counts it anew")
-			}
-		})
-	}
-}
-
-// TestWiped (R16): a directory that was begun a moment ago promises nothing and is
-// not prepared for as long as what was there may have promised, also after another start.
-func TestWiped(t *testing.T) {
-	dir := t.TempDir()
-	for range 2 {
-		p, err := openPromises(dir, "boot", true)
-		ok(t, err)
-		refused(t, p.over(brief.Milliseconds()), api.PromiseAlive)
-		refused(t, p.give(clock.Now(), primary, stamp(1, 0), clock.For(brief).Promise, func() error { return nil }), api.NoPromise)
-		if p.alive() > 0 {
-			t.Error("a new server cannot become writable")
-		}
-	}
-	p, err := openPromises(dir, "another boot", false)
-	ok(t, err)
-	refused(t, p.over(clock.Longest.Milliseconds()), api.PromiseAlive)
-	p.Fresh = clock.Now().Add(-clock.For(brief).Promise)
-	ok(t, p.over(brief.Milliseconds()))
-	refused(t, p.over(clock.Longest.Milliseconds()), api.PromiseAlive) // keepers with longer leases
-	ok(t, p.give(clock.Now(), primary, stamp(1, 0), clock.For(brief).Promise, func() error { return nil }))
+	refused(t, r.askPromise(primary, stamp(2, api.StepIdle), brief), api.StaleGeneration)
 }

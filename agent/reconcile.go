@@ -206,13 +206,13 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok
 			return m, false, nil
 		}
 	}
-	defer a.failsafe.settle()()
-	m = a.failsafe.adopt(m, grant)
+	defer a.failsafe.BlockRounds()()
+	m = a.failsafe.Adopt(m, grant)
 	m.Stamp, m.Committed, m.Primary = grant.Stamp, grant.Committed, grant.Primary.Address
 	switch {
 	case mine && (grant.Open || replication.PrimaryBehind(grant) && grant.Stamp.Step == api.StepIdle): // R29: a failover needs members
-		m.Role = memory.RolePrimary
-		a.takeSet(&m, grant.ReplicaSet, grant.ReplicaVersion)
+		m.Role, m.Acks = memory.RolePrimary, false
+		a.failsafe.TakeSet(&m, grant.ReplicaSet, grant.ReplicaVersion)
 	case !mine:
 		m.Role, m.Lent, m.Acks = memory.RoleNotPrimary, 0, m.Acks || grant.Acknowledge && a.db.ManagesSemiSync() // R20: stored before acknowledging starts
 	}
@@ -326,4 +326,17 @@ func (a *Agent) renamed(ctx context.Context, v verdict, primary api.Datasource, 
 		a.alarms.SetUnfit(v.alarm + "; whether they are one server cannot be seen from here: " + err.Error())
 	}
 	return v, err
+}
+
+// wantWritable wakes the level if the server is read-only. The memory stands in for the grant if no keeper has answered
+// since the start.
+func (a *Agent) wantWritable(m memory.Memory) {
+	a.contact.standIn(api.Grant{
+		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
+		ReplicaSet: m.Set(), Failsafe: m.Failsafe, Peers: api.SplitPeers(m.Peers),
+		Admission: &api.Admission{}, // R29: no keeper has admitted a restarted server
+	})
+	if a.server.State().ReadOnly {
+		poke(a.act)
+	}
 }

@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -73,19 +75,21 @@ func reopen(t *testing.T, dir string, db *database, change ...func(*Config)) *ri
 	for _, f := range change {
 		f(&cfg)
 	}
+	mature(t, dir)
 	skew := new(atomic.Int64)
 	a, err := open(cfg, func() time.Time { return time.Now().Add(time.Duration(skew.Load())) })
 	ok(t, err)
 	t.Cleanup(func() { _ = a.Close() }) // restart has closed it already
-	a.mature()
 	return &rig{Agent: a, t: t, dir: dir, db: db, skew: skew, call: asRole(t, api.RoleKeeper)}
 }
 
-// mature makes a memory count as one that was there for long (R16).
-func (a *Agent) mature() {
-	a.promises.mu.Lock()
-	defer a.promises.mu.Unlock()
-	a.promises.Fresh = 0
+// mature makes a data directory count as one that was there for long, so that no unknown promise is waited out (R16).
+func mature(t testing.TB, dir string) {
+	t.Helper()
+	path := filepath.Join(dir, "promise.json")
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		ok(t, os.WriteFile(path, []byte(`{"boot":"`+bootID()+`"}`), 0o600))
+	}
 }
 
 // restart is the next process on the same directory.
@@ -208,10 +212,10 @@ func (r *rig) amend(change func(*memory.Memory)) {
 	ok(r.t, r.memory.Write(m))
 }
 
-// broken makes the memory impossible to write, until mend is called.
-func (r *rig) broken() (mend func()) {
+// broken makes a file of the agent impossible to write, until mend is called.
+func (r *rig) broken(file string) (mend func()) {
 	r.t.Helper()
-	path := filepath.Join(r.dir, "agent.json")
+	path := filepath.Join(r.dir, file)
 	if err := os.Rename(path, path+".away"); err != nil && !os.IsNotExist(err) {
 		r.t.Fatal(err)
 	}

@@ -178,7 +178,7 @@ func TestPrimarySetIsDurable(t *testing.T) {
 	r := newLeased(t, writable())
 	r.keep(1, g)
 	g.ReplicaSet, g.ReplicaVersion = []string{primary, other}, 9
-	mend := r.broken()
+	mend := r.broken("agent.json")
 	r.keep(2, g)
 	if beat := r.heartbeat(1); beat.ReplicaVersion != 7 || len(beat.ReplicaSet) != 1 {
 		t.Errorf("it says %v of version %d, which is not on the disk", beat.ReplicaSet, beat.ReplicaVersion)

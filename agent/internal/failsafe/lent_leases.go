@@ -1,32 +1,33 @@
-package agent
+package failsafe
 
 import (
-	"context"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
-	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// BorrowLeaseProcessor lends a proxy a lease within the failsafe lease (R18e), together with a grant.
-func (a *Agent) BorrowLeaseProcessor(_ context.Context, _ *wire.Request, body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, error) {
+// minLent is the shortest lease worth lending.
+const minLent = 50 * time.Millisecond
+
+// Lend lends a proxy a lease within the failsafe lease (R18e), together with a grant.
+func (f *Failsafe) Lend(body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, error) {
 	var answer api.BorrowLeaseAnswer
-	m := a.memory.Get()
+	m := f.cfg.Memory.Get()
 	if m.HostGroup == "" || m.HostGroup != body.HostGroup {
 		return answer, api.Errorf(api.NoSuchGroup, "%s belongs to host group %q, not %q", m.Address, m.HostGroup, body.HostGroup)
 	}
-	stamp, err := a.mayAsk(m)
+	stamp, err := f.mayAsk(m)
 	if err != nil {
 		return answer, api.Errorf(api.NoFailsafe, "nothing is lent: %v", err)
 	}
 	if body.Stamp.Compare(stamp) > 0 {
 		return answer, api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the proxy %s", stamp, body.Stamp)
 	}
-	if s := a.server.State(); !s.Reachable || s.ReadOnly {
+	if s := f.cfg.Server.State(); !s.Reachable || s.ReadOnly {
 		return answer, api.Errorf(api.NoFailsafe, "nothing is lent: %s is not writable now", m.Address)
 	}
-	length, err := a.failsafe.lend(m.HostGroup, stamp, timesOf(m.LeaseMS))
+	length, err := f.lend(m.HostGroup, stamp, timesOf(m.LeaseMS))
 	if err != nil {
 		return answer, err
 	}
@@ -39,7 +40,7 @@ func (a *Agent) BorrowLeaseProcessor(_ context.Context, _ *wire.Request, body ap
 }
 
 // lend returns a lease length within the failsafe lease. The lock keeps newer stamps from arriving meanwhile (R18f).
-func (f *failsafe) lend(group string, stamp api.Stamp, times clock.Times) (time.Duration, error) {
+func (f *Failsafe) lend(group string, stamp api.Stamp, times clock.Times) (time.Duration, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
