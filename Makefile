@@ -19,7 +19,8 @@ TEST_MORE := deps-main \
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
 KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze health hooks position replicas switching)
-UNIT_MAIN := ./agent ./cluster/keeper $(KEEPER_ROOMS) ./proxy ./agent/guard ./fsm ./proxy/gate ./transport/lease
+AGENT_ROOMS := $(addprefix ./agent/internal/,clients convert failsafe health lease memory replication rolelock)
+UNIT_MAIN := ./agent $(AGENT_ROOMS) ./cluster/keeper $(KEEPER_ROOMS) ./proxy ./agent/guard ./fsm ./proxy/gate ./transport/lease
 E2E_MAIN  := ^Test(Fleet|Failover)$$
 # The house rules and the list of exported names. They only read the tree.
 RULES     := ./jepsen ./jepsen/compat

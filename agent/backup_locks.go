@@ -18,14 +18,14 @@ const catchUp = time.Second
 // hearEnd is how long a copy waits for the end of a switch.
 const hearEnd = 2 * time.Second
 
-// loans are the running copies of the server's data: full backups, and donations to a clone.
-type loans struct {
+// backupLoans are the running copies of the server's data: full backups, and donations to a clone.
+type backupLoans struct {
 	mu       sync.Mutex
 	open     map[context.Context]context.CancelCauseFunc
 	recalled time.Time // when a loan was last ended early
 }
 
-func (l *loans) add(ctx context.Context) (_ context.Context, done func()) {
+func (l *backupLoans) add(ctx context.Context) (_ context.Context, done func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -42,7 +42,7 @@ func (l *loans) add(ctx context.Context) (_ context.Context, done func()) {
 }
 
 // recall ends every loan without waiting, and reports whether a loan was ended just now.
-func (l *loans) recall(why error) bool {
+func (l *backupLoans) recall(why error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, cancel := range l.open {
@@ -54,7 +54,7 @@ func (l *loans) recall(why error) bool {
 
 // recallAhead ends the loans before a preflight, which would refuse a candidate for the lag that they caused.
 func (a *Agent) recallAhead(ctx context.Context) {
-	if !a.loans.recall(ErrSwitch) {
+	if !a.backups.recall(ErrSwitch) {
 		return
 	}
 	s, err := a.server.Probe(ctx)
@@ -73,7 +73,7 @@ func (a *Agent) Lend(ctx context.Context) (_ context.Context, done func(), err e
 	for until := time.Now().Add(hearEnd); a.Switching() && ctx.Err() == nil && time.Now().Before(until); time.Sleep(suspendLook) {
 		a.contact.Hurry()
 	}
-	ctx, done = a.loans.add(ctx) // before the checks, so that no recall is missed
+	ctx, done = a.backups.add(ctx) // before the checks, so that no recall is missed
 	unfit := a.server.Status().Unfit
 	switch p := a.place(); {
 	case p.switching():

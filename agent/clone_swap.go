@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -50,7 +51,7 @@ func (a *Agent) permit(ctx context.Context, req api.ClonePermitRequest) (api.Pee
 func (a *Agent) SetCloning(on bool) {
 	a.server.SetCloning(on)
 	if on {
-		a.loans.recall(errors.New(health.UnderClone))
+		a.backups.recall(errors.New(health.UnderClone))
 	}
 	a.contact.Hurry()
 }
@@ -68,10 +69,8 @@ func (a *Agent) Suspend(ctx context.Context, id string, check bool) (resume func
 		if errors.Is(err, &api.Error{Code: api.TaskRefused}) || time.Now().After(until) {
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, suspendLook) {
 			return nil, fmt.Errorf("%w: %w", context.Cause(ctx), err)
-		case <-time.After(suspendLook):
 		}
 	}
 }

@@ -4,16 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/lease"
-	"github.com/zerokeeper/zero/agent/internal/memory"
-	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/host"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -29,36 +26,6 @@ const (
 	silence = time.Second
 )
 
-// Run watches the server, sends heartbeats, applies grants and enforces the lease until ctx ends. The loops are
-// independent, so a hung server delays neither heartbeats nor its own kill. Call Run once.
-func (a *Agent) Run(ctx context.Context, link Link) {
-	a.mu.Lock()
-	a.link = link
-	a.mu.Unlock()
-	var all sync.WaitGroup
-	all.Go(func() { a.fencer.Run(ctx) })
-	all.Go(func() { a.server.WatchProcess(ctx) })
-	all.Go(func() { a.server.Watch(ctx) })
-	all.Go(func() { a.enforce(ctx) })
-	all.Go(func() { a.failsafe.Run(ctx) })
-	all.Go(func() { a.lease.KeepGuard(ctx) })
-	all.Go(func() { a.memory.KeepHighWater(ctx, a.log) })
-	if db, able := a.db.(replication.SessionDatabase); able {
-		all.Go(func() { a.strangers.Watch(ctx, a.replication, db) })
-	}
-	if a.clients != nil {
-		all.Go(func() { a.clients.Run(ctx) })
-	}
-	if a.logins != nil {
-		all.Go(func() { a.logins.Run(ctx) })
-	}
-	a.beat(ctx, link)
-	all.Wait()
-	a.ahead.Wait()
-	a.semiSync.Wait()
-	a.lease.DismissGuard(a.memory.Get(), a.server.State().SemiSync)
-}
-
 // beat sends heartbeats until ctx ends. It logs an outage once.
 func (a *Agent) beat(ctx context.Context, link Link) {
 	select {
@@ -69,7 +36,8 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 	case <-ctx.Done():
 	case <-a.lease.Secured(): // R14: read-only before the first heartbeat
 	}
-	retry, told, heard := firstRetry, false, time.Now()
+	retry := wait.Backoff{Min: firstRetry, Max: lastRetry}
+	told, heard := false, time.Now()
 	for seq := uint64(1); ctx.Err() == nil; seq++ {
 		err := a.beatOnce(ctx, link, seq)
 		pause := a.contact.Interval()
@@ -77,19 +45,20 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			pause, retry = min(retry, pause), min(2*retry, lastRetry)
+			pause = min(retry.Next(), pause)
 			if !told && time.Since(heard) >= silence {
 				told = true
 				a.log.Warn("no keeper answers; keeping the last known state", "error", err)
 			}
 		default:
 			if a.Switching() {
-				a.loans.recall(ErrSwitch)
+				a.backups.recall(ErrSwitch)
 			}
 			if told {
 				a.log.Info("keepers answer again", "after", time.Since(heard).Round(time.Millisecond))
 			}
-			retry, told, heard = firstRetry, false, time.Now()
+			retry.Reset()
+			told, heard = false, time.Now()
 		}
 		select {
 		case <-ctx.Done():
@@ -144,64 +113,6 @@ func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatA
 	a.strangers.Told(beat.Acknowledgers) // R28: the keepers record a stranger before they answer
 	a.released.Told(beat.Released)
 	return answer, nil
-}
-
-// heartbeat builds the report on the agent and its server.
-func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
-	info := host.SystemInfo()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	semiSync, release := a.semiSync.Hold()
-	defer release()
-	errant, release := a.follower.Hold()
-	defer release()
-	start, release := a.restarts.Hold()
-	defer release()
-	now := a.server.Status()
-	m, s := now.Memory, now.State
-	beat := api.AgentHeartbeatRequest{
-		Address: a.db.Address(), SystemInfo: info, Seq: seq, Incarnation: a.incarnation, Version: a.cfg.Version, Listen: a.cfg.Listen,
-		ServerID: s.Identity, ReadOnly: s.ReadOnly, Role: roleOf(s), Stamp: m.Stamp, HostGroup: m.HostGroup, Alarm: now.Alarm, Unfit: now.Unfit,
-		Dead: now.Dead, HeardMS: -1, LagMS: -1, Zone: a.cfg.Zone, Applied: s.GTIDSlavePos,
-		HungMS:    now.Hung.Milliseconds(),
-		StalledMS: now.Stalled.Milliseconds(),
-		Committed: m.Committed, Primary: m.Primary,
-		SemiSync: semiSync.Report(now), Position: s.GTIDBinlogPos,
-		HighWater: now.HighWater.String(), Reign: m.Reign, Forgot: m.Forgot, UptimeS: int64(s.Uptime),
-		Tasks:   api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
-		Started: s.Started, Restart: start.Report(now), Acknowledgers: a.strangers.Report(), Released: a.released.Report(),
-		ReplicationTLS: a.ownTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
-	}
-	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
-	if a.logins != nil {
-		beat.NoFollow = a.logins.Unreached()
-	}
-	if a.clients != nil {
-		beat.Clients = a.clients.View()
-	}
-	if m.Role == memory.RolePrimary {
-		beat.ReplicaSet, beat.ReplicaVersion = m.Set(), m.ReplicaVersion
-	}
-	if beat.ServerID == "" {
-		beat.ServerID = m.ServerID
-	}
-	if r := s.Replication; r != nil && s.Reachable {
-		beat.Source, beat.Receiving, beat.Received = r.Source(), r.IORunning == "Yes", r.GtidIOPos
-		beat.HeardMS, beat.DelayS = now.SourceHeardMS, r.SQLDelay
-		if r.SecondsBehind >= 0 {
-			beat.LagMS = r.SecondsBehind * 1000
-			a.lag = beat.LagMS
-		}
-	}
-	// A server forgets its lag when it loses its source, just when a failover needs the value.
-	if s.Reachable && s.Replication == nil {
-		a.lag = -1 // not a replica
-	}
-	beat.LastLagMS = a.lag
-	if s.Reachable {
-		beat.MySQL = api.MySQLStatus{Status: 1, Connected: int(s.Connections)}
-	}
-	return beat
 }
 
 // beatTimeout limits a heartbeat to half a lease. A later answer is worth less than a new heartbeat, which another keeper

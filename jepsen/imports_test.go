@@ -52,6 +52,14 @@ var layers = []layer{
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},
 	{dir: "proxy/mysql/sqltext", own: []string{}, libs: []string{}},
 	{dir: "agent", own: []string{"agent", "transport"}},
+	// The agent's rooms know each other through interfaces of their own, and none imports the agent.
+	{dir: "agent/internal/*", own: agentGround},
+	{dir: "agent/internal/rolelock", own: []string{"transport/api"}},
+	{dir: "agent/internal/lease", own: append([]string{"agent/guard"}, agentGround...)},
+	{dir: "agent/internal/convert", own: append([]string{"agent/internal/lease"}, agentGround...)},
+	{dir: "agent/internal/failsafe", own: agentGround, tests: []string{"agent/internal/lease"}},
+	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert"}, agentGround...)},
+	{dir: "agent/internal/replication", own: append([]string{"agent/internal/convert", "agent/internal/health"}, agentGround...)},
 	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},
 	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
 	// The kit imports nothing of zero, so the tests of every layer may import it.
@@ -78,6 +86,9 @@ func room(name string, others ...string) layer {
 	own := []string{"cluster/keeper/feature", rooms + "control", rooms + "display", rooms + "position", rooms + "propose", "fsm", "transport"}
 	return layer{dir: rooms + name, own: append(own, others...), tests: []string{roomtest}}
 }
+
+// agentGround is what every room of the agent may import.
+var agentGround = []string{"agent/internal/memory", "agent/internal/rolelock", "agent/mysql", "transport"}
 
 // impure are the packages through which a state machine could see anything but the log.
 var impure = []string{"net", "os", "syscall", "math/rand", "crypto/rand", "log", "runtime", "plugin", "unsafe"}
@@ -237,6 +248,11 @@ func TestImportRulesCanFail(t *testing.T) {
 		{name: "proxy with cluster", files: file("proxy/mysql/a.go", z("cluster")), want: "only proxy, transport"},
 		{name: "agent with proxy", files: file("agent/a_test.go", z("proxy")), want: "only agent, transport"},
 		{name: "agent with fsm", files: file("agent/a.go", z("fsm")), want: "only agent, transport"},
+		{name: "an agent's room as it is", files: file("agent/internal/x/a.go", z("agent/internal/memory"), z("agent/mysql"), z("transport/api"))},
+		{name: "a room with the agent", files: file("agent/internal/x/a.go", z("agent")), want: "agent/internal/x may import of zero only"},
+		{name: "the lease with health", files: file("agent/internal/lease/a.go", z("agent/internal/health")), want: "may import of zero only"},
+		{name: "health with replication", files: file("agent/internal/health/a.go", z("agent/internal/replication")), want: "may import of zero only"},
+		{name: "failsafe with the lease", files: file("agent/internal/failsafe/a.go", z("agent/internal/lease")), want: "may import of zero only"},
 		{name: "gRPC in its corner", files: file("agent/rpc/a.go", "google.golang.org/grpc/codes")},
 		{name: "gRPC elsewhere", files: file("agent/a.go", "google.golang.org/grpc"), want: "only agent/rpc"},
 		{name: "raft in cli", files: file("cli/a.go", "github.com/hashicorp/raft"), want: "only cluster"},

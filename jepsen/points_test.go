@@ -17,7 +17,7 @@ const (
 	fileDriver      = "cluster/keeper/internal/switching/driver.go"
 	fileAgent       = "agent/handlers.go"
 	filePeers       = "agent/peers.go"
-	fileAgentMemory = "agent/agent.go"
+	fileAgentMemory = "agent/orders.go"
 	fileProxy       = "proxy/handlers.go"
 )
 
@@ -348,7 +348,7 @@ func TestPointsCanFail(t *testing.T) {
 			"func handleFrom() { faultpoint.Reach(point(n, \"before\")); f(); faultpoint.Reach(point(n, \"after\")) }\n",
 		filePeers:         "package agent\nfunc peerHandle() { handleFrom() }\n",
 		fileAgentMemory:   "package agent\nfunc remember() { faultpoint.Reach(point(n, \"durable\")) }\n",
-		"agent/orders.go": "package agent\nfunc FenceProcessor() { begin(); remember() }\n",
+		"agent/order_fence.go": "package agent\nfunc FenceProcessor() { begin(); remember() }\n",
 		fileProxy: "package proxy\nvar t = wire.Handlers{api.PushConfig: handle(x)}\n" +
 			"func handle() { faultpoint.Reach(point(n, \"before\")); f(); faultpoint.Reach(point(n, \"after\")) }\n",
 	}
@@ -367,7 +367,7 @@ func TestPointsCanFail(t *testing.T) {
 		{name: "good", files: good},
 		{name: "an order of an agent is handled past the points", files: change(fileAgent, "api.Fence: handle(y)", "api.Fence: other(y)"), want: "Fence is handled by no handle"},
 		{name: "requests of agents past the points", files: change(filePeers, "handleFrom()", "other()"), want: "peerHandle does not go through"},
-		{name: "an order without memory", files: change("agent/orders.go", "remember()", ""), want: "FenceProcessor remembers nothing"},
+		{name: "an order without memory", files: change("agent/order_fence.go", "remember()", ""), want: "FenceProcessor remembers nothing"},
 		{name: "no point after the disk", files: change(fileAgentMemory, "durable", "x"), want: "remember has no point"},
 		{name: "no point before an end", files: change(fileDriver, "{ faultpoint.Reach(point(s, \"before\")); defer", "{ defer"), want: "over has no point \"before\", which StateB"},
 		{name: "no point after a step", files: change(fileDriver, "d.run(); faultpoint.Reach(point(s, \"after\"))", "d.run()"), want: "drive has no point \"after\", which StateA"},

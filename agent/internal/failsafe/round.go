@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // roundLook is the pause between checks for a due round.
@@ -34,12 +35,7 @@ func (f *Failsafe) Run(ctx context.Context) {
 	case <-f.cfg.Lease.Secured(): // R14: read-only first
 	}
 	for ctx.Err() == nil {
-		timer := time.NewTimer(f.step(ctx))
-		select {
-		case <-ctx.Done():
-		case <-timer.C:
-		}
-		timer.Stop()
+		wait.Sleep(ctx, f.step(ctx))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -55,12 +56,7 @@ func (l *Logins) Unreached() map[string]string {
 
 // Run logs in to the other servers as replication, logs in locally as the agent, and unblocks hosts, until ctx ends.
 func (l *Logins) Run(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(reachEvery):
-		}
+	for wait.Sleep(ctx, reachEvery) {
 		l.letHostsIn(ctx)
 		l.tryLogin(ctx)
 		l.tryMembers(ctx)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // DataDir is the server's data directory, empty if it was never seen.
@@ -136,21 +137,16 @@ func (s *Server) UnlessDead(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
-	wait := time.Duration(0)
+	notice := time.Duration(0)
 	switch code, _ := api.CodeOf(err); code {
 	case api.MySQLUnreachable, api.OutcomeUnknown:
-		wait = deathNotice
+		notice = deathNotice
 	}
-	for until := time.Now().Add(wait); !s.CheckDead(ctx); {
+	for until := time.Now().Add(notice); !s.CheckDead(ctx); {
 		if ctx.Err() != nil || !time.Now().Before(until) {
 			return err
 		}
-		pause := time.NewTimer(deadLook)
-		select {
-		case <-ctx.Done():
-		case <-pause.C:
-		}
-		pause.Stop()
+		wait.Sleep(ctx, deadLook)
 	}
 	return api.Errorf(api.ServerDead, "%s is dead: %v", s.db.Address(), err)
 }

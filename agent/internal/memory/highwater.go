@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // A failover counts every transaction that a replica ever received, even if the relay log was lost since (R27). The
@@ -49,13 +50,8 @@ const markEvery = 200 * time.Millisecond
 // KeepHighWater updates received.json until ctx ends, and once more then. Give it a goroutine of its own, so that a hung
 // disk blocks nothing else.
 func (s *Store) KeepHighWater(ctx context.Context, log hclog.Logger) {
-	tick := time.NewTicker(markEvery)
-	defer tick.Stop()
 	for told := false; ctx.Err() == nil; {
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		}
+		wait.Sleep(ctx, markEvery)
 		m, mark := s.WithHighWater()
 		if len(mark) == 0 {
 			continue

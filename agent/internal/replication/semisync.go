@@ -79,7 +79,7 @@ func (p Applied) Report(now health.Status) api.SemiSync {
 //
 // Even before a keeper answers, Reconcile turns off acknowledgements that the memory does not allow. An operator or
 // my.cnf may have enabled them.
-func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment api.Moment, wait *rolelock.Backoff) {
+func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment api.Moment, retry *rolelock.Backoff) {
 	now := ss.Server.Status()
 	state, dead, done := now.State, now.Dead, ss.done
 	ss.checkStuck(now)
@@ -97,7 +97,7 @@ func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment ap
 		stamp = grants[0].Stamp
 	}
 	m := ss.Memory.Get()
-	if !wait.Over(stamp) || stamp.Compare(m.Stamp) < 0 && len(grants) > 0 {
+	if !retry.Over(stamp) || stamp.Compare(m.Stamp) < 0 && len(grants) > 0 {
 		return
 	}
 	ok, err := false, error(nil)
@@ -128,10 +128,10 @@ func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment ap
 	if rolelock.GaveWay(taken) {
 		return // an order goes first
 	}
-	wait.Ended(err)
+	retry.Ended(err)
 	if err != nil {
 		if taken.Err() == nil {
-			ss.Log.Warn("semi-sync is not what the record says", "datasource", ss.Address, "error", err, "again_in", wait.Pause())
+			ss.Log.Warn("semi-sync is not what the record says", "datasource", ss.Address, "error", err, "again_in", retry.Pause())
 		}
 		return
 	}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // maxSessions bounds the sessions of each kind that one heartbeat names.
@@ -98,13 +98,8 @@ func compare(readers mysql.Readers, grant api.Grant) *api.Acknowledgers {
 
 // Watch checks once per heartbeat who acknowledges a primary's commits, until ctx ends.
 func (s *Strangers) Watch(ctx context.Context, env Env, db SessionDatabase) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(env.Keepers.Interval()):
-			s.check(ctx, env, db)
-		}
+	for wait.Sleep(ctx, env.Keepers.Interval()) {
+		s.check(ctx, env, db)
 	}
 }
 

@@ -1,20 +1,53 @@
 package agent
 
 import (
+	"context"
 	"fmt"
 	"strconv"
-	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// maxBound is the longest timeout that a request may set.
-const maxBound = 10 * time.Minute
-
-// milliseconds clamps a request's timeout between 1 ms and maxBound.
-func milliseconds(ms int64) time.Duration {
-	return time.Duration(min(max(ms, 1), maxBound.Milliseconds())) * time.Millisecond
+// PreflightDatasourceProcessor examines the server before a switch.
+func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, req *wire.Request, body api.PreflightDatasourceRequest) (api.PreflightAnswer, error) {
+	options, err := preflightOptions(body, a.db.Address())
+	if err != nil {
+		return api.PreflightAnswer{}, err
+	}
+	if stamp, err := api.ParseStamp(req.Meta.Get(api.MetaStamp)); err == nil && stamp.Generation != 0 { // a dry run has no generation
+		a.recallAhead(ctx)
+	}
+	findings, err := a.db.Preflight(ctx, options)
+	if err != nil {
+		return api.PreflightAnswer{}, convert.Error(err)
+	}
+	s, err := a.server.Probe(ctx)
+	if err != nil {
+		return api.PreflightAnswer{}, err
+	}
+	now := a.server.Status()
+	findings = append(findings, mysql.Finding{Rule: "can be killed (R15)", OK: now.Unkillable == "", Input: "process of the server", Detail: now.Unkillable})
+	if now.Clone.Runs() && body.Role == api.BinlogSlave {
+		findings = append(findings, mysql.Finding{Rule: "is not being cloned", Input: "tasks of the agent", Detail: health.UnderClone})
+	}
+	if body.CandidateState != "" {
+		findings = append(findings, errantCheck(body.CandidateState, s))
+	}
+	binlog := api.Binlog{File: s.BinlogFile, Position: s.BinlogPosition, GTIDBinlogPos: s.GTIDBinlogPos, GTIDBinlogState: s.GTIDBinlogState, GTIDSlavePos: s.GTIDSlavePos}
+	answer := api.PreflightAnswer{State: a.answer(s, &binlog), Checks: []api.Check{}}
+	for _, f := range findings {
+		answer.Checks = append(answer.Checks, api.Check(f))
+	}
+	if a.clients != nil {
+		if answer.Clients, err = a.clients.ReadView(ctx); err != nil {
+			return api.PreflightAnswer{}, convert.Error(err)
+		}
+	}
+	return answer, nil
 }
 
 func preflightOptions(body api.PreflightDatasourceRequest, own string) (mysql.PreflightOptions, error) {

@@ -1,0 +1,70 @@
+package agent
+
+import (
+	"cmp"
+
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/host"
+)
+
+// heartbeat builds the report on the agent and its server. The report shows one instant: it holds each room still, in
+// the lock order, until it has read the last one.
+func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
+	info := host.SystemInfo()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	semiSync, release := a.semiSync.Hold()
+	defer release()
+	errant, release := a.follower.Hold()
+	defer release()
+	start, release := a.restarts.Hold()
+	defer release()
+	now := a.server.Status()
+	m, s := now.Memory, now.State
+	beat := api.AgentHeartbeatRequest{
+		Address: a.db.Address(), Seq: seq, Incarnation: a.incarnation, Version: a.cfg.Version, Listen: a.cfg.Listen, Zone: a.cfg.Zone, SystemInfo: info,
+		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: m.Primary,
+		HighWater: now.HighWater.String(), Reign: m.Reign, Forgot: m.Forgot,
+		ServerID: cmp.Or(s.Identity, m.ServerID), ReadOnly: s.ReadOnly, Role: roleOf(s), Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos,
+		UptimeS: int64(s.Uptime), Started: s.Started, Restart: start.Report(now),
+		Alarm: now.Alarm, Unfit: now.Unfit, Dead: now.Dead, HungMS: now.Hung.Milliseconds(), StalledMS: now.Stalled.Milliseconds(),
+		SemiSync: semiSync.Report(now), Acknowledgers: a.strangers.Report(), Released: a.released.Report(),
+		ReplicationTLS: a.ownTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
+		Tasks: api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
+	}
+	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
+	if a.logins != nil {
+		beat.NoFollow = a.logins.Unreached()
+	}
+	if a.clients != nil {
+		beat.Clients = a.clients.View()
+	}
+	if m.Role == memory.RolePrimary {
+		beat.ReplicaSet, beat.ReplicaVersion = m.Set(), m.ReplicaVersion
+	}
+	a.reportSource(&beat, now)
+	if s.Reachable {
+		beat.MySQL = api.MySQLStatus{Status: 1, Connected: int(s.Connections)}
+	}
+	return beat
+}
+
+// reportSource adds a replica's source and lag. The caller holds mu.
+func (a *Agent) reportSource(beat *api.AgentHeartbeatRequest, now health.Status) {
+	beat.HeardMS, beat.LagMS = -1, -1
+	switch r := now.State.Replication; {
+	case !now.State.Reachable:
+	case r == nil:
+		a.lag = -1 // not a replica
+	default:
+		beat.Source, beat.Receiving, beat.Received = r.Source(), r.IORunning == "Yes", r.GtidIOPos
+		beat.HeardMS, beat.DelayS = now.SourceHeardMS, r.SQLDelay
+		if r.SecondsBehind >= 0 {
+			beat.LagMS = r.SecondsBehind * 1000
+			a.lag = beat.LagMS
+		}
+	}
+	beat.LastLagMS = a.lag // a server forgets its lag when it loses its source, just when a failover needs the value
+}

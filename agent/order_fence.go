@@ -1,0 +1,133 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	clock "github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// FenceDatasourceProcessor makes the old primary read-only. It stores the role first (R16), so a disk error leaves the
+// server unchanged. It succeeds once the server is read-only or dead. A planned fence gives up at its bound. A
+// failover's fence kills a server that misses the bound or whose sessions wait for an acknowledgement (R22).
+func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request, body api.FenceDatasourceRequest) (api.AgentState, error) {
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Primary, api.StepFencing)
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	defer o.release()
+	if o.Role != memory.RoleNotPrimary { // even a failover rolls back if a replica is missing
+		o.Lent = o.Stamp.Generation
+	}
+	o.Role = memory.RoleNotPrimary
+	a.lease.Revoke()
+	permit, remembered := a.rememberMeanwhile(o.Memory)
+	defer remembered()
+	if a.server.CheckDead(o.ctx) {
+		if err := permit.durable(o.ctx); err != nil {
+			return api.AgentState{}, err
+		}
+		return a.fencedDead(o)
+	}
+	confirm := a.lease.BeginFence()
+	if body.Kill && a.server.Status().Unfenceable() {
+		if err := permit.durable(o.ctx); err != nil {
+			return api.AgentState{}, err
+		}
+		if err := a.server.Kill(o.ctx, "it has to be fenced for a failover, and hangs"); err != nil {
+			return api.AgentState{}, o.failed(err)
+		}
+		return a.fencedDead(o)
+	}
+	result, err := a.db.Fence(o.ctx, mysql.FenceOptions{Bound: a.fenceBound(body), Ready: permit.durable})
+	if notDurable := permit.durable(o.ctx); notDurable != nil {
+		return api.AgentState{}, notDurable
+	}
+	if err != nil && a.server.CheckDead(o.ctx) {
+		return a.fencedDead(o)
+	}
+	if err != nil && body.Kill {
+		a.log.Warn("not fenced in time", "stamp", o.Stamp, "error", err)
+		if kerr := a.server.Kill(o.ctx, "it has to be fenced for a failover and was not in time"); kerr != nil {
+			return api.AgentState{}, o.failed(errors.Join(err, kerr))
+		}
+		return a.fencedDead(o)
+	}
+	if err != nil {
+		a.server.Recheck() // the server may be read-only despite the error
+		return api.AgentState{}, o.failed(err)
+	}
+	confirm()
+	for _, k := range result.Killed {
+		a.log.Warn("killed a session that could still write", "session", k)
+	}
+	binlog, err := executed(result.Binlog)
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	a.log.Info("fenced", "stamp", o.Stamp, "position", binlog.GTIDBinlogPos)
+	return a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable, s.ReadOnly = true, result.ReadOnly }), &binlog), nil
+}
+
+// fencedDead answers for a dead server. my.cnf restarts the server read-only (R21), and the check of its start enforces that.
+func (a *Agent) fencedDead(o *order) (api.AgentState, error) {
+	confirm := a.lease.BeginFence()
+	confirm()
+	a.log.Info("fenced: the server is dead", "stamp", o.Stamp)
+	return a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable = false }), nil), nil
+}
+
+// minFence is the floor to which a lease can shorten a planned fence.
+const minFence = 100 * time.Millisecond
+
+// fenceBound returns a fence's timeout. A planned fence gives up one heartbeat before the lease forces a fence and a
+// kill, so that the rollback's grant arrives first.
+func (a *Agent) fenceBound(body api.FenceDatasourceRequest) time.Duration {
+	bound := milliseconds(body.BoundMS)
+	end, times := a.lease.Term()
+	if left := clock.Until(end.Add(-times.Fence)); !body.Kill && left > 0 {
+		bound = min(bound, max(left-times.Beat, minFence))
+	}
+	return min(bound, mysql.MaxFenceBound)
+}
+
+// RestoreDatasourceProcessor makes the old primary writable again after a rollback. It refuses a server that has become
+// a replica.
+func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Request, body api.RestoreDatasourceRequest) (_ api.AgentState, err error) {
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Primary, api.StepRollingBack)
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	defer o.release()
+	defer func() { err = a.server.UnlessDead(ctx, err) }()
+	living, over := a.server.WhileAlive(o.ctx)
+	defer over()
+	o.ctx = living
+	s, err := a.server.Probe(o.ctx)
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	if r := s.Replication; r != nil {
+		return api.AgentState{}, api.Errorf(api.StillReplica, "%s replicates from %s: it is not made writable", a.db.Address(), r.Source())
+	}
+	o.Role = memory.RolePrimary
+	if err := a.remember(o.Memory); err != nil {
+		return api.AgentState{}, err
+	}
+	if err := a.restarts.Admit(o.ctx, s); err != nil { // R29
+		return api.AgentState{}, err
+	}
+	// read_only=0 is not enough: a restarted server has semi-sync off, and would confirm commits that no replica has.
+	a.contact.Hurry()
+	if _, err := a.db.Promote(o.ctx, a.lease); err != nil { // R14
+		return api.AgentState{}, o.failed(err)
+	}
+	a.log.Info("writable again after a rollback", "stamp", o.Stamp)
+	return a.answer(a.server.Acted(promoted), nil), nil
+}

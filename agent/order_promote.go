@@ -1,0 +1,185 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// PrepareDatasourceProcessor readies the candidate (R13): it remembers the
+// generation before it answers.
+func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Request, body api.PrepareDatasourceRequest) (api.AgentState, error) {
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Candidate, api.StepStopping)
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	defer o.release()
+	o.Prepared, o.Role = o.Stamp.Generation, memory.RoleNotPrimary
+	o.Admitted = a.server.State().Started        // R29: the switch compares this process with the others
+	if err := a.remember(o.Memory); err != nil { // R13, R16
+		return api.AgentState{}, err
+	}
+	a.lease.Revoke()
+	a.rotateAhead()
+	if err := a.promises.RefuseWhileAlive(body.LeaseMS); err != nil { // R13: the preparation stays stored, but is not confirmed yet
+		return api.AgentState{}, err
+	}
+	s, err := a.server.Probe(o.ctx)
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	if s.Replication == nil {
+		return api.AgentState{}, api.Errorf(api.NotReplica, "%s does not replicate: it cannot become primary", a.db.Address())
+	}
+	a.log.Info("prepared", "stamp", o.Stamp)
+	return a.answer(s, nil), nil
+}
+
+// WaitPositionProcessor waits until the candidate has exactly the fenced primary's transactions. The wait changes
+// nothing, so only the validation holds the turn.
+func (a *Agent) WaitPositionProcessor(ctx context.Context, req *wire.Request, body api.WaitPositionRequest) (api.AgentState, error) {
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Candidate, api.StepFencing, api.StepCatchingUp)
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	if o.Prepared != o.Stamp.Generation {
+		err = api.Errorf(api.NotPrepared, "this agent was prepared for generation %d, not %d", o.Prepared, o.Stamp.Generation)
+	} else {
+		err = a.remember(o.Memory)
+	}
+	o.release()
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	if err := a.db.WaitPosition(ctx, body.GTID, milliseconds(body.TimeoutMS)); err != nil {
+		return api.AgentState{}, convert.Error(err)
+	}
+	a.contact.Hurry() // the commit is next, and an answer after the commit carries the lease
+	mine, err := a.db.Binlog(ctx, mysql.RoleSlave)
+	if err != nil {
+		return api.AgentState{}, convert.Error(err)
+	}
+	binlog, err := executed(mine)
+	if err == nil {
+		err = compare(binlog.GTIDBinlogState, body.State)
+	}
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	a.log.Info("caught up", "stamp", o.Stamp, "position", body.GTID)
+	a.standByAhead(o.Stamp)
+	return a.answer(a.server.State(), &binlog), nil
+}
+
+// compare refuses a candidate whose transactions differ from the primary's.
+func compare(candidate, primary string) error {
+	if primary == "" {
+		return nil
+	}
+	mine, err1 := mysql.ParseGTIDState(candidate)
+	theirs, err2 := mysql.ParseGTIDState(primary)
+	if err := errors.Join(err1, err2); err != nil {
+		return api.Errorf(api.DataRead, "compare what candidate and primary have: %v", err)
+	}
+	if missing := mysql.Errant(theirs, mine); len(missing) > 0 {
+		return api.Errorf(api.BinlogInconsistent, "the candidate lacks %v of the primary", missing)
+	}
+	if errant := mysql.Errant(mine, theirs); len(errant) > 0 {
+		return api.Errorf(api.BinlogInconsistent, "the candidate has %v that the primary lacks: it is errant", errant)
+	}
+	return nil
+}
+
+// DrainDatasourceProcessor applies everything that the candidate received.
+func (a *Agent) DrainDatasourceProcessor(ctx context.Context, req *wire.Request, body api.DrainDatasourceRequest) (api.AgentState, error) {
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Candidate, api.StepFencing, api.StepCatchingUp)
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	defer o.release()
+	if o.Prepared != o.Stamp.Generation {
+		return api.AgentState{}, api.Errorf(api.NotPrepared, "this agent was prepared for generation %d, not %d", o.Prepared, o.Stamp.Generation)
+	}
+	o.Stopped = o.Stamp.Generation // draining stops the IO thread as well
+	if err := a.remember(o.Memory); err != nil {
+		return api.AgentState{}, err
+	}
+	got, err := a.db.Drain(o.ctx, milliseconds(body.TimeoutMS))
+	if late, ok := errors.AsType[*mysql.PositionTimeoutError](err); ok && late.Working {
+		return api.AgentState{}, api.Errorf(api.StillApplying, "%s applies what it has received: up to %s of %s so far", a.db.Address(), cmp.Or(late.Have, "nothing"), late.Want)
+	}
+	if err != nil {
+		return api.AgentState{}, o.failed(err)
+	}
+	return a.received(o, "drained", got)
+}
+
+// PromoteDatasourceProcessor makes the new primary writable, after the switch has committed.
+func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Request, body api.PromoteDatasourceRequest) (api.AgentState, error) {
+	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Primary, api.StepPromoting)
+	if err != nil {
+		return api.AgentState{}, err
+	}
+	defer o.release()
+	if o.Prepared != o.Stamp.Generation {
+		return api.AgentState{}, api.Errorf(api.NotPrepared, "this agent was prepared for generation %d, not %d", o.Prepared, o.Stamp.Generation)
+	}
+	if err := a.restarts.Admit(o.ctx, a.server.State()); err != nil { // R29: the candidate may have restarted
+		return api.AgentState{}, err
+	}
+	o.Admitted = a.memory.Get().Admitted
+	o.Role, o.Committed, o.Reign, o.Primary, o.Stopped = memory.RolePrimary, o.Stamp.Generation, body.Reign, body.Primary.Address, 0
+	o.Acks = false
+	a.failsafe.TakeSet(&o.Memory, body.ReplicaSet, body.ReplicaVersion) // R17: the role and the set are stored together
+	permit, remembered := a.rememberMeanwhile(o.Memory)
+	defer remembered()
+	if a.lease.Holds() != nil && !a.beating.Load() {
+		a.contact.Hurry() // fetch the lease while replication stops
+	}
+	if _, err := a.db.Promote(o.ctx, permit); err != nil { // R14: a hint; the lease decides
+		return api.AgentState{}, o.failed(err)
+	}
+	a.log.Info("promoted", "stamp", o.Stamp)
+	return a.answer(a.server.Acted(promoted), nil), nil
+}
+
+// promoted applies a promotion to the cached state.
+func promoted(s *mysql.State) { s.Reachable, s.ReadOnly, s.Replication = true, false, nil }
+
+// aheadTimeout bounds each step that runs ahead of a promotion.
+const aheadTimeout = 5 * time.Second
+
+// rotateAhead rotates a candidate's long binary log file while the primary is being fenced. Replicas then connect
+// sooner, and the first commit waits less.
+func (a *Agent) rotateAhead() {
+	a.ahead.Go(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), aheadTimeout)
+		defer cancel()
+		if err := a.db.Rotate(ctx, mysql.RotateAhead); err != nil {
+			a.log.Warn("replicas may take long to connect to this candidate", "error", err)
+		}
+	})
+}
+
+// standByAhead ends a caught-up candidate's replication while the keepers write the commit. This step is about half of
+// a promotion. After a rollback the level restarts replication at the next heartbeat.
+func (a *Agent) standByAhead(stamp api.Stamp) {
+	a.ahead.Go(func() {
+		if now := a.memory.Get().Stamp; now.Generation != stamp.Generation || now.Step > api.StepPromoting {
+			return // the switch moved on while this goroutine was paused
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), aheadTimeout)
+		defer cancel()
+		if err := a.db.StandBy(ctx); err != nil {
+			a.log.Debug("the promotion has to end replication", "error", err)
+		}
+	})
+}

@@ -1,0 +1,120 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/replication"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// deed is the action that a grant requires.
+type deed int
+
+const (
+	nothing deed = iota
+	promote
+	setReadOnly
+	stopReceiving
+	follow
+	rename // follow, if the source is the primary under another name
+	renew  // follow, if the agent can log in while replication is refused or retries too rarely
+)
+
+// verdict is the result of comparing a server with a grant.
+type verdict struct {
+	do    deed
+	alarm string // empty: no alarm
+	unfit bool   // the alarm keeps this server from becoming the primary
+	quiet bool   // keep the current alarm
+}
+
+// compareWith is the level's rule (R14): it derives the required action from the newest grant and the server's state.
+// During a switch only orders act. The exception is a second writable server, which is always made read-only.
+func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
+	r := s.Replication
+	if grant.Primary.Address != m.Address {
+		return asReplica(m, grant, s)
+	}
+	switch {
+	case !grant.Open || memory.InSwitch(grant.Stamp.Step):
+		return verdict{quiet: true}
+	case r == nil && !s.ReadOnly:
+		return verdict{}
+	case r == nil, grant.Committed != 0 && m.Prepared == grant.Committed:
+		return verdict{do: promote}
+	}
+	return verdict{alarm: fmt.Sprintf("the configuration names this server as writable, but it replicates from %s: correct active_write, or switch to it", r.Source())}
+}
+
+func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
+	r := s.Replication
+	primary := grant.Primary.Address
+	switch {
+	case !s.ReadOnly:
+		return verdict{do: setReadOnly, quiet: true}
+	case memory.InSwitch(grant.Stamp.Step) || grant.Stamp.Step == api.StepRollingBack || m.StoppedAt(grant.Stamp):
+		return verdict{quiet: true} // R19: replication that an order stopped stays stopped
+	case r != nil && replication.PrimaryBehind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
+		return verdict{do: stopReceiving, quiet: true}
+	case replication.PrimaryBehind(grant):
+		return verdict{quiet: true}
+	case r != nil && r.Source() == primary && r.IORunning == "Yes" && r.SourceServerID != 0 && grant.Primary.ServerID != "" && strconv.FormatUint(uint64(r.SourceServerID), 10) != grant.Primary.ServerID: // R24
+		return verdict{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
+	case r != nil && r.Source() == primary && r.IORunning != "No" && r.SQLRunning == "Yes":
+		if err := r.Err(); err != nil { // the server keeps retrying
+			v := verdict{alarm: fmt.Sprintf("this server does not receive from %s: %v%s", primary, err, replication.Remedy(err))}
+			if errors.Is(err, mysql.ErrReplicationLogin) || errors.Is(err, mysql.ErrSourceUnreachable) && r.ConnectRetry > 1 {
+				v.do = renew
+			}
+			return v
+		}
+		return verdict{}
+	case r == nil && (grant.Committed == 0 || s.GTIDBinlogState == "" && s.GTIDSlavePos == ""):
+		return verdict{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: clone it, or set replication up", primary)}
+	case r != nil && r.Source() != primary && grant.Committed == 0:
+		return verdict{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
+	}
+	return verdict{do: follow}
+}
+
+// renamed judges a replica whose source's name differs from the primary's. If both are one server, the replica moves to
+// the configured name, which keepers compare.
+func (a *Agent) renamed(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (verdict, error) {
+	known, err := a.follower.Recognises(ctx, s.Replication, primary)
+	if known {
+		a.log.Info("replication was set up with another name for the primary", "name", s.Replication.Source(), "primary", primary.Address)
+		return verdict{do: follow}, nil
+	}
+	v.do = nothing
+	if err != nil {
+		a.alarms.SetUnfit(v.alarm + "; whether they are one server cannot be seen from here: " + err.Error())
+	}
+	return v, err
+}
+
+// renewed judges a replica whose stored password or TLS settings are out of date, or that retries rarely
+// (MASTER_CONNECT_RETRY defaults to 60 s). If the agent can log in, replication is set up again.
+func (a *Agent) renewed(ctx context.Context, v verdict, primary api.Datasource) (verdict, error) {
+	v.do = nothing
+	if a.logins == nil {
+		return v, nil
+	}
+	err := a.logins.Reach(ctx, primary)
+	switch {
+	case err == nil:
+		a.log.Info("the primary lets this host in: setting replication up again", "primary", primary.Address, "why", v.alarm)
+		return verdict{do: follow}, nil
+	case errors.Is(err, mysql.ErrTLS): // the server's own error may be "Access denied"
+		a.alarms.SetAlarm("replication cannot be set up: " + mysql.Plain(err))
+	case errors.Is(err, mysql.ErrLogin):
+		a.alarms.SetAlarm(v.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
+	default:
+		a.alarms.SetAlarm(v.alarm)
+	}
+	return v, err
+}

@@ -1,0 +1,118 @@
+package agent
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/clients"
+	"github.com/zerokeeper/zero/agent/internal/failsafe"
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/lease"
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/replication"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// open builds the rooms, each after those that it needs. now measures hangs and the pauses between attempts.
+func open(cfg Config, now func() time.Time) (*Agent, error) {
+	cfg = cfg.withDefaults()
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	store, err := memory.Open(cfg.DataDir, cfg.Database.Address(), cfg.ServerConf)
+	if err != nil {
+		return nil, err
+	}
+	boot := bootID()
+	promises, err := failsafe.OpenPromises(cfg.DataDir, boot, store.Fresh())
+	if err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
+	a := &Agent{
+		cfg: cfg, log: cfg.Logger, db: cfg.Database, incarnation: newIncarnation(), memory: store, promises: promises,
+		alarms: health.NewAlarms(cfg.Database.Address(), cfg.Logger), contact: newContact(), act: make(chan struct{}, 1), lag: -1,
+	}
+	var pid int
+	a.lease, pid = lease.Open(lease.Config{
+		Dir: cfg.DataDir, Boot: boot, Guard: cfg.Guard, Promised: promises.Left, Hurry: a.contact.Hurry, Alarms: a.alarms, Log: a.log,
+	}, store.Get())
+	a.wireHealth(pid, now)
+	a.wireReplication(boot, now)
+	a.failsafe = failsafe.New(failsafe.Config{
+		Memory: store, Promises: promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Won: a.wantWritable, Log: a.log,
+	})
+	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.recall(ErrSwitch) }, Log: a.log}
+	keepHighWater := func(ctx context.Context) { store.KeepHighWater(ctx, a.log) }
+	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, keepHighWater, a.enforce)
+	a.handlers = a.handlerTable()
+	return a, nil
+}
+
+func (a *Agent) wireHealth(pid int, now func() time.Time) {
+	a.server = health.New(health.Config{
+		Database: a.db, Heartbeats: a.contact, Lease: a.lease, Memory: a.memory, Turn: &a.turn, Alarms: a.alarms, Log: a.log,
+		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: func() { poke(a.act) },
+	})
+	a.loops = append(a.loops, a.server.Watch, a.server.WatchProcess)
+	if db, able := a.db.(health.LoginDatabase); able {
+		a.logins = &health.Logins{Database: db, Grants: a.contact.Grants, Alarms: a.alarms, Log: a.log}
+		a.loops = append(a.loops, a.logins.Run)
+	}
+	if db, able := a.db.(clients.Database); able {
+		trouble := func() error { return a.server.Status().Trouble }
+		a.clients = clients.New(clients.Config{Database: db, Lease: a.lease, Trouble: trouble, Alarms: a.alarms, Log: a.log, Timeout: a.cfg.StateTimeout})
+		a.loops = append(a.loops, a.clients.Run)
+	}
+}
+
+func (a *Agent) wireReplication(boot string, now func() time.Time) {
+	env := replication.Env{Address: a.db.Address(), Server: a.server, Keepers: a.contact, Alarms: a.alarms, Log: a.log, Now: now}
+	a.restarts = &replication.Restarts{
+		Env: env, Database: optional[replication.RestartDatabase](a.db), Memory: a.memory, Dir: a.cfg.DataDir, Boot: boot,
+	}
+	a.restarts.LoadRedo()
+	a.follower = &replication.Follower{
+		Env: env, Database: a.db, Repairs: optional[replication.RepairDatabase](a.db), Restarts: a.restarts, Dir: a.cfg.DataDir, CanClone: a.cfg.CanClone,
+	}
+	a.semiSync = &replication.SemiSync{
+		Env: env, Database: a.db, Replicas: optional[replication.ReplicaDatabase](a.db), Memory: a.memory, Turn: &a.turn,
+		Promised: a.promises.Left, Timeout: a.cfg.RoleTimeout,
+	}
+	if db, able := a.db.(replication.SessionDatabase); able {
+		a.loops = append(a.loops, func(ctx context.Context) { a.strangers.Watch(ctx, env, db) })
+	}
+}
+
+// serverAnswered passes the state of a successful check to those who track the server's history.
+func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
+	if a.released.Look(s) {
+		a.contact.Hurry()
+	}
+	a.restarts.Look(ctx, s)
+}
+
+// optional returns db as a room's view T, or nil if db lacks a method of T.
+func optional[T any](db Database) T {
+	view, _ := db.(T)
+	return view
+}
+
+// bootID returns the host's boot id, or "" if unknown.
+func bootID() string {
+	b, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSpace(string(b))
+}
+
+func newIncarnation() string {
+	var random [8]byte
+	rand.Read(random[:]) // never fails
+	return hex.EncodeToString(random[:])
+}
