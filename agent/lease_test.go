@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"os"
 	"strings"
@@ -272,5 +273,28 @@ func TestNoGuardIsAnAlarm(t *testing.T) {
 	eventually(t, "the server is writable", func() bool { return !r.db.readOnly() })
 	if v := r.View(); !v.Guard.On || v.Guard.Works {
 		t.Errorf("the guard is %+v", v.Guard)
+	}
+}
+
+// A keeper withdraws a failover's fence once it has waited out the lease.
+func TestWithdrawnFenceKillsNothing(t *testing.T) {
+	r := newLeased(t, fenced())
+	r.db.hang["Fence"] = true
+	ctx, withdraw := context.WithCancel(r.call)
+	defer withdraw()
+	ended := make(chan error, 1)
+	go func() {
+		body := api.FenceDatasourceRequest{HostGroup: "orders", Primary: me(), BoundMS: 1000, Kill: true}
+		_, err := r.giveWithin(ctx, stamp(2, api.StepFencing), api.FenceDatasource, body)
+		ended <- err
+	}()
+	eventually(t, "the fence runs", func() bool { return r.db.called("Fence") == 1 })
+	withdraw()
+	if err := <-ended; err == nil {
+		t.Error("the server counts as fenced")
+	}
+	r.did("Fence")
+	if r.lease.Holds() == nil {
+		t.Error("the lease still allows a promotion")
 	}
 }

@@ -15,7 +15,8 @@ import (
 
 // FenceDatasourceProcessor makes the old primary read-only. It stores the role first (R16), so a disk error leaves the
 // server unchanged. It succeeds once the server is read-only or dead. A planned fence gives up at its bound. A
-// failover's fence kills a server that misses the bound or whose sessions wait for an acknowledgement (R22).
+// failover's fence kills a server that misses the bound or whose sessions wait for an acknowledgement (R22), unless the
+// keeper has withdrawn the order.
 func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request, body api.FenceDatasourceRequest) (api.AgentState, error) {
 	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Primary, api.StepFencing)
 	if err != nil {
@@ -52,7 +53,8 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 	if err != nil && a.server.CheckDead(o.ctx) {
 		return a.fencedDead(o)
 	}
-	if err != nil && body.Kill {
+	withdrawn := errors.Is(o.ctx.Err(), context.Canceled) // the server has missed no bound, and the lease's end still applies (R15)
+	if err != nil && body.Kill && !withdrawn {
 		a.log.Warn("not fenced in time", "stamp", o.Stamp, "error", err)
 		if kerr := a.server.Kill(o.ctx, "it has to be fenced for a failover and was not in time"); kerr != nil {
 			return api.AgentState{}, o.failed(errors.Join(err, kerr))
