@@ -3,10 +3,13 @@ package agent
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // R29: a lease does not open a new server process. The keepers must name that process, and the next agent remembers that.
@@ -95,3 +98,23 @@ func (d at) PositionAtStart(context.Context) (mysql.GTIDPos, error) {
 func (at) SkipSequence(context.Context, mysql.GTIDPos) error { return errors.ErrUnsupported }
 
 func (at) Crashed(context.Context) (bool, error) { return false, nil }
+
+// R29: a stale redo.json is an alarm until the file is current, even if the server writes nothing more.
+func TestUnwritableRedoIsAnAlarm(t *testing.T) {
+	state := writable()
+	state.RedoFlushed, state.GTIDBinlogPos = 4000, "0-7-5"
+	r := newLeased(t, state)
+	mend := r.broken("redo.json")
+	r.server.Check(t.Context())
+	r.alarmed("cannot write redo.json")
+	if unfit := r.heartbeat(1).Unfit; unfit != "" {
+		t.Errorf("the server is unfit: %s", unfit)
+	}
+	mend()
+	r.server.Check(t.Context())
+	r.alarmed("")
+	var stored replication.Redo
+	if _, err := durable.ReadJSON(filepath.Join(r.dir, "redo.json"), &stored); err != nil || stored.Flushed != 4000 {
+		t.Errorf("the file has %+v: %v", stored, err)
+	}
+}

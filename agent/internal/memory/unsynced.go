@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 )
 
@@ -15,7 +16,10 @@ func WriteUnsynced(path string, v any) error {
 	}
 	tmp := path + ".new"
 	if err := os.WriteFile(tmp, data, 0o600); err != nil {
-		return errors.Join(err, os.Remove(tmp))
+		if left := os.Remove(tmp); left != nil && !errors.Is(left, fs.ErrNotExist) {
+			return fmt.Errorf("%w; %w", err, left)
+		}
+		return err
 	}
 	return os.Rename(tmp, path)
 }

@@ -74,20 +74,28 @@ func (r *Restarts) dataBehindLog(ctx context.Context, s mysql.State) bool {
 }
 
 // keepRedo stores an admitted primary's place in its logs. A replica has none, because a clone replaces its redo log.
+// Each check repeats a write that has failed.
 func (r *Restarts) keepRedo(s mysql.State, admitted bool) {
 	var now Redo
 	switch {
 	case s.Replication != nil:
 	case admitted:
-		now = Redo{Flushed: s.RedoFlushed, Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos, Unsynced: s.SyncBinlog != 1, Current: s.RedoCurrent, Policy: s.RedoPolicy, Boot: r.Boot}
+		now = Redo{
+			Flushed: s.RedoFlushed, Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos,
+			Unsynced: s.SyncBinlog != 1, Current: s.RedoCurrent, Policy: s.RedoPolicy, Boot: r.Boot,
+		}
 	default:
 		return
 	}
-	if now == r.redo || now.Flushed == 0 && r.redo.Flushed == 0 {
+	unchanged := now == r.redo || now.Flushed == 0 && r.redo.Flushed == 0
+	if unchanged && !r.redoUnsaved {
 		return
 	}
-	r.redo = now
-	if err := memory.WriteUnsynced(r.redoFile(), now); err != nil {
-		r.Log.Debug("the next agent process will know an older place in the redo log", "error", err)
+	err := memory.WriteUnsynced(r.redoFile(), now)
+	r.redo, r.redoUnsaved = now, err != nil
+	text := ""
+	if err != nil {
+		text = "its agent cannot write redo.json, so the next agent process may misjudge the age of the data files: " + err.Error()
 	}
+	r.Alarms.SetWarning(topicRedoFile, text)
 }

@@ -31,7 +31,9 @@ type Restarts struct {
 	Dir      string // the agent's data directory
 	Boot     string // the host's boot id
 
-	redo Redo // owned by Look's caller
+	// Look's caller owns these.
+	redo        Redo
+	redoUnsaved bool // the file has an older one
 
 	mu    sync.Mutex // taken before the server's lock
 	start Start
