@@ -3,6 +3,7 @@ package agent
 import (
 	"fmt"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -55,8 +56,8 @@ func semiSyncInWords(s mysql.SemiSync) string {
 
 // executed merges gtid_slave_pos into a position's state, because a clone's binary log lacks the cloned transactions.
 func executed(b mysql.Binlog) (api.Binlog, error) {
-	all, err := mysql.State{GTIDBinlogState: b.GTIDBinlogState, GTIDSlavePos: b.GTIDSlavePos}.Executed()
-	if err != nil {
+	all := convert.Executed(mysql.State{GTIDBinlogState: b.GTIDBinlogState, GTIDSlavePos: b.GTIDSlavePos})
+	if err := all.Err(); err != nil {
 		return api.Binlog{}, api.Errorf(api.DataRead, "what this server has executed: %v", err)
 	}
 	b.GTIDBinlogState = all.String()

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -84,15 +85,17 @@ func compare(candidate, primary string) error {
 	if primary == "" {
 		return nil
 	}
-	mine, err1 := mysql.ParseGTIDState(candidate)
-	theirs, err2 := mysql.ParseGTIDState(primary)
-	if err := errors.Join(err1, err2); err != nil {
+	mine, err1 := gtid.ParseState(candidate)
+	theirs, err2 := gtid.ParseState(primary)
+	missing, err3 := theirs.Minus(mine).IDs()
+	errant, err4 := mine.Minus(theirs).IDs()
+	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return api.Errorf(api.DataRead, "compare what candidate and primary have: %v", err)
 	}
-	if missing := mysql.Errant(theirs, mine); len(missing) > 0 {
+	if len(missing) > 0 {
 		return api.Errorf(api.BinlogInconsistent, "the candidate lacks %v of the primary", missing)
 	}
-	if errant := mysql.Errant(mine, theirs); len(errant) > 0 {
+	if len(errant) > 0 {
 		return api.Errorf(api.BinlogInconsistent, "the candidate has %v that the primary lacks: it is errant", errant)
 	}
 	return nil

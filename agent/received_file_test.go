@@ -21,7 +21,7 @@ func TestReceivedOutlivesAKill(t *testing.T) {
 	hear(30, "0-1-9,7-1-1000000")
 	ctx, stop := context.WithCancel(t.Context())
 	var keeping sync.WaitGroup
-	keeping.Go(func() { r.memory.KeepHighWater(ctx, r.log) })
+	keeping.Go(func() { r.memory.KeepHighWater(ctx) })
 	hear(30, "0-1-20,7-1-1000001")
 	eventually(t, "the file has the mark", func() bool {
 		text, _ := os.ReadFile(filepath.Join(r.dir, "received.json")) // it may not exist yet

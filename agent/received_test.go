@@ -132,3 +132,20 @@ func TestReceivedIsOnDiskBeforeItStops(t *testing.T) {
 	refused(t, err, api.MySQLUnreachable)
 	r.restart().wantHighWater("0-1-20")
 }
+
+// R27: a position that cannot be read is an alarm, and lowers no mark.
+func TestUnreadableReceivedIsAnAlarm(t *testing.T) {
+	r := newLeased(t, replica())
+	for _, step := range []struct{ received, alarm string }{
+		{"0-1-20", ""},
+		{"0-1-20", ""},
+		{"no position", "its received position cannot be read"},
+		{"3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5", "GTIDs of different kinds"},
+		{"0-1-20", ""},
+	} {
+		r.has(step.received, "Yes")
+		ok(t, r.hear(follows(3, 30)))
+		r.alarmed(step.alarm)
+	}
+	r.wantHighWater("0-1-20")
+}

@@ -24,7 +24,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	store, err := memory.Open(cfg.DataDir, cfg.Database.Address(), cfg.ServerConf)
+	store, err := memory.Open(cfg.DataDir, cfg.Database.Address(), cfg.ServerConf, cfg.Logger)
 	if err != nil {
 		return nil, err
 	}
@@ -47,8 +47,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		Memory: store, Promises: promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Won: a.wantWritable, Log: a.log,
 	})
 	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.recall(ErrSwitch) }, Log: a.log}
-	keepHighWater := func(ctx context.Context) { store.KeepHighWater(ctx, a.log) }
-	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, keepHighWater, a.enforce)
+	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.enforce)
 	a.handlers = a.handlerTable()
 	return a, nil
 }

@@ -1,3 +1,3 @@
-// Package convert translates between the keepers' requests and the database: a datasource into a source, and an error into
-// its wire code.
+// Package convert translates between the database's types and zero's own: errors into wire codes, datasources into
+// replication sources, and a server's state into a set of GTIDs.
 package convert

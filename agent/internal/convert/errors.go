@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // databaseErrors maps database errors to wire codes; the first match wins. Busy, NotReady and OutcomeUnknown can be
@@ -43,6 +44,8 @@ var databaseErrors = []struct {
 	{mysql.ErrNotReceived, api.NotReady},
 	{mysql.ErrBadLiteral, api.SetDatabase},
 	{mysql.ErrBadGTID, api.DataRead},
+	{gtid.ErrSyntax, api.DataRead},
+	{gtid.ErrMixed, api.DataRead},
 	{mysql.ErrNoProcess, api.MySQLUnreachable},
 	{mysql.ErrCannotKill, api.FenceFailed},
 	{mysql.ErrEventsAsleep, api.NotReady},

@@ -19,6 +19,7 @@ const (
 	topicBypass      = "bypass"
 	topicHung        = "hung"
 	topicLogin       = "login"
+	topicReceived    = "received"
 	topicBlocked     = "blocked"     // the server may block hosts
 	topicStandstill  = "standstill"  // commits wait for something else than an acknowledgement
 	topicUnsupported = "unsupported" // lasts until another server answers, so it also covers a hang

@@ -116,7 +116,7 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 	s.identity = state.Identity
 	s.heardOf.look(state.Replication)
 	s.still.look(s.cfg.Now(), state.Commits)
-	s.cfg.Memory.RaiseHighWater(state.Replication)
+	s.raiseHighWater(state.Replication)
 	if s.changes != before {
 		return state, nil
 	}
@@ -129,6 +129,15 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 		s.cfg.Lease.Suspect()
 	}
 	return state, nil
+}
+
+// raiseHighWater passes a replica's position to the memory (R27). The caller holds mu.
+func (s *Server) raiseHighWater(r *mysql.Replication) {
+	text := ""
+	if err := s.cfg.Memory.RaiseHighWater(r); err != nil {
+		text = "its received position cannot be read, so a failover may miss transactions that it had: " + err.Error()
+	}
+	s.alarms.SetWarning(topicReceived, text)
 }
 
 // State returns the cached state.

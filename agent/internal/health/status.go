@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // Status is the server, its alarms and the agent's memory at one instant.
@@ -30,7 +31,7 @@ type Status struct {
 	Unsupported bool   // zero does not drive the server that last answered
 
 	Memory    memory.Memory
-	HighWater mysql.GTIDPos // of the memory's reign
+	HighWater gtid.Set // of the memory's reign
 }
 
 // Status returns the current status. It waits for no I/O.

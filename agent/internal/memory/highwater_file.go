@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // markFile keeps the high-water mark (R27) in received.json, in case the agent is killed while the primary lives. The
@@ -28,22 +28,26 @@ type received struct {
 	Position  string `json:"position"`
 }
 
-// read returns the previous process's mark, if it belongs to the memory's reign.
-func (f *markFile) read(m Memory) (mysql.GTIDPos, error) {
+// read returns the previous process's mark, if it belongs to the memory's reign. The set is unknown if a crash of the host
+// has damaged the file.
+func (f *markFile) read(m Memory) (gtid.Set, error) {
 	data, err := os.ReadFile(f.path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read what the replica has received: %w", err)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return gtid.Set{}, nil
+	case err != nil:
+		return gtid.Set{}, fmt.Errorf("read what the replica has received: %w", err)
 	}
 	var left received
 	if err := json.NewDecoder(bytes.NewReader(data)).Decode(&left); err != nil { // the rest of a longer record may follow
-		return nil, nil // no file, or the host crashed
+		return gtid.Unknown(err), nil
 	}
 	if left.HostGroup != m.HostGroup || left.Committed != m.Committed || left.Reign != m.Reign {
-		return nil, nil
+		return gtid.Set{}, nil
 	}
-	position, err := mysql.ParseGTIDPos(left.Position)
+	position, err := gtid.Parse(left.Position)
 	if err != nil {
-		return nil, nil
+		return gtid.Unknown(err), nil
 	}
 	return position, nil
 }

@@ -6,8 +6,10 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // ErrForeign is returned by Open if the data directory belongs to another server's agent.
@@ -18,23 +20,24 @@ var ErrForeign = errors.New("the data directory belongs to the agent of another 
 type Store struct {
 	path     string
 	lock     *durable.DirLock
+	log      hclog.Logger
 	fresh    bool
 	conf     serverConf // guarded by the turn
 	markFile *markFile  // owned by KeepHighWater
 
 	mu        sync.Mutex // a leaf, and never held during I/O
 	memory    Memory
-	highWater mysql.GTIDPos
+	highWater gtid.Set
 }
 
 // Open loads the memory of the server at address, and locks dir until Close. confPath names the optional file that
 // my.cnf includes. Errors include ErrForeign, durable.ErrInUse and durable.ErrDamaged.
-func Open(dir, address, confPath string) (*Store, error) {
+func Open(dir, address, confPath string, log hclog.Logger) (*Store, error) {
 	lock, err := durable.Lock(dir)
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{path: filepath.Join(dir, "agent.json"), lock: lock, conf: serverConf{path: confPath}}
+	s := &Store{path: filepath.Join(dir, "agent.json"), lock: lock, log: log, conf: serverConf{path: confPath}}
 	if err := s.load(dir, address); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
@@ -52,14 +55,20 @@ func (s *Store) load(dir, address string) error {
 	}
 	s.fresh = !found
 	m.Address, m.Forgot = address, m.Forgot || s.fresh
-	stored, err := mysql.ParseGTIDPos(m.HighWater)
+	stored, err := gtid.Parse(m.HighWater)
 	if err != nil {
 		return fmt.Errorf("what the agent remembers to have been received: %w", err)
 	}
 	s.markFile = &markFile{path: filepath.Join(dir, "received.json")}
 	left, err := s.markFile.read(*m)
-	s.highWater = stored.Merge(left)
-	return err
+	if err != nil {
+		return err
+	}
+	if s.highWater = stored.Union(left); s.highWater.Err() != nil {
+		s.log.Warn("received.json is damaged: a failover may not know what this replica had received", "datasource", address, "error", s.highWater.Err())
+		s.highWater = stored
+	}
+	return nil
 }
 
 // Close unlocks the data directory.
@@ -92,7 +101,7 @@ func (s *Store) Write(m Memory) error {
 	defer s.mu.Unlock()
 	s.memory = m
 	if !m.SameReign(was) {
-		s.highWater = nil
+		s.highWater = gtid.Set{}
 	}
 	return nil
 }

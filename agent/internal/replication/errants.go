@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // judged holds the positions at which a server could not follow a source, because of errant or purged transactions.
@@ -107,9 +108,8 @@ func (f *Follower) cannotFollow(source mysql.Source, why error) {
 
 // saveErrant copies the transactions that the source's state lacks, and reports whether a rebuild would lose none.
 func (f *Follower) saveErrant(ctx context.Context, s mysql.State, state string, why error) bool {
-	mine, err1 := s.Executed()
-	theirs, err2 := mysql.ParseGTIDState(state)
-	if errors.Is(why, mysql.ErrPurged) && err1 == nil && err2 == nil && theirs.Contains(mine) {
+	theirs, err := gtid.ParseState(state)
+	if errors.Is(why, mysql.ErrPurged) && err == nil && theirs.Covers(convert.Executed(s)) {
 		return true
 	}
 	path, err := f.Database.SaveErrant(ctx, state, filepath.Join(f.Dir, "errant"))
@@ -145,17 +145,12 @@ func (f *Follower) RecheckErrant(ctx context.Context, primary api.Datasource, s 
 		f.Log.Debug("the primary does not say whether it has what this server has: asked again", "error", err)
 		return
 	}
-	theirs, err := mysql.ParseGTIDState(state)
+	errant, err := errantsOf(s, state)
 	if err != nil {
-		f.Log.Debug("what the primary has cannot be read", "error", err)
+		f.Alarms.SetWarning(health.TopicErrants, "its GTIDs cannot be compared with the primary's: "+err.Error())
 		return
 	}
-	mine, err := s.Executed()
-	if err != nil {
-		f.Log.Debug("what this server has cannot be read", "error", err)
-		return
-	}
-	if errant := mysql.Errant(mine, theirs); len(errant) > 0 {
+	if len(errant) > 0 {
 		if s.Replication != nil && s.Replication.Running() {
 			f.markErrant(ctx, s, source, errUndecided) // a server that replicates needs no rebuild
 			return
@@ -171,4 +166,17 @@ func (f *Follower) RecheckErrant(ctx context.Context, primary api.Datasource, s 
 	f.Log.Info("the primary has all that this server has: the server may follow", "datasource", f.Address, "primary", primary.Address)
 	f.ClearErrant()
 	f.Alarms.SetAlarm("")
+}
+
+// errantsOf lists, for each origin, the server's last transaction that the source's state lacks.
+func errantsOf(s mysql.State, sourceState string) (errant []mysql.GTID, err error) {
+	theirs, err := gtid.ParseState(sourceState)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := convert.Executed(s).Minus(theirs).IDs()
+	for _, id := range ids {
+		errant = append(errant, mysql.GTID(id))
+	}
+	return errant, err
 }

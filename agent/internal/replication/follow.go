@@ -48,7 +48,7 @@ type Follower struct {
 // Follow follows source unless the server has errant data. In that case it saves the errant transactions to files
 // and leaves the server for a rebuild.
 func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Following, error) {
-	if _, givenUp := f.givenUp(); f.Server.State().Replication == nil || len(givenUp) > 0 { // on a replica, transactions arriving meanwhile would seem errant
+	if _, givenUp := f.givenUp(); f.Server.State().Replication == nil || !givenUp.Empty() { // on a replica, transactions arriving meanwhile would seem errant
 		state, err := f.sourceState(ctx, source)
 		if err != nil {
 			f.Log.Debug("the source does not say what it has; it will refuse what it lacks", "error", err)

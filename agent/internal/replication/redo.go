@@ -1,14 +1,14 @@
 package replication
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"maps"
 	"path/filepath"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // Redo is a primary's durable place in its redo log and its binary log. MariaDB takes its GTIDs from the binary log alone,
@@ -25,15 +25,18 @@ type Redo struct {
 
 // Rewound reports whether a restarted server has its earlier binary log, but older data files. No crash loses flushed redo.
 // Files from another server's backup have an unrelated redo log, and show by their gtid_slave_pos.
-func (r Redo) Rewound(s mysql.State) bool {
-	had, err1 := mysql.ParseGTIDPos(r.Position)
-	has, err2 := mysql.ParseGTIDPos(s.GTIDBinlogPos)
-	applied, err3 := mysql.ParseGTIDPos(r.Applied)
-	applies, err4 := mysql.ParseGTIDPos(s.GTIDSlavePos)
-	if errors.Join(err1, err2, err3, err4) != nil || len(had) == 0 || !has.Covers(had) {
-		return false // the comparison of GTIDs judges another binary log
+func (r Redo) Rewound(s mysql.State) (bool, error) {
+	had, err1 := gtid.Parse(r.Position)
+	has, err2 := gtid.Parse(s.GTIDBinlogPos)
+	applied, err3 := gtid.Parse(r.Applied)
+	applies, err4 := gtid.Parse(s.GTIDSlavePos)
+	if err := cmp.Or(err1, err2, err3, err4); err != nil {
+		return false, err
 	}
-	return s.RedoCurrent != 0 && s.RedoCurrent < r.Flushed || !maps.Equal(applied, applies) && !applies.Covers(has)
+	if had.Empty() || !has.Covers(had) {
+		return false, nil // the comparison of GTIDs judges another binary log
+	}
+	return s.RedoCurrent != 0 && s.RedoCurrent < r.Flushed || !applied.Equal(applies) && !applies.Covers(has), nil
 }
 
 // MayBeAhead reports whether a restarted server's data files may hold transactions that its binary log has lost. Such a
@@ -47,10 +50,12 @@ func (r Redo) CrashLoses(s mysql.State, boot string) bool {
 	return (r.Policy == "0" || r.Policy == "2" && r.Boot != boot) && !idle && s.GTIDBinlogPos != ""
 }
 
+const uncheckedStart = "older data files beside current binary logs would go unnoticed at this start"
+
 // LoadRedo reads what the agent's previous process stored. Call it before Look.
 func (r *Restarts) LoadRedo() {
 	if _, err := durable.ReadJSON(r.redoFile(), &r.redo); err != nil { // the file is not synced, so a host's crash may damage it
-		r.Log.Warn("older data files beside current binary logs would go unnoticed at this start", "error", err)
+		r.Log.Warn(uncheckedStart, "error", err)
 	}
 }
 
@@ -59,7 +64,11 @@ func (r *Restarts) redoFile() string { return filepath.Join(r.Dir, "redo.json") 
 
 // dataBehindLog reports whether a restarted primary may lack rows that its GTIDs claim, and sets the alarm.
 func (r *Restarts) dataBehindLog(ctx context.Context, s mysql.State) bool {
-	if r.redo.Rewound(s) {
+	rewound, err := r.redo.Rewound(s)
+	if err != nil {
+		r.Log.Warn(uncheckedStart, "error", err)
+	}
+	if rewound {
 		r.Alarms.SetWarning(topicRewound, "its data files are older than its binary log, so it lacks rows that its GTIDs claim: put the current files back, or rebuild it after a failover")
 		return true
 	}

@@ -20,12 +20,15 @@ func TestRewound(t *testing.T) {
 		"a clone":                    {4000, "", false},
 		"a server that does not say": {0, "0-1-9", false},
 	} {
-		if got := last.Rewound(mysql.State{RedoCurrent: test.redo, GTIDBinlogPos: test.position}); got != test.want {
+		if got, err := last.Rewound(mysql.State{RedoCurrent: test.redo, GTIDBinlogPos: test.position}); err != nil || got != test.want {
 			t.Errorf("%s: rewound is %v", name, got)
 		}
 	}
+	if _, err := last.Rewound(mysql.State{GTIDBinlogPos: "no position"}); err == nil {
+		t.Error("an unreadable position was skipped")
+	}
 	for applied, want := range map[string]bool{"0-1-5": true, "0-1-9": false} {
-		if got := last.Rewound(mysql.State{RedoCurrent: 9000, GTIDBinlogPos: "0-1-9", GTIDSlavePos: applied}); got != want {
+		if got, err := last.Rewound(mysql.State{RedoCurrent: 9000, GTIDBinlogPos: "0-1-9", GTIDSlavePos: applied}); err != nil || got != want {
 			t.Errorf("a replica's backup, restored to %s: rewound is %v", applied, got)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // sourceSilence is how long a replica may hear nothing before its high-water mark is stored.
@@ -32,8 +33,8 @@ func NoteReign(m memory.Memory, grant api.Grant, now health.Status) memory.Memor
 		return m
 	}
 	if m.Forgot && hears && grant.Position != "" {
-		has, err1 := mysql.ParseGTIDPos(r.GtidIOPos)
-		want, err2 := mysql.ParseGTIDPos(grant.Position)
+		has, err1 := gtid.Parse(r.GtidIOPos)
+		want, err2 := gtid.Parse(grant.Position)
 		m.Forgot = err1 != nil || err2 != nil || !has.Covers(want)
 	}
 	if !hears {

@@ -1,12 +1,13 @@
 package replication
 
 import (
+	"cmp"
 	"context"
-	"errors"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // FollowAsClone makes a server with freshly cloned data follow the primary, without acknowledging (R20).
@@ -37,15 +38,11 @@ func (f *Follower) FollowAsClone(ctx context.Context, primary api.Datasource) er
 // hasOwnWrites refuses a copy that ends before transactions which this server wrote as a primary. Asynchronous
 // replication would skip those transactions silently.
 func hasOwnWrites(s mysql.State, primaryState string) error {
-	theirs, err1 := mysql.ParseGTIDState(primaryState)
-	copied, err2 := mysql.ParseGTIDPos(s.GTIDSlavePos)
-	if err := errors.Join(err1, err2); err != nil {
+	theirs, err1 := gtid.ParseState(primaryState)
+	copied, err2 := gtid.Parse(s.GTIDSlavePos)
+	missing, err3 := theirs.From(serverID(s)).Position().Minus(copied).IDs()
+	if err := cmp.Or(err1, err2, err3); err != nil || len(missing) == 0 {
 		return err
 	}
-	for origin, seq := range theirs {
-		if origin.Server == s.ServerID && seq > copied[origin.Domain].Seq {
-			return api.Errorf(api.TaskRefused, "the copy ends at %q, before this server's own transaction %d-%d-%d: clone from the primary", s.GTIDSlavePos, origin.Domain, origin.Server, seq)
-		}
-	}
-	return nil
+	return api.Errorf(api.TaskRefused, "the copy ends at %q, before this server's own transaction %s: clone from the primary", s.GTIDSlavePos, missing[0])
 }

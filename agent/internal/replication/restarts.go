@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // A primary's server may start with less than it had: from an older image, from a backup, or without the end of its binary
@@ -42,7 +44,7 @@ type Restarts struct {
 // Start is what the agent knows about the start of its server's process.
 type Start struct {
 	started  int64 // the process that the next three fields describe
-	position mysql.GTIDPos
+	position gtid.Set
 	rewound  bool // its data files are older than its binary log
 	ahead    bool // its data files may have more than its binary log
 
@@ -75,13 +77,14 @@ func (r *Restarts) Look(ctx context.Context, s mysql.State) {
 	if admitted || known || r.Database == nil {
 		return
 	}
-	atStart, err := r.Database.PositionAtStart(ctx)
+	read, err := r.Database.PositionAtStart(ctx)
+	atStart := read.Set()
 	if err != nil {
 		r.Log.Warn("privileged writes since the server's start cannot be told from older ones", "datasource", r.Address, "error", err)
-		logged, err1 := mysql.ParseGTIDPos(s.GTIDBinlogPos)
-		applied, err2 := mysql.ParseGTIDPos(s.GTIDSlavePos)
-		if atStart = logged.Merge(applied); err1 != nil || err2 != nil {
-			return
+		logged, err1 := gtid.Parse(s.GTIDBinlogPos)
+		applied, err2 := gtid.Parse(s.GTIDSlavePos)
+		if atStart = logged.Union(applied); cmp.Or(err1, err2, atStart.Err()) != nil {
+			return // heartbeats report the position as unread, and the keepers admit no such process
 		}
 	}
 	rewound := r.dataBehindLog(ctx, s)
@@ -169,7 +172,7 @@ func (r *Restarts) Admit(ctx context.Context, s mysql.State) error {
 
 // ReceivedNoMore refuses a restarted primary that lacks what this replica has received. Failsafe asks in the keepers' place.
 func (r *Restarts) ReceivedNoMore(ctx context.Context, primary *api.Restart) error {
-	has, err := mysql.ParseGTIDPos(primary.AtStart)
+	has, err := gtid.Parse(primary.AtStart)
 	if err != nil || primary.Unread || primary.Rewound {
 		return api.Errorf(api.NoPromise, "the primary was restarted, and its position is not known")
 	}

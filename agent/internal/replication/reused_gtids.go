@@ -1,16 +1,17 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // Equal GTIDs prove no equal data (R29). This file finds the servers whose GTIDs cannot be believed, and tells them from the good copies.
@@ -19,21 +20,25 @@ import (
 var errSourceBehind = errors.New("the primary lacks what this replica has received, and this replica keeps its data")
 
 // fork returns the position after which the server's binary log is not the group's history.
-func (st Start) fork(now health.Status) (at mysql.GTIDPos, forked bool) {
+func (st Start) fork(now health.Status) (at gtid.Set, forked bool) {
 	if st.rewound && st.started == now.State.Started && !now.Memory.Admits(now.State) {
-		return nil, true
+		return gtid.Set{}, true
 	}
 	return storedFork(now.Memory, now.State)
 }
 
-// storedFork returns the position after which the server has logged transactions under reused GTIDs.
-func storedFork(m memory.Memory, s mysql.State) (at mysql.GTIDPos, forked bool) {
+// storedFork returns the position after which the server has logged transactions under reused GTIDs. An unreadable position
+// counts as a fork before the first transaction.
+func storedFork(m memory.Memory, s mysql.State) (at gtid.Set, forked bool) {
 	if !m.Forked {
-		return nil, false
+		return gtid.Set{}, false
 	}
-	at, err1 := mysql.ParseGTIDPos(m.Fork)
-	now, err2 := mysql.ParseGTIDPos(s.GTIDBinlogPos)
-	return at, err1 != nil || err2 != nil || !at.Covers(now)
+	at, err := gtid.Parse(m.Fork)
+	if err != nil {
+		return gtid.Set{}, true
+	}
+	now, err := gtid.Parse(s.GTIDBinlogPos)
+	return at, err != nil || !at.Covers(now)
 }
 
 // sourceState returns what a source has. It leaves out the GTIDs that name other transactions on this server, so that
@@ -45,48 +50,57 @@ func (f *Follower) sourceState(ctx context.Context, source mysql.Source) (string
 	s := now.State
 	at, forked := start.fork(now)
 	ahead := start.ahead && start.started == s.Started && s.Replication == nil && !now.Memory.Admits(s)
-	if err != nil || !forked && !ahead && len(givenUp) == 0 {
+	if err != nil || !forked && !ahead && givenUp.Empty() {
 		return text, err
 	}
-	state, err := mysql.ParseGTIDState(text)
+	state, err1 := gtid.ParseState(text)
+	ids, err2 := state.IDs()
+	if err := cmp.Or(err1, err2); err != nil {
+		return "", err
+	}
 	if ahead && lostOwnWrites(s, state) {
 		f.Alarms.SetWarning(topicRewound, "its binary log lost transactions that its data files may hold, because sync_binlog was not 1: set sync_binlog=1, and rebuild it")
-		at, forked = nil, true
+		at, forked = gtid.Set{}, true
 	}
-	for origin, seq := range state {
-		if waived, ok := givenUp[origin.Domain]; ok && seq > waived.Seq { // the source has skipped them
-			seq = kept[origin.Domain].Seq
+	for i, id := range ids {
+		if waived := givenUp.Last(id.Domain); waived.Seq != 0 && id.Seq > waived.Seq { // the source has skipped them
+			id.Seq = kept.Last(id.Domain).Seq
 		}
-		if forked && origin.Server == s.ServerID {
-			seq = min(seq, at[origin.Domain].Seq)
+		if forked && id.Server == s.ServerID {
+			id.Seq = min(id.Seq, at.Last(id.Domain).Seq)
 		}
-		state[origin] = seq
+		ids[i] = id
 	}
-	return state.String(), err // entries at 0 stay, because Follow takes an empty state for an unknown one
+	return gtid.StateOf(ids...).String(), nil // entries at 0 stay, because Follow takes an empty state for an unknown one
 }
 
 // lostOwnWrites reports whether a source has transactions of this server that the server's GTIDs lack.
-func lostOwnWrites(s mysql.State, source mysql.GTIDState) bool {
-	mine, err := s.Executed()
-	return err != nil || slices.ContainsFunc(mysql.Errant(source, mine), func(g mysql.GTID) bool { return g.Server == s.ServerID })
+// An unreadable state counts as such a loss.
+func lostOwnWrites(s mysql.State, source gtid.Set) bool {
+	return !source.Minus(convert.Executed(s)).From(serverID(s)).Empty()
 }
+
+// serverID returns the name of the server in its own GTIDs.
+func serverID(s mysql.State) string { return strconv.FormatUint(uint64(s.ServerID), 10) }
 
 // givenUp returns the position that an operator's reopening kept. waived has the end of the given-up transactions, for each
 // domain in which this replica stands among them.
-func (f *Follower) givenUp() (kept, waived mysql.GTIDPos) {
+func (f *Follower) givenUp() (kept, waived gtid.Set) {
 	grants := f.Keepers.Grants()
 	if len(grants) == 0 || grants[0].Admission == nil {
-		return nil, nil
+		return gtid.Set{}, gtid.Set{}
 	}
-	kept, err1 := mysql.ParseGTIDPos(grants[0].Admission.Kept)
-	waived, err2 := mysql.ParseGTIDPos(grants[0].Admission.Waived)
-	has, err3 := mysql.ParseGTIDPos(f.Server.State().GTIDSlavePos)
-	if errors.Join(err1, err2, err3) != nil {
-		return nil, nil // the primary itself refuses a position in its gap
-	}
-	maps.DeleteFunc(waived, func(domain uint32, last mysql.GTID) bool {
-		return has[domain].Seq <= kept[domain].Seq || has[domain].Seq > last.Seq
+	kept, err1 := gtid.Parse(grants[0].Admission.Kept)
+	waived, err2 := gtid.Parse(grants[0].Admission.Waived)
+	has, err3 := gtid.Parse(f.Server.State().GTIDSlavePos)
+	waived = waived.Drop(func(last gtid.ID) bool {
+		seq := has.Last(last.Domain).Seq
+		return seq <= kept.Last(last.Domain).Seq || seq > last.Seq
 	})
+	if err := cmp.Or(err1, err2, err3, waived.Err()); err != nil {
+		f.Log.Warn("the transactions that an operator gave up cannot be read: only the primary refuses a position among them", "error", err)
+		return gtid.Set{}, gtid.Set{}
+	}
 	return kept, waived
 }
 
@@ -95,28 +109,24 @@ func (f *Follower) givenUp() (kept, waived mysql.GTIDPos) {
 // because a failover may have given them up.
 func (f *Follower) sourceBehind(ctx context.Context, source mysql.Source) error {
 	grants, now := f.Keepers.Grants(), f.Server.Status()
-	received, own := maps.Clone(now.HighWater), now.State.ServerID
 	if len(grants) == 0 || grants[0].Admission == nil {
 		return nil // older keepers would never resolve the case
 	}
-	maps.DeleteFunc(received, func(_ uint32, g mysql.GTID) bool {
-		return g.Server == own || grants[0].Admission.Started != 0 && strconv.FormatUint(uint64(g.Server), 10) != grants[0].Primary.ServerID
-	})
-	if len(received) == 0 {
+	received := now.HighWater.Without(serverID(now.State))
+	if grants[0].Admission.Started != 0 {
+		received = received.From(grants[0].Primary.ServerID)
+	}
+	if received.Empty() {
 		return nil
 	}
 	text, err := f.Database.SourceState(ctx, source)
 	if err != nil {
 		return fmt.Errorf("the primary refuses this replica's position, and does not say what it has: %w", err)
 	}
-	state, err := mysql.ParseGTIDState(text)
-	if err != nil {
+	state, err := gtid.ParseState(text)
+	missing := received.State().Minus(state)
+	if err := cmp.Or(err, missing.Err()); err != nil || missing.Empty() {
 		return err
 	}
-	for _, g := range received {
-		if state[mysql.Origin{Domain: g.Domain, Server: g.Server}] < g.Seq {
-			return fmt.Errorf("%w: %s", errSourceBehind, received)
-		}
-	}
-	return nil
+	return fmt.Errorf("%w: %s", errSourceBehind, received)
 }
