@@ -129,6 +129,6 @@ func TestRealLostAcknowledgements(t *testing.T) {
 		eventually(t, "writes go on", func() bool { return w.count() > had+50 })
 		t.Logf("replicas acknowledge again after %v, writes go on %v later", back.Sub(begun).Round(time.Millisecond), time.Since(back).Round(time.Millisecond))
 	}
-	a.kill() // ends the writers
+	a.mariadb.Kill() // ends the writers
 	w.all.Wait()
 }

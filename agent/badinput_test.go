@@ -16,6 +16,7 @@ import (
 // answers to a heartbeat makes no server writable that is not named, and no lease
 // longer than the longest.
 func TestBadInputGrants(t *testing.T) {
+	t.Parallel()
 	good := grant(stamp(1, api.StepIdle), 1, own, true)
 	with := func(change func(g *api.Grant)) []api.Grant {
 		g := good
@@ -58,6 +59,7 @@ func TestBadInputGrants(t *testing.T) {
 // TestBadInputOrders: an order with nonsense in its stamp, of a step in which it is
 // not given, or for somebody else, changes neither server nor memory.
 func TestBadInputOrders(t *testing.T) {
+	t.Parallel()
 	fence := api.FenceDatasourceRequest{HostGroup: "orders", Primary: me(), BoundMS: 1000}
 	foreign := fence
 	foreign.Primary.ServerID = "999"

@@ -56,6 +56,7 @@ func recipient(t *testing.T) *rig {
 }
 
 func TestSuspendRefuses(t *testing.T) {
+	t.Parallel()
 	idle := stamp(1, api.StepIdle)
 	leaving := unlisted(idle, primary)
 	leaving.ReplicaSet = []string{own}
@@ -166,6 +167,7 @@ func TestSuspended(t *testing.T) {
 }
 
 func TestLoansGiveWay(t *testing.T) {
+	t.Parallel()
 	for name, event := range map[string]func(*rig){
 		"an order":    func(r *rig) { _, err := r.prepare(2); ok(r.t, err) },
 		"a heartbeat": func(r *rig) { r.run(&keeper{grants: []api.Grant{unlisted(stamp(2, api.StepRequested), primary)}}) },
@@ -267,7 +269,7 @@ func TestRealPurgedAsksForRebuild(t *testing.T) {
 	a.exec(t, "CREATE DATABASE one; CREATE DATABASE two; FLUSH BINARY LOGS")
 	eventually(t, "the first binary log is purged", func() bool {
 		a.exec(t, "PURGE BINARY LOGS TO 'bin.000002'")
-		_, err := os.Stat(filepath.Join(a.data, "bin.000001"))
+		_, err := os.Stat(filepath.Join(a.mariadb.DataDir(), "bin.000001"))
 		return err != nil
 	})
 	b.exec(t, "SET GLOBAL gtid_slave_pos='0-1-1'")

@@ -291,6 +291,7 @@ func TestPeersInMemory(t *testing.T) {
 
 // An order or a grant that takes the role while promises are on their way voids the round.
 func TestRoleIsTakenInARound(t *testing.T) {
+	t.Parallel()
 	for name, happens := range map[string]func(r *rig){
 		"fenced": func(r *rig) { _, err := r.fence(2); ok(r.t, err) },
 		"another is granted": func(r *rig) {

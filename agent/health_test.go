@@ -21,6 +21,7 @@ const (
 // TestHungServerIsReported: one that answers nothing is said to hang, and is killed
 // at once when it has to be fenced. One that answers anything is not.
 func TestHungServerIsReported(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name  string
 		state error // what asking it brings
@@ -38,11 +39,8 @@ func TestHungServerIsReported(t *testing.T) {
 			r.db.set(func() { r.db.fail["State"], r.db.fail["Greets"] = test.state, test.greet })
 			looks := r.db.called("State")
 			eventually(t, "it was looked at", func() bool { return r.db.called("State") > looks+2*muteLooks })
-			if got := k.last().HungMS > 0; got != test.want {
-				t.Errorf("reported as hung: %v, want %v (%d ms)", got, test.want, k.last().HungMS)
-			}
-			if k.last().Dead {
-				t.Error("it is reported as dead")
+			if beat := r.heartbeat(1); beat.Dead || (beat.HungMS > 0) != test.want {
+				t.Errorf("reported as dead: %v, as hung for %d ms", beat.Dead, beat.HungMS)
 			}
 			if !test.want {
 				return
@@ -63,6 +61,7 @@ func TestHungServerIsReported(t *testing.T) {
 // TestBypassIsReported: accounts that read_only does not stop are an alarm, also
 // when nobody wants to switch (R26).
 func TestBypassIsReported(t *testing.T) {
+	t.Parallel()
 	k := &keeper{}
 	r := newRig(t, replica())
 	r.db.bypass = []string{"'batch'@'%'", "'b'@'%'", "'c'@'%'", "'d'@'%'", "'e'@'%'", "'f'@'%'"}
@@ -87,6 +86,7 @@ func TestBypassIsReported(t *testing.T) {
 // TestStandstillIsReported: the alarm names the session in the way; only what a lock does
 // not explain is told to the keepers, and lets a failover's fence kill at once.
 func TestStandstillIsReported(t *testing.T) {
+	t.Parallel()
 	for on, says := range map[string]string{mysql.WaitsForLock: "session 6 of backup", mysql.WaitsForRoom: "Make room there", mysql.WaitsForDisk: "does not write"} {
 		t.Run(on, func(t *testing.T) {
 			k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
@@ -113,6 +113,7 @@ func TestStandstillIsReported(t *testing.T) {
 // TestUnsupportedServerTakesNoGrant: the keepers name the server as primary. Its agent says why it stays out, reports
 // neither a death nor a hang, and takes the role once a supported server answers.
 func TestUnsupportedServerTakesNoGrant(t *testing.T) {
+	t.Parallel()
 	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
 	r := newRig(t, fenced())
 	foreign := fmt.Errorf("%w: mysql 8.4.2", mysql.ErrUnsupported)
@@ -138,6 +139,7 @@ func TestUnsupportedServerTakesNoGrant(t *testing.T) {
 
 // TestUnsupportedServerIsNotKilledLater: the next agent process cannot ask a server that hangs what it is.
 func TestUnsupportedServerIsNotKilledLater(t *testing.T) {
+	t.Parallel()
 	r := newLeased(t, fenced())
 	ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)))
 	r.db.set(func() { r.db.fail["State"] = mysql.ErrUnsupported })

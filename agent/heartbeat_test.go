@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -19,7 +21,7 @@ type keeper struct {
 	down   bool
 	seq    uint64 // to answer with instead of the one asked, if not 0
 	grants []api.Grant
-	length time.Duration // of leases, 0: 4 s, negative: none are granted
+	length time.Duration // of leases, 0: the longest, negative: none are granted
 	beats  []api.AgentHeartbeatRequest
 }
 
@@ -37,10 +39,8 @@ func (k *keeper) Call(_ context.Context, name string, _ wire.Meta, body []byte) 
 		return nil, err
 	}
 	k.beats = append(k.beats, beat)
-	answer := api.HeartbeatAnswer{Seq: beat.Seq, IntervalMS: 1, LeaseMS: 4000, Grants: k.grants, Moment: api.Moment{Index: uint64(len(k.beats))}} // 1 ms is too short: 50 are taken
-	if k.length != 0 {
-		answer.LeaseMS = max(0, k.length.Milliseconds())
-	}
+	answer := api.HeartbeatAnswer{Seq: beat.Seq, IntervalMS: 1, Grants: k.grants, Moment: api.Moment{Index: uint64(len(k.beats))}} // 1 ms is too short: 50 are taken
+	answer.LeaseMS = max(0, cmp.Or(k.length, clock.Longest).Milliseconds())
 	if k.seq != 0 {
 		answer.Seq = k.seq
 	}
@@ -81,6 +81,7 @@ func (r *rig) runUntil(link Link) (stop func()) {
 }
 
 func TestLifeWithKeepers(t *testing.T) {
+	t.Parallel()
 	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 0, own, true)}}
 	r := newRig(t, fenced())
 	if err := r.Ready(); err == nil {
@@ -124,6 +125,7 @@ func TestLifeWithKeepers(t *testing.T) {
 
 // TestServerDoesNotAnswer: heartbeats go on and say so; nothing is done to it.
 func TestServerDoesNotAnswer(t *testing.T) {
+	t.Parallel()
 	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
 	r := newRig(t, fenced())
 	r.db.fail["State"] = mysql.ErrUnreachable

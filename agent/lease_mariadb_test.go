@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -137,9 +136,9 @@ func TestRealLease(t *testing.T) {
 	n.keeper.set(func() { n.keeper.down = false })
 	eventually(t, "it is writable again", func() bool { return n.value(t, "SELECT @@global.read_only") == "0" })
 	n.keeper.set(func() { n.keeper.length = -1 })
-	ok(t, n.cmd.Process.Signal(syscall.SIGSTOP))
+	ok(t, n.mariadb.Pause(t.Context()))
 	select {
-	case <-n.ended:
+	case <-n.mariadb.Exited():
 	case <-time.After(20 * time.Second):
 		t.Fatal("a stopped server was not killed")
 	}
@@ -187,7 +186,7 @@ func TestRealFailover(t *testing.T) {
 	w := a.write(t)
 	eventually(t, "both replicas have a write", func() bool { return b.keeper.last().Received != "" && c.keeper.last().Received != "" })
 	killed := time.Now()
-	a.kill()
+	a.mariadb.Kill()
 	w.all.Wait()
 	eventually(t, "the keepers hear of it", func() bool { return a.keeper.last().Dead })
 	t.Logf("told dead after %v", time.Since(killed))

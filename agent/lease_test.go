@@ -87,6 +87,7 @@ func TestRenewedInBetween(t *testing.T) {
 
 // TestStarts: an agent that starts has no lease, unless it takes one up.
 func TestStarts(t *testing.T) {
+	t.Parallel()
 	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
 	r := newRig(t, fenced())
 	stop := r.runUntil(k)
@@ -134,6 +135,7 @@ func TestStarts(t *testing.T) {
 // TestStartOfAHungPrimary: what may be writable and cannot be made read-only is
 // killed at a start; a server that only refuses the agent is not.
 func TestStartOfAHungPrimary(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name   string
 		role   string
@@ -164,6 +166,7 @@ func TestStartOfAHungPrimary(t *testing.T) {
 // TestDeath: a dead server is told of at once, its fence is confirmed, and it is
 // read-only before anything when it comes back writable (R21).
 func TestDeath(t *testing.T) {
+	t.Parallel()
 	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
 	r := newRig(t, fenced())
 	r.run(k)
@@ -249,6 +252,7 @@ func TestKilledForAFailover(t *testing.T) {
 
 // TestWritableByALeaseOnly: an order to promote is a hint.
 func TestWritableByALeaseOnly(t *testing.T) {
+	t.Parallel()
 	r := newLeased(t, replica())
 	_, err := r.prepare(2)
 	ok(t, err)
@@ -263,6 +267,7 @@ func TestWritableByALeaseOnly(t *testing.T) {
 
 // TestNoGuardIsAnAlarm, and nothing else.
 func TestNoGuardIsAnAlarm(t *testing.T) {
+	t.Parallel()
 	errNoGuard := errors.New("no guard here")
 	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
 	r := newRig(t, fenced(), func(c *Config) {

@@ -3,38 +3,26 @@ package agent
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
-	"io/fs"
-	"net"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
-	"syscall"
 	"testing"
 	"time"
 
-	driver "github.com/go-sql-driver/mysql"
-
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // node is a real server with its agent and a keeper of its own.
 type node struct {
 	*rig
-	root   *sql.DB
-	socket string
-	me     api.Datasource
-	keeper *keeper
-	args   []string
-	data   string
-	cmd    *exec.Cmd
-	ended  chan struct{}
-	db     *mysql.Server
-	agents string // data directory of the agent
+	mariadb *testkit.Server
+	root    *sql.DB
+	me      api.Datasource
+	keeper  *keeper
+	db      *mysql.Server
+	agents  string // data directory of the agent
 
 	degraded bool // the keepers recorded its group as degraded
 }
@@ -49,79 +37,23 @@ func pair(t *testing.T) (a, b *node) {
 // fleet starts that many fresh servers with their agents, which do not run yet.
 func fleet(t *testing.T, count int) (nodes []*node) {
 	t.Helper()
-	if _, err := exec.LookPath("mariadbd"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("mariadbd is not installed (package mariadb-server)")
-		}
-		t.Skip("mariadbd is not installed (package mariadb-server)")
-	}
-	dir, err := os.MkdirTemp("", "zag") // a socket's path is short
-	ok(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) }) // temporary
-	template := filepath.Join(dir, "t")
-	if out, err := exec.Command("mariadb-install-db", "--no-defaults", "--auth-root-socket-user=mysql", // as Debian's package does
-		"--skip-test-db", "--user=root", "--datadir="+template, "--tmpdir="+dir).CombinedOutput(); err != nil {
-		t.Fatalf("mariadb-install-db: %v: %s", err, out)
+	settings := func(id uint32, host string, port uint16) (string, error) {
+		return mysql.Settings(mysql.InitParams{SemiSync: true, ServerID: id, LogBin: "bin", ReportHost: host, ReportPort: port})
 	}
 	for id := 1; id <= count; id++ {
-		nodes = append(nodes, startNode(t, dir, id))
-	}
-	for _, n := range nodes {
+		s := testkit.StartServer(t, testkit.ServerConfig{ID: uint32(id), Settings: settings})
+		n := &node{mariadb: s, root: s.DB(), me: api.Datasource{Address: s.Addr(), ServerID: strconv.Itoa(id)}, keeper: new(keeper)}
 		n.prepareAccounts(t)
 		n.startAgent(t)
+		nodes = append(nodes, n)
 	}
 	return nodes
 }
 
-func startNode(t *testing.T, dir string, id int) *node {
-	t.Helper()
-	data := filepath.Join(dir, strconv.Itoa(id))
-	if err := os.CopyFS(data, os.DirFS(filepath.Join(dir, "t"))); err != nil && !errors.Is(err, fs.ErrExist) {
-		t.Fatal(err)
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	ok(t, err)
-	port := l.Addr().(*net.TCPAddr).Port
-	ok(t, l.Close())
-	n := &node{socket: data + ".sock", me: api.Datasource{Address: l.Addr().String(), ServerID: strconv.Itoa(id)}, keeper: new(keeper)}
-	n.data = data
-	settings, err := mysql.Settings(mysql.InitParams{SemiSync: true, ServerID: uint32(id), LogBin: "bin", ReportHost: "127.0.0.1", ReportPort: uint16(port)})
-	ok(t, err)
-	ok(t, os.WriteFile(data+".cnf", []byte(settings), 0o600))
-	n.args = []string{"--defaults-file=" + data + ".cnf", "--user=root", "--datadir=" + data, "--socket=" + n.socket, "--port=" + strconv.Itoa(port),
-		"--tmpdir=" + data, // not shared: a starting server deletes what others have in it
-		"--bind-address=127.0.0.1", "--pid-file=" + data + ".pid",
-		"--innodb-buffer-pool-size=32M", "--innodb-log-file-size=8M", "--performance-schema=0"}
-	n.start(t)
-	t.Cleanup(n.kill)
-	cfg := driver.NewConfig()
-	cfg.User, cfg.Net, cfg.Addr, cfg.MultiStatements, cfg.Logger = "root", "unix", n.socket, true, &driver.NopLogger{}
-	connector, err := driver.NewConnector(cfg)
-	ok(t, err)
-	n.root = sql.OpenDB(connector)
-	t.Cleanup(func() { ok(t, n.root.Close()) })
-	eventually(t, fmt.Sprintf("server %d answers", id), func() bool { return n.root.PingContext(t.Context()) == nil })
-	return n
-}
-
-// start starts the server, with more arguments.
+// start starts the server again, with more arguments, and waits until it answers.
 func (n *node) start(t *testing.T, more ...string) {
 	t.Helper()
-	log, err := os.OpenFile(n.data+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	ok(t, err)
-	defer log.Close()
-	n.cmd = exec.Command("mariadbd", append(slices.Clone(n.args), more...)...)
-	n.cmd.Stdout, n.cmd.Stderr = log, log
-	n.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	ok(t, n.cmd.Start())
-	n.ended = make(chan struct{})
-	go func(cmd *exec.Cmd, ended chan struct{}) { _ = cmd.Wait(); close(ended) }(n.cmd, n.ended)
-}
-
-// kill ends the server as a crash would.
-func (n *node) kill() {
-	_ = n.cmd.Process.Kill() // it may be dead
-	<-n.ended
+	ok(t, n.mariadb.Start(t.Context(), more...))
 }
 
 func (n *node) prepareAccounts(t *testing.T) {
@@ -135,7 +67,7 @@ func (n *node) startAgent(t *testing.T) {
 	t.Helper()
 	secret := func(s string) func() (string, error) { return func() (string, error) { return s, nil } }
 	db, err := mysql.New(mysql.Config{
-		Address: n.me.Address, Socket: n.socket, User: "zero_agent", Password: secret("ap"),
+		Address: n.me.Address, Socket: n.mariadb.Socket(), User: "zero_agent", Password: secret("ap"),
 		ReplicationUser: "zero_repl", ReplicationPassword: secret("rp"), AdminUsers: []string{"root"}, SemiSync: true, StatementTimeout: 10 * time.Second,
 	})
 	ok(t, err)
@@ -181,9 +113,9 @@ MASTER_CONNECT_RETRY=1, MASTER_USE_GTID=slave_pos; START SLAVE`, source.me.Addre
 
 func (n *node) awaitAcknowledgers(t *testing.T, count int) {
 	t.Helper()
-	eventually(t, "the replicas acknowledge", func() bool {
-		return n.value(t, "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='Rpl_semi_sync_master_clients'") == strconv.Itoa(count)
-	})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(testkit.DefaultPatience))
+	defer cancel()
+	ok(t, n.mariadb.WaitAcknowledgers(ctx, count))
 }
 
 // order gives an order and says how long it took.

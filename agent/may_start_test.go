@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -13,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -136,7 +138,7 @@ func crashed(t *testing.T, ahead bool) (a, b *node, say func(step uint8, primary
 		close(hangs)
 		a.exec(t, "INSERT INTO app.t VALUES (1)")
 	}
-	a.kill()
+	a.mariadb.Kill()
 	<-hangs
 	eventually(t, "the keepers hear of it", func() bool { return a.keeper.last().Dead })
 	say(api.StepFencing, a, 0, false)
@@ -167,12 +169,7 @@ func TestRealRollbackOfFailover(t *testing.T) {
 // ended, started as a replica, and needs nobody.
 func TestRealRejoin(t *testing.T) {
 	a, b, say := crashed(t, true)
-	a.start(t, a.serverConf()...)
-	eventually(t, "it is in its data directory", func() bool {
-		at, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", a.cmd.Process.Pid))
-		return err == nil && at == a.data
-	})
-	ok(t, a.cmd.Process.Signal(syscall.SIGSTOP))
+	ended := a.pauseInRecovery(t)
 	got := b.order(t, stamp(1, api.StepCatchingUp), api.DrainDatasource, api.DrainDatasourceRequest{HostGroup: "orders", Candidate: b.me, TimeoutMS: 10_000})
 	if got.Received != got.Applied {
 		t.Fatalf("drained: %+v", got)
@@ -181,7 +178,7 @@ func TestRealRejoin(t *testing.T) {
 	b.order(t, stamp(1, api.StepPromoting), api.PromoteDatasource, api.PromoteDatasourceRequest{HostGroup: "orders", Primary: b.me})
 	say(api.StepIdle, b, 1, true)
 	select {
-	case <-a.ended:
+	case <-ended:
 	case <-time.After(20 * time.Second):
 		t.Fatal("a server that is started as a primary, and is not one, was left")
 	}
@@ -197,4 +194,24 @@ func TestRealRejoin(t *testing.T) {
 	if got := a.value(t, "SELECT GROUP_CONCAT(id) FROM app.t"); got != "1" {
 		t.Errorf("it has the rows %s, want 1", got)
 	}
+}
+
+// pauseInRecovery starts the dead server, and stops its process before it answers. ended is closed at that process's exit.
+func (n *node) pauseInRecovery(t *testing.T) (ended <-chan struct{}) {
+	t.Helper()
+	command := append(n.mariadb.Command(), n.serverConf()...)
+	program, err := testkit.LookProgram(command[0])
+	ok(t, err)
+	cmd := exec.CommandContext(t.Context(), program, command[1:]...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	ok(t, cmd.Start())
+	exited := make(chan struct{})
+	go func() { _ = cmd.Wait(); close(exited) }() // the agent or the test's end kills it
+	t.Cleanup(func() { <-exited })
+	eventually(t, "it is in its data directory", func() bool {
+		at, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", cmd.Process.Pid))
+		return err == nil && at == n.mariadb.DataDir()
+	})
+	ok(t, cmd.Process.Signal(syscall.SIGSTOP))
+	return exited
 }

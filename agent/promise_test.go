@@ -40,6 +40,7 @@ func newPromiser(t *testing.T) *rig {
 
 // TestRefusesToPromise (R18c).
 func TestRefusesToPromise(t *testing.T) {
+	t.Parallel()
 	now := stamp(2, api.StepIdle)
 	for _, test := range []struct {
 		name   string

@@ -19,12 +19,15 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
+// A test is parallel only if no delay can fail it. Tests with brief leases, with a deadline or with real servers run alone,
+// before the parallel ones.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
@@ -249,16 +252,6 @@ func refused(t testing.TB, err error, code api.Code) {
 	}
 }
 
-// eventually waits for a condition, at most some seconds.
-func eventually(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
-	for pause := time.Millisecond; !done(); pause = min(2*pause, 20*time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not in time: %s", what)
-		}
-		<-time.After(pause)
-	}
-}
+var eventually = testkit.Eventually
 
 var _ Link = (*transport.Client)(nil)

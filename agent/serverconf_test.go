@@ -12,6 +12,7 @@ import (
 // TestServerConf: a server that is restarted may take back what it wrote only
 // when the role of the primary is permanently lost. A planned switch may give it back.
 func TestServerConf(t *testing.T) {
+	t.Parallel()
 	fence := func(kill bool) func(*rig) error {
 		return func(r *rig) error {
 			_, err := r.give(stamp(2, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: me(), BoundMS: 1000, Kill: kill})
