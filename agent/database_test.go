@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
@@ -25,8 +26,9 @@ type database struct {
 	gone  chan struct{} // of its process; nil: it cannot be found
 	dead  bool
 
-	starts  int // counts the server's restarts
-	rotated int // how often Rotate was called
+	starts  int          // counts the server's restarts
+	hanging atomic.Int32 // calls that hang now
+	rotated int          // how often Rotate was called
 
 	bypass []string
 	absent map[string]string // server_ids of replicas that are not connected, with a position
@@ -63,6 +65,8 @@ func (d *database) begin(ctx context.Context, what string) error {
 	err, hang := d.fail[what], d.hang[what]
 	d.mu.Unlock()
 	if hang {
+		d.hanging.Add(1)
+		defer d.hanging.Add(-1)
 		<-ctx.Done()
 		return ctx.Err()
 	}

@@ -101,7 +101,7 @@ func newTrio(t *testing.T) *trio {
 			state = fenced()
 		}
 		g.keepers = append(g.keepers, &keeper{grants: []api.Grant{g.grant}, length: brief})
-		g.open(i, t.TempDir(), &database{state: state, fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}, address)
+		g.open(i, dataDir(t), &database{state: state, fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}, address)
 	}
 	return g
 }

@@ -145,30 +145,34 @@ func TestServerDoesNotAnswer(t *testing.T) {
 	ok(t, r.Ready())
 }
 
-// TestServerHangs: neither a server that hangs nor one that takes its time to
-// change keeps heartbeats from being sent.
+// TestServerHangs: neither a server that hangs nor one that takes its time to change keeps heartbeats from being sent.
 func TestServerHangs(t *testing.T) {
+	t.Parallel()
 	for _, what := range []string{"State", "Follow"} {
 		t.Run(what, func(t *testing.T) {
 			k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, primary, true)}}
-			r := newRig(t, fenced(), func(c *Config) { c.StateTimeout, c.RoleTimeout = 500*time.Millisecond, time.Minute })
+			r := newRig(t, fenced(), func(c *Config) { c.StateTimeout, c.RoleTimeout = time.Hour, time.Hour })
 			r.run(k)
-			eventually(t, "heartbeats", func() bool { return k.count() > 1 })
-			r.db.set(func() {
-				r.db.hang[what] = true
-				r.db.state = fenced()
-			})
-			hung := r.db.called(what)
-			eventually(t, "it hangs", func() bool { return r.db.called(what) > hung })
+			eventually(t, "it is a replica", func() bool { return k.last().Role == "replica" })
+			r.db.set(func() { r.db.hang[what], r.db.state = true, fenced() })
+			eventually(t, "it hangs", func() bool { return r.db.hanging.Load() > 0 })
 			n := k.count()
 			eventually(t, "heartbeats go on", func() bool { return k.count() > n+4 })
-			if got := r.db.called(what); got > hung+1 {
-				t.Errorf("heartbeats waited: the server was asked %d times meanwhile", got-hung)
-			}
-			if what == "State" {
-				eventually(t, "they say so", func() bool { return k.last().MySQL.Status == 0 })
+			if r.db.hanging.Load() == 0 {
+				t.Error("the call has ended meanwhile")
 			}
 		})
+	}
+}
+
+func TestProbeTimesOut(t *testing.T) {
+	r := newLeased(t, writable(), func(c *Config) { c.StateTimeout = time.Millisecond })
+	if r.server.Check(t.Context()); r.heartbeat(1).MySQL.Status != 1 {
+		t.Error("a server that answers is reported as down")
+	}
+	r.db.hang["State"] = true
+	if r.server.Check(t.Context()); r.heartbeat(2).MySQL.Status != 0 {
+		t.Error("a server that hangs is reported as up")
 	}
 }
 

@@ -72,7 +72,7 @@ func (n *node) startAgent(t *testing.T) {
 	})
 	ok(t, err)
 	t.Cleanup(func() { _ = db.Close() }) // of connections that the server had closed
-	n.db, n.agents = db, t.TempDir()
+	n.db, n.agents = db, dataDir(t)
 	n.openAgent(t)
 }
 

@@ -46,13 +46,24 @@ type rig struct {
 	skew *atomic.Int64   // of the clock that measures hangs
 }
 
+// dataDir returns a directory for an agent's files, in memory where the system has such a place. A sync on a busy disk can
+// take longer than a brief lease.
+func dataDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("/dev/shm", "zeroagent")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { ok(t, os.RemoveAll(dir)) })
+	return dir
+}
+
 func config(dir string, db Database) Config {
 	return Config{ID: "db1", DataDir: dir, Database: db, Version: "test"}
 }
 
 func newRig(t *testing.T, state mysql.State, change ...func(*Config)) *rig {
 	t.Helper()
-	return reopen(t, t.TempDir(), &database{state: state, fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}, change...)
+	return reopen(t, dataDir(t), &database{state: state, fail: map[string]error{}, hang: map[string]bool{}, gone: make(chan struct{})}, change...)
 }
 
 // newLeased is a rig whose agent is past its start and has a long lease.
