@@ -86,3 +86,18 @@ func TestFailedOrderToFollowNamesTheRemedy(t *testing.T) {
 	r.alarmed("this server does not follow " + primary + ": errant transactions")
 	r.alarmed("rebuild the server")
 }
+
+// The keepers repeat an order to follow. An unfit server would leave the record before the next attempt.
+func TestUndecidedOrderToFollowLeavesTheServerFit(t *testing.T) {
+	state := fenced()
+	state.GTIDBinlogState = "0-7-9"
+	r := newLeased(t, state)
+	r.db.set(func() {
+		r.db.fail["Follow"] = &mysql.ErrantError{GTIDs: []mysql.GTID{{Server: 7, Seq: 9}}}
+		r.db.fail["TakeBack"] = errors.New("connection lost")
+	})
+	if _, err := r.follow(stamp(1, api.StepPromoting), primary); err == nil {
+		t.Fatal("the server follows")
+	}
+	r.alarmed("")
+}

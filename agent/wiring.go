@@ -95,6 +95,18 @@ func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
 	a.restarts.Look(ctx, s)
 }
 
+// A changed signature would turn an optional view off in silence.
+var _ interface {
+	health.LoginDatabase
+	clients.Database
+	replication.RestartDatabase
+	replication.RepairDatabase
+	replication.ReplicaDatabase
+	replication.SessionDatabase
+	filtering
+	encrypting
+} = (*mysql.Server)(nil)
+
 // optional returns db as a room's view T, or nil if db lacks a method of T.
 func optional[T any](db Database) T {
 	view, _ := db.(T)

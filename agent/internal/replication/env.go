@@ -16,6 +16,7 @@ import (
 const (
 	topicUnacked   = "unacknowledged" // commits wait for an acknowledgement
 	topicUnsynced  = "unsynced"       // commits should wait, but do not
+	topicGTIDs     = "gtids"          // a position is unreadable
 	topicRewound   = "rewound"        // the data files are older than the binary log
 	topicRedoFile  = "redo file"      // redo.json is out of date
 	topicStrangers = "strangers"      // who acknowledges cannot be checked

@@ -127,6 +127,7 @@ func (f *Follower) ClearErrant() {
 	f.errant = Errant{}
 	f.mu.Unlock()
 	f.Alarms.SetWarning(health.TopicErrants, "")
+	f.Alarms.SetWarning(topicGTIDs, "")
 }
 
 // RecheckErrant rechecks an errant server if the case is undecided, or if the positions changed, as after a rebuild. The alarm
@@ -147,9 +148,10 @@ func (f *Follower) RecheckErrant(ctx context.Context, primary api.Datasource, s 
 	}
 	errant, err := errantsOf(s, state)
 	if err != nil {
-		f.Alarms.SetWarning(health.TopicErrants, "its GTIDs cannot be compared with the primary's: "+err.Error())
+		f.Alarms.SetWarning(topicGTIDs, "its GTIDs cannot be compared with the primary's: "+err.Error())
 		return
 	}
+	f.Alarms.SetWarning(topicGTIDs, "")
 	if len(errant) > 0 {
 		if s.Replication != nil && s.Replication.Running() {
 			f.markErrant(ctx, s, source, errUndecided) // a server that replicates needs no rebuild

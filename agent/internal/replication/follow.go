@@ -75,7 +75,9 @@ func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Follo
 		f.ClearErrant()
 	case errors.Is(err, mysql.ErrErrant), errors.Is(err, mysql.ErrPurged):
 		f.markErrant(ctx, f.Server.State(), source, err)
-		f.cannotFollow(source, err)
+		if needsRebuild(err) { // the next attempt may settle an undecided case, and an unfit server leaves the record
+			f.cannotFollow(source, err)
+		}
 	}
 	return result, err
 }
