@@ -3,26 +3,20 @@
 // Every keeper answers, but only the leader decides. A follower answers NotLeader, with the leader's address, to a
 // request that needs the leader. The leader's duties start after the term's barrier is applied, and end with the term.
 //
-// Features such as sections and watch are packages of their own. features.go lists them, and package feature defines
-// their contract.
+// This package runs the term (term.go), and connects the rooms (rooms.go) and the features (features.go).
+// Package feature defines the contract that both follow.
 //
-// # Files
+// # Rooms
 //
-//	start here           keeper.go, lead.go (the leader's duties), handlers.go (the requests), features.go
-//	heartbeats           hello.go, proxies.go, agents.go, presence.go, missing_proxies.go, pause.go
-//	leases               leases.go, proofs*.go, draining.go, writable.go, failsafe.go
-//	starting a switch    switches.go, dryrun.go
-//	driving a switch     drive*.go (the loop), steps_*.go, votes.go, orders.go, silent_peers.go
-//	preflight            steps_before.go, preflight_failover.go, clients.go, server_identity.go, inflight.go, reach.go
-//	dead primaries       evidence.go (decides), detect.go (requests the failover)
-//	choosing a primary   choose.go, candidate_ranking.go, received.go, errant_servers.go, ignored_servers.go, position.go
-//	recorded replicas    replicas.go, joining.go, lost_replicas.go
-//	frozen groups        restore.go, adopt.go, thaw.go, split_cluster.go
-//	configurations       configs.go, publish.go, push.go
-//	hooks                hooks.go, hook_events.go
-//	status and metrics   views.go, failover_obstacles.go, metrics*.go
-//	other requests       admin_requests.go, maintenance.go, snapshot.go, kill.go, sessions.go
-//	test controls        control.go, control_off.go
+//	internal/fleet       who is there: connections, heartbeats, proofs of leadership, leases
+//	internal/replicas    who may have acknowledged a write: recorded replicas, high-water marks, strangers, restarts
+//	internal/switching   planned switches and failovers: the detector, the driver, the choice of a candidate
+//	internal/freeze      host groups whose primary the keepers may have forgotten
+//	internal/configs     publishing, pushing and rolling back configurations
+//	internal/hooks       the delivery of a switch's events to hooks
+//	internal/health      views, problems and metrics
+//
+// DESIGN.md has the rules between the rooms, and the order of their locks.
 //
 // # Invariants
 //
