@@ -22,7 +22,7 @@ func TestDrainingIsCounted(t *testing.T) {
 	if g := only(t, answer); g.Open || !g.Drain || answer.LeaseMS == 0 || g.Stamp.Step != api.StepStopping {
 		t.Errorf("while it drains it is told %+v", answer)
 	}
-	if left := f.leader().keeper.Load().fleet.Leases.ProxyLeft(f.state().Proxy("shop", "p2"), "orders"); left < lease.For(lease.Default).Wait-time.Since(asked) {
+	if left := f.leader().keeper.Load().fleet.Leases.ProxyLeft(f.state().Proxy("shop", "p2"), "orders"); left < lease.For(longLease).Wait-time.Since(asked) {
 		t.Error("the lease for what is in flight is not on record")
 	}
 	fenced, goOn := f.agents[0].block(api.FenceDatasource)

@@ -231,7 +231,7 @@ func TestAvailableRecordsTheLoss(t *testing.T) {
 // seemed to before.
 func TestFailoverChoosesTheMostAdvanced(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument("  prefer: "+db1+"\n"), short)
+	f := world(t, 1, autoDocument("  prefer: "+db1+"\n"), steady)
 	f.agents[0].set(func(a *actor) { a.dead = true })
 	f.agents[2].set(func(a *actor) { a.received = "0-1-100" }) // after its last heartbeat
 	s := f.ended(f.failOver(api.AnyIndex, ""))
@@ -247,7 +247,7 @@ func TestFailoverChoosesTheMostAdvanced(t *testing.T) {
 // An index that an operator named is not changed.
 func TestFailoverToNamedIndexRefusesOneThatIsBehind(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument(""), short)
+	f := world(t, 1, autoDocument(""), steady)
 	f.agents[0].set(func(a *actor) { a.dead = true })
 	f.agents[2].set(func(a *actor) { a.received = "0-1-100" })
 	s := f.ended(f.failOver(1, ""))
@@ -259,7 +259,7 @@ func TestFailoverToNamedIndexRefusesOneThatIsBehind(t *testing.T) {
 // R13: an agent that was restarted since it was prepared is not promoted.
 func TestFailoverNeedsThePreparedProcess(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument(""), short)
+	f := world(t, 1, autoDocument(""), steady)
 	f.agents[0].set(func(a *actor) { a.dead = true })
 	f.agents[1].on(api.DrainDatasource, says(api.AgentState{Incarnation: "a1-2", Applied: "0-1-99"}))
 	s := f.ended(f.failOver(1, ""))
@@ -271,7 +271,7 @@ func TestFailoverNeedsThePreparedProcess(t *testing.T) {
 // A primary that nobody fences is not failed over, not even by an operator.
 func TestFailoverNeedsAnAgentOfThePrimary(t *testing.T) {
 	t.Parallel()
-	f := newRig(t, 1, short)
+	f := newRig(t, 1, steady)
 	f.must(api.ConfigPush, api.ConfigPushRequest{Content: autoDocument("")}, nil)
 	f.agents = append(f.agents, f.agent("a1", db1, "server-1"), f.agent("a2", db2, "server-2"))
 	s := f.ended(f.failOver(1, ""))
@@ -300,10 +300,7 @@ func TestFailoverOutlivesAProxy(t *testing.T) {
 					t.Errorf("%s: nothing is to be waited for", g)
 				}
 			}
-			stopped := stepTime(s, fsm.StateFencing).Sub(stepTime(s, fsm.StateStopping))
-			if least := f.leader().keeper.Load().cfg.timing().Wait - 200*time.Millisecond; stopped < least {
-				t.Errorf("it was waited for %v only, want at least %v", stopped, least)
-			}
+			wantWaited(t, f, s, f.proxies[1])
 		})
 	}
 }

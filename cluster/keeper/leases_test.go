@@ -10,7 +10,10 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// short leases make tests quick.
+// steady is for tests in which somebody does not answer, and no lease ends.
+var steady = tuning{waits: brief}
+
+// short is for tests in which a lease ends.
 var short = tuning{config: func(c *Config) { c.Lease = 1500 * time.Millisecond }, waits: brief}
 
 // prover is a store whose proofs a test counts.
@@ -74,15 +77,19 @@ func TestUnreachableProxyIsWaitedFor(t *testing.T) {
 	wantWaited(t, f, s, p2)
 }
 
-// wantWaited: the commit came a whole wait after the holder asked for its last lease.
+// wantWaited: the fence came a whole wait after a proxy asked for its last lease, and the commit likewise after an agent.
 func wantWaited(t *testing.T, f *rig, s api.Switch, holder *actor) {
 	t.Helper()
+	next := fsm.StatePromoting
+	if holder.hello.Role == api.RoleProxy {
+		next = fsm.StateFencing
+	}
 	var asked time.Time
 	if holder.set(func(a *actor) { asked = a.leased }); asked.IsZero() {
 		t.Fatalf("%s never had a lease", holder.id)
 	}
-	if waited, want := stepTime(s, fsm.StatePromoting).Sub(asked), f.leader().keeper.Load().cfg.timing().Wait; waited < want {
-		t.Errorf("the commit came %v after the last lease was asked for, want %v at least", waited, want)
+	if waited, want := stepTime(s, next).Sub(asked), f.leader().keeper.Load().cfg.timing().Wait; waited < want {
+		t.Errorf("%s came %v after the last lease was asked for, want %v at least", next, waited, want)
 	}
 }
 

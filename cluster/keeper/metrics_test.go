@@ -105,7 +105,7 @@ func TestGaugesRiseAndFall(t *testing.T) {
 }
 
 func TestFrozenGauge(t *testing.T) {
-	f := world(t, 1, autoDocument(""), short)
+	f := world(t, 1, autoDocument(""), steady)
 	scrape := scraperOf(t, f.leader())
 	scrape.await(t, 0, "group_frozen orders")
 	f.agents[1].remembers(7, 7, db1)

@@ -48,13 +48,13 @@ func (f *rig) becomes(id, status string) {
 }
 
 func TestRegistration(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{})
+	f := world(t, 1, plainDocument, short)
 	p := f.proxyOf("p3", "p3-1")
 	wantCode(t, "in another cluster", send(t, p.client, api.ProxyRegister, nil, api.ProxyRegisterRequest{ClusterName: "other"}, nil), api.BadRequest)
 	if err := send(t, p.client, api.ProxyRegister, nil, api.ProxyRegisterRequest{ClusterName: "shop", Address: "p3:9", Version: "1.2"}, nil); err != nil {
 		t.Fatal(err)
 	}
-	if answer := p.beat(); answer.Status != api.StatusReady || answer.ConfVersion != "1.0.0" || answer.IntervalMS < 30 || answer.IntervalMS > 40 || answer.LeaseMS != 2000 || len(answer.Grants) != 1 {
+	if answer := p.beat(); answer.Status != api.StatusReady || answer.ConfVersion != "1.0.0" || answer.IntervalMS < 30 || answer.IntervalMS > 40 || answer.LeaseMS != 1500 || len(answer.Grants) != 1 {
 		t.Errorf("a ready proxy is answered %+v", answer)
 	}
 	p.set(func(p *actor) { p.status, p.confVersion = api.StatusUp, "1.0.0" })

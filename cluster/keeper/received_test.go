@@ -21,7 +21,7 @@ func (f *rig) recordsReceived() {
 // lessThanOnce is a fleet whose primary is dead, and whose replicas have less than they once
 // received: a person has restarted their replication.
 func lessThanOnce(t *testing.T) *rig {
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, steady)
 	f.recordsReceived()
 	for _, a := range f.agents[1:] {
 		a.set(func(a *actor) { a.received = "0-1-120" })
@@ -72,7 +72,7 @@ func TestAgentRemembersWhatWasReceived(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, autoDocument(""), short)
+			f := world(t, 1, autoDocument(""), steady)
 			f.agents[0].set(func(a *actor) { a.dead = true })
 			f.agents[2].on(api.StopReceivingDatasource, func(ctx context.Context, g given) (any, error) {
 				data, err := f.agents[2].usual(ctx, g)
@@ -96,7 +96,7 @@ func TestAgentRemembersWhatWasReceived(t *testing.T) {
 // R27: an applier that is at work is waited for, and says how far it is.
 func TestFailoverWaitsForAnApplier(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument(""), short)
+	f := world(t, 1, autoDocument(""), steady)
 	f.agents[0].set(func(a *actor) { a.dead = true })
 	at := make(chan struct{})
 	f.agents[1].on(api.DrainDatasource, func(ctx context.Context, g given) (any, error) {
@@ -120,7 +120,7 @@ func TestFailoverWaitsForAnApplier(t *testing.T) {
 // R27: an old primary that comes back with everything is better than a replica that still applies.
 func TestFailoverEndsWhenThePrimaryReturns(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument(""), short)
+	f := world(t, 1, autoDocument(""), steady)
 	f.agents[0].set(func(a *actor) { a.dead = true })
 	f.agents[1].on(api.DrainDatasource, refuses(api.StillApplying, "up to 0-1-50 of 0-1-99 so far"))
 	id := f.failOver(1, "")
@@ -138,7 +138,7 @@ func TestFailoverEndsWhenThePrimaryReturns(t *testing.T) {
 // R27: a living primary that deleted its own history starts a new reign.
 func TestDeletedHistoryCountsNoMore(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, steady)
 	for _, logged := range []string{"0-1-200", "0-1-3"} {
 		f.agents[0].set(func(a *actor) {
 			a.says = func(b *api.AgentHeartbeatRequest) { b.Position, b.Applied, b.UptimeS = logged, "", 3600 }
@@ -155,7 +155,7 @@ func TestDeletedHistoryCountsNoMore(t *testing.T) {
 // R27: a replica that leaves the record leaves there what it had: the next leader does not hear it.
 func TestLeavingReplicaLeavesItsMark(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, steady)
 	f.recordsReceived()
 	f.agents[2].set(func(a *actor) { a.received = "0-1-120" })
 	f.agents[2].beat()
@@ -209,7 +209,7 @@ func TestUnreadablePositionIsNotSkipped(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, plainDocument, short)
+			f := world(t, 1, plainDocument, steady)
 			spoil(f.agents[2])
 			f.agents[0].set(func(a *actor) { a.dead = true })
 			if s := f.ended(f.failOver(1, "")); s.Code != api.MayLoseWrites || !strings.Contains(s.Error, "is not a GTID position") {

@@ -127,7 +127,7 @@ func TestReplicaDrop(t *testing.T) {
 
 // TestNobodyRecorded: without a recorded replica no failover is lossless.
 func TestNobodyRecorded(t *testing.T) {
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, steady)
 	for _, a := range f.agents[1:] {
 		a.set(func(a *actor) { a.unfit = "it is errant" })
 	}
@@ -148,7 +148,7 @@ func TestNobodyRecorded(t *testing.T) {
 // TestDegrades (R20): recorded before the agent is told, cleared after it is on
 // again; a failover in between says what it may lose, or is refused.
 func TestDegrades(t *testing.T) {
-	f := world(t, 1, autoDocument("  policy: available\n"), short)
+	f := world(t, 1, autoDocument("  policy: available\n"), steady)
 	a0, a1 := f.agents[0], f.agents[1]
 	for _, a := range f.agents[1:] { // the replicas are gone
 		a.set(func(a *actor) { a.receiving = false })
@@ -215,7 +215,7 @@ func TestDegrades(t *testing.T) {
 
 // TestLosslessWaits: no record, no degrading; an operator is told why writes wait.
 func TestLosslessWaits(t *testing.T) {
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, steady)
 	a0 := f.agents[0]
 	a0.set(func(a *actor) { a.waiting = 5000 })
 	for range 5 {

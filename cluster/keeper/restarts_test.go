@@ -10,7 +10,7 @@ import (
 // R29: an agent of an earlier release asks for no admission, and gets no lease for a primary that came back with less.
 func TestOldAgentIsHeld(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, steady)
 	returns := func(position string) api.Grant {
 		f.agents[0].set(func(a *actor) {
 			a.readOnly, a.says = true, func(b *api.AgentHeartbeatRequest) { b.Position, b.Applied, b.UptimeS = position, "", 1 }

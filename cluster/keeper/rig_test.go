@@ -29,6 +29,10 @@ var (
 	aloneTiming = cluster.Timing{Heartbeat: 10 * time.Millisecond, Election: 10 * time.Millisecond, Lease: 10 * time.Millisecond, Commit: 5 * time.Millisecond}
 )
 
+// longLease, the longest that a keeper accepts, outlasts any test. Actors beat only when a test says so, and must not fall silent because the machine is slow.
+// A test in which a lease ends asks for a short one.
+const longLease = 30 * time.Second
+
 // member is one keeper of a test, its parts wired as the program zerokeeper
 // wires them.
 type member struct {
@@ -145,6 +149,7 @@ func (m *member) closed(inv *wire.Invoker, _ error) {
 func (m *member) replaceKeeper() {
 	m.t.Helper()
 	cfg := Config{Store: m.node, Group: m.node, Leadership: m.node, Peer: m.peers, Logger: m.log, Version: "test", Dev: true, HeartbeatInterval: 40 * time.Millisecond, Now: m.clock.now}
+	cfg.Lease, cfg.LostAfter, cfg.RemoveAfter = longLease, time.Hour, time.Hour
 	if m.tuning.config != nil {
 		m.tuning.config(&cfg)
 	}
@@ -154,6 +159,7 @@ func (m *member) replaceKeeper() {
 	}
 	k.switches.Waits = switching.Waits{Grace: 2 * time.Second, Role: 2 * time.Second, Point: 2 * time.Second, Inform: 2 * time.Second, Restore: 3 * time.Second, Repoint: 2 * time.Second, Sweep: 50 * time.Millisecond, Ahead: 5 * time.Millisecond}
 	k.replicas.MinSilence = 0
+	k.env.Resume = func(context.Context) bool { return true } // a pause stops the actors too, and most would not repeat their heartbeats
 	if m.tuning.waits != nil {
 		m.tuning.waits(&k.switches.Waits)
 	}

@@ -22,7 +22,7 @@ func TestStrangerRefusesFailover(t *testing.T) {
 	for _, name := range []string{"it acknowledges", "it has stopped", "a replica covers it"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, plainDocument, short)
+			f := world(t, 1, plainDocument, steady)
 			f.recordsReceived()
 			f.sees(api.Acknowledgers{Surplus: 1, Unrecorded: []api.Datasource{reporting}, Position: "0-1-99"})
 			if name != "it acknowledges" {
@@ -61,7 +61,7 @@ func TestStrangerRefusesFailover(t *testing.T) {
 // A filtered replica has every GTID and not every row, so a failover to it never says that no write is missing.
 func TestFailoverToAFilteredReplica(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, steady)
 	f.agents[1].set(func(a *actor) {
 		a.says = func(b *api.AgentHeartbeatRequest) {
 			b.Clients = &api.ClientView{Filters: map[string]string{"replicate_ignore_table": "shop.u"}}
