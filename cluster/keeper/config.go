@@ -45,17 +45,14 @@ func (c Config) withDefaults() Config {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	for _, d := range []struct {
-		value  *time.Duration
-		preset time.Duration
-	}{
-		{&c.Lease, lease.Default}, {&c.HeartbeatInterval, lease.For(cmp.Or(c.Lease, lease.Default)).Beat}, {&c.LostAfter, 15 * time.Second}, {&c.RemoveAfter, 25 * time.Second},
-		{&c.SessionIdle, time.Hour}, {&c.CallTimeout, 3 * time.Second}, {&c.PushTimeout, 20 * time.Second}, {&c.VoteTimeout, 8 * time.Second},
-	} {
-		if *d.value == 0 {
-			*d.value = d.preset
-		}
-	}
+	c.Lease = cmp.Or(c.Lease, lease.Default)
+	c.HeartbeatInterval = cmp.Or(c.HeartbeatInterval, lease.For(c.Lease).Beat)
+	c.LostAfter = cmp.Or(c.LostAfter, 15*time.Second)
+	c.RemoveAfter = cmp.Or(c.RemoveAfter, 25*time.Second)
+	c.SessionIdle = cmp.Or(c.SessionIdle, time.Hour)
+	c.CallTimeout = cmp.Or(c.CallTimeout, 3*time.Second)
+	c.PushTimeout = cmp.Or(c.PushTimeout, 20*time.Second)
+	c.VoteTimeout = cmp.Or(c.VoteTimeout, 8*time.Second)
 	return c
 }
 
@@ -76,7 +73,8 @@ func (c Config) Validate() error {
 	case c.HeartbeatInterval > lease.For(c.Lease).Beat:
 		return fmt.Errorf("keeper config: a heartbeat every %s, want at most %s for a lease of %s", c.HeartbeatInterval, lease.For(c.Lease).Beat, c.Lease)
 	case c.LostAfter < 3*c.HeartbeatInterval || c.RemoveAfter < c.LostAfter:
-		return fmt.Errorf("keeper config: lost after %s, removed after %s: want at least three heartbeats of %s, and the second not below the first", c.LostAfter, c.RemoveAfter, c.HeartbeatInterval)
+		return fmt.Errorf("keeper config: lost after %s, removed after %s: want at least three heartbeats of %s, and the second not below the first",
+			c.LostAfter, c.RemoveAfter, c.HeartbeatInterval)
 	}
 	if err := ValidateHooks(c.Hooks); err != nil {
 		return fmt.Errorf("keeper config: %w", err)

@@ -97,7 +97,8 @@ func notBusy(result fsm.Result, err error) error {
 // command gives the edition its number.
 func (e *edition) command(state *fsm.State) (*fsm.PublishConfig, error) {
 	p := &fsm.PublishConfig{
-		Cluster: e.parsed.Name, Content: e.content, Digest: conf.Digest(e.content), Author: e.author, Comment: e.comment, Of: e.of, Groups: groupSpecs(e.parsed),
+		Cluster: e.parsed.Name, Content: e.content, Digest: conf.Digest(e.content), Author: e.author, Comment: e.comment, Of: e.of,
+		Groups:   groupSpecs(e.parsed),
 		Extended: conf.Extended(e.content),
 	}
 	version := conf.Version{}

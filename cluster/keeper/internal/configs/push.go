@@ -65,7 +65,7 @@ func (pub *Publisher) deliverTo(ctx context.Context, term uint64, row *fsm.Proxy
 		return d
 	}
 	for !pub.pushes.begin(key, false) {
-		if wait.Sleep(ctx, pushTurn); ctx.Err() != nil {
+		if !wait.Sleep(ctx, pushTurn) {
 			d.ack.Error = "no answer yet: another delivery is under way"
 			return d
 		}
@@ -186,9 +186,9 @@ func (pub *Publisher) Offer(row *fsm.Proxy, beat api.ProxyHeartbeatRequest) {
 	}
 }
 
-// spread delivers a published version to the proxies. With undo, a refusal restores the previous content, unless another
-// version was published meanwhile. For a replaced version spread only reports the outcome.
-func (pub *Publisher) spread(ctx context.Context, term uint64, cluster, id, author string, waitMS int64, undo bool) api.ConfigPushAnswer {
+// deliverOrUndo delivers a published version to the proxies. With undo, a refusal restores the previous content, unless another
+// version was published meanwhile. For a replaced version it only reports the outcome.
+func (pub *Publisher) deliverOrUndo(ctx context.Context, term uint64, cluster, id, author string, waitMS int64, undo bool) api.ConfigPushAnswer {
 	answer := api.ConfigPushAnswer{ConfigID: id, Cluster: cluster, Proxies: []api.ProxyAck{}}
 	state := pub.Env.Store.State()
 	version, live := configOf(state, cluster, id), state.LiveConfig(cluster)
@@ -215,13 +215,14 @@ func (pub *Publisher) spread(ctx context.Context, term uint64, cluster, id, auth
 		return e, err
 	})
 	if err != nil {
-		pub.Env.Log.Error("a configuration that a proxy refused stays live: it could not be rolled back", "cluster", cluster, "config", id, "proxy", refusedBy, "error", err)
+		pub.Env.Log.Error("a configuration that a proxy refused stays live: it could not be rolled back",
+			"cluster", cluster, "config", id, "proxy", refusedBy, "error", err)
 		answer.RolledBack = undoneBy(pub.Env.Store.State(), cluster, id)
 		return answer
 	}
 	pub.Env.Log.Warn("a configuration was rolled back: a proxy refused it", "cluster", cluster, "config", id, "proxy", refusedBy, "by", undone)
 	answer.RolledBack = undone
-	pub.spread(ctx, term, cluster, undone, author, waitMS, false)
+	pub.deliverOrUndo(ctx, term, cluster, undone, author, waitMS, false)
 	return answer
 }
 

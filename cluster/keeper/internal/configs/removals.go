@@ -47,10 +47,12 @@ func (e *edition) keepPrimaries(state *fsm.State, specs []fsm.GroupSpec) (warnin
 		at := slices.Index(spec.Datasources, primary)
 		switch {
 		case at < 0 && e.of != "":
-			return nil, api.Errorf(api.ConfigCheck, "host group %s: its last primary %s is not in version %s; return to a version that has it", g.Name, primary, e.of)
+			return nil, api.Errorf(api.ConfigCheck, "host group %s: its last primary %s is not in version %s; return to a version that has it",
+				g.Name, primary, e.of)
 		case at == spec.ActiveWrite:
 		case at < 0 || e.of == "" && g.GivenActive() >= 0 && named != lastActiveWrite(state, former):
-			warnings = append(warnings, fmt.Sprintf("host group %s: its last primary was %s, but active_write makes %s the primary; that server must not be a replica", g.Name, primary, named))
+			warnings = append(warnings, fmt.Sprintf("host group %s: its last primary was %s, but active_write makes %s the primary; that server must not be a replica",
+				g.Name, primary, named))
 		default:
 			spec.ActiveWrite = at
 			warnings = append(warnings, fmt.Sprintf("host group %s keeps its last primary %s, index %d; active_write is ignored", g.Name, primary, at))

@@ -55,7 +55,7 @@ func (pub *Publisher) push(ctx context.Context, c *rpc.Request[api.ConfigPushReq
 	}
 	warnings = append(warnings, removalsOf(pub.Env.Store.State(), parsed.Name, id)...)
 	answer, err := pub.carryOn(ctx, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
-		return pub.spread(ctx, term, parsed.Name, id, c.Caller.ID, c.Body.WaitMS, !parsed.PushWhenFail)
+		return pub.deliverOrUndo(ctx, term, parsed.Name, id, c.Caller.ID, c.Body.WaitMS, !parsed.PushWhenFail)
 	})
 	answer.Warnings = warnings
 	return answer, published(id, err)
@@ -89,7 +89,7 @@ func (pub *Publisher) rollback(ctx context.Context, c *rpc.Request[api.ConfigRol
 	}
 	warnings = append(warnings, removalsOf(pub.Env.Store.State(), cluster, id)...)
 	answer, err := pub.carryOn(ctx, func(ctx context.Context, term uint64) api.ConfigPushAnswer {
-		return pub.spread(ctx, term, cluster, id, c.Caller.ID, c.Body.WaitMS, false)
+		return pub.deliverOrUndo(ctx, term, cluster, id, c.Caller.ID, c.Body.WaitMS, false)
 	})
 	answer.Warnings = warnings
 	return answer, published(id, err)

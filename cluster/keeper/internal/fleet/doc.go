@@ -1,6 +1,6 @@
 // Package fleet knows who is there: the proxies and agents, their connections, their last heartbeats and their leases.
 //
-// A [Fleet] is five parts, each with its own state and lock. Other rooms take the parts that they need. The [Server] answers
+// A [Fleet] is five parts, which share no lock. Other rooms take the parts that they need. The [Server] answers
 // heartbeats, and hands their news to the rooms that act on it.
 //
 //	connections.go       the command connections, and orders over them

@@ -28,7 +28,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 	}
 	for _, g := range state.Groups() {
 		if g.Cluster == cluster && !g.IsFrozen() { // R25: a frozen group gets no grant
-			one := grant(state, g)
+			one := baseGrant(state, g)
 			one.Open = one.Open && listed
 			if one.Open && slices.Contains(beat.Leaseless, g.Name) && s.awaitsWritable(state, g) {
 				one.Open, answer.IntervalMS = false, max(s.times.HeartbeatInterval.Milliseconds()/8, 1) // the proxy asks again soon
@@ -60,7 +60,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 	}
 	answer.Moment = api.Moment{Epoch: state.Epoch(), Index: state.Index()}
 	if g != nil {
-		one := grant(state, g)
+		one := baseGrant(state, g)
 		admission, held := s.Replicas.Admission(g) // R29
 		one.Open, one.Admission = agentOpen(g) && !(held && one.Primary.Address == address), &admission
 		one.Policy = cmp.Or(g.Settings.Policy, fsm.PolicyLossless)
@@ -89,8 +89,8 @@ func agentOpen(g *fsm.HostGroup) bool {
 	return g.Step != fsm.StepFencing && g.Step != fsm.StepCatchingUp
 }
 
-// grant builds a group's basic grant, which is open unless a switch holds writes.
-func grant(state *fsm.State, g *fsm.HostGroup) api.Grant {
+// baseGrant builds a group's basic grant, which is open unless a switch holds writes.
+func baseGrant(state *fsm.State, g *fsm.HostGroup) api.Grant {
 	return api.Grant{
 		HostGroup: g.Name,
 		Stamp:     StampOf(state, g),

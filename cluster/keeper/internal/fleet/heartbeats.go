@@ -48,7 +48,7 @@ func (s *Server) ProxyHeartbeat(ctx context.Context, c *rpc.Request[api.ProxyHea
 		}
 	}
 	by := process{proxyHolder(hello.Cluster, c.Caller.ID), hello.Incarnation}
-	return s.fleet.Leases.lend(ctx, by, received, func(state *fsm.State, leaving bool) (api.HeartbeatAnswer, []string) {
+	return s.fleet.Leases.grant(ctx, by, received, func(state *fsm.State, leaving bool) (api.HeartbeatAnswer, []string) {
 		return s.proxyAnswer(state, c.Caller, c.Body, leaving)
 	})
 }
@@ -99,7 +99,7 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 		return api.HeartbeatAnswer{Seq: c.Body.Seq, Status: fsm.StatusUp, IntervalMS: max(s.times.HeartbeatInterval.Milliseconds()/16, 1), Grants: []api.Grant{}}, nil
 	}
 	by := process{agentHolder(c.Body.Address), hello.Incarnation}
-	return s.fleet.Leases.lend(ctx, by, received, func(state *fsm.State, _ bool) (api.HeartbeatAnswer, []string) {
+	return s.fleet.Leases.grant(ctx, by, received, func(state *fsm.State, _ bool) (api.HeartbeatAnswer, []string) {
 		return s.agentAnswer(state, c.Body.Address, hello.Incarnation, c.Body.Seq)
 	})
 }
@@ -122,7 +122,8 @@ func (s *Server) heardAll(ctx context.Context, cluster, id string, stamps map[st
 func (s *Server) followAgent(ctx context.Context, who wire.Principal, beat api.AgentHeartbeatRequest) error {
 	row := s.env.Store.State().Agent(beat.Address)
 	want := fsm.RegisterAgent{
-		Address: beat.Address, ID: who.ID, Listen: beat.Listen, Version: beat.Version, ServerID: beat.ServerID, Incarnation: who.Hello.Incarnation, Zone: beat.Zone,
+		Address: beat.Address, ID: who.ID, Listen: beat.Listen, Version: beat.Version, ServerID: beat.ServerID, Incarnation: who.Hello.Incarnation,
+		Zone: beat.Zone,
 	}
 	if row != nil && want.ServerID == "" {
 		want.ServerID = row.ServerID

@@ -58,7 +58,7 @@ func (l *Leases) AgentLeft(address, group string) time.Duration {
 // left returns the time until the holder certainly has no lease for the group, or zero.
 //
 // R2: W must pass after both the last grant and the term's barrier, which covers earlier leaders' grants. Call left only
-// after the step that holds the group is applied. Every later grant then reflects that step (see lend).
+// after the step that holds the group is applied. Every later grant then reflects that step (see grant).
 func (l *Leases) left(holder, group string) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,11 +94,14 @@ func (l *Leases) leave(p process) (back func()) {
 	})
 }
 
-// lend answers a heartbeat that arrived at received, and notes a lease for each group that answer returns.
+// answerer builds the answer to a heartbeat, and names the groups that its lease covers. It runs under the lock of Leases.
+type answerer func(state *fsm.State, leaving bool) (_ api.HeartbeatAnswer, groups []string)
+
+// grant answers a heartbeat that arrived at received, and notes a lease for each group that answer returns.
 //
-// R1: the proof of leadership starts after the heartbeat arrived. lend reads the newest state and notes the grant under
+// R1: the proof of leadership starts after the heartbeat arrived. grant reads the newest state and notes the grant under
 // one lock, before it answers. A switch that has applied its step therefore sees every earlier grant.
-func (l *Leases) lend(ctx context.Context, by process, received lease.Instant, answer func(state *fsm.State, leaving bool) (api.HeartbeatAnswer, []string)) (api.HeartbeatAnswer, error) {
+func (l *Leases) grant(ctx context.Context, by process, received lease.Instant, answer answerer) (api.HeartbeatAnswer, error) {
 	term := l.term()
 	if !control.UnprovenGrants {
 		if err := l.proofs.await(ctx, l.clientsWait(by)); err != nil {
@@ -150,8 +153,7 @@ func (l *Leases) awaitOut(ctx context.Context, p *fsm.Proxy) (back func(), err e
 		if left == 0 {
 			return back, nil
 		}
-		wait.Sleep(ctx, left)
-		if ctx.Err() != nil {
+		if !wait.Sleep(ctx, left) {
 			back()
 			return nil, api.Errorf(api.Deadline, "proxy %s may still hold a lease: %v", p.ID, ctx.Err())
 		}

@@ -80,7 +80,8 @@ func (s *Server) unregister(ctx context.Context, req *wire.Request, cluster, id,
 // lastProxy refuses to take the last proxy that is up off the list.
 func (s *Server) lastProxy(p *fsm.Proxy, force bool) error {
 	if p.Status == fsm.StatusUp && !force && s.proxiesUp(p.Cluster) <= 1 {
-		return api.Errorf(api.LastProxy, "proxy %s is the last one of cluster %s that is up: unregistering it would leave clients without a way; force it if that is meant", p.ID, p.Cluster)
+		return api.Errorf(api.LastProxy, "proxy %s is the last one of cluster %s that is up: unregistering it would leave clients without a way; force it if that is meant",
+			p.ID, p.Cluster)
 	}
 	return nil
 }

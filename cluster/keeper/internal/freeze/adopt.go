@@ -75,7 +75,8 @@ func adopt(g *fsm.HostGroup, witnesses []witness, seen []api.Stamp) adoption {
 		for _, w := range best {
 			who = append(who, fmt.Sprintf("%s says %s", w.address, cmp.Or(w.primary, "nobody")))
 		}
-		a.waits = append(a.waits, fmt.Sprintf("the agents disagree about the primary of generation %d (%s): an operator decides", top.committed, strings.Join(who, ", ")))
+		a.waits = append(a.waits, fmt.Sprintf("the agents disagree about the primary of generation %d (%s): an operator decides",
+			top.committed, strings.Join(who, ", ")))
 		return a
 	}
 	if top.committed == a.committed && top.primary == a.primary {
@@ -94,14 +95,18 @@ func adopt(g *fsm.HostGroup, witnesses []witness, seen []api.Stamp) adoption {
 	}
 	switch {
 	case !slices.Contains(g.Datasources, top.primary):
-		a.waits = append(a.waits, fmt.Sprintf("%q is the primary since generation %d, says %s, and is not in the configuration: push one that names it, or an operator decides", top.primary, top.committed, top.address))
+		a.waits = append(a.waits, fmt.Sprintf("%q is the primary since generation %d, says %s, and is not in the configuration: push one that names it, or an operator decides",
+			top.primary, top.committed, top.address))
 	case top.committed < g.Committed:
-		a.waits = append(a.waits, fmt.Sprintf("the record has a commit of generation %d, and no agent knows of one after %d: an operator decides", g.Committed, top.committed))
+		a.waits = append(a.waits, fmt.Sprintf("the record has a commit of generation %d, and no agent knows of one after %d: an operator decides",
+			g.Committed, top.committed))
 	case known < 2 && len(g.Datasources) > 1:
-		a.waits = append(a.waits, fmt.Sprintf("only %s says that %s was made the primary in generation %d, and nobody else has seen that generation: an operator decides", top.address, top.primary, top.committed))
+		a.waits = append(a.waits, fmt.Sprintf("only %s says that %s was made the primary in generation %d, and nobody else has seen that generation: an operator decides",
+			top.address, top.primary, top.committed))
 	default:
 		a.primary, a.committed = top.primary, top.committed
-		a.reason = fmt.Sprintf("%d of %d agents know it as the primary since generation %d, and none knows a later one", len(best), len(witnesses), top.committed)
+		a.reason = fmt.Sprintf("%d of %d agents know it as the primary since generation %d, and none knows a later one",
+			len(best), len(witnesses), top.committed)
 	}
 	return a
 }

@@ -65,8 +65,8 @@ func (f *Freezer) Lead(ctx context.Context, term uint64) {
 	asking.Wait()
 }
 
-// tellEvery is the log interval for a lasting condition.
-const tellEvery = 10 * time.Second
+// logEvery is the log interval for a lasting condition.
+const logEvery = 10 * time.Second
 
 // frozen holds when this leader first saw each freeze.
 type frozen struct {
@@ -98,15 +98,15 @@ func (f *frozen) since(g *fsm.HostGroup) lease.Instant {
 	return now
 }
 
-// tell allows one log line per topic every tellEvery.
-func (f *frozen) tell(about string) bool {
+// mayLog allows one log line per topic every logEvery.
+func (f *frozen) mayLog(about string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if time.Since(f.told[about]) < tellEvery {
+	if time.Since(f.told[about]) < logEvery {
 		return false
 	}
 	f.told[about] = time.Now()
-	maps.DeleteFunc(f.told, func(_ string, at time.Time) bool { return time.Since(at) > 10*tellEvery })
+	maps.DeleteFunc(f.told, func(_ string, at time.Time) bool { return time.Since(at) > 10*logEvery })
 	return true
 }
 
@@ -123,8 +123,9 @@ func (f *Freezer) Heard(ctx context.Context, group string, stamp api.Stamp, by s
 	case !ahead:
 		return nil
 	case !sensible:
-		if f.frozen.tell(by + group) {
-			f.Env.Log.Error("a stamp is reported that no restore explains; it is not believed", "group", group, "by", by, "stamp", stamp, "record", fleet.StampOf(state, g))
+		if f.frozen.mayLog(by + group) {
+			f.Env.Log.Error("a stamp is reported that no restore explains; it is not believed",
+				"group", group, "by", by, "stamp", stamp, "record", fleet.StampOf(state, g))
 		}
 		return nil
 	}

@@ -59,13 +59,16 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 		}
 		switch {
 		case w.missing != "":
-			answer.Warnings = append(answer.Warnings, fmt.Sprintf("%s: %s. If it was the primary after that, what was written there is lost", w.address, w.missing))
+			answer.Warnings = append(answer.Warnings, fmt.Sprintf("%s: %s. If it was the primary after that, what was written there is lost",
+				w.address, w.missing))
 		case w.primary != c.Body.Primary && (w.committed > 0 || w.primary != ""):
-			answer.Warnings = append(answer.Warnings, fmt.Sprintf("%s knows %s as the primary since generation %d. If that is so, what was written there is lost", w.address, cmp.Or(w.primary, "nobody"), w.committed))
+			answer.Warnings = append(answer.Warnings, fmt.Sprintf("%s knows %s as the primary since generation %d. If that is so, what was written there is lost",
+				w.address, cmp.Or(w.primary, "nobody"), w.committed))
 		}
 	}
 	if other, ok := f.rivals.serves(g.Name); ok {
-		answer.Warnings = append(answer.Warnings, fmt.Sprintf("the keepers of another group (cluster %s, at %s) serve it too, and freeze it when it is thawed here. What was written there since the two parted may be lost", other.ClusterID, other.Address))
+		answer.Warnings = append(answer.Warnings, fmt.Sprintf("the keepers of another group (cluster %s, at %s) serve it too, and freeze it when it is thawed here. What was written there since the two parted may be lost",
+			other.ClusterID, other.Address))
 	}
 	if !c.Body.Apply {
 		return answer, nil
@@ -81,7 +84,8 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 		return answer, err
 	}
 	_, err = feature.Refused(f.Env.Store.ProposeInTerm(ctx, term, h, &fsm.ThawGroup{
-		Group: g.Name, FrozenAt: g.FrozenAt, Primary: c.Body.Primary, Generation: a.generation, By: "operator " + c.Caller.ID, ByOperator: true, Reason: c.Body.Reason,
+		Group: g.Name, FrozenAt: g.FrozenAt, Primary: c.Body.Primary, Generation: a.generation, By: "operator " + c.Caller.ID, ByOperator: true,
+		Reason: c.Body.Reason,
 	}))
 	if err == nil {
 		answer.Done = true
@@ -113,7 +117,8 @@ func testimony(witnesses []witness) []api.GroupWitness {
 func replicates(g *fsm.HostGroup, primary string, witnesses []witness) error {
 	for _, w := range witnesses {
 		if w.address == primary && w.follows != primary && slices.Contains(g.Datasources, w.follows) {
-			return api.Errorf(api.InvalidSwitch, "%s is a replica of %s: thaw the group with --primary %s, though that may be lost. Then %s promotes the replica that has most", primary, w.follows, w.follows, display.FailoverCommand(g.Name))
+			return api.Errorf(api.InvalidSwitch, "%s is a replica of %s: thaw the group with --primary %s, though that may be lost. Then %s promotes the replica that has most",
+				primary, w.follows, w.follows, display.FailoverCommand(g.Name))
 		}
 	}
 	return nil
@@ -130,5 +135,6 @@ func (f *Freezer) afterThaw(g *fsm.HostGroup, primary string, agents []api.Group
 			most = append(most, w.Address)
 		}
 	}
-	return fmt.Sprintf("the agent of %s is silent, and nobody can write while it is. If its server is lost, %s promotes the replica that has most (now %s)", primary, display.FailoverCommand(g.Name), cmp.Or(strings.Join(most, ", "), "nobody is heard"))
+	return fmt.Sprintf("the agent of %s is silent, and nobody can write while it is. If its server is lost, %s promotes the replica that has most (now %s)",
+		primary, display.FailoverCommand(g.Name), cmp.Or(strings.Join(most, ", "), "nobody is heard"))
 }

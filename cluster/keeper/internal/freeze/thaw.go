@@ -37,7 +37,7 @@ func (f *Freezer) watchFrozen(ctx context.Context, term uint64) {
 func (f *Freezer) thawIfKnown(ctx context.Context, term uint64, state *fsm.State, g *fsm.HostGroup) {
 	a, _ := f.adoptionOf(state, g)
 	if left := f.Times.Wait - lease.Since(f.frozen.since(g)); len(a.waits) > 0 || left > 0 { // R2
-		if len(a.waits) > 0 && left <= 0 && f.frozen.tell(g.Name) {
+		if len(a.waits) > 0 && left <= 0 && f.frozen.mayLog(g.Name) {
 			f.Env.Log.Error("host group frozen: nobody may write to it", "group", g.Name, "why", g.Frozen, "waits", strings.Join(a.waits, "; "))
 		}
 		return
@@ -93,7 +93,8 @@ func (f *Freezer) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []wi
 	}
 	a := adopt(g, witnesses, seen)
 	if other, ok := f.rivals.serves(g.Name); ok {
-		a.waits = append(a.waits, fmt.Sprintf("the keepers of another group serve it too (cluster %s, at %s): end one of the two groups", other.ClusterID, other.Address))
+		a.waits = append(a.waits, fmt.Sprintf("the keepers of another group serve it too (cluster %s, at %s): end one of the two groups",
+			other.ClusterID, other.Address))
 	}
 	return a, witnesses
 }

@@ -16,8 +16,9 @@ var (
 	metricSwitches = groupMetric("zero_keeper_switches_total", "Switches that ended since this keeper started, under any leader.", "kind", "outcome")
 	metricHookRuns = prometheus.NewDesc("zero_keeper_hook_runs_total", "Hook results recorded since this keeper started, under any leader.", []string{"hook", "outcome"}, nil)
 
-	metricSwitchOpen   = groupMetric("zero_keeper_switch_open_seconds", "Age of the open switch; 0 when no switch is open.")
-	metricSwitchEnded  = groupMetric("zero_keeper_switch_end_timestamp_seconds", "When the newest switch of this kind and outcome ended, in unix time.", "kind", "outcome")
+	metricSwitchOpen  = groupMetric("zero_keeper_switch_open_seconds", "Age of the open switch; 0 when no switch is open.")
+	metricSwitchEnded = groupMetric("zero_keeper_switch_end_timestamp_seconds",
+		"When the newest switch of this kind and outcome ended, in unix time.", "kind", "outcome")
 	metricLastSwitch   = groupMetric("zero_keeper_switch_last_info", "Always 1; the labels describe the switch that ended last.", "kind", "outcome")
 	metricLastDuration = groupMetric("zero_keeper_switch_last_duration_seconds", "How long the last switch took.")
 	metricLastBlackout = groupMetric("zero_keeper_switch_last_blackout_seconds", "How long the last switch held writes.")

@@ -31,8 +31,12 @@ func (r *Reporter) problems(state *fsm.State, members []api.Member) []string {
 	r.frozenProblems(state, add)
 	for _, g := range state.Groups() {
 		r.recordProblems(state, g, add)
-		r.obstacleProblems(state, g, add)
-		r.fitProblems(state, g, add)
+		if r.leading() { // only the leader has the heartbeats
+			r.passwordProblems(state, g, add)
+			r.reachProblems(state, g, add)
+			r.obstacleProblems(state, g, add)
+			r.fitProblems(state, g, add)
+		}
 		if g.OpenSwitch != "" {
 			progress := r.Switches.Progress(g.OpenSwitch)
 			if progress != "" {
@@ -56,7 +60,8 @@ func (r *Reporter) heldProblems(state *fsm.State, add addProblem) {
 			add("host group %s is in maintenance, %s", g.Name, g.Maintenance)
 		}
 		if id, until := g.AckPending(now.UnixNano()); id != "" {
-			add("failover %s of host group %s is not acknowledged: the next automatic failover waits for `zeroctl switch ack %s`, or until %s", id, g.Name, id, display.Time(until).Format(time.RFC3339))
+			add("failover %s of host group %s is not acknowledged: the next automatic failover waits for `zeroctl switch ack %s`, or until %s",
+				id, g.Name, id, display.Time(until).Format(time.RFC3339))
 		}
 	}
 }
@@ -77,7 +82,8 @@ func (r *Reporter) frozenProblems(state *fsm.State, add addProblem) {
 			beat := r.Presence.Agent(address)
 			if s := beat.Stamp; beat.Heard && beat.HostGroup == g.Name {
 				if ahead, sensible := g.Ahead(state.Epoch(), s.Epoch, s.Generation, s.Step); ahead && !sensible {
-					add("the agent of %s says that it has seen the stamp %s of host group %s, which no restore explains; it obeys nothing lower: give it an empty data directory", address, s, g.Name)
+					add("the agent of %s says that it has seen the stamp %s of host group %s, which no restore explains; it obeys nothing lower: give it an empty data directory",
+						address, s, g.Name)
 				}
 			}
 		}
@@ -86,10 +92,6 @@ func (r *Reporter) frozenProblems(state *fsm.State, add addProblem) {
 
 // obstacleProblems reports what would prevent a failover, and refused failovers.
 func (r *Reporter) obstacleProblems(state *fsm.State, g *fsm.HostGroup, add addProblem) {
-	if !r.leading() {
-		return
-	}
-	r.reachProblems(state, g, add)
 	if !g.Settings.AutoFailover || !g.Settings.EnableSwitch {
 		return
 	}
@@ -97,7 +99,8 @@ func (r *Reporter) obstacleProblems(state *fsm.State, g *fsm.HostGroup, add addP
 		add("host group %s would not fail over automatically: %s", g.Name, strings.Join(list, "; "))
 	}
 	if last := r.Switches.LastRefusal(g.Name); last != nil && last.Failovers > 0 {
-		add("host group %s: its primary is gone, and %s refused, the last one %s ago: %s", g.Name, display.Count(last.Failovers, "failover was", "failovers were"),
+		add("host group %s: its primary is gone, and %s refused, the last one %s ago: %s",
+			g.Name, display.Count(last.Failovers, "failover was", "failovers were"),
 			r.Env.Now().Sub(last.Time).Round(time.Second), last.Error)
 	}
 }

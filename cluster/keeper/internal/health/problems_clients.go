@@ -8,9 +8,8 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 )
 
-// reachProblems reports the proxies and replicas that cannot reach a running server, or lack a password for it.
+// reachProblems reports the proxies and replicas that cannot reach a running server.
 func (r *Reporter) reachProblems(state *fsm.State, g *fsm.HostGroup, add addProblem) {
-	r.passwordProblems(state, g, add)
 	for _, address := range g.Datasources {
 		if beat := r.Presence.Agent(address); !beat.Fresh() || beat.MySQL.Status != 1 {
 			continue // already reported as a server or agent problem
@@ -18,7 +17,8 @@ func (r *Reporter) reachProblems(state *fsm.State, g *fsm.HostGroup, add addProb
 		if who, why := display.Names(r.Survey.UnreachedBy(state, g, address)); who != "" {
 			add("datasource %s of host group %s: the probes of proxies cannot log in from %s: %s", address, g.Name, who, why)
 			if address == g.Datasources[g.Writable] && r.Survey.CutOff(state, g) {
-				add("host group %s: no proxy gets through to its primary, which lives, so nobody can write: fix the network, or `zeroctl switch start --group %s --failover --reason TEXT`", g.Name, g.Name)
+				add("host group %s: no proxy gets through to its primary, which lives, so nobody can write: fix the network, or `zeroctl switch start --group %s --failover --reason TEXT`",
+					g.Name, g.Name)
 			}
 		}
 		if who, why := display.Names(r.Survey.UnfollowedBy(g, address)); who != "" {
@@ -29,7 +29,7 @@ func (r *Reporter) reachProblems(state *fsm.State, g *fsm.HostGroup, add addProb
 
 // fitProblems reports the replicas whose differences would block a planned switch.
 func (r *Reporter) fitProblems(state *fsm.State, g *fsm.HostGroup, add addProblem) {
-	if !r.leading() || g.OpenSwitch != "" {
+	if g.OpenSwitch != "" {
 		return
 	}
 	primary := g.Datasources[g.Writable]
@@ -38,7 +38,8 @@ func (r *Reporter) fitProblems(state *fsm.State, g *fsm.HostGroup, add addProble
 			continue
 		}
 		if misfit := r.Survey.Misfit(state, primary, address); misfit != "" {
-			add("datasource %s of host group %s is not fit for clients, so no planned switch goes to it: it differs from the primary in %s", address, g.Name, misfit)
+			add("datasource %s of host group %s is not fit for clients, so no planned switch goes to it: it differs from the primary in %s",
+				address, g.Name, misfit)
 		}
 	}
 }

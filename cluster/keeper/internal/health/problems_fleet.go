@@ -15,7 +15,8 @@ func (r *Reporter) proxyProblems(state *fsm.State, add addProblem) {
 		row := state.Proxy(p.Cluster, p.ID)
 		switch {
 		case row != nil && r.leading() && r.Roster.Missing(row):
-			add("proxy %s is missing since %s: start it, or take it off the list with `zeroctl proxy unregister %s --reason TEXT`", p.ID, display.Time(row.Since).Format(time.RFC3339), p.ID)
+			add("proxy %s is missing since %s: start it, or take it off the list with `zeroctl proxy unregister %s --reason TEXT`",
+				p.ID, display.Time(row.Since).Format(time.RFC3339), p.ID)
 		case p.Status == api.StatusReady && p.ConfError != "":
 			add("proxy %s is not up, it cannot use the configuration: %s", p.ID, p.ConfError)
 		case p.Status != api.StatusUp:
@@ -41,9 +42,11 @@ func (r *Reporter) serverProblems(state *fsm.State, g *fsm.HostGroup, add addPro
 		case m.Agent != fsm.StatusUp:
 			add("datasource %s of host group %s: agent %s", m.Address, g.Name, m.Agent)
 		case beat.FellSilent():
-			add("datasource %s of host group %s: its agent is silent for %s; what is shown is what it said last", m.Address, g.Name, beat.Age.Round(time.Second))
+			add("datasource %s of host group %s: its agent is silent for %s; what is shown is what it said last",
+				m.Address, g.Name, beat.Age.Round(time.Second))
 		case view.Failsafe && m.Listen == "" && len(view.Datasources) > 1:
-			add("datasource %s of host group %s: failsafe is on, and its agent does not listen: without --listen the primary cannot stay writable when no keeper is reachable", m.Address, g.Name)
+			add("datasource %s of host group %s: failsafe is on, and its agent does not listen: without --listen the primary cannot stay writable when no keeper is reachable",
+				m.Address, g.Name)
 		case m.Alarm == "" && beat.Heard && beat.Role == "" && beat.MySQL.Status != 1 && g.OpenSwitch == "":
 			add("datasource %s of host group %s: its agent is up, and its server does not answer it: look at the agent's log", m.Address, g.Name)
 		case m.Alarm != "":

@@ -51,14 +51,17 @@ func (r *Reporter) restartProblems(g *fsm.HostGroup, add addProblem) {
 	switch {
 	case !held:
 	case hold.Rewound:
-		add("host group %s: %s was restarted without the data of its last transactions, and stays read-only: run `zeroctl switch start --group %s --failover --reason TEXT`", g.Name, primary, g.Name)
+		add("host group %s: %s was restarted without the data of its last transactions, and stays read-only: run `zeroctl switch start --group %s --failover --reason TEXT`",
+			g.Name, primary, g.Name)
 	case hold.Lacks != "":
 		add("host group %s: %s was restarted without %s, which replicas have received, and stays read-only: keep them with `zeroctl switch start --group %s --failover --reason TEXT`, or give them up with %s",
 			g.Name, primary, hold.Lacks, g.Name, reopen)
 	case hold.Lasting && g.Stranger.Marked():
-		add("host group %s: %s was restarted, and stays read-only: %s; put the primary's newest data back, or save what only that server has and open the primary with %s", g.Name, primary, hold.Doubt, reopen)
+		add("host group %s: %s was restarted, and stays read-only: %s; put the primary's newest data back, or save what only that server has and open the primary with %s",
+			g.Name, primary, hold.Doubt, reopen)
 	case hold.Lasting:
-		add("host group %s: %s was restarted, and stays read-only: %s; bring that server and its agent back, or open the primary with %s", g.Name, primary, hold.Doubt, reopen)
+		add("host group %s: %s was restarted, and stays read-only: %s; bring that server and its agent back, or open the primary with %s",
+			g.Name, primary, hold.Doubt, reopen)
 	default:
 		add("host group %s: %s was restarted, and stays read-only: %s", g.Name, primary, hold.Doubt)
 	}

@@ -135,10 +135,7 @@ func (r *Reporter) viewDetail(state *fsm.State, g *fsm.HostGroup) *api.GroupDeta
 
 func viewSettings(s fsm.Settings) api.GroupSettings {
 	ms := func(nanos int64) int64 { return time.Duration(nanos).Milliseconds() }
-	policy := s.Policy
-	if policy == "" {
-		policy = fsm.PolicyLossless
-	}
+	policy := cmp.Or(s.Policy, fsm.PolicyLossless)
 	return api.GroupSettings{
 		EnableSwitch: s.EnableSwitch, AutoFailover: s.AutoFailover, Policy: policy, NeedVote: s.NeedVote, VoteRatio: s.VoteRatio, Probes: s.Probes,
 		NeedLoadCheck: s.NeedLoadCheck, SafeLoad: float64(s.SafeLoad) / 1000, NeedBinlogCheck: s.NeedBinlogCheck, SafeBinlogDelay: s.SafeBinlogDelay,

@@ -46,7 +46,8 @@ func (r *Reporter) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 	}
 	for _, v := range state.Votes(s.ID) {
 		vote := api.SwitchVote{Proxy: v.Proxy, NoAnswer: v.NoAnswer, ProxyVote: api.ProxyVote{
-			Vote: v.Vote, HostGroup: s.Group, FromIndex: v.FromIndex, ToIndex: v.ToIndex, Failures: v.Failures, Error: v.Error, TargetReachable: v.TargetReachable,
+			Vote: v.Vote, HostGroup: s.Group, FromIndex: v.FromIndex, ToIndex: v.ToIndex, Failures: v.Failures, Error: v.Error,
+			TargetReachable: v.TargetReachable,
 		}}
 		if v.LastSuccess != 0 {
 			at := display.Time(v.LastSuccess)
@@ -57,12 +58,6 @@ func (r *Reporter) viewSwitch(state *fsm.State, s *fsm.Switch) api.Switch {
 	if view.Open {
 		view.Progress = r.Switches.Progress(s.ID)
 	}
-	r.viewAftermath(&view, state, s)
-	return view
-}
-
-// viewAftermath adds a switch's warnings, acknowledgement and hook results.
-func (r *Reporter) viewAftermath(view *api.Switch, state *fsm.State, s *fsm.Switch) {
 	view.Warnings = s.Warnings
 	if s.Acked.By != "" {
 		view.Ack = &api.Ack{By: s.Acked.By, Reason: s.Acked.Reason, Time: display.Time(s.Acked.Time)}
@@ -75,6 +70,7 @@ func (r *Reporter) viewAftermath(view *api.Switch, state *fsm.State, s *fsm.Swit
 			Hook: h.Hook, Event: h.Event, OK: h.OK, Note: h.Note, Keeper: h.Keeper, Time: display.Time(h.Time), TookMS: milliseconds(h.Took), Tries: h.Tries,
 		})
 	}
+	return view
 }
 
 func milliseconds(nanos int64) float64 { return float64(nanos/1000) / 1000 }

@@ -76,7 +76,8 @@ func (h *Delivery) recordResult(ctx context.Context, term uint64, s *fsm.Switch,
 	case err != nil && code != api.TooLarge && code != api.KeyMissing && code != api.StaleGeneration:
 		return false
 	case err != nil:
-		h.env.Log.Warn("what became of a hook is not recorded", "switch", s.ID, "hook", t.result.Hook, "event", t.result.Event, "ok", t.result.OK, "note", t.result.Note, "error", err)
+		h.env.Log.Warn("what became of a hook is not recorded", "switch", s.ID, "hook", t.result.Hook, "event", t.result.Event, "ok", t.result.OK,
+			"note", t.result.Note, "error", err)
 	}
 	h.mu.Lock()
 	t.recorded = true

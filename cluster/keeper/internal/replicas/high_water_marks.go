@@ -133,7 +133,8 @@ func Missing(marks []fsm.Received, has gtid.Set) string {
 			said = append(said, fmt.Sprintf("what %s had received cannot be read (%v)", m.Address, err))
 		}
 		for _, id := range lacks {
-			said = append(said, fmt.Sprintf("%s had received up to %s, and %d-*-%d is the last that is left", m.Address, id, id.Domain, has.Last(id.Domain).Seq))
+			said = append(said, fmt.Sprintf("%s had received up to %s, and %d-*-%d is the last that is left",
+				m.Address, id, id.Domain, has.Last(id.Domain).Seq))
 		}
 	}
 	return strings.Join(said, "; ")

@@ -11,7 +11,7 @@ import (
 
 // mayLeave reports whether a lost replica may start leaving: the primary lives, and another member has caught up.
 func (v recordView) mayLeave(address string) bool {
-	return v.lost[address] && v.holder(address, v.beats[v.primary].PositionBefore) != ""
+	return v.lost[address] && v.memberWith(address, v.beats[v.primary].PositionBefore) != ""
 }
 
 // hasLeft names a member that has everything a lost replica may have acknowledged. The result is empty until the primary's
@@ -22,11 +22,11 @@ func (v recordView) hasLeft(address string, since uint64) string {
 	if !v.lost[address] || !absent || !v.acted(p, since) {
 		return ""
 	}
-	return v.holder(address, upTo)
+	return v.memberWith(address, upTo)
 }
 
-// holder names a member, other than lost, that receives from the primary, acknowledges, and has reached upTo.
-func (v recordView) holder(lost, upTo string) string {
+// memberWith names a member, other than lost, that receives from the primary, acknowledges, and has reached upTo.
+func (v recordView) memberWith(lost, upTo string) string {
 	p := v.beats[v.primary]
 	want := position.Required(upTo)
 	if !p.Fresh() || p.Dead || p.MySQL.Status != 1 || p.ReadOnly {

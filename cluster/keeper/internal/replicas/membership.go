@@ -73,8 +73,9 @@ func (v recordView) replica(address string) (to, why string) {
 			return fsm.ReplicaJoining, "it follows " + v.primary + " again"
 		case v.acted(b, v.group.Recorded[i].Index) && b.SemiSync.Known && !b.SemiSync.Replica: // R20
 			return "", "it confirmed that it acknowledges nothing"
-		case v.hasLeft(address, v.group.Recorded[i].Index) != "":
-			return "", "its agent is lost, it is not connected to " + v.primary + ", and " + v.hasLeft(address, v.group.Recorded[i].Index) + " has all that it can have acknowledged"
+		}
+		if holder := v.hasLeft(address, v.group.Recorded[i].Index); holder != "" {
+			return "", "its agent is lost, it is not connected to " + v.primary + ", and " + holder + " has all that it can have acknowledged"
 		}
 	}
 	return now, ""

@@ -111,7 +111,7 @@ func (r *Record) keepGroup(ctx context.Context, term uint64, name string) {
 		cancel()
 		switch {
 		case err == nil:
-			r.tellChange(g, change)
+			r.logChange(g, change)
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, api.ErrStaleGeneration), errors.Is(err, &api.Error{Code: api.SwitchInProgress}):
@@ -123,20 +123,23 @@ func (r *Record) keepGroup(ctx context.Context, term uint64, name string) {
 	}
 }
 
-func (r *Record) tellChange(g *fsm.HostGroup, change fsm.Command) {
+func (r *Record) logChange(g *fsm.HostGroup, change fsm.Command) {
 	switch c := change.(type) {
 	case *fsm.BeginReign:
 		r.Env.Log.Warn("what replicas had received before does not count any more", "group", c.Group, "why", c.Why)
 	case *fsm.MarkStranger:
 		r.Env.Log.Info("a recorded replica has all that a stranger may have acknowledged", "group", c.Group, "stranger", g.Stranger.Hosts)
 	case *fsm.SetReplica:
-		r.Env.Log.Info("replica", "group", c.Group, "datasource", c.Address, "was", cmp.Or(c.From, "not recorded"), "is", cmp.Or(c.To, "not recorded"), "why", c.Why)
+		r.Env.Log.Info("replica", "group", c.Group, "datasource", c.Address, "was", cmp.Or(c.From, "not recorded"), "is", cmp.Or(c.To, "not recorded"),
+			"why", c.Why)
 	case *fsm.SetDegraded:
 		if c.To == fsm.SemiSyncOff {
-			r.Env.Log.Warn("the group is degraded: commits wait for no acknowledgement, and what is written may be lost with the primary", "group", c.Group, "why", c.Why)
+			r.Env.Log.Warn("the group is degraded: commits wait for no acknowledgement, and what is written may be lost with the primary",
+				"group", c.Group, "why", c.Why)
 			return
 		}
-		r.Env.Log.Info("semi-sync of a degraded group", "group", c.Group, "becomes", c.To, "degraded_for", time.Since(time.Unix(0, g.Degraded.Since)).Round(time.Millisecond), "why", c.Why)
+		r.Env.Log.Info("semi-sync of a degraded group", "group", c.Group, "becomes", c.To,
+			"degraded_for", time.Since(time.Unix(0, g.Degraded.Since)).Round(time.Millisecond), "why", c.Why)
 	}
 }
 
@@ -168,7 +171,7 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup) fsm.Command {
 		if to == from {
 			continue
 		}
-		if to == fsm.ReplicaJoining && elsewhere(state, g, address) {
+		if to == fsm.ReplicaJoining && recordedElsewhere(state, g, address) {
 			continue // another group still records this replica
 		}
 		c := &fsm.SetReplica{Group: g.Name, Address: address, From: from, To: to, Version: g.RecordVersion, Why: why}
@@ -180,7 +183,8 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup) fsm.Command {
 	return nil
 }
 
-func elsewhere(state *fsm.State, g *fsm.HostGroup, address string) bool {
+// recordedElsewhere reports whether another group records a server.
+func recordedElsewhere(state *fsm.State, g *fsm.HostGroup, address string) bool {
 	return slices.ContainsFunc(state.Groups(), func(o *fsm.HostGroup) bool { return o.Name != g.Name && o.Replica(address) != "" })
 }
 

@@ -38,10 +38,12 @@ func (r *Record) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 	case has.Err() != nil:
 		return answer, api.Errorf(api.InvalidSwitch, "the position of %s cannot be read: %v", primary, has.Err())
 	case beat.Restart.Rewound:
-		return answer, api.Errorf(api.InvalidSwitch, "the binary log of %s has transactions that its data files lack: fail over, or restore it with `zeroctl backup restore` and without that log", primary)
+		return answer, api.Errorf(api.InvalidSwitch, "the binary log of %s has transactions that its data files lack: fail over, or restore it with `zeroctl backup restore` and without that log",
+			primary)
 	case p.verdict.lacks != "" && !position.Read(beat.Restart.AtStart).Covers(has):
-		return answer, api.Errorf(api.InvalidSwitch, "%s has logged transactions after %s under GTIDs that its replicas know as others: fail over, or restore it again and keep "+
-			"all clients away, because the first read of a MEMORY table is logged too",
+		return answer, api.Errorf(api.InvalidSwitch,
+			"%s has logged transactions after %s under GTIDs that its replicas know as others: fail over, or restore it again and keep "+
+				"all clients away, because the first read of a MEMORY table is logged too",
 			primary, beat.Restart.AtStart)
 	}
 	answer.GivenUp = cmp.Or(p.verdict.lacks, "whatever only the silent servers have received")
@@ -53,6 +55,7 @@ func (r *Record) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 	if _, err := r.Env.Propose(ctx, c.Raw, waiver); err != nil {
 		return api.GroupReopenAnswer{}, err
 	}
-	r.Env.Log.Warn("a restarted primary was reopened by force", "group", g.Name, "datasource", primary, "given_up", answer.GivenUp, "by", c.Caller.ID, "reason", c.Body.Reason)
+	r.Env.Log.Warn("a restarted primary was reopened by force",
+		"group", g.Name, "datasource", primary, "given_up", answer.GivenUp, "by", c.Caller.ID, "reason", c.Body.Reason)
 	return answer, nil
 }

@@ -80,7 +80,8 @@ func (r *Record) checkRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 		p.admitted = cmp.Or(beat.Started, p.admitted)
 	}
 	if p.verdict.lacks != "" && was.lacks == "" {
-		r.Env.Log.Error("the restarted primary lacks what replicas have received: it stays read-only", "group", g.Name, "datasource", beat.Address, "lacks", p.verdict.lacks)
+		r.Env.Log.Error("the restarted primary lacks what replicas have received: it stays read-only",
+			"group", g.Name, "datasource", beat.Address, "lacks", p.verdict.lacks)
 	}
 	r.restarts.put(p)
 }

@@ -111,7 +111,7 @@ func (r *Record) Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger {
 // strangerCovered clears the mark of a stranger that has stopped, once a recorded replica has all that the primary had then.
 func (v recordView) strangerCovered() *fsm.MarkStranger {
 	g := v.group
-	if g.Stranger.Until == "" || v.holder("", g.Stranger.Until) == "" {
+	if g.Stranger.Until == "" || v.memberWith("", g.Stranger.Until) == "" {
 		return nil
 	}
 	return &fsm.MarkStranger{Group: g.Name, Committed: g.Committed, Index: g.Stranger.Index}

@@ -49,7 +49,7 @@ func preferred(s fsm.Settings, address string) int {
 func (v Survey) provisional(g *fsm.HostGroup, joining bool) (int, error) {
 	list := v.contenders(g, joining)
 	if len(list) == 0 {
-		return 0, api.Errorf(api.NoCandidate, "no replica can become the primary: %s", v.nobody(g))
+		return 0, api.Errorf(api.NoCandidate, "no replica can become the primary: %s", v.whyNoMember(g))
 	}
 	found, err := choose(list, v.Replicas.Marks(g), fsm.PolicyAvailable)
 	if err != nil {

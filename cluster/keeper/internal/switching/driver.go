@@ -229,7 +229,7 @@ func (d *driver) requested(ctx context.Context, s *fsm.Switch) outcome {
 	if err := cmp.Or(d.aborted(), veto); err != nil {
 		return undo(fsm.StateRolledBack, err)
 	}
-	d.agreeAhead(ctx)
+	d.raiseFeatureLevel(ctx)
 	return next(fsm.StatePreflight, "")
 }
 
@@ -257,3 +257,5 @@ func (d *driver) over(ctx context.Context, s *fsm.Switch) {
 		d.Env.Log.Warn("a proxy was not told to write again; its heartbeat tells it", "switch", s.ID, "error", err)
 	}
 }
+
+func failover(s *fsm.Switch) bool { return s.Kind == fsm.KindFailover }

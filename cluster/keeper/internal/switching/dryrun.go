@@ -40,7 +40,7 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 	now := sw.Env.Now().UnixNano()
 	answer.Automatic = sw.Survey.wouldRefuse(state, g, now)
 	answer.VoteRule, answer.VoteAuto = "skipped: operator", sw.Survey.votesNeeded(state, g)
-	if err := sw.Survey.choosing(state, request); err != nil {
+	if err := sw.Survey.fillCandidate(state, request); err != nil {
 		return refuse(err)
 	}
 	answer.ToIndex, answer.To = request.To, addressAt(g, request.To)
@@ -74,10 +74,10 @@ func addressAt(g *fsm.HostGroup, index int) string {
 // wouldRefuse returns why an automatic failover would be refused now.
 func (v Survey) wouldRefuse(state *fsm.State, g *fsm.HostGroup, now int64) string {
 	if len(g.Datasources) < 2 {
-		return v.nobody(g)
+		return v.whyNoMember(g)
 	}
 	var why []string
-	to := (g.Writable + 1) % len(g.Datasources) // any target will do; obstacles judges the real one
+	to := (g.Writable + 1) % len(g.Datasources) // any target will do; Obstacles judges the real one
 	if _, refusal := state.Preview(&fsm.RequestSwitch{Group: g.Name, From: g.Writable, To: to, Any: true, Kind: fsm.KindFailover, RequestedBy: "detector"}, now); refusal != nil {
 		why = append(why, refusal.Msg)
 	}

@@ -51,25 +51,32 @@ func (e evidence) verdict() (bool, string) {
 	case e.dead > 0:
 		return false, fmt.Sprintf("its agent says that mysqld is dead, in %d of %d heartbeats so far", e.dead, e.probes)
 	case e.silent <= e.lease && e.hangs():
-		return true, fmt.Sprintf("its agent says that mysqld runs, and has answered nothing for %v; the probes of %d of %d proxies fail as long, and no replica hears it", e.hung.Round(time.Millisecond), e.stuck, e.proxies)
+		return true, fmt.Sprintf("its agent says that mysqld runs, and has answered nothing for %v; the probes of %d of %d proxies fail as long, and no replica hears it",
+			e.hung.Round(time.Millisecond), e.stuck, e.proxies)
 	case e.silent <= e.lease && e.hung > 0:
-		return false, fmt.Sprintf("its agent says that mysqld runs, and has answered nothing for %v (hung_after is %v); %d of %d proxies have not reached it for that long, it is heard by %s", e.hung.Round(time.Millisecond), e.patient, e.stuck, e.proxies, cmp.Or(strings.Join(e.hearing, ", "), "no replica"))
+		return false, fmt.Sprintf("its agent says that mysqld runs, and has answered nothing for %v (hung_after is %v); %d of %d proxies have not reached it for that long, it is heard by %s",
+			e.hung.Round(time.Millisecond), e.patient, e.stuck, e.proxies, cmp.Or(strings.Join(e.hearing, ", "), "no replica"))
 	case e.silent <= e.lease && e.stalls():
-		return true, fmt.Sprintf("its agent says that no commit has ended for %v, and that none waits for an acknowledgement or a lock; no replica has received anything for as long", e.stalled.Round(time.Millisecond))
+		return true, fmt.Sprintf("its agent says that no commit has ended for %v, and that none waits for an acknowledgement or a lock; no replica has received anything for as long",
+			e.stalled.Round(time.Millisecond))
 	case e.silent <= e.lease && e.stalled > 0:
-		return false, fmt.Sprintf("its agent says that no commit has ended for %v (hung_after is %v); a replica received something %v ago", e.stalled.Round(time.Millisecond), e.patient, e.quiet.Round(time.Millisecond))
+		return false, fmt.Sprintf("its agent says that no commit has ended for %v (hung_after is %v); a replica received something %v ago",
+			e.stalled.Round(time.Millisecond), e.patient, e.quiet.Round(time.Millisecond))
 	case e.silent <= e.lease:
 		return false, fmt.Sprintf("its agent was heard %v ago and does not say that mysqld is dead", e.silent.Round(time.Millisecond))
 	case e.abandoned():
-		return true, fmt.Sprintf("its agent is silent for %v, and %d of %d proxies find it read-only: only that agent could make it writable", e.silent.Round(time.Millisecond), e.closed, e.proxies)
+		return true, fmt.Sprintf("its agent is silent for %v, and %d of %d proxies find it read-only: only that agent could make it writable",
+			e.silent.Round(time.Millisecond), e.closed, e.proxies)
 	case len(e.hearing) > 0:
 		return false, fmt.Sprintf("its agent is silent for %v, but it is heard by %s", e.silent.Round(time.Millisecond), strings.Join(e.hearing, ", "))
 	case e.unused:
 		return true, fmt.Sprintf("it was to be promoted, its agent is silent for %v, and no replica hears it", e.silent.Round(time.Millisecond))
 	case e.failing*2 <= e.proxies && !e.tieBroken() || e.proxies == 0:
-		return false, fmt.Sprintf("its agent is silent for %v, but the probes of only %d of %d proxies fail", e.silent.Round(time.Millisecond), e.failing, e.proxies)
+		return false, fmt.Sprintf("its agent is silent for %v, but the probes of only %d of %d proxies fail",
+			e.silent.Round(time.Millisecond), e.failing, e.proxies)
 	}
-	return true, fmt.Sprintf("its agent is silent for %v, the probes of %d of %d proxies fail, and no replica hears it", e.silent.Round(time.Millisecond), e.failing, e.proxies)
+	return true, fmt.Sprintf("its agent is silent for %v, the probes of %d of %d proxies fail, and no replica hears it",
+		e.silent.Round(time.Millisecond), e.failing, e.proxies)
 }
 
 // tieBroken reports whether Zabbix and a replica side with the half of the proxies that lost the primary.

@@ -38,14 +38,15 @@ func (v Survey) Obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 		}
 	}
 	if beat := v.Presence.Agent(s.ToAddress); beat.Heard && g.Settings.NeedLoadCheck && beat.SystemInfo.LoadAvg.Avg1Min*1000 > float64(g.Settings.SafeLoad) {
-		list = append(list, fmt.Sprintf("the load of %s is %.2f, safe_load is %.2f", s.ToAddress, beat.SystemInfo.LoadAvg.Avg1Min, float64(g.Settings.SafeLoad)/1000))
+		list = append(list, fmt.Sprintf("the load of %s is %.2f, safe_load is %.2f",
+			s.ToAddress, beat.SystemInfo.LoadAvg.Avg1Min, float64(g.Settings.SafeLoad)/1000))
 	}
 	for _, address := range v.recorded(s) {
 		if beat := v.Presence.Agent(address); beat.Forgot && s.Policy != fsm.PolicyAvailable { // R27
 			list = append(list, contender{address: address}.forgetful())
 		}
 	}
-	if why := v.unvoted(state, s); why != "" {
+	if why := v.whyTooFewVotes(state, s); why != "" {
 		list = append(list, why)
 	}
 	return list
@@ -70,8 +71,8 @@ func (v Survey) unasked(g *fsm.HostGroup) []string {
 	return []string{fmt.Sprintf("the agent of the recorded replica %s is silent, and writes that only this replica received would be lost: bring it back, or `zeroctl group drop-replica %s %s` if it is permanently lost", who, g.Name, silent[0])}
 }
 
-// unvoted says why the proxies could not vote for a failover; empty when they could.
-func (v Survey) unvoted(state *fsm.State, s *fsm.Switch) string {
+// whyTooFewVotes says why the proxies could not vote for a failover; empty when they could.
+func (v Survey) whyTooFewVotes(state *fsm.State, s *fsm.Switch) string {
 	if !s.Settings.NeedVote {
 		return ""
 	}

@@ -11,12 +11,11 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// promiseWait is the extra time for a candidate's failsafe promise to expire (R13). It ignores the group's settings: an
-// agent without keepers uses older settings, and a wiped agent waits too.
-func (d *driver) promiseWait(*fsm.Switch) time.Duration { return d.Times.Promise }
+// A switch allows extra time for a candidate's failsafe promise to expire (R13). It ignores the group's settings: an agent without
+// keepers uses older settings, and a wiped agent waits too.
 
-// patient sets a short timeout for one of several candidates. more extends the timeout when the candidate reports a promise.
-func (d *driver) patient(ctx context.Context, s *fsm.Switch) (_ context.Context, more, stop func()) {
+// prepareTimeout sets a short timeout for one of several candidates. more extends the timeout when the candidate reports a promise.
+func (d *driver) prepareTimeout(ctx context.Context, s *fsm.Switch) (_ context.Context, more, stop func()) {
 	if !s.Any {
 		return ctx, func() {}, func() {}
 	}

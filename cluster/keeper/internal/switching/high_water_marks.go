@@ -26,8 +26,8 @@ func (d *driver) everReceived(s *fsm.Switch, list []contender) []fsm.Received {
 	return marks
 }
 
-// agreeAhead raises the feature level for received marks while no client waits. Otherwise the first commit would have to raise it.
-func (d *driver) agreeAhead(ctx context.Context) {
+// raiseFeatureLevel raises the feature level for received marks while no client waits. Otherwise the first commit would have to raise it.
+func (d *driver) raiseFeatureLevel(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, d.Times.CallTimeout)
 	defer cancel()
 	level, _ := fsm.Needs(fsm.Header{}, &fsm.BeginReign{})

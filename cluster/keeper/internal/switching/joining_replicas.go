@@ -36,14 +36,11 @@ func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
 	}
 	if !d.survey.takesJoining(s) {
 		if g := d.Env.Store.State().Group(s.Group); g != nil && failover(s) {
-			check.Detail += d.survey.wayOut(g)
+			check.Detail += d.survey.adviceWithoutMembers(g)
 		}
 		return check
 	}
-	silent := slices.DeleteFunc(d.survey.recorded(s), func(address string) bool {
-		connected := d.Connections.HasAgent(address)
-		return connected
-	})
+	silent := slices.DeleteFunc(d.survey.recorded(s), d.Connections.HasAgent)
 	switch {
 	case len(silent) > 0:
 		check.Detail = stillPromises(s.Group, silent)
@@ -57,12 +54,13 @@ func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
 
 // stillPromises explains why silent agents prevent the promotion of a joining replica.
 func stillPromises(group string, silent []string) string {
-	return fmt.Sprintf("no replica is a member of the record, and the agent of %s is silent: by its promise the old primary may still be writable. Bring it back, or `zeroctl group drop-replica %s %s` if it is permanently gone", strings.Join(silent, ", "), group, silent[0])
+	return fmt.Sprintf("no replica is a member of the record, and the agent of %s is silent: by its promise the old primary may still be writable. Bring it back, or `zeroctl group drop-replica %s %s` if it is permanently gone",
+		strings.Join(silent, ", "), group, silent[0])
 }
 
-// wayOut returns advice, after a semicolon, when no replica is a member and the primary's agent is silent. A thaw without
+// adviceWithoutMembers returns advice, after a semicolon, when no replica is a member and the primary's agent is silent. A thaw without
 // the primary leads there. Otherwise the result is empty.
-func (v Survey) wayOut(g *fsm.HostGroup) string {
+func (v Survey) adviceWithoutMembers(g *fsm.HostGroup) string {
 	joining := slices.ContainsFunc(g.Recorded, func(r fsm.Recorded) bool { return r.State == fsm.ReplicaJoining })
 	if beat := v.Presence.Agent(g.Datasources[g.Writable]); !joining || !beat.Silent || !g.TakesJoining(true, fsm.PolicyAvailable) {
 		return ""
@@ -70,23 +68,23 @@ func (v Survey) wayOut(g *fsm.HostGroup) string {
 	return "; that agent is silent. If its server is lost, this promotes the replica that has most: " + display.FailoverCommand(g.Name)
 }
 
-// unstored describes what promoting a joining replica may lose. It is empty for a member.
-func (d *driver) unstored(s *fsm.Switch, address string) string {
+// lostByJoining describes what promoting a joining replica may lose. It is empty for a member.
+func (d *driver) lostByJoining(s *fsm.Switch, address string) string {
 	if d.survey.membership(s.Group, address) == fsm.ReplicaMember {
 		return ""
 	}
 	return fmt.Sprintf("%s was silent since the host group was thawed: what only that server has, or one that these keepers do not know", s.FromAddress)
 }
 
-// nobody explains why a group has no member replica, and what an operator can do.
-func (v Survey) nobody(g *fsm.HostGroup) string {
+// whyNoMember explains why a group has no member replica, and what an operator can do.
+func (v Survey) whyNoMember(g *fsm.HostGroup) string {
 	var why []string
 	for i, address := range g.Datasources {
 		if i != g.Writable {
 			why = append(why, address+": "+replicas.NotMember(g.Replica(address)))
 		}
 	}
-	return cmp.Or(strings.Join(why, "; "), "the host group has no other datasource") + v.wayOut(g)
+	return cmp.Or(strings.Join(why, "; "), "the host group has no other datasource") + v.adviceWithoutMembers(g)
 }
 
 // allPrepared fails unless every recorded replica is prepared (R13).

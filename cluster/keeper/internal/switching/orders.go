@@ -40,15 +40,15 @@ func stale(err error) bool { return errors.Is(err, api.ErrStaleGeneration) }
 // meta is the metadata of the orders of a step.
 func (d *driver) meta() wire.Meta { return stamped(d.stamp, d.id) }
 
-// agent gives an order to the agent of a datasource.
-func (d *driver) agent(ctx context.Context, address, name string, meta wire.Meta, body any) (api.AgentState, error) {
+// orderAgent gives an order to the agent of a datasource.
+func (d *driver) orderAgent(ctx context.Context, address, name string, meta wire.Meta, body any) (api.AgentState, error) {
 	var state api.AgentState
 	err := d.Connections.OrderAgent(ctx, address, name, meta, body, &state)
 	return state, err
 }
 
-// tell gives an order to a proxy.
-func (d *driver) tell(ctx context.Context, p *fsm.Proxy, name string, meta wire.Meta, body any) error {
+// orderProxy gives an order to a proxy.
+func (d *driver) orderProxy(ctx context.Context, p *fsm.Proxy, name string, meta wire.Meta, body any) error {
 	return d.Connections.OrderProxy(ctx, p, name, meta, body, nil)
 }
 
@@ -98,4 +98,15 @@ func source(s *fsm.Switch) api.Datasource {
 // candidate is source for the new primary.
 func candidate(s *fsm.Switch) api.Datasource {
 	return api.Datasource{Address: s.ToAddress, ServerID: s.ToServer}
+}
+
+// member returns a datasource with its identity. Old primary and candidate keep their identities from the time of the request.
+func (d *driver) member(s *fsm.Switch, address string) api.Datasource {
+	switch address {
+	case s.ToAddress:
+		return candidate(s)
+	case s.FromAddress:
+		return source(s)
+	}
+	return fleet.Datasource(d.Env.Store.State(), address)
 }

@@ -73,7 +73,7 @@ func (d *driver) beginReaching(ctx context.Context, s *fsm.Switch, position fsm.
 	d.work.Go(func() {
 		defer cancel()
 		defer close(r.done)
-		r.state, r.err = d.agent(ctx, s.ToAddress, api.WaitPosition, meta, waitPosition(s, position, wait))
+		r.state, r.err = d.orderAgent(ctx, s.ToAddress, api.WaitPosition, meta, waitPosition(s, position, wait))
 	})
 }
 

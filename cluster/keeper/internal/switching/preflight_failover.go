@@ -9,7 +9,6 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/gtid"
-	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -23,12 +22,11 @@ const (
 
 // examineFailover is a failover's preflight. It does not need the old primary.
 func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check {
-	d.settleIn(ctx, s)
 	state := d.Env.Store.State()
 	checks := []fsm.Check{
 		d.checkGone(state, s),
 		checkFenceable(state, s),
-		d.checkReachable(state, s),
+		d.checkAbsentProxies(state, s),
 		identityCheck("candidate identity", candidate(s), state),
 		d.checkMember(s),
 		checkDistinct(state, s),
@@ -46,30 +44,6 @@ func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check
 	return append(checks, d.checkSupported(s)...)
 }
 
-// settleIn waits for connections to a new leader. An established leader does not wait: an absent process may have died with the primary.
-func (d *driver) settleIn(ctx context.Context, s *fsm.Switch) {
-	ctx, cancel := context.WithTimeout(ctx, d.Waits.Grace)
-	defer cancel()
-	for ctx.Err() == nil && d.Presence.Age() < d.Times.Lease && !d.connected(s) {
-		wait.Sleep(ctx, orderPauseMin)
-	}
-}
-
-// connected reports whether all recorded replicas' agents and all running proxies are connected.
-func (d *driver) connected(s *fsm.Switch) bool {
-	for _, p := range d.Env.Store.State().Proxies(s.Cluster) {
-		if p.Status == fsm.StatusUp && !d.Connections.HasProxy(p) {
-			return false
-		}
-	}
-	for _, address := range d.survey.recorded(s) {
-		if !d.Connections.HasAgent(address) {
-			return false
-		}
-	}
-	return true
-}
-
 // checkGone keeps an overloaded primary from being taken for dead. An operator's request always passes.
 func (d *driver) checkGone(state *fsm.State, s *fsm.Switch) fsm.Check {
 	g := state.Group(s.Group)
@@ -77,7 +51,7 @@ func (d *driver) checkGone(state *fsm.State, s *fsm.Switch) fsm.Check {
 		return fsm.Check{Rule: ruleGone, Input: "the host group is gone"}
 	}
 	e := d.survey.evidenceOf(state, g)
-	e.unused = d.unused(s)
+	e.unused = d.neverOpened(s)
 	ok, why := e.gone()
 	check := fsm.Check{Rule: ruleGone, OK: ok, Input: why}
 	if s.ByOperator {
@@ -97,8 +71,8 @@ func checkFenceable(state *fsm.State, s *fsm.Switch) fsm.Check {
 	return check
 }
 
-// checkReachable lists the unreachable proxies. The failover waits for their leases to expire.
-func (d *driver) checkReachable(state *fsm.State, s *fsm.Switch) fsm.Check {
+// checkAbsentProxies lists the unreachable proxies. The failover waits for their leases to expire.
+func (d *driver) checkAbsentProxies(state *fsm.State, s *fsm.Switch) fsm.Check {
 	count := 0
 	var missing []string
 	for _, p := range d.Roster.Active(state, s.Cluster) {

@@ -28,7 +28,8 @@ func checkDistinct(state *fsm.State, s *fsm.Switch) fsm.Check {
 		seen[a.ServerID] = address
 	}
 	return fsm.Check{
-		Rule: ruleDistinct, OK: len(twice) == 0, Input: fmt.Sprintf("%d datasources, %d identities", len(s.Members), len(seen)), Detail: strings.Join(twice, "; "),
+		Rule: ruleDistinct, OK: len(twice) == 0, Input: fmt.Sprintf("%d datasources, %d identities", len(s.Members), len(seen)),
+		Detail: strings.Join(twice, "; "),
 	}
 }
 

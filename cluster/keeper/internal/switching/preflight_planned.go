@@ -10,30 +10,26 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// gather briefly waits for both agents and all running proxies, which reconnect one by one after an election.
-func (d *driver) gather(ctx context.Context, s *fsm.Switch) {
-	ctx, cancel := context.WithTimeout(ctx, d.Waits.Grace)
-	defer cancel()
-	for !d.gathered(s) && ctx.Err() == nil {
-		wait.Sleep(ctx, orderPauseMin)
+// examinePlanned is a planned switch's preflight.
+func (d *driver) examinePlanned(ctx context.Context, s *fsm.Switch) []fsm.Check {
+	state := d.Env.Store.State()
+	checks := []fsm.Check{
+		d.checkProxies(s),
+		d.checkInFlight(s),
+		checkDistinct(state, s),
+		identityCheck("primary identity", source(s), state),
+		identityCheck("candidate identity", candidate(s), state),
+		d.checkMember(s),
+		d.checkCandidateReached(ctx, s),
+		d.checkFollowed(s),
 	}
-}
-
-func (d *driver) gathered(s *fsm.Switch) bool {
-	for _, address := range []string{s.FromAddress, s.ToAddress} {
-		if !d.Connections.HasAgent(address) {
-			return false
-		}
+	servers, err := d.examineServers(ctx, s, source(s))
+	if checks = append(checks, servers...); err != nil {
+		return append(checks, fsm.Check{Rule: "both agents answer", Input: err.Error(), Detail: "agents must be up and reach their servers"})
 	}
-	for _, p := range d.Env.Store.State().Proxies(s.Cluster) {
-		if p.Status == fsm.StatusUp && !d.Connections.HasProxy(p) {
-			return false
-		}
-	}
-	return true
+	return append(checks, d.checkLoad(ctx, s), d.checkBinlog(ctx, s))
 }
 
 // checkProxies requires every proxy to be up and connected, so that each gets StopWriting.

@@ -52,9 +52,9 @@ func (v Survey) CutOff(state *fsm.State, g *fsm.HostGroup) bool {
 	})
 }
 
-// checkReached fails if a proxy reaches the primary but not the candidate. If both refuse the probes, only the probe
-// account is wrong; clients use other accounts. checkReached asks each suspect proxy again.
-func (d *driver) checkReached(ctx context.Context, s *fsm.Switch) fsm.Check {
+// checkCandidateReached fails if a proxy reaches the primary but not the candidate. If both refuse the probes, only the probe
+// account is wrong; clients use other accounts. checkCandidateReached asks each suspect proxy again.
+func (d *driver) checkCandidateReached(ctx context.Context, s *fsm.Switch) fsm.Check {
 	state := d.Env.Store.State()
 	check := fsm.Check{Rule: ruleReached, OK: true, Input: "all do"}
 	g := state.Group(s.Group)

@@ -73,7 +73,7 @@ func (sw *Switches) refuted(request *fsm.RequestSwitch) error {
 		return nil
 	}
 	asked := *request
-	if err := sw.Survey.choosing(state, &asked); err != nil {
+	if err := sw.Survey.fillCandidate(state, &asked); err != nil {
 		return nil
 	}
 	if _, refusal := state.Preview(&asked, sw.Env.Now().UnixNano()); refusal != nil {
@@ -100,7 +100,7 @@ func (sw *Switches) openSwitch(ctx context.Context, req *wire.Request, request *
 	if request.Reason == "" {
 		return "", api.Errorf(api.BadRequest, "a switch needs a reason: it is what the others will read")
 	}
-	if err := sw.Survey.choosing(sw.Env.Store.State(), request); err != nil {
+	if err := sw.Survey.fillCandidate(sw.Env.Store.State(), request); err != nil {
 		sw.memory.refusals.note(sw.Env.Store.State(), sw.Env.Now(), request, err)
 		return "", err
 	}
@@ -110,7 +110,8 @@ func (sw *Switches) openSwitch(ctx context.Context, req *wire.Request, request *
 		return "", err
 	}
 	id := string(result.Data)
-	sw.Env.Log.Info("switch requested", "switch", id, "group", request.Group, "from", request.From, "to", request.To, "by", request.RequestedBy, "reason", request.Reason)
+	sw.Env.Log.Info("switch requested", "switch", id, "group", request.Group, "from", request.From, "to", request.To, "by", request.RequestedBy,
+		"reason", request.Reason)
 	return id, nil
 }
 
@@ -178,8 +179,8 @@ func operatorRequest(state *fsm.State, who string, body api.SwitchStartRequest) 
 	}
 }
 
-// choosing fills in the provisional candidate of a failover that names none.
-func (v Survey) choosing(state *fsm.State, request *fsm.RequestSwitch) error {
+// fillCandidate fills in the provisional candidate of a failover that names none.
+func (v Survey) fillCandidate(state *fsm.State, request *fsm.RequestSwitch) error {
 	if request.To != api.AnyIndex || request.Kind != fsm.KindFailover {
 		return nil
 	}

@@ -1,8 +1,8 @@
 package switching
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,20 +16,19 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // catchingUp waits until the candidate has every write that counts. The following transition is the commit point.
 func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
-	if s.Position.GTIDPos != "" && d.hasAll(s) {
+	if s.Position.GTIDPos != "" && d.primaryHasAll(s) {
 		return d.reachPosition(ctx, s)
 	}
 	return d.gatherReceived(ctx, s)
 }
 
-// hasAll reports whether the fenced primary has everything that its replicas ever received. A crash may cut off its log; a
+// primaryHasAll reports whether the fenced primary has everything that its replicas ever received. A crash may cut off its log; a
 // failover then uses the replicas' positions.
-func (d *driver) hasAll(s *fsm.Switch) bool {
+func (d *driver) primaryHasAll(s *fsm.Switch) bool {
 	g := d.Env.Store.State().Group(s.Group)
 	has := position.Required(s.Position.GTIDPos)
 	return !failover(s) || g == nil || d.Replicas.Shortfall(g) == "" && replicas.Missing(d.Replicas.Marks(g), has) == ""
@@ -45,7 +44,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	reached, err := d.reachedEarly()
 	if err != nil {
 		err = d.retry(ctx, wait, fleet.Refused, func(ctx context.Context) (err error) {
-			reached, err = d.agent(ctx, s.ToAddress, api.WaitPosition, d.meta(), body)
+			reached, err = d.orderAgent(ctx, s.ToAddress, api.WaitPosition, d.meta(), body)
 			return err
 		})
 	}
@@ -67,7 +66,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 	}
 	out := next(fsm.StatePromoting, note)
 	if failover(s) {
-		out.MayBeLost = d.filtered(s.ToAddress)
+		out.MayBeLost = d.lostByFilters(s.ToAddress)
 	}
 	out.Received = replicas.Storable(d.Env, fsm.Received{Address: s.ToAddress, Position: s.Position.GTIDPos})
 	return out
@@ -92,10 +91,7 @@ func incarnationOf(s *fsm.Switch, address string) string {
 // compared. The new primary must apply everything that any of them received. A lossless failover fails if a replica does
 // not answer.
 func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
-	policy := s.Policy
-	if policy == "" { // of a planned switch
-		policy = fsm.PolicyLossless
-	}
+	policy := cmp.Or(s.Policy, fsm.PolicyLossless) // a planned switch has none
 	rows, list := d.stopReceiving(ctx, s, policy, time.Duration(s.Settings.BinlogWait))
 	marks := d.everReceived(s, list)
 	back := func(err error) outcome {
@@ -115,9 +111,9 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 		if policy != fsm.PolicyAvailable {
 			return back(api.Errorf(api.MayLoseWrites, "an acknowledged write might be missing: %s; %s", text, strangerRemedy))
 		}
-		found.lost = strings.Join(append(nonEmpty(found.lost), text), "; ")
+		found.lost = sentences(found.lost, text)
 	}
-	drained, err := d.drain(ctx, s, chosen, marks)
+	drained, err := d.applyRelayLog(ctx, s, chosen, marks)
 	if err != nil {
 		return back(err)
 	}
@@ -125,10 +121,9 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 		return back(d.aborted())
 	}
 	if text := replicas.Degradation(d.Env.Store.State().Group(s.Group)); text != "" { // the preflight checked that the policy allows this
-		found.lost = strings.Join(append(nonEmpty(found.lost), "the group was "+text), "; ")
+		found.lost = sentences(found.lost, "the group was "+text)
 	}
-	found.lost = strings.Join(append(nonEmpty(found.lost), nonEmpty(d.unstored(s, found.address))...), "; ")
-	found.lost = strings.Join(append(nonEmpty(found.lost), nonEmpty(d.filtered(found.address))...), "; ")
+	found.lost = sentences(found.lost, d.lostByJoining(s, found.address), d.lostByFilters(found.address))
 	note := fmt.Sprintf("%s has applied all that it received, %s", found.address, chosen.received)
 	if found.lost == "" {
 		note += ", and no replica ever had more"
@@ -150,8 +145,8 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 	return out
 }
 
-// filtered describes what a replica's filters have dropped although its GTIDs are complete, or returns "".
-func (d *driver) filtered(address string) string {
+// lostByFilters describes what a replica's filters have dropped although its GTIDs are complete, or returns "".
+func (d *driver) lostByFilters(address string) string {
 	beat := d.Presence.Agent(address)
 	if beat.Clients == nil || len(beat.Clients.Filters) == 0 {
 		return ""
@@ -159,11 +154,9 @@ func (d *driver) filtered(address string) string {
 	return fmt.Sprintf("whatever the filters of %s have dropped (%s)", address, strings.Join(slices.Sorted(maps.Keys(beat.Clients.Filters)), ", "))
 }
 
-func nonEmpty(text string) []string {
-	if text == "" {
-		return nil
-	}
-	return []string{text}
+// sentences joins the texts that are not empty.
+func sentences(texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "; ")
 }
 
 // stopReceiving stops every recorded replica's receiver and returns the positions. Under PolicyAvailable the timeout is short.
@@ -190,7 +183,7 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 		return fleet.Refused(err) || policy == fsm.PolicyAvailable && d.away(err)
 	}
 	err := d.retry(ctx, 0, final, func(ctx context.Context) (err error) {
-		if state, err = d.agent(ctx, address, api.StopReceivingDatasource, d.meta(), body); err == nil && state.Receiving {
+		if state, err = d.orderAgent(ctx, address, api.StopReceivingDatasource, d.meta(), body); err == nil && state.Receiving {
 			err = api.Errorf(api.NotReady, "it still receives")
 		}
 		return err
@@ -231,11 +224,6 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	return row, c
 }
 
-// away reports whether the receiver is still not connected one lease into the term.
-func (d *driver) away(err error) bool {
-	return errors.Is(err, wire.ErrNotConnected) && d.Presence.Age() > d.Times.Lease
-}
-
 func receivedOf(s api.AgentState) string {
 	if s.Received == "" && s.Binlog != nil {
 		return s.Binlog.GTIDIOPos
@@ -248,25 +236,4 @@ func appliedOf(s api.AgentState) string {
 		return s.Binlog.GTIDSlavePos
 	}
 	return s.Applied
-}
-
-// resume lets the replicas receive from the old primary again, after a failover
-// that was rolled back.
-func (d *driver) resume(ctx context.Context, s *fsm.Switch, wait time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	meta := d.meta()
-	var all sync.WaitGroup
-	for _, address := range d.survey.recorded(s) {
-		all.Go(func() {
-			err := d.retry(ctx, d.Waits.Role, fleet.Refused, func(ctx context.Context) error {
-				_, err := d.agent(ctx, address, api.ResumeDatasource, meta, api.ResumeDatasourceRequest{HostGroup: s.Group, Primary: source(s)})
-				return err
-			})
-			if err != nil {
-				d.Env.Log.Warn("a replica was not told to receive again; its heartbeat tells it whom to follow", "switch", s.ID, "datasource", address, "error", err)
-			}
-		})
-	}
-	all.Wait()
 }

@@ -76,7 +76,7 @@ func (d *driver) fencing(ctx context.Context, s *fsm.Switch) outcome {
 
 func (d *driver) fenceOnce(ctx context.Context, s *fsm.Switch, meta wire.Meta, bound time.Duration, into *api.AgentState) (err error) {
 	body := api.FenceDatasourceRequest{HostGroup: s.Group, Primary: source(s), BoundMS: bound.Milliseconds(), Kill: failover(s)}
-	*into, err = d.agent(ctx, s.FromAddress, api.FenceDatasource, meta, body)
+	*into, err = d.orderAgent(ctx, s.FromAddress, api.FenceDatasource, meta, body)
 	return err
 }
 

@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,58 +14,39 @@ import (
 func (d *driver) preflight(ctx context.Context, s *fsm.Switch) outcome {
 	ctx, cancel := context.WithTimeout(ctx, 2*d.Times.CallTimeout)
 	defer cancel()
+	d.awaitConnections(ctx, s)
 	if failover(s) {
-		return d.preflighted(d.examineFailover(ctx, s))
+		return d.verdict(d.examineFailover(ctx, s))
 	}
-	d.gather(ctx, s)
-	checks := []fsm.Check{d.checkProxies(s), d.checkInFlight(s), checkDistinct(d.Env.Store.State(), s)}
-	from, to := source(s), candidate(s)
-	checks = append(checks, identityCheck("primary identity", from, d.Env.Store.State()), identityCheck("candidate identity", to, d.Env.Store.State()), d.checkMember(s),
-		d.checkReached(ctx, s), d.checkFollowed(s))
-	servers, err := d.examineServers(ctx, s, from)
-	if checks = append(checks, servers...); err != nil {
-		checks = append(checks, fsm.Check{Rule: "both agents answer", Input: err.Error(), Detail: "agents must be up and reach their servers"})
-	} else {
-		checks = append(checks, d.checkLoad(ctx, s), d.checkBinlog(ctx, s))
-	}
-	return d.preflighted(checks)
+	return d.verdict(d.examinePlanned(ctx, s))
 }
 
-// preflighted turns checks into the preflight's outcome.
-func (d *driver) preflighted(checks []fsm.Check) outcome {
-	out := next(fsm.StateVoting, "")
+// refusalCodes gives some rules an error code of their own. The others fail with PreflightFailed.
+var refusalCodes = map[string]api.Code{
+	ruleProxies:   api.ClusterStatus,
+	ruleLoad:      api.LoadHigh,
+	ruleLoadFetch: api.LoadFetchFailed,
+	ruleBinlog:    api.BinlogInconsistent,
+	ruleGone:      api.PrimaryAlive,
+	ruleReplicas:  api.MayLoseWrites,
+	ruleReceived:  api.MayLoseWrites,
+	ruleDegraded:  api.MayLoseWrites,
+	ruleStranger:  api.MayLoseWrites,
+	ruleMember:    api.NotRecorded,
+}
+
+// verdict turns checks into the preflight's outcome.
+func (d *driver) verdict(checks []fsm.Check) outcome {
+	out := next(fsm.StateVoting, fmt.Sprintf("%d rules passed", len(checks)))
+	failed := slices.DeleteFunc(slices.Clone(checks), func(c fsm.Check) bool { return c.OK })
 	if err := d.aborted(); err != nil {
 		out = undo(fsm.StateRolledBack, err)
-	} else if i := slices.IndexFunc(checks, func(c fsm.Check) bool { return !c.OK }); i >= 0 {
-		failed := 0
-		for _, c := range checks {
-			if !c.OK {
-				failed++
-			}
-		}
-		code := api.PreflightFailed
-		switch checks[i].Rule {
-		case ruleProxies:
-			code = api.ClusterStatus
-		case ruleLoad:
-			code = api.LoadHigh
-		case ruleLoadFetch:
-			code = api.LoadFetchFailed
-		case ruleBinlog:
-			code = api.BinlogInconsistent
-		case ruleGone:
-			code = api.PrimaryAlive
-		case ruleReplicas, ruleReceived, ruleDegraded, ruleStranger:
-			code = api.MayLoseWrites
-		case ruleMember:
-			code = api.NotRecorded
-		}
-		out = undo(fsm.StateRolledBack, api.Errorf(code, "%d of %d preflight rules failed, first %q: %s", failed, len(checks), checks[i].Rule, detailOf(checks[i])))
+	} else if len(failed) > 0 {
+		first := failed[0]
+		out = undo(fsm.StateRolledBack, api.Errorf(cmp.Or(refusalCodes[first.Rule], api.PreflightFailed),
+			"%d of %d preflight rules failed, first %q: %s", len(failed), len(checks), first.Rule, detailOf(first)))
 	}
 	out.Checks = checks
-	if out.Note == "" {
-		out.Note = fmt.Sprintf("%d rules passed", len(checks))
-	}
 	return out
 }
 

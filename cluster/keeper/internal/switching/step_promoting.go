@@ -32,7 +32,7 @@ func (d *driver) promoting(ctx context.Context, s *fsm.Switch) outcome {
 	}
 	var told time.Time
 	err := d.retry(ctx, d.Waits.Role, func(error) bool { return false }, func(ctx context.Context) error {
-		promoted, err := d.agent(ctx, s.ToAddress, api.PromoteDatasource, d.meta(), body)
+		promoted, err := d.orderAgent(ctx, s.ToAddress, api.PromoteDatasource, d.meta(), body)
 		if err == nil && promoted.ReadOnly {
 			err = api.Errorf(api.NotReady, "%s is still read-only", s.ToAddress)
 		}
@@ -67,7 +67,7 @@ func (d *driver) pointProxies(ctx context.Context, s *fsm.Switch) {
 	body := api.SwitchProxyDatasourceRequest{HostGroup: s.Group, ToIndex: s.To, Primary: candidate(s)}
 	d.pointed = d.begin(func() (int, error) {
 		return d.everyProxy(ctx, s, d.Waits.Point, func(ctx context.Context, p *fsm.Proxy) error {
-			return d.tell(ctx, p, api.SwitchProxyDatasource, meta, body)
+			return d.orderProxy(ctx, p, api.SwitchProxyDatasource, meta, body)
 		})
 	})
 }
@@ -96,14 +96,14 @@ func (d *driver) recoverProxies(ctx context.Context, s *fsm.Switch, index int, p
 	body := api.RecoverWritingProxyDatasourceRequest{HostGroup: s.Group, Index: index, Primary: primary}
 	point := api.SwitchProxyDatasourceRequest{HostGroup: s.Group, ToIndex: index, Primary: primary}
 	return d.everyProxy(ctx, s, d.Waits.Inform, func(ctx context.Context, p *fsm.Proxy) error {
-		err := d.tell(ctx, p, api.RecoverWritingProxyDatasource, meta, body)
+		err := d.orderProxy(ctx, p, api.RecoverWritingProxyDatasource, meta, body)
 		if code, _ := api.CodeOf(err); code != api.IdentityMismatch && code != api.NotReady {
 			return err
 		}
-		if err := d.tell(ctx, p, api.SwitchProxyDatasource, meta, point); err != nil {
+		if err := d.orderProxy(ctx, p, api.SwitchProxyDatasource, meta, point); err != nil {
 			return err
 		}
-		return d.tell(ctx, p, api.RecoverWritingProxyDatasource, meta, body)
+		return d.orderProxy(ctx, p, api.RecoverWritingProxyDatasource, meta, body)
 	})
 }
 

@@ -118,7 +118,7 @@ func (d *driver) follow(ctx context.Context, s *fsm.Switch, address string, meta
 		return fleet.Refused(err) || d.away(err) || errors.Is(err, wire.ErrNotConnected) && time.Since(began) > d.Waits.Grace
 	}
 	err := d.retry(ctx, d.Waits.Role, final, func(ctx context.Context) error {
-		_, err := d.agent(ctx, address, api.FollowDatasource, meta, body)
+		_, err := d.orderAgent(ctx, address, api.FollowDatasource, meta, body)
 		return err
 	})
 	if err == nil {
@@ -128,12 +128,4 @@ func (d *driver) follow(ctx context.Context, s *fsm.Switch, address string, meta
 		return gone
 	}
 	return fmt.Errorf("%s: %w", address, err)
-}
-
-// silent returns an error if an agent has been silent for a lease. A vanished host's connection may still be open.
-func (d *driver) silent(address string) error {
-	if beat := d.Presence.Agent(address); beat.Silent {
-		return fmt.Errorf("%s: its agent is silent for %v", address, beat.Age.Round(time.Millisecond))
-	}
-	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -25,13 +26,13 @@ func (d *driver) rollingBack(ctx context.Context, s *fsm.Switch) outcome {
 	var resumed sync.WaitGroup
 	defer resumed.Wait()
 	if went(s, fsm.StateCatchingUp) && (s.Position.GTIDPos == "" || len(s.Replicas) > 0) {
-		resumed.Go(func() { d.resume(ctx, s, wait) })
+		resumed.Go(func() { d.resumeReceiving(ctx, s, wait) })
 	}
 	restored := make(chan error, 1)
 	meta := d.meta()
 	d.work.Go(func() { restored <- d.restore(ctx, s, wait) })
 	n, errBack := d.everyProxy(ctx, s, d.Waits.Point, func(ctx context.Context, p *fsm.Proxy) error {
-		return d.tell(ctx, p, api.RollbackProxyDatasource, meta, api.RollbackProxyDatasourceRequest{HostGroup: s.Group})
+		return d.orderProxy(ctx, p, api.RollbackProxyDatasource, meta, api.RollbackProxyDatasourceRequest{HostGroup: s.Group})
 	})
 	note := noteOf(fmt.Sprintf("%d proxies point at %s again", n, s.FromAddress), errBack)
 	switch err := <-restored; {
@@ -55,7 +56,7 @@ func (d *driver) restore(ctx context.Context, s *fsm.Switch, wait time.Duration)
 	defer cancel()
 	meta := d.meta()
 	return d.retry(ctx, d.Waits.Role, cannotRestore, func(ctx context.Context) error {
-		state, err := d.agent(ctx, s.FromAddress, api.RestoreDatasource, meta, api.RestoreDatasourceRequest{HostGroup: s.Group, Primary: source(s)})
+		state, err := d.orderAgent(ctx, s.FromAddress, api.RestoreDatasource, meta, api.RestoreDatasourceRequest{HostGroup: s.Group, Primary: source(s)})
 		if err == nil && state.ReadOnly {
 			err = api.Errorf(api.NotReady, "it is still read-only")
 		}
@@ -67,4 +68,26 @@ func (d *driver) restore(ctx context.Context, s *fsm.Switch, wait time.Duration)
 func cannotRestore(err error) bool {
 	code, _ := api.CodeOf(err)
 	return stale(err) || code == api.ServerDead || code == api.MayLoseWrites
+}
+
+// resumeReceiving lets the replicas receive from the old primary again, after a failover
+// that was rolled back.
+func (d *driver) resumeReceiving(ctx context.Context, s *fsm.Switch, wait time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	meta := d.meta()
+	var all sync.WaitGroup
+	for _, address := range d.survey.recorded(s) {
+		all.Go(func() {
+			err := d.retry(ctx, d.Waits.Role, fleet.Refused, func(ctx context.Context) error {
+				_, err := d.orderAgent(ctx, address, api.ResumeDatasource, meta, api.ResumeDatasourceRequest{HostGroup: s.Group, Primary: source(s)})
+				return err
+			})
+			if err != nil {
+				d.Env.Log.Warn("a replica was not told to receive again; its heartbeat tells it whom to follow",
+					"switch", s.ID, "datasource", address, "error", err)
+			}
+		})
+	}
+	all.Wait()
 }

@@ -18,13 +18,11 @@ import (
 // recheck is the polling interval while a step waits for a lease to expire.
 const recheck = 20 * time.Millisecond
 
-func failover(s *fsm.Switch) bool { return s.Kind == fsm.KindFailover }
-
 // stopping prepares the candidates, then holds writes on every proxy. R13: fencing needs a prepared candidate, and every
 // proxy stopped or without a lease.
 func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 	drain := time.Duration(s.Settings.DrainTimeout)
-	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.promiseWait(s))
+	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.Times.Promise)
 	defer cancel()
 	prepared, err := d.prepare(ctx, s)
 	switch {
@@ -88,7 +86,7 @@ func (d *driver) prepare(ctx context.Context, s *fsm.Switch) ([]fsm.Prepared, er
 	}
 	if s.Any {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, d.Waits.Grace+d.promiseWait(s))
+		ctx, cancel = context.WithTimeout(ctx, d.Waits.Grace+d.Times.Promise)
 		defer cancel()
 	}
 	prepared, errs := make([]fsm.Prepared, len(list)), make([]error, len(list))
@@ -112,10 +110,10 @@ func (d *driver) prepareOne(ctx context.Context, s *fsm.Switch, address string) 
 	var state api.AgentState
 	body := api.PrepareDatasourceRequest{HostGroup: s.Group, Candidate: d.member(s, address), LeaseMS: d.Times.Lease.Milliseconds()}
 	final := func(err error) bool { return fleet.Refused(err) || s.Any && d.away(err) }
-	ctx, more, cancel := d.patient(ctx, s)
+	ctx, more, cancel := d.prepareTimeout(ctx, s)
 	defer cancel()
 	err := d.retry(ctx, 0, final, func(ctx context.Context) (err error) {
-		state, err = d.agent(ctx, address, api.PrepareDatasource, d.meta(), body)
+		state, err = d.orderAgent(ctx, address, api.PrepareDatasource, d.meta(), body)
 		return d.outlivePromise(ctx, address, err, more)
 	})
 	switch {
@@ -125,17 +123,6 @@ func (d *driver) prepareOne(ctx context.Context, s *fsm.Switch, address string) 
 		return fsm.Prepared{}, api.Errorf(api.NotPrepared, "the agent of %s did not confirm that it is prepared for generation %d", address, s.Generation)
 	}
 	return fsm.Prepared{Address: address, Incarnation: state.Incarnation}, nil
-}
-
-// member returns a datasource with its identity. Old primary and candidate keep their identities from the time of the request.
-func (d *driver) member(s *fsm.Switch, address string) api.Datasource {
-	switch address {
-	case s.ToAddress:
-		return candidate(s)
-	case s.FromAddress:
-		return source(s)
-	}
-	return fleet.Datasource(d.Env.Store.State(), address)
 }
 
 // stopWriting stops every proxy. One refusal cancels the rest, which would hold writes in vain.
@@ -186,7 +173,7 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 	defer cancel()
 	asking.Go(func() {
 		answered <- d.retry(ctx, wait, fleet.Refused, func(ctx context.Context) error {
-			return d.tell(ctx, p, api.StopWritingProxyDatasource, meta, body)
+			return d.orderProxy(ctx, p, api.StopWritingProxyDatasource, meta, body)
 		})
 	})
 	tick := time.NewTicker(recheck)

@@ -34,7 +34,8 @@ func (t tally) passed(witness string) bool {
 func (t tally) rule(witness string) string {
 	text := fmt.Sprintf("%d of %d proxies voted for it; more than %d%% needed, or all", t.yes, t.listed-len(t.lapsed), t.ratio)
 	if len(t.lapsed) > 0 {
-		text += fmt.Sprintf("; silent and without a lease, so without a vote: %s; beside the proxies, %s", strings.Join(t.lapsed, ", "), cmp.Or(witness, "nobody says that the primary is gone"))
+		text += fmt.Sprintf("; silent and without a lease, so without a vote: %s; beside the proxies, %s",
+			strings.Join(t.lapsed, ", "), cmp.Or(witness, "nobody says that the primary is gone"))
 	}
 	return text
 }
@@ -61,7 +62,7 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 		rule = "skipped: operator"
 	case !s.Settings.NeedVote:
 		rule = "skipped: config"
-	case d.unused(s):
+	case d.neverOpened(s):
 		rule = "skipped: the primary that " + s.Supersedes + " committed was never opened, no proxy has probed it"
 	}
 	if state := d.Env.Store.State(); rule == "" && failover(s) && state.Group(s.Group) != nil {
@@ -79,11 +80,7 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 		out.VoteRule = rule
 		return out
 	}
-	if failover(s) {
-		d.settleIn(ctx, s)
-	} else {
-		d.gather(ctx, s)
-	}
+	d.awaitConnections(ctx, s)
 	t, err := d.poll(ctx, s)
 	switch {
 	case d.aborted() != nil:
@@ -162,8 +159,8 @@ func (d *driver) voteOf(ctx context.Context, s *fsm.Switch, p *fsm.Proxy) (v fsm
 	}
 }
 
-// unused reports whether s leaves a primary that no proxy ever wrote to.
-func (d *driver) unused(s *fsm.Switch) bool {
+// neverOpened reports whether s leaves a primary that no proxy ever wrote to.
+func (d *driver) neverOpened(s *fsm.Switch) bool {
 	old := d.Env.Store.State().Switch(s.Supersedes)
 	return old != nil && !went(old, fsm.StateRecovering)
 }
