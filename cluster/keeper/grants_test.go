@@ -97,7 +97,7 @@ func only(t *testing.T, answer api.HeartbeatAnswer) api.Grant {
 
 // TestProxyOffTheListIsHeld: one that no switch would ask must not write.
 func TestProxyOffTheListIsHeld(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{})
+	f := world(t, 1, plainDocument, tuning{config: expiring})
 	stranger := f.proxyOf("p3", "p3-1")
 	stranger.set(func(p *actor) { p.status = api.StatusUp })
 	stranger.on(api.ActivateProxy, refuses(api.Busy, "not now"))

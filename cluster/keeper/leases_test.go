@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // steady is for tests in which somebody does not answer, and no lease ends.
@@ -154,3 +155,6 @@ func TestAnotherProcessWaits(t *testing.T) {
 		t.Errorf("the new process is up %v after the old one asked for a lease", took)
 	}
 }
+
+// expiring has the default lease, for tests that wait out a lease or a step's limit, which follows the lease.
+func expiring(c *Config) { c.Lease = lease.Default }

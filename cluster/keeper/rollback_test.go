@@ -63,7 +63,11 @@ func TestFailureBeforeCommit(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, plainDocument, tuning{waits: brief})
+			tune := steady
+			if strings.HasSuffix(test.name, "does not answer") {
+				tune.config = expiring
+			}
+			f := world(t, 1, plainDocument, tune)
 			test.fail(f)
 			err := f.ask(api.ClusterDatasourcesSwitch, api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, nil)
 			if wantCode(t, "the answer", err, test.code); err == nil || !strings.Contains(err.Error(), test.says) {

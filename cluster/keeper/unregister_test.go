@@ -65,7 +65,7 @@ func TestProxyLeaves(t *testing.T) {
 
 // TestUnregisterNeedsTheProxysWord: one that did not confirm may still write.
 func TestUnregisterNeedsTheProxysWord(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{})
+	f := world(t, 1, plainDocument, tuning{config: expiring})
 	f.proxies[1].on(api.UnregisterProxy, refuses(api.Common, "disk"))
 	err := f.ask(api.ProxyDrop, api.ProxyRef{ID: "p2", Reason: "r"}, nil)
 	if wantCode(t, "the answer", err, api.Common); err == nil || !strings.Contains(err.Error(), "stays on the list") || f.status("p2") != api.StatusUp {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // Patience bounds every wait of a test.
@@ -19,12 +21,5 @@ func Within(t testing.TB) context.Context {
 // Eventually waits for a condition.
 func Eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	late, tick := time.After(Patience), time.Tick(2*time.Millisecond)
-	for !ok() {
-		select {
-		case <-late:
-			t.Fatalf("never: %s", what)
-		case <-tick:
-		}
-	}
+	testkit.Patience(Patience).Eventually(t, what, ok)
 }
