@@ -38,7 +38,7 @@ var layers = []layer{
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
 	{dir: "cluster/keeper/monitor/history", own: []string{"cluster/boltpages", "transport"}},
-	// The keeper's rooms. None imports the keeper, and each imports only rooms above it in this list.
+	// The keeper's rooms and later features. None imports the keeper, and each imports only rooms above it in this list.
 	room("*"),
 	room("fleet"),
 	room("hooks", "cluster/keeper/hook"),
@@ -82,9 +82,10 @@ const (
 )
 
 // room is the row for a room of the keeper. Every room may import the contract of features and the helpers that have no state.
+// Its tests may run whole keepers.
 func room(name string, others ...string) layer {
 	own := []string{"cluster/keeper/feature", rooms + "control", rooms + "display", rooms + "position", rooms + "propose", "fsm", "transport"}
-	return layer{dir: rooms + name, own: append(own, others...), tests: []string{roomtest}}
+	return layer{dir: rooms + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
 }
 
 // agentGround is what every room of the agent may import.
@@ -241,6 +242,7 @@ func TestImportRulesCanFail(t *testing.T) {
 		{name: "switching with fleet", files: file(rooms+"switching/a.go", z(rooms+"fleet"))},
 		{name: "fleet with switching", files: file(rooms+"fleet/a.go", z(rooms+"switching")), want: "fleet may import of zero only"},
 		{name: "a room with health", files: file(rooms+"switching/a.go", z(rooms+"health")), want: "switching may import of zero only"},
+		{name: "a room's test with keepertest", files: file(rooms+"x/a_test.go", z(keepertest), z(roomtest))},
 		{name: "a room with roomtest", files: file(rooms+"fleet/a.go", z(roomtest)), want: "fleet may import of zero only"},
 		{name: "a feature with a room", files: file("cluster/keeper/x/a.go", z(rooms+"fleet")), want: "cluster/keeper/x may import of zero only"},
 		{name: "rpc with the client", files: file("transport/rpc/a.go", z("transport")), want: "only transport/api, transport/wire"},

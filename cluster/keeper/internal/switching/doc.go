@@ -7,7 +7,7 @@
 //	starting a switch      requests.go, dryrun.go, detector.go (automatic failover), maintenance.go, refusals.go
 //	is the primary gone?   evidence.go
 //	the steps, in order    step_preflight.go, step_voting.go, step_stopping.go, step_fencing.go, step_catching_up*.go,
-//	                       step_promoting.go, step_repointing.go, step_rolling_back.go
+//	                       step_promoting.go, step_switching.go, step_recovering.go, step_repointing.go, step_rolling_back.go
 //	the preflight's rules  preflight_*.go, failover_obstacles.go (predicts them)
 //	choosing the primary   candidate_choice.go (decides), candidate_ranking.go, candidates.go, errant_servers.go,
 //	                       ignored_servers.go, joining_replicas.go, high_water_marks.go

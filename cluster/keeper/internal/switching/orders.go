@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -109,4 +110,12 @@ func (d *driver) member(s *fsm.Switch, address string) api.Datasource {
 		return source(s)
 	}
 	return fleet.Datasource(d.Env.Store.State(), address)
+}
+
+// noteOf adds to a step's note who has not obeyed yet.
+func noteOf(text string, err error) string {
+	if err == nil {
+		return text
+	}
+	return text + "; not yet: " + display.Line(err)
 }

@@ -2,10 +2,8 @@ package switching
 
 import (
 	"context"
-	"fmt"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -57,59 +55,4 @@ func (d *driver) promoting(ctx context.Context, s *fsm.Switch) outcome {
 	default:
 	}
 	return out
-}
-
-func (d *driver) pointProxies(ctx context.Context, s *fsm.Switch) {
-	if d.pointed != nil {
-		return // promoting began it
-	}
-	meta := d.meta()
-	body := api.SwitchProxyDatasourceRequest{HostGroup: s.Group, ToIndex: s.To, Primary: candidate(s)}
-	d.pointed = d.begin(func() (int, error) {
-		return d.everyProxy(ctx, s, d.Waits.Point, func(ctx context.Context, p *fsm.Proxy) error {
-			return d.orderProxy(ctx, p, api.SwitchProxyDatasource, meta, body)
-		})
-	})
-}
-
-// switching points every proxy at the new primary while writes stay held. It skips a slow proxy, which would delay the
-// others. recoverProxies or a heartbeat points that proxy later.
-func (d *driver) switching(ctx context.Context, s *fsm.Switch) outcome {
-	d.pointProxies(ctx, s) // does nothing unless an earlier leader promoted
-	<-d.pointed.done
-	return d.switched()
-}
-
-func (d *driver) switched() outcome {
-	return next(fsm.StateRecovering, noteOf(fmt.Sprintf("%d proxies switched", d.pointed.n), d.pointed.err))
-}
-
-// recovering releases the held writes to the new primary.
-func (d *driver) recovering(ctx context.Context, s *fsm.Switch) outcome {
-	n, err := d.recoverProxies(ctx, s, s.To, candidate(s))
-	return next(fsm.StateRepointing, noteOf(fmt.Sprintf("%d proxies write again", n), err))
-}
-
-// recoverProxies lets every proxy write to the primary. A proxy that missed an order is pointed first.
-func (d *driver) recoverProxies(ctx context.Context, s *fsm.Switch, index int, primary api.Datasource) (int, error) {
-	meta := d.meta()
-	body := api.RecoverWritingProxyDatasourceRequest{HostGroup: s.Group, Index: index, Primary: primary}
-	point := api.SwitchProxyDatasourceRequest{HostGroup: s.Group, ToIndex: index, Primary: primary}
-	return d.everyProxy(ctx, s, d.Waits.Inform, func(ctx context.Context, p *fsm.Proxy) error {
-		err := d.orderProxy(ctx, p, api.RecoverWritingProxyDatasource, meta, body)
-		if code, _ := api.CodeOf(err); code != api.IdentityMismatch && code != api.NotReady {
-			return err
-		}
-		if err := d.orderProxy(ctx, p, api.SwitchProxyDatasource, meta, point); err != nil {
-			return err
-		}
-		return d.orderProxy(ctx, p, api.RecoverWritingProxyDatasource, meta, body)
-	})
-}
-
-func noteOf(text string, err error) string {
-	if err == nil {
-		return text
-	}
-	return text + "; not yet: " + display.Line(err)
 }

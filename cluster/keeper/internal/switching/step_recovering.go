@@ -1,0 +1,32 @@
+package switching
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// recovering releases the held writes to the new primary.
+func (d *driver) recovering(ctx context.Context, s *fsm.Switch) outcome {
+	n, err := d.recoverProxies(ctx, s, s.To, candidate(s))
+	return next(fsm.StateRepointing, noteOf(fmt.Sprintf("%d proxies write again", n), err))
+}
+
+// recoverProxies lets every proxy write to the primary. A proxy that missed an order is pointed first.
+func (d *driver) recoverProxies(ctx context.Context, s *fsm.Switch, index int, primary api.Datasource) (int, error) {
+	meta := d.meta()
+	body := api.RecoverWritingProxyDatasourceRequest{HostGroup: s.Group, Index: index, Primary: primary}
+	point := api.SwitchProxyDatasourceRequest{HostGroup: s.Group, ToIndex: index, Primary: primary}
+	return d.everyProxy(ctx, s, d.Waits.Inform, func(ctx context.Context, p *fsm.Proxy) error {
+		err := d.orderProxy(ctx, p, api.RecoverWritingProxyDatasource, meta, body)
+		if code, _ := api.CodeOf(err); code != api.IdentityMismatch && code != api.NotReady {
+			return err
+		}
+		if err := d.orderProxy(ctx, p, api.SwitchProxyDatasource, meta, point); err != nil {
+			return err
+		}
+		return d.orderProxy(ctx, p, api.RecoverWritingProxyDatasource, meta, body)
+	})
+}
