@@ -131,15 +131,15 @@ type actor struct {
 	told    api.HeartbeatAnswer
 	absent  map[string]string // replicas that are not connected to an agent's server, with what they can have acknowledged
 
-	leased    time.Time      // when it sent the last heartbeat that brought a lease
-	leaseless []string       // host groups that a proxy has no lease for
-	inFlight  []api.InFlight // through a proxy, to host group orders
+	leased    map[string]time.Time // by primary: when it sent the last heartbeat that brought a lease
+	leaseless []string             // host groups that a proxy has no lease for
+	inFlight  []api.InFlight       // through a proxy, to host group orders
 }
 
 // start connects an actor and waits until the leader can reach it.
 func (f *rig) start(a *actor) *actor {
 	f.t.Helper()
-	a.f, a.answers = f, map[string]answer{}
+	a.f, a.answers, a.leased = f, map[string]answer{}, map[string]time.Time{}
 	a.client = f.client(a.hello, a.handle)
 	ctx, cancel := context.WithCancel(context.Background())
 	var run sync.WaitGroup

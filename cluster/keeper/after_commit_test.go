@@ -66,7 +66,6 @@ func TestForwardAfterCommit(t *testing.T) {
 				})
 			}},
 		{name: "a proxy does not answer SwitchProxyDatasource", state: fsm.StateSwitching, says: "1 proxies switched; not yet: proxy p1",
-			waits: func(w *switching.Waits) { w.Point = 100 * time.Millisecond },
 			fail: func(f *rig) {
 				p := f.proxies[0]
 				p.on(api.SwitchProxyDatasource, func(ctx context.Context, g given) (any, error) {
@@ -93,15 +92,13 @@ func TestForwardAfterCommit(t *testing.T) {
 				}
 			}},
 		{name: "a proxy does not answer RecoverWritingProxyDatasource", state: fsm.StateRecovering, says: "1 proxies write again; not yet: proxy p2",
-			waits: func(w *switching.Waits) { w.Inform = 100 * time.Millisecond },
-			fail:  func(f *rig) { f.proxies[1].on(api.RecoverWritingProxyDatasource, silent) },
+			fail: func(f *rig) { f.proxies[1].on(api.RecoverWritingProxyDatasource, silent) },
 			more: func(t *testing.T, f *rig) {
 				if grant := only(t, f.proxies[1].beat()); !grant.Open || grant.Primary.Address != db1 {
 					t.Errorf("its heartbeat says %+v", grant)
 				}
 			}},
 		{name: "a proxy is away", state: fsm.StateSwitching, says: "1 proxies switched; not yet: proxy p2",
-			waits: func(w *switching.Waits) { w.Point, w.Inform = 100*time.Millisecond, 100*time.Millisecond },
 			fail: func(f *rig) {
 				a, p := f.agents[1], f.proxies[1]
 				a.on(api.WaitPosition, func(ctx context.Context, g given) (any, error) {

@@ -86,7 +86,7 @@ func wantWaited(t *testing.T, f *rig, s api.Switch, holder *actor) {
 		next = fsm.StateFencing
 	}
 	var asked time.Time
-	if holder.set(func(a *actor) { asked = a.leased }); asked.IsZero() {
+	if holder.set(func(a *actor) { asked = a.leased[s.From] }); asked.IsZero() {
 		t.Fatalf("%s never had a lease", holder.id)
 	}
 	if waited, want := stepTime(s, next).Sub(asked), f.leader().keeper.Load().cfg.timing().Wait; waited < want {

@@ -166,8 +166,10 @@ func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
 	}
 	if err == nil {
 		a.set(func(a *actor) {
-			if slices.ContainsFunc(answer.Grants, a.leases) {
-				a.leased = sent
+			for _, g := range answer.Grants {
+				if a.leases(g) {
+					a.leased[g.Primary.Address] = sent
+				}
 			}
 			a.obey(answer)
 		})
