@@ -104,7 +104,7 @@ func (a *Agent) mayStop(ctx context.Context, id string) error {
 		return err
 	}
 	m := a.memory.Get()
-	m.HighWater = a.memory.HighWater().String() // R27: the mark outlives the data
+	m.HighWater = a.server.Status().HighWater.String() // R27: the mark outlives the data
 	return errors.Join(a.remember(m), context.Cause(ctx))
 }
 
@@ -137,7 +137,8 @@ func (a *Agent) unrecorded() error {
 	case p.switching():
 		return p.errSwitch()
 	case p.grant.Acknowledge || a.memory.Get().Acks || a.db.ManagesSemiSync() && slices.Contains(p.grant.ReplicaSet, a.db.Address()):
-		return api.Errorf(api.NotReady, "%s is still a recorded replica of %s, and a failover would wait for it: check the keepers, and kill the server if it hangs", a.db.Address(), p.group)
+		return api.Errorf(api.NotReady, "%s is still a recorded replica of %s, and a failover would wait for it: "+
+			"check the keepers, and kill the server if it hangs", a.db.Address(), p.group)
 	}
 	return nil
 }

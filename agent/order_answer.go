@@ -63,3 +63,10 @@ func executed(b mysql.Binlog) (api.Binlog, error) {
 	b.GTIDBinlogState = all.String()
 	return api.Binlog(b), nil
 }
+
+// binlogOf returns a state's positions.
+func binlogOf(s mysql.State) mysql.Binlog {
+	return mysql.Binlog{
+		File: s.BinlogFile, Position: s.BinlogPosition, GTIDBinlogPos: s.GTIDBinlogPos, GTIDBinlogState: s.GTIDBinlogState, GTIDSlavePos: s.GTIDSlavePos,
+	}
+}

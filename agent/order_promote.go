@@ -117,7 +117,8 @@ func (a *Agent) DrainDatasourceProcessor(ctx context.Context, req *wire.Request,
 	}
 	got, err := a.db.Drain(o.ctx, milliseconds(body.TimeoutMS))
 	if late, ok := errors.AsType[*mysql.PositionTimeoutError](err); ok && late.Working {
-		return api.AgentState{}, api.Errorf(api.StillApplying, "%s applies what it has received: up to %s of %s so far", a.db.Address(), cmp.Or(late.Have, "nothing"), late.Want)
+		return api.AgentState{}, api.Errorf(api.StillApplying, "%s applies what it has received: up to %s of %s so far",
+			a.db.Address(), cmp.Or(late.Have, "nothing"), late.Want)
 	}
 	if err != nil {
 		return api.AgentState{}, o.failed(err)

@@ -54,7 +54,7 @@ func (a *Agent) StopReceivingDatasourceProcessor(ctx context.Context, req *wire.
 		return api.AgentState{}, err
 	}
 	defer o.release()
-	o.Role, o.Stopped, o.HighWater = memory.RoleNotPrimary, o.Stamp.Generation, a.memory.HighWater().String()
+	o.Role, o.Stopped, o.HighWater = memory.RoleNotPrimary, o.Stamp.Generation, a.server.Status().HighWater.String()
 	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}
@@ -79,7 +79,7 @@ func (a *Agent) outside(o *order) (api.AgentState, error) {
 	if s.Replication != nil {
 		return api.AgentState{}, api.Errorf(api.NotReady, "%s began to replicate from %s meanwhile", a.db.Address(), s.Replication.Source())
 	}
-	binlog, err := executed(mysql.Binlog{File: s.BinlogFile, Position: s.BinlogPosition, GTIDBinlogPos: s.GTIDBinlogPos, GTIDBinlogState: s.GTIDBinlogState, GTIDSlavePos: s.GTIDSlavePos})
+	binlog, err := executed(binlogOf(s))
 	if err != nil {
 		return api.AgentState{}, err
 	}

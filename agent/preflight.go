@@ -37,7 +37,7 @@ func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, req *wire.Requ
 	if body.CandidateState != "" {
 		findings = append(findings, errantCheck(body.CandidateState, s))
 	}
-	binlog := api.Binlog{File: s.BinlogFile, Position: s.BinlogPosition, GTIDBinlogPos: s.GTIDBinlogPos, GTIDBinlogState: s.GTIDBinlogState, GTIDSlavePos: s.GTIDSlavePos}
+	binlog := api.Binlog(binlogOf(s))
 	answer := api.PreflightAnswer{State: a.answer(s, &binlog), Checks: []api.Check{}}
 	for _, f := range findings {
 		answer.Checks = append(answer.Checks, api.Check(f))
@@ -92,7 +92,8 @@ func errantCheck(candidate string, primary mysql.State) mysql.Finding {
 		return f
 	}
 	if forgotten := mysql.Forgotten(theirs, mine); len(forgotten) > 0 {
-		f.Detail = fmt.Sprintf("the candidate is a clone that does not know %v of the primary: the others would look errant to it; stop its agent, RESET SLAVE ALL, RESET MASTER there, start the agent", forgotten)
+		f.Detail = fmt.Sprintf("the candidate is a clone that does not know %v of the primary: the others would look errant to it; "+
+			"stop its agent, RESET SLAVE ALL, RESET MASTER there, start the agent", forgotten)
 		return f
 	}
 	f.OK = true

@@ -54,7 +54,7 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, retry
 	reachable = reachable && !a.server.Status().Clone.Suspended
 	before := a.memory.Get().Before
 	m, ok, err := a.adopt(taken, grant)
-	if err == nil && reachable && a.memory.Get().Before != before && a.memory.Get().Before != "" {
+	if after := a.memory.Get().Before; err == nil && reachable && after != before && after != "" {
 		err = a.follower.Reconnect(taken)
 	}
 	if err != nil || !ok || !reachable {
@@ -69,29 +69,26 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, retry
 		}
 		v = compareWith(m, grant, seen)
 	}
-	if v.do == rename {
-		if v, err = a.renamed(taken, v, grant.Primary, seen); err != nil {
-			retry.Ended(err)
-			return err
+	if v, err = a.refine(taken, v, grant.Primary, seen); err != nil {
+		retry.Ended(err)
+		return err
+	}
+	switch v.do {
+	case nothing:
+		retry.Ended(nil)
+		if !v.quiet {
+			a.keepRole(taken, v, grant.Primary, seen)
 		}
-	}
-	if v = a.withTLS(v, grant.Primary, seen.Replication); v.do == renew {
-		if v, err = a.renewed(taken, v, grant.Primary); err != nil {
-			retry.Ended(err)
-			return err
+		return nil
+	case follow:
+		if a.follower.NeedsRecord(grant.Acknowledge, seen) {
+			a.follower.RecheckErrant(taken, grant.Primary, seen)
+			return nil // R20: the keepers record the replica first
 		}
-	}
-	if v.do == nothing && !v.quiet && grant.Primary.Address != a.db.Address() {
-		a.follower.KeepApplying(taken, grant.Primary, seen)
-	}
-	if v.do == follow && a.follower.NeedsRecord(grant.Acknowledge, seen) {
-		a.follower.RecheckErrant(taken, grant.Primary, seen)
-		return nil // R20: the keepers record the replica first
-	}
-	if v.do == promote && a.lease.Holds() != nil {
-		return nil // R14: only a lease makes the server writable
-	}
-	if v.do == promote {
+	case promote:
+		if a.lease.Holds() != nil {
+			return nil // R14: only a lease makes the server writable
+		}
 		if err := a.restarts.Admit(taken, seen); errors.Is(err, api.ErrNotReady) {
 			return nil // R29: the next answer decides
 		} else if err != nil {
@@ -99,25 +96,26 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, retry
 			return err
 		}
 	}
-	if v.do == nothing {
-		retry.Ended(nil)
-		if !v.quiet {
-			if v.unfit {
-				a.alarms.SetUnfit(v.alarm)
-			} else {
-				a.alarms.SetAlarm(v.alarm)
-			}
-			if seen.Replication != nil {
-				a.follower.RecheckErrant(taken, grant.Primary, seen) // an operator may have rebuilt the server and set up replication
-			}
-		}
-		return nil
-	}
-	err = a.do(ctx, taken, v.do, grant)
+	err = a.changeRole(ctx, taken, v.do, grant)
 	if !rolelock.GaveWay(taken) {
 		retry.Ended(err)
 	}
 	return err
+}
+
+// keepRole looks after a server whose role needs no change, and sets the verdict's alarm.
+func (a *Agent) keepRole(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) {
+	if primary.Address != a.db.Address() {
+		a.follower.KeepApplying(ctx, primary, s)
+	}
+	if v.unfit {
+		a.alarms.SetUnfit(v.alarm)
+	} else {
+		a.alarms.SetAlarm(v.alarm)
+	}
+	if s.Replication != nil {
+		a.follower.RecheckErrant(ctx, primary, s) // an operator may have rebuilt the server and set up replication
+	}
 }
 
 // adopt stores a grant in the memory. ok is false if the grant is stale or names another server at this address.
@@ -153,8 +151,8 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok
 	return m, true, a.remember(m) // R16
 }
 
-// do changes the server's role. Orders do not interrupt a promotion, which is short and unsafe to leave half done.
-func (a *Agent) do(ctx, yielding context.Context, d deed, grant api.Grant) error {
+// changeRole changes the server's role. Orders do not interrupt a promotion, which is short and unsafe to leave half done.
+func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Grant) error {
 	if d == promote {
 		yielding = ctx
 	}

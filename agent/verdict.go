@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/replication"
@@ -48,7 +47,8 @@ func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 	case r == nil, grant.Committed != 0 && m.Prepared == grant.Committed:
 		return verdict{do: promote}
 	}
-	return verdict{alarm: fmt.Sprintf("the configuration names this server as writable, but it replicates from %s: correct active_write, or switch to it", r.Source())}
+	return verdict{alarm: fmt.Sprintf("the configuration names this server as writable, but it replicates from %s: "+
+		"correct active_write, or switch to it", r.Source())}
 }
 
 func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
@@ -63,8 +63,9 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 		return verdict{do: stopReceiving, quiet: true}
 	case replication.PrimaryBehind(grant):
 		return verdict{quiet: true}
-	case r != nil && r.Source() == primary && r.IORunning == "Yes" && r.SourceServerID != 0 && grant.Primary.ServerID != "" && strconv.FormatUint(uint64(r.SourceServerID), 10) != grant.Primary.ServerID: // R24
-		return verdict{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
+	case r != nil && r.Source() == primary && r.IORunning == "Yes" && replication.OtherSource(r, grant.Primary): // R24
+		return verdict{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: "+
+			"fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
 	case r != nil && r.Source() == primary && r.IORunning != "No" && r.SQLRunning == "Yes":
 		if err := r.Err(); err != nil { // the server keeps retrying
 			v := verdict{alarm: fmt.Sprintf("this server does not receive from %s: %v%s", primary, err, replication.Remedy(err))}
@@ -75,11 +76,25 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 		}
 		return verdict{}
 	case r == nil && (grant.Committed == 0 || s.GTIDBinlogState == "" && s.GTIDSlavePos == ""):
-		return verdict{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: clone it, or set replication up", primary)}
+		return verdict{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: "+
+			"clone it, or set replication up", primary)}
 	case r != nil && r.Source() != primary && grant.Committed == 0:
 		return verdict{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
 	}
 	return verdict{do: follow}
+}
+
+// refine settles the verdicts that need a query or a test login: rename and renew.
+func (a *Agent) refine(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (_ verdict, err error) {
+	if v.do == rename {
+		if v, err = a.renamed(ctx, v, primary, s); err != nil {
+			return v, err
+		}
+	}
+	if v = a.withTLS(v, primary, s.Replication); v.do == renew {
+		return a.renewed(ctx, v, primary)
+	}
+	return v, nil
 }
 
 // renamed judges a replica whose source's name differs from the primary's. If both are one server, the replica moves to

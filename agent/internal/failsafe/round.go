@@ -27,8 +27,7 @@ const (
 
 var errNotNow = errors.New("failsafe cannot be used")
 
-// Run asks the replicas' agents for promises while no keeper answers,
-// until ctx ends.
+// Run asks the replicas' agents for promises while no keeper answers, until ctx ends.
 func (f *Failsafe) Run(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -104,7 +103,7 @@ func (f *Failsafe) mayAsk(m memory.Memory) (api.Stamp, error) {
 // round asks all other agents of the stored replica set for promises (R18b). If all promise, the lease starts at the
 // round's send time (R18d).
 func (f *Failsafe) round(ctx context.Context) error {
-	taken := f.cfg.Lease.Revocations() // before reading the role, so that no revocation is missed
+	token := f.cfg.Lease.Revocations() // before reading the role, so that no revocation is missed
 	f.set.Lock()
 	m := f.cfg.Memory.Get()
 	stamp, err := f.mayAsk(m)
@@ -133,7 +132,7 @@ func (f *Failsafe) round(ctx context.Context) error {
 		f.cfg.Restarts.Promised(started)
 	}
 	if err == nil {
-		err = f.hold(taken, m, times, end)
+		err = f.hold(token, m, times, end)
 	}
 	if err != nil {
 		f.mu.Lock()
@@ -204,7 +203,7 @@ func (f *Failsafe) askOne(ctx context.Context, listen, address string, asked api
 }
 
 // hold takes the lease that a round has won, unless a change during the round forbids it.
-func (f *Failsafe) hold(taken uint64, asked memory.Memory, times clock.Times, end clock.Instant) error {
+func (f *Failsafe) hold(token uint64, asked memory.Memory, times clock.Times, end clock.Instant) error {
 	m := f.cfg.Memory.Get()
 	stamp, err := f.mayAsk(m)
 	switch {
@@ -218,7 +217,7 @@ func (f *Failsafe) hold(taken uint64, asked memory.Memory, times clock.Times, en
 		f.mu.Unlock()
 		return fmt.Errorf("%w: a keeper answered while promises were asked for", errNotNow)
 	}
-	if !f.cfg.Lease.Extend(taken, end, times, stamp) {
+	if !f.cfg.Lease.Extend(token, end, times, stamp) {
 		f.mu.Unlock()
 		return fmt.Errorf("%w: the role was taken away while promises were asked for", errNotNow)
 	}

@@ -99,7 +99,8 @@ func (l *Logins) Reach(ctx context.Context, member api.Datasource) error {
 	defer cancel()
 	id, err := l.Database.Reach(ctx, source)
 	if err == nil && member.ServerID != "" && id != member.ServerID {
-		err = fmt.Errorf("another server answers there at %s, with server_id %s instead of %s: see to DNS or /etc/hosts on that host", member.Address, id, member.ServerID)
+		err = fmt.Errorf("another server answers there at %s, with server_id %s instead of %s: see to DNS or /etc/hosts on that host",
+			member.Address, id, member.ServerID)
 	}
 	return err
 }
@@ -115,7 +116,8 @@ func (l *Logins) letHostsIn(ctx context.Context) {
 			l.Log.Info("max_connect_errors was raised, so that a slow moment of the server does not block its proxies", "datasource", l.Database.Address())
 		}
 	case mysql.Answered(err):
-		l.Alarms.SetWarning(topicBlocked, "this server may block the hosts of proxies and replicas after a slow moment, and its agent cannot raise max_connect_errors ("+mysql.Plain(err)+"): set it to 4294967295 in my.cnf and by SET GLOBAL")
+		l.Alarms.SetWarning(topicBlocked, "this server may block the hosts of proxies and replicas after a slow moment, "+
+			"and its agent cannot raise max_connect_errors ("+mysql.Plain(err)+"): set it to 4294967295 in my.cnf and by SET GLOBAL")
 	}
 }
 
@@ -127,6 +129,7 @@ func (l *Logins) tryLogin(ctx context.Context) {
 	case err == nil:
 		l.Alarms.SetWarning(topicLogin, "")
 	case errors.Is(err, mysql.ErrLogin):
-		l.Alarms.SetWarning(topicLogin, "the server refuses new connections of its agent, which goes on with those that are open: "+mysql.Plain(err)+"; give the agent's password file and the account the same password")
+		l.Alarms.SetWarning(topicLogin, "the server refuses new connections of its agent, which goes on with those that are open: "+mysql.Plain(err)+
+			"; give the agent's password file and the account the same password")
 	}
 }

@@ -34,6 +34,7 @@ func (s *Server) checkBypass(ctx context.Context) {
 		if len(accounts) > maxBypass {
 			names += ", …"
 		}
-		s.alarms.SetWarning(topicBypass, "read_only does not stop "+names+": revoke READ_ONLY ADMIN (and SUPER) from them, or name them with --admin-users; until then preflight refuses switches")
+		s.alarms.SetWarning(topicBypass, "read_only does not stop "+names+": revoke READ_ONLY ADMIN (and SUPER) from them, or name them with --admin-users; "+
+			"until then preflight refuses switches")
 	}
 }

@@ -24,7 +24,8 @@ func (s *standstill) look(now time.Time, seen *mysql.Commits) {
 	}
 	still := slices.DeleteFunc(slices.Clone(seen.List), func(c mysql.Commit) bool { return s.before(c) == nil })
 	on := waitsOn(still)
-	works := on == mysql.WaitsForDisk && (seen.Written != s.seen.Written || slices.ContainsFunc(still, func(c mysql.Commit) bool { return c.Work != s.before(c).Work }))
+	progressed := func(c mysql.Commit) bool { return c.Work != s.before(c).Work }
+	works := on == mysql.WaitsForDisk && (seen.Written != s.seen.Written || slices.ContainsFunc(still, progressed))
 	switch {
 	case len(seen.List) == 0:
 		*s = standstill{}
@@ -86,14 +87,17 @@ func (s *standstill) broken(now time.Time) time.Duration {
 func (s *standstill) alarm() string {
 	switch s.on {
 	case mysql.WaitsForLock:
-		return fmt.Sprintf("commits stand still: they wait for a global lock (FLUSH TABLES WITH READ LOCK, or a backup's). Who may hold it: %s. End that backup, or KILL its session on this server", s.seen.Blockers)
+		return fmt.Sprintf("commits stand still: they wait for a global lock (FLUSH TABLES WITH READ LOCK, or a backup's). "+
+			"Who may hold it: %s. End that backup, or KILL its session on this server", s.seen.Blockers)
 	case mysql.WaitsForRoom:
-		return "commits stand still: the volume of the binary log is full. Make room there, and the server goes on within a minute; or let a replica take over: zeroctl switch start --failover"
+		return "commits stand still: the volume of the binary log is full. Make room there, and the server goes on within a minute; " +
+			"or let a replica take over: zeroctl switch start --failover"
 	}
 	if s.worked.After(s.since) {
 		return "commits stand still, and the server is at work: its disk is slow, or a transaction large. It is not failed over for that"
 	}
-	return "commits stand still: the server's disk does not write. Look at the disk and the kernel's log; or let a replica take over: zeroctl switch start --failover"
+	return "commits stand still: the server's disk does not write. Look at the disk and the kernel's log; " +
+		"or let a replica take over: zeroctl switch start --failover"
 }
 
 // checkStandstill raises or clears the alarm for stalled commits.

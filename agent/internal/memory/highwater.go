@@ -20,12 +20,6 @@ func (s *Store) WithHighWater() (Memory, gtid.Set) {
 	return s.memory, s.highWater
 }
 
-// HighWater returns the highest position received in this reign.
-func (s *Store) HighWater() gtid.Set {
-	_, mark := s.WithHighWater()
-	return mark
-}
-
 // RaiseHighWater advances the mark to what a replica of the primary has received. It writes no file. A position that is
 // unreadable, or of another flavour than the mark, is an error and changes nothing.
 func (s *Store) RaiseHighWater(r *mysql.Replication) error {

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,12 +143,12 @@ func (f *Follower) RecheckErrant(ctx context.Context, primary api.Datasource, s 
 		return
 	}
 	state, err := f.sourceState(ctx, source)
-	if err != nil {
+	if err != nil && !errors.Is(err, gtid.ErrSyntax) && !errors.Is(err, gtid.ErrMixed) {
 		f.Log.Debug("the primary does not say whether it has what this server has: asked again", "error", err)
 		return
 	}
-	errant, err := errantsOf(s, state)
-	if err != nil {
+	errant, unreadable := errantsOf(s, state)
+	if err := cmp.Or(err, unreadable); err != nil {
 		f.Alarms.SetWarning(topicGTIDs, "its GTIDs cannot be compared with the primary's: "+err.Error())
 		return
 	}

@@ -48,7 +48,8 @@ type Follower struct {
 // Follow follows source unless the server has errant data. In that case it saves the errant transactions to files
 // and leaves the server for a rebuild.
 func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Following, error) {
-	if _, givenUp := f.givenUp(); f.Server.State().Replication == nil || !givenUp.Empty() { // on a replica, transactions arriving meanwhile would seem errant
+	// On a replica, transactions that arrive during the comparison would seem errant.
+	if _, givenUp := f.givenUp(); f.Server.State().Replication == nil || !givenUp.Empty() {
 		state, err := f.sourceState(ctx, source)
 		if err != nil {
 			f.Log.Debug("the source does not say what it has; it will refuse what it lacks", "error", err)
@@ -89,10 +90,15 @@ func (f *Follower) Recognises(ctx context.Context, r *mysql.Replication, primary
 	if err != nil || f.Repairs == nil || r == nil || r.Source() == primary.Address {
 		return false, err
 	}
-	if r.SourceServerID != 0 && primary.ServerID != "" && strconv.FormatUint(uint64(r.SourceServerID), 10) != primary.ServerID {
+	if OtherSource(r, primary) {
 		return false, nil
 	}
 	return f.Repairs.Replicates(ctx, r, source)
+}
+
+// OtherSource reports whether the server_ids prove that a replica's source is not the primary.
+func OtherSource(r *mysql.Replication, primary api.Datasource) bool {
+	return r.SourceServerID != 0 && primary.ServerID != "" && strconv.FormatUint(uint64(r.SourceServerID), 10) != primary.ServerID
 }
 
 // KeepApplying fixes two causes of stalled replication. The applier may be waiting for acknowledgements, or a local
@@ -106,7 +112,8 @@ func (f *Follower) KeepApplying(ctx context.Context, primary api.Datasource, s m
 		f.Server.Acted(func(s *mysql.State) {
 			s.SemiSync.SourceEnabled, s.SemiSync.SourceActive, s.SemiSync.WaitSessions = false, false, 0
 		})
-		f.Log.Warn("this replica was a semi-sync source, and waited for acknowledgements of what it applied: turned off. Set rpl_semi_sync_master_enabled=0 in my.cnf", "datasource", f.Address)
+		f.Log.Warn("this replica was a semi-sync source, and waited for acknowledgements of what it applied: turned off. "+
+			"Set rpl_semi_sync_master_enabled=0 in my.cnf", "datasource", f.Address)
 	}
 	source, err := convert.Source(primary)
 	if err != nil || !s.OwnWrites() || s.Replication.IORunning != "Yes" {

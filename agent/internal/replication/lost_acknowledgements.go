@@ -70,7 +70,8 @@ func (ss *SemiSync) AcknowledgeAgain(ctx context.Context, grants []api.Grant, s 
 		case err != nil: // the source's own trouble is seen elsewhere
 			ss.Log.Debug("whether commits wait at the source is not known", "source", r.Source(), "error", err)
 		case done.File != "":
-			ss.Log.Info("acknowledged again what was received: commits waited for it", "source", r.Source(), "gtid", done.GTID, "file", done.File, "position", done.Position)
+			ss.Log.Info("acknowledged again what was received: commits waited for it",
+				"source", r.Source(), "gtid", done.GTID, "file", done.File, "position", done.Position)
 		}
 	})
 }

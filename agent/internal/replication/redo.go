@@ -69,12 +69,14 @@ func (r *Restarts) dataBehindLog(ctx context.Context, s mysql.State) bool {
 		r.Log.Warn(uncheckedStart, "error", err)
 	}
 	if rewound {
-		r.Alarms.SetWarning(topicRewound, "its data files are older than its binary log, so it lacks rows that its GTIDs claim: put the current files back, or rebuild it after a failover")
+		r.Alarms.SetWarning(topicRewound, "its data files are older than its binary log, so it lacks rows that its GTIDs claim: "+
+			"put the current files back, or rebuild it after a failover")
 		return true
 	}
 	if r.redo.CrashLoses(s, r.Boot) {
 		if crashed, err := r.Database.Crashed(ctx); crashed || err != nil { // unknown is not clean
-			r.Alarms.SetWarning(topicRewound, "its data files may be older than its binary log, because it crashed with innodb_flush_log_at_trx_commit="+r.redo.Policy+": set that to 1, and rebuild it after a failover")
+			r.Alarms.SetWarning(topicRewound, "its data files may be older than its binary log, "+
+				"because it crashed with innodb_flush_log_at_trx_commit="+r.redo.Policy+": set that to 1, and rebuild it after a failover")
 			return true
 		}
 	}

@@ -17,7 +17,8 @@ func (f *Follower) Explain(err error) string {
 
 // because returns an error's cause.
 func because(err error) string {
-	if errant, ok := errors.AsType[*mysql.ErrantError](err); ok && !errors.Is(err, mysql.ErrErrantData) && !errors.Is(err, errUndecided) { // these have more detail
+	detailed := errors.Is(err, mysql.ErrErrantData) || errors.Is(err, errUndecided)
+	if errant, ok := errors.AsType[*mysql.ErrantError](err); ok && !detailed {
 		return errant.Error()
 	}
 	return err.Error()

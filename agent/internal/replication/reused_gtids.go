@@ -59,7 +59,8 @@ func (f *Follower) sourceState(ctx context.Context, source mysql.Source) (string
 		return "", err
 	}
 	if ahead && lostOwnWrites(s, state) {
-		f.Alarms.SetWarning(topicRewound, "its binary log lost transactions that its data files may hold, because sync_binlog was not 1: set sync_binlog=1, and rebuild it")
+		f.Alarms.SetWarning(topicRewound, "its binary log lost transactions that its data files may hold, because sync_binlog was not 1: "+
+			"set sync_binlog=1, and rebuild it")
 		at, forked = gtid.Set{}, true
 	}
 	for i, id := range ids {

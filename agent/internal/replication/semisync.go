@@ -218,7 +218,8 @@ func (ss *SemiSync) setSourceSide(ctx context.Context, grant api.Grant, s mysql.
 	}
 	text := ""
 	if !grant.Degraded && s.SemiSync.SourceEnabled && sound && !s.SemiSync.SourceActive {
-		text = "semi-sync has turned itself off: writes are acknowledged that nobody else has; look at rpl_semi_sync_master_timeout and rpl_semi_sync_master_wait_no_slave"
+		text = "semi-sync has turned itself off: writes are acknowledged that nobody else has; " +
+			"look at rpl_semi_sync_master_timeout and rpl_semi_sync_master_wait_no_slave"
 	}
 	ss.Alarms.SetWarning(topicUnsynced, text)
 	return true, nil

@@ -120,7 +120,8 @@ func (s *Strangers) check(ctx context.Context, env Env, db SessionDatabase) {
 	case appeared:
 		env.Keepers.Hurry()
 	case mysql.Answered(err):
-		env.Alarms.SetWarning(topicStrangers, "cannot check which replicas acknowledge writes: "+err.Error()+"; grant the agent's account what `zeroagent init --print-sql` prints")
+		env.Alarms.SetWarning(topicStrangers, "cannot check which replicas acknowledge writes: "+err.Error()+
+			"; grant the agent's account what `zeroagent init --print-sql` prints")
 	case err != nil: // a server that does not answer has its own alarm
 		env.Log.Debug("which replicas acknowledge writes is not known", "error", err)
 	}
