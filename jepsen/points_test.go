@@ -346,8 +346,8 @@ func TestPointsCanFail(t *testing.T) {
 		fileAgent: "package agent\nvar t = wire.Handlers{api.StateFetch: handle(x), api.Fence: handle(y)}\n" +
 			"func handle() { handleFrom() }\n" +
 			"func handleFrom() { faultpoint.Reach(point(n, \"before\")); f(); faultpoint.Reach(point(n, \"after\")) }\n",
-		filePeers:         "package agent\nfunc peerHandle() { handleFrom() }\n",
-		fileAgentMemory:   "package agent\nfunc remember() { faultpoint.Reach(point(n, \"durable\")) }\n",
+		filePeers:              "package agent\nfunc peerHandle() { handleFrom() }\n",
+		fileAgentMemory:        "package agent\nfunc remember() { faultpoint.Reach(point(n, \"durable\")) }\n",
 		"agent/order_fence.go": "package agent\nfunc FenceProcessor() { begin(); remember() }\n",
 		fileProxy: "package proxy\nvar t = wire.Handlers{api.PushConfig: handle(x)}\n" +
 			"func handle() { faultpoint.Reach(point(n, \"before\")); f(); faultpoint.Reach(point(n, \"after\")) }\n",
