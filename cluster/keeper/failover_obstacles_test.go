@@ -76,3 +76,21 @@ func TestRefusedFailoversAreSaid(t *testing.T) {
 		t.Error("it was failed over")
 	}
 }
+
+// TestUnreadableMarkIsAnObstacle (R27): the keepers announce the refusal while the primary lives, and the remedy works.
+func TestUnreadableMarkIsAnObstacle(t *testing.T) {
+	t.Parallel()
+	f := world(t, 1, plainDocument, steady)
+	replica := f.agents[2]
+	replica.set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.HighWater = "0-1" } })
+	replica.beat()
+	replica.set(func(a *actor) { a.says = nil })
+	named := func() bool {
+		return strings.Contains(strings.Join(f.group().Detail.Obstacles, "; "), "what "+db2+" had received cannot be read")
+	}
+	eventually(t, "the obstacle is named", named)
+	if s := f.ended(f.startSwitch(1)); s.State != fsm.StateDone {
+		t.Fatalf("the planned switch ended in %s: %s", s.State, s.Error)
+	}
+	eventually(t, "the obstacle is gone", func() bool { return !named() })
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -18,11 +19,7 @@ func TestReplicationOverTLS(t *testing.T) {
 	ctx := limit(t, 2*time.Minute)
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
-	made, err := newFleet(t).Run(ctx, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-		"-subj", "/CN=db", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert)
-	if err != nil || made.Code != 0 {
-		t.Fatal(err, made.Stderr)
-	}
+	succeeds(t, testkit.Issue(t, testkit.CertificateConfig{}).Write(cert, key))
 	s := newScene(t, ctx, stage.Config{Keepers: 3, Proxies: 1, ServerArgs: []string{"--ssl-cert=" + cert, "--ssl-key=" + key}, Switch: []string{"  auto_failover: true"}})
 	verified := func(t *testing.T, ctx context.Context, i int) {
 		t.Helper()

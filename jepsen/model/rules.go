@@ -181,6 +181,7 @@ func Rules() []Rule {
 			Details: []string{
 				"Agents and keepers remember each replica's highest position. A restart or rebuild of the replica does not lower that position.",
 				"Only a committed switch, an operator's drop-replica or thaw, or deleting history on a running primary lowers it.",
+				"An unreadable position refuses a lossless failover for the rest of the reign.",
 			},
 			Without: "A replication restart deletes a relay log, and the next failover finds nothing missing.",
 		},

@@ -7,7 +7,7 @@
 //	presence.go          the last heartbeats, and how long ago they came
 //	proofs*.go           proofs of leadership (R1)
 //	leases.go            grants a lease, and says when a lease has certainly expired (R2)
-//	grants.go            what a heartbeat's answer allows (R4)
+//	heartbeat_answers.go what a heartbeat's answer allows (R4)
 //	roster.go, expiry.go which proxies take part in switches, and who is marked as lost
 //	heartbeats.go        the requests of proxies and agents, with registration.go and kill.go
 //	operator.go          an operator's requests to single proxies and agents

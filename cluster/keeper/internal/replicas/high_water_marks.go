@@ -70,7 +70,7 @@ func (r *receipts) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
 		return
 	default:
 		if beat.Source == primary && beat.UptimeS == 0 { // an agent of the first release, which remembers nothing
-			has = position.Read(beat.Received).Without(beat.ServerID)
+			has = position.State(beat.Received).Without(beat.ServerID).Position()
 		}
 		if beat.Reign == g.Reign {
 			has = has.Union(position.Read(beat.HighWater))
@@ -214,7 +214,7 @@ func (r *Record) ofThisReign(g *fsm.HostGroup, marks []fsm.Received) []fsm.Recei
 	for _, other := range fleet.Members(state, g) {
 		for i, m := range marks {
 			if m.Address != primary && other.ServerID != "" && other.ServerID != fleet.Datasource(state, primary).ServerID {
-				marks[i].Position = position.Read(m.Position).Without(other.ServerID).String()
+				marks[i].Position = position.State(m.Position).Without(other.ServerID).Position().String()
 			}
 		}
 	}

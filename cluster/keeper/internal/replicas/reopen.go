@@ -33,6 +33,8 @@ func (r *Record) groupReopen(ctx context.Context, c *rpc.Request[api.GroupReopen
 		return answer, api.Errorf(api.BadRequest, "%s: a reason is needed: it is what the others will read", c.Raw.Name)
 	case p.checking && p.started == 0:
 		return answer, api.Errorf(api.InvalidSwitch, "the agent of %s is too old to keep the replicas' GTIDs from being reused: upgrade it first", primary)
+	case p.checking && !p.verdict.compared && p.verdict.doubt != "":
+		return answer, api.Errorf(api.InvalidSwitch, "%s is not compared with its replicas (%s): try again, or fail over with policy available", primary, p.verdict.doubt)
 	case !p.checking || p.verdict.admitted || !p.verdict.compared || beat.Restart == nil || beat.Silent:
 		return answer, api.Errorf(api.InvalidSwitch, "%s is not a running primary that is held back for its replicas: see `zeroctl status`", primary)
 	case has.Err() != nil:

@@ -157,7 +157,7 @@ func (r *Record) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 				has = cmp.Or(answer.Received, answer.Applied)
 			}
 		}
-		received := position.Read(has).Without(answer.ServerID)
+		received := position.State(has).Without(answer.ServerID).Position()
 		switch err, recorded := cmp.Or(errs[i], received.Err()), g.Replica(address) != ""; {
 		case err != nil && recorded:
 			f.silent = append(f.silent, address)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -44,6 +45,11 @@ func (v Survey) Obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 	for _, address := range v.recorded(s) {
 		if beat := v.Presence.Agent(address); beat.Forgot && s.Policy != fsm.PolicyAvailable { // R27
 			list = append(list, contender{address: address}.forgetful())
+		}
+	}
+	for _, mark := range v.Replicas.Marks(g) {
+		if position.Check(mark.Position) != nil && s.Policy != fsm.PolicyAvailable { // R27
+			list = append(list, "what "+mark.Address+" had received cannot be read: a planned switch clears that")
 		}
 	}
 	if why := v.whyTooFewVotes(state, s); why != "" {
