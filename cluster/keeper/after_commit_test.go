@@ -151,7 +151,7 @@ func TestSlowProxyDoesNotHoldTheOthers(t *testing.T) {
 	entered, release := f.proxies[0].block(api.RecoverWritingProxyDatasource)
 	defer release()
 	id := f.startSwitch(1)
-	<-entered
+	arrived(t, entered)
 	eventually(t, "the other one recovers", func() bool { return len(f.tape.of(api.RecoverWritingProxyDatasource)) == 2 })
 	if s := f.state().Switch(id); s.State != fsm.StateRecovering {
 		t.Errorf("the switch is in %s", s.State)

@@ -50,7 +50,7 @@ func TestBadInputCandidateWithAnotherServerID(t *testing.T) {
 	entered, release := f.agents[0].block(api.StateFetch)
 	defer release()
 	id := f.startSwitch(1)
-	<-entered // the request named server-1; before its second look another server is there
+	arrived(t, entered) // the request named server-1; before its second look another server is there
 	f.members[0].stop()
 	f.agents[1].set(func(a *actor) { a.serverID = "server-9" })
 	was := f.members[0].node.State().Agent(db1)

@@ -120,7 +120,7 @@ func TestWritableStaysTheServer(t *testing.T) {
 	// While a switch is open the list is frozen.
 	entered, release := f.agents[0].block(api.FenceDatasource)
 	id := f.startSwitch(1)
-	<-entered
+	arrived(t, entered)
 	wantCode(t, "another list", f.ask(api.ConfigPush, api.ConfigPushRequest{Content: plainDocument}, nil), api.SwitchInProgress)
 	release()
 	f.ended(id)

@@ -16,7 +16,7 @@ func TestDrainingIsCounted(t *testing.T) {
 	p2 := f.proxies[1]
 	entered, release := p2.block(api.StopWritingProxyDatasource)
 	id := f.startSwitch(1)
-	<-entered
+	arrived(t, entered)
 	asked := time.Now()
 	answer := p2.beat()
 	if g := only(t, answer); g.Open || !g.Drain || answer.LeaseMS == 0 || g.Stamp.Step != api.StepStopping {
@@ -27,7 +27,7 @@ func TestDrainingIsCounted(t *testing.T) {
 	}
 	fenced, goOn := f.agents[0].block(api.FenceDatasource)
 	release()
-	<-fenced
+	arrived(t, fenced)
 	if g := only(t, p2.beat()); g.Open || g.Drain {
 		t.Errorf("when nothing is in flight any more it is told %+v", g)
 	}

@@ -42,7 +42,7 @@ func TestResumeFailover(t *testing.T) {
 			entered, release := test.actor(f).block(test.order)
 			defer release()
 			f.kill()
-			<-entered
+			arrived(t, entered)
 			eventually(t, "the record is in "+test.state, func() bool { return f.state().Switch("orders-1").State == test.state })
 			m := f.members[0]
 			m.stop()
@@ -116,7 +116,7 @@ func TestLeaderMovesDuringFailover(t *testing.T) {
 			defer release()
 			old := f.leader()
 			f.kill()
-			<-entered
+			arrived(t, entered)
 			f.must(api.LeaderTransfer, api.LeaderTransferRequest{}, nil)
 			eventually(t, "another keeper leads", func() bool { return f.leader() != old })
 			s := f.ended("orders-1")

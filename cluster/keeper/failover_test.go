@@ -338,7 +338,7 @@ func TestDetectorEndsAPlannedSwitch(t *testing.T) {
 	entered, release := f.proxies[0].block(api.StopWritingProxyDatasource)
 	defer release()
 	planned := f.startSwitch(1)
-	<-entered
+	arrived(t, entered)
 	f.kill()
 	if s := f.ended(planned); s.State != fsm.StateRolledBack || !strings.Contains(s.Error, "the primary is gone") {
 		t.Errorf("it ended as %s: %s", s.State, s.Error)

@@ -129,7 +129,7 @@ func TestHigherStampFreezes(t *testing.T) {
 			entered, release := f.proxies[0].block(api.StopWritingProxyDatasource)
 			defer release()
 			id := f.startSwitch(1)
-			<-entered
+			arrived(t, entered)
 			test.tell(f)
 			if g := f.state().Group("orders"); !g.IsFrozen() || f.state().Epoch() == 0 {
 				t.Fatalf("not frozen: %+v", g)

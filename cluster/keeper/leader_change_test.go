@@ -57,7 +57,7 @@ func TestResume(t *testing.T) {
 			if err := send(t, f.proxies[0].client, api.ClusterDatasourcesSwitch, nil, body, nil); err != nil {
 				t.Fatal(err)
 			}
-			<-entered
+			arrived(t, entered)
 			f.allGiven(test.order)
 			eventually(t, "the record is in "+test.state, func() bool { return f.state().Switch("orders-1").State == test.state })
 			m := f.members[0]
@@ -131,7 +131,7 @@ func TestLeaderMovesDuringSwitch(t *testing.T) {
 		entered, release := a.block(test.order)
 		old := f.leader()
 		id := f.startSwitch(test.to)
-		<-entered
+		arrived(t, entered)
 		f.must(api.LeaderTransfer, api.LeaderTransferRequest{}, nil)
 		eventually(t, "another keeper leads", func() bool { return f.leader() != old })
 		s := f.ended(id)

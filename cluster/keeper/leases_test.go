@@ -66,7 +66,7 @@ func TestUnreachableProxyIsWaitedFor(t *testing.T) {
 	entered, release := a1.block(api.PrepareDatasource)
 	p2.beat()
 	id := f.startSwitch(1)
-	<-entered
+	arrived(t, entered)
 	p2.stop()
 	p2.disconnected()
 	release()
@@ -102,7 +102,7 @@ func TestPrimaryHostLostInPlannedSwitch(t *testing.T) {
 	entered, release := f.proxies[0].block(api.StopWritingProxyDatasource)
 	a0.beat()
 	id := f.startSwitch(1)
-	<-entered
+	arrived(t, entered)
 	a0.stop()
 	a0.disconnected()
 	release()

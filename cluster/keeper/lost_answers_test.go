@@ -102,7 +102,7 @@ func TestHeldUntilRestored(t *testing.T) {
 	entered, release := f.agents[0].block(api.RestoreDatasource)
 	defer release()
 	id := f.startSwitch(1)
-	<-entered
+	arrived(t, entered)
 	eventually(t, "the proxies are pointed back", func() bool { return len(f.tape.of(api.RollbackProxyDatasource)) == 2 })
 	if grant := only(t, f.proxies[0].beat()); grant.Open || grant.Stamp.Step != api.StepRollingBack {
 		t.Errorf("a proxy is granted %+v", grant)

@@ -24,3 +24,13 @@ func within(t testing.TB) context.Context {
 	t.Cleanup(cancel)
 	return ctx
 }
+
+// arrived waits for a blocked order. A switch that ends earlier never sends it.
+func arrived(t testing.TB, entered <-chan struct{}) {
+	t.Helper()
+	select {
+	case <-entered:
+	case <-time.After(patience):
+		t.Fatal("never: the order arrives")
+	}
+}

@@ -93,7 +93,7 @@ func TestUnknownProxyIsActivated(t *testing.T) {
 	if answer := p.beat(); answer.Status != "" {
 		t.Errorf("it is answered %+v", answer)
 	}
-	<-entered
+	arrived(t, entered)
 	p.beat() // while it is being activated nothing more is ordered
 	if f.status("p3") != "" {
 		t.Error("it was put on the list without its configuration")

@@ -102,7 +102,7 @@ func TestRefusalAfterAnotherPush(t *testing.T) {
 		}
 		first <- answer
 	}()
-	<-entered
+	arrived(t, entered)
 	second := make(chan api.ConfigPushAnswer, 1)
 	content := document(db0+", "+db1+", "+db2, "  slow_log_time: 3", "")
 	go func() {
@@ -137,7 +137,7 @@ func TestReplacedVersionIsNotGiven(t *testing.T) {
 		})
 		eventually(t, "the version is live", func() bool { return f.live() == fmt.Sprintf("%d.0.0", i+2) })
 	}
-	<-entered
+	arrived(t, entered)
 	release()
 	pushes.Wait()
 	last := ""
@@ -182,7 +182,7 @@ func TestPusherGoesAway(t *testing.T) {
 		_, err := f.op.Call(ctx, api.ConfigPush, meta, body)
 		gone <- err
 	}()
-	<-entered
+	arrived(t, entered)
 	cancel()
 	wantCode(t, "the one who goes", <-gone, api.OutcomeUnknown)
 	close(proceed)

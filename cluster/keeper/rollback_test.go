@@ -181,7 +181,7 @@ func TestAbort(t *testing.T) {
 			if err := send(t, f.proxies[1].client, api.ClusterDatasourcesSwitch, nil, body, nil); err != nil {
 				t.Fatal(err)
 			}
-			<-entered
+			arrived(t, entered)
 			f.allGiven(test.order)
 			wantCode(t, "an abort without a reason", f.ask(api.SwitchAbort, []byte(`{"id":"orders-1"}`), nil), api.BadRequest)
 			f.must(api.SwitchAbort, api.SwitchRef{ID: "orders-1", Reason: "wrong group"}, nil)
@@ -202,7 +202,7 @@ func TestAbort(t *testing.T) {
 		f := world(t, 1, plainDocument, tuning{})
 		entered, release := f.agents[1].block(api.PromoteDatasource)
 		id := f.startSwitch(1)
-		<-entered
+		arrived(t, entered)
 		wantCode(t, "an abort", f.ask(api.SwitchAbort, api.SwitchRef{ID: id, Reason: "r"}, nil), api.InvalidSwitch)
 		release()
 		wantStates(t, f.ended(id), wayDone...)

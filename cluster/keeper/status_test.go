@@ -27,7 +27,7 @@ func TestClusterView(t *testing.T) {
 	entered, release := f.agents[0].block(api.StateFetch)
 	defer release()
 	f.startSwitch(1)
-	<-entered
+	arrived(t, entered)
 	f.must(api.ClusterView, struct{}{}, &view)
 	for _, want := range []string{"proxy p2 is not connected", "switch orders-2 of host group orders is open", "10.0.0.7:3306 of host group orders: agent none"} {
 		if !slices.ContainsFunc(view.Problems, func(s string) bool { return strings.Contains(s, want) }) {

@@ -51,7 +51,7 @@ func TestOneSwitchAtATimeAndCooldown(t *testing.T) {
 	if err != nil || resp.Meta.Get(api.MetaSwitchID) != "orders-1" || len(resp.Data) != 0 {
 		t.Fatalf("a request that does not wait: %+v, %v", resp, err)
 	}
-	<-entered
+	arrived(t, entered)
 	start := api.SwitchStartRequest{HostGroup: "orders", ToIndex: 2, Reason: "r"}
 	wantCode(t, "a second switch", f.ask(api.SwitchStart, start, nil), api.SwitchInProgress)
 	release()
@@ -97,7 +97,7 @@ func TestRequesterGoesAway(t *testing.T) {
 		_, err := write.Do(ctx)
 		gone <- err
 	}()
-	<-entered
+	arrived(t, entered)
 	cancel()
 	wantCode(t, "a requester that does not wait", <-gone, api.OutcomeUnknown)
 	release()
