@@ -56,7 +56,8 @@ func TestUnreadListsTakeNoMemory(t *testing.T) {
 		send(2+id, api.SectionList, api.SectionListRequest{Data: true})
 	}
 	most := 0
-	for i := range uint64(100) { // while others are served
+	// Others are served meanwhile. The client reads only when the lists' second is over, however fast these rounds are.
+	for i, over := uint64(0), time.Now().Add(1500*time.Millisecond); i < 100 || time.Now().Before(over); i++ {
 		send(1000+i, wire.Ping, struct{}{}) // or the keeper takes it for dead
 		f.Must(api.SectionGet, api.SectionRequest{ID: []byte("0"), Section: []byte("s")}, nil)
 		most = max(most, heap())
