@@ -12,10 +12,10 @@ BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
-TEST_MAIN := deps-main build demo-build lint unit-main e2e-main+demo
+TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
 	deps,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-more e2e-more hosts,upgrade,demo-control,rebuilds+mirror,zabbix,relays,backups go-install jepsen fuzz-smoke
+	unit-more e2e-more hosts,upgrade,rebuilds+mirror,zabbix,relays,backups demo-control go-install jepsen fuzz-smoke
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
 KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze health hooks position replicas switching)
