@@ -107,11 +107,11 @@ unit: unit-main unit-more ## the tests of all packages, with the race detector
 unit-main: build ## the house rules, and the packages that decide and guard a switch
 	go test -count=1 -vet=off -shuffle=on $(RULES)
 	$(RACE_BUILD) $(UNIT_MAIN)
-	$(RACE_TEST) $(UNIT_MAIN)
+	$(RACE_TEST) -parallel 4 $(UNIT_MAIN)
 
 unit-more: build ## the other packages
 	$(RACE_BUILD) $(UNIT_MORE) $(COMPILING)
-	$(RACE_TEST) $(UNIT_MORE)
+	$(RACE_TEST) -p 3 $(UNIT_MORE)
 	$(RACE_TEST) -p 1 $(COMPILING)
 	@# The tests that skip themselves under the race detector.
 	go test -count=1 -vet=off -p 1 -run '^Test(AddressesChange|Parted|Controls)$$' ./cluster ./jepsen/sim

@@ -40,9 +40,10 @@ cache=$(go env GOCACHE)/fuzz/zero
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# build compiles the tests of a directory; one binary serves all its targets.
 # Only this module is instrumented for coverage, because -fuzz would compile every library again.
-build() { [ -e "$2" ] || go test -c -vet=off -gcflags='./...=-d=libfuzzer -dwarf=false' -ldflags=-w -o "$2" "./$1"; }
+readonly INSTRUMENTED='-gcflags=./...=-d=libfuzzer -dwarf=false'
+# build links the tests of a directory; one binary serves all its targets.
+build() { go test -c -vet=off "$INSTRUMENTED" -ldflags=-w -o "$(binary_of "$1")" "./$1"; }
 # run fuzzes one target for a time, with its output in $out.
 run() {
 	local dir=$1 name=$2 binary=$3 time=$4
@@ -75,17 +76,22 @@ fuzz() {
 	return 1
 }
 
-for target in "${targets[@]}"; do
-	build "${target% *}" "$(binary_of "${target% *}")"
-done
+# in_lanes calls a function for each item, with the item's words as arguments: LANES FUNCTION ITEM …
+in_lanes() {
+	local lanes=$1 function=$2 items=("${@:3}") pids=() failed=0 lane i pid
+	for ((lane = 0; lane < lanes; lane++)); do
+		for ((i = lane; i < ${#items[@]}; i += lanes)); do
+			$function ${items[i]} || exit 1
+		done &
+		pids+=($!)
+	done
+	for pid in "${pids[@]}"; do wait "$pid" || failed=1; done
+	return $failed
+}
+
+mapfile -t dirs < <(printf '%s\n' "${targets[@]% *}" | sort -u)
+GOGC=400 GOMEMLIMIT=2GiB go list -test -export -f '{{"" -}}' "$INSTRUMENTED" "${dirs[@]/#/.\/}"
+GOGC=400 in_lanes "$(nproc)" build "${dirs[@]}"
 
 echo "fuzz: ${#targets[@]} targets, $time each"
-pids=() failed=0
-for ((lane = 0; lane < lanes; lane++)); do
-	for ((i = lane; i < ${#targets[@]}; i += lanes)); do
-		fuzz "${targets[i]% *}" "${targets[i]#* }" || exit 1
-	done &
-	pids+=($!)
-done
-for pid in "${pids[@]}"; do wait "$pid" || failed=1; done
-exit $failed
+in_lanes "$lanes" fuzz "${targets[@]}"

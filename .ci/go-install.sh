@@ -14,7 +14,7 @@ go build -o "$dir/zerodemo" ./jepsen/demo
 cd "$dir"
 
 GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$dir/zero.git.insteadOf" GIT_CONFIG_VALUE_0="https://$MODULE" \
-	GOPRIVATE=$MODULE GOBIN=$dir/bin go install "$MODULE/cli/...@main"
+	GOGC=400 GOPRIVATE=$MODULE GOBIN=$dir/bin go install "$MODULE/cli/...@main"
 
 for program in zerokeeper zeroproxy zeroagent zeroctl; do
 	version=$("bin/$program" --version)
