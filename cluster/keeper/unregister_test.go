@@ -102,10 +102,13 @@ func TestLastTwoLeaveAtOnce(t *testing.T) {
 	}
 	wantCode(t, "the one that left", errs[1-stays], api.OK)
 	wantCode(t, "the one that stays", errs[stays], api.LastProxy)
-	eventually(t, "it is told to go on", func() bool {
-		got := f.tape.of(api.ActivateProxy)
-		return len(got) == 1 && got[0].to == f.proxies[stays].id
+	eventually(t, "it has obeyed the order to go on", func() (ready bool) { // the tape has an order before the proxy acts on it
+		f.proxies[stays].set(func(a *actor) { ready = a.status == api.StatusReady })
+		return ready
 	})
+	if got := f.tape.of(api.ActivateProxy); len(got) != 1 || got[0].to != f.proxies[stays].id {
+		t.Fatalf("told to go on: %v", got)
+	}
 	f.proxies[stays].up()
 }
 
