@@ -111,7 +111,7 @@ unit-main: build ## the house rules, and the packages that decide and guard a sw
 
 unit-more: build ## the other packages
 	$(RACE_BUILD) $(UNIT_MORE) $(COMPILING)
-	$(RACE_TEST) -p 3 $(UNIT_MORE)
+	$(RACE_TEST) $(UNIT_MORE)
 	$(RACE_TEST) -p 1 $(COMPILING)
 	@# The tests that skip themselves under the race detector.
 	go test -count=1 -vet=off -p 1 -run '^Test(AddressesChange|Parted|Controls)$$' ./cluster ./jepsen/sim
