@@ -11,7 +11,7 @@ import (
 type restartFacts struct {
 	atStart, now gtid.Set // the process's positions; now was read after the replicas' positions
 	owed         gtid.Set // what replicas had received before the process started
-	received     gtid.Set // what recorded replicas have received until now
+	received     gtid.Set // what recorded replicas have received, before or after that start
 	silent       []string // recorded replicas that may have acknowledged more, and did not say
 	stranger     string   // a server outside the record that may have acknowledged more
 	rewound      bool     // the data files are older than the binary log
