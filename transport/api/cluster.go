@@ -18,6 +18,8 @@ type ClusterViewAnswer struct {
 	Nodes     []*Node  `json:"nodes,omitempty"`
 	Problems  []string `json:"problems"` // for an operator to check
 	Brake     *Hold    `json:"brake,omitempty"`
+	// Findings are the problems with their types, and the notes. Older keepers send none.
+	Findings []Finding `json:"findings,omitempty"`
 	// FeatureLevel is the command level in use. A keeper with a lower level cannot be a member.
 	FeatureLevel uint32 `json:"featureLevel,omitempty"`
 }

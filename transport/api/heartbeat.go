@@ -137,6 +137,9 @@ type AgentHeartbeatRequest struct {
 	Alarm       string `json:"alarm,omitempty"` // a problem that needs an operator
 	Unfit       string `json:"unfit,omitempty"` // why the server cannot become the primary in any switch
 
+	// Findings are what the agent found on its host. The keeper sets their subject, group and anchor.
+	Findings []Finding `json:"findings,omitempty"`
+
 	// Dead means that the server's process is confirmed gone and only its agent will start it. A slow, hung or
 	// unreachable server is not dead.
 	Dead bool `json:"dead,omitempty"`

@@ -1,0 +1,33 @@
+package api
+
+// Severity says how soon a finding needs a person.
+type Severity string
+
+// A critical finding or a warning makes `zeroctl status` exit with 5. A note does not.
+const (
+	SeverityCritical Severity = "critical" // writes fail or are at risk now, or the next failover would not work
+	SeverityWarning  Severity = "warning"  // something needs a person soon
+	SeverityNote     Severity = "note"     // a chosen state that an operator should remember
+)
+
+// Finding is one thing that zero checked and that an operator should know. Kind and Subject identify it.
+type Finding struct {
+	Kind     string   `json:"kind"` // stable, in lower case with hyphens, as in "replica-lag"
+	Severity Severity `json:"severity"`
+	Subject  string   `json:"subject"`         // a server's address, or the name of a host group, proxy, node, keeper or hook
+	Group    string   `json:"group,omitempty"` // the host group, if the finding concerns one
+	Text     string   `json:"text"`            // what is wrong, and what follows from it
+	Remedy   string   `json:"remedy"`          // what to do, in words
+	// Commands carry out the remedy when typed in turn. The list is empty where no command can, as for a full disk.
+	Commands []RemedyCommand `json:"commands,omitempty"`
+	Anchor   string          `json:"anchor"` // the place in the runbook
+}
+
+// RemedyCommand is one command of a remedy. It has either Shell or SQL, and no secret.
+type RemedyCommand struct {
+	// On is the address of a database server. SQL goes to that server, and Shell runs on its host.
+	// A Shell command without On runs wherever zeroctl reaches the keepers.
+	On    string `json:"on,omitempty"`
+	Shell string `json:"shell,omitempty"`
+	SQL   string `json:"sql,omitempty"`
+}
