@@ -7,10 +7,9 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/fit"
 )
-
-const warnStorage = "storage"
 
 // filtering is an optional part of Database, which mysql.Server implements.
 type filtering interface {
@@ -44,4 +43,4 @@ func (a *Agent) ClusterID(ctx context.Context) (string, error) {
 }
 
 // WarnOfStorage shows in the keepers' status why the agent must not use its backup storage. An empty text clears that.
-func (a *Agent) WarnOfStorage(text string) { a.alarms.SetWarning(warnStorage, text) }
+func (a *Agent) WarnOfStorage(text string) { a.alarms.SetWarning(finding.ArchiveForeign, text) }

@@ -1,5 +1,10 @@
 package api
 
+import (
+	"fmt"
+	"slices"
+)
+
 // Severity says how soon a finding needs a person.
 type Severity string
 
@@ -21,6 +26,18 @@ type Finding struct {
 	// Commands carry out the remedy when typed in turn. The list is empty where no command can, as for a full disk.
 	Commands []RemedyCommand `json:"commands,omitempty"`
 	Anchor   string          `json:"anchor"` // the place in the runbook
+}
+
+// Advise returns the finding with a remedy of its own.
+func (f Finding) Advise(format string, args ...any) Finding {
+	f.Remedy = fmt.Sprintf(format, args...)
+	return f
+}
+
+// With returns the finding with further commands.
+func (f Finding) With(commands ...RemedyCommand) Finding {
+	f.Commands = slices.Concat(f.Commands, commands)
+	return f
 }
 
 // RemedyCommand is one command of a remedy. It has either Shell or SQL, and no secret.

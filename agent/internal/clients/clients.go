@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // viewEvery is how often the agent reads the client view and retries enabling events.
@@ -19,8 +20,6 @@ const viewEvery = 5 * time.Second
 
 // eventsAgain is the pause before events are enabled on a server that was still read-only.
 const eventsAgain = 200 * time.Millisecond
-
-const topicEvents = "events"
 
 // Database is a database that says what its clients depend on.
 type Database interface {
@@ -33,7 +32,7 @@ type Database interface {
 
 // Alarms shows problems to an operator.
 type Alarms interface {
-	SetWarning(topic, text string)
+	SetWarning(kind finding.Kind, text string)
 }
 
 // Config is what a Watcher needs.
@@ -130,7 +129,7 @@ func (w *Watcher) wakeEvents(ctx context.Context) time.Duration {
 	names := w.events
 	w.mu.Unlock()
 	if len(names) == 0 {
-		w.cfg.Alarms.SetWarning(topicEvents, "")
+		w.cfg.Alarms.SetWarning(finding.EventsDisabled, "")
 		return viewEvery
 	}
 	limited, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
@@ -141,9 +140,9 @@ func (w *Watcher) wakeEvents(ctx context.Context) time.Duration {
 	}
 	switch {
 	case err == nil:
-		w.cfg.Alarms.SetWarning(topicEvents, "")
+		w.cfg.Alarms.SetWarning(finding.EventsDisabled, "")
 	case errors.Is(err, mysql.ErrEventsAsleep):
-		w.cfg.Alarms.SetWarning(topicEvents, err.Error())
+		w.cfg.Alarms.SetWarning(finding.EventsDisabled, err.Error())
 	case errors.Is(err, mysql.ErrFencedMeanwhile):
 		return eventsAgain // a promotion is in flight
 	case ctx.Err() == nil:

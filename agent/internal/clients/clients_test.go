@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 const own, other = "127.0.0.1:3301", "127.0.0.1:3303"
@@ -33,7 +34,7 @@ func (h *hosted) WakeEvents(_ context.Context, _ mysql.Permit, names []string) (
 	return names, h.err
 }
 
-func (h *hosted) SetWarning(_, text string) { h.alarm = text }
+func (h *hosted) SetWarning(_ finding.Kind, text string) { h.alarm = text }
 
 func watcher(db *hosted) *Watcher {
 	return New(Config{Database: db, Alarms: db, Log: hclog.NewNullLogger(), Timeout: time.Minute})

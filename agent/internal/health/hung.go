@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 const (
@@ -67,9 +68,9 @@ func (s *Server) checkHung(ctx context.Context, err error) {
 	s.mu.Unlock()
 	switch {
 	case hung == 0:
-		s.alarms.SetWarning(topicHung, "")
+		s.alarms.SetWarning(finding.ServerHangs, "")
 	case hung >= hangsAfter:
-		s.alarms.SetWarning(topicHung, fmt.Sprintf("the server hangs: its process %d is there and answers nothing, not even a new connection", pid))
+		s.alarms.SetWarning(finding.ServerHangs, fmt.Sprintf("the server hangs: its process %d is there and answers nothing, not even a new connection", pid))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // killTimeout bounds the wait for a killed server to be gone.
@@ -18,7 +19,7 @@ func (s *Server) Kill(ctx context.Context, why string) error {
 	defer cancel()
 	s.log.Error("killing the database server", "datasource", s.db.Address(), "why", why)
 	if err := s.db.Kill(ctx, s.DataDir()); err != nil {
-		s.alarms.SetWarning(topicKill, "cannot kill the server: "+err.Error())
+		s.alarms.SetWarning(finding.ServerUnkillable, "cannot kill the server: "+err.Error())
 		s.log.Error("the database server could not be killed", "datasource", s.db.Address(), "error", err)
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -111,12 +112,12 @@ func (l *Logins) letHostsIn(ctx context.Context) {
 	defer cancel()
 	switch raised, err := l.Database.UnblockHosts(ctx); {
 	case err == nil:
-		l.Alarms.SetWarning(topicBlocked, "")
+		l.Alarms.SetWarning(finding.HostsBlockable, "")
 		if raised {
 			l.Log.Info("max_connect_errors was raised, so that a slow moment of the server does not block its proxies", "datasource", l.Database.Address())
 		}
 	case mysql.Answered(err):
-		l.Alarms.SetWarning(topicBlocked, "this server may block the hosts of proxies and replicas after a slow moment, "+
+		l.Alarms.SetWarning(finding.HostsBlockable, "this server may block the hosts of proxies and replicas after a slow moment, "+
 			"and its agent cannot raise max_connect_errors ("+mysql.Plain(err)+"): set it to 4294967295 in my.cnf and by SET GLOBAL")
 	}
 }
@@ -127,9 +128,9 @@ func (l *Logins) tryLogin(ctx context.Context) {
 	defer cancel()
 	switch err := l.Database.Login(ctx); {
 	case err == nil:
-		l.Alarms.SetWarning(topicLogin, "")
+		l.Alarms.SetWarning(finding.AgentLoginRefused, "")
 	case errors.Is(err, mysql.ErrLogin):
-		l.Alarms.SetWarning(topicLogin, "the server refuses new connections of its agent, which goes on with those that are open: "+mysql.Plain(err)+
+		l.Alarms.SetWarning(finding.AgentLoginRefused, "the server refuses new connections of its agent, which goes on with those that are open: "+mysql.Plain(err)+
 			"; give the agent's password file and the account the same password")
 	}
 }

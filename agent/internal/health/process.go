@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // DataDir is the server's data directory, empty if it was never seen.
@@ -44,11 +45,11 @@ func (s *Server) attach(ctx context.Context, seen mysql.State, answers bool) {
 	s.vanished = vanished
 	if err != nil {
 		if answers && !excused || errors.Is(err, mysql.ErrCannotKill) {
-			s.alarms.SetWarning(topicKill, "cannot kill the server if its lease ends and it hangs: "+err.Error())
+			s.alarms.SetWarning(finding.ServerUnkillable, "cannot kill the server if its lease ends and it hangs: "+err.Error())
 		}
 		return
 	}
-	s.alarms.SetWarning(topicKill, "")
+	s.alarms.SetWarning(finding.ServerUnkillable, "")
 	s.mu.Lock()
 	before, dead, rejoined := s.pid, s.wasDead, s.rejoined
 	s.pid = p.PID

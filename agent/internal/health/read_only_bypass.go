@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // bypassEvery is how often the accounts are checked.
@@ -28,13 +30,13 @@ func (s *Server) checkBypass(ctx context.Context) {
 		s.log.Warn("cannot see which accounts read_only does not stop", "error", err)
 	case err != nil:
 	case len(accounts) == 0:
-		s.alarms.SetWarning(topicBypass, "")
+		s.alarms.SetWarning(finding.ReadOnlyBypassed, "")
 	default:
 		names := strings.Join(accounts[:min(len(accounts), maxBypass)], ", ")
 		if len(accounts) > maxBypass {
 			names += ", …"
 		}
-		s.alarms.SetWarning(topicBypass, "read_only does not stop "+names+": revoke READ_ONLY ADMIN (and SUPER) from them, or name them with --admin-users; "+
+		s.alarms.SetWarning(finding.ReadOnlyBypassed, "read_only does not stop "+names+": revoke READ_ONLY ADMIN (and SUPER) from them, or name them with --admin-users; "+
 			"until then preflight refuses switches")
 	}
 }

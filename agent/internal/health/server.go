@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // Database is what health asks of the server.
@@ -137,7 +138,7 @@ func (s *Server) raiseHighWater(r *mysql.Replication) {
 	if err := s.cfg.Memory.RaiseHighWater(r); err != nil {
 		text = "its received position cannot be read, so a failover may miss transactions that it had: " + err.Error()
 	}
-	s.alarms.SetWarning(topicReceived, text)
+	s.alarms.SetWarning(finding.ReceivedUnreadable, text)
 }
 
 // State returns the cached state.

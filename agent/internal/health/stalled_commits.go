@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // standstill tracks how long the same commits have been in flight.
@@ -111,5 +112,5 @@ func (s *Server) checkStandstill() {
 		text = s.still.alarm()
 	}
 	s.mu.Unlock()
-	s.alarms.SetWarning(topicStandstill, text)
+	s.alarms.SetWarning(finding.CommitsStalled, text)
 }

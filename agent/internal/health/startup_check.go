@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // checkStart checks a restarted server before any other action (R21). The server must start read-only, neither
@@ -37,5 +38,5 @@ func (s *Server) checkStart(ctx context.Context, seen mysql.State) {
 		text = "my.cnf: when the server was started, " + strings.Join(wrong, "; ")
 	}
 	s.log.Info("the database server was restarted", "datasource", s.db.Address(), "read_only", seen.ReadOnly)
-	s.alarms.SetWarning(topicStart, text)
+	s.alarms.SetWarning(finding.StartUnsafe, text)
 }

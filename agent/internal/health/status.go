@@ -6,6 +6,8 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -25,7 +27,8 @@ type Status struct {
 	Unacknowledged time.Duration // commits have waited for so long without any acknowledgement
 	SourceHeardMS  int64         // since a replica last heard from its source; -1: unknown
 
-	Alarm       string // the alarm and all warnings
+	Findings    []api.Finding
+	Alarm       string // the findings as one text, without the notes
 	Unfit       string // why this server cannot become the primary
 	Unkillable  string // why the agent could not kill this server
 	Unsupported bool   // zero does not drive the server that last answered
@@ -44,8 +47,9 @@ func (s *Server) Status() Status {
 	now := Status{
 		State: s.state, Probed: s.probed, Trouble: s.trouble, Identity: s.identity, PID: s.pid, Dead: s.dead, DiedAt: s.diedAt, Clone: s.clone,
 		Hung: s.hungFor(), Stalled: s.still.broken(s.cfg.Now()), Unacknowledged: s.unacked.waited(), SourceHeardMS: s.heardOf.ago(),
-		Alarm: a.joined(), Unfit: cmp.Or(a.warnings[topicUnsupported], a.unfit, a.warnings[TopicErrants]),
-		Unkillable: a.warnings[topicKill], Unsupported: a.warnings[topicUnsupported] != "",
+		Findings: finding.Bound(a.findings()), Alarm: a.joined(),
+		Unfit:      cmp.Or(a.raised[finding.ServerUnsupported].Text, a.unfit, a.raised[finding.ErrantTransactions].Text),
+		Unkillable: a.raised[finding.ServerUnkillable].Text, Unsupported: a.raised[finding.ServerUnsupported].Text != "",
 	}
 	if s.clone.Runs() {
 		now.Unfit = UnderClone

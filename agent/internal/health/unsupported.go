@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // checkSupport judges the last probe, and reports whether the server is unsupported. Such a server gets no role and no
@@ -14,12 +15,12 @@ func (s *Server) checkSupport(ctx context.Context) bool {
 	answers := errors.Is(trouble, mysql.ErrUnsupported)
 	switch {
 	case answers:
-		s.alarms.SetWarning(topicUnsupported, "its agent leaves it alone, and it takes no part in switches or failovers: "+trouble.Error())
+		s.alarms.SetWarning(finding.ServerUnsupported, "its agent leaves it alone, and it takes no part in switches or failovers: "+trouble.Error())
 		s.disown(ctx)
 	case trouble == nil || mysql.Answered(trouble):
-		s.alarms.SetWarning(topicUnsupported, "")
+		s.alarms.SetWarning(finding.ServerUnsupported, "")
 	}
-	unsupported := s.alarms.warning(topicUnsupported) != ""
+	unsupported := s.alarms.warning(finding.ServerUnsupported) != ""
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if answers {

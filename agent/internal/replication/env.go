@@ -10,16 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
-)
-
-// Topics of alarms.
-const (
-	topicUnacked   = "unacknowledged" // commits wait for an acknowledgement
-	topicUnsynced  = "unsynced"       // commits should wait, but do not
-	topicGTIDs     = "gtids"          // a position is unreadable
-	topicRewound   = "rewound"        // the data files are older than the binary log
-	topicRedoFile  = "redo file"      // redo.json is out of date
-	topicStrangers = "strangers"      // who acknowledges cannot be checked
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // Server is the agent's knowledge of its server. health.Server implements it.
@@ -46,7 +37,7 @@ type Keepers interface {
 type Alarms interface {
 	SetAlarm(text string)
 	SetUnfit(text string)
-	SetWarning(topic, text string)
+	SetWarning(kind finding.Kind, text string)
 }
 
 // Memory is the agent's durable state. Write needs the turn. This package changes neither the role nor the reign.

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 const own = "127.0.0.1:3301"
@@ -21,21 +22,21 @@ type scene struct {
 	Keepers
 	Memory
 	now      health.Status
-	warnings map[string]string
+	warnings map[finding.Kind]string
 }
 
 func newScene(s mysql.State) *scene {
-	return &scene{now: health.Status{State: s}, warnings: map[string]string{}}
+	return &scene{now: health.Status{State: s}, warnings: map[finding.Kind]string{}}
 }
 
-func (s *scene) Status() health.Status         { return s.now }
-func (s *scene) State() mysql.State            { return s.now.State }
-func (s *scene) Get() memory.Memory            { return s.now.Memory }
-func (s *scene) Grants() []api.Grant           { return nil }
-func (s *scene) Hurry()                        {}
-func (s *scene) SetAlarm(text string)          { s.warnings[""] = text }
-func (s *scene) SetUnfit(text string)          { s.warnings[""] = text }
-func (s *scene) SetWarning(topic, text string) { s.warnings[topic] = text }
+func (s *scene) Status() health.Status                     { return s.now }
+func (s *scene) State() mysql.State                        { return s.now.State }
+func (s *scene) Get() memory.Memory                        { return s.now.Memory }
+func (s *scene) Grants() []api.Grant                       { return nil }
+func (s *scene) Hurry()                                    {}
+func (s *scene) SetAlarm(text string)                      { s.warnings[""] = text }
+func (s *scene) SetUnfit(text string)                      { s.warnings[""] = text }
+func (s *scene) SetWarning(kind finding.Kind, text string) { s.warnings[kind] = text }
 
 func (s *scene) env() Env {
 	return Env{Address: own, Server: s, Keepers: s, Alarms: s, Log: hclog.NewNullLogger(), Now: time.Now}

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -115,10 +116,10 @@ func (f *Follower) saveErrant(ctx context.Context, s mysql.State, state string, 
 	}
 	path, err := f.Database.SaveErrant(ctx, state, filepath.Join(f.Dir, "errant"))
 	if err != nil {
-		f.Alarms.SetWarning(health.TopicErrants, "its errant transactions could not be saved: "+err.Error())
+		f.Alarms.SetWarning(finding.ErrantTransactions, "its errant transactions could not be saved: "+err.Error())
 		return false
 	}
-	f.Alarms.SetWarning(health.TopicErrants, "the binary logs with its errant transactions were saved in "+path)
+	f.Alarms.SetWarning(finding.ErrantTransactions, "the binary logs with its errant transactions were saved in "+path)
 	return errors.Is(why, mysql.ErrErrantData) // otherwise the binary logs may not hold those transactions
 }
 
@@ -127,8 +128,8 @@ func (f *Follower) ClearErrant() {
 	f.mu.Lock()
 	f.errant = Errant{}
 	f.mu.Unlock()
-	f.Alarms.SetWarning(health.TopicErrants, "")
-	f.Alarms.SetWarning(topicGTIDs, "")
+	f.Alarms.SetWarning(finding.ErrantTransactions, "")
+	f.Alarms.SetWarning(finding.GTIDsUnreadable, "")
 }
 
 // RecheckErrant rechecks an errant server if the case is undecided, or if the positions changed, as after a rebuild. The alarm
@@ -149,10 +150,10 @@ func (f *Follower) RecheckErrant(ctx context.Context, primary api.Datasource, s 
 	}
 	errant, unreadable := errantsOf(s, state)
 	if err := cmp.Or(err, unreadable); err != nil {
-		f.Alarms.SetWarning(topicGTIDs, "its GTIDs cannot be compared with the primary's: "+err.Error())
+		f.Alarms.SetWarning(finding.GTIDsUnreadable, "its GTIDs cannot be compared with the primary's: "+err.Error())
 		return
 	}
-	f.Alarms.SetWarning(topicGTIDs, "")
+	f.Alarms.SetWarning(finding.GTIDsUnreadable, "")
 	if len(errant) > 0 {
 		if s.Replication != nil && s.Replication.Running() {
 			f.markErrant(ctx, s, source, errUndecided) // a server that replicates needs no rebuild

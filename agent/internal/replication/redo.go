@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -69,18 +70,18 @@ func (r *Restarts) dataBehindLog(ctx context.Context, s mysql.State) bool {
 		r.Log.Warn(uncheckedStart, "error", err)
 	}
 	if rewound {
-		r.Alarms.SetWarning(topicRewound, "its data files are older than its binary log, so it lacks rows that its GTIDs claim: "+
+		r.Alarms.SetWarning(finding.DataRewound, "its data files are older than its binary log, so it lacks rows that its GTIDs claim: "+
 			"put the current files back, or rebuild it after a failover")
 		return true
 	}
 	if r.redo.CrashLoses(s, r.Boot) {
 		if crashed, err := r.Database.Crashed(ctx); crashed || err != nil { // unknown is not clean
-			r.Alarms.SetWarning(topicRewound, "its data files may be older than its binary log, "+
+			r.Alarms.SetWarning(finding.DataRewound, "its data files may be older than its binary log, "+
 				"because it crashed with innodb_flush_log_at_trx_commit="+r.redo.Policy+": set that to 1, and rebuild it after a failover")
 			return true
 		}
 	}
-	r.Alarms.SetWarning(topicRewound, "")
+	r.Alarms.SetWarning(finding.DataRewound, "")
 	return false
 }
 
@@ -108,5 +109,5 @@ func (r *Restarts) keepRedo(s mysql.State, admitted bool) {
 	if err != nil {
 		text = "its agent cannot write redo.json, so the next agent process may misjudge the age of the data files: " + err.Error()
 	}
-	r.Alarms.SetWarning(topicRedoFile, text)
+	r.Alarms.SetWarning(finding.RedoUnwritable, text)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -165,7 +166,7 @@ func (r *Restarts) Admit(ctx context.Context, s mysql.State) error {
 			return convert.Error(err)
 		}
 	}
-	r.Alarms.SetWarning(topicRewound, "") // a single server opens with what it has
+	r.Alarms.SetWarning(finding.DataRewound, "") // a single server opens with what it has
 	m.Admitted, m.Forked, m.Fork = s.Started, false, ""
 	return r.Memory.Write(m)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -59,7 +60,7 @@ func (f *Follower) sourceState(ctx context.Context, source mysql.Source) (string
 		return "", err
 	}
 	if ahead && lostOwnWrites(s, state) {
-		f.Alarms.SetWarning(topicRewound, "its binary log lost transactions that its data files may hold, because sync_binlog was not 1: "+
+		f.Alarms.SetWarning(finding.DataRewound, "its binary log lost transactions that its data files may hold, because sync_binlog was not 1: "+
 			"set sync_binlog=1, and rebuild it")
 		at, forked = gtid.Set{}, true
 	}

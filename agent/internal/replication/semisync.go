@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 const (
@@ -221,7 +222,7 @@ func (ss *SemiSync) setSourceSide(ctx context.Context, grant api.Grant, s mysql.
 		text = "semi-sync has turned itself off: writes are acknowledged that nobody else has; " +
 			"look at rpl_semi_sync_master_timeout and rpl_semi_sync_master_wait_no_slave"
 	}
-	ss.Alarms.SetWarning(topicUnsynced, text)
+	ss.Alarms.SetWarning(finding.SemiSyncOff, text)
 	return true, nil
 }
 
@@ -229,14 +230,14 @@ func (ss *SemiSync) setSourceSide(ctx context.Context, grant api.Grant, s mysql.
 func (ss *SemiSync) checkStuck(now health.Status) {
 	waited, s := now.Unacknowledged, now.State.SemiSync
 	if waited < ackStuck || now.Dead {
-		ss.Alarms.SetWarning(topicUnacked, "")
+		ss.Alarms.SetWarning(finding.CommitsWait, "")
 		return
 	}
 	why := fmt.Sprintf("%d replicas that acknowledge are connected, and none answers", s.Clients)
 	if s.Clients == 0 {
 		why = "no replica that acknowledges is connected"
 	}
-	ss.Alarms.SetWarning(topicUnacked, "commits wait for an acknowledgement: "+why)
+	ss.Alarms.SetWarning(finding.CommitsWait, "commits wait for an acknowledgement: "+why)
 	if waited < ackUrgent {
 		ss.Keepers.Hurry()
 	}

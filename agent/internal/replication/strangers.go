@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -110,7 +111,7 @@ func (s *Strangers) check(ctx context.Context, env Env, db SessionDatabase) {
 		return // the record is unknown
 	case grants[0].Primary.Address != env.Address || len(grants[0].Members) == 1:
 		s.Forget()
-		env.Alarms.SetWarning(topicStrangers, "")
+		env.Alarms.SetWarning(finding.StrangersUnchecked, "")
 		return
 	case !now.State.Reachable || !now.Memory.Admits(now.State):
 		return
@@ -120,12 +121,12 @@ func (s *Strangers) check(ctx context.Context, env Env, db SessionDatabase) {
 	case appeared:
 		env.Keepers.Hurry()
 	case mysql.Answered(err):
-		env.Alarms.SetWarning(topicStrangers, "cannot check which replicas acknowledge writes: "+err.Error()+
+		env.Alarms.SetWarning(finding.StrangersUnchecked, "cannot check which replicas acknowledge writes: "+err.Error()+
 			"; grant the agent's account what `zeroagent init --print-sql` prints")
 	case err != nil: // a server that does not answer has its own alarm
 		env.Log.Debug("which replicas acknowledge writes is not known", "error", err)
 	}
 	if err == nil {
-		env.Alarms.SetWarning(topicStrangers, "")
+		env.Alarms.SetWarning(finding.StrangersUnchecked, "")
 	}
 }

@@ -3,11 +3,11 @@ package directory
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
@@ -53,20 +53,25 @@ func Nodes(state *fsm.State) []*api.Node {
 	return nodes
 }
 
-// Problems returns what an operator should check, as sentences.
-func Problems(state *fsm.State) (problems []string) {
+// Problems returns a line for each of [Findings].
+func Problems(state *fsm.State) (problems []string) { return finding.Lines(Findings(state)) }
+
+// Findings returns what an operator should check about nodes and tunnel clients.
+func Findings(state *fsm.State) (list []api.Finding) {
 	for _, n := range state.Nodes() {
 		switch {
 		case n.Status == fsm.NodeLost:
-			problems = append(problems, fmt.Sprintf("node %s at %s is lost: start it, or run `zeroctl node forget %s`", n.ID, n.Address, n.ID))
+			list = append(list, finding.NodeLost.About(n.ID, "node %s at %s is lost", n.ID, n.Address).
+				Advise("Start the node. If it is gone for good, run `%s`.", finding.Zeroctl("node", "forget", n.ID).Shell))
 		case n.Status == fsm.NodeOnline && n.Draining:
-			problems = append(problems, fmt.Sprintf("node %s is draining: `zeroctl node drain %s --undo` lets it take clients again", n.ID, n.ID))
+			list = append(list, finding.NodeDraining.About(n.ID, "node %s is draining", n.ID).With(finding.Zeroctl("node", "drain", n.ID, "--undo")))
 		}
 	}
 	if n := state.ClientCount(); n >= fsm.MaxClients*9/10 {
-		problems = append(problems, fmt.Sprintf("%d of at most %d tunnel clients are registered: `zeroctl client prune` deletes unused ones", n, fsm.MaxClients))
+		list = append(list, finding.TunnelClientsFull.About("cluster", "%d of at most %d tunnel clients are registered", n, fsm.MaxClients).
+			With(finding.Zeroctl("client", "prune", "--offline", "24h")))
 	}
-	return problems
+	return list
 }
 
 func refOf(n *fsm.Node) api.NodeRef { return api.NodeRef{NodeID: n.ID, ConnectionID: n.ConnectionID} }

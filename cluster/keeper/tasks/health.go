@@ -6,28 +6,40 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// Problems returns the lines of `zeroctl status` about clones and backups.
+// Problems returns a line for each of [Findings].
 func Problems(env *feature.Env, state *fsm.State) (list []string) {
+	return finding.Lines(Findings(env, state))
+}
+
+// Findings returns what an operator should check about clones and backups.
+func Findings(env *feature.Env, state *fsm.State) (list []api.Finding) {
 	for _, v := range views(env, state) {
-		list = append(list, v.problems()...)
+		list = append(list, v.findings()...)
 	}
 	return list
 }
 
-func (v view) problems() (list []string) {
-	add := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
+func (v view) findings() (list []api.Finding) {
+	name := v.group.Name
+	add := func(f api.Finding) {
+		f.Group = name
+		list = append(list, f)
+	}
 	for _, address := range v.group.Datasources {
 		if v.running(address, api.TaskClone) != "" {
-			add("datasource %s of host group %s is being rebuilt: `zeroctl clone status %s` shows the progress", address, v.group.Name, address)
+			add(finding.RebuildRunning.About(address, "datasource %s of host group %s is being rebuilt: `zeroctl clone status %s` shows the progress",
+				address, name, address))
 		}
 	}
 	for _, address := range v.broken() {
-		add("datasource %s of host group %s needs a rebuild: %s", address, v.group.Name, v.advice(address))
+		add(finding.RebuildNeeded.About(address, "datasource %s of host group %s needs a rebuild: %s", address, name, v.advice(address)).
+			With(finding.Zeroctl("clone", "start", address, "--force")))
 	}
 	if t := v.failedBackup(); t != nil {
-		add("the last full backup of host group %s did not succeed on %s: %s", v.group.Name, t.Key.Address, t.Outcome.Error)
+		add(finding.BackupFailed.About(name, "the last full backup of host group %s did not succeed on %s: %s", name, t.Key.Address, t.Outcome.Error))
 	}
 	return list
 }

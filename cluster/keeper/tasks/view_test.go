@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 type change = func(*view)
@@ -247,7 +248,7 @@ func TestProblems(t *testing.T) {
 		{"backup failed", failed, "on b: disk full"},
 		{"backup repeated", all(had("c", fsm.TaskBackup, fsm.TaskDone, 0), failed), "auto_clone is starting"},
 	} {
-		if got := strings.Join(night(c.change).problems(), "\n"); !strings.HasSuffix(got, c.want) {
+		if got := strings.Join(finding.Problems(night(c.change).findings()), "\n"); !strings.HasSuffix(got, c.want) {
 			t.Errorf("%s: %s", c.name, got)
 		}
 	}

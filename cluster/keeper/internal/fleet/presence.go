@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/control"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // Presence holds the last heartbeats of one term, on the monotonic clock. Silence counts from the term's start, so an
@@ -130,6 +131,7 @@ func (p *Presence) beatProxy(key string, beat api.ProxyHeartbeatRequest) {
 }
 
 func (p *Presence) beatAgent(address string, beat api.AgentHeartbeatRequest) {
+	beat.Findings = finding.Bound(beat.Findings)
 	p.deciding.RLock()
 	defer p.deciding.RUnlock()
 	p.mu.Lock()

@@ -8,9 +8,9 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/directory"
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
-	"github.com/zerokeeper/zero/cluster/keeper/tasks"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
@@ -31,10 +31,9 @@ func (r *Reporter) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (a
 	for _, g := range state.Groups() {
 		view.Groups = append(view.Groups, r.viewGroup(state, g))
 	}
-	view.Problems, view.Brake = r.problems(state, view.Members), viewHold(state.Brake(), r.Env.Now())
-	view.Nodes = directory.Nodes(state)
-	view.Problems = append(view.Problems, directory.Problems(state)...)
-	view.Problems = append(view.Problems, tasks.Problems(r.Env, state)...)
+	view.Nodes, view.Brake = directory.Nodes(state), viewHold(state.Brake(), r.Env.Now())
+	view.Findings = r.findings(state)
+	view.Problems = finding.Lines(view.Findings)
 	return view, nil
 }
 

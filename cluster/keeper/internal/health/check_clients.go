@@ -1,0 +1,81 @@
+package health
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// checkReach reports the proxies and replicas that cannot reach a running server.
+func (r *Reporter) checkReach(state *fsm.State, g *fsm.HostGroup, out *report) {
+	for _, address := range g.Datasources {
+		if beat := r.Presence.Agent(address); !beat.Fresh() || beat.MySQL.Status != 1 {
+			continue // already reported as a server or agent problem
+		}
+		if who, why := display.Names(r.Survey.UnreachedBy(state, g, address)); who != "" {
+			out.add(finding.ProbeRefused.About(address, "%s: the probes of proxies cannot log in from %s: %s", datasource(g, address), who, why))
+			if address == g.Datasources[g.Writable] && r.Survey.CutOff(state, g) {
+				out.add(finding.PrimaryCutOff.About(g.Name, "host group %s: no proxy gets through to its primary, which lives, so nobody can write", g.Name).
+					With(failOver(g, "no proxy reaches the primary")))
+			}
+		}
+		if who, why := display.Names(r.Survey.UnfollowedBy(g, address)); who != "" {
+			out.add(finding.SourceRefused.About(address, "%s: replication from it could not be set up on %s: %s", datasource(g, address), who, why))
+		}
+	}
+}
+
+// checkFit reports the replicas whose differences would block a planned switch.
+func (r *Reporter) checkFit(state *fsm.State, g *fsm.HostGroup, out *report) {
+	if g.OpenSwitch != "" {
+		return
+	}
+	primary := g.Datasources[g.Writable]
+	for _, address := range g.Datasources {
+		if address == primary || r.Presence.Agent(address).FellSilent() {
+			continue
+		}
+		if misfit := r.Survey.Misfit(state, primary, address); misfit != "" {
+			out.add(finding.ReplicaDiffers.About(address, "%s is not fit for clients, so no planned switch goes to it: it differs from the primary in %s",
+				datasource(g, address), misfit))
+		}
+	}
+}
+
+// checkPasswords reports the secrets of a host group and of its users that proxies cannot read.
+func (r *Reporter) checkPasswords(state *fsm.State, g *fsm.HostGroup, out *report) {
+	locked := map[string]map[string]string{} // reasons by user and proxy
+	unread := map[string]string{}
+	more := 0
+	for _, p := range r.Roster.Active(state, g.Cluster) {
+		beat := r.Presence.Proxy(p)
+		users := beat.Probes[g.Name].Users
+		if users == nil || beat.Silent {
+			continue
+		}
+		for user, why := range users.Locked {
+			if locked[user] == nil {
+				locked[user] = map[string]string{}
+			}
+			locked[user][p.ID] = why
+		}
+		more = max(more, users.MoreLocked)
+		if users.Unread != "" {
+			unread[p.ID] = users.Unread
+		}
+	}
+	for _, user := range slices.Sorted(maps.Keys(locked)) {
+		who, why := display.Names(locked[user])
+		out.add(finding.UserLockedOut.About(g.Name, "user %s of host group %s is locked out on %s: %s", user, g.Name, who, why))
+	}
+	if more > 0 {
+		out.add(finding.UserLockedOut.About(g.Name, "host group %s has %d more users whose password is unreadable: the proxies' logs name them", g.Name, more))
+	}
+	if who, why := display.Names(unread); who != "" {
+		out.add(finding.SecretUnreadable.About(g.Name,
+			"host group %s: its password or CA is unreadable on %s, which would serve nobody after a restart: %s", g.Name, who, why))
+	}
+}

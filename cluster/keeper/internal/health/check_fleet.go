@@ -1,0 +1,50 @@
+package health
+
+import (
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// checkKeepers reports the brake, and a keeper group that survives no loss.
+func (r *Reporter) checkKeepers(state *fsm.State, out *report) {
+	if brake := state.Brake(); brake.Active(r.Env.Now().UnixNano()) {
+		out.add(finding.Brake.About(wholeCluster, "THE BRAKE IS ON, %s: nothing is switched automatically in the whole cluster", brake).
+			With(finding.Zeroctl("brake", "off")))
+	}
+	voters := 0
+	for _, m := range r.Env.Members() {
+		if m.Voter {
+			voters++
+		}
+	}
+	if voters < 3 && !r.Dev {
+		out.add(finding.FewKeepers.About(wholeCluster, "%d voting keepers: the loss of one stops all changes", voters))
+	}
+}
+
+// checkProxies reports proxies that are away, or do not run the live configuration.
+func (r *Reporter) checkProxies(state *fsm.State, out *report) {
+	for _, p := range state.Proxies("") {
+		switch {
+		case r.leading() && r.Roster.Missing(p):
+			out.add(finding.ProxyMissing.About(p.ID, "proxy %s is missing since %s", p.ID, display.Time(p.Since).Format(time.RFC3339)).
+				Advise("Start the proxy. If it is gone for good, take it off the list.").
+				With(finding.Zeroctl("proxy", "unregister", p.ID, "--reason", "gone for good")))
+		case p.Status == api.StatusReady && p.ConfError != "":
+			out.add(finding.ConfigRefused.About(p.ID, "proxy %s is not up, it cannot use the configuration: %s", p.ID, p.ConfError))
+		case p.Status != api.StatusUp:
+			out.add(finding.ProxyDown.About(p.ID, "proxy %s is %s", p.ID, p.Status))
+		case p.ConfError != "":
+			out.add(finding.ConfigRefused.About(p.ID, "proxy %s refused a configuration: %s", p.ID, p.ConfError))
+		case r.leading() && !r.Connections.HasProxy(p): // only the leader knows
+			out.add(finding.ProxyDisconnected.About(p.ID, "proxy %s is not connected to the leader", p.ID))
+		}
+		if live := state.LiveConfig(p.Cluster); live != nil && p.Status == api.StatusUp && p.ConfError == "" && p.ConfVersion != live.ConfigID {
+			out.add(finding.ConfigOutdated.About(p.ID, "proxy %s runs configuration %q, %s is live", p.ID, p.ConfVersion, live.ConfigID))
+		}
+	}
+}

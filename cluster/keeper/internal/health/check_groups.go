@@ -1,0 +1,79 @@
+package health
+
+import (
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// checkHolds reports the holds on a group's automatic switches.
+func (r *Reporter) checkHolds(g *fsm.HostGroup, out *report) {
+	now := r.Env.Now().UnixNano()
+	if g.Maintenance.Active(now) {
+		out.add(finding.Maintenance.About(g.Name, "host group %s is in maintenance, %s", g.Name, g.Maintenance).
+			With(finding.Zeroctl("group", "maintenance", g.Name, "off")))
+	}
+	if id, until := g.AckPending(now); id != "" {
+		out.add(finding.FailoverUnreviewed.About(g.Name,
+			"failover %s of host group %s is not acknowledged: the next automatic failover waits for `zeroctl switch ack %s`, or until %s",
+			id, g.Name, id, display.Time(until).Format(time.RFC3339)).
+			With(finding.Zeroctl("switch", "show", id), finding.Zeroctl("switch", "ack", id, "--reason", "reviewed")))
+	}
+}
+
+// checkFrozen reports a frozen group, and implausible stamps.
+func (r *Reporter) checkFrozen(state *fsm.State, g *fsm.HostGroup, out *report) {
+	if g.IsFrozen() {
+		f := finding.GroupFrozen.About(g.Name, "host group %s is FROZEN, nobody may write to it: %s", g.Name, g.Frozen)
+		if r.leading() { // only the leader knows
+			if waits, _ := r.Freezer.Progress(state, g); len(waits) > 0 {
+				f.Text += "; it waits for " + strings.Join(waits, "; ")
+			}
+		}
+		out.add(f)
+	}
+	for _, address := range g.Datasources {
+		beat := r.Presence.Agent(address)
+		if s := beat.Stamp; beat.Heard && beat.HostGroup == g.Name {
+			if ahead, sensible := g.Ahead(state.Epoch(), s.Epoch, s.Generation, s.Step); ahead && !sensible {
+				out.add(finding.StampImplausible.About(address,
+					"the agent of %s says that it has seen the stamp %s of host group %s, which no restore explains; it obeys nothing lower", address, s, g.Name))
+			}
+		}
+	}
+}
+
+// checkSwitch reports an open switch.
+func (r *Reporter) checkSwitch(g *fsm.HostGroup, out *report) {
+	if g.OpenSwitch == "" {
+		return
+	}
+	f := finding.SwitchOpen.About(g.Name, "switch %s of host group %s is open", g.OpenSwitch, g.Name)
+	if progress := r.Switches.Progress(g.OpenSwitch); progress != "" {
+		f.Text += ": " + progress
+	}
+	out.add(f)
+}
+
+// checkObstacles reports what would prevent a failover, and refused failovers.
+func (r *Reporter) checkObstacles(state *fsm.State, g *fsm.HostGroup, out *report) {
+	if !g.Settings.AutoFailover || !g.Settings.EnableSwitch {
+		return
+	}
+	if list := r.Survey.Obstacles(state, g); len(list) > 0 {
+		out.add(finding.FailoverObstacle.About(g.Name, "host group %s would not fail over automatically: %s", g.Name, strings.Join(list, "; ")))
+	}
+	if last := r.Switches.LastRefusal(g.Name); last != nil && last.Failovers > 0 {
+		out.add(finding.FailoverRefused.About(g.Name, "host group %s: its primary is gone, and %s refused, the last one %s ago: %s",
+			g.Name, display.Count(last.Failovers, "failover was", "failovers were"), r.Env.Now().Sub(last.Time).Round(time.Second), last.Error))
+	}
+}
+
+// failOver is the command that fails a group over under its own policy.
+func failOver(g *fsm.HostGroup, reason string) api.RemedyCommand {
+	return finding.Zeroctl("switch", "start", "--group", g.Name, "--failover", "--reason", reason)
+}

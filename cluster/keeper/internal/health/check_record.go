@@ -1,0 +1,74 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// checkRecord reports what endangers a group's acknowledged writes.
+func (r *Reporter) checkRecord(state *fsm.State, g *fsm.HostGroup, out *report) {
+	if g.Degraded.On() {
+		out.add(finding.GroupDegraded.About(g.Name, "host group %s is %s; what is written now may be lost with %s",
+			g.Name, replicas.Degradation(g), g.Datasources[g.Writable]))
+	}
+	r.checkStranger(state, g, out)
+	r.checkRestart(g, out)
+	if stuck := r.Replicas.Stuck(state, g); stuck != "" {
+		out.add(finding.WritesWait.About(g.Name, "host group %s: %s (policy %s)", g.Name, stuck, cmp.Or(g.Settings.Policy, fsm.PolicyLossless)))
+	}
+	gone := slices.DeleteFunc(g.ReplicaSet(), func(a string) bool { return slices.Contains(g.Datasources, a) })
+	for _, address := range slices.Concat(g.Datasources, gone) {
+		switch state := g.Replica(address); {
+		case address == g.Datasources[g.Writable] || state == fsm.ReplicaMember || g.OpenSwitch != "":
+		case !slices.Contains(g.Datasources, address):
+			out.add(finding.ReplicaRemoved.About(address, "%s is not in host group %s any more, and has not confirmed that it acknowledges nothing", address, g.Name))
+		case r.Presence.Agent(address).Fresh() || !r.leading(): // a silent agent is already reported
+			out.add(finding.ReplicaUnrecorded.About(address, "%s cannot take over: %s", datasource(g, address), replicas.NotMember(state)))
+		}
+	}
+}
+
+// checkStranger reports a group's stranger.
+func (r *Reporter) checkStranger(state *fsm.State, g *fsm.HostGroup, out *report) {
+	switch mark := r.Replicas.Stranger(state, g); {
+	case mark.Until != "":
+		out.add(finding.StrangerWrites.About(g.Name,
+			"host group %s: %s acknowledged writes outside the record: a lossless failover needs a recorded replica with %s", g.Name, mark.Hosts, mark.Until))
+	case mark.Marked():
+		out.add(finding.Stranger.About(g.Name, "host group %s: %s acknowledges writes since %s and is not a recorded replica, so no failover is lossless: "+
+			"run `STOP SLAVE IO_THREAD; SET GLOBAL rpl_semi_sync_slave_enabled=0; START SLAVE IO_THREAD` there",
+			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339)))
+	}
+}
+
+// checkRestart reports a primary that is held back. No command gives up writes: that takes a decision.
+func (r *Reporter) checkRestart(g *fsm.HostGroup, out *report) {
+	hold, held := r.Replicas.Hold(g)
+	if !held {
+		return
+	}
+	primary, reopen := g.Datasources[g.Writable], finding.Zeroctl("group", "reopen", g.Name, "--reason", "TEXT").Shell
+	f := finding.PrimaryRestarted.About(g.Name, "host group %s: %s was restarted", g.Name, primary)
+	switch {
+	case hold.Rewound:
+		f.Text += " without the data of its last transactions, and stays read-only"
+		f = f.Advise("Fail over.").With(failOver(g, "the primary lost data"))
+	case hold.Lacks != "":
+		f.Text += " without " + hold.Lacks + ", which replicas have received, and stays read-only"
+		f = f.Advise("Fail over to keep those transactions. `%s` gives them up.", reopen).With(failOver(g, "the primary lost transactions"))
+	default:
+		f.Text += ", and stays read-only: " + hold.Doubt
+		if hold.Lasting && g.Stranger.Marked() {
+			f = f.Advise("Put the primary's newest data back. Or save what only that server has, and open the primary with `%s`.", reopen)
+		} else if hold.Lasting {
+			f = f.Advise("Bring that server and its agent back, or open the primary with `%s`.", reopen)
+		}
+	}
+	out.add(f)
+}

@@ -1,0 +1,76 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// datasource names a server at the start of a finding's text.
+func datasource(g *fsm.HostGroup, address string) string {
+	return fmt.Sprintf("datasource %s of host group %s", address, g.Name)
+}
+
+// checkServers reports each agent that is away, and what the others say of their servers.
+func (r *Reporter) checkServers(state *fsm.State, g *fsm.HostGroup, out *report) {
+	for i, address := range g.Datasources {
+		switch agent, beat := state.Agent(address), r.Presence.Agent(address); {
+		case agent == nil && i == g.Writable:
+			out.add(finding.AgentMissing.About(address, "datasource %s is the writable one of host group %s: %s", address, g.Name, switching.Unfenceable))
+		case agent == nil:
+			out.add(finding.AgentMissing.About(address, "%s: agent none", datasource(g, address)))
+		case agent.Status != fsm.StatusUp:
+			out.add(finding.AgentSilent.About(address, "%s: agent %s", datasource(g, address), agent.Status))
+		case beat.FellSilent():
+			out.add(finding.AgentSilent.About(address, "%s: its agent is silent for %s; what is shown is what it said last",
+				datasource(g, address), beat.Age.Round(time.Second)))
+		default:
+			if g.Settings.Failsafe && agent.Listen == "" && len(g.Datasources) > 1 {
+				out.add(finding.AgentNotListening.About(address,
+					"%s: failsafe is on, and its agent does not listen: without --listen the primary cannot stay writable when no keeper is reachable",
+					datasource(g, address)))
+			}
+			out.add(reported(g, address, beat)...)
+			checkRole(g, address, beat, out)
+		}
+	}
+}
+
+// reported returns an agent's own findings. An older agent has only the text of its alarm.
+func reported(g *fsm.HostGroup, address string, beat fleet.AgentBeat) (list []api.Finding) {
+	own := beat.Findings
+	if len(own) == 0 && beat.Alarm != "" {
+		own = finding.Bound([]api.Finding{finding.AgentAlarm.New("%s", beat.Alarm)})
+	}
+	for _, f := range own {
+		commands := f.Commands
+		f.Subject, f.Text, f.Commands = address, datasource(g, address)+": "+f.Text, nil
+		for _, c := range commands {
+			if c.SQL != "" {
+				c.On = cmp.Or(c.On, address)
+			}
+			f = f.With(c)
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+// checkRole compares a server with its place in the group. A switch changes roles on purpose.
+func checkRole(g *fsm.HostGroup, address string, beat fleet.AgentBeat, out *report) {
+	switch primary := address == g.Datasources[g.Writable]; {
+	case !beat.Heard || g.OpenSwitch != "" || beat.MySQL.Unsupported:
+	case beat.Role == "" && beat.MySQL.Status != 1:
+		out.add(finding.ServerDown.About(address, "%s: its agent is up, and its server does not answer it", datasource(g, address)))
+	case primary && beat.ReadOnly:
+		out.add(finding.PrimaryReadOnly.About(address, "datasource %s is the writable one of host group %s, but read-only", address, g.Name))
+	case !primary && !beat.ReadOnly && beat.Role != "":
+		out.add(finding.ReplicaWritable.About(address, "%s is not the writable one, but not read-only", datasource(g, address)))
+	}
+}

@@ -1,0 +1,74 @@
+package health
+
+import (
+	"cmp"
+
+	"github.com/zerokeeper/zero/cluster/keeper/directory"
+	"github.com/zerokeeper/zero/cluster/keeper/tasks"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// wholeCluster is the subject of a finding about no single thing.
+const wholeCluster = "cluster"
+
+// findings runs every check. It reads only memory. Status, the metric, hooks and Zabbix all show its result.
+func (r *Reporter) findings(state *fsm.State) []api.Finding {
+	out := &report{}
+	r.checkKeepers(state, out)
+	r.checkProxies(state, out)
+	for _, g := range state.Groups() {
+		out.group = g.Name
+		r.checkHolds(g, out)
+		r.checkFrozen(state, g, out)
+		r.checkRecord(state, g, out)
+		r.checkSwitch(g, out)
+		r.checkServers(state, g, out)
+		if r.leading() { // only the leader has the heartbeats
+			r.checkPasswords(state, g, out)
+			r.checkReach(state, g, out)
+			r.checkObstacles(state, g, out)
+			r.checkFit(state, g, out)
+		}
+	}
+	out.group = ""
+	out.add(directory.Findings(state)...)
+	out.add(tasks.Findings(r.Env, state)...)
+	finding.Sort(out.list)
+	return out.list
+}
+
+// identity tells one finding from all others.
+type identity struct{ kind, subject, group string }
+
+func identityOf(f api.Finding) identity { return identity{f.Kind, f.Subject, f.Group} }
+
+// report collects the findings of one round of checks.
+type report struct {
+	group string // that is being checked
+	list  []api.Finding
+	index map[identity]int
+}
+
+// add notes findings. Two with one identity become one, so that each is one series of the metric.
+func (out *report) add(findings ...api.Finding) {
+	if out.index == nil {
+		out.index = map[identity]int{}
+	}
+	for _, f := range findings {
+		f.Group = cmp.Or(f.Group, out.group)
+		i, seen := out.index[identityOf(f)]
+		if !seen {
+			out.index[identityOf(f)] = len(out.list)
+			out.list = append(out.list, f)
+			continue
+		}
+		first := out.list[i].With(f.Commands...)
+		first.Text += "; " + f.Text
+		if first.Severity == api.SeverityNote || f.Severity == api.SeverityCritical {
+			first.Severity = f.Severity
+		}
+		out.list[i] = first
+	}
+}

@@ -1,0 +1,30 @@
+package finding
+
+// Kinds that an agent finds about its server's role and replication.
+var (
+	RoleWrong          = critical("role-wrong", "Fix the quoted error. The agent tries again by itself.")
+	ReplicaUnfit       = critical("replica-unfit", "Correct the replica's source, or rebuild the server.")
+	ErrantTransactions = warning("errant-transactions", "Keep the binary logs, apply what you need of them on the primary, and rebuild the server.")
+	DataRewound        = critical("data-rewound", "Fail over if it is the primary, then rebuild it. Set sync_binlog and innodb_flush_log_at_trx_commit to 1.")
+	CommitsWait        = critical("commits-wait", "Bring back a replica and its agent.")
+	SemiSyncOff        = critical("semi-sync-off", "Restore the semi-sync settings of `zeroagent init --print-settings`.")
+	StrangersUnchecked = critical("strangers-unchecked", "Run the SQL of `zeroagent init --print-sql` again.")
+	ReceivedUnreadable = critical("received-unreadable", "Look at SHOW SLAVE STATUS there. The server must be a supported MariaDB.")
+	GTIDsUnreadable    = critical("gtids-unreadable", "Look at the GTID variables of that server and the primary. Both must be a supported MariaDB.")
+	EventsDisabled     = warning("events-disabled", "Enable the events with ALTER EVENT, and set up --manage-events.")
+)
+
+// Kinds that an agent finds about its server's process and its host.
+var (
+	ServerHangs       = critical("server-hangs", "Restart the server, or fail over if it is the primary. auto_failover does that after hung_after.")
+	ServerUnsupported = critical("server-unsupported", "Upgrade the server to MariaDB 10.6 or newer, or take it out of the group.")
+	ServerUnkillable  = critical("server-unkillable", "Give the agent --socket and the right to signal the server.")
+	CommitsStalled    = critical("commits-stalled", "End the named lock, or free or repair the disk. Otherwise fail over.")
+	StartUnsafe       = warning("start-unsafe", "Put the named settings into my.cnf. The finding clears at the server's next start.")
+	ReadOnlyBypassed  = warning("read-only-bypassed", "Revoke those privileges, or list the accounts in --admin-users. The agent checks once a minute.")
+	AgentLoginRefused = critical("agent-login-refused", "Give the agent's account and its password file the same password.")
+	HostsBlockable    = warning("hosts-blockable", "Set max_connect_errors to 4294967295, in my.cnf and with SET GLOBAL.")
+	GuardDown         = critical("guard-down", "Wait a few seconds for the next guard, then fix the quoted error.")
+	LeaseUnusable     = critical("lease-unusable", "Check the keepers' --lease and the programs' versions.")
+	RedoUnwritable    = warning("redo-unwritable", "Free space in the agent's --data directory. Restart the agent only after the finding has cleared.")
+)

@@ -1,0 +1,23 @@
+package finding
+
+// Kinds about the keepers as a whole. The subject is "cluster".
+var (
+	Brake      = warning("brake", "Take the brake off when the work is done.")
+	FewKeepers = warning("few-keepers", "Run three or five keepers.")
+)
+
+// Kinds about a proxy. The subject is its name.
+var (
+	ProxyMissing      = warning("proxy-missing", "Start the proxy, or take it off the list.")
+	ProxyDown         = warning("proxy-down", "Start the proxy, or read its log.")
+	ProxyDisconnected = warning("proxy-disconnected", "Check that the proxy runs and reaches every keeper. This is normal just after an election.")
+	ConfigRefused     = warning("config-refused", "Fix the cause on the proxy's host and push again, or run `zeroctl config rollback`.")
+	ConfigOutdated    = warning("config-outdated", "Wait a moment, then read the proxy's log.")
+)
+
+// Kinds about tunnels. The subject is a node's name, or "cluster".
+var (
+	NodeLost          = warning("node-lost", "Start the node. `zeroctl node forget` removes one that is gone for good.")
+	NodeDraining      = warning("node-draining", "Let the node take clients again when the work is done.")
+	TunnelClientsFull = warning("tunnel-clients-full", "Delete unused clients. --enrol-key-ref on the nodes keeps unknown clients out.")
+)

@@ -1,0 +1,19 @@
+package finding
+
+// Kinds about a host group. The subject is its name.
+var (
+	GroupFrozen        = critical("group-frozen", "Start the agents that the group waits for. If one is lost for good, thaw the group.")
+	GroupDegraded      = critical("group-degraded", "Bring back a replica and its agent. Semi-sync resumes when the replica has caught up.")
+	WritesWait         = critical("writes-wait", "Bring back a replica and its agent. `policy: available` writes without one, at the risk of a loss.")
+	PrimaryCutOff      = critical("primary-cut-off", "Fix the network between the proxies and the primary, or fail over.")
+	PrimaryRestarted   = critical("primary-restarted", "Wait until the keepers have asked the replicas.")
+	FailoverObstacle   = critical("failover-obstacle", "Remove the named cause. A dry run of the failover shows every check.")
+	FailoverRefused    = critical("failover-refused", "Remove the named cause. The keepers try again at least every 30 s.")
+	Stranger           = critical("stranger", "Turn semi-sync off on that server and in its my.cnf, or add it to the group with an agent.")
+	StrangerWrites     = critical("stranger-writes", "Wait until a recorded replica has received those writes.")
+	SwitchOpen         = warning("switch-open", "Wait, or read the switch's record. Never restart replication on a replica that is still applying.")
+	FailoverUnreviewed = warning("failover-unreviewed", "Read the switch's record, fix the cause, and acknowledge the failover.")
+	Maintenance        = warning("maintenance", "End the maintenance when the work is done.")
+	UserLockedOut      = critical("user-locked-out", "Make the password readable on those proxies, or remove the user.")
+	SecretUnreadable   = warning("secret-unreadable", "Make the file readable before those proxies restart. Until then they use the last value.")
+)

@@ -1,0 +1,18 @@
+package finding
+
+// Kinds that the keepers find about a server or its agent. The subject is the server's address.
+var (
+	AgentMissing      = critical("agent-missing", "Start zeroagent on that host. Its --mysql must equal the address in the configuration.")
+	AgentSilent       = critical("agent-silent", "Start the agent, or fix its route to the keepers.")
+	AgentAlarm        = critical("agent-alarm", "Fix what the text names. The agent's log has the details.")
+	AgentNotListening = warning("agent-not-listening", "Give the agent --listen and both tokens.")
+	StampImplausible  = critical("stamp-implausible", "Stop the agent, move its --data directory aside, and start it.")
+	ServerDown        = critical("server-down", "Read the agent's log. Start the server, or fail over if it is the primary.")
+	PrimaryReadOnly   = critical("primary-read-only", "Read the agent's log, and check its connection to the keepers.")
+	ReplicaWritable   = critical("replica-writable", "Read the agent's log. Stop any tool that changes read_only.")
+	ReplicaUnrecorded = warning("replica-unrecorded", "Wait while the replica joins or leaves the record. If that lasts, fix its other findings.")
+	ReplicaRemoved    = warning("replica-removed", "Keep the removed server's agent running. If its host is lost, use `zeroctl group drop-replica`.")
+	ReplicaDiffers    = warning("replica-differs", "Correct the differences that `zeroctl group show` lists.")
+	ProbeRefused      = critical("probe-refused", "Check DNS, the firewall, the probe account and its password file.")
+	SourceRefused     = critical("source-refused", "Check DNS, the firewall, the replication account and its password file.")
+)
