@@ -24,6 +24,7 @@ type word struct {
 	heard    bool          // a keeper answered since the start
 	answered time.Time     // initially the start
 	since    time.Time     // start of the unbroken contact
+	conflict string        // why the keepers refuse this agent; empty: they do not
 }
 
 func newContact() *contact {
@@ -45,9 +46,18 @@ func (c *contact) record(answer api.HeartbeatAnswer) {
 		c.since = now
 	}
 	c.heard, c.answered, c.grants, c.moment = true, now, answer.Grants, answer.Moment
+	c.conflict = ""
 	if answer.IntervalMS > 0 {
 		c.interval = max(time.Duration(min(answer.IntervalMS, maxBeat.Milliseconds()))*time.Millisecond, minBeat)
 	}
+}
+
+// refuse records that the datasource has another agent, and reports whether that is news. The grants are now that agent's.
+func (c *contact) refuse(why string) (news bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	news, c.conflict, c.grants, c.moment = c.conflict == "", why, nil, api.Moment{}
+	return news
 }
 
 // standIn takes a grant that no keeper gave, unless a keeper has answered since the start.

@@ -24,6 +24,8 @@ const (
 	lastRetry  = 80 * time.Millisecond
 	// silence is how long keepers may be silent before the agent logs it. An election or a start takes less.
 	silence = time.Second
+	// twinRetry is the pause of an agent whose datasource has another agent.
+	twinRetry = time.Second
 )
 
 // beat sends heartbeats until ctx ends. It logs an outage once.
@@ -44,6 +46,10 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 		switch {
 		case ctx.Err() != nil:
 			return
+		case a.noteConflict(err):
+			told, heard = false, time.Now()
+			wait.Sleep(ctx, twinRetry) // no room may hurry a refused agent
+			continue
 		case err != nil:
 			pause = min(retry.Next(), pause)
 			if !told && time.Since(heard) >= silence {
@@ -68,6 +74,19 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 	}
 }
 
+// noteConflict reports whether the keepers refused this agent, because the datasource has another. It logs the first refusal.
+func (a *Agent) noteConflict(err error) bool {
+	refusal, refused := errors.AsType[*api.Error](err)
+	if !refused || refusal.Code != api.Conflict {
+		return false
+	}
+	a.lease.Yield(true)
+	if a.contact.refuse(refusal.Msg) {
+		a.log.Error("the keepers refuse this agent, so it leaves the server alone", "reason", refusal.Msg)
+	}
+	return true
+}
+
 // beatOnce sends one heartbeat, and passes the answer on.
 func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) error {
 	if err := connected(link); err != nil {
@@ -85,6 +104,7 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) error {
 	}
 	a.failsafe.Answered(sent, answer) // R18f: before the grants
 	a.renewLease(sent, answer)
+	a.lease.Yield(false) // after the lease, which may allow the server to stay writable
 	a.contact.record(answer)
 	if a.clients != nil {
 		a.clients.Granted(answer.Grants)
@@ -102,6 +122,7 @@ func (a *Agent) renewLease(sent clock.Instant, answer api.HeartbeatAnswer) {
 func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatAnswer, error) {
 	var answer api.HeartbeatAnswer
 	beat := a.heartbeat(seq)
+	beat.Twin = a.contact.last().conflict != ""
 	ctx, cancel := context.WithTimeout(ctx, a.beatTimeout())
 	defer cancel()
 	if err := rpc.Call(ctx, link.Call, api.AgentHeartbeat, nil, beat, &answer); err != nil {

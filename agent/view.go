@@ -60,7 +60,9 @@ func (a *Agent) View() View {
 // the keepers.
 func (a *Agent) Ready() error {
 	v := a.View()
-	switch {
+	switch conflict := a.contact.last().conflict; {
+	case conflict != "":
+		return errors.New(conflict)
 	case v.Trouble != nil:
 		return fmt.Errorf("the database server %s: %w", a.db.Address(), v.Trouble)
 	case !v.Reachable:

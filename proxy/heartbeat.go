@@ -24,6 +24,8 @@ const (
 	lastRetry  = 80 * time.Millisecond
 	// silence is how long keepers may be silent before the proxy logs it. An election or a start takes less.
 	silence = time.Second
+	// twinRetry is the pause of a proxy whose name another process has.
+	twinRetry = time.Second
 )
 
 // beat sends heartbeats and applies the answers until ctx ends. It logs an outage once.
@@ -37,7 +39,9 @@ func (p *Proxy) beat(ctx context.Context, link Link) {
 			return
 		}
 		pause := interval
-		if err != nil {
+		if p.noteConflict(err) {
+			told, heard, pause = false, time.Now(), twinRetry
+		} else if err != nil {
 			if !told && time.Since(heard) >= silence {
 				told = true
 				p.log.Warn("no keeper answers; keeping the last known state", "error", err)
@@ -72,6 +76,22 @@ func (p *Proxy) beat(ctx context.Context, link Link) {
 		case <-time.After(pause):
 		}
 	}
+}
+
+// noteConflict reports whether the keepers refused this proxy, because another process has its name. It logs the first refusal.
+func (p *Proxy) noteConflict(err error) bool {
+	refusal, refused := errors.AsType[*api.Error](err)
+	if !refused || refusal.Code != api.Conflict {
+		if err == nil {
+			p.conflict.Store(nil)
+		}
+		return false
+	}
+	p.answered.Store(int64(time.Since(p.started)))
+	if p.conflict.Swap(&refusal.Msg) == nil {
+		p.log.Error("the keepers refuse this proxy, so it sends no writes", "reason", refusal.Msg)
+	}
+	return true
 }
 
 // ask registers if necessary, and sends one heartbeat.

@@ -39,6 +39,8 @@ type Proxy struct {
 	clients  Clients       // of the data plane; nil: none
 	peers    Peers         // agents that lend leases; nil: no borrowing
 
+	conflict atomic.Pointer[string] // why the keepers refuse this proxy's name; nil: they do not
+
 	applying sync.Mutex // one configuration is applied at a time
 	kept     kept       // guarded by applying
 
@@ -137,6 +139,9 @@ func (p *Proxy) group(name string) (*group, error) {
 // stays ready while no keeper answers, because it can still serve clients. Silence reports such an
 // outage.
 func (p *Proxy) Ready() error {
+	if why := p.conflict.Load(); why != nil {
+		return errors.New(*why)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {

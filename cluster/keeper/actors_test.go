@@ -146,8 +146,22 @@ func (f *rig) start(a *actor) *actor {
 	run.Go(func() { _ = a.client.Run(ctx) }) // ends with ctx or the client
 	a.stop = func() { cancel(); run.Wait() }
 	f.t.Cleanup(a.stop)
-	a.connected()
+	if a.succeeds() { // the leader sends no orders before the actor has the name
+		eventually(f.t, a.id+" is connected", a.client.Connected)
+	} else {
+		a.connected()
+	}
 	return a
+}
+
+// succeeds reports whether the keepers list another process under the actor's name.
+func (a *actor) succeeds() bool {
+	if a.hello.Role == api.RoleProxy {
+		row := a.f.state().Proxy(a.hello.Cluster, a.hello.ID)
+		return row != nil && row.Incarnation != a.hello.Incarnation
+	}
+	row := a.f.state().Agent(a.hello.Address)
+	return row != nil && row.Incarnation != a.hello.Incarnation
 }
 
 // connected waits until the leader can reach the actor.

@@ -75,6 +75,7 @@ func New(cfg Config) (*Keeper, error) {
 	}
 	k.rooms = newRooms(cfg, k.env, &k.term)
 	k.env.Resume, k.env.Agents, k.env.Fleet = k.fleet.Roster.Resume, agentsLink{k.fleet, k.replicas}, k.health.Fleet
+	k.env.NoteTwin = k.fleet.Names.NoteTwin
 	k.handlers = k.handlerTable()
 	var err error
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
@@ -107,8 +108,8 @@ func (k *Keeper) Run(ctx context.Context) error {
 	return k.cfg.Leadership.Lead(ctx, k.lead)
 }
 
-// Connected is called after Hello. It registers a proxy's or agent's command connection, which carries orders. A newer
-// connection replaces the older one.
+// Connected is called after Hello. It registers a proxy's or agent's command connection, which carries orders. A process's
+// newer connection replaces its older one.
 func (k *Keeper) Connected(inv *wire.Invoker) { k.fleet.Connections.Connected(inv) }
 
 // Closed is called when a connection that said Hello is over.

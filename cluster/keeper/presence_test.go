@@ -192,7 +192,7 @@ func TestEachTermStartsAfresh(t *testing.T) {
 func TestSecondConnectionTakesOver(t *testing.T) {
 	f := world(t, 1, plainDocument, tuning{})
 	old := f.proxies[0].client.CommandConnection()
-	second := f.proxyOf("p1", "p1-2")
+	second := f.proxyOf("p1", "p1-1") // the same process
 	second.set(func(a *actor) { a.id = "p1 again" })
 	select {
 	case <-old.Done():

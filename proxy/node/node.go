@@ -146,7 +146,9 @@ func (n *Node) follow(u directory.Update) {
 
 // Ready returns nil if the node wants new connections. The node stays ready during an outage of the keepers.
 func (n *Node) Ready() error {
-	switch {
+	switch conflict := n.registration.conflict.Load(); {
+	case conflict != nil:
+		return errors.New(*conflict)
 	case n.draining():
 		return errors.New("the node is draining")
 	case n.registration.current() == nil:

@@ -31,6 +31,7 @@ type registration struct {
 	changed func()         // called when the registration ends or its silence passes a limit
 
 	ref      atomic.Pointer[api.NodeRef]
+	conflict atomic.Pointer[string] // why the keepers refuse the node's name; nil: they do not
 	expiries atomic.Int64
 	renewed  moment // when the last answered heartbeat was sent
 	awake    moment // when the process last ran
@@ -78,6 +79,10 @@ func (r *registration) keep(ctx context.Context) {
 				r.log.Info("the keepers confirm the node again")
 				logged = time.Time{}
 			}
+		} else if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Code == api.Conflict {
+			if r.conflict.Swap(&refusal.Msg) == nil {
+				r.log.Error("the keepers refuse this node, so it refuses logins", "reason", refusal.Msg)
+			}
 		} else if ctx.Err() == nil && r.silence() > doubtAfter && time.Since(logged) > time.Minute {
 			r.log.Warn("the keepers do not confirm the node, so it refuses logins", "error", err)
 			logged = time.Now()
@@ -114,6 +119,7 @@ func (r *registration) register(ctx context.Context) error {
 	if err := r.dir.Sync(ctx); err != nil {
 		return err
 	}
+	r.conflict.Store(nil)
 	r.ref.Store(&record.NodeRef)
 	r.log.Info("the node is online", "address", record.ServiceAddr, "fingerprint", record.Fingerprint)
 	return nil

@@ -137,6 +137,9 @@ type AgentHeartbeatRequest struct {
 	Alarm       string `json:"alarm,omitempty"` // a problem that needs an operator
 	Unfit       string `json:"unfit,omitempty"` // why the server cannot become the primary in any switch
 
+	// Twin means that the keepers refused this process, because another agent runs for the datasource.
+	Twin bool `json:"twin,omitempty"`
+
 	// Findings are what the agent found on its host. The keeper sets their subject, group and anchor.
 	Findings []Finding `json:"findings,omitempty"`
 

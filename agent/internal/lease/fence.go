@@ -160,7 +160,7 @@ func (l *Lease) BeginFence() (confirm func()) {
 func (l *Lease) fenceDue() (due bool, pause time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.loose {
+	if !l.loose || l.yield && l.end == 0 {
 		return false, time.Second
 	}
 	left := clock.Until(l.end.Add(-l.times.Fence))

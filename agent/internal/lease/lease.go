@@ -61,6 +61,7 @@ type Lease struct {
 	loose bool // the server is not confirmed read-only
 	bound bool // keepers may rely on the lease's end, so a server that misses the deadline is killed
 	held  bool // this process has held a lease
+	yield bool // another agent answers for the server
 
 	loosened    uint64 // counts permissions to become writable
 	revocations uint64
@@ -178,6 +179,18 @@ func (l *Lease) Suspect() {
 	l.tellGuard()
 	l.mu.Unlock()
 	l.wakeFencer()
+}
+
+// Yield says whether another agent answers for the server. A process that never had a lease then fences nothing, because
+// the server may be writable under the other agent's lease.
+func (l *Lease) Yield(on bool) {
+	l.mu.Lock()
+	changed := l.yield != on
+	l.yield = on
+	l.mu.Unlock()
+	if changed {
+		l.wakeFencer()
+	}
 }
 
 // Revocations returns a token with which Extend detects a later Revoke.

@@ -21,7 +21,12 @@ const (
 // beats holds the time of each registration's last heartbeat.
 type beats struct {
 	mu    sync.Mutex
-	heard map[api.NodeRef]time.Time
+	heard map[api.NodeRef]beat
+}
+
+type beat struct {
+	ttlFrom time.Time
+	at      time.Time // zero: no heartbeat came
 }
 
 // hear notes a heartbeat. Only silent adds registrations, so callers cannot grow the table.
@@ -29,8 +34,16 @@ func (b *beats) hear(node api.NodeRef) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if _, ok := b.heard[node]; ok {
-		b.heard[node] = time.Now()
+		now := time.Now()
+		b.heard[node] = beat{ttlFrom: now, at: now}
 	}
+}
+
+// last returns the time of a registration's last heartbeat in this term, or zero.
+func (b *beats) last(node api.NodeRef) time.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.heard[node].at
 }
 
 // silent returns the online nodes whose TTL is over. The TTL of an unknown registration begins at start.
@@ -38,14 +51,14 @@ func (b *beats) silent(nodes []*fsm.Node, now, start time.Time) (lost []api.Node
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	before := b.heard
-	b.heard = make(map[api.NodeRef]time.Time, len(before))
+	b.heard = make(map[api.NodeRef]beat, len(before))
 	for _, n := range nodes {
 		if n.Status != fsm.NodeOnline {
 			continue
 		}
 		node := refOf(n)
-		b.heard[node] = cmp.Or(before[node], start)
-		if now.Sub(b.heard[node]) >= api.NodeTTL {
+		b.heard[node] = cmp.Or(before[node], beat{ttlFrom: start})
+		if now.Sub(b.heard[node].ttlFrom) >= api.NodeTTL {
 			lost = append(lost, node)
 		}
 	}

@@ -27,7 +27,7 @@ func (f *Feature) Handlers() wire.Handlers {
 	const node, operator = api.RoleNode, api.RoleOperator
 	return wire.Handlers{
 		api.DirectoryFetch:      rpc.Handle(f.fetch, nil, node),
-		api.TunnelNodeOnline:    rpc.Handle(f.nodeOnline, []string{"nodeId", "connectionId", "serviceAddr", "fingerprint"}, node),
+		api.TunnelNodeOnline:    rpc.Handle(f.admitNode, []string{"nodeId", "connectionId", "serviceAddr", "fingerprint"}, node),
 		api.TunnelNodeHeartbeat: rpc.Handle(f.nodeHeartbeat, []string{"nodeId", "connectionId"}, node),
 		api.TunnelNodeOffline:   rpc.Handle(f.nodeOffline, []string{"nodeId", "connectionId"}, node),
 		api.TunnelRegister:      rpc.Handle(f.register, []string{"clientId", "tunnelId", "tokenDigest", "authCodeDigest"}, node),

@@ -43,6 +43,8 @@ type Env struct {
 	Now func() time.Time
 	// Agents is useful only on the leader.
 	Agents Agents
+	// NoteTwin reports a process that was refused, because a running one has its name. address is what the process serves.
+	NoteTwin func(who wire.Principal, address string)
 	// Fleet returns the operator's view of the host groups and agents. Only the leader has their heartbeats.
 	Fleet func() ([]api.Group, []api.Agent)
 }

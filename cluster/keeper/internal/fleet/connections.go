@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -12,66 +13,105 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// Connections holds the command connections of proxies and agents, which carry the leader's orders.
+// Connections holds the command connections of proxies and agents, which carry the leader's orders. Orders go only to the
+// process that has the name (see [Names]).
 type Connections struct {
-	log     hclog.Logger
-	proxies wire.InvokeRoute // by ProxyKey
-	agents  wire.InvokeRoute // by datasource address
+	log   hclog.Logger
+	names *Names
+
+	mu   sync.Mutex                        // a leaf
+	open map[name]map[string]*wire.Invoker // by incarnation
 }
 
 // ProxyKey identifies a proxy across clusters.
 func ProxyKey(cluster, id string) string { return cluster + "/" + id }
 
-// Connected is called after Hello. It registers a proxy's or agent's command connection, which carries orders. A newer
-// connection replaces the older one.
+// Connected is called after Hello. It registers a proxy's or agent's command connection, which carries orders. A process's
+// newer connection replaces its older one.
 func (c *Connections) Connected(inv *wire.Invoker) {
 	who := inv.Principal()
-	if who.ConnectionType != wire.ConnectionCommand {
+	if who.ConnectionType != wire.ConnectionCommand || who.Role != api.RoleProxy && who.Role != api.RoleAgent {
 		return
 	}
-	var replaced *wire.Invoker
-	switch who.Role {
-	case api.RoleProxy:
-		replaced = c.proxies.Register(ProxyKey(who.Hello.Cluster, who.ID), inv)
-	case api.RoleAgent:
-		replaced = c.agents.Register(who.Hello.Address, inv)
+	c.mu.Lock()
+	processes := c.open[nameOf(who)]
+	if processes == nil {
+		processes = map[string]*wire.Invoker{}
+		c.open[nameOf(who)] = processes
 	}
-	if replaced != nil {
-		c.log.Info("the newer of two connections takes over", "role", who.Role, "id", who.ID, "replaced", replaced.RemoteAddr())
-		replaced.Stop(errors.New("the same id connected again"))
+	older := processes[who.Hello.Incarnation]
+	if older != nil && older.Principal().Order > who.Order {
+		older, inv = inv, older
+	}
+	processes[who.Hello.Incarnation] = inv
+	c.mu.Unlock()
+	if older != nil && older != inv {
+		c.log.Info("the newer of two connections takes over", "role", who.Role, "id", who.ID, "replaced", older.RemoteAddr())
+		older.Stop(errors.New("the same process connected again"))
 	}
 }
 
 // Closed is called when a connection that said Hello is over.
 func (c *Connections) Closed(inv *wire.Invoker) {
-	switch who := inv.Principal(); who.Role {
-	case api.RoleProxy:
-		c.proxies.Remove(ProxyKey(who.Hello.Cluster, who.ID), inv)
-	case api.RoleAgent:
-		c.agents.Remove(who.Hello.Address, inv)
+	who := inv.Principal()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if processes := c.open[nameOf(who)]; processes[who.Hello.Incarnation] == inv {
+		if delete(processes, who.Hello.Incarnation); len(processes) == 0 {
+			delete(c.open, nameOf(who))
+		}
 	}
+}
+
+// of returns one process's connection, or nil.
+func (c *Connections) of(p claimant) *wire.Invoker {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.open[p.name][p.incarnation]
+}
+
+// to returns the connection of a name's holder, or nil. A name without a holder has its oldest connection.
+func (c *Connections) to(n name) (found *wire.Invoker) {
+	if h := c.names.holderOf(n); h.incarnation != "" {
+		return c.of(claimant{n, h.incarnation})
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, inv := range c.open[n] {
+		if found == nil || inv.Principal().Order < found.Principal().Order {
+			found = inv
+		}
+	}
+	return found
+}
+
+// order calls a name's holder. key is how errors name the holder.
+func (c *Connections) order(ctx context.Context, to name, key, order string, meta wire.Meta, body, answer any) error {
+	var route wire.InvokeRoute // it words the error for a missing connection
+	if inv := c.to(to); inv != nil {
+		route.Register(key, inv)
+	}
+	return rpc.Call(ctx, rpc.To(route.Call, key), order, meta, body, answer)
 }
 
 // HasProxy reports whether a proxy is connected. A connection proves nothing: its host may be gone.
 func (c *Connections) HasProxy(p *fsm.Proxy) bool {
-	_, ok := c.proxies.Get(ProxyKey(p.Cluster, p.ID))
-	return ok
+	return c.to(name{api.RoleProxy, p.Cluster, p.ID}) != nil
 }
 
 // HasAgent is HasProxy for the agent of a datasource.
 func (c *Connections) HasAgent(address string) bool {
-	_, ok := c.agents.Get(address)
-	return ok
+	return c.to(name{role: api.RoleAgent, id: address}) != nil
 }
 
 // OrderProxy calls a proxy until ctx ends. answer may be nil. Without a connection the error is NetConnect.
-func (c *Connections) OrderProxy(ctx context.Context, p *fsm.Proxy, name string, meta wire.Meta, body, answer any) error {
-	return rpc.Call(ctx, rpc.To(c.proxies.Call, ProxyKey(p.Cluster, p.ID)), name, meta, body, answer)
+func (c *Connections) OrderProxy(ctx context.Context, p *fsm.Proxy, order string, meta wire.Meta, body, answer any) error {
+	return c.order(ctx, name{api.RoleProxy, p.Cluster, p.ID}, ProxyKey(p.Cluster, p.ID), order, meta, body, answer)
 }
 
 // OrderAgent is OrderProxy for the agent of a datasource.
-func (c *Connections) OrderAgent(ctx context.Context, address, name string, meta wire.Meta, body, answer any) error {
-	return rpc.Call(ctx, rpc.To(c.agents.Call, address), name, meta, body, answer)
+func (c *Connections) OrderAgent(ctx context.Context, address, order string, meta wire.Meta, body, answer any) error {
+	return c.order(ctx, name{role: api.RoleAgent, id: address}, address, order, meta, body, answer)
 }
 
 // Refused reports whether an order's error is permanent. A missing connection, a timeout or an unknown outcome deserves a retry (R9).

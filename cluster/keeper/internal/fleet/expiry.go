@@ -32,6 +32,7 @@ func (r *Roster) watch(ctx context.Context, term uint64) {
 		}
 		r.presence.forget(state)
 		r.leases.forget()
+		r.names.forget()
 	}
 }
 

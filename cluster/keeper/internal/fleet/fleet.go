@@ -5,6 +5,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // Timing holds the keeper's durations that concern proxies and agents. keeper.Config explains them.
@@ -17,6 +18,7 @@ type Timing struct {
 // Fleet is what a keeper knows about proxies and agents beyond the replicated state.
 type Fleet struct {
 	Connections *Connections
+	Names       *Names
 	Presence    *Presence
 	Proofs      *Proofs
 	Leases      *Leases
@@ -25,9 +27,12 @@ type Fleet struct {
 
 // New returns a fleet without connections. term returns the term in which this keeper leads, or 0.
 func New(env *feature.Env, times Timing, term func() uint64) Fleet {
-	f := Fleet{Connections: &Connections{log: env.Log}, Presence: &Presence{lease: times.Lease}, Proofs: newProofs()}
+	f := Fleet{Names: &Names{env: env, lease: times.Lease}, Presence: &Presence{lease: times.Lease}, Proofs: newProofs()}
+	f.Connections = &Connections{log: env.Log, names: f.Names, open: map[name]map[string]*wire.Invoker{}}
+	f.Names.conns = f.Connections
 	f.Leases = &Leases{env: env, times: times, term: term, proofs: f.Proofs}
-	f.Roster = &Roster{env: env, times: times, presence: f.Presence, leases: f.Leases}
+	f.Roster = &Roster{env: env, times: times, presence: f.Presence, leases: f.Leases, names: f.Names}
+	f.Names.reset()
 	f.Presence.Reset()
 	f.Leases.reset()
 	return f
@@ -35,6 +40,7 @@ func New(env *feature.Env, times Timing, term func() uint64) Fleet {
 
 // BeginTerm forgets the previous term. Call it after the term's barrier is applied, and before any heartbeat is answered.
 func (f Fleet) BeginTerm() {
+	f.Names.reset()
 	f.Presence.Reset()
 	f.Leases.reset() // R2: earlier grants count from now
 	f.Proofs.begins()

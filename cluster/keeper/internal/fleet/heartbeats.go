@@ -21,6 +21,9 @@ func (s *Server) ProxyHeartbeat(ctx context.Context, c *rpc.Request[api.ProxyHea
 	if known := []string{api.StatusReady, api.StatusUp, api.StatusLost, api.StatusUnreg}; !slices.Contains(known, c.Body.Status) {
 		return api.HeartbeatAnswer{}, api.Errorf(api.BadRequest, "%s: no status %q: one of %v", c.Raw.Name, c.Body.Status, known)
 	}
+	if err := s.fleet.Names.claim(ctx, c.Caller, false); err != nil {
+		return api.HeartbeatAnswer{}, err
+	}
 	received, hello := lease.Now(), c.Caller.Hello
 	row := s.env.Store.State().Proxy(hello.Cluster, c.Caller.ID)
 	if row != nil && row.Incarnation != hello.Incarnation {
@@ -82,6 +85,9 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 	hello := c.Caller.Hello
 	if c.Body.Address != hello.Address {
 		return api.HeartbeatAnswer{}, api.Errorf(api.BadRequest, "agent %s said Hello for datasource %s and beats for %s", c.Caller.ID, hello.Address, c.Body.Address)
+	}
+	if err := s.fleet.Names.claim(ctx, c.Caller, c.Body.Twin); err != nil {
+		return api.HeartbeatAnswer{}, err
 	}
 	received := lease.Now()
 	s.fleet.Presence.beatAgent(c.Body.Address, c.Body)

@@ -19,6 +19,9 @@ func (s *Server) ProxyRegister(ctx context.Context, c *rpc.Request[api.ProxyRegi
 	if c.Body.ClusterName != "" && c.Body.ClusterName != hello.Cluster {
 		return rpc.None{}, api.Errorf(api.BadRequest, "proxy %s said Hello for cluster %q and registers in %q", c.Caller.ID, hello.Cluster, c.Body.ClusterName)
 	}
+	if err := s.fleet.Names.claim(ctx, c.Caller, false); err != nil {
+		return rpc.None{}, err
+	}
 	return rpc.None{}, s.register(ctx, c.Raw, c.Caller, c.Body.Address, c.Body.Version)
 }
 
@@ -47,6 +50,9 @@ func (s *Server) register(ctx context.Context, req *wire.Request, who wire.Princ
 func (s *Server) ProxyUnregister(ctx context.Context, c *rpc.Request[api.ProxyUnregisterRequest]) (rpc.None, error) {
 	if err := s.env.Leads(); err != nil {
 		return rpc.None{}, err
+	}
+	if h := s.fleet.Names.holderOf(nameOf(c.Caller)); h.incarnation != "" && h.incarnation != c.Caller.Hello.Incarnation {
+		return rpc.None{}, api.Errorf(api.Conflict, "the proxy %s on the list is another process", c.Caller.ID)
 	}
 	return rpc.None{}, s.unregister(ctx, c.Raw, c.Caller.Hello.Cluster, c.Caller.ID, c.Body.Reason, c.Body.Force, c.Body.Released)
 }

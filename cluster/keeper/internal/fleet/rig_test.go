@@ -59,13 +59,13 @@ func newRig(t *testing.T) *rig {
 var up = api.ProxyHeartbeatRequest{Status: api.StatusUp}
 
 func (r *rig) proxy(id string, beat api.ProxyHeartbeatRequest) (api.HeartbeatAnswer, error) {
-	who := wire.Principal{ID: id, Hello: api.HelloRequest{Cluster: "shop", Address: id + ":3307", Incarnation: id + "-1"}}
+	who := wire.Principal{Role: api.RoleProxy, ID: id, Hello: api.HelloRequest{Cluster: "shop", Address: id + ":3307", Incarnation: id + "-1"}}
 	return r.server.ProxyHeartbeat(r.t.Context(), &rpc.Request[api.ProxyHeartbeatRequest]{Caller: who, Raw: &wire.Request{}, Body: beat})
 }
 
 func (r *rig) agent(address string, beat api.AgentHeartbeatRequest) (api.HeartbeatAnswer, error) {
 	beat.Address = address
-	who := wire.Principal{ID: "agent", Hello: api.HelloRequest{Address: address, Incarnation: "1"}}
+	who := wire.Principal{Role: api.RoleAgent, ID: "agent", Hello: api.HelloRequest{Address: address, Incarnation: "1"}}
 	return r.server.AgentHeartbeat(r.t.Context(), &rpc.Request[api.AgentHeartbeatRequest]{Caller: who, Raw: &wire.Request{}, Body: beat})
 }
 

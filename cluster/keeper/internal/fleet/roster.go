@@ -15,6 +15,7 @@ type Roster struct {
 	times    Timing
 	presence *Presence
 	leases   *Leases
+	names    *Names
 }
 
 // maxMissing limits the missing proxies on the list, because containers get a new name at each start. The oldest entry goes first.
