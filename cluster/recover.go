@@ -162,6 +162,16 @@ func copyFile(from, to string) error {
 // Alone is refused while the reachable members and this keeper form a majority.
 // Without apply, Alone is a dry run.
 func (o *Offline) Alone(ctx context.Context, peers Peers, apply bool) (Recovery, error) {
+	return o.alone(ctx, peers, nil, apply)
+}
+
+// Restore is Alone with a saved state in place of this member's own. It recovers from the loss of every keeper's data.
+func (o *Offline) Restore(ctx context.Context, peers Peers, saved *fsm.State, apply bool) (Recovery, error) {
+	return o.alone(ctx, peers, saved, apply)
+}
+
+// alone begins a new group with the saved state, or with this member's if saved is nil.
+func (o *Offline) alone(ctx context.Context, peers Peers, saved *fsm.State, apply bool) (Recovery, error) {
 	found, err := o.scan()
 	if err != nil {
 		return Recovery{}, fmt.Errorf("%w: %w", ErrRecovery, err)
@@ -170,7 +180,9 @@ func (o *Offline) Alone(ctx context.Context, peers Peers, apply bool) (Recovery,
 	if err != nil {
 		return Recovery{}, fmt.Errorf("%w: %w", ErrRecovery, err)
 	}
-	if was.haltAt != 0 {
+	if saved != nil {
+		was.state = saved
+	} else if was.haltAt != 0 {
 		return Recovery{}, fmt.Errorf("%w: it halts at entry %d: skip that first: %w", ErrRecovery, was.haltAt, was.halt)
 	}
 	config, _, err := o.configuration()
@@ -185,7 +197,7 @@ func (o *Offline) Alone(ctx context.Context, peers Peers, apply bool) (Recovery,
 	if r.Index = found.Last; found.Snapshot != nil && found.Snapshot.Index >= found.Last {
 		r.Index, r.Term = found.Snapshot.Index, found.Snapshot.Term
 	}
-	r.Index++
+	r.Index, r.Term = max(r.Index, was.state.Index())+1, max(r.Term, was.state.Term())
 	if r.Others, err = o.lost(ctx, peers, config); err != nil || !apply {
 		return r, err
 	}

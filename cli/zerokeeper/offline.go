@@ -1,17 +1,20 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
+	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -95,12 +98,13 @@ func (o *options) recoverCommand() *cobra.Command {
 	var (
 		skip       uint64
 		alone, yes bool
+		snapshot   string
 	)
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Repair a keeper group that cannot recover automatically (offline, dangerous)", Args: cobra.NoArgs,
 		Long: `recover works on the data directory of a stopped keeper. Without --yes it only prints
-its plan. With --yes it keeps a backup of the log. Both modes raise the cluster epoch,
-so that proxies and agents recognise earlier decisions. Both freeze every host group
+its plan. With --yes it keeps a backup of the log. All modes raise the cluster epoch,
+so that proxies and agents recognise earlier decisions. All freeze every host group
 until its agents have reported the primary.
 
 Use --skip INDEX when all keepers halt at the same log entry. recover replaces that
@@ -112,24 +116,33 @@ only member of a new group with a new id. Data that only the other keepers had i
 missing from the new group. Then let new keepers join. An old keeper can join only after
 you delete its data directory.
 
+Use --snapshot FILE when every keeper's data is lost. FILE comes from zeroctl snapshot
+save. Start new keepers once, stop them all, and recover one. That keeper continues as
+with --alone, but with the state in FILE instead of its own.
+
 If the other keepers survived, they remain the old group, and each group refuses the
 other's keepers. zeroctl status then says what to do.`,
 		Example: `  zerokeeper recover --data /var/lib/zero/k1 --skip 4711
-  zerokeeper recover --data /var/lib/zero/k1 --skip 4711 --yes`,
+  zerokeeper recover --data /var/lib/zero/k1 --skip 4711 --yes
+  zerokeeper recover --data /var/lib/zero/k1 --snapshot zero.snap --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case o.data == "":
 				return errNoData
-			case alone == cmd.Flags().Changed("skip"):
-				return errors.New("recover: one of --skip INDEX and --alone is needed")
+			case (alone || snapshot != "") == cmd.Flags().Changed("skip"):
+				return errors.New("recover: one of --skip INDEX, --alone and --snapshot FILE is needed")
+			}
+			saved, err := readSaved(snapshot)
+			if err != nil {
+				return fmt.Errorf("recover: %w", err)
 			}
 			dir, err := cluster.OpenOffline(o.data, true, nil)
 			if err != nil {
 				return fmt.Errorf("recover: %w", err)
 			}
 			out := cmd.OutOrStdout()
-			if alone {
-				err = o.alone(cmd.Context(), out, dir, yes)
+			if alone || saved != nil {
+				err = o.alone(cmd.Context(), out, dir, saved, yes)
 			} else {
 				err = skipEntry(out, dir, skip, yes)
 			}
@@ -141,6 +154,7 @@ other's keepers. zeroctl status then says what to do.`,
 	}
 	cmd.Flags().Uint64Var(&skip, "skip", 0, "index of the log entry to skip")
 	cmd.Flags().BoolVar(&alone, "alone", false, "make this keeper the only one of its group")
+	cmd.Flags().StringVar(&snapshot, "snapshot", "", "as --alone, with the state that zeroctl snapshot save wrote to `file`")
 	cmd.Flags().BoolVar(&yes, "yes", false, "apply the change")
 	return cmd
 }
@@ -167,7 +181,25 @@ func skipEntry(w io.Writer, dir *cluster.Offline, index uint64, yes bool) error 
 	return out.err
 }
 
-func (o *options) alone(ctx context.Context, w io.Writer, dir *cluster.Offline, yes bool) error {
+// readSaved reads a file of zeroctl snapshot save. An empty path gives nil.
+func readSaved(path string) (*fsm.State, error) {
+	if path == "" {
+		return nil, nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	saved, err := fsm.ReadSnapshot(bufio.NewReader(f))
+	if err != nil {
+		return nil, fmt.Errorf("%s is no usable snapshot: %w", path, err)
+	}
+	return saved, nil
+}
+
+// alone begins a new group with this keeper, and with the saved state unless that is nil.
+func (o *options) alone(ctx context.Context, w io.Writer, dir *cluster.Offline, saved *fsm.State, yes bool) error {
 	peers, err := network.Keepers(link.Caller{Keepers: []string{o.listen}, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: "recover"}})
 	if err != nil {
 		return err
@@ -175,15 +207,25 @@ func (o *options) alone(ctx context.Context, w io.Writer, dir *cluster.Offline, 
 	defer peers.Close()
 	ctx, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
-	r, err := dir.Alone(ctx, cluster.PeersOver(peers), yes)
+	var r cluster.Recovery
+	if saved == nil {
+		r, err = dir.Alone(ctx, cluster.PeersOver(peers), yes)
+	} else {
+		r, err = dir.Restore(ctx, cluster.PeersOver(peers), saved, yes)
+	}
 	if err != nil {
 		return err
 	}
 	out := &printer{w: w}
-	if !yes {
+	switch {
+	case !yes && saved != nil:
+		out.line("would", "begin a new group with this keeper as the only member, the state of cluster %s at entry %d, and cluster epoch %d",
+			saved.ClusterID(), saved.Index(), r.Epoch)
+		out.line("lost", "this keeper's own state, and whatever was changed after the snapshot was saved")
+	case !yes:
 		out.line("would", "begin a new group with this keeper as the only member, everything in its log up to entry %d, and cluster epoch %d", r.Index-1, r.Epoch)
 		out.line("lost", "whatever was acknowledged and is not in this log. Of all keepers that are left, recover the one whose log ends last (zerokeeper inspect)")
-	} else {
+	default:
 		out.line("alone", "this keeper is the only member of the new cluster %s, which begins at entry %d and raises the cluster epoch to %d", r.ClusterID, r.Index, r.Epoch)
 		out.line("backup", "%s", r.Backup)
 	}

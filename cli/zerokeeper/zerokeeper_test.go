@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -124,6 +125,14 @@ func TestOfflineCommands(t *testing.T) {
 	if err := node.WaitReady(ctx); err != nil {
 		t.Fatal(err)
 	}
+	saved := filepath.Join(t.TempDir(), "saved")
+	var snapshot bytes.Buffer
+	if _, err := node.State().WriteTo(&snapshot); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(os.WriteFile(saved, snapshot.Bytes(), 0o600), os.WriteFile(saved+".cut", snapshot.Bytes()[:snapshot.Len()/2], 0o600)); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := node.Propose(ctx, fsm.Header{}, &fsm.PutSection{ID: "a", Section: "s", Data: []byte("1")}); err != nil {
 		t.Fatal(err)
 	}
@@ -156,6 +165,9 @@ func TestOfflineCommands(t *testing.T) {
 		{"skip what is not there", []string{"--skip", "3000"}, "not in this keeper's log", false},
 		{"alone, asked", []string{"--alone"}, "run it again with --yes", true},
 		{"alone", []string{"--alone", "--yes"}, "raises the cluster epoch to 1", true},
+		{"half a snapshot", []string{"--snapshot", saved + ".cut", "--yes"}, "no usable snapshot", false},
+		{"snapshot, asked", []string{"--snapshot", saved}, "this keeper's own state", true},
+		{"snapshot", []string{"--snapshot", saved, "--yes"}, "raises the cluster epoch to 1", true},
 	}
 	for _, test := range tests {
 		out, err := run(t, data, mend, test.args...)
