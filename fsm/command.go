@@ -40,6 +40,8 @@ const (
 	typeBeginReign        Type = 82
 	typeMarkStranger      Type = 83
 	typeSetShortfall      Type = 84
+	typeSetHandsOff       Type = 92
+	typeRelaxZones        Type = 93
 
 	typePutService         Type = 100
 	typeDeleteService      Type = 101
@@ -115,6 +117,7 @@ func init() {
 		(*StartMonitorTask)(nil), (*ClaimMonitorTasks)(nil), (*ExpireMonitor)(nil),
 	)
 	enter(8, (*MarkStranger)(nil), (*SetShortfall)(nil))
+	enter(9, (*SetHandsOff)(nil), (*RelaxZones)(nil))
 }
 
 // enter puts commands of one level into the table.

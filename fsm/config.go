@@ -129,6 +129,9 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 		if spec.ActiveWrite < 0 || spec.ActiveWrite >= len(spec.Datasources) {
 			return refuse(CodeConfigCheck, "host group %s: active_write %d, want 0 to %d", spec.Name, spec.ActiveWrite, len(spec.Datasources)-1)
 		}
+		if primary := spec.Datasources[spec.ActiveWrite]; slices.Contains(spec.Settings.Observers, primary) {
+			return refuse(CodeConfigCheck, "host group %s: its primary %s is in observers; change active_write or observers", spec.Name, primary)
+		}
 		g := &HostGroup{Name: spec.Name, Step: StepIdle}
 		if old != nil { // generations are never reused
 			g = new(HostGroup)
@@ -136,6 +139,7 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 			g.Generation++
 			g.Committed, g.Step, g.Removed = g.Generation, StepIdle, false
 			g.Recorded, g.RecordVersion, g.Degraded = nil, t.index, Degraded{}
+			g.HandsOff, g.ZonesRelaxed = nil, Hold{}
 			g.restart(t.index)
 		}
 		g.Cluster, g.Datasources, g.Writable, g.Settings = cluster, spec.Datasources, spec.ActiveWrite, spec.Settings
@@ -161,6 +165,9 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 		t.recordDatasources(&g)
 	}
 	g.Settings = spec.Settings
+	if r := t.configureApart(old, &g); r != nil {
+		return r
+	}
 	t.put(tableGroups, &g)
 	return nil
 }

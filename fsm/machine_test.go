@@ -85,6 +85,7 @@ var chapters = []struct {
 	{"testdata/level6.golden", clonesAndBackups},
 	{"testdata/level7.golden", monitoring},
 	{"testdata/level8.golden", strangersAndShortfalls},
+	{"testdata/level9.golden", replicasApart},
 }
 
 // story is a run through every command.

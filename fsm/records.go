@@ -101,6 +101,8 @@ type HostGroup struct {
 	Received      []Received `level:"3"` // the servers' known positions in this reign (R27)
 	Stranger      Stranger   `level:"8"`
 	Shortfall     Shortfall  `level:"8"`
+	HandsOff      []HandsOff `level:"9"`
+	ZonesRelaxed  Hold       `level:"9"` // suspends Settings.CrossZoneAck
 }
 
 // Settings are a group's rules of switching, parsed by the leader.
@@ -127,6 +129,8 @@ type Settings struct {
 	Failsafe        bool     // agents may keep the primary writable without keepers (R18)
 	HungAfter       int64    // until a hung primary counts as dead; 0: never
 	AutoClone       bool     `level:"6"` // the leader rebuilds a replica that cannot rejoin
+	Observers       []string `level:"9"` // addresses that never acknowledge and are never promoted
+	CrossZoneAck    bool     `level:"9"` // only replicas outside the primary's zone acknowledge
 }
 
 // Switch is the record of one switch.

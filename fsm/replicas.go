@@ -115,6 +115,8 @@ func (c *SetReplica) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeBadRequest, "replica %s: no way from %q to %q", c.Address, c.From, c.To)
 	case c.To == ReplicaJoining && (index < 0 || index == old.Writable):
 		return nil, refuse(CodeNotRecorded, "%s is no replica of host group %s", c.Address, c.Group)
+	case c.To == ReplicaJoining && t.apart(old, c.Address) != "":
+		return nil, refuse(CodeNotRecorded, "%s stays outside the record: %s", c.Address, WhyApart(t.apart(old, c.Address)))
 	}
 	if c.To == ReplicaJoining {
 		if r := t.recordedElsewhere(c.Group, c.Address); r != nil {
@@ -225,23 +227,34 @@ func fallsOnJoining(g *HostGroup, s *Switch) bool {
 		})
 }
 
-// recordCommit updates the record for the new primary, which must be a member (R17) or a permitted
-// joining replica.
+// recordCommit updates the record for the new primary, which must be a member (R17), a permitted
+// joining replica or a neighbour.
 //
 // The other replicas keep their states, so that they can acknowledge without a gap. The new
 // primary's agent gets this set, or a later one, with its promotion (PromoteDatasource and grants).
 //
 // The old primary becomes a member if it was fenced alive and the new primary has all its writes.
 // Otherwise the old primary is recorded once it replicates.
-func (t *txn) recordCommit(g *HostGroup, s *Switch, joining bool) *Refusal {
-	if state := g.Replica(s.ToAddress); state != ReplicaMember && !(joining && state == ReplicaJoining && fallsOnJoining(g, s)) {
+//
+// Under the zone rule the new primary's neighbours start leaving, and the enlisted replicas join. No grant
+// or order that names the new primary thus lets a server in its zone acknowledge.
+func (t *txn) recordCommit(g *HostGroup, s *Switch, joining bool, enlist []string) *Refusal {
+	state := g.Replica(s.ToAddress)
+	if state != ReplicaMember && !(joining && state == ReplicaJoining && fallsOnJoining(g, s)) && !t.fallsOnNeighbour(g, s) {
 		return refuse(CodeNotRecorded, "switch %s: %s is %q in the record of host group %s, want %q", s.ID, s.ToAddress, state, g.Name, ReplicaMember)
 	}
 	rows := slices.DeleteFunc(slices.Clone(g.Recorded), func(r Recorded) bool { return r.Address == s.ToAddress })
-	if s.Position.GTIDPos != "" && g.replica(s.FromAddress) < 0 {
+	if s.Position.GTIDPos != "" && g.replica(s.FromAddress) < 0 && g.apart(s.ToAddress, s.FromAddress, t.zone) == "" {
 		rows = append(rows, Recorded{Address: s.FromAddress, State: ReplicaMember, Index: t.index, Since: t.header.Time, Why: s.ID})
 	}
+	for _, address := range g.Datasources {
+		if slices.Contains(enlist, address) && address != s.ToAddress && address != s.FromAddress && g.replica(address) < 0 &&
+			g.apart(s.ToAddress, address, t.zone) == "" && t.recordedElsewhere(g.Name, address) == nil {
+			rows = append(rows, Recorded{Address: address, State: ReplicaJoining, Index: t.index, Since: t.header.Time, Why: s.ID})
+		}
+	}
 	g.Recorded, g.RecordVersion = rows, t.index
+	t.recordApart(g, s.ToAddress)
 	g.Stranger, g.Shortfall = Stranger{}, Shortfall{} // both describe the old primary
 	// The new primary is promoted with semi-sync on.
 	g.Degraded = Degraded{}
@@ -262,6 +275,9 @@ func (t *txn) recordThaw(g *HostGroup) {
 		}
 	}
 	g.Recorded, g.RecordVersion = rows, t.index
+	primary := g.Datasources[g.Writable]
+	g.giveBack(func(address string) bool { return address == primary })
+	t.recordApart(g, primary)
 }
 
 // recordDatasources marks replicas that left the configuration as leaving. They count until they

@@ -257,6 +257,8 @@ type AdvanceSwitch struct {
 
 	// Joining lets the commit promote a joining replica (TakesJoining).
 	Joining bool `level:"4"`
+	// Enlist names replicas that join the record at the commit, because they are outside the new primary's zone.
+	Enlist []string `level:"9"`
 }
 
 func (*AdvanceSwitch) commandType() Type { return typeAdvanceSwitch }
@@ -296,7 +298,7 @@ func (c *AdvanceSwitch) apply(t *txn) ([]byte, *Refusal) {
 	}
 	switch c.To {
 	case StatePromoting: // the commit point
-		if r := t.recordCommit(&g, &s, c.Joining); r != nil {
+		if r := t.recordCommit(&g, &s, c.Joining, c.Enlist); r != nil {
 			return nil, r
 		}
 		if len(c.Received) > 0 {

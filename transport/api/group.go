@@ -35,6 +35,8 @@ type Group struct {
 	Degraded       *Degraded    `json:"degraded,omitempty"` // nil: commits wait for an acknowledgement
 	Failsafe       bool         `json:"failsafe,omitempty"` // agents may keep the primary writable without keepers
 
+	ZonesRelaxed *Hold `json:"zonesRelaxed,omitempty"` // an operator has suspended cross_zone_ack
+
 	LagMS *int64 `json:"lagMs,omitempty"` // of the replica that is furthest behind; nil: no replica reports a lag
 	Held  int    `json:"held,omitempty"`  // writes that wait in all proxies
 }
@@ -51,6 +53,9 @@ type GroupMember struct {
 	Says     string `json:"says,omitempty"`    // while the group is frozen: what its agent knows of the primary
 	Replica  string `json:"replica,omitempty"` // state of a recorded replica
 	Listen   string `json:"listen,omitempty"`  // where its agent listens for the group's other machines
+
+	Apart    string `json:"apart,omitempty"`    // why the replica stays outside the record
+	HandsOff *Hold  `json:"handsOff,omitempty"` // with ApartHandsOff
 
 	Differences []Difference `json:"differences,omitempty"` // from the primary, as clients would notice them
 }
@@ -144,6 +149,8 @@ type GroupSettings struct {
 	Prefer          []string `json:"prefer,omitempty"`
 	Never           []string `json:"never,omitempty"`
 	AutoClone       bool     `json:"autoClone,omitempty"`
+	Observers       []string `json:"observers,omitempty"`
+	CrossZoneAck    bool     `json:"crossZoneAck,omitempty"`
 }
 
 // GroupDetail is what GroupList adds when one group is asked for by name.

@@ -55,6 +55,8 @@ type HostGroup struct {
 	Name string
 	// Write are the datasources that can be the primary, by index.
 	Write []Datasource
+	// Observers are the addresses in Write that never acknowledge and are never promoted.
+	Observers []string
 	// Read are the servers that serve reads; it may be empty.
 	Read []ReadSource
 	// ActiveWrite is the first primary of a new group, 0 if the document has

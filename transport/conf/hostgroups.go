@@ -93,6 +93,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 	g.Switch = readSwitch(section).over(global).resolve()
 	checkSwitch(section, g.Switch)
 	checkCandidates(section, g.Switch, []HostGroup{g}, "this host group")
+	g.Observers = readObservers(m, &g)
 	if len(g.Write) == 1 && (g.EnableSwitch || g.Switch.Policy == PolicyLossless) {
 		m.warnf(m.where("write"), m.keyPath("write"), "there is one datasource: nothing can be switched to, and writes cannot be lossless")
 	}

@@ -4,20 +4,22 @@ import (
 	"bytes"
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
 )
 
-// keepersKey is read only by keepers. Older proxies refuse it as unknown.
-const keepersKey = "auto_clone"
+// keepersKeys are read only by keepers. Older proxies refuse them as unknown.
+var keepersKeys = []string{"auto_clone", "cross_zone_ack", "observers"}
 
 // ForProxies returns a valid document in a form that older proxies accept: in the basic syntax, and without the keys
 // that only keepers read. The document stays unchanged if the new text would mean anything else to a proxy.
 func ForProxies(content []byte) []byte {
 	p := &reader{opts: Options{Dev: true}, findings: &findings{}}
 	_, root := p.read(content)
-	if len(p.errors) > 0 || !p.extended() && !bytes.Contains(content, []byte(keepersKey)) {
+	named := func(key string) bool { return bytes.Contains(content, []byte(key)) }
+	if len(p.errors) > 0 || !p.extended() && !slices.ContainsFunc(keepersKeys, named) {
 		return content
 	}
 	if basic := []byte(p.render(root, "") + "\n"); reflect.DeepEqual(proxiesView(basic), proxiesView(content)) {
@@ -43,7 +45,7 @@ func (f *findings) render(n ast.Node, indent string) string {
 			return " {}"
 		}
 		for _, v := range n.Values {
-			if key, value := v.Key.GetToken().Value, f.render(v.Value, indent+"  "); key != keepersKey && value != "" {
+			if key, value := v.Key.GetToken().Value, f.render(v.Value, indent+"  "); !slices.Contains(keepersKeys, key) && value != "" {
 				b.WriteString("\n" + indent + key + ":" + value)
 			}
 		}
@@ -58,11 +60,12 @@ func proxiesView(content []byte) *Config {
 	if err != nil {
 		return nil
 	}
-	forget := func(s *Switch) { s.AutoClone, s.Prefer, s.Never = false, "", "" } // only keepers act on these
+	forget := func(s *Switch) { s.AutoClone, s.CrossZoneAck, s.Prefer, s.Never = false, false, "", "" } // only keepers act on these
 	c.Warnings, c.digest = nil, ""
 	forget(&c.Switch)
 	for i := range c.HostGroups {
 		forget(&c.HostGroups[i].Switch)
+		c.HostGroups[i].Observers = nil
 	}
 	return c
 }

@@ -94,10 +94,12 @@ var schema = markUnused([]Key{
 	duration("switch.auto_ack_after", time.Hour, 0, 30*24*time.Hour, "An automatic failover blocks the host group's next automatic failover for this long, or until an operator acknowledges it (zeroctl switch ack). 0 disables the block."),
 	boolean("switch.failsafe", "false", "Keep the primary writable while no keeper is reachable, provided that the agents of all replicas promise to refuse promotion. Every agent of the group then needs --listen, and every proxy --lend-token-ref."),
 	boolean("switch.auto_clone", "false", "Rebuild a replica automatically when it cannot rejoin, because it has errant transactions or needs purged binary logs. The agents must be set up for clones."),
+	boolean("switch.cross_zone_ack", "false", "Only replicas outside the primary's zone acknowledge writes, so the loss of a zone loses none. Every agent needs --zone."),
 
 	{Path: "host_groups", Kind: KindList, Default: "required", Range: fmt.Sprintf("1 to %d host groups", MaxHostGroups), Doc: "The host groups, each a primary and its replicas."},
 	text("host_groups[].name", "required", nameRange+", unique", "Name of the host group."),
 	addresses("host_groups[].write", "required", fmt.Sprintf("1 to %d datasources, each in one host group only", MaxDatasources), "The datasources that can be the primary, as ip:port, name:port or [ipv6]:port. A datasource's index is its position in this list, from 0."),
+	addresses("host_groups[].observers", "none", "datasources of write", "Replicas that follow the primary, but never acknowledge and are never promoted. They may be delayed or filtered."),
 	addresses("host_groups[].read", "none", fmt.Sprintf("at most %d datasources", MaxDatasources), "The datasources that serve reads, each with @weight (1 to 1000, default 1). They may also be listed in write."),
 	integer("host_groups[].active_write", 0, 0, MaxDatasources-1, "", "Index into write of the first primary of a new host group. An existing or returning group keeps its primary, and a different value causes a warning."),
 	boolean("host_groups[].enable_switch", "true", "Let proxies and the failure detector request a switch of the host group. An operator can always switch."),

@@ -47,6 +47,8 @@ type Switch struct {
 	HungAfter time.Duration
 	// AutoClone lets the keepers rebuild a replica that cannot rejoin.
 	AutoClone bool
+	// CrossZoneAck lets only replicas outside the primary's zone acknowledge writes.
+	CrossZoneAck bool
 }
 
 // Policies of a failover: what it may lose.
@@ -76,6 +78,7 @@ type switchValues struct {
 	failsafe      optional[bool]
 	hungAfter     optional[time.Duration]
 	autoClone     optional[bool]
+	crossZoneAck  optional[bool]
 }
 
 const maxLoad = 10000
@@ -112,6 +115,7 @@ func readSwitch(m *mapping) switchValues {
 		failsafe:         m.boolean("failsafe"),
 		hungAfter:        readHungAfter(m),
 		autoClone:        m.boolean("auto_clone"),
+		crossZoneAck:     m.boolean("cross_zone_ack"),
 	}
 }
 
@@ -169,6 +173,7 @@ func (v switchValues) over(base switchValues) switchValues {
 		failsafe:         v.failsafe.over(base.failsafe),
 		hungAfter:        v.hungAfter.over(base.hungAfter),
 		autoClone:        v.autoClone.over(base.autoClone),
+		crossZoneAck:     v.crossZoneAck.over(base.crossZoneAck),
 	}
 }
 
@@ -199,6 +204,7 @@ func (v switchValues) resolve() Switch {
 		Failsafe:         v.failsafe.or(false),
 		HungAfter:        v.hungAfter.or(presetTime("switch.hung_after")),
 		AutoClone:        v.autoClone.or(false),
+		CrossZoneAck:     v.crossZoneAck.or(false),
 	}
 	s.HoldTimeout = v.holdTimeout.or(s.mustOutlast() + holdMargin)
 	return s

@@ -141,6 +141,7 @@ func settings(parsed *conf.Config, g *conf.HostGroup) fsm.Settings {
 		Failsafe:  s.Failsafe,
 		HungAfter: int64(s.HungAfter),
 		AutoClone: s.AutoClone,
+		Observers: g.Observers, CrossZoneAck: s.CrossZoneAck,
 	}
 }
 
