@@ -18,8 +18,11 @@ var (
 	notAnchor = regexp.MustCompile(`[^\pL\pN_ -]`)
 )
 
-// hasAnchor reports whether a heading of the page has that anchor.
+// hasAnchor reports whether a heading or an HTML element of the page has that anchor.
 func hasAnchor(page []byte, anchor string) bool {
+	if strings.Contains(string(page), `<a id="`+anchor+`">`) {
+		return true
+	}
 	return slices.ContainsFunc(heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(string(page), ""), -1), func(m []string) bool {
 		return strings.ReplaceAll(notAnchor.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor
 	})

@@ -5,11 +5,14 @@ import (
 	"go/ast"
 	"go/token"
 	"io/fs"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 const runbookPath = "docs/runbook.md"
@@ -17,17 +20,86 @@ const runbookPath = "docs/runbook.md"
 var (
 	codeSpan   = regexp.MustCompile("`([^`]+)`")
 	formatVerb = regexp.MustCompile(`%[.\d]*[a-z]`)
-
-	// statusWriters names, by directory, the functions that word the problems of "zeroctl status".
-	statusWriters = map[string]*regexp.Regexp{
-		"cluster/keeper":       regexp.MustCompile(`(?i)problems$|^(obstacles|unasked)$`),
-		"cluster/keeper/tasks": regexp.MustCompile(`^problems$`),
-		"cli/ctl":              regexp.MustCompile(`^(troubles|strangers|disagreements|statusWithout)$`),
-		"agent":                regexp.MustCompile(`^alarm$`),
-	}
-	// alarmSetters are the agent's methods that raise an alarm.
-	alarmSetters = []string{"SetWarning", "SetAlarm", "SetUnfit"}
+	kindRow    = regexp.MustCompile("(?m)^\\| <a id=\"([^\"]+)\"></a>`([^`]+)` \\| (\\w+) \\|")
+	// reasonWriters are the keeper's functions that word why a failover would be refused.
+	reasonWriters = regexp.MustCompile(`^(Obstacles|unasked)$`)
 )
+
+// kindGaps holds each kind to one row of the runbook, with its anchor and severity, and each row to a kind.
+func kindGaps(page string, kinds []finding.Kind) (bad []string) {
+	rows := map[string]string{}
+	for _, m := range kindRow.FindAllStringSubmatch(page, -1) {
+		if m[1] != m[2] || rows[m[1]] != "" || !slices.Contains(kinds, finding.Kind(m[1])) {
+			bad = append(bad, fmt.Sprintf("the row of %s is a second one, has another anchor, or has no kind", m[2]))
+		}
+		rows[m[1]] = m[3]
+	}
+	for _, kind := range kinds {
+		f := kind.New("text")
+		if anchor, _ := strings.CutPrefix(f.Anchor, path.Base(runbookPath)+"#"); rows[anchor] != string(f.Severity) {
+			bad = append(bad, fmt.Sprintf("%s has no row for the %s kind %s", runbookPath, f.Severity, kind))
+		}
+		if !strings.HasSuffix(f.Remedy, ".") {
+			bad = append(bad, fmt.Sprintf("the remedy of %s is no sentence", kind))
+		}
+	}
+	return bad
+}
+
+func TestRunbookHasEveryKind(t *testing.T) {
+	page, err := fs.ReadFile(house(t).fsys, runbookPath)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, gap := range kindGaps(string(page), finding.Kinds()) {
+		t.Error(gap)
+	}
+	const row = "| <a id=\"brake\"></a>`brake` | warning | Take it off. |\n"
+	for page, gaps := range map[string]int{
+		row: 0, "": 1, row + row: 1, strings.Replace(row, "warning", "note", 1): 1, strings.Replace(row, "brake", "break", 1): 2,
+	} {
+		if got := kindGaps(page, []finding.Kind{finding.Brake}); len(got) != gaps {
+			t.Errorf("%q: %q, want %d gaps", page, got, gaps)
+		}
+	}
+}
+
+// unusedKinds lists the kinds that no program raises.
+func unusedKinds(t *tree) (bad []string) {
+	used := map[string]bool{}
+	var declared []*ast.Ident
+	for _, f := range t.source {
+		if f.test || within(f.dir, "jepsen") {
+			continue
+		}
+		ast.Inspect(f.ast, func(node ast.Node) bool {
+			switch n := node.(type) {
+			case *ast.SelectorExpr:
+				used[n.Sel.Name] = used[n.Sel.Name] || nameOf(n.X) == "finding"
+			case *ast.ValueSpec:
+				if f.dir == "transport/finding" && n.Names[0].IsExported() {
+					declared = append(declared, n.Names...)
+				}
+			}
+			return true
+		})
+	}
+	for _, name := range declared {
+		if !used[name.Name] {
+			bad = append(bad, t.at(name.Pos(), "no program uses finding.%s", name.Name))
+		}
+	}
+	return bad
+}
+
+func TestRunbookKindsAreRaised(t *testing.T) {
+	obey(t, unusedKinds)
+	const table = "package finding\nvar Fire = critical()"
+	canFail(t, unusedKinds, []badCase{
+		{name: "raised", files: map[string]string{"transport/finding/a.go": table, "agent/a.go": "package a\nvar f = finding.Fire.New()"}},
+		{name: "unused", files: map[string]string{"transport/finding/a.go": table}, want: "no program uses finding.Fire"},
+	})
+}
 
 // wording returns the text of a string expression, with "…" for each part that varies.
 func wording(node ast.Node) string {
@@ -56,56 +128,16 @@ func eachWording(root ast.Node, fn func(pos token.Pos, text string)) {
 	})
 }
 
-// problemSources returns the code in f that words a problem or an alarm.
-// An alarm that only passes on an error's text is not found.
-func problemSources(f sourceFile) (found []ast.Node) {
-	for _, decl := range f.ast.Decls {
-		fn, ok := decl.(*ast.FuncDecl)
-		if !ok {
-			continue
-		}
-		for dir, names := range statusWriters {
-			if within(f.dir, dir) && names.MatchString(fn.Name.Name) {
-				found = append(found, fn)
-			}
-		}
-		if f.dir != "agent" && !within(f.dir, "agent/internal") {
-			continue
-		}
-		assigned := map[string][]ast.Node{}
-		ast.Inspect(fn, func(node ast.Node) bool {
-			switch n := node.(type) {
-			case *ast.AssignStmt:
-				if name, ok := n.Lhs[0].(*ast.Ident); ok {
-					assigned[name.Name] = append(assigned[name.Name], n.Rhs[0])
-				}
-			case *ast.KeyValueExpr:
-				if nameOf(n.Key) == "alarm" {
-					found = append(found, n.Value)
-				}
-			case *ast.CallExpr:
-				if slices.Contains(alarmSetters, calledName(n)) {
-					for _, arg := range n.Args {
-						found = append(append(found, arg), assigned[nameOf(arg)]...)
-					}
-				}
-			}
-			return true
-		})
-	}
-	return found
-}
-
-// runbookGaps checks both directions: the code has each quote of the runbook's
-// first column, and the runbook quotes each problem of four words or more.
-func runbookGaps(t *tree) []string {
+// reasonGaps checks the tables that quote a text in their first column. The code has each quote, and the runbook quotes
+// each obstacle to a failover that has four words or more.
+func reasonGaps(t *tree) []string {
 	page, err := fs.ReadFile(t.fsys, runbookPath)
 	if err != nil {
 		return []string{err.Error()}
 	}
 	var quotes, texts, bad []string
 	for line := range strings.Lines(string(page)) {
-		if strings.HasPrefix(line, "|") {
+		if strings.HasPrefix(line, "|") && !kindRow.MatchString(line) {
 			for _, m := range codeSpan.FindAllStringSubmatch(strings.Split(line, "|")[1], -1) {
 				quotes = append(quotes, m[1])
 			}
@@ -116,12 +148,14 @@ func runbookGaps(t *tree) []string {
 			continue
 		}
 		eachWording(f.ast, func(_ token.Pos, text string) { texts = append(texts, text) })
-		for _, node := range problemSources(f) {
-			eachWording(node, func(pos token.Pos, text string) {
-				if len(strings.Fields(text)) >= 4 && !slices.ContainsFunc(quotes, func(q string) bool { return strings.Contains(text, q) }) {
-					bad = append(bad, t.at(pos, "%s has no row for %q", runbookPath, text))
-				}
-			})
+		for _, decl := range f.ast.Decls {
+			if fn, ok := decl.(*ast.FuncDecl); ok && within(f.dir, "cluster/keeper") && reasonWriters.MatchString(fn.Name.Name) {
+				eachWording(fn, func(pos token.Pos, text string) {
+					if len(strings.Fields(text)) >= 4 && !slices.ContainsFunc(quotes, func(q string) bool { return strings.Contains(text, q) }) {
+						bad = append(bad, t.at(pos, "%s has no row for %q", runbookPath, text))
+					}
+				})
+			}
 		}
 	}
 	for _, q := range quotes {
@@ -132,22 +166,18 @@ func runbookGaps(t *tree) []string {
 	return bad
 }
 
-func TestRunbook(t *testing.T) { obey(t, runbookGaps) }
+func TestRunbook(t *testing.T) { obey(t, reasonGaps) }
 
 func TestRunbookCanFail(t *testing.T) {
-	with := func(row, dir, code string) map[string]string {
-		return map[string]string{runbookPath: row, dir + "/a.go": "package a\n" + code}
+	with := func(row, code string) map[string]string {
+		return map[string]string{runbookPath: row, "cluster/keeper/a.go": "package a\n" + code}
 	}
-	const row, missing = "| `proxy … is on fire` | `other` |\n", `no row for "proxy … is on fire"`
-	const problem = `func fireProblems() { add("proxy %s is on fire", id) }`
-	canFail(t, runbookGaps, []badCase{
-		{name: "good", files: with(row, "cluster/keeper", problem)},
-		{name: "only a comment", files: with(row, "agent", "// proxy … is on fire"), want: "does not print"},
-		{name: "keeper", files: with("", "cluster/keeper/fleet", problem), want: missing},
-		{name: "zeroctl", files: with("", "cli/ctl", `func troubles() { use("proxy " + id + " is on fire") }`), want: missing},
-		{name: "alarm", files: with("", "agent", `func f() { a.SetWarning(x, "proxy %s is on fire") }`), want: missing},
-		{name: "alarm in a variable", files: with("", "agent", `func f() { s := "proxy %s is on fire"; a.SetAlarm(s) }`), want: missing},
-		{name: "alarm in a verdict", files: with("", "agent", `func f() { use(verdict{alarm: "proxy %s is on fire"}) }`), want: missing},
-		{name: "log line", files: with("", "agent", `func f() { a.log.Warn("proxy %s is on fire") }`)},
+	const row = "| `proxy … is on fire` | `other` |\n"
+	const obstacle = `func Obstacles() { add("proxy %s is on fire", id) }`
+	canFail(t, reasonGaps, []badCase{
+		{name: "good", files: with(row, obstacle)},
+		{name: "only a comment", files: with(row, "// proxy … is on fire"), want: "does not print"},
+		{name: "no row", files: with("", obstacle), want: `no row for "proxy … is on fire"`},
+		{name: "log line", files: with("", `func f() { a.log.Warn("proxy %s is on fire") }`)},
 	})
 }

@@ -14,14 +14,14 @@ import (
 
 // validation is the JSON of "config validate".
 type validation struct {
-	File     string       `json:"file"`
-	Valid    bool         `json:"valid"`
-	Cluster  string       `json:"cluster,omitempty"`
-	Digest   string       `json:"digest,omitempty"`
-	Groups   []groupBrief `json:"groups,omitempty"`
-	Users    int          `json:"users"`
-	Errors   []finding    `json:"errors"`
-	Warnings []finding    `json:"warnings"`
+	File     string        `json:"file"`
+	Valid    bool          `json:"valid"`
+	Cluster  string        `json:"cluster,omitempty"`
+	Digest   string        `json:"digest,omitempty"`
+	Groups   []groupBrief  `json:"groups,omitempty"`
+	Users    int           `json:"users"`
+	Errors   []configIssue `json:"errors"`
+	Warnings []configIssue `json:"warnings"`
 }
 
 // groupBrief is a host group of a file.
@@ -32,18 +32,18 @@ type groupBrief struct {
 	CanSwitch bool     `json:"enableSwitch"`
 }
 
-// finding is an error or warning with its position in the file.
-type finding struct {
+// configIssue is an error or warning with its position in the file.
+type configIssue struct {
 	Line    int    `json:"line"`
 	Column  int    `json:"column"`
 	Path    string `json:"path,omitempty"`
 	Message string `json:"message"`
 }
 
-func findingsOf(issues []conf.Issue) []finding {
-	out := make([]finding, len(issues))
+func issuesOf(issues []conf.Issue) []configIssue {
+	out := make([]configIssue, len(issues))
 	for i, s := range issues {
-		out[i] = finding{Line: s.Line, Column: s.Column, Path: s.Path, Message: s.Msg}
+		out[i] = configIssue{Line: s.Line, Column: s.Column, Path: s.Path, Message: s.Msg}
 	}
 	return out
 }
@@ -74,18 +74,18 @@ standard input.`,
 
 // validate checks a file and shows the result.
 func (a *app) validate(name string, content []byte, dev bool) error {
-	v := validation{File: name, Errors: []finding{}, Warnings: []finding{}}
+	v := validation{File: name, Errors: []configIssue{}, Warnings: []configIssue{}}
 	parsed, err := conf.Parse(content, conf.Options{Dev: dev})
 	if err != nil {
 		wrong, ok := errors.AsType[*conf.Errors](err)
 		if !ok {
 			return badInput("%s: %w", name, err)
 		}
-		v.Errors = findingsOf(wrong.Issues)
+		v.Errors = issuesOf(wrong.Issues)
 		return a.answer(view{JSON: v, Err: invalid(name, wrong), Text: func(*text) {}})
 	}
 	v.Valid, v.Cluster, v.Digest, v.Users = true, parsed.Name, parsed.Digest(), len(parsed.Users)
-	v.Warnings = findingsOf(parsed.Warnings)
+	v.Warnings = issuesOf(parsed.Warnings)
 	for i := range parsed.HostGroups {
 		g := &parsed.HostGroups[i]
 		v.Groups = append(v.Groups, groupBrief{Name: g.Name, Write: g.Addresses(), Reads: len(g.Read), CanSwitch: g.EnableSwitch})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // node is a keeper's own status, or the reason why it did not answer.
@@ -144,36 +145,35 @@ func (a *app) askMembers(ctx context.Context, known []api.Member) ([]member, err
 	return out, nil
 }
 
-// troubles lists the problems in the members' answers.
-func troubles(members []member) []string {
-	var out []string
+// troubles words the findings in the members' answers.
+func troubles(members []member) []api.Finding {
+	var out []api.Finding
 	group := groupOf(members)
 	for _, m := range members {
-		name := m.Name
-		if name == "" {
-			name = m.Endpoint
-		}
+		name := cmp.Or(m.Name, m.Endpoint)
 		switch {
 		case !m.Reachable && m.Known:
-			out = append(out, "keeper "+name+" ("+m.Endpoint+") is not reachable from here: "+m.Error)
+			out = append(out, finding.KeeperUnreachable.About(name, "keeper %s (%s) is not reachable from here: %s", name, m.Endpoint, m.Error))
 		case !m.Reachable:
-			out = append(out, "--keepers names "+m.Endpoint+", which is not reachable: "+m.Error)
+			out = append(out, finding.KeeperNoMember.About(m.Endpoint, "--keepers names %s, which is not reachable: %s", m.Endpoint, m.Error))
 		case !m.Known && m.Status.ClusterID != "":
-			out = append(out, "--keepers names "+m.Endpoint+", which is no member of this group")
+			out = append(out, finding.KeeperNoMember.About(m.Endpoint, "--keepers names %s, which is no member of this group", m.Endpoint))
 		case m.left(group):
-			out = append(out, fmt.Sprintf("keeper %s (%s) is a member here, but belongs to cluster %s: it was recovered alone, or its address is another's. %s", name, m.Endpoint, m.Status.ClusterID, endOne))
+			out = append(out, finding.KeepersSplit.About(name,
+				"keeper %s (%s) is a member here, but belongs to cluster %s: it was recovered alone, or its address is another's",
+				name, m.Endpoint, m.Status.ClusterID).Advise("%s.", endOne))
 		case !m.Status.Ready:
-			out = append(out, "keeper "+name+" ("+m.Endpoint+") is not ready")
+			out = append(out, finding.KeeperNotReady.About(name, "keeper %s (%s) is not ready", name, m.Endpoint))
 		}
 		if m.Reachable && m.Known && m.Status.DiskLow {
-			out = append(out, fmt.Sprintf("keeper %s (%s): its disk is nearly full (%d MiB free): free space on the volume of its data directory. When no keeper has room, changes are refused", name, m.Endpoint, m.Status.DiskFree>>20))
+			out = append(out, finding.KeeperDiskLow.About(name, "keeper %s (%s): its disk is nearly full (%d MiB free)", name, m.Endpoint, m.Status.DiskFree>>20))
 		}
 	}
-	return append(append(out, strangers(members)...), disagreements(members, group)...)
+	return slices.Concat(out, strangers(members), disagreements(members, group))
 }
 
 // disagreements are keepers whose states differ at the same index.
-func disagreements(members []member, group string) []string {
+func disagreements(members []member, group string) []api.Finding {
 	hashes := map[uint64]member{}
 	for _, m := range members {
 		if m.Status == nil || !m.Known || m.Status.HashIndex == 0 || m.Status.Hash == "" || m.left(group) {
@@ -185,7 +185,7 @@ func disagreements(members []member, group string) []string {
 			continue
 		}
 		if first.Status.Hash != m.Status.Hash {
-			return []string{"the states of keepers " + first.Name + " and " + m.Name + " differ: take a snapshot of each data directory and stop the one whose log says so"}
+			return []api.Finding{finding.KeepersDiffer.About(finding.Cluster, "the states of keepers %s and %s differ", first.Name, m.Name)}
 		}
 	}
 	return nil

@@ -53,12 +53,12 @@ func TestTroubles(t *testing.T) {
 		}, "--keepers names 10.0.9.9:7001, which is no member of this group"},
 		{"a member that was recovered alone", func(f *fake) {
 			f.nodes["10.0.0.3:7001"] = nodeOf(members[2], "leader", func(s *api.NodeStatusAnswer) { s.ClusterID, s.Hash = "bbbb", "bb" })
-		}, "keeper k3 (10.0.0.3:7001) is a member here, but belongs to cluster bbbb: it was recovered alone, or its address is another's. Two groups live. Keep one"},
+		}, "keeper k3 (10.0.0.3:7001) is a member here, but belongs to cluster bbbb: it was recovered alone, or its address is another's\n  Two groups live. Keep one"},
 		{"the others that were not lost", func(f *fake) {
 			f.nodes["10.0.0.1:7001"] = nodeOf(members[0], "leader", func(s *api.NodeStatusAnswer) {
 				s.Foreign = []api.ForeignKeeper{{MemberID: "dead", Address: "10.0.0.8", ClusterID: "aaaa"}}
 			})
-		}, "keeper k1 refuses the keeper at 10.0.0.8, of cluster aaaa. Two groups live"},
+		}, "keeper k1 refuses the keeper at 10.0.0.8, of cluster aaaa\n  Two groups live"},
 		{"wrong endpoint", nil, "--keepers names 10.0.9.9:7001, which is not reachable"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

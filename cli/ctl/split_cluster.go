@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // endOne is the advice for a split group: the other keepers survived a `zerokeeper recover --alone`.
@@ -61,8 +62,8 @@ func groupOf(members []member) string {
 
 // strangers lists, once each, the foreign keepers that members refused recently. It omits keepers already shown as
 // members.
-func strangers(members []member) []string {
-	var out []string
+func strangers(members []member) []api.Finding {
+	var out []api.Finding
 	told := make(map[string]bool)
 	for _, m := range members {
 		if m.Status != nil {
@@ -82,7 +83,8 @@ func strangers(members []member) []string {
 			if f.ClusterID == m.Status.ClusterID {
 				what = "which is no member: it was removed, or this group was recovered without it"
 			}
-			out = append(out, fmt.Sprintf("keeper %s refuses the keeper at %s, %s. %s", cmp.Or(m.Name, m.Endpoint), cmp.Or(f.Address, "an unknown address"), what, endOne))
+			out = append(out, finding.KeepersSplit.About(cmp.Or(f.Address, f.MemberID), "keeper %s refuses the keeper at %s, %s",
+				cmp.Or(m.Name, m.Endpoint), cmp.Or(f.Address, "an unknown address"), what).Advise("%s.", endOne))
 		}
 	}
 	return out

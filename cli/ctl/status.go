@@ -5,34 +5,52 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
+
+// manyGroups is the number of host groups above which status lists no servers without --all.
+const manyGroups = 20
 
 // statusAnswer is the JSON of "zeroctl status".
 type statusAnswer struct {
-	Healthy bool     `json:"healthy"`
-	Trouble []string `json:"trouble"` // the keepers' problems, then what zeroctl saw itself
-	Keepers []member `json:"keepers"`
+	Healthy  bool          `json:"healthy"`
+	Trouble  []string      `json:"trouble"`  // the keepers' problems, then what zeroctl saw itself
+	Findings []api.Finding `json:"findings"` // the same with types, and the notes; the most severe first
+	Keepers  []member      `json:"keepers"`
 	*api.ClusterViewAnswer
+}
+
+// statusOptions are the flags of "zeroctl status".
+type statusOptions struct {
+	group string
+	all   bool
 }
 
 // statusCommand is "zeroctl status".
 func (a *app) statusCommand() *cobra.Command {
-	return a.consistencyFlag(&cobra.Command{
+	var o statusOptions
+	cmd := a.consistencyFlag(&cobra.Command{
 		Use: "status", Short: "Show the whole cluster and its problems", Args: cobra.NoArgs,
-		Long: `Shows problems first, then keepers, host groups, proxies, nodes and agents. The exit code is 5
-if there is a problem, or if keepers answer but have no leader. The exit code is 2 if no
-keeper answers.`,
-		Example: "  zeroctl status\n  zeroctl status --consistency stale    # also without a leader\n  zeroctl status >/dev/null || page-somebody",
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.status(cmd.Context()) },
+		Long: `Shows the findings first, each with its remedy, then keepers, host groups, proxies, nodes and
+agents. The exit code is 5 for a critical finding or a warning, and if keepers answer but have
+no leader. Notes leave it at 0. The exit code is 2 if no keeper answers.`,
+		Example: "  zeroctl status\n  zeroctl status --group orders\n  zeroctl status --consistency stale    # also without a leader\n" +
+			"  zeroctl status >/dev/null || page-somebody",
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.status(cmd.Context(), o) },
 	})
+	cmd.Flags().StringVar(&o.group, "group", "", "leave out the other host groups and their findings")
+	cmd.Flags().BoolVar(&o.all, "all", false,
+		fmt.Sprintf("print more than %d findings of a kind, and the servers of more than %d host groups", findingsPerKind, manyGroups))
+	return cmd
 }
 
-func (a *app) status(ctx context.Context) error {
+func (a *app) status(ctx context.Context, o statusOptions) error {
 	done := a.progress("asking the keepers")
 	defer done()
 	var cluster api.ClusterViewAnswer
@@ -45,39 +63,77 @@ func (a *app) status(ctx context.Context) error {
 	if problem != nil {
 		return a.statusWithout(members, problem)
 	}
+	if o.group != "" {
+		if err := narrow(&cluster, o.group); err != nil {
+			return err
+		}
+	}
+	own := troubles(members)
 	s := statusAnswer{Keepers: members, ClusterViewAnswer: &cluster}
-	s.Trouble = append(append([]string{}, cluster.Problems...), troubles(members)...)
-	s.Healthy = len(s.Trouble) == 0
-	v := view{JSON: s, Text: func(t *text) { statusText(t, &s) }}
+	s.Trouble = append(append([]string{}, cluster.Problems...), finding.Lines(own)...)
+	s.Findings = append(append([]api.Finding{}, findingsOf(&cluster)...), own...)
+	finding.Sort(s.Findings)
+	urgent := len(finding.Problems(s.Findings))
+	s.Healthy = urgent == 0
+	v := view{JSON: s, Text: func(t *text) { statusText(t, &s, o.all) }}
 	if !s.Healthy {
-		v.Err = unhealthy("%s", count(len(s.Trouble), "thing needs a look", "things need a look"))
+		v.Err = unhealthy("%s", count(urgent, "thing needs a look", "things need a look"))
 	}
 	return a.answer(v)
+}
+
+// narrow removes the other host groups from a view, with their agents and findings.
+func narrow(cluster *api.ClusterViewAnswer, name string) error {
+	cluster.Groups = slices.DeleteFunc(cluster.Groups, func(g api.Group) bool { return g.Name != name })
+	if len(cluster.Groups) == 0 {
+		return api.Errorf(api.KeyMissing, "no host group %q: `zeroctl group list` shows them", name)
+	}
+	cluster.Agents = slices.DeleteFunc(cluster.Agents, func(a api.Agent) bool {
+		return !slices.ContainsFunc(cluster.Groups[0].Datasources, func(d api.GroupMember) bool { return d.Address == a.Address })
+	})
+	if len(cluster.Findings) > 0 { // an older keeper's lines name no group, so they all stay
+		cluster.Findings = slices.DeleteFunc(cluster.Findings, func(f api.Finding) bool { return f.Group != "" && f.Group != name })
+		cluster.Problems = finding.Lines(cluster.Findings)
+	}
+	return nil
 }
 
 // statusWithout shows each keeper's own status when there is no cluster view. Keepers that answer without a leader
 // are unhealthy, not unreachable.
 func (a *app) statusWithout(members []member, problem error) error {
-	reachable := 0
+	kind, reachable := finding.StatusUnknown, 0
 	for _, m := range members {
 		if m.Reachable {
 			reachable++
 		}
 	}
 	if exit := exitOf(problem); reachable > 0 && (exit == ExitUnreachable || errors.Is(problem, api.ErrDeadline) || errors.Is(problem, context.DeadlineExceeded)) {
+		kind = finding.NoLeader
 		problem = &exitError{code: ExitUnhealthy, api: codeOf(problem), err: fmt.Errorf("%d of %d keepers answer, but the cluster does not: %w", reachable, len(members), problem)}
 	}
 	if errors.Is(problem, &api.Error{Code: api.ForeignCluster}) {
+		kind = finding.KeepersSplit
 		problem = &exitError{code: ExitUnhealthy, api: api.ForeignCluster, err: problem}
 	}
-	s := statusAnswer{Keepers: members, Trouble: append([]string{problem.Error()}, troubles(members)...)}
+	// Without a view nobody is known to be a member, so only the keepers' own words count.
+	var asked []member
+	for _, m := range members {
+		m.Known = true
+		asked = append(asked, m)
+	}
+	own := troubles(asked)
+	s := statusAnswer{
+		Keepers: members, Trouble: append([]string{problem.Error()}, finding.Lines(own)...),
+		Findings: append([]api.Finding{kind.About(finding.Cluster, "%s", problem)}, own...),
+	}
 	return a.answer(view{JSON: s, Err: problem, Text: func(t *text) {
 		memberTable(t, members)
+		findingsText(t, s.Findings, true)
 	}})
 }
 
-// statusText shows the cluster, problems first.
-func statusText(t *text, s *statusAnswer) {
+// statusText shows the cluster, findings first.
+func statusText(t *text, s *statusAnswer, all bool) {
 	reachable, voters := 0, 0
 	for _, m := range s.Keepers {
 		if m.Known && m.Reachable {
@@ -97,17 +153,17 @@ func statusText(t *text, s *statusAnswer) {
 	if s.Healthy {
 		t.Marked(good, "healthy  nothing needs a look")
 	}
-	for i, trouble := range s.Trouble {
-		if i == 0 {
-			t.Title("NEEDS A LOOK")
-		}
-		t.Marked(bad, "! %s", trouble)
-	}
+	findingsText(t, s.Findings, all)
+	servers := all || len(s.Groups) <= manyGroups
 	t.Title("KEEPERS")
 	memberTable(t, s.Keepers)
 	if len(s.Groups) > 0 {
 		t.Title("HOST GROUPS")
 		groupTable(t, s.Groups)
+	}
+	if !servers {
+		t.Line("--group NAME and --all show the servers and agents.")
+	} else if len(s.Groups) > 0 {
 		t.Title("DATASOURCES")
 		datasourceTable(t, s.Groups)
 		differenceTable(t, s.Groups)
@@ -120,7 +176,7 @@ func statusText(t *text, s *statusAnswer) {
 		t.Title("NODES")
 		nodeTable(t, s.Nodes, false)
 	}
-	if len(s.Agents) > 0 {
+	if servers && len(s.Agents) > 0 {
 		t.Title("AGENTS")
 		agentTable(t, s.Agents)
 	}

@@ -11,6 +11,9 @@ import (
 // Kind names one thing that zero checks. Alerts and hooks match on the name, so it never changes.
 type Kind string
 
+// Cluster is the subject of a finding about no single thing.
+const Cluster = "cluster"
+
 // row is what the table says of a kind.
 type row struct {
 	severity api.Severity
