@@ -14,7 +14,6 @@ import (
 	"github.com/zerokeeper/zero/transport/host"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wait"
-	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // codeServerShutdown is the error of a MySQL server that is shutting down.
@@ -23,7 +22,6 @@ const codeServerShutdown = 1053
 const (
 	probeFloor = time.Second     // minimum timeout of a probe
 	probeAgain = time.Second / 2 // the same, after a failure
-	voteProbe  = 2 * time.Second // timeout for the probe of a candidate
 )
 
 // probeResult summarises the latest probes of a datasource.
@@ -71,7 +69,7 @@ func (pr *prober) record(address string, sent time.Time, err error) {
 	}
 	pr.result.Error, pr.refusal = "", ""
 	if err != nil {
-		pr.result.Error = clip(cmp.Or(host.Unresolved(err), err.Error()), maxConfError)
+		pr.result.Error = probeError(err)
 	}
 	if answered(err) {
 		if err != nil {
@@ -81,6 +79,11 @@ func (pr *prober) record(address string, sent time.Time, err error) {
 		return
 	}
 	pr.result.Failures++
+}
+
+// probeError words a probe's error for heartbeats and votes.
+func probeError(err error) string {
+	return clip(cmp.Or(host.Unresolved(err), err.Error()), maxConfError)
 }
 
 // answered reports whether a probe found a running server.
@@ -277,43 +280,4 @@ func (g *group) isReadOnly(address string) bool {
 	found, _ := g.readOnly.Load(address)
 	readOnly, _ := found.(bool)
 	return readOnly
-}
-
-// ProxyVoteFetchProcessor votes yes if the primary has failed this proxy's probes and the candidate
-// accepts a login. The vote includes the evidence.
-func (p *Proxy) ProxyVoteFetchProcessor(ctx context.Context, _ *wire.Request, body api.ProxyVoteFetchRequest) (any, error) {
-	g, err := p.group(body.HostGroup)
-	if err != nil {
-		return nil, err
-	}
-	candidate, err := g.addressOf(body.ToIndex)
-	if err != nil {
-		return nil, err
-	}
-	current := g.snapshot().Current.Address
-	if current == "" {
-		return nil, api.Errorf(api.NotReady, "host group %s has no datasource here yet", body.HostGroup)
-	}
-	vote := api.ProxyVote{HostGroup: body.HostGroup, FromIndex: g.indexOf(current), ToIndex: body.ToIndex}
-	p.mu.Lock()
-	pr := p.probers[body.HostGroup]
-	p.mu.Unlock()
-	enough := false
-	if pr != nil {
-		var found probeResult
-		found, enough = pr.evidence(current)
-		vote.Failures, vote.Error = found.Failures, found.Error
-		if !found.LastSuccess.IsZero() {
-			at := found.LastSuccess.UTC()
-			vote.LastSuccess = &at
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, voteProbe)
-	defer cancel()
-	err = p.probe(ctx, g, candidate, nil)
-	if vote.TargetReachable = err == nil; err != nil {
-		vote.TargetError = because(err)
-	}
-	vote.Vote = enough && vote.TargetReachable
-	return vote, nil
 }

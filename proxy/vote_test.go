@@ -47,7 +47,12 @@ func datasource(t *testing.T, change ...func(*mysql.Config)) (address string, st
 
 func (r *rig) vote(to int) (api.ProxyVote, error) {
 	r.t.Helper()
-	data, err := json.Marshal(api.ProxyVoteFetchRequest{HostGroup: "orders", ToIndex: to})
+	return r.fetchVote(api.ProxyVoteFetchRequest{HostGroup: "orders", ToIndex: to})
+}
+
+func (r *rig) fetchVote(body api.ProxyVoteFetchRequest) (api.ProxyVote, error) {
+	r.t.Helper()
+	data, err := json.Marshal(body)
 	ok(r.t, err)
 	resp, err := r.Handler()(r.call, &wire.Request{Name: api.ProxyVoteFetch, Body: data})
 	var vote api.ProxyVote
@@ -105,6 +110,66 @@ func TestVote(t *testing.T) {
 	ok(t, r.hear(grant(stamp(2, api.StepIdle), 2, 1, b, true)))
 	if v, err := r.vote(0); err != nil || v.Vote || v.FromIndex != 1 {
 		t.Errorf("on another writable: %+v, %v", v, err)
+	}
+}
+
+// TestVoteProbesNow: the vote needs no timed probe, and leaves no failure behind for a later vote or a request.
+func TestVoteProbesNow(t *testing.T) {
+	a, stopA := datasource(t)
+	b, stopB := datasource(t)
+	r := newRig(t)
+	r.probing()
+	ok(t, r.push("1.0.0", document("", "orders "+a+" "+b)))
+	ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, a, true)))
+	eventually(t, "a probe succeeded", func() bool { v, _ := r.vote(1); return v.LastSuccess != nil })
+	r.mu.Lock()
+	pr := r.probers["orders"]
+	r.mu.Unlock()
+	pr.stop() // no more timed probes
+	<-pr.done
+	now := api.ProxyVoteFetchRequest{HostGroup: "orders", ToIndex: 1, ProbeNow: true}
+	if v, err := r.fetchVote(now); err != nil || v.Vote || v.Failures != 0 {
+		t.Errorf("with the primary alive: %+v, %v", v, err)
+	}
+	stopA()
+	if v, err := r.fetchVote(now); err != nil || !v.Vote || v.Failures != 2 || v.Error == "" {
+		t.Errorf("with the primary dead: %+v, %v", v, err)
+	}
+	if v, err := r.vote(1); err != nil || v.Vote || v.Failures != 0 {
+		t.Errorf("a vote by the timed probes: %+v, %v", v, err)
+	}
+	stopB()
+	if v, err := r.fetchVote(now); err != nil || v.Vote {
+		t.Errorf("with the candidate gone as well: %+v, %v", v, err)
+	}
+}
+
+// TestProbeNow: any answer of the server ends the series, and silence proves nothing.
+func TestProbeNow(t *testing.T) {
+	refusal, silence := errors.New("connection refused"), errors.New("no answer")
+	for name, test := range map[string]struct {
+		before   int // timed probes that have failed
+		probes   []error
+		failures int
+	}{
+		"dead":                      {0, []error{refusal, refusal, refusal}, 3},
+		"timed probes count":        {2, []error{refusal}, 3},
+		"a short refusal":           {0, []error{refusal, refusal, nil}, 0},
+		"restarted by a supervisor": {2, []error{nil}, 0},
+		"too many connections":      {1, []error{refusal, &mysql.MySQLError{Code: 1040}}, 0},
+		"the link drops packets":    {2, []error{silence}, 2},
+	} {
+		left := test.probes
+		pr := &prober{needed: 3, probe: func(ctx context.Context, _ string) (err error) {
+			if err, left = left[0], left[1:]; err == silence {
+				<-ctx.Done()
+			}
+			return err
+		}}
+		found, enough := pr.probeNow(t.Context(), probeResult{Address: addrA, Failures: test.before})
+		if found.Failures != test.failures || enough != (test.failures == 3) || len(left) > 0 {
+			t.Errorf("%s: %+v, enough %v, %d probes not sent", name, found, enough, len(left))
+		}
 	}
 }
 

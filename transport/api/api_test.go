@@ -128,7 +128,7 @@ func TestBaseBodies(t *testing.T) {
 		{RollbackConfig, RollbackConfigRequest{}, `{}`},
 		{UnregisterProxy, UnregisterProxyRequest{"disk"}, `{"reason":"disk"}`},
 		{ActivateProxy, ActivateProxyRequest{}, `{}`},
-		{ProxyVoteFetch, ProxyVoteFetchRequest{"hostGroup1", 1}, `{"hostGroup":"hostGroup1","toIndex":1}`},
+		{ProxyVoteFetch, ProxyVoteFetchRequest{HostGroup: "hostGroup1", ToIndex: 1}, `{"hostGroup":"hostGroup1","toIndex":1}`},
 		{SwitchProxyDatasource, SwitchProxyDatasourceRequest{HostGroup: "hostGroup1", ToIndex: 1}, `{"hostGroup":"hostGroup1","toIndex":1}`},
 		{RollbackProxyDatasource, RollbackProxyDatasourceRequest{"hostGroup1"}, `{"hostGroup":"hostGroup1"}`},
 		{StopWritingProxyDatasource, StopWritingProxyDatasourceRequest{HostGroup: "hostGroup1"}, `{"hostGroup":"hostGroup1","index":0}`},

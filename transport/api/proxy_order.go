@@ -15,6 +15,9 @@ const (
 type ProxyVoteFetchRequest struct {
 	HostGroup string `json:"hostGroup"`
 	ToIndex   int    `json:"toIndex"`
+	// ProbeNow makes the proxy run the probes that its vote lacks at once. The keepers set it only while the primary's
+	// agent reports the server dead. A proxy that does not know the field votes by its timed probes.
+	ProbeNow bool `json:"probeNow,omitempty"`
 }
 
 // ProxyVote answers ProxyVoteFetch with the vote and its evidence.

@@ -44,7 +44,7 @@ func (e evidence) gone() (bool, string) {
 
 func (e evidence) verdict() (bool, string) {
 	switch {
-	case e.dead >= max(e.probes, 1):
+	case e.crashed():
 		return true, fmt.Sprintf("its agent says that mysqld is dead (%d heartbeats in a row)", e.dead)
 	case e.behind:
 		return true, "it was restarted, and lacks what its replicas have received"

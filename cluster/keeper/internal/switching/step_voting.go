@@ -40,10 +40,13 @@ func (t tally) rule(witness string) string {
 	return text
 }
 
+// crashed reports whether the primary's agent has found the server's process gone in enough heartbeats in a row.
+func (e evidence) crashed() bool { return e.dead >= max(e.probes, 1) }
+
 // witness describes the agent or replicas that saw the primary fail, or returns "".
 func (e evidence) witness() string {
 	switch {
-	case e.dead >= max(e.probes, 1):
+	case e.crashed():
 		return "its agent says that mysqld is dead"
 	case len(e.deaf) > 0 && len(e.hearing) == 0:
 		return strings.Join(e.deaf, ", ") + " does not hear the primary"
@@ -168,13 +171,22 @@ func (d *driver) neverOpened(s *fsm.Switch) bool {
 // votePause is the pause before a proxy is asked again in a failover.
 const votePause = 50 * time.Millisecond
 
+// probeNow reports whether the proxies may probe without their pauses. The pauses keep a short network fault from
+// looking like a death. They add nothing while the agent says that the process is gone.
+func (d *driver) probeNow(s *fsm.Switch) bool {
+	state := d.Env.Store.State()
+	g := state.Group(s.Group)
+	return failover(s) && g != nil && d.Presence.Agent(s.FromAddress).Fresh() && d.survey.evidenceOf(state, g).crashed()
+}
+
 // vote is one proxy's vote, or why there is none.
 func (d *driver) vote(ctx context.Context, s *fsm.Switch, p *fsm.Proxy) fsm.Vote {
 	ctx, cancel := context.WithTimeout(ctx, d.Times.VoteTimeout)
 	defer cancel()
 	v := fsm.Vote{Switch: s.ID, Proxy: p.ID, FromIndex: s.From, ToIndex: s.To}
 	var answer api.ProxyVote
-	err := d.Connections.OrderProxy(ctx, p, api.ProxyVoteFetch, d.meta(), api.ProxyVoteFetchRequest{HostGroup: s.Group, ToIndex: s.To}, &answer)
+	body := api.ProxyVoteFetchRequest{HostGroup: s.Group, ToIndex: s.To, ProbeNow: d.probeNow(s)}
+	err := d.Connections.OrderProxy(ctx, p, api.ProxyVoteFetch, d.meta(), body, &answer)
 	switch {
 	case err != nil:
 		v.NoAnswer = err.Error()
