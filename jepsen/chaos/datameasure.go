@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
+	"path/filepath"
 	"time"
 
-	"github.com/zerokeeper/zero/jepsen/check"
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
@@ -25,112 +24,129 @@ const (
 	HostCutLeader Loss = "host with leader lost" // the same, with the keepers' leader on that host
 )
 
-// LossReport is what a measurement found. Times are from the loss to the first acknowledged write on the new primary.
-type LossReport struct {
-	Kind        Loss    `json:"kind"`
-	Count       int     `json:"count"`
-	P50MS       float64 `json:"p50Ms"`
-	P95MS       float64 `json:"p95Ms"`
-	MostMS      float64 `json:"mostMs"`
-	EachMS      []int64 `json:"eachMs"` // sorted
-	Writes      int     `json:"writes"` // acknowledged
-	InDoubt     int     `json:"inDoubt"`
-	Aborted     int     `json:"aborted"`
-	Lost        int     `json:"lost"` // acknowledged and gone: a run with any fails
-	Keepers     int     `json:"keepers"`
-	Proxies     int     `json:"proxies"`
-	Databases   int     `json:"databases"`
-	LeaseMS     int64   `json:"leaseMs"`
-	RaftProfile string  `json:"raftProfile"`
-
-	Losses []LossSteps `json:"losses"` // in order of occurrence
+// LossPlan says what MeasureLoss measures.
+type LossPlan struct {
+	Kind    Loss
+	Count   int      // of each build
+	Builds  []string // directories with programs; ratios are the first build's figures to the others'
+	Profile string   // --raft-profile of the keepers
+	Report  string   // file for the reports, as JSON; may be empty
 }
 
 const (
 	lossLimit    = 30 * time.Second // of one loss, to a write on another primary
 	defaultLease = 2 * time.Second  // of zerokeeper
+	// lossSpread is the longest random pause before a loss, so that losses meet every phase of heartbeats and probes.
+	lossSpread = 500 * time.Millisecond
 )
 
-// MeasureLoss loses the primary count times under eight writers, and prints the time until another server acknowledges a write. G9's
-// checks apply. The report also goes to reportPath, if that is set.
-func MeasureLoss(ctx context.Context, out io.Writer, opts Options, kind Loss, count int, profile, reportPath string) error {
-	report := LossReport{Kind: kind, Count: count, Keepers: 3, Proxies: 2, Databases: 3, LeaseMS: defaultLease.Milliseconds(), RaftProfile: profile}
-	var gaps []time.Duration
-	s := &Scenario{
-		Name: "measure-loss", Title: string(kind), Invariants: "I3 I4 I5 I6 I8 I12 I14", Nodes: report.Keepers, Fabric: bridged,
-		Args: []string{"--raft-profile", profile}, Quiet: fencing, Most: 1,
-		Limit: 2*time.Minute + time.Duration(count)*(lossLimit+wholeAgain),
-		Data:  &dataPlan{Proxies: report.Proxies, Databases: report.Databases, Switch: []string{"auto_failover: true", "policy: lossless"}},
-		Play: func(ctx context.Context, r *Run) error {
-			for i := range count {
-				gap, steps, err := r.loseOnce(ctx, kind)
-				if err != nil {
-					return fmt.Errorf("loss %d: %w", i+1, err)
-				}
-				gaps, report.Losses = append(gaps, gap), append(report.Losses, steps)
-			}
-			return nil
-		},
-	}
-	opts.Nodes = s.Nodes
-	ctx, cancel := context.WithTimeout(ctx, s.Limit)
+// MeasureLoss loses each build's primary under eight writers, and prints the time until another server acknowledges a write. The
+// builds take turns, loss by loss. Each has its own fleet, and only one has clients at a time. G9's checks apply.
+func MeasureLoss(ctx context.Context, out io.Writer, opts Options, plan LossPlan) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(len(plan.Builds))*(2*time.Minute+time.Duration(plan.Count)*(lossLimit+wholeAgain)))
 	defer cancel()
-	r := newRun(s, opts)
-	kept, err := r.execute(ctx)
-	if err != nil {
+	m := &lossMeasurement{LossPlan: plan, opts: opts}
+	if err := m.startNext(ctx); err != nil {
 		return err
 	}
-	if r.status != OK {
-		return fmt.Errorf("measure: %s, kept in %s: %v", r.status, kept, r.problems)
+	for i, report := range m.reports {
+		report.summarize(m.runs[i].Writes.Writes())
 	}
-	report.summarize(gaps, r.Writes.Writes())
-	line, err := json.Marshal(report)
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(out, "primary lost (%s) %d times, first write acknowledged by another after p50 %.0f ms, p95 %.0f ms, most %.0f ms; %d writes, %d in doubt, %d aborted, 0 lost\nms from the loss, in the middle: %s\n%s\n",
-		kind, count, report.P50MS, report.P95MS, report.MostMS, report.Writes, report.InDoubt, report.Aborted, middleSteps(report.Losses), line)
-	if reportPath == "" {
+	printLosses(out, m.reports)
+	if plan.Report == "" {
 		return nil
 	}
-	return os.WriteFile(reportPath, append(line, '\n'), 0o644)
+	data, err := json.Marshal(map[string]any{"builds": m.reports})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(plan.Report, append(data, '\n'), 0o644)
 }
 
-func (l *LossReport) summarize(gaps []time.Duration, writes []check.DBWrite) {
-	slices.Sort(gaps)
-	at := func(share float64) float64 {
-		return float64(gaps[int(share*float64(len(gaps)-1))].Microseconds()) / 1000
+// lossMeasurement has a run and a report for each build that was started.
+type lossMeasurement struct {
+	LossPlan
+	opts    Options
+	runs    []*Run
+	reports []*LossReport
+}
+
+// startNext runs the next build's fleet, and judges it at the end. The fleet's scenario starts the remaining fleets, and the last
+// scenario takes the turns of all.
+func (m *lossMeasurement) startNext(ctx context.Context) error {
+	if len(m.runs) == len(m.Builds) {
+		return m.takeTurns(ctx)
 	}
-	l.P50MS, l.P95MS, l.MostMS = at(0.5), at(0.95), at(1)
-	for _, g := range gaps {
-		l.EachMS = append(l.EachMS, g.Milliseconds())
+	opts := m.opts
+	opts.BinDir, opts.Subnet, opts.Nodes = m.Builds[len(m.runs)], byte(len(m.runs)), 3
+	report := &LossReport{
+		Build: filepath.Base(opts.BinDir), Kind: m.Kind, Count: m.Count,
+		Keepers: opts.Nodes, Proxies: 2, Databases: 3, LeaseMS: defaultLease.Milliseconds(), RaftProfile: m.Profile,
 	}
-	for _, w := range writes {
-		switch w.Outcome {
-		case check.OK:
-			l.Writes++
-		case check.Unknown:
-			l.InDoubt++
-		default:
-			l.Aborted++
+	r := newRun(&Scenario{
+		Name: "measure-loss-" + report.Build, Title: string(m.Kind), Invariants: "I3 I4 I5 I6 I8 I12 I14", Nodes: report.Keepers, Fabric: bridged,
+		Args: []string{"--raft-profile", m.Profile}, Quiet: fencing, Most: 1,
+		Data: &dataPlan{Proxies: report.Proxies, Databases: report.Databases, Switch: []string{"auto_failover: true", "policy: lossless"}},
+		Play: func(ctx context.Context, r *Run) error {
+			r.hush.Lock()
+			defer r.hush.Unlock()
+			return m.startNext(ctx)
+		},
+	}, opts)
+	m.runs, m.reports = append(m.runs, r), append(m.reports, report)
+	kept, err := r.execute(ctx)
+	if err == nil && r.status != OK {
+		err = fmt.Errorf("measure %s: %s, kept in %s: %v", report.Build, r.status, kept, r.problems)
+	}
+	return err
+}
+
+// takeTurns needs the clients of all runs hushed, and leaves them so.
+func (m *lossMeasurement) takeTurns(ctx context.Context) error {
+	for n := range m.Count {
+		for i, r := range m.runs {
+			r.hush.Unlock()
+			loss, err := r.turn(ctx, m.Kind)
+			r.hush.Lock()
+			if err != nil {
+				return fmt.Errorf("loss %d of %s: %w", n+1, m.reports[i].Build, err)
+			}
+			m.reports[i].Losses = append(m.reports[i].Losses, loss)
 		}
 	}
+	return nil
 }
 
-// loseOnce waits for a healthy fleet and loses the primary. It returns the time until another server acknowledges a write, and the step
-// times.
-func (r *Run) loseOnce(ctx context.Context, kind Loss) (time.Duration, LossSteps, error) {
-	whole, cancel := context.WithTimeout(ctx, wholeAgain)
+// turn loses the primary of a healthy fleet, and waits until the fleet is healthy again.
+func (r *Run) turn(ctx context.Context, kind Loss) (LossSteps, error) {
+	if err := r.serving(ctx); err != nil {
+		return LossSteps{}, err
+	}
+	wait(ctx, time.Duration(r.newRand().Int64N(int64(lossSpread))))
+	loss, err := r.loseOnce(ctx, kind)
+	if err != nil {
+		return loss, err
+	}
+	err = r.serving(ctx)
+	loss.until = r.Timeline.Since()
+	return loss, err
+}
+
+// serving waits until the fleet is healthy, and each proxy has acknowledged a new write.
+func (r *Run) serving(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, wholeAgain)
 	defer cancel()
-	if err := r.order(whole); err != nil {
-		return 0, LossSteps{}, err
+	if err := r.order(ctx); err != nil {
+		return err
 	}
-	if err := r.writesThrough(whole, r.Timeline.Since()); err != nil {
-		return 0, LossSteps{}, err
-	}
+	return r.writesThrough(ctx, r.Timeline.Since())
+}
+
+// loseOnce loses the primary, waits until another server acknowledges a write, and brings the lost server back.
+func (r *Run) loseOnce(ctx context.Context, kind Loss) (LossSteps, error) {
 	now, err := r.sides(ctx)
 	if err != nil {
-		return 0, LossSteps{}, err
+		return LossSteps{}, err
 	}
 	old := r.hostAt(now.primary)
 	lost := r.Timeline.Since()
@@ -148,7 +164,7 @@ func (r *Run) loseOnce(ctx context.Context, kind Loss) (time.Duration, LossSteps
 		err = fmt.Errorf("there is no loss %q", kind)
 	}
 	if err != nil {
-		return 0, LossSteps{}, err
+		return LossSteps{}, err
 	}
 	waiting, stop := context.WithTimeout(ctx, lossLimit)
 	defer stop()
@@ -158,9 +174,10 @@ func (r *Run) loseOnce(ctx context.Context, kind Loss) (time.Duration, LossSteps
 		return err
 	})
 	if err != nil {
-		return 0, LossSteps{}, err
+		return LossSteps{}, err
 	}
 	r.Timeline.Note("another acknowledged a write %v after it", (first - lost).Round(time.Millisecond))
 	steps, err := r.stepsOf(waiting, lost, first)
-	return first - lost, steps, errors.Join(err, r.Quorum.net.Set(nil), old.Raise())
+	steps.lost = lost
+	return steps, errors.Join(err, r.Quorum.net.Set(nil), old.Raise())
 }

@@ -16,6 +16,10 @@ type LossSteps struct {
 	Switch  string   `json:"switch"`
 	Steps   []StepAt `json:"steps"`
 	AckedMS int64    `json:"ackedMs"`
+	// WaitMS is the longest time in which one client had no write acknowledged, from the loss until the fleet was healthy.
+	WaitMS int64 `json:"longestWaitMs"`
+
+	lost, until time.Duration // that time, on the run's clock
 }
 
 // StepAt is a state of a switch and when it began.

@@ -121,7 +121,9 @@ func (c *writer) loop(ctx context.Context, pause time.Duration) {
 			}
 		}
 		// Let a write in flight finish, so that its outcome is known.
+		c.writers.data.run.hush.RLock()
 		c.once(context.WithoutCancel(ctx))
+		c.writers.data.run.hush.RUnlock()
 		wait(ctx, pause/2+time.Duration(c.rand.Int64N(int64(pause))))
 	}
 }

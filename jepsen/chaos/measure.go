@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 
 // MeasureKills kills the leader of three keepers count times, and prints the time until a new write is acknowledged.
 func MeasureKills(ctx context.Context, out io.Writer, opts Options, count int, profile string) error {
-	return measured(ctx, opts, profile, func(ctx context.Context, r *Run) error {
+	return measured(ctx, opts, profile, nil, func(ctx context.Context, r *Run) error {
 		c, err := r.newClient(r.Quorum.addrs()[:r.Quorum.expect])
 		if err != nil {
 			return err
@@ -75,9 +76,11 @@ func (r *Run) killOnce(ctx context.Context, c *client, i int) (time.Duration, er
 	return gap, r.Quorum.allReady(whole)
 }
 
-// MeasureCalm saturates the cores and the keepers' disk for length, and counts the elections.
+// MeasureCalm saturates the cores and the keepers' disk for length, and counts the elections. A host group with automatic failover
+// takes writes meanwhile. Its primary never dies, so any failover that is requested is an error.
 func MeasureCalm(ctx context.Context, out io.Writer, opts Options, length time.Duration, profile string) error {
-	return measured(ctx, opts, profile, func(ctx context.Context, r *Run) error {
+	data := &dataPlan{Proxies: 2, Databases: 3, Switch: []string{"auto_failover: true", "policy: lossless"}}
+	return measured(ctx, opts, profile, data, func(ctx context.Context, r *Run) error {
 		leader, err := r.leader(ctx)
 		if err != nil {
 			return err
@@ -113,8 +116,25 @@ func MeasureCalm(ctx context.Context, out io.Writer, opts Options, length time.D
 		}
 		fmt.Fprintf(out, "profile %s: %v of %d busy loops and %d fsyncs beside %d writes (slowest %v): %d elections\n",
 			profile, length, 2*runtime.NumCPU(), syncs, len(ops), slowest.Round(time.Millisecond), after.Term-before.Term)
-		return nil
+		return r.noFailover(ctx, out)
 	})
+}
+
+// noFailover prints what the host group's clients saw, and fails if a switch was ever requested.
+func (r *Run) noFailover(ctx context.Context, out io.Writer) error {
+	g, err := r.Data.Group(ctx)
+	if err != nil {
+		return err
+	}
+	if id := cmp.Or(g.OpenSwitch, g.LastSwitch); id != "" {
+		s, err := r.Data.Switch(ctx, id)
+		return errors.Join(fmt.Errorf("a false failover: switch %s is %s, requested by %s: %s", id, s.State, s.RequestedBy, s.Reason), err)
+	}
+	if err := r.writers.stop(); err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "%d of %d writes through the proxies were acknowledged: 0 failovers\n", r.writers.Acked(), len(r.Writes.Writes()))
+	return nil
 }
 
 // burn runs two busy loops a core and an fsync loop in dir. It returns the number of syncs.
@@ -149,12 +169,12 @@ func burn(ctx context.Context, dir string, length time.Duration) (syncs int, err
 	return syncs, nil
 }
 
-// measured runs f on three keepers with the given Raft profile, without checkers.
-func measured(ctx context.Context, opts Options, profile string, f func(ctx context.Context, r *Run) error) error {
+// measured runs f on three keepers with the given Raft profile, without checkers. data may be nil.
+func measured(ctx context.Context, opts Options, profile string, data *dataPlan, f func(ctx context.Context, r *Run) error) error {
 	opts.Nodes = 3
 	r := newRun(&Scenario{
 		Name: "measure", Fabric: bridged, Args: []string{"--raft-profile", profile},
-		Play: f,
+		Data: data, Play: f,
 	}, opts)
 	r.measuring = true
 	_, err := r.execute(ctx)

@@ -28,6 +28,16 @@ func TestGap(t *testing.T) {
 	}
 }
 
+// TestLongestWait: a write that is stuck beyond the span counts, although others leave no gap.
+func TestLongestWait(t *testing.T) {
+	start := time.Unix(1000, 0)
+	ack := func(due, took time.Duration) Ack { return Ack{At: start.Add(due + took), Took: took} }
+	l := &Load{acks: []Ack{ack(-time.Hour, time.Minute), ack(0, time.Millisecond), ack(time.Millisecond, 5*time.Second), ack(time.Minute, time.Hour)}}
+	if got := l.LongestWait(Span{start, start.Add(time.Second)}); got != 5*time.Second {
+		t.Errorf("%v, want 5s", got)
+	}
+}
+
 func TestKindOf(t *testing.T) {
 	for _, test := range []struct {
 		err  error

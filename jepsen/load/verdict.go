@@ -105,6 +105,19 @@ func (l *Load) Latency(s Span, percentile float64) time.Duration {
 	return took[min(int(float64(len(took))*percentile/100), len(took)-1)]
 }
 
+// LongestWait is the longest time that any one write took, of those that were due or under way during the span. Unlike
+// Gap, it shows a client that is stuck while others write. Call it after Stop, when every write has ended.
+func (l *Load) LongestWait(s Span) (longest time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, a := range l.acks {
+		if !a.At.Before(s.From) && !a.At.Add(-a.Took).After(s.To) {
+			longest = max(longest, a.Took)
+		}
+	}
+	return longest
+}
+
 // Loss lists a server's missing, duplicated and partial writes.
 type Loss struct {
 	Lost    []int64 // acknowledged writes that are not there, or not whole

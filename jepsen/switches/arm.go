@@ -96,13 +96,20 @@ func (r *arm) write(ctx context.Context) *load.Load {
 func (r *arm) block(ctx context.Context, count int, say func(string, ...any)) error {
 	l := r.write(ctx)
 	defer l.Stop()
+	var rows []Row
 	for range count {
 		row, err := r.once(ctx, l)
 		if err != nil {
 			return fmt.Errorf("build %s: %w", r.Name, err)
 		}
+		rows = append(rows, row)
+	}
+	l.Stop() // a stuck write counts when it has ended
+	for _, row := range rows {
+		row.Wait = ms(l.LongestWait(row.span))
 		r.rows.Switches = append(r.rows.Switches, row)
-		say("%-8s %-10s pause %6.1f ms (record %6.1f, normally %5.1f) %s", r.Name, row.ID, row.Blackout, row.Record, row.Steady, row.steps())
+		say("%-8s %-10s pause %6.1f ms (one client %6.1f, record %6.1f, normally %5.1f) %s",
+			r.Name, row.ID, row.Blackout, row.Wait, row.Record, row.Steady, row.steps())
 	}
 	return nil
 }
@@ -129,7 +136,7 @@ func (r *arm) once(ctx context.Context, l *load.Load) (Row, error) {
 	failures := l.Failures(span)
 	row := Row{
 		ID: s.ID, State: s.State, Error: s.Error, Blackout: ms(l.Gap(span)), Steady: ms(l.Gap(load.Span{From: begin, To: asked})),
-		Record: s.BlackoutMS, Errors: len(failures), Steps: map[string]float64{},
+		Record: s.BlackoutMS, Errors: len(failures), Steps: map[string]float64{}, span: span,
 	}
 	for _, step := range s.Steps {
 		row.Steps[step.State] = step.TookMS
@@ -177,6 +184,8 @@ func (r *arm) long(ctx context.Context, say func(string, ...any)) error {
 		row.Errors++
 		row.Failures = append(row.Failures, "the long transaction: "+err.Error())
 	}
+	l.Stop()
+	row.Wait = ms(l.LongestWait(row.span))
 	r.rows.Long = &row
 	say("%-8s %-10s beside a transaction longer than drain_timeout (%v): %s, pause %.1f ms, %d errors", r.Name, row.ID, r.opts.DrainTimeout, row.State, row.Blackout, row.Errors)
 	return nil

@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/jepsen/load"
 )
 
 // Row is one switch. Times are in milliseconds.
@@ -12,18 +14,22 @@ type Row struct {
 	ID       string             `json:"id"`
 	State    string             `json:"state"`
 	Error    string             `json:"error,omitempty"`
-	Blackout float64            `json:"blackout_ms"` // longest pause between two acknowledged writes
+	Blackout float64            `json:"blackout_ms"`     // longest pause between two acknowledged writes
+	Wait     float64            `json:"longest_wait_ms"` // of any single write, since it was due
 	Steady   float64            `json:"steady_gap_ms"`
 	Record   float64            `json:"record_blackout_ms"`
 	Errors   int                `json:"errors"`
 	Failures []string           `json:"failures,omitempty"`
 	Steps    map[string]float64 `json:"steps_ms"` // of each state, with the entry that ends it
+
+	span load.Span // from the request until the end of the observation
 }
 
 // Rows are the switches of one build.
 type Rows struct {
 	Build        string            `json:"build"`
 	Blackout     Spread            `json:"blackout_ms"`
+	Wait         Spread            `json:"longest_wait_ms"`
 	Record       Spread            `json:"record_blackout_ms"`
 	Steady       Spread            `json:"steady_gap_ms"`
 	Steps        map[string]Spread `json:"steps_ms"`
@@ -62,7 +68,7 @@ var states = []string{"stopping", "fencing", "catching-up", "promoting", "switch
 
 // sum adds up the rows.
 func (r *Rows) sum() {
-	var blackout, record, steady []float64
+	var blackout, waits, record, steady []float64
 	steps := map[string][]float64{}
 	for _, s := range r.Switches {
 		r.Errors += s.Errors
@@ -71,11 +77,13 @@ func (r *Rows) sum() {
 			continue
 		}
 		blackout, record, steady = append(blackout, s.Blackout), append(record, s.Record), append(steady, s.Steady)
+		waits = append(waits, s.Wait)
 		for state, took := range s.Steps {
 			steps[state] = append(steps[state], took)
 		}
 	}
 	r.Blackout, r.Record, r.Steady, r.Steps = spread(blackout), spread(record), spread(steady), map[string]Spread{}
+	r.Wait = spread(waits)
 	for state, took := range steps {
 		r.Steps[state] = spread(took)
 	}
@@ -99,6 +107,7 @@ func (r *Report) Print(w io.Writer) {
 		fmt.Fprintf(w, "  %-26s %8s %8s %8s   (ms)\n", "", "p50", "p95", "max")
 		line("clients' pause", b.Blackout)
 		line("  normally", b.Steady)
+		line("one client's longest wait", b.Wait)
 		line("record's blackout", b.Record)
 		for _, state := range states {
 			line("  "+state, b.Steps[state])
@@ -109,8 +118,9 @@ func (r *Report) Print(w io.Writer) {
 	}
 	if len(r.Builds) == 2 {
 		a, b := r.Builds[0], r.Builds[1]
-		fmt.Fprintf(w, "\n%s : %s  clients' pause p50 %.2f, p95 %.2f; record p50 %.2f\n", b.Build, a.Build,
-			ratio(b.Blackout.P50, a.Blackout.P50), ratio(b.Blackout.P95, a.Blackout.P95), ratio(b.Record.P50, a.Record.P50))
+		fmt.Fprintf(w, "\n%s : %s  clients' pause p50 %.2f, p95 %.2f; one client's longest wait p50 %.2f, max %.2f; record p50 %.2f\n", a.Build, b.Build,
+			ratio(a.Blackout.P50, b.Blackout.P50), ratio(a.Blackout.P95, b.Blackout.P95),
+			ratio(a.Wait.P50, b.Wait.P50), ratio(a.Wait.Max, b.Wait.Max), ratio(a.Record.P50, b.Record.P50))
 	}
 }
 

@@ -5,8 +5,8 @@
 //	           [-duration D] [-soak D] [-keep DIR] [-report FILE] [-list] [-full] [-sound] [-alone]
 //	           [-log-store boltdb|wal]
 //	           [-kills N | -calm D | -dbkill N | -dbcut N | -dbcutleader N]
-//	           [-profile default|fast]
-//	zerojepsen -switches N | -elections N [-bin DIR] [-with DIR] [-report FILE]
+//	           [-profile default|fast] [-with DIR|none]
+//	zerojepsen -switches N | -elections N [-bin DIR] [-with DIR|none] [-report FILE]
 //	zerojepsen -build | -build-released [-bin DIR]
 //
 // Without -only it runs the standard scenarios and all controls once. The same seed gives the same schedule of faults. ZERO_CHAOS_TIER
@@ -14,6 +14,8 @@
 //
 // Scenarios use the ordinary zerokeeper where possible. zerokeeper-clock differs only in time.Now. zerokeeper-control serves the controls,
 // and tier C because it can dial through relays. -build compiles these variants. -build-released compiles the releases for G13.
+//
+// The measurements of switches and of losses of the primary run the programs of -bin in turns with the newest release, and print the ratios.
 //
 // The exit code is 0 only if no run failed.
 package main
@@ -80,7 +82,7 @@ func main() {
 	flag.BoolVar(&f.build, "build", false, "build the other programs that runs need into -bin, and end")
 	flag.BoolVar(&f.released, "build-released", false, "build the programs of the releases into -bin, and end")
 	flag.IntVar(&f.kills, "kills", 0, "measure so many deaths of the leader instead")
-	flag.DurationVar(&f.calm, "calm", 0, "count the elections under full load for so long instead")
+	flag.DurationVar(&f.calm, "calm", 0, "count the elections and failovers under full load for so long instead")
 	for i, l := range lossFlags {
 		flag.IntVar(&f.losses[i], l.name, 0, l.usage)
 	}
@@ -88,7 +90,7 @@ func main() {
 	flag.StringVar(&f.logStore, "log-store", "", "--log-store of all keepers; empty: as the scenario says")
 	flag.IntVar(&f.switches, "switches", 0, "measure so many planned switches of a fleet with MariaDB instead")
 	flag.IntVar(&f.elections, "elections", 0, "measure what so many deaths and pauses of the leader do to the primary's lease instead")
-	flag.StringVar(&f.with, "with", "", "directory with another build, which takes turns with that in -bin while switches are measured")
+	flag.StringVar(&f.with, "with", "", "directory with the build that takes turns with -bin in a measurement of switches or losses; empty: the newest release; none: no other")
 	flag.Parse()
 	if f.switches > 0 || f.elections > 0 {
 		if err := measureSwitches(f); err != nil {
@@ -162,7 +164,10 @@ func run(ctx context.Context, tier fault.Tier, f flags) int {
 	for i, l := range lossFlags {
 		if f.losses[i] > 0 && !measured {
 			measured = true
-			err = chaos.MeasureLoss(ctx, os.Stdout, opts, l.kind, f.losses[i], f.profile, f.report)
+			plan := chaos.LossPlan{Kind: l.kind, Count: f.losses[i], Profile: f.profile, Report: f.report}
+			if plan.Builds, err = f.builds(); err == nil {
+				err = chaos.MeasureLoss(ctx, os.Stdout, opts, plan)
+			}
 		}
 	}
 	if err != nil {
