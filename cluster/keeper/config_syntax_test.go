@@ -13,6 +13,7 @@ import (
 // TestExtendedSyntaxSparesOlderPrograms: the keepers store such a document only at a feature level that excludes older
 // keepers, and proxies get it in the basic syntax.
 func TestExtendedSyntaxSparesOlderPrograms(t *testing.T) {
+	t.Parallel()
 	const basic = "basic: {config_name: shop, user: probe}\nhost_groups:\n  - name: orders\n    write: a:1, b:1\nswitch:\n  auto_failover: true\n"
 	g := keepertest.Start(t, 1)
 	push := func(content string) {

@@ -96,6 +96,7 @@ func TestAbsentAgentDelaysNothing(t *testing.T) {
 // TestPrimaryWithoutAnAgent: nothing can fence it. It is never failed over, and that
 // is said, not tried again and again.
 func TestPrimaryWithoutAnAgent(t *testing.T) {
+	t.Parallel()
 	f := newRig(t, 1, short)
 	f.must(api.ConfigPush, api.ConfigPushRequest{Content: autoDocument("")}, nil)
 	f.agents = append(f.agents, f.agent("a1", db1, "server-1"), f.agent("a2", db2, "server-2"))

@@ -12,6 +12,7 @@ import (
 // TestObstacles: what would refuse a failover is said while the primary lives, in status, in the group and in a
 // dry run.
 func TestObstacles(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, autoDocument(""), short)
 	silence := f.beating()
 	said := func(what string) func() bool {
@@ -52,6 +53,7 @@ func TestObstacles(t *testing.T) {
 
 // TestRefusedFailoversAreSaid, with the reason and how many there were, until there is a primary again.
 func TestRefusedFailoversAreSaid(t *testing.T) {
+	t.Parallel()
 	veto := short
 	veto.config = func(c *Config) {
 		short.config(c)

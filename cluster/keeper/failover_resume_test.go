@@ -104,6 +104,7 @@ func TestDetectorSupersedes(t *testing.T) {
 // TestLeaderMovesDuringFailover: the next of three keepers ends it, and waits
 // for the leases that the one before may have granted.
 func TestLeaderMovesDuringFailover(t *testing.T) {
+	t.Parallel()
 	for _, order := range []string{api.FenceDatasource, api.DrainDatasource} {
 		t.Run(order, func(t *testing.T) {
 			f := world(t, 3, autoDocument(""), tuning{})

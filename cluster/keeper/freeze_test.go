@@ -61,6 +61,7 @@ func (f *rig) problem(text string) {
 // 5. Nobody is granted anything before all agents have answered and W has passed;
 // then db1 is, with a stamp above every one that was seen (R25).
 func TestRestoredKeeperAsks(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, shortLived)
 	began := time.Now()
 	f.raise(1)
@@ -98,6 +99,7 @@ func TestRestoredKeeperAsks(t *testing.T) {
 // TestWaitsAfterAFreeze: also when all have answered at once, leases of before must
 // be over (R2), and what counts was said after that.
 func TestWaitsAfterAFreeze(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, shortLived)
 	for _, a := range f.agents {
 		a.remembers(0, 0, db0)
@@ -114,6 +116,7 @@ func TestWaitsAfterAFreeze(t *testing.T) {
 // TestHigherStampFreezes: keepers that were put back without a word find out by what
 // the fleet has seen; an open switch ends where it stands.
 func TestHigherStampFreezes(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name string
 		tell func(f *rig)
@@ -155,6 +158,7 @@ func TestHigherStampFreezes(t *testing.T) {
 // TestOperatorThaws: where an agent will not come back an operator decides, told
 // what that means.
 func TestOperatorThaws(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, shortLived)
 	f.raise(1)
 	f.agents[0].remembers(3, 0, db0)
@@ -188,6 +192,7 @@ func TestOperatorThaws(t *testing.T) {
 // TestBadInputStamps: what an agent says of stamps is harmless when it cannot be, and
 // said.
 func TestBadInputStamps(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, shortLived)
 	for _, stamp := range []api.Stamp{{Generation: 1 << 60}, {Epoch: 1 << 60}, {Generation: 2, Step: 200}} {
 		f.agents[2].set(func(a *actor) {

@@ -97,6 +97,7 @@ func only(t *testing.T, answer api.HeartbeatAnswer) api.Grant {
 
 // TestProxyOffTheListIsHeld: one that no switch would ask must not write.
 func TestProxyOffTheListIsHeld(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, tuning{config: expiring})
 	stranger := f.proxyOf("p3", "p3-1")
 	stranger.set(func(p *actor) { p.status = api.StatusUp })

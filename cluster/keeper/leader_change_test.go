@@ -107,6 +107,7 @@ func wantEnded(t *testing.T, f *rig, s api.Switch) {
 // TestLeaderMovesDuringSwitch moves the leadership of three keepers while an
 // order is on its way: the next leader ends the switch.
 func TestLeaderMovesDuringSwitch(t *testing.T) {
+	t.Parallel()
 	f := world(t, 3, plainDocument, tuning{})
 	ctx, cancel := context.WithCancel(t.Context())
 	var beats sync.WaitGroup

@@ -46,6 +46,7 @@ func (scrape scraper) await(t *testing.T, want float64, keys ...string) {
 }
 
 func TestGaugesRiseAndFall(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, autoDocument(""), short)
 	silence := f.beating()
 	scrape := scraperOf(t, f.leader())

@@ -8,6 +8,7 @@ import (
 // A leader that was paused does nothing about the silence of others before it
 // has proven that it leads; then their time restarts.
 func TestResumeAfterPause(t *testing.T) {
+	t.Parallel()
 	f := world(t, 3, plainDocument, tuning{})
 	f.settled()
 	leader := f.leader()

@@ -48,6 +48,7 @@ func (f *rig) becomes(id, status string) {
 }
 
 func TestRegistration(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, short)
 	p := f.proxyOf("p3", "p3-1")
 	wantCode(t, "in another cluster", send(t, p.client, api.ProxyRegister, nil, api.ProxyRegisterRequest{ClusterName: "other"}, nil), api.BadRequest)
@@ -107,6 +108,7 @@ func TestUnknownProxyIsActivated(t *testing.T) {
 }
 
 func TestSilence(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, hasty)
 	p1, p2, a0 := f.proxies[0], f.proxies[1], f.agents[0]
 	defer p1.keepBeating()()
@@ -134,6 +136,7 @@ func TestSilence(t *testing.T) {
 // TestMissingProxy: one that vanished keeps no switch waiting for longer than RemoveAfter, and is named until it is
 // unregistered, or back.
 func TestMissingProxy(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, tuning{config: func(c *Config) {
 		hasty.config(c)
 		short.config(c)
@@ -220,6 +223,7 @@ func TestSecondConnectionTakesOver(t *testing.T) {
 }
 
 func TestIdleSessionsAreForgotten(t *testing.T) {
+	t.Parallel()
 	f := newRig(t, 1, tuning{config: func(c *Config) { c.SessionIdle = 300 * time.Millisecond }})
 	busy := f.op.NewSession()
 	put := func() {

@@ -160,6 +160,7 @@ func TestRefusalEndsTheDrain(t *testing.T) {
 // TestAbort: an operator may undo a switch at any step before the commit, and
 // the step does not go on: it would wait for longer than the test does.
 func TestAbort(t *testing.T) {
+	t.Parallel()
 	tests := []struct {
 		state string
 		order string

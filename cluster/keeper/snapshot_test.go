@@ -29,6 +29,7 @@ func saveSnapshot(ctx context.Context, f *rig) (saved api.SnapshotSaved, data []
 
 // TestSnapshotSave: whoever asks gets the whole state, from the leader, one after the other.
 func TestSnapshotSave(t *testing.T) {
+	t.Parallel()
 	f := world(t, 3, plainDocument, tuning{})
 	for i := range 5 {
 		f.must(api.SectionPut, api.SectionRequest{ID: []byte("large"), Section: []byte{byte(i)}, Data: make([]byte, 60_000)}, nil)

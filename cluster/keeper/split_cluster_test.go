@@ -36,6 +36,7 @@ func meets(other *atomic.Pointer[rig]) tuning {
 // what its agents say. When an operator thaws it nevertheless, the old one stops granting,
 // although no proxy and no agent ever changed sides.
 func TestTwoGroupsOnePrimary(t *testing.T) {
+	t.Parallel()
 	var old, recovered atomic.Pointer[rig]
 	o := world(t, 1, plainDocument, meets(&recovered))
 	r := world(t, 1, plainDocument, meets(&old))

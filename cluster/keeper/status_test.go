@@ -10,6 +10,7 @@ import (
 )
 
 func TestClusterView(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, tuning{waits: brief})
 	f.settled()
 	var view api.ClusterViewAnswer
@@ -62,6 +63,7 @@ func TestStatus(t *testing.T) {
 
 // TestFollowers answer what they may, and name the leader for the rest.
 func TestFollowers(t *testing.T) {
+	t.Parallel()
 	f := world(t, 3, plainDocument, tuning{})
 	leader := f.leader()
 	var follower *member

@@ -10,6 +10,7 @@ import (
 )
 
 func TestUnregister(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, hasty)
 	p1, p2 := f.proxies[0], f.proxies[1]
 	defer p1.keepBeating()()
@@ -65,6 +66,7 @@ func TestProxyLeaves(t *testing.T) {
 
 // TestUnregisterNeedsTheProxysWord: one that did not confirm may still write.
 func TestUnregisterNeedsTheProxysWord(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, plainDocument, tuning{config: expiring})
 	f.proxies[1].on(api.UnregisterProxy, refuses(api.Common, "disk"))
 	err := f.ask(api.ProxyDrop, api.ProxyRef{ID: "p2", Reason: "r"}, nil)

@@ -136,6 +136,7 @@ func TestSilentProxiesHaveNoVote(t *testing.T) {
 
 // TestVoteNamesTheCandidatesError: why a proxy cannot log in to the candidate is in the record.
 func TestVoteNamesTheCandidatesError(t *testing.T) {
+	t.Parallel()
 	f := world(t, 1, autoDocument(""), short)
 	f.beating()
 	for _, p := range f.proxies {
