@@ -227,11 +227,11 @@ func TestLanes(t *testing.T) {
 		t.Fatal(err)
 	}
 	split, count := lanes(smoke, false), 0
-	for i, lane := range split {
-		count += len(lane)
-		for _, s := range lane {
-			if (s.Data != nil) != (lane[0].Data != nil) {
-				t.Errorf("lane %d has %s and %s", i, lane[0].Name, s.Name)
+	for i, queue := range split {
+		for s := range queue {
+			count++
+			if (s.Data != nil) != (i >= lanesPerKind) {
+				t.Errorf("lane %d has %s, which is of the other kind", i, s.Name)
 			}
 		}
 	}

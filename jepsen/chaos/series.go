@@ -20,10 +20,10 @@ func Series(ctx context.Context, out io.Writer, picked []*Scenario, opts Options
 	var wg sync.WaitGroup
 	split := lanes(picked, opts.Alone)
 	results := make([][]Result, len(split))
-	for i, lane := range split {
+	for i, queue := range split {
 		o := opts
 		o.Subnet = byte(i)
-		wg.Go(func() { results[i] = inTurn(ctx, out, lane, o, count) })
+		wg.Go(func() { results[i] = inTurn(ctx, out, queue, o, count) })
 	}
 	wg.Wait()
 	all := slices.Concat(results...)
@@ -51,28 +51,33 @@ func alone(results []Result, play func(Result) Result) {
 // lanesPerKind bounds the concurrent scenarios with databases, and those without. A scenario uses about two fifths of a core.
 const lanesPerKind = 2
 
-// lanes deals the scenarios of each kind to that kind's lanes, and returns the lanes that have work. With alone, there is one lane.
-func lanes(picked []*Scenario, alone bool) [][]*Scenario {
+// lanes returns the queue of each lane. The lanes of one kind share a queue, so none is idle while a scenario of its kind waits.
+// With alone, there is one lane.
+func lanes(picked []*Scenario, alone bool) []<-chan *Scenario {
 	if alone {
-		return [][]*Scenario{picked}
+		return []<-chan *Scenario{queueOf(picked)}
 	}
-	split := make([][]*Scenario, 2*lanesPerKind)
-	var dealt [2]int
-	for _, s := range picked {
-		kind := 0
-		if s.Data != nil {
-			kind = 1
-		}
-		lane := kind*lanesPerKind + dealt[kind]%lanesPerKind
-		split[lane] = append(split[lane], s)
-		dealt[kind]++
+	var split []<-chan *Scenario
+	for _, databases := range []bool{false, true} {
+		kind := slices.DeleteFunc(slices.Clone(picked), func(s *Scenario) bool { return (s.Data != nil) != databases })
+		split = append(split, slices.Repeat([]<-chan *Scenario{queueOf(kind)}, min(lanesPerKind, len(kind)))...)
 	}
-	return slices.DeleteFunc(split, func(lane []*Scenario) bool { return len(lane) == 0 })
+	return split
 }
 
-func inTurn(ctx context.Context, out io.Writer, lane []*Scenario, opts Options, count int) []Result {
+// queueOf returns a closed channel that holds the scenarios.
+func queueOf(scenarios []*Scenario) <-chan *Scenario {
+	queue := make(chan *Scenario, len(scenarios))
+	for _, s := range scenarios {
+		queue <- s
+	}
+	close(queue)
+	return queue
+}
+
+func inTurn(ctx context.Context, out io.Writer, queue <-chan *Scenario, opts Options, count int) []Result {
 	var results []Result
-	for _, s := range lane {
+	for s := range queue {
 		for i := range count {
 			if ctx.Err() != nil {
 				return results
