@@ -15,7 +15,7 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
 	deps,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-more e2e-more hosts,upgrade,rebuilds+mirror,zabbix,relays,backups demo-control go-install jepsen fuzz-smoke
+	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,zabbix,relays,backups demo-control go-install jepsen fuzz-smoke
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
 KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze health hooks position replicas switching)
@@ -28,7 +28,10 @@ RULES     := ./jepsen ./jepsen/compat
 SUITES    := $(addprefix ./jepsen/,e2e upgrade hosts mirror zabbix rebuilds relays backups)
 # The packages whose tests call the compiler. They run alone.
 COMPILING := ./cli/ctl ./jepsen/fault/clock
-UNIT_MORE  = $(filter-out $(UNIT_MAIN) $(RULES) $(SUITES) $(COMPILING),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
+# The packages whose tests only compute, or use a simulated clock. They run on the cores that other tests leave idle.
+UNTIMED   := ./fsm/codec ./cli/daemon/settings ./cluster/boltpages $(addprefix ./jepsen/,model zeromodel sim keeperbench mysqlbench) \
+	$(addprefix ./agent/backup/,binlog history) $(addprefix ./proxy/mysql/,packet sqltext) $(addprefix ./transport/,api fit gtid literal tunnel zabbix)
+TIMED      = $(filter-out $(UNIT_MAIN) $(RULES) $(SUITES) $(COMPILING) $(UNTIMED),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
 
 # Fills Go's build cache, so that go test compiles no package while it runs another's tests.
 RACE_BUILD := GOGC=400 GOMEMLIMIT=2GiB go list -race -test -export -f '{{"" -}}'
@@ -53,7 +56,7 @@ ROUNDS   ?= 5
 WITH     ?=
 LOGSTORE ?=
 
-.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more e2e e2e-main e2e-more upgrade hosts relays rebuilds backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade hosts relays rebuilds backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
@@ -109,13 +112,26 @@ unit-main: build ## the house rules, and the packages that decide and guard a sw
 	$(RACE_BUILD) $(UNIT_MAIN)
 	$(RACE_TEST) -parallel 4 $(UNIT_MAIN)
 
-unit-more: build ## the other packages
-	$(RACE_BUILD) $(UNIT_MORE) $(COMPILING)
-	$(RACE_TEST) $(UNIT_MORE)
+unit-more: unit-compiling unit-timed unit-untimed ## the other packages
+
+# Fills Go's build cache for the three parts below.
+unit-build:
+	$(RACE_BUILD) $(TIMED) $(UNTIMED) $(COMPILING)
+	go list -test -export -tags faultpoint -f '{{"" -}}' ./transport/faultpoint
+	go list -test -export -f '{{"" -}}' ./cluster ./jepsen/sim
+
+unit-compiling: build unit-build
 	$(RACE_TEST) -p 1 $(COMPILING)
-	@# The tests that skip themselves under the race detector.
-	go test -count=1 -vet=off -p 1 -run '^Test(AddressesChange|Parted|Controls)$$' ./cluster ./jepsen/sim
-	go test -count=1 -tags faultpoint ./transport/faultpoint
+
+# Each of these parts ends with the tests that skip themselves under the race detector.
+unit-timed: build unit-build
+	$(RACE_TEST) $(TIMED)
+	go test -count=1 -vet=off -tags faultpoint ./transport/faultpoint
+	go test -count=1 -vet=off -run '^TestAddressesChange$$' ./cluster
+
+unit-untimed: unit-build
+	chrt --idle 0 env $(RACE_TEST) -p 1 $(UNTIMED)
+	chrt --idle 0 go test -count=1 -vet=off -run '^Test(Parted|Controls)$$' ./jepsen/sim
 
 e2e: e2e-main e2e-more ## the end-to-end tests, with real processes
 
@@ -141,7 +157,8 @@ backups: build backup-peers ## backups, purges and restores against a real S3 se
 	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -shuffle=on -parallel 8 -timeout 30m -run '$(ONLY)' ./jepsen/backups $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
 backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
-	cd jepsen/peers/s3 && go build -o $(CURDIR)/bin/peers/ tool
+	@# The server's cloud and vault clients never run here, and compile faster without optimisation.
+	cd jepsen/peers/s3 && go build $(foreach m,hashicorp aws/aws-sdk-go-v2/service segmentio Azure AzureAD,'-gcflags=github.com/$(m)/...=-N -l') -o $(CURDIR)/bin/peers/ tool
 	cd jepsen/peers/probe && go build -o $(CURDIR)/bin/peers/ tool
 
 zabbix: build zabbix-programs ## the monitoring exchange against real Zabbix programs; LONG=1 adds random faults and floods, ONLY picks

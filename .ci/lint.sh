@@ -25,6 +25,12 @@ formatted() {
 	printf 'not formatted (make fmt does it):\n%s\n' "$files"
 	return 1
 }
+# vet_tagged checks the packages whose files depend on one of the tags.
+vet_tagged() {
+	local packages
+	mapfile -t packages < <(grep -rlE --include='*.go' "^//go:build .*\\b(${1//,/|})\\b" ./agent ./cli ./cluster ./fsm ./jepsen ./proxy ./transport | xargs dirname | sort -u)
+	[ ${#packages[@]} -gt 0 ] && go vet -tags "$1" "${packages[@]}"
+}
 module_tidy() { (cd "$1" && go mod tidy -diff); }
 shell_syntax() {
 	local script
@@ -32,9 +38,7 @@ shell_syntax() {
 }
 
 if [ "${1:-}" = more ]; then
-	check 'go vet -tags nohold' go vet -tags nohold ./proxy/... ./cli/zeroproxy/...
-	check 'go vet -tags nolease' go vet -tags nolease ./proxy/... ./cli/zeroproxy/...
-	check 'go vet with fault tags' go vet -tags control,faultpoint ./transport/faultpoint/... ./fsm/... ./cluster/... ./agent/... ./proxy/... ./cli/...
+	for tags in nohold nolease control,faultpoint; do check "go vet -tags $tags" vet_tagged $tags; done
 	check 'go mod tidy (tools)' module_tidy jepsen/tools
 	check 'go mod tidy (peers)' module_tidy jepsen/peers
 	check 'go mod tidy (frp)' module_tidy jepsen/peers/frp

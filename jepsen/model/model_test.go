@@ -31,7 +31,7 @@ func seed(t *testing.T) *rand.Rand {
 
 func testLimits() Limits {
 	l := DefaultLimits()
-	l.Budget = 2 * time.Minute // the machine may be busy
+	l.Budget = 10 * time.Minute // the search may get only the cores that other tests leave idle
 	return l
 }
 
