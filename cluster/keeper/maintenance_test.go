@@ -63,7 +63,8 @@ func TestBrakeHoldsEverything(t *testing.T) {
 	f.kill()
 	wantCode(t, "a proxy's request", f.proxyAsks(fsm.KindFailover, api.AnyIndex), api.Braked)
 	var view api.ClusterViewAnswer
-	if f.must(api.ClusterView, struct{}{}, &view); view.Brake == nil || !strings.Contains(view.Problems[0], "THE BRAKE IS ON") {
+	f.must(api.ClusterView, struct{}{}, &view)
+	if view.Brake == nil || !slices.ContainsFunc(view.Problems, func(p string) bool { return strings.Contains(p, "THE BRAKE IS ON") }) {
 		t.Errorf("brake %+v, problems %q", view.Brake, view.Problems)
 	}
 	f.must(api.BrakeSet, api.BrakeRequest{}, nil)
