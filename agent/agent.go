@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rehearsal"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/transport/api"
@@ -48,6 +49,7 @@ type Agent struct {
 	restarts  *replication.Restarts
 	strangers replication.Strangers
 	released  replication.Released
+	rehearsal *rehearsal.Rehearsal
 
 	contact *contact
 	backups backupLoans

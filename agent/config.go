@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/guard"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -71,9 +72,10 @@ type Config struct {
 	// These tell the keepers which tasks the host is set up for.
 	CanClone, CanDonate, CanBackup bool
 
-	CallTimeout  time.Duration // of one heartbeat; 3 s
-	StateTimeout time.Duration // of reading the server's state; 2 s
-	RoleTimeout  time.Duration // of a role change without an order; 30 s
+	CallTimeout   time.Duration // of one heartbeat; 3 s
+	StateTimeout  time.Duration // of reading the server's state; 2 s
+	RoleTimeout   time.Duration // of a role change without an order; 30 s
+	RehearseEvery time.Duration // between two attempts at what only a failover or a clone needs; 5 s
 }
 
 var validID = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
@@ -92,6 +94,9 @@ func (c Config) Validate() error {
 	case c.CallTimeout < 0 || c.StateTimeout < 0 || c.RoleTimeout < 0:
 		return fmt.Errorf("agent config: a timeout is negative")
 	}
+	if err := drill.ValidateEvery(c.RehearseEvery); err != nil {
+		return fmt.Errorf("agent config: %w", err)
+	}
 	return nil
 }
 
@@ -102,7 +107,7 @@ func (c Config) withDefaults() Config {
 	for _, d := range []struct {
 		value  *time.Duration
 		preset time.Duration
-	}{{&c.CallTimeout, 3 * time.Second}, {&c.StateTimeout, 2 * time.Second}, {&c.RoleTimeout, 30 * time.Second}} {
+	}{{&c.CallTimeout, 3 * time.Second}, {&c.StateTimeout, 2 * time.Second}, {&c.RoleTimeout, 30 * time.Second}, {&c.RehearseEvery, drill.DefaultEvery}} {
 		if *d.value == 0 {
 			*d.value = d.preset
 		}

@@ -12,7 +12,7 @@ import (
 // heartbeat builds the report on the agent and its server. The report shows one instant: it holds each room still, in
 // the lock order, until it has read the last one.
 func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
-	info := host.SystemInfo()
+	info, rehearsed := host.SystemInfo(), a.rehearsal.Report()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	semiSync, release := a.semiSync.Hold()
@@ -33,7 +33,8 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		Dead: now.Dead, HungMS: now.Hung.Milliseconds(), StalledMS: now.Stalled.Milliseconds(),
 		SemiSync: semiSync.Report(now), Acknowledgers: a.strangers.Report(), Released: a.released.Report(),
 		ReplicationTLS: a.ownTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
-		Tasks: api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
+		Rehearsal: rehearsed,
+		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
 	}
 	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
 	if a.logins != nil {

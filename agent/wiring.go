@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/rehearsal"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -48,6 +49,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	})
 	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.recall(ErrSwitch) }, Log: a.log}
 	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.enforce)
+	a.wireRehearsal()
 	a.handlers = a.handlerTable()
 	return a, nil
 }
@@ -56,15 +58,18 @@ func (a *Agent) wireHealth(pid int, now func() time.Time) {
 	a.server = health.New(health.Config{
 		Database: a.db, Heartbeats: a.contact, Lease: a.lease, Memory: a.memory, Turn: &a.turn, Alarms: a.alarms, Log: a.log,
 		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: func() { poke(a.act) },
+		RehearseEvery: a.cfg.RehearseEvery,
 	})
 	a.loops = append(a.loops, a.server.Watch, a.server.WatchProcess)
 	if db, able := a.db.(health.LoginDatabase); able {
-		a.logins = &health.Logins{Database: db, Grants: a.contact.Grants, Alarms: a.alarms, Log: a.log}
+		a.logins = &health.Logins{Database: db, Grants: a.contact.Grants, Alarms: a.alarms, Log: a.log, Every: a.cfg.RehearseEvery}
 		a.loops = append(a.loops, a.logins.Run)
 	}
 	if db, able := a.db.(clients.Database); able {
 		trouble := func() error { return a.server.Status().Trouble }
-		a.clients = clients.New(clients.Config{Database: db, Lease: a.lease, Trouble: trouble, Alarms: a.alarms, Log: a.log, Timeout: a.cfg.StateTimeout})
+		a.clients = clients.New(clients.Config{
+			Database: db, Lease: a.lease, Trouble: trouble, Alarms: a.alarms, Log: a.log, Timeout: a.cfg.StateTimeout, Every: a.cfg.RehearseEvery,
+		})
 		a.loops = append(a.loops, a.clients.Run)
 	}
 }
@@ -99,6 +104,7 @@ func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
 var _ interface {
 	health.LoginDatabase
 	clients.Database
+	rehearsal.Database
 	replication.RestartDatabase
 	replication.RepairDatabase
 	replication.ReplicaDatabase

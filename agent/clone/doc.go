@@ -12,6 +12,7 @@
 //	kind (1 byte) | length (4 bytes, big-endian) | body
 //
 //	P  both       the proof of the token
+//	T  recipient  the proof, in a rehearsal; the connection ends after the donor's proof
 //	O  donor      the offer, JSON: version, format and size
 //	G  recipient  go on
 //	D  donor      at most 256 KiB of the backup, as one S2 block, which may be a single literal

@@ -25,6 +25,7 @@ const DefaultRate = 100 << 20
 const (
 	maxCallers = 16               // connections
 	stuckLimit = 10 * time.Second // for commits without a replica
+	warnEvery  = time.Minute      // of failed trials
 )
 
 // Donor streams the local MariaDB server to one recipient at a time.
@@ -39,8 +40,9 @@ type Donor struct {
 	// Unfiltered refuses a server whose copy would be incomplete. It may be nil.
 	Unfiltered func(context.Context) error
 
-	busy atomic.Bool
-	sent atomic.Int64
+	busy   atomic.Bool
+	sent   atomic.Int64
+	warned atomic.Int64 // when a failed trial was last logged, in unix seconds
 }
 
 // Serve answers connections that begin with Prefix until ctx ends. It closes the listener.
@@ -75,7 +77,16 @@ func (d *Donor) answer(ctx context.Context, conn *tls.Conn) {
 	log := cmp.Or(d.Logger, hclog.NewNullLogger()).With("recipient", conn.RemoteAddr().String())
 	l := newLink(ctx, conn)
 	defer l.close()
-	if err := l.admit(conn, d.Token); err != nil {
+	switch trial, err := l.admit(conn, d.Token); {
+	case trial && err == nil:
+		return
+	case trial: // a recipient repeats its trial, and reports the failure itself
+		if time.Since(time.Unix(d.warned.Load(), 0)) > warnEvery {
+			d.warned.Store(time.Now().Unix())
+			log.Warn("refused the rehearsal of a clone", "error", err)
+		}
+		return
+	case err != nil:
 		log.Warn("refused a request for a clone", "error", err)
 		return
 	}

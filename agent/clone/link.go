@@ -27,6 +27,7 @@ const Prefix = "ZCLN"
 // The kinds of frames.
 const (
 	kindProof   = 'P'
+	kindTrial   = 'T'
 	kindOffer   = 'O'
 	kindGo      = 'G'
 	kindData    = 'D'
@@ -133,12 +134,12 @@ func proofs(conn *tls.Conn, token func() (string, error)) (recipient, donor []by
 	return proof("recipient"), proof("donor"), err
 }
 
-func (l *link) expectProof(want []byte) error {
-	_, got, err := l.receive(kindProof)
+func (l *link) expectProof(want []byte, kinds ...byte) (kind byte, _ error) {
+	kind, got, err := l.receive(kinds...)
 	if err == nil && !hmac.Equal(got, want) {
-		return errToken
+		return kind, errToken
 	}
-	return err
+	return kind, err
 }
 
 // connect opens the connection that a link runs on.
@@ -152,7 +153,12 @@ func (c Config) connect(ctx context.Context, address string) (net.Conn, error) {
 }
 
 // dial connects to a donor that knows the token.
-func (c Config) dial(ctx context.Context, address string, token func() (string, error)) (_ *link, err error) {
+func (c Config) dial(ctx context.Context, address string, token func() (string, error)) (*link, error) {
+	return c.greet(ctx, address, token, kindProof)
+}
+
+// greet sends the proof as a frame of that kind.
+func (c Config) greet(ctx context.Context, address string, token func() (string, error), kind byte) (_ *link, err error) {
 	raw, err := c.connect(ctx, address)
 	if err != nil {
 		return nil, err
@@ -175,26 +181,28 @@ func (c Config) dial(ctx context.Context, address string, token func() (string, 
 	if err != nil {
 		return nil, err
 	}
-	if err := l.send(kindProof, mine); err != nil {
+	if err := l.send(kind, mine); err != nil {
 		return nil, err
 	}
-	return l, l.expectProof(theirs)
+	_, err = l.expectProof(theirs, kindProof)
+	return l, err
 }
 
-// admit is the donor's side of dial. A caller without the token learns nothing that depends on the token.
-func (l *link) admit(conn *tls.Conn, token func() (string, error)) error {
+// admit is the donor's side of greet. A caller without the token learns nothing that depends on the token.
+func (l *link) admit(conn *tls.Conn, token func() (string, error)) (trial bool, _ error) {
 	defer time.AfterFunc(greetLimit, l.close).Stop()
 	if _, err := io.ReadFull(conn.NetConn(), make([]byte, len(Prefix))); err != nil {
-		return err
+		return false, err
 	}
 	theirs, mine, err := proofs(conn, token)
 	if err != nil {
-		return err
+		return false, err
 	}
-	if err := l.expectProof(theirs); err != nil {
-		return also(err, l.send(kindFailure, []byte(errToken.Error())))
+	kind, err := l.expectProof(theirs, kindProof, kindTrial)
+	if err != nil {
+		return kind == kindTrial, also(err, l.send(kindFailure, []byte(errToken.Error())))
 	}
-	return l.send(kindProof, mine)
+	return kind == kindTrial, l.send(kindProof, mine)
 }
 
 // anonymousTLS returns a server's configuration with a throwaway certificate.

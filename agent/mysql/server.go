@@ -19,7 +19,7 @@ import (
 // no more.
 const (
 	workConnections    = 4 + questions
-	questions          = 5 // queries that may hang: see question
+	questions          = 7 // queries that may hang: see question
 	urgentConnections  = 3
 	fenceConnections   = 2
 	connectionLifetime = 10 * time.Minute
@@ -42,11 +42,13 @@ type Server struct {
 	tls       tlsMemory
 	ready     atomic.Pointer[time.Time] // when the fence lane last worked
 
+	underprivileged atomic.Bool // connections may have been opened while the account lacked a privilege
+
 	life   context.Context // until Close
 	end    context.CancelFunc
 	asking sync.WaitGroup // questions in flight
 	// The recurring queries.
-	stateOf, binlogEnd, bypassing, viewing, waking question
+	stateOf, binlogEnd, bypassing, viewing, waking, readying, logsAfter question
 
 	binlogPos atomic.Pointer[string]            // as State last saw it
 	filters   atomic.Pointer[map[string]string] // of the binary log, as last seen
@@ -68,7 +70,8 @@ func New(cfg Config) (*Server, error) {
 	}
 	cfg = cfg.withDefaults()
 	s := &Server{cfg: cfg, log: cfg.Logger.With("server", cfg.Address), changing: make(chan struct{}, 1),
-		stateOf: newQuestion(), binlogEnd: newQuestion(), bypassing: newQuestion(), viewing: newQuestion(), waking: newQuestion()}
+		stateOf: newQuestion(), binlogEnd: newQuestion(), bypassing: newQuestion(), viewing: newQuestion(), waking: newQuestion(),
+		readying: newQuestion(), logsAfter: newQuestion()}
 	s.tls.path, s.tls.log = cfg.TLSMemory, s.log
 	connector, err := newConnector(dialConfig{
 		address: cfg.Address, socket: cfg.Socket, user: cfg.User, password: cfg.Password,

@@ -83,13 +83,19 @@ func (o *options) sentPeerToken(log hclog.Logger) func() (string, error) {
 	var warning sync.Once
 	return func() (string, error) {
 		token, err := o.token(&o.peerToken)()
-		if opens, _ := o.cloneToken()(); err == nil && o.canDonate() && subtle.ConstantTimeCompare([]byte(token), []byte(opens)) == 1 {
+		if err == nil && o.opensDonor(token) {
 			warning.Do(func() {
 				log.Warn("failsafe sends the peer token unencrypted, and that token can clone all data: give the group's agents a separate --clone-token-ref")
 			})
 		}
 		return token, err
 	}
+}
+
+// opensDonor reports whether token would let its holder clone this server.
+func (o *options) opensDonor(token string) bool {
+	opens, _ := o.cloneToken()() // an unreadable token opens nothing
+	return o.canDonate() && subtle.ConstantTimeCompare([]byte(token), []byte(opens)) == 1
 }
 
 // canClone and canDonate say whether the host takes part in the clones of its group.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/agent/tunnel"
@@ -14,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport/conf"
+	"github.com/zerokeeper/zero/transport/drill"
 )
 
 // options are the agent's flags.
@@ -36,6 +38,7 @@ type options struct {
 	events     bool
 	guard      bool
 	dev        bool
+	rehearse   time.Duration
 
 	listen, advertise string
 	peerToken         daemon.Secret // among agents
@@ -53,6 +56,7 @@ type options struct {
 
 func (o *options) app() daemon.App {
 	o.user, o.replUser, o.semiSync, o.guard, o.adminUsers = "zero_agent", "zero_repl", true, true, []string{"root"}
+	o.rehearse = drill.DefaultEvery
 	app := daemon.App{
 		Name:  "zeroagent",
 		Short: "zeroagent runs on a database host and makes its server writable or read-only as the keepers decide",
@@ -83,6 +87,7 @@ func (o *options) app() daemon.App {
 			{Name: "advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which other hosts reach --listen (default: --listen)"},
 			{Name: "peer-token-ref", Value: &o.peerToken, Arg: "reference", Usage: "token that authenticates a group's agents to each other: ${file:/path} or ${env:NAME}; required with --listen"},
 			{Name: "lend-token-ref", Value: &o.lendToken, Arg: "reference", Usage: "token that proxies present to borrow leases: ${file:/path} or ${env:NAME}; required with --listen"},
+			{Name: "rehearse-every", Value: &o.rehearse, Usage: "pause between two harmless attempts at what only a failover or a clone needs"},
 			{Name: "dev", Value: &o.dev, Usage: "accept literal passwords"},
 		},
 		Validate: o.validate,
@@ -113,6 +118,9 @@ func (o *options) validate() (err error) {
 		return fmt.Errorf("--keepers is needed")
 	case o.password == "" || o.replPass == "":
 		return fmt.Errorf("--password-ref and --replication-password-ref are needed")
+	}
+	if err := drill.ValidateEvery(o.rehearse); err != nil {
+		return fmt.Errorf("--rehearse-every: %w", err)
 	}
 	if err := o.validateListen(); err != nil {
 		return err

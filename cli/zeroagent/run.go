@@ -35,6 +35,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	}()
 	conf := agent.Config{ID: o.name, Zone: o.zone, DataDir: o.data, Version: daemon.Version, Database: db, ServerConf: o.serverConf, Listen: o.advertise, Logger: env.Log.Named("agent")}
 	conf.CanClone, conf.CanDonate, conf.CanBackup = o.canClone(), o.canDonate(), o.canBackup()
+	conf.RehearseEvery = o.rehearse
 	if o.guard {
 		conf.Guard = guard.Program(append([]string{guardName}, os.Args[1:]...)...)
 	}

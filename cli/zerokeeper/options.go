@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -26,7 +27,7 @@ type options struct {
 	dev       bool
 	profile   string
 
-	lease, lostAfter, removeAfter, sessionIdle time.Duration
+	lease, lostAfter, removeAfter, sessionIdle, rehearse time.Duration
 
 	snapshotEntries, trailingEntries uint64
 	snapshotInterval                 time.Duration
@@ -47,6 +48,7 @@ type options struct {
 func (o *options) app() daemon.App {
 	o.listen, o.profile, o.expect = "127.0.0.1:7001", "default", 3
 	o.lease, o.lostAfter, o.removeAfter, o.sessionIdle = lease.Default, 15*time.Second, 25*time.Second, time.Hour
+	o.rehearse = drill.DefaultEvery
 	storage := cluster.DefaultConfig()
 	o.snapshotEntries, o.trailingEntries, o.snapshotInterval = storage.SnapshotThreshold, storage.TrailingLogs, storage.SnapshotInterval
 	o.diskTimeout, o.diskReserve, o.logStore = storage.DiskTimeout, settings.Size(storage.DiskReserve), storage.LogStore
@@ -80,6 +82,7 @@ func (o *options) app() daemon.App {
 			{Name: "lost-after", Value: &o.lostAfter, Arg: "duration", Usage: "silence after which a proxy or agent counts as lost; the same on each keeper"},
 			{Name: "remove-after", Value: &o.removeAfter, Arg: "duration", Usage: "silence after which switches ignore a proxy or agent that is lost or not up yet; the same on each keeper"},
 			{Name: "session-idle", Value: &o.sessionIdle, Arg: "duration", Usage: "how long the keepers remember their answers to an idle client, to recognise retries; the same on each keeper"},
+			{Name: "rehearse-every", Value: &o.rehearse, Arg: "duration", Usage: "pause between two harmless checks of this keeper's disk and hooks; six times as long for a webhook"},
 			{Name: "hooks", Value: &o.hooksFile, Arg: "path", Usage: "YAML file of programs and webhooks that the leader notifies of switches; writable by its owner only; the same on each keeper"},
 			{Name: "dev", Value: &o.dev, Usage: "run a single keeper in memory and accept literal passwords; all state is lost at exit"},
 		}, o.monitoring.flags()...),
@@ -90,6 +93,9 @@ func (o *options) app() daemon.App {
 }
 
 func (o *options) validate() (err error) {
+	if err := drill.ValidateEvery(o.rehearse); err != nil {
+		return fmt.Errorf("--rehearse-every: %w", err)
+	}
 	if o.name, err = link.Name(o.name); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -27,6 +28,7 @@ type Config struct {
 	Now        func() time.Time // the clock that stamps proposals; time.Now
 	Hooks      []hook.Spec      // this keeper's own, run while it leads
 	Monitor    monitor.Config
+	DataDir    string // where the rehearsal writes; empty: nowhere
 
 	Lease             time.Duration // of a proxy or an agent, from the sending of its heartbeat; 2 s
 	HeartbeatInterval time.Duration // of proxies and agents; a fifth of a lease
@@ -36,6 +38,7 @@ type Config struct {
 	CallTimeout       time.Duration // of one request to a proxy or agent, added to the order's own wait; 3 s
 	PushTimeout       time.Duration // of one PushConfig; 20 s
 	VoteTimeout       time.Duration // of one ProxyVoteFetch; 8 s
+	RehearseEvery     time.Duration // between two checks of the disk and the hooks; 5 s
 }
 
 func (c Config) withDefaults() Config {
@@ -76,7 +79,7 @@ func (c Config) Validate() error {
 		return fmt.Errorf("keeper config: lost after %s, removed after %s: want at least three heartbeats of %s, and the second not below the first",
 			c.LostAfter, c.RemoveAfter, c.HeartbeatInterval)
 	}
-	if err := ValidateHooks(c.Hooks); err != nil {
+	if err := errors.Join(ValidateHooks(c.Hooks), drill.ValidateEvery(c.RehearseEvery)); err != nil {
 		return fmt.Errorf("keeper config: %w", err)
 	}
 	if err := lease.For(c.Lease).Validate(); err != nil {

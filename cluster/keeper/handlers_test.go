@@ -81,6 +81,7 @@ var doors = map[string]door{
 	api.SnapshotSave:    {roles: operator, body: `{}`},
 	api.NodeStatus:      {body: `{}`},
 	api.KeeperDiscover:  {roles: keepers, body: `{"memberId":"m","name":"n","expect":3}`, optional: []string{"name", "expect"}},
+	api.KeeperRehearsal: {roles: keepers, body: `{}`},
 	api.KeeperStamps:    {roles: keepers, body: `{}`},
 	api.KeeperJoin:      {roles: keepers, body: `{"memberId":"m","address":"a","name":"n"}`, optional: []string{"name"}},
 

@@ -103,8 +103,13 @@ func (k *Keeper) Sections() sections.Plain { return sections.NewPlain(k.env) }
 // Monitor returns the feature that answers Zabbix programs. The caller runs its Serve beside Run.
 func (k *Keeper) Monitor() *monitor.Feature { return k.monitor }
 
-// Run drives the fleet whenever this keeper leads, until ctx ends.
+// Run rehearses, and drives the fleet whenever this keeper leads, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
+	rehearsing, stop := context.WithCancel(ctx)
+	var rehearsal sync.WaitGroup
+	defer rehearsal.Wait()
+	defer stop()
+	rehearsal.Go(func() { k.rehearsal.Run(rehearsing) })
 	return k.cfg.Leadership.Lead(ctx, k.lead)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/freeze"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/health"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/rehearsal"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
@@ -17,14 +18,15 @@ import (
 
 // rooms are the parts of the keeper that fail over MySQL. Each is a package below internal, with its own state and locks.
 type rooms struct {
-	fleet    fleet.Fleet
-	server   *fleet.Server
-	replicas *replicas.Record
-	freezer  *freeze.Freezer
-	hooks    *hooks.Delivery
-	configs  *configs.Publisher
-	switches *switching.Switches
-	health   *health.Reporter
+	fleet     fleet.Fleet
+	server    *fleet.Server
+	replicas  *replicas.Record
+	freezer   *freeze.Freezer
+	hooks     *hooks.Delivery
+	configs   *configs.Publisher
+	switches  *switching.Switches
+	rehearsal *rehearsal.Room
+	health    *health.Reporter
 }
 
 // newRooms connects the rooms. Each takes only parts of those that were made before it.
@@ -42,17 +44,18 @@ func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 		Env: env, Times: times, Waits: switching.DefaultWaits, Entries: cfg.Store, Replicas: r.replicas, Hooks: r.hooks,
 		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Leases: f.Leases, Proofs: f.Proofs,
 	})
+	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
 	r.health = health.New(health.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster,
-		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches,
+		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Rehearsal: r.rehearsal,
 	})
 	return r
 }
 
 // list returns the rooms, which answer requests and lead as features do.
 func (r rooms) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.configs, r.switches, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.configs, r.switches, r.rehearsal, r.health}
 }
 
 // beginTerm makes the rooms forget what earlier terms heard and granted.

@@ -36,6 +36,8 @@ type Agent struct {
 	Position string `json:"position,omitempty"`
 	Received string `json:"received,omitempty"`
 	Applied  string `json:"applied,omitempty"`
+	// RehearsedMS is the age of the agent's rehearsal: the findings show all that it would find so long ago. nil: it does not rehearse.
+	RehearsedMS *int64 `json:"rehearsedMs,omitempty"`
 }
 
 // AgentListRequest lists agents.

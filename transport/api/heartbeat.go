@@ -37,6 +37,8 @@ type ProxyHeartbeatRequest struct {
 
 	InFlight map[string][]InFlight `json:"inFlight,omitempty"` // by host group: the oldest work that has been in flight for a second or more
 	Held     map[string]int        `json:"held,omitempty"`     // by host group: writes that wait in the proxy
+
+	Rehearsal *Rehearsal `json:"rehearsal,omitempty"` // nil: the proxy is too old to rehearse
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.
@@ -90,6 +92,8 @@ type Grant struct {
 	// proxies keep both for when no keeper is reachable.
 	Failsafe bool   `json:"failsafe,omitempty"`
 	Peers    []Peer `json:"peers,omitempty"`
+	// Donors are the other agents with which an agent rehearses a clone.
+	Donors []Peer `json:"donors,omitempty"`
 	// Drain tells a proxy that the group is held and that the lease covers only work in flight. Such a grant
 	// extends a valid lease and never revives an expired one.
 	Drain bool `json:"drain,omitempty"`
@@ -142,6 +146,8 @@ type AgentHeartbeatRequest struct {
 
 	// Findings are what the agent found on its host. The keeper sets their subject, group and anchor.
 	Findings []Finding `json:"findings,omitempty"`
+	// Rehearsal is nil if the agent is too old to rehearse.
+	Rehearsal *Rehearsal `json:"rehearsal,omitempty"`
 
 	// Dead means that the server's process is confirmed gone and only its agent will start it. A slow, hung or
 	// unreachable server is not dead.

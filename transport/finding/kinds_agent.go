@@ -21,7 +21,7 @@ var (
 	ServerUnkillable  = critical("server-unkillable", "Give the agent --socket and the right to signal the server.")
 	CommitsStalled    = critical("commits-stalled", "End the named lock, or free or repair the disk. Otherwise fail over.")
 	StartUnsafe       = warning("start-unsafe", "Put the named settings into my.cnf. The finding clears at the server's next start.")
-	ReadOnlyBypassed  = warning("read-only-bypassed", "Revoke those privileges, or list the accounts in --admin-users. The agent checks once a minute.")
+	ReadOnlyBypassed  = warning("read-only-bypassed", "Revoke those privileges, or list the accounts in --admin-users.")
 	AgentLoginRefused = critical("agent-login-refused", "Give the agent's account and its password file the same password.")
 	HostsBlockable    = warning("hosts-blockable", "Set max_connect_errors to 4294967295, in my.cnf and with SET GLOBAL.")
 	GuardDown         = critical("guard-down", "Wait a few seconds for the next guard, then fix the quoted error.")

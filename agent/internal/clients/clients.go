@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -15,7 +16,7 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// viewEvery is how often the agent reads the client view and retries enabling events.
+// viewEvery is how often, at least, the agent reads the client view and retries enabling events.
 const viewEvery = 5 * time.Second
 
 // eventsAgain is the pause before events are enabled on a server that was still read-only.
@@ -43,6 +44,7 @@ type Config struct {
 	Alarms   Alarms
 	Log      hclog.Logger
 	Timeout  time.Duration // of one call of the database
+	Every    time.Duration // between two readings of the view; 0 or more than viewEvery: viewEvery
 }
 
 // Watcher reads the client view for heartbeats, and enables the old primary's events on a new primary.
@@ -84,7 +86,7 @@ func (w *Watcher) View() *api.ClientView {
 // because ALTER EVENT waits for an acknowledgement like any commit.
 func (w *Watcher) Run(ctx context.Context) {
 	for told := false; ctx.Err() == nil; {
-		pause := w.wakeEvents(ctx)
+		pause := min(w.wakeEvents(ctx), cmp.Or(w.cfg.Every, viewEvery))
 		_, err := w.ReadView(ctx)
 		failed := err != nil && ctx.Err() == nil && !errors.Is(err, mysql.ErrUnreachable) && !errors.Is(w.cfg.Trouble(), mysql.ErrUnsupported)
 		if failed && !told {

@@ -1,8 +1,8 @@
 package health
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// reachEvery is the pause between two rounds of test logins.
+	// reachEvery is the longest pause between two rounds of test logins.
 	reachEvery = 5 * time.Second
 	// reachLimit bounds each login.
 	reachLimit = 2 * time.Second
@@ -26,21 +26,20 @@ const (
 // LoginDatabase is a database that tests logins.
 type LoginDatabase interface {
 	Address() string
-	// Login tests a new login to the local server.
-	Login(ctx context.Context) error
 	// Reach logs in to another server as replication does, and returns its server_id.
 	Reach(ctx context.Context, source mysql.Source) (serverID string, err error)
 	// UnblockHosts lets hosts in whose logins failed too often.
 	UnblockHosts(ctx context.Context) (raised bool, err error)
 }
 
-// Logins tests the logins that a switch or restart will need. Open connections hide a changed password or a broken name
-// until writes depend on a new connection.
+// Logins tests the logins that following another server will need, so that no switch chooses a primary that cannot be
+// followed. Open connections hide a changed password or a broken name.
 type Logins struct {
 	Database LoginDatabase
 	Grants   func() []api.Grant // the newest ones, which list the group's members
 	Alarms   *Alarms
 	Log      hclog.Logger
+	Every    time.Duration // shortens reachEvery; optional
 
 	failed map[string]string // in the last round; owned by Run
 
@@ -55,11 +54,10 @@ func (l *Logins) Unreached() map[string]string {
 	return l.unreached
 }
 
-// Run logs in to the other servers as replication, logs in locally as the agent, and unblocks hosts, until ctx ends.
+// Run logs in to the other servers as replication, and unblocks hosts, until ctx ends.
 func (l *Logins) Run(ctx context.Context) {
-	for wait.Sleep(ctx, reachEvery) {
+	for wait.Sleep(ctx, min(cmp.Or(l.Every, reachEvery), reachEvery)) {
 		l.letHostsIn(ctx)
-		l.tryLogin(ctx)
 		l.tryMembers(ctx)
 	}
 }
@@ -119,18 +117,5 @@ func (l *Logins) letHostsIn(ctx context.Context) {
 	case mysql.Answered(err):
 		l.Alarms.SetWarning(finding.HostsBlockable, "this server may block the hosts of proxies and replicas after a slow moment, "+
 			"and its agent cannot raise max_connect_errors ("+mysql.Plain(err)+"): set it to 4294967295 in my.cnf and by SET GLOBAL")
-	}
-}
-
-// tryLogin raises an alarm when the agent's own account is refused.
-func (l *Logins) tryLogin(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, reachLimit)
-	defer cancel()
-	switch err := l.Database.Login(ctx); {
-	case err == nil:
-		l.Alarms.SetWarning(finding.AgentLoginRefused, "")
-	case errors.Is(err, mysql.ErrLogin):
-		l.Alarms.SetWarning(finding.AgentLoginRefused, "the server refuses new connections of its agent, which goes on with those that are open: "+mysql.Plain(err)+
-			"; give the agent's password file and the account the same password")
 	}
 }

@@ -2,7 +2,6 @@ package health
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -18,7 +17,6 @@ import (
 type accounts struct{ fail map[string]error }
 
 func (accounts) Address() string                                       { return own }
-func (a accounts) Login(context.Context) error                         { return a.fail["Login"] }
 func (a accounts) Reach(context.Context, mysql.Source) (string, error) { return "7", a.fail["Reach"] }
 func (a accounts) UnblockHosts(context.Context) (bool, error)          { return false, a.fail["UnblockHosts"] }
 
@@ -54,19 +52,10 @@ func TestNoFollow(t *testing.T) {
 	}
 }
 
-// TestOwnLogin: connections that are open hide that the agent's account is refused.
-func TestOwnLogin(t *testing.T) {
+// TestUnblockRefused: an agent that cannot raise max_connect_errors says so.
+func TestUnblockRefused(t *testing.T) {
 	l, fail := newLogins()
-	refused := &driver.MySQLError{Number: 1045, Message: "Access denied for user 'zero_agent'"}
-	fail["Login"] = fmt.Errorf("%w: %w", mysql.ErrLogin, refused)
-	l.tryLogin(t.Context())
-	wantAlarm(t, l.Alarms, "Access denied for user 'zero_agent'")
-	fail["Login"] = context.DeadlineExceeded
-	l.tryLogin(t.Context())
-	wantAlarm(t, l.Alarms, "Access denied for user 'zero_agent'") // a timeout proves nothing
-	delete(fail, "Login")
 	fail["UnblockHosts"] = &driver.MySQLError{Number: 1227, Message: "SUPER needed"}
-	l.tryLogin(t.Context())
 	l.letHostsIn(t.Context())
 	wantAlarm(t, l.Alarms, "cannot raise max_connect_errors (Error 1227: SUPER needed)")
 	delete(fail, "UnblockHosts")

@@ -1,14 +1,17 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// bypassEvery is how often the accounts are checked.
+// The accounts are checked every minute, because a server may have thousands. An alarm is checked with each rehearsal,
+// and so is a server whose rehearsals are more frequent than by default.
 const bypassEvery = time.Minute
 
 // maxBypass is how many accounts an alarm names.
@@ -17,8 +20,11 @@ const maxBypass = 5
 // checkBypass raises an alarm for accounts that bypass read_only, even outside a switch (R26). A fence does not stop
 // them, and their writes make an old primary diverge.
 func (s *Server) checkBypass(ctx context.Context) {
-	now := s.cfg.Now()
-	if !s.bypassAt.IsZero() && now.Sub(s.bypassAt) < bypassEvery {
+	now, pause := s.cfg.Now(), bypassEvery
+	if every := cmp.Or(s.cfg.RehearseEvery, pause); every < drill.DefaultEvery || s.alarms.warning(finding.ReadOnlyBypassed) != "" {
+		pause = min(pause, every)
+	}
+	if !s.bypassAt.IsZero() && now.Sub(s.bypassAt) < pause {
 		return
 	}
 	s.bypassAt = now

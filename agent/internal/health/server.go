@@ -37,7 +37,7 @@ type Lease interface {
 	Suspect()
 }
 
-// Config is what a Server needs. Only PID is optional.
+// Config is what a Server needs. Only PID and RehearseEvery are optional.
 type Config struct {
 	Database   Database
 	Heartbeats Heartbeats
@@ -49,6 +49,8 @@ type Config struct {
 	Now        func() time.Time // measures hangs, stalls and the pause between checks of the accounts
 	Timeout    time.Duration    // of one probe
 	PID        int              // of the server, as the previous agent process knew it
+
+	RehearseEvery time.Duration // paces the check of the accounts
 
 	// Answered gets the state of each check that the server answers. Checked ends every check. Both run on Watch's goroutine.
 	Answered func(context.Context, mysql.State)

@@ -9,7 +9,7 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// checkReach reports the proxies and replicas that cannot reach a running server.
+// checkReach reports the proxies that cannot reach a running server.
 func (r *Reporter) checkReach(state *fsm.State, g *fsm.HostGroup, out *report) {
 	for _, address := range g.Datasources {
 		if beat := r.Presence.Agent(address); !beat.Fresh() || beat.MySQL.Status != 1 {
@@ -21,9 +21,6 @@ func (r *Reporter) checkReach(state *fsm.State, g *fsm.HostGroup, out *report) {
 				out.add(finding.PrimaryCutOff.About(g.Name, "host group %s: no proxy gets through to its primary, which lives, so nobody can write", g.Name).
 					With(failOver(g, "no proxy reaches the primary")))
 			}
-		}
-		if who, why := display.Names(r.Survey.UnfollowedBy(g, address)); who != "" {
-			out.add(finding.SourceRefused.About(address, "%s: replication from it could not be set up on %s: %s", datasource(g, address), who, why))
 		}
 	}
 }

@@ -43,12 +43,17 @@ func (r *Reporter) checkServers(state *fsm.State, g *fsm.HostGroup, out *report)
 }
 
 // reported returns an agent's own findings. An older agent has only the text of its alarm.
-func reported(g *fsm.HostGroup, address string, beat fleet.AgentBeat) (list []api.Finding) {
+func reported(g *fsm.HostGroup, address string, beat fleet.AgentBeat) []api.Finding {
 	own := beat.Findings
 	if len(own) == 0 && beat.Alarm != "" {
 		own = finding.Bound([]api.Finding{finding.AgentAlarm.New("%s", beat.Alarm)})
 	}
-	for _, f := range own {
+	return located(g, address, own)
+}
+
+// located makes the server at address the subject of findings that have none.
+func located(g *fsm.HostGroup, address string, findings []api.Finding) (list []api.Finding) {
+	for _, f := range findings {
 		commands := f.Commands
 		f.Subject, f.Text, f.Commands = address, datasource(g, address)+": "+f.Text, nil
 		for _, c := range commands {

@@ -17,6 +17,7 @@ const wholeCluster = "cluster"
 func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out := &report{}
 	r.checkKeepers(state, out)
+	out.add(r.Rehearsal.Findings()...)
 	r.checkProxies(state, out)
 	for _, g := range state.Groups() {
 		out.group = g.Name
@@ -30,6 +31,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkReach(state, g, out)
 			r.checkObstacles(state, g, out)
 			r.checkFit(state, g, out)
+			r.checkRehearsals(state, g, out)
 		}
 	}
 	out.group = ""

@@ -28,6 +28,7 @@ type Needs struct {
 	Freezer     Freezer
 	Survey      Survey
 	Switches    Switches
+	Rehearsal   Rehearsal
 }
 
 // Presence has the last heartbeats: see [fleet.Presence].
@@ -67,7 +68,6 @@ type Survey interface {
 	Differences(state *fsm.State, g *fsm.HostGroup, primary, address string) []api.Difference
 	Misfit(state *fsm.State, primary, address string) string
 	UnreachedBy(state *fsm.State, g *fsm.HostGroup, address string) map[string]string
-	UnfollowedBy(g *fsm.HostGroup, address string) map[string]string
 	CutOff(state *fsm.State, g *fsm.HostGroup) bool
 }
 
@@ -75,6 +75,11 @@ type Survey interface {
 type Switches interface {
 	LastRefusal(group string) *api.Refused
 	Progress(id string) string
+}
+
+// Rehearsal says what the keepers found when they tried their disks and hooks.
+type Rehearsal interface {
+	Findings() []api.Finding
 }
 
 // Reporter answers an operator's questions. It has no state. On a follower it lacks the heartbeats, and shows less.

@@ -29,7 +29,7 @@ func (r *Reporter) viewAgents(state *fsm.State) []api.Agent {
 		list = append(list, api.Agent{
 			ID: row.ID, Address: row.Address, Status: row.Status, Version: row.Version, ServerID: row.ServerID, Role: beat.Role, ReadOnly: beat.ReadOnly,
 			Alarm: beat.Alarm, Zone: row.Zone, Connected: connected, MySQL: beat.MySQL, SystemInfo: beat.SystemInfo, AgeMS: ageOf(beat.Contact),
-			LagMS: lagOf(beat), Position: beat.Position, Received: beat.Received, Applied: beat.Applied,
+			LagMS: lagOf(beat), Position: beat.Position, Received: beat.Received, Applied: beat.Applied, RehearsedMS: rehearsedOf(beat),
 		})
 	}
 	return list

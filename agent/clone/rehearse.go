@@ -1,0 +1,101 @@
+package clone
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// surveyShare is the inverse of the share of time that a Readiness spends in walking the data directory.
+const surveyShare = 100
+
+// Readiness checks what a clone needs of this host, and changes nothing. One goroutine at a time may use it.
+type Readiness struct {
+	Server *mysql.Server
+	// StartCommand and StopCommand are those of Config. Without StartCommand the host only donates.
+	StartCommand, StopCommand string
+
+	files    inventory
+	resurvey time.Time
+	parsed   bool // the shell accepts both commands
+}
+
+// Check returns what would fail a clone to or from this host.
+func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
+	has, err := r.Server.Contents(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if began := time.Now(); began.After(r.resurvey) {
+		if r.files, err = survey(has.Layout); err != nil {
+			return nil, err
+		}
+		r.resurvey = began.Add(surveyShare * time.Since(began))
+	}
+	var faults, remedies []string
+	note := func(err error, remedy string) {
+		if err != nil {
+			faults, remedies = append(faults, err.Error()), append(remedies, remedy)
+		}
+	}
+	note(mariabackup.Installed(), "Install mariadb-backup.")
+	if r.files.linked != "" {
+		note(fmt.Errorf("the table of %s has a DATA DIRECTORY", r.files.linked), "Move that table into the data directory.")
+	}
+	if r.StartCommand != "" {
+		note(r.commandsRun(ctx), "Correct the command, or install its program.")
+		if len(has.Scattered) > 0 {
+			note(fmt.Errorf("%s puts files outside the data directory", has.Scattered[0]), "Move those files into the data directory.")
+		}
+		if roomFor(has.DataDir, r.files.size) != nil { // its figures would change with each check
+			note(fmt.Errorf("the volume of %s has no room for a copy beside the old data", has.DataDir), "Free space, or enlarge the volume.")
+		}
+	}
+	if len(faults) == 0 || ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	return []api.Finding{finding.CloneUnready.New("a clone would fail on this host: %s", strings.Join(faults, "; ")).Advise("%s", strings.Join(remedies, " "))}, nil
+}
+
+// plainProgram matches a command's first word, unless the shell would expand or assign it.
+var plainProgram = regexp.MustCompile(`^\s*([\w./+-]+)(\s|;|$)`)
+
+// commandsRun checks that the shell can parse each command, and finds its first program. It runs neither.
+func (r *Readiness) commandsRun(ctx context.Context) error {
+	for _, c := range [][2]string{{"--clone-start-command", r.StartCommand}, {"--clone-stop-command", r.StopCommand}} {
+		flag, command := c[0], c[1]
+		if !r.parsed && exec.CommandContext(ctx, "/bin/sh", "-n", "-c", command).Run() != nil {
+			return errors.New("/bin/sh cannot parse " + flag) // the command may hold a secret
+		}
+		if m := plainProgram.FindStringSubmatch(command); m != nil && !shellFinds(ctx, m[1]) {
+			return fmt.Errorf("%s begins with %s, which is missing or not executable", flag, m[1])
+		}
+	}
+	r.parsed = true
+	return nil
+}
+
+func shellFinds(ctx context.Context, name string) bool {
+	if _, err := exec.LookPath(name); err == nil || strings.Contains(name, "/") {
+		return err == nil
+	}
+	return exec.CommandContext(ctx, "/bin/sh", "-c", `command -v "$1"`, "sh", name).Run() == nil // a keyword, or built in
+}
+
+// TryDonor connects to the donor's agent at address, and both sides prove the token. The donor starts no copy.
+func (r *Recipient) TryDonor(ctx context.Context, address string) error {
+	l, err := r.cfg.greet(ctx, address, r.cfg.Token, kindTrial)
+	if err == nil {
+		l.close()
+	}
+	return err
+}

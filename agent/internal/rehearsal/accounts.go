@@ -1,0 +1,148 @@
+package rehearsal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// unlogged keeps a statement out of the binary log. On a replica it would otherwise be an errant transaction.
+const unlogged = "SET STATEMENT sql_log_bin=0 FOR "
+
+// use is what an account is for.
+type use struct {
+	refused, lacking finding.Kind
+	flag             string // that names its password
+	follows          string // what a fault means; empty: the keepers say so
+}
+
+// login is an account on one server. Without an address it stands for the account that was seen last.
+type login struct {
+	use
+	address string
+}
+
+var (
+	agentUse = use{finding.AgentLoginRefused, finding.AgentPrivileges, "--password-ref",
+		"; the agent and its guard go on with their open connections, and a failover may fail"}
+	backupUse = use{finding.BackupAccount, finding.BackupAccount, "--backup-password-ref", "; clones and full backups from this server fail"}
+	sourceUse = use{finding.SourceRefused, finding.SourceRefused, "--replication-password-ref", ""}
+)
+
+func (r *Rehearsal) tryAgent(ctx context.Context) ([]api.Finding, error) {
+	access, err := r.cfg.Database.TryAgent(ctx)
+	return r.judge(agentUse, r.cfg.Address, access, err)
+}
+
+func (r *Rehearsal) tryBackup(ctx context.Context) ([]api.Finding, error) {
+	access, err := r.cfg.Database.TryBackup(ctx, r.Host.BackupUser, r.Host.BackupPassword)
+	return r.judge(backupUse, r.cfg.Address, access, err)
+}
+
+func (r *Rehearsal) trySource(ctx context.Context, member api.Datasource) ([]api.Finding, error) {
+	source, err := convert.Source(member)
+	if err != nil {
+		return nil, err
+	}
+	access, err := r.cfg.Database.TrySource(ctx, source)
+	if err == nil && member.ServerID != "" && access.ServerID != member.ServerID {
+		return nil, fmt.Errorf("another server answers there at %s, with server_id %s instead of %s: see to DNS or /etc/hosts on that host",
+			member.Address, access.ServerID, member.ServerID)
+	}
+	return r.judge(sourceUse, member.Address, access, err)
+}
+
+// judge words the outcome of a login to the server at address.
+func (r *Rehearsal) judge(u use, address string, access mysql.Access, err error) ([]api.Finding, error) {
+	host, refusal := r.host(u, address, access), mysql.RefusalOf(err)
+	switch {
+	case err == nil && access.Complete():
+		return nil, nil
+	case err != nil && refusal == mysql.RefusedNot:
+		return nil, errors.New(mysql.Plain(err))
+	}
+	var commands []api.RemedyCommand
+	run := func(before, after string) {
+		if host != "" {
+			commands = append(commands, finding.SQL(address, unlogged+before+" '"+access.User+"'@'"+host+"'"+after))
+		}
+	}
+	if err == nil {
+		lacks := slices.Clone(access.Lacks)
+		if len(lacks) > 0 {
+			run("GRANT "+strings.Join(lacks, ", ")+" ON *.* TO", "")
+		}
+		for _, table := range access.Unreadable {
+			run("GRANT SELECT ON "+table+" TO", "")
+			lacks = append(lacks, "SELECT on "+table)
+		}
+		f := u.lacking.New("the account %s lacks %s%s", access.User, strings.Join(lacks, ", "), u.follows)
+		return []api.Finding{f.Advise("Grant that on this server, with sql_log_bin=0.").With(commands...)}, nil
+	}
+	remedy, clause := remedyOf(refusal, u.flag)
+	if clause != "" {
+		run("ALTER USER", " "+clause)
+	}
+	if refusal == mysql.RefusedPassword || refusal == mysql.RefusedExpired {
+		commands = append(commands, r.reinit(address)...)
+	}
+	why := mysql.Plain(err)
+	if refusal == mysql.RefusedExpired {
+		why = "its password has expired" // the server's message advises a statement that would be logged
+	}
+	f := u.refused.New("the account %s cannot log in: %s%s", access.User, why, u.follows)
+	return []api.Finding{f.Advise("%s", remedy).With(commands...)}, nil
+}
+
+// remedyOf returns what ends a refusal, and the clause of ALTER USER that does so, if one does.
+func remedyOf(refusal mysql.Refusal, flag string) (remedy, clause string) {
+	switch refusal {
+	case mysql.RefusedSecret:
+		return "Put the password back where that agent's " + flag + " points.", ""
+	case mysql.RefusedLocked:
+		return "Unlock the account on this server, with sql_log_bin=0.", "ACCOUNT UNLOCK"
+	case mysql.RefusedExpired:
+		return "Stop the password from expiring on this server, and set it again.", "PASSWORD EXPIRE NEVER"
+	case mysql.RefusedBlocked:
+		return "Correct the password that failed too often, and unlock the account on this server, with sql_log_bin=0.", "ACCOUNT UNLOCK"
+	case mysql.RefusedLimit:
+		return "Lift the account's limits on this server, with sql_log_bin=0.",
+			"WITH MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0 MAX_CONNECTIONS_PER_HOUR 0 MAX_USER_CONNECTIONS 1000"
+	case mysql.RefusedFull:
+		return "Close idle connections on this server, or raise max_connections.", ""
+	}
+	return "If the password was changed on purpose, put it where " + flag + " points. Otherwise restore zero's accounts on this server.", ""
+}
+
+// host returns the host pattern of an account. A refused login does not learn it, so the last working login's is kept.
+func (r *Rehearsal) host(u use, address string, access mysql.Access) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if access.Host != "" {
+		r.hosts[login{u, address}], r.hosts[login{use: u}] = access.Host, access.Host
+	}
+	return r.hosts[login{u, address}]
+}
+
+// reinit returns the command that gives a server's accounts the passwords of its own agent. It needs the host patterns,
+// because the defaults could admit more hosts than the operator chose.
+func (r *Rehearsal) reinit(address string) []api.RemedyCommand {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	agent, replication := r.hosts[login{use: agentUse}], cmp.Or(r.hosts[login{sourceUse, address}], r.hosts[login{use: sourceUse}])
+	if agent == "" || replication == "" {
+		return nil
+	}
+	return []api.RemedyCommand{{
+		On:    address,
+		Shell: "zeroagent init --print-sql --probe-user '' --agent-host '" + agent + "' --replication-host '" + replication + "' | mariadb",
+	}}
+}

@@ -1,0 +1,107 @@
+package rehearsal
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// setting is a variable that a failover depends on. The agent sets those of semi-sync itself.
+type setting struct {
+	name    string
+	good    []string // the first is the remedy
+	restart bool     // the server must be restarted for a change
+	kind    finding.Kind
+	effect  string
+}
+
+var settings = []setting{
+	{"log_bin", []string{"ON"}, true, finding.SettingUnsafe, "no server can follow this one"},
+	{"log_slave_updates", []string{"ON"}, true, finding.SettingUnsafe, "after a failover to this server, the others miss what they had not received"},
+	{"gtid_strict_mode", []string{"ON"}, false, finding.SettingUnsafe, "errant transactions hide, and positions cannot be compared"},
+	{"innodb_read_only", []string{"OFF"}, true, finding.SettingUnsafe, "this server can write nothing"},
+	{"innodb_force_recovery", []string{"0"}, true, finding.SettingUnsafe, "this server may refuse writes"},
+	{"tx_read_only", []string{"OFF"}, false, finding.SettingUnsafe, "new sessions cannot write, even on a primary"},
+	{"slave_skip_errors", []string{"OFF", ""}, true, finding.SettingUnsafe, "replication skips what fails, so tables can differ unnoticed"},
+	{"slave_exec_mode", []string{"STRICT"}, false, finding.SettingUnsafe, "replication skips missing and duplicate rows, so tables can differ unnoticed"},
+	{"sql_slave_skip_counter", []string{"0"}, false, finding.SettingUnsafe, "the next start of replication skips transactions"},
+	{"binlog_format", []string{"ROW", "MIXED"}, false, finding.SettingRisky, "a statement can change other rows on a replica than on the primary"},
+	{"sync_binlog", []string{"1"}, false, finding.SettingRisky, "a power loss cuts the binary log short, and the server then needs a rebuild"},
+	{"innodb_flush_log_at_trx_commit", []string{"1", "3"}, false, finding.SettingRisky, "a crash loses committed rows here, and the server then needs a rebuild"},
+	{"relay_log_recovery", []string{"OFF"}, false, finding.SettingRisky, "a restart deletes the relay log, with writes that this server acknowledged"},
+}
+
+const maxConnections = "max_connections"
+
+// tryServer checks the server's settings, connections and directories. It also reads what the keepers compare.
+func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, error) {
+	names := []string{maxConnections}
+	for _, s := range settings {
+		names = append(names, s.name)
+	}
+	ready, err := r.cfg.Database.Readiness(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	findings := slices.Concat(
+		wrongSettings(finding.SettingUnsafe, ready), wrongSettings(finding.SettingRisky, ready), fewConnections(ready, len(now.Grant.Members)))
+	if now.State.NamedConnections > 0 {
+		findings = append(findings, finding.SecondSource.New("it has a named replication connection, so its agent can neither promote it nor repoint it"))
+	}
+	unwritable, err := serverDirectories(now.PID, ready.Directories)
+	findings = append(findings, unwritable...)
+	var after mysql.GTIDPos
+	if err == nil && now.State.Replication != nil && now.State.LogBin {
+		after, err = r.cfg.Database.LogsAfter(ctx)
+	}
+	if err != nil {
+		return findings, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.series, r.domain, r.logsAfter = ready.Version.Series(), ready.Domain, after.String()
+	return findings, nil
+}
+
+// wrongSettings makes one finding of a kind's wrong settings, so that one remedy covers them.
+func wrongSettings(kind finding.Kind, ready mysql.Readiness) []api.Finding {
+	var texts, lines []string
+	var commands []api.RemedyCommand
+	then := "and with SET GLOBAL"
+	for _, s := range settings {
+		value, known := ready.Variables[s.name]
+		if s.kind != kind || !known || slices.Contains(s.good, value) {
+			continue
+		}
+		line := s.name + "=" + s.good[0]
+		if s.name == "log_bin" {
+			line = s.name // its value would name the files
+		}
+		texts, lines = append(texts, s.name+" is "+value+": "+s.effect), append(lines, line)
+		if s.restart {
+			then = "and restart the server"
+		} else {
+			commands = append(commands, finding.SQL("", "SET GLOBAL "+line))
+		}
+	}
+	if len(texts) == 0 {
+		return nil
+	}
+	return []api.Finding{kind.New("%s", strings.Join(texts, "; ")).Advise("Set %s in my.cnf, %s.", strings.Join(lines, ", "), then).With(commands...)}
+}
+
+// fewConnections wants room for each other server of the group, and for a proxy.
+func fewConnections(ready mysql.Readiness, servers int) []api.Finding {
+	most, err := strconv.ParseUint(ready.Variables[maxConnections], 10, 32)
+	if err != nil || ready.Connections+uint64(servers) <= most {
+		return nil
+	}
+	f := finding.ConnectionsFull.New("nearly all of its %d connections are in use, so replicas and proxies may be refused after a failover", most)
+	return []api.Finding{f.With(finding.SQL("", fmt.Sprint("SET GLOBAL max_connections=", max(most, ready.Connections)+100)))}
+}

@@ -1,0 +1,194 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/gtid"
+)
+
+// rehearser is a server whose agent is heard.
+type rehearser struct {
+	fleet.AgentBeat
+	mayLead bool // a switch may make it the primary
+}
+
+// checkRehearsals reports what the agents found when they rehearsed, and what they have not tried.
+func (r *Reporter) checkRehearsals(state *fsm.State, g *fsm.HostGroup, out *report) {
+	var servers []rehearser
+	for _, address := range g.Datasources {
+		switch beat, row, apart := r.Presence.Agent(address), state.Agent(address), state.Apart(g, address); {
+		case apart == fsm.ApartHandsOff:
+		case beat.Fresh():
+			servers = append(servers, rehearser{AgentBeat: beat, mayLead: apart != fsm.ApartObserver})
+		case !beat.Heard && row != nil && row.Status == fsm.StatusUp:
+			out.add(finding.RehearsalUnknown.About(address, "%s: its agent has not reported to this leader yet", datasource(g, address)))
+		}
+	}
+	out.add(judgeRehearsals(g, servers)...)
+}
+
+func judgeRehearsals(g *fsm.HostGroup, servers []rehearser) (list []api.Finding) {
+	for _, s := range servers {
+		if s.Rehearsal != nil { // an older agent has a finding of its own
+			list = append(list, located(g, s.Address, finding.Bound(s.Rehearsal.Findings))...)
+		}
+	}
+	if g.OpenSwitch != "" {
+		return list // agents do not rehearse now, and positions move
+	}
+	up := slices.DeleteFunc(slices.Clone(servers), func(s rehearser) bool { return s.MySQL.Status != 1 }) // the others are reported as down
+	for _, s := range up {
+		list = slices.Concat(list, untried(g, s, up), failedTrials(g, s, up), differences(g, s, up))
+	}
+	return list
+}
+
+// trials are the attempts that one agent makes on another's host.
+var trials = []struct {
+	of      string
+	kind    finding.Kind
+	failure string // followed by the servers that failed
+	needed  func(g *fsm.HostGroup, from, to rehearser) bool
+}{
+	{api.TrialSource, finding.SourceRefused, "replication from it could not be set up on",
+		func(_ *fsm.HostGroup, _, to rehearser) bool { return to.mayLead }},
+	{api.TrialPeer, finding.PeerUnreachable, "failsafe would not hold, because its agent cannot be reached from",
+		func(g *fsm.HostGroup, from, to rehearser) bool {
+			return g.Settings.Failsafe && from.mayLead && to.mayLead && from.Listen != "" && to.Listen != ""
+		}},
+	{api.TrialDonor, finding.DonorUnreachable, "it could not be cloned to",
+		func(_ *fsm.HostGroup, from, to rehearser) bool { return from.Tasks.CanClone && to.Donates() }},
+}
+
+// trial returns the outcome of one attempt.
+func (s rehearser) trial(of, address string) (_ api.Trial, tried bool) {
+	if s.Rehearsal != nil {
+		if i := slices.IndexFunc(s.Rehearsal.Trials, func(t api.Trial) bool { return t.Of == of && t.Address == address }); i >= 0 {
+			return s.Rehearsal.Trials[i], true
+		}
+	}
+	return api.Trial{}, false
+}
+
+// untried reports what the agent of s should know, and does not.
+func untried(g *fsm.HostGroup, s rehearser, up []rehearser) []api.Finding {
+	if s.Rehearsal == nil || s.Rehearsal.Suspended {
+		return nil
+	}
+	unknown := slices.Clone(s.Rehearsal.Unknown)
+	for _, to := range up {
+		for _, t := range trials {
+			if _, tried := s.trial(t.of, to.Address); !tried && to.Address != s.Address && t.needed(g, s, to) {
+				unknown = append(unknown, to.Address+" as a "+t.of+": it has not been tried lately")
+			}
+		}
+	}
+	if len(unknown) == 0 {
+		return nil
+	}
+	return located(g, s.Address, finding.Bound([]api.Finding{finding.RehearsalUnknown.New("its agent could not rehearse %s", strings.Join(unknown, "; "))}))
+}
+
+// failedTrials reports the servers that cannot reach s. NoFollow counts too: older agents send only that, and switches heed it.
+func failedTrials(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Finding) {
+	for _, t := range trials {
+		failed := map[string]string{}
+		var cause api.Trial
+		for _, from := range up {
+			got, _ := from.trial(t.of, s.Address)
+			if t.of == api.TrialSource {
+				got.Error = cmp.Or(got.Error, from.NoFollow[s.Address])
+			}
+			if got.Error != "" && t.needed(g, from, s) {
+				failed[from.Address] = got.Error
+				if cause.Remedy == "" || len(got.Commands) > len(cause.Commands) {
+					cause = got
+				}
+			}
+		}
+		if who, why := display.Names(failed); who != "" {
+			f := t.kind.New("%s %s: %s", t.failure, who, why)
+			f.Remedy, f.Commands = cmp.Or(cause.Remedy, f.Remedy), cause.Commands
+			list = append(list, f)
+		}
+	}
+	return located(g, s.Address, finding.Bound(list))
+}
+
+// differences compares s with the primary and with the servers that would follow s.
+func differences(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Finding) {
+	primary := g.Datasources[g.Writable]
+	if s.Address == primary {
+		return nil
+	}
+	for _, other := range up {
+		if other.Address == s.Address {
+			continue
+		}
+		if s.ServerID != "" && s.ServerID == other.ServerID && (other.Address == primary || other.Address < s.Address) {
+			f := finding.ServerIDTwice.New("its server_id %s is also that of %s, so neither can follow the other", s.ServerID, other.Address)
+			if len(up) == len(g.Datasources) { // an absent server may have any id
+				f = f.With(finding.SQL("", fmt.Sprint("SET GLOBAL server_id=", unusedID(up))))
+			}
+			list = append(list, f)
+		}
+		if !s.mayLead || s.Rehearsal == nil {
+			continue
+		}
+		if other.Address == primary {
+			list = append(list, unlikePrimary(s, other.Rehearsal)...)
+		} else if behind(other, s.Rehearsal.LogsAfter) {
+			list = append(list, finding.BinlogsPurged.New("its binary logs begin after %s, so %s could not follow it", s.Rehearsal.LogsAfter, other.Address))
+		}
+	}
+	return located(g, s.Address, finding.Bound(list))
+}
+
+// unlikePrimary reports what preflight would refuse in a candidate. Like preflight, it accepts a domain that s has replicated.
+func unlikePrimary(s rehearser, primary *api.Rehearsal) (list []api.Finding) {
+	own := s.Rehearsal
+	if primary == nil || primary.Series == "" || own.Series == "" {
+		return nil // reported as unknown
+	}
+	if applied, _ := gtid.Parse(s.Applied); own.Domain != primary.Domain && applied.Last(own.Domain).Seq == 0 {
+		list = append(list, finding.DomainDiffers.New("its gtid_domain_id is %d and the primary's %d, so as the primary it would begin a second stream",
+			own.Domain, primary.Domain).With(finding.SQL("", fmt.Sprint("SET GLOBAL gtid_domain_id=", primary.Domain))))
+	}
+	if own.Series != primary.Series {
+		list = append(list, finding.SeriesDiffers.New("it runs %s and the primary %s, so no planned switch goes to it, and older servers may fail to follow it",
+			own.Series, primary.Series))
+	}
+	return list
+}
+
+// behind reports whether a replica has applied less than position. Its relay log does not count, because a new source deletes it.
+// A server that does not replicate, or a position that is unreadable, has a finding of its own.
+func behind(s rehearser, position string) bool {
+	needed, err := gtid.Parse(position)
+	applied, err2 := gtid.Parse(s.Applied)
+	return s.Source != "" && err == nil && err2 == nil && !applied.Covers(needed)
+}
+
+// unusedID returns the lowest server_id that none of the servers has.
+func unusedID(servers []rehearser) (id int) {
+	for id = 1; slices.ContainsFunc(servers, func(s rehearser) bool { return s.ServerID == strconv.Itoa(id) }); id++ {
+	}
+	return id
+}
+
+// rehearsedOf returns the age of the oldest attempt behind an agent's findings, or nil.
+func rehearsedOf(beat fleet.AgentBeat) *int64 {
+	if beat.Rehearsal == nil {
+		return nil
+	}
+	return new(beat.Rehearsal.AgeMS + beat.Age.Milliseconds())
+}

@@ -1,0 +1,75 @@
+package health
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// rehearsed returns a group of the primary a:1 and two replicas, whose agents have tried everything and found nothing.
+func rehearsed() (*fsm.HostGroup, []rehearser) {
+	g := &fsm.HostGroup{Name: "orders", Datasources: []string{"a:1", "b:1", "c:1"}}
+	servers := make([]rehearser, len(g.Datasources))
+	for i, address := range g.Datasources {
+		s := &servers[i]
+		s.mayLead, s.Address, s.ServerID, s.MySQL.Status = true, address, fmt.Sprint(i+1), 1
+		s.Rehearsal = &api.Rehearsal{Series: "mariadb 10.11"}
+		for _, other := range g.Datasources {
+			s.Rehearsal.Trials = append(s.Rehearsal.Trials, api.Trial{Of: api.TrialSource, Address: other})
+		}
+		if i > 0 {
+			s.Source, s.Applied = "a:1", "0-1-50"
+		}
+	}
+	return g, servers
+}
+
+func TestJudgeRehearsals(t *testing.T) {
+	const a, b, c = 0, 1, 2
+	for name, test := range map[string]struct {
+		deed func(*fsm.HostGroup, []rehearser)
+		want string
+	}{
+		"nothing":          {func(*fsm.HostGroup, []rehearser) {}, ""},
+		"an older agent":   {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal = nil }, ""},
+		"a check is open":  {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.Unknown = []string{"disk"} }, "rehearsal-unknown b:1"},
+		"a trial is open":  {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.Trials = nil }, "rehearsal-unknown b:1"},
+		"a switch is open": {func(g *fsm.HostGroup, s []rehearser) { g.OpenSwitch, s[b].Rehearsal.Trials = "s", nil }, ""},
+		"a refused login": {func(_ *fsm.HostGroup, s []rehearser) {
+			s[b].Rehearsal.Trials[c].Error, s[b].Rehearsal.Trials[c].Commands = "locked", []api.RemedyCommand{{SQL: "UNLOCK"}}
+		}, "source-refused c:1 UNLOCK on c:1"},
+		"a server that is down": {func(_ *fsm.HostGroup, s []rehearser) {
+			s[b].Rehearsal.Trials[c].Error, s[c].MySQL.Status = "refused", 0
+		}, ""},
+		"a server that never leads": {func(_ *fsm.HostGroup, s []rehearser) {
+			s[b].Rehearsal.Trials[c].Error, s[c].mayLead, s[c].Rehearsal.Domain = "refused", false, 3
+		}, ""},
+		"what switches heed": {func(_ *fsm.HostGroup, s []rehearser) { s[b].NoFollow = map[string]string{"c:1": "refused"} }, "source-refused c:1"},
+		"a donor": {func(_ *fsm.HostGroup, s []rehearser) {
+			s[b].Tasks.CanClone, s[a].Tasks.CanDonate, s[a].Listen = true, true, "a:2"
+			s[b].Rehearsal.Trials = append(s[b].Rehearsal.Trials, api.Trial{Of: api.TrialDonor, Address: "a:1", Error: "token"})
+		}, "donor-unreachable a:1"},
+		"twins":               {func(_ *fsm.HostGroup, s []rehearser) { s[b].ServerID = "1" }, "server-id-twice b:1 SET GLOBAL server_id=2 on b:1"},
+		"another domain":      {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.Domain = 7 }, "domain-differs b:1 SET GLOBAL gtid_domain_id=0 on b:1"},
+		"a replicated domain": {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.Domain, s[b].Applied = 7, "0-1-50,7-2-3" }, ""},
+		"another series":      {func(_ *fsm.HostGroup, s []rehearser) { s[c].Rehearsal.Series = "mariadb 11.4" }, "series-differs c:1"},
+		"a harmless purge":    {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.LogsAfter = "0-1-50" }, ""},
+		"a purge too many":    {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.LogsAfter = "0-1-51" }, "binlogs-purged b:1"},
+	} {
+		g, servers := rehearsed()
+		test.deed(g, servers)
+		var got []string
+		for _, f := range judgeRehearsals(g, servers) {
+			got = append(got, f.Kind, f.Subject)
+			for _, command := range f.Commands {
+				got = append(got, command.SQL, "on", command.On)
+			}
+		}
+		if text := strings.Join(got, " "); text != test.want {
+			t.Errorf("%s: %q, want %q", name, text, test.want)
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package rehearsal
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/drill"
+	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// Needs is what the room reads.
+type Needs struct {
+	Env   *feature.Env
+	Hooks []hook.Spec // this keeper's own
+	Dir   string      // its data directory; empty: it has none
+	Lease time.Duration
+	Every time.Duration // 0: drill.DefaultEvery
+}
+
+// Room runs this keeper's checks and, on the leader, collects those of the others.
+type Room struct {
+	Needs
+	own    *drill.Schedule
+	others atomic.Pointer[drill.Schedule] // of the current term; nil on a follower
+}
+
+// New returns a Room that has tried nothing.
+func New(needs Needs) *Room {
+	r := &Room{Needs: needs}
+	r.Every = cmp.Or(r.Every, drill.DefaultEvery)
+	var checks []drill.Check
+	if r.Dir != "" {
+		checks = append(checks, drill.Check{Name: "its disk", Try: r.tryDisk})
+	}
+	for _, spec := range r.Hooks {
+		checks = append(checks, hookCheck(spec))
+	}
+	r.own = drill.New(r.Every, func() []drill.Check { return checks }, r.switching)
+	return r
+}
+
+// Run rehearses until ctx ends, on a leader and on a follower.
+func (r *Room) Run(ctx context.Context) { r.own.Run(ctx) }
+
+// Handlers implements feature.Feature.
+func (r *Room) Handlers() wire.Handlers {
+	answer := func(context.Context, *rpc.Request[struct{}]) (*api.Rehearsal, error) { return r.report(), nil }
+	return wire.Handlers{api.KeeperRehearsal: rpc.Handle(answer, nil, api.RoleKeeper)}
+}
+
+func (r *Room) report() *api.Rehearsal {
+	report := r.own.Report()
+	report.LeaseMS = r.Lease.Milliseconds()
+	for _, spec := range r.Hooks {
+		report.Hooks = append(report.Hooks, spec.Name)
+	}
+	slices.Sort(report.Hooks)
+	return report
+}
+
+// switching reports whether a switch holds writes. Its log entries then have the disk to themselves.
+func (r *Room) switching() bool {
+	return slices.ContainsFunc(r.Env.Store.State().Groups(), func(g *fsm.HostGroup) bool { return g.OpenSwitch != "" && !g.Open() })
+}
+
+// tryDisk writes to the volume. In calm times the log may get no entry for days.
+func (r *Room) tryDisk(context.Context) ([]api.Finding, error) {
+	if err := durable.Probe(r.Dir); err != nil {
+		return []api.Finding{finding.KeeperDisk.New("it could not store the steps of a failover: %v", err)}, nil
+	}
+	return nil, nil
+}
+
+// hookCheck tries a webhook seldom, because its receiver may be another's service.
+func hookCheck(spec hook.Spec) drill.Check {
+	return drill.Check{Name: "hook " + spec.Name, Seldom: spec.URL != "", Try: func(ctx context.Context) ([]api.Finding, error) {
+		switch err := spec.Rehearse(ctx); {
+		case err == nil:
+			return nil, nil
+		case spec.Veto:
+			return []api.Finding{finding.VetoBroken.About(spec.Name, "hook %s would fail, and so veto switches: %v", spec.Name, err)}, nil
+		default:
+			return []api.Finding{finding.HookBroken.About(spec.Name, "hook %s would fail: %v", spec.Name, err)}, nil
+		}
+	}}
+}

@@ -1,0 +1,43 @@
+package api
+
+// KeeperRehearsal is a request from the leader to any keeper. It is read-only, and a Rehearsal answers it.
+const KeeperRehearsal = "KeeperRehearsal"
+
+// Rehearsal is what a daemon found when it tried, without harm, what only a failover, a clone or a hook needs.
+type Rehearsal struct {
+	Findings []Finding `json:"findings,omitempty"` // on the daemon's own host
+	Unknown  []string  `json:"unknown,omitempty"`  // what could not be tried, each with the reason
+	AgeMS    int64     `json:"ageMs,omitempty"`    // since the oldest of the attempts began
+
+	// Trials are attempts on other hosts. The keepers judge them, because only they know whether those hosts are up.
+	Trials []Trial `json:"trials,omitempty"`
+
+	// Of an agent, for comparison with the group's other servers.
+	Series string `json:"series,omitempty"` // of the server's release; empty: unknown, as are Domain and LogsAfter
+	Domain uint32 `json:"domain,omitempty"` // gtid_domain_id
+	// LogsAfter is the GTID position at which a replica's oldest binary log begins.
+	LogsAfter string `json:"logsAfter,omitempty"`
+	// Suspended means that the agent tries nothing with its server, which is dead or being replaced.
+	Suspended bool `json:"suspended,omitempty"`
+
+	// Of a keeper, for comparison with the leader.
+	Hooks   []string `json:"hooks,omitempty"` // their names
+	LeaseMS int64    `json:"leaseMs,omitempty"`
+}
+
+// What an agent or a proxy tries on a server's host.
+const (
+	TrialSource = "source" // to log in as replication would
+	TrialPeer   = "peer"   // to reach the agent as failsafe would
+	TrialDonor  = "donor"  // to reach the agent as a clone would
+)
+
+// Trial is an attempt to reach a server's host.
+type Trial struct {
+	Of      string `json:"of"`
+	Address string `json:"address"`         // of the datasource
+	Error   string `json:"error,omitempty"` // empty: it worked
+	// Remedy and Commands are set if the agent knows the cause.
+	Remedy   string          `json:"remedy,omitempty"`
+	Commands []RemedyCommand `json:"commands,omitempty"`
+}
