@@ -105,8 +105,8 @@ func TestWritersKnowTheOther(t *testing.T) {
 
 // TestLossReport: the middle of two is the smaller, and outcomes are told apart.
 func TestLossReport(t *testing.T) {
-	var l LossReport
-	l.summarize([]time.Duration{3 * time.Second, time.Second}, []check.DBWrite{{Outcome: check.OK}, {Outcome: check.Unknown}, {Outcome: check.Failed}, {Outcome: check.OK}})
+	l := LossReport{Losses: []LossSteps{{AckedMS: 3000}, {AckedMS: 1000}}}
+	l.summarize([]check.DBWrite{{Outcome: check.OK}, {Outcome: check.Unknown}, {Outcome: check.Failed}, {Outcome: check.OK}})
 	if l.P50MS != 1000 || l.MostMS != 3000 || !slices.Equal(l.EachMS, []int64{1000, 3000}) || l.Writes != 2 || l.InDoubt != 1 || l.Aborted != 1 {
 		t.Errorf("%+v", l)
 	}
