@@ -26,6 +26,8 @@ func (a *Agent) handlerTable() wire.Handlers {
 		api.RestoreDatasource:       handle(a, a.RestoreDatasourceProcessor, "hostGroup", "primary"),
 		api.StopReceivingDatasource: handle(a, a.StopReceivingDatasourceProcessor, "hostGroup", "primary"),
 		api.DrainDatasource:         handle(a, a.DrainDatasourceProcessor, "hostGroup", "candidate", "timeoutMs"),
+		api.SupplyDatasource:        handle(a, a.supplyDatasource, "hostGroup", "source", "timeoutMs"),
+		api.CatchUpDatasource:       handle(a, a.catchUpDatasource, "hostGroup", "candidate", "source", "gtid", "timeoutMs"),
 		api.ResumeDatasource:        handle(a, a.ResumeDatasourceProcessor, "hostGroup", "primary"),
 	}
 }

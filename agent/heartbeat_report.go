@@ -36,6 +36,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		Rehearsal: rehearsed,
 		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
 	}
+	beat.CatchesUp = a.catchesUp(s)
 	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
 	if a.logins != nil {
 		beat.NoFollow = a.logins.Unreached()

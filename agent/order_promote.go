@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
@@ -59,6 +58,9 @@ func (a *Agent) WaitPositionProcessor(ctx context.Context, req *wire.Request, bo
 	o.release()
 	if err != nil {
 		return api.AgentState{}, err
+	}
+	if db := optional[catching](a.db); db != nil && body.Unblock {
+		defer db.Unblock(ctx)()
 	}
 	if err := a.db.WaitPosition(ctx, body.GTID, milliseconds(body.TimeoutMS)); err != nil {
 		return api.AgentState{}, convert.Error(err)
@@ -116,12 +118,8 @@ func (a *Agent) DrainDatasourceProcessor(ctx context.Context, req *wire.Request,
 		return api.AgentState{}, err
 	}
 	got, err := a.db.Drain(o.ctx, milliseconds(body.TimeoutMS))
-	if late, ok := errors.AsType[*mysql.PositionTimeoutError](err); ok && late.Working {
-		return api.AgentState{}, api.Errorf(api.StillApplying, "%s applies what it has received: up to %s of %s so far",
-			a.db.Address(), cmp.Or(late.Have, "nothing"), late.Want)
-	}
 	if err != nil {
-		return api.AgentState{}, o.failed(err)
+		return api.AgentState{}, a.notApplied(o, err)
 	}
 	return a.received(o, "drained", got)
 }

@@ -78,7 +78,7 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 	case r == nil && (grant.Committed == 0 || s.GTIDBinlogState == "" && s.GTIDSlavePos == ""):
 		return verdict{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: "+
 			"clone it, or set replication up", primary)}
-	case r != nil && r.Source() != primary && grant.Committed == 0:
+	case r != nil && r.Source() != primary && r.Source() != m.Detour && grant.Committed == 0:
 		return verdict{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
 	}
 	return verdict{do: follow}

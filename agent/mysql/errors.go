@@ -122,6 +122,8 @@ type PositionTimeoutError struct {
 	Waited time.Duration
 	// Working reports that the applier was still making progress.
 	Working bool
+	// Lock describes the lock that the applier waits for; empty: none.
+	Lock string
 }
 
 func (e *PositionTimeoutError) Error() string {
@@ -133,6 +135,9 @@ func (e *PositionTimeoutError) Error() string {
 		ErrPositionTimeout, e.Waited.Round(time.Millisecond), e.Want, orNone(e.Have), behind)
 	if e.Working {
 		text += ", and still at work"
+	}
+	if e.Lock != "" {
+		text += ": " + e.Lock
 	}
 	return text
 }

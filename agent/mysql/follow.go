@@ -32,6 +32,8 @@ type Source struct {
 	Known bool
 	// Ready, if set, is called before Follow does more than stop replication. Its error fails Follow.
 	Ready func(context.Context) error
+
+	until GTIDPos // where replication stops by itself; nil: nowhere
 }
 
 func (src Source) address() string {
@@ -127,7 +129,9 @@ func (s *Server) follow(ctx context.Context, c *session, src Source, f *Followin
 			return err
 		}
 	}
-	if err := s.repoint(ctx, c, src, change, f); err != nil {
+	stop := s.Unblock(ctx) // a blocked applier delays STOP SLAVE, and so the acknowledgements
+	err = s.repoint(ctx, c, src, change, f)
+	if stop(); err != nil {
 		return err
 	}
 	f.Replication, err = c.awaitConnected(ctx, s.cfg.StatementTimeout)
@@ -225,9 +229,6 @@ func (s *Server) demote(ctx context.Context, c *session, r *Replication, f *Foll
 
 // repoint changes the source and starts replication.
 func (s *Server) repoint(ctx context.Context, c *session, src Source, change string, f *Following) error {
-	if err := s.clearWay(ctx, c); err != nil { // a blocked applier delays STOP SLAVE, and so the acknowledgements
-		return err
-	}
 	if err := c.stopIO(ctx); err != nil {
 		return err
 	}
@@ -260,6 +261,9 @@ func (s *Server) repoint(ctx context.Context, c *session, src Source, change str
 	}
 	if err := c.exec(ctx, "change master", change); err != nil {
 		return err
+	}
+	if src.until != nil {
+		return c.exec(ctx, "start slave", "START SLAVE UNTIL master_gtid_pos='"+src.until.String()+"'")
 	}
 	return c.exec(ctx, "start slave", "START SLAVE")
 }

@@ -104,7 +104,7 @@ func (c *session) restart(ctx context.Context, r *Replication, timeout time.Dura
 func (s *Server) Drain(ctx context.Context, timeout time.Duration) (Received, error) {
 	var rec Received
 	err := s.change(ctx, "drain relay log", func(c *session) error {
-		c.waiting = s.clearWay
+		defer s.Unblock(ctx)()
 		var err error
 		rec, err = c.drain(ctx, timeout)
 		return err

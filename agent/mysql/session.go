@@ -116,7 +116,6 @@ type session struct {
 	anyFlavor bool                  // the operation is made for MySQL, so exec accepts an unsupported server
 	nudge     func(context.Context) // see stopIO; nil in Discover
 	effort    func(context.Context, *session) (uint64, error)
-	waiting   func(context.Context, *session) error // called repeatedly by waitPosition; optional
 }
 
 func (c *session) close() { _ = c.conn.Close() }

@@ -54,12 +54,11 @@ func (c *session) waitPosition(ctx context.Context, want GTIDPos, timeout time.D
 				return err
 			}
 			after, err := c.effort(ctx, c)
-			return &PositionTimeoutError{Want: want.String(), Have: have, Behind: r.behind(), Waited: waited, Working: measured && err == nil && after > before}
-		}
-		if c.waiting != nil && time.Since(start) >= lockPatience {
-			if err := c.waiting(ctx, c); err != nil {
-				return err
+			late := &PositionTimeoutError{Want: want.String(), Have: have, Behind: r.behind(), Waited: waited, Working: measured && err == nil && after > before}
+			if !late.Working {
+				late.Lock = c.local.lockInTheWay(ctx, c)
 			}
+			return late
 		}
 		if !measured {
 			before, err = c.effort(ctx, c)

@@ -231,7 +231,7 @@ func TestAvailableRecordsTheLoss(t *testing.T) {
 // seemed to before.
 func TestFailoverChoosesTheMostAdvanced(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument("  prefer: "+db1+"\n"), steady)
+	f := world(t, 1, autoDocument(""), steady)
 	f.agents[0].set(func(a *actor) { a.dead = true })
 	f.agents[2].set(func(a *actor) { a.received = "0-1-100" }) // after its last heartbeat
 	s := f.ended(f.failOver(api.AnyIndex, ""))
@@ -244,12 +244,13 @@ func TestFailoverChoosesTheMostAdvanced(t *testing.T) {
 	}
 }
 
-// An index that an operator named is not changed.
+// An index that an operator named is not changed, even if that replica fails to catch up.
 func TestFailoverToNamedIndexRefusesOneThatIsBehind(t *testing.T) {
 	t.Parallel()
 	f := world(t, 1, autoDocument(""), steady)
 	f.agents[0].set(func(a *actor) { a.dead = true })
 	f.agents[2].set(func(a *actor) { a.received = "0-1-100" })
+	f.agents[1].on(api.CatchUpDatasource, refuses(api.SetDatabase, "access denied"))
 	s := f.ended(f.failOver(1, ""))
 	if wantStates(t, s, undoneFrom(fsm.StateCatchingUp)...); s.Code != api.MayLoseWrites {
 		t.Errorf("refused with %d %s", s.Code, s.Error)

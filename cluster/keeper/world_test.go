@@ -146,7 +146,7 @@ func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
 		if !a.dead {
 			beat.MySQL.Status = 1
 		}
-		beat.SemiSync, beat.Position = a.semiSync(), "0-1-99"
+		beat.SemiSync, beat.Position, beat.CatchesUp = a.semiSync(), "0-1-99", true
 		for _, g := range a.told.Grants {
 			if g.Primary.Address == a.hello.Address {
 				beat.ReplicaSet, beat.ReplicaVersion = g.ReplicaSet, g.ReplicaVersion
@@ -260,8 +260,11 @@ func (a *actor) obeyAgent(_ context.Context, g given) (any, error) {
 		}
 	case api.StopReceivingDatasource:
 		a.receiving = false
-	case api.DrainDatasource:
+	case api.DrainDatasource, api.SupplyDatasource:
 		a.applied = a.received
+	case api.CatchUpDatasource:
+		body := bodyOf[api.CatchUpDatasourceRequest](a.f.t, g)
+		a.source, a.received, a.applied = body.Source.Address, body.GTID, body.GTID
 	case api.ResumeDatasource:
 		a.receiving = true
 	case api.WaitPosition:

@@ -11,6 +11,8 @@ const (
 	RestoreDatasource       = "RestoreDatasource"
 	StopReceivingDatasource = "StopReceivingDatasource" // failover only
 	DrainDatasource         = "DrainDatasource"         // failover only
+	SupplyDatasource        = "SupplyDatasource"        // failover only
+	CatchUpDatasource       = "CatchUpDatasource"       // failover only
 	ResumeDatasource        = "ResumeDatasource"        // failover only
 )
 
@@ -70,6 +72,8 @@ type WaitPositionRequest struct {
 	GTID      string     `json:"gtid"`  // the old primary's gtid_binlog_pos
 	State     string     `json:"state"` // its gtid_binlog_state, for the superset test
 	TimeoutMS int64      `json:"timeoutMs"`
+	// Unblock is set in a failover: the agent kills sessions whose locks block the applier.
+	Unblock bool `json:"unblock,omitempty"`
 }
 
 // PromoteDatasourceRequest tells the new primary that the commit happened.
@@ -111,6 +115,24 @@ type StopReceivingDatasourceRequest struct {
 type DrainDatasourceRequest struct {
 	HostGroup string     `json:"hostGroup"`
 	Candidate Datasource `json:"candidate"`
+	TimeoutMS int64      `json:"timeoutMs"`
+}
+
+// SupplyDatasourceRequest makes a replica apply everything that it received, so that the candidate can fetch it from
+// there. The agent refuses if the server is filtered or errant. The answer's state has Applied equal to Received.
+type SupplyDatasourceRequest struct {
+	HostGroup string     `json:"hostGroup"`
+	Source    Datasource `json:"source"`
+	TimeoutMS int64      `json:"timeoutMs"`
+}
+
+// CatchUpDatasourceRequest makes the prepared candidate apply its relay log, and then replicate from Source up to GTID,
+// without acknowledging. The answer's state has Receiving false. After an error the server may still receive from Source.
+type CatchUpDatasourceRequest struct {
+	HostGroup string     `json:"hostGroup"`
+	Candidate Datasource `json:"candidate"`
+	Source    Datasource `json:"source"`
+	GTID      string     `json:"gtid"`
 	TimeoutMS int64      `json:"timeoutMs"`
 }
 

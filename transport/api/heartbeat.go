@@ -193,6 +193,9 @@ type AgentHeartbeatRequest struct {
 
 	Clients *ClientView `json:"clients,omitempty"` // as last seen; kept when the server is dead
 
+	// CatchesUp means that agent and server can take both sides of a failover's catch-up (CatchUpDatasource).
+	CatchesUp bool `json:"catchesUp,omitempty"`
+
 	Tasks AgentTasks `json:"tasks,omitzero"`
 
 	Acknowledgers *Acknowledgers `json:"acknowledgers,omitempty"` // of a primary (R28); nil: unknown

@@ -65,7 +65,7 @@ var schema = markUnused([]Key{
 	number("switch.safe_load", "none; required by need_load_check", "above 0, at most 10000", "Highest 1-minute load average of the new primary's host."),
 	boolean("switch.need_binlog_check", "true", "Refuse a switch at preflight if the new primary lags by more than safe_binlog_delay."),
 	size("switch.safe_binlog_delay", 16<<20, 1, 1<<40, "Maximum lag of the new primary behind the old primary's binlog when the switch starts."),
-	duration("switch.binlog_wait_time", 5*time.Second, 10*time.Millisecond, 2*time.Minute, "Timeout for the new primary to catch up once writes have stopped. On timeout the switch rolls back."),
+	duration("switch.binlog_wait_time", 5*time.Second, 10*time.Millisecond, 2*time.Minute, "Timeout for the new primary to catch up once writes have stopped. On timeout a planned switch rolls back, and a failover turns to another replica or is refused."),
 	duration("switch.frequency", 10*time.Second, time.Second, 24*time.Hour, "Cooldown of a host group after a switch ended."),
 	duration("switch.backend_ping_interval", 250*time.Millisecond, 50*time.Millisecond, time.Minute, "Time between a proxy's probes of a datasource. 0 means the default."),
 	integer("switch.backend_ping_count", 3, 1, 100, "probes", "Consecutive failed probes after which a proxy requests a switch."),
@@ -83,7 +83,7 @@ var schema = markUnused([]Key{
 
 	boolean("switch.auto_failover", "false", "Replace a dead primary automatically, on request of a proxy or the keepers' failure detector. If false, an operator starts each failover."),
 	text("switch.policy", PolicyLossless, PolicyLossless+" or "+PolicyAvailable, "With lossless, the keepers refuse a failover that might lose an acknowledged write. With available, they promote the best remaining replica and record the possible loss."),
-	addresses("switch.prefer", "none", fmt.Sprintf("at most %d datasources, spelled as in write", MaxDatasources), "Preferred failover candidates, best first. The order decides between replicas that are equally up to date."),
+	addresses("switch.prefer", "none", fmt.Sprintf("at most %d datasources, spelled as in write", MaxDatasources), "Preferred failover candidates, best first. A candidate that lacks writes first catches up from another replica."),
 	{
 		Path: "switch.hung_after", Kind: KindDuration, Default: "10s", Range: "0 (never), or " + durationRange(minHung, maxHung),
 		Doc:    "How long a primary may hang before it is killed and replaced. A hung primary runs, but its agent, most proxies and all replicas hear nothing from it. The same time applies to a primary that completes no commit, or that is read-only because its agent is gone. Needs auto_failover.",

@@ -20,12 +20,12 @@ func (s *Store) WithHighWater() (Memory, gtid.Set) {
 	return s.memory, s.highWater
 }
 
-// RaiseHighWater advances the mark to what a replica of the primary has received. It writes no file. A position that is
-// unreadable, or of another flavour than the mark, is an error and changes nothing.
+// RaiseHighWater advances the mark to what a replica has received from the primary, or in a catch-up. It writes no file.
+// A position that is unreadable, or of another flavour than the mark, is an error and changes nothing.
 func (s *Store) RaiseHighWater(r *mysql.Replication) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r == nil || r.Source() != s.memory.Primary {
+	if r == nil || r.Source() != s.memory.Primary && r.Source() != s.memory.Detour {
 		return nil
 	}
 	position, err1 := gtid.Parse(r.GtidIOPos)

@@ -30,6 +30,9 @@ type Memory struct {
 	DataDir    string `json:"dataDir,omitempty"`    // of the server
 	Primary    string `json:"primary,omitempty"`    // the primary of the last commit (R25)
 
+	// Detour is the replica that a failover last ordered this server to catch up from. A commit clears it.
+	Detour string `json:"detour,omitempty"`
+
 	ReplicaVersion uint64 `json:"replicaVersion,omitempty"` // of the record that ReplicaSet is from
 	// Acks is set when the record allows this server to acknowledge (R20), and cleared once acknowledging is confirmed
 	// off.

@@ -89,6 +89,9 @@ func (s *Store) Write(m Memory) error {
 	if !m.SameReign(was) { // R27: the new primary started with everything received earlier
 		m.HighWater = ""
 	}
+	if m.Committed != was.Committed {
+		m.Detour = ""
+	}
 	if m.Role == RolePrimary {
 		m.Lent = 0
 	} else {

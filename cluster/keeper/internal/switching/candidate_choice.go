@@ -32,7 +32,15 @@ type contender struct {
 	delay     time.Duration // deliberate apply delay
 	lagging   bool          // behind by more than safe_lag, and not caught up
 	misfit    string        // differences that would make clients fail or alter data
+	noSource  string        // why no replica may catch up from this one; empty when one may
+	stays     bool          // it cannot catch up from another replica
 }
+
+// These exclude a sound replica, from which another may still catch up.
+const (
+	inNever      = "it is in never"
+	anotherAsked = "another was asked for"
+)
 
 func (c contender) forgetful() string {
 	return c.address + " may have received more than it has: its agent lost its memory"
@@ -103,8 +111,10 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 	case len(full) == 0 && policy != fsm.PolicyAvailable:
 		return choice{}, api.Errorf(api.MayLoseWrites, "no replica that can become the primary has all of %s: %s", most, strings.Join(reasons, "; "))
 	case len(full) == 0:
-		full = []int{slices.MaxFunc(eligible, func(a, b int) int { return cmp.Compare(known[a].Count(), known[b].Count()) })}
-		lost = append(lost, fmt.Sprintf("%s has %s of %s", list[full[0]].address, known[full[0]], most))
+		ahead := known[slices.MaxFunc(eligible, func(a, b int) int { return cmp.Compare(known[a].Count(), known[b].Count()) })]
+		full = passOver(list, slices.DeleteFunc(slices.Clone(eligible), func(i int) bool { return !known[i].Covers(ahead) }))
+		first := slices.MinFunc(full, func(a, b int) int { return precedes(list, a, b) })
+		lost = append(lost, fmt.Sprintf("%s has %s of %s", list[first].address, ahead, most))
 		if text := replicas.Missing(marks, left); text != "" {
 			lost = append(lost, text)
 		}

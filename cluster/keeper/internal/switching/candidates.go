@@ -27,10 +27,13 @@ func (v Survey) contenders(g *fsm.HostGroup, joining bool) []contender {
 			c.excluded = "its server does not answer"
 		case time.Duration(beat.StalledMS)*time.Millisecond > v.Times.Lease: // volumes often fill up together
 			c.excluded = "its own commits stand still"
-		case slices.Contains(g.Settings.Never, address):
-			c.excluded = "it is in never"
 		case beat.Unfit != "": // not Alarm: every replica of a dead primary has an alarm
 			c.excluded = beat.Unfit
+		}
+		if c.excluded != "" {
+			c.noSource = c.excluded
+		} else if slices.Contains(g.Settings.Never, address) {
+			c.excluded = inNever
 		}
 		list = append(list, c)
 	}
@@ -51,7 +54,7 @@ func (v Survey) provisional(g *fsm.HostGroup, joining bool) (int, error) {
 	if len(list) == 0 {
 		return 0, api.Errorf(api.NoCandidate, "no replica can become the primary: %s", v.whyNoMember(g))
 	}
-	found, err := choose(list, v.Replicas.Marks(g), fsm.PolicyAvailable)
+	found, err := foresee(list, v.Replicas.Marks(g), fsm.PolicyAvailable)
 	if err != nil {
 		return 0, err
 	}
@@ -61,7 +64,7 @@ func (v Survey) provisional(g *fsm.HostGroup, joining bool) (int, error) {
 // choiceSoFar records the provisional choice.
 func (v Survey) choiceSoFar(g *fsm.HostGroup, joining bool) fsm.Check {
 	list := v.contenders(g, joining)
-	found, err := choose(list, v.Replicas.Marks(g), fsm.PolicyAvailable)
+	found, err := foresee(list, v.Replicas.Marks(g), fsm.PolicyAvailable)
 	check := choiceCheck(list, found)
 	if check.Rule += " (as it stands)"; err != nil {
 		check.OK, check.Detail = false, display.Line(err)
@@ -69,7 +72,7 @@ func (v Survey) choiceSoFar(g *fsm.HostGroup, joining bool) fsm.Check {
 	return check
 }
 
-// rank fills in a contender's preference, zone, lag and fitness for clients.
+// rank fills in a contender's preference, zone, lag, fitness for clients, and part in a catch-up.
 func (v Survey) rank(c *contender, state *fsm.State, settings fsm.Settings, from string) {
 	c.prefer = preferred(settings, c.address)
 	if a := state.Agent(c.address); a != nil {
@@ -82,6 +85,7 @@ func (v Survey) rank(c *contender, state *fsm.State, settings fsm.Settings, from
 	if c.behind = -1; beat.Heard && beat.LastLagMS >= 0 {
 		c.behind = time.Duration(beat.LastLagMS) * time.Millisecond
 	}
+	c.noteCatchUp(beat)
 	c.delay, c.misfit = time.Duration(beat.DelayS)*time.Second, v.Misfit(state, from, c.address)
 	c.lagging = (c.delay > 0 || settings.SafeLag > 0 && c.behind > time.Duration(settings.SafeLag)) && !c.caughtUp()
 }
@@ -89,7 +93,7 @@ func (v Survey) rank(c *contender, state *fsm.State, settings fsm.Settings, from
 // viewCandidates lists the current candidates for a failover.
 func (v Survey) viewCandidates(g *fsm.HostGroup, joining bool) []api.SwitchCandidate {
 	list := v.contenders(g, joining)
-	found, err := choose(list, v.Replicas.Marks(g), fsm.PolicyAvailable)
+	found, err := foresee(list, v.Replicas.Marks(g), fsm.PolicyAvailable)
 	views := make([]api.SwitchCandidate, len(list))
 	for i, c := range list {
 		views[i] = api.SwitchCandidate{

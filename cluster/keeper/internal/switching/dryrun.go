@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -55,6 +56,9 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 	d := sw.newDriver(0, s.ID) // without a term: a preflight proposes nothing
 	d.accepts = c.Body.AcceptDifferences
 	out := d.preflight(ctx, s)
+	if failover(s) && out.to == fsm.StateVoting {
+		out = d.verdict(append(out.Checks, sw.Survey.checkCatchUp(g, s)...))
+	}
 	for _, check := range out.Checks {
 		answer.Checks = append(answer.Checks, api.Check(check))
 	}
@@ -62,6 +66,31 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 		answer.Code, answer.Error = api.Code(out.Code), out.Error
 	}
 	return answer, nil
+}
+
+// checkCatchUp foresees a failover's catch-up, or the refusal for want of one. Only a dry run has this check: a real
+// failover does not trust heartbeats, and decides once the replicas have stopped receiving.
+func (v Survey) checkCatchUp(g *fsm.HostGroup, s *fsm.Switch) []fsm.Check {
+	if beat := v.Presence.Agent(s.FromAddress); beat.Fresh() && beat.MySQL.Status == 1 {
+		return nil // the positions still move
+	}
+	list := v.contenders(g, v.takesJoining(s))
+	for i := range list {
+		switch c := &list[i]; {
+		case s.Any:
+		case c.address != s.ToAddress:
+			c.excluded = cmp.Or(c.excluded, anotherAsked)
+		case c.excluded == inNever:
+			c.excluded = ""
+		}
+	}
+	if plan, ok := planCatchUp(list, nil, s.Policy, nil); ok {
+		return []fsm.Check{{Rule: ruleCatchUp, OK: true, Input: list[plan.candidate].address + " would first catch up from " + list[plan.source].address}}
+	}
+	if why := noSources(list); why != "" {
+		return []fsm.Check{{Rule: ruleCatchUp, OK: s.Policy == fsm.PolicyAvailable, Input: why}}
+	}
+	return nil
 }
 
 func addressAt(g *fsm.HostGroup, index int) string {

@@ -52,6 +52,9 @@ func (v Survey) Obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 			list = append(list, "what "+mark.Address+" had received cannot be read: a planned switch clears that")
 		}
 	}
+	if s.Policy != fsm.PolicyAvailable {
+		list = append(list, deadEnds(v.contenders(g, false))...)
+	}
 	if why := v.whyTooFewVotes(state, s); why != "" {
 		list = append(list, why)
 	}

@@ -115,6 +115,6 @@ func (d *driver) withPosition(ctx context.Context, s *fsm.Switch, out outcome) o
 func waitPosition(s *fsm.Switch, position fsm.Position, wait time.Duration) api.WaitPositionRequest {
 	return api.WaitPositionRequest{
 		HostGroup: s.Group, Candidate: candidate(s),
-		GTID: position.GTIDPos, State: position.GTIDState, TimeoutMS: wait.Milliseconds(),
+		GTID: position.GTIDPos, State: position.GTIDState, TimeoutMS: wait.Milliseconds(), Unblock: failover(s),
 	}
 }

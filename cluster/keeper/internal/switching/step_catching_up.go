@@ -20,10 +20,23 @@ import (
 
 // catchingUp waits until the candidate has every write that counts. The following transition is the commit point.
 func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
-	if s.Position.GTIDPos != "" && d.primaryHasAll(s) {
-		return d.reachPosition(ctx, s)
+	if s.Position.GTIDPos == "" || !d.primaryHasAll(s) {
+		return d.gatherReceived(ctx, s, "")
 	}
-	return d.gatherReceived(ctx, s)
+	out := d.reachPosition(ctx, s)
+	if out.to == fsm.StateRollingBack && failover(s) && ctx.Err() == nil && d.anotherHas(s) {
+		return d.gatherReceived(ctx, s, out.Error)
+	}
+	return out
+}
+
+// anotherHas reports whether the candidate has not applied the fenced primary's position, and another recorded replica
+// has received it. A candidate that is cut off from the primary can catch up from there.
+func (d *driver) anotherHas(s *fsm.Switch) bool {
+	covers := func(text string) bool { return position.Read(text).Covers(position.Required(s.Position.GTIDPos)) }
+	return !covers(d.Presence.Agent(s.ToAddress).Applied) && slices.ContainsFunc(d.survey.recorded(s), func(address string) bool {
+		return address != s.ToAddress && covers(d.Presence.Agent(address).Received)
+	})
 }
 
 // primaryHasAll reports whether the fenced primary has everything that its replicas ever received. A crash may cut off its log; a
@@ -85,38 +98,32 @@ func incarnationOf(s *fsm.Switch, address string) string {
 	return ""
 }
 
-// gatherReceived catches up without the old primary's position.
+// gatherReceived catches up without the old primary's help.
 //
 // R19: every recorded replica may have acknowledged a write, and permanently stops receiving before positions are
 // compared. The new primary must apply everything that any of them received. A lossless failover fails if a replica does
-// not answer.
-func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
+// not answer. before is why the candidate did not reach the fenced primary's position, if it tried.
+func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before string) outcome {
 	policy := cmp.Or(s.Policy, fsm.PolicyLossless) // a planned switch has none
+	if before != "" {
+		policy = fsm.PolicyLossless // the old primary runs, so a rollback loses nothing
+	}
 	rows, list := d.stopReceiving(ctx, s, policy, time.Duration(s.Settings.BinlogWait))
 	marks := d.everReceived(s, list)
+	g := &gathering{policy: policy, rows: rows, list: list, marks: marks, tried: map[pair]bool{}, story: before}
 	back := func(err error) outcome {
 		out := undo(fsm.StateRollingBack, err)
 		if abort := d.aborted(); abort != nil {
 			out = undo(fsm.StateRollingBack, abort)
 		}
-		out.Replicas, out.Received = rows, replicas.Storable(d.Env, marks...)
+		out.Replicas, out.Checks, out.Received = rows, g.checks, replicas.Storable(d.Env, marks...)
 		return out
 	}
-	found, err := choose(list, marks, policy)
+	found, drained, err := d.settleOnPrimary(ctx, s, g)
 	if err != nil {
 		return back(err)
 	}
-	chosen := list[slices.IndexFunc(list, func(c contender) bool { return c.address == found.address })]
-	if text := d.Replicas.StrangerRisk(s.Group, chosen.received); text != "" { // R28
-		if policy != fsm.PolicyAvailable {
-			return back(api.Errorf(api.MayLoseWrites, "an acknowledged write might be missing: %s; %s", text, strangerRemedy))
-		}
-		found.lost = sentences(found.lost, text)
-	}
-	drained, err := d.applyRelayLog(ctx, s, chosen, marks)
-	if err != nil {
-		return back(err)
-	}
+	chosen := list[indexOf(list, found.address)]
 	if d.aborted() != nil {
 		return back(d.aborted())
 	}
@@ -137,9 +144,9 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch) outcome {
 		d.Env.Log.Warn("a failover passes over a server that has more", "switch", s.ID, "what", what)
 	}
 	found.why = strings.Join(append([]string{found.why}, passed...), "; ")
-	out := next(fsm.StatePromoting, note)
+	out := next(fsm.StatePromoting, sentences(g.story, note))
 	out.Chosen, out.Replicas, out.MayBeLost, out.Incarnation = found.address, rows, found.lost, drained.Incarnation
-	out.Checks = []fsm.Check{choiceCheck(list, found)}
+	out.Checks = append(g.checks, choiceCheck(list, found))
 	out.Received = replicas.Storable(d.Env, fsm.Received{Address: found.address, Position: chosen.received})
 	out.Joining = d.survey.membership(s.Group, found.address) == fsm.ReplicaJoining
 	return out
@@ -207,9 +214,9 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	case !d.survey.promotable(s, address):
 		c.excluded = replicas.NotMember(d.survey.membership(s.Group, address))
 	case !slices.Contains(d.candidates(s), address):
-		c.excluded = "another was asked for"
+		c.excluded = anotherAsked
 		if s.Any {
-			c.excluded = "it is in never"
+			c.excluded = inNever
 		}
 	case prepared == "":
 		c.excluded = "it was not prepared"
@@ -220,7 +227,13 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	case state.Unfit != "":
 		c.excluded = state.Unfit
 	}
-	row.Note = c.excluded
+	if state.Dead {
+		c.noSource = "its server is dead"
+	}
+	row.Note, c.noSource = c.excluded, cmp.Or(state.Unfit, c.noSource)
+	if state.Source != s.FromAddress && slices.Contains(s.Members, state.Source) { // as an earlier leader's catch-up leaves it
+		row.Note = sentences(row.Note, "it last received from "+state.Source)
+	}
 	return row, c
 }
 

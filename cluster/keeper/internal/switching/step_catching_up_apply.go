@@ -12,46 +12,54 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// applyRelayLog makes the chosen replica apply everything it received. A working applier has no time limit, because only the old
-// primary may have another copy of those acknowledged writes. If the old primary returns first with all of them, the
-// failover rolls back.
+// applyRelayLog makes the chosen replica apply everything it received.
 func (d *driver) applyRelayLog(ctx context.Context, s *fsm.Switch, chosen contender, marks []fsm.Received) (api.AgentState, error) {
 	limit := time.Duration(s.Settings.BinlogWait)
 	body := api.DrainDatasourceRequest{HostGroup: s.Group, Candidate: d.member(s, chosen.address), TimeoutMS: limit.Milliseconds()}
+	state, err := d.whileApplying(ctx, s, chosen.address, marks, func() (api.AgentState, error) {
+		return d.orderWithin(ctx, chosen.address, api.DrainDatasource, body, limit, fleet.Refused)
+	})
+	switch code, _ := api.CodeOf(err); {
+	case code == api.PrimaryAlive:
+		return state, err
+	case err != nil:
+		return state, api.Errorf(code, "%s did not apply what it has received: %v", chosen.address, err)
+	case state.Incarnation != incarnationOf(s, chosen.address): // R13
+		return state, api.Errorf(api.NotPrepared, "the agent of %s was restarted since it was prepared", chosen.address)
+	case !position.Required(appliedOf(state)).Covers(position.Required(chosen.received)):
+		return state, api.Errorf(api.NotDrained, "%s had received %s, and has only %q: its relay log was deleted, as a restart of replication does",
+			chosen.address, chosen.received, appliedOf(state))
+	}
+	return state, nil
+}
+
+// whileApplying repeats an order while the replica's applier works. A working applier has no time limit, because only
+// the old primary may have another copy of those acknowledged writes. If the old primary returns first with all of
+// them, the error is PrimaryAlive and the failover rolls back.
+func (d *driver) whileApplying(ctx context.Context, s *fsm.Switch, address string, marks []fsm.Received, order func() (api.AgentState, error)) (api.AgentState, error) {
 	defer d.memory.applying.Delete(s.ID)
-	for began := time.Now(); ; {
-		state, err := d.applyOnce(ctx, s, chosen.address, body, limit)
-		if code, msg := api.CodeOf(err); code == api.StillApplying && ctx.Err() == nil {
-			if d.primaryReturned(s, marks, began) {
-				return state, api.Errorf(api.PrimaryAlive, "%s is back with all that was acknowledged, and %s is still applying", s.FromAddress, chosen.address)
-			}
-			if _, told := d.memory.applying.Swap(s.ID, msg); !told {
-				d.Env.Log.Warn("a failover waits: its new primary applies what it has received. Do not restart its replication",
-					"switch", s.ID, "datasource", chosen.address, "after", time.Since(began).Round(time.Second), "state", msg)
-			}
-			wait.Sleep(ctx, orderPauseMax)
-			continue
+	for began := time.Now(); ; wait.Sleep(ctx, orderPauseMax) {
+		state, err := order()
+		code, msg := api.CodeOf(err)
+		if code != api.StillApplying || ctx.Err() != nil {
+			return state, err
 		}
-		if err != nil {
-			code, _ := api.CodeOf(err)
-			return state, api.Errorf(code, "%s did not apply what it has received: %v", chosen.address, err)
+		if d.primaryReturned(s, marks, began) {
+			return state, api.Errorf(api.PrimaryAlive, "%s is back with all that was acknowledged, and %s is still applying", s.FromAddress, address)
 		}
-		if state.Incarnation != incarnationOf(s, chosen.address) { // R13
-			return state, api.Errorf(api.NotPrepared, "the agent of %s was restarted since it was prepared", chosen.address)
+		if _, told := d.memory.applying.Swap(s.ID, msg); !told {
+			d.Env.Log.Warn("a failover waits: a replica applies what it has received. Do not restart its replication",
+				"switch", s.ID, "datasource", address, "after", time.Since(began).Round(time.Second), "state", msg)
 		}
-		if !position.Required(appliedOf(state)).Covers(position.Required(chosen.received)) {
-			return state, api.Errorf(api.NotDrained, "%s had received %s, and has only %q: its relay log was deleted, as a restart of replication does",
-				chosen.address, chosen.received, appliedOf(state))
-		}
-		return state, nil
 	}
 }
 
-func (d *driver) applyOnce(ctx context.Context, s *fsm.Switch, address string, body api.DrainDatasourceRequest, wait time.Duration) (state api.AgentState, err error) {
+// orderWithin gives an order that itself waits up to wait, and retries within that time.
+func (d *driver) orderWithin(ctx context.Context, address, name string, body any, wait time.Duration, final func(error) bool) (state api.AgentState, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait+d.Waits.Grace)
 	defer cancel()
-	err = d.retry(ctx, wait, fleet.Refused, func(ctx context.Context) (err error) {
-		state, err = d.orderAgent(ctx, address, api.DrainDatasource, d.meta(), body)
+	err = d.retry(ctx, wait, final, func(ctx context.Context) (err error) {
+		state, err = d.orderAgent(ctx, address, name, d.meta(), body)
 		return err
 	})
 	return state, err
