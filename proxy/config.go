@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -32,8 +33,9 @@ type Config struct {
 	ReadSecretFile func(path string) ([]byte, error)
 	Getenv         func(name string) (string, bool)
 
-	CallTimeout  time.Duration // of one request to the keepers; 3 s
-	RetryRefused time.Duration // before a refused configuration is tried again; 1 min
+	CallTimeout   time.Duration // of one request to the keepers; 3 s
+	RetryRefused  time.Duration // before a refused configuration is tried again; 1 min
+	RehearseEvery time.Duration // between two attempts at what only a failover needs; 5 s
 }
 
 // validID also ensures that a name is safe as a file name.
@@ -53,6 +55,9 @@ func (c Config) Validate() error {
 	case c.CallTimeout < 0 || c.RetryRefused < 0:
 		return fmt.Errorf("proxy config: the call timeout %s or the retry of a refused configuration %s is negative", c.CallTimeout, c.RetryRefused)
 	}
+	if err := drill.ValidateEvery(c.RehearseEvery); err != nil {
+		return fmt.Errorf("proxy config: %w", err)
+	}
 	return nil
 }
 
@@ -71,6 +76,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.RetryRefused == 0 {
 		c.RetryRefused = time.Minute
+	}
+	if c.RehearseEvery == 0 {
+		c.RehearseEvery = drill.DefaultEvery
 	}
 	return c
 }

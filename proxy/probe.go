@@ -225,7 +225,7 @@ func (p *Proxy) newProber(name string, g *group) *prober {
 	go pr.run(ctx)
 	pr.around.Go(func() { pr.lookAround(ctx) })
 	pr.around.Go(func() {
-		pr.tryUsers(ctx, func() []mysql.User { return p.usersOf(name) }, func() *tls.Config { return p.live.Load().accounts[name].tls })
+		pr.tryUsers(ctx, p.cfg.RehearseEvery, func() []mysql.User { return p.usersOf(name) }, func() *tls.Config { return p.live.Load().accounts[name].tls })
 	})
 	return pr
 }

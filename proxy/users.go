@@ -1,25 +1,30 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Pace of the test logins. Each login closes cleanly, so that no server counts it towards
 // max_connect_errors.
 const (
-	usersEvery = time.Minute           // after a success
-	usersAgain = 10 * time.Second      // after a failure
+	usersEvery = time.Minute           // after a success, unless rehearsals are more frequent than by default
 	usersLook  = 2 * time.Second       // between checks for due logins
 	usersGap   = 50 * time.Millisecond // between two logins
 )
+
+// maxLacks is how many missing privileges of one account a heartbeat names.
+const maxLacks = 3
 
 // userLogin is a login that clients of the host group need.
 type userLogin struct{ address, name, user, password string }
@@ -29,18 +34,23 @@ type attempt struct {
 	at      time.Time
 	refused string // why the server refused it
 	known   bool   // the server answered this or an earlier attempt
+
+	grants  mysql.Grants // nil: unknown
+	short   time.Time    // since when the account seems to lack a privilege that it has on the primary; zero: it does not
+	recheck bool         // the account's privileges differ between the servers
 }
 
-func (t attempt) due() bool {
-	if t.known && t.refused == "" {
-		return time.Since(t.at) >= usersEvery
+// due reports whether to try again. every is the pause between two rehearsals.
+func (t attempt) due(every time.Duration) bool {
+	if t.known && t.refused == "" && !t.recheck && every >= drill.DefaultEvery {
+		every = max(every, usersEvery)
 	}
-	return t.at.IsZero() || time.Since(t.at) >= usersAgain
+	return t.at.IsZero() || time.Since(t.at) >= every
 }
 
 // tryUsers logs in to every datasource as each of the group's users, one at a time, until ctx ends.
 // No other check covers these accounts, because only proxies have the passwords.
-func (pr *prober) tryUsers(ctx context.Context, users func() []mysql.User, encryption func() *tls.Config) {
+func (pr *prober) tryUsers(ctx context.Context, every time.Duration, users func() []mysql.User, encryption func() *tls.Config) {
 	attempts := map[userLogin]attempt{}
 	for {
 		needed := loginsOf(pr.group.addresses(), users())
@@ -52,16 +62,17 @@ func (pr *prober) tryUsers(ctx context.Context, users func() []mysql.User, encry
 		silent := map[string]bool{}
 		for _, l := range needed {
 			before := attempts[l]
-			if !before.due() || silent[l.address] {
+			if !before.due(every) || silent[l.address] {
 				continue
 			}
 			limited, cancel := context.WithTimeout(ctx, probeFloor)
-			err := mysql.Dialer{TLS: encryption()}.Probe(limited, l.address, l.user, l.password)
+			now := attempt{known: true, short: before.short}
+			err := mysql.Dialer{TLS: encryption(), Granted: func(g mysql.Grants) { now.grants = g }}.Probe(limited, l.address, l.user, l.password)
 			cancel()
 			if ctx.Err() != nil {
 				return
 			}
-			now := attempt{at: time.Now(), known: true}
+			now.at = time.Now()
 			switch {
 			case mysql.Refused(err):
 				now.refused = because(err)
@@ -70,15 +81,16 @@ func (pr *prober) tryUsers(ctx context.Context, users func() []mysql.User, encry
 				}
 			case err != nil: // inconclusive; skip this server for the other users
 				silent[l.address] = true
-				now.refused, now.known = before.refused, before.known
+				now.refused, now.known, now.grants = before.refused, before.known, before.grants
 			}
 			attempts[l] = now
 			if !wait.Sleep(ctx, usersGap) {
 				return
 			}
 		}
-		pr.noteUsers(summary(needed, attempts))
-		if !wait.Sleep(ctx, usersLook) {
+		primary, _, _ := pr.group.gate.Current()
+		pr.noteUsers(summary(needed, attempts, shortfalls(attempts, primary.Address)))
+		if !wait.Sleep(ctx, min(every, usersLook)) {
 			return
 		}
 	}
@@ -99,12 +111,37 @@ func loginsOf(addresses []string, users []mysql.User) []userLogin {
 	return list
 }
 
+// shortfalls says which accounts lack privileges that they have on the primary. A GRANT may fall between two logins, so a
+// difference counts only when new logins to both servers have shown it again. shortfalls marks those attempts.
+func shortfalls(attempts map[userLogin]attempt, primary string) map[userLogin]string {
+	found, differ := map[userLogin]string{}, map[string]bool{}
+	for l, t := range attempts {
+		there := attempts[userLogin{primary, l.name, l.user, l.password}]
+		lacks := t.grants.Lack(there.grants)
+		switch {
+		case len(lacks) == 0:
+			t.short = time.Time{}
+		case t.short.IsZero():
+			t.short = time.Now()
+		case t.at.After(t.short) && there.at.After(t.short):
+			found[l] = "without " + strings.Join(lacks[:min(len(lacks), maxLacks)], ", ")
+		}
+		attempts[l], differ[l.name] = t, differ[l.name] || len(lacks) > 0
+	}
+	for l, t := range attempts {
+		t.recheck = differ[l.name]
+		attempts[l] = t
+	}
+	return found
+}
+
 // summary reports the attempts for a heartbeat. It returns nil until a server has answered.
-func summary(needed []userLogin, attempts map[userLogin]attempt) *api.UserLogins {
+func summary(needed []userLogin, attempts map[userLogin]attempt, short map[userLogin]string) *api.UserLogins {
 	found := &api.UserLogins{Refused: map[string]map[string]string{}}
 	users, refused := map[string]bool{}, 0
 	for _, l := range needed {
 		t := attempts[l]
+		t.refused = cmp.Or(t.refused, short[l])
 		if t.known {
 			users[l.name] = true
 		}

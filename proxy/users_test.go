@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/drill"
 )
 
 // accounts lets these log in to a server of package mysql.
@@ -53,15 +54,37 @@ func TestUserIsDue(t *testing.T) {
 		due     bool
 	}{
 		{attempt{}, true},
-		{attempt{at: time.Now().Add(-usersAgain), known: true}, false},
+		{attempt{at: time.Now().Add(-drill.DefaultEvery), known: true}, false},
 		{attempt{at: time.Now().Add(-usersEvery), known: true}, true},
 		{attempt{at: time.Now(), known: true, refused: "1045"}, false},
-		{attempt{at: time.Now().Add(-usersAgain), known: true, refused: "1045"}, true},
-		{attempt{at: time.Now().Add(-usersAgain)}, true}, // the server did not answer
+		{attempt{at: time.Now().Add(-drill.DefaultEvery), known: true, refused: "1045"}, true},
+		{attempt{at: time.Now().Add(-drill.DefaultEvery)}, true}, // the server did not answer
 	} {
-		if got := test.attempt.due(); got != test.due {
+		if got := test.attempt.due(drill.DefaultEvery); got != test.due {
 			t.Errorf("%+v is due: %v", test.attempt, got)
 		}
+	}
+}
+
+// TestShortfalls: a missing privilege counts when both servers have been asked again.
+func TestShortfalls(t *testing.T) {
+	primary, replica := userLogin{address: "a:1", name: "app"}, userLogin{address: "b:1", name: "app"}
+	attempts := map[userLogin]attempt{
+		primary: {grants: mysql.Grants{{Privilege: "INSERT", On: "`shop`.*"}: true}}, replica: {grants: mysql.Grants{}},
+	}
+	for _, again := range []userLogin{replica, primary} {
+		if found := shortfalls(attempts, primary.address); len(found) > 0 || !attempts[again].recheck {
+			t.Errorf("before the second login to %s: %v, %+v", again.address, found, attempts)
+		}
+		next := attempts[again]
+		next.at = time.Now().Add(time.Second)
+		attempts[again] = next
+	}
+	if found := shortfalls(attempts, primary.address); len(found) != 1 || found[replica] != "without INSERT ON `shop`.*" {
+		t.Errorf("after it: %v", found)
+	}
+	if found := shortfalls(attempts, replica.address); len(found) > 0 || attempts[primary].recheck {
+		t.Errorf("a replica with more privileges: %v", found)
 	}
 }
 

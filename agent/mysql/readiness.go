@@ -15,6 +15,7 @@ type Readiness struct {
 	Variables   map[string]string // those that were asked for, if the server has them
 	Domain      uint32            // of the server's own writes
 	Connections uint64            // open now
+	Skipped     uint64            // errors that replication has ignored since the start
 	Directories []string          // that the server writes to: data, binary log, relay log, redo log and temporary files
 }
 
@@ -31,9 +32,9 @@ func (s *Server) Readiness(ctx context.Context, variables []string) (Readiness, 
 		if r.Version, err = ParseVersion(v["version"]); err != nil {
 			return r, err
 		}
-		status, err := c.settings(ctx, "read status", "SHOW GLOBAL STATUS LIKE 'Threads_connected'")
+		status, err := c.settings(ctx, "read status", "SHOW GLOBAL STATUS WHERE Variable_name IN ('Threads_connected','Slave_skipped_errors')")
 		r.Variables, r.Domain, r.Directories = v, uint32(v.uint("gtid_domain_id")), directoriesOf(v)
-		r.Connections = status.uint("Threads_connected")
+		r.Connections, r.Skipped = status.uint("Threads_connected"), status.uint("Slave_skipped_errors")
 		return r, err
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/transport/drill"
 )
 
 const defaultMySQL = "127.0.0.1:3306"
@@ -33,11 +34,13 @@ type options struct {
 	tlsKey    string
 	tlsLeast  string
 	dev       bool
+	rehearse  time.Duration
 	frames    frameOptions
 	zabbix    zabbixOptions
 }
 
 func (o *options) app() daemon.App {
+	o.rehearse = drill.DefaultEvery
 	o.mysql, o.drain = defaultMySQL, 20*time.Second
 	o.tls, o.tlsLeast = true, "1.0"
 	return daemon.App{
@@ -64,6 +67,7 @@ func (o *options) app() daemon.App {
 			{Name: "tls-min-version", Value: &o.tlsLeast, Arg: "version", Usage: "minimum TLS version for MySQL clients: 1.0, 1.1, 1.2 or 1.3"},
 			{Name: "drain-timeout", Value: &o.drain, Arg: "duration", Usage: "how long running transactions and relays may continue at shutdown; keep it a few seconds below --shutdown-timeout"},
 			{Name: "lend-token-ref", Value: &o.lendToken, Arg: "reference", Usage: "token with which this proxy borrows leases from agents while no keeper is reachable (failsafe): ${file:/path} or ${env:NAME}"},
+			{Name: "rehearse-every", Value: &o.rehearse, Usage: "pause between two harmless attempts at what only a failover needs"},
 			{Name: "dev", Value: &o.dev, Usage: "accept literal passwords in configurations"},
 		}, o.frames.flags(), o.zabbix.flags()),
 		Validate: o.validate,
@@ -72,6 +76,9 @@ func (o *options) app() daemon.App {
 }
 
 func (o *options) validate() (err error) {
+	if err := drill.ValidateEvery(o.rehearse); err != nil {
+		return fmt.Errorf("--rehearse-every: %w", err)
+	}
 	if o.name, err = link.Name(o.name); err != nil {
 		return err
 	}

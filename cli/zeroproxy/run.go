@@ -19,7 +19,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	}
 	p, err := proxy.Open(proxy.Config{
 		ID: o.name, Cluster: o.cluster, Address: o.advertise, DataDir: o.data, Version: daemon.Version, Dev: o.dev, Logger: env.Log.Named("proxy"),
-		ReadSecretFile: daemon.ReadSecretFile,
+		ReadSecretFile: daemon.ReadSecretFile, RehearseEvery: o.rehearse,
 	})
 	if err != nil {
 		return final(err)

@@ -47,10 +47,13 @@ func (p *plan) set(ctx context.Context, f *fleet.Fleet) (*scene, error) {
 	args := []string{"--pprof", "--tls-cert", cert}
 	st, err := stage.Set(ctx, f, stage.Config{
 		Proxies: 1, Servers: 1, ProxyArgs: args, AppConnections: max(p.idle, 1000),
-		// Keep the disk out of the measurement.
-		ServerArgs: []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + cert, "--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2"},
+		ServerArgs: []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + cert},
 	})
 	if err != nil {
+		return nil, err
+	}
+	// Keep the disk out of the measurement. A fleet with these settings is not healthy, so they come after its start.
+	if err := st.Servers[0].Exec(ctx, "SET GLOBAL sync_binlog=0, GLOBAL innodb_flush_log_at_trx_commit=2"); err != nil {
 		return nil, err
 	}
 	s := &scene{Stage: st}

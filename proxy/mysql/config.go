@@ -60,6 +60,8 @@ type Dialer struct {
 	Greeted func(ServerGreeting)
 	// Identified, if set, makes a probe ask for the server's identity, and receives the answer.
 	Identified func(Identity)
+	// Granted, if set, makes a probe ask for the account's privileges. It receives them unless the server does not say.
+	Granted func(Grants)
 }
 
 // DefaultMaxConnections is the default of Config.MaxConnections.

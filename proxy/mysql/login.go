@@ -193,6 +193,11 @@ func (d Dialer) Probe(ctx context.Context, address, user, password string) error
 		}
 		d.Identified(who)
 	}
+	if d.Granted != nil {
+		if err := l.askGrants(d.Granted); err != nil {
+			return fmt.Errorf("probe %s: ask for the account's privileges: %w", address, err)
+		}
+	}
 	_ = l.write([]byte{1, 0, 0, 0, packet.ComQuit}) // a courtesy: the server logs no aborted connection
 	return nil
 }

@@ -15,6 +15,7 @@ var (
 	ServerDisk           = critical("server-disk", "Free space, or make the directory writable for the server. Remove binary logs only with PURGE BINARY LOGS.")
 	SettingUnsafe        = critical("setting-unsafe", "Restore the settings of `zeroagent init --print-settings`.")
 	SettingRisky         = warning("setting-risky", "Restore the settings of `zeroagent init --print-settings`.")
+	ErrorsSkipped        = critical("errors-skipped", "Rebuild the server as a replica. If you have compared its tables and they are equal, restart it instead.")
 	SecondSource         = critical("second-source", "Find the name with SHOW ALL SLAVES STATUS. Run STOP SLAVE 'name' and RESET SLAVE 'name' ALL.")
 	ConnectionsFull      = critical("connections-full", "Close idle connections, or raise max_connections in my.cnf and with SET GLOBAL.")
 	ServerIDTwice        = critical("server-id-twice", "Give each server a server_id of its own, in my.cnf and with SET GLOBAL.")

@@ -32,6 +32,7 @@ type rule struct {
 	kind kind
 	// unlimited: 0 is no limit.
 	unlimited bool
+	only      string // the one value of a setting of the kind fixed
 	refuses   bool
 	effect    string
 }
@@ -43,6 +44,7 @@ const (
 	less                // only a smaller number counts
 	lacks               // counts if the primary has ON, or Loaded, and the candidate has not
 	adds                // counts if the candidate has ON and the primary has not
+	fixed               // any value but one counts, whatever the primary has
 )
 
 // rules lists the compared settings in output order.
@@ -61,6 +63,9 @@ var rules = []rule{
 	{name: "group_concat_max_len", kind: less, refuses: true, effect: "GROUP_CONCAT cuts its result short"},
 	{name: "local_infile", kind: lacks, refuses: true, effect: "LOAD DATA LOCAL fails"},
 	{name: "require_secure_transport", kind: adds, refuses: true, effect: "logins without TLS fail"},
+	{name: "tx_read_only", kind: adds, refuses: true, effect: "new sessions cannot write"},
+	{name: "slave_skip_errors", kind: fixed, only: "OFF", refuses: true, effect: "what its replication skipped is missing on this server"},
+	{name: "slave_exec_mode", kind: fixed, only: "STRICT", refuses: true, effect: "what its replication skipped is missing on this server"},
 	{name: "init_connect", effect: "sessions begin otherwise"},
 	{name: "innodb_strict_mode", effect: "CREATE TABLE accepts other options"},
 	{name: "max_connections", kind: less, effect: "fewer clients are let in"},
@@ -124,6 +129,8 @@ func (r rule) counts(primary, candidate string) bool {
 		return is < was || r.unlimited && was == 0
 	case lacks:
 		return on(primary) && !on(candidate)
+	case fixed:
+		return cmp.Or(candidate, r.only) != r.only
 	case adds:
 		return !on(primary) && on(candidate)
 	}
@@ -137,7 +144,7 @@ func on(value string) bool { return value == "ON" || value == "1" || value == Lo
 func compareLogins(primary, candidate map[string]string) []api.Difference {
 	var list []api.Difference
 	for _, user := range slices.Sorted(maps.Keys(candidate)) {
-		d := api.Difference{Name: "login of " + user, Primary: "works", Candidate: candidate[user], Effect: "clients of this user are refused", Refuses: true}
+		d := api.Difference{Name: "login of " + user, Primary: "works", Candidate: candidate[user], Effect: "clients of this user are refused, or their statements", Refuses: true}
 		if why := primary[user]; why != "" {
 			d.Primary, d.Refuses, d.Effect = why, false, "clients of this user are refused as they are now"
 		}
@@ -154,6 +161,9 @@ func compareFilters(primary, candidate map[string]string) []api.Difference {
 		effect := "what it leaves out is missing on this server: clone it without the filter"
 		if strings.HasPrefix(name, "binlog_") {
 			effect = "what it leaves out would not reach the replicas of this server"
+		}
+		if primary[name] == candidate[name] {
+			effect = "a filter counts although the primary has it too: " + effect
 		}
 		list = append(list, api.Difference{Name: name, Primary: cmp.Or(primary[name], "none"), Candidate: candidate[name], Effect: effect, Refuses: true})
 	}

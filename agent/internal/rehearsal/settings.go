@@ -51,6 +51,9 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	}
 	findings := slices.Concat(
 		wrongSettings(finding.SettingUnsafe, ready), wrongSettings(finding.SettingRisky, ready), fewConnections(ready, len(now.Grant.Members)))
+	if ready.Skipped > 0 {
+		findings = append(findings, finding.ErrorsSkipped.New("its replication has skipped errors, so its tables may differ from the other servers'"))
+	}
 	if now.State.NamedConnections > 0 {
 		findings = append(findings, finding.SecondSource.New("it has a named replication connection, so its agent can neither promote it nor repoint it"))
 	}

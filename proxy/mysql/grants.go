@@ -1,0 +1,91 @@
+package mysql
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+)
+
+// Grant is one privilege on one object, both as SHOW GRANTS writes them.
+type Grant struct{ Privilege, On string }
+
+// Grants are an account's privileges, with those of its default role. nil means unknown.
+type Grants map[Grant]bool
+
+const (
+	maxGrantLines = 10_000
+	maxGrantLine  = 1 << 20 // bytes
+
+	codePasswordExpired = 1820 // ER_MUST_CHANGE_PASSWORD
+)
+
+var (
+	// grantLine ends before the account and its password's hash.
+	grantLine = regexp.MustCompile("^GRANT ((?:[A-Z_, ]|\\(.*?\\))+?) ON ((?:[A-Z ]+ )?(?:\\*|" + quotedName + ")\\.(?:\\*|" + quotedName + ")) TO ")
+	privilege = regexp.MustCompile(`[A-Z][A-Z_ ]*(?:\(.*?\))?`)
+	// onDatabase finds the database of a table or routine.
+	onDatabase = regexp.MustCompile(quotedName)
+)
+
+const quotedName = "(?:`(?:[^`]|``)*`|\"(?:[^\"]|\"\")*\")"
+
+// askGrants runs SHOW GRANTS. Only an expired password is an error, because such an account logs in and may run nothing.
+func (l *link) askGrants(granted func(Grants)) error {
+	if err := l.write(packet.AppendQuery(nil, 0, "SHOW GRANTS")); err != nil {
+		return err
+	}
+	grants := Grants{}
+	for i := range maxGrantLines { // the number of columns, the column and the end of the columns come before the rows
+		payload, _, err := l.readPayload(maxGrantLine)
+		switch {
+		case err != nil:
+			return err
+		case len(payload) == 0:
+			return fmt.Errorf("%w: an empty packet in the answer to a query", packet.ErrMalformed)
+		case payload[0] == packet.HeadERR:
+			if e, err := packet.ParseERR(payload); err == nil && e.Code == codePasswordExpired {
+				return e
+			}
+			return nil
+		case i == 0 && payload[0] != 1: // no answer of one column
+			return nil
+		case i < 3:
+		case payload[0] == packet.HeadEOF:
+			granted(grants)
+			return nil
+		default:
+			for _, line := range packet.SplitRow(payload) {
+				grants.add(string(line))
+			}
+		}
+	}
+	return nil
+}
+
+func (g Grants) add(line string) {
+	if m := grantLine.FindStringSubmatch(line); m != nil && m[1] != "USAGE" {
+		for _, p := range privilege.FindAllString(m[1], -1) {
+			g[Grant{strings.ReplaceAll(p, `"`, "`"), strings.ReplaceAll(m[2], `"`, "`")}] = true // ANSI_QUOTES changes only the spelling
+		}
+	}
+}
+
+// Lack lists, sorted, what other has and g has not. A privilege on a wider object counts. Nothing is lacking if g is unknown.
+func (g Grants) Lack(other Grants) (lacks []string) {
+	if g == nil {
+		return nil
+	}
+	for want := range other {
+		whole, _, _ := strings.Cut(want.Privilege, " (") // without its columns
+		if !slices.ContainsFunc([]string{want.On, onDatabase.FindString(want.On) + ".*", "*.*"}, func(on string) bool {
+			return g[Grant{want.Privilege, on}] || g[Grant{whole, on}] || g[Grant{"ALL PRIVILEGES", on}]
+		}) {
+			lacks = append(lacks, fmt.Sprintf("%s ON %.200s", whole, want.On))
+		}
+	}
+	slices.Sort(lacks)
+	return lacks
+}
