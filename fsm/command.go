@@ -72,6 +72,8 @@ const (
 	typeStartMonitorTask    Type = 163
 	typeClaimMonitorTasks   Type = 164
 	typeExpireMonitor       Type = 165
+
+	typeRecordNotices Type = 170
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -117,7 +119,7 @@ func init() {
 		(*StartMonitorTask)(nil), (*ClaimMonitorTasks)(nil), (*ExpireMonitor)(nil),
 	)
 	enter(8, (*MarkStranger)(nil), (*SetShortfall)(nil))
-	enter(9, (*SetHandsOff)(nil), (*RelaxZones)(nil))
+	enter(9, (*SetHandsOff)(nil), (*RelaxZones)(nil), (*RecordNotices)(nil))
 }
 
 // enter puts commands of one level into the table.

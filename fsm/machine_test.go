@@ -86,6 +86,7 @@ var chapters = []struct {
 	{"testdata/level7.golden", monitoring},
 	{"testdata/level8.golden", strangersAndShortfalls},
 	{"testdata/level9.golden", replicasApart},
+	{"testdata/level9-notices.golden", notices},
 }
 
 // story is a run through every command.

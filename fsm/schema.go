@@ -27,7 +27,8 @@ const (
 	tableTunnelIDs = "tunnelids"
 	tableTransfers = "transfers"
 
-	tableTasks = "tasks"
+	tableTasks   = "tasks"
+	tableNotices = "notices"
 
 	tableMonitorProxies = "monitor proxies"
 	tableMonitorHosts   = "monitor hosts"
@@ -79,6 +80,7 @@ var tables = []table{
 	{23, tableMonitorTasks, func() any { return new(MonitorTask) }, func(r any) []byte { return r.(*MonitorTask).key() }},
 	{24, tableRegistrations, func() any { return new(Registration) }, func(r any) []byte { return r.(*Registration).key() }},
 	{25, tableDiscoveries, func() any { return new(Discovery) }, func(r any) []byte { return r.(*Discovery).key() }},
+	{26, tableNotices, func() any { return new(Notice) }, func(r any) []byte { return r.(*Notice).Key.bytes() }},
 }
 
 // Names of the secondary indexes.

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // Default and maximum timeout of a hook.
@@ -53,6 +55,13 @@ const (
 // Switch is the subject of the events of a whole switch.
 const Switch = "switch"
 
+// The events of findings, and their subject.
+const (
+	Finding        = "finding"
+	FindingRaised  = "finding/raised"
+	FindingCleared = "finding/cleared"
+)
+
 var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
 // Validate refuses a hook that cannot work. steps are the names of a switch's
@@ -73,9 +82,13 @@ func (s Spec) Validate(steps []string) error {
 		return fmt.Errorf("hook %s: veto needs the event %s/%s: nothing else can be refused", s.Name, Switch, Before)
 	}
 	for _, event := range s.On {
+		if event == FindingRaised || event == FindingCleared {
+			continue
+		}
 		subject, phase, _ := strings.Cut(event, "/")
 		if phase != Before && phase != After && phase != Failure || subject != Switch && !slices.Contains(steps, subject) {
-			return fmt.Errorf("hook %s: no event %q: want %s or one of the steps %s, then /%s, /%s or /%s", s.Name, event, Switch, strings.Join(steps, " "), Before, After, Failure)
+			return fmt.Errorf("hook %s: no event %q: want %s or one of the steps %s, then /%s, /%s or /%s; or %s or %s",
+				s.Name, event, Switch, strings.Join(steps, " "), Before, After, Failure, FindingRaised, FindingCleared)
 		}
 	}
 	if s.URL != "" {
@@ -111,6 +124,9 @@ type Event struct {
 	Error       string    `json:"error,omitempty"`
 	Time        time.Time `json:"time"` // of the event, as the leader stamped it
 	Keeper      string    `json:"keeper"`
+
+	// Finding is set only in the events of findings, which have no switch.
+	Finding *api.Finding `json:"finding,omitempty"`
 }
 
 // Run runs the hook once, until its timeout or the end of ctx. note is the hook's output. Errors wrap ErrFailed.
@@ -131,12 +147,16 @@ func (s Spec) Run(ctx context.Context, e Event) (note string, err error) {
 // environment returns a program's whole environment.
 func (e Event) environment() []string {
 	list := []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
-	for _, v := range [][2]string{
+	vars := [][2]string{
 		{"HOOK", e.Hook}, {"EVENT", e.Event}, {"ID", e.ID}, {"SWITCH", e.Switch}, {"GENERATION", fmt.Sprint(e.Generation)}, {"STEP", e.Step},
 		{"GROUP", e.Group}, {"CLUSTER", e.Cluster}, {"KIND", e.Kind}, {"FROM", e.From}, {"TO", e.To},
 		{"FROM_INDEX", fmt.Sprint(e.FromIndex)}, {"TO_INDEX", fmt.Sprint(e.ToIndex)}, {"REASON", e.Reason}, {"REQUESTED_BY", e.RequestedBy},
 		{"ERROR", e.Error}, {"TIME", e.Time.UTC().Format(time.RFC3339Nano)}, {"KEEPER", e.Keeper},
-	} {
+	}
+	if f := e.Finding; f != nil {
+		vars = append(vars, [][2]string{{"FINDING", f.Kind}, {"SEVERITY", string(f.Severity)}, {"SUBJECT", f.Subject}, {"TEXT", f.Text}, {"REMEDY", f.Remedy}}...)
+	}
+	for _, v := range vars {
 		list = append(list, "ZERO_"+v[0]+"="+strings.ReplaceAll(v[1], "\x00", ""))
 	}
 	return list

@@ -1,0 +1,138 @@
+package hooks
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/hook"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+func TestSightings(t *testing.T) {
+	long := strings.Repeat("x", looksPerSettle+1)
+	gone := strings.Repeat(".", looksPerSettle+1)
+	for looks, want := range map[string]bool{
+		long[1:]: false, long: true, long + gone[1:]: true, long + gone: false, long[1:] + gone + "x": false,
+		strings.Repeat("x..", looksPerSettle+1): true, strings.ReplaceAll(long, "x", "n"): false,
+	} {
+		all := sightings{}
+		for _, look := range looks {
+			f := finding.Brake.About("s", "t")
+			if look == 'n' {
+				f.Severity = api.SeverityNote
+			}
+			all.look(map[bool][]api.Finding{true: {f}}[look != '.'], time.Now())
+		}
+		if got := all.stands(fsm.NoticeKey{Kind: "brake", Subject: "s"}); got != want {
+			t.Errorf("after %s it stands: %t", looks, got)
+		}
+	}
+}
+
+// pager is a webhook's receiver, and the findings that it should learn.
+type pager struct {
+	mu      sync.Mutex
+	current []api.Finding
+	heard   []string
+	refuses string // the events of this subject
+}
+
+func (p *pager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var e hook.Event
+	if err := json.NewDecoder(r.Body).Decode(&e); err != nil || e.Finding.Subject == p.refuses {
+		http.Error(w, "not this one", http.StatusBadRequest)
+		return
+	}
+	p.heard = append(p.heard, e.Hook+" "+e.Event+" "+e.Finding.Subject)
+}
+
+func (p *pager) findings() []api.Finding {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.current
+}
+
+func (p *pager) set(refuses string, subjects ...string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.refuses, p.current = refuses, nil
+	for _, subject := range subjects {
+		p.current = append(p.current, finding.ProxyDown.About(subject, "it is down"))
+	}
+}
+
+// hears waits for exactly these further events, in any order.
+func (p *pager) hears(t *testing.T, want ...string) {
+	t.Helper()
+	testkit.Eventually(t, strings.Join(want, ", "), func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return len(p.heard) >= len(want)
+	})
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if slices.Sort(p.heard); !slices.Equal(p.heard, want) {
+		t.Fatalf("heard %q, want %q", p.heard, want)
+	}
+	p.heard = nil
+}
+
+func TestNotifier(t *testing.T) {
+	t.Parallel()
+	env, store := roomtest.New(t)
+	store.Must(&fsm.RegisterMember{ID: "m1", Name: "k1", Address: "127.0.0.1:7001", FeatureLevel: 9})
+	store.Must(&fsm.RaiseFeatureLevel{Level: 9})
+	p := &pager{}
+	server := httptest.NewServer(p)
+	defer server.Close()
+	specs := []hook.Spec{
+		{Name: "pager", On: []string{hook.FindingRaised, hook.FindingCleared}, URL: server.URL},
+		{Name: "vip", On: []string{"switch/after"}, URL: server.URL},
+	}
+	lead := func(specs []hook.Spec) (n *Notifier, stop func()) {
+		n = NewNotifier(env, specs, 16*time.Millisecond, p.findings)
+		ctx, cancel := context.WithCancel(t.Context())
+		var term sync.WaitGroup
+		term.Go(func() { n.Lead(ctx, roomtest.Term) })
+		t.Cleanup(term.Wait)
+		return n, func() { cancel(); term.Wait() }
+	}
+	stored := func(want int) {
+		t.Helper()
+		testkit.Eventually(t, "the notices are stored", func() bool { return len(store.State().Notices()) == want })
+	}
+
+	p.set("a", "a", "b", "c")
+	n, stop := lead(specs)
+	p.hears(t, "pager finding/raised b", "pager finding/raised c") // a refused event blocks no other
+	testkit.Eventually(t, "the hook is known to fail", func() bool { return strings.Contains(n.Failing()["pager"], "400") })
+	p.set("", "a", "b", "c")
+	p.hears(t, "pager finding/raised a")
+	testkit.Eventually(t, "the hook works again", func() bool { return len(n.Failing()) == 0 })
+	stored(3)
+	stop()
+
+	p.set("", "c", "d") // between two leaders
+	_, stop = lead(specs)
+	p.hears(t, "pager finding/cleared a", "pager finding/cleared b", "pager finding/raised d")
+	stored(2)
+	stop()
+
+	_, stop = lead(specs[1:]) // the hook was taken out
+	stored(0)
+	stop()
+	p.hears(t)
+}
