@@ -38,6 +38,7 @@ type Agent struct {
 	memory  *memory.Store
 
 	alarms    *health.Alarms
+	archive   atomic.Pointer[func() api.Archive] // nil: no backup storage
 	server    *health.Server
 	logins    *health.Logins   // nil: the database tests no logins
 	clients   *clients.Watcher // nil: the database has no client view

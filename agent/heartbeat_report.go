@@ -41,6 +41,9 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	if a.logins != nil {
 		beat.NoFollow = a.logins.Unreached()
 	}
+	if report := a.archive.Load(); report != nil {
+		beat.Archive = (*report)()
+	}
 	if a.clients != nil {
 		beat.Clients = a.clients.View()
 	}

@@ -26,7 +26,7 @@ var (
 
 const maxID = 128
 
-// Config connects Binlogs to its agent. Storage, Logger, Registry, Report, Unfiltered and Guard may be nil.
+// Config connects Binlogs to its agent. Storage, Logger, Registry, Report, Unfiltered, Guard and Gap may be nil.
 type Config struct {
 	Server *mysql.Server
 	// Group names the host group. An error, as during a clone, stops all work.
@@ -41,6 +41,8 @@ type Config struct {
 	Unfiltered func(context.Context) error
 	// Guard wraps the storage that a request names, so that it refuses writes to another cluster's archive.
 	Guard func(store.Store) store.Store
+	// Gap is called when the archive of this server may have got a gap. It must not block.
+	Gap func()
 
 	Storage    store.Store
 	Continuous bool

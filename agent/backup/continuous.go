@@ -35,6 +35,8 @@ type continuous struct {
 	asOf     time.Time // everything committed before this time is archived
 	archived string
 	failure  string
+	cause    string // the last failure that was logged
+	logged   time.Time
 }
 
 func (c *continuous) run(ctx context.Context) {
@@ -52,7 +54,7 @@ func (c *continuous) run(ctx context.Context) {
 	}
 }
 
-// note logs only the start and the end of a failure. A filter lasts, so its refusal is logged after another error too.
+// note logs the start and the end of a failure, and a new cause once a minute. A filter lasts, so its refusal is logged at once.
 func (c *continuous) note(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,7 +65,8 @@ func (c *continuous) note(err error) {
 		c.failure = ""
 		return
 	}
-	if c.failure == "" || errors.Is(err, mysql.ErrFiltered) && c.failure != err.Error() {
+	if c.failure == "" || c.cause != err.Error() && (errors.Is(err, mysql.ErrFiltered) || time.Since(c.logged) >= time.Minute) {
+		c.cause, c.logged = err.Error(), time.Now()
 		c.Logger.Warn("continuous binlog backup failed and will retry", "error", err)
 	}
 	c.failure = err.Error()
@@ -74,6 +77,18 @@ func (c *continuous) status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return Status{Continuous: true, Archived: c.archived, Lag: time.Since(c.asOf), Error: c.failure}
+}
+
+// Archived returns the time before which every transaction of this server is archived, and the last failure.
+// The time is zero without continuous mode. Archived waits for no I/O.
+func (b *Binlogs) Archived() (asOf time.Time, failure string) {
+	c := b.continuous
+	if c == nil {
+		return time.Time{}, ""
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.asOf, c.failure
 }
 
 // round archives everything that is committed at its start.

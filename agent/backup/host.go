@@ -59,4 +59,7 @@ func (h *host) tidy(ctx context.Context, c *chain, f *logFile, limit int) {
 func (h *host) reportGap(why string) {
 	h.Logger.Warn("this server's binlog archive has a gap: run zeroctl backup verify", "reason", why)
 	h.metrics.failures.WithLabelValues("gap").Inc()
+	if h.Gap != nil {
+		h.Gap()
+	}
 }

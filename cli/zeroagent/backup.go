@@ -106,8 +106,9 @@ func (o *options) backupLogin() mariabackup.Login {
 }
 
 // openBackups sets up the archive of binary logs, and with a storage also full backups.
-func (h *host) openBackups(o *options) (_ *backup.Binlogs, err error) {
+func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 	var storage store.Store
+	var gap func()
 	guard := owner.New(owner.Config{
 		Server: h.db, Dir: o.data, Group: h.groupName, Cluster: h.agent.ClusterID, Peers: h.peers, Logger: h.Log.Named("backup"),
 	})
@@ -119,20 +120,32 @@ func (h *host) openBackups(o *options) (_ *backup.Binlogs, err error) {
 		guarded := guard.Wrap(storage)
 		h.loops = append(h.loops, abandonable(func(ctx context.Context) { guarded.Watch(ctx, h.agent.WarnOfStorage) }))
 		storage = guarded
-		if err := h.openFullBackups(o, storage); err != nil {
+		backups, err := h.openFullBackups(o, storage, func() time.Time { asOf, _ := binlogs.Archived(); return asOf })
+		if err != nil {
 			return nil, err
 		}
+		gap = backups.Recheck
+		h.agent.ReportArchive(func() api.Archive { return archiveReport(backups, binlogs) })
 	}
-	binlogs, err := backup.New(backup.Config{
+	binlogs, err = backup.New(backup.Config{
 		Server: h.db, Switching: h.agent.Switching, Needs: h.agent.BinlogNeeds, Report: h.reportBinlogs,
 		Storage: storage, Continuous: o.backup.continuous, Retention: o.backup.binlogRetention, Dir: o.data, Logger: h.Log.Named("binlog"), Registry: h.Registry,
-		Group: h.groupName, Unfiltered: h.agent.Unfiltered, Guard: func(s store.Store) store.Store { return guard.Wrap(s) },
+		Group: h.groupName, Unfiltered: h.agent.Unfiltered, Guard: func(s store.Store) store.Store { return guard.Wrap(s) }, Gap: gap,
 	})
 	if err != nil {
 		return nil, err
 	}
 	h.loops = append(h.loops, abandonable(binlogs.Run))
 	return binlogs, nil
+}
+
+// archiveReport joins the audit of the storage with the state of continuous mode.
+func archiveReport(backups *full.Backups, binlogs *backup.Binlogs) api.Archive {
+	report := backups.Audit()
+	if asOf, failure := binlogs.Archived(); !asOf.IsZero() {
+		report.AgeMS, report.Error = new(time.Since(asOf).Milliseconds()), failure
+	}
+	return report
 }
 
 func (h *host) groupName() (string, error) {
@@ -149,20 +162,20 @@ func (h *host) peers(ctx context.Context) (addresses []string, _ error) {
 	return addresses, err
 }
 
-func (h *host) openFullBackups(o *options, storage store.Store) error {
+func (h *host) openFullBackups(o *options, storage store.Store, archived func() time.Time) (*full.Backups, error) {
 	backups, err := full.New(full.Config{
 		Server: h.db, Login: o.backupLogin(), Storage: storage, Dir: o.data, Group: h.agent.Group, Lend: h.agent.Lend, Report: h.agent.Report,
 		Every: o.backup.every, Offset: o.backup.offset, Retention: o.backup.retention, Logger: h.Log.Named("backup"), Registry: h.Registry,
-		Unfiltered: h.agent.Unfiltered,
+		Unfiltered: h.agent.Unfiltered, Archived: archived,
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	h.loops = append(h.loops, abandonable(backups.Run))
 	agent.Serve(h.agent, api.BackupDatasource, func(_ context.Context, order api.BackupDatasourceRequest) error {
 		return refusal(backups.Start(order.ID))
 	}, "id")
-	return nil
+	return backups, nil
 }
 
 // storageGrace is how long a stopping agent waits for its storage.

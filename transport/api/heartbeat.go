@@ -196,7 +196,8 @@ type AgentHeartbeatRequest struct {
 	// CatchesUp means that agent and server can take both sides of a failover's catch-up (CatchUpDatasource).
 	CatchesUp bool `json:"catchesUp,omitempty"`
 
-	Tasks AgentTasks `json:"tasks,omitzero"`
+	Tasks   AgentTasks `json:"tasks,omitzero"`
+	Archive Archive    `json:"archive,omitzero"`
 
 	Acknowledgers *Acknowledgers `json:"acknowledgers,omitempty"` // of a primary (R28); nil: unknown
 	// Released is a position that covers commits which a KILL released without an acknowledgement (R28).

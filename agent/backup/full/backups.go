@@ -30,7 +30,7 @@ const (
 	rememberedIDs = 16
 )
 
-// Config connects Backups to an agent. Only the durations, Unfiltered and Registry may be zero.
+// Config connects Backups to an agent. Only the durations, Unfiltered, Archived and Registry may be zero.
 type Config struct {
 	Server  *mysql.Server
 	Login   mariabackup.Login
@@ -44,6 +44,8 @@ type Config struct {
 	Report func(api.TaskReport) // must not block
 	// Unfiltered refuses a server whose copy would be incomplete.
 	Unfiltered func(context.Context) error
+	// Archived returns the time before which continuous mode has archived everything; zero without that mode.
+	Archived func() time.Time
 
 	Every, Offset time.Duration // a backup is due at each multiple of Every, plus Offset; 0: no schedule
 	Retention     time.Duration // how far back restores stay possible; 0: no backup expires
@@ -57,6 +59,7 @@ type Backups struct {
 	cfg     Config
 	orders  chan string
 	cleanup chan backup.Archive
+	auditor auditor
 
 	newest, inProgress prometheus.Gauge
 	failures           prometheus.Counter
@@ -81,7 +84,7 @@ func New(cfg Config) (*Backups, error) {
 	}
 	metrics := promauto.With(cfg.Registry)
 	b := &Backups{
-		cfg: cfg, orders: make(chan string, 1), cleanup: make(chan backup.Archive, 1),
+		cfg: cfg, orders: make(chan string, 1), cleanup: make(chan backup.Archive, 1), auditor: auditor{every: cfg.Every},
 		inProgress: metrics.NewGauge(prometheus.GaugeOpts{Name: "zero_backup_full_in_progress", Help: "1 while this agent takes a full backup."}),
 		failures:   metrics.NewCounter(prometheus.CounterOpts{Name: "zero_backup_full_failures_total", Help: "Full backups and expiries that failed."}),
 	}
@@ -129,6 +132,7 @@ func (b *Backups) Run(ctx context.Context) {
 	defer loops.Wait()
 	loops.Go(func() { b.markPrimary(ctx) })
 	loops.Go(func() { b.clean(ctx) })
+	loops.Go(func() { b.watch(ctx) })
 	if b.cfg.Every > 0 {
 		loops.Go(func() { b.schedule(ctx) })
 	}

@@ -1,4 +1,4 @@
-// Package full takes, schedules, reads and expires the full backups of a host group.
+// Package full takes, schedules, audits, reads and expires the full backups of a host group.
 //
 //	GROUP/parts/ID/NUMBER   mariadb-backup's stream, compressed with zstd and then cut into parts
 //	GROUP/full/ID.json      the manifest, written after the parts were read back

@@ -38,5 +38,9 @@ func (b *Backups) mark(ctx context.Context, a backup.Archive) error {
 	if _, primary, err := b.archive(); err != nil || !primary {
 		return err
 	}
-	return history.Mark{Server: b.cfg.Server.Address(), ServerID: p.ServerID, State: p.State, Time: now}.Put(ctx, a)
+	mark := history.Mark{Server: b.cfg.Server.Address(), ServerID: p.ServerID, State: p.State, Time: now}
+	if b.cfg.Archived != nil {
+		mark.Archived = b.cfg.Archived().UTC()
+	}
+	return mark.Put(ctx, a)
 }

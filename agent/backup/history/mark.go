@@ -17,6 +17,8 @@ type Mark struct {
 	ServerID uint32    `json:"serverId"`
 	State    string    `json:"state"`
 	Time     time.Time `json:"time"`
+	// Archived is the time before which continuous mode had archived everything of that server; zero without that mode.
+	Archived time.Time `json:"archived,omitzero"`
 }
 
 func markKey(a backup.Archive) string { return store.Name(a.Group) + "/primary.json" }

@@ -11,6 +11,9 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 )
 
+// standstill is how long continuous mode may archive nothing before a survey complains.
+const standstill = time.Minute
+
 // Survey says what a storage can restore.
 type Survey struct {
 	Backups  []Window     `json:"backups"` // oldest first
@@ -73,6 +76,10 @@ func survey(c full.Catalog) Survey {
 		s.Problems = append(s.Problems, fmt.Sprintf("%s has no usable full backup of host group %s", c.Archive.Store, c.Archive.Group))
 	}
 	end := line.Archived()
+	if m := c.Mark; !m.Archived.IsZero() && m.Time.Sub(m.Archived) > standstill && !end.Covers(m.Position()) {
+		s.Problems = append(s.Problems, fmt.Sprintf("the continuous archive has stood still since %s: it ends at %q, and the primary is at %q",
+			m.Archived.Format(time.RFC3339), end, m.Position()))
+	}
 	for _, m := range c.Backups {
 		window := Window{Manifest: m, Lost: !line.Passes(m.Position(), m.Ended), FromTime: earliest(m), ToGTID: m.GTID}
 		if !window.Lost {

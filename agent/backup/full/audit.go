@@ -1,0 +1,134 @@
+package full
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	listInterval  = 10 * time.Second // between two lists of the full backups, and before the first reading of all manifests
+	auditInterval = time.Hour        // the longest pause between two such readings
+	auditTimeout  = 15 * time.Minute
+	unreadAfter   = time.Minute
+	overdueAfter  = 10 * time.Minute // at the earliest, however short the schedule
+)
+
+// auditor checks that the newest full backup is recent, and that the binary logs after it have no gap.
+// Reading all manifests is costly, so the pause doubles while nothing changes.
+type auditor struct {
+	every time.Duration // between scheduled backups
+
+	mu    sync.Mutex
+	audit audit
+	again bool // Recheck was called
+}
+
+// audit is what the auditor knows. The zero value knows nothing.
+type audit struct {
+	listed  []store.Object
+	next    time.Time
+	pause   time.Duration
+	newest  time.Time // the end of the newest usable backup, or the first reading that found none
+	none    bool
+	suspect bool // the last reading found a gap
+	gap     string
+	failing time.Time
+	failure error
+}
+
+// Audit returns what this agent knows of the storage, without the state of continuous mode. It waits for no I/O.
+func (b *Backups) Audit() api.Archive { return b.auditor.report(time.Now()) }
+
+// Recheck has the storage audited soon, because a gap may have appeared.
+func (b *Backups) Recheck() {
+	b.auditor.mu.Lock()
+	defer b.auditor.mu.Unlock()
+	b.auditor.again = true
+}
+
+func (au *auditor) report(now time.Time) api.Archive {
+	au.mu.Lock()
+	defer au.mu.Unlock()
+	known := au.audit
+	report := api.Archive{Gap: known.gap, NoBackup: known.none}
+	if known.failure != nil && now.Sub(known.failing) >= unreadAfter {
+		report.Unread = known.failure.Error()
+	}
+	if age := now.Sub(known.newest); au.every > 0 && !known.newest.IsZero() && age > max(2*au.every, overdueAfter) {
+		report.OverdueMS = age.Milliseconds()
+	}
+	return report
+}
+
+// watch audits the storage while this server is the primary. A moment without a keeper changes nothing.
+func (b *Backups) watch(ctx context.Context) {
+	for confirmed := time.Now(); wait.Sleep(ctx, listInterval); {
+		if a, primary, err := b.archive(); err == nil && primary {
+			b.auditor.round(ctx, a, time.Now())
+			confirmed = time.Now()
+		} else if time.Since(confirmed) > unreadAfter {
+			b.auditor.keep(audit{})
+		}
+	}
+}
+
+func (au *auditor) keep(known audit) {
+	au.mu.Lock()
+	defer au.mu.Unlock()
+	au.audit = known
+}
+
+func (au *auditor) round(ctx context.Context, a backup.Archive, now time.Time) {
+	au.mu.Lock()
+	known, again := au.audit, au.again
+	au.again = false
+	au.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
+	defer cancel()
+	listed, err := a.Store.List(ctx, key(a, "full"))
+	if changed := err == nil && !slices.EqualFunc(listed, known.listed, func(a, b store.Object) bool { return a.Key == b.Key }); changed || again {
+		known.listed, known.next, known.pause = listed, now, 0
+	}
+	if err == nil && !now.Before(known.next) {
+		err = known.read(ctx, a, now)
+	}
+	if known.failure == nil {
+		known.failing = now
+	}
+	known.failure = err
+	au.keep(known)
+}
+
+// read judges all manifests. A gap must show twice in a row, because another server may be about to fill it.
+func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time) error {
+	c, err := Load(ctx, a, time.Time{})
+	if err != nil {
+		return err
+	}
+	line, _, _ := c.Surviving() // with several branches, the line is still certain up to the mark
+	base, usable := c.Base(line, time.Time{})
+	gap := ""
+	if usable {
+		known.newest = base.Ended
+		if reached := line.Reach(base.Position()).Position; !reached.Covers(line.Archived()) {
+			gap = fmt.Sprintf("the binary logs after the backup %s have a gap after %q", base.ID, reached)
+		}
+	} else if known.newest.IsZero() {
+		known.newest = now
+	}
+	known.pause = min(max(2*known.pause, listInterval), auditInterval)
+	first := gap != "" && !known.suspect
+	if known.none, known.suspect, known.gap = !usable, gap != "", gap; first {
+		known.gap, known.pause = "", 0
+	}
+	known.next = now.Add(known.pause)
+	return nil
+}

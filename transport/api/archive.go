@@ -1,0 +1,14 @@
+package api
+
+// Archive is what an agent knows of its group's backup storage.
+type Archive struct {
+	// AgeMS says that every older transaction of the agent's server is archived. It is nil without continuous mode.
+	AgeMS *int64 `json:"ageMs,omitempty"`
+	Error string `json:"error,omitempty"` // of continuous mode
+
+	// Only the primary's agent audits the storage.
+	Unread    string `json:"unread,omitempty"`    // why the audit has failed for a minute
+	Gap       string `json:"gap,omitempty"`       // why a restore from the newest full backup would stop early
+	NoBackup  bool   `json:"noBackup,omitempty"`  // no full backup is usable
+	OverdueMS int64  `json:"overdueMs,omitempty"` // how long no full backup has ended, if two scheduled ones are missing
+}
