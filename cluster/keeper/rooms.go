@@ -23,6 +23,7 @@ type rooms struct {
 	replicas  *replicas.Record
 	freezer   *freeze.Freezer
 	hooks     *hooks.Delivery
+	notifier  *hooks.Notifier
 	configs   *configs.Publisher
 	switches  *switching.Switches
 	rehearsal *rehearsal.Room
@@ -45,6 +46,8 @@ func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Leases: f.Leases, Proofs: f.Proofs,
 	})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
+	// Two leases let a new leader hear every agent, or miss it, before a hook learns anything.
+	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.Findings() })
 	r.health = health.New(health.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster,
@@ -55,7 +58,7 @@ func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 
 // list returns the rooms, which answer requests and lead as features do.
 func (r rooms) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.configs, r.switches, r.rehearsal, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rehearsal, r.health}
 }
 
 // beginTerm makes the rooms forget what earlier terms heard and granted.

@@ -223,8 +223,13 @@ func (d *Data) zeroctl(ctx context.Context, args ...string) error {
 	return err
 }
 
-// healthy waits until `zeroctl status` exits with 0.
-func (d *Data) healthy(ctx context.Context) error { return d.fleet.WaitHealthy(ctx) }
+// healthy waits until `zeroctl status` is content.
+func (d *Data) healthy(ctx context.Context) error {
+	if d.plan.Released != "" {
+		return testkit.Poll(ctx, 100*time.Millisecond, d.status)
+	}
+	return d.fleet.WaitHealthy(ctx)
+}
 
 // ready waits until a dry-run switch to each replica passes. Replicas need a moment after the start until they acknowledge.
 func (d *Data) ready(ctx context.Context) error {

@@ -42,7 +42,7 @@ func (r *Run) mend(ctx context.Context) (int, error) {
 			err = verdict.Err()
 		}
 		if err == nil {
-			err = r.Data.zeroctl(attempt, "status")
+			err = r.Data.status(attempt)
 		}
 		return err
 	})

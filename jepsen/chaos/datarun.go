@@ -95,7 +95,7 @@ func (r *Run) order(ctx context.Context) error {
 			err = verdict.Err()
 		}
 		if err == nil {
-			err = r.Data.zeroctl(attempt, "status")
+			err = r.Data.status(attempt)
 		}
 		if err != nil && (last == nil || attempt.Err() == nil) {
 			last = err

@@ -36,6 +36,8 @@ var rare = map[string]string{
 	"zero_cluster_state_comparisons_total":          "../../cluster/metrics.go",
 	"zero_daemon_certificate_expiry_seconds":        "../../cli/internal/expiry/expiry.go",
 	"zero_daemon_certificate_start_seconds":         "../../cli/internal/expiry/expiry.go",
+	"zero_keeper_finding":                           "../../cluster/keeper/internal/health/metrics.go",
+	"zero_keeper_group_archive_age_seconds":         "../../cluster/keeper/internal/health/metrics.go",
 	"zero_logs_failures_total":                      "../../agent/logs/rotate.go",
 	"zero_logs_rotations_total":                     "../../agent/logs/rotate.go",
 	"zero_remote_write_failures_total":              "../../cluster/keeper/monitor/remotewrite/metrics.go",
@@ -78,7 +80,7 @@ func TestFleet(t *testing.T) {
 
 	t.Log("a healthy fleet raises no alert")
 	p.await(`sum(up) == 6`, primary(0), `count(zero_keeper_group_generation) == 1`, `max(zero_keeper_switches_total) == 0`,
-		`max(zero_keeper_group_failover_refused) == 0`, `zero_keeper_proxies{status="up"} == 1`,
+		`max(zero_keeper_group_failover_refused) == 0`, `zero_keeper_proxies{status="up"} == 1`, `count(zero_keeper_replica_lag_seconds) == 1`,
 		`min(count_over_time(up[1h])) > 2 and absent(ALERTS)`)
 
 	t.Log("a switch moves the metrics")
@@ -109,7 +111,8 @@ func TestFleet(t *testing.T) {
 	must(t, s.Healthy(ctx))
 	must(t, s.Servers[1].Kill())
 	p.await(`ALERTS{alertname="ZeroFailedOver", alertstate="firing", host_group="orders"}`, primary(0),
-		fmt.Sprintf(`ALERTS{alertname="ZeroDatabaseDown", instance=%q}`, s.Agents[1].HTTP()), `ALERTS{alertname="ZeroFailoverRefused"}`)
+		fmt.Sprintf(`ALERTS{alertname="ZeroDatabaseDown", instance=%q}`, s.Agents[1].HTTP()), `ALERTS{alertname="ZeroFailoverRefused"}`,
+		fmt.Sprintf(`ALERTS{alertname="ZeroCriticalFinding", kind="server-down", subject=%q}`, s.Servers[1].Addr()))
 
 	t.Log("a leader without a majority drops its gauges")
 	leader, err := f.Leader(ctx)

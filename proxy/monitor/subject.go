@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/netip"
@@ -37,6 +38,34 @@ var clusterFigures = []api.Figure[api.ClusterViewAnswer]{
 	{Key: "zero.cluster.status", ValueType: "text", Read: func(v api.ClusterViewAnswer) string {
 		return fmt.Sprintf("%.4000s", cmp.Or(strings.Join(v.Problems, "\n"), "ok"))
 	}},
+	{Key: "zero.cluster.critical", ValueType: "unsigned", Read: func(v api.ClusterViewAnswer) string {
+		critical := 0
+		for _, f := range v.Findings {
+			if f.Severity == api.SeverityCritical {
+				critical++
+			}
+		}
+		return strconv.Itoa(critical)
+	}},
+	{Key: "zero.cluster.findings", ValueType: "text", Read: findingsValue},
+}
+
+// maxFindingsValue is the size of the longest value that the reporter sends, as of zero.cluster.status.
+const maxFindingsValue = 4000
+
+// findingsValue returns the identities of the findings as a JSON array, for JSONPath. The most severe findings come first,
+// and those that do not fit are left out.
+func findingsValue(v api.ClusterViewAnswer) string {
+	var rows []string
+	size := len("[]")
+	for _, f := range v.Findings {
+		row, _ := json.Marshal(map[string]string{"kind": f.Kind, "severity": string(f.Severity), "subject": f.Subject, "group": f.Group}) // strings cannot fail
+		if size += len(row) + 1; size > maxFindingsValue {
+			break
+		}
+		rows = append(rows, string(row))
+	}
+	return "[" + strings.Join(rows, ",") + "]"
 }
 
 var proxyFigures = []api.Figure[api.Proxy]{

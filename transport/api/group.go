@@ -39,6 +39,8 @@ type Group struct {
 
 	LagMS *int64 `json:"lagMs,omitempty"` // of the replica that is furthest behind; nil: no replica reports a lag
 	Held  int    `json:"held,omitempty"`  // writes that wait in all proxies
+
+	ArchiveAgeMS *int64 `json:"archiveAgeMs,omitempty"` // every older transaction is archived; nil: no continuous archive
 }
 
 // GroupMember is one datasource of a group.
@@ -53,6 +55,9 @@ type GroupMember struct {
 	Says     string `json:"says,omitempty"`    // while the group is frozen: what its agent knows of the primary
 	Replica  string `json:"replica,omitempty"` // state of a recorded replica
 	Listen   string `json:"listen,omitempty"`  // where its agent listens for the group's other machines
+
+	LagMS  *int64 `json:"lagMs,omitempty"`  // of a replica, with its delay; nil: unknown
+	DelayS int64  `json:"delayS,omitempty"` // its MASTER_DELAY
 
 	Apart    string `json:"apart,omitempty"`    // why the replica stays outside the record
 	HandsOff *Hold  `json:"handsOff,omitempty"` // with ApartHandsOff

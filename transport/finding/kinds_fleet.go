@@ -15,6 +15,12 @@ var (
 	ConfigOutdated    = warning("config-outdated", "Wait a moment, then read the proxy's log.")
 )
 
+// NoProxy is about a configuration, and HookFailing about a hook. The subject is its name.
+var (
+	NoProxy     = note("no-proxy", "Start a zeroproxy, unless clients reach the primary in another way.")
+	HookFailing = warning("hook-failing", "Repair the hook's program or receiver. The keeper sends the missed events again.")
+)
+
 // Kinds about tunnels. The subject is a node's name, or "cluster".
 var (
 	NodeLost          = warning("node-lost", "Start the node. `zeroctl node forget` removes one that is gone for good.")

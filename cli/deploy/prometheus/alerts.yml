@@ -133,6 +133,25 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A proxy of {{ $labels.config_name }} does not use the live configuration."
+      # These two cover every finding of zeroctl status but the holds, which have ZeroHoldForgotten.
+      - alert: ZeroCriticalFinding
+        expr: |
+          max by (job, host_group, kind, subject) (zero_keeper_finding{severity="critical"})
+          unless on (job, host_group) zero_keeper_group_maintenance == 1
+        for: 5m
+        keep_firing_for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "zeroctl status reports {{ $labels.kind }} for {{ $labels.subject }}."
+      - alert: ZeroFinding
+        expr: |
+          max by (job, host_group, kind, subject) (zero_keeper_finding{severity="warning", kind!~"brake|maintenance"})
+          unless on (job, host_group) zero_keeper_group_maintenance == 1
+        for: 5m
+        keep_firing_for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "zeroctl status reports {{ $labels.kind }} for {{ $labels.subject }}."
 
   - name: zero-proxies-and-agents
     rules:

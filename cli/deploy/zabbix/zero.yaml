@@ -52,6 +52,25 @@ zabbix_export:
               expression: 'min(/zero cluster/zero.cluster.problems,5m)>0'
               priority: WARNING
               description: The item Status lists the problems, as zeroctl status does.
+        - uuid: 912afa410d8642d6a07323fd7050bd73
+          name: Critical findings
+          key: zero.cluster.critical
+          delay: '{$ZERO.INTERVAL}'
+          history: 7d
+          triggers:
+            - uuid: f3058d83dce14ababf4a7006836d1304
+              name: The keepers report a critical finding
+              expression: 'min(/zero cluster/zero.cluster.critical,5m)>0'
+              priority: HIGH
+              description: Writes are at risk, or the next failover would not work. The item Status has the texts and remedies.
+        - uuid: 19ee493dbf8b4ae08c42cde3a24732b2
+          name: Findings
+          key: zero.cluster.findings
+          delay: '{$ZERO.INTERVAL}'
+          history: 7d
+          value_type: TEXT
+          trends: '0'
+          description: A JSON array with the kind, severity, subject and group of each finding.
         - uuid: 9db29858cbcb4ff3a0955844f21b68a4
           name: Status
           key: zero.cluster.status

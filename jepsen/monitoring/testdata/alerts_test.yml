@@ -361,3 +361,18 @@ tests:
           - {labels: '{alertname="ZeroRemoteWriteBehind"}', value: 1}
           - {labels: '{alertname="ZeroRemoteWriteDropping"}', value: 1}
       - {expr: *firing, eval_time: 55m, exp_samples: []}
+
+  - name: a lasting finding fires; notes, holds and groups in maintenance do not
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zerokeeper", instance="k1"}', values: 1x30}
+      - {series: 'zero_keeper_finding{job="zerokeeper", instance="k1", host_group="g", kind="replica-lag", severity="warning", subject="d"}', values: _x4 1x9 stale}
+      - {series: 'zero_keeper_finding{job="zerokeeper", instance="k1", host_group="g", kind="stranger", severity="critical", subject="g"}', values: _x4 1x9 stale}
+      - {series: 'zero_keeper_finding{job="zerokeeper", instance="k1", host_group="g", kind="backup-missing", severity="note", subject="g"}', values: 1x30}
+      - {series: 'zero_keeper_finding{job="zerokeeper", instance="k1", kind="brake", severity="warning", subject="cluster"}', values: 1x30}
+      - {series: 'zero_keeper_finding{job="zerokeeper", instance="k1", host_group="m", kind="server-down", severity="critical", subject="e"}', values: 1x30}
+      - {series: 'zero_keeper_group_maintenance{job="zerokeeper", instance="k1", host_group="m"}', values: 1x30}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 7m, exp_samples: []}
+      - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="ZeroFinding"}', value: 1}, {labels: '{alertname="ZeroCriticalFinding"}', value: 1}]}
+      - {expr: *firing, eval_time: 20m, exp_samples: []}

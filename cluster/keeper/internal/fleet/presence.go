@@ -27,6 +27,8 @@ type Presence struct {
 type proxyEntry struct {
 	at   time.Time
 	beat api.ProxyHeartbeatRequest
+
+	leaseless map[string]time.Time // never changed once stored
 }
 
 type agentEntry struct {
@@ -58,6 +60,8 @@ func (c Contact) FellSilent() bool { return c.Heard && c.Silent }
 type ProxyBeat struct {
 	api.ProxyHeartbeatRequest
 	Contact
+	// LeaselessSince says, by host group, since when the proxy has had the same stamp and no lease.
+	LeaselessSince map[string]time.Time
 }
 
 // AgentBeat is an agent's last heartbeat. The request is empty unless the agent was heard.
@@ -99,7 +103,7 @@ func (p *Presence) Proxy(row *fsm.Proxy) ProxyBeat {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	e, heard := p.proxies[ProxyKey(row.Cluster, row.ID)]
-	return ProxyBeat{e.beat, p.contact(e.at, heard)}
+	return ProxyBeat{e.beat, p.contact(e.at, heard), e.leaseless}
 }
 
 // Agent returns the last heartbeat of a datasource's agent.
@@ -127,7 +131,14 @@ func (p *Presence) beatProxy(key string, beat api.ProxyHeartbeatRequest) {
 	defer p.deciding.RUnlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.proxies[key] = proxyEntry{now(), beat}
+	last, e := p.proxies[key], proxyEntry{at: now(), beat: beat, leaseless: map[string]time.Time{}}
+	for _, group := range beat.Leaseless {
+		e.leaseless[group] = e.at
+		if since, still := last.leaseless[group]; still && last.beat.Stamps[group] == beat.Stamps[group] && e.at.Sub(last.at) < p.lease {
+			e.leaseless[group] = since
+		}
+	}
+	p.proxies[key] = e
 }
 
 func (p *Presence) beatAgent(address string, beat api.AgentHeartbeatRequest) {

@@ -37,7 +37,7 @@ func (r *Reporter) checkFit(state *fsm.State, g *fsm.HostGroup, out *report) {
 		}
 		if misfit := r.Survey.Misfit(state, primary, address); misfit != "" {
 			out.add(finding.ReplicaDiffers.About(address, "%s is not fit for clients, so no planned switch goes to it: it differs from the primary in %s",
-				datasource(g, address), misfit))
+				datasource(g, address), misfit).With(alignSettings(address, r.Survey.Differences(state, g, primary, address))...))
 		}
 	}
 }

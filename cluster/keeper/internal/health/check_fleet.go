@@ -11,8 +11,10 @@ import (
 
 // checkKeepers reports the brake, and a keeper group that survives no loss.
 func (r *Reporter) checkKeepers(state *fsm.State, out *report) {
+	r.checkLeader(out)
+	r.checkServed(state, out)
 	if brake := state.Brake(); brake.Active(r.Env.Now().UnixNano()) {
-		out.add(finding.Brake.About(wholeCluster, "THE BRAKE IS ON, %s: nothing is switched automatically in the whole cluster", brake).
+		out.add(finding.Brake.About(finding.Cluster, "THE BRAKE IS ON, %s: nothing is switched automatically in the whole cluster", brake).
 			With(finding.Zeroctl("brake", "off")))
 	}
 	voters := 0
@@ -22,7 +24,7 @@ func (r *Reporter) checkKeepers(state *fsm.State, out *report) {
 		}
 	}
 	if voters < 3 && !r.Dev {
-		out.add(finding.FewKeepers.About(wholeCluster, "%d voting keepers: the loss of one stops all changes", voters))
+		out.add(finding.FewKeepers.About(finding.Cluster, "%d voting keepers: the loss of one stops all changes", voters))
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
@@ -59,9 +58,14 @@ func (r *Reporter) checkSwitch(g *fsm.HostGroup, out *report) {
 	out.add(f)
 }
 
-// checkObstacles reports what would prevent a failover, and refused failovers.
+// checkObstacles reports what would prevent the next failover, automatic or not, and refused failovers.
 func (r *Reporter) checkObstacles(state *fsm.State, g *fsm.HostGroup, out *report) {
+	r.checkEvidence(state, g, out)
+	r.checkWrites(state, g, out)
+	r.checkLag(g, out)
+	r.checkArchive(g, out)
 	if !g.Settings.AutoFailover || !g.Settings.EnableSwitch {
+		r.checkManualFailover(state, g, out)
 		return
 	}
 	if list := r.Survey.Obstacles(state, g); len(list) > 0 {
@@ -73,7 +77,15 @@ func (r *Reporter) checkObstacles(state *fsm.State, g *fsm.HostGroup, out *repor
 	}
 }
 
-// failOver is the command that fails a group over under its own policy.
-func failOver(g *fsm.HostGroup, reason string) api.RemedyCommand {
-	return finding.Zeroctl("switch", "start", "--group", g.Name, "--failover", "--reason", reason)
+// checkManualFailover reports what would prevent an operator's failover, which needs no votes.
+func (r *Reporter) checkManualFailover(state *fsm.State, g *fsm.HostGroup, out *report) {
+	if len(g.Datasources)-len(g.Settings.Observers) == 1 {
+		out.add(finding.NoReplica.About(g.Name, "host group %s has no replica that could take over", g.Name))
+		return
+	}
+	manual := *g
+	manual.Settings.NeedVote = false
+	if list := r.Survey.Obstacles(state, &manual); len(list) > 0 {
+		out.add(finding.FailoverObstacle.About(g.Name, "an operator's failover of host group %s would be refused: %s", g.Name, strings.Join(list, "; ")))
+	}
 }

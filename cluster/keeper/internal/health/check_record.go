@@ -41,9 +41,9 @@ func (r *Reporter) checkStranger(state *fsm.State, g *fsm.HostGroup, out *report
 		out.add(finding.StrangerWrites.About(g.Name,
 			"host group %s: %s acknowledged writes outside the record: a lossless failover needs a recorded replica with %s", g.Name, mark.Hosts, mark.Until))
 	case mark.Marked():
-		out.add(finding.Stranger.About(g.Name, "host group %s: %s acknowledges writes since %s and is not a recorded replica, so no failover is lossless: "+
-			"run `STOP SLAVE IO_THREAD; SET GLOBAL rpl_semi_sync_slave_enabled=0; START SLAVE IO_THREAD` there",
-			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339)))
+		out.add(finding.Stranger.About(g.Name, "host group %s: %s acknowledges writes since %s and is not a recorded replica, so no failover is lossless",
+			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339)).
+			With(stopAcknowledging(r.Presence.Agent(g.Datasources[g.Writable]).Acknowledgers, mark.Hosts)...))
 	}
 }
 

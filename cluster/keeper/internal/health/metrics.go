@@ -20,6 +20,9 @@ var (
 	metricAgentUp         = groupMetric("zero_keeper_agent_up", "1 when the leader heard the datasource's agent within one lease.", "datasource")
 	metricRebuildNeeded   = groupMetric("zero_keeper_group_rebuilds_needed", "Servers that cannot rejoin and are not being rebuilt.")
 	metricBackupFailed    = groupMetric("zero_keeper_group_backup_failed", "1 when the host group's last full backup did not succeed.")
+	metricLag             = groupMetric("zero_keeper_replica_lag_seconds", "How far the replica is behind its source, beyond its chosen delay.", "datasource")
+	metricArchiveAge      = groupMetric("zero_keeper_group_archive_age_seconds", "Every transaction of the host group that is older than this is archived.")
+	metricFinding         = groupMetric("zero_keeper_finding", "Always 1; the labels name a finding of zeroctl status.", "kind", "severity", "subject")
 
 	metricProxies         = prometheus.NewDesc("zero_keeper_proxies", "Registered proxies, by status.", []string{"config_name", "status"}, nil)
 	metricProxiesOutdated = prometheus.NewDesc("zero_keeper_proxies_outdated", "Running proxies that do not use the live configuration.", []string{"config_name"}, nil)
@@ -46,7 +49,7 @@ type collector struct {
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		metricPrimary, metricGeneration, metricFrozen, metricDegraded, metricMaintenance, metricReplicas, metricWritesBlocked, metricFailoverRefused,
-		metricAgentUp, metricRebuildNeeded, metricBackupFailed, metricProxies, metricProxiesOutdated,
+		metricAgentUp, metricRebuildNeeded, metricBackupFailed, metricProxies, metricProxiesOutdated, metricLag, metricArchiveAge, metricFinding,
 		metricSwitches, metricSwitchOpen, metricSwitchEnded, metricLastSwitch, metricLastDuration, metricLastBlackout, metricHookRuns, metricHookFailed,
 	} {
 		out <- d
@@ -67,6 +70,9 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	}
 	c.history(out, state, records)
 	c.proxies(out, state)
+	for _, f := range c.r.findings(state) {
+		samples(out).gauge(metricFinding, 1, f.Group, f.Kind, string(f.Severity), f.Subject)
+	}
 }
 
 // samples receives the series of one scrape.
@@ -103,6 +109,12 @@ func (c *collector) group(out samples, state *fsm.State, g *fsm.HostGroup) {
 		beat := c.r.Presence.Agent(address)
 		row := state.Agent(address)
 		out.flag(metricAgentUp, row != nil && row.Status == fsm.StatusUp && !beat.Silent, g.Name, address)
+		if lag := unchosenLag(beat); lag != nil {
+			out.gauge(metricLag, fromMS(*lag).Seconds(), g.Name, address)
+		}
+	}
+	if age := c.r.archiveAge(g); age != nil {
+		out.gauge(metricArchiveAge, fromMS(*age).Seconds(), g.Name)
 	}
 	out.gauge(metricReplicas, members, g.Name)
 	broken, backupFailed := tasks.Health(c.r.Env, state, g)

@@ -1,0 +1,59 @@
+package health
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// archiveLimit is the age above which a continuous archive is behind. It archives once a second.
+const archiveLimit = time.Minute
+
+// checkArchive reports the servers whose binary logs do not reach the storage, and the audit by the primary's agent.
+func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
+	for _, address := range g.Datasources {
+		beat := r.Presence.Agent(address)
+		if a := beat.Archive; beat.Fresh() && beat.MySQL.Status == 1 && a.AgeMS != nil && fromMS(*a.AgeMS) > archiveLimit {
+			out.add(finding.ArchiveBehind.About(address, "%s: the archive of its binary logs is %s behind: %s",
+				datasource(g, address), fromMS(*a.AgeMS).Round(time.Second), cmp.Or(a.Error, "the storage is slow, or hangs")))
+		}
+	}
+	beat := r.Presence.Agent(g.Datasources[g.Writable])
+	if !beat.Fresh() {
+		return
+	}
+	audit, backup := beat.Archive, finding.Zeroctl("backup", "create", g.Name)
+	if audit.Unread != "" {
+		out.add(finding.ArchiveUnreadable.About(g.Name, "the backup storage of host group %s cannot be read: %s", g.Name, audit.Unread))
+	}
+	if audit.Gap != "" {
+		out.add(finding.ArchiveGap.About(g.Name, "host group %s cannot be restored to the present: %s", g.Name, audit.Gap).With(backup))
+	}
+	switch {
+	case audit.OverdueMS > 0:
+		out.add(finding.BackupOverdue.About(g.Name, "host group %s has had no full backup for %s, which is over twice --backup-every",
+			g.Name, fromMS(audit.OverdueMS).Round(time.Minute)).With(backup))
+	case audit.NoBackup:
+		out.add(finding.BackupMissing.About(g.Name, "host group %s has a backup storage without a usable full backup, so nothing can be restored", g.Name).
+			With(backup))
+	}
+}
+
+// archiveAge returns in milliseconds how far the group's archive is behind its primary, or nil. The best server counts.
+func (r *Reporter) archiveAge(g *fsm.HostGroup) (best *int64) {
+	for i, address := range g.Datasources {
+		beat := r.Presence.Agent(address)
+		lag := lagOf(beat)
+		if i == g.Writable {
+			lag = new(int64(0))
+		}
+		if beat.Fresh() && beat.Archive.AgeMS != nil && lag != nil && (best == nil || *beat.Archive.AgeMS+*lag < *best) {
+			best = new(*beat.Archive.AgeMS + *lag)
+		}
+	}
+	return best
+}
+
+func fromMS(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -1,0 +1,35 @@
+package health
+
+import (
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// checkEvidence reports the agents whose silence about trouble proves nothing.
+func (r *Reporter) checkEvidence(state *fsm.State, g *fsm.HostGroup, out *report) {
+	for i, address := range g.Datasources {
+		agent, beat := state.Agent(address), r.Presence.Agent(address)
+		switch {
+		case agent == nil || agent.Status != fsm.StatusUp: // already reported
+		case !beat.Heard:
+			out.add(finding.AgentSilent.About(address, "%s: this leader has not heard its agent yet", datasource(g, address)))
+		case beat.Fresh() && beat.MySQL.Status == 1 && beat.Version != "" && beat.Started == 0: // newer agents name the server's start
+			unchecked := "rehearses no failover"
+			if i == g.Writable {
+				unchecked += " and looks for no strangers, so a lossless failover could lose writes"
+			}
+			out.add(finding.AgentOutdated.About(address, "%s: its agent has the version %s, which %s", datasource(g, address), beat.Version, unchecked))
+		}
+	}
+}
+
+// checkLeader reports a view without heartbeats, and the hooks that miss findings.
+func (r *Reporter) checkLeader(out *report) {
+	if !r.leading() {
+		out.add(finding.StatusUnknown.About(finding.Cluster, "keeper %s does not lead, so it knows nothing of the servers' present state", r.Env.Name()))
+	}
+}
+
+// Findings returns the current findings, the most severe first.
+func (r *Reporter) Findings() []api.Finding { return r.findings(r.Env.Store.State()) }

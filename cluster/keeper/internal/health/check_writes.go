@@ -1,0 +1,52 @@
+package health
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// checkWrites reports why clients cannot write although the primary is writable.
+func (r *Reporter) checkWrites(state *fsm.State, g *fsm.HostGroup, out *report) {
+	primary := g.Datasources[g.Writable]
+	if beat := r.Presence.Agent(primary); !beat.Fresh() || beat.MySQL.Status != 1 || beat.ReadOnly || g.OpenSwitch != "" || g.IsFrozen() {
+		return // other findings say why
+	}
+	refused, leaseless := map[string]string{}, map[string]string{} // by user, and by proxy
+	for _, p := range r.Roster.Active(state, g.Cluster) {
+		beat := r.Presence.Proxy(p)
+		if !beat.Fresh() || p.Status != fsm.StatusUp {
+			continue
+		}
+		if users := beat.Probes[g.Name].Users; users != nil {
+			maps.Copy(refused, users.Refused[primary])
+		}
+		// A proxy that has just met the group's stamp gets its lease with the next answer.
+		if since, without := beat.LeaselessSince[g.Name]; without && time.Since(since) > r.Times.Lease {
+			leaseless[p.ID] = ""
+		}
+	}
+	if who, why := display.Names(refused); who != "" {
+		out.add(finding.UserRefused.About(g.Name, "host group %s: its primary %s refuses the login of %s: %s", g.Name, primary, who, why))
+	}
+	if who, _ := display.Names(leaseless); who != "" {
+		out.add(finding.ProxyLeaseless.About(g.Name, "host group %s: no write passes %s, because no lease arrives there in time", g.Name, who))
+	}
+}
+
+// checkServed reports the configurations that no proxy runs. Clients may reach the servers in another way.
+func (r *Reporter) checkServed(state *fsm.State, out *report) {
+	clusters := map[string]bool{}
+	for _, g := range state.Groups() {
+		clusters[g.Cluster] = true
+	}
+	for _, name := range slices.Sorted(maps.Keys(clusters)) {
+		if len(state.Proxies(name)) == 0 {
+			out.add(finding.NoProxy.About(name, "no proxy is registered for the configuration %s, so nobody writes through zero", name))
+		}
+	}
+}
