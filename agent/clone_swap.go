@@ -33,6 +33,9 @@ func (a *Agent) permit(ctx context.Context, req api.ClonePermitRequest) (api.Pee
 	if a.memory.Get().HostGroup == "" && errors.Is(a.server.Status().Trouble, mysql.ErrUnsupported) {
 		return api.Peer{}, nil // zero gives such a server no role
 	}
+	if a.server.Status().Clone.Restarting {
+		return api.Peer{}, api.Errorf(api.TaskInProgress, "%s: %s", a.db.Address(), health.UnderRestart)
+	}
 	var answer api.ClonePermitAnswer
 	if err := a.askLeader(ctx, api.ClonePermit, req, &answer); err != nil {
 		return api.Peer{}, err

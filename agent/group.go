@@ -3,7 +3,6 @@ package agent
 import (
 	"time"
 
-	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
@@ -56,7 +55,7 @@ func (a *Agent) Group() (name string, primary bool, err error) {
 	case p.group == "":
 		return "", false, api.Errorf(api.TaskRefused, "no keeper names a host group for %s", a.db.Address())
 	case a.server.Status().Clone.Runs():
-		return "", false, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), health.UnderClone)
+		return "", false, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), a.server.Status().Clone.Why())
 	}
 	s := a.server.State()
 	held := s.Reachable && !a.memory.Get().Admits(s) // R29: its history may not be the group's

@@ -122,7 +122,7 @@ func (a *Agent) renewLease(sent clock.Instant, answer api.HeartbeatAnswer) {
 func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatAnswer, error) {
 	var answer api.HeartbeatAnswer
 	beat := a.heartbeat(seq)
-	beat.Twin = a.contact.last().conflict != ""
+	beat.Twin, beat.Tasks.CanRestart = a.contact.last().conflict != "", a.handlers[api.RestartDatasource] != nil
 	ctx, cancel := context.WithTimeout(ctx, a.beatTimeout())
 	defer cancel()
 	if err := rpc.Call(ctx, link.Call, api.AgentHeartbeat, nil, beat, &answer); err != nil {

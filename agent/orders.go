@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
-	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
@@ -48,8 +47,8 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 		err = api.Errorf(api.StaleGeneration, "%s: this agent has seen stamp %s, the order has %s", req.Name, m.Stamp, stamp)
 	case !slices.Contains(steps, stamp.Step):
 		err = api.Errorf(api.BadRequest, "%s: this order is not given in the step of stamp %s", req.Name, stamp)
-	case clone.Suspended || clone.Receiving && req.Name == api.PrepareDatasource:
-		err = api.Errorf(api.NotRecorded, "%s: %s: %s", req.Name, a.db.Address(), health.UnderClone)
+	case clone.Suspended || clone.Runs() && req.Name == api.PrepareDatasource:
+		err = api.Errorf(api.NotRecorded, "%s: %s: %s", req.Name, a.db.Address(), clone.Why())
 	default:
 		err = a.isMe(taken, d)
 	}

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
-	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -32,7 +31,7 @@ func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, req *wire.Requ
 	now := a.server.Status()
 	findings = append(findings, mysql.Finding{Rule: "can be killed (R15)", OK: now.Unkillable == "", Input: "process of the server", Detail: now.Unkillable})
 	if now.Clone.Runs() && body.Role == api.BinlogSlave {
-		findings = append(findings, mysql.Finding{Rule: "is not being cloned", Input: "tasks of the agent", Detail: health.UnderClone})
+		findings = append(findings, mysql.Finding{Rule: "is not being cloned", Input: "tasks of the agent", Detail: now.Clone.Why()})
 	}
 	if body.CandidateState != "" {
 		findings = append(findings, errantCheck(body.CandidateState, s))

@@ -50,7 +50,7 @@ func (a *Agent) View() View {
 	s := now.State
 	return View{
 		Reachable: s.Reachable, Trouble: now.Trouble, ReadOnly: s.ReadOnly, Role: roleOf(s), Alarm: now.Alarm,
-		Heard: word.heard, Silence: time.Since(word.answered), Cloning: now.Clone.Runs(), Threads: s.Replication.Threads(),
+		Heard: word.heard, Silence: time.Since(word.answered), Cloning: now.Clone.Runs() && !now.Clone.Restarting, Threads: s.Replication.Threads(),
 		Failsafe: a.viewFailsafe(),
 		Guard:    GuardView{On: a.cfg.Guard != nil, Works: a.lease.Guarded()},
 	}

@@ -80,6 +80,8 @@ type group struct {
 
 	readOnly sync.Map // bool by address, from the latest probe
 
+	logged atomic.Pointer[requestOutcome] // of the last failover request that was logged
+
 	mu           sync.Mutex // held during an order or a grant, except during a drain
 	write        []string   // addresses of the live configuration, by index
 	drainTimeout time.Duration

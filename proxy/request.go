@@ -48,15 +48,31 @@ func (p *Proxy) request(ctx context.Context, g *group, found probeResult) {
 		HostGroup: g.name, FromIndex: from, ToIndex: api.AnyIndex, Kind: api.KindFailover, Wait: &wait,
 		Reason: fmt.Sprintf("%d probes of %s failed in a row: %s", found.Failures, found.Address, found.Error),
 	}, nil)
-	switch code, _ := api.CodeOf(err); {
+	code, _ := api.CodeOf(err)
+	log := p.log.With("group", g.name, "datasource", found.Address, "failures", found.Failures)
+	switch {
 	case code == api.SwitchInProgress: // another proxy or the leader was first
-		p.log.Debug("a switch is under way", "group", g.name, "datasource", found.Address, "failures", found.Failures)
-		return
+		log.Debug("a switch is under way")
+	case !g.isNews(requestOutcome{found.Address, found.LastSuccess, code}):
+		log.Debug("a failover was requested again", "answer", err)
 	case err != nil:
-		p.log.Warn("no failover for now", "group", g.name, "datasource", found.Address, "failures", found.Failures, "reason", err)
-		return
+		log.Warn("no failover for now", "reason", err)
+	default:
+		log.Warn("failover requested", "error", found.Error)
 	}
-	p.log.Warn("failover requested", "group", g.name, "datasource", found.Address, "failures", found.Failures, "error", found.Error)
+}
+
+// requestOutcome is the keepers' answer to a failover request during one outage.
+type requestOutcome struct {
+	address string
+	since   time.Time // the last successful probe
+	code    api.Code
+}
+
+// isNews reports whether an outcome differs from the last one. The proxy repeats its request for as long as the outage lasts.
+func (g *group) isNews(now requestOutcome) bool {
+	last := g.logged.Swap(&now)
+	return last == nil || *last != now
 }
 
 // requestable returns the primary's index if the proxy may request a failover, otherwise -1. A request

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -55,6 +56,9 @@ type Env struct {
 
 	health *health
 	ready  func(bool)
+
+	recent    *recentLog
+	debugging sync.Mutex // held during debugFetch
 }
 
 // Ready sets the state of /readyz, at any time. The first true also notifies the service manager.

@@ -25,8 +25,10 @@ func parseLevel(name string) (hclog.Level, error) {
 }
 
 // newLogger makes the root logger. Named loggers share its level, so a change at run time reaches them all.
-func newLogger(name string, level hclog.Level, json bool, out io.Writer) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{Name: name, Level: level, JSONFormat: json, Output: out})
+func newLogger(name string, level hclog.Level, json bool, out io.Writer) (hclog.Logger, *floods) {
+	f := new(floods)
+	f.log = hclog.New(&hclog.LoggerOptions{Name: name, Level: level, JSONFormat: json, Output: out, Exclude: f.exclude})
+	return f.log, f
 }
 
 // shift makes the log n levels quieter, or more verbose if n is negative. It returns the new level.

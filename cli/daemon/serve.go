@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"sync"
@@ -18,7 +19,9 @@ var errStopping = errors.New("stopping")
 
 // serve sets up log and HTTP port, and runs the daemon until it ends.
 func (f *frame) serve(ctx context.Context) (int, error) {
-	log := newLogger(f.app.Name, f.level, f.logJSON, f.process.err)
+	recent := new(recentLog)
+	log, floods := newLogger(f.app.Name, f.level, f.logJSON, io.MultiWriter(recent, f.process.err))
+	defer floods.watch()()
 	secretLog.Store(&log)
 	for _, warning := range f.settings.Warnings() {
 		log.Warn("a setting is probably not meant as it was read", "setting", warning)
@@ -31,7 +34,7 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 		return ExitFailed, err
 	}
 	defer server.close()
-	env := &Env{Log: log, HTTP: mux, Registry: registry, health: state}
+	env := &Env{Log: log, HTTP: mux, Registry: registry, health: state, recent: recent}
 	if server != nil {
 		env.HTTPAddr = server.addr
 	}

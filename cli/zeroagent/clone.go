@@ -37,7 +37,7 @@ type cloneOptions struct {
 func (c *cloneOptions) flags() []settings.Flag {
 	c.rate, c.keepOld = clone.DefaultRate, clone.DefaultKeepOld
 	return []settings.Flag{
-		{Name: "clone-start-command", Value: &c.start, Arg: "command", Usage: "shell command that starts the database server; it allows clones to this server, and from it with --listen"},
+		{Name: "clone-start-command", Value: &c.start, Arg: "command", Usage: "shell command that starts the database server; it allows restarts and clones of this server, and clones from it with --listen"},
 		{Name: "clone-stop-command", Value: &c.stop, Arg: "command", Usage: "shell command that stops the database server (default: the agent sends SIGTERM)"},
 		{Name: "clone-donate", Value: &c.donate, Usage: "allow clones from this server without --clone-start-command; needs --listen"},
 		{Name: "clone-token-ref", Value: &c.token, Arg: "reference", Usage: "token that protects clones between agents: ${file:/path} or ${env:NAME} (default: --peer-token-ref, which failsafe sends in clear)"},
@@ -130,6 +130,9 @@ func (h *host) openClones(o *options) (*clone.Recipient, error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	if c.start != "" {
+		h.agent.ServeRestarts(r.RestartServer)
 	}
 	h.Registry.MustRegister(r)
 	h.loops = append(h.loops, r.Run, func(ctx context.Context) { h.reportClones(ctx, r, changed) })

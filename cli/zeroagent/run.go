@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
@@ -44,7 +45,8 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return final(err)
 	}
 	defer func() { err = errors.Join(err, a.Close()) }()
-	client, err := o.network.Leader(link.Caller{Keepers: o.keepers, Hello: a.Hello(), Logger: env.Log.Named("link")}, redialMost, a.Handler())
+	orders := env.Debuggable(api.RoleKeeper, a.Handler())
+	client, err := o.network.Leader(link.Caller{Keepers: o.keepers, Hello: a.Hello(), Logger: env.Log.Named("link")}, redialMost, orders)
 	if err != nil {
 		return err
 	}
@@ -56,6 +58,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	}
 	registerMetrics(env.Registry, a)
 	serveStart(env, a)
+	serveBalancers(env.HTTP, a)
 	env.AddCheck(daemon.Check{Name: "agent", Run: func(context.Context) error { return a.Ready() }})
 	env.Ready(true)
 	env.Log.Info("serving", "name", o.name, "datasource", o.mysql, "http", env.HTTPAddr)

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/proxy"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 const (
@@ -23,7 +24,8 @@ const (
 
 // serveMySQL serves MySQL clients until ctx ends, and then drains running transactions. It may use that many files.
 func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Proxy, files int) error {
-	client, err := o.network.Leader(link.Caller{Keepers: o.keepers, Hello: p.Hello(), Logger: env.Log.Named("link")}, redialMost, p.Handler())
+	orders := env.Debuggable(api.RoleKeeper, p.Handler())
+	client, err := o.network.Leader(link.Caller{Keepers: o.keepers, Hello: p.Hello(), Logger: env.Log.Named("link")}, redialMost, orders)
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,8 @@ type AgentTasks struct {
 	CanClone  bool `json:"canClone,omitempty"`  // the agent is set up to replace its server's data
 	CanDonate bool `json:"canDonate,omitempty"` // the agent is set up to be a donor
 	CanBackup bool `json:"canBackup,omitempty"` // the agent is set up for full backups
+	// CanRestart means that the agent obeys RestartDatasource.
+	CanRestart bool `json:"canRestart,omitempty"`
 	// Rebuild says why the server cannot rejoin without a clone: it is errant, or the binary logs that it needs
 	// were purged. Unsaved means that the agent has no copy of the errant transactions.
 	Rebuild string `json:"rebuild,omitempty"`

@@ -1,16 +1,46 @@
 package health
 
-// UnderClone is why the recipient of a clone is unfit.
-const UnderClone = "a clone replaces this server's data"
+// Why a server is unfit while a task has it.
+const (
+	UnderClone   = "a clone replaces this server's data"
+	UnderRestart = "an operator has ordered a restart of this server"
+)
 
-// Clone is how far a clone has taken over the server.
+// Clone is how far a clone, or an ordered restart, has taken over the server.
 type Clone struct {
-	Receiving bool // the server is unfit, so the keepers drop it from the record
-	Suspended bool // neither orders nor the level change the server, and its death is expected
+	Receiving  bool // the server is unfit, so the keepers drop it from the record
+	Restarting bool // likewise, for a restart
+	Suspended  bool // neither orders nor the level change the server, and its death is expected
 }
 
-// Runs reports whether a clone replaces the server's data.
-func (c Clone) Runs() bool { return c.Receiving || c.Suspended }
+// Runs reports whether a clone or a restart has the server.
+func (c Clone) Runs() bool { return c.Receiving || c.Restarting || c.Suspended }
+
+// Why says what has the server.
+func (c Clone) Why() string {
+	if c.Restarting {
+		return UnderRestart
+	}
+	return UnderClone
+}
+
+// BeginRestart sets Clone.Restarting, unless a clone or a restart has the server.
+func (s *Server) BeginRestart() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.clone.Runs() {
+		return false
+	}
+	s.clone.Restarting = true
+	return true
+}
+
+// EndRestart clears Clone.Restarting.
+func (s *Server) EndRestart() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.clone.Restarting = false
+}
 
 // SetCloning sets Clone.Receiving.
 func (s *Server) SetCloning(on bool) {

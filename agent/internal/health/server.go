@@ -76,6 +76,7 @@ type Server struct {
 	state    mysql.State // from the last probe or action
 	changes  uint64      // counts the actions that changed state
 	probed   bool        // state comes from a probe
+	probedAt time.Time   // when the server last answered a probe
 	trouble  error       // why the last probe failed
 	identity string      // as last seen
 	pid      int         // 0: not known
@@ -116,7 +117,7 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 		s.state = state
 		return state, convert.Error(err)
 	}
-	s.identity = state.Identity
+	s.identity, s.probedAt = state.Identity, time.Now()
 	s.heardOf.look(state.Replication)
 	s.still.look(s.cfg.Now(), state.Commits)
 	s.raiseHighWater(state.Replication)

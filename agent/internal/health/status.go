@@ -15,6 +15,7 @@ import (
 type Status struct {
 	State    mysql.State // from the last probe or action
 	Probed   bool        // State comes from a probe
+	ProbedAt time.Time   // when the server last answered a probe
 	Trouble  error       // why the last probe failed
 	Identity string      // as this process last saw it; empty: not seen
 	PID      int         // 0: not known
@@ -51,8 +52,9 @@ func (s *Server) Status() Status {
 		Unfit:      cmp.Or(a.raised[finding.ServerUnsupported].Text, a.unfit, a.raised[finding.ErrantTransactions].Text),
 		Unkillable: a.raised[finding.ServerUnkillable].Text, Unsupported: a.raised[finding.ServerUnsupported].Text != "",
 	}
+	now.ProbedAt = s.probedAt
 	if s.clone.Runs() {
-		now.Unfit = UnderClone
+		now.Unfit = s.clone.Why()
 	}
 	now.Memory, now.HighWater = s.cfg.Memory.WithHighWater()
 	return now

@@ -16,14 +16,16 @@ import (
 // callTimeout bounds one order or proposal.
 const callTimeout = 8 * time.Second
 
-// Feature serves the requests about clones and backups.
+// Feature serves the requests about clones, backups and restarts.
 type Feature struct {
 	env     *feature.Env
 	permits permits
+
+	restarting chan struct{} // one token, held while a restart is ordered
 }
 
 // New returns the feature.
-func New(env *feature.Env) *Feature { return &Feature{env: env} }
+func New(env *feature.Env) *Feature { return &Feature{env: env, restarting: make(chan struct{}, 1)} }
 
 // Handlers implements [feature.Feature].
 func (f *Feature) Handlers() wire.Handlers {
@@ -32,6 +34,8 @@ func (f *Feature) Handlers() wire.Handlers {
 		api.CloneCancel:  rpc.Handle(f.cloneCancel, []string{"address"}, api.RoleOperator),
 		api.BackupCreate: rpc.Handle(f.backupCreate, []string{"hostGroup"}, api.RoleOperator),
 		api.TaskList:     rpc.Handle(f.list, nil, api.RoleOperator),
+		api.RestartPlan:  rpc.Handle(f.restartPlan, []string{"hostGroup"}, api.RoleOperator),
+		api.RestartStart: rpc.Handle(f.restartStart, []string{"id", "address"}, api.RoleOperator),
 		api.ClonePermit:  rpc.Handle(f.permit, []string{"id"}, api.RoleAgent),
 		api.BinlogNeeds:  rpc.Handle(f.binlogNeeds, nil, api.RoleAgent),
 	}

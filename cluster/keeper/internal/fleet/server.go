@@ -69,6 +69,7 @@ func (s *Server) Handlers() wire.Handlers {
 		api.ProxyDrop:       rpc.Handle(s.proxyDrop, []string{"id"}, api.RoleOperator),
 		api.AgentLoad:       rpc.Handle(s.agentLoad, []string{"address"}, api.RoleOperator),
 		api.AgentBinlog:     rpc.Handle(s.agentBinlog, []string{"address"}, api.RoleOperator),
+		api.DebugRelay:      rpc.Handle(s.debugRelay, []string{"role", "name"}, api.RoleOperator),
 		api.AgentStateFetch: rpc.Handle(s.agentState, []string{"address"}, api.RoleOperator),
 	}
 }

@@ -4,9 +4,12 @@ import (
 	"context"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // Bounds of the detector's backoff between failover requests for one group.
@@ -19,6 +22,18 @@ const (
 type attempt struct {
 	next  time.Time
 	pause time.Duration
+	code  api.Code // of the last refusal
+}
+
+// levelOf notes a refusal, and returns its log level: first for a new reason, and debug for a repeated one.
+func levelOf(tried map[string]attempt, group string, refusal error, first hclog.Level) hclog.Level {
+	last := tried[group]
+	was := last.code
+	last.code, _ = api.CodeOf(refusal)
+	if tried[group] = last; last.code == was {
+		return hclog.Debug
+	}
+	return first
 }
 
 // detect requests a failover when the primary of a group with auto_failover is gone.
@@ -79,7 +94,7 @@ func (sw *Switches) watchPrimary(ctx context.Context, term uint64, state *fsm.St
 	}
 	to, err := sw.Survey.provisional(g, false)
 	if err != nil {
-		log.Error("the primary is gone, and there is nobody to take its place", "error", err)
+		log.Log(levelOf(tried, g.Name, err, hclog.Error), "the primary is gone, and there is nobody to take its place", "error", err)
 		sw.memory.refusals.note(state, sw.Env.Now(), &fsm.RequestSwitch{Group: g.Name, Kind: fsm.KindFailover, RequestedBy: "detector", Reason: why}, err)
 		return
 	}
@@ -88,7 +103,7 @@ func (sw *Switches) watchPrimary(ctx context.Context, term uint64, state *fsm.St
 	if err != nil {
 		sw.memory.refusals.note(state, sw.Env.Now(), request, err)
 		if ctx.Err() == nil {
-			log.Warn("the primary is gone, and a failover was refused", "error", err)
+			log.Log(levelOf(tried, g.Name, err, hclog.Warn), "the primary is gone, and a failover was refused", "error", err)
 		}
 		return
 	}

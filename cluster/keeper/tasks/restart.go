@@ -1,0 +1,206 @@
+package tasks
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	// reportLook is the pause between two looks for an ordered restart in the heartbeats.
+	reportLook = 10 * time.Millisecond
+	// maxRestartID bounds a restart's id, in bytes.
+	maxRestartID = 128
+)
+
+// roll is the input of the decisions about a group's restart.
+type roll struct {
+	view
+	apart map[string]string // why a replica stays outside the record
+}
+
+func (f *Feature) rollOf(state *fsm.State, g *fsm.HostGroup) roll {
+	r := roll{viewOf(f.env, state, g), map[string]string{}}
+	for _, address := range g.Datasources {
+		r.apart[address] = state.Apart(g, address)
+	}
+	return r
+}
+
+func (f *Feature) restartPlan(ctx context.Context, c *rpc.Request[api.RestartPlanRequest]) (api.RestartPlanAnswer, error) {
+	state, err := f.current(ctx)
+	if err != nil {
+		return api.RestartPlanAnswer{}, err
+	}
+	g, err := groupNamed(state, c.Body.HostGroup)
+	if err != nil {
+		return api.RestartPlanAnswer{}, err
+	}
+	reach, err := gtid.Parse(c.Body.Reach)
+	if err != nil {
+		return api.RestartPlanAnswer{}, api.Errorf(api.BadRequest, "reach: %v", err)
+	}
+	r := f.rollOf(state, g)
+	answer := api.RestartPlanAnswer{Position: r.servers[r.primary()].Position}
+	if err := r.calm(); err != nil {
+		_, answer.Obstacle = api.CodeOf(err)
+	}
+	for _, address := range g.Datasources {
+		answer.Servers = append(answer.Servers, api.RestartServer{
+			Address: address, Primary: address == r.primary(), HandsOff: r.apart[address] == fsm.ApartHandsOff, UptimeS: r.servers[address].UptimeS,
+			Unable: r.unable(address), Unsettled: r.unsettled(address, reach), Last: r.last(address), Restart: r.servers[address].restart(),
+		})
+	}
+	return answer, nil
+}
+
+// restartStart orders a restart, and waits for its first report. The next caller's checks thus see this restart.
+func (f *Feature) restartStart(ctx context.Context, c *rpc.Request[api.RestartStartRequest]) (rpc.None, error) {
+	key := fsm.TaskKey{Address: c.Body.Address, Kind: api.TaskRestart, ID: c.Body.ID}
+	if key.ID == "" || len(key.ID) > maxRestartID {
+		return rpc.None{}, api.Errorf(api.BadRequest, "a restart needs an id of 1 to %d bytes", maxRestartID)
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	select {
+	case f.restarting <- struct{}{}:
+		defer func() { <-f.restarting }()
+	case <-ctx.Done():
+		return rpc.None{}, api.Errorf(api.Busy, "another restart is being ordered")
+	}
+	state, err := f.current(ctx)
+	if err != nil {
+		return rpc.None{}, err
+	}
+	g, _ := state.GroupOf(key.Address)
+	if g == nil {
+		return rpc.None{}, noDatasource(key.Address)
+	}
+	if f.reported(key) {
+		return rpc.None{}, nil
+	}
+	if err := f.rollOf(state, g).mayRestart(key.Address, c.Body.AllowLast); err != nil {
+		return rpc.None{}, err
+	}
+	f.env.Log.Info("a server is to be restarted", "group", g.Name, "datasource", key.Address, "id", key.ID, "by", c.Caller.ID)
+	if err := f.env.Agents.Order(ctx, key.Address, api.RestartDatasource, api.RestartDatasourceRequest{ID: key.ID}, nil); err != nil {
+		return rpc.None{}, err
+	}
+	for !f.reported(key) {
+		if !wait.Sleep(ctx, reportLook) {
+			return rpc.None{}, api.Errorf(api.OutcomeUnknown, "the agent of %s took the order, and has not reported the restart", key.Address)
+		}
+	}
+	return rpc.None{}, nil
+}
+
+func (f *Feature) reported(key fsm.TaskKey) bool {
+	beat, fresh := f.env.Agents.Beat(key.Address)
+	_, ok := server{beat, fresh}.report(key)
+	return ok
+}
+
+// restart returns the newest restart that the agent reports, or nil.
+func (s server) restart() *api.TaskReport {
+	for _, r := range slices.Backward(s.Tasks.Reports) {
+		if s.fresh && r.Kind == api.TaskRestart {
+			return &r
+		}
+	}
+	return nil
+}
+
+// mayRestart holds the guards of one server's restart.
+func (r roll) mayRestart(address string, allowLast bool) error {
+	switch {
+	case address == r.primary():
+		return refused("%s is the primary of host group %s: switch to another server first", address, r.group.Name)
+	case r.apart[address] == fsm.ApartHandsOff:
+		return refused("%s is out of zero's hands", address)
+	case r.unable(address) != "":
+		return refused("%s", r.unable(address))
+	}
+	if err := r.calm(); err != nil {
+		return err
+	}
+	if follows := r.last(address); follows != "" && !allowLast {
+		return refused("%s", follows)
+	}
+	return nil
+}
+
+// calm fails unless every server that zero manages is in its place, and no task is in the way.
+func (r roll) calm() error {
+	if err := r.settled(); err != nil {
+		return err
+	}
+	for _, address := range r.group.Datasources {
+		for _, kind := range []string{api.TaskRestart, api.TaskClone, api.TaskBackup} {
+			if r.running(address, kind) != "" {
+				return api.Errorf(api.TaskInProgress, "a %s of %s is running", kind, address)
+			}
+		}
+		if why := r.unsettled(address, gtid.Set{}); why != "" && r.apart[address] != fsm.ApartHandsOff {
+			return refused("%s: see `zeroctl status`", why)
+		}
+	}
+	return nil
+}
+
+// unable says why a server's agent cannot restart it, or "". A silent agent makes its server unsettled instead.
+func (r roll) unable(address string) string {
+	switch s := r.servers[address]; {
+	case !s.fresh || s.Tasks.CanRestart:
+		return ""
+	case s.Tasks.CanClone:
+		return fmt.Sprintf("the agent of %s (version %s) is too old to restart its server: upgrade it", address, s.Version)
+	}
+	return fmt.Sprintf("the agent of %s cannot start its server: it needs --clone-start-command, and a version that knows restarts", address)
+}
+
+// unsettled says why a server is not in its place, or "". A replica must have applied reach.
+func (r roll) unsettled(address string, reach gtid.Set) string {
+	s := r.servers[address]
+	switch {
+	case !s.fresh:
+		return "the agent of " + address + " is silent"
+	case !s.alive():
+		return address + " does not answer its agent"
+	case address == r.primary() && s.ReadOnly:
+		return "the primary " + address + " is read-only"
+	case address == r.primary():
+		return ""
+	case s.Unfit != "":
+		return address + ": " + s.Unfit
+	case !s.Receiving || s.Source != r.primary() || s.LagMS < 0:
+		return address + " does not replicate from " + r.primary()
+	case r.apart[address] == "" && r.group.Replica(address) != fsm.ReplicaMember:
+		return address + " is not a recorded replica yet"
+	case r.apart[address] == "" && s.SemiSync.Managed && !s.SemiSync.Replica:
+		return address + " does not acknowledge yet"
+	}
+	applied, unreadable := gtid.Parse(s.Applied)
+	if s.DelayS == 0 && !reach.Empty() && (unreadable != nil || !applied.Covers(reach)) {
+		return fmt.Sprintf("%s has applied %s, and must reach %s", address, s.Applied, reach)
+	}
+	return ""
+}
+
+// last says what follows from the restart of the only replica that acknowledges commits. It is "" for any other server.
+func (r roll) last(address string) string {
+	counts := func(a string) bool { return r.group.Replica(a) == fsm.ReplicaMember && r.acknowledges(a) }
+	if !counts(address) || slices.ContainsFunc(r.group.Datasources, func(a string) bool { return a != address && counts(a) }) {
+		return ""
+	}
+	if r.group.Settings.Policy == fsm.PolicyAvailable {
+		return fmt.Sprintf("only %s acknowledges commits: during its restart, writes are on the primary alone", address)
+	}
+	return fmt.Sprintf("only %s acknowledges commits: during its restart, writes wait", address)
+}
