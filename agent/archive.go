@@ -17,8 +17,14 @@ type filtering interface {
 }
 
 // Unfiltered returns nil if the server's data and binary log may stand for its host group's. The primary always may.
-// The error for a filtered replica wraps mysql.ErrFiltered.
+// The error for a filtered replica, a delayed observer or a server out of zero's hands wraps mysql.ErrFiltered.
 func (a *Agent) Unfiltered(ctx context.Context) error {
+	switch apart, r := a.place().grant.Apart, a.server.State().Replication; {
+	case apart == api.ApartHandsOff:
+		return fmt.Errorf("%w: %s is out of zero's hands", mysql.ErrFiltered, a.db.Address())
+	case apart == api.ApartObserver && r != nil && r.SQLDelay > 0:
+		return fmt.Errorf("%w: %s is a delayed observer", mysql.ErrFiltered, a.db.Address())
+	}
 	db, able := a.db.(filtering)
 	if !able || a.place().primary == a.db.Address() {
 		return nil

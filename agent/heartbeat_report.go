@@ -37,6 +37,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
 	}
 	beat.CatchesUp = a.catchesUp(s)
+	beat.KnowsApart = true
 	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
 	if a.logins != nil {
 		beat.NoFollow = a.logins.Unreached()

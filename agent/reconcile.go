@@ -69,6 +69,11 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, retry
 		}
 		v = compareWith(m, grant, seen)
 	}
+	if v.alone {
+		retry.Ended(nil)
+		a.alarms.SetAlarm("")
+		return nil
+	}
 	if v, err = a.refine(taken, v, grant.Primary, seen); err != nil {
 		retry.Ended(err)
 		return err
@@ -81,7 +86,7 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, retry
 		}
 		return nil
 	case follow:
-		if a.follower.NeedsRecord(grant.Acknowledge, seen) {
+		if grant.Apart == "" && a.follower.NeedsRecord(grant.Acknowledge, seen) {
 			a.follower.RecheckErrant(taken, grant.Primary, seen)
 			return nil // R20: the keepers record the replica first
 		}
@@ -182,6 +187,7 @@ func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Gran
 		var result mysql.Following
 		if source, err = convert.Source(grant.Primary); err == nil {
 			source.Async = !grant.Acknowledge // R20
+			source.Unrecorded = replication.Unrecorded(grant, a.db.Address())
 			var unseen error
 			if source.Known, unseen = a.follower.Recognises(ctx, a.server.State().Replication, grant.Primary); unseen != nil {
 				a.log.Debug("whether the source of before is the primary under another name is not known", "error", unseen)

@@ -30,6 +30,7 @@ type verdict struct {
 	alarm string // empty: no alarm
 	unfit bool   // the alarm keeps this server from becoming the primary
 	quiet bool   // keep the current alarm
+	alone bool   // the server is out of zero's hands, and needs no care
 }
 
 // compareWith is the level's rule (R14): it derives the required action from the newest grant and the server's state.
@@ -61,6 +62,8 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 		return verdict{quiet: true} // R19: replication that an order stopped stays stopped
 	case r != nil && replication.PrimaryBehind(grant) && r.IORunning != "No": // R29: the primary's next GTIDs name other transactions
 		return verdict{do: stopReceiving, quiet: true}
+	case grant.Apart == api.ApartHandsOff:
+		return verdict{alone: true}
 	case replication.PrimaryBehind(grant):
 		return verdict{quiet: true}
 	case r != nil && r.Source() == primary && r.IORunning == "Yes" && replication.OtherSource(r, grant.Primary): // R24

@@ -82,17 +82,16 @@ func (g *HostGroup) apart(primary, address string, zone func(address string) str
 }
 
 // Neighbour reports whether a replica is apart only because it shares the primary's known zone. A planned switch may promote it.
-func (s *State) Neighbour(g *HostGroup, address string) bool { return g.neighbour(address, s.Zone) }
-
-func (g *HostGroup) neighbour(address string, zone func(address string) string) bool {
-	primary := g.Datasources[g.Writable]
-	return g.apart(primary, address, zone) == ApartZone && zone(address) != "" && zone(address) == zone(primary)
+func (s *State) Neighbour(g *HostGroup, address string) bool {
+	return s.Apart(g, address) == ApartZone && s.Zone(address) != "" && s.Zone(address) == s.Zone(g.Datasources[g.Writable])
 }
 
 // fallsOnNeighbour reports whether the commit of s may promote a neighbour, which no failsafe round asks (R17). The fenced
 // primary must have given its position. A prepared member has ended failsafe in the neighbour's place (R13).
+// Only the preflight compares the zones, because an agent may report another at any time.
 func (t *txn) fallsOnNeighbour(g *HostGroup, s *Switch) bool {
-	return s.Kind == KindPlanned && s.Position.GTIDPos != "" && g.neighbour(s.ToAddress, t.zone) &&
+	apart := t.apart(g, s.ToAddress)
+	return g.ZoneRule() && (apart == ApartZone || apart == "") && s.Kind == KindPlanned && s.Position.GTIDPos != "" &&
 		slices.ContainsFunc(s.Prepared, func(p Prepared) bool { return g.Replica(p.Address) == ReplicaMember })
 }
 
@@ -112,7 +111,7 @@ func WhyApart(apart string) string {
 func (t *txn) recordApart(g *HostGroup, primary string) {
 	rows := slices.Clone(g.Recorded)
 	for i, r := range rows {
-		if apart := g.apart(primary, r.Address, t.zone); apart != "" && r.State != ReplicaLeaving {
+		if apart := g.apart(primary, r.Address, t.zone); apart != "" && r.State != ReplicaLeaving { // R30
 			rows[i] = Recorded{Address: r.Address, State: ReplicaLeaving, Index: t.index, Since: t.header.Time, Why: WhyApart(apart)}
 			g.Recorded, g.RecordVersion = rows, t.index
 		}
@@ -124,7 +123,7 @@ func (t *txn) setApart(old, g *HostGroup) *Refusal {
 	stays := func(r Recorded) bool { return r.State != ReplicaLeaving }
 	switch t.recordApart(g, g.Datasources[g.Writable]); {
 	case old.OpenSwitch != "": // R17
-		return refuse(CodeSwitchInProgress, "switch %s of host group %s is open: who acknowledges does not change until it ends", old.OpenSwitch, g.Name)
+		return errApartInSwitch(old) // a switch relies on who is apart
 	case slices.ContainsFunc(old.Recorded, stays) && !slices.ContainsFunc(g.Recorded, stays):
 		last := old.Recorded[slices.IndexFunc(old.Recorded, stays)].Address
 		why := "it is not in the host group"
@@ -135,6 +134,10 @@ func (t *txn) setApart(old, g *HostGroup) *Refusal {
 			g.Name, last, why)
 	}
 	return nil
+}
+
+func errApartInSwitch(g *HostGroup) *Refusal {
+	return refuse(CodeSwitchInProgress, "switch %s of host group %s is open: who acknowledges does not change until it ends", g.OpenSwitch, g.Name)
 }
 
 // configureApart applies a configuration's observers and zone rule to a live group.
@@ -219,6 +222,8 @@ func (c *RelaxZones) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refusal
 	case !old.Settings.CrossZoneAck:
 		return nil, refuse(CodeInvalidSwitch, "host group %s has no zone rule: cross_zone_ack is false", c.Group)
+	case old.OpenSwitch != "":
+		return nil, errApartInSwitch(old)
 	}
 	g := *old
 	if g.ZonesRelaxed = h; !c.On {

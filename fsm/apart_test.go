@@ -107,7 +107,6 @@ func TestNeighbourIsPromoted(t *testing.T) {
 		{0, KindPlanned, 1, []string{"n1:1", "n2:1"}},
 		{CodeNotRecorded, KindPlanned, 1, []string{"n1:1"}},
 		{CodeNotRecorded, KindFailover, 1, []string{"n1:1", "n2:1"}},
-		{CodeNotRecorded, KindPlanned, 3, []string{"n3:1", "n2:1"}},
 	} {
 		zones := []string{"a", "a", "b", ""}
 		r := apartRig(t, zones...)

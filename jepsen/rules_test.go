@@ -47,6 +47,7 @@ var shown = map[string][]string{
 	"R27": {"fsm.TestReceived", "cluster/keeper.TestLessThanWasOnceReceived", "cluster/keeper.TestUnreadablePositionIsNotSkipped", "cluster/keeper.TestAgentRemembersWhatWasReceived", "cluster/keeper.TestFailoverWaitsForAnApplier", "cluster/keeper.TestDeletedHistoryCountsNoMore", "cluster/keeper.TestLeavingReplicaLeavesItsMark", "agent.TestReceivedIsRemembered", "agent.TestForgottenUntilCaughtUp", "agent.TestReceivedBeforeTheReign", "jepsen/e2e.TestHistoryDeleted", "G14", "G18-nomarks"},
 	"R28": {"fsm.TestStranger", "cluster/keeper.TestStrangerRefusesFailover", "cluster/keeper/internal/replicas.TestStrangersIn", "agent/internal/replication.TestStrangers", "jepsen/e2e.TestAcknowledgedRows"},
 	"R29": {"fsm.TestShortfall", "cluster/keeper/internal/replicas.TestRestartVerdict", "cluster/keeper.TestOldAgentIsHeld", "agent.TestRestartNeedsAdmission", "jepsen/e2e.TestAcknowledgedRows"},
+	"R30": {"fsm.TestZoneRule", "fsm.TestNeighbourIsPromoted", "fsm.TestLastAcknowledgerStays", "cluster/keeper.TestHandsOff", "cluster/keeper.TestZoneIsLost", "jepsen/e2e.TestApart"},
 }
 
 // pending are the rules that nothing enforces yet, and why. One that has a place

@@ -30,6 +30,8 @@ type Source struct {
 	// Known means that the server already replicates from this source under another name. Follow applies the relay log
 	// before changing the name.
 	Known bool
+	// Unrecorded means that no failover needs the relay log. Follow then keeps a MASTER_DELAY (see keepUnserved).
+	Unrecorded bool
 	// Ready, if set, is called before Follow does more than stop replication. Its error fails Follow.
 	Ready func(context.Context) error
 
@@ -117,7 +119,11 @@ func (s *Server) follow(ctx context.Context, c *session, src Source, f *Followin
 	if err := s.demote(ctx, c, r, f); err != nil {
 		return err
 	}
-	if same {
+	if src.Unrecorded && r != nil {
+		if err := s.keepUnserved(ctx, c, r, src); err != nil {
+			return err
+		}
+	} else if same {
 		// CHANGE MASTER deletes the relay log, whose transactions may exist only on this source. A different source is the
 		// new primary and has every transaction that counts.
 		if err := c.keepReceived(ctx, r, s.cfg.StatementTimeout); err != nil {

@@ -146,7 +146,7 @@ func (c *session) drain(ctx context.Context, timeout time.Duration) (Received, e
 		}
 	}
 	if r.SQLRunning != "Yes" {
-		if err := c.applyRelayLog(ctx, r, scan); err != nil {
+		if err := c.applyRelayLog(ctx, r, scan, 0); err != nil {
 			return rec, err
 		}
 	}
@@ -166,7 +166,7 @@ func (c *session) drain(ctx context.Context, timeout time.Duration) (Received, e
 
 // applyRelayLog starts the SQL thread at an explicit relay log file and position. A start in GTID mode would delete the
 // relay log.
-func (c *session) applyRelayLog(ctx context.Context, r *Replication, scan relayScan) error {
+func (c *session) applyRelayLog(ctx context.Context, r *Replication, scan relayScan, delaySeconds int64) error {
 	if scan.file == "" { // the relay log was not read yet
 		var err error
 		if scan, err = c.scanRelayLog(ctx, r, scan.Applied); err != nil {
@@ -189,7 +189,7 @@ func (c *session) applyRelayLog(ctx context.Context, r *Replication, scan relayS
 	}
 	err = c.exec(ctx, "keep relay log", "CHANGE MASTER TO RELAY_LOG_FILE="+file+
 		", RELAY_LOG_POS="+strconv.FormatUint(scan.pos, 10)+
-		", MASTER_LOG_FILE="+sourceFile+", MASTER_LOG_POS="+strconv.FormatUint(pos, 10)+", MASTER_USE_GTID=no, MASTER_DELAY=0")
+		", MASTER_LOG_FILE="+sourceFile+", MASTER_LOG_POS="+strconv.FormatUint(pos, 10)+", MASTER_USE_GTID=no, MASTER_DELAY="+strconv.FormatInt(delaySeconds, 10))
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,8 @@ import (
 
 // groupCommand is "zeroctl group".
 func (a *app) groupCommand() *cobra.Command {
-	return group("group", "Host groups: a primary and its replicas", a.groupListCommand(), a.groupShowCommand(), a.groupMaintenanceCommand(), a.groupImportCommand(), a.groupThawCommand(), a.dropReplicaCommand(), a.groupReopenCommand())
+	return group("group", "Host groups: a primary and its replicas", a.groupListCommand(), a.groupShowCommand(), a.groupMaintenanceCommand(), a.groupImportCommand(), a.groupThawCommand(), a.dropReplicaCommand(), a.groupReopenCommand(),
+		a.handsOffCommand(), a.relaxZonesCommand())
 }
 
 func (a *app) groupListCommand() *cobra.Command {
@@ -120,7 +121,7 @@ func datasourceTable(t *text, groups []api.Group) {
 			if d.Role == "" {
 				access = "" // no agent has reported
 			}
-			rows = append(rows, []any{g.Name, d.Index, d.Address, use, d.Role, access, replicaCell(d.Replica), agent, d.ServerID, cell{d.Alarm, bad}})
+			rows = append(rows, []any{g.Name, d.Index, d.Address, use, d.Role, access, replicaCell(d), agent, d.ServerID, cell{d.Alarm, bad}})
 		}
 	}
 	t.Table([]string{"GROUP", "INDEX", "ADDRESS", "USE", "ROLE", "ACCESS", "RECORDED", "AGENT", "SERVER", "ALARM"}, rows)

@@ -218,6 +218,8 @@ var topics = map[string]string{
 	"zeroctl config push":       "configuration.md#changing-the-configuration",
 	"zeroctl config rollback":   "configuration.md#changing-the-configuration",
 	"zeroctl group maintenance": "switching.md#pausing-automatic-failover",
+	"zeroctl group hands-off":   "replicas.md#hands-off",
+	"zeroctl group relax-zones": "replicas.md#the-zone-rule",
 	"zeroctl group reopen":      "switching.md#restart-of-the-primary",
 	"zeroctl group thaw":        "runbook.md#frozen-groups",
 	"zeroctl monitor import":    "zabbix-server.md#import-files",

@@ -58,10 +58,13 @@ func recordText(t *text, g api.Group) {
 	}
 }
 
-// replicaCell is the state of a recorded replica.
-func replicaCell(state string) cell {
-	if state == "" || state == api.ReplicaMember {
-		return cell{state, plain}
+// replicaCell is the state of a recorded replica, or why a replica stays outside the record.
+func replicaCell(d api.GroupMember) cell {
+	switch {
+	case d.Replica == "" && d.Apart != "":
+		return cell{"no: " + d.Apart, plain}
+	case d.Replica == "" || d.Replica == api.ReplicaMember:
+		return cell{d.Replica, plain}
 	}
-	return cell{state, bad}
+	return cell{d.Replica, bad}
 }

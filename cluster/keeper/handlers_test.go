@@ -76,6 +76,8 @@ var doors = map[string]door{
 	api.SwitchList:      {roles: operator, body: `{"hostGroup":"g","limit":1}`, optional: []string{"hostGroup", "limit"}},
 	api.SwitchShow:      {roles: operator, body: `{"id":"s"}`},
 	api.SwitchAbort:     {roles: operator, body: `{"id":"s","reason":"r"}`},
+	api.GroupHandsOff:   {roles: operator, body: `{"hostGroup":"g","address":"a:1"}`},
+	api.GroupRelaxZones: {roles: operator, body: `{"hostGroup":"g"}`},
 	api.GroupReopen:     {roles: operator, body: `{"hostGroup":"g","reason":"r"}`},
 	api.ReplicaDrop:     {roles: operator, body: `{"hostGroup":"g","address":"a:1","reason":"r"}`},
 	api.SnapshotSave:    {roles: operator, body: `{}`},

@@ -203,6 +203,16 @@ func Rules() []Rule {
 			},
 			Without: "A primary returns from an older image and reuses GTIDs, and the group looks healthy with different data.",
 		},
+		{
+			ID: "R30", Title: "A replica that is apart leaves the record first", Modelled: true, Mutants: zoneGuards,
+			Text: "An observer, a server out of zero's hands, and under the zone rule a replica not known to be in another zone stay outside the record.",
+			Details: []string{
+				"The entry that sets a replica apart marks it as leaving. So does the commit of a switch for the new primary's zone.",
+				"The replica has left once it has stopped acknowledging, and a member has all that the primary had after that.",
+				"A planned switch may promote a replica in the primary's zone, after a confirmed fence and with a prepared member.",
+			},
+			Without: "A write is acknowledged only by a server that no failover asks, or that is lost with the primary's zone.",
+		},
 	}
 	for i := range rules {
 		for _, m := range Mutants() {

@@ -15,6 +15,7 @@ func SmallModels() []Small {
 	return []Small{
 		{"R28", strangerGuards, func(without string) (int, string, []string) { return explore(strangerState{}, strangerSteps(without)) }},
 		{"R29", restartGuards, func(without string) (int, string, []string) { return explore(firstRestartState, restartSteps(without)) }},
+		{"R30", zoneGuards, func(without string) (int, string, []string) { return explore(zoneState{}, zoneSteps(without)) }},
 	}
 }
 

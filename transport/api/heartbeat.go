@@ -108,6 +108,9 @@ type Grant struct {
 	// one.
 	Events []string `json:"events,omitempty"`
 
+	// Apart tells a replica's agent why its server stays outside the record, if it does.
+	Apart string `json:"apart,omitempty"`
+
 	Admission *Admission `json:"admission,omitempty"` // to an agent (R29)
 	// ReplicationTLS tells an agent how the group's other servers replicate, for a server that never had a source.
 	// nil: no agent has said.
@@ -198,6 +201,8 @@ type AgentHeartbeatRequest struct {
 
 	Tasks   AgentTasks `json:"tasks,omitzero"`
 	Archive Archive    `json:"archive,omitzero"`
+
+	KnowsApart bool `json:"knowsApart,omitempty"` // false: the agent ignores Grant.Apart
 
 	Acknowledgers *Acknowledgers `json:"acknowledgers,omitempty"` // of a primary (R28); nil: unknown
 	// Released is a position that covers commits which a KILL released without an acknowledgement (R28).

@@ -57,7 +57,10 @@ func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Follo
 			source.GTIDState = state
 		}
 	}
-	result, err := f.Database.Follow(ctx, source)
+	result, err := mysql.Following{}, f.lacksOwnWrites(source)
+	if err == nil {
+		result, err = f.Database.Follow(ctx, source)
+	}
 	if errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
 		if behind := f.sourceBehind(ctx, source); behind != nil {
 			return result, behind

@@ -124,7 +124,9 @@ func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment ap
 		}
 	default:
 		ss.forgetLost()
-		ok, err = ss.setReplicaSide(ctx, grants[0].Acknowledge && !ss.cutOff(state), replicating(grants[0], state), dead)
+		if err = ss.stopUnapplied(ctx, grants[0], state); err == nil {
+			ok, err = ss.setReplicaSide(ctx, grants[0].Acknowledge && !ss.cutOff(state), replicating(grants[0], state), dead)
+		}
 	}
 	if rolelock.GaveWay(taken) {
 		return // an order goes first

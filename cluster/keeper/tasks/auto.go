@@ -21,7 +21,7 @@ const (
 func (v view) broken() []string {
 	return slices.DeleteFunc(slices.Clone(v.group.Datasources), func(address string) bool {
 		s := v.servers[address]
-		return !s.fresh || s.Tasks.Rebuild == "" || address == v.primary() || v.running(address, api.TaskClone) != ""
+		return !s.fresh || s.Tasks.Rebuild == "" || address == v.primary() || s.apart == fsm.ApartHandsOff || v.running(address, api.TaskClone) != ""
 	})
 }
 
@@ -50,6 +50,8 @@ func (v view) planAuto(address string) (string, error) {
 		own = refused("%s does not answer, and an operator may be working on it", address)
 	case s.DelayS > 0:
 		own = refused("%s is a delayed replica, whose older data may be wanted", address)
+	case s.apart == fsm.ApartObserver && s.Clients != nil && len(s.Clients.Filters) > 0:
+		own = refused("%s is a filtered observer, and a clone would bring what its filters keep out", address)
 	}
 	if err := cmp.Or(v.automatic(), own, v.backOff(address)); err != nil {
 		return "", err

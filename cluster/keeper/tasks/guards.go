@@ -30,6 +30,8 @@ func (v view) mayReplace(address string) error {
 	switch p := v.servers[v.primary()]; {
 	case address == v.primary():
 		return refused("%s is the primary of host group %s: switch to another server first", address, v.group.Name)
+	case v.servers[address].apart == fsm.ApartHandsOff:
+		return refused("%s is out of zero's hands: run `zeroctl group hands-off %s %s off` first", address, v.group.Name, address)
 	case !p.alive() || p.ReadOnly:
 		return api.Errorf(api.NotWritable, "the primary %s is not known to be alive and writable, so %s may have the last copy of a write: repair the primary or fail over first", v.primary(), address)
 	case !v.servers[address].fresh:

@@ -90,11 +90,15 @@ func (v view) unsound(address string) string {
 		return "was restarted, and may lack what its replicas have"
 	case address == v.primary():
 		return ""
+	case s.apart == fsm.ApartHandsOff:
+		return "is out of zero's hands"
+	case s.apart == fsm.ApartObserver && s.DelayS > 0:
+		return "is a delayed observer"
 	case s.Clients != nil && len(s.Clients.Filters) > 0:
 		return fit.Filtered(s.Clients.Filters)
 	case s.Unfit != "" || s.Tasks.Rebuild != "":
 		return fmt.Sprintf("is unfit (%s)", cmp.Or(s.Tasks.Rebuild, s.Unfit))
-	case v.group.Replica(address) != fsm.ReplicaMember || !s.Receiving || s.Source != v.primary() || s.LagMS < 0:
+	case v.group.Replica(address) != fsm.ReplicaMember && s.apart == "" || !s.Receiving || s.Source != v.primary() || s.LagMS < 0:
 		return "does not follow the primary"
 	}
 	return ""

@@ -13,6 +13,7 @@ import (
 type server struct {
 	api.AgentHeartbeatRequest
 	fresh bool
+	apart string // why the server stays outside the record
 }
 
 func (s server) alive() bool {
@@ -42,7 +43,7 @@ func viewOf(env *feature.Env, state *fsm.State, g *fsm.HostGroup) view {
 	v := view{group: g, servers: map[string]server{}, tasks: state.Tasks(g), brake: state.Brake(), now: env.Now()}
 	for _, address := range g.Datasources {
 		beat, fresh := env.Agents.Beat(address)
-		v.servers[address] = server{beat, fresh}
+		v.servers[address] = server{AgentHeartbeatRequest: beat, fresh: fresh, apart: state.Apart(g, address)}
 	}
 	return v
 }

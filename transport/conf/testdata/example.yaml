@@ -47,7 +47,7 @@ switch:
   policy: lossless                    # or available: what a failover may lose (default lossless)
   failsafe: false                     # stay writable without keepers while all replicas promise to refuse promotion (default false)
   auto_clone: false                   # rebuild a replica that cannot rejoin (default false)
-  cross_zone_ack: false
+  cross_zone_ack: false               # only replicas outside the primary's zone acknowledge (default false)
   hung_after: 10s                     # a primary that runs and answers nobody is killed and replaced; 0: never (default 10s)
   # Preferred failover candidates, and datasources that only an operator may promote:
   # prefer: 10.0.1.12:3306
@@ -64,7 +64,7 @@ host_groups:
     # The servers that serve reads, with @weight (no effect; default 1).
     read: 10.0.1.12:3306@10, 10.0.1.13:3306@5
     active_write: 0                  # the primary of a NEW group (default 0); later it is ignored
-    observers: []
+    observers: []                    # those of write that never acknowledge and are never promoted
     enable_switch: true              # proxies and the detector may switch (default true)
     max_conn: 2048                   # connections of one proxy to one datasource (no effect; default 1024)
     init_conn: 16                    # of them opened beforehand (no effect; default 0)

@@ -66,6 +66,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		one.Policy = cmp.Or(g.Settings.Policy, fsm.PolicyLossless)
 		one.ReplicaSet, one.ReplicaVersion = g.ReplicaSet(), g.RecordVersion // R17
 		replica := g.Replica(address)
+		one.Apart = state.Apart(g, address)
 		one.Acknowledge = replica == fsm.ReplicaJoining || replica == fsm.ReplicaMember    // R20
 		one.Degraded = g.Degraded.On() && !g.Degraded.Restoring || len(g.Datasources) == 1 // only a single server waits for no replica; an absent replica still counts
 		if one.Primary.Address == address {

@@ -24,6 +24,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 		r.checkHolds(g, out)
 		r.checkFrozen(state, g, out)
 		r.checkRecord(state, g, out)
+		r.checkApart(state, g, out)
 		r.checkSwitch(g, out)
 		r.checkServers(state, g, out)
 		if r.leading() { // only the leader has the heartbeats
@@ -37,6 +38,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.group = ""
 	out.add(directory.Findings(state)...)
 	out.add(tasks.Findings(r.Env, state)...)
+	out.list = weighApart(state, out.list)
 	finding.Sort(out.list)
 	return out.list
 }

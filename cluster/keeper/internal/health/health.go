@@ -53,6 +53,7 @@ type Roster interface {
 type Replicas interface {
 	Stuck(state *fsm.State, g *fsm.HostGroup) string
 	Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
+	Awaited(state *fsm.State, g *fsm.HostGroup, address string) string
 	Hold(g *fsm.HostGroup) (_ replicas.Hold, held bool)
 }
 

@@ -30,6 +30,9 @@ func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 	}
 	for i, address := range g.Datasources {
 		member := api.GroupMember{Index: i, Address: address, Agent: "none", Replica: g.Replica(address)}
+		if member.Apart = state.Apart(g, address); member.Apart == fsm.ApartHandsOff {
+			member.HandsOff = viewHold(g.Taken(address).Hold, r.Env.Now())
+		}
 		if says != nil {
 			member.Says = says[i]
 		}
@@ -87,6 +90,7 @@ func (r *Reporter) heldWrites(state *fsm.State, g *fsm.HostGroup) (held int) {
 func (r *Reporter) viewHeld(view *api.Group, state *fsm.State, g *fsm.HostGroup) {
 	now := r.Env.Now()
 	view.Maintenance, view.Brake = viewHold(g.Maintenance, now), viewHold(state.Brake(), now)
+	view.ZonesRelaxed = viewHold(g.ZonesRelaxed, now)
 	view.AckPending, view.CooldownLeftMS = viewPending(g, now), g.CooldownLeft(now.UnixNano()).Milliseconds()
 }
 
@@ -141,5 +145,6 @@ func viewSettings(s fsm.Settings) api.GroupSettings {
 		NeedLoadCheck: s.NeedLoadCheck, SafeLoad: float64(s.SafeLoad) / 1000, NeedBinlogCheck: s.NeedBinlogCheck, SafeBinlogDelay: s.SafeBinlogDelay,
 		BinlogWaitMS: ms(s.BinlogWait), FrequencyMS: ms(s.Cooldown), DrainTimeoutMS: ms(s.DrainTimeout), FenceTimeoutMS: ms(s.FenceTimeout),
 		AutoAckAfterMS: ms(s.AckAfter), SafeLagMS: ms(s.SafeLag), Prefer: s.Prefer, Never: s.Never, AutoClone: s.AutoClone,
+		Observers: s.Observers, CrossZoneAck: s.CrossZoneAck,
 	}
 }

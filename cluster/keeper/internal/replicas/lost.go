@@ -33,11 +33,15 @@ func (v recordView) memberWith(lost, upTo string) string {
 		return ""
 	}
 	for _, r := range v.group.Recorded {
-		b := v.beats[r.Address]
-		if r.Address != lost && r.State == fsm.ReplicaMember && b.Fresh() && b.Receiving && b.Source == v.primary && b.SemiSync.Replica &&
-			position.Required(b.Received).Covers(want) {
+		if r.Address != lost && v.acknowledges(r) && position.Required(v.beats[r.Address].Received).Covers(want) {
 			return r.Address
 		}
 	}
 	return ""
+}
+
+// acknowledges reports whether a replica is a member that receives from the primary and acknowledges.
+func (v recordView) acknowledges(r fsm.Recorded) bool {
+	b := v.beats[r.Address]
+	return r.State == fsm.ReplicaMember && b.Fresh() && b.Receiving && b.Source == v.primary && b.SemiSync.Replica
 }

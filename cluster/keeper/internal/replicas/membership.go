@@ -13,12 +13,17 @@ type recordView struct {
 	epoch   uint64
 	primary string
 	beats   map[string]fleet.AgentBeat
-	lost    map[string]bool // servers whose agents are lost
+	lost    map[string]bool   // servers whose agents are lost
+	apart   map[string]string // why servers stay outside the record
+
+	handovers map[string]handover // by address; nil outside Lead
 }
 
 func (r *Record) viewRecord(state *fsm.State, g *fsm.HostGroup) recordView {
 	v := recordView{group: g, epoch: state.Epoch(), primary: g.Datasources[g.Writable], beats: map[string]fleet.AgentBeat{}, lost: map[string]bool{}}
+	v.apart = map[string]string{}
 	for _, address := range slices.Concat(g.Datasources, g.ReplicaSet()) {
+		v.apart[address] = state.Apart(g, address)
 		beat := r.Presence.Agent(address)
 		v.beats[address] = beat
 		a := state.Agent(address)
@@ -36,13 +41,17 @@ func (v recordView) acted(b fleet.AgentBeat, index uint64) bool {
 func (v recordView) replica(address string) (to, why string) {
 	now, b := v.group.Replica(address), v.beats[address]
 	i := slices.IndexFunc(v.group.Recorded, func(r fsm.Recorded) bool { return r.Address == address })
-	named := slices.Contains(v.group.Datasources, address)
+	apart := v.apart[address]
+	named := slices.Contains(v.group.Datasources, address) && apart == ""
 	follows := b.Fresh() && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Source == v.primary && b.Unfit == "" &&
-		(b.Receiving || v.group.Shortfall.Holds()) // R29: replicas stop receiving from a primary that is behind
+		(b.Receiving || v.lastResort() || v.group.Shortfall.Holds()) // R29: replicas stop receiving from a primary that is behind
 	// Record an old primary before it follows. MariaDB takes back events with its own server_id only over an acknowledging
 	// connection, and otherwise skips them.
 	returns := b.Fresh() && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Role == "none" && b.Unfit == "" &&
 		b.SemiSync.Managed && v.group.Committed != 0
+	if apart != "" && now != "" && now != fsm.ReplicaLeaving { // an agent has reported another zone
+		return fsm.ReplicaLeaving, fsm.WhyApart(apart)
+	}
 	switch now {
 	case "":
 		switch {
@@ -71,7 +80,7 @@ func (v recordView) replica(address string) (to, why string) {
 		switch {
 		case follows:
 			return fsm.ReplicaJoining, "it follows " + v.primary + " again"
-		case v.acted(b, v.group.Recorded[i].Index) && b.SemiSync.Known && !b.SemiSync.Replica: // R20
+		case v.stopped(v.group.Recorded[i]) && (apart == "" || v.handedOver(v.group.Recorded[i])): // R20, R30
 			return "", "it confirmed that it acknowledges nothing"
 		}
 		if holder := v.hasLeft(address, v.group.Recorded[i].Index); holder != "" {

@@ -71,8 +71,10 @@ func (r *Record) BeginTerm() {
 // Handlers implements feature.Feature.
 func (r *Record) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.ReplicaDrop: rpc.Handle(r.replicaDrop, []string{"hostGroup", "address", "reason"}, api.RoleOperator),
-		api.GroupReopen: rpc.Handle(r.groupReopen, []string{"hostGroup", "reason"}, api.RoleOperator),
+		api.ReplicaDrop:     rpc.Handle(r.replicaDrop, []string{"hostGroup", "address", "reason"}, api.RoleOperator),
+		api.GroupHandsOff:   rpc.Handle(r.groupHandsOff, []string{"hostGroup", "address"}, api.RoleOperator),
+		api.GroupRelaxZones: rpc.Handle(r.groupRelaxZones, []string{"hostGroup"}, api.RoleOperator),
+		api.GroupReopen:     rpc.Handle(r.groupReopen, []string{"hostGroup", "reason"}, api.RoleOperator),
 	}
 }
 
@@ -80,6 +82,7 @@ func (r *Record) Handlers() wire.Handlers {
 func (r *Record) Lead(ctx context.Context, term uint64) {
 	tick := time.NewTicker(r.Times.HeartbeatInterval / 2)
 	defer tick.Stop()
+	handovers := map[string]handover{}
 	for {
 		select {
 		case <-ctx.Done():
@@ -88,21 +91,22 @@ func (r *Record) Lead(ctx context.Context, term uint64) {
 		case <-r.due:
 		}
 		for _, g := range r.Env.Store.State().Groups() {
-			r.keepGroup(ctx, term, g.Name)
+			r.readHandovers(ctx, g.Name, handovers)
+			r.keepGroup(ctx, term, g.Name, handovers)
 		}
 		wait.Sleep(ctx, recordGap)
 	}
 }
 
 // keepGroup changes one group's record step by step, and reads the state again after each change.
-func (r *Record) keepGroup(ctx context.Context, term uint64, name string) {
+func (r *Record) keepGroup(ctx context.Context, term uint64, name string, handovers map[string]handover) {
 	for range recordSteps {
 		state := r.Env.Store.State()
 		g := state.Group(name)
 		if g == nil || g.Removed || ctx.Err() != nil {
 			return
 		}
-		change := r.nextChange(state, g)
+		change := r.nextChange(state, g, handovers)
 		if change == nil {
 			return
 		}
@@ -129,6 +133,8 @@ func (r *Record) logChange(g *fsm.HostGroup, change fsm.Command) {
 		r.Env.Log.Warn("what replicas had received before does not count any more", "group", c.Group, "why", c.Why)
 	case *fsm.MarkStranger:
 		r.Env.Log.Info("a recorded replica has all that a stranger may have acknowledged", "group", c.Group, "stranger", g.Stranger.Hosts)
+	case *fsm.SetHandsOff:
+		r.Env.Log.Info("a server is in zero's hands again: its time is over", "group", c.Group, "datasource", c.Address)
 	case *fsm.SetReplica:
 		r.Env.Log.Info("replica", "group", c.Group, "datasource", c.Address, "was", cmp.Or(c.From, "not recorded"), "is", cmp.Or(c.To, "not recorded"),
 			"why", c.Why)
@@ -144,8 +150,10 @@ func (r *Record) logChange(g *fsm.HostGroup, change fsm.Command) {
 }
 
 // nextChange returns the next change to a group's record, or nil.
-func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup) fsm.Command {
+func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, handovers map[string]handover) fsm.Command {
+	last := r.receipts.last(g.Datasources[g.Writable]) // before the heartbeats: beside a newer receipt, a position would seem to have fallen
 	v := r.viewRecord(state, g)
+	v.handovers = handovers
 	if c := v.degraded(); c != nil {
 		c.Group, c.Version, c.By = g.Name, g.RecordVersion, "keeper "+r.Env.Name()
 		return c
@@ -153,10 +161,13 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup) fsm.Command {
 	if g.OpenSwitch != "" {
 		return nil // R17: the record is fixed during a switch
 	}
+	if c := r.runOut(g); c != nil {
+		return c
+	}
 	if c := v.strangerCovered(); c != nil {
 		return c
 	}
-	if c := v.historyDeleted(r.receipts.last(v.primary)); c != nil && Storable(r.Env, c.Received...) != nil {
+	if c := v.historyDeleted(last); c != nil && Storable(r.Env, c.Received...) != nil {
 		return c
 	}
 	addresses := slices.Clone(g.Datasources)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -29,8 +28,12 @@ func (v Survey) takesJoining(s *fsm.Switch) bool {
 // checkMember requires a member as the candidate (R17). A failover that takes a joining replica must prepare every
 // recorded replica. Promises of unprepared agents could keep the old primary writable.
 func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
+	if d.survey.toNeighbour(s) {
+		return d.checkNeighbour(s)
+	}
 	state := d.survey.membership(s.Group, s.ToAddress)
-	check := fsm.Check{Rule: ruleMember, OK: state == fsm.ReplicaMember, Input: s.ToAddress + " is " + cmp.Or(state, "not recorded"), Detail: replicas.NotMember(state)}
+	check := fsm.Check{Rule: ruleMember, OK: state == fsm.ReplicaMember, Input: s.ToAddress + " is " + cmp.Or(state, "not recorded")}
+	check.Detail = d.survey.notMember(s.Group, s.ToAddress)
 	if state != fsm.ReplicaJoining {
 		return check
 	}
@@ -73,6 +76,9 @@ func (d *driver) lostByJoining(s *fsm.Switch, address string) string {
 	if d.survey.membership(s.Group, address) == fsm.ReplicaMember {
 		return ""
 	}
+	if g := d.Env.Store.State().Group(s.Group); g != nil && g.ZonesRelaxed.On {
+		return fmt.Sprintf("what only %s and the replicas outside its zone have", s.FromAddress)
+	}
 	return fmt.Sprintf("%s was silent since the host group was thawed: what only that server has, or one that these keepers do not know", s.FromAddress)
 }
 
@@ -81,7 +87,7 @@ func (v Survey) whyNoMember(g *fsm.HostGroup) string {
 	var why []string
 	for i, address := range g.Datasources {
 		if i != g.Writable {
-			why = append(why, address+": "+replicas.NotMember(g.Replica(address)))
+			why = append(why, address+": "+v.notMember(g.Name, address))
 		}
 	}
 	return cmp.Or(strings.Join(why, "; "), "the host group has no other datasource") + v.adviceWithoutMembers(g)

@@ -93,7 +93,7 @@ func (d *driver) examineServers(ctx context.Context, s *fsm.Switch, primary api.
 	if err != nil {
 		return nil, fmt.Errorf("candidate %s: %w", s.ToAddress, err)
 	}
-	checks := named("candidate", candidate.Checks)
+	checks := named("candidate", d.survey.excuseNeighbour(s, candidate.Checks))
 	body.Role = api.BinlogMaster
 	if candidate.State.Binlog != nil {
 		// A fresh clone has an empty binary log, so its replication position counts.

@@ -99,7 +99,8 @@ func (d *driver) checkFollowed(s *fsm.Switch) fsm.Check {
 	}
 	found := d.survey.UnfollowedBy(g, s.ToAddress)
 	if who, why := display.Names(found); who != "" {
-		check.OK, check.Input, check.Detail = len(found) < len(g.Datasources)-1, "not "+who, why
+		able := func(address string) bool { return found[address] == "" }
+		check.OK, check.Input, check.Detail = slices.ContainsFunc(Acknowledgers(d.Env.Store.State(), g, s.ToAddress), able), "not "+who, why
 	}
 	return check
 }

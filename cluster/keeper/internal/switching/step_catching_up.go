@@ -120,6 +120,9 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 		return out
 	}
 	found, drained, err := d.settleOnPrimary(ctx, s, g)
+	if err == nil {
+		err = d.takeFromApart(ctx, s, g, found.address)
+	}
 	if err != nil {
 		return back(err)
 	}

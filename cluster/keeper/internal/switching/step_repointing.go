@@ -85,7 +85,7 @@ func (d *driver) repoint(ctx context.Context, s *fsm.Switch, addresses []string,
 		done int
 	)
 	began := time.Now()
-	for _, address := range addresses {
+	for _, address := range d.survey.withoutApart(s.Group, addresses) {
 		all.Go(func() {
 			ctx, cancel := d.whileHeard(ctx, func() time.Duration { return d.Presence.Agent(address).Age })
 			defer cancel()

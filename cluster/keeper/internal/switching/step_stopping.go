@@ -79,6 +79,9 @@ func (d *driver) candidates(s *fsm.Switch) []string {
 // prepare prepares the candidates. When the keeper chooses, one is enough, and slow candidates drop out. A failover that
 // takes joining replicas must prepare every recorded replica.
 func (d *driver) prepare(ctx context.Context, s *fsm.Switch) ([]fsm.Prepared, error) {
+	if !failover(s) && !d.survey.promotable(s, s.ToAddress) { // only a neighbour passes the preflight so
+		return d.prepareNeighbour(ctx, s)
+	}
 	list, joining := d.candidates(s), d.survey.takesJoining(s)
 	if joining {
 		others := slices.DeleteFunc(d.survey.recorded(s), func(a string) bool { return slices.Contains(list, a) })

@@ -1,0 +1,84 @@
+package ctl
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// handsOffWait covers the keepers' wait for a replica to leave the record.
+const handsOffWait = 20 * time.Second
+
+// handsOffCommand is "zeroctl group hands-off".
+func (a *app) handsOffCommand() *cobra.Command {
+	var why string
+	var length time.Duration
+	cmd := &cobra.Command{
+		Use: "hands-off GROUP ADDRESS on|off [--reason TEXT] [--for DURATION]", Short: "Take a replica out of zero's hands, or give it back",
+		Args: cobra.ExactArgs(3),
+		Long: `With "on", the replica stops acknowledging and leaves the record. Once the command has
+returned, zero neither starts nor repoints its replication, and does not clone or promote it.
+Its agent still keeps it read-only. The primary and the last acknowledging replica are refused.
+After --for, or with "off", the replica follows the current primary again.`,
+		Example: "  zeroctl group hands-off orders 10.0.0.3:3306 on --reason \"rescue a table\" --for 2h\n  zeroctl group hands-off orders 10.0.0.3:3306 off",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			on, err := onOff(args[2])
+			switch {
+			case err != nil:
+				return err
+			case on && why == "":
+				return usage("--reason is empty: say why; other operators will read it")
+			case length < 0 || !on && length != 0 || length > 0 && length < time.Second:
+				return usage("--for goes with on, and is at least 1s")
+			}
+			request := api.GroupHandsOffRequest{HostGroup: args[0], Address: args[1], On: on, Reason: why, ForMS: length.Milliseconds()}
+			if err := a.write(cmd.Context(), handsOffWait, api.GroupHandsOff, request, nil); err != nil {
+				return err
+			}
+			switch {
+			case !on:
+				return a.done("replica", args[1], "is in zero's hands again")
+			case length > 0:
+				return a.done("replica", args[1], "is out of zero's hands for "+length.String())
+			}
+			return a.done("replica", args[1], "is out of zero's hands until it is given back")
+		},
+	}
+	cmd.Flags().StringVar(&why, "reason", "", "reason, shown to other operators; required with on")
+	cmd.Flags().DurationVar(&length, "for", 0, "time until zero takes the replica back (default: until turned off)")
+	a.completeArg(cmd, a.groupNames)
+	return cmd
+}
+
+// relaxZonesCommand is "zeroctl group relax-zones".
+func (a *app) relaxZonesCommand() *cobra.Command {
+	var why string
+	cmd := &cobra.Command{
+		Use: "relax-zones GROUP on|off [--reason TEXT]", Short: "Let replicas in the primary's zone acknowledge despite cross_zone_ack", Args: cobra.ExactArgs(2),
+		Long: `With cross_zone_ack, writes wait while no replica outside the primary's zone acknowledges.
+"on" lets every replica acknowledge; the loss of the primary's zone can then lose writes.
+"off" applies the rule again, and is refused until a replica outside that zone is recorded.`,
+		Example: "  zeroctl group relax-zones orders on --reason \"zone b is down\"\n  zeroctl group relax-zones orders off",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			on, err := onOff(args[1])
+			switch {
+			case err != nil:
+				return err
+			case on && why == "":
+				return usage("--reason is empty: say why; other operators will read it")
+			}
+			if err := a.write(cmd.Context(), 0, api.GroupRelaxZones, api.GroupRelaxZonesRequest{HostGroup: args[0], On: on, Reason: why}, nil); err != nil {
+				return err
+			}
+			if on {
+				return a.done("group", args[0], "lets replicas in the primary's zone acknowledge")
+			}
+			return a.done("group", args[0], "follows its zone rule again")
+		},
+	}
+	cmd.Flags().StringVar(&why, "reason", "", "reason, shown to other operators; required with on")
+	a.completeArg(cmd, a.groupNames)
+	return cmd
+}

@@ -1,0 +1,65 @@
+package replicas
+
+import (
+	"context"
+	"slices"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// A replica that is apart may have the only copy of its last acknowledged writes, and its reported position may be older than
+// those. So it stays recorded until a member has all that the primary had after the acknowledgements stopped (R30).
+
+// handover is what a member must have before a replica that is apart leaves the record.
+type handover struct {
+	reign
+	leaving  uint64 // index of the entry that made the replica leave
+	position string // of the primary; empty: it has logged nothing
+}
+
+// stopped reports whether a leaving replica has confirmed that it acknowledges nothing (R20).
+func (v recordView) stopped(r fsm.Recorded) bool {
+	b := v.beats[r.Address]
+	return r.State == fsm.ReplicaLeaving && v.acted(b, r.Index) && b.SemiSync.Known && !b.SemiSync.Replica
+}
+
+// handedOver reports whether a member has every write that the replica may have acknowledged.
+func (v recordView) handedOver(r fsm.Recorded) bool {
+	h := v.handovers[r.Address]
+	return h.reign == reignOf(v.group) && h.leaving == r.Index && (h.position == "" || v.memberWith(r.Address, h.position) != "")
+}
+
+// readHandovers asks the primary for its position, once for each replica that is apart and has stopped. A heartbeat's position
+// could predate the stop. The next pass repeats a failed question.
+func (r *Record) readHandovers(ctx context.Context, group string, handovers map[string]handover) {
+	state := r.Env.Store.State()
+	g := state.Group(group)
+	if g == nil || !slices.ContainsFunc(g.Recorded, func(r fsm.Recorded) bool { return r.State == fsm.ReplicaLeaving }) {
+		return
+	}
+	v := r.viewRecord(state, g)
+	if p := v.beats[v.primary]; !p.Fresh() || p.MySQL.Status != 1 || p.ReadOnly || v.stuck() != "" || !slices.ContainsFunc(g.Recorded, v.acknowledges) {
+		return // no member could take over, and a primary whose commits wait may not answer
+	}
+	for _, row := range v.group.Recorded {
+		now := handover{reign: reignOf(v.group), leaving: row.Index}
+		if was := handovers[row.Address]; v.apart[row.Address] == "" || !v.stopped(row) || was.reign == now.reign && was.leaving == now.leaving {
+			continue
+		}
+		var log api.Binlog
+		attempt, cancel := context.WithTimeout(ctx, restartAsking) // the other groups' records wait
+		err := r.Connections.OrderAgent(attempt, v.primary, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log)
+		cancel()
+		if err == nil {
+			err = position.Check(log.GTIDBinlogPos)
+		}
+		if err != nil {
+			r.Env.Log.Debug("a replica stays recorded until the primary gives its position", "group", v.group.Name, "datasource", row.Address, "error", err)
+			return
+		}
+		now.position = log.GTIDBinlogPos
+		handovers[row.Address] = now
+	}
+}

@@ -1,0 +1,137 @@
+package replicas
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// handsOffWait bounds an operator's wait for a replica to leave the record. A few heartbeats are enough.
+const handsOffWait = 15 * time.Second
+
+// groupHandsOff takes a replica out of zero's hands, or gives it back. It answers when the operator may change the server.
+func (r *Record) groupHandsOff(ctx context.Context, c *rpc.Request[api.GroupHandsOffRequest]) (rpc.None, error) {
+	if err := r.Env.Leads(); err != nil {
+		return rpc.None{}, err
+	}
+	body := c.Body
+	if body.ForMS < 0 || body.ForMS > (366*24*time.Hour).Milliseconds() {
+		return rpc.None{}, api.Errorf(api.BadRequest, "forMs %d: want up to a year", body.ForMS)
+	}
+	state := r.Env.Store.State()
+	_, again, err := propose.Replied(state, c.Raw)
+	if g := state.Group(body.HostGroup); err == nil && !again && body.On && g != nil && !g.Removed {
+		err = r.viewRecord(state, g).mayTake(body.Address)
+	}
+	if err != nil {
+		return rpc.None{}, err
+	}
+	if !again {
+		change := &fsm.SetHandsOff{
+			Group: body.HostGroup, Address: body.Address, On: body.On, By: c.Caller.ID, Reason: body.Reason, For: body.ForMS * int64(time.Millisecond),
+		}
+		if _, err := r.Env.Propose(ctx, c.Raw, change); err != nil {
+			return rpc.None{}, err
+		}
+		r.Env.Log.Info("hands off", "group", body.HostGroup, "datasource", body.Address, "on", body.On, "by", c.Caller.ID, "reason", body.Reason)
+	}
+	if !body.On {
+		return rpc.None{}, nil
+	}
+	return rpc.None{}, r.awaitHandsOff(ctx, body.HostGroup, body.Address)
+}
+
+// mayTake holds the guards that need heartbeats. The state machine has the others.
+func (v recordView) mayTake(address string) error {
+	refused := func(format string, args ...any) error { return api.Errorf(api.InvalidSwitch, format, args...) }
+	cloning := func(t api.TaskReport) bool { return t.Kind == api.TaskClone && t.State == api.TaskRunning }
+	other := func(r fsm.Recorded) bool { return r.Address != address && v.acknowledges(r) }
+	switch b, recorded := v.beats[address], v.group.Replica(address); {
+	case address == v.primary || !slices.Contains(v.group.Datasources, address):
+	case !b.Fresh():
+		return refused("the agent of %s is silent, so it cannot confirm that it leaves the server alone: start the agent", address)
+	case !b.KnowsApart:
+		return refused("the agent of %s is too old to leave its server alone: upgrade it first", address)
+	case slices.ContainsFunc(b.Tasks.Reports, cloning):
+		return refused("a clone of %s is running: wait for it, or cancel it", address)
+	case recorded != "" && recorded != fsm.ReplicaLeaving && !slices.ContainsFunc(v.group.Recorded, other):
+		return refused("%s is the last acknowledging replica of host group %s: no other member acknowledges now. Add or repair another replica first",
+			address, v.group.Name)
+	}
+	return nil
+}
+
+// awaitHandsOff waits until the replica has left the record, and its agent has acted on the hold.
+func (r *Record) awaitHandsOff(ctx context.Context, group, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, handsOffWait)
+	defer cancel()
+	for {
+		if err := r.Env.Leads(); err != nil {
+			return err
+		}
+		state := r.Env.Store.State()
+		g := state.Group(group)
+		if g == nil || g.Taken(address) == nil {
+			return api.Errorf(api.Conflict, "the hold on %s has ended meanwhile", address)
+		}
+		awaited := r.Awaited(state, g, address)
+		if awaited == "" {
+			return nil
+		}
+		if !wait.Sleep(ctx, recordGap) {
+			return api.Errorf(api.InvalidSwitch, "%s is not out of zero's hands yet: %s. The hold stays: repeat the command before you change the server", address, awaited)
+		}
+	}
+}
+
+// Awaited says what is missing until a replica that is apart is outside the record and its agent knows why, or returns "".
+func (r *Record) Awaited(state *fsm.State, g *fsm.HostGroup, address string) string {
+	v := r.viewRecord(state, g)
+	i := slices.IndexFunc(g.Recorded, func(r fsm.Recorded) bool { return r.Address == address })
+	switch b, hold := v.beats[address], g.Taken(address); {
+	case i >= 0 && b.SemiSync.Replica && b.SemiSync.Known && !b.SemiSync.Managed:
+		return "it acknowledges, and its agent does not manage semi-sync"
+	case i >= 0 && !v.stopped(g.Recorded[i]):
+		return "its agent has not confirmed that it acknowledges nothing"
+	case i >= 0:
+		return "no other member has all that it acknowledged"
+	case hold != nil && !(b.KnowsApart && v.acted(b, hold.Index)):
+		return "its agent has not confirmed the hold"
+	}
+	return ""
+}
+
+// runOut ends a hold whose time is over, or returns nil.
+func (r *Record) runOut(g *fsm.HostGroup) *fsm.SetHandsOff {
+	for _, h := range g.HandsOff {
+		if h.RunOut(r.Env.Now()) {
+			return &fsm.SetHandsOff{Group: g.Name, Address: h.Address, By: "keeper " + r.Env.Name(), Index: h.Index}
+		}
+	}
+	return nil
+}
+
+// lastResort reports whether replicas join although they cannot receive: the primary is gone, and an operator has relaxed the
+// zone rule. A failover under PolicyAvailable can then promote one of the primary's neighbours.
+func (v recordView) lastResort() bool {
+	p := v.beats[v.primary]
+	return v.group.ZonesRelaxed.On && (p.Silent || p.Dead)
+}
+
+// groupRelaxZones suspends a group's zone rule, or applies it again.
+func (r *Record) groupRelaxZones(ctx context.Context, c *rpc.Request[api.GroupRelaxZonesRequest]) (rpc.None, error) {
+	if err := r.Env.Leads(); err != nil {
+		return rpc.None{}, err
+	}
+	_, err := r.Env.Propose(ctx, c.Raw, &fsm.RelaxZones{Group: c.Body.HostGroup, On: c.Body.On, By: c.Caller.ID, Reason: c.Body.Reason})
+	if err == nil {
+		r.Env.Log.Warn("zone rule", "group", c.Body.HostGroup, "relaxed", c.Body.On, "by", c.Caller.ID, "reason", c.Body.Reason)
+	}
+	return rpc.None{}, err
+}
