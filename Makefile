@@ -15,7 +15,7 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
 	deps,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,zabbix,relays,backups demo-control go-install jepsen fuzz-smoke
+	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,zabbix,relays,backups healthy demo-control go-install jepsen fuzz-smoke
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
 KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze health hooks position replicas switching)
@@ -25,7 +25,7 @@ E2E_MAIN  := ^Test(Fleet|Failover)$$
 # The house rules and the list of exported names. They only read the tree.
 RULES     := ./jepsen ./jepsen/compat
 # The packages with a target of their own.
-SUITES    := $(addprefix ./jepsen/,e2e upgrade hosts mirror zabbix rebuilds relays backups)
+SUITES    := $(addprefix ./jepsen/,e2e upgrade hosts mirror zabbix rebuilds relays backups healthy)
 # The packages whose tests call the compiler. They run alone.
 COMPILING := ./cli/ctl ./jepsen/fault/clock
 # The packages whose tests only compute, or use a simulated clock. They run on the cores that other tests leave idle.
@@ -55,8 +55,11 @@ POINT    ?= 5s
 ROUNDS   ?= 5
 WITH     ?=
 LOGSTORE ?=
+SEEDS    ?=
+ENTRIES  ?=
+DEATH    ?= process
 
-.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade hosts relays rebuilds backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade hosts relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
@@ -153,6 +156,12 @@ relays: build ## services and tunnels on separate hosts, with real tools and fau
 rebuilds: build ## clones on separate hosts, with faults; LONG=1 adds the kill matrix and the figures, ONLY picks
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' ./jepsen/rebuilds $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
+healthy: build ## if status exits with 0, a failover works; SEEDS=1,5-9 or ENTRIES=brake,stop-slave picks, ONLY=. runs each entry alone
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -parallel 3 -timeout 1h ./jepsen/healthy -seeds '$(SEEDS)' -entries '$(ENTRIES)' -each '$(ONLY)' -death $(DEATH)
+
+healthy-control: released ## that test with the programs of e8d12b4: ok only if status exits with 0 and rows are lost
+	ZERO_BIN=$(CURDIR)/bin/released/e8d12b4 go test -count=1 ./jepsen/healthy -entries stranger-acknowledges | grep 'status exited with 0, but .*Lost:.[0-9]'
+
 backups: build backup-peers ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
 	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -shuffle=on -parallel 8 -timeout 30m -run '$(ONLY)' ./jepsen/backups $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
@@ -237,7 +246,7 @@ deps-main: ## install only what the first tier and the demo need
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport
 
-soak: deps package demo-build jepsen-build backup-peers zabbix-programs ## everything again and again for DURATION (1h), until something fails
+soak: deps package healthy-control demo-build jepsen-build backup-peers zabbix-programs ## everything again and again for DURATION (1h), until something fails
 	.ci/deps.sh --soak
 	.ci/clients.sh all
 	.ci/soak.sh $(DURATION)

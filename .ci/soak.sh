@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the demo, the end-to-end tests, the manual on hosts of their own, the relays, the clones, the backups, the Zabbix tests,
-# the upgrade, the mirror with all clients, a thousand simulations and ten minutes of chaos again and again,
+# the upgrade, the mirror with all clients, a thousand simulations, forty new seeds of jepsen/healthy and ten minutes of chaos again and again,
 # for DURATION seconds (or 90s, 30m, 8h), until one fails. What the failed round left is kept.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
@@ -32,6 +32,7 @@ while [ $SECONDS -lt "$limit" ]; do
 			go test -count=1 -timeout 15m ./jepsen/upgrade &&
 			CI=true ZERO_MIRROR=all go test -count=1 -timeout 15m ./jepsen/mirror &&
 			ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim &&
+			CI=true go test -count=1 -parallel 3 -timeout 1h ./jepsen/healthy -draw 40 &&
 			bin/zerojepsen -bin bin -soak 10m
 	}; then
 		printf 'soak: FAILED in round %d after %d s\n' $round $SECONDS >&2

@@ -1,6 +1,7 @@
 package jepsen
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"io/fs"
@@ -16,7 +17,7 @@ var updateRules = flag.Bool("update-rules", false, "regenerate "+rulesPath)
 const (
 	rulesPath    = "docs/rules.md"
 	rulesCommand = "go test ./jepsen -run TestRulesPage -update-rules"
-	rulesIntro   = "<!-- Generated from jepsen/model/rules.go by: " + rulesCommand + ` -->
+	rulesIntro   = "<!-- Generated from jepsen/model/rules.go and assumptions.go by: " + rulesCommand + ` -->
 # Safety rules
 
 Keepers, proxies and agents follow these rules to keep five guarantees. [Concepts](concepts.md#glossary) explains the terms.
@@ -28,7 +29,17 @@ Keepers, proxies and agents follow these rules to keep five guarantees. [Concept
 - **S5** No failsafe lease of the old primary outlasts the commit point.
 
 ` + "A comment such as `// R12c` marks the code that enforces a rule. `go test ./jepsen -v -run TestRulesOfTheSwitch` lists each rule's code and tests.\n" +
-		"`make model` checks a model of the protocol, and checks that removing a rule breaks a guarantee.\n"
+		"`make model` checks a model of the protocol, and checks that removing a rule breaks a guarantee.\n" +
+		"[Assumptions](#assumptions) lists what the rules take for granted.\n"
+	assumptionsIntro = `
+## Assumptions
+
+A *finding* is what ` + "`zeroctl status`" + ` reports when an assumption is broken. Most come from a rehearsal, so they follow the deed by some seconds.
+An *entry* breaks the assumption in a test, or tries its limits: ` + "`make healthy ENTRIES=NAME`" + ` applies it, follows the remedy, and kills the primary.
+
+| rules | assumption | findings | entries |
+|---|---|---|---|
+`
 )
 
 func rulesPage(rules []model.Rule) string {
@@ -48,6 +59,15 @@ func rulesPage(rules []model.Rule) string {
 		if !r.Modelled {
 			page.WriteString("\nTests cover this rule. The model does not.\n")
 		}
+	}
+	page.WriteString(assumptionsIntro)
+	for _, a := range model.Assumptions() {
+		var kinds []string
+		for _, kind := range a.Kinds {
+			kinds = append(kinds, fmt.Sprintf("[`%s`](runbook.md#%[1]s)", kind))
+		}
+		fmt.Fprintf(&page, "| %s | %s | %s | %s |\n", strings.Join(a.Rules, ", "), strings.TrimSpace(a.Text+" "+a.Note),
+			cmp.Or(strings.Join(kinds, ", "), "none"), cmp.Or(strings.Join(a.Entries, ", "), "none"))
 	}
 	return page.String()
 }

@@ -1,0 +1,73 @@
+package healthy
+
+import (
+	"os"
+	"strings"
+)
+
+const agentUsers = "zero_agent@localhost, zero_agent@'127.0.0.1'"
+
+var accountEntries = []*entry{
+	revoked("READ_ONLY ADMIN"), revoked("REPLICATION SLAVE ADMIN"), revoked("REPLICATION MASTER ADMIN"), revoked("CONNECTION ADMIN"),
+	revoked("RELOAD"), revoked("BINLOG ADMIN"),
+	{name: "revoked-process-on-primary", kinds: kinds("agent-privileges"), do: func(s *site, _ *server) effect {
+		s.primary().local("REVOKE PROCESS ON *.* FROM " + agentUsers)
+		return effect{subject: s.primary().Addr()}
+	}},
+	{name: "revoked-replication-slave", kinds: kinds("source-refused"), do: func(_ *site, r *server) effect {
+		r.local("REVOKE REPLICATION SLAVE ON *.* FROM zero_repl")
+		return effect{}
+	}},
+	altered("agent-password-changed", kinds("agent-login-refused"), "ALTER USER zero_agent@localhost IDENTIFIED BY 'other'",
+		"ALTER USER zero_agent@localhost IDENTIFIED BY '"+password+"'"),
+	altered("replication-password-changed", kinds("source-refused"), "ALTER USER zero_repl IDENTIFIED BY 'other'",
+		"ALTER USER zero_repl IDENTIFIED BY '"+password+"'"),
+	altered("replication-needs-tls", kinds("source-refused"), "ALTER USER zero_repl REQUIRE SSL", "ALTER USER zero_repl REQUIRE NONE"),
+	altered("probe-account-locked", kinds("probe-refused"), "ALTER USER zero_probe ACCOUNT LOCK; KILL USER zero_probe", "ALTER USER zero_probe ACCOUNT UNLOCK"),
+	altered("client-password-changed", kinds("replica-differs"), "ALTER USER app IDENTIFIED BY 'other'", "ALTER USER app IDENTIFIED BY '"+password+"'"),
+	altered("client-password-expired", kinds("replica-differs"), "ALTER USER app PASSWORD EXPIRE", "ALTER USER app IDENTIFIED BY '"+password+"'"),
+	altered("client-may-not-write", kinds("replica-differs"), "REVOKE INSERT ON shop.* FROM app", "GRANT INSERT ON shop.* TO app"),
+	{name: "account-bypasses-read-only", kinds: kinds("read-only-bypassed"), do: func(s *site, _ *server) effect {
+		p := s.primary()
+		p.local("CREATE USER batch IDENTIFIED BY 'batch'", "GRANT INSERT, READ_ONLY ADMIN ON *.* TO batch")
+		return effect{subject: p.Addr(), undo: func() { p.local("DROP USER batch") }}
+	}},
+	{name: "replication-password-file-lost", kinds: kinds("agent-secret"), do: func(s *site, r *server) effect {
+		return effect{undo: s.hide(fileOf(s.secret(r.agent.Name()+"-replication", password)))}
+	}},
+	{name: "client-password-file-lost", kinds: kinds("secret-unreadable"), do: func(s *site, _ *server) effect {
+		return effect{subject: group, undo: s.hide(s.path("app-password"))}
+	}},
+
+	{name: "new-account", do: func(s *site, _ *server) effect {
+		s.primary().sql("CREATE USER report IDENTIFIED BY 'report'", "GRANT SELECT ON shop.* TO report")
+		return effect{}
+	}},
+	{name: "account-on-one-replica", do: func(_ *site, r *server) effect {
+		r.local("CREATE USER exporter IDENTIFIED BY 'exporter'", "GRANT PROCESS, REPLICA MONITOR ON *.* TO exporter")
+		return effect{}
+	}},
+}
+
+// revoked takes a privilege from a replica's agent.
+func revoked(privilege string) *entry {
+	name := "revoked-" + strings.NewReplacer(" ", "-", "_", "-").Replace(strings.ToLower(privilege))
+	return &entry{name: name, kinds: kinds("agent-privileges"), do: func(_ *site, r *server) effect {
+		r.local("REVOKE " + privilege + " ON *.* FROM " + agentUsers)
+		return effect{}
+	}}
+}
+
+// altered changes an account on one replica.
+func altered(name string, kinds []string, deed, undo string) *entry {
+	return &entry{name: name, kinds: kinds, do: func(_ *site, r *server) effect {
+		r.local(deed)
+		return effect{undo: func() { r.local(undo) }}
+	}}
+}
+
+// hide moves a file away.
+func (s *site) hide(file string) (undo func()) {
+	s.must(os.Rename(file, file+".hidden"))
+	return func() { s.must(os.Rename(file+".hidden", file)) }
+}

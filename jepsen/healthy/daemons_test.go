@@ -1,0 +1,94 @@
+package healthy
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
+)
+
+var daemonEntries = []*entry{
+	{name: "replica-down", kinds: kinds("server-down"), uses: outage, do: func(s *site, r *server) effect {
+		s.must(r.Kill())
+		return effect{undo: func() { s.must(r.boot(s.Context())) }}
+	}},
+	{name: "replica-frozen", kinds: kinds("server-hangs"), uses: outage, do: func(s *site, r *server) effect {
+		s.must(r.Pause(s.Context()))
+		return effect{undo: func() { s.must(r.Resume()) }}
+	}},
+	{name: "agent-down", kinds: kinds("agent-silent"), uses: outage, do: func(s *site, r *server) effect {
+		s.must(r.agent.Kill())
+		return effect{undo: func() { s.must(r.agent.Launch()) }}
+	}},
+	{name: "proxy-down", kinds: kinds("proxy-down", "proxy-disconnected"), uses: outage, do: func(s *site, _ *server) effect {
+		s.must(s.proxies[1].Kill())
+		return effect{subject: "p2", undo: func() { s.must(s.proxies[1].Launch()) }}
+	}},
+	{name: "keeper-down", kinds: kinds("keeper-unreachable"), uses: outage, do: func(s *site, _ *server) effect {
+		k := s.followingKeeper()
+		s.must(k.Kill())
+		return effect{subject: k.Name(), undo: func() { s.must(k.Launch()) }}
+	}},
+	{name: "keeper-with-other-lease", kinds: kinds("keeper-settings-differ"), uses: outage, do: func(s *site, _ *server) effect {
+		k := s.followingKeeper()
+		s.must(k.Restart(s.Context(), "--lease", "3s"))
+		return effect{subject: k.Name(), undo: func() { s.must(k.Restart(s.Context())) }}
+	}},
+	{name: "veto-program-missing", kinds: kinds("veto-broken"), do: func(s *site, _ *server) effect {
+		return effect{subject: "gate", undo: s.hide(s.path("gate"))}
+	}},
+
+	{name: "agent-restarted", do: func(s *site, r *server) effect {
+		s.must(r.agent.Restart(s.Context()))
+		s.recovers()
+		return effect{}
+	}},
+	{name: "agent-lost-its-memory", do: func(s *site, r *server) effect {
+		s.must(r.agent.Stop(s.Context()))
+		s.wipe(s.volumeOf(r.agent))
+		s.must(r.agent.Start(s.Context()))
+		s.recovers()
+		return effect{}
+	}},
+	{name: "replica-crashed-once", uses: outage, do: func(s *site, r *server) effect {
+		s.must(r.Kill())
+		s.must(r.boot(s.Context()))
+		s.must(r.WaitCaughtUp(s.Context(), s.primary().Maria))
+		s.recovers()
+		return effect{}
+	}},
+	{name: "proxy-crashed-once", do: func(s *site, _ *server) effect {
+		s.must(s.proxies[0].Kill())
+		s.must(s.proxies[0].Start(s.Context()))
+		s.recovers()
+		return effect{}
+	}},
+	{name: "leader-restarted", do: func(s *site, _ *server) effect {
+		s.must(s.leader().Restart(s.Context()))
+		s.recovers()
+		return effect{}
+	}},
+	{name: "leader-dies-too", uses: lastMoment, do: func(s *site, _ *server) effect {
+		return effect{afterDeath: func() { s.must(s.leader().Kill()) }}
+	}},
+}
+
+func (s *site) leader() *fleet.Keeper {
+	leader, err := s.fleet.Leader(s.Context())
+	s.must(err)
+	return leader
+}
+
+func (s *site) followingKeeper() *fleet.Keeper {
+	return s.keepers[(slices.Index(s.keepers, s.leader())+1)%len(s.keepers)]
+}
+
+// wipe empties a volume.
+func (s *site) wipe(volume string) {
+	files, err := os.ReadDir(volume)
+	s.must(err)
+	for _, f := range files {
+		s.must(os.RemoveAll(filepath.Join(volume, f.Name())))
+	}
+}

@@ -1,0 +1,21 @@
+// Package healthy tests one property: if `zeroctl status` exits with 0, the next failover works.
+//
+// A run starts a site of three keepers, two proxies and three servers on hosts of their own, and a client that writes.
+// It applies some entries of a catalogue, and waits for status to settle.
+//
+//  1. After the harmless entries, status must exit with 0.
+//  2. After the harmful entries, the run types the commands of the findings until status exits with 0.
+//     Where no command can exist, the run undoes a deed, but only if a finding of the expected kind names the right subject.
+//  3. The run kills the primary. A replica must take over and accept writes. It must have every acknowledged row,
+//     and every surviving server without a filter must have the same tables.
+//
+// A seed draws the entries, their victims and the primary's death. The flags pick what runs:
+//
+//	-seeds 1,2,10-20                    these seeds; the default is three fixed seeds
+//	-draw 40                            so many random seeds
+//	-entries brake,agent-disk-full@db3  these entries together; db2, the likely candidate, is the default victim
+//	-death host                         with -entries and -each: the primary's host is lost, not only its process
+//	-each REGEXP                        each matching entry alone; it must then also be reported
+//
+// ZERO_BIN names the programs, which may be those of a release.
+package healthy

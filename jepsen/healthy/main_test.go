@@ -1,0 +1,102 @@
+package healthy
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
+)
+
+// fixedSeeds run when no flag picks anything.
+const fixedSeeds = "9,10,19"
+
+var (
+	seedsFlag   = flag.String("seeds", "", "run these seeds, as in 1,2,10-20")
+	drawFlag    = flag.Int("draw", 0, "run so many random seeds")
+	entriesFlag = flag.String("entries", "", "run these entries together, as in brake,agent-disk-full@db3")
+	eachFlag    = flag.String("each", "", "run each entry alone whose name matches this regular expression")
+	deathFlag   = flag.String("death", string(ofProcess), "how the primary dies with -entries and -each: process or host")
+)
+
+func TestMain(m *testing.M) {
+	if _, err := fleet.Isolate(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(m.Run())
+}
+
+func TestHealthyMeansFailover(t *testing.T) {
+	plans, err := picked()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range plans {
+		t.Run(p.name, func(t *testing.T) {
+			t.Parallel()
+			p.run(t)
+		})
+	}
+}
+
+// picked returns the plans that the flags ask for.
+func picked() (plans []plan, err error) {
+	seeds, end := *seedsFlag, death(*deathFlag)
+	if end != ofProcess && end != ofHost {
+		return nil, fmt.Errorf("-death %s: want %s or %s", end, ofProcess, ofHost)
+	}
+	if seeds == "" && *drawFlag == 0 && *entriesFlag == "" && *eachFlag == "" {
+		seeds = fixedSeeds
+	}
+	for span := range strings.FieldsFuncSeq(seeds, func(r rune) bool { return r == ',' }) {
+		from, to, isRange := strings.Cut(span, "-")
+		if !isRange {
+			to = from
+		}
+		first, err1 := strconv.ParseUint(from, 10, 32)
+		last, err2 := strconv.ParseUint(to, 10, 32)
+		if err1 != nil || err2 != nil || last < first {
+			return nil, fmt.Errorf("-seeds %s: want numbers and ranges, as in 1,2,10-20", seeds)
+		}
+		for seed := first; seed <= last; seed++ {
+			plans = append(plans, draw(seed))
+		}
+	}
+	for range *drawFlag {
+		plans = append(plans, draw(uint64(rand.Uint32())))
+	}
+	if *entriesFlag != "" {
+		p, err := parsePlan(*entriesFlag, end)
+		if err != nil {
+			return nil, err
+		}
+		plans = append(plans, p)
+	}
+	if *eachFlag != "" {
+		alone, err := eachAlone(*eachFlag, end)
+		if err != nil {
+			return nil, err
+		}
+		plans = append(plans, alone...)
+	}
+	return plans, nil
+}
+
+func eachAlone(pattern string, end death) (plans []plan, err error) {
+	matches, err := regexp.Compile(pattern)
+	if err != nil {
+		return nil, fmt.Errorf("-each: %w", err)
+	}
+	for _, e := range catalogue {
+		if matches.MatchString(e.name) {
+			plans = append(plans, plan{name: e.name, steps: []step{{e, candidate}}, death: end})
+		}
+	}
+	return plans, expect(len(plans) > 0, "-each %s: no entry matches", pattern)
+}

@@ -1,0 +1,244 @@
+package healthy
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const (
+	// maxRemedies bounds a run whose remedies lead in a circle.
+	maxRemedies = 12
+	// notice is how long status may overlook a harmful deed. Only time tells a silent peer from a slow one.
+	notice = 10 * time.Second
+)
+
+// deed is an entry that was applied.
+type deed struct {
+	*entry
+	effect
+	reported bool
+}
+
+func (d *deed) reportedBy(f api.Finding) bool {
+	return slices.Contains(d.kinds, f.Kind) && f.Subject == d.subject
+}
+
+// reported marks the deeds that an answer reports. It returns whether all deeds have been reported by now.
+func reported(st status, deeds []*deed) bool {
+	all := true
+	for _, d := range deeds {
+		d.reported = d.reported || slices.ContainsFunc(st.complaints(), d.reportedBy)
+		all = all && d.reported
+	}
+	return all
+}
+
+// run is the property.
+func (p plan) run(t *testing.T) {
+	var s *site
+	t.Logf("%s; the primary's %s dies", p.entries(), p.death)
+	defer func() {
+		if t.Failed() && s != nil {
+			t.Logf("the last status: %s", s.last)
+		}
+		if t.Failed() {
+			t.Logf("repeat %s with: %s", p.name, p.repeat())
+		}
+	}()
+	s = newSite(t)
+	deeds := s.apply(p.steps, true)
+	if len(deeds) > 0 && s.settle().code != 0 {
+		t.Fatal("status complains about harmless deeds")
+	}
+	if harmful := s.apply(p.steps, false); len(harmful) > 0 {
+		s.mend(harmful)
+		deeds = append(deeds, harmful...)
+	}
+	// Among several deeds, one remedy may remove another deed before status could see it.
+	if d := deeds[0]; len(deeds) == 1 && !d.harmless() && !d.reported {
+		t.Errorf("status did not report %s as %q of %s", d.name, d.kinds, d.subject)
+	}
+	if err := s.failOver(p.death, deeds); err != nil {
+		t.Fatalf("status exited with 0, but the failover did not work: %v", err)
+	}
+}
+
+// apply does the harmless steps, or the others.
+func (s *site) apply(steps []step, harmless bool) (deeds []*deed) {
+	for _, step := range steps {
+		if step.harmless() != harmless {
+			continue
+		}
+		victim := s.server(step.victim)
+		if victim == s.primary() { // after a switch
+			victim = s.servers[0]
+		}
+		s.say("%s, with %s as the replica", step.name, victim.Name())
+		d := &deed{entry: step.entry, effect: step.do(s, victim)}
+		d.subject = cmp.Or(d.subject, victim.Addr())
+		deeds = append(deeds, d)
+	}
+	return deeds
+}
+
+// mend does what status says, one remedy at a time, until status settles at 0.
+func (s *site) mend(deeds []*deed) {
+	tried, done := map[string]error{}, time.Now()
+	s.must(s.until(func(st status) error {
+		return expect(reported(st, deeds) || st.asked.Sub(done) > notice, "status is not asked")
+	}))
+	for range maxRemedies {
+		st := s.settle()
+		if st.code == 0 {
+			return
+		}
+		if s.remedy(st, deeds, tried) {
+			continue
+		}
+		// The last remedy may still be at work.
+		if s.until(func(now status) error { return expect(now.gist() != st.gist(), "no change") }) != nil {
+			s.Fatal("status complains, and has no remedy that helps")
+		}
+	}
+	s.Fatal("the remedies do not lead to a healthy site")
+}
+
+// remedy carries out the first remedy that is new, and reports whether there was one. tried has the outcomes of earlier commands.
+func (s *site) remedy(st status, deeds []*deed, tried map[string]error) bool {
+	reported(st, deeds)
+	// One fault may stand in the way of another's remedy, so a refused remedy gets another try after each that worked.
+	worked := func() bool {
+		for commands, err := range tried {
+			if err != nil {
+				delete(tried, commands)
+			}
+		}
+		return true
+	}
+	for _, f := range st.complaints() {
+		if len(f.Commands) == 0 {
+			if i := slices.IndexFunc(deeds, func(d *deed) bool { return d.undo != nil && d.reportedBy(f) }); i >= 0 {
+				s.say("undo %s, for %s: %s", deeds[i].name, f.Kind, f.Text)
+				deeds[i].undo()
+				deeds[i].undo = nil
+				return worked()
+			}
+			continue
+		}
+		commands := fmt.Sprintf("%q", f.Commands)
+		if _, known := tried[commands]; known {
+			continue
+		}
+		s.say("type %s, for %s: %s", commands, f.Kind, f.Text)
+		if tried[commands] = s.enterAll(f.Commands); tried[commands] == nil {
+			return worked()
+		}
+		s.say("the remedy fails: %v", tried[commands])
+		if len(deeds) == 1 {
+			s.Fail()
+		}
+	}
+	return false
+}
+
+func (s *site) enterAll(commands []api.RemedyCommand) error {
+	for _, c := range commands {
+		if err := s.enter(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// failOver kills the primary, and judges what follows.
+func (s *site) failOver(end death, deeds []*deed) error {
+	if err := s.wrote(2); err != nil {
+		return fmt.Errorf("before the primary's death: %w", err)
+	}
+	old := s.primary()
+	for _, d := range deeds {
+		if d.beforeDeath != nil {
+			d.beforeDeath()
+		}
+	}
+	s.say("kill the %s of %s", end, old.Name())
+	if end == ofHost {
+		s.isolate(old.host)
+	}
+	s.must(old.Kill())
+	for _, d := range deeds {
+		if d.afterDeath != nil {
+			d.afterDeath()
+		}
+	}
+	if err := s.tookOver(old); err != nil {
+		return err
+	}
+	promoted := s.primary()
+	s.say("%s has taken over", promoted.Name())
+	if err := errors.Join(s.lossless(), s.wrote(writesPerSecond/2)); err != nil {
+		return err
+	}
+	for _, d := range deeds {
+		if d.afterFailover != nil {
+			d.afterFailover(promoted)
+		}
+	}
+	s.load.Stop()
+	loss, err := s.load.Examine(s.Context(), promoted.DB(), database)
+	if err != nil || len(loss.Lost)+len(loss.Doubled)+len(loss.Partial) > 0 {
+		return errors.Join(err, fmt.Errorf("the rows of %s are not the acknowledged ones: %+v", promoted.Name(), loss))
+	}
+	for _, r := range s.servers {
+		if r.Running() && r != promoted && !r.filtered {
+			err = errors.Join(err, s.poll(lookEvery/2, func() error { return r.equals(promoted) }))
+		}
+	}
+	return err
+}
+
+// tookOver waits for the end of a failover.
+func (s *site) tookOver(old *server) error {
+	return s.until(func(st status) error {
+		return expect(st.primary() != old.Addr() && st.Groups[0].OpenSwitch == "", "no replica has taken over")
+	})
+}
+
+// lossless checks that the record of the last switch admits no loss.
+func (s *site) lossless() error {
+	out, err := s.fleet.Ctl(s.Context(), "switch", "show", s.last.Groups[0].LastSwitch, "-o", "json")
+	if err != nil {
+		return err
+	}
+	var shown struct{ Switch api.Switch }
+	if err := json.Unmarshal([]byte(out), &shown); err != nil {
+		return err
+	}
+	last := shown.Switch
+	return expect(last.Kind == "failover" && last.Code == api.OK && last.MayBeLost == "",
+		"switch %s is no lossless failover: kind %s, error %q, may be lost %q", last.ID, last.Kind, last.Error, last.MayBeLost)
+}
+
+// equals compares the application's tables with the primary's.
+func (r *server) equals(primary *server) error {
+	got, err1 := r.checksums()
+	want, err2 := primary.checksums()
+	return errors.Join(err1, err2, expect(got == want, "the tables of %s are %s, and those of %s are %s", r.Name(), got, primary.Name(), want))
+}
+
+func (r *server) checksums() (string, error) {
+	ctx := r.site.Context()
+	tables, err := r.Value(ctx, "SELECT GROUP_CONCAT(table_schema, '.', table_name ORDER BY table_name) FROM information_schema.tables WHERE table_schema = ?", database)
+	if err != nil {
+		return "", err
+	}
+	sums, err := r.Rows(ctx, "CHECKSUM TABLE "+tables)
+	return fmt.Sprint(sums), err
+}

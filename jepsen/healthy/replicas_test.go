@@ -1,0 +1,99 @@
+package healthy
+
+import "fmt"
+
+var replicaEntries = []*entry{
+	{name: "replication-filter", kinds: kinds("replica-differs"), do: func(s *site, r *server) effect {
+		r.whileStopped("SET GLOBAL replicate_wild_ignore_table='shop.writes'")
+		s.writes(4) // which the replica misses for good
+		return effect{}
+	}},
+	{name: "errant-transaction", kinds: kinds("rebuild-needed"), uses: outage, do: func(_ *site, r *server) effect {
+		r.sql("UPDATE shop.stock SET amount = 99 WHERE id = 9")
+		return effect{}
+	}},
+	{name: "errant-in-another-domain", kinds: kinds("rebuild-needed"), uses: outage, do: func(_ *site, r *server) effect {
+		r.sql("SET SESSION gtid_domain_id=9", "UPDATE shop.stock SET amount = 99 WHERE id = 9")
+		return effect{}
+	}},
+	{name: "applier-stops-at-missing-row", kinds: kinds("role-wrong"), uses: outage, do: func(s *site, r *server) effect {
+		r.local("DELETE FROM shop.stock WHERE id = 8")
+		s.primary().sql("UPDATE shop.stock SET amount = 1 WHERE id = 8")
+		return effect{}
+	}},
+	{name: "replica-image-behind-purge", kinds: kinds("rebuild-needed"), uses: outage | history, do: func(s *site, r *server) effect {
+		s.must(r.Stop(s.Context()))
+		s.writes(4)
+		s.primary().purge()
+		s.must(r.boot(s.Context()))
+		return effect{}
+	}},
+	{name: "primary-from-old-image", kinds: kinds("primary-restarted"), uses: outage | choice, do: func(s *site, _ *server) effect {
+		s.set("auto_failover", "false")
+		p := s.primary()
+		var restore func()
+		p.restart(func() { restore = p.image() })
+		s.recovers()
+		s.writes(4)
+		p.restart(restore)
+		return effect{subject: group, afterDeath: s.failOverByHand}
+	}},
+	{name: "stranger-acknowledges", kinds: kinds("stranger"), uses: spare | history | lastMoment, do: func(s *site, _ *server) effect {
+		stranger := s.spareServer()
+		stranger.sql("STOP SLAVE IO_THREAD", "SET GLOBAL rpl_semi_sync_slave_enabled=1", "START SLAVE IO_THREAD")
+		return effect{subject: group, beforeDeath: func() {
+			// If the stranger still acknowledges, it gets writes that no other replica has.
+			if stranger.value("SELECT @@rpl_semi_sync_slave_enabled") != "0" {
+				s.cut(s.other(nil).host, s.primary().host)
+				s.cut(s.other(s.other(nil)).host, s.primary().host)
+				s.writes(4)
+			}
+		}}
+	}},
+	{name: "second-source", kinds: kinds("second-source"), do: func(s *site, r *server) effect {
+		r.sql(fmt.Sprintf("CHANGE MASTER 'old' TO MASTER_HOST='%s', MASTER_USER='gone'", s.fleet.Host(spareHost).IP()), "START SLAVE 'old'")
+		return effect{undo: func() { r.sql("STOP SLAVE 'old'", "RESET SLAVE 'old' ALL") }}
+	}},
+
+	{name: "foreign-replica", uses: spare | history, do: func(s *site, _ *server) effect {
+		s.spareServer()
+		return effect{}
+	}},
+	{name: "replica-from-old-image", uses: outage | history, do: func(s *site, r *server) effect {
+		var restore func()
+		r.restart(func() { restore = r.image() })
+		s.recovers()
+		s.writes(4)
+		r.restart(restore)
+		s.recovers()
+		return effect{}
+	}},
+	{name: "stop-slave", do: func(s *site, r *server) effect {
+		r.sql("STOP SLAVE")
+		s.must(r.WaitCaughtUp(s.Context(), s.primary().Maria))
+		s.recovers()
+		return effect{}
+	}},
+	{name: "long-read-on-replica", do: func(_ *site, r *server) effect {
+		r.hold("START TRANSACTION WITH CONSISTENT SNAPSHOT; SELECT COUNT(*) FROM shop.writes")
+		return effect{}
+	}},
+	late("late-table-lock", "LOCK TABLES shop.writes READ"),
+	late("late-global-lock", "FLUSH TABLES WITH READ LOCK"),
+	late("late-backup-lock", "BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT"),
+	late("late-row-lock", "BEGIN; SELECT COUNT(*) FROM shop.writes LOCK IN SHARE MODE"),
+}
+
+// late takes a lock on every replica when status has no time to see it. The failover must clear the way.
+func late(name, lock string) *entry {
+	return &entry{name: name, uses: lastMoment, do: func(s *site, _ *server) effect {
+		return effect{beforeDeath: func() {
+			for _, r := range s.servers[:3] {
+				if r != s.primary() {
+					r.hold(lock)
+				}
+			}
+			s.writes(4)
+		}}
+	}}
+}

@@ -1,0 +1,26 @@
+package healthy
+
+// These entries are a database's everyday life.
+var routineEntries = []*entry{
+	routine("schema-change", "ALTER TABLE shop.stock ADD COLUMN note VARCHAR(20) DEFAULT 'none', ADD INDEX (amount)"),
+	routine("other-engines", "CREATE TABLE shop.aria ENGINE=Aria SELECT * FROM shop.stock", "CREATE TABLE shop.isam ENGINE=MyISAM SELECT * FROM shop.stock"),
+	routine("large-transaction", "CREATE TABLE shop.bulk (id INT PRIMARY KEY, v CHAR(36))", "INSERT INTO shop.bulk SELECT seq, MD5(seq) FROM shop.seq_1_to_20000"),
+	routine("second-gtid-domain", "SET SESSION gtid_domain_id=7", "UPDATE shop.stock SET amount = 7 WHERE id = 7"),
+	routine("prepared-xa", "XA START 'order'", "UPDATE shop.stock SET amount = 6 WHERE id = 6", "XA END 'order'", "XA PREPARE 'order'"),
+	{name: "open-transaction", do: func(s *site, _ *server) effect {
+		return effect{beforeDeath: func() { s.primary().hold("BEGIN; UPDATE shop.stock SET amount = 5 WHERE id = 5") }}
+	}},
+	{name: "logs-purged", uses: history, do: func(s *site, _ *server) effect {
+		for _, r := range s.servers {
+			r.purge()
+		}
+		return effect{}
+	}},
+}
+
+func routine(name string, statements ...string) *entry {
+	return &entry{name: name, do: func(s *site, _ *server) effect {
+		s.primary().sql(statements...)
+		return effect{}
+	}}
+}

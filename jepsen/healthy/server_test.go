@@ -1,0 +1,177 @@
+package healthy
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
+)
+
+// server is a database host: MariaDB and its agent.
+type server struct {
+	*fleet.Maria
+	site     *site
+	host     int
+	agent    *fleet.Agent
+	env      []string // the agent's settings, for commands on this host
+	filtered bool     // on purpose, so its tables may differ
+}
+
+var agentAccount, replicationAccount = fleet.Accounts(password)
+
+// newServer starts nothing. The binary and relay logs have a volume of their own.
+func (s *site) newServer(host int, zone string) *server {
+	name := fmt.Sprint("db", host-serverHost+1)
+	r, logs := &server{site: s, host: host}, s.volume(name)
+	var err error
+	r.Maria, err = s.fleet.NewMaria(s.Context(), fleet.MariaConfig{Name: name, Host: s.fleet.Host(host), ServerID: uint32(host - serverHost + 1), Args: []string{
+		"--log-bin=" + filepath.Join(logs, "binlog"), "--relay-log=" + filepath.Join(logs, "relay"),
+		"--innodb-buffer-pool-size=16M", "--key-buffer-size=1M", "--aria-pagecache-buffer-size=4M", "--innodb-buffer-pool-load-at-startup=0",
+	}})
+	s.must(err)
+	agent := "agent-" + name
+	r.env = []string{
+		"ZERO_MYSQL=" + r.Addr(), "ZERO_SOCKET=" + r.Socket(), "ZERO_DATA=" + s.path(agent+"-volume"),
+		"ZERO_PASSWORD_REF=" + s.secret(agent, password), "ZERO_REPLICATION_PASSWORD_REF=" + s.secret(agent+"-replication", password),
+	}
+	r.agent, err = s.fleet.NewAgent(s.Context(), fleet.AgentConfig{
+		Name: agent, Process: s.process(agent, host), Maria: r.Maria, Account: agentAccount, Replication: replicationAccount, ServerConf: true,
+		Args: []string{
+			"--zone", zone, "--listen", r.Host().Addr(fleet.PeerPort),
+			"--peer-token-ref", s.secret(agent+"-peer", "peer"), "--lend-token-ref", s.secret(agent+"-lend", "lend"),
+			"--clone-start-command", s.systemctl(name) + " start mariadb", "--clone-stop-command", s.systemctl(name) + " stop mariadb",
+		},
+	})
+	s.must(err)
+	s.units.add(r)
+	return r
+}
+
+// spareServer starts a fourth server that follows the primary asynchronously. It has no running agent, and is in no group.
+func (s *site) spareServer() *server {
+	r, primary := s.newServer(spareHost, "c"), s.primary()
+	s.must(r.Start(s.Context()))
+	s.must(s.fleet.InitAccounts(s.Context(), r.Maria, agentAccount, replicationAccount))
+	r.sql(fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='%s', MASTER_USER='%s', MASTER_PASSWORD='%s', MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1",
+		primary.Host().IP(), replicationAccount.User, password), "START SLAVE")
+	s.must(r.WaitCaughtUp(s.Context(), primary.Maria))
+	return r
+}
+
+// join adds a server to the group.
+func (s *site) join(r *server) {
+	s.servers = append(s.servers, r)
+	s.must(r.agent.Launch())
+	s.push()
+	s.recovers()
+}
+
+// server finds a member of the group by its name or its address.
+func (s *site) server(name string) *server {
+	s.Helper()
+	i := slices.IndexFunc(s.servers, func(r *server) bool { return r.Name() == name || r.Addr() == name })
+	s.must(expect(i >= 0, "the group has no server %q", name))
+	return s.servers[i]
+}
+
+// primary is the primary that status named last.
+func (s *site) primary() *server {
+	s.Helper()
+	return s.server(s.last.primary())
+}
+
+// other returns the first replica that is not r.
+func (s *site) other(r *server) *server {
+	return s.servers[slices.IndexFunc(s.servers, func(o *server) bool { return o != r && o != s.primary() })]
+}
+
+func (r *server) sql(statements ...string) {
+	r.site.Helper()
+	r.site.must(r.Exec(r.site.Context(), statements...))
+}
+
+// local runs statements that the binary log does not see.
+func (r *server) local(statements ...string) {
+	r.site.Helper()
+	r.sql(append([]string{"SET SESSION sql_log_bin=0"}, statements...)...)
+}
+
+// whileStopped runs statements that need replication stopped. The agent may start it in between, so the attempt is repeated.
+func (r *server) whileStopped(statements string) {
+	r.site.Helper()
+	r.site.await(func() error { return r.Exec(r.site.Context(), "STOP SLAVE; "+statements+"; START SLAVE") })
+}
+
+func (r *server) value(query string) string {
+	r.site.Helper()
+	v, err := r.Value(r.site.Context(), query)
+	r.site.must(err)
+	return v
+}
+
+// hold runs statements in a session that stays open until release, or until the run ends.
+func (r *server) hold(statements string) (release func()) {
+	r.site.Helper()
+	conn, err := r.DB().Conn(r.site.Context())
+	r.site.must(err)
+	release = sync.OnceFunc(func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }) // discards the connection with its session
+	r.site.Cleanup(release)
+	_, err = conn.ExecContext(r.site.Context(), statements)
+	r.site.must(err)
+	return release
+}
+
+// boot starts the server with the options that its agent wrote.
+func (r *server) boot(ctx context.Context) error {
+	options, err := r.agent.ServerOptions()
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return r.Start(ctx, options...)
+}
+
+// restart stops the server, and starts it after a change.
+func (r *server) restart(change func()) {
+	r.site.Helper()
+	r.site.must(r.Stop(r.site.Context()))
+	change()
+	r.site.must(r.boot(r.site.Context()))
+}
+
+// reconfigure restarts the server with one more line in its my.cnf.
+func (r *server) reconfigure(line string) (undo func()) {
+	before, err := os.ReadFile(r.SettingsFile())
+	r.site.must(err)
+	with := func(text []byte) {
+		r.restart(func() { r.site.must(os.WriteFile(r.SettingsFile(), text, 0o600)) })
+	}
+	with(fmt.Appendf(nil, "%s\n[mariadb]\n%s\n", before, line))
+	return func() { with(before) }
+}
+
+// image copies the stopped server's data and logs. restore puts that copy back while the server is stopped.
+func (r *server) image() (restore func()) {
+	s, image := r.site, r.site.path(r.Name()+"-image")
+	s.sh(`rm -rf "$1"; mkdir "$1"; cp -a "$2" "$1/data"; cp -a "$3" "$1/logs"`, image, r.DataDir(), s.volumeOf(r))
+	return func() {
+		s.sh(`rm -r "$2" "$3"/*; cp -a "$1/data" "$2"; cp -a "$1/logs"/* "$3"`, image, r.DataDir(), s.volumeOf(r))
+	}
+}
+
+// purge deletes all binary logs that the server has written so far.
+func (r *server) purge() {
+	r.sql("FLUSH BINARY LOGS")
+	r.site.await(func() error {
+		logs, err := r.Rows(r.site.Context(), "SHOW BINARY LOGS")
+		if err != nil || len(logs) == 1 {
+			return err
+		}
+		return errors.Join(r.Exec(r.site.Context(), "PURGE BINARY LOGS TO '"+logs[len(logs)-1]["Log_name"]+"'"), errors.New("older logs remain"))
+	})
+}

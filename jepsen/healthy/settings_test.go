@@ -1,0 +1,57 @@
+package healthy
+
+import "strings"
+
+var settingEntries = []*entry{
+	global("statement-format", kinds("setting-risky"), onReplica, "binlog_format=STATEMENT"),
+	global("gtid-not-strict", kinds("setting-unsafe"), onReplica, "gtid_strict_mode=0"),
+	global("read-only-transactions", kinds("setting-unsafe"), onReplica, "tx_read_only=1"),
+	global("idempotent-applier", kinds("setting-unsafe"), onReplica, "slave_exec_mode=IDEMPOTENT"),
+	global("lazy-syncs", kinds("setting-risky"), onPrimary, "sync_binlog=0, innodb_flush_log_at_trx_commit=0"),
+	global("other-gtid-domain", kinds("domain-differs"), onReplica, "gtid_domain_id=92"),
+	global("few-connections", kinds("connections-full"), onReplica, "max_connections=10"),
+	global("other-sql-mode", kinds("replica-differs"), onReplica, "sql_mode='ANSI_QUOTES'"),
+	global("other-time-zone", kinds("replica-differs"), onReplica, "time_zone='+09:00'"),
+	global("small-packets", kinds("replica-differs"), onReplica, "max_allowed_packet=16384"),
+	global("failing-init-connect", kinds("replica-differs"), onReplica, "init_connect='CALL nothing()'"),
+	{name: "twin-server-id", kinds: kinds("server-id-twice"), uses: outage, do: func(s *site, r *server) effect {
+		r.whileStopped("SET GLOBAL server_id=" + s.other(r).value("SELECT @@server_id"))
+		return effect{undo: func() { r.restart(func() {}) }}
+	}},
+	configured("no-log-slave-updates", kinds("setting-unsafe"), "log_slave_updates=0"),
+	configured("binlog-filter", kinds("replica-differs"), "binlog_ignore_db=shop"),
+	configured("starts-writable", kinds("start-unsafe"), "read_only=0"),
+	configured("skips-errors", kinds("setting-unsafe"), "slave_skip_errors=all"),
+
+	global("mixed-format", nil, onPrimary, "binlog_format=MIXED"),
+	global("other-tuning", nil, onReplica, "long_query_time=1, slow_query_log=1, table_open_cache=500, innodb_io_capacity=400"),
+	global("replica-made-writable", nil, onReplica, "read_only=0"),
+	global("semi-sync-times-out", nil, onPrimary, "rpl_semi_sync_master_timeout=100"),
+	global("semi-sync-after-commit", nil, onPrimary, "rpl_semi_sync_master_wait_point=AFTER_COMMIT"),
+	global("semi-sync-needs-no-replica", nil, onPrimary, "rpl_semi_sync_master_wait_no_slave=0"),
+	global("semi-sync-turned-off", nil, onPrimary, "rpl_semi_sync_master_enabled=0"),
+	{name: "one-applier", do: func(s *site, r *server) effect {
+		r.whileStopped("SET GLOBAL slave_parallel_threads=0")
+		s.recovers()
+		return effect{}
+	}},
+}
+
+func onPrimary(s *site, _ *server) *server { return s.primary() }
+func onReplica(_ *site, r *server) *server { return r }
+
+// global changes variables of a running server. The finding's commands must set them back.
+func global(name string, kinds []string, where func(*site, *server) *server, assignments string) *entry {
+	return &entry{name: name, kinds: kinds, do: func(s *site, r *server) effect {
+		r = where(s, r)
+		r.sql("SET GLOBAL " + strings.ReplaceAll(assignments, ", ", ", GLOBAL "))
+		return effect{subject: r.Addr()}
+	}}
+}
+
+// configured restarts a replica with a line in its my.cnf.
+func configured(name string, kinds []string, line string) *entry {
+	return &entry{name: name, kinds: kinds, uses: outage, do: func(_ *site, r *server) effect {
+		return effect{undo: r.reconfigure(line)}
+	}}
+}

@@ -1,0 +1,162 @@
+package model
+
+// Assumption is something that rules take for granted about the world.
+type Assumption struct {
+	Rules   []string
+	Text    string
+	Kinds   []string // the findings that report a breach
+	Entries []string // the entries of jepsen/healthy that break the assumption, or that test its limits
+	Note    string   // what else holds the assumption, or why nothing can check it
+}
+
+// Assumptions returns the assumptions of all rules. docs/rules.md lists them, and jepsen/healthy checks their names.
+func Assumptions() []Assumption {
+	list := func(names ...string) []string { return names }
+	return []Assumption{
+		{
+			Rules: list("R1", "R6", "R7", "R9"), Text: "A majority of the keepers runs, and can store entries.",
+			Kinds:   list("no-leader", "few-keepers", "keeper-unreachable", "keeper-disk", "keeper-disk-low"),
+			Entries: list("keeper-down", "keeper-disk-full", "leader-restarted", "leader-dies-too"),
+		},
+		{
+			Rules: list("R1", "R7"), Text: "The keepers form one group, and have one state.",
+			Kinds: list("keepers-split", "keepers-differ"),
+		},
+		{
+			Rules: list("R1", "R6", "R16"), Text: "A disk keeps what it has synced.",
+			Note: "Nothing can check this before the power fails. A keeper refuses damaged files at its start.",
+		},
+		{
+			Rules: list("R2"), Text: "Every keeper has the same `--lease`.",
+			Kinds: list("keeper-settings-differ"), Entries: list("keeper-with-other-lease"),
+		},
+		{
+			Rules: list("R3", "R10", "R13", "R18"), Text: "The rate of every clock is correct within 0.5 %.",
+			Note: "Nothing can check this, because a guest whose clocks stop cannot notice that. Wall clocks do not matter.",
+		},
+		{
+			Rules: list("R4", "R11", "R12"), Text: "Clients write only through proxies.",
+			Note: "Nothing can tell a client from an operator. `read_only` still stops a direct client on every server but the primary.",
+		},
+		{
+			Rules: list("R4", "R11"), Text: "Every proxy runs the live configuration, and reaches every server.",
+			Kinds:   list("config-refused", "config-outdated", "proxy-down", "probe-refused", "secret-unreadable"),
+			Entries: list("proxy-down", "proxy-crashed-once", "proxies-cannot-reach-replica", "probe-account-locked", "client-password-file-lost"),
+		},
+		{
+			Rules: list("R4"), Text: "Every candidate serves the clients as the primary does.",
+			Kinds:   list("replica-differs"),
+			Entries: list("client-password-changed", "client-password-expired", "client-may-not-write", "other-sql-mode", "other-time-zone", "small-packets"),
+		},
+		{Rules: list("R5", "R14"), Text: "One process stands behind each name.", Note: "The keepers refuse a second process."},
+		{
+			Rules: list("R8", "R16"), Text: "Agents and proxies can write to their data directories.",
+			Kinds:   list("agent-disk", "server-conf-unwritable"),
+			Entries: list("agent-disk-full", "agent-disk-read-only", "primary-agent-disk-full"),
+		},
+		{
+			Rules: list("R8", "R16", "R27"), Text: "An agent's data directory is its own, and lasts.",
+			Kinds: list("stamp-implausible", "failover-obstacle"), Entries: list("agent-lost-its-memory", "agent-restarted"),
+			Note: "An agent with an empty directory assumes the worst until its replica has caught up. Nothing can notice an older copy of the directory.",
+		},
+		{
+			Rules: list("R13", "R17", "R19"), Text: "Every recorded replica and its agent answer.",
+			Kinds:   list("agent-silent", "agent-missing", "server-down", "server-hangs", "replica-unrecorded"),
+			Entries: list("agent-down", "agent-cannot-hear-keepers", "replica-down", "replica-frozen"),
+		},
+		{
+			Rules: list("R14", "R15", "R19", "R22"), Text: "An agent can log in to its server, and has all its privileges.",
+			Kinds: list("agent-privileges", "agent-login-refused", "agent-secret"),
+			Entries: list("revoked-read-only-admin", "revoked-replication-slave-admin", "revoked-connection-admin", "agent-password-changed",
+				"replication-password-file-lost"),
+		},
+		{
+			Rules: list("R14"), Text: "Nobody else turns `read_only` off.",
+			Kinds: list("replica-writable"), Entries: list("replica-made-writable"),
+			Note: "The agent turns it on again. A write in between is an errant transaction.",
+		},
+		{
+			Rules: list("R15", "R22"), Text: "The agent or its guard runs, and may kill the server.",
+			Kinds: list("guard-down", "server-unkillable"),
+			Note:  "Nothing can fence a server whose agent and guard both hang. The proxies then still refuse its writes (R12).",
+		},
+		{
+			Rules: list("R17", "R18"), Text: "With failsafe, the agents and proxies reach every agent.",
+			Kinds: list("agent-not-listening", "peer-unreachable"), Entries: list("failsafe"),
+		},
+		{
+			Rules: list("R19", "R20"), Text: "The primary confirms a commit only after a replica has received it.",
+			Kinds:   list("semi-sync-off", "group-degraded"),
+			Entries: list("semi-sync-times-out", "semi-sync-after-commit", "semi-sync-needs-no-replica", "semi-sync-turned-off"),
+			Note:    "The agent sets the variables of semi-sync back at its next look.",
+		},
+		{
+			Rules: list("R19", "R27"), Text: "A replica keeps what it has acknowledged.",
+			Kinds: list("setting-risky", "start-unsafe"), Entries: list("replica-crashed-once", "replica-from-old-image", "stop-slave"),
+			Note: "Nothing can prevent a loss if both hosts lose power, unless the replica [syncs its relay log](concepts.md#acknowledged-writes).",
+		},
+		{
+			Rules: list("R19"), Text: "A candidate can apply what it has received, and soon.",
+			Kinds:   list("role-wrong", "server-disk"),
+			Entries: list("late-table-lock", "late-global-lock", "applier-stops-at-missing-row", "log-disk-nearly-full"),
+		},
+		{
+			Rules: list("R19", "R27"), Text: "A server applies and logs every transaction that its GTIDs claim.",
+			Kinds: list("replica-differs", "setting-unsafe"), Entries: list("replication-filter", "binlog-filter", "no-log-slave-updates", "skips-errors"),
+		},
+		{
+			Rules: list("R19", "R27"), Text: "Equal GTIDs mean equal rows.",
+			Note: "Nothing can see a write with `sql_log_bin=0` until replication trips over it. Compare checksums of the tables from time to time.",
+		},
+		{
+			Rules: list("R19", "R23"), Text: "Every replica can follow every other server.",
+			Kinds:   list("source-refused", "binlogs-purged"),
+			Entries: list("revoked-replication-slave", "replication-password-changed", "replication-needs-tls", "replicas-cannot-meet", "logs-purged"),
+		},
+		{
+			Rules: list("R20", "R28"), Text: "The primary's agent sees every server that acknowledges.",
+			Kinds: list("stranger", "strangers-unchecked", "agent-privileges"), Entries: list("stranger-acknowledges", "foreign-replica", "revoked-process-on-primary"),
+			Note: "Nothing can see a stranger in its first heartbeat.",
+		},
+		{
+			Rules: list("R21"), Text: "Every `my.cnf` starts its server read-only.",
+			Kinds: list("start-unsafe"), Entries: list("starts-writable"),
+			Note: "Nothing reads `my.cnf`, so an edit shows only at the server's next start.",
+		},
+		{
+			Rules: list("R22"), Text: "Nobody kills a commit that waits for an acknowledgement.",
+			Kinds: list("stranger-writes"), Note: "Nothing can prevent a `KILL` on the server.",
+		},
+		{
+			Rules: list("R23"), Text: "Nothing holds the next failover back.",
+			Kinds:   list("brake", "maintenance", "failover-unreviewed", "failover-obstacle", "veto-broken"),
+			Entries: list("brake", "maintenance", "earlier-failover", "never-any-replica", "veto-program-missing"),
+			Note:    "Nothing can know the next answer of a veto that works.",
+		},
+		{
+			Rules: list("R24"), Text: "Every server has a `server_id` of its own.",
+			Kinds: list("server-id-twice"), Entries: list("twin-server-id"),
+		},
+		{
+			Rules: list("R25"), Text: "Keepers that have lost their state notice that.",
+			Kinds: list("group-frozen"),
+		},
+		{
+			Rules: list("R26"), Text: "Only administrators can write despite `read_only`.",
+			Kinds: list("read-only-bypassed"), Entries: list("account-bypasses-read-only"),
+		},
+		{
+			Rules: list("R26", "R27"), Text: "Only the primary begins transactions.",
+			Kinds: list("rebuild-needed", "errant-transactions", "second-source"), Entries: list("errant-transaction", "errant-in-another-domain", "second-source"),
+		},
+		{
+			Rules: list("R27", "R29"), Text: "The agents can read and compare all positions.",
+			Kinds: list("received-unreadable", "gtids-unreadable", "setting-unsafe"), Entries: list("gtid-not-strict", "second-gtid-domain"),
+		},
+		{
+			Rules: list("R29"), Text: "A restarted primary's GTIDs and InnoDB's log show what it has lost.",
+			Kinds: list("primary-restarted", "data-rewound"), Entries: list("primary-from-old-image"),
+			Note: "Nothing can see what a crash took from MyISAM and Aria tables.",
+		},
+	}
+}
