@@ -60,6 +60,7 @@ var layers = []layer{
 	{dir: "agent/internal/convert", own: append([]string{"agent/internal/lease"}, agentGround...)},
 	{dir: "agent/internal/failsafe", own: agentGround, tests: []string{"agent/internal/lease"}},
 	{dir: "agent/internal/rehearsal", own: append([]string{"agent/internal/convert"}, agentGround...)},
+	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup"}, agentGround...)},
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert"}, agentGround...)},
 	{dir: "agent/internal/replication", own: append([]string{"agent/internal/convert", "agent/internal/health"}, agentGround...)},
 	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/fullcopy"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -171,7 +172,7 @@ func (d *Donor) stream(ctx context.Context, l *link) (summary, error) {
 	helpers.Go(func() { d.pace(ctx, out) })
 	var at mariabackup.Position
 	err = out.send(func(w io.Writer) (err error) {
-		at, err = mariabackup.StreamPosition(ctx, d.Login, w)
+		at, err = fullcopy.Stream(ctx, d.Server, d.Login, w, cmp.Or(d.Logger, hclog.NewNullLogger()))
 		return err
 	})
 	if err != nil {

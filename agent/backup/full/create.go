@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/internal/fullcopy"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -77,7 +78,7 @@ func (b *Backups) copy(ctx context.Context, a backup.Archive, m *Manifest, task 
 	})
 	err = m.write(ctx, a, func(w io.Writer) error {
 		out.to = w
-		at, err := mariabackup.StreamPosition(ctx, b.cfg.Login, out)
+		at, err := fullcopy.Stream(ctx, b.cfg.Server, b.cfg.Login, out, b.cfg.Logger)
 		if err != nil {
 			return err
 		}
