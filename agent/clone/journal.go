@@ -16,7 +16,8 @@ import (
 // record is what a restarted agent needs to clean up after a clone.
 type record struct {
 	Status Status       `json:"status"`
-	Layout mysql.Layout `json:"layout"` // as last seen, for a server that no longer starts
+	Layout mysql.Layout `json:"layout"`           // as last seen, for a server that no longer starts
+	DelayS int64        `json:"delayS,omitempty"` // the MASTER_DELAY as last seen
 	Kept   []kept       `json:"kept,omitempty"`
 
 	Places   places  `json:"places,omitempty"`   // of the running clone

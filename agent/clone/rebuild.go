@@ -196,7 +196,10 @@ func (s *staged) recheck(ctx context.Context) error {
 	if err == nil && fmt.Sprint(now.DataDir, now.Logs, now.Scattered) != fmt.Sprint(s.layout.DataDir, s.layout.Logs, s.layout.Scattered) {
 		return errors.New("the server's paths changed during the clone")
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.noteDelay(ctx)
 }
 
 func (s *staged) follow(ctx context.Context) error {
@@ -212,6 +215,9 @@ func (s *staged) follow(ctx context.Context) error {
 		return err
 	}
 	if err := s.cfg.Server.ContinueAt(ctx, s.position, s.donorState); err != nil {
+		return err
+	}
+	if err := s.restoreDelay(ctx); err != nil {
 		return err
 	}
 	for end := time.Now().Add(rejoinLimit); ; {

@@ -101,7 +101,7 @@ func (r *Recipient) Run(ctx context.Context) {
 	}
 }
 
-// tidy deletes expired data and notes the server's paths. It returns the time until its next call.
+// tidy deletes expired data and notes the server's paths and delay. It returns the time until its next call.
 func (r *Recipient) tidy(ctx context.Context) time.Duration {
 	if err := r.journal.expire(time.Now().Add(-r.cfg.KeepOld)); err != nil {
 		r.cfg.Logger.Warn("the data that a clone replaced cannot be deleted", "error", err)
@@ -114,6 +114,9 @@ func (r *Recipient) tidy(ctx context.Context) time.Duration {
 		if err := r.journal.write(func(rec *record) { rec.Layout = has.Layout }); err != nil {
 			r.cfg.Logger.Warn("the server's paths cannot be stored", "error", err)
 		}
+	}
+	if err := r.noteDelay(ctx); err != nil {
+		r.cfg.Logger.Warn("the server's MASTER_DELAY cannot be stored", "error", err)
 	}
 	return min(time.Minute, max(time.Second, r.cfg.KeepOld))
 }
