@@ -73,11 +73,7 @@ FROM mysql.event WHERE status='SLAVESIDE_DISABLED' ORDER BY db, name`)
 	}
 	why, err := s.noEvents(ctx, c)
 	if err == nil && why != "" {
-		now, err := c.value(ctx, "read event_scheduler", "SELECT @@global.event_scheduler")
-		if err != nil || now != "ON" {
-			return nil, err // no event would run
-		}
-		return nil, fmt.Errorf("%w: %s: %s; or enable them with ALTER EVENT", ErrEventsAsleep, listed(eventNames(list)), why)
+		return nil, fmt.Errorf("%w: %s: %s", ErrEventsAsleep, listed(eventNames(list)), why)
 	}
 	for _, r := range list {
 		if err == nil {

@@ -28,9 +28,8 @@ CREATE EVENT app.off ON SCHEDULE EVERY 1 HOUR DISABLE DO INSERT INTO app.t(v) VA
 	if !slices.Equal(view.Asleep, []string{"app.off", "app.tick"}) || len(view.Events) != 0 || !strings.Contains(view.NoEvents, "GRANT EVENT") {
 		t.Errorf("the replica: %+v", view)
 	}
-	b.exec(t, "SET GLOBAL event_scheduler=ON")
 	if _, err := s.WakeEvents(t.Context(), free{}, names); !errors.Is(err, ErrEventsAsleep) || !strings.Contains(err.Error(), "app.tick: its agent's account lacks a privilege") {
-		t.Errorf("without the privilege: %v", err)
+		t.Errorf("without the privilege, and with the scheduler off: %v", err)
 	}
 	b.exec(t, "SET SESSION sql_log_bin=0; GRANT SUPER, EVENT, SET USER ON *.* TO '"+agentUser+"'@localhost")
 	t.Cleanup(func() {

@@ -55,6 +55,9 @@ type Watcher struct {
 	mu     sync.Mutex      // a leaf
 	view   *api.ClientView // nil: never seen
 	events []string        // to enable here
+	leads  bool            // the server is the primary
+
+	owed []string // of Run: events that could not be enabled
 }
 
 // New returns a Watcher that has read nothing yet.
@@ -62,9 +65,13 @@ func New(cfg Config) *Watcher { return &Watcher{cfg: cfg, wake: make(chan struct
 
 // Granted takes the events to enable from a keeper's answer.
 func (w *Watcher) Granted(grants []api.Grant) {
-	events := eventsToWake(grants, w.cfg.Database.Address())
+	address := w.cfg.Database.Address()
+	events := eventsToWake(grants, address)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if len(grants) > 0 {
+		w.leads = grants[0].Primary.Address == address
+	}
 	if slices.Equal(events, w.events) {
 		return
 	}
@@ -125,10 +132,14 @@ func eventsToWake(grants []api.Grant, address string) []string {
 	return nil
 }
 
-// wakeEvents enables the granted events and returns the pause until the next check.
+// wakeEvents enables the granted events and returns the pause until the next check. An event stays owed after the keepers
+// have stopped naming it, because they forget it when the old primary is rebuilt or removed.
 func (w *Watcher) wakeEvents(ctx context.Context) time.Duration {
 	w.mu.Lock()
-	names := w.events
+	if !w.leads {
+		w.owed = nil
+	}
+	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(w.events, w.owed))))
 	w.mu.Unlock()
 	if len(names) == 0 {
 		w.cfg.Alarms.SetWarning(finding.EventsDisabled, "")
@@ -142,8 +153,10 @@ func (w *Watcher) wakeEvents(ctx context.Context) time.Duration {
 	}
 	switch {
 	case err == nil:
+		w.owed = nil
 		w.cfg.Alarms.SetWarning(finding.EventsDisabled, "")
 	case errors.Is(err, mysql.ErrEventsAsleep):
+		w.owed = names
 		w.cfg.Alarms.SetWarning(finding.EventsDisabled, err.Error())
 	case errors.Is(err, mysql.ErrFencedMeanwhile):
 		return eventsAgain // a promotion is in flight

@@ -64,6 +64,14 @@ func TestWakesEvents(t *testing.T) {
 	if told(own, "shop.tick"); !strings.Contains(db.alarm, "shop.tick") {
 		t.Errorf("the alarm is %q", db.alarm)
 	}
+	if told(own); db.alarm == "" {
+		t.Error("the alarm has ended with the keepers' memory of the old primary")
+	}
+	if told(other); db.alarm != "" {
+		t.Errorf("on a replica the alarm is %q", db.alarm)
+	}
+	told(own, "shop.tick")
+	db.err = nil
 	if told(own); db.alarm != "" {
 		t.Errorf("when none is left the alarm is %q", db.alarm)
 	}
