@@ -20,6 +20,7 @@ type contact struct {
 type word struct {
 	grants   []api.Grant
 	moment   api.Moment
+	voters   []api.Voter   // the keepers that could lead next
 	interval time.Duration // between heartbeats
 	heard    bool          // a keeper answered since the start
 	answered time.Time     // initially the start
@@ -46,7 +47,7 @@ func (c *contact) record(answer api.HeartbeatAnswer) {
 		c.since = now
 	}
 	c.heard, c.answered, c.grants, c.moment = true, now, answer.Grants, answer.Moment
-	c.conflict = ""
+	c.conflict, c.voters = "", answer.Voters
 	if answer.IntervalMS > 0 {
 		c.interval = max(time.Duration(min(answer.IntervalMS, maxBeat.Milliseconds()))*time.Millisecond, minBeat)
 	}

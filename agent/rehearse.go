@@ -5,6 +5,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/rehearsal"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/drill"
 )
 
 // Rehearsed is what the agent's program adds to the rehearsal. A zero field leaves its checks out.
@@ -30,5 +31,11 @@ func (a *Agent) wireRehearsal() {
 
 func (a *Agent) scene() rehearsal.Scene {
 	now := a.server.Status()
-	return rehearsal.Scene{State: now.State, PID: now.PID, Grant: a.place().grant, Retired: now.Dead || now.Unsupported || now.Clone.Runs()}
+	a.mu.Lock()
+	link := a.link
+	a.mu.Unlock()
+	return rehearsal.Scene{
+		State: now.State, PID: now.PID, Grant: a.place().grant, Retired: now.Dead || now.Unsupported || now.Clone.Runs(),
+		Routes: drill.Routes(link, a.contact.last().voters),
+	}
 }

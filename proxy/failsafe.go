@@ -104,7 +104,7 @@ func (p *Proxy) borrowOnce(ctx context.Context, g *group, peer api.Peer, times l
 
 func (p *Proxy) askLender(ctx context.Context, g *group, peer api.Peer, life uint64, sent lease.Instant, times lease.Times) error {
 	if p.peers == nil {
-		return fmt.Errorf("this proxy has no token to borrow with: set --lend-token-ref")
+		return errNoLendToken
 	}
 	ctx, cancel := context.WithTimeout(ctx, times.Round)
 	defer cancel()

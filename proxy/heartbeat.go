@@ -53,6 +53,7 @@ func (p *Proxy) beat(ctx context.Context, link Link) {
 			}
 			told, heard = false, time.Now()
 			retries.Reset()
+			p.told(answer.Voters)
 			p.answered.Store(int64(time.Since(p.started)))
 			if answer.IntervalMS > 0 {
 				interval = min(max(time.Duration(min(answer.IntervalMS, maxBeat.Milliseconds()))*time.Millisecond, minBeat), maxBeat)
@@ -190,7 +191,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 	now := p.live.Load()
 	beat := api.ProxyHeartbeatRequest{
 		ClusterName: p.cfg.Cluster, Address: p.cfg.Address, Status: status, SystemInfo: host.SystemInfo(), ConfVersion: now.ConfigID,
-		Seq: seq, Incarnation: p.incarnation, Stamps: map[string]api.Stamp{},
+		Seq: seq, Incarnation: p.incarnation, Stamps: map[string]api.Stamp{}, Rehearsal: p.rehearsed(),
 	}
 	for name, g := range now.groups {
 		beat.Stamps[name] = g.snapshot().Stamp

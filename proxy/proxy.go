@@ -16,6 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -39,6 +40,8 @@ type Proxy struct {
 	clients  Clients       // of the data plane; nil: none
 	peers    Peers         // agents that lend leases; nil: no borrowing
 
+	rehearsal *drill.Schedule
+
 	conflict atomic.Pointer[string] // why the keepers refuse this proxy's name; nil: they do not
 
 	applying sync.Mutex // one configuration is applied at a time
@@ -54,6 +57,7 @@ type Proxy struct {
 	probers   map[string]*prober
 	run       context.Context // of probers, nil before Run
 	link      Link            // to the keepers, nil before Run
+	voters    []api.Voter     // that could lead next
 }
 
 // Open creates a proxy and locks its data directory until Close. A stored configuration serves
@@ -77,6 +81,7 @@ func Open(cfg Config) (*Proxy, error) {
 		cfg: cfg, log: cfg.Logger, store: store, kept: keep, incarnation: newIncarnation(), started: time.Now(), now: lease.Now,
 		wake: make(chan struct{}, 1), standing: standing{status: api.StatusReady}, probers: map[string]*prober{},
 	}
+	p.rehearsal = drill.New(cfg.RehearseEvery, p.checks, func() bool { return false })
 	p.live.Store(&live{})
 	p.handlers = p.handlerTable()
 	if v := keep.Applied; v != nil {
@@ -189,7 +194,7 @@ func (p *Proxy) Groups() []GroupView {
 	return views
 }
 
-// Run sends heartbeats, probes servers and borrows leases until ctx ends. Call it once.
+// Run sends heartbeats, probes servers, rehearses and borrows leases until ctx ends. Call it once.
 func (p *Proxy) Run(ctx context.Context, link Link) {
 	p.mu.Lock()
 	p.run, p.link = ctx, link
@@ -198,6 +203,7 @@ func (p *Proxy) Run(ctx context.Context, link Link) {
 	var lending sync.WaitGroup
 	lending.Go(func() { p.borrow(ctx) })
 	lending.Go(func() { p.keepSecrets(ctx) })
+	lending.Go(func() { p.rehearsal.Run(ctx) })
 	p.beat(ctx, link)
 	lending.Wait()
 	p.stopProbers()

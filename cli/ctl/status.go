@@ -71,7 +71,10 @@ func (a *app) status(ctx context.Context, o statusOptions) error {
 	own := troubles(members)
 	s := statusAnswer{Keepers: members, ClusterViewAnswer: &cluster}
 	s.Trouble = append(append([]string{}, cluster.Problems...), finding.Lines(own)...)
-	s.Findings = append(append([]api.Finding{}, findingsOf(&cluster)...), own...)
+	theirs := slices.DeleteFunc(append([]api.Finding{}, findingsOf(&cluster)...), func(f api.Finding) bool { // both may miss one keeper
+		return slices.ContainsFunc(own, func(o api.Finding) bool { return o.Kind == f.Kind && o.Subject == f.Subject })
+	})
+	s.Findings = append(theirs, own...)
 	finding.Sort(s.Findings)
 	urgent := len(finding.Problems(s.Findings))
 	s.Healthy = urgent == 0

@@ -68,7 +68,8 @@ type HeartbeatAnswer struct {
 	IntervalMS  int64   `json:"intervalMs"`        // until the next heartbeat
 	LeaseMS     int64   `json:"leaseMs,omitempty"` // counted from when the heartbeat was sent; 0: no lease
 	Grants      []Grant `json:"grants"`
-	Moment      Moment  `json:"moment,omitzero"` // to an agent: log position of the grants; zero for a frozen group, which has no grant
+	Moment      Moment  `json:"moment,omitzero"`  // to an agent: log position of the grants; zero for a frozen group, which has no grant
+	Voters      []Voter `json:"voters,omitempty"` // the keepers to which the sender rehearses its routes
 }
 
 // Grant is the current state of one host group (R4). Index and Primary always come together (R24).

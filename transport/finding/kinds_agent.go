@@ -11,7 +11,7 @@ var (
 	StrangersUnchecked = critical("strangers-unchecked", "Run the SQL of `zeroagent init --print-sql` again.")
 	ReceivedUnreadable = critical("received-unreadable", "Look at SHOW SLAVE STATUS there. The server must be a supported MariaDB.")
 	GTIDsUnreadable    = critical("gtids-unreadable", "Look at the GTID variables of that server and the primary. Both must be a supported MariaDB.")
-	EventsDisabled     = warning("events-disabled", "Enable the events with ALTER EVENT, and set up --manage-events.")
+	EventsDisabled     = warning("events-disabled", "Set up --manage-events, or enable or disable each event with ALTER EVENT.")
 )
 
 // Kinds that an agent finds about its server's process and its host.

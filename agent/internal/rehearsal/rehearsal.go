@@ -23,9 +23,10 @@ type Database interface {
 // Scene is what the agent knows at the moment. It decides which checks apply.
 type Scene struct {
 	State   mysql.State
-	PID     int       // of the server; 0: unknown
-	Grant   api.Grant // zero outside a host group
-	Retired bool      // the server is dead, unsupported or being replaced by a clone
+	PID     int           // of the server; 0: unknown
+	Grant   api.Grant     // zero outside a host group
+	Retired bool          // the server is dead, unsupported or being replaced by a clone
+	Routes  []drill.Check // to the keepers
 }
 
 // Host is what the agent's program adds. A zero field leaves its checks out.
@@ -76,7 +77,7 @@ func (r *Rehearsal) Run(ctx context.Context) { r.schedule.Run(ctx) }
 // checks lists what applies now. A restart of the server discards what was found on it.
 func (r *Rehearsal) checks() []drill.Check {
 	now := r.cfg.Scene()
-	list := []drill.Check{{Name: "the agent's files", Try: r.tryFiles}}
+	list := append(now.Routes, drill.Check{Name: "the agent's files", Try: r.tryFiles})
 	if r.cfg.Database == nil || now.Retired {
 		return list
 	}

@@ -51,9 +51,17 @@ func (s *Server) ProxyHeartbeat(ctx context.Context, c *rpc.Request[api.ProxyHea
 		}
 	}
 	by := process{proxyHolder(hello.Cluster, c.Caller.ID), hello.Incarnation}
-	return s.fleet.Leases.grant(ctx, by, received, func(state *fsm.State, leaving bool) (api.HeartbeatAnswer, []string) {
+	return s.withVoters(s.fleet.Leases.grant(ctx, by, received, func(state *fsm.State, leaving bool) (api.HeartbeatAnswer, []string) {
 		return s.proxyAnswer(state, c.Caller, c.Body, leaving)
-	})
+	}))
+}
+
+// withVoters adds the keepers to which a daemon rehearses its routes.
+func (s *Server) withVoters(answer api.HeartbeatAnswer, err error) (api.HeartbeatAnswer, error) {
+	if err == nil {
+		answer.Voters = api.Voters(s.env.Members())
+	}
+	return answer, err
 }
 
 // followProxy records changes of a proxy's status and applied configuration.
@@ -102,12 +110,13 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 	}
 	if g, i := s.env.Store.State().GroupOf(c.Body.Address); c.Body.Dead && g != nil && i == g.Writable && g.OpenSwitch == "" {
 		// A dead server needs no lease. Ask again at once, because a failover needs several such reports in a row.
-		return api.HeartbeatAnswer{Seq: c.Body.Seq, Status: fsm.StatusUp, IntervalMS: max(s.times.HeartbeatInterval.Milliseconds()/16, 1), Grants: []api.Grant{}}, nil
+		soon := max(s.times.HeartbeatInterval.Milliseconds()/16, 1)
+		return s.withVoters(api.HeartbeatAnswer{Seq: c.Body.Seq, Status: fsm.StatusUp, IntervalMS: soon, Grants: []api.Grant{}}, nil)
 	}
 	by := process{agentHolder(c.Body.Address), hello.Incarnation}
-	return s.fleet.Leases.grant(ctx, by, received, func(state *fsm.State, _ bool) (api.HeartbeatAnswer, []string) {
+	return s.withVoters(s.fleet.Leases.grant(ctx, by, received, func(state *fsm.State, _ bool) (api.HeartbeatAnswer, []string) {
 		return s.agentAnswer(state, c.Body.Address, hello.Incarnation, c.Body.Seq)
-	})
+	}))
 }
 
 // heardAll passes on each stamp that a proxy reports for its cluster.

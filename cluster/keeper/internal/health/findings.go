@@ -19,6 +19,9 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	r.checkKeepers(state, out)
 	out.add(r.Rehearsal.Findings()...)
 	r.checkProxies(state, out)
+	if r.leading() {
+		r.checkRoutes(state, out)
+	}
 	for _, g := range state.Groups() {
 		out.group = g.Name
 		r.checkHolds(g, out)
@@ -32,6 +35,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkReach(state, g, out)
 			r.checkObstacles(state, g, out)
 			r.checkFit(state, g, out)
+			r.checkEvents(g, out)
 			r.checkRehearsals(state, g, out)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/rehearsal"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
@@ -78,8 +79,9 @@ type Switches interface {
 	Progress(id string) string
 }
 
-// Rehearsal says what the keepers found when they tried their disks and hooks.
+// Rehearsal says what the keepers found when they tried their disks, hooks and routes.
 type Rehearsal interface {
+	Keepers() []rehearsal.Keeper
 	Findings() []api.Finding
 }
 

@@ -20,6 +20,7 @@ const askEvery = time.Second
 // Lead implements feature.Feature. It asks the other keepers for their results.
 func (r *Room) Lead(ctx context.Context, _ uint64) {
 	others := drill.New(min(r.Every, askEvery), r.questions, func() bool { return false })
+	r.answers.reset()
 	r.others.Store(others)
 	defer r.others.Store(nil)
 	others.Run(ctx)
@@ -30,22 +31,25 @@ func (r *Room) questions() (list []drill.Check) {
 	for _, m := range r.Env.Members() {
 		if name := cmp.Or(m.Name, m.Address); m.ID != r.Env.MemberID() {
 			list = append(list, drill.Check{Name: name, Input: m.Address, Try: func(ctx context.Context) ([]api.Finding, error) {
-				return r.ask(ctx, name, m.Address)
+				return r.ask(ctx, name, m)
 			}})
 		}
 	}
 	return list
 }
 
-func (r *Room) ask(ctx context.Context, name, address string) ([]api.Finding, error) {
+func (r *Room) ask(ctx context.Context, name string, m api.Member) ([]api.Finding, error) {
 	var theirs api.Rehearsal
-	err := rpc.Call(ctx, rpc.To(r.Env.CallAt, address), api.KeeperRehearsal, nil, struct{}{}, &theirs)
+	err := rpc.Call(ctx, rpc.To(r.Env.CallAt, m.Address), api.KeeperRehearsal, nil, struct{}{}, &theirs)
 	if errors.Is(err, api.ErrUnknownRequest) {
-		return []api.Finding{finding.RehearsalMissing.About(name, "keeper %s is too old to rehearse, so its disk and its hooks are untried", name)}, nil
+		r.answers.heard(m.ID, nil)
+		return []api.Finding{finding.RehearsalMissing.About(name, "keeper %s is too old to rehearse, so its disk, its routes and its hooks are untried", name)}, nil
 	}
 	if err != nil {
+		r.answers.lost(m.ID)
 		return nil, err
 	}
+	r.answers.heard(m.ID, &theirs)
 	findings := worded(name, &theirs)
 	if mine := r.report().Hooks; !slices.Equal(mine, theirs.Hooks) {
 		findings = append(findings, finding.KeeperSettingsDiffer.About(name,
@@ -65,12 +69,15 @@ func (r *Room) Findings() []api.Finding {
 	findings := worded(r.Env.Name(), r.report())
 	if others := r.others.Load(); others != nil {
 		for _, result := range others.Results() {
-			if result.Unknown == nil {
+			switch err := result.Unknown; {
+			case err == nil:
 				findings = append(findings, result.Findings...)
-				continue
+			case errors.Is(err, drill.ErrNotYet), errors.Is(err, drill.ErrOutdated):
+				findings = append(findings, finding.RehearsalUnknown.About(result.Name,
+					"keeper %s has not told the leader whether it could lead: %v", result.Name, err))
+			default:
+				findings = append(findings, finding.KeeperUnreachable.About(result.Name, "keeper %s does not answer the leader: %v", result.Name, err))
 			}
-			findings = append(findings, finding.RehearsalUnknown.About(result.Name,
-				"keeper %s has not told the leader whether it could lead: %v", result.Name, result.Unknown))
 		}
 	}
 	return findings

@@ -21,6 +21,7 @@ import (
 // Needs is what the room reads.
 type Needs struct {
 	Env   *feature.Env
+	Peer  any         // the client for other keepers: see drill.KeeperTrials
 	Hooks []hook.Spec // this keeper's own
 	Dir   string      // its data directory; empty: it has none
 	Lease time.Duration
@@ -30,8 +31,9 @@ type Needs struct {
 // Room runs this keeper's checks and, on the leader, collects those of the others.
 type Room struct {
 	Needs
-	own    *drill.Schedule
-	others atomic.Pointer[drill.Schedule] // of the current term; nil on a follower
+	own     *drill.Schedule
+	others  atomic.Pointer[drill.Schedule] // of the current term; nil on a follower
+	answers answers
 }
 
 // New returns a Room that has tried nothing.
@@ -45,7 +47,9 @@ func New(needs Needs) *Room {
 	for _, spec := range r.Hooks {
 		checks = append(checks, hookCheck(spec))
 	}
-	r.own = drill.New(r.Every, func() []drill.Check { return checks }, r.switching)
+	r.own = drill.New(r.Every, func() []drill.Check {
+		return slices.Concat(checks, drill.KeeperTrials(r.Peer, api.Voters(r.Env.Members()), r.Env.MemberID()))
+	}, r.switching)
 	return r
 }
 

@@ -1,0 +1,80 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/drill"
+	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+var errNoLendToken = errors.New("this proxy has no token to borrow with: set --lend-token-ref")
+
+// A heartbeat words at most maxTrialErrors failed trials, each in maxTrialError bytes. Hundreds can fail for one cause.
+const (
+	maxTrialErrors = 32
+	maxTrialError  = 200
+)
+
+// checks lists what the proxy needs only in a switch, after an election, or without keepers.
+func (p *Proxy) checks() []drill.Check {
+	p.mu.Lock()
+	link, voters := p.link, p.voters
+	p.mu.Unlock()
+	list := append(drill.Routes(link, voters), drill.Check{Name: "its disk", Try: p.tryDisk})
+	for _, g := range p.live.Load().groups {
+		for _, peer := range api.SplitPeers(g.snapshot().Peers) {
+			c := drill.Trial(api.TrialPeer, peer.Address, peer.Listen, func(ctx context.Context) ([]api.Finding, error) {
+				return nil, p.tryLender(ctx, peer.Listen)
+			})
+			c.Seldom = true
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// told keeps the keepers that an answer names.
+func (p *Proxy) told(voters []api.Voter) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.voters = voters
+}
+
+// tryDisk writes to the volume. In calm times the proxy may store nothing for months.
+func (p *Proxy) tryDisk(context.Context) ([]api.Finding, error) {
+	if err := durable.Probe(p.cfg.DataDir); err != nil {
+		return []api.Finding{finding.ProxyDisk.New("it could not store the steps of a switch: %v", err)}, nil
+	}
+	return nil, nil
+}
+
+// tryLender logs in to an agent as borrowing would. Any agent of the group may be the primary's when the keepers fail.
+func (p *Proxy) tryLender(ctx context.Context, listen string) error {
+	if p.peers == nil {
+		return errNoLendToken
+	}
+	client, able := p.peers.(interface {
+		Try(ctx context.Context, address string) (api.HelloAnswer, error)
+	})
+	if !able {
+		return errors.New("the proxy's client for agents cannot try a login")
+	}
+	_, err := client.Try(ctx, listen)
+	return err
+}
+
+// rehearsed returns the results for a heartbeat.
+func (p *Proxy) rehearsed() *api.Rehearsal {
+	report, failed := p.rehearsal.Report(), 0
+	for i := range report.Trials {
+		if t := &report.Trials[i]; t.Error != "" {
+			if t.Error, failed = clip(t.Error, maxTrialError), failed+1; failed > maxTrialErrors {
+				t.Error = "it failed"
+			}
+		}
+	}
+	return report
+}

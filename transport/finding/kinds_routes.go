@@ -1,0 +1,12 @@
+package finding
+
+// Kinds about what a daemon needs after an election, or without keepers.
+var (
+	// The subject is the keeper's name.
+	KeeperRouteBroken = critical("keeper-route-broken", "Check the routes and firewalls from those hosts to the keeper's port.")
+	// The subject is a proxy's name or a server's address.
+	KeepersUnlisted = warning("keepers-unlisted", "Name all keepers in its --keepers, and restart it.")
+	// The subject is a proxy's name.
+	LendRefused = warning("lend-refused", "Give the proxy the agents' --lend-token-ref, and open the agents' --listen port to it.")
+	ProxyDisk   = critical("proxy-disk", "Free space on the volume of the proxy's --data, or make it writable again.")
+)
