@@ -103,7 +103,7 @@ func (f *Feature) restartStart(ctx context.Context, c *rpc.Request[api.RestartSt
 
 func (f *Feature) reported(key fsm.TaskKey) bool {
 	beat, fresh := f.env.Agents.Beat(key.Address)
-	_, ok := server{beat, fresh}.report(key)
+	_, ok := server{AgentHeartbeatRequest: beat, fresh: fresh}.report(key)
 	return ok
 }
 
