@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // A primary's enabled events need its scheduler. A replica's scheduler may be off.
@@ -19,7 +18,7 @@ func TestIdleEvents(t *testing.T) {
 			beatOnce(f.agents)
 			var view api.ClusterViewAnswer
 			f.must(api.ClusterView, struct{}{}, &view)
-			return slices.ContainsFunc(view.Findings, func(f api.Finding) bool { return f.Kind == string(finding.EventsIdle) }) == want
+			return slices.ContainsFunc(view.Findings, func(f api.Finding) bool { return f.Kind == "events-idle" }) == want
 		})
 	}
 }
