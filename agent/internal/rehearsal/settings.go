@@ -37,6 +37,9 @@ var settings = []setting{
 	{"relay_log_recovery", []string{"OFF"}, false, finding.SettingRisky, "a restart deletes the relay log, with writes that this server acknowledged"},
 }
 
+// ofAnyReplica are the settings that also count on an observer, which never becomes the primary.
+var ofAnyReplica = []string{"gtid_strict_mode", "slave_skip_errors", "slave_exec_mode", "sql_slave_skip_counter"}
+
 const maxConnections = "max_connections"
 
 // tryServer checks the server's settings, connections and directories. It also reads what the keepers compare.
@@ -44,6 +47,9 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	names := []string{maxConnections}
 	for _, s := range settings {
 		names = append(names, s.name)
+	}
+	if now.Grant.Apart == api.ApartObserver {
+		names = ofAnyReplica
 	}
 	ready, err := r.cfg.Database.Readiness(ctx, names)
 	if err != nil {
@@ -60,7 +66,7 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	unwritable, err := serverDirectories(now.PID, ready.Directories)
 	findings = append(findings, unwritable...)
 	var after mysql.GTIDPos
-	if err == nil && now.State.Replication != nil && now.State.LogBin {
+	if err == nil && len(unwritable) == 0 && now.State.Replication != nil && now.State.LogBin { // a full disk would make it hang
 		after, err = r.cfg.Database.LogsAfter(ctx)
 	}
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
@@ -36,8 +37,12 @@ func (r *Reporter) checkFit(state *fsm.State, g *fsm.HostGroup, out *report) {
 			continue
 		}
 		if misfit := r.Survey.Misfit(state, primary, address); misfit != "" {
-			out.add(finding.ReplicaDiffers.About(address, "%s is not fit for clients, so no planned switch goes to it: it differs from the primary in %s",
-				datasource(g, address), misfit).With(alignSettings(address, r.Survey.Differences(state, g, primary, address))...))
+			differences, how := r.Survey.Differences(state, g, primary, address), "it differs from the primary in"
+			if slices.ContainsFunc(differences, func(d api.Difference) bool { return d.Refuses && d.Primary == d.Candidate }) {
+				how = "it would lack data or fail clients, even where the primary is set alike, because of"
+			}
+			out.add(finding.ReplicaDiffers.About(address, "%s is not fit for clients, so no planned switch goes to it: %s %s",
+				datasource(g, address), how, misfit).With(alignSettings(address, differences)...))
 		}
 	}
 }
