@@ -62,6 +62,8 @@ type Rehearsal struct {
 	series    string
 	domain    uint32
 	logsAfter string
+	firstID   string
+	started   int64 // of the process that had firstID
 }
 
 // New returns a Rehearsal that has tried nothing.
@@ -127,5 +129,6 @@ func (r *Rehearsal) Report() *api.Rehearsal {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	report.Series, report.Domain, report.LogsAfter = r.series, r.domain, r.logsAfter
+	report.FirstID = r.firstID
 	return report
 }

@@ -75,6 +75,9 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.series, r.domain, r.logsAfter = ready.Version.Series(), ready.Domain, after.String()
+	if r.started != now.State.Started {
+		r.firstID, r.started = now.State.Identity, now.State.Started
+	}
 	return findings, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
@@ -47,7 +46,7 @@ func judgeRehearsals(g *fsm.HostGroup, servers []rehearser) (list []api.Finding)
 	}
 	up := slices.DeleteFunc(slices.Clone(servers), func(s rehearser) bool { return s.MySQL.Status != 1 }) // the others are reported as down
 	for _, s := range up {
-		list = slices.Concat(list, untried(g, s, up), failedTrials(g, s, up), differences(g, s, up))
+		list = slices.Concat(list, untried(g, s, up), failedTrials(g, s, up), twins(g, s, up), differences(g, s, up))
 	}
 	return list
 }
@@ -134,13 +133,6 @@ func differences(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Find
 		if other.Address == s.Address {
 			continue
 		}
-		if s.ServerID != "" && s.ServerID == other.ServerID && (other.Address == primary || other.Address < s.Address) {
-			f := finding.ServerIDTwice.New("its server_id %s is also that of %s, so neither can follow the other", s.ServerID, other.Address)
-			if len(up) == len(g.Datasources) { // an absent server may have any id
-				f = f.With(finding.SQL("", fmt.Sprint("SET GLOBAL server_id=", unusedID(up))))
-			}
-			list = append(list, f)
-		}
 		if !s.mayLead || s.Rehearsal == nil {
 			continue
 		}
@@ -176,13 +168,6 @@ func behind(s rehearser, position string) bool {
 	needed, err := gtid.Parse(position)
 	applied, err2 := gtid.Parse(s.Applied)
 	return s.Source != "" && err == nil && err2 == nil && !applied.Covers(needed)
-}
-
-// unusedID returns the lowest server_id that none of the servers has.
-func unusedID(servers []rehearser) (id int) {
-	for id = 1; slices.ContainsFunc(servers, func(s rehearser) bool { return s.ServerID == strconv.Itoa(id) }); id++ {
-	}
-	return id
 }
 
 // rehearsedOf returns the age of the oldest attempt behind an agent's findings, or nil.

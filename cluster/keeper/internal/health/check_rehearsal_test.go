@@ -52,7 +52,9 @@ func TestJudgeRehearsals(t *testing.T) {
 			s[b].Tasks.CanClone, s[a].Tasks.CanDonate, s[a].Listen = true, true, "a:2"
 			s[b].Rehearsal.Trials = append(s[b].Rehearsal.Trials, api.Trial{Of: api.TrialDonor, Address: "a:1", Error: "token"})
 		}, "donor-unreachable a:1"},
-		"twins":               {func(_ *fsm.HostGroup, s []rehearser) { s[b].ServerID = "1" }, "server-id-twice b:1 SET GLOBAL server_id=2 on b:1"},
+		"twins": {func(_ *fsm.HostGroup, s []rehearser) { s[b].ServerID = "1" }, "server-id-twice b:1 SET GLOBAL server_id=2 on b:1"},
+		"a changed twin": {func(_ *fsm.HostGroup, s []rehearser) { s[a].ServerID, s[a].Rehearsal.FirstID = "3", "7" },
+			"server-id-twice a:1 SET GLOBAL server_id=7 on a:1"},
 		"another domain":      {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.Domain = 7 }, "domain-differs b:1 SET GLOBAL gtid_domain_id=0 on b:1"},
 		"a replicated domain": {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.Domain, s[b].Applied = 7, "0-1-50,7-2-3" }, ""},
 		"another series":      {func(_ *fsm.HostGroup, s []rehearser) { s[c].Rehearsal.Series = "mariadb 11.4" }, "series-differs c:1"},
