@@ -89,6 +89,14 @@ func (a *Agent) catchUpDatasource(ctx context.Context, req *wire.Request, body a
 	return a.received(o, "caught up from "+body.Source.Address, got)
 }
 
+// unblock kills the sessions whose locks hold up the applier, until stop is called.
+func (a *Agent) unblock(ctx context.Context) (stop func()) {
+	if db := optional[catching](a.db); db != nil {
+		return db.Unblock(ctx)
+	}
+	return func() {}
+}
+
 // notApplied is o.failed for an order that waits for the applier. The keepers may repeat the order while the applier works.
 func (a *Agent) notApplied(o *order, err error) error {
 	if late, ok := errors.AsType[*mysql.PositionTimeoutError](err); ok && late.Working {

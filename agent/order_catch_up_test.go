@@ -61,4 +61,28 @@ func TestRealCatchUp(t *testing.T) {
 	})
 	a.awaitAcknowledgers(t, 2)
 	refused(b, catchingUp, c, api.StaleGeneration)
+
+	// The next failover is rolled back with a row in the candidate's relay log that no running server has.
+	stopping, catchingUp = stamp(2, api.StepStopping), stamp(2, api.StepCatchingUp)
+	say(stopping, true)
+	b.order(t, stopping, api.PrepareDatasource, api.PrepareDatasourceRequest{HostGroup: "orders", Candidate: b.me})
+	b.order(t, stopping, api.StopReceivingDatasource, stop)
+	holder, err := b.root.Conn(t.Context())
+	ok(t, err)
+	defer holder.Close()
+	_, err = holder.ExecContext(t.Context(), "LOCK TABLES app.t READ")
+	ok(t, err)
+	a.exec(t, "INSERT INTO app.t VALUES (2)")
+	want = c.order(t, catchingUp, api.SupplyDatasource, api.SupplyDatasourceRequest{HostGroup: "orders", Source: c.me, TimeoutMS: 10_000}).Applied
+	a.mariadb.Kill()
+	eventually(t, "the candidate has fetched the row", func() bool {
+		_, err := b.give(catchingUp, api.CatchUpDatasource, api.CatchUpDatasourceRequest{HostGroup: "orders", Candidate: b.me, Source: c.me, GTID: want, TimeoutMS: 1})
+		return err == nil || b.keeper.last().HighWater == want
+	})
+	c.mariadb.Kill()
+	say(stamp(2, api.StepIdle), true)
+	eventually(t, "it turns to the primary with that row", func() bool {
+		s, err := b.server.Probe(t.Context())
+		return err == nil && s.Replication.Source() == a.me.Address && s.GTIDSlavePos == want
+	})
 }

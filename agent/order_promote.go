@@ -59,8 +59,8 @@ func (a *Agent) WaitPositionProcessor(ctx context.Context, req *wire.Request, bo
 	if err != nil {
 		return api.AgentState{}, err
 	}
-	if db := optional[catching](a.db); db != nil && body.Unblock {
-		defer db.Unblock(ctx)()
+	if body.Unblock {
+		defer a.unblock(ctx)()
 	}
 	if err := a.db.WaitPosition(ctx, body.GTID, milliseconds(body.TimeoutMS)); err != nil {
 		return api.AgentState{}, convert.Error(err)

@@ -59,6 +59,7 @@ func (a *Agent) StopReceivingDatasourceProcessor(ctx context.Context, req *wire.
 		return api.AgentState{}, err
 	}
 	a.lease.Revoke()
+	defer a.unblock(o.ctx)() // an earlier STOP SLAVE may wait for a blocked applier, and this one behind it
 	got, err := a.db.StopReceiving(o.ctx)
 	if errors.Is(err, mysql.ErrNotReplica) {
 		return a.outside(o)

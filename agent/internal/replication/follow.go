@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -15,6 +16,7 @@ import (
 type FollowDatabase interface {
 	Follow(ctx context.Context, source mysql.Source) (mysql.Following, error)
 	StopReceiving(ctx context.Context) (mysql.Received, error)
+	Drain(ctx context.Context, timeout time.Duration) (mysql.Received, error)
 	SourceState(ctx context.Context, source mysql.Source) (string, error)
 	SaveErrant(ctx context.Context, sourceState, dir string) (path string, err error)
 	ManagesSemiSync() bool
@@ -48,6 +50,9 @@ type Follower struct {
 // Follow follows source unless the server has errant data. In that case it saves the errant transactions to files
 // and leaves the server for a rebuild.
 func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Following, error) {
+	if err := f.endDetour(ctx, source); err != nil {
+		return mysql.Following{}, err
+	}
 	// On a replica, transactions that arrive during the comparison would seem errant.
 	if _, givenUp := f.givenUp(); f.Server.State().Replication == nil || !givenUp.Empty() {
 		state, err := f.sourceState(ctx, source)
@@ -84,6 +89,20 @@ func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Follo
 		}
 	}
 	return result, err
+}
+
+// detourWait is how long one attempt to follow waits for the applier. It exceeds the time in which locks are cleared.
+const detourWait = 3 * time.Second
+
+// endDetour applies what a rolled-back failover has fetched from another replica, before the return to the primary
+// deletes the relay log (R27). The primary and that replica may both be gone.
+func (f *Follower) endDetour(ctx context.Context, source mysql.Source) error {
+	now := f.Server.Status()
+	if r := now.State.Replication; r == nil || r.Source() != now.Memory.Detour || addressOf(source) != now.Memory.Primary {
+		return nil
+	}
+	_, err := f.Database.Drain(ctx, detourWait)
+	return err
 }
 
 // Recognises reports whether a replica's source is the primary under another name. A different server_id rules that out

@@ -118,6 +118,9 @@ func foresee(list []contender, marks []fsm.Received, policy string) (choice, err
 
 // noSources explains why the replicas that are ahead of every eligible replica help none of them.
 func noSources(list []contender) string {
+	if !slices.ContainsFunc(list, func(c contender) bool { return c.excluded == "" }) {
+		return ""
+	}
 	text := ""
 	for _, source := range list {
 		has := position.Read(source.received)
