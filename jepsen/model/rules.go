@@ -1,6 +1,9 @@
 package model
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Rule is a safety rule of the switch. A comment like "// R12c: …" marks the code that enforces it.
 type Rule struct {
@@ -129,9 +132,12 @@ func Rules() []Rule {
 			Without: "The leader promotes a replica while the old primary writes under failsafe.",
 		},
 		{
-			ID: "R19", Title: "Lossless failover asks every recorded replica", Modelled: true,
-			Text:    "Without a confirmed fence, every recorded replica stops receiving before the leader compares positions.",
-			Details: []string{"The candidate must apply everything that any of those replicas received."},
+			ID: "R19", Title: "Lossless failover asks every recorded replica", Modelled: true, Mutants: slices.Clone(catchUpGuards),
+			Text: "Without a confirmed fence, every recorded replica stops receiving before the leader compares positions.",
+			Details: []string{
+				"The candidate must apply everything that any of those replicas received.",
+				"It may fetch the rest from a replica that is neither filtered nor errant, after both have applied what they received.",
+			},
 			Without: "An acknowledged write exists only on a replica that was not asked.",
 		},
 		{

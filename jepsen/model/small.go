@@ -10,9 +10,10 @@ type Small struct {
 	Search func(without string) (states int, wrong string, way []string)
 }
 
-// SmallModels returns the models of R28 and R29.
+// SmallModels returns the models of R19's catch-up, R28 and R29.
 func SmallModels() []Small {
 	return []Small{
+		{"R19", catchUpGuards, func(without string) (int, string, []string) { return explore(firstCatchUpState, catchUpSteps(without)) }},
 		{"R28", strangerGuards, func(without string) (int, string, []string) { return explore(strangerState{}, strangerSteps(without)) }},
 		{"R29", restartGuards, func(without string) (int, string, []string) { return explore(firstRestartState, restartSteps(without)) }},
 		{"R30", zoneGuards, func(without string) (int, string, []string) { return explore(zoneState{}, zoneSteps(without)) }},
