@@ -40,7 +40,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	}
 	var pid int
 	a.lease, pid = lease.Open(lease.Config{
-		Dir: cfg.DataDir, Boot: boot, Guard: cfg.Guard, Promised: promises.Left, Hurry: a.contact.Hurry, Alarms: leaseAlarms{a.alarms}, Log: a.log,
+		Dir: cfg.DataDir, Boot: boot, Guard: cfg.Guard, Promised: promises.Left, Hurry: a.contact.Hurry, Alarms: a.alarms, Log: a.log,
 	}, store.Get())
 	a.wireHealth(pid, now)
 	a.wireReplication(boot, now)

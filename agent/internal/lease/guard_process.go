@@ -6,6 +6,7 @@ import (
 	"github.com/zerokeeper/zero/agent/guard"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -46,7 +47,7 @@ func (l *Lease) reportGuard(err error) {
 		text = "nothing makes this server read-only if its agent dies now: " + err.Error()
 	}
 	l.guarded.Store(err == nil)
-	l.cfg.Alarms.SetWarning(topicGuard, text)
+	l.cfg.Alarms.SetWarning(finding.GuardDown, text)
 }
 
 // DismissGuard disarms the guard on a clean stop. The next agent usually starts at once, and semi-sync protects commits

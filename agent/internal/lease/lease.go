@@ -13,21 +13,16 @@ import (
 	"github.com/zerokeeper/zero/agent/guard"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
 // ErrNoLease is why a server may not be made writable.
 var ErrNoLease = errors.New("this agent has no lease to be writable")
 
-// Topics of alarms.
-const (
-	topicLease = "lease"
-	topicGuard = "guard"
-)
-
 // Alarms shows problems to an operator.
 type Alarms interface {
-	SetWarning(topic, text string)
+	SetWarning(kind finding.Kind, text string)
 }
 
 // Config is what a Lease needs. Only Guard is optional.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -19,7 +20,7 @@ var first = api.Stamp{Generation: 1}
 
 type noAlarms struct{}
 
-func (noAlarms) SetWarning(_, _ string) {}
+func (noAlarms) SetWarning(finding.Kind, string) {}
 
 // config has the page that a guard would read, and starts no guard.
 func config(t *testing.T) Config {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -31,10 +32,10 @@ func (l *Lease) Renew(sent clock.Instant, answer api.HeartbeatAnswer, h Holder) 
 		}
 		times := clock.For(time.Duration(min(answer.LeaseMS, clock.Longest.Milliseconds())) * time.Millisecond)
 		if err := times.Validate(); err != nil {
-			l.cfg.Alarms.SetWarning(topicLease, "the keepers grant leases that cannot be kept: "+err.Error())
+			l.cfg.Alarms.SetWarning(finding.LeaseUnusable, "the keepers grant leases that cannot be kept: "+err.Error())
 			continue
 		}
-		l.cfg.Alarms.SetWarning(topicLease, "")
+		l.cfg.Alarms.SetWarning(finding.LeaseUnusable, "")
 		l.Grant(sent, times, g.Stamp) // R10
 		if err := l.save(h); err != nil {
 			l.cfg.Log.Warn("a restart of this agent will make the server read-only for a moment", "error", err)
