@@ -113,9 +113,12 @@ func (a *Agent) keepRole(ctx context.Context, v verdict, primary api.Datasource,
 	if primary.Address != a.db.Address() {
 		a.follower.KeepApplying(ctx, primary, s)
 	}
-	if v.unfit {
+	switch {
+	case v.unfit:
 		a.alarms.SetUnfit(v.alarm)
-	} else {
+	case primary.Address != a.db.Address():
+		a.alarms.SetBroken(v.alarm)
+	default:
 		a.alarms.SetAlarm(v.alarm)
 	}
 	if s.Replication != nil {
@@ -208,6 +211,8 @@ func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Gran
 	case err != nil:
 		if alarm := wrong + ": " + a.follower.Explain(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
 			a.alarms.SetUnfit(alarm)
+		} else if d == follow {
+			a.alarms.SetBroken(alarm)
 		} else {
 			a.alarms.SetAlarm(alarm)
 		}

@@ -128,11 +128,11 @@ func (a *Agent) renewed(ctx context.Context, v verdict, primary api.Datasource) 
 		a.log.Info("the primary lets this host in: setting replication up again", "primary", primary.Address, "why", v.alarm)
 		return verdict{do: follow}, nil
 	case errors.Is(err, mysql.ErrTLS): // the server's own error may be "Access denied"
-		a.alarms.SetAlarm("replication cannot be set up: " + mysql.Plain(err))
+		a.alarms.SetBroken("replication cannot be set up: " + mysql.Plain(err))
 	case errors.Is(err, mysql.ErrLogin):
-		a.alarms.SetAlarm(v.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
+		a.alarms.SetBroken(v.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
 	default:
-		a.alarms.SetAlarm(v.alarm)
+		a.alarms.SetBroken(v.alarm)
 	}
 	return v, err
 }

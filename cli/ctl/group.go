@@ -70,9 +70,12 @@ func (a *app) groupNames(ctx context.Context) ([]string, error) {
 func groupTable(t *text, groups []api.Group) {
 	rows := make([][]any, 0, len(groups))
 	for _, g := range groups {
-		rows = append(rows, []any{g.Name, g.Cluster, g.Writable, g.Primary, len(g.Datasources), g.Stamp.Generation, g.OpenSwitch, g.LastSwitch})
+		rows = append(rows, []any{
+			g.Name, g.Cluster, g.Writable, g.Primary, len(g.Datasources), g.Stamp.Generation,
+			behindText(g.LagMS), behindText(g.ArchiveAgeMS), g.OpenSwitch, g.LastSwitch,
+		})
 	}
-	t.Table([]string{"NAME", "CLUSTER", "WRITABLE", "PRIMARY", "DATASOURCES", "GENERATION", "OPEN SWITCH", "LAST SWITCH"}, rows)
+	t.Table([]string{"NAME", "CLUSTER", "WRITABLE", "PRIMARY", "DATASOURCES", "GENERATION", "LAG", "ARCHIVE", "OPEN SWITCH", "LAST SWITCH"}, rows)
 }
 
 // groupText shows groups with everything that is known.
@@ -121,10 +124,10 @@ func datasourceTable(t *text, groups []api.Group) {
 			if d.Role == "" {
 				access = "" // no agent has reported
 			}
-			rows = append(rows, []any{g.Name, d.Index, d.Address, use, d.Role, access, replicaCell(d), agent, d.ServerID, cell{d.Alarm, bad}})
+			rows = append(rows, []any{g.Name, d.Index, d.Address, use, d.Role, access, lagText(d), replicaCell(d), agent, d.ServerID, cell{d.Alarm, bad}})
 		}
 	}
-	t.Table([]string{"GROUP", "INDEX", "ADDRESS", "USE", "ROLE", "ACCESS", "RECORDED", "AGENT", "SERVER", "ALARM"}, rows)
+	t.Table([]string{"GROUP", "INDEX", "ADDRESS", "USE", "ROLE", "ACCESS", "LAG", "RECORDED", "AGENT", "SERVER", "ALARM"}, rows)
 }
 
 // differenceTable shows the client-visible differences between each datasource and its primary.

@@ -124,7 +124,7 @@ func (s *scene) publish() {
 	s.Helper()
 	s.await(func() error {
 		return s.fleet.Push(s.Context(), fleet.Configuration{
-			Cluster: cluster, Group: group, Servers: s.dbs, ProbeUser: "zero_probe", User: "app", PasswordRef: s.passwordRef, Switch: []string{"frequency: 1s"},
+			Cluster: cluster, Group: group, Servers: s.dbs, ProbeUser: "zero_probe", User: "zero_probe", PasswordRef: s.passwordRef, Switch: []string{"frequency: 1s"},
 		})
 	})
 }

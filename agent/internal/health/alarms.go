@@ -31,6 +31,9 @@ func NewAlarms(address string, log hclog.Logger) *Alarms {
 // SetAlarm sets the alarm about the server's role. An empty text clears the alarm.
 func (a *Alarms) SetAlarm(text string) { a.replace(finding.RoleWrong.New("%s", text), "") }
 
+// SetBroken is SetAlarm for a replica that does not receive or apply.
+func (a *Alarms) SetBroken(text string) { a.replace(finding.ReplicationBroken.New("%s", text), "") }
+
 // SetUnfit is SetAlarm for an alarm that bars this server from any promotion.
 func (a *Alarms) SetUnfit(text string) { a.replace(finding.ReplicaUnfit.New("%s", text), text) }
 

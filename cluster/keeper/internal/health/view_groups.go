@@ -42,6 +42,9 @@ func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 			if beat.Heard {
 				member.Role, member.ReadOnly, member.Alarm = beat.Role, beat.ReadOnly, beat.Alarm
 			}
+			if beat.Fresh() {
+				member.LagMS, member.DelayS = lagOf(beat), beat.DelayS
+			}
 		}
 		if i == g.Writable && member.Agent == "none" {
 			member.Alarm = switching.Unfenceable
@@ -52,6 +55,7 @@ func (r *Reporter) viewGroup(state *fsm.State, g *fsm.HostGroup) api.Group {
 		view.Datasources = append(view.Datasources, member)
 	}
 	view.LagMS, view.Held = r.worstLag(g), r.heldWrites(state, g)
+	view.ArchiveAgeMS = r.archiveAge(g)
 	r.viewHeld(&view, state, g)
 	return view
 }
