@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,29 +18,33 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// restartFile exists from just before an ordered restart stops the server until the server was started.
+// restartFile holds a restart's id, from just before the server is stopped until it was started.
 const restartFile = "restarting.json"
-
-// stoppedServer is the content of restartFile.
-type stoppedServer struct {
-	ID      string `json:"id"`
-	DataDir string `json:"dataDir"`
-}
 
 // restarter restarts a replica's server when the keepers order it. It takes the server as a clone does: the server leaves
 // the record first, so that no failover waits for it.
 type restarter struct {
 	*Agent
-	bounce func(ctx context.Context, dataDir string, stop bool) error
+	bounce func(ctx context.Context, dataDir string) error
 	orders chan string // the id of the accepted order
 }
 
-// ServeRestarts lets the keepers order restarts of the server. restart starts the server in dataDir if it is down, and stops
-// it first if stop is set. Call ServeRestarts before Run.
-func (a *Agent) ServeRestarts(restart func(ctx context.Context, dataDir string, stop bool) error) {
+// ServeRestarts lets the keepers order restarts of the server. restart stops the server in dataDir if it runs, and starts
+// it. Call ServeRestarts before Run.
+//
+// A restart that the previous process left unfinished is done again, because its server may be down or still stopping.
+func (a *Agent) ServeRestarts(restart func(ctx context.Context, dataDir string) error) {
 	r := &restarter{Agent: a, bounce: restart, orders: make(chan string, 1)}
 	Serve(a, api.RestartDatasource, r.accept, "id")
 	a.loops = append(a.loops, r.run)
+	var id string
+	found, err := durable.ReadJSON(r.path(), &id)
+	if found && err == nil {
+		err = r.begin(id)
+	}
+	if err != nil {
+		a.log.Error("an interrupted restart cannot go on: start the server if it is down", "error", errors.Join(err, r.forget()))
+	}
 }
 
 func (r *restarter) accept(_ context.Context, order api.RestartDatasourceRequest) error {
@@ -52,11 +57,16 @@ func (r *restarter) accept(_ context.Context, order api.RestartDatasourceRequest
 	if err := r.isReplica(); err != nil {
 		return err
 	}
+	return r.begin(order.ID)
+}
+
+// begin makes the server unfit, and hands the restart to run.
+func (r *restarter) begin(id string) error {
 	if !r.server.BeginRestart() {
 		return api.Errorf(api.TaskInProgress, "%s: %s", r.db.Address(), r.server.Status().Clone.Why())
 	}
-	r.report(order.ID, api.TaskRunning, "leaving the record", nil)
-	r.orders <- order.ID // BeginRestart admits one order at a time
+	r.report(api.TaskReport{ID: id, State: api.TaskRunning, Phase: "leaving the record"})
+	r.orders <- id // BeginRestart admits one order at a time
 	return nil
 }
 
@@ -71,27 +81,17 @@ func (r *restarter) isReplica() error {
 }
 
 func (r *restarter) run(ctx context.Context) {
-	r.finishInterrupted(ctx)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case id := <-r.orders:
-			r.end(id, r.restart(ctx, id))
+			err := r.restart(ctx, id)
+			if err != nil && ctx.Err() != nil {
+				return // the next process finds the file
+			}
+			r.end(id, errors.Join(err, r.forget()))
 		}
-	}
-}
-
-// finishInterrupted starts a server that the previous agent process stopped for a restart.
-func (r *restarter) finishInterrupted(ctx context.Context) {
-	var was stoppedServer
-	switch found, err := durable.ReadJSON(r.path(), &was); {
-	case err != nil:
-		r.log.Error("a restart was interrupted, and its file is unreadable: start the server if it is down", "error", err)
-	case found:
-		r.report(was.ID, api.TaskRunning, "starting", nil)
-		err := r.bounce(ctx, was.DataDir, false)
-		r.conclude(was.ID, errors.Join(errors.New("the agent was restarted meanwhile"), err, os.Remove(r.path())))
 	}
 }
 
@@ -107,20 +107,16 @@ func (r *restarter) restart(ctx context.Context, id string) error {
 		}
 	}
 	defer r.resume()
-	stopped := stoppedServer{ID: id, DataDir: r.server.DataDir()}
-	if err := durable.WriteJSON(r.path(), stopped); err != nil {
+	if err := durable.WriteJSON(r.path(), id); err != nil {
 		return fmt.Errorf("note the restart: %w", err)
 	}
 	r.log.Info("restarting the database server", "datasource", r.db.Address(), "id", id)
-	r.report(id, api.TaskRunning, "restarting", nil)
-	err := r.bounce(ctx, stopped.DataDir, true)
-	if ctx.Err() != nil && err != nil {
-		return err // the next agent finds the file
+	r.report(api.TaskReport{ID: id, State: api.TaskRunning, Phase: "restarting"})
+	if err := r.bounce(ctx, r.server.DataDir()); err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = r.server.Probe(ctx) // the report of the end must not come with the state before the restart
-	}
-	return errors.Join(err, os.Remove(r.path()))
+	_, err := r.server.Probe(ctx) // the report of the end must not come with the state before the restart
+	return err
 }
 
 // standAside suspends the agent once the server is a replica that no failover needs (R19).
@@ -142,29 +138,29 @@ func (r *restarter) standAside(ctx context.Context) error {
 	return nil
 }
 
-// end gives the server back to the level.
+// end reports the outcome, and lets the server join the record again.
 func (r *restarter) end(id string, err error) {
-	r.conclude(id, err)
-	r.server.EndRestart()
-	r.contact.Hurry()
-}
-
-func (r *restarter) conclude(id string, err error) {
+	outcome := api.TaskReport{ID: id, State: api.TaskDone}
 	if err != nil {
 		r.log.Error("the restart of the database server failed", "datasource", r.db.Address(), "id", id, "error", err)
-		r.report(id, api.TaskFailed, "", err)
-		return
+		outcome.State, outcome.Error = api.TaskFailed, err.Error()
 	}
-	r.report(id, api.TaskDone, "", nil)
+	r.server.EndRestart()
+	r.report(outcome)
 }
 
-func (r *restarter) report(id, state, phase string, err error) {
-	report := api.TaskReport{ID: id, Kind: api.TaskRestart, State: state, Phase: phase}
-	if err != nil {
-		report.Error = err.Error()
-	}
-	r.Report(report)
+func (r *restarter) report(t api.TaskReport) {
+	t.Kind = api.TaskRestart
+	r.Report(t)
 	r.contact.Hurry()
+}
+
+// forget removes restartFile durably, so that a power failure repeats no restart.
+func (r *restarter) forget() error {
+	if err := os.Remove(r.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return durable.SyncDir(r.cfg.DataDir)
 }
 
 func (r *restarter) path() string { return filepath.Join(r.cfg.DataDir, restartFile) }

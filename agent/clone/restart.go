@@ -6,20 +6,15 @@ import (
 	"fmt"
 )
 
-// RestartServer stops the server that uses dataDir, starts it, and waits until the agent can log in. Without stop it only starts
-// a server that is down. A stopped server is started even if ctx has ended. The caller has suspended the agent.
-func (r *Recipient) RestartServer(ctx context.Context, dataDir string, stop bool) error {
+// RestartServer stops the server that uses dataDir if it runs, starts it, and waits until the agent can log in. A stopped
+// server is started even if ctx has ended. The caller has suspended the agent.
+func (r *Recipient) RestartServer(ctx context.Context, dataDir string) error {
 	if dataDir == "" || r.cfg.StartCommand == "" {
 		return errors.New("the server's data directory and start command must be known")
 	}
 	server := service{&r.cfg, dataDir}
-	if stop {
-		if err := server.stop(); err != nil {
-			return fmt.Errorf("stop the server: %w", err)
-		}
-	}
-	if server.up() {
-		return nil
+	if err := server.stop(); err != nil {
+		return fmt.Errorf("stop the server: %w", err)
 	}
 	if err := server.start(ctx); err != nil {
 		return fmt.Errorf("start the server: %w", err)
