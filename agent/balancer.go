@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // sourceSilence is how long a replica may hear nothing before its lag is unknown. The source sends a heartbeat every half second,
@@ -20,7 +21,11 @@ func (a *Agent) ServesWrites() error {
 // ServesReads returns nil while the server replicates from its group's primary with a known lag of at most maxLag, otherwise
 // the reason. A negative maxLag allows any known lag. ServesReads does no I/O.
 func (a *Agent) ServesReads(maxLag time.Duration) error {
-	return servesReads(a.server.Status(), a.place().primary, maxLag, a.probeAge())
+	p := a.place()
+	if p.grant.Apart == api.ApartHandsOff {
+		return errors.New("the server is out of zero's hands")
+	}
+	return servesReads(a.server.Status(), p.primary, maxLag, a.probeAge())
 }
 
 // probeAge is how old the last probe may be. Probes are at most two heartbeats apart.

@@ -43,6 +43,11 @@ func TestFirstProxyKeepsItsName(t *testing.T) {
 	if s := f.ended(f.startSwitch(1)); s.Code != api.OK || strings.Contains(f.tape.String(), twin.id) {
 		t.Errorf("a switch ends with %q, and orders:\n%s", s.Error, f.tape)
 	}
+	if text := f.findingText("twin-proxy"); !strings.Contains(text, "named p1 runs on 127.0.0.1") {
+		t.Errorf("the finding says %q", text)
+	}
+	twin.stop()
+	eventually(t, "the finding ends with the twin", func() bool { return f.findingText("twin-proxy") == "" })
 	if n := strings.Count(f.logs.String(), "same name"); n != 1 {
 		t.Errorf("the leader logs the twin %d times", n)
 	}
@@ -67,6 +72,9 @@ func TestRestartedAgentWinsOverTwin(t *testing.T) {
 		t.Errorf("after %v the agent is %+v", time.Since(began), row)
 	}
 	twin.refusedAsTwin("beside the restarted one")
+	if text := f.findingText("twin-agent"); !strings.Contains(text, db1) {
+		t.Errorf("the finding says %q", text)
+	}
 }
 
 // A twin that reaches a new leader first waits for the stored process, and takes the name only when that one stays away.

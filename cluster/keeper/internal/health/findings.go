@@ -18,7 +18,9 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out := &report{}
 	r.checkKeepers(state, out)
 	out.add(r.Rehearsal.Findings()...)
+	r.checkEmpty(state, out)
 	r.checkProxies(state, out)
+	r.checkTwins(out)
 	if r.leading() {
 		r.checkRoutes(state, out)
 	}

@@ -19,9 +19,10 @@ import (
 type Needs struct {
 	Env         *feature.Env
 	Times       fleet.Timing
-	Dev         bool        // a single keeper is no problem
-	Hooks       []hook.Spec // this keeper's own
-	Vetoes      []string    // the names of those that may veto a switch
+	Dev         bool                // a single keeper is no problem
+	Hooks       []hook.Spec         // this keeper's own
+	Vetoes      []string            // the names of those that may veto a switch
+	Twins       func() []fleet.Twin // the processes that the leader refuses for their name
 	Presence    Presence
 	Connections Connections
 	Roster      Roster
