@@ -66,6 +66,9 @@ func switchTable(t *text, switches []api.Switch) {
 		blackout := ""
 		if s.BlackoutMS > 0 {
 			blackout = millis(s.BlackoutMS)
+			if s.Kind == api.KindFailover { // the record does not say when the primary failed
+				blackout += " + detection"
+			}
 		}
 		rows = append(rows, []any{
 			s.ID, s.HostGroup, s.Kind, fmt.Sprintf("%d → %d", s.FromIndex, s.ToIndex), stateCell(&s),

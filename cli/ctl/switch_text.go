@@ -49,6 +49,9 @@ func verdict(s *api.Switch) string {
 			text += " " + s.Progress + "."
 		}
 		return text
+	case s.State == stateDone && s.BlackoutMS > 0 && s.Kind == api.KindFailover:
+		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; clients also waited from the failure until the request.",
+			s.HostGroup, from, to, millis(s.TotalMS))
 	case s.State == stateDone && s.BlackoutMS > 0:
 		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; writes were held for %s.", s.HostGroup, from, to, millis(s.TotalMS), millis(s.BlackoutMS))
 	case s.State == stateDone:
@@ -79,6 +82,9 @@ func switchText(t *text, s *api.Switch) {
 	blackout := ""
 	if s.BlackoutMS > 0 {
 		blackout = millis(s.BlackoutMS) + " without writes, from stopping to recovering"
+		if s.Kind == api.KindFailover {
+			blackout += "; the outage also includes the detection and the vote"
+		}
 	}
 	fenced := ""
 	switch s.Fenced {
