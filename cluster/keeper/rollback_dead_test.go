@@ -10,7 +10,7 @@ import (
 )
 
 // TestRollbackDoesNotWaitForADeadPrimary: the primary dies under a planned switch
-// that must be undone, because the named candidate lacks what another has. Writes are
+// that must be undone, because the named candidate cannot fetch what another has. Writes are
 // held, and no failover can begin, until that is over.
 func TestRollbackDoesNotWaitForADeadPrimary(t *testing.T) {
 	t.Parallel()
@@ -18,6 +18,7 @@ func TestRollbackDoesNotWaitForADeadPrimary(t *testing.T) {
 	f := world(t, 1, plainDocument, tuning{waits: func(w *switching.Waits) { brief(w); w.Restore = long }})
 	f.agents[0].on(api.FenceDatasource, says(api.AgentState{Dead: true}))
 	f.agents[0].on(api.RestoreDatasource, silent)
+	f.agents[1].on(api.CatchUpDatasource, refuses(api.SetDatabase, "access denied"))
 	f.agents[2].set(func(a *actor) { a.received = "0-1-100" })
 	begin := time.Now()
 	err := f.ask(api.ClusterDatasourcesSwitch, api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, nil)
