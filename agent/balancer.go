@@ -21,11 +21,19 @@ func (a *Agent) ServesWrites() error {
 // ServesReads returns nil while the server replicates from its group's primary with a known lag of at most maxLag, otherwise
 // the reason. A negative maxLag allows any known lag. ServesReads does no I/O.
 func (a *Agent) ServesReads(maxLag time.Duration) error {
-	p := a.place()
-	if p.grant.Apart == api.ApartHandsOff {
+	now, p := a.server.Status(), a.place()
+	switch r := now.State.Replication; {
+	case p.grant.Apart == api.ApartHandsOff:
 		return errors.New("the server is out of zero's hands")
+	case p.grant.Apart != api.ApartObserver:
+	case r != nil && r.SQLDelay > 0:
+		return errors.New("the server is a delayed observer")
+	case a.clients != nil:
+		if view := a.clients.View(); view != nil && len(view.Filters) > 0 {
+			return errors.New("the server is a filtered observer")
+		}
 	}
-	return servesReads(a.server.Status(), p.primary, maxLag, a.probeAge())
+	return servesReads(now, p.primary, maxLag, a.probeAge())
 }
 
 // probeAge is how old the last probe may be. Probes are at most two heartbeats apart.

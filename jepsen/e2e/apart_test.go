@@ -135,6 +135,9 @@ func (s *scene) observer(t *testing.T, ctx context.Context) {
 	s.follows(t, ctx, 3)
 	s.recorded(t, ctx, 0, 1)
 	s.replicaSays(t, ctx, 3, "SQL_Delay", delay)
+	if err := s.Agents[3].Probe(ctx, "/replica"); err == nil {
+		t.Error("a delayed observer offers reads")
+	}
 
 	s.writes(t, ctx, "purged", 3)
 	succeeds(t, s.Servers[0].WaitCaughtUp(ctx, s.Servers[2]), s.Servers[0].Exec(ctx, "FLUSH LOCAL BINARY LOGS"))
