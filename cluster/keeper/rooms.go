@@ -51,7 +51,7 @@ func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 	r.health = health.New(health.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Twins: f.Names.Twins,
-		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Rehearsal: r.rehearsal,
+		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
 	})
 	return r
 }

@@ -37,10 +37,10 @@ func (r *Reporter) checkEmpty(state *fsm.State, out *report) {
 	}
 	switch {
 	case len(stored) > 0:
-		out.add(finding.KeepersEmpty.About(wholeCluster, "the keepers know no host group, but proxies or agents remember %s: nobody can write",
+		out.add(finding.KeepersEmpty.About(finding.Cluster, "the keepers know no host group, but proxies or agents remember %s: nobody can write",
 			firstNames(slices.Sorted(maps.Keys(stored)))))
 	case len(servers) > 0:
-		out.add(finding.KeepersEmpty.About(wholeCluster, "the keepers know no host group, but agents run for %s: those servers stay read-only",
+		out.add(finding.KeepersEmpty.About(finding.Cluster, "the keepers know no host group, but agents run for %s: those servers stay read-only",
 			firstNames(servers)))
 	}
 }

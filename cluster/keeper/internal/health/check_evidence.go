@@ -1,8 +1,10 @@
 package health
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/zerokeeper/zero/fsm"
-	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
@@ -28,8 +30,10 @@ func (r *Reporter) checkEvidence(state *fsm.State, g *fsm.HostGroup, out *report
 func (r *Reporter) checkLeader(out *report) {
 	if !r.leading() {
 		out.add(finding.StatusUnknown.About(finding.Cluster, "keeper %s does not lead, so it knows nothing of the servers' present state", r.Env.Name()))
+		return
+	}
+	failing := r.Notifier.Failing()
+	for _, name := range slices.Sorted(maps.Keys(failing)) {
+		out.add(finding.HookFailing.About(name, "hook %s misses the events of findings: %s", name, failing[name]))
 	}
 }
-
-// Findings returns the current findings, the most severe first.
-func (r *Reporter) Findings() []api.Finding { return r.findings(r.Env.Store.State()) }

@@ -60,10 +60,6 @@ func (r *Reporter) checkSwitch(g *fsm.HostGroup, out *report) {
 
 // checkObstacles reports what would prevent the next failover, automatic or not, and refused failovers.
 func (r *Reporter) checkObstacles(state *fsm.State, g *fsm.HostGroup, out *report) {
-	r.checkEvidence(state, g, out)
-	r.checkWrites(state, g, out)
-	r.checkLag(g, out)
-	r.checkArchive(g, out)
 	if !g.Settings.AutoFailover || !g.Settings.EnableSwitch {
 		r.checkManualFailover(state, g, out)
 		return

@@ -10,13 +10,15 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// wholeCluster is the subject of a finding about no single thing.
-const wholeCluster = "cluster"
+// Findings returns the current findings, the most severe first.
+func (r *Reporter) Findings() []api.Finding { return r.findings(r.Env.Store.State()) }
 
 // findings runs every check. It reads only memory. Status, the metric, hooks and Zabbix all show its result.
 func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out := &report{}
+	r.checkLeader(out)
 	r.checkKeepers(state, out)
+	r.checkServed(state, out)
 	out.add(r.Rehearsal.Findings()...)
 	r.checkEmpty(state, out)
 	r.checkProxies(state, out)
@@ -37,6 +39,10 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkReach(state, g, out)
 			r.checkObstacles(state, g, out)
 			r.checkFit(state, g, out)
+			r.checkEvidence(state, g, out)
+			r.checkWrites(state, g, out)
+			r.checkLag(g, out)
+			r.checkArchive(g, out)
 			r.checkEvents(g, out)
 			r.checkRehearsals(state, g, out)
 		}

@@ -30,6 +30,7 @@ type Needs struct {
 	Freezer     Freezer
 	Survey      Survey
 	Switches    Switches
+	Notifier    Notifier
 	Rehearsal   Rehearsal
 }
 
@@ -84,6 +85,11 @@ type Switches interface {
 type Rehearsal interface {
 	Keepers() []rehearsal.Keeper
 	Findings() []api.Finding
+}
+
+// Notifier says which hooks fail on the events of findings.
+type Notifier interface {
+	Failing() map[string]string
 }
 
 // Reporter answers an operator's questions. It has no state. On a follower it lacks the heartbeats, and shows less.
