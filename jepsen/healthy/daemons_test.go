@@ -30,6 +30,26 @@ var daemonEntries = []*entry{
 		s.must(k.Kill())
 		return effect{subject: k.Name(), undo: func() { s.must(k.Launch()) }}
 	}},
+	{name: "keepers-empty", kinds: kinds("keepers-empty"), uses: outage | choice, do: func(s *site, _ *server) effect {
+		for _, k := range s.keepers {
+			s.must(k.Kill())
+			s.wipe(s.volumeOf(k))
+		}
+		s.must(fleet.StartAll(s.Context(), s.keepers...))
+		return effect{subject: "cluster", undo: s.push}
+	}},
+	{name: "twin-proxy", kinds: kinds("twin-proxy"), uses: spare, do: func(s *site, _ *server) effect {
+		twin := s.newProxy("twin", spareHost, "--name", "p1")
+		s.must(twin.Launch())
+		twin.ExpectEnd()
+		return effect{subject: "p1", undo: func() { s.must(twin.Kill()) }}
+	}},
+	{name: "twin-agent", kinds: kinds("twin-agent"), uses: spare | history, do: func(s *site, r *server) effect {
+		twin := s.spareServer().agent // a copy of the replica's host, with the replica's settings
+		s.must(twin.Launch("--name", r.agent.Name(), "--mysql", r.Addr()))
+		twin.ExpectEnd()
+		return effect{undo: func() { s.must(twin.Kill()) }}
+	}},
 	{name: "keeper-with-other-lease", kinds: kinds("keeper-settings-differ"), uses: outage, do: func(s *site, _ *server) effect {
 		k := s.followingKeeper()
 		s.must(k.Restart(s.Context(), "--lease", "3s"))

@@ -21,6 +21,9 @@ var diskEntries = []*entry{
 	{name: "log-disk-nearly-full", kinds: kinds("server-disk"), do: func(s *site, r *server) effect {
 		return effect{undo: s.fill(s.volumeOf(r), 512<<10)}
 	}},
+	{name: "proxy-disk-full", kinds: kinds("proxy-disk"), do: func(s *site, _ *server) effect {
+		return effect{subject: "p1", undo: s.fill(s.volumeOf(s.proxies[0]), 0)}
+	}},
 	{name: "keeper-disk-full", kinds: kinds("keeper-disk", "keeper-disk-low"), uses: outage, do: func(s *site, _ *server) effect {
 		k := s.followingKeeper()
 		return effect{subject: k.Name(), undo: s.fill(s.volumeOf(k), 0)}

@@ -8,6 +8,13 @@ var replicaEntries = []*entry{
 		s.writes(4) // which the replica misses for good
 		return effect{}
 	}},
+	{name: "replication-delay", kinds: kinds("replica-lag"), do: func(_ *site, r *server) effect {
+		r.whileStopped("CHANGE MASTER TO MASTER_DELAY=3600")
+		r.lags()
+		return effect{}
+	}},
+	lasting("lasting-table-lock", "LOCK TABLES shop.writes READ"),
+	lasting("lasting-global-lock", "FLUSH TABLES WITH READ LOCK"),
 	{name: "errant-transaction", kinds: kinds("rebuild-needed"), uses: outage, do: func(_ *site, r *server) effect {
 		r.sql("UPDATE shop.stock SET amount = 99 WHERE id = 9")
 		return effect{}
@@ -82,6 +89,15 @@ var replicaEntries = []*entry{
 	late("late-global-lock", "FLUSH TABLES WITH READ LOCK"),
 	late("late-backup-lock", "BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT"),
 	late("late-row-lock", "BEGIN; SELECT COUNT(*) FROM shop.writes LOCK IN SHARE MODE"),
+}
+
+// lasting holds a lock on a replica until the replica lags.
+func lasting(name, lock string) *entry {
+	return &entry{name: name, kinds: kinds("replica-lag"), uses: outage, do: func(_ *site, r *server) effect {
+		release := r.hold(lock)
+		r.lags()
+		return effect{undo: release}
+	}}
 }
 
 // late takes a lock on every replica when status has no time to see it. The failover must clear the way.

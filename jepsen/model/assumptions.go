@@ -48,11 +48,14 @@ func Assumptions() []Assumption {
 			Kinds:   list("replica-differs"),
 			Entries: list("client-password-changed", "client-password-expired", "client-may-not-write", "other-sql-mode", "other-time-zone", "small-packets"),
 		},
-		{Rules: list("R5", "R14"), Text: "One process stands behind each name.", Note: "The keepers refuse a second process."},
+		{
+			Rules: list("R5", "R14"), Text: "One process stands behind each proxy's name and each agent's server.",
+			Kinds: list("twin-proxy", "twin-agent"), Entries: list("twin-proxy", "twin-agent"),
+		},
 		{
 			Rules: list("R8", "R16"), Text: "Agents and proxies can write to their data directories.",
-			Kinds:   list("agent-disk", "server-conf-unwritable"),
-			Entries: list("agent-disk-full", "agent-disk-read-only", "primary-agent-disk-full"),
+			Kinds:   list("agent-disk", "proxy-disk", "server-conf-unwritable"),
+			Entries: list("agent-disk-full", "agent-disk-read-only", "primary-agent-disk-full", "proxy-disk-full"),
 		},
 		{
 			Rules: list("R8", "R16", "R27"), Text: "An agent's data directory is its own, and lasts.",
@@ -97,8 +100,8 @@ func Assumptions() []Assumption {
 		},
 		{
 			Rules: list("R19"), Text: "A candidate can apply what it has received, and soon.",
-			Kinds:   list("role-wrong", "server-disk"),
-			Entries: list("late-table-lock", "late-global-lock", "applier-stops-at-missing-row", "log-disk-nearly-full"),
+			Kinds:   list("replica-lag", "role-wrong", "server-disk"),
+			Entries: list("replication-delay", "lasting-table-lock", "late-table-lock", "late-global-lock", "applier-stops-at-missing-row", "log-disk-nearly-full"),
 		},
 		{
 			Rules: list("R19", "R27"), Text: "A server applies and logs every transaction that its GTIDs claim.",
@@ -139,7 +142,7 @@ func Assumptions() []Assumption {
 		},
 		{
 			Rules: list("R25"), Text: "Keepers that have lost their state notice that.",
-			Kinds: list("group-frozen"),
+			Kinds: list("group-frozen", "keepers-empty"), Entries: list("keepers-empty"),
 		},
 		{
 			Rules: list("R26"), Text: "Only administrators can write despite `read_only`.",
