@@ -55,6 +55,11 @@ var daemonEntries = []*entry{
 		s.must(k.Restart(s.Context(), "--lease", "3s"))
 		return effect{subject: k.Name(), undo: func() { s.must(k.Restart(s.Context())) }}
 	}},
+	{name: "failsafe-with-wrong-token", kinds: kinds("lend-refused"), uses: outage, do: func(s *site, _ *server) effect {
+		s.must(s.proxies[0].Restart(s.Context(), "--lend-token-ref", s.secret("wrong", "wrong")))
+		s.set("failsafe", "true")
+		return effect{subject: "p1", undo: func() { s.must(s.proxies[0].Restart(s.Context())) }}
+	}},
 	{name: "veto-program-missing", kinds: kinds("veto-broken"), do: func(s *site, _ *server) effect {
 		return effect{subject: "gate", undo: s.hide(s.path("gate"))}
 	}},
@@ -86,6 +91,11 @@ var daemonEntries = []*entry{
 	}},
 	{name: "leader-restarted", do: func(s *site, _ *server) effect {
 		s.must(s.leader().Restart(s.Context()))
+		s.recovers()
+		return effect{}
+	}},
+	{name: "group-restarted", uses: outage | choice, do: func(s *site, _ *server) effect {
+		s.ctl("group", "restart", group)
 		s.recovers()
 		return effect{}
 	}},

@@ -21,6 +21,16 @@ var diskEntries = []*entry{
 	{name: "log-disk-nearly-full", kinds: kinds("server-disk"), do: func(s *site, r *server) effect {
 		return effect{undo: s.fill(s.volumeOf(r), 512<<10)}
 	}},
+	{name: "archive-disk-full", kinds: kinds("archive-behind"), uses: outage, do: func(s *site, r *server) effect {
+		storage := s.volume("archive")
+		s.must(r.agent.Restart(s.Context(), "--backup-storage", storage, "--backup-continuous"))
+		s.recovers()
+		undo := s.fill(storage, 0)
+		for range 60 { // an archive may be a minute behind
+			s.writes(writesPerSecond)
+		}
+		return effect{undo: undo}
+	}},
 	{name: "proxy-disk-full", kinds: kinds("proxy-disk"), do: func(s *site, _ *server) effect {
 		return effect{subject: "p1", undo: s.fill(s.volumeOf(s.proxies[0]), 0)}
 	}},

@@ -1,6 +1,10 @@
 package healthy
 
-import "github.com/zerokeeper/zero/jepsen/fault"
+import (
+	"slices"
+
+	"github.com/zerokeeper/zero/jepsen/fault"
+)
 
 // Each cut drops one direction only, so the other end still believes in its connections.
 var linkEntries = []*entry{
@@ -18,6 +22,15 @@ var linkEntries = []*entry{
 	}},
 	{name: "agent-cannot-hear-keepers", kinds: kinds("agent-silent"), uses: outage, do: func(s *site, r *server) effect {
 		return effect{undo: s.cut(r.host, keeperHost, keeperHost+1, keeperHost+2)}
+	}},
+	{name: "following-keepers-cannot-meet", kinds: kinds("keeper-route-broken"), uses: outage, do: func(s *site, _ *server) effect {
+		leader := slices.Index(s.keepers, s.leader())
+		deaf, other := (leader+1)%3, (leader+2)%3
+		return effect{subject: s.keepers[deaf].Name(), undo: s.cut(keeperHost+deaf, keeperHost+other)}
+	}},
+	{name: "proxies-cannot-reach-next-leader", kinds: kinds("keeper-route-broken"), uses: outage, do: func(s *site, _ *server) effect {
+		k := s.followingKeeper()
+		return effect{subject: k.Name(), undo: s.cut(keeperHost+slices.Index(s.keepers, k), proxyHost, proxyHost+1)}
 	}},
 
 	{name: "proxies-cannot-meet", do: func(s *site, _ *server) effect {

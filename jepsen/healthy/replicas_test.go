@@ -8,11 +8,6 @@ var replicaEntries = []*entry{
 		s.writes(4) // which the replica misses for good
 		return effect{}
 	}},
-	{name: "replication-delay", kinds: kinds("replica-lag"), do: func(_ *site, r *server) effect {
-		r.whileStopped("CHANGE MASTER TO MASTER_DELAY=3600")
-		r.lags()
-		return effect{}
-	}},
 	lasting("lasting-table-lock", "LOCK TABLES shop.writes READ"),
 	lasting("lasting-global-lock", "FLUSH TABLES WITH READ LOCK"),
 	{name: "errant-transaction", kinds: kinds("rebuild-needed"), uses: outage, do: func(_ *site, r *server) effect {
@@ -75,6 +70,15 @@ var replicaEntries = []*entry{
 		s.recovers()
 		return effect{}
 	}},
+	{name: "replication-delay", uses: outage, do: func(s *site, r *server) effect {
+		r.whileStopped("CHANGE MASTER TO MASTER_DELAY=3600")
+		s.recovers()
+		return effect{afterFailover: func(promoted *server) {
+			if promoted != r { // the failover lifts only its candidate's delay
+				r.whileStopped("CHANGE MASTER TO MASTER_DELAY=0")
+			}
+		}}
+	}},
 	{name: "stop-slave", do: func(s *site, r *server) effect {
 		r.sql("STOP SLAVE")
 		s.must(r.WaitCaughtUp(s.Context(), s.primary().Maria))
@@ -94,9 +98,7 @@ var replicaEntries = []*entry{
 // lasting holds a lock on a replica until the replica lags.
 func lasting(name, lock string) *entry {
 	return &entry{name: name, kinds: kinds("replica-lag"), uses: outage, do: func(_ *site, r *server) effect {
-		release := r.hold(lock)
-		r.lags()
-		return effect{undo: release}
+		return effect{undo: r.hold(lock)}
 	}}
 }
 

@@ -26,9 +26,9 @@ var roleEntries = []*entry{
 	{name: "never-any-replica", kinds: kinds("failover-obstacle"), uses: choice, do: func(s *site, r *server) effect {
 		return effect{subject: group, undo: s.set("never", addresses(r, s.other(r)))}
 	}},
-	{name: "hands-off-one-of-two", kinds: kinds("hands-off"), uses: outage | choice, do: func(s *site, r *server) effect {
+	{name: "hands-off-one-of-two", kinds: kinds("failover-unacknowledged"), uses: outage | choice, do: func(s *site, r *server) effect {
 		s.handsOff(r)
-		return effect{}
+		return effect{subject: group}
 	}},
 	{name: "zone-rule-in-one-zone", kinds: kinds("zone-unacknowledged"), uses: outage | choice, do: func(s *site, _ *server) effect {
 		s.must(s.server(follower).agent.Restart(s.Context(), "--zone", "a"))

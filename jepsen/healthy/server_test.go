@@ -175,8 +175,3 @@ func (r *server) purge() {
 		return errors.Join(r.Exec(r.site.Context(), "PURGE BINARY LOGS TO '"+logs[len(logs)-1]["Log_name"]+"'"), errors.New("older logs remain"))
 	})
 }
-
-// lags waits until the server has applied nothing that the primary wrote in the last five seconds, which exceeds safe_lag.
-func (r *server) lags() {
-	r.site.writes(5 * writesPerSecond)
-}

@@ -14,9 +14,9 @@ func Assumptions() []Assumption {
 	list := func(names ...string) []string { return names }
 	return []Assumption{
 		{
-			Rules: list("R1", "R6", "R7", "R9"), Text: "A majority of the keepers runs, and can store entries.",
-			Kinds:   list("no-leader", "few-keepers", "keeper-unreachable", "keeper-disk", "keeper-disk-low"),
-			Entries: list("keeper-down", "keeper-disk-full", "leader-restarted", "leader-dies-too"),
+			Rules: list("R1", "R6", "R7", "R9"), Text: "A majority of the keepers runs, can meet, and can store entries.",
+			Kinds:   list("no-leader", "few-keepers", "keeper-unreachable", "keeper-disk", "keeper-disk-low", "keeper-route-broken"),
+			Entries: list("keeper-down", "keeper-disk-full", "following-keepers-cannot-meet", "leader-restarted", "leader-dies-too"),
 		},
 		{
 			Rules: list("R1", "R7"), Text: "The keepers form one group, and have one state.",
@@ -85,7 +85,7 @@ func Assumptions() []Assumption {
 		},
 		{
 			Rules: list("R17", "R18"), Text: "With failsafe, the agents and proxies reach every agent.",
-			Kinds: list("agent-not-listening", "peer-unreachable"), Entries: list("failsafe"),
+			Kinds: list("agent-not-listening", "peer-unreachable", "lend-refused"), Entries: list("failsafe", "failsafe-with-wrong-token"),
 		},
 		{
 			Rules: list("R19", "R20"), Text: "The primary confirms a commit only after a replica has received it.",
