@@ -11,10 +11,10 @@ var linkEntries = []*entry{
 	{name: "replicas-cannot-meet", kinds: kinds("source-refused"), uses: outage, do: func(s *site, r *server) effect {
 		return effect{undo: s.cut(r.host, s.other(r).host)}
 	}},
-	{name: "replica-cannot-hear-primary", kinds: kinds("role-wrong"), uses: outage, do: func(s *site, r *server) effect {
+	{name: "replica-cannot-hear-primary", kinds: kinds("replication-broken"), uses: outage, do: func(s *site, r *server) effect {
 		return effect{undo: s.cut(r.host, s.primary().host)}
 	}},
-	{name: "primary-cannot-hear-replica", kinds: kinds("role-wrong"), uses: outage, do: func(s *site, r *server) effect {
+	{name: "primary-cannot-hear-replica", kinds: kinds("replication-broken"), uses: outage, do: func(s *site, r *server) effect {
 		return effect{undo: s.cut(s.primary().host, r.host)}
 	}},
 	{name: "proxies-cannot-reach-replica", kinds: kinds("probe-refused"), uses: outage, do: func(s *site, r *server) effect {

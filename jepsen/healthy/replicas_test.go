@@ -18,7 +18,7 @@ var replicaEntries = []*entry{
 		r.sql("SET SESSION gtid_domain_id=9", "UPDATE shop.stock SET amount = 99 WHERE id = 9")
 		return effect{}
 	}},
-	{name: "applier-stops-at-missing-row", kinds: kinds("role-wrong"), uses: outage, do: func(s *site, r *server) effect {
+	{name: "applier-stops-at-missing-row", kinds: kinds("replication-broken"), uses: outage, do: func(s *site, r *server) effect {
 		r.local("DELETE FROM shop.stock WHERE id = 8")
 		s.primary().sql("UPDATE shop.stock SET amount = 1 WHERE id = 8")
 		return effect{}

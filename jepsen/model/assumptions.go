@@ -100,7 +100,7 @@ func Assumptions() []Assumption {
 		},
 		{
 			Rules: list("R19"), Text: "A candidate can apply what it has received, and soon.",
-			Kinds:   list("replica-lag", "role-wrong", "server-disk"),
+			Kinds:   list("replica-lag", "replication-broken", "server-disk"),
 			Entries: list("replication-delay", "lasting-table-lock", "late-table-lock", "late-global-lock", "applier-stops-at-missing-row", "log-disk-nearly-full"),
 		},
 		{

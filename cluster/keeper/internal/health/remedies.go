@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/fit"
 )
 
 // failOver is the command that fails a group over under its own policy.
@@ -41,12 +42,30 @@ var (
 	}
 	number    = regexp.MustCompile(`^\d+$`)
 	plainText = regexp.MustCompile(`^[\w,-]*$`) // needs no escape in any sql_mode
+	// offsets matches the value of fit.TimeZone, with the offsets of January and July.
+	offsets = regexp.MustCompile(`^UTC (-?\d\d:\d\d):00, in July (-?\d\d:\d\d):00$`)
 )
+
+// align adds the remedy to a finding about the differences of the server at address.
+func align(f api.Finding, address string, differences []api.Difference) api.Finding {
+	filtered := func(d api.Difference) bool { return d.Refuses && strings.Contains(d.Name, "replicate_") }
+	if !slices.ContainsFunc(differences, filtered) {
+		return f.With(alignSettings(address, differences)...)
+	}
+	// The clone restarts the server, which ends a filter of SET GLOBAL.
+	return f.Advise("Take the filter out of my.cnf and rebuild the server, which lacks what the filter left out. To keep the filter, make it an observer.").
+		With(finding.Zeroctl("clone", "start", address, "--force"))
+}
 
 // alignSettings returns the statements that give the server at address the primary's values.
 func alignSettings(address string, differences []api.Difference) (list []api.RemedyCommand) {
 	for _, d := range differences {
 		switch {
+		case d.Name == fit.TimeZone:
+			// Only a zone without summer time equals its offset.
+			if m := offsets.FindStringSubmatch(d.Primary); m != nil && m[1] == m[2] {
+				list = append(list, finding.SQL(address, "SET GLOBAL time_zone='"+strings.Replace("+"+m[1], "+-", "-", 1)+"'"))
+			}
 		case !d.Refuses || !slices.Contains(settable, d.Name):
 		case number.MatchString(d.Primary):
 			list = append(list, finding.SQL(address, "SET GLOBAL "+d.Name+"="+d.Primary))
