@@ -212,7 +212,7 @@ func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Gran
 		if alarm := wrong + ": " + a.follower.Explain(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
 			a.alarms.SetUnfit(alarm)
 		} else if d == follow {
-			a.alarms.SetBroken(alarm)
+			a.alarms.SetFailure(a.follower.Broken(alarm, err))
 		} else {
 			a.alarms.SetAlarm(alarm)
 		}

@@ -34,6 +34,9 @@ func (a *Alarms) SetAlarm(text string) { a.replace(finding.RoleWrong.New("%s", t
 // SetBroken is SetAlarm for a replica that does not receive or apply.
 func (a *Alarms) SetBroken(text string) { a.replace(finding.ReplicationBroken.New("%s", text), "") }
 
+// SetFailure is SetAlarm for a finding with its own remedy.
+func (a *Alarms) SetFailure(f api.Finding) { a.replace(f, "") }
+
 // SetUnfit is SetAlarm for an alarm that bars this server from any promotion.
 func (a *Alarms) SetUnfit(text string) { a.replace(finding.ReplicaUnfit.New("%s", text), text) }
 

@@ -2,8 +2,11 @@ package replication
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // Explain returns the cause of a failed change and its remedy, for an alarm that already names the change. It prefers a
@@ -13,6 +16,23 @@ func (f *Follower) Explain(err error) string {
 		return because(err) + "; rebuild the server: zeroctl clone start " + f.Address + " --force"
 	}
 	return because(err) + Remedy(err)
+}
+
+// drifted are the applier's errors that show other tables than the source's: a missing or duplicate row, column or table.
+var drifted = []uint{1032, 1062, 1054, 1060, 1146, 1050}
+
+// Broken words the finding of a replica that failed to follow. It advises a rebuild if the replica's data differs,
+// because skipping the transaction would only hide that.
+func (f *Follower) Broken(text string, err error) api.Finding {
+	broken := finding.ReplicationBroken.New("%s", text)
+	if e, ok := errors.AsType[*mysql.ReplicationError](err); !ok || e.Thread != "sql" || !slices.Contains(drifted, e.Errno) {
+		return broken
+	}
+	broken = broken.Advise("The server's tables differ from the primary's. Repair them with sql_log_bin=0, or rebuild the server. Do not skip the transaction.")
+	if f.CanClone {
+		broken = broken.With(finding.Zeroctl("clone", "start", f.Address, "--force"))
+	}
+	return broken
 }
 
 // because returns an error's cause.
