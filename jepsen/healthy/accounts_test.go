@@ -32,10 +32,10 @@ var accountEntries = []*entry{
 		p.local("CREATE USER batch IDENTIFIED BY 'batch'", "GRANT INSERT, READ_ONLY ADMIN ON *.* TO batch")
 		return effect{subject: p.Addr(), undo: func() { p.local("DROP USER batch") }}
 	}},
-	{name: "replication-password-file-lost", kinds: kinds("agent-secret"), do: func(s *site, r *server) effect {
+	{name: "replication-password-file-lost", kinds: kinds("agent-secret"), uses: startup, do: func(s *site, r *server) effect {
 		return effect{undo: s.hide(fileOf(s.secret(r.agent.Name()+"-replication", password)))}
 	}},
-	{name: "client-password-file-lost", kinds: kinds("secret-unreadable"), do: func(s *site, _ *server) effect {
+	{name: "client-password-file-lost", kinds: kinds("secret-unreadable"), uses: startup, do: func(s *site, _ *server) effect {
 		return effect{subject: group, undo: s.hide(s.path("app-password"))}
 	}},
 
@@ -58,7 +58,7 @@ func revoked(privilege string) *entry {
 	}}
 }
 
-// altered changes an account on one replica.
+// altered changes one replica in a way for which status can know no command.
 func altered(name string, kinds []string, deed, undo string) *entry {
 	return &entry{name: name, kinds: kinds, do: func(_ *site, r *server) effect {
 		r.local(deed)

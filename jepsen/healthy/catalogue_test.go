@@ -21,6 +21,10 @@ const (
 	lastMoment
 	// history is the primary's binary log from its beginning.
 	history
+	// startup stops a daemon, or would keep a stopped daemon from starting.
+	startup
+	// sound is a site without another harmful deed.
+	sound
 )
 
 // entry is one deed or oddity.

@@ -17,20 +17,20 @@ var daemonEntries = []*entry{
 		s.must(r.Pause(s.Context()))
 		return effect{undo: func() { s.must(r.Resume()) }}
 	}},
-	{name: "agent-down", kinds: kinds("agent-silent"), uses: outage, do: func(s *site, r *server) effect {
+	{name: "agent-down", kinds: kinds("agent-silent"), uses: outage | startup, do: func(s *site, r *server) effect {
 		s.must(r.agent.Kill())
 		return effect{undo: func() { s.must(r.agent.Launch()) }}
 	}},
-	{name: "proxy-down", kinds: kinds("proxy-down", "proxy-disconnected"), uses: outage, do: func(s *site, _ *server) effect {
+	{name: "proxy-down", kinds: kinds("proxy-down", "proxy-disconnected"), uses: outage | startup, do: func(s *site, _ *server) effect {
 		s.must(s.proxies[1].Kill())
 		return effect{subject: "p2", undo: func() { s.must(s.proxies[1].Launch()) }}
 	}},
-	{name: "keeper-down", kinds: kinds("keeper-unreachable"), uses: outage, do: func(s *site, _ *server) effect {
+	{name: "keeper-down", kinds: kinds("keeper-unreachable"), uses: outage | startup, do: func(s *site, _ *server) effect {
 		k := s.followingKeeper()
 		s.must(k.Kill())
 		return effect{subject: k.Name(), undo: func() { s.must(k.Launch()) }}
 	}},
-	{name: "keepers-empty", kinds: kinds("keepers-empty"), uses: outage | choice, do: func(s *site, _ *server) effect {
+	{name: "keepers-empty", kinds: kinds("keepers-empty"), uses: outage | choice | startup, do: func(s *site, _ *server) effect {
 		for _, k := range s.keepers {
 			s.must(k.Kill())
 			s.wipe(s.volumeOf(k))
@@ -38,7 +38,7 @@ var daemonEntries = []*entry{
 		s.must(fleet.StartAll(s.Context(), s.keepers...))
 		return effect{subject: "cluster", undo: s.push}
 	}},
-	{name: "twin-proxy", kinds: kinds("twin-proxy"), uses: spare, do: func(s *site, _ *server) effect {
+	{name: "twin-proxy", kinds: kinds("twin-proxy"), uses: spare | startup, do: func(s *site, _ *server) effect {
 		twin := s.newProxy("twin", spareHost, "--name", "p1")
 		s.must(twin.Launch())
 		twin.ExpectEnd()
@@ -50,17 +50,17 @@ var daemonEntries = []*entry{
 		twin.ExpectEnd()
 		return effect{undo: func() { s.must(twin.Kill()) }}
 	}},
-	{name: "keeper-with-other-lease", kinds: kinds("keeper-settings-differ"), uses: outage, do: func(s *site, _ *server) effect {
+	{name: "keeper-with-other-lease", kinds: kinds("keeper-settings-differ"), uses: outage | startup, do: func(s *site, _ *server) effect {
 		k := s.followingKeeper()
 		s.must(k.Restart(s.Context(), "--lease", "3s"))
 		return effect{subject: k.Name(), undo: func() { s.must(k.Restart(s.Context())) }}
 	}},
-	{name: "failsafe-with-wrong-token", kinds: kinds("lend-refused"), uses: outage, do: func(s *site, _ *server) effect {
+	{name: "failsafe-with-wrong-token", kinds: kinds("lend-refused"), uses: outage | sound, do: func(s *site, _ *server) effect {
 		s.must(s.proxies[0].Restart(s.Context(), "--lend-token-ref", s.secret("wrong", "wrong")))
 		s.set("failsafe", "true")
 		return effect{subject: "p1", undo: func() { s.must(s.proxies[0].Restart(s.Context())) }}
 	}},
-	{name: "veto-program-missing", kinds: kinds("veto-broken"), do: func(s *site, _ *server) effect {
+	{name: "veto-program-missing", kinds: kinds("veto-broken"), uses: startup, do: func(s *site, _ *server) effect {
 		return effect{subject: "gate", undo: s.hide(s.path("gate"))}
 	}},
 

@@ -9,10 +9,10 @@ import (
 )
 
 var diskEntries = []*entry{
-	{name: "agent-disk-full", kinds: kinds("agent-disk"), do: func(s *site, r *server) effect {
+	{name: "agent-disk-full", kinds: kinds("agent-disk"), uses: startup, do: func(s *site, r *server) effect {
 		return effect{undo: s.fill(s.volumeOf(r.agent), 0)}
 	}},
-	{name: "agent-disk-read-only", kinds: kinds("agent-disk"), do: func(s *site, r *server) effect {
+	{name: "agent-disk-read-only", kinds: kinds("agent-disk"), uses: startup, do: func(s *site, r *server) effect {
 		return effect{undo: s.protect(s.volumeOf(r.agent))}
 	}},
 	{name: "primary-agent-disk-full", kinds: kinds("agent-disk"), do: func(s *site, _ *server) effect {
@@ -21,7 +21,7 @@ var diskEntries = []*entry{
 	{name: "log-disk-nearly-full", kinds: kinds("server-disk"), do: func(s *site, r *server) effect {
 		return effect{undo: s.fill(s.volumeOf(r), 512<<10)}
 	}},
-	{name: "archive-disk-full", kinds: kinds("archive-behind"), uses: outage, do: func(s *site, r *server) effect {
+	{name: "archive-disk-full", kinds: kinds("archive-behind"), uses: outage | sound, do: func(s *site, r *server) effect {
 		storage := s.volume("archive")
 		s.must(r.agent.Restart(s.Context(), "--backup-storage", storage, "--backup-continuous"))
 		s.recovers()
@@ -31,7 +31,7 @@ var diskEntries = []*entry{
 		}
 		return effect{undo: undo}
 	}},
-	{name: "proxy-disk-full", kinds: kinds("proxy-disk"), do: func(s *site, _ *server) effect {
+	{name: "proxy-disk-full", kinds: kinds("proxy-disk"), uses: startup, do: func(s *site, _ *server) effect {
 		return effect{subject: "p1", undo: s.fill(s.volumeOf(s.proxies[0]), 0)}
 	}},
 	{name: "keeper-disk-full", kinds: kinds("keeper-disk", "keeper-disk-low"), uses: outage, do: func(s *site, _ *server) effect {

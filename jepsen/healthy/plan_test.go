@@ -52,10 +52,13 @@ func draw(seed uint64) plan {
 	}
 	shuffled := slices.SortedFunc(slices.Values(catalogue), func(a, b *entry) int { return cmp.Compare(lots[a], lots[b]) })
 	count := 2 + int(lot(seed, "count")%3)
-	var used use
+	used, harmed := use(0), false
 	for _, e := range shuffled {
+		if !e.harmless() && used&sound != 0 || harmed && e.uses&sound != 0 {
+			continue
+		}
 		if e.uses&used == 0 && len(p.steps) < count {
-			used |= e.uses
+			used, harmed = used|e.uses, harmed || !e.harmless()
 			p.steps = append(p.steps, step{e, []string{candidate, follower}[lot(seed, "victim of "+e.name)%2]})
 		}
 	}

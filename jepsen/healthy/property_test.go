@@ -80,6 +80,9 @@ func (s *site) apply(steps []step, harmless bool) (deeds []*deed) {
 		if victim == s.primary() { // after a switch
 			victim = s.servers[0]
 		}
+		if victim == s.handedOff { // status promises nothing about that server
+			victim = s.other(victim)
+		}
 		s.say("%s, with %s as the replica", step.name, victim.Name())
 		d := &deed{entry: step.entry, effect: step.do(s, victim)}
 		d.subject = cmp.Or(d.subject, victim.Addr())

@@ -18,19 +18,19 @@ var replicaEntries = []*entry{
 		r.sql("SET SESSION gtid_domain_id=9", "UPDATE shop.stock SET amount = 99 WHERE id = 9")
 		return effect{}
 	}},
-	{name: "applier-stops-at-missing-row", kinds: kinds("replication-broken"), uses: outage, do: func(s *site, r *server) effect {
-		r.local("DELETE FROM shop.stock WHERE id = 8")
+	{name: "applier-misses-a-table", kinds: kinds("replication-broken"), uses: outage, do: func(s *site, r *server) effect {
+		r.local("DROP TABLE shop.stock")
 		s.primary().sql("UPDATE shop.stock SET amount = 1 WHERE id = 8")
 		return effect{}
 	}},
-	{name: "replica-image-behind-purge", kinds: kinds("rebuild-needed"), uses: outage | history, do: func(s *site, r *server) effect {
+	{name: "replica-behind-purge", kinds: kinds("rebuild-needed"), uses: outage | history | choice, do: func(s *site, r *server) effect {
 		s.must(r.Stop(s.Context()))
 		s.writes(4)
 		s.primary().purge()
 		s.must(r.boot(s.Context()))
 		return effect{}
 	}},
-	{name: "primary-from-old-image", kinds: kinds("primary-restarted"), uses: outage | choice, do: func(s *site, _ *server) effect {
+	{name: "primary-from-old-image", kinds: kinds("primary-restarted"), uses: outage | choice | sound, do: func(s *site, _ *server) effect {
 		s.set("auto_failover", "false")
 		p := s.primary()
 		var restore func()

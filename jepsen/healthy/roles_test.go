@@ -16,21 +16,21 @@ var roleEntries = []*entry{
 		s.ctl("group", "maintenance", group, "on", "--reason", "new disks")
 		return effect{subject: group}
 	}},
-	{name: "earlier-failover", kinds: kinds("failover-unreviewed"), uses: outage | choice, do: func(s *site, _ *server) effect {
+	{name: "earlier-failover", kinds: kinds("failover-unreviewed"), uses: outage | choice | sound, do: func(s *site, _ *server) effect {
 		old := s.primary()
 		s.must(old.Kill())
 		s.must(s.tookOver(old))
 		s.must(old.boot(s.Context()))
 		return effect{subject: group}
 	}},
-	{name: "never-any-replica", kinds: kinds("failover-obstacle"), uses: choice, do: func(s *site, r *server) effect {
+	{name: "never-any-replica", kinds: kinds("failover-obstacle"), uses: choice | sound, do: func(s *site, r *server) effect {
 		return effect{subject: group, undo: s.set("never", addresses(r, s.other(r)))}
 	}},
 	{name: "hands-off-one-of-two", kinds: kinds("failover-unacknowledged"), uses: outage | choice, do: func(s *site, r *server) effect {
 		s.handsOff(r)
 		return effect{subject: group}
 	}},
-	{name: "zone-rule-in-one-zone", kinds: kinds("zone-unacknowledged"), uses: outage | choice, do: func(s *site, _ *server) effect {
+	{name: "zone-rule-in-one-zone", kinds: kinds("zone-unacknowledged"), uses: outage | choice | sound, do: func(s *site, _ *server) effect {
 		s.must(s.server(follower).agent.Restart(s.Context(), "--zone", "a"))
 		s.set("cross_zone_ack", "true")
 		return effect{subject: group}
@@ -118,6 +118,7 @@ func observer(name string, prepare func(*server)) *entry {
 func (s *site) handsOff(r *server) {
 	s.ctl("group", "hands-off", group, r.Addr(), "on", "--reason", "keep a dropped table")
 	r.sql("STOP SLAVE")
+	s.handedOff = r
 }
 
 func addresses(servers ...*server) string {

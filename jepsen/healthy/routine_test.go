@@ -6,7 +6,7 @@ var routineEntries = []*entry{
 	routine("other-engines", "CREATE TABLE shop.aria ENGINE=Aria SELECT * FROM shop.stock", "CREATE TABLE shop.isam ENGINE=MyISAM SELECT * FROM shop.stock"),
 	routine("large-transaction", "CREATE TABLE shop.bulk (id INT PRIMARY KEY, v CHAR(36))", "INSERT INTO shop.bulk SELECT seq, MD5(seq) FROM shop.seq_1_to_20000"),
 	routine("second-gtid-domain", "SET SESSION gtid_domain_id=7", "UPDATE shop.stock SET amount = 7 WHERE id = 7"),
-	routine("prepared-xa", "XA START 'order'", "UPDATE shop.stock SET amount = 6 WHERE id = 6", "XA END 'order'", "XA PREPARE 'order'"),
+	routine("prepared-xa", "CREATE TABLE shop.pending (id INT PRIMARY KEY)", "XA START 'order'", "INSERT INTO shop.pending VALUES (1)", "XA END 'order'", "XA PREPARE 'order'"),
 	{name: "open-transaction", do: func(s *site, _ *server) effect {
 		return effect{beforeDeath: func() { s.primary().hold("BEGIN; UPDATE shop.stock SET amount = 5 WHERE id = 5") }}
 	}},

@@ -91,9 +91,10 @@ func (s *site) other(r *server) *server {
 	return s.servers[slices.IndexFunc(s.servers, func(o *server) bool { return o != r && o != s.primary() })]
 }
 
+// sql runs statements as root, whatever an earlier deed has made the default of new sessions.
 func (r *server) sql(statements ...string) {
 	r.site.Helper()
-	r.site.must(r.Exec(r.site.Context(), statements...))
+	r.site.must(r.Exec(r.site.Context(), append([]string{"SET SESSION tx_read_only=0"}, statements...)...))
 }
 
 // local runs statements that the binary log does not see.

@@ -13,7 +13,7 @@ var settingEntries = []*entry{
 	global("other-sql-mode", kinds("replica-differs"), onReplica, "sql_mode='ANSI_QUOTES'"),
 	global("other-time-zone", kinds("replica-differs"), onReplica, "time_zone='+09:00'"),
 	global("small-packets", kinds("replica-differs"), onReplica, "max_allowed_packet=16384"),
-	global("failing-init-connect", kinds("replica-differs"), onReplica, "init_connect='CALL nothing()'"),
+	altered("failing-init-connect", kinds("replica-differs"), "SET GLOBAL init_connect='CALL nothing()'", "SET GLOBAL init_connect=''"),
 	{name: "twin-server-id", kinds: kinds("server-id-twice"), uses: outage, do: func(s *site, r *server) effect {
 		r.whileStopped("SET GLOBAL server_id=" + s.other(r).value("SELECT @@server_id"))
 		return effect{undo: func() { r.restart(func() {}) }}

@@ -54,11 +54,11 @@ type site struct {
 	servers []*server // the members of the host group
 	load    *load.Load
 
-	settings map[string]string // the configuration's switch section
-	observer *server
-	rules    map[fault.Pair]fault.Rule
-	last     status // the newest answer
-	units    units
+	settings            map[string]string // the configuration's switch section
+	observer, handedOff *server
+	rules               map[fault.Pair]fault.Rule
+	last                status // the newest answer
+	units               units
 }
 
 // newSite returns when status exits with 0 and the client writes. Everything lies in memory.

@@ -101,11 +101,12 @@ func Assumptions() []Assumption {
 		{
 			Rules: list("R19"), Text: "A candidate can apply what it has received, and soon.",
 			Kinds:   list("replica-lag", "replication-broken", "server-disk"),
-			Entries: list("replication-delay", "lasting-table-lock", "late-table-lock", "late-global-lock", "applier-stops-at-missing-row", "log-disk-nearly-full"),
+			Entries: list("replication-delay", "lasting-table-lock", "late-table-lock", "late-global-lock", "applier-misses-a-table", "log-disk-nearly-full"),
 		},
 		{
 			Rules: list("R19", "R27"), Text: "A server applies and logs every transaction that its GTIDs claim.",
 			Kinds: list("replica-differs", "setting-unsafe"), Entries: list("replication-filter", "binlog-filter", "no-log-slave-updates", "skips-errors"),
+			Note: "Nothing remembers a filter that was taken away without a rebuild.",
 		},
 		{
 			Rules: list("R19", "R27"), Text: "Equal GTIDs mean equal rows.",

@@ -42,7 +42,8 @@ func (r *Reporter) checkFit(state *fsm.State, g *fsm.HostGroup, out *report) {
 				how = "it would lack data or fail clients, even where the primary is set alike, because of"
 			}
 			f := finding.ReplicaDiffers.About(address, "%s is not fit for clients, so no planned switch goes to it: %s %s",
-				datasource(g, address), how, misfit).With(alignSettings(address, differences)...))
+				datasource(g, address), how, misfit)
+			out.add(align(f, address, differences))
 		}
 	}
 }
