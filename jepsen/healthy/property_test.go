@@ -68,6 +68,7 @@ func (p plan) run(t *testing.T) {
 	if err := s.failOver(p.death, deeds); err != nil {
 		t.Fatalf("status exited with 0, but the failover did not work: %v", err)
 	}
+	s.say("the failover worked")
 }
 
 // apply does the harmless steps, or the others.

@@ -31,8 +31,9 @@ var roleEntries = []*entry{
 		return effect{subject: group}
 	}},
 	{name: "zone-rule-in-one-zone", kinds: kinds("zone-unacknowledged"), uses: outage | choice | sound, do: func(s *site, _ *server) effect {
-		s.must(s.server(follower).agent.Restart(s.Context(), "--zone", "a"))
 		s.set("cross_zone_ack", "true")
+		s.recovers()
+		s.must(s.server(follower).agent.Restart(s.Context(), "--zone", "a"))
 		return effect{subject: group}
 	}},
 

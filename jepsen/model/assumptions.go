@@ -109,6 +109,10 @@ func Assumptions() []Assumption {
 			Note: "Nothing remembers a filter that was taken away without a rebuild.",
 		},
 		{
+			Rules: list("R19"), Text: "A candidate can catch up from the replica that has received most.",
+			Kinds: list("failover-obstacle"), Entries: list("never-replica-ahead", "preferred-replica-behind", "far-zone-ahead"),
+		},
+		{
 			Rules: list("R19", "R27"), Text: "Equal GTIDs mean equal rows.",
 			Note: "Nothing can see a write with `sql_log_bin=0` until replication trips over it. Compare checksums of the tables from time to time.",
 		},
@@ -161,6 +165,17 @@ func Assumptions() []Assumption {
 			Rules: list("R29"), Text: "A restarted primary's GTIDs and InnoDB's log show what it has lost.",
 			Kinds: list("primary-restarted", "data-rewound"), Entries: list("primary-from-old-image"),
 			Note: "Nothing can see what a crash took from MyISAM and Aria tables.",
+		},
+		{
+			Rules: list("R30"), Text: "Every agent names its zone, and a replica runs outside the primary's zone.",
+			Kinds:   list("zone-unknown", "zone-unacknowledged", "zone-rule-relaxed"),
+			Entries: list("zone-rule", "zone-rule-in-one-zone", "whole-zone-lost"),
+			Note:    "Nothing can check that two zones fail independently.",
+		},
+		{
+			Rules: list("R20", "R30"), Text: "A server that stays apart does not acknowledge, and the next primary still has a replica that does.",
+			Kinds:   list("apart-recorded", "apart-agent-old", "failover-unacknowledged"),
+			Entries: list("observer", "delayed-observer", "filtered-observer", "hands-off", "hands-off-one-of-two"),
 		},
 	}
 }
