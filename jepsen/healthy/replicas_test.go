@@ -10,11 +10,11 @@ var replicaEntries = []*entry{
 	}},
 	lasting("lasting-table-lock", "LOCK TABLES shop.writes READ"),
 	lasting("lasting-global-lock", "FLUSH TABLES WITH READ LOCK"),
-	{name: "errant-transaction", kinds: kinds("rebuild-needed"), uses: outage, do: func(_ *site, r *server) effect {
+	{name: "errant-transaction", kinds: kinds("rebuild-needed", "errant-transactions"), uses: outage, do: func(_ *site, r *server) effect {
 		r.sql("UPDATE shop.stock SET amount = 99 WHERE id = 9")
 		return effect{}
 	}},
-	{name: "errant-in-another-domain", kinds: kinds("rebuild-needed"), uses: outage, do: func(_ *site, r *server) effect {
+	{name: "errant-in-another-domain", kinds: kinds("errant-transactions"), uses: outage, do: func(_ *site, r *server) effect {
 		r.sql("SET SESSION gtid_domain_id=9", "UPDATE shop.stock SET amount = 99 WHERE id = 9")
 		return effect{}
 	}},

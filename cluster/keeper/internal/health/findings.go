@@ -39,6 +39,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkReach(state, g, out)
 			r.checkObstacles(state, g, out)
 			r.checkFit(state, g, out)
+			r.checkErrants(state, g, out)
 			r.checkEvidence(state, g, out)
 			r.checkWrites(state, g, out)
 			r.checkLag(g, out)
