@@ -92,6 +92,8 @@ func orderPoints(t *tree, files map[string]*ast.File) []string {
 			served = append(served, servedIn(f.ast)...)
 		case f.dir == "agent" && callsOf(f.ast, "Serve", "handle") > 0:
 			serveHasPoints = true
+		case f.dir == "agent":
+			served = append(served, servedIn(f.ast)...)
 		}
 	}
 	handled := map[string]bool{}
@@ -121,7 +123,7 @@ func orderPoints(t *tree, files map[string]*ast.File) []string {
 		bad = append(bad, "transport/api names no requests")
 	}
 	for _, name := range requests {
-		if !handled[name] && name != "Hello" { // the connection's own
+		if !handled[name] && name != "Hello" && name != "DebugFetch" { // the connection's own, and the process's own
 			bad = append(bad, fmt.Sprintf("%s is handled by no handle, which has the points, of agents, proxies or keepers", name))
 		}
 	}

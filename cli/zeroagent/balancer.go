@@ -10,6 +10,11 @@ import (
 	"github.com/zerokeeper/zero/transport/literal"
 )
 
+const (
+	primaryPath = "/primary"
+	replicaPath = "/replica"
+)
+
 // balanced says whether a load balancer may send clients to the server: see agent.Agent.
 type balanced interface {
 	ServesWrites() error
@@ -19,14 +24,14 @@ type balanced interface {
 // serveBalancers answers /primary and /replica with 200, or with 503 and the reason.
 func serveBalancers(mux *http.ServeMux, server balanced) {
 	for _, method := range []string{http.MethodGet, http.MethodOptions} { // GET includes HEAD; OPTIONS is HAProxy's default
-		mux.HandleFunc(method+" /primary", func(w http.ResponseWriter, r *http.Request) {
+		mux.HandleFunc(method+" "+primaryPath, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.RawQuery != "" {
 				http.Error(w, "/primary takes no parameter", http.StatusBadRequest)
 				return
 			}
 			answerBalancer(w, server.ServesWrites())
 		})
-		mux.HandleFunc(method+" /replica", func(w http.ResponseWriter, r *http.Request) {
+		mux.HandleFunc(method+" "+replicaPath, func(w http.ResponseWriter, r *http.Request) {
 			maxLag, err := lagOf(r.URL.RawQuery)
 			if err != nil {
 				http.Error(w, err.Error(), http.StatusBadRequest)
