@@ -283,3 +283,10 @@ func says(data any) answer {
 func (a *actor) disconnected() {
 	eventually(a.f.t, a.id+" is gone", func() bool { return !a.reachable() })
 }
+
+// commandConnection waits for the actor's connection for orders. The keeper can use it before the client has noted it.
+func (a *actor) commandConnection(t *testing.T) (inv *wire.Invoker) {
+	t.Helper()
+	eventually(t, "the command connection stands", func() bool { inv = a.client.CommandConnection(); return inv != nil })
+	return inv
+}

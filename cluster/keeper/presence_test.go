@@ -194,7 +194,7 @@ func TestEachTermStartsAfresh(t *testing.T) {
 
 func TestSecondConnectionTakesOver(t *testing.T) {
 	f := world(t, 1, plainDocument, tuning{})
-	old := f.proxies[0].client.CommandConnection()
+	old := f.proxies[0].commandConnection(t)
 	second := f.proxyOf("p1", "p1-1") // the same process
 	second.set(func(a *actor) { a.id = "p1 again" })
 	select {
@@ -211,7 +211,7 @@ func TestSecondConnectionTakesOver(t *testing.T) {
 	})
 
 	// A connection that is not for orders takes nobody's place.
-	command := second.client.CommandConnection()
+	command := second.commandConnection(t)
 	other := f.client(second.hello, nil)
 	if _, err := other.Call(within(t), api.ConfigFetch, nil, nil); err != nil {
 		t.Fatal(err)

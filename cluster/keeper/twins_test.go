@@ -29,7 +29,7 @@ func TestFirstProxyKeepsItsName(t *testing.T) {
 	t.Parallel()
 	f := world(t, 1, plainDocument, tuning{})
 	first := f.proxies[0]
-	link := first.client.CommandConnection()
+	link := first.commandConnection(t)
 	twin := f.twinOf(first, "second")
 	for range 20 {
 		wantCode(t, "a twin registers", send(t, twin.client, api.ProxyRegister, nil, api.ProxyRegisterRequest{}, nil), api.Conflict)
