@@ -23,7 +23,7 @@ while [ $SECONDS -lt "$limit" ]; do
 	printf 'soak: round %d, %d of %d s\n' $round $SECONDS "$limit"
 	if ! {
 		bin/zerodemo -bin bin -once -report demo-report.json &&
-			go test -count=1 -shuffle=on -timeout 15m ./jepsen/e2e/... &&
+			go test -count=1 -shuffle=on -timeout 15m ./jepsen/e2e -long &&
 			go test -count=1 -timeout 30m ./jepsen/hosts -long &&
 			go test -count=1 -timeout 1h ./jepsen/relays -long -churn "${churn}s" &&
 			go test -count=1 -timeout 30m ./jepsen/rebuilds -long &&

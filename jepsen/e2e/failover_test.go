@@ -211,7 +211,7 @@ func (s *scene) startServer(t *testing.T, ctx context.Context, i int) {
 	}
 }
 
-// follows waits until a server is a read-only replica of the primary.
+// follows waits until a server is a read-only replica of the primary, and has caught up unless it is delayed.
 func (s *scene) follows(t *testing.T, ctx context.Context, i int) {
 	t.Helper()
 	source := strconv.Itoa(s.primary(t, ctx).Port())
@@ -224,6 +224,9 @@ func (s *scene) follows(t *testing.T, ctx context.Context, i int) {
 		if err == nil && (row["Master_Port"] != source || row["Slave_IO_Running"] != "Yes" || row["Slave_SQL_Running"] != "Yes" || readOnly != "1") {
 			err = fmt.Errorf("read_only %s, source %s (want %s), IO %s %s, SQL %s %s", readOnly, row["Master_Port"], source,
 				row["Slave_IO_Running"], row["Last_IO_Error"], row["Slave_SQL_Running"], row["Last_SQL_Error"])
+		}
+		if behind := row["Seconds_Behind_Master"]; err == nil && row["SQL_Delay"] == "0" && behind != "0" && behind != "1" {
+			err = fmt.Errorf("it is %q seconds behind", behind)
 		}
 		return err
 	})
