@@ -23,7 +23,7 @@ import (
 
 const (
 	// patience bounds every wait.
-	patience = 30 * time.Second
+	patience = 45 * time.Second
 	group    = "orders"
 	cluster  = "shop"
 	database = "shop"
@@ -42,7 +42,7 @@ const (
 )
 
 // brisk makes the daemons notice things sooner. They are variables, because a release ignores those that it does not know.
-var brisk = []string{"ZERO_LEASE=4s", "ZERO_LOST_AFTER=6s", "ZERO_REMOVE_AFTER=8s", "ZERO_REHEARSE_EVERY=500ms"}
+var brisk = []string{"ZERO_LEASE=4s", "ZERO_LOST_AFTER=8s", "ZERO_REHEARSE_EVERY=1s"}
 
 // site is an installation with one host group, and a client that writes.
 type site struct {

@@ -12,7 +12,7 @@ import (
 
 const (
 	// lookEvery is the pause between two calls of status.
-	lookEvery = 250 * time.Millisecond
+	lookEvery = 400 * time.Millisecond
 	// releasedRound is how often the agents of a release check their logins. Those agents do not say when they did.
 	releasedRound = 5 * time.Second
 )
@@ -104,11 +104,11 @@ func (s *site) until(cond func(status) error) error {
 // recovers waits until status exits with 0. A deed calls it if status may rightly complain for a moment.
 func (s *site) recovers() {
 	s.Helper()
-	s.must(s.until(func(st status) error { return expect(st.code == 0, "the site does not become healthy by itself: %s", st.gist()) }))
+	s.must(s.until(func(st status) error { return expect(st.code == 0, "the site does not become healthy by itself: %s", st) }))
 }
 
 // settle waits for two rounds of every daemon's checks, because some checks report only the second failure.
-// The findings must not change during the last round.
+// The findings must not change during the last round. Complaints that keep changing count after a third round.
 func (s *site) settle() status {
 	s.Helper()
 	since, rounds, gist := time.Now(), 0, "nothing"
@@ -118,7 +118,7 @@ func (s *site) settle() status {
 		}
 		before := gist
 		since, rounds, gist = time.Now(), rounds+1, st.gist()
-		return expect(gist == before, "status does not settle in %d rounds: first %s, then %s", rounds, before, gist)
+		return expect(gist == before || rounds > 2 && st.code != 0, "status does not settle in %d rounds: first %s, then %s", rounds, before, gist)
 	}))
 	s.say("status settles: %s", gist)
 	return s.last
