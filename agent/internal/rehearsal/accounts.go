@@ -88,6 +88,9 @@ func (r *Rehearsal) judge(u use, address string, access mysql.Access, err error)
 		return []api.Finding{f.Advise("Grant that on this server, with sql_log_bin=0.").With(commands...)}, nil
 	}
 	remedy, clause := remedyOf(refusal, u.flag)
+	if u == sourceUse && refusal == mysql.RefusedPassword { // the server gives both causes one error, and no command may lower a REQUIRE
+		remedy += " If the account has REQUIRE SSL there, set up TLS for replication, or take that clause away."
+	}
 	if clause != "" {
 		run("ALTER USER", " "+clause)
 	}
