@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Code is the result code of an answer; 0 is success. Codes 1–999 are common, 1000–1999 belong to proxies,
@@ -225,7 +226,8 @@ func (e *Error) Error() string {
 	if e.Msg == "" {
 		return fmt.Sprintf("%s (%d)", e.Code, int32(e.Code))
 	}
-	return fmt.Sprintf("%s (%d)", e.Msg, int32(e.Code))
+	code := fmt.Sprintf(" (%d)", int32(e.Code))
+	return strings.TrimSuffix(e.Msg, code) + code // a wrapped Error has crossed the wire with its code in the message
 }
 
 // Is reports whether target is an Error of the same code, so that
