@@ -25,6 +25,9 @@ var (
 	// namedPattern finds a secret after its name, as in token=abc, "password": "abc" or Authorization: Bearer abc.
 	namedPattern = regexp.MustCompile(`(?i)((?:passw(?:or)?d|pwd|secret|token|psk|key|authorization|auth[_-]?code)\\?["']?(?:=|: ?)(?:bearer |basic )?|bearer )` +
 		`(\\"[^"]*"|"[^"]*"|'[^']*'|[^\s"]+)`)
+	// argumentPattern finds a secret on a command line, as in -pabc, -u name:abc or --password abc.
+	argumentPattern = regexp.MustCompile(`((?:^|[\s"']|\\n)(?:-p|sshpass -p |(?:-u ?|--user[ =])(?:\\?["'])?[^\s:"]+:|--(?:password|token|secret) ))` +
+		`(\\"[^"]*"|"[^"]*"|'[^']*'|[^\s"]+)`)
 	// statementPattern finds where a server's error begins to quote a statement or a row.
 	statementPattern = regexp.MustCompile(`(?i)(Query: |Duplicate entry |IDENTIFIED (?:BY|VIA|WITH) |PASSWORD ?\().*`)
 )
@@ -40,6 +43,7 @@ func (r *redactor) text(s string) string {
 		s = strings.ReplaceAll(s, literal, redacted)
 	}
 	s = urlPattern.ReplaceAllStringFunc(s, originOf)
+	s = argumentPattern.ReplaceAllString(s, "${1}"+redacted)
 	s = statementPattern.ReplaceAllString(s, "${1}"+redacted)
 	return namedPattern.ReplaceAllStringFunc(s, func(found string) string {
 		parts := namedPattern.FindStringSubmatch(found)
