@@ -44,6 +44,9 @@ func topologyOf(found mysql.Topology) *Topology {
 
 func serverOf(m mysql.Member) Server {
 	s := Server{Address: m.Address, Version: m.State.Version, ReadOnly: m.State.ReadOnly, Reachable: m.State.Reachable}
+	if r := m.State.Replication; r != nil {
+		s.DelayS = r.SQLDelay
+	}
 	if r := m.State.Replication; r != nil && r.TLS {
 		s.ReplicationTLS = new(api.ReplicationTLS(r.TLSSettings))
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,7 +38,8 @@ type Server struct {
 	Address   string `json:"address"` // host:port, as the proxies would reach it
 	Version   string `json:"version"`
 	ReadOnly  bool   `json:"readOnly"`
-	Reachable bool   `json:"reachable"` // from here
+	Reachable bool   `json:"reachable"`        // from here
+	DelayS    int64  `json:"delayS,omitempty"` // MASTER_DELAY of a replica
 
 	ReplicationTLS *api.ReplicationTLS `json:"replicationTls,omitempty"` // of a replica; nil: clear text
 }
@@ -115,6 +117,7 @@ func (a *app) groupImport(ctx context.Context, f importFlags) error {
 			Detail: "nobody replicates from it now: nothing can be switched to. If there should be replicas, fix their replication first"})
 	}
 	found.Findings = append(found.Findings, tlsFindings(found.Replicas)...)
+	found.Findings = append(found.Findings, delayFindings(found.Replicas)...)
 	content := importYAML(f, found, a.deps.Now())
 	if _, err := conf.Parse([]byte(content), conf.Options{Dev: f.probeRef == ""}); err != nil {
 		found.Findings = append(found.Findings, Finding{
@@ -174,9 +177,42 @@ func importYAML(f importFlags, found *Topology, now time.Time) string {
 		}
 		fmt.Fprintf(&b, "      %s- %q%s\n", mark, r.Address, comment(r.Version))
 	}
+	if observers := observersOf(found.Replicas); len(observers) > 0 {
+		b.WriteString("    # These have a MASTER_DELAY. An observer keeps it, and is never promoted.\n    observers:\n")
+		for _, address := range observers {
+			fmt.Fprintf(&b, "      - %q\n", address)
+		}
+	}
 	b.WriteString(tlsComment(found.Replicas))
 	fmt.Fprintf(&b, "# The users that clients log in with, for example:\n# users:\n#   - name: app\n#     password: \"${file:/etc/zero/app.pw}\"\n#     host_group: %q\n", f.group)
 	return b.String()
+}
+
+// observersOf lists the delayed replicas, unless no other replica would be left to acknowledge.
+func observersOf(replicas []Server) (list []string) {
+	if !slices.ContainsFunc(replicas, func(r Server) bool { return r.Reachable && r.DelayS == 0 }) {
+		return nil
+	}
+	for _, r := range replicas {
+		if r.DelayS > 0 {
+			list = append(list, r.Address)
+		}
+	}
+	return list
+}
+
+// delayFindings says what becomes of each delayed replica.
+func delayFindings(replicas []Server) (list []Finding) {
+	problem, detail := false, "the configuration makes it an observer, which keeps its delay and is never promoted"
+	if len(observersOf(replicas)) == 0 {
+		problem, detail = true, "no planned switch goes to a delayed replica, and there is no other: lift the delay, or add a replica"
+	}
+	for _, r := range replicas {
+		if r.DelayS > 0 {
+			list = append(list, Finding{Server: r.Address, Rule: "MASTER_DELAY", Problem: problem, Input: fmt.Sprint(r.DelayS, " s"), Detail: detail})
+		}
+	}
+	return list
 }
 
 // comment is a YAML comment at the end of a line.
