@@ -25,6 +25,7 @@ var foreignNames = []string{
 	"rpl_semi_sync_slave_enabled", "skip_replication", "sync_binlog", "innodb_flush_log_at_trx_commit", "sql_auto_is_null", "sql_mode", "wait_timeout",
 	"binlog_expire_logs_seconds", "clone_max_data_bandwidth", "encrypt_binlog", "ignore_db_dirs", "innodb_log_file_size",
 	"innodb_page_size", "lower_case_table_names",
+	"slave_max_allowed_packet", "slave_run_triggers_for_rbr",
 	"ssl_ca", "ssl_cert", "ssl_key",
 	"binlog_do_db", "binlog_ignore_db", "replicate_events_marked_for_skip", "replicate_rewrite_db",
 	// Fields of gRPC requests.

@@ -24,7 +24,11 @@ var _ userCloser = (*mysql.Server)(nil)
 
 // Serves sets the sessions that switches and forwarded KILLs act on. If clients has the method
 // CloseUser, as a *mysql.Server does, a removed user's sessions end. Call Serves before Run.
-func (p *Proxy) Serves(clients Clients) { p.clients = clients }
+func (p *Proxy) Serves(clients Clients) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.clients = clients
+}
 
 // clientKill kills a connection for a client of another proxy.
 func (p *Proxy) clientKill(ctx context.Context, _ *wire.Request, body api.ClientKillRequest) (any, error) {

@@ -3,7 +3,9 @@ package proxy
 import (
 	"context"
 	"errors"
+	"strings"
 
+	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -22,8 +24,12 @@ const (
 func (p *Proxy) checks() []drill.Check {
 	p.mu.Lock()
 	link, voters := p.link, p.voters
+	clients, limited := p.clients.(limiter)
 	p.mu.Unlock()
 	list := append(drill.Routes(link, voters), drill.Check{Name: "its disk", Try: p.tryDisk})
+	if limited {
+		list = append(list, drill.Check{Name: "its limits", Try: func(context.Context) ([]api.Finding, error) { return tryLimits(clients), nil }})
+	}
 	for _, g := range p.live.Load().groups {
 		for _, peer := range api.SplitPeers(g.snapshot().Peers) {
 			c := drill.Trial(api.TrialPeer, peer.Address, peer.Listen, func(ctx context.Context) ([]api.Finding, error) {
@@ -34,6 +40,20 @@ func (p *Proxy) checks() []drill.Check {
 		}
 	}
 	return list
+}
+
+// limiter is the part of the data plane that limits connections.
+type limiter interface{ LimitsReached() []string }
+
+var _ limiter = (*mysql.Server)(nil)
+
+// tryLimits reports the limits at which clients are refused.
+func tryLimits(clients limiter) []api.Finding {
+	reached := clients.LimitsReached()
+	if len(reached) == 0 {
+		return nil
+	}
+	return []api.Finding{finding.ProxyFull.New("it refuses new connections at %s", strings.Join(reached, ", and at "))}
 }
 
 // told keeps the keepers that an answer names.

@@ -161,6 +161,9 @@ func advice(err error) string {
 	case api.NotEmpty:
 		return "Check the address. With --force the clone replaces the server's data."
 	case api.Deadline:
+		if e, ok := errors.AsType[*exitError](err); ok && e.api == api.Deadline {
+			return "" // a command's own --wait ran out, and its message says so
+		}
 		return "A longer --timeout may help."
 	}
 	return ""

@@ -45,6 +45,7 @@ safe, and --since skips the servers that are done.`,
 	flags.StringVar(&since, "since", "", "skip the servers that have started since this `time`")
 	flags.DurationVar(&r.limit, "wait", 30*time.Minute, "how long each server may take to restart, and then to catch up")
 	flags.BoolVar(&r.allowLast, "allow-last-replica", false, "also restart the only replica that acknowledges commits")
+	flags.BoolVar(&r.accept, "accept-differences", false, "switch even if the restarted replicas differ from the primary for clients")
 	flags.BoolVar(&r.DryRun, "dry-run", false, "check the group, show the steps and restart nothing")
 	a.completeArg(cmd, a.groupNames)
 	return cmd
@@ -58,6 +59,7 @@ type rollingRestart struct {
 	resumed   bool      // since is an earlier run's
 	limit     time.Duration
 	allowLast bool
+	accept    bool // the differences that a new my.cnf makes
 	began     bool // something may have been changed
 
 	Group     string          `json:"hostGroup"`
@@ -208,8 +210,11 @@ func (r *rollingRestart) follow(ctx context.Context, address, id string) error {
 	reach, rejoined := "", false
 	err = r.poll(ctx, r.limit, api.Deadline, func(ctx context.Context) (string, error) {
 		plan, err := r.plan(ctx, reach)
-		if why := serverIn(plan, address).Unsettled; err != nil || why != "" || rejoined {
-			return why, err
+		switch s := serverIn(plan, address); {
+		case s.Rebuild != "" && s.Unsettled != "":
+			return "", failed(api.Common, "%s has restarted, and cannot rejoin without a rebuild: %s", address, s.Unsettled)
+		case err != nil || s.Unsettled != "" || rejoined:
+			return s.Unsettled, err
 		}
 		reach, rejoined = plan.Position, true
 		return address + " is catching up", nil
@@ -265,7 +270,7 @@ func (r *rollingRestart) successor(ctx context.Context, plan api.RestartPlanAnsw
 	err = r.poll(ctx, limit, api.PreflightFailed, func(ctx context.Context) (string, error) {
 		var refusals []string
 		for _, m := range candidates {
-			request = api.SwitchStartRequest{HostGroup: g.Name, FromIndex: &g.Writable, ToIndex: m.Index, Reason: r.reason}
+			request = api.SwitchStartRequest{HostGroup: g.Name, FromIndex: &g.Writable, ToIndex: m.Index, Reason: r.reason, AcceptDifferences: r.accept}
 			var dry api.SwitchDryRunAnswer
 			if err := r.app.read(ctx, api.SwitchDryRun, request, &dry); err != nil || dry.Would || dry.Code == api.TooFrequent && !cooled {
 				return "", err
@@ -318,6 +323,8 @@ func (r *rollingRestart) poll(ctx context.Context, limit time.Duration, code api
 		case ctx.Err() != nil:
 		case err == nil && missing == "", err != nil && (!passing(err) || time.Now().After(until)):
 			return err
+		case time.Now().After(until) && code == api.Deadline:
+			return failed(code, "--wait ran out after %v: %s", limit, missing)
 		case time.Now().After(until):
 			return api.Errorf(code, "%s", missing)
 		}

@@ -46,9 +46,22 @@ func (g *rollingGroup) do(args ...string) outcome {
 			err := json.Unmarshal(body, &r)
 			g.servers[0].Primary, g.servers[r.ToIndex].Primary = false, true
 			g.deeds = append(g.deeds, "to-"+g.servers[r.ToIndex].Address)
+			if r.AcceptDifferences {
+				g.deeds = append(g.deeds, "accepted")
+			}
 			return api.SwitchStarted{ID: "orders-1"}, err
 		},
 	}}}.do(append([]string{"group", "restart", "orders"}, args...)...)
+}
+
+func TestGroupRestartOfAServerThatDoesNotRejoin(t *testing.T) {
+	for rebuild, want := range map[string]string{"errant": "cannot rejoin without a rebuild", "": "--wait ran out"} {
+		g := newRollingGroup()
+		g.servers[1].Unsettled, g.servers[1].Rebuild = "b does not replicate", rebuild
+		if got := g.do("--wait", "1ns"); got.code != ExitFailed || !strings.Contains(got.err, want) || strings.Contains(got.err, "--timeout") {
+			t.Errorf("want %q: %+v", want, got)
+		}
+	}
 }
 
 func TestGroupRestart(t *testing.T) {
@@ -66,6 +79,9 @@ func TestGroupRestart(t *testing.T) {
 	g := newRollingGroup()
 	want(g, g.do("--dry-run"), ExitOK, "", "in this order: b, c, a")
 	want(g, g.do(), ExitOK, "b c to-c a", "x is skipped", "The primary is c")
+
+	g = newRollingGroup()
+	want(g, g.do("--accept-differences"), ExitOK, "b c to-c accepted a")
 
 	g = newRollingGroup()
 	g.broken = "c"

@@ -148,6 +148,7 @@ func (s *scene) killedWhileTelling(t *testing.T, ctx context.Context, p *pager, 
 	}
 	t.Logf("%s was told of %s and killed; the switch ended %s %v after its request, all was told %v after it, %d events in %d requests",
 		leader.Name(), event, record.State, ended.Round(time.Millisecond), time.Since(begin).Round(time.Millisecond), len(times), len(heard))
+	s.ctl(t, ctx, exitOK, "switch", "ack", id, "--reason", "one hook hangs on purpose")
 	if err := leader.Start(ctx); err != nil {
 		t.Fatal(err)
 	}

@@ -70,7 +70,7 @@ var replicaEntries = []*entry{
 		s.recovers()
 		return effect{}
 	}},
-	{name: "replication-delay", uses: outage, do: func(s *site, r *server) effect {
+	{name: "replication-delay", uses: outage | choice, do: func(s *site, r *server) effect {
 		r.whileStopped("CHANGE MASTER TO MASTER_DELAY=3600")
 		s.recovers()
 		return effect{afterFailover: func(promoted *server) {

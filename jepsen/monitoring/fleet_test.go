@@ -107,6 +107,19 @@ func TestFleet(t *testing.T) {
 	p.await(`count(zero_cluster_term > min_over_time(zero_cluster_term[1h])) == 3 and count(zero_keeper_group_generation) == 1`,
 		`zero_keeper_group_generation and on (instance) zero_cluster_is_leader == 1`, `count(zero_keeper_switches_total`+planned+` == 1) == 3`)
 
+	t.Log("status reports the failed hook until its switch is acknowledged")
+	eventually(t, func(ctx context.Context) error {
+		result, err := s.Fleet.Zeroctl(ctx, "status")
+		if err != nil || result.Code == 0 { // an earlier try has lost only its answer
+			return err
+		}
+		id := regexp.MustCompile(`zeroctl switch ack (\S+)`).FindStringSubmatch(result.Stdout)
+		if id == nil {
+			return fmt.Errorf("status names no switch: %s", result.Stdout)
+		}
+		return s.Zeroctl(ctx, nil, "switch", "ack", id[1], "--reason", "test")
+	})
+
 	t.Log("a dead primary raises its alerts")
 	must(t, s.Healthy(ctx))
 	must(t, s.Servers[1].Kill())

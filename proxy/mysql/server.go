@@ -40,6 +40,8 @@ type Server struct {
 	logins    newcomers.List[*session] // sessions that have not logged in
 	warned    time.Time
 	perUser   map[string]int
+	refusals  map[string]time.Time // the last one at each user's limit
+	overflow  time.Time            // the last refusal at the server's limit
 	nextID    uint32
 
 	dialMu sync.Mutex
@@ -58,6 +60,7 @@ func New(cfg Config) (*Server, error) {
 		listeners: make(map[net.Listener]bool),
 		sessions:  make(map[uint32]*session),
 		perUser:   make(map[string]int),
+		refusals:  make(map[string]time.Time),
 		dials:     make(map[string]*dialQueue),
 		nextID:    rand.Uint32(), // makes equal ids on two proxies unlikely
 	}
@@ -142,7 +145,9 @@ func (srv *Server) welcome(nc net.Conn) {
 	if full && !closed {
 		var ok bool
 		silent, ok = srv.logins.Yield(srv.cfg.Patience)
-		full = !ok
+		if full = !ok; full {
+			srv.overflow = time.Now()
+		}
 	}
 	if !closed && !full {
 		for {
@@ -191,6 +196,7 @@ func (srv *Server) countUser(s *session, user User) bool {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
 	if user.MaxConnections > 0 && srv.perUser[user.Name] >= user.MaxConnections {
+		srv.refusals[user.Name] = time.Now()
 		return false
 	}
 	srv.perUser[user.Name]++
@@ -207,6 +213,7 @@ func (srv *Server) uncountUser(s *session) {
 	defer srv.mu.Unlock()
 	if srv.perUser[s.counted]--; srv.perUser[s.counted] <= 0 {
 		delete(srv.perUser, s.counted)
+		delete(srv.refusals, s.counted)
 	}
 	s.counted = ""
 }

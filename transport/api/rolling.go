@@ -49,6 +49,8 @@ type RestartServer struct {
 	// Unable says why its agent restarts no server. Unsettled says why the server is not in its place in the group.
 	Unable    string `json:"unable,omitempty"`
 	Unsettled string `json:"unsettled,omitempty"`
+	// Rebuild says why the server cannot rejoin without a clone.
+	Rebuild string `json:"rebuild,omitempty"`
 	// Last is set for the only replica that acknowledges commits, and says what follows from its restart.
 	Last    string      `json:"last,omitempty"`
 	Restart *TaskReport `json:"restart,omitempty"` // the newest that its agent reports

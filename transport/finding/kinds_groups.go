@@ -13,6 +13,7 @@ var (
 	StrangerWrites     = critical("stranger-writes", "Wait until a recorded replica has received those writes.")
 	SwitchOpen         = warning("switch-open", "Wait, or read the switch's record. Never restart replication on a replica that is still applying.")
 	FailoverUnreviewed = warning("failover-unreviewed", "Read the switch's record, fix the cause, and acknowledge the failover.")
+	SwitchHookFailed   = warning("switch-hook-failed", "Read the switch's record, do the hook's work by hand, and acknowledge the switch.")
 	Maintenance        = warning("maintenance", "End the maintenance when the work is done.")
 	NoReplica          = note("no-replica", "Add a replica to the group's write list.")
 	UserRefused        = critical("user-refused", "Create or unlock the account, or give it and the proxies the same password. Or remove the user.")

@@ -22,6 +22,7 @@ var (
 	DomainDiffers        = critical("domain-differs", "Set the primary's gtid_domain_id, in my.cnf and with SET GLOBAL.")
 	SeriesDiffers        = warning("series-differs", "Finish the upgrade, so that all servers of the group run one release series.")
 	BinlogsPurged        = critical("binlogs-purged", "Let the other server catch up, and keep binary logs longer on this one.")
+	BinlogsExpire        = warning("binlogs-expire", "Raise binlog_expire_logs_seconds above the delay, in my.cnf and with SET GLOBAL.")
 	PeerUnreachable      = warning("peer-unreachable", "Check the firewall, the agent's --listen and --advertise, and that all daemons have the same tokens.")
 	DonorUnreachable     = warning("donor-unreachable", "Check the firewall, the agent's --listen and --advertise, and that all agents have the same clone token.")
 	CloneUnready         = warning("clone-unready", "Fix what the text names.")

@@ -40,6 +40,7 @@ func TestCompare(t *testing.T) {
 		{"errors are skipped on both", settings("slave_skip_errors", "1062"), settings("slave_skip_errors", "1062"), "slave_skip_errors", ""},
 		{"only the primary would skip errors", settings("slave_skip_errors", "1062"), settings("slave_skip_errors", "OFF"), "", ""},
 		{"shorter packets", settings("max_allowed_packet", "16777216"), settings("max_allowed_packet", "1048576"), "max_allowed_packet", ""},
+		{"smaller transactions", settings("max_binlog_cache_size", "18446744073709547520"), settings("max_binlog_cache_size", "65536"), "max_binlog_cache_size", ""},
 		{"longer packets", settings("max_allowed_packet", "1048576"), settings("max_allowed_packet", "16777216"), "", ""},
 		{"fewer connections", settings("max_connections", "500"), settings("max_connections", "151"), "", "max_connections"},
 		{"a limit that the primary has not", settings("max_user_connections", "0"), settings("max_user_connections", "10"), "", "max_user_connections"},

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 func TestVolumes(t *testing.T) {
@@ -42,6 +43,14 @@ func TestVolumes(t *testing.T) {
 	want("", "")
 	must(t, unix.Mount("", dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
 	want("read-only", "read-only")
+}
+
+func TestSmallReplicationPackets(t *testing.T) {
+	for value, want := range map[string]int{"1073741824": 0, "1048576": 1} {
+		if found := wrongSettings(finding.SettingRisky, mysql.Readiness{Variables: map[string]string{"slave_max_allowed_packet": value}}); len(found) != want {
+			t.Errorf("%s bytes: %+v", value, found)
+		}
+	}
 }
 
 func TestFewConnections(t *testing.T) {

@@ -62,6 +62,7 @@ type Rehearsal struct {
 	series    string
 	domain    uint32
 	logsAfter string
+	expireS   int64 // of the binary logs
 	firstID   string
 	started   int64 // of the process that had firstID
 }
@@ -129,6 +130,6 @@ func (r *Rehearsal) Report() *api.Rehearsal {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	report.Series, report.Domain, report.LogsAfter = r.series, r.domain, r.logsAfter
-	report.FirstID = r.firstID
+	report.FirstID, report.LogsExpireS = r.firstID, r.expireS
 	return report
 }

@@ -35,16 +35,21 @@ var settings = []setting{
 	{"sync_binlog", []string{"1"}, false, finding.SettingRisky, "a power loss cuts the binary log short, and the server then needs a rebuild"},
 	{"innodb_flush_log_at_trx_commit", []string{"1", "3"}, false, finding.SettingRisky, "a crash loses committed rows here, and the server then needs a rebuild"},
 	{"relay_log_recovery", []string{"OFF"}, false, finding.SettingRisky, "a restart deletes the relay log, with writes that this server acknowledged"},
+	{"slave_max_allowed_packet", []string{"1073741824"}, false, finding.SettingRisky, "a larger row stops replication, and writes may then wait"},
+	{"slave_run_triggers_for_rbr", []string{"NO"}, false, finding.SettingRisky, "triggers can write rows here that the primary does not have"},
 }
 
 // ofAnyReplica are the settings that also count on an observer, which never becomes the primary.
-var ofAnyReplica = []string{"gtid_strict_mode", "slave_skip_errors", "slave_exec_mode", "sql_slave_skip_counter"}
+var ofAnyReplica = []string{"gtid_strict_mode", "slave_skip_errors", "slave_exec_mode", "sql_slave_skip_counter", "slave_max_allowed_packet"}
 
-const maxConnections = "max_connections"
+const (
+	maxConnections = "max_connections"
+	logsExpire     = "binlog_expire_logs_seconds"
+)
 
 // tryServer checks the server's settings, connections and directories. It also reads what the keepers compare.
 func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, error) {
-	names := []string{maxConnections}
+	names := []string{maxConnections, logsExpire}
 	for _, s := range settings {
 		names = append(names, s.name)
 	}
@@ -75,6 +80,7 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.series, r.domain, r.logsAfter = ready.Version.Series(), ready.Domain, after.String()
+	r.expireS, _ = strconv.ParseInt(ready.Variables[logsExpire], 10, 64) // an observer is not asked
 	if r.started != now.State.Started {
 		r.firstID, r.started = now.State.Identity, now.State.Started
 	}

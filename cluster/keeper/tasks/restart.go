@@ -56,6 +56,7 @@ func (f *Feature) restartPlan(ctx context.Context, c *rpc.Request[api.RestartPla
 		answer.Servers = append(answer.Servers, api.RestartServer{
 			Address: address, Primary: address == r.primary(), HandsOff: r.apart[address] == fsm.ApartHandsOff, UptimeS: r.servers[address].UptimeS,
 			Unable: r.unable(address), Unsettled: r.unsettled(address, reach), Last: r.last(address), Restart: r.servers[address].restart(),
+			Rebuild: r.servers[address].Tasks.Rebuild,
 		})
 	}
 	return answer, nil

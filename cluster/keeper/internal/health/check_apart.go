@@ -52,15 +52,17 @@ func (r *Reporter) checkZones(state *fsm.State, g *fsm.HostGroup, out *report) {
 	if !g.Settings.CrossZoneAck {
 		return
 	}
-	zone, outside := state.Zone(g.Datasources[g.Writable]), false
+	zone, outside, neighbour := state.Zone(g.Datasources[g.Writable]), false, false
 	for _, address := range g.Datasources {
 		own, beat, recorded := state.Zone(address), r.Presence.Agent(address), g.Replica(address)
 		if own == "" && state.Agent(address) != nil && !slices.Contains(g.Settings.Observers, address) {
 			out.add(finding.ZoneUnknown.About(address, "%s has no zone, so cross_zone_ack counts no server as outside its zone", datasource(g, address)))
 		}
+		alive := !beat.Silent && (!beat.Heard || beat.MySQL.Status == 1)
 		if zone != "" && own != "" && own != zone && recorded != "" && recorded != fsm.ReplicaLeaving {
-			outside = outside || !beat.Silent && (!beat.Heard || beat.MySQL.Status == 1)
+			outside = outside || alive
 		}
+		neighbour = neighbour || alive && beat.Tasks.Rebuild == "" && state.Apart(g, address) == fsm.ApartZone
 	}
 	switch f := finding.ZoneRuleRelaxed.About(g.Name, "the zone rule of host group %s is relaxed, %s; the loss of the primary's zone can lose writes",
 		g.Name, g.ZonesRelaxed); {
@@ -70,13 +72,21 @@ func (r *Reporter) checkZones(state *fsm.State, g *fsm.HostGroup, out *report) {
 		f.Severity = api.SeverityNote
 		out.add(f.Advise("Bring back a replica in another zone."))
 	case !outside:
-		result := "so writes wait"
-		if g.Settings.Policy == fsm.PolicyAvailable {
-			result = "so no write has a second copy for certain"
-		}
-		out.add(finding.ZoneUnacknowledged.About(g.Name, "host group %s: no replica outside the primary's zone %q can acknowledge, %s", g.Name, zone, result).
-			With(finding.Zeroctl("group", "relax-zones", g.Name, "on", "--reason", "no replica in another zone")))
+		out.add(zoneUnacknowledged(g, zone, neighbour))
 	}
+}
+
+// zoneUnacknowledged offers to relax the rule only if the rule holds back a neighbour that could acknowledge.
+func zoneUnacknowledged(g *fsm.HostGroup, zone string, neighbour bool) api.Finding {
+	result := "so writes wait"
+	if g.Settings.Policy == fsm.PolicyAvailable {
+		result = "so no write has a second copy for certain"
+	}
+	f := finding.ZoneUnacknowledged.About(g.Name, "host group %s: no replica outside the primary's zone %q can acknowledge, %s", g.Name, zone, result)
+	if !neighbour {
+		return f.Advise("Bring back a replica in another zone. The primary's zone has none that could acknowledge, so relaxing the rule does not help.")
+	}
+	return f.With(finding.Zeroctl("group", "relax-zones", g.Name, "on", "--reason", "no replica in another zone"))
 }
 
 // checkSuccession reports a group whose next primary would wait for the old one, because all other replicas are apart. It is
@@ -140,7 +150,8 @@ func weighApart(state *fsm.State, all []api.Finding) (list []api.Finding) {
 			apart = state.Apart(g, f.Subject)
 		}
 		switch {
-		case apart != "" && kind == finding.ReplicaUnrecorded, apart == fsm.ApartObserver && slices.Contains(ofCandidates, kind):
+		case apart != "" && kind == finding.ReplicaUnrecorded,
+			apart != "" && slices.Contains(g.Settings.Observers, f.Subject) && slices.Contains(ofCandidates, kind):
 			continue
 		case apart == "" || apart == fsm.ApartZone || g.Replica(f.Subject) != "" || slices.Contains(ofFencing, kind):
 		case apart == fsm.ApartHandsOff && !slices.Contains(ofHandsOff, kind):

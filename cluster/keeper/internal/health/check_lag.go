@@ -2,10 +2,12 @@ package health
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
@@ -25,6 +27,34 @@ func (r *Reporter) checkLag(g *fsm.HostGroup, out *report) {
 			out.add(finding.ReplicaLag.About(address, "%s is %s behind its source%s; the limit is %s", datasource(g, address), fromMS(*lag), beyond, limit))
 		}
 	}
+}
+
+// checkDelays reports the replicas that may become the primary although they have a MASTER_DELAY.
+func (r *Reporter) checkDelays(state *fsm.State, g *fsm.HostGroup, out *report) {
+	delays := map[string]time.Duration{}
+	for i, address := range g.Datasources {
+		apart := state.Apart(g, address)
+		if i != g.Writable && apart != fsm.ApartObserver && apart != fsm.ApartHandsOff && !slices.Contains(g.Settings.Never, address) {
+			delays[address] = time.Duration(r.Presence.Agent(address).DelayS) * time.Second
+		}
+	}
+	out.add(judgeDelays(g, delays)...)
+}
+
+// judgeDelays words the candidates' delays above the limit of lag. They are notes while a failover has a prompt candidate.
+func judgeDelays(g *fsm.HostGroup, delays map[string]time.Duration) (list []api.Finding) {
+	for _, address := range g.Datasources {
+		if delay := delays[address]; delay > cmp.Or(time.Duration(g.Settings.SafeLag), lagLimit) {
+			list = append(list, finding.ReplicaDelayed.About(address,
+				"%s has a MASTER_DELAY of %s: no planned switch goes to it, and a failover to it first applies that much", datasource(g, address), delay))
+		}
+	}
+	if len(list) < len(delays) {
+		for i := range list {
+			list[i].Severity = api.SeverityNote
+		}
+	}
+	return list
 }
 
 // unchosenLag returns a replica's current lag beyond its MASTER_DELAY in milliseconds, or nil.

@@ -46,7 +46,7 @@ func judgeRehearsals(g *fsm.HostGroup, servers []rehearser) (list []api.Finding)
 	}
 	up := slices.DeleteFunc(slices.Clone(servers), func(s rehearser) bool { return s.MySQL.Status != 1 }) // the others are reported as down
 	for _, s := range up {
-		list = slices.Concat(list, untried(g, s, up), failedTrials(g, s, up), twins(g, s, up), differences(g, s, up))
+		list = slices.Concat(list, untried(g, s, up), failedTrials(g, s, up), twins(g, s, up), differences(g, s, up), expiry(g, s, up))
 	}
 	return list
 }
@@ -129,6 +129,7 @@ func differences(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Find
 	if s.Address == primary {
 		return nil
 	}
+	var stranded []string
 	for _, other := range up {
 		if other.Address == s.Address {
 			continue
@@ -139,10 +140,34 @@ func differences(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Find
 		if other.Address == primary {
 			list = append(list, unlikePrimary(s, other.Rehearsal)...)
 		} else if behind(other, s.Rehearsal.LogsAfter) {
-			list = append(list, finding.BinlogsPurged.New("its binary logs begin after %s, so %s could not follow it", s.Rehearsal.LogsAfter, other.Address))
+			stranded = append(stranded, other.Address)
 		}
 	}
+	if len(stranded) > 0 {
+		list = append(list, finding.BinlogsPurged.New("its binary logs begin after %s, so %s could not follow it", s.Rehearsal.LogsAfter, strings.Join(stranded, ", ")))
+	}
 	return located(g, s.Address, finding.Bound(list))
+}
+
+// expiry reports a server that removes binary logs before a delayed replica has applied them. That replica fetches them
+// again after a restart or a switch.
+func expiry(g *fsm.HostGroup, s rehearser, up []rehearser) []api.Finding {
+	if !s.mayLead || s.Rehearsal == nil || s.Rehearsal.LogsExpireS <= 0 {
+		return nil
+	}
+	var latest rehearser
+	for _, other := range up {
+		if other.Address != s.Address && other.DelayS > latest.DelayS {
+			latest = other
+		}
+	}
+	if latest.DelayS < s.Rehearsal.LogsExpireS {
+		return nil
+	}
+	const spareS = 24 * 60 * 60
+	f := finding.BinlogsExpire.New("its binary logs expire after %d s and %s is delayed by %d s, so that replica may need a rebuild after a restart or a switch",
+		s.Rehearsal.LogsExpireS, latest.Address, latest.DelayS)
+	return located(g, s.Address, finding.Bound([]api.Finding{f.With(finding.SQL("", fmt.Sprint("SET GLOBAL binlog_expire_logs_seconds=", latest.DelayS+spareS)))}))
 }
 
 // unlikePrimary reports what preflight would refuse in a candidate. Like preflight, it accepts a domain that s has replicated.
@@ -163,11 +188,11 @@ func unlikePrimary(s rehearser, primary *api.Rehearsal) (list []api.Finding) {
 }
 
 // behind reports whether a replica has applied less than position. Its relay log does not count, because a new source deletes it.
-// A server that does not replicate, or a position that is unreadable, has a finding of its own.
+// A server that does not replicate or needs a rebuild, or a position that is unreadable, has a finding of its own.
 func behind(s rehearser, position string) bool {
 	needed, err := gtid.Parse(position)
 	applied, err2 := gtid.Parse(s.Applied)
-	return s.Source != "" && err == nil && err2 == nil && !applied.Covers(needed)
+	return s.Source != "" && s.Tasks.Rebuild == "" && err == nil && err2 == nil && !applied.Covers(needed)
 }
 
 // rehearsedOf returns the age of the oldest attempt behind an agent's findings, or nil.

@@ -59,7 +59,13 @@ func TestJudgeRehearsals(t *testing.T) {
 		"a replicated domain": {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.Domain, s[b].Applied = 7, "0-1-50,7-2-3" }, ""},
 		"another series":      {func(_ *fsm.HostGroup, s []rehearser) { s[c].Rehearsal.Series = "mariadb 11.4" }, "series-differs c:1"},
 		"a harmless purge":    {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.LogsAfter = "0-1-50" }, ""},
-		"a purge too many":    {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.LogsAfter = "0-1-51" }, "binlogs-purged b:1"},
+		"a purge past an errant server": {func(_ *fsm.HostGroup, s []rehearser) {
+			s[b].Rehearsal.LogsAfter, s[c].Tasks.Rebuild = "0-1-51", "errant"
+		}, ""},
+		"logs outlast a delay": {func(_ *fsm.HostGroup, s []rehearser) { s[a].Rehearsal.LogsExpireS, s[c].DelayS = 61, 60 }, ""},
+		"a delay outlasts logs": {func(_ *fsm.HostGroup, s []rehearser) { s[a].Rehearsal.LogsExpireS, s[c].DelayS = 2, 60 },
+			"binlogs-expire a:1 SET GLOBAL binlog_expire_logs_seconds=86460 on a:1"},
+		"a purge too many": {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.LogsAfter = "0-1-51" }, "binlogs-purged b:1"},
 	} {
 		g, servers := rehearsed()
 		test.deed(g, servers)

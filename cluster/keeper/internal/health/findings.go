@@ -43,12 +43,14 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkEvidence(state, g, out)
 			r.checkWrites(state, g, out)
 			r.checkLag(g, out)
+			r.checkDelays(state, g, out)
 			r.checkArchive(g, out)
 			r.checkEvents(g, out)
 			r.checkRehearsals(state, g, out)
 		}
 	}
 	out.group = ""
+	checkHooks(state, out)
 	out.add(directory.Findings(state)...)
 	out.add(tasks.Findings(r.Env, state)...)
 	out.list = weighApart(state, out.list)

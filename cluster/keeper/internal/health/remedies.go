@@ -38,7 +38,7 @@ var (
 	// settable are the variables among the refusing differences that a running server can change.
 	settable = []string{
 		"sql_mode", "character_set_server", "collation_server", "tx_isolation", "autocommit", "default_storage_engine",
-		"max_allowed_packet", "group_concat_max_len", "local_infile", "require_secure_transport",
+		"max_allowed_packet", "group_concat_max_len", "local_infile", "require_secure_transport", "max_binlog_cache_size", "max_binlog_stmt_cache_size",
 	}
 	number    = regexp.MustCompile(`^\d+$`)
 	plainText = regexp.MustCompile(`^[\w,-]*$`) // needs no escape in any sql_mode

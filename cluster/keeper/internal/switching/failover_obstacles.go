@@ -77,7 +77,7 @@ func (v Survey) unasked(g *fsm.HostGroup) []string {
 		return nil
 	}
 	who := strings.Join(silent, ", ")
-	return []string{fmt.Sprintf("the agent of the recorded replica %s is silent, and writes that only this replica received would be lost: bring it back, or `zeroctl group drop-replica %s %s` if it is permanently lost", who, g.Name, silent[0])}
+	return []string{fmt.Sprintf("the agent of the recorded replica %s is silent, and writes that only this replica received would be lost: bring it back, or `zeroctl group drop-replica %s %s --reason lost` if it is permanently lost", who, g.Name, silent[0])}
 }
 
 // whyTooFewVotes says why the proxies could not vote for a failover; empty when they could.

@@ -57,7 +57,7 @@ func (d *driver) checkMember(s *fsm.Switch) fsm.Check {
 
 // stillPromises explains why silent agents prevent the promotion of a joining replica.
 func stillPromises(group string, silent []string) string {
-	return fmt.Sprintf("no replica is a member of the record, and the agent of %s is silent: by its promise the old primary may still be writable. Bring it back, or `zeroctl group drop-replica %s %s` if it is permanently gone",
+	return fmt.Sprintf("no replica is a member of the record, and the agent of %s is silent: by its promise the old primary may still be writable. Bring it back, or `zeroctl group drop-replica %s %s --reason lost` if it is permanently gone",
 		strings.Join(silent, ", "), group, silent[0])
 }
 

@@ -1,0 +1,39 @@
+package mysql
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// refusalCounts is how long a refused client makes its limit count as reached.
+const refusalCounts = time.Minute
+
+// LimitsReached names the limits of connections that have refused a client lately, and are still nine tenths used.
+// A pool that fills its limit exactly is no fault, because nobody is refused.
+func (srv *Server) LimitsReached() (list []string) {
+	reached := func(refused time.Time, open, limit int) bool {
+		return time.Since(refused) < refusalCounts && limit > 0 && open*10 >= limit*9
+	}
+	type use struct {
+		refused time.Time
+		open    int
+	}
+	users := map[string]use{}
+	srv.mu.Lock()
+	for name, refused := range srv.refusals {
+		users[name] = use{refused, srv.perUser[name]}
+	}
+	all := use{srv.overflow, len(srv.sessions)}
+	srv.mu.Unlock()
+	for name, u := range users {
+		if user, ok := srv.cfg.Directory.LookupUser(name); ok && reached(u.refused, u.open, user.MaxConnections) {
+			list = append(list, fmt.Sprintf("max_connections of user %s (%d)", name, user.MaxConnections))
+		}
+	}
+	if reached(all.refused, all.open, srv.cfg.MaxConnections) {
+		list = append(list, fmt.Sprintf("its own limit of clients (%d)", srv.cfg.MaxConnections))
+	}
+	slices.Sort(list)
+	return list
+}
