@@ -104,7 +104,9 @@ func (s *site) until(cond func(status) error) error {
 // recovers waits until status exits with 0. A deed calls it if status may rightly complain for a moment.
 func (s *site) recovers() {
 	s.Helper()
-	s.must(s.until(func(st status) error { return expect(st.code == 0, "the site does not become healthy by itself: %s", st) }))
+	s.must(s.until(func(st status) error {
+		return expect(st.code == 0, "the site does not become healthy by itself: %s", st)
+	}))
 }
 
 // settle waits for two rounds of every daemon's checks, because some checks report only the second failure.
