@@ -82,7 +82,7 @@ func upgrade(s *site, from, today string) {
 func (s *site) questions() map[string][]string {
 	return map[string][]string{
 		"section list --data": nil, "config list": nil, "config show": {"proxies"}, "config show 1.0.0": {"proxies"},
-		"group show " + stage.Group: {"detail", "cooldownLeftMs"}, "switch list": nil, "backup status": nil,
+		"group show " + stage.Group: {"detail", "cooldownLeftMs", "lagMs", "held"}, "switch list": nil, "backup status": nil,
 		"service list": nil, "transfer list": nil,
 		"node list": {"connectionId", "connectionTime", "since", "version"}, "client list": {"login", "since"},
 		"tunnel show --dir " + s.laptopDir(): nil, "tunnel show --dir " + s.agentTunnelDir(): nil,
