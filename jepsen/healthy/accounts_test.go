@@ -22,7 +22,11 @@ var accountEntries = []*entry{
 		"ALTER USER zero_agent@localhost IDENTIFIED BY '"+password+"'"),
 	altered("replication-password-changed", kinds("source-refused"), "ALTER USER zero_repl IDENTIFIED BY 'other'",
 		"ALTER USER zero_repl IDENTIFIED BY '"+password+"'"),
-	altered("replication-needs-tls", kinds("source-refused"), "ALTER USER zero_repl REQUIRE SSL", "ALTER USER zero_repl REQUIRE NONE"),
+	// The server's error is that of a wrong password, and no printed command may lower a REQUIRE.
+	{name: "replication-needs-tls", kinds: kinds("source-refused"), do: func(_ *site, r *server) effect {
+		r.local("ALTER USER zero_repl REQUIRE SSL")
+		return effect{advice: "REQUIRE SSL", undo: func() { r.local("ALTER USER zero_repl REQUIRE NONE") }}
+	}},
 	altered("probe-account-locked", kinds("probe-refused"), "ALTER USER zero_probe ACCOUNT LOCK; KILL USER zero_probe", "ALTER USER zero_probe ACCOUNT UNLOCK"),
 	altered("client-password-changed", kinds("replica-differs"), "ALTER USER app IDENTIFIED BY 'other'", "ALTER USER app IDENTIFIED BY '"+password+"'"),
 	altered("client-password-expired", kinds("replica-differs"), "ALTER USER app PASSWORD EXPIRE", "ALTER USER app IDENTIFIED BY '"+password+"'"),
@@ -60,9 +64,15 @@ func revoked(privilege string) *entry {
 
 // altered changes one replica in a way for which status can know no command.
 func altered(name string, kinds []string, deed, undo string) *entry {
-	return &entry{name: name, kinds: kinds, do: func(_ *site, r *server) effect {
+	return &entry{name: name, kinds: kinds, do: func(s *site, r *server) effect {
 		r.local(deed)
-		return effect{undo: func() { r.local(undo) }}
+		return effect{undo: func() {
+			for _, server := range s.servers {
+				if server == r || server.rebuilt && server.Running() { // a clone copies its donor's accounts
+					server.local(undo)
+				}
+			}
+		}}
 	}}
 }
 

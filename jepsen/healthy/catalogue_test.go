@@ -43,6 +43,8 @@ type effect struct {
 	subject string
 	// undo stands in for a remedy that no command can carry out. Without undo, the finding's commands must do.
 	undo func()
+	// advice is what the remedy's text must say for undo to follow a command that did not help.
+	advice string
 	// beforeDeath runs when status has exited with 0, at the last moment.
 	beforeDeath func()
 	// afterDeath runs when the primary is dead.

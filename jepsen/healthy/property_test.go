@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,6 +29,11 @@ type deed struct {
 
 func (d *deed) reportedBy(f api.Finding) bool {
 	return slices.Contains(d.kinds, f.Kind) && f.Subject == d.subject
+}
+
+// undoneFor reports whether the finding tells an operator to undo the deed by hand.
+func (d *deed) undoneFor(f api.Finding) bool {
+	return d.undo != nil && d.reportedBy(f) && (len(f.Commands) == 0 || d.advice != "" && strings.Contains(f.Remedy, d.advice))
 }
 
 // reported marks the deeds that an answer reports. It returns whether all deeds have been reported by now.
@@ -127,17 +133,14 @@ func (s *site) remedy(st status, deeds []*deed, tried map[string]error) bool {
 		return true
 	}
 	for _, f := range st.complaints() {
-		if len(f.Commands) == 0 {
-			if i := slices.IndexFunc(deeds, func(d *deed) bool { return d.undo != nil && d.reportedBy(f) }); i >= 0 {
+		commands := fmt.Sprintf("%q", f.Commands)
+		if _, known := tried[commands]; known || len(f.Commands) == 0 {
+			if i := slices.IndexFunc(deeds, func(d *deed) bool { return d.undoneFor(f) }); i >= 0 {
 				s.say("undo %s, for %s: %s", deeds[i].name, f.Kind, f.Text)
 				deeds[i].undo()
 				deeds[i].undo = nil
 				return worked()
 			}
-			continue
-		}
-		commands := fmt.Sprintf("%q", f.Commands)
-		if _, known := tried[commands]; known {
 			continue
 		}
 		s.say("type %s, for %s: %s", commands, f.Kind, f.Text)
@@ -156,6 +159,9 @@ func (s *site) enterAll(commands []api.RemedyCommand) error {
 	for _, c := range commands {
 		if err := s.enter(c); err != nil {
 			return err
+		}
+		for _, r := range s.servers {
+			r.rebuilt = r.rebuilt || strings.HasPrefix(c.Shell, "zeroctl clone start "+r.Addr())
 		}
 	}
 	return nil

@@ -21,6 +21,7 @@ type server struct {
 	agent    *fleet.Agent
 	env      []string // the agent's settings, for commands on this host
 	filtered bool     // on purpose, so its tables may differ
+	rebuilt  bool     // by a remedy
 }
 
 var agentAccount, replicationAccount = fleet.Accounts(password)
