@@ -23,8 +23,6 @@ func (a *Agent) handlerTable() wire.Handlers {
 		api.WaitPosition:            handle(a, a.WaitPositionProcessor, "hostGroup", "candidate", "gtid", "timeoutMs"),
 		api.PromoteDatasource:       handle(a, a.PromoteDatasourceProcessor, "hostGroup", "primary"),
 		api.FollowDatasource:        handle(a, a.FollowDatasourceProcessor, "hostGroup", "replica", "primary"),
-		api.PresetSourceDatasource:  handle(a, a.presetSource, "hostGroup", "replica", "source"),
-		api.RestoreSourceDatasource: handle(a, a.restoreSource, "hostGroup", "replica", "source"),
 		api.RestoreDatasource:       handle(a, a.RestoreDatasourceProcessor, "hostGroup", "primary"),
 		api.StopReceivingDatasource: handle(a, a.StopReceivingDatasourceProcessor, "hostGroup", "primary"),
 		api.DrainDatasource:         handle(a, a.DrainDatasourceProcessor, "hostGroup", "candidate", "timeoutMs"),

@@ -111,11 +111,6 @@ func (s *Server) follow(ctx context.Context, c *session, src Source, f *Followin
 	if err != nil {
 		return err
 	}
-	if started, err := s.startPreset(ctx, c, r, src, change); err != nil {
-		return err
-	} else if started {
-		return s.connected(ctx, c, src, f)
-	}
 	if r == nil || same { // a demotion or a drain does more than stop replication
 		if err := src.ready(ctx); err != nil {
 			return err
@@ -145,11 +140,6 @@ func (s *Server) follow(ctx context.Context, c *session, src Source, f *Followin
 	if stop(); err != nil {
 		return err
 	}
-	return s.connected(ctx, c, src, f)
-}
-
-// connected waits until the started replication receives from src.
-func (s *Server) connected(ctx context.Context, c *session, src Source, f *Following) (err error) {
 	f.Replication, err = c.awaitConnected(ctx, s.cfg.StatementTimeout)
 	if err == nil {
 		err = f.Replication.Err()

@@ -105,11 +105,8 @@ func (s *Server) StandBy(ctx context.Context) error {
 	return s.change(ctx, "stand-by", func(c *session) error { return c.endReplication(ctx) })
 }
 
-// endReplication stops the IO thread, and makes sure that the SQL thread has nothing more to do. Only the agent starts
-// replication (skip_slave_start), and never on a primary.
-//
-// An SQL thread at the very end of the relay log is left to forget, because stopping it syncs a file. Any other may be
-// inside a transaction that the source never finished, and must give up its locks first.
+// endReplication stops both threads if the relay log is applied. Only the agent starts replication (skip_slave_start),
+// and never on a primary.
 func (c *session) endReplication(ctx context.Context) error {
 	if err := c.stopReceiving(ctx); err != nil {
 		return err
@@ -125,15 +122,11 @@ func (c *session) endReplication(ctx context.Context) error {
 	if !drained {
 		return &RelayNotDrainedError{Received: scan.GTID, Applied: scan.Applied}
 	}
-	r, err := c.replica(ctx)
-	if err != nil || r.SourceFile != "" && r.RelaySourceFile == r.SourceFile && r.ExecSourcePos == r.ReadSourcePos {
-		return err
-	}
 	return c.exec(ctx, "stop slave", "STOP SLAVE")
 }
 
 // forget drops a new primary's source, which syncs several files, and kills stale dump threads. A source left by a
-// failure or an agent crash is harmless: nothing is received or left to apply, and the next Promote drops the source.
+// failure or an agent crash is harmless: replication is stopped, and the next Promote drops the source.
 func (s *Server) forget(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.StatementTimeout)
 	defer cancel()
@@ -150,9 +143,6 @@ func (s *Server) forget(ctx context.Context) {
 }
 
 func (c *session) resetSource(ctx context.Context) error {
-	if err := c.exec(ctx, "stop slave", "STOP SLAVE"); err != nil {
-		return err
-	}
 	if err := c.exec(ctx, "reset slave", "RESET SLAVE ALL"); err != nil {
 		return err
 	}

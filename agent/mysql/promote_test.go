@@ -79,7 +79,7 @@ func TestStandBy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if r := must[State](t)(s.State(t.Context())).Replication; r == nil || r.IORunning != "No" {
+	if r := must[State](t)(s.State(t.Context())).Replication; r == nil || r.IORunning != "No" || r.SQLRunning != "No" {
 		t.Errorf("%+v", r)
 	}
 	a.exec(t, "INSERT INTO app.t(v) VALUES (2)")

@@ -58,7 +58,6 @@ type Server struct {
 	behind   sync.WaitGroup            // Promote's background work
 	fences   atomic.Uint64             // counts SetReadOnly calls
 	swept    atomic.Bool               // open transactions were killed since the server became read-only
-	preset   atomic.Pointer[string]    // the CHANGE MASTER that Preset ran, until the next Follow
 	trxRead  atomic.Pointer[time.Time] // of our last reading of INNODB_TRX
 
 	beforeReset atomic.Pointer[func(context.Context, []string, GTIDState) error]

@@ -218,11 +218,8 @@ func (a *actor) block(name string) (entered chan struct{}, release func()) {
 // handle records an order and answers it.
 func (a *actor) handle(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 	a.mu.Lock()
-	id, presets := a.id, a.answers[api.PresetSourceDatasource] != nil
+	id := a.id
 	a.mu.Unlock()
-	if req.Name == api.PresetSourceDatasource && !presets { // as a released agent, unless the test gives an answer
-		return nil, api.ErrUnknownRequest
-	}
 	g := given{to: id, name: req.Name, body: req.Body, switchID: req.Meta.Get(api.MetaSwitchID)}
 	if text, ok := req.Meta.Lookup(api.MetaStamp); ok {
 		stamp, err := api.ParseStamp(text)

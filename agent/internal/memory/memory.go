@@ -30,7 +30,7 @@ type Memory struct {
 	DataDir    string `json:"dataDir,omitempty"`    // of the server
 	Primary    string `json:"primary,omitempty"`    // the primary of the last commit (R25)
 
-	// Detour is the replica that a switch last made the source of this server: for a catch-up, or preset. A commit clears it.
+	// Detour is the replica that a failover last ordered this server to catch up from. A commit clears it.
 	Detour string `json:"detour,omitempty"`
 
 	ReplicaVersion uint64 `json:"replicaVersion,omitempty"` // of the record that ReplicaSet is from

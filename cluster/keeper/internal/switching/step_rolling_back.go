@@ -28,9 +28,6 @@ func (d *driver) rollingBack(ctx context.Context, s *fsm.Switch) outcome {
 	if went(s, fsm.StateCatchingUp) && (s.Position.GTIDPos == "" || len(s.Replicas) > 0) {
 		resumed.Go(func() { d.resumeReceiving(ctx, s, wait) })
 	}
-	if d.preset != "" {
-		resumed.Go(func() { d.restoreSource(ctx, s) })
-	}
 	restored := make(chan error, 1)
 	meta := d.meta()
 	d.work.Go(func() { restored <- d.restore(ctx, s, wait) })
@@ -81,9 +78,6 @@ func (d *driver) resumeReceiving(ctx context.Context, s *fsm.Switch, wait time.D
 	meta := d.meta()
 	var all sync.WaitGroup
 	for _, address := range d.survey.recorded(s) {
-		if address == d.preset {
-			continue // see restoreSource
-		}
 		all.Go(func() {
 			err := d.retry(ctx, d.Waits.Role, fleet.Refused, func(ctx context.Context) error {
 				_, err := d.orderAgent(ctx, address, api.ResumeDatasource, meta, api.ResumeDatasourceRequest{HostGroup: s.Group, Primary: source(s)})

@@ -54,17 +54,8 @@ func (e evidence) witness() string {
 	return ""
 }
 
-// voting decides whether the switch goes ahead. It is the last step in which clients write, so it also presets a replica.
+// voting polls the proxies, unless the switch needs no votes. A missing answer is a missing vote, and never aborts the switch.
 func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
-	out := d.countVotes(ctx, s)
-	if out.to == fsm.StateStopping {
-		d.presetSource(ctx, s)
-	}
-	return out
-}
-
-// countVotes polls the proxies, unless the switch needs no votes. A missing answer is a missing vote, and never aborts the switch.
-func (d *driver) countVotes(ctx context.Context, s *fsm.Switch) outcome {
 	if err := d.aborted(); err != nil {
 		return undo(fsm.StateRolledBack, err)
 	}
