@@ -107,10 +107,19 @@ func ownFiles(files, disk string) error {
 			return fmt.Errorf("mount %s: %w", to, err)
 		}
 	}
-	for _, dir := range []string{"/run", "/root"} {
+	storage, err := os.Open(filepath.Join(disk, "..", storageDir)) // before mounts may cover it
+	if err != nil {
+		return err
+	}
+	defer storage.Close()
+	for _, dir := range []string{"/run", "/root", "/srv", filepath.Dir(storageMount)} {
 		if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "mode=755"); err != nil {
 			return fmt.Errorf("mount %s: %w", dir, err)
 		}
+	}
+	shared := fmt.Sprintf("/proc/self/fd/%d", storage.Fd())
+	if err := errors.Join(os.Mkdir(storageMount, 0o755), unix.Mount(shared, storageMount, "", unix.MS_BIND, "")); err != nil {
+		return fmt.Errorf("mount %s: %w", storageMount, err)
 	}
 	// Package scripts recognize systemd by its directory. The operator has copied the package to the home directory.
 	return errors.Join(os.MkdirAll("/run/systemd/system", 0o755), os.Symlink(filepath.Join(packageDir, packageFile), filepath.Join("/root", packageFile)))

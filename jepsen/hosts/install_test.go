@@ -42,7 +42,7 @@ func typed(t *testing.T, ctx context.Context, l *Lab, p *Page, headings ...strin
 }
 
 // TestManual installs the package as docs/install.md says, injects faults, and follows docs/operating.md and docs/runbook.md.
-// An application writes throughout and must lose nothing.
+// An application writes throughout and must lose nothing, except what one of the nights gives up.
 func TestManual(t *testing.T) {
 	ctx := limit(t, 20*time.Minute)
 	install, operating, runbook := page(t, "install.md"), page(t, "operating.md"), page(t, "runbook.md")
@@ -63,10 +63,15 @@ func TestManual(t *testing.T) {
 	for _, b := range install.Untyped() {
 		t.Errorf("nobody ran the commands of %s", b)
 	}
+	if *onlyNight != "" {
+		o.nights()
+		return
+	}
 	o.rights()
 	o.reinstall("k1")
 	o.backup(operating, runbook)
 	o.drills()
+	o.nights()
 	o.tasks(operating)
 	o.whole("db1", "db2", "db4")
 	o.purge("k1")

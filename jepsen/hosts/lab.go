@@ -32,6 +32,12 @@ const packageFile = "zero_lab.deb"
 // memoryDir is a tmpfs below a host's files, for its changes to /usr. Twelve installations on one disk would stall the keepers' syncs.
 const memoryDir = "memory"
 
+// All hosts have the directory storageDir of the lab's disk at storageMount. It is the backup storage, and outlives every host.
+const (
+	storageDir   = "storage"
+	storageMount = "/mnt/backups"
+)
+
 // addresses are the hosts of the manual, by the last number of their address in 10.0.0.0/24. Applications are at .254, where the test runs.
 var addresses = map[string]byte{
 	"k1": 1, "k2": 2, "k3": 3, "k4": 4, "p1": 11, "p2": 12, "p3": 13, "db1": 21, "db2": 22, "db3": 23, "db4": 24, "ops": 31,
@@ -53,6 +59,7 @@ type Lab struct {
 func NewLab(f *fleet.Fleet, deb string) (*Lab, error) {
 	packages := filepath.Join(f.Dir(), "disk", "packages")
 	content, err := os.ReadFile(deb)
+	err = errors.Join(err, os.MkdirAll(filepath.Join(f.Dir(), "disk", storageDir), 0o755))
 	if err := errors.Join(err, os.MkdirAll(packages, 0o755), os.WriteFile(filepath.Join(packages, packageFile), content, 0o644)); err != nil {
 		return nil, err
 	}
