@@ -212,7 +212,7 @@ func (s sharedFlags) shorten(flags []string) []string {
 // topics links the commands that another page explains.
 var topics = map[string]string{
 	"zeroctl backup adopt":      "backups.md#one-cluster-for-each-archive",
-	"zeroctl backup restore":    "backups.md#restore-to-a-point-in-time",
+	"zeroctl backup restore":    "restore.md",
 	"zeroctl brake":             "switching.md#pausing-automatic-failover",
 	"zeroctl clone start":       "rebuilds.md",
 	"zeroctl config push":       "configuration.md#changing-the-configuration",
