@@ -56,6 +56,8 @@ func (s session) apply(ctx context.Context, size int64) (applied int64, err erro
 		}
 		status := rows[0]
 		if status["Slave_SQL_Running"] == "Yes" {
+			done, _ := strconv.ParseInt(status["Relay_Log_Pos"], 10, 64)
+			s.meter.set(done, size)
 			if !wait.Sleep(ctx, pollInterval) {
 				return 0, context.Cause(ctx)
 			}

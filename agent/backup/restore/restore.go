@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 )
 
@@ -18,7 +21,14 @@ type Request struct {
 	Archive backup.Archive
 	Target  Target
 	Options []string     // for the private mariadbd
-	Phase   func(string) // is told each phase as it begins
+	Phase   func(string) // is told each phase as it begins; may be nil
+
+	// Progress is called at the start of each phase, and then once a second, never concurrently. It may be nil, and must not block.
+	Progress func(Progress)
+	Patience time.Duration // how long to wait for a storage that fails or throttles; 0: DefaultPatience
+	Reserve  int64         // bytes that must stay free on the directory's disk
+
+	escort *escort
 }
 
 // Report describes a proved result.
@@ -28,6 +38,7 @@ type Report struct {
 	Position     string    `json:"position"` // as the private server confirmed it
 	Transactions int64     `json:"transactions"`
 	LastTime     time.Time `json:"lastTime,omitzero"` // of the replayed transactions
+	Point        time.Time `json:"point,omitzero"`    // the data is the group's at this time; only for the end of the archive
 	Proof        string    `json:"proof"`
 	Warnings     []string  `json:"warnings"`
 	Tables       []Table   `json:"tables,omitempty"` // only after a drill
@@ -52,16 +63,23 @@ func (r Request) Drill(ctx context.Context, parent string) (Report, error) {
 	return report, errors.Join(err, os.Remove(dir))
 }
 
-func (r Request) run(ctx context.Context, dir string, check bool, finish func(*stage) error) (report Report, err error) {
+func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*stage) error) (report Report, err error) {
 	began := time.Now()
 	s, err := newStage(dir)
 	if err != nil {
 		return report, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
+	ctx = r.accompany(ctx, s)
+	defer func() { err = r.escort.finish(err) }()
 	p, err := r.plan(ctx)
 	if err != nil {
 		return report, err
+	}
+	r.escort.hold.Narrow(ctx, p.base.ID)
+	unheld := r.escort.unheld()
+	if unheld != "" {
+		r.Phase("warning: " + unheld)
 	}
 	r.Phase(fmt.Sprintf("fetching the transactions after %q", p.base.GTID))
 	w, proof, err := p.collect(ctx, s.path(relayLog))
@@ -76,6 +94,7 @@ func (r Request) run(ctx context.Context, dir string, check bool, finish func(*s
 	var prepared []map[string]string
 	options := append([]string{fmt.Sprint("--lower-case-table-names=", p.base.LowerCaseTableNames)}, r.Options...)
 	err = serve(ctx, s, options, func(ctx context.Context, db session) (err error) {
+		db.meter = &r.escort.meter
 		if err := db.replay(ctx, p.base.Position(), w, s.path(relayLog)); err != nil {
 			return err
 		}
@@ -92,17 +111,23 @@ func (r Request) run(ctx context.Context, dir string, check bool, finish func(*s
 		return report, err
 	}
 	warnings := p.warnings(w)
+	if unheld != "" {
+		warnings = append(warnings, unheld)
+	}
 	if len(prepared) > 0 {
 		warnings = append(warnings, fmt.Sprintf("the result has prepared XA transactions (%d), which hold their locks: see XA RECOVER, and commit or roll them back", len(prepared)))
 	}
 	return Report{
-		Backup: p.base.ID, From: p.base.GTID, Position: w.Position.String(), Transactions: w.Transactions, LastTime: w.Time,
+		Point: p.point(w), Backup: p.base.ID, From: p.base.GTID, Position: w.Position.String(), Transactions: w.Transactions, LastTime: w.Time,
 		Proof: proof, Warnings: warnings, Tables: tables, Seconds: time.Since(began).Seconds(),
 	}, nil
 }
 
 func (r Request) plan(ctx context.Context) (plan, error) {
 	r.Phase("reading the manifests")
+	if err := r.escort.holdAll(ctx); err != nil {
+		return plan{}, err
+	}
 	c, err := full.Load(ctx, r.Archive, r.Target.AsOf)
 	if err != nil {
 		return plan{}, err
@@ -116,11 +141,15 @@ func (r Request) plan(ctx context.Context) (plan, error) {
 
 func (r Request) unpack(ctx context.Context, base full.Manifest, s *stage) error {
 	r.Phase("fetching backup " + base.ID)
-	if err := s.needs(base.Size); err != nil {
+	if err := r.escort.needs(base.Size); err != nil {
 		return err
 	}
-	err := base.Read(ctx, r.Archive, func(stream io.Reader) error { return mariabackup.Extract(ctx, stream, s.path(dataDir)) })
-	if err != nil { // mbstream may notice damage before the checksum does
+	err := base.Read(ctx, r.Archive, func(stream io.Reader) error {
+		return mariabackup.Extract(ctx, io.TeeReader(stream, &counter{meter: &r.escort.meter, total: base.Size}), s.path(dataDir))
+	})
+	if errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrDenied) || ctx.Err() != nil {
+		return cmp.Or(err, context.Cause(ctx))
+	} else if err != nil { // mbstream may notice damage before the checksum does
 		return fmt.Errorf("%w (if backup %s is damaged, choose an older backup with --from)", err, base.ID)
 	}
 	if err := s.unlink(); err != nil {
@@ -131,4 +160,15 @@ func (r Request) unpack(ctx context.Context, base full.Manifest, s *stage) error
 		return err
 	}
 	return s.unlink()
+}
+
+// point returns the time up to which a restore to the end of the archive has the group's data. Other targets have none.
+func (p plan) point(w history.Walk) time.Time {
+	if p.target.GTID != nil || !p.target.Time.IsZero() {
+		return time.Time{}
+	}
+	if last := latest(p.catalog, w); !last.IsZero() {
+		return last
+	}
+	return p.base.Started
 }

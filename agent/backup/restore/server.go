@@ -24,7 +24,10 @@ const (
 var errStopped = errors.New("the private server has stopped")
 
 // session is the only connection to the private server.
-type session struct{ conn *sql.Conn }
+type session struct {
+	conn  *sql.Conn
+	meter *meter // may be nil
+}
 
 // serve starts the private server, calls work, and shuts the server down cleanly. After an error it kills the server.
 // The operator needs no password of the restored server: the session's account exists only until the login.
@@ -99,7 +102,7 @@ func connect(ctx context.Context, login *mysql.Config, work func(session) error)
 		conn, err := db.Conn(ctx)
 		if err == nil {
 			defer conn.Close()
-			return work(session{conn})
+			return work(session{conn: conn})
 		}
 		if _, refused := errors.AsType[*mysql.MySQLError](err); refused || !wait.Sleep(ctx, pollInterval) {
 			return fmt.Errorf("log in to the private server: %w", err)

@@ -94,18 +94,6 @@ func (s *stage) close() error {
 	return errors.Join(err, s.held.Close())
 }
 
-// needs fails if the file system has less room.
-func (s *stage) needs(bytes int64) error {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(s.dir, &disk); err != nil {
-		return err
-	}
-	if free := disk.Bavail * uint64(disk.Bsize); free < uint64(bytes) {
-		return fmt.Errorf("%w: %s has %d MiB free, and the backup needs %d MiB", ErrDirectory, s.dir, free>>20, bytes>>20)
-	}
-	return nil
-}
-
 // unlink removes the links of tables with a DATA DIRECTORY. The backup has these tables' files, and the links lead to the live files.
 func (s *stage) unlink() error {
 	links, err := fs.Glob(os.DirFS(s.path(dataDir)), "*/*.isl")

@@ -26,7 +26,8 @@ func (s session) checkTables(ctx context.Context) (tables []Table, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, row := range names {
+	for i, row := range names {
+		s.meter.set(int64(i), int64(len(names)))
 		t := Table{Schema: row["s"], Name: row["n"]}
 		name := quote(t.Schema) + "." + quote(t.Name)
 		messages, err := s.query(ctx, "CHECK TABLE "+name)

@@ -1,0 +1,132 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/internal/hold"
+	"github.com/zerokeeper/zero/agent/backup/internal/patient"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	// DefaultPatience is how long a restore waits for a storage that fails or throttles.
+	DefaultPatience = 15 * time.Minute
+
+	progressInterval = time.Second
+	roomInterval     = 100 * time.Millisecond
+	// leastRoom ends a restore before MariaDB meets a full disk, on which it waits without a limit.
+	leastRoom = 8 << 20
+)
+
+// escort runs beside a restore. It waits out the storage's outages, holds the backup, watches the disk and reports the progress.
+type escort struct {
+	meter
+	stage    *stage
+	reserve  int64
+	archive  backup.Archive // does not wait
+	storage  *patient.Store
+	patience time.Duration
+	hold     *hold.Hold
+
+	telling  sync.Mutex // the callbacks run one at a time
+	progress func(Progress)
+
+	watchers sync.WaitGroup
+	ctx      context.Context
+	abort    context.CancelCauseFunc
+}
+
+// accompany starts the escort, and routes the request's storage and phases through it. The restore runs in the returned context.
+func (r *Request) accompany(ctx context.Context, s *stage) context.Context {
+	e := &escort{stage: s, reserve: max(r.Reserve, leastRoom), archive: r.Archive, patience: cmp.Or(r.Patience, DefaultPatience), progress: r.Progress}
+	e.storage = patient.New(r.Archive.Store, e.patience)
+	e.ctx, e.abort = context.WithCancelCause(ctx)
+	announce := r.Phase
+	r.escort, r.Archive.Store, r.Phase = e, e.storage, func(phase string) {
+		e.telling.Lock()
+		if e.begin(phase); announce != nil {
+			announce(phase)
+		}
+		e.telling.Unlock()
+		e.tell()
+	}
+	e.watchers.Go(func() {
+		for wait.Sleep(e.ctx, progressInterval) {
+			e.tell()
+		}
+	})
+	e.watchers.Go(func() {
+		for wait.Sleep(e.ctx, roomInterval) {
+			if err := e.needs(0); errors.Is(err, ErrDirectory) {
+				e.abort(err)
+			}
+		}
+	})
+	return e.ctx
+}
+
+func (e *escort) tell() {
+	if e.progress == nil {
+		return
+	}
+	var waiting string
+	if since, cause := e.storage.Waiting(); cause != nil {
+		waiting = fmt.Sprintf("waiting for the storage (%s of at most %s): %v", time.Since(since).Round(time.Second), e.patience, cause)
+	}
+	e.telling.Lock()
+	defer e.telling.Unlock()
+	e.progress(e.reading(waiting))
+}
+
+// needs fails if so many more bytes would cut into the reserve.
+func (e *escort) needs(bytes int64) error {
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(e.stage.dir, &disk); err != nil {
+		return err
+	}
+	if free := int64(disk.Bavail) * int64(disk.Bsize); free < bytes+e.reserve {
+		return fmt.Errorf("%w: %s has %d MiB free, and the restore needs over %d MiB more, with %d MiB left spare: free some space, or choose another disk",
+			ErrDirectory, e.stage.dir, free>>20, bytes>>20, e.reserve>>20)
+	}
+	return nil
+}
+
+// holdAll keeps the whole archive from expiring. The listing waits for the storage, because the write must not:
+// some read-only storages answer a write as they would during an outage.
+func (e *escort) holdAll(ctx context.Context) error {
+	if _, err := e.storage.List(ctx, hold.Dir(e.archive)); err != nil {
+		return err
+	}
+	e.hold = hold.Take(ctx, e.archive)
+	return nil
+}
+
+// unheld returns a warning if the backup may expire, or "".
+func (e *escort) unheld() string {
+	if e.hold == nil || e.hold.Err() == nil {
+		return ""
+	}
+	return fmt.Sprintf("this restore cannot hold its backup, so the retention may delete the backup meanwhile: %v", e.hold.Err())
+}
+
+// finish stops the escort, and returns the restore's error. A full disk replaces the errors that it has caused.
+func (e *escort) finish(err error) error {
+	if cause := context.Cause(e.ctx); err != nil && errors.Is(cause, ErrDirectory) {
+		err = cause
+	} else if full := e.needs(0); err != nil && errors.Is(full, ErrDirectory) && !errors.Is(err, ErrDirectory) {
+		err = fmt.Errorf("%w; it failed with: %v", full, err)
+	}
+	e.abort(nil)
+	e.watchers.Wait()
+	if e.hold != nil {
+		e.hold.Release(e.ctx)
+	}
+	return err
+}
