@@ -39,6 +39,8 @@ type ProxyHeartbeatRequest struct {
 	Held     map[string]int        `json:"held,omitempty"`     // by host group: writes that wait in the proxy
 
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty"` // nil: the proxy is too old to rehearse
+
+	KnowsRewind bool `json:"knowsRewind,omitempty"` // the proxy ends its sessions when Grant.History shows a rewind
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.
@@ -111,6 +113,8 @@ type Grant struct {
 
 	// Apart tells a replica's agent why its server stays outside the record, if it does.
 	Apart string `json:"apart,omitempty"`
+
+	History *History `json:"history,omitempty"` // nil: the group was never rewound
 
 	Admission *Admission `json:"admission,omitempty"` // to an agent (R29)
 	// ReplicationTLS tells an agent how the group's other servers replicate, for a server that never had a source.
@@ -204,6 +208,9 @@ type AgentHeartbeatRequest struct {
 	Archive Archive    `json:"archive,omitzero"`
 
 	KnowsApart bool `json:"knowsApart,omitempty"` // false: the agent ignores Grant.Apart
+
+	KnowsRewind bool     `json:"knowsRewind,omitempty"` // the agent stores Grant.History, and obeys ApartAbandoned
+	History     *History `json:"history,omitempty"`     // as stored (R31)
 
 	Acknowledgers *Acknowledgers `json:"acknowledgers,omitempty"` // of a primary (R28); nil: unknown
 	// Released is a position that covers commits which a KILL released without an acknowledgement (R28).

@@ -24,6 +24,8 @@ type AgentTasks struct {
 	CanBackup bool `json:"canBackup,omitempty"` // the agent is set up for full backups
 	// CanRestart means that the agent obeys RestartDatasource.
 	CanRestart bool `json:"canRestart,omitempty"`
+	// CanRewind means that the agent is set up to obey RewindRestore and the orders after it.
+	CanRewind bool `json:"canRewind,omitempty"`
 	// Rebuild says why the server cannot rejoin without a clone: it is errant, or the binary logs that it needs
 	// were purged. Unsaved means that the agent has no copy of the errant transactions.
 	Rebuild string `json:"rebuild,omitempty"`
