@@ -9,12 +9,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 const (
 	format = 1 // of manifests
+	// encryptedFormat makes a release without encryption stop at the manifest. It would take the object for a damaged one.
+	encryptedFormat = 2
 
 	dataSuffix     = ".zst"
 	manifestSuffix = ".json"
@@ -27,6 +30,7 @@ const (
 type Archive struct {
 	Store store.Store
 	Group string
+	Keys  *crypt.Keys // nil: the archive is written in plain text, and its encrypted objects are unreadable
 }
 
 // Segment is the manifest of a part of one binary log file.
@@ -51,10 +55,15 @@ type Segment struct {
 
 	Size     int64     `json:"size"`   // bytes before compression
 	Stored   int64     `json:"stored"` // bytes after compression
-	SHA256   string    `json:"sha256"` // before compression
+	SHA256   string    `json:"sha256"` // before compression; with Recipients, of the stored object, so that it confirms no guess at the content
 	Archived time.Time `json:"archived"`
 
-	hashed bool // this process has computed SHA256 from the bytes that it uploaded
+	Recipients crypt.Recipients `json:"recipients,omitempty"` // empty: plain text
+	// Outline stands in for an encrypted segment in which a domain's writer changes. See Landmarks.
+	Outline string `json:"outline,omitempty"`
+
+	hashed bool        // this process has computed SHA256 from the bytes that it uploaded
+	own    *crypt.Keys // reads the encrypted object that this process has uploaded
 }
 
 // span is a segment as a listing shows it.
@@ -73,15 +82,30 @@ func (a Archive) key(s span, suffix string) string {
 	return fmt.Sprintf("%s/%012d-%012d%s", a.dir(s.log), s.from, s.to, suffix)
 }
 
+// object is the data of a segment.
+type object struct {
+	span
+	encrypted bool
+}
+
+func (s Segment) object() object { return object{s.span(), s.Recipients != ""} }
+
+func (a Archive) dataKey(o object) string {
+	if o.encrypted {
+		return a.key(o.span, dataSuffix+crypt.Suffix)
+	}
+	return a.key(o.span, dataSuffix)
+}
+
 // listing describes the objects of a log, or of all logs.
 type listing struct {
-	manifests []span         // sorted by log, from and to
-	data      map[span]int64 // stored bytes
+	manifests []span           // sorted by log, from and to
+	data      map[object]int64 // stored bytes
 }
 
 func (a Archive) list(ctx context.Context, log string) (listing, error) {
 	objects, err := a.Store.List(ctx, a.dir(log))
-	l := listing{data: map[span]int64{}}
+	l := listing{data: map[object]int64{}}
 	for _, o := range objects {
 		s := span{log: path.Base(path.Dir(o.Key))}
 		if _, err := fmt.Sscanf(path.Base(o.Key), "%d-%d.", &s.from, &s.to); err != nil || s.from < 0 || s.from >= s.to {
@@ -91,7 +115,9 @@ func (a Archive) list(ctx context.Context, log string) (listing, error) {
 		case a.key(s, manifestSuffix):
 			l.manifests = append(l.manifests, s)
 		case a.key(s, dataSuffix):
-			l.data[s] = o.Size
+			l.data[object{s, false}] = o.Size
+		case a.dataKey(object{s, true}):
+			l.data[object{s, true}] = o.Size
 		}
 	}
 	return l, err
@@ -103,7 +129,7 @@ func (a Archive) manifest(ctx context.Context, s span) (Segment, error) {
 	if err := store.GetJSON(ctx, a.Store, key, &seg); err != nil {
 		return Segment{}, err
 	}
-	if seg.Format > format {
+	if seg.Format > encryptedFormat {
 		return Segment{}, fmt.Errorf("%s has format %d: upgrade zero", key, seg.Format)
 	}
 	_, before := mysql.ParseGTIDState(seg.Before)
@@ -168,13 +194,13 @@ func damaged(err error) bool {
 }
 
 // Remove deletes a segment, the manifest first.
-func (a Archive) Remove(ctx context.Context, s Segment) error { return a.remove(ctx, s.span()) }
+func (a Archive) Remove(ctx context.Context, s Segment) error { return a.remove(ctx, s.object()) }
 
-func (a Archive) remove(ctx context.Context, s span) error {
-	if err := a.Store.Delete(ctx, a.key(s, manifestSuffix)); err != nil {
+func (a Archive) remove(ctx context.Context, o object) error {
+	if err := a.Store.Delete(ctx, a.key(o.span, manifestSuffix)); err != nil {
 		return err
 	}
-	return a.Store.Delete(ctx, a.key(s, dataSuffix))
+	return a.Store.Delete(ctx, a.dataKey(o))
 }
 
 // name tells archives apart.

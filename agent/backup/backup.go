@@ -78,7 +78,7 @@ func (j *job) backup(ctx context.Context, id string, to store.Store) error {
 	if err := j.Unfiltered(ctx); err != nil {
 		return err
 	}
-	up := j.uploader(Archive{to, group})
+	up := j.uploader(to, group)
 	if m, err := up.findBackup(ctx, id); err != nil {
 		return err
 	} else if m != nil {
@@ -98,7 +98,7 @@ func (j *job) backup(ctx context.Context, id string, to store.Store) error {
 	if err != nil {
 		return err
 	}
-	if _, err := j.archiveHeld(ctx, j.uploader(Archive{cmp.Or(j.Storage, to), group}), filepath.Dir(paths[0])); err != nil {
+	if _, err := j.archiveHeld(ctx, j.uploader(cmp.Or(j.Storage, to), group), filepath.Dir(paths[0])); err != nil {
 		return err
 	}
 	j.enter(phaseManifest)

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -26,7 +27,7 @@ var (
 
 const maxID = 128
 
-// Config connects Binlogs to its agent. Storage, Logger, Registry, Report, Unfiltered, Guard and Gap may be nil.
+// Config connects Binlogs to its agent. Storage, Keys, Logger, Registry, Report, Unfiltered, Guard and Gap may be nil.
 type Config struct {
 	Server *mysql.Server
 	// Group names the host group. An error, as during a clone, stops all work.
@@ -45,6 +46,7 @@ type Config struct {
 	Gap func()
 
 	Storage    store.Store
+	Keys       *crypt.Keys // also for the storage that a request names
 	Continuous bool
 	Retention  time.Duration // a file stays at least this long after its last write
 	Dir        string        // the agent's data directory

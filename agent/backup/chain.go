@@ -18,9 +18,9 @@ const (
 type chain struct {
 	*uploader
 	segments []Segment
-	unmerged int    // segments at the end
-	spare    []span // stored, but not among segments
-	verified span   // the last segment that tidy verified
+	unmerged int      // segments at the end
+	spare    []object // stored, but not among segments
+	verified span     // the last segment that tidy verified
 }
 
 // load finds a file's chain in the storage. The chain ends before a damaged or missing segment.
@@ -44,18 +44,18 @@ func (u *uploader) load(ctx context.Context, f *logFile) (*chain, error) {
 		return nil, err
 	}
 	c := &chain{uploader: u}
-	for i, s := range spans {
-		if errs[i] != nil || l.data[s] != segments[i].Stored {
+	for i := range spans {
+		if errs[i] != nil || l.data[segments[i].object()] != segments[i].Stored {
 			break
 		}
 		c.segments = segments[:i+1]
-		delete(l.data, s)
+		delete(l.data, segments[i].object())
 	}
 	for s := range l.data {
 		c.spare = append(c.spare, s)
 	}
 	if len(c.segments) < len(spans) { // this manifest may have no data
-		c.spare = append(c.spare, spans[len(c.segments)])
+		c.spare = append(c.spare, object{span: spans[len(c.segments)]})
 	}
 	return c, nil
 }
@@ -73,7 +73,7 @@ func (c *chain) end(f *logFile) (int64, string) {
 func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 	// In a file that has grown, the incident belongs to the next transaction's segment.
 	if last := len(c.segments) - 1; last >= 0 && c.segments[last].Incident && c.segments[last].To < f.end {
-		c.spare = append(c.spare, c.segments[last].span())
+		c.spare = append(c.spare, c.segments[last].object())
 		c.segments, c.unmerged = c.segments[:last], max(0, c.unmerged-1)
 	}
 	from, before := c.end(f)
@@ -109,8 +109,8 @@ func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 // verifyAll reads every segment back, width segments at a time.
 func (c *chain) verifyAll(ctx context.Context, f *logFile, width int) error {
 	checks := newLanes(ctx, width)
-	for _, s := range c.segments {
-		checks.start(func(ctx context.Context, _ <-chan struct{}) error { return c.verify(ctx, f, s) })
+	for i := range c.segments {
+		checks.start(func(ctx context.Context, _ <-chan struct{}) error { return c.verify(ctx, f, &c.segments[i]) })
 	}
 	return checks.wait()
 }
@@ -142,7 +142,7 @@ func (c *chain) mergeFrom(ctx context.Context, f *logFile, first int) error {
 		return err
 	}
 	for _, old := range c.segments[first:] {
-		c.spare = append(c.spare, old.span())
+		c.spare = append(c.spare, old.object())
 	}
 	c.segments = append(c.segments[:first], s)
 	return nil
@@ -153,17 +153,25 @@ func (c *chain) tidy(ctx context.Context, f *logFile, limit int) error {
 	for range min(limit, len(c.spare)) {
 		spare := c.spare[0]
 		c.spare = c.spare[1:]
-		i := slices.IndexFunc(c.segments, func(s Segment) bool { return s.span().contains(spare) && s.span() != spare })
+		i := slices.IndexFunc(c.segments, func(s Segment) bool { return s.span().contains(spare.span) && s.object() != spare })
 		if i < 0 {
 			continue
 		}
-		if larger := c.segments[i]; c.verified != larger.span() {
+		larger := &c.segments[i]
+		if c.verified != larger.span() {
 			if err := c.verify(ctx, f, larger); err != nil {
 				return err
 			}
 			c.verified = larger.span()
 		}
-		if err := c.remove(ctx, spare); err != nil {
+		var err error
+		switch {
+		case larger.span() != spare.span:
+			err = c.remove(ctx, spare)
+		case larger.object() != spare: // encryption was turned on or off, and the manifest is the new object's
+			err = c.Store.Delete(ctx, c.dataKey(spare))
+		}
+		if err != nil {
 			return err
 		}
 	}

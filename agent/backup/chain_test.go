@@ -32,7 +32,7 @@ func newRig(t *testing.T) *rig {
 	r.is(err, nil)
 	r.data, err = os.ReadFile("binlog/testdata/kinds.bin")
 	r.is(err, nil)
-	r.chain = &chain{uploader: &uploader{Archive: Archive{storage, "a/b"}, stored: newMetrics(nil).stored, gap: func(string) {}}}
+	r.chain = &chain{uploader: &uploader{Archive: Archive{Store: storage, Group: "a/b"}, stored: newMetrics(nil).stored, gap: func(string) {}}}
 	r.restart(r.data)
 	reader, err := binlog.NewReader(bytes.NewReader(r.data))
 	r.is(err, nil)
@@ -141,7 +141,7 @@ func TestDamagedFile(t *testing.T) {
 	s, count := r.segments[5], len(r.segments)
 	r.data[s.From+11] = 0xff // the event now reaches beyond the file's end
 	r.restart(r.data)
-	if r.verify(t.Context(), r.file, s) == nil {
+	if r.verify(t.Context(), r.file, &s) == nil {
 		t.Error("the file equals its archive")
 	}
 	r.is(r.mergeFrom(t.Context(), r.file, 0), nil)

@@ -3,6 +3,7 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/store"
 )
 
@@ -23,56 +25,90 @@ const (
 
 // Open returns a segment as a binary log file. If the size or the checksum is wrong, store.ErrCorrupt replaces io.EOF.
 // A segment stays readable after continuous mode has merged it into a larger segment.
+// Without the key of an encrypted segment, the error wraps crypt.ErrNoKey.
 func (a Archive) Open(ctx context.Context, s Segment) (io.ReadCloser, error) {
-	c, err := a.find(ctx, s)
+	var c *content
+	err := a.find(ctx, s, func(in Segment) (err error) {
+		c, err = a.open(ctx, s, in)
+		return err
+	})
 	if err != nil {
 		return nil, err
+	}
+	if s.Recipients != "" { // age has its own proof, which also holds for a repeated upload with other random bytes
+		c.sum = nil
 	}
 	return c, nil
 }
 
-func (a Archive) find(ctx context.Context, s Segment) (*content, error) {
-	c, err := a.open(ctx, s, s.span())
+// find calls read with s. If that object is missing, find calls read again with the segment into which s was merged.
+func (a Archive) find(ctx context.Context, s Segment, read func(in Segment) error) error {
+	err := read(s)
 	if !errors.Is(err, store.ErrNotFound) {
-		return c, err
+		return err
 	}
 	l, listErr := a.list(ctx, s.Log)
 	if listErr != nil {
-		return nil, listErr
+		return listErr
 	}
-	for _, merged := range l.manifests {
-		if merged != s.span() && merged.contains(s.span()) {
-			return a.open(ctx, s, merged)
+	for _, larger := range l.manifests {
+		if larger != s.span() && larger.contains(s.span()) {
+			merged, err := a.manifest(ctx, larger)
+			if err != nil {
+				return err
+			}
+			return read(merged)
 		}
 	}
-	return nil, err
-}
-
-// Verify reads a segment, and compares it with its manifest.
-func (a Archive) Verify(ctx context.Context, s Segment) error {
-	r, err := a.Open(ctx, s)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	_, err = io.Copy(io.Discard, r)
 	return err
 }
 
+// Verify reads a segment, and compares it with its manifest.
+// An error that wraps crypt.ErrNoKey says that the stored bytes match, and that nothing has decrypted them.
+func (a Archive) Verify(ctx context.Context, s Segment) error {
+	return a.find(ctx, s, func(in Segment) error {
+		if locked := a.Reads(in); locked != nil {
+			return cmp.Or(a.verifyStored(ctx, in), locked)
+		}
+		if s.Recipients != "" { // only the whole object has a checksum
+			s = in
+		}
+		c, err := a.open(ctx, s, in)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		_, err = io.Copy(io.Discard, c)
+		return err
+	})
+}
+
 // open reads s from the object of in, which contains s.
-func (a Archive) open(ctx context.Context, s Segment, in span) (*content, error) {
-	key := a.key(in, dataSuffix)
+func (a Archive) open(ctx context.Context, s, in Segment) (*content, error) {
+	if err := a.Reads(in); err != nil {
+		return nil, err
+	}
+	key := a.dataKey(in.object())
 	body, err := a.Store.Get(ctx, key)
 	if err != nil {
 		return nil, err
 	}
 	c := &content{key: key, want: s, body: meter{ReadCloser: body}, sum: sha256.New()}
-	if c.decoder, err = zstd.NewReader(bufio.NewReaderSize(&c.body, chunkSize), zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(maxWindow)); err != nil {
+	if s.Recipients != "" {
+		c.body.sum = c.sum
+	}
+	var packed io.Reader = bufio.NewReaderSize(&c.body, chunkSize)
+	if in.Recipients != "" {
+		if packed, err = a.Keys.Decrypt(packed); err != nil {
+			return nil, errors.Join(c.explain(crypt.Unexpected(err)), body.Close())
+		}
+	}
+	if c.decoder, err = zstd.NewReader(packed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(maxWindow)); err != nil {
 		return nil, errors.Join(err, body.Close())
 	}
 	c.plain = c.decoder
-	if in != s.span() {
-		if err := c.narrow(in); err != nil {
+	if in.span() != s.span() {
+		if err := c.narrow(in.span()); err != nil {
 			return nil, errors.Join(c.explain(err), c.Close())
 		}
 	}
@@ -107,7 +143,7 @@ func (c *content) narrow(in span) error {
 
 func (c *content) Read(p []byte) (int, error) {
 	n, err := c.plain.Read(p)
-	if c.sum != nil {
+	if c.sum != nil && c.body.sum == nil {
 		c.sum.Write(p[:n])
 	}
 	c.size += int64(n)
@@ -133,16 +169,20 @@ func (c *content) Close() error {
 	return c.body.Close()
 }
 
-// meter counts a reader's bytes, and keeps its error.
+// meter counts and hashes a reader's bytes, and keeps its error.
 type meter struct {
 	io.ReadCloser
 	bytes int64
+	sum   hash.Hash // may be nil
 	err   error
 }
 
 func (m *meter) Read(p []byte) (int, error) {
 	n, err := m.ReadCloser.Read(p)
 	m.bytes += int64(n)
+	if m.sum != nil {
+		m.sum.Write(p[:n])
+	}
 	if err != nil && err != io.EOF {
 		m.err = err
 	}

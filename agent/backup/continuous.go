@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -54,7 +55,7 @@ func (c *continuous) run(ctx context.Context) {
 	}
 }
 
-// note logs the start and the end of a failure, and a new cause once a minute. A filter lasts, so its refusal is logged at once.
+// note logs the start and the end of a failure, and a new cause once a minute. A refusal lasts, so it is logged at once.
 func (c *continuous) note(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,7 +66,7 @@ func (c *continuous) note(err error) {
 		c.failure = ""
 		return
 	}
-	if c.failure == "" || c.cause != err.Error() && (errors.Is(err, mysql.ErrFiltered) || time.Since(c.logged) >= time.Minute) {
+	if c.failure == "" || c.cause != err.Error() && (errors.Is(err, mysql.ErrFiltered) || errors.Is(err, crypt.ErrPlainText) || time.Since(c.logged) >= time.Minute) {
 		c.cause, c.logged = err.Error(), time.Now()
 		c.Logger.Warn("continuous binlog backup failed and will retry", "error", err)
 	}
@@ -99,7 +100,7 @@ func (c *continuous) round(ctx context.Context) error {
 		return err
 	}
 	if c.up == nil || c.up.Group != group {
-		c.up, c.current, c.complete, c.reached = c.uploader(Archive{c.Storage, group}), "", nil, nil
+		c.up, c.current, c.complete, c.reached = c.uploader(c.Storage, group), "", nil, nil
 	}
 	f, err := c.openCurrent(ctx)
 	if err != nil {

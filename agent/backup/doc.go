@@ -1,8 +1,9 @@
 // Package backup archives a MariaDB server's binary logs, purges them safely, and reads the archive.
 //
-//	GROUP/binlog/LOG/FROM-TO.zst    a segment: the file's header, then its bytes FROM to TO, compressed
-//	GROUP/binlog/LOG/FROM-TO.json   the segment's manifest, written after the segment
-//	GROUP/flush/ID.json             the manifest of a requested backup, written after its segments are verified
+//	GROUP/binlog/LOG/FROM-TO.zst      a segment: the file's header, then its bytes FROM to TO, compressed
+//	GROUP/binlog/LOG/FROM-TO.zst.age  the same, then encrypted with age
+//	GROUP/binlog/LOG/FROM-TO.json     the segment's manifest, written after the segment
+//	GROUP/flush/ID.json               the manifest of a requested backup, written after its segments are verified
 //
 // LOG identifies one file by its first bytes, because RESET MASTER and clones reuse file names.
 // An incident at a file's end gets a segment without transactions.

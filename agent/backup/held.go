@@ -104,7 +104,7 @@ func (h *host) drainHeld(ctx context.Context) {
 		left := false
 		current, err := h.files.Committed(ctx)
 		if err == nil {
-			left, err = h.archiveHeld(ctx, h.uploader(Archive{h.Storage, group}), filepath.Dir(current.Path))
+			left, err = h.archiveHeld(ctx, h.uploader(h.Storage, group), filepath.Dir(current.Path))
 		}
 		if left || err != nil {
 			h.holding.Store(true)

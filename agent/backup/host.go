@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -21,7 +22,8 @@ type host struct {
 	draining sync.Mutex   // one goroutine archives the held files
 }
 
-func (h *host) uploader(a Archive) *uploader {
+func (h *host) uploader(to store.Store, group string) *uploader {
+	a := Archive{Store: to, Group: group, Keys: h.Keys}
 	return &uploader{Archive: a, server: h.Server.Address(), stored: h.metrics.stored, gap: h.reportGap, unfiltered: h.Unfiltered}
 }
 

@@ -108,18 +108,20 @@ func (f *logFile) scan(from, limit int64, before string) (Segment, error) {
 		return s, err
 	}
 	var t, last binlog.Transaction
+	var writers outline
 	for last.To < f.segmentSize {
 		if t, err = r.Next(); err != nil {
 			break
 		}
 		last, state[mysql.Origin{Domain: t.GTID.Domain, Server: t.GTID.Server}] = t, t.GTID.Seq
 		s.count(t)
+		writers.add(t)
 	}
 	shift := max(0, from-int64(len(f.header))) // from offsets in the segment to offsets in the file
 	switch {
 	case s.Transactions > 0: // the next scan meets the error again
 		s.Size, s.To = last.To, last.To+shift
-		s.LastGTID, s.After = last.GTID.String(), state.String()
+		s.LastGTID, s.After, s.Outline = last.GTID.String(), state.String(), writers.String()
 		return s, nil
 	case err == io.EOF && f.final != nil && !state.Contains(f.final):
 		err = fmt.Errorf("%w: transactions are missing at the end", binlog.ErrCorrupt)

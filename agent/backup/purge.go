@@ -23,8 +23,8 @@ func (j *job) purge(ctx context.Context, paths []string, requested *uploader) er
 		return err
 	}
 	up := requested
-	if configured := (Archive{j.Storage, group}); j.Storage != nil && (up == nil || up.name() != configured.name()) {
-		up = j.uploader(configured) // a copy elsewhere would leave a gap in the archive that restores use
+	if configured := j.uploader(j.Storage, group); j.Storage != nil && (up == nil || up.name() != configured.name()) {
+		up = configured // a copy elsewhere would leave a gap in the archive that restores use
 	}
 	for i, next := range paths[1:] {
 		kept, err := j.purgeFile(ctx, up, paths[i], next)

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -40,14 +41,26 @@ func (u *uploader) putData(ctx context.Context, f *logFile, s Segment) (Segment,
 			return s, err
 		}
 	}
-	sum := sha256.New()
-	packed, err := compress(io.TeeReader(f.content(s.From, s.To), sum), s.Size)
+	if err := u.Admit(ctx); err != nil {
+		return s, err
+	}
+	sum, plain, body := sha256.New(), f.content(s.From, s.To), &meter{}
+	if s.Recipients = u.Keys.Recipients(); s.Recipients != "" {
+		s.Format, body.sum = encryptedFormat, sum
+	} else {
+		s.Format, s.Outline, plain = format, "", io.TeeReader(plain, sum)
+	}
+	packed, err := compress(plain, s.Size)
 	if err != nil {
 		return s, err
 	}
-	body := &meter{ReadCloser: packed}
-	defer body.Close()
-	if err := u.Store.Put(ctx, u.key(s.span(), dataSuffix), body); err != nil {
+	defer packed.Close()
+	sealed, own, err := u.Keys.Encrypt(packed)
+	if err != nil {
+		return s, err
+	}
+	s.own, body.ReadCloser = own, io.NopCloser(sealed)
+	if err := u.Store.Put(ctx, u.dataKey(s.object()), body); err != nil {
 		return s, err
 	}
 	u.stored.Add(float64(body.bytes))
@@ -60,26 +73,50 @@ func (u *uploader) putManifest(ctx context.Context, s Segment) error {
 	return store.PutJSON(ctx, u.Store, u.key(s.span(), manifestSuffix), s)
 }
 
-// verify reads a segment back, and compares it with the file. It uploads a damaged object once more.
-func (u *uploader) verify(ctx context.Context, f *logFile, s Segment) error {
-	err := u.readBack(ctx, f, s)
+// verify reads a segment back, and compares it with the file. It uploads a damaged object once more, and updates s.
+func (u *uploader) verify(ctx context.Context, f *logFile, s *Segment) error {
+	err := u.readBack(ctx, f, *s)
 	if !damaged(err) {
 		return err
 	}
-	sum := sha256.New()
-	if _, err := io.Copy(sum, f.content(s.From, s.To)); err != nil {
+	fresh, err := u.rescan(f, *s) // the object may be the only good copy
+	if err == nil {
+		fresh, err = u.put(ctx, f, fresh)
+	}
+	if err != nil {
 		return err
 	}
-	if hex.EncodeToString(sum.Sum(nil)) != s.SHA256 { // the object may be the only good copy
-		return fmt.Errorf("%s differs from %s: check both with mariadb-binlog", f.Name(), u.key(s.span(), manifestSuffix))
-	}
-	if s, err = u.put(ctx, f, s); err != nil {
-		return err
-	}
-	if err = u.readBack(ctx, f, s); errors.Is(err, store.ErrNotFound) {
+	old := s.object()
+	*s = fresh
+	if err = u.readBack(ctx, f, *s); errors.Is(err, store.ErrNotFound) {
 		return fmt.Errorf("%w: the storage lost a confirmed upload: %v", store.ErrCorrupt, err)
 	}
+	if err == nil && old != s.object() {
+		return u.Store.Delete(ctx, u.dataKey(old))
+	}
 	return err
+}
+
+// rescan describes s anew from the file, and fails if the file no longer matches the manifest.
+// An encrypted segment's manifest has no checksum of the content, so the events' own checksums, the GTIDs, sizes and times decide.
+func (u *uploader) rescan(f *logFile, s Segment) (Segment, error) {
+	fresh, err := f.scan(s.From, s.To, s.Before)
+	if err != nil && err != io.EOF && !torn(err) {
+		return s, err
+	}
+	same := err == nil && fresh.To == s.To && fresh.Size == s.Size && fresh.After == s.After && fresh.Transactions == s.Transactions &&
+		fresh.FirstTime.Equal(s.FirstTime) && fresh.LastTime.Equal(s.LastTime)
+	if same && s.Recipients == "" {
+		sum := sha256.New()
+		if _, err := io.Copy(sum, f.content(s.From, s.To)); err != nil {
+			return s, err
+		}
+		same = hex.EncodeToString(sum.Sum(nil)) == s.SHA256
+	}
+	if !same {
+		return s, fmt.Errorf("%s differs from %s: check both with mariadb-binlog", f.Name(), u.key(s.span(), manifestSuffix))
+	}
+	return fresh, nil
 }
 
 func (u *uploader) readBack(ctx context.Context, f *logFile, s Segment) error {
@@ -87,20 +124,27 @@ func (u *uploader) readBack(ctx context.Context, f *logFile, s Segment) error {
 	if err != nil {
 		return err
 	}
-	if stored.SHA256 != s.SHA256 || stored.Before != s.Before || stored.After != s.After {
+	if stored.SHA256 != s.SHA256 || stored.Before != s.Before || stored.After != s.After || stored.Recipients != s.Recipients {
 		return fmt.Errorf("%s: %w", u.key(s.span(), manifestSuffix), store.ErrCorrupt)
 	}
-	object, err := u.open(ctx, stored, s.span())
+	a := u.Archive
+	if a.Keys = cmp.Or(s.own, a.Keys); a.Reads(stored) != nil {
+		if _, err := u.rescan(f, stored); err != nil {
+			return err
+		}
+		return a.verifyStored(ctx, stored)
+	}
+	object, err := a.open(ctx, stored, stored)
 	if err != nil {
 		return err
 	}
 	defer object.Close()
-	if s.hashed { // the comparison with the file proves as much
+	if s.hashed && s.Recipients == "" { // the comparison with the file proves as much
 		object.sum = nil
 	}
 	same, err := equal(object, f.content(s.From, s.To))
 	if err == nil && !same {
-		return fmt.Errorf("%s: %w: it differs from %s", u.key(s.span(), dataSuffix), store.ErrCorrupt, f.Name())
+		return fmt.Errorf("%s: %w: it differs from %s", u.dataKey(s.object()), store.ErrCorrupt, f.Name())
 	}
 	return err
 }

@@ -1,0 +1,69 @@
+package backup
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// maxRuns bounds an outline. Only servers that write to one domain at the same time make more runs in a segment.
+const maxRuns = 512
+
+// outline collects the runs of a segment. A run is one server's transactions in a domain, up to another server's.
+type outline struct {
+	runs    [][2]binlog.Transaction // the first and the last of each
+	changes bool                    // a domain has several runs
+}
+
+func (o *outline) add(t binlog.Transaction) {
+	if len(o.runs) > maxRuns {
+		return
+	}
+	for i, run := range slices.Backward(o.runs) {
+		if run[0].GTID.Domain != t.GTID.Domain {
+			continue
+		}
+		if run[0].GTID.Server == t.GTID.Server {
+			o.runs[i][1] = t
+			return
+		}
+		o.changes = true
+		break
+	}
+	o.runs = append(o.runs, [2]binlog.Transaction{t, t})
+}
+
+// String returns words of the form GTID@SECONDS. It returns nothing if the states before and after the segment tell as much.
+func (o *outline) String() string {
+	if !o.changes || len(o.runs) > maxRuns {
+		return ""
+	}
+	var words []string
+	for _, run := range o.runs {
+		for _, t := range run {
+			words = append(words, fmt.Sprintf("%s@%d", t.GTID, t.Time.Unix()))
+		}
+	}
+	return strings.Join(slices.Compact(words), " ")
+}
+
+// Landmarks returns the first and the last transaction of each writer's turn, with only their GTIDs and times.
+// They let a reader without the key follow a failover. Only an encrypted segment in which a domain's writer changes has any.
+func (s Segment) Landmarks() (marks []binlog.Transaction, err error) {
+	for word := range strings.FieldsSeq(s.Outline) {
+		id, stamp, _ := strings.Cut(word, "@")
+		g, badID := mysql.ParseGTID(id)
+		seconds, badStamp := strconv.ParseInt(stamp, 10, 64)
+		if badID != nil || badStamp != nil {
+			return nil, fmt.Errorf("%s of %s: %w: its manifest's outline has the word %.60q", s.File, s.Server, store.ErrCorrupt, word)
+		}
+		marks = append(marks, binlog.Transaction{GTID: g, Time: time.Unix(seconds, 0).UTC()})
+	}
+	return marks, nil
+}
