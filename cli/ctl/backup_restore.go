@@ -9,13 +9,11 @@ import (
 	"os/user"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/restore"
-	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 func (a *app) backupRestoreCommand() *cobra.Command {
@@ -74,28 +72,10 @@ directory. It changes neither the storage nor a running server, and needs no kee
 // restoring gives cmd the flags and the output that a restore and a drill share.
 func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Request) (restore.Report, error)) *cobra.Command {
 	var r restore.Request
-	flags := cmd.Flags()
-	toTime := flags.String("to-time", "", "stop before this `time`, such as 2026-03-01T14:30:00Z")
-	toGTID := flags.String("to-gtid", "", "stop after this `position`, such as 0-1-4711")
-	asOf := flags.String("as-of", "", "ignore what the group wrote after this `time`, to get behind an earlier restore or a reinstallation")
-	flags.StringVar(&r.Target.Backup, "from", "", "`id` of the full backup; by default the newest before the target")
-	flags.StringArrayVar(&r.Options, "server-option", nil, "`option` for the private server, such as innodb-buffer-pool-size=8G; repeatable")
+	target := targetFlags(cmd)
+	cmd.Flags().StringArrayVar(&r.Options, "server-option", nil, "`option` for the private server, such as innodb-buffer-pool-size=8G; repeatable")
 	return a.onStorage(cmd, func(ctx context.Context, archive backup.Archive) (err error) {
-		// An empty value, as from an unset variable, must not mean the end of the archive.
-		switch byTime, byGTID := flags.Changed("to-time"), flags.Changed("to-gtid"); {
-		case byTime && byGTID:
-			err = usage("give --to-time or --to-gtid, not both")
-		case byTime:
-			r.Target.Time, err = parseTargetTime("to-time", *toTime)
-		case byGTID:
-			if r.Target.GTID, err = mysql.ParseGTIDPos(*toGTID); err != nil || len(r.Target.GTID) == 0 {
-				err = usage("--to-gtid %q: want one domain-server-sequence for each domain, such as 0-1-4711", *toGTID)
-			}
-		}
-		if err == nil && flags.Changed("as-of") {
-			r.Target.AsOf, err = parseTargetTime("as-of", *asOf)
-		}
-		if err != nil {
+		if r.Target, err = target(); err != nil {
 			return err
 		}
 		r.Archive, r.Options = archive, each(r.Options, func(o string) string { return "--" + strings.TrimPrefix(o, "--") })
@@ -111,15 +91,6 @@ func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Re
 		}
 		return a.answer(view{JSON: report, Text: func(t *text) { restoreText(t, report) }})
 	})
-}
-
-// parseTargetTime demands a zone, because a guess could restore hours too much.
-func parseTargetTime(flag, text string) (time.Time, error) {
-	t, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1))
-	if err != nil || t.Unix() <= 0 || t.Nanosecond() != 0 {
-		return t, usage("--%s %q: want whole seconds and a zone, such as 2026-03-01T14:30:00Z or 2026-03-01T15:30:00+01:00", flag, text)
-	}
-	return t, nil
 }
 
 func restoreText(t *text, r restore.Report) {

@@ -33,6 +33,10 @@ func TestBackupBadInput(t *testing.T) {
 		{restore + " --to-time 2026-03-01T14:30:00", ExitUsage, "a zone"},
 		{restore + " --to-time 2026-03-01T14:30:00.5Z", ExitUsage, "whole seconds"},
 		{restore + " --to-time 2026-03-01T14:30:00Z --to-gtid 0-1-1", ExitUsage, "not both"},
+		{restore + " --before-gtid=", ExitUsage, "--before-gtid"},
+		{restore + " --before-gtid 0-1-0", ExitUsage, "want one domain-server-sequence"},
+		{restore + " --before-gtid 0-1-5,1-1-7", ExitUsage, "want one domain-server-sequence"},
+		{"drill orders --before-gtid 0-1-5 --to-gtid 0-1-4", ExitUsage, "without --to-time and --to-gtid"},
 		{"drill orders --scratch " + precious, ExitBadInput, "not a directory"},
 	} {
 		got := run{env: map[string]string{"ZERO_BACKUP_STORAGE": storage}}.do(strings.Fields("backup " + c.args)...)

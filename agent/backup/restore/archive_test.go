@@ -139,6 +139,9 @@ func (w *world) mark(server uint32, l log) {
 func (w *world) collect(target Target) (base string, l log, err error) {
 	c, err := full.Load(w.Context(), w.archive, target.AsOf)
 	w.must(err)
+	if target, err = target.Resolve(w.Context(), c); err != nil {
+		return "", nil, err
+	}
 	p, err := newPlan(c, target)
 	if err != nil {
 		return "", nil, err

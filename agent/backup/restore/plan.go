@@ -20,12 +20,15 @@ var (
 	ErrNotReached = errors.New("the archive does not reach the target")
 )
 
-// Target is the point to restore. Without Time and GTID, the target is the end of the archive.
+// Target is the point to restore. Without Time, GTID and Before, the target is the end of the archive.
 type Target struct {
 	Time   time.Time     // the first transaction at or after this second is left out
 	GTID   mysql.GTIDPos // the last transaction of each domain
 	Backup string        // the id of the full backup to start from; empty: the newest that fits
 	AsOf   time.Time     // what the group wrote later is ignored; zero: nothing is
+	Before mysql.GTID    // the first transaction that is left out; the other domains stop where its writer was
+
+	beforeAt history.Moment // set by Resolve
 }
 
 // plan is the way to a target.
@@ -111,6 +114,8 @@ func (p plan) crosses(i history.Incident, end mysql.GTIDPos) bool {
 
 func (p plan) prove(w history.Walk) (string, error) {
 	switch mark := p.catalog.Mark; {
+	case p.target.Before.Seq > 0 && maps.Equal(w.Position, p.target.GTID):
+		return p.proofBefore(), nil
 	case p.target.GTID != nil:
 		if maps.Equal(w.Position, p.target.GTID) {
 			return "the position equals the target", nil
@@ -160,6 +165,9 @@ func (p plan) warnings(w history.Walk) []string {
 	note := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
 	for _, err := range p.catalog.Damage {
 		note("%v", err)
+	}
+	if p.target.Before.Seq > 0 {
+		return append(list, p.warningsBefore()...)
 	}
 	if p.target.GTID != nil {
 		if !p.surviving.Passes(w.Position, time.Now()) {

@@ -1,0 +1,60 @@
+package ctl
+
+import (
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// targetFlags gives cmd the flags that choose a restore's target. The returned function reads them, and its errors are usage errors.
+func targetFlags(cmd *cobra.Command) func() (restore.Target, error) {
+	flags := cmd.Flags()
+	toTime := flags.String("to-time", "", "stop before this `time`, such as 2026-03-01T14:30:00Z")
+	toGTID := flags.String("to-gtid", "", "stop after this `position`, such as 0-1-4711")
+	before := flags.String("before-gtid", "", "stop just before this `transaction`, such as 0-1-4712, in all domains")
+	asOf := flags.String("as-of", "", "ignore what the group wrote after this `time`, to get behind an earlier restore or a reinstallation")
+	from := flags.String("from", "", "`id` of the full backup; by default the newest before the target")
+	return func() (t restore.Target, err error) {
+		// An empty value, as from an unset variable, must not mean the end of the archive.
+		switch byTime, byGTID, byNext := flags.Changed("to-time"), flags.Changed("to-gtid"), flags.Changed("before-gtid"); {
+		case byTime && byGTID:
+			err = usage("give --to-time or --to-gtid, not both")
+		case byNext && (byTime || byGTID):
+			err = usage("give --before-gtid without --to-time and --to-gtid")
+		case byTime:
+			t.Time, err = parseTargetTime("to-time", *toTime)
+		case byGTID:
+			t.GTID, err = parsePosition("to-gtid", *toGTID)
+		case byNext:
+			if t.Before, err = mysql.ParseGTID(*before); err != nil || t.Before.Seq == 0 {
+				err = usage("--before-gtid %q: want one domain-server-sequence, such as 0-1-4712", *before)
+			}
+		}
+		if err == nil && flags.Changed("as-of") {
+			t.AsOf, err = parseTargetTime("as-of", *asOf)
+		}
+		t.Backup = *from
+		return t, err
+	}
+}
+
+// parseTargetTime demands a zone, because a guess could restore hours too much.
+func parseTargetTime(flag, text string) (time.Time, error) {
+	t, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "T", 1))
+	if err != nil || t.Unix() <= 0 || t.Nanosecond() != 0 {
+		return t, usage("--%s %q: want whole seconds and a zone, such as 2026-03-01T14:30:00Z or 2026-03-01T15:30:00+01:00", flag, text)
+	}
+	return t, nil
+}
+
+func parsePosition(flag, text string) (mysql.GTIDPos, error) {
+	pos, err := mysql.ParseGTIDPos(text)
+	if err != nil || len(pos) == 0 {
+		return nil, usage("--%s %q: want one domain-server-sequence for each domain, such as 0-1-4711", flag, text)
+	}
+	return pos, nil
+}
