@@ -48,6 +48,8 @@ func newPlan(c full.Catalog, target Target) (p plan, err error) {
 	}
 	p.surviving, p.others, err = c.Surviving()
 	switch p.line = p.surviving; {
+	case target.Before.Seq > 0 && target.GTID == nil:
+		return p, fmt.Errorf("the target before %s is not resolved", target.Before)
 	case target.GTID != nil:
 		p.line = c.Line(target.GTID)
 	case err != nil && !p.marked():
