@@ -8,12 +8,11 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	backupstore "github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/storage"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -62,37 +61,22 @@ func (a *app) backupStatusCommand() *cobra.Command {
 
 // onStorage makes cmd work on the archive of its argument, without a keeper. The agent's variables stand in for missing flags.
 func (a *app) onStorage(cmd *cobra.Command, run func(context.Context, backup.Archive) error) *cobra.Command {
-	var cfg backupstore.Config
-	var keyRef string
-	flags := pflag.NewFlagSet("storage", pflag.ContinueOnError)
-	flags.StringVar(&cfg.Location, "storage", "", "`location` of the backups: an absolute path, or s3://BUCKET/PREFIX")
-	flags.StringVar(&cfg.Endpoint, "s3-endpoint", "", "`URL` of the S3 server")
-	flags.StringVar(&cfg.Region, "s3-region", "", "`region` of the bucket")
-	flags.BoolVar(&cfg.VirtualHost, "s3-virtual-host", false, "put the bucket into the host name instead of the path")
-	flags.StringVar(&cfg.CAFile, "s3-ca", "", "`file` with the S3 server's certificate authorities")
-	flags.StringVar(&cfg.AccessKeyID, "s3-access-key-id", "", "`id` of the access key")
-	flags.StringVar(&keyRef, "s3-secret-key-ref", "", "`reference` to the secret key: ${file:/path} or ${env:NAME}")
+	var where storage.Settings
+	flags := where.CommandFlags()
 	cmd.Flags().AddFlagSet(flags)
 	cmd.Args = oneName
-	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		flags.VisitAll(func(f *pflag.Flag) {
-			name := settings.Flag{Name: "backup-" + f.Name}.Env()
-			if value, _ := a.streams.LookupEnv(name); value != "" && !f.Changed && f.Value.Set(value) != nil {
-				err = usage("%s: want a %s", name, f.Value.Type())
-			}
-		})
-		if err == nil && keyRef != "" {
-			cfg.SecretAccessKey, err = a.secret("s3-secret-key-ref", keyRef)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := storage.FillFromEnvironment(flags, a.streams.LookupEnv); err != nil {
+			return usage("%w", err)
 		}
-		if err != nil {
-			return err
+		opened, err := where.Open(a.streams.LookupEnv, false)
+		if errors.Is(err, backupstore.ErrConfig) {
+			return usage("%w", err)
+		} else if err != nil {
+			return badInput("%w", err)
 		}
-		storage, err := backupstore.Open(cfg)
-		if err != nil {
-			return usage("--storage: %w", err)
-		}
-		defer storage.Close()
-		switch err := run(cmd.Context(), backup.Archive{Store: storage, Group: args[0]}); {
+		defer opened.Close()
+		switch err := run(cmd.Context(), backup.Archive{Store: opened, Group: args[0]}); {
 		case errors.Is(err, backupstore.ErrNoBucket), errors.Is(err, backupstore.ErrDenied), errors.Is(err, restore.ErrDirectory):
 			return badInput("%w", err)
 		case errors.Is(err, backupstore.ErrUnavailable):

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/agent"
@@ -12,16 +14,14 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/owner"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mariabackup"
-	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/storage"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/conf"
 )
 
 type backupOptions struct {
 	user, password string // the password is a reference
-	storage        store.Config
-	secretKey      daemon.Secret
+	storage        storage.Settings
 
 	continuous               bool
 	binlogRetention          time.Duration
@@ -30,22 +30,16 @@ type backupOptions struct {
 
 func (b *backupOptions) flags() []settings.Flag {
 	b.user, b.binlogRetention = "zero_backup", 7*24*time.Hour
-	return []settings.Flag{
+	return slices.Concat([]settings.Flag{
 		{Name: "backup-user", Value: &b.user, Arg: "name", Usage: "account of mariadb-backup, for clones and full backups"},
 		{Name: "backup-password-ref", Value: &b.password, Arg: "reference", Usage: "password of --backup-user: ${file:/path} or ${env:NAME} (default: mariadb-backup logs in as --user)"},
-		{Name: "backup-storage", Value: &b.storage.Location, Arg: "location", Usage: "where backups go: an existing directory, or s3://bucket/prefix"},
-		{Name: "backup-s3-endpoint", Value: &b.storage.Endpoint, Arg: "url", Usage: "address of the S3 service, as https://host:port"},
-		{Name: "backup-s3-region", Value: &b.storage.Region, Arg: "name", Usage: "region of the bucket"},
-		{Name: "backup-s3-virtual-host", Value: &b.storage.VirtualHost, Usage: "put the bucket into the host name instead of the path"},
-		{Name: "backup-s3-ca", Value: &b.storage.CAFile, Arg: "file", Usage: "CA of the S3 service's certificate, PEM (default: the system's CAs)"},
-		{Name: "backup-s3-access-key-id", Value: &b.storage.AccessKeyID, Arg: "id", Usage: "access key of the S3 service"},
-		{Name: "backup-s3-secret-key-ref", Value: &b.secretKey, Arg: "reference", Usage: "secret of the access key, read at the start: ${file:/path} or ${env:NAME}"},
+	}, b.storage.Flags(), []settings.Flag{
 		{Name: "backup-continuous", Value: &b.continuous, Usage: "archive the binary log while the server writes it"},
 		{Name: "backup-every", Value: &b.every, Usage: "time between the group's full backups, the same on all its agents; 0: no schedule"},
 		{Name: "backup-offset", Value: &b.offset, Usage: "shift of the schedule: 3h with --backup-every 24h means 03:00 UTC"},
 		{Name: "backup-retention", Value: &b.retention, Usage: "how far back restores stay possible; older backups are deleted; 0: delete nothing"},
 		{Name: "binlog-retention", Value: &b.binlogRetention, Usage: "age below which the agent purges no binary log from the server"},
-	}
+	})
 }
 
 func (o *options) validateBackup() error {
@@ -66,33 +60,14 @@ func (o *options) validateBackup() error {
 			return err
 		}
 		return storage.Close()
-	case b.continuous || b.every != 0 || b.retention != 0 || b.secretKey.Given() || b.storage != store.Config{}:
+	case b.continuous || b.every != 0 || b.retention != 0 || b.storage.Given():
 		return errors.New("--backup-continuous, --backup-every, --backup-retention and the --backup-s3 flags need --backup-storage")
 	}
 	return nil
 }
 
-func (o *options) storageConfig() (cfg store.Config, err error) {
-	cfg = o.backup.storage
-	if o.backup.secretKey.Given() {
-		if cfg.SecretAccessKey, err = o.token(&o.backup.secretKey)(); err != nil {
-			return cfg, fmt.Errorf("--backup-s3-secret-key-ref: %w", err)
-		}
-		cfg.SecretAccessKey = conf.TrimBOM(cfg.SecretAccessKey)
-	}
-	return cfg, nil
-}
-
 func (o *options) openStorage() (store.Store, error) {
-	cfg, err := o.storageConfig()
-	if err != nil {
-		return nil, err
-	}
-	storage, err := store.Open(cfg)
-	if err != nil {
-		return nil, fmt.Errorf("--backup-storage: %w", err)
-	}
-	return storage, nil
+	return o.backup.storage.Open(os.LookupEnv, o.dev)
 }
 
 func (o *options) canBackup() bool { return o.backup.storage.Location != "" }

@@ -76,12 +76,3 @@ func TestExposedCloneTokenIsReported(t *testing.T) {
 		}
 	}
 }
-
-func TestS3KeyLosesItsByteOrderMark(t *testing.T) {
-	t.Setenv("KEY", "\ufeffhush\r\n")
-	var o options
-	o.backup.secretKey = daemon.NewSecret("${env:KEY}")
-	if cfg, err := o.storageConfig(); err != nil || cfg.SecretAccessKey != "hush" {
-		t.Errorf("%q, %v", cfg.SecretAccessKey, err)
-	}
-}
