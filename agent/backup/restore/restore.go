@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"io"
@@ -29,6 +30,7 @@ type Request struct {
 	Reserve  int64         // bytes that must stay free on the directory's disk
 
 	escort *escort
+	visit  func(context.Context, *sql.Conn) error // see Inspect
 }
 
 // Report describes a proved result.
@@ -55,11 +57,21 @@ func (r Request) Restore(ctx context.Context, dir string, uid, gid int) (Report,
 
 // Drill restores into a new directory below parent, checks every table, and removes that directory.
 func (r Request) Drill(ctx context.Context, parent string) (Report, error) {
-	dir, err := os.MkdirTemp(parent, "zero-drill-")
+	return r.inScratch(ctx, parent, "zero-drill-", true)
+}
+
+// Inspect restores into a new directory below parent, gives visit a connection to the proved result, and removes that directory.
+func (r Request) Inspect(ctx context.Context, parent string, visit func(context.Context, *sql.Conn) error) (Report, error) {
+	r.visit = visit
+	return r.inScratch(ctx, parent, "zero-table-", false)
+}
+
+func (r Request) inScratch(ctx context.Context, parent, prefix string, check bool) (Report, error) {
+	dir, err := os.MkdirTemp(parent, prefix)
 	if err != nil {
 		return Report{}, fmt.Errorf("%w: %w", ErrDirectory, err)
 	}
-	report, err := r.run(ctx, dir, true, func(*stage) error { return nil })
+	report, err := r.run(ctx, dir, check, func(*stage) error { return nil })
 	return report, errors.Join(err, os.Remove(dir))
 }
 
@@ -102,6 +114,10 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 			r.Phase("checking every table")
 			tables, err = db.checkTables(ctx)
 		}
+		if err == nil && r.visit != nil {
+			r.Phase("reading the restored data")
+			err = r.visit(ctx, db.conn)
+		}
 		return err
 	})
 	if err == nil {
@@ -132,7 +148,11 @@ func (r Request) plan(ctx context.Context) (plan, error) {
 	if err != nil {
 		return plan{}, err
 	}
-	p, err := newPlan(c, r.Target)
+	target, err := r.Target.Resolve(ctx, c)
+	if err != nil {
+		return plan{}, err
+	}
+	p, err := newPlan(c, target)
 	if err != nil {
 		return p, errors.Join(err, errors.Join(c.Damage...))
 	}
