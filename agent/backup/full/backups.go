@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -30,11 +31,12 @@ const (
 	rememberedIDs = 16
 )
 
-// Config connects Backups to an agent. Only the durations, Unfiltered, Archived and Registry may be zero.
+// Config connects Backups to an agent. Only the durations, Keys, Unfiltered, Archived and Registry may be zero.
 type Config struct {
 	Server  *mysql.Server
 	Login   mariabackup.Login
 	Storage store.Store
+	Keys    *crypt.Keys
 	Dir     string // holds the last task's report
 
 	// Group names the server's host group. primary means that a keeper has just confirmed this server as the primary.
@@ -175,7 +177,7 @@ func (b *Backups) record(task api.TaskReport) {
 
 func (b *Backups) archive() (a backup.Archive, primary bool, err error) {
 	group, primary, err := b.cfg.Group()
-	return backup.Archive{Store: b.cfg.Storage, Group: group}, primary, err
+	return backup.Archive{Store: b.cfg.Storage, Group: group, Keys: b.cfg.Keys}, primary, err
 }
 
 func newID() string { return time.Now().UTC().Format("20060102T150405Z-") + rand.Text()[:6] }
@@ -186,6 +188,9 @@ func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
 		return err
 	}
 	if err := b.cfg.Unfiltered(ctx); err != nil {
+		return err
+	}
+	if err := a.Admit(ctx); err != nil {
 		return err
 	}
 	release, err := b.hold(ctx, a)

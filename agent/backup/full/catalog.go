@@ -10,12 +10,17 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-const format = 1 // of manifests
+const (
+	format = 1 // of manifests
+	// encryptedFormat makes a release without encryption stop at the manifest. It would take the parts for damaged ones.
+	encryptedFormat = 2
+)
 
 // Manifest describes a complete backup.
 type Manifest struct {
@@ -30,6 +35,9 @@ type Manifest struct {
 	Size             int64     `json:"size"`   // bytes before compression
 	Stored           int64     `json:"stored"` // bytes after compression
 	SHA256           string    `json:"sha256"` // of all parts in order
+
+	Recipients crypt.Recipients `json:"recipients,omitempty"` // empty: plain text
+	own        *crypt.Keys      // reads the encrypted backup that this process has written
 }
 
 // Position returns GTID, which was validated when the manifest was read.
@@ -49,7 +57,7 @@ func readManifest(ctx context.Context, a backup.Archive, key string) (Manifest, 
 	if err := store.GetJSON(ctx, a.Store, key, &m); err != nil {
 		return m, err
 	}
-	if m.Format > format {
+	if m.Format > encryptedFormat {
 		return m, fmt.Errorf("%s has format %d: upgrade zero", key, m.Format)
 	}
 	_, badPosition := mysql.ParseGTIDPos(m.GTID)

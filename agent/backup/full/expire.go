@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -55,7 +56,7 @@ func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 	if len(older)+len(segments) == 0 {
 		return nil
 	}
-	if err := base.Verify(ctx, a); err != nil {
+	if err := base.Verify(ctx, a); err != nil && !errors.Is(err, crypt.ErrNoKey) {
 		return fmt.Errorf("the older backups stay: %w", err)
 	}
 	for _, m := range older {

@@ -109,7 +109,7 @@ func (t *Tree) findPieces(ctx context.Context, asOf time.Time) error {
 			continue
 		}
 		var whole bool
-		if p.runs, whole = runsOf(p); !whole || closer[p.Segment] {
+		if p.runs, whole = runsOf(p); !whole || closer[p.Segment] && !t.locked(p) {
 			runs, err := t.scan(ctx, p)
 			if !t.Survives(err) {
 				return err
@@ -174,14 +174,10 @@ func runsOf(s piece) (runs []run, ok bool) {
 	return runs, true
 }
 
-// scan reads the runs from the segment itself.
+// scan reads the runs from the segment itself, or without its key from its outline.
 func (t *Tree) scan(ctx context.Context, s piece) (runs []run, err error) {
 	state, open, latest := parse(s.Before), map[uint32]int{}, s.floor
-	err = t.read(ctx, s.Segment, func(r *binlog.Reader) error {
-		tx, err := r.Next()
-		if err != nil {
-			return err
-		}
+	note := func(tx binlog.Transaction) {
 		g := tx.GTID
 		if i, ok := open[g.Domain]; !ok || runs[i].last.Server != g.Server {
 			open[g.Domain] = len(runs)
@@ -196,8 +192,18 @@ func (t *Tree) scan(ctx context.Context, s piece) (runs []run, err error) {
 			current.written, current.dated, latest = tx.Time, later(current.dated, tx.Time), later(latest, tx.Time)
 		}
 		state[origin(g)] = g.Seq
-		return nil
-	})
+	}
+	if t.locked(s) {
+		err = t.outline(s, note)
+	} else {
+		err = t.read(ctx, s.Segment, func(r *binlog.Reader) error {
+			tx, err := r.Next()
+			if err == nil {
+				note(tx)
+			}
+			return err
+		})
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -105,13 +105,15 @@ func (r *route) change(p piece, pos mysql.GTIDPos) int {
 }
 
 // Reach tells from the manifests how far the archive continues a position without a gap. It counts no transactions.
-func (l Line) Reach(from mysql.GTIDPos) Walk {
-	w, route := Walk{Position: from}, l.route()
-	for p, ok := route.next(w.Position); ok; p, ok = route.next(w.Position) {
-		w.Position, _ = l.follow(p, w.Position)
-		for _, r := range p.runs {
-			if w.Position[r.last.Domain] == r.last {
-				w.Time = later(w.Time, r.dated)
+func (l Line) Reach(from mysql.GTIDPos) Walk { return l.route().reach(from) }
+
+func (r *route) reach(from mysql.GTIDPos) Walk {
+	w := Walk{Position: from}
+	for p, ok := r.next(w.Position); ok; p, ok = r.next(w.Position) {
+		w.Position, _ = r.follow(p, w.Position)
+		for _, n := range p.runs {
+			if w.Position[n.last.Domain] == n.last {
+				w.Time = later(w.Time, n.dated)
 			}
 		}
 	}
@@ -122,7 +124,7 @@ func (l Line) Reach(from mysql.GTIDPos) Walk {
 // first transaction that is not before until. The zero time is no limit. A wild timestamp stops nothing.
 // Another server's copy replaces a damaged segment.
 func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until time.Time) (Walk, error) {
-	cut, route, copied := newCutter(from, until), l.route(), from
+	cut, route, copied := newCutter(from, until), l.openRoute(), from
 	for p, ok := route.next(copied); ok && !cut.done; p, ok = route.next(copied) {
 		var c copier
 		err := Retry(ctx, func() error {
@@ -138,6 +140,9 @@ func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until t
 		}
 	}
 	w, err := cut.finish()
+	if !cut.done {
+		err = cmp.Or(err, l.lockedAfter(copied))
+	}
 	return w, cmp.Or(err, to.Truncate(cut.size))
 }
 

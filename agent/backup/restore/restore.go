@@ -156,6 +156,9 @@ func (r Request) plan(ctx context.Context) (plan, error) {
 	if err != nil {
 		return p, errors.Join(err, errors.Join(c.Damage...))
 	}
+	if err := p.keys(); err != nil {
+		return p, err
+	}
 	return p, mariabackup.Fits(ctx, p.base.Version)
 }
 

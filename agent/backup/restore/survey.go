@@ -22,6 +22,8 @@ type Survey struct {
 	Primary  history.Mark `json:"primary,omitzero"`
 	Branches []string     `json:"lostBranches"` // their last GTIDs
 	Problems []string     `json:"problems"`
+
+	Encryption *Encryption `json:"encryption,omitempty"` // nil: everything is plain text
 }
 
 // Window is a full backup with the targets that it serves.
@@ -43,18 +45,19 @@ func List(ctx context.Context, a backup.Archive) (Survey, error) {
 }
 
 // Verify is List, and also compares every backup and segment with its checksum.
+// It decrypts the objects whose key the archive has. Encryption counts the others.
 func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
 	c, err := full.Load(ctx, a, time.Time{})
 	if err != nil {
 		return Survey{}, err
 	}
 	for _, m := range c.Backups {
-		if err := m.Verify(ctx, a); !c.Survives(err) {
+		if err := keyless(m.Verify(ctx, a)); !c.Survives(err) {
 			return Survey{}, err
 		}
 	}
 	for _, s := range c.Segments {
-		if err := history.Retry(ctx, func() error { return a.Verify(ctx, s) }); !c.Survives(err) {
+		if err := history.Retry(ctx, func() error { return keyless(a.Verify(ctx, s)) }); !c.Survives(err) {
 			return Survey{}, err
 		}
 	}
@@ -64,6 +67,7 @@ func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
 func survey(c full.Catalog) Survey {
 	line, others, err := c.Surviving()
 	s := Survey{Backups: []Window{}, Segments: len(c.Segments), Primary: c.Mark, Branches: append([]string{}, others...), Problems: []string{}}
+	s.Encryption = encryptionOf(c)
 	for _, segment := range c.Segments {
 		s.Stored += segment.Stored
 	}

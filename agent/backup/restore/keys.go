@@ -1,0 +1,78 @@
+package restore
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/backup/crypt"
+	"github.com/zerokeeper/zero/agent/backup/full"
+)
+
+// Encryption says which keys read an archive's full backups and segments.
+type Encryption struct {
+	Keys   []KeyUse `json:"keys"`
+	All    Objects  `json:"all"`
+	Plain  Objects  `json:"plain"`
+	Locked Objects  `json:"locked"` // none of the given keys reads these
+}
+
+// KeyUse counts the objects that are encrypted to a public key.
+type KeyUse struct {
+	Recipient string `json:"recipient"`
+	Objects
+}
+
+// Objects counts full backups and segments.
+type Objects struct {
+	Backups  int `json:"backups"`
+	Segments int `json:"segments"`
+}
+
+func (o Objects) plus(more Objects) Objects {
+	return Objects{o.Backups + more.Backups, o.Segments + more.Segments}
+}
+
+// encryptionOf returns nil for an archive without an encrypted object.
+func encryptionOf(c full.Catalog) *Encryption {
+	sets := map[crypt.Recipients]Objects{}
+	for _, m := range c.Backups {
+		sets[m.Recipients] = sets[m.Recipients].plus(Objects{Backups: 1})
+	}
+	for _, s := range c.Segments {
+		sets[s.Recipients] = sets[s.Recipients].plus(Objects{Segments: 1})
+	}
+	e, keys := &Encryption{Plain: sets[""]}, map[string]Objects{}
+	for to, objects := range sets {
+		if e.All = e.All.plus(objects); c.Archive.Keys.Reads(to) != nil {
+			e.Locked = e.Locked.plus(objects)
+		}
+		for recipient := range strings.FieldsSeq(string(to)) {
+			keys[recipient] = keys[recipient].plus(objects)
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	for _, recipient := range slices.Sorted(maps.Keys(keys)) {
+		e.Keys = append(e.Keys, KeyUse{recipient, keys[recipient]})
+	}
+	return e
+}
+
+// keyless accepts a verification that has compared only the stored bytes.
+func keyless(err error) error {
+	if errors.Is(err, crypt.ErrNoKey) {
+		return nil
+	}
+	return err
+}
+
+// keys fails if the archive lacks a key that the plan needs. It reads no object.
+func (p plan) keys() error {
+	if err := p.base.Readable(p.catalog.Archive); err != nil {
+		return err
+	}
+	return p.line.Reads(p.base.Position(), p.target.Time)
+}
