@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	backupstore "github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/cli/internal/storage"
@@ -20,7 +21,7 @@ import (
 func (a *app) backupCommand() *cobra.Command {
 	return group("backup", "Full backups, and restores to a point in time",
 		a.backupCreateCommand(), a.backupStatusCommand(), a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupDrillCommand(),
-		a.backupAdoptCommand())
+		a.backupAdoptCommand(), a.backupKeygenCommand())
 }
 
 func (a *app) backupCreateCommand() *cobra.Command {
@@ -76,8 +77,12 @@ func (a *app) onStorage(cmd *cobra.Command, run func(context.Context, backup.Arc
 			return badInput("%w", err)
 		}
 		defer opened.Close()
-		switch err := run(cmd.Context(), backup.Archive{Store: opened, Group: args[0]}); {
-		case errors.Is(err, backupstore.ErrNoBucket), errors.Is(err, backupstore.ErrDenied), errors.Is(err, restore.ErrDirectory):
+		keys, err := where.Keys(a.streams.LookupEnv)
+		if err != nil {
+			return badInput("%w", err)
+		}
+		switch err := run(cmd.Context(), backup.Archive{Store: opened, Group: args[0], Keys: keys}); {
+		case errors.Is(err, backupstore.ErrNoBucket), errors.Is(err, backupstore.ErrDenied), errors.Is(err, restore.ErrDirectory), errors.Is(err, crypt.ErrNoKey):
 			return badInput("%w", err)
 		case errors.Is(err, backupstore.ErrUnavailable):
 			return failed(api.Common, "%w", err) // advice about keepers or --timeout would mislead
@@ -107,6 +112,7 @@ func (a *app) backupVerifyCommand() *cobra.Command {
 	return a.onStorage(&cobra.Command{
 		Use: "verify GROUP", Short: "Read every backup and binary log, and check for damage and gaps",
 		Long: `Reads every full backup and binary log of the host group, and compares the checksums.
+Without the key of an encrypted object it compares the stored bytes, and says so.
 Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 		Example: "  zeroctl backup verify orders --storage /mnt/backups",
 	}, func(ctx context.Context, archive backup.Archive) error {
@@ -122,6 +128,7 @@ Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 			if surveyText(t, s); err == nil {
 				t.Line("Every checksum matches, and the binary logs have no gap.")
 			}
+			uncheckedText(t, s.Encryption)
 		}})
 	})
 }
@@ -148,6 +155,7 @@ func surveyText(t *text, s restore.Survey) {
 	}
 	fields := []string{"binary logs", fmt.Sprintf("%d segments, %s", s.Segments, bytesText(uint64(s.Stored))),
 		"primary", primary, "lost branches", strings.Join(s.Branches, " ")}
+	fields = append(fields, encryptionFields(s.Encryption)...)
 	for _, problem := range s.Problems {
 		fields = append(fields, "problem", problem)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/owner"
 	"github.com/zerokeeper/zero/agent/backup/store"
@@ -22,6 +23,7 @@ import (
 type backupOptions struct {
 	user, password string // the password is a reference
 	storage        storage.Settings
+	keys           *crypt.Keys // set by validateBackup
 
 	continuous               bool
 	binlogRetention          time.Duration
@@ -42,10 +44,13 @@ func (b *backupOptions) flags() []settings.Flag {
 	})
 }
 
-func (o *options) validateBackup() error {
+func (o *options) validateBackup() (err error) {
 	b := &o.backup
 	if _, err := o.backupLogin().Password(); err != nil {
 		return fmt.Errorf("--backup-password-ref: %w", err)
+	}
+	if b.keys, err = b.storage.Keys(os.LookupEnv); err != nil {
+		return err
 	}
 	switch {
 	case b.binlogRetention < 0 || b.retention < 0:
@@ -61,7 +66,7 @@ func (o *options) validateBackup() error {
 		}
 		return storage.Close()
 	case b.continuous || b.every != 0 || b.retention != 0 || b.storage.Given():
-		return errors.New("--backup-continuous, --backup-every, --backup-retention and the --backup-s3 flags need --backup-storage")
+		return errors.New("--backup-continuous, --backup-every, --backup-retention, --backup-identity-ref and the --backup-s3 flags need --backup-storage")
 	}
 	return nil
 }
@@ -100,11 +105,11 @@ func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 			return nil, err
 		}
 		gap = backups.Recheck
-		h.agent.ReportArchive(func() api.Archive { return archiveReport(backups, binlogs) })
+		h.agent.ReportArchive(func() api.Archive { return archiveReport(backups, binlogs, o.backup.keys) })
 	}
 	binlogs, err = backup.New(backup.Config{
 		Server: h.db, Switching: h.agent.Switching, Needs: h.agent.BinlogNeeds, Report: h.reportBinlogs,
-		Storage: storage, Continuous: o.backup.continuous, Retention: o.backup.binlogRetention, Dir: o.data, Logger: h.Log.Named("binlog"), Registry: h.Registry,
+		Storage: storage, Keys: o.backup.keys, Continuous: o.backup.continuous, Retention: o.backup.binlogRetention, Dir: o.data, Logger: h.Log.Named("binlog"), Registry: h.Registry,
 		Group: h.groupName, Unfiltered: h.agent.Unfiltered, Guard: func(s store.Store) store.Store { return guard.Wrap(s) }, Gap: gap,
 	})
 	if err != nil {
@@ -115,8 +120,9 @@ func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 }
 
 // archiveReport joins the audit of the storage with the state of continuous mode.
-func archiveReport(backups *full.Backups, binlogs *backup.Binlogs) api.Archive {
+func archiveReport(backups *full.Backups, binlogs *backup.Binlogs, keys *crypt.Keys) api.Archive {
 	report := backups.Audit()
+	report.Recipients = string(keys.Recipients())
 	if asOf, failure := binlogs.Archived(); !asOf.IsZero() {
 		report.AgeMS, report.Error = new(time.Since(asOf).Milliseconds()), failure
 	}
@@ -139,7 +145,7 @@ func (h *host) peers(ctx context.Context) (addresses []string, _ error) {
 
 func (h *host) openFullBackups(o *options, storage store.Store, archived func() time.Time) (*full.Backups, error) {
 	backups, err := full.New(full.Config{
-		Server: h.db, Login: o.backupLogin(), Storage: storage, Dir: o.data, Group: h.agent.Group, Lend: h.agent.Lend, Report: h.agent.Report,
+		Server: h.db, Login: o.backupLogin(), Storage: storage, Keys: o.backup.keys, Dir: o.data, Group: h.agent.Group, Lend: h.agent.Lend, Report: h.agent.Report,
 		Every: o.backup.every, Offset: o.backup.offset, Retention: o.backup.retention, Logger: h.Log.Named("backup"), Registry: h.Registry,
 		Unfiltered: h.agent.Unfiltered, Archived: archived,
 	})

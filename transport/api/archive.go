@@ -5,6 +5,8 @@ type Archive struct {
 	// AgeMS says that every older transaction of the agent's server is archived. It is nil without continuous mode.
 	AgeMS *int64 `json:"ageMs,omitempty"`
 	Error string `json:"error,omitempty"` // of continuous mode
+	// Recipients are the public keys to which the agent encrypts, sorted and separated by spaces. Empty means plain text.
+	Recipients string `json:"recipients,omitempty"`
 
 	// Only the primary's agent audits the storage.
 	Unread    string `json:"unread,omitempty"`    // why the audit has failed for a minute

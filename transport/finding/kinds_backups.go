@@ -16,3 +16,9 @@ var (
 	BackupOverdue     = warning("backup-overdue", "Take a full backup, and read in the agents' logs why the schedule takes none.")
 	BackupMissing     = note("backup-missing", "Take a full backup.")
 )
+
+// Kinds about encrypted backups. The subject is a server's address for ArchiveUnencrypted, and otherwise a host group's name.
+var (
+	ArchiveUnencrypted = warning("archive-unencrypted", "Give this agent the --backup-recipients of the others, and restart it.")
+	ArchiveKeysDiffer  = warning("archive-keys-differ", "Give all agents of the group the same --backup-recipients, and restart them.")
+)

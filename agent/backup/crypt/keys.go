@@ -74,12 +74,12 @@ func (k *Keys) With(keyFile string) (*Keys, error) {
 		maps.Copy(with.identities, k.identities)
 	}
 	found := false
-	for i, line := range strings.Split(strings.TrimPrefix(keyFile, "\ufeff"), "\n") {
+	for line := range strings.Lines(keyFile) {
 		line, _, _ = strings.Cut(line, "#")
 		for word := range strings.FieldsSeq(line) {
 			identity, err := age.ParseX25519Identity(word)
 			if err != nil {
-				return nil, fmt.Errorf("line %d is not a private key of `zeroctl backup keygen` or age-keygen: want %s1 and 58 more characters", i+1, secretPrefix)
+				return nil, fmt.Errorf("want private keys of `zeroctl backup keygen` or age-keygen, without a passphrase: %s1 and 58 more characters", secretPrefix)
 			}
 			with.identities[identity.Recipient().String()], found = identity, true
 		}

@@ -61,6 +61,20 @@ func encryptionOf(c full.Catalog) *Encryption {
 	return e
 }
 
+// wrongKey fails if the archive was given private keys, and they read none of its encrypted objects.
+func wrongKey(c full.Catalog) error {
+	e := encryptionOf(c)
+	if e == nil || c.Archive.Keys.Identities() == "" || e.Locked.plus(e.Plain) != e.All {
+		return nil
+	}
+	for _, m := range slices.Backward(c.Backups) {
+		if err := m.Readable(c.Archive); err != nil {
+			return err
+		}
+	}
+	return c.Archive.Reads(c.Segments...)
+}
+
 // keyless accepts a verification that has compared only the stored bytes.
 func keyless(err error) error {
 	if errors.Is(err, crypt.ErrNoKey) {

@@ -51,6 +51,9 @@ func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
 	if err != nil {
 		return Survey{}, err
 	}
+	if err := wrongKey(c); err != nil {
+		return Survey{}, err
+	}
 	for _, m := range c.Backups {
 		if err := keyless(m.Verify(ctx, a)); !c.Survives(err) {
 			return Survey{}, err

@@ -19,6 +19,8 @@ const daemonPrefix = "backup-"
 type Settings struct {
 	store.Config // without its secrets
 	secretKey    reference
+	identity     reference
+	recipients   []string // only for a daemon
 
 	prefix string // of the flags' names
 }
@@ -33,13 +35,16 @@ func (s *Settings) rows() []settings.Flag {
 		{Name: "s3-ca", Value: &s.CAFile, Arg: "file", Usage: "CA of the S3 service's certificate, PEM (default: the system's CAs)"},
 		{Name: "s3-access-key-id", Value: &s.AccessKeyID, Arg: "id", Usage: "access key of the S3 service"},
 		{Name: "s3-secret-key-ref", Value: &s.secretKey, Arg: "reference", Usage: "secret of the access key, read at the start: ${file:/path} or ${env:NAME}"},
+		{Name: "identity-ref", Value: &s.identity, Arg: "reference", Usage: "private keys that read encrypted backups: ${file:/path} or ${env:NAME}"},
 	}
 }
 
 // Flags returns the rows for a daemon's table.
 func (s *Settings) Flags() []settings.Flag {
 	s.prefix = daemonPrefix
-	rows := s.rows()
+	rows := append(s.rows(), settings.Flag{
+		Name: "recipients", Value: &s.recipients, Arg: "keys", Usage: "public keys to which backups are encrypted; none: plain text, even in an encrypted archive",
+	})
 	for i := range rows {
 		rows[i].Name = daemonPrefix + rows[i].Name
 	}
@@ -70,7 +75,9 @@ func FillFromEnvironment(flags *pflag.FlagSet, lookupEnv func(string) (string, b
 }
 
 // Given reports whether any setting has a value. Location tells whether there is a storage.
-func (s *Settings) Given() bool { return s.Config != store.Config{} || s.secretKey != "" }
+func (s *Settings) Given() bool {
+	return s.Config != store.Config{} || s.secretKey != "" || s.identity != ""
+}
 
 // Open reads the secrets and opens the storage, without contacting it. dev allows a secret in place of its reference.
 // An error names the flag. It wraps store.ErrConfig unless a secret is unreadable.

@@ -45,6 +45,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkLag(g, out)
 			r.checkDelays(state, g, out)
 			r.checkArchive(g, out)
+			r.checkEncryption(g, out)
 			r.checkEvents(g, out)
 			r.checkRehearsals(state, g, out)
 		}
