@@ -20,23 +20,37 @@ type place struct {
 	Work string   `json:"work"`           // on the same mount
 	Logs []string `json:"logs,omitempty"` // in a directory of logs, only these move
 	Stay []string `json:"stay,omitempty"` // in the data directory, these do not move
+	// Engines are the settings that name a separate directory. Only their engineFiles move.
+	Engines []string `json:"engines,omitempty"`
 }
 
-// places has the data directory first, and then the other directories with logs.
+// places has the data directory first, and then the other directories with logs or files of an engine.
 type places []place
 
 var (
 	numbered = regexp.MustCompile(`\.(\d{6,}(\.idx)?|index|state)$`)
 	// No database's directory has a dot, a hyphen or a plus sign in its name.
 	hostFile = regexp.MustCompile(`\.(cnf|pem|key|crt|enc|flag)$|^(mysql|mariadb)_upgrade_info$|^lost\+found$|^zero-held-`)
+	// engineFiles matches the files that a setting moves out of the data directory.
+	engineFiles = map[string]*regexp.Regexp{
+		"innodb_data_home_dir":      regexp.MustCompile(`^(ibdata\d+|ibtmp1|ib_buffer_pool)$`),
+		"innodb_log_group_home_dir": regexp.MustCompile(`^ib_logfile\d+$`),
+		"innodb_undo_directory":     regexp.MustCompile(`^undo\d{3}$`),
+		"aria_log_dir_path":         regexp.MustCompile(`^aria_log(_control|\.\d{8})$`),
+	}
 )
 
 // moves reports whether an entry belongs to the server's data.
 func (p place) moves(name string) bool {
-	if len(p.Logs) > 0 {
-		return slices.Contains(p.Logs, name) || slices.Contains(p.Logs, numbered.ReplaceAllString(name, ""))
+	if len(p.Logs)+len(p.Engines) > 0 {
+		return p.houses(name) || slices.Contains(p.Logs, name) || slices.Contains(p.Logs, numbered.ReplaceAllString(name, ""))
 	}
 	return name != mariabackup.WorkDir && !slices.Contains(p.Stay, name) && !hostFile.MatchString(name)
+}
+
+// houses reports whether an engine keeps a file of that name in this separate directory.
+func (p place) houses(name string) bool {
+	return slices.ContainsFunc(p.Engines, func(setting string) bool { return engineFiles[setting].MatchString(name) })
 }
 
 func (p place) work(name string) string { return filepath.Join(p.Work, name) }
@@ -50,17 +64,30 @@ func placesOf(l mysql.Layout, stateDir string) (places, error) {
 	name := time.Now().UTC().Format("20060102T150405.000Z")
 	ps := places{{Dir: data, Work: filepath.Join(workRoot(data), name)}}
 	stay := append(slices.Clone(l.HostFiles), stateDir)
+	separate := func(path string, add func(*place)) error {
+		stay = append(stay, path)
+		dir, err := filepath.EvalSymlinks(path)
+		if err != nil || dir == data {
+			return err
+		}
+		i := slices.IndexFunc(ps, func(p place) bool { return p.Dir == dir })
+		if i < 0 {
+			i, ps = len(ps), append(ps, place{Dir: dir, Work: filepath.Join(dir, mariabackup.WorkDir, name)})
+		}
+		add(&ps[i])
+		return nil
+	}
 	for _, log := range l.Logs {
-		stay = append(stay, filepath.Dir(log))
-		dir, err := filepath.EvalSymlinks(filepath.Dir(log))
-		if err != nil {
+		if err := separate(filepath.Dir(log), func(p *place) { p.Logs = append(p.Logs, filepath.Base(log)) }); err != nil {
 			return nil, fmt.Errorf("the directory of a log: %w", err)
 		}
-		switch i := slices.IndexFunc(ps, func(p place) bool { return p.Dir == dir }); {
-		case i < 0:
-			ps = append(ps, place{Dir: dir, Work: filepath.Join(dir, mariabackup.WorkDir, name), Logs: []string{filepath.Base(log)}})
-		case i > 0:
-			ps[i].Logs = append(ps[i].Logs, filepath.Base(log))
+	}
+	if err := swappable(l); err != nil {
+		return nil, err
+	}
+	for _, setting := range l.Scattered {
+		if err := separate(l.EngineDirs[setting], func(p *place) { p.Engines = append(p.Engines, setting) }); err != nil {
+			return nil, fmt.Errorf("%s: %w", setting, err)
 		}
 	}
 	for _, path := range stay {
@@ -72,6 +99,16 @@ func placesOf(l mysql.Layout, stateDir string) (places, error) {
 		}
 	}
 	return ps, nil
+}
+
+// swappable refuses a separate directory in which the server's files cannot be told from others.
+func swappable(l mysql.Layout) error {
+	for _, setting := range l.Scattered {
+		if l.EngineDirs[setting] == "" {
+			return fmt.Errorf("%s puts files with unknown names outside the data directory", setting)
+		}
+	}
+	return nil
 }
 
 // workRoot prefers a place beside the data directory, because the server lists every directory inside as a database.

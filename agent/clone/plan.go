@@ -104,8 +104,6 @@ func (r *Recipient) planStream(p *plan, donor api.Peer) (err error) {
 		return errors.New("no agent of the donor is known: add both servers to one host group, or use an external donor")
 	case p.from.Secret == nil:
 		return errors.New("the agent has no token for the donor: set --peer-token-ref")
-	case len(p.layout.Scattered) > 0:
-		return fmt.Errorf("%s puts files outside the data directory, which a clone does not support", p.layout.Scattered[0])
 	case len(r.journal.read().Kept) >= maxKept:
 		return fmt.Errorf("earlier clones left %d directories: delete some, such as %s", maxKept, r.journal.read().Kept[0].Dir)
 	}

@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mariabackup"
@@ -108,7 +105,7 @@ func (s *staged) fetch(ctx context.Context) error {
 	if err := s.places.create(); err != nil {
 		return err
 	}
-	if err := s.own(); err != nil { // a missing privilege shows now, not after hours
+	if err := s.places.own(); err != nil { // a missing privilege shows now, not after hours
 		return err
 	}
 	s.progress(0, o.Size)
@@ -144,10 +141,8 @@ func (s *staged) prepare(ctx context.Context) error {
 	if err := s.advance(at.GTID); err != nil {
 		return err
 	}
-	for _, name := range s.places[0].Stay {
-		if tables, _ := filepath.Glob(filepath.Join(s.dir, name, "*.frm")); len(tables) > 0 {
-			return fmt.Errorf("the donor has the database %s, and this server keeps other files under that name: move them", name)
-		}
+	if err := s.places.clash(); err != nil {
+		return err
 	}
 	sql, err := s.cfg.Accounts(s.External)
 	if err != nil {
@@ -159,7 +154,7 @@ func (s *staged) prepare(ctx context.Context) error {
 	if err := mariabackup.Bootstrap(ctx, s.dir, disableEvents+"FLUSH PRIVILEGES;\n"+sql); err != nil {
 		return fmt.Errorf("restore zero's accounts: %w", err)
 	}
-	return s.own()
+	return s.places.spread()
 }
 
 // advance adds a position that the copy has certainly reached. No single source tells the whole position:
@@ -175,25 +170,10 @@ func (s *staged) advance(reached string) error {
 	return nil
 }
 
-// own gives the copy to the owner of the server's system tables, or else of the data directory.
-func (s *staged) own() error {
-	info, err := os.Stat(filepath.Join(s.places[0].Dir, "mysql"))
-	if err != nil {
-		if info, err = os.Stat(s.places[0].Dir); err != nil {
-			return err
-		}
-	}
-	owner := info.Sys().(*syscall.Stat_t)
-	if err := mariabackup.Own(s.dir, int(owner.Uid), int(owner.Gid)); err != nil {
-		return fmt.Errorf("give the copy to the server's user: %w", err)
-	}
-	return nil
-}
-
 // recheck looks at the server again, because a copy can take hours.
 func (s *staged) recheck(ctx context.Context) error {
 	now, err := s.replaceable(ctx, s.Force)
-	if err == nil && fmt.Sprint(now.DataDir, now.Logs, now.Scattered) != fmt.Sprint(s.layout.DataDir, s.layout.Logs, s.layout.Scattered) {
+	if err == nil && paths(now) != paths(s.layout) {
 		return errors.New("the server's paths changed during the clone")
 	}
 	if err != nil {

@@ -53,9 +53,7 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 	}
 	if r.StartCommand != "" {
 		note(r.commandsRun(ctx), "Correct the command, or install its program.")
-		if len(has.Scattered) > 0 {
-			note(fmt.Errorf("%s puts files outside the data directory", has.Scattered[0]), "Move those files into the data directory.")
-		}
+		note(swappable(has.Layout), "Move those files into the data directory.")
 		if roomFor(has.DataDir, r.files.size) != nil { // its figures would change with each check
 			note(fmt.Errorf("the volume of %s has no room for a copy beside the old data", has.DataDir), "Free space, or enlarge the volume.")
 		}

@@ -58,6 +58,11 @@ func (ps places) discard() error {
 // swap replaces the old entries with the copy.
 func (ps places) swap() error {
 	for _, p := range ps {
+		if err := p.shutGates(dirLeaving); err != nil {
+			return err
+		}
+	}
+	for _, p := range ps {
 		if err := p.vacate(dirLeaving); err != nil {
 			return err
 		}
@@ -66,7 +71,7 @@ func (ps places) swap() error {
 		}
 	}
 	faultpoint.Reach("clone/vacated")
-	return ps[0].fill(dirNew)
+	return ps.fill(dirNew)
 }
 
 // moved reports whether a swap has left anything to undo.
@@ -79,10 +84,13 @@ func (ps places) moved() bool {
 
 // unswap undoes any part of a swap, or finishes an earlier unswap. The copy goes to the named work directory.
 func (ps places) unswap(copyTo string) error {
-	for _, p := range ps {
-		if !exists(p.work(dirOld)) {
-			continue
+	filled := slices.DeleteFunc(slices.Clone(ps), func(p place) bool { return !exists(p.work(dirOld)) })
+	for _, p := range filled {
+		if err := p.shutGates(copyTo); err != nil {
+			return err
 		}
+	}
+	for _, p := range filled {
 		if err := p.vacate(copyTo); err != nil {
 			return err
 		}
@@ -90,8 +98,18 @@ func (ps places) unswap(copyTo string) error {
 			return err
 		}
 	}
-	for _, p := range slices.Backward(ps) { // the gates open last
-		if err := p.fill(dirLeaving); err != nil {
+	return ps.fill(dirLeaving)
+}
+
+// fill moves the entries of a work directory to the server's directories. The gates open last.
+func (ps places) fill(from string) error {
+	for _, p := range ps {
+		if err := p.move(p.work(from), p.Dir); err != nil {
+			return err
+		}
+	}
+	for _, p := range slices.Backward(ps) {
+		if err := p.openGates(from); err != nil {
 			return err
 		}
 	}
@@ -105,8 +123,8 @@ func (p place) mark(from, to string) error {
 	return syncDirs(p.Work)
 }
 
-// vacate moves the server's entries to a work directory.
-func (p place) vacate(to string) error {
+// shutGates keeps every server from starting, and saves the gates' files in a work directory.
+func (p place) shutGates(to string) error {
 	for _, gate := range gates {
 		if p.moves(gate) && !p.shut(gate) {
 			if err := p.shutGate(gate, p.work(to)); err != nil {
@@ -114,6 +132,11 @@ func (p place) vacate(to string) error {
 			}
 		}
 	}
+	return nil
+}
+
+// vacate moves the server's entries to a work directory. The gates are shut.
+func (p place) vacate(to string) error {
 	if mysql.Runs(p.Dir) {
 		return fmt.Errorf("something started the server in %s again: set a --clone-stop-command that stops its supervisor", p.Dir)
 	}
@@ -142,12 +165,11 @@ func (p place) shutGate(gate, to string) error {
 	return syncDirs(p.Dir)
 }
 
-// fill moves the entries of a work directory to the server's directory.
-func (p place) fill(from string) error {
-	err := p.move(p.work(from), p.Dir)
+// openGates moves the gates' files from a work directory to the server's directory.
+func (p place) openGates(from string) (err error) {
 	for _, gate := range gates {
 		switch live, saved := filepath.Join(p.Dir, gate), filepath.Join(p.work(from), gate); {
-		case err != nil:
+		case err != nil, !p.moves(gate):
 		case sameFile(live, saved): // shutGate was interrupted
 			err = os.Remove(saved)
 		case exists(saved):

@@ -49,18 +49,25 @@ func live(t *testing.T, dir string) map[string]string {
 func TestSwapInterruptedAnywhere(t *testing.T) {
 	defer func() { rename = os.Rename }()
 	errCrash := errors.New("crash")
-	stay := []string{"data/ca.pem", "data/zero-held-7-4-binlog.000001", "data/lost+found/x", "data/host.err", "logs/other.000001", "logs/ibdata1"}
+	stay := []string{"data/ca.pem", "data/zero-held-7-4-binlog.000001", "data/lost+found/x", "data/host.err", "logs/other.000001", "logs/ibdata1", "redo/undo"}
 	copied := []string{"ibdata1", "aria_log_control", "app/t.ibd", "fresh/t.ibd"}
 	want := t.TempDir()
 	put(t, want, "old", stay...)
 	put(t, want+"/data", "new", copied...)
+	put(t, want+"/redo", "new", "ib_logfile0", "undo001")
 	for steps, done := 0, false; !done; steps++ {
 		dir := t.TempDir()
-		put(t, dir, "old", append(stay, "data/ibdata1", "data/ib_logfile0", "data/app/t.ibd", "data/master.info", "data/relay/r.000002", "logs/bin.000001", "logs/bin.state")...)
-		ps, err := placesOf(mysql.Layout{DataDir: dir + "/data", Logs: []string{dir + "/logs/bin", dir + "/data/relay/r"}, HostFiles: []string{dir + "/data/host.err"}}, "")
+		put(t, dir, "old", append(stay, "data/ibdata1", "redo/ib_logfile0", "redo/undo001", "redo/undo002",
+			"data/app/t.ibd", "data/master.info", "data/relay/r.000002", "logs/bin.000001", "logs/bin.state")...)
+		ps, err := placesOf(mysql.Layout{
+			DataDir: dir + "/data", Logs: []string{dir + "/logs/bin", dir + "/data/relay/r"}, HostFiles: []string{dir + "/data/host.err"},
+			Scattered:  []string{"innodb_log_group_home_dir", "innodb_undo_directory"},
+			EngineDirs: map[string]string{"innodb_log_group_home_dir": dir + "/redo", "innodb_undo_directory": dir + "/redo"},
+		}, "")
 		must(t, err)
 		must(t, ps.create())
-		put(t, ps[0].work(dirNew), "new", copied...)
+		put(t, ps[0].work(dirNew), "new", append(copied, "ib_logfile0", "undo001")...)
+		must(t, ps.spread())
 		before, after, left := live(t, dir), live(t, want), steps
 		rename = func(from, to string) error {
 			if now := live(t, dir); !maps.Equal(now, before) && !maps.Equal(now, after) && !slices.ContainsFunc(gates, ps[0].shut) {

@@ -62,8 +62,7 @@ func (s *Server) WakeEvents(ctx context.Context, may Permit, names []string) (wo
 }
 
 func (s *Server) wakeEvents(ctx context.Context, c *session, may func() error, names []string) (woken []string, err error) {
-	list, err := c.query(ctx, "list disabled events", `SELECT db, name, definer, character_set_client AS cs, collation_connection AS co
-FROM mysql.event WHERE status='SLAVESIDE_DISABLED' ORDER BY db, name`)
+	list, err := c.sleepingEvents(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -75,9 +74,19 @@ FROM mysql.event WHERE status='SLAVESIDE_DISABLED' ORDER BY db, name`)
 	if err == nil && why != "" {
 		return nil, fmt.Errorf("%w: %s: %s", ErrEventsAsleep, listed(eventNames(list)), why)
 	}
+	writable := func() error {
+		on, err := c.readOnly(ctx)
+		if err != nil {
+			return err
+		}
+		if err := may(); err != nil || on {
+			return errors.Join(ErrFencedMeanwhile, err)
+		}
+		return nil
+	}
 	for _, r := range list {
 		if err == nil {
-			err = c.wake(ctx, may, r)
+			err = c.wake(ctx, writable, r)
 		}
 		if err != nil {
 			return woken, err
@@ -85,6 +94,12 @@ FROM mysql.event WHERE status='SLAVESIDE_DISABLED' ORDER BY db, name`)
 		woken = append(woken, r["db"]+"."+r["name"])
 	}
 	return woken, nil
+}
+
+// sleepingEvents returns what wake needs of the events that replication disabled.
+func (c *session) sleepingEvents(ctx context.Context) ([]record, error) {
+	return c.query(ctx, "list disabled events", `SELECT db, name, definer, character_set_client AS cs, collation_connection AS co
+FROM mysql.event WHERE status='SLAVESIDE_DISABLED' ORDER BY db, name`)
 }
 
 func eventNames(list []record) []string {
@@ -114,12 +129,8 @@ func (c *session) wake(ctx context.Context, may func() error, r record) error {
 		return fmt.Errorf("definer %q is no account", clip(r["definer"]))
 	}
 	definer := identifier(r["definer"][:at]) + "@" + identifier(r["definer"][at+1:])
-	on, err := c.readOnly(ctx)
-	if err != nil {
+	if err := may(); err != nil {
 		return err
-	}
-	if err := may(); err != nil || on {
-		return errors.Join(ErrFencedMeanwhile, err)
 	}
 	err = c.exec(ctx, "enable event", "ALTER DEFINER="+definer+" EVENT "+identifier(r["db"])+"."+identifier(r["name"])+" ENABLE")
 	if errNumber(err) != 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"regexp"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,6 +20,8 @@ type Layout struct {
 	HostFiles []string `json:"hostFiles"`
 	// Scattered names the settings that put an engine's files elsewhere than in DataDir.
 	Scattered []string `json:"scattered,omitempty"`
+	// EngineDirs has the directory that each of those settings names. It lacks a setting whose files have unusual names.
+	EngineDirs map[string]string `json:"engineDirs,omitempty"`
 	// Format holds the settings that must be equal on two servers that use the same files.
 	Format map[string]string `json:"format"`
 }
@@ -54,6 +57,8 @@ func (s *Server) Contents(ctx context.Context) (Contents, error) {
 	return has, err
 }
 
+var usualSystemFiles = regexp.MustCompile(`^(ibdata\d+:[^;]*;?)+$`)
+
 func layoutOf(v record) Layout {
 	l := Layout{DataDir: filepath.Clean(v["datadir"]), Format: map[string]string{}}
 	path := func(name string) string {
@@ -75,8 +80,15 @@ func layoutOf(v record) Layout {
 	l.HostFiles = paths("log_error", "slow_query_log_file", "general_log_file", "server_audit_file_path", "socket", "pid_file", "tmpdir",
 		"secure_file_priv", "init_file", "ssl_ca", "ssl_cert", "ssl_key", "file_key_management_filename")
 	for _, name := range []string{"innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory", "aria_log_dir_path"} {
-		if path(name) != l.DataDir {
-			l.Scattered = append(l.Scattered, name)
+		if path(name) == l.DataDir {
+			continue
+		}
+		l.Scattered = append(l.Scattered, name)
+		if name != "innodb_data_home_dir" || usualSystemFiles.MatchString(v["innodb_data_file_path"]) {
+			if l.EngineDirs == nil {
+				l.EngineDirs = map[string]string{}
+			}
+			l.EngineDirs[name] = path(name)
 		}
 	}
 	for _, name := range []string{"innodb_page_size", "lower_case_table_names"} {

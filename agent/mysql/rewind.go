@@ -1,0 +1,187 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// rewindRole lends the agent's account what only BeginHistory needs. It exists in restored data until the rewind is complete.
+const rewindRole = "zero_rewind"
+
+// RewindAccounts returns SQL for restored data, which has the accounts of an earlier time. The SQL replaces the named users
+// with this server's, including their hosts and passwords, and prepares BeginHistory. It holds hashes of passwords.
+func (s *Server) RewindAccounts(ctx context.Context, users ...string) (string, error) {
+	c, err := s.workSession(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer c.close()
+	var b strings.Builder
+	for _, user := range users {
+		rows, err := c.query(ctx, "read zero's accounts", "SELECT Host, Priv FROM mysql.global_priv WHERE User=? ORDER BY Host", user)
+		if err != nil {
+			return "", err
+		}
+		if len(rows) > 0 {
+			fmt.Fprintf(&b, "DELETE FROM mysql.global_priv WHERE User=_utf8mb4 X'%x';\n", user)
+		}
+		for _, r := range rows {
+			fmt.Fprintf(&b, "INSERT INTO mysql.global_priv (Host, User, Priv) VALUES (_utf8mb4 X'%x', _utf8mb4 X'%x', _utf8mb4 X'%x');\n", r["Host"], user, r["Priv"])
+		}
+	}
+	self, err := c.value(ctx, "read the agent's account", "SELECT CURRENT_USER()")
+	if err != nil {
+		return "", err
+	}
+	at := strings.LastIndexByte(self, '@')
+	if at < 0 {
+		return "", fmt.Errorf("the agent is logged in as %q, which is no account", clip(self))
+	}
+	fmt.Fprintf(&b, "FLUSH PRIVILEGES;\nCREATE OR REPLACE ROLE %s WITH ADMIN %s@%s;\n", rewindRole, identifier(self[:at]), identifier(self[at+1:]))
+	fmt.Fprintf(&b, "GRANT BINLOG REPLAY, CREATE USER, EVENT, SET USER ON *.* TO %s;\n", rewindRole)
+	return b.String(), nil
+}
+
+// Events tells for each event, as DB.NAME, whether it is enabled.
+func (s *Server) Events(ctx context.Context) (map[string]bool, error) {
+	c, err := s.workSession(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	list, err := c.query(ctx, "list events", "SELECT db, name, status FROM mysql.event")
+	enabled := map[string]bool{}
+	for i, name := range eventNames(list) {
+		enabled[name] = list[i]["status"] == "ENABLED"
+	}
+	return enabled, err
+}
+
+// NewHistory describes the history that begins on restored data.
+type NewHistory struct {
+	From   GTIDPos         // of the restored data
+	Past   GTIDPos         // the end of the abandoned history
+	Writer uint32          // a server_id that no server has, and no other rewind has used
+	Events map[string]bool // as Events returned them for the abandoned data
+}
+
+// BeginHistory logs the first transaction of each domain on a read-only server whose data got the SQL of RewindAccounts. It then
+// enables the events that ran before. It returns the server's position, and notes for the operator. BeginHistory may be repeated.
+//
+// The sequence numbers lie far past both histories, so no GTID names two transactions, and the server refuses every
+// replica of the abandoned history (R29). The writer is a stranger, because a change of the writer is what marks a branch in an
+// archive. The server's own id would claim the abandoned transactions for the new history.
+func (s *Server) BeginHistory(ctx context.Context, h NewHistory) (position string, notes []string, err error) {
+	end, err := s.begin(ctx, "beginning a new history")
+	if err != nil {
+		return "", nil, err
+	}
+	defer end()
+	c, err := s.workSession(ctx)
+	if err != nil {
+		return "", nil, err
+	}
+	defer c.discard() // the session gets a role, and another server's id
+	lent, err := c.value(ctx, "read roles", "SELECT COUNT(*) FROM mysql.roles_mapping WHERE Role='"+rewindRole+"'")
+	if err == nil && lent != "0" {
+		notes, err = c.beginHistory(ctx, h)
+	}
+	if err == nil {
+		position, err = c.value(ctx, "read position", "SELECT @@global.gtid_binlog_pos")
+	}
+	if err != nil {
+		return "", nil, fmt.Errorf("begin a new history on %s: %w", s.cfg.Address, err)
+	}
+	return position, notes, nil
+}
+
+func (c *session) beginHistory(ctx context.Context, h NewHistory) (notes []string, err error) {
+	if err := c.exec(ctx, "take the role "+rewindRole, "SET ROLE "+rewindRole); err != nil {
+		return nil, err
+	}
+	v, err := c.one(ctx, "read the GTID state", "SELECT @@global.gtid_binlog_state AS st, @@global.gtid_domain_id AS domain")
+	if err != nil {
+		return nil, err
+	}
+	state, err := ParseGTIDState(v["st"])
+	if err != nil {
+		return nil, err
+	}
+	first, begun := h.From.Merge(h.Past), true
+	own := uint32(v.uint("domain"))
+	first[own] = first[own] // the server's domain, even if it is still empty
+	for domain, last := range first {
+		seq, logged := state[Origin{Domain: domain, Server: h.Writer}]
+		first[domain], begun = GTID{Domain: domain, Server: h.Writer, Seq: seq}, begun && logged
+		if !logged {
+			first[domain] = GTID{Domain: domain, Server: h.Writer, Seq: afterGap(last.Seq, time.Now())}
+		}
+	}
+	if !begun {
+		stray := slices.DeleteFunc(entries(state.Set().Minus(h.From.Set().State())), func(g GTID) bool { return g.Server == h.Writer })
+		if len(stray) > 0 {
+			notes = append(notes, fmt.Sprintf("a privileged account wrote %s during the rewind: only a later full backup has those changes", joinGTIDs(stray)))
+		}
+		if err := c.logFirst(ctx, h.From, first); err != nil {
+			return nil, err
+		}
+	}
+	// In a file of their own, the first transactions form a segment that its manifest fully describes.
+	for _, statement := range []string{"SET SESSION sql_log_bin=0", "FLUSH BINARY LOGS", "SET GLOBAL gtid_slave_pos='" + first.String() + "'"} {
+		if err := c.exec(ctx, "record the new position", statement); err != nil {
+			return nil, err
+		}
+	}
+	asleep, err := c.wakeAsBefore(ctx, h.Events)
+	if err != nil {
+		return nil, err
+	}
+	return append(notes, asleep...), c.exec(ctx, "drop the role "+rewindRole, "DROP ROLE "+rewindRole)
+}
+
+// logFirst begins an empty binary log at from, and logs a statement without effect under each GTID of first.
+func (c *session) logFirst(ctx context.Context, from, first GTIDPos) error {
+	if err := c.stopSource(ctx); err != nil { // the statements must not wait for a replica
+		return err
+	}
+	statements := []string{"RESET MASTER", "SET GLOBAL gtid_binlog_state='" + from.String() + "'"}
+	for _, g := range first {
+		statements = append(statements, fmt.Sprintf("SET SESSION gtid_domain_id=%d, server_id=%d", g.Domain, g.Server),
+			fmt.Sprint("SET SESSION gtid_seq_no=", g.Seq), "FLUSH /* zeroctl backup rewind */ USER_RESOURCES")
+	}
+	for _, statement := range statements {
+		if err := c.exec(ctx, "log the first GTID", statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wakeAsBefore enables the events that were enabled. A replica's data does not tell whether a dropped event was.
+func (c *session) wakeAsBefore(ctx context.Context, before map[string]bool) (notes []string, err error) {
+	list, err := c.sleepingEvents(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var dropped []string
+	for i, name := range eventNames(list) {
+		switch enabled, known := before[name]; {
+		case !known:
+			dropped = append(dropped, name)
+		case enabled:
+			if err := c.wake(ctx, ctx.Err, list[i]); errors.Is(err, ErrEventsAsleep) {
+				notes = append(notes, err.Error())
+			} else if err != nil {
+				return nil, err
+			}
+		}
+	}
+	if len(dropped) > 0 {
+		notes = append(notes, "these events are back, and stay disabled until ALTER EVENT ... ENABLE: "+listed(dropped))
+	}
+	return notes, nil
+}
