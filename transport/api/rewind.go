@@ -27,8 +27,8 @@ type RewindStartRequest struct {
 	// Address is the server that is restored. The default is the primary. Another server is allowed only while the group has
 	// no other server of its present history.
 	Address string `json:"address,omitempty"`
-	// Key opens an encrypted storage. The keeper passes it to the agent, and neither stores nor logs it.
-	Key string `json:"key,omitempty"`
+	// KeyRef refers to the key of an encrypted storage, as ${file:PATH} or ${env:NAME}. The agent resolves it on its own host.
+	KeyRef string `json:"keyRef,omitempty"`
 }
 
 // RewindPlanAnswer says what a rewind would do.

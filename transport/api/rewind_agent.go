@@ -29,7 +29,7 @@ type RewindRestoreRequest struct {
 	ID        string       `json:"id,omitempty"`
 	HostGroup string       `json:"hostGroup"`
 	Target    RewindTarget `json:"target"`
-	Key       string       `json:"key,omitempty"` // opens an encrypted storage; the agent neither stores nor logs it
+	KeyRef    string       `json:"keyRef,omitempty"` // see RewindStartRequest; empty: the agent's own key
 }
 
 // RewindPreview is what the archive says about a target.
