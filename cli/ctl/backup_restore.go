@@ -62,7 +62,7 @@ func (a *app) backupDrillCommand() *cobra.Command {
 	cmd := a.restoring(&cobra.Command{
 		Use: "drill GROUP", Short: "Try a restore in a scratch directory, and check every table",
 		Long: `Restores into a temporary directory, checks and counts every table, and removes the
-directory. It changes neither the storage nor a running server, and needs no keeper.`,
+directory. It changes no backup and no running server, and needs no keeper.`,
 		Example: "  zeroctl backup drill orders --storage /mnt/backups",
 	}, func(ctx context.Context, r restore.Request) (restore.Report, error) { return r.Drill(ctx, scratch) })
 	cmd.Flags().StringVar(&scratch, "scratch", "/var/tmp", "`directory` with room for the data and the binary logs")
@@ -74,17 +74,16 @@ func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Re
 	var r restore.Request
 	target := targetFlags(cmd)
 	cmd.Flags().StringArrayVar(&r.Options, "server-option", nil, "`option` for the private server, such as innodb-buffer-pool-size=8G; repeatable")
+	cmd.Flags().DurationVar(&r.Patience, "storage-wait", restore.DefaultPatience, "how long to wait for a storage that fails or throttles")
 	return a.onStorage(cmd, func(ctx context.Context, archive backup.Archive) (err error) {
 		if r.Target, err = target(); err != nil {
 			return err
 		}
 		r.Archive, r.Options = archive, each(r.Options, func(o string) string { return "--" + strings.TrimPrefix(o, "--") })
-		done := func() {}
-		r.Phase = func(phase string) {
-			done()
-			fmt.Fprintln(a.streams.Err, printable(phase, false))
-			done = a.progress(" ")
+		if r.Patience <= 0 {
+			return usage("--storage-wait %v: want more than 0", r.Patience)
 		}
+		done := a.displayRestore(&r)
 		report, err := run(ctx, r)
 		if done(); err != nil {
 			return err

@@ -28,6 +28,7 @@ type backupOptions struct {
 	continuous               bool
 	binlogRetention          time.Duration
 	every, offset, retention time.Duration
+	drills                   drillOptions
 }
 
 func (b *backupOptions) flags() []settings.Flag {
@@ -41,7 +42,7 @@ func (b *backupOptions) flags() []settings.Flag {
 		{Name: "backup-offset", Value: &b.offset, Usage: "shift of the schedule: 3h with --backup-every 24h means 03:00 UTC"},
 		{Name: "backup-retention", Value: &b.retention, Usage: "how far back restores stay possible; older backups are deleted; 0: delete nothing"},
 		{Name: "binlog-retention", Value: &b.binlogRetention, Usage: "age below which the agent purges no binary log from the server"},
-	})
+	}, b.drills.flags())
 }
 
 func (o *options) validateBackup() (err error) {
@@ -50,6 +51,9 @@ func (o *options) validateBackup() (err error) {
 		return fmt.Errorf("--backup-password-ref: %w", err)
 	}
 	if b.keys, err = b.storage.Keys(os.LookupEnv); err != nil {
+		return err
+	}
+	if err := b.drills.validate(o.canBackup()); err != nil {
 		return err
 	}
 	switch {
@@ -105,7 +109,12 @@ func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 			return nil, err
 		}
 		gap = backups.Recheck
-		h.agent.ReportArchive(func() api.Archive { return archiveReport(backups, binlogs, o.backup.keys) })
+		drills := h.openDrills(o, storage)
+		h.agent.ReportArchive(func() api.Archive {
+			report := archiveReport(backups, binlogs, o.backup.keys)
+			report.Drills = drills()
+			return report
+		})
 	}
 	binlogs, err = backup.New(backup.Config{
 		Server: h.db, Switching: h.agent.Switching, Needs: h.agent.BinlogNeeds, Report: h.reportBinlogs,

@@ -13,4 +13,7 @@ type Archive struct {
 	Gap       string `json:"gap,omitempty"`       // why a restore from the newest full backup would stop early
 	NoBackup  bool   `json:"noBackup,omitempty"`  // no full backup is usable
 	OverdueMS int64  `json:"overdueMs,omitempty"` // how long no full backup has ended, if two scheduled ones are missing
+	GapAgeMS  int64  `json:"gapAgeMs,omitempty"`  // how long ago the audit that found Gap began
+
+	Drills Drills `json:"drills,omitzero"`
 }

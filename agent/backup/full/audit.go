@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -40,6 +41,7 @@ type audit struct {
 	none    bool
 	suspect bool // the last reading found a gap
 	gap     string
+	began   time.Time // the last reading
 	failing time.Time
 	failure error
 }
@@ -59,6 +61,9 @@ func (au *auditor) report(now time.Time) api.Archive {
 	defer au.mu.Unlock()
 	known := au.audit
 	report := api.Archive{Gap: known.gap, NoBackup: known.none}
+	if known.gap != "" {
+		report.GapAgeMS = now.Sub(known.began).Milliseconds()
+	}
 	if known.failure != nil && now.Sub(known.failing) >= unreadAfter {
 		report.Unread = known.failure.Error()
 	}
@@ -121,6 +126,11 @@ func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time) e
 		if reached := line.Reach(base.Position()).Position; !reached.Covers(line.Archived()) {
 			gap = fmt.Sprintf("the binary logs after the backup %s have a gap after %q", base.ID, reached)
 		}
+		for _, i := range line.Incidents() {
+			if base.Lacks(i) {
+				gap = fmt.Sprintf("the binary logs after the backup %s report lost events after %q", base.ID, i.After)
+			}
+		}
 	} else if known.newest.IsZero() {
 		known.newest = now
 	}
@@ -129,6 +139,11 @@ func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time) e
 	if known.none, known.suspect, known.gap = !usable, gap != "", gap; first {
 		known.gap, known.pause = "", 0
 	}
-	known.next = now.Add(known.pause)
+	known.began, known.next = now, now.Add(known.pause)
 	return nil
+}
+
+// Lacks reports whether an incident happened after the backup, so that no replay from this backup can pass it.
+func (m Manifest) Lacks(i history.Incident) bool {
+	return i.After.Covers(m.Position()) && !(m.ServerID == i.ServerID && m.Started.After(i.Archived))
 }

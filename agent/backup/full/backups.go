@@ -16,6 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/crypt"
+	"github.com/zerokeeper/zero/agent/backup/internal/patient"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -29,6 +30,8 @@ var ErrBusy = errors.New("a full backup is already running")
 const (
 	journalFile   = "full-backup.json"
 	rememberedIDs = 16
+	// patience is how long a backup waits for a storage that fails or throttles. During its locks, lockedStall applies.
+	patience = 2 * time.Minute
 )
 
 // Config connects Backups to an agent. Only the durations, Keys, Unfiltered, Archived and Registry may be zero.
@@ -190,16 +193,18 @@ func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
 	if err := b.cfg.Unfiltered(ctx); err != nil {
 		return err
 	}
-	if err := a.Admit(ctx); err != nil {
+	waiting := a
+	waiting.Store = patient.New(a.Store, patience)
+	if err := waiting.Admit(ctx); err != nil {
 		return err
 	}
-	release, err := b.hold(ctx, a)
+	release, err := b.hold(ctx, waiting)
 	if err != nil {
 		return err
 	}
 	defer release()
 	m := Manifest{Format: format, ID: newID(), Server: b.cfg.Server.Address(), Started: time.Now().UTC()}
-	if err := b.create(ctx, a, &m, task); err != nil {
+	if err := b.create(ctx, waiting, &m, task); err != nil {
 		if task.Phase == phaseManifest { // the manifest may still arrive, and then needs its parts
 			return fmt.Errorf("backup %s exists only if \"zeroctl backup list\" shows it: %w", m.ID, err)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/crypt"
+	"github.com/zerokeeper/zero/agent/backup/internal/hold"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -37,7 +38,7 @@ func (b *Backups) clean(ctx context.Context) {
 	}
 }
 
-// expire removes what no restore to the cutoff or later needs.
+// expire removes what neither a running restore nor a restore to the cutoff or later needs.
 func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 	c, err := Load(ctx, a, time.Time{})
 	if err != nil {
@@ -52,27 +53,54 @@ func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 		return nil
 	}
 	older := c.Backups[:slices.IndexFunc(c.Backups, func(m Manifest) bool { return m.ID == base.ID })]
-	segments := expired(c.Segments, c.Backups[len(older):], cutoff)
-	if len(older)+len(segments) == 0 {
+	if len(older)+len(expired(c.Segments, c.Backups[len(older):], cutoff)) == 0 {
 		return nil
 	}
 	if err := base.Verify(ctx, a); err != nil && !errors.Is(err, crypt.ErrNoKey) {
 		return fmt.Errorf("the older backups stay: %w", err)
 	}
-	for _, m := range older {
-		if err := noteUnfinished(ctx, a, m.ID); err != nil {
+	kept := c.Backups
+	for ; len(kept) > len(c.Backups)-len(older); kept = kept[1:] {
+		if gone, err := retire(ctx, a, kept[0].ID, kept[1:]); err != nil {
 			return err
-		}
-		if err := remove(ctx, a, m.ID); err != nil {
-			return err
+		} else if !gone {
+			break
 		}
 	}
-	for _, s := range slices.Backward(segments) { // an interruption leaves no hole in a file
+	if held, err := heldBeyond(ctx, a, kept); held || err != nil {
+		return err
+	}
+	for _, s := range slices.Backward(expired(c.Segments, kept, cutoff)) { // an interruption leaves no hole in a file
 		if err := a.Remove(ctx, s); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// retire removes a backup, unless a restore needs more than the later backups. Package hold explains the order of the steps.
+func retire(ctx context.Context, a backup.Archive, id string, later []Manifest) (gone bool, _ error) {
+	if held, err := heldBeyond(ctx, a, later); held || err != nil {
+		return false, err
+	}
+	if err := noteUnfinished(ctx, a, id); err != nil {
+		return false, err
+	}
+	if err := a.Store.Delete(ctx, manifestKey(a, id)); err != nil {
+		return false, err
+	}
+	if held, err := heldBeyond(ctx, a, later); held || err != nil {
+		return false, err // sweep removes the parts
+	}
+	return true, remove(ctx, a, id)
+}
+
+// heldBeyond reports whether a restore may read a backup other than these.
+func heldBeyond(ctx context.Context, a backup.Archive, backups []Manifest) (bool, error) {
+	held, err := hold.Live(ctx, a)
+	return slices.ContainsFunc(held, func(id string) bool {
+		return !slices.ContainsFunc(backups, func(m Manifest) bool { return m.ID == id })
+	}), err
 }
 
 // expired returns the segments of whole files that end before every kept backup. A server's newest file may grow, and stays.
@@ -121,8 +149,15 @@ func sweep(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 	if err != nil {
 		return err
 	}
+	held, err := hold.Live(ctx, a)
+	if err != nil {
+		return err
+	}
 	for _, note := range notes {
 		id := path.Base(note.Key)
+		if slices.Contains(held, id) {
+			continue
+		}
 		switch _, err = readManifest(ctx, a, manifestKey(a, id)); {
 		case err == nil:
 			err = a.Store.Delete(ctx, note.Key)

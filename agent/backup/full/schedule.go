@@ -4,22 +4,18 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
-	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/backup/internal/claim"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// A short --backup-every shortens the first three times.
+// A short --backup-every shortens these times.
 const (
 	pollInterval = 30 * time.Second
 	primaryDelay = 5 * time.Minute // lets a replica go first
 	retryDelay   = 15 * time.Minute
-	claimLife    = 2 * time.Minute
 )
 
 // scheduler decides whether this server takes the backup that is due.
@@ -83,7 +79,7 @@ func (s *scheduler) isDue(ctx context.Context, a backup.Archive) (bool, error) {
 			return false, err
 		}
 		for _, m := range backups {
-			if time.Until(m.Ended) < claimLife { // a wrong clock must not suspend the schedule
+			if time.Until(m.Ended) < claim.Life { // a wrong clock must not suspend the schedule
 				s.served = m.Ended
 				s.newest.Set(float64(m.Ended.Unix()))
 			}
@@ -99,50 +95,22 @@ func (s *scheduler) isDue(ctx context.Context, a backup.Archive) (bool, error) {
 
 // compete starts the backup unless another agent has a claim, or has just finished.
 func (s *scheduler) compete(ctx context.Context, a backup.Archive) error {
-	won, err := s.alone(ctx, a)
+	won, err := s.claim(a).Alone(ctx)
 	if won {
 		won, err = s.isDue(ctx, a)
 	}
 	if !won {
-		return errors.Join(err, a.Store.Delete(ctx, s.claimKey(a)))
+		return errors.Join(err, s.claim(a).Withdraw(ctx))
 	}
 	s.busy = time.Now()
 	return s.Start("scheduled-" + newID())
 }
 
-func (b *Backups) claimKey(a backup.Archive) string {
-	return key(a, "claims", store.Name(b.cfg.Server.Address()))
+func (b *Backups) claim(a backup.Archive) claim.Claim {
+	return claim.New(a.Store, key(a, "claims"), b.cfg.Server.Address())
 }
 
-func (b *Backups) claim(ctx context.Context, a backup.Archive) error {
-	return a.Store.Put(ctx, b.claimKey(a), strings.NewReader(""))
-}
-
-// alone writes a claim, and reports whether all other claims have expired. Only the storage's clock counts.
-func (b *Backups) alone(ctx context.Context, a backup.Archive) (bool, error) {
-	if err := b.claim(ctx, a); err != nil {
-		return false, err
-	}
-	claims, err := a.Store.List(ctx, key(a, "claims"))
-	own := slices.IndexFunc(claims, func(o store.Object) bool { return o.Key == b.claimKey(a) })
-	return err == nil && own >= 0 && !slices.ContainsFunc(claims, func(o store.Object) bool {
-		return o.Key != claims[own].Key && claims[own].Modified.Sub(o.Modified) < claimLife
-	}), err
-}
-
-// hold keeps a claim alive until release. A lost claim costs at most a second backup.
+// hold keeps a claim alive until release.
 func (b *Backups) hold(ctx context.Context, a backup.Archive) (release func(), err error) {
-	if err := b.claim(ctx, a); err != nil {
-		return nil, err
-	}
-	held, stop := context.WithCancel(ctx)
-	var renewer sync.WaitGroup
-	renewer.Go(func() {
-		warn := b.warnOnce(ctx, "cannot update the full backup's claim")
-		for wait.Sleep(held, claimLife/4) {
-			warn(b.claim(ctx, a))
-		}
-		warn(a.Store.Delete(ctx, b.claimKey(a)))
-	})
-	return func() { stop(); renewer.Wait() }, nil
+	return b.claim(a).Keep(ctx, b.warnOnce(ctx, "cannot update the full backup's claim"))
 }

@@ -44,6 +44,7 @@ func (d directory) Put(ctx context.Context, key string, r io.Reader) error {
 	if err != nil {
 		return d.explain("write", key, err)
 	}
+	d.handOver(f.Chown)
 	if _, err = io.Copy(f, cancellable{ctx, io.NopCloser(r)}); err == nil {
 		err = f.Sync()
 	}
@@ -80,7 +81,21 @@ func (d directory) mkdir(dir string) error {
 	if err := os.Mkdir(d.path(dir), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
+	d.handOver(func(uid, gid int) error { return os.Lchown(d.path(dir), uid, gid) })
 	return d.sync(path.Dir(dir))
+}
+
+// handOver gives what root has created to the owner of the store, who could not read it otherwise.
+// A file system that refuses this has its own idea of owners.
+func (d directory) handOver(chown func(uid, gid int) error) {
+	if os.Geteuid() != 0 {
+		return
+	}
+	if info, err := os.Stat(string(d)); err == nil {
+		if owner := info.Sys().(*syscall.Stat_t); owner.Uid != 0 {
+			_ = chown(int(owner.Uid), int(owner.Gid))
+		}
+	}
 }
 
 func (d directory) sync(dir string) error { return durable.SyncDir(d.path(dir)) }

@@ -271,6 +271,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The binary log backup of agent {{ $labels.instance }} is behind."
+      - alert: ZeroArchiveGap
+        expr: max by (job, host_group) (zero_keeper_group_archive_gap) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Host group {{ $labels.host_group }} cannot be restored to the present until a full backup ends."
+      - alert: ZeroDrillFailed
+        expr: max by (job, host_group) (zero_keeper_group_drill_failed) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backups of host group {{ $labels.host_group }} failed their last restore drill."
+      - alert: ZeroDrillOverdue
+        expr: max by (job, host_group) (zero_keeper_group_drill_overdue) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No restore drill proves the backups of host group {{ $labels.host_group }}."
 
   - name: zero-zabbix-and-history
     rules:

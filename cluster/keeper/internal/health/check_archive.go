@@ -20,6 +20,7 @@ func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 				datasource(g, address), fromMS(*a.AgeMS).Round(time.Second), cmp.Or(a.Error, "the storage is slow, or hangs")))
 		}
 	}
+	r.checkDrills(g, out)
 	beat := r.Presence.Agent(g.Datasources[g.Writable])
 	if !beat.Fresh() {
 		return

@@ -50,6 +50,7 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		metricPrimary, metricGeneration, metricFrozen, metricDegraded, metricMaintenance, metricReplicas, metricWritesBlocked, metricFailoverRefused,
 		metricAgentUp, metricRebuildNeeded, metricBackupFailed, metricProxies, metricProxiesOutdated, metricLag, metricArchiveAge, metricFinding,
+		metricProven, metricDrillFailed, metricDrillOverdue, metricArchiveGap,
 		metricSwitches, metricSwitchOpen, metricSwitchEnded, metricLastSwitch, metricLastDuration, metricLastBlackout, metricHookRuns, metricHookFailed,
 	} {
 		out <- d
@@ -64,6 +65,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, g := range state.Groups() {
 		c.group(out, state, g)
+		c.restores(out, g)
 		c.writesBlocked(out, state, g)
 		c.failoverRefused(out, state, g)
 		c.switches(out, state, g)

@@ -1,0 +1,140 @@
+package drills
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/crypt"
+	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mariabackup"
+)
+
+const (
+	leastReserve = 1 << 30
+	reserveShare = 10               // a tenth of the disk
+	stopGrace    = 15 * time.Second // for a stopped drill to release its hold
+
+	niceness = 10
+	// Arguments of ioprio_set. The idle class could starve a drill for ever on a busy disk.
+	ioProcessGroup, ioLowestBestEffort = 2, 2<<13 | 7
+)
+
+// order is what the agent writes to the drill's process.
+type order struct {
+	Group, Dir string
+	Reserve    int64
+}
+
+// outcome is the answer of the drill's process.
+type outcome struct {
+	Backup, Position string
+	Point            time.Time
+	Tables           int
+	Warnings         []string
+
+	Phase, Error string
+	Unable       bool // the error is this host's, and says nothing about the archive
+}
+
+func unable(err error) outcome { return outcome{Error: err.Error(), Unable: true} }
+
+func (c Config) scratch() string { return filepath.Join(c.Dir, "zero-drills-"+store.Name(c.Server)) }
+
+func (c Config) clear() {
+	if err := os.RemoveAll(c.scratch()); err != nil {
+		c.Logger.Warn("cannot remove the files of a drill", "error", err)
+	}
+}
+
+// spawn runs a drill in a new process of this program.
+func (c Config) spawn(ctx context.Context, group string) (out outcome) {
+	c.clear()
+	defer c.clear()
+	var disk syscall.Statfs_t
+	if err := cmp.Or(os.Mkdir(c.scratch(), 0o700), syscall.Statfs(c.scratch(), &disk)); err != nil {
+		return unable(fmt.Errorf("%w: %w", restore.ErrDirectory, err))
+	}
+	reserve := cmp.Or(c.Reserve, max(leastReserve, int64(disk.Blocks)*int64(disk.Bsize)/reserveShare))
+	request, err := json.Marshal(order{group, c.scratch(), reserve})
+	if err != nil {
+		return unable(err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, longestDrill)
+	defer cancel()
+	var complaints strings.Builder
+	cmd := exec.CommandContext(ctx, "/proc/self/exe", c.Args...)
+	cmd.Args[0], cmd.Stdin, cmd.Stderr = os.Args[0], bytes.NewReader(request), &complaints
+	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, stopGrace
+	// The kernel sends the signal when the starting thread ends.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM, Setpgid: true}
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	answer, err := cmd.Output()
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return outcome{Error: fmt.Sprint("the drill did not end within ", longestDrill)}
+	}
+	if err = cmp.Or(err, json.Unmarshal(answer, &out)); err != nil {
+		return unable(fmt.Errorf("the drill's process ended without a result: %w: %.1000s", err, complaints.String()))
+	}
+	return out
+}
+
+// Serve is the drill's process. It reads the agent's order from in, drills the archive, and writes the outcome to out.
+// The order names the archive's group.
+func Serve(ctx context.Context, a backup.Archive, in io.Reader, out io.Writer) error {
+	var o order
+	if err := json.NewDecoder(in).Decode(&o); err != nil {
+		return fmt.Errorf("read the agent's order: %w", err)
+	}
+	if err := giveWay(); err != nil {
+		return fmt.Errorf("lower the drill's priority: %w", err)
+	}
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
+	defer stop()
+	var phase string
+	a.Group = o.Group
+	report, err := restore.Request{Archive: a, Reserve: o.Reserve, Phase: func(p string) { phase = p }}.Drill(ctx, o.Dir)
+	if err != nil {
+		return json.NewEncoder(out).Encode(outcome{Phase: phase, Error: err.Error(), Unable: ctx.Err() != nil || blamesHost(err)})
+	}
+	return json.NewEncoder(out).Encode(outcome{
+		Backup: report.Backup, Position: report.Position, Point: report.Point, Tables: len(report.Tables), Warnings: report.Warnings,
+	})
+}
+
+// blamesHost reports whether another host could succeed with the same archive.
+func blamesHost(err error) bool {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
+		return true // the host was out of memory
+	}
+	causes := []error{restore.ErrDirectory, crypt.ErrNoKey, mariabackup.ErrMissing, store.ErrUnavailable, store.ErrDenied, store.ErrNoBucket}
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+}
+
+// giveWay puts this process and its future children behind the serving server, for the processor, the disks and the memory.
+// Only a process group's priority reaches all threads.
+func giveWay() error {
+	if nice, err := syscall.Getpriority(syscall.PRIO_PROCESS, 0); err != nil || 20-nice < niceness { // the kernel returns 20 minus the value
+		if err := syscall.Setpriority(syscall.PRIO_PGRP, 0, niceness); err != nil {
+			return err
+		}
+	}
+	_, _, _ = syscall.Syscall(syscall.SYS_IOPRIO_SET, ioProcessGroup, 0, ioLowestBestEffort) // a hint, which some sandboxes forbid
+	return os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
+}

@@ -1,0 +1,72 @@
+package health
+
+import (
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+var (
+	metricProven       = groupMetric("zero_keeper_group_restore_proven_timestamp_seconds", "The newest moment that a drill has restored; 0 before the first. Only with drills.")
+	metricDrillFailed  = groupMetric("zero_keeper_group_drill_failed", "1 when the host group's last drill failed. Only with drills.")
+	metricDrillOverdue = groupMetric("zero_keeper_group_drill_overdue", "1 while two scheduled drills are missing, or no agent can run one. Only with drills.")
+	metricArchiveGap   = groupMetric("zero_keeper_group_archive_gap", "1 while a restore from the newest full backup would stop at a gap.")
+)
+
+// drills joins the agents' reports. The newest result counts, and Unable is set only if no agent can drill.
+func (r *Reporter) drills(g *fsm.HostGroup) (newest api.Drills) {
+	var obstacles []string
+	able := false
+	for _, address := range g.Datasources {
+		beat := r.Presence.Agent(address)
+		d := beat.Archive.Drills
+		if !beat.Fresh() || !d.Scheduled {
+			continue
+		}
+		if !newest.Scheduled || d.EndedMS > newest.EndedMS || d.EndedMS == newest.EndedMS && d.OverdueMS > newest.OverdueMS {
+			newest = d
+		}
+		able, obstacles = able || d.Unable == "", append(obstacles, address+": "+d.Unable)
+	}
+	if newest.Unable = ""; !able {
+		newest.Unable = strings.Join(obstacles, "; ")
+	}
+	return newest
+}
+
+// checkDrills reports what the scheduled drills have proved, and what they have not.
+func (r *Reporter) checkDrills(g *fsm.HostGroup, out *report) {
+	d := r.drills(g)
+	stamp := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+	if d.Error != "" {
+		out.add(finding.DrillFailed.About(g.Name, "the backups of host group %s failed the drill on %s at %s: %s", g.Name, d.Server, stamp(d.EndedMS), d.Error))
+	}
+	switch {
+	case d.Unable != "":
+		out.add(finding.DrillImpossible.About(g.Name, "no agent of host group %s can run a drill: %s", g.Name, d.Unable))
+	case d.OverdueMS > 0:
+		out.add(finding.DrillOverdue.About(g.Name, "host group %s has finished no drill for %s, which is over twice --backup-drill-every",
+			g.Name, fromMS(d.OverdueMS).Round(time.Minute)))
+	}
+	switch {
+	case d.ProvenMS != 0:
+		out.add(finding.RestorePoint.About(g.Name, "a drill has restored host group %s up to %s, at position %q", g.Name, stamp(d.ProvenMS), d.Position))
+	case d.Scheduled:
+		out.add(finding.RestorePoint.About(g.Name, "no drill has restored host group %s yet", g.Name))
+	}
+}
+
+// restores exports the state of the drills, and a gap.
+func (c *collector) restores(out samples, g *fsm.HostGroup) {
+	if primary := c.r.Presence.Agent(g.Datasources[g.Writable]); primary.Fresh() && primary.Tasks.CanBackup {
+		out.flag(metricArchiveGap, primary.Archive.Gap != "", g.Name)
+	}
+	if d := c.r.drills(g); d.Scheduled {
+		out.gauge(metricProven, fromMS(d.ProvenMS).Seconds(), g.Name)
+		out.flag(metricDrillFailed, d.Error != "", g.Name)
+		out.flag(metricDrillOverdue, d.OverdueMS > 0 || d.Unable != "", g.Name)
+	}
+}

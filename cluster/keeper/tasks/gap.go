@@ -1,0 +1,70 @@
+package tasks
+
+import (
+	"context"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const (
+	byGap    = "archive-gap"    // the author of a backup that a gap has started
+	gapPause = 15 * time.Minute // after such a backup; each other recent one makes the pause four times longer
+)
+
+// gapSource returns the server of the full backup that a gap in the archive needs now, or "".
+func (v view) gapSource() string {
+	primary, now := v.servers[v.primary()], v.now.UnixNano()
+	if !primary.fresh || primary.Archive.Gap == "" || v.group.Maintenance.Active(now) || v.brake.Active(now) {
+		return ""
+	}
+	for _, address := range v.group.Datasources {
+		if v.running(address, api.TaskBackup) != "" {
+			return ""
+		}
+	}
+	seen, pause := v.now.Add(-time.Duration(primary.Archive.GapAgeMS)*time.Millisecond), time.Duration(0)
+	var last time.Time
+	for _, t := range v.tasks {
+		ended := time.Unix(0, t.Ended)
+		switch {
+		case t.Key.Kind != fsm.TaskBackup:
+		case t.Running(), t.Outcome.State == fsm.TaskDone && ended.Add(heardWithin).After(seen): // the audit does not know that backup yet
+			return ""
+		case t.By == byGap && v.now.Sub(ended) < remembered:
+			if pause = min(max(4*pause, gapPause), longestPause); ended.After(last) {
+				last = ended
+			}
+		}
+	}
+	if v.now.Before(last.Add(pause)) {
+		return ""
+	}
+	address, _ := v.backupSource("") // the finding stays while no server is fit
+	return address
+}
+
+// heardWithin allows for the age of a heartbeat.
+const heardWithin = 5 * time.Second
+
+// closeGap starts a full backup if a restore from the newest one would stop at a gap.
+// The agent's refusal is recorded as a failure, which shows the reason and starts the pause.
+func (f *Feature) closeGap(ctx context.Context, term uint64, v view) error {
+	address := v.gapSource()
+	if address == "" {
+		return nil
+	}
+	result, err := f.propose(ctx, term, v.startTask(fsm.TaskBackup, address, "", byGap))
+	if err != nil {
+		return err
+	}
+	task, err := f.started(v, result)
+	if err != nil {
+		return err
+	}
+	if err = f.order(ctx, task, false); err == nil {
+		return nil
+	}
+	return f.record(ctx, term, &fsm.RecordTask{Group: task.Group, Key: task.Key, Outcome: fsm.Outcome{State: fsm.TaskFailed, Error: err.Error()}})
+}

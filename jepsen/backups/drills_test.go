@@ -1,0 +1,149 @@
+package backups
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/jepsen/fleet"
+)
+
+// shows waits until the keeper's status or metrics have every text.
+func (s *scene) shows(texts ...string) {
+	s.Helper()
+	s.await(func() error {
+		_, metrics, err := fleet.Get(s.Context(), s.keeper.URL("/metrics"))
+		status := s.zeroctl("status", "-o", "json").Stdout
+		for _, text := range texts {
+			if !strings.Contains(status, text) && !strings.Contains(string(metrics), text) {
+				time.Sleep(250 * time.Millisecond) // each look starts a process
+				return fmt.Errorf("no %q in %s: %v", text, status, err)
+			}
+		}
+		return nil
+	})
+}
+
+// throttle answers SlowDown for a while from the first request on. If cut is set, that request breaks off in its body.
+func throttle(length time.Duration, cut bool) breakage {
+	var first atomic.Pointer[time.Time]
+	return func(w http.ResponseWriter, r *http.Request, pass http.Handler) {
+		switch {
+		case first.CompareAndSwap(nil, new(time.Now())) && cut:
+			cutDownload(1000)(w, r, pass)
+		case time.Since(*first.Load()) < length:
+			io.Copy(io.Discard, r.Body)
+			w.WriteHeader(http.StatusServiceUnavailable)
+			io.WriteString(w, "<Error><Code>SlowDown</Code></Error>")
+		default:
+			pass.ServeHTTP(w, r)
+		}
+	}
+}
+
+func TestScheduledDrills(t *testing.T) {
+	scratch := t.TempDir()
+	s := newScene(t, 2, "--backup-continuous", "--backup-drill-every", "16s", "--backup-drill-dir", scratch, "--backup-drill-reserve", "64MiB")
+	s.shows("no drill has restored host group orders yet")
+	stop := s.tally(0)
+	s.fullBackup()
+	stop()
+	s.shows("a drill has restored host group orders up to", `zero_keeper_group_restore_proven_timestamp_seconds{host_group="orders"} 1.`)
+	s.must(expect(strings.Contains(s.agents[1].LogTail(100), "the drill passed"), "the replica's agent has not drilled"))
+	if !*long {
+		return
+	}
+	s.step("the result survives restarts", func(s *scene) {
+		s.relay.set("GET", "/parts/", throttle(time.Hour, false)) // no other drill ends
+		defer s.relay.heal()
+		for _, agent := range s.agents {
+			s.must(agent.Kill())
+			s.must(agent.Start(s.Context()))
+		}
+		s.shows("a drill has restored host group orders up to")
+	})
+	s.step("a damaged backup fails the drill", func(s *scene) {
+		s.spoil("parts/*/*")
+		s.shows("drill-failed", "damaged", `zero_keeper_group_drill_failed{host_group="orders"} 1`, "a drill has restored")
+	})
+	s.step("no host has room", func(s *scene) {
+		s.shows(`zero_keeper_group_drill_failed{host_group="orders"} 0`)
+		s.must(unix.Mount("tmpfs", scratch, "tmpfs", 0, "size=70m"))
+		defer unix.Unmount(scratch, unix.MNT_DETACH)
+		s.shows("drill-impossible", "MiB free", `zero_keeper_group_drill_overdue{host_group="orders"} 1`)
+	})
+	s.checkAgentMemory()
+}
+
+func TestGapStartsABackup(t *testing.T) {
+	onlyLong(t)
+	s := newScene(t, 1, "--backup-continuous")
+	s.fullBackup()
+	s.must(s.agents[0].Kill())
+	s.sql(0, "FLUSH BINARY LOGS", "CREATE TABLE app.unarchived SELECT 1 AS n", "FLUSH BINARY LOGS", "CREATE TABLE app.later SELECT 2 AS n")
+	s.await(func() error {
+		s.sql(0, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
+		logs, err := s.dbs[0].Rows(s.Context(), "SHOW BINARY LOGS")
+		return expect(len(logs) == 1, "%v, %v", logs, err)
+	})
+	s.must(s.agents[0].Start(s.Context()))
+	s.shows("archive-gap", `zero_keeper_group_archive_gap{host_group="orders"} 1`)
+	s.shows(`zero_keeper_group_archive_gap{host_group="orders"} 0`)
+	tasks := s.zeroctl("backup", "status", "-o", "json").Stdout
+	s.must(expect(strings.Count(tasks, `"archive-gap"`) == 1, "%s", tasks))
+	s.restores(s.momentOf(s.dbs[0]))
+}
+
+func TestThrottledStorage(t *testing.T) {
+	onlyLong(t)
+	s := newScene(t, 1, "--backup-continuous")
+	s.sql(0, ballast)
+	s.step("a backup outlasts SlowDown outside its locks", func(s *scene) {
+		s.relay.set("GET", "/parts/", throttle(25*time.Second, false))
+		s.fullBackup()
+	})
+	drill := func(s *scene, args ...string) fleet.Result {
+		return s.zeroctl(s.backupArgs("drill", append(args, "--scratch", s.TempDir())...)...)
+	}
+	s.step("a restore outlasts SlowDown in the middle of an object", func(s *scene) {
+		s.relay.set("GET", "/parts/", throttle(25*time.Second, true))
+		result := drill(s)
+		s.Log(result.Stderr)
+		s.must(expect(result.Code == 0 && strings.Contains(result.Stderr, "waiting for the storage") && strings.Contains(result.Stderr, "answers again"), "%+v", result))
+	})
+	s.step("a longer outage is no damage", func(s *scene) {
+		s.relay.set("GET", "/parts/", throttle(time.Hour, true))
+		result := drill(s, "--storage-wait", "1s")
+		s.must(expect(result.Code != 0 && strings.Contains(result.Stdout, "gave up") && !strings.Contains(result.Stdout, "damaged"), "%+v", result))
+	})
+	s.step("keys that only read", func(s *scene) {
+		s.relay.set("PUT", "/holds/", answer(http.StatusForbidden))
+		var report restore.Report
+		s.fromStorage(&report, "drill", "--scratch", s.TempDir())
+		s.must(expect(strings.Contains(fmt.Sprint(report.Warnings), "cannot hold its backup"), "%+v", report))
+	})
+	s.step("a disk that fills at each phase", func(s *scene) {
+		for _, size := range []string{"1m", "70m", "100m"} {
+			dir := s.TempDir()
+			s.must(unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
+			defer unix.Unmount(dir, unix.MNT_DETACH)
+			s.restoreFails(dir, "MiB free")
+		}
+	})
+	s.step("a missing part", func(s *scene) {
+		parts, _ := filepath.Glob(filepath.Join(s.bucketDir, group, "parts/*/*1"))
+		s.must(os.Remove(parts[0]))
+		s.restoreFails(s.TempDir(), "no such object")
+		holds, err := s.archive.Store.List(s.Context(), group+"/holds")
+		s.must(expect(len(holds) == 0 && err == nil, "holds are left: %v, %v", holds, err))
+	})
+}

@@ -1,0 +1,9 @@
+package finding
+
+// Kinds about the scheduled restore drills. The subject is a host group's name.
+var (
+	DrillFailed     = warning("drill-failed", "Fix the cause, and take a full backup. Another drill follows that backup.")
+	DrillOverdue    = warning("drill-overdue", "Read in the agents' logs why no drill ends.")
+	DrillImpossible = warning("drill-impossible", "Give one agent what the text says it lacks, such as the private key or room in --backup-drill-dir.")
+	RestorePoint    = note("restore-point", "Nothing needs doing. Later moments are not proved yet.")
+)
