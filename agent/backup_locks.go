@@ -78,6 +78,8 @@ func (a *Agent) Lend(ctx context.Context) (_ context.Context, done func(), err e
 	switch p := a.place(); {
 	case p.switching():
 		err = p.errSwitch()
+	case a.Abandoned(): // R31
+		err = a.errAbandoned(api.TaskRefused)
 	case unfit != "":
 		err = api.Errorf(api.TaskRefused, "%s is unfit to be copied: %s", a.db.Address(), unfit)
 	default:

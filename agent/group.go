@@ -48,7 +48,7 @@ func (p place) errSwitch() error {
 func (a *Agent) Switching() bool { return a.place().switching() }
 
 // Group names the server's host group, also while no keeper is reachable. primary needs a keeper's recent word.
-// Group fails for a server outside every group, and during a clone.
+// Group fails for a server outside every group, during a clone, and for a server of an abandoned history.
 func (a *Agent) Group() (name string, primary bool, err error) {
 	p := a.place()
 	switch {
@@ -56,6 +56,8 @@ func (a *Agent) Group() (name string, primary bool, err error) {
 		return "", false, api.Errorf(api.TaskRefused, "no keeper names a host group for %s", a.db.Address())
 	case a.server.Status().Clone.Runs():
 		return "", false, api.Errorf(api.TaskRefused, "%s: %s", a.db.Address(), a.server.Status().Clone.Why())
+	case a.Abandoned(): // R31
+		return "", false, a.errAbandoned(api.TaskRefused)
 	}
 	s := a.server.State()
 	held := s.Reachable && !a.memory.Get().Admits(s) // R29: its history may not be the group's

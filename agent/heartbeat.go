@@ -123,6 +123,7 @@ func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatA
 	var answer api.HeartbeatAnswer
 	beat := a.heartbeat(seq)
 	beat.Twin, beat.Tasks.CanRestart = a.contact.last().conflict != "", a.handlers[api.RestartDatasource] != nil
+	beat.Tasks.CanRewind = a.handlers[api.RewindRestore] != nil
 	ctx, cancel := context.WithTimeout(ctx, a.beatTimeout())
 	defer cancel()
 	if err := rpc.Call(ctx, link.Call, api.AgentHeartbeat, nil, beat, &answer); err != nil {

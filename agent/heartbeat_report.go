@@ -37,12 +37,12 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
 	}
 	beat.CatchesUp = a.catchesUp(s)
-	beat.KnowsApart = true
+	beat.KnowsApart, beat.KnowsRewind, beat.History = true, true, m.History()
 	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
 	if a.logins != nil {
 		beat.NoFollow = a.logins.Unreached()
 	}
-	if report := a.archive.Load(); report != nil {
+	if report := a.archive.Load(); report != nil && !m.IsAbandoned() {
 		beat.Archive = (*report)()
 	}
 	if a.clients != nil {

@@ -49,6 +49,8 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 		err = api.Errorf(api.BadRequest, "%s: this order is not given in the step of stamp %s", req.Name, stamp)
 	case clone.Suspended || clone.Runs() && req.Name == api.PrepareDatasource:
 		err = api.Errorf(api.NotRecorded, "%s: %s: %s", req.Name, a.db.Address(), clone.Why())
+	case m.IsAbandoned() && req.Name != api.FenceDatasource && req.Name != api.StopReceivingDatasource: // R31
+		err = a.errAbandoned(api.NotRecorded)
 	default:
 		err = a.isMe(taken, d)
 	}

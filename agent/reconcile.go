@@ -141,7 +141,7 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok
 		}
 	}
 	defer a.failsafe.BlockRounds()()
-	m = a.failsafe.Adopt(m, grant)
+	m = a.failsafe.Adopt(m, grant).WithHistory(grant.History) // R31
 	m.Stamp, m.Committed, m.Primary = grant.Stamp, grant.Committed, grant.Primary.Address
 	switch {
 	case mine && (grant.Open || replication.PrimaryBehind(grant) && grant.Stamp.Step == api.StepIdle): // R29: a failover needs members

@@ -37,6 +37,9 @@ type verdict struct {
 // During a switch only orders act. The exception is a second writable server, which is always made read-only.
 func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 	r := s.Replication
+	if m.IsAbandoned() {
+		return asAbandoned(grant, s)
+	}
 	if grant.Primary.Address != m.Address {
 		return asReplica(m, grant, s)
 	}
@@ -50,6 +53,18 @@ func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 	}
 	return verdict{alarm: fmt.Sprintf("the configuration names this server as writable, but it replicates from %s: "+
 		"correct active_write, or switch to it", r.Source())}
+}
+
+// asAbandoned keeps a server of an abandoned history from writing and from following (R31). A replica that the primary has
+// accepted is left alone: that is a new clone, of which the keepers have not heard yet.
+func asAbandoned(grant api.Grant, s mysql.State) verdict {
+	switch r := s.Replication; {
+	case !s.ReadOnly:
+		return verdict{do: setReadOnly, quiet: true}
+	case r == nil, r.IORunning == "No", grant.Apart == api.ApartHandsOff, r.IORunning == "Yes" && r.Source() == grant.Primary.Address:
+		return verdict{alone: true}
+	}
+	return verdict{do: stopReceiving, quiet: true}
 }
 
 func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {

@@ -94,6 +94,9 @@ func (a *Agent) wireReplication(boot string, now func() time.Time) {
 
 // serverAnswered passes the state of a successful check to those who track the server's history.
 func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
+	if a.server.Status().Clone.Rewinding {
+		return
+	}
 	if a.released.Look(s) {
 		a.contact.Hurry()
 	}

@@ -1,4 +1,4 @@
-// Package clone replaces a server's data with a copy of another server's.
+// Package clone replaces a server's data with a copy of another server's, or with a restore.
 //
 // For MariaDB, a [Donor] streams mariadb-backup to a [Recipient]. The recipient prepares the copy beside the running
 // server, and only then stops the server and swaps the files. Until the copy replicates, any failure brings the old files
@@ -32,4 +32,16 @@
 //
 // While the data directory is incomplete, the engines' main files are symbolic links to themselves. No server starts on
 // such a directory, and none takes the directory for an empty one.
+//
+// # Rewinds
+//
+// A [Rewinder] swaps in a restore from the archive. The keepers hold its commit point, so the journal rewind.json decides what
+// a restarted agent does:
+//
+//	restoring, swapping   undo
+//	restored, archived    wait for the next order
+//	swapped               wait, suspended, for the order to commit or to cancel
+//	committing            go on
+//
+// The old data of a rewind never expires.
 package clone

@@ -223,7 +223,7 @@ func (r *Recipient) undo(cause error, copyTo string, resume func()) error {
 	show(cause)
 	faultpoint.Reach("clone/undo")
 	for {
-		err := restore(server, was.Places, copyTo)
+		err := bringBack(server, was.Places, copyTo)
 		if err == nil {
 			outcome := also(cause, was.Places.discard())
 			if was.WasUp && !server.up() {
@@ -243,8 +243,8 @@ func (r *Recipient) undo(cause error, copyTo string, resume func()) error {
 	}
 }
 
-// restore puts the old files back.
-func restore(server service, ps places, copyTo string) error {
+// bringBack puts the old files back.
+func bringBack(server service, ps places, copyTo string) error {
 	if !ps.moved() {
 		if err := server.Server.Ping(context.Background()); err == nil || !server.up() {
 			return nil

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -26,6 +27,8 @@ type Recipient struct {
 
 	starting sync.Mutex // serializes Start, and guards stopped
 	stopped  bool
+
+	rewinding atomic.Bool // a Rewinder uses the server
 
 	mu   sync.Mutex
 	last *job // nil before this process's first clone
@@ -173,6 +176,8 @@ func (r *Recipient) Start(ctx context.Context, req Request) (Status, error) {
 		return s, nil
 	case s.State == Running:
 		return Status{}, fmt.Errorf("%w: %s, in the phase %s", ErrBusy, s.ID, s.Phase)
+	case r.rewinding.Load():
+		return Status{}, fmt.Errorf("%w: a rewind of this server has not ended", ErrRefused)
 	case r.stopped:
 		return Status{}, fmt.Errorf("%w: the agent is stopping", ErrRefused)
 	}

@@ -31,6 +31,9 @@ func (h *host) open(ctx context.Context, o *options) error {
 	if err != nil {
 		return err
 	}
+	if err := h.openRewinds(o, clones, binlogs); err != nil {
+		return err
+	}
 	h.rehearse(o, clones)
 	h.openRotation(o.rotate)
 	if err := h.openPeers(ctx, o); err != nil {

@@ -36,6 +36,9 @@ func (f *Failsafe) Lend(body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, err
 		HostGroup: m.HostGroup, Stamp: stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
 		Failsafe: true, Peers: api.SplitPeers(m.Peers),
 	}
+	if m.Rewound != 0 {
+		answer.Grant.History = &api.History{Rewound: m.Rewound}
+	}
 	return answer, nil
 }
 

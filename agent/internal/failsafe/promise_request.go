@@ -53,6 +53,8 @@ func refuses(m memory.Memory, body api.PromiseFailsafeRequest, newest api.Stamp)
 		return api.Errorf(api.NoPromise, "host group %s does not use failsafe, as far as is known here", m.HostGroup)
 	case body.Stamp.Compare(newest) < 0: // R18c
 		return api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the primary %s", newest, body.Stamp)
+	case m.IsAbandoned(): // R31
+		return api.Errorf(api.NoPromise, "%s has the history that a rewind abandoned", m.Address)
 	case m.Role != memory.RoleNotPrimary:
 		return api.Errorf(api.NoPromise, "%s is the primary itself, or nobody has said that it is not", m.Address)
 	case memory.InSwitch(newest.Step):

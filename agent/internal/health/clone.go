@@ -4,6 +4,7 @@ package health
 const (
 	UnderClone   = "a clone replaces this server's data"
 	UnderRestart = "an operator has ordered a restart of this server"
+	UnderRewind  = "a rewind replaces this server's data"
 )
 
 // Clone is how far a clone, or an ordered restart, has taken over the server.
@@ -11,6 +12,7 @@ type Clone struct {
 	Receiving  bool // the server is unfit, so the keepers drop it from the record
 	Restarting bool // likewise, for a restart
 	Suspended  bool // neither orders nor the level change the server, and its death is expected
+	Rewinding  bool // Suspended is a rewind's, and the server's position may belong to either history
 }
 
 // Runs reports whether a clone or a restart has the server.
@@ -20,6 +22,9 @@ func (c Clone) Runs() bool { return c.Receiving || c.Restarting || c.Suspended }
 func (c Clone) Why() string {
 	if c.Restarting {
 		return UnderRestart
+	}
+	if c.Rewinding {
+		return UnderRewind
 	}
 	return UnderClone
 }
@@ -54,6 +59,13 @@ func (s *Server) SetSuspended(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clone.Suspended = on
+}
+
+// SetRewinding sets Clone.Rewinding and Clone.Suspended. Only a caller with the turn may turn them on.
+func (s *Server) SetRewinding(on bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.clone.Rewinding, s.clone.Suspended = on, on
 }
 
 // Rejoining records that the agent itself starts replication on the clone's new process. That start says nothing about my.cnf.

@@ -59,6 +59,11 @@ type Memory struct {
 	Admitted int64  `json:"admitted,omitempty"`
 	Forked   bool   `json:"forked,omitempty"`
 	Fork     string `json:"fork,omitempty"`
+
+	// Rewound is the generation of the group's last rewind. Abandoned lists the servers that were not rebuilt since, as
+	// comma-separated addresses (R31).
+	Rewound   uint64 `json:"rewound,omitempty"`
+	Abandoned string `json:"abandoned,omitempty"`
 }
 
 // In returns the memory for a host group. A change of group resets the memory, because each group counts its own

@@ -60,6 +60,15 @@ func (r *Restarts) LoadRedo() {
 	}
 }
 
+// Forget drops what is known about the server's earlier processes, whose data a rewind has replaced. Look must be paused.
+func (r *Restarts) Forget() error {
+	r.mu.Lock()
+	r.start, r.redo = Start{}, Redo{}
+	r.mu.Unlock()
+	r.Alarms.SetWarning(finding.DataRewound, "")
+	return durable.WriteJSON(r.redoFile(), Redo{})
+}
+
 // redoFile holds the last Redo. An old content only weakens the check.
 func (r *Restarts) redoFile() string { return filepath.Join(r.Dir, "redo.json") }
 

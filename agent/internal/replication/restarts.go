@@ -98,7 +98,7 @@ func (r *Restarts) Look(ctx context.Context, s mysql.State) {
 // Report builds the request for an admission, or returns nil if the process needs none.
 func (st Start) Report(now health.Status) *api.Restart {
 	s := now.State
-	if !s.Reachable || now.Memory.Admits(s) {
+	if !s.Reachable || now.Memory.Admits(s) || now.Clone.Rewinding {
 		return nil
 	}
 	report := &api.Restart{AtStart: st.position.String(), Before: st.before, SyncBinlog: s.SyncBinlog == 1, Unread: st.started != s.Started}

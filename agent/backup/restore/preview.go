@@ -1,0 +1,58 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// Preview proves that the archive reaches the target, and that the full backup fits into dir. It returns what Restore would
+// report, and the backup's size in bytes. Preview fetches only the transactions, and leaves dir empty.
+func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64, err error) {
+	s, err := newStage(dir)
+	if err != nil {
+		return Report{}, 0, err
+	}
+	defer func() { err = errors.Join(err, s.close()) }()
+	ctx = r.accompany(ctx, s)
+	defer func() { err = r.escort.finish(err) }()
+	p, err := r.plan(ctx)
+	if err != nil {
+		return Report{}, 0, err
+	}
+	w, proof, err := p.collect(ctx, s.path(relayLog))
+	if err != nil {
+		return Report{}, 0, err
+	}
+	return Report{
+		Backup: p.base.ID, From: p.base.GTID, Position: w.Position.String(), Transactions: w.Transactions, LastTime: w.Time,
+		Proof: proof, Warnings: p.warnings(w),
+	}, p.base.Size, r.escort.needs(p.base.Size)
+}
+
+// Reaches returns nil if the manifests lead from a full backup to a position. Errors include ErrNoBackup and ErrNotReached.
+func Reaches(ctx context.Context, a backup.Archive, pos mysql.GTIDPos) error {
+	c, err := full.Load(ctx, a, time.Time{})
+	if err != nil {
+		return err
+	}
+	_, err = reaches(c, pos)
+	return err
+}
+
+func reaches(c full.Catalog, pos mysql.GTIDPos) (base full.Manifest, err error) {
+	line := c.Line(pos)
+	base, ok := c.Base(line, time.Time{})
+	if !ok {
+		return base, fmt.Errorf("%w %q", ErrNoBackup, pos)
+	}
+	if reached := line.Reach(base.Position()).Position; !reached.Covers(pos) {
+		return base, fmt.Errorf("%w %q: the binary logs after the backup %s have a gap after %q", ErrNotReached, pos, base.ID, reached)
+	}
+	return base, nil
+}

@@ -1,0 +1,247 @@
+package clone
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/faultpoint"
+)
+
+const (
+	// inspectPatience is how long a plan waits for the storage, because an operator waits for the plan.
+	inspectPatience = 10 * time.Second
+	// maxReserve is the most that a restore leaves free for the serving server, in bytes. Small volumes keep a twentieth.
+	maxReserve = 1 << 30
+)
+
+// setting is what a rewind needs to know about its host.
+type setting struct {
+	places   places
+	accounts string // SQL for the restored data
+	premises string // changes with the paths and the accounts
+}
+
+// survey checks that the server's data can be swapped.
+func (w *Rewinder) survey(ctx context.Context) (s setting, err error) {
+	cfg := &w.clones.cfg
+	if cfg.StartCommand == "" {
+		return s, errors.New("the agent cannot start the server: set --clone-start-command")
+	}
+	has, err := cfg.Server.Contents(ctx)
+	if err != nil {
+		return s, err
+	}
+	if has.Version.Flavor != mysql.MariaDB {
+		return s, errors.New("a rewind needs MariaDB")
+	}
+	if s.places, err = placesOf(has.Layout, cfg.StateDir); err != nil {
+		return s, err
+	}
+	for i := range s.places {
+		s.places[i].Work += "-rewind"
+	}
+	present, err := cfg.Server.RewindAccounts(ctx, w.cfg.Users...)
+	if err != nil {
+		return s, err
+	}
+	local, err := cfg.Accounts(false)
+	s.accounts = present + local
+	s.premises = fmt.Sprintf("%x", sha256.Sum256([]byte(paths(has.Layout)+s.accounts)))
+	return s, err
+}
+
+// request translates an order for a restore onto the volume of dir.
+func (w *Rewinder) request(order api.RewindRestoreRequest, dir string) (r restore.Request, err error) {
+	if r.Target, err = targetOf(order.Target); err != nil {
+		return r, api.Errorf(api.BadRequest, "the target of the rewind: %v", err)
+	}
+	var disk unix.Statfs_t
+	if err := unix.Statfs(dir, &disk); err != nil {
+		return r, fmt.Errorf("measure the free space of %s: %w", dir, err)
+	}
+	r.Reserve = min(int64(disk.Blocks)*int64(disk.Bsize)/20, maxReserve)
+	if r.Archive, err = w.cfg.Binlogs.Archive(order.HostGroup); err != nil || order.KeyRef == "" {
+		return r, err
+	}
+	identities, err := w.cfg.Identities(order.KeyRef)
+	if err == nil {
+		r.Archive.Keys, err = r.Archive.Keys.With(identities)
+	}
+	return r, err
+}
+
+func targetOf(t api.RewindTarget) (target restore.Target, err error) {
+	if cmp.Or(t.ToTime, t.ToGTID, t.BeforeGTID) != t.ToTime+t.ToGTID+t.BeforeGTID {
+		return target, errors.New("give only one of a time, a position and a transaction")
+	}
+	switch target.Backup = t.Backup; {
+	case t.ToTime != "":
+		target.Time, err = time.Parse(time.RFC3339, t.ToTime)
+	case t.ToGTID != "":
+		target.GTID, err = mysql.ParseGTIDPos(t.ToGTID)
+	case t.BeforeGTID != "":
+		target.Before, err = mysql.ParseGTID(t.BeforeGTID)
+	}
+	if err == nil && target.Time.IsZero() && len(target.GTID) == 0 && target.Before.Seq == 0 {
+		err = errors.New("it names no point")
+	}
+	if err == nil && t.AsOf != "" {
+		target.AsOf, err = time.Parse(time.RFC3339, t.AsOf)
+	}
+	return target, err
+}
+
+// Inspect proves that the archive reaches a target, and that this host can be rewound. It changes nothing.
+func (w *Rewinder) Inspect(ctx context.Context, order api.RewindRestoreRequest) (api.RewindPreview, error) {
+	s, err := w.survey(ctx)
+	if err != nil {
+		return api.RewindPreview{}, err
+	}
+	r, err := w.request(order, s.places[0].Dir)
+	if err != nil {
+		return api.RewindPreview{}, err
+	}
+	root := filepath.Dir(s.places[0].Work)
+	dir := filepath.Join(root, "plan") // the next plan removes what a killed agent leaves here
+	if err := os.MkdirAll(root, 0o755); err != nil {
+		return api.RewindPreview{}, err
+	}
+	defer removeEmpty(dir, root)
+	r.Patience = inspectPatience
+	report, size, err := r.Preview(ctx, dir)
+	preview := api.RewindPreview{Backup: report.Backup, Bytes: size, Position: report.Position, Transactions: report.Transactions, Warnings: report.Warnings}
+	if !report.LastTime.IsZero() {
+		preview.LastMS = report.LastTime.UnixMilli()
+	}
+	return preview, err
+}
+
+// restoreBeside builds the new data while the server serves. It also archives the old history so far, so that little is
+// left for the time after the fence.
+func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.RewindRestoreRequest) error {
+	s, err := w.survey(ctx)
+	if err != nil {
+		return err
+	}
+	r, err := w.request(order, s.places[0].Dir)
+	if err != nil {
+		return err
+	}
+	if err := w.write(func(j *rewind) { j.Places, j.Premises = s.places, s.premises }); err != nil {
+		return err
+	}
+	if err := s.places.create(); err != nil {
+		return err
+	}
+	if err := s.places.own(); err != nil { // a missing privilege shows now, not after hours
+		return err
+	}
+	w.cfg.Logger.Info("restoring for a rewind", "rewind", j.ID, "directory", s.places[0].work(dirNew))
+	r.Progress = func(p restore.Progress) { w.progress(j, p) }
+	restored, err := r.Restore(ctx, s.places[0].work(dirNew), -1, -1)
+	if err != nil {
+		return err
+	}
+	faultpoint.Reach("rewind/restore")
+	w.progress(j, restore.Progress{Phase: "giving the data zero's present accounts"})
+	if err := s.prepare(ctx); err != nil {
+		return err
+	}
+	w.progress(j, restore.Progress{Phase: "checking the archive of the present history"})
+	archived, err := w.secureSoFar(ctx, r.Archive, restored.Position)
+	if err != nil {
+		return fmt.Errorf("the present history would not stay restorable: %w; take a full backup, and repeat the rewind", err)
+	}
+	for _, warning := range restored.Warnings {
+		w.cfg.Logger.Warn("the restore for the rewind warns", "rewind", j.ID, "warning", warning)
+	}
+	return w.write(func(j *rewind) {
+		j.Stage, j.Position, j.Archived, j.Notes = stageRestored, restored.Position, archived, restored.Warnings
+	})
+}
+
+func (w *Rewinder) progress(j rewind, p restore.Progress) {
+	r := j.report()
+	r.Phase, r.Bytes, r.Total, r.LeftMS = p.Phase, p.Done, p.Total, p.Left.Milliseconds()
+	if p.Waiting != "" {
+		r.Phase += "; " + p.Waiting
+	}
+	w.cfg.Report(r, false)
+}
+
+// prepare makes restored data ready to start. Its events stay disabled until the commit, because they would write.
+func (s setting) prepare(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
+	defer cancel()
+	if err := s.places.clash(); err != nil {
+		return err
+	}
+	if err := mariabackup.Bootstrap(ctx, s.places[0].work(dirNew), disableEvents+s.accounts); err != nil {
+		return fmt.Errorf("restore zero's accounts: %w", err)
+	}
+	return s.places.spread()
+}
+
+// secureSoFar proves that the server's present position can be restored, and returns that position.
+func (w *Rewinder) secureSoFar(ctx context.Context, a backup.Archive, target string) (string, error) {
+	if w.cfg.Abandoned() { // an earlier rewind has archived this server's history
+		return "", nil
+	}
+	after, err := mysql.ParseGTIDPos(target)
+	if err != nil {
+		return "", err
+	}
+	var secured backup.Stretch
+	err = history.Retry(ctx, func() (err error) {
+		if secured, err = w.cfg.Binlogs.Secure(ctx, after); err != nil {
+			return err
+		}
+		return restore.Reaches(ctx, a, secured.To)
+	})
+	return secured.To.String(), err
+}
+
+// archiveOld archives the fenced server's last transactions, reads them back, and stores the record of the rewind.
+func (w *Rewinder) archiveOld(ctx context.Context, j rewind, order api.RewindOrder) error {
+	faultpoint.Reach("rewind/archive")
+	after, err1 := mysql.ParseGTIDPos(j.Archived)
+	past, err2 := mysql.ParseGTIDPos(order.Past)
+	a, err3 := w.cfg.Binlogs.Archive(j.Group)
+	if err := cmp.Or(err1, err2, err3); err != nil {
+		return err
+	}
+	server, now := w.clones.cfg.Server, time.Now().UTC().Truncate(time.Second)
+	fenced, err := server.Provenance(ctx)
+	if err != nil {
+		return err
+	}
+	mark := history.Mark{Server: server.Address(), ServerID: fenced.ServerID, State: fenced.State, Time: now}
+	end := mark.Position().Merge(past)
+	err = history.Retry(ctx, func() error {
+		switch secured, err := w.cfg.Binlogs.Secure(ctx, after); {
+		case err != nil:
+			return err
+		case !after.Covers(secured.From) || !secured.To.Covers(end):
+			return fmt.Errorf("the server's files go from %q to %q, and the archive needs %q to %q", secured.From, secured.To, after, end)
+		}
+		return history.Rewind{Writer: j.Writer, To: j.Position, Abandoned: mark}.Put(ctx, a)
+	})
+	if err != nil {
+		return fmt.Errorf("archive the old history: %w", err)
+	}
+	return w.write(func(j *rewind) { j.Stage, j.Archived, j.Fenced = stageArchived, end.String(), now })
+}

@@ -1,0 +1,196 @@
+package clone
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/faultpoint"
+	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+func (w *Rewinder) server(j rewind) service { return service{&w.clones.cfg, j.Places[0].Dir} }
+
+// ensure starts the server unless it runs.
+func (s service) ensure(ctx context.Context) error {
+	if s.up() {
+		return nil
+	}
+	return s.start(ctx)
+}
+
+// swapIn restarts the server on the restored data. The server logs nothing there, so an undo leaves no trace on a replica.
+func (w *Rewinder) swapIn(ctx context.Context, j rewind, order api.RewindOrder) (err error) {
+	if w.resume, err = w.cfg.Suspend(ctx, &order.Stamp); err != nil {
+		return err
+	}
+	server := w.server(j)
+	past, err := w.recheck(ctx, j)
+	if err != nil {
+		return err
+	}
+	events, err := server.Server.Events(ctx)
+	if err != nil {
+		return err
+	}
+	if err := w.write(func(j *rewind) { j.Stage, j.Past, j.Events = stageSwapping, past, events }); err != nil {
+		return err
+	}
+	w.cfg.Logger.Info("restarting the server on the restored data", "rewind", j.ID, "from", past, "to", j.Position)
+	for _, step := range []struct {
+		point string
+		do    func() error
+	}{
+		{"rewind/stop", server.stop},
+		{"rewind/swap", j.Places.swap},
+		{"rewind/start", func() error { return server.start(ctx) }},
+		{"rewind/check", func() error { return checkRestored(ctx, server.Server, j.Position) }},
+	} {
+		faultpoint.Reach(step.point)
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		if err := step.do(); err != nil {
+			return err
+		}
+	}
+	if err := w.write(func(j *rewind) { j.Stage = stageSwapped }); err != nil {
+		return err
+	}
+	faultpoint.Reach("rewind/swapped")
+	return nil
+}
+
+// recheck looks at the server again, because a restore can take hours. It returns the server's position.
+func (w *Rewinder) recheck(ctx context.Context, j rewind) (string, error) {
+	now, err := w.survey(ctx)
+	if err != nil {
+		return "", err
+	}
+	if now.premises != j.Premises {
+		return "", errors.New("the server's paths or zero's accounts changed during the restore: repeat the rewind")
+	}
+	state, err := w.clones.cfg.Server.State(ctx)
+	if err != nil {
+		return "", err
+	}
+	logged, err1 := gtid.Parse(state.GTIDBinlogPos)
+	archived, err2 := gtid.Parse(j.Archived)
+	if err := cmp.Or(err1, err2); err != nil {
+		return "", err
+	}
+	if !w.cfg.Abandoned() && (j.Stage != stageArchived || !archived.Covers(logged)) {
+		return "", fmt.Errorf("the server is at %q, and is archived up to %q: a privileged account may write despite the fence", logged, archived)
+	}
+	return union(state.GTIDBinlogPos, state.GTIDSlavePos)
+}
+
+// checkRestored proves that the running server has the restored data. With its GTID state, it refuses the old replicas.
+func checkRestored(ctx context.Context, server *mysql.Server, position string) error {
+	if err := server.SetReadOnly(ctx); err != nil {
+		return err
+	}
+	state, err := server.State(ctx)
+	if err != nil {
+		return err
+	}
+	has, err1 := gtid.Parse(state.GTIDSlavePos)
+	want, err2 := gtid.Parse(position)
+	if err := cmp.Or(err1, err2); err != nil {
+		return err
+	}
+	if !has.Equal(want) {
+		return fmt.Errorf("the restarted server is at %q, and the restored data at %q", has, want)
+	}
+	return server.ContinueAt(ctx, position, position)
+}
+
+// commit begins the new history, and gives the server back to the agent. The old data stays until an operator deletes it.
+func (w *Rewinder) commit(ctx context.Context, j rewind) error {
+	faultpoint.Reach("rewind/commit")
+	from, err1 := mysql.ParseGTIDPos(j.Position)
+	past, err2 := mysql.ParseGTIDPos(j.Past)
+	server := w.server(j)
+	if err := cmp.Or(err1, err2, server.ensure(ctx)); err != nil {
+		return err
+	}
+	// The second of the fence names the old history, so the new one must not begin in that second.
+	if !wait.Sleep(ctx, min(time.Until(j.Fenced.Add(time.Second)), time.Second)) {
+		return context.Cause(ctx)
+	}
+	position, notes, err := server.Server.BeginHistory(ctx, mysql.NewHistory{From: from, Past: past, Writer: j.Writer, Events: j.Events})
+	if err != nil {
+		return err
+	}
+	faultpoint.Reach("rewind/begun")
+	if err := w.cfg.Admit(ctx); err != nil {
+		return err
+	}
+	w.cfg.Binlogs.Rewound()
+	if err := j.Places.discard(); err != nil {
+		w.cfg.Logger.Warn("the rewind's work directory cannot be tidied", "error", err)
+	}
+	j.State, j.Position, j.Notes = api.TaskDone, position, append(notes, j.Notes...)
+	if err := w.end(j); err != nil {
+		return err
+	}
+	w.cfg.Logger.Info("the server is rewound", "rewind", j.ID, "to", from, "position", position, "old", j.Places[0].work(dirOld))
+	for _, note := range notes {
+		w.cfg.Logger.Warn("the rewind has a note for the operator", "note", note)
+	}
+	return nil
+}
+
+// undo brings the old data back, and deletes the restored data. No client has written to that.
+func (w *Rewinder) undo(_ context.Context, j rewind) error {
+	faultpoint.Reach("rewind/undo")
+	if j.hasServer() {
+		if err := bringBack(w.server(j), j.Places, dirNew); err != nil {
+			return err
+		}
+		if err := w.server(j).ensure(context.Background()); err != nil {
+			j.Undo += fmt.Sprintf("; the old data is back, but the server does not start: %v", err)
+		}
+	}
+	j.State = api.TaskFailed
+	if j.Cancelled {
+		j.State = api.TaskCancelled
+	}
+	if err := j.Places.discard(); err != nil {
+		j.Undo += fmt.Sprintf("; the restored data stays in %s: %v", j.Places[0].work(dirNew), err)
+	}
+	if err := w.end(j); err != nil {
+		return err
+	}
+	w.cfg.Logger.Warn("the rewind is undone", "rewind", j.ID, "stage", j.Stage, "why", j.Undo)
+	return nil
+}
+
+// end stores the outcome and resumes the agent. Only then do the keepers hear of the outcome.
+func (w *Rewinder) end(j rewind) error {
+	j.Events = nil
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.save(j); err != nil {
+		return err
+	}
+	if w.resume != nil {
+		w.resume()
+		w.resume = nil
+	}
+	w.note(j)
+	return nil
+}
+
+// union returns the later GTID of each domain.
+func union(a, b string) (string, error) {
+	one, err1 := gtid.Parse(a)
+	other, err2 := gtid.Parse(b)
+	both := one.Union(other)
+	return both.String(), cmp.Or(err1, err2, both.Err())
+}
