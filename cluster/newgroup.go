@@ -55,6 +55,14 @@ func (o *Offline) begin(self raft.Server, r Recovery, state *fsm.State) error {
 	if err != nil {
 		return err
 	}
+	// A saved state may come from a later term than this member has seen.
+	term, err := optional(o.logs.GetUint64([]byte("CurrentTerm")))
+	if err == nil && term < r.Term {
+		err = o.logs.SetUint64([]byte("CurrentTerm"), r.Term)
+	}
+	if err != nil {
+		return fmt.Errorf("raise the term: %w", err)
+	}
 	id := o.id
 	id.Next = r.ClusterID
 	if err := o.keep(id); err != nil {

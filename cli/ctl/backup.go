@@ -21,7 +21,7 @@ import (
 func (a *app) backupCommand() *cobra.Command {
 	return group("backup", "Full backups, and restores to a point in time",
 		a.backupCreateCommand(), a.backupStatusCommand(), a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupDrillCommand(),
-		a.backupAdoptCommand(), a.backupKeygenCommand())
+		a.backupFetchCommand(), a.backupAdoptCommand(), a.backupKeygenCommand())
 }
 
 func (a *app) backupCreateCommand() *cobra.Command {
@@ -60,12 +60,24 @@ func (a *app) backupStatusCommand() *cobra.Command {
 	return cmd
 }
 
-// onStorage makes cmd work on the archive of its argument, without a keeper. The agent's variables stand in for missing flags.
+// onStorage makes cmd work on the archive of its argument, without a keeper. It refuses a name that has no archive.
 func (a *app) onStorage(cmd *cobra.Command, run func(context.Context, backup.Archive) error) *cobra.Command {
+	return a.withStorage(cmd, func(ctx context.Context, archive backup.Archive) error {
+		if err := requireArchive(ctx, archive); err != nil {
+			return err
+		}
+		return run(ctx, archive)
+	})
+}
+
+// withStorage gives cmd the storage flags. The agent's variables stand in for missing flags. The argument, if any, names the host group.
+func (a *app) withStorage(cmd *cobra.Command, run func(context.Context, backup.Archive) error) *cobra.Command {
 	var where storage.Settings
 	flags := where.CommandFlags()
 	cmd.Flags().AddFlagSet(flags)
-	cmd.Args = oneName
+	if cmd.Args == nil {
+		cmd.Args = oneName
+	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := storage.FillFromEnvironment(flags, a.streams.LookupEnv); err != nil {
 			return usage("%w", err)
@@ -81,7 +93,7 @@ func (a *app) onStorage(cmd *cobra.Command, run func(context.Context, backup.Arc
 		if err != nil {
 			return badInput("%w", err)
 		}
-		switch err := run(cmd.Context(), backup.Archive{Store: opened, Group: args[0], Keys: keys}); {
+		switch err := run(cmd.Context(), backup.Archive{Store: opened, Group: strings.Join(args, ""), Keys: keys}); {
 		case errors.Is(err, backupstore.ErrNoBucket), errors.Is(err, backupstore.ErrDenied), errors.Is(err, restore.ErrDirectory), errors.Is(err, crypt.ErrNoKey):
 			return badInput("%w", err)
 		case errors.Is(err, backupstore.ErrUnavailable):
@@ -94,11 +106,24 @@ func (a *app) onStorage(cmd *cobra.Command, run func(context.Context, backup.Arc
 }
 
 func (a *app) backupListCommand() *cobra.Command {
-	return a.onStorage(&cobra.Command{
-		Use: "list GROUP", Short: "Show the full backups, and the times that each can restore",
-		Long:    "Shows the full backups in the storage, and the targets that each can reach. It needs no keeper.",
-		Example: "  zeroctl backup list orders --storage /mnt/backups",
+	return a.withStorage(&cobra.Command{
+		Use: "list [GROUP]", Short: "Show what a storage holds, or the full backups of a host group",
+		Long: `With GROUP, shows its full backups and the targets that each can reach. Without GROUP, sums
+up every host group in the storage, with the snapshots of the keepers. It needs no keeper.`,
+		Example: "  zeroctl backup list --storage /mnt/backups\n  zeroctl backup list orders --storage /mnt/backups",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return oneName(cmd, args)
+		},
 	}, func(ctx context.Context, archive backup.Archive) error {
+		if archive.Group == "" {
+			return a.listStorage(ctx, archive)
+		}
+		if err := requireArchive(ctx, archive); err != nil {
+			return err
+		}
 		done := a.progress("reading the manifests")
 		s, err := restore.List(ctx, archive)
 		if done(); err != nil {
@@ -111,13 +136,18 @@ func (a *app) backupListCommand() *cobra.Command {
 func (a *app) backupVerifyCommand() *cobra.Command {
 	return a.onStorage(&cobra.Command{
 		Use: "verify GROUP", Short: "Read every backup and binary log, and check for damage and gaps",
-		Long: `Reads every full backup and binary log of the host group, and compares the checksums.
+		Long: `Reads the host group's full backups, binary logs and snapshots, and compares the checksums.
 Without the key of an encrypted object it compares the stored bytes, and says so.
 Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 		Example: "  zeroctl backup verify orders --storage /mnt/backups",
 	}, func(ctx context.Context, archive backup.Archive) error {
 		done := a.progress("reading every object")
 		s, err := restore.Verify(ctx, archive)
+		if err == nil {
+			var problems []string
+			problems, err = verifySnapshots(ctx, archive)
+			s.Problems = append(s.Problems, problems...)
+		}
 		if done(); err != nil {
 			return err
 		}

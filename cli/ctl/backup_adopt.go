@@ -23,7 +23,7 @@ type adoption struct {
 
 func (a *app) backupAdoptCommand() *cobra.Command {
 	var yes bool
-	cmd := a.onStorage(&cobra.Command{
+	cmd := a.withStorage(&cobra.Command{
 		Use: "adopt GROUP [--yes]", Short: "Give a host group's archive to this cluster",
 		Long: `An archive belongs to one cluster, and the agents of other clusters refuse to change it.
 Agents adopt an archive themselves if their server provably continues it. adopt is for

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,9 @@ import (
 
 func TestBackupBadInput(t *testing.T) {
 	storage, precious := t.TempDir(), writeFile(t, "data")
+	if err := errors.Join(os.Mkdir(storage+"/orders", 0o700), os.WriteFile(storage+"/orders/owner.json", []byte("{}"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
 	restore := "restore orders"
 	if os.Geteuid() == 0 {
 		restore += " --owner root"
@@ -20,6 +24,16 @@ func TestBackupBadInput(t *testing.T) {
 	}{
 		{"list orders", ExitOK, "no usable full backup"},
 		{"verify orders", ExitUnhealthy, "no usable full backup"},
+		{"list ordres", ExitFailed, `nothing of a host group "ordres"`},
+		{"verify ordres", ExitFailed, `nothing of a host group "ordres"`},
+		{"restore ordres --dir " + t.TempDir(), ExitFailed, `nothing of a host group "ordres"`},
+		{"drill ordres", ExitFailed, `nothing of a host group "ordres"`},
+		{"fetch ordres --snapshot x", ExitFailed, `nothing of a host group "ordres"`},
+		{"fetch orders", ExitUsage, "--snapshot FILE"},
+		{"fetch orders --snapshot " + precious, ExitBadInput, "--force"},
+		{"fetch orders --force --configuration " + precious, ExitFailed, "no snapshot of the keepers"},
+		{"list", ExitOK, "orders: " + storage + " has no usable full backup"},
+		{"list --storage " + storage + "/orders", ExitFailed, "holds no backups"},
 		{"list orders --storage relative", ExitUsage, "absolute path"},
 		{"list orders --storage " + storage + "/unmounted", ExitBadInput, "does not exist"},
 		{"list orders --s3-secret-key-ref hunter2", ExitBadInput, "--s3-secret-key-ref"},

@@ -43,7 +43,7 @@ func (a *app) snapshotSaveCommand() *cobra.Command {
 		Use: "save FILE", Short: "Save the state of the keepers to a file", Args: cobra.ExactArgs(1),
 		Long: `Writes the leader's current state to FILE, atomically, and syncs the file to disk.
 zeroctl then reads the snapshot back; exit code 5 means that this check failed.
-Overwriting an existing file needs --force. "zerokeeper recover --snapshot" restores it.`,
+Overwriting an existing file needs --force. "zerokeeper restore" restores it.`,
 		Example: "  zeroctl snapshot save zero-$(date +%F).snap",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := os.Lstat(args[0]); err == nil && !force {

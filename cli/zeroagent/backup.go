@@ -28,7 +28,9 @@ type backupOptions struct {
 	continuous               bool
 	binlogRetention          time.Duration
 	every, offset, retention time.Duration
-	drills                   drillOptions
+
+	snapshots snapshotOptions
+	drills    drillOptions
 }
 
 func (b *backupOptions) flags() []settings.Flag {
@@ -36,7 +38,7 @@ func (b *backupOptions) flags() []settings.Flag {
 	return slices.Concat([]settings.Flag{
 		{Name: "backup-user", Value: &b.user, Arg: "name", Usage: "account of mariadb-backup, for clones and full backups"},
 		{Name: "backup-password-ref", Value: &b.password, Arg: "reference", Usage: "password of --backup-user: ${file:/path} or ${env:NAME} (default: mariadb-backup logs in as --user)"},
-	}, b.storage.Flags(), []settings.Flag{
+	}, b.storage.Flags(), b.snapshots.flags(), []settings.Flag{
 		{Name: "backup-continuous", Value: &b.continuous, Usage: "archive the binary log while the server writes it"},
 		{Name: "backup-every", Value: &b.every, Usage: "time between the group's full backups, the same on all its agents; 0: no schedule"},
 		{Name: "backup-offset", Value: &b.offset, Usage: "shift of the schedule: 3h with --backup-every 24h means 03:00 UTC"},
@@ -54,6 +56,9 @@ func (o *options) validateBackup() (err error) {
 		return err
 	}
 	if err := b.drills.validate(o.canBackup()); err != nil {
+		return err
+	}
+	if err := b.snapshots.validate(); err != nil {
 		return err
 	}
 	switch {
@@ -104,6 +109,9 @@ func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 		guarded := guard.Wrap(storage)
 		h.loops = append(h.loops, abandonable(func(ctx context.Context) { guarded.Watch(ctx, h.agent.WarnOfStorage) }))
 		storage = guarded
+		if err := h.openSnapshots(o, storage); err != nil {
+			return nil, err
+		}
 		backups, err := h.openFullBackups(o, storage, func() time.Time { asOf, _ := binlogs.Archived(); return asOf })
 		if err != nil {
 			return nil, err

@@ -116,9 +116,8 @@ only member of a new group with a new id. Data that only the other keepers had i
 missing from the new group. Then let new keepers join. An old keeper can join only after
 you delete its data directory.
 
-Use --snapshot FILE when every keeper's data is lost. FILE comes from zeroctl snapshot
-save. Start new keepers once, stop them all, and recover one. That keeper continues as
-with --alone, but with the state in FILE instead of its own.
+With --snapshot FILE, the keeper continues as with --alone, but with the state that zeroctl
+snapshot save wrote to FILE. For an empty data directory, use zerokeeper restore.
 
 If the other keepers survived, they remain the old group, and each group refuses the
 other's keepers. zeroctl status then says what to do.`,
@@ -191,7 +190,11 @@ func readSaved(path string) (*fsm.State, error) {
 		return nil, err
 	}
 	defer f.Close()
-	saved, err := fsm.ReadSnapshot(bufio.NewReader(f))
+	in := bufio.NewReader(f)
+	saved, err := fsm.ReadSnapshot(in)
+	if _, end := in.Peek(1); err == nil && end == nil {
+		err = errors.New("other data follows its end")
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is no usable snapshot: %w", path, err)
 	}

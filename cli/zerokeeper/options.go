@@ -88,14 +88,12 @@ func (o *options) app() daemon.App {
 		}, o.monitoring.flags()...),
 		Validate: o.validate,
 		Run:      o.run,
-		Commands: []*cobra.Command{o.inspectCommand(), o.recoverCommand()},
+		Commands: []*cobra.Command{o.inspectCommand(), o.recoverCommand(), o.restoreCommand()},
 	}
 }
 
-func (o *options) validate() (err error) {
-	if err := drill.ValidateEvery(o.rehearse); err != nil {
-		return fmt.Errorf("--rehearse-every: %w", err)
-	}
+// identify completes and checks the keeper's name and the address that others use.
+func (o *options) identify() (err error) {
 	if o.name, err = link.Name(o.name); err != nil {
 		return err
 	}
@@ -108,6 +106,16 @@ func (o *options) validate() (err error) {
 	}
 	if ip := net.ParseIP(host); host == "" || (ip != nil && ip.IsUnspecified()) {
 		return fmt.Errorf("--advertise %q: others cannot reach that; name this host", o.advertise)
+	}
+	return nil
+}
+
+func (o *options) validate() error {
+	if err := drill.ValidateEvery(o.rehearse); err != nil {
+		return fmt.Errorf("--rehearse-every: %w", err)
+	}
+	if err := o.identify(); err != nil {
+		return err
 	}
 	for _, k := range o.join {
 		if _, port, err := net.SplitHostPort(k); err != nil || port == "" {

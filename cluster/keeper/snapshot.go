@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -21,6 +22,13 @@ func (k *Keeper) snapshotSave(ctx context.Context, c *rpc.Request[api.SnapshotSa
 	state, err := feature.Read(ctx, k.env, c)
 	if err != nil {
 		return nil, err
+	}
+	if c.Body.OnlyReferences && k.cfg.Dev {
+		for _, v := range state.Configs("") {
+			if _, err := conf.Parse(v.Content, conf.Options{}); err != nil {
+				return nil, api.Errorf(api.Forbidden, "version %s of cluster %s has a literal password, which must not be copied", v.ConfigID, v.Cluster)
+			}
+		}
 	}
 	return func(ctx context.Context, to *wire.Sink) error {
 		if !k.saving.TryLock() {

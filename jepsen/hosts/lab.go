@@ -92,7 +92,9 @@ func (l *Lab) mountMemory(dir string) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mounts = append(l.mounts, dir)
+	if !slices.Contains(l.mounts, dir) {
+		l.mounts = append(l.mounts, dir)
+	}
 	return nil
 }
 
@@ -109,16 +111,18 @@ func (l *Lab) Add(ctx context.Context, names ...string) error {
 	})
 }
 
-func (l *Lab) create(name string) error {
-	number := slices.Index(l.names, name)
-	if number < 0 {
-		return fmt.Errorf("%w: the lab has no address for it", ErrPage)
-	}
+// dirs returns the directories of the files that a host has changed, and of its data.
+func (l *Lab) dirs(name string) (files, disk string) {
+	return filepath.Join(l.fleet.Dir(), "files", name), filepath.Join(l.fleet.Dir(), "disk", name)
+}
+
+// furnish makes the files of a new host.
+func (l *Lab) furnish(name string) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	files, disk := filepath.Join(l.fleet.Dir(), "files", name), filepath.Join(l.fleet.Dir(), "disk", name)
+	files, disk := l.dirs(name)
 	packages := filepath.Join(l.fleet.Dir(), "disk", "packages")
 	err = l.mountMemory(filepath.Join(files, memoryDir))
 	for _, dir := range []string{"etc", "var/cache", "var/log", ".work/etc", ".work/var", memoryDir + "/usr/bin", memoryDir + "/.work/usr"} {
@@ -132,9 +136,19 @@ func (l *Lab) create(name string) error {
 		err = errors.Join(err, os.Symlink(self, filepath.Join(files, memoryDir, "usr/bin", program)))
 	}
 	// Names are resolved, both ways, as in a network with a name service.
-	if err = errors.Join(err, os.WriteFile(filepath.Join(files, "etc/hosts"), []byte(l.nameService(name)), 0o644)); err != nil {
+	return errors.Join(err, os.WriteFile(filepath.Join(files, "etc/hosts"), []byte(l.nameService(name)), 0o644))
+}
+
+func (l *Lab) create(name string) error {
+	number := slices.Index(l.names, name)
+	if number < 0 {
+		return fmt.Errorf("%w: the lab has no address for it", ErrPage)
+	}
+	self, err := os.Executable()
+	if err := errors.Join(err, l.furnish(name)); err != nil {
 		return err
 	}
+	files, disk := l.dirs(name)
 	// The first process dies with unshare, and takes the host's other processes along.
 	proc, err := l.fleet.NewProc(fleet.ProcConfig{
 		Name: name, Path: "unshare", NetNS: l.net.Namespace(number), KillOnClose: true,

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/cluster"
+)
+
+// restoreCommand makes the data directory of a new group from a saved snapshot.
+func (o *options) restoreCommand() *cobra.Command {
+	var snapshot string
+	cmd := &cobra.Command{
+		Use: "restore", Short: "Begin a new keeper group from a snapshot, in an empty data directory", Args: cobra.NoArgs,
+		Long: `restore fills an empty or new data directory from a file of zeroctl snapshot save or
+zeroctl backup fetch. Run it on one keeper, as that keeper's user and with its settings.
+Then start that keeper, and let the others join with empty directories.
+
+The group has a new cluster id and a higher epoch. Every host group is frozen until its
+agents have reported the primary, or until zeroctl group thaw names it.`,
+		Example: "  zerokeeper restore --snapshot zero.snap --data /var/lib/zero/keeper",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if snapshot == "" || o.data == "" {
+				return errors.New("restore: --snapshot FILE and --data DIR are needed")
+			}
+			if err := o.identify(); err != nil {
+				return fmt.Errorf("restore: %w", err)
+			}
+			saved, err := readSaved(snapshot)
+			if err != nil {
+				return fmt.Errorf("restore: %w", err)
+			}
+			cfg := cluster.DefaultConfig()
+			cfg.Name, cfg.DataDir, cfg.Advertise, cfg.LogStore = o.name, o.data, o.advertise, o.logStore
+			r, err := cluster.Restore(cfg, saved)
+			if err != nil {
+				return fmt.Errorf("restore: %w", err)
+			}
+			out := &printer{w: cmd.OutOrStdout()}
+			out.line("restored", "the state of cluster %s at entry %d", r.Former, saved.Index())
+			out.line("alone", "keeper %s at %s is the only member of the new cluster %s, with cluster epoch %d", o.name, o.advertise, r.ClusterID, r.Epoch)
+			for _, g := range saved.Groups() {
+				if !g.Removed {
+					out.line("frozen", "host group %s, whose primary was %s", g.Name, g.Datasources[g.Writable])
+				}
+			}
+			out.line("next", "start this keeper with that name and address, then the others with empty data directories")
+			return out.err
+		},
+	}
+	cmd.Flags().StringVar(&snapshot, "snapshot", "", "`file` of zeroctl snapshot save or zeroctl backup fetch")
+	return cmd
+}
