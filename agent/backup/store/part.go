@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"crypto/md5"
 	"encoding/base64"
 	"io"
@@ -59,4 +60,37 @@ func (p *part) body() io.Reader { return io.NewSectionReader(p, 0, p.size) }
 func (p *part) md5() string {
 	sum := md5.Sum(p.memory[:p.size])
 	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
+// loan is a request's body in the caller's memory, which saves a copy. After Close, net/http cannot reach that memory.
+type loan struct {
+	mu         sync.Mutex
+	memory     *bytes.Reader
+	from, size int64
+	md5        string
+}
+
+// lend consumes r.
+func lend(r *bytes.Reader) *loan {
+	l, sum := &loan{memory: r, from: r.Size() - int64(r.Len())}, md5.New()
+	l.size, _ = r.WriteTo(sum) // a hash takes every write
+	l.md5 = base64.StdEncoding.EncodeToString(sum.Sum(nil))
+	return l
+}
+
+func (l *loan) reader() io.Reader { return io.NewSectionReader(l, l.from, l.size) }
+
+func (l *loan) ReadAt(b []byte, offset int64) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.memory == nil {
+		return 0, os.ErrClosed
+	}
+	return l.memory.ReadAt(b, offset)
+}
+
+func (l *loan) Close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.memory = nil
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -86,6 +87,11 @@ func (s *s3) Put(ctx context.Context, key string, r io.Reader) error {
 	if err := checkKey(key); err != nil {
 		return err
 	}
+	if whole, ok := r.(*bytes.Reader); ok && whole.Len() < partSize {
+		body := lend(whole)
+		defer body.Close()
+		return s.putWhole(ctx, key, body.reader(), body.size, body.md5)
+	}
 	part, err := newPart()
 	if err != nil {
 		return err
@@ -95,9 +101,7 @@ func (s *s3) Put(ctx context.Context, key string, r io.Reader) error {
 		return err
 	}
 	if part.size < partSize {
-		_, err = s.core.PutObject(ctx, s.bucket, s.prefix+key, part.body(), part.size, part.md5(), "",
-			minio.PutObjectOptions{DisableContentSha256: true})
-		return s.explain("write", key, err)
+		return s.putWhole(ctx, key, part.body(), part.size, part.md5())
 	}
 	id, err := s.core.NewMultipartUpload(ctx, s.bucket, s.prefix+key, minio.PutObjectOptions{})
 	if err != nil {
@@ -111,6 +115,11 @@ func (s *s3) Put(ctx context.Context, key string, r io.Reader) error {
 		}
 	}
 	return err
+}
+
+func (s *s3) putWhole(ctx context.Context, key string, body io.Reader, size int64, md5 string) error {
+	_, err := s.core.PutObject(ctx, s.bucket, s.prefix+key, body, size, md5, "", minio.PutObjectOptions{DisableContentSha256: true})
+	return s.explain("write", key, err)
 }
 
 func (s *s3) putParts(ctx context.Context, key, id string, part *part, rest io.Reader) error {
