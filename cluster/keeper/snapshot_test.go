@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
+	"strings"
 	"sync"
 	"testing"
 
@@ -61,4 +63,26 @@ func TestSnapshotSave(t *testing.T) {
 	defer cancel()
 	_, _, err := saveSnapshot(ctx, f)
 	wantCode(t, "while another is saved", err, api.Busy)
+}
+
+// TestSnapshotWithOnlyReferences: a literal password keeps a state out of the backup storage, even in an old version.
+func TestSnapshotWithOnlyReferences(t *testing.T) {
+	t.Parallel()
+	f := newRig(t, 1, tuning{})
+	save := func(password string) error {
+		content := "basic: {config_name: shop, user: probe, password: '" + password + "'}\nhost_groups: [{name: g, write: 'a:1'}]\n" +
+			"users: [{name: app, password: '${env:APP}', host_group: g}]"
+		f.must(api.ConfigPush, api.ConfigPushRequest{Content: content}, nil)
+		return f.op.QueryStream(within(t), api.SnapshotSave, nil, []byte(`{"onlyReferences":true}`), func() func([]byte) error {
+			return func([]byte) error { return nil }
+		})
+	}
+	if err := save("${env:PROBE}"); err != nil {
+		t.Fatal(err)
+	}
+	for _, password := range []string{"hunter2", "${env:PROBE}"} {
+		if err := save(password); !errors.Is(err, api.ErrForbidden) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("after a push with %s: %v", password, err)
+		}
+	}
 }

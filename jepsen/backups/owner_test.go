@@ -23,9 +23,10 @@ func (s *scene) adopted() (id string) {
 }
 
 func TestOwner(t *testing.T) {
-	s := newScene(t, 1, "--backup-continuous")
+	s := newScene(t, 1, "--backup-continuous", "--backup-keepers-every=1h")
 	s.archived(0)
 	first := s.adopted()
+	s.snapshotOf(first)
 
 	s.step("an archive without a record is adopted", func(s *scene) {
 		s.must(s.agents[0].Kill())
@@ -38,7 +39,10 @@ func TestOwner(t *testing.T) {
 		result, err := s.fleet.Run(s.Context(), filepath.Join(s.bin, "zerokeeper"), "recover", "--data", s.path("k1", "data"), "--alone", "--yes")
 		s.must(expect(err == nil && result.Code == 0, "recover: %+v, %v", result, err))
 		s.must(s.keeper.Start(s.Context()))
-		s.must(expect(s.adopted() != first, "the cluster id has not changed"))
+		second := s.adopted()
+		s.must(expect(second != first, "the cluster id has not changed"))
+		s.snapshotOf(second)
+		s.must(expect(len(s.snapshotFiles(first)) > 0, "the former cluster's snapshot is gone"))
 	})
 	s.step("a new cluster with a restored server adopts", func(s *scene) {
 		stop := s.tally(0)

@@ -95,7 +95,8 @@ func newScene(t *testing.T, servers int, agentArgs ...string) *scene {
 		grpc := []string{"--grpc", s.at(firstDBHost+i, grpcPort), "--grpc-token-ref", s.passwordRef}
 		agent, err := s.fleet.NewAgent(t.Context(), fleet.AgentConfig{
 			Name: fmt.Sprint("agent", i+1), Process: s.process(firstDBHost + i), Maria: db, Account: agentAccount, Replication: replicationAccount,
-			Args: slices.Concat(grpc, s.storageFlags("backup-"), agentArgs),
+			// A snapshot of the keepers would run into the faults that the relay aims at other objects.
+			Args: slices.Concat(grpc, s.storageFlags("backup-"), []string{"--backup-keepers-every=0"}, agentArgs),
 		})
 		s.must(err)
 		s.agents = append(s.agents, agent)

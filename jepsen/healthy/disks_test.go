@@ -23,7 +23,7 @@ var diskEntries = []*entry{
 	}},
 	{name: "archive-disk-full", kinds: kinds("archive-behind"), uses: outage | sound, do: func(s *site, r *server) effect {
 		storage := s.volume("archive")
-		s.must(r.agent.Restart(s.Context(), "--backup-storage", storage, "--backup-continuous"))
+		s.must(r.agent.Restart(s.Context(), "--backup-storage", storage, "--backup-continuous", "--backup-keepers-every=0"))
 		s.recovers()
 		undo := s.fill(storage, 0)
 		for range 60 { // an archive may be a minute behind

@@ -10,6 +10,9 @@
 // A block of the manual is fenced as "sh". Its first line is a comment that begins with "# on" and names hosts.
 // A block that was not run fails the test.
 //
+// The pages that restore a table, a host group and a site run on the same installation. The flag -night picks among them.
+// Every host has the backup storage at /mnt/backups.
+//
 // # Invariants
 //
 //   - No process or mount outlives a run, even a killed run. The run has its own namespaces (package enter).
