@@ -1,0 +1,199 @@
+package backups
+
+import (
+	"bytes"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/release"
+)
+
+// keygen returns a new public key, and the flag that gives its private key.
+func (s *scene) keygen(name string) (recipient, identity string) {
+	s.Helper()
+	result := s.zeroctl("backup", "keygen", s.path(name))
+	s.must(expect(result.Code == 0 && s.zeroctl("backup", "keygen", s.path(name)).Code == 3, "keygen: %+v", result))
+	return strings.TrimSpace(result.Stdout), "--identity-ref=${file:" + s.path(name) + "}"
+}
+
+// eachObject passes the name and the bytes of every object that stays during the walk.
+func (s *scene) eachObject(visit func(name string, data []byte)) {
+	s.must(filepath.WalkDir(s.bucketDir, func(path string, e fs.DirEntry, err error) error {
+		var data []byte
+		if err == nil && e.Type().IsRegular() {
+			if data, err = os.ReadFile(path); err == nil {
+				visit(strings.TrimPrefix(path, s.bucketDir+"/"), data)
+			}
+		}
+		if os.IsNotExist(err) {
+			return nil
+		}
+		return err
+	}))
+}
+
+// objectsWith returns the objects that show a text in their names, in their bytes, or after zstd.
+func (s *scene) objectsWith(text string) (found []string) {
+	s.eachObject(func(name string, data []byte) {
+		decoder, err := zstd.NewReader(bytes.NewReader(data))
+		s.must(err)
+		defer decoder.Close()
+		plain, _ := io.ReadAll(decoder) // most objects are no zstd
+		if bytes.Contains(slices.Concat([]byte(name), data, plain), []byte(text)) {
+			found = append(found, name)
+		}
+	})
+	return found
+}
+
+func (s *scene) awaitFinding(kind string) {
+	s.Helper()
+	s.await(func() error {
+		text := s.zeroctl("status", "-o", "json").Stdout
+		return expect(strings.Contains(text, `"`+kind+`"`), "no %s: %s", kind, s.zeroctl("status").Stdout)
+	})
+}
+
+// says runs a command of "zeroctl backup", and checks its exit code and its output.
+func (s *scene) says(code int, text, verb string, args ...string) {
+	s.Helper()
+	result := s.zeroctl(s.backupArgs(verb, append(args, "-o", "table")...)...)
+	all := result.Stdout + result.Stderr
+	s.Logf("%s %v:\n%s", verb, args, all)
+	if result.Code != code || !strings.Contains(all, text) || strings.Contains(all, "damaged") {
+		s.Errorf("want %q and the exit code %d, got %d", text, code, result.Code)
+	}
+}
+
+func TestEncryption(t *testing.T) {
+	s := newScene(t, 2, "--backup-continuous", "--backup-retention=1ms", "--binlog-retention=0")
+	first, firstKey := s.keygen("first.key")
+	second, secondKey := s.keygen("second.key")
+	_, wrongKey := s.keygen("wrong.key")
+	both := "--backup-recipients=" + first + "," + second
+	s.sql(0, "CREATE TABLE app.overt (note TEXT)")
+	s.archived(0)
+	s.archived(1)
+	s.must(expect(len(s.objectsWith("overt")) > 0, "the search misses plain text"))
+
+	s.step("a host without recipients uploads nothing", func(s *scene) {
+		s.must(s.agents[1].Stop(s.Context()))
+		s.must(s.agents[0].Restart(s.Context(), both))
+		s.sql(0, "CREATE TABLE app.covert_table (note TEXT) ENGINE=MyISAM", "INSERT INTO app.covert_table VALUES ('covert row')")
+		s.archived(0)
+		s.must(s.agents[1].Start(s.Context()))
+		s.await(func() error {
+			status := s.binlogStatus(1)
+			return expect(strings.Contains(status.Error, "would upload plain text"), "%v", status)
+		})
+		s.awaitFinding("archive-unencrypted")
+		s.must(s.agents[1].Restart(s.Context(), "--backup-recipients="+first))
+		s.awaitFinding("archive-keys-differ")
+		s.archived(1)
+	})
+	s.step("agents without a private key resume, purge and expire", func(s *scene) {
+		stop := s.tally(0)
+		s.fullBackup("--from", s.dbs[1].Addr())
+		s.binlogBackup(0, "requested")
+		s.purgeAll(0)
+		s.fullBackup("--from", s.dbs[0].Addr())
+		stop()
+		s.await(func() error {
+			survey := s.survey("list")
+			return expect(len(survey.Backups) == 1, "%+v", survey)
+		})
+	})
+	s.sql(0, "INSERT INTO app.covert_table VALUES ('covert too')")
+	last := s.momentOf(s.dbs[0])
+	s.archived(0)
+	s.archived(1)
+	for _, agent := range s.agents {
+		s.must(agent.Kill())
+	}
+	if found := s.objectsWith("covert"); len(found) > 0 {
+		s.Errorf("plain text in %q", found)
+	}
+
+	s.says(0, second, "list")
+	s.says(0, "Not decrypted: 1 of 1 full backups", "verify")
+	s.says(3, first, "verify", wrongKey)
+	s.says(3, "--identity-ref", "drill", "--scratch", s.TempDir())
+	s.says(3, second, "drill", "--scratch", s.TempDir(), wrongKey)
+	var survey restore.Survey
+	s.fromStorage(&survey, "verify", firstKey)
+	s.must(expect(survey.Encryption.Locked == restore.Objects{}, "%+v", survey.Encryption))
+	s.restores(last, secondKey)
+	s.step("a released agent destroys nothing", func(s *scene) {
+		onlyLong(s.T)
+		s.meetReleases()
+	})
+}
+
+// meetReleases lets each release with backups work on the first server's archive.
+func (s *scene) meetReleases() {
+	objects := func() (names []string) {
+		s.eachObject(func(name string, data []byte) {
+			if strings.Contains(name, "/binlog/") || strings.Contains(name, "/parts/") || strings.Contains(name, "/full/") {
+				names = append(names, name+"\n"+string(data))
+			}
+		})
+		return names
+	}
+	s.must(expect(slices.ContainsFunc(s.segmentsOf(0), func(seg backup.Segment) bool { return seg.Recipients != "" }), "no encrypted segment"))
+	before := objects()
+	for _, name := range release.Names()[1:] {
+		dir := release.Dir(s.bin, name)
+		if _, err := os.Stat(dir); err != nil {
+			s.Skipf("NOT TESTED: %v: run make released", err)
+		}
+		result, err := s.fleet.Run(s.Context(), filepath.Join(dir, "zeroctl"), s.backupArgs("verify")...)
+		s.must(expect(err == nil && strings.Contains(result.Stdout, "upgrade zero"), "%s: %+v, %v", name, result, err))
+		process := s.process(firstDBHost)
+		process.Path = filepath.Join(dir, "zeroagent")
+		agent, err := s.fleet.StartAgent(s.Context(), fleet.AgentConfig{
+			Name: "released-" + name, Process: process, Maria: s.dbs[0], Account: agentAccount, Replication: replicationAccount,
+			Args: append(s.storageFlags("backup-"), "--backup-continuous", "--backup-retention=1ms"),
+		})
+		s.must(err)
+		stop := s.tally(0)
+		s.awaitZeroctl("backup", "create", group, "--from", s.dbs[0].Addr())
+		stop()
+		s.await(func() error {
+			log := agent.LogTail(100)
+			return expect(strings.Contains(log, "cannot remove old backups") && strings.Contains(log, "upgrade zero"), "%s", log)
+		})
+		s.must(agent.Kill())
+		after := objects()
+		for _, object := range before {
+			key, _, _ := strings.Cut(object, "\n")
+			s.must(expect(slices.Contains(after, object), "%s has changed or removed %s", name, key))
+		}
+	}
+}
+
+// TestEncryptedMemory runs all of an agent's uploads at once.
+func TestEncryptedMemory(t *testing.T) {
+	onlyLong(t)
+	s := newScene(t, 1, noStorage...)
+	recipient, key := s.keygen("backup.key")
+	s.sql(0, "CREATE TABLE app.noise (id SERIAL, body BLOB)", "INSERT INTO app.noise (body) SELECT RANDOM_BYTES(1000) FROM app.seq_1_to_50000")
+	for range 3 {
+		s.sql(0, "INSERT INTO app.noise (body) SELECT body FROM app.noise LIMIT 50000")
+	}
+	s.must(s.agents[0].Restart(s.Context(), append(s.storageFlags("backup-"), "--backup-continuous", "--backup-recipients", recipient)...))
+	outcome := s.startBinlogBackup(0, "at-once")
+	s.awaitZeroctl("backup", "create", group)
+	s.must(<-outcome)
+	s.checkAgentMemory()
+	s.says(0, "Every checksum matches", "verify", key)
+}
