@@ -3,6 +3,7 @@ package full
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 
@@ -28,7 +29,11 @@ func (m *Manifest) write(ctx context.Context, a backup.Archive, produce func(io.
 		return err
 	}
 	defer parts.close()
-	encoder, err := zstd.NewWriter(parts, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(zstdWindow))
+	packed, err := m.encrypt(a, parts)
+	if err != nil {
+		return err
+	}
+	encoder, err := zstd.NewWriter(packed, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(zstdWindow))
 	if err != nil {
 		return err
 	}
@@ -36,6 +41,9 @@ func (m *Manifest) write(ctx context.Context, a backup.Archive, produce func(io.
 		return err
 	}
 	if err := encoder.Close(); err != nil {
+		return err
+	}
+	if err := packed.Close(); err != nil {
 		return err
 	}
 	return parts.flush()
@@ -52,24 +60,42 @@ func (c *content) Read(p []byte) (int, error) {
 	n, err := c.decoder.Read(p)
 	c.size += int64(n)
 	switch m := &c.parts.manifest; {
-	case c.parts.err != nil:
-		return 0, fmt.Errorf("backup %s: %w", m.ID, c.parts.err)
-	case c.size > m.Size, err == io.EOF && (c.size < m.Size || hex.EncodeToString(c.parts.sum.Sum(nil)) != m.SHA256):
-		return 0, fmt.Errorf("backup %s: %w: its size or SHA-256 differs from its manifest", m.ID, store.ErrCorrupt)
-	case err != nil && err != io.EOF:
-		return 0, fmt.Errorf("backup %s: %w: %v", m.ID, store.ErrCorrupt, err)
+	case c.size > m.Size, err == io.EOF && (c.size < m.Size || !c.parts.matches()):
+		return 0, c.parts.explain(errDiffers)
+	case c.parts.err != nil, err != nil && err != io.EOF:
+		return 0, c.parts.explain(err)
 	}
 	return n, err
 }
 
+var errDiffers = errors.New("its size or SHA-256 differs from its manifest")
+
+// matches compares the parts with the manifest, after the last one was read.
+func (r *partReader) matches() bool { return hex.EncodeToString(r.sum.Sum(nil)) == r.manifest.SHA256 }
+
+// explain blames the backup for err only if the download worked.
+func (r *partReader) explain(err error) error {
+	if r.err != nil {
+		return fmt.Errorf("backup %s: %w", r.manifest.ID, r.err)
+	}
+	return fmt.Errorf("backup %s: %w: %v", r.manifest.ID, store.ErrCorrupt, err)
+}
+
 // Read passes mariadb-backup's stream to consume. It succeeds only if the whole stream matches the manifest.
 func (m Manifest) Read(ctx context.Context, a backup.Archive, consume func(io.Reader) error) (err error) {
+	if err := m.Readable(a); err != nil {
+		return err
+	}
 	c := &content{}
 	if c.parts, err = newPartReader(ctx, a, m); err != nil {
 		return err
 	}
 	defer c.parts.close()
-	c.decoder, err = zstd.NewReader(c.parts, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(zstdWindow))
+	packed, err := m.decrypt(a, c.parts)
+	if err != nil {
+		return c.parts.explain(err)
+	}
+	c.decoder, err = zstd.NewReader(packed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(false), zstd.WithDecoderMaxWindow(zstdWindow))
 	if err != nil {
 		return err
 	}
@@ -82,6 +108,19 @@ func (m Manifest) Read(ctx context.Context, a backup.Archive, consume func(io.Re
 }
 
 // Verify reads the backup, and compares it with the manifest.
+// An error that wraps crypt.ErrNoKey says that the stored bytes match, and that nothing has decrypted them.
 func (m Manifest) Verify(ctx context.Context, a backup.Archive) error {
-	return m.Read(ctx, a, func(io.Reader) error { return nil })
+	locked := m.Readable(a)
+	if locked == nil {
+		return m.Read(ctx, a, func(io.Reader) error { return nil })
+	}
+	parts, err := newPartReader(ctx, a, m)
+	if err != nil {
+		return err
+	}
+	defer parts.close()
+	if _, err := io.Copy(io.Discard, parts); err != nil || !parts.matches() {
+		return parts.explain(errDiffers)
+	}
+	return locked
 }
