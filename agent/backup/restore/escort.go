@@ -92,8 +92,12 @@ func (e *escort) needs(bytes int64) error {
 		return err
 	}
 	if free := int64(disk.Bavail) * int64(disk.Bsize); free < bytes+e.reserve {
-		return fmt.Errorf("%w: %s has %d MiB free, and the restore needs over %d MiB more, with %d MiB left spare: free some space, or choose another disk",
-			ErrDirectory, e.stage.dir, free>>20, bytes>>20, e.reserve>>20)
+		need := "the restore"
+		if bytes > 0 {
+			need = fmt.Sprintf("the backup needs %d MiB, and the restore", bytes>>20)
+		}
+		return fmt.Errorf("%w: %s has %d MiB free; %s must leave %d MiB: free some space, or choose another disk",
+			ErrDirectory, e.stage.dir, free>>20, need, e.reserve>>20)
 	}
 	return nil
 }
