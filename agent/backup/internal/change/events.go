@@ -1,0 +1,202 @@
+package change
+
+import (
+	"bytes"
+	"compress/zlib"
+	"encoding/binary"
+	"fmt"
+	"io"
+
+	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+)
+
+// Event types.
+const (
+	queryEvent           = 2
+	loadQueryEvent       = 18
+	tableMapEvent        = 19
+	incidentEvent        = 26
+	annotateEvent        = 160
+	compressedQueryEvent = 165
+)
+
+var (
+	rowEvents = map[byte]Kind{
+		23: Insert, 24: Update, 25: Delete, 30: Insert, 31: Update, 32: Delete,
+		166: Insert, 167: Update, 168: Delete, 169: Insert, 170: Update, 171: Delete, // compressed
+	}
+	// quietEvents change no table: a statement's variables, the file of LOAD DATA, GTIDs and commits.
+	quietEvents = map[byte]bool{5: true, 9: true, 11: true, 13: true, 14: true, 16: true, 17: true, 38: true, 162: true}
+)
+
+const (
+	headerSize   = 19
+	maxStatement = 1 << 20 // bytes that are analysed
+	maxOther     = 1 << 10 // bytes of the other events; a table map's names fit
+	maxChanges   = 1 << 14 // of one transaction
+)
+
+var le = binary.LittleEndian
+
+// Next returns r's next transaction with its distinct changes. Each keeps the first statement that caused it.
+func Next(r *binlog.Reader) (binlog.Transaction, []Change, error) {
+	d := decoder{}
+	if format := r.Header(); format[len(format)-5] != 0 {
+		d.trailer = 4
+	}
+	tx, err := r.Copy(&d, func(binlog.Transaction) bool { return true })
+	if tx.Incident {
+		d.add(Change{Kind: Other, Unknown: true, Statement: "(the server failed to log some changes)"})
+	}
+	return tx, d.changes, err
+}
+
+// decoder receives the events of one transaction in pieces of any size.
+type decoder struct {
+	trailer int    // bytes of each event's checksum
+	event   []byte // the start of the current event
+	left    int    // bytes of that event that have not arrived
+
+	tables     map[[6]byte][2]string // database and name
+	annotation string
+	changes    []Change
+	seen       map[Change]bool
+}
+
+func (d *decoder) Write(p []byte) (int, error) {
+	for rest := p; len(rest) > 0; {
+		if missing := headerSize - len(d.event); missing > 0 {
+			n := min(missing, len(rest))
+			if d.event, rest = append(d.event, rest[:n]...), rest[n:]; n < missing {
+				break
+			}
+			d.left = d.size() - headerSize // package binlog has refused a smaller event
+		}
+		n := min(d.left, len(rest))
+		d.event = append(d.event, rest[:min(n, d.limit()-len(d.event))]...)
+		if rest, d.left = rest[n:], d.left-n; d.left == 0 {
+			end := d.size() - d.trailer
+			d.decode(d.event[4], d.event[headerSize:min(end, len(d.event))], len(d.event) < end)
+			d.event = d.event[:0]
+		}
+	}
+	return len(p), nil
+}
+
+func (d *decoder) size() int { return int(le.Uint32(d.event[9:])) }
+
+func (d *decoder) limit() int {
+	if kind := d.event[4]; kind == queryEvent || kind == compressedQueryEvent || kind == loadQueryEvent {
+		return maxStatement
+	}
+	return maxOther
+}
+
+// decode takes one event. cut means that body lacks its end.
+func (d *decoder) decode(kind byte, body []byte, cut bool) {
+	understood := true
+	switch change, rows := rowEvents[kind]; {
+	case rows:
+		understood = d.rows(change, body)
+	case kind == tableMapEvent:
+		understood = d.tableMap(body)
+	case kind == annotateEvent:
+		d.annotation = statement{text: string(body), cut: cut}.outline()
+	case kind == queryEvent, kind == compressedQueryEvent, kind == loadQueryEvent:
+		var s statement
+		if s, understood = readQuery(kind, body, cut); understood {
+			for _, c := range s.changes() {
+				d.add(c)
+			}
+		}
+		d.annotation = ""
+	default:
+		understood = quietEvents[kind] || kind == incidentEvent
+	}
+	if !understood {
+		d.add(Change{Kind: Other, Unknown: true, Statement: fmt.Sprintf("(an unreadable event of type %d)", kind)})
+	}
+}
+
+func (d *decoder) tableMap(body []byte) bool {
+	var names [2]string
+	rest := body[min(8, len(body)):]
+	for i := range names {
+		if len(rest) == 0 || len(rest) < int(rest[0])+2 {
+			return false
+		}
+		size := int(rest[0])
+		names[i], rest = string(rest[1:1+size]), rest[size+2:]
+	}
+	if d.tables == nil {
+		d.tables = map[[6]byte][2]string{}
+	}
+	d.tables[[6]byte(body)] = names
+	return true
+}
+
+func (d *decoder) rows(kind Kind, body []byte) bool {
+	if len(body) < 6 {
+		return false
+	}
+	names, mapped := d.tables[[6]byte(body)]
+	d.add(Change{Kind: kind, Object: Table, Database: names[0], Name: names[1], Unknown: !mapped, Statement: d.annotation})
+	return true
+}
+
+func (d *decoder) add(c Change) {
+	if len(d.changes) >= maxChanges {
+		c = Change{Kind: c.Kind, Unknown: true, Statement: "(more tables)"}
+	}
+	key := c
+	if key.Statement = ""; d.seen[key] {
+		return
+	}
+	if d.seen == nil {
+		d.seen = map[Change]bool{}
+	}
+	d.seen[key], d.changes = true, append(d.changes, c)
+}
+
+func readQuery(kind byte, body []byte, cut bool) (s statement, ok bool) {
+	fixed := 13
+	if kind == loadQueryEvent {
+		fixed += 13
+	}
+	if len(body) < fixed {
+		return s, false
+	}
+	database := fixed + int(le.Uint16(body[11:]))
+	text := database + int(body[8]) + 1
+	if text > len(body) {
+		return s, false
+	}
+	s = statement{database: string(body[database : text-1]), text: string(body[text:]), mode: readMode(body[fixed:database]), cut: cut}
+	if kind != compressedQueryEvent {
+		return s, true
+	}
+	if text == len(body) {
+		return s, false
+	}
+	packed, err := zlib.NewReader(bytes.NewReader(body[min(text+1+int(body[text]&7), len(body)):]))
+	if err != nil {
+		return s, false
+	}
+	plain, err := io.ReadAll(io.LimitReader(packed, maxStatement))
+	s.text, s.cut = string(plain), cut || len(plain) == maxStatement
+	return s, err == nil || cut
+}
+
+// readMode finds sql_mode, which only the flags precede.
+func readMode(status []byte) sqlscan.Mode {
+	const ansiQuotes, noBackslashEscapes = 1 << 2, 1 << 20
+	if len(status) >= 5 && status[0] == 0 {
+		status = status[5:]
+	}
+	if len(status) < 9 || status[0] != 1 {
+		return sqlscan.Mode{}
+	}
+	mode := le.Uint64(status[1:])
+	return sqlscan.Mode{ANSIQuotes: mode&ansiQuotes != 0, NoBackslashEscapes: mode&noBackslashEscapes != 0}
+}

@@ -1,0 +1,168 @@
+package sqlscan
+
+import "strings"
+
+// Kind is the class of a token.
+type Kind uint8
+
+// The kinds of tokens.
+const (
+	End    Kind = iota
+	Word        // a keyword, or a name without quotes
+	Quoted      // a name in quotes
+	String
+	Number // also hexadecimal and binary
+	Symbol // any other byte
+)
+
+// Mode has the parts of sql_mode that change tokens.
+type Mode struct {
+	ANSIQuotes, NoBackslashEscapes bool
+}
+
+// Token is a part of the scanned text.
+type Token struct {
+	Kind Kind
+	Text string // with its quotes
+	From int    // offset of Text
+}
+
+// To returns the offset after the token.
+func (t Token) To() int { return t.From + len(t.Text) }
+
+// Is reports whether the token is one of the keywords or symbols.
+func (t Token) Is(words ...string) bool {
+	for _, w := range words {
+		if (t.Kind == Word || t.Kind == Symbol) && strings.EqualFold(t.Text, w) {
+			return true
+		}
+	}
+	return false
+}
+
+// Name returns the name that the token spells.
+func (t Token) Name() (name string, ok bool) {
+	if t.Kind != Quoted {
+		return t.Text, t.Kind == Word
+	}
+	quote := t.Text[:1]
+	return strings.ReplaceAll(t.Text[1:len(t.Text)-1], quote+quote, quote), len(t.Text) > 2
+}
+
+// Quote writes a name in backticks.
+func Quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+
+// Scanner reads tokens. It skips comments, and enters executable ones. A copy of a Scanner keeps its place.
+type Scanner struct {
+	text       string
+	mode       Mode
+	at         int
+	executable bool // inside /*! */
+}
+
+// New returns a scanner at the start of text.
+func New(text string, mode Mode) Scanner { return Scanner{text: text, mode: mode} }
+
+// Peek returns the next token without passing it.
+func (s Scanner) Peek() Token { return s.Next() }
+
+// Take passes a sequence of keywords or symbols, if all of them follow.
+func (s *Scanner) Take(words ...string) bool {
+	ahead := *s
+	for _, w := range words {
+		if !ahead.Next().Is(w) {
+			return false
+		}
+	}
+	*s = ahead
+	return true
+}
+
+// Next returns the next token. A quote that is never closed makes the rest a String.
+func (s *Scanner) Next() Token {
+	s.skipSpace()
+	rest := s.text[s.at:]
+	kind, size := Symbol, 1
+	switch {
+	case rest == "":
+		kind, size = End, 0
+	case rest[0] == '`' || rest[0] == '"' && s.mode.ANSIQuotes:
+		kind, size = Quoted, quoted(rest, false)
+	case rest[0] == '\'' || rest[0] == '"':
+		kind, size = String, quoted(rest, !s.mode.NoBackslashEscapes)
+	case wordByte(rest[0]):
+		for size < len(rest) && wordByte(rest[size]) {
+			size++
+		}
+		if kind = Word; number(rest[:size]) {
+			kind = Number
+		}
+	}
+	if size < 0 {
+		kind, size = String, len(rest)
+	}
+	s.at += size
+	return Token{kind, rest[:size], s.at - size}
+}
+
+func (s *Scanner) skipSpace() {
+	for s.at < len(s.text) {
+		switch rest := s.text[s.at:]; {
+		case rest[0] <= ' ':
+			s.at++
+		case rest[0] == '#', strings.HasPrefix(rest, "--") && (len(rest) == 2 || rest[2] <= ' '):
+			s.skipPast("\n")
+		case strings.HasPrefix(rest, "/*!"), strings.HasPrefix(rest, "/*M!"):
+			// The server has blanked the mark of a comment that it skipped.
+			s.skipPast("!")
+			for digits := 0; digits < 6 && s.at < len(s.text) && digit(s.text[s.at]); digits++ {
+				s.at++
+			}
+			s.executable = true
+		case strings.HasPrefix(rest, "/*"):
+			s.at += 2
+			s.skipPast("*/")
+		case s.executable && strings.HasPrefix(rest, "*/"):
+			s.at, s.executable = s.at+2, false
+		default:
+			return
+		}
+	}
+}
+
+func (s *Scanner) skipPast(end string) {
+	_, after, _ := strings.Cut(s.text[s.at:], end)
+	s.at = len(s.text) - len(after)
+}
+
+// quoted returns the size of the quoted text at the start, or -1 if it has no end.
+func quoted(text string, escapes bool) int {
+	for i := 1; i < len(text); i++ {
+		switch {
+		case text[i] == '\\' && escapes, text[i] == text[0] && i+1 < len(text) && text[i+1] == text[0]:
+			i++
+		case text[i] == text[0]:
+			return i + 1
+		}
+	}
+	return -1
+}
+
+func digit(c byte) bool { return '0' <= c && c <= '9' }
+
+func wordByte(c byte) bool {
+	return digit(c) || 'a' <= c|0x20 && c|0x20 <= 'z' || c == '_' || c == '$' || c >= 0x80
+}
+
+// number tells 12, 1e5, 0x1F and 0b1 from a name such as 2fa.
+func number(word string) bool {
+	const digits = "0123456789"
+	if hex, ok := strings.CutPrefix(word, "0x"); ok {
+		return hex != "" && strings.Trim(hex, digits+"abcdefABCDEF") == ""
+	}
+	if bits, ok := strings.CutPrefix(word, "0b"); ok {
+		return bits != "" && strings.Trim(bits, "01") == ""
+	}
+	middle := strings.Trim(word, digits)
+	return digit(word[0]) && (middle == "" || strings.EqualFold(middle, "e") && digit(word[len(word)-1]))
+}
