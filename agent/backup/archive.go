@@ -64,6 +64,7 @@ type Segment struct {
 
 	hashed bool        // this process has computed SHA256 from the bytes that it uploaded
 	own    *crypt.Keys // reads the encrypted object that this process has uploaded
+	fold   *stretch    // see Folded
 }
 
 // span is a segment as a listing shows it.

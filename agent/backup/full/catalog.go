@@ -101,6 +101,17 @@ type Catalog struct {
 // Load reads a catalog. Damaged manifests are left out, and listed in Damage.
 // Load ignores what was written after asOf. The zero time is no limit.
 func Load(ctx context.Context, a backup.Archive, asOf time.Time) (Catalog, error) {
+	return load(ctx, a, asOf, history.Load)
+}
+
+// Skim is Load with the tree of [history.Skim]. It suits a restore or a search, but not a check of all segments.
+func Skim(ctx context.Context, a backup.Archive, asOf time.Time) (Catalog, error) {
+	return load(ctx, a, asOf, history.Skim)
+}
+
+type treeLoader func(context.Context, backup.Archive, []history.Sighting, time.Time) (*history.Tree, error)
+
+func load(ctx context.Context, a backup.Archive, asOf time.Time, loadTree treeLoader) (Catalog, error) {
 	backups, damage, err := list(ctx, a)
 	if err != nil {
 		return Catalog{}, err
@@ -110,7 +121,7 @@ func Load(ctx context.Context, a backup.Archive, asOf time.Time) (Catalog, error
 	for _, m := range backups {
 		sightings = append(sightings, history.Sighting{State: m.State, Time: m.Ended})
 	}
-	tree, err := history.Load(ctx, a, sightings, asOf)
+	tree, err := loadTree(ctx, a, sightings, asOf)
 	if err != nil {
 		return Catalog{}, err
 	}

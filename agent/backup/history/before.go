@@ -26,7 +26,16 @@ type Moment struct {
 
 // Before reads the position at which g's writer was just before g. The transaction may be on any branch.
 func (l Line) Before(ctx context.Context, g mysql.GTID) (Moment, error) {
-	for _, p := range l.holders(g) {
+	for holders := l.holders(l.tree.pieces, g); len(holders) > 0; {
+		p := holders[0]
+		if holders = holders[1:]; p.Folded() {
+			parts, err := l.tree.unfold(ctx, p)
+			if err != nil {
+				return Moment{}, err
+			}
+			holders = append(l.holders(parts, g), holders...)
+			continue
+		}
 		var m Moment
 		err := Retry(ctx, func() (err error) {
 			m, err = l.tree.before(ctx, p, g)
@@ -47,8 +56,8 @@ func (l Line) Before(ctx context.Context, g mysql.GTID) (Moment, error) {
 }
 
 // holders returns the pieces whose runs span g. The writer's own log comes first, unless it may have reused the GTID.
-func (l Line) holders(g mysql.GTID) (list []piece) {
-	for _, p := range l.tree.pieces {
+func (l Line) holders(pieces []piece, g mysql.GTID) (list []piece) {
+	for _, p := range pieces {
 		if slices.ContainsFunc(p.runs, func(r run) bool { return r.holds(g) }) {
 			list = append(list, p)
 		}
@@ -57,6 +66,8 @@ func (l Line) holders(g mysql.GTID) (list []piece) {
 	rank := func(p piece) int {
 		switch {
 		case doubtful[p.Log]:
+			return 3
+		case l.tree.locked(p):
 			return 2
 		case p.ServerID != g.Server:
 			return 1

@@ -79,12 +79,16 @@ func Damaged(err error) bool {
 // Load reads the archive's manifests, and the few segments in which the writing server changes or a timestamp is wild.
 // It ignores the segments that begin after asOf, and a later mark. The zero time is no limit.
 func Load(ctx context.Context, a backup.Archive, sightings []Sighting, asOf time.Time) (*Tree, error) {
+	return load(ctx, a, a.Segments, sightings, asOf)
+}
+
+func load(ctx context.Context, a backup.Archive, list func(context.Context) ([]backup.Segment, error), sightings []Sighting, asOf time.Time) (*Tree, error) {
 	t := &Tree{archive: a}
 	var err error
 	if t.Mark, err = readMark(ctx, a); !t.Survives(err) {
 		return nil, err
 	}
-	if t.Segments, err = a.Segments(ctx); !t.Survives(err) {
+	if t.Segments, err = list(ctx); !t.Survives(err) {
 		return nil, err
 	}
 	if !asOf.IsZero() && t.Mark.Time.After(asOf) {
@@ -108,21 +112,30 @@ func (t *Tree) findPieces(ctx context.Context, asOf time.Time) error {
 		if !p.wild() && late() {
 			continue
 		}
-		var whole bool
-		if p.runs, whole = runsOf(p); !whole || closer[p.Segment] && !t.locked(p) {
-			runs, err := t.scan(ctx, p)
-			if !t.Survives(err) {
-				return err
-			}
-			if err == nil {
-				p.runs = runs
-			}
+		if err := t.findRuns(ctx, &p, closer); err != nil {
+			return err
 		}
 		if !late() {
 			t.pieces, t.Segments = append(t.pieces, p), append(t.Segments, *p.Segment)
 		}
 	}
 	return nil
+}
+
+// findRuns takes a piece's runs from its manifest if that suffices. closer has the segments that are worth reading anyway.
+func (t *Tree) findRuns(ctx context.Context, p *piece, closer map[*backup.Segment]bool) error {
+	var whole bool
+	if p.runs, whole = runsOf(*p); whole && (!closer[p.Segment] || t.locked(*p) || p.Folded()) {
+		return nil
+	}
+	runs, err := t.scan(ctx, *p)
+	if err == nil {
+		p.runs = runs
+	}
+	if t.Survives(err) {
+		return nil
+	}
+	return err
 }
 
 func (t *Tree) findReigns(sightings []Sighting) {

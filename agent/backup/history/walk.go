@@ -72,9 +72,7 @@ func (r *route) next(pos mysql.GTIDPos) (p piece, ok bool) {
 	for len(r.ahead) > 0 && r.depth(r.ahead[0].before) <= r.depth(pos) {
 		r.near, r.ahead = append(r.near, r.ahead[0]), r.ahead[1:]
 	}
-	r.near = slices.DeleteFunc(r.near, func(p piece) bool {
-		return !slices.ContainsFunc(p.runs, func(n run) bool { return r.share(n).Seq > pos[n.last.Domain].Seq })
-	})
+	r.near = slices.DeleteFunc(r.near, func(p piece) bool { return !r.continues(p, pos) })
 	best := -1
 	for i, p := range r.near {
 		end, firsthand := r.follow(p, pos)
@@ -125,9 +123,16 @@ func (r *route) reach(from mysql.GTIDPos) Walk {
 // Another server's copy replaces a damaged segment.
 func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until time.Time) (Walk, error) {
 	cut, route, copied := newCutter(from, until), l.openRoute(), from
-	for p, ok := route.next(copied); ok && !cut.done; p, ok = route.next(copied) {
+	for !cut.done {
+		p, ok, err := route.fetch(ctx, copied)
+		if err != nil {
+			return cut.Walk, err
+		}
+		if !ok {
+			break
+		}
 		var c copier
-		err := Retry(ctx, func() error {
+		err = Retry(ctx, func() error {
 			c = copier{line: l, piece: p, position: copied.Merge(nil), previous: maps.Clone(p.before)}
 			return c.cross(ctx, to)
 		})

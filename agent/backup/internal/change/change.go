@@ -17,6 +17,9 @@ const (
 	Other    Kind = "other"
 )
 
+// ChangesRows reports whether k is an insert, an update or a delete.
+func (k Kind) ChangesRows() bool { return k == Insert || k == Update || k == Delete }
+
 // Kinds lists every kind.
 var Kinds = []Kind{Insert, Update, Delete, Truncate, Create, Alter, Rename, Drop, Account, Other}
 

@@ -118,8 +118,11 @@ func TestRealLog(t *testing.T) {
 			got = append(got, describe(changes))
 		}
 	}
-	const want = ""
-	if text := strings.Join(got, "\n"); err != io.EOF || text != want {
+	const want = "create app/i; create app/m; insert app/i; insert app/m; create app/c, insert app/c; insert app/m; insert app/i; " +
+		"insert app/i; other; insert app/i; other; insert app/i; create app/q; insert app/q; " +
+		"insert app/i; create app/d; insert app/i, insert app/m; create temporary table app/t; drop temporary table app/t; " +
+		"alter app/i; insert app/i; insert app/i; other; truncate app/m"
+	if text := strings.Join(got, "; "); err != io.EOF || text != want {
 		t.Errorf("%v:\n%s", err, text)
 	}
 }

@@ -31,7 +31,7 @@ func (s statement) changes() []Change {
 	outline := s.outline()
 	for i := range p.list {
 		c := &p.list[i]
-		c.Statement, c.AsText = outline, c.Kind == Insert || c.Kind == Update || c.Kind == Delete
+		c.Statement, c.AsText = outline, c.Kind.ChangesRows()
 	}
 	return p.list
 }

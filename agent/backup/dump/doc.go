@@ -1,0 +1,10 @@
+// Package dump writes one table or database of a restored server as SQL that overwrites nothing.
+//
+// The SQL fills each table under a name that begins with zero_partial_, and compares its rows with a checksum of the source.
+// One RENAME TABLE then gives all tables their names, and fails if a name is taken. So a script that is cut short, or that
+// a client continues after an error, neither writes to an existing table nor leaves a partial table under the wanted name.
+// A new database has a comment that calls it incomplete until the last statement.
+//
+// Under another name the result is a copy, and must not reach the live tables. It gets no triggers, views, routines or events,
+// and its foreign keys and sequences lead only to other tables of the copy.
+package dump

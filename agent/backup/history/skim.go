@@ -1,0 +1,59 @@
+package history
+
+import (
+	"context"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// Skim is Load for a reader of one stretch of the history. It finds the same branches and gaps from a few manifests of each file.
+// A walk reads the other manifests when it gets to them, so Segments has folded entries, and Damage is not complete.
+func Skim(ctx context.Context, a backup.Archive, sightings []Sighting, asOf time.Time) (*Tree, error) {
+	if !asOf.IsZero() { // the limit may lie inside a fold
+		return Load(ctx, a, sightings, asOf)
+	}
+	return load(ctx, a, a.Skim, sightings, asOf)
+}
+
+// unfold returns the smaller pieces of a folded piece. Some of them may be folded again.
+func (t *Tree) unfold(ctx context.Context, p piece) ([]piece, error) {
+	var segments []backup.Segment
+	err := Retry(ctx, func() (err error) {
+		segments, err = t.archive.Unfold(ctx, *p.Segment)
+		return err
+	})
+	if !t.Survives(err) {
+		return nil, err
+	}
+	parts := piecesOf(segments)
+	if len(parts) > 0 {
+		parts[0].floor = p.floor
+	}
+	closer := worthReading(parts)
+	for i := range parts {
+		if err := t.findRuns(ctx, &parts[i], closer); err != nil {
+			return nil, err
+		}
+		parts[i].runs = t.clip(parts[i].runs)
+	}
+	return parts, nil
+}
+
+// unfold lets the parts of a folded piece compete in its place.
+func (r *route) unfold(ctx context.Context, p piece) error {
+	parts, err := r.tree.unfold(ctx, p)
+	r.near = append(parts, r.near...) // in front, so that the walk stays with one replica's log
+	return err
+}
+
+// fetch is next for a caller that reads the piece's data.
+func (r *route) fetch(ctx context.Context, pos mysql.GTIDPos) (p piece, ok bool, err error) {
+	for p, ok = r.next(pos); ok && p.Folded(); p, ok = r.next(pos) {
+		if err := r.unfold(ctx, p); err != nil {
+			return piece{}, false, err
+		}
+	}
+	return p, ok, nil
+}

@@ -1,0 +1,170 @@
+package restore
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/backup/search"
+)
+
+// chained archives l[from:] as one file, in segments of size transactions. It returns their keys without the suffix.
+func (w *world) chained(server uint32, l log, from, size int) (keys []string) {
+	name := fmt.Sprint(w.tick().Unix())
+	for ; from < len(l); from += size {
+		keys = append(keys, w.link(name, server, l[:min(from+size, len(l))], from))
+	}
+	return keys
+}
+
+// link archives l[from:] as a part of a file. A transaction's index stands in for its offset.
+func (w *world) link(name string, server uint32, l log, from int) string {
+	data, last := l[from:].file(), l[len(l)-1]
+	s := backup.Segment{Log: name, Server: fmt.Sprint("db", server), ServerID: server, From: int64(from), To: int64(len(l)),
+		Before: l[:from].state(), After: l.state(), FirstGTID: l[from].GTID.String(), LastGTID: last.GTID.String(),
+		FirstTime: l[from].Time, LastTime: last.Time, Size: int64(len(data)), SHA256: fmt.Sprintf("%x", sha256.Sum256(data)), Archived: last.Time}
+	key := fmt.Sprintf("binlog/%s/%012d-%012d", s.Log, s.From, s.To)
+	w.put(key+".zst", encoder.EncodeAll(data, nil))
+	w.put(key+".json", s)
+	return key
+}
+
+func (w *world) remove(key string) {
+	w.must(os.Remove(filepath.Join(w.dir, "g", key+".json")))
+	w.must(os.Remove(filepath.Join(w.dir, "g", key+".zst")))
+}
+
+// outcome is all that a restore decides before it touches a server.
+func (w *world) outcome(load func(context.Context, backup.Archive, time.Time) (full.Catalog, error), target Target) any {
+	c, err := load(w.Context(), w.archive, time.Time{})
+	w.must(err)
+	if target, err = target.Resolve(w.Context(), c); err != nil {
+		return err.Error()
+	}
+	p, err := newPlan(c, target)
+	if err != nil {
+		return err.Error()
+	}
+	path := filepath.Join(w.dir, relayLog)
+	defer os.Remove(path)
+	walk, proof, err := p.collect(w.Context(), path)
+	data, _ := os.ReadFile(path)
+	return fmt.Sprintf("%s %+v %s %v %q %x", p.base.ID, walk, proof, err, p.warnings(walk), sha256.Sum256(data))
+}
+
+// The stories have failovers inside files, lost branches, reused GTIDs, a second domain, missing segments and wild timestamps.
+func TestSkimDecidesLikeLoad(t *testing.T) {
+	t.Parallel()
+	for seed := range *stories / 2 {
+		w, l := begin(t)
+		random := rand.New(rand.NewPCG(seed, 1))
+		archived, primary := map[uint32]int{}, uint32(1)
+		var keys []string
+		ship := func(server uint32, l log) {
+			keys, archived[server] = append(keys, w.chained(server, l, archived[server], 1+random.IntN(2))...), len(l)
+		}
+		var all log
+		for round := range 3 {
+			loser := 1 + random.Uint32N(3)
+			lost := w.write(l, loser, 1+random.IntN(12))
+			ship(loser, lost)
+			archived[loser], primary = len(l), 1+random.Uint32N(3)
+			for range 3 {
+				w.domain = uint32(seed % 2 * random.Uint64N(2))
+				l = w.write(l, primary, 1+random.IntN(8))
+			}
+			if w.domain = 0; seed%5 == 0 {
+				l[len(l)-2].Time = l[len(l)-2].Time.Add(year * time.Duration(round%2*2-1))
+			}
+			ship(primary, l)
+			w.backup(fmt.Sprint("b", round), l[:len(l)-random.IntN(3)])
+			all = slices.Concat(all, lost[len(lost)-1:], l)
+		}
+		w.mark(primary, l)
+		if seed%3 == 0 {
+			w.remove(keys[random.IntN(len(keys))])
+		}
+		i, tx := 1+random.IntN(len(l)), all[random.IntN(len(all))]
+		for _, target := range []Target{{}, {Backup: "a"}, {Time: tx.Time}, {Before: tx.GTID}, {GTID: l[:i].position(), Backup: "a"}} {
+			if got, want := w.outcome(full.Skim, target), w.outcome(full.Load, target); got != want {
+				t.Errorf("story %d, %+v:\ngot  %v\nwant %v", seed, target, got, want)
+			}
+		}
+	}
+}
+
+func TestMergeAndDamageInsideAFold(t *testing.T) {
+	w, l := begin(t)
+	l = w.write(l, 1, 30)
+	keys := w.chained(1, l, 0, 1)
+	w.mark(1, l)
+	c, err := full.Skim(t.Context(), w.archive, time.Time{})
+	w.must(err)
+	p, err := newPlan(c, Target{})
+	w.must(err)
+	w.link(strings.Split(keys[0], "/")[1], 1, l[:30], 10)
+	for _, key := range keys[10:30] {
+		w.remove(key)
+	}
+	if walk, _, err := p.collect(t.Context(), filepath.Join(t.TempDir(), relayLog)); err != nil || walk.Transactions != 38 {
+		t.Fatalf("%+v, %v", walk, err)
+	}
+	w.put(keys[35]+".json", []byte("{"))
+	w.refuses(Target{}, ErrNotReached, "damaged")
+	w.chained(2, l, 0, 1)
+	w.replays(Target{}, "a", l[2:])
+}
+
+// finds compares a search's GTIDs. problem is a part of its only problem, or empty.
+func (w *world) finds(q search.Query, want log, problem string) {
+	w.Helper()
+	if q.Limit == 0 {
+		q.Limit = 1000
+	}
+	result, err := search.Find(w.Context(), w.archive, q)
+	w.must(err)
+	var got, wanted []string
+	for _, tx := range result.Transactions {
+		got = append(got, tx.GTID)
+	}
+	for _, tx := range want {
+		wanted = append(wanted, tx.GTID.String())
+	}
+	if !reflect.DeepEqual(got, wanted) || len(result.Problems) != min(len(problem), 1) || !strings.Contains(fmt.Sprint(result.Problems), problem) {
+		w.Errorf("%+v\ngot  %v %q\nwant %v %q", q, got, result.Problems, wanted, problem)
+	}
+}
+
+func TestFindFollowsTheLine(t *testing.T) {
+	w, lost := begin(t)
+	w.finds(search.Query{}, nil, "has no binary log")
+	w.chained(1, lost, 2, 1)
+	l := w.write(lost[:7], 2, 30)
+	l[20].Time = l[20].Time.Add(-year)
+	keys := w.chained(2, l, 4, 2)
+	w.mark(2, l)
+	w.finds(search.Query{}, l[2:], "")
+	w.finds(search.Query{Limit: 3}, l[34:], "")
+	w.finds(search.Query{Branch: lost.position()}, lost[2:], "")
+	w.finds(search.Query{Since: l[5].Time, Until: l[9].Time}, l[5:9], "")
+	w.finds(search.Query{Since: l[19].Time, Until: l[23].Time}, l[19:23], "")
+	w.finds(search.Query{Until: l[1].Time}, nil, "begins only at")
+
+	w.put(keys[4]+".zst", []byte("damaged"))
+	w.finds(search.Query{}, slices.Concat(l[2:12], l[14:]), `after "0-2-12" up to "0-2-14"`)
+	w.chained(3, l[:16], 8, 4)
+	w.finds(search.Query{}, l[2:], "")
+	w.remove(keys[4])
+	w.remove(keys[len(keys)-1])
+	w.finds(search.Query{}, l[2:36], `the archive ends at "0-2-36"`)
+}

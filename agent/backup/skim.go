@@ -1,0 +1,189 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// stretch is a sequence of adjacent segments of one file whose manifests are unread.
+type stretch struct {
+	spans       []span
+	left, right *Segment // the neighbours; nil if there is none, or if its manifest is unreadable
+}
+
+// Folded reports whether s stands in for segments whose manifests are unread. Such a Segment has no data: see Unfold.
+func (s Segment) Folded() bool { return s.fold != nil }
+
+// Skim is Segments, but reads only the manifests at the ends of each file and around each change of the writing server.
+// A folded Segment stands in for the segments between them. It has their GTIDs, and the times of the segment that follows.
+func (a Archive) Skim(ctx context.Context) ([]Segment, error) {
+	l, err := a.list(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	var open []stretch
+	for i, s := range l.manifests {
+		if i == 0 || s.log != l.manifests[i-1].log || s.from != l.manifests[i-1].to {
+			open = append(open, stretch{})
+		}
+		last := &open[len(open)-1]
+		last.spans = append(last.spans, s)
+	}
+	return a.explore(ctx, open, 1)
+}
+
+// Unfold reads some of the manifests that s stands in for, and folds the rest again. Its errors are those of Segments.
+func (a Archive) Unfold(ctx context.Context, s Segment) ([]Segment, error) {
+	if !s.Folded() {
+		return []Segment{s}, nil
+	}
+	return a.explore(ctx, []stretch{*s.fold}, manifestReaders)
+}
+
+// explore splits the stretches at a number of manifests each, and then halves those that cannot be folded.
+func (a Archive) explore(ctx context.Context, open []stretch, cuts int) ([]Segment, error) {
+	var found []Segment
+	var damage []error
+	var vanished []span
+	for ; len(open) > 0; cuts = 1 {
+		var spans []span
+		for _, s := range open {
+			for _, i := range s.probes(cuts) {
+				spans = append(spans, s.spans[i])
+			}
+		}
+		segments, errs, err := a.manifests(ctx, spans, nil)
+		if err != nil {
+			return nil, err
+		}
+		read := map[span]*Segment{}
+		for i, s := range spans {
+			switch {
+			case errs[i] == nil:
+				read[s], found = &segments[i], append(found, segments[i])
+			case errors.Is(errs[i], store.ErrNotFound):
+				vanished = append(vanished, s)
+			default:
+				damage = append(damage, errs[i])
+			}
+		}
+		var rest []stretch
+		for _, s := range open {
+			for _, part := range s.split(s.probes(cuts), read) {
+				if part.uniform() {
+					found = append(found, part.standIn())
+				} else {
+					rest = append(rest, part)
+				}
+			}
+		}
+		open = rest
+	}
+	merged, err := a.mergedFrom(ctx, vanished)
+	if err != nil && !damaged(err) {
+		return nil, err
+	}
+	found = append(found, merged...)
+	slices.SortFunc(found, func(a, b Segment) int {
+		return cmp.Or(cmp.Compare(a.Log+"/", b.Log+"/"), cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
+	})
+	return found, errors.Join(append(damage, err)...)
+}
+
+// probes returns the rising indexes of the manifests to read next. The ends come first, unless a neighbour tells about them.
+func (s stretch) probes(cuts int) (indexes []int) {
+	if s.left == nil {
+		indexes = append(indexes, 0)
+	}
+	if s.right == nil {
+		indexes = append(indexes, len(s.spans)-1)
+	}
+	if len(indexes) == 0 {
+		for i := range cuts {
+			indexes = append(indexes, (i+1)*len(s.spans)/(cuts+1))
+		}
+	}
+	return slices.Compact(indexes)
+}
+
+// split returns the stretches between the probes.
+func (s stretch) split(probes []int, read map[span]*Segment) (parts []stretch) {
+	from, left := 0, s.left
+	for _, i := range probes {
+		parts = append(parts, stretch{s.spans[from:i], left, read[s.spans[i]]})
+		from, left = i+1, read[s.spans[i]]
+	}
+	parts = append(parts, stretch{s.spans[from:], left, s.right})
+	return slices.DeleteFunc(parts, func(p stretch) bool { return len(p.spans) == 0 })
+}
+
+// writers returns who wrote between two states, in a fixed order.
+func writers(before, after string) (list []mysql.Origin) {
+	from, _ := mysql.ParseGTIDState(before) // validated with the manifest
+	to, _ := mysql.ParseGTIDState(after)
+	for _, g := range mysql.Errant(to, from) {
+		list = append(list, mysql.Origin{Domain: g.Domain, Server: g.Server})
+	}
+	return list
+}
+
+// uniform reports whether the neighbours tell all that the shape of the history depends on. Each domain must have one writer,
+// which wrote in both neighbours too. So a writer's first and last transaction in a file are never inside a fold.
+func (s stretch) uniform() bool {
+	l, r := s.left, s.right
+	if l == nil || r == nil || l.Recipients != r.Recipients || r.FirstTime.Before(l.FirstTime) || r.FirstTime.After(r.Archived) {
+		return false
+	}
+	all := writers(l.Before, r.After)
+	domains := slices.CompactFunc(slices.Clone(all), func(a, b mysql.Origin) bool { return a.Domain == b.Domain })
+	return len(domains) == len(all) && len(writers(l.After, r.Before)) > 0 &&
+		slices.Equal(all, writers(l.Before, l.After)) && slices.Equal(all, writers(r.Before, r.After))
+}
+
+func (s stretch) standIn() Segment {
+	l, r := s.left, s.right
+	writer := writers(l.After, r.Before)[0]
+	state, _ := mysql.ParseGTIDState(l.After)
+	first := mysql.GTID{Domain: writer.Domain, Server: writer.Server, Seq: state[writer] + 1}
+	return Segment{
+		Log: r.Log, Server: r.Server, ServerID: r.ServerID, File: r.File, From: l.To, To: r.From, Before: l.After, After: r.Before,
+		FirstGTID: first.String(), FirstTime: r.FirstTime, LastTime: r.FirstTime, Archived: r.Archived, Recipients: r.Recipients, fold: &s,
+	}
+}
+
+// mergedFrom returns the segments that have replaced the vanished ones since the listing. An expired segment has none.
+func (a Archive) mergedFrom(ctx context.Context, vanished []span) (found []Segment, err error) {
+	for attempt := 0; len(vanished) > 0 && attempt < listAttempts; attempt++ {
+		var larger []span
+		listings := map[string]listing{}
+		for _, s := range vanished {
+			l, listed := listings[s.log]
+			if !listed {
+				if l, err = a.list(ctx, s.log); err != nil {
+					return nil, err
+				}
+				listings[s.log] = l
+			}
+			if i := slices.IndexFunc(l.manifests, func(m span) bool { return m.contains(s) }); i >= 0 && !slices.Contains(larger, l.manifests[i]) {
+				larger = append(larger, l.manifests[i])
+			}
+		}
+		vanished = nil
+		for _, s := range larger {
+			switch segment, err := a.manifest(ctx, s); {
+			case errors.Is(err, store.ErrNotFound):
+				vanished = append(vanished, s)
+			case err != nil:
+				return found, err
+			default:
+				found = append(found, segment)
+			}
+		}
+	}
+	return found, nil
+}

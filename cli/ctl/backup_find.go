@@ -1,0 +1,140 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/dump"
+	"github.com/zerokeeper/zero/agent/backup/search"
+)
+
+func (a *app) backupFindCommand() *cobra.Command {
+	var q search.Query
+	cmd := &cobra.Command{
+		Use: "find GROUP", Short: "List archived transactions by time, table and kind of statement",
+		Long: `Reads the archived binary logs, and lists the matching transactions with their GTIDs.
+A restore takes such a GTID as --before-gtid. Statements are shown without their values.
+Exit code 5 means that a part of the archive could not be searched. It needs no keeper.`,
+		Example: `  zeroctl backup find orders --storage /mnt/backups --since 2h --table shop.invoices --kind drop,truncate`,
+	}
+	flags := cmd.Flags()
+	flags.String("since", "", "begin at this `time`, such as 2026-03-01T14:30:00Z, or this long ago, such as 2h")
+	flags.String("until", "", "stop before this `time`, or this long ago")
+	flags.String("table", "", "only changes of this table, as `DB.TABLE`")
+	flags.String("database", "", "only changes in the database of this `name`")
+	flags.StringSliceVar(&q.Kinds, "kind", nil, "only these `kinds`: "+strings.Join(search.Kinds(), ", "))
+	flags.IntVar(&q.Limit, "limit", 100, "show at most this `number` of transactions, the newest")
+	branch := flags.String("branch", "", "search the lost branch that ends at this `position`")
+	flags.String("as-of", "", "ignore what the group wrote after this `time`, to get behind an earlier restore or a reinstallation")
+	return a.onStorage(cmd, func(ctx context.Context, archive backup.Archive) (err error) {
+		for flag, t := range map[string]*time.Time{"since": &q.Since, "until": &q.Until, "as-of": &q.AsOf} {
+			if *t, err = a.timeOrAge(cmd, flag); err != nil {
+				return err
+			}
+		}
+		name, err := chosenName(cmd)
+		if err == nil && flags.Changed("branch") {
+			q.Branch, err = parsePosition("branch", *branch)
+		}
+		if err != nil {
+			return err
+		}
+		q.Database, q.Table = name.Database, name.Table
+		done := a.progress("reading the binary logs")
+		found, err := search.Find(ctx, archive, q)
+		if done(); errors.Is(err, search.ErrQuery) {
+			return usage("%w", err)
+		} else if err != nil {
+			return err
+		}
+		if len(found.Problems) > 0 {
+			err = unhealthy("the list may lack transactions of %s", archive.Group)
+		}
+		return a.answer(view{JSON: found, Err: err, Text: func(t *text) { foundText(t, found) }})
+	})
+}
+
+// timeOrAge reads a flag that has a time or a duration before now. A missing flag gives the zero time.
+func (a *app) timeOrAge(cmd *cobra.Command, name string) (time.Time, error) {
+	flag := cmd.Flags().Lookup(name)
+	if !flag.Changed {
+		return time.Time{}, nil
+	}
+	if age, err := time.ParseDuration(flag.Value.String()); err == nil && age > 0 {
+		return a.deps.Now().Add(-age).Truncate(time.Second), nil
+	}
+	return parseTargetTime(name, flag.Value.String())
+}
+
+// chosenName reads --table or --database. Without both it returns the zero Name.
+func chosenName(cmd *cobra.Command) (dump.Name, error) {
+	table, database := cmd.Flags().Lookup("table"), cmd.Flags().Lookup("database")
+	switch {
+	case table.Changed && database.Changed:
+		return dump.Name{}, usage("give --table or --database, not both")
+	case table.Changed:
+		return parseName("table", table.Value.String(), true)
+	case database.Changed:
+		return parseName("database", database.Value.String(), false)
+	}
+	return dump.Name{}, nil
+}
+
+func parseName(flag, text string, table bool) (dump.Name, error) {
+	name, err := dump.ParseName(text)
+	switch {
+	case err != nil:
+		return name, usage("--%s %q: %w", flag, text, err)
+	case table && name.Table == "":
+		return name, usage("--%s %q: want DB.TABLE", flag, text)
+	case !table && name.Table != "":
+		return name, usage("--%s %q: want a database, in backticks if its name has a dot", flag, text)
+	}
+	return name, nil
+}
+
+func foundText(t *text, found search.Result) {
+	var rows [][]any
+	for _, tx := range found.Transactions {
+		at := targetTime(tx.Time)
+		if tx.WildTime {
+			at += "?"
+		}
+		for _, c := range tx.Changes {
+			rows = append(rows, []any{tx.GTID, at, c.Kind, objectText(c), c.Statement})
+		}
+	}
+	if len(rows) > 0 {
+		t.Table([]string{"GTID", "TIME", "KIND", "TABLE", "STATEMENT"}, rows)
+		t.Line("")
+	}
+	matches := fmt.Sprintf("%d of %d transactions", found.Matches, found.Searched)
+	if shown := len(found.Transactions); int64(shown) < found.Matches {
+		matches += fmt.Sprintf("; these are the newest %d: raise --limit, or give --until", shown)
+	}
+	fields := []string{"matches", matches}
+	for _, problem := range found.Problems {
+		fields = append(fields, "problem", problem)
+	}
+	for _, warning := range found.Warnings {
+		fields = append(fields, "warning", warning)
+	}
+	t.Fields(fields...)
+}
+
+func objectText(c search.Change) string {
+	name := dump.Name{Database: c.Database, Table: c.Name}.String()
+	switch {
+	case c.Unknown:
+		return "(unknown)"
+	case c.Object == "" || c.Object == "table":
+		return name
+	}
+	return fmt.Sprintf("%s (%s)", name, c.Object)
+}
