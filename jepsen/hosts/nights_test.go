@@ -21,7 +21,7 @@ var nights = []night{
 
 	// group
 
-	// site
+	{"site", (*operator).siteNight},
 }
 
 // nights turns the backups on, and lives through the nights.

@@ -1,0 +1,66 @@
+package hosts
+
+import (
+	"context"
+	"strings"
+	"time"
+)
+
+// siteNight loses every host, and rebuilds the site from the storage as docs/lost-site.md says.
+func (o *operator) siteNight() {
+	const (
+		clusterID = `zeroctl status -o json | grep -m1 -o '"clusterId": *"[0-9a-f]*"' | cut -d'"' -f4`
+		rows      = "mariadb -N -e 'CHECKSUM TABLE shop.writes'"
+		remark    = "# pushed just before the fire"
+	)
+	// The push makes an agent store a snapshot, which has the section too.
+	o.on("ops", "zeroctl section put site note kept; echo '"+remark+"' >> shop.yaml; zeroctl config push shop.yaml")
+	o.closeBooks()
+	primary := o.primary()
+	former, sum, position := o.on("ops", clusterID), o.on(primary, rows), o.on(primary, "mariadb -N -e 'SELECT @@gtid_binlog_pos'")
+	o.eventually(time.Minute, "a storage with the last write and the last configuration", func(ctx context.Context) error {
+		_, err := o.lab.Run(ctx, "ops", `export ZERO_BACKUP_STORAGE=`+storageMount+`
+			zeroctl backup fetch orders --force --configuration stored.yaml; cmp stored.yaml shop.yaml
+			zeroctl backup list | grep -w `+position)
+		return err
+	})
+	o.prints("ops", "grep -rl -e app-secret -e probe-secret stored.yaml "+storageMount+"/orders/keepers || echo none", "none")
+	o.Log(o.on("ops", "zeroctl backup list --storage "+storageMount))
+	lastBackup := o.on("ops", "zeroctl backup list orders --storage "+storageMount+` | awk '$2 ~ /:3306$/ && $1 != "primary" { id = $1 } END { print id }'`)
+
+	if err := o.lab.Wipe(o.ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops"); err != nil {
+		o.Fatal(err)
+	}
+	p := page(o.T, "lost-site.md")
+	typed(o.T, o.ctx, o.lab, p, "Look into the storage", "Keepers", "Database servers", "Agents and proxies")
+	o.names("frozen")
+	o.prints("db1", "mariadb -N -e 'SELECT @@read_only + 0'", "1")
+	typed(o.T, o.ctx, o.lab, p, "Name the primary")
+	for _, host := range []string{"db1", "db2", "db3"} {
+		o.prints(host, rows, sum)
+	}
+	o.write("p1", "p2")
+	o.drill("the backups resume", 0, func() { typed(o.T, o.ctx, o.lab, p, "Resume the backups") })
+	for _, b := range p.Untyped() {
+		o.Errorf("nobody ran the commands of %s", b)
+	}
+
+	o.prints("ops", "tail -1 shop.yaml", remark)
+	o.on("ops", "zeroctl section get site note | grep kept")
+	now := o.on("ops", clusterID)
+	if now == former || now == "" {
+		o.Errorf("the cluster id was %q, and is %q", former, now)
+	}
+	var list string
+	o.eventually(time.Minute, "a snapshot of the new keepers", func(ctx context.Context) (err error) {
+		list, err = o.lab.Run(ctx, "ops", "zeroctl backup list --storage "+storageMount+" | tee list; grep -q "+now+" list")
+		return err
+	})
+	if !strings.Contains(list, former) || strings.Contains(list, "problem") {
+		o.Errorf("the storage must keep the snapshots of cluster %s, and have no problem:\n%s", former, list)
+	}
+	if *long { // a full backup of the lost site reaches the writes of the new one
+		o.on("ops", `export ZERO_BACKUP_STORAGE=`+storageMount+`
+			zeroctl backup drill orders --from `+lastBackup+` | grep 'position  *0-121-'`)
+	}
+}
