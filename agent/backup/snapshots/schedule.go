@@ -109,28 +109,33 @@ func (s *Schedule) round(ctx context.Context) time.Duration {
 	if group != s.group {
 		s.group, s.newest = group, Manifest{}
 	}
+	look := min(lookEvery, s.cfg.Every)
+	if !primary {
+		look = standBy
+	}
 	l, err := s.source.live(ctx, group)
 	if s.recent(s.newest) && (err != nil || l.heldBy(s.newest)) {
 		s.settle(s.newest)
-		return min(lookEvery, s.cfg.Every)
+		return look
 	}
 	if s.noticed.IsZero() {
 		s.noticed = s.now()
 	}
 	if !primary && s.now().Sub(s.noticed) < standBy {
-		return min(lookEvery, s.cfg.Every)
+		return lookEvery // the server may be about to become the primary
 	}
 	s.begin()
-	var newest Manifest
-	if err == nil {
-		newest, err = s.store(ctx, l)
+	if err != nil {
+		s.fail(ctx, err)
+		return lookEvery
 	}
-	if err != nil && ctx.Err() == nil {
-		s.fail(err)
+	newest, err := s.store(ctx, l)
+	if err != nil {
+		s.fail(ctx, err)
 		return wait.Jitter(s.retry.Next())
 	}
 	s.settle(newest)
-	return step
+	return look
 }
 
 func (s *Schedule) recent(m Manifest) bool { return s.now().Sub(m.Time) < s.cfg.Every }
@@ -171,7 +176,10 @@ func (s *Schedule) begin() {
 	}
 }
 
-func (s *Schedule) fail(err error) {
+func (s *Schedule) fail(ctx context.Context, err error) {
+	if ctx.Err() != nil { // the agent stops
+		return
+	}
 	s.failures.Inc()
 	s.mu.Lock()
 	defer s.mu.Unlock()
