@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"context"
+	"encoding/json"
 	"strings"
 	"time"
 )
@@ -9,15 +10,14 @@ import (
 // siteNight loses every host, and rebuilds the site from the storage as docs/lost-site.md says.
 func (o *operator) siteNight() {
 	const (
-		clusterID = `zeroctl status -o json | grep -m1 -o '"clusterId": *"[0-9a-f]*"' | cut -d'"' -f4`
-		rows      = "mariadb -N -e 'CHECKSUM TABLE shop.writes'"
-		remark    = "# pushed just before the fire"
+		rows   = "mariadb -N -e 'CHECKSUM TABLE shop.writes'"
+		remark = "# pushed just before the fire"
 	)
 	// The push makes an agent store a snapshot, which has the section too.
 	o.on("ops", "zeroctl section put site note kept; echo '"+remark+"' >> shop.yaml; zeroctl config push shop.yaml")
 	o.closeBooks()
 	primary := o.primary()
-	former, sum, position := o.on("ops", clusterID), o.on(primary, rows), o.on(primary, "mariadb -N -e 'SELECT @@gtid_binlog_pos'")
+	former, sum, position := o.clusterID(), o.on(primary, rows), o.on(primary, "mariadb -N -e 'SELECT @@gtid_binlog_pos'")
 	o.eventually(time.Minute, "a storage with the last write and the last configuration", func(ctx context.Context) error {
 		_, err := o.lab.Run(ctx, "ops", `export ZERO_BACKUP_STORAGE=`+storageMount+`
 			zeroctl backup fetch orders --force --configuration stored.yaml; cmp stored.yaml shop.yaml
@@ -47,9 +47,9 @@ func (o *operator) siteNight() {
 
 	o.prints("ops", "tail -1 shop.yaml", remark)
 	o.on("ops", "zeroctl section get site note | grep kept")
-	now := o.on("ops", clusterID)
-	if now == former || now == "" {
-		o.Errorf("the cluster id was %q, and is %q", former, now)
+	now := o.clusterID()
+	if now == former {
+		o.Errorf("the cluster id is still %s", now)
 	}
 	var list string
 	o.eventually(time.Minute, "a snapshot of the new keepers", func(ctx context.Context) (err error) {
@@ -63,4 +63,13 @@ func (o *operator) siteNight() {
 		o.on("ops", `export ZERO_BACKUP_STORAGE=`+storageMount+`
 			zeroctl backup drill orders --from `+lastBackup+` | grep 'position  *0-121-'`)
 	}
+}
+
+func (o *operator) clusterID() string {
+	o.Helper()
+	var status struct{ ClusterID string }
+	if err := json.Unmarshal([]byte(o.on("ops", "zeroctl status -o json || [ $? = 5 ]")), &status); err != nil || status.ClusterID == "" {
+		o.Fatalf("the status names no cluster: %v", err)
+	}
+	return status.ClusterID
 }
