@@ -52,7 +52,7 @@ func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 	if !ok {
 		return nil
 	}
-	older := c.Backups[:slices.IndexFunc(c.Backups, func(m Manifest) bool { return m.ID == base.ID })]
+	older := c.olderThanNeeded(base, cutoff)
 	if len(older)+len(expired(c.Segments, c.Backups[len(older):], cutoff)) == 0 {
 		return nil
 	}
@@ -75,7 +75,7 @@ func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 			return err
 		}
 	}
-	return nil
+	return c.ForgetRewinds(ctx, kept[0].Ended)
 }
 
 // retire removes a backup, unless a restore needs more than the later backups. Package hold explains the order of the steps.

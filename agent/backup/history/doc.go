@@ -8,6 +8,11 @@
 // A GTID state alone cannot exclude a lost branch. Server 1 may lose 0-1-101, be rebuilt, and later write 0-1-300.
 // But a state's two highest entries prove a reign: one server wrote everything between them. A line is a chain of reigns.
 //
+// A [Rewind] begins its history with one transaction of a made-up server, whose sequence number lies far ahead. The abandoned
+// history is thus an ordinary branch. A record only says that the branch was given up on purpose, and when:
+//
+//	GROUP/rewinds/WRITER.json
+//
 // A [Walk] reads a line from the segments of all servers. It accepts a transaction only directly after that transaction's predecessor.
 //
 // A session can give its transactions any timestamp. Such a wild timestamp dates nothing: the transaction's neighbours and

@@ -59,7 +59,7 @@ func (t *Tree) reignOf(g mysql.GTID) reign {
 	return reign{since: found.since, last: g}
 }
 
-// Surviving returns the line of the confirmed primary, and the tips of the other branches.
+// Surviving returns the line of the confirmed primary, and the tips of the other branches that no rewind gave up.
 // With ErrBranches the line is certain only up to the mark, because another branch may belong to a newer primary.
 func (t *Tree) Surviving() (l Line, others []string, err error) {
 	marked, tip := t.Mark.Position(), t.Mark.Position()
@@ -76,8 +76,9 @@ func (t *Tree) Surviving() (l Line, others []string, err error) {
 		writer mysql.Origin
 	}
 	tips, refuted := map[branch]mysql.GTID{}, map[branch]bool{}
+	explained := append(t.abandoned(), l)
 	for _, r := range t.reigns {
-		if l.has(r.last) {
+		if slices.ContainsFunc(explained, func(l Line) bool { return l.has(r.last) }) {
 			continue
 		}
 		b := branch{r.since, origin(r.last)}

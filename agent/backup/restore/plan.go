@@ -182,7 +182,7 @@ func (p plan) warnings(w history.Walk) []string {
 		}
 		return list
 	}
-	list = append(list, w.Doubts...)
+	list = slices.Concat(list, w.Doubts, p.warningsRewound(w))
 	if w.Secondhand && !p.target.Time.IsZero() {
 		note("the last transactions come from a replica's log, which lacks the times of the commits: they may have committed after the target")
 	}

@@ -1,0 +1,65 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// readRewinds reads the records. If asOf is the time of a fence, the fenced primary replaces the mark.
+func (t *Tree) readRewinds(ctx context.Context, asOf time.Time) error {
+	objects, err := t.archive.Store.List(ctx, rewindDir(t.archive))
+	if err != nil {
+		return err
+	}
+	for _, o := range objects {
+		var r Rewind
+		err := store.GetJSON(ctx, t.archive.Store, o.Key, &r)
+		if _, bad := mysql.ParseGTIDState(r.Abandoned.State); err == nil && (bad != nil || r.key(t.archive) != o.Key || r.Abandoned.Time.IsZero()) {
+			err = fmt.Errorf("%s: %w: it is not the record of a rewind", o.Key, store.ErrCorrupt)
+		}
+		switch {
+		case errors.Is(err, store.ErrNotFound): // it has just expired
+		case !t.Survives(err):
+			return err
+		case err == nil:
+			if t.recorded = append(t.recorded, r); r.Abandoned.Time.Equal(asOf) {
+				t.Mark = r.Abandoned
+			}
+		}
+	}
+	slices.SortFunc(t.recorded, func(a, b Rewind) int { return a.Abandoned.Time.Compare(b.Abandoned.Time) })
+	return nil
+}
+
+// Rewinds returns the rewinds that have happened, oldest first.
+func (t *Tree) Rewinds() []Rewind {
+	return slices.DeleteFunc(slices.Clone(t.recorded), func(w Rewind) bool {
+		return !slices.ContainsFunc(t.reigns, func(r reign) bool { return r.last.Server == w.Writer || r.since.Server == w.Writer })
+	})
+}
+
+// abandoned returns the lines that rewinds gave up.
+func (t *Tree) abandoned() (lines []Line) {
+	for _, r := range t.Rewinds() {
+		lines = append(lines, t.Line(r.Abandoned.Position()))
+	}
+	return lines
+}
+
+// ForgetRewinds removes the records from before a time, whether their rewinds have happened or not.
+func (t *Tree) ForgetRewinds(ctx context.Context, before time.Time) error {
+	for _, r := range t.recorded {
+		if r.Abandoned.Time.Before(before) {
+			if err := t.archive.Store.Delete(ctx, r.key(t.archive)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
