@@ -97,6 +97,7 @@ func (c *continuous) round(ctx context.Context) error {
 	start := time.Now()
 	group, err := c.Group()
 	if err != nil {
+		c.reached = nil // a clone or a rewind may begin the binary log anew, which is no gap
 		return err
 	}
 	if c.up == nil || c.up.Group != group {

@@ -105,15 +105,6 @@ func positionOf(state mysql.GTIDState) mysql.GTIDPos {
 	return pos
 }
 
-// Rewound tells continuous mode that the binary log begins anew, which is no gap. Group must be failing meanwhile.
-func (b *Binlogs) Rewound() {
-	if c := b.continuous; c != nil {
-		c.turn.Lock()
-		defer c.turn.Unlock()
-		c.reached = nil
-	}
-}
-
 // Archive returns a host group's archive in the configured storage, or ErrNoStorage.
 func (b *Binlogs) Archive(group string) (Archive, error) {
 	if b.host.Storage == nil {

@@ -131,7 +131,6 @@ func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 	if err := w.cfg.Admit(ctx); err != nil {
 		return err
 	}
-	w.cfg.Binlogs.Rewound()
 	if err := j.Places.discard(); err != nil {
 		w.cfg.Logger.Warn("the rewind's work directory cannot be tidied", "error", err)
 	}
