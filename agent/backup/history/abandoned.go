@@ -11,7 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-// readRewinds reads the records. If asOf is the time of a fence, the fenced primary replaces the mark.
+// readRewinds reads the records up to asOf. If asOf is the time of a fence, the fenced primary replaces the mark.
 func (t *Tree) readRewinds(ctx context.Context, asOf time.Time) error {
 	objects, err := t.archive.Store.List(ctx, rewindDir(t.archive))
 	if err != nil {
@@ -27,7 +27,7 @@ func (t *Tree) readRewinds(ctx context.Context, asOf time.Time) error {
 		case errors.Is(err, store.ErrNotFound): // it has just expired
 		case !t.Survives(err):
 			return err
-		case err == nil:
+		case err == nil && (asOf.IsZero() || !r.Abandoned.Time.After(asOf)):
 			if t.recorded = append(t.recorded, r); r.Abandoned.Time.Equal(asOf) {
 				t.Mark = r.Abandoned
 			}
@@ -35,6 +35,14 @@ func (t *Tree) readRewinds(ctx context.Context, asOf time.Time) error {
 	}
 	slices.SortFunc(t.recorded, func(a, b Rewind) int { return a.Abandoned.Time.Compare(b.Abandoned.Time) })
 	return nil
+}
+
+// fences returns the states of the fenced primaries.
+func (t *Tree) fences() (list []Sighting) {
+	for _, r := range t.recorded {
+		list = append(list, Sighting{r.Abandoned.State, r.Abandoned.Time})
+	}
+	return list
 }
 
 // Rewinds returns the rewinds that have happened, oldest first.

@@ -25,6 +25,8 @@ type Tree struct {
 	pieces  []piece
 	reigns  []reign
 	rewinds []rewind
+
+	recorded []Rewind // oldest first, including those that were undone
 }
 
 // Sighting is a server's valid gtid_binlog_state at some time, such as the end of a full backup.
@@ -94,11 +96,14 @@ func load(ctx context.Context, a backup.Archive, list func(context.Context) ([]b
 	if !asOf.IsZero() && t.Mark.Time.After(asOf) {
 		t.Mark = Mark{}
 	}
+	if err := t.readRewinds(ctx, asOf); err != nil {
+		return nil, err
+	}
 	if err := t.findPieces(ctx, asOf); err != nil {
 		return nil, err
 	}
 	t.findRewinds()
-	t.findReigns(sightings)
+	t.findReigns(slices.Concat(sightings, t.fences()))
 	return t, nil
 }
 
