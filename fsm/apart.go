@@ -11,6 +11,8 @@ const (
 	ApartHandsOff = "hands-off" // an operator has taken the server out of zero's hands
 	ApartObserver = "observer"  // the configuration says so
 	ApartZone     = "zone"      // the zone rule holds, and the server is not known to be outside the primary's zone
+
+	ApartAbandoned = "abandoned" // its data belongs to the history that a rewind gave up (R31)
 )
 
 // HandsOff is a server whose replication zero leaves alone. The hold applies until a command ends it, also after Until.
@@ -62,6 +64,13 @@ func (s *State) ApartFrom(g *HostGroup, primary, address string) string {
 	return g.apart(primary, address, s.Zone)
 }
 
+// ApartAfterRebuild is ApartFrom for a server that is no longer abandoned.
+func (s *State) ApartAfterRebuild(g *HostGroup, primary, address string) string {
+	rebuilt := *g
+	rebuilt.History = History{}
+	return rebuilt.apart(primary, address, s.Zone)
+}
+
 func (t *txn) apart(g *HostGroup, address string) string {
 	return g.apart(g.Datasources[g.Writable], address, t.zone)
 }
@@ -71,6 +80,8 @@ func (g *HostGroup) apart(primary, address string, zone func(address string) str
 	case address == primary:
 	case g.Taken(address) != nil:
 		return ApartHandsOff
+	case g.History.Abandons(address): // R31
+		return ApartAbandoned
 	case slices.Contains(g.Settings.Observers, address):
 		return ApartObserver
 	case g.ZoneRule():
@@ -100,6 +111,8 @@ func WhyApart(apart string) string {
 	switch apart {
 	case ApartHandsOff:
 		return "it is out of zero's hands"
+	case ApartAbandoned:
+		return "its data belongs to the history that a rewind gave up"
 	case ApartObserver:
 		return "it is an observer"
 	}

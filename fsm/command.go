@@ -66,6 +66,10 @@ const (
 	typeRecordTask   Type = 151
 	typeWithdrawTask Type = 152
 
+	typeStartRewind   Type = 153
+	typeAdvanceRewind Type = 154
+	typeAbortRewind   Type = 155
+
 	typePutMonitor          Type = 160
 	typeRemoveMonitor       Type = 161
 	typeRecordMonitorReport Type = 162
@@ -120,6 +124,7 @@ func init() {
 	)
 	enter(8, (*MarkStranger)(nil), (*SetShortfall)(nil))
 	enter(9, (*SetHandsOff)(nil), (*RelaxZones)(nil), (*RecordNotices)(nil))
+	enter(10, (*StartRewind)(nil), (*AdvanceRewind)(nil), (*AbortRewind)(nil))
 }
 
 // enter puts commands of one level into the table.

@@ -108,6 +108,9 @@ func (t *txn) applyGroups(c *PublishConfig) *Refusal {
 		if g.OpenSwitch != "" {
 			return refuse(CodeSwitchInProgress, "host group %s cannot be removed while switch %s is open", g.Name, g.OpenSwitch)
 		}
+		if g.Rewind.IsOpen() {
+			return errRewinding(g)
+		}
 		if g.IsFrozen() {
 			return refuse(CodeGroupFrozen, "host group %s cannot be removed while it is frozen: %s", g.Name, g.Frozen)
 		}
@@ -132,6 +135,10 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 		if primary := spec.Datasources[spec.ActiveWrite]; slices.Contains(spec.Settings.Observers, primary) {
 			return refuse(CodeConfigCheck, "host group %s: its primary %s is in observers; change active_write or observers", spec.Name, primary)
 		}
+		if primary := spec.Datasources[spec.ActiveWrite]; old != nil && old.History.Abandons(primary) { // R31
+			return refuse(CodeConfigCheck, "host group %s: %s cannot be its primary, because %s; change active_write or the group's name",
+				spec.Name, primary, WhyApart(ApartAbandoned))
+		}
 		g := &HostGroup{Name: spec.Name, Step: StepIdle}
 		if old != nil { // generations are never reused
 			g = new(HostGroup)
@@ -139,7 +146,7 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 			g.Generation++
 			g.Committed, g.Step, g.Removed = g.Generation, StepIdle, false
 			g.Recorded, g.RecordVersion, g.Degraded = nil, t.index, Degraded{}
-			g.HandsOff, g.ZonesRelaxed = nil, Hold{}
+			g.HandsOff, g.ZonesRelaxed, g.Rewind = nil, Hold{}, Rewind{}
 			g.restart(t.index)
 		}
 		g.Cluster, g.Datasources, g.Writable, g.Settings = cluster, spec.Datasources, spec.ActiveWrite, spec.Settings
@@ -150,6 +157,9 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 	if !slices.Equal(old.Datasources, spec.Datasources) {
 		if old.OpenSwitch != "" {
 			return refuse(CodeSwitchInProgress, "the datasources of host group %s cannot change while switch %s is open", spec.Name, old.OpenSwitch)
+		}
+		if old.Rewind.Undecided() {
+			return errRewinding(old)
 		}
 		if gone := slices.IndexFunc(old.Datasources, func(a string) bool { return !slices.Contains(spec.Datasources, a) }); old.IsFrozen() && gone >= 0 {
 			return refuse(CodeGroupFrozen, "host group %s is frozen: %s cannot leave it, its agent may know who the primary is", spec.Name, old.Datasources[gone])

@@ -84,7 +84,7 @@ func (t *txn) freezeAll(why string) {
 	}
 }
 
-// freeze freezes a group and ends its open switch. Only the agents know how far that switch got.
+// freeze freezes a group and ends its open switch and rewind. Only the agents know how far those got.
 func (t *txn) freeze(g *HostGroup, why string) {
 	if open := first[Switch](t.Txn, tableSwitches, key(g.OpenSwitch)); open != nil {
 		s := *open
@@ -97,6 +97,8 @@ func (t *txn) freeze(g *HostGroup, why string) {
 		t.put(tableSwitches, &s)
 		g.OpenSwitch, g.LastSwitch = "", s.ID
 	}
+	t.endRewind(g, "the host group was frozen: "+why)
+	g.Rewind.Closed = false
 	g.Frozen, g.FrozenAt, g.Heard = clip(why), t.index, 0
 }
 
@@ -112,6 +114,7 @@ type ThawGroup struct {
 	By         string
 	ByOperator bool // an operator's choice counts as a new commit
 	Reason     string
+	History    History `level:"10"` // as the agents remember it
 }
 
 func (*ThawGroup) commandType() Type { return typeThawGroup }
@@ -133,6 +136,9 @@ func (c *ThawGroup) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeBadRequest, "host group %s has no datasource %s", c.Group, c.Primary)
 	}
 	g := *old
+	if g.History = old.History.Newest(c.History); g.History.Abandons(c.Primary) { // R31
+		return nil, refuse(CodeInvalidSwitch, "%s cannot be the primary of host group %s: %s", c.Primary, c.Group, WhyApart(ApartAbandoned))
+	}
 	g.Generation = max(g.Generation, g.Heard, c.Generation) + 1
 	g.Step, g.Writable, g.Committed = StepIdle, writable, c.Committed
 	if c.ByOperator {

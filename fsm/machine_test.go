@@ -87,6 +87,7 @@ var chapters = []struct {
 	{"testdata/level8.golden", strangersAndShortfalls},
 	{"testdata/level9.golden", replicasApart},
 	{"testdata/level9-notices.golden", notices},
+	{"testdata/level10-rewind.golden", rewinds},
 }
 
 // story is a run through every command.

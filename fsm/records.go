@@ -103,6 +103,8 @@ type HostGroup struct {
 	Shortfall     Shortfall  `level:"8"`
 	HandsOff      []HandsOff `level:"9"`
 	ZonesRelaxed  Hold       `level:"9"` // suspends Settings.CrossZoneAck
+	Rewind        Rewind     `level:"10"`
+	History       History    `level:"10"`
 }
 
 // Settings are a group's rules of switching, parsed by the leader.

@@ -270,7 +270,7 @@ func (t *txn) recordCommit(g *HostGroup, s *Switch, joining bool, enlist []strin
 func (t *txn) recordThaw(g *HostGroup) {
 	rows := slices.DeleteFunc(slices.Clone(g.Recorded), func(r Recorded) bool { return slices.Contains(g.Datasources, r.Address) })
 	for i, address := range g.Datasources {
-		if i != g.Writable {
+		if i != g.Writable && !g.History.Abandons(address) { // R31
 			rows = append(rows, Recorded{Address: address, State: ReplicaJoining, Index: t.index, Since: t.header.Time, Why: "the keepers were restored: it may have joined since"})
 		}
 	}

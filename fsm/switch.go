@@ -72,7 +72,7 @@ func (s *Switch) Committed() bool {
 
 // Open reports whether writes are allowed on the group (R4).
 func (g *HostGroup) Open() bool {
-	return !g.IsFrozen() && (g.Step == StepRequested || g.Step == StepIdle)
+	return !g.IsFrozen() && !g.Rewind.Closed && (g.Step == StepRequested || g.Step == StepIdle)
 }
 
 // RequestSwitch opens a switch under a new generation (R8).
@@ -181,6 +181,8 @@ func (c *RequestSwitch) check(g *HostGroup, superseding, cools bool, now int64) 
 	switch n := len(g.Datasources); {
 	case g.IsFrozen(): // R25
 		return refuse(CodeGroupFrozen, "host group %s is frozen: %s. `zeroctl group show %s` says whom it waits for", g.Name, g.Frozen, g.Name)
+	case g.Rewind.Holds(), g.Rewind.Undecided() && c.Kind != KindFailover: // a failover protects a group that still serves
+		return errRewinding(g)
 	case c.Any && c.Kind != KindFailover:
 		return refuse(CodeInvalidSwitch, "only in a failover the new primary is chosen: name the index to switch to")
 	case c.Policy != "" && c.Policy != PolicyLossless && c.Policy != PolicyAvailable:
@@ -305,6 +307,9 @@ func (c *AdvanceSwitch) apply(t *txn) ([]byte, *Refusal) {
 			g.begin(t.index, c.Received)
 		}
 		g.Writable, g.Committed = s.To, s.Generation
+		if g.Rewind.Undecided() {
+			t.endRewind(&g, "while restoring: failover "+s.ID+" has replaced the primary; start the rewind again")
+		}
 	case StateDone, StateRolledBack:
 		g.OpenSwitch, g.LastSwitch = "", s.ID
 		// A failover that changed nothing starts no cooldown, because the primary may die a moment

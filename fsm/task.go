@@ -24,6 +24,9 @@ const (
 // Refused orders therefore never evict an outcome that the agent still repeats, which would return as new.
 const keptTasks = 8
 
+// byAgent is the author of a task that the keepers did not order.
+const byAgent = "agent"
+
 // TaskKey names a task.
 type TaskKey struct {
 	Address string // a clone's recipient, or the datasource that is backed up
@@ -70,6 +73,9 @@ type Task struct {
 
 // Running reports whether the task has no outcome yet.
 func (t *Task) Running() bool { return t.Outcome.State == TaskRunning }
+
+// Ordered reports whether the keepers recorded the task before it began.
+func (t *Task) Ordered() bool { return t.By != byAgent }
 
 // Task is one task, nil when unknown.
 func (s *State) Task(k TaskKey) *Task { return first[Task](s.txn(), tableTasks, k.bytes()) }
@@ -146,6 +152,8 @@ func (c *StartTask) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeGroupFrozen, "host group %s is frozen", g.Name)
 	case g.OpenSwitch != "" || g.Generation != c.Generation:
 		return nil, refuse(CodeSwitchInProgress, "a switch of host group %s has begun: try again after the switch", g.Name)
+	case g.Rewind.Undecided() && (c.Kind == TaskClone || g.Rewind.Holds()):
+		return nil, errRewinding(g)
 	}
 	for _, o := range t.tasks(g) {
 		if o.Running() && o.Key.Kind == c.Kind {
@@ -176,7 +184,7 @@ func (c *RecordTask) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refusal
 	}
 	o, old := c.Outcome, first[Task](t.Txn, tableTasks, c.Key.bytes())
-	row := t.newTask(g, c.Key, "agent")
+	row := t.newTask(g, c.Key, byAgent)
 	switch {
 	case !o.Valid():
 		return nil, refuse(CodeBadRequest, "a task has no state %q", clip(o.State))
@@ -191,6 +199,7 @@ func (c *RecordTask) apply(t *txn) ([]byte, *Refusal) {
 		row.Ended = t.header.Time
 	}
 	t.putTask(g, row)
+	t.noteRebuilt(g, row)
 	return nil, nil
 }
 

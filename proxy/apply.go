@@ -205,6 +205,7 @@ func (p *Proxy) newGroup(hg *conf.HostGroup) (*group, error) {
 	g := &group{
 		name: hg.Name, gate: gt, log: p.log, serving: &p.serving, poke: p.poke, state: state, write: hg.Addresses(),
 		save: func(s groupState) error { return p.store.saveGroup(hg.Name, s) }, probed: make(chan struct{}),
+		rewound: func() int { return p.closeRewound(hg.Name) },
 	}
 	g.greeted(state.Greeting)
 	return g, g.start(hg)

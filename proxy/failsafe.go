@@ -141,7 +141,7 @@ func (g *group) lent(grant api.Grant, until lease.Instant, in func() bool) error
 		return api.Errorf(api.NoFailsafe, "host group %s: the answer came when the lent lease was over", g.name)
 	}
 	next := g.state
-	next.Stamp = grant.Stamp
+	next.Stamp, next.Rewound = grant.Stamp, g.leaveHistory(grant)
 	if now := (target{grant.Primary.Address, grant.Committed}); !next.Current.is(now) {
 		next.Current = now
 	}

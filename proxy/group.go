@@ -42,6 +42,8 @@ type groupState struct {
 	// Peers lists the agents that lend leases, in the format of api.JoinPeers. It is empty without
 	// failsafe.
 	Peers string `json:"peers,omitempty"`
+	// Rewound is the generation of the last rewind whose sessions have ended.
+	Rewound uint64 `json:"rewound,omitempty"`
 	// Greeting is the primary's latest greeting.
 	Greeting mysql.ServerGreeting `json:"greeting,omitzero"`
 }
@@ -71,6 +73,7 @@ type group struct {
 	serving *atomic.Bool           // the proxy is on the keepers' list, so a keeper may open the group
 	poke    func()                 // triggers a heartbeat
 	save    func(groupState) error // to the disk
+	rewound func() int             // ends the group's sessions, and counts them
 
 	greeting atomic.Pointer[mysql.ServerGreeting] // the primary's latest; nil: unknown
 	members  atomic.Pointer[[]api.Datasource]     // from the latest grant; nil: none yet
@@ -255,7 +258,7 @@ func (g *group) grant(grant api.Grant, until lease.Instant) error {
 		g.hold("stamp", grant.Stamp) // always safe, so it precedes the disk write
 	}
 	next := g.state
-	next.Stamp = grant.Stamp
+	next.Stamp, next.Rewound = grant.Stamp, g.leaveHistory(grant)
 	if now := (target{grant.Primary.Address, grant.Committed}); !foreign && !next.Current.is(now) {
 		next.Current = now
 	}
@@ -276,6 +279,19 @@ func (g *group) grant(grant api.Grant, until lease.Instant) error {
 	}
 	g.returned("a keeper answers again")
 	return g.open(until)
+}
+
+// leaveHistory ends the sessions and held writes of a history that a rewind gave up, before the gate can open again. They
+// rely on what they have read. It returns the generation of the last rewind. The caller holds g.mu.
+func (g *group) leaveHistory(grant api.Grant) uint64 {
+	if grant.History == nil || grant.History.Rewound == g.state.Rewound {
+		return g.state.Rewound
+	}
+	if g.state.known() { // a new proxy has served no earlier history
+		g.gate.Hold()
+		g.log.Warn("the host group was rewound: its sessions are closed", "group", g.name, "sessions", g.rewound(), "stamp", grant.Stamp) // R31
+	}
+	return grant.History.Rewound
 }
 
 // hold holds the gate, and logs if the gate was open. The caller holds g.mu.

@@ -20,7 +20,27 @@ type Clients interface {
 // userCloser is the part of the data plane that a released Clients need not have.
 type userCloser interface{ CloseUser(name string) int }
 
-var _ userCloser = (*mysql.Server)(nil)
+// rewindCloser is another such part.
+type rewindCloser interface{ CloseRewound(group string) int }
+
+var (
+	_ userCloser   = (*mysql.Server)(nil)
+	_ rewindCloser = (*mysql.Server)(nil)
+)
+
+// closeRewound ends the sessions of a rewound group, if the data plane can.
+func (p *Proxy) closeRewound(group string) int {
+	if closer, ok := p.clients.(rewindCloser); ok {
+		return closer.CloseRewound(group)
+	}
+	return 0
+}
+
+// knowsRewind reports whether no session would outlast a rewind.
+func (p *Proxy) knowsRewind() bool {
+	_, ok := p.clients.(rewindCloser)
+	return ok || p.clients == nil
+}
 
 // Serves sets the sessions that switches and forwarded KILLs act on. If clients has the method
 // CloseUser, as a *mysql.Server does, a removed user's sessions end. Call Serves before Run.

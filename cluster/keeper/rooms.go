@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rehearsal"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/rewind"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -26,6 +27,7 @@ type rooms struct {
 	notifier  *hooks.Notifier
 	configs   *configs.Publisher
 	switches  *switching.Switches
+	rewinds   *rewind.Room
 	rehearsal *rehearsal.Room
 	health    *health.Reporter
 }
@@ -45,6 +47,7 @@ func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 		Env: env, Times: times, Waits: switching.DefaultWaits, Entries: cfg.Store, Replicas: r.replicas, Hooks: r.hooks,
 		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Leases: f.Leases, Proofs: f.Proofs,
 	})
+	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
 	// Two leases let a new leader hear every agent, or miss it, before a hook learns anything.
 	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.Findings() })
@@ -52,13 +55,14 @@ func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Twins: f.Names.Twins,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
+		Rewinds: r.rewinds,
 	})
 	return r
 }
 
 // list returns the rooms, which answer requests and lead as features do.
 func (r rooms) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rehearsal, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.health}
 }
 
 // beginTerm makes the rooms forget what earlier terms heard and granted.

@@ -13,6 +13,12 @@ func (srv *Server) CloseGroup(group string) int {
 	return srv.endWhere(stopSevered, func(s *session) bool { return s.user.Name != "" && s.user.HostGroup == group })
 }
 
+// CloseRewound ends every session of a rewound host group, and returns their number. A held write fails. Call it while the
+// gate is held.
+func (srv *Server) CloseRewound(group string) int {
+	return srv.endWhere(stopRewound, func(s *session) bool { return s.user.Name != "" && s.user.HostGroup == group })
+}
+
 // CloseUser ends every session of a user at once, and returns their number. Call it after the
 // Directory has dropped the user, so that no login slips through.
 func (srv *Server) CloseUser(name string) int {

@@ -49,6 +49,11 @@ func errUserRemoved() *packet.Error {
 		"Connection was closed: its user was removed from the configuration, or from its host group")
 }
 
+func errRewound(group string) *packet.Error {
+	return packet.Errorf(packet.CodeConnectionKilled, packet.StateConnectionFailure,
+		"Connection was closed: host group [%s] was rewound to an earlier time, and the statement was not executed", group)
+}
+
 func errUnreachable(group string, err error) *packet.Error {
 	return packet.Errorf(packet.CodeCannotReach, packet.StateGeneral,
 		"host group [%s]: cannot reach its writable datasource: %v; nothing was executed", group, err)

@@ -24,6 +24,8 @@ func (s *session) refuse(x *exchange, err error) error {
 		e, over = packet.Errorf(packet.CodeConnectionKilled, packet.StateConnectionFailure, "Connection was killed"), true
 	case errors.Is(err, errStopped) && s.stopped() == stopRemoved:
 		e, over = errUserRemoved(), true
+	case errors.Is(err, errStopped) && s.stopped() == stopRewound:
+		e, over = errRewound(s.user.HostGroup), true
 	case errors.Is(err, errStopped):
 		e, over = packet.Errorf(packet.CodeServerShutdown, packet.StateConnectionFailure, "Server shutdown in progress"), true
 	case errors.Is(err, errQueryKilled):

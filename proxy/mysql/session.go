@@ -90,6 +90,7 @@ const (
 	stopKilled              // now: KILL CONNECTION
 	stopShutdown            // now: the shutdown has run out of time
 	stopRemoved             // now: the user is no longer configured
+	stopRewound             // now: the host group was rewound
 )
 
 func (r stopReason) String() string {

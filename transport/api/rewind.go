@@ -72,6 +72,7 @@ type Rewind struct {
 	Position  string `json:"position,omitempty"`  // of the restored data
 	Abandoned string `json:"abandoned,omitempty"` // the last position of the abandoned history
 	OldData   string `json:"oldData,omitempty"`   // the directory on the host of Address
+	Notes     string `json:"notes,omitempty"`     // what the operator should know about the restored data
 	Error     string `json:"failure,omitempty"`
 
 	Progress *TaskReport    `json:"progress,omitempty"` // of the restore, or of the full backup

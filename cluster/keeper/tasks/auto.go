@@ -17,19 +17,26 @@ const (
 	remembered   = 24 * time.Hour // how long a clone lengthens the pause, and how long a cancellation holds
 )
 
-// broken lists the servers that cannot rejoin and are not being rebuilt.
+// broken lists the servers that cannot rejoin and are not being rebuilt. A rewind rebuilds its own.
 func (v view) broken() []string {
 	return slices.DeleteFunc(slices.Clone(v.group.Datasources), func(address string) bool {
 		s := v.servers[address]
-		return !s.fresh || s.Tasks.Rebuild == "" || address == v.primary() || s.apart == fsm.ApartHandsOff || v.running(address, api.TaskClone) != ""
+		return !s.fresh || s.Tasks.Rebuild == "" || address == v.primary() || s.apart == fsm.ApartHandsOff || s.apart == fsm.ApartAbandoned ||
+			v.running(address, api.TaskClone) != ""
 	})
 }
 
 // automatic fails unless the operators allow automatic clones now.
 func (v view) automatic() error {
-	switch g, now := v.group, v.now.UnixNano(); {
-	case !g.Settings.AutoClone:
+	if !v.group.Settings.AutoClone {
 		return refused("auto_clone is off")
+	}
+	return v.unheld()
+}
+
+// unheld fails during maintenance, and while the brake is on.
+func (v view) unheld() error {
+	switch g, now := v.group, v.now.UnixNano(); {
 	case g.Maintenance.Active(now):
 		return api.Errorf(api.Maintenance, "host group %s is in maintenance", g.Name)
 	case v.brake.Active(now):
@@ -46,12 +53,8 @@ func (v view) planAuto(address string) (string, error) {
 		own = v.oneAtATime(address)
 	case s.Tasks.Unsaved:
 		own = refused("the errant transactions of %s are not saved", address)
-	case !s.alive():
-		own = refused("%s does not answer, and an operator may be working on it", address)
-	case s.DelayS > 0:
-		own = refused("%s is a delayed replica, whose older data may be wanted", address)
-	case s.apart == fsm.ApartObserver && s.Clients != nil && len(s.Clients.Filters) > 0:
-		own = refused("%s is a filtered observer, and a clone would bring what its filters keep out", address)
+	default:
+		own = v.operatorsOwn(address)
 	}
 	if err := cmp.Or(v.automatic(), own, v.backOff(address)); err != nil {
 		return "", err
@@ -64,18 +67,32 @@ func (v view) planAuto(address string) (string, error) {
 	return v.plan(address, "")
 }
 
+// operatorsOwn fails for a server whose data only an operator may replace.
+func (v view) operatorsOwn(address string) error {
+	switch s := v.servers[address]; {
+	case !s.alive():
+		return refused("%s does not answer, and an operator may be working on it", address)
+	case s.DelayS > 0:
+		return refused("%s is a delayed replica, whose older data may be wanted", address)
+	case (s.apart == fsm.ApartObserver || s.apartAfterRebuild == fsm.ApartObserver) && s.Clients != nil && len(s.Clients.Filters) > 0:
+		return refused("%s is a filtered observer, and a clone would bring what its filters keep out", address)
+	}
+	return nil
+}
+
 // recent returns the remembered outcomes of a server's clones, newest first.
 func (v view) recent(address string) []*fsm.Task {
 	return slices.DeleteFunc(v.history(address, fsm.TaskClone), func(t *fsm.Task) bool { return v.now.Sub(time.Unix(0, t.Ended)) >= remembered })
 }
 
-// backOff fails during the pause after a server's last clone. Each recent clone makes the pause four times longer.
-func (v view) backOff(address string) error {
-	recent := v.recent(address)
+// backOff fails during the pause after a server's last clone.
+func (v view) backOff(address string) error { return v.pauseAfter(v.recent(address), firstPause) }
+
+// pauseAfter fails during the pause after the newest task. Each older task makes the pause four times longer.
+func (v view) pauseAfter(recent []*fsm.Task, pause time.Duration) error {
 	if len(recent) == 0 {
 		return nil
 	}
-	pause := firstPause
 	for range recent[1:] {
 		pause = min(4*pause, longestPause)
 	}
@@ -84,7 +101,7 @@ func (v view) backOff(address string) error {
 		pause = remembered
 	}
 	if next := time.Unix(0, last.Ended).Add(pause); v.now.Before(next) {
-		return refused("the last clone ended as %s, and the next starts at %s", last.Outcome.State, next.UTC().Format(time.RFC3339))
+		return refused("the last %s ended as %s, and the next starts at %s", last.Key.Kind, last.Outcome.State, next.UTC().Format(time.RFC3339))
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ const (
 // gapSource returns the server of the full backup that a gap in the archive needs now, or "".
 func (v view) gapSource() string {
 	primary, now := v.servers[v.primary()], v.now.UnixNano()
-	if !primary.fresh || primary.Archive.Gap == "" || v.group.Maintenance.Active(now) || v.brake.Active(now) {
+	if !primary.fresh || primary.Archive.Gap == "" || v.group.Maintenance.Active(now) || v.brake.Active(now) || v.group.Rewind.IsOpen() {
 		return ""
 	}
 	for _, address := range v.group.Datasources {
@@ -49,22 +49,10 @@ func (v view) gapSource() string {
 const heardWithin = 5 * time.Second
 
 // closeGap starts a full backup if a restore from the newest one would stop at a gap.
-// The agent's refusal is recorded as a failure, which shows the reason and starts the pause.
 func (f *Feature) closeGap(ctx context.Context, term uint64, v view) error {
 	address := v.gapSource()
 	if address == "" {
 		return nil
 	}
-	result, err := f.propose(ctx, term, v.startTask(fsm.TaskBackup, address, "", byGap))
-	if err != nil {
-		return err
-	}
-	task, err := f.started(v, result)
-	if err != nil {
-		return err
-	}
-	if err = f.order(ctx, task, false); err == nil {
-		return nil
-	}
-	return f.record(ctx, term, &fsm.RecordTask{Group: task.Group, Key: task.Key, Outcome: fsm.Outcome{State: fsm.TaskFailed, Error: err.Error()}})
+	return f.launch(ctx, term, v, v.startTask(fsm.TaskBackup, address, "", byGap))
 }

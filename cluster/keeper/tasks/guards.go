@@ -18,8 +18,14 @@ func (v view) settled() error {
 		return api.Errorf(api.GroupFrozen, "host group %s is frozen, so its primary is not known: see `zeroctl group show %s`", g.Name, g.Name)
 	case g.OpenSwitch != "":
 		return api.Errorf(api.SwitchInProgress, "switch %s of host group %s is open: try again after the switch", g.OpenSwitch, g.Name)
+	case g.Rewind.Holds() && (g.Rewind.Undecided() || g.Rewind.Disturbs()):
+		return v.rewinding()
 	}
 	return nil
+}
+
+func (v view) rewinding() error {
+	return refused("rewind %s of host group %s is %s: try again afterwards", v.group.Rewind.ID, v.group.Name, v.group.Rewind.State)
 }
 
 // mayReplace holds the guards of a server's data, except R27, which needs the primary's answer. Nothing overrides them.
@@ -28,11 +34,13 @@ func (v view) mayReplace(address string) error {
 		return err
 	}
 	switch p := v.servers[v.primary()]; {
+	case v.group.Rewind.Undecided():
+		return v.rewinding()
 	case address == v.primary():
 		return refused("%s is the primary of host group %s: switch to another server first", address, v.group.Name)
 	case v.servers[address].apart == fsm.ApartHandsOff:
 		return refused("%s is out of zero's hands: run `zeroctl group hands-off %s %s off` first", address, v.group.Name, address)
-	case !p.alive() || p.ReadOnly:
+	case !p.alive() || p.ReadOnly && !v.group.Rewind.Closed: // a rewound primary opens after the first clone
 		return api.Errorf(api.NotWritable, "the primary %s is not known to be alive and writable, so %s may have the last copy of a write: repair the primary or fail over first", v.primary(), address)
 	case !v.servers[address].fresh:
 		return refused("the agent of %s is silent: start the agent", address)
@@ -64,7 +72,7 @@ func (v view) oneAtATime(recipient string) error {
 
 func (v view) acknowledges(address string) bool {
 	s := v.servers[address]
-	return s.alive() && s.Receiving && s.Source == v.primary() && s.SemiSync.Replica && s.Unfit == ""
+	return s.alive() && s.Receiving && s.Source == v.primary() && s.SemiSync.Replica && s.Unfit == "" && s.apart != fsm.ApartAbandoned
 }
 
 // maySwap checks a finished copy. task is nil if the clone is not recorded yet.
@@ -74,6 +82,9 @@ func (v view) maySwap(address string, task *fsm.Task, switches []*fsm.Switch) er
 	}
 	if err := v.mayReplace(address); err != nil || task == nil {
 		return err
+	}
+	if task.Committed < v.group.History.Rewound { // R31
+		return refused("a rewind happened during the clone, so the copy belongs to the old history: clone again")
 	}
 	for _, s := range switches {
 		if s.Group == v.group.Name && s.Kind == fsm.KindFailover && s.Generation > task.Committed && s.State != fsm.StateRolledBack {

@@ -25,7 +25,7 @@ func (f *Feature) Lead(ctx context.Context, term uint64) {
 	loops.Go(func() {
 		f.every(ctx, autoEvery, func(views []view) (err error) {
 			for _, v := range views {
-				err = errors.Join(err, f.autoClone(ctx, term, v), f.closeGap(ctx, term, v))
+				err = errors.Join(err, f.autoClone(ctx, term, v), f.closeGap(ctx, term, v), f.followRewind(ctx, term, v))
 			}
 			return err
 		})
@@ -79,8 +79,7 @@ func (f *Feature) record(ctx context.Context, term uint64, c *fsm.RecordTask) er
 	return nil
 }
 
-// autoClone starts the clone of one broken server, if the guards allow it. A refusal by the primary or the agent is
-// recorded as a failure, which shows the reason and starts the back-off.
+// autoClone starts the clone of one broken server, if the guards allow it.
 func (f *Feature) autoClone(ctx context.Context, term uint64, v view) error {
 	for _, address := range v.broken() {
 		donor, err := v.planAuto(address)
@@ -89,23 +88,32 @@ func (f *Feature) autoClone(ctx context.Context, term uint64, v view) error {
 		}
 		command := v.startTask(fsm.TaskClone, address, donor, "auto_clone")
 		command.Auto = true
-		result, err := f.propose(ctx, term, command)
-		if err != nil {
-			return err
-		}
-		task, err := f.started(v, result)
-		if err != nil {
-			return err
-		}
-		if err = f.primaryHasAll(ctx, v); err == nil {
-			err = f.order(ctx, task, true)
-		}
-		if err == nil {
-			return nil
-		}
-		return f.record(ctx, term, &fsm.RecordTask{Group: task.Group, Key: task.Key, Outcome: fsm.Outcome{State: fsm.TaskFailed, Error: err.Error()}})
+		return f.launch(ctx, term, v, command)
 	}
 	return nil
+}
+
+// launch records and orders a task of the leader's own. A refusal by the primary or the agent is recorded as a failure,
+// which shows the reason and starts the back-off.
+func (f *Feature) launch(ctx context.Context, term uint64, v view, command *fsm.StartTask) error {
+	result, err := f.propose(ctx, term, command)
+	if err != nil {
+		return err
+	}
+	task, err := f.started(v, result)
+	if err != nil {
+		return err
+	}
+	if command.Kind == fsm.TaskClone {
+		err = f.primaryHasAll(ctx, v)
+	}
+	if err == nil {
+		err = f.order(ctx, task, true)
+	}
+	if err == nil {
+		return nil
+	}
+	return f.record(ctx, term, &fsm.RecordTask{Group: task.Group, Key: task.Key, Outcome: fsm.Outcome{State: fsm.TaskFailed, Error: err.Error()}})
 }
 
 // news returns the reports that differ from the record, oldest first.

@@ -92,6 +92,8 @@ func (v view) unsound(address string) string {
 		return ""
 	case s.apart == fsm.ApartHandsOff:
 		return "is out of zero's hands"
+	case s.apart == fsm.ApartAbandoned: // R31
+		return "has the history that a rewind gave up"
 	case s.apart == fsm.ApartObserver && s.DelayS > 0:
 		return "is a delayed observer"
 	case s.Clients != nil && len(s.Clients.Filters) > 0:

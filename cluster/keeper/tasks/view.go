@@ -14,6 +14,8 @@ type server struct {
 	api.AgentHeartbeatRequest
 	fresh bool
 	apart string // why the server stays outside the record
+
+	apartAfterRebuild string // the same, without regard to a rewind
 }
 
 func (s server) alive() bool {
@@ -43,7 +45,9 @@ func viewOf(env *feature.Env, state *fsm.State, g *fsm.HostGroup) view {
 	v := view{group: g, servers: map[string]server{}, tasks: state.Tasks(g), brake: state.Brake(), now: env.Now()}
 	for _, address := range g.Datasources {
 		beat, fresh := env.Agents.Beat(address)
-		v.servers[address] = server{AgentHeartbeatRequest: beat, fresh: fresh, apart: state.Apart(g, address)}
+		v.servers[address] = server{
+			AgentHeartbeatRequest: beat, fresh: fresh, apart: state.Apart(g, address), apartAfterRebuild: state.ApartAfterRebuild(g, v.primary(), address),
+		}
 	}
 	return v
 }

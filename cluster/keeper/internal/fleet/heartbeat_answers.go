@@ -66,7 +66,9 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		one.Policy = cmp.Or(g.Settings.Policy, fsm.PolicyLossless)
 		one.ReplicaSet, one.ReplicaVersion = g.ReplicaSet(), g.RecordVersion // R17
 		replica := g.Replica(address)
-		one.Apart = state.Apart(g, address)
+		if one.Apart = state.Apart(g, address); one.Apart == fsm.ApartAbandoned && !s.fleet.Presence.Agent(address).KnowsRewind {
+			one.Apart = fsm.ApartHandsOff // R31: an older agent would make its server follow
+		}
 		one.Acknowledge = replica == fsm.ReplicaJoining || replica == fsm.ReplicaMember    // R20
 		one.Degraded = g.Degraded.On() && !g.Degraded.Restoring || len(g.Datasources) == 1 // only a single server waits for no replica; an absent replica still counts
 		if one.Primary.Address == address {
@@ -86,14 +88,14 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 }
 
 // agentOpen reports whether the primary of g may be writable (R4). No server may be writable from the start of fencing
-// until the commit or the rollback.
+// until the commit or the rollback. A rewound primary waits for a replica.
 func agentOpen(g *fsm.HostGroup) bool {
-	return g.Step != fsm.StepFencing && g.Step != fsm.StepCatchingUp
+	return g.Step != fsm.StepFencing && g.Step != fsm.StepCatchingUp && (!g.Rewind.Closed || g.Rewind.State == fsm.RewindReopening)
 }
 
 // baseGrant builds a group's basic grant, which is open unless a switch holds writes.
 func baseGrant(state *fsm.State, g *fsm.HostGroup) api.Grant {
-	return api.Grant{
+	grant := api.Grant{
 		HostGroup: g.Name,
 		Stamp:     StampOf(state, g),
 		Committed: g.Committed,
@@ -101,6 +103,10 @@ func baseGrant(state *fsm.State, g *fsm.HostGroup) api.Grant {
 		Primary:   Datasource(state, g.Datasources[g.Writable]),
 		Open:      g.Open(),
 	}
+	if g.History.Rewound != 0 {
+		grant.History = new(api.History(g.History))
+	}
+	return grant
 }
 
 // draining reports whether proxies get a drain lease, which lets work in flight finish and nothing begin. Only a planned

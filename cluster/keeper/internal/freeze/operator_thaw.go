@@ -40,6 +40,8 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 		return answer, api.Errorf(api.NotFrozen, "host group %s is not frozen", g.Name)
 	case !slices.Contains(g.Datasources, c.Body.Primary):
 		return answer, api.Errorf(api.BadRequest, "host group %s has no datasource %q: one of %s", g.Name, c.Body.Primary, strings.Join(g.Datasources, ", "))
+	case g.History.Newest(f.history(g)).Abandons(c.Body.Primary):
+		return answer, api.Errorf(api.InvalidSwitch, "%s cannot be the primary of host group %s: %s", c.Body.Primary, g.Name, fsm.WhyApart(fsm.ApartAbandoned))
 	case c.Body.Apply && c.Body.Reason == "":
 		return answer, api.Errorf(api.BadRequest, "a thaw needs a reason: it is what the others will read")
 	}
@@ -85,7 +87,7 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 	}
 	_, err = feature.Refused(f.Env.Store.ProposeInTerm(ctx, term, h, &fsm.ThawGroup{
 		Group: g.Name, FrozenAt: g.FrozenAt, Primary: c.Body.Primary, Generation: a.generation, By: "operator " + c.Caller.ID, ByOperator: true,
-		Reason: c.Body.Reason,
+		Reason: c.Body.Reason, History: f.history(g),
 	}))
 	if err == nil {
 		answer.Done = true

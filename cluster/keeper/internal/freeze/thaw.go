@@ -44,6 +44,7 @@ func (f *Freezer) thawIfKnown(ctx context.Context, term uint64, state *fsm.State
 	}
 	err := propose.InTerm(ctx, f.Env, term, &fsm.ThawGroup{
 		Group: g.Name, FrozenAt: g.FrozenAt, Primary: a.primary, Committed: a.committed, Generation: a.generation, By: "the keepers", Reason: a.reason,
+		History: f.history(g),
 	})
 	switch {
 	case err == nil:
@@ -92,11 +93,24 @@ func (f *Freezer) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []wi
 		}
 	}
 	a := adopt(g, witnesses, seen)
+	if len(a.waits) == 0 && g.History.Newest(f.history(g)).Abandons(a.primary) {
+		a.waits = append(a.waits, a.primary+" cannot be the primary, because "+fsm.WhyApart(fsm.ApartAbandoned)+": an operator decides")
+	}
 	if other, ok := f.rivals.serves(g.Name); ok {
 		a.waits = append(a.waits, fmt.Sprintf("the keepers of another group serve it too (cluster %s, at %s): end one of the two groups",
 			other.ClusterID, other.Address))
 	}
 	return a, witnesses
+}
+
+// history returns what a group's agents remember of its rewinds (R31). The restored record may be older than a rewind.
+func (f *Freezer) history(g *fsm.HostGroup) (h fsm.History) {
+	for _, address := range g.Datasources {
+		if beat := f.Presence.Agent(address); beat.HostGroup == g.Name && beat.History != nil {
+			h = h.Newest(fsm.History(*beat.History))
+		}
+	}
+	return h
 }
 
 // Progress returns what prevents a frozen group's thaw, and what the agent of each datasource says. Only the leader knows.

@@ -20,7 +20,7 @@ func (r *Reporter) checkApart(state *fsm.State, g *fsm.HostGroup, out *report) {
 		return
 	}
 	for _, address := range g.Datasources {
-		if apart := state.Apart(g, address); apart != "" {
+		if apart := state.Apart(g, address); apart != "" && apart != fsm.ApartAbandoned {
 			r.checkApartServer(state, g, address, apart, out)
 		}
 	}

@@ -34,7 +34,8 @@ func (r *Reporter) checkDelays(state *fsm.State, g *fsm.HostGroup, out *report) 
 	delays := map[string]time.Duration{}
 	for i, address := range g.Datasources {
 		apart := state.Apart(g, address)
-		if i != g.Writable && apart != fsm.ApartObserver && apart != fsm.ApartHandsOff && !slices.Contains(g.Settings.Never, address) {
+		if i != g.Writable && apart != fsm.ApartObserver && apart != fsm.ApartHandsOff && apart != fsm.ApartAbandoned &&
+			!slices.Contains(g.Settings.Never, address) {
 			delays[address] = time.Duration(r.Presence.Agent(address).DelayS) * time.Second
 		}
 	}

@@ -67,13 +67,13 @@ func located(g *fsm.HostGroup, address string, findings []api.Finding) (list []a
 	return list
 }
 
-// checkRole compares a server with its place in the group. A switch changes roles on purpose.
+// checkRole compares a server with its place in the group. A switch or a rewind changes roles on purpose.
 func checkRole(g *fsm.HostGroup, address string, beat fleet.AgentBeat, out *report) {
 	switch primary := address == g.Datasources[g.Writable]; {
-	case !beat.Heard || g.OpenSwitch != "" || beat.MySQL.Unsupported:
+	case !beat.Heard || g.OpenSwitch != "" || g.Rewind.Disturbs() || beat.MySQL.Unsupported:
 	case beat.Role == "" && beat.MySQL.Status != 1:
 		out.add(finding.ServerDown.About(address, "%s: its agent is up, and its server does not answer it", datasource(g, address)))
-	case primary && beat.ReadOnly:
+	case primary && beat.ReadOnly && !g.Rewind.Holds():
 		out.add(finding.PrimaryReadOnly.About(address, "datasource %s is the writable one of host group %s, but read-only", address, g.Name))
 	case !primary && !beat.ReadOnly && beat.Role != "":
 		out.add(finding.ReplicaWritable.About(address, "%s is not the writable one, but not read-only", datasource(g, address)))

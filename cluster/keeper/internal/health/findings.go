@@ -30,6 +30,10 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 		out.group = g.Name
 		r.checkHolds(g, out)
 		r.checkFrozen(state, g, out)
+		if r.checkRewind(state, g, out); g.Rewind.Holds() { // the rewind explains what the other checks would find
+			r.checkServers(state, g, out)
+			continue
+		}
 		r.checkRecord(state, g, out)
 		r.checkApart(state, g, out)
 		r.checkSwitch(g, out)

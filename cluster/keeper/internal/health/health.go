@@ -32,6 +32,7 @@ type Needs struct {
 	Switches    Switches
 	Notifier    Notifier
 	Rehearsal   Rehearsal
+	Rewinds     Rewinds
 }
 
 // Presence has the last heartbeats: see [fleet.Presence].
@@ -85,6 +86,11 @@ type Switches interface {
 type Rehearsal interface {
 	Keepers() []rehearsal.Keeper
 	Findings() []api.Finding
+}
+
+// Rewinds shows a group's last rewind with its progress.
+type Rewinds interface {
+	View(state *fsm.State, g *fsm.HostGroup) api.Rewind
 }
 
 // Notifier says which hooks fail on the events of findings.

@@ -192,7 +192,7 @@ func (r *Record) PrimaryLacks(ctx context.Context, g *fsm.HostGroup) (string, er
 	marks := r.Marks(g)
 	for _, address := range g.Datasources { // a server that has left the record still knows its mark
 		beat := r.Presence.Agent(address)
-		if beat.Committed == g.Committed && beat.Reign == g.Reign {
+		if beat.Committed == g.Committed && beat.Reign == g.Reign && !g.History.Abandons(address) {
 			marks = AddMark(marks, address, position.Read(beat.HighWater))
 		}
 	}

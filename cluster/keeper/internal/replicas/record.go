@@ -151,6 +151,9 @@ func (r *Record) logChange(g *fsm.HostGroup, change fsm.Command) {
 
 // nextChange returns the next change to a group's record, or nil.
 func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, handovers map[string]handover) fsm.Command {
+	if g.Rewind.Disturbs() || g.Rewind.Undecided() && g.Rewind.Holds() {
+		return nil // R17, as during a switch
+	}
 	last := r.receipts.last(g.Datasources[g.Writable]) // before the heartbeats: beside a newer receipt, a position would seem to have fallen
 	v := r.viewRecord(state, g)
 	v.handovers = handovers
@@ -214,7 +217,7 @@ func (r *Record) wakeIfStuck(beat api.AgentHeartbeatRequest) {
 func (r *Record) Observe(ctx context.Context, beat api.AgentHeartbeatRequest) error {
 	r.wakeIfStuck(beat)
 	state := r.Env.Store.State()
-	if g, i := state.GroupOf(beat.Address); g != nil {
+	if g, i := state.GroupOf(beat.Address); g != nil && !(g.Rewind.Disturbs() && beat.Address == g.Rewind.Address) {
 		if i == g.Writable && !g.IsFrozen() {
 			if err := r.noteStranger(ctx, state, g, beat); err != nil { // R28
 				return err

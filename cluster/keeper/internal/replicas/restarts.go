@@ -138,7 +138,7 @@ func (r *Record) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 	defer cancel()
 	state, primary := r.Env.Store.State(), g.Datasources[g.Writable]
 	addresses := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(slices.Concat(g.Datasources, g.ReplicaSet())))), func(a string) bool {
-		return a == primary || state.Agent(a) == nil && g.Replica(a) == ""
+		return a == primary || g.History.Abandons(a) || state.Agent(a) == nil && g.Replica(a) == ""
 	})
 	answers, errs := make([]api.AgentState, len(addresses)), make([]error, len(addresses))
 	var all sync.WaitGroup

@@ -125,10 +125,11 @@ func inItsWay(state *fsm.State, g *fsm.HostGroup) *fsm.Switch {
 	return nil
 }
 
-// replaceable reports whether a failover may start. The group must be idle and not frozen, or its open switch must have committed (R23).
+// replaceable reports whether a failover may start. The group must be idle, and neither frozen nor held by a rewind.
+// Otherwise its open switch must have committed (R23).
 func replaceable(state *fsm.State, g *fsm.HostGroup) bool {
 	if g.OpenSwitch == "" {
-		return !g.IsFrozen()
+		return !g.IsFrozen() && !g.Rewind.Holds()
 	}
 	s := state.Switch(g.OpenSwitch)
 	return s != nil && s.Committed()

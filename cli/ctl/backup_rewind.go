@@ -1,0 +1,235 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	// planPatience is how long an agent may read the archive for a rewind's plan, beyond --timeout.
+	planPatience = 10 * time.Minute
+	// mostCounted bounds a count of transactions from GTIDs. A larger difference includes GTIDs that a primary has skipped.
+	mostCounted = 1e11
+)
+
+func (a *app) backupRewindCommand() *cobra.Command {
+	var (
+		request             api.RewindStartRequest
+		yes, noWait, status bool
+		abort               string
+	)
+	cmd := &cobra.Command{
+		Use: "rewind GROUP", Short: "Return a live host group to an earlier point", Args: oneName,
+		Long: `Shows the plan and what would be given up. With --yes, the primary's agent restores the
+target while the group serves. The keepers then stop writes, swap the data, rebuild the
+other servers, reopen writes and take a full backup. The rewind continues if the command
+is interrupted. The old data stays on disk, and the old history in the archive.`,
+		Example: `  zeroctl backup rewind orders --before-gtid 0-1-4712
+  zeroctl backup rewind orders --to-time 2026-03-01T14:30:00Z --yes
+  zeroctl backup rewind orders --status`,
+	}
+	target, flags := targetFlags(cmd), cmd.Flags()
+	flags.BoolVar(&yes, "yes", false, "carry the plan out")
+	flags.BoolVar(&noWait, "no-wait", false, "return without following the rewind to its end")
+	flags.BoolVar(&status, "status", false, "show the group's last rewind, and follow it if it is open")
+	flags.StringVar(&abort, "abort", "", "undo the open rewind for this `reason`, if it has not passed its commit point")
+	flags.StringVar(&request.KeyRef, "identity-ref", "", "`reference` to the key of an encrypted storage, which the primary's agent reads on its own host")
+	flags.StringVar(&request.Address, "on", "", "`host:port` of the server to restore, if a rewound primary is lost before any replica is rebuilt")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ctx, group := cmd.Context(), args[0]
+		t, err := target()
+		request.HostGroup, request.Target = group, rewindTarget(t)
+		aimed := request.Target.ToTime+request.Target.ToGTID+request.Target.BeforeGTID != ""
+		var rewind api.Rewind
+		switch aborts := flags.Changed("abort"); {
+		case err != nil:
+		case status && aborts || (status || aborts) && (aimed || yes):
+			err = usage("give only one of a target, --status and --abort")
+		case status:
+			err = a.read(ctx, api.RewindShow, api.RewindRef{HostGroup: group}, &rewind)
+		case aborts && abort == "":
+			err = usage("--abort is empty: say why, it is kept")
+		case aborts:
+			err = a.write(ctx, 0, api.RewindAbort, api.RewindRef{HostGroup: group, Reason: abort}, &rewind)
+		case !aimed:
+			err = usage("give --to-time, --to-gtid or --before-gtid; `zeroctl backup find %s` lists the transactions", group)
+		default:
+			if err = a.planRewind(ctx, request, yes); err != nil || !yes {
+				return err
+			}
+			err = a.write(ctx, 0, api.RewindStart, request, &rewind)
+		}
+		if err != nil {
+			return err
+		}
+		if !noWait {
+			if err := a.followRewind(ctx, &rewind); err != nil {
+				return failed(api.OutcomeUnknown, "stopped watching, but the rewind continues: see `zeroctl backup rewind %s --status`: %v", group, err)
+			}
+		}
+		return a.showRewind(rewind, abort != "")
+	}
+	a.completeArg(cmd, a.groupNames)
+	return cmd
+}
+
+func rewindTarget(t restore.Target) api.RewindTarget {
+	target := api.RewindTarget{Backup: t.Backup}
+	if !t.Time.IsZero() {
+		target.ToTime = t.Time.UTC().Format(time.RFC3339)
+	}
+	if !t.AsOf.IsZero() {
+		target.AsOf = t.AsOf.UTC().Format(time.RFC3339)
+	}
+	if t.GTID != nil {
+		target.ToGTID = t.GTID.String()
+	}
+	if t.Before.Seq != 0 {
+		target.BeforeGTID = t.Before.String()
+	}
+	return target
+}
+
+// planRewind asks for the plan and prints it. JSON has room for one answer, which with yes is the rewind.
+func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, yes bool) error {
+	client, err := a.connect()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.timeout+planPatience)
+	defer cancel()
+	var plan api.RewindPlanAnswer
+	done := a.progress("the agent reads the archive")
+	err = client.Read(ctx, api.RewindPlan, request, &plan)
+	if done(); err != nil || yes && a.output == formatJSON {
+		return err
+	}
+	return a.answer(view{JSON: plan, Text: func(t *text) {
+		replayed, reopen := fmt.Sprintf("%d transactions", plan.Transactions), "after the swap"
+		if plan.LastMS != 0 {
+			replayed += ", the last of " + time.UnixMilli(plan.LastMS).UTC().Format(time.RFC3339)
+		}
+		if plan.Waits {
+			reopen = "once a rebuilt replica acknowledges"
+		}
+		t.Fields("host group", plan.HostGroup, "restored on", plan.Address, "backup", fmt.Sprintf("%s (%s)", plan.Backup, bytesText(uint64(plan.Bytes))),
+			"replayed", replayed, "position", plan.Position, "given up", givenUp(plan), "writes", "stop after the restore, and reopen "+reopen)
+		for _, s := range plan.Replicas {
+			if s.Waits == "" {
+				t.Line("%s is rebuilt.", s.Address)
+			} else {
+				t.Marked(bad, "%s stays out of the group until it is rebuilt: %s.", s.Address, s.Waits)
+			}
+		}
+		for _, w := range plan.Warnings {
+			t.Marked(bad, "warning: %s", w)
+		}
+		if !yes {
+			t.Line("Nothing was changed. Repeat the command with --yes to rewind.")
+		}
+	}})
+}
+
+func givenUp(plan api.RewindPlanAnswer) string {
+	const later = ", and every write until the restore ends"
+	now, errNow := gtid.Parse(plan.Now)
+	restored, errRestored := gtid.Parse(plan.Position)
+	if errNow != nil || errRestored != nil || now.Empty() {
+		return "all that follows that position" + later
+	}
+	if n := now.Count() - restored.Count(); now.Covers(restored) && n < mostCounted {
+		return fmt.Sprintf("%d transactions, up to %s%s", n, plan.Now, later)
+	}
+	return "the transactions up to " + plan.Now + later
+}
+
+// followRewind updates a rewind until it ends. A terminal gets one line that changes, and a log gets a line for each phase.
+func (a *app) followRewind(ctx context.Context, rewind *api.Rewind) error {
+	const erase = "\r\x1b[K"
+	if a.streams.ErrTTY {
+		a.busy = true
+		defer func() { a.busy = false; fmt.Fprint(a.streams.Err, erase) }()
+	}
+	for shown, heard := "", time.Now(); rewind.Open; {
+		line, phase := rewindProgress(*rewind)
+		switch line = printable(line, false); {
+		case a.streams.ErrTTY && phase == shown:
+			fmt.Fprint(a.streams.Err, erase, line[:min(len(line), 79)])
+		case a.streams.ErrTTY:
+			fmt.Fprint(a.streams.Err, erase, line, "\n")
+		case phase != shown && a.output != formatJSON:
+			fmt.Fprintln(a.streams.Err, line)
+		}
+		if shown = phase; !wait.Sleep(ctx, progressEvery) {
+			return ctx.Err()
+		}
+		var now api.Rewind
+		switch err := a.read(ctx, api.RewindShow, api.RewindRef{HostGroup: rewind.HostGroup}, &now); {
+		case err == nil && now.ID != rewind.ID:
+			return fmt.Errorf("rewind %s has taken its place", now.ID)
+		case err == nil:
+			*rewind, heard = now, time.Now()
+		case !passing(err) || time.Since(heard) > taskSilence:
+			return err
+		}
+	}
+	return nil
+}
+
+// rewindProgress shows an open rewind in one line. phase is the part of it that has no running figures.
+func rewindProgress(r api.Rewind) (line, phase string) {
+	state, work := r.State, r.Progress
+	if r.Committed && r.WritesOpen {
+		state += " (writes are open)"
+	}
+	for _, s := range r.Replicas {
+		if s.Clone != nil {
+			state, work = state+": clone of "+s.Address, s.Clone
+		}
+	}
+	if work != nil && work.Error == "" && (r.Waits == "" || work != r.Progress) {
+		return state + ": " + progressText(api.Task{TaskReport: *work}), state + work.Phase
+	}
+	line = strings.TrimSuffix(state+": "+r.Waits, ": ")
+	for _, s := range r.Replicas {
+		if s.Waits != "" && !r.WritesOpen && r.State == "rebuilding" {
+			line += "; " + s.Waits
+		}
+	}
+	return line, line
+}
+
+// showRewind prints a rewind. An undone rewind is an error, unless this command has aborted it.
+func (a *app) showRewind(r api.Rewind, aborted bool) error {
+	v := view{JSON: r, Text: func(t *text) {
+		state, writes := r.State, "closed"
+		if r.Open {
+			state, _ = rewindProgress(r)
+		}
+		if r.WritesOpen {
+			writes = "open"
+		}
+		t.Fields("rewind", r.ID, "host group", r.HostGroup, "datasource", r.Address, "started", clock(time.UnixMilli(r.StartedMS))+" by "+r.By,
+			"state", state, "writes", writes, "reason", r.Error)
+		if r.Committed {
+			t.Fields("position", r.Position, "old history", "ends at "+cmp.Or(r.Abandoned, "an unknown position"), "old data", r.OldData, "notes", r.Notes)
+		}
+		for _, s := range r.Replicas {
+			t.Marked(bad, "%s is not rebuilt yet: %s", s.Address, cmp.Or(s.Waits, "its clone runs"))
+		}
+	}}
+	if !r.Open && !r.Committed && !aborted {
+		v.Err = failed(api.Common, "the rewind of %s was undone: %s", r.HostGroup, r.Error)
+	}
+	return a.answer(v)
+}

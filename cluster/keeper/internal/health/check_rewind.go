@@ -1,0 +1,34 @@
+package health
+
+import (
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// checkRewind reports an unfinished rewind, and the servers of the history that a rewind gave up.
+func (r *Reporter) checkRewind(state *fsm.State, g *fsm.HostGroup, out *report) {
+	if !g.Rewind.IsOpen() && !g.Rewind.Closed && len(g.History.Abandoned) == 0 {
+		return
+	}
+	view := r.Rewinds.View(state, g)
+	if kind, writes := finding.RewindOpen, "open"; view.Open || g.Rewind.Closed {
+		if g.Rewind.Holds() {
+			kind, writes = finding.RewindHolds, "closed"
+		}
+		f := kind.About(g.Name, "rewind %s of host group %s is %s since %s, and writes are %s",
+			view.ID, g.Name, view.State, time.UnixMilli(view.SinceMS).UTC().Format(time.RFC3339), writes)
+		if view.Waits != "" {
+			f.Text += ": " + view.Waits
+		}
+		out.add(f.With(finding.Zeroctl("backup", "rewind", g.Name, "--status")))
+	}
+	for _, s := range view.Replicas {
+		f := finding.HistoryAbandoned.About(s.Address, "%s is of no use until it is rebuilt: %s", datasource(g, s.Address), fsm.WhyApart(fsm.ApartAbandoned))
+		if s.Waits != "" && r.leading() {
+			f.Text += "; the rebuild waits: " + s.Waits
+		}
+		out.add(f)
+	}
+}

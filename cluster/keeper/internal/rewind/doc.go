@@ -1,0 +1,10 @@
+// Package rewind returns a host group to an earlier point of its archive.
+//
+// The leader runs the step of the recorded state again and again, until the heartbeats show its result (R6). A step keeps
+// nothing that the next leader would need. Package tasks rebuilds the other servers, and takes the full backup.
+//
+//	requests.go an operator's requests
+//	plan.go     what refuses a rewind
+//	driver.go   the leader's loop
+//	steps.go    the work of each state
+package rewind

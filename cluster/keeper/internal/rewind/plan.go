@@ -1,0 +1,155 @@
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/cluster/keeper/tasks"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+)
+
+const (
+	// inspectLimit bounds an agent's look at the archive, which may read many segments to find a time.
+	inspectLimit = 10 * time.Minute
+	// maxText bounds each text of a request that is recorded, in bytes.
+	maxText = 1024
+)
+
+var reference = regexp.MustCompile(`^\$\{(file:/[^{}]+|env:\w+)\}$`)
+
+func refused(format string, args ...any) error { return api.Errorf(api.TaskRefused, format, args...) }
+
+// check refuses a malformed request. It never quotes KeyRef, which may be a key by mistake.
+func check(request api.RewindStartRequest) error {
+	t := request.Target
+	switch given := slices.DeleteFunc([]string{t.ToTime, t.ToGTID, t.BeforeGTID}, func(s string) bool { return s == "" }); {
+	case len(given) != 1:
+		return api.Errorf(api.BadRequest, "a rewind needs one target: a time, a position, or the transaction to stop before")
+	case max(len(given[0]), len(t.Backup), len(t.AsOf), len(request.KeyRef)) > maxText:
+		return api.Errorf(api.BadRequest, "a text of the request has more than %d bytes", maxText)
+	case request.KeyRef != "" && !reference.MatchString(request.KeyRef):
+		return api.Errorf(api.BadRequest, "the key must be a reference, ${file:/path} or ${env:NAME}, on the restored server's host")
+	}
+	return nil
+}
+
+// admit returns the server to restore, or the reason why the rewind cannot start.
+func (r *Room) admit(state *fsm.State, g *fsm.HostGroup, request api.RewindStartRequest) (string, error) {
+	primary := g.Datasources[g.Writable]
+	address := cmp.Or(request.Address, primary)
+	if err := check(request); err != nil {
+		return "", err
+	}
+	beat := r.Presence.Agent(address)
+	switch {
+	case !propose.Supported(r.Env, &fsm.StartRewind{}):
+		return "", api.Errorf(api.UpgradeFirst, "a keeper is too old for a rewind: upgrade all keepers first")
+	case !slices.Contains(g.Datasources, address):
+		return "", api.Errorf(api.KeyMissing, "host group %s has no datasource %q, only %s", g.Name, address, strings.Join(g.Datasources, ", "))
+	case g.Rewind.Undecided():
+		return "", api.Errorf(api.TaskInProgress, "rewind %s of host group %s is %s: wait for it, or abort it", g.Rewind.ID, g.Name, g.Rewind.State)
+	case beat.Fresh() && running(beat.AgentHeartbeatRequest, api.TaskRewind):
+		return "", api.Errorf(api.TaskInProgress, "the agent of %s is still ending an earlier rewind: try again afterwards", address)
+	case address != primary && !g.Alone():
+		return "", refused("%s is not the primary: switch or fail over to it first", address)
+	case address != primary && g.Settings.Failsafe && (!g.Rewind.Closed || g.Rewind.State == fsm.RewindReopening): // R18
+		return "", refused("failsafe may keep %s writable: make sure that its server is off, and set `failsafe: false` meanwhile", primary)
+	}
+	return address, r.obstacle(state, g, address)
+}
+
+func running(beat api.AgentHeartbeatRequest, kind string) bool {
+	return slices.ContainsFunc(beat.Tasks.Reports, func(t api.TaskReport) bool { return t.Kind == kind && t.State == api.TaskRunning })
+}
+
+// obstacle says why writes must not stop for a rewind of that server now.
+func (r *Room) obstacle(state *fsm.State, g *fsm.HostGroup, address string) error {
+	switch beat := r.Presence.Agent(address); {
+	case g.IsFrozen():
+		return api.Errorf(api.GroupFrozen, "host group %s is frozen, so its primary is not known: see `zeroctl group show %s`", g.Name, g.Name)
+	case g.OpenSwitch != "":
+		return api.Errorf(api.SwitchInProgress, "switch %s of host group %s is open", g.OpenSwitch, g.Name)
+	case !beat.Fresh() || beat.MySQL.Status != 1:
+		return refused("%s or its agent does not answer: repair it, or fail over first", address)
+	}
+	if err := cmp.Or(r.agentsReady(g, address), r.proxiesReady(state, g)); err != nil {
+		return err
+	}
+	if needsReplica(g) && !slices.ContainsFunc(tasks.RewindPlan(r.Env, state, g, address), func(s api.RewindServer) bool {
+		return s.Waits == "" && state.ApartAfterRebuild(g, address, s.Address) == ""
+	}) {
+		return refused("writes would stay closed, because no replica that may acknowledge can be rebuilt: %s. Repair one, or set `policy: available`",
+			unable(tasks.RewindPlan(r.Env, state, g, address)))
+	}
+	if beat := r.Presence.Agent(address); len(g.Datasources) > 1 && (!beat.Tasks.CanDonate || beat.Listen == "") {
+		return refused("the agent of %s cannot donate the clones that rebuild the other servers: see docs/rebuilds.md", address)
+	}
+	return nil
+}
+
+func unable(servers []api.RewindServer) string {
+	var list []string
+	for _, s := range servers {
+		list = append(list, cmp.Or(s.Waits, s.Address+" stays outside the record"))
+	}
+	return strings.Join(list, "; ")
+}
+
+// agentsReady does not wait for a silent replica. The record keeps that server out when it returns (R31).
+func (r *Room) agentsReady(g *fsm.HostGroup, restored string) error {
+	for _, address := range g.Datasources {
+		switch beat := r.Presence.Agent(address); {
+		case !beat.Heard && !beat.Silent:
+			return api.Errorf(api.Busy, "this leader has no heartbeat of %s yet", address)
+		case beat.Heard && !beat.KnowsRewind:
+			return api.Errorf(api.UpgradeFirst, "the agent of %s (version %s) is too old for a rewind: upgrade it", address, beat.Version)
+		case beat.Fresh() && running(beat.AgentHeartbeatRequest, api.TaskClone):
+			return api.Errorf(api.TaskInProgress, "a clone of %s is running: wait for it, or cancel it", address)
+		case address == restored && !beat.Tasks.CanRewind:
+			return refused("the agent of %s needs a backup storage, and the set-up for clones: see docs/rewind.md", address)
+		}
+	}
+	return nil
+}
+
+// proxiesReady refuses a proxy that would release the old history's held writes into the new one.
+func (r *Room) proxiesReady(state *fsm.State, g *fsm.HostGroup) error {
+	for _, p := range r.Roster.Active(state, g.Cluster) {
+		switch beat := r.Presence.Proxy(p); {
+		case !beat.Heard && !beat.Silent:
+			return api.Errorf(api.Busy, "this leader has no heartbeat of proxy %s yet", p.ID)
+		case beat.Heard && !beat.KnowsRewind:
+			return api.Errorf(api.UpgradeFirst, "proxy %s (version %s) is too old for a rewind: upgrade it", p.ID, p.Version)
+		}
+	}
+	return nil
+}
+
+// plan changes nothing.
+func (r *Room) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest]) (answer api.RewindPlanAnswer, err error) {
+	state, g, err := r.current(ctx, c.Body.HostGroup)
+	if err != nil {
+		return answer, err
+	}
+	address, err := r.admit(state, g, c.Body)
+	if err != nil {
+		return answer, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	defer cancel()
+	order := api.RewindRestoreRequest{HostGroup: g.Name, Target: c.Body.Target, KeyRef: c.Body.KeyRef}
+	if err := r.Connections.OrderAgent(ctx, address, api.RewindInspect, nil, order, &answer.RewindPreview); err != nil {
+		_, why := api.CodeOf(err) // a client would take codes such as NotLeader for this keeper's own
+		return answer, refused("the agent of %s cannot restore that target: %s", address, why)
+	}
+	answer.HostGroup, answer.Address, answer.Now = g.Name, address, r.Presence.Agent(g.Datasources[g.Writable]).Position
+	answer.Waits, answer.Replicas = needsReplica(g), tasks.RewindPlan(r.Env, state, g, address)
+	return answer, nil
+}

@@ -1,0 +1,278 @@
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/tasks"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// limits bound the states that close writes before the commit. The agent bounds the swap, whose time depends on the server.
+var limits = map[string]time.Duration{
+	fsm.RewindStopping:  30 * time.Second,
+	fsm.RewindFencing:   30 * time.Second,
+	fsm.RewindArchiving: 2 * time.Minute,
+}
+
+// undoLimit is how long an undone rewind waits for the primary before a failover is allowed again.
+const undoLimit = time.Minute
+
+// outcome is a round's result: the next state, or what the rewind waits for.
+type outcome struct {
+	fsm.AdvanceRewind
+	waits string
+}
+
+func next(state string) outcome { return outcome{AdvanceRewind: fsm.AdvanceRewind{To: state}} }
+
+func waiting(format string, args ...any) outcome { return outcome{waits: fmt.Sprintf(format, args...)} }
+
+// round is one look at one rewind. Record and stamp come from one state.
+type round struct {
+	*Room
+	state  *fsm.State
+	group  *fsm.HostGroup
+	rewind fsm.Rewind
+	age    time.Duration // of the state, under this leader
+}
+
+var steps = map[string]func(round, context.Context) outcome{
+	fsm.RewindRestoring:  round.restoring,
+	fsm.RewindStopping:   round.stopping,
+	fsm.RewindFencing:    round.fencing,
+	fsm.RewindArchiving:  round.archiving,
+	fsm.RewindSwapping:   round.swapping,
+	fsm.RewindCommitting: round.committing,
+	fsm.RewindRebuilding: round.rebuilding,
+	fsm.RewindReopening:  round.reopening,
+	fsm.RewindFinishing:  round.finishing,
+	fsm.RewindUndoing:    round.undoing,
+}
+
+func (r round) run(ctx context.Context) outcome {
+	undoable, agent := r.rewind.Undecided() && r.rewind.State != fsm.RewindUndoing, r.Presence.Agent(r.rewind.Address)
+	switch {
+	case undoable && r.rewind.Abort != "":
+		return r.undo("aborted: %s", r.rewind.Abort)
+	case undoable && r.rewind.State != fsm.RewindRestoring && agent.Silent && agent.Age > r.Silence:
+		return r.undo("the agent of %s has been silent for %s", r.rewind.Address, agent.Age.Round(time.Second))
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.Times.CallTimeout+time.Duration(r.group.Settings.FenceTimeout))
+	defer cancel()
+	out := steps[r.rewind.State](r, ctx)
+	if limit := limits[r.rewind.State]; out.To == "" && limit != 0 && r.age > limit {
+		return r.undo("no result after %s: %s", limit, cmp.Or(out.waits, "the agent is still at work"))
+	}
+	return out
+}
+
+// undo goes back. Nothing needs undoing while the group still serves.
+func (r round) undo(format string, args ...any) outcome {
+	out := next(fsm.RewindUndoing)
+	if r.rewind.State == fsm.RewindRestoring {
+		out.To = fsm.RewindUndone
+	}
+	out.Error = "while " + r.rewind.State + ": " + fmt.Sprintf(format, args...)
+	return out
+}
+
+func (r round) primary() string { return r.group.Datasources[r.group.Writable] }
+
+func (r round) meta() wire.Meta {
+	return wire.Meta{{Key: api.MetaStamp, Value: fleet.StampOf(r.state, r.group).String()}, {Key: api.MetaSwitchID, Value: r.rewind.ID}}
+}
+
+func (r round) order() api.RewindOrder {
+	return api.RewindOrder{ID: r.rewind.ID, HostGroup: r.group.Name, Stamp: fleet.StampOf(r.state, r.group), Past: r.rewind.Past}
+}
+
+// report returns the agent's current report of a rewind, or the zero value.
+func (r *Room) report(rewind fsm.Rewind) api.TaskReport {
+	beat := r.Presence.Agent(rewind.Address)
+	for _, t := range slices.Backward(beat.Tasks.Reports) {
+		if beat.Fresh() && t.Kind == api.TaskRewind && t.ID == rewind.ID {
+			return t
+		}
+	}
+	return api.TaskReport{}
+}
+
+// await repeats an order until the agent reports the phase. Without that report it returns the round's outcome.
+func (r round) await(ctx context.Context, phase, order string, body any) (_ api.TaskReport, _ outcome, reached bool) {
+	address, report := r.rewind.Address, r.report(r.rewind)
+	switch {
+	case report.State == api.TaskRunning && report.Phase == phase:
+		return report, outcome{}, true
+	case report.State != "" && report.State != api.TaskRunning:
+		return report, r.undo("the agent of %s reports the rewind as %s: %s", address, report.State, report.Error), false
+	}
+	switch err := r.Connections.OrderAgent(ctx, address, order, nil, body, nil); {
+	case err == nil:
+		return report, outcome{waits: report.Error}, false
+	case fleet.Refused(err):
+		return report, r.undo("the agent of %s refuses: %s", address, display.Line(err)), false
+	default:
+		return report, waiting("the agent of %s has not taken the order: %s", address, display.Line(err)), false
+	}
+}
+
+func (r round) restoring(ctx context.Context) outcome {
+	order := api.RewindRestoreRequest{ID: r.rewind.ID, HostGroup: r.group.Name, Target: api.RewindTarget(r.rewind.Target), KeyRef: r.rewind.KeyRef}
+	report, out, reached := r.await(ctx, api.RewindRestored, api.RewindRestore, order)
+	if !reached {
+		return out
+	}
+	if err := r.obstacle(r.state, r.group, r.rewind.Address); err != nil { // the restore may have taken hours
+		return waiting("the restored data is ready, but %s", display.Line(err))
+	}
+	out = next(fsm.RewindStopping)
+	out.Position = report.Position
+	return out
+}
+
+// stopping holds writes on every proxy, or waits out its lease (R2). It severs the work in flight, which the rewind gives up anyway.
+func (r round) stopping(ctx context.Context) outcome {
+	ctx, cancel := context.WithTimeout(ctx, r.Times.Wait)
+	defer cancel()
+	body := api.StopWritingProxyDatasourceRequest{HostGroup: r.group.Name, Index: r.group.Writable, Primary: fleet.Datasource(r.state, r.primary()), Sever: true}
+	proxies := r.Roster.Active(r.state, r.group.Cluster)
+	errs := make([]error, len(proxies))
+	var all sync.WaitGroup
+	for i, p := range proxies {
+		all.Go(func() {
+			if r.Leases.ProxyLeft(p, r.group.Name) == 0 {
+				return
+			}
+			if err := r.Connections.OrderProxy(ctx, p, api.StopWritingProxyDatasource, r.meta(), body, nil); !errors.Is(err, api.ErrNoSuchGroup) && err != nil {
+				errs[i] = fmt.Errorf("proxy %s has not stopped writing: %w", p.ID, err)
+			}
+		})
+	}
+	all.Wait()
+	if err := errors.Join(errs...); err != nil {
+		return waiting("%s", display.Line(err))
+	}
+	return next(fsm.RewindFencing)
+}
+
+// fencing makes the primary read-only, and reads the end of the old history. Only a lost primary, which another server
+// replaces, counts as fenced when its lease is out (R15).
+func (r round) fencing(ctx context.Context) outcome {
+	primary, out := r.primary(), next(fsm.RewindArchiving)
+	body := api.FenceDatasourceRequest{
+		HostGroup: r.group.Name, Primary: fleet.Datasource(r.state, primary), BoundMS: time.Duration(r.group.Settings.FenceTimeout).Milliseconds(),
+	}
+	var fenced api.AgentState
+	switch err := r.Connections.OrderAgent(ctx, primary, api.FenceDatasource, r.meta(), body, &fenced); {
+	case err == nil && fenced.ReadOnly && fenced.Binlog != nil:
+		out.Past = fenced.Binlog.GTIDBinlogPos
+	case primary != r.rewind.Address && r.Leases.AgentLeft(primary, r.group.Name) > 0:
+		return waiting("%s may still have a lease", primary)
+	case primary != r.rewind.Address:
+		out.Past = r.Presence.Agent(primary).Position
+	case err == nil:
+		return r.undo("the agent of %s did not confirm read_only and a position", primary)
+	case fleet.Refused(err):
+		return r.undo("%s is not fenced: %s", primary, display.Line(err))
+	default:
+		return waiting("%s is not fenced: %s", primary, display.Line(err))
+	}
+	return out
+}
+
+func (r round) archiving(ctx context.Context) outcome {
+	if r.rewind.Address == r.primary() { // a lost primary archives nothing more
+		if _, out, reached := r.await(ctx, api.RewindArchived, api.RewindArchive, r.order()); !reached {
+			return out
+		}
+	}
+	return next(fsm.RewindSwapping)
+}
+
+// swapping ends in the commit point, once the server runs on the restored data.
+func (r round) swapping(ctx context.Context) outcome {
+	report, out, reached := r.await(ctx, api.RewindSwapped, api.RewindSwap, r.order())
+	if reached {
+		out = next(fsm.RewindCommitting)
+		out.OldData = report.Location
+	}
+	return out
+}
+
+// committing tells the agent of the commit. From here on a rewind only goes forward (R23).
+func (r round) committing(ctx context.Context) outcome {
+	address, report := r.rewind.Address, r.report(r.rewind)
+	if report.State == api.TaskDone {
+		out := next(fsm.RewindRebuilding)
+		out.Notes = report.Error
+		return out
+	}
+	if err := r.Connections.OrderAgent(ctx, address, api.RewindCommit, nil, r.order(), nil); err != nil {
+		return waiting("the agent of %s has not taken the commit: %s", address, display.Line(err))
+	}
+	return outcome{waits: report.Error}
+}
+
+// needsReplica reports whether a group's commits wait for an acknowledgement in any case.
+func needsReplica(g *fsm.HostGroup) bool {
+	return len(g.Datasources) > 1 && g.Settings.Policy != fsm.PolicyAvailable
+}
+
+// rebuilding keeps the primary read-only, so that no commit waits for a replica and blocks that replica's clone.
+func (r round) rebuilding(context.Context) outcome {
+	acknowledges := func(row fsm.Recorded) bool {
+		b := r.Presence.Agent(row.Address)
+		return row.State != fsm.ReplicaLeaving && b.Fresh() && b.Receiving && b.Source == r.primary() && (b.SemiSync.Replica || !b.SemiSync.Managed)
+	}
+	if !needsReplica(r.group) || slices.ContainsFunc(r.group.Recorded, acknowledges) {
+		return next(fsm.RewindReopening)
+	}
+	return waiting("no rebuilt replica acknowledges yet")
+}
+
+// reopening gives the primary its lease. The proxies follow once a replica could take over (R17).
+func (r round) reopening(context.Context) outcome {
+	beat := r.Presence.Agent(r.primary())
+	member := slices.ContainsFunc(r.group.Recorded, func(row fsm.Recorded) bool { return row.State == fsm.ReplicaMember })
+	switch {
+	case member && (beat.Silent || beat.Dead): // a failover takes it from here
+	case !writable(beat):
+		return waiting("%s is not writable yet", r.primary())
+	case !member && needsReplica(r.group):
+		return waiting("no rebuilt replica is a member of the record yet")
+	}
+	return next(fsm.RewindFinishing)
+}
+
+func writable(b fleet.AgentBeat) bool { return b.Fresh() && b.MySQL.Status == 1 && !b.ReadOnly }
+
+func (r round) finishing(context.Context) outcome {
+	if backup, waits := tasks.RewindBackup(r.Env, r.state, r.group); backup.State != api.TaskDone {
+		return outcome{waits: waits}
+	}
+	return next(fsm.RewindDone)
+}
+
+// undoing keeps the proxies held while the old data returns. The driver cancels the agent's work as a stray.
+func (r round) undoing(context.Context) outcome {
+	beat := r.Presence.Agent(r.primary())
+	told := beat.Stamp.Compare(fleet.StampOf(r.state, r.group)) >= 0 // an older heartbeat may predate the fence
+	switch {
+	case beat.Silent || r.age > undoLimit: // a failover takes it from here
+	case r.report(r.rewind).State == api.TaskRunning:
+		return waiting("the agent of %s brings the old data back", r.rewind.Address)
+	case !r.rewind.Closed && !beat.Dead && !(told && writable(beat)):
+		return waiting("%s is not writable yet", r.primary())
+	}
+	return next(fsm.RewindUndone)
+}
