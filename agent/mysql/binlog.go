@@ -54,7 +54,9 @@ func (c *session) binlog(ctx context.Context, role Role) (Binlog, error) {
 		if err != nil {
 			return b, err
 		}
-		b.File, b.Position, b.GTIDIOPos = r.RelaySourceFile, r.ExecSourcePos, r.GtidIOPos
+		if b.GTIDIOPos = r.GtidIOPos; r.RelaySourceFile != noSourceFile {
+			b.File, b.Position = r.RelaySourceFile, r.ExecSourcePos
+		}
 	default:
 		return b, fmt.Errorf("role %q is neither %q nor %q", clip(string(role)), RoleMaster, RoleSlave)
 	}

@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -164,6 +163,11 @@ func (c *session) drain(ctx context.Context, timeout time.Duration) (Received, e
 	return rec, err
 }
 
+// noSourceFile keeps a replica without GTIDs from receiving. After a drain that failed, an operator's START SLAVE would
+// otherwise fetch the relay log's transactions again, and set gtid_slave_pos back. Follow returns to GTIDs.
+// The parallel applier (10.11.19) compares log names by number, and dies on SIGSEGV if they are empty.
+const noSourceFile = "0-needs-master-use-gtid.000001"
+
 // applyRelayLog starts the SQL thread at an explicit relay log file and position. A start in GTID mode would delete the
 // relay log.
 func (c *session) applyRelayLog(ctx context.Context, r *Replication, scan relayScan, delaySeconds int64) error {
@@ -180,16 +184,9 @@ func (c *session) applyRelayLog(ctx context.Context, r *Replication, scan relayS
 	if err != nil {
 		return err
 	}
-	// The stopped IO thread ignores the source's coordinates. But the parallel applier (10.11.19) compares log names by
-	// number, and dies on SIGSEGV if they are empty.
-	source, pos := cmp.Or(r.RelaySourceFile, r.SourceFile, "unknown.000001"), max(r.ExecSourcePos, 4)
-	sourceFile, err := quoteMax("source log", source, maxPathLiteral)
-	if err != nil {
-		return err
-	}
 	err = c.exec(ctx, "keep relay log", "CHANGE MASTER TO RELAY_LOG_FILE="+file+
 		", RELAY_LOG_POS="+strconv.FormatUint(scan.pos, 10)+
-		", MASTER_LOG_FILE="+sourceFile+", MASTER_LOG_POS="+strconv.FormatUint(pos, 10)+", MASTER_USE_GTID=no, MASTER_DELAY="+strconv.FormatInt(delaySeconds, 10))
+		", MASTER_LOG_FILE='"+noSourceFile+"', MASTER_LOG_POS=4, MASTER_USE_GTID=no, MASTER_DELAY="+strconv.FormatInt(delaySeconds, 10))
 	if err != nil {
 		return err
 	}
