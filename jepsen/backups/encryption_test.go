@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -88,7 +89,7 @@ func TestEncryption(t *testing.T) {
 
 	s.step("a host without recipients uploads nothing", func(s *scene) {
 		s.must(s.agents[1].Stop(s.Context()))
-		s.must(s.agents[0].Restart(s.Context(), both))
+		s.must(s.agents[0].Restart(s.Context(), both, "--backup-keepers-every=1s"))
 		s.sql(0, "CREATE TABLE app.covert_table (note TEXT) ENGINE=MyISAM", "INSERT INTO app.covert_table VALUES ('covert row')")
 		s.archived(0)
 		s.must(s.agents[1].Start(s.Context()))
@@ -102,10 +103,10 @@ func TestEncryption(t *testing.T) {
 		s.archived(1)
 	})
 	s.step("agents without a private key resume, purge and expire", func(s *scene) {
-		stop := s.tally(0)
-		s.fullBackup("--from", s.dbs[1].Addr())
 		s.binlogBackup(0, "requested")
 		s.purgeAll(0)
+		stop := s.tally(0)
+		s.fullBackup("--from", s.dbs[1].Addr())
 		s.fullBackup("--from", s.dbs[0].Addr())
 		stop()
 		s.await(func() error {
@@ -117,6 +118,7 @@ func TestEncryption(t *testing.T) {
 	last := s.momentOf(s.dbs[0])
 	s.archived(0)
 	s.archived(1)
+	s.await(func() error { return expect(len(s.objectsWith(".snap.zst.age")) > 0, "no encrypted snapshot") })
 	for _, agent := range s.agents {
 		s.must(agent.Kill())
 	}
@@ -133,6 +135,18 @@ func TestEncryption(t *testing.T) {
 	s.fromStorage(&survey, "verify", firstKey)
 	s.must(expect(survey.Encryption.Locked == restore.Objects{}, "%+v", survey.Encryption))
 	s.restores(last, secondKey)
+	s.says(3, first, "fetch", "--configuration", s.path("fetched.yaml"))
+	s.says(0, cluster, "fetch", "--configuration", s.path("fetched.yaml"), firstKey)
+	s.step("the manual's standard tools", func(s *scene) {
+		if _, err := exec.LookPath("age"); err != nil {
+			s.Skipf("NOT TESTED: %v", err)
+		}
+		result, err := s.fleet.Run(s.Context(), "bash", "-euo", "pipefail", "-c", `cd "$1"
+			for f in binlog/*/*.zst.age; do age -d -i "$2" "$f" | zstd -dc | mariadb-binlog -; done | grep -ac "covert too"
+			cat parts/"$3"/* | age -d -i "$2" | zstd -dc | mbstream -x -C "$4"
+			grep -c "covert row" "$4"/app/covert_table.MYD`, "-", filepath.Join(s.bucketDir, group), s.path("first.key"), survey.Backups[0].ID, s.TempDir())
+		s.must(expect(err == nil && result.Code == 0, "%+v, %v", result, err))
+	})
 	s.step("a released agent destroys nothing", func(s *scene) {
 		onlyLong(s.T)
 		s.meetReleases()
