@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/owner"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/clone"
@@ -24,7 +25,7 @@ var causes = []struct {
 	{codes.ResourceExhausted, []error{clone.ErrBusy, backup.ErrBusy, store.ErrFull}},
 	{codes.InvalidArgument, []error{clone.ErrBadRequest, backup.ErrBadID, backup.ErrIDTaken, store.ErrConfig}},
 	{codes.FailedPrecondition, []error{
-		clone.ErrNotEmpty, clone.ErrRefused, backup.ErrNoStorage, backup.ErrNotNow, owner.ErrForeign,
+		clone.ErrNotEmpty, clone.ErrRefused, backup.ErrNoStorage, backup.ErrNotNow, owner.ErrForeign, crypt.ErrPlainText,
 		mysql.ErrBinlogOff, mysql.ErrUnsupported, mysql.ErrFiltered,
 	}},
 	{codes.NotFound, []error{clone.ErrUnknown, store.ErrNoBucket}},

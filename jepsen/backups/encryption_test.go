@@ -136,7 +136,7 @@ func TestEncryption(t *testing.T) {
 	s.must(expect(survey.Encryption.Locked == restore.Objects{}, "%+v", survey.Encryption))
 	s.restores(last, secondKey)
 	s.says(3, first, "find")
-	s.says(0, "covert_table", "find", "--kind", "insert", firstKey)
+	s.says(0, "covert_table", "find", "--table", "app.covert_table", firstKey)
 	s.says(3, first, "fetch", "--configuration", s.path("fetched.yaml"))
 	s.says(0, cluster, "fetch", "--configuration", s.path("fetched.yaml"), firstKey)
 	s.step("the manual's standard tools", func(s *scene) {

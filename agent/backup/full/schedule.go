@@ -68,6 +68,9 @@ func (s *scheduler) round(ctx context.Context) error {
 	if err := s.cfg.Unfiltered(ctx); err != nil { // without a claim, so that another server takes the backup
 		return err
 	}
+	if err := a.Admit(ctx); err != nil {
+		return err
+	}
 	return s.compete(ctx, a)
 }
 
