@@ -1,0 +1,162 @@
+package dump
+
+import (
+	"bufio"
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+)
+
+// The reasons why a dump does not begin. Nothing has changed at the destination.
+var (
+	ErrMissing = errors.New("nothing to restore")
+	ErrRefused = errors.New("cannot load")
+)
+
+// Selection says what to dump, and under which name. As is of the same kind as Source, or equals it.
+type Selection struct{ Source, As Name }
+
+func (s Selection) copies() bool { return s.As != s.Source }
+
+// Result describes a complete dump.
+type Result struct {
+	Name     string   `json:"name"`
+	Tables   int      `json:"tables"`
+	Rows     int64    `json:"rows"`
+	Warnings []string `json:"-"` // what the dump lacks
+}
+
+// Print writes SQL for the client mariadb.
+func (s Selection) Print(ctx context.Context, from *sql.Conn, to io.Writer) (Result, error) {
+	out := printed{bufio.NewWriterSize(to, 64<<10)}
+	d := newDumper(s, from, out)
+	if err := d.run(ctx); err != nil {
+		return Result{}, err
+	}
+	return d.Result, out.Flush()
+}
+
+// Check returns ErrRefused if a load would fail at once, because the server is read-only or the name is taken.
+func (s Selection) Check(ctx context.Context, to *sql.Conn) error {
+	out := &script{sink: loaded{to}}
+	if s.begin(ctx, out); out.err != nil {
+		return fmt.Errorf("%w %s: %w", ErrRefused, s.As, out.err)
+	}
+	return nil
+}
+
+// Load runs the SQL on a server. It removes nothing after a failure, and its error says what may be left.
+func (s Selection) Load(ctx context.Context, from, to *sql.Conn) (Result, error) {
+	if err := s.Check(ctx, to); err != nil {
+		return Result{}, err
+	}
+	d := newDumper(s, from, loaded{to})
+	switch err := d.run(ctx); {
+	case err == nil:
+		return d.Result, nil
+	case !d.begun:
+		return Result{}, err
+	case s.As.Table == "":
+		return Result{}, fmt.Errorf("load %s: %w; if the database has the comment %q, drop it before the next attempt", s.As, err, d.incomplete())
+	default:
+		return Result{}, fmt.Errorf("load %s: %w; if %s exists, it is incomplete: drop it before the next attempt", s.As, err, d.partial(0))
+	}
+}
+
+// begin sets up the session, and stops unless the server is writable and the name is free.
+// An account with SUPER could write on a replica.
+func (s Selection) begin(ctx context.Context, out *script) {
+	out.send(ctx, "SET NAMES utf8mb4")
+	out.send(ctx, "SET "+sessionMode+", foreign_key_checks=0, check_constraint_checks=0, autocommit=1, max_statement_time=0, @zero_whole=0"+
+		" /*M!100609 , explicit_defaults_for_timestamp=1 */")
+	taken := "information_schema.schemata WHERE schema_name = " + literal(s.As.Database)
+	if s.As.Table != "" {
+		taken = "information_schema.tables WHERE " + s.As.matches("table_schema", "table_name")
+	}
+	out.sendIf(ctx, "NOT @@global.read_only", "DO 0", "the server is read-only: use a proxy or the primary")
+	out.sendIf(ctx, "NOT EXISTS (SELECT 1 FROM "+taken+")", "DO 0", "the name is taken, and a restore overwrites nothing: choose another with --as")
+}
+
+// dumper is one dump.
+type dumper struct {
+	Selection
+	Result
+	from  source
+	out   *script
+	token string // tells this dump's partial tables from those of others
+	begun bool   // the destination may have changed
+
+	tables  []table // that the dump has, with sequences
+	staged  int     // tables that got a partial name
+	renames []string
+}
+
+func newDumper(s Selection, from *sql.Conn, to sink) *dumper {
+	return &dumper{Selection: s, Result: Result{Name: s.As.String()}, from: source{from}, out: &script{sink: to}, token: strings.ToLower(rand.Text()[:8])}
+}
+
+func (d *dumper) warn(format string, args ...any) {
+	d.Warnings = append(d.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (d *dumper) partial(n int) Name {
+	return Name{d.As.Database, fmt.Sprintf("zero_partial_%s_%d", d.token, n)}
+}
+
+func (d *dumper) incomplete() string { return "incomplete restore " + d.token }
+
+// newName returns the name that one of the dump's tables gets.
+func (d *dumper) newName(old Name) (name Name, included bool) {
+	for _, t := range d.tables {
+		if t.Name == old && d.As.Table != "" {
+			return d.As, true
+		} else if t.Name == old {
+			return Name{d.As.Database, old.Table}, true
+		}
+	}
+	return old, false
+}
+
+func (d *dumper) run(ctx context.Context) error {
+	db, views, err := d.survey(ctx)
+	if err != nil {
+		return err
+	}
+	d.begin(ctx, d.out)
+	options := fmt.Sprintf(" CHARACTER SET %s COLLATE %s", db.charset, db.collation)
+	database := Name{Database: d.As.Database}.sql()
+	if d.begun = d.out.err == nil; d.As.Table == "" {
+		d.out.send(ctx, "CREATE DATABASE "+database+options+" COMMENT "+literal(d.incomplete()))
+	} else {
+		d.out.send(ctx, "CREATE DATABASE IF NOT EXISTS "+database+options)
+	}
+	d.out.send(ctx, "USE "+database)
+	for _, t := range d.tables {
+		if err := d.table(ctx, t); err != nil {
+			return fmt.Errorf("%s: %w", t.Name, err)
+		}
+	}
+	d.publish(ctx)
+	if err := d.programs(ctx, views); err != nil {
+		return err
+	}
+	if d.As.Table == "" {
+		ours := fmt.Sprintf("EXISTS (SELECT 1 FROM information_schema.schemata WHERE schema_name = %s AND schema_comment = %s)",
+			literal(d.As.Database), literal(d.incomplete()))
+		d.out.sendIf(ctx, fmt.Sprintf("@zero_whole = %d AND %s", d.staged, ours), "ALTER DATABASE "+database+" COMMENT "+literal(db.comment), "the restore is incomplete")
+	}
+	return d.out.err
+}
+
+// publish gives the partial tables their names, if all of them have matched their checksums.
+func (d *dumper) publish(ctx context.Context) {
+	if len(d.renames) > 0 {
+		d.out.sendIf(ctx, fmt.Sprint("@zero_whole = ", d.staged), "RENAME TABLE "+strings.Join(d.renames, ", "),
+			"the loaded rows differ from the restored rows, so the tables keep their names zero_partial_*")
+	}
+	d.renames = nil
+}

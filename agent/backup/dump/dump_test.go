@@ -1,0 +1,212 @@
+package dump
+
+import (
+	"database/sql"
+	"errors"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit"
+)
+
+// shop has what a dump can get wrong.
+var shop = []string{
+	"SET NAMES utf8mb4, time_zone='+09:00', sql_mode='NO_AUTO_VALUE_ON_ZERO'", "CREATE DATABASE shop CHARACTER SET latin1 COMMENT 'it''s live'", "USE shop",
+	"CREATE SEQUENCE numbers NOCACHE", "CREATE TABLE customers (id INT PRIMARY KEY)", "INSERT INTO customers VALUES (1), (2)",
+	"CREATE TABLE log (what TEXT) ENGINE=MyISAM", "CREATE TABLE logs (what TEXT) ENGINE=MERGE UNION=(log) INSERT_METHOD=LAST",
+	"CREATE TABLE `in.voi``ces ü` (id INT AUTO_INCREMENT PRIMARY KEY, customer INT, parent INT, n BIGINT NOT NULL DEFAULT NEXTVAL(numbers) COMMENT 'nextval(x), CONSTRAINT', " +
+		"twice INT AS (id*2) STORED, thrice INT AS (id*3), hidden INT INVISIBLE DEFAULT 5, CONSTRAINT positive CHECK (id >= 0), " +
+		"CONSTRAINT buyer FOREIGN KEY (customer) REFERENCES customers (id) ON DELETE CASCADE ON UPDATE SET NULL, " +
+		"CONSTRAINT tree FOREIGN KEY (parent) REFERENCES `in.voi``ces ü` (id))",
+	"CREATE OR REPLACE TRIGGER noted AFTER INSERT ON shop.`in.voi``ces ü` FOR EACH ROW BEGIN INSERT INTO shop.log VALUES (';;ü'); END",
+	"CREATE TRIGGER earlier AFTER INSERT ON `in.voi``ces ü` FOR EACH ROW PRECEDES noted INSERT INTO log VALUES ('first')",
+	"INSERT INTO `in.voi``ces ü` (id, customer, parent, hidden) VALUES (0, 1, NULL, 6), (7, 2, 0, 7)",
+	"CREATE TABLE kinds (at TIMESTAMP(6) NULL DEFAULT '2020-01-01 09:00:00', d DATE, f FLOAT, g DOUBLE, m DECIMAL(30,10), b BIT(9), e ENUM('','1','x'), s SET('a','ü'), y YEAR, " +
+		"l TEXT, u TEXT CHARSET utf8mb4, w VARCHAR(9) CHARSET utf16, j JSON, p POINT, i INET6, k BINARY(3), big LONGBLOB, long_text LONGTEXT CHARSET utf8mb4) ENGINE=Aria",
+	`INSERT INTO kinds VALUES ('2021-03-28 02:30:00.5', '0000-00-00', 1.23456789, 1e-300, 12345678901234567890.0123456789, b'100000001', 'bad', 'a,ü', 0, ` +
+		`'grüße', 'a''\\\0\r\n😀', 'ü', '{"a": 1}', POINT(1, 2), '::1', x'00ff', REPEAT(x'ff27', 1500000), REPEAT('€', 200000)), ` +
+		`(NULL, NULL, -3.4e38, 0, 0, 0, '', '', 2000, '', '', '', NULL, NULL, NULL, '', '', '')`,
+	"CREATE TABLE prices (v INT) WITH SYSTEM VERSIONING", "INSERT INTO prices VALUES (1)", "UPDATE prices SET v = 2",
+	"CREATE TABLE parts (v INT) PARTITION BY HASH (v) PARTITIONS 2", "INSERT INTO parts SELECT seq FROM seq_1_to_100",
+	"CREATE FUNCTION doubled(v INT) RETURNS INT DETERMINISTIC RETURN v * 2",
+	"CREATE VIEW z AS SELECT doubled(id) AS v, 'ü' AS t FROM customers", "CREATE VIEW a AS SELECT * FROM z",
+	"CREATE TABLE gone (v INT)", "CREATE VIEW broken AS SELECT * FROM gone", "DROP TABLE gone",
+	"CREATE EVENT wipe ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01 00:00:00' DO DELETE FROM shop.customers",
+	"SET sql_mode='ANSI_QUOTES'", `CREATE PROCEDURE "pro cedure"() BEGIN DELETE FROM "log"; END`,
+	"CREATE USER loader@localhost, loader@'127.0.0.1'", "GRANT ALL ON *.* TO loader@localhost, loader@'127.0.0.1'",
+}
+
+const invoices = "in.voi`ces ü"
+
+type bench struct {
+	*testing.T
+	db *testkit.Server
+}
+
+func (b bench) must(err error) {
+	b.Helper()
+	if err != nil {
+		b.Fatal(err)
+	}
+}
+
+func (b bench) visit(f func(*sql.Conn) error) error {
+	return mysql.Login{User: "loader", Password: func() (string, error) { return "", nil }}.Visit(b.Context(), b.db.Addr(), f)
+}
+
+func (b bench) print(s Selection) string {
+	b.Helper()
+	var out strings.Builder
+	b.must(b.visit(func(from *sql.Conn) error {
+		_, err := s.Print(b.Context(), from, &out)
+		return err
+	}))
+	return out.String()
+}
+
+func (b bench) load(s Selection) (r Result, err error) {
+	err = b.visit(func(from *sql.Conn) error {
+		return b.visit(func(to *sql.Conn) (err error) {
+			r, err = s.Load(b.Context(), from, to)
+			return err
+		})
+	})
+	return r, err
+}
+
+// client runs SQL through the program mariadb, and returns the output.
+func (b bench) client(text string, args ...string) (string, error) {
+	cmd := exec.CommandContext(b.Context(), "mariadb", slices.Concat([]string{"--no-defaults", "-N", "-uroot", "-S", b.db.Socket()}, args)...)
+	cmd.Stdin = strings.NewReader(text)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (b bench) query(text string) string {
+	b.Helper()
+	out, err := b.client("SET NAMES utf8mb4; " + text)
+	if err != nil {
+		b.Fatalf("%.200s: %v: %.500s", text, err, out[max(0, len(out)-500):])
+	}
+	return out
+}
+
+// rows describes a database's rows without the code under test.
+func (b bench) rows(database string) string {
+	return b.query("USE " + database + "; SELECT *, hidden FROM `in.voi``ces ü`; SELECT * FROM customers; SELECT * FROM log; SELECT * FROM parts ORDER BY v; " +
+		"SELECT *, row_start, row_end FROM prices FOR SYSTEM_TIME ALL ORDER BY v; SELECT next_not_cached_value FROM numbers; " +
+		"SELECT at, d, f+0e0, g, m, b+0, e+0, s, y, HEX(l), HEX(u), HEX(w), j, HEX(p), i, HEX(k), MD5(big), MD5(long_text) FROM kinds")
+}
+
+func (b bench) definitions() string {
+	return b.query("SHOW CREATE DATABASE shop; USE shop; SHOW TABLES; SHOW CREATE TABLE `in.voi``ces ü`; SHOW CREATE TABLE kinds; SHOW CREATE TABLE logs; " +
+		"SELECT * FROM a; SHOW CREATE PROCEDURE `pro cedure`; SELECT event_name, starts, time_zone FROM information_schema.events; " +
+		"SELECT trigger_name, event_object_table, action_order, action_statement FROM information_schema.triggers WHERE trigger_schema = 'shop' ORDER BY 1")
+}
+
+func (b bench) equal(got, want string) {
+	b.Helper()
+	if got != want {
+		b.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestDump(t *testing.T) {
+	testkit.Need(t, "mariadb")
+	// The large value is more than half of the largest packet.
+	db := testkit.StartServer(t, testkit.ServerConfig{Args: []string{"--max-allowed-packet=4M", "--default-time-zone=-05:00"}})
+	b := bench{t, db}
+	b.must(db.Exec(t.Context(), shop...))
+	rows, whole, table := b.rows("shop"), Name{Database: "shop"}, Name{"shop", invoices}
+	run := func(name string, test func(bench)) { t.Run(name, func(t *testing.T) { test(bench{t, db}) }) }
+
+	run("a copy of a database leads nowhere else", func(b bench) {
+		r, err := b.load(Selection{whole, Name{Database: "copy"}})
+		b.must(err)
+		b.equal(b.rows("copy"), rows)
+		b.equal(fmt.Sprint(r.Tables, r.Rows, len(r.Warnings)), "7 112 9")
+		b.query("USE copy; INSERT INTO `in.voi``ces ü` (customer) VALUES (2); DELETE FROM `in.voi``ces ü` WHERE id = 7; DELETE FROM customers")
+		b.equal(b.query("SELECT COUNT(*) FROM copy.`in.voi``ces ü`; SELECT schema_comment FROM information_schema.schemata WHERE schema_name = 'copy'"), "0\nit's live\n")
+		b.equal(b.rows("shop"), rows)
+	})
+	run("a copy of a table leads nowhere else", func(b bench) {
+		r, err := b.load(Selection{table, Name{"shop", "back"}})
+		b.must(err)
+		b.query("INSERT INTO shop.back (customer, parent) VALUES (99, 7)")
+		if out, err := b.client("INSERT INTO shop.back (parent) VALUES (99)"); err == nil || !strings.Contains(out, "REFERENCES `back`") || len(r.Warnings) != 4 {
+			b.Errorf("%s, %q", out, r.Warnings)
+		}
+		b.equal(b.rows("shop"), rows)
+		b.query("DROP TABLE shop.back")
+	})
+	run("refusals", func(b bench) {
+		for s, want := range map[Selection]error{
+			{table, Name{"shop", "a"}}: ErrRefused, {whole, Name{Database: "mysql"}}: ErrRefused,
+			{Name{"shop", "gone"}, Name{"shop", "x"}}: ErrMissing, {Name{Database: "gone"}, Name{Database: "x"}}: ErrMissing,
+			{Name{"shop", "a"}, Name{"shop", "x"}}: ErrMissing, {Name{"shop", "logs"}, Name{"shop", "x"}}: ErrMissing,
+		} {
+			if _, err := b.load(s); !errors.Is(err, want) {
+				b.Errorf("%v: %v", s, err)
+			}
+		}
+		b.query("SET GLOBAL read_only=1")
+		if _, err := b.load(Selection{table, Name{"shop", "x"}}); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "read-only") {
+			b.Error(err)
+		}
+		b.query("SET GLOBAL read_only=0")
+	})
+	run("a partial load gets no name", func(b bench) {
+		text := b.print(Selection{Name{"shop", "parts"}, Name{"partial", "parts"}})
+		before, _, _ := strings.Cut(text, "SET @zero_whole = @zero_whole")
+		for _, text := range []string{before, strings.Replace(text, "(42)", "(43)", 1), strings.Replace(text, "(42)", "(oops)", 1)} {
+			out, _ := b.client(text, "--force")
+			if names := b.query("SHOW TABLES FROM partial; DROP DATABASE partial"); !strings.HasPrefix(names, "zero_partial_") {
+				b.Errorf("%s: %s", names, out)
+			}
+		}
+		b.query("SET GLOBAL max_allowed_packet=2*1024*1024")
+		defer b.query("SET GLOBAL max_allowed_packet=4*1024*1024")
+		if _, err := b.load(Selection{whole, Name{Database: "partial"}}); err == nil || !strings.Contains(err.Error(), "incomplete restore") {
+			b.Error(err)
+		}
+	})
+	run("the SQL overwrites nothing, and undoes a DROP", func(b bench) {
+		definitions, text := b.definitions(), b.print(Selection{whole, whole})
+		if found := regexp.MustCompile(`(?i)\b(DROP|REPLACE|TRUNCATE)\b`).FindString(text); found != "" {
+			b.Errorf("the SQL has %s", found)
+		}
+		if out, err := b.client(text); err == nil || !strings.Contains(out, "the name is taken") {
+			b.Errorf("%v: %s", err, out)
+		}
+		b.equal(b.definitions(), definitions)
+		_, _ = b.client(text, "--force") // it fails in many ways
+		b.equal(b.rows("shop"), rows)
+		b.query("DROP DATABASE shop")
+		b.query(text)
+		b.equal(b.rows("shop"), rows)
+		b.equal(b.definitions(), strings.Replace(definitions, "broken\n", "", 1))
+		b.equal(b.query("SELECT status FROM information_schema.events"), "DISABLED\n")
+
+		text = b.print(Selection{table, table})
+		b.query("DROP TABLE shop.`in.voi``ces ü`")
+		b.query(text)
+		b.equal(b.rows("shop"), rows)
+		b.equal(b.definitions(), strings.Replace(definitions, "broken\n", "", 1))
+	})
+}
+
+func TestParseName(t *testing.T) {
+	for text, want := range map[string]Name{
+		"a": {"a", ""}, "a.b-c": {"a", "b-c"}, "`a.b`.`c``d`": {"a.b", "c`d"},
+		"": {}, "a.": {}, ".b": {}, "a.b.c": {}, "`a": {}, "a.`b `": {}, strings.Repeat("x", 65): {},
+	} {
+		if got, err := ParseName(text); got != want || (err != nil) != (want == Name{}) || err == nil && got.String() != text {
+			t.Errorf("%q: %v, %v", text, got, err)
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package ctl
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/zerokeeper/zero/agent/backup/dump"
+	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
+)
+
+// tableRestore is the part of "zeroctl backup restore" that brings back one table or database.
+type tableRestore struct {
+	*app
+	cmd        *cobra.Command
+	own, login *pflag.FlagSet
+
+	as, scratch, into, user, passwordRef string
+	tls                                  api.ReplicationTLS
+
+	result dump.Result
+}
+
+func (a *app) tableRestore(cmd *cobra.Command) *tableRestore {
+	t := &tableRestore{app: a, cmd: cmd, own: pflag.NewFlagSet("table", pflag.ContinueOnError), login: pflag.NewFlagSet("login", pflag.ContinueOnError)}
+	t.login.StringVar(&t.user, "user", "", "`account` to log in with at --into")
+	t.login.StringVar(&t.passwordRef, "password-ref", "", "`reference` to the password of --user: ${file:/path} or ${env:NAME}")
+	importTLSFlags(t.login, &t.tls)
+	t.own.String("table", "", "restore only this table, as `DB.TABLE`")
+	t.own.String("database", "", "restore only the database of this `name`")
+	t.own.StringVar(&t.as, "as", "", "new `name` of the table, as DB.TABLE, or of the database")
+	t.own.StringVar(&t.into, "into", "", "load through the proxy or primary at this `host:port`, instead of printing SQL")
+	t.own.StringVar(&t.scratch, "scratch", "/var/tmp", "`directory` with room for all data and the binary logs, for --table and --database")
+	t.own.AddFlagSet(t.login)
+	cmd.Flags().AddFlagSet(t.own)
+	return t
+}
+
+// firstGiven returns the name of a flag of the set that the command line has, or nothing.
+func firstGiven(flags *pflag.FlagSet) (name string) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Changed && name == "" {
+			name = f.Name
+		}
+	})
+	return name
+}
+
+func (t *tableRestore) asked() bool { return firstGiven(t.own) != "" }
+
+func (t *tableRestore) loads() bool { return t.own.Changed("into") }
+
+func (t *tableRestore) selection() (s dump.Selection, err error) {
+	flags := t.cmd.Flags()
+	switch s.Source, err = chosenName(t.cmd); {
+	case err != nil:
+		return s, err
+	case s.Source == dump.Name{}:
+		return s, usage("--%s needs --table or --database", firstGiven(t.own))
+	case flags.Changed("dir") || flags.Changed("owner"):
+		return s, usage("--dir and --owner are for a whole server: a table or a database is restored below --scratch")
+	case t.loads() && (!flags.Changed("as") || t.user == ""):
+		return s, usage("--into needs --user, and the new name in --as")
+	case !t.loads() && firstGiven(t.login) != "":
+		return s, usage("--%s needs --into", firstGiven(t.login))
+	case !t.loads() && t.output == formatJSON:
+		return s, usage("the standard output takes the SQL: give -o table, or load with --into")
+	}
+	if s.As = s.Source; flags.Changed("as") {
+		s.As, err = parseName("as", t.as, s.Source.Table != "")
+	}
+	return s, err
+}
+
+// destination returns a function that logs in at --into for the time of one call.
+func (t *tableRestore) destination() (func(context.Context, func(*sql.Conn) error) error, error) {
+	server, err := conf.ParseDatasource(t.into)
+	if err != nil {
+		return nil, badInput("--into: %w", err)
+	}
+	if (t.tls.Cert == "") != (t.tls.Key == "") {
+		return nil, usage("--tls-cert and --tls-key: give both or neither")
+	}
+	var password string
+	if t.passwordRef != "" {
+		if password, err = t.secret("password-ref", t.passwordRef); err != nil {
+			return nil, err
+		}
+	}
+	t.tls.Enabled = t.tls != api.ReplicationTLS{}
+	login := mysql.Login{User: t.user, Password: func() (string, error) { return password, nil }, Secure: mysql.ReplicationTLS(t.tls)}
+	return func(ctx context.Context, f func(*sql.Conn) error) error { return login.Visit(ctx, server.Address, f) }, nil
+}
+
+func (t *tableRestore) run(ctx context.Context, r restore.Request) (report restore.Report, err error) {
+	s, err := t.selection()
+	if err != nil {
+		return report, err
+	}
+	write := func(ctx context.Context, from *sql.Conn) (err error) {
+		t.result, err = s.Print(ctx, from, t.streams.Out)
+		return err
+	}
+	if t.loads() {
+		visit, err := t.destination()
+		if err != nil {
+			return report, err
+		}
+		// A wrong password or a taken name must not wait for hours of restoring.
+		checking, cancel := context.WithTimeout(ctx, t.timeout)
+		defer cancel()
+		if err := visit(checking, func(to *sql.Conn) error { return s.Check(checking, to) }); err != nil {
+			return report, badInput("--into: %w", err)
+		}
+		write = func(ctx context.Context, from *sql.Conn) error {
+			return visit(ctx, func(to *sql.Conn) (err error) {
+				t.result, err = s.Load(ctx, from, to)
+				return err
+			})
+		}
+	}
+	switch report, err = r.Inspect(ctx, t.scratch, write); {
+	case errors.Is(err, dump.ErrMissing), errors.Is(err, dump.ErrRefused):
+		return report, badInput("%w", err)
+	case err != nil && t.result.Name != "":
+		return report, fmt.Errorf("%s is complete, but the private server did not end cleanly: %w", t.result.Name, err)
+	}
+	report.Warnings = append(report.Warnings, t.result.Warnings...)
+	return report, err
+}
+
+// show keeps the standard output for the SQL, unless that went to a server.
+func (t *tableRestore) show(report restore.Report) error {
+	describe := func(out *text) {
+		out.Line("%s: %d tables, %d rows", t.result.Name, t.result.Tables, t.result.Rows)
+		restoreText(out, report)
+	}
+	if t.loads() {
+		return t.answer(view{Text: describe, JSON: struct {
+			restore.Report
+			Loaded dump.Result `json:"loaded"`
+		}{report, t.result}})
+	}
+	out := newText(t.streams.Err, false)
+	describe(out)
+	return out.flush()
+}
