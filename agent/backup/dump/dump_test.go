@@ -20,7 +20,7 @@ var shop = []string{
 	"CREATE SEQUENCE numbers NOCACHE", "CREATE TABLE customers (id INT PRIMARY KEY)", "INSERT INTO customers VALUES (1), (2)",
 	"CREATE TABLE log (what TEXT) ENGINE=MyISAM", "CREATE TABLE logs (what TEXT) ENGINE=MERGE UNION=(log) INSERT_METHOD=LAST",
 	"CREATE TABLE `in.voi``ces ü` (id INT AUTO_INCREMENT PRIMARY KEY, customer INT, parent INT, n BIGINT NOT NULL DEFAULT NEXTVAL(numbers) COMMENT 'nextval(x), CONSTRAINT', " +
-		"twice INT AS (id*2) STORED, thrice INT AS (id*3), hidden INT INVISIBLE DEFAULT 5, CONSTRAINT positive CHECK (id >= 0), " +
+		"twice INT AS (hidden*2) STORED, thrice INT AS (hidden*3), hidden INT INVISIBLE DEFAULT 5, CONSTRAINT positive CHECK (hidden >= 0), " +
 		"CONSTRAINT buyer FOREIGN KEY (customer) REFERENCES customers (id) ON DELETE CASCADE ON UPDATE SET NULL, " +
 		"CONSTRAINT tree FOREIGN KEY (parent) REFERENCES `in.voi``ces ü` (id))",
 	"CREATE OR REPLACE TRIGGER noted AFTER INSERT ON shop.`in.voi``ces ü` FOR EACH ROW BEGIN INSERT INTO shop.log VALUES (';;ü'); END",

@@ -36,8 +36,8 @@ func (c column) read() string {
 }
 
 var (
-	numberTypes = []string{"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double", "enum"}
-	plainTypes  = []string{"date", "time", "datetime", "timestamp", "year", "uuid", "inet4", "inet6"}
+	numberTypes = []string{"tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "float", "double", "enum", "year"}
+	plainTypes  = []string{"date", "time", "datetime", "timestamp", "uuid", "inet4", "inet6"}
 )
 
 // literal writes a value. Bytes in hexadecimal need no character set, and pass through any client.
