@@ -100,7 +100,7 @@ func (d *dumper) rows(ctx context.Context, t table, partial Name) error {
 	// The constant keeps the lists valid for a table whose columns are all computed.
 	names, reads, sums := []string{}, []string{"0"}, []string{"0"}
 	for _, c := range columns {
-		names, reads, sums = append(names, c.name), append(reads, c.read()), append(sums, "IFNULL(CRC32(CAST("+c.read()+" AS BINARY)), '')")
+		names, reads, sums = append(names, c.name), append(reads, c.read()), append(sums, "IFNULL(CRC32("+c.read()+"), '')")
 	}
 	checksum := "SELECT CONCAT(COUNT(*), ' ', IFNULL(SUM(CRC32(CONCAT_WS(',', " + strings.Join(sums, ", ") + "))), 0)) AS sum FROM "
 	want, err := d.from.one(ctx, checksum+t.sql()+period)
