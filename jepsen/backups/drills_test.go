@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 )
@@ -84,6 +85,27 @@ func TestScheduledDrills(t *testing.T) {
 	s.checkAgentMemory()
 }
 
+func TestDrillNeedsTheKey(t *testing.T) {
+	onlyLong(t)
+	keyFile, recipient, err := crypt.Generate()
+	must(t, err)
+	s := newScene(t, 2, "--backup-continuous", "--backup-recipients", recipient, "--backup-drill-every", "8s", "--backup-drill-reserve", "64MiB")
+	s.fullBackup()
+	s.shows("drill-impossible", "the private key is missing")
+
+	identity, err := s.fleet.Secret("identity", keyFile)
+	s.must(err)
+	reached, release := s.relay.hold("GET", "/parts/")
+	s.must(s.agents[0].Kill())
+	s.must(s.agents[0].Start(s.Context(), "--backup-identity-ref", identity))
+	s.await(reached)
+	children := fmt.Sprintf("for p in $(cat /proc/%d/task/*/children); do echo $(cut -d' ' -f19 /proc/$p/stat) $(cat /proc/$p/oom_score_adj); done", s.agents[0].PID())
+	priorities, err := s.fleet.RunInput(s.Context(), "", "sh", "-c", children)
+	s.must(expect(strings.Contains(priorities.Stdout, "10 1000"), "the drill does not give way: %+v, %v", priorities, err))
+	release()
+	s.shows("a drill has restored host group orders up to", `zero_keeper_group_drill_overdue{host_group="orders"} 0`)
+}
+
 func TestGapStartsABackup(t *testing.T) {
 	onlyLong(t)
 	s := newScene(t, 1, "--backup-continuous")
@@ -111,6 +133,11 @@ func TestThrottledStorage(t *testing.T) {
 		s.relay.set("GET", "/parts/", throttle(25*time.Second, false))
 		s.fullBackup()
 	})
+	s.step("also in its first upload", func(s *scene) {
+		s.sql(0, "INSERT INTO app.ballast SELECT id + 40000, RANDOM_BYTES(1000) FROM app.ballast") // more than the agent buffers
+		s.relay.set("PUT", "/parts/", throttle(25*time.Second, false))
+		s.fullBackup()
+	})
 	drill := func(s *scene, args ...string) fleet.Result {
 		return s.zeroctl(s.backupArgs("drill", append(args, "--scratch", s.TempDir())...)...)
 	}
@@ -132,7 +159,7 @@ func TestThrottledStorage(t *testing.T) {
 		s.must(expect(strings.Contains(fmt.Sprint(report.Warnings), "cannot hold its backup"), "%+v", report))
 	})
 	s.step("a disk that fills at each phase", func(s *scene) {
-		for _, size := range []string{"1m", "70m", "100m"} {
+		for _, size := range []string{"1m", "100m", "140m"} {
 			dir := s.TempDir()
 			s.must(unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
 			defer unix.Unmount(dir, unix.MNT_DETACH)
@@ -141,7 +168,7 @@ func TestThrottledStorage(t *testing.T) {
 	})
 	s.step("a missing part", func(s *scene) {
 		parts, _ := filepath.Glob(filepath.Join(s.bucketDir, group, "parts/*/*1"))
-		s.must(os.Remove(parts[0]))
+		s.must(os.Remove(parts[len(parts)-1]))
 		s.restoreFails(s.TempDir(), "no such object")
 		holds, err := s.archive.Store.List(s.Context(), group+"/holds")
 		s.must(expect(len(holds) == 0 && err == nil, "holds are left: %v, %v", holds, err))

@@ -44,7 +44,7 @@ func (d directory) Put(ctx context.Context, key string, r io.Reader) error {
 	if err != nil {
 		return d.explain("write", key, err)
 	}
-	d.handOver(f.Chown)
+	d.handOver(key, f.Chown)
 	if _, err = io.Copy(f, cancellable{ctx, io.NopCloser(r)}); err == nil {
 		err = f.Sync()
 	}
@@ -81,17 +81,19 @@ func (d directory) mkdir(dir string) error {
 	if err := os.Mkdir(d.path(dir), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	d.handOver(func(uid, gid int) error { return os.Lchown(d.path(dir), uid, gid) })
+	d.handOver(dir, func(uid, gid int) error { return os.Lchown(d.path(dir), uid, gid) })
 	return d.sync(path.Dir(dir))
 }
 
-// handOver gives what root has created to the owner of the store, who could not read it otherwise.
+// handOver gives what root has created for key to the owner of the key's first directory. Agents that are not root
+// could otherwise not read the hold of root's restore.
 // A file system that refuses this has its own idea of owners.
-func (d directory) handOver(chown func(uid, gid int) error) {
+func (d directory) handOver(key string, chown func(uid, gid int) error) {
 	if os.Geteuid() != 0 {
 		return
 	}
-	if info, err := os.Stat(string(d)); err == nil {
+	first, _, _ := strings.Cut(key, "/")
+	if info, err := os.Stat(d.path(first)); err == nil {
 		if owner := info.Sys().(*syscall.Stat_t); owner.Uid != 0 {
 			_ = chown(int(owner.Uid), int(owner.Gid))
 		}

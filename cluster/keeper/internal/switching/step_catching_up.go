@@ -74,7 +74,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 		return undo(fsm.StateRollingBack, api.Errorf(api.NotPrepared, "the agent of %s was restarted since it was prepared", s.ToAddress))
 	}
 	note := s.ToAddress + " has applied all of it"
-	if reached.Binlog != nil {
+	if reached.Binlog != nil && reached.Binlog.File != "" {
 		note += fmt.Sprintf(", executed to %s:%d", reached.Binlog.File, reached.Binlog.Position)
 	}
 	out := next(fsm.StatePromoting, note)
