@@ -13,8 +13,8 @@
 //
 //	P  both       the proof of the token
 //	T  recipient  the proof, in a rehearsal; the connection ends after the donor's proof
-//	O  donor      the offer, JSON: version, format and size
-//	G  recipient  go on
+//	O  donor      the offer, JSON: version, format, size and options
+//	G  recipient  go on; the body "links" accepts tables with a DATA DIRECTORY
 //	D  donor      at most 256 KiB of the backup, as one S2 block, which may be a single literal
 //	W  donor      wait: the donor lives, but has no data yet
 //	E  donor      the end, JSON: length and CRC-32C of the backup, and the donor's GTID state

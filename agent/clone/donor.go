@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -113,8 +114,12 @@ func (d *Donor) donate(ctx context.Context, l *link) error {
 	if err := l.sendJSON(kindOffer, o); err != nil {
 		return err
 	}
-	if _, _, err := l.receive(kindGo); err != nil {
+	_, able, err := l.receive(kindGo)
+	if err != nil {
 		return err
+	}
+	if o.linked != "" && string(able) != adoptsLinks {
+		return fmt.Errorf("the table of %s has a DATA DIRECTORY: upgrade the recipient's agent", o.linked)
 	}
 	sum, err := d.stream(ctx, l)
 	if err != nil {
@@ -147,12 +152,20 @@ func (d *Donor) offer(ctx context.Context) (offer, error) {
 	case err != nil:
 	case !has.LogBin:
 		err = errors.New("log_bin is off, so a copy would have no position")
-	case files.linked != "":
-		err = fmt.Errorf("the table of %s has a DATA DIRECTORY, which a clone does not support", files.linked)
 	default:
 		err = also(has.Version.Supported(), mariabackup.Installed())
 	}
-	return offer{has.Version, has.Format, files.size}, err
+	if err != nil {
+		return offer{}, err
+	}
+	o := offer{Version: has.Version, Format: has.Format, Size: files.size, linked: files.linked}
+	settings, err := d.Server.DataSettings(ctx)
+	for name, value := range settings.Options {
+		if strings.HasPrefix(name, "innodb_") || strings.HasPrefix(name, "aria_") {
+			o.Options = append(o.Options, "loose_"+name+"="+value)
+		}
+	}
+	return o, err
 }
 
 func (d *Donor) stream(ctx context.Context, l *link) (summary, error) {

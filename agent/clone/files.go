@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -45,6 +46,7 @@ func survey(l mysql.Layout) (inv inventory, err error) {
 			}
 		case ext == ".isl":
 			inv.linked = name
+			inv.size += linkedSize(filepath.Join(l.DataDir, name))
 		case !numbered.MatchString(file):
 			inv.size += info.Size()
 			if slices.Contains([]string{".frm", ".ibd", ".sdi"}, ext) && !slices.Contains([]string{"mysql/", "sys/", "performance_schema/"}, database) {
@@ -57,6 +59,19 @@ func survey(l mysql.Layout) (inv inventory, err error) {
 		err = fmt.Errorf("read the data directory %s: %w", l.DataDir, err)
 	}
 	return inv, err
+}
+
+// linkedSize returns the size of the file that a link of InnoDB names, or 0 if that is unknown.
+func linkedSize(link string) int64 {
+	target, err := os.ReadFile(link)
+	if err != nil {
+		return 0
+	}
+	info, err := os.Stat(strings.TrimSpace(string(target)))
+	if err != nil {
+		return 0
+	}
+	return info.Size()
 }
 
 // roomFor checks that a copy of that size fits into dir, with a tenth to spare.

@@ -29,6 +29,7 @@ type staged struct {
 	dir        string
 	position   string // of the copy's rows, as far as it is known so far
 	donorState string
+	options    []string // of the donor
 }
 
 // step is the work of one phase.
@@ -112,7 +113,7 @@ func (s *staged) fetch(ctx context.Context) error {
 	if err := s.enter(ctx, PhaseCopy); err != nil {
 		return err
 	}
-	if err := l.send(kindGo, nil); err != nil {
+	if err := l.send(kindGo, []byte(adoptsLinks)); err != nil {
 		return err
 	}
 	in := &receiver{link: l, progress: func(n int64) { s.progress(n, o.Size) }}
@@ -122,7 +123,7 @@ func (s *staged) fetch(ctx context.Context) error {
 	if !in.complete {
 		return fmt.Errorf("%w: mbstream stopped before its end", errDamaged)
 	}
-	s.position, s.donorState = in.sum.Logged, in.sum.State
+	s.position, s.donorState, s.options = in.sum.Logged, in.sum.State, o.Options
 	s.progress(in.sum.Bytes, in.sum.Bytes)
 	return nil
 }
@@ -151,8 +152,11 @@ func (s *staged) prepare(ctx context.Context) error {
 	if err := mariabackup.Prepare(ctx, s.dir); err != nil {
 		return err
 	}
+	if err := mariabackup.Configure(s.dir, s.options); err != nil {
+		return err
+	}
 	if err := mariabackup.Bootstrap(ctx, s.dir, disableEvents+"FLUSH PRIVILEGES;\n"+sql); err != nil {
-		return fmt.Errorf("restore zero's accounts: %w", err)
+		return fmt.Errorf("rebuild the tables with a DATA DIRECTORY, and restore zero's accounts: %w", err)
 	}
 	return s.places.spread()
 }

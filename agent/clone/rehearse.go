@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -25,6 +26,7 @@ type Readiness struct {
 	StartCommand, StopCommand string
 
 	files    inventory
+	tables   omitted.Tables
 	resurvey time.Time
 	parsed   bool // the shell accepts both commands
 }
@@ -39,6 +41,9 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 		if r.files, err = survey(has.Layout); err != nil {
 			return nil, err
 		}
+		if r.tables, err = omitted.Find(has.DataDir); err != nil {
+			return nil, err
+		}
 		r.resurvey = began.Add(surveyShare * time.Since(began))
 	}
 	var faults, remedies []string
@@ -48,9 +53,6 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 		}
 	}
 	note(mariabackup.Installed(), "Install mariadb-backup.")
-	if r.files.linked != "" {
-		note(fmt.Errorf("the table of %s has a DATA DIRECTORY", r.files.linked), "Move that table into the data directory.")
-	}
 	if r.StartCommand != "" {
 		note(r.commandsRun(ctx), "Correct the command, or install its program.")
 		note(swappable(has.Layout), "Move those files into the data directory.")
@@ -58,10 +60,18 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 			note(fmt.Errorf("the volume of %s has no room for a copy beside the old data", has.DataDir), "Free space, or enlarge the volume.")
 		}
 	}
-	if len(faults) == 0 || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	return []api.Finding{finding.CloneUnready.New("a clone would fail on this host: %s", strings.Join(faults, "; ")).Advise("%s", strings.Join(remedies, " "))}, nil
+	var found []api.Finding
+	if len(faults) > 0 {
+		found = append(found, finding.CloneUnready.New("a clone would fail on this host: %s", strings.Join(faults, "; ")).Advise("%s", strings.Join(remedies, " ")))
+	}
+	if len(r.tables.Memory) > 0 {
+		found = append(found, finding.CloneVolatile.New("a clone of this server has no rows of MEMORY tables (%s), and stops replicating when one of those rows changes",
+			omitted.List(r.tables.Memory)))
+	}
+	return found, nil
 }
 
 // plainProgram matches a command's first word, unless the shell would expand or assign it.

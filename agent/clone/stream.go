@@ -24,7 +24,15 @@ type offer struct {
 	Version mysql.Version     `json:"version"`
 	Format  map[string]string `json:"format"`
 	Size    int64             `json:"size"`
+	// Options are the donor's settings of InnoDB and Aria, with which the recipient opens the copy. An older donor leaves them out.
+	Options []string `json:"options,omitempty"`
+
+	linked string // the link of a table with DATA DIRECTORY
 }
+
+// adoptsLinks is the body of kindGo from a recipient that takes tables with a DATA DIRECTORY into its data directory.
+// An older recipient would follow the donor's links to its own live files.
+const adoptsLinks = "links"
 
 func (o offer) fits(l mysql.Layout) error {
 	if o.Version.Series() != l.Version.Series() {

@@ -23,17 +23,20 @@ func Extract(ctx context.Context, r io.Reader, dir string) error {
 	return errors.Join(os.RemoveAll(filepath.Join(dir, WorkDir)), os.RemoveAll(filepath.Join(dir, "lost+found")))
 }
 
-// ownOptions selects the backup's option file, which has the page size and the settings of encryption.
-func ownOptions(dir string) string { return "--defaults-file=" + filepath.Join(dir, "backup-my.cnf") }
-
-// Prepare applies the redo log of an extracted backup. A server can then start on the directory.
+// Prepare applies the redo log of an extracted backup. A server can then start on the directory, and uses no file outside it.
 func Prepare(ctx context.Context, dir string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err
 	}
+	if err := errors.Join(unlink(dir), confine(dir)); err != nil {
+		return err
+	}
 	p := program{name: "mariadb-backup", args: []string{ownOptions(dir), "--prepare", "--target-dir=" + dir}}
-	return p.complete(ctx)
+	if err := p.complete(ctx); err != nil {
+		return err
+	}
+	return unlink(dir)
 }
 
 // rollBackPrepared makes a starting server roll back the transactions that the copy caught between prepare and commit.
@@ -43,18 +46,18 @@ const rollBackPrepared = "--tc-heuristic-recover=ROLLBACK"
 
 // Bootstrap runs SQL on a prepared directory, with all privileges, no network and no binary log. Each statement ends its
 // line with a semicolon. Statements on accounts need FLUSH PRIVILEGES first. Afterwards the directory holds no
-// prepared transactions except applications' XA transactions.
+// prepared transactions except applications' XA transactions. Bootstrap runs [AdoptRemoteTables] first.
 func Bootstrap(ctx context.Context, dir, sql string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err
 	}
-	p := program{name: "mariadbd", stdin: strings.NewReader(sql), args: []string{
+	p := program{name: "mariadbd", stdin: strings.NewReader(AdoptRemoteTables + ";\n" + sql), args: append([]string{
 		ownOptions(dir), "--bootstrap", rollBackPrepared, "--datadir=" + dir,
 		"--tmpdir=" + dir, // a starting server deletes the temporary tables in its tmpdir
-		"--innodb-undo-directory=" + dir, "--innodb-log-file-size=16M",
-		"--innodb-buffer-pool-load-at-startup=0", "--innodb-buffer-pool-dump-at-shutdown=0",
-	}}
+		"--innodb-undo-directory=" + dir, "--innodb-log-file-size=16M", "--innodb-strict-mode=0",
+		"--default-time-zone=SYSTEM", // this mode reads no table of zones
+	}, apart...)}
 	return p.run(ctx)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,28 +27,41 @@ func Fits(ctx context.Context, version string) error {
 	return nil
 }
 
+// apart keeps a private server from everything outside its directory.
+var apart = []string{
+	"--skip-symbolic-links", // DATA DIRECTORY must not lead out of the directory
+	"--innodb-buffer-pool-load-at-startup=0", "--innodb-buffer-pool-dump-at-shutdown=0",
+	// These engines would write to other servers.
+	"--loose-plugin-federated=OFF", "--loose-plugin-spider=OFF", "--loose-plugin-connect=OFF", "--loose-plugin-s3=OFF",
+}
+
 // Serve runs a server on a prepared directory until it shuts down. The end of ctx kills the server. Whatever the options say,
 // the server opens no port, runs no events and starts no replication. It rolls back prepared transactions as
 // Bootstrap does. dir is an absolute path.
 func Serve(ctx context.Context, dir string, options ...string) error {
-	args := slices.Concat([]string{"--defaults-file=" + filepath.Join(dir, "backup-my.cnf")}, options, []string{
+	return ServeInZone(ctx, dir, "", options...)
+}
+
+// ServeInZone is Serve with a TZif file as the system's time zone. Without a file, the server has this host's zone.
+func ServeInZone(ctx context.Context, dir, zoneFile string, options ...string) error {
+	var env []string
+	if zoneFile != "" {
+		env = []string{"TZ=:" + zoneFile}
+	}
+	args := slices.Concat([]string{ownOptions(dir)}, options, []string{
 		"--datadir=" + dir, "--innodb-undo-directory=" + dir,
 		"--skip-networking", "--event-scheduler=OFF", "--skip-slave-start", "--skip-log-bin",
-		"--skip-symbolic-links", // DATA DIRECTORY must not lead out of dir
-		"--innodb-buffer-pool-load-at-startup=0", "--innodb-buffer-pool-dump-at-shutdown=0",
-		// These engines would write to other servers.
-		"--loose-plugin-federated=OFF", "--loose-plugin-spider=OFF", "--loose-plugin-connect=OFF",
-	})
+	}, apart)
 	if os.Geteuid() == 0 {
 		args = append(args, "--user=root")
 	}
 	// With a second transactional engine, the server exits after the rollback and asks for another start.
 	again := false
-	p := program{name: "mariadbd", args: append(slices.Clip(args), rollBackPrepared)}
+	p := program{name: "mariadbd", env: env, args: append(slices.Clip(args), rollBackPrepared)}
 	p.log.watch = func(line string) { again = again || strings.Contains(line, "without --tc-heuristic-recover") }
 	if err := p.run(ctx); err == nil || !again {
 		return err
 	}
-	p = program{name: "mariadbd", args: args}
+	p = program{name: "mariadbd", env: env, args: args}
 	return p.run(ctx)
 }

@@ -39,6 +39,7 @@ func find(name string) (string, error) {
 type program struct {
 	name   string
 	args   []string
+	env    []string
 	files  []*os.File // from descriptor 3 up
 	stdin  io.Reader
 	stdout io.Writer // nil: part of the log
@@ -56,6 +57,7 @@ func (p *program) run(ctx context.Context) error {
 	cmd := exec.CommandContext(ctx, path, p.args...)
 	cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = p.files, &p.log, &p.log
 	cmd.Env = append(os.Environ(), "NOTIFY_SOCKET=") // the program must not speak to systemd for its caller
+	cmd.Env = append(cmd.Env, p.env...)
 	if p.stdin != nil {
 		cmd.Stdin = input{p.stdin, fail}
 	}
@@ -180,7 +182,9 @@ func (l *log) endLine() {
 	l.completed = l.completed || strings.HasSuffix(line, "completed OK!")
 	lower := strings.ToLower(line)
 	bad := strings.Contains(lower, "error") || strings.Contains(lower, "errcode") || strings.Contains(lower, "failed")
-	if bad && !strings.Contains(line, "[Warning]") && len(l.complaints) < maxComplaints {
+	// A backup's option file and its table of plugins may name the same plugin.
+	harmless := strings.Contains(line, "[Warning]") || strings.Contains(line, "already installed") || strings.Contains(line, "Couldn't load plugin")
+	if bad && !harmless && len(l.complaints) < maxComplaints {
 		l.complaints = append(l.complaints, l.last)
 	}
 }

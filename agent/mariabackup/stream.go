@@ -134,8 +134,13 @@ func StreamPosition(ctx context.Context, login Login, w io.Writer) (Position, er
 	p := program{name: "mariadb-backup", files: []*os.File{options}, stdout: w, args: []string{
 		"--defaults-file=/proc/self/fd/3", "--backup", "--stream=mbstream", "--target-dir=" + scratch,
 	}}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
 	var locks stages
 	p.log.watch = func(line string) {
+		if linkedAria(line) {
+			fail(fmt.Errorf("%w (%.200s)", ErrLinkedAria, line))
+		}
 		if h, ok := w.(Hurried); ok && locks.blockClients(line) {
 			h.Hurry()
 		}
@@ -144,6 +149,8 @@ func StreamPosition(ctx context.Context, login Login, w io.Writer) (Position, er
 			at.Offset, _ = strconv.ParseUint(m[2], 10, 64) // 19 digits fit
 		}
 	}
-	err = p.complete(ctx)
+	if err = p.complete(ctx); err != nil && strings.Contains(err.Error(), "Can't open Aria control file") {
+		err = fmt.Errorf("%w: mariadb-backup needs access to aria_log_control, and an aria_block_size of 8192", err)
+	}
 	return at, err
 }

@@ -33,7 +33,11 @@ the target, or fails and says how far the archive goes. It needs no keeper.`,
 		if err != nil {
 			return restore.Report{}, badInput("--owner: %w", err)
 		}
-		return r.Restore(ctx, dir, uid, gid)
+		report, err := r.Restore(ctx, dir, uid, gid)
+		if err == nil {
+			report.Warnings = append(report.Warnings, report.Misplaced(ctx)...)
+		}
+		return report, err
 	})
 	cmd.Flags().StringVar(&dir, "dir", "", "empty or new `directory` for the data")
 	cmd.Flags().StringVar(&owner, "owner", "", "`user` that gets the files when root restores; by default mysql")
@@ -101,6 +105,9 @@ func restoreText(t *text, r restore.Report) {
 			rows += table.Rows
 		}
 		fields = append(fields, "checked", fmt.Sprintf("%d tables, %d rows", len(r.Tables), rows))
+	}
+	for _, setting := range r.Settings {
+		fields = append(fields, "needs", setting)
 	}
 	for _, warning := range r.Warnings {
 		fields = append(fields, "warning", warning)

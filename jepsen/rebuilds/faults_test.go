@@ -204,8 +204,7 @@ func TestUnusualDonors(t *testing.T) {
 	s.must(donor.db.Restart(s.Context()))
 	donor.db.ExpectEnd()
 	donor.sql("CREATE TABLE app.far (i INT) DATA DIRECTORY='" + donor.file("tmp") + "'")
-	s.fails(h.clone(external), "DATA DIRECTORY")
-	donor.sql("DROP TABLE app.far", "CREATE TABLE app.memory ENGINE=MEMORY SELECT 1", "XA START 'x'; DELETE FROM app.t LIMIT 1; XA END 'x'; XA PREPARE 'x'")
+	donor.sql("CREATE TABLE app.memory ENGINE=MEMORY SELECT 1", "XA START 'x'; DELETE FROM app.t LIMIT 1; XA END 'x'; XA PREPARE 'x'")
 	s.must(h.clone(external))
 	s.must(h.db.Follow(s.Context(), donor.db, replication))
 	donor.db.DB().SetMaxIdleConns(0) // ends the session that prepared the transaction

@@ -4,6 +4,7 @@ package finding
 var (
 	RebuildNeeded  = warning("rebuild-needed", "Rebuild the server from another one. That replaces its data.")
 	RebuildRunning = warning("rebuild-running", "Wait for the clone.")
+	CloneVolatile  = note("clone-volatile", "Convert those tables to InnoDB on the primary, before the next clone.")
 	BackupFailed   = warning("backup-failed", "Fix the quoted error, and take a backup.")
 	ArchiveForeign = warning("archive-foreign", "Give this cluster another --backup-storage, or adopt the archive if it is this cluster's.")
 )
@@ -15,6 +16,8 @@ var (
 	ArchiveUnreadable = warning("archive-unreadable", "Repair the storage, or the agent's access to it.")
 	BackupOverdue     = warning("backup-overdue", "Take a full backup, and read in the agents' logs why the schedule takes none.")
 	BackupMissing     = note("backup-missing", "Take a full backup.")
+	BackupIncomplete  = warning("backup-incomplete", "Convert those tables to InnoDB or move them to another server, and take a full backup.")
+	BackupVolatile    = note("backup-volatile", "Convert those tables to InnoDB if their rows matter, and take a full backup.")
 )
 
 // Kinds about encrypted backups. The subject is a server's address for ArchiveUnencrypted, and otherwise a host group's name.

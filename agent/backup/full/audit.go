@@ -39,7 +39,8 @@ type audit struct {
 	pause   time.Duration
 	newest  time.Time // the end of the newest usable backup, or the first reading that found none
 	none    bool
-	suspect bool // the last reading found a gap
+	base    Manifest // the newest usable backup
+	suspect bool     // the last reading found a gap
 	gap     string
 	began   time.Time // the last reading
 	failing time.Time
@@ -60,7 +61,7 @@ func (au *auditor) report(now time.Time) api.Archive {
 	au.mu.Lock()
 	defer au.mu.Unlock()
 	known := au.audit
-	report := api.Archive{Gap: known.gap, NoBackup: known.none}
+	report := api.Archive{Gap: known.gap, NoBackup: known.none, Volatile: known.base.Volatile(), Incomplete: known.base.Incomplete()}
 	if known.gap != "" {
 		report.GapAgeMS = now.Sub(known.began).Milliseconds()
 	}
@@ -120,6 +121,7 @@ func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time) e
 	}
 	line, _, _ := c.Surviving() // with several branches, the line is still certain up to the mark
 	base, usable := c.Base(line, time.Time{})
+	known.base = base
 	gap := ""
 	if usable {
 		known.newest = base.Ended

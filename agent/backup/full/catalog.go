@@ -36,6 +36,8 @@ type Manifest struct {
 	Stored           int64     `json:"stored"` // bytes after compression
 	SHA256           string    `json:"sha256"` // of all parts in order
 
+	Source *Source `json:"source,omitempty"` // nil: an older release took the backup
+
 	Recipients crypt.Recipients `json:"recipients,omitempty"` // empty: plain text
 	own        *crypt.Keys      // reads the encrypted backup that this process has written
 }

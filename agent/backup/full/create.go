@@ -49,6 +49,11 @@ func (b *Backups) create(ctx context.Context, a backup.Archive, m *Manifest, tas
 	if err := b.cfg.Unfiltered(ctx); err != nil { // a filter may have been set during the copy
 		return err
 	}
+	source, err := b.describe(ctx, a)
+	if err != nil {
+		return err
+	}
+	m.Source = source
 	task.Phase, task.Bytes, task.Position = phaseVerify, m.Size, m.GTID
 	b.record(*task)
 	if err := m.Verify(ctx, a); err != nil {

@@ -7,8 +7,13 @@ import (
 	"maps"
 	"os"
 	"strconv"
+	"time"
 
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -16,18 +21,26 @@ import (
 // ErrReplay means that the private server did not apply exactly the planned transactions.
 var ErrReplay = errors.New("the replay failed")
 
+var errPreparedLock = errors.New("a prepared XA transaction locks such a table: choose a target after that transaction's end")
+
 // replay applies the file that w has written, and compares the server's own record with w.
 func (s session) replay(ctx context.Context, from mysql.GTIDPos, w history.Walk, file string) error {
-	info, err := os.Stat(file)
-	if err != nil {
-		return err
-	}
 	if err := s.exec(ctx, "SET GLOBAL gtid_slave_pos='"+from.String()+"'"); err != nil {
 		return err
 	}
+	locked := s.adoptRemoteTables(ctx)
+	if locked != nil && !errors.Is(locked, errPreparedLock) {
+		return locked
+	}
 	var applied int64
 	if w.Transactions > 0 {
-		if applied, err = s.apply(ctx, info.Size()); err != nil {
+		var err error
+		if applied, err = s.apply(ctx, file); err != nil {
+			return err
+		}
+	}
+	if locked != nil { // the log may have ended the XA transaction
+		if err := s.adoptRemoteTables(ctx); err != nil {
 			return err
 		}
 	}
@@ -41,35 +54,91 @@ func (s session) replay(ctx context.Context, from mysql.GTIDPos, w history.Walk,
 	return nil
 }
 
+func (s session) adoptRemoteTables(ctx context.Context) error {
+	const lockWaitTimeout = 1205
+	_, err := s.conn.ExecContext(ctx, mariabackup.AdoptRemoteTables)
+	if refusal, ok := errors.AsType[*driver.MySQLError](err); ok && refusal.Number == lockWaitTimeout {
+		err = errPreparedLock
+	}
+	if err != nil {
+		return fmt.Errorf("rebuild the tables that had a DATA DIRECTORY: %w", err)
+	}
+	return nil
+}
+
 // apply runs the applier to the end of the relay log, and returns the applier's count of transactions.
 // The applier needs a source's name. The thread that would connect to a source never starts.
-func (s session) apply(ctx context.Context, size int64) (applied int64, err error) {
-	err = s.exec(ctx, "CHANGE MASTER TO MASTER_HOST='none.invalid', MASTER_USE_GTID=no, RELAY_LOG_FILE='../"+relayLog+"', RELAY_LOG_POS=4",
-		fmt.Sprintf("START SLAVE SQL_THREAD UNTIL RELAY_LOG_FILE='%s', RELAY_LOG_POS=%d", relayLog, size))
+func (s session) apply(ctx context.Context, file string) (applied int64, err error) {
+	log, err := os.Open(file)
 	if err != nil {
 		return 0, err
 	}
-	for {
+	defer log.Close()
+	info, err := log.Stat()
+	if err != nil {
+		return 0, err
+	}
+	hollow := hollowTables{db: s}
+	if err := errors.Join(
+		s.conn.QueryRowContext(ctx, "SELECT IFNULL(@@replicate_ignore_table, '')").Scan(&hollow.own),
+		s.exec(ctx, "CHANGE MASTER TO MASTER_HOST='none.invalid', MASTER_USE_GTID=no, RELAY_LOG_FILE='../"+relayLog+"', RELAY_LOG_POS=4"),
+	); err != nil {
+		return 0, err
+	}
+	for size, until := info.Size(), info.Size(); ; {
+		status, err := s.applyUntil(ctx, until, size)
+		if err != nil {
+			return 0, err
+		}
+		switch why := status["Last_SQL_Error"]; {
+		case why != "":
+			if added, err := hollow.add(ctx, why); !added || err != nil {
+				return 0, errors.Join(fmt.Errorf("%w after %q: %s", ErrReplay, status["Gtid_Slave_Pos"], why), err)
+			}
+			applied-- // the applier counts the failed transaction again
+			// The filter ends before the next change of the schema. It would skip that change, and the name may then be another table's.
+			until, err = nextDDL(log, status, size)
+		case until < size:
+			until, err = size, hollow.set(ctx, nil)
+		default:
+			for _, kind := range []string{"DDL", "Non_Transactional", "Transactional"} {
+				n, _ := strconv.ParseInt(status["Slave_"+kind+"_Groups"], 10, 64) // a missing count fails the comparison
+				applied += n
+			}
+			return applied, s.exec(ctx, "RESET SLAVE ALL")
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+}
+
+// nextDDL returns where the schema next changes after the transaction at which the applier stands.
+func nextDDL(log *os.File, status map[string]string, size int64) (int64, error) {
+	at, err := strconv.ParseInt(status["Relay_Log_Pos"], 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%w: the applier's position: %w", ErrReplay, err)
+	}
+	return binlog.NextDDL(log, at, size)
+}
+
+// applyUntil runs the applier until it reaches an offset or fails, and returns its status.
+func (s session) applyUntil(ctx context.Context, until, size int64) (map[string]string, error) {
+	if err := s.exec(ctx, fmt.Sprintf("START SLAVE SQL_THREAD UNTIL RELAY_LOG_FILE='%s', RELAY_LOG_POS=%d", relayLog, until)); err != nil {
+		return nil, err
+	}
+	for pause := time.Millisecond; ; pause = min(2*pause, pollInterval) {
 		rows, err := s.query(ctx, "SHOW ALL SLAVES STATUS")
 		if err != nil || len(rows) != 1 {
-			return 0, errors.Join(fmt.Errorf("%w: the applier has no status", ErrReplay), err)
+			return nil, errors.Join(fmt.Errorf("%w: the applier has no status", ErrReplay), err)
 		}
-		status := rows[0]
-		if status["Slave_SQL_Running"] == "Yes" {
-			done, _ := strconv.ParseInt(status["Relay_Log_Pos"], 10, 64)
-			s.meter.set(done, size)
-			if !wait.Sleep(ctx, pollInterval) {
-				return 0, context.Cause(ctx)
-			}
-			continue
+		if rows[0]["Slave_SQL_Running"] != "Yes" {
+			return rows[0], nil
 		}
-		if why := status["Last_SQL_Error"]; why != "" {
-			return 0, fmt.Errorf("%w after %q: %s", ErrReplay, status["Gtid_Slave_Pos"], why)
+		done, _ := strconv.ParseInt(rows[0]["Relay_Log_Pos"], 10, 64)
+		s.meter.set(done, size)
+		if !wait.Sleep(ctx, pause) {
+			return nil, context.Cause(ctx)
 		}
-		for _, kind := range []string{"DDL", "Non_Transactional", "Transactional"} {
-			n, _ := strconv.ParseInt(status["Slave_"+kind+"_Groups"], 10, 64) // a missing count fails the comparison
-			applied += n
-		}
-		return applied, s.exec(ctx, "RESET SLAVE ALL")
 	}
 }

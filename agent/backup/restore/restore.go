@@ -45,6 +45,10 @@ type Report struct {
 	Warnings     []string  `json:"warnings"`
 	Tables       []Table   `json:"tables,omitempty"` // only after a drill
 	Seconds      float64   `json:"seconds"`
+	// Settings are those that the result's server needs and that are not MariaDB's defaults, each as name=value. OptionFile has all.
+	Settings []string `json:"settings,omitempty"`
+
+	directories map[string]string // see Misplaced
 }
 
 // Restore fills an empty or missing directory, and gives the files to uid and gid. An unproved result never reaches the directory.
@@ -89,6 +93,10 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 		return report, err
 	}
 	r.escort.hold.Narrow(ctx, p.base.ID)
+	settings, err := r.settingsOf(p.base)
+	if err != nil {
+		return report, err
+	}
 	unheld := r.escort.unheld()
 	if unheld != "" {
 		r.Phase("warning: " + unheld)
@@ -101,12 +109,18 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	if err := r.unpack(ctx, p.base, s); err != nil {
 		return report, err
 	}
+	r.Phase("preparing the backup")
+	if err := settings.prepare(ctx, s); err != nil {
+		return report, err
+	}
 	r.Phase(fmt.Sprintf("replaying %d transactions up to %q", w.Transactions, w.Position))
 	var tables []Table
 	var prepared []map[string]string
-	options := append([]string{fmt.Sprint("--lower-case-table-names=", p.base.LowerCaseTableNames)}, r.Options...)
-	err = serve(ctx, s, options, func(ctx context.Context, db session) (err error) {
+	err = serve(ctx, s, settings.zone(s), r.Options, func(ctx context.Context, db session) (err error) {
 		db.meter = &r.escort.meter
+		if err := settings.findPlugins(ctx, db); err != nil {
+			return err
+		}
 		if err := db.replay(ctx, p.base.Position(), w, s.path(relayLog)); err != nil {
 			return err
 		}
@@ -126,7 +140,7 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	if err != nil {
 		return report, err
 	}
-	warnings := p.warnings(w)
+	warnings := append(p.warnings(w), settings.warnings...)
 	if unheld != "" {
 		warnings = append(warnings, unheld)
 	}
@@ -136,6 +150,7 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	return Report{
 		Point: p.point(w), Backup: p.base.ID, From: p.base.GTID, Position: w.Position.String(), Transactions: w.Transactions, LastTime: w.Time,
 		Proof: proof, Warnings: warnings, Tables: tables, Seconds: time.Since(began).Seconds(),
+		Settings: settings.needs(), directories: settings.Directories,
 	}, nil
 }
 
@@ -175,14 +190,7 @@ func (r Request) unpack(ctx context.Context, base full.Manifest, s *stage) error
 	} else if err != nil { // mbstream may notice damage before the checksum does
 		return fmt.Errorf("%w (if backup %s is damaged, choose an older backup with --from)", err, base.ID)
 	}
-	if err := s.unlink(); err != nil {
-		return err
-	}
-	r.Phase("preparing the backup")
-	if err := mariabackup.Prepare(ctx, s.path(dataDir)); err != nil {
-		return err
-	}
-	return s.unlink()
+	return nil
 }
 
 // point returns the time up to which a restore to the end of the archive has the group's data. Other targets have none.

@@ -31,7 +31,7 @@ type session struct {
 
 // serve starts the private server, calls work, and shuts the server down cleanly. After an error it kills the server.
 // The operator needs no password of the restored server: the session's account exists only until the login.
-func serve(ctx context.Context, s *stage, options []string, work func(context.Context, session) error) error {
+func serve(ctx context.Context, s *stage, zone string, options []string, work func(context.Context, session) error) error {
 	dir, err := os.Open(s.path(""))
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func serve(ctx context.Context, s *stage, options []string, work func(context.Co
 	running, stop := context.WithCancelCause(ctx)
 	exit := make(chan error, 1)
 	go func() {
-		err := mariabackup.Serve(running, s.path(dataDir), serverOptions(s, options)...)
+		err := mariabackup.ServeInZone(running, s.path(dataDir), zone, serverOptions(s, options)...)
 		stop(errors.Join(errStopped, err))
 		exit <- err
 	}()

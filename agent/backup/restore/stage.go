@@ -94,15 +94,6 @@ func (s *stage) close() error {
 	return errors.Join(err, s.held.Close())
 }
 
-// unlink removes the links of tables with a DATA DIRECTORY. The backup has these tables' files, and the links lead to the live files.
-func (s *stage) unlink() error {
-	links, err := fs.Glob(os.DirFS(s.path(dataDir)), "*/*.isl")
-	for _, link := range links {
-		err = errors.Join(err, os.Remove(filepath.Join(s.path(dataDir), link)))
-	}
-	return err
-}
-
 // publish moves the data into the destination.
 func (s *stage) publish(uid, gid int) error {
 	data := s.path(dataDir)

@@ -79,7 +79,9 @@ func survey(c full.Catalog) Survey {
 			s.Problems = append(s.Problems, err.Error())
 		}
 	}
-	if _, ok := c.Base(line, time.Time{}); !ok {
+	if base, ok := c.Base(line, time.Time{}); base.Incomplete() != "" {
+		s.Problems = append(s.Problems, base.Incomplete())
+	} else if !ok {
 		s.Problems = append(s.Problems, fmt.Sprintf("%s has no usable full backup of host group %s", c.Archive.Store, c.Archive.Group))
 	}
 	end := line.Archived()

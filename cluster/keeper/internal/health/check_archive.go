@@ -32,6 +32,12 @@ func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 	if audit.Gap != "" {
 		out.add(finding.ArchiveGap.About(g.Name, "host group %s cannot be restored to the present: %s", g.Name, audit.Gap).With(backup))
 	}
+	if audit.Incomplete != "" {
+		out.add(finding.BackupIncomplete.About(g.Name, "host group %s cannot be restored whole: %s", g.Name, audit.Incomplete))
+	}
+	if audit.Volatile != "" {
+		out.add(finding.BackupVolatile.About(g.Name, "host group %s has tables that a restore or a clone leaves empty: %s", g.Name, audit.Volatile))
+	}
 	switch {
 	case audit.OverdueMS > 0:
 		out.add(finding.BackupOverdue.About(g.Name, "host group %s has had no full backup for %s, which is over twice --backup-every",

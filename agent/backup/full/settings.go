@@ -1,0 +1,88 @@
+package full
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// Source describes the server of a backup, beyond its Provenance.
+type Source struct {
+	Settings *mysql.DataSettings `json:"settings,omitempty"`
+	Sealed   []byte              `json:"sealedSettings,omitempty"` // Settings of an encrypted backup, because they can name tables
+
+	// The tables whose rows the backup lacks, for people. An encrypted backup has only their number.
+	Memory  string `json:"memoryTables,omitempty"`
+	Foreign string `json:"foreignTables,omitempty"`
+}
+
+// describe reads the server's settings, and looks for tables that no copy has.
+func (b *Backups) describe(ctx context.Context, a backup.Archive) (*Source, error) {
+	settings, err := b.cfg.Server.DataSettings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	has, err := b.cfg.Server.Contents(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tables, err := omitted.Find(has.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	if a.Keys.Recipients() == "" {
+		return &Source{Settings: &settings, Memory: omitted.List(tables.Memory), Foreign: omitted.List(tables.Foreign)}, nil
+	}
+	source := &Source{Memory: count(tables.Memory), Foreign: count(tables.Foreign)}
+	plain, err := json.Marshal(settings)
+	if err == nil {
+		source.Sealed, err = a.Keys.Seal(plain)
+	}
+	return source, err
+}
+
+func count(tables []string) string {
+	if len(tables) == 0 {
+		return ""
+	}
+	return fmt.Sprint(len(tables), " in all")
+}
+
+// Settings returns the settings of the backup's server. It returns nil for a backup of a release that recorded none.
+func (m Manifest) Settings(a backup.Archive) (settings *mysql.DataSettings, err error) {
+	switch {
+	case m.Source == nil:
+		return nil, nil
+	case m.Source.Sealed == nil:
+		return m.Source.Settings, nil
+	}
+	plain, err := a.Keys.Unseal(m.Source.Sealed)
+	if err == nil {
+		err = json.Unmarshal(plain, &settings)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the settings of backup %s: %w", m.ID, err)
+	}
+	return settings, nil
+}
+
+// Volatile describes the MEMORY tables of the backup, or is empty.
+func (m Manifest) Volatile() string {
+	if m.Source == nil || m.Source.Memory == "" {
+		return ""
+	}
+	return fmt.Sprintf("backup %s has no rows of MEMORY tables (%s)", m.ID, m.Source.Memory)
+}
+
+// Incomplete describes the tables that no restore of the backup brings back, or is empty.
+func (m Manifest) Incomplete() string {
+	if m.Source == nil || m.Source.Foreign == "" {
+		return ""
+	}
+	return fmt.Sprintf("backup %s lacks tables whose engine mariadb-backup does not copy (%s), and a logged write to one can stop a restore",
+		m.ID, m.Source.Foreign)
+}

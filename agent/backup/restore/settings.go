@@ -1,0 +1,211 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/internal/omitted"
+	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// OptionFile names the file in a restored directory that has the settings for its server.
+const OptionFile = "zero-restore.cnf"
+
+const (
+	zoneFile = "zone"
+	keyFile  = "file_key_management_filename"
+)
+
+// engineDirectories are the options that can put an engine's files outside the data directory. A result has all files inside.
+var engineDirectories = []string{"aria_log_dir_path", "innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory"}
+
+// fixedByFiles are the options that mariadb-backup records, with their defaults. No server opens the files with other values.
+var fixedByFiles = map[string]string{"innodb_page_size": "16384", "innodb_data_file_path": "ibdata1:12M:autoextend", "innodb_undo_tablespaces": "0"}
+
+// settings are those of a backup's server, as the replay and the result need them.
+type settings struct {
+	mysql.DataSettings
+	warnings []string
+}
+
+// settingsOf reads a backup's settings. The operator's options replace the recorded values.
+func (r Request) settingsOf(base full.Manifest) (*settings, error) {
+	recorded, err := base.Settings(r.Archive)
+	if err != nil {
+		return nil, err
+	}
+	t := &settings{}
+	if recorded != nil {
+		t.DataSettings = *recorded
+	} else {
+		t.warn("backup %s is older than the record of its server's settings: the replay used this host's time zone, "+
+			"and MariaDB's defaults unless --server-option gave others", base.ID)
+	}
+	t.Changed, t.Options = slices.Clone(t.Changed), map[string]string{}
+	if recorded != nil {
+		maps.Copy(t.Options, recorded.Options)
+	}
+	t.set("lower_case_table_names", fmt.Sprint(base.LowerCaseTableNames), base.LowerCaseTableNames != 0)
+	for _, option := range r.Options {
+		name, value, valued := strings.Cut(strings.TrimPrefix(option, "--"), "=")
+		name = strings.ReplaceAll(name, "-", "_")
+		if _, known := t.Options[name]; valued && (known || strings.HasPrefix(name, "file_key_management_")) {
+			t.set(name, value, true)
+		}
+	}
+	if lacks := base.Incomplete(); lacks != "" {
+		t.warn("%s", lacks)
+	}
+	return t, t.findFiles()
+}
+
+func (t *settings) warn(format string, args ...any) {
+	t.warnings = append(t.warnings, fmt.Sprintf(format, args...))
+}
+
+func (t *settings) set(name, value string, changed bool) {
+	if t.Options[name] = value; changed && !slices.Contains(t.Changed, name) {
+		t.Changed = append(t.Changed, name)
+	}
+}
+
+// findFiles checks for the files that the settings name. No backup has them.
+func (t *settings) findFiles() error {
+	for _, name := range []string{keyFile, "file_key_management_filekey", "ft_stopword_file"} {
+		path := strings.TrimPrefix(t.Options[name], "FILE:")
+		if !filepath.IsAbs(path) || name == "file_key_management_filekey" && path == t.Options[name] {
+			continue
+		}
+		if _, err := os.Stat(path); err != nil {
+			return fmt.Errorf("the backup's server had a file that no backup holds: %w: copy the file there, or name it with --server-option %s=PATH", err, name)
+		}
+	}
+	return nil
+}
+
+// options returns the named options and the plugins, each as name=value.
+func (t *settings) options(names []string) (list []string) {
+	for _, library := range t.Plugins {
+		list = append(list, "plugin_load_add="+library)
+	}
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		list = append(list, name+"="+t.Options[name])
+	}
+	return list
+}
+
+// prepare makes an extracted backup ready for the private server, and writes the result's option file.
+func (t *settings) prepare(ctx context.Context, s *stage) error {
+	data := s.path(dataDir)
+	var keys []string
+	for name, value := range t.Options {
+		if strings.HasPrefix(name, "file_key_management_") {
+			keys = append(keys, name+"="+value)
+		}
+	}
+	if err := mariabackup.Configure(data, keys); err != nil {
+		return err
+	}
+	if err := mariabackup.Prepare(ctx, data); err != nil {
+		return err
+	}
+	own, err := mariabackup.Options(data)
+	if err != nil {
+		return err
+	}
+	for name, fallback := range fixedByFiles {
+		if value, ok := own[name]; ok {
+			t.set(name, value, value != fallback)
+		}
+	}
+	tables, err := omitted.Find(data)
+	if err != nil {
+		return err
+	}
+	if len(tables.Memory) > 0 {
+		t.warn("a backup has no rows of MEMORY tables, so these are empty, and statements that copied from them found less: %s", omitted.List(tables.Memory))
+	}
+	all := t.options(slices.Collect(maps.Keys(t.Options)))
+	return errors.Join(mariabackup.Configure(data, all), t.writeZone(s), t.writeOptionFile(data, all))
+}
+
+func (t *settings) writeZone(s *stage) error {
+	if t.Zone.Offsets == "" {
+		return nil
+	}
+	zone, err := t.Zone.File()
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(s.path(zoneFile), zone, 0o600)
+}
+
+// zone returns the path of the private server's time zone, or nothing for this host's zone.
+func (t *settings) zone(s *stage) string {
+	if t.Zone.Offsets == "" {
+		return ""
+	}
+	return s.path(zoneFile)
+}
+
+func (t *settings) writeOptionFile(data string, options []string) error {
+	text := "# The settings that this data needs. Include this file last in the server's option files.\n"
+	if t.Zone.Name != "" {
+		text += fmt.Sprintf("# The backup's server ran in the system time zone %q.\n", t.Zone.Name)
+	}
+	for _, name := range engineDirectories {
+		options = append(options, name+"=./")
+	}
+	return os.WriteFile(filepath.Join(data, OptionFile), []byte(text+mariabackup.OptionGroup(options)), 0o640)
+}
+
+// needs returns the settings that differ from MariaDB's defaults.
+func (t *settings) needs() []string {
+	list := t.options(t.Changed)
+	if t.Zone.Offsets != "" && t.Zone.Offsets != "0:0" {
+		list = append(list, "system_time_zone="+t.Zone.Name)
+	}
+	return list
+}
+
+// findPlugins warns of the plugins that the private server could not load.
+func (t *settings) findPlugins(ctx context.Context, db session) error {
+	var dir string
+	if err := db.conn.QueryRowContext(ctx, "SELECT @@plugin_dir").Scan(&dir); err != nil {
+		return err
+	}
+	for _, library := range t.Plugins {
+		if _, err := os.Stat(filepath.Join(dir, library)); err != nil {
+			t.warn("the backup's server had a plugin that this host lacks, so tables that need it are unreadable or got another engine: %v", err)
+		}
+	}
+	return nil
+}
+
+// Misplaced warns of each option that would start a server on other engine files than the result's. Such a server corrupts the
+// result. Misplaced looks at the options of the backup's server, and at this host's option files.
+func (r Report) Misplaced(ctx context.Context) (warnings []string) {
+	host, err := mariabackup.HostOptions(ctx)
+	if err != nil {
+		warnings = append(warnings, fmt.Sprintf("this host's option files were not checked: %v", err))
+	}
+	for _, name := range engineDirectories {
+		who, value := "this host's option files have", host[name]
+		if filepath.Clean(value) == "." {
+			who, value = "the backup's server had", r.directories[name]
+		}
+		if value != "" {
+			warnings = append(warnings, fmt.Sprintf("%s %s=%s, but the result has those files in its own directory. "+
+				"A server that starts with that option corrupts the result: include %s last in its option files", who, name, value, OptionFile))
+		}
+	}
+	return warnings
+}
