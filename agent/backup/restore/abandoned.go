@@ -1,10 +1,35 @@
 package restore
 
 import (
+	"errors"
 	"fmt"
+	"time"
 
+	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
 )
+
+// Abandoned is a history that a rewind gave up.
+type Abandoned struct {
+	Time  time.Time `json:"time"`   // of the fence; as Target.AsOf it selects this history
+	After string    `json:"after"`  // the position to which the group returned
+	End   string    `json:"toGtid"` // the last position of this history
+}
+
+// surveyRewinds adds the abandoned histories whose backups have not expired.
+func (s *Survey) surveyRewinds(c full.Catalog) {
+	for _, r := range c.Rewinds() {
+		end := r.Abandoned.Position()
+		_, err := reaches(c, end)
+		if errors.Is(err, ErrNoBackup) {
+			continue
+		}
+		s.Abandoned = append(s.Abandoned, Abandoned{Time: r.Abandoned.Time, After: r.To, End: end.String()})
+		if err != nil {
+			s.Problems = append(s.Problems, fmt.Sprintf("the history that was abandoned at %s is incomplete: %v", stamp(r.Abandoned.Time), err))
+		}
+	}
+}
 
 // warningsRewound explains a target time at which the group had a history that it abandoned later.
 func (p plan) warningsRewound(w history.Walk) (list []string) {

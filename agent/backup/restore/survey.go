@@ -23,6 +23,8 @@ type Survey struct {
 	Branches []string     `json:"lostBranches"` // their last GTIDs
 	Problems []string     `json:"problems"`
 
+	Abandoned []Abandoned `json:"abandoned,omitempty"` // by rewinds, oldest first
+
 	Encryption *Encryption `json:"encryption,omitempty"` // nil: everything is plain text
 }
 
@@ -110,6 +112,7 @@ func survey(c full.Catalog) Survey {
 		}
 		s.Backups = append(s.Backups, window)
 	}
+	s.surveyRewinds(c)
 	s.Problems = slices.Compact(s.Problems)
 	return s
 }
