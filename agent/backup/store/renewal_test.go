@@ -19,7 +19,7 @@ func TestRenewedCANeedsNoRestart(t *testing.T) {
 	if _, err := auth.Pinned(file); err != nil {
 		t.Fatal(err)
 	}
-	transport, err := newTransport(file, stallTimeout)
+	transport, err := newTransport("127.0.0.1", file, stallTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}

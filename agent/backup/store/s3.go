@@ -9,8 +9,10 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -32,16 +34,18 @@ const (
 type s3 struct {
 	core      *minio.Core
 	transport *http.Transport
+	keys      *keyring
 	bucket    string
 	prefix    string // empty, or ends in a slash
 	name      string
+
+	wrote, versioned atomic.Bool // versioned: the last write made a version
 }
 
 // openS3 repeats neither the endpoint nor the location in its errors, because people put keys into URLs.
-func openS3(cfg Config) (*s3, error) {
-	u, err := url.Parse(cfg.Endpoint)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" ||
-		strings.TrimSuffix(cfg.Endpoint, "/") != u.Scheme+"://"+u.Host {
+func openS3(cfg Config) (_ *s3, err error) {
+	u, ok := parseOrigin(cfg.Endpoint)
+	if !ok {
 		return nil, errors.New("the S3 endpoint must be https://HOST[:PORT] or http://HOST[:PORT]")
 	}
 	location := strings.TrimSuffix(cfg.Location, "/")
@@ -52,12 +56,13 @@ func openS3(cfg Config) (*s3, error) {
 		return nil, errors.New("a bucket name has 3 to 63 letters, digits, dots and hyphens")
 	case checkKey(s.prefix+"key") != nil:
 		return nil, errors.New("an element of the prefix is empty or begins with a dot")
-	case cfg.AccessKeyID == "" || cfg.SecretAccessKey == "":
-		return nil, errors.New("an access key id and a secret key are required for S3")
 	case cfg.CAFile != "" && u.Scheme != "https":
 		return nil, errors.New("a CA file needs an https endpoint")
 	}
-	if s.transport, err = newTransport(cfg.CAFile, stallTimeout); err != nil {
+	if s.keys, err = newKeyring(cfg); err != nil {
+		return nil, err
+	}
+	if s.transport, err = newTransport(u.Hostname(), cfg.CAFile, stallTimeout); err != nil {
 		return nil, err
 	}
 	lookup := minio.BucketLookupPath
@@ -65,7 +70,7 @@ func openS3(cfg Config) (*s3, error) {
 		lookup = minio.BucketLookupDNS
 	}
 	s.core, err = minio.NewCore(u.Host, &minio.Options{
-		Creds: credentials.NewStaticV4(cfg.AccessKeyID, cfg.SecretAccessKey, ""), Secure: u.Scheme == "https",
+		Creds: credentials.New(s.keys), Secure: u.Scheme == "https",
 		Region: cmp.Or(cfg.Region, "us-east-1"), BucketLookup: lookup, Transport: s.transport, MaxRetries: attempts,
 	})
 	if err != nil {
@@ -75,10 +80,20 @@ func openS3(cfg Config) (*s3, error) {
 	return s, nil
 }
 
+// parseOrigin accepts http[s]://HOST[:PORT].
+func parseOrigin(text string) (url.URL, bool) {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || strings.TrimSuffix(text, "/") != u.Scheme+"://"+u.Host {
+		return url.URL{}, false
+	}
+	return url.URL{Scheme: u.Scheme, Host: u.Host}, true
+}
+
 func (s *s3) String() string { return s.name }
 
 func (s *s3) Close() error {
 	s.transport.CloseIdleConnections()
+	s.keys.close()
 	return nil
 }
 
@@ -118,7 +133,10 @@ func (s *s3) Put(ctx context.Context, key string, r io.Reader) error {
 }
 
 func (s *s3) putWhole(ctx context.Context, key string, body io.Reader, size int64, md5 string) error {
-	_, err := s.core.PutObject(ctx, s.bucket, s.prefix+key, body, size, md5, "", minio.PutObjectOptions{DisableContentSha256: true})
+	stored, err := s.core.PutObject(ctx, s.bucket, s.prefix+key, body, size, md5, "", minio.PutObjectOptions{DisableContentSha256: true})
+	if err == nil {
+		s.noteWrite(stored.VersionID)
+	}
 	return s.explain("write", key, err)
 }
 
@@ -149,18 +167,24 @@ func (s *s3) Get(ctx context.Context, key string) (io.ReadCloser, error) {
 	if err := checkKey(key); err != nil {
 		return nil, err
 	}
-	body, info, _, err := s.core.GetObject(ctx, s.bucket, s.prefix+key, minio.GetObjectOptions{})
+	return s.get(ctx, key, "")
+}
+
+// get opens a version of an object. The empty version is the current one.
+func (s *s3) get(ctx context.Context, key, version string) (io.ReadCloser, error) {
+	body, info, _, err := s.core.GetObject(ctx, s.bucket, s.prefix+key, minio.GetObjectOptions{VersionID: version})
 	if err != nil {
 		return nil, s.explain("read", key, err)
 	}
-	return &download{ctx: ctx, s: s, key: key, etag: info.ETag, body: body}, nil
+	return &download{ctx: ctx, s: s, key: key, version: version, etag: info.ETag, body: body}, nil
 }
 
 // download resumes after a broken connection. Servers close the connection of a reader that pauses, as a replay does.
 type download struct {
 	ctx           context.Context
 	s             *s3
-	key, etag     string
+	key, version  string
+	etag          string
 	body          io.ReadCloser
 	start, offset int64 // of body, and of the next byte
 }
@@ -173,7 +197,7 @@ func (d *download) Read(p []byte) (int, error) {
 	if err == nil || err == io.EOF {
 		return n, err
 	}
-	var rest minio.GetObjectOptions
+	rest := minio.GetObjectOptions{VersionID: d.version}
 	if d.offset > d.start && errors.Join(rest.SetRange(d.offset, 0), rest.SetMatchETag(d.etag)) == nil {
 		var body io.ReadCloser
 		if body, _, _, err = d.s.core.GetObject(d.ctx, d.s.bucket, d.s.prefix+d.key, rest); err == nil {
@@ -184,12 +208,20 @@ func (d *download) Read(p []byte) (int, error) {
 	return n, d.s.explain("read", d.key, err)
 }
 
+// dirPrefix returns what the keys below dir begin with.
+func dirPrefix(dir string) (string, error) {
+	if dir == "" {
+		return "", nil
+	}
+	return dir + "/", checkKey(dir)
+}
+
+func byKey(a, b Object) int { return strings.Compare(a.Key, b.Key) }
+
 func (s *s3) List(ctx context.Context, dir string) ([]Object, error) {
-	if dir != "" {
-		if err := checkKey(dir); err != nil {
-			return nil, err
-		}
-		dir += "/"
+	dir, err := dirPrefix(dir)
+	if err != nil {
+		return nil, err
 	}
 	var objects []Object
 	for o := range s.core.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix + dir, Recursive: true}) {
@@ -198,7 +230,7 @@ func (s *s3) List(ctx context.Context, dir string) ([]Object, error) {
 		}
 		objects = append(objects, Object{strings.TrimPrefix(o.Key, s.prefix), o.Size, o.LastModified})
 	}
-	slices.SortFunc(objects, func(a, b Object) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(objects, byKey)
 	return objects, ctx.Err() // a cancelled listing ends without an error
 }
 
@@ -213,6 +245,9 @@ func (s *s3) Delete(ctx context.Context, key string) error {
 	return err
 }
 
+// lockPattern matches a refusal because of a lock. Servers share no code for it.
+var lockPattern = regexp.MustCompile(`(?i)object ?lock|\bWORM\b|retention ?policy`)
+
 // explain adds the operation and the sentinel to an error of the client. It leaves out the server's message, which may
 // repeat the access key.
 func (s *s3) explain(op, key string, err error) error {
@@ -220,15 +255,26 @@ func (s *s3) explain(op, key string, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, context.Canceled):
-	case said.Code == "NoSuchKey":
+	case errors.Is(err, context.Canceled), errors.Is(err, ErrDenied):
+	case said.Code == "NoSuchKey", said.Code == "NoSuchVersion":
 		err = ErrNotFound
 	case said.Code == "NoSuchBucket":
 		err = fmt.Errorf("%w: create the bucket", ErrNoBucket)
 	case said.StatusCode == http.StatusInsufficientStorage, strings.Contains(said.Code, "Quota"):
 		err = fmt.Errorf("%w (%.64s)", ErrFull, said.Code)
+	case said.Code == "ExpiredToken" && s.keys.renewable:
+		s.keys.reject()
+		err = fmt.Errorf("%w: the session token has expired, and %s will be asked for a new one", ErrUnavailable, s.keys.name)
+	case said.Code == "ExpiredToken", said.Code == "InvalidToken":
+		s.keys.reject()
+		err = fmt.Errorf("%w (%s): get a new session token", ErrDenied, said.Code)
+	case op != "read" && said.StatusCode/100 == 4 && lockPattern.MatchString(said.Code+" "+said.Message):
+		err = fmt.Errorf("%w (%.64s): the object is locked: use a bucket that locks versions, and lets a key be replaced and deleted", ErrDenied, said.Code)
 	case said.StatusCode == http.StatusForbidden, said.StatusCode == http.StatusUnauthorized,
 		said.Code == "AuthorizationHeaderMalformed", said.Code == "PermanentRedirect", said.Code == "XAdminUserNotFound":
+		if said.Code != "AccessDenied" { // the source may have newer keys
+			s.keys.reject()
+		}
 		err = fmt.Errorf("%w (%.64s): check the keys, the region, the bucket's policy and the clock", ErrDenied, said.Code)
 	case said.StatusCode != 0:
 		err = fmt.Errorf("%w: HTTP status %d (%.64s)", ErrUnavailable, said.StatusCode, said.Code)

@@ -36,6 +36,15 @@ type Config struct {
 	CAFile      string // empty: the system's authorities
 
 	AccessKeyID, SecretAccessKey string
+	SessionToken                 string // of temporary keys
+
+	// Credentials names a source in place of the keys: environment, file, web-identity, container or instance.
+	Credentials string
+	// CredentialsFrom is the file's path, or the service's http[s]://host[:port]. There is no default.
+	CredentialsFrom string
+
+	// VersionsAt opens a versioned bucket read-only, as it was at that time. Zero: the present.
+	VersionsAt time.Time
 }
 
 // Object describes a stored object.
@@ -70,11 +79,16 @@ func Open(cfg Config) (Store, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 		}
+		if !cfg.VersionsAt.IsZero() {
+			return &past{bucket: s, at: cfg.VersionsAt}, nil
+		}
 		return s, nil
 	case !filepath.IsAbs(cfg.Location):
 		return nil, fmt.Errorf("%w: the storage must be an absolute path or s3://BUCKET/PREFIX", ErrConfig)
 	case cfg.Endpoint != "":
 		return nil, fmt.Errorf("%w: the directory %s takes no S3 endpoint", ErrConfig, cfg.Location)
+	case cfg.Credentials != "" || !cfg.VersionsAt.IsZero():
+		return nil, fmt.Errorf("%w: the directory %s has no credentials and no versions", ErrConfig, cfg.Location)
 	}
 	return directory(filepath.Clean(cfg.Location)), nil
 }

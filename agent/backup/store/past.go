@@ -1,0 +1,90 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// past is a versioned bucket as it was at one time. It only reads.
+type past struct {
+	bucket   *s3
+	at       time.Time
+	versions sync.Map // the version ids of the keys that were listed
+}
+
+// version is an entry in the history of a key.
+type version struct {
+	id               string
+	size             int64
+	modified         time.Time
+	latest, deletion bool
+}
+
+func (p *past) String() string { return p.bucket.name + " as of " + p.at.UTC().Format(time.RFC3339) }
+func (p *past) Close() error   { return p.bucket.Close() }
+
+func (p *past) Put(_ context.Context, key string, _ io.Reader) error { return p.refuse("write", key) }
+func (p *past) Delete(_ context.Context, key string) error           { return p.refuse("delete", key) }
+
+func (p *past) refuse(op, key string) error {
+	return fmt.Errorf("%s %s in %s: %w: old versions are read-only", op, key, p, ErrDenied)
+}
+
+func (p *past) Get(ctx context.Context, key string) (io.ReadCloser, error) {
+	if err := checkKey(key); err != nil {
+		return nil, err
+	}
+	id, ok := p.versions.Load(key)
+	if !ok {
+		if _, err := p.list(ctx, key); err != nil {
+			return nil, err
+		}
+		if id, ok = p.versions.Load(key); !ok {
+			return nil, fmt.Errorf("read %s in %s: %w", key, p, ErrNotFound)
+		}
+	}
+	return p.bucket.get(ctx, key, id.(string))
+}
+
+func (p *past) List(ctx context.Context, dir string) ([]Object, error) {
+	prefix, err := dirPrefix(dir)
+	if err != nil {
+		return nil, err
+	}
+	return p.list(ctx, prefix)
+}
+
+// list returns the objects whose keys begin with prefix.
+func (p *past) list(ctx context.Context, prefix string) ([]Object, error) {
+	s, newest := p.bucket, map[string]version{}
+	for o := range s.core.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true, WithVersions: true}) {
+		if o.Err != nil {
+			return nil, s.explain("list the versions of", prefix, o.Err)
+		}
+		// Times have whole seconds. Within one, a deletion follows its object, and a listing has the newer version first.
+		known, ok := newest[o.Key]
+		newer := !ok || o.LastModified.After(known.modified) || o.LastModified.Equal(known.modified) && !known.latest && (o.IsLatest || o.IsDeleteMarker)
+		if newer && !o.LastModified.After(p.at) {
+			newest[o.Key] = version{o.VersionID, o.Size, o.LastModified, o.IsLatest, o.IsDeleteMarker}
+		}
+	}
+	if err := ctx.Err(); err != nil { // a cancelled listing ends without an error
+		return nil, err
+	}
+	var objects []Object
+	for key, o := range newest {
+		if key = strings.TrimPrefix(key, s.prefix); !o.deletion {
+			p.versions.Store(key, o.id)
+			objects = append(objects, Object{key, o.size, o.modified})
+		}
+	}
+	slices.SortFunc(objects, byKey)
+	return objects, nil
+}
