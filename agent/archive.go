@@ -50,3 +50,6 @@ func (a *Agent) ClusterID(ctx context.Context) (string, error) {
 
 // WarnOfStorage shows in the keepers' status why the agent must not use its backup storage. An empty text clears that.
 func (a *Agent) WarnOfStorage(text string) { a.alarms.SetWarning(finding.ArchiveForeign, text) }
+
+// WarnOfVersions shows in the keepers' status why old versions may pile up in the backup storage. An empty text clears that.
+func (a *Agent) WarnOfVersions(text string) { a.alarms.SetWarning(finding.ArchiveVersions, text) }

@@ -106,7 +106,8 @@ func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 			return nil, err
 		}
 		h.closers = append(h.closers, storage)
-		guarded := guard.Wrap(storage)
+		unguarded, guarded := storage, guard.Wrap(storage)
+		h.loops = append(h.loops, abandonable(func(ctx context.Context) { store.WatchVersions(ctx, unguarded, h.agent.WarnOfVersions) }))
 		h.loops = append(h.loops, abandonable(func(ctx context.Context) { guarded.Watch(ctx, h.agent.WarnOfStorage) }))
 		storage = guarded
 		if err := h.openSnapshots(o, storage); err != nil {

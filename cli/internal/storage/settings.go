@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -19,6 +20,7 @@ const daemonPrefix = "backup-"
 type Settings struct {
 	store.Config // without its secrets
 	secretKey    reference
+	sessionToken reference
 	identity     reference
 	recipients   []string // only for a daemon
 
@@ -35,6 +37,9 @@ func (s *Settings) rows() []settings.Flag {
 		{Name: "s3-ca", Value: &s.CAFile, Arg: "file", Usage: "CA of the S3 service's certificate, PEM (default: the system's CAs)"},
 		{Name: "s3-access-key-id", Value: &s.AccessKeyID, Arg: "id", Usage: "access key of the S3 service"},
 		{Name: "s3-secret-key-ref", Value: &s.secretKey, Arg: "reference", Usage: "secret of the access key, read at the start: ${file:/path} or ${env:NAME}"},
+		{Name: "s3-session-token-ref", Value: &s.sessionToken, Arg: "reference", Usage: "token of a temporary access key, read at the start"},
+		{Name: "s3-credentials", Value: &s.Credentials, Arg: "source", Usage: "in place of an access key: environment, file, web-identity, container or instance"},
+		{Name: "s3-credentials-from", Value: &s.CredentialsFrom, Arg: "location", Usage: "the credential source's file, or its service as http[s]://host:port"},
 		{Name: "identity-ref", Value: &s.identity, Arg: "reference", Usage: "private keys that read encrypted backups: ${file:/path} or ${env:NAME}"},
 	}
 }
@@ -54,10 +59,13 @@ func (s *Settings) Flags() []settings.Flag {
 // CommandFlags returns the flags for a command without a settings file. Call FillFromEnvironment after they are parsed.
 func (s *Settings) CommandFlags() *pflag.FlagSet {
 	table, flags := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("storage", pflag.ContinueOnError)
-	if _, err := settings.New("", s.rows(), table); err != nil {
+	rows := append(s.rows(), settings.Flag{
+		Name: "s3-versions-at", Value: (*moment)(&s.VersionsAt), Usage: "read a versioned bucket as it was at this time, such as 2026-03-01T14:30:00Z",
+	})
+	if _, err := settings.New("", rows, table); err != nil {
 		panic(err) // the table is constant
 	}
-	for _, row := range s.rows() {
+	for _, row := range rows {
 		flags.AddFlag(table.Lookup(row.Name))
 	}
 	return flags
@@ -76,7 +84,7 @@ func FillFromEnvironment(flags *pflag.FlagSet, lookupEnv func(string) (string, b
 
 // Given reports whether any setting has a value. Location tells whether there is a storage.
 func (s *Settings) Given() bool {
-	return s.Config != store.Config{} || s.secretKey != "" || s.identity != ""
+	return s.Config != store.Config{} || s.secretKey != "" || s.sessionToken != "" || s.identity != ""
 }
 
 // Open reads the secrets and opens the storage, without contacting it. dev allows a secret in place of its reference.
@@ -99,7 +107,31 @@ func (s *Settings) resolve(lookupEnv func(string) (string, bool), dev bool) (cfg
 	if cfg.SecretAccessKey, err = s.secretKey.read(lookupEnv, dev); err != nil {
 		return cfg, fmt.Errorf("--%ss3-secret-key-ref: %w", s.prefix, err)
 	}
+	if cfg.SessionToken, err = s.sessionToken.read(lookupEnv, dev); err != nil {
+		return cfg, fmt.Errorf("--%ss3-session-token-ref: %w", s.prefix, err)
+	}
 	return cfg, nil
+}
+
+// moment is a flag that takes a time with its zone.
+type moment time.Time
+
+func (m *moment) Type() string { return "time" }
+
+func (m *moment) Set(text string) error {
+	t, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return errors.New("want a time with its zone, such as 2026-03-01T14:30:00Z")
+	}
+	*m = moment(t)
+	return nil
+}
+
+func (m *moment) String() string {
+	if time.Time(*m).IsZero() {
+		return ""
+	}
+	return time.Time(*m).Format(time.RFC3339)
 }
 
 // reference is a flag that names a secret. Set refuses nothing, because pflag would print the refused text.
