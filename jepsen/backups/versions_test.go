@@ -19,7 +19,7 @@ import (
 
 // lockedBucket starts another S3 server. Its bucket keeps versions, and nobody can remove one for a day.
 func (s *scene) lockedBucket() (store.Config, *minio.Client) {
-	address, objects, versions := s.at(s3Host, s3Port+1), s.path("locked"), s.path("versions")
+	address, objects, versions := s.at(s3Host, s3Port+1), s.path("locked-objects"), s.path("versions")
 	s.must(os.Mkdir(objects, 0o700))
 	s.must(os.Mkdir(versions, 0o700))
 	s.start(s3Host, fleet.ProcConfig{
