@@ -28,8 +28,8 @@ func (s *scene) checkAgentMemory() {
 	var kib int
 	_, err = fmt.Sscan(rest, &kib)
 	s.must(err)
-	if s.Logf("peak resident memory of the agent: %d MiB", kib>>10); kib > 64<<10 {
-		s.Error("more than 64 MiB")
+	if s.Logf("peak resident memory of the agent: %d MiB", kib>>10); kib >= 128<<10 {
+		s.Error("128 MiB or more")
 	}
 }
 

@@ -33,7 +33,8 @@ type Coverage struct {
 // Scan continues behind a gap, and another server's copy replaces a damaged segment.
 func Scan[T any](ctx context.Context, l Line, since, until time.Time, decode func(*binlog.Reader) (binlog.Transaction, T, error), visit func(Scanned, T)) (Coverage, error) {
 	s := scanner[T]{route: l.openRoute(), since: since, until: until, decode: decode, visit: visit}
-	s.Position = mysql.GTIDPos{}
+	s.Position, s.source = mysql.GTIDPos{}, readAhead{route: s.route, until: until}
+	defer s.source.close()
 	for _, p := range l.tree.pieces {
 		if l.continues(p, nil) && (s.Begins.IsZero() || p.began().Before(s.Begins)) {
 			s.Begins = p.began()
@@ -46,6 +47,7 @@ func Scan[T any](ctx context.Context, l Line, since, until time.Time, decode fun
 type scanner[T any] struct {
 	Coverage
 	route        *route
+	source       readAhead
 	since, until time.Time
 	decode       func(*binlog.Reader) (binlog.Transaction, T, error)
 	visit        func(Scanned, T)
@@ -106,7 +108,7 @@ func (s *scanner[T]) read(ctx context.Context, p piece) error {
 	var results []result
 	err := Retry(ctx, func() error {
 		c, results = copier{line: s.route.Line, piece: p, position: s.Position.Merge(nil), previous: maps.Clone(p.before)}, nil
-		return s.route.tree.read(ctx, p.Segment, func(r *binlog.Reader) error {
+		return s.source.read(ctx, p, s.Position, func(r *binlog.Reader) error {
 			tx, decoded, err := s.decode(r)
 			if err != nil {
 				return err

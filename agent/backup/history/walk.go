@@ -123,6 +123,8 @@ func (r *route) reach(from mysql.GTIDPos) Walk {
 // Another server's copy replaces a damaged segment.
 func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until time.Time) (Walk, error) {
 	cut, route, copied := newCutter(from, until), l.openRoute(), from
+	source := readAhead{route: route, until: until}
+	defer source.close()
 	for !cut.done {
 		p, ok, err := route.fetch(ctx, copied)
 		if err != nil {
@@ -134,7 +136,7 @@ func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until t
 		var c copier
 		err = Retry(ctx, func() error {
 			c = copier{line: l, piece: p, position: copied.Merge(nil), previous: maps.Clone(p.before)}
-			return c.cross(ctx, to)
+			return c.cross(ctx, &source, to)
 		})
 		if !l.tree.Survives(err) {
 			return cut.Walk, err
@@ -163,13 +165,13 @@ type copier struct {
 }
 
 // cross leaves the file as it was after an error of the storage.
-func (c *copier) cross(ctx context.Context, to *os.File) error {
+func (c *copier) cross(ctx context.Context, source *readAhead, to *os.File) error {
 	size, err := to.Seek(0, io.SeekEnd)
 	if err != nil {
 		return err
 	}
 	c.size, c.out = size, bufio.NewWriterSize(to, 256<<10)
-	if err := c.line.tree.read(ctx, c.piece.Segment, c.step); err != nil {
+	if err := source.read(ctx, c.piece, c.position, c.step); err != nil {
 		return cmp.Or(to.Truncate(size), err)
 	}
 	return c.out.Flush()

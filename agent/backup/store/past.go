@@ -68,7 +68,8 @@ func (p *past) list(ctx context.Context, prefix string) ([]Object, error) {
 		if o.Err != nil {
 			return nil, s.explain("list the versions of", prefix, o.Err)
 		}
-		// Times have whole seconds. Within one, a deletion follows its object, and a listing has the newer version first.
+		o.LastModified = created(o)
+		// Times may have whole seconds. Within one, a deletion follows its object, and a listing has the newer version first.
 		known, ok := newest[o.Key]
 		newer := !ok || o.LastModified.After(known.modified) || o.LastModified.Equal(known.modified) && !known.latest && (o.IsLatest || o.IsDeleteMarker)
 		if newer && !o.LastModified.After(p.at) {
@@ -87,4 +88,18 @@ func (p *past) list(ctx context.Context, prefix string) ([]Object, error) {
 	}
 	slices.SortFunc(objects, byKey)
 	return objects, nil
+}
+
+// created returns when a version was made. Versity's gateway dates an old version by its replacement, but its version ids are
+// ULIDs, which begin with the true time.
+func created(o minio.ObjectInfo) time.Time {
+	const digits, length, timeLength = "0123456789ABCDEFGHJKMNPQRSTVWXYZ", 26, 10
+	if len(o.VersionID) != length || o.VersionID[0] != '0' || strings.Trim(o.VersionID, digits) != "" {
+		return o.LastModified
+	}
+	var ms int64
+	for _, digit := range o.VersionID[:timeLength] {
+		ms = ms*int64(len(digits)) + int64(strings.IndexRune(digits, digit))
+	}
+	return time.UnixMilli(ms)
 }
