@@ -10,6 +10,9 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
+// shortFold is the most segments that Unfold reads all at once. Tiny folds would each cost a round trip, and end the read-ahead.
+const shortFold = 32
+
 // stretch is a sequence of adjacent segments of one file whose manifests are unread.
 type stretch struct {
 	spans       []span
@@ -42,7 +45,11 @@ func (a Archive) Unfold(ctx context.Context, s Segment) ([]Segment, error) {
 	if !s.Folded() {
 		return []Segment{s}, nil
 	}
-	return a.explore(ctx, []stretch{*s.fold}, manifestReaders)
+	cuts := len(s.fold.spans)
+	if cuts > shortFold {
+		cuts = min(cuts/shortFold, manifestReaders)
+	}
+	return a.explore(ctx, []stretch{*s.fold}, cuts)
 }
 
 // explore splits the stretches at a number of manifests each, and then halves those that cannot be folded.
