@@ -44,7 +44,7 @@ func TestDistantBucket(t *testing.T) {
 	s.sql(0, "SET GLOBAL innodb_max_dirty_pages_pct=0")
 	s.tally(0)
 	url, delay := s.delayed()
-	flags := append(s.storageFlags("backup-"), "--backup-s3-endpoint", url, "--backup-continuous", "--backup-keepers-every=0")
+	flags := []string{"--backup-s3-endpoint", url, "--backup-continuous"}
 	s.must(s.agents[0].Restart(s.Context(), flags...))
 	s.healthy()
 	backUp := func(behind time.Duration) time.Duration {

@@ -99,9 +99,11 @@ func TestArchiveInALockedBucket(t *testing.T) {
 	storage, endpoint := s.open(cfg), "--s3-endpoint="+cfg.Endpoint
 	s.archive = backup.Archive{Store: storage, Group: group}
 	s.must(os.WriteFile(s.path("credentials"), []byte("[default]\naws_access_key_id="+accessKey+"\naws_secret_access_key="+secretKey+"\n"), 0o600))
-	s.must(s.agents[0].Restart(s.Context(), "--backup-storage=s3://"+bucket, "--backup-s3-endpoint="+cfg.Endpoint, "--backup-continuous",
-		"--backup-retention=1ms", "--backup-s3-access-key-id=", "--backup-s3-secret-key-ref=",
-		"--backup-s3-credentials=file", "--backup-s3-credentials-from="+s.path("credentials")))
+	flags := []string{
+		"--backup-s3-endpoint=" + cfg.Endpoint, "--backup-continuous", "--backup-retention=1ms",
+		"--backup-s3-access-key-id=", "--backup-s3-secret-key-ref=", "--backup-s3-credentials=file", "--backup-s3-credentials-from=" + s.path("credentials"),
+	}
+	s.must(s.agents[0].Restart(s.Context(), flags...))
 	s.healthy()
 	stop := s.tally(0)
 	s.step("expiry", func(s *scene) {
@@ -130,5 +132,12 @@ func TestArchiveInALockedBucket(t *testing.T) {
 		s.must(expect(result.Code != 0, "%+v", result))
 		s.fromStorage(new(any), "verify", endpoint, at)
 		s.restores(want, endpoint, at)
+	})
+	s.step("the group begins a new archive", func(s *scene) {
+		s.must(s.agents[0].Start(s.Context(), flags...))
+		s.healthy()
+		s.tally(0)
+		s.fullBackup()
+		s.awaitZeroctl(s.backupArgs("verify", endpoint)...)
 	})
 }

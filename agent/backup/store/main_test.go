@@ -7,6 +7,9 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
 )
 
 // TestMain keeps the tests on this machine: they inherit no credentials and no proxy, and no name resolves through DNS.
@@ -19,5 +22,6 @@ func TestMain(m *testing.M) {
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("the tests have no DNS")
 	}}
+	minio.DefaultRetryUnit = time.Millisecond
 	m.Run()
 }
