@@ -21,7 +21,7 @@ import (
 func (a *app) backupCommand() *cobra.Command {
 	return group("backup", "Full backups, and restores to a point in time",
 		a.backupCreateCommand(), a.backupStatusCommand(), a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupDrillCommand(),
-		a.backupFindCommand(), a.backupFetchCommand(), a.backupAdoptCommand(), a.backupKeygenCommand())
+		a.backupFindCommand(), a.backupRewindCommand(), a.backupFetchCommand(), a.backupAdoptCommand(), a.backupKeygenCommand())
 }
 
 func (a *app) backupCreateCommand() *cobra.Command {
