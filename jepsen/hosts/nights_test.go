@@ -19,7 +19,7 @@ type night struct {
 var nights = []night{
 	// table
 
-	// group
+	{"group", (*operator).groupNight},
 
 	{"site", (*operator).siteNight},
 }

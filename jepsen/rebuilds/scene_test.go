@@ -30,6 +30,7 @@ type scene struct {
 	*testing.T
 	fleet *fleet.Fleet
 	hosts []*host
+	proxy *fleet.Proxy
 }
 
 // newScene starts the keeper. With flags for go build, the scene builds its own programs.
@@ -51,7 +52,8 @@ func newSceneWith(t *testing.T, opts fleet.Options, build ...string) *scene {
 		s.must(s.fleet.Build(t.Context(), opts.BinDir, build...))
 	}
 	keepers, err := s.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{
-		Process: fleet.Process{Host: s.fleet.Host(keeperHost), Ready: fleet.AtOnce}, Args: []string{"--lease", "6s"},
+		Process: fleet.Process{Host: s.fleet.Host(keeperHost), Ready: fleet.AtOnce, Env: []string{"ZERO_FAULTPOINT_DIR=" + s.path("points")}},
+		Args:    []string{"--lease", "6s"},
 	})
 	s.must(err)
 	s.must(keepers[0].Start(t.Context()))
@@ -139,7 +141,8 @@ func (s *scene) group(settings []string, agentArgs ...string) {
 		h.startAgent(agentArgs...)
 	}
 	s.configure(settings...)
-	_, err := s.fleet.StartProxy(s.Context(), fleet.ProxyConfig{
+	var err error
+	s.proxy, err = s.fleet.StartProxy(s.Context(), fleet.ProxyConfig{
 		Name: "p1", Process: fleet.Process{Host: s.fleet.Host(keeperHost), KillOnClose: true}, Cluster: "shop", NotReady: true,
 	})
 	s.must(err)
