@@ -48,6 +48,7 @@ var shown = map[string][]string{
 	"R28": {"fsm.TestStranger", "cluster/keeper.TestStrangerRefusesFailover", "cluster/keeper/internal/replicas.TestStrangersIn", "agent/internal/replication.TestStrangers", "jepsen/e2e.TestAcknowledgedRows"},
 	"R29": {"fsm.TestShortfall", "cluster/keeper/internal/replicas.TestRestartVerdict", "cluster/keeper.TestOldAgentIsHeld", "agent.TestRestartNeedsAdmission", "jepsen/e2e.TestAcknowledgedRows"},
 	"R30": {"fsm.TestZoneRule", "fsm.TestNeighbourIsPromoted", "fsm.TestLastAcknowledgerStays", "cluster/keeper.TestHandsOff", "cluster/keeper.TestZoneIsLost", "jepsen/e2e.TestApart"},
+	"R31": {"fsm.TestAbandonedServersStayOut", "fsm.TestThawKeepsAbandonedServersOut", "cluster/keeper.TestAbandonedServerStaysOut", "proxy.TestRewindClosesSessions"},
 }
 
 // pending are the rules that nothing enforces yet, and why. One that has a place

@@ -102,6 +102,7 @@ type actor struct {
 	answers map[string]answer
 	usual   answer
 	seq     uint64
+	tooOld  bool // for a rewind
 
 	status, confVersion, confError string // of a proxy
 

@@ -7,7 +7,7 @@ import (
 
 // Rule is a safety rule of the switch. A comment like "// R12c: …" marks the code that enforces it.
 type Rule struct {
-	ID       string // R1 to R29
+	ID       string // R1 to R31
 	Title    string
 	Clauses  string   // the letters of its clauses, such as "abcd"
 	Text     string   // the rule in one sentence
@@ -17,7 +17,7 @@ type Rule struct {
 	Mutants  []string // the mutants that remove the rule or a clause
 }
 
-// Rules returns R1 to R29 in order. The caller owns the slices.
+// Rules returns R1 to R31 in order. The caller owns the slices.
 // After a change, regenerate docs/rules.md: go test ./jepsen -run TestRulesPage -update-rules
 func Rules() []Rule {
 	rules := []Rule{
@@ -218,6 +218,16 @@ func Rules() []Rule {
 				"A planned switch may promote a replica in the primary's zone, after a confirmed fence and with a prepared member.",
 			},
 			Without: "A write is acknowledged only by a server that no failover asks, or that is lost with the primary's zone.",
+		},
+		{
+			ID: "R31", Title: "An abandoned server stays out until it is rebuilt",
+			Text: "The entry that commits a rewind raises the generation, empties the record, and marks every other server as abandoned.",
+			Details: []string{
+				"An abandoned server does not follow, acknowledge, donate or become the primary, whatever its GTID position says.",
+				"Only a clone that the keepers ordered after that entry ends the mark. Agents remember the marks for restored keepers.",
+				"A proxy closes its sessions and fails its held writes before it admits a write to the new history.",
+			},
+			Without: "A replica that was down during a rewind follows with the old rows, and a failover repeats the accident.",
 		},
 	}
 	for i := range rules {

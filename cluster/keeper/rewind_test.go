@@ -1,0 +1,287 @@
+package keeper
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// rewindable is a world whose agents restore, clone and back up at once. An order in stalled is taken, and leads to nothing.
+type rewindable struct {
+	*rig
+	stalled sync.Map
+	absent  *actor // sends no heartbeats
+}
+
+func (w *rewindable) stalls(order string) bool {
+	on, _ := w.stalled.Load(order)
+	return on == true
+}
+
+// opening stands in stalled for the primary's reaction to its lease.
+const opening = "opening"
+
+var rewindRequest = api.RewindStartRequest{HostGroup: "orders", Target: api.RewindTarget{BeforeGTID: "0-1-51"}, KeyRef: "${file:/run/key}"}
+
+func newRewindable(t *testing.T) *rewindable {
+	t.Parallel()
+	w := &rewindable{rig: world(t, 1, plainDocument, tuning{})}
+	w.settled()
+	for _, a := range w.agents {
+		w.script(a)
+	}
+	w.beatAll()
+	return w
+}
+
+func (w *rewindable) script(a *actor) {
+	var reports []api.TaskReport // under a.mu
+	reporting := func(order string, r api.TaskReport) {
+		a.on(order, func(_ context.Context, g given) (any, error) {
+			r := r
+			if r.ID = bodyOf[api.RewindOrder](w.t, g).ID; !w.stalls(order) {
+				a.set(func(*actor) {
+					reports = append(slices.DeleteFunc(slices.Clone(reports), func(o api.TaskReport) bool { return o.ID == r.ID }), r)
+				})
+			}
+			return nil, nil
+		})
+	}
+	reporting(api.RewindRestore, api.TaskReport{Kind: api.TaskRewind, State: api.TaskRunning, Phase: api.RewindRestored, Position: "0-1-50"})
+	reporting(api.RewindArchive, api.TaskReport{Kind: api.TaskRewind, State: api.TaskRunning, Phase: api.RewindArchived})
+	reporting(api.RewindSwap, api.TaskReport{Kind: api.TaskRewind, State: api.TaskRunning, Phase: api.RewindSwapped, Location: "/old"})
+	reporting(api.RewindCommit, api.TaskReport{Kind: api.TaskRewind, State: api.TaskDone})
+	reporting(api.RewindCancel, api.TaskReport{Kind: api.TaskRewind, State: api.TaskCancelled})
+	reporting(api.CloneDatasource, api.TaskReport{Kind: api.TaskClone, State: api.TaskDone})
+	reporting(api.BackupDatasource, api.TaskReport{Kind: api.TaskBackup, State: api.TaskDone})
+	a.on(api.RewindInspect, says(api.RewindPreview{Backup: "b", Position: "0-1-50"}))
+	a.set(func(a *actor) {
+		a.listen = a.id + ":7302"
+		a.says = func(b *api.AgentHeartbeatRequest) {
+			b.KnowsRewind, b.KnowsApart = !a.tooOld, true
+			b.Tasks = api.AgentTasks{CanClone: true, CanDonate: true, CanBackup: true, CanRewind: true, Reports: reports}
+			for _, g := range a.told.Grants {
+				if b.Stamp, b.HostGroup = g.Stamp, g.HostGroup; g.Open && g.Primary.Address == b.Address && g.Stamp.Step >= api.StepRollingBack {
+					a.readOnly = a.readOnly && w.stalls(opening)
+				}
+				if a.source = g.Primary.Address; g.Apart == api.ApartAbandoned {
+					b.HighWater, b.Committed, b.Reign = "0-1-500", g.Committed, g.Reign // the old history went further
+				}
+			}
+		}
+	})
+}
+
+func (w *rewindable) beatAll() {
+	for _, a := range slices.Concat(w.agents, w.proxies) {
+		if a != w.absent {
+			_, _ = a.tryBeat() // a leader may be changing
+		}
+	}
+}
+
+func (w *rewindable) record() *fsm.HostGroup { return w.state().Group("orders") }
+
+func (w *rewindable) until(what string, cond func(g *fsm.HostGroup) bool) {
+	w.t.Helper()
+	eventually(w.t, what, func() bool { w.beatAll(); return cond(w.record()) })
+}
+
+func (w *rewindable) reaches(state string) {
+	w.t.Helper()
+	w.until("the rewind is "+state, func(g *fsm.HostGroup) bool { return g.Rewind.State == state })
+}
+
+func (w *rewindable) changeLeader() {
+	w.members[0].stop()
+	w.members[0].replaceKeeper()
+	w.leader()
+	for _, a := range slices.Concat(w.agents, w.proxies) {
+		a.connected()
+	}
+}
+
+func (w *rewindable) wantFinding(kind, text string) {
+	w.t.Helper()
+	w.until("the finding "+kind+" says "+text, func(*fsm.HostGroup) bool {
+		return slices.ContainsFunc(w.leader().keeper.Load().health.Findings(), func(f api.Finding) bool { return f.Kind == kind && strings.Contains(f.Text, text) })
+	})
+}
+
+func TestRewindResumesInEachState(t *testing.T) {
+	w := newRewindable(t)
+	before := w.record()
+	var plan api.RewindPlanAnswer
+	if w.must(api.RewindPlan, rewindRequest, &plan); plan.Now != "0-1-99" || !plan.Waits || len(plan.Replicas) != 2 || w.record().Rewind.ID != "" {
+		t.Fatalf("the plan is %+v", plan)
+	}
+	stall := func(order string) func() {
+		w.stalled.Store(order, true)
+		return func() { w.stalled.Store(order, false) }
+	}
+	delay := func(a *actor, order string) func() {
+		a.on(order, refuses(api.Busy, "not yet"))
+		return func() { a.on(order, nil) }
+	}
+	gates := []struct {
+		state   string
+		release func()
+	}{
+		{fsm.RewindRestoring, stall(api.RewindRestore)},
+		{fsm.RewindStopping, delay(w.proxies[0], api.StopWritingProxyDatasource)},
+		{fsm.RewindFencing, delay(w.agents[0], api.FenceDatasource)},
+		{fsm.RewindArchiving, stall(api.RewindArchive)},
+		{fsm.RewindSwapping, stall(api.RewindSwap)},
+		{fsm.RewindCommitting, stall(api.RewindCommit)},
+		{fsm.RewindRebuilding, func() {}}, // needs heartbeats, like the states after it
+		{fsm.RewindReopening, stall(opening)},
+		{fsm.RewindFinishing, func() {}},
+	}
+	w.must(api.RewindStart, rewindRequest, nil)
+	for _, gate := range gates {
+		w.reaches(gate.state)
+		w.changeLeader()
+		serves := gate.state == fsm.RewindRestoring || gate.state == fsm.RewindFinishing
+		if grant := w.proxies[1].beat().Grants[0]; grant.Open != serves || (grant.History != nil) != w.record().Rewind.Committed() {
+			t.Errorf("%s: a proxy gets %+v", gate.state, grant)
+		}
+		gate.release()
+	}
+	w.reaches(fsm.RewindDone)
+	g := w.record()
+	if g.Generation != before.Generation+1 || g.Committed != g.Generation || len(g.History.Abandoned) != 0 || g.Rewind.Past != "0-1-99" {
+		t.Errorf("the group is %+v", g)
+	}
+	if clones, backups := w.tape.of(api.CloneDatasource), w.tape.of(api.BackupDatasource); len(clones) != 2 || len(backups) != 1 ||
+		bodyOf[api.CloneDatasourceRequest](t, clones[0]).Donor.Address != db0 || len(w.tape.of(api.RewindCancel)) != 0 {
+		t.Errorf("the clones are %v, the backups %v", clones, backups)
+	}
+	for _, order := range w.tape.of(api.RewindRestore) {
+		if got := bodyOf[api.RewindRestoreRequest](t, order); got.KeyRef != rewindRequest.KeyRef || got.Target != rewindRequest.Target {
+			t.Errorf("a restore is ordered with %+v", got)
+		}
+	}
+}
+
+func TestRewindIsUndone(t *testing.T) {
+	for name, test := range map[string]struct {
+		stall, state, reason string
+		spoil                func(w *rewindable)
+	}{
+		"an abort of the restore": {api.RewindRestore, fsm.RewindRestoring, "aborted: no", abortRewind},
+		"an abort of the swap":    {api.RewindSwap, fsm.RewindSwapping, "aborted: no", abortRewind},
+		"a refused archive": {api.RewindArchive, fsm.RewindArchiving, "no storage", func(w *rewindable) {
+			w.agents[0].on(api.RewindArchive, refuses(api.TaskRefused, "no storage"))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newRewindable(t)
+			w.stalled.Store(test.stall, true)
+			w.stalled.Store(api.RewindCancel, true)
+			w.must(api.RewindStart, rewindRequest, nil)
+			w.reaches(test.state)
+			if test.spoil(w); test.state != fsm.RewindRestoring {
+				w.reaches(fsm.RewindUndoing)
+				w.wantFinding("rewind-holds-writes", "brings the old data back")
+				w.changeLeader()
+			}
+			w.stalled.Store(api.RewindCancel, false)
+			w.reaches(fsm.RewindUndone)
+			g := w.record()
+			if !g.Open() || w.agents[0].isReadOnly() || g.Committed != 0 || len(g.Recorded) != 2 || !strings.Contains(g.Rewind.Error, test.reason) {
+				t.Errorf("the group is %+v", g)
+			}
+			if len(w.tape.of(api.RewindCommit)) != 0 {
+				t.Error("an undone rewind was committed")
+			}
+		})
+	}
+}
+
+func abortRewind(w *rewindable) {
+	w.must(api.RewindAbort, api.RewindRef{HostGroup: "orders", Reason: "no"}, nil)
+}
+
+// The group stays protected during the restore.
+func TestFailoverEndsARewind(t *testing.T) {
+	w := newRewindable(t)
+	w.agents[0].on(api.RewindRestore, func(_ context.Context, g given) (any, error) {
+		report := api.TaskReport{ID: bodyOf[api.RewindOrder](t, g).ID, Kind: api.TaskRewind, State: api.TaskRunning, Phase: "fetching"}
+		w.agents[0].set(func(a *actor) {
+			a.says = func(b *api.AgentHeartbeatRequest) { b.Tasks.Reports = []api.TaskReport{report} }
+		})
+		return nil, nil
+	})
+	w.must(api.RewindStart, rewindRequest, nil)
+	w.until("the restore is ordered", func(*fsm.HostGroup) bool { return len(w.tape.of(api.RewindRestore)) > 0 })
+	w.wantFinding("rewind-open", "restoring")
+	wantCode(t, "a planned switch", w.ask(api.SwitchStart, api.SwitchStartRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, nil), api.TaskInProgress)
+	wantCode(t, "a clone", w.ask(api.CloneStart, api.CloneStartRequest{Address: db1, Force: true}, nil), api.TaskRefused)
+	w.must(api.SwitchStart, api.SwitchStartRequest{HostGroup: "orders", ToIndex: 1, Kind: api.KindFailover, Reason: "r"}, nil)
+	w.reaches(fsm.RewindUndone)
+	w.until("the old primary's agent drops its restore", func(*fsm.HostGroup) bool { return len(w.tape.of(api.RewindCancel)) > 0 })
+}
+
+// R31: a server that was away returns with a position like the primary's.
+func TestAbandonedServerStaysOut(t *testing.T) {
+	w := newRewindable(t)
+	away := w.agents[2]
+	away.set(func(a *actor) { a.dead = true })
+	away.beat()
+	w.absent = away
+	w.must(api.RewindStart, rewindRequest, nil)
+	w.reaches(fsm.RewindDone)
+	w.must(api.GroupMaintenance, api.GroupMaintenanceRequest{HostGroup: "orders", On: true, Reason: "r"}, nil)
+	away.set(func(a *actor) { a.dead = false })
+	w.absent = nil
+	w.wantFinding("history-abandoned", "maintenance")
+	if grant := away.beat().Grants[0]; grant.Acknowledge || grant.Apart != api.ApartAbandoned || w.record().Replica(db2) != "" {
+		t.Errorf("its grant is %+v", grant)
+	}
+	wantCode(t, "as a donor", w.ask(api.CloneStart, api.CloneStartRequest{Address: db1, Donor: db2, Force: true}, nil), api.TaskRefused)
+	wantCode(t, "as a backup", w.ask(api.BackupCreate, api.BackupCreateRequest{HostGroup: "orders", Address: db2}, nil), api.TaskRefused)
+	var dry api.SwitchDryRunAnswer
+	failover := api.SwitchStartRequest{HostGroup: "orders", ToIndex: 2, Kind: api.KindFailover, Policy: api.PolicyAvailable, Reason: "r"}
+	if w.must(api.SwitchDryRun, failover, &dry); dry.Would {
+		t.Errorf("it would become the primary: %+v", dry)
+	}
+	away.set(func(a *actor) { a.tooOld = true })
+	if grant := away.beat().Grants[0]; grant.Apart != api.ApartHandsOff {
+		t.Errorf("an older agent would follow: %+v", grant)
+	}
+	w.must(api.GroupMaintenance, api.GroupMaintenanceRequest{HostGroup: "orders"}, nil)
+	w.until("it is rebuilt and recorded", func(g *fsm.HostGroup) bool { return g.Replica(db2) == fsm.ReplicaMember })
+}
+
+func TestRewindIsRefused(t *testing.T) {
+	w := newRewindable(t)
+	refuse := func(what string, code api.Code, change func(*api.RewindStartRequest)) {
+		t.Helper()
+		request := rewindRequest
+		change(&request)
+		w.beatAll()
+		wantCode(t, what, w.ask(api.RewindPlan, request, nil), code)
+		wantCode(t, what, w.ask(api.RewindStart, request, nil), code)
+	}
+	asIs := func(*api.RewindStartRequest) {}
+	refuse("two targets", api.BadRequest, func(r *api.RewindStartRequest) { r.Target.ToGTID = "0-1-5" })
+	refuse("a key for a reference", api.BadRequest, func(r *api.RewindStartRequest) { r.KeyRef = "AGE-SECRET-KEY-1X" })
+	refuse("a replica", api.TaskRefused, func(r *api.RewindStartRequest) { r.Address = db1 })
+	for _, a := range []*actor{w.agents[2], w.proxies[0]} {
+		a.set(func(a *actor) { a.tooOld = true })
+		refuse("an old "+a.hello.Role, api.UpgradeFirst, asIs)
+		a.set(func(a *actor) { a.tooOld = false })
+	}
+	for _, a := range w.agents[1:] {
+		a.set(func(a *actor) { a.dead = true })
+	}
+	refuse("no replica to rebuild", api.TaskRefused, asIs)
+	if w.record().Rewind.ID != "" || strings.Contains(w.logs.String(), "AGE-SECRET") {
+		t.Errorf("a refused request has left a trace: %+v", w.record().Rewind)
+	}
+}

@@ -1,0 +1,38 @@
+package proxy
+
+import (
+	"context"
+	"testing"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// rewoundClients notes whether the gate was open at each closing of the sessions.
+type rewoundClients struct {
+	r    *rig
+	open []bool
+}
+
+func (*rewoundClients) KillFor(context.Context, string, uint32, bool) (bool, error) {
+	return false, nil
+}
+func (*rewoundClients) AskAhead(context.Context, string) {}
+
+func (c *rewoundClients) CloseRewound(string) int {
+	c.open = append(c.open, c.r.open())
+	return 1
+}
+
+// R31: a proxy that has missed the whole rewind closes its sessions once, before it admits a write.
+func TestRewindClosesSessions(t *testing.T) {
+	r := up(t)
+	clients := &rewoundClients{r: r}
+	r.Serves(clients)
+	rewound := grant(stamp(2, api.StepIdle), 2, 0, addrA, true)
+	rewound.History = &api.History{Rewound: 2}
+	ok(t, r.hear(rewound))
+	ok(t, r.hear(rewound))
+	if r.is(addrA, true); len(clients.open) != 1 || clients.open[0] {
+		t.Errorf("at each closing the gate was open: %v", clients.open)
+	}
+}
