@@ -55,7 +55,6 @@ func (a accident) reaches(state string) (r api.Rewind) {
 		}
 		return expect(r.State == state || r.ID != "" && !r.Open, "%s, %v", result.Stdout, err)
 	})
-	a.Logf("%s %s", r.State, r.Error)
 	a.must(expect(r.State == state, "want %s: %+v", state, r))
 	return r
 }
@@ -149,7 +148,7 @@ func TestRewindAgentKilledAndUndone(t *testing.T) {
 			kills := a.killAt("db1", a.restartAgent, point)
 			a.start()
 			kills()
-			a.reaches("undone")
+			a.Log(a.reaches("undone").Error)
 			want += fmt.Sprint(",", 10+i)
 			a.serves(10+i, want)
 		})
