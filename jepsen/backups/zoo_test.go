@@ -33,7 +33,7 @@ type habitat struct {
 
 // drawHabitat draws the settings. Seed 1 takes the last choice of each, which is never the default.
 func drawHabitat(seed uint64) (h habitat) {
-	r := rand.New(rand.NewPCG(seed, 0))
+	r := rand.New(rand.NewPCG(seed, ^seed))
 	pick := func(n int) int {
 		if seed == 1 {
 			return n - 1
@@ -158,15 +158,17 @@ func (z *zoo) sight(r *rand.Rand) sighting {
 
 // restoreTo starts the result under option files that point to other engine files, and that end with the result's own.
 func (z *zoo) restoreTo(name string, want sighting) {
-	db, err := z.fleet.NewMaria(z.Context(), fleet.MariaConfig{Name: name, Programs: z.programs()})
+	// The fleet names a character set on the command line, which no option file overrides.
+	charset := "--character-set-server=" + z.value(0, "SELECT @@global.character_set_server")
+	db, err := z.fleet.NewMaria(z.Context(), fleet.MariaConfig{Name: name, Programs: z.programs(), Args: []string{charset}})
 	z.must(err)
 	z.must(os.RemoveAll(db.DataDir()))
 	var report restore.Report
 	z.fromStorage(&report, "restore", append(want.target, "--dir", db.DataDir(), "--owner", "root")...)
-	z.Logf("%v: %+v", want.target, report)
+	z.Logf("%v: %d transactions up to %s", want.target, report.Transactions, report.Position)
 	warnings := fmt.Sprint(report.Warnings)
 	if report.Position != want.gtid || !strings.Contains(warnings, "zoo.cache") || strings.Contains(warnings, "innodb_log_group_home_dir") != z.separate {
-		z.Errorf("want %s, and warnings of MEMORY tables and separate directories", want.gtid)
+		z.Errorf("want %s, and warnings of MEMORY tables and separate directories: %+v", want.gtid, report)
 	}
 	text := "[mariadbd]\ninnodb_ft_min_token_size=5\nft_min_word_len=5\n"
 	for option := range enginePlaces {
