@@ -11,7 +11,13 @@ import (
 
 var series = regexp.MustCompile(`(\d+\.\d+)\.\d+(-\d+)?-MariaDB`)
 
-// Fits returns an error unless the installed programs are of the same release series as a server's @@version.
+// otherSeries is ErrMissing for programs of another release series.
+type otherSeries string
+
+func (e otherSeries) Error() string { return string(e) }
+func (otherSeries) Unwrap() error   { return ErrMissing }
+
+// Fits returns an error that wraps ErrMissing unless the installed programs are of the same release series as a server's @@version.
 func Fits(ctx context.Context, version string) error {
 	want := series.FindStringSubmatch(version)
 	for _, name := range []string{"mariadb-backup", "mariadbd"} {
@@ -21,7 +27,7 @@ func Fits(ctx context.Context, version string) error {
 		}
 		// A server may be set to report any version.
 		if have := series.FindStringSubmatch(p.log.last); want != nil && have != nil && have[1] != want[1] {
-			return fmt.Errorf("the backup is of MariaDB %s, and %s is of %s: install MariaDB %[1]s", want[1], name, have[1])
+			return otherSeries(fmt.Sprintf("the backup is of MariaDB %s, and %s is of %s: install MariaDB %[1]s", want[1], name, have[1]))
 		}
 	}
 	return nil
