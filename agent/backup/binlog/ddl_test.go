@@ -9,7 +9,9 @@ import (
 
 func TestNextDDL(t *testing.T) {
 	data := sample(t, "kinds.bin")
-	next := func(data []byte, from int64) (int64, error) { return NextDDL(bytes.NewReader(data), from, int64(len(data))) }
+	next := func(data []byte, from int64) (int64, error) {
+		return NextDDL(bytes.NewReader(data), from, int64(len(data)))
+	}
 	r, err := NewReader(bytes.NewReader(data))
 	if err != nil {
 		t.Fatal(err)

@@ -20,8 +20,8 @@ import (
 const OptionFile = "zero-restore.cnf"
 
 const (
-	zoneFile = "zone"
-	keyFile  = "file_key_management_filename"
+	zoneFile    = "zone"
+	keyPassword = "file_key_management_filekey" // the password, or FILE: and a path
 )
 
 // engineDirectories are the options that can put an engine's files outside the data directory. A result has all files inside.
@@ -43,22 +43,20 @@ func (r Request) settingsOf(base full.Manifest) (*settings, error) {
 		return nil, err
 	}
 	t := &settings{}
-	if recorded != nil {
-		t.DataSettings = *recorded
-	} else {
-		t.warn("backup %s is older than the record of its server's settings: the replay used this host's time zone, "+
+	if recorded == nil {
+		recorded = &mysql.DataSettings{}
+		t.warn("backup %s does not record its server's settings: the replay used this host's time zone, "+
 			"and MariaDB's defaults unless --server-option gave others", base.ID)
 	}
-	t.Changed, t.Options = slices.Clone(t.Changed), map[string]string{}
-	if recorded != nil {
-		maps.Copy(t.Options, recorded.Options)
-	}
+	t.DataSettings = *recorded
+	t.Changed, t.Options = slices.Clone(recorded.Changed), map[string]string{}
+	maps.Copy(t.Options, recorded.Options)
 	t.set("lower_case_table_names", fmt.Sprint(base.LowerCaseTableNames), base.LowerCaseTableNames != 0)
 	for _, option := range r.Options {
 		name, value, valued := strings.Cut(strings.TrimPrefix(option, "--"), "=")
 		name = strings.ReplaceAll(name, "-", "_")
 		if _, known := t.Options[name]; valued && (known || strings.HasPrefix(name, "file_key_management_")) {
-			t.set(name, value, true)
+			t.set(name, value, name != keyPassword) // a report shows the changed ones
 		}
 	}
 	if lacks := base.Incomplete(); lacks != "" {
@@ -79,9 +77,9 @@ func (t *settings) set(name, value string, changed bool) {
 
 // findFiles checks for the files that the settings name. No backup has them.
 func (t *settings) findFiles() error {
-	for _, name := range []string{keyFile, "file_key_management_filekey", "ft_stopword_file"} {
+	for _, name := range []string{"file_key_management_filename", keyPassword, "ft_stopword_file"} {
 		path := strings.TrimPrefix(t.Options[name], "FILE:")
-		if !filepath.IsAbs(path) || name == "file_key_management_filekey" && path == t.Options[name] {
+		if !filepath.IsAbs(path) || name == keyPassword && path == t.Options[name] {
 			continue
 		}
 		if _, err := os.Stat(path); err != nil {
@@ -131,7 +129,7 @@ func (t *settings) prepare(ctx context.Context, s *stage) error {
 		return err
 	}
 	if len(tables.Memory) > 0 {
-		t.warn("a backup has no rows of MEMORY tables, so these are empty, and statements that copied from them found less: %s", omitted.List(tables.Memory))
+		t.warn("the backup has no rows of its MEMORY tables (%s), and a table that took rows from one of them can lack those rows", omitted.List(tables.Memory))
 	}
 	all := t.options(slices.Collect(maps.Keys(t.Options)))
 	return errors.Join(mariabackup.Configure(data, all), t.writeZone(s), t.writeOptionFile(data, all))
@@ -190,22 +188,26 @@ func (t *settings) findPlugins(ctx context.Context, db session) error {
 	return nil
 }
 
-// Misplaced warns of each option that would start a server on other engine files than the result's. Such a server corrupts the
-// result. Misplaced looks at the options of the backup's server, and at this host's option files.
+// Misplaced warns of the options that would start a server on other engine files than the result's.
+// It looks at the options of the backup's server, and at this host's option files.
 func (r Report) Misplaced(ctx context.Context) (warnings []string) {
+	check := func(whose string, options map[string]string) {
+		var found []string
+		for _, name := range engineDirectories {
+			if filepath.Clean(options[name]) != "." {
+				found = append(found, name+"="+options[name])
+			}
+		}
+		if len(found) > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s %s, but the result has those files in its own directory. A server that uses other such files "+
+				"corrupts the result: include the result's %s last in its option files", whose, strings.Join(found, ", "), OptionFile))
+		}
+	}
+	check("the backup's server had", r.directories)
 	host, err := mariabackup.HostOptions(ctx)
 	if err != nil {
-		warnings = append(warnings, fmt.Sprintf("this host's option files were not checked: %v", err))
+		return append(warnings, fmt.Sprintf("this host's option files were not checked: %v", err))
 	}
-	for _, name := range engineDirectories {
-		who, value := "this host's option files have", host[name]
-		if filepath.Clean(value) == "." {
-			who, value = "the backup's server had", r.directories[name]
-		}
-		if value != "" {
-			warnings = append(warnings, fmt.Sprintf("%s %s=%s, but the result has those files in its own directory. "+
-				"A server that starts with that option corrupts the result: include %s last in its option files", who, name, value, OptionFile))
-		}
-	}
+	check("this host's option files have", host)
 	return warnings
 }
