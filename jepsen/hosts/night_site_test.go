@@ -28,14 +28,26 @@ func (o *operator) siteNight() {
 	o.Log(o.on("ops", "zeroctl backup list --storage "+storageMount))
 	lastBackup := o.on("ops", "zeroctl backup list orders --storage "+storageMount+` | awk '$2 ~ /:3306$/ && $1 != "primary" { id = $1 } END { print id }'`)
 
+	if *long { // the site dies between two writes, so its servers' archives end at different transactions
+		o.write("p1", "p2")
+		o.eventually(time.Minute, "an archive that grows", func(ctx context.Context) error {
+			_, err := o.lab.Run(ctx, "ops", "zeroctl backup list --storage "+storageMount+" > list; ! grep -w "+position+" list")
+			return err
+		})
+	}
 	if err := o.lab.Wipe(o.ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops"); err != nil {
 		o.Fatal(err)
 	}
+	o.app.Stop()
+	o.apps = nil
 	p := page(o.T, "lost-site.md")
 	typed(o.T, o.ctx, o.lab, p, "Look into the storage", "Keepers", "Database servers", "Agents and proxies")
 	o.names("frozen")
 	o.prints("db1", "mariadb -N -e 'SELECT @@read_only + 0'", "1")
 	typed(o.T, o.ctx, o.lab, p, "Name the primary")
+	if *long {
+		sum = o.on("db1", rows)
+	}
 	for _, host := range []string{"db1", "db2", "db3"} {
 		o.prints(host, rows, sum)
 	}
