@@ -26,7 +26,7 @@ const (
 	lookEvery  = 5 * time.Second  // at the keepers' configuration
 	standBy    = 30 * time.Second // a replica leaves a due snapshot to the primary for this long
 	patience   = time.Minute      // until a due snapshot is a finding
-	retryMost  = time.Minute
+	retryMost  = 30 * time.Second
 	roundLimit = 10 * time.Minute
 	// maxSkew is how far another agent's clock may be ahead. A snapshot from further in the future satisfies no schedule.
 	maxSkew = time.Minute
