@@ -18,16 +18,24 @@ import (
 
 func (a *app) backupRestoreCommand() *cobra.Command {
 	var dir, owner string
+	var table *tableRestore
 	cmd := a.restoring(&cobra.Command{
-		Use: "restore GROUP", Short: "Build a data directory at a point in time",
+		Use: "restore GROUP", Short: "Build a data directory, or bring back one table, at a point in time",
 		Long: `Builds a MariaDB data directory on this host from a full backup and the binary logs.
 The default target is the end of the archive. The command proves that it has reached
-the target, or fails and says how far the archive goes. It needs no keeper.`,
+the target, or fails and says how far the archive goes. It needs no keeper.
+
+With --table or --database it prints SQL instead, or loads that SQL with --into.
+Neither overwrites anything.`,
 		Example: `  zeroctl backup restore orders --storage /mnt/backups --dir /srv/restored --to-time 2026-03-01T14:30:00Z
-  zeroctl backup restore orders --storage /mnt/backups --dir /srv/restored --to-gtid 0-1-4711`,
+  zeroctl backup restore orders --storage /mnt/backups --dir /srv/restored --to-gtid 0-1-4711
+  zeroctl backup restore orders --storage /mnt/backups --table shop.invoices --before-gtid 0-1-4712 > invoices.sql`,
 	}, func(ctx context.Context, r restore.Request) (restore.Report, error) {
+		if table.asked() {
+			return table.run(ctx, r)
+		}
 		if dir == "" {
-			return restore.Report{}, usage("--dir: want an empty or new directory")
+			return restore.Report{}, usage("--dir: want an empty or new directory, or give --table or --database")
 		}
 		uid, gid, err := ownerOf(owner)
 		if err != nil {
@@ -38,7 +46,13 @@ the target, or fails and says how far the archive goes. It needs no keeper.`,
 			report.Warnings = append(report.Warnings, report.Misplaced(ctx)...)
 		}
 		return report, err
+	}, func(report restore.Report) error {
+		if table.asked() {
+			return table.show(report)
+		}
+		return a.showRestore(report)
 	})
+	table = a.tableRestore(cmd)
 	cmd.Flags().StringVar(&dir, "dir", "", "empty or new `directory` for the data")
 	cmd.Flags().StringVar(&owner, "owner", "", "`user` that gets the files when root restores; by default mysql")
 	return cmd
@@ -68,13 +82,13 @@ func (a *app) backupDrillCommand() *cobra.Command {
 		Long: `Restores into a temporary directory, checks and counts every table, and removes the
 directory. It changes no backup and no running server, and needs no keeper.`,
 		Example: "  zeroctl backup drill orders --storage /mnt/backups",
-	}, func(ctx context.Context, r restore.Request) (restore.Report, error) { return r.Drill(ctx, scratch) })
+	}, func(ctx context.Context, r restore.Request) (restore.Report, error) { return r.Drill(ctx, scratch) }, a.showRestore)
 	cmd.Flags().StringVar(&scratch, "scratch", "/var/tmp", "`directory` with room for the data and the binary logs")
 	return cmd
 }
 
-// restoring gives cmd the flags and the output that a restore and a drill share.
-func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Request) (restore.Report, error)) *cobra.Command {
+// restoring gives cmd the flags and the progress that a restore and a drill share.
+func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Request) (restore.Report, error), show func(restore.Report) error) *cobra.Command {
 	var r restore.Request
 	target := targetFlags(cmd)
 	cmd.Flags().StringArrayVar(&r.Options, "server-option", nil, "`option` for the private server, such as innodb-buffer-pool-size=8G; repeatable")
@@ -92,8 +106,12 @@ func (a *app) restoring(cmd *cobra.Command, run func(context.Context, restore.Re
 		if done(); err != nil {
 			return err
 		}
-		return a.answer(view{JSON: report, Text: func(t *text) { restoreText(t, report) }})
+		return show(report)
 	})
+}
+
+func (a *app) showRestore(report restore.Report) error {
+	return a.answer(view{JSON: report, Text: func(t *text) { restoreText(t, report) }})
 }
 
 func restoreText(t *text, r restore.Report) {

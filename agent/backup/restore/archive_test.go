@@ -137,7 +137,7 @@ func (w *world) mark(server uint32, l log) {
 
 // collect returns the chosen backup, and the transactions in the relay log.
 func (w *world) collect(target Target) (base string, l log, err error) {
-	c, err := full.Load(w.Context(), w.archive, target.AsOf)
+	c, err := full.Skim(w.Context(), w.archive, target.AsOf)
 	w.must(err)
 	if target, err = target.Resolve(w.Context(), c); err != nil {
 		return "", nil, err

@@ -159,7 +159,7 @@ func (r Request) plan(ctx context.Context) (plan, error) {
 	if err := r.escort.holdAll(ctx); err != nil {
 		return plan{}, err
 	}
-	c, err := full.Load(ctx, r.Archive, r.Target.AsOf)
+	c, err := full.Skim(ctx, r.Archive, r.Target.AsOf)
 	if err != nil {
 		return plan{}, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 // standstill is how long continuous mode may archive nothing before a survey complains.
@@ -91,15 +92,16 @@ func survey(c full.Catalog) Survey {
 		s.Problems = append(s.Problems, fmt.Sprintf("the continuous archive has stood still since %s: it ends at %q, and the primary is at %q",
 			m.Archived.Format(time.RFC3339), end, m.Position()))
 	}
+	reach, incidents := reacher(line), line.Incidents()
 	for _, m := range c.Backups {
 		window := Window{Manifest: m, Lost: !line.Passes(m.Position(), m.Ended), FromTime: earliest(m), ToGTID: m.GTID}
 		if !window.Lost {
-			w := line.Reach(m.Position())
+			w := reach(m.Position())
 			if !w.Position.Covers(end) {
 				s.Problems = append(s.Problems, fmt.Sprintf("the binary logs have a gap after %q", w.Position))
 			}
 			to := latest(c, w)
-			for _, incident := range line.Incidents() {
+			for _, incident := range incidents {
 				if (plan{base: m}).crosses(incident, w.Position) {
 					w.Position, to = incident.After, incident.Time
 					s.Problems = append(s.Problems, incident.Err().Error())
@@ -115,4 +117,20 @@ func survey(c full.Catalog) Survey {
 	s.surveyRewinds(c)
 	s.Problems = slices.Compact(s.Problems)
 	return s
+}
+
+// reacher returns line.Reach for a series of backups. A backup inside the previous walk ends where that walk did,
+// so a survey walks the segments once, and not once for each backup.
+func reacher(line history.Line) func(mysql.GTIDPos) history.Walk {
+	var start mysql.GTIDPos
+	var w history.Walk
+	return func(from mysql.GTIDPos) history.Walk {
+		switch {
+		case start == nil || !from.Covers(start) || !w.Position.Covers(from):
+			start, w = from.Merge(nil), line.Reach(from)
+		case from.Covers(w.Position):
+			return history.Walk{Position: from}
+		}
+		return w
+	}
 }
