@@ -212,6 +212,7 @@ func (s sharedFlags) shorten(flags []string) []string {
 // topics links the commands that another page explains.
 var topics = map[string]string{
 	"zeroctl backup adopt":      "backups.md#one-cluster-for-each-archive",
+	"zeroctl backup find":       "backup-find.md",
 	"zeroctl backup restore":    "restore.md",
 	"zeroctl brake":             "switching.md#pausing-automatic-failover",
 	"zeroctl clone start":       "rebuilds.md",

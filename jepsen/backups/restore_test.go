@@ -68,6 +68,7 @@ func TestRestore(t *testing.T) {
 		s.must(agent.Kill())
 	}
 
+	s.step("find", func(s *scene) { s.findsAccidents(last, lost) })
 	s.step("to the end, past a longer lost branch", func(s *scene) {
 		db, report := s.restores(last)
 		s.must(expect(len(report.Warnings) == 1 && strings.Contains(report.Warnings[0], lost.gtid), "warnings: %q", report.Warnings))

@@ -27,10 +27,10 @@ func (w *world) chained(server uint32, l log, from, size int) (keys []string) {
 	return keys
 }
 
-// link archives l[from:] as a part of a file. A transaction's index stands in for its offset.
+// link archives l[from:] as a part of a file. Each transaction counts as 1000 bytes.
 func (w *world) link(name string, server uint32, l log, from int) string {
 	data, last := l[from:].file(), l[len(l)-1]
-	s := backup.Segment{Log: name, Server: fmt.Sprint("db", server), ServerID: server, From: int64(from), To: int64(len(l)),
+	s := backup.Segment{Log: name, Server: fmt.Sprint("db", server), ServerID: server, From: int64(1000 * from), To: int64(1000 * len(l)),
 		Before: l[:from].state(), After: l.state(), FirstGTID: l[from].GTID.String(), LastGTID: last.GTID.String(),
 		FirstTime: l[from].Time, LastTime: last.Time, Size: int64(len(data)), SHA256: fmt.Sprintf("%x", sha256.Sum256(data)), Archived: last.Time}
 	key := fmt.Sprintf("binlog/%s/%012d-%012d", s.Log, s.From, s.To)
