@@ -126,7 +126,7 @@ func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, ye
 			"replayed", replayed, "position", plan.Position, "given up", givenUp(plan), "writes", "stop after the restore, and reopen "+reopen)
 		for _, s := range plan.Replicas {
 			if s.Waits == "" {
-				t.Line("%s is rebuilt.", s.Address)
+				t.Line("%s will be rebuilt.", s.Address)
 			} else {
 				t.Marked(bad, "%s stays out of the group until it is rebuilt: %s.", s.Address, s.Waits)
 			}
@@ -134,7 +134,7 @@ func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, ye
 		for _, w := range plan.Warnings {
 			t.Marked(bad, "warning: %s", w)
 		}
-		if !yes {
+		if t.Line(""); !yes {
 			t.Line("Nothing was changed. Repeat the command with --yes to rewind.")
 		}
 	}})
@@ -219,11 +219,13 @@ func (a *app) showRewind(r api.Rewind, aborted bool) error {
 		if r.WritesOpen {
 			writes = "open"
 		}
-		t.Fields("rewind", r.ID, "host group", r.HostGroup, "datasource", r.Address, "started", clock(time.UnixMilli(r.StartedMS))+" by "+r.By,
-			"state", state, "writes", writes, "reason", r.Error)
+		fields := []string{"rewind", r.ID, "host group", r.HostGroup, "datasource", r.Address, "started", clock(time.UnixMilli(r.StartedMS))+" by "+r.By,
+			"state", state, "writes", writes, "reason", r.Error}
 		if r.Committed {
-			t.Fields("position", r.Position, "old history", "ends at "+cmp.Or(r.Abandoned, "an unknown position"), "old data", r.OldData, "notes", r.Notes)
+			fields = append(fields, "position", r.Position, "old history", "ends at "+cmp.Or(r.Abandoned, "an unknown position"), "old data", r.OldData,
+				"notes", r.Notes)
 		}
+		t.Fields(fields...)
 		for _, s := range r.Replicas {
 			t.Marked(bad, "%s is not rebuilt yet: %s", s.Address, cmp.Or(s.Waits, "its clone runs"))
 		}
