@@ -234,7 +234,7 @@ func TestRewinderOnOneServer(t *testing.T) {
 	if !strings.Contains(done.Error, "app.dropped") || strings.Contains(done.Error, "app.rests") || strings.Count(done.Position, ",") != 1 {
 		t.Errorf("the outcome: %+v", done)
 	}
-	l.sql("INSERT INTO app.t VALUES (6)")
+	l.sql("OPTIMIZE TABLE app.far", "INSERT INTO app.t VALUES (6)")
 
 	order = l.swapTo("three", abandoned, "INSERT INTO app.t VALUES (7)")
 	must(t, l.rewinder.Commit(t.Context(), order))
