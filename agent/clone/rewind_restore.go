@@ -15,15 +15,18 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/restore"
+	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
 	// inspectPatience is how long a plan waits for the storage, because an operator waits for the plan.
 	inspectPatience = 10 * time.Second
+	outagePause     = 2 * time.Second
 	// maxReserve is the most that a restore leaves free for the serving server, in bytes. Small volumes keep a twentieth.
 	maxReserve = 1 << 30
 )
@@ -123,6 +126,9 @@ func (w *Rewinder) Inspect(ctx context.Context, order api.RewindRestoreRequest) 
 	defer removeEmpty(dir, root)
 	r.Patience = inspectPatience
 	report, size, err := r.Preview(ctx, dir)
+	if err == nil && !w.cfg.Abandoned() {
+		err = unrestorable(restore.Reaches(ctx, r.Archive, nil))
+	}
 	preview := api.RewindPreview{Backup: report.Backup, Bytes: size, Position: report.Position, Transactions: report.Transactions, Warnings: report.Warnings}
 	if !report.LastTime.IsZero() {
 		preview.LastMS = report.LastTime.UnixMilli()
@@ -164,7 +170,7 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	w.progress(j, restore.Progress{Phase: "checking the archive of the present history"})
 	archived, err := w.secureSoFar(ctx, r.Archive, restored.Position)
 	if err != nil {
-		return fmt.Errorf("the present history would not stay restorable: %w; take a full backup, and repeat the rewind", err)
+		return unrestorable(err)
 	}
 	for _, warning := range restored.Warnings {
 		w.cfg.Logger.Warn("the restore for the rewind warns", "rewind", j.ID, "warning", warning)
@@ -172,6 +178,17 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	return w.write(func(j *rewind) {
 		j.Stage, j.Position, j.Archived, j.Notes = stageRestored, restored.Position, archived, restored.Warnings
 	})
+}
+
+// unrestorable explains a failure to secure the history that the rewind gives up. It passes nil.
+func unrestorable(err error) error {
+	if errors.Is(err, restore.ErrNotReached) || errors.Is(err, restore.ErrNoBackup) {
+		return fmt.Errorf("the present history would not stay restorable: %w: take a full backup, and repeat the rewind", err)
+	}
+	if err != nil {
+		return fmt.Errorf("check the archive of the present history: %w", err)
+	}
+	return nil
 }
 
 func (w *Rewinder) progress(j rewind, p restore.Progress) {
@@ -205,14 +222,15 @@ func (w *Rewinder) secureSoFar(ctx context.Context, a backup.Archive, target str
 	if err != nil {
 		return "", err
 	}
-	var secured backup.Stretch
-	err = history.Retry(ctx, func() (err error) {
-		if secured, err = w.cfg.Binlogs.Secure(ctx, after); err != nil {
-			return err
+	for end := time.Now().Add(restore.DefaultPatience); ; { // an outage must not waste the restore
+		secured, err := w.cfg.Binlogs.Secure(ctx, after)
+		if err == nil {
+			err = restore.Reaches(ctx, a, secured.To)
 		}
-		return restore.Reaches(ctx, a, secured.To)
-	})
-	return secured.To.String(), err
+		if !errors.Is(err, store.ErrUnavailable) || time.Now().After(end) || !wait.Sleep(ctx, outagePause) {
+			return secured.To.String(), err
+		}
+	}
 }
 
 // archiveOld archives the fenced server's last transactions, reads them back, and stores the record of the rewind.

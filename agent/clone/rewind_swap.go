@@ -90,7 +90,8 @@ func (w *Rewinder) recheck(ctx context.Context, j rewind) (string, error) {
 	return union(state.GTIDBinlogPos, state.GTIDSlavePos)
 }
 
-// checkRestored proves that the running server has the restored data. With its GTID state, it refuses the old replicas.
+// checkRestored proves that the running server has the restored data, and that a commit can succeed.
+// With its GTID state, the server refuses the old replicas.
 func checkRestored(ctx context.Context, server *mysql.Server, position string) error {
 	if err := server.SetReadOnly(ctx); err != nil {
 		return err
@@ -106,6 +107,9 @@ func checkRestored(ctx context.Context, server *mysql.Server, position string) e
 	}
 	if !has.Equal(want) {
 		return fmt.Errorf("the restarted server is at %q, and the restored data at %q", has, want)
+	}
+	if err := server.CanBeginHistory(ctx); err != nil {
+		return err
 	}
 	return server.ContinueAt(ctx, position, position)
 }

@@ -86,9 +86,10 @@ func (s *Server) BeginHistory(ctx context.Context, h NewHistory) (position strin
 		return "", nil, err
 	}
 	defer c.discard() // the session gets a role, and another server's id
-	lent, err := c.value(ctx, "read roles", "SELECT COUNT(*) FROM mysql.roles_mapping WHERE Role='"+rewindRole+"'")
-	if err == nil && lent != "0" {
+	lent, err := c.takeRewindRole(ctx)
+	if lent {
 		notes, err = c.beginHistory(ctx, h)
+		s.endDumps(ctx, c, 0) // a replica that connected earlier has not been compared with this history
 	}
 	if err == nil {
 		position, err = c.value(ctx, "read position", "SELECT @@global.gtid_binlog_pos")
@@ -99,10 +100,30 @@ func (s *Server) BeginHistory(ctx context.Context, h NewHistory) (position strin
 	return position, notes, nil
 }
 
-func (c *session) beginHistory(ctx context.Context, h NewHistory) (notes []string, err error) {
-	if err := c.exec(ctx, "take the role "+rewindRole, "SET ROLE "+rewindRole); err != nil {
-		return nil, err
+// CanBeginHistory returns nil if the agent's account has what BeginHistory needs.
+func (s *Server) CanBeginHistory(ctx context.Context) error {
+	c, err := s.workSession(ctx)
+	if err != nil {
+		return err
 	}
+	defer c.discard()
+	if lent, err := c.takeRewindRole(ctx); lent || err != nil {
+		return err
+	}
+	return fmt.Errorf("%s lacks the role %s, so it does not run on the restored data", s.cfg.Address, rewindRole)
+}
+
+// takeRewindRole returns false without an error once BeginHistory has dropped the role.
+func (c *session) takeRewindRole(ctx context.Context) (bool, error) {
+	count, err := c.value(ctx, "read roles", "SELECT COUNT(*) FROM mysql.roles_mapping WHERE Role='"+rewindRole+"'")
+	if err != nil || count == "0" {
+		return false, err
+	}
+	err = c.exec(ctx, "take the role "+rewindRole, "SET ROLE "+rewindRole)
+	return err == nil, err
+}
+
+func (c *session) beginHistory(ctx context.Context, h NewHistory) (notes []string, err error) {
 	v, err := c.one(ctx, "read the GTID state", "SELECT @@global.gtid_binlog_state AS st, @@global.gtid_domain_id AS domain")
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -88,8 +89,10 @@ func TestSurveySeesAGapInAnAbandonedHistory(t *testing.T) {
 	w, old := begin(t)
 	w.segment(1, old[:6], 0)
 	w.segment(1, old, 7)
-	if err := Reaches(t.Context(), w.archive, old.position()); err == nil {
-		t.Error("the end counts as restorable")
+	for _, end := range []mysql.GTIDPos{old.position(), nil} {
+		if err := Reaches(t.Context(), w.archive, end); !errors.Is(err, ErrNotReached) {
+			t.Errorf("the end %q: %v", end, err)
+		}
 	}
 	w.rewind(91, old, old[:5])
 	s, err := List(t.Context(), w.archive)

@@ -35,11 +35,21 @@ func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64,
 	}, p.base.Size, r.escort.needs(p.base.Size)
 }
 
-// Reaches returns nil if the manifests lead from a full backup to a position. Errors include ErrNoBackup and ErrNotReached.
+// Reaches returns nil if the manifests lead from a full backup to a position. nil is the end of the surviving branch.
+// Errors include ErrNoBackup and ErrNotReached.
 func Reaches(ctx context.Context, a backup.Archive, pos mysql.GTIDPos) error {
-	c, err := full.Load(ctx, a, time.Time{})
+	c, err := full.Skim(ctx, a, time.Time{})
 	if err != nil {
 		return err
+	}
+	if pos == nil {
+		line, _, _ := c.Surviving() // with several branches, the line is still certain up to the mark
+		if pos = line.Archived(); len(pos) == 0 {
+			return nil
+		}
+		if base, ok := c.Base(line, time.Time{}); ok {
+			pos = pos.Merge(base.Position())
+		}
 	}
 	_, err = reaches(c, pos)
 	return err

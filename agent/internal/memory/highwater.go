@@ -25,7 +25,7 @@ func (s *Store) WithHighWater() (Memory, gtid.Set) {
 func (s *Store) RaiseHighWater(r *mysql.Replication) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r == nil || r.Source() != s.memory.Primary && r.Source() != s.memory.Detour {
+	if r == nil || r.Source() != s.memory.Primary && r.Source() != s.memory.Detour || s.memory.IsAbandoned() {
 		return nil
 	}
 	position, err1 := gtid.Parse(r.GtidIOPos)
