@@ -185,6 +185,10 @@ func surveyText(t *text, s restore.Survey) {
 	}
 	fields := []string{"binary logs", fmt.Sprintf("%d segments, %s", s.Segments, bytesText(uint64(s.Stored))),
 		"primary", primary, "lost branches", strings.Join(s.Branches, " ")}
+	for _, a := range s.Abandoned {
+		fields = append(fields, "abandoned", fmt.Sprintf("after %s, by the rewind of %s: restore or rewind with --as-of %[2]s, or with --to-gtid %s",
+			a.After, targetTime(a.Time), a.End))
+	}
 	fields = append(fields, encryptionFields(s.Encryption)...)
 	for _, problem := range s.Problems {
 		fields = append(fields, "problem", problem)
