@@ -54,6 +54,15 @@ func throttle(length time.Duration, cut bool) breakage {
 func TestScheduledDrills(t *testing.T) {
 	scratch := t.TempDir()
 	s := newScene(t, 2, "--backup-continuous", "--backup-drill-every", "16s", "--backup-drill-dir", scratch, "--backup-drill-reserve", "64MiB")
+	defer func() { // a drill ends with its agent, and removes its files
+		for _, agent := range s.agents {
+			s.must(agent.Kill())
+		}
+		s.await(func() error {
+			left, _ := filepath.Glob(scratch + "/*/*")
+			return expect(len(left) == 0, "left: %v", left)
+		})
+	}()
 	s.shows("no drill has restored host group orders yet")
 	stop := s.tally(0)
 	s.fullBackup()
