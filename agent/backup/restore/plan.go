@@ -107,8 +107,7 @@ func (p plan) collect(ctx context.Context, path string) (w history.Walk, proof s
 
 // crosses reports whether an incident lies between the backup and the target. The replay ends at end.
 func (p plan) crosses(i history.Incident, end mysql.GTIDPos) bool {
-	inBackup := !i.After.Covers(p.base.Position()) || p.base.ServerID == i.ServerID && p.base.Started.After(i.Archived)
-	if inBackup || !end.Covers(i.After) {
+	if !p.base.Lacks(i) || !end.Covers(i.After) {
 		return false
 	}
 	return !i.After.Covers(end) || p.target.GTID == nil && (p.target.Time.IsZero() || i.Time.Before(p.target.Time))

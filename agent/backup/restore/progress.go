@@ -2,6 +2,7 @@ package restore
 
 import (
 	"fmt"
+	"os"
 	"sync"
 	"time"
 )
@@ -34,6 +35,7 @@ type meter struct {
 	mu          sync.Mutex
 	phase       string
 	done, total int64
+	file        string        // whose size is done, if not empty
 	worked      time.Duration // in this phase, without the waits for the storage
 	read        time.Time
 }
@@ -41,7 +43,7 @@ type meter struct {
 func (m *meter) begin(phase string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.phase, m.done, m.total, m.worked, m.read = phase, 0, 0, 0, time.Now()
+	m.phase, m.file, m.done, m.total, m.worked, m.read = phase, "", 0, 0, 0, time.Now()
 }
 
 func (m *meter) set(done, total int64) {
@@ -53,6 +55,13 @@ func (m *meter) set(done, total int64) {
 	m.done, m.total = min(done, total), total
 }
 
+// follow measures the phase by a file that grows to about total bytes.
+func (m *meter) follow(file string, total int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.file, m.total = file, total
+}
+
 // reading returns the state. If waiting is set, the time since the last reading does not count towards the rate.
 func (m *meter) reading(waiting string) Progress {
 	m.mu.Lock()
@@ -61,6 +70,9 @@ func (m *meter) reading(waiting string) Progress {
 		m.worked += time.Since(m.read)
 	}
 	m.read = time.Now()
+	if info, err := os.Stat(m.file); err == nil {
+		m.done = min(info.Size(), m.total)
+	}
 	p := Progress{Phase: m.phase, Done: m.done, Total: m.total, Waiting: waiting}
 	if m.done > 0 {
 		p.Left = time.Duration(float64(m.worked) * float64(m.total-m.done) / float64(m.done)).Round(time.Second)

@@ -102,6 +102,7 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 		r.Phase("warning: " + unheld)
 	}
 	r.Phase(fmt.Sprintf("fetching the transactions after %q", p.base.GTID))
+	r.escort.follow(s.path(relayLog), p.line.Size(p.base.Position(), p.target.Time))
 	w, proof, err := p.collect(ctx, s.path(relayLog))
 	if err != nil {
 		return report, err
