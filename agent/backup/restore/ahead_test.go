@@ -39,6 +39,10 @@ func TestSegmentsAreReadAhead(t *testing.T) {
 			}
 		})
 	}
+	overlaps("verify", func(w *world) {
+		_, err := Verify(w.Context(), w.archive)
+		w.must(err)
+	})
 	overlaps("restore", func(w *world) {
 		if got := w.outcome(full.Skim, Target{}); got != want {
 			w.Errorf("got %v, want %v", got, want)

@@ -62,6 +62,8 @@ func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
 			return Survey{}, err
 		}
 	}
+	a, stop := a.ReadAhead(ctx, c.Segments)
+	defer stop()
 	for _, s := range c.Segments {
 		if err := history.Retry(ctx, func() error { return keyless(a.Verify(ctx, s)) }); !c.Survives(err) {
 			return Survey{}, err
