@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
@@ -138,7 +139,7 @@ func differences(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Find
 			continue
 		}
 		if other.Address == primary {
-			list = append(list, unlikePrimary(s, other.Rehearsal)...)
+			list = slices.Concat(list, unlikePrimary(s, other.Rehearsal), tooFewConnections(g, s, other))
 		} else if behind(other, s.Rehearsal.LogsAfter) {
 			stranded = append(stranded, other.Address)
 		}
@@ -185,6 +186,25 @@ func unlikePrimary(s rehearser, primary *api.Rehearsal) (list []api.Finding) {
 			own.Series, primary.Series))
 	}
 	return list
+}
+
+// tooFewConnections reports a candidate that could not take the primary's present sessions, with room for the other servers.
+func tooFewConnections(g *fsm.HostGroup, s, primary rehearser) []api.Finding {
+	limit := func(s rehearser) (int, bool) {
+		if s.Clients == nil {
+			return 0, false
+		}
+		most, err := strconv.Atoi(s.Clients.Settings["max_connections"])
+		return most, err == nil
+	}
+	own, known := limit(s)
+	theirs, alsoKnown := limit(primary)
+	reported := slices.ContainsFunc(s.Rehearsal.Findings, func(f api.Finding) bool { return finding.Kind(f.Kind) == finding.ConnectionsFull })
+	if !known || !alsoKnown || reported || own >= theirs || primary.MySQL.Connected+len(g.Datasources) <= own {
+		return nil
+	}
+	f := finding.ConnectionsFull.New("it allows %d connections and the primary has about as many or more, so clients would be refused after a failover", own)
+	return []api.Finding{f.With(finding.SQL("", fmt.Sprint("SET GLOBAL max_connections=", theirs)))}
 }
 
 // behind reports whether a replica has applied less than position. Its relay log does not count, because a new source deletes it.

@@ -27,6 +27,10 @@ func rehearsed() (*fsm.HostGroup, []rehearser) {
 	return g, servers
 }
 
+func connections(s *rehearser, open, most int) {
+	s.MySQL.Connected, s.Clients = open, &api.ClientView{Settings: map[string]string{"max_connections": fmt.Sprint(most)}}
+}
+
 func TestJudgeRehearsals(t *testing.T) {
 	const a, b, c = 0, 1, 2
 	for name, test := range map[string]struct {
@@ -65,6 +69,9 @@ func TestJudgeRehearsals(t *testing.T) {
 		"logs outlast a delay": {func(_ *fsm.HostGroup, s []rehearser) { s[a].Rehearsal.LogsExpireS, s[c].DelayS = 61, 60 }, ""},
 		"a delay outlasts logs": {func(_ *fsm.HostGroup, s []rehearser) { s[a].Rehearsal.LogsExpireS, s[c].DelayS = 2, 60 },
 			"binlogs-expire a:1 SET GLOBAL binlog_expire_logs_seconds=86460 on a:1"},
+		"room for the primary's sessions": {func(_ *fsm.HostGroup, s []rehearser) { connections(&s[a], 97, 500); connections(&s[b], 5, 100) }, ""},
+		"no room for them": {func(_ *fsm.HostGroup, s []rehearser) { connections(&s[a], 98, 500); connections(&s[b], 5, 100) },
+			"connections-full b:1 SET GLOBAL max_connections=500 on b:1"},
 		"a purge too many": {func(_ *fsm.HostGroup, s []rehearser) { s[b].Rehearsal.LogsAfter = "0-1-51" }, "binlogs-purged b:1"},
 	} {
 		g, servers := rehearsed()
