@@ -49,7 +49,7 @@ type Ack struct {
 	Took  time.Duration // since it was due
 }
 
-// Config describes a load. All fields except After are required.
+// Config describes a load. All fields except After and Route are required.
 type Config struct {
 	DBs         []*sql.DB     // one for each proxy
 	Connections int           // to each; half of them write transactions
@@ -58,6 +58,8 @@ type Config struct {
 	Timeout time.Duration
 	// After is the last write number of the previous load on the same table, or 0.
 	After int64
+	// Route stands in for a proxy. It returns the database for one write, and a function to call after that write.
+	Route func() (*sql.DB, func())
 }
 
 // Load is a load that runs, or ran.
@@ -111,7 +113,9 @@ func (l *Load) write(ctx context.Context, db *sql.DB, transaction bool, offset t
 		op := l.take()
 		// Stopping the load must not cancel a write in flight.
 		attempt, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.cfg.Timeout)
+		written := w.route(l.cfg.Route)
 		parts, err := w.do(attempt, op, transaction)
+		written()
 		cancel()
 		l.done(op, parts, due, err)
 	}
@@ -171,6 +175,19 @@ func (w *writer) drop() {
 	_ = w.conn.Raw(func(any) error { return driver.ErrBadConn })
 	_ = w.conn.Close()
 	w.conn, w.insert = nil, nil
+}
+
+// route asks for the database of the next write, and leaves the previous one.
+func (w *writer) route(route func() (*sql.DB, func())) (written func()) {
+	if route == nil {
+		return func() {}
+	}
+	db, written := route()
+	if db != w.db {
+		w.drop()
+		w.db = db
+	}
+	return written
 }
 
 func (w *writer) connect(ctx context.Context) error {

@@ -19,6 +19,8 @@ type Options struct {
 	Lease   time.Duration // of the keepers; 0: 2 s
 	// DrainTimeout is the configuration's; 0: 2 s.
 	DrainTimeout time.Duration
+	// Bare adds turns of a switch without agents and proxies, as the floor of the pause.
+	Bare bool
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -63,14 +65,30 @@ func Measure(ctx context.Context, out io.Writer, o Options) (report *Report, err
 		}
 		arms = append(arms, running)
 	}
+	var floor *bare
+	if o.Bare {
+		if floor, err = startBare(ctx, o.Arms[0].BinDir); err != nil {
+			return nil, err
+		}
+		defer func() { err = errors.Join(err, floor.close()) }()
+	}
 	for done := 0; done < o.Count; done += o.Block {
 		for _, a := range arms {
 			if err := a.block(ctx, min(o.Block, o.Count-done), say); err != nil {
 				return nil, err
 			}
 		}
+		if floor != nil {
+			if err := floor.block(ctx, min(o.Block, o.Count-done), say); err != nil {
+				return nil, err
+			}
+		}
 	}
 	report = &Report{}
+	if floor != nil {
+		pause := spread(floor.pauses)
+		report.Bare = &pause
+	}
 	for _, a := range arms {
 		if err := a.long(ctx, say); err != nil {
 			return nil, err

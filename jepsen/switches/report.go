@@ -45,6 +45,7 @@ type Rows struct {
 // Report is what was measured.
 type Report struct {
 	Builds []*Rows `json:"builds"`
+	Bare   *Spread `json:"bare_pause_ms,omitempty"` // of the bare switch
 }
 
 // Spread is a distribution.
@@ -114,6 +115,12 @@ func (r *Report) Print(w io.Writer) {
 		}
 		if l := b.Long; l != nil {
 			fmt.Fprintf(w, "  transaction longer than drain_timeout: %s, pause %.1f ms, %d errors\n", l.State, l.Blackout, l.Errors)
+		}
+	}
+	if r.Bare != nil {
+		fmt.Fprintf(w, "\nbare switch: pause p50 %.1f, p95 %.1f, max %.1f ms\n", r.Bare.P50, r.Bare.P95, r.Bare.Max)
+		for _, b := range r.Builds {
+			fmt.Fprintf(w, "bare switch : %s  clients' pause p50 %.2f\n", b.Build, ratio(r.Bare.P50, b.Blackout.P50))
 		}
 	}
 	if len(r.Builds) == 2 {

@@ -42,7 +42,7 @@ func measureSwitches(f flags) error {
 	if err != nil {
 		return err
 	}
-	o := switches.Options{Count: max(f.switches, 1)}
+	o := switches.Options{Count: max(f.switches, 1), Bare: f.with != "none"}
 	for _, dir := range dirs {
 		o.Arms = append(o.Arms, switches.Arm{Name: filepath.Base(dir), BinDir: dir})
 	}
