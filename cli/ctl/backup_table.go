@@ -5,6 +5,9 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -105,6 +108,10 @@ func (t *tableRestore) run(ctx context.Context, r restore.Request) (report resto
 		return report, err
 	}
 	write := func(ctx context.Context, from *sql.Conn) (err error) {
+		// A reader that ends early must cause an error. The signal would kill the process, and leave the scratch directory full.
+		brokenPipe := make(chan os.Signal, 1)
+		signal.Notify(brokenPipe, syscall.SIGPIPE)
+		defer signal.Stop(brokenPipe)
 		t.result, err = s.Print(ctx, from, t.streams.Out)
 		return err
 	}

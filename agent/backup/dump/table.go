@@ -43,7 +43,8 @@ func (d *dumper) sequence(ctx context.Context, t table, partial Name) error {
 		return err
 	}
 	d.out.send(ctx, d.definition(t, row["Create Table"], partial))
-	d.out.send(ctx, fmt.Sprintf("SET @zero_whole = @zero_whole + (SETVAL(%s, %s, 0, %s) IS NOT NULL)", partial.sql(), state["next"], state["round"]))
+	d.out.send(ctx, fmt.Sprintf("DO SETVAL(%s, %s, 0, %s)", partial.sql(), state["next"], state["round"]))
+	d.out.send(ctx, "SET @zero_whole = @zero_whole + (SELECT COUNT(*) FROM "+partial.sql()+")") // a sequence has one row
 	d.publish(ctx)
 	return d.out.err
 }
