@@ -149,6 +149,20 @@ func TestEncryption(t *testing.T) {
 			grep -c "covert row" "$4"/app/covert_table.MYD`, "-", filepath.Join(s.bucketDir, group), s.path("first.key"), survey.Backups[0].ID, s.TempDir())
 		s.must(expect(err == nil && result.Code == 0, "%+v, %v", result, err))
 	})
+	s.step("a table's restore, and a scheduled drill on the agent with the key", func(s *scene) {
+		onlyLong(s.T)
+		table := slices.Concat([]string{"backup", "restore", group, "--table", "app.covert_table", "--scratch", s.TempDir()}, s.storageFlags(""))
+		without, with := s.zeroctl(table...), s.zeroctl(append(table, secondKey)...)
+		s.must(expect(without.Code == 3 && without.Stdout == "" && with.Code == 0 && strings.Contains(with.Stdout, "covert_table"), "%+v\n%+v", without, with))
+		drills := []string{both, "--backup-drill-every=16s", "--backup-drill-reserve=64MiB"}
+		s.must(s.agents[0].Start(s.Context(), drills...))
+		s.must(s.agents[1].Start(s.Context(), append(drills, "--backup-"+firstKey[2:])...))
+		s.shows("a drill has restored host group orders up to")
+		for _, agent := range s.agents {
+			s.must(agent.Kill())
+		}
+		s.must(expect(len(s.objectsWith("covert")) == 0, "plain text in %q", s.objectsWith("covert")))
+	})
 	s.step("a released agent destroys nothing", func(s *scene) {
 		onlyLong(s.T)
 		s.meetReleases()
