@@ -78,5 +78,6 @@ func uncheckedText(t *text, e *restore.Encryption) {
 }
 
 func objectsText(some, all restore.Objects) string {
-	return fmt.Sprintf("%d of %d full backups, %d of %d segments", some.Backups, all.Backups, some.Segments, all.Segments)
+	return fmt.Sprintf("%d of %d full backups, %d of %d segments, %d of %d snapshots",
+		some.Backups, all.Backups, some.Segments, all.Segments, some.Snapshots, all.Snapshots)
 }

@@ -213,6 +213,7 @@ func (s sharedFlags) shorten(flags []string) []string {
 var topics = map[string]string{
 	"zeroctl backup adopt":      "backups.md#one-cluster-for-each-archive",
 	"zeroctl backup find":       "backup-find.md",
+	"zeroctl backup keygen":     "backup-encryption.md#setup",
 	"zeroctl backup restore":    "restore.md",
 	"zeroctl brake":             "switching.md#pausing-automatic-failover",
 	"zeroctl clone start":       "rebuilds.md",

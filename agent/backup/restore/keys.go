@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -8,9 +9,11 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/snapshots"
 )
 
-// Encryption says which keys read an archive's full backups and segments.
+// Encryption says which keys read an archive's full backups, segments and snapshots.
 type Encryption struct {
 	Keys   []KeyUse `json:"keys"`
 	All    Objects  `json:"all"`
@@ -24,19 +27,31 @@ type KeyUse struct {
 	Objects
 }
 
-// Objects counts full backups and segments.
+// Objects counts full backups, segments and the keepers' snapshots.
 type Objects struct {
-	Backups  int `json:"backups"`
-	Segments int `json:"segments"`
+	Backups   int `json:"backups"`
+	Segments  int `json:"segments"`
+	Snapshots int `json:"snapshots"`
 }
 
 func (o Objects) plus(more Objects) Objects {
-	return Objects{o.Backups + more.Backups, o.Segments + more.Segments}
+	return Objects{o.Backups + more.Backups, o.Segments + more.Segments, o.Snapshots + more.Snapshots}
 }
 
 // encryptionOf returns nil for an archive without an encrypted object.
-func encryptionOf(c full.Catalog) *Encryption {
+func encryptionOf(ctx context.Context, c full.Catalog) (*Encryption, error) {
+	entries, err := snapshots.List(ctx, c.Archive)
+	if err != nil {
+		return nil, err
+	}
 	sets := map[crypt.Recipients]Objects{}
+	for _, e := range entries {
+		if m, err := e.Manifest(ctx, c.Archive); err == nil {
+			sets[m.Recipients] = sets[m.Recipients].plus(Objects{Snapshots: 1})
+		} else if !history.Damaged(err) { // the snapshots' own verification reports damage
+			return nil, err
+		}
+	}
 	for _, m := range c.Backups {
 		sets[m.Recipients] = sets[m.Recipients].plus(Objects{Backups: 1})
 	}
@@ -53,17 +68,16 @@ func encryptionOf(c full.Catalog) *Encryption {
 		}
 	}
 	if len(keys) == 0 {
-		return nil
+		return nil, nil
 	}
 	for _, recipient := range slices.Sorted(maps.Keys(keys)) {
 		e.Keys = append(e.Keys, KeyUse{recipient, keys[recipient]})
 	}
-	return e
+	return e, nil
 }
 
 // wrongKey fails if the archive was given private keys, and they read none of its encrypted objects.
-func wrongKey(c full.Catalog) error {
-	e := encryptionOf(c)
+func wrongKey(c full.Catalog, e *Encryption) error {
 	if e == nil || c.Archive.Keys.Identities() == "" || e.Locked.plus(e.Plain) != e.All {
 		return nil
 	}

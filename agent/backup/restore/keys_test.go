@@ -84,7 +84,7 @@ func TestFailoverIsListedWithoutTheKey(t *testing.T) {
 	w.encrypt(both, keys, log{l[0], l[9], l[10], l[12]})
 	got, err := List(t.Context(), w.archive)
 	w.must(err)
-	if e := got.Encryption; e == nil || e.Locked != (Objects{Segments: 1}) || e.Plain != (Objects{1, 1}) {
+	if e := got.Encryption; e == nil || e.Locked != (Objects{Segments: 1}) || e.Plain != (Objects{Backups: 1, Segments: 1}) {
 		t.Errorf("%+v", e)
 	}
 	if got.Encryption, got.Stored = nil, want.Stored; !reflect.DeepEqual(got, want) || got.Backups[0].ToGTID != "0-2-13" {

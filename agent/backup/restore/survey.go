@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -44,7 +45,9 @@ func List(ctx context.Context, a backup.Archive) (Survey, error) {
 	if err != nil {
 		return Survey{}, err
 	}
-	return survey(c), nil
+	s := survey(c)
+	s.Encryption, err = encryptionOf(ctx, c)
+	return s, err
 }
 
 // Verify is List, and also compares every backup and segment with its checksum.
@@ -54,7 +57,8 @@ func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
 	if err != nil {
 		return Survey{}, err
 	}
-	if err := wrongKey(c); err != nil {
+	encryption, err := encryptionOf(ctx, c)
+	if err = cmp.Or(err, wrongKey(c, encryption)); err != nil {
 		return Survey{}, err
 	}
 	for _, m := range c.Backups {
@@ -69,13 +73,14 @@ func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
 			return Survey{}, err
 		}
 	}
-	return survey(c), nil
+	s := survey(c)
+	s.Encryption = encryption
+	return s, nil
 }
 
 func survey(c full.Catalog) Survey {
 	line, others, err := c.Surviving()
 	s := Survey{Backups: []Window{}, Segments: len(c.Segments), Primary: c.Mark, Branches: append([]string{}, others...), Problems: []string{}}
-	s.Encryption = encryptionOf(c)
 	for _, segment := range c.Segments {
 		s.Stored += segment.Stored
 	}

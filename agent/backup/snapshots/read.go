@@ -33,8 +33,13 @@ func (m Manifest) Config(ctx context.Context, a backup.Archive) ([]byte, error) 
 	return m.read(ctx, a, configSuffix, m.ConfigSHA256)
 }
 
-// Verify compares the snapshot's objects with their checksums. It needs no key.
+// Verify compares the snapshot's objects with their checksums. It also decrypts them if the archive has their key.
 func (m Manifest) Verify(ctx context.Context, a backup.Archive) error {
+	if m.Recipients != "" && a.Keys.Reads(m.Recipients) == nil {
+		_, state := m.State(ctx, a)
+		_, config := m.Config(ctx, a)
+		return errors.Join(state, config)
+	}
 	return errors.Join(
 		download(ctx, a.Store, m.key(a, stateSuffix), m.StateSHA256, io.Discard),
 		download(ctx, a.Store, m.key(a, configSuffix), m.ConfigSHA256, io.Discard))
