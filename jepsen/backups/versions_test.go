@@ -110,14 +110,18 @@ func TestArchiveInALockedBucket(t *testing.T) {
 		s.fullBackup()
 		first := s.keys(storage, group+"/parts")[0]
 		s.fullBackup()
-		s.await(func() error { return expect(!slices.Contains(s.keys(storage, group+"/parts"), first), "%s stays", first) })
+		s.await(func() error {
+			return expect(!slices.Contains(s.keys(storage, group+"/parts"), first), "%s stays", first)
+		})
 	})
 	s.step("a merge", func(s *scene) {
 		s.await(func() error { return expect(len(s.keys(storage, group+"/binlog")) > 20, "too few segments") })
 		before := s.keys(storage, group+"/binlog")
 		s.sql(0, "CREATE TABLE app.large (data LONGBLOB)", "SET STATEMENT binlog_format=ROW FOR INSERT INTO app.large VALUES (REPEAT('x', 9 << 20))")
 		small := before[len(before)-2]
-		s.await(func() error { return expect(!slices.Contains(s.keys(storage, group+"/binlog"), small), "%s stays", small) })
+		s.await(func() error {
+			return expect(!slices.Contains(s.keys(storage, group+"/binlog"), small), "%s stays", small)
+		})
 	})
 	s.awaitFinding("archive-versions")
 	s.step("somebody deletes the archive", func(s *scene) {
