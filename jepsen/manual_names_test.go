@@ -27,6 +27,7 @@ var foreignNames = []string{
 	"innodb_page_size", "lower_case_table_names", "aria_block_size", "innodb_data_home_dir", "time_zone", "system_time_zone",
 	"default_storage_engine", "div_precision_increment", "explicit_defaults_for_timestamp",
 	"slave_max_allowed_packet", "slave_run_triggers_for_rbr",
+	"binlog_annotate_row_events", "log_bin_trust_function_creators", "max_allowed_packet",
 	"ssl_ca", "ssl_cert", "ssl_key",
 	"binlog_do_db", "binlog_ignore_db", "replicate_events_marked_for_skip", "replicate_rewrite_db",
 	// Fields of gRPC requests.
