@@ -111,6 +111,7 @@ var exclusive = map[string][]string{
 	"github.com/go-mysql-org/go-mysql/replication": {"agent/backup"},
 	"github.com/minio/minio-go":                    {"agent/backup", "jepsen"},
 	"github.com/spf13":                             {"cli"},
+	"filippo.io/age":                               {"agent/backup/crypt"},
 }
 
 // forTests are the modules that only tests, and jepsen, may import.

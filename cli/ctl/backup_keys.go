@@ -26,7 +26,7 @@ func (a *app) backupKeygenCommand() *cobra.Command {
 		Long: `Writes a new private key into FILE, which must not exist, and prints its public key.
 The agents get the public key as --backup-recipients. Nobody can read the backups
 without FILE, so keep copies of it outside the site. It needs no keeper.`,
-		Example: "  zeroctl backup keygen /root/backup.key",
+		Example: "  zeroctl backup keygen /etc/zero/backup.key",
 		RunE: func(_ *cobra.Command, args []string) error {
 			keyFile, recipient, err := crypt.Generate()
 			if err != nil {
