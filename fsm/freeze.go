@@ -139,7 +139,7 @@ func (c *ThawGroup) apply(t *txn) ([]byte, *Refusal) {
 	if g.History = old.History.Newest(c.History); g.History.Abandons(c.Primary) { // R31
 		return nil, refuse(CodeInvalidSwitch, "%s cannot be the primary of host group %s: %s", c.Primary, c.Group, WhyApart(ApartAbandoned))
 	}
-	g.Generation = max(g.Generation, g.Heard, c.Generation) + 1
+	g.Generation = max(g.Generation, g.Heard, c.Generation, g.History.Rewound) + 1
 	g.Step, g.Writable, g.Committed = StepIdle, writable, c.Committed
 	if c.ByOperator {
 		g.Committed = g.Generation

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -23,14 +24,19 @@ func (w *rewindable) stalls(order string) bool {
 	return on == true
 }
 
-// opening stands in stalled for the primary's reaction to its lease.
-const opening = "opening"
+// Other keys of stalled. An address there keeps the keepers from ordering that server's rebuild.
+const (
+	opening   = "opening"    // the primary ignores its lease
+	backingUp = "backing up" // no agent offers backups
+)
 
 var rewindRequest = api.RewindStartRequest{HostGroup: "orders", Target: api.RewindTarget{BeforeGTID: "0-1-51"}, KeyRef: "${file:/run/key}"}
 
-func newRewindable(t *testing.T) *rewindable {
+func newRewindable(t *testing.T) *rewindable { return newTunedRewindable(t, tuning{}) }
+
+func newTunedRewindable(t *testing.T, tune tuning) *rewindable {
 	t.Parallel()
-	w := &rewindable{rig: world(t, 1, plainDocument, tuning{})}
+	w := &rewindable{rig: world(t, 1, plainDocument, tune)}
 	w.settled()
 	for _, a := range w.agents {
 		w.script(a)
@@ -64,10 +70,13 @@ func (w *rewindable) script(a *actor) {
 		a.listen = a.id + ":7302"
 		a.says = func(b *api.AgentHeartbeatRequest) {
 			b.KnowsRewind, b.KnowsApart = !a.tooOld, true
-			b.Tasks = api.AgentTasks{CanClone: true, CanDonate: true, CanBackup: true, CanRewind: true, Reports: reports}
+			b.Tasks = api.AgentTasks{CanClone: true, CanDonate: true, CanBackup: !w.stalls(backingUp), CanRewind: true, Reports: reports}
 			for _, g := range a.told.Grants {
 				if b.Stamp, b.HostGroup = g.Stamp, g.HostGroup; g.Open && g.Primary.Address == b.Address && g.Stamp.Step >= api.StepRollingBack {
 					a.readOnly = a.readOnly && w.stalls(opening)
+				}
+				if g.History != nil && w.stalls(b.Address) {
+					b.Tasks.CanClone = false
 				}
 				if a.source = g.Primary.Address; g.Apart == api.ApartAbandoned {
 					b.HighWater, b.Committed, b.Reign = "0-1-500", g.Committed, g.Reign // the old history went further
@@ -120,9 +129,14 @@ func TestRewindResumesInEachState(t *testing.T) {
 	if w.must(api.RewindPlan, rewindRequest, &plan); plan.Now != "0-1-99" || !plan.Waits || len(plan.Replicas) != 2 || w.record().Rewind.ID != "" {
 		t.Fatalf("the plan is %+v", plan)
 	}
-	stall := func(order string) func() {
-		w.stalled.Store(order, true)
-		return func() { w.stalled.Store(order, false) }
+	stall := func(keys ...string) func() {
+		store := func(on bool) {
+			for _, key := range keys {
+				w.stalled.Store(key, on)
+			}
+		}
+		store(true)
+		return func() { store(false) }
 	}
 	delay := func(a *actor, order string) func() {
 		a.on(order, refuses(api.Busy, "not yet"))
@@ -138,9 +152,9 @@ func TestRewindResumesInEachState(t *testing.T) {
 		{fsm.RewindArchiving, stall(api.RewindArchive)},
 		{fsm.RewindSwapping, stall(api.RewindSwap)},
 		{fsm.RewindCommitting, stall(api.RewindCommit)},
-		{fsm.RewindRebuilding, func() {}}, // needs heartbeats, like the states after it
+		{fsm.RewindRebuilding, stall(db1)},
 		{fsm.RewindReopening, stall(opening)},
-		{fsm.RewindFinishing, func() {}},
+		{fsm.RewindFinishing, stall(db2, backingUp)},
 	}
 	w.must(api.RewindStart, rewindRequest, nil)
 	for _, gate := range gates {
@@ -152,9 +166,9 @@ func TestRewindResumesInEachState(t *testing.T) {
 		}
 		gate.release()
 	}
-	w.reaches(fsm.RewindDone)
+	w.until("all is done", func(g *fsm.HostGroup) bool { return g.Rewind.State == fsm.RewindDone && len(g.History.Abandoned) == 0 })
 	g := w.record()
-	if g.Generation != before.Generation+1 || g.Committed != g.Generation || len(g.History.Abandoned) != 0 || g.Rewind.Past != "0-1-99" {
+	if g.Generation != before.Generation+1 || g.Committed != g.Generation || g.Rewind.Past != "0-1-99" {
 		t.Errorf("the group is %+v", g)
 	}
 	if clones, backups := w.tape.of(api.CloneDatasource), w.tape.of(api.BackupDatasource); len(clones) != 2 || len(backups) != 1 ||
@@ -205,6 +219,35 @@ func TestRewindIsUndone(t *testing.T) {
 
 func abortRewind(w *rewindable) {
 	w.must(api.RewindAbort, api.RewindRef{HostGroup: "orders", Reason: "no"}, nil)
+}
+
+// A lost agent must not keep writes closed, and a failover out.
+func TestSilentAgentUndoesARewind(t *testing.T) {
+	w := newTunedRewindable(t, tuning{config: func(c *Config) { c.Lease = 2 * time.Second }})
+	w.stalled.Store(api.RewindSwap, true)
+	w.until("the rewind starts", func(*fsm.HostGroup) bool { return w.ask(api.RewindStart, rewindRequest, nil) == nil })
+	w.until("writes are closed", func(g *fsm.HostGroup) bool { return g.Rewind.State == fsm.RewindSwapping || !g.Rewind.IsOpen() })
+	w.absent = w.agents[0]
+	w.reaches(fsm.RewindUndone)
+	if g := w.record(); !g.Open() || !strings.Contains(g.Rewind.Error, "silent") {
+		t.Errorf("the group is %+v", g)
+	}
+}
+
+func TestRewindReplacesALostPrimary(t *testing.T) {
+	w := newRewindable(t)
+	w.agents[0].on(api.RewindCommit, refuses(api.Busy, "the server is gone"))
+	w.must(api.RewindStart, rewindRequest, nil)
+	w.reaches(fsm.RewindCommitting)
+	w.agents[0].set(func(a *actor) { a.dead = true })
+	w.beatAll()
+	again := rewindRequest
+	again.Address = db1
+	w.must(api.RewindStart, again, nil)
+	w.reaches(fsm.RewindDone)
+	if g := w.record(); g.Writable != 1 || !slices.Equal(g.History.Abandoned, []string{db0}) || g.Replica(db2) != fsm.ReplicaMember {
+		t.Errorf("the group is %+v", g)
+	}
 }
 
 // The group stays protected during the restore.

@@ -158,7 +158,7 @@ func (m *member) replaceKeeper() {
 		m.t.Fatal(err)
 	}
 	k.switches.Waits = switching.Waits{Grace: 2 * time.Second, Role: 2 * time.Second, Point: 2 * time.Second, Inform: 2 * time.Second, Restore: 3 * time.Second, Repoint: 2 * time.Second, Sweep: 50 * time.Millisecond, Ahead: 5 * time.Millisecond}
-	k.replicas.MinSilence = 0
+	k.replicas.MinSilence, k.rewinds.Silence = 0, 0
 	k.env.Resume = func(context.Context) bool { return true } // a pause stops the actors too, and most would not repeat their heartbeats
 	if m.tuning.waits != nil {
 		m.tuning.waits(&k.switches.Waits)

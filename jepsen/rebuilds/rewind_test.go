@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -95,7 +96,7 @@ func (a accident) serves(id int, want string) {
 	_, err := a.session().ExecContext(a.Context(), fmt.Sprintf("INSERT INTO kept VALUES (%d)", id))
 	a.must(err)
 	a.settled(a.primary)
-	a.sameRows(a.primary, a.hosts[1:]...)
+	a.sameRows(a.primary, slices.DeleteFunc(slices.Clone(a.hosts), func(h *host) bool { return h == a.primary })...)
 	for _, h := range a.hosts {
 		got := h.value("SELECT GROUP_CONCAT(id ORDER BY id) FROM app.kept")
 		a.must(expect(got == want, "%s has the rows %s, want %s", h.name, got, want))
@@ -165,6 +166,26 @@ func TestRewindAgentKilledAndResumed(t *testing.T) {
 	a.serves(4, "1,2,4")
 	a.must(a.zeroctl("backup", "rewind", "orders", "--to-gtid", done.Abandoned, "--yes"))
 	a.serves(5, "3,5")
+}
+
+// The primary's host dies just after the commit point. Another server takes its place, and the host is rebuilt when it returns.
+func TestRewindPrimaryLost(t *testing.T) {
+	a := newAccident(t, 3)
+	lost := a.primary
+	kills := a.killAt("db1", func(point string) {
+		a.must(lost.agent.Kill())
+		lost.killServer()
+		a.disarm("db1", point)
+	}, "rewind/commit")
+	a.start()
+	kills()
+	a.primary = a.hosts[1]
+	a.must(a.zeroctl("backup", "rewind", "orders", "--before-gtid", a.gtid, "--on", a.primary.db.Addr(), "--yes"))
+	a.primary.sql("INSERT INTO app.kept VALUES (4)")
+	a.must(lost.agent.Start(a.Context()))
+	a.await(func() error { r := a.reaches("done"); return expect(len(r.Replicas) == 0, "%+v", r.Replicas) })
+	a.serves(5, "1,2,4,5")
+	a.await(func() error { return a.zeroctl("backup", "verify", "orders", "--storage", a.path("storage")) })
 }
 
 func (a accident) restartAgent(point string) {

@@ -49,8 +49,8 @@ func Abandoned(env *feature.Env, state *fsm.State, g *fsm.HostGroup) (list []api
 // waits says why no such backup runs or is done.
 func RewindBackup(env *feature.Env, state *fsm.State, g *fsm.HostGroup) (_ api.TaskReport, waits string) {
 	v := viewOf(env, state, g)
-	if all := v.backupsSinceRewind(); len(all) > 0 && !wentWrong(all[0].Outcome) {
-		return v.show(all[0]).TaskReport, ""
+	if t := v.rewindBackup(); t != nil {
+		return v.show(t).TaskReport, ""
 	}
 	_, err := v.planBackup()
 	return api.TaskReport{}, reason(err)
@@ -104,7 +104,7 @@ func (v view) planRebuild(address string) (string, error) {
 	if !v.group.Rewind.IsOpen() {
 		held = v.unheld()
 	}
-	if slices.ContainsFunc(v.history(address, fsm.TaskClone), (*fsm.Task).Running) { // its outcome is about to be recorded
+	if v.cloning(address) {
 		return "", v.oneAtATime(address)
 	}
 	if err := cmp.Or(v.rebuildable(address), held, v.retry(v.sinceRewind(v.recent(address)))); err != nil {
@@ -125,6 +125,14 @@ func (v view) retry(tried []*fsm.Task) error {
 // backupsSinceRewind omits the agents' own backups, whose reports may come from before the rewind.
 func (v view) backupsSinceRewind() []*fsm.Task {
 	return slices.DeleteFunc(v.sinceRewind(v.tasks), func(t *fsm.Task) bool { return t.Key.Kind != fsm.TaskBackup || !t.Ordered() })
+}
+
+// rewindBackup returns the newest of those backups if it runs or is done, otherwise nil.
+func (v view) rewindBackup() *fsm.Task {
+	if all := v.backupsSinceRewind(); len(all) > 0 && (all[0].Running() || all[0].Outcome.State == fsm.TaskDone) {
+		return all[0]
+	}
+	return nil
 }
 
 // planBackup returns the server for a rewind's full backup. The rebuilds go first, so that one replica serves both and the
@@ -156,7 +164,7 @@ func (f *Feature) followRewind(ctx context.Context, term uint64, v view) error {
 			return f.launch(ctx, term, v, v.startTask(fsm.TaskClone, address, donor, byRewind))
 		}
 	}
-	if all := v.backupsSinceRewind(); v.group.Rewind.State != fsm.RewindFinishing || len(all) > 0 && !wentWrong(all[0].Outcome) {
+	if v.group.Rewind.State != fsm.RewindFinishing || v.rewindBackup() != nil {
 		return nil
 	}
 	if address, err := v.planBackup(); err == nil {

@@ -82,13 +82,15 @@ func (r *Room) obstacle(state *fsm.State, g *fsm.HostGroup, address string) erro
 	if err := cmp.Or(r.agentsReady(g, address), r.proxiesReady(state, g)); err != nil {
 		return err
 	}
-	if needsReplica(g) && !slices.ContainsFunc(tasks.RewindPlan(r.Env, state, g, address), func(s api.RewindServer) bool {
+	others := tasks.RewindPlan(r.Env, state, g, address)
+	acknowledges := func(s api.RewindServer) bool {
 		return s.Waits == "" && state.ApartAfterRebuild(g, address, s.Address) == ""
-	}) {
-		return refused("writes would stay closed, because no replica that may acknowledge can be rebuilt: %s. Repair one, or set `policy: available`",
-			unable(tasks.RewindPlan(r.Env, state, g, address)))
 	}
-	if beat := r.Presence.Agent(address); len(g.Datasources) > 1 && (!beat.Tasks.CanDonate || beat.Listen == "") {
+	if needsReplica(g) && !slices.ContainsFunc(others, acknowledges) {
+		return refused("writes would stay closed, because no replica that may acknowledge can be rebuilt: %s. Repair one, or set `policy: available`",
+			unable(others))
+	}
+	if beat := r.Presence.Agent(address); len(others) > 0 && (!beat.Tasks.CanDonate || beat.Listen == "") {
 		return refused("the agent of %s cannot donate the clones that rebuild the other servers: see docs/rebuilds.md", address)
 	}
 	return nil

@@ -166,7 +166,7 @@ func (r round) stopping(ctx context.Context) outcome {
 }
 
 // fencing makes the primary read-only, and reads the end of the old history. Only a lost primary, which another server
-// replaces, counts as fenced when its lease is out (R15).
+// replaces, counts as fenced when it is dead or its lease is out (R15).
 func (r round) fencing(ctx context.Context) outcome {
 	primary, out := r.primary(), next(fsm.RewindArchiving)
 	body := api.FenceDatasourceRequest{
@@ -176,7 +176,7 @@ func (r round) fencing(ctx context.Context) outcome {
 	switch err := r.Connections.OrderAgent(ctx, primary, api.FenceDatasource, r.meta(), body, &fenced); {
 	case err == nil && fenced.ReadOnly && fenced.Binlog != nil:
 		out.Past = fenced.Binlog.GTIDBinlogPos
-	case primary != r.rewind.Address && r.Leases.AgentLeft(primary, r.group.Name) > 0:
+	case primary != r.rewind.Address && !fenced.Dead && r.Leases.AgentLeft(primary, r.group.Name) > 0:
 		return waiting("%s may still have a lease", primary)
 	case primary != r.rewind.Address:
 		out.Past = r.Presence.Agent(primary).Position
