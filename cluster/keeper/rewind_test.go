@@ -78,7 +78,8 @@ func (w *rewindable) script(a *actor) {
 				if g.History != nil && w.stalls(b.Address) {
 					b.Tasks.CanClone = false
 				}
-				if a.source = g.Primary.Address; g.Apart == api.ApartAbandoned {
+				cloned := slices.ContainsFunc(reports, func(r api.TaskReport) bool { return r.Kind == api.TaskClone })
+				if a.source = g.Primary.Address; g.Apart == api.ApartAbandoned && !cloned {
 					b.HighWater, b.Committed, b.Reign = "0-1-500", g.Committed, g.Reign // the old history went further
 				}
 			}
