@@ -324,10 +324,10 @@ func handledBy(f *ast.File, function string) (keys []string) {
 	return keys
 }
 
-// servedIn lists the orders that a file adds with agent.Serve.
+// servedIn lists the orders that a file adds with agent.Serve or agent.Answer.
 func servedIn(f *ast.File) (orders []string) {
 	for node := range ast.Preorder(f) {
-		if call, ok := node.(*ast.CallExpr); ok && calledName(call) == "Serve" && len(call.Args) > 2 {
+		if call, ok := node.(*ast.CallExpr); ok && (calledName(call) == "Serve" || calledName(call) == "Answer") && len(call.Args) > 2 {
 			orders = append(orders, nameOf(call.Args[1]))
 		}
 	}

@@ -30,22 +30,23 @@ func (h *host) openRewinds(o *options, clones *clone.Recipient, binlogs *backup.
 		return err
 	}
 	h.loops = append(h.loops, w.Run)
-	for name, obey := range map[string]func(context.Context, api.RewindOrder) error{
-		api.RewindArchive: w.Archive, api.RewindSwap: w.Swap, api.RewindCommit: w.Commit, api.RewindCancel: w.Cancel,
-	} {
-		agent.Serve(h.agent, name, func(ctx context.Context, order api.RewindOrder) error { return rewindRefusal(obey(ctx, order)) }, "id")
-	}
+	agent.Serve(h.agent, api.RewindArchive, refusing(w.Archive), "id")
+	agent.Serve(h.agent, api.RewindSwap, refusing(w.Swap), "id")
+	agent.Serve(h.agent, api.RewindCommit, refusing(w.Commit), "id")
+	agent.Serve(h.agent, api.RewindCancel, refusing(w.Cancel), "id")
 	if !o.canBackup() || !o.canClone() {
 		return nil
 	}
-	agent.Serve(h.agent, api.RewindRestore, func(ctx context.Context, order api.RewindRestoreRequest) error {
-		return rewindRefusal(w.Restore(ctx, order))
-	}, "id", "hostGroup")
+	agent.Serve(h.agent, api.RewindRestore, refusing(w.Restore), "id", "hostGroup")
 	agent.Answer(h.agent, api.RewindInspect, func(ctx context.Context, order api.RewindRestoreRequest) (api.RewindPreview, error) {
 		preview, err := w.Inspect(ctx, order)
 		return preview, rewindRefusal(err)
 	}, "hostGroup")
 	return nil
+}
+
+func refusing[B any](obey func(context.Context, B) error) func(context.Context, B) error {
+	return func(ctx context.Context, order B) error { return rewindRefusal(obey(ctx, order)) }
 }
 
 // rewindRefusal is refusal for errors that may have their code already.

@@ -75,7 +75,9 @@ func TestRewindLeavesAQuietArchive(t *testing.T) {
 		s.must(expect(rows == want && len(report.Warnings) == 0, "%s: %s", flag, out))
 	}
 	found, err := s.onStorage("find", identity, "--table", "app.kept")
-	lists := func(position string) bool { return slices.Contains(strings.Fields(found), strings.Split(position, ",")[0]) }
+	lists := func(position string) bool {
+		return slices.Contains(strings.Fields(found), strings.Split(position, ",")[0])
+	}
 	s.must(expect(err == nil && lists(target) && !lists(survey.Abandoned[0].End), "find: %s, %v", found, err))
 	texts := s.sh("find . -name '*.log' -o -name '*.json' | xargs cat")
 	s.must(expect(strings.Contains(texts, "the server is rewound"), "the agents' logs were not read"))
