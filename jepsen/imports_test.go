@@ -47,6 +47,7 @@ var layers = []layer{
 	room("freeze", rooms+"fleet"),
 	room("replicas", rooms+"fleet"),
 	room("switching", rooms+"fleet", rooms+"replicas"),
+	room("rewind", rooms+"fleet", "cluster/keeper/tasks"),
 	room("health", rooms+"fleet", rooms+"rehearsal", rooms+"replicas", rooms+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},

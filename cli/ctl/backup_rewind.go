@@ -219,7 +219,7 @@ func (a *app) showRewind(r api.Rewind, aborted bool) error {
 		if r.WritesOpen {
 			writes = "open"
 		}
-		fields := []string{"rewind", r.ID, "host group", r.HostGroup, "datasource", r.Address, "started", clock(time.UnixMilli(r.StartedMS))+" by "+r.By,
+		fields := []string{"rewind", r.ID, "host group", r.HostGroup, "datasource", r.Address, "started", clock(time.UnixMilli(r.StartedMS)) + " by " + r.By,
 			"state", state, "writes", writes, "reason", r.Error}
 		if r.Committed {
 			fields = append(fields, "position", r.Position, "old history", "ends at "+cmp.Or(r.Abandoned, "an unknown position"), "old data", r.OldData,

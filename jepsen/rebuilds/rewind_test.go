@@ -43,7 +43,9 @@ func newAccident(t *testing.T, servers int) accident {
 
 func (a accident) start() {
 	a.Helper()
-	a.await(func() error { return a.zeroctl("backup", "rewind", "orders", "--before-gtid", a.gtid, "--yes", "--no-wait") })
+	a.await(func() error {
+		return a.zeroctl("backup", "rewind", "orders", "--before-gtid", a.gtid, "--yes", "--no-wait")
+	})
 }
 
 // reaches waits for a state of the rewind.
@@ -62,7 +64,9 @@ func (a accident) reaches(state string) (r api.Rewind) {
 
 // killAt arms fault points below dir. The returned function waits for each in turn, and calls kill there.
 func (a accident) killAt(dir string, kill func(point string), points ...string) (run func()) {
-	file := func(kind, point string) string { return a.path(dir, "points", kind, strings.ReplaceAll(point, "/", ".")) }
+	file := func(kind, point string) string {
+		return a.path(dir, "points", kind, strings.ReplaceAll(point, "/", "."))
+	}
 	a.sh("mkdir -p %[1]s/points/arm; rm -rf %[1]s/points/at", dir)
 	for _, point := range points {
 		a.must(os.WriteFile(file("arm", point), []byte("wait"), 0o644))
