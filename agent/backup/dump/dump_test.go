@@ -43,6 +43,8 @@ var shop = []string{
 
 const invoices = "in.voi`ces ü"
 
+func noPassword() (string, error) { return "", nil }
+
 type bench struct {
 	*testing.T
 	db *testkit.Server
@@ -56,7 +58,7 @@ func (b bench) must(err error) {
 }
 
 func (b bench) visit(f func(*sql.Conn) error) error {
-	return mysql.Login{User: "loader", Password: func() (string, error) { return "", nil }}.Visit(b.Context(), b.db.Addr(), f)
+	return mysql.Login{User: "loader", Password: noPassword}.Visit(b.Context(), b.db.Addr(), f)
 }
 
 func (b bench) print(s Selection) string {
@@ -143,6 +145,16 @@ func TestDump(t *testing.T) {
 		}
 		b.equal(b.rows("shop"), rows)
 		b.query("DROP TABLE shop.back")
+	})
+	run("the manual's privileges suffice", func(b bench) {
+		b.query("CREATE USER few@localhost, few@'127.0.0.1'; GRANT CREATE, INSERT, SELECT, ALTER, DROP ON few.* TO few@localhost, few@'127.0.0.1'")
+		login := mysql.Login{User: "few", Password: noPassword}
+		b.must(b.visit(func(from *sql.Conn) error {
+			return login.Visit(b.Context(), db.Addr(), func(to *sql.Conn) error {
+				_, err := Selection{whole, Name{Database: "few"}}.Load(b.Context(), from, to)
+				return err
+			})
+		}))
 	})
 	run("refusals", func(b bench) {
 		for s, want := range map[Selection]error{
