@@ -1,8 +1,10 @@
 package restore
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -14,6 +16,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/search"
 )
@@ -58,8 +61,18 @@ func (w *world) outcome(load func(context.Context, backup.Archive, time.Time) (f
 	path := filepath.Join(w.dir, relayLog)
 	defer os.Remove(path)
 	walk, proof, err := p.collect(w.Context(), path)
+	if errors.Is(err, ErrNotReached) {
+		err = ErrNotReached // only the hint at what lies behind the gap may differ
+	}
+	// Each transaction has its own second. The bytes may differ, because either walk may take any server's copy.
+	domains := map[uint32][]string{}
 	data, _ := os.ReadFile(path)
-	return fmt.Sprintf("%s %+v %s %v %q %x", p.base.ID, walk, proof, err, p.warnings(walk), sha256.Sum256(data))
+	if r, err := binlog.NewReader(bytes.NewReader(data)); err == nil {
+		for tx, err := r.Next(); err == nil; tx, err = r.Next() {
+			domains[tx.GTID.Domain] = append(domains[tx.GTID.Domain], fmt.Sprint(tx.GTID, "@", tx.Time.Unix()))
+		}
+	}
+	return fmt.Sprintf("%s %+v %s %v %q %v", p.base.ID, walk, proof, err, p.warnings(walk), domains)
 }
 
 // The stories have failovers inside files, lost branches, reused GTIDs, a second domain, missing segments and wild timestamps.
