@@ -18,9 +18,7 @@ type night struct {
 // nights share one installation, and run in this order. Each finds and leaves a healthy fleet with backups, and an application that writes.
 var nights = []night{
 	{"table", (*operator).tableNight},
-
 	{"group", (*operator).groupNight},
-
 	{"site", (*operator).siteNight},
 }
 
