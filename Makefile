@@ -162,7 +162,7 @@ healthy: build ## if status exits with 0, a failover works; SEEDS=1,5-9 or ENTRI
 healthy-control: released ## that test with the programs of e8d12b4: ok only if status exits with 0 and rows are lost
 	ZERO_BIN=$(CURDIR)/bin/released/e8d12b4 go test -count=1 ./jepsen/healthy -entries stranger-acknowledges | grep 'status exited with 0, but .*Lost:.[0-9]'
 
-backups: build backup-peers ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
+backups: build backup-peers released ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
 	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -shuffle=on -parallel 8 -timeout 30m -run '$(ONLY)' ./jepsen/backups $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
 backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe

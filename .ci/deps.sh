@@ -27,6 +27,9 @@ WANTED=(
 readonly MORE=(
 	prometheus:promtool     # jepsen/monitoring loads the alert rules
 	systemd:systemd-analyze # checks the units of the package
+	# jepsen/backups reads an archive without zero
+	age:age
+	zstd:zstd
 	# the tools of jepsen/relays
 	curl:curl
 	nginx:nginx

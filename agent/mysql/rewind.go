@@ -133,8 +133,9 @@ func (c *session) beginHistory(ctx context.Context, h NewHistory) (notes []strin
 		return nil, err
 	}
 	first, begun := h.From.Merge(h.Past), true
-	own := uint32(v.uint("domain"))
-	first[own] = first[own] // the server's domain, even if it is still empty
+	if own := uint32(v.uint("domain")); first[own].Seq == 0 {
+		first[own] = GTID{Domain: own} // the server's domain counts even if it is still empty
+	}
 	for domain, last := range first {
 		seq, logged := state[Origin{Domain: domain, Server: h.Writer}]
 		first[domain], begun = GTID{Domain: domain, Server: h.Writer, Seq: seq}, begun && logged

@@ -37,7 +37,7 @@ func savedState(t *testing.T) []byte {
 	return saved.Bytes()
 }
 
-func restoreFrom(t *testing.T, o options, snapshot []byte) error {
+func restoreFrom(t *testing.T, o *options, snapshot []byte) error {
 	file := filepath.Join(t.TempDir(), "zero.snap")
 	if err := os.WriteFile(file, snapshot, 0o600); err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func TestRestore(t *testing.T) {
 			cfg := cluster.DefaultConfig()
 			cfg.Name, cfg.DataDir, cfg.LogStore, cfg.DiskReserve = "k1", filepath.Join(t.TempDir(), "new"), logStore, 0
 			cfg.Listener, cfg.Advertise, cfg.BootstrapExpect, cfg.Logger = listener, listener.Addr().String(), 1, hclog.NewNullLogger()
-			if err := restoreFrom(t, options{name: cfg.Name, data: cfg.DataDir, listen: cfg.Advertise, logStore: logStore}, savedState(t)); err != nil {
+			if err := restoreFrom(t, &options{name: cfg.Name, data: cfg.DataDir, listen: cfg.Advertise, logStore: logStore}, savedState(t)); err != nil {
 				t.Fatal(err)
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -95,7 +95,7 @@ func TestRestoreRefuses(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(data, "precious"), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		err := restoreFrom(t, options{name: "k1", data: data, listen: "127.0.0.1:1"}, snapshot)
+		err := restoreFrom(t, &options{name: "k1", data: data, listen: "127.0.0.1:1"}, snapshot)
 		if left, _ := os.ReadDir(data); err == nil || !strings.Contains(err.Error(), want) || len(left) != 1 {
 			t.Errorf("want an error with %q, and one file: %v, %v", want, err, left)
 		}

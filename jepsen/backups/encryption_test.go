@@ -5,7 +5,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/release"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // keygen returns a new public key, and the flag that gives its private key.
@@ -140,9 +140,7 @@ func TestEncryption(t *testing.T) {
 	s.says(3, first, "fetch", "--configuration", s.path("fetched.yaml"))
 	s.says(0, cluster, "fetch", "--configuration", s.path("fetched.yaml"), firstKey)
 	s.step("the manual's standard tools", func(s *scene) {
-		if _, err := exec.LookPath("age"); err != nil {
-			s.Skipf("NOT TESTED: %v", err)
-		}
+		testkit.Need(s, "age", "zstd")
 		result, err := s.fleet.Run(s.Context(), "bash", "-euo", "pipefail", "-c", `cd "$1"
 			for f in binlog/*/*.zst.age; do age -d -i "$2" "$f" | zstd -dc | mariadb-binlog -; done | grep -ac "covert too"
 			cat parts/"$3"/* | age -d -i "$2" | zstd -dc | mbstream -x -C "$4"
@@ -184,7 +182,7 @@ func (s *scene) meetReleases() {
 	for _, name := range release.Names()[1:] {
 		dir := release.Dir(s.bin, name)
 		if _, err := os.Stat(dir); err != nil {
-			s.Skipf("NOT TESTED: %v: run make released", err)
+			testkit.Missing(s, "the release "+name+" (make released)", err)
 		}
 		result, err := s.fleet.Run(s.Context(), filepath.Join(dir, "zeroctl"), s.backupArgs("verify")...)
 		s.must(expect(err == nil && strings.Contains(result.Stdout, "upgrade zero"), "%s: %+v, %v", name, result, err))

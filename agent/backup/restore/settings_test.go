@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func TestSettingsOfABackup(t *testing.T) {
@@ -32,7 +33,7 @@ func TestSettingsOfABackup(t *testing.T) {
 
 func TestMisplacedReadsTheHostsOptionFiles(t *testing.T) {
 	if err := mariabackup.Installed(); err != nil {
-		t.Skip(err)
+		testkit.Missing(t, "MariaDB's backup programs", err)
 	}
 	home := t.TempDir()
 	t.Setenv("HOME", home)
