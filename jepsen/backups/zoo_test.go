@@ -184,7 +184,7 @@ func (z *zoo) restoreTo(name string, want sighting) {
 func TestZoo(t *testing.T) {
 	seeds, moments := []uint64{1}, 1
 	if *long {
-		seeds, moments = []uint64{1, 2, 3, uint64(time.Now().Unix())}, 2
+		seeds, moments = []uint64{1, 11, 12, uint64(time.Now().Unix())}, 2
 	} else {
 		t.Parallel()
 	}
