@@ -79,7 +79,7 @@ func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 	from, before := c.end(f)
 	uploads := newLanes(ctx, width)
 	for uploads.ctx.Err() == nil {
-		s, err := f.scan(from, max(from, f.end), before)
+		s, err := f.scan(from, max(from, f.end), before, c.outline(maxRuns))
 		if err == io.EOF {
 			break
 		}
@@ -116,7 +116,8 @@ func (c *chain) verifyAll(ctx context.Context, f *logFile, width int) error {
 }
 
 // mergeDue decides whether to merge the small segments at the end. An earlier segment joins if it is no larger than
-// the rest, so each byte is uploaded only a logarithmic number of times.
+// the rest, so each byte is uploaded only a logarithmic number of times. One with an outline stays out, because its runs could
+// fill the outline of every later merge.
 func (c *chain) mergeDue() (first int, due bool) {
 	count := c.unmerged
 	first = len(c.segments) - count
@@ -125,7 +126,7 @@ func (c *chain) mergeDue() (first int, due bool) {
 		return 0, false
 	}
 	c.unmerged = 0
-	for first > 0 && size(first-1) <= 2*min(size(first), mergeSize) {
+	for first > 0 && c.segments[first-1].Outline == "" && size(first-1) <= 2*min(size(first), mergeSize) {
 		first--
 	}
 	return first, count >= mergeLeast && size(first) <= 2*mergeSize
@@ -134,8 +135,8 @@ func (c *chain) mergeDue() (first int, due bool) {
 // mergeFrom replaces the segments from first on with one segment.
 func (c *chain) mergeFrom(ctx context.Context, f *logFile, first int) error {
 	to, _ := c.end(f)
-	s, err := f.scan(c.segments[first].From, to, c.segments[first].Before)
-	if err != nil || s.To != to { // a file that became damaged replaces nothing
+	s, err := f.scan(c.segments[first].From, to, c.segments[first].Before, c.outline(maxRuns))
+	if err != nil || s.To != to { // a file that became damaged replaces nothing, and neither does a full outline
 		return err
 	}
 	if s, err = c.put(ctx, f, s); err != nil {

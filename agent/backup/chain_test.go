@@ -149,11 +149,11 @@ func TestDamagedFile(t *testing.T) {
 	// Only the next file's initial state tells damage from a torn end.
 	for next, want := range map[string]error{s.After: binlog.ErrTruncated, s.Before: io.EOF} {
 		r.file.final, _ = mysql.ParseGTIDState(next)
-		_, err := r.file.scan(s.From, r.file.end, s.Before)
+		_, err := r.file.scan(s.From, r.file.end, s.Before, nil)
 		r.is(err, want)
 	}
 	r.file.final, _ = mysql.ParseGTIDState(s.After)
-	_, err := r.file.scan(s.From, s.From, s.Before) // cut between two transactions
+	_, err := r.file.scan(s.From, s.From, s.Before, nil) // cut between two transactions
 	r.is(err, binlog.ErrCorrupt)
 }
 

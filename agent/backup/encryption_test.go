@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
@@ -152,4 +153,58 @@ func FuzzLandmarks(f *testing.F) {
 			t.Error(err)
 		}
 	})
+}
+
+// alternating returns a binary log without checksums, in which two servers take turns.
+func alternating(transactions int) []byte {
+	le, data := binary.LittleEndian, []byte("\xfebin")
+	event := func(server uint32, kind byte, body []byte) {
+		data = le.AppendUint32(append(le.AppendUint32(data, 1e9), kind), server)
+		data = slices.Concat(le.AppendUint32(data, uint32(19+len(body))), make([]byte, 6), body)
+	}
+	event(1, 15, make([]byte, 5))
+	for seq := range uint64(transactions) {
+		server := uint32(1 + seq%2)
+		event(server, 162, append(le.AppendUint64(nil, seq+1), make([]byte, 5)...))
+		event(server, 16, make([]byte, 8))
+	}
+	return data
+}
+
+func TestEveryChangeOfTheWriterHasALandmark(t *testing.T) {
+	t.Parallel()
+	const transactions = 2*maxRuns + 7
+	for _, firstPlain := range []bool{false, true} {
+		r := newRig(t)
+		r.data = alternating(transactions)
+		if r.restart(r.data); firstPlain { // the repair encrypts the segment, and cannot cut it
+			r.is(r.extend(t.Context(), r.file, 1), nil)
+			r.spoil(r.segments[0], dataSuffix)
+		}
+		segments := r.segments
+		if r.rekey(); firstPlain {
+			r.segments = segments
+		}
+		r.is(r.extend(t.Context(), r.file, 1), nil)
+		r.is(r.verifyAll(t.Context(), r.file, 1), nil)
+		count := 0
+		for _, s := range r.segments {
+			marks, err := s.Landmarks()
+			r.is(err, nil)
+			count += len(marks)
+		}
+		if count != transactions || !firstPlain && len(r.segments) != 3 {
+			t.Errorf("%d landmarks in %d segments", count, len(r.segments))
+		}
+	}
+}
+
+func TestMergesResumeAfterAnOutline(t *testing.T) {
+	c := chain{segments: []Segment{{To: 1, Outline: "0-1-1@5 0-2-2@6"}}, unmerged: mergeCount}
+	for i := range int64(mergeCount) {
+		c.segments = append(c.segments, Segment{From: 1 + i, To: 2 + i})
+	}
+	if first, due := c.mergeDue(); first != 1 || !due {
+		t.Errorf("the merge begins at segment %d: %v", first, due)
+	}
 }

@@ -95,9 +95,9 @@ func (f *logFile) content(from, to int64) io.Reader {
 	return io.MultiReader(bytes.NewReader(f.header), io.NewSectionReader(f, from, to-from))
 }
 
-// scan describes the segment that begins at from with the state before, and ends by limit. It returns io.EOF if no
-// transaction and no incident is left.
-func (f *logFile) scan(from, limit int64, before string) (Segment, error) {
+// scan describes the segment that begins at from with the state before, and ends by limit or when writers is full.
+// It returns io.EOF if no transaction and no incident is left.
+func (f *logFile) scan(from, limit int64, before string, writers *outline) (Segment, error) {
 	s := Segment{Format: format, Log: f.id, ServerID: f.serverID, File: f.base(), From: from, Before: before}
 	state, err := mysql.ParseGTIDState(before)
 	if err != nil {
@@ -108,8 +108,7 @@ func (f *logFile) scan(from, limit int64, before string) (Segment, error) {
 		return s, err
 	}
 	var t, last binlog.Transaction
-	var writers outline
-	for last.To < f.segmentSize {
+	for last.To < f.segmentSize && !writers.full() {
 		if t, err = r.Next(); err != nil {
 			break
 		}

@@ -12,17 +12,29 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-// maxRuns bounds an outline. Only servers that write to one domain at the same time make more runs in a segment.
+// maxRuns ends an encrypted segment, which bounds its outline. Only servers that write to one domain at the same time make so many.
 const maxRuns = 512
 
 // outline collects the runs of a segment. A run is one server's transactions in a domain, up to another server's.
+// The nil outline collects nothing.
 type outline struct {
+	limit   int                     // runs that fill the outline; 0: no limit
 	runs    [][2]binlog.Transaction // the first and the last of each
 	changes bool                    // a domain has several runs
 }
 
+// outline returns nil for plain text, which a reader can scan itself.
+func (a Archive) outline(limit int) *outline {
+	if a.Keys.Recipients() == "" {
+		return nil
+	}
+	return &outline{limit: limit}
+}
+
+func (o *outline) full() bool { return o != nil && o.changes && o.limit > 0 && len(o.runs) >= o.limit }
+
 func (o *outline) add(t binlog.Transaction) {
-	if len(o.runs) > maxRuns {
+	if o == nil {
 		return
 	}
 	for i, run := range slices.Backward(o.runs) {
@@ -41,7 +53,7 @@ func (o *outline) add(t binlog.Transaction) {
 
 // String returns words of the form GTID@SECONDS. It returns nothing if the states before and after the segment tell as much.
 func (o *outline) String() string {
-	if !o.changes || len(o.runs) > maxRuns {
+	if o == nil || !o.changes {
 		return ""
 	}
 	var words []string

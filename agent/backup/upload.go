@@ -48,7 +48,7 @@ func (u *uploader) putData(ctx context.Context, f *logFile, s Segment) (Segment,
 	if s.Recipients = u.Keys.Recipients(); s.Recipients != "" {
 		s.Format, body.sum = encryptedFormat, sum
 	} else {
-		s.Format, s.Outline, plain = format, "", io.TeeReader(plain, sum)
+		s.Format, plain = format, io.TeeReader(plain, sum)
 	}
 	packed, err := compress(plain, s.Size)
 	if err != nil {
@@ -100,7 +100,7 @@ func (u *uploader) verify(ctx context.Context, f *logFile, s *Segment) error {
 // rescan describes s anew from the file, and fails if the file no longer matches the manifest.
 // An encrypted segment's manifest has no checksum of the content, so the events' own checksums, the GTIDs, sizes and times decide.
 func (u *uploader) rescan(f *logFile, s Segment) (Segment, error) {
-	fresh, err := f.scan(s.From, s.To, s.Before)
+	fresh, err := f.scan(s.From, s.To, s.Before, u.outline(0)) // a segment that was plain text may have more than maxRuns
 	if err != nil && err != io.EOF && !torn(err) {
 		return s, err
 	}
