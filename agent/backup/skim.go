@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -12,6 +13,10 @@ import (
 
 // shortFold is the most segments that Unfold reads all at once. Tiny folds would each cost a round trip, and end the read-ahead.
 const shortFold = 32
+
+// datingLag is the most by which a segment's last timestamp may precede its upload, if it is to date the fold before it.
+// An older timestamp may be a session's SET timestamp, and the folded transactions may be much newer.
+const datingLag = time.Hour
 
 // stretch is a sequence of adjacent segments of one file whose manifests are unread.
 type stretch struct {
@@ -143,7 +148,10 @@ func writers(before, after string) (list []mysql.Origin) {
 // which wrote in both neighbours too. So a writer's first and last transaction in a file are never inside a fold.
 func (s stretch) uniform() bool {
 	l, r := s.left, s.right
-	if l == nil || r == nil || l.Recipients != r.Recipients || r.FirstTime.Before(l.FirstTime) || r.FirstTime.After(r.Archived) {
+	if l == nil || r == nil || l.Recipients != r.Recipients {
+		return false
+	}
+	if r.FirstTime.Before(l.FirstTime) || r.FirstTime.After(r.Archived) || r.Archived.Sub(r.LastTime) > datingLag {
 		return false
 	}
 	all := writers(l.Before, r.After)
@@ -159,7 +167,7 @@ func (s stretch) standIn() Segment {
 	first := mysql.GTID{Domain: writer.Domain, Server: writer.Server, Seq: state[writer] + 1}
 	return Segment{
 		Log: r.Log, Server: r.Server, ServerID: r.ServerID, File: r.File, From: l.To, To: r.From, Before: l.After, After: r.Before,
-		FirstGTID: first.String(), FirstTime: r.FirstTime, LastTime: r.FirstTime, Archived: r.Archived, Recipients: r.Recipients, fold: &s,
+		FirstGTID: first.String(), FirstTime: r.FirstTime, LastTime: r.LastTime, Archived: r.Archived, Recipients: r.Recipients, fold: &s,
 	}
 }
 

@@ -14,7 +14,14 @@ func Skim(ctx context.Context, a backup.Archive, sightings []Sighting, asOf time
 	if !asOf.IsZero() { // the limit may lie inside a fold
 		return Load(ctx, a, sightings, asOf)
 	}
-	return load(ctx, a, a.Skim, sightings, asOf)
+	t, err := load(ctx, a, a.Skim, sightings, asOf)
+	if err != nil {
+		return nil, err
+	}
+	if _, _, undecided := t.Surviving(); undecided != nil { // a time inside a fold may show that a branch is lost
+		return Load(ctx, a, sightings, asOf)
+	}
+	return t, nil
 }
 
 // unfold returns the smaller pieces of a folded piece. Some of them may be folded again.

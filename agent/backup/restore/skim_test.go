@@ -19,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/search"
+	"github.com/zerokeeper/zero/agent/backup/store"
 )
 
 // chained archives l[from:] as one file, in segments of size transactions. It returns their keys without the suffix.
@@ -180,4 +181,37 @@ func TestFindFollowsTheLine(t *testing.T) {
 	w.remove(keys[4])
 	w.remove(keys[len(keys)-1])
 	w.finds(search.Query{}, l[2:36], `the archive ends at "0-2-36"`)
+}
+
+// An import sets old timestamps at both ends of a file. They must not date the segments between them.
+func TestFindInAFoldBetweenOldTimestamps(t *testing.T) {
+	for size := 1; size <= 2; size++ {
+		w, l := begin(t)
+		l = w.write(l, 1, 10)
+		name := fmt.Sprint(w.tick().Unix())
+		for from := 0; from < len(l); from += size {
+			part := slices.Clone(l[:from+size])
+			if from == 0 || from+size == len(l) {
+				part[from].Time = part[from].Time.Add(-year)
+			}
+			var s backup.Segment
+			key := w.link(name, 1, part, from) + ".json"
+			w.must(store.GetJSON(t.Context(), w.archive.Store, "g/"+key, &s))
+			s.Archived = l[from+size-1].Time
+			w.put(key, s)
+		}
+		w.mark(1, l)
+		w.finds(search.Query{Since: l[6].Time, Until: l[10].Time}, l[6:10], "")
+	}
+}
+
+// The old primary goes on writing after its successor's mark. Only a manifest inside the fold shows that it began before.
+func TestSkimRefutesABranchLikeLoad(t *testing.T) {
+	w, l := begin(t)
+	lost := w.write(l, 1, 2)
+	l = w.write(l, 2, 2)
+	w.chained(2, l, 0, 1)
+	w.mark(2, l)
+	w.chained(1, w.write(lost, 1, 5), 0, 1)
+	w.replays(Target{}, "a", l[2:])
 }
