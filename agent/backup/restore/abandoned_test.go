@@ -2,6 +2,7 @@ package restore
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/search"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -99,4 +101,17 @@ func TestSurveySeesAGapInAnAbandonedHistory(t *testing.T) {
 	if err != nil || len(s.Problems) != 1 || !strings.Contains(s.Problems[0], `gap after "0-1-6"`) {
 		t.Errorf("%q, %v", s.Problems, err)
 	}
+}
+
+func TestFindNamesAnAbandonedHistory(t *testing.T) {
+	w, old := begin(t)
+	w.segment(1, old, 0)
+	l, fenced := w.rewind(91, old, old[:5])
+	for since, want := range map[time.Time]bool{{}: true, old[7].Time: true, l[6].Time: false} {
+		found, err := search.Find(t.Context(), w.archive, search.Query{Since: since, Limit: 1})
+		if err != nil || strings.Contains(fmt.Sprint(found.Warnings), "--as-of "+stamp(fenced)) != want {
+			t.Errorf("since %v: %q, %v", since, found.Warnings, err)
+		}
+	}
+	w.finds(search.Query{AsOf: fenced}, old, "")
 }

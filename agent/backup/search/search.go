@@ -118,6 +118,11 @@ func (s *search) choose(c full.Catalog) history.Line {
 	for _, tip := range others {
 		s.warn("the branch that ends at %s is left out: --branch %[1]s searches it", tip)
 	}
+	for _, r := range c.Rewinds() {
+		if old := r.Abandoned; !old.Time.Before(s.Since) && !line.Passes(old.Position(), old.Time) {
+			s.warn("the history that the rewind of %s abandoned is left out: --as-of %[1]s searches it", stamp(old.Time))
+		}
+	}
 	return line
 }
 
