@@ -22,6 +22,8 @@ const (
 	partialDir = ".partial"
 	// abandoned is the age at which an unchanged partial file is removed.
 	abandoned = 24 * time.Hour
+	// placeAttempts bounds the races that a Put loses. Each takes another Delete.
+	placeAttempts = 64
 )
 
 // directory is a store in a file system. It never creates its root, which may be on a volume that is not mounted.
@@ -49,15 +51,24 @@ func (d directory) Put(ctx context.Context, key string, r io.Reader) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = d.mkdir(path.Dir(key))
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), d.path(key))
+		err = d.place(f.Name(), key)
 	}
 	if err != nil {
 		return d.explain("write", key, errors.Join(err, os.Remove(f.Name())))
 	}
 	return d.explain("write", key, d.sync(path.Dir(key)))
+}
+
+// place gives a file its key. Another writer's Delete may remove the key's directory while that is empty.
+func (d directory) place(file, key string) error {
+	for attempt := 1; ; attempt++ {
+		if err := d.mkdir(path.Dir(key)); err != nil {
+			return err
+		}
+		if err := os.Rename(file, d.path(key)); !errors.Is(err, fs.ErrNotExist) || attempt == placeAttempts {
+			return err
+		}
+	}
 }
 
 // sweep removes the files of killed writers. The next Put repeats a failed removal.

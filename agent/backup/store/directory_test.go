@@ -1,9 +1,11 @@
 package store
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 )
@@ -25,4 +27,22 @@ func TestRootWritesForTheArchivesOwner(t *testing.T) {
 			t.Errorf("%s is not the agent's: %v", name, err)
 		}
 	}
+}
+
+// The deletion of a directory's last object removes the directory, as with holds and claims.
+func TestPutBesideADeleteInItsDirectory(t *testing.T) {
+	t.Parallel()
+	d := directory(t.TempDir())
+	var users sync.WaitGroup
+	for _, key := range []string{"g/holds/a", "g/holds/b"} {
+		users.Go(func() {
+			for range placeAttempts - 1 {
+				if err := errors.Join(d.Put(t.Context(), key, strings.NewReader("")), d.Delete(t.Context(), key)); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	users.Wait()
 }
