@@ -25,14 +25,18 @@ func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64,
 	if err != nil {
 		return Report{}, 0, err
 	}
+	settings, err := r.settingsOf(p.base)
+	if err != nil {
+		return Report{}, 0, err
+	}
+	if lacks := p.base.Volatile(); lacks != "" { // a restore finds these tables in the backup's files
+		settings.warn("%s", lacks)
+	}
 	w, proof, err := p.collect(ctx, s.path(relayLog))
 	if err != nil {
 		return Report{}, 0, err
 	}
-	return Report{
-		Backup: p.base.ID, From: p.base.GTID, Position: w.Position.String(), Transactions: w.Transactions, LastTime: w.Time,
-		Proof: proof, Warnings: p.warnings(w),
-	}, p.base.Size, r.escort.needs(p.base.Size)
+	return p.report(w, proof, settings), p.base.Size, r.escort.needs(p.base.Size)
 }
 
 // Reaches returns nil if the manifests lead from a full backup to a position. nil is the end of the surviving branch.

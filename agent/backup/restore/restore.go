@@ -141,18 +141,23 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	if err != nil {
 		return report, err
 	}
-	warnings := append(p.warnings(w), settings.warnings...)
+	report = p.report(w, proof, settings)
+	report.Tables, report.Seconds = tables, time.Since(began).Seconds()
 	if unheld != "" {
-		warnings = append(warnings, unheld)
+		report.Warnings = append(report.Warnings, unheld)
 	}
 	if len(prepared) > 0 {
-		warnings = append(warnings, fmt.Sprintf("the result has prepared XA transactions (%d), which hold their locks: see XA RECOVER, and commit or roll them back", len(prepared)))
+		report.Warnings = append(report.Warnings,
+			fmt.Sprintf("the result has prepared XA transactions (%d), which hold their locks: see XA RECOVER, and commit or roll them back", len(prepared)))
 	}
+	return report, nil
+}
+
+func (p plan) report(w history.Walk, proof string, settings *settings) Report {
 	return Report{
 		Point: p.point(w), Backup: p.base.ID, From: p.base.GTID, Position: w.Position.String(), Transactions: w.Transactions, LastTime: w.Time,
-		Proof: proof, Warnings: warnings, Tables: tables, Seconds: time.Since(began).Seconds(),
-		Settings: settings.needs(), directories: settings.Directories,
-	}, nil
+		Proof: proof, Warnings: append(p.warnings(w), settings.warnings...), Settings: settings.needs(), directories: settings.Directories,
+	}
 }
 
 func (r Request) plan(ctx context.Context) (plan, error) {

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -42,5 +43,19 @@ func TestMisplacedReadsTheHostsOptionFiles(t *testing.T) {
 	}
 	if got := (Report{}).Misplaced(t.Context()); len(got) != 1 || !strings.Contains(got[0], "files have innodb_log_group_home_dir=/redo, but") {
 		t.Errorf("%q", got)
+	}
+}
+
+// A rewind's plan is the last chance to learn what the group would lose.
+func TestPreviewNamesWhatTheBackupLacks(t *testing.T) {
+	w, l := begin(t)
+	source := &full.Source{Settings: &mysql.DataSettings{}, Memory: "app.sessions", Foreign: "app.sphinx"}
+	w.put("full/b.json", full.Manifest{ID: "b", GTID: l.position().String(), Provenance: mysql.Provenance{State: l.state()}, Ended: w.tick(), Parts: 1, Source: source})
+	report, _, err := Request{Archive: w.archive}.Preview(t.Context(), t.TempDir())
+	if errors.Is(err, mariabackup.ErrMissing) {
+		t.Skip("NOT TESTED: ", err)
+	}
+	if got := fmt.Sprint(report.Warnings); err != nil || !strings.Contains(got, source.Memory) || !strings.Contains(got, source.Foreign) {
+		t.Errorf("%s, %v", got, err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
 )
 
 // ErrTable means that a restored table fails CHECK TABLE.
@@ -17,8 +19,6 @@ type Table struct {
 	Rows   int64  `json:"rows"`
 }
 
-func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
-
 // checkTables checks and counts the tables outside the server's own schemas.
 func (s session) checkTables(ctx context.Context) (tables []Table, err error) {
 	names, err := s.query(ctx, "SELECT table_schema AS s, table_name AS n FROM information_schema.tables WHERE table_type <> 'VIEW' "+
@@ -29,7 +29,7 @@ func (s session) checkTables(ctx context.Context) (tables []Table, err error) {
 	for i, row := range names {
 		s.meter.set(int64(i), int64(len(names)))
 		t := Table{Schema: row["s"], Name: row["n"]}
-		name := quote(t.Schema) + "." + quote(t.Name)
+		name := sqlscan.Quote(t.Schema) + "." + sqlscan.Quote(t.Name)
 		messages, err := s.query(ctx, "CHECK TABLE "+name)
 		if err != nil {
 			return nil, err
