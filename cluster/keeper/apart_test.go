@@ -163,6 +163,7 @@ func TestOnlyNeighbourIsLeft(t *testing.T) {
 	f.agents[0].beat()
 	f.must(api.GroupRelaxZones, api.GroupRelaxZonesRequest{HostGroup: "orders", On: true, Reason: "all else is lost"}, nil)
 	f.replicaIs(db1, fsm.ReplicaJoining)
+	eventually(t, "the lost replica is silent, so that it does not join again", func() bool { return !f.leader().keeper.Load().fleet.Presence.Agent(db2).Fresh() })
 	f.must(api.ReplicaDrop, api.ReplicaDropRequest{HostGroup: "orders", Address: db2, Reason: "lost"}, nil)
 	if s := f.ended(f.failOver(api.AnyIndex, api.PolicyAvailable)); s.State != fsm.StateDone || s.To != db1 || s.MayBeLost == "" {
 		t.Errorf("the failover: %+v", s)

@@ -63,6 +63,11 @@ var doors = map[string]door{
 	api.SwitchAck:        {roles: operator, body: `{"id":"orders-99","reason":"r"}`, optional: []string{"reason"}},
 	api.SwitchDryRun:     {roles: operator, body: `{"hostGroup":"g","toIndex":1,"reason":"r"}`},
 
+	api.RewindPlan:  {roles: operator, body: `{"hostGroup":"g","target":{"toGtid":"0-1-2"},"address":"a:1"}`, optional: []string{"address"}},
+	api.RewindStart: {roles: operator, body: `{"hostGroup":"g","target":{"toGtid":"0-1-2"},"address":"a:1"}`, optional: []string{"address"}},
+	api.RewindShow:  {roles: operator, body: `{"hostGroup":"g"}`},
+	api.RewindAbort: {roles: operator, body: `{"hostGroup":"g","reason":"r"}`},
+
 	api.GroupList:       {roles: operator, body: `{"name":"g","limit":1}`, optional: []string{"name", "limit"}},
 	api.ProxyList:       {roles: operator, body: `{"limit":1}`, optional: []string{"limit"}},
 	api.ProxyActivate:   {roles: operator, body: `{"id":"p","reason":"r"}`, optional: []string{"reason"}},
