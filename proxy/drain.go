@@ -81,5 +81,6 @@ func (g *group) beginStop(stamp api.Stamp, req api.StopWritingProxyDatasourceReq
 		return 0, err
 	}
 	g.gate.Hold()
+	g.gate.HoldReads(req.HoldReads)
 	return g.drainTimeout, nil
 }

@@ -262,6 +262,7 @@ func (g *group) grant(grant api.Grant, until lease.Instant) error {
 	if now := (target{grant.Primary.Address, grant.Committed}); !foreign && !next.Current.is(now) {
 		next.Current = now
 	}
+	g.gate.HoldReads(grant.HoldReads) // after leaveHistory, so that a held read ends with its session
 	if err := g.move(next); err != nil {
 		return err
 	}

@@ -36,3 +36,23 @@ func TestRewindClosesSessions(t *testing.T) {
 		t.Errorf("at each closing the gate was open: %v", clients.open)
 	}
 }
+
+func TestRewindHoldsReads(t *testing.T) {
+	r := up(t)
+	g, _ := r.LookupGroup("orders")
+	want := func(held bool, when string) {
+		t.Helper()
+		if g.Gate.ReadsHeld() != held {
+			t.Errorf("%s: reads are held: %v", when, !held)
+		}
+	}
+	ok(t, r.give(stamp(2, api.StepStopping), api.StopWritingProxyDatasource, api.StopWritingProxyDatasourceRequest{HostGroup: "orders", HoldReads: true}))
+	ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, addrA, true)))
+	want(true, "after the order and a late grant")
+	ok(t, r.hear(grant(stamp(2, api.StepIdle), 0, 0, addrA, true)))
+	want(false, "after the undo")
+	swapping := grant(stamp(3, api.StepCatchingUp), 0, 0, addrA, false)
+	swapping.HoldReads = true
+	ok(t, r.hear(swapping))
+	want(true, "without the order")
+}

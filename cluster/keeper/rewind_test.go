@@ -32,11 +32,11 @@ const (
 
 var rewindRequest = api.RewindStartRequest{HostGroup: "orders", Target: api.RewindTarget{BeforeGTID: "0-1-51"}, KeyRef: "${file:/run/key}"}
 
-func newRewindable(t *testing.T) *rewindable { return newTunedRewindable(t, tuning{}) }
+func newRewindable(t *testing.T) *rewindable { return newTunedRewindable(t, plainDocument, tuning{}) }
 
-func newTunedRewindable(t *testing.T, tune tuning) *rewindable {
+func newTunedRewindable(t *testing.T, content string, tune tuning) *rewindable {
 	t.Parallel()
-	w := &rewindable{rig: world(t, 1, plainDocument, tune)}
+	w := &rewindable{rig: world(t, 1, content, tune)}
 	w.settled()
 	for _, a := range w.agents {
 		w.script(a)
@@ -161,8 +161,8 @@ func TestRewindResumesInEachState(t *testing.T) {
 	for _, gate := range gates {
 		w.reaches(gate.state)
 		w.changeLeader()
-		serves := gate.state == fsm.RewindRestoring || gate.state == fsm.RewindFinishing
-		if grant := w.proxies[1].beat().Grants[0]; grant.Open != serves || (grant.History != nil) != w.record().Rewind.Committed() {
+		serves, committed := gate.state == fsm.RewindRestoring || gate.state == fsm.RewindFinishing, w.record().Rewind.Committed()
+		if grant := w.proxies[1].beat().Grants[0]; grant.Open != serves || (grant.History != nil) != committed || grant.HoldReads != (!serves && !committed) {
 			t.Errorf("%s: a proxy gets %+v", gate.state, grant)
 		}
 		gate.release()
@@ -224,7 +224,7 @@ func abortRewind(w *rewindable) {
 
 // A lost agent must not keep writes closed, and a failover out.
 func TestSilentAgentUndoesARewind(t *testing.T) {
-	w := newTunedRewindable(t, tuning{config: func(c *Config) { c.Lease = 2 * time.Second }})
+	w := newTunedRewindable(t, plainDocument, tuning{config: func(c *Config) { c.Lease = 2 * time.Second }})
 	w.stalled.Store(api.RewindSwap, true)
 	w.until("the rewind starts", func(*fsm.HostGroup) bool { return w.ask(api.RewindStart, rewindRequest, nil) == nil })
 	w.until("writes are closed", func(g *fsm.HostGroup) bool { return g.Rewind.State == fsm.RewindSwapping || !g.Rewind.IsOpen() })
@@ -248,6 +248,43 @@ func TestRewindReplacesALostPrimary(t *testing.T) {
 	w.reaches(fsm.RewindDone)
 	if g := w.record(); g.Writable != 1 || !slices.Equal(g.History.Abandoned, []string{db0}) || g.Replica(db2) != fsm.ReplicaMember {
 		t.Errorf("the group is %+v", g)
+	}
+}
+
+// The rebuilt replica is no member yet, and has all of the new history.
+func TestRewindLetsAFailoverIn(t *testing.T) {
+	w := newRewindable(t)
+	w.stalled.Store(db2, true)
+	w.stalled.Store(api.RewindCommit, true)
+	w.must(api.RewindStart, rewindRequest, nil)
+	w.reaches(fsm.RewindCommitting)
+	w.agents[0].set(func(a *actor) {
+		says := a.says
+		a.says = func(b *api.AgentHeartbeatRequest) { says(b); b.ReplicaSet = nil }
+	})
+	w.stalled.Store(api.RewindCommit, false)
+	w.reaches(fsm.RewindReopening)
+	w.agents[0].set(func(a *actor) { a.dead = true })
+	w.beatAll()
+	again := rewindRequest
+	again.Address = db1
+	wantCode(t, "a rewind on the rebuilt server", w.ask(api.RewindPlan, again, nil), api.TaskRefused)
+	w.until("the rewind holds nothing", func(g *fsm.HostGroup) bool { return !g.Rewind.Holds() })
+	w.must(api.SwitchStart, api.SwitchStartRequest{HostGroup: "orders", ToIndex: 1, Kind: api.KindFailover, Policy: api.PolicyAvailable, Reason: "r"}, nil)
+	w.until("the rebuilt server is the primary", func(g *fsm.HostGroup) bool { return g.Writable == 1 })
+}
+
+// A rewind of another server would not archive the primary's last writes.
+func TestRewindKeepsAServingPrimary(t *testing.T) {
+	w := newTunedRewindable(t, document(db0+", "+db1+", "+db2, "", "  policy: available\n"), tuning{})
+	w.stalled.Store(db1, true)
+	w.stalled.Store(db2, true)
+	w.must(api.RewindStart, rewindRequest, nil)
+	w.reaches(fsm.RewindDone)
+	again := rewindRequest
+	again.Address = db1
+	if err := w.ask(api.RewindPlan, again, nil); err == nil || !strings.Contains(err.Error(), "serves") {
+		t.Errorf("a rewind on an abandoned server: %v", err)
 	}
 }
 

@@ -41,6 +41,8 @@ type Gate struct {
 	watched  bool          // the timer is set
 	severed  severed
 
+	readsHeld atomic.Bool // changed under mu
+
 	clock clock
 	reign atomic.Pointer[reign] // replaced under mu
 	view  atomic.Pointer[view]
@@ -86,6 +88,18 @@ func (g *Gate) Hold() {
 		g.publish()
 	}
 }
+
+// HoldReads says whether statements that need no ticket should wait too. Those who wait watch Changed.
+func (g *Gate) HoldReads(on bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.readsHeld.Swap(on) != on {
+		g.publish()
+	}
+}
+
+// ReadsHeld returns the last value of HoldReads.
+func (g *Gate) ReadsHeld() bool { return g.readsHeld.Load() }
 
 // Drain returns nil once the gate is held and nothing is in flight. Otherwise it returns a
 // *DrainError with ctx's error, ErrOpen or ErrClosed.
@@ -202,7 +216,7 @@ func (g *Gate) Close() {
 }
 
 // Current returns the primary, whether the gate is open, and whether there is a primary at all. Reads go to the
-// primary whenever it is known.
+// primary whenever it is known, unless ReadsHeld.
 func (g *Gate) Current() (p Primary, open, known bool) {
 	v := g.view.Load()
 	return v.primary, v.open, v.known

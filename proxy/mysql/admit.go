@@ -12,6 +12,7 @@ import (
 
 var (
 	errNoPrimary    = errors.New("it has no writable datasource yet")
+	errRewinding    = errors.New("a rewind is replacing its data")
 	errGroupUnknown = errors.New("unknown host group")
 	errClientGone   = errors.New("the client has gone")
 )
@@ -86,6 +87,8 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend, error) {
 		}
 		s.take(t)
 		primary, known = t.Primary(), true
+	} else if group.Gate.ReadsHeld() {
+		return nil, errRewinding
 	}
 	if !known {
 		return nil, errNoPrimary

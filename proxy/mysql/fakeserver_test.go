@@ -183,6 +183,25 @@ func TestFullServerIsWaitedFor(t *testing.T) {
 	}
 }
 
+// The data that a rewind has swapped in may be taken back, so no read sees it.
+func TestReadsAreHeld(t *testing.T) {
+	f := (&fakeServer{}).start(t)
+	p := newProxy(t, f.addr)
+	c := p.conn(t, func(cfg *driver.Config) { cfg.DBName = "" })
+	if err := p.gate.Configure(gateConfig(30)); err != nil {
+		t.Fatal(err)
+	}
+	p.gate.Hold()
+	p.gate.HoldReads(true)
+	_, err := c.ExecContext(t.Context(), "SELECT a FROM t")
+	wantError(t, err, packet.CodeReadOnly, "a rewind is replacing its data")
+	p.gate.HoldReads(false)
+	mustExec(t, c, "SELECT b FROM t")
+	if got := f.seen(); got != "1:SELECT b FROM t" {
+		t.Errorf("the server saw %q", got)
+	}
+}
+
 func TestUnusableServers(t *testing.T) {
 	tests := []struct {
 		name string

@@ -30,7 +30,7 @@ func (s *session) refuse(x *exchange, err error) error {
 		e, over = packet.Errorf(packet.CodeServerShutdown, packet.StateConnectionFailure, "Server shutdown in progress"), true
 	case errors.Is(err, errQueryKilled):
 		e = packet.Errorf(packet.CodeQueryInterrupted, "70100", "Query execution was interrupted")
-	case errors.Is(err, gate.ErrHoldTimeout), errors.Is(err, gate.ErrHoldFull), errors.Is(err, errNoPrimary):
+	case errors.Is(err, gate.ErrHoldTimeout), errors.Is(err, gate.ErrHoldFull), errors.Is(err, errNoPrimary), errors.Is(err, errRewinding):
 		e = errNotWritable(s.group.Name, err)
 		s.srv.stats.heldOut.Add(1)
 	case errors.Is(err, errGroupUnknown):

@@ -115,6 +115,8 @@ type Grant struct {
 	Apart string `json:"apart,omitempty"`
 
 	History *History `json:"history,omitempty"` // nil: the group was never rewound
+	// HoldReads tells a proxy that reads wait too, because the primary may run on data of a rewind that can still be undone.
+	HoldReads bool `json:"holdReads,omitempty"`
 
 	Admission *Admission `json:"admission,omitempty"` // to an agent (R29)
 	// ReplicationTLS tells an agent how the group's other servers replicate, for a server that never had a source.

@@ -54,6 +54,8 @@ type StopWritingProxyDatasourceRequest struct {
 	// Sever closes the connections to the primary without waiting, in a failover. Statements in flight are
 	// answered with an unknown outcome.
 	Sever bool `json:"sever,omitempty"`
+	// HoldReads is as in [Grant].
+	HoldReads bool `json:"holdReads,omitempty"`
 }
 
 // RecoverWritingProxyDatasourceRequest releases the held writes.

@@ -35,6 +35,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 			}
 			one.Failsafe, one.Peers = failsafe(state, g)
 			one.Members = Members(state, g)
+			one.HoldReads = g.Rewind.Undecided() && g.Rewind.State != fsm.RewindRestoring
 			one.Drain = listed && draining(state, g)
 			answer.Grants = append(answer.Grants, one)
 			if one.Open || one.Drain { // R2, R4: a drain lease counts too

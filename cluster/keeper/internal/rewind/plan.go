@@ -57,7 +57,7 @@ func (r *Room) admit(state *fsm.State, g *fsm.HostGroup, request api.RewindStart
 		return "", api.Errorf(api.TaskInProgress, "rewind %s of host group %s is %s: wait for it, or abort it", g.Rewind.ID, g.Name, g.Rewind.State)
 	case beat.Fresh() && running(beat.AgentHeartbeatRequest, api.TaskRewind):
 		return "", api.Errorf(api.TaskInProgress, "the agent of %s is still ending an earlier rewind: try again afterwards", address)
-	case address != primary && !g.Alone():
+	case address != primary && !(g.Alone() && g.History.Abandons(address)):
 		return "", refused("%s is not the primary: switch or fail over to it first", address)
 	case address != primary && g.Settings.Failsafe && (!g.Rewind.Closed || g.Rewind.State == fsm.RewindReopening): // R18
 		return "", refused("failsafe may keep %s writable: make sure that its server is off, and set `failsafe: false` meanwhile", primary)
@@ -71,13 +71,15 @@ func running(beat api.AgentHeartbeatRequest, kind string) bool {
 
 // obstacle says why writes must not stop for a rewind of that server now.
 func (r *Room) obstacle(state *fsm.State, g *fsm.HostGroup, address string) error {
-	switch beat := r.Presence.Agent(address); {
+	switch primary := g.Datasources[g.Writable]; {
 	case g.IsFrozen():
 		return api.Errorf(api.GroupFrozen, "host group %s is frozen, so its primary is not known: see `zeroctl group show %s`", g.Name, g.Name)
 	case g.OpenSwitch != "":
 		return api.Errorf(api.SwitchInProgress, "switch %s of host group %s is open", g.OpenSwitch, g.Name)
-	case !beat.Fresh() || beat.MySQL.Status != 1:
+	case !alive(r.Presence.Agent(address)):
 		return refused("%s or its agent does not answer: repair it, or fail over first", address)
+	case address != primary && !g.Rewind.Closed && alive(r.Presence.Agent(primary)): // only a rewind of the primary archives its last writes
+		return refused("the primary %s serves: rewind it instead of %s", primary, address)
 	}
 	if err := cmp.Or(r.agentsReady(g, address), r.proxiesReady(state, g)); err != nil {
 		return err

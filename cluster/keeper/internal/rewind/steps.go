@@ -144,7 +144,9 @@ func (r round) restoring(ctx context.Context) outcome {
 func (r round) stopping(ctx context.Context) outcome {
 	ctx, cancel := context.WithTimeout(ctx, r.Times.Wait)
 	defer cancel()
-	body := api.StopWritingProxyDatasourceRequest{HostGroup: r.group.Name, Index: r.group.Writable, Primary: fleet.Datasource(r.state, r.primary()), Sever: true}
+	body := api.StopWritingProxyDatasourceRequest{
+		HostGroup: r.group.Name, Index: r.group.Writable, Primary: fleet.Datasource(r.state, r.primary()), Sever: true, HoldReads: true,
+	}
 	proxies := r.Roster.Active(r.state, r.group.Cluster)
 	errs := make([]error, len(proxies))
 	var all sync.WaitGroup
@@ -234,10 +236,19 @@ func (r round) rebuilding(context.Context) outcome {
 		b := r.Presence.Agent(row.Address)
 		return row.State != fsm.ReplicaLeaving && b.Fresh() && b.Receiving && b.Source == r.primary() && (b.SemiSync.Replica || !b.SemiSync.Managed)
 	}
-	if !needsReplica(r.group) || slices.ContainsFunc(r.group.Recorded, acknowledges) {
+	if !needsReplica(r.group) || slices.ContainsFunc(r.group.Recorded, acknowledges) || r.leavesHeir() {
 		return next(fsm.RewindReopening)
 	}
 	return waiting("no rebuilt replica acknowledges yet")
+}
+
+// leavesHeir reports whether the primary is lost after a server was rebuilt from it. The rewind must then let a failover in.
+func (r round) leavesHeir() bool {
+	beat := r.Presence.Agent(r.primary())
+	return (beat.Silent || beat.Dead) && slices.ContainsFunc(r.group.Datasources, func(address string) bool {
+		b := r.Presence.Agent(address)
+		return r.group.Replica(address) != "" || !r.group.History.Abandons(address) && b.Fresh() && b.Source == r.primary()
+	})
 }
 
 // reopening gives the primary its lease. The proxies follow once a replica could take over (R17).
@@ -245,7 +256,7 @@ func (r round) reopening(context.Context) outcome {
 	beat := r.Presence.Agent(r.primary())
 	member := slices.ContainsFunc(r.group.Recorded, func(row fsm.Recorded) bool { return row.State == fsm.ReplicaMember })
 	switch {
-	case member && (beat.Silent || beat.Dead): // a failover takes it from here
+	case r.leavesHeir():
 	case !writable(beat):
 		return waiting("%s is not writable yet", r.primary())
 	case !member && needsReplica(r.group):
@@ -254,7 +265,9 @@ func (r round) reopening(context.Context) outcome {
 	return next(fsm.RewindFinishing)
 }
 
-func writable(b fleet.AgentBeat) bool { return b.Fresh() && b.MySQL.Status == 1 && !b.ReadOnly }
+func alive(b fleet.AgentBeat) bool { return b.Fresh() && b.MySQL.Status == 1 }
+
+func writable(b fleet.AgentBeat) bool { return alive(b) && !b.ReadOnly }
 
 func (r round) finishing(context.Context) outcome {
 	if backup, waits := tasks.RewindBackup(r.Env, r.state, r.group); backup.State != api.TaskDone {
