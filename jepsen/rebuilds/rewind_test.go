@@ -21,15 +21,19 @@ type accident struct {
 
 func newAccident(t *testing.T, servers int) accident {
 	onlyLong(t)
-	s := newScene(t, "-tags=faultpoint")
+	return newAccidentIn(newScene(t, "-tags=faultpoint"), servers)
+}
+
+// newAccidentIn takes more lines of the switch section.
+func newAccidentIn(s *scene, servers int, settings ...string) accident {
 	for range servers {
 		s.plain()
 	}
 	a := accident{scene: s, primary: s.hosts[0]}
 	s.sh("mkdir storage")
-	s.group([]string{"auto_failover: true", "hold_timeout: 60"}, "--backup-storage", s.path("storage"), "--backup-continuous")
+	s.group(append(settings, "auto_failover: true", "hold_timeout: 60"), "--backup-storage", s.path("storage"), "--backup-continuous")
 	a.primary.sql("GRANT ALL ON app.* TO app", "CREATE TABLE app.kept (id INT PRIMARY KEY)")
-	s.must(s.zeroctl("backup", "create", "orders"))
+	s.await(func() error { return s.zeroctl("backup", "create", "orders") }) // a single server may not be admitted yet
 	a.primary.sql("INSERT INTO app.kept VALUES (1), (2)", "DELETE FROM app.kept")
 	for id := range strings.SplitSeq(a.primary.value("SELECT @@gtid_binlog_pos"), ",") {
 		if strings.HasPrefix(id, "0-") {
@@ -190,6 +194,36 @@ func TestRewindPrimaryLost(t *testing.T) {
 	a.await(func() error { r := a.reaches("done"); return expect(len(r.Replicas) == 0, "%+v", r.Replicas) })
 	a.serves(5, "1,2,4,5")
 	a.await(func() error { return a.zeroctl("backup", "verify", "orders", "--storage", a.path("storage")) })
+}
+
+// A single server reopens without a replica.
+func TestRewindSingleServer(t *testing.T) {
+	onlyLong(t)
+	a := newAccidentIn(newScene(t), 1)
+	a.must(a.zeroctl("backup", "rewind", "orders", "--before-gtid", a.gtid, "--yes"))
+	a.serves(4, "1,2,4")
+	a.await(func() error { return a.zeroctl("backup", "verify", "orders", "--storage", a.path("storage")) })
+}
+
+// Under the policy available, the new history takes writes while the replica is still abandoned. Failsafe holds after the rebuild.
+func TestRewindAvailableWithFailsafe(t *testing.T) {
+	onlyLong(t)
+	a := newAccidentIn(newScene(t), 2, "policy: available", "failsafe: true")
+	away := a.hosts[1].agent
+	a.must(away.Kill())
+	a.must(a.zeroctl("backup", "rewind", "orders", "--before-gtid", a.gtid, "--yes"))
+	_, err := a.session().ExecContext(a.Context(), "INSERT INTO kept VALUES (4)")
+	a.must(err)
+	a.must(away.Start(a.Context()))
+	a.await(func() error { r := a.reaches("done"); return expect(len(r.Replicas) == 0, "%+v", r.Replicas) })
+	a.serves(5, "1,2,4,5")
+
+	a.must(a.fleet.Keepers()[0].Kill())
+	a.await(func() error {
+		return expect(strings.Contains(a.proxy.LogTail(50), "leases that the primary's agent lends"), "the proxy borrows no lease: %s", a.proxy.LogTail(8))
+	})
+	_, err = a.session().ExecContext(a.Context(), "INSERT INTO kept VALUES (6)")
+	a.must(err)
 }
 
 func (a accident) restartAgent(point string) {

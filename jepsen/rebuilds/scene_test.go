@@ -144,6 +144,7 @@ func (s *scene) group(settings []string, agentArgs ...string) {
 	var err error
 	s.proxy, err = s.fleet.StartProxy(s.Context(), fleet.ProxyConfig{
 		Name: "p1", Process: fleet.Process{Host: s.fleet.Host(keeperHost), KillOnClose: true}, Cluster: "shop", NotReady: true,
+		Args: []string{"--lend-token-ref", s.ref("lend-p1", "lend")},
 	})
 	s.must(err)
 	s.settled(s.hosts[0])
