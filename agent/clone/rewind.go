@@ -71,14 +71,14 @@ type rewind struct {
 	Cancelled bool     `json:"cancelled,omitempty"`
 	Notes     []string `json:"notes,omitempty"` // for the operator
 
-	Places   places          `json:"places,omitempty"`
-	Premises string          `json:"premises,omitempty"` // a hash of the paths and accounts for which the data was prepared
-	Position string          `json:"position,omitempty"` // of the restored data; at the end, of the new history
-	Archived string          `json:"archived,omitempty"` // the old history is in the storage up to here
-	Fenced   time.Time       `json:"fenced,omitzero"`    // as in the archive's record
-	Past     string          `json:"past,omitempty"`     // the end of the old history
-	Writer   uint32          `json:"writer"`             // of the new history's first transactions
-	Events   map[string]bool `json:"events,omitempty"`   // of the old data
+	Places   places            `json:"places,omitempty"`
+	Premises string            `json:"premises,omitempty"` // a hash of the paths and accounts for which the data was prepared
+	Position string            `json:"position,omitempty"` // of the restored data; at the end, of the new history
+	Archived string            `json:"archived,omitempty"` // the old history is in the storage up to here
+	Fenced   time.Time         `json:"fenced,omitzero"`    // as in the archive's record
+	Past     string            `json:"past,omitempty"`     // the end of the old history
+	Writer   uint32            `json:"writer"`             // of the new history's first transactions
+	Events   map[string]string `json:"events,omitempty"`   // of the old data
 }
 
 func (j rewind) runs() bool { return j.State == api.TaskRunning }

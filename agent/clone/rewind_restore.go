@@ -51,6 +51,9 @@ func (w *Rewinder) survey(ctx context.Context) (s setting, err error) {
 	if has.Version.Flavor != mysql.MariaDB {
 		return s, errors.New("a rewind needs MariaDB")
 	}
+	if err := cfg.Server.CanStopEvents(ctx); err != nil { // the fence would refuse only after the restore
+		return s, err
+	}
 	if s.places, err = placesOf(has.Layout, cfg.StateDir); err != nil {
 		return s, err
 	}

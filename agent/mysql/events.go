@@ -110,9 +110,14 @@ func eventNames(list []record) []string {
 	return names
 }
 
-// wake enables one event. It restates the definer and character set, which ALTER EVENT otherwise takes from the
-// session.
+// wake enables one event.
 func (c *session) wake(ctx context.Context, may func() error, r record) error {
+	return c.alterEvent(ctx, may, r, "ENABLE")
+}
+
+// alterEvent gives one event a status. It restates the definer and character set, which ALTER EVENT otherwise takes from the
+// session.
+func (c *session) alterEvent(ctx context.Context, may func() error, r record, status string) error {
 	charset, err := quote(r["cs"])
 	if err != nil {
 		return err
@@ -132,7 +137,7 @@ func (c *session) wake(ctx context.Context, may func() error, r record) error {
 	if err := may(); err != nil {
 		return err
 	}
-	err = c.exec(ctx, "enable event", "ALTER DEFINER="+definer+" EVENT "+identifier(r["db"])+"."+identifier(r["name"])+" ENABLE")
+	err = c.exec(ctx, strings.ToLower(status)+" event", "ALTER DEFINER="+definer+" EVENT "+identifier(r["db"])+"."+identifier(r["name"])+" "+status)
 	if errNumber(err) != 0 {
 		err = fmt.Errorf("%w: %s.%s: %w", ErrEventsAsleep, r["db"], r["name"], err)
 	}

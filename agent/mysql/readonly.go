@@ -87,11 +87,16 @@ func (s *Server) stopScheduler(ctx context.Context, c *session) (string, error) 
 	if s.cfg.ManageEvents {
 		return was, c.exec(ctx, "stop event scheduler", "SET GLOBAL event_scheduler=OFF")
 	}
+	return was, c.refuseEvents(ctx)
+}
+
+// refuseEvents returns ErrEventsEnabled if an event is enabled.
+func (c *session) refuseEvents(ctx context.Context) error {
 	events, err := c.enabledEvents(ctx)
 	if err == nil && len(events) > 0 {
 		err = fmt.Errorf("%w: %s: disable them, or let the agent manage events", ErrEventsEnabled, clip(strings.Join(events, ", ")))
 	}
-	return was, err
+	return err
 }
 
 // startScheduler turns the scheduler on under ManageEvents. The server must be writable first, because events fail on a

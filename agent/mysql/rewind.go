@@ -46,27 +46,43 @@ func (s *Server) RewindAccounts(ctx context.Context, users ...string) (string, e
 	return b.String(), nil
 }
 
-// Events tells for each event, as DB.NAME, whether it is enabled.
-func (s *Server) Events(ctx context.Context) (map[string]bool, error) {
+// CanStopEvents returns ErrEventsEnabled if a fence would now be refused with that error. It changes nothing.
+func (s *Server) CanStopEvents(ctx context.Context) error {
+	if s.cfg.ManageEvents {
+		return nil
+	}
+	c, err := s.workSession(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	if scheduler, err := c.value(ctx, "read event_scheduler", "SELECT @@global.event_scheduler"); err != nil || scheduler != "ON" {
+		return err
+	}
+	return c.refuseEvents(ctx)
+}
+
+// Events returns the status in mysql.event of each event, by DB.NAME.
+func (s *Server) Events(ctx context.Context) (map[string]string, error) {
 	c, err := s.workSession(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer c.close()
 	list, err := c.query(ctx, "list events", "SELECT db, name, status FROM mysql.event")
-	enabled := map[string]bool{}
+	status := map[string]string{}
 	for i, name := range eventNames(list) {
-		enabled[name] = list[i]["status"] == "ENABLED"
+		status[name] = list[i]["status"]
 	}
-	return enabled, err
+	return status, err
 }
 
 // NewHistory describes the history that begins on restored data.
 type NewHistory struct {
-	From   GTIDPos         // of the restored data
-	Past   GTIDPos         // the end of the abandoned history
-	Writer uint32          // a server_id that no server has, and no other rewind has used
-	Events map[string]bool // as Events returned them for the abandoned data
+	From   GTIDPos           // of the restored data
+	Past   GTIDPos           // the end of the abandoned history
+	Writer uint32            // a server_id that no server has, and no other rewind has used
+	Events map[string]string // as Events returned them for the abandoned data
 }
 
 // BeginHistory logs the first transaction of each domain on a read-only server whose data got the SQL of RewindAccounts. It then
@@ -183,27 +199,36 @@ func (c *session) logFirst(ctx context.Context, from, first GTIDPos) error {
 	return nil
 }
 
-// wakeAsBefore enables the events that were enabled. A replica's data does not tell whether a dropped event was.
-func (c *session) wakeAsBefore(ctx context.Context, before map[string]bool) (notes []string, err error) {
+// wakeAsBefore enables the events that were enabled. It disables those that were disabled or dropped, because the keepers would
+// enable an event that only replication has disabled. The event may have caused the accident.
+func (c *session) wakeAsBefore(ctx context.Context, before map[string]string) (notes []string, err error) {
 	list, err := c.sleepingEvents(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var dropped []string
+	var asleep []string
 	for i, name := range eventNames(list) {
-		switch enabled, known := before[name]; {
-		case !known:
-			dropped = append(dropped, name)
-		case enabled:
-			if err := c.wake(ctx, ctx.Err, list[i]); errors.Is(err, ErrEventsAsleep) {
-				notes = append(notes, err.Error())
-			} else if err != nil {
-				return nil, err
-			}
+		var err error
+		switch before[name] {
+		case "ENABLED":
+			err = c.wake(ctx, ctx.Err, list[i])
+		case "SLAVESIDE_DISABLED": // a replica's data does not tell whether the event ran
+			asleep = append(asleep, name)
+		default:
+			err = c.alterEvent(ctx, ctx.Err, list[i], "DISABLE")
+		}
+		if errors.Is(err, ErrEventsAsleep) {
+			notes = append(notes, err.Error())
+		} else if err != nil {
+			return nil, err
 		}
 	}
-	if len(dropped) > 0 {
+	all, err := c.query(ctx, "list events", "SELECT db, name FROM mysql.event ORDER BY db, name")
+	if dropped := slices.DeleteFunc(eventNames(all), func(name string) bool { return before[name] != "" }); len(dropped) > 0 {
 		notes = append(notes, "these events are back, and stay disabled until ALTER EVENT ... ENABLE: "+listed(dropped))
 	}
-	return notes, nil
+	if len(asleep) > 0 {
+		notes = append(notes, "replication had disabled these events here, so check which should run: "+listed(asleep))
+	}
+	return notes, err
 }

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -169,6 +170,7 @@ func (l *lone) position() string { return l.value("SELECT @@gtid_binlog_pos") }
 // swapTo takes a rewind up to the keepers' decision. The statements run after the restore.
 func (l *lone) swapTo(id, target string, late ...string) api.RewindOrder {
 	l.Helper()
+	l.sql("SET GLOBAL event_scheduler=OFF") // this agent does not manage events
 	_, err := l.binlogs.Secure(l.Context(), nil)
 	must(l.T, err)
 	request := api.RewindRestoreRequest{ID: id, HostGroup: "g", Target: api.RewindTarget{ToGTID: target}}
@@ -205,6 +207,9 @@ func TestRewinderOnOneServer(t *testing.T) {
 	l.setPassword("second")
 	replication := "SELECT CONCAT(Host, Priv) FROM mysql.global_priv WHERE User='zero_repl'"
 	account := l.value(replication)
+	if _, err := l.rewinder.Inspect(t.Context(), api.RewindRestoreRequest{HostGroup: "g"}); !errors.Is(err, mysql.ErrEventsEnabled) {
+		t.Errorf("a plan for a server that refuses the fence: %v", err)
+	}
 
 	order := l.swapTo("one", target, "INSERT INTO app.t VALUES (4)")
 	l.has(rows, "1,2")
@@ -228,7 +233,7 @@ func TestRewinderOnOneServer(t *testing.T) {
 	l.has(rows, "1,2")
 	l.has("SELECT n FROM app.far", "1")
 	l.has(replication, account)
-	l.has("SELECT GROUP_CONCAT(name) FROM mysql.event WHERE status='ENABLED'", "runs")
+	l.has("SELECT GROUP_CONCAT(name, ' ', status ORDER BY name) FROM mysql.event", "dropped DISABLED,rests DISABLED,runs ENABLED")
 	l.has("SELECT COUNT(*) FROM mysql.global_priv WHERE User='zero_rewind'", "0")
 	l.has("SELECT @@gtid_current_pos", done.Position)
 	if !strings.Contains(done.Error, "app.dropped") || strings.Contains(done.Error, "app.rests") || strings.Count(done.Position, ",") != 1 {
