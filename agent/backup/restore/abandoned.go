@@ -3,6 +3,8 @@ package restore
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/full"
@@ -29,6 +31,12 @@ func (s *Survey) surveyRewinds(c full.Catalog) {
 			s.Problems = append(s.Problems, fmt.Sprintf("the history that was abandoned at %s is incomplete: %v", stamp(r.Abandoned.Time), err))
 		}
 	}
+}
+
+// endsAbandoned reports whether the target is the last position of an abandoned history.
+func (p plan) endsAbandoned() bool {
+	return p.target.GTID != nil &&
+		slices.ContainsFunc(p.catalog.Rewinds(), func(r history.Rewind) bool { return maps.Equal(r.Abandoned.Position(), p.target.GTID) })
 }
 
 // warningsRewound explains a target time at which the group had a history that it abandoned later.

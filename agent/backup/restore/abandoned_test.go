@@ -76,6 +76,9 @@ func TestRewoundArchive(t *testing.T) {
 	if got := w.warningsOf(Target{Time: old[7].Time}); !strings.Contains(got, "--as-of "+stamp(fenced)) {
 		t.Errorf("a time of the abandoned history: %q", got)
 	}
+	if got := w.warningsOf(Target{GTID: old.position()}); got != "" {
+		t.Errorf("the end of the abandoned history: %q", got)
+	}
 	w.backup("second", second)
 	w.replays(Target{}, "second", nil)
 
@@ -114,4 +117,14 @@ func TestFindNamesAnAbandonedHistory(t *testing.T) {
 		}
 	}
 	w.finds(search.Query{AsOf: fenced}, old, "")
+}
+
+func TestTargetLacksADomain(t *testing.T) {
+	w, _ := begin(t)
+	c, err := full.Load(w.Context(), w.archive, time.Time{})
+	w.must(err)
+	_, err = newPlan(c, Target{GTID: mysql.GTIDPos{7: {Domain: 7, Server: 1, Seq: 1}}})
+	if !errors.Is(err, ErrNoBackup) || !strings.Contains(err.Error(), "does not name GTID domain 0") {
+		t.Error(err)
+	}
 }

@@ -65,6 +65,12 @@ func newPlan(c full.Catalog, target Target) (p plan, err error) {
 	var found bool
 	if p.base, found = c.Base(p.line, target.Time); !found {
 		first := c.Backups[0]
+		for _, domain := range slices.Sorted(maps.Keys(first.Position())) {
+			if _, named := target.GTID[domain]; !named && target.GTID != nil && target.Before.Seq == 0 {
+				return p, fmt.Errorf("%w: the target does not name GTID domain %d, which backup %s has at %q: give the last GTID of every domain, "+
+					"or use --before-gtid", ErrNoBackup, domain, first.ID, first.GTID)
+			}
+		}
 		return p, fmt.Errorf("%w on its branch: backup %s has the position %q and serves times from %s; the archive ends at %q; "+
 			"if the group was restored or reinstalled since, use --as-of",
 			ErrNoBackup, first.ID, first.GTID, stamp(earliest(first)), p.surviving.Archived())
@@ -169,6 +175,9 @@ func (p plan) warnings(w history.Walk) []string {
 	}
 	if p.target.Before.Seq > 0 {
 		return append(list, p.warningsBefore()...)
+	}
+	if p.endsAbandoned() {
+		return list
 	}
 	if p.target.GTID != nil {
 		if !p.surviving.Passes(w.Position, time.Now()) {
