@@ -127,9 +127,11 @@ func TestRewindResumesInEachState(t *testing.T) {
 	w := newRewindable(t)
 	before := w.record()
 	var plan api.RewindPlanAnswer
-	if w.must(api.RewindPlan, rewindRequest, &plan); plan.Now != "0-1-99" || !plan.Waits || len(plan.Replicas) != 2 || w.record().Rewind.ID != "" {
+	w.agents[0].on(api.BinlogFetch, says(api.Binlog{GTIDBinlogPos: "0-1-120"})) // further than its last heartbeat
+	if w.must(api.RewindPlan, rewindRequest, &plan); plan.Now != "0-1-120" || !plan.Waits || len(plan.Replicas) != 2 || w.record().Rewind.ID != "" {
 		t.Fatalf("the plan is %+v", plan)
 	}
+	w.agents[0].on(api.BinlogFetch, nil)
 	stall := func(keys ...string) func() {
 		store := func(on bool) {
 			for _, key := range keys {
@@ -337,6 +339,18 @@ func TestAbandonedServerStaysOut(t *testing.T) {
 	}
 	w.must(api.GroupMaintenance, api.GroupMaintenanceRequest{HostGroup: "orders"}, nil)
 	w.until("it is rebuilt and recorded", func(g *fsm.HostGroup) bool { return g.Replica(db2) == fsm.ReplicaMember })
+}
+
+func TestForgottenRewindIsAFinding(t *testing.T) {
+	w := newRewindable(t)
+	w.agents[2].set(func(a *actor) {
+		says := a.says
+		a.says = func(b *api.AgentHeartbeatRequest) {
+			says(b)
+			b.History = &api.History{Rewound: 7, Abandoned: []string{db2}}
+		}
+	})
+	w.wantFinding("history-abandoned", "restored from before")
 }
 
 func TestRewindIsRefused(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 // checkRewind reports an unfinished rewind, and the servers of the history that a rewind gave up.
 func (r *Reporter) checkRewind(state *fsm.State, g *fsm.HostGroup, out *report) {
+	r.checkForgottenRewind(g, out)
 	if !g.Rewind.IsOpen() && !g.Rewind.Closed && len(g.History.Abandoned) == 0 {
 		return
 	}
@@ -30,5 +31,18 @@ func (r *Reporter) checkRewind(state *fsm.State, g *fsm.HostGroup, out *report) 
 			f.Text += "; the rebuild waits: " + s.Waits
 		}
 		out.add(f)
+	}
+}
+
+// checkForgottenRewind reports a server that returns to restored keepers with the mark of a rewind that they do not know.
+// No clone clears that mark, and the agent refuses a promotion (R31).
+func (r *Reporter) checkForgottenRewind(g *fsm.HostGroup, out *report) {
+	for _, address := range g.Datasources {
+		beat := r.Presence.Agent(address)
+		if h := beat.History; !g.IsFrozen() && beat.Fresh() && beat.HostGroup == g.Name && h != nil && h.Rewound > g.History.Rewound &&
+			fsm.History(*h).Abandons(address) {
+			out.add(finding.HistoryAbandoned.About(address, "%s has the history that a rewind gave up, and the keepers were restored from before that rewind: "+
+				"clone the server, and then restart its agent with an empty data directory", datasource(g, address)))
+		}
 	}
 }

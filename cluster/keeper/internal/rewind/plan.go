@@ -153,7 +153,18 @@ func (r *Room) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest])
 		_, why := api.CodeOf(err) // a client would take codes such as NotLeader for this keeper's own
 		return answer, refused("the agent of %s cannot restore that target: %s", address, why)
 	}
-	answer.HostGroup, answer.Address, answer.Now = g.Name, address, r.Presence.Agent(g.Datasources[g.Writable]).Position
+	answer.HostGroup, answer.Address, answer.Now = g.Name, address, r.position(ctx, g.Datasources[g.Writable])
 	answer.Waits, answer.Replicas = needsReplica(g), tasks.RewindPlan(r.Env, state, g, address)
 	return answer, nil
+}
+
+// position asks a server for its GTID position. Only for a server that does not answer, it takes that of the last heartbeat.
+func (r *Room) position(ctx context.Context, address string) string {
+	ctx, cancel := context.WithTimeout(ctx, r.Times.CallTimeout)
+	defer cancel()
+	var log api.Binlog
+	if err := r.Connections.OrderAgent(ctx, address, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log); err != nil {
+		return r.Presence.Agent(address).Position
+	}
+	return log.GTIDBinlogPos
 }
