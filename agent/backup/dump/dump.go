@@ -17,6 +17,9 @@ var (
 	ErrRefused = errors.New("cannot load")
 )
 
+// noTriggers ends a load whose tables have their rows and names.
+const noTriggers = "the rows are restored, but triggers are missing: create those that the warnings name"
+
 // Selection says what to dump, and under which name. As is of the same kind as Source, or equals it.
 type Selection struct{ Source, As Name }
 
@@ -60,6 +63,8 @@ func (s Selection) Load(ctx context.Context, from, to *sql.Conn) (Result, error)
 		return d.Result, nil
 	case !d.begun:
 		return Result{}, err
+	case strings.Contains(err.Error(), noTriggers):
+		return Result{}, fmt.Errorf("load %s: %w: %s", s.As, err, strings.Join(d.Warnings, "; "))
 	case s.As.Table == "":
 		return Result{}, fmt.Errorf("load %s: %w; if the database has the comment %q, drop it before the next attempt", s.As, err, d.incomplete())
 	default:
@@ -71,7 +76,7 @@ func (s Selection) Load(ctx context.Context, from, to *sql.Conn) (Result, error)
 // An account with SUPER could write on a replica.
 func (s Selection) begin(ctx context.Context, out *script) {
 	out.send(ctx, "SET NAMES utf8mb4")
-	out.send(ctx, "SET "+sessionMode+", foreign_key_checks=0, check_constraint_checks=0, autocommit=1, max_statement_time=0, @zero_whole=0"+
+	out.send(ctx, "SET "+sessionMode+", foreign_key_checks=0, check_constraint_checks=0, autocommit=1, max_statement_time=0, @zero_whole=0, @zero_refused=0"+
 		" /*M!100609 , explicit_defaults_for_timestamp=1 */")
 	taken := "information_schema.schemata WHERE schema_name = " + literal(s.As.Database)
 	if s.As.Table != "" {
@@ -101,6 +106,16 @@ func newDumper(s Selection, from *sql.Conn, to sink) *dumper {
 
 func (d *dumper) warn(format string, args ...any) {
 	d.Warnings = append(d.Warnings, fmt.Sprintf(format, args...))
+}
+
+// warnIf warns if a condition holds on the destination. text is an expression. Printed SQL has its client show the warning.
+func (d *dumper) warnIf(ctx context.Context, condition, text string) {
+	if d.out.err != nil {
+		return
+	}
+	if text, d.out.err = d.out.sink.ask(ctx, "SELECT "+text+" AS warning FROM DUAL WHERE "+condition); text != "" {
+		d.warn("%s", text)
+	}
 }
 
 func (d *dumper) partial(n int) Name {
@@ -144,10 +159,13 @@ func (d *dumper) run(ctx context.Context) error {
 	if err := d.programs(ctx, views); err != nil {
 		return err
 	}
+	if !d.copies() {
+		d.out.sendIf(ctx, fmt.Sprintf("@zero_refused = 0 OR @zero_whole <> %d", d.staged), "DO 0", noTriggers)
+	}
 	if d.As.Table == "" {
 		ours := fmt.Sprintf("EXISTS (SELECT 1 FROM information_schema.schemata WHERE schema_name = %s AND schema_comment = %s)",
 			literal(d.As.Database), literal(d.incomplete()))
-		d.out.sendIf(ctx, fmt.Sprintf("@zero_whole = %d AND %s", d.staged, ours), "ALTER DATABASE "+database+" COMMENT "+literal(db.comment), "the restore is incomplete")
+		d.out.sendIf(ctx, fmt.Sprintf("@zero_whole = %d AND @zero_refused = 0 AND %s", d.staged, ours), "ALTER DATABASE "+database+" COMMENT "+literal(db.comment), "the restore is incomplete")
 	}
 	return d.out.err
 }

@@ -37,6 +37,7 @@ var shop = []string{
 	"CREATE VIEW z AS SELECT doubled(id) AS v, 'ü' AS t FROM customers", "CREATE VIEW a AS SELECT * FROM z",
 	"CREATE TABLE gone (v INT)", "CREATE VIEW broken AS SELECT * FROM gone", "DROP TABLE gone",
 	"CREATE EVENT wipe ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01 00:00:00' DO DELETE FROM shop.customers",
+	"SET sql_mode='ORACLE', NAMES latin1", "CREATE TRIGGER foreign_born BEFORE UPDATE ON customers FOR EACH ROW BEGIN :NEW.id := LENGTH('\xfc\\\\'); END", "SET NAMES utf8mb4",
 	"SET sql_mode='ANSI_QUOTES'", `CREATE PROCEDURE "pro cedure"() BEGIN DELETE FROM "log"; END`,
 	"CREATE USER loader@localhost, loader@'127.0.0.1'", "GRANT ALL ON *.* TO loader@localhost, loader@'127.0.0.1'",
 }
@@ -108,7 +109,7 @@ func (b bench) rows(database string) string {
 func (b bench) definitions() string {
 	return b.query("SHOW CREATE DATABASE shop; USE shop; SHOW TABLES; SHOW CREATE TABLE `in.voi``ces ü`; SHOW CREATE TABLE kinds; SHOW CREATE TABLE logs; " +
 		"SELECT * FROM a; SHOW CREATE PROCEDURE `pro cedure`; SELECT event_name, starts, time_zone FROM information_schema.events; " +
-		"SELECT trigger_name, event_object_table, action_order, action_statement FROM information_schema.triggers WHERE trigger_schema = 'shop' ORDER BY 1")
+		"SELECT trigger_name, event_object_table, action_order, action_statement, sql_mode, character_set_client FROM information_schema.triggers WHERE trigger_schema = 'shop' ORDER BY 1")
 }
 
 func (b bench) equal(got, want string) {
@@ -131,7 +132,7 @@ func TestDump(t *testing.T) {
 		r, err := b.load(Selection{whole, Name{Database: "copy"}})
 		b.must(err)
 		b.equal(b.rows("copy"), rows)
-		b.equal(fmt.Sprint(r.Tables, r.Rows, len(r.Warnings)), "7 112 9")
+		b.equal(fmt.Sprint(r.Tables, r.Rows, len(r.Warnings)), "7 112 10")
 		b.query("USE copy; INSERT INTO `in.voi``ces ü` (customer) VALUES (2); DELETE FROM `in.voi``ces ü` WHERE id = 7; DELETE FROM customers")
 		b.equal(b.query("SELECT COUNT(*) FROM copy.`in.voi``ces ü`; SELECT schema_comment FROM information_schema.schemata WHERE schema_name = 'copy'"), "0\nit's live\n")
 		b.equal(b.rows("shop"), rows)
@@ -155,6 +156,59 @@ func TestDump(t *testing.T) {
 				return err
 			})
 		}))
+	})
+	run("a copy has the defaults and members that SHOW CREATE cannot print", func(b bench) {
+		b.query("CREATE DATABASE odd COLLATE utf8mb4_bin; USE odd; CREATE TABLE full (id INT, v VARCHAR(9) DEFAULT 'a😀?', f FLOAT DEFAULT -1.2345678e-20 COMMENT 'DEFAULT 1', " +
+			"w CHAR(2) CHARSET utf16 NOT NULL DEFAULT '😀', g FLOAT UNSIGNED NOT NULL INVISIBLE DEFAULT 1.2345678, x FLOAT DEFAULT (id + 0.5), t TEXT DEFAULT '😀?', " +
+			"e ENUM('it''s', '👍', '👎', '?') NOT NULL DEFAULT '👎', s SET('a', '👍', '👎') DEFAULT 'a,👎', k VARBINARY(3) DEFAULT x'ff3f', " +
+			"c CHAR(1) CHARSET cp1251 DEFAULT x'98', KEY (v, f)); CREATE TABLE empty LIKE full; " +
+			"ALTER TABLE empty ALTER f SET DEFAULT 16777215, ALTER g SET DEFAULT 1.2345678; INSERT INTO full (id, e, s) VALUES (1, '👍', '👍')")
+		r, err := b.load(Selection{Name{Database: "odd"}, Name{Database: "odd2"}})
+		b.must(err)
+		b.equal(fmt.Sprint(r.Warnings), "[]")
+		for _, name := range []string{"full", "empty"} {
+			probe := fmt.Sprintf("INSERT INTO %s (id) VALUES (2); SELECT id, v, f+0e0, w, g+0e0, x, t, e, s, HEX(k), HEX(c) FROM %[1]s; SHOW CREATE TABLE %[1]s", name)
+			b.equal(b.query("USE odd2; "+probe), b.query("USE odd; "+probe))
+		}
+	})
+	run("a copy has the generated values, or says that it has not", func(b bench) {
+		b.query("CREATE DATABASE days; USE days; CREATE TABLE local (at TIMESTAMP(3) NULL, day DATE AS (DATE(at)) STORED) WITH SYSTEM VERSIONING; " +
+			"CREATE TABLE utc LIKE local; CREATE TABLE mixed LIKE local; CREATE TABLE epoch (at DATETIME, day TIMESTAMP AS (at) STORED); " +
+			"INSERT INTO local (at) VALUES ('2026-01-01 23:00:00.5'), (NULL), ('1969-12-31 19:00:01'); INSERT INTO epoch (at) VALUES ('2026-01-01 23:00'); " +
+			"INSERT INTO mixed (at) VALUES ('2026-01-01 23:00'); SET time_zone='+00:00'; " +
+			"INSERT INTO mixed (at) VALUES ('2026-01-02 01:00'); INSERT INTO utc (at) VALUES ('2026-01-02 01:00')")
+		const probe = "SELECT *, row_start, row_end FROM local; SELECT * FROM utc; SELECT * FROM epoch; SELECT at FROM mixed"
+		r, err := b.load(Selection{Name{Database: "days"}, Name{Database: "days2"}})
+		b.must(err)
+		b.equal(b.query("USE days2; "+probe), b.query("USE days; "+probe))
+		for _, said := range []string{strings.Join(r.Warnings, "\n"), b.query(b.print(Selection{Name{Database: "days"}, Name{Database: "days3"}}))} {
+			if strings.Count(said, "generated") != 1 || !strings.Contains(said, ".mixed") {
+				b.Errorf("said %q", said)
+			}
+		}
+	})
+	run("a generated value follows summer time", func(b bench) {
+		// Summer time ends at 1000000000, so the hour before it repeats.
+		b.query("USE mysql; INSERT INTO time_zone VALUES (9999, 'N'); INSERT INTO time_zone_name VALUES ('Seasons', 9999); " +
+			"INSERT INTO time_zone_transition_type VALUES (9999, 0, 3600, 0, 'W'), (9999, 1, 7200, 1, 'S'); " +
+			"INSERT INTO time_zone_transition VALUES (9999, 990000000, 1), (9999, 1000000000, 0); SET GLOBAL time_zone='Seasons'")
+		defer b.query("SET GLOBAL time_zone='-05:00'")
+		b.query("CREATE TABLE days.hours (at TIMESTAMP NULL DEFAULT NOW(), h INT AS (HOUR(at)) STORED); " +
+			"SET timestamp=999999000; INSERT INTO days.hours () VALUES (); SET timestamp=1000001000; INSERT INTO days.hours () VALUES ()")
+		r, err := b.load(Selection{Name{"days", "hours"}, Name{"days2", "hours"}})
+		b.must(err)
+		b.equal(b.query("SELECT UNIX_TIMESTAMP(at), h FROM days2.hours ORDER BY 1")+fmt.Sprint(r.Warnings), "999999000\t3\n1000001000\t3\n[]")
+	})
+	run("the rows arrive without a trigger, and the load fails", func(b bench) {
+		b.query("USE few; CREATE TABLE inv (v INT); INSERT INTO inv VALUES (1); CREATE TRIGGER twice BEFORE INSERT ON inv FOR EACH ROW SET NEW.v = NEW.v * 2")
+		inv := Name{"few", "inv"}
+		text := b.print(Selection{inv, inv})
+		b.query("DROP TABLE few.inv")
+		out, err := b.client(text, "-ufew")
+		if err == nil || !strings.Contains(out, "few.twice") || !strings.Contains(out, "ON `inv` FOR EACH ROW SET NEW.v = NEW.v * 2") || !strings.Contains(out, noTriggers) {
+			b.Errorf("%v: %s", err, out)
+		}
+		b.equal(b.query("SELECT * FROM few.inv"), "1\n")
 	})
 	run("refusals", func(b bench) {
 		for s, want := range map[Selection]error{

@@ -3,6 +3,7 @@ package dump
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -17,8 +18,9 @@ func modeOf(row record) sqlscan.Mode {
 }
 
 // triggers follow the rows, so that none fires during the load. They move with the partial table when it gets its name.
+// A refused trigger does not hold back the rows: it fails the load at the end.
 func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
-	list, err := d.from.all(ctx, "SELECT trigger_name AS name FROM information_schema.triggers WHERE "+
+	list, err := d.from.all(ctx, "SELECT trigger_name AS name, definer AS definer FROM information_schema.triggers WHERE "+
 		t.matches("event_object_schema", "event_object_table")+" ORDER BY action_order")
 	if err != nil {
 		return err
@@ -39,8 +41,12 @@ func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
 		}
 		e.seek("ON")
 		_, from, to := e.name(t.Database)
-		e.replace(from, to, sqlscan.Quote(partial.Table))
-		d.out.sendProgram(ctx, e.String(), row)
+		before, after := strings.TrimSuffix(e.String(), e.text[from:]), e.text[to:]
+		d.out.tryProgram(ctx, before+sqlscan.Quote(partial.Table)+after, row)
+		d.warnIf(ctx, "@zero_why IS NOT NULL", fmt.Sprintf("CONCAT(%s, CONVERT(@zero_why USING utf8mb4), %s, CONVERT(CONVERT(_binary%s USING %s) USING utf8mb4))",
+			literal("the trigger "+name.String()+" is missing: "), literal(". Create it with sql_mode="+literal(row["sql_mode"])+": "),
+			literal(before+sqlscan.Quote(t.Table)+after), row["character_set_client"]))
+		d.warn("the trigger %s keeps its definer %s: if the loading account may not create it, the table arrives without it", name, trigger["definer"])
 	}
 	return d.out.err
 }

@@ -1,13 +1,16 @@
 package dump
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
@@ -17,7 +20,6 @@ import (
 // A statement stays far below max_allowed_packet, so every value that the server can hold arrives.
 const batchSize = 512 << 10
 
-// column is a column whose values are stored, and not computed.
 type column struct {
 	name     string // in backticks
 	dataType string
@@ -56,24 +58,40 @@ func (c column) literal(value []byte) string {
 
 func hexLiteral(value []byte) string { return "X'" + hex.EncodeToString(value) + "'" }
 
-// columns returns the columns to copy, and whether they include a versioned table's history.
-func (d *dumper) columns(ctx context.Context, t table) (list []column, history bool, err error) {
-	rows, err := d.from.all(ctx, "SELECT column_name AS name, data_type AS type, character_set_name AS charset, generation_expression AS computed "+
+// layout says what to copy of a table.
+type layout struct {
+	columns   []column
+	generated []generated
+	history   bool // the columns include a versioned table's history
+}
+
+// period is the clause that selects all rows.
+func (l layout) period() string {
+	if l.history {
+		return " FOR SYSTEM_TIME ALL"
+	}
+	return ""
+}
+
+func (d *dumper) layout(ctx context.Context, t table) (l layout, err error) {
+	rows, err := d.from.all(ctx, "SELECT column_name AS name, data_type AS type, character_set_name AS charset, generation_expression AS computed, extra AS extra "+
 		"FROM information_schema.columns WHERE "+t.matches("table_schema", "table_name")+" ORDER BY ordinal_position")
 	if err != nil {
-		return nil, false, err
+		return l, err
 	}
 	var period []column
 	for _, row := range rows {
 		switch c := (column{sqlscan.Quote(row["name"]), row["type"], row["charset"]}); row["computed"] {
 		case "":
-			list = append(list, c)
+			l.columns = append(l.columns, c)
 		case "ROW START", "ROW END":
 			period = append(period, c)
+		default:
+			l.generated = append(l.generated, generated{c, row["computed"], strings.Contains(row["extra"], "STORED")})
 		}
 	}
 	if !t.versioned {
-		return list, false, nil
+		return l, nil
 	}
 	if period == nil {
 		period = []column{{name: "row_start", dataType: "timestamp"}, {name: "row_end", dataType: "timestamp"}}
@@ -81,44 +99,68 @@ func (d *dumper) columns(ctx context.Context, t table) (list []column, history b
 	settings, err := d.from.all(ctx, "SHOW VARIABLES LIKE 'system_versioning_insert_history'")
 	if len(settings) == 0 || period[0].dataType != "timestamp" {
 		d.warn("%s gets only its current rows: MariaDB loads a history only from 10.11 on, and only with timestamps", t.Name)
-		return list, false, err
+		return l, err
 	}
-	return append(list, period...), true, err
+	l.columns, l.history = append(l.columns, period...), true
+	return l, err
+}
+
+// sameRows returns the condition that the partial table has the source's checksum in some columns.
+func (d *dumper) sameRows(ctx context.Context, t table, partial Name, columns []column, period string) (string, error) {
+	sums := []string{"0"} // keeps the list valid for a table whose columns are all computed
+	for _, c := range columns {
+		if sums = append(sums, "IFNULL(CRC32("+c.read()+"), '')"); c.dataType == "enum" {
+			sums = append(sums, "IFNULL(CRC32("+c.name+"), '')")
+		}
+	}
+	checksum := "SELECT CONCAT(COUNT(*), ' ', IFNULL(SUM(CRC32(CONCAT_WS(',', " + strings.Join(sums, ", ") + "))), 0)) AS sum FROM "
+	want, err := d.from.one(ctx, checksum+t.sql()+period)
+	return fmt.Sprintf("((%s) = %s)", checksum+partial.sql()+period, literal(want["sum"])), err
 }
 
 // rows copies a table's rows, and counts the table as whole if the destination computes the same checksum.
 func (d *dumper) rows(ctx context.Context, t table, partial Name) error {
-	columns, history, err := d.columns(ctx, t)
+	l, err := d.layout(ctx, t)
 	if err != nil {
 		return err
 	}
-	var period string
-	if history {
-		period = " FOR SYSTEM_TIME ALL"
+	if l.history {
 		d.out.send(ctx, "SET system_versioning_insert_history=1")
 	}
-	// The constant keeps the lists valid for a table whose columns are all computed.
-	names, reads, sums := []string{}, []string{"0"}, []string{"0"}
-	for _, c := range columns {
-		names, reads, sums = append(names, c.name), append(reads, c.read()), append(sums, "IFNULL(CRC32("+c.read()+"), '')")
-	}
-	checksum := "SELECT CONCAT(COUNT(*), ' ', IFNULL(SUM(CRC32(CONCAT_WS(',', " + strings.Join(sums, ", ") + "))), 0)) AS sum FROM "
-	want, err := d.from.one(ctx, checksum+t.sql()+period)
+	same, err := d.sameRows(ctx, t, partial, l.columns, l.period())
 	if err != nil {
 		return err
 	}
-	b := batch{out: d.out, head: "INSERT INTO " + partial.sql() + " (" + strings.Join(names, ", ") + ") VALUES\n", columns: columns}
-	err = d.from.each(ctx, "SELECT "+strings.Join(reads, ", ")+" FROM "+t.sql()+period, func(_ []string, values []sql.RawBytes) error {
+	offset, err := d.offset(ctx, t, l)
+	if err != nil {
+		return err
+	}
+	names, reads := []string{}, []string{offset}
+	for _, c := range l.columns {
+		names, reads = append(names, c.name), append(reads, c.read())
+	}
+	head := "INSERT INTO " + partial.sql() + " (" + strings.Join(names, ", ") + ") VALUES\n"
+	batches := map[int]*batch{} // by offset, of which a zone has few
+	err = d.from.each(ctx, "SELECT "+strings.Join(reads, ", ")+" FROM "+t.sql()+l.period(), func(_ []string, values []sql.RawBytes) error {
+		minutes, err := strconv.Atoi(string(values[0]))
+		if err != nil {
+			return fmt.Errorf("read a row's offset from UTC: %w", err)
+		}
+		if batches[minutes] == nil {
+			batches[minutes] = newBatch(d.out, head, l.columns, minutes)
+		}
 		d.Rows++
-		b.add(ctx, values[1:])
+		batches[minutes].add(ctx, values[1:])
 		return d.out.err
 	})
 	if err != nil {
 		return err
 	}
-	b.flush(ctx)
-	d.out.send(ctx, fmt.Sprintf("SET @zero_whole = @zero_whole + ((%s) = %s)", checksum+partial.sql()+period, literal(want["sum"])))
-	return d.out.err
+	for _, minutes := range slices.Sorted(maps.Keys(batches)) {
+		batches[minutes].flush(ctx)
+	}
+	d.out.send(ctx, "SET @zero_whole = @zero_whole + "+same)
+	return cmp.Or(d.compareGenerated(ctx, t, partial, l), d.out.err)
 }
 
 // batch joins rows into statements.
@@ -126,7 +168,18 @@ type batch struct {
 	out     *script
 	head    string
 	columns []column
+	zone    *time.Location // of the statements, or nil for the session's UTC
 	text    strings.Builder
+}
+
+// newBatch returns a batch whose statements run at an offset from UTC.
+func newBatch(out *script, head string, columns []column, minutes int) *batch {
+	b := &batch{out: out, head: head, columns: columns}
+	if minutes != 0 {
+		b.zone = zoneAt(minutes)
+		b.head = "SET STATEMENT time_zone=" + literal(b.zone.String()) + " FOR " + head
+	}
+	return b
 }
 
 func (b *batch) add(ctx context.Context, values []sql.RawBytes) {
@@ -139,6 +192,9 @@ func (b *batch) add(ctx context.Context, values []sql.RawBytes) {
 	for i, value := range values {
 		if i > 0 {
 			b.text.WriteByte(',')
+		}
+		if b.zone != nil && b.columns[i].dataType == "timestamp" {
+			value = inZone(value, b.zone)
 		}
 		const short = 128 // every number and time fits
 		if size += len(value); size <= batchSize || len(value) <= short {

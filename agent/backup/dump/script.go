@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -18,6 +19,8 @@ const statementTimeout = 6 * time.Hour
 // sink takes statements. A compound statement may contain semicolons.
 type sink interface {
 	statement(ctx context.Context, text string, compound bool) error
+	// ask runs a query for at most one text. A sink that cannot answer leaves the text to its reader.
+	ask(ctx context.Context, query string) (string, error)
 }
 
 type printed struct{ *bufio.Writer }
@@ -35,6 +38,10 @@ func (p printed) statement(_ context.Context, text string, compound bool) (err e
 	return err
 }
 
+func (p printed) ask(ctx context.Context, query string) (string, error) {
+	return "", p.statement(ctx, query, false)
+}
+
 type loaded struct{ conn *sql.Conn }
 
 func (l loaded) statement(ctx context.Context, text string, _ bool) error {
@@ -42,6 +49,15 @@ func (l loaded) statement(ctx context.Context, text string, _ bool) error {
 	defer cancel()
 	_, err := l.conn.ExecContext(ctx, text)
 	return err
+}
+
+func (l loaded) ask(ctx context.Context, query string) (text string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
+	defer cancel()
+	if err = l.conn.QueryRowContext(ctx, query).Scan(&text); errors.Is(err, sql.ErrNoRows) {
+		return "", nil
+	}
+	return text, err
 }
 
 // script sends nothing after its first error.
@@ -63,18 +79,36 @@ func (s *script) sendIf(ctx context.Context, condition, text, complaint string) 
 	s.send(ctx, fmt.Sprintf("EXECUTE IMMEDIATE IF(@zero_ok, %s, %s)", literal(text), literal("SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = "+literal(complaint))))
 }
 
-// sendProgram creates a view or a stored program in the kind of session that first created it. row is that of SHOW CREATE.
-func (s *script) sendProgram(ctx context.Context, text string, row record) {
+// sessionOf returns the statement for the kind of session that first created a view or a stored program. row is that of SHOW CREATE.
+func sessionOf(row record) string {
 	var settings []string
 	for _, name := range []string{"character_set_client", "collation_connection", "sql_mode", "time_zone"} {
 		if value, ok := row[name]; ok {
 			settings = append(settings, name+"="+literal(value))
 		}
 	}
-	if s.send(ctx, "SET "+strings.Join(settings, ", ")); s.err == nil {
+	return "SET " + strings.Join(settings, ", ")
+}
+
+// sendCompound sends a statement that may contain semicolons, and then sets the session back.
+func (s *script) sendCompound(ctx context.Context, text string) {
+	if s.err == nil {
 		s.err = s.sink.statement(ctx, text, true)
 	}
 	s.send(ctx, "SET NAMES utf8mb4, "+sessionMode)
+}
+
+// sendProgram creates a view or a stored program.
+func (s *script) sendProgram(ctx context.Context, text string, row record) {
+	s.send(ctx, sessionOf(row))
+	s.sendCompound(ctx, text)
+}
+
+// tryProgram is like sendProgram, but goes on after a refusal. It leaves the reason or NULL in @zero_why, and counts in @zero_refused.
+func (s *script) tryProgram(ctx context.Context, text string, row record) {
+	s.send(ctx, "SET @zero_why = NULL, @zero_text = _binary"+literal(text))
+	s.sendCompound(ctx, "BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR SQLEXCEPTION "+
+		"BEGIN GET DIAGNOSTICS CONDITION 1 @zero_why = MESSAGE_TEXT; SET @zero_refused = @zero_refused + 1; END; "+sessionOf(row)+"; EXECUTE IMMEDIATE @zero_text; END")
 }
 
 var escapes = strings.NewReplacer(`\`, `\\`, `'`, `\'`, "\x00", `\0`, "\n", `\n`, "\r", `\r`, "\x1a", `\Z`)

@@ -20,7 +20,11 @@ func (d *dumper) table(ctx context.Context, t table) error {
 	if err != nil {
 		return err
 	}
-	d.out.send(ctx, d.definition(t, row["Create Table"], partial))
+	text, err := d.exact(ctx, t, row["Create Table"])
+	if err != nil {
+		return err
+	}
+	d.out.send(ctx, d.definition(t, text, partial))
 	if strings.EqualFold(t.engine, "memory") {
 		d.warn("%s is a MEMORY table, whose rows no backup has", t.Name)
 	}

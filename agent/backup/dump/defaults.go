@@ -1,0 +1,87 @@
+package dump
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/backup/internal/sqlscan"
+)
+
+// exact mends the text of SHOW CREATE TABLE. That text has six digits of a FLOAT's default,
+// and "?" for each character outside utf8mb3 in a default or in a member of an ENUM or SET.
+func (d *dumper) exact(ctx context.Context, t table, text string) (string, error) {
+	e := newEditor(text, sqlscan.Mode{})
+	e.seek("(")
+	for e.Peek().Kind == sqlscan.Quoted { // the columns come before the keys
+		if err := d.exactColumn(ctx, t, e); err != nil {
+			return "", err
+		}
+	}
+	return e.String(), nil
+}
+
+// exactColumn passes one column and its comma.
+func (d *dumper) exactColumn(ctx context.Context, t table, e *editor) error {
+	name, kind := e.Next().Text, e.Next()
+	if kind.Is("enum", "set") && e.Take("(") {
+		for n := 0; n == 0 || e.Next().Is(","); n++ {
+			if member := e.Next(); strings.Contains(member.Text, "?") {
+				value, err := d.member(ctx, t, name, kind.Is("set"), n)
+				if err != nil {
+					return err
+				}
+				e.replace(member.From, member.To(), value)
+			}
+		}
+	}
+	for depth := 0; ; {
+		var read string
+		switch token, next := e.Next(), e.Peek(); {
+		case token.Kind == sqlscan.End, depth == 0 && token.Is(",", ")"):
+			return nil
+		case token.Is("("):
+			depth++
+		case token.Is(")"):
+			depth--
+		case depth > 0 || !token.Is("DEFAULT"):
+		case kind.Is("float") && (next.Kind == sqlscan.Number || next.Is("-")):
+			read = "CAST(DEFAULT(" + name + ") AS DOUBLE)"
+		case kind.Is("char", "varchar", "enum", "set") && next.Kind == sqlscan.String && strings.Contains(next.Text, "?"):
+			read = "CONCAT('X''', HEX(DEFAULT(" + name + ")), '''')"
+		}
+		if read == "" {
+			continue
+		}
+		// DEFAULT needs a row, and the table may have none. The first join serves a column that allows NULL, and the second any other.
+		row, err := d.from.one(ctx, fmt.Sprintf("SELECT COALESCE((SELECT %s FROM (SELECT 1 AS zero_row) o LEFT JOIN %s t ON 0), "+
+			"(SELECT %[1]s FROM (SELECT 1 AS zero_row) o LEFT JOIN (SELECT %[3]s FROM %[2]s LIMIT 0) t ON 0)) AS value", read, t.sql(), name))
+		if err != nil {
+			return err
+		}
+		first := e.Next()
+		end := first.To()
+		for next := e.Peek(); next.From == end && next.Kind != sqlscan.End && !next.Is(",", ")"); next = e.Peek() { // the rest of a number
+			end = e.Next().To()
+		}
+		if row["value"] == "" {
+			d.warn("the default of %s in %s is %s, which may be inexact: the server does not tell its exact value", name, t.Name, e.text[first.From:end])
+		} else {
+			e.replace(first.From, end, row["value"])
+		}
+	}
+}
+
+// member returns the literal for a member of an ENUM or SET. n counts from 0.
+func (d *dumper) member(ctx context.Context, t table, column string, set bool, n int) (string, error) {
+	number := uint64(n + 1)
+	if set {
+		number = 1 << n
+	}
+	block := fmt.Sprintf("BEGIN NOT ATOMIC DECLARE m TYPE OF %s.%s DEFAULT %d; SET @zero_member = HEX(CONCAT(m)); END", t.sql(), column, number)
+	if _, err := d.from.conn.ExecContext(ctx, block); err != nil {
+		return "", fmt.Errorf("read the members of %s: %w", column, err)
+	}
+	row, err := d.from.one(ctx, "SELECT @zero_member AS hex")
+	return "X'" + row["hex"] + "'", err
+}
