@@ -10,13 +10,14 @@ import (
 // Each is also the name of an option, except time_zone.
 var shapingVariables = strings.Fields(`
 	time_zone character_set_server collation_server character_set_collations old_mode lower_case_table_names
-	default_storage_engine enforce_storage_engine explicit_defaults_for_timestamp mysql56_temporal_format
+	default_storage_engine default_tmp_storage_engine enforce_storage_engine explicit_defaults_for_timestamp mysql56_temporal_format
 	div_precision_increment default_week_format default_regex_flags group_concat_max_len block_encryption_mode
-	max_heap_table_size max_recursive_iterations max_sp_recursion_depth max_sort_length
+	max_heap_table_size max_recursive_iterations max_sp_recursion_depth max_sort_length standard_compliant_cte
+	use_stat_tables histogram_size histogram_type analyze_sample_percentage analyze_max_length mhnsw_default_m mhnsw_default_distance
 	old_passwords automatic_sp_privileges slave_type_conversions system_versioning_alter_history
 	column_compression_threshold column_compression_zlib_level column_compression_zlib_strategy column_compression_zlib_wrap
 	ft_min_word_len ft_max_word_len ft_stopword_file ft_boolean_syntax ft_query_expansion_limit
-	innodb_ft_min_token_size innodb_ft_max_token_size innodb_ft_enable_stopword innodb_ft_server_stopword_table
+	innodb_ft_min_token_size innodb_ft_max_token_size innodb_ft_enable_stopword innodb_ft_server_stopword_table innodb_ft_user_stopword_table
 	innodb_page_size innodb_checksum_algorithm innodb_default_row_format innodb_file_per_table innodb_autoinc_lock_mode
 	innodb_compression_algorithm innodb_compression_default innodb_compression_level innodb_instant_alter_column_allowed
 	innodb_encrypt_tables innodb_encrypt_log innodb_encrypt_temporary_tables innodb_default_encryption_key_id
@@ -73,7 +74,9 @@ func dataSettingsOf(variables []record) DataSettings {
 			if changed = true; value == "(built-in)" {
 				continue
 			}
-		case value == "", name == "file_key_management_filekey" && !strings.HasPrefix(value, "FILE:"): // the latter is a password
+		case value == "" && !changed: // unset, which some options cannot spell
+			continue
+		case name == "file_key_management_filekey" && !strings.HasPrefix(value, "FILE:"): // a password
 			continue
 		case name == "time_zone":
 			name = "default_time_zone"

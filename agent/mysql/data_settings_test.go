@@ -27,6 +27,17 @@ func TestDataSettingsKeepNoPassword(t *testing.T) {
 	}
 }
 
+func TestDataSettingsKeepAnEmptiedDefault(t *testing.T) {
+	d := dataSettingsOf([]record{
+		{"name": "old_mode", "fallback": "UTF8_IS_UTF8MB3"},
+		{"name": "enforce_storage_engine"}, // the option refuses an empty value
+		{"name": "innodb_ft_user_stopword_table", "value": "shop/words"},
+	})
+	if got := fmt.Sprint(d.Options, d.Changed); got != "map[innodb_ft_user_stopword_table:shop/words old_mode:] [innodb_ft_user_stopword_table old_mode]" {
+		t.Error(got)
+	}
+}
+
 func TestSystemZoneFile(t *testing.T) {
 	file, err := SystemZone{Name: "NST", Offsets: "0:-12600 1000:-9000 2000:-12600 4000000000:3600"}.File()
 	if err != nil {
