@@ -177,5 +177,9 @@ func Assumptions() []Assumption {
 			Kinds:   list("apart-recorded", "apart-agent-old", "failover-unacknowledged"),
 			Entries: list("observer", "delayed-observer", "filtered-observer", "hands-off", "hands-off-one-of-two"),
 		},
+		{
+			Rules: list("R31"), Text: "After a rewind, every other server can be rebuilt.",
+			Kinds: list("history-abandoned", "rewind-open", "rewind-holds-writes"),
+		},
 	}
 }
