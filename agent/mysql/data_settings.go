@@ -34,11 +34,13 @@ type DataSettings struct {
 	Changed     []string          `json:"changed,omitempty"`     // the options that are not at their defaults
 	Plugins     []string          `json:"plugins,omitempty"`     // libraries
 	Directories map[string]string `json:"directories,omitempty"` // the options that put an engine's files outside the data directory
+	LogFilters  map[string]string `json:"logFilters,omitempty"`  // binlog_do_db and binlog_ignore_db
 	Zone        SystemZone        `json:"systemTimeZone"`
 }
 
-// DataSettings reads the present values. It needs no privilege.
+// DataSettings reads the present values. Only LogFilters needs a privilege, and is empty without it.
 func (s *Server) DataSettings(ctx context.Context) (DataSettings, error) {
+	filters := s.binlogFilters(ctx)
 	c, err := s.workSession(ctx)
 	if err != nil {
 		return DataSettings{}, err
@@ -50,6 +52,7 @@ func (s *Server) DataSettings(ctx context.Context) (DataSettings, error) {
 		return DataSettings{}, err
 	}
 	d := dataSettingsOf(variables)
+	d.LogFilters = filters
 	plugins, err := c.query(ctx, "read the plugins", "SELECT DISTINCT plugin_library AS library FROM information_schema.plugins "+
 		"WHERE plugin_status = 'ACTIVE' AND plugin_library IS NOT NULL AND ("+shapingPlugins+") ORDER BY 1")
 	if err != nil {

@@ -59,6 +59,9 @@ func (r Request) settingsOf(base full.Manifest) (*settings, error) {
 			t.set(name, value, name != keyPassword) // a report shows the changed ones
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(t.LogFilters)) {
+		t.warn("the server of backup %s had %s=%s: the result lacks each later write that this filter kept out of the binary log", base.ID, name, t.LogFilters[name])
+	}
 	if lacks := base.Incomplete(); lacks != "" {
 		t.warn("%s", lacks)
 	}
