@@ -25,7 +25,7 @@ var foreignNames = []string{
 	"rpl_semi_sync_slave_enabled", "skip_replication", "sync_binlog", "innodb_flush_log_at_trx_commit", "sql_auto_is_null", "sql_mode", "wait_timeout",
 	"binlog_expire_logs_seconds", "clone_max_data_bandwidth", "encrypt_binlog", "ignore_db_dirs", "innodb_log_file_size",
 	"innodb_page_size", "lower_case_table_names", "aria_block_size", "innodb_data_home_dir", "time_zone", "system_time_zone",
-	"default_storage_engine", "div_precision_increment", "explicit_defaults_for_timestamp",
+	"default_storage_engine", "div_precision_increment", "explicit_defaults_for_timestamp", "old_mode", "binlog_alter_two_phase",
 	"slave_max_allowed_packet", "slave_run_triggers_for_rbr",
 	"binlog_annotate_row_events", "log_bin_trust_function_creators", "max_allowed_packet",
 	"ssl_ca", "ssl_cert", "ssl_key",
@@ -35,7 +35,7 @@ var foreignNames = []string{
 	// Values of metric labels.
 	"no_ack", "not_done", "too_large", "unknown_host",
 	// Other programs and their flags.
-	"--web", "zabbix_sender",
+	"--raw", "--web", "zabbix_sender",
 	// Directories.
 	"/proc", "/tmp", "/usr",
 }
