@@ -14,9 +14,11 @@ import (
 // shortFold is the most segments that Unfold reads all at once. Tiny folds would each cost a round trip, and end the read-ahead.
 const shortFold = 32
 
-// datingLag is the most by which a segment's last timestamp may precede its upload, if it is to date the fold before it.
-// An older timestamp may be a session's SET timestamp, and the folded transactions may be much newer.
-const datingLag = time.Hour
+// A fold's neighbours date it, so their timestamps must lie near their uploads. Others may be a session's SET timestamp.
+const (
+	datingLag  = time.Hour
+	datingLead = 2 * time.Second
+)
 
 // stretch is a sequence of adjacent segments of one file whose manifests are unread.
 type stretch struct {
@@ -148,16 +150,17 @@ func writers(before, after string) (list []mysql.Origin) {
 // which wrote in both neighbours too. So a writer's first and last transaction in a file are never inside a fold.
 func (s stretch) uniform() bool {
 	l, r := s.left, s.right
-	if l == nil || r == nil || l.Recipients != r.Recipients {
-		return false
-	}
-	if r.FirstTime.Before(l.FirstTime) || r.FirstTime.After(r.Archived) || r.Archived.Sub(r.LastTime) > datingLag {
+	if l == nil || r == nil || l.Recipients != r.Recipients || !l.timely() || !r.timely() || r.FirstTime.Before(l.FirstTime) {
 		return false
 	}
 	all := writers(l.Before, r.After)
 	domains := slices.CompactFunc(slices.Clone(all), func(a, b mysql.Origin) bool { return a.Domain == b.Domain })
 	return len(domains) == len(all) && len(writers(l.After, r.Before)) > 0 &&
 		slices.Equal(all, writers(l.Before, l.After)) && slices.Equal(all, writers(r.Before, r.After))
+}
+
+func (s Segment) timely() bool {
+	return s.Archived.Sub(s.FirstTime) <= datingLag && s.LastTime.Sub(s.Archived) <= datingLead
 }
 
 func (s stretch) standIn() Segment {

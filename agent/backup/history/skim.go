@@ -18,7 +18,8 @@ func Skim(ctx context.Context, a backup.Archive, sightings []Sighting, asOf time
 	if err != nil {
 		return nil, err
 	}
-	if _, _, undecided := t.Surviving(); undecided != nil { // a time inside a fold may show that a branch is lost
+	// Only the times inside a fold may tell that a branch is lost, or which of two transactions with one GTID the fold has.
+	if _, _, undecided := t.Surviving(); undecided != nil || t.repeats {
 		return Load(ctx, a, sightings, asOf)
 	}
 	return t, nil

@@ -25,6 +25,7 @@ type Tree struct {
 	pieces  []piece
 	reigns  []reign
 	rewinds []rewind
+	repeats bool // a server wrote a sequence number in two files, whatever the timestamps say
 
 	recorded []Rewind // oldest first, including those that were undone
 }
@@ -257,7 +258,9 @@ func (t *Tree) findRewinds() {
 			if r.last.Server != p.ServerID {
 				continue
 			}
-			if old := newest[origin(r.last)]; old.log != p.Log && r.first <= old.last.Seq && r.began.After(old.written) {
+			old := newest[origin(r.last)]
+			again := old.log != p.Log && r.first <= old.last.Seq
+			if t.repeats = t.repeats || again; again && r.began.After(old.written) {
 				t.rewinds = append(t.rewinds, rewind{mysql.GTID{Domain: r.last.Domain, Server: r.last.Server, Seq: r.first - 1}, r.began})
 			}
 			newest[origin(r.last)] = written{r, p.Log}

@@ -67,10 +67,12 @@ type world struct {
 	archive backup.Archive
 	now     time.Time
 	domain  uint32
+
+	committed map[binlog.Transaction]time.Time // see misdate
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{T: t, dir: t.TempDir(), now: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)}
+	w := &world{T: t, dir: t.TempDir(), now: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), committed: map[binlog.Transaction]time.Time{}}
 	storage, err := store.Open(store.Config{Location: w.dir})
 	w.must(err)
 	w.archive = backup.Archive{Store: storage, Group: "g"}

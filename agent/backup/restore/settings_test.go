@@ -53,7 +53,7 @@ func TestPreviewNamesWhatTheBackupLacks(t *testing.T) {
 	w.put("full/b.json", full.Manifest{ID: "b", GTID: l.position().String(), Provenance: mysql.Provenance{State: l.state()}, Ended: w.tick(), Parts: 1, Source: source})
 	report, _, err := Request{Archive: w.archive}.Preview(t.Context(), t.TempDir())
 	if errors.Is(err, mariabackup.ErrMissing) {
-		t.Skip("NOT TESTED: ", err)
+		testkit.Missing(t, "MariaDB's backup programs", err)
 	}
 	if got := fmt.Sprint(report.Warnings); err != nil || !strings.Contains(got, source.Memory) || !strings.Contains(got, source.Foreign) {
 		t.Errorf("%s, %v", got, err)

@@ -2,9 +2,9 @@ package restore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -18,8 +18,8 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/search"
-	"github.com/zerokeeper/zero/agent/backup/store"
 )
 
 // chained archives l[from:] as one file, in segments of size transactions. It returns their keys without the suffix.
@@ -36,11 +36,21 @@ func (w *world) link(name string, server uint32, l log, from int) string {
 	data, last := l[from:].file(), l[len(l)-1]
 	s := backup.Segment{Log: name, Server: fmt.Sprint("db", server), ServerID: server, From: int64(1000 * from), To: int64(1000 * len(l)),
 		Before: l[:from].state(), After: l.state(), FirstGTID: l[from].GTID.String(), LastGTID: last.GTID.String(),
-		FirstTime: l[from].Time, LastTime: last.Time, Size: int64(len(data)), SHA256: fmt.Sprintf("%x", sha256.Sum256(data)), Archived: last.Time}
+		FirstTime: slices.MinFunc(l[from:], byTime).Time, LastTime: slices.MaxFunc(l[from:], byTime).Time,
+		Size: int64(len(data)), SHA256: fmt.Sprintf("%x", sha256.Sum256(data)), Archived: cmp.Or(w.committed[last], last.Time)}
 	key := fmt.Sprintf("binlog/%s/%012d-%012d", s.Log, s.From, s.To)
 	w.put(key+".zst", encoder.EncodeAll(data, nil))
 	w.put(key+".json", s)
 	return key
+}
+
+func byTime(a, b binlog.Transaction) int { return a.Time.Compare(b.Time) }
+
+// misdate shifts a transaction's timestamp, as SET timestamp does. Its upload keeps the true time.
+func (w *world) misdate(tx *binlog.Transaction, by time.Duration) {
+	committed := tx.Time
+	tx.Time = committed.Add(by)
+	w.committed[*tx] = committed
 }
 
 func (w *world) remove(key string) {
@@ -62,9 +72,6 @@ func (w *world) outcome(load func(context.Context, backup.Archive, time.Time) (f
 	path := filepath.Join(w.dir, relayLog)
 	defer os.Remove(path)
 	walk, proof, err := p.collect(w.Context(), path)
-	if errors.Is(err, ErrNotReached) {
-		err = ErrNotReached // only the hint at what lies behind the gap may differ
-	}
 	// Each transaction has its own second. The bytes may differ, because either walk may take any server's copy.
 	domains := map[uint32][]string{}
 	data, _ := os.ReadFile(path)
@@ -74,6 +81,24 @@ func (w *world) outcome(load func(context.Context, backup.Archive, time.Time) (f
 		}
 	}
 	return fmt.Sprintf("%s %+v %s %v %q %v", p.base.ID, walk, proof, err, p.warnings(walk), domains)
+}
+
+// scanned is all that a search of 20 seconds sees.
+func (w *world) scanned(load func(context.Context, backup.Archive, time.Time) (full.Catalog, error), since time.Time) string {
+	c, err := load(w.Context(), w.archive, time.Time{})
+	w.must(err)
+	line, _, _ := c.Surviving()
+	var seen []string
+	covered, err := history.Scan(w.Context(), line, since, since.Add(20*time.Second), func(r *binlog.Reader) (binlog.Transaction, bool, error) {
+		tx, err := r.Next()
+		return tx, true, err
+	}, func(tx history.Scanned, _ bool) {
+		if !tx.Wild { // its neighbours decide, and a fold is one of them
+			seen = append(seen, tx.GTID.String())
+		}
+	})
+	slices.Sort(seen)
+	return fmt.Sprint(seen, covered.Gaps, err)
 }
 
 // The stories have failovers inside files, lost branches, reused GTIDs, a second domain, missing segments and wild timestamps.
@@ -97,8 +122,11 @@ func TestSkimDecidesLikeLoad(t *testing.T) {
 				w.domain = uint32(seed % 2 * random.Uint64N(2))
 				l = w.write(l, primary, 1+random.IntN(8))
 			}
-			if w.domain = 0; seed%5 == 0 {
-				l[len(l)-2].Time = l[len(l)-2].Time.Add(year * time.Duration(round%2*2-1))
+			w.domain = 0
+			for i := archived[loser]; i < len(l) && seed%5 < 3; i++ {
+				if random.Uint64N(2+seed%5*4) == 0 {
+					w.misdate(&l[i], []time.Duration{-year, -3 * time.Hour, -10 * time.Minute, year}[random.IntN(4)])
+				}
 			}
 			ship(primary, l)
 			w.backup(fmt.Sprint("b", round), l[:len(l)-random.IntN(3)])
@@ -113,6 +141,10 @@ func TestSkimDecidesLikeLoad(t *testing.T) {
 			if got, want := w.outcome(full.Skim, target), w.outcome(full.Load, target); got != want {
 				t.Errorf("story %d, %+v:\ngot  %v\nwant %v", seed, target, got, want)
 			}
+		}
+		since := cmp.Or(w.committed[tx], tx.Time)
+		if got, want := w.scanned(full.Skim, since), w.scanned(full.Load, since); got != want {
+			t.Errorf("story %d, a search since %v:\ngot  %v\nwant %v", seed, since, got, want)
 		}
 	}
 }
@@ -188,18 +220,9 @@ func TestFindInAFoldBetweenOldTimestamps(t *testing.T) {
 	for size := 1; size <= 2; size++ {
 		w, l := begin(t)
 		l = w.write(l, 1, 10)
-		name := fmt.Sprint(w.tick().Unix())
-		for from := 0; from < len(l); from += size {
-			part := slices.Clone(l[:from+size])
-			if from == 0 || from+size == len(l) {
-				part[from].Time = part[from].Time.Add(-year)
-			}
-			var s backup.Segment
-			key := w.link(name, 1, part, from) + ".json"
-			w.must(store.GetJSON(t.Context(), w.archive.Store, "g/"+key, &s))
-			s.Archived = l[from+size-1].Time
-			w.put(key, s)
-		}
+		w.misdate(&l[0], -year)
+		w.misdate(&l[len(l)-size], -year)
+		w.chained(1, l, 0, size)
 		w.mark(1, l)
 		w.finds(search.Query{Since: l[6].Time, Until: l[10].Time}, l[6:10], "")
 	}
