@@ -133,14 +133,22 @@ up every host group in the storage, with the snapshots of the keepers. It needs 
 	})
 }
 
+// markSilence is the age at which the primary's mark shows that its agent has stopped renewing it.
+const markSilence = time.Minute
+
 func (a *app) backupVerifyCommand() *cobra.Command {
-	return a.onStorage(&cobra.Command{
+	var maxAge time.Duration
+	cmd := a.onStorage(&cobra.Command{
 		Use: "verify GROUP", Short: "Read every backup and binary log, and check for damage and gaps",
 		Long: `Reads the host group's full backups, binary logs and snapshots, and compares the checksums.
 Without the key of an encrypted object it compares the stored bytes, and says so.
 Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 		Example: "  zeroctl backup verify orders --storage /mnt/backups",
 	}, func(ctx context.Context, archive backup.Archive) error {
+		if maxAge < 0 {
+			return usage("--max-age %v: want at least 0", maxAge)
+		}
+		began := a.deps.Now() // the manifests are read first
 		done := a.progress("reading every object")
 		s, err := restore.Verify(ctx, archive)
 		if err == nil {
@@ -151,6 +159,9 @@ Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 		if done(); err != nil {
 			return err
 		}
+		if oldest := began.Add(-maxAge); maxAge > 0 && s.Reached().Before(oldest) {
+			s.Problems = append(s.Problems, fmt.Sprintf("no backup reaches %s, which --max-age asks for", targetTime(oldest)))
+		}
 		if len(s.Problems) > 0 {
 			err = unhealthy("the backups of %s failed the verification", archive.Group)
 		}
@@ -158,9 +169,14 @@ Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
 			if surveyText(t, s); err == nil {
 				t.Line("Every checksum matches, and the binary logs have no gap.")
 			}
+			if m := s.Primary; !m.Time.IsZero() && maxAge == 0 && began.Sub(m.Time) > markSilence {
+				t.Line("No primary's agent has written to this archive since %s. With --max-age that is a problem.", targetTime(m.Time))
+			}
 			uncheckedText(t, s.Encryption)
 		}})
 	})
+	cmd.Flags().DurationVar(&maxAge, "max-age", 0, "also fail unless a restore reaches a moment of this `age` or less, such as 5m")
+	return cmd
 }
 
 // targetTime formats a time as --to-time takes it.

@@ -24,6 +24,8 @@ func TestBackupBadInput(t *testing.T) {
 	}{
 		{"list orders", ExitOK, "no usable full backup"},
 		{"verify orders", ExitUnhealthy, "no usable full backup"},
+		{"verify orders --max-age 5m", ExitUnhealthy, "which --max-age asks for"},
+		{"verify orders --max-age -5m", ExitUsage, "--max-age"},
 		{"list ordres", ExitFailed, `nothing of a host group "ordres"`},
 		{"verify ordres", ExitFailed, `nothing of a host group "ordres"`},
 		{"restore ordres --dir " + t.TempDir(), ExitFailed, `nothing of a host group "ordres"`},

@@ -2,6 +2,7 @@ package full
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -22,7 +23,7 @@ const (
 	overdueAfter  = 10 * time.Minute // at the earliest, however short the schedule
 )
 
-// auditor checks that the newest full backup is recent, and that the binary logs after it have no gap.
+// auditor checks that the newest full backup is recent and has its parts, and that the binary logs after it have no gap.
 // Reading all manifests is costly, so the pause doubles while nothing changes.
 type auditor struct {
 	every time.Duration // between scheduled backups
@@ -40,6 +41,7 @@ type audit struct {
 	newest  time.Time // the end of the newest usable backup, or the first reading that found none
 	none    bool
 	base    Manifest // the newest usable backup
+	had     string   // the id of the last backup that was usable
 	suspect bool     // the last reading found a gap
 	gap     string
 	began   time.Time // the last reading
@@ -121,21 +123,19 @@ func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time) e
 	}
 	line, _, _ := c.Surviving() // with several branches, the line is still certain up to the mark
 	base, usable := c.Base(line, time.Time{})
-	known.base = base
 	gap := ""
-	if usable {
-		known.newest = base.Ended
-		if reached := line.Reach(base.Position()).Position; !reached.Covers(line.Archived()) {
-			gap = fmt.Sprintf("the binary logs after the backup %s have a gap after %q", base.ID, reached)
+	switch {
+	case usable:
+		if gap, err = c.obstacle(ctx, line, base); err != nil {
+			return err
 		}
-		for _, i := range line.Incidents() {
-			if base.Lacks(i) {
-				gap = fmt.Sprintf("the binary logs after the backup %s report lost events after %q", base.ID, i.After)
-			}
-		}
-	} else if known.newest.IsZero() {
+		known.newest, known.had = base.Ended, base.ID
+	case known.had != "":
+		gap = fmt.Sprintf("the backup %s is gone, damaged or on a lost branch, and no other is usable", known.had)
+	case known.newest.IsZero():
 		known.newest = now
 	}
+	known.base = base
 	known.pause = min(max(2*known.pause, listInterval), auditInterval)
 	first := gap != "" && !known.suspect
 	if known.none, known.suspect, known.gap = !usable, gap != "", gap; first {
@@ -143,6 +143,28 @@ func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time) e
 	}
 	known.began, known.next = now, now.Add(known.pause)
 	return nil
+}
+
+// obstacle says why a restore from base would not reach the end of the line, or returns "". It reads no data.
+func (c Catalog) obstacle(ctx context.Context, line history.Line, base Manifest) (string, error) {
+	if err := base.Present(ctx, c.Archive); errors.Is(err, store.ErrCorrupt) {
+		return err.Error(), nil
+	} else if err != nil {
+		return "", err
+	}
+	for _, i := range slices.Backward(line.Incidents()) {
+		if base.Lacks(i) {
+			return fmt.Sprintf("the binary logs after the backup %s report lost events after %q", base.ID, i.After), nil
+		}
+	}
+	end := line.End()
+	if err := c.DropAbsent(ctx); err != nil {
+		return "", err
+	}
+	if reached := line.Reach(base.Position()).Position; !reached.Covers(end) {
+		return fmt.Sprintf("the binary logs after the backup %s have a gap after %q", base.ID, reached), nil
+	}
+	return "", nil
 }
 
 // Lacks reports whether an incident happened after the backup, so that no replay from this backup can pass it.

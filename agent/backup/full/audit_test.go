@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -27,6 +29,7 @@ func TestAudit(t *testing.T) {
 		s := backup.Segment{Log: fmt.Sprint(after), Server: "db1", ServerID: 1, To: 1, Before: gtid(after), After: gtid(through),
 			FirstGTID: gtid(after + 1), LastGTID: gtid(through), Transactions: through - after, FirstTime: now, LastTime: now, Archived: now}
 		must(t, store.PutJSON(t.Context(), a.Store, key(a, "binlog", s.Log, fmt.Sprintf("%012d-%012d.json", 0, s.To)), s))
+		must(t, a.Store.Put(t.Context(), key(a, "binlog", s.Log, fmt.Sprintf("%012d-%012d.zst", 0, s.To)), strings.NewReader("")))
 	}
 	backUp := func(seq int) {
 		put(t, a, Manifest{ID: fmt.Sprint("b", seq), GTID: gtid(seq), Provenance: mysql.Provenance{State: gtid(seq)}, Ended: now}, []byte("data"))
@@ -62,4 +65,17 @@ func TestAudit(t *testing.T) {
 	want("a short outage", after(listInterval, away), api.Archive{})
 	want("a long outage", after(unreadAfter, away), api.Archive{Unread: "not mounted"})
 	want("its end", after(listInterval, a), api.Archive{})
+
+	segment(9, 11)
+	for _, loss := range [][2]string{
+		{fmt.Sprintf("binlog/9/%012d-%012d.zst", 0, 1), `gap after "0-1-9"`}, {"parts/b9/00000000", "parts are missing"}, {"full", "b9 is gone"},
+	} {
+		must(t, os.RemoveAll(filepath.Join(a.Store.String(), key(a, loss[0]))))
+		after(auditInterval, a)
+		if got := after(auditInterval, a); !strings.Contains(got.Gap, loss[1]) {
+			t.Fatalf("without %s: %+v", loss[0], got)
+		}
+	}
+	backUp(11)
+	want("a backup after the loss", after(0, a), api.Archive{})
 }

@@ -34,7 +34,7 @@ const (
 	patience = 2 * time.Minute
 )
 
-// Config connects Backups to an agent. Only the durations, Keys, Unfiltered, Archived and Registry may be zero.
+// Config connects Backups to an agent. Only the durations, Keys, Unfiltered, Archived, Stored and Registry may be zero.
 type Config struct {
 	Server  *mysql.Server
 	Login   mariabackup.Login
@@ -51,6 +51,8 @@ type Config struct {
 	Unfiltered func(context.Context) error
 	// Archived returns the time before which continuous mode has archived everything; zero without that mode.
 	Archived func() time.Time
+	// Stored returns the GTID state that continuous mode has archived; empty without that mode.
+	Stored func() string
 
 	Every, Offset time.Duration // a backup is due at each multiple of Every, plus Offset; 0: no schedule
 	Retention     time.Duration // how far back restores stay possible; 0: no backup expires

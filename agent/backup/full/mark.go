@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -31,6 +32,10 @@ func (b *Backups) mark(ctx context.Context, a backup.Archive) error {
 	ctx, cancel := context.WithTimeout(ctx, markInterval)
 	defer cancel()
 	now := time.Now().UTC() // before the state is read
+	var stored string
+	if b.cfg.Stored != nil {
+		stored = b.cfg.Stored()
+	}
 	p, err := b.cfg.Server.Provenance(ctx)
 	if err != nil {
 		return err
@@ -42,5 +47,15 @@ func (b *Backups) mark(ctx context.Context, a backup.Archive) error {
 	if b.cfg.Archived != nil {
 		mark.Archived = b.cfg.Archived().UTC()
 	}
+	if within(stored, p.State) { // otherwise it is from before a clone or a rewind
+		mark.Stored = stored
+	}
 	return mark.Put(ctx, a)
+}
+
+// within reports whether a GTID state has no transaction beyond another.
+func within(part, whole string) bool {
+	inner, badPart := mysql.ParseGTIDState(part)
+	outer, badWhole := mysql.ParseGTIDState(whole)
+	return badPart == nil && badWhole == nil && outer.Contains(inner)
 }

@@ -131,6 +131,7 @@ func (w *world) incident(server uint32, l log) {
 
 func (w *world) backup(id string, l log) {
 	w.put("full/"+id+".json", full.Manifest{ID: id, GTID: l.position().String(), Provenance: mysql.Provenance{State: l.state()}, Ended: w.tick(), Parts: 1})
+	w.put("parts/"+id+"/00000000", []byte{})
 }
 
 func (w *world) mark(server uint32, l log) {

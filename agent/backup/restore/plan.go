@@ -129,7 +129,7 @@ func (p plan) prove(w history.Walk) (string, error) {
 		}
 	case p.target.Time.IsZero():
 		// A damaged object may hide the archive's end.
-		if w.Position.Covers(p.line.Archived()) && (len(p.catalog.Damage) == 0 || !mark.Time.IsZero() && w.Position.Covers(p.line.Tip)) {
+		if w.Position.Covers(p.line.End()) && (len(p.catalog.Damage) == 0 || !mark.Time.IsZero() && w.Position.Covers(p.line.Tip)) {
 			return "the archive has no later transaction on this branch", nil
 		}
 	case !w.Next.Time.IsZero():
@@ -152,6 +152,8 @@ func (p plan) shortfall(w history.Walk) error {
 	}
 	if end := p.line.Archived(); !w.Position.Covers(end) {
 		text += fmt.Sprintf("; after a gap it goes on to %q", end)
+	} else if end := p.line.End(); !w.Position.Covers(end) {
+		text += fmt.Sprintf("; the storage has lost the segments up to %q: --to-gtid %s restores what is left", end, w.Position)
 	} else if end := p.surviving.Archived(); !w.Position.Covers(end) {
 		text += fmt.Sprintf("; the surviving branch goes on to %q", end)
 	}
@@ -199,6 +201,8 @@ func (p plan) warnings(w history.Walk) []string {
 	}
 	if mark := p.catalog.Mark; p.target.Time.IsZero() && !w.Position.Covers(mark.Position()) {
 		note("the archive is behind: the primary %s was at %s at %s", mark.Server, mark.Position(), stamp(mark.Time))
+	} else if p.target.Time.IsZero() && p.target.AsOf.IsZero() && mark.Time.IsZero() {
+		note("the archive names no primary, so nothing tells whether the group had later transactions")
 	}
 	return list
 }

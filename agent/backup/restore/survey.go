@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
+	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -39,13 +41,33 @@ type Window struct {
 	ToGTID   string    `json:"toGtid"`
 }
 
-// List surveys a storage by its manifests.
+// Reached returns the latest target time that any backup serves, or zero.
+func (s Survey) Reached() (latest time.Time) {
+	for _, w := range s.Backups {
+		if w.ToTime.After(latest) {
+			latest = w.ToTime
+		}
+	}
+	return latest
+}
+
+// List surveys a storage by its manifests, and by the names of the other objects.
 func List(ctx context.Context, a backup.Archive) (Survey, error) {
 	c, err := full.Load(ctx, a, time.Time{})
 	if err != nil {
 		return Survey{}, err
 	}
+	if err := c.DropAbsent(ctx); err != nil {
+		return Survey{}, err
+	}
 	s := survey(c)
+	for i, w := range s.Backups {
+		if err := w.Present(ctx, a); errors.Is(err, store.ErrCorrupt) {
+			s.Backups[i].ToTime, s.Problems = time.Time{}, append(s.Problems, err.Error())
+		} else if err != nil {
+			return Survey{}, err
+		}
+	}
 	s.Encryption, err = encryptionOf(ctx, c)
 	return s, err
 }
@@ -94,10 +116,10 @@ func survey(c full.Catalog) Survey {
 	} else if !ok {
 		s.Problems = append(s.Problems, fmt.Sprintf("%s has no usable full backup of host group %s", c.Archive.Store, c.Archive.Group))
 	}
-	end := line.Archived()
+	end := line.End()
 	if m := c.Mark; !m.Archived.IsZero() && m.Time.Sub(m.Archived) > standstill && !end.Covers(m.Position()) {
 		s.Problems = append(s.Problems, fmt.Sprintf("the continuous archive has stood still since %s: it ends at %q, and the primary is at %q",
-			m.Archived.Format(time.RFC3339), end, m.Position()))
+			m.Archived.Format(time.RFC3339), line.Archived(), m.Position()))
 	}
 	reach, incidents := reacher(line), line.Incidents()
 	for _, m := range c.Backups {

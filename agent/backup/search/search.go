@@ -219,6 +219,8 @@ func (s *search) assessEnd(c full.Catalog, line history.Line, end mysql.GTIDPos)
 	case len(c.Damage) > 0 && (!whole || mark.Time.IsZero()):
 		s.problem("a damaged object may hide transactions after %q", end)
 	case whole:
+	case !end.Covers(line.End()):
+		s.problem("the storage has lost the segments after %q up to %q", end, line.End())
 	case s.Branch != nil:
 		s.problem("the archive has this branch only up to %q", end)
 	case end.Covers(mark.Position()): // only a full backup is further
