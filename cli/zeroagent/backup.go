@@ -113,7 +113,7 @@ func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 		if err := h.openSnapshots(o, storage); err != nil {
 			return nil, err
 		}
-		backups, err := h.openFullBackups(o, storage, binlogs)
+		backups, err := h.openFullBackups(o, storage, func() *backup.Binlogs { return binlogs }) // set below
 		if err != nil {
 			return nil, err
 		}
@@ -161,13 +161,13 @@ func (h *host) peers(ctx context.Context) (addresses []string, _ error) {
 	return addresses, err
 }
 
-func (h *host) openFullBackups(o *options, storage store.Store, binlogs *backup.Binlogs) (*full.Backups, error) {
+func (h *host) openFullBackups(o *options, storage store.Store, binlogs func() *backup.Binlogs) (*full.Backups, error) {
 	backups, err := full.New(full.Config{
 		Server: h.db, Login: o.backupLogin(), Storage: storage, Keys: o.backup.keys, Dir: o.data, Group: h.agent.Group, Lend: h.agent.Lend, Report: h.agent.Report,
 		Every: o.backup.every, Offset: o.backup.offset, Retention: o.backup.retention, Logger: h.Log.Named("backup"), Registry: h.Registry,
 		Unfiltered: h.agent.Unfiltered,
-		Archived:   func() time.Time { asOf, _ := binlogs.Archived(); return asOf },
-		Stored:     func() string { return binlogs.Status().Archived },
+		Archived:   func() time.Time { asOf, _ := binlogs().Archived(); return asOf },
+		Stored:     func() string { return binlogs().Status().Archived },
 	})
 	if err != nil {
 		return nil, err
