@@ -78,6 +78,7 @@ var afterBackup = []string{
 	"ALTER TABLE zoo.paid MODIFY at TIMESTAMP NULL, ADD third DOUBLE AS (id / 3) STORED",
 	"CREATE TABLE zoo.late ENGINE=InnoDB SELECT id, body FROM zoo.words", "ALTER TABLE zoo.late ADD FULLTEXT (body)",
 	"OPTIMIZE TABLE zoo.far, zoo.`fär words`, zoo.farparts, zoo.myisam",
+	"CREATE TABLE zoo.letters (v VARCHAR(9)) CHARSET utf8", "INSERT INTO zoo.letters VALUES ('é')", // old_mode says what utf8 is
 	"CREATE USER keeper IDENTIFIED VIA ed25519 USING PASSWORD('keys')",
 	"UPDATE zoo.turncoat SET n = 1", "DROP TABLE zoo.turncoat",
 	"CREATE TABLE zoo.turncoat (id INT PRIMARY KEY) ENGINE=InnoDB", "INSERT INTO zoo.turncoat VALUES (7)",

@@ -50,7 +50,8 @@ func drawHabitat(seed uint64) (h habitat) {
 		one("", "--character-set-server=latin1", "--character-set-server=utf8mb4 --collation-server=utf8mb4_bin"),
 		one("", "--innodb-ft-min-token-size=2 --ft-min-word-len=2"), one("", "--innodb-ft-enable-stopword=0 --ft-stopword-file="),
 		one("", "--innodb-compression-default=1", "--innodb-default-row-format=compact"),
-		one("", "--div-precision-increment=9"), one("", "--explicit-defaults-for-timestamp=0"), one("", "--log-bin-compress"))
+		one("", "--div-precision-increment=9"), one("", "--explicit-defaults-for-timestamp=0"), one("", "--log-bin-compress"),
+		one("", "--old-mode="))
 	return h
 }
 
