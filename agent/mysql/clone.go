@@ -29,6 +29,24 @@ func (s *Server) inherit(ctx context.Context, c *session, src Source) error {
 	return nil
 }
 
+// logApplied puts a restored server's position into its empty binary log, before the server logs anything as a primary.
+// The log would otherwise lack the domains that nobody writes to, and the archive would take it for another branch.
+func (s *Server) logApplied(ctx context.Context, c *session) error {
+	_, binlogState, slavePos, err := c.gtids(ctx)
+	if err != nil || binlogState != "" || slavePos == "" {
+		return err
+	}
+	// The new state deletes the file that connected replicas read. A replica that connects at that very moment stops with
+	// error 1236 until its agent starts it again, so none is disconnected earlier unless the server insists.
+	defer s.endDumps(ctx, c, 0)
+	own := Source{GTIDState: slavePos}
+	if err := s.inherit(ctx, c, own); errNumber(err) == 0 {
+		return err
+	}
+	s.endDumps(ctx, c, 0)
+	return s.inherit(ctx, c, own)
+}
+
 // history is the state of a server that has replicated source up to pos. Under gtid_strict_mode a domain's sequence
 // numbers only rise, across all origins.
 func history(source GTIDState, pos GTIDPos) []GTID {

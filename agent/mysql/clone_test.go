@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"errors"
+	"strings"
 	"testing"
 )
 
@@ -78,6 +79,33 @@ func TestCloneInherits(t *testing.T) {
 	}
 	c.exec(t, "INSERT INTO app.t(v) VALUES (4)")
 	caughtUp(t, c, a, b)
+}
+
+// A restored server has only gtid_slave_pos. One replica follows it before it opens.
+func TestRestoredPrimaryLogsEveryDomain(t *testing.T) {
+	t.Parallel()
+	_, b, c := servers(t)
+	const restored = "STOP SLAVE; RESET SLAVE ALL; RESET MASTER; SET GLOBAL gtid_slave_pos='0-9-500,7-9-3'"
+	b.exec(t, restored)
+	c.exec(t, restored)
+	src := b.source()
+	src.GTIDState = "0-9-500,7-9-3"
+	must[Following](t)(c.server(t).Follow(t.Context(), src))
+	must[Promoted](t)(b.server(t).Promote(t.Context(), free{}))
+	c.exec(t, "STOP SLAVE; START SLAVE") // as its agent would, if the deleted file has stopped it
+	b.exec(t, "INSERT INTO app.t(v) VALUES (1)")
+	if got := b.value(t, "SELECT @@gtid_binlog_pos"); !strings.HasSuffix(got, "-501,7-9-3") {
+		t.Errorf("the promoted server has logged %s", got)
+	}
+	caughtUp(t, b, c)
+
+	c.exec(t, restored)
+	if err := c.server(t).SkipSequence(t.Context(), nil); err != nil {
+		t.Fatal(err)
+	}
+	if got := c.value(t, "SELECT @@gtid_binlog_pos"); !strings.HasSuffix(got, ",7-9-3") {
+		t.Errorf("the server that skips GTIDs has logged %s", got)
+	}
 }
 
 // What a replica has received since its source was asked is not errant: an order to

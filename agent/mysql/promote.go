@@ -80,6 +80,10 @@ func (s *Server) open(ctx context.Context, c *session, may Permit, fences uint64
 		if err := c.endReplication(ctx); err != nil {
 			return replicated, err
 		}
+	} else if was {
+		if err := s.logApplied(ctx, c); err != nil {
+			return replicated, err
+		}
 	}
 	if s.cfg.SemiSync {
 		if err := c.exec(ctx, "turn semi-sync source on", semiSyncSourceOn); err != nil {

@@ -55,6 +55,9 @@ func (c *session) positionAtStart(ctx context.Context) (GTIDPos, error) {
 // Setting gtid_slave_pos raises the server's counters. A logged FLUSH then makes the gap of the server's own domain durable.
 func (s *Server) SkipSequence(ctx context.Context, past GTIDPos) error {
 	return s.change(ctx, "skipping GTIDs", func(c *session) error {
+		if err := s.logApplied(ctx, c); err != nil {
+			return err
+		}
 		v, err := c.one(ctx, "read gtid positions",
 			"SELECT @@global.gtid_binlog_pos AS b, @@global.gtid_slave_pos AS s, @@global.server_id AS id, @@global.gtid_domain_id AS domain")
 		if err != nil {
