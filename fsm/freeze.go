@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // maxLead bounds how far a reported stamp may be ahead of the record. No backup is that old, so a
@@ -12,6 +13,12 @@ const maxLead = 1 << 20
 // IsFrozen reports whether the group's primary is unknown. A frozen group allows neither writes nor
 // switches (R25).
 func (g *HostGroup) IsFrozen() bool { return g.Frozen != "" }
+
+// NamedByOperator reports whether an operator's thaw has made the present primary. Only that thaw commits in its own generation.
+func (g *HostGroup) NamedByOperator() bool {
+	before, _, _ := strings.Cut(g.Thawed, ", primary ")
+	return strings.HasSuffix(before, fmt.Sprint(" in generation ", g.Committed))
+}
 
 // Ahead reports whether a proxy or an agent has seen a stamp that these keepers never issued. Then
 // the keepers were restored from an older state, or the stamp belongs to another cluster. epoch is

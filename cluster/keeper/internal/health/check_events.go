@@ -14,6 +14,7 @@ func (r *Reporter) checkEvents(g *fsm.HostGroup, out *report) {
 	primary := g.Datasources[g.Writable]
 	if beat := r.Presence.Agent(primary); beat.Fresh() && beat.MySQL.Status == 1 && !beat.ReadOnly && g.OpenSwitch == "" {
 		out.add(located(g, primary, idleEvents(beat.Clients))...)
+		out.add(located(g, primary, undecidedEvents(g, beat.Clients))...)
 	}
 }
 
@@ -27,4 +28,14 @@ func idleEvents(view *api.ClientView) []api.Finding {
 	}
 	return finding.Bound([]api.Finding{finding.EventsIdle.New("its event_scheduler is %s, so these enabled events do not run: %s",
 		scheduler, strings.Join(view.Events, ", "))})
+}
+
+// undecidedEvents reports the events that replication has disabled on a primary that an operator has named, as after a restore.
+// No former primary tells which of them ran.
+func undecidedEvents(g *fsm.HostGroup, view *api.ClientView) []api.Finding {
+	if view == nil || len(view.Asleep) == 0 || !g.NamedByOperator() {
+		return nil
+	}
+	return finding.Bound([]api.Finding{finding.EventsDisabled.New("its data comes from a replica, so these events do not run until ALTER EVENT enables "+
+		"or disables each: %s", strings.Join(view.Asleep, ", "))})
 }
