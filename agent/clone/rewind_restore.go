@@ -36,6 +36,7 @@ type setting struct {
 	places   places
 	accounts string // SQL for the restored data
 	premises string // changes with the paths and the accounts
+	warnings []string
 }
 
 // survey checks that the server's data can be swapped.
@@ -59,6 +60,16 @@ func (w *Rewinder) survey(ctx context.Context) (s setting, err error) {
 	}
 	for i := range s.places {
 		s.places[i].Work += "-rewind"
+	}
+	filters, err := cfg.Server.Filters(ctx)
+	if err != nil {
+		return s, err
+	}
+	for _, name := range []string{"binlog_do_db", "binlog_ignore_db"} {
+		if filters[name] != "" {
+			s.warnings = append(s.warnings, fmt.Sprintf("the server has %s=%s: the changes that it did not log are lost since the full backup, "+
+				"even those before the target, and only the old data has them", name, filters[name]))
+		}
 	}
 	present, err := cfg.Server.RewindAccounts(ctx, w.cfg.Users...)
 	if err != nil {
@@ -132,6 +143,7 @@ func (w *Rewinder) Inspect(ctx context.Context, order api.RewindRestoreRequest) 
 	if err == nil && !w.cfg.Abandoned() {
 		err = unrestorable(restore.Reaches(ctx, r.Archive, nil))
 	}
+	report.Warnings = append(s.warnings, report.Warnings...)
 	preview := api.RewindPreview{Backup: report.Backup, Bytes: size, Position: report.Position, Transactions: report.Transactions, Warnings: report.Warnings}
 	if !report.LastTime.IsZero() {
 		preview.LastMS = report.LastTime.UnixMilli()
@@ -175,6 +187,7 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	if err != nil {
 		return unrestorable(err)
 	}
+	restored.Warnings = append(s.warnings, restored.Warnings...)
 	for _, warning := range restored.Warnings {
 		w.cfg.Logger.Warn("the restore for the rewind warns", "rewind", j.ID, "warning", warning)
 	}

@@ -123,7 +123,8 @@ func (a *app) planRewind(ctx context.Context, request api.RewindStartRequest, ye
 			reopen = "once a rebuilt replica acknowledges"
 		}
 		t.Fields("host group", plan.HostGroup, "restored on", plan.Address, "backup", fmt.Sprintf("%s (%s)", plan.Backup, bytesText(uint64(plan.Bytes))),
-			"replayed", replayed, "position", plan.Position, "given up", givenUp(plan), "writes", "stop after the restore, and reopen "+reopen)
+			"replayed", replayed, "position", plan.Position, "given up", givenUp(plan), "writes", "stop after the restore, and reopen "+reopen,
+			"accounts", "get their passwords and grants of the target, except zero's own: repeat later changes afterwards")
 		for _, s := range plan.Replicas {
 			if s.Waits == "" {
 				t.Line("%s will be rebuilt.", s.Address)

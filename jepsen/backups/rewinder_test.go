@@ -96,6 +96,7 @@ func newLone(t *testing.T) *lone {
 	l.server, err = testkit.NewServer(t.Context(), testkit.ServerConfig{Args: []string{
 		"--innodb-log-group-home-dir=" + l.dir + "/redo", "--innodb-undo-directory=" + l.dir + "/undo", "--innodb-undo-tablespaces=2",
 		"--log-bin=" + l.dir + "/logs/bin", "--binlog-format=ROW", "--gtid-strict-mode", "--read-only", "--event-scheduler=ON",
+		"--binlog-ignore-db=side",
 	}})
 	must(t, err)
 	t.Cleanup(func() {
@@ -174,7 +175,8 @@ func (l *lone) swapTo(id, target string, late ...string) api.RewindOrder {
 	_, err := l.binlogs.Secure(l.Context(), nil)
 	must(l.T, err)
 	request := api.RewindRestoreRequest{ID: id, HostGroup: "g", Target: api.RewindTarget{ToGTID: target}}
-	if preview, err := l.rewinder.Inspect(l.Context(), request); err != nil || preview.Position != target {
+	if preview, err := l.rewinder.Inspect(l.Context(), request); err != nil || preview.Position != target ||
+		!strings.Contains(fmt.Sprint(preview.Warnings), "binlog_ignore_db=side") {
 		l.Fatalf("the plan: %+v, %v", preview, err)
 	}
 	must(l.T, l.rewinder.Restore(l.Context(), request))
