@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"time"
@@ -24,6 +25,7 @@ type backupOptions struct {
 	user, password string // the password is a reference
 	storage        storage.Settings
 	keys           *crypt.Keys // set by validateBackup
+	keyless        error       // why keys lacks the private key
 
 	continuous               bool
 	binlogRetention          time.Duration
@@ -47,12 +49,12 @@ func (b *backupOptions) flags() []settings.Flag {
 	}, b.drills.flags())
 }
 
-func (o *options) validateBackup() (err error) {
+func (o *options) validateBackup() error {
 	b := &o.backup
 	if _, err := o.backupLogin().Password(); err != nil {
 		return fmt.Errorf("--backup-password-ref: %w", err)
 	}
-	if b.keys, err = b.storage.Keys(os.LookupEnv); err != nil {
+	if err := b.readKeys(); err != nil {
 		return err
 	}
 	if err := b.drills.validate(o.canBackup()); err != nil {
@@ -80,6 +82,15 @@ func (o *options) validateBackup() (err error) {
 	return nil
 }
 
+// readKeys goes on without a key file that has gone. Only drills need it, and the group's failover needs the agent.
+func (b *backupOptions) readKeys() (err error) {
+	if b.keys, err = b.storage.Keys(os.LookupEnv); errors.Is(err, fs.ErrNotExist) {
+		b.keyless = err
+		b.keys, err = b.storage.PublicKeys()
+	}
+	return err
+}
+
 func (o *options) openStorage() (store.Store, error) {
 	return o.backup.storage.Open(os.LookupEnv, o.dev)
 }
@@ -101,6 +112,9 @@ func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 	guard := owner.New(owner.Config{
 		Server: h.db, Dir: o.data, Group: h.groupName, Cluster: h.agent.ClusterID, Peers: h.peers, Logger: h.Log.Named("backup"),
 	})
+	if err := o.backup.keyless; err != nil {
+		h.Log.Named("backup").Warn("this agent cannot drill encrypted backups until it restarts with its private key", "error", err)
+	}
 	if o.canBackup() {
 		if storage, err = o.openStorage(); err != nil {
 			return nil, err

@@ -11,12 +11,9 @@ import (
 
 // Keys returns the recipients, and reads the private keys. An error names the flag, and repeats no key.
 func (s *Settings) Keys(lookupEnv func(string) (string, bool)) (*crypt.Keys, error) {
-	keys, err := crypt.New(s.recipients)
-	if err != nil {
-		return nil, fmt.Errorf("--%srecipients: %w", s.prefix, err)
-	}
-	if s.identity == "" {
-		return keys, nil
+	keys, err := s.PublicKeys()
+	if err != nil || s.identity == "" {
+		return keys, err
 	}
 	identities, err := ReadIdentities(string(s.identity), lookupEnv)
 	if err == nil {
@@ -24,6 +21,15 @@ func (s *Settings) Keys(lookupEnv func(string) (string, bool)) (*crypt.Keys, err
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--%sidentity-ref: %w", s.prefix, err)
+	}
+	return keys, nil
+}
+
+// PublicKeys is Keys without the private keys.
+func (s *Settings) PublicKeys() (*crypt.Keys, error) {
+	keys, err := crypt.New(s.recipients)
+	if err != nil {
+		return nil, fmt.Errorf("--%srecipients: %w", s.prefix, err)
 	}
 	return keys, nil
 }
