@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
@@ -164,11 +165,15 @@ func (t *Tree) findReigns(sightings []Sighting) {
 
 // Survives records damage, and reports whether the work can go on after err.
 func (t *Tree) Survives(err error) bool {
-	if Damaged(err) {
-		t.Damage = append(t.Damage, err)
-		return true
+	if !Damaged(err) {
+		return err == nil
 	}
-	return err == nil
+	if joined, ok := err.(interface{ Unwrap() []error }); ok && strings.Contains(err.Error(), "\n") { // one line for each object
+		t.Damage = append(t.Damage, joined.Unwrap()...)
+	} else {
+		t.Damage = append(t.Damage, err)
+	}
+	return true
 }
 
 // runsOf derives the runs from the manifest. That fails if two servers wrote in one domain, or if the first GTID is unreadable.

@@ -31,6 +31,16 @@ func TestListSeesManifestsWithoutTheirData(t *testing.T) {
 	}
 }
 
+func TestEachDamagedManifestIsOneProblem(t *testing.T) {
+	w, l := begin(t)
+	for _, key := range w.chained(1, l, 0, 2)[3:] {
+		w.put(key+".json", []byte("{"))
+	}
+	if s, err := List(t.Context(), w.archive); err != nil || len(s.Problems) != 2 {
+		t.Errorf("%q, %v", s.Problems, err)
+	}
+}
+
 func TestLossOfTheLastSegments(t *testing.T) {
 	w, l := begin(t)
 	keys := w.chained(1, l[:8], 0, 2)

@@ -25,6 +25,9 @@ func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64,
 	if err != nil {
 		return Report{}, 0, err
 	}
+	if err := p.base.Present(ctx, r.Archive); err != nil {
+		return Report{}, 0, err
+	}
 	settings, err := r.settingsOf(p.base)
 	if err != nil {
 		return Report{}, 0, err

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
@@ -51,10 +52,14 @@ func TestPreviewNamesWhatTheBackupLacks(t *testing.T) {
 	w, l := begin(t)
 	source := &full.Source{Settings: &mysql.DataSettings{}, Memory: "app.sessions", Foreign: "app.sphinx"}
 	w.put("full/b.json", full.Manifest{ID: "b", GTID: l.position().String(), Provenance: mysql.Provenance{State: l.state()}, Ended: w.tick(), Parts: 1, Source: source})
-	report, _, err := Request{Archive: w.archive}.Preview(t.Context(), t.TempDir())
+	_, _, err := Request{Archive: w.archive}.Preview(t.Context(), t.TempDir())
 	if errors.Is(err, mariabackup.ErrMissing) {
 		testkit.Missing(t, "MariaDB's backup programs", err)
+	} else if !errors.Is(err, store.ErrCorrupt) {
+		t.Errorf("a backup without its part: %v", err)
 	}
+	w.put("parts/b/00000000", []byte{})
+	report, _, err := Request{Archive: w.archive}.Preview(t.Context(), t.TempDir())
 	if got := fmt.Sprint(report.Warnings); err != nil || !strings.Contains(got, source.Memory) || !strings.Contains(got, source.Foreign) {
 		t.Errorf("%s, %v", got, err)
 	}
