@@ -16,6 +16,8 @@ var (
 	ArchiveUnreadable = warning("archive-unreadable", "Repair the storage, or the agent's access to it.")
 	BackupOverdue     = warning("backup-overdue", "Take a full backup, and read in the agents' logs why the schedule takes none.")
 	BackupMissing     = note("backup-missing", "Take a full backup.")
+	BackupStopped     = warning("backup-stopped", "Give the primary's agent its backup settings again, and restart it.")
+	BackupFiltered    = note("backup-filtered", "Remove binlog_do_db and binlog_ignore_db if those writes matter, and take a full backup.")
 	BackupIncomplete  = warning("backup-incomplete", "Convert those tables to InnoDB or move them to another server, and take a full backup.")
 	BackupVolatile    = note("backup-volatile", "Convert those tables to InnoDB if their rows matter, and take a full backup.")
 )

@@ -4,6 +4,7 @@ package finding
 var (
 	DrillFailed     = warning("drill-failed", "Fix the cause, and take a full backup. Another drill follows that backup.")
 	DrillOverdue    = warning("drill-overdue", "Read in the agents' logs why no drill ends.")
-	DrillImpossible = warning("drill-impossible", "Give one agent what the text says it lacks, such as the private key or room in --backup-drill-dir.")
-	RestorePoint    = note("restore-point", "Nothing needs doing. Later moments are not proved yet.")
+	DrillImpossible = warning("drill-impossible", "Give one agent what the text says it lacks, such as the private key or room in --backup-drill-dir. "+
+		"If nobody has that key, correct --backup-recipients and take a full backup.")
+	RestorePoint = note("restore-point", "Later moments are not proved until the next drill.")
 )

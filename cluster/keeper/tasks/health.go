@@ -2,6 +2,9 @@ package tasks
 
 import (
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
@@ -41,7 +44,47 @@ func (v view) findings() (list []api.Finding) {
 	if t := v.failedBackup(); t != nil {
 		add(finding.BackupFailed.About(name, "the last full backup of host group %s did not succeed on %s: %s", name, t.Key.Address, t.Outcome.Error))
 	}
+	if t := v.stoppedBackups(); t != nil {
+		add(finding.BackupStopped.About(name, "host group %s had a full backup at %s, and the agent of its primary %s has no backup storage now",
+			name, time.Unix(0, t.Ended).UTC().Format(time.RFC3339), v.primary()))
+	}
+	if filters := v.logFilters(); filters != "" {
+		add(finding.BackupFiltered.About(name, "the primary of host group %s has %s: a restore lacks the writes that this keeps out of the binary log, "+
+			"and may stop at a later write that needs them", name, filters))
+	}
 	return list
+}
+
+// missed is how long a group that has ended its backups on all agents is reminded of them.
+const missed = 7 * 24 * time.Hour
+
+// stoppedBackups returns the last full backup if the primary's agent has lost its storage. Then nobody audits the archive.
+func (v view) stoppedBackups() *fsm.Task {
+	if primary := v.servers[v.primary()]; !primary.fresh || primary.Tasks.CanBackup {
+		return nil
+	}
+	others := slices.ContainsFunc(v.group.Datasources, func(address string) bool { return v.servers[address].fresh && v.servers[address].Tasks.CanBackup })
+	for _, t := range v.tasks {
+		if t.Key.Kind == fsm.TaskBackup && t.Outcome.State == fsm.TaskDone && (others || v.now.Sub(time.Unix(0, t.Ended)) < missed) {
+			return t
+		}
+	}
+	return nil
+}
+
+// logFilters describes the filters of the primary's binary log, if its agent has a backup storage.
+func (v view) logFilters() string {
+	primary := v.servers[v.primary()]
+	if !primary.fresh || !primary.Tasks.CanBackup || primary.Clients == nil {
+		return ""
+	}
+	var list []string
+	for _, name := range []string{"binlog_do_db", "binlog_ignore_db"} {
+		if value := primary.Clients.Filters[name]; value != "" {
+			list = append(list, name+"="+value)
+		}
+	}
+	return strings.Join(list, " and ")
 }
 
 // advice names the command that rebuilds a broken server, and says why auto_clone has not run it.

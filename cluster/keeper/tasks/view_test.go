@@ -239,8 +239,12 @@ func TestLost(t *testing.T) {
 }
 
 func TestProblems(t *testing.T) {
-	failed := had("b", fsm.TaskBackup, fsm.TaskFailed, 0)
+	failed, old := had("b", fsm.TaskBackup, fsm.TaskFailed, 0), had("b", fsm.TaskBackup, fsm.TaskDone, missed)
+	bare := func(s *server) { s.Tasks.CanBackup = false }
 	for _, c := range []decision{
+		{"no agent has its storage", all(had("b", fsm.TaskBackup, fsm.TaskDone, 0), on("abcx", bare)), "has no backup storage now"},
+		{"backups ended long ago", all(old, on("abcx", bare)), "auto_clone is starting"},
+		{"only the primary's agent lacks it", all(old, on("a", bare)), "has no backup storage now"},
 		{"off", func(v *view) { v.group.Settings.AutoClone = false }, "run `zeroctl clone start x --force`"},
 		{"held", maintenance, "auto_clone waits: host group g is in maintenance"},
 		{"failed", had("x", fsm.TaskClone, fsm.TaskFailed, 0), "error: disk full"},
@@ -251,5 +255,12 @@ func TestProblems(t *testing.T) {
 		if got := strings.Join(finding.Problems(night(c.change).findings()), "\n"); !strings.HasSuffix(got, c.want) {
 			t.Errorf("%s: %s", c.name, got)
 		}
+	}
+}
+
+func TestFilteredLogOfThePrimaryIsANote(t *testing.T) {
+	v := night(on("a", func(s *server) { s.Clients = &api.ClientView{Filters: map[string]string{"binlog_ignore_db": "side"}} }))
+	if got := fmt.Sprint(v.findings()); !strings.Contains(got, "backup-filtered") || !strings.Contains(got, "binlog_ignore_db=side") {
+		t.Error(got)
 	}
 }

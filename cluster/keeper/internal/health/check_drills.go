@@ -54,7 +54,7 @@ func (r *Reporter) checkDrills(g *fsm.HostGroup, out *report) {
 	switch {
 	case d.ProvenMS != 0:
 		out.add(finding.RestorePoint.About(g.Name, "a drill has restored host group %s up to %s, at position %q", g.Name, stamp(d.ProvenMS), d.Position))
-	case d.Scheduled:
+	case d.Scheduled && d.Error == "":
 		out.add(finding.RestorePoint.About(g.Name, "no drill has restored host group %s yet", g.Name))
 	}
 }
