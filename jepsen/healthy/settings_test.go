@@ -12,6 +12,11 @@ var settingEntries = []*entry{
 	global("few-connections", kinds("connections-full"), onReplica, "max_connections=10"),
 	global("other-sql-mode", kinds("replica-differs"), onReplica, "sql_mode='ANSI_QUOTES'"),
 	global("other-time-zone", kinds("replica-differs"), onReplica, "time_zone='+09:00'"),
+	global("lax-constraints", kinds("replica-differs"), onReplica, "foreign_key_checks=0, unique_checks=0, check_constraint_checks=0"),
+	global("other-results", kinds("replica-differs"), onReplica, "div_precision_increment=0, default_week_format=3, default_regex_flags=DOTALL, "+
+		"lc_time_names=de_DE, old_mode='', explicit_defaults_for_timestamp=OFF"),
+	global("narrow-limits", kinds("replica-differs"), onReplica, "sql_safe_updates=1, sql_select_limit=100000, max_join_size=100000000, "+
+		"max_recursive_iterations=10, max_prepared_stmt_count=100"),
 	global("small-packets", kinds("replica-differs"), onReplica, "max_allowed_packet=16384"),
 	altered("failing-init-connect", kinds("replica-differs"), "SET GLOBAL init_connect='CALL nothing()'", "SET GLOBAL init_connect=''"),
 	{name: "twin-server-id", kinds: kinds("server-id-twice"), uses: outage, do: func(s *site, r *server) effect {

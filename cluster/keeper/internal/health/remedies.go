@@ -39,6 +39,9 @@ var (
 	settable = []string{
 		"sql_mode", "character_set_server", "collation_server", "tx_isolation", "autocommit", "default_storage_engine",
 		"max_allowed_packet", "group_concat_max_len", "local_infile", "require_secure_transport", "max_binlog_cache_size", "max_binlog_stmt_cache_size",
+		"explicit_defaults_for_timestamp", "foreign_key_checks", "unique_checks", "check_constraint_checks", "sql_safe_updates", "sql_select_limit",
+		"max_join_size", "max_recursive_iterations", "max_prepared_stmt_count", "div_precision_increment", "default_week_format", "default_regex_flags",
+		"lc_time_names", "old_mode",
 	}
 	number    = regexp.MustCompile(`^\d+$`)
 	plainText = regexp.MustCompile(`^[\w,-]*$`) // needs no escape in any sql_mode
