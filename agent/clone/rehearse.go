@@ -67,9 +67,15 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 	if len(faults) > 0 {
 		found = append(found, finding.CloneUnready.New("a clone would fail on this host: %s", strings.Join(faults, "; ")).Advise("%s", strings.Join(remedies, " ")))
 	}
+	var lacks []string
 	if len(r.tables.Memory) > 0 {
-		found = append(found, finding.CloneVolatile.New("a clone of this server has no rows of MEMORY tables (%s), and stops replicating when one of those rows changes",
-			omitted.List(r.tables.Memory)))
+		lacks = append(lacks, "has no rows of MEMORY tables ("+omitted.List(r.tables.Memory)+"), and stops replicating when one of those rows changes")
+	}
+	if len(r.tables.Archive) > 0 {
+		lacks = append(lacks, "can lack rows of ARCHIVE tables ("+omitted.List(r.tables.Archive)+") that are written during the copy")
+	}
+	if len(lacks) > 0 {
+		found = append(found, finding.CloneVolatile.New("a clone of this server %s", strings.Join(lacks, "; it ")))
 	}
 	return found, nil
 }

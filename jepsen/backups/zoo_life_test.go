@@ -114,6 +114,7 @@ type zoo struct {
 	tables []string     // with plainColumns
 	still  sync.RWMutex // stops the writers
 	cloned atomic.Bool  // a clone has no older rows of MEMORY tables, so the writers change none
+	copied atomic.Bool  // a copy can lack the rows that an ARCHIVE table gets meanwhile, so the writers add none
 	writes atomic.Int64
 }
 
@@ -160,6 +161,8 @@ func (z *zoo) deed(r *rand.Rand) []string {
 		return []string{fmt.Sprintf("DELETE FROM %s WHERE id = %d", table, id)}
 	case kind < 72:
 		return []string{"BEGIN", "UPDATE zoo.derived SET n = n + 1", "INSERT INTO zoo.far" + values, []string{"COMMIT", "ROLLBACK"}[r.IntN(2)]}
+	case kind < 87 && z.copied.Load():
+		return []string{"INSERT INTO zoo." + []string{"csv", "hole"}[r.IntN(2)] + values}
 	case kind < 87:
 		return []string{"INSERT INTO zoo." + []string{"csv", "archive", "hole"}[r.IntN(3)] + values}
 	case kind < 96 && z.cloned.Load():

@@ -168,8 +168,9 @@ func (z *zoo) restoreTo(name string, want sighting) {
 	z.fromStorage(&report, "restore", append(want.target, "--dir", db.DataDir(), "--owner", "root")...)
 	z.Logf("%v: %d transactions up to %s", want.target, report.Transactions, report.Position)
 	warnings := fmt.Sprint(report.Warnings)
-	if report.Position != want.gtid || !strings.Contains(warnings, "zoo.cache") || strings.Contains(warnings, "innodb_log_group_home_dir") != z.separate {
-		z.Errorf("want %s, and warnings of MEMORY tables and separate directories: %+v", want.gtid, report)
+	if report.Position != want.gtid || !strings.Contains(warnings, "zoo.cache") || !strings.Contains(warnings, "zoo.archive") ||
+		strings.Contains(warnings, "innodb_log_group_home_dir") != z.separate {
+		z.Errorf("want %s, and warnings of MEMORY and ARCHIVE tables and separate directories: %+v", want.gtid, report)
 	}
 	text := "[mariadbd]\ninnodb_ft_min_token_size=5\nft_min_word_len=5\n"
 	for option := range enginePlaces {
@@ -195,8 +196,12 @@ func TestZoo(t *testing.T) {
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			z, r := newZoo(t, seed), rand.New(rand.NewPCG(seed, 100))
+			z.sql(0, "INSERT INTO zoo.archive VALUES (0, 'before the backup')")
+			z.caughtUp(1)
+			z.copied.Store(true)
 			stop := z.write()
 			z.fullBackup("--from", z.dbs[1].Addr())
+			z.copied.Store(false)
 			z.sql(0, afterBackup...)
 			var sightings []sighting
 			for range moments {
@@ -204,6 +209,7 @@ func TestZoo(t *testing.T) {
 			}
 			z.still.Lock()
 			z.cloned.Store(true)
+			z.copied.Store(true)
 			z.caughtUp(1)
 			z.still.Unlock()
 			clone := z.zeroctl("clone", "start", z.dbs[2].Addr(), "--from", z.dbs[1].Addr(), "--force")

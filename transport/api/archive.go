@@ -14,7 +14,7 @@ type Archive struct {
 	NoBackup  bool   `json:"noBackup,omitempty"`  // no full backup is usable
 	OverdueMS int64  `json:"overdueMs,omitempty"` // how long no full backup has ended, if two scheduled ones are missing
 	GapAgeMS  int64  `json:"gapAgeMs,omitempty"`  // how long ago the audit that found Gap began
-	// Volatile and Incomplete describe the tables whose rows the newest full backup lacks: MEMORY tables, and those of other engines.
+	// Volatile and Incomplete describe the tables whose rows the newest full backup lacks: MEMORY and ARCHIVE tables, and those of other engines.
 	Volatile   string `json:"volatile,omitempty"`
 	Incomplete string `json:"incomplete,omitempty"`
 

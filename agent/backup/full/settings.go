@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/internal/omitted"
@@ -18,6 +19,7 @@ type Source struct {
 	// The tables whose rows the backup lacks, for people. An encrypted backup has only their number.
 	Memory  string `json:"memoryTables,omitempty"`
 	Foreign string `json:"foreignTables,omitempty"`
+	Archive string `json:"archiveTables,omitempty"` // may lack their newest rows
 }
 
 // describe reads the server's settings, and looks for tables that no copy has.
@@ -35,9 +37,11 @@ func (b *Backups) describe(ctx context.Context, a backup.Archive) (*Source, erro
 		return nil, err
 	}
 	if a.Keys.Recipients() == "" {
-		return &Source{Settings: &settings, Memory: omitted.List(tables.Memory), Foreign: omitted.List(tables.Foreign)}, nil
+		return &Source{
+			Settings: &settings, Memory: omitted.List(tables.Memory), Foreign: omitted.List(tables.Foreign), Archive: omitted.List(tables.Archive),
+		}, nil
 	}
-	source := &Source{Memory: count(tables.Memory), Foreign: count(tables.Foreign)}
+	source := &Source{Memory: count(tables.Memory), Foreign: count(tables.Foreign), Archive: count(tables.Archive)}
 	plain, err := json.Marshal(settings)
 	if err == nil {
 		source.Sealed, err = a.Keys.Seal(plain)
@@ -70,12 +74,19 @@ func (m Manifest) Settings(a backup.Archive) (settings *mysql.DataSettings, err 
 	return settings, nil
 }
 
-// Volatile describes the MEMORY tables of the backup, or is empty.
+// Volatile describes the MEMORY and ARCHIVE tables of the backup, or is empty.
 func (m Manifest) Volatile() string {
-	if m.Source == nil || m.Source.Memory == "" {
+	if m.Source == nil {
 		return ""
 	}
-	return fmt.Sprintf("backup %s has no rows of MEMORY tables (%s)", m.ID, m.Source.Memory)
+	var lacks []string
+	if m.Source.Memory != "" {
+		lacks = append(lacks, fmt.Sprintf("backup %s has no rows of MEMORY tables (%s)", m.ID, m.Source.Memory))
+	}
+	if m.Source.Archive != "" {
+		lacks = append(lacks, fmt.Sprintf("backup %s can lack rows of ARCHIVE tables (%s) that were written while it ran", m.ID, m.Source.Archive))
+	}
+	return strings.Join(lacks, "; ")
 }
 
 // Incomplete describes the tables that no restore of the backup brings back, or is empty.

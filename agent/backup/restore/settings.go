@@ -134,6 +134,9 @@ func (t *settings) prepare(ctx context.Context, s *stage) error {
 	if len(tables.Memory) > 0 {
 		t.warn("the backup has no rows of its MEMORY tables (%s), and a table that took rows from one of them can lack those rows", omitted.List(tables.Memory))
 	}
+	if len(tables.Archive) > 0 {
+		t.warn("the backup's ARCHIVE tables (%s) can lack rows if they were written while the backup ran", omitted.List(tables.Archive))
+	}
 	all := t.options(slices.Collect(maps.Keys(t.Options)))
 	return errors.Join(mariabackup.Configure(data, all), t.writeZone(s), t.writeOptionFile(data, all))
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // copied are the engines whose rows mariadb-backup copies, or which have no rows of their own.
-var copied = []string{"INNODB", "ARIA", "MYISAM", "MRG_MYISAM", "CSV", "ARCHIVE", "BLACKHOLE", "ROCKSDB", "PERFORMANCE_SCHEMA"}
+var copied = []string{"INNODB", "ARIA", "MYISAM", "MRG_MYISAM", "CSV", "BLACKHOLE", "ROCKSDB", "PERFORMANCE_SCHEMA"}
 
 // numbered are the engines with a fixed number. The other engines get theirs when they are loaded.
 var numbered = map[byte]string{6: "MEMORY", 9: "MyISAM", 10: "MRG_MyISAM", 12: "InnoDB", 16: "ARCHIVE", 17: "CSV", 18: "FEDERATED", 19: "BLACKHOLE", 42: "Aria"}
@@ -21,6 +21,8 @@ var numbered = map[byte]string{6: "MEMORY", 9: "MyISAM", 10: "MRG_MyISAM", 12: "
 type Tables struct {
 	Memory  []string
 	Foreign []string // of other engines that keep their rows elsewhere, such as FEDERATED, Spider or S3
+	// Archive tables buffer their newest rows. mariadb-backup can copy the file without them if a write ends just as its locks begin.
+	Archive []string
 }
 
 // Find reads the definitions in a data directory.
@@ -61,6 +63,8 @@ func (t *Tables) add(dir, database string) error {
 		switch engine := strings.ToUpper(engineOf(definition)); {
 		case engine == "MEMORY":
 			t.Memory = append(t.Memory, database+"."+table)
+		case engine == "ARCHIVE":
+			t.Archive = append(t.Archive, database+"."+table)
 		case engine != "" && !slices.Contains(copied, engine):
 			t.Foreign = append(t.Foreign, database+"."+table)
 		}

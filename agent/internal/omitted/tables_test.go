@@ -18,7 +18,7 @@ func TestFind(t *testing.T) {
 	dir := t.TempDir()
 	for name, content := range map[string][]byte{
 		"a/inno.frm": definition(12, 0, "InnoDB"), "a/rocks.frm": definition(44, 0, "ROCKSDB"), "a/parts.frm": definition(20, 42, "partition"),
-		"a/view.frm": []byte("TYPE=VIEW\n"), "a/#sql-1.frm": definition(6, 0, "MEMORY"), ".work/old.frm": definition(6, 0, "MEMORY"),
+		"a/view.frm": []byte("TYPE=VIEW\n"), "a/#sql-1.frm": definition(6, 0, "MEMORY"), "a/log.frm": definition(16, 0, "ARCHIVE"), ".work/old.frm": definition(6, 0, "MEMORY"),
 		"a/heap.frm": definition(6, 0, "MEMORY"), "b/heaps.frm": definition(20, 6, "partition"),
 		"a/far.frm": definition(44, 0, "SPIDER"), "b/fars.frm": definition(20, 44, "partition"),
 	} {
@@ -30,7 +30,7 @@ func TestFind(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if found, err := Find(dir); err != nil || fmt.Sprint(found) != "{[a.heap b.heaps] [a.far b.fars]}" {
+	if found, err := Find(dir); err != nil || fmt.Sprint(found) != "{[a.heap b.heaps] [a.far b.fars] [a.log]}" {
 		t.Error(found, err)
 	}
 }

@@ -36,7 +36,7 @@ func (r *Reporter) checkArchive(g *fsm.HostGroup, out *report) {
 		out.add(finding.BackupIncomplete.About(g.Name, "host group %s cannot be restored whole: %s", g.Name, audit.Incomplete))
 	}
 	if audit.Volatile != "" {
-		out.add(finding.BackupVolatile.About(g.Name, "host group %s has tables that a restore or a clone leaves empty: %s", g.Name, audit.Volatile))
+		out.add(finding.BackupVolatile.About(g.Name, "host group %s has tables whose rows a restore or a clone can lack: %s", g.Name, audit.Volatile))
 	}
 	switch {
 	case audit.OverdueMS > 0:
