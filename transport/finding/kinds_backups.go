@@ -17,7 +17,7 @@ var (
 	BackupOverdue     = warning("backup-overdue", "Take a full backup, and read in the agents' logs why the schedule takes none.")
 	BackupMissing     = note("backup-missing", "Take a full backup.")
 	BackupStopped     = warning("backup-stopped", "Give the primary's agent its backup settings again, and restart it.")
-	BackupFiltered    = note("backup-filtered", "Remove binlog_do_db and binlog_ignore_db if those writes matter, and take a full backup.")
+	BackupFiltered    = warning("backup-filtered", "Remove binlog_do_db and binlog_ignore_db, take a full backup of the primary, and rebuild the replicas.")
 	BackupIncomplete  = warning("backup-incomplete", "Convert those tables to InnoDB or move them to another server, and take a full backup.")
 	BackupVolatile    = note("backup-volatile", "Convert those tables to InnoDB if their rows matter, and take a full backup.")
 )

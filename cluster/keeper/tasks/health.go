@@ -60,11 +60,14 @@ const missed = 7 * 24 * time.Hour
 
 // stoppedBackups returns the last full backup if the primary's agent has lost its storage. Then nobody audits the archive.
 func (v view) stoppedBackups() *fsm.Task {
-	if primary := v.servers[v.primary()]; !primary.fresh || primary.Tasks.CanBackup {
+	if primary := v.servers[v.primary()]; !primary.fresh || primary.Tasks.CanBackup || v.group.IsFrozen() {
 		return nil
 	}
 	others := slices.ContainsFunc(v.group.Datasources, func(address string) bool { return v.servers[address].fresh && v.servers[address].Tasks.CanBackup })
 	for _, t := range v.tasks {
+		if v.group.NamedByOperator() && t.Committed < v.group.Committed { // a rebuilt site serves before it resumes its backups
+			break
+		}
 		if t.Key.Kind == fsm.TaskBackup && t.Outcome.State == fsm.TaskDone && (others || v.now.Sub(time.Unix(0, t.Ended)) < missed) {
 			return t
 		}

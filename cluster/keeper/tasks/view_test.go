@@ -243,6 +243,9 @@ func TestProblems(t *testing.T) {
 	bare := func(s *server) { s.Tasks.CanBackup = false }
 	for _, c := range []decision{
 		{"no agent has its storage", all(had("b", fsm.TaskBackup, fsm.TaskDone, 0), on("abcx", bare)), "has no backup storage now"},
+		{"a rebuilt site", all(had("b", fsm.TaskBackup, fsm.TaskDone, 0), on("abcx", bare), func(v *view) {
+			v.group.Committed, v.group.Thawed = 7, "by an operator in generation 7, primary a"
+		}), "auto_clone is starting"},
 		{"backups ended long ago", all(old, on("abcx", bare)), "auto_clone is starting"},
 		{"only the primary's agent lacks it", all(old, on("a", bare)), "has no backup storage now"},
 		{"off", func(v *view) { v.group.Settings.AutoClone = false }, "run `zeroctl clone start x --force`"},
@@ -258,7 +261,7 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-func TestFilteredLogOfThePrimaryIsANote(t *testing.T) {
+func TestFilteredLogOfThePrimaryIsAFinding(t *testing.T) {
 	v := night(on("a", func(s *server) { s.Clients = &api.ClientView{Filters: map[string]string{"binlog_ignore_db": "side"}} }))
 	if got := fmt.Sprint(v.findings()); !strings.Contains(got, "backup-filtered") || !strings.Contains(got, "binlog_ignore_db=side") {
 		t.Error(got)
