@@ -64,6 +64,7 @@ type Rewind struct {
 	Closed   bool
 	Position string // of the restored data
 	Past     string // the last position of the old history
+	Served   string // the end of the last history that took writes, if that is the superseded rewind's old history
 	OldData  string // where the agent keeps the old data
 	Notes    string // from the agent, for the operator
 	Abort    string // the operator's reason for an abort
@@ -85,6 +86,9 @@ func (r Rewind) Undecided() bool { return r.IsOpen() && !r.Committed() }
 func (r Rewind) Disturbs() bool {
 	return r.State == RewindSwapping || r.State == RewindCommitting
 }
+
+// WayBack returns the position that brings the given-up writes back.
+func (r Rewind) WayBack() string { return cmp.Or(r.Served, r.Past) }
 
 // Holds reports whether the rewind keeps writes closed.
 func (r Rewind) Holds() bool { return r.Closed || r.Undecided() && r.State != RewindRestoring }
@@ -151,6 +155,9 @@ func (c *StartRewind) apply(t *txn) ([]byte, *Refusal) {
 	g.Rewind = Rewind{
 		ID: fmt.Sprint(time.Unix(0, now).UTC().Format("20060102T150405Z"), "-", t.index), Address: c.Address, Target: c.Target, KeyRef: c.KeyRef,
 		By: clip(c.By), State: RewindRestoring, Started: now, Since: now, Closed: old.Rewind.Closed,
+	}
+	if old.Rewind.Closed {
+		g.Rewind.Served = old.Rewind.WayBack()
 	}
 	t.put(tableGroups, &g)
 	return []byte(g.Rewind.ID), nil
@@ -268,7 +275,7 @@ func (c *AbortRewind) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeInvalidSwitch, "host group %s has no open rewind", c.Group)
 	case old.Rewind.Committed() && old.Rewind.Closed:
 		return nil, refuse(CodeInvalidSwitch, "rewind %s has passed its commit point: only another rewind, with --to-gtid %s, brings the old history back",
-			old.Rewind.ID, old.Rewind.Past)
+			old.Rewind.ID, old.Rewind.WayBack())
 	}
 	g := *old
 	if g.Rewind.Abort = clip(c.Reason); g.Rewind.Committed() {

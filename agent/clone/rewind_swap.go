@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -146,7 +147,37 @@ func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 	for _, note := range notes {
 		w.cfg.Logger.Warn("the rewind has a note for the operator", "note", note)
 	}
+	if j.Fenced.IsZero() {
+		w.takeOver(ctx, j, from.String())
+	}
 	return nil
+}
+
+// takeOverLimit is how long a rewound agent waits for the storage to take the record of a rewind on an abandoned server.
+const takeOverLimit = time.Minute
+
+// takeOver stores the record that a rewind of the primary stores at its fence. An abandoned server may not write to the storage,
+// so the record waits until the agent has heard of the commit.
+func (w *Rewinder) takeOver(ctx context.Context, j rewind, to string) {
+	ctx, cancel := context.WithTimeout(ctx, takeOverLimit)
+	defer cancel()
+	record := func() error {
+		a, err := w.cfg.Binlogs.Archive(j.Group)
+		if err != nil {
+			return err
+		}
+		c, err := full.Skim(ctx, a, time.Time{})
+		if err != nil {
+			return err
+		}
+		return c.TakeOver(ctx, j.Writer, to)
+	}
+	for err := record(); err != nil; err = record() {
+		if !wait.Sleep(ctx, outagePause) {
+			w.cfg.Logger.Warn("the archive will list the abandoned history as a lost branch", "rewind", j.ID, "error", err)
+			return
+		}
+	}
 }
 
 // undo brings the old data back, and deletes the restored data. No client has written to that.

@@ -27,6 +27,7 @@ func (w *rewindable) stalls(order string) bool {
 // Other keys of stalled. An address there keeps the keepers from ordering that server's rebuild.
 const (
 	opening   = "opening"    // the primary ignores its lease
+	hearing   = "hearing"    // no agent stores the history
 	backingUp = "backing up" // no agent offers backups
 )
 
@@ -74,6 +75,9 @@ func (w *rewindable) script(a *actor) {
 			for _, g := range a.told.Grants {
 				if b.Stamp, b.HostGroup = g.Stamp, g.HostGroup; g.Open && g.Primary.Address == b.Address && g.Stamp.Step >= api.StepRollingBack {
 					a.readOnly = a.readOnly && w.stalls(opening)
+				}
+				if !w.stalls(hearing) {
+					b.History = g.History
 				}
 				if g.History != nil && w.stalls(b.Address) {
 					b.Tasks.CanClone = false
@@ -239,15 +243,25 @@ func TestSilentAgentUndoesARewind(t *testing.T) {
 
 func TestRewindReplacesALostPrimary(t *testing.T) {
 	w := newRewindable(t)
+	w.stalled.Store(hearing, true)
 	w.agents[0].on(api.RewindCommit, refuses(api.Busy, "the server is gone"))
 	w.must(api.RewindStart, rewindRequest, nil)
 	w.reaches(fsm.RewindCommitting)
-	w.agents[0].set(func(a *actor) { a.dead = true })
-	w.beatAll()
+	w.agents[0].set(func(a *actor) {
+		says := a.says
+		a.dead, a.says = true, func(b *api.AgentHeartbeatRequest) { says(b); b.Position = "0-77-5000" } // no archive has this
+	})
+	w.wantFinding("rewind-holds-writes", "--on "+db1)
 	again := rewindRequest
 	again.Address = db1
 	w.must(api.RewindStart, again, nil)
+	w.wantFinding("rewind-holds-writes", "has not heard")
+	w.stalled.Store(hearing, false)
 	w.reaches(fsm.RewindDone)
+	var done api.Rewind
+	if w.must(api.RewindShow, api.RewindRef{HostGroup: "orders"}, &done); done.Abandoned != "0-1-99" {
+		t.Errorf("the way back is %q", done.Abandoned)
+	}
 	if g := w.record(); g.Writable != 1 || !slices.Equal(g.History.Abandoned, []string{db0}) || g.Replica(db2) != fsm.ReplicaMember {
 		t.Errorf("the group is %+v", g)
 	}
@@ -288,6 +302,10 @@ func TestRewindKeepsAServingPrimary(t *testing.T) {
 	if err := w.ask(api.RewindPlan, again, nil); err == nil || !strings.Contains(err.Error(), "serves") {
 		t.Errorf("a rewind on an abandoned server: %v", err)
 	}
+	w.agents[0].set(func(a *actor) { a.dead = true })
+	w.beatAll()
+	w.stalled.Store(db1, false)
+	w.wantFinding("history-abandoned", "--on "+db1)
 }
 
 // The group stays protected during the restore.

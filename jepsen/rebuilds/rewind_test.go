@@ -194,6 +194,8 @@ func TestRewindPrimaryLost(t *testing.T) {
 	a.await(func() error { r := a.reaches("done"); return expect(len(r.Replicas) == 0, "%+v", r.Replicas) })
 	a.serves(5, "1,2,4,5")
 	a.await(func() error { return a.zeroctl("backup", "verify", "orders", "--storage", a.path("storage")) })
+	list, err := a.fleet.Zeroctl(a.Context(), "backup", "list", "orders", "--storage", a.path("storage"))
+	a.must(expect(err == nil && strings.Contains(list.Stdout, "--to-gtid "+a.reaches("done").Abandoned), "no way back, %v: %s", err, list.Stdout))
 }
 
 // A single server reopens without a replica.

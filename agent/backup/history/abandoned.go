@@ -52,6 +52,19 @@ func (t *Tree) Rewinds() []Rewind {
 	})
 }
 
+// TakeOver records a rewind whose server cannot archive the abandoned history, because the newest rewind has lost its primary.
+// If that primary's new history never reached the archive, only this record keeps the history that was given up.
+func (t *Tree) TakeOver(ctx context.Context, writer uint32, to string) error {
+	if len(t.recorded) == 0 {
+		return nil
+	}
+	last := t.recorded[len(t.recorded)-1].Abandoned
+	if slices.ContainsFunc(t.Rewinds(), func(r Rewind) bool { return r.Abandoned.Time.Equal(last.Time) }) {
+		return nil
+	}
+	return Rewind{Writer: writer, To: to, Abandoned: last}.Put(ctx, t.archive)
+}
+
 // abandoned returns the lines that rewinds gave up.
 func (t *Tree) abandoned() (lines []Line) {
 	for _, r := range t.Rewinds() {

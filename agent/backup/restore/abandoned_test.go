@@ -128,3 +128,17 @@ func TestTargetLacksADomain(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// The first rewind's primary is lost before it archives anything. Another server begins the new history.
+func TestRewindIsTakenOver(t *testing.T) {
+	w, old := begin(t)
+	w.segment(1, old, 0)
+	w.fence(90, old, old[:5])
+	c, err := full.Skim(w.Context(), w.archive, time.Time{})
+	w.must(err)
+	w.must(c.TakeOver(w.Context(), 91, old[:5].position().String()))
+	l := append(slices.Clone(old[:5]), binlog.Transaction{GTID: mysql.GTID{Server: 91, Seq: uint64(w.now.UnixMicro())}, Time: w.tick()})
+	w.segment(2, l, 5)
+	w.mark(2, l)
+	w.isQuiet(old)
+}

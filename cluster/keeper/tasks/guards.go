@@ -40,6 +40,8 @@ func (v view) mayReplace(address string) error {
 		return refused("%s is the primary of host group %s: switch to another server first", address, v.group.Name)
 	case v.servers[address].apart == fsm.ApartHandsOff:
 		return refused("%s is out of zero's hands: run `zeroctl group hands-off %s %s off` first", address, v.group.Name, address)
+	case !p.alive() && v.group.Alone() && v.group.History.Abandons(address):
+		return api.Errorf(api.NotWritable, "the primary %s does not answer: repair it, or if it is lost, repeat the rewind with `--on %s`", v.primary(), address)
 	case !p.alive() || p.ReadOnly && !v.group.Rewind.Closed: // a rewound primary opens after the first clone
 		return api.Errorf(api.NotWritable, "the primary %s is not known to be alive and writable, so %s may have the last copy of a write: repair the primary or fail over first", v.primary(), address)
 	case !v.servers[address].fresh:

@@ -2,6 +2,7 @@ package rewind
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
@@ -90,11 +91,14 @@ func (r *Room) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
 		ID: w.ID, HostGroup: g.Name, Address: w.Address, Target: api.RewindTarget(w.Target), By: w.By, State: w.State,
 		Open: w.IsOpen(), Committed: w.Committed(), WritesOpen: g.Open(), Generation: w.Generation,
 		StartedMS: time.Unix(0, w.Started).UnixMilli(), SinceMS: time.Unix(0, w.Since).UnixMilli(),
-		Position: w.Position, Abandoned: w.Past, OldData: w.OldData, Notes: w.Notes, Error: w.Error,
+		Position: w.Position, Abandoned: w.WayBack(), OldData: w.OldData, Notes: w.Notes, Error: w.Error,
 		Replicas: tasks.Abandoned(r.Env, state, g),
 	}
 	if waits, known := r.waits.Load(g.Name); known && w.IsOpen() {
 		view.Waits = waits.(string)
+	}
+	if beat := r.Presence.Agent(w.Address); w.Closed && w.Committed() && len(view.Replicas) > 0 && (beat.Silent || beat.Dead) {
+		view.Waits = fmt.Sprintf("%s does not answer: repair it, or if it is lost, repeat the rewind with `--on %s`", w.Address, view.Replicas[0].Address)
 	}
 	report := r.report(w)
 	if w.State == fsm.RewindFinishing {

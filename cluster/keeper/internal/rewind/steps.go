@@ -127,6 +127,11 @@ func (r round) await(ctx context.Context, phase, order string, body any) (_ api.
 }
 
 func (r round) restoring(ctx context.Context) outcome {
+	// An agent that has not heard of the last commit would try to archive its abandoned server.
+	if known := r.Presence.Agent(r.rewind.Address).History; r.group.History.Abandons(r.rewind.Address) &&
+		(known == nil || known.Rewound < r.group.History.Rewound) {
+		return waiting("the agent of %s has not heard of the last rewind yet", r.rewind.Address)
+	}
 	order := api.RewindRestoreRequest{ID: r.rewind.ID, HostGroup: r.group.Name, Target: api.RewindTarget(r.rewind.Target), KeyRef: r.rewind.KeyRef}
 	report, out, reached := r.await(ctx, api.RewindRestored, api.RewindRestore, order)
 	if !reached {
