@@ -121,7 +121,9 @@ type ThawGroup struct {
 	By         string
 	ByOperator bool // an operator's choice counts as a new commit
 	Reason     string
-	History    History `level:"10"` // as the agents remember it
+	// The History that the agents remember. The addresses are joined by commas, so that the command is comparable.
+	Rewound   uint64 `level:"10"`
+	Abandoned string `level:"10"`
 }
 
 func (*ThawGroup) commandType() Type { return typeThawGroup }
@@ -143,7 +145,11 @@ func (c *ThawGroup) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeBadRequest, "host group %s has no datasource %s", c.Group, c.Primary)
 	}
 	g := *old
-	if g.History = old.History.Newest(c.History); g.History.Abandons(c.Primary) { // R31
+	remembered := History{Rewound: c.Rewound}
+	if c.Abandoned != "" {
+		remembered.Abandoned = strings.Split(c.Abandoned, ",")
+	}
+	if g.History = old.History.Newest(remembered); g.History.Abandons(c.Primary) { // R31
 		return nil, refuse(CodeInvalidSwitch, "%s cannot be the primary of host group %s: %s", c.Primary, c.Group, WhyApart(ApartAbandoned))
 	}
 	g.Generation = max(g.Generation, g.Heard, c.Generation, g.History.Rewound) + 1

@@ -134,7 +134,7 @@ func TestAbandonedServersStayOut(t *testing.T) {
 func TestThawKeepsAbandonedServersOut(t *testing.T) {
 	r := rewindRig(t, RewindSwapping)
 	r.do(0, &FreezeGroup{Group: "g9", Epoch: r.m.State().Epoch(), Generation: 50, By: "n0:1"})
-	thaw := ThawGroup{Group: "g9", FrozenAt: r.rewound().FrozenAt, Primary: "n1:1", History: History{Rewound: 40, Abandoned: []string{"n1:1"}}}
+	thaw := ThawGroup{Group: "g9", FrozenAt: r.rewound().FrozenAt, Primary: "n1:1", Rewound: 40, Abandoned: "n1:1"}
 	r.do(CodeInvalidSwitch, &thaw)
 	thaw.Primary = "n0:1"
 	r.do(0, &thaw)

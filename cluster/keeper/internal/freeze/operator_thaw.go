@@ -85,9 +85,10 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 	if err != nil {
 		return answer, err
 	}
+	history := f.history(g)
 	_, err = feature.Refused(f.Env.Store.ProposeInTerm(ctx, term, h, &fsm.ThawGroup{
 		Group: g.Name, FrozenAt: g.FrozenAt, Primary: c.Body.Primary, Generation: a.generation, By: "operator " + c.Caller.ID, ByOperator: true,
-		Reason: c.Body.Reason, History: f.history(g),
+		Reason: c.Body.Reason, Rewound: history.Rewound, Abandoned: strings.Join(history.Abandoned, ","),
 	}))
 	if err == nil {
 		answer.Done = true

@@ -42,9 +42,10 @@ func (f *Freezer) thawIfKnown(ctx context.Context, term uint64, state *fsm.State
 		}
 		return
 	}
+	history := f.history(g)
 	err := propose.InTerm(ctx, f.Env, term, &fsm.ThawGroup{
 		Group: g.Name, FrozenAt: g.FrozenAt, Primary: a.primary, Committed: a.committed, Generation: a.generation, By: "the keepers", Reason: a.reason,
-		History: f.history(g),
+		Rewound: history.Rewound, Abandoned: strings.Join(history.Abandoned, ","),
 	})
 	switch {
 	case err == nil:
