@@ -48,17 +48,6 @@ func (o *operator) beginBackups() {
 	o.on("ops", "zeroctl backup create orders")
 }
 
-// typePage types all commands of a page, in their order.
-func (o *operator) typePage(name string) {
-	o.Helper()
-	p := page(o.T, name)
-	var headings []string
-	for _, b := range p.Blocks {
-		headings = append(headings, b.Section)
-	}
-	typed(o.T, o.ctx, o.lab, p, slices.Compact(headings)...)
-}
-
 // closeBooks stops the application and checks its writes so far. A night calls it before it gives writes up, and then calls write.
 func (o *operator) closeBooks() {
 	o.Helper()
