@@ -64,7 +64,7 @@ func (s *State) ApartFrom(g *HostGroup, primary, address string) string {
 	return g.apart(primary, address, s.Zone)
 }
 
-// ApartAfterRebuild is ApartFrom for a server that is no longer abandoned.
+// ApartAfterRebuild returns why an abandoned server would still be apart after its rebuild, or "".
 func (s *State) ApartAfterRebuild(g *HostGroup, primary, address string) string {
 	rebuilt := *g
 	rebuilt.History = History{}

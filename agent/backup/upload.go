@@ -97,7 +97,7 @@ func (u *uploader) verify(ctx context.Context, f *logFile, s *Segment) error {
 	return err
 }
 
-// rescan describes s anew from the file, and fails if the file no longer matches the manifest.
+// rescan reads a segment's bytes from the local file again. It fails if they no longer match the manifest.
 // An encrypted segment's manifest has no checksum of the content, so the events' own checksums, the GTIDs, sizes and times decide.
 func (u *uploader) rescan(f *logFile, s Segment) (Segment, error) {
 	fresh, err := f.scan(s.From, s.To, s.Before, u.outline(0)) // a segment that was plain text may have more than maxRuns

@@ -3,13 +3,15 @@ package clone
 import (
 	"os"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // A separate directory of redo logs is usually another file system, as /dev/shm is.
 func TestCarryToAnotherFileSystem(t *testing.T) {
 	far, err := os.MkdirTemp("/dev/shm", "zero-")
 	if err != nil {
-		t.Skipf("NOT TESTED: %v", err)
+		testkit.Missing(t, "a writable /dev/shm", err)
 	}
 	defer os.RemoveAll(far)
 	near := t.TempDir()

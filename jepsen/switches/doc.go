@@ -15,5 +15,5 @@
 //
 // Two builds (Arm) take turns in blocks of a few switches, because a shared machine's speed drifts.
 // Each build has its own processes, and only one has clients at a time. Ratios are the first build's figures to the second's.
-// The bare switch takes turns with them. It has only the steps that the servers and the rules demand, so no build can be faster.
+// The bare switch takes turns with them. It has only the steps that the servers and the rules demand, in the order of today's protocol.
 package switches

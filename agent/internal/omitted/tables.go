@@ -21,7 +21,7 @@ var numbered = map[byte]string{6: "MEMORY", 9: "MyISAM", 10: "MRG_MyISAM", 12: "
 type Tables struct {
 	Memory  []string
 	Foreign []string // of other engines that keep their rows elsewhere, such as FEDERATED, Spider or S3
-	// Archive tables buffer their newest rows. mariadb-backup can copy the file without them if a write ends just as its locks begin.
+	// Archive lists the ARCHIVE tables. A copy can lack the newest rows of one that is written meanwhile.
 	Archive []string
 }
 
