@@ -150,7 +150,9 @@ func TestFenceIgnoresCancellationWhileItSetsReadOnly(t *testing.T) {
 		t.Fatal("fenced past a lock")
 	}
 	// Nothing may be pending: it would take effect when the lock is gone.
-	if n := a.value(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE '%SET GLOBAL read_only%' AND ID<>CONNECTION_ID()"); n != "0" {
+	// The state decides, because a session shows its statement for a moment after the answer.
+	if n := a.value(t, `SELECT COUNT(*) FROM information_schema.PROCESSLIST
+WHERE INFO LIKE '%SET GLOBAL read_only%' AND STATE LIKE 'Waiting for%lock'`); n != "0" {
 		t.Errorf("%s statements are pending", n)
 	}
 	run(t, locker, "UNLOCK TABLES")
