@@ -33,6 +33,12 @@ const (
 	TooLarge        Code = 106
 	Cancelled       Code = 107
 
+	ForeignIdentity Code = 110
+	Revoked         Code = 111
+	IdentityExpired Code = 112
+	PlainRefused    Code = 113
+	BadJoinToken    Code = 114
+
 	NotWritable      Code = 1000
 	NoSuchGroup      Code = 1100
 	DrainTimeout     Code = 1101
@@ -118,6 +124,11 @@ var codeText = map[Code]string{
 	BadRequest:         "bad request",
 	UnknownRequest:     "unknown request",
 	Unauthenticated:    "not authenticated",
+	ForeignIdentity:    "the certificate is not of this fleet",
+	Revoked:            "the certificate is revoked",
+	IdentityExpired:    "the certificate has expired",
+	PlainRefused:       "a certificate is needed",
+	BadJoinToken:       "the join token is not valid",
 	Forbidden:          "not allowed for this role",
 	Deadline:           "deadline exceeded",
 	Busy:               "busy, try again later",

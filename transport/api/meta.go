@@ -28,6 +28,7 @@ const (
 	RoleProxy    = "proxy"
 	RoleAgent    = "agent"
 	RoleOperator = "operator"
+	RoleViewer   = "viewer" // reads what an operator reads, and changes nothing
 	RoleClient   = "client"
 	RoleNode     = "node" // the part of a zeroproxy that serves services and tunnels
 )

@@ -57,6 +57,7 @@ type Principal struct {
 	Hello          api.HelloRequest
 	Remote         net.Addr
 	TLS            *tls.ConnectionState // nil without TLS
+	Identity       *api.Identity        // what the peer's certificate of the fleet proves; nil without one
 	Order          uint64               // rises with every Hello that a server accepts; 0 for a connection that was dialled
 }
 

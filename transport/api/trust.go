@@ -1,0 +1,77 @@
+package api
+
+// The requests by which a daemon gets its certificate and follows the roster.
+const (
+	// TrustEnrol exchanges a join secret for a certificate. It is the only request of a TLS caller without a certificate.
+	TrustEnrol = "TrustEnrol"
+	// TrustSync confirms the caller's roster, and waits for a newer one.
+	TrustSync = "TrustSync"
+)
+
+// TrustMode says whom a fleet lets in. The empty mode counts as TrustOpen.
+type TrustMode string
+
+// The modes of a fleet.
+const (
+	TrustOpen   TrustMode = "open"   // no link needs a certificate
+	TrustMixed  TrustMode = "mixed"  // enrolled programs use TLS, and others may still call without it
+	TrustClosed TrustMode = "closed" // every caller needs a certificate, except as the roster's Plain allows
+)
+
+// Identity is what a certificate of the fleet says of its holder.
+type Identity struct {
+	Fleet      string   `json:"fleet"`
+	Role       string   `json:"role"`
+	Name       string   `json:"name"`
+	Cluster    string   `json:"cluster,omitempty"`    // of a proxy
+	Datasource string   `json:"datasource,omitempty"` // of an agent: the Address of its Hello
+	Node       bool     `json:"node,omitempty"`       // a proxy may also act as a node
+	Prefixes   []string `json:"prefixes,omitempty"`   // of a client: its sections' ids begin with one of these
+	Key        string   `json:"key,omitempty"`        // SHA-256 of the public key, in hex
+}
+
+// Roster is what each program must know to judge a peer without the keepers. It holds no secret.
+type Roster struct {
+	Fleet string `json:"fleet"`
+	// Version rises with each change. The roster of a join file has version 0.
+	Version     uint64    `json:"version"`
+	Mode        TrustMode `json:"mode"`
+	Authorities [][]byte  `json:"authorities"`       // the trusted CAs' certificates in DER; the last one signs
+	Revoked     []string  `json:"revoked,omitempty"` // each is an Identity.Key
+	Plain       PlainRule `json:"plain,omitzero"`
+}
+
+// PlainRule lists the callers without a certificate that a closed fleet still serves.
+type PlainRule struct {
+	Sections []PlainSections `json:"sections,omitempty"`
+	Zabbix   bool            `json:"zabbix,omitempty"` // the keepers' port takes plain Zabbix frames
+}
+
+// PlainSections lets one network use op 0.
+type PlainSections struct {
+	From     string   `json:"from"`               // a network in CIDR notation
+	Prefixes []string `json:"prefixes,omitempty"` // of the sections' ids; none allows every id
+}
+
+// EnrolRequest is the body of TrustEnrol.
+type EnrolRequest struct {
+	Secret  string   `json:"secret"`  // of a join file or a token
+	Request []byte   `json:"request"` // a certificate request in DER, which proves the key
+	Claim   Identity `json:"claim"`   // role, name, and cluster or datasource
+}
+
+// EnrolAnswer answers TrustEnrol.
+type EnrolAnswer struct {
+	Certificate []byte `json:"certificate"` // DER
+	Roster      Roster `json:"roster"`
+}
+
+// SyncRequest is the body of TrustSync.
+type SyncRequest struct {
+	Holds Roster `json:"holds"` // the roster that the caller has stored
+}
+
+// SyncAnswer answers TrustSync: at once if the caller's roster is outdated, and otherwise after a change or a few seconds.
+type SyncAnswer struct {
+	Roster *Roster `json:"roster,omitempty"` // nil: the caller's is current
+}
