@@ -22,6 +22,8 @@ type ClusterViewAnswer struct {
 	Findings []Finding `json:"findings,omitempty"`
 	// FeatureLevel is the command level in use. A keeper with a lower level cannot be a member.
 	FeatureLevel uint32 `json:"featureLevel,omitempty"`
+	// Trust is nil in the answer of an older keeper.
+	Trust *TrustSummary `json:"trust,omitempty"`
 }
 
 // BrakeRequest sets or releases the brake, which stops automatic switches in the whole cluster.

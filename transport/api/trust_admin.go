@@ -1,0 +1,166 @@
+package api
+
+import "time"
+
+// Requests from an operator about trust. All but TrustStatus need a certificate, in every mode.
+const (
+	TrustStatus = "TrustStatus"
+	TrustToken  = "TrustToken"
+	TrustIssue  = "TrustIssue"
+	TrustRevoke = "TrustRevoke"
+	TrustClose  = "TrustClose"
+	TrustReopen = "TrustReopen"
+	TrustAllow  = "TrustAllow"
+)
+
+// TrustReport asks one keeper for its CA and its plain callers. The leader sends it, and gets a [KeeperTrust].
+const TrustReport = "TrustReport"
+
+// TrustSummary is the part of a cluster's view that concerns trust.
+type TrustSummary struct {
+	Mode    TrustMode `json:"mode"`
+	Fleet   string    `json:"fleet,omitempty"`
+	Version uint64    `json:"version,omitempty"` // of the roster; 0: trust has not begun
+}
+
+// TrustStatusAnswer answers TrustStatus, which has no body.
+type TrustStatusAnswer struct {
+	TrustSummary
+	Authorities []string       `json:"authorities,omitempty"` // the trusted CAs' hashes; the last one signs
+	Identities  []Enrolment    `json:"identities"`            // by role and name
+	Tokens      []PendingToken `json:"tokens,omitempty"`
+	Plain       PlainRule      `json:"plain,omitzero"`
+	Keepers     []KeeperTrust  `json:"keepers,omitempty"`
+	Obstacles   CloseObstacles `json:"obstacles,omitzero"` // what TrustClose would refuse now; empty in a closed fleet
+}
+
+// Enrolment is one key that the roster knows.
+type Enrolment struct {
+	Identity
+	Since   time.Time `json:"since"`
+	Expires time.Time `json:"expires,omitzero"`
+	Revoked time.Time `json:"revoked,omitzero"`
+	Adopted bool      `json:"adopted,omitempty"` // the roster first saw the certificate on a link, and did not issue it
+	Holds   uint64    `json:"holds,omitempty"`   // the roster version that a daemon has confirmed to this leader
+}
+
+// PendingToken is a join secret that can still be used.
+type PendingToken struct {
+	Role    string    `json:"role"`
+	Name    string    `json:"name,omitempty"` // empty: the secret of a first join file, which serves any name
+	Expires time.Time `json:"expires"`
+}
+
+// KeeperTrust is what one keeper says of itself.
+type KeeperTrust struct {
+	Name      string        `json:"name"`
+	Error     string        `json:"error,omitempty"`     // why the keeper did not answer
+	Identity  *Identity     `json:"identity,omitempty"`  // nil: it has no certificate
+	Authority string        `json:"authority,omitempty"` // hash of the CA that signs, by its roster
+	Signs     bool          `json:"signs,omitempty"`     // it has that CA's key
+	Holds     uint64        `json:"holds,omitempty"`     // version of its stored roster
+	Callers   []PlainCaller `json:"callers,omitempty"`
+}
+
+// The protocols of a PlainCaller.
+const (
+	PlainFrames = "frames" // op 2, after a Hello
+	PlainOp0    = "op0"
+	PlainZabbix = "zabbix"
+)
+
+// PlainCaller is a source that a keeper has recently served without a certificate.
+type PlainCaller struct {
+	Protocol string    `json:"protocol"`
+	From     string    `json:"from"`           // an IP address
+	Role     string    `json:"role,omitempty"` // as its Hello declared
+	Name     string    `json:"name,omitempty"`
+	IDs      []string  `json:"ids,omitempty"`  // of op 0: the first few section ids that it used
+	More     bool      `json:"more,omitempty"` // it used further ids
+	Keeper   string    `json:"keeper,omitempty"`
+	Last     time.Time `json:"last"` // by that keeper's clock
+}
+
+// CloseObstacles lists who would be locked out by closing. It is also the Data, in JSON, of TrustClose's refusal with Conflict.
+type CloseObstacles struct {
+	Unenrolled []Identity      `json:"unenrolled,omitempty"` // registered daemons without a certificate
+	Callers    []PlainCaller   `json:"callers,omitempty"`    // that the rule would not let pass
+	Silent     []string        `json:"silent,omitempty"`     // keepers that did not answer, so that their callers are unknown
+	Proposed   []PlainSections `json:"proposed,omitempty"`   // would let the op-0 callers pass
+}
+
+// TokenRequest is the body of TrustToken. A new token for a role and name replaces an unused one.
+type TokenRequest struct {
+	Role       string `json:"role"` // keeper, proxy, agent or node
+	Name       string `json:"name"`
+	Cluster    string `json:"cluster,omitempty"`    // if set, a proxy must claim it
+	Datasource string `json:"datasource,omitempty"` // if set, an agent must claim it
+	Node       bool   `json:"node,omitempty"`       // a proxy may also act as a node
+	// Replace is for a host that lost its disk. The token's use revokes the key that has the name or the datasource.
+	Replace bool  `json:"replace,omitempty"`
+	ValidMs int64 `json:"validMs,omitempty"` // 0: 24 hours
+}
+
+// TokenAnswer answers TrustToken.
+type TokenAnswer struct {
+	Token   string    `json:"token"` // one line; saved as a file, it is a join file
+	Expires time.Time `json:"expires"`
+}
+
+// IssueRequest is the body of TrustIssue.
+type IssueRequest struct {
+	Role     string   `json:"role"` // operator, viewer or client
+	Name     string   `json:"name"`
+	Prefixes []string `json:"prefixes,omitempty"` // of a client
+	Request  []byte   `json:"request"`            // a certificate request in DER
+	// Replace revokes the name's other keys. Without it a name that is taken is refused, unless the caller renews its own.
+	Replace bool `json:"replace,omitempty"`
+}
+
+// IssueAnswer answers TrustIssue.
+type IssueAnswer struct {
+	Certificate []byte    `json:"certificate"` // DER
+	Roster      Roster    `json:"roster"`
+	Expires     time.Time `json:"expires,omitzero"`
+}
+
+// RevokeRequest is the body of TrustRevoke.
+type RevokeRequest struct {
+	Role    string `json:"role"`
+	Name    string `json:"name"`
+	Cluster string `json:"cluster,omitempty"` // needed if proxies of several clusters have the name
+	Key     string `json:"key,omitempty"`     // only this key of the name, which the roster need not know
+	Force   bool   `json:"force,omitempty"`   // even a primary's agent, the last proxy, a needed keeper or the caller
+}
+
+// RevokeAnswer answers TrustRevoke.
+type RevokeAnswer struct {
+	Revoked []Identity `json:"revoked"`
+	Tokens  int        `json:"tokens,omitempty"` // how many unused tokens were withdrawn
+}
+
+// CloseRequest is the body of TrustClose. Its rule is added to the stored one.
+type CloseRequest struct {
+	Allow PlainRule `json:"allow,omitzero"`
+	Force bool      `json:"force,omitempty"` // close in spite of obstacles, and lock those callers out
+}
+
+// ReopenRequest is the body of TrustReopen.
+type ReopenRequest struct {
+	Mode TrustMode `json:"mode,omitempty"` // mixed, which is the default, or open
+}
+
+// AllowRequest is the body of TrustAllow, which changes the PlainRule in any mode.
+type AllowRequest struct {
+	Add    []PlainSections `json:"add,omitempty"`    // each replaces the entry of its network
+	Remove []string        `json:"remove,omitempty"` // networks
+	Zabbix *bool           `json:"zabbix,omitempty"` // nil: unchanged
+}
+
+// ModeAnswer answers TrustClose, TrustReopen and TrustAllow.
+type ModeAnswer struct {
+	TrustSummary
+	Plain PlainRule `json:"plain,omitzero"`
+	// Behind names the daemons that had not confirmed the change after a few seconds. Each gets it when it is back.
+	Behind []string `json:"behind,omitempty"`
+}
