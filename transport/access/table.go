@@ -1,0 +1,92 @@
+package access
+
+import "github.com/zerokeeper/zero/transport/api"
+
+// requests are what the keepers' port and the agents' port serve. docs/roles.md is generated from this table.
+var requests = []row{
+	{topic: "Liveness", roles: anyone, reads: names{api.NodeStatus}},
+
+	{topic: "Fleet", roles: readers | reporter, reads: names{api.ClusterView}},
+	{topic: "Fleet", roles: readers | agent, plain: readers, reads: names{api.GroupList, api.ConfigShow}}, // an agent stores them with the snapshots
+	{topic: "Fleet", roles: readers, reads: names{
+		api.MemberList, api.ProxyList, api.AgentList, api.AgentLoad, api.AgentBinlog, api.AgentStateFetch, api.ConfigList,
+		api.SwitchList, api.SwitchShow, api.SwitchDryRun, api.TaskList, api.RestartPlan, api.RewindShow,
+	}},
+	{topic: "Fleet", roles: operator, reads: names{api.RewindPlan}, changes: names{
+		api.MemberRemove, api.LeaderTransfer, api.ProxyActivate, api.ProxyDrop, api.ConfigPush, api.ConfigRollback,
+		api.SwitchStart, api.SwitchAbort, api.SwitchAck, api.BrakeSet,
+		api.GroupMaintenance, api.GroupThaw, api.GroupHandsOff, api.GroupRelaxZones, api.GroupReopen, api.ReplicaDrop,
+		api.CloneStart, api.CloneCancel, api.BackupCreate, api.RestartStart, api.RewindStart, api.RewindAbort,
+	}},
+
+	{topic: "Snapshots and logs", roles: operator | agent, plain: operator, reads: names{api.SnapshotSave}},
+	{topic: "Snapshots and logs", roles: operator, reads: names{api.DebugFetch, api.DebugRelay}},
+
+	{topic: "Proxies and agents", roles: proxy | operator, reads: names{api.ConfigFetch}, changes: names{api.ClusterDatasourcesSwitch}},
+	{topic: "Proxies and agents", roles: proxy, reports: names{api.ProxyHeartbeat}, changes: names{api.ProxyRegister, api.ProxyUnregister, api.ClientKill}},
+	{topic: "Proxies and agents", roles: agent, reads: names{api.BinlogNeeds}, reports: names{api.AgentHeartbeat, api.ClonePermit}},
+
+	{
+		topic: "Sections", roles: readers | keeper | client, plain: readers | keeper | client | agent,
+		reads: names{api.SectionGet, api.SectionList},
+	},
+	{
+		topic: "Sections", roles: operator | keeper | client, plain: operator | keeper | client | agent,
+		changes: names{api.SectionPut, api.SectionUpdate},
+	},
+	{topic: "Sections", roles: readers | keeper | client, plain: readers | keeper | client | agent | proxy, reads: names{api.Watch}},
+
+	{topic: "Services and tunnels", roles: readers, reads: names{
+		api.ServiceList, api.TunnelNodeList, api.TunnelClientList, api.TunnelClientShow, api.TransferList,
+	}},
+	{topic: "Services and tunnels", roles: operator, changes: names{
+		api.ServicePut, api.ServiceDelete, api.ServiceTokenAdd, api.ServiceTokenRevoke, api.TunnelNodeDrain, api.TunnelNodeRemove,
+		api.TunnelClientKick, api.TunnelClientDelete, api.TunnelClientRotate, api.TunnelClientPrune, api.TransferAdd, api.TransferDelete,
+	}},
+	{
+		topic: "Services and tunnels", roles: node, reads: names{api.DirectoryFetch},
+		reports: names{api.TunnelNodeOnline, api.TunnelNodeHeartbeat, api.TunnelNodeOffline, api.TunnelLogin, api.TunnelLogout},
+		changes: names{api.TunnelRegister, api.TunnelTokenSet},
+	},
+
+	{topic: "Monitoring", roles: readers, reads: names{api.MonitorList, api.HistoryRead, api.HistoryStatus}},
+	{topic: "Monitoring", roles: operator, changes: names{api.MonitorPut, api.MonitorRemove, api.MonitorTaskRun}},
+
+	{topic: "Trust", roles: anyone, needs: encryption, changes: names{api.TrustEnrol}},
+	{topic: "Trust", roles: keeper | proxy | node | agent, needs: certificate, reports: names{api.TrustSync}},
+
+	{
+		topic: "Between keepers", roles: keeper,
+		reads: names{
+			api.KeeperDiscover, api.KeeperStamps, api.KeeperRehearsal, api.MonitorIndex, api.MonitorContacts,
+			api.HistoryFetch, api.HistoryDigest, api.HistoryFind, api.HistoryMarks,
+		},
+		reports: names{api.SectionForward, api.MonitorReport, api.MonitorClaim, api.HistoryPut},
+		changes: names{api.KeeperJoin},
+	},
+
+	{topic: "The agents' port", roles: agent, needs: proof, reports: names{api.PromiseFailsafe}},
+	{topic: "The agents' port", roles: proxy, needs: proof, reports: names{api.BorrowLease}},
+}
+
+// orders are what a keeper sends over the link of an agent or a proxy.
+var orders = []row{
+	{
+		topic: "Orders to agents", roles: keeper,
+		reads: names{api.LoadFetch, api.BinlogFetch, api.StateFetch, api.PreflightDatasource, api.WaitPosition, api.RewindInspect},
+		changes: names{
+			api.PrepareDatasource, api.FenceDatasource, api.PromoteDatasource, api.FollowDatasource, api.RestoreDatasource,
+			api.StopReceivingDatasource, api.DrainDatasource, api.SupplyDatasource, api.CatchUpDatasource, api.ResumeDatasource,
+			api.CloneDatasource, api.CancelClone, api.BackupDatasource, api.RestartDatasource,
+			api.RewindRestore, api.RewindArchive, api.RewindSwap, api.RewindCommit, api.RewindCancel,
+		},
+	},
+	{
+		topic: "Orders to proxies", roles: keeper, reads: names{api.ProxyVoteFetch},
+		changes: names{
+			api.PushConfig, api.RollbackConfig, api.ActivateProxy, api.UnregisterProxy, api.ClientKill,
+			api.StopWritingProxyDatasource, api.SwitchProxyDatasource, api.RecoverWritingProxyDatasource, api.RollbackProxyDatasource,
+		},
+	},
+	{topic: "Orders to both", roles: keeper, reads: names{api.DebugFetch}},
+}
