@@ -34,7 +34,7 @@ func (s *State) Changes() []Change { return s.changes }
 // note records a change, unless the table is internal. Nothing watches monitoring, whose imports would
 // displace the changes that watchers need.
 func (t *txn) note(table string, row any, deleted bool) {
-	if table != tableSessions && table != tableMeta && table != tableMortals && table != tableTunnelIDs && !strings.HasPrefix(table, "monitor ") {
+	if table != tableSessions && table != tableMeta && table != tableMortals && table != tableTunnelIDs && table != tableEvents && !strings.HasPrefix(table, "monitor ") {
 		t.changes = append(t.changes, Change{Row: row, Deleted: deleted})
 	}
 }

@@ -35,7 +35,8 @@ func (c copyOf) follow(t *testing.T, changes []Change) {
 func rowsOf(s *State) copyOf {
 	rows := copyOf{}
 	for _, table := range tables {
-		if table.name == tableMeta || table.name == tableSessions || table.name == tableMortals || table.name == tableTunnelIDs || strings.HasPrefix(table.name, "monitor ") {
+		if table.name == tableMeta || table.name == tableSessions || table.name == tableMortals || table.name == tableTunnelIDs || table.name == tableEvents ||
+			strings.HasPrefix(table.name, "monitor ") {
 			continue
 		}
 		s.eachRow(table.name, func(row any) { rows[table.name+string(table.key(row))] = row })

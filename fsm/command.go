@@ -78,6 +78,8 @@ const (
 	typeExpireMonitor       Type = 165
 
 	typeRecordNotices Type = 170
+
+	typeRecordEvents Type = 180
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -125,6 +127,7 @@ func init() {
 	enter(8, (*MarkStranger)(nil), (*SetShortfall)(nil))
 	enter(9, (*SetHandsOff)(nil), (*RelaxZones)(nil), (*RecordNotices)(nil))
 	enter(10, (*StartRewind)(nil), (*AdvanceRewind)(nil), (*AbortRewind)(nil))
+	enter(EventLevel, (*RecordEvents)(nil))
 }
 
 // enter puts commands of one level into the table.

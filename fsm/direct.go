@@ -46,6 +46,10 @@ func decodeHeader(src []byte) (h Header, rest []byte, err error) {
 }
 
 func (h *Header) append(dst []byte) []byte {
+	if h.Cause != (Cause{}) {
+		slow := *h // separate, so that h stays on the stack
+		return codec.Append(dst, &slow)
+	}
 	dst = binary.AppendVarint(append(dst, 5), h.Time)
 	dst = codec.AppendString(dst, h.Session)
 	dst = binary.AppendUvarint(dst, h.Seq)
@@ -55,6 +59,7 @@ func (h *Header) append(dst []byte) []byte {
 
 func (h *Header) read(src []byte) (rest []byte, ok bool) {
 	f := codec.ReadFields(src, 5)
+	h.Cause = Cause{}
 	h.Time, h.Session, h.Seq, h.Acked, h.Term = f.Int(), f.String(), f.Uint(), f.Uint(), f.Uint()
 	return f.End()
 }

@@ -37,6 +37,8 @@ type Header struct {
 	Seq     uint64 // of the command within the session, from 1
 	Acked   uint64 // the client has all answers up to this sequence
 	Term    uint64 // of the leader that decided; 0: any term will do
+
+	Cause Cause `level:"11"` // the request behind the command, for the event log
 }
 
 // At is the header's time.

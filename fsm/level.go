@@ -28,8 +28,8 @@ func FeatureLevel() uint32 { return featureLevel }
 func Needs(h Header, c Command) (level uint32, what string) {
 	level = commands[c.commandType()].level
 	what = reflect.TypeOf(c).Elem().Name()
-	if l, field := codec.Level(&h); l > level {
-		level, what = l, "Header."+field
+	if h.Cause != (Cause{}) && level < EventLevel { // the header's only field with a level; reflection would slow every write
+		level, what = EventLevel, "Header.Cause"
 	}
 	if l, field := codec.Level(c); l > level {
 		level, what = l, reflect.TypeOf(c).Elem().Name()+"."+field

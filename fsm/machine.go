@@ -109,6 +109,7 @@ func (t *txn) attempt(c Command) ([]byte, *Refusal) {
 	before := len(t.changes)
 	data, refusal := c.apply(t)
 	if refusal == nil {
+		t.chronicle(c, data, t.changes[before:])
 		return data, nil
 	}
 	switch {

@@ -88,6 +88,7 @@ var chapters = []struct {
 	{"testdata/level9.golden", replicasApart},
 	{"testdata/level9-notices.golden", notices},
 	{"testdata/level10-rewind.golden", rewinds},
+	{"testdata/level11-events.golden", events},
 }
 
 // story is a run through every command.
@@ -226,7 +227,7 @@ func TestApplyHaltsOnWhatItCannotKnow(t *testing.T) {
 		{"type", resum(func(e []byte) { e[1] = 0xee }), ErrUnknownCommand},
 		{"version", resum(func(e []byte) { e[3] = 2 }), ErrUnknownCommand},
 		{"flags", resum(func(e []byte) { e[4] = 0x80 }), ErrUnknownCommand},
-		{"header of more fields", resum(func(e []byte) { e[entryHeaderSize] = 6 }), ErrUnknownCommand},
+		{"header of more fields", resum(func(e []byte) { e[entryHeaderSize] = 7 }), ErrUnknownCommand},
 	} {
 		m := New()
 		before := m.State().Hash()

@@ -42,6 +42,7 @@ func (d *Discovery) Overdue(now int64) bool { return !d.Up && now-d.Since >= int
 func (t *txn) moveMonitorTask(k MonitorTask, state, output string) {
 	k.State, k.Output, k.Updated = state, output, t.header.Time
 	t.put(tableMonitorTasks, &k)
+	t.noteMonitorTask(&k)
 }
 
 // aim returns the task with the current proxy and ids of its target, if the task may be sent.

@@ -17,6 +17,9 @@ func (s *State) Recovered(index, term uint64, clusterID string) (*State, error) 
 	t.put(tableMeta, &m)
 	t.freezeAll("the keepers were recovered: who the primary is has to be asked")
 	t.doubtMonitorTasks()
+	if t.logsEvents() {
+		t.record(restored(m.Epoch))
+	}
 	if t.err != nil {
 		return nil, t.err
 	}

@@ -29,6 +29,7 @@ const (
 
 	tableTasks   = "tasks"
 	tableNotices = "notices"
+	tableEvents  = "events"
 
 	tableMonitorProxies = "monitor proxies"
 	tableMonitorHosts   = "monitor hosts"
@@ -81,6 +82,7 @@ var tables = []table{
 	{24, tableRegistrations, func() any { return new(Registration) }, func(r any) []byte { return r.(*Registration).key() }},
 	{25, tableDiscoveries, func() any { return new(Discovery) }, func(r any) []byte { return r.(*Discovery).key() }},
 	{26, tableNotices, func() any { return new(Notice) }, func(r any) []byte { return r.(*Notice).Key.bytes() }},
+	{27, tableEvents, func() any { return new(Event) }, func(r any) []byte { return eventKey(r.(*Event).Cause.Kind, r.(*Event).Seq) }},
 }
 
 // Names of the secondary indexes.
@@ -96,6 +98,7 @@ var secondary = []struct {
 	table, index string
 	key          func(row any) []byte
 }{
+	{tableEvents, byNumber, func(r any) []byte { return number(r.(*Event).Number) }},
 	{tableMonitorHosts, byNumber, func(r any) []byte { return number(r.(*MonitorHost).ID) }},
 	{tableMonitorHosts, byInterface, func(r any) []byte { return number(r.(*MonitorHost).InterfaceID) }},
 	{tableMonitorHosts, byProxy, func(r any) []byte { return key(r.(*MonitorHost).Proxy, r.(*MonitorHost).Name) }},
