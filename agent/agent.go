@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/rehearsal"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -91,7 +92,9 @@ func (a *Agent) Close() error {
 }
 
 // Handler answers the keepers' orders.
-func (a *Agent) Handler() wire.Handler { return a.handlers.Serve }
+func (a *Agent) Handler() wire.Handler {
+	return access.Guard(access.JudgeOrder, a.handlers, a.cfg.Logger)
+}
 
 // Hello introduces the agent to a keeper.
 func (a *Agent) Hello() api.HelloRequest {

@@ -32,18 +32,10 @@ func (a *Agent) handlerTable() wire.Handlers {
 	}
 }
 
-// handle serves f to keepers. The fields in required must be in the body.
+// handle serves f between the request's two fault points. The fields in required must be in the body.
 func handle[B, A any](a *Agent, f func(context.Context, *wire.Request, B) (A, error), required ...string) wire.Handler {
-	return handleFrom(a, func(p wire.Principal) bool { return p.Role == api.RoleKeeper }, f, required...)
-}
-
-// handleFrom serves f to the callers that may accepts, between the order's two fault points.
-func handleFrom[B, A any](a *Agent, may func(wire.Principal) bool, f func(context.Context, *wire.Request, B) (A, error), required ...string) wire.Handler {
 	return func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 		faultpoint.Reach(point(req.Name, "before"))
-		if p := wire.PrincipalFrom(ctx); !may(p) {
-			return nil, rpc.Forbidden(req, p)
-		}
 		if err := a.awaitSecure(ctx); err != nil {
 			return nil, err
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
 	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -28,15 +29,10 @@ func (a *Agent) PeerHello(agents, proxies func() (string, error)) transport.Hell
 
 // PeerHandler answers the group's other agents and its proxies.
 func (a *Agent) PeerHandler() wire.Handler {
-	return wire.Handlers{
-		api.PromiseFailsafe: peerHandle(a, api.RoleAgent, a.PromiseFailsafeProcessor, "hostGroup", "primary", "stamp", "round", "leaseMs"),
-		api.BorrowLease:     peerHandle(a, api.RoleProxy, a.BorrowLeaseProcessor, "hostGroup", "stamp"),
-	}.Serve
-}
-
-// peerHandle serves f to authenticated callers of one role.
-func peerHandle[B, A any](a *Agent, role string, f func(context.Context, *wire.Request, B) (A, error), required ...string) wire.Handler {
-	return handleFrom(a, func(p wire.Principal) bool { return p.Role == role && p.Auth != "" }, f, required...)
+	return access.Guard(access.Judge, wire.Handlers{
+		api.PromiseFailsafe: handle(a, a.PromiseFailsafeProcessor, "hostGroup", "primary", "stamp", "round", "leaseMs"),
+		api.BorrowLease:     handle(a, a.BorrowLeaseProcessor, "hostGroup", "stamp"),
+	}, a.cfg.Logger)
 }
 
 // PromiseFailsafeProcessor promises the primary's agent to accept no promotion for a while (R18). The promise is on the disk

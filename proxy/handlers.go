@@ -25,8 +25,7 @@ func (p *Proxy) handlerTable() wire.Handlers {
 	}
 }
 
-// handle serves f to keepers, between the order's two fault points. The fields in required must be in the
-// body.
+// handle serves f between the order's two fault points. The fields in required must be in the body.
 func handle[B any](f func(context.Context, *wire.Request, B) (any, error), required ...string) wire.Handler {
 	return func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 		faultpoint.Reach(point(req.Name, "before"))
@@ -36,7 +35,7 @@ func handle[B any](f func(context.Context, *wire.Request, B) (any, error), requi
 				faultpoint.Reach(point(req.Name, "after"))
 			}
 			return answer, err
-		}, required, api.RoleKeeper)(ctx, req)
+		}, required)(ctx, req)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -106,7 +107,9 @@ func newIncarnation() string {
 func (p *Proxy) Close() error { return p.store.close() }
 
 // Handler answers the keepers' orders.
-func (p *Proxy) Handler() wire.Handler { return p.handlers.Serve }
+func (p *Proxy) Handler() wire.Handler {
+	return access.Guard(access.JudgeOrder, p.handlers, p.cfg.Logger)
+}
 
 // Hello introduces the proxy to a keeper.
 func (p *Proxy) Hello() api.HelloRequest {

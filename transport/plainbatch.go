@@ -90,6 +90,10 @@ func (b *plainBatch) add(c *polledConn, frame []byte) {
 		b.poller.release(c, handBack{err: err})
 		return
 	}
+	if !b.poller.server.permitted(c.server, &op) {
+		b.poller.release(c, handBack{refused: op.detached()})
+		return
+	}
 	if at := len(b.ops); op.update {
 		b.updates.at = append(b.updates.at, at)
 		b.updates.requests = append(b.updates.requests, wire.UpdateRequest{ID: op.id, Section: op.section, Data: op.put})
@@ -99,6 +103,13 @@ func (b *plainBatch) add(c *polledConn, frame []byte) {
 	}
 	b.ops, b.from = append(b.ops, op), append(b.from, c)
 	b.used += len(frame)
+}
+
+// detached copies what the answer needs, because the batch's buffer is reused.
+func (op *plainOp) detached() *plainOp {
+	done := &plainOp{update: op.update, answer: op.answer, found: op.found}
+	done.answer.Cmd = bytes.Clone(op.answer.Cmd)
+	return done
 }
 
 // begin runs the batch in the background.
@@ -150,9 +161,7 @@ func (b *plainBatch) update(ctx context.Context) {
 func answer[T any](b *plainBatch, part *batchPart[T], i int, next *plainBatch) *plainBatch {
 	p, op, c := b.poller, &b.ops[part.at[i]], b.from[part.at[i]]
 	if op.large() {
-		done := &plainOp{answer: op.answer, found: op.found}
-		done.answer.Cmd = bytes.Clone(op.answer.Cmd) // the batch's buffer is reused
-		p.release(c, handBack{large: done})
+		p.release(c, handBack{large: op.detached()})
 		return next
 	}
 	if !op.update {

@@ -58,6 +58,9 @@ func (l *limit) due(now time.Time, timeout time.Duration) bool {
 func (s *Server) servePlain(ctx context.Context, c *serverConn, in *bufio.Reader, payload []byte) {
 	a := &plainConn{Server: s, conn: c, in: in, payload: payload, parent: ctx, cancel: func() {}, patience: pollAfter}
 	defer func() { a.cancel() }()
+	if s.cfg.Permit != nil {
+		c.permit = s.cfg.Permit(c.Conn)
+	}
 	if err := a.serve(); err != nil {
 		s.refuseFrame(c, err)
 	}
@@ -114,6 +117,11 @@ func (a *plainConn) rest() error {
 	a.served, a.patience = 0, min(2*a.patience, maxPatience)
 	a.in.Reset(&readAhead{Conn: a.conn.Conn, unread: back.unread})
 	a.out = append(a.out[:0], back.unsent...)
+	if back.refused != nil {
+		if err := a.answer(back.refused); err != nil {
+			return err
+		}
+	}
 	a.write, a.read = limit{}, limit{} // the deadlines were those of the old Conn
 	if err := a.flush(); err != nil {
 		return err
@@ -183,13 +191,18 @@ func (a *plainConn) do() {
 		a.ctx, a.cancel = context.WithTimeout(a.parent, a.cfg.AgentTimeout)
 	}
 	if len(a.ops) == 1 {
-		a.doPlainOp(a.ctx, &a.ops[0])
+		if a.permitted(a.conn, &a.ops[0]) {
+			a.doPlainOp(a.ctx, &a.ops[0])
+		}
 		return
 	}
 	var wg sync.WaitGroup
 	begin := 0 // the first request in flight
 	for i := range a.ops {
 		op := &a.ops[i]
+		if !a.permitted(a.conn, op) {
+			continue
+		}
 		if op.clashes(a.ops[begin:i]) {
 			wg.Wait()
 			begin = i

@@ -38,6 +38,10 @@ type BatchOps interface {
 	QueryAll(ctx context.Context, queries []wire.QueryRequest, answer func(i int, f Found))
 }
 
+// SectionPermit judges one op-0 request of a connection. The client gets code 1 with the error's message, and stays
+// connected. A permit is never called concurrently. It runs in the poller too, so it must not block.
+type SectionPermit func(id []byte, update bool) error
+
 // Found is what Query returns.
 type Found struct {
 	Timestamp int64 // unix seconds
@@ -92,6 +96,18 @@ func (op *plainOp) clashes(others []plainOp) bool {
 		}
 	}
 	return false
+}
+
+// permitted judges a request of c. A refused request has its answer afterwards.
+func (s *Server) permitted(c *serverConn, op *plainOp) bool {
+	if c.permit == nil {
+		return true
+	}
+	err := c.permit(op.id, op.update)
+	if err != nil {
+		s.fail(&op.answer, plainMsg(err))
+	}
+	return err == nil
 }
 
 func (s *Server) doPlainOp(ctx context.Context, op *plainOp) {

@@ -57,10 +57,11 @@ const (
 
 // handBack is the state in which a connection returns to its goroutine.
 type handBack struct {
-	unread []byte   // read but not answered
-	unsent []byte   // the end of the last answer
-	large  *plainOp // executed but not answered
-	err    error    // the connection has ended
+	unread  []byte   // read but not answered
+	unsent  []byte   // the end of the last answer
+	large   *plainOp // executed but not answered
+	refused *plainOp // not permitted, and not answered
+	err     error    // the connection has ended
 }
 
 func newPlainPoller(ctx context.Context, s *Server, ops BatchOps) (*plainPoller, error) {

@@ -32,6 +32,10 @@ type ServerConfig struct {
 	Hello   HelloHandler   // op 2, together with Invoker.Handler
 	Stream  StreamHandler  // op 2, connection types listen and target
 
+	// Permit runs at the first op-0 frame of a connection. Its result judges that frame and each later one.
+	// Without Permit, every caller may use every section.
+	Permit func(conn net.Conn) SectionPermit
+
 	Invoker wire.Config // of every op-2 connection
 	// OnConnect runs after the Hello's answer and before the first request is
 	// read. It must not block. OnClose runs after all the invoker's handlers
@@ -92,6 +96,7 @@ type serverConn struct {
 	net.Conn               // owned by the connection's goroutine; replaced after polling
 	poller   *plainPoller  // nil: it cannot be polled
 	inv      *wire.Invoker // set after the Hello
+	permit   SectionPermit // of op 0; nil: everything
 	busy     atomic.Bool   // a draining server leaves a busy connection open
 
 	mu     sync.Mutex

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -24,9 +25,14 @@ const (
 	packedBytes = 100 << 10
 )
 
-// Debuggable answers api.DebugFetch for callers with that role, and leaves all other requests to next.
+// Debuggable answers api.DebugFetch, and leaves all other requests to next. role says who asks: api.RoleKeeper on the
+// link of an agent or a proxy, and api.RoleOperator on a keeper's port.
 func (e *Env) Debuggable(role string, next wire.Handler) wire.Handler {
-	fetch := rpc.Handle(e.debugFetch, nil, role)
+	judge := access.Judge
+	if role == api.RoleKeeper {
+		judge = access.JudgeOrder
+	}
+	fetch := access.Guard(judge, wire.Handlers{api.DebugFetch: rpc.Handle(e.debugFetch, nil)}, e.Log)
 	return func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 		if req.Name == api.DebugFetch {
 			return fetch(ctx, req)

@@ -53,6 +53,8 @@ func TestFeatureServesAndLeads(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := k.Handler()(within(t), &wire.Request{Name: s.name})
+	wantCode(t, "the feature's request, which has no row", err, api.Forbidden)
+	_, err = k.handlers.Serve(within(t), &wire.Request{Name: s.name})
 	wantCode(t, "the feature's request", err, api.Conflict)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

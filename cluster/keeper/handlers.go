@@ -8,19 +8,19 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// handlerTable lists the keeper's own requests with their required fields and roles. Each room and each feature
-// lists its own.
+// handlerTable lists the keeper's own requests with their required fields. Each room and each feature lists its own.
+// Package access says who may send them.
 func (k *Keeper) handlerTable() wire.Handlers {
 	return wire.Handlers{
 		// operators
-		api.MemberList:     rpc.Handle(k.memberList, nil, api.RoleOperator),
-		api.MemberRemove:   rpc.Handle(k.memberRemove, []string{"member"}, api.RoleOperator),
-		api.LeaderTransfer: rpc.Handle(k.leaderTransfer, nil, api.RoleOperator),
-		api.SnapshotSave:   rpc.Handle(k.snapshotSave, nil, api.RoleOperator),
+		api.MemberList:     rpc.Handle(k.memberList, nil),
+		api.MemberRemove:   rpc.Handle(k.memberRemove, []string{"member"}),
+		api.LeaderTransfer: rpc.Handle(k.leaderTransfer, nil),
+		api.SnapshotSave:   rpc.Handle(k.snapshotSave, nil),
 		// any keeper, leader or not
 		api.NodeStatus:     rpc.Handle(k.nodeStatus, nil),
-		api.KeeperDiscover: rpc.Handle(k.keeperDiscover, []string{"memberId"}, api.RoleKeeper),
-		api.KeeperJoin:     rpc.Handle(k.keeperJoin, []string{"memberId", "address"}, api.RoleKeeper),
+		api.KeeperDiscover: rpc.Handle(k.keeperDiscover, []string{"memberId"}),
+		api.KeeperJoin:     rpc.Handle(k.keeperJoin, []string{"memberId", "address"}),
 	}
 }
 

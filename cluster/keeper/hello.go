@@ -13,16 +13,19 @@ import (
 // maxHello bounds each text of a Hello, in bytes.
 const maxHello = 256
 
-// Hello validates a connection's first request. Every keeper answers and names the leader. Hello does not authenticate the
-// caller, so the network must be trusted.
+// Hello validates a connection's first request. Every keeper answers and names the leader. The port has compared the Hello
+// with the caller's certificate, if there is one. Records then carry the certificate's name, whatever id the caller gave.
 func (k *Keeper) Hello(_ context.Context, caller wire.Principal, _ *wire.Request) (wire.Principal, *wire.Response, error) {
+	if caller.Identity != nil {
+		caller.ID, caller.Hello.ID = caller.Identity.Name, caller.Identity.Name
+	}
 	hello := caller.Hello
 	for _, text := range []string{hello.ID, hello.Cluster, hello.Address, hello.Incarnation} {
 		if len(text) > maxHello {
 			return caller, nil, api.Errorf(api.BadRequest, "Hello: a text of %d bytes, at most %d", len(text), maxHello)
 		}
 	}
-	known := []string{api.RoleKeeper, api.RoleProxy, api.RoleAgent, api.RoleOperator, api.RoleClient, api.RoleNode}
+	known := []string{api.RoleKeeper, api.RoleProxy, api.RoleAgent, api.RoleOperator, api.RoleViewer, api.RoleClient, api.RoleNode}
 	switch {
 	case !slices.Contains(known, caller.Role):
 		return caller, nil, api.Errorf(api.BadRequest, "Hello: no role %q: one of %v", caller.Role, known)

@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -90,10 +91,11 @@ func New(cfg Config) (*Keeper, error) {
 	return k, nil
 }
 
-// Handler answers every op-2 request.
+// Handler answers every op-2 request that the caller's role may send.
 func (k *Keeper) Handler() wire.Handler {
+	serve := access.Guard(access.Judge, k.handlers, k.cfg.Logger)
 	return func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
-		return k.handlers.Serve(ctx, owned(req, wire.PrincipalFrom(ctx)))
+		return serve(ctx, owned(req, wire.PrincipalFrom(ctx)))
 	}
 }
 

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"context"
 	"slices"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -20,19 +19,6 @@ func JudgeOrder(sender wire.Principal, order string) error { return orderRows.ju
 func Changes(request string) bool {
 	r := requestRows[request]
 	return r != nil && slices.Contains(r.changes, request)
-}
-
-// Guard serves the handlers to the callers that judge accepts. A request without a handler gets api.UnknownRequest,
-// whoever sends it. The handlers may still grow until the first request.
-func Guard(judge func(wire.Principal, string) error, handlers wire.Handlers) wire.Handler {
-	return func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
-		if handlers[req.Name] != nil {
-			if err := judge(wire.PrincipalFrom(ctx), req.Name); err != nil {
-				return nil, err
-			}
-		}
-		return handlers.Serve(ctx, req)
-	}
 }
 
 func (t table) judge(caller wire.Principal, request string) error {

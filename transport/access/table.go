@@ -54,11 +54,15 @@ var requests = []row{
 
 	{topic: "Trust", roles: anyone, needs: encryption, changes: names{api.TrustEnrol}},
 	{topic: "Trust", roles: keeper | proxy | node | agent, needs: certificate, reports: names{api.TrustSync}},
+	{topic: "Trust", roles: readers, reads: names{api.TrustStatus}},
+	{topic: "Trust", roles: operator, needs: certificate, changes: names{
+		api.TrustToken, api.TrustIssue, api.TrustRevoke, api.TrustClose, api.TrustReopen, api.TrustAllow,
+	}},
 
 	{
 		topic: "Between keepers", roles: keeper,
 		reads: names{
-			api.KeeperDiscover, api.KeeperStamps, api.KeeperRehearsal, api.MonitorIndex, api.MonitorContacts,
+			api.KeeperDiscover, api.KeeperStamps, api.KeeperRehearsal, api.TrustReport, api.MonitorIndex, api.MonitorContacts,
 			api.HistoryFetch, api.HistoryDigest, api.HistoryFind, api.HistoryMarks,
 		},
 		reports: names{api.SectionForward, api.MonitorReport, api.MonitorClaim, api.HistoryPut},

@@ -26,7 +26,7 @@ type None struct{}
 type Text string
 
 // Handle makes a wire handler from f. The fields in required must be in the body.
-// Only the given roles may call; no roles means every role.
+// Only the given roles may call; no roles means every role. zero's own requests give none, because package access judges them.
 // The answer is sent as JSON, unless it is nil, [None], [Text] or a [wire.StreamFunc].
 func Handle[B, A any](f func(context.Context, *Request[B]) (A, error), required []string, roles ...string) wire.Handler {
 	return func(ctx context.Context, req *wire.Request) (*wire.Response, error) {

@@ -57,17 +57,16 @@ func New(env *feature.Env, cfg Config) (f *Feature, err error) {
 
 // Handlers implements [feature.Feature].
 func (f *Feature) Handlers() wire.Handlers {
-	const keeper, operator = api.RoleKeeper, api.RoleOperator
 	handlers := wire.Handlers{
-		api.MonitorPut:     rpc.Handle(f.put, nil, operator),
-		api.MonitorRemove:  rpc.Handle(f.remove, []string{"kind", "name"}, operator),
-		api.MonitorList:    rpc.Handle(f.list, []string{"kind"}, operator),
-		api.MonitorTaskRun: rpc.Handle(f.runTask, []string{"host"}, operator),
+		api.MonitorPut:     rpc.Handle(f.put, nil),
+		api.MonitorRemove:  rpc.Handle(f.remove, []string{"kind", "name"}),
+		api.MonitorList:    rpc.Handle(f.list, []string{"kind"}),
+		api.MonitorTaskRun: rpc.Handle(f.runTask, []string{"host"}),
 
-		api.MonitorIndex:    rpc.Handle(f.link.index, nil, keeper),
-		api.MonitorReport:   rpc.Handle(f.link.record, []string{"Proxy"}, keeper),
-		api.MonitorClaim:    rpc.Handle(f.link.claim, []string{"Proxy"}, keeper),
-		api.MonitorContacts: rpc.Handle(f.ownContacts, nil, keeper),
+		api.MonitorIndex:    rpc.Handle(f.link.index, nil),
+		api.MonitorReport:   rpc.Handle(f.link.record, []string{"Proxy"}),
+		api.MonitorClaim:    rpc.Handle(f.link.claim, []string{"Proxy"}),
+		api.MonitorContacts: rpc.Handle(f.ownContacts, nil),
 	}
 	maps.Copy(handlers, f.history.Handlers())
 	return handlers

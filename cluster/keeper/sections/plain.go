@@ -8,7 +8,6 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -97,9 +96,6 @@ func (s Plain) elsewhere(err error) (string, bool) {
 
 // forward serves a request that a follower forwarded. A second follower answers NotLeader.
 func (f *Feature) forward(ctx context.Context, req *wire.Request) (*wire.Response, error) {
-	if caller := wire.PrincipalFrom(ctx); caller.Role != api.RoleKeeper {
-		return nil, rpc.Forbidden(req, caller)
-	}
 	switch command := req.Meta.Get(api.MetaCommand); command {
 	case "update":
 		u, err := wire.DecodeUpdateRequest(req.Body)

@@ -20,12 +20,11 @@ func New(env *feature.Env) *Feature { return &Feature{env} }
 
 // Handlers implements [feature.Feature].
 func (f *Feature) Handlers() wire.Handlers {
-	roles := []string{api.RoleOperator, api.RoleKeeper, api.RoleAgent, api.RoleClient}
 	return wire.Handlers{
-		api.SectionGet:     rpc.Handle(f.get, []string{"id", "section"}, roles...),
-		api.SectionPut:     rpc.Handle(f.put, []string{"id", "section"}, roles...),
-		api.SectionList:    rpc.Handle(f.list, nil, roles...),
-		api.SectionUpdate:  rpc.Handle(f.update, []string{"changes"}, roles...),
+		api.SectionGet:     rpc.Handle(f.get, []string{"id", "section"}),
+		api.SectionPut:     rpc.Handle(f.put, []string{"id", "section"}),
+		api.SectionList:    rpc.Handle(f.list, nil),
+		api.SectionUpdate:  rpc.Handle(f.update, []string{"changes"}),
 		api.SectionForward: f.forward,
 	}
 }

@@ -30,14 +30,14 @@ func New(env *feature.Env) *Feature { return &Feature{env: env, restarting: make
 // Handlers implements [feature.Feature].
 func (f *Feature) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.CloneStart:   rpc.Handle(f.cloneStart, []string{"address"}, api.RoleOperator),
-		api.CloneCancel:  rpc.Handle(f.cloneCancel, []string{"address"}, api.RoleOperator),
-		api.BackupCreate: rpc.Handle(f.backupCreate, []string{"hostGroup"}, api.RoleOperator),
-		api.TaskList:     rpc.Handle(f.list, nil, api.RoleOperator),
-		api.RestartPlan:  rpc.Handle(f.restartPlan, []string{"hostGroup"}, api.RoleOperator),
-		api.RestartStart: rpc.Handle(f.restartStart, []string{"id", "address"}, api.RoleOperator),
-		api.ClonePermit:  rpc.Handle(f.permit, []string{"id"}, api.RoleAgent),
-		api.BinlogNeeds:  rpc.Handle(f.binlogNeeds, nil, api.RoleAgent),
+		api.CloneStart:   rpc.Handle(f.cloneStart, []string{"address"}),
+		api.CloneCancel:  rpc.Handle(f.cloneCancel, []string{"address"}),
+		api.BackupCreate: rpc.Handle(f.backupCreate, []string{"hostGroup"}),
+		api.TaskList:     rpc.Handle(f.list, nil),
+		api.RestartPlan:  rpc.Handle(f.restartPlan, []string{"hostGroup"}),
+		api.RestartStart: rpc.Handle(f.restartStart, []string{"id", "address"}),
+		api.ClonePermit:  rpc.Handle(f.permit, []string{"id"}),
+		api.BinlogNeeds:  rpc.Handle(f.binlogNeeds, nil),
 	}
 }
 

@@ -36,7 +36,7 @@ func New(env *feature.Env) *Feature { return &Feature{env, newWatches(env.Store)
 // Handlers implements [feature.Feature].
 func (f *Feature) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.Watch: rpc.Handle(f.watch, nil, api.RoleOperator, api.RoleKeeper, api.RoleProxy, api.RoleAgent, api.RoleClient),
+		api.Watch: rpc.Handle(f.watch, nil),
 	}
 }
 

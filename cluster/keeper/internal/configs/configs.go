@@ -50,11 +50,11 @@ func New(needs Needs) *Publisher {
 // Handlers implements feature.Feature.
 func (pub *Publisher) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.ConfigFetch:    rpc.Handle(pub.Fetch, nil, api.RoleProxy, api.RoleOperator),
-		api.ConfigPush:     rpc.Handle(pub.push, []string{"content"}, api.RoleOperator),
-		api.ConfigList:     rpc.Handle(pub.list, nil, api.RoleOperator),
-		api.ConfigShow:     rpc.Handle(pub.show, nil, api.RoleOperator),
-		api.ConfigRollback: rpc.Handle(pub.rollback, nil, api.RoleOperator),
+		api.ConfigFetch:    rpc.Handle(pub.Fetch, nil),
+		api.ConfigPush:     rpc.Handle(pub.push, []string{"content"}),
+		api.ConfigList:     rpc.Handle(pub.list, nil),
+		api.ConfigShow:     rpc.Handle(pub.show, nil),
+		api.ConfigRollback: rpc.Handle(pub.rollback, nil),
 	}
 }
 

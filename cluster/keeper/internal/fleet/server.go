@@ -60,17 +60,17 @@ func (f Fleet) Serve(observers Observers) *Server {
 // Handlers implements feature.Feature.
 func (s *Server) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.ProxyRegister:   rpc.Handle(s.ProxyRegister, nil, api.RoleProxy),
-		api.ProxyUnregister: rpc.Handle(s.ProxyUnregister, []string{"reason"}, api.RoleProxy),
-		api.ProxyHeartbeat:  rpc.Handle(s.ProxyHeartbeat, []string{"status"}, api.RoleProxy),
-		api.ClientKill:      rpc.Handle(s.clientKill, []string{"id", "user"}, api.RoleProxy),
-		api.AgentHeartbeat:  rpc.Handle(s.AgentHeartbeat, []string{"address"}, api.RoleAgent),
-		api.ProxyActivate:   rpc.Handle(s.proxyActivate, []string{"id"}, api.RoleOperator),
-		api.ProxyDrop:       rpc.Handle(s.proxyDrop, []string{"id"}, api.RoleOperator),
-		api.AgentLoad:       rpc.Handle(s.agentLoad, []string{"address"}, api.RoleOperator),
-		api.AgentBinlog:     rpc.Handle(s.agentBinlog, []string{"address"}, api.RoleOperator),
-		api.DebugRelay:      rpc.Handle(s.debugRelay, []string{"role", "name"}, api.RoleOperator),
-		api.AgentStateFetch: rpc.Handle(s.agentState, []string{"address"}, api.RoleOperator),
+		api.ProxyRegister:   rpc.Handle(s.ProxyRegister, nil),
+		api.ProxyUnregister: rpc.Handle(s.ProxyUnregister, []string{"reason"}),
+		api.ProxyHeartbeat:  rpc.Handle(s.ProxyHeartbeat, []string{"status"}),
+		api.ClientKill:      rpc.Handle(s.clientKill, []string{"id", "user"}),
+		api.AgentHeartbeat:  rpc.Handle(s.AgentHeartbeat, []string{"address"}),
+		api.ProxyActivate:   rpc.Handle(s.proxyActivate, []string{"id"}),
+		api.ProxyDrop:       rpc.Handle(s.proxyDrop, []string{"id"}),
+		api.AgentLoad:       rpc.Handle(s.agentLoad, []string{"address"}),
+		api.AgentBinlog:     rpc.Handle(s.agentBinlog, []string{"address"}),
+		api.DebugRelay:      rpc.Handle(s.debugRelay, []string{"role", "name"}),
+		api.AgentStateFetch: rpc.Handle(s.agentState, []string{"address"}),
 	}
 }
 

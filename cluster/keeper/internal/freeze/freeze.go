@@ -50,8 +50,8 @@ func (f *Freezer) BeginTerm() { f.frozen.reset() }
 // Handlers implements feature.Feature.
 func (f *Freezer) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.GroupThaw:    rpc.Handle(f.groupThaw, []string{"hostGroup", "primary"}, api.RoleOperator),
-		api.KeeperStamps: rpc.Handle(f.keeperStamps, nil, api.RoleKeeper),
+		api.GroupThaw:    rpc.Handle(f.groupThaw, []string{"hostGroup", "primary"}),
+		api.KeeperStamps: rpc.Handle(f.keeperStamps, nil),
 	}
 }
 

@@ -107,12 +107,12 @@ func New(needs Needs) *Reporter { return &Reporter{needs} }
 // Handlers implements feature.Feature.
 func (r *Reporter) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.ClusterView: rpc.Handle(r.clusterView, nil, api.RoleOperator),
-		api.GroupList:   rpc.Handle(r.groupList, nil, api.RoleOperator),
-		api.ProxyList:   rpc.Handle(r.proxyList, nil, api.RoleOperator),
-		api.AgentList:   rpc.Handle(r.agentList, nil, api.RoleOperator),
-		api.SwitchList:  rpc.Handle(r.switchList, nil, api.RoleOperator),
-		api.SwitchShow:  rpc.Handle(r.switchShow, []string{"id"}, api.RoleOperator),
+		api.ClusterView: rpc.Handle(r.clusterView, nil),
+		api.GroupList:   rpc.Handle(r.groupList, nil),
+		api.ProxyList:   rpc.Handle(r.proxyList, nil),
+		api.AgentList:   rpc.Handle(r.agentList, nil),
+		api.SwitchList:  rpc.Handle(r.switchList, nil),
+		api.SwitchShow:  rpc.Handle(r.switchShow, []string{"id"}),
 	}
 }
 

@@ -59,7 +59,7 @@ func (r *Room) Run(ctx context.Context) { r.own.Run(ctx) }
 // Handlers implements feature.Feature.
 func (r *Room) Handlers() wire.Handlers {
 	answer := func(context.Context, *rpc.Request[struct{}]) (*api.Rehearsal, error) { return r.report(), nil }
-	return wire.Handlers{api.KeeperRehearsal: rpc.Handle(answer, nil, api.RoleKeeper)}
+	return wire.Handlers{api.KeeperRehearsal: rpc.Handle(answer, nil)}
 }
 
 func (r *Room) report() *api.Rehearsal {

@@ -71,10 +71,10 @@ func (r *Record) BeginTerm() {
 // Handlers implements feature.Feature.
 func (r *Record) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.ReplicaDrop:     rpc.Handle(r.replicaDrop, []string{"hostGroup", "address", "reason"}, api.RoleOperator),
-		api.GroupHandsOff:   rpc.Handle(r.groupHandsOff, []string{"hostGroup", "address"}, api.RoleOperator),
-		api.GroupRelaxZones: rpc.Handle(r.groupRelaxZones, []string{"hostGroup"}, api.RoleOperator),
-		api.GroupReopen:     rpc.Handle(r.groupReopen, []string{"hostGroup", "reason"}, api.RoleOperator),
+		api.ReplicaDrop:     rpc.Handle(r.replicaDrop, []string{"hostGroup", "address", "reason"}),
+		api.GroupHandsOff:   rpc.Handle(r.groupHandsOff, []string{"hostGroup", "address"}),
+		api.GroupRelaxZones: rpc.Handle(r.groupRelaxZones, []string{"hostGroup"}),
+		api.GroupReopen:     rpc.Handle(r.groupReopen, []string{"hostGroup", "reason"}),
 	}
 }
 

@@ -16,10 +16,10 @@ import (
 // Handlers implements feature.Feature.
 func (r *Room) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.RewindPlan:  rpc.Handle(r.plan, []string{"hostGroup", "target"}, api.RoleOperator),
-		api.RewindStart: rpc.Handle(r.start, []string{"hostGroup", "target"}, api.RoleOperator),
-		api.RewindShow:  rpc.Handle(r.show, []string{"hostGroup"}, api.RoleOperator),
-		api.RewindAbort: rpc.Handle(r.abort, []string{"hostGroup", "reason"}, api.RoleOperator),
+		api.RewindPlan:  rpc.Handle(r.plan, []string{"hostGroup", "target"}),
+		api.RewindStart: rpc.Handle(r.start, []string{"hostGroup", "target"}),
+		api.RewindShow:  rpc.Handle(r.show, []string{"hostGroup"}),
+		api.RewindAbort: rpc.Handle(r.abort, []string{"hostGroup", "reason"}),
 	}
 }
 

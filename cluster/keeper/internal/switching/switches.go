@@ -56,14 +56,13 @@ func New(n Needs) *Switches {
 // Handlers implements feature.Feature.
 func (sw *Switches) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.ClusterDatasourcesSwitch: rpc.Handle(sw.ClusterDatasourcesSwitch,
-			[]string{"hostGroup", "fromIndex", "toIndex", "reason"}, api.RoleProxy, api.RoleOperator),
-		api.SwitchStart:      rpc.Handle(sw.start, []string{"hostGroup", "toIndex", "reason"}, api.RoleOperator),
-		api.SwitchDryRun:     rpc.Handle(sw.dryRun, []string{"hostGroup", "toIndex", "reason"}, api.RoleOperator),
-		api.SwitchAbort:      rpc.Handle(sw.abort, []string{"id", "reason"}, api.RoleOperator),
-		api.SwitchAck:        rpc.Handle(sw.ack, []string{"id"}, api.RoleOperator),
-		api.GroupMaintenance: rpc.Handle(sw.groupMaintenance, []string{"hostGroup", "on"}, api.RoleOperator),
-		api.BrakeSet:         rpc.Handle(sw.brakeSet, []string{"on"}, api.RoleOperator),
+		api.ClusterDatasourcesSwitch: rpc.Handle(sw.ClusterDatasourcesSwitch, []string{"hostGroup", "fromIndex", "toIndex", "reason"}),
+		api.SwitchStart:              rpc.Handle(sw.start, []string{"hostGroup", "toIndex", "reason"}),
+		api.SwitchDryRun:             rpc.Handle(sw.dryRun, []string{"hostGroup", "toIndex", "reason"}),
+		api.SwitchAbort:              rpc.Handle(sw.abort, []string{"id", "reason"}),
+		api.SwitchAck:                rpc.Handle(sw.ack, []string{"id"}),
+		api.GroupMaintenance:         rpc.Handle(sw.groupMaintenance, []string{"hostGroup", "on"}),
+		api.BrakeSet:                 rpc.Handle(sw.brakeSet, []string{"on"}),
 	}
 }
 

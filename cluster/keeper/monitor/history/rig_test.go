@@ -16,6 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -77,7 +78,7 @@ func (n *node) listen() {
 			if _, deaf := n.deafTo.Load(req.Name); deaf || handlers == nil {
 				return nil, api.ErrNotReady
 			}
-			return handlers.Serve(ctx, req)
+			return access.Guard(access.Judge, *handlers, nil)(ctx, req)
 		}},
 	})
 	must(n.t, err)

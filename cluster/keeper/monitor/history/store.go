@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"context"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -125,22 +126,15 @@ func (s *Store) awaitUse(ctx context.Context) bool {
 // Handlers lists the requests of operators and of other keepers.
 func (s *Store) Handlers() wire.Handlers {
 	all := wire.Handlers{
-		api.HistoryRead: handle(s.Read, []string{"itemid"}, api.RoleOperator),
+		api.HistoryRead: handle(s.Read, []string{"itemid"}),
 		api.HistoryStatus: handle(func(ctx context.Context, _ struct{}) (api.HistoryStatusAnswer, error) {
 			return s.Status(ctx), nil
-		}, nil, api.RoleOperator),
+		}, nil),
 	}
-	for name, serve := range s.group.local {
-		all[name] = func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
-			if caller := wire.PrincipalFrom(ctx); caller.Role != api.RoleKeeper {
-				return nil, rpc.Forbidden(req, caller)
-			}
-			return serve(ctx, req)
-		}
-	}
+	maps.Copy(all, s.group.local)
 	return all
 }
 
-func handle[B, A any](f func(context.Context, B) (A, error), required []string, roles ...string) wire.Handler {
-	return rpc.Handle(func(ctx context.Context, r *rpc.Request[B]) (A, error) { return f(ctx, r.Body) }, required, roles...)
+func handle[B, A any](f func(context.Context, B) (A, error), required []string) wire.Handler {
+	return rpc.Handle(func(ctx context.Context, r *rpc.Request[B]) (A, error) { return f(ctx, r.Body) }, required)
 }
