@@ -27,7 +27,7 @@ type Identity struct {
 	Datasource string   `json:"datasource,omitempty"` // of an agent: the Address of its Hello
 	Node       bool     `json:"node,omitempty"`       // a proxy may also act as a node
 	Prefixes   []string `json:"prefixes,omitempty"`   // of a client: its sections' ids begin with one of these
-	Key        string   `json:"key,omitempty"`        // SHA-256 of the public key, in hex
+	Key        string   `json:"key,omitempty"`        // SHA-256 of the first public key, in hex; rotation keeps it
 }
 
 // Roster is what each program must know to judge a peer without the keepers. It holds no secret.
@@ -39,6 +39,15 @@ type Roster struct {
 	Authorities [][]byte  `json:"authorities"`       // the trusted CAs' certificates in DER; the last one signs
 	Revoked     []string  `json:"revoked,omitempty"` // each is an Identity.Key
 	Plain       PlainRule `json:"plain,omitzero"`
+	// Keys says, by Identity.Key, which key a daemon uses. A daemon that still may use its first key has no entry.
+	Keys map[string]KeyState `json:"keys,omitempty"`
+}
+
+// KeyState is the key that a daemon has confirmed last. A handshake with an earlier one is refused.
+type KeyState struct {
+	Generation uint64 `json:"generation,omitempty"` // the number of rotations so far
+	Digest     string `json:"digest,omitempty"`     // SHA-256 of the public key, in hex; empty for the first key
+	Due        bool   `json:"due,omitempty"`        // the daemon must replace this key
 }
 
 // PlainRule lists the callers without a certificate that a closed fleet still serves.
