@@ -120,6 +120,7 @@ func (a *Authority) sign(id api.Identity, generation uint64, key crypto.PublicKe
 	return x509.CreateCertificate(rand.Reader, &x509.Certificate{
 		Subject:   pkix.Name{CommonName: id.Role + " " + id.Name},
 		URIs:      []*url.URL{uriOf(id, generation)},
+		DNSNames:  []string{scheme}, // for stock TLS clients, which insist on a server name
 		NotBefore: always, NotAfter: until,
 		KeyUsage: x509.KeyUsageDigitalSignature, BasicConstraintsValid: true,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},

@@ -17,6 +17,9 @@ func config() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true}
 }
 
+// Certificate returns what the program shows in a handshake now. It is nil without an identity.
+func (h *Holder) Certificate() *tls.Certificate { return h.now().presented }
+
 func (h *Holder) presented() (*tls.Certificate, error) {
 	if s := h.now(); s.key != nil {
 		return s.presented, nil
