@@ -3,6 +3,8 @@ package transport
 import (
 	"errors"
 	"net"
+
+	"github.com/zerokeeper/zero/transport/newcomers"
 )
 
 // admit registers a new connection and reports whether there was room. It may
@@ -14,11 +16,12 @@ func (s *Server) admit(c *serverConn) bool {
 	if s.draining.Load() {
 		return false
 	}
+	source := newcomers.Source(c.RemoteAddr())
 	if len(s.conns) >= s.cfg.MaxConns {
 		if s.Counters.Refused.Add(1) == 1 {
 			s.cfg.Logger.Warn("too many connections; closing those that have sent no frame, or otherwise new ones (logged once, counted always)", "limit", s.cfg.MaxConns)
 		}
-		silent, ok := s.silent.Yield(s.cfg.Patience)
+		silent, ok := s.silent.YieldTo(source, s.cfg.Patience)
 		if !ok {
 			return false
 		}
@@ -26,12 +29,12 @@ func (s *Server) admit(c *serverConn) bool {
 		delete(s.conns, silent)
 	}
 	s.conns[c] = struct{}{}
-	s.silent.Add(c)
+	s.silent.AddFrom(c, source)
 	s.Counters.Open.Add(1)
 	return true
 }
 
-// spoke notes that c has sent a frame.
+// spoke notes that c has sent a frame and, in op 2, that its Hello was accepted.
 func (s *Server) spoke(c *serverConn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

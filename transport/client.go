@@ -53,6 +53,11 @@ type ClientConfig struct {
 	// Dial replaces the network; nil: TCP.
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 	Logger hclog.Logger // nil: quiet
+
+	// DialPeer replaces Dial and TLS with connections whose peer may be proved. An [*api.Error] of DialPeer refuses that peer.
+	DialPeer func(ctx context.Context, address string) (Dialled, error)
+	// PlainRole replaces the Hello's role on a plain connection, for a role that older keepers do not know. It may be empty.
+	PlainRole string
 }
 
 // Validate refuses a client without endpoints, endpoints without a port and
@@ -117,6 +122,8 @@ type Client struct {
 	pool  *pool
 	link  atomic.Pointer[link] // while Run runs
 
+	refusals refusals
+
 	ctx    context.Context // of all connections; ended by Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -148,7 +155,8 @@ func (c *Client) Close() error {
 // Call retries a request that certainly did not happen: the keeper was
 // unreachable, busy, not ready or not the leader. If the request may have
 // happened, Call returns [api.ErrOutcomeUnknown] at once. If no keeper was
-// reachable, Call returns ErrNoKeeper. Use Query for reads and a [Session] for
+// reachable, Call returns ErrNoKeeper. If the keepers and the client do not
+// accept each other's certificates, Call returns that refusal. Use Query for reads and a [Session] for
 // writes that must happen exactly once.
 func (c *Client) Call(ctx context.Context, name string, meta wire.Meta, body []byte) (*wire.Response, error) {
 	return c.do(ctx, &request{name: name, body: body, manner: callOnce, meta: func() wire.Meta { return meta }})

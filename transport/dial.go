@@ -1,8 +1,10 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -15,92 +17,113 @@ import (
 // [wire.ConnectionTarget], which carries meta. The returned connection carries
 // raw bytes.
 func (c *Client) Stream(ctx context.Context, address, connectionType string, meta wire.Meta) (net.Conn, error) {
-	conn, _, err := c.dial(ctx, address, meta.With(api.MetaConnectionType, connectionType))
-	return conn, err
+	d, _, err := c.dial(ctx, address, meta.With(api.MetaConnectionType, connectionType))
+	return d.Conn, err
 }
 
-// connect dials address and returns an invoker, which the caller must serve.
-func (c *Client) connect(ctx context.Context, address, connectionType string, cfg wire.Config) (*wire.Invoker, api.HelloAnswer, error) {
+// connect dials address and returns a connection, which the caller must serve.
+func (c *Client) connect(ctx context.Context, address, connectionType string, cfg wire.Config) (connection, error) {
 	var meta wire.Meta
 	if connectionType != "" {
 		meta = meta.With(api.MetaConnectionType, connectionType)
 	}
-	conn, answer, err := c.dial(ctx, address, meta)
+	d, answer, err := c.dial(ctx, address, meta)
 	if err != nil {
-		return nil, answer, err
+		return connection{}, err
 	}
-	p := wire.Principal{Role: api.RoleKeeper, ID: answer.MemberID, ConnectionType: connectionType, Remote: conn.RemoteAddr(), TLS: TLSState(conn)}
-	inv, err := wire.NewInvoker(conn, p, cfg)
+	p := wire.Principal{Role: api.RoleKeeper, ID: answer.MemberID, ConnectionType: connectionType, Remote: d.Conn.RemoteAddr(), TLS: TLSState(d.Conn)}
+	if d.Peer != nil {
+		p.Role, p.Identity, p.Auth = d.Peer.Role, d.Peer, "tls"
+	}
+	inv, err := wire.NewInvoker(d.Conn, p, cfg)
 	if err != nil {
-		conn.Close()
-		return nil, answer, err
+		d.Conn.Close()
+		return connection{}, err
 	}
-	return inv, answer, nil
+	return connection{inv, answer, d.Outdated}, nil
 }
 
 // dial connects to address and says Hello. Every error wraps ErrNotSent. A
 // refusal also wraps an *api.Error.
-func (c *Client) dial(ctx context.Context, address string, meta wire.Meta) (net.Conn, api.HelloAnswer, error) {
+func (c *Client) dial(ctx context.Context, address string, meta wire.Meta) (Dialled, api.HelloAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.DialTimeout)
 	defer cancel()
-	conn, answer, err := c.open(ctx, address, meta)
+	d, answer, err := c.open(ctx, address, meta)
 	if err != nil {
-		return nil, answer, fmt.Errorf("connect to %s: %w: %w", address, wire.ErrNotSent, err)
+		c.logRefusal(address, err)
+		return Dialled{}, answer, fmt.Errorf("connect to %s: %w: %w", address, wire.ErrNotSent, err)
 	}
-	return conn, answer, nil
+	return d, answer, nil
 }
 
-func (c *Client) open(ctx context.Context, address string, meta wire.Meta) (net.Conn, api.HelloAnswer, error) {
-	var answer api.HelloAnswer
-	if c.cfg.Token != nil {
-		token, err := c.cfg.Token()
-		if err != nil {
-			return nil, answer, fmt.Errorf("token: %w", err)
-		}
-		meta = meta.With(api.MetaToken, token)
-	}
-	conn, err := c.cfg.Dial(ctx, "tcp", address)
+func (c *Client) open(ctx context.Context, address string, meta wire.Meta) (Dialled, api.HelloAnswer, error) {
+	d, err := c.reach(ctx, address)
 	if err != nil {
-		return nil, answer, err
+		return Dialled{}, api.HelloAnswer{}, err
 	}
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	secured, answer, err := c.introduce(ctx, conn, address, meta)
+	stop := context.AfterFunc(ctx, func() { d.Conn.Close() })
+	answer, err := c.introduce(ctx, d, meta)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
 	if err != nil {
-		conn.Close()
-		return nil, answer, err
+		d.Conn.Close()
+		return Dialled{}, answer, err
 	}
-	return secured, answer, nil
+	return d, answer, nil
 }
 
-// introduce does the TLS handshake, if any, and the Hello, within ctx's deadline.
-func (c *Client) introduce(ctx context.Context, conn net.Conn, address string, meta wire.Meta) (net.Conn, api.HelloAnswer, error) {
-	var answer api.HelloAnswer
+// reach connects and does the TLS handshake, if any.
+func (c *Client) reach(ctx context.Context, address string) (Dialled, error) {
+	if c.cfg.DialPeer != nil {
+		d, err := c.cfg.DialPeer(ctx, address)
+		if _, refused := errors.AsType[*api.Error](err); refused {
+			err = distrust{err}
+		}
+		return d, err
+	}
+	conn, err := c.cfg.Dial(ctx, "tcp", address)
+	if err != nil || c.cfg.TLS == nil {
+		return Dialled{Conn: conn}, err
+	}
+	cfg := c.cfg.TLS
+	if cfg.ServerName == "" {
+		cfg = cfg.Clone()
+		if cfg.ServerName, _, err = net.SplitHostPort(address); err != nil {
+			conn.Close()
+			return Dialled{}, err
+		}
+	}
+	secure := tls.Client(conn, cfg)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return Dialled{}, fmt.Errorf("TLS handshake: %w", err)
+	}
+	return Dialled{Conn: secure}, nil
+}
+
+// introduce says Hello within ctx's deadline.
+func (c *Client) introduce(ctx context.Context, d Dialled, meta wire.Meta) (answer api.HelloAnswer, err error) {
 	deadline, _ := ctx.Deadline()
-	if err := conn.SetDeadline(deadline); err != nil {
-		return nil, answer, err
+	if err := d.Conn.SetDeadline(deadline); err != nil {
+		return answer, err
 	}
-	if c.cfg.TLS != nil {
-		cfg := c.cfg.TLS
-		if cfg.ServerName == "" {
-			host, _, err := net.SplitHostPort(address)
-			if err != nil {
-				return nil, answer, err
-			}
-			cfg = cfg.Clone()
-			cfg.ServerName = host
-		}
-		secure := tls.Client(conn, cfg)
-		if err := secure.HandshakeContext(ctx); err != nil {
-			return nil, answer, fmt.Errorf("TLS handshake: %w", err)
-		}
-		conn = secure
+	hello := c.cfg.Hello
+	if d.Peer == nil {
+		hello.Role = cmp.Or(c.cfg.PlainRole, hello.Role)
 	}
-	answer, err := sayHello(conn, c.cfg.Hello, meta)
+	if d.Peer == nil && c.cfg.Token != nil {
+		token, err := c.cfg.Token()
+		if err != nil {
+			return answer, fmt.Errorf("token: %w", err)
+		}
+		meta = meta.With(api.MetaToken, token)
+	}
+	if answer, err = sayHello(d.Conn, hello, meta); refusesTrust(err) {
+		err = distrust{err}
+	}
 	if err != nil {
-		return nil, answer, fmt.Errorf("hello: %w", err)
+		return answer, fmt.Errorf("hello: %w", err)
 	}
-	return conn, answer, conn.SetDeadline(time.Time{})
+	return answer, d.Conn.SetDeadline(time.Time{})
 }

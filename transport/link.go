@@ -73,12 +73,31 @@ func (c *Client) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// once makes one connection and holds it while it is usable. followed means
-// that the keeper named a leader, which the caller tries at once.
+// command is a command connection.
+type command struct {
+	connection
+	address string
+	moved   chan bool // a NotLeader answer came: whether it named the leader
+}
+
+// once makes one connection and holds it, and its successors, while they are usable. followed means that the keeper named a
+// leader, which the caller tries at once.
 func (l *link) once(ctx context.Context) (followed bool, err error) {
+	cmd, followed, err := l.connect(ctx, l.client.guide.pick(time.Now()))
+	ctx, cancel := context.WithCancel(ctx)
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	defer cancel()
+	for cmd != nil {
+		cmd, followed, err = l.hold(ctx, cmd, &serving)
+	}
+	return followed, err
+}
+
+// connect makes a command connection, if the keeper at address leads.
+func (l *link) connect(ctx context.Context, address string) (_ *command, followed bool, err error) {
 	c := l.client
-	address := c.guide.pick(time.Now())
-	moved := make(chan bool, 1) // a NotLeader answer came: whether it named the leader
+	moved := make(chan bool, 1)
 	cfg := c.cfg.Invoker
 	observe := cfg.OnError
 	cfg.OnError = func(inv *wire.Invoker, e *api.Error) {
@@ -96,61 +115,83 @@ func (l *link) once(ctx context.Context) (followed bool, err error) {
 			}
 		}
 	}
-	inv, answer, err := c.connect(ctx, address, wire.ConnectionCommand, cfg)
+	conn, err := c.connect(ctx, address, wire.ConnectionCommand, cfg)
 	if err != nil {
 		if ctx.Err() == nil {
 			c.dialFailed(address, err)
 			if hint := hintOf(err); hint.Address != "" {
-				return c.guide.known().Address == hint.Address, err
+				return nil, c.guide.known().Address == hint.Address, err
 			}
 		}
-		return false, err
+		return nil, false, err
 	}
-	if answer.MemberID != "" && answer.Leader.ID != answer.MemberID {
-		inv.Stop(nil)
+	if answer := conn.hello; answer.MemberID != "" && answer.Leader.ID != answer.MemberID {
+		conn.inv.Stop(nil)
 		_, ok := c.guide.follow(address, answer.Leader, time.Now())
-		return ok, fmt.Errorf("%s: %w", address, api.ErrNotLeader)
+		return nil, ok, fmt.Errorf("%s: %w", address, api.ErrNotLeader)
 	}
-	c.guide.leads(address, answer.Leader)
-	return l.hold(ctx, inv, address, answer.Leader, moved)
+	c.guide.leads(address, conn.hello.Leader)
+	return &command{conn, address, moved}, false, nil
 }
 
-// hold serves the connection until it ends, moves, or OnConnect gives it up.
-func (l *link) hold(ctx context.Context, inv *wire.Invoker, address string, leader api.LeaderHint, moved <-chan bool) (followed bool, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	defer inv.Stop(nil)
+// hold uses the connection until it ends, moves, has a successor, or OnConnect gives it up. A replaced connection is phased out
+// within ctx and serving.
+func (l *link) hold(ctx context.Context, cmd *command, serving *sync.WaitGroup) (next *command, followed bool, err error) {
+	using, cancel := context.WithCancel(ctx)
+	var user sync.WaitGroup
+	defer user.Wait()
 	defer cancel()
-	gaveUp := make(chan error, 1)
-	wg.Go(func() {
-		reason := inv.Serve(ctx)
-		l.client.cfg.Logger.Debug("command connection ended", "address", address, "reason", reason)
+	successor := make(chan *command)
+	serving.Go(func() {
+		reason := cmd.serve(ctx, func(context.Context) { l.replace(using, cmd.address, successor) })
+		l.client.cfg.Logger.Debug("command connection ended", "address", cmd.address, "reason", reason)
 	})
-	l.set(inv, address, nil)
+	l.set(cmd.inv, cmd.address, nil)
+	gaveUp := make(chan error, 1)
 	if onConnect := l.client.cfg.OnConnect; onConnect != nil {
-		wg.Go(func() {
-			if err := onConnect(ctx, inv, leader); err != nil {
+		user.Go(func() {
+			if err := onConnect(using, cmd.inv, cmd.hello.Leader); err != nil {
 				gaveUp <- err
 			}
 		})
 	}
 	select {
+	case next = <-successor:
+		serving.Go(func() { phaseOut(ctx, cmd.inv, func() bool { return false }) })
+		return next, false, nil
 	case <-ctx.Done():
 		err = ctx.Err()
-	case <-inv.Done():
-		err = inv.Err()
-		l.client.connectionLost(address, err)
-	case followed = <-moved:
+	case <-cmd.inv.Done():
+		err = cmd.inv.Err()
+		l.client.connectionLost(cmd.address, err)
+	case followed = <-cmd.moved:
 		err = errMoved
 	case err = <-gaveUp:
 		select {
-		case followed = <-moved:
+		case followed = <-cmd.moved:
 		default:
 		}
 	}
 	l.set(nil, "", err)
-	return followed, fmt.Errorf("command connection to %s: %w", address, err)
+	cmd.inv.Stop(nil)
+	return nil, followed, fmt.Errorf("command connection to %s: %w", cmd.address, err)
+}
+
+// replace makes the successor of an outdated connection, which serves until then.
+func (l *link) replace(ctx context.Context, address string, successor chan<- *command) {
+	for pause := (wait.Backoff{Min: l.client.cfg.BackoffMin, Max: overlap}); ; {
+		if next, _, err := l.connect(ctx, address); err == nil {
+			select {
+			case successor <- next:
+			case <-ctx.Done():
+				next.inv.Stop(nil)
+			}
+			return
+		}
+		if !wait.Sleep(ctx, wait.Jitter(pause.Next())) {
+			return
+		}
+	}
 }
 
 // set publishes the connection, or why there is none.

@@ -66,6 +66,8 @@ type Mux struct {
 
 	longest int // bytes of the longest prefix
 
+	handshakes handshakes
+
 	mu       sync.Mutex
 	routes   map[string]*muxListener
 	sniffing newcomers.List[net.Conn]
@@ -165,17 +167,18 @@ func (m *Mux) begin(conn net.Conn) bool {
 	if m.ended {
 		return false
 	}
+	source := newcomers.Source(conn.RemoteAddr())
 	if m.sniffing.Len() >= m.cfg.MaxSniffing {
 		if m.Counters.Refused.Add(1) == 1 {
 			m.cfg.Logger.Warn("too many connections have not sent their first bytes; closing the oldest, or otherwise new ones (logged once, counted always)", "limit", m.cfg.MaxSniffing)
 		}
-		silent, ok := m.sniffing.Yield(m.cfg.Patience)
+		silent, ok := m.sniffing.YieldTo(source, m.cfg.Patience)
 		if !ok {
 			return false
 		}
 		silent.Close()
 	}
-	m.sniffing.Add(conn)
+	m.sniffing.AddFrom(conn, source)
 	return true
 }
 
@@ -225,7 +228,7 @@ func (m *Mux) choose(ctx context.Context, conn net.Conn, deadline time.Time) (*r
 		ahead := &readAhead{Conn: conn, unread: head}
 		if !within && m.cfg.TLS != nil && strings.HasPrefix(string(head), prefixTLS) {
 			secure := tls.Server(ahead, m.cfg.TLS)
-			if err := secure.HandshakeContext(ctx); err != nil {
+			if err := m.handshakes.do(ctx, secure); err != nil {
 				m.Counters.TLSFailed.Add(1)
 				return nil, nil, fmt.Errorf("TLS handshake: %w", err)
 			}

@@ -125,7 +125,8 @@ func (p *pool) put(e *pooled) {
 // context, because several calls may wait for the same dial.
 func (p *pool) serve(address string, e *pooled) {
 	c := p.client
-	inv, answer, err := c.connect(c.ctx, address, "", c.cfg.Invoker)
+	conn, err := c.connect(c.ctx, address, "", c.cfg.Invoker)
+	inv, answer := conn.inv, conn.hello
 	if err == nil && answer.MemberID != "" {
 		if answer.Leader.ID == answer.MemberID {
 			c.guide.leads(address, answer.Leader)
@@ -136,9 +137,22 @@ func (p *pool) serve(address string, e *pooled) {
 	e.inv, e.hello, e.err = inv, answer, err
 	close(e.ready)
 	if err == nil {
-		reason := inv.Serve(c.ctx)
+		reason := conn.serve(c.ctx, func(ctx context.Context) {
+			p.forget(address, e) // the next call dials
+			phaseOut(ctx, inv, func() bool { return p.inUse(e) })
+		})
 		c.cfg.Logger.Debug("connection ended", "address", address, "reason", reason)
 	}
+	p.forget(address, e)
+}
+
+func (p *pool) inUse(e *pooled) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return e.users > 0
+}
+
+func (p *pool) forget(address string, e *pooled) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.entries[address] == e {

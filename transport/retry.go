@@ -34,6 +34,9 @@ type request struct {
 	unknown bool  // an attempt may have happened (callWrite)
 	reached bool  // an attempt had a connection
 	denial  error // the latest answer, if its keeper could not serve as the leader
+
+	distrust error // the latest refusal for a certificate
+	failed   int   // dials that failed
 }
 
 // send makes one attempt on a connection.
@@ -69,6 +72,8 @@ func judge(resp *wire.Response, err error) verdict {
 	}
 	if resp == nil {
 		switch {
+		case isDistrust(err):
+			return refused // by one address
 		case errors.Is(err, wire.ErrTooLarge), errors.Is(err, wire.ErrTooLong), errors.Is(err, wire.ErrMalformed), errors.Is(err, ErrClientClosed):
 			return settled // no retry could send it
 		case code == api.BadRequest, code == api.Unauthenticated, code == api.Forbidden, code == api.ForeignCluster:
@@ -121,6 +126,9 @@ func (c *Client) do(ctx context.Context, r *request) (*wire.Response, error) {
 				r.unknown = true
 			}
 		}
+		if r.distrust != nil && !r.reached && r.failed >= len(c.cfg.Endpoints) {
+			return nil, fmt.Errorf("call %s: %w", r.name, r.distrust) // each endpoint had its turn
+		}
 		c.cfg.Logger.Trace("attempt failed", "name", r.name, "error", err)
 		if ctx.Err() == nil || last == nil {
 			last = err
@@ -140,6 +148,8 @@ func (c *Client) gaveUp(ctx context.Context, r *request, last error) error {
 	switch {
 	case r.unknown:
 		return fmt.Errorf("call %s: %w: %w (last attempt: %w)", r.name, api.ErrOutcomeUnknown, ctx.Err(), last)
+	case r.distrust != nil && errors.Is(last, wire.ErrNotSent):
+		return fmt.Errorf("call %s: %w: %w", r.name, ctx.Err(), r.distrust)
 	case !r.reached:
 		return fmt.Errorf("call %s: %w: %w (last attempt: %w)", r.name, ErrNoKeeper, ctx.Err(), last)
 	case r.denial != nil && errors.Is(last, wire.ErrNotSent): // a dead keeper's turn must not hide the cause
@@ -161,6 +171,9 @@ func (c *Client) attempt(ctx context.Context, r *request) (*wire.Response, error
 		if err != nil {
 			if ctx.Err() == nil && c.dialFailed(address, err) {
 				r.reached = true
+			}
+			if r.failed++; isDistrust(err) {
+				r.distrust = err
 			}
 			return nil, err
 		}
@@ -203,9 +216,11 @@ func (c *Client) connectionLost(address string, reason error) {
 }
 
 // dialFailed records a failed dial. It reports whether a keeper answered and
-// refused the Hello.
+// refused the Hello. A distrusted address counts as unreachable, so that the
+// others get their turn.
 func (c *Client) dialFailed(address string, err error) (answered bool) {
 	refusal, answered := errors.AsType[*api.Error](err)
+	answered = answered && !isDistrust(err)
 	switch {
 	case !answered:
 		c.guide.unreachable(address, time.Now())

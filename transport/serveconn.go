@@ -26,7 +26,9 @@ func (s *Server) serveConn(ctx context.Context, c *serverConn, accepted time.Tim
 		giveBack(in)
 		return
 	}
-	s.spoke(c)
+	if h.Op != wire.OpInvoke {
+		s.spoke(c)
+	}
 	if h.Op == wire.OpAgent && s.cfg.Agent != nil {
 		s.servePlain(ctx, c, in, payload)
 		giveBack(in)
@@ -84,6 +86,7 @@ func (s *Server) serveInvoke(ctx context.Context, c *serverConn, conn net.Conn, 
 	if !ok || conn.SetDeadline(time.Time{}) != nil {
 		return
 	}
+	s.spoke(c)
 	if p.ConnectionType == wire.ConnectionListen || p.ConnectionType == wire.ConnectionTarget {
 		if s.setBusy(c, true) {
 			s.cfg.Stream(ctx, conn, p)

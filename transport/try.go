@@ -12,11 +12,11 @@ import (
 func (c *Client) Try(ctx context.Context, address string) (api.HelloAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.DialTimeout)
 	defer cancel()
-	conn, answer, err := c.open(ctx, address, nil)
+	d, answer, err := c.open(ctx, address, nil)
 	if err != nil {
 		return answer, err
 	}
-	return answer, conn.Close()
+	return answer, d.Conn.Close()
 }
 
 // Endpoints returns the addresses at which the client looks for a leader.
