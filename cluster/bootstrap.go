@@ -122,6 +122,10 @@ func (n *Node) sweep(ctx context.Context, addresses []string) sweep {
 			if k, ok := foreignIn(err); ok {
 				a, err = api.KeeperDiscoverAnswer{MemberID: k.MemberID, Address: k.Address, ClusterID: k.ClusterID}, nil
 			}
+			if refusal, refused := errors.AsType[*api.Error](err); refused {
+				s.silent = append(s.silent, fmt.Sprintf("%s (%v)", address, refusal))
+				return
+			}
 			if err != nil || !validID(a.MemberID) {
 				s.silent = append(s.silent, address)
 				return

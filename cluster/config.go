@@ -94,7 +94,7 @@ type Config struct {
 	// preamble still unread. The node closes it.
 	Listener net.Listener
 	// Dial opens a connection to a machine port for Raft; the default is TCP.
-	// It is the seam for TLS.
+	// Dial and Listener may yield a [ProvedConn].
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	// Machine is the state machine; the default is fsm.New().

@@ -139,6 +139,7 @@ func newNode(cfg Config, opened *stores, raftLog raftLogger) *Node {
 		known:       n.incarnationOf,
 		older:       n.older,
 		foreign:     n.foreign.met,
+		name:        n.nameOf,
 
 		stall: cfg.stallTimeout,
 		log:   newRaftLogger(n.log), // rate-limited, because anyone can dial

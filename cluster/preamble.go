@@ -23,7 +23,9 @@ const (
 	notMember     verdict = 4
 	olderHere     verdict = 5
 	olderSender   verdict = 6 // followed by the sender's recorded incarnation
-	verdictsKnown         = 7
+	otherName     verdict = 7
+	needsProof    verdict = 8
+	verdictsKnown         = 9
 )
 
 func (v verdict) String() string {
@@ -35,6 +37,8 @@ func (v verdict) String() string {
 		"it does not know this member: it was removed, or that group was recovered without it",
 		"it runs on an older copy of its data directory, and stops",
 		"this keeper runs on an older copy of its data directory",
+		"this keeper's certificate has another name than its member",
+		"it does not accept this keeper's certificate, or needs one. Its log has the reason",
 	}[v]
 }
 

@@ -41,6 +41,7 @@ type stream struct {
 	older       func(known string)     // called when a peer finds this directory outdated
 
 	foreign func(api.ForeignKeeper) // called on a refusal between two groups
+	name    func(id string) string  // of a member, empty when unknown
 
 	stall time.Duration // longest silence in the middle of an RPC
 	log   hclog.Logger
@@ -167,8 +168,9 @@ func (s *stream) handshake(c *trackedConn) {
 		_ = c.Close()
 		return
 	default:
-		v = s.judge(p)
+		v, err = s.vet(c.Conn, p)
 	}
+	why := err
 	answer := []byte{byte(v)}
 	if v == olderSender {
 		answer = appendText(answer, s.known(p.sender))
@@ -179,7 +181,11 @@ func (s *stream) handshake(c *trackedConn) {
 		s.foreign(api.ForeignKeeper{MemberID: p.sender, Address: host, ClusterID: p.cluster})
 	}
 	if v != accepted {
-		s.log.Warn("refused a Raft connection", "remote", c.RemoteAddr(), "reason", v.refusal(), "cluster", p.cluster, "sender", p.sender, "addressee", p.addressee)
+		reason := v.refusal()
+		if v == otherName || v == needsProof {
+			reason = why.Error()
+		}
+		s.log.Warn("refused a Raft connection", "remote", c.RemoteAddr(), "reason", reason, "cluster", p.cluster, "sender", p.sender, "addressee", p.addressee)
 	}
 	if v != accepted || err != nil {
 		_ = c.Close()
@@ -221,6 +227,17 @@ func target(id, address string) raft.ServerAddress {
 // Dial connects to a target and waits for the verdict. Close ends all dials, because
 // raft's shutdown waits for several in a row to a silent host.
 func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	t, err := s.connect(address, timeout)
+	if err != nil {
+		return nil, err
+	}
+	if _, proved := t.Conn.(ProvedConn); !proved {
+		return t, nil
+	}
+	return &outbound{trackedConn: t, redial: func() (*trackedConn, error) { return s.connect(address, timeout) }}, nil
+}
+
+func (s *stream) connect(address raft.ServerAddress, timeout time.Duration) (*trackedConn, error) {
 	id, hostport, ok := strings.Cut(string(address), "@")
 	if !ok {
 		return nil, fmt.Errorf("dial keeper %s: no member is known at this address", address)
@@ -235,7 +252,10 @@ func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 	if t == nil {
 		return nil, errors.Join(net.ErrClosed, c.Close())
 	}
-	if err := s.introduce(ctx, t, id); err != nil {
+	if err = s.fits(c, id); err == nil {
+		err = s.introduce(ctx, t, id)
+	}
+	if err != nil {
 		_ = t.Close()
 		if errors.Is(err, errOtherCluster) {
 			s.foreign(api.ForeignKeeper{MemberID: id, Address: hostport})

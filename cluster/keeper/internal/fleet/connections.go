@@ -45,10 +45,19 @@ func (c *Connections) Connected(inv *wire.Invoker) {
 	}
 	processes[who.Hello.Incarnation] = inv
 	c.mu.Unlock()
-	if older != nil && older != inv {
+	// A process with a new certificate closes its older connection itself, after the orders in flight.
+	if older != nil && older != inv && keyOf(older) == keyOf(inv) {
 		c.log.Info("the newer of two connections takes over", "role", who.Role, "id", who.ID, "replaced", older.RemoteAddr())
 		older.Stop(errors.New("the same process connected again"))
 	}
+}
+
+// keyOf returns the key that proves a connection, or "" for a plain one.
+func keyOf(inv *wire.Invoker) string {
+	if id := inv.Principal().Identity; id != nil {
+		return id.Key
+	}
+	return ""
 }
 
 // Closed is called when a connection that said Hello is over.
