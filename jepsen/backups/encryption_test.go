@@ -179,6 +179,9 @@ func (s *scene) meetReleases() {
 	}
 	s.must(expect(slices.ContainsFunc(s.segmentsOf(0), func(seg backup.Segment) bool { return seg.Recipients != "" }), "no encrypted segment"))
 	before := objects()
+	if s.fleet.Closed() { // a release has no certificate
+		s.awaitZeroctl("trust", "reopen", "--to", "open")
+	}
 	for _, name := range release.Names()[1:] {
 		dir := release.Dir(s.bin, name)
 		if _, err := os.Stat(dir); err != nil {
@@ -187,7 +190,7 @@ func (s *scene) meetReleases() {
 		result, err := s.fleet.Run(s.Context(), filepath.Join(dir, "zeroctl"), s.backupArgs("verify")...)
 		s.must(expect(err == nil && strings.Contains(result.Stdout, "upgrade zero"), "%s: %+v, %v", name, result, err))
 		process := s.process(firstDBHost)
-		process.Path = filepath.Join(dir, "zeroagent")
+		process.Path, process.NoJoinFile = filepath.Join(dir, "zeroagent"), true
 		agent, err := s.fleet.StartAgent(s.Context(), fleet.AgentConfig{
 			Name: "released-" + name, Process: process, Maria: s.dbs[0], Account: agentAccount, Replication: replicationAccount,
 			Args: append(s.storageFlags("backup-"), "--backup-continuous", "--backup-retention=1ms"),

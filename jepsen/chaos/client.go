@@ -36,7 +36,7 @@ type client struct {
 func (r *Run) newClient(endpoints []string) (*client, error) {
 	c := &client{run: r, rand: r.newRand()}
 	var err error
-	c.conn, err = transport.NewClient(transport.ClientConfig{
+	c.conn, err = r.Quorum.fleet.NewClient(transport.ClientConfig{
 		Endpoints: endpoints, Hello: api.HelloRequest{Role: api.RoleClient, ID: clientID},
 		Dial: r.dial, DialTimeout: opTimeout / 2, BackoffMax: 100 * time.Millisecond, GreyTime: 200 * time.Millisecond,
 	})

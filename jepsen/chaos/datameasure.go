@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // Loss is a way to lose the primary.
@@ -24,13 +24,20 @@ const (
 	HostCutLeader Loss = "host with leader lost" // the same, with the keepers' leader on that host
 )
 
+// Arm is one build that is measured.
+type Arm struct {
+	Name   string
+	BinDir string
+	Trust  api.TrustMode // as in fleet.Options
+}
+
 // LossPlan says what MeasureLoss measures.
 type LossPlan struct {
 	Kind    Loss
-	Count   int      // of each build
-	Builds  []string // directories with programs; ratios are the first build's figures to the others'
-	Profile string   // --raft-profile of the keepers
-	Report  string   // file for the reports, as JSON; may be empty
+	Count   int    // of each build
+	Builds  []Arm  // ratios are the first build's figures to the others'
+	Profile string // --raft-profile of the keepers
+	Report  string // file for the reports, as JSON; may be empty
 }
 
 const (
@@ -77,10 +84,10 @@ func (m *lossMeasurement) startNext(ctx context.Context) error {
 	if len(m.runs) == len(m.Builds) {
 		return m.takeTurns(ctx)
 	}
-	opts := m.opts
-	opts.BinDir, opts.Subnet, opts.Nodes = m.Builds[len(m.runs)], byte(len(m.runs)), 3
+	opts, arm := m.opts, m.Builds[len(m.runs)]
+	opts.BinDir, opts.Trust, opts.Subnet, opts.Nodes = arm.BinDir, arm.Trust, byte(len(m.runs)), 3
 	report := &LossReport{
-		Build: filepath.Base(opts.BinDir), Kind: m.Kind, Count: m.Count,
+		Build: arm.Name, Kind: m.Kind, Count: m.Count,
 		Keepers: opts.Nodes, Proxies: 2, Databases: 3, LeaseMS: defaultLease.Milliseconds(), RaftProfile: m.Profile,
 	}
 	r := newRun(&Scenario{

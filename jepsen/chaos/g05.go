@@ -96,7 +96,7 @@ func (h *holder) live(ctx context.Context) {
 // beatFor sends heartbeats for d as one incarnation.
 func (h *holder) beatFor(ctx context.Context, d time.Duration) {
 	incarnation := strconv.Itoa(h.life)
-	c, err := transport.NewClient(transport.ClientConfig{
+	c, err := h.run.Quorum.fleet.NewClient(transport.ClientConfig{
 		Endpoints:   h.run.Quorum.addrs()[:h.run.Quorum.expect],
 		Hello:       api.HelloRequest{Role: api.RoleAgent, ID: h.address, Address: h.address, Incarnation: incarnation},
 		DialTimeout: opTimeout / 2, BackoffMax: 100 * time.Millisecond, GreyTime: 200 * time.Millisecond,

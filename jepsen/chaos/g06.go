@@ -122,7 +122,7 @@ func (w *watcher) live(ctx context.Context) {
 	if w.slow != nil {
 		cfg.Invoker = wire.Config{MaxUnread: 2000}
 	}
-	c, err := transport.NewClient(cfg)
+	c, err := w.run.Quorum.fleet.NewClient(cfg)
 	if err != nil {
 		w.run.worse(Failed, "%v", err)
 		return

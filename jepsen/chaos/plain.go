@@ -74,6 +74,10 @@ func plainQuery(ctx context.Context, addr, id, section string) (plainAnswer, err
 
 // playPausedReads pauses the leader while plain clients read from every keeper. The keeper resumes deposed, with requests in its sockets.
 func (r *Run) playPausedReads(ctx context.Context, pauses int, p pace) error {
+	// A paused keeper finishes no handshake, so only a plain request can wait in its socket.
+	if err := r.Quorum.fleet.AllowPlain(ctx); err != nil {
+		return err
+	}
 	registers := newRegisters()
 	w, err := r.startWorkload(ctx, registerClients, registerPause, registers.step)
 	if err != nil {

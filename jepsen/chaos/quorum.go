@@ -95,7 +95,7 @@ func newQuorum(ctx context.Context, cfg quorumConfig) (_ *Quorum, err error) {
 	for i, keeper := range keepers {
 		q.nodes[i].Daemon = keeper.Daemon
 	}
-	q.peers, err = transport.NewClient(transport.ClientConfig{
+	q.peers, err = cfg.fleet.NewClient(transport.ClientConfig{
 		Endpoints: q.addrs(), Hello: api.HelloRequest{Role: api.RoleOperator, ID: "chaos"},
 	})
 	return q, err

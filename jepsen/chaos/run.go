@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/check"
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // Status is a run's verdict.
@@ -58,6 +59,7 @@ type Options struct {
 	Duration time.Duration // of the disturbed part; 0: one pass over the faults
 	Nodes    int           // overrides the scenario's count, unless 0
 	LogStore string        // --log-store of all keepers; empty: as the scenario says
+	Trust    api.TrustMode // as in fleet.Options; a scenario with released programs is always open
 	Subnet   byte          // differs between concurrent runs
 	Alone    bool          // one scenario at a time
 	// Sound runs the switch controls on correct programs. The control's violation must then not occur.
@@ -177,7 +179,11 @@ func newRun(s *Scenario, opts Options) *Run {
 
 // execute runs the scenario. kept is the directory with a failed run's evidence.
 func (r *Run) execute(ctx context.Context) (kept string, err error) {
-	f, err := fleet.New(fleet.Options{BinDir: r.BinDir})
+	opts := fleet.Options{BinDir: r.BinDir, Trust: r.Trust}
+	if s := r.Scenario; s.Released != "" || s.Data != nil && s.Data.Released != "" {
+		opts.Trust = api.TrustOpen
+	}
+	f, err := fleet.New(opts)
 	if err != nil {
 		return "", err
 	}

@@ -69,7 +69,7 @@ func (q *quorum) refuses(t *testing.T, ctx context.Context, exit int, dir, name 
 	ctx, cancel := context.WithTimeout(ctx, refusalTime)
 	defer cancel()
 	begin := time.Now()
-	result := run(t, ctx, q.f, "zerokeeper", append(q.flags(t, dir, name), "--bootstrap-expect", "3", "--join", q.f.KeeperAddrs())...)
+	result := run(t, ctx, q.f, "zerokeeper", append(q.sameFleet(t, ctx, dir, name), "--bootstrap-expect", "3", "--join", q.f.KeeperAddrs())...)
 	said := result.Stdout + result.Stderr
 	if result.Code != exit {
 		t.Errorf("exit %d after %v, want %d:\n%s", result.Code, time.Since(begin).Round(time.Millisecond), exit, said)
@@ -85,7 +85,7 @@ func (q *quorum) staysOut(t *testing.T, ctx context.Context, dir, says string) {
 			return fmt.Errorf("it does not say %q: %s", says, body)
 		}
 		return nil
-	}, "stranger-again", append([]string{"--bootstrap-expect", "3", "--join", q.f.KeeperAddrs()}, q.flags(t, dir, "stranger")...)...)
+	}, "stranger-again", append([]string{"--bootstrap-expect", "3", "--join", q.f.KeeperAddrs()}, q.sameFleet(t, ctx, dir, "stranger")...)...)
 	if err := p.Stop(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -103,11 +103,22 @@ func (q *quorum) flags(t *testing.T, dir, name string) []string {
 	return []string{"--name", name, "--data", dir, "--listen", address(ports[0]), "--http", address(ports[1])}
 }
 
+// sameFleet is flags for a keeper that has the first keepers' join file, so that only its directory can be wrong.
+func (q *quorum) sameFleet(t *testing.T, ctx context.Context, dir, name string) []string {
+	t.Helper()
+	if !q.f.Closed() {
+		return q.flags(t, dir, name)
+	}
+	file, err := q.f.FirstJoinFile(ctx, "zerokeeper")
+	succeeds(t, err)
+	return append([]string{"--join-file", file}, q.flags(t, dir, name)...)
+}
+
 // foreign makes the data directory of a cluster of one keeper.
 func (q *quorum) foreign(t *testing.T, ctx context.Context) (dir string) {
 	t.Helper()
 	dir = filepath.Join(q.f.Dir(), "foreign")
-	p := q.keeper(t, ctx, "stranger", append([]string{"--bootstrap-expect", "1"}, q.flags(t, dir, "stranger")...)...)
+	p := q.keeper(t, ctx, "stranger", append([]string{"--bootstrap-expect", "1"}, q.sameFleet(t, ctx, dir, "stranger")...)...)
 	if err := p.Stop(ctx); err != nil {
 		t.Fatal(err)
 	}

@@ -70,6 +70,10 @@ func (q *quorum) fourth(t *testing.T, ctx context.Context) {
 		t.Fatal(err)
 	}
 	flags := append([]string{"--bootstrap-expect", "0", "--join", q.f.KeeperAddrs()}, q.flags(t, filepath.Join(q.f.Dir(), "k4", "data"), "k4")...)
+	if token := filepath.Join(q.f.Dir(), "k4.join"); q.f.Closed() {
+		succeeds(t, q.f.Token(ctx, token, api.RoleKeeper, "k4"))
+		flags = append([]string{"--join-file", token}, flags...)
+	}
 	q.keeper(t, ctx, "k4", flags...)
 	address := flags[len(flags)-3]
 	client := newClient(t, q.f)
@@ -133,6 +137,9 @@ func (q *quorum) dev(t *testing.T, ctx context.Context) {
 	p := q.keeper(t, ctx, "dev", append([]string{"--dev"}, flags...)...)
 	ctl := func(want int, args ...string) string {
 		t.Helper()
+		if q.f.Closed() { // this keeper is of no fleet
+			args = append(args, "--identity", "none")
+		}
 		return program(t, ctx, q.f, want, "zeroctl", append([]string{"--keepers", listen}, args...)...).Stdout
 	}
 	ctl(exitOK, "section", "put", "a", "b", "c")

@@ -27,6 +27,7 @@ func TestQuorum(t *testing.T) {
 	if _, err := q.f.StartKeepers(ctx, 3); err != nil {
 		t.Fatal(err)
 	}
+	succeeds(t, q.f.AllowPlain(ctx)) // for the clients of op 0, which are older than TLS
 	for _, test := range []struct {
 		name string
 		run  func(*testing.T, context.Context)

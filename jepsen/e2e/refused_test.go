@@ -101,9 +101,8 @@ func atOnce(ctx context.Context, f *fleet.Fleet, commands ...[]string) map[int]i
 // votedDown: a proxy asks for a switch, and the others, which reach the primary,
 // vote against it. The record has their evidence.
 func (s *scene) votedDown(t *testing.T, ctx context.Context) {
-	client, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: strings.Split(s.Fleet.KeeperAddrs(), ","),
-		Hello:     api.HelloRequest{Role: api.RoleProxy, ID: "asker", Cluster: stage.Cluster, Address: "127.0.0.1:1", Incarnation: "1"},
+	client, err := s.Fleet.NewClient(transport.ClientConfig{
+		Hello: api.HelloRequest{Role: api.RoleProxy, ID: "asker", Cluster: stage.Cluster, Address: "127.0.0.1:1", Incarnation: "1"},
 	})
 	if err != nil {
 		t.Fatal(err)

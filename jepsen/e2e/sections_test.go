@@ -78,11 +78,7 @@ func plainGet(ctx context.Context, address, id, section string) (string, error) 
 // newClient makes a client of all keepers, as zeroctl does.
 func newClient(t *testing.T, f *fleet.Fleet) *transport.Client {
 	t.Helper()
-	var endpoints []string
-	for _, k := range f.Keepers() {
-		endpoints = append(endpoints, k.Addr())
-	}
-	c, err := transport.NewClient(transport.ClientConfig{Endpoints: endpoints, Hello: api.HelloRequest{Role: api.RoleOperator, ID: "e2e"}})
+	c, err := f.NewClient(transport.ClientConfig{Hello: api.HelloRequest{Role: api.RoleOperator, ID: "e2e"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // AgentConfig describes a zeroagent and its server.
@@ -57,7 +59,7 @@ func (f *Fleet) NewAgent(ctx context.Context, cfg AgentConfig) (*Agent, error) {
 	}
 	accounts, err := f.accountFlags(cfg.Name, cfg.Account, cfg.Replication)
 	if err == nil {
-		a.Daemon, err = f.newDaemon(ctx, "zeroagent", cfg.Name, AgentHTTPPort, cfg.Process, own, accounts, f.opts.Flags.Agent, cfg.Args)
+		a.Daemon, err = f.newDaemon(ctx, &joiner{role: api.RoleAgent}, cfg.Name, AgentHTTPPort, cfg.Process, own, accounts, f.opts.Flags.Agent, cfg.Args)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("make %s: %w", cfg.Name, err)

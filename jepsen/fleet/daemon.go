@@ -26,6 +26,8 @@ type Process struct {
 	Env []string
 	// Ready is what Start waits for. Nil: /readyz answers 200.
 	Ready func(context.Context) error
+	// NoJoinFile leaves a daemon of a closed fleet without the fleet's join file.
+	NoJoinFile bool
 	// KillOnClose makes Fleet.Close kill the daemon instead of stopping it.
 	KillOnClose bool
 }
@@ -51,13 +53,13 @@ func (d *Daemon) Probe(ctx context.Context, path string) error {
 }
 
 // newDaemon registers one of zero's daemons, with the flags that all share.
-func (f *Fleet) newDaemon(ctx context.Context, program, name string, httpPort int, p Process, args ...[]string) (*Daemon, error) {
+func (f *Fleet) newDaemon(ctx context.Context, j *joiner, name string, httpPort int, p Process, args ...[]string) (*Daemon, error) {
 	if p.Path == "" {
 		bin, err := f.BinDir(ctx)
 		if err != nil {
 			return nil, err
 		}
-		p.Path = filepath.Join(bin, program)
+		p.Path = filepath.Join(bin, "zero"+j.role)
 	}
 	http, err := f.Listen(p.Host, httpPort)
 	if err != nil {
@@ -68,9 +70,17 @@ func (f *Fleet) newDaemon(ctx context.Context, program, name string, httpPort in
 		p.Ready = probeHTTP(d.URL("/readyz"), StatusOK)
 	}
 	shared := []string{p.Path, "--name", name, "--data", cmp.Or(p.Data, filepath.Join(f.dir, name, "data")), "--http", http}
+	var prepare func(context.Context, []string) error
+	if f.Closed() && !p.NoJoinFile {
+		if err := f.InitTrust(ctx); err != nil {
+			return nil, err
+		}
+		j.fleet, j.file = f, f.trustFile("of-"+name+".join")
+		shared, prepare = append(shared, "--join-file", j.file), j.prepare
+	}
 	command := slices.Concat(p.Wrapper, shared, slices.Concat(args...))
 	d.Proc, err = f.NewProc(ProcConfig{
-		Name: name, Path: command[0], Args: command[1:], Env: p.Env, NetNS: p.Host.netNS, Ready: p.Ready, KillOnClose: p.KillOnClose,
+		Name: name, Path: command[0], Args: command[1:], Env: p.Env, NetNS: p.Host.netNS, Ready: p.Ready, KillOnClose: p.KillOnClose, prepare: prepare,
 	})
 	return d, err
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // actors makes a directory in which zero's programs are this test binary; see actDaemon.
@@ -52,7 +53,7 @@ func wantArgs(t *testing.T, who string, got, want map[string]string) {
 func TestDaemons(t *testing.T) {
 	t.Setenv("GORACE", "atexit_sleep_ms=0") // a program built with -race sleeps a second at its end
 	ctx := limited(t)
-	f := ForTest(t, Options{TempDir: t.TempDir(), BinDir: actors(t), Flags: Flags{
+	f := ForTest(t, Options{TempDir: t.TempDir(), BinDir: actors(t), Trust: api.TrustOpen, Flags: Flags{
 		Keeper: []string{"--all", "keepers", "--extra", "overridden"}, Proxy: []string{"--all", "proxies"}, Agent: []string{"--all", "agents"},
 		Ctl: []string{"--all"},
 	}})

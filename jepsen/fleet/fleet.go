@@ -14,9 +14,11 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
-// ErrClosed is returned by any start in a closed fleet.
+// ErrClosed is returned by any start after Close.
 var ErrClosed = errors.New("the fleet is closed")
 
 // Options configure a fleet. The zero value works.
@@ -27,6 +29,9 @@ type Options struct {
 	Server testkit.Programs
 	// ServerSettings returns a server's my.cnf. Nil: what `zeroagent init` prints.
 	ServerSettings func(id uint32, host string, port uint16) (string, error)
+	// Trust is api.TrustClosed or api.TrustOpen. A closed fleet gives each daemon a join file, and zeroctl an identity.
+	// Empty: open if BinDir is a release's, and otherwise what TRUST in the environment says, or closed.
+	Trust api.TrustMode
 	// Flags are further flags of zero's programs.
 	Flags Flags
 	// Hosts is the number of hosts with a network namespace of their own. It needs Isolate. Zero: everything runs on loopback.
@@ -54,6 +59,7 @@ type Fleet struct {
 	net     fault.Net // nil on loopback
 	spawner *spawner
 	janitor *janitor
+	trust   fleetTrust
 
 	watchers sync.WaitGroup     // one for each running process
 	closing  context.Context    // done when Close begins: no start outlives it
@@ -88,6 +94,10 @@ func New(opts Options) (*Fleet, error) {
 	if keep, err := strconv.ParseBool(os.Getenv("KEEP")); err == nil {
 		opts.Keep, opts.KeepOnFailure = keep, keep
 	}
+	var err error
+	if opts.Trust, err = trustMode(opts); err != nil {
+		return nil, err
+	}
 	dir, err := os.MkdirTemp(opts.TempDir, "zero-")
 	if err != nil {
 		return nil, fmt.Errorf("make the fleet's directory: %w", err)
@@ -96,7 +106,7 @@ func New(opts Options) (*Fleet, error) {
 		return nil, fmt.Errorf("make the fleet's directory: %w", err)
 	}
 	f := &Fleet{opts: opts, log: opts.Logger.Named("fleet"), dir: dir, ports: testkit.NewPorts(), spawner: newSpawner(),
-		names: make(map[string]bool)}
+		names: make(map[string]bool), trust: fleetTrust{holders: make(map[string]*trust.Holder)}}
 	f.closing, f.close = context.WithCancel(context.Background())
 	if f.janitor, err = startJanitor(f.spawner, dir, opts.Keep); err != nil {
 		f.close()

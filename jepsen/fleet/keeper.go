@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // KeeperConfig describes a zerokeeper. Keepers are named k1, k2, … by their order.
@@ -59,7 +60,8 @@ func (f *Fleet) NewKeepers(ctx context.Context, configs ...KeeperConfig) (keeper
 	}
 	for i, k := range keepers {
 		own := []string{"--listen", k.addr, "--bootstrap-expect", strconv.Itoa(len(members)), "--join", joinAddrs(members)}
-		k.Daemon, err = f.newDaemon(ctx, "zerokeeper", fmt.Sprint("k", i+1), KeeperHTTPPort, configs[i].Process, own, f.opts.Flags.Keeper, configs[i].Args)
+		j := &joiner{role: api.RoleKeeper, later: configs[i].Spare}
+		k.Daemon, err = f.newDaemon(ctx, j, fmt.Sprint("k", i+1), KeeperHTTPPort, configs[i].Process, own, f.opts.Flags.Keeper, configs[i].Args)
 		if err != nil {
 			return nil, fmt.Errorf("make keepers: %w", err)
 		}

@@ -52,6 +52,8 @@ type ProcConfig struct {
 	ReadyTimeout time.Duration
 	// KillOnClose makes Fleet.Close kill the process instead of stopping it.
 	KillOnClose bool
+
+	prepare func(ctx context.Context, args []string) error // runs before each start; may be nil
 }
 
 // Proc is a restartable child process. Each run has its own process group, which ends with the process. All runs share one log file.
@@ -127,6 +129,11 @@ func (p *Proc) launch(extra []string) (*run, error) {
 	}
 	defer logFile.Close()
 	args := append(append([]string(nil), p.cfg.Args...), extra...)
+	if p.cfg.prepare != nil {
+		if err := p.cfg.prepare(p.fleet.closing, args); err != nil {
+			return nil, err
+		}
+	}
 	cmd := exec.Command(p.cfg.Path, args...)
 	cmd.Dir = p.dir
 	cmd.Env = append(os.Environ(), p.cfg.Env...)

@@ -3,6 +3,8 @@ package fleet
 import (
 	"context"
 	"fmt"
+
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // ProxyConfig describes a zeroproxy.
@@ -43,7 +45,7 @@ func (f *Fleet) StartProxy(ctx context.Context, cfg ProxyConfig) (*Proxy, error)
 
 // NewProxy makes a zeroproxy that is started later.
 func (f *Fleet) NewProxy(ctx context.Context, cfg ProxyConfig) (_ *Proxy, err error) {
-	p, own := new(Proxy), []string{"--keepers", f.KeeperAddrs()}
+	p, own, j := new(Proxy), []string{"--keepers", f.KeeperAddrs()}, &joiner{role: api.RoleProxy}
 	if cfg.Cluster != "" {
 		p.mysql, err = f.Listen(cfg.Host, ProxyPort)
 		own = append(own, "--cluster", cfg.Cluster, "--mysql", p.mysql)
@@ -51,12 +53,13 @@ func (f *Fleet) NewProxy(ctx context.Context, cfg ProxyConfig) (_ *Proxy, err er
 	if cfg.Frames && err == nil {
 		p.frames, err = f.Listen(cfg.Host, FramePort)
 		own = append(own, "--frame-listen", p.frames)
+		j.later, j.flags = true, []string{"--node"} // only a token lets a proxy act as a node
 	}
 	if cfg.NotReady {
 		cfg.Ready = AtOnce
 	}
 	if err == nil {
-		p.Daemon, err = f.newDaemon(ctx, "zeroproxy", cfg.Name, ProxyHTTPPort, cfg.Process, own, f.opts.Flags.Proxy, cfg.Args)
+		p.Daemon, err = f.newDaemon(ctx, j, cfg.Name, ProxyHTTPPort, cfg.Process, own, f.opts.Flags.Proxy, cfg.Args)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("make %s: %w", cfg.Name, err)

@@ -33,6 +33,8 @@ type entry struct {
 	// kinds are the kinds of finding that may report the deed. An entry without any is harmless: status must stay at 0.
 	kinds []string
 	uses  use
+	// open marks an entry about the tokens, which only an open fleet uses.
+	open bool
 	// do applies the deed, and returns once the deed has had its effect. r is a replica.
 	do func(s *site, r *server) effect
 }

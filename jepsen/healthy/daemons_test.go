@@ -40,12 +40,14 @@ var daemonEntries = []*entry{
 	}},
 	{name: "twin-proxy", kinds: kinds("twin-proxy"), uses: spare | startup, do: func(s *site, _ *server) effect {
 		twin := s.newProxy("twin", spareHost, "--name", "p1")
+		s.copyIdentity(s.proxies[0], twin)
 		s.must(twin.Launch())
 		twin.ExpectEnd()
 		return effect{subject: "p1", undo: func() { s.must(twin.Kill()) }}
 	}},
 	{name: "twin-agent", kinds: kinds("twin-agent"), uses: spare | history, do: func(s *site, r *server) effect {
 		twin := s.spareServer().agent // a copy of the replica's host, with the replica's settings
+		s.copyIdentity(r.agent, twin)
 		s.must(twin.Launch("--name", r.agent.Name(), "--mysql", r.Addr()))
 		twin.ExpectEnd()
 		return effect{undo: func() { s.must(twin.Kill()) }}
@@ -55,7 +57,7 @@ var daemonEntries = []*entry{
 		s.must(k.Restart(s.Context(), "--lease", "3s"))
 		return effect{subject: k.Name(), undo: func() { s.must(k.Restart(s.Context())) }}
 	}},
-	{name: "failsafe-with-wrong-token", kinds: kinds("lend-refused"), uses: outage | sound, do: func(s *site, _ *server) effect {
+	{name: "failsafe-with-wrong-token", kinds: kinds("lend-refused"), uses: outage | sound, open: true, do: func(s *site, _ *server) effect {
 		s.must(s.proxies[0].Restart(s.Context(), "--lend-token-ref", s.secret("wrong", "wrong")))
 		s.set("failsafe", "true")
 		return effect{subject: "p1", undo: func() { s.must(s.proxies[0].Restart(s.Context())) }}
@@ -112,6 +114,13 @@ func (s *site) leader() *fleet.Keeper {
 
 func (s *site) followingKeeper() *fleet.Keeper {
 	return s.keepers[(slices.Index(s.keepers, s.leader())+1)%len(s.keepers)]
+}
+
+// copyIdentity gives a twin what the image of a host would hold. The keepers enrol no second key for a name.
+func (s *site) copyIdentity(from, to interface{ Name() string }) {
+	if s.fleet.Closed() {
+		s.sh(`cp -a "$1/trust" "$2"`, s.volumeOf(from), s.volumeOf(to))
+	}
 }
 
 // wipe empties a volume.

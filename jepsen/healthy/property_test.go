@@ -58,7 +58,7 @@ func (p plan) run(t *testing.T) {
 			t.Logf("repeat %s with: %s", p.name, p.repeat())
 		}
 	}()
-	s = newSite(t)
+	s = newSite(t, slices.ContainsFunc(p.steps, func(s step) bool { return s.open }))
 	deeds := s.apply(p.steps, true)
 	if len(deeds) > 0 && s.settle().code != 0 {
 		t.Fatal("status complains about harmless deeds")

@@ -43,11 +43,10 @@ func (s *site) newServer(host int, zone string) *server {
 	}
 	r.agent, err = s.fleet.NewAgent(s.Context(), fleet.AgentConfig{
 		Name: agent, Process: s.process(agent, host), Maria: r.Maria, Account: agentAccount, Replication: replicationAccount, ServerConf: true,
-		Args: []string{
+		Args: append(s.tokens(agent, "peer", "lend"),
 			"--zone", zone, "--listen", r.Host().Addr(fleet.PeerPort),
-			"--peer-token-ref", s.secret(agent+"-peer", "peer"), "--lend-token-ref", s.secret(agent+"-lend", "lend"),
-			"--clone-start-command", s.systemctl(name) + " start mariadb", "--clone-stop-command", s.systemctl(name) + " stop mariadb",
-		},
+			"--clone-start-command", s.systemctl(name)+" start mariadb", "--clone-stop-command", s.systemctl(name)+" stop mariadb",
+		),
 	})
 	s.must(err)
 	s.units.add(r)

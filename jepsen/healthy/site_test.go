@@ -19,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/load"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 const (
@@ -62,13 +63,17 @@ type site struct {
 }
 
 // newSite returns when status exits with 0 and the client writes. Everything lies in memory.
-func newSite(t *testing.T) *site {
+func newSite(t *testing.T, open bool) *site {
 	testkit.NeedMaria(t)
 	testkit.Need(t, "mariadb", "mariadb-backup", "nsenter")
 	s := &site{T: t, begun: time.Now(), rules: map[fault.Pair]fault.Rule{}, settings: map[string]string{
 		"auto_failover": "true", "frequency": "1s", "safe_lag": "3s", "hung_after": "5s",
 	}}
-	s.fleet = fleet.ForTest(t, fleet.Options{Hosts: spareHost + 1, TempDir: s.memory(), Keep: true, Output: io.Discard})
+	opts := fleet.Options{Hosts: spareHost + 1, TempDir: s.memory(), Keep: true, Output: io.Discard}
+	if open {
+		opts.Trust = api.TrustOpen
+	}
+	s.fleet = fleet.ForTest(t, opts)
 	t.Cleanup(s.keepLogs)
 	s.startUnits()
 	s.makeKeepers()
@@ -168,10 +173,21 @@ func (s *site) linkHook() {
 
 func (s *site) newProxy(name string, host int, args ...string) *fleet.Proxy {
 	p, err := s.fleet.NewProxy(s.Context(), fleet.ProxyConfig{
-		Name: name, Process: s.process(name, host), Cluster: cluster, Args: append([]string{"--lend-token-ref", s.secret(name+"-lend", "lend")}, args...),
+		Name: name, Process: s.process(name, host), Cluster: cluster, Args: append(s.tokens(name, "lend"), args...),
 	})
 	s.must(err)
 	return p
+}
+
+// tokens returns a daemon's flags for some kinds of token. A closed fleet needs none.
+func (s *site) tokens(daemon string, kinds ...string) (flags []string) {
+	if s.fleet.Closed() {
+		return nil
+	}
+	for _, kind := range kinds {
+		flags = append(flags, "--"+kind+"-token-ref", s.secret(daemon+"-"+kind, kind))
+	}
+	return flags
 }
 
 func (s *site) secret(name, text string) (reference string) {

@@ -88,8 +88,11 @@ func withSite(ctx context.Context, f *fleet.Fleet, scene func(*site) error) erro
 			return err
 		}
 	}
+	if err := f.AllowPlain(ctx); err != nil {
+		return err
+	}
 	keepers := strings.Split(f.KeeperAddrs(), ",")
-	operator, err := transport.NewClient(transport.ClientConfig{Endpoints: keepers, Hello: api.HelloRequest{Role: api.RoleOperator, ID: "monitorbench"}})
+	operator, err := f.NewClient(transport.ClientConfig{Hello: api.HelloRequest{Role: api.RoleOperator, ID: "monitorbench"}})
 	if err != nil {
 		return err
 	}

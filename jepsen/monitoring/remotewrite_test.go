@@ -39,6 +39,7 @@ func TestRemoteWriteSurvivesAnOutageAndAKilledLeader(t *testing.T) {
 	p := runPrometheus(t, f, find("(?s)```yaml\n(storage.*?)```", read(t, "../../docs/zabbix-server.md"))[0], "--web.enable-remote-write-receiver")
 	keepers, err := f.StartKeepers(ctx, 3, "--disk-timeout", "1m", "--remote-write-url", "http://"+p.address+"/api/v1/write")
 	must(t, err)
+	must(t, f.AllowPlain(ctx))
 	zeroctl := func(want, stdin, line string) {
 		eventually(t, func(ctx context.Context) error {
 			got, err := f.ZeroctlInput(ctx, stdin, strings.Fields(line)...)

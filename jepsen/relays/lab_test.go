@@ -87,9 +87,7 @@ func newLabWith(t *testing.T, opts fleet.Options) lab {
 		l.startNode(host, fleet.ProxyConfig{Name: hostNames[host], Process: l.process(host)})
 	}
 	l.ready(k1, k2, k3, n1, n2, n3)
-	l.operator, err = transport.NewClient(transport.ClientConfig{
-		Endpoints: strings.Split(l.fleet.KeeperAddrs(), ","), Hello: api.HelloRequest{Role: api.RoleOperator, ID: "relays"},
-	})
+	l.operator, err = l.fleet.NewClient(transport.ClientConfig{Hello: api.HelloRequest{Role: api.RoleOperator, ID: "relays"}})
 	l.must(err)
 	t.Cleanup(func() { l.must(l.operator.Close()) })
 	return l

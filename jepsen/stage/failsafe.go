@@ -8,20 +8,24 @@ func (s *Stage) failsafe(cfg Config) (agents [][]string, proxies []string, err e
 	if !cfg.Failsafe && !cfg.Clones {
 		return agents, nil, nil
 	}
-	peer, err := s.Fleet.Secret("peer-token", "among agents")
-	if err != nil {
-		return nil, nil, err
-	}
-	lend, err := s.Fleet.Secret("lend-token", "of proxies")
-	if err != nil {
-		return nil, nil, err
+	var tokens []string
+	if !s.Fleet.Closed() { // in a closed fleet the identities take their place
+		peer, err := s.Fleet.Secret("peer-token", "among agents")
+		if err != nil {
+			return nil, nil, err
+		}
+		lend, err := s.Fleet.Secret("lend-token", "of proxies")
+		if err != nil {
+			return nil, nil, err
+		}
+		tokens, proxies = []string{"--peer-token-ref", peer, "--lend-token-ref", lend}, []string{"--lend-token-ref", lend}
 	}
 	for i, server := range s.Servers {
 		listen, err := s.Fleet.Listen(server.Host(), fleet.PeerPort)
 		if err != nil {
 			return nil, nil, err
 		}
-		agents[i] = []string{"--listen", listen, "--peer-token-ref", peer, "--lend-token-ref", lend}
+		agents[i] = append([]string{"--listen", listen}, tokens...)
 	}
-	return agents, []string{"--lend-token-ref", lend}, nil
+	return agents, proxies, nil
 }

@@ -54,6 +54,8 @@ type Config struct {
 	KeeperArgs []string
 	// ProxyArgs are further flags of every proxy.
 	ProxyArgs []string
+	// AgentArgs are further flags of every agent.
+	AgentArgs []string
 	// ServerArgs are further options of every MariaDB server.
 	ServerArgs []string
 	// AppConnections is max_connections of the application's account; 0: the configuration's default.
@@ -152,7 +154,7 @@ func (s *Stage) make(ctx context.Context, cfg Config) (err error) {
 	for i, server := range s.Servers {
 		agent, err := f.NewAgent(ctx, fleet.AgentConfig{
 			Name: fmt.Sprint("agent", i+1), Maria: server, Account: account, Replication: replication, ServerConf: true,
-			Args: slices.Concat(listen[i], cfg.eventArgs(), s.cloneArgs(cfg, i)),
+			Args: slices.Concat(listen[i], cfg.eventArgs(), s.cloneArgs(cfg, i), cfg.AgentArgs),
 		})
 		if err != nil {
 			return err

@@ -29,6 +29,7 @@ const (
 type Arm struct {
 	Name   string
 	BinDir string
+	Trust  api.TrustMode // as in fleet.Options
 }
 
 // arm is a running Arm with its own stage.
@@ -44,7 +45,7 @@ type arm struct {
 }
 
 func (o Options) start(ctx context.Context, a Arm) (*arm, error) {
-	f, err := fleet.New(fleet.Options{BinDir: a.BinDir, KeepOnFailure: true})
+	f, err := fleet.New(fleet.Options{BinDir: a.BinDir, Trust: a.Trust, KeepOnFailure: true})
 	if err != nil {
 		return nil, err
 	}

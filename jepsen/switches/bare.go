@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -54,7 +53,7 @@ func (b *bare) set(ctx context.Context) (err error) {
 		return err
 	}
 	hello := api.HelloRequest{Role: api.RoleOperator, ID: "bare"}
-	if b.keepers, err = transport.NewClient(transport.ClientConfig{Endpoints: strings.Split(b.fleet.KeeperAddrs(), ","), Hello: hello}); err != nil {
+	if b.keepers, err = b.fleet.NewClient(transport.ClientConfig{Hello: hello}); err != nil {
 		return err
 	}
 	b.session = b.keepers.NewSession()

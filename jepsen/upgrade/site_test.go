@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // patience bounds each wait.
@@ -37,12 +38,12 @@ type site struct {
 }
 
 // newSite sets a stage with the programs in dir.
-func newSite(t *testing.T, dir string) *site {
+func newSite(t *testing.T, dir string, cfg stage.Config) *site {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
 	s := &site{t: t, ctx: ctx, bin: t.TempDir(), store: t.TempDir()}
 	s.install(dir)
-	f := fleet.ForTest(t, fleet.Options{BinDir: s.bin})
+	f := fleet.ForTest(t, fleet.Options{BinDir: s.bin, Trust: api.TrustOpen})
 	t.Cleanup(func() {
 		if t.Failed() && s.Stage != nil {
 			for _, p := range s.daemons() {
@@ -51,11 +52,7 @@ func newSite(t *testing.T, dir string) *site {
 		}
 	})
 	var err error
-	s.Stage, err = stage.Set(ctx, f, stage.Config{
-		Proxies: 1, Servers: 2, Switch: []string{"  policy: lossless"},
-		// The state then lies partly in snapshots and partly in the log.
-		KeeperArgs: []string{"--snapshot-entries", "20", "--trailing-entries", "10", "--snapshot-interval", "500ms"},
-	})
+	s.Stage, err = stage.Set(ctx, f, cfg)
 	s.must(err)
 	return s
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // TestSavedSnapshots restores a keeper from a file that a release has saved.
@@ -29,7 +30,7 @@ func TestSavedSnapshots(t *testing.T) {
 			defer cancel()
 			s := &site{t: t, ctx: ctx, bin: t.TempDir()}
 			s.install(release.Dir(today, name))
-			s.Stage = &stage.Stage{Fleet: fleet.ForTest(t, fleet.Options{BinDir: s.bin})}
+			s.Stage = &stage.Stage{Fleet: fleet.ForTest(t, fleet.Options{BinDir: s.bin, Trust: api.TrustOpen})}
 			s.restoreKeeper(today)
 		})
 	}

@@ -28,7 +28,13 @@ func TestStoredData(t *testing.T) {
 		if name == release.First { // it has no history, tunnels or backups; G13 opens its keepers' data
 			continue
 		}
-		t.Run(name, func(t *testing.T) { upgrade(newSite(t, release.Dir(today, name)), name, today) })
+		t.Run(name, func(t *testing.T) {
+			upgrade(newSite(t, release.Dir(today, name), stage.Config{
+				Proxies: 1, Servers: 2, Switch: []string{"  policy: lossless"},
+				// The state then lies partly in snapshots and partly in the log.
+				KeeperArgs: []string{"--snapshot-entries", "20", "--trailing-entries", "10", "--snapshot-interval", "500ms"},
+			}), name, today)
+		})
 	}
 }
 

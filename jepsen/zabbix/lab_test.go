@@ -103,6 +103,7 @@ func (l *lab) startKeepers(flags ...string) {
 	l.keepers, err = l.fleet.NewKeepers(l.Context(), configs...)
 	l.must(err)
 	l.must(fleet.StartAll(l.Context(), l.keepers...))
+	l.must(l.fleet.AllowPlain(l.Context())) // Zabbix's programs call the keepers' port
 	l.caughtUp()
 }
 

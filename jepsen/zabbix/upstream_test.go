@@ -104,6 +104,11 @@ func newSite(t *testing.T) *site {
 func (s *site) startReporter(name, http string, flags ...string) *reporter {
 	bin, err := s.fleet.BinDir(s.t.Context())
 	must(s.t, err)
+	if s.fleet.Closed() {
+		file, err := s.fleet.FirstJoinFile(s.t.Context(), "zeroproxy")
+		must(s.t, err)
+		flags = append(flags, "--join-file", file)
+	}
 	p := s.proc(name, bin+"/zeroproxy", append(flags, "--name", name, "--data", s.path(name+"/data"), "--keepers", s.fleet.KeeperAddrs(), "--http", http,
 		"--zabbix-prefix", name, "--zabbix-config-interval", "1s", "--zabbix-tls-subject", "CN=zabbix,O=Example",
 		"--zabbix-tls-ca-file", s.path("ca.crt"), "--zabbix-tls-cert-file", s.path("zero.crt"), "--zabbix-tls-key-file", s.path("zero.key"))...)

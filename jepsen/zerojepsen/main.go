@@ -5,8 +5,8 @@
 //	           [-duration D] [-soak D] [-keep DIR] [-report FILE] [-list] [-full] [-sound] [-alone]
 //	           [-log-store boltdb|wal]
 //	           [-kills N | -calm D | -dbkill N | -dbcut N | -dbcutleader N]
-//	           [-profile default|fast] [-with DIR|none]
-//	zerojepsen -switches N | -elections N [-bin DIR] [-with DIR|none] [-report FILE]
+//	           [-profile default|fast] [-with DIR|open|none]
+//	zerojepsen -switches N | -elections N [-bin DIR] [-with DIR|open|none] [-report FILE]
 //	zerojepsen -build | -build-released [-bin DIR]
 //
 // Without -only it runs the standard scenarios and all controls once. The same seed gives the same schedule of faults. ZERO_CHAOS_TIER
@@ -16,6 +16,7 @@
 // and tier C because it can dial through relays. -build compiles these variants. -build-released compiles the releases for G13.
 //
 // The measurements of switches and of losses of the primary run the programs of -bin in turns with the newest release, and print the ratios.
+// With -with open they compare a closed and an open fleet of -bin.
 //
 // The exit code is 0 only if no run failed.
 package main
@@ -90,7 +91,7 @@ func main() {
 	flag.StringVar(&f.logStore, "log-store", "", "--log-store of all keepers; empty: as the scenario says")
 	flag.IntVar(&f.switches, "switches", 0, "measure so many planned switches of a fleet with MariaDB instead")
 	flag.IntVar(&f.elections, "elections", 0, "measure what so many deaths and pauses of the leader do to the primary's lease instead")
-	flag.StringVar(&f.with, "with", "", "directory with the build that takes turns with -bin in a measurement of switches or losses; empty: the newest release; none: no other")
+	flag.StringVar(&f.with, "with", "", "directory with the build that takes turns with -bin in a measurement of switches or losses; empty: the newest release; open: -bin again, in an open fleet; none: no other")
 	flag.Parse()
 	if f.switches > 0 || f.elections > 0 {
 		if err := measureSwitches(f); err != nil {

@@ -10,25 +10,37 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/zerokeeper/zero/jepsen/chaos"
 	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/switches"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
-// builds returns the directories of the programs that take turns in a measurement: -bin, then -with.
-func (f flags) builds() ([]string, error) {
+// builds returns the arms that take turns in a measurement: -bin, then -with.
+func (f flags) builds() ([]chaos.Arm, error) {
 	bin, err := filepath.Abs(f.bin)
-	if err != nil || f.with == "none" {
-		return []string{bin}, err
+	switch own := (chaos.Arm{Name: filepath.Base(bin), BinDir: bin}); {
+	case err != nil || f.with == "none":
+		return []chaos.Arm{own}, err
+	case f.with == "open":
+		return []chaos.Arm{{Name: "closed", BinDir: bin, Trust: api.TrustClosed}, {Name: "open", BinDir: bin, Trust: api.TrustOpen}}, nil
+	default:
+		other, err := otherBuild(bin, f.with)
+		return []chaos.Arm{own, other}, err
 	}
+}
+
+// otherBuild returns the build in dir, or else the newest release.
+func otherBuild(bin, dir string) (chaos.Arm, error) {
 	releases := release.Names()
-	with, err := filepath.Abs(cmp.Or(f.with, release.Dir(bin, releases[len(releases)-1])))
+	dir, err := filepath.Abs(cmp.Or(dir, release.Dir(bin, releases[len(releases)-1])))
 	if err != nil {
-		return nil, err
+		return chaos.Arm{}, err
 	}
-	if _, err := os.Stat(filepath.Join(with, "zerokeeper")); err != nil {
-		return nil, fmt.Errorf("no build to compare with: %w: run `make released`, or measure alone with -with none", err)
+	if _, err := os.Stat(filepath.Join(dir, "zerokeeper")); err != nil {
+		return chaos.Arm{}, fmt.Errorf("no build to compare with: %w: run `make released`, or measure alone with -with none", err)
 	}
-	return []string{bin, with}, nil
+	return chaos.Arm{Name: filepath.Base(dir), BinDir: dir}, nil
 }
 
 // measureSwitches needs neither namespaces nor faults.
@@ -38,13 +50,13 @@ func measureSwitches(f flags) error {
 	if f.elections > 0 {
 		f.with = cmp.Or(f.with, "none")
 	}
-	dirs, err := f.builds()
+	arms, err := f.builds()
 	if err != nil {
 		return err
 	}
-	o := switches.Options{Count: max(f.switches, 1), Bare: f.with != "none"}
-	for _, dir := range dirs {
-		o.Arms = append(o.Arms, switches.Arm{Name: filepath.Base(dir), BinDir: dir})
+	o := switches.Options{Count: max(f.switches, 1), Bare: f.with != "none" && f.with != "open"}
+	for _, arm := range arms {
+		o.Arms = append(o.Arms, switches.Arm(arm))
 	}
 	if f.elections > 0 {
 		o.Count = f.elections
