@@ -20,7 +20,7 @@ func (t *txn) chronicle(c Command, data []byte, changes []Change) {
 	}
 	switch e := t.describe(c, string(data)); {
 	case cause.Request != "":
-		cause.Subject, cause.Detail = cmp.Or(e.Cause.Subject, cause.Subject), cmp.Or(cause.Detail, e.Cause.Detail)
+		cause.Subject, cause.Detail = mergeSubjects(e.Cause.Subject, cause.Subject), cmp.Or(cause.Detail, e.Cause.Detail)
 		t.record(Event{Cause: cause, Outcome: cmp.Or(e.Outcome, EventOK)})
 	case e.Cause.Request != "" && t.wrote:
 		t.record(e)
@@ -30,6 +30,19 @@ func (t *txn) chronicle(c Command, data []byte, changes []Change) {
 			t.noteEnd(change.Row)
 		}
 	}
+}
+
+// mergeSubjects appends to the command's key=value pairs those of the request that have other keys.
+func mergeSubjects(command, request string) string {
+	if command == "" {
+		return request
+	}
+	for pair := range strings.FieldsSeq(request) {
+		if key, _, ok := strings.Cut(pair, "="); ok && !strings.Contains(" "+command, " "+key+"=") {
+			command += " " + pair
+		}
+	}
+	return command
 }
 
 func (t *txn) logsEvents() bool { return t.meta().Feature >= EventLevel }

@@ -49,7 +49,7 @@ func TestEventSharesTheEntryOfItsChange(t *testing.T) {
 	r.startEvents()
 	r.publish(0, group("g1", "a:1", "b:1"))
 	asked := anna
-	asked.Request = "SwitchStart"
+	asked.Request, asked.Subject = "SwitchStart", "hostGroup=g1 toIndex=1"
 	for range 2 { // the retry adds nothing
 		r.with(Header{Session: "s", Seq: 1, Cause: asked}, &RequestSwitch{Group: "g1", To: 1, Kind: KindPlanned, ByOperator: true})
 	}
@@ -61,7 +61,7 @@ func TestEventSharesTheEntryOfItsChange(t *testing.T) {
 	r.wantEvents(0,
 		"zero | FeatureLevel | level=11 | ok",
 		"zero | ConfigPush | cluster=c configId=1.0.0 | ok",
-		"operator | SwitchStart | hostGroup=g1 id=g1-1 kind=planned from=a:1 to=b:1 | started",
+		"operator | SwitchStart | hostGroup=g1 id=g1-1 kind=planned from=a:1 to=b:1 toIndex=1 | started",
 		"zero | SwitchEnd | hostGroup=g1 id=g1-1 kind=planned from=a:1 to=b:1 | rolled-back")
 
 	id := string(r.do(0, &StartTask{Group: "g1", Generation: 1, Address: "b:1", Kind: TaskClone, Donor: "a:1", By: "auto_clone", Auto: true}).Data)

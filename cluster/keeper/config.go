@@ -29,6 +29,8 @@ type Config struct {
 	Hooks      []hook.Spec      // this keeper's own, run while it leads
 	Monitor    monitor.Config
 	DataDir    string // where the rehearsal writes; empty: nowhere
+	// StartEvents lets a group that stores nothing yet start its event log, and raise its feature level for that.
+	StartEvents bool
 
 	Lease             time.Duration // of a proxy or an agent, from the sending of its heartbeat; 2 s
 	HeartbeatInterval time.Duration // of proxies and agents; a fifth of a lease

@@ -63,6 +63,10 @@ var doors = map[string]door{
 	api.SwitchAck:        {roles: operator, body: `{"id":"orders-99","reason":"r"}`, optional: []string{"reason"}},
 	api.SwitchDryRun:     {roles: operator, body: `{"hostGroup":"g","toIndex":1,"reason":"r"}`},
 
+	api.EventList:   {roles: operator, body: `{"after":"0-0","last":1,"kinds":["change"]}`, optional: []string{"after", "last", "kinds"}},
+	api.EventStart:  {roles: operator, body: `{}`},
+	api.EventReport: {roles: []string{api.RoleKeeper, api.RoleAgent}, body: `{"events":[]}`},
+
 	api.RewindPlan:  {roles: operator, body: `{"hostGroup":"g","target":{"toGtid":"0-1-2"},"address":"a:1"}`, optional: []string{"address"}},
 	api.RewindStart: {roles: operator, body: `{"hostGroup":"g","target":{"toGtid":"0-1-2"},"address":"a:1"}`, optional: []string{"address"}},
 	api.RewindShow:  {roles: operator, body: `{"hostGroup":"g"}`},

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/events"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/fsm"
@@ -57,6 +58,7 @@ type Keeper struct {
 	features []feature.Feature // the rooms too
 	rooms
 	monitor *monitor.Feature
+	events  *events.Log
 
 	saving sync.Mutex // held while a snapshot is sent to an operator
 }
@@ -74,6 +76,7 @@ func New(cfg Config) (*Keeper, error) {
 		Name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		MemberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}
+	k.events = events.New(k.env, k.term.current, cfg.StartEvents)
 	k.rooms = newRooms(cfg, k.env, &k.term)
 	k.env.Resume, k.env.Agents, k.env.Fleet = k.fleet.Roster.Resume, agentsLink{k.fleet, k.replicas}, k.health.Fleet
 	k.env.NoteTwin = k.fleet.Names.NoteTwin
@@ -82,7 +85,7 @@ func New(cfg Config) (*Keeper, error) {
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
 		return nil, err
 	}
-	for _, f := range slices.Concat(k.rooms.list(), features(k.env), []feature.Feature{k.monitor}) {
+	for _, f := range slices.Concat(k.rooms.list(), features(k.env), []feature.Feature{k.monitor, k.events}) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err
@@ -93,7 +96,7 @@ func New(cfg Config) (*Keeper, error) {
 
 // Handler answers every op-2 request that the caller's role may send.
 func (k *Keeper) Handler() wire.Handler {
-	serve := access.Guard(access.Judge, k.handlers, k.cfg.Logger)
+	serve := k.events.Record(access.Guard(access.Judge, k.handlers, k.cfg.Logger))
 	return func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 		return serve(ctx, owned(req, wire.PrincipalFrom(ctx)))
 	}
@@ -107,11 +110,12 @@ func (k *Keeper) Monitor() *monitor.Feature { return k.monitor }
 
 // Run rehearses, and drives the fleet whenever this keeper leads, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
-	rehearsing, stop := context.WithCancel(ctx)
-	var rehearsal sync.WaitGroup
-	defer rehearsal.Wait()
+	running, stop := context.WithCancel(ctx)
+	var background sync.WaitGroup
+	defer background.Wait()
 	defer stop()
-	rehearsal.Go(func() { k.rehearsal.Run(rehearsing) })
+	background.Go(func() { k.rehearsal.Run(running) })
+	background.Go(func() { k.events.Run(running) })
 	return k.cfg.Leadership.Lead(ctx, k.lead)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
@@ -36,12 +37,18 @@ func (k *Keeper) memberRemove(ctx context.Context, c *rpc.Request[api.MemberRemo
 	if err := k.leads(); err != nil {
 		return rpc.None{}, err
 	}
+	if err := propose.Announce(ctx); err != nil {
+		return rpc.None{}, err
+	}
 	k.env.Log.Info("a keeper is to be removed", "member", c.Body.Member, "by", c.Caller.ID)
 	return rpc.None{}, k.cfg.Group.RemoveMember(ctx, c.Body.Member)
 }
 
 func (k *Keeper) leaderTransfer(ctx context.Context, c *rpc.Request[api.LeaderTransferRequest]) (rpc.None, error) {
 	if err := k.leads(); err != nil {
+		return rpc.None{}, err
+	}
+	if err := propose.Announce(ctx); err != nil {
 		return rpc.None{}, err
 	}
 	k.env.Log.Info("leadership is to be transferred", "to", c.Body.To, "by", c.Caller.ID)

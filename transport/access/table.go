@@ -52,6 +52,9 @@ var requests = []row{
 	{topic: "Monitoring", roles: readers, reads: names{api.MonitorList, api.HistoryRead, api.HistoryStatus}},
 	{topic: "Monitoring", roles: operator, changes: names{api.MonitorPut, api.MonitorRemove, api.MonitorTaskRun}},
 
+	{topic: "Events", roles: readers, reads: names{api.EventList}},
+	{topic: "Events", roles: operator, changes: names{api.EventStart}},
+	{topic: "Events", roles: keeper | agent, reports: names{api.EventReport}},
 	{topic: "Trust", roles: anyone, needs: encryption, changes: names{api.TrustEnrol}},
 	{topic: "Trust", roles: keeper | proxy | node | agent, needs: certificate, reports: names{api.TrustSync}},
 	{topic: "Trust", roles: readers, reads: names{api.TrustStatus}},

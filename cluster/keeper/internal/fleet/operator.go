@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -42,6 +43,9 @@ func (s *Server) proxyActivate(ctx context.Context, c *rpc.Request[api.ProxyRef]
 			return rpc.None{}, err
 		}
 	}
+	if err := propose.Announce(ctx); err != nil {
+		return rpc.None{}, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, s.times.PushTimeout)
 	defer cancel()
 	return rpc.None{}, s.fleet.Connections.OrderProxy(ctx, p, api.ActivateProxy, nil, api.ActivateProxyRequest{}, nil)
@@ -62,6 +66,9 @@ func (s *Server) proxyDrop(ctx context.Context, c *rpc.Request[api.ProxyRef]) (r
 	}
 	told := false
 	if s.fleet.Connections.HasProxy(p) {
+		if err := propose.Announce(ctx); err != nil {
+			return rpc.None{}, err
+		}
 		attempt, cancel := context.WithTimeout(ctx, s.times.CallTimeout)
 		err := s.fleet.Connections.OrderProxy(attempt, p, api.UnregisterProxy, nil, api.UnregisterProxyRequest{Reason: c.Body.Reason}, nil)
 		cancel()

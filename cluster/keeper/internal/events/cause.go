@@ -1,0 +1,199 @@
+package events
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// subjects lists the members of each changing request's body that its event may show. No other member leaves the body.
+// "a.b" is a member of a member, and of a list of nameless objects the event has the length. The member "reason" or "comment"
+// becomes the event's detail.
+var subjects = map[string]string{
+	api.MemberRemove:   "member",
+	api.LeaderTransfer: "to",
+	api.KeeperJoin:     "name address",
+	api.EventStart:     "",
+	api.SectionPut:     "",
+	api.SectionUpdate:  "",
+
+	api.ProxyActivate:   "id reason",
+	api.ProxyDrop:       "id force reason",
+	api.ProxyRegister:   "clusterName address version",
+	api.ProxyUnregister: "force reason",
+	api.ClientKill:      "user query",
+	api.ConfigPush:      "comment",
+	api.ConfigRollback:  "cluster configId comment",
+
+	api.SwitchStart:              "hostGroup toIndex kind policy reason",
+	api.ClusterDatasourcesSwitch: "hostGroup toIndex kind reason",
+	api.SwitchAbort:              "id reason",
+	api.SwitchAck:                "id reason",
+	api.BrakeSet:                 "on reason",
+	api.GroupMaintenance:         "hostGroup on forMs reason",
+	api.GroupThaw:                "hostGroup primary reason",
+	api.GroupHandsOff:            "hostGroup address on forMs reason",
+	api.GroupRelaxZones:          "hostGroup on reason",
+	api.GroupReopen:              "hostGroup reason",
+	api.ReplicaDrop:              "hostGroup address reason",
+	api.CloneStart:               "address donor force",
+	api.CloneCancel:              "address",
+	api.BackupCreate:             "hostGroup address",
+	api.RestartStart:             "address id allowLast",
+	api.RewindStart:              "hostGroup address",
+	api.RewindAbort:              "hostGroup reason",
+
+	api.ServicePut:         "name open draining hosts",
+	api.ServiceDelete:      "name",
+	api.ServiceTokenAdd:    "name id",
+	api.ServiceTokenRevoke: "name id cut",
+	api.TunnelNodeDrain:    "nodeId on",
+	api.TunnelNodeRemove:   "nodeId",
+	api.TunnelRegister:     "clientId tunnelId name",
+	api.TunnelTokenSet:     "clientId",
+	api.TunnelClientKick:   "client",
+	api.TunnelClientDelete: "client",
+	api.TunnelClientRotate: "client",
+	api.TunnelClientPrune:  "offlineMs",
+	api.TransferAdd:        "id kind listenClientId listenAddr targetTunnelId targetAddr",
+	api.TransferDelete:     "id",
+
+	api.MonitorPut:     "proxies hosts items macros rules replace",
+	api.MonitorRemove:  "kind host name",
+	api.MonitorTaskRun: "host via",
+
+	api.TrustEnrol:  "claim.role claim.name claim.cluster claim.datasource",
+	api.TrustToken:  "role name cluster datasource node replace",
+	api.TrustIssue:  "role name prefixes replace",
+	api.TrustRevoke: "role name cluster key force",
+	api.TrustClose:  "force allow.sections allow.zabbix",
+	api.TrustReopen: "mode",
+	api.TrustAllow:  "add remove zabbix",
+}
+
+// maxValue bounds one value of a subject, in bytes, so that no value pushes another out of the event.
+const maxValue = 80
+
+// causeOf names the caller and the request.
+func causeOf(who wire.Principal, req *wire.Request) fsm.Cause {
+	c := fsm.Cause{Kind: fsm.EventRoutine, Role: who.Role, Name: who.ID, Request: req.Name}
+	if id := who.Identity; id != nil {
+		c.Role, c.Name, c.Proved = id.Role, id.Name, true
+	}
+	if who.Remote != nil {
+		c.From = who.Remote.String()
+	}
+	if c.Role == api.RoleOperator || req.Name == api.TrustEnrol || req.Name == api.ClusterDatasourcesSwitch {
+		c.Kind = fsm.EventChange
+	}
+	var pairs []string
+	paths := strings.Fields(subjects[req.Name])
+	for i, value := range members(req.Body, paths) {
+		switch name := paths[i][strings.IndexByte(paths[i], '.')+1:]; {
+		case value == "":
+		case name == "reason" || name == "comment":
+			c.Detail = cut(value, fsm.MaxEventText)
+		default:
+			pairs = append(pairs, pair(name, value))
+		}
+	}
+	c.Subject = strings.Join(pairs, " ")
+	return c
+}
+
+// members returns the text of each path in a body. It decodes into a struct, as handlers do. A member that comes twice or in
+// another case then reads here as it does there.
+func members(body []byte, paths []string) []string {
+	values := make([]string, len(paths))
+	if len(paths) == 0 {
+		return values
+	}
+	var fields, inner []reflect.StructField
+	outer := ""
+	for i, path := range paths {
+		field := reflect.StructField{Name: fmt.Sprint("F", i), Type: reflect.TypeFor[member]()}
+		if object, name, nested := strings.Cut(path, "."); nested {
+			outer, field.Tag = object, jsonTag(name)
+			inner = append(inner, field)
+		} else {
+			field.Tag = jsonTag(path)
+			fields = append(fields, field)
+		}
+	}
+	if outer != "" {
+		fields = append(fields, reflect.StructField{Name: "Inner", Type: reflect.StructOf(inner), Tag: jsonTag(outer)})
+	}
+	decoded := reflect.New(reflect.StructOf(fields))
+	if json.Unmarshal(body, decoded.Interface()) != nil {
+		return values // the handler refuses such a body
+	}
+	for i, path := range paths {
+		from := decoded.Elem()
+		if strings.Contains(path, ".") {
+			from = from.FieldByName("Inner")
+		}
+		values[i] = from.FieldByName(fmt.Sprint("F", i)).String()
+	}
+	return values
+}
+
+func jsonTag(name string) reflect.StructTag { return reflect.StructTag(`json:"` + name + `"`) }
+
+// member is a JSON value as an event shows it.
+type member string
+
+// UnmarshalJSON implements json.Unmarshaler. Null changes nothing, and an object shows only its name or its network.
+func (m *member) UnmarshalJSON(data []byte) error {
+	switch data[0] {
+	case 'n':
+	case '{':
+		var object struct{ Name, From string }
+		if json.Unmarshal(data, &object) == nil {
+			*m = member(cmp.Or(object.Name, object.From))
+		}
+	case '"':
+		return json.Unmarshal(data, (*string)(m))
+	case '[':
+		var list []member
+		if err := json.Unmarshal(data, &list); err != nil {
+			return err
+		}
+		var texts []string
+		for _, item := range list {
+			if item != "" {
+				texts = append(texts, string(item))
+			}
+		}
+		if *m = member(strings.Join(texts, ",")); len(texts) < len(list) {
+			*m = member(strconv.Itoa(len(list)))
+		}
+	default:
+		*m = member(data)
+	}
+	return nil
+}
+
+// pair quotes a value that could pass for further pairs.
+func pair(key, value string) string {
+	value = cut(value, maxValue)
+	if strings.ContainsFunc(value, func(r rune) bool { return r == ' ' || r == '"' || r == '=' || !unicode.IsPrint(r) }) {
+		value = strconv.Quote(value)
+	}
+	return key + "=" + value
+}
+
+// cut returns at most n bytes of s, without the memory of the rest.
+func cut(s string, n int) string {
+	if len(s) <= n {
+		return s
+	}
+	return strings.ToValidUTF8(s[:n-len("…")], "") + "…"
+}

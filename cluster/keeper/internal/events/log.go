@@ -1,0 +1,87 @@
+package events
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// Log is one keeper's part of the event log.
+type Log struct {
+	env       *feature.Env
+	store     feature.Store // the keeper's own, which attaches nothing
+	term      func() uint64 // 0 on a follower
+	startsNew bool
+
+	sectionWrites atomic.Uint64 // since the last round of Run
+	backlog       *backlog
+}
+
+// New returns the log, and replaces env.Store with one that attaches events to proposals. Call New before anything copies the store.
+// With startsNew a group that stores nothing yet starts its log unasked.
+func New(env *feature.Env, term func() uint64, startsNew bool) *Log {
+	l := &Log{env: env, store: env.Store, term: term, startsNew: startsNew, backlog: newBacklog()}
+	env.Store = attaching{env.Store, l}
+	return l
+}
+
+// Handlers implements [feature.Feature].
+func (l *Log) Handlers() wire.Handlers {
+	return wire.Handlers{
+		api.EventList:   rpc.Handle(l.list, nil),
+		api.EventStart:  rpc.Handle(l.start, nil),
+		api.EventReport: rpc.Handle(l.report, []string{"events"}),
+	}
+}
+
+// Lead implements [feature.Feature]. The background work is in Run, because followers have some too.
+func (l *Log) Lead(context.Context, uint64) {}
+
+func (l *Log) started() bool { return l.store.State().FeatureLevel() >= fsm.EventLevel }
+
+// startsUnasked reports whether the log may raise the feature level by itself. That closes the way back to an older program,
+// which only a group without any data does not need.
+func (l *Log) startsUnasked() bool {
+	s := l.store.State()
+	return l.startsNew && s.FeatureLevel() == fsm.BaseLevel && s.SectionCount() == 0 && len(s.Configs("")) == 0 &&
+		propose.Supported(l.env, &fsm.RecordEvents{})
+}
+
+// start proposes a command of the log's level. The request's own event is its only content.
+func (l *Log) start(ctx context.Context, c *rpc.Request[struct{}]) (rpc.None, error) {
+	_, err := l.env.Propose(ctx, c.Raw, &fsm.RecordEvents{})
+	return rpc.None{}, err
+}
+
+// report takes events from a follower or an agent. It believes of them only what the reporter can vouch for.
+func (l *Log) report(_ context.Context, c *rpc.Request[api.EventReportRequest]) (rpc.None, error) {
+	if err := l.env.Leads(); err != nil {
+		return rpc.None{}, err
+	}
+	if n := len(c.Body.Events); n > fsm.MaxEventsAtOnce {
+		return rpc.None{}, api.Errorf(api.TooLarge, "%s: %d events, at most %d", c.Raw.Name, n, fsm.MaxEventsAtOnce)
+	}
+	for _, e := range c.Body.Events {
+		if _, known := paces[e.Kind]; !known {
+			return rpc.None{}, api.Errorf(api.BadRequest, "%s: no event of kind %.32q", c.Raw.Name, e.Kind)
+		}
+	}
+	for _, reported := range c.Body.Events {
+		e := stored(reported)
+		e.Cause.Proved = e.Cause.Proved && c.Caller.Identity != nil
+		if c.Caller.Role != api.RoleKeeper {
+			e.Time, e.Cause.Subject = l.env.Now().UnixNano(), pair("reportedBy", c.Caller.Hello.Address)+" "+e.Cause.Subject
+			if e.Cause.Kind != fsm.EventRefusal {
+				e.Cause.Kind = fsm.EventRoutine
+			}
+		}
+		l.backlog.add(e)
+	}
+	return rpc.None{}, nil
+}
