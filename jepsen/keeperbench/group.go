@@ -8,8 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -150,48 +148,4 @@ func startZero(ctx context.Context, p *plan, f *fleet.Fleet) ([]string, error) {
 		return nil, err
 	}
 	return []string{filepath.Join(p.bin, "zeroctl"), "--keepers", f.KeeperAddrs(), "--output", "json", "bench"}, nil
-}
-
-// startEtcd starts a new cluster with etcd's defaults.
-func startEtcd(ctx context.Context, p *plan, f *fleet.Fleet) ([]string, error) {
-	ports, err := f.FreePorts(2 * members)
-	if err != nil {
-		return nil, err
-	}
-	var cluster, clients []string
-	for i := range members {
-		cluster = append(cluster, fmt.Sprintf("e%d=http://127.0.0.1:%d", i+1, ports[members+i]))
-		clients = append(clients, fmt.Sprintf("127.0.0.1:%d", ports[i]))
-	}
-	procs := make([]*fleet.Proc, members)
-	for i := range members {
-		name, peerURL, _ := strings.Cut(cluster[i], "=")
-		clientURL := "http://" + clients[i]
-		procs[i], err = f.NewProc(fleet.ProcConfig{
-			Name: name, Path: filepath.Join(p.peers, "etcd"),
-			Args: []string{"--name", name, "--data-dir", "data", "--initial-cluster", strings.Join(cluster, ","),
-				"--listen-peer-urls", peerURL, "--initial-advertise-peer-urls", peerURL,
-				"--listen-client-urls", clientURL, "--advertise-client-urls", clientURL},
-			Ready: func(ctx context.Context) error { return healthy(ctx, clientURL) },
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	var wg sync.WaitGroup
-	errs := make([]error, members)
-	for i, proc := range procs { // concurrently: no member is ready alone
-		wg.Go(func() { errs[i] = proc.Start(ctx) })
-	}
-	wg.Wait()
-	return []string{filepath.Join(p.peers, "etcdload"), "--endpoints", strings.Join(clients, ",")}, errors.Join(errs...)
-}
-
-// healthy is nil when the member has a leader.
-func healthy(ctx context.Context, clientURL string) error {
-	status, body, err := fleet.Get(ctx, clientURL+"/health")
-	if err != nil {
-		return err
-	}
-	return fleet.StatusOK(status, body)
 }

@@ -2,7 +2,7 @@
 //
 //	keeperbench [-bin DIR] [-peers DIR] [-dir DIR] [-report FILE] [-rounds N]
 //	            [-duration D] [-settle D] [-warmup D] [-size B] [-keys K]
-//	            [-rate N] [-only NAME,…] [-store NAME]
+//	            [-rate N] [-only NAME,…] [-store NAME] [-plain]
 //
 // Each round starts, measures and stops one group after the other, in alternating order and with fresh directories. The report has the
 // medians of the rounds and of their ratios.
@@ -31,6 +31,7 @@ const exitUsage = 64
 type plan struct {
 	bin, peers, dir string // absolute; dir may be empty
 	store           string
+	plain           bool // neither group uses TLS
 	rounds          int
 	points          []point
 	duration        time.Duration
@@ -96,6 +97,7 @@ func parse(args []string) (p *plan, report string, err error) {
 	f.IntVar(&p.keys, "keys", 10_000, "different keys")
 	f.IntVar(&p.rate, "rate", 50, "writes a second that are watched")
 	f.StringVar(&p.store, "store", "", "the keepers' --log-store; empty: their default")
+	f.BoolVar(&p.plain, "plain", false, "measure an open fleet and etcd without TLS")
 	only := f.String("only", "", "names of points, with commas between; empty: all")
 	if err := f.Parse(args); err != nil {
 		return nil, "", err

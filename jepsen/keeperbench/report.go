@@ -16,6 +16,7 @@ type report struct {
 	RatioP50 map[string]float64 `json:"ratio_p50"` // of the latencies, zero to etcd
 	RatioP99 map[string]float64 `json:"ratio_p99"`
 	Store    string             `json:"store,omitempty"` // of the keepers; empty: their default
+	TLS      bool               `json:"tls"`             // on both sides of every link, in both groups
 	Rounds   int                `json:"rounds"`
 	Seconds  float64            `json:"seconds"` // of each point in each round
 	Size     int                `json:"size"`    // bytes of a value
@@ -37,7 +38,7 @@ func (p *plan) summary(rounds []round) *report {
 	r := &report{
 		Zero: make(map[string]figures), Etcd: make(map[string]figures), Ratio: make(map[string]float64),
 		RatioP50: make(map[string]float64), RatioP99: make(map[string]float64),
-		Store: p.store, Rounds: len(rounds), Seconds: p.duration.Seconds(), Size: p.size, Keys: p.keys, order: p.points,
+		Store: p.store, TLS: !p.plain, Rounds: len(rounds), Seconds: p.duration.Seconds(), Size: p.size, Keys: p.keys, order: p.points,
 	}
 	ops := func(s *seen) float64 { return s.Ops }
 	p50 := func(s *seen) float64 { return s.P50MS }

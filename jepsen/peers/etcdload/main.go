@@ -1,7 +1,7 @@
 // Command etcdload runs the load of package cli/bench against etcd, and prints the same report as "zeroctl bench … -o json".
 //
 //	etcdload -endpoints HOST:PORT,… [-clients N] [-size B] [-keys K]
-//	         [-reads PERCENT | -rate N] [-duration D] [-warmup D]
+//	         [-reads PERCENT | -rate N] [-duration D] [-warmup D] [-ca FILE -identity FILE]
 //
 // Each client has its own gRPC connection to the leader. With -rate the clients spread over the members and watch that many writes a
 // second.
@@ -47,17 +47,23 @@ func run(ctx context.Context) error {
 	rate := flag.Int("rate", 0, "writes a second, which all clients watch; 0: they read and write themselves")
 	flag.DurationVar(&load.Duration, "duration", 10*time.Second, "how long to measure")
 	flag.DurationVar(&load.Warmup, "warmup", time.Second, "how long to go on before anything counts")
+	ca := flag.String("ca", "", "PEM file with the members' CA; empty: no TLS")
+	identity := flag.String("identity", "", "PEM file with the clients' certificate and key")
 	flag.Parse()
-	members := strings.Split(*endpoints, ",")
-	leader, err := leaderOf(ctx, members)
+	etcd, err := newConnector(*ca, *identity)
 	if err != nil {
 		return err
 	}
-	load.Dial = func(ctx context.Context) (bench.Conn, error) { return dial(ctx, leader) }
+	members := strings.Split(*endpoints, ",")
+	leader, err := etcd.leaderOf(ctx, members)
+	if err != nil {
+		return err
+	}
+	load.Dial = func(ctx context.Context) (bench.Conn, error) { return etcd.dial(ctx, leader) }
 	run := load.Run
 	if *rate > 0 {
 		run = (&bench.Watch{
-			Dial: load.Dial, Follow: follower(members), Rate: *rate,
+			Dial: load.Dial, Follow: etcd.follower(members), Rate: *rate,
 			Clients: load.Clients, Size: load.Size, Keys: load.Keys, Warmup: load.Warmup, Duration: load.Duration,
 		}).Run
 	}
@@ -69,8 +75,8 @@ func run(ctx context.Context) error {
 }
 
 // leaderOf asks every member whether it leads.
-func leaderOf(ctx context.Context, endpoints []string) (string, error) {
-	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: requestTimeout})
+func (e connector) leaderOf(ctx context.Context, endpoints []string) (string, error) {
+	client, err := e.connect(endpoints...)
 	if err != nil {
 		return "", fmt.Errorf("connect to %q: %w", endpoints, err)
 	}
@@ -95,8 +101,8 @@ type conn struct {
 	ctx context.Context // of the load
 }
 
-func dial(ctx context.Context, endpoint string) (bench.Conn, error) {
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: requestTimeout})
+func (e connector) dial(ctx context.Context, endpoint string) (bench.Conn, error) {
+	client, err := e.connect(endpoint)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", endpoint, err)
 	}

@@ -12,11 +12,11 @@ import (
 )
 
 // follower watches the load's keys, each time at the next member.
-func follower(members []string) func(ctx context.Context, begun func(), each func(value []byte)) error {
+func (e connector) follower(members []string) func(ctx context.Context, begun func(), each func(value []byte)) error {
 	var next atomic.Uint64
 	return func(ctx context.Context, begun func(), each func(value []byte)) error {
 		endpoint := members[(next.Add(1)-1)%uint64(len(members))]
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: requestTimeout})
+		client, err := e.connect(endpoint)
 		if err != nil {
 			return fmt.Errorf("connect to %s: %w", endpoint, err)
 		}
