@@ -3,7 +3,6 @@ package transport
 import (
 	"bytes"
 	"context"
-	"io"
 	"net"
 	"sync"
 	"syscall"
@@ -53,9 +52,8 @@ func (b *plainBatch) take(c *polledConn) *plainBatch {
 	}
 	room := b.buf[b.used:]
 	for {
-		n, err := syscall.Read(c.fd, room)
+		n, err := c.read(room)
 		switch {
-		case err == syscall.EINTR:
 		case err == syscall.EAGAIN:
 			if c.rest() {
 				return b
@@ -63,8 +61,8 @@ func (b *plainBatch) take(c *polledConn) *plainBatch {
 		case err != nil:
 			b.poller.release(c, handBack{err: err})
 			return b
-		case n == 0:
-			b.poller.release(c, handBack{err: io.EOF})
+		case n == len(room): // more may wait, and no event would announce it
+			b.poller.release(c, handBack{unread: bytes.Clone(room)})
 			return b
 		default:
 			b.add(c, room[:n])
@@ -174,13 +172,8 @@ func answer[T any](b *plainBatch, part *batchPart[T], i int, next *plainBatch) *
 		p.release(c, handBack{err: err})
 		return next
 	}
-	sent, err := syscall.Write(c.fd, part.out)
-	if sent < len(part.out) {
-		if err != nil && err != syscall.EAGAIN && err != syscall.EINTR {
-			p.release(c, handBack{err: err})
-			return next
-		}
-		p.release(c, handBack{unsent: append([]byte(nil), part.out[max(sent, 0):]...)})
+	if unsent, done, err := c.write(part.out); !done || err != nil {
+		p.release(c, handBack{unsent: bytes.Clone(unsent), err: err})
 		return next
 	}
 	c.since.Store(time.Now().UnixNano())

@@ -105,12 +105,19 @@ func (a *plainConn) rest() error {
 	if a.served++; a.served < a.patience || a.in.Buffered() > 0 || a.conn.poller == nil || a.conn.poller.over() {
 		return nil
 	}
-	inner, unread := Unwrap(a.conn.Conn)
-	tcp, ok := inner.(*net.TCPConn)
-	if !ok || len(unread) > 0 { // with TLS the file descriptor is not enough
+	tcp, records := pollable(a.conn.Conn)
+	if tcp == nil {
 		return nil
 	}
-	back, err := a.conn.poller.keep(a.conn, tcp)
+	if records != nil {
+		if held, err := a.holdsRecords(); held || err != nil {
+			return err
+		}
+	}
+	back, err := a.conn.poller.keep(a.conn, tcp, records)
+	if err == nil && records != nil {
+		err = records.flush(a.cfg.WriteTimeout)
+	}
 	if err != nil {
 		return err
 	}

@@ -41,11 +41,12 @@ type plainPoller struct {
 // polledConn is a connection in the poller. Only the goroutine that made it
 // busy may read, write or release it.
 type polledConn struct {
-	server *serverConn
-	fd     int
-	state  atomic.Int32
-	since  atomic.Int64  // unix nanoseconds of the last answer
-	back   chan handBack // capacity 1
+	server  *serverConn
+	fd      int
+	records *polledTLS // nil without TLS
+	state   atomic.Int32
+	since   atomic.Int64  // unix nanoseconds of the last answer
+	back    chan handBack // capacity 1
 }
 
 // States of a polledConn.
@@ -193,8 +194,8 @@ func (c *polledConn) rest() bool {
 
 // keep polls conn until it delivers anything but a single small request. An
 // error means that the connection has ended.
-func (p *plainPoller) keep(conn *serverConn, tcp *net.TCPConn) (handBack, error) {
-	c := &polledConn{server: conn, back: make(chan handBack, 1)}
+func (p *plainPoller) keep(conn *serverConn, tcp *net.TCPConn, records *polledTLS) (handBack, error) {
+	c := &polledConn{server: conn, records: records, back: make(chan handBack, 1)}
 	c.since.Store(time.Now().UnixNano())
 	err := control(tcp, func(fd int) (err error) {
 		syscall.ForkLock.RLock() // a child must not inherit it
@@ -207,7 +208,7 @@ func (p *plainPoller) keep(conn *serverConn, tcp *net.TCPConn) (handBack, error)
 	if err != nil {
 		return handBack{}, fmt.Errorf("poll a connection: %w", err)
 	}
-	if err := conn.detach(c); err != nil {
+	if err := conn.detach(c, tcp); err != nil {
 		return handBack{}, err
 	}
 	p.mu.Lock()
@@ -262,14 +263,17 @@ func (c *serverConn) Close() error {
 
 // detach leaves p's file descriptor as the connection's only one. It closes
 // Go's descriptor, which the runtime would otherwise poll too.
-func (c *serverConn) detach(p *polledConn) error {
+func (c *serverConn) detach(p *polledConn, tcp *net.TCPConn) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return errors.Join(net.ErrClosed, syscall.Close(p.fd))
 	}
-	if err := c.Conn.Close(); err != nil {
+	if err := tcp.Close(); err != nil {
 		return errors.Join(err, syscall.Close(p.fd))
+	}
+	if t := p.records; t != nil {
+		t.Conn, t.fd, t.below.Conn = tcp, p.fd, t
 	}
 	c.polled = p
 	return nil
@@ -280,7 +284,11 @@ func (c *serverConn) detach(p *polledConn) error {
 func (c *serverConn) attach(goesOn bool) (err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	fd := c.polled.fd
+	fd, socket := c.polled.fd, &c.Conn
+	if t := c.polled.records; t != nil {
+		socket = &t.below.Conn
+		*socket = t.Conn // TLS must not write to a descriptor that is closed
+	}
 	c.polled = nil
 	if !goesOn || c.closed {
 		return syscall.Close(fd)
@@ -291,7 +299,7 @@ func (c *serverConn) attach(goesOn bool) (err error) {
 	if err != nil {
 		return fmt.Errorf("take back a polled connection: %w", err)
 	}
-	c.Conn = conn
+	*socket = conn
 	return nil
 }
 

@@ -3,6 +3,7 @@ package transport
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -45,8 +46,40 @@ type asker struct {
 	stored map[string][]byte
 }
 
-func newAsker(t *testing.T, address, id string) *asker {
-	return &asker{t: t, conn: dialTo(t, address), id: []byte(id), stored: make(map[string][]byte)}
+// starter starts a server, and returns a way to connect to it.
+type starter func(*testing.T, ServerConfig) (server *Server, dial func() net.Conn)
+
+// bothWays runs a test without TLS and with it.
+func bothWays(t *testing.T, test func(*testing.T, starter)) {
+	t.Run("plain", func(t *testing.T) {
+		test(t, func(t *testing.T, cfg ServerConfig) (*Server, func() net.Conn) {
+			server, address := startServer(t, cfg)
+			return server, func() net.Conn { return dialTo(t, address) }
+		})
+	})
+	t.Run("TLS", func(t *testing.T) {
+		test(t, func(t *testing.T, cfg ServerConfig) (*Server, func() net.Conn) {
+			serverTLS, clientTLS := certificates(t)
+			clientTLS.ServerName = "127.0.0.1"
+			l := listen(t)
+			mux, err := NewMux(l, MuxConfig{TLS: serverTLS})
+			if err != nil {
+				t.Fatal(err)
+			}
+			server, err := NewServer(cfg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			frames := mux.Match(PrefixFrames)
+			background(t, mux.Serve)
+			background(t, func(ctx context.Context) error { return server.Serve(ctx, frames) })
+			return server, func() net.Conn { return tls.Client(dialTo(t, l.Addr().String()), clientTLS) }
+		})
+	})
+}
+
+func newAsker(t *testing.T, conn net.Conn, id string) *asker {
+	return &asker{t: t, conn: conn, id: []byte(id), stored: make(map[string][]byte)}
 }
 
 func (a *asker) put(section string, data []byte) []byte {
@@ -128,12 +161,14 @@ func (a *asker) request(random *rand.Rand) error {
 
 // TestPolledConnections: whatever a client sends between its plain requests, and whatever
 // others send at that time, every answer is its own.
-func TestPolledConnections(t *testing.T) {
-	server, address := startServer(t, ServerConfig{Agent: batched{new(sections)}})
+func TestPolledConnections(t *testing.T) { bothWays(t, testPolledConnections) }
+
+func testPolledConnections(t *testing.T, start starter) {
+	server, dial := start(t, ServerConfig{Agent: batched{new(sections)}})
 	var clients sync.WaitGroup
 	var seen atomic.Bool
 	for i := range 20 {
-		a := newAsker(t, address, fmt.Sprint("host ", i))
+		a := newAsker(t, dial(), fmt.Sprint("host ", i))
 		clients.Go(func() {
 			random := rand.New(rand.NewPCG(uint64(i), 0))
 			for n := range 100 {
@@ -154,8 +189,8 @@ func TestPolledConnections(t *testing.T) {
 }
 
 // polled returns a client whose connection is polled.
-func polled(t *testing.T, server *Server, address string) *asker {
-	a := newAsker(t, address, "host")
+func polled(t *testing.T, server *Server, dial func() net.Conn) *asker {
+	a := newAsker(t, dial(), "host")
 	before := server.Counters.Polled.Load()
 	for range pollAfter {
 		write(t, a.conn, a.put("s", []byte("data")))
@@ -167,15 +202,17 @@ func polled(t *testing.T, server *Server, address string) *asker {
 	return a
 }
 
-func TestPolledEnds(t *testing.T) {
+func TestPolledEnds(t *testing.T) { bothWays(t, testPolledEnds) }
+
+func testPolledEnds(t *testing.T, start starter) {
 	end := func(t *testing.T, a *asker) {
 		if n, err := a.conn.Read(make([]byte, 1)); n != 0 || err != io.EOF {
 			t.Errorf("read %d bytes, %v, want the end", n, err)
 		}
 	}
 	t.Run("half-closed behind the last request", func(t *testing.T) {
-		server, address := startServer(t, ServerConfig{Agent: batched{new(sections)}})
-		a := polled(t, server, address)
+		server, dial := start(t, ServerConfig{Agent: batched{new(sections)}})
+		a := polled(t, server, dial)
 		write(t, a.conn, a.get("s"))
 		if err := closeWrite(a.conn); err != nil {
 			t.Fatal(err)
@@ -189,9 +226,52 @@ func TestPolledEnds(t *testing.T) {
 			t.Errorf("%d bad frames are counted", n)
 		}
 	})
+	t.Run("a second record behind the last request before the poller", func(t *testing.T) {
+		server, dial := start(t, ServerConfig{Agent: batched{new(sections)}})
+		for before := range 2 * pollAfter {
+			a := newAsker(t, dial(), "host")
+			for i := range before + 1 {
+				write(t, a.conn, a.put("s", []byte("data")))
+				if i == before {
+					write(t, a.conn, a.get("s"))
+				}
+				if err := a.answered(nil); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := a.answered([]byte("data")); err != nil {
+				t.Fatalf("after %d requests: %v", before, err)
+			}
+		}
+		if n := server.Counters.BadFrames.Load(); n != 0 {
+			t.Errorf("%d bad frames are counted", n)
+		}
+	})
+	t.Run("answers that are read late", func(t *testing.T) {
+		server, dial := start(t, ServerConfig{Agent: batched{new(sections)}})
+		a, data := newAsker(t, dial(), "late"), bytes.Repeat([]byte{7}, largeAnswer-1)
+		for range pollAfter {
+			write(t, a.conn, a.put("s", data))
+			if err := a.answered(nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		eventually(t, "it is polled", func() bool { return server.Counters.Polled.Load() == 1 })
+		// Each request waits for the one before, so only a full socket ends the polling.
+		asked := int64(0)
+		for ; server.Counters.Polled.Load() == 1; asked++ {
+			write(t, a.conn, a.get("s"))
+			eventually(t, "it is read", func() bool { return server.Counters.Queries.Load() > asked || server.Counters.Polled.Load() == 0 })
+		}
+		for range asked {
+			if err := a.answered(data); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
 	t.Run("no frame", func(t *testing.T) {
-		server, address := startServer(t, ServerConfig{Agent: batched{new(sections)}})
-		a := polled(t, server, address)
+		server, dial := start(t, ServerConfig{Agent: batched{new(sections)}})
+		a := polled(t, server, dial)
 		write(t, a.conn, []byte("hello, are you there?"))
 		if _, err := a.conn.Read(make([]byte, 1)); err == nil {
 			t.Error("an answer to what is no frame")
@@ -199,12 +279,12 @@ func TestPolledEnds(t *testing.T) {
 		eventually(t, "it is counted", func() bool { return server.Counters.BadFrames.Load() == 1 })
 	})
 	t.Run("nothing comes", func(t *testing.T) {
-		server, address := startServer(t, ServerConfig{Agent: batched{new(sections)}, FrameTimeout: 200 * time.Millisecond})
-		end(t, polled(t, server, address))
+		server, dial := start(t, ServerConfig{Agent: batched{new(sections)}, FrameTimeout: 200 * time.Millisecond})
+		end(t, polled(t, server, dial))
 	})
 	t.Run("shutdown", func(t *testing.T) {
-		server, address := startServer(t, ServerConfig{Agent: batched{new(sections)}})
-		a := polled(t, server, address)
+		server, dial := start(t, ServerConfig{Agent: batched{new(sections)}})
+		a := polled(t, server, dial)
 		if err := server.Shutdown(within(t, 10*time.Second)); err != nil {
 			t.Error(err)
 		}
@@ -212,8 +292,8 @@ func TestPolledEnds(t *testing.T) {
 	})
 	t.Run("cut off in the middle of a request", func(t *testing.T) {
 		ops := &stuck{begun: make(chan struct{})}
-		server, address := startServer(t, ServerConfig{Agent: batched{ops}})
-		a := polled(t, server, address)
+		server, dial := start(t, ServerConfig{Agent: batched{ops}})
+		a := polled(t, server, dial)
 		write(t, a.conn, a.get("s"))
 		<-ops.begun
 		if err := server.Shutdown(within(t, 50*time.Millisecond)); !errors.Is(err, context.DeadlineExceeded) {
