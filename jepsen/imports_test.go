@@ -88,7 +88,7 @@ const (
 // room is the row for a room of the keeper. Every room may import the contract of features and the helpers that have no state.
 // Its tests may run whole keepers.
 func room(name string, others ...string) layer {
-	own := []string{"cluster/keeper/feature", rooms + "control", rooms + "display", rooms + "position", rooms + "propose", "fsm", "transport"}
+	own := []string{"cluster/keeper/feature", rooms + "control", rooms + "display", rooms + "position", rooms + "propose", rooms + "scope", "fsm", "transport"}
 	return layer{dir: rooms + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -23,7 +24,11 @@ func (k *Keeper) snapshotSave(ctx context.Context, c *rpc.Request[api.SnapshotSa
 	if err != nil {
 		return nil, err
 	}
-	if c.Body.OnlyReferences && k.cfg.Dev {
+	own, err := scope.AgentGroup(state, c.Caller)
+	if err != nil {
+		return nil, err
+	}
+	if (c.Body.OnlyReferences || own != nil) && k.cfg.Dev {
 		for _, v := range state.Configs("") {
 			if _, err := conf.Parse(v.Content, conf.Options{}); err != nil {
 				return nil, api.Errorf(api.Forbidden, "version %s of cluster %s has a literal password, which must not be copied", v.ConfigID, v.Cluster)

@@ -24,7 +24,7 @@ func Op0(caller *api.Identity, id []byte, update bool) error {
 	if update {
 		request = api.SectionPut
 	}
-	if caller.Node || roleOf(caller.Role)&(requestRows[request].roles|node) != 0 {
+	if caller.Role == api.RoleProxy && caller.Node || roleOf(caller.Role)&(requestRows[request].roles|node) != 0 {
 		return Section(caller, id)
 	}
 	return api.Errorf(api.Forbidden, "op 0: the %s %q may not send %s: use the identity of a client", caller.Role, caller.Name, request)

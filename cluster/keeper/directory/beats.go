@@ -74,6 +74,9 @@ func (b *beats) forget() {
 // nodeHeartbeat proves leadership before it answers. A deposed leader would otherwise keep the node from
 // its successor, or deny a registration that it has not seen.
 func (f *Feature) nodeHeartbeat(ctx context.Context, c *rpc.Request[api.NodeRef]) (rpc.None, error) {
+	if err := ownNode(c.Caller, c.Body.NodeID); err != nil {
+		return rpc.None{}, err
+	}
 	f.beats.hear(c.Body)
 	state, err := f.env.Store.Linearizable(ctx)
 	if err == nil && !state.Registered(c.Body.NodeID, c.Body.ConnectionID) {

@@ -26,6 +26,9 @@ func (f *Feature) login(ctx context.Context, c *rpc.Request[api.TunnelLoginReque
 	if err := cmp.Or(checkID("clientId", b.ClientID), checkID("connectionId", b.ConnectionID), checkOptionalID("instance", b.Instance), checkDigest("token", b.TokenDigest)); err != nil {
 		return answer, err
 	}
+	if err := ownNode(c.Caller, b.Node.NodeID); err != nil {
+		return answer, err
+	}
 	result, err := f.env.Propose(ctx, c.Raw, &fsm.LoginClient{
 		ID: b.ClientID, Token: b.TokenDigest, NodeConnection: b.Node.ConnectionID, Attempt: b.Attempt,
 		Login: fsm.Login{NodeID: b.Node.NodeID, ConnectionID: b.ConnectionID, Instance: b.Instance, RemoteAddr: label(b.RemoteAddr), Version: label(b.Version)},

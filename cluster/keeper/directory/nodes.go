@@ -9,7 +9,16 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wire"
 )
+
+// ownNode refuses a node whose certificate has another name than the request's body.
+func ownNode(caller wire.Principal, node string) error {
+	if id := caller.Identity; id != nil && id.Name != node {
+		return api.Errorf(api.Forbidden, "the node %q speaks only for itself, not for %.80q: give it the name of its certificate", id.Name, node)
+	}
+	return nil
+}
 
 func (f *Feature) nodeOnline(ctx context.Context, c *rpc.Request[api.NodeRecord]) (api.Written, error) {
 	b := c.Body
@@ -21,6 +30,9 @@ func (f *Feature) nodeOnline(ctx context.Context, c *rpc.Request[api.NodeRecord]
 }
 
 func (f *Feature) nodeOffline(ctx context.Context, c *rpc.Request[api.NodeRef]) (api.Written, error) {
+	if err := ownNode(c.Caller, c.Body.NodeID); err != nil {
+		return api.Written{}, err
+	}
 	return f.audited(ctx, c.Raw, &fsm.EndNode{ID: c.Body.NodeID, ConnectionID: c.Body.ConnectionID}, "node", c.Body.NodeID)
 }
 

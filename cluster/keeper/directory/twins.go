@@ -17,6 +17,9 @@ const predecessorSilence = 2 * api.NodeBeat
 // admitNode registers a node, unless a running node has its name. The state machine refuses another address or key.
 // A copy of a node's host has the same of both, and only the first node's heartbeats tell that copy from a restart.
 func (f *Feature) admitNode(ctx context.Context, c *rpc.Request[api.NodeRecord]) (written api.Written, err error) {
+	if err := ownNode(c.Caller, c.Body.NodeID); err != nil {
+		return written, err
+	}
 	if err = f.awaitPredecessor(ctx, c.Body); err == nil {
 		written, err = f.nodeOnline(ctx, c)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -26,6 +27,9 @@ const (
 // list encodes a page while the caller reads it. One connection can request hundreds of pages, which would
 // otherwise take gigabytes.
 func (f *Feature) list(ctx context.Context, c *rpc.Request[api.SectionListRequest]) (wire.StreamFunc, error) {
+	if err := access.Section(c.Caller.Identity, c.Body.Prefix); err != nil {
+		return nil, err
+	}
 	limit, err := feature.Limit(c.Body.Page)
 	if err != nil {
 		return nil, err

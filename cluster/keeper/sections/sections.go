@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -30,6 +31,9 @@ func (f *Feature) Handlers() wire.Handlers {
 }
 
 func (f *Feature) put(ctx context.Context, c *rpc.Request[api.SectionRequest]) (api.SectionPutAnswer, error) {
+	if err := access.Section(c.Caller.Identity, c.Body.ID); err != nil {
+		return api.SectionPutAnswer{}, err
+	}
 	put := &fsm.PutSection{ID: string(c.Body.ID), Section: string(c.Body.Section), Data: c.Body.Data}
 	if c.Body.Version != nil {
 		put.Compare, put.Version = true, *c.Body.Version
@@ -47,6 +51,9 @@ func (f *Feature) put(ctx context.Context, c *rpc.Request[api.SectionRequest]) (
 
 // get answers with an [api.SectionAnswer], and streams a large one.
 func (f *Feature) get(ctx context.Context, c *rpc.Request[api.SectionRequest]) (any, error) {
+	if err := access.Section(c.Caller.Identity, c.Body.ID); err != nil {
+		return nil, err
+	}
 	state, err := feature.Read(ctx, f.env, c)
 	if err != nil {
 		return nil, err

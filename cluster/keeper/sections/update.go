@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 )
@@ -21,6 +22,9 @@ func (f *Feature) update(ctx context.Context, c *rpc.Request[api.SectionUpdateRe
 			return api.SectionUpdateAnswer{}, api.Errorf(api.BadRequest, "change %d misses its id or section", i)
 		case change.Version != nil && change.Index != nil:
 			return api.SectionUpdateAnswer{}, api.Errorf(api.BadRequest, "change %d compares version and index: want one of them", i)
+		}
+		if err := access.Section(c.Caller.Identity, change.ID); err != nil {
+			return api.SectionUpdateAnswer{}, err
 		}
 		row := fsm.SectionChange{Do: do, ID: string(change.ID), Section: string(change.Section), Data: change.Data, TTL: change.TTL}
 		switch {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -47,6 +48,9 @@ func (*Feature) Lead(context.Context, uint64) {}
 func (f *Feature) watch(ctx context.Context, c *rpc.Request[api.WatchRequest]) (wire.StreamFunc, error) {
 	wanted, err := filterOf(c.Body, c.Caller.Role)
 	if err != nil {
+		return nil, err
+	}
+	if err := access.Section(c.Caller.Identity, c.Body.Prefix); err != nil {
 		return nil, err
 	}
 	state, err := f.watchFrom(ctx, c.Body.After)

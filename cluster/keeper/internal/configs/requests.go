@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -22,6 +23,9 @@ func (pub *Publisher) Fetch(ctx context.Context, c *rpc.Request[api.ConfigFetchR
 	cluster := c.Body.ClusterName
 	if cluster == "" {
 		cluster = c.Caller.Hello.Cluster
+	}
+	if err := scope.Cluster(state, c.Caller, cluster); err != nil {
+		return "", err
 	}
 	live := state.LiveConfig(cluster)
 	if live == nil {
@@ -164,12 +168,20 @@ func (pub *Publisher) show(ctx context.Context, c *rpc.Request[api.ConfigShowReq
 	if err != nil {
 		return api.ConfigShowAnswer{}, err
 	}
+	if err := scope.Cluster(state, c.Caller, cluster); err != nil {
+		return api.ConfigShowAnswer{}, err
+	}
 	v := state.LiveConfig(cluster)
 	if c.Body.ConfigID != "" {
 		v = configOf(state, cluster, c.Body.ConfigID)
 	}
 	if v == nil {
 		return api.ConfigShowAnswer{}, api.Errorf(api.KeyMissing, "cluster %s has no version %q: `zeroctl config list` shows them", cluster, c.Body.ConfigID)
+	}
+	if pub.Dev && c.Caller.Role != api.RoleOperator {
+		if _, err := conf.Parse(v.Content, conf.Options{}); err != nil {
+			return api.ConfigShowAnswer{}, api.Errorf(api.Forbidden, "version %s of cluster %s has a literal password, which only an operator may read", v.ConfigID, cluster)
+		}
 	}
 	return api.ConfigShowAnswer{ConfigInfo: configInfo(state, v), Content: string(v.Content), Proxies: acks(state, cluster, v.ConfigID)}, nil
 }

@@ -99,7 +99,7 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 	}
 	received := lease.Now()
 	s.fleet.Presence.beatAgent(c.Body.Address, c.Body)
-	if err := s.Stamps.Heard(ctx, c.Body.HostGroup, c.Body.Stamp, "the agent of "+c.Body.Address); err != nil { // R25
+	if err := s.heardAgent(ctx, c.Caller, c.Body); err != nil { // R25
 		return api.HeartbeatAnswer{}, err
 	}
 	if err := s.Replicas.Observe(ctx, c.Body); err != nil {
@@ -117,6 +117,15 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 	return s.withVoters(s.fleet.Leases.grant(ctx, by, received, func(state *fsm.State, _ bool) (api.HeartbeatAnswer, []string) {
 		return s.agentAnswer(state, c.Body.Address, hello.Incarnation, c.Body.Seq)
 	}))
+}
+
+// heardAgent passes on an agent's stamp, unless its certificate is for a server of another host group.
+// A server of no known group is heard: it may have joined after the snapshot that the keepers were restored from.
+func (s *Server) heardAgent(ctx context.Context, who wire.Principal, beat api.AgentHeartbeatRequest) error {
+	if g, _ := s.env.Store.State().GroupOf(beat.Address); who.Identity != nil && g != nil && g.Name != beat.HostGroup {
+		return nil
+	}
+	return s.Stamps.Heard(ctx, beat.HostGroup, beat.Stamp, "the agent of "+beat.Address)
 }
 
 // heardAll passes on each stamp that a proxy reports for its cluster.

@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/directory"
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -40,6 +41,9 @@ func (r *Reporter) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (a
 func (r *Reporter) groupList(ctx context.Context, c *rpc.Request[api.GroupListRequest]) (api.GroupListAnswer, error) {
 	state, err := feature.Read(ctx, r.Env, c)
 	if err != nil {
+		return api.GroupListAnswer{}, err
+	}
+	if err := scope.Group(state, c.Caller, c.Body.Name); err != nil {
 		return api.GroupListAnswer{}, err
 	}
 	groups := []api.Group{}

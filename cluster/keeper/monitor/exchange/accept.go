@@ -27,6 +27,7 @@ const (
 type visit struct {
 	caller
 	evict context.CancelFunc
+	gate  Gate // nil: none
 }
 
 // connections bounds a lane's accepted connections. At the limit, the oldest connection without a request makes room.
@@ -64,14 +65,14 @@ func (c *connections) leave() {
 }
 
 // accept serves a listener until ctx ends. It never waits for room, because Raft may share the port.
-func (s *Server) accept(ctx context.Context, l net.Listener) {
+func (s *Server) accept(ctx context.Context, l net.Listener, gate Gate) {
 	defer l.Close()
 	defer context.AfterFunc(ctx, func() { l.Close() })()
 	var running sync.WaitGroup
 	defer running.Wait()
 	admit := func(conn net.Conn) {
 		ctx, cancel := context.WithCancel(ctx)
-		v := &visit{caller: callerAt(conn.RemoteAddr()), evict: cancel}
+		v := &visit{caller: callerAt(conn.RemoteAddr()), evict: cancel, gate: gate}
 		lane := s.laneOf(v.address)
 		if !lane.connections.admit(v) {
 			s.metrics.dropped.WithLabelValues(dropBusy).Inc()
@@ -108,6 +109,12 @@ func (s *Server) converse(ctx context.Context, l *link, v *visit) error {
 	l.lane.connections.heard(v)
 	if err != nil {
 		return err
+	}
+	if v.gate != nil {
+		if err := v.gate.Admit(l.conn.RemoteAddr()); err != nil {
+			s.contacts.stranger(kindAddress, v.caller.String(), v.caller, err)
+			return l.send(l.frame.Flags, &zabbix.Message{Response: zabbix.Failed, Info: err.Error()})
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, workTimeout)
 	defer cancel()

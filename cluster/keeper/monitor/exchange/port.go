@@ -34,7 +34,7 @@ func (s *Server) servePort(ctx context.Context) {
 	for l := s.port; l != nil; l = s.reopenPort(ctx) {
 		open, shut := context.WithCancel(ctx)
 		var running sync.WaitGroup
-		running.Go(func() { s.accept(open, l) })
+		running.Go(func() { s.accept(open, l, nil) })
 		s.metrics.portOpen.Set(1)
 		for wait.Sleep(ctx, s.tick) {
 			if _, err := s.fresh.await(ctx, electionTicks*s.tick); err != nil && ctx.Err() == nil {

@@ -38,6 +38,12 @@ type History interface {
 	Positions(ctx context.Context, items []uint64) (map[uint64]api.HistoryLog, error)
 }
 
+// Gate decides who may use the port that Zabbix shares with zero's own programs.
+type Gate interface {
+	// Admit is asked for each request. The caller gets an error's text as its answer.
+	Admit(remote net.Addr) error
+}
+
 // Config configures a [Server]. Cluster, History and Log are required.
 type Config struct {
 	Cluster       Cluster
@@ -47,6 +53,7 @@ type Config struct {
 	SecretsDir    string // holds the files that macros and tasks name
 	AllowCommands bool   // proxies with the permission may be sent commands
 	MaxFrame      int    // bytes of a proxy's uncompressed message; 0 means 64 MiB
+	Gate          Gate   // of Serve's shared listener; nil admits everybody
 }
 
 // Validate checks the operator's settings. It reads no files.
@@ -112,7 +119,7 @@ func New(cfg Config) (*Server, error) {
 func (s *Server) Serve(ctx context.Context, shared net.Listener) {
 	var running sync.WaitGroup
 	if shared != nil {
-		running.Go(func() { s.accept(ctx, shared) })
+		running.Go(func() { s.accept(ctx, shared, s.cfg.Gate) })
 	}
 	if s.port != nil {
 		running.Go(func() { s.servePort(ctx) })
