@@ -56,8 +56,8 @@ type ClientConfig struct {
 
 	// DialPeer replaces Dial and TLS with connections whose peer may be proved. An [*api.Error] of DialPeer refuses that peer.
 	DialPeer func(ctx context.Context, address string) (Dialled, error)
-	// PlainRole replaces the Hello's role on a plain connection, for a role that older keepers do not know. It may be empty.
-	PlainRole string
+	// PlainHello replaces Hello on a connection without TLS, for a role that older keepers do not serve. It may be nil.
+	PlainHello *api.HelloRequest
 }
 
 // Validate refuses a client without endpoints, endpoints without a port and

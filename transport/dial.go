@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -109,8 +108,8 @@ func (c *Client) introduce(ctx context.Context, d Dialled, meta wire.Meta) (answ
 		return answer, err
 	}
 	hello := c.cfg.Hello
-	if d.Peer == nil {
-		hello.Role = cmp.Or(c.cfg.PlainRole, hello.Role)
+	if c.cfg.PlainHello != nil && TLSState(d.Conn) == nil {
+		hello = *c.cfg.PlainHello
 	}
 	if d.Peer == nil && c.cfg.Token != nil {
 		token, err := c.cfg.Token()

@@ -86,7 +86,9 @@ func (s *Server) serveInvoke(ctx context.Context, c *serverConn, conn net.Conn, 
 	if !ok || conn.SetDeadline(time.Time{}) != nil {
 		return
 	}
-	s.spoke(c)
+	if s.cfg.Stranger == nil || !s.cfg.Stranger(p) {
+		s.spoke(c)
+	}
 	if p.ConnectionType == wire.ConnectionListen || p.ConnectionType == wire.ConnectionTarget {
 		if s.setBusy(c, true) {
 			s.cfg.Stream(ctx, conn, p)

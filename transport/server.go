@@ -42,6 +42,8 @@ type ServerConfig struct {
 	// have returned.
 	OnConnect func(inv *wire.Invoker)
 	OnClose   func(inv *wire.Invoker, reason error)
+	// Stranger reports a caller that has yet to prove itself after its Hello. A full server may evict it. It may be nil.
+	Stranger func(p wire.Principal) bool
 
 	MaxConns     int           // open connections; one more evicts the oldest without a frame or is closed; 10,000
 	Patience     time.Duration // minimum time before eviction; [newcomers.Patience]

@@ -93,7 +93,7 @@ func (o *options) app() daemon.App {
 		Validate: o.validate,
 		Run:      o.run,
 	}
-	app.Flags = slices.Concat(app.Flags, o.replTLS.flags(), o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
+	app.Flags = slices.Concat(app.Flags, o.network.Flags("zeroagent"), o.replTLS.flags(), o.grpc.flags(), o.clone.flags(), o.backup.flags(), o.rotate.flags(), o.tunnelFlags())
 	app.Commands = append(app.Commands, o.initCommand(), o.awaitStartCommand(), o.guardCommand(), o.drillCommand())
 	return app
 }

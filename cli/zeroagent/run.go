@@ -23,6 +23,9 @@ const redialMost = 100 * time.Millisecond
 // run runs the agent until ctx ends, and then leaves the server unchanged.
 func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	defer expiry.Watch(env.Log, env.Registry, o.certificateFiles)()
+	if err := o.network.OpenTrust(o.data, api.Identity{Role: api.RoleAgent, Name: o.name, Datasource: o.mysql}, env.Log.Named("trust")); err != nil {
+		return final(err)
+	}
 	cfg := o.database()
 	cfg.Logger = env.Log.Named("mysql")
 	db, err := mysql.New(cfg)
@@ -45,6 +48,11 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return final(err)
 	}
 	defer func() { err = errors.Join(err, a.Close()) }()
+	stopTrust, err := o.network.KeepTrust(ctx, link.Caller{Keepers: o.keepers, Hello: a.Hello()})
+	if err != nil {
+		return err
+	}
+	defer stopTrust()
 	orders := env.Debuggable(api.RoleKeeper, a.Handler())
 	client, err := o.network.Leader(link.Caller{Keepers: o.keepers, Hello: a.Hello(), Logger: env.Log.Named("link")}, redialMost, orders)
 	if err != nil {

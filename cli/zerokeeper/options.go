@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,6 +19,8 @@ import (
 
 // options are the keeper's flags.
 type options struct {
+	network link.Network
+
 	name      string
 	data      string
 	listen    string
@@ -48,6 +51,7 @@ type options struct {
 func (o *options) app() daemon.App {
 	o.listen, o.profile, o.expect = "127.0.0.1:7001", "default", 3
 	o.lease, o.lostAfter, o.removeAfter, o.sessionIdle = lease.Default, 15*time.Second, 25*time.Second, time.Hour
+	o.network = network
 	o.rehearse = drill.DefaultEvery
 	storage := cluster.DefaultConfig()
 	o.snapshotEntries, o.trailingEntries, o.snapshotInterval = storage.SnapshotThreshold, storage.TrailingLogs, storage.SnapshotInterval
@@ -62,7 +66,7 @@ func (o *options) app() daemon.App {
   One keeper in memory, to try things:
   zerokeeper --dev`,
 		HTTP: "127.0.0.1:7101",
-		Flags: append([]settings.Flag{
+		Flags: slices.Concat([]settings.Flag{
 			{Name: "name", Value: &o.name, Arg: "name", Usage: "display name of this keeper, unique in the group (default: the host's name)"},
 			{Name: "data", Value: &o.data, Arg: "dir", Usage: "data directory, used by this keeper only; required without --dev"},
 			{Name: "listen", Value: &o.listen, Arg: "host:port", Usage: "address of the machine port, which serves keepers, proxies, agents and zeroctl"},
@@ -85,7 +89,7 @@ func (o *options) app() daemon.App {
 			{Name: "rehearse-every", Value: &o.rehearse, Arg: "duration", Usage: "pause between two harmless checks of this keeper's disk and hooks; six times as long for a webhook"},
 			{Name: "hooks", Value: &o.hooksFile, Arg: "path", Usage: "YAML file of programs and webhooks that the leader notifies of switches; writable by its owner only; the same on each keeper"},
 			{Name: "dev", Value: &o.dev, Usage: "run a single keeper in memory and accept literal passwords; all state is lost at exit"},
-		}, o.monitoring.flags()...),
+		}, o.network.Flags("zerokeeper"), o.monitoring.flags()),
 		Validate: o.validate,
 		Run:      o.run,
 		Commands: []*cobra.Command{o.inspectCommand(), o.recoverCommand(), o.restoreCommand()},

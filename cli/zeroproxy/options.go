@@ -69,7 +69,7 @@ func (o *options) app() daemon.App {
 			{Name: "lend-token-ref", Value: &o.lendToken, Arg: "reference", Usage: "token with which this proxy borrows leases from agents while no keeper is reachable (failsafe): ${file:/path} or ${env:NAME}"},
 			{Name: "rehearse-every", Value: &o.rehearse, Usage: "pause between two harmless attempts at what only a failover needs"},
 			{Name: "dev", Value: &o.dev, Usage: "accept literal passwords in configurations"},
-		}, o.frames.flags(), o.zabbix.flags()),
+		}, o.network.Flags("zeroproxy"), o.frames.flags(), o.zabbix.flags()),
 		Validate: o.validate,
 		Run:      o.run,
 	}

@@ -8,12 +8,17 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/proxy"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // run serves MySQL clients, the frame ports and Zabbix, as the flags ask, until ctx ends. Clients and relays then drain at the same time.
 func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
+	if err := o.network.OpenTrust(o.data, o.claim(), env.Log.Named("trust")); err != nil {
+		return final(err)
+	}
 	if o.cluster == "" {
 		return o.runWithoutMySQL(ctx, env)
 	}
@@ -25,6 +30,11 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return final(err)
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
+	stopTrust, err := o.network.KeepTrust(ctx, link.Caller{Keepers: o.keepers, Hello: p.Hello()})
+	if err != nil {
+		return err
+	}
+	defer stopTrust()
 	defer expiry.Watch(env.Log, env.Registry, func() []expiry.File { return o.certificateFiles(p) })()
 	stopZabbix, err := o.startZabbix(ctx, env)
 	if err != nil {
@@ -54,6 +64,11 @@ func (o *options) runWithoutMySQL(ctx context.Context, env *daemon.Env) (err err
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
+	stopTrust, err := o.network.KeepTrust(ctx, link.Caller{Keepers: o.keepers, Hello: api.HelloRequest{Role: api.RoleNode, ID: o.name}})
+	if err != nil {
+		return err
+	}
+	defer stopTrust()
 	defer expiry.Watch(env.Log, env.Registry, o.zabbixFiles)()
 	stopZabbix, err := o.startZabbix(ctx, env)
 	if err != nil {
@@ -73,6 +88,14 @@ func (o *options) runWithoutMySQL(ctx context.Context, env *daemon.Env) (err err
 	env.Ready(true)
 	f.serve(ctx, o.drain)
 	return nil
+}
+
+// claim returns the identity that the flags need.
+func (o *options) claim() api.Identity {
+	if o.cluster == "" {
+		return api.Identity{Role: api.RoleNode, Name: o.name}
+	}
+	return api.Identity{Role: api.RoleProxy, Name: o.name, Cluster: o.cluster, Node: len(o.frames.listen) > 0}
 }
 
 // final marks data directory errors, which a restart cannot fix.

@@ -171,7 +171,7 @@ func (h *Holder) Install(der []byte, r api.Roster) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := *h.now()
-	if s.key != nil && s.roster.Fleet != c.identity.Fleet {
+	if s.key != nil && s.roster.Version > 0 && s.roster.Fleet != c.identity.Fleet { // version 0: no group has taken the identity yet
 		return api.Errorf(api.ForeignIdentity, "this program belongs to the fleet %q, and the certificate to %q: to move it, stop it and remove %s",
 			s.roster.Fleet, c.identity.Fleet, h.dir)
 	}

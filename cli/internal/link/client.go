@@ -18,6 +18,9 @@ type Caller struct {
 	Hello    api.HelloRequest // at least Role and ID
 	MaxConns int              // 0: the default of transport.ClientConfig
 	Logger   hclog.Logger     // nil: quiet
+
+	// PlainHello introduces the caller on a connection without TLS; nil: Hello.
+	PlainHello *api.HelloRequest
 }
 
 // An agent or a proxy pings after pingInterval of silence, and drops the keeper after a further pingTimeout.
@@ -44,13 +47,17 @@ func (n Network) Leader(c Caller, redialMost time.Duration, orders wire.Handler)
 // Agents returns a client for the agents' failsafe ports. Each call names its agent. token is read for each new connection.
 func (n Network) Agents(c Caller, token func() (string, error)) (*transport.Client, error) {
 	cfg := n.config(c)
-	cfg.Token = token
+	cfg.Token, cfg.DialPeer = token, nil
 	return transport.NewClient(cfg)
 }
 
 func (n Network) config(c Caller) transport.ClientConfig {
 	return transport.ClientConfig{
-		Endpoints: c.Keepers, Hello: c.Hello, MaxConns: c.MaxConns, Logger: c.Logger,
+		Endpoints: c.Keepers, Hello: c.Hello, PlainHello: c.PlainHello, MaxConns: c.MaxConns, Logger: c.Logger, DialPeer: n.dialKeeper,
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return n.Dial(ctx, address) },
 	}
+}
+
+func (n Network) dialKeeper(ctx context.Context, address string) (transport.Dialled, error) {
+	return n.dialAs(ctx, address, api.RoleKeeper)
 }

@@ -4,15 +4,22 @@ import (
 	"cmp"
 	"context"
 	"net"
+
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 // Network is how one program reaches the others and lets them in. The zero value uses plain TCP.
 type Network struct {
 	// Relays maps an address to the one that is dialled in its place. Only builds for tests set it.
 	Relays map[string]string
+	// Trust proves this program and judges its peers. Without an identity the links are plain. A daemon sets it with OpenTrust.
+	Trust *trust.Holder
+
+	sources sources
+	member  *member
 }
 
-// Dial connects to a keeper's or an agent's port. ctx bounds the attempt, and not the connection.
+// Dial connects to a keeper's or an agent's port with bare TCP. ctx bounds the attempt, and not the connection.
 func (n Network) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", cmp.Or(n.Relays[address], address))
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/access"
 )
 
 // Port is a keeper's or an agent's port for the other programs. It carries frames, and each protocol that Match adds.
@@ -16,20 +18,28 @@ type Port struct {
 	listener net.Listener
 	mux      *transport.Mux
 	frames   net.Listener
+
+	network  Network
+	admitted admitted
+	refusals *access.Refusals
 }
 
-// Listen opens a port. maxUndecided bounds the connections that have not named their protocol; 0 is the default of
+// Listen opens a port for TLS and plain callers. maxUndecided bounds the connections that have not named their protocol; 0 is the default of
 // transport.MuxConfig. The end of Serve closes the port, and so does Close.
 func (n Network) Listen(ctx context.Context, address string, maxUndecided int, log hclog.Logger) (*Port, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
-	mux, err := transport.NewMux(listener, transport.MuxConfig{MaxSniffing: maxUndecided, Logger: log})
+	cfg := transport.MuxConfig{MaxSniffing: maxUndecided, Logger: log}
+	if n.Trust != nil {
+		cfg.TLS = n.Trust.ServerTLS()
+	}
+	mux, err := transport.NewMux(listener, cfg)
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	return &Port{listener: listener, mux: mux, frames: mux.Match(transport.PrefixFrames)}, nil
+	return &Port{listener: listener, mux: mux, frames: mux.Match(transport.PrefixFrames), network: n, refusals: access.NewRefusals(log)}, nil
 }
 
 // ListenFramePort opens a proxy's port for services, tunnels and op 0.
@@ -37,11 +47,21 @@ func (n Network) ListenFramePort(ctx context.Context, address string) (net.Liste
 	return ingress.Listen(ctx, address)
 }
 
-// Match returns a listener for the connections that begin with prefix. Call it before Serve.
+// Match returns a listener for the connections that begin with prefix, within TLS or without. Call it before Serve.
+// Their server must judge each caller, with [Network.Peer] or by its own means.
 func (p *Port) Match(prefix string) net.Listener { return p.mux.Match(prefix) }
 
-// Serve hands each connection to its protocol until ctx ends.
-func (p *Port) Serve(ctx context.Context) error { return p.mux.Serve(ctx) }
+// Serve hands each connection to its protocol until ctx ends. It closes the connections that a new roster forbids.
+func (p *Port) Serve(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var reviewing sync.WaitGroup
+	defer reviewing.Wait()
+	defer cancel()
+	reviewing.Go(func() {
+		_ = p.network.await(ctx, func() (bool, error) { p.admitted.review(); return false, nil }) // it ends with ctx
+	})
+	return p.mux.Serve(ctx)
+}
 
 // Addr returns the address that the port is bound to.
 func (p *Port) Addr() net.Addr { return p.listener.Addr() }
@@ -55,9 +75,9 @@ type Server struct {
 	frames net.Listener
 }
 
-// Frames returns the server for the port's frames.
+// Frames returns the server for the port's frames. Its handlers see only callers that the roster allows, with their identities.
 func (p *Port) Frames(cfg transport.ServerConfig) (*Server, error) {
-	server, err := transport.NewServer(cfg)
+	server, err := transport.NewServer(p.guard(cfg))
 	if err != nil {
 		return nil, err
 	}

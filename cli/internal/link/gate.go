@@ -1,0 +1,161 @@
+package link
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/access"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
+)
+
+// strangerTime is how long a TLS connection without a certificate may stay to enrol.
+const strangerTime = 10 * time.Second
+
+// guard makes a server prove each caller, and judge it again at each request and each change of the roster.
+func (p *Port) guard(cfg transport.ServerConfig) transport.ServerConfig {
+	n, inner := p.network, cfg
+	cfg.Hello = func(ctx context.Context, caller wire.Principal, req *wire.Request) (wire.Principal, *wire.Response, error) {
+		caller, err := n.prove(caller)
+		if err != nil {
+			p.refusals.Log(api.Hello, caller, err)
+			return caller, nil, err
+		}
+		return inner.Hello(ctx, caller, req)
+	}
+	cfg.Invoker.Handler = func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
+		caller := wire.PrincipalFrom(ctx)
+		err := n.admits(caller)
+		if err == nil && isStranger(caller) && req.Name != api.TrustEnrol {
+			err = api.Errorf(api.Unauthenticated, "%.64s needs a certificate: give a daemon a join file, and zeroctl --identity", req.Name)
+		}
+		if err != nil {
+			p.refusals.Log(req.Name[:min(len(req.Name), 64)], caller, err)
+			return nil, err
+		}
+		return inner.Invoker.Handler(ctx, req)
+	}
+	cfg.Stranger = isStranger
+	cfg.OnConnect = func(inv *wire.Invoker) {
+		caller := inv.Principal()
+		if isStranger(caller) {
+			p.admitted.expire(inv, strangerTime, func() { inv.Stop(nil) })
+			return
+		}
+		p.admitted.add(inv, func() {
+			if err := n.admits(caller); err != nil {
+				p.refusals.Log("an open connection", caller, err)
+				inv.Stop(err)
+			}
+		})
+		if inner.OnConnect != nil {
+			inner.OnConnect(inv)
+		}
+	}
+	cfg.OnClose = func(inv *wire.Invoker, reason error) {
+		p.admitted.remove(inv)
+		if inner.OnClose != nil && !isStranger(inv.Principal()) {
+			inner.OnClose(inv, reason)
+		}
+	}
+	return cfg
+}
+
+// isStranger reports a TLS caller without a certificate. It may only enrol.
+func isStranger(caller wire.Principal) bool { return caller.TLS != nil && caller.Identity == nil }
+
+// prove adds the certificate's identity to a Hello's claims, or refuses the Hello.
+func (n Network) prove(caller wire.Principal) (wire.Principal, error) {
+	switch {
+	case caller.TLS == nil && caller.Role == api.RoleKeeper && n.Trust.Mode() == api.TrustMixed:
+		return caller, errPlainKeeper
+	case caller.TLS == nil:
+		return caller, n.admits(caller)
+	case len(caller.TLS.PeerCertificates) == 0 && caller.ConnectionType == "":
+		return caller, nil
+	}
+	id, err := n.Trust.Peer(caller.TLS)
+	if err != nil {
+		return caller, err
+	}
+	caller.Identity, caller.Auth = &id, "tls"
+	return caller, access.Claims(id, caller.Hello)
+}
+
+var (
+	errClosed = api.Errorf(api.PlainRefused, "this fleet is closed, and serves no caller without a certificate: give zeroctl an identity with --identity, "+
+		"and a daemon a join file from `zeroctl trust token`; upgrade a program that knows neither")
+	errPlainKeeper = api.Errorf(api.PlainRefused, "the keepers of this fleet speak only TLS with each other: give this keeper a join file from `zeroctl trust token keeper NAME`")
+)
+
+// admits judges a caller by the current roster. It takes no lock.
+func (n Network) admits(caller wire.Principal) error {
+	switch {
+	case caller.Identity != nil:
+		return n.Trust.Check(*caller.Identity)
+	case caller.TLS == nil && n.mode() == api.TrustClosed:
+		return errClosed
+	}
+	return nil
+}
+
+// mode is the roster's mode. A daemon that waits for its first identity counts as closed.
+func (n Network) mode() api.TrustMode {
+	if _, enrolled := n.Trust.Identity(); !enrolled && n.member.awaitsIdentity() {
+		return api.TrustClosed
+	}
+	return n.Trust.Mode()
+}
+
+// admitted holds a port's open connections. Each has a review, which closes it if the roster no longer allows it.
+type admitted struct {
+	mu      sync.Mutex
+	reviews map[any]func()
+	timers  map[any]*time.Timer
+}
+
+// add also reviews the connection, because the roster may have changed since its handshake.
+func (a *admitted) add(conn any, review func()) {
+	a.mu.Lock()
+	if a.reviews == nil {
+		a.reviews = make(map[any]func())
+	}
+	a.reviews[conn] = review
+	a.mu.Unlock()
+	review()
+}
+
+// expire calls end after a while, unless the connection is removed before. The first call for a connection counts.
+func (a *admitted) expire(conn any, after time.Duration, end func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.timers == nil {
+		a.timers = make(map[any]*time.Timer)
+	}
+	if a.timers[conn] == nil {
+		a.timers[conn] = time.AfterFunc(after, end)
+	}
+}
+
+func (a *admitted) remove(conn any) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if timer := a.timers[conn]; timer != nil {
+		timer.Stop()
+	}
+	delete(a.timers, conn)
+	delete(a.reviews, conn)
+}
+
+func (a *admitted) review() {
+	a.mu.Lock()
+	reviews := slices.Collect(maps.Values(a.reviews))
+	a.mu.Unlock()
+	for _, review := range reviews {
+		review()
+	}
+}

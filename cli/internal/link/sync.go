@@ -1,0 +1,103 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	// syncTimeout bounds one TrustSync, which the leader holds for a few seconds.
+	syncTimeout = 20 * time.Second
+	// syncRetry is the longest pause after a TrustSync that failed.
+	syncRetry = 2 * time.Second
+	// movePatience bounds the wait for the plain links to move to TLS.
+	movePatience = 5 * time.Second
+	moveLook     = 20 * time.Millisecond
+)
+
+// KeepTrust starts a daemon's upkeep of its identity: it enrols when the join file allows, and then follows the roster.
+// The returned function stops the upkeep and waits for it. Links move to TLS by themselves.
+func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err error) {
+	cfg := n.config(c)
+	cfg.Logger = n.member.log
+	cfg.DialPeer = func(ctx context.Context, address string) (transport.Dialled, error) {
+		return n.dialProved(ctx, address, api.RoleKeeper)
+	}
+	keepers, err := transport.NewClient(cfg)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	if !n.Trust.External() {
+		running.Go(func() { n.followJoinFile(ctx, c) })
+	}
+	running.Go(func() {
+		if n.awaitTLS(ctx) {
+			n.followRoster(ctx, keepers)
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+		keepers.Close()
+	}, nil
+}
+
+// awaitTLS waits for an identity, and for the links to use it. After the first TrustSync the keepers refuse plain claims of the name.
+func (n Network) awaitTLS(ctx context.Context) bool {
+	if n.await(ctx, func() (bool, error) { _, enrolled := n.Trust.Identity(); return enrolled, nil }) != nil {
+		return false
+	}
+	for began := time.Now(); n.member.plainLinks.Load() > 0 && time.Since(began) < movePatience && wait.Sleep(ctx, moveLook); {
+	}
+	return ctx.Err() == nil
+}
+
+// followRoster confirms the stored roster to the leader, and stores each newer one, until ctx ends.
+func (n Network) followRoster(ctx context.Context, keepers *transport.Client) {
+	m := n.member
+	retry := wait.Backoff{Min: 50 * time.Millisecond, Max: syncRetry}
+	for ctx.Err() == nil {
+		own, _ := n.Trust.Identity()
+		if err := m.misfit(own); err != nil {
+			m.warn("this daemon's identity does not fit: restore the settings, or revoke the identity and save a new token as the join file", err, "file", m.joinFile)
+		}
+		err := n.syncRoster(ctx, keepers)
+		if err == nil {
+			m.rejected.Store(false)
+			retry.Reset()
+			continue
+		}
+		code, _ := api.CodeOf(err)
+		if now, _ := n.Trust.Identity(); now.Key == own.Key && (code == api.Revoked || code == api.ForeignIdentity) {
+			m.rejected.Store(true)
+		}
+		// The other links report keepers that are away.
+		if ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, ErrNoTLS) {
+			m.warn("this daemon cannot follow the roster, and keeps the one that it has", err)
+		}
+		wait.Sleep(ctx, retry.Next())
+	}
+}
+
+func (n Network) syncRoster(ctx context.Context, keepers *transport.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	var answer api.SyncAnswer
+	holds := n.Trust.Roster()
+	if err := rpc.Call(ctx, keepers.Query, api.TrustSync, nil, api.SyncRequest{Holds: holds}, &answer); err != nil || answer.Roster == nil {
+		return err
+	}
+	if answer.Roster.Version < holds.Version {
+		return api.Errorf(api.Conflict, "the keepers have roster %d, and this daemon has %d", answer.Roster.Version, holds.Version)
+	}
+	return n.Trust.SetRoster(*answer.Roster)
+}
