@@ -203,7 +203,10 @@ func readSaved(path string) (*fsm.State, error) {
 
 // alone begins a new group with this keeper, and with the saved state unless that is nil.
 func (o *options) alone(ctx context.Context, w io.Writer, dir *cluster.Offline, saved *fsm.State, yes bool) error {
-	peers, err := network.Keepers(link.Caller{Keepers: []string{o.listen}, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: "recover"}})
+	if err := o.network.LoadTrust(o.data); err != nil {
+		return err
+	}
+	peers, err := o.network.Keepers(link.Caller{Keepers: []string{o.listen}, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: "recover"}})
 	if err != nil {
 		return err
 	}

@@ -31,11 +31,14 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	warnOfPrograms(env.Log, o.hooks)
 	defer expiry.Watch(env.Log, env.Registry, o.certificateFiles)()
 	files := daemon.MaxFiles()
-	port, err := network.Listen(ctx, o.listen, min(files/4, 1024), env.Log.Named("mux"))
+	if err := o.network.OpenTrust(o.data, api.Identity{Role: api.RoleKeeper, Name: o.name}, env.Log.Named("trust")); err != nil {
+		return err
+	}
+	port, err := o.network.Listen(ctx, o.listen, min(files/4, 1024), env.Log.Named("mux"))
 	if err != nil {
 		return fmt.Errorf("listen for machines: %w", err)
 	}
-	raftListener, zabbix := port.Match(transport.PrefixRaft), port.Match(transport.PrefixZabbix)
+	raftListener, zabbix := port.Raft(), port.Match(transport.PrefixZabbix)
 
 	// Everything that serves goes on until the node has handed leadership over.
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
@@ -56,7 +59,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	}
 	serve("port for machines", port.Serve)
 
-	peers, err := o.peerClient(env)
+	peers, err := o.network.Keepers(o.caller(env))
 	if err != nil {
 		return err
 	}
@@ -65,6 +68,11 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if err != nil {
 		return final(err)
 	}
+	stopTrust, err := o.network.KeepTrust(ctx, o.caller(env))
+	if err != nil {
+		return errors.Join(err, node.Close(ctx))
+	}
+	defer stopTrust()
 	k, err := keeper.New(keeper.Config{
 		Store: node, Group: node, Leadership: node, Peer: peers, Logger: env.Log.Named("keeper"), Version: daemon.Version, Dev: o.dev,
 		Lease: o.lease, LostAfter: o.lostAfter, RemoveAfter: o.removeAfter, SessionIdle: o.sessionIdle, Hooks: o.hooks,
@@ -126,15 +134,15 @@ func final(err error) error {
 	return err
 }
 
-// peerClient is how this keeper asks the others.
-func (o *options) peerClient(env *daemon.Env) (*transport.Client, error) {
+// caller is how this keeper asks the others.
+func (o *options) caller(env *daemon.Env) link.Caller {
 	endpoints := o.join
 	if len(endpoints) == 0 {
 		endpoints = []string{o.advertise}
 	}
-	return network.Keepers(link.Caller{
+	return link.Caller{
 		Keepers: endpoints, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: o.name, Address: o.advertise}, Logger: env.Log.Named("peers"),
-	})
+	}
 }
 
 func (o *options) openNode(ctx context.Context, env *daemon.Env, raftListener net.Listener, peers *transport.Client) (*cluster.Node, error) {
@@ -147,7 +155,7 @@ func (o *options) openNode(ctx context.Context, env *daemon.Env, raftListener ne
 	cfg.Advertise, cfg.HTTPAdvertise, cfg.Version = o.advertise, env.HTTPAddr, daemon.Version
 	cfg.BootstrapExpect, cfg.Join, cfg.Timing = o.expect, o.join, timing
 	cfg.Listener, cfg.Logger, cfg.Registry = raftListener, env.Log.Named("cluster"), env.Registry
-	cfg.Peers, cfg.Dial = cluster.PeersOver(peers), network.Dial
+	cfg.Peers, cfg.Dial = cluster.PeersOver(peers), o.network.DialRaft
 	cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = o.snapshotEntries, o.trailingEntries, o.snapshotInterval
 	cfg.DiskTimeout, cfg.DiskReserve, cfg.LogStore = o.diskTimeout, int64(o.diskReserve), o.logStore
 	return cluster.Open(ctx, cfg)

@@ -75,7 +75,7 @@ func (n Network) readJoinFile() *trust.Join {
 
 // fits refuses the join file of another program.
 func (m *member) fits(j *trust.Join) error {
-	served := []string{api.RoleProxy, api.RoleNode, api.RoleViewer} // by zeroproxy
+	served := []string{api.RoleProxy, api.RoleNode} // by zeroproxy
 	if j.Role() == m.claim.Role || slices.Contains(served, j.Role()) && slices.Contains(served, m.claim.Role) {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (n Network) settled() bool {
 // misfit says how an identity falls short of the flags.
 func (m *member) misfit(own api.Identity) error {
 	want := m.claim
-	role := own.Role == want.Role || own.Role == api.RoleProxy && (want.Role == api.RoleViewer || want.Role == api.RoleNode && own.Node)
+	role := own.Role == want.Role || want.Role == api.RoleNode && own.Node
 	if role && own.Name == want.Name && own.Datasource == want.Datasource && (want.Cluster == "" || own.Cluster == want.Cluster) && (own.Node || !want.Node) {
 		return nil
 	}
