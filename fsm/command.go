@@ -80,6 +80,15 @@ const (
 	typeRecordNotices Type = 170
 
 	typeRecordEvents Type = 180
+
+	typeBeginTrust        Type = 188
+	typeSetTrust          Type = 189
+	typeMergeTrust        Type = 190
+	typeAddJoinToken      Type = 191
+	typeEnrol             Type = 192
+	typeIssueCredential   Type = 193
+	typeAdoptCredential   Type = 194
+	typeRevokeCredentials Type = 195
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -128,6 +137,10 @@ func init() {
 	enter(9, (*SetHandsOff)(nil), (*RelaxZones)(nil), (*RecordNotices)(nil))
 	enter(10, (*StartRewind)(nil), (*AdvanceRewind)(nil), (*AbortRewind)(nil))
 	enter(EventLevel, (*RecordEvents)(nil))
+	enter(TrustLevel,
+		(*BeginTrust)(nil), (*SetTrust)(nil), (*MergeTrust)(nil), (*AddJoinToken)(nil), (*Enrol)(nil),
+		(*IssueCredential)(nil), (*AdoptCredential)(nil), (*RevokeCredentials)(nil),
+	)
 }
 
 // enter puts commands of one level into the table.
@@ -162,11 +175,14 @@ const (
 	CodeForbidden        = 103
 	CodeBusy             = 105
 	CodeTooLarge         = 106
+	CodeRevoked          = 111
+	CodeBadJoinToken     = 114
 	CodeSwitchInProgress = 2004
 	CodeTooFrequent      = 2014
 	CodeKeyMissing       = 2016
 	CodeInvalidSwitch    = 2020
 	CodeStaleGeneration  = 2104
+	CodeNotReady         = 2106
 	CodeRateLimited      = 2107
 	CodeLastProxy        = 2111
 	CodeForeignCluster   = 2112

@@ -89,6 +89,7 @@ var chapters = []struct {
 	{"testdata/level9-notices.golden", notices},
 	{"testdata/level10-rewind.golden", rewinds},
 	{"testdata/level11-events.golden", events},
+	{"testdata/level11-trust.golden", roster},
 }
 
 // story is a run through every command.

@@ -31,6 +31,10 @@ const (
 	tableNotices = "notices"
 	tableEvents  = "events"
 
+	tableTrust       = "trust"
+	tableCredentials = "credentials"
+	tableJoinTokens  = "join tokens"
+
 	tableMonitorProxies = "monitor proxies"
 	tableMonitorHosts   = "monitor hosts"
 	tableMonitorItems   = "monitor items"
@@ -83,6 +87,9 @@ var tables = []table{
 	{25, tableDiscoveries, func() any { return new(Discovery) }, func(r any) []byte { return r.(*Discovery).key() }},
 	{26, tableNotices, func() any { return new(Notice) }, func(r any) []byte { return r.(*Notice).Key.bytes() }},
 	{27, tableEvents, func() any { return new(Event) }, func(r any) []byte { return eventKey(r.(*Event).Cause.Kind, r.(*Event).Seq) }},
+	{28, tableTrust, func() any { return new(Trust) }, func(any) []byte { return []byte{0} }},
+	{29, tableCredentials, func() any { return new(Credential) }, func(r any) []byte { return key(r.(*Credential).Key) }},
+	{30, tableJoinTokens, func() any { return new(JoinToken) }, func(r any) []byte { return key(r.(*JoinToken).Digest) }},
 }
 
 // Names of the secondary indexes.

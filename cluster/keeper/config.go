@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 // Config configures a Keeper. Zero durations mean the defaults.
@@ -28,7 +29,8 @@ type Config struct {
 	Now        func() time.Time // the clock that stamps proposals; time.Now
 	Hooks      []hook.Spec      // this keeper's own, run while it leads
 	Monitor    monitor.Config
-	DataDir    string // where the rehearsal writes; empty: nowhere
+	Trust      *trust.Holder // the keeper's credentials, which it keeps up with the roster; nil: it has none
+	DataDir    string        // where the rehearsal writes; empty: nowhere
 	// StartEvents lets a group that stores nothing yet start its event log, and raise its feature level for that.
 	StartEvents bool
 

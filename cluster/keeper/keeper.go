@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/events"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/roster"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/fsm"
@@ -58,6 +59,7 @@ type Keeper struct {
 	features []feature.Feature // the rooms too
 	rooms
 	monitor *monitor.Feature
+	callers roster.Callers
 	events  *events.Log
 
 	saving sync.Mutex // held while a snapshot is sent to an operator
@@ -72,7 +74,7 @@ func New(cfg Config) (*Keeper, error) {
 	k := &Keeper{cfg: cfg}
 	k.env = &feature.Env{
 		Store: cfg.Store, Log: cfg.Logger, Now: cfg.Now, CallAt: cfg.Peer.CallAt,
-		Members: cfg.Group.Members, Leader: cfg.Leadership.Leader, Leads: k.leads,
+		Members: cfg.Group.Members, Leader: cfg.Leadership.Leader, Leads: k.leads, Trust: cfg.Trust, NotePlain: k.callers.Note,
 		Name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		MemberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}

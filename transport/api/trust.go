@@ -41,6 +41,16 @@ type Roster struct {
 	Plain       PlainRule `json:"plain,omitzero"`
 	// Keys says, by Identity.Key, which key a daemon uses. A daemon that still may use its first key has no entry.
 	Keys map[string]KeyState `json:"keys,omitempty"`
+	// Began is when the fleet's first roster was stored, in unix nanoseconds.
+	Began int64       `json:"began,omitempty"`
+	Seal  *RosterSeal `json:"seal,omitempty"` // nil in version 0
+}
+
+// RosterSeal is a keeper's signature of a roster. Keepers that have lost their state believe only a sealed roster.
+type RosterSeal struct {
+	Digest    string   `json:"digest"`          // SHA-256 of the roster's other members, in hex
+	Chain     [][]byte `json:"chain,omitempty"` // the keeper's certificates in DER
+	Signature []byte   `json:"signature,omitempty"`
 }
 
 // KeyState is the key that a daemon has confirmed last. A handshake with an earlier one is refused.

@@ -59,7 +59,10 @@ type KeeperTrust struct {
 	Authority string        `json:"authority,omitempty"` // hash of the CA that signs, by its roster
 	Signs     bool          `json:"signs,omitempty"`     // it has that CA's key
 	Holds     uint64        `json:"holds,omitempty"`     // version of its stored roster
+	Mode      TrustMode     `json:"mode,omitempty"`      // of that roster
 	Callers   []PlainCaller `json:"callers,omitempty"`
+	Unlisted  bool          `json:"unlisted,omitempty"` // it had no room for further callers
+	Unknown   []Identity    `json:"unknown,omitempty"`  // certificates that it has verified, and that the roster lacks
 }
 
 // The protocols of a PlainCaller.
@@ -75,10 +78,12 @@ type PlainCaller struct {
 	From     string    `json:"from"`           // an IP address
 	Role     string    `json:"role,omitempty"` // as its Hello declared
 	Name     string    `json:"name,omitempty"`
-	IDs      []string  `json:"ids,omitempty"`  // of op 0: the first few section ids that it used
-	More     bool      `json:"more,omitempty"` // it used further ids
+	IDs      []string  `json:"ids,omitempty"`     // of op 0: each section id that it used begins with one of these
+	More     bool      `json:"more,omitempty"`    // IDs has prefixes, because the ids were too many to list
+	Command  bool      `json:"command,omitempty"` // a proxy or an agent takes orders over an open plain link
 	Keeper   string    `json:"keeper,omitempty"`
-	Last     time.Time `json:"last"` // by that keeper's clock
+	Last     time.Time `json:"last"`            // by the clock of the keeper that answers
+	AgeMs    int64     `json:"ageMs,omitempty"` // since Last
 }
 
 // CloseObstacles lists who would be locked out by closing. It is also the Data, in JSON, of TrustClose's refusal with Conflict.
@@ -91,7 +96,7 @@ type CloseObstacles struct {
 
 // TokenRequest is the body of TrustToken. A new token for a role and name replaces an unused one.
 type TokenRequest struct {
-	Role       string `json:"role"` // keeper, proxy, agent or node
+	Role       string `json:"role"` // keeper, proxy, agent, node or tunnel
 	Name       string `json:"name"`
 	Cluster    string `json:"cluster,omitempty"`    // if set, a proxy must claim it
 	Datasource string `json:"datasource,omitempty"` // if set, an agent must claim it
@@ -127,7 +132,7 @@ type IssueAnswer struct {
 // RevokeRequest is the body of TrustRevoke.
 type RevokeRequest struct {
 	Role    string `json:"role"`
-	Name    string `json:"name"`
+	Name    string `json:"name"`              // empty: withdraw the secret of the role's first join file
 	Cluster string `json:"cluster,omitempty"` // needed if proxies of several clusters have the name
 	Key     string `json:"key,omitempty"`     // only this key of the name, which the roster need not know
 	Force   bool   `json:"force,omitempty"`   // even a primary's agent, the last proxy, a needed keeper or the caller
@@ -142,7 +147,9 @@ type RevokeAnswer struct {
 // CloseRequest is the body of TrustClose. Its rule is added to the stored one.
 type CloseRequest struct {
 	Allow PlainRule `json:"allow,omitzero"`
-	Force bool      `json:"force,omitempty"` // close in spite of obstacles, and lock those callers out
+	// QuietMs is how long a plain caller must have been gone; 0: ten minutes. Keepers remember callers for a day.
+	QuietMs int64 `json:"quietMs,omitempty"`
+	Force   bool  `json:"force,omitempty"` // close in spite of obstacles, and lock those callers out
 }
 
 // ReopenRequest is the body of TrustReopen.

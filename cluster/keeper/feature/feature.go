@@ -2,12 +2,14 @@ package feature
 
 import (
 	"context"
+	"net"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -45,6 +47,10 @@ type Env struct {
 	Agents Agents
 	// NoteTwin reports a process that was refused, because a running one has its name. address is what the process serves.
 	NoteTwin func(who wire.Principal, address string)
+	// Trust has this keeper's credentials and the applied roster. It may be nil, which means an open fleet.
+	Trust *trust.Holder
+	// NotePlain records a served caller without a certificate: api.PlainOp0 with a section's id, or api.PlainZabbix. It is cheap.
+	NotePlain func(protocol string, remote net.Addr, id string)
 	// Fleet returns the operator's view of the host groups and agents. Only the leader has their heartbeats.
 	Fleet func() ([]api.Group, []api.Agent)
 }
