@@ -57,6 +57,10 @@ var requests = []row{
 	{topic: "Events", roles: keeper | agent, reports: names{api.EventReport}},
 	{topic: "Trust", roles: anyone, needs: encryption, changes: names{api.TrustEnrol}},
 	{topic: "Trust", roles: keeper | proxy | node | agent, needs: certificate, reports: names{api.TrustSync}},
+	{topic: "Trust", roles: anyone, needs: certificate, reports: names{api.TrustRenew}},
+	{topic: "Trust", roles: keeper, needs: certificate, reads: names{api.TrustAuthorityFetch}},
+	{topic: "Trust", roles: readers, needs: certificate, reads: names{api.TrustRotation}},
+	{topic: "Trust", roles: operator, needs: certificate, changes: names{api.TrustRotateKeys, api.TrustRotateCA}},
 	{topic: "Trust", roles: readers, reads: names{api.TrustStatus}},
 	{topic: "Trust", roles: operator, needs: certificate, changes: names{
 		api.TrustToken, api.TrustIssue, api.TrustRevoke, api.TrustClose, api.TrustReopen, api.TrustAllow,

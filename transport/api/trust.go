@@ -39,7 +39,7 @@ type Roster struct {
 	Authorities [][]byte  `json:"authorities"`       // the trusted CAs' certificates in DER; the last one signs
 	Revoked     []string  `json:"revoked,omitempty"` // each is an Identity.Key
 	Plain       PlainRule `json:"plain,omitzero"`
-	// Keys says, by Identity.Key, which key a daemon uses. A daemon that still may use its first key has no entry.
+	// Keys says, by KeyIndex, which key a daemon uses. A daemon that still may use its first key has no entry.
 	Keys map[string]KeyState `json:"keys,omitempty"`
 	// Began is when the fleet's first roster was stored, in unix nanoseconds.
 	Began int64       `json:"began,omitempty"`
@@ -56,7 +56,7 @@ type RosterSeal struct {
 // KeyState is the key that a daemon has confirmed last. A handshake with an earlier one is refused.
 type KeyState struct {
 	Generation uint64 `json:"generation,omitempty"` // the number of rotations so far
-	Digest     string `json:"digest,omitempty"`     // SHA-256 of the public key, in hex; empty for the first key
+	Digest     string `json:"digest,omitempty"`     // the first half of the public key's SHA-256, in hex; empty for the first key
 	Due        bool   `json:"due,omitempty"`        // the daemon must replace this key
 }
 

@@ -36,6 +36,11 @@ type certificate struct {
 	generation uint64 // 0 for the first key
 }
 
+// replacedBy reports whether the daemon has confirmed a later key, or another key of the same generation.
+func (c certificate) replacedBy(current api.KeyState) bool {
+	return c.generation < current.Generation || c.generation == current.Generation && !strings.HasPrefix(c.digest, current.Digest)
+}
+
 func digest(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
@@ -169,7 +174,7 @@ func poolOf(certificates []*x509.Certificate) *x509.CertPool {
 // maxChain bounds the work that a stranger's certificates cause.
 const maxChain = 10
 
-// verify returns the first certificate of the chain that is for the proved key and leads to a root.
+// verify returns the last certificate of the chain that is for the proved key and leads to a root.
 // While a CA is replaced, a chain holds one certificate from each CA for the same key.
 func verify(chain []*x509.Certificate, roots *x509.CertPool) (*x509.Certificate, error) {
 	if len(chain) == 0 || len(chain) > maxChain {
@@ -177,7 +182,7 @@ func verify(chain []*x509.Certificate, roots *x509.CertPool) (*x509.Certificate,
 	}
 	options := x509.VerifyOptions{Roots: roots, Intermediates: poolOf(chain[1:]), CurrentTime: always, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
 	var err error
-	for _, c := range chain {
+	for _, c := range slices.Backward(chain) {
 		if !sameKey(c, chain[0]) {
 			continue
 		}

@@ -146,9 +146,9 @@ func (h *Holder) judge(chain []*x509.Certificate) (certificate, error) {
 	if err := s.check(id); err != nil {
 		return certificate{}, err
 	}
-	if current := s.roster.Keys[id.Key]; c.generation < current.Generation || c.generation == current.Generation && current.Digest != "" && c.digest != current.Digest {
+	if c.replacedBy(s.roster.Keys[api.KeyIndex(id.Key)]) {
 		return certificate{}, api.Errorf(api.Revoked, "%s %s shows a key that a rotation has replaced: if its directory came from a backup, "+
-			"revoke it, remove its trust directory, and join with a new token", id.Role, id.Name)
+			"remove the folder trust there, and join with `zeroctl trust token %s %s --replace`", id.Role, id.Name, id.Role, id.Name)
 	}
 	strict := h.external != nil && h.external.StrictExpiry
 	if (strict || expires(id.Role) && s.own.identity.Role == api.RoleKeeper) && time.Now().After(c.NotAfter) {
@@ -171,7 +171,8 @@ func identify(chain []*x509.Certificate, roots *x509.CertPool) (certificate, err
 	leaf, err := verify(chain, roots)
 	if err != nil {
 		return certificate{}, api.Errorf(api.ForeignIdentity, "no trusted CA has signed the certificate of %q (%v): one side is of another fleet, "+
-			"or missed `zeroctl trust rotate-ca` and needs a new token or identity file", chain[0].Subject.CommonName, err)
+			"or has a CA that `zeroctl trust rotate-ca` retired; that side needs a new identity file, or a new token and an empty folder trust",
+			chain[0].Subject.CommonName, err)
 	}
 	c, err := readCertificate(leaf)
 	if err != nil {

@@ -75,21 +75,7 @@ func (h *Holder) Changed() <-chan struct{} { return h.now().changed }
 // Expires returns when the first of the certificates that the identity rests on expires. It is zero if none does.
 func (h *Holder) Expires() time.Time {
 	s := h.now()
-	first := never
-	for _, c := range s.chain {
-		if c.NotAfter.Before(first) {
-			first = c.NotAfter
-		}
-	}
-	for _, ca := range s.trusted {
-		if ca.NotAfter.Before(first) && signedBy(s.chain, ca) {
-			first = ca.NotAfter
-		}
-	}
-	if first.Equal(never) {
-		return time.Time{}
-	}
-	return first
+	return expiry(s.chain, s.trusted)
 }
 
 // SetRoster uses and stores a roster. It ignores an older one, and one without a fleet. A roster that cannot be stored is still used.

@@ -30,7 +30,7 @@ type Join struct {
 type founding struct {
 	Authority string            `json:"authority"`
 	Digests   map[string]string `json:"digests"`
-	Operator  api.Identity      `json:"operator"`
+	Operator  api.Identity      `json:"operator,omitzero"`
 }
 
 // Files are the contents of the files that found a fleet.
@@ -156,7 +156,7 @@ func (j *Join) RoleDigests() map[string]string {
 
 // Operator returns the operator that Init made. Only the first keepers' file has one.
 func (j *Join) Operator() (api.Identity, bool) {
-	if j.founding == nil {
+	if j.founding == nil || j.founding.Operator.Key == "" {
 		return api.Identity{}, false
 	}
 	return j.founding.Operator, true

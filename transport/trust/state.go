@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -57,8 +58,12 @@ func (s *state) derive() (err error) {
 	case s.roster.Fleet != s.own.identity.Fleet:
 		return api.Errorf(api.ForeignIdentity, "the roster is of the fleet %q, and the certificate of %q", s.roster.Fleet, s.own.identity.Fleet)
 	}
-	s.presented = &tls.Certificate{PrivateKey: s.key, Leaf: s.chain[0]}
-	for _, c := range s.chain {
+	shown := s.chain
+	for len(shown) > 1 && sameKey(shown[0], shown[1]) && !slices.ContainsFunc(s.trusted, func(ca *x509.Certificate) bool { return signedBy(shown[:1], ca) }) {
+		shown = shown[1:] // of a retired CA
+	}
+	s.presented = &tls.Certificate{PrivateKey: s.key, Leaf: shown[0]}
+	for _, c := range shown {
 		s.presented.Certificate = append(s.presented.Certificate, c.Raw)
 	}
 	if s.own.identity.Role == api.RoleKeeper || s.own.identity.Role == api.RoleNode || s.own.identity.Node { // their callers may know only a CA's hash
@@ -76,6 +81,30 @@ func signedBy(chain []*x509.Certificate, ca *x509.Certificate) bool {
 	return slices.ContainsFunc(chain, func(c *x509.Certificate) bool {
 		return slices.Equal(c.RawIssuer, ca.RawSubject) && c.CheckSignatureFrom(ca) == nil
 	})
+}
+
+// expiry returns when a chain stops being valid, or zero if it never does. Of the key's own certificates, the newest CA's counts.
+func expiry(chain, trusted []*x509.Certificate) time.Time {
+	own, issuers := never, never
+	for _, c := range chain {
+		if sameKey(c, chain[0]) {
+			own = c.NotAfter
+		} else if c.NotAfter.Before(issuers) {
+			issuers = c.NotAfter
+		}
+	}
+	for _, ca := range trusted {
+		if ca.NotAfter.Before(issuers) && signedBy(chain, ca) {
+			issuers = ca.NotAfter
+		}
+	}
+	if issuers.Before(own) {
+		return issuers
+	}
+	if own.Equal(never) {
+		return time.Time{}
+	}
+	return own
 }
 
 // add takes in a certificate for the key. It keeps one certificate from each trusted CA, in the roster's order.
