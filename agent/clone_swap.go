@@ -20,6 +20,9 @@ const (
 	// suspendWait bounds a clone's wait for the end of a switch, and for the server to leave the record.
 	suspendWait = time.Minute
 	suspendLook = 50 * time.Millisecond
+	// permitWait bounds a donor's wait for the keepers' answer. It is below the recipient's patience.
+	permitWait = 30 * time.Second
+	permitLook = 250 * time.Millisecond
 )
 
 // MayReplace asks the keepers whether the clone id may replace this server's data, and returns the donor. An empty
@@ -48,6 +51,17 @@ func (a *Agent) permit(ctx context.Context, req api.ClonePermitRequest) (api.Pee
 		return api.Peer{}, p.errSwitch()
 	}
 	return answer.Donor, nil
+}
+
+// MayDonate asks the keepers whether they have permitted the clone id from this server to the datasource recipient.
+// It waits up to permitWait for a leader.
+func (a *Agent) MayDonate(ctx context.Context, id, recipient string) error {
+	for until := time.Now().Add(permitWait); ; {
+		err := a.askLeader(ctx, api.DonorPermit, api.DonorPermitRequest{ID: id, Recipient: recipient}, nil)
+		if err == nil || errors.Is(err, &api.Error{Code: api.TaskRefused}) || time.Now().After(until) || !wait.Sleep(ctx, permitLook) {
+			return err
+		}
+	}
 }
 
 // SetCloning marks the server as the recipient of a clone. A recipient is no candidate and no donor.

@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -18,11 +19,16 @@ type Peers interface {
 
 var _ Peers = (*transport.Client)(nil)
 
-// Reach sets the client for calls to other agents. Call it before Run.
-func (a *Agent) Reach(p Peers) { a.failsafe.Reach(p) }
+// ReachPeers sets the way to the other agents. Call it before Run.
+func (a *Agent) ReachPeers(to func(api.Peer) rpc.Sender) { a.failsafe.Reach(to) }
 
-// PeerHello authenticates agents and proxies on the agent's port by the token of their role. Every connection reads the
-// token again, so a changed token takes effect at once.
+// Reach is ReachPeers for a client that knows only addresses.
+func (a *Agent) Reach(p Peers) {
+	a.ReachPeers(func(peer api.Peer) rpc.Sender { return rpc.To(p.CallAt, peer.Listen) })
+}
+
+// PeerHello authenticates agents and proxies on the agent's port by their certificate, or else by the token of their role.
+// Every connection reads the token again, so a changed token takes effect at once. A nil function accepts no token.
 func (a *Agent) PeerHello(agents, proxies func() (string, error)) transport.HelloHandler {
 	return failsafe.Hello(a.cfg.ID, agents, proxies)
 }
@@ -42,6 +48,9 @@ func (a *Agent) PromiseFailsafeProcessor(ctx context.Context, _ *wire.Request, b
 }
 
 // BorrowLeaseProcessor lends a proxy a lease within the failsafe lease (R18e), together with a grant.
-func (a *Agent) BorrowLeaseProcessor(_ context.Context, _ *wire.Request, body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, error) {
+func (a *Agent) BorrowLeaseProcessor(ctx context.Context, _ *wire.Request, body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, error) {
+	if err := a.failsafe.MayBorrow(wire.PrincipalFrom(ctx).Identity); err != nil {
+		return api.BorrowLeaseAnswer{}, err
+	}
 	return a.failsafe.Lend(body)
 }

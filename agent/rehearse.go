@@ -16,10 +16,23 @@ type Rehearsed struct {
 	Clone          func(context.Context) ([]api.Finding, error) // checks this host as a recipient or donor
 	// These reach the agent at an address over a new connection, as failsafe and a clone would.
 	Peer, Donor func(ctx context.Context, listen string) error
+	// These replace Peer and Donor, and also know whose agent must answer.
+	TryPeer, TryDonor func(context.Context, api.Peer) error
 }
 
 // Rehearse adds checks to the agent's rehearsal. Call it before Run.
-func (a *Agent) Rehearse(more Rehearsed) { a.rehearsal.Host = rehearsal.Host(more) }
+func (a *Agent) Rehearse(more Rehearsed) {
+	either := func(try func(context.Context, api.Peer) error, at func(context.Context, string) error) func(context.Context, api.Peer) error {
+		if try != nil || at == nil {
+			return try
+		}
+		return func(ctx context.Context, p api.Peer) error { return at(ctx, p.Listen) }
+	}
+	a.rehearsal.Host = rehearsal.Host{
+		Secrets: more.Secrets, BackupUser: more.BackupUser, BackupPassword: more.BackupPassword, Clone: more.Clone,
+		Peer: either(more.TryPeer, more.Peer), Donor: either(more.TryDonor, more.Donor),
+	}
+}
 
 func (a *Agent) wireRehearsal() {
 	a.rehearsal = rehearsal.New(rehearsal.Config{

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -19,8 +20,35 @@ type Peers interface {
 	CallAt(ctx context.Context, endpoint, name string, meta wire.Meta, body []byte) (*wire.Response, error)
 }
 
-// Reach sets the client for the agents. Call it before Run.
-func (p *Proxy) Reach(peers Peers) { p.peers = peers }
+// Lenders reaches the agents, and knows whose agent must answer at each address.
+type Lenders interface {
+	To(api.Peer) rpc.Sender
+	// Try logs in over a new connection.
+	Try(context.Context, api.Peer) error
+}
+
+// BorrowFrom sets the client for the agents. Call it before Run.
+func (p *Proxy) BorrowFrom(lenders Lenders) { p.peers = lenders }
+
+// Reach is BorrowFrom for a client that knows only addresses.
+func (p *Proxy) Reach(peers Peers) { p.BorrowFrom(byAddress{peers}) }
+
+type byAddress struct{ Peers }
+
+// To implements Lenders.
+func (b byAddress) To(peer api.Peer) rpc.Sender { return rpc.To(b.CallAt, peer.Listen) }
+
+// Try implements Lenders.
+func (b byAddress) Try(ctx context.Context, peer api.Peer) error {
+	client, able := b.Peers.(interface {
+		Try(ctx context.Context, address string) (api.HelloAnswer, error)
+	})
+	if !able {
+		return errors.New("the proxy's client for agents cannot try a login")
+	}
+	_, err := client.Try(ctx, peer.Listen)
+	return err
+}
 
 // borrowLook is how often the proxy checks whether to borrow a lease.
 const borrowLook = 50 * time.Millisecond
@@ -110,7 +138,7 @@ func (p *Proxy) askLender(ctx context.Context, g *group, peer api.Peer, life uin
 	defer cancel()
 	body := api.BorrowLeaseRequest{HostGroup: g.name, Stamp: g.snapshot().Stamp}
 	var answer api.BorrowLeaseAnswer
-	if err := rpc.Call(ctx, rpc.To(p.peers.CallAt, peer.Listen), api.BorrowLease, nil, body, &answer); err != nil {
+	if err := rpc.Call(ctx, p.peers.To(peer), api.BorrowLease, nil, body, &answer); err != nil {
 		return err
 	}
 	if answer.Grant.HostGroup != g.name || answer.Grant.Primary.Address != peer.Address || !answer.Grant.Open {

@@ -39,7 +39,7 @@ type Proxy struct {
 	now      func() lease.Instant
 	wake     chan struct{} // a heartbeat is due now
 	clients  Clients       // of the data plane; nil: none
-	peers    Peers         // agents that lend leases; nil: no borrowing
+	peers    Lenders       // agents that lend leases; nil: no borrowing
 
 	rehearsal *drill.Schedule
 

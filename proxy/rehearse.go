@@ -33,7 +33,7 @@ func (p *Proxy) checks() []drill.Check {
 	for _, g := range p.live.Load().groups {
 		for _, peer := range api.SplitPeers(g.snapshot().Peers) {
 			c := drill.Trial(api.TrialPeer, peer.Address, peer.Listen, func(ctx context.Context) ([]api.Finding, error) {
-				return nil, p.tryLender(ctx, peer.Listen)
+				return nil, p.tryLender(ctx, peer)
 			})
 			c.Seldom = true
 			list = append(list, c)
@@ -72,18 +72,11 @@ func (p *Proxy) tryDisk(context.Context) ([]api.Finding, error) {
 }
 
 // tryLender logs in to an agent as borrowing would. Any agent of the group may be the primary's when the keepers fail.
-func (p *Proxy) tryLender(ctx context.Context, listen string) error {
+func (p *Proxy) tryLender(ctx context.Context, peer api.Peer) error {
 	if p.peers == nil {
 		return errNoLendToken
 	}
-	client, able := p.peers.(interface {
-		Try(ctx context.Context, address string) (api.HelloAnswer, error)
-	})
-	if !able {
-		return errors.New("the proxy's client for agents cannot try a login")
-	}
-	_, err := client.Try(ctx, listen)
-	return err
+	return p.peers.Try(ctx, peer)
 }
 
 // rehearsed returns the results for a heartbeat.

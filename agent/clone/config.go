@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 // DefaultKeepOld is how long replaced data stays on the disk.
@@ -31,7 +32,8 @@ type Config struct {
 	StateDir string // the agent's data directory
 	Server   *mysql.Server
 	Host     Host
-	Token    func() (string, error) // shared with the group's donors
+	Trust    *trust.Holder          // proves this agent to the group's donors, once it has an identity
+	Token    func() (string, error) // shared with the group's donors; needed while one side has no identity
 	// Dial connects to a donor's agent; nil: TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 

@@ -6,13 +6,16 @@
 //
 // # The stream
 //
-// The recipient sends [Prefix] and starts TLS 1.3. The donor's certificate proves nothing. Instead each side sends
+// The recipient sends a prefix and starts TLS 1.3. The clone does its own handshake, so that it can batch the records below TLS.
+// After [FleetPrefix] both sides show their certificates of the fleet, and the donor asks the keepers for the recipient's permit.
+// After [Prefix] the donor's certificate proves nothing. Instead each side sends
 // HMAC-SHA256(token, role + keying material of the session), the recipient first. All messages are frames:
 //
 //	kind (1 byte) | length (4 bytes, big-endian) | body
 //
-//	P  both       the proof of the token
-//	T  recipient  the proof, in a rehearsal; the connection ends after the donor's proof
+//	P  both       the proof of the token; after FleetPrefix only the donor sends it, and it is empty
+//	R  recipient  after FleetPrefix: the clone's id
+//	T  recipient  a rehearsal, with the proof if there is one; the connection ends after the donor's P
 //	O  donor      the offer, JSON: version, format, size and options
 //	G  recipient  go on; the body "links" accepts tables with a DATA DIRECTORY
 //	D  donor      at most 256 KiB of the backup, as one S2 block, which may be a single literal

@@ -18,6 +18,8 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/fullcopy"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -27,27 +29,36 @@ const DefaultRate = 100 << 20
 const (
 	maxCallers = 16               // connections
 	stuckLimit = 10 * time.Second // for commits without a replica
-	warnEvery  = time.Minute      // of failed trials
+	warnEvery  = time.Minute      // of refused callers
 )
+
+var errNotEnrolled = errors.New("this agent has no identity")
 
 // Donor streams the local MariaDB server to one recipient at a time.
 type Donor struct {
 	Server *mysql.Server
 	Login  mariabackup.Login
-	Token  func() (string, error)
-	Rate   int64 // bytes a second before compression; 0: DefaultRate
+	Token  func() (string, error) // nil: no token opens the donor
+	Rate   int64                  // bytes a second before compression; 0: DefaultRate
 	Logger hclog.Logger
+	// Trust lets agents of the fleet call without the token. Each of them needs Permit, which asks the keepers.
+	Trust  *trust.Holder
+	Permit func(ctx context.Context, id, recipient string) error
+	// Outside keeps the token valid in a closed fleet, for a recipient outside it.
+	Outside bool
 	// Lend permits a backup until the returned context ends. The donor calls the returned function afterwards.
 	Lend func(context.Context) (context.Context, func(), error)
 	// Unfiltered refuses a server whose copy would be incomplete. It may be nil.
 	Unfiltered func(context.Context) error
 
-	busy   atomic.Bool
-	sent   atomic.Int64
-	warned atomic.Int64 // when a failed trial was last logged, in unix seconds
+	busy atomic.Bool
+	sent atomic.Int64
+
+	trials, refusals seldom
 }
 
-// Serve answers connections that begin with Prefix until ctx ends. It closes the listener.
+// Serve answers connections that begin with Prefix or FleetPrefix until ctx ends. It closes the listener.
+// One Donor may serve several listeners.
 func (d *Donor) Serve(ctx context.Context, listener net.Listener) error {
 	defer listener.Close()
 	defer context.AfterFunc(ctx, func() { listener.Close() })()
@@ -68,38 +79,91 @@ func (d *Donor) Serve(ctx context.Context, listener net.Listener) error {
 		}
 		select {
 		case slots <- struct{}{}:
-			callers.Go(func() { d.answer(ctx, tls.Server(newBatchConn(conn), config)); <-slots })
+			callers.Go(func() { d.answer(ctx, newBatchConn(conn), config); <-slots })
 		default:
 			conn.Close()
 		}
 	}
 }
 
-func (d *Donor) answer(ctx context.Context, conn *tls.Conn) {
-	log := cmp.Or(d.Logger, hclog.NewNullLogger()).With("recipient", conn.RemoteAddr().String())
-	l := newLink(ctx, conn)
-	defer l.close()
-	switch trial, err := l.admit(conn, d.Token); {
-	case trial && err == nil:
+// caller is an agent that has connected to the donor.
+type caller struct {
+	trial    bool
+	identity *api.Identity // nil: it has proved the token
+	clone    string        // the id, with an identity
+}
+
+func (d *Donor) answer(ctx context.Context, raw *batchConn, anonymous *tls.Config) {
+	defer raw.Close()
+	log := cmp.Or(d.Logger, hclog.NewNullLogger()).With("recipient", raw.RemoteAddr().String())
+	l, from, err := d.admit(ctx, raw, anonymous)
+	if l != nil {
+		defer l.close()
+	}
+	switch {
+	case from.trial && err == nil:
 		return
-	case trial: // a recipient repeats its trial, and reports the failure itself
-		if time.Since(time.Unix(d.warned.Load(), 0)) > warnEvery {
-			d.warned.Store(time.Now().Unix())
-			log.Warn("refused the rehearsal of a clone", "error", err)
-		}
+	case from.trial: // a recipient repeats its trial, and reports the failure itself
+		d.trials.Do(func() { log.Warn("refused the rehearsal of a clone", "error", err) })
+		return
+	case errors.Is(err, errNotEnrolled): // the recipient goes on with the token
 		return
 	case err != nil:
-		log.Warn("refused a request for a clone", "error", err)
+		d.refusals.Do(func() { log.Warn("refused a request for a clone", "error", err) })
 		return
 	}
+	if from.identity != nil {
+		log = log.With("datasource", from.identity.Datasource, "id", from.clone)
+		if err := d.Permit(ctx, from.clone, from.identity.Datasource); err != nil {
+			d.refusals.Do(func() { log.Warn("refused a request for a clone", "error", err) })
+			_ = l.send(kindFailure, []byte(err.Error())) // without the reason, the recipient reports a broken connection
+			return
+		}
+	}
 	log.Info("donating a clone")
-	if err := d.donate(ctx, l); err != nil {
+	if err := d.donate(ctx, l, from); err != nil {
 		log.Warn("the donation ended early", "error", err)
-		_ = l.send(kindFailure, []byte(err.Error())) // without the reason, the recipient reports a broken connection
+		_ = l.send(kindFailure, []byte(err.Error())) // as above
 	}
 }
 
-func (d *Donor) donate(ctx context.Context, l *link) error {
+// admit reads the prefix, and authenticates the caller in the way that the prefix names. The caller closes a link that is not nil.
+func (d *Donor) admit(ctx context.Context, raw *batchConn, anonymous *tls.Config) (l *link, from caller, err error) {
+	defer time.AfterFunc(greetLimit, func() { raw.Close() }).Stop()
+	prefix := make([]byte, len(Prefix))
+	if _, err := io.ReadFull(raw, prefix); err != nil {
+		return nil, from, err
+	}
+	if string(prefix) == FleetPrefix {
+		if _, enrolled := d.Trust.Identity(); !enrolled || d.Permit == nil {
+			return nil, from, errNotEnrolled
+		}
+		conn := tls.Server(raw, d.Trust.ServerTLS())
+		l = newLink(ctx, conn)
+		from, err = l.identify(conn, d.Trust)
+		return l, from, err
+	}
+	conn := tls.Server(raw, anonymous)
+	l = newLink(ctx, conn)
+	if reason := d.tokenRefusal(); reason != nil {
+		from.trial, err = l.turnAway(reason)
+	} else {
+		from.trial, err = l.admit(conn, d.Token)
+	}
+	return l, from, err
+}
+
+// seldom lets a log line pass once in warnEvery.
+type seldom struct{ last atomic.Int64 }
+
+// Do calls log, unless it did so lately.
+func (s *seldom) Do(log func()) {
+	if now, last := time.Now().Unix(), s.last.Load(); now-last > int64(warnEvery.Seconds()) && s.last.CompareAndSwap(last, now) {
+		log()
+	}
+}
+
+func (d *Donor) donate(ctx context.Context, l *link, to caller) error {
 	// A cancelled clone's successor may arrive before the donor has noticed the end.
 	for end := time.Now().Add(lockedLimit); !d.busy.CompareAndSwap(false, true); {
 		if time.Now().After(end) || !wait.Sleep(ctx, poll) {
@@ -121,7 +185,7 @@ func (d *Donor) donate(ctx context.Context, l *link) error {
 	if o.linked != "" && string(able) != adoptsLinks {
 		return fmt.Errorf("the table of %s has a DATA DIRECTORY: upgrade the recipient's agent", o.linked)
 	}
-	sum, err := d.stream(ctx, l)
+	sum, err := d.stream(ctx, l, to)
 	if err != nil {
 		return err
 	}
@@ -168,7 +232,7 @@ func (d *Donor) offer(ctx context.Context) (offer, error) {
 	return o, err
 }
 
-func (d *Donor) stream(ctx context.Context, l *link) (summary, error) {
+func (d *Donor) stream(ctx context.Context, l *link, to caller) (summary, error) {
 	ctx, release, err := d.Lend(ctx)
 	if err != nil {
 		return summary{}, err
@@ -182,6 +246,9 @@ func (d *Donor) stream(ctx context.Context, l *link) (summary, error) {
 	helpers.Go(func() { fail(out.watch()) })
 	helpers.Go(func() { fail(out.keepAlive()) })
 	helpers.Go(func() { fail(d.watchCommits(ctx)) })
+	if to.identity != nil {
+		helpers.Go(func() { fail(d.awaitRevocation(ctx, *to.identity)) })
+	}
 	helpers.Go(func() { d.pace(ctx, out) })
 	var at mariabackup.Position
 	err = out.send(func(w io.Writer) (err error) {

@@ -21,12 +21,16 @@ import (
 	"time"
 )
 
-// Prefix begins a recipient's connection to a donor.
-const Prefix = "ZCLN"
+// The beginnings of a recipient's connection to a donor.
+const (
+	Prefix      = "ZCLN" // both sides prove the token
+	FleetPrefix = "ZCLF" // both sides show their certificates
+)
 
 // The kinds of frames.
 const (
 	kindProof   = 'P'
+	kindRequest = 'R'
 	kindTrial   = 'T'
 	kindOffer   = 'O'
 	kindGo      = 'G'
@@ -190,10 +194,6 @@ func (c Config) greet(ctx context.Context, address string, token func() (string,
 
 // admit is the donor's side of greet. A caller without the token learns nothing that depends on the token.
 func (l *link) admit(conn *tls.Conn, token func() (string, error)) (trial bool, _ error) {
-	defer time.AfterFunc(greetLimit, l.close).Stop()
-	if _, err := io.ReadFull(conn.NetConn(), make([]byte, len(Prefix))); err != nil {
-		return false, err
-	}
 	theirs, mine, err := proofs(conn, token)
 	if err != nil {
 		return false, err
@@ -203,6 +203,15 @@ func (l *link) admit(conn *tls.Conn, token func() (string, error)) (trial bool, 
 		return kind == kindTrial, also(err, l.send(kindFailure, []byte(errToken.Error())))
 	}
 	return kind == kindTrial, l.send(kindProof, mine)
+}
+
+// turnAway tells a recipient with a token why no token counts here.
+func (l *link) turnAway(reason error) (trial bool, _ error) {
+	kind, _, err := l.receive(kindProof, kindTrial)
+	if err != nil {
+		return false, err
+	}
+	return kind == kindTrial, also(reason, l.send(kindFailure, []byte(reason.Error())))
 }
 
 // anonymousTLS returns a server's configuration with a throwaway certificate.

@@ -21,6 +21,7 @@ type plan struct {
 	places places
 	donor  string // for people
 	from   External
+	peer   api.Peer // a donor of the group, for MariaDB
 	run    func(context.Context, plan) error
 }
 
@@ -95,15 +96,15 @@ func (r *Recipient) replaceable(ctx context.Context, force bool) (mysql.Layout, 
 
 func (r *Recipient) planStream(p *plan, donor api.Peer) (err error) {
 	if !p.External {
-		p.from = External{Address: donor.Listen, Secret: r.cfg.Token}
+		p.peer, p.from = donor, External{Address: donor.Listen, Secret: r.cfg.Token}
 	}
 	switch {
 	case r.cfg.StartCommand == "":
 		return errors.New("the agent cannot start the server: set --clone-start-command")
 	case p.from.Address == "":
 		return errors.New("no agent of the donor is known: add both servers to one host group, or use an external donor")
-	case p.from.Secret == nil:
-		return errors.New("the agent has no token for the donor: set --peer-token-ref")
+	case p.from.Secret == nil && !r.cfg.enrolled():
+		return errNoProof
 	case len(r.journal.read().Kept) >= maxKept:
 		return fmt.Errorf("earlier clones left %d directories: delete some, such as %s", maxKept, r.journal.read().Kept[0].Dir)
 	}

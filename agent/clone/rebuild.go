@@ -89,9 +89,16 @@ func (r *Recipient) rebuild(ctx context.Context, p plan) error {
 	return nil
 }
 
+func (s *staged) reachDonor(ctx context.Context) (*link, error) {
+	if s.External {
+		return s.cfg.dial(ctx, s.from.Address, s.from.Secret)
+	}
+	return s.cfg.reach(ctx, s.peer, s.ID)
+}
+
 // fetch copies the donor's backup into the work directory.
 func (s *staged) fetch(ctx context.Context) error {
-	l, err := s.cfg.dial(ctx, s.from.Address, s.from.Secret)
+	l, err := s.reachDonor(ctx)
 	if err != nil {
 		return fmt.Errorf("connect to the donor's agent at %s: %w", s.from.Address, err)
 	}

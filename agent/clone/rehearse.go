@@ -113,3 +113,12 @@ func (r *Recipient) TryDonor(ctx context.Context, address string) error {
 	}
 	return err
 }
+
+// TryMember connects to a donor of the group as a clone would. The donor starts no copy, and asks for no permit.
+func (r *Recipient) TryMember(ctx context.Context, donor api.Peer) error {
+	l, err := r.cfg.reach(ctx, donor, "")
+	if err == nil {
+		l.close()
+	}
+	return err
+}

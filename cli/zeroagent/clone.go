@@ -27,6 +27,7 @@ type cloneOptions struct {
 	start, stop string
 	token       daemon.Secret
 	donate      bool
+	outside     bool
 	rate        settings.Size
 	keepOld     time.Duration
 
@@ -40,7 +41,8 @@ func (c *cloneOptions) flags() []settings.Flag {
 		{Name: "clone-start-command", Value: &c.start, Arg: "command", Usage: "shell command that starts the database server; it allows restarts and clones of this server, and clones from it with --listen"},
 		{Name: "clone-stop-command", Value: &c.stop, Arg: "command", Usage: "shell command that stops the database server (default: the agent sends SIGTERM)"},
 		{Name: "clone-donate", Value: &c.donate, Usage: "allow clones from this server without --clone-start-command; needs --listen"},
-		{Name: "clone-token-ref", Value: &c.token, Arg: "reference", Usage: "token that protects clones between agents: ${file:/path} or ${env:NAME} (default: --peer-token-ref, which failsafe sends in clear)"},
+		{Name: "clone-donate-outside", Value: &c.outside, Usage: "in a closed fleet, still give a clone to whoever proves --clone-token-ref, without a permit of the keepers"},
+		{Name: "clone-token-ref", Value: &c.token, Arg: "reference", Usage: "token that protects clones while one side has no identity in the fleet: ${file:/path} or ${env:NAME} (default: --peer-token-ref, which failsafe sends in clear)"},
 		{Name: "clone-rate", Value: &c.rate, Usage: "most data that this server donates in a second"},
 		{Name: "clone-keep-old", Value: &c.keepOld, Usage: "how long the data that a clone replaced stays on disk"},
 		{Name: "clone-external-donor", Value: &c.external.Address, Arg: "host:port", Usage: "donor outside the group: the --listen address of a MariaDB server's agent, or a MySQL server"},
@@ -58,6 +60,8 @@ func (o *options) validateClone() error {
 		return errors.New("--clone-stop-command needs --clone-start-command")
 	case c.donate && o.listen == "":
 		return errors.New("--clone-donate needs --listen: recipients connect there")
+	case c.outside && (!c.token.Given() || !o.canDonate()):
+		return errors.New("--clone-donate-outside needs its own --clone-token-ref, and an agent that donates")
 	case c.rate <= 0 || c.keepOld <= 0:
 		return errors.New("--clone-rate and --clone-keep-old: want more than 0")
 	case (c.external.Address != "") != c.secret.Given():
@@ -78,8 +82,11 @@ func (o *options) cloneToken() func() (string, error) {
 	return o.token(&o.peerToken)
 }
 
-// sentPeerToken returns the peer token for failsafe to send. It warns once if that token also opens the donor.
+// sentPeerToken returns the peer token for failsafe to send, or nil. It warns once if that token also opens the donor.
 func (o *options) sentPeerToken(log hclog.Logger) func() (string, error) {
+	if !o.peerToken.Given() {
+		return nil
+	}
 	var warning sync.Once
 	return func() (string, error) {
 		token, err := o.token(&o.peerToken)()
@@ -94,8 +101,11 @@ func (o *options) sentPeerToken(log hclog.Logger) func() (string, error) {
 
 // opensDonor reports whether token would let its holder clone this server.
 func (o *options) opensDonor(token string) bool {
+	if !o.canDonate() || o.cloneToken() == nil {
+		return false
+	}
 	opens, _ := o.cloneToken()() // an unreadable token opens nothing
-	return o.canDonate() && subtle.ConstantTimeCompare([]byte(token), []byte(opens)) == 1
+	return subtle.ConstantTimeCompare([]byte(token), []byte(opens)) == 1
 }
 
 // canClone and canDonate say whether the host takes part in the clones of its group.
@@ -118,7 +128,7 @@ func (h *host) openClones(o *options) (*clone.Recipient, error) {
 	c, changed := &o.clone, make(chan struct{}, 1)
 	c.external.Secret, c.external.InitPassword = o.token(&c.secret), o.token(&c.initPassword)
 	r, err := clone.Open(clone.Config{
-		StateDir: o.data, Server: h.db, Host: h.agent, Token: o.cloneToken(), Dial: o.network.Dial,
+		StateDir: o.data, Server: h.db, Host: h.agent, Trust: o.network.Trust, Token: o.cloneToken(), Dial: o.network.Dial,
 		StartCommand: c.start, StopCommand: c.stop, Accounts: o.accounts,
 		External: c.external, DonorUser: o.replUser, DonorPassword: o.secret(o.replPass), KeepOld: c.keepOld, Logger: h.Log.Named("clone"),
 		Changed: func() {
@@ -164,11 +174,14 @@ func (h *host) reportClones(ctx context.Context, r *clone.Recipient, changed <-c
 }
 
 // openDonor serves copies of the server's data to the agents that connect.
-func (h *host) openDonor(o *options, l net.Listener) {
+func (h *host) openDonor(o *options, listeners ...net.Listener) {
 	d := &clone.Donor{
 		Server: h.db, Login: o.backupLogin(), Token: o.cloneToken(), Rate: int64(o.clone.rate),
+		Trust: o.network.Trust, Permit: h.agent.MayDonate, Outside: o.clone.outside,
 		Lend: h.agent.Lend, Unfiltered: h.agent.Unfiltered, Logger: h.Log.Named("donor"),
 	}
 	h.Registry.MustRegister(d)
-	h.serve("the port for clones", func(ctx context.Context) error { return d.Serve(ctx, l) })
+	for _, l := range listeners {
+		h.serve("the port for clones", func(ctx context.Context) error { return d.Serve(ctx, l) })
+	}
 }

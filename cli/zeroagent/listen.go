@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,18 +41,10 @@ func (o *options) validateListen() error {
 	if host, port, err := net.SplitHostPort(o.advertise); err != nil || host == "" || port == "" || port == "0" {
 		return fmt.Errorf("--advertise %q: want host:port", o.advertise)
 	}
-	for _, t := range []struct {
-		flag  string
-		token *daemon.Secret
-	}{{"--peer-token-ref", &o.peerToken}, {"--lend-token-ref", &o.lendToken}} {
-		if !t.token.Given() {
-			return fmt.Errorf("%s is needed with --listen: every peer must authenticate", t.flag)
-		}
-		if err := o.readable(t.flag, t.token); err != nil {
-			return err
-		}
+	if (!o.peerToken.Given() || !o.lendToken.Given()) && !o.network.Expects(o.data) {
+		return errors.New("--listen needs a join file, or else --peer-token-ref and --lend-token-ref: every peer must authenticate")
 	}
-	return nil
+	return cmp.Or(o.readable("--peer-token-ref", &o.peerToken), o.readable("--lend-token-ref", &o.lendToken))
 }
 
 // token rereads the token on every use. The result is nil for a flag that is not given.
@@ -79,12 +72,9 @@ func (h *host) openPeers(ctx context.Context, o *options) error {
 		return nil
 	}
 	a, log := h.agent, h.Log.Named("peers")
-	peers, err := o.network.Agents(link.Caller{Keepers: o.keepers, Hello: a.Hello(), MaxConns: maxReached, Logger: log}, o.sentPeerToken(log))
-	if err != nil {
-		return err
-	}
+	peers := o.network.Peers(link.Caller{Hello: a.Hello(), MaxConns: maxReached, Logger: log}, o.sentPeerToken(log))
 	h.closers = append(h.closers, peers)
-	a.Reach(peers)
+	a.ReachPeers(peers.To)
 	port, err := o.network.Listen(ctx, o.listen, maxPeers, log)
 	if err != nil {
 		return fmt.Errorf("listen for other agents and proxies: %w", err)
@@ -98,7 +88,7 @@ func (h *host) openPeers(ctx context.Context, o *options) error {
 		return err
 	}
 	if o.canDonate() {
-		h.openDonor(o, port.Match(clone.Prefix))
+		h.openDonor(o, port.Match(clone.Prefix), port.Match(clone.FleetPrefix))
 	}
 	h.serve("the port of --listen", port.Serve)
 	h.serve("the port for other agents and proxies", server.Run)

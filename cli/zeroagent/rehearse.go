@@ -2,13 +2,13 @@ package main
 
 import (
 	"context"
-
-	"github.com/hashicorp/go-hclog"
+	"errors"
 
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/clone"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // rehearse adds what the flags turn on to the agent's rehearsal.
@@ -29,34 +29,33 @@ func (h *host) rehearse(o *options, recipient *clone.Recipient) {
 		more.Clone = (&clone.Readiness{Server: h.db, StartCommand: o.clone.start, StopCommand: o.clone.stop}).Check
 	}
 	if o.canClone() {
-		more.Donor = recipient.TryDonor
+		more.TryDonor = recipient.TryMember
 	}
 	if o.listen != "" {
-		more.Peer = func(ctx context.Context, listen string) error { return h.tryPeer(ctx, o, listen) }
+		more.TryPeer = func(ctx context.Context, peer api.Peer) error { return h.tryPeer(ctx, o, peer) }
 	}
 	h.agent.Rehearse(more)
 }
 
-// tryPeer logs in to another agent over a new connection, because an open one outlives a changed token. The login sends the
-// token in clear. So with a token that also opens the donor, tryPeer only connects, and the trial of the donor proves the token.
-func (h *host) tryPeer(ctx context.Context, o *options, listen string) error {
-	token, err := o.token(&o.peerToken)()
-	if err != nil {
-		return err
-	}
-	if o.opensDonor(token) {
-		conn, err := o.network.Dial(ctx, listen)
-		if err != nil {
-			return err
+var errTokenKept = errors.New("the token was not sent")
+
+// tryPeer logs in to another agent over a new connection. A login without certificates sends the token in clear.
+// So with a token that also opens the donor, that login only connects, and the trial of the donor proves the token.
+func (h *host) tryPeer(ctx context.Context, o *options, peer api.Peer) error {
+	var sent func() (string, error)
+	if read := o.token(&o.peerToken); read != nil {
+		sent = func() (string, error) {
+			token, err := read()
+			if err == nil && o.opensDonor(token) {
+				return "", errTokenKept
+			}
+			return token, err
 		}
-		return conn.Close()
 	}
-	caller := link.Caller{Keepers: o.keepers, Hello: h.agent.Hello(), MaxConns: 1, Logger: hclog.NewNullLogger()}
-	client, err := o.network.Agents(caller, func() (string, error) { return token, nil })
-	if err != nil {
+	peers := o.network.Peers(link.Caller{Hello: h.agent.Hello()}, sent)
+	defer peers.Close()
+	if err := peers.Try(ctx, peer); !errors.Is(err, errTokenKept) {
 		return err
 	}
-	defer client.Close()
-	_, err = client.Greet(ctx, listen)
-	return err
+	return nil
 }

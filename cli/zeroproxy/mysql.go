@@ -30,14 +30,9 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 		return err
 	}
 	defer client.Close()
-	if o.lendToken.Given() {
-		lenders, err := o.lenders(env, p)
-		if err != nil {
-			return err
-		}
-		defer lenders.Close()
-		p.Reach(lenders)
-	}
+	lenders := o.lenders(env, p)
+	defer lenders.Close()
+	p.BorrowFrom(lenders)
 	encryption, err := o.clientTLS(env)
 	if err != nil {
 		return err
@@ -110,9 +105,12 @@ func leave(ctx context.Context, env *daemon.Env, p *proxy.Proxy, client *transpo
 }
 
 // lenders returns the client that borrows failsafe leases from agents. The keepers supply the agents' addresses.
-func (o *options) lenders(env *daemon.Env, p *proxy.Proxy) (*transport.Client, error) {
-	caller := link.Caller{Keepers: o.keepers, Hello: p.Hello(), Logger: env.Log.Named("lenders"), MaxConns: maxLenders}
-	return o.network.Agents(caller, func() (string, error) {
+func (o *options) lenders(env *daemon.Env, p *proxy.Proxy) *link.Peers {
+	caller := link.Caller{Hello: p.Hello(), Logger: env.Log.Named("lenders"), MaxConns: maxLenders}
+	if !o.lendToken.Given() {
+		return o.network.Peers(caller, nil)
+	}
+	return o.network.Peers(caller, func() (string, error) {
 		s, err := o.lendToken.Resolve(o.dev)
 		return s.Reveal(), err
 	})

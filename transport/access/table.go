@@ -24,7 +24,7 @@ var requests = []row{
 
 	{topic: "Proxies and agents", roles: proxy | operator, reads: names{api.ConfigFetch}, changes: names{api.ClusterDatasourcesSwitch}},
 	{topic: "Proxies and agents", roles: proxy, reports: names{api.ProxyHeartbeat}, changes: names{api.ProxyRegister, api.ProxyUnregister, api.ClientKill}},
-	{topic: "Proxies and agents", roles: agent, reads: names{api.BinlogNeeds}, reports: names{api.AgentHeartbeat, api.ClonePermit}},
+	{topic: "Proxies and agents", roles: agent, reads: names{api.BinlogNeeds, api.DonorPermit}, reports: names{api.AgentHeartbeat, api.ClonePermit}},
 
 	{
 		topic: "Sections", roles: readers | keeper | client, plain: readers | keeper | client | agent,

@@ -95,6 +95,8 @@ type Grant struct {
 	// proxies keep both for when no keeper is reachable.
 	Failsafe bool   `json:"failsafe,omitempty"`
 	Peers    []Peer `json:"peers,omitempty"`
+	// Cluster tells an agent whose proxies may borrow its leases.
+	Cluster string `json:"cluster,omitempty"`
 	// Donors are the other agents with which an agent rehearses a clone.
 	Donors []Peer `json:"donors,omitempty"`
 	// Drain tells a proxy that the group is held and that the lease covers only work in flight. Such a grant

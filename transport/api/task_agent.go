@@ -11,6 +11,7 @@ const (
 // Requests from an agent to the leader.
 const (
 	ClonePermit = "ClonePermit"
+	DonorPermit = "DonorPermit" // read-only
 	BinlogNeeds = "BinlogNeeds" // read-only
 )
 
@@ -69,6 +70,12 @@ type ClonePermitAnswer struct {
 	Donor   Peer       `json:"donor,omitzero"` // absent with External or Swap
 	Primary Datasource `json:"primary,omitzero"`
 	Stamp   Stamp      `json:"stamp,omitzero"`
+}
+
+// DonorPermitRequest asks whether the keepers have chosen the caller's server as the donor of a clone. An empty answer says yes.
+type DonorPermitRequest struct {
+	ID        string `json:"id"`
+	Recipient string `json:"recipient"` // the datasource that the recipient's certificate names
 }
 
 // BinlogNeedsRequest asks which binary logs the other servers of the caller's host group may still need.

@@ -1,6 +1,7 @@
 package failsafe
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -11,13 +12,11 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
-	"github.com/zerokeeper/zero/transport/wire"
+	"github.com/zerokeeper/zero/transport/rpc"
 )
 
-// Peers reaches the other agents of the group.
-type Peers interface {
-	CallAt(ctx context.Context, endpoint, name string, meta wire.Meta, body []byte) (*wire.Response, error)
-}
+// Peers returns the way to another agent of the group.
+type Peers func(api.Peer) rpc.Sender
 
 // Memory is the agent's durable state.
 type Memory interface {
@@ -156,6 +155,7 @@ func (f *Failsafe) Adopt(m memory.Memory, grant api.Grant) memory.Memory {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	m.Failsafe, m.Peers = grant.Failsafe, api.JoinPeers(grant.Peers)
+	m.Cluster = cmp.Or(grant.Cluster, m.Cluster)
 	if f.leaseMS > 0 {
 		m.LeaseMS = f.leaseMS
 	}

@@ -10,6 +10,14 @@ import (
 // minLent is the shortest lease worth lending.
 const minLent = 50 * time.Millisecond
 
+// MayBorrow refuses a proxy whose certificate names another cluster. A proxy with the lend token has no certificate.
+func (f *Failsafe) MayBorrow(proxy *api.Identity) error {
+	if m := f.cfg.Memory.Get(); proxy != nil && (m.Cluster == "" || m.Cluster != proxy.Cluster) {
+		return api.Errorf(api.Forbidden, "%s lends only to the proxies of cluster %q, and the certificate of %s names %q", m.Address, m.Cluster, proxy.Name, proxy.Cluster)
+	}
+	return nil
+}
+
 // Lend lends a proxy a lease within the failsafe lease (R18e), together with a grant.
 func (f *Failsafe) Lend(body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, error) {
 	var answer api.BorrowLeaseAnswer

@@ -13,32 +13,46 @@ import (
 // maxToken is the longest accepted token, in bytes.
 const maxToken = 4096
 
-// Hello authenticates agents and proxies on the port of the agent name, by the token of their role. Every
-// connection reads the token again, so a changed token takes effect at once.
+// Hello admits agents and proxies to the port of the agent name. A caller without a certificate of the fleet needs
+// the token of its role, which every connection reads again. A nil function accepts no token.
+//
+// The port has already matched a certificate with the Hello, and has refused callers without one in a closed fleet.
 func Hello(name string, agents, proxies func() (string, error)) transport.HelloHandler {
 	return func(_ context.Context, caller wire.Principal, req *wire.Request) (wire.Principal, *wire.Response, error) {
-		var secret func() (string, error)
+		secret, flag := agents, "--peer-token-ref"
 		switch caller.Role {
 		case api.RoleAgent:
-			secret = agents
 		case api.RoleProxy:
-			secret = proxies
+			secret, flag = proxies, "--lend-token-ref"
 		default:
 			return caller, nil, api.Errorf(api.Forbidden, "Hello: an agent serves agents and proxies here, not the role %q", caller.Role)
 		}
-		want, err := secret()
-		if err != nil {
-			return caller, nil, api.Errorf(api.NotReady, "Hello: the token of the role %s cannot be read here", caller.Role)
-		}
-		got := req.Meta.Get(api.MetaToken)
-		if len(got) > maxToken || !auth.SameToken(want, got) {
-			return caller, nil, api.Errorf(api.Unauthenticated, "Hello: not the token of the role %s", caller.Role)
+		proof := "tls"
+		if caller.Identity == nil {
+			if secret == nil {
+				return caller, nil, api.Errorf(api.PlainRefused, "Hello: agent %s has no %s: give both sides a join file, or the token", name, flag)
+			}
+			if err := checkToken(caller.Role, secret, req.Meta.Get(api.MetaToken)); err != nil {
+				return caller, nil, err
+			}
+			proof = "token"
 		}
 		if caller.Hello.ID == "" || caller.Role == api.RoleAgent && caller.Hello.Address == "" {
 			return caller, nil, api.Errorf(api.BadRequest, "Hello: an id is needed, of an agent its datasource's address too")
 		}
-		caller.Auth = "token"
+		caller.Auth = proof
 		data, err := json.Marshal(api.HelloAnswer{Version: api.ProtocolVersion, Name: name})
 		return caller, &wire.Response{Data: data}, err
 	}
+}
+
+func checkToken(role string, secret func() (string, error), got string) error {
+	want, err := secret()
+	if err != nil {
+		return api.Errorf(api.NotReady, "Hello: the token of the role %s cannot be read here", role)
+	}
+	if len(got) > maxToken || !auth.SameToken(want, got) {
+		return api.Errorf(api.Unauthenticated, "Hello: not the token of the role %s", role)
+	}
+	return nil
 }

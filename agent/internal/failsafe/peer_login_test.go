@@ -39,3 +39,25 @@ func TestHello(t *testing.T) {
 		}
 	}
 }
+
+func TestCertificateReplacesToken(t *testing.T) {
+	hello, caller := Hello("db1", nil, nil), wire.Principal{Role: api.RoleProxy, Hello: api.HelloRequest{ID: "p1"}}
+	_, _, err := hello(t.Context(), caller, &wire.Request{})
+	refused(t, err, api.PlainRefused)
+	caller.Identity = &api.Identity{Role: api.RoleProxy, Name: "p1"}
+	if p, _, err := hello(t.Context(), caller, &wire.Request{}); err != nil || p.Auth != "tls" {
+		t.Errorf("proven by %q: %v", p.Auth, err)
+	}
+	caller.Role, caller.Identity.Role = api.RoleOperator, api.RoleOperator
+	_, _, err = hello(t.Context(), caller, &wire.Request{})
+	refused(t, err, api.Forbidden)
+}
+
+func TestOnlyTheClustersProxiesBorrow(t *testing.T) {
+	r := newRig(t, own)
+	refused(t, r.MayBorrow(&api.Identity{}), api.Forbidden)
+	r.memory = r.Adopt(r.Adopt(r.memory, api.Grant{Cluster: "shop"}), api.Grant{}) // an older keeper names no cluster
+	refused(t, r.MayBorrow(&api.Identity{Cluster: "shop"}), api.OK)
+	refused(t, r.MayBorrow(&api.Identity{Cluster: "blog"}), api.Forbidden)
+	refused(t, r.MayBorrow(nil), api.OK)
+}

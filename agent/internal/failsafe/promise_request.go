@@ -1,6 +1,7 @@
 package failsafe
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -19,6 +20,9 @@ func (f *Failsafe) Promise(ctx context.Context, asker string, body api.PromiseFa
 		return answer, api.Errorf(api.Forbidden, "%s: the agent of %q asks for %q", api.PromiseFailsafe, asker, body.Primary)
 	}
 	if body.Restart != nil {
+		if err := stranger(f.cfg.Memory.Get(), asker); err != nil {
+			return answer, err
+		}
 		if err := f.cfg.Restarts.ReceivedNoMore(ctx, body.Restart); err != nil { // R29
 			return answer, err
 		}
@@ -26,10 +30,7 @@ func (f *Failsafe) Promise(ctx context.Context, asker string, body api.PromiseFa
 	length := timesOf(body.LeaseMS).Promise
 	err := f.cfg.Promises.give(received, body.Primary, body.Stamp, length, func() error {
 		m := f.cfg.Memory.Get()
-		if _, ok := m.Peer(asker); !ok {
-			return api.Errorf(api.Forbidden, "%s: %s is no member of host group %q here", api.PromiseFailsafe, asker, m.HostGroup)
-		}
-		return refuses(m, body, f.Newest(m.HostGroup))
+		return cmp.Or(stranger(m, asker), refuses(m, body, f.Newest(m.HostGroup)))
 	})
 	if err != nil {
 		return answer, err
@@ -39,6 +40,14 @@ func (f *Failsafe) Promise(ctx context.Context, asker string, body api.PromiseFa
 			"for", length.Round(time.Millisecond))
 	}
 	return api.PromiseFailsafeAnswer{Address: address, Round: body.Round, PromiseMS: length.Milliseconds(), Compared: body.Restart != nil}, nil
+}
+
+// stranger refuses the agent of a server outside the host group.
+func stranger(m memory.Memory, asker string) error {
+	if _, ok := m.Peer(asker); !ok {
+		return api.Errorf(api.Forbidden, "%s: %s is no member of host group %q here", api.PromiseFailsafe, asker, m.HostGroup)
+	}
+	return nil
 }
 
 // refuses returns the reason why the memory forbids a promise (R18c), or nil.

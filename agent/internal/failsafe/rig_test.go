@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -44,7 +45,7 @@ func newRig(t *testing.T, set ...string) *rig {
 	}
 	r.memory.ReplicaSet, r.memory.Peers = strings.Join(set, ","), api.JoinPeers(peers)
 	r.heard = clock.Now().Add(-longest.Lease)
-	r.Reach(peersFunc(nil))
+	r.Reach(answering(nil))
 	return r
 }
 
@@ -57,10 +58,13 @@ func stamp(generation uint64, step uint8) api.Stamp {
 	return api.Stamp{Generation: generation, Step: step}
 }
 
-type peersFunc func(body []byte) (*wire.Response, error)
-
-func (f peersFunc) CallAt(_ context.Context, _, _ string, _ wire.Meta, body []byte) (*wire.Response, error) {
-	return f(body)
+// answering returns peers that all answer alike.
+func answering(answer func(body []byte) (*wire.Response, error)) Peers {
+	return func(api.Peer) rpc.Sender {
+		return func(_ context.Context, _ string, _ wire.Meta, body []byte) (*wire.Response, error) {
+			return answer(body)
+		}
+	}
 }
 
 func promiseOf(t *testing.T, body []byte, address string) *wire.Response {

@@ -185,7 +185,7 @@ func (f *Failsafe) collect(ctx context.Context, m memory.Memory, times clock.Tim
 }
 
 func (f *Failsafe) askOne(ctx context.Context, listen, address string, asked api.PromiseFailsafeRequest, body []byte) error {
-	resp, err := f.peers.CallAt(ctx, listen, api.PromiseFailsafe, nil, body)
+	resp, err := f.peers(api.Peer{Address: address, Listen: listen})(ctx, api.PromiseFailsafe, nil, body)
 	if err != nil {
 		return fmt.Errorf("the agent of %s does not promise: %w", address, err)
 	}

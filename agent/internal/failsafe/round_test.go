@@ -48,7 +48,7 @@ func TestTakenAwayInARound(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, own, primary)
-			r.Reach(peersFunc(func(body []byte) (*wire.Response, error) {
+			r.Reach(answering(func(body []byte) (*wire.Response, error) {
 				happens(r)
 				return promiseOf(t, body, primary), nil
 			}))
@@ -65,7 +65,7 @@ func TestRound(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		set   []string
-		peers peersFunc
+		peers func([]byte) (*wire.Response, error)
 		holds bool
 	}{
 		{"all promise", []string{own, primary}, promises, true},
@@ -80,7 +80,7 @@ func TestRound(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			r := newRig(t, test.set...)
 			asked := make(chan clock.Instant, len(test.set))
-			r.Reach(peersFunc(func(body []byte) (*wire.Response, error) {
+			r.Reach(answering(func(body []byte) (*wire.Response, error) {
 				asked <- clock.Now()
 				return test.peers(body)
 			}))

@@ -42,6 +42,7 @@ type Memory struct {
 	Failsafe bool   `json:"failsafe,omitempty"`
 	Peers    string `json:"peers,omitempty"`
 	LeaseMS  int64  `json:"leaseMs,omitempty"`
+	Cluster  string `json:"cluster,omitempty"` // whose proxies may borrow
 	// Lent is the generation of a switch that took the primary role and may return it. The commit or the role's return
 	// clears Lent.
 	Lent uint64 `json:"lent,omitempty"`

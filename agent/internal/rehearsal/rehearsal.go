@@ -35,8 +35,8 @@ type Host struct {
 	BackupUser     string                            // of mariadb-backup, if it has an account of its own
 	BackupPassword func() (string, error)
 	Clone          func(context.Context) ([]api.Finding, error) // checks this host as a recipient or donor
-	// These reach the agent at an address over a new connection, as failsafe and a clone would.
-	Peer, Donor func(ctx context.Context, listen string) error
+	// These reach another agent over a new connection, as failsafe and a clone would.
+	Peer, Donor func(context.Context, api.Peer) error
 }
 
 // Config is what a Rehearsal needs.
@@ -111,10 +111,10 @@ func (r *Rehearsal) trials(grant api.Grant) (list []drill.Check) {
 	for _, m := range grant.Members {
 		add(api.TrialSource, m.Address, m.ServerID, func(ctx context.Context) ([]api.Finding, error) { return r.trySource(ctx, m) })
 	}
-	reach := func(of string, peers []api.Peer, try func(context.Context, string) error) {
+	reach := func(of string, peers []api.Peer, try func(context.Context, api.Peer) error) {
 		for _, p := range peers {
 			if try != nil {
-				add(of, p.Address, p.Listen, func(ctx context.Context) ([]api.Finding, error) { return nil, try(ctx, p.Listen) })
+				add(of, p.Address, p.Listen, func(ctx context.Context) ([]api.Finding, error) { return nil, try(ctx, p) })
 			}
 		}
 	}

@@ -44,13 +44,6 @@ func (n Network) Leader(c Caller, redialMost time.Duration, orders wire.Handler)
 	return transport.NewClient(cfg)
 }
 
-// Agents returns a client for the agents' failsafe ports. Each call names its agent. token is read for each new connection.
-func (n Network) Agents(c Caller, token func() (string, error)) (*transport.Client, error) {
-	cfg := n.config(c)
-	cfg.Token, cfg.DialPeer = token, nil
-	return transport.NewClient(cfg)
-}
-
 func (n Network) config(c Caller) transport.ClientConfig {
 	return transport.ClientConfig{
 		Endpoints: c.Keepers, Hello: c.Hello, PlainHello: c.PlainHello, MaxConns: c.MaxConns, Logger: c.Logger, DialPeer: n.dialKeeper,

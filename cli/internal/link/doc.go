@@ -7,8 +7,8 @@
 //	zeroctl       keeper      requests                   Network.Keepers
 //	proxy         keeper      reads for Zabbix reports   Network.Keepers
 //	zeroctl       keeper      op 0 of the benchmark      Network.Dial
-//	proxy         keeper      op 0 of plain clients      Network.Dial
-//	agent, proxy  agent       failsafe                   Network.Agents
+//	proxy         keeper      op 0 of plain clients      Network.DialAs
+//	agent, proxy  agent       failsafe                   Network.Peers
 //	agent         agent       clones                     Network.Dial
 //	zeroctl       frame port  a service's bytes          Network.DialFramePort
 //

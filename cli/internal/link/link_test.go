@@ -57,9 +57,6 @@ func TestEveryClientUsesTheNetwork(t *testing.T) {
 	}{
 		"Keepers": {func() (*transport.Client, error) { return n.Keepers(caller) }, "ann/"},
 		"Leader":  {func() (*transport.Client, error) { return n.Leader(caller, time.Second, nil) }, "ann/"},
-		"Agents": {func() (*transport.Client, error) {
-			return n.Agents(caller, func() (string, error) { return "token", nil })
-		}, "ann/token"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			client, err := test.client()

@@ -34,7 +34,13 @@ func (f *Feature) permit(ctx context.Context, c *rpc.Request[api.ClonePermitRequ
 	}
 	answer.Primary = api.Datasource{Address: v.primary(), ServerID: v.servers[v.primary()].ServerID}
 	answer.Stamp = api.Stamp{Epoch: state.Epoch(), Generation: g.Generation, Step: g.Step}
-	return answer, f.primaryHasAll(ctx, v)
+	if err := f.primaryHasAll(ctx, v); err != nil {
+		return answer, err
+	}
+	if answer.Donor.Address != "" {
+		f.donations.note(address, donation{id: c.Body.ID, donor: answer.Donor.Address, at: v.now})
+	}
+	return answer, nil
 }
 
 // begin checks the start of a clone, and returns the donor's agent.

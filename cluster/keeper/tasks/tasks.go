@@ -19,8 +19,9 @@ const callTimeout = 8 * time.Second
 
 // Feature serves the requests about clones, backups and restarts.
 type Feature struct {
-	env     *feature.Env
-	permits permits
+	env       *feature.Env
+	permits   permits
+	donations donations
 
 	restarting chan struct{} // one token, held while a restart is ordered
 }
@@ -38,6 +39,7 @@ func (f *Feature) Handlers() wire.Handlers {
 		api.RestartPlan:  rpc.Handle(f.restartPlan, []string{"hostGroup"}),
 		api.RestartStart: rpc.Handle(f.restartStart, []string{"id", "address"}),
 		api.ClonePermit:  rpc.Handle(f.permit, []string{"id"}),
+		api.DonorPermit:  rpc.Handle(f.donorPermit, []string{"id", "recipient"}),
 		api.BinlogNeeds:  rpc.Handle(f.binlogNeeds, nil),
 	}
 }

@@ -77,7 +77,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 			one.Events = s.eventsToWake(state, g)
 		}
 		one.Failsafe, one.Peers = failsafe(state, g)
-		one.Donors = s.donors(g, address)
+		one.Cluster, one.Donors = g.Cluster, s.donors(g, address)
 		one.Members, one.ReplicationTLS = Members(state, g), s.groupTLS(g, address)
 		one.Reign, one.Position = g.Reign, s.Replicas.Reminder(g, address)
 		answer.Grants = append(answer.Grants, one)
