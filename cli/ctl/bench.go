@@ -110,12 +110,12 @@ func (a *app) benchDial(ctx context.Context) (func(context.Context) (bench.Conn,
 	case "stale":
 		var next atomic.Uint64
 		return func(ctx context.Context) (bench.Conn, error) {
-			return dialInvoke(ctx, addresses[(next.Add(1)-1)%uint64(len(addresses))], a.consistency)
+			return a.dialInvoke(ctx, addresses[(next.Add(1)-1)%uint64(len(addresses))], a.consistency)
 		}, nil
 	case "leader":
-		return func(ctx context.Context) (bench.Conn, error) { return dialInvoke(ctx, addresses[0], a.consistency) }, nil
+		return func(ctx context.Context) (bench.Conn, error) { return a.dialInvoke(ctx, addresses[0], a.consistency) }, nil
 	}
-	return func(ctx context.Context) (bench.Conn, error) { return dialPlain(ctx, addresses) }, nil
+	return func(ctx context.Context) (bench.Conn, error) { return a.dialPlain(ctx, addresses) }, nil
 }
 
 // benchAddresses returns the keepers' addresses.

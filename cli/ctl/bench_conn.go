@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cli/bench"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -16,10 +17,10 @@ const benchTimeout = 10 * time.Second
 
 // dialFirst connects to the first address that accepts. Any keeper will do: it
 // forwards to the leader.
-func dialFirst(ctx context.Context, addresses []string) (conn net.Conn, err error) {
+func (a *app) dialFirst(ctx context.Context, addresses []string) (conn net.Conn, err error) {
 	for _, address := range addresses {
 		dialing, cancel := context.WithTimeout(ctx, time.Second)
-		conn, err = network.Dial(dialing, address)
+		conn, err = a.network.DialAs(dialing, address, api.RoleKeeper)
 		cancel()
 		if err == nil {
 			return conn, nil
@@ -41,8 +42,8 @@ type plainConn struct {
 }
 
 // dialPlain connects and sends one query, to make sure that the keeper has accepted the connection.
-func dialPlain(ctx context.Context, addresses []string) (bench.Conn, error) {
-	conn, err := dialFirst(ctx, addresses)
+func (a *app) dialPlain(ctx context.Context, addresses []string) (bench.Conn, error) {
+	conn, err := a.dialFirst(ctx, addresses)
 	if err != nil {
 		return nil, err
 	}

@@ -21,8 +21,8 @@ type invokeConn struct {
 }
 
 // dialInvoke connects to one keeper; writes go to the leader wherever it is.
-func dialInvoke(ctx context.Context, address, consistency string) (bench.Conn, error) {
-	client, err := network.Keepers(asOperator([]string{address}))
+func (a *app) dialInvoke(ctx context.Context, address, consistency string) (bench.Conn, error) {
+	client, err := a.network.Keepers(introduce(a.network, []string{address}))
 	if err != nil {
 		return nil, err
 	}

@@ -40,16 +40,16 @@ func (a *app) benchWatch(ctx context.Context, load *bench.Watch) error {
 	if err != nil {
 		return err
 	}
-	load.Dial = func(ctx context.Context) (bench.Conn, error) { return dialPlain(ctx, addresses) }
+	load.Dial = func(ctx context.Context) (bench.Conn, error) { return a.dialPlain(ctx, addresses) }
 	load.Follow = func(ctx context.Context, begun func(), each func([]byte)) error {
-		return followSections(ctx, addresses, begun, each)
+		return a.followSections(ctx, addresses, begun, each)
 	}
 	return a.benchAnswer(load.Run(ctx, a.live()))
 }
 
 // followSections watches the load's sections with its own client, starting at a random keeper.
-func followSections(ctx context.Context, addresses []string, begun func(), each func([]byte)) error {
-	client, err := network.Keepers(asOperator(addresses))
+func (a *app) followSections(ctx context.Context, addresses []string, begun func(), each func([]byte)) error {
+	client, err := a.network.Keepers(introduce(a.network, addresses))
 	if err != nil {
 		return err
 	}

@@ -32,18 +32,11 @@ const greetGrace = 50 * time.Millisecond
 
 var _ Keepers = (*ClientKeepers)(nil)
 
-// network makes all of zeroctl's connections to keepers and proxies.
-var network link.Network
-
-// asOperator introduces zeroctl to the given keepers.
-func asOperator(keepers []string) link.Caller {
-	return link.Caller{Keepers: keepers, Hello: api.HelloRequest{Role: api.RoleOperator, ID: Operator()}}
-}
-
-// NewClientKeepers makes a client that introduces itself as an operator. It
+// NewClientKeepers makes a client that introduces itself with c.Identity, or without one as an operator. It
 // connects with the first request.
 func NewClientKeepers(c Connection) (*ClientKeepers, error) {
-	caller := asOperator(c.Endpoints)
+	network := link.Network{Trust: c.Identity}
+	caller := introduce(network, c.Endpoints)
 	caller.MaxConns, caller.Logger = 2*maxKeepers, c.Logger
 	client, err := network.Keepers(caller)
 	if err != nil {

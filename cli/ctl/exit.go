@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -71,6 +72,8 @@ var apiExit = map[api.Code]int{
 	api.Maintenance: ExitRefused, api.Braked: ExitRefused, api.AckPending: ExitRefused, api.HookVeto: ExitRefused,
 	api.NotRecorded: ExitRefused, api.UpgradeFirst: ExitRefused,
 	api.TaskRefused: ExitRefused, api.TaskInProgress: ExitRefused, api.NotEmpty: ExitRefused,
+	api.ForeignIdentity: ExitRefused, api.Revoked: ExitRefused, api.IdentityExpired: ExitRefused,
+	api.PlainRefused: ExitRefused, api.BadJoinToken: ExitRefused,
 }
 
 // ErrUnreachable means that no keeper is reachable.
@@ -147,6 +150,9 @@ func codeOf(err error) api.Code {
 
 // advice returns a next step for errors whose message may lack one.
 func advice(err error) string {
+	if errors.Is(err, link.ErrNoTLS) {
+		return "zeroctl has an identity, and so never falls back to plain. --identity none calls an open fleet without TLS."
+	}
 	switch codeOf(err) {
 	case api.NetConnect:
 		return "Are the keepers running, and does --keepers (or ZERO_KEEPERS) name their machine ports?"
@@ -158,6 +164,12 @@ func advice(err error) string {
 		return "The keeper does not know this request: it is older than this zeroctl. \"zeroctl version --keepers …\" shows both."
 	case api.SwitchInProgress:
 		return "\"zeroctl switch list\" shows it; it can be stopped with \"zeroctl switch abort\"."
+	case api.ForeignIdentity:
+		return "Does --keepers name the fleet of your identity? --identity (or ZERO_IDENTITY) chooses another file."
+	case api.Revoked, api.IdentityExpired:
+		return "For a new identity of your own, send the output of \"zeroctl trust request\" to an operator."
+	case api.PlainRefused:
+		return "zeroctl presents --identity (or ZERO_IDENTITY), or else ~/.config/zero/identity.pem. \"zeroctl trust request\" asks for one."
 	case api.NotEmpty:
 		return "Check the address. With --force the clone replaces the server's data."
 	case api.Deadline:

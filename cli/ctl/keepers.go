@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 // Keepers is zeroctl's interface to the keepers. in becomes the JSON request, and out, if not nil, receives the
@@ -34,6 +35,7 @@ type Connection struct {
 	Consistency string        // of reads; empty is linearizable
 	MaxAge      time.Duration // of stale reads; 0: any
 	Logger      hclog.Logger
+	Identity    *trust.Holder // nil: plain connections, as an operator
 }
 
 // nodeTimeout bounds the request to one keeper, so that a black-holed keeper cannot hide the others.
@@ -68,11 +70,14 @@ func (a *app) connect() (Keepers, error) {
 	if a.client != nil {
 		return a.client, nil
 	}
+	if err := a.identify(); err != nil {
+		return nil, err
+	}
 	log := hclog.NewNullLogger()
 	if a.verbose {
 		log = hclog.New(&hclog.LoggerOptions{Name: "zeroctl", Level: hclog.Trace, Output: a.streams.Err})
 	}
-	client, err := a.deps.Connect(Connection{Endpoints: a.keepers, Consistency: a.consistency, MaxAge: a.maxAge, Logger: log})
+	client, err := a.deps.Connect(Connection{Endpoints: a.keepers, Consistency: a.consistency, MaxAge: a.maxAge, Logger: log, Identity: a.network.Trust})
 	if err != nil {
 		return nil, err
 	}

@@ -228,6 +228,11 @@ var topics = map[string]string{
 	"zeroctl switch abort":      "switching.md#steps",
 	"zeroctl switch ack":        "switching.md#after-a-failover",
 	"zeroctl switch start":      "switching.md",
+	"zeroctl trust allow":       "trust.md#plain-op-0-and-zabbix",
+	"zeroctl trust close":       "trust.md#closing-a-running-fleet",
+	"zeroctl trust init":        "trust.md#a-new-fleet",
+	"zeroctl trust issue":       "trust.md#operators-viewers-and-clients",
+	"zeroctl trust token":       "trust.md#later-hosts",
 }
 
 // explained are the commands whose long help has a risk, a format or an exit code that no other page gives.

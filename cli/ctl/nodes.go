@@ -21,6 +21,8 @@ type node struct {
 	Reachable bool                  `json:"reachable"`
 	Error     string                `json:"error,omitempty"`
 	Status    *api.NodeStatusAnswer `json:"status,omitempty"`
+
+	refusal error // the keeper runs, but it and zeroctl do not accept each other's identity
 }
 
 // askNodes fetches each endpoint's status concurrently, within nodeTimeout. The result is in endpoint order.
@@ -38,6 +40,9 @@ func (a *app) askNodes(ctx context.Context, endpoints []string) ([]node, error) 
 			var status api.NodeStatusAnswer
 			if err := client.At(ctx, endpoint, api.NodeStatus, struct{}{}, &status); err != nil {
 				nodes[i] = node{Endpoint: endpoint, Error: reason(err)}
+				if refusesIdentity(err) {
+					nodes[i].refusal = err
+				}
 				return
 			}
 			nodes[i] = node{Endpoint: endpoint, Reachable: true, Status: &status}
@@ -75,6 +80,11 @@ func noneReachable(nodes []node) error {
 	if len(nodes) == 0 || slices.ContainsFunc(nodes, func(n node) bool { return n.Reachable }) {
 		return nil
 	}
+	for _, n := range nodes {
+		if n.refusal != nil {
+			return n.refusal
+		}
+	}
 	return fmt.Errorf("%w: none of %d answered; %s: %s", ErrUnreachable, len(nodes), nodes[0].Endpoint, nodes[0].Error)
 }
 
@@ -108,6 +118,9 @@ func (a *app) askMembers(ctx context.Context, known []api.Member) ([]member, err
 	nodes, err := a.askNodes(ctx, endpointsOf(known, a.keepers))
 	if err != nil {
 		return nil, err
+	}
+	if err := noneReachable(nodes); refusesIdentity(err) {
+		return nil, err // a table of unreachable keepers would suggest an outage
 	}
 	var out []member
 	for _, m := range known {

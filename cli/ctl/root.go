@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/link"
 )
 
 // DefaultKeeper is where a keeper of this host listens.
@@ -31,10 +32,14 @@ type app struct {
 	streams  Streams
 	settings *settings.Set
 	client   Keepers
-	entered  bool // the command line was accepted
-	busy     bool // progress is shown
+	network  link.Network // makes every connection to keepers and proxies; connect gives it the identity
+	entered  bool         // the command line was accepted
+	busy     bool         // progress is shown
+
+	plainKeepers []string // they lack the join file, so zeroctl does not present its new identity
 
 	keepers     []string
+	identity    string
 	output      string
 	timeout     time.Duration
 	consistency string
@@ -123,6 +128,7 @@ func formatOf(output string, args []string) string {
 func (a *app) table() []settings.Flag {
 	return []settings.Flag{
 		{Name: "keepers", Value: &a.keepers, Arg: "host:port,...", Usage: "machine ports of the keepers, any or all of them"},
+		{Name: "identity", Value: &a.identity, Arg: "file", Usage: "your key and certificate, or none (default ~/.config/zero/identity.pem, if it exists)"},
 		{Name: "output", Short: "o", Value: &a.output, Arg: "format", Usage: "table for people or json for programs"},
 		{Name: "timeout", Value: &a.timeout, Arg: "duration", Usage: "timeout of one request, including redirects and retries"},
 		{Name: "verbose", Value: &a.verbose, Usage: "log on stderr how the keepers are reached"},
@@ -157,7 +163,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 		return nil, err
 	}
 	a.settings = set
-	root.AddCommand(a.serviceCommand(), a.nodeCommand(), a.clientCommand(), a.transferCommand(), a.monitorCommand())
+	root.AddCommand(a.serviceCommand(), a.nodeCommand(), a.clientCommand(), a.transferCommand(), a.monitorCommand(), a.trustCommand())
 	root.AddCommand(
 		a.statusCommand(), a.memberCommand(), a.leaderCommand(), a.configCommand(), a.groupCommand(),
 		a.proxyCommand(), a.agentCommand(), a.cloneCommand(), a.sectionCommand(), a.switchCommand(), a.brakeCommand(), a.snapshotCommand(),

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -121,7 +122,7 @@ func (d *serviceDialer) preferred(ctx context.Context) int {
 func (d *serviceDialer) responds(ctx context.Context, proxy string) bool {
 	ctx, cancel := context.WithTimeout(ctx, min(d.timeout, proxyTimeout))
 	defer cancel()
-	c, err := network.DialFramePort(ctx, proxy)
+	c, err := link.Network{}.DialFramePort(ctx, proxy)
 	if err != nil {
 		return false
 	}
@@ -145,7 +146,7 @@ func (d *serviceDialer) open(ctx context.Context) (*net.TCPConn, error) {
 			timeout = min(d.timeout, proxyTimeout)
 		}
 		dialing, cancel := context.WithTimeout(ctx, timeout)
-		c, err := network.DialFramePort(dialing, d.proxies[i])
+		c, err := link.Network{}.DialFramePort(dialing, d.proxies[i])
 		cancel()
 		if err == nil {
 			// The frame fits into the empty send buffer, so the write does not wait.

@@ -1,0 +1,203 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// shortKey is how many hex digits of a key or a CA's hash a table shows.
+const shortKey = 12
+
+// modeMeans says whom each mode lets in.
+var modeMeans = map[api.TrustMode]string{
+	api.TrustOpen:   "whoever reaches a keeper may do anything",
+	api.TrustMixed:  "enrolled programs use TLS, but a caller without a certificate may still do anything",
+	api.TrustClosed: "every caller needs a certificate",
+}
+
+// trustStatus is the JSON of "zeroctl trust status".
+type trustStatus struct {
+	api.TrustStatusAnswer
+	You *api.Identity `json:"you,omitempty"` // nil: zeroctl called without a certificate
+}
+
+func (a *app) readTrust(ctx context.Context) (*trustStatus, error) {
+	var s trustStatus
+	if err := a.read(ctx, api.TrustStatus, struct{}{}, &s.TrustStatusAnswer); err != nil {
+		return nil, err
+	}
+	s.Mode = cmp.Or(s.Mode, api.TrustOpen)
+	if you, ok := a.network.Trust.Identity(); ok {
+		s.You = &you
+	}
+	return &s, nil
+}
+
+func (a *app) trustStatusCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "status", Short: "Show the fleet's mode, and who would be locked out by closing it", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := a.readTrust(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return a.answer(view{JSON: s, Text: s.text})
+		},
+	}
+}
+
+func (s *trustStatus) text(t *text) {
+	you, enrolled := "no identity", 0
+	if s.You != nil {
+		you = s.You.Role + " " + s.You.Name
+	}
+	for _, e := range s.Identities {
+		if e.Revoked.IsZero() {
+			enrolled++
+		}
+	}
+	t.Fields("mode", modeText(s.Mode), "fleet", s.Fleet, "you", you, "CA", strings.Join(each(s.Authorities, shorten), ", "),
+		"identities", fmt.Sprintf("%d enrolled, %d revoked", enrolled, len(s.Identities)-enrolled))
+	if len(s.Keepers) > 0 {
+		t.Title("KEEPERS")
+		t.Table([]string{"NAME", "CERTIFICATE", "CA KEY", "ROSTER", "ERROR"}, each(s.Keepers, func(k api.KeeperTrust) []any {
+			if k.Error != "" {
+				return []any{k.Name, "unknown", "unknown", "", cell{k.Error, bad}}
+			}
+			return []any{k.Name, yesNo(k.Identity != nil), yesNo(k.Signs), k.Holds, ""}
+		}))
+	}
+	if len(s.Tokens) > 0 {
+		t.Title("JOIN SECRETS THAT STILL WORK")
+		t.Table([]string{"ROLE", "NAME", "EXPIRES"}, each(s.Tokens, func(p api.PendingToken) []any {
+			return []any{p.Role, cmp.Or(p.Name, "any"), minute(p.Expires)}
+		}))
+	}
+	plainRuleText(t, s.Plain)
+	switch {
+	case s.Mode == api.TrustClosed:
+	case s.Version == 0:
+		t.Raw("\nTrust begins when every keeper has the join file of \"zeroctl trust init\".\n")
+	case !obstaclesText(t, s.Obstacles):
+		t.Raw("\nNobody would be locked out. \"zeroctl trust close\" closes the fleet.\n")
+	}
+}
+
+// obstaclesText lists who would be locked out by closing, each kind with its remedy. It reports whether there is anybody.
+func obstaclesText(t *text, o api.CloseObstacles) bool {
+	if len(o.Unenrolled) > 0 {
+		t.Title("DAEMONS WITHOUT A CERTIFICATE")
+		t.Table([]string{"ROLE", "NAME", "SCOPE"}, each(o.Unenrolled, func(id api.Identity) []any { return []any{id.Role, id.Name, scopeText(id)} }))
+		t.Line("Give each its join file, or a token of \"zeroctl trust token ROLE NAME\".")
+	}
+	if len(o.Callers) > 0 {
+		t.Title("RECENT CALLERS WITHOUT A CERTIFICATE")
+		t.Table([]string{"FROM", "PROTOCOL", "CLAIMS", "SECTION IDS", "LAST SEEN"}, each(o.Callers, func(c api.PlainCaller) []any {
+			ids := strings.Join(c.IDs, ", ")
+			if c.More {
+				ids += ", …"
+			}
+			return []any{c.From, c.Protocol, strings.TrimSpace(c.Role + " " + c.Name), ids, clock(c.Last)}
+		}))
+	}
+	calls := func(protocol string) bool {
+		return slices.ContainsFunc(o.Callers, func(c api.PlainCaller) bool { return c.Protocol == protocol })
+	}
+	if calls(api.PlainFrames) {
+		t.Line("People and programs get identities from \"zeroctl trust issue\". If all of these have one by now, close with --force.")
+	}
+	if len(o.Proposed) > 0 {
+		t.Line("To keep serving op 0, close with %s", strings.Join(each(o.Proposed, allowFlag), " "))
+	}
+	if calls(api.PlainZabbix) {
+		t.Line("To keep serving Zabbix, close with --keep zabbix, or move it to the keepers' --zabbix-listen.")
+	}
+	if len(o.Silent) > 0 {
+		t.Raw(fmt.Sprintf("\nThe callers of these keepers are unknown, because they did not answer: %s. Start or remove them.\n", strings.Join(o.Silent, ", ")))
+	}
+	return len(o.Unenrolled)+len(o.Callers)+len(o.Silent) > 0
+}
+
+func plainRuleText(t *text, rule api.PlainRule) {
+	rows := each(rule.Sections, func(s api.PlainSections) []any {
+		return []any{api.PlainOp0, s.From, cmp.Or(strings.Join(s.Prefixes, ", "), "any")}
+	})
+	if rule.Zabbix {
+		rows = append(rows, []any{api.PlainZabbix, "its own allow-lists", ""})
+	}
+	if len(rows) > 0 {
+		t.Title("ALLOWED WITHOUT A CERTIFICATE")
+		t.Table([]string{"PROTOCOL", "FROM", "ID PREFIXES"}, rows)
+	}
+}
+
+func (a *app) trustListCommand() *cobra.Command {
+	var all bool
+	cmd := &cobra.Command{
+		Use: "list", Short: "List the fleet's identities", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := a.readTrust(cmd.Context())
+			if err != nil {
+				return err
+			}
+			list := slices.DeleteFunc(append([]api.Enrolment{}, s.Identities...), func(e api.Enrolment) bool { return !all && !e.Revoked.IsZero() })
+			return a.answer(view{JSON: map[string]any{"identities": list}, Text: func(t *text) {
+				t.Table([]string{"ROLE", "NAME", "SCOPE", "KEY", "SINCE", "STATE"}, each(list, func(e api.Enrolment) []any {
+					return []any{e.Role, e.Name, scopeText(e.Identity), shorten(e.Key), minute(e.Since), enrolmentState(e, a.deps.Now())}
+				}))
+			}})
+		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "also list the revoked ones")
+	return cmd
+}
+
+func enrolmentState(e api.Enrolment, now time.Time) cell {
+	switch {
+	case !e.Revoked.IsZero():
+		return cell{"revoked " + minute(e.Revoked), weak}
+	case e.Expires.IsZero():
+		return cell{"valid", plain}
+	case !e.Expires.After(now):
+		return cell{"expired " + minute(e.Expires), bad}
+	}
+	return cell{"valid until " + minute(e.Expires), plain}
+}
+
+// scopeText says what an identity is confined to.
+func scopeText(id api.Identity) string {
+	switch {
+	case id.Cluster != "" && id.Node:
+		return "cluster " + id.Cluster + ", node"
+	case id.Cluster != "":
+		return "cluster " + id.Cluster
+	case len(id.Prefixes) > 0:
+		return "sections " + strings.Join(id.Prefixes, "*, ") + "*"
+	}
+	return id.Datasource
+}
+
+func modeText(mode api.TrustMode) string {
+	if means, ok := modeMeans[mode]; ok {
+		return string(mode) + ": " + means
+	}
+	return string(mode)
+}
+
+func shorten(hash string) string { return hash[:min(len(hash), shortKey)] }
+
+// minute is a time in UTC, for dates that nobody compares with a log.
+func minute(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format("2006-01-02 15:04 UTC")
+}

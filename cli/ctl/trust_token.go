@@ -1,0 +1,109 @@
+package ctl
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+var (
+	// daemonRoles enrol with a token.
+	daemonRoles = []string{api.RoleKeeper, api.RoleProxy, api.RoleAgent, api.RoleNode}
+	// callerRoles get their certificates from an operator.
+	callerRoles = []string{api.RoleOperator, api.RoleViewer, api.RoleClient}
+)
+
+// roleAndName makes a command take one of roles and a name. other says what to do for the remaining roles.
+func roleAndName(cmd *cobra.Command, roles []string, other string) *cobra.Command {
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case len(args) != 2:
+			return usage("want a role and a name, not %s", count(len(args), "argument", "arguments"))
+		case !slices.Contains(roles, args[0]):
+			return usage("role %q: want one of %s%s", args[0], strings.Join(roles, ", "), other)
+		case args[1] == "":
+			return usage("the name is empty")
+		}
+		return nil
+	}
+	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return roles, cobra.ShellCompDirectiveNoFileComp
+	}
+	return cmd
+}
+
+func (a *app) trustTokenCommand() *cobra.Command {
+	var (
+		request api.TokenRequest
+		valid   time.Duration
+	)
+	cmd := &cobra.Command{
+		Use: "token ROLE NAME", Short: "Make a one-use join file for a new keeper, proxy, agent or node",
+		Long: `Prints a token, which is the join file of one daemon. NAME is the daemon's --name, by default
+its host's name. A new token for the same daemon replaces an unused one.`,
+		Example: "  zeroctl trust token agent db4 | ssh db4 install -m 600 /dev/stdin /etc/zero/zeroagent.join",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if valid < time.Second {
+				return usage("--valid %s: want a second or more", valid)
+			}
+			request.Role, request.Name, request.ValidMs = args[0], args[1], valid.Milliseconds()
+			var answer api.TokenAnswer
+			if err := a.writeTrust(cmd.Context(), api.TrustToken, request, &answer); err != nil {
+				return err
+			}
+			program := "zero" + strings.Replace(request.Role, api.RoleNode, api.RoleProxy, 1)
+			a.note("The token admits %s %s once, until %s. Its place is /etc/zero/%s.join on that host.", request.Role, request.Name, minute(answer.Expires), program)
+			return a.answer(view{JSON: answer, Text: func(t *text) { t.Line("%s", answer.Token) }})
+		},
+	}
+	f := cmd.Flags()
+	f.DurationVar(&valid, "valid", 24*time.Hour, "how long the token waits for its use")
+	f.BoolVar(&request.Replace, "replace", false, "for a daemon that lost its directory: the token's use revokes the old key")
+	f.StringVar(&request.Cluster, "cluster", "", "admit a proxy only to this cluster")
+	f.StringVar(&request.Datasource, "datasource", "", "admit an agent only for the server at `host:port`")
+	f.BoolVar(&request.Node, "node", false, "let a proxy also be a node, which a frame port needs")
+	return roleAndName(cmd, daemonRoles, `; people and programs use "zeroctl trust issue"`)
+}
+
+func (a *app) trustRevokeCommand() *cobra.Command {
+	var request api.RevokeRequest
+	cmd := &cobra.Command{
+		Use: "revoke ROLE NAME", Short: "Revoke an identity, and end its connections",
+		Long: `Revokes every key of the name for good, and withdraws its unused token. The name is free
+afterwards, for a new key.`,
+		Example: "  zeroctl trust revoke operator alice\n  zeroctl trust revoke agent db3",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request.Role, request.Name = args[0], args[1]
+			if cmd.Flags().Changed("key") && request.Key == "" {
+				return usage("--key is empty")
+			}
+			var answer api.RevokeAnswer
+			if err := a.writeTrust(cmd.Context(), api.TrustRevoke, request, &answer); err != nil {
+				return err
+			}
+			return a.answer(view{JSON: answer, Text: func(t *text) {
+				for _, id := range answer.Revoked {
+					t.Line("%s %s revoked (key %s)", id.Role, id.Name, shorten(id.Key))
+				}
+				if answer.Tokens > 0 {
+					t.Line("%s withdrawn", count(answer.Tokens, "unused token", "unused tokens"))
+				}
+				if len(answer.Revoked)+answer.Tokens == 0 {
+					t.Line("%s %s was revoked already", request.Role, request.Name)
+				}
+			}})
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&request.Cluster, "cluster", "", "the proxy's cluster, if several have a proxy of this name")
+	f.StringVar(&request.Key, "key", "", "revoke only this key, as \"zeroctl trust list -o json\" shows it")
+	f.BoolVar(&request.Force, "force", false, "revoke even a primary's agent, the last proxy, a needed keeper or yourself")
+	return roleAndName(cmd, slices.Concat(daemonRoles, callerRoles), "")
+}
