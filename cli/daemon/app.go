@@ -28,8 +28,8 @@ type App struct {
 	Long    string
 	Example string
 
-	// Flags is the daemon's table. Main adds --http, --log-level, --log-json, --pprof, --shutdown-timeout and
-	// --config.
+	// Flags is the daemon's table. Main adds --http and its protection, --log-level, --log-json, --pprof,
+	// --shutdown-timeout and --config.
 	Flags []settings.Flag
 	// HTTP is the default of --http; empty is no port.
 	HTTP string
@@ -56,6 +56,7 @@ type Env struct {
 
 	health *health
 	ready  func(bool)
+	access *guard
 
 	recent    *recentLog
 	debugging sync.Mutex // held during debugFetch
@@ -66,6 +67,13 @@ func (e *Env) Ready(ready bool) { e.ready(ready) }
 
 // AddCheck adds a health check. A check of the same name is replaced.
 func (e *Env) AddCheck(c Check) { e.health.add(c) }
+
+// RestrictProfiles keeps /debug/pprof/ from other hosts while closed reports true, unless the port has reader tokens.
+func (e *Env) RestrictProfiles(closed func() bool) {
+	if e.access != nil {
+		e.access.closed.Store(&closed)
+	}
+}
 
 // process holds a daemon's inputs and outputs, which tests replace.
 type process struct {
@@ -122,6 +130,7 @@ type frame struct {
 	code     int
 
 	httpAddr string
+	access   httpAccess
 	logLevel string
 	logJSON  bool
 	pprof    bool
@@ -131,8 +140,8 @@ type frame struct {
 
 // table returns the daemon's flags and the shared flags.
 func (f *frame) table() []settings.Flag {
-	return append(append([]settings.Flag(nil), f.app.Flags...),
-		settings.Flag{Name: "http", Value: &f.httpAddr, Arg: "host:port", Usage: "HTTP address for health checks and metrics; empty disables the port"},
+	port := settings.Flag{Name: "http", Value: &f.httpAddr, Arg: "host:port", Usage: "HTTP address for health checks and metrics; empty disables the port"}
+	return append(slices.Concat(f.app.Flags, []settings.Flag{port}, f.access.flags()),
 		settings.Flag{Name: "log-level", Value: &f.logLevel, Arg: "level", Usage: "trace, debug, info, warn or error; changes at run time with SIGUSR1, SIGUSR2 or PUT /loglevel?level="},
 		settings.Flag{Name: "log-json", Value: &f.logJSON, Usage: "log one JSON object per line"},
 		settings.Flag{Name: "pprof", Value: &f.pprof, Usage: "serve Go profiles at /debug/pprof/ of the HTTP port"},
@@ -189,6 +198,9 @@ func (f *frame) load(cmd *cobra.Command) error {
 	}
 	if f.shutdown <= 0 {
 		return usageError{errors.New("--shutdown-timeout must be above 0")}
+	}
+	if err := f.access.validate(); err != nil {
+		return usageError{err}
 	}
 	f.level = level
 	if cmd.HasParent() { // the daemon itself logs them

@@ -23,6 +23,8 @@
 // A daemon adds handlers to Env.HTTP. If a built-in pattern also matches a request, the longer pattern wins.
 // The daemon's pattern wins a tie.
 //
+// One port serves plain and, with --http-tls-cert, TLS. With --http-token-ref every path but the probes needs a token.
+//
 // # Exit codes
 //
 //	0      stopped on request

@@ -15,11 +15,14 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/zerokeeper/zero/transport/newcomers"
 )
 
 // Limits of the HTTP port, which serves only operators and monitoring.
 const (
 	httpConns        = 256
+	httpSourceConns  = 32 // of one source, before they show a token
 	httpHeaderBytes  = 16 << 10
 	httpHeaderTime   = 5 * time.Second
 	httpReadTime     = 30 * time.Second
@@ -39,7 +42,7 @@ type httpServer struct {
 
 // openHTTP binds the address and serves the handler until close. An empty
 // address is no port.
-func openHTTP(ctx context.Context, address string, handler http.Handler, log hclog.Logger) (*httpServer, error) {
+func openHTTP(ctx context.Context, address string, handler http.Handler, g *guard, log hclog.Logger) (*httpServer, error) {
 	if address == "" {
 		return nil, nil
 	}
@@ -49,12 +52,13 @@ func openHTTP(ctx context.Context, address string, handler http.Handler, log hcl
 		return nil, fmt.Errorf("open the HTTP port (--http): %w", err)
 	}
 	h := &httpServer{addr: ln.Addr().String(), server: &http.Server{
-		Handler: handler, MaxHeaderBytes: httpHeaderBytes, ReadHeaderTimeout: httpHeaderTime,
+		Handler: g.protect(handler), ConnContext: withConn, MaxHeaderBytes: httpHeaderBytes, ReadHeaderTimeout: httpHeaderTime,
 		ReadTimeout: httpReadTime, WriteTimeout: httpWriteTime, IdleTimeout: httpIdleTime,
 		ErrorLog: log.Named("http").StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
 	}}
+	bounded := &httpListener{Listener: ln, tls: g.tlsConfig(), log: g.log, most: httpConns, perSource: httpSourceConns, patience: newcomers.Patience}
 	h.done.Go(func() {
-		if err := h.server.Serve(newLimited(ln, httpConns)); !errors.Is(err, http.ErrServerClosed) {
+		if err := h.server.Serve(bounded); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("the HTTP port stopped", "error", err)
 		}
 	})
@@ -126,47 +130,4 @@ func pathOf(pattern string) string {
 		return path
 	}
 	return pattern
-}
-
-// limited is a listener with a bound on the connections that are open.
-type limited struct {
-	net.Listener
-	slots  chan struct{}
-	closed chan struct{}
-	once   sync.Once
-}
-
-func newLimited(ln net.Listener, n int) *limited {
-	return &limited{Listener: ln, slots: make(chan struct{}, n), closed: make(chan struct{})}
-}
-
-func (l *limited) Accept() (net.Conn, error) {
-	select {
-	case l.slots <- struct{}{}:
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-	conn, err := l.Listener.Accept()
-	if err != nil {
-		<-l.slots
-		return nil, err
-	}
-	return &limitedConn{Conn: conn, release: sync.OnceFunc(func() { <-l.slots })}, nil
-}
-
-func (l *limited) Close() error {
-	l.once.Do(func() { close(l.closed) })
-	return l.Listener.Close()
-}
-
-// limitedConn gives its slot back when it is closed.
-type limitedConn struct {
-	net.Conn
-	release func()
-}
-
-func (c *limitedConn) Close() error {
-	err := c.Conn.Close()
-	c.release()
-	return err
 }

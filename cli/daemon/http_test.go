@@ -3,14 +3,12 @@ package daemon
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -84,46 +82,6 @@ func TestLevelIsSetFromThisHostOnly(t *testing.T) {
 		if w.Code != test.want {
 			t.Errorf("from %s: %d, want %d", test.from, w.Code, test.want)
 		}
-	}
-}
-
-// TestConnectionsAreBounded holds one more connection than the bound open: it
-// is served when another one ends.
-func TestConnectionsAreBounded(t *testing.T) {
-	inner, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ln := newLimited(inner, 1)
-	accepted := make(chan net.Conn)
-	go func() {
-		defer close(accepted)
-		for {
-			conn, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			accepted <- conn
-		}
-	}()
-	for range 2 {
-		conn, err := net.Dial("tcp", inner.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-	}
-	first := receive(t, accepted)
-	select {
-	case <-accepted:
-		t.Fatal("a connection above the bound was accepted")
-	case <-time.After(50 * time.Millisecond):
-	}
-	first.Close()
-	receive(t, accepted).Close()
-	ln.Close()
-	for range accepted {
-		t.Error("accepted after Close")
 	}
 }
 

@@ -29,12 +29,14 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 	registry := newRegistry()
 	state := newHealth(registry)
 	mux := http.NewServeMux()
-	server, err := openHTTP(ctx, f.httpAddr, choose(mux, frameMux(log, state, registry, f.pprof)), log)
+	access := newGuard(f.access, log, f.process.getenv)
+	defer access.watchExpiry(registry)()
+	server, err := openHTTP(ctx, f.httpAddr, choose(mux, frameMux(log, state, registry, f.pprof)), access, log)
 	if err != nil {
 		return ExitFailed, err
 	}
 	defer server.close()
-	env := &Env{Log: log, HTTP: mux, Registry: registry, health: state, recent: recent}
+	env := &Env{Log: log, HTTP: mux, Registry: registry, health: state, recent: recent, access: access}
 	if server != nil {
 		env.HTTPAddr = server.addr
 	}
