@@ -66,7 +66,7 @@ func (s *session) handshake(ctx context.Context) error {
 	s.caps, s.extended = r.Caps&relayed, r.Extended&extended
 	s.maxPacket = r.MaxPacket
 	s.collation = byte(r.Collation)
-	seq, err = s.authenticate(r, seq)
+	seq, err = s.authenticate(ctx, r, seq)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ var errBadHandshake = packet.Errorf(packet.CodeHandshake, packet.StateConnection
 
 // authenticate checks the password and sets the session's user. It returns the sequence id of the
 // client's last packet. On a refusal, authenticate sends the error to the client.
-func (s *session) authenticate(r packet.HandshakeResponse, seq byte) (byte, error) {
+func (s *session) authenticate(ctx context.Context, r packet.HandshakeResponse, seq byte) (byte, error) {
 	response, plugin := r.Auth, packet.PluginNative
 	if r.Caps&packet.CapPluginAuth != 0 && r.Plugin != packet.PluginNative {
 		// The client began with another plugin, or with none. MySQL 9's clients need
@@ -118,6 +118,7 @@ func (s *session) authenticate(r packet.HandshakeResponse, seq byte) (byte, erro
 		e := packet.Errorf(packet.CodeAccessDenied, "28000", "Access denied for user '%s'@'%s' (using password: %s)",
 			r.User, host(s.remote), with)
 		s.srv.stats.denied.Add(1)
+		s.penalize(ctx)
 		return seq, errors.Join(e, s.sendError(seq, e))
 	}
 	if user.RequireTLS && s.fingerprint == nil && !s.local {
@@ -186,7 +187,7 @@ func (s *session) changeUser(ctx context.Context, cmd *command) error {
 	if err := s.client.readWithin(s.srv.cfg.Handshake); err != nil {
 		return err
 	}
-	if seq, err = s.authenticate(r, seq); err != nil {
+	if seq, err = s.authenticate(ctx, r, seq); err != nil {
 		var refused *packet.Error
 		if s.refused++; errors.As(err, &refused) && s.refused <= maxRefusedChanges && s.srv.countUser(s, s.user) {
 			return nil

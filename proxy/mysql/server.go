@@ -26,6 +26,8 @@ type Server struct {
 	tls   *tls.Config // nil: clients are not offered TLS
 	stats counters
 
+	failed failedLogins
+
 	ctx    context.Context // cancelled to abort all sessions
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // sessions, and the sweeper
@@ -127,8 +129,8 @@ func (srv *Server) unlisten(ln net.Listener) {
 	_ = ln.Close() // closed already, unless accepting failed
 }
 
-// welcome starts a client's session or refuses the client. At the limit, the oldest unfinished
-// login is closed, so that silent connections cannot keep clients out.
+// welcome starts a client's session or refuses the client. At the limit, an unfinished login of
+// the source with the most is closed, so that silent connections cannot keep clients out.
 func (srv *Server) welcome(nc net.Conn) {
 	srv.stats.accepted.Add(1)
 	if tc, ok := nc.(*net.TCPConn); ok {
@@ -140,11 +142,12 @@ func (srv *Server) welcome(nc net.Conn) {
 		client: link{nc: prompt(nc), small: make([]byte, idleBufferSize)}}
 	s.client.buf = s.client.small
 	var silent *session
+	source := newcomers.Source(nc.RemoteAddr())
 	srv.mu.Lock()
 	closed, full := srv.draining, len(srv.sessions) >= srv.cfg.MaxConnections
 	if full && !closed {
 		var ok bool
-		silent, ok = srv.logins.Yield(srv.cfg.Patience)
+		silent, ok = srv.logins.YieldTo(source, srv.cfg.Patience)
 		if full = !ok; full {
 			srv.overflow = time.Now()
 		}
@@ -157,7 +160,7 @@ func (srv *Server) welcome(nc net.Conn) {
 			}
 		}
 		srv.sessions[s.id] = s
-		srv.logins.Add(s)
+		srv.logins.AddFrom(s, source)
 		srv.stats.connections.Add(1)
 		srv.wg.Go(func() { s.run(srv.ctx) })
 	}
