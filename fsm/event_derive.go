@@ -103,6 +103,16 @@ func (t *txn) describe(c Command, id string) Event {
 		return own("GroupFreeze", EventOK, c.By+" knows a later decision than the keepers", "hostGroup=%s", c.Group)
 	case *ThawGroup:
 		return own("GroupThaw", EventOK, c.Reason, "hostGroup=%s primary=%s", c.Group, c.Primary)
+	case *BeginTrust:
+		return own("TrustBegin", EventOK, "", "fleet=%s mode=%s", c.Fleet, c.Mode)
+	case *SetTrust:
+		return own("TrustMode", EventOK, "", "mode=%s", c.Mode)
+	case *AdoptCredential:
+		e := own("TrustAdopt", EventOK, "the roster did not know this certificate", "role=%s name=%s", c.Credential.Role, c.Credential.Name)
+		e.Cause.Kind = EventRoutine
+		return e
+	case *RevokeCredentials:
+		return own("TrustRevoke", EventOK, "", "keys=%d tokens=%d", len(c.Credentials), len(c.Tokens))
 	case *SetDegraded:
 		return own("SemiSync", EventOK, c.Why, "hostGroup=%s to=%s", c.Group, c.To)
 	}

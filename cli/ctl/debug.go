@@ -25,7 +25,7 @@ func (a *app) debugCommand() *cobra.Command {
 }
 
 func (a *app) debugBundleCommand() *cobra.Command {
-	var ports []string
+	var ports httpPorts
 	cmd := &cobra.Command{
 		Use: "bundle [FILE]", Short: "Collect what a bug report needs in one archive", Args: cobra.MaximumNArgs(1),
 		Long: `Writes a .tar.gz with the status, configurations, groups, switch records, recent events and
@@ -47,15 +47,13 @@ exit code is 0 whenever the archive was written.`,
 			if _, err := os.Lstat(file); err == nil || file == "" {
 				return badInput("%q exists or is empty; give another name", file)
 			}
-			for _, address := range ports {
-				if err := checkAddress(address); err != nil {
-					return usage("--http: %w", err)
-				}
+			if err := ports.open(a.streams.LookupEnv); err != nil {
+				return err
 			}
 			done := a.progress("collecting")
 			defer done()
 			b := &bundle{files: map[string][]byte{}}
-			if err := a.collect(cmd.Context(), b, ports); err != nil {
+			if err := a.collect(cmd.Context(), b, &ports); err != nil {
 				return err
 			}
 			data, err := b.archive(root, now)
@@ -74,7 +72,7 @@ exit code is 0 whenever the archive was written.`,
 			}})
 		},
 	}
-	cmd.Flags().StringSliceVar(&ports, "http", nil, "also ask these HTTP ports of daemons, as `host:port,...`")
+	ports.addFlags(cmd)
 	return cmd
 }
 

@@ -2,14 +2,12 @@ package ctl
 
 import (
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -39,7 +37,7 @@ type collector struct {
 }
 
 // collect fills a bundle. Without a leader it reads what any keeper has.
-func (a *app) collect(ctx context.Context, b *bundle, ports []string) error {
+func (a *app) collect(ctx context.Context, b *bundle, ports *httpPorts) error {
 	nodes, err := a.askNodes(ctx, a.keepers)
 	if err != nil {
 		return err
@@ -47,9 +45,7 @@ func (a *app) collect(ctx context.Context, b *bundle, ports []string) error {
 	c := &collector{bundle: b, app: a, keepers: a.client, slots: make(chan struct{}, bundleCalls)}
 	defer c.asking.Wait()
 	b.addJSON("zeroctl.json", daemon.ThisBuild(), nil)
-	for _, address := range ports {
-		c.fromHTTP(ctx, address)
-	}
+	c.fromHTTP(ctx, ports)
 	if err := noneReachable(nodes); err != nil {
 		b.addJSON("members.json", nodes, nil)
 		b.add("status.json", nil, err)
@@ -260,29 +256,3 @@ func unpack(packed []byte) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(r, bundleText))
 }
 
-// fromHTTP stores what a daemon's HTTP port tells everybody. That needs no keeper.
-func (c *collector) fromHTTP(ctx context.Context, address string) {
-	for page, file := range map[string]string{"/version": "version.txt", "/readyz?verbose": "ready.txt", "/metrics": "metrics.txt"} {
-		c.ask(ctx, func(ctx context.Context) {
-			text, err := getPage(ctx, "http://"+address+page)
-			c.add("http/"+fileName(address)+"/"+file, text, err)
-		})
-	}
-}
-
-func getPage(ctx context.Context, url string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req) // follows no redirect
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, bundleText))
-	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusServiceUnavailable { // a daemon that is not ready says why
-		return nil, cmp.Or(err, errors.New(resp.Status))
-	}
-	return text, err
-}

@@ -34,6 +34,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if err := o.network.OpenTrust(o.data, api.Identity{Role: api.RoleKeeper, Name: o.name}, env.Log.Named("trust")); err != nil {
 		return err
 	}
+	env.RestrictProfiles(func() bool { return o.network.Trust.Mode() == api.TrustClosed })
 	port, err := o.network.Listen(ctx, o.listen, min(files/4, 1024), env.Log.Named("mux"))
 	if err != nil {
 		return fmt.Errorf("listen for machines: %w", err)

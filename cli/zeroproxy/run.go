@@ -19,6 +19,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if err := o.network.OpenTrust(o.data, o.claim(), env.Log.Named("trust")); err != nil {
 		return final(err)
 	}
+	env.RestrictProfiles(func() bool { return o.network.Trust.Mode() == api.TrustClosed })
 	if o.cluster == "" {
 		return o.runWithoutMySQL(ctx, env)
 	}

@@ -77,6 +77,9 @@ var subjects = map[string]string{
 	api.TrustClose:  "force allow.sections allow.zabbix",
 	api.TrustReopen: "mode",
 	api.TrustAllow:  "add remove zabbix",
+
+	api.TrustRotateKeys: "role name",
+	api.TrustRotateCA:   "",
 }
 
 // maxValue bounds one value of a subject, in bytes, so that no value pushes another out of the event.
