@@ -44,7 +44,10 @@ func (h *host) openSnapshots(o *options, storage store.Store) error {
 		return nil
 	}
 	log := h.Log.Named("snapshots")
-	client, err := o.network.Keepers(link.Caller{Keepers: o.keepers, Hello: api.HelloRequest{Role: api.RoleOperator, ID: o.name}, MaxConns: 1, Logger: log})
+	client, err := o.network.Keepers(link.Caller{
+		Keepers: o.keepers, Hello: h.agent.Hello(), MaxConns: 1, Logger: log,
+		PlainHello: &api.HelloRequest{Role: api.RoleOperator, ID: o.name}, // an agent gets snapshots only with its certificate
+	})
 	if err != nil {
 		return err
 	}

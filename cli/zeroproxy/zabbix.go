@@ -123,7 +123,10 @@ func (o *options) startZabbix(ctx context.Context, env *daemon.Env) (stop func()
 		}
 	}
 	// The reports have their own connections, so that no heartbeat waits behind them.
-	keepers, err := o.network.Keepers(link.Caller{Keepers: o.keepers, Hello: api.HelloRequest{Role: api.RoleOperator, ID: o.name}})
+	keepers, err := o.network.Keepers(link.Caller{
+		Keepers: o.keepers, Hello: api.HelloRequest{Role: api.RoleViewer, ID: o.name},
+		PlainHello: &api.HelloRequest{Role: api.RoleOperator, ID: o.name}, // older keepers know no viewer
+	})
 	if err != nil {
 		return nil, err
 	}

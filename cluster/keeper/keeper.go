@@ -2,6 +2,7 @@ package keeper
 
 import (
 	"context"
+	"net"
 	"slices"
 	"sync"
 
@@ -10,9 +11,11 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/events"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/roster"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -106,6 +109,11 @@ func (k *Keeper) Handler() wire.Handler {
 
 // Sections answers every op-0 request.
 func (k *Keeper) Sections() sections.Plain { return sections.NewPlain(k.env) }
+
+// SectionPermits returns the transport.ServerConfig.Permit that judges op 0 by the roster and the callers' certificates.
+func (k *Keeper) SectionPermits() func(net.Conn) transport.SectionPermit {
+	return scope.NewOp0(k.env).Permit
+}
 
 // Monitor returns the feature that answers Zabbix programs. The caller runs its Serve beside Run.
 func (k *Keeper) Monitor() *monitor.Feature { return k.monitor }

@@ -11,7 +11,9 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // constants are the constants of a Go file with their literals, one map for
@@ -127,6 +129,11 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 		}
 	}
 	for name := range handlers {
+		if !slices.ContainsFunc([]string{api.RoleKeeper, api.RoleProxy, api.RoleNode, api.RoleAgent, api.RoleOperator}, func(role string) bool {
+			return access.Judge(wire.Principal{Role: role, Identity: &api.Identity{Role: role}}, name) == nil
+		}) {
+			t.Errorf("%s is answered, and no row of package access lets anybody send it", name)
+		}
 		if !named[name] {
 			t.Errorf("%s is answered, and no table of the wire has it for keepers", name)
 		}

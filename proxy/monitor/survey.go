@@ -16,7 +16,7 @@ import (
 // keeperTimeout limits each question to the keepers. It outlasts a normal election.
 const keeperTimeout = 3 * time.Second
 
-// Keepers is the part of a transport.Client that a Reporter uses. The client needs the operator's role.
+// Keepers is the part of a transport.Client that a Reporter uses. The client needs the role of a viewer or an operator.
 type Keepers interface {
 	Query(ctx context.Context, name string, meta wire.Meta, body []byte) (*wire.Response, error)
 	CallAt(ctx context.Context, endpoint, name string, meta wire.Meta, body []byte) (*wire.Response, error)

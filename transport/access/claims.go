@@ -4,7 +4,8 @@ import "github.com/zerokeeper/zero/transport/api"
 
 // Claims returns nil if the Hello claims no more than the certificate proves. The error has the code api.Forbidden.
 //
-// A proxy may also be a viewer, and a node if its certificate says so. An operator may be a viewer or a client.
+// A proxy or a node may also be a viewer, and a proxy a node if its certificate says so.
+// An operator may be a viewer or a client.
 // A proxy, node or agent must give its certificate's name, because the keepers store it. The others may give any id:
 // a keeper replaces it with the certificate's name.
 func Claims(id api.Identity, hello api.HelloRequest) error {
@@ -14,7 +15,7 @@ func Claims(id api.Identity, hello api.HelloRequest) error {
 		may |= viewer | client
 	case may == proxy && id.Node:
 		may |= viewer | node
-	case may == proxy:
+	case may == proxy, may == node:
 		may |= viewer
 	}
 	role := roleOf(hello.Role)

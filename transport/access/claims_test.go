@@ -16,7 +16,7 @@ func TestClaimedRoles(t *testing.T) {
 		{api.Identity{Role: "keeper"}, []string{"keeper"}},
 		{api.Identity{Role: "proxy"}, []string{"proxy", "viewer"}},
 		{api.Identity{Role: "proxy", Node: true}, []string{"proxy", "node", "viewer"}},
-		{api.Identity{Role: "node"}, []string{"node"}},
+		{api.Identity{Role: "node"}, []string{"node", "viewer"}},
 		{api.Identity{Role: "agent", Node: true}, []string{"agent"}},
 		{api.Identity{Role: "operator"}, []string{"operator", "viewer", "client"}},
 		{api.Identity{Role: "viewer"}, []string{"viewer"}},

@@ -30,12 +30,12 @@ func (t table) judge(caller wire.Principal, request string) error {
 	switch {
 	case caller.Identity == nil && r.plain != 0:
 		allowed = r.plain
-	case caller.Identity != nil && caller.Identity.Role == api.RoleProxy && role == viewer:
+	case caller.Identity != nil && role == viewer && roleOf(caller.Identity.Role)&readers == 0:
 		role = reporter
 	}
 	switch {
 	case role == reporter && allowed&role == 0:
-		return api.Errorf(api.Forbidden, "%s: not for a viewer with a proxy's certificate; use an identity of: %v", request, allowed)
+		return api.Errorf(api.Forbidden, "%s: not for a viewer with a daemon's certificate; use an identity of: %v", request, allowed)
 	case allowed&role == 0:
 		return api.Errorf(api.Forbidden, "%s: not for the role %q; use an identity of: %v", request, caller.Role, allowed)
 	case caller.Identity != nil:

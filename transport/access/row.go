@@ -40,7 +40,7 @@ const (
 	operator
 	viewer
 	client
-	reporter // a viewer with a proxy's certificate, which must not read the other clusters' data
+	reporter // a viewer with the certificate of a proxy or a node, which must not read the other clusters' data
 	stranger // any other role that a Hello names
 
 	readers = operator | viewer

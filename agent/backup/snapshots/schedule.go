@@ -34,7 +34,7 @@ const (
 
 // Config connects a Schedule to its agent. Only Keys is optional.
 type Config struct {
-	Keepers *transport.Client // with the role of an operator; not the link that carries heartbeats
+	Keepers *transport.Client // of an operator, or of an agent with a certificate; not the link that carries heartbeats
 	Storage store.Store
 	Keys    *crypt.Keys
 	Dir     string // the agent's data directory

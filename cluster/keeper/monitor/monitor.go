@@ -49,6 +49,7 @@ func New(env *feature.Env, cfg Config) (f *Feature, err error) {
 		}
 	}
 	cfg.Exchange.Cluster, cfg.Exchange.History, cfg.Exchange.Log = f.link, f.history, env.Log.Named("zabbix")
+	cfg.Exchange.Gate = gate{env}
 	if f.exchange, err = exchange.New(cfg.Exchange); err != nil {
 		return nil, err
 	}
