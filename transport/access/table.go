@@ -56,7 +56,7 @@ var requests = []row{
 	{topic: "Events", roles: operator, changes: names{api.EventStart}},
 	{topic: "Events", roles: keeper | agent, reports: names{api.EventReport}},
 	{topic: "Trust", roles: anyone, needs: encryption, changes: names{api.TrustEnrol}},
-	{topic: "Trust", roles: keeper | proxy | node | agent, needs: certificate, reports: names{api.TrustSync}},
+	{topic: "Trust", roles: keeper | proxy | node | agent | operator, needs: certificate, reports: names{api.TrustSync}},
 	{topic: "Trust", roles: anyone, needs: certificate, reports: names{api.TrustRenew}},
 	{topic: "Trust", roles: keeper, needs: certificate, reads: names{api.TrustAuthorityFetch}},
 	{topic: "Trust", roles: readers, needs: certificate, reads: names{api.TrustRotation}},
