@@ -30,6 +30,8 @@ const (
 	redialEnrol = 100 * time.Millisecond
 )
 
+var errNoIdentity = errors.New("the fleet uses certificates: give the keeper the join file of `zeroctl trust init`, a token, or a saved ca.key")
+
 // followJoinFile gets an identity whenever the daemon needs one and the join file can give it, until ctx ends.
 func (n Network) followJoinFile(ctx context.Context, c Caller) {
 	m := n.member
@@ -38,6 +40,9 @@ func (n Network) followJoinFile(ctx context.Context, c Caller) {
 	for ok := true; ok; ok = wait.Sleep(ctx, joinLook) {
 		switch j := n.readJoinFile(); {
 		case j == nil:
+			if _, enrolled := n.Trust.Identity(); !enrolled && n.Trust.Mode() != api.TrustOpen {
+				m.warn("this keeper has no identity, and the others refuse it", errNoIdentity, "file", m.joinFile)
+			}
 		case j.Authority() != nil:
 			n.found(j)
 		case !n.needs(j), j.Digest() == refused && time.Now().Before(again):
@@ -118,21 +123,31 @@ func (n Network) needs(j *trust.Join) bool {
 
 // found lets a keeper sign its own certificate with the CA of the first keepers' join file.
 func (n Network) found(j *trust.Join) {
-	m := n.member
-	if n.needs(j) {
-		mode := api.TrustOpen
-		if m.tlsOnly {
-			mode = api.TrustClosed
-		}
-		if err := n.Trust.Certify(j.Authority(), m.claim, mode); err != nil {
-			m.warn("this keeper cannot sign its certificate with the join file's CA", err, "file", m.joinFile)
-			return
-		}
-		n.noteJoined(j)
-	}
 	if known := n.Trust.Founding(); known == nil || known.Digest() != j.Digest() {
-		n.Trust.SetFounding(j)
+		n.Trust.SetFounding(j) // before the identity, with which trust may begin
 	}
+	if !n.needs(j) {
+		return
+	}
+	ca := j.Authority()
+	if saved := n.Trust.Authority(); saved != nil && saved.Fleet() == ca.Fleet() {
+		ca = saved // the file's CA may have been retired
+	}
+	n.certify(ca, j.Digest())
+}
+
+// certify gives a keeper its identity without asking anybody.
+func (n Network) certify(ca *trust.Authority, joined string) {
+	m := n.member
+	mode := api.TrustOpen
+	if m.tlsOnly {
+		mode = api.TrustClosed
+	}
+	if err := n.Trust.Certify(ca, m.claim, mode); err != nil {
+		m.warn("this keeper cannot sign its own certificate", err, "file", m.joinFile)
+		return
+	}
+	n.noteJoined(joined)
 }
 
 // enrol exchanges the join secret for a certificate, at a keeper under the join file's CA.
@@ -169,14 +184,14 @@ func (n Network) enrol(ctx context.Context, c Caller, j *trust.Join) error {
 	if err := n.Trust.Install(answer.Certificate, answer.Roster); err != nil {
 		return fmt.Errorf("install the certificate: %w", err)
 	}
-	n.noteJoined(j)
+	n.noteJoined(j.Digest())
 	return nil
 }
 
 // noteJoined records which join file gave the new identity.
-func (n Network) noteJoined(j *trust.Join) {
+func (n Network) noteJoined(digest string) {
 	m := n.member
-	m.joined = j.Digest()
+	m.joined = digest
 	m.rejected.Store(false)
 	if err := m.store(joinedFile, m.joined); err != nil {
 		m.warn("cannot record which join file was used", err)

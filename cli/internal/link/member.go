@@ -99,7 +99,7 @@ func (n *Network) LoadTrust(dataDir string) (err error) {
 }
 
 // OpenTrust sets Trust for a daemon. Call it before anything writes to dataDir, and run KeepTrust afterwards.
-// claim is the identity that the daemon needs. A keeper whose join file has the CA's key gets that identity at once.
+// claim is the identity that the daemon needs. A keeper with the CA's key, in its join file or in ca.key, gets that identity at once.
 func (n *Network) OpenTrust(dataDir string, claim api.Identity, log hclog.Logger) error {
 	if err := n.LoadTrust(dataDir); err != nil {
 		return err
@@ -121,7 +121,7 @@ func (n *Network) OpenTrust(dataDir string, claim api.Identity, log hclog.Logger
 		m.joinFile = "" // a keeper in memory must not act for the fleet of its host
 	}
 	if _, enrolled := n.Trust.Identity(); !enrolled {
-		if err := m.chooseTLSOnly(fresh); err != nil {
+		if err := m.chooseTLSOnly(fresh, exists(m.joinFile) || n.Trust.Authority() != nil); err != nil {
 			return err
 		}
 		if m.joinFile != n.sources.defaultJoinFile && m.joinFile != "" && !exists(m.joinFile) {
@@ -131,6 +131,9 @@ func (n *Network) OpenTrust(dataDir string, claim api.Identity, log hclog.Logger
 	m.readJoined()
 	if j := n.readJoinFile(); j != nil && j.Authority() != nil {
 		n.found(j)
+	}
+	if _, enrolled := n.Trust.Identity(); !enrolled && claim.Role == api.RoleKeeper && n.Trust.Authority() != nil {
+		n.certify(n.Trust.Authority(), "")
 	}
 	return nil
 }
@@ -149,9 +152,9 @@ func isFresh(dataDir string) (bool, error) {
 
 // chooseTLSOnly decides whether a daemon without an identity may speak plain. The decision outlasts a restart, which finds the
 // directory filled. Removing the join file undoes it.
-func (m *member) chooseTLSOnly(fresh bool) error {
+func (m *member) chooseTLSOnly(fresh, joining bool) error {
 	mark := filepath.Join(m.dir, tlsOnlyFile)
-	m.tlsOnly = exists(m.joinFile) && (fresh || exists(mark))
+	m.tlsOnly = joining && (fresh || exists(mark))
 	switch {
 	case m.tlsOnly:
 		return m.store(tlsOnlyFile, "")

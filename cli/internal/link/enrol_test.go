@@ -1,0 +1,161 @@
+package link
+
+import (
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/trust"
+)
+
+func (d *daemon) key() string {
+	id, _ := d.Trust.Identity()
+	return id.Key
+}
+
+func TestALinkMovesToTLSAndLosesNoCall(t *testing.T) {
+	t.Parallel()
+	k, d := newKeeper(t, api.TrustMixed), newDaemon(t, true)
+	d.start(t, k, "p1")
+	client := linked(t, d.Network, k, nil)
+	eventually(t, "a link", client.Connected)
+	plain := client.CommandConnection()
+	var inFlight sync.WaitGroup
+	inFlight.Go(func() {
+		if resp, err := client.Call(t.Context(), "Slow", nil, nil); err != nil || string(resp.Data) != "plain" {
+			t.Errorf("the call in flight: %v, %v", resp, err)
+		}
+	})
+	<-k.slow
+	d.give(t, k.token(api.RoleProxy))
+	eventually(t, "a link with TLS", func() bool {
+		resp, err := client.Call(t.Context(), "Who", nil, nil)
+		if err != nil || !client.Connected() {
+			t.Fatalf("the link was lost: %v", err)
+		}
+		return string(resp.Data) == "p1"
+	})
+	close(k.release)
+	inFlight.Wait()
+	<-plain.Done()
+	if keeper := client.CommandConnection().Principal().Identity; keeper == nil || keeper.Name != "k1" {
+		t.Errorf("orders come from %v", keeper)
+	}
+	k.change(t, func(r *api.Roster) { r.Mode = api.TrustClosed })
+	eventually(t, "the next roster", func() bool { return d.Trust.Mode() == api.TrustClosed })
+}
+
+func TestBadJoinFiles(t *testing.T) {
+	t.Parallel()
+	k := newKeeper(t, api.TrustMixed)
+	good := k.token(api.RoleProxy)
+	for name, test := range map[string]struct {
+		proxy  string
+		file   []byte
+		reason string
+	}{
+		"truncated":    {"p1", good[:len(good)-20], "truncated"},
+		"empty":        {"p1", nil, "no join token"},
+		"another role": {"p1", k.token(api.RoleAgent), "is for the role agent"},
+		"foreign":      {"p1", newKeeper(t, api.TrustMixed).token(api.RoleProxy), "another fleet"},
+		"used":         {refusedName, good, "the token was used"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			// A daemon with a past keeps its plain link. A new one speaks no plain, even after a restart.
+			old, fresh := newDaemon(t, true), newDaemon(t, false)
+			old.give(t, test.file)
+			old.start(t, k, test.proxy)
+			old.log.await(t, test.reason)
+			if got, err := ask(t, old.Network, p1, k.address); got != "plain" {
+				t.Errorf("a daemon with a used directory: %q, %v", got, err)
+			}
+			fresh.give(t, test.file)
+			fresh.start(t, k, test.proxy)()
+			fresh.use(t)
+			fresh.start(t, k, test.proxy)
+			_, err := ask(t, fresh.Network, p1, k.address)
+			wantCode(t, err, api.Unauthenticated, "not enrolled")
+			if test.proxy != refusedName {
+				fresh.give(t, good)
+				eventually(t, "an identity from the mended file", func() bool { return fresh.key() != "" })
+			}
+		})
+	}
+}
+
+func TestARevokedDaemonNeedsANewFile(t *testing.T) {
+	t.Parallel()
+	k, d := newKeeper(t, api.TrustClosed), newDaemon(t, false)
+	first := k.token(api.RoleProxy)
+	d.give(t, first)
+	stop := d.start(t, k, "p1")
+	d.log.await(t, "has its identity")
+	stop()
+	revoked := d.key()
+	k.revoke(t, d.Trust)
+	d.start(t, k, "p1")
+	d.log.await(t, "p1 is revoked")
+	if d.needs(must(trust.ParseJoin(first))) {
+		t.Error("the daemon would let itself in again with its first file")
+	}
+	d.give(t, k.token(api.RoleProxy))
+	eventually(t, "a new key", func() bool { return d.key() != revoked })
+	if got, err := ask(t, d.Network, p1, k.address); got != "p1" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func TestKeepersFallBackOnlyWhileOpen(t *testing.T) {
+	t.Parallel()
+	k2 := api.Identity{Role: api.RoleKeeper, Name: "k2"}
+	wrong, right := must(trust.Init("", "ann")), must(trust.Init("", "ann"))
+	ca := must(trust.ParseJoin(right.Keeper)).Authority()
+	plain, proved := startKeeper(t, ca, nil), startKeeper(t, ca, must(ca.Issue(api.Identity{Role: api.RoleKeeper, Name: "k1"})))
+	dial := func(d *daemon, to *fakeKeeper) *raftConn {
+		conn := must(d.DialRaft(t.Context(), to.address))
+		t.Cleanup(func() { conn.Close() })
+		return conn.(*raftConn)
+	}
+
+	d := newDaemon(t, true)
+	d.give(t, wrong.Keeper)
+	d.open(t, k2)
+	if dial(d, proved).peer != nil {
+		t.Error("a keeper of another fleet was proved")
+	}
+	d.log.await(t, "the link stays plain")
+	d.give(t, right.Keeper)
+	d.open(t, k2)
+	fallback := dial(d, plain)
+	if dial(d, proved).peer == nil || fallback.Outdated() {
+		t.Error("the corrected file does not count, or a fallback is outdated in an open fleet")
+	}
+	(&fakeKeeper{Network: d.Network}).change(t, func(r *api.Roster) { r.Mode = api.TrustMixed })
+	if conn, err := d.DialRaft(t.Context(), plain.address); err == nil || !fallback.Outdated() {
+		t.Errorf("a keeper of a mixed fleet falls back: %v", conn)
+	}
+
+	fresh := newDaemon(t, false)
+	fresh.give(t, right.Keeper)
+	if fresh.open(t, k2); fresh.Trust.Mode() != api.TrustClosed || fresh.Trust.Founding() == nil {
+		t.Errorf("a new keeper with a join file is %s", fresh.Trust.Mode())
+	}
+
+	// A saved ca.key counts for more than the join file of a retired CA.
+	restored := newDaemon(t, true)
+	restored.give(t, must(trust.Init(ca.Fleet(), "ann")).Keeper)
+	if err := os.Mkdir(TrustDir(restored.data), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(TrustDir(restored.data), "ca.key"), ca.PEM(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if restored.open(t, k2); dial(restored, proved).peer == nil {
+			t.Error("the keeper did not sign with its ca.key")
+		}
+	}
+}
