@@ -255,4 +255,3 @@ func unpack(packed []byte) ([]byte, error) {
 	}
 	return io.ReadAll(io.LimitReader(r, bundleText))
 }
-

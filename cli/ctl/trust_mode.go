@@ -80,6 +80,7 @@ func (a *app) trustCloseCommand() *cobra.Command {
 	var (
 		allow allowances
 		force bool
+		quiet time.Duration
 	)
 	cmd := &cobra.Command{
 		Use: "close", Short: "Refuse every caller without a certificate", Args: cobra.NoArgs,
@@ -91,10 +92,14 @@ while they have recently served a caller without one. The refusal lists each wit
 			if err != nil {
 				return err
 			}
-			return a.changeMode(cmd.Context(), api.TrustClose, api.CloseRequest{Allow: rule, Force: force})
+			if quiet < time.Millisecond {
+				return usage("--quiet %s: want a millisecond or more", quiet)
+			}
+			return a.changeMode(cmd.Context(), api.TrustClose, api.CloseRequest{Allow: rule, QuietMs: quiet.Milliseconds(), Force: force})
 		},
 	}
 	allow.register(cmd)
+	cmd.Flags().DurationVar(&quiet, "quiet", 10*time.Minute, "how long a plain caller must have been gone; keepers remember a day, for nightly jobs")
 	cmd.Flags().BoolVar(&force, "force", false, "close anyway, and lock out the listed daemons and callers")
 	return cmd
 }

@@ -112,7 +112,7 @@ func obstaclesText(t *text, o api.CloseObstacles) bool {
 		return slices.ContainsFunc(o.Callers, func(c api.PlainCaller) bool { return c.Protocol == protocol })
 	}
 	if calls(api.PlainFrames) {
-		t.Line("People and programs get identities from \"zeroctl trust issue\". If all of these have one by now, close with --force.")
+		t.Line("People and programs get identities from \"zeroctl trust issue\". If all of these have one by now, wait, or close with a shorter --quiet.")
 	}
 	if len(o.Proposed) > 0 {
 		t.Line("To keep serving op 0, close with %s", strings.Join(each(o.Proposed, allowFlag), " "))

@@ -107,3 +107,16 @@ afterwards, for a new key.`,
 	f.BoolVar(&request.Force, "force", false, "revoke even a primary's agent, the last proxy, a needed keeper or yourself")
 	return roleAndName(cmd, slices.Concat(daemonRoles, callerRoles), "")
 }
+
+func (a *app) trustWithdrawCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "withdraw proxy|agent", Short: "End the 24 hours of a first join file early; enrolled daemons stay",
+		ValidArgs: []string{api.RoleProxy, api.RoleAgent}, Args: cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.writeTrust(cmd.Context(), api.TrustRevoke, api.RevokeRequest{Role: args[0]}, nil); err != nil {
+				return err
+			}
+			return a.done("file", "zero"+args[0]+".join", "withdrawn")
+		},
+	}
+}
