@@ -14,6 +14,9 @@ const RoleZero = "zero"
 
 // chronicle records the events of a command that has succeeded. data is its result, and changes are its rows.
 func (t *txn) chronicle(c Command, data []byte, changes []Change) {
+	if _, frequent := c.(*PutSection); frequent {
+		return
+	}
 	cause := t.header.Cause
 	if _, frequent := c.(sharer); frequent && cause.Request == "" || !t.logsEvents() {
 		return
@@ -67,6 +70,9 @@ func (t *txn) describe(c Command, id string) Event {
 		if first[Member](t.base.db.Txn(false), tableMembers, key(c.ID)) == nil {
 			return own("KeeperJoin", EventOK, "", "member=%s address=%s", c.Name, c.Address)
 		}
+	case *RemoveMember:
+		gone := first[Member](t.base.db.Txn(false), tableMembers, key(c.ID))
+		return own("KeeperLeave", EventOK, "", "member=%s address=%s", gone.Name, gone.Address)
 	case *PublishConfig:
 		if c.Of != "" {
 			return own("ConfigRollback", EventOK, c.Comment, "cluster=%s configId=%s of=%s", c.Cluster, id, c.Of)

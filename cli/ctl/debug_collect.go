@@ -127,6 +127,9 @@ func (c *collector) status(ctx context.Context) {
 	}
 }
 
+// bundleEvents is how many events a bundle has of the log. They fit into one answer.
+const bundleEvents = 200
+
 // records stores configurations, groups, switches and tasks.
 func (c *collector) records(ctx context.Context, cluster api.ClusterViewAnswer) {
 	clusters := each(cluster.Groups, func(g api.Group) string { return g.Cluster })
@@ -153,6 +156,7 @@ func (c *collector) records(ctx context.Context, cluster api.ClusterViewAnswer) 
 		})
 		c.addJSON("switches.json", list, err)
 	})
+	c.save(ctx, "event-log.json", api.EventList, api.EventListRequest{Last: bundleEvents})
 	c.save(ctx, "tasks.json", api.TaskList, api.TaskListRequest{Page: api.Page{Limit: bundleRows}})
 }
 

@@ -167,7 +167,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 	root.AddCommand(
 		a.statusCommand(), a.memberCommand(), a.leaderCommand(), a.configCommand(), a.groupCommand(),
 		a.proxyCommand(), a.agentCommand(), a.cloneCommand(), a.sectionCommand(), a.switchCommand(), a.brakeCommand(), a.snapshotCommand(),
-		a.backupCommand(), a.tunnelCommand(), a.watchCommand(), a.benchCommand(), a.debugCommand(),
+		a.backupCommand(), a.tunnelCommand(), a.watchCommand(), a.eventsCommand(), a.benchCommand(), a.debugCommand(),
 		a.versionCommand(), &cobra.Command{Use: "exit-codes", Short: "Exit codes of zeroctl", Long: exitHelp()},
 	)
 	settings.ExtendCommands(root)

@@ -64,6 +64,9 @@ func (l *Log) report(_ context.Context, c *rpc.Request[api.EventReportRequest]) 
 	if err := l.env.Leads(); err != nil {
 		return rpc.None{}, err
 	}
+	if !l.started() {
+		return rpc.None{}, nil
+	}
 	if n := len(c.Body.Events); n > fsm.MaxEventsAtOnce {
 		return rpc.None{}, api.Errorf(api.TooLarge, "%s: %d events, at most %d", c.Raw.Name, n, fsm.MaxEventsAtOnce)
 	}
@@ -76,7 +79,7 @@ func (l *Log) report(_ context.Context, c *rpc.Request[api.EventReportRequest]) 
 		e := stored(reported)
 		e.Cause.Proved = e.Cause.Proved && c.Caller.Identity != nil
 		if c.Caller.Role != api.RoleKeeper {
-			e.Time, e.Cause.Subject = l.env.Now().UnixNano(), pair("reportedBy", c.Caller.Hello.Address)+" "+e.Cause.Subject
+			e.Time, e.Cause.Subject = l.env.Now().UnixNano(), pair("reportedBy", c.Caller.Hello.Address)
 			if e.Cause.Kind != fsm.EventRefusal {
 				e.Cause.Kind = fsm.EventRoutine
 			}
