@@ -89,6 +89,10 @@ const (
 	typeIssueCredential   Type = 193
 	typeAdoptCredential   Type = 194
 	typeRevokeCredentials Type = 195
+	typeConfirmKey        Type = 196
+	typeRotateKeys        Type = 197
+	typeAddAuthority      Type = 198
+	typeRetireAuthorities Type = 199
 )
 
 // Command changes the state. apply runs in a transaction, which a refusal discards.
@@ -140,6 +144,7 @@ func init() {
 	enter(TrustLevel,
 		(*BeginTrust)(nil), (*SetTrust)(nil), (*MergeTrust)(nil), (*AddJoinToken)(nil), (*Enrol)(nil),
 		(*IssueCredential)(nil), (*AdoptCredential)(nil), (*RevokeCredentials)(nil),
+		(*ConfirmKey)(nil), (*RotateKeys)(nil), (*AddAuthority)(nil), (*RetireAuthorities)(nil),
 	)
 }
 

@@ -90,6 +90,7 @@ var chapters = []struct {
 	{"testdata/level10-rewind.golden", rewinds},
 	{"testdata/level11-events.golden", events},
 	{"testdata/level11-trust.golden", roster},
+	{"testdata/level11-rotation.golden", rotation},
 }
 
 // story is a run through every command.

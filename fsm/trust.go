@@ -38,6 +38,7 @@ type Trust struct {
 	Mode        string
 	Authorities [][]byte // certificates in DER; the last one signs
 	Plain       PlainRule
+	Replacing   int64 // when the last CA came, while older ones are trusted
 }
 
 // PlainRule lists the callers without a certificate that a closed fleet serves.

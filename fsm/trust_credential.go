@@ -36,6 +36,13 @@ type Credential struct {
 	Revoked    int64 // 0: not revoked
 	Adopted    bool  // the certificate was first seen on a link
 	Linked     bool  // the daemon has moved its links to TLS
+
+	Generation uint64 // how often the daemon has replaced its key
+	Digest     string // of the key in use; empty for the first
+	Rotated    int64  // when it confirmed that key
+	Due        int64  // when it was asked for a new one; 0: it is not
+	Ends       int64  // when its certificate from an own PKI expires; the key stays valid
+	Obsolete   bool   // it was revoked before the newest CA came, and ends with the old ones
 }
 
 // Valid reports whether the key is neither revoked nor expired at that time.
