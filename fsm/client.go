@@ -79,11 +79,17 @@ type RegisterClient struct {
 	Name     string
 	Token    []byte
 	AuthCode []byte
+	Join     string `level:"11"` // digest of a join token, which the client spends and is named after
 }
 
 func (*RegisterClient) commandType() Type { return typeRegisterClient }
 
-func (c *RegisterClient) rows(dst []uint64) []uint64 { return append(dst, rowHash(tableClients, c.ID)) }
+func (c *RegisterClient) rows(dst []uint64) []uint64 {
+	if c.Join != "" {
+		dst = append(dst, rowHash(tableJoinTokens, c.Join))
+	}
+	return append(dst, rowHash(tableClients, c.ID))
+}
 
 func (c *RegisterClient) apply(t *txn) ([]byte, *Refusal) {
 	for _, id := range []string{c.ID, c.TunnelID} {
@@ -94,10 +100,41 @@ func (c *RegisterClient) apply(t *txn) ([]byte, *Refusal) {
 	if t.meta().Clients >= MaxClients {
 		return nil, refuse(CodeRateLimited, "%d clients are registered, which is the limit: `zeroctl client prune` deletes unused ones", MaxClients)
 	}
-	t.put(tableClients, &Client{ID: c.ID, TunnelID: c.TunnelID, Name: c.Name, Token: c.Token, AuthCode: c.AuthCode, Created: t.header.Time, Since: t.header.Time})
+	name := c.Name
+	if c.Join != "" {
+		j, refusal := t.spendTunnelToken(c.Join, c.ID)
+		if refusal != nil {
+			return nil, refusal
+		}
+		name = j.Name
+	}
+	t.put(tableClients, &Client{ID: c.ID, TunnelID: c.TunnelID, Name: name, Token: c.Token, AuthCode: c.AuthCode, Created: t.header.Time, Since: t.header.Time})
 	t.put(tableTunnelIDs, &tunnelID{ID: c.TunnelID, Client: c.ID})
 	t.countClients(1)
 	return nil, nil
+}
+
+// roleTunnel is the role of a tunnel client's join token.
+const roleTunnel = "tunnel"
+
+func (t *txn) spendTunnelToken(digest, clientID string) (*JoinToken, *Refusal) {
+	j, why := t.token(digest), ""
+	switch {
+	case j == nil:
+		why = "the keepers do not know the join token, or it was withdrawn"
+	case j.Role != roleTunnel:
+		why = "the join token is for the role " + j.Role
+	case j.UsedBy != "":
+		why = "the join token was used already"
+	case !j.Usable(t.header.Time):
+		why = "the join token has expired"
+	default:
+		used := *j
+		used.UsedBy = clientID
+		t.put(tableJoinTokens, &used)
+		return j, nil
+	}
+	return nil, refuse(CodeBadJoinToken, "%s: get a new one with `zeroctl trust token tunnel NAME`", why)
 }
 
 // DeleteClient deletes a client with its login and its transfers.

@@ -2,8 +2,11 @@ package rpc
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,7 +18,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 // gate authenticates and counts calls. A method counts as a change unless public or readOnly names it.
@@ -23,12 +28,14 @@ type gate struct {
 	Access
 	log   hclog.Logger
 	calls *prometheus.CounterVec
+
+	warned atomic.Int64 // when a refusal was last logged, in unix seconds
 }
 
 func newGate(cfg Config) *gate {
 	calls := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "zero_rpc_calls_total", Help: "Finished gRPC calls."}, []string{"method", "code"})
 	cfg.Registry.MustRegister(calls)
-	return &gate{cfg.Access, cfg.Logger, calls}
+	return &gate{Access: cfg.Access, log: cfg.Logger, calls: calls}
 }
 
 func public(method string) bool {
@@ -56,17 +63,13 @@ func (g *gate) stream(service any, s grpc.ServerStream, info *grpc.StreamServerI
 }
 
 func (g *gate) admit(ctx context.Context, method string) error {
-	if public(method) || readOnly(method) && !g.guarded() {
+	if public(method) || readOnly(method) && !g.guarded() && g.loopback() {
 		return nil
 	}
-	if !g.guarded() {
-		return status.Error(codes.Unauthenticated, "this call changes the server, and the agent knows no credentials: set --grpc-token-ref or --grpc-tls-ca")
-	}
 	caller, _ := peer.FromContext(ctx) // every served call has a peer
-	name, err := "token", g.byToken(ctx)
-	if info, secure := caller.AuthInfo.(credentials.TLSInfo); err != nil && secure && len(info.State.PeerCertificates) > 0 {
-		chain := info.State.PeerCertificates
-		name, err = chain[0].Subject.String(), g.byCertificate(chain)
+	name, err := g.identify(ctx, caller, method)
+	if err != nil && g.mayWarn() {
+		g.log.Warn("refused a call", "method", method, "from", caller.Addr, "reason", status.Convert(err).Message())
 	}
 	if err == nil && !readOnly(method) {
 		g.log.Info("called", "method", method, "from", caller.Addr, "by", name) // never the request, which may hold keys
@@ -74,9 +77,54 @@ func (g *gate) admit(ctx context.Context, method string) error {
 	return err
 }
 
+// mayWarn lets one refusal a minute into the log.
+func (g *gate) mayWarn() bool {
+	now, last := time.Now().Unix(), g.warned.Load()
+	return now-last > 60 && g.warned.CompareAndSwap(last, now)
+}
+
+// identify names a caller whose token or certificate allows the method.
+func (g *gate) identify(ctx context.Context, caller *peer.Peer, method string) (name string, err error) {
+	err = g.byToken(ctx)
+	info, secure := caller.AuthInfo.(credentials.TLSInfo)
+	if err == nil || !secure || len(info.State.PeerCertificates) == 0 {
+		return "token", err
+	}
+	chain := info.State.PeerCertificates
+	if g.CA != "" {
+		if err = g.byCertificate(chain); err == nil {
+			return chain[0].Subject.String(), nil
+		}
+	}
+	if _, unnamed := trust.IdentityOf(chain[0].Raw); !g.enrolled() || unnamed != nil {
+		return "", err
+	}
+	return g.byIdentity(&info.State, method)
+}
+
+// byIdentity reads the roster for every call, so that a revocation also stops open connections.
+func (g *gate) byIdentity(state *tls.ConnectionState, method string) (name string, _ error) {
+	id, err := g.Trust.Peer(state)
+	switch ends := state.PeerCertificates[0].NotAfter; {
+	case err != nil:
+		return "", status.Error(codes.Unauthenticated, err.Error())
+	case id.Role != api.RoleOperator && (id.Role != api.RoleViewer || !readOnly(method)):
+		return "", status.Errorf(codes.PermissionDenied, "%s %s may not make this call: use an operator's identity", id.Role, id.Name)
+	case time.Now().After(ends): // no write depends on this port, so it may trust its clock
+		return "", status.Errorf(codes.Unauthenticated, "the certificate of %s %s expired at %s: get a new one", id.Role, id.Name, ends.UTC().Format(time.RFC3339))
+	}
+	return id.Role + " " + id.Name, nil
+}
+
 func (g *gate) byToken(ctx context.Context) error {
-	if g.Token == nil {
+	switch {
+	case g.Token != nil:
+	case g.CA != "":
 		return status.Error(codes.Unauthenticated, "this call needs a client certificate")
+	case g.enrolled():
+		return status.Error(codes.Unauthenticated, "this call needs TLS, with an identity file of the fleet as the client certificate")
+	default:
+		return status.Error(codes.Unauthenticated, "the agent knows no credentials for this call: give it a join file, --grpc-token-ref or --grpc-tls-ca")
 	}
 	scheme, got, _ := strings.Cut(strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), ","), " ")
 	if !strings.EqualFold(scheme, "Bearer") {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 // Limits of the port. The agent's lease needs the process's memory and file descriptors more than any caller does.
@@ -36,6 +37,8 @@ type Access struct {
 	Token     func() (string, error) // read for every call; nil: no token
 	Cert, Key string                 // PEM files; empty: no TLS
 	CA        string                 // PEM file with the issuers of client certificates; optional
+	// Trust admits the fleet's operators and viewers. Without Cert, its identity also serves TLS. It may be nil.
+	Trust *trust.Holder
 }
 
 // Validate refuses settings that cannot work, and a port without credentials that other hosts can reach.
@@ -48,14 +51,19 @@ func (a Access) Validate() error {
 		return errors.New("TLS needs both a certificate and its key")
 	case a.CA != "" && a.Cert == "":
 		return errors.New("client certificates need TLS: add the port's own certificate and key")
-	case !a.guarded() && !a.loopback():
-		return fmt.Errorf("other hosts can reach %s: add a token or a CA for client certificates, or listen on 127.0.0.1", a.Address)
+	case !a.guarded() && !a.loopback() && a.Trust == nil:
+		return fmt.Errorf("other hosts can reach %s: add a token, a join file or a CA for client certificates, or listen on 127.0.0.1", a.Address)
 	}
 	_, err := a.tls(hclog.NewNullLogger())
 	return err
 }
 
 func (a Access) guarded() bool { return a.Token != nil || a.CA != "" }
+
+func (a Access) enrolled() bool {
+	_, enrolled := a.Trust.Identity()
+	return enrolled
+}
 
 func (a Access) loopback() bool {
 	host, _, err := net.SplitHostPort(a.Address)
@@ -76,8 +84,17 @@ func (a Access) tls(log hclog.Logger) (*tls.Config, error) {
 	if a.CA != "" {
 		cfg.ClientAuth = tls.RequestClientCert
 		_, err = auth.ReadCA(a.CA)
+		return cfg, err
 	}
-	return cfg, err
+	asking := cfg.Clone()
+	asking.ClientAuth, asking.NextProtos = tls.RequestClientCert, []string{"h2"}
+	cfg.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		if a.enrolled() {
+			return asking, nil
+		}
+		return nil, nil
+	}
+	return cfg, nil
 }
 
 // Config configures a Server. Every field is required.
@@ -119,7 +136,10 @@ func Listen(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	if secure != nil {
 		options = append(options, grpc.Creds(credentials.NewTLS(secure)))
-	} else if !cfg.loopback() {
+	} else if cfg.Trust != nil {
+		options = append(options, grpc.Creds(optionalTLS{credentials.NewTLS(cfg.Trust.ServerTLS())}))
+	}
+	if secure == nil && cfg.Token != nil && !cfg.loopback() {
 		cfg.Logger.Warn("the gRPC port has no TLS: tokens and access keys cross the network in clear", "address", cfg.Address)
 	}
 	s := grpc.NewServer(options...)

@@ -24,6 +24,9 @@ type Identity struct {
 	PreviousToken string          `json:"previousToken,omitempty"`
 	Addresses     []string        `json:"addresses,omitempty"` // the last Options.Nodes
 	Nodes         []protocol.Node `json:"nodes"`
+	// Authorities are the hashes of the fleet's CAs, if the client pins a CA. RetiredAuthorities are the user's pins that a rotation has ended.
+	Authorities        []string `json:"authorities,omitempty"`
+	RetiredAuthorities []string `json:"retiredAuthorities,omitempty"`
 }
 
 // ReadIdentity reads client.json in dir. It returns fs.ErrNotExist before the registration, and durable.ErrDamaged for a bad file.

@@ -93,13 +93,22 @@ func (c *Client) connect(except string) (*link, error) {
 
 func (c *Client) dial(ctx context.Context, address, except string) (*link, error) {
 	l, began := &link{address: address, changed: newSignal()}, time.Now()
-	var err error
-	l.Invoker, l.fingerprint, err = protocol.Dial(ctx, address, protocol.TLS(c.nodes.pins()...), wire.Config{
+	config := wire.Config{
 		Handler: func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 			return c.handlers(l).Serve(ctx, req)
 		},
 		CallTimeout: callTimeout, PingInterval: pingInterval, PingTimeout: pingTimeout, MaxOneWay: 256, MaxHeld: 1 << 20,
-	})
+	}
+	var err error
+	l.Invoker, l.fingerprint, err = protocol.Dial(ctx, address, protocol.TLS(c.nodes.pins()...), config)
+	if errors.Is(err, protocol.ErrFingerprint) {
+		if pin, unvouched := c.vouched(ctx, address); unvouched == nil {
+			began = time.Now()
+			l.Invoker, l.fingerprint, err = protocol.Dial(ctx, address, protocol.TLS(pin), config)
+		} else {
+			c.report.log.Debug("no pinned CA vouches for a node", "node", address, "reason", unvouched)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -117,6 +117,7 @@ func (c *Client) refresh(in *login) error {
 	}
 	if c.newest.Load() == in {
 		c.learn(listing.Nodes)
+		c.followAuthorities(listing.Authorities)
 	}
 	in.listing.Store(&listing)
 	for plain, pool := range in.pools {

@@ -3,10 +3,13 @@ package tunnel
 import (
 	"fmt"
 	"net"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 // Options configures a Client.
@@ -15,8 +18,8 @@ type Options struct {
 	Name         string   // a label for operators, sent at registration
 	Version      string   // of the program, for operators
 	Nodes        []string // host:port; optional once the client is registered
-	Fingerprints []string // of trusted nodes; without any, a new client trusts the first node that it reaches
-	EnrolKey     string
+	Fingerprints []string // of trusted nodes or CAs; without any, a new client trusts the first node that it reaches
+	EnrolKey     string   // the nodes' key, or a join token, which also pins its CA
 	Allow        []string // targets, as HOST:PORTS; HOST is an address, a network or a name, and PORTS is N, LOW-HIGH or *
 	AllowListen  []string // addresses or networks to listen on, besides loopback
 	Logger       hclog.Logger
@@ -77,6 +80,16 @@ func (o *Options) normalize() (err error) {
 		if pins[i], err = auth.ParseFingerprint(text); err != nil {
 			return err
 		}
+	}
+	if strings.Contains(o.EnrolKey, "zero-join-") {
+		join, err := trust.ParseJoin([]byte(o.EnrolKey))
+		if err != nil {
+			return err
+		}
+		if join.Role() != api.RoleTunnel { // another role's secret must not travel to a node
+			return api.Errorf(api.BadJoinToken, "the join token is for the role %s: make one with `zeroctl trust token tunnel NAME`", join.Role())
+		}
+		o.EnrolKey, pins = join.Token(), append(pins, join.Hash())
 	}
 	o.Fingerprints = pins
 	if o.Logger == nil {

@@ -182,7 +182,7 @@ func (p *presence) trust(l *link) {
 func (p *presence) register(l *link) error {
 	id := Identity{Addresses: p.nodes.given, Nodes: []protocol.Node{{Address: l.address, Fingerprint: l.fingerprint}}}
 	err := l.call(protocol.Register, nil, protocol.RegisterRequest{Name: p.opts.Name, EnrolKey: p.opts.EnrolKey}, &id.Identity)
-	if errors.Is(err, api.ErrUnauthenticated) || errors.Is(err, api.ErrBadRequest) {
+	if errors.Is(err, api.ErrUnauthenticated) || errors.Is(err, api.ErrBadRequest) || errors.Is(err, &api.Error{Code: api.BadJoinToken}) {
 		return fatal{fmt.Errorf("%w: %w", ErrRefused, err)}
 	}
 	if err != nil {

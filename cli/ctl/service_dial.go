@@ -36,6 +36,7 @@ type serviceDialer struct {
 	proxies        []string
 	token          func() (string, error)
 	timeout        time.Duration
+	network        link.Network // with an identity, connections use TLS
 	last           atomic.Int64 // index of the proxy that accepted last
 
 	checking sync.Mutex
@@ -49,6 +50,7 @@ func (a *app) serviceDialCommand() *cobra.Command {
 		Use: "dial NAME --proxy HOST:PORT", Short: "Connect unmodified programs to a service", Args: oneName,
 		Long: `Opens each connection with the service's frame and then relays its bytes. The command needs
 no keeper. It reads the token for each connection, so a changed file takes effect at once.
+With an identity it uses TLS up to the proxy, which must be of the same fleet.
 
 With --listen it serves a local port until interrupted. Otherwise it relays the standard
 input and output until the target closes. It then exits with 1 if no byte came back.`,
@@ -62,6 +64,10 @@ input and output until the target closes. It then exits with 1 if no byte came b
 			if err := d.check(); err != nil {
 				return err
 			}
+			if err := a.identify(); err != nil {
+				return err
+			}
+			d.network = a.network
 			if listen == "" {
 				return d.pipe(cmd.Context(), a.streams.In, a.streams.Out)
 			}
@@ -122,7 +128,7 @@ func (d *serviceDialer) preferred(ctx context.Context) int {
 func (d *serviceDialer) responds(ctx context.Context, proxy string) bool {
 	ctx, cancel := context.WithTimeout(ctx, min(d.timeout, proxyTimeout))
 	defer cancel()
-	c, err := link.Network{}.DialFramePort(ctx, proxy)
+	c, err := d.network.DialFramePort(ctx, proxy)
 	if err != nil {
 		return false
 	}
@@ -132,11 +138,38 @@ func (d *serviceDialer) responds(ctx context.Context, proxy string) bool {
 	return err != nil && ctx.Err() == nil
 }
 
+// serviceConn is a connection to a proxy. Its bytes pass through stream, which is the socket or TLS above it.
+type serviceConn struct {
+	socket *net.TCPConn
+	stream net.Conn
+}
+
+// send connects to one proxy, and sends the frame.
+func (d *serviceDialer) send(ctx context.Context, proxy string, frame []byte) (serviceConn, error) {
+	socket, err := d.network.DialFramePort(ctx, proxy)
+	if err != nil {
+		return serviceConn{}, err
+	}
+	c := serviceConn{socket, socket}
+	if d.network.Trust != nil {
+		if c.stream, err = d.network.SecureFramePort(ctx, socket); err != nil {
+			err = fmt.Errorf("proxy %s: %w; --identity %s sends the token in clear", proxy, err, noIdentity)
+		}
+	}
+	if err == nil {
+		_, err = c.stream.Write(frame) // the frame fits into the empty send buffer, so the write does not wait
+	}
+	if err != nil {
+		socket.Close()
+	}
+	return c, err
+}
+
 // open sends the frame to the first proxy that accepts.
-func (d *serviceDialer) open(ctx context.Context) (*net.TCPConn, error) {
+func (d *serviceDialer) open(ctx context.Context) (serviceConn, error) {
 	frame, err := d.frame()
 	if err != nil {
-		return nil, err
+		return serviceConn{}, err
 	}
 	var errs []error
 	first := d.preferred(ctx)
@@ -146,39 +179,36 @@ func (d *serviceDialer) open(ctx context.Context) (*net.TCPConn, error) {
 			timeout = min(d.timeout, proxyTimeout)
 		}
 		dialing, cancel := context.WithTimeout(ctx, timeout)
-		c, err := link.Network{}.DialFramePort(dialing, d.proxies[i])
+		c, err := d.send(dialing, d.proxies[i], frame)
 		cancel()
 		if err == nil {
-			// The frame fits into the empty send buffer, so the write does not wait.
-			if _, err = c.Write(frame); err == nil {
-				d.last.Store(int64(i))
-				return c, nil
-			}
-			c.Close()
+			d.last.Store(int64(i))
+			return c, nil
 		}
 		errs = append(errs, err)
 	}
-	return nil, fmt.Errorf("no proxy is reachable: %w", errors.Join(errs...))
+	return serviceConn{}, fmt.Errorf("no proxy is reachable: %w", errors.Join(errs...))
 }
 
 // pipe relays one connection. A read of the standard input cannot be interrupted, so its goroutine may last until the process ends.
 func (d *serviceDialer) pipe(ctx context.Context, in io.Reader, out io.Writer) error {
-	c, err := d.open(ctx)
+	remote, err := d.open(ctx)
 	if err != nil {
 		return err
 	}
+	c := remote.socket
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { relay.Reset(c) })()
 	unsent := make(chan error, 1)
 	go func() {
-		if _, err := io.Copy(c, in); err != nil {
+		if _, err := io.Copy(remote.stream, in); err != nil {
 			unsent <- err
 			relay.Reset(c) // the target must not take a part of the input for the whole
 			return
 		}
 		_ = c.CloseWrite() // a broken connection also fails the read below
 	}()
-	n, err := io.Copy(out, struct{ io.Reader }{c}) // without splice, whose errors blame the output for a reset
+	n, err := io.Copy(out, struct{ io.Reader }{remote.stream}) // without splice, whose errors blame the output for a reset
 	select {
 	case err = <-unsent:
 	default:
@@ -245,9 +275,14 @@ func (d *serviceDialer) forward(ctx context.Context, local *net.TCPConn) error {
 		return err
 	}
 	var received atomic.Int64
-	err = relay.Join(ctx, local, remote, relay.Options{HalfClose: dialHalfClose, Down: relay.Flow{Bytes: &received}})
+	options := relay.Options{HalfClose: dialHalfClose, Down: relay.Flow{Bytes: &received}}
+	if d.network.Trust != nil {
+		err = relay.JoinSecure(ctx, local, remote.stream, options)
+	} else {
+		err = relay.Join(ctx, local, remote.socket, options)
+	}
 	if received.Load() == 0 {
-		return fmt.Errorf("proxy %s: %w", remote.RemoteAddr(), errors.Join(errNoAnswer, err))
+		return fmt.Errorf("proxy %s: %w", remote.socket.RemoteAddr(), errors.Join(errNoAnswer, err))
 	}
 	return nil
 }

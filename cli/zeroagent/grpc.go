@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent/rpc"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 type grpcOptions struct {
@@ -19,7 +20,7 @@ type grpcOptions struct {
 
 func (g *grpcOptions) flags() []settings.Flag {
 	return []settings.Flag{
-		{Name: "grpc", Value: &g.Address, Arg: "host:port", Usage: "address of the gRPC API for health, clones and binary logs; loopback only without a token or a CA"},
+		{Name: "grpc", Value: &g.Address, Arg: "host:port", Usage: "address of the gRPC API for health, clones and binary logs; loopback only without a join file, a token or a CA"},
 		{Name: "grpc-token-ref", Value: &g.token, Arg: "reference", Usage: "token that gRPC callers present: ${file:/path} or ${env:NAME}"},
 		{Name: "grpc-tls-cert", Value: &g.Cert, Arg: "file", Usage: "certificate chain of the gRPC port, PEM; read again when it changes"},
 		{Name: "grpc-tls-key", Value: &g.Key, Arg: "file", Usage: "key of --grpc-tls-cert, PEM"},
@@ -36,6 +37,9 @@ func (o *options) validateGRPC() error {
 		return nil
 	}
 	g.Token = o.token(&g.token)
+	if o.network.Expects(o.data) {
+		g.Trust = trust.New() // stands for the identity, which is opened later
+	}
 	if err := g.Validate(); err != nil {
 		return fmt.Errorf("--grpc: %w", err)
 	}

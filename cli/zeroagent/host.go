@@ -39,6 +39,7 @@ func (h *host) open(ctx context.Context, o *options) error {
 	if err := h.openPeers(ctx, o); err != nil {
 		return err
 	}
+	o.grpc.Trust = o.network.Trust
 	return h.openGRPC(ctx, o.grpc.Access, clones, binlogs)
 }
 

@@ -16,8 +16,8 @@ import (
 func (o *options) tunnelFlags() []settings.Flag {
 	return []settings.Flag{
 		{Name: "tunnel-node", Value: &o.tunnel.Nodes, Arg: "host:port,…", Usage: "tunnel nodes; makes the agent a tunnel client, with its identity in the folder tunnel of --data"},
-		{Name: "tunnel-fingerprint", Value: &o.tunnel.Fingerprints, Arg: "fingerprint,…", Usage: "trusted nodes, from zeroctl node list (default: trust the first node)"},
-		{Name: "tunnel-enrol-key-ref", Value: &o.enrolKey, Arg: "reference", Usage: "key that the nodes require for a registration: ${file:/path} or ${env:NAME}"},
+		{Name: "tunnel-fingerprint", Value: &o.tunnel.Fingerprints, Arg: "fingerprint,…", Usage: "trusted nodes from zeroctl node list, or the CA from zeroctl trust status (default: trust the first node)"},
+		{Name: "tunnel-enrol-key-ref", Value: &o.enrolKey, Arg: "reference", Usage: "token of zeroctl trust token tunnel, or the nodes' key, for the registration: ${file:/path} or ${env:NAME}"},
 		{Name: "tunnel-allow", Value: &o.tunnel.Allow, Arg: "host:ports,…", Usage: "targets that the tunnel client connects to, such as 127.0.0.1:22 (default: none)"},
 		{Name: "tunnel-allow-listen", Value: &o.tunnel.AllowListen, Arg: "network,…", Usage: "addresses that the tunnel client may listen on besides loopback; 0.0.0.0: all"},
 	}

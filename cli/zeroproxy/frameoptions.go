@@ -15,12 +15,13 @@ import (
 
 // frameOptions are the flags of services and tunnels.
 type frameOptions struct {
-	listen       []string
-	advertise    string
-	sectionsFrom []string
-	allowTargets []string
-	enrolKeyRef  daemon.Secret
-	registerRate int
+	listen          []string
+	advertise       string
+	sectionsFrom    []string
+	allowTargets    []string
+	enrolKeyRef     daemon.Secret
+	registerRate    int
+	registerAnybody bool
 
 	// validate sets these.
 	sectionSources, targets []netip.Prefix
@@ -34,7 +35,8 @@ func (o *frameOptions) flags() []settings.Flag {
 		{Name: "frame-advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which tunnel clients and other nodes reach this node (default: the first of --frame-listen)"},
 		{Name: "frame-sections-from", Value: &o.sectionsFrom, Arg: "network,…", Usage: "sources that may update and query sections (op 0) at --frame-listen, or none"},
 		{Name: "allow-targets", Value: &o.allowTargets, Arg: "network,…", Usage: "networks in which services may reach loopback, link-local and metadata addresses, and the cluster's own ports"},
-		{Name: "enrol-key-ref", Value: &o.enrolKeyRef, Arg: "reference", Usage: "key that a tunnel client needs to register: ${file:/path} or ${env:NAME} (default: anybody may register)"},
+		{Name: "enrol-key-ref", Value: &o.enrolKeyRef, Arg: "reference", Usage: "key that lets a tunnel client register without a join token: ${file:/path} or ${env:NAME} (default: anybody may register, unless the fleet is closed)"},
+		{Name: "register-anybody", Value: &o.registerAnybody, Usage: "let anybody register a tunnel client even in a closed fleet"},
 		{Name: "register-rate", Value: &o.registerRate, Arg: "number", Usage: "registrations of tunnel clients per minute from one source"},
 	}
 }
@@ -59,6 +61,9 @@ func (o *frameOptions) validate(dev bool) (err error) {
 	}
 	if o.registerRate <= 0 {
 		return errors.New("--register-rate must be above 0")
+	}
+	if o.enrolKeyRef.Given() && o.registerAnybody {
+		return errors.New("--register-anybody and --enrol-key-ref exclude each other")
 	}
 	if o.enrolKeyRef.Given() {
 		key, err := o.enrolKeyRef.Resolve(dev)

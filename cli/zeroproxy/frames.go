@@ -66,21 +66,26 @@ func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int)
 	f.directory = directory.New(f.keepers, env.Log.Named("directory"))
 	if f.node, err = node.New(node.Config{
 		ID: o.name, Address: advertised, Dir: o.data, Version: daemon.Version, EnrolKey: o.frames.enrolKey, RegisterRate: o.frames.registerRate,
+		Trust: o.network.Trust, RegisterAnybody: o.frames.registerAnybody,
 		Directory: f.directory, Files: files, Logger: env.Log.Named("node"),
 	}); err != nil {
 		return nil, err
 	}
 	log := env.Log.Named("traffic")
 	f.targets = &traffic.Targets{Allow: o.frames.targets, Own: append(bound, advertised), Internal: o.internalPorts(env), Logger: log}
-	f.traffic = traffic.New(traffic.Config{Directory: f.directory, Check: f.targets.Check, Files: files, Logger: log})
-	sections := &traffic.Sections{From: o.frames.sectionSources, Dial: o.network.Dial, Files: files, Logger: env.Log.Named("sections"), Keepers: func() []string {
+	f.traffic = traffic.New(traffic.Config{Directory: f.directory, Check: f.targets.Check, Files: files, Trust: o.network.Trust, Logger: log})
+	dialKeeper := func(ctx context.Context, address string) (net.Conn, error) {
+		return o.network.DialAs(ctx, address, api.RoleKeeper)
+	}
+	sections := &traffic.Sections{From: o.frames.sectionSources, Dial: dialKeeper, Files: files, Logger: env.Log.Named("sections"), Keepers: func() []string {
 		if leader := f.keepers.Leader().Address; leader != "" {
 			return append([]string{leader}, o.keepers...)
 		}
 		return o.keepers
 	}}
 	f.ingress = ingress.New(ingress.Config{
-		Traffic: f.traffic.Serve, Express: f.traffic.Express, Sections: sections.Serve, Files: files, Logger: env.Log.Named("ingress"),
+		Traffic: f.traffic.Serve, SecureTraffic: f.traffic.ServeSecure, Express: f.traffic.Express, Sections: sections.Serve,
+		Files: files, Logger: env.Log.Named("ingress"),
 		Tunnel: f.node.ServeTunnel, Plain: f.node.ServePlain, PlainMagic: stream.Magic, TLS: f.node.ServeTLS, HTTP: f.node.ServeHTTP,
 	})
 	env.Registry.MustRegister(f.ingress, f.traffic, f.node.Metrics())

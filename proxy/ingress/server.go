@@ -32,7 +32,9 @@ type Handler func(ctx context.Context, c *Conn)
 // Config configures a [Server]. The server closes a connection whose handler is nil.
 type Config struct {
 	Traffic, Sections, Tunnel, Plain, TLS, HTTP Handler
-	PlainMagic                                  string
+	// SecureTraffic gets TLS connections that offer ServiceALPN.
+	SecureTraffic Handler
+	PlainMagic    string
 	// Express may take a connection before Traffic gets it. Express must not block, and reads nothing unless it returns true.
 	Express func(Arrival) bool
 

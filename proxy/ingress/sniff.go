@@ -21,6 +21,9 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
+// ServiceALPN marks a TLS connection that carries op 1.
+const ServiceALPN = "zero-service"
+
 const (
 	// maxHead bounds a ClientHello or the first line of an HTTP request, in bytes.
 	maxHead = 32 << 10
@@ -112,6 +115,9 @@ func (cfg *Config) choose(head []byte) (h Handler, host string, err error) {
 		}
 		if slices.Contains(hello.SupportedProtos, tunnelALPN) {
 			return cfg.Tunnel, "", nil
+		}
+		if slices.Contains(hello.SupportedProtos, ServiceALPN) {
+			return cfg.SecureTraffic, "", nil
 		}
 		return cfg.TLS, hostName(hello.ServerName), nil
 	case 'A' <= head[0] && head[0] <= 'Z':

@@ -9,7 +9,6 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/auth"
 	"github.com/zerokeeper/zero/transport/stream"
 	"github.com/zerokeeper/zero/transport/tunnel"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -39,8 +38,9 @@ func (n *Node) ServePlain(_ context.Context, socket *ingress.Conn) {
 type caller struct {
 	tunnel.Hello
 	socket      *ingress.Conn
-	login       *login // of a client
-	fingerprint string // of a node
+	login       *login        // of a client
+	fingerprint string        // of a node
+	identity    *api.Identity // of a node; nil if it has shown its own key
 	plain       bool
 }
 
@@ -95,16 +95,24 @@ func (n *Node) identifyClient(from *caller) ([]byte, error) {
 
 // identifyNode returns the key that the node must prove. Inside TLS, the certificate replaces the key.
 func (n *Node) identifyNode(from *caller, raw net.Conn) ([]byte, error) {
-	secure, encrypted := raw.(*tls.Conn)
 	var peer *api.Node
+	var err error
+	secure, encrypted := raw.(*tls.Conn)
 	if !n.recheck(func() bool {
-		peer = n.dir.Node(from.TerminalID)
-		return peer != nil && (!encrypted || peer.Fingerprint == auth.PeerFingerprint(secure.ConnectionState()))
+		if peer = n.dir.Node(from.TerminalID); peer == nil {
+			err = fmt.Errorf("node %.64q is unknown", from.TerminalID)
+		} else if err = nil; encrypted {
+			from.identity, err = n.credentials.judge(secure.ConnectionState(), peer)
+		}
+		return err == nil
 	}) {
-		return nil, fmt.Errorf("node %.64q is unknown or has another certificate", from.TerminalID)
+		return nil, err
 	}
 	if from.fingerprint = peer.Fingerprint; encrypted {
 		return nil, nil
+	}
+	if holder, ok := n.peers.keyHolders.Load(peer.NodeID); ok {
+		from.identity = holder.(*api.Identity)
 	}
 	return n.peers.keyFor(peer.Fingerprint), nil
 }

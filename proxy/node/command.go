@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/tunnel"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -122,6 +123,8 @@ func (c *command) handle(ctx context.Context, req *wire.Request) (resp *wire.Res
 		resp, err = rpc.Handle(c.list, nil)(ctx, req)
 	case tunnel.NodeKey:
 		resp, err = c.nodeKey()
+	case tunnel.NodeFingerprint:
+		resp = &wire.Response{Data: []byte(auth.Fingerprint(c.node.credentials.own.Leaf))}
 	default:
 		return nil, api.Errorf(api.UnknownRequest, "unknown request %q", req.Name)
 	}
@@ -141,7 +144,8 @@ func outcome(err error) string {
 	switch code, _ := api.CodeOf(err); code {
 	case api.OK:
 		return resultOK
-	case api.BadRequest, api.ParameterNil, api.DataRead, api.Unauthenticated, api.Forbidden, api.RateLimited:
+	case api.BadRequest, api.ParameterNil, api.DataRead, api.Unauthenticated, api.Forbidden, api.RateLimited,
+		api.ForeignIdentity, api.Revoked, api.IdentityExpired, api.PlainRefused, api.BadJoinToken:
 		return resultRefused
 	}
 	return resultFailed
@@ -170,15 +174,16 @@ func (c *command) register(ctx context.Context, req *rpc.Request[tunnel.Register
 	if source := sourceKey(c.socket.Source().Addr()); !n.newcomers.take(source, time.Now()) {
 		return nil, api.Errorf(api.RateLimited, "too many registrations from %s: wait a minute, or raise the node's --register-rate", source)
 	}
-	if n.cfg.EnrolKey != "" && !auth.SameToken(n.cfg.EnrolKey, req.Body.EnrolKey) {
-		return nil, api.Errorf(api.Unauthenticated, "the enrolment key is missing or wrong: ask the operator of node %s", n.cfg.ID)
+	secret, err := n.joinSecret(req.Body.EnrolKey)
+	if err != nil {
+		return nil, err
 	}
 	c.socket.Established()
 	c.deadline.Reset(writeTimeout + strangerTime)
 	for attempt := 1; ; attempt++ {
 		id := newIdentity()
 		err := n.dir.Write(ctx, api.TunnelRegister, api.TunnelRegisterRequest{
-			ClientID: id.ClientID, TunnelID: id.TunnelID, Name: req.Body.Name,
+			ClientID: id.ClientID, TunnelID: id.TunnelID, Name: req.Body.Name, JoinSecret: secret,
 			TokenDigest: api.Digest(id.Token), AuthCodeDigest: api.Digest(id.AuthCode),
 		}, nil)
 		if err == nil {
@@ -272,11 +277,28 @@ func (c *command) list(ctx context.Context, _ *rpc.Request[struct{}]) (*tunnel.L
 }
 
 func (c *command) nodeKey() (*wire.Response, error) {
-	shown := auth.PeerFingerprint(c.ConnectionState())
-	if shown == "" || !c.node.recheck(func() bool {
-		return slices.ContainsFunc(c.node.dir.Nodes(), func(o *api.Node) bool { return o.Fingerprint == shown })
+	n, state := c.node, c.ConnectionState()
+	var claimed api.Identity
+	if len(state.PeerCertificates) > 0 {
+		claimed, _ = trust.IdentityOf(state.PeerCertificates[0].Raw) // a node's own key has no name
+	}
+	var peer *api.Node
+	if len(state.PeerCertificates) == 0 || !n.recheck(func() bool {
+		nodes := n.dir.Nodes()
+		i := slices.IndexFunc(nodes, func(o *api.Node) bool {
+			return o.NodeID == claimed.Name || o.Fingerprint == auth.PeerFingerprint(state)
+		})
+		if i >= 0 {
+			peer = nodes[i]
+		}
+		return i >= 0
 	}) {
 		return nil, api.Errorf(api.Unauthenticated, "the certificate belongs to no node")
 	}
-	return &wire.Response{Data: c.node.peers.keyFor(shown)}, nil
+	id, err := n.credentials.judge(state, peer)
+	if err != nil {
+		return nil, err
+	}
+	n.peers.keyHolders.Store(peer.NodeID, id)
+	return &wire.Response{Data: n.peers.keyFor(peer.Fingerprint)}, nil
 }

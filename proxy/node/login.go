@@ -204,8 +204,9 @@ func (l *login) listing() *tunnel.Listing {
 	n := l.node
 	transfers, silence := n.dir.TransfersOf(l.ClientID), n.registration.silence()
 	list := &tunnel.Listing{
-		Listens: []tunnel.Listen{},
-		Leave:   n.draining() || silence > abandonAfter || silence > doubtAfter && len(transfers) > 0,
+		Listens:     []tunnel.Listen{},
+		Authorities: n.credentials.authorities(),
+		Leave:       n.draining() || silence > abandonAfter || silence > doubtAfter && len(transfers) > 0,
 	}
 	for _, t := range transfers {
 		if t.ListenClientID == l.ClientID {

@@ -19,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/transport/auth"
 	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/stream"
+	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/tunnel"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -38,8 +39,11 @@ type Config struct {
 	Address      string // host:port that clients and other nodes dial
 	Version      string // of the program
 	Dir          string // holds the node's key
-	EnrolKey     string // a registration must show this secret; empty: anybody may register
+	EnrolKey     string // a registration shows this or a join token; empty: anybody may register, unless the fleet is closed
 	RegisterRate int    // registrations a minute from one source
+
+	Trust           *trust.Holder // the node's identity in the fleet; may be nil
+	RegisterAnybody bool          // without EnrolKey, anybody may register even in a closed fleet
 
 	Directory *directory.Directory // the caller runs it
 	Files     *relay.Files         // pays for the connections to other nodes
@@ -52,6 +56,8 @@ type Node struct {
 	dir *directory.Directory
 	log hclog.Logger
 	tls *tls.Config
+
+	credentials credentials
 
 	ctx      context.Context // of every connection; ends with Run
 	stop     context.CancelFunc
@@ -81,18 +87,19 @@ func New(cfg Config) (*Node, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
+	shown := credentials{own: cert, fleet: cfg.Trust}
 	n := &Node{
-		cfg: cfg, dir: cfg.Directory, log: cfg.Logger,
+		cfg: cfg, credentials: shown, dir: cfg.Directory, log: cfg.Logger,
 		tls: &tls.Config{
 			MinVersion:                  tls.VersionTLS13,
-			Certificates:                []tls.Certificate{cert},
+			GetCertificate:              shown.show,
 			NextProtos:                  []string{stream.ALPNSeal, stream.ALPN, tunnel.ALPN},
 			ClientAuth:                  tls.RequestClientCert, // only nodes show a certificate
 			SessionTicketsDisabled:      true,
 			DynamicRecordSizingDisabled: true,
 		},
 		logins:    newLogins(),
-		peers:     newPeers(cfg, cert),
+		peers:     newPeers(cfg, shown),
 		newcomers: newQuota(cmp.Or(cfg.RegisterRate, DefaultRegisterRate)),
 		warnings:  newQuota(10),
 	}
@@ -111,6 +118,7 @@ func (n *Node) Run(ctx context.Context) {
 	wg.Go(func() { n.registration.keep(ctx) })
 	wg.Go(func() { n.registration.watch(ctx) })
 	wg.Go(func() { n.logOutOrphans(ctx) })
+	wg.Go(func() { n.followRoster(ctx) })
 	wg.Go(n.web.run)
 	<-ctx.Done()
 	n.stop()

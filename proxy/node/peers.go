@@ -5,7 +5,6 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/tls"
 	"sync"
 	"sync/atomic"
 
@@ -20,17 +19,19 @@ var errNoFiles = refusal(stream.Failed, "the node is near its limit of open file
 
 // peers holds the connections to the other nodes.
 type peers struct {
-	cfg    Config
-	cert   tls.Certificate
-	secret []byte // the keys of incoming plain connections derive from it
+	cfg         Config
+	credentials credentials
+	secret      []byte // the keys of incoming plain connections derive from it
 
 	mu      sync.Mutex
 	pools   map[api.NodeRef]*pools // nil after close
 	closing sync.WaitGroup
+
+	keyHolders sync.Map // node id to the *api.Identity that fetched its key for plain connections
 }
 
-func newPeers(cfg Config, cert tls.Certificate) *peers {
-	return &peers{cfg: cfg, cert: cert, secret: []byte(rand.Text()), pools: make(map[api.NodeRef]*pools)}
+func newPeers(cfg Config, c credentials) *peers {
+	return &peers{cfg: cfg, credentials: c, secret: []byte(rand.Text()), pools: make(map[api.NodeRef]*pools)}
 }
 
 // keyFor returns the key of the plain connections from the node with this fingerprint.
@@ -50,10 +51,9 @@ func (p *peers) get(id string) *pools {
 	}
 	if p.pools[node.NodeRef] == nil {
 		to := &peer{
-			address: node.ServiceAddr, trust: tunnel.TLS(node.Fingerprint), files: p.cfg.Files,
+			node: node, credentials: p.credentials, files: p.cfg.Files,
 			hello: tunnel.Hello{Type: tunnel.ConnectionNode, TerminalID: p.cfg.ID}.Encode(),
 		}
-		to.trust.Certificates = []tls.Certificate{p.cert}
 		p.pools[node.NodeRef] = newPools(func(plain bool) stream.PoolOptions {
 			return stream.PoolOptions{Dial: func(ctx context.Context) (*stream.Conn, error) { return to.dial(ctx, plain) }}
 		})
@@ -86,11 +86,11 @@ func (p *peers) close() {
 
 // peer dials one registration of another node.
 type peer struct {
-	address string
-	trust   *tls.Config
-	hello   []byte
-	files   *relay.Files
-	key     atomic.Pointer[[]byte] // of plain connections
+	node        *api.Node
+	credentials credentials
+	hello       []byte
+	files       *relay.Files
+	key         atomic.Pointer[[]byte] // of plain connections
 }
 
 func (p *peer) dial(ctx context.Context, plain bool) (conn *stream.Conn, err error) {
@@ -100,7 +100,7 @@ func (p *peer) dial(ctx context.Context, plain bool) (conn *stream.Conn, err err
 	if plain {
 		conn, err = p.dialPlain(ctx)
 	} else {
-		conn, err = stream.Dial(ctx, p.address, p.trust, p.hello, nil)
+		conn, err = stream.Dial(ctx, p.node.ServiceAddr, p.credentials.toward(p.node), p.hello, nil)
 	}
 	if err != nil {
 		p.files.Give(1)
@@ -118,11 +118,11 @@ func (p *peer) dialPlain(ctx context.Context) (*stream.Conn, error) {
 		}
 		p.key.Store(&key)
 	}
-	return stream.Dial(ctx, p.address, nil, p.hello, *p.key.Load())
+	return stream.Dial(ctx, p.node.ServiceAddr, nil, p.hello, *p.key.Load())
 }
 
 func (p *peer) fetchKey(ctx context.Context) ([]byte, error) {
-	inv, _, err := tunnel.Dial(ctx, p.address, p.trust, wire.Config{CallTimeout: strangerTime})
+	inv, _, err := tunnel.Dial(ctx, p.node.ServiceAddr, p.credentials.toward(p.node), wire.Config{CallTimeout: strangerTime})
 	if err != nil {
 		return nil, err
 	}

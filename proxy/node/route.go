@@ -82,6 +82,8 @@ func (n *Node) permit(from *caller, header []byte) (f *flow, open tunnel.Open, e
 		}
 	} else if peer := n.dir.Node(from.TerminalID); peer == nil || peer.Fingerprint != from.fingerprint {
 		return nil, open, refusal(stream.Forbidden, "node %s was removed", from.TerminalID)
+	} else if from.identity != nil && n.cfg.Trust.Check(*from.identity) != nil {
+		return nil, open, refusal(stream.Forbidden, "node %s is revoked", from.TerminalID)
 	}
 	if !n.recheck(func() bool { f = n.flows.get(open.Transfer); return f != nil && from.mayOpen(f.Transfer, open) }) {
 		return nil, open, refusal(stream.Forbidden, "%s has no transfer %.64q for this connection", from.TerminalID, open.Transfer)

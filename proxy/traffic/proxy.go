@@ -18,6 +18,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 // recheckTimeout bounds the wait for the leader before a refusal is final.
@@ -30,11 +31,12 @@ type Directory interface {
 	Subscribe(func(directory.Update)) (cancel func())
 }
 
-// Config configures a [Proxy]. Only Files may be nil.
+// Config configures a [Proxy]. Only Files and Trust may be nil.
 type Config struct {
 	Directory Directory
 	Check     func(netip.AddrPort) error // guards each resolved target
 	Files     *relay.Files               // each target takes one
+	Trust     *trust.Holder              // its identity serves TLS
 	Logger    hclog.Logger
 }
 
@@ -99,21 +101,10 @@ func (p *Proxy) current(name string) *service {
 // Serve is the [ingress.Handler] for op 1. It returns once the relay runs.
 func (p *Proxy) Serve(ctx context.Context, c *ingress.Conn) {
 	q, err := p.requests.read(relay.Direct(c), c.Head[:])
-	if err != nil {
-		p.refused(c.Source(), nil, badFrame, "error", err)
-		c.Close()
+	t, ok := p.welcome(ctx, c, q, err)
+	if !ok {
 		return
 	}
-	t, why := p.admit(q, c.Source().Addr())
-	if why != admitted && why != tooMany && p.catchUp(ctx) {
-		t, why = p.admit(q, c.Source().Addr())
-	}
-	if why != admitted {
-		p.refused(c.Source(), t.service, why)
-		c.Close()
-		return
-	}
-	c.Established()
 	client, err := relay.Adopt(c.TCPConn)
 	if err != nil {
 		p.release(t.service)
@@ -124,6 +115,26 @@ func (p *Proxy) Serve(ctx context.Context, c *ingress.Conn) {
 		return
 	}
 	p.forward(client, t, c.Arrived > q.size, func() { c.Close() })
+}
+
+// welcome admits a connection, or closes it. unread is the error of reading its request.
+func (p *Proxy) welcome(ctx context.Context, c *ingress.Conn, q request, unread error) (_ ticket, ok bool) {
+	if unread != nil {
+		p.refused(c.Source(), nil, badFrame, "error", unread)
+		c.Close()
+		return ticket{}, false
+	}
+	t, why := p.admit(q, c.Source().Addr())
+	if why != admitted && why != tooMany && p.catchUp(ctx) {
+		t, why = p.admit(q, c.Source().Addr())
+	}
+	if why != admitted {
+		p.refused(c.Source(), t.service, why)
+		c.Close()
+		return ticket{}, false
+	}
+	c.Established()
+	return t, true
 }
 
 // Express is the shortcut of [ingress.Config]. It leaves every connection that it cannot admit to Serve.
@@ -180,20 +191,9 @@ func (p *Proxy) forward(client relay.Bare, t ticket, dataWaits bool, closed func
 			p.cfg.Files.Give(1)
 		}
 		closed()
-		p.release(s)
-		switch {
-		case err == errNoFiles:
-			p.refused(client.Peer, s, tooMany, "target", address, "error", err)
-		case errors.Is(err, relay.ErrForbidden):
-			p.refused(client.Peer, s, forbidden, "target", address, "error", err)
-		case errors.Is(err, relay.ErrNotConnected):
-			p.refused(client.Peer, s, unreachable, "target", address, "error", err)
-		case err != nil:
-			s.resets.Add(1)
-			s.log.Debug("reset a connection", "source", client.Peer, "reason", err)
-		}
+		p.finish(client.Peer, s, address, err)
 	}
-	preamble, err := proxyHeader(t.proxyProtocol, client)
+	preamble, err := proxyHeader(t.proxyProtocol, client.Peer, client.Local)
 	if !hasFile {
 		err = errNoFiles
 	}
@@ -206,12 +206,28 @@ func (p *Proxy) forward(client relay.Bare, t ticket, dataWaits bool, closed func
 	relay.Forward(t.ctx, client, target, t.options, done)
 }
 
+// finish follows the end of an admitted connection.
+func (p *Proxy) finish(source netip.AddrPort, s *service, address string, err error) {
+	p.release(s)
+	switch {
+	case err == errNoFiles:
+		p.refused(source, s, tooMany, "target", address, "error", err)
+	case errors.Is(err, relay.ErrForbidden):
+		p.refused(source, s, forbidden, "target", address, "error", err)
+	case errors.Is(err, relay.ErrNotConnected):
+		p.refused(source, s, unreachable, "target", address, "error", err)
+	case err != nil:
+		s.resets.Add(1)
+		s.log.Debug("reset a connection", "source", source, "reason", err)
+	}
+}
+
 // proxyHeader names the client in a version of the PROXY protocol. Version 0 has no header.
-func proxyHeader(version int, client relay.Bare) ([]byte, error) {
+func proxyHeader(version int, source netip.AddrPort, local func() netip.AddrPort) ([]byte, error) {
 	if version == 0 {
 		return nil, nil
 	}
-	from, to := net.TCPAddrFromAddrPort(client.Peer), net.TCPAddrFromAddrPort(client.Local())
+	from, to := net.TCPAddrFromAddrPort(source), net.TCPAddrFromAddrPort(local())
 	header, err := proxyproto.HeaderProxyFromAddrs(byte(version), from, to).Format()
 	if err != nil {
 		return nil, fmt.Errorf("%w: make the PROXY header: %w", relay.ErrNotConnected, err)

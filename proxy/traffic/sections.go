@@ -26,7 +26,7 @@ type Sections struct {
 	Keepers func() []string // addresses, the leader's first
 	Files   *relay.Files
 	Logger  hclog.Logger
-	// Dial connects to a keeper; nil: TCP. The relay needs a *net.TCPConn.
+	// Dial connects to a keeper; nil: TCP. The relay needs a *net.TCPConn, or a *tls.Conn directly above one.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	refusals refusals
@@ -52,7 +52,7 @@ func (s *Sections) Serve(ctx context.Context, c *ingress.Conn) {
 			failures = errors.Join(failures, err)
 			continue
 		}
-		if err := relay.Join(ctx, c.TCPConn, keeper, relay.Options{Idle: keeperSilence}); err != nil {
+		if err := join(ctx, c.TCPConn, keeper); err != nil {
 			s.Logger.Debug("reset a connection", "source", c.Source(), "reason", err)
 		}
 		return
@@ -60,7 +60,14 @@ func (s *Sections) Serve(ctx context.Context, c *ingress.Conn) {
 	s.refusals.note(s.Logger, unreachable, c.Source(), []any{"error", failures})
 }
 
-func (s *Sections) dial(ctx context.Context, address string) (_ *net.TCPConn, err error) {
+func join(ctx context.Context, client *net.TCPConn, keeper net.Conn) error {
+	if tcp, plain := keeper.(*net.TCPConn); plain {
+		return relay.Join(ctx, client, tcp, relay.Options{Idle: keeperSilence})
+	}
+	return relay.JoinSecure(ctx, client, keeper, relay.Options{Idle: keeperSilence})
+}
+
+func (s *Sections) dial(ctx context.Context, address string) (_ net.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, keeperDialTimeout)
 	defer cancel()
 	var conn net.Conn
@@ -72,9 +79,12 @@ func (s *Sections) dial(ctx context.Context, address string) (_ *net.TCPConn, er
 	if err != nil {
 		return nil, err
 	}
-	tcp, ok := conn.(*net.TCPConn)
-	if !ok {
+	socket := conn
+	if secure, ok := conn.(relay.Secure); ok {
+		socket = secure.NetConn()
+	}
+	if _, ok := socket.(*net.TCPConn); !ok {
 		return nil, errors.Join(fmt.Errorf("the connection to %s is a %T, which cannot be relayed", address, conn), conn.Close())
 	}
-	return tcp, nil
+	return conn, nil
 }

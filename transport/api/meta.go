@@ -30,7 +30,8 @@ const (
 	RoleOperator = "operator"
 	RoleViewer   = "viewer" // reads what an operator reads, and changes nothing
 	RoleClient   = "client"
-	RoleNode     = "node" // the part of a zeroproxy that serves services and tunnels
+	RoleTunnel   = "tunnel" // only in join tokens: a tunnel client gets no certificate
+	RoleNode     = "node"   // the part of a zeroproxy that serves services and tunnels
 )
 
 // ProtocolVersion is the version that Hello carries.

@@ -84,6 +84,7 @@ type TunnelRegisterRequest struct {
 	TokenDigest    []byte `json:"tokenDigest"`
 	AuthCodeDigest []byte `json:"authCodeDigest"`
 	Name           string `json:"name,omitempty"`
+	JoinSecret     string `json:"joinSecret,omitempty"` // of a token for RoleTunnel, which the registration spends
 }
 
 // TunnelLoginRequest logs a client in. Instance and Attempt keep a delayed login from displacing a later

@@ -86,7 +86,10 @@ func ParseJoin(data []byte) (*Join, error) {
 	damaged := api.Errorf(api.BadJoinToken, "the join token is truncated or was changed: copy it again, whole")
 	parts := strings.Split(token, ".")
 	last := len(parts) - 1
-	if last < 4 || last > 5 || parts[last] != checksum(parts[:last]) || !slices.Contains(roles, parts[1]) || !isDigest(parts[2]) || parts[3] == "" {
+	if last < 4 || last > 5 || parts[last] != checksum(parts[:last]) || !isDigest(parts[2]) || parts[3] == "" {
+		return nil, damaged
+	}
+	if !slices.Contains(roles, parts[1]) && parts[1] != api.RoleTunnel {
 		return nil, damaged
 	}
 	j := &Join{role: parts[1], hash: parts[2], secret: parts[3]}

@@ -24,6 +24,9 @@ const (
 // NodeKey asks a node for the secret of plain connections. The caller is another node and shows its certificate.
 const NodeKey = "/node/key"
 
+// NodeFingerprint asks a node for the fingerprint of its own key, as text. The caller has checked the node's certificate of the fleet.
+const NodeFingerprint = "/node/fingerprint"
+
 // Terminal returns the metadata of a [Login] or a [Standby].
 func Terminal(clientID string) wire.Meta {
 	return wire.Meta{{Key: api.MetaTerminalID, Value: clientID}, {Key: api.MetaConnectionType, Value: wire.ConnectionCommand}}
@@ -31,8 +34,8 @@ func Terminal(clientID string) wire.Meta {
 
 // RegisterRequest asks for a new identity. The request may be empty.
 type RegisterRequest struct {
-	Name     string `json:"name,omitempty"` // a label for operators
-	EnrolKey string `json:"enrolKey,omitempty"`
+	Name     string `json:"name,omitempty"`     // a label for operators
+	EnrolKey string `json:"enrolKey,omitempty"` // the nodes' key, or a join token
 }
 
 // Identity is a client's credentials. ClientID and Token log in. TunnelID and AuthCode make the client a target.
@@ -67,6 +70,8 @@ type Listing struct {
 	Listens []Listen `json:"listens"`
 	Targets int      `json:"targets"` // the number of transfers that end at this client
 	Nodes   []Node   `json:"nodes"`
+	// Authorities are the hashes of the fleet's CAs. A client that has pinned a CA follows them.
+	Authorities []string `json:"authorities,omitempty"`
 	// Leave asks the client to log in at another node. The current login works until then.
 	Leave bool `json:"leave,omitempty"`
 }

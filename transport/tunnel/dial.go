@@ -16,6 +16,9 @@ import (
 // ALPN marks a TLS connection that is meant for the node itself.
 const ALPN = "zero-tunnel"
 
+// FleetALPN, offered beside another name, asks a node for its certificate of the fleet. A node without one shows its own key.
+const FleetALPN = "zero-fleet"
+
 const dialTimeout = 5 * time.Second
 
 // ErrFingerprint means that a node showed an unexpected key.

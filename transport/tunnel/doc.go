@@ -23,6 +23,11 @@
 //
 // The newest login of a client wins. Its epoch is its index in the keepers' log.
 //
+// # Certificates
+//
+// A client knows each node by the fingerprint of the node's own key, which never rotates. A client that pins the fleet's CA
+// gets an unknown node's fingerprint with /node/fingerprint, on a tunnel that offers [FleetALPN]. Nodes offer that name to each other too.
+//
 // # Stream connections
 //
 // Streams use the pooled connections of package stream. Such a connection starts with a JSON [Hello] and proves the

@@ -3,8 +3,12 @@ package link
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"net"
 
+	"github.com/zerokeeper/zero/proxy/ingress"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/trust"
 )
 
@@ -31,4 +35,13 @@ func (n Network) DialFramePort(ctx context.Context, address string) (*net.TCPCon
 		return nil, err
 	}
 	return conn.(*net.TCPConn), nil
+}
+
+// SecureFramePort starts TLS on a connection of DialFramePort, and checks that a node of the fleet answers.
+// It shows no certificate, because a service knows its clients by their tokens.
+func (n Network) SecureFramePort(ctx context.Context, conn *net.TCPConn) (*tls.Conn, error) {
+	config := n.Trust.ClientTLS(api.RoleNode)
+	config.NextProtos = []string{ingress.ServiceALPN}
+	secure := tls.Client(relay.Direct(conn), config)
+	return secure, explainHandshake(secure.HandshakeContext(ctx))
 }

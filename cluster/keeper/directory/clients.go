@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 func (f *Feature) register(ctx context.Context, c *rpc.Request[api.TunnelRegisterRequest]) (api.Written, error) {
@@ -18,7 +19,11 @@ func (f *Feature) register(ctx context.Context, c *rpc.Request[api.TunnelRegiste
 	if err := cmp.Or(checkID("clientId", b.ClientID), checkID("tunnelId", b.TunnelID), checkDigest("token", b.TokenDigest), checkDigest("AuthCode", b.AuthCodeDigest)); err != nil {
 		return api.Written{}, err
 	}
-	return f.write(ctx, c.Raw, &fsm.RegisterClient{ID: b.ClientID, TunnelID: b.TunnelID, Name: label(b.Name), Token: b.TokenDigest, AuthCode: b.AuthCodeDigest})
+	command := &fsm.RegisterClient{ID: b.ClientID, TunnelID: b.TunnelID, Name: label(b.Name), Token: b.TokenDigest, AuthCode: b.AuthCodeDigest}
+	if b.JoinSecret != "" {
+		command.Join = trust.Digest(b.JoinSecret)
+	}
+	return f.write(ctx, c.Raw, command)
 }
 
 func (f *Feature) login(ctx context.Context, c *rpc.Request[api.TunnelLoginRequest]) (answer api.TunnelLoginAnswer, err error) {
