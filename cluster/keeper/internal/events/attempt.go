@@ -2,6 +2,7 @@ package events
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
@@ -125,7 +126,7 @@ func (a *attempt) finish(req *wire.Request, err error) {
 		if _, again, _ := propose.Replied(l.store.State(), req); again || req.Name == api.KeeperJoin || req.Name == api.GroupThaw {
 			return
 		}
-	case code == api.OutcomeUnknown || code == api.Deadline || code == api.Cancelled:
+	case slices.Contains([]api.Code{api.OutcomeUnknown, api.Deadline, api.Cancelled, api.NotLeader, api.NoLeader}, code):
 		e.Outcome = outcomeUnknown
 	case err != nil:
 		e.Outcome = outcomeFailed
