@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/freeze"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/health"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rehearsal"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rewind"
@@ -92,8 +93,11 @@ func (l agentsLink) Beat(address string) (api.AgentHeartbeatRequest, bool) {
 	return beat.AgentHeartbeatRequest, beat.Fresh()
 }
 
-// Order implements feature.Agents.
+// Order implements feature.Agents. The event of a request for a change is committed before its order leaves.
 func (l agentsLink) Order(ctx context.Context, address, name string, body, answer any) error {
+	if err := propose.Announce(ctx); err != nil {
+		return err
+	}
 	return l.fleet.Connections.OrderAgent(ctx, address, name, nil, body, answer)
 }
 

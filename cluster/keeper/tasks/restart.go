@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -89,9 +88,6 @@ func (f *Feature) restartStart(ctx context.Context, c *rpc.Request[api.RestartSt
 		return rpc.None{}, nil
 	}
 	if err := f.rollOf(state, g).mayRestart(key.Address, c.Body.AllowLast); err != nil {
-		return rpc.None{}, err
-	}
-	if err := propose.Announce(ctx); err != nil {
 		return rpc.None{}, err
 	}
 	f.env.Log.Info("a server is to be restarted", "group", g.Name, "datasource", key.Address, "id", key.ID, "by", c.Caller.ID)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -111,9 +110,6 @@ func (f *Feature) cloneCancel(ctx context.Context, c *rpc.Request[api.CloneCance
 	clones := v.history(address, fsm.TaskClone)
 	if len(clones) == 0 || !clones[0].Running() {
 		return api.Task{}, refused("no clone of %s is running: see `zeroctl clone status %s`", address, address)
-	}
-	if err := propose.Announce(ctx); err != nil {
-		return api.Task{}, err
 	}
 	f.env.Log.Info("a clone is to be cancelled", "datasource", address, "id", clones[0].Key.ID, "by", c.Caller.ID)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
