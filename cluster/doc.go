@@ -53,6 +53,8 @@
 //	4  not a member
 //	5  the acceptor's directory is an older copy
 //	6  the sender's directory is an older copy; u8 n | its recorded incarnation follows
+//	7  the sender's certificate names another keeper than its member
+//	8  the sender's certificate is refused, or one is needed
 //
 // The acceptor closes the connection after any answer except 0.
 //

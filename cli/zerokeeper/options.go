@@ -92,7 +92,7 @@ func (o *options) app() daemon.App {
 		}, o.network.Flags("zerokeeper"), o.monitoring.flags()),
 		Validate: o.validate,
 		Run:      o.run,
-		Commands: []*cobra.Command{o.inspectCommand(), o.recoverCommand(), o.restoreCommand()},
+		Commands: []*cobra.Command{o.inspectCommand(), o.recoverCommand(), o.restoreCommand(), o.trustCommand()},
 	}
 }
 

@@ -6,12 +6,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
 )
 
 // restoreCommand makes the data directory of a new group from a saved snapshot.
 func (o *options) restoreCommand() *cobra.Command {
-	var snapshot string
+	var (
+		snapshot string
+		forget   bool
+	)
 	cmd := &cobra.Command{
 		Use: "restore", Short: "Begin a new keeper group from a snapshot, in an empty data directory", Args: cobra.NoArgs,
 		Long: `restore fills an empty or new data directory from a file of zeroctl snapshot save or
@@ -19,7 +23,10 @@ zeroctl backup fetch. Run it on one keeper, as that keeper's user and with its s
 Then start that keeper, and let the others join with empty directories.
 
 The group has a new cluster id and a higher epoch. Every host group is frozen until its
-agents have reported the primary, or until zeroctl group thaw names it.`,
+agents have reported the primary, or until zeroctl group thaw names it.
+
+A snapshot holds no key. In a fleet with certificates, each keeper also needs the keepers'
+join file, or a saved ca.key. If both are lost, use --forget-trust.`,
 		Example: "  zerokeeper restore --snapshot zero.snap --data /var/lib/zero/keeper",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if snapshot == "" || o.data == "" {
@@ -29,6 +36,9 @@ agents have reported the primary, or until zeroctl group thaw names it.`,
 				return fmt.Errorf("restore: %w", err)
 			}
 			saved, err := readSaved(snapshot)
+			if err == nil && forget {
+				saved, err = saved.WithoutTrust()
+			}
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)
 			}
@@ -46,10 +56,17 @@ agents have reported the primary, or until zeroctl group thaw names it.`,
 					out.line("frozen", "host group %s, whose primary was %s", g.Name, g.Datasources[g.Writable])
 				}
 			}
+			if roster := saved.Trust(); roster != nil {
+				out.line("trust", "fleet %s is %s: before its start, each keeper needs the keepers' join file", roster.Fleet, roster.Mode)
+				out.line("or", "if the CA was rotated, a saved ca.key in %s", link.TrustDir(o.data))
+			} else if forget {
+				out.line("trust", "forgotten: the fleet is open until it has the files of a new zeroctl trust init")
+			}
 			out.line("next", "start this keeper with that name and address, then the others with empty data directories")
 			return out.err
 		},
 	}
 	cmd.Flags().StringVar(&snapshot, "snapshot", "", "`file` of zeroctl snapshot save or zeroctl backup fetch")
+	cmd.Flags().BoolVar(&forget, "forget-trust", false, "drop the CA, the identities and the mode, because the CA's key is lost; every daemon must enrol again")
 	return cmd
 }

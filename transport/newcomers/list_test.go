@@ -2,6 +2,8 @@ package newcomers
 
 import (
 	"slices"
+	"net"
+	"net/netip"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,4 +37,26 @@ func TestList(t *testing.T) {
 			t.Errorf("%q are left", all)
 		}
 	})
+}
+
+func TestTheLargestSourceYields(t *testing.T) {
+	source := func(ip string) netip.Addr { return Source(&net.TCPAddr{IP: net.ParseIP(ip)}) }
+	flood, other := source("2001:db8::1"), source("192.0.2.1")
+	var l List[string]
+	l.AddFrom("the oldest", other)
+	l.AddFrom("flood 1", flood)
+	l.AddFrom("flood 2", source("2001:db8::2"))
+	l.AddFrom("flood 3", flood)
+	if c, ok := l.YieldTo(flood, time.Hour); ok {
+		t.Errorf("the flood evicted %s", c)
+	}
+	if c, _ := l.YieldTo(other, time.Hour); c != "flood 1" {
+		t.Errorf("another source evicted %q, want the oldest of the flood", c)
+	}
+	if c, ok := l.YieldTo(other, time.Hour); ok {
+		t.Errorf("%s was evicted by a source that would be as large", c)
+	}
+	if c, _ := l.YieldTo(other, 0); c != "the oldest" {
+		t.Errorf("after its patience, %q was evicted", c)
+	}
 }

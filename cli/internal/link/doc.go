@@ -1,7 +1,7 @@
 // Package link makes every client and listener between zero's programs.
 //
 //	from          to          carries                    made by
-//	keeper        keeper      Raft                       Network.Dial
+//	keeper        keeper      Raft                       Network.DialRaft
 //	keeper        keeper      requests                   Network.Keepers
 //	agent, proxy  leader      heartbeats, orders, rows   Network.Leader
 //	zeroctl       keeper      requests                   Network.Keepers
@@ -14,6 +14,13 @@
 //
 // Keepers and agents listen with [Network.Listen], and proxies with [Network.ListenFramePort].
 // A library that needs a link gets Dial or a listener in its configuration.
+//
+// A program with an identity in Network.Trust dials with TLS, and a port judges each caller by its certificate and the fleet's mode.
+// A daemon calls [Network.OpenTrust] before it opens its data directory, and then runs [Network.KeepTrust]. Besides the files of
+// package trust, the daemon's trust directory holds:
+//
+//	joined     the digest of the join secret that gave the identity
+//	tls-only   empty; the daemon began with a join file and an empty data directory
 //
 // Tunnel clients and nodes dial on their own, because they have their own TLS, identities and socket options.
 // The ports for other software are not links: MySQL, HTTP, gRPC and Zabbix.

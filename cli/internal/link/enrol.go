@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -167,6 +168,9 @@ func (n Network) enrol(ctx context.Context, c Caller, j *trust.Join) error {
 		if err != nil {
 			return transport.Dialled{}, explainHandshake(err)
 		}
+		if err := n.mayMove(secured, j); err != nil {
+			return transport.Dialled{}, errors.Join(err, conn.Close())
+		}
 		return transport.Dialled{Conn: secured}, nil
 	}
 	client, err := transport.NewClient(cfg)
@@ -186,6 +190,16 @@ func (n Network) enrol(ctx context.Context, c Caller, j *trust.Join) error {
 	}
 	n.noteJoined(j.Digest())
 	return nil
+}
+
+// mayMove refuses a keeper of another fleet than the daemon's, before that keeper has spent the token.
+func (n Network) mayMove(conn *tls.Conn, j *trust.Join) error {
+	keeper, err := trust.Under(new(conn.ConnectionState()), j.Hash())
+	if own, enrolled := n.Trust.Identity(); err == nil && enrolled && n.Trust.Roster().Version > 0 && own.Fleet != keeper.Fleet {
+		return api.Errorf(api.ForeignIdentity, "this daemon is of the fleet %s, and the join file of %s: to move the daemon, stop it, and remove %s",
+			own.Fleet, keeper.Fleet, n.member.dir)
+	}
+	return err
 }
 
 // noteJoined records which join file gave the new identity.
