@@ -26,8 +26,9 @@ import (
 // gate authenticates and counts calls. A method counts as a change unless public or readOnly names it.
 type gate struct {
 	Access
-	log   hclog.Logger
-	calls *prometheus.CounterVec
+	log    hclog.Logger
+	calls  *prometheus.CounterVec
+	record func(api.Event)
 
 	warned atomic.Int64 // when a refusal was last logged, in unix seconds
 }
@@ -35,7 +36,7 @@ type gate struct {
 func newGate(cfg Config) *gate {
 	calls := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "zero_rpc_calls_total", Help: "Finished gRPC calls."}, []string{"method", "code"})
 	cfg.Registry.MustRegister(calls)
-	return &gate{Access: cfg.Access, log: cfg.Logger, calls: calls}
+	return &gate{Access: cfg.Access, log: cfg.Logger, calls: calls, record: cfg.Record}
 }
 
 func public(method string) bool {
@@ -48,8 +49,10 @@ func readOnly(method string) bool {
 
 func (g *gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (answer any, err error) {
 	if err = g.admit(ctx, info.FullMethod); err == nil {
+		g.recordCall(ctx, info.FullMethod, "started", nil)
 		answer, err = next(ctx, req)
 	}
+	g.recordCall(ctx, info.FullMethod, "ok", err)
 	g.calls.WithLabelValues(info.FullMethod, status.Code(err).String()).Inc()
 	return answer, err
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/clone"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // rig is a port whose work is only noted. Its client is plain HTTP/2 with messages written as bytes, so no test relies
@@ -34,6 +35,7 @@ type rig struct {
 	health Health
 	fail   error
 	asked  []any
+	events []string
 }
 
 func start(t *testing.T, access Access) *rig {
@@ -42,6 +44,9 @@ func start(t *testing.T, access Access) *rig {
 	ctx, cancel := context.WithCancel(t.Context())
 	s, err := Listen(ctx, Config{
 		Access: access, Clones: clones{r}, Binlogs: binlogs{r}, Logger: hclog.NewNullLogger(), Registry: prometheus.NewRegistry(),
+		Record: func(e api.Event) {
+			r.locked(func() { r.events = append(r.events, e.Name+" "+e.Request+" "+e.Outcome) })
+		},
 		Health: func(context.Context) (h Health) { r.locked(func() { h = r.health }); return h },
 	})
 	ok(t, err)

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
 	"github.com/zerokeeper/zero/transport/trust"
 )
@@ -97,7 +98,7 @@ func (a Access) tls(log hclog.Logger) (*tls.Config, error) {
 	return cfg, nil
 }
 
-// Config configures a Server. Every field is required.
+// Config configures a Server. Every field but Record is required.
 type Config struct {
 	Access
 	Health   func(context.Context) Health
@@ -105,6 +106,7 @@ type Config struct {
 	Binlogs  Binlogs
 	Logger   hclog.Logger
 	Registry prometheus.Registerer
+	Record   func(api.Event) // gets the start and the end of each call that changes the server; it must not wait
 }
 
 // Server is the agent's gRPC port.

@@ -51,11 +51,14 @@ func (h *host) openGRPC(ctx context.Context, access rpc.Access, clones rpc.Clone
 	if access.Address == "" {
 		return nil
 	}
-	server, err := rpc.Listen(ctx, rpc.Config{Access: access, Health: h.health, Clones: clones, Binlogs: binlogs, Logger: h.Log.Named("grpc"), Registry: h.Registry})
+	log := h.Log.Named("grpc")
+	events := newEventQueue(h.agent.ReportEvents, log)
+	server, err := rpc.Listen(ctx, rpc.Config{Access: access, Health: h.health, Clones: clones, Binlogs: binlogs, Logger: log, Registry: h.Registry, Record: events.add})
 	if err != nil {
 		return err
 	}
 	h.closers = append(h.closers, server)
+	h.loops = append(h.loops, events.run)
 	h.serve("the gRPC port", server.Serve)
 	h.AddCheck(daemon.Check{Name: "database", Run: func(ctx context.Context) error {
 		if health := h.health(ctx); !health.Serving() {

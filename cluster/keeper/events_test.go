@@ -128,3 +128,18 @@ func TestEveryChangeLeavesAnEvent(t *testing.T) {
 		return count >= sent
 	})
 }
+
+// An agent's report is marked as one, and can neither displace changes nor prove a name.
+func TestEventsOfAnAgent(t *testing.T) {
+	t.Parallel()
+	f := newRig(t, 1, tuning{})
+	f.settled()
+	f.must(api.EventStart, nil, nil)
+	report := api.EventReportRequest{Events: []api.Event{{Kind: api.EventChange, Name: "anna", Proved: true, Request: "grpc.Clone", Outcome: "ok"}}}
+	if err := send(t, callers(f)[api.RoleAgent], api.EventReport, nil, report, nil); err != nil {
+		t.Fatal(err)
+	}
+	if e := f.event("grpc.Clone", "ok"); e.Kind != api.EventRoutine || e.Proved || e.Subject != "reportedBy=x:1" {
+		t.Errorf("%+v", e)
+	}
+}

@@ -52,9 +52,10 @@ func (l *Log) flush(ctx context.Context, now time.Time) {
 		}
 		for events := range slices.Chunk(l.backlog.take(kind, now), reportSize) {
 			err := l.write(ctx, events)
-			if code, _ := api.CodeOf(err); err == nil || code == api.OutcomeUnknown { // a second try could count them twice
+			if err == nil {
 				continue
 			}
+			// After an unknown outcome the next try may repeat the events, which is better than losing them.
 			l.env.Log.Debug("cannot record events yet", "kind", kind, "events", len(events), "error", err)
 			for _, e := range events {
 				l.backlog.put(e)
