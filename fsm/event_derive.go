@@ -114,11 +114,16 @@ func (t *txn) describe(c Command, id string) Event {
 	case *SetTrust:
 		return own("TrustMode", EventOK, "", "mode=%s", c.Mode)
 	case *AdoptCredential:
+		if first[Credential](t.base.db.Txn(false), tableCredentials, key(c.Credential.Key)) != nil {
+			break
+		}
 		e := own("TrustAdopt", EventOK, "the roster did not know this certificate", "role=%s name=%s", c.Credential.Role, c.Credential.Name)
 		e.Cause.Kind = EventRoutine
 		return e
 	case *RevokeCredentials:
 		return own("TrustRevoke", EventOK, "", "keys=%d tokens=%d", len(c.Credentials), len(c.Tokens))
+	case *MergeTrust:
+		return own("TrustMerge", EventOK, "the keepers took back a stored roster", "version=%d revoked=%d", c.Held.Version, len(c.Revoked))
 	case *SetDegraded:
 		return own("SemiSync", EventOK, c.Why, "hostGroup=%s to=%s", c.Group, c.To)
 	}

@@ -53,7 +53,8 @@ type PlainSections struct {
 	Prefixes []string
 }
 
-func (p PlainRule) equal(o PlainRule) bool {
+// Equal reports whether both rules have the same entries in the same order.
+func (p PlainRule) Equal(o PlainRule) bool {
 	return p.Zabbix == o.Zabbix && slices.EqualFunc(p.Sections, o.Sections, func(a, b PlainSections) bool {
 		return a.From == b.From && slices.Equal(a.Prefixes, b.Prefixes)
 	})
@@ -159,7 +160,7 @@ func (c *SetTrust) apply(t *txn) ([]byte, *Refusal) {
 	switch {
 	case refusal != nil:
 		return nil, refusal
-	case row.Mode == c.Mode && row.Plain.equal(c.Plain):
+	case row.Mode == c.Mode && row.Plain.Equal(c.Plain):
 		return nil, nil
 	case row.Version != c.Version:
 		return nil, refuse(CodeStaleGeneration, "the roster changed meanwhile, from version %d to %d: try again", c.Version, row.Version)
@@ -197,7 +198,7 @@ func (c *MergeTrust) apply(t *txn) ([]byte, *Refusal) {
 		row.Version, row.Authorities, row.Plain = c.Held.Version, c.Held.Authorities, c.Held.Plain
 		row.Mode = trustModes[max(slices.Index(trustModes, row.Mode), slices.Index(trustModes, c.Held.Mode))]
 		changed = c.Held.Version > before.Version || c.Held.Mode != before.Mode || c.Held.Began != before.Began ||
-			!row.Plain.equal(before.Plain) || !slices.EqualFunc(row.Authorities, before.Authorities, bytes.Equal) ||
+			!row.Plain.Equal(before.Plain) || !slices.EqualFunc(row.Authorities, before.Authorities, bytes.Equal) ||
 			len(c.Revoked) != t.countRevoked()
 	}
 	if c.Held.Began < row.Began {

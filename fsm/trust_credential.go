@@ -14,9 +14,8 @@ const (
 
 // The roles whose credentials have rules of their own. They repeat those of transport/api.
 const (
-	roleProxy  = "proxy"
-	roleNode   = "node"
-	roleViewer = "viewer"
+	roleProxy = "proxy"
+	roleNode  = "node"
 )
 
 // Credential is a key that the roster knows, with the identity that its certificate gives it.
@@ -184,12 +183,25 @@ func (c *IssueCredential) apply(t *txn) ([]byte, *Refusal) {
 	return nil, t.addCredential(row, c.Credential, nil)
 }
 
-// AdoptCredential records a key whose certificate a keeper has verified on a link. For a known key it adds Member and Linked.
+// AdoptCredential records a key whose certificate a keeper has verified on a link. For a known key it adds Member, Linked and Expires.
 type AdoptCredential struct {
 	Credential Credential
 }
 
 func (*AdoptCredential) commandType() Type { return typeAdoptCredential }
+
+// Recorded reports whether the command would change nothing.
+func (c *AdoptCredential) Recorded(s *State) bool {
+	old := s.Credential(c.Credential.Key)
+	return old != nil && !c.completes(old)
+}
+
+// completes reports whether the command knows more of a valid key than its row does.
+func (c *AdoptCredential) completes(old *Credential) bool {
+	seen := &c.Credential
+	return old.Revoked == 0 && old.sameName(seen) &&
+		(seen.Member != "" && seen.Member != old.Member || seen.Linked && !old.Linked || seen.Expires > old.Expires)
+}
 
 func (c *AdoptCredential) apply(t *txn) ([]byte, *Refusal) {
 	row, refusal := t.trust()
@@ -202,9 +214,9 @@ func (c *AdoptCredential) apply(t *txn) ([]byte, *Refusal) {
 		seen.Adopted = true
 		return nil, t.addCredential(row, seen, nil)
 	}
-	known := *old
-	known.Member, known.Linked = cmp.Or(seen.Member, old.Member), old.Linked || seen.Linked
-	if known.Member != old.Member || known.Linked != old.Linked {
+	if c.completes(old) {
+		known := *old
+		known.Member, known.Linked, known.Expires = cmp.Or(seen.Member, old.Member), old.Linked || seen.Linked, max(old.Expires, seen.Expires)
 		t.put(tableCredentials, &known)
 		t.touchTrust(row)
 	}

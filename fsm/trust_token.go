@@ -155,12 +155,23 @@ func (c *Enrol) apply(t *txn) ([]byte, *Refusal) {
 	return nil, t.addCredential(row, claim, rivals)
 }
 
+// PreviewEnrol returns the credential that the command would store at that time, and changes nothing.
+func (s *State) PreviewEnrol(c *Enrol, now int64) (*Credential, *Refusal) {
+	t := s.snapshot().begin(s.index+1, s.term)
+	t.header = Header{Time: now}
+	defer t.Abort()
+	if _, refusal := c.apply(t); refusal != nil {
+		return nil, refusal
+	}
+	return t.credential(c.Credential.Key), nil
+}
+
 // grants refuses a claim that the token, which may be nil, is not for.
 func (j *JoinToken) grants(claim *Credential) *Refusal {
 	switch {
 	case j == nil:
 		return badToken(claim, "the keepers do not know the join token, or it was withdrawn")
-	case !j.admits(claim.Role):
+	case !j.Admits(claim.Role):
 		return badToken(claim, "the join token is for the role "+j.Role+", not "+claim.Role)
 	case j.Name == "":
 		return nil
@@ -174,9 +185,9 @@ func (j *JoinToken) grants(claim *Credential) *Refusal {
 	return nil
 }
 
-// admits reports whether the token is for that role. A zeroproxy without a cluster is a node, or a viewer that reports to Zabbix.
-func (j *JoinToken) admits(role string) bool {
-	return j.Role == role || j.Role == roleProxy && (role == roleViewer || role == roleNode && (j.Node || j.Name == ""))
+// Admits reports whether the token is for that role. A zeroproxy without a cluster is a node.
+func (j *JoinToken) Admits(role string) bool {
+	return j.Role == role || j.Role == roleProxy && role == roleNode && (j.Node || j.Name == "")
 }
 
 func badToken(claim *Credential, why string) *Refusal {

@@ -18,6 +18,7 @@ type door struct {
 	roles    []string // nil: all
 	body     string
 	optional []string
+	proved   bool // a plain caller is refused before its body is read
 }
 
 var (
@@ -141,6 +142,17 @@ var doors = map[string]door{
 	api.HistoryDigest:   {roles: keepers, body: `{}`},
 	api.HistoryFind:     {roles: keepers, body: `{}`},
 	api.HistoryMarks:    {roles: keepers, body: `{}`},
+
+	api.TrustStatus: {roles: operator, body: `{}`},
+	api.TrustReport: {roles: keepers, body: `{"callers":true}`, optional: []string{"callers"}},
+	api.TrustEnrol:  {proved: true, body: `{}`},
+	api.TrustSync:   {proved: true, roles: []string{api.RoleKeeper, api.RoleProxy, api.RoleNode, api.RoleAgent, api.RoleOperator}, body: `{}`},
+	api.TrustToken:  {proved: true, roles: operator, body: `{}`},
+	api.TrustIssue:  {proved: true, roles: operator, body: `{}`},
+	api.TrustRevoke: {proved: true, roles: operator, body: `{}`},
+	api.TrustClose:  {proved: true, roles: operator, body: `{}`},
+	api.TrustReopen: {proved: true, roles: operator, body: `{}`},
+	api.TrustAllow:  {proved: true, roles: operator, body: `{}`},
 }
 
 // digest is 32 bytes in JSON.
@@ -187,9 +199,13 @@ func TestBadBodies(t *testing.T) {
 		if d.roles != nil {
 			role = d.roles[0]
 		}
+		want := api.BadRequest
+		if d.proved {
+			want = api.PlainRefused
+		}
 		for _, body := range badBodies(t, d) {
 			_, err := clients[role].Call(within(t), name, nil, []byte(body))
-			wantCode(t, name+" with "+body, err, api.BadRequest)
+			wantCode(t, name+" with "+body, err, want)
 		}
 	}
 	if after := f.state().Index(); after != before {

@@ -38,6 +38,9 @@ func (k *Keeper) Hello(_ context.Context, caller wire.Principal, _ *wire.Request
 	case caller.Role == api.RoleAgent && (hello.Address == "" || hello.Incarnation == ""):
 		return caller, nil, api.Errorf(api.BadRequest, "Hello: an agent says its datasource's address and its incarnation")
 	}
+	if err := k.roster.Hello(caller); err != nil {
+		return caller, nil, err
+	}
 	status := k.cfg.Group.Status()
 	data, err := json.Marshal(api.HelloAnswer{
 		Version: api.ProtocolVersion, ClusterID: status.ClusterID, MemberID: status.MemberID, Name: status.Name, Leader: k.cfg.Leadership.Leader(),

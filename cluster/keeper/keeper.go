@@ -10,7 +10,6 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/events"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roster"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor"
 	"github.com/zerokeeper/zero/cluster/keeper/sections"
@@ -62,7 +61,6 @@ type Keeper struct {
 	features []feature.Feature // the rooms too
 	rooms
 	monitor *monitor.Feature
-	callers roster.Callers
 	events  *events.Log
 
 	saving sync.Mutex // held while a snapshot is sent to an operator
@@ -77,14 +75,14 @@ func New(cfg Config) (*Keeper, error) {
 	k := &Keeper{cfg: cfg}
 	k.env = &feature.Env{
 		Store: cfg.Store, Log: cfg.Logger, Now: cfg.Now, CallAt: cfg.Peer.CallAt,
-		Members: cfg.Group.Members, Leader: cfg.Leadership.Leader, Leads: k.leads, Trust: cfg.Trust, NotePlain: k.callers.Note,
+		Members: cfg.Group.Members, Leader: cfg.Leadership.Leader, Leads: k.leads, Trust: cfg.Trust,
 		Name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		MemberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}
 	k.events = events.New(k.env, k.term.current, cfg.StartEvents)
 	k.rooms = newRooms(cfg, k.env, &k.term)
 	k.env.Resume, k.env.Agents, k.env.Fleet = k.fleet.Roster.Resume, agentsLink{k.fleet, k.replicas}, k.health.Fleet
-	k.env.NoteTwin = k.fleet.Names.NoteTwin
+	k.env.NoteTwin, k.env.NotePlain = k.fleet.Names.NoteTwin, k.roster.Callers.Note
 	k.handlers = k.handlerTable()
 	var err error
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
@@ -125,16 +123,23 @@ func (k *Keeper) Run(ctx context.Context) error {
 	defer background.Wait()
 	defer stop()
 	background.Go(func() { k.rehearsal.Run(running) })
+	background.Go(func() { k.roster.Run(running) })
 	background.Go(func() { k.events.Run(running) })
 	return k.cfg.Leadership.Lead(ctx, k.lead)
 }
 
 // Connected is called after Hello. It registers a proxy's or agent's command connection, which carries orders. A process's
 // newer connection replaces its older one.
-func (k *Keeper) Connected(inv *wire.Invoker) { k.fleet.Connections.Connected(inv) }
+func (k *Keeper) Connected(inv *wire.Invoker) {
+	k.roster.Callers.Connected(inv.Principal())
+	k.fleet.Connections.Connected(inv)
+}
 
 // Closed is called when a connection that said Hello is over.
-func (k *Keeper) Closed(inv *wire.Invoker) { k.fleet.Connections.Closed(inv) }
+func (k *Keeper) Closed(inv *wire.Invoker) {
+	k.roster.Callers.Closed(inv.Principal())
+	k.fleet.Connections.Closed(inv)
+}
 
 // Collector exports the zero_keeper_* metrics. Its counters start at this call.
 func (k *Keeper) Collector() prometheus.Collector { return k.health.Collector() }

@@ -41,7 +41,11 @@ func (k *Keeper) memberRemove(ctx context.Context, c *rpc.Request[api.MemberRemo
 		return rpc.None{}, err
 	}
 	k.env.Log.Info("a keeper is to be removed", "member", c.Body.Member, "by", c.Caller.ID)
-	return rpc.None{}, k.cfg.Group.RemoveMember(ctx, c.Body.Member)
+	before := k.cfg.Group.Members()
+	if err := k.cfg.Group.RemoveMember(ctx, c.Body.Member); err != nil {
+		return rpc.None{}, err
+	}
+	return rpc.None{}, k.roster.Removed(ctx, before)
 }
 
 func (k *Keeper) leaderTransfer(ctx context.Context, c *rpc.Request[api.LeaderTransferRequest]) (rpc.None, error) {

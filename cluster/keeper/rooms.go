@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rehearsal"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rewind"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/roster"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -30,6 +31,7 @@ type rooms struct {
 	switches  *switching.Switches
 	rewinds   *rewind.Room
 	rehearsal *rehearsal.Room
+	roster    *roster.Room
 	health    *health.Reporter
 }
 
@@ -37,7 +39,7 @@ type rooms struct {
 func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 	times := cfg.timing()
 	f := fleet.New(env, times, t.current)
-	r := rooms{fleet: f, hooks: hooks.New(env, cfg.Hooks)}
+	r := rooms{fleet: f, hooks: hooks.New(env, cfg.Hooks), roster: roster.New(env)}
 	r.replicas = replicas.New(replicas.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections})
 	r.freezer = freeze.New(freeze.Needs{Env: env, Times: times, Presence: f.Presence, Term: t.current, Foreign: foreignOf(cfg.Group)})
 	r.configs = configs.New(configs.Needs{
@@ -56,14 +58,14 @@ func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Twins: f.Names.Twins,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
-		Rewinds: r.rewinds,
+		Rewinds: r.rewinds, Trust: r.roster,
 	})
 	return r
 }
 
 // list returns the rooms, which answer requests and lead as features do.
 func (r rooms) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.roster, r.health}
 }
 
 // beginTerm makes the rooms forget what earlier terms heard and granted.

@@ -58,6 +58,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	checkHooks(state, out)
 	out.add(directory.Findings(state)...)
 	out.add(tasks.Findings(r.Env, state)...)
+	out.add(r.Trust.Findings(state)...)
 	out.list = weighApart(state, out.list)
 	finding.Sort(out.list)
 	return out.list

@@ -33,6 +33,7 @@ type Needs struct {
 	Notifier    Notifier
 	Rehearsal   Rehearsal
 	Rewinds     Rewinds
+	Trust       Trust
 }
 
 // Presence has the last heartbeats: see [fleet.Presence].
@@ -91,6 +92,12 @@ type Rehearsal interface {
 // Rewinds shows a group's last rewind with its progress.
 type Rewinds interface {
 	View(state *fsm.State, g *fsm.HostGroup) api.Rewind
+}
+
+// Trust has the fleet's mode, and what would stop an enrolment or lock a daemon out.
+type Trust interface {
+	Summary(state *fsm.State) *api.TrustSummary
+	Findings(state *fsm.State) []api.Finding
 }
 
 // Notifier says which hooks fail on the events of findings.

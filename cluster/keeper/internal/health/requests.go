@@ -33,7 +33,7 @@ func (r *Reporter) clusterView(ctx context.Context, c *rpc.Request[struct{}]) (a
 		view.Groups = append(view.Groups, r.viewGroup(state, g))
 	}
 	view.Nodes, view.Brake = directory.Nodes(state), viewHold(state.Brake(), r.Env.Now())
-	view.Findings = r.findings(state)
+	view.Trust, view.Findings = r.Trust.Summary(state), r.findings(state)
 	view.Problems = finding.Lines(view.Findings)
 	return view, nil
 }

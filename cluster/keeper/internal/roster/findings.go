@@ -1,0 +1,99 @@
+package roster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// behindAfter is how long a running daemon may take to confirm a roster.
+const behindAfter = 30 * time.Second
+
+// Findings returns the note on the mode, and what would stop writes or enrolment later. It reads only memory.
+func (r *Room) Findings(state *fsm.State) (list []api.Finding) {
+	var term leading
+	r.inTerm(func(t *leading) { term = *t })
+	v := r.refresh()
+	switch r.Summary(state).Mode {
+	case api.TrustOpen:
+		note := finding.TrustOpen.About(finding.Cluster, "the fleet is open: whoever reaches a keeper's port can move a primary")
+		if v.row != nil {
+			note = note.Advise("Run `zeroctl trust close` when the reason for reopening is gone.")
+		}
+		list = append(list, note)
+	case api.TrustMixed:
+		list = append(list, finding.TrustMixed.About(finding.Cluster,
+			"the fleet is mixed, which protects nothing yet: a caller without a certificate can still act as an operator"))
+	}
+	if differ := differences(term.keepers); differ != "" {
+		list = append(list, finding.TrustCADiffers.About(finding.Cluster, "%s, so they cannot all prove themselves to each other", differ))
+	} else if term.hindrance != "" && v.row == nil {
+		list = append(list, finding.TrustNotBegun.About(finding.Cluster, "no proxy or agent can enrol, because trust has not begun: %s", term.hindrance))
+	}
+	if v.unheld != nil {
+		list = append(list, finding.TrustBehind.About(r.env.Name(), "keeper %s cannot use or store the roster: %v", r.env.Name(), v.unheld))
+	}
+	if v.row == nil || term.since.IsZero() {
+		return list
+	}
+	daemons := registered(state)
+	list = append(list, r.unenrolled(state, v, daemons)...)
+	if time.Since(term.since) > behindAfter {
+		list = append(list, r.formerKeepers(state)...)
+		if time.Since(v.since) > behindAfter {
+			list = append(list, r.stragglers(state, v, daemons, term.keepers)...)
+		}
+	}
+	return list
+}
+
+// unenrolled finds the registered daemons that have no valid key, and no way to get one.
+func (r *Room) unenrolled(state *fsm.State, v *view, daemons []daemon) (list []api.Finding) {
+	seen, tokens := r.unrecorded(), state.JoinTokens()
+	for _, d := range daemons {
+		if len(v.valid[d.name]) > 0 || slices.ContainsFunc(seen, func(c fsm.Credential) bool { return slices.Contains(namesOf(&c), d.name) }) {
+			continue
+		}
+		id := d.identity
+		invited := slices.ContainsFunc(tokens, func(j *fsm.JoinToken) bool {
+			return j.Usable(r.now()) && j.Admits(id.Role) && (j.Name == "" || j.Name == id.Name)
+		})
+		switch {
+		case v.row.Mode == fsm.TrustClosed:
+			list = append(list, finding.TrustLockedOut.About(d.id, "%s is registered and has no valid certificate, so the closed fleet refuses it", describe(id)))
+		case v.row.Mode == fsm.TrustMixed && !invited && !r.env.Trust.External():
+			list = append(list, finding.TrustUninvited.About(d.id, "%s is not enrolled, and no join file or token for it is valid any more", describe(id)))
+		}
+	}
+	return list
+}
+
+func (r *Room) formerKeepers(state *fsm.State) (list []api.Finding) {
+	for _, c := range state.Credentials() {
+		if c.Revoked == 0 && left(state, c) {
+			list = append(list, finding.TrustFormerKeeper.About(c.Name, "key %.12s of keeper %s is valid, and no member uses it", c.Key, c.Name).
+				With(finding.Zeroctl("trust", "revoke", api.RoleKeeper, c.Name, "--key", c.Key)))
+		}
+	}
+	return list
+}
+
+// stragglers finds the running daemons that have not confirmed the roster.
+func (r *Room) stragglers(state *fsm.State, v *view, daemons []daemon, keepers []report) (list []api.Finding) {
+	const text = "%s runs and has not confirmed version %d of the roster, so it may accept a revoked certificate or refuse a valid one"
+	behind, _ := r.behind(state, v)
+	for _, d := range daemons {
+		if keys := v.valid[d.name]; d.up && len(keys) > 0 && !slices.ContainsFunc(keys, func(c *fsm.Credential) bool { return !slices.Contains(behind, c) }) {
+			list = append(list, finding.TrustBehind.About(d.id, text, describe(d.identity), v.row.Version))
+		}
+	}
+	for _, k := range keepers {
+		if k.Error == "" && k.Holds != v.row.Version {
+			list = append(list, finding.TrustBehind.About(k.Name, text, "keeper "+k.Name, v.row.Version))
+		}
+	}
+	return list
+}

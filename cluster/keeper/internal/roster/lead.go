@@ -1,0 +1,251 @@
+package roster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/trust"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	// The pause between two rounds of the leader doubles from the first to the second, and starts again at any news.
+	shortestPause, longestPause = 25 * time.Millisecond, 3 * time.Second
+	reportTimeout               = 2 * time.Second
+)
+
+// reportRequest is the body of TrustReport.
+type reportRequest struct {
+	Callers bool `json:"callers,omitempty"` // list them
+}
+
+// report is what a member has answered.
+type report struct {
+	api.KeeperTrust
+	member api.Member
+}
+
+func (r *Room) answerReport(_ context.Context, c *rpc.Request[reportRequest]) (api.KeeperTrust, error) {
+	return r.ownReport(c.Body), nil
+}
+
+func (r *Room) ownReport(asked reportRequest) api.KeeperTrust {
+	holder := r.env.Trust
+	roster := holder.Roster()
+	own := api.KeeperTrust{Name: r.env.Name(), Signs: holder.Authority() != nil, Holds: roster.Version, Mode: holder.Mode()}
+	if id, ok := holder.Identity(); ok {
+		own.Identity = &id
+		if !holder.External() {
+			own.Authority = trust.Hash(roster.Authorities[len(roster.Authorities)-1])
+		}
+	}
+	for _, c := range r.unrecorded() {
+		own.Unknown = append(own.Unknown, identityOf(roster.Fleet, &c))
+	}
+	if asked.Callers {
+		own.Callers, own.Unlisted = r.Callers.list()
+	}
+	return own
+}
+
+// askKeepers gets every member's report.
+func (r *Room) askKeepers(ctx context.Context, asked reportRequest) []report {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	members := r.env.Members()
+	reports := make([]report, len(members))
+	var calls sync.WaitGroup
+	for i, m := range members {
+		calls.Go(func() {
+			var theirs api.KeeperTrust
+			if m.ID == r.env.MemberID() {
+				theirs = r.ownReport(asked)
+			} else if err := rpc.Call(ctx, rpc.To(r.env.CallAt, m.Address), api.TrustReport, nil, asked, &theirs); errors.Is(err, api.ErrUnknownRequest) {
+				theirs = api.KeeperTrust{Error: "its program is too old for trust: upgrade it"}
+			} else if err != nil {
+				theirs = api.KeeperTrust{Error: err.Error()}
+			}
+			theirs.Name = cmp.Or(m.Name, m.Address)
+			reports[i] = report{theirs, m}
+		})
+	}
+	calls.Wait()
+	return reports
+}
+
+// nudge asks the leader's loop for a round.
+func (r *Room) nudge() {
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Lead implements feature.Feature. It begins trust when the keepers' files allow it, and records the keys that keepers have seen.
+func (r *Room) Lead(ctx context.Context, _ uint64) {
+	if r.env.Trust == nil {
+		return
+	}
+	r.setTerm(&leading{since: time.Now(), confirmed: map[string]confirmation{}})
+	defer r.setTerm(nil)
+	if _, proved := r.env.Trust.Identity(); !proved && unused(r.env.Store.State()) {
+		r.env.Log.Warn("this new group has no join file and is open: whoever reaches a keeper's port can move a primary; run `zeroctl trust init`")
+	}
+	for pause := shortestPause; wait.Sleep(ctx, shortestPause); pause = min(2*pause, longestPause) {
+		changed := r.env.Trust.Changed()
+		if err := r.round(ctx); err != nil && ctx.Err() == nil {
+			r.env.Log.Debug("the roster is not up to date", "error", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		case <-r.wake:
+			pause = shortestPause
+		case <-changed:
+			pause = shortestPause
+		}
+	}
+}
+
+func (r *Room) setTerm(t *leading) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.term = t
+}
+
+// unused reports whether nobody has used the group yet.
+func unused(state *fsm.State) bool {
+	return state.Trust() == nil && state.Epoch() == 0 && len(state.Configs("")) == 0 && state.SectionCount() == 0
+}
+
+func (r *Room) round(ctx context.Context) error {
+	keepers := r.askKeepers(ctx, reportRequest{})
+	var hindrance string
+	if r.env.Store.State().Trust() == nil {
+		hindrance = r.begin(ctx, keepers)
+	}
+	r.inTerm(func(t *leading) { t.keepers, t.hindrance = keepers, hindrance })
+	if r.refresh().row == nil {
+		return nil
+	}
+	if own := r.env.Trust.Roster(); r.lacks(own) { // the state was restored, and the folder trust was kept
+		if err := r.merge(ctx, own, "keeper "+r.env.Name()); err != nil {
+			return err
+		}
+	}
+	return r.adopt(ctx, keepers)
+}
+
+// begin stores the first roster, or says what hinders that. It says nothing while no keeper has a certificate.
+func (r *Room) begin(ctx context.Context, keepers []report) (hindrance string) {
+	if !slices.ContainsFunc(keepers, func(k report) bool { return k.Identity != nil }) {
+		return ""
+	}
+	if differ := differences(keepers); differ != "" {
+		return differ
+	}
+	held := r.env.Trust.Roster()
+	// Only keepers that never spoke plain may close at once: any other group may have plain callers.
+	born := unused(r.env.Store.State()) && !slices.ContainsFunc(keepers, func(k report) bool { return k.Error == "" && k.Mode != api.TrustClosed })
+	command := &fsm.BeginTrust{Fleet: held.Fleet, Mode: fsm.TrustMixed, Authorities: held.Authorities}
+	switch {
+	case held.Version > 0:
+		command.Mode = string(held.Mode)
+	case born:
+		command.Mode = fsm.TrustClosed
+	}
+	var lacking []string
+	for _, k := range keepers {
+		switch {
+		case k.Error == "" && k.Identity == nil:
+			lacking = append(lacking, "keeper "+k.Name+" has no join file")
+		case k.Error != "" && r.env.Trust.Mode() == api.TrustOpen: // otherwise only keepers of this CA can have elected this one
+			lacking = append(lacking, "keeper "+k.Name+" does not tell its CA: "+k.Error)
+		}
+	}
+	if len(lacking) > 0 {
+		return strings.Join(lacking, "; ")
+	}
+	if r.env.Trust.External() { // each program trusts its own CA file, which may be long
+		command.Authorities = held.Authorities[len(held.Authorities)-1:]
+	}
+	if join := r.env.Trust.Founding(); join != nil && join.Authority().Fleet() == held.Fleet {
+		digests := join.RoleDigests()
+		for _, role := range slices.Sorted(maps.Keys(digests)) {
+			command.Secrets = append(command.Secrets, fsm.RoleSecret{Role: role, Digest: digests[role]})
+		}
+		if operator, ok := join.Operator(); ok {
+			command.Operators = append(command.Operators, credentialOf(operator))
+		}
+	}
+	if err := r.propose(ctx, command); err != nil {
+		return err.Error()
+	}
+	if len(command.Secrets) == 0 && !r.env.Trust.External() {
+		r.env.Log.Warn("trust began without the leader's join file, so the proxies' and agents' join files are unknown: use `zeroctl trust token`")
+	}
+	return ""
+}
+
+// differences describes keepers that have different fleets or first CAs. It is empty if they agree.
+func differences(keepers []report) string {
+	begun := slices.ContainsFunc(keepers, func(k report) bool { return k.Holds > 0 }) // then the roster names the CAs, and may change them
+	byCA := map[string][]string{}
+	for _, k := range keepers {
+		if k.Identity == nil {
+			continue
+		}
+		ca := "fleet " + k.Identity.Fleet
+		if k.Authority != "" && !begun {
+			ca += fmt.Sprintf(" with CA %.12s", k.Authority)
+		}
+		byCA[ca] = append(byCA[ca], k.Name)
+	}
+	if len(byCA) < 2 {
+		return ""
+	}
+	var parts []string
+	for _, ca := range slices.Sorted(maps.Keys(byCA)) {
+		parts = append(parts, strings.Join(byCA[ca], ", ")+": "+ca)
+	}
+	return "the keepers have different CAs (" + strings.Join(parts, "; ") + ")"
+}
+
+// adopt records the keepers' own keys, and the certificates that they have verified.
+func (r *Room) adopt(ctx context.Context, keepers []report) error {
+	found, fleet := r.unrecorded(), r.refresh().row.Fleet
+	for _, k := range keepers {
+		if k.Identity == nil || k.Identity.Fleet != fleet {
+			continue
+		}
+		own := credentialOf(*k.Identity)
+		own.Member, own.Linked = k.member.ID, k.Mode != api.TrustOpen
+		found = append(found, own)
+		for _, id := range k.Unknown {
+			found = append(found, credentialOf(id))
+		}
+	}
+	var errs []error
+	for _, c := range found {
+		errs = append(errs, r.record(ctx, c))
+	}
+	return errors.Join(errs...)
+}
+
+// record stores what the state lacks of a verified certificate.
+func (r *Room) record(ctx context.Context, c fsm.Credential) error {
+	if !news(r.env.Store.State(), c) {
+		return nil
+	}
+	return r.propose(ctx, &fsm.AdoptCredential{Credential: c})
+}
