@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/bench"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // members of each group.
@@ -72,7 +73,11 @@ func (p *plan) measure(ctx context.Context) ([]round, error) {
 // turn measures one group, from its start to its end.
 func (p *plan) turn(ctx context.Context, g group, n int) (got map[string]*seen, err error) {
 	unix.Sync() // flush the previous group's dirty pages
-	f, err := fleet.New(fleet.Options{BinDir: p.bin, TempDir: p.dir, KeepOnFailure: true})
+	mode := api.TrustClosed
+	if p.plain {
+		mode = api.TrustOpen
+	}
+	f, err := fleet.New(fleet.Options{BinDir: p.bin, TempDir: p.dir, KeepOnFailure: true, Trust: mode})
 	if err != nil {
 		return nil, err
 	}
