@@ -124,6 +124,12 @@ func (t *txn) describe(c Command, id string) Event {
 		return own("TrustRevoke", EventOK, "", "keys=%d tokens=%d", len(c.Credentials), len(c.Tokens))
 	case *MergeTrust:
 		return own("TrustMerge", EventOK, "the keepers took back a stored roster", "version=%d revoked=%d", c.Held.Version, len(c.Revoked))
+	case *RotateKeys:
+		if c.OnlyAged {
+			return own("TrustRotateKeys", EventOK, "keys have reached their age", "")
+		}
+	case *RetireAuthorities:
+		return own("TrustRetireCA", EventOK, "every identity has confirmed the new CA", "remaining=%s", c.Hash)
 	case *SetDegraded:
 		return own("SemiSync", EventOK, c.Why, "hostGroup=%s to=%s", c.Group, c.To)
 	}
