@@ -57,6 +57,7 @@ func (o *Op0) plain(remote net.Addr) transport.SectionPermit {
 		changed <-chan struct{}
 		closed  bool
 		allowed access.PlainIDs
+		last    string // most clients use one id, which is then copied once
 	)
 	if tcp, ok := remote.(*net.TCPAddr); ok {
 		source = tcp.AddrPort().Addr().Unmap()
@@ -77,7 +78,10 @@ func (o *Op0) plain(remote net.Addr) transport.SectionPermit {
 			return api.Errorf(api.PlainRefused, "the fleet is closed, and %s may not use the id %.64q without a certificate: "+
 				"use a client's identity or a node's frame port, or ask an operator for `zeroctl trust allow`", source, id)
 		}
-		o.env.NotePlain(api.PlainOp0, remote, string(id))
+		if last != string(id) {
+			last = string(id)
+		}
+		o.env.NotePlain(api.PlainOp0, remote, last)
 		return nil
 	}
 }
