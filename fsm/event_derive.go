@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"strings"
 )
@@ -113,6 +114,19 @@ func (t *txn) describe(c Command, id string) Event {
 		return own("TrustBegin", EventOK, "", "fleet=%s mode=%s", c.Fleet, c.Mode)
 	case *SetTrust:
 		return own("TrustMode", EventOK, "", "mode=%s", c.Mode)
+	case *RotateKeys:
+		if c.OnlyAged {
+			return own("TrustRotateKeys", EventOK, "keys have reached the age of 90 days", "")
+		}
+	case *ConfirmKey:
+		seen := &c.Credential
+		e := own("TrustRenew", EventOK, "", "role=%s name=%s generation=%d ca=%.12s", seen.Role, seen.Name, seen.Generation, seen.Issuer)
+		e.Cause.Kind = EventRoutine
+		return e
+	case *AddAuthority:
+		return own("TrustRotateCA", EventOK, "", "ca=%.6x", sha256.Sum256(c.Certificate))
+	case *RetireAuthorities:
+		return own("TrustRetireCA", EventOK, "only this CA is trusted now", "ca=%.12s", c.Hash)
 	case *AdoptCredential:
 		if first[Credential](t.base.db.Txn(false), tableCredentials, key(c.Credential.Key)) != nil {
 			break
@@ -124,12 +138,6 @@ func (t *txn) describe(c Command, id string) Event {
 		return own("TrustRevoke", EventOK, "", "keys=%d tokens=%d", len(c.Credentials), len(c.Tokens))
 	case *MergeTrust:
 		return own("TrustMerge", EventOK, "the keepers took back a stored roster", "version=%d revoked=%d", c.Held.Version, len(c.Revoked))
-	case *RotateKeys:
-		if c.OnlyAged {
-			return own("TrustRotateKeys", EventOK, "keys have reached their age", "")
-		}
-	case *RetireAuthorities:
-		return own("TrustRetireCA", EventOK, "every identity has confirmed the new CA", "remaining=%s", c.Hash)
 	case *SetDegraded:
 		return own("SemiSync", EventOK, c.Why, "hostGroup=%s to=%s", c.Group, c.To)
 	}

@@ -36,7 +36,7 @@ func (*ConfirmKey) commandType() Type { return typeConfirmKey }
 func (c *ConfirmKey) Recorded(s *State) bool {
 	old, seen := s.Credential(c.Credential.Key), &c.Credential
 	return old != nil && old.Revoked == 0 && old.sameName(seen) && old.Generation == seen.Generation && old.Digest == seen.Digest &&
-		old.Issuer == seen.Issuer && old.Expires == seen.Expires && old.Ends == seen.Ends
+		old.Issuer == seen.Issuer && old.Expires >= seen.Expires && old.Ends == seen.Ends
 }
 
 func (c *ConfirmKey) apply(t *txn) ([]byte, *Refusal) {
@@ -65,7 +65,7 @@ func (c *ConfirmKey) apply(t *txn) ([]byte, *Refusal) {
 	case seen.Generation < known.Generation || seen.Generation == known.Generation && seen.Digest != known.Digest:
 		return nil, refuse(CodeRevoked, "%s %s has confirmed another key: if two hosts share this identity, revoke it", seen.Role, seen.Name)
 	}
-	known.Issuer, known.Expires, known.Ends = seen.Issuer, seen.Expires, seen.Ends
+	known.Issuer, known.Expires, known.Ends = seen.Issuer, max(known.Expires, seen.Expires), seen.Ends
 	if seen.Generation == known.Generation {
 		t.put(tableCredentials, &known)
 		t.touchTrust(row)

@@ -15,6 +15,7 @@ func (a *app) trustCommand() *cobra.Command {
 		a.trustInitCommand(), a.trustStatusCommand(), a.trustListCommand(),
 		a.trustTokenCommand(), a.trustRevokeCommand(), a.trustWithdrawCommand(),
 		a.trustRequestCommand(), a.trustIssueCommand(), a.trustAcceptCommand(),
+		a.trustRenewCommand(), a.trustRotateKeysCommand(), a.trustRotateCACommand(), a.trustRotationCommand(),
 		a.trustCloseCommand(), a.trustReopenCommand(), a.trustAllowCommand(),
 	)
 }

@@ -153,6 +153,12 @@ var doors = map[string]door{
 	api.TrustClose:  {proved: true, roles: operator, body: `{}`},
 	api.TrustReopen: {proved: true, roles: operator, body: `{}`},
 	api.TrustAllow:  {proved: true, roles: operator, body: `{}`},
+
+	api.TrustRenew:          {proved: true, body: `{}`},
+	api.TrustRotateKeys:     {proved: true, roles: operator, body: `{}`},
+	api.TrustRotateCA:       {proved: true, roles: operator, body: `{}`},
+	api.TrustRotation:       {proved: true, roles: operator, body: `{}`},
+	api.TrustAuthorityFetch: {proved: true, roles: keepers, body: `{}`},
 }
 
 // digest is 32 bytes in JSON.

@@ -124,6 +124,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 	defer stop()
 	background.Go(func() { k.rehearsal.Run(running) })
 	background.Go(func() { k.roster.Run(running) })
+	background.Go(func() { k.rotation.Run(running) })
 	background.Go(func() { k.events.Run(running) })
 	return k.cfg.Leadership.Lead(ctx, k.lead)
 }

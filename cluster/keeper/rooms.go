@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rewind"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/roster"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/rotation"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -31,6 +32,7 @@ type rooms struct {
 	switches  *switching.Switches
 	rewinds   *rewind.Room
 	rehearsal *rehearsal.Room
+	rotation  *rotation.Room
 	roster    *roster.Room
 	health    *health.Reporter
 }
@@ -52,20 +54,21 @@ func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 	})
 	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
+	r.rotation = rotation.New(env)
 	// Two leases let a new leader hear every agent, or miss it, before a hook learns anything.
 	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.Findings() })
 	r.health = health.New(health.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Twins: f.Names.Twins,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
-		Rewinds: r.rewinds, Trust: r.roster,
+		Rewinds: r.rewinds, Rotations: r.rotation.Findings, Trust: r.roster,
 	})
 	return r
 }
 
 // list returns the rooms, which answer requests and lead as features do.
 func (r rooms) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.roster, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.rotation, r.roster, r.health}
 }
 
 // beginTerm makes the rooms forget what earlier terms heard and granted.

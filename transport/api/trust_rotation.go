@@ -43,10 +43,11 @@ type RotateCARequest struct {
 // RotationAnswer answers TrustRotateKeys, TrustRotateCA and TrustRotation.
 type RotationAnswer struct {
 	Fleet       string      `json:"fleet"`
-	Authorities []string    `json:"authorities"`       // the trusted CAs' hashes; the last one signs
-	Signs       bool        `json:"signs"`             // the leader has that CA's key
-	OldKeys     []Straggler `json:"oldKeys,omitempty"` // daemons that have yet to replace their keys
-	OldCA       []Straggler `json:"oldCA,omitempty"`   // identities that have yet to confirm the new CA
+	Authorities []string    `json:"authorities"`        // the trusted CAs' hashes; the last one signs
+	Signs       bool        `json:"signs"`              // the leader has that CA's key
+	External    bool        `json:"external,omitempty"` // the CAs are those of an own PKI
+	OldKeys     []Straggler `json:"oldKeys,omitempty"`  // daemons that have yet to replace their keys
+	OldCA       []Straggler `json:"oldCA,omitempty"`    // identities that have yet to confirm the new CA
 }
 
 // Straggler is an identity for which a rotation waits.

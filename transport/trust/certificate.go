@@ -174,6 +174,20 @@ func poolOf(certificates []*x509.Certificate) *x509.CertPool {
 // maxChain bounds the work that a stranger's certificates cause.
 const maxChain = 10
 
+func parseChain(ders [][]byte) (chain []*x509.Certificate, err error) {
+	if len(ders) == 0 || len(ders) > maxChain {
+		return nil, fmt.Errorf("the chain has %d certificates, and may have 1 to %d", len(ders), maxChain)
+	}
+	for _, der := range ders {
+		c, err := x509.ParseCertificate(der)
+		if err != nil {
+			return nil, err
+		}
+		chain = append(chain, c)
+	}
+	return chain, nil
+}
+
 // verify returns the last certificate of the chain that is for the proved key and leads to a root.
 // While a CA is replaced, a chain holds one certificate from each CA for the same key.
 func verify(chain []*x509.Certificate, roots *x509.CertPool) (*x509.Certificate, error) {

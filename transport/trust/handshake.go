@@ -150,13 +150,19 @@ func (h *Holder) judge(chain []*x509.Certificate) (certificate, error) {
 		return certificate{}, api.Errorf(api.Revoked, "%s %s shows a key that a rotation has replaced: if its directory came from a backup, "+
 			"remove the folder trust there, and join with `zeroctl trust token %s %s --replace`", id.Role, id.Name, id.Role, id.Name)
 	}
+	ends := c.NotAfter
 	strict := h.external != nil && h.external.StrictExpiry
-	if (strict || expires(id.Role) && s.own.identity.Role == api.RoleKeeper) && time.Now().After(c.NotAfter) {
+	if strict {
+		if issuers := expiry(chain, s.trusted); !issuers.IsZero() && issuers.Before(ends) {
+			ends = issuers
+		}
+	}
+	if (strict || expires(id.Role) && s.own.identity.Role == api.RoleKeeper) && time.Now().After(ends) {
 		remedy := "get a new one from another operator, or with `zerokeeper trust operator` on a keeper's host"
 		if h.external != nil {
 			remedy = "have your PKI issue a new one"
 		}
-		return certificate{}, api.Errorf(api.IdentityExpired, "the certificate of %s %s expired at %s: %s", id.Role, id.Name, c.NotAfter.UTC().Format(time.RFC3339), remedy)
+		return certificate{}, api.Errorf(api.IdentityExpired, "the certificate of %s %s expired at %s: %s", id.Role, id.Name, ends.UTC().Format(time.RFC3339), remedy)
 	}
 	return c, nil
 }

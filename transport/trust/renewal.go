@@ -2,8 +2,6 @@ package trust
 
 import (
 	"crypto"
-	"crypto/ecdsa"
-	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/x509"
 	"fmt"
@@ -33,38 +31,22 @@ func (s *state) prove(r *api.RenewRequest) (err error) {
 	for _, c := range s.chain {
 		r.Certificates = append(r.Certificates, c.Raw)
 	}
-	hash := crypto.SHA256
-	if _, whole := s.key.(ed25519.PrivateKey); whole {
-		hash = 0
-	}
+	_, hash := schemeOf(s.key.Public())
 	r.Signature, err = crypto.SignMessage(s.key, rand.Reader, append([]byte(renewalContext), r.Request...), hash)
 	return err
 }
 
 // Verify judges a request for a renewal as Peer judges a handshake. The request must be for the identity of the caller.
 func (h *Holder) Verify(caller api.Identity, r api.RenewRequest) (Proof, error) {
-	if len(r.Certificates) == 0 || len(r.Certificates) > maxChain {
-		return Proof{}, api.Errorf(api.BadRequest, "a renewal needs 1 to %d certificates", maxChain)
-	}
-	var chain []*x509.Certificate
-	for _, der := range r.Certificates {
-		c, err := x509.ParseCertificate(der)
-		if err != nil {
-			return Proof{}, api.Errorf(api.BadRequest, "a certificate of the renewal cannot be read: %v", err)
-		}
-		chain = append(chain, c)
+	chain, err := parseChain(r.Certificates)
+	if err != nil {
+		return Proof{}, api.Errorf(api.BadRequest, "the renewal cannot be read: %v", err)
 	}
 	c, err := h.judge(chain)
 	if err != nil {
 		return Proof{}, err
 	}
-	algorithm := x509.SHA256WithRSA
-	switch c.PublicKey.(type) {
-	case *ecdsa.PublicKey:
-		algorithm = x509.ECDSAWithSHA256
-	case ed25519.PublicKey:
-		algorithm = x509.PureEd25519
-	}
+	algorithm, _ := schemeOf(c.PublicKey)
 	if err := c.CheckSignature(algorithm, append([]byte(renewalContext), r.Request...), r.Signature); err != nil {
 		return Proof{}, api.Errorf(api.Unauthenticated, "the renewal is not signed with the key of its certificate: %v", err)
 	}
@@ -80,7 +62,7 @@ func (h *Holder) Verify(caller api.Identity, r api.RenewRequest) (Proof, error) 
 			p.Issuer = Hash(ca.Raw)
 		}
 	}
-	p.Expires = expiry(p.chain, trusted)
+	p.Expires = expiry(slices.DeleteFunc(chain, func(other *x509.Certificate) bool { return other != c.Certificate && sameKey(other, c.Certificate) }), trusted)
 	return p, nil
 }
 
@@ -96,7 +78,7 @@ func (h *Holder) Answer(p Proof, until time.Time) (api.RenewAnswer, error) {
 	case asks && h.Authority() == nil:
 		return api.RenewAnswer{}, api.Errorf(api.NotReady, "the leader lacks the CA's key: wait until it has fetched the key, or run `zeroctl trust rotate-ca`")
 	case rotates && len(s.trusted) > 1: // a host that was off knows only the old CA, whose key may be lost
-		return api.RenewAnswer{}, api.Errorf(api.NotReady, "keys stay while the CA is replaced: `zeroctl trust rotate-ca` shows who is missing")
+		return api.RenewAnswer{}, api.Errorf(api.NotReady, "keys stay while the CA is replaced: `zeroctl trust rotation` shows who is missing")
 	case rotates:
 		var err error
 		if key, _, err = ParseRequest(p.request.Request); err != nil {
@@ -118,6 +100,9 @@ func (h *Holder) Answer(p Proof, until time.Time) (api.RenewAnswer, error) {
 	}
 	return answer, nil
 }
+
+// AuthorityOf returns the CA with this certificate in DER. It is nil if this program lacks that CA's key.
+func (h *Holder) AuthorityOf(der []byte) *Authority { return h.now().authority(der) }
 
 // Authorities returns the trusted CAs whose keys this keeper has, and counts the others.
 func (h *Holder) Authorities() (held []*Authority, lacking int) {

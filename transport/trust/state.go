@@ -58,6 +58,14 @@ func (s *state) derive() (err error) {
 	case s.roster.Fleet != s.own.identity.Fleet:
 		return api.Errorf(api.ForeignIdentity, "the roster is of the fleet %q, and the certificate of %q", s.roster.Fleet, s.own.identity.Fleet)
 	}
+	// A snapshot from before the CA was replaced brings back a roster without it. The daemons must still get in, and they bring the newer roster.
+	if !slices.ContainsFunc(s.trusted, func(ca *x509.Certificate) bool { return signedBy(s.chain, ca) }) {
+		for _, a := range s.authorities {
+			if signedBy(s.chain, a.certificate) {
+				s.roots.AddCert(undated(a.certificate))
+			}
+		}
+	}
 	shown := s.chain
 	for len(shown) > 1 && sameKey(shown[0], shown[1]) && !slices.ContainsFunc(s.trusted, func(ca *x509.Certificate) bool { return signedBy(shown[:1], ca) }) {
 		shown = shown[1:] // of a retired CA

@@ -60,13 +60,6 @@ func (h *Holder) open() error {
 	default:
 		s.key, s.chain, s.roster = own.keys[0], own.certificates, roster
 	}
-	if err := s.derive(); err != nil {
-		return err
-	}
-	if s.key != nil && h.next != nil && certifies(s.chain[0], h.next) {
-		h.next = nil
-		h.forgetNext()
-	}
 	path := filepath.Join(h.dir, authorityFile)
 	data, err := readSecret(path)
 	if err == nil {
@@ -74,6 +67,13 @@ func (h *Holder) open() error {
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		h.damage = fmt.Errorf("%s cannot be used: %w", path, err)
+	}
+	if err := s.derive(); err != nil {
+		return err
+	}
+	if s.key != nil && h.next != nil && certifies(s.chain[0], h.next) {
+		h.next = nil
+		h.forgetNext()
 	}
 	h.publish(s)
 	return nil

@@ -22,7 +22,7 @@ const (
 	moveLook     = 20 * time.Millisecond
 )
 
-// KeepTrust starts a daemon's upkeep of its identity: it enrols when the join file allows, and then follows the roster.
+// KeepTrust starts a daemon's upkeep of its identity: it enrols when the join file allows, follows the roster, and rotates the key.
 // The returned function stops the upkeep and waits for it. Links move to TLS by themselves.
 func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err error) {
 	cfg := n.config(c)
@@ -43,6 +43,12 @@ func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err erro
 		if n.awaitTLS(ctx) {
 			n.followRoster(ctx, keepers)
 		}
+	})
+	running.Go(func() {
+		n.Trust.Maintain(ctx, func(ctx context.Context, r api.RenewRequest) (answer api.RenewAnswer, err error) {
+			err = rpc.Call(ctx, keepers.Query, api.TrustRenew, nil, r, &answer)
+			return answer, err
+		}, n.member.log)
 	})
 	return func() {
 		cancel()

@@ -20,6 +20,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	r.checkKeepers(state, out)
 	r.checkServed(state, out)
 	out.add(r.Rehearsal.Findings()...)
+	out.add(r.Rotations(state)...)
 	r.checkEmpty(state, out)
 	r.checkProxies(state, out)
 	r.checkTwins(out)

@@ -34,6 +34,7 @@ type Needs struct {
 	Rehearsal   Rehearsal
 	Rewinds     Rewinds
 	Trust       Trust
+	Rotations   func(*fsm.State) []api.Finding // about keys and CAs
 }
 
 // Presence has the last heartbeats: see [fleet.Presence].

@@ -131,6 +131,11 @@ func rosterOf(row *fsm.Trust, credentials []*fsm.Credential) api.Roster {
 	for _, c := range credentials {
 		if c.Revoked != 0 {
 			roster.Revoked = append(roster.Revoked, c.Key)
+		} else if c.Generation > 0 || c.Due != 0 {
+			if roster.Keys == nil {
+				roster.Keys = map[string]api.KeyState{}
+			}
+			roster.Keys[api.KeyIndex(c.Key)] = api.KeyState{Generation: c.Generation, Digest: c.Digest, Due: c.Due != 0}
 		}
 	}
 	return roster

@@ -1,0 +1,283 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
+	"github.com/zerokeeper/zero/transport/trust"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	rotationWait = 30 * time.Second
+	rotationLook = 200 * time.Millisecond
+)
+
+// rotated is the answer of the commands about rotations.
+type rotated struct {
+	api.RotationAnswer
+	JoinFile string `json:"joinFile,omitempty"` // has the new CA's key
+}
+
+func (a *app) trustRotationCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "rotation", Short: "Show for whom a rotation of the keys or of the CA waits", Args: cobra.NoArgs,
+		Long: "Exits with 5 while a rotation is unfinished.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			now, err := a.rotation(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return a.showRotation(rotated{RotationAnswer: now})
+		},
+	}
+}
+
+func (a *app) trustRotateKeysCommand() *cobra.Command {
+	var patience time.Duration
+	cmd := &cobra.Command{
+		Use: "rotate-keys [ROLE [NAME]]", Short: "Make daemons replace their keys now",
+		Long: `Each daemon makes a new key over its live link, as it does by itself every 90 days. No connection
+ends. A daemon that is off follows when it is back. Against a stolen key use "zeroctl trust revoke".`,
+		Example: "  zeroctl trust rotate-keys\n  zeroctl trust rotate-keys agent db3",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 2 || len(args) > 0 && !slices.Contains(daemonRoles, args[0]) || slices.Contains(args, "") {
+				return usage("want nothing, a role, or a role and a name; the role is keeper, proxy, agent or node")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			args = append(args, "", "")
+			if err := a.writeTrust(cmd.Context(), api.TrustRotateKeys, api.RotateKeysRequest{Role: args[0], Name: args[1]}, nil); err != nil {
+				return err
+			}
+			now, err := a.awaitRotation(cmd.Context(), patience)
+			if err != nil {
+				return err
+			}
+			return a.showRotation(rotated{RotationAnswer: now})
+		},
+	}
+	cmd.Flags().DurationVar(&patience, "wait", rotationWait, "how long to wait for the daemons; the rotation goes on afterwards")
+	return cmd
+}
+
+func (a *app) trustRotateCACommand() *cobra.Command {
+	var (
+		dir      string
+		patience time.Duration
+	)
+	cmd := &cobra.Command{
+		Use: "rotate-ca", Short: "Replace the fleet's CA over the live links", Args: cobra.NoArgs,
+		Long: `Makes a new CA, writes its key into a keepers' join file, and gives it to the keepers. The old CA's
+key is not needed. Daemons follow by themselves, and this command renews your identity file. Every
+other identity file needs "zeroctl trust renew". The keepers retire the old CA when all have confirmed
+the new one. While a rotation is unfinished, the command continues that one.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.rotateCA(cmd.Context(), dir, patience)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&dir, "dir", ".", "where to write the keepers' new join file")
+	f.DurationVar(&patience, "wait", rotationWait, "how long to wait for the daemons; the rotation goes on afterwards")
+	return cmd
+}
+
+func (a *app) trustRenewCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "renew", Short: "Renew your identity file: a new date, and the newest CA", Args: cobra.NoArgs,
+		Long:    "Rewrites the identity file of an operator, a viewer or a client. The key stays the same.",
+		Example: "  zeroctl trust renew\n  zeroctl --identity /etc/app/zero.pem trust renew",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			result, err := a.renewIdentity(cmd.Context(), nil)
+			if err != nil {
+				return err
+			}
+			return a.answer(view{JSON: result, Text: func(t *text) { t.Line("%s is the identity of %s", result.File, result) }})
+		},
+	}
+}
+
+func (a *app) rotation(ctx context.Context) (now api.RotationAnswer, err error) {
+	if err := a.needIdentity(); err != nil {
+		return now, err
+	}
+	if err := a.read(ctx, api.TrustRotation, struct{}{}, &now); err != nil {
+		return now, err
+	}
+	if len(now.Authorities) == 0 {
+		return now, api.Errorf(api.DataRead, "the keepers name no CA")
+	}
+	return now, nil
+}
+
+func (a *app) rotateCA(ctx context.Context, dir string, patience time.Duration) error {
+	now, err := a.rotation(ctx)
+	if err != nil {
+		return err
+	}
+	result := rotated{RotationAnswer: now}
+	if len(now.Authorities) == 1 || !now.Signs {
+		if result, err = a.addAuthority(ctx, now.Fleet, dir); err != nil {
+			return err
+		}
+		if a.output == formatTable {
+			a.note("%s has the new CA's key. Keep it offline, in place of zerokeeper.join.", result.JoinFile)
+		}
+	}
+	signer := result.Authorities[len(result.Authorities)-1]
+	if _, err := a.renewIdentity(ctx, func(trusted []string) bool { return slices.Contains(trusted, signer) }); err != nil {
+		return fmt.Errorf(`the new CA is trusted, but your identity file is not renewed; run "zeroctl trust renew": %w`, err)
+	}
+	if result.RotationAnswer, err = a.awaitRotation(ctx, patience); err != nil {
+		return err
+	}
+	if len(result.Authorities) == 1 {
+		if _, err := a.renewIdentity(ctx, func(trusted []string) bool { return len(trusted) == 1 }); err != nil {
+			return fmt.Errorf(`the old CA is retired, but your identity file still trusts it; run "zeroctl trust renew": %w`, err)
+		}
+	}
+	return a.showRotation(result)
+}
+
+// addAuthority stores the new CA's key before it sends it, so that the key of a trusted CA is never only on a keeper.
+func (a *app) addAuthority(ctx context.Context, fleet, dir string) (rotated, error) {
+	authority, err := trust.NewAuthority(fleet)
+	if err != nil {
+		return rotated{}, err
+	}
+	result := rotated{JoinFile: filepath.Join(dir, "zerokeeper-"+authority.Hash()[:8]+".join")}
+	if err := durable.Write(result.JoinFile, authority.JoinFile(), 0o600); err != nil {
+		return rotated{}, badInput("the new CA's key cannot be stored, and nothing was changed: %w; name another place with --dir", err)
+	}
+	err = a.writeTrust(ctx, api.TrustRotateCA, api.RotateCARequest{Authority: string(authority.PEM())}, &result.RotationAnswer)
+	switch code, _ := api.CodeOf(err); {
+	case err == nil && len(result.Authorities) > 0:
+		return result, nil
+	case apiExit[code] == ExitRefused || apiExit[code] == ExitBadInput:
+		return rotated{}, errors.Join(err, os.Remove(result.JoinFile))
+	case err == nil:
+		err = api.Errorf(api.DataRead, "the keepers name no CA")
+	}
+	return rotated{}, fmt.Errorf(`%w; keep %s if "zeroctl trust rotation" shows the CA %s`, err, result.JoinFile, shorten(authority.Hash()))
+}
+
+// renewIdentity rewrites the identity file. If current is given, it repeats that until current accepts the hashes of the file's CAs.
+func (a *app) renewIdentity(ctx context.Context, current func(trusted []string) bool) (issued, error) {
+	if err := a.needIdentity(); err != nil {
+		return issued{}, err
+	}
+	path, err := a.identityFile()
+	if err != nil {
+		return issued{}, err
+	}
+	holder := a.network.Trust
+	ask := func(ctx context.Context, r api.RenewRequest) (answer api.RenewAnswer, err error) {
+		err = a.read(ctx, api.TrustRenew, r, &answer) // a renewal may be repeated
+		return answer, err
+	}
+	save := func(file []byte) error { return replaceSecret(path, file) }
+	for began := time.Now(); ; {
+		err := holder.Renew(ctx, ask, save)
+		var trusted []string
+		for _, der := range holder.Roster().Authorities {
+			trusted = append(trusted, trust.Hash(der))
+		}
+		if err == nil && current != nil && !current(trusted) {
+			err = api.Errorf(api.NotReady, "the leader's roster is not up to date yet")
+		}
+		if err == nil {
+			id, _ := holder.Identity()
+			return issued{Identity: id, Expires: holder.Expires(), File: path}, nil
+		}
+		if current == nil || !errors.Is(err, api.ErrNotReady) || time.Since(began) > a.timeout || !wait.Sleep(ctx, rotationLook) {
+			return issued{}, err
+		}
+	}
+}
+
+// awaitRotation waits until no daemon is behind. People renew their files when they can, so it does not wait for them.
+func (a *app) awaitRotation(ctx context.Context, patience time.Duration) (api.RotationAnswer, error) {
+	daemon := func(s api.Straggler) bool { return slices.Contains(daemonRoles, s.Role) }
+	for began := time.Now(); ; {
+		now, err := a.rotation(ctx)
+		if err != nil {
+			return now, fmt.Errorf(`the rotation goes on, and "zeroctl trust rotation" shows it: %w`, err)
+		}
+		moving := len(now.OldKeys) > 0
+		if len(now.Authorities) > 1 {
+			moving = len(now.OldCA) == 0 || slices.ContainsFunc(now.OldCA, daemon)
+		}
+		if !moving || time.Since(began) >= patience || !wait.Sleep(ctx, rotationLook) {
+			return now, nil
+		}
+	}
+}
+
+func (a *app) showRotation(r rotated) error {
+	replacing := len(r.Authorities) > 1 && !r.External
+	v := view{JSON: r, Text: func(t *text) {
+		switch signer := shorten(r.Authorities[len(r.Authorities)-1]); {
+		case r.External:
+			t.Line("The fleet uses an own PKI, so the keepers rotate nothing.")
+		case replacing:
+			t.Line("The CA %s signs. The old one stays trusted until every identity has confirmed it.", signer)
+		case len(r.OldKeys) == 0:
+			t.Line("Only the CA %s is trusted, and no key waits for its rotation.", signer)
+		}
+		if !r.Signs && !r.External {
+			t.Line(`The leader lacks the CA's key: "zeroctl status" says why.`)
+		}
+		for _, s := range r.OldCA {
+			t.Line("%s %s has not confirmed the new CA: %s", s.Role, s.Name, remedyOf(s))
+		}
+		for _, s := range r.OldKeys {
+			t.Line("%s %s still has its old key: %s", s.Role, s.Name, remedyOf(s))
+		}
+	}}
+	if replacing || len(r.OldKeys) > 0 {
+		v.Err = &exitError{code: ExitUnhealthy, err: errors.New("the rotation is unfinished, and goes on by itself; every link works meanwhile")}
+	}
+	return a.answer(v)
+}
+
+func remedyOf(s api.Straggler) string {
+	switch {
+	case s.Problem != "":
+		return s.Problem
+	case slices.Contains(daemonRoles, s.Role):
+		return "start it, or revoke it if it is gone"
+	}
+	return `run "zeroctl trust renew" with its file, or revoke it`
+}
+
+// replaceSecret replaces a file, or the target of its link, and keeps its mode and owner, so that the program that uses it can still read it.
+func replaceSecret(path string, data []byte) error {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
+	old, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if err := durable.Write(path, data, old.Mode().Perm()); err != nil {
+		return fmt.Errorf("store the identity: %w", err)
+	}
+	if owner, ok := old.Sys().(*syscall.Stat_t); ok {
+		if err := os.Chown(path, int(owner.Uid), int(owner.Gid)); err != nil {
+			return fmt.Errorf("give the renewed identity its former owner: %w", err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,100 @@
+package rotation
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/trust"
+)
+
+const (
+	// patience is how long a rotation may wait for somebody before that is a finding.
+	patience = 10 * time.Minute
+	maxNamed = 10
+)
+
+// Findings reports a lost CA key, rotations that do not end, and certificates that expire. Only the leader has the daemons' reports.
+func (r *Room) Findings(state *fsm.State) (list []api.Finding) {
+	row, now := state.Trust(), r.env.Now()
+	if row == nil {
+		return nil
+	}
+	r.mu.Lock()
+	missing := r.missing
+	r.mu.Unlock()
+	if missing != "" && r.env.Trust.Authority() == nil && r.env.Leads() == nil {
+		list = append(list, finding.TrustNoCAKey.About(finding.Cluster,
+			"the leader lacks the CA's key (%s): the links work, but no host can enrol and no key is rotated", missing))
+	}
+	if behind := r.withOldCA(state); len(behind) > 0 {
+		f := finding.TrustCAWaits.About(finding.Cluster, "the old CA stays trusted until these have confirmed the new one: %s", names(behind))
+		if now.Sub(time.Unix(0, row.Replacing)).Abs() < patience {
+			f.Severity = api.SeverityNote
+		}
+		list = append(list, f.With(finding.Zeroctl("trust", "rotation")))
+	}
+	credentials := state.Credentials()
+	for _, c := range credentials {
+		if !c.Valid(now.UnixNano()) {
+			continue
+		}
+		since, problem := time.Unix(0, c.Due), r.problem(c.Key)
+		switch {
+		case problem != "":
+			list = append(list, finding.TrustRotationFailed.About(subjectOf(c), "%s keeps its old key, which works: %s", subjectOf(c), problem))
+		case c.Due != 0 && len(row.Authorities) == 1 && now.Sub(since).Abs() > patience:
+			list = append(list, finding.TrustRotationFailed.About(subjectOf(c), "%s was asked for a new key at %s, and has confirmed none: its old key works",
+				subjectOf(c), since.UTC().Format(time.RFC3339)))
+		}
+	}
+	return append(list, expiries(credentials, now)...)
+}
+
+// expiries reports each name whose newest certificate ends within trust.ExpiryNotice. A person's certificate that has expired is no longer news.
+func expiries(credentials []*fsm.Credential, now time.Time) (list []api.Finding) {
+	ends := func(c *fsm.Credential) int64 { return cmp.Or(c.Ends, c.Expires) }
+	newest := map[string]*fsm.Credential{}
+	for _, c := range credentials {
+		if known := newest[subjectOf(c)]; c.Valid(now.UnixNano()) && ends(c) != 0 && (known == nil || ends(c) > ends(known)) {
+			newest[subjectOf(c)] = c
+		}
+	}
+	for subject, c := range newest {
+		at := time.Unix(0, ends(c))
+		date := at.UTC().Format(time.RFC3339)
+		switch {
+		case at.Sub(now) > trust.ExpiryNotice:
+		case !c.Daemon():
+			list = append(list, finding.TrustIdentityExpires.About(subject, "the certificate of %s expires at %s, and the keepers refuse it then", subject, date))
+		case at.After(now):
+			list = append(list, finding.TrustCertificateExpires.About(subject,
+				"the certificate of %s, or one of its CAs, expires at %s: peers with --trust-strict-expiry refuse it then", subject, date))
+		default:
+			list = append(list, finding.TrustCertificateExpires.About(subject,
+				"the certificate of %s, or one of its CAs, expired at %s: only peers without --trust-strict-expiry accept it", subject, date))
+		}
+	}
+	return list
+}
+
+func subjectOf(c *fsm.Credential) string {
+	if c.Cluster != "" {
+		return c.Role + " " + c.Name + " of " + c.Cluster
+	}
+	return c.Role + " " + c.Name
+}
+
+func names(list []api.Straggler) string {
+	var out []string
+	for _, s := range list[:min(len(list), maxNamed)] {
+		out = append(out, s.Role+" "+s.Name)
+	}
+	if len(list) > maxNamed {
+		out = append(out, "and more")
+	}
+	return strings.Join(out, ", ")
+}
