@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -35,18 +36,25 @@ type Member struct {
 // Start runs size keepers and waits until their leader has recorded all of them.
 func Start(t testing.TB, size int, tune ...func(*keeper.Config)) *Group {
 	t.Helper()
+	return StartTrusted(t, make([]*trust.Holder, size), tune...)
+}
+
+// StartTrusted is Start with one keeper for each Holder. Frames may use TLS, and a certificate gives its identity.
+// Raft stays plain, and nobody is refused for the mode, because the programs' ports do that.
+func StartTrusted(t testing.TB, holders []*trust.Holder, tune ...func(*keeper.Config)) *Group {
+	t.Helper()
 	var listeners []net.Listener
 	var addresses []string
-	for range size {
+	for range holders {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		must(t, err)
 		listeners, addresses = append(listeners, l), append(addresses, l.Addr().String())
 	}
 	g := &Group{t: t}
 	for i, l := range listeners {
-		g.Members = append(g.Members, start(t, fmt.Sprint("k", i+1), l, addresses, tune))
+		g.Members = append(g.Members, start(t, fmt.Sprint("k", i+1), l, addresses, holders[i], tune))
 	}
-	g.Operator = client(t, api.HelloRequest{Role: api.RoleOperator, ID: "dba"}, addresses...)
+	g.Operator = client(t, nil, api.HelloRequest{Role: api.RoleOperator, ID: "dba"}, addresses...)
 	for _, m := range g.Members {
 		Eventually(t, m.Name+" is recorded", func() bool {
 			state := g.State()
@@ -56,10 +64,10 @@ func Start(t testing.TB, size int, tune ...func(*keeper.Config)) *Group {
 	return g
 }
 
-func start(t testing.TB, name string, l net.Listener, group []string, tune []func(*keeper.Config)) *Member {
+func start(t testing.TB, name string, l net.Listener, group []string, holder *trust.Holder, tune []func(*keeper.Config)) *Member {
 	m := &Member{Name: name, Address: l.Addr().String()}
-	peers := client(t, api.HelloRequest{Role: api.RoleKeeper, ID: name, Address: m.Address}, group...)
-	mux, err := transport.NewMux(l, transport.MuxConfig{})
+	peers := client(t, holder, api.HelloRequest{Role: api.RoleKeeper, ID: name, Address: m.Address}, group...)
+	mux, err := transport.NewMux(l, transport.MuxConfig{TLS: holder.ServerTLS()})
 	must(t, err)
 	frames, zabbix := mux.Match(transport.PrefixFrames), mux.Match(transport.PrefixZabbix)
 	cfg := cluster.DefaultConfig()
@@ -73,14 +81,14 @@ func start(t testing.TB, name string, l net.Listener, group []string, tune []fun
 	m.Node, err = cluster.Open(t.Context(), cfg)
 	must(t, err)
 	t.Cleanup(func() { must(t, m.Node.Close(Within(t))) })
-	config := keeper.Config{Store: m.Node, Group: m.Node, Leadership: m.Node, Peer: peers, Dev: true}
+	config := keeper.Config{Store: m.Node, Group: m.Node, Leadership: m.Node, Peer: peers, Dev: true, Trust: holder}
 	for _, f := range tune {
 		f(&config)
 	}
 	m.Keeper, err = keeper.New(config)
 	must(t, err)
 	server, err := transport.NewServer(transport.ServerConfig{
-		Agent: m.Keeper.Sections(), Hello: m.Keeper.Hello, Invoker: wire.Config{Handler: m.Keeper.Handler()},
+		Agent: m.Keeper.Sections(), Hello: proving(holder, m.Keeper.Hello), Invoker: wire.Config{Handler: m.Keeper.Handler()},
 		OnConnect: m.Keeper.Connected, OnClose: func(inv *wire.Invoker, _ error) { m.Keeper.Closed(inv) },
 	})
 	must(t, err)
@@ -102,8 +110,15 @@ func run(t testing.TB, f func(context.Context) error) {
 	t.Cleanup(func() { cancel(); running.Wait() })
 }
 
-func client(t testing.TB, hello api.HelloRequest, endpoints ...string) *transport.Client {
-	c, err := transport.NewClient(transport.ClientConfig{Endpoints: endpoints, Hello: hello, BackoffMin: 2 * time.Millisecond, BackoffMax: 20 * time.Millisecond, GreyTime: 50 * time.Millisecond})
+func client(t testing.TB, holder *trust.Holder, hello api.HelloRequest, endpoints ...string) *transport.Client {
+	return clientOver(t, dialAs(holder), hello, endpoints)
+}
+
+func clientOver(t testing.TB, dial dialer, hello api.HelloRequest, endpoints []string) *transport.Client {
+	c, err := transport.NewClient(transport.ClientConfig{
+		Endpoints: endpoints, Hello: hello, DialPeer: dial,
+		BackoffMin: 2 * time.Millisecond, BackoffMax: 20 * time.Millisecond, GreyTime: 50 * time.Millisecond,
+	})
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Close()) })
 	return c
@@ -111,7 +126,7 @@ func client(t testing.TB, hello api.HelloRequest, endpoints ...string) *transpor
 
 // Client returns a client with this member as its only endpoint.
 func (m *Member) Client(t testing.TB, role string) *transport.Client {
-	return client(t, api.HelloRequest{Role: role, ID: "test"}, m.Address)
+	return client(t, nil, api.HelloRequest{Role: role, ID: "test"}, m.Address)
 }
 
 // Leader waits for a keeper that answers as the leader.
