@@ -25,6 +25,7 @@ type sweep struct {
 	member   string                              // address of any member of a group
 	waiting  []string                            // have a log but no group id yet: just being bootstrapped
 	silent   []string
+	revoked  error // a keeper's refusal of this one's certificate
 }
 
 // enter makes a fresh node a member by joining an existing group. Without a
@@ -124,6 +125,9 @@ func (n *Node) sweep(ctx context.Context, addresses []string) sweep {
 			}
 			if refusal, refused := errors.AsType[*api.Error](err); refused {
 				s.silent = append(s.silent, fmt.Sprintf("%s (%v)", address, refusal))
+				if refusal.Code == api.Revoked {
+					s.revoked = refusal
+				}
 				return
 			}
 			if err != nil || !validID(a.MemberID) {

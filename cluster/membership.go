@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -125,6 +126,11 @@ func (n *Node) membershipLoop(ctx context.Context) {
 		default:
 			pause = idlePause
 		}
+		// A removal revokes the keeper's key, so no other answer reaches it. The silence leaves time to enrol with a new token.
+		if errors.Is(err, &api.Error{Code: api.Revoked}) && !n.fresh() && time.Since(led) > silence*n.cfg.Timing.Election {
+			err = api.Errorf(api.Forbidden, "keeper %s has lost its identity: it was removed, or revoked. "+
+				"Delete its data directory, and give it a join file, to let it join as a new member", n.cfg.Name)
+		}
 		if err = n.judgeRefusal(err); err != nil {
 			n.fail(err)
 			return
@@ -221,7 +227,7 @@ func (n *Node) announce(ctx context.Context) error {
 	if seen.leader != "" {
 		return n.joinVia(ctx, seen.leader)
 	}
-	return errors.New("no leader is known to announce this keeper to")
+	return cmp.Or(seen.revoked, errors.New("no leader is known to announce this keeper to"))
 }
 
 func elsewhere(id string, seen sweep) error {
@@ -243,7 +249,7 @@ func (n *Node) inquire(ctx context.Context) error {
 		return elsewhere(id, seen)
 	}
 	if seen.leader == "" {
-		return errors.New("no keeper of the group that answers knows a leader")
+		return cmp.Or(seen.revoked, errors.New("no keeper of the group that answers knows a leader"))
 	}
 	return n.joinVia(ctx, seen.leader)
 }

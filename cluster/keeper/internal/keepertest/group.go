@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -94,7 +95,12 @@ func start(t testing.TB, name string, l net.Listener, group []string, holder *tr
 	must(t, err)
 	run(t, func(ctx context.Context) error { return server.Serve(ctx, frames) })
 	run(t, func(ctx context.Context) error { m.Keeper.Monitor().Serve(ctx, zabbix); return nil })
-	run(t, m.Keeper.Run)
+	run(t, func(ctx context.Context) error {
+		if err := m.Keeper.Run(ctx); !strings.Contains(fmt.Sprint(err), "it was removed") {
+			return err
+		}
+		return nil
+	})
 	return m
 }
 

@@ -101,10 +101,12 @@ func (r *Room) Lead(ctx context.Context, _ uint64) {
 	if _, proved := r.env.Trust.Identity(); !proved && unused(r.env.Store.State()) {
 		r.env.Log.Warn("this new group has no join file and is open: whoever reaches a keeper's port can move a primary; run `zeroctl trust init`")
 	}
+	logged := ""
 	for pause := shortestPause; wait.Sleep(ctx, shortestPause); pause = min(2*pause, longestPause) {
 		changed := r.env.Trust.Changed()
-		if err := r.round(ctx); err != nil && ctx.Err() == nil {
-			r.env.Log.Debug("the roster is not up to date", "error", err)
+		if err := r.round(ctx); err != nil && ctx.Err() == nil && err.Error() != logged {
+			logged = err.Error()
+			r.env.Log.Warn("the roster lacks a change, which the leader tries again", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -155,13 +157,11 @@ func (r *Room) begin(ctx context.Context, keepers []report) (hindrance string) {
 		return differ
 	}
 	held := r.env.Trust.Roster()
-	// Only keepers that never spoke plain may close at once: any other group may have plain callers.
-	born := unused(r.env.Store.State()) && !slices.ContainsFunc(keepers, func(k report) bool { return k.Error == "" && k.Mode != api.TrustClosed })
 	command := &fsm.BeginTrust{Fleet: held.Fleet, Mode: fsm.TrustMixed, Authorities: held.Authorities}
 	switch {
 	case held.Version > 0:
 		command.Mode = string(held.Mode)
-	case born:
+	case bornClosed(r.env.Store.State(), keepers):
 		command.Mode = fsm.TrustClosed
 	}
 	var lacking []string
@@ -169,7 +169,7 @@ func (r *Room) begin(ctx context.Context, keepers []report) (hindrance string) {
 		switch {
 		case k.Error == "" && k.Identity == nil:
 			lacking = append(lacking, "keeper "+k.Name+" has no join file")
-		case k.Error != "" && r.env.Trust.Mode() == api.TrustOpen: // otherwise only keepers of this CA can have elected this one
+		case k.Error != "" && held.Version == 0 && command.Mode != fsm.TrustClosed: // it may speak only plain, which would end now
 			lacking = append(lacking, "keeper "+k.Name+" does not tell its CA: "+k.Error)
 		}
 	}
@@ -195,6 +195,20 @@ func (r *Room) begin(ctx context.Context, keepers []report) (hindrance string) {
 		r.env.Log.Warn("trust began without the leader's join file, so the proxies' and agents' join files are unknown: use `zeroctl trust token`")
 	}
 	return ""
+}
+
+// bornClosed reports whether the group has formed with join files, so that it never had a plain caller.
+// One keeper with a join file and an empty directory proves nothing: it may have got a new disk, or a snapshot.
+func bornClosed(state *fsm.State, keepers []report) bool {
+	closed := 0
+	for _, k := range keepers {
+		if k.Mode == api.TrustClosed {
+			closed++
+		} else if k.Error == "" {
+			return false
+		}
+	}
+	return state.Epoch() == 0 && closed > len(keepers)/2
 }
 
 // differences describes keepers that have different fleets or first CAs. It is empty if they agree.

@@ -107,9 +107,6 @@ func (r *Room) reopen(ctx context.Context, c *rpc.Request[api.ReopenRequest]) (a
 		return api.ModeAnswer{}, err
 	}
 	row := state.Trust()
-	if c.Body.Mode == "" && row.Mode == fsm.TrustOpen { // to reopen makes nothing stricter unasked
-		mode = api.TrustOpen
-	}
 	return r.set(ctx, row, mode, ruleOf(row.Plain))
 }
 

@@ -108,12 +108,12 @@ func TestFromOpenToClosedAndBack(t *testing.T) {
 	}
 }
 
-// TestOnlyANewGroupClosesAtOnce: a keeper with a join file and an empty directory may lead a group that has plain callers.
+// TestOnlyANewGroupClosesAtOnce: a keeper with a join file and an empty directory may have got the snapshot of an open fleet.
 func TestOnlyANewGroupClosesAtOnce(t *testing.T) {
 	t.Parallel()
 	holder := trust.New()
 	r := start(t, newFiles(), holder)
-	r.apply(&fsm.PutSection{ID: "host-1", Section: "status"})
+	r.apply(&fsm.RaiseClusterEpoch{Epoch: 1})
 	r.give(holder, 0, api.TrustClosed)
 	r.finds("trust-mixed")
 

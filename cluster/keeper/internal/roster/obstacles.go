@@ -65,6 +65,9 @@ func (r *Room) obstacles(keepers []report, rule api.PlainRule, quiet time.Durati
 		enrolled[c.Name] = enrolled[c.Name] || c.Linked && c.Revoked == 0
 	}
 	for _, k := range keepers {
+		enrolled[k.Name] = enrolled[k.Name] || k.Identity != nil
+	}
+	for _, k := range keepers {
 		if k.Error != "" || k.Unlisted {
 			o.Silent = append(o.Silent, k.Name)
 		}

@@ -159,8 +159,11 @@ func neededKeeper(keepers []report, c fsm.Credential, goes func(key string) bool
 func (r *Room) Removed(ctx context.Context, before []api.Member) error {
 	var command fsm.RevokeCredentials
 	state := r.env.Store.State()
+	removed := slices.DeleteFunc(slices.Clone(before), func(m api.Member) bool { return state.Member(m.ID) != nil })
 	for _, c := range state.Credentials() {
-		if c.Revoked == 0 && left(state, c) && slices.ContainsFunc(before, func(m api.Member) bool { return m.ID == c.Member }) {
+		// A key that no round has tied to its member yet counts by its name, unless a successor has that name.
+		byName := c.Role == api.RoleKeeper && c.Member == "" && !slices.ContainsFunc(state.Members(), func(m *fsm.Member) bool { return m.Name == c.Name })
+		if c.Revoked == 0 && slices.ContainsFunc(removed, func(m api.Member) bool { return m.ID == c.Member || byName && m.Name == c.Name }) {
 			command.Credentials = append(command.Credentials, *c)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wait"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 const (
@@ -34,9 +35,7 @@ func (r *Room) sync(ctx context.Context, c *rpc.Request[api.SyncRequest]) (api.S
 		return api.SyncAnswer{}, r.env.Leads()
 	}
 	if r.lacks(held) {
-		if err := r.env.Trust.CheckSeal(held); err != nil {
-			r.refusals.Log(api.TrustSync, c.Caller, err)
-		} else if err := r.merge(ctx, held, caller.Role+" "+caller.Name); err != nil {
+		if err := r.takeBack(ctx, c.Caller, held); err != nil {
 			return api.SyncAnswer{}, err
 		}
 	}
@@ -55,7 +54,7 @@ func (r *Room) sync(ctx context.Context, c *rpc.Request[api.SyncRequest]) (api.S
 		}
 		t.confirmed[caller.Key] = confirmed
 	})
-	for v.is(held) || held.Version > v.roster.Version { // a daemon takes no older roster
+	for v.is(held) {
 		select {
 		case <-v.outdated:
 			v = r.view.Load()
@@ -101,6 +100,20 @@ func (r *Room) lacks(held api.Roster) bool {
 	})
 }
 
+// takeBack merges a caller's roster if a keeper has sealed it. It fails for any other that the caller would keep instead of the keepers'.
+func (r *Room) takeBack(ctx context.Context, caller wire.Principal, held api.Roster) error {
+	err := r.env.Trust.CheckSeal(held)
+	if err == nil {
+		return r.merge(ctx, held, describe(*caller.Identity))
+	}
+	r.refusals.Log(api.TrustSync, caller, err)
+	if own := r.refresh().row.Version; held.Version > own {
+		return api.Errorf(api.Conflict, "the keepers have roster %d, and do not believe this daemon's roster %d (%v): stop the daemon, delete the folder "+
+			"trust in its data directory, and give it a token made with --replace", own, held.Version, err)
+	}
+	return nil
+}
+
 // merge takes back a roster that a keeper of this fleet has made.
 func (r *Room) merge(ctx context.Context, held api.Roster, from string) error {
 	before := r.refresh().row
@@ -119,13 +132,14 @@ func (r *Room) merge(ctx context.Context, held api.Roster, from string) error {
 	return nil
 }
 
-// behind lists the linked daemons that have not confirmed the view. present says that one of them has asked recently.
+// behind lists the linked daemons that have not confirmed the view. present says that one of them has asked recently,
+// or may still be looking for a new leader.
 func (r *Room) behind(state *fsm.State, v *view) (list []*fsm.Credential, present bool) {
 	daemons := slices.DeleteFunc(state.Credentials(), func(c *fsm.Credential) bool { return !c.Linked || c.Revoked != 0 || left(state, c) })
 	r.inTerm(func(t *leading) {
 		for _, c := range daemons {
 			if confirmed := t.confirmed[c.Key]; confirmed.version < v.row.Version {
-				list, present = append(list, c), present || time.Since(confirmed.at) < 2*pollTime
+				list, present = append(list, c), present || time.Since(confirmed.at) < 2*pollTime || time.Since(t.since) < confirmTime
 			}
 		}
 	})
