@@ -135,7 +135,8 @@ func (r *Room) merge(ctx context.Context, held api.Roster, from string) error {
 // behind lists the linked daemons that have not confirmed the view. present says that one of them has asked recently,
 // or may still be looking for a new leader.
 func (r *Room) behind(state *fsm.State, v *view) (list []*fsm.Credential, present bool) {
-	daemons := slices.DeleteFunc(state.Credentials(), func(c *fsm.Credential) bool { return !c.Linked || c.Revoked != 0 || left(state, c) })
+	own, _ := r.env.Trust.Identity()
+	daemons := slices.DeleteFunc(state.Credentials(), func(c *fsm.Credential) bool { return !c.Linked || c.Revoked != 0 || c.Key == own.Key || left(state, c) })
 	r.inTerm(func(t *leading) {
 		for _, c := range daemons {
 			if confirmed := t.confirmed[c.Key]; confirmed.version < v.row.Version {
