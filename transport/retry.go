@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -35,8 +36,13 @@ type request struct {
 	reached bool  // an attempt had a connection
 	denial  error // the latest answer, if its keeper could not serve as the leader
 
-	distrust error // the latest refusal for a certificate
-	failed   int   // dials that failed
+	distrust error    // the latest refusal for a certificate
+	failed   []string // addresses whose dial has failed since an attempt last had a connection
+}
+
+// shutOut reports whether every endpoint has had its turn in vain, and one of them for a certificate. Waiting would not help.
+func (r *request) shutOut(endpoints []string) bool {
+	return r.distrust != nil && !r.unknown && !slices.ContainsFunc(endpoints, func(e string) bool { return !slices.Contains(r.failed, e) })
 }
 
 // send makes one attempt on a connection.
@@ -126,8 +132,8 @@ func (c *Client) do(ctx context.Context, r *request) (*wire.Response, error) {
 				r.unknown = true
 			}
 		}
-		if r.distrust != nil && !r.reached && r.failed >= len(c.cfg.Endpoints) {
-			return nil, fmt.Errorf("call %s: %w", r.name, r.distrust) // each endpoint had its turn
+		if r.shutOut(c.cfg.Endpoints) {
+			return nil, fmt.Errorf("call %s: %w", r.name, r.distrust)
 		}
 		c.cfg.Logger.Trace("attempt failed", "name", r.name, "error", err)
 		if ctx.Err() == nil || last == nil {
@@ -172,12 +178,15 @@ func (c *Client) attempt(ctx context.Context, r *request) (*wire.Response, error
 			if ctx.Err() == nil && c.dialFailed(address, err) {
 				r.reached = true
 			}
-			if r.failed++; isDistrust(err) {
+			if !slices.Contains(r.failed, address) {
+				r.failed = append(r.failed, address)
+			}
+			if isDistrust(err) {
 				r.distrust = err
 			}
 			return nil, err
 		}
-		r.reached = true
+		r.reached, r.failed = true, nil
 		resp, err := r.send(ctx, e.inv)
 		c.pool.put(e)
 		code, _ := api.CodeOf(err)

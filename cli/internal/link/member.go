@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,6 +27,8 @@ const (
 	tlsOnlyFile = "tls-only"
 	// warnPause is the least time between two equal warnings.
 	warnPause = time.Minute
+	// maxWarnings bounds the warnings within warnPause.
+	maxWarnings = 32
 )
 
 // sources are the flags that say where a daemon's identity comes from.
@@ -84,7 +87,7 @@ func exists(path string) bool {
 
 // LoadTrust sets Trust to the stored identity, for a command that runs beside a daemon or in its place. It writes nothing.
 func (n *Network) LoadTrust(dataDir string) (err error) {
-	n.member = &member{dir: TrustDir(dataDir), joinFile: n.sources.joinFile, log: hclog.NewNullLogger()}
+	n.member = &member{dir: TrustDir(dataDir), joinFile: n.sources.joinFile, log: hclog.NewNullLogger(), warned: map[string]time.Time{}}
 	switch pki := n.sources.pki; {
 	case pki == trust.PKI{} && dataDir == "":
 		n.Trust = trust.New()
@@ -178,21 +181,18 @@ func (m *member) store(name, content string) error {
 // awaitsIdentity reports whether a daemon without an identity must refrain from plain links.
 func (m *member) awaitsIdentity() bool { return m != nil && m.tlsOnly }
 
-// warn logs a problem that repeats, once in warnPause.
+// warn logs a problem that repeats, once in warnPause. A refusal with another text is another problem.
 func (m *member) warn(msg string, err error, args ...any) {
-	code, _ := api.CodeOf(err)
-	key := fmt.Sprint(msg, code)
+	key := msg
+	if refusal, ok := errors.AsType[*api.Error](err); ok {
+		key, args = msg+refusal.Msg, append(args, "code", int32(refusal.Code))
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if at, ok := m.warned[key]; ok && time.Since(at) < warnPause {
+	maps.DeleteFunc(m.warned, func(_ string, at time.Time) bool { return time.Since(at) >= warnPause })
+	if _, recent := m.warned[key]; recent || len(m.warned) >= maxWarnings {
 		return
 	}
-	if m.warned == nil {
-		m.warned = make(map[string]time.Time)
-	}
 	m.warned[key] = time.Now()
-	if _, coded := errors.AsType[*api.Error](err); coded {
-		args = append(args, "code", int32(code))
-	}
 	m.log.Warn(msg, append(args, "reason", err)...)
 }

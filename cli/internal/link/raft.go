@@ -3,11 +3,14 @@ package link
 import (
 	"context"
 	"crypto/tls"
+	"io"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // plainRaftGrace is how long an accepted plain Raft connection outlives the mode open. Its dialler replaces it meanwhile.
@@ -16,11 +19,12 @@ const plainRaftGrace = 2 * time.Second
 // raftConn is a cluster.ProvedConn.
 type raftConn struct {
 	net.Conn
-	network Network
-	peer    *api.Identity // nil: plain
-	refusal error         // of an accepted connection
-	tried   bool          // a dialled connection began with a handshake
-	port    *Port         // of an accepted connection
+	network  Network
+	peer     *api.Identity // nil: plain
+	refusal  error         // of an accepted connection
+	tried    bool          // a dialled connection began with a handshake
+	port     *Port         // of an accepted connection
+	expelled atomic.Bool
 }
 
 // DialRaft connects to a keeper for Raft.
@@ -50,6 +54,15 @@ func (c *raftConn) Keeper() (string, error) {
 func (c *raftConn) Outdated() bool {
 	_, err := c.Keeper()
 	return err != nil || c.peer == nil && c.network.outgrown(c.tried)
+}
+
+// Read reports the end of an expelled connection as a hang-up, which Raft does not log as a fault.
+func (c *raftConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if err != nil && c.expelled.Load() {
+		err = io.EOF
+	}
+	return n, err
 }
 
 // Close sends no TLS alert, which would wait for a peer that has stopped reading.
@@ -96,12 +109,17 @@ func (l raftListener) Accept() (net.Conn, error) {
 
 // review closes an accepted connection that the roster no longer allows. Raft's reader notices that.
 func (c *raftConn) review() {
-	if _, err := c.Keeper(); err == nil {
+	name, err := c.Keeper()
+	if err == nil {
 		return
 	}
-	grace := time.Duration(0)
-	if c.peer == nil {
-		grace = plainRaftGrace
+	grace := plainRaftGrace
+	if c.peer != nil {
+		grace = 0
+		c.port.refusals.Log("Raft", wire.Principal{Role: api.RoleKeeper, ID: name, Identity: c.peer, Remote: c.RemoteAddr()}, err)
 	}
-	c.port.admitted.expire(c, grace, func() { _ = c.Close() })
+	c.port.admitted.expire(c, grace, func() {
+		c.expelled.Store(true)
+		_ = c.Close() // it fails only if Raft has closed the connection
+	})
 }
