@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"container/list"
 	"context"
 	"crypto/tls"
 	"net/netip"
@@ -15,38 +16,35 @@ const (
 	// and its computing does not delay the other sources.
 	handshakesAtOnce = 32
 	// handshakeTurn is how long one handshake counts. A stalled client then stops holding up its neighbours.
-	handshakeTurn = 100 * time.Millisecond
+	handshakeTurn = 250 * time.Millisecond
 )
 
-// handshakes queues a port's TLS handshakes by source.
+// handshakes queues a port's TLS handshakes by source. The newest goes first: in a long queue the oldest callers have given up
+// and dialled again, and serving them in order would serve nobody in time.
 type handshakes struct {
 	mu      sync.Mutex
 	sources map[netip.Addr]*turns
 }
 
 type turns struct {
-	taken chan struct{}
-	users int // guarded by the mutex of handshakes
+	taken   int
+	waiting list.List // of chan struct{}, which is closed to give the turn
 }
 
 // do waits for the source's turn, and does the handshake.
 func (h *handshakes) do(ctx context.Context, conn *tls.Conn) error {
 	source := newcomers.Source(conn.RemoteAddr())
-	t := h.count(source, 1)
-	defer h.count(source, -1)
-	select {
-	case t.taken <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := h.take(ctx, source); err != nil {
+		return err
 	}
-	release := sync.OnceFunc(func() { <-t.taken })
+	release := sync.OnceFunc(func() { h.pass(source) })
 	defer release()
 	defer time.AfterFunc(handshakeTurn, release).Stop()
 	return conn.HandshakeContext(ctx)
 }
 
-// count changes the number of a source's handshakes, and returns its turns.
-func (h *handshakes) count(source netip.Addr, by int) *turns {
+// take waits for a turn. Unless it fails, the caller must pass the turn on.
+func (h *handshakes) take(ctx context.Context, source netip.Addr) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.sources == nil {
@@ -54,11 +52,37 @@ func (h *handshakes) count(source netip.Addr, by int) *turns {
 	}
 	t := h.sources[source]
 	if t == nil {
-		t = &turns{taken: make(chan struct{}, handshakesAtOnce)}
+		t = new(turns)
 		h.sources[source] = t
 	}
-	if t.users += by; t.users == 0 {
+	if t.taken < handshakesAtOnce {
+		t.taken++
+		return nil
+	}
+	given := make(chan struct{})
+	place := t.waiting.PushBack(given)
+	h.mu.Unlock()
+	select {
+	case <-given:
+	case <-ctx.Done():
+	}
+	h.mu.Lock()
+	select {
+	case <-given:
+		return nil
+	default:
+		t.waiting.Remove(place)
+		return ctx.Err()
+	}
+}
+
+func (h *handshakes) pass(source netip.Addr) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	t := h.sources[source]
+	if newest := t.waiting.Back(); newest != nil {
+		close(t.waiting.Remove(newest).(chan struct{}))
+	} else if t.taken--; t.taken == 0 {
 		delete(h.sources, source)
 	}
-	return t
 }
