@@ -61,6 +61,11 @@ func (s *scene) primaryKilled(t *testing.T, ctx context.Context) {
 	if record.Fenced != api.FencedDead {
 		t.Errorf("the old primary is %q, want %q: its agent lives", record.Fenced, api.FencedDead)
 	}
+	var end api.Event
+	zeroctlJSON(t, ctx, s.Fleet, exitOK, &end, "events", "--request", "SwitchEnd", "--subject", "id="+record.ID+" ")
+	if end.Role != "zero" || end.Outcome != record.State {
+		t.Errorf("the event log ends the failover with %+v", end)
+	}
 	begin := time.Now()
 	s.startServer(t, ctx, old)
 	s.follows(t, ctx, old)

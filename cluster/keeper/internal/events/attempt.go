@@ -152,6 +152,8 @@ func (s attaching) Propose(ctx context.Context, h fsm.Header, c fsm.Command) (fs
 			s.log.sectionWrites.Add(1)
 		}
 		return result, err
+	case *fsm.AdoptCredential: // bookkeeping that a request does on its way, and not its change
+		return s.Store.Propose(ctx, h, c)
 	}
 	if a, ok := propose.AnnouncerOf(ctx).(*attempt); ok {
 		return a.carry(h, c, func(h fsm.Header) (fsm.Result, error) { return s.Store.Propose(ctx, h, c) })

@@ -138,6 +138,21 @@ func TestChangeAndEventAreOneEntry(t *testing.T) {
 	}
 }
 
+func TestAnAdoptionTakesNoRequestsEvent(t *testing.T) {
+	r := newRig(t)
+	r.store.Must(&fsm.BeginTrust{Fleet: "f", Mode: fsm.TrustMixed, Authorities: [][]byte{{1}}})
+	r.send(anna, api.TrustRevoke, `{"role":"proxy","name":"p1"}`, func(ctx context.Context) error {
+		key := strings.Repeat("ab", 32)
+		if err := propose.Report(ctx, r.env, &fsm.AdoptCredential{Credential: fsm.Credential{Key: key, Role: api.RoleViewer, Name: "v"}}); err != nil {
+			t.Error(err)
+		}
+		return propose.Report(ctx, r.env, &fsm.RevokeCredentials{Credentials: []fsm.Credential{{Key: key}}})
+	})
+	if got := r.list(api.EventListRequest{Request: api.TrustRevoke}).Events; len(got) != 1 || got[0].Name != "anna" || !strings.Contains(got[0].Subject, "name=p1") {
+		t.Errorf("%+v", got)
+	}
+}
+
 // TestAFloodOfRefusals: ten minutes of strangers make few entries, lose no count, and hide no known caller.
 func TestAFloodOfRefusals(t *testing.T) {
 	r := newRig(t)
