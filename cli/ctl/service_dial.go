@@ -15,7 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -36,8 +38,9 @@ type serviceDialer struct {
 	proxies        []string
 	token          func() (string, error)
 	timeout        time.Duration
-	network        link.Network // with an identity, connections use TLS
-	last           atomic.Int64 // index of the proxy that accepted last
+	identity       atomic.Pointer[trust.Holder] // nil: connections use no TLS
+	reload         func() *trust.Holder         // reads the identity again; nil if that fails
+	last           atomic.Int64                 // index of the proxy that accepted last
 
 	checking sync.Mutex
 	checked  time.Time
@@ -67,7 +70,11 @@ input and output until the target closes. It then exits with 1 if no byte came b
 			if err := a.identify(); err != nil {
 				return err
 			}
-			d.network = a.network
+			d.identity.Store(a.network.Trust)
+			d.reload = func() *trust.Holder {
+				holder, _, _ := a.loadIdentity() // the caller reports the refusal that led here
+				return holder
+			}
 			if listen == "" {
 				return d.pipe(cmd.Context(), a.streams.In, a.streams.Out)
 			}
@@ -128,7 +135,7 @@ func (d *serviceDialer) preferred(ctx context.Context) int {
 func (d *serviceDialer) responds(ctx context.Context, proxy string) bool {
 	ctx, cancel := context.WithTimeout(ctx, min(d.timeout, proxyTimeout))
 	defer cancel()
-	c, err := d.network.DialFramePort(ctx, proxy)
+	c, err := link.Network{}.DialFramePort(ctx, proxy)
 	if err != nil {
 		return false
 	}
@@ -144,15 +151,26 @@ type serviceConn struct {
 	stream net.Conn
 }
 
-// send connects to one proxy, and sends the frame.
+// send connects to one proxy, and sends the frame. After a rotation of the CA, only a renewed identity knows the proxy's certificate.
 func (d *serviceDialer) send(ctx context.Context, proxy string, frame []byte) (serviceConn, error) {
-	socket, err := d.network.DialFramePort(ctx, proxy)
+	c, err := sendFrame(ctx, link.Network{Trust: d.identity.Load()}, proxy, frame)
+	if code, _ := api.CodeOf(err); code == api.ForeignIdentity {
+		if renewed := d.reload(); renewed != nil {
+			d.identity.Store(renewed)
+			return sendFrame(ctx, link.Network{Trust: renewed}, proxy, frame)
+		}
+	}
+	return c, err
+}
+
+func sendFrame(ctx context.Context, network link.Network, proxy string, frame []byte) (serviceConn, error) {
+	socket, err := network.DialFramePort(ctx, proxy)
 	if err != nil {
 		return serviceConn{}, err
 	}
 	c := serviceConn{socket, socket}
-	if d.network.Trust != nil {
-		if c.stream, err = d.network.SecureFramePort(ctx, socket); err != nil {
+	if network.Trust != nil {
+		if c.stream, err = network.SecureFramePort(ctx, socket); err != nil {
 			err = fmt.Errorf("proxy %s: %w; --identity %s sends the token in clear", proxy, err, noIdentity)
 		}
 	}
@@ -276,7 +294,7 @@ func (d *serviceDialer) forward(ctx context.Context, local *net.TCPConn) error {
 	}
 	var received atomic.Int64
 	options := relay.Options{HalfClose: dialHalfClose, Down: relay.Flow{Bytes: &received}}
-	if d.network.Trust != nil {
+	if d.identity.Load() != nil {
 		err = relay.JoinSecure(ctx, local, remote.stream, options)
 	} else {
 		err = relay.Join(ctx, local, remote.socket, options)

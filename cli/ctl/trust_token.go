@@ -45,9 +45,10 @@ func (a *app) trustTokenCommand() *cobra.Command {
 		valid   time.Duration
 	)
 	cmd := &cobra.Command{
-		Use: "token ROLE NAME", Short: "Make a one-use join file for a new keeper, proxy, agent or node",
+		Use: "token ROLE NAME", Short: "Make a one-use join file for a new keeper, proxy, agent, node or tunnel client",
 		Long: `Prints a token, which is the join file of one daemon. NAME is the daemon's --name, by default
-its host's name. A new token for the same daemon replaces an unused one.`,
+its host's name. A new token for the same daemon replaces an unused one.
+A token of the role tunnel registers one tunnel client under NAME.`,
 		Example: "  zeroctl trust token agent db4 | ssh db4 install -m 600 /dev/stdin /etc/zero/zeroagent.join",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if valid < time.Second {
@@ -58,8 +59,11 @@ its host's name. A new token for the same daemon replaces an unused one.`,
 			if err := a.writeTrust(cmd.Context(), api.TrustToken, request, &answer); err != nil {
 				return err
 			}
-			program := "zero" + strings.Replace(request.Role, api.RoleNode, api.RoleProxy, 1)
-			a.note("The token admits %s %s once, until %s. Its place is /etc/zero/%s.join on that host.", request.Role, request.Name, minute(answer.Expires), program)
+			use := "Its place is /etc/zero/zero" + strings.Replace(request.Role, api.RoleNode, api.RoleProxy, 1) + ".join on that host."
+			if request.Role == api.RoleTunnel {
+				use = "Give it to the client as --enrol-key-ref."
+			}
+			a.note("The token admits %s %s once, until %s. %s", request.Role, request.Name, minute(answer.Expires), use)
 			return a.answer(view{JSON: answer, Text: func(t *text) { t.Line("%s", answer.Token) }})
 		},
 	}
@@ -69,7 +73,7 @@ its host's name. A new token for the same daemon replaces an unused one.`,
 	f.StringVar(&request.Cluster, "cluster", "", "admit a proxy only to this cluster")
 	f.StringVar(&request.Datasource, "datasource", "", "admit an agent only for the server at `host:port`")
 	f.BoolVar(&request.Node, "node", false, "let a proxy also be a node, which a frame port needs")
-	return roleAndName(cmd, daemonRoles, `; people and programs use "zeroctl trust issue"`)
+	return roleAndName(cmd, append(slices.Clone(daemonRoles), api.RoleTunnel), `; people and programs use "zeroctl trust issue"`)
 }
 
 func (a *app) trustRevokeCommand() *cobra.Command {
@@ -105,7 +109,7 @@ afterwards, for a new key.`,
 	f.StringVar(&request.Cluster, "cluster", "", "the proxy's cluster, if several have a proxy of this name")
 	f.StringVar(&request.Key, "key", "", "revoke only this key, as \"zeroctl trust list -o json\" shows it")
 	f.BoolVar(&request.Force, "force", false, "revoke even a primary's agent, the last proxy, a needed keeper or yourself")
-	return roleAndName(cmd, slices.Concat(daemonRoles, callerRoles), "")
+	return roleAndName(cmd, slices.Concat(daemonRoles, callerRoles, []string{api.RoleTunnel}), "")
 }
 
 func (a *app) trustWithdrawCommand() *cobra.Command {

@@ -36,7 +36,7 @@ func (o *frameOptions) flags() []settings.Flag {
 		{Name: "frame-sections-from", Value: &o.sectionsFrom, Arg: "network,…", Usage: "sources that may update and query sections (op 0) at --frame-listen, or none"},
 		{Name: "allow-targets", Value: &o.allowTargets, Arg: "network,…", Usage: "networks in which services may reach loopback, link-local and metadata addresses, and the cluster's own ports"},
 		{Name: "enrol-key-ref", Value: &o.enrolKeyRef, Arg: "reference", Usage: "key that lets a tunnel client register without a join token: ${file:/path} or ${env:NAME} (default: anybody may register, unless the fleet is closed)"},
-		{Name: "register-anybody", Value: &o.registerAnybody, Usage: "let anybody register a tunnel client even in a closed fleet"},
+		{Name: "register-anybody", Value: &o.registerAnybody, Usage: "without --enrol-key-ref, let anybody register a tunnel client even in a closed fleet"},
 		{Name: "register-rate", Value: &o.registerRate, Arg: "number", Usage: "registrations of tunnel clients per minute from one source"},
 	}
 }
@@ -61,9 +61,6 @@ func (o *frameOptions) validate(dev bool) (err error) {
 	}
 	if o.registerRate <= 0 {
 		return errors.New("--register-rate must be above 0")
-	}
-	if o.enrolKeyRef.Given() && o.registerAnybody {
-		return errors.New("--register-anybody and --enrol-key-ref exclude each other")
 	}
 	if o.enrolKeyRef.Given() {
 		key, err := o.enrolKeyRef.Resolve(dev)

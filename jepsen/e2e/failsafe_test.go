@@ -31,7 +31,7 @@ func TestFailsafe(t *testing.T) {
 
 // keepersGone: writes go on through the proxies for several leases. When the agent
 // of one replica is gone too, the primary is read-only before anybody's promise is
-// over. Keepers that come back find everything as it was.
+// over. That agent's return lets writes go on. Keepers that come back find everything as it was.
 func (s *scene) keepersGone(t *testing.T, ctx context.Context) {
 	l := s.underLoad(t, ctx)
 	primary := s.group(t, ctx).Writable
@@ -60,10 +60,12 @@ func (s *scene) keepersGone(t *testing.T, ctx context.Context) {
 	}
 	s.shows(t, ctx, s.Agents[primary].URL("/metrics"), "zero_agent_failsafe", func(v float64) bool { return v == 0 })
 
-	startKeepers(t, ctx, s.Keepers)
-	if err := s.Agents[replica].Start(ctx); err != nil {
+	if err := s.Agents[replica].Launch(); err != nil { // it knows its peers from its own files
 		t.Fatal(err)
 	}
+	s.shows(t, ctx, s.Agents[primary].URL("/metrics"), "zero_agent_failsafe", func(v float64) bool { return v == 1 })
+	l.more(t, ctx, 20)
+	startKeepers(t, ctx, s.Keepers)
 	s.normal(t, ctx, l, gone, primary)
 }
 

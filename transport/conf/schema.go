@@ -92,7 +92,7 @@ var schema = markUnused([]Key{
 	addresses("switch.never", "none", fmt.Sprintf("at most %d datasources, spelled as in write", MaxDatasources), "Datasources that become the primary only when an operator names them."),
 	duration("switch.safe_lag", 10*time.Second, 0, 24*time.Hour, "A failover skips a replica that lagged by more and has not caught up, if another eligible replica has received as much. 0 disables the check."),
 	duration("switch.auto_ack_after", time.Hour, 0, 30*24*time.Hour, "An automatic failover blocks the host group's next automatic failover for this long, or until an operator acknowledges it (zeroctl switch ack). 0 disables the block."),
-	boolean("switch.failsafe", "false", "Keep the primary writable while no keeper is reachable, provided that the agents of all replicas promise to refuse promotion. Every agent of the group then needs --listen, and every proxy --lend-token-ref."),
+	boolean("switch.failsafe", "false", "Keep the primary writable while no keeper is reachable, provided that the agents of all replicas promise to refuse promotion. Every agent of the group then needs --listen, and every proxy a join file or --lend-token-ref."),
 	boolean("switch.auto_clone", "false", "Rebuild a replica automatically when it cannot rejoin, because it has errant transactions or needs purged binary logs. The agents must be set up for clones."),
 	boolean("switch.cross_zone_ack", "false", "Only replicas outside the primary's zone acknowledge writes, so the loss of a zone loses none. Every agent needs --zone."),
 
