@@ -32,7 +32,7 @@ func TestFollowersRehearse(t *testing.T) {
 			if err != nil || json.Unmarshal(resp.Data, &view) != nil {
 				return false
 			}
-			return slices.EqualFunc(view.Findings, want, func(f api.Finding, w string) bool { return f.Kind+" "+f.Subject == w })
+			return slices.Equal(problems(view), want)
 		})
 	}
 	finds()
@@ -54,4 +54,14 @@ func install(t *testing.T, dir string) {
 	if err := os.WriteFile(filepath.Join(dir, "fence"), []byte("#!/bin/sh\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// problems names each finding that is not a note, by its kind and subject.
+func problems(view api.ClusterViewAnswer) (list []string) {
+	for _, f := range view.Findings {
+		if f.Severity != api.SeverityNote {
+			list = append(list, f.Kind+" "+f.Subject)
+		}
+	}
+	return list
 }

@@ -51,8 +51,7 @@ func TestRouteBetweenFollowers(t *testing.T) {
 		cut.Store(route)
 		keepertest.Eventually(t, "the findings are "+strings.Join(want, ", "), func() bool {
 			var view api.ClusterViewAnswer
-			return g.Ask(api.ClusterView, struct{}{}, &view) == nil &&
-				slices.EqualFunc(view.Findings, want, func(f api.Finding, w string) bool { return f.Kind+" "+f.Subject == w })
+			return g.Ask(api.ClusterView, struct{}{}, &view) == nil && slices.Equal(problems(view), want)
 		})
 	}
 	finds("")

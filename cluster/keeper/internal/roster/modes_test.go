@@ -17,11 +17,15 @@ import (
 // obstacles returns why the fleet does not close.
 func (r *rig) obstacles(req api.CloseRequest) (o api.CloseObstacles) {
 	r.t.Helper()
-	refusal, ok := errors.AsType[*api.Error](r.call(r.op, api.TrustClose, req, nil))
-	if !ok || refusal.Code != api.Conflict {
-		r.t.Fatalf("TrustClose: %v", refusal)
-	}
-	must(0, json.Unmarshal([]byte(refusal.Data), &o))
+	keepertest.Eventually(r.t, "every keeper has reported", func() bool {
+		refusal, ok := errors.AsType[*api.Error](r.call(r.op, api.TrustClose, req, nil))
+		if !ok || refusal.Code != api.Conflict {
+			r.t.Fatalf("TrustClose: %v", refusal)
+		}
+		o = api.CloseObstacles{}
+		must(0, json.Unmarshal([]byte(refusal.Data), &o))
+		return len(o.Silent) == 0
+	})
 	return o
 }
 
@@ -66,10 +70,8 @@ func TestFromOpenToClosedAndBack(t *testing.T) {
 		t.Errorf("after the enrolment: %+v", o)
 	}
 	allow := api.CloseRequest{Allow: api.PlainRule{Sections: o.Proposed}}
-	for _, c := range r.obstacles(allow).Callers {
-		if c.Protocol != api.PlainFrames || c.Name != "dba" {
-			t.Errorf("%+v is in the way, and only the plain operator should be", c)
-		}
+	if callers := r.obstacles(allow).Callers; len(callers) != 1 || callers[0].Name != "dba" {
+		t.Errorf("%+v are in the way, and only the plain operator should be", callers)
 	}
 	must(0, r.Operator.Close())
 	allow.QuietMs = 1

@@ -79,17 +79,35 @@ func (r *Room) obstacles(keepers []report, rule api.PlainRule, quiet time.Durati
 			switch moved := enrolled[c.Name] && c.Role != api.RoleClient; {
 			case c.AgeMs >= quiet.Milliseconds() || moved && !c.Command || passes(rule, c):
 			case c.Protocol == api.PlainOp0:
-				o.Callers = append(o.Callers, c)
+				o.add(c)
 				if network, err := networkOf(c.From); err == nil {
 					o.propose(rule, api.PlainSections{From: network, Prefixes: c.IDs})
 				}
 			case slices.ContainsFunc(o.Unenrolled, func(id api.Identity) bool { return id.Role == c.Role && id.Name == c.Name }):
 			default:
-				o.Callers, o.moving = append(o.Callers, c), o.moving || moved
+				o.add(c)
+				o.moving = o.moving || moved
 			}
 		}
 	}
 	return o
+}
+
+// add lists a caller once, however many keepers it has called. The entry names the keeper that saw it last.
+func (o *obstacles) add(c api.PlainCaller) {
+	i := slices.IndexFunc(o.Callers, func(k api.PlainCaller) bool {
+		return k.Protocol == c.Protocol && k.From == c.From && k.Role == c.Role && k.Name == c.Name
+	})
+	if i < 0 {
+		o.Callers = append(o.Callers, c)
+		return
+	}
+	known := &o.Callers[i]
+	known.IDs = slices.Compact(slices.Sorted(slices.Values(slices.Concat(known.IDs, c.IDs))))
+	known.More, known.Command = known.More || c.More, known.Command || c.Command
+	if c.AgeMs < known.AgeMs {
+		known.Keeper, known.Last, known.AgeMs = c.Keeper, c.Last, c.AgeMs
+	}
 }
 
 // propose adds an entry to the proposal, with what the rule allows its network already: a new entry replaces a stored one.
