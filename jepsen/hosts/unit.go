@@ -22,6 +22,9 @@ type unit struct {
 	name                       string
 	notifies                   bool // Type=notify: the service reports readiness
 	user                       string
+	group                      string   // empty: the user's own
+	moreGroups                 []string // SupplementaryGroups
+	emptied                    string   // TemporaryFileSystem, which is read-only
 	asRoot                     bool     // ExecStartPre and ExecStartPost run as root
 	dirs                       []string // StateDirectory and RuntimeDirectory
 	protect                    string   // ProtectSystem
@@ -37,7 +40,7 @@ type unit struct {
 
 // withoutEffect are the settings that the lab accepts and ignores.
 var withoutEffect = []string{
-	"Group", "AmbientCapabilities", "PrivateNetwork", "PrivateDevices", "PrivateTmp", "ProtectHome", "StateDirectoryMode",
+	"AmbientCapabilities", "PrivateNetwork", "PrivateDevices", "PrivateTmp", "ProtectHome", "StateDirectoryMode",
 	"KillSignal", "UMask", "TasksMax", "LimitNOFILE", "LimitMEMLOCK", "OOMScoreAdjust",
 }
 
@@ -111,6 +114,15 @@ func (u *unit) set(key, value string) (err error) {
 		}
 	case "User":
 		u.user = value
+	case "Group":
+		u.group = value
+	case "SupplementaryGroups":
+		u.moreGroups = append(u.moreGroups, strings.Fields(value)...)
+	case "TemporaryFileSystem":
+		var readOnly bool
+		if u.emptied, readOnly = strings.CutSuffix(value, ":ro"); !readOnly {
+			err = fmt.Errorf("%w: TemporaryFileSystem=%s", ErrUnit, value)
+		}
 	case "PermissionsStartOnly":
 		u.asRoot = value == "true"
 	case "StateDirectory":
