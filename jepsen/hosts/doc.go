@@ -18,5 +18,5 @@
 //   - No process or mount outlives a run, even a killed run. The run has its own namespaces (package enter).
 //   - The package is installed only into a host's overlays, never onto the machine.
 //   - No traffic passes between the hosts and the outside.
-//   - This package imitates systemctl and apt-get. Both imitations refuse unknown commands and settings.
+//   - This package imitates systemctl, apt-get and ssh. The imitations refuse unknown commands and settings.
 package hosts

@@ -20,7 +20,7 @@ const (
 	envUp    = "ZERO_HOST_UP"    // file to write to when the host has started
 )
 
-// Play acts as a host's first process, systemctl, apt-get or a supervisor, if the program was started as one.
+// Play acts as a host's first process, systemctl, apt-get, ssh, sshd or a supervisor, if the program was started as one.
 // TestMain calls Play first, and exits with the code if played is true.
 func Play() (code int, played bool) {
 	var err error
@@ -33,6 +33,10 @@ func Play() (code int, played bool) {
 			err = systemctl(os.Args[1:])
 		case "apt-get":
 			err = aptGet(os.Args[1:])
+		case "ssh":
+			err = ssh(os.Args[1:])
+		case "sshd":
+			err = sshd()
 		case "supervise":
 			err = superviseMain(os.Args[1])
 		default:
@@ -63,7 +67,7 @@ func firstProcess(name, files, disk string) error {
 	}
 	ended := make(chan os.Signal, 64)
 	signal.Notify(ended, syscall.SIGCHLD)
-	if err := serveStarts(); err != nil {
+	if err := errors.Join(serveStarts(), serveLogins()); err != nil {
 		return err
 	}
 	if err := boot(); err != nil {

@@ -50,7 +50,7 @@ func TestManual(t *testing.T) {
 	o := &operator{T: t, ctx: ctx, lab: l}
 	typed(t, ctx, l, install, "Package")
 	o.freshPackage("ops")
-	typed(t, ctx, l, install, "Keepers", "Passwords", "New database servers")
+	typed(t, ctx, l, install, "Identities", "Keepers", "Passwords", "New database servers")
 
 	o.write("db1")
 	began := time.Now()
@@ -63,16 +63,19 @@ func TestManual(t *testing.T) {
 	for _, b := range install.Untyped() {
 		t.Errorf("nobody ran the commands of %s", b)
 	}
+	o.closed()
 	if *onlyNight != "" {
 		o.nights()
 		return
 	}
 	o.rights()
+	o.sharedHost(install, "k1")
 	o.reinstall("k1")
 	o.backup(operating, runbook)
 	o.drills()
 	o.nights()
 	o.tasks(operating)
 	o.whole("db1", "db2", "db4")
+	o.closed()
 	o.purge("k1")
 }

@@ -132,7 +132,7 @@ func (l *Lab) furnish(name string) error {
 		err = errors.Join(err, os.MkdirAll(filepath.Join(disk, dir), 0o755))
 	}
 	err = errors.Join(err, os.Symlink(packages, filepath.Join(files, packageDir)))
-	for _, program := range []string{"systemctl", "apt-get"} {
+	for _, program := range []string{"systemctl", "apt-get", "ssh"} {
 		err = errors.Join(err, os.Symlink(self, filepath.Join(files, memoryDir, "usr/bin", program)))
 	}
 	// Names are resolved, both ways, as in a network with a name service.

@@ -35,11 +35,13 @@ func (o *operator) siteNight() {
 			return err
 		})
 	}
+	offline := o.on("ops", "cat zerokeeper.join")
 	if err := o.lab.Wipe(o.ctx, "k1", "k2", "k3", "p1", "p2", "db1", "db2", "db3", "ops"); err != nil {
 		o.Fatal(err)
 	}
 	o.app.Stop()
 	o.apps = nil
+	o.on("ops", "cat > zerokeeper.join <<'END'\n"+offline+"\nEND")
 	p := page(o.T, "lost-site.md")
 	typed(o.T, o.ctx, o.lab, p, "Look into the storage", "Keepers", "Database servers", "Agents and proxies")
 	o.names("frozen")
@@ -57,6 +59,7 @@ func (o *operator) siteNight() {
 		o.Errorf("nobody ran the commands of %s", b)
 	}
 
+	o.closed()
 	o.prints("ops", "tail -1 shop.yaml", remark)
 	o.on("ops", "zeroctl section get site note | grep kept")
 	now := o.clusterID()
