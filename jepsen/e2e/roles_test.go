@@ -35,7 +35,7 @@ func TestRolesInAClosedFleet(t *testing.T) {
 	run(client, "may use only ids", "section put bank-1 role primary")
 	run(client, `not for the role "client"`, "group list")
 	run(viewer, "", "section get shop-1 role")
-	run(viewer, "", "status")
+	run(viewer, "", "group list")
 	run(viewer, `not for the role "viewer"`, "section put shop-1 role replica")
 	run(viewer, `not for the role "viewer"`, "snapshot save", filepath.Join(t.TempDir(), "snapshot"))
 	run(viewer, `not for the role "viewer"`, "trust reopen")
