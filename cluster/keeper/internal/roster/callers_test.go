@@ -22,7 +22,8 @@ func TestManyIDsBecomeAFewPrefixes(t *testing.T) {
 	}
 	list, _ := c.list()
 	got := idSet{prefixes: list[0].IDs}
-	if len(list) != 1 || len(got.prefixes) > maxIDs || !list[0].More || got.has("other") || slices.ContainsFunc(ids, func(id string) bool { return !got.has(id) }) {
+	if len(list) != 1 || len(got.prefixes) > maxIDs || !list[0].More || got.has("other") ||
+		slices.ContainsFunc(ids, func(id string) bool { return !got.has(id) }) {
 		t.Errorf("%+v", list)
 	}
 	remote := from(1)

@@ -151,7 +151,8 @@ func (r *Room) issue(ctx context.Context, c *rpc.Request[api.IssueRequest]) (api
 	req := c.Body
 	switch {
 	case req.Role != api.RoleOperator && req.Role != api.RoleViewer && req.Role != api.RoleClient:
-		return api.IssueAnswer{}, api.Errorf(api.BadRequest, "no identity file for the role %.64q: operator, viewer or client; daemons use `zeroctl trust token`", req.Role)
+		return api.IssueAnswer{}, api.Errorf(api.BadRequest,
+			"no identity file for the role %.64q: operator, viewer or client; daemons use `zeroctl trust token`", req.Role)
 	case (req.Role == api.RoleClient) != (len(req.Prefixes) > 0):
 		return api.IssueAnswer{}, api.Errorf(api.BadRequest, "a client needs the prefixes of its sections' ids, and no other role has any")
 	}

@@ -125,11 +125,11 @@ func neededAgent(state *fsm.State, c fsm.Credential) string {
 
 func (r *Room) neededProxy(state *fsm.State, c fsm.Credential) string {
 	v := r.refresh()
-	serves := func(p *fsm.Proxy) bool {
-		return p.Status == fsm.StatusUp && (v.row.Mode != fsm.TrustClosed || len(v.valid[name{api.RoleProxy, p.Cluster, p.ID}]) > 0)
+	takesOver := func(p *fsm.Proxy) bool {
+		return p.ID != c.Name && p.Status == fsm.StatusUp && (v.row.Mode != fsm.TrustClosed || len(v.valid[name{api.RoleProxy, p.Cluster, p.ID}]) > 0)
 	}
 	own := state.Proxy(c.Cluster, c.Name)
-	if own == nil || own.Status == fsm.StatusUnreg || slices.ContainsFunc(state.Proxies(c.Cluster), func(p *fsm.Proxy) bool { return p.ID != c.Name && serves(p) }) {
+	if own == nil || own.Status == fsm.StatusUnreg || slices.ContainsFunc(state.Proxies(c.Cluster), takesOver) {
 		return ""
 	}
 	return fmt.Sprintf("is the last proxy of cluster %s, whose clients could not write any more: start another one first", c.Cluster)

@@ -26,7 +26,8 @@ func (r *rig) issue(role, name string, prefixes ...string) *trust.Holder {
 func TestRevocation(t *testing.T) {
 	t.Parallel()
 	r := closed(t, newFiles())
-	r.apply(&fsm.PublishConfig{Cluster: "shop", ConfigID: "1.0.0", Content: []byte("x"), Groups: []fsm.GroupSpec{{Name: "g", Datasources: []string{"a:1", "b:1"}}}})
+	groups := []fsm.GroupSpec{{Name: "g", Datasources: []string{"a:1", "b:1"}}}
+	r.apply(&fsm.PublishConfig{Cluster: "shop", ConfigID: "1.0.0", Content: []byte("x"), Groups: groups})
 	r.enrol(agent("a1", "a:1"), r.agent)
 	a2, p1 := r.enrol(agent("a2", "b:1"), r.agent), r.enrol(proxy("p1"), r.proxy)
 	r.apply(&fsm.RegisterProxy{Cluster: "shop", ID: "p1", Address: "p:1", Incarnation: "i"})
