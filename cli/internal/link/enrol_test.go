@@ -1,10 +1,13 @@
 package link
 
 import (
+	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
@@ -76,8 +79,11 @@ func TestBadJoinFiles(t *testing.T) {
 			fresh.start(t, k, test.proxy)()
 			fresh.use(t)
 			fresh.start(t, k, test.proxy)
-			_, err := ask(t, fresh.Network, p1, k.address)
-			wantCode(t, err, api.Unauthenticated, "not enrolled")
+			brief, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+			defer cancel()
+			if _, err := fresh.DialAs(brief, k.address, api.RoleKeeper); err == nil || !strings.Contains(err.Error(), "not yet enrolled") {
+				t.Errorf("a daemon with an empty directory: %v", err)
+			}
 			if test.proxy != refusedName {
 				fresh.give(t, good)
 				eventually(t, "an identity from the mended file", func() bool { return fresh.key() != "" })

@@ -16,7 +16,7 @@ import (
 var ErrNoTLS = errors.New("the port offers no TLS, and this program does not fall back to plain")
 
 // DialAs connects to a program of that role. The connection is a proved *tls.Conn if this program has an identity, and else plain.
-// Only a daemon of an open fleet falls back to plain. An *api.Error refuses the peer, or says that this program has yet to enrol.
+// Only a daemon of an open fleet falls back to plain. An *api.Error refuses the peer. A daemon that speaks only TLS waits for its enrolment.
 func (n Network) DialAs(ctx context.Context, address, wantRole string) (net.Conn, error) {
 	d, err := n.dialAs(ctx, address, wantRole)
 	return d.Conn, err
@@ -28,6 +28,10 @@ func (n Network) Peer(conn net.Conn) (api.Identity, error) {
 }
 
 func (n Network) dialAs(ctx context.Context, address, wantRole string) (transport.Dialled, error) {
+	// The enrolment logs its own failures. A code here would make every first start warn of a refused link.
+	if n.await(ctx, func() (bool, error) { _, has := n.Trust.Identity(); return has || !n.member.awaitsIdentity(), nil }) != nil {
+		return transport.Dialled{}, fmt.Errorf("this program speaks only TLS, and has not yet enrolled with %s", n.member.joinFile)
+	}
 	_, enrolled := n.Trust.Identity()
 	if enrolled {
 		d, err := n.dialProved(ctx, address, wantRole)
@@ -37,9 +41,6 @@ func (n Network) dialAs(ctx context.Context, address, wantRole string) (transpor
 		if code, _ := api.CodeOf(err); code == api.ForeignIdentity {
 			n.member.warn("a peer's certificate is refused; the link stays plain while the fleet is open", err, "address", address)
 		}
-	} else if n.member.awaitsIdentity() {
-		return transport.Dialled{}, api.Errorf(api.Unauthenticated, "this program has not enrolled yet, and speaks only TLS: its log says why %s does not work",
-			n.member.joinFile)
 	}
 	conn, err := n.Dial(ctx, address)
 	if err != nil || n.member == nil {
