@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
@@ -245,12 +246,20 @@ func (d *demo) examine(ctx context.Context, r *report) error {
 	return nil
 }
 
+// settings are all that zeroctl needs in its environment.
+func (d *demo) settings() []string {
+	settings := []string{"ZERO_KEEPERS=" + d.fleet.KeeperAddrs()}
+	if d.fleet.Closed() {
+		settings = append(settings, "ZERO_IDENTITY="+d.fleet.IdentityFile())
+	}
+	return settings
+}
+
 // lookAround prints commands for exploring the running fleet.
 func (d *demo) lookAround(w io.Writer) {
-	keepers := d.fleet.KeeperAddrs()
-	fmt.Fprintf(w, "\nEverything stays up for a look around, until Ctrl-C.\n\n  export ZERO_KEEPERS=%s\n", keepers)
+	fmt.Fprintf(w, "\nEverything stays up for a look around, until Ctrl-C.\n\n  export %s\n", strings.Join(d.settings(), " "))
 	for _, command := range []string{"status", "member list", "group show " + stage.Group, "switch list", "switch show " + stage.Group + "-1", "agent list", "config show",
-		"switch start --group " + stage.Group + " --to 1 --reason 'to see it'"} {
+		"trust status", "events", "switch start --group " + stage.Group + " --to 1 --reason 'to see it'"} {
 		fmt.Fprintf(w, "  bin/zeroctl %s\n", command)
 	}
 	for _, p := range d.stage.Proxies {

@@ -36,7 +36,9 @@ func (d *demo) tryService(ctx context.Context) error {
 	}
 	d.dialArgs = fmt.Sprintf("service dial keeper --proxy %s --token-ref '%s' --listen %s", node.Addr, ref, local)
 	d.dialURL = "http://" + local + "/readyz"
-	dial, err := d.fleet.NewProc(fleet.ProcConfig{Name: "dial", Path: "sh", Args: []string{"-c", `exec "$0" ` + d.dialArgs, filepath.Join(bin, "zeroctl")}})
+	dial, err := d.fleet.NewProc(fleet.ProcConfig{
+		Name: "dial", Path: "sh", Args: []string{"-c", `exec "$0" ` + d.dialArgs, filepath.Join(bin, "zeroctl")}, Env: d.settings(),
+	})
 	if err != nil {
 		return err
 	}

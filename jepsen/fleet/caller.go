@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -76,6 +77,8 @@ func claimOf(hello api.HelloRequest) api.Identity {
 		id.Cluster = hello.Cluster
 	case api.RoleAgent:
 		id.Datasource = hello.Address
+	case api.RoleClient:
+		id.Prefixes = []string{""} // every section
 	}
 	return id
 }
@@ -126,12 +129,24 @@ func (f *Fleet) AllowPlain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, zeroctlTimeout)
 	defer cancel()
 	request := api.AllowRequest{Add: []api.PlainSections{{From: "0.0.0.0/0"}}, Zabbix: new(true)}
-	var answer api.ModeAnswer
-	if err = rpc.Call(ctx, client.Call, api.TrustAllow, nil, request, &answer); err == nil && len(answer.Behind) > 0 {
-		err = fmt.Errorf("%v did not confirm the rule", answer.Behind)
+	if err = rpc.Call(ctx, client.Call, api.TrustAllow, nil, request, nil); err == nil {
+		err = testkit.Poll(ctx, readyInterval, func(ctx context.Context) error { return keepersHoldRoster(ctx, client) })
 	}
 	if err = errors.Join(err, client.Close()); err != nil {
 		return fmt.Errorf("allow plain callers: %w", err)
+	}
+	return nil
+}
+
+func keepersHoldRoster(ctx context.Context, client *transport.Client) error {
+	var status api.TrustStatusAnswer
+	if err := rpc.Call(ctx, client.Query, api.TrustStatus, nil, struct{}{}, &status); err != nil {
+		return err
+	}
+	for _, k := range status.Keepers {
+		if k.Holds < status.Version {
+			return fmt.Errorf("%s holds roster %d, and not %d: %s", k.Name, k.Holds, status.Version, k.Error)
+		}
 	}
 	return nil
 }

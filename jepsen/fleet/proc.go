@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -39,7 +40,7 @@ type ProcConfig struct {
 	Path string
 	// Args are its arguments, without the program's name.
 	Args []string
-	// Env is appended to the environment of the calling program.
+	// Env is appended to the environment of the calling program. zeroctl has no identity unless Env names one.
 	Env []string
 	// NetNS is the path of the process's network namespace, such as /proc/PID/ns/net. It needs CAP_SYS_ADMIN. Empty: this program's namespace,
 	// where Ready always runs.
@@ -136,7 +137,7 @@ func (p *Proc) launch(extra []string) (*run, error) {
 	}
 	cmd := exec.Command(p.cfg.Path, args...)
 	cmd.Dir = p.dir
-	cmd.Env = append(os.Environ(), p.cfg.Env...)
+	cmd.Env = slices.Concat(os.Environ(), []string{noIdentity}, p.cfg.Env)
 	cmd.Stdout, cmd.Stderr = logFile, logFile
 	fmt.Fprintf(logFile, "--- %s %s %q\n", time.Now().Format(time.RFC3339Nano), p.cfg.Path, args)
 

@@ -106,7 +106,11 @@ func (f *Fleet) ZeroctlInput(ctx context.Context, stdin string, args ...string) 
 		ctx, cancel = context.WithTimeout(ctx, zeroctlTimeout)
 		defer cancel()
 	}
-	return f.RunInput(ctx, stdin, filepath.Join(bin, "zeroctl"), slices.Concat([]string{"--keepers", f.KeeperAddrs()}, f.opts.Flags.Ctl, args)...)
+	var keepers []string
+	if addrs := f.KeeperAddrs(); addrs != "" { // trust init comes before the keepers
+		keepers = []string{"--keepers", addrs}
+	}
+	return f.RunInput(ctx, stdin, filepath.Join(bin, "zeroctl"), slices.Concat(keepers, f.opts.Flags.Ctl, args)...)
 }
 
 // Ctl is Zeroctl for a command that must succeed. It returns the standard output in either case.

@@ -54,6 +54,9 @@ func (f *Fleet) NewProxy(ctx context.Context, cfg ProxyConfig) (_ *Proxy, err er
 		p.frames, err = f.Listen(cfg.Host, FramePort)
 		own = append(own, "--frame-listen", p.frames)
 		j.later, j.flags = true, []string{"--node"} // only a token lets a proxy act as a node
+		if f.Closed() {
+			own = append(own, "--register-anybody") // a test of the tunnel clients' enrolment turns it off
+		}
 	}
 	if cfg.NotReady {
 		cfg.Ready = AtOnce

@@ -18,16 +18,13 @@ import (
 // Operator is the name in the identity that zeroctl uses.
 const Operator = "lab"
 
-// defaultTrust is the mode of a fleet of today's programs, unless Options.Trust or TRUST names one.
-const defaultTrust = api.TrustOpen
-
 // trustMode resolves Options.Trust.
 func trustMode(opts Options) (api.TrustMode, error) {
 	mode := opts.Trust
 	if mode == "" && slices.Contains(release.Names(), filepath.Base(cmp.Or(opts.BinDir, os.Getenv("ZERO_BIN")))) {
 		mode = api.TrustOpen
 	}
-	mode = cmp.Or(mode, api.TrustMode(os.Getenv("TRUST")), defaultTrust)
+	mode = cmp.Or(mode, api.TrustMode(os.Getenv("TRUST")), api.TrustClosed)
 	if mode != api.TrustOpen && mode != api.TrustClosed {
 		return "", fmt.Errorf("a fleet cannot begin as %q: want %s or %s", mode, api.TrustOpen, api.TrustClosed)
 	}
@@ -66,13 +63,15 @@ func (f *Fleet) Token(ctx context.Context, path, role, name string, flags ...str
 	return os.WriteFile(path, []byte(token), 0o600)
 }
 
-// environment is that of a command. A fleet without trust hides the identity of the person who runs the tests.
+// noIdentity hides the identity of the person who runs the tests.
+const noIdentity = "ZERO_IDENTITY=none"
+
+// environment is that of a command.
 func (f *Fleet) environment() []string {
-	identity := "none"
 	if f.trust.begun.Load() {
-		identity = f.IdentityFile()
+		return append(os.Environ(), "ZERO_IDENTITY="+f.IdentityFile())
 	}
-	return append(os.Environ(), "ZERO_IDENTITY="+identity)
+	return append(os.Environ(), noIdentity)
 }
 
 // joiner gives a daemon of a closed fleet its join file, as an operator would.

@@ -100,7 +100,7 @@ func clientRotation(l lab, d door) {
 
 func enrolment(l lab) {
 	key := l.randomRef()
-	l.restart(n3, "--enrol-key-ref", key)
+	l.restart(n3, "--enrol-key-ref", key, "--register-anybody=false")
 	list := decode[api.NodeListAnswer](l, l.ctl("node", "list")).Nodes
 	count := func() int { return len(decode[api.TunnelClientListAnswer](l, l.ctl("client", "list")).Clients) }
 	before := count()
