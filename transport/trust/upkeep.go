@@ -23,6 +23,7 @@ const (
 	reloadEvery  = time.Second
 	warnEvery    = 24 * time.Hour
 	askTimeout   = 10 * time.Second
+	maxExchanges = 4 // in a row; each confirms what the one before it has brought
 	// settle lets the handshakes that have shown the old key end before the peers learn to refuse it.
 	settle = time.Second
 )
@@ -38,14 +39,15 @@ func (e localError) Unwrap() error { return e.error }
 // Renew has the key of an identity file certified again, with a new date and by the newest CA.
 // It calls save with the file's new content, and only then confirms the certificate to the keepers.
 func (h *Holder) Renew(ctx context.Context, ask Renewer, save func(file []byte) error) error {
-	if _, err := h.exchange(ctx, ask, api.RenewRequest{Extend: true}); err != nil {
-		return err
+	for i := range maxExchanges {
+		if installed, err := h.exchange(ctx, ask, api.RenewRequest{Extend: i == 0}); err != nil || !installed {
+			return err
+		}
+		if err := save(h.File()); err != nil {
+			return err
+		}
 	}
-	if err := save(h.File()); err != nil {
-		return err
-	}
-	_, err := h.exchange(ctx, ask, api.RenewRequest{})
-	return err
+	return api.Errorf(api.NotReady, "the CAs keep changing: try again")
 }
 
 // exchange sends one request, and installs the certificates of its answer.
@@ -131,9 +133,9 @@ func (h *Holder) rotating(s *state) bool {
 	return s.key != nil && !h.External() && (s.due() || !signedBy(s.chain, s.trusted[len(s.trusted)-1]))
 }
 
-// round asks until the leader has nothing more to give. Each request confirms what the one before it has brought.
+// round asks until the leader has nothing more to give.
 func (u *upkeep) round(ctx context.Context) error {
-	for range 3 {
+	for range maxExchanges {
 		s := u.h.now()
 		if u.seen = s; s.key == nil {
 			return nil
