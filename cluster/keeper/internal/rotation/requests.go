@@ -63,7 +63,7 @@ func (r *Room) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (api
 		seen.Expires = stamp(proof.Expires)
 	}
 	if !confirm.Recorded(r.env.Store.State()) {
-		if _, err := feature.Refused(r.env.Store.Propose(ctx, fsm.Header{}, confirm)); err != nil {
+		if _, err := feature.Refused(r.env.Store.Propose(ctx, r.header(), confirm)); err != nil {
 			return api.RenewAnswer{}, err
 		}
 	}

@@ -64,12 +64,15 @@ func (r *Room) Lead(ctx context.Context, term uint64) {
 		if command == nil {
 			continue
 		}
-		if _, err := feature.Refused(r.env.Store.ProposeInTerm(ctx, term, fsm.Header{}, command)); err != nil && ctx.Err() == nil {
+		if _, err := feature.Refused(r.env.Store.ProposeInTerm(ctx, term, r.header(), command)); err != nil && ctx.Err() == nil {
 			r.env.Log.Warn("a step of a rotation failed, and is tried again", "error", err)
 			wait.Sleep(ctx, 10*leadEvery)
 		}
 	}
 }
+
+// header stamps a command with the clock by which the room has judged the keys' ages.
+func (r *Room) header() fsm.Header { return fsm.Header{Time: r.env.Now().UnixNano()} }
 
 // next returns the step that is due, or nil.
 func (r *Room) next(state *fsm.State) fsm.Command {
