@@ -1,5 +1,6 @@
 // Package upgrade tests that today's programs open what released programs stored.
 //
 // The released programs, built from git history, run a whole installation and stop. Today's programs then start on the same directories.
-// `make upgrade` runs the test. G13 in package chaos covers the mixed versions of a rolling upgrade.
+// Another installation is upgraded under load, and then closed.
+// `make upgrade` runs the tests. G13 in package chaos covers the mixed versions of a rolling upgrade.
 package upgrade
