@@ -141,9 +141,7 @@ func (s *scene) copyKeepers(t *testing.T, ctx context.Context) string {
 	saved := t.TempDir()
 	s.stopKeepers(t, ctx)
 	for _, k := range s.Keepers {
-		if err := os.CopyFS(filepath.Join(saved, k.Name()), os.DirFS(filepath.Join(k.Dir(), "data"))); err != nil {
-			t.Fatal(err)
-		}
+		s.copyDir(t, ctx, filepath.Join(k.Dir(), "data"), filepath.Join(saved, k.Name()))
 	}
 	stopped := time.Now()
 	startKeepers(t, ctx, s.Keepers)
@@ -170,9 +168,15 @@ func (s *scene) putBack(t *testing.T, ctx context.Context, saved string) {
 		if err := os.RemoveAll(dir); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.CopyFS(dir, os.DirFS(filepath.Join(saved, k.Name()))); err != nil {
-			t.Fatal(err)
-		}
+		s.copyDir(t, ctx, filepath.Join(saved, k.Name()), dir)
+	}
+}
+
+// copyDir keeps the files' modes, because a key must stay private.
+func (s *scene) copyDir(t *testing.T, ctx context.Context, from, to string) {
+	t.Helper()
+	if result, err := s.Fleet.Run(ctx, "cp", "-a", from, to); err != nil || result.Code != 0 {
+		t.Fatalf("copy %s: %+v, %v", from, result, err)
 	}
 }
 

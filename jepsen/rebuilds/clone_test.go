@@ -42,7 +42,7 @@ func TestExternalDonor(t *testing.T) {
 	donor, h := s.plain(), s.plain()
 	donor.seed()
 	donor.sql("CREATE EVENT app.e ON SCHEDULE EVERY 1 DAY DO DELETE FROM app.t")
-	donor.startAgent("--clone-token-ref", s.ref("theirs", "their token"), "--clone-rate", "8MiB")
+	donor.startAgent("--clone-donate-outside", "--clone-token-ref", s.ref("theirs", "their token"), "--clone-rate", "8MiB")
 	h.startAgent("--clone-external-donor", donor.ip+":7302", "--clone-external-secret-ref", s.ref("external", secret), "--clone-keep-old", "1s")
 	stop := s.write(donor)
 	external := &agentpb.CloneRequest{External: true}

@@ -195,7 +195,7 @@ func TestUnusualDonors(t *testing.T) {
 	encrypted := []string{"--plugin-load-add=file_key_management", "--file-key-management-filename=" + s.path("keys"), "--innodb-encrypt-tables", "--innodb-encrypt-log"}
 	donor, h := s.plain(encrypted...), s.plain(encrypted...)
 	donor.seed()
-	donor.startAgent()
+	donor.startAgent("--clone-donate-outside", "--clone-token-ref", s.ref("theirs", secret))
 	h.startAgent("--clone-external-donor", donor.ip+":7302", "--clone-external-secret-ref", s.ref("external", secret))
 	external := &agentpb.CloneRequest{External: true}
 

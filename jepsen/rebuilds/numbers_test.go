@@ -27,7 +27,7 @@ func TestNumbers(t *testing.T) {
 	s.sh("seq 36 | xargs -P3 -I@ mariadb --no-defaults -S %s -e 'SET sql_log_bin=0, unique_checks=0, foreign_key_checks=0; CREATE TABLE app.bulk@ SELECT * FROM app.sbtest1'", donor.db.Socket())
 	s.must(donor.db.Restart(s.Context())) // writes the dirty pages
 	donor.db.ExpectEnd()
-	donor.startAgent()
+	donor.startAgent("--clone-donate-outside", "--clone-token-ref", s.ref("theirs", secret))
 	h.startAgent("--clone-external-donor", donor.ip+":7302", "--clone-external-secret-ref", s.ref("external", secret))
 	s.run("speed", b.speed)
 	s.run("writes", b.writes)
