@@ -28,6 +28,8 @@ type link struct {
 	changed chan struct{} // closed when inv changes
 	failure error         // why inv is nil
 	over    bool          // Run has returned
+
+	calls map[*wire.Invoker]int // in flight, without streams; a replaced connection waits for them
 }
 
 // Run keeps one command connection to the leader; this is link mode. Run
@@ -40,7 +42,7 @@ func (c *Client) Run(ctx context.Context) error {
 	defer cancel()
 	stop := context.AfterFunc(c.ctx, cancel)
 	defer stop()
-	l := &link{client: c, changed: make(chan struct{})}
+	l := &link{client: c, changed: make(chan struct{}), calls: make(map[*wire.Invoker]int)}
 	if !c.link.CompareAndSwap(nil, l) {
 		return errors.New("run client: already running")
 	}
@@ -157,7 +159,7 @@ func (l *link) hold(ctx context.Context, cmd *command, serving *sync.WaitGroup) 
 	}
 	select {
 	case next = <-successor:
-		serving.Go(func() { phaseOut(ctx, cmd.inv, func() bool { return false }) })
+		serving.Go(func() { phaseOut(ctx, cmd.inv, func() bool { return l.count(cmd.inv, 0) > 0 }) })
 		return next, false, nil
 	case <-ctx.Done():
 		err = ctx.Err()
@@ -257,5 +259,20 @@ func (l *link) attempt(ctx context.Context, r *request) (*wire.Response, error) 
 		return nil, err
 	}
 	r.reached = true
+	if r.taker == nil {
+		l.count(inv, 1)
+		defer l.count(inv, -1)
+	}
 	return r.send(ctx, inv)
+}
+
+// count changes the number of a connection's calls, and returns it.
+func (l *link) count(inv *wire.Invoker, by int) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n := l.calls[inv] + by
+	if l.calls[inv] = n; n == 0 {
+		delete(l.calls, inv)
+	}
+	return n
 }

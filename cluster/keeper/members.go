@@ -20,6 +20,9 @@ func (k *Keeper) keeperDiscover(ctx context.Context, c *rpc.Request[api.KeeperDi
 }
 
 func (k *Keeper) keeperJoin(ctx context.Context, c *rpc.Request[api.KeeperJoinRequest]) (rpc.None, error) {
+	if id := c.Caller.Identity; id != nil && id.Name != c.Body.Name {
+		return rpc.None{}, api.Errorf(api.Forbidden, "the certificate of keeper %s cannot join as %.64q: use that name, or a token for the other", id.Name, c.Body.Name)
+	}
 	return rpc.None{}, k.cfg.Group.HandleJoin(ctx, c.Body)
 }
 

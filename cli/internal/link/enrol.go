@@ -127,7 +127,8 @@ func (n Network) found(j *trust.Join) {
 	if known := n.Trust.Founding(); known == nil || known.Digest() != j.Digest() {
 		n.Trust.SetFounding(j) // before the identity, with which trust may begin
 	}
-	if !n.needs(j) {
+	own, _ := n.Trust.Identity()
+	if misnamed := own.Name != n.member.claim.Name && n.Trust.Roster().Version == 0; !n.needs(j) && !misnamed {
 		return
 	}
 	ca := j.Authority()

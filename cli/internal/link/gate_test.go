@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
@@ -43,7 +44,7 @@ func TestStrangersOnlyEnrol(t *testing.T) {
 	k, other := newKeeper(t, api.TrustMixed), newKeeper(t, api.TrustMixed)
 	client := func(config *tls.Config) *transport.Client {
 		config.VerifyConnection, config.InsecureSkipVerify = nil, true // so that the keeper is the one that refuses
-		c := must(transport.NewClient(transport.ClientConfig{Endpoints: []string{k.address}, Hello: ann, TLS: config}))
+		c := must(transport.NewClient(transport.ClientConfig{Endpoints: []string{k.address}, Hello: ann, TLS: config, DialTimeout: time.Minute}))
 		t.Cleanup(func() { c.Close() })
 		return c
 	}

@@ -17,9 +17,6 @@ const (
 	syncTimeout = 20 * time.Second
 	// syncRetry is the longest pause after a TrustSync that failed.
 	syncRetry = 2 * time.Second
-	// movePatience bounds the wait for the plain links to move to TLS.
-	movePatience = 5 * time.Second
-	moveLook     = 20 * time.Millisecond
 )
 
 // KeepTrust starts a daemon's upkeep of its identity: it enrols when the join file allows, follows the roster, and rotates the key.
@@ -40,7 +37,7 @@ func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err erro
 		running.Go(func() { n.followJoinFile(ctx, c) })
 	}
 	running.Go(func() {
-		if n.awaitTLS(ctx) {
+		if n.await(ctx, n.hasRoster) == nil {
 			n.followRoster(ctx, keepers)
 		}
 	})
@@ -57,14 +54,10 @@ func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err erro
 	}, nil
 }
 
-// awaitTLS waits for an identity, and for the links to use it. After the first TrustSync the keepers refuse plain claims of the name.
-func (n Network) awaitTLS(ctx context.Context) bool {
-	if n.await(ctx, func() (bool, error) { _, enrolled := n.Trust.Identity(); return enrolled, nil }) != nil {
-		return false
-	}
-	for began := time.Now(); n.member.plainLinks.Load() > 0 && time.Since(began) < movePatience && wait.Sleep(ctx, moveLook); {
-	}
-	return ctx.Err() == nil
+// hasRoster reports whether the daemon can ask for the next roster. A keeper's first one comes with Raft.
+func (n Network) hasRoster() (bool, error) {
+	own, enrolled := n.Trust.Identity()
+	return enrolled && (own.Role != api.RoleKeeper || n.Trust.Roster().Version > 0), nil
 }
 
 // followRoster confirms the stored roster to the leader, and stores each newer one, until ctx ends.
