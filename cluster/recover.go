@@ -228,6 +228,10 @@ func (o *Offline) lost(ctx context.Context, peers Peers, config raft.Configurati
 			MemberID: o.id.MemberID, Name: o.id.Name, Address: string(s.Address), ClusterID: o.id.ClusterID,
 		})
 		cancel()
+		if code, _ := api.CodeOf(err); code == api.PlainRefused || code == api.Revoked {
+			return all, fmt.Errorf("%w: a keeper runs at %s and refuses this one, so the group may be alive: recover another keeper, or stop that one: %w",
+				ErrRecovery, s.Address, err)
+		}
 		if err == nil && a.ClusterID == o.id.ClusterID && a.MemberID == string(s.ID) {
 			answered = append(answered, string(s.Address))
 			if s.Suffrage == raft.Voter {

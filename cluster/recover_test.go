@@ -186,6 +186,13 @@ func backedUp(paths string) error {
 }
 
 // The last keeper of a group goes on alone, with everything in its log.
+// closedPeers are keepers that refuse a caller without a certificate.
+type closedPeers struct{ Peers }
+
+func (closedPeers) Discover(context.Context, string, api.KeeperDiscoverRequest) (api.KeeperDiscoverAnswer, error) {
+	return api.KeeperDiscoverAnswer{}, api.Errorf(api.PlainRefused, "this fleet is closed")
+}
+
 func TestRecoverAlone(t *testing.T) { overStores(t, recoverAlone) }
 
 func recoverAlone(t *testing.T) {
@@ -215,6 +222,9 @@ func recoverAlone(t *testing.T) {
 		t.Errorf("alone beside another: %v", err)
 	}
 	f.crash(others(nodes, leader)[1])
+	if _, err := o.Alone(t.Context(), closedPeers{}, true); !errors.Is(err, ErrRecovery) || !strings.Contains(err.Error(), "refuses this one") {
+		t.Errorf("alone beside keepers that want a certificate: %v", err)
+	}
 	r, err := o.Alone(t.Context(), f.peers, false)
 	if err != nil || r.Backup != "" || len(r.Others) != 2 {
 		t.Errorf("a dry run: %+v, %v", r, err)

@@ -182,15 +182,22 @@ func who(ctx context.Context, client *transport.Client) (string, error) {
 	return string(resp.Data), nil
 }
 
+// patient returns a client of the keepers that a busy machine cannot make give up a connection.
+func patient(n Network, c Caller) *transport.Client {
+	cfg := n.config(c)
+	cfg.DialTimeout, cfg.BackoffMax, cfg.Invoker.PingTimeout = time.Minute, 20*time.Millisecond, time.Minute
+	return must(transport.NewClient(cfg))
+}
+
 func ask(t *testing.T, n Network, hello api.HelloRequest, addresses ...string) (string, error) {
-	client := must(n.Keepers(Caller{Keepers: addresses, Hello: hello}))
+	client := patient(n, Caller{Keepers: addresses, Hello: hello})
 	defer client.Close()
 	return who(t.Context(), client)
 }
 
 // linked runs a command connection.
 func linked(t *testing.T, n Network, k *fakeKeeper, log hclog.Logger) *transport.Client {
-	client := must(n.Leader(Caller{Keepers: []string{k.address}, Hello: p1, Logger: log}, 20*time.Millisecond, nil))
+	client := patient(n, Caller{Keepers: []string{k.address}, Hello: p1, Logger: log})
 	var running sync.WaitGroup
 	running.Go(func() { _ = client.Run(t.Context()) }) // it ends with the test
 	t.Cleanup(running.Wait)
