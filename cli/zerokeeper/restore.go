@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/cluster"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 // restoreCommand makes the data directory of a new group from a saved snapshot.
@@ -26,7 +27,8 @@ The group has a new cluster id and a higher epoch. Every host group is frozen un
 agents have reported the primary, or until zeroctl group thaw names it.
 
 A snapshot holds no key. In a fleet with certificates, each keeper also needs the keepers'
-join file, or a saved ca.key. If both are lost, use --forget-trust.`,
+join file, or a saved ca.key. Use --forget-trust if both are lost, or if the snapshot is
+older than a rotation of the CA.`,
 		Example: "  zerokeeper restore --snapshot zero.snap --data /var/lib/zero/keeper",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if snapshot == "" || o.data == "" {
@@ -59,14 +61,15 @@ join file, or a saved ca.key. If both are lost, use --forget-trust.`,
 			if roster := saved.Trust(); roster != nil {
 				out.line("trust", "fleet %s is %s: before its start, each keeper needs the keepers' join file", roster.Fleet, roster.Mode)
 				out.line("or", "if the CA was rotated, a saved ca.key in %s", link.TrustDir(o.data))
+				out.line("ca", "%.12s; if a later rotation has retired it, restore again with --forget-trust", trust.Hash(roster.Authorities[len(roster.Authorities)-1]))
 			} else if forget {
-				out.line("trust", "forgotten: the fleet is open until it has the files of a new zeroctl trust init")
+				out.line("trust", "forgotten: the fleet is open until its keepers have a saved ca.key, or the files of a new zeroctl trust init")
 			}
 			out.line("next", "start this keeper with that name and address, then the others with empty data directories")
 			return out.err
 		},
 	}
 	cmd.Flags().StringVar(&snapshot, "snapshot", "", "`file` of zeroctl snapshot save or zeroctl backup fetch")
-	cmd.Flags().BoolVar(&forget, "forget-trust", false, "drop the CA, the identities and the mode, because the CA's key is lost; every daemon must enrol again")
+	cmd.Flags().BoolVar(&forget, "forget-trust", false, "drop the snapshot's CA, identities, revocations and mode")
 	return cmd
 }

@@ -45,6 +45,7 @@ func TestKeepersTrust(t *testing.T) {
 		{"join files appear", s.joinFilesAppear},
 		{"a keeper makes an operator", s.localOperator},
 		{"an old snapshot is restored", s.restored},
+		{"the snapshot is older than the CA", s.restoredAfterRotation},
 		{"the CA is lost too", s.restoredWithoutCA},
 	} {
 		if !t.Run(act.name, func(t *testing.T) { act.play(t, ctx) }) {
@@ -147,6 +148,19 @@ func (s *trusting) restored(t *testing.T, ctx context.Context) {
 	s.reaches(t, ctx, "ann", api.TrustClosed)
 	s.refuses(t, ctx, "bob", "is revoked")
 	s.must(t, ctx, "ann", "section", "get", "before", "the restore")
+}
+
+// restoredAfterRotation: the snapshot and the join file name a retired CA. A saved ca.key and the node's roster suffice.
+func (s *trusting) restoredAfterRotation(t *testing.T, ctx context.Context) {
+	s.must(t, ctx, "ann", "trust", "rotate-ca")
+	s.reaches(t, ctx, "ann", api.TrustClosed)
+	k := s.Keepers()[0]
+	file := filepath.Join(dataOf(k.Proc), "trust", "ca.key")
+	saved, err := os.ReadFile(file)
+	succeeds(t, err)
+	s.restore(t, ctx, "--forget-trust")
+	succeeds(t, os.Mkdir(filepath.Dir(file), 0o700), os.WriteFile(file, saved, 0o600), k.Start(ctx))
+	s.reaches(t, ctx, "ann", api.TrustClosed)
 }
 
 func (s *trusting) restoredWithoutCA(t *testing.T, ctx context.Context) {

@@ -45,9 +45,8 @@ type member struct {
 	tlsOnly  bool         // without an identity, the daemon waits and speaks no plain
 	log      hclog.Logger
 
-	plainLinks atomic.Int32 // connections to keepers that have yet to move to TLS
-	rejected   atomic.Bool  // the keepers have refused the identity for good
-	joined     string       // digest of the join secret that gave the identity; only OpenTrust and followJoinFile use it
+	rejected atomic.Bool // the keepers have refused the identity for good
+	joined   string      // digest of the join secret that gave the identity; only OpenTrust and followJoinFile use it
 
 	mu     sync.Mutex
 	warned map[string]time.Time

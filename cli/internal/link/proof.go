@@ -47,8 +47,6 @@ func (n Network) dialAs(ctx context.Context, address, wantRole string) (transpor
 		return transport.Dialled{Conn: conn}, err
 	}
 	return transport.Dialled{Conn: conn, Outdated: func(ctx context.Context) error {
-		n.member.plainLinks.Add(1)
-		defer n.member.plainLinks.Add(-1)
 		return n.await(ctx, func() (bool, error) { return n.outgrown(enrolled), nil })
 	}}, nil
 }
