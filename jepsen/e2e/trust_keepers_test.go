@@ -79,10 +79,10 @@ func (s *trusting) found(t *testing.T, operator string) {
 }
 
 // reaches waits until the keepers are in that mode, and the node has stored their roster.
-func (s *trusting) reaches(t *testing.T, ctx context.Context, operator string, mode api.TrustMode) {
+func (s *trusting) reaches(t *testing.T, ctx context.Context, operator string, mode api.TrustMode) (status api.TrustStatusAnswer) {
 	t.Helper()
 	eventually(t, ctx, settled, "the mode "+string(mode), func(ctx context.Context) error {
-		var status api.TrustStatusAnswer
+		status = api.TrustStatusAnswer{}
 		text, err := s.as(ctx, operator, "trust", "status", "-o", "json")
 		if err != nil {
 			return err
@@ -97,6 +97,7 @@ func (s *trusting) reaches(t *testing.T, ctx context.Context, operator string, m
 		}
 		return nil
 	})
+	return status
 }
 
 func (s *trusting) joinFilesAppear(t *testing.T, ctx context.Context) {
@@ -142,17 +143,22 @@ func (s *trusting) restore(t *testing.T, ctx context.Context, flags ...string) (
 
 // restored: the snapshot is older than the closing and the revocation. The node brings both back.
 func (s *trusting) restored(t *testing.T, ctx context.Context) {
+	lost := s.reaches(t, ctx, "ann", api.TrustClosed).Keepers
 	has(t, "zerokeeper restore", s.restore(t, ctx), "join file")
 	succeeds(t, s.Keepers()[0].Start(ctx))
-	succeeds(t, s.Keepers()[1].Start(ctx))
 	s.reaches(t, ctx, "ann", api.TrustClosed)
 	s.refuses(t, ctx, "bob", "is revoked")
 	s.must(t, ctx, "ann", "section", "get", "before", "the restore")
+	for _, k := range lost {
+		s.must(t, ctx, "ann", "trust", "revoke", "keeper", k.Name, "--key", k.Identity.Key)
+	}
+	succeeds(t, s.Keepers()[1].Start(ctx))
+	s.reaches(t, ctx, "ann", api.TrustClosed)
 }
 
 // restoredAfterRotation: the snapshot and the join file name a retired CA. A saved ca.key and the node's roster suffice.
 func (s *trusting) restoredAfterRotation(t *testing.T, ctx context.Context) {
-	s.must(t, ctx, "ann", "trust", "rotate-ca")
+	s.must(t, ctx, "ann", "trust", "rotate-ca", "--dir", s.Dir())
 	s.reaches(t, ctx, "ann", api.TrustClosed)
 	k := s.Keepers()[0]
 	file := filepath.Join(dataOf(k.Proc), "trust", "ca.key")

@@ -23,7 +23,7 @@ const (
 // The returned function stops the upkeep and waits for it. Links move to TLS by themselves.
 func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err error) {
 	cfg := n.config(c)
-	cfg.Logger = n.member.log
+	cfg.Logger = nil // the loops log their own failures
 	cfg.DialPeer = func(ctx context.Context, address string) (transport.Dialled, error) {
 		return n.dialProved(ctx, address, api.RoleKeeper)
 	}
