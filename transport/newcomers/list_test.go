@@ -1,9 +1,9 @@
 package newcomers
 
 import (
-	"slices"
 	"net"
 	"net/netip"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"

@@ -85,7 +85,8 @@ func (m *member) fits(j *trust.Join) error {
 	if j.Role() == m.claim.Role || slices.Contains(served, j.Role()) && slices.Contains(served, m.claim.Role) {
 		return nil
 	}
-	return api.Errorf(api.BadJoinToken, "the file is for the role %s, and this daemon has the role %s: copy the file of this program, or use `zeroctl trust token %s %s`",
+	return api.Errorf(api.BadJoinToken,
+		"the file is for the role %s, and this daemon has the role %s: copy the file of this program, or use `zeroctl trust token %s %s`",
 		j.Role(), m.claim.Role, m.claim.Role, m.claim.Name)
 }
 
@@ -182,8 +183,9 @@ func (n Network) enrol(ctx context.Context, c Caller, j *trust.Join) error {
 	ctx, cancel := context.WithTimeout(ctx, enrolTimeout)
 	defer cancel()
 	var answer api.EnrolAnswer
+	body := api.EnrolRequest{Secret: j.Secret(), Request: request, Claim: n.member.claim}
 	// The keepers answer a repeated request for the same key, so a lost answer is harmless.
-	if err := rpc.Call(ctx, client.Query, api.TrustEnrol, nil, api.EnrolRequest{Secret: j.Secret(), Request: request, Claim: n.member.claim}, &answer); err != nil {
+	if err := rpc.Call(ctx, client.Query, api.TrustEnrol, nil, body, &answer); err != nil {
 		return err
 	}
 	if err := n.Trust.Install(answer.Certificate, answer.Roster); err != nil {

@@ -60,13 +60,14 @@ func TestStrangersOnlyEnrol(t *testing.T) {
 func TestFalseKeepers(t *testing.T) {
 	t.Parallel()
 	k := newKeeper(t, api.TrustMixed)
+	agent := must(k.ca.Issue(api.Identity{Role: api.RoleAgent, Name: "a", Datasource: "a:1"}))
 	for name, test := range map[string]struct {
 		keeper *fakeKeeper
 		code   api.Code
 		text   string
 	}{
 		"of another fleet": {newKeeper(t, api.TrustOpen), api.ForeignIdentity, "check the address"},
-		"an agent":         {startKeeper(t, k.ca, must(k.ca.Issue(api.Identity{Role: api.RoleAgent, Name: "a", Datasource: "a:1"}))), api.Forbidden, "check the address"},
+		"an agent":         {startKeeper(t, k.ca, agent), api.Forbidden, "check the address"},
 		"that is plain":    {startKeeper(t, k.ca, trust.New()), api.PlainRefused, "does not fall back"},
 	} {
 		t.Run(name, func(t *testing.T) {

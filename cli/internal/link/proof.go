@@ -84,7 +84,8 @@ func (n Network) dialProved(ctx context.Context, address, wantRole string) (tran
 // a port that stops closes its connections just as a release without TLS does.
 func explainHandshake(err error) error {
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
-		return fmt.Errorf("%w: %w", ErrNoTLS, api.Errorf(api.PlainRefused, "the program there has no identity (%v): give it its join file, or check the address", op.Err))
+		refusal := api.Errorf(api.PlainRefused, "the program there has no identity (%v): give it its join file, or check the address", op.Err)
+		return fmt.Errorf("%w: %w", ErrNoTLS, refusal)
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
 		return fmt.Errorf("%w: it closed the connection, so it is stopping, or must be upgraded and given a join file: %w", ErrNoTLS, err)
