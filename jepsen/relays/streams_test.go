@@ -56,6 +56,11 @@ func TestStreams(t *testing.T) {
 	for name, via := range routes {
 		pairs[name] = l.pairs(via)
 	}
+	if l.fleet.Closed() {
+		pairs["service in TLS"] = l.pairs(func(l lab, port int) string {
+			return l.dialer(l.service(port), n1, "--identity", l.fleet.IdentityFile())
+		})
+	}
 	for name, pair := range pairs {
 		for what, test := range map[string]func(l lab, a, b *net.TCPConn){
 			"half-closes": func(l lab, a, b *net.TCPConn) {

@@ -99,7 +99,8 @@ func (p *Peers) dial(ctx context.Context, agent api.Peer) (transport.Dialled, er
 		d, err := n.dialProved(ctx, agent.Listen, api.RoleAgent)
 		if err == nil && d.Peer.Datasource != agent.Address {
 			d.Conn.Close()
-			return transport.Dialled{}, api.Errorf(api.IdentityMismatch, "the agent of %s answers in the place of %s: correct --advertise", d.Peer.Datasource, agent.Address)
+			return transport.Dialled{}, api.Errorf(api.IdentityMismatch, "the agent of %s answers in the place of %s: correct --advertise",
+				d.Peer.Datasource, agent.Address)
 		}
 		if !plain || !errors.Is(err, ErrNoTLS) {
 			return d, err
