@@ -79,6 +79,30 @@ func (h *Holder) open() error {
 	return nil
 }
 
+// inspect stores a roster that an earlier failure has left unstored, and says why the next start could not use the directory.
+// It mends nothing else, because an operator may have deleted the directory on purpose.
+func (h *Holder) inspect() error {
+	if h.dir == "" {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err := h.storeRoster(h.now()); err != nil {
+		return err
+	}
+	var err error
+	restarted := Holder{dir: h.dir}
+	if h.external != nil {
+		_, _, err = h.readRoster()
+	} else if err = restarted.open(); err == nil && restarted.now().key == nil {
+		err = fmt.Errorf("%s is missing", identityFile)
+	}
+	if err != nil {
+		return fmt.Errorf("the next start cannot use %s: %w", h.dir, err)
+	}
+	return nil
+}
+
 func (h *Holder) readRoster() (r api.Roster, found bool, err error) {
 	data, err := durable.Read(filepath.Join(h.dir, rosterFile))
 	if errors.Is(err, fs.ErrNotExist) {

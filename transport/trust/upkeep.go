@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -93,7 +94,7 @@ func (h *Holder) Maintain(ctx context.Context, ask Renewer, log hclog.Logger) {
 		}
 		u.tell(err)
 		pause := confirmEvery
-		if err != nil || u.behind(h.now()) {
+		if err != nil || u.fault != "" || u.behind(h.now()) {
 			pause = pauses.Next()
 		} else {
 			pauses.Reset()
@@ -112,6 +113,18 @@ type upkeep struct {
 	confirmed []*x509.Certificate // the chain that the leader has taken note of
 	problem   string              // of the last round
 	logged    string
+	fault     string // of the directory, as logged last
+}
+
+// inspect returns what is wrong with the directory, and logs each fault once.
+func (u *upkeep) inspect() (fault string) {
+	if err := u.h.inspect(); err != nil {
+		if fault = err.Error(); fault != u.fault {
+			u.log.Error("the files of this program's identity are not in order; the links work until a restart", "error", err)
+		}
+	}
+	u.fault = fault
+	return fault
 }
 
 // due reports whether the roster asks for a new key now.
@@ -140,7 +153,7 @@ func (u *upkeep) round(ctx context.Context) error {
 		if u.seen = s; s.key == nil {
 			return nil
 		}
-		request := api.RenewRequest{Problem: u.problem}
+		request := api.RenewRequest{Problem: cmp.Or(u.problem, u.inspect())}
 		if err := u.h.Damage(); err != nil {
 			request.Problem = err.Error()
 		}

@@ -117,6 +117,36 @@ func TestAKeyThatCannotBeStoredIsReported(t *testing.T) {
 	})
 }
 
+// TestADirectoryThatFailsTheNextStartIsReported: the links work meanwhile, so nothing else would tell.
+func TestADirectoryThatFailsTheNextStartIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := got(NewAuthority(""))(t)
+		h := enrolled(t, ca, anAgent)
+		l := newLeader(t, ca, h)
+		reports := func(text string) {
+			t.Helper()
+			if maintain(t, h, l.renew, time.Second); !strings.Contains(l.problem, text) || text == "" && l.problem != "" {
+				t.Errorf("the problem is %q, want %q", l.problem, text)
+			}
+		}
+		roster, identity := filepath.Join(h.dir, rosterFile), filepath.Join(h.dir, identityFile)
+		succeeds(t, errors.Join(os.Remove(roster), os.MkdirAll(filepath.Join(roster, "in-the-way"), 0o700)))
+		next := h.Roster()
+		if next.Version = 7; h.SetRoster(next) == nil {
+			t.Fatal("the roster was stored")
+		}
+		reports("roster 7 was not stored")
+		succeeds(t, os.RemoveAll(roster))
+		if reports(""); got(Open(h.dir))(t).Roster().Version != 7 {
+			t.Error("the mended disk has not got the roster")
+		}
+		succeeds(t, os.Chmod(identity, 0o644))
+		reports("chmod o-rw")
+		succeeds(t, os.RemoveAll(h.dir))
+		reports("identity.pem is missing")
+	})
+}
+
 func TestARenewalProvesTheCallersKey(t *testing.T) {
 	ca := got(NewAuthority(""))(t)
 	h := got(ca.Issue(anAgent))(t)

@@ -45,7 +45,7 @@ func (r *Room) Findings(state *fsm.State) (list []api.Finding) {
 		since, problem := time.Unix(0, c.Due), r.problem(c.Key)
 		switch {
 		case problem != "":
-			list = append(list, finding.TrustRotationFailed.About(subjectOf(c), "%s keeps its old key, which works: %s", subjectOf(c), problem))
+			list = append(list, finding.TrustRotationFailed.About(subjectOf(c), "%s has a fault in the files of its identity, and its links still work: %s", subjectOf(c), problem))
 		case c.Due != 0 && len(row.Authorities) == 1 && now.Sub(since).Abs() > patience:
 			list = append(list, finding.TrustRotationFailed.About(subjectOf(c), "%s was asked for a new key at %s, and has confirmed none: its old key works",
 				subjectOf(c), since.UTC().Format(time.RFC3339)))
