@@ -279,7 +279,7 @@ func testPolledEnds(t *testing.T, start starter) {
 		eventually(t, "it is counted", func() bool { return server.Counters.BadFrames.Load() == 1 })
 	})
 	t.Run("nothing comes", func(t *testing.T) {
-		server, dial := start(t, ServerConfig{Agent: batched{new(sections)}, FrameTimeout: 200 * time.Millisecond})
+		server, dial := start(t, ServerConfig{Agent: batched{new(sections)}, FrameTimeout: time.Second})
 		end(t, polled(t, server, dial))
 	})
 	t.Run("shutdown", func(t *testing.T) {

@@ -81,6 +81,7 @@ func TestEventsSurviveTheLeader(t *testing.T) {
 
 	leader := f.leader()
 	follower := f.members[slices.IndexFunc(f.members, func(m *member) bool { return m != leader })]
+	eventually(t, "the follower has the log", func() bool { return follower.node.State().FeatureLevel() >= fsm.EventLevel })
 	client := f.client(api.HelloRequest{Role: api.RoleClient, ID: "app"}, nil)
 	_, err := client.CallAt(within(t), follower.address, api.BrakeSet, nil, []byte(`{"on":true}`))
 	wantCode(t, "a client's brake", err, api.Forbidden)

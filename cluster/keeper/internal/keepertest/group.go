@@ -121,10 +121,14 @@ func client(t testing.TB, holder *trust.Holder, hello api.HelloRequest, endpoint
 }
 
 func clientOver(t testing.TB, dial dialer, hello api.HelloRequest, endpoints []string) *transport.Client {
-	c, err := transport.NewClient(transport.ClientConfig{
+	cfg := transport.ClientConfig{
 		Endpoints: endpoints, Hello: hello, DialPeer: dial,
 		BackoffMin: 2 * time.Millisecond, BackoffMax: 20 * time.Millisecond, GreyTime: 50 * time.Millisecond,
-	})
+	}
+	if dial != nil { // a handshake may take seconds on a busy machine, and Try and CallAt make only one
+		cfg.DialTimeout = Patience
+	}
+	c, err := transport.NewClient(cfg)
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Close()) })
 	return c

@@ -86,7 +86,7 @@ type caller struct {
 
 func (r *rig) as(id api.Identity) caller {
 	client, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: []string{r.secure}, TLS: r.issue(id).ClientTLS(api.RoleKeeper),
+		Endpoints: []string{r.secure}, TLS: r.issue(id).ClientTLS(api.RoleKeeper), DialTimeout: keepertest.Patience,
 		Hello: api.HelloRequest{Role: id.Role, ID: "claimed", Cluster: id.Cluster, Address: id.Datasource + id.Cluster, Incarnation: "i"},
 	})
 	must(r.t, err)
