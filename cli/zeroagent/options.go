@@ -68,7 +68,7 @@ func (o *options) app() daemon.App {
   zeroagent init --print-sql`,
 		HTTP: "127.0.0.1:7301",
 		Flags: []settings.Flag{
-			{Name: "name", Value: &o.name, Arg: "name", Usage: "name of this agent (default: the host's name)"},
+			{Name: "name", Value: &o.name, Arg: "name", Usage: "name of this agent (default: that in its certificate, or the host's name)"},
 			{Name: "zone", Value: &o.zone, Arg: "name", Usage: "rack or datacenter of this host; a failover prefers replicas in the old primary's zone"},
 			{Name: "data", Value: &o.data, Arg: "dir", Usage: "data directory, used by this agent only; required"},
 			{Name: "keepers", Value: &o.keepers, Arg: "host:port,…", Usage: "machine ports (--listen) of the keepers; required"},
@@ -99,7 +99,7 @@ func (o *options) app() daemon.App {
 }
 
 func (o *options) validate() (err error) {
-	if o.name, err = link.Name(o.name); err != nil {
+	if o.name, err = o.network.Name(o.name, o.data); err != nil {
 		return err
 	}
 	if _, err := conf.ParseDatasource(o.mysql); err != nil {

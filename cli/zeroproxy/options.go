@@ -53,7 +53,7 @@ func (o *options) app() daemon.App {
   zeroproxy --name n1 --data /var/lib/zero/n1 --frame-listen 10.0.0.21:4885 --keepers 10.0.0.1:7001,10.0.0.2:7001,10.0.0.3:7001`,
 		HTTP: "127.0.0.1:7201",
 		Flags: slices.Concat([]settings.Flag{
-			{Name: "name", Value: &o.name, Arg: "name", Usage: "name of this proxy, unique in its cluster (default: the host's name)"},
+			{Name: "name", Value: &o.name, Arg: "name", Usage: "name of this proxy, unique in its cluster (default: that in its certificate, or the host's name)"},
 			{Name: "cluster", Value: &o.cluster, Arg: "name", Usage: "config_name of the configuration that this proxy runs; required to serve MySQL clients"},
 			{Name: "data", Value: &o.data, Arg: "dir", Usage: "data directory, used by this proxy only; required"},
 			{Name: "keepers", Value: &o.keepers, Arg: "host:port,…", Usage: "machine ports (--listen) of the keepers; required"},
@@ -79,7 +79,7 @@ func (o *options) validate() (err error) {
 	if err := drill.ValidateEvery(o.rehearse); err != nil {
 		return fmt.Errorf("--rehearse-every: %w", err)
 	}
-	if o.name, err = link.Name(o.name); err != nil {
+	if o.name, err = o.network.Name(o.name, o.data); err != nil {
 		return err
 	}
 	if o.advertise == "" {
