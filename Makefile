@@ -15,7 +15,7 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
 	deps,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,zabbix,relays,backups healthy demo-control go-install jepsen fuzz-smoke
+	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,zabbix,relays,backups,security healthy demo-control go-install jepsen fuzz-smoke
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
 KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze health hooks position replicas switching)
@@ -25,7 +25,7 @@ E2E_MAIN  := ^Test(Fleet|Failover)$$
 # The house rules and the list of exported names. They only read the tree.
 RULES     := ./jepsen ./jepsen/compat
 # The packages with a target of their own.
-SUITES    := $(addprefix ./jepsen/,e2e upgrade hosts mirror zabbix rebuilds relays backups healthy)
+SUITES    := $(addprefix ./jepsen/,e2e upgrade security hosts mirror zabbix rebuilds relays backups healthy)
 # The packages whose tests call the compiler. They run alone.
 COMPILING := ./cli/ctl ./jepsen/fault/clock
 # The packages whose tests only compute, or use a simulated clock. They run on the cores that other tests leave idle.
@@ -59,7 +59,7 @@ SEEDS    ?=
 ENTRIES  ?=
 DEATH    ?= process
 
-.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade hosts relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
@@ -146,6 +146,9 @@ e2e-more: build ## the other end-to-end tests
 
 upgrade: build released ## today's programs open what released programs stored
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m ./jepsen/upgrade
+
+security: build ## a closed fleet shows nothing on the wire, and refuses bad certificates, tokens and keepers
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 3 -timeout 15m ./jepsen/security
 
 hosts: package ## install the package and run the commands of the manual on separate hosts; LONG=1 adds the long drills
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -v -timeout 30m ./jepsen/hosts $(if $(filter-out 0 false no,$(LONG)),-long)

@@ -30,6 +30,7 @@ while [ $SECONDS -lt "$limit" ]; do
 			ZERO_PEERS=$PWD/bin/peers go test -count=1 -timeout 30m ./jepsen/backups -long &&
 			CI=true go test -count=1 -timeout 30m ./jepsen/zabbix -long &&
 			go test -count=1 -timeout 15m ./jepsen/upgrade &&
+			CI=true go test -count=1 -timeout 15m ./jepsen/security &&
 			CI=true ZERO_MIRROR=all go test -count=1 -timeout 15m ./jepsen/mirror &&
 			ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim &&
 			CI=true go test -count=1 -parallel 3 -timeout 1h ./jepsen/healthy -draw 40 &&

@@ -11,5 +11,6 @@
 //   - Every wait has a timeout. A child that dies during a wait is an immediate error, with the end of its log.
 //   - Close reports every unexpected exit.
 //
+// A fleet of today's programs is closed. TRUST=open opens every fleet whose Options name no mode.
 // KEEP=1 keeps the directory after Close. KEEP=0 removes it even after a failure.
 package fleet
