@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/zerokeeper/zero/agent/clone"
 	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 )
@@ -48,6 +49,11 @@ func (t *tap) see(s netns.Segment) {
 	}
 	t.bytes[f.port(fleet.KeeperPort, fleet.PeerPort, fleet.ServerPort, fleet.ProxyPort)] += len(s.Data)
 	tail, begun := t.tails[f]
+	if !begun { // a clone names its protocol before the handshake
+		if s.Data = bytes.TrimPrefix(s.Data, []byte(clone.FleetPrefix)); len(s.Data) == 0 {
+			return
+		}
+	}
 	if !begun && f.port(fleet.KeeperPort, fleet.PeerPort) != 0 && !bytes.HasPrefix(s.Data, tlsHandshake) {
 		t.plain = append(t.plain, f)
 	}
