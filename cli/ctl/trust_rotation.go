@@ -103,6 +103,9 @@ func (a *app) trustRenewCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if len(a.network.Trust.Roster().Authorities) > 1 && a.output == formatTable {
+				a.note("The old CA may retire now. Replace each copy of this file, and restart the programs that have read it.")
+			}
 			return a.answer(view{JSON: result, Text: func(t *text) { t.Line("%s is the identity of %s", result.File, result) }})
 		},
 	}
