@@ -63,7 +63,8 @@ func (n Network) followJoinFile(ctx context.Context, c Caller) {
 // readJoinFile returns the join file's content, or nil if the daemon has no use for one. It logs why a file is unusable.
 func (n Network) readJoinFile() *trust.Join {
 	m := n.member
-	if m.joinFile == "" || n.settled() {
+	lacksCAKey := m.claim.Role == api.RoleKeeper && n.Trust.Authority() == nil
+	if m.joinFile == "" || n.settled() && !lacksCAKey {
 		return nil
 	}
 	j, err := trust.LoadJoin(m.joinFile)
@@ -117,23 +118,26 @@ func describe(id api.Identity) string {
 	return text
 }
 
-// needs reports whether an unsettled daemon should use this join file. A file counts once: a revoked daemon must not let itself in again.
+// needs reports whether the daemon should get an identity with this join file. A file counts once: a revoked daemon must not let itself in again.
 func (n Network) needs(j *trust.Join) bool {
 	_, enrolled := n.Trust.Identity()
-	return !enrolled || j.Digest() != n.member.joined
+	return !enrolled || !n.settled() && j.Digest() != n.member.joined
 }
 
 // found lets a keeper sign its own certificate with the CA of the first keepers' join file.
+// A keeper that needs no certificate only remembers the file, as a source of the CA's key.
 func (n Network) found(j *trust.Join) {
 	if known := n.Trust.Founding(); known == nil || known.Digest() != j.Digest() {
 		n.Trust.SetFounding(j) // before the identity, with which trust may begin
 	}
 	own, _ := n.Trust.Identity()
-	if misnamed := own.Name != n.member.claim.Name && n.Trust.Roster().Version == 0; !n.needs(j) && !misnamed {
+	unknown := n.Trust.Roster().Version == 0 // to any group
+	if misnamed := own.Name != n.member.claim.Name && unknown; !n.needs(j) && !misnamed {
 		return
 	}
 	ca := j.Authority()
-	if saved := n.Trust.Authority(); saved != nil && saved.Fleet() == ca.Fleet() {
+	corrected := unknown && n.member.joined != "" && n.member.joined != j.Digest() // ca.key may then come from the former file
+	if saved := n.Trust.Authority(); saved != nil && saved.Fleet() == ca.Fleet() && !corrected {
 		ca = saved // the file's CA may have been retired
 	}
 	n.certify(ca, j.Digest())
@@ -143,7 +147,7 @@ func (n Network) found(j *trust.Join) {
 func (n Network) certify(ca *trust.Authority, joined string) {
 	m := n.member
 	mode := api.TrustOpen
-	if m.tlsOnly {
+	if m.tlsOnly || n.Trust.Mode() == api.TrustClosed { // a restart and another join file do not open a keeper
 		mode = api.TrustClosed
 	}
 	if err := n.Trust.Certify(ca, m.claim, mode); err != nil {

@@ -165,3 +165,37 @@ func TestKeepersFallBackOnlyWhileOpen(t *testing.T) {
 		}
 	}
 }
+
+// The join file of `zeroctl trust rotate-ca` has the same fleet as the first one, and another CA.
+func TestAKeeperTakesTheJoinFileOfANewCA(t *testing.T) {
+	t.Parallel()
+	k2 := api.Identity{Role: api.RoleKeeper, Name: "k2"}
+	retired, ca := must(trust.NewAuthority("shop")), must(trust.NewAuthority("shop"))
+	k := startKeeper(t, ca, must(ca.Issue(api.Identity{Role: api.RoleKeeper, Name: "k1"})))
+
+	// A new disk, beside the join file that has lain there since the installation.
+	d := newDaemon(t, false)
+	for _, file := range [][]byte{retired.JoinFile(), ca.JoinFile()} {
+		d.give(t, file)
+		d.open(t, k2)
+	}
+	if d.Trust.Mode() != api.TrustClosed {
+		t.Errorf("the second file has made the keeper %s", d.Trust.Mode())
+	}
+	if conn, err := d.dialProved(t.Context(), k.address, api.RoleKeeper); err != nil {
+		t.Errorf("the keeper still signs with the retired CA: %v", err)
+	} else {
+		conn.Conn.Close()
+	}
+
+	// A member that has lost ca.key offers the file to the search for that key, and keeps its identity.
+	(&fakeKeeper{Network: d.Network}).change(t, func(*api.Roster) {})
+	key := d.key()
+	if err := os.Remove(filepath.Join(TrustDir(d.data), "ca.key")); err != nil {
+		t.Fatal(err)
+	}
+	d.give(t, ca.JoinFile())
+	if d.open(t, k2); d.Trust.Founding() == nil || d.key() != key {
+		t.Errorf("the file was read: %v; the key is %.12s, and was %.12s", d.Trust.Founding() != nil, d.key(), key)
+	}
+}
