@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -69,7 +70,7 @@ func (n Network) followRoster(ctx context.Context, keepers *transport.Client) {
 		if err := m.misfit(own); err != nil {
 			m.warn("this daemon's identity does not fit: restore the settings, or revoke the identity and save a new token as the join file", err, "file", m.joinFile)
 		}
-		err := n.syncRoster(ctx, keepers)
+		err := n.syncRoster(ctx, keepers.Query)
 		if err == nil {
 			m.rejected.Store(false)
 			retry.Reset()
@@ -87,16 +88,39 @@ func (n Network) followRoster(ctx context.Context, keepers *transport.Client) {
 	}
 }
 
-func (n Network) syncRoster(ctx context.Context, keepers *transport.Client) error {
+// syncRoster waits for the next roster, and stores it. A roster grows with the fleet, and every daemon asks every few seconds.
+// So a daemon sends only its roster's digest, and the rest if the keepers may have forgotten a part.
+func (n Network) syncRoster(ctx context.Context, leader rpc.Sender) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	var answer api.SyncAnswer
+	ask := func(holds api.Roster) (*api.Roster, error) {
+		var answer api.SyncAnswer
+		err := rpc.Call(ctx, leader, api.TrustSync, nil, api.SyncRequest{Holds: holds}, &answer)
+		return answer.Roster, err
+	}
 	holds := n.Trust.Roster()
-	if err := rpc.Call(ctx, keepers.Query, api.TrustSync, nil, api.SyncRequest{Holds: holds}, &answer); err != nil || answer.Roster == nil {
+	brief := api.Roster{Fleet: holds.Fleet, Version: holds.Version}
+	if holds.Seal != nil {
+		brief.Seal = &api.RosterSeal{Digest: holds.Seal.Digest}
+	}
+	next, err := ask(brief)
+	if err == nil && next != nil && !follows(*next, holds) {
+		next, err = ask(holds)
+	}
+	switch {
+	case err != nil || next == nil:
 		return err
+	case next.Version < holds.Version:
+		return api.Errorf(api.Conflict, "the keepers have roster %d, and this daemon has %d", next.Version, holds.Version)
 	}
-	if answer.Roster.Version < holds.Version {
-		return api.Errorf(api.Conflict, "the keepers have roster %d, and this daemon has %d", answer.Roster.Version, holds.Version)
+	return n.Trust.SetRoster(*next)
+}
+
+// follows reports whether a roster is newer than the held one, and lacks nothing that the keepers would take back from it.
+func follows(next, held api.Roster) bool {
+	forgotten := func(key string) bool {
+		_, revoked := slices.BinarySearch(next.Revoked, key) // the keepers sort them; another order costs only a request
+		return !revoked
 	}
-	return n.Trust.SetRoster(*answer.Roster)
+	return next.Version > held.Version && next.Began <= held.Began && !slices.ContainsFunc(held.Revoked, forgotten)
 }
