@@ -107,16 +107,16 @@ func (g *gate) identify(ctx context.Context, caller *peer.Peer, method string) (
 
 // byIdentity reads the roster for every call, so that a revocation also stops open connections.
 func (g *gate) byIdentity(state *tls.ConnectionState, method string) (name string, _ error) {
-	id, err := g.Trust.Peer(state)
-	switch ends := state.PeerCertificates[0].NotAfter; {
+	switch id, ends, err := g.Trust.PeerUntil(state); {
 	case err != nil:
 		return "", status.Error(codes.Unauthenticated, err.Error())
 	case id.Role != api.RoleOperator && (id.Role != api.RoleViewer || !readOnly(method)):
 		return "", status.Errorf(codes.PermissionDenied, "%s %s may not make this call: use an operator's identity", id.Role, id.Name)
 	case time.Now().After(ends): // no write depends on this port, so it may trust its clock
 		return "", status.Errorf(codes.Unauthenticated, "the certificate of %s %s expired at %s: get a new one", id.Role, id.Name, ends.UTC().Format(time.RFC3339))
+	default:
+		return id.Role + " " + id.Name, nil
 	}
-	return id.Role + " " + id.Name, nil
 }
 
 func (g *gate) byToken(ctx context.Context) error {

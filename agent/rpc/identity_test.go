@@ -1,16 +1,30 @@
 package rpc
 
 import (
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/codes"
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
 )
+
+// expiredBehindOwn returns an operator's expired certificate, behind a valid one that the operator's own CA has made for the same key.
+func expiredBehindOwn(t *testing.T, fleet *trust.Authority, key crypto.Signer) []tls.Certificate {
+	ann := api.Identity{Role: api.RoleOperator, Name: "ann"}
+	own, err := trust.NewAuthority(fleet.Fleet())
+	ok(t, err)
+	first, err := own.Sign(ann, key.Public())
+	ok(t, err)
+	expired, err := fleet.SignUntil(ann, key.Public(), time.Now().Add(-time.Hour))
+	ok(t, err)
+	return []tls.Certificate{{PrivateKey: key, Certificate: [][]byte{first, expired}}}
+}
 
 func TestFleetIdentities(t *testing.T) {
 	fleet, err := trust.NewAuthority("shop")
@@ -49,6 +63,9 @@ func TestFleetIdentities(t *testing.T) {
 				_, client.Certificates = shown(fleet, role)
 				r.changes(codes.PermissionDenied)
 			}
+			_, client.Certificates = shown(fleet, api.RoleOperator)
+			client.Certificates = expiredBehindOwn(t, fleet, client.Certificates[0].PrivateKey.(crypto.Signer))
+			r.changes(codes.Unauthenticated)
 			var operator api.Identity
 			operator, client.Certificates = shown(fleet, api.RoleOperator)
 			r.changes(codes.OK)

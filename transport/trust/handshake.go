@@ -117,14 +117,23 @@ func checkRole(id api.Identity, want []string) error {
 // Peer judges the other side's certificate by the current roster, and returns its identity.
 // The code is PlainRefused without TLS, Unauthenticated without a certificate, and else ForeignIdentity, Revoked or IdentityExpired.
 func (h *Holder) Peer(cs *tls.ConnectionState) (api.Identity, error) {
+	id, _, err := h.PeerUntil(cs)
+	return id, err
+}
+
+// PeerUntil is Peer with the last date of the certificate that it has verified. The chain's first certificate may be the peer's own work.
+func (h *Holder) PeerUntil(cs *tls.ConnectionState) (id api.Identity, until time.Time, _ error) {
 	switch {
 	case cs == nil:
-		return api.Identity{}, api.Errorf(api.PlainRefused, "the connection has no TLS: give a daemon a join file, and zeroctl --identity")
+		return id, until, api.Errorf(api.PlainRefused, "the connection has no TLS: give a daemon a join file, and zeroctl --identity")
 	case len(cs.PeerCertificates) == 0:
-		return api.Identity{}, api.Errorf(api.Unauthenticated, "the caller showed no certificate: give a daemon a join file, and zeroctl --identity")
+		return id, until, api.Errorf(api.Unauthenticated, "the caller showed no certificate: give a daemon a join file, and zeroctl --identity")
 	}
 	c, err := h.judge(cs.PeerCertificates)
-	return c.identity, err
+	if err != nil {
+		return id, until, err
+	}
+	return c.identity, c.NotAfter, nil
 }
 
 func (h *Holder) judge(chain []*x509.Certificate) (certificate, error) {

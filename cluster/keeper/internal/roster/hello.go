@@ -36,10 +36,10 @@ func (r *Room) Hello(caller wire.Principal) error {
 }
 
 // credentialFrom describes a caller's certificate.
-func credentialFrom(caller wire.Principal) fsm.Credential {
+func (r *Room) credentialFrom(caller wire.Principal) fsm.Credential {
 	c := credentialOf(*caller.Identity)
-	if caller.TLS != nil && len(caller.TLS.PeerCertificates) > 0 && (c.Role == api.RoleOperator || c.Role == api.RoleViewer) {
-		if end := caller.TLS.PeerCertificates[0].NotAfter; end.Year() < 2262 { // where nanoseconds overflow
+	if c.Role == api.RoleOperator || c.Role == api.RoleViewer {
+		if _, end, err := r.env.Trust.PeerUntil(caller.TLS); err == nil && end.Year() < 2262 { // where nanoseconds overflow
 			c.Expires = end.UnixNano()
 		}
 	}
@@ -53,7 +53,7 @@ func news(state *fsm.State, c fsm.Credential) bool {
 
 // saw notes a certificate that the roster has not issued, so that it can be listed and revoked by its name.
 func (r *Room) saw(caller wire.Principal) {
-	c, state := credentialFrom(caller), r.env.Store.State()
+	c, state := r.credentialFrom(caller), r.env.Store.State()
 	if !news(state, c) {
 		return
 	}

@@ -30,7 +30,7 @@ func (r *Room) sync(ctx context.Context, c *rpc.Request[api.SyncRequest]) (api.S
 	}
 	polling, cancel := context.WithTimeout(ctx, pollTime)
 	defer cancel()
-	held, caller := c.Body.Holds, credentialFrom(c.Caller)
+	held, caller := c.Body.Holds, r.credentialFrom(c.Caller)
 	if r.awaitTrust(polling).row == nil {
 		return api.SyncAnswer{}, r.env.Leads()
 	}
