@@ -118,7 +118,10 @@ type BeginTrust struct {
 }
 
 // RoleSecret is the digest of the secret in one of the first join files.
-type RoleSecret struct{ Role, Digest string }
+type RoleSecret struct {
+	Role, Digest string
+	Node         bool // the proxies' secret also makes new nodes
+}
 
 func (*BeginTrust) commandType() Type { return typeBeginTrust }
 
@@ -131,7 +134,7 @@ func (c *BeginTrust) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refusal
 	}
 	for _, s := range c.Secrets {
-		if refusal := t.addJoinToken(&JoinToken{Digest: s.Digest, Role: s.Role, Expires: row.Began + int64(JoinFileLife)}); refusal != nil {
+		if refusal := t.addJoinToken(&JoinToken{Digest: s.Digest, Role: s.Role, Node: s.Node, Expires: row.Began + int64(JoinFileLife)}); refusal != nil {
 			return nil, refusal
 		}
 	}

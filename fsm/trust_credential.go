@@ -59,9 +59,10 @@ func (c *Credential) sameIdentity(o *Credential) bool {
 
 // rivals reports whether two keys could speak for one name or one datasource.
 func (c *Credential) rivals(o *Credential) bool {
-	node := func(c *Credential) bool { return c.Node || c.Role == roleNode }
-	return c.sameName(o) || c.Datasource != "" && c.Datasource == o.Datasource || node(c) && node(o) && c.Name == o.Name
+	return c.sameName(o) || c.Datasource != "" && c.Datasource == o.Datasource || c.isNode() && o.isNode() && c.Name == o.Name
 }
+
+func (c *Credential) isNode() bool { return c.Node || c.Role == roleNode }
 
 func (c *Credential) check() *Refusal {
 	switch {

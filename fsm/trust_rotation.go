@@ -166,11 +166,12 @@ func (c *AddAuthority) apply(t *txn) ([]byte, *Refusal) {
 			t.put(tableCredentials, &obsolete)
 		}
 	}
+	t.obsoleteTokens()
 	t.putTrust(row)
 	return nil, nil
 }
 
-// RetireAuthorities trusts only the newest CA, if every valid identity has confirmed it. It forgets the revocations that end with the old CAs.
+// RetireAuthorities trusts only the newest CA, if every valid identity has confirmed it. The old CAs' revocations and join secrets end with them.
 type RetireAuthorities struct {
 	Certificate []byte // of the CA that stays
 	Hash        string // of that certificate
@@ -197,6 +198,11 @@ func (c *RetireAuthorities) apply(t *txn) ([]byte, *Refusal) {
 	for _, old := range credentials {
 		if old.Obsolete {
 			t.drop(tableCredentials, old)
+		}
+	}
+	for _, old := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
+		if old.Obsolete {
+			t.drop(tableJoinTokens, old)
 		}
 	}
 	row.Authorities, row.Replacing = [][]byte{c.Certificate}, 0

@@ -84,3 +84,16 @@ func TestACARetiresWhenAllHaveConfirmed(t *testing.T) {
 		t.Errorf("the CAs: %q", row.Authorities)
 	}
 }
+
+// A thief ignores the CA's hash in a token, so the keepers must end the secret.
+func TestJoinSecretsEndWithTheirCA(t *testing.T) {
+	r := trustRig(t, TrustClosed)
+	r.do(0, &AddJoinToken{JoinToken{Digest: "before", Role: "keeper", Name: "k8", Expires: r.now + 1}})
+	r.do(0, &AddAuthority{[]byte("ca-2"), ann})
+	r.do(0, &AddJoinToken{JoinToken{Digest: "during", Role: "keeper", Name: "k9", Expires: r.now + 1}})
+	r.do(0, confirmed(ann, 0, "", "h2"))
+	r.do(0, &RetireAuthorities{[]byte("ca-2"), "h2"})
+	r.do(CodeBadJoinToken, &Enrol{"before", Credential{Key: "k1", Role: "keeper", Name: "k8"}})
+	r.do(CodeBadJoinToken, &Enrol{"proxies", proxyKey("k2", "p1")})
+	r.do(0, &Enrol{"during", Credential{Key: "k3", Role: "keeper", Name: "k9"}})
+}

@@ -10,7 +10,7 @@ import (
 var firstCA = [][]byte{[]byte("ca-1")}
 
 func beginTrust(mode string) *BeginTrust {
-	return &BeginTrust{Fleet: "f", Mode: mode, Authorities: firstCA, Secrets: []RoleSecret{{"agent", "agents"}, {"proxy", "proxies"}}}
+	return &BeginTrust{Fleet: "f", Mode: mode, Authorities: firstCA, Secrets: []RoleSecret{{Role: "agent", Digest: "agents"}, {Role: "proxy", Digest: "proxies"}}}
 }
 
 func proxyKey(key, name string) Credential {
@@ -69,10 +69,8 @@ func TestFirstJoinFilesServeForADay(t *testing.T) {
 	r := trustRig(t, TrustClosed)
 	r.do(0, &Enrol{"proxies", proxyKey("k1", "p1")})
 	r.do(0, &Enrol{"agents", agentKey("k2", "a1", "a:1")})
-	r.do(0, &Enrol{"proxies", Credential{Key: "k3", Role: "node", Name: "n1"}})
 	r.refuses(CodeConflict, "--replace", &Enrol{"proxies", proxyKey("k4", "p1")})
 	r.refuses(CodeConflict, "a1 is enrolled for a:1", &Enrol{"agents", agentKey("k4", "a2", "a:1")})
-	r.refuses(CodeConflict, "node n1", &Enrol{"proxies", Credential{Key: "k4", Role: "proxy", Name: "n1", Cluster: "c", Node: true}})
 	r.refuses(CodeConflict, "key of its own", &Enrol{"proxies", proxyKey("k1", "p2")})
 	for _, role := range []string{"agent", "keeper", "operator"} {
 		r.refuses(CodeBadJoinToken, "for the role proxy", &Enrol{"proxies", Credential{Key: "k4", Role: role, Name: "x"}})
@@ -84,6 +82,37 @@ func TestFirstJoinFilesServeForADay(t *testing.T) {
 	if v := r.m.State().Trust().Version; v != 1 {
 		t.Errorf("enrolments raised the version to %d", v)
 	}
+}
+
+func TestARevokedHostNeedsAToken(t *testing.T) {
+	r := trustRig(t, TrustClosed)
+	r.do(0, &Enrol{"proxies", proxyKey("k1", "p1")})
+	r.do(0, &Enrol{"agents", agentKey("k2", "a1", "a:1")})
+	r.do(0, &RevokeCredentials{Credentials: []Credential{{Key: "k1"}, {Key: "k2"}}})
+	r.refuses(CodeBadJoinToken, "proxy p1 was revoked", &Enrol{"proxies", proxyKey("k3", "p1")})
+	r.refuses(CodeBadJoinToken, "agent a1 was revoked", &Enrol{"agents", agentKey("k3", "a1", "b:1")})
+	r.refuses(CodeBadJoinToken, "agent a1 was revoked", &Enrol{"agents", agentKey("k3", "a2", "a:1")})
+	r.do(0, &AddJoinToken{JoinToken{Digest: "d1", Role: "proxy", Name: "p1", Expires: r.now + 1}})
+	r.do(0, &Enrol{"d1", proxyKey("k3", "p1")})
+}
+
+func TestTheFirstJoinFileMakesNoNewNode(t *testing.T) {
+	alone, both := Credential{Key: "k1", Role: "node", Name: "n1"}, Credential{Key: "k2", Role: "proxy", Name: "n2", Cluster: "c", Node: true}
+	r := trustRig(t, TrustMixed)
+	r.refuses(CodeBadJoinToken, "`zeroctl trust token node n1`", &Enrol{"proxies", alone})
+	r.refuses(CodeBadJoinToken, "`zeroctl trust token proxy n2 --node`", &Enrol{"proxies", both})
+	for _, running := range []Credential{alone, both} {
+		r.do(0, &RegisterNode{ID: running.Name, ConnectionID: "c" + running.Name, Address: running.Name + ":1", Fingerprint: running.Key})
+		r.do(0, &Enrol{"proxies", running})
+	}
+	r.refuses(CodeConflict, "node n1", &Enrol{"proxies", Credential{Key: "k3", Role: "proxy", Name: "n1", Cluster: "c", Node: true}})
+
+	r = newRig(t)
+	begin := beginTrust(TrustClosed)
+	begin.Secrets[1].Node = true
+	r.do(0, begin)
+	r.do(0, &Enrol{"proxies", alone})
+	r.do(0, &Enrol{"proxies", both})
 }
 
 func TestJoinTokenServesOnce(t *testing.T) {

@@ -16,10 +16,11 @@ type JoinToken struct {
 	Name       string // empty: the secret of a first join file, for any name and any number of uses
 	Cluster    string // empty: any
 	Datasource string // empty: any
-	Node       bool
-	Replace    bool // its use revokes the keys that have the name, or the datasource above
+	Node       bool   // a proxy's token also admits a node
+	Replace    bool   // its use revokes the keys that have the name, or the datasource above
 	Expires    int64
 	UsedBy     string // a key
+	Obsolete   bool   // it was made before the newest CA came, and ends with the old ones
 }
 
 // Usable reports whether the token can enrol a key at that time.
@@ -64,6 +65,15 @@ func (t *txn) endRoleSecrets(at int64) {
 			ended.Expires = at
 			t.put(tableJoinTokens, &ended)
 		}
+	}
+}
+
+// obsoleteTokens marks every token as one of the CAs so far.
+func (t *txn) obsoleteTokens() {
+	for _, j := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
+		old := *j
+		old.Obsolete = true
+		t.put(tableJoinTokens, &old)
 	}
 }
 
@@ -151,9 +161,27 @@ func (c *Enrol) apply(t *txn) ([]byte, *Refusal) {
 		used := *j
 		used.UsedBy = claim.Key
 		t.put(tableJoinTokens, &used)
+	} else if refusal := t.needsOwnToken(j, &claim); refusal != nil {
+		return nil, refusal
 	}
 	return nil, t.addCredential(row, claim, rivals)
 }
+
+// needsOwnToken refuses the claims that a first join file is too weak for, because every host of the role has that file.
+// A node that was registered before trust began stays a node.
+func (t *txn) needsOwnToken(first *JoinToken, claim *Credential) *Refusal {
+	for _, old := range all[Credential](t.Txn, tableCredentials, nil) {
+		if old.Revoked != 0 && claim.rivals(old) {
+			return badToken(claim, old.Role+" "+old.Name+" was revoked, so the first join file does not serve its host")
+		}
+	}
+	if claim.isNode() && !first.Node && !t.hasNode(claim.Name) {
+		return badToken(claim, "the proxies' first join file makes no new node")
+	}
+	return nil
+}
+
+func (t *txn) hasNode(id string) bool { return first[Node](t.Txn, tableNodes, key(id)) != nil }
 
 // PreviewEnrol returns the credential that the command would store at that time, and changes nothing.
 func (s *State) PreviewEnrol(c *Enrol, now int64) (*Credential, *Refusal) {

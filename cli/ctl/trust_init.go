@@ -31,6 +31,7 @@ const unusedMark = "No keeper has proved itself to this identity yet. Until one 
 
 func (a *app) trustInitCommand() *cobra.Command {
 	var dir, fleet, name string
+	var nodes bool
 	cmd := &cobra.Command{
 		Use: "init", Short: "Make your identity and the three join files of a fleet", Args: cobra.NoArgs,
 		Long: `Makes the fleet's CA, your identity at --identity or its default place, and a join file each
@@ -44,7 +45,11 @@ for keepers, proxies and agents. It needs no keeper, and overwrites nothing.`,
 			if !cmd.Flags().Changed("name") {
 				name = Operator()
 			}
-			files, err := trust.Init(fleet, name)
+			found := trust.Init
+			if nodes {
+				found = trust.InitWithNodes
+			}
+			files, err := found(fleet, name)
 			if err != nil {
 				return badInput("%w", err)
 			}
@@ -70,6 +75,7 @@ for keepers, proxies and agents. It needs no keeper, and overwrites nothing.`,
 	cmd.Flags().StringVar(&dir, "dir", ".", "`directory` for the join files")
 	cmd.Flags().StringVar(&fleet, "fleet", "", "name of the fleet, such as shop-eu (default: a random one)")
 	cmd.Flags().StringVar(&name, "name", "", "your name as an operator (default: USER@HOST)")
+	cmd.Flags().BoolVar(&nodes, "nodes", false, "let the proxies' file also make new nodes, which may use every section")
 	return cmd
 }
 

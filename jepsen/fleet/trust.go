@@ -43,7 +43,7 @@ func (f *Fleet) IdentityFile() string { return f.trustFile(Operator + ".pem") }
 // InitTrust runs `zeroctl trust init` once. A closed fleet calls it for its first daemon.
 func (f *Fleet) InitTrust(ctx context.Context) error {
 	f.trust.once.Do(func() {
-		_, f.trust.err = f.Ctl(ctx, "trust", "init", "--dir", f.trustFile(""), "--name", Operator, "--identity", f.IdentityFile())
+		_, f.trust.err = f.Ctl(ctx, "trust", "init", "--nodes", "--dir", f.trustFile(""), "--name", Operator, "--identity", f.IdentityFile())
 		f.trust.begun.Store(f.trust.err == nil)
 	})
 	return f.trust.err

@@ -31,6 +31,7 @@ type founding struct {
 	Authority string            `json:"authority"`
 	Digests   map[string]string `json:"digests"`
 	Operator  api.Identity      `json:"operator,omitzero"`
+	Nodes     bool              `json:"nodes,omitempty"`
 }
 
 // Files are the contents of the files that found a fleet.
@@ -40,7 +41,14 @@ type Files struct {
 }
 
 // Init makes a CA, the first operator's identity and the three join files. An empty fleet gets a random name.
-func Init(fleet, operatorName string) (Files, error) {
+func Init(fleet, operatorName string) (Files, error) { return found(fleet, operatorName, false) }
+
+// InitWithNodes is Init with a proxies' file that also makes new nodes.
+func InitWithNodes(fleet, operatorName string) (Files, error) {
+	return found(fleet, operatorName, true)
+}
+
+func found(fleet, operatorName string, nodes bool) (Files, error) {
 	a, err := NewAuthority(fleet)
 	if err != nil {
 		return Files{}, err
@@ -51,7 +59,7 @@ func Init(fleet, operatorName string) (Files, error) {
 	}
 	id, _ := operator.Identity()
 	keeper, proxy, agent := NewToken(a.Hash(), api.RoleKeeper), NewToken(a.Hash(), api.RoleProxy), NewToken(a.Hash(), api.RoleAgent)
-	keeper.founding = &founding{string(a.PEM()), map[string]string{api.RoleProxy: proxy.Digest(), api.RoleAgent: agent.Digest()}, id}
+	keeper.founding = &founding{string(a.PEM()), map[string]string{api.RoleProxy: proxy.Digest(), api.RoleAgent: agent.Digest()}, id, nodes}
 	return Files{Operator: operator.File(), Keeper: keeper.File(), Proxy: proxy.File(), Agent: agent.File()}, nil
 }
 
@@ -156,6 +164,9 @@ func (j *Join) RoleDigests() map[string]string {
 	}
 	return maps.Clone(j.founding.Digests)
 }
+
+// MakesNodes reports whether the first keepers' file comes from InitWithNodes.
+func (j *Join) MakesNodes() bool { return j.founding != nil && j.founding.Nodes }
 
 // Operator returns the operator that Init made. Only the first keepers' file has one.
 func (j *Join) Operator() (api.Identity, bool) {

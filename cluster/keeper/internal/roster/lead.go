@@ -182,7 +182,7 @@ func (r *Room) begin(ctx context.Context, keepers []report) (hindrance string) {
 	if join := r.env.Trust.Founding(); join != nil && join.Authority().Fleet() == held.Fleet {
 		digests := join.RoleDigests()
 		for _, role := range slices.Sorted(maps.Keys(digests)) {
-			command.Secrets = append(command.Secrets, fsm.RoleSecret{Role: role, Digest: digests[role]})
+			command.Secrets = append(command.Secrets, fsm.RoleSecret{Role: role, Digest: digests[role], Node: role == api.RoleProxy && join.MakesNodes()})
 		}
 		if operator, ok := join.Operator(); ok {
 			command.Operators = append(command.Operators, credentialOf(operator))
