@@ -82,6 +82,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if err != nil {
 		return errors.Join(err, node.Close(ctx))
 	}
+	port.OnRefusal = k.Refused
 	server, err := port.Frames(transport.ServerConfig{
 		MaxConns: min(files/2, 10_000),
 		Agent:    k.Sections(), Permit: k.SectionPermits(),

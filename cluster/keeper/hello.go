@@ -47,3 +47,6 @@ func (k *Keeper) Hello(_ context.Context, caller wire.Principal, _ *wire.Request
 	})
 	return caller, &wire.Response{Data: data}, err
 }
+
+// Refused records in the event log that the port has refused a Hello.
+func (k *Keeper) Refused(caller wire.Principal, err error) { k.events.Refused(caller, err) }

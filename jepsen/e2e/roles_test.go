@@ -40,6 +40,13 @@ func TestRolesInAClosedFleet(t *testing.T) {
 	run(viewer, `not for the role "viewer"`, "snapshot save", filepath.Join(t.TempDir(), "snapshot"))
 	run(viewer, `not for the role "viewer"`, "trust reopen")
 
+	run(operator, "", "trust revoke viewer vera")
+	run(viewer, "vera is revoked", "group list")
+	testkit.Eventually(t, "the refused connection is an event", func() bool {
+		events, err := f.Ctl(ctx, "events", "--by", "vera", "-o", "json")
+		return err == nil && strings.Contains(events, "vera is revoked")
+	})
+
 	refused := func(id string) bool {
 		err := plainPut(ctx, f.KeeperAddrs(), id, "role", "primary")
 		if err != nil && !(errors.Is(err, errFailed) && strings.Contains(err.Error(), "the fleet is closed")) {

@@ -19,13 +19,16 @@ const strangerTime = 10 * time.Second
 // guard makes a server prove each caller, and judge it again at each request and each change of the roster.
 func (p *Port) guard(cfg transport.ServerConfig) transport.ServerConfig {
 	n, inner := p.network, cfg
-	cfg.Hello = func(ctx context.Context, caller wire.Principal, req *wire.Request) (wire.Principal, *wire.Response, error) {
-		caller, err := n.prove(caller)
-		if err != nil {
+	cfg.Hello = func(ctx context.Context, caller wire.Principal, req *wire.Request) (_ wire.Principal, answer *wire.Response, err error) {
+		if caller, err = n.prove(caller); err != nil {
 			p.refusals.Log(api.Hello, caller, err)
-			return caller, nil, err
+		} else {
+			caller, answer, err = inner.Hello(ctx, caller, req)
 		}
-		return inner.Hello(ctx, caller, req)
+		if err != nil && p.OnRefusal != nil {
+			p.OnRefusal(caller, err)
+		}
+		return caller, answer, err
 	}
 	cfg.Invoker.Handler = func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
 		caller := wire.PrincipalFrom(ctx)

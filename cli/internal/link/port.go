@@ -11,10 +11,14 @@ import (
 	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/access"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // Port is a keeper's or an agent's port for the other programs. It carries frames, and each protocol that Match adds.
 type Port struct {
+	// OnRefusal learns of each refused Hello, and must not block. Set it before Frames, or leave it nil.
+	OnRefusal func(wire.Principal, error)
+
 	listener net.Listener
 	mux      *transport.Mux
 	frames   net.Listener

@@ -3,6 +3,7 @@ package events
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
@@ -107,7 +108,7 @@ func (a *attempt) carry(h fsm.Header, c fsm.Command, send func(fsm.Header) (fsm.
 	return result, err
 }
 
-// finish queues what the log still lacks. It keeps an error's code and never its message, which may quote the body.
+// finish queues what the log still lacks.
 func (a *attempt) finish(req *wire.Request, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -122,8 +123,8 @@ func (a *attempt) finish(req *wire.Request, err error) {
 	case a.progress == unrecorded && err != nil:
 		e.Cause.Kind, e.Outcome = fsm.EventRefusal, outcomeRefused
 	case a.progress == unrecorded:
-		// A join has the state machine's event, and is repeated at each start. A thaw without a proposal was a preview.
-		if _, again, _ := propose.Replied(l.store.State(), req); again || req.Name == api.KeeperJoin || req.Name == api.GroupThaw {
+		// A join has the state machine's event, and is repeated at each start. Without a proposal, a thaw was a preview and an enrolment a retry.
+		if _, again, _ := propose.Replied(l.store.State(), req); again || slices.Contains([]string{api.KeeperJoin, api.GroupThaw, api.TrustEnrol}, req.Name) {
 			return
 		}
 	case slices.Contains([]api.Code{api.OutcomeUnknown, api.Deadline, api.Cancelled, api.NotLeader, api.NoLeader}, code):
@@ -132,9 +133,32 @@ func (a *attempt) finish(req *wire.Request, err error) {
 		e.Outcome = outcomeFailed
 	}
 	if err != nil {
-		e.Cause.Detail = code.String()
+		e.Cause.Detail = explain(req.Name, err)
 	}
 	l.backlog.add(e)
+}
+
+// explain words an error for an event. Most messages stay out, because they may quote the body. The roster's refusals quote only names.
+func explain(request string, err error) string {
+	switch code, msg := api.CodeOf(err); {
+	case strings.HasPrefix(request, "Trust") && slices.Contains([]api.Code{api.Conflict, api.BadJoinToken, api.KeyMissing}, code):
+		return msg
+	case code == api.Conflict: // the code's own text fits only a failed comparison
+		return "it conflicts with the current state"
+	default:
+		return code.String()
+	}
+}
+
+// Refused records a Hello that the port has refused for its certificate, its claims or the lack of TLS. The message names a certificate's holder.
+func (l *Log) Refused(caller wire.Principal, err error) {
+	code, msg := api.CodeOf(err)
+	if !l.started() || !slices.Contains([]api.Code{api.ForeignIdentity, api.Revoked, api.IdentityExpired, api.PlainRefused, api.Forbidden}, code) {
+		return
+	}
+	cause := causeOf(caller, &wire.Request{Name: api.Hello})
+	cause.Kind, cause.Detail = fsm.EventRefusal, msg
+	l.backlog.add(fsm.Event{Cause: cause, Time: l.env.Now().UnixNano(), Outcome: outcomeRefused, Code: uint16(code)})
 }
 
 // attaching is the store that features see. It counts writes of sections, and lets a request's proposal carry its event.

@@ -84,8 +84,10 @@ func (r *Room) certify(ctx context.Context, req api.EnrolRequest) (api.EnrolAnsw
 	if err != nil {
 		return api.EnrolAnswer{}, api.Errorf(api.BadRequest, "%s %q cannot be certified: %v", id.Role, id.Name, err)
 	}
-	if err := r.propose(ctx, command); err != nil {
-		return api.EnrolAnswer{}, err
+	if granted != state.Credential(key) { // a retry changes nothing, and must cost no entry either
+		if err := r.propose(ctx, command); err != nil {
+			return api.EnrolAnswer{}, err
+		}
 	}
 	return api.EnrolAnswer{Certificate: certificate, Roster: r.refresh().roster}, nil
 }
