@@ -34,7 +34,7 @@ func credentialOf(id api.Identity) fsm.Credential {
 	return fsm.Credential{Key: id.Key, Role: id.Role, Name: id.Name, Cluster: id.Cluster, Datasource: id.Datasource, Node: id.Node, Prefixes: id.Prefixes}
 }
 
-// renew records what the caller has proved, and then signs what it lacks.
+// renew records what the caller has proved, and only then hands out what it lacks.
 func (r *Room) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (api.RenewAnswer, error) {
 	caller, err := proved(c.Caller)
 	if err != nil {
@@ -53,11 +53,15 @@ func (r *Room) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (api
 	if proof.Generation > 0 {
 		seen.Generation, seen.Digest = proof.Generation, proof.Digest[:shortDigest]
 	}
+	if len(c.Body.Request) > 0 && !seen.Daemon() { // each new key is a new roster for every daemon
+		return api.RenewAnswer{}, api.Errorf(api.Forbidden, "only daemons rotate keys: %s %s gets a new one with `zeroctl trust request`", seen.Role, seen.Name)
+	}
 	until := r.env.Now().Add(trust.Lifetime)
+	answer, unsigned := r.env.Trust.Answer(proof, until)
 	switch {
 	case seen.Daemon():
 		seen.Ends = stamp(proof.Expires)
-	case c.Body.Extend && !proof.Expires.IsZero() && !r.env.Trust.External(): // the row must last as long as any certificate, so that it can be revoked
+	case len(answer.Certificates) > 0 && !proof.Expires.IsZero(): // the row must last as long as any certificate, so that it can be revoked
 		seen.Expires = stamp(until)
 	default:
 		seen.Expires = stamp(proof.Expires)
@@ -68,7 +72,7 @@ func (r *Room) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (api
 		}
 	}
 	r.noteProblem(seen.Key, c.Body.Problem)
-	return r.env.Trust.Answer(proof, until)
+	return answer, unsigned
 }
 
 // stamp returns a date as the state stores it. A date that it cannot hold is none.
