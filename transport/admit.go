@@ -34,7 +34,7 @@ func (s *Server) admit(c *serverConn) bool {
 	return true
 }
 
-// spoke notes that c has sent a frame and, in op 2, that its Hello was accepted.
+// spoke notes that c has sent a frame that counts: in op 2 an accepted Hello, and in op 0 a permitted request.
 func (s *Server) spoke(c *serverConn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -106,6 +106,9 @@ func (s *Server) permitted(c *serverConn, op *plainOp) bool {
 	err := c.permit(op.id, op.update)
 	if err != nil {
 		s.fail(&op.answer, plainMsg(err))
+	} else if !c.welcome {
+		c.welcome = true
+		s.spoke(c)
 	}
 	return err == nil
 }

@@ -26,7 +26,7 @@ func (s *Server) serveConn(ctx context.Context, c *serverConn, accepted time.Tim
 		giveBack(in)
 		return
 	}
-	if h.Op != wire.OpInvoke {
+	if h.Op != wire.OpInvoke && (h.Op != wire.OpAgent || s.cfg.Permit == nil) {
 		s.spoke(c)
 	}
 	if h.Op == wire.OpAgent && s.cfg.Agent != nil {

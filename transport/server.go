@@ -99,6 +99,7 @@ type serverConn struct {
 	poller   *plainPoller  // nil: it cannot be polled
 	inv      *wire.Invoker // set after the Hello
 	permit   SectionPermit // of op 0; nil: everything
+	welcome  bool          // permit has passed a request
 	busy     atomic.Bool   // a draining server leaves a busy connection open
 
 	mu     sync.Mutex
