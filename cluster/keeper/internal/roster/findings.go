@@ -42,7 +42,7 @@ func (r *Room) Findings(state *fsm.State) (list []api.Finding) {
 	daemons := registered(state)
 	list = append(list, r.unenrolled(state, v, daemons)...)
 	if time.Since(term.since) > behindAfter {
-		list = append(list, r.formerKeepers(state)...)
+		list = append(list, formerKeepers(state, term.keepers)...)
 		if time.Since(v.since) > behindAfter {
 			list = append(list, r.stragglers(state, v, daemons, term.keepers)...)
 		}
@@ -71,14 +71,24 @@ func (r *Room) unenrolled(state *fsm.State, v *view, daemons []daemon) (list []a
 	return list
 }
 
-func (r *Room) formerKeepers(state *fsm.State) (list []api.Finding) {
+// formerKeepers finds the valid keys of keepers that have left, or have got another identity.
+func formerKeepers(state *fsm.State, keepers []report) (list []api.Finding) {
 	for _, c := range state.Credentials() {
-		if c.Revoked == 0 && left(state, c) {
+		replaced := func(k report) bool { return c.Member != "" && k.member.ID == c.Member && !k.uses(c) }
+		if c.Revoked == 0 && (left(state, c) || slices.ContainsFunc(keepers, replaced)) {
 			list = append(list, finding.TrustFormerKeeper.About(c.Name, "key %.12s of keeper %s is valid, and no member uses it", c.Key, c.Name).
 				With(finding.Zeroctl("trust", "revoke", api.RoleKeeper, c.Name, "--key", c.Key)))
 		}
 	}
 	return list
+}
+
+// uses reports whether the member has that key. One that has told no identity counts by the roster's record.
+func (k report) uses(c *fsm.Credential) bool {
+	if k.Identity != nil {
+		return k.Identity.Key == c.Key
+	}
+	return k.member.ID == c.Member
 }
 
 // stragglers finds the running daemons that have not confirmed the roster.

@@ -39,4 +39,14 @@ func TestFindingsOfAnOldTerm(t *testing.T) {
 	term.since = time.Now().Add(-time.Hour)
 	r.view.Load().since = term.since
 	want("trust-former-keeper k9", "trust-behind late", "trust-behind k2")
+
+	// The leader has lost its identity, and has signed a new one.
+	store.Must(&fsm.RegisterMember{ID: "m1", Name: "k1", Address: "k1:1", FeatureLevel: fsm.FeatureLevel()})
+	lost := fsm.Credential{Key: "lost", Role: api.RoleKeeper, Name: "k1", Member: "m1"}
+	store.Must(&fsm.AdoptCredential{Credential: lost})
+	term.keepers = []report{{api.KeeperTrust{Name: "k1", Holds: 1, Identity: &api.Identity{Key: "new"}}, api.Member{ID: "m1", Leader: true, Voter: true}}}
+	want("trust-former-keeper k1", "trust-former-keeper k9", "trust-behind late")
+	if err := r.needed(store.State(), []fsm.Credential{lost}, term.keepers, ""); err != nil {
+		t.Errorf("the finding's command is refused: %v", err)
+	}
 }

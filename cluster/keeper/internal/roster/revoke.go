@@ -138,7 +138,7 @@ func (r *Room) neededProxy(state *fsm.State, c fsm.Credential) string {
 func neededKeeper(keepers []report, c fsm.Credential, goes func(key string) bool) string {
 	voters, remain, member := 0, 0, false
 	for _, k := range keepers {
-		its := k.member.ID == c.Member || k.Identity != nil && goes(k.Identity.Key)
+		its := k.uses(&c) || k.Identity != nil && goes(k.Identity.Key)
 		if its && k.member.Leader {
 			return "leads: move the leadership first"
 		}
