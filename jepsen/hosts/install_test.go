@@ -69,6 +69,7 @@ func TestManual(t *testing.T) {
 		return
 	}
 	o.rights()
+	o.callers()
 	o.sharedHost(install, "k1")
 	o.reinstall("k1")
 	o.backup(operating, runbook)

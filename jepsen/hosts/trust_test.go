@@ -1,8 +1,14 @@
 package hosts
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 // closed checks that the fleet serves the operator's identity, and nobody without one.
@@ -11,6 +17,48 @@ func (o *operator) closed() {
 	o.on("ops", `zeroctl trust status -o json > trust.json; grep '"mode": "closed"' trust.json`)
 	if said := o.on("ops", "zeroctl --identity none group list 2>&1 && exit 1; [ $? = 4 ]"); !strings.Contains(said, "113") {
 		o.Errorf("zeroctl without an identity: %s", said)
+	}
+}
+
+// callers gives identities to a person and to a program, as docs/trust.md and docs/apis.md say.
+func (o *operator) callers() {
+	o.on("ops", `
+		ssh p1 zeroctl trust request | zeroctl trust issue viewer alice | ssh p1 zeroctl trust accept
+		ssh p1 zeroctl --keepers 10.0.0.1:7001 member list
+		zeroctl bench get --clients 2 --keys 2 --duration 100ms --warmup 0s
+		zeroctl bench get --clients 2 --keys 2 --duration 100ms --warmup 0s --consistency stale`)
+	refused := func(command string, code api.Code) {
+		o.Helper()
+		o.prints("p1", "zeroctl --keepers 10.0.0.1:7001 -o json "+command+` > answer || grep -o '"code": [0-9]*' answer`, fmt.Sprintf(`"code": %d`, code))
+	}
+	refused("brake on --reason test", api.Forbidden)
+	o.on("ops", "zeroctl trust revoke viewer alice")
+	refused("group list", api.Revoked)
+
+	identity, err := trust.Parse([]byte(o.on("ops", "zeroctl trust issue client billing --prefix billing- --out billing.pem > /dev/null; cat billing.pem")))
+	if err != nil {
+		o.Fatal(err)
+	}
+	client, err := transport.NewClient(transport.ClientConfig{
+		Endpoints: []string{"10.0.0.1:7001", "10.0.0.2:7001", "10.0.0.3:7001"},
+		Hello:     api.HelloRequest{Role: api.RoleClient, ID: "billing"},
+		TLS:       identity.ClientTLS(api.RoleKeeper),
+	})
+	if err != nil {
+		o.Fatal(err)
+	}
+	defer client.Close()
+	session := client.NewSession()
+	for id, want := range map[string]error{"billing-1": nil, "payroll-1": api.ErrForbidden} {
+		var request api.SectionRequest
+		request.ID, request.Section, request.Data = []byte(id), []byte("state"), []byte("paid")
+		body, err := json.Marshal(request)
+		if err == nil {
+			_, err = session.Do(o.ctx, api.SectionPut, nil, body)
+		}
+		if !errors.Is(err, want) {
+			o.Errorf("the client billing writes %s: %v, want %v", id, err, want)
+		}
 	}
 }
 
