@@ -91,11 +91,7 @@ func (a *app) warnOfExpiry(holder *trust.Holder) {
 	if left := expires.Sub(a.deps.Now()); expires.IsZero() || left > expiryNotice || left <= 0 {
 		return // the keepers' clock decides whether it has expired, and their refusal says so
 	}
-	remedy := `ask an operator for a new one; "zeroctl trust request" begins that`
-	if id.Role == api.RoleOperator {
-		remedy = `run "zeroctl trust renew"`
-	}
-	a.warn("the identity of %s %s expires at %s: %s", id.Role, id.Name, minute(expires), remedy)
+	a.warn(`the identity of %s %s expires at %s: run "zeroctl trust renew"`, id.Role, id.Name, minute(expires))
 }
 
 // warn prints a warning on stderr, in either output format.
