@@ -172,6 +172,7 @@ func TestTrustCommands(t *testing.T) {
 	var page strings.Builder
 	for _, line := range []string{
 		"status", "list", "list --all", "token proxy p3 --node --valid 1h", "token agent db4 -o json", "revoke agent db1", "withdraw proxy",
+		"revoke agent db1 --key 0123456789ab", "revoke agent db2 --key 0123456789ab",
 		"close", "close -o json", "close --force --keep zabbix --op0 10.0.5.0/24 --op0 10.0.6.7=a,b", "reopen", "allow --drop zabbix --drop 10.0.6.7",
 		"token operator alice", "issue proxy p3", "issue viewer wall --prefix a", "close --op0 10.0.5.7/24", "close --op0 10.0.5.7=", "close --keep op0",
 		"reopen --to closed", "withdraw keeper", "allow", "close --identity none",

@@ -1,6 +1,8 @@
 package ctl
 
 import (
+	"context"
+	"crypto/sha256"
 	"slices"
 	"strings"
 	"time"
@@ -85,8 +87,10 @@ afterwards, for a new key.`,
 		Example: "  zeroctl trust revoke operator alice\n  zeroctl trust revoke agent db3",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.Role, request.Name = args[0], args[1]
-			if cmd.Flags().Changed("key") && request.Key == "" {
-				return usage("--key is empty")
+			if cmd.Flags().Changed("key") {
+				if err := a.expandKey(cmd.Context(), &request); err != nil {
+					return err
+				}
 			}
 			var answer api.RevokeAnswer
 			if err := a.writeTrust(cmd.Context(), api.TrustRevoke, request, &answer); err != nil {
@@ -107,9 +111,31 @@ afterwards, for a new key.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&request.Cluster, "cluster", "", "the proxy's cluster, if several have a proxy of this name")
-	f.StringVar(&request.Key, "key", "", "revoke only this key, as \"zeroctl trust list -o json\" shows it")
+	f.StringVar(&request.Key, "key", "", "revoke only this key, as \"zeroctl trust list\" shows it")
 	f.BoolVar(&request.Force, "force", false, "revoke even a primary's agent, the last proxy, a needed keeper or yourself")
 	return roleAndName(cmd, slices.Concat(daemonRoles, callerRoles, []string{api.RoleTunnel}), "")
+}
+
+// expandKey replaces the short key of a table by the whole one. A whole key need not be in the roster.
+func (a *app) expandKey(ctx context.Context, request *api.RevokeRequest) error {
+	if len(request.Key) >= 2*sha256.Size {
+		return nil
+	}
+	if len(request.Key) < shortKey {
+		return usage("--key %q: want at least %d digits", request.Key, shortKey)
+	}
+	s, err := a.readTrust(ctx)
+	if err != nil {
+		return err
+	}
+	found := slices.DeleteFunc(s.Identities, func(e api.Enrolment) bool {
+		return e.Role != request.Role || e.Name != request.Name || !strings.HasPrefix(e.Key, request.Key)
+	})
+	if len(found) != 1 {
+		return badInput(`%s %s has %d keys that begin with %s: "zeroctl trust list -o json" shows whole keys`, request.Role, request.Name, len(found), request.Key)
+	}
+	request.Key = found[0].Key
+	return nil
 }
 
 func (a *app) trustWithdrawCommand() *cobra.Command {

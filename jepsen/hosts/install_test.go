@@ -70,7 +70,6 @@ func TestManual(t *testing.T) {
 	}
 	o.rights()
 	o.callers()
-	o.sharedHost(install, "k1")
 	o.reinstall("k1")
 	o.backup(operating, runbook)
 	o.drills()

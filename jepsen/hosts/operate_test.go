@@ -123,6 +123,7 @@ func (o *operator) tasks(p *Page) {
 	task("Rebuild a database server", 0)
 	o.prints("db3", "[ -e /var/lib/mysql/stray ] || echo gone", "gone")
 	task("Remove a database host", 0)
+	o.sharedHost("k1")  // status lists its stopped proxy for 25 s, so it shares that wait with p1
 	o.write("p2", "p3") // as the page says, before p1 goes
 	task("Remove a proxy", 0)
 	for _, b := range p.Untyped() {

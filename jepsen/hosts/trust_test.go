@@ -63,12 +63,12 @@ func (o *operator) callers() {
 }
 
 // sharedHost starts a proxy beside a running keeper, and checks that each daemon reads its own secrets and not the other's.
-func (o *operator) sharedHost(install *Page, host string) {
+func (o *operator) sharedHost(host string) {
 	o.on("ops", fmt.Sprintf("zeroctl trust token proxy %s | ssh %[1]s install -m 640 -g zeroproxy /dev/stdin /etc/zero/zeroproxy.join", host))
 	// The proxy's files belong to the user and group zero, as in an installation that was upgraded.
 	o.on(host, `umask 077; echo probe-secret > /etc/zero/probe.password; echo app-secret > /etc/zero/app.password
 		mkdir /var/lib/zero/proxy; chown zero:zero /etc/zero/*.password /var/lib/zero/proxy`)
-	blocks, err := install.Section("Proxies")
+	blocks, err := page(o.T, "install.md").Section("Proxies")
 	if err != nil {
 		o.Fatal(err)
 	}
@@ -99,5 +99,4 @@ func (o *operator) sharedHost(install *Page, host string) {
 
 	o.on(host, "systemctl disable --now zeroproxy")
 	o.on("ops", "zeroctl trust revoke proxy "+host)
-	o.green()
 }
