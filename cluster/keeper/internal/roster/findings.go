@@ -58,6 +58,9 @@ func (r *Room) unenrolled(state *fsm.State, v *view, daemons []daemon) (list []a
 			continue
 		}
 		id := d.identity
+		if retired(state, d) {
+			continue
+		}
 		invited := slices.ContainsFunc(tokens, func(j *fsm.JoinToken) bool {
 			return j.Usable(r.now()) && j.Admits(id.Role) && (j.Name == "" || j.Name == id.Name)
 		})
@@ -69,6 +72,14 @@ func (r *Room) unenrolled(state *fsm.State, v *view, daemons []daemon) (list []a
 		}
 	}
 	return list
+}
+
+// retired reports whether an agent is revoked and its server is in no group. Its row counts as up for a while after it has stopped.
+func retired(state *fsm.State, d daemon) bool {
+	if g, _ := state.GroupOf(d.identity.Datasource); d.identity.Role != api.RoleAgent || g != nil {
+		return false
+	}
+	return slices.ContainsFunc(state.Credentials(), func(c *fsm.Credential) bool { return c.Revoked != 0 && slices.Contains(namesOf(c), d.name) })
 }
 
 // formerKeepers finds the valid keys of keepers that have left, or have got another identity.
