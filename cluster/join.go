@@ -28,7 +28,10 @@ func (n *Node) HandleJoin(ctx context.Context, req api.KeeperJoinRequest) error 
 	if err != nil {
 		return err
 	}
-	if err := n.admit(req, proof.State); err != nil {
+	if err := n.freeName(ctx, proof, req); err != nil {
+		return err
+	}
+	if err := n.admit(req, n.State()); err != nil {
 		n.log.Warn("refused a keeper", "name", req.Name, "member", req.MemberID, "address", req.Address, "reason", err)
 		return err
 	}
@@ -36,6 +39,19 @@ func (n *Node) HandleJoin(ctx context.Context, req api.KeeperJoinRequest) error 
 		return err
 	}
 	return n.enrol(ctx, proof, req)
+}
+
+// freeName drops a former member's record that has the keeper's name. A restored keeper may ask before the upkeep has
+// dropped it, and a refusal would stop that keeper for good.
+func (n *Node) freeName(ctx context.Context, proof Proof, req api.KeeperJoinRequest) error {
+	for _, id := range strangers(n.configuration(), proof.State) {
+		if id != req.MemberID && proof.State.Member(id).Name == req.Name {
+			if err := n.forget(ctx, proof.Term, id); err != nil {
+				return fmt.Errorf("forget the former keeper %s: %w", req.Name, err)
+			}
+		}
+	}
+	return nil
 }
 
 // checkJoin validates the request's fields.
