@@ -123,7 +123,7 @@ func (g gate) usedToken() {
 	first := g.launchProxy("p3", token)
 	g.enrolled("p3")
 	must(g.T, first.Kill())
-	g.cannotEnrol(g.launchProxy("p3-again", token, "--name", "p3"), refusal{api.BadJoinToken, "zeroctl trust token", "used"})
+	g.cannotEnrol(g.launchProxy("p3-again", token, "--name", "p3"), refusal{api.BadJoinToken, "zeroctl trust token", "used already"})
 }
 
 func (g gate) expiredToken() {
@@ -253,7 +253,7 @@ func (g gate) putAs(identity string) func(context.Context) error {
 
 // call returns a request to the keeper, on a new connection each time.
 func (g gate) call(cfg transport.ClientConfig, request string) func(context.Context) error {
-	cfg.Endpoints = []string{g.keeper.Addr()}
+	cfg.Endpoints, cfg.DialTimeout = []string{g.keeper.Addr()}, patience
 	return func(ctx context.Context) error {
 		client, err := transport.NewClient(cfg)
 		if err != nil {
