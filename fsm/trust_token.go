@@ -119,6 +119,15 @@ func enrolledAlready(by *Credential) *Refusal {
 		by.Role, by.Name, what, by.Role, by.Name)
 }
 
+// inTheWay refuses a claim because of its rival. A token for the rival's name would not serve an agent with another name.
+func inTheWay(rival, claim *Credential) *Refusal {
+	if rival.Name == claim.Name || claim.Datasource == "" {
+		return enrolledAlready(rival)
+	}
+	return refuse(CodeConflict, "%s %s is enrolled for %s with another key: if %s takes its place, use `zeroctl trust token %s %s --datasource %s --replace`",
+		rival.Role, rival.Name, rival.Datasource, claim.Name, claim.Role, claim.Name, claim.Datasource)
+}
+
 // Enrol spends a join token on a key. A retry with the same key succeeds.
 type Enrol struct {
 	Digest     string
@@ -154,7 +163,7 @@ func (c *Enrol) apply(t *txn) ([]byte, *Refusal) {
 	rivals := t.rivalsOf(&claim)
 	for _, rival := range rivals {
 		if !j.Replace || !j.covers(rival) {
-			return nil, enrolledAlready(rival)
+			return nil, inTheWay(rival, &claim)
 		}
 	}
 	if j.Name != "" {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +69,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	registerMetrics(env.Registry, a)
 	serveStart(env, a)
 	serveBalancers(env.HTTP, a)
-	env.AddCheck(daemon.Check{Name: "agent", Run: func(context.Context) error { return a.Ready() }})
+	env.AddCheck(daemon.Check{Name: "agent", Run: func(context.Context) error { return cmp.Or(o.network.Revoked(), a.Ready()) }})
 	env.Ready(true)
 	env.Log.Info("serving", "name", o.name, "datasource", o.mysql, "http", env.HTTPAddr)
 

@@ -234,6 +234,9 @@ func (o *options) alone(ctx context.Context, w io.Writer, dir *cluster.Offline, 
 	default:
 		out.line("alone", "this keeper is the only member of the new cluster %s, which begins at entry %d and raises the cluster epoch to %d", r.ClusterID, r.Index, r.Epoch)
 		out.line("backup", "%s", r.Backup)
+		if err := o.recertify(out); err != nil {
+			return err
+		}
 	}
 	for _, other := range r.Others {
 		out.line("removed", "%s, which stays a member of cluster %s", other, r.Former)
@@ -244,4 +247,17 @@ func (o *options) alone(ctx context.Context, w io.Writer, dir *cluster.Offline, 
 		out.line("then", "run it again with --yes")
 	}
 	return out.err
+}
+
+// recertify gives the recovered keeper a key that no daemon knows as replaced.
+func (o *options) recertify(out *printer) error {
+	ca, err := o.network.Recertify()
+	if err != nil {
+		return fmt.Errorf("the log is recovered, and the keeper has no new key, so the daemons may refuse it: mend that, and run recover again: %w", err)
+	}
+	if ca != "" {
+		out.line("trust", "this keeper has a new key, signed by the CA %.12s; the other keepers need that CA's join file, or a token", ca)
+		out.line("if", "zeroctl trust rotate-ca has retired that CA, delete %s, and give every keeper the newest join file", link.TrustDir(o.data))
+	}
+	return nil
 }

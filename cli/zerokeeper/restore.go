@@ -60,10 +60,10 @@ older than a rotation of the CA.`,
 			}
 			if roster := saved.Trust(); roster != nil {
 				out.line("trust", "fleet %s is %s: before its start, each keeper needs the keepers' join file", roster.Fleet, roster.Mode)
-				out.line("or", "if the CA was rotated, a saved ca.key in %s", link.TrustDir(o.data))
+				out.line("or", "if the CA was rotated, the join file that rotate-ca wrote, or a saved ca.key in %s", link.TrustDir(o.data))
 				out.line("ca", "%.12s; if a later rotation has retired it, restore again with --forget-trust", trust.Hash(roster.Authorities[len(roster.Authorities)-1]))
 			} else if forget {
-				out.line("trust", "forgotten: the fleet is open until its keepers have a saved ca.key, or the files of a new zeroctl trust init")
+				out.line("trust", "forgotten: the fleet is open until its keepers have the newest join file, a saved ca.key, or the files of a new zeroctl trust init")
 			}
 			out.line("next", "start this keeper with that name and address, then the others with empty data directories")
 			return out.err

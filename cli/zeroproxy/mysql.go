@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,7 +54,7 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 		return err
 	}
 	registerMetrics(env.Registry, p, server)
-	env.AddCheck(daemon.Check{Name: "proxy", Run: func(context.Context) error { return p.Ready() }})
+	env.AddCheck(daemon.Check{Name: "proxy", Run: func(context.Context) error { return cmp.Or(o.network.Revoked(), p.Ready()) }})
 
 	// The link outlives ctx: a draining proxy stays registered, so a switch still waits for it.
 	linked, unlink := context.WithCancel(context.WithoutCancel(ctx))

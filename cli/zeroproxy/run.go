@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,7 +86,7 @@ func (o *options) runWithoutMySQL(ctx context.Context, env *daemon.Env) (err err
 	if err != nil {
 		return final(err)
 	}
-	env.AddCheck(daemon.Check{Name: "node", Run: func(context.Context) error { return f.node.Ready() }})
+	env.AddCheck(daemon.Check{Name: "node", Run: func(context.Context) error { return cmp.Or(o.network.Revoked(), f.node.Ready()) }})
 	env.Ready(true)
 	f.serve(ctx, o.drain)
 	return nil

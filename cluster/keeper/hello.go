@@ -48,5 +48,8 @@ func (k *Keeper) Hello(_ context.Context, caller wire.Principal, _ *wire.Request
 	return caller, &wire.Response{Data: data}, err
 }
 
-// Refused records in the event log that the port has refused a Hello.
-func (k *Keeper) Refused(caller wire.Principal, err error) { k.events.Refused(caller, err) }
+// Refused records, for the event log and the findings, that the port has refused a Hello.
+func (k *Keeper) Refused(caller wire.Principal, err error) {
+	k.events.Refused(caller, err)
+	k.roster.Refused(caller, err)
+}

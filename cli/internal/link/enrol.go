@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -27,6 +28,8 @@ const (
 	enrolTimeout = 5 * time.Second
 	// refusedPause is the wait before a secret that the keepers refused is sent again.
 	refusedPause = 5 * time.Second
+	// writeTime is how long a join file may stay empty unremarked. A shell empties it before zeroctl has the token.
+	writeTime = 10 * time.Second
 	// redialEnrol is the longest pause between two tries within an enrolment.
 	redialEnrol = 100 * time.Millisecond
 )
@@ -39,6 +42,9 @@ func (n Network) followJoinFile(ctx context.Context, c Caller) {
 	var refused string // digest of the secret
 	var again time.Time
 	for ok := true; ok; ok = wait.Sleep(ctx, joinLook) {
+		if beingWritten(m.joinFile) {
+			continue
+		}
 		switch j := n.readJoinFile(); {
 		case j == nil:
 			if _, enrolled := n.Trust.Identity(); !enrolled && n.Trust.Mode() != api.TrustOpen {
@@ -58,6 +64,11 @@ func (n Network) followJoinFile(ctx context.Context, c Caller) {
 			}
 		}
 	}
+}
+
+func beingWritten(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Size() == 0 && time.Since(info.ModTime()).Abs() < writeTime
 }
 
 // readJoinFile returns the join file's content, or nil if the daemon has no use for one. It logs why a file is unusable.
@@ -214,6 +225,7 @@ func (n Network) noteJoined(digest string) {
 	m := n.member
 	m.joined = digest
 	m.rejected.Store(false)
+	m.revoked.Store(nil)
 	if err := m.store(joinedFile, m.joined); err != nil {
 		m.warn("cannot record which join file was used", err)
 	}

@@ -104,11 +104,13 @@ func TestARevokedDaemonNeedsANewFile(t *testing.T) {
 	k.revoke(t, d.Trust)
 	d.start(t, k, "p1")
 	d.log.await(t, "p1 is revoked")
+	eventually(t, "a daemon that is not ready", func() bool { return d.Revoked() != nil })
 	if d.needs(must(trust.ParseJoin(first))) {
 		t.Error("the daemon would let itself in again with its first file")
 	}
 	d.give(t, k.token(api.RoleProxy))
 	eventually(t, "a new key", func() bool { return d.key() != revoked })
+	eventually(t, "a daemon that is ready again", func() bool { return d.Revoked() == nil })
 	if got, err := ask(t, d.Network, p1, k.address); got != "p1" {
 		t.Errorf("%q, %v", got, err)
 	}
@@ -197,5 +199,59 @@ func TestAKeeperTakesTheJoinFileOfANewCA(t *testing.T) {
 	d.give(t, ca.JoinFile())
 	if d.open(t, k2); d.Trust.Founding() == nil || d.key() != key {
 		t.Errorf("the file was read: %v; the key is %.12s, and was %.12s", d.Trust.Founding() != nil, d.key(), key)
+	}
+}
+
+func TestAnEmptyJoinFileIsGivenTime(t *testing.T) {
+	d := newDaemon(t, true)
+	d.give(t, nil)
+	if !beingWritten(d.joinFile) {
+		t.Error("a new, empty file is judged")
+	}
+	if old := time.Now().Add(-2 * writeTime); os.Chtimes(d.joinFile, old, old) != nil || beingWritten(d.joinFile) {
+		t.Error("a file that stays empty is not judged")
+	}
+}
+
+// A daemon that refuses a keeper must stay ready, because failsafe may be keeping its writes alive.
+func TestRefusingAKeeperRevokesNoDaemon(t *testing.T) {
+	t.Parallel()
+	k, d := newKeeper(t, api.TrustClosed), newDaemon(t, false)
+	d.give(t, k.token(api.RoleProxy))
+	stop := d.start(t, k, "p1")
+	d.log.await(t, "has its identity")
+	stop()
+	(&fakeKeeper{Network: d.Network}).revoke(t, k.Trust)
+	d.start(t, k, "p1")
+	d.log.await(t, "k1 is revoked")
+	if err := d.Revoked(); err != nil {
+		t.Errorf("the daemon takes the keeper's revocation for its own: %v", err)
+	}
+}
+
+func TestARecoveredKeeperOutlivesItsReplacedKey(t *testing.T) {
+	t.Parallel()
+	k1, ca := api.Identity{Role: api.RoleKeeper, Name: "k1"}, must(trust.NewAuthority("shop"))
+	backup := newDaemon(t, false)
+	backup.give(t, ca.JoinFile())
+	backup.open(t, k1)
+	(&fakeKeeper{Network: backup.Network}).change(t, func(*api.Roster) {})
+	proxy := Network{Trust: must(ca.Issue(api.Identity{Role: api.RoleProxy, Name: "p1", Cluster: "shop"}))}
+	(&fakeKeeper{Network: proxy}).change(t, func(r *api.Roster) {
+		r.Keys = map[string]api.KeyState{api.KeyIndex(backup.key()): {Generation: 1, Digest: "later"}}
+	})
+	if _, err := proxy.DialAs(t.Context(), startKeeper(t, ca, backup.Trust).address, api.RoleKeeper); err == nil || !strings.Contains(err.Error(), "a rotation has replaced") {
+		t.Fatalf("the backup's key: %v", err)
+	}
+	var offline Network
+	if err := offline.LoadTrust(backup.data); err != nil {
+		t.Fatal(err)
+	}
+	if signer, err := offline.Recertify(); signer != ca.Hash() || err != nil {
+		t.Fatalf("%q, %v", signer, err)
+	}
+	backup.open(t, k1)
+	if got, err := ask(t, proxy, p1, startKeeper(t, ca, backup.Trust).address); got != "p1" || backup.Trust.Roster().Version != 1 {
+		t.Errorf("the new key, with roster %d: %q, %v", backup.Trust.Roster().Version, got, err)
 	}
 }

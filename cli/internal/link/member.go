@@ -45,8 +45,9 @@ type member struct {
 	tlsOnly  bool         // without an identity, the daemon waits and speaks no plain
 	log      hclog.Logger
 
-	rejected atomic.Bool // the keepers have refused the identity for good
-	joined   string      // digest of the join secret that gave the identity; only OpenTrust and followJoinFile use it
+	revoked  atomic.Pointer[api.Error] // a keeper's word that the identity is revoked
+	rejected atomic.Bool               // the keepers have refused the identity for good
+	joined   string                    // digest of the join secret that gave the identity; only OpenTrust and followJoinFile use it
 
 	mu     sync.Mutex
 	warned map[string]time.Time

@@ -26,7 +26,11 @@ func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err erro
 	cfg := n.config(c)
 	cfg.Logger = nil // the loops log their own failures
 	cfg.DialPeer = func(ctx context.Context, address string) (transport.Dialled, error) {
-		return n.dialProved(ctx, address, api.RoleKeeper)
+		d, err := n.dialProved(ctx, address, api.RoleKeeper)
+		if err != nil {
+			err = dialError{err}
+		}
+		return d, err
 	}
 	keepers, err := transport.NewClient(cfg)
 	if err != nil {
@@ -55,6 +59,22 @@ func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err erro
 	}, nil
 }
 
+// dialError marks a failure on this side of a link. Its code says what is wrong with the keeper, not with this daemon.
+type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
+
+// Revoked returns the keepers' refusal while they call this daemon's identity revoked. A daemon that refuses a keeper is not revoked.
+func (n Network) Revoked() error {
+	if n.member == nil {
+		return nil
+	}
+	if refusal := n.member.revoked.Load(); refusal != nil {
+		return refusal
+	}
+	return nil
+}
+
 // hasRoster reports whether the daemon can ask for the next roster. A keeper's first one comes with Raft.
 func (n Network) hasRoster() (bool, error) {
 	own, enrolled := n.Trust.Identity()
@@ -73,12 +93,17 @@ func (n Network) followRoster(ctx context.Context, keepers *transport.Client) {
 		err := n.syncRoster(ctx, keepers.Query)
 		if err == nil {
 			m.rejected.Store(false)
+			m.revoked.Store(nil)
 			retry.Reset()
 			continue
 		}
 		code, _ := api.CodeOf(err)
 		if now, _ := n.Trust.Identity(); now.Key == own.Key && (code == api.Revoked || code == api.ForeignIdentity) {
 			m.rejected.Store(true)
+			if _, dialling := errors.AsType[dialError](err); code == api.Revoked && !dialling {
+				refusal, _ := errors.AsType[*api.Error](err)
+				m.revoked.Store(refusal)
+			}
 		}
 		// The other links report keepers that are away.
 		if ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, ErrNoTLS) {

@@ -55,6 +55,7 @@ func (r *Room) enrol(ctx context.Context, c *rpc.Request[api.EnrolRequest]) (api
 		r.env.Log.Info("enrolled", "role", c.Body.Claim.Role, "name", c.Body.Claim.Name, "from", c.Caller.Remote)
 	} else if !errors.Is(err, api.ErrNotLeader) && !errors.Is(err, api.ErrNoLeader) {
 		r.refusals.Log(api.TrustEnrol, c.Caller, err)
+		r.noteRefusal(c.Body.Claim, err)
 	}
 	return answer, err
 }

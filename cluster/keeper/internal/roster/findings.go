@@ -41,6 +41,7 @@ func (r *Room) Findings(state *fsm.State) (list []api.Finding) {
 	}
 	daemons := registered(state)
 	list = append(list, r.unenrolled(state, v, daemons)...)
+	list = append(list, r.turnedAway(v, daemons)...)
 	if time.Since(term.since) > behindAfter {
 		list = append(list, formerKeepers(state, term.keepers)...)
 		if time.Since(v.since) > behindAfter {

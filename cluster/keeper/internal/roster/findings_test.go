@@ -40,6 +40,18 @@ func TestFindingsOfAnOldTerm(t *testing.T) {
 	r.view.Load().since = term.since
 	want("trust-former-keeper k9", "trust-behind late", "trust-behind k2")
 
+	// A refusal explains only the absence of a daemon, and only for a while.
+	term.confirmed["current"] = confirmation{version: 1, at: time.Now().Add(time.Hour)}
+	for _, name := range []string{"current", "away", "stranger"} {
+		r.noteRefusal(api.Identity{Role: api.RoleProxy, Name: name, Cluster: "shop"}, api.Errorf(api.Forbidden, "another name"))
+	}
+	r.noteRefusal(api.Identity{Role: api.RoleProxy, Name: "late", Cluster: "shop"}, api.ErrNotLeader)
+	want("trust-locked-out away", "trust-former-keeper k9", "trust-behind late", "trust-behind k2")
+	if len(term.refused) != 2 {
+		t.Errorf("the leader remembers %v", term.refused)
+	}
+	term.refused[name{api.RoleProxy, "shop", "away"}] = refusal{at: time.Now().Add(-refusalMemory)}
+
 	// The leader has lost its identity, and has signed a new one.
 	store.Must(&fsm.RegisterMember{ID: "m1", Name: "k1", Address: "k1:1", FeatureLevel: fsm.FeatureLevel()})
 	lost := fsm.Credential{Key: "lost", Role: api.RoleKeeper, Name: "k1", Member: "m1"}

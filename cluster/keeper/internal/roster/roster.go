@@ -37,6 +37,7 @@ type leading struct {
 	keepers   []report                // of the last round
 	hindrance string                  // why trust has not begun, although a keeper has a certificate
 	confirmed map[string]confirmation // by key
+	refused   map[name]refusal        // the last one of each enrolled daemon
 }
 
 // New returns a room whose Holder already has the applied roster, so that a closed keeper never starts open.
