@@ -23,7 +23,7 @@ var (
 	SeriesDiffers        = warning("series-differs", "Finish the upgrade, so that all servers of the group run one release series.")
 	BinlogsPurged        = critical("binlogs-purged", "Let the other server catch up, and keep binary logs longer on this one.")
 	BinlogsExpire        = warning("binlogs-expire", "Raise binlog_expire_logs_seconds above the delay, in my.cnf and with SET GLOBAL.")
-	PeerUnreachable      = warning("peer-unreachable", "Check the firewall, the agent's --listen and --advertise, and that all daemons have the same tokens.")
+	PeerUnreachable      = warning("peer-unreachable", "Check the firewall, the agent's --listen and --advertise, and that all daemons have the same CAs or tokens.")
 	DonorUnreachable     = warning("donor-unreachable", "Check the firewall, the agent's --listen and --advertise, and that all agents are enrolled or have the same clone token.")
 	CloneUnready         = warning("clone-unready", "Fix what the text names.")
 	BackupAccount        = warning("backup-account", "Run the SQL of `zeroagent init --print-sql` again, with --backup-password-ref.")

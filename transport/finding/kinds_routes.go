@@ -3,11 +3,11 @@ package finding
 // Kinds about what a daemon needs after an election, or without keepers.
 var (
 	// The subject is the keeper's name.
-	KeeperRouteBroken = critical("keeper-route-broken", "Check the routes and firewalls from those hosts to the keeper's port.")
+	KeeperRouteBroken = critical("keeper-route-broken", "Check the routes and firewalls from those hosts to the keeper's port. With an own PKI, compare their --trust-ca.")
 	// The subject is a proxy's name or a server's address.
 	KeepersUnlisted = warning("keepers-unlisted", "Name all keepers in its --keepers, and restart it.")
 	// The subject is a proxy's name.
-	LendRefused = warning("lend-refused", "Enrol the proxy and the agents, or give it their --lend-token-ref. Open the agents' --listen port to it.")
+	LendRefused = warning("lend-refused", "Give the proxy and the agents the same CAs, or the same --lend-token-ref. Open the agents' --listen port to it.")
 	ProxyFull   = warning("proxy-full", "Close idle connections, or raise the limit: a user's max_connections, or the proxy's limit of open files.")
 	ProxyDisk   = critical("proxy-disk", "Free space on the volume of the proxy's --data, or make it writable again.")
 )

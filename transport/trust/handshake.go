@@ -88,7 +88,7 @@ func Under(cs *tls.ConnectionState, caHash string, wantRoles ...string) (api.Ide
 		return api.Identity{}, api.Errorf(api.ForeignIdentity, "the server does not have the CA %.12s: it is of another fleet, or `zeroctl trust rotate-ca` "+
 			"has retired that CA; check the address, or make a new token with `zeroctl trust token`", caHash)
 	}
-	c, err := identify(cs.PeerCertificates, poolOf(cs.PeerCertificates[i:i+1]))
+	c, err := identify(cs.PeerCertificates, poolOf(cs.PeerCertificates[i:i+1]), false)
 	if err == nil {
 		err = checkRole(c.identity, wantRoles)
 	}
@@ -144,7 +144,7 @@ func (h *Holder) judge(chain []*x509.Certificate) (certificate, error) {
 	if claimed, err := readCertificate(chain[0]); err == nil && claimed.identity.Fleet != s.roster.Fleet {
 		return certificate{}, s.foreign(claimed.identity)
 	}
-	c, err := identify(chain, s.roots)
+	c, err := identify(chain, s.roots, h.External())
 	if err != nil {
 		return certificate{}, err
 	}
@@ -182,12 +182,19 @@ func (s *state) foreign(id api.Identity) error {
 }
 
 // identify verifies a chain, and reads the identity in it.
-func identify(chain []*x509.Certificate, roots *x509.CertPool) (certificate, error) {
+func identify(chain []*x509.Certificate, roots *x509.CertPool, ownPKI bool) (certificate, error) {
 	leaf, err := verify(chain, roots)
 	if err != nil {
-		return certificate{}, api.Errorf(api.ForeignIdentity, "no trusted CA has signed the certificate of %q (%v): one side is of another fleet, "+
-			"or has a CA that `zeroctl trust rotate-ca` retired; that side needs a new identity file, or a new token and an empty folder trust",
-			chain[0].Subject.CommonName, err)
+		name := chain[0].Subject.CommonName
+		if claimed, err := readCertificate(chain[0]); err == nil {
+			name = claimed.identity.Role + " " + claimed.identity.Name
+		}
+		remedy := "one side is of another fleet, or has a CA that `zeroctl trust rotate-ca` retired; " +
+			"that side needs a new identity file, or a new token and an empty folder trust"
+		if ownPKI {
+			remedy = "add its CA to this side's --trust-ca or identity file, or put its former certificate back"
+		}
+		return certificate{}, api.Errorf(api.ForeignIdentity, "no trusted CA has signed the certificate of %q (%v): %s", name, err, remedy)
 	}
 	c, err := readCertificate(leaf)
 	if err != nil {
@@ -201,7 +208,7 @@ func (h *Holder) Check(id api.Identity) error { return h.now().check(id) }
 
 func (s *state) check(id api.Identity) error {
 	if s.revoked[id.Key] {
-		return api.Errorf(api.Revoked, "%s %s is revoked: it needs a new token or identity file from an operator", id.Role, id.Name)
+		return api.Errorf(api.Revoked, "%s %s is revoked: it needs a new token or identity file, or a new key from your own PKI", id.Role, id.Name)
 	}
 	return nil
 }

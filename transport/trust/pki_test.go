@@ -122,3 +122,12 @@ func TestOnlyWholeFilesAreReloaded(t *testing.T) {
 		t.Error("the new files were not taken exactly once")
 	}
 }
+
+func TestAnUnlistedCAOfAnOwnPKIHasItsRemedy(t *testing.T) {
+	open := func(uri string) *Holder {
+		return got(OpenPKI(t.TempDir(), newPKI(t, never).issue(t.TempDir(), uri, got(newKey())(t), always, never)))(t)
+	}
+	_, err := open("zero://shop/keeper/k1").Peer(shown(t, open("zero://shop/agent/db2?datasource=db2:3306")))
+	refused(t, err, api.ForeignIdentity, "agent db2")
+	refused(t, err, api.ForeignIdentity, "--trust-ca")
+}
