@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -51,7 +52,7 @@ func (id identity) settled(logs raft.LogStore, snapshots memberSnapshots) (ident
 
 // begin makes this member the only one of a new group, with that state.
 func (o *Offline) begin(self raft.Server, r Recovery, state *fsm.State) error {
-	first, err := state.Recovered(r.Index, r.Term, r.ClusterID)
+	first, err := state.RecoveredAt(r.Index, r.Term, r.ClusterID, time.Now().UnixNano())
 	if err != nil {
 		return err
 	}

@@ -131,13 +131,15 @@ func (t *txn) describe(c Command, id string) Event {
 		if first[Credential](t.base.db.Txn(false), tableCredentials, key(c.Credential.Key)) != nil {
 			break
 		}
-		e := own("TrustAdopt", EventOK, "the roster did not know this certificate", "role=%s name=%s", c.Credential.Role, c.Credential.Name)
+		e := own("TrustAdopt", EventOK, "the roster did not know this certificate", "role=%s name=%s key=%.12s", c.Credential.Role, c.Credential.Name, c.Credential.Key)
 		e.Cause.Kind = EventRoutine
 		return e
 	case *RevokeCredentials:
 		return own("TrustRevoke", EventOK, "", "keys=%d tokens=%d", len(c.Credentials), len(c.Tokens))
 	case *MergeTrust:
-		return own("TrustMerge", EventOK, "the keepers took back a stored roster", "version=%d revoked=%d", c.Held.Version, len(c.Revoked))
+		row, _ := t.trust()
+		return own("TrustMerge", EventOK, "the keepers took back a stored roster", "version=%d revoked=%d mode=%s ca=%.6x",
+			c.Held.Version, len(c.Revoked), row.Mode, sha256.Sum256(row.Authorities[len(row.Authorities)-1]))
 	case *SetDegraded:
 		return own("SemiSync", EventOK, c.Why, "hostGroup=%s to=%s", c.Group, c.To)
 	}

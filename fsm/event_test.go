@@ -121,3 +121,15 @@ func TestEventsAfterARestore(t *testing.T) {
 		t.Errorf("%+v, dropped %v", list, dropped)
 	}
 }
+
+func TestARestoreHasItsDate(t *testing.T) {
+	r := newRig(t)
+	events(r)
+	state, err := r.m.State().RecoveredAt(1000, 9, "new", 77)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if list, _ := state.EventsAfter(1, 0); len(list) != 1 || list[0].Cause.Request != "Restore" || list[0].Time != 77 {
+		t.Errorf("%+v", list)
+	}
+}

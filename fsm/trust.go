@@ -204,6 +204,13 @@ func (c *MergeTrust) apply(t *txn) ([]byte, *Refusal) {
 			!row.Plain.Equal(before.Plain) || !slices.EqualFunc(row.Authorities, before.Authorities, bytes.Equal) ||
 			len(c.Revoked) != t.countRevoked()
 	}
+	// The tokens end as they would have in the rotation that the keepers forgot.
+	if !bytes.Equal(before.Authorities[len(before.Authorities)-1], row.Authorities[len(row.Authorities)-1]) {
+		t.obsoleteTokens()
+	}
+	if len(row.Authorities) == 1 {
+		t.dropObsoleteTokens()
+	}
 	if c.Held.Began < row.Began {
 		row.Began, changed = c.Held.Began, true
 		t.endRoleSecrets(row.Began + int64(JoinFileLife))

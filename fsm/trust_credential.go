@@ -42,6 +42,8 @@ type Credential struct {
 	Due        int64  // when it was asked for a new one; 0: it is not
 	Ends       int64  // when its certificate from an own PKI expires; the key stays valid
 	Obsolete   bool   // it was revoked before the newest CA came, and ends with the old ones
+
+	By string // the operator who issued the certificate or its token; empty: not known
 }
 
 // Valid reports whether the key is neither revoked nor expired at that time.

@@ -200,12 +200,17 @@ func (c *RetireAuthorities) apply(t *txn) ([]byte, *Refusal) {
 			t.drop(tableCredentials, old)
 		}
 	}
-	for _, old := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
-		if old.Obsolete {
-			t.drop(tableJoinTokens, old)
-		}
-	}
+	t.dropObsoleteTokens()
 	row.Authorities, row.Replacing = [][]byte{c.Certificate}, 0
 	t.putTrust(row)
 	return nil, nil
+}
+
+// dropObsoleteTokens ends the tokens of the CAs that retire.
+func (t *txn) dropObsoleteTokens() {
+	for _, j := range all[JoinToken](t.Txn, tableJoinTokens, nil) {
+		if j.Obsolete {
+			t.drop(tableJoinTokens, j)
+		}
+	}
 }

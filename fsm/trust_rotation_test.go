@@ -97,3 +97,17 @@ func TestJoinSecretsEndWithTheirCA(t *testing.T) {
 	r.do(CodeBadJoinToken, &Enrol{"proxies", proxyKey("k2", "p1")})
 	r.do(0, &Enrol{"during", Credential{Key: "k3", Role: "keeper", Name: "k9"}})
 }
+
+func TestJoinSecretsEndWithAForgottenRotation(t *testing.T) {
+	r := trustRig(t, TrustClosed)
+	held := *r.m.State().Trust()
+	held.Version, held.Authorities = 2, [][]byte{firstCA[0], []byte("ca-2")}
+	r.do(0, &MergeTrust{Held: held})
+	r.do(0, &Enrol{"proxies", proxyKey("k1", "p1")})
+	r.do(0, &AddJoinToken{JoinToken{Digest: "during", Role: "keeper", Name: "k9", Expires: r.now + 1}})
+	held.Version, held.Authorities = 9, held.Authorities[1:]
+	r.do(0, &MergeTrust{Held: held})
+	if tokens := r.m.State().JoinTokens(); len(tokens) != 1 || tokens[0].Digest != "during" {
+		t.Errorf("%+v", tokens)
+	}
+}

@@ -255,13 +255,15 @@ func (a *app) showRotation(r rotated) error {
 }
 
 func remedyOf(s api.Straggler) string {
+	// A name may have several keys, and the others may be in use.
+	revoke := fmt.Sprintf(`"zeroctl trust revoke %s %s --key %s"`, s.Role, s.Name, shorten(s.Key))
 	switch {
 	case s.Problem != "":
 		return s.Problem
 	case slices.Contains(daemonRoles, s.Role):
-		return "start it, or revoke it if it is gone"
+		return "start it; if that key is gone, run " + revoke
 	}
-	return `run "zeroctl trust renew" with its file, or revoke it`
+	return `run "zeroctl trust renew" with its file, or ` + revoke
 }
 
 // replaceSecret replaces a file, or the target of its link, and keeps its mode and owner, so that the program that uses it can still read it.

@@ -68,24 +68,31 @@ func (s *trustStatus) text(t *text) {
 		"identities", fmt.Sprintf("%d enrolled, %d revoked", enrolled, len(s.Identities)-enrolled))
 	if len(s.Keepers) > 0 {
 		t.Title("KEEPERS")
-		t.Table([]string{"NAME", "CERTIFICATE", "CA KEY", "ROSTER", "ERROR"}, each(s.Keepers, func(k api.KeeperTrust) []any {
+		t.Table([]string{"NAME", "CERTIFICATE", "CA", "CA KEY", "ROSTER", "ERROR"}, each(s.Keepers, func(k api.KeeperTrust) []any {
 			if k.Error != "" {
-				return []any{k.Name, "unknown", "unknown", "", cell{k.Error, bad}}
+				return []any{k.Name, "unknown", "", "unknown", "", cell{k.Error, bad}}
 			}
-			return []any{k.Name, yesNo(k.Identity != nil), yesNo(k.Signs), k.Holds, ""}
+			key := "no"
+			if k.Identity != nil {
+				key = "key " + shorten(k.Identity.Key)
+			}
+			return []any{k.Name, key, shorten(k.Authority), yesNo(k.Signs), k.Holds, ""}
 		}))
+	}
+	if s.Problem != "" {
+		t.Line("Problem: %s.", s.Problem)
 	}
 	if len(s.Tokens) > 0 {
 		t.Title("JOIN SECRETS THAT STILL WORK")
-		t.Table([]string{"ROLE", "NAME", "EXPIRES"}, each(s.Tokens, func(p api.PendingToken) []any {
-			return []any{p.Role, cmp.Or(p.Name, "any"), minute(p.Expires)}
+		t.Table([]string{"ROLE", "NAME", "BY", "EXPIRES"}, each(s.Tokens, func(p api.PendingToken) []any {
+			return []any{p.Role, cmp.Or(p.Name, "any"), p.By, minute(p.Expires)}
 		}))
 	}
 	plainRuleText(t, s.Plain)
 	switch {
 	case s.Mode == api.TrustClosed:
 	case s.Version == 0:
-		t.Raw("\nTrust begins when every keeper has the join file of \"zeroctl trust init\".\n")
+		t.Raw("\nTrust begins when every keeper has the join file of the same \"zeroctl trust init\".\n")
 	case !obstaclesText(t, s.Obstacles):
 		t.Raw("\nNobody would be locked out. \"zeroctl trust close\" closes the fleet.\n")
 	}
@@ -143,6 +150,8 @@ func (a *app) trustListCommand() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: "list", Short: "List the fleet's identities", Args: cobra.NoArgs,
+		Long: `KEY is the identity's first key, which names it for "zeroctl trust revoke --key". ROTATED has the
+key that a daemon uses now. BY is the operator who issued the certificate or its token.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := a.readTrust(cmd.Context())
 			if err != nil {
@@ -150,8 +159,8 @@ func (a *app) trustListCommand() *cobra.Command {
 			}
 			list := slices.DeleteFunc(append([]api.Enrolment{}, s.Identities...), func(e api.Enrolment) bool { return !all && !e.Revoked.IsZero() })
 			return a.answer(view{JSON: map[string]any{"identities": list}, Text: func(t *text) {
-				t.Table([]string{"ROLE", "NAME", "SCOPE", "KEY", "SINCE", "STATE"}, each(list, func(e api.Enrolment) []any {
-					return []any{e.Role, e.Name, scopeText(e.Identity), shorten(e.Key), minute(e.Since), enrolmentState(e, a.deps.Now())}
+				t.Table([]string{"ROLE", "NAME", "SCOPE", "KEY", "SINCE", "BY", "ROTATED", "STATE"}, each(list, func(e api.Enrolment) []any {
+					return []any{e.Role, e.Name, scopeText(e.Identity), shorten(e.Key), minute(e.Since), e.By, rotatedText(e), enrolmentState(e, a.deps.Now())}
 				}))
 			}})
 		},
@@ -164,12 +173,21 @@ func enrolmentState(e api.Enrolment, now time.Time) cell {
 	switch {
 	case !e.Revoked.IsZero():
 		return cell{"revoked " + minute(e.Revoked), weak}
+	case !e.Expires.IsZero() && !e.Expires.After(now):
+		return cell{"expired " + minute(e.Expires), bad}
+	case e.RetiredCA:
+		return cell{"CA retired; refused unless renewed", bad}
 	case e.Expires.IsZero():
 		return cell{"valid", plain}
-	case !e.Expires.After(now):
-		return cell{"expired " + minute(e.Expires), bad}
 	}
 	return cell{"valid until " + minute(e.Expires), plain}
+}
+
+func rotatedText(e api.Enrolment) string {
+	if e.Current == "" {
+		return ""
+	}
+	return minute(e.Rotated) + " to " + shorten(e.Current)
 }
 
 // scopeText says what an identity is confined to.

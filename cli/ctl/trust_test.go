@@ -149,16 +149,25 @@ func TestTrustCommands(t *testing.T) {
 		api.TrustStatus: say(api.TrustStatusAnswer{
 			TrustSummary: api.TrustSummary{Mode: api.TrustMixed, Fleet: "shop", Version: 7}, Authorities: []string{key}, Obstacles: obstacles,
 			Identities: []api.Enrolment{
-				{Identity: agent, Since: moment},
+				{Identity: agent, Since: moment, By: "first", Rotated: moment, Current: "fedcba9876543210"},
+				{Identity: api.Identity{Role: api.RoleOperator, Name: "alice", Key: key}, Since: moment, RetiredCA: true},
 				{Identity: api.Identity{Role: api.RoleOperator, Name: "first", Key: key}, Since: moment, Expires: moment.Add(trust.Lifetime)},
 				{Identity: api.Identity{Role: api.RoleViewer, Name: "wall", Key: key}, Since: moment, Expires: moment},
 				{Identity: api.Identity{Role: api.RoleClient, Name: "billing", Prefixes: []string{"a", "b"}, Key: key}, Since: moment, Revoked: moment},
 			},
 			Tokens:  []api.PendingToken{{Role: api.RoleProxy, Expires: moment.Add(time.Hour)}},
-			Keepers: []api.KeeperTrust{{Name: "k1", Identity: &api.Identity{}, Signs: true, Holds: 7}, {Name: "k3", Error: "no answer"}},
+			Keepers: []api.KeeperTrust{{Name: "k1", Identity: &api.Identity{Key: key}, Authority: key, Signs: true, Holds: 7}, {Name: "k3", Error: "no answer"}},
+			Problem: "the keepers have different CAs (k1: fleet shop; k2: fleet test)",
 		}),
-		api.TrustToken:  say(api.TokenAnswer{Token: "the-token", Expires: moment.Add(time.Hour)}),
-		api.TrustRevoke: say(api.RevokeAnswer{Revoked: []api.Identity{agent}, Tokens: 1}),
+		api.TrustToken: say(api.TokenAnswer{Token: "the-token", Expires: moment.Add(time.Hour)}),
+		api.TrustRevoke: func(body []byte) (any, error) {
+			if strings.Contains(string(body), "alice") {
+				alice := api.Identity{Role: api.RoleOperator, Name: "alice", Key: key}
+				token := api.PendingToken{Role: api.RoleProxy, Name: "p9", Expires: moment}
+				return api.RevokeAnswer{Revoked: []api.Identity{alice}, Issued: []api.Identity{agent}, IssuedTokens: []api.PendingToken{token}}, nil
+			}
+			return api.RevokeAnswer{Revoked: []api.Identity{agent}, Tokens: 1}, nil
+		},
 		api.TrustClose: func(body []byte) (any, error) {
 			if strings.Contains(string(body), "force") {
 				return api.ModeAnswer{TrustSummary: api.TrustSummary{Mode: api.TrustClosed}, Plain: rule, Behind: []string{"agent db3"}}, nil
@@ -172,7 +181,7 @@ func TestTrustCommands(t *testing.T) {
 	var page strings.Builder
 	for _, line := range []string{
 		"status", "list", "list --all", "token proxy p3 --node --valid 1h", "token agent db4 -o json", "revoke agent db1", "withdraw proxy",
-		"revoke agent db1 --key 0123456789ab", "revoke agent db2 --key 0123456789ab",
+		"revoke agent db1 --key 0123456789ab", "revoke agent db2 --key 0123456789ab", "revoke operator alice",
 		"close", "close -o json", "close --force --keep zabbix --op0 10.0.5.0/24 --op0 10.0.6.7=a,b", "reopen", "allow --drop zabbix --drop 10.0.6.7",
 		"token operator alice", "issue proxy p3", "issue viewer wall --prefix a", "close --op0 10.0.5.7/24", "close --op0 10.0.5.7=", "close --keep op0",
 		"reopen --to closed", "withdraw keeper", "allow", "close --identity none",

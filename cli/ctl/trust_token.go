@@ -106,6 +106,7 @@ afterwards, for a new key.`,
 				if len(answer.Revoked)+answer.Tokens == 0 {
 					t.Line("%s %s was revoked already", request.Role, request.Name)
 				}
+				issuedText(t, request.Name, answer)
 			}})
 		},
 	}
@@ -114,6 +115,17 @@ afterwards, for a new key.`,
 	f.StringVar(&request.Key, "key", "", "revoke only this key, as \"zeroctl trust list\" shows it")
 	f.BoolVar(&request.Force, "force", false, "revoke even a primary's agent, the last proxy, a needed keeper or yourself")
 	return roleAndName(cmd, slices.Concat(daemonRoles, callerRoles, []string{api.RoleTunnel}), "")
+}
+
+// issuedText lists what a revoked operator leaves behind.
+func issuedText(t *text, operator string, answer api.RevokeAnswer) {
+	rows := each(answer.Issued, func(id api.Identity) []any { return []any{id.Role, id.Name, "key " + shorten(id.Key)} })
+	rows = append(rows, each(answer.IssuedTokens, func(p api.PendingToken) []any { return []any{p.Role, p.Name, "token until " + minute(p.Expires)} })...)
+	if len(rows) > 0 {
+		t.Title("STILL VALID")
+		t.Table([]string{"ROLE", "NAME", "SECRET"}, rows)
+		t.Line(`%s has issued these. Revoke each whose secret %s may have kept.`, operator, operator)
+	}
 }
 
 // expandKey replaces the short key of a table by the whole one. A whole key need not be in the roster.

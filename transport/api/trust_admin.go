@@ -32,6 +32,7 @@ type TrustStatusAnswer struct {
 	Plain       PlainRule      `json:"plain,omitzero"`
 	Keepers     []KeeperTrust  `json:"keepers,omitempty"`
 	Obstacles   CloseObstacles `json:"obstacles,omitzero"` // what TrustClose would refuse now; empty in a closed fleet
+	Problem     string         `json:"problem,omitempty"`  // the keepers have different CAs, or why trust has not begun
 }
 
 // Enrolment is one key that the roster knows.
@@ -42,6 +43,12 @@ type Enrolment struct {
 	Revoked time.Time `json:"revoked,omitzero"`
 	Adopted bool      `json:"adopted,omitempty"` // the roster first saw the certificate on a link, and did not issue it
 	Holds   uint64    `json:"holds,omitempty"`   // the roster version that a daemon has confirmed to this leader
+	By      string    `json:"by,omitempty"`      // the operator who issued the certificate or its token
+	// Rotated is when a daemon confirmed the key that it uses now. Current is the first half of that key's SHA-256. Both are empty for the first key.
+	Rotated time.Time `json:"rotated,omitzero"`
+	Current string    `json:"current,omitempty"`
+	// RetiredCA says that the last certificate that the keepers know is of a retired CA. After a restore its holder may have a later one.
+	RetiredCA bool `json:"retiredCA,omitempty"`
 }
 
 // PendingToken is a join secret that can still be used.
@@ -49,6 +56,7 @@ type PendingToken struct {
 	Role    string    `json:"role"`
 	Name    string    `json:"name,omitempty"` // empty: the secret of a first join file, which serves any name
 	Expires time.Time `json:"expires"`
+	By      string    `json:"by,omitempty"` // the operator who made it
 }
 
 // KeeperTrust is what one keeper says of itself.
@@ -142,6 +150,9 @@ type RevokeRequest struct {
 type RevokeAnswer struct {
 	Revoked []Identity `json:"revoked"`
 	Tokens  int        `json:"tokens,omitempty"` // how many unused tokens were withdrawn
+	// What a revoked operator has issued stays valid.
+	Issued       []Identity     `json:"issued,omitempty"`
+	IssuedTokens []PendingToken `json:"issuedTokens,omitempty"`
 }
 
 // CloseRequest is the body of TrustClose. Its rule is added to the stored one.

@@ -1,11 +1,10 @@
 package roster
 
 import (
-	"maps"
-	"slices"
-
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -37,7 +36,7 @@ func (r *Room) Hello(caller wire.Principal) error {
 
 // credentialFrom describes a caller's certificate.
 func (r *Room) credentialFrom(caller wire.Principal) fsm.Credential {
-	c := credentialOf(*caller.Identity)
+	c := propose.Credential(*caller.Identity)
 	if c.Role == api.RoleOperator || c.Role == api.RoleViewer {
 		if _, end, err := r.env.Trust.PeerUntil(caller.TLS); err == nil && end.Year() < 2262 { // where nanoseconds overflow
 			c.Expires = end.UnixNano()
@@ -52,11 +51,13 @@ func news(state *fsm.State, c fsm.Credential) bool {
 }
 
 // saw notes a certificate that the roster has not issued, so that it can be listed and revoked by its name.
+// The note's Issuer is the CA that signs for this keeper now. A keeper with a wrong join file verifies foreign certificates, its own among them.
 func (r *Room) saw(caller wire.Principal) {
-	c, state := r.credentialFrom(caller), r.env.Store.State()
-	if !news(state, c) {
+	c, roster := r.credentialFrom(caller), r.env.Trust.Roster()
+	if len(roster.Authorities) == 0 || caller.Identity.Fleet != roster.Fleet || !news(r.env.Store.State(), c) {
 		return
 	}
+	c.Issuer = trust.Hash(roster.Authorities[len(roster.Authorities)-1])
 	r.mu.Lock()
 	if len(r.seen) < maxSeen {
 		r.seen[c.Key] = c
@@ -65,11 +66,18 @@ func (r *Room) saw(caller wire.Principal) {
 	r.nudge()
 }
 
-// unrecorded lists what saw has noted, and forgets what the state has meanwhile.
-func (r *Room) unrecorded() []fsm.Credential {
-	state := r.env.Store.State()
+// unrecorded lists what saw has noted. It forgets what the state has meanwhile, and what was verified under a CA that this keeper has given up.
+func (r *Room) unrecorded() (list []fsm.Credential) {
+	state, roster := r.env.Store.State(), r.env.Trust.Roster()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.seen, func(_ string, c fsm.Credential) bool { return !news(state, c) })
-	return slices.Collect(maps.Values(r.seen))
+	for key, c := range r.seen {
+		if r.untrusted(roster.Authorities, c.Issuer) || !news(state, c) {
+			delete(r.seen, key)
+			continue
+		}
+		c.Issuer = "" // an older trusted CA may have signed
+		list = append(list, c)
+	}
+	return list
 }

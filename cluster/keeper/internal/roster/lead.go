@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -185,7 +186,9 @@ func (r *Room) begin(ctx context.Context, keepers []report) (hindrance string) {
 			command.Secrets = append(command.Secrets, fsm.RoleSecret{Role: role, Digest: digests[role], Node: role == api.RoleProxy && join.MakesNodes()})
 		}
 		if operator, ok := join.Operator(); ok {
-			command.Operators = append(command.Operators, credentialOf(operator))
+			first := propose.Credential(operator)
+			first.Issuer = join.Authority().Hash()
+			command.Operators = append(command.Operators, first)
 		}
 	}
 	if err := r.propose(ctx, command); err != nil {
@@ -237,16 +240,17 @@ func differences(keepers []report) string {
 
 // adopt records the keepers' own keys, and the certificates that they have verified.
 func (r *Room) adopt(ctx context.Context, keepers []report) error {
-	found, fleet := r.unrecorded(), r.refresh().row.Fleet
+	row := r.refresh().row
+	found := r.unrecorded()
 	for _, k := range keepers {
-		if k.Identity == nil || k.Identity.Fleet != fleet {
+		if k.Identity == nil || k.Identity.Fleet != row.Fleet || r.untrusted(row.Authorities, k.Authority) {
 			continue
 		}
-		own := credentialOf(*k.Identity)
+		own := propose.Credential(*k.Identity)
 		own.Member, own.Linked = k.member.ID, k.Mode != api.TrustOpen
 		found = append(found, own)
 		for _, id := range k.Unknown {
-			found = append(found, credentialOf(id))
+			found = append(found, propose.Credential(id))
 		}
 	}
 	var errs []error
@@ -254,6 +258,11 @@ func (r *Room) adopt(ctx context.Context, keepers []report) error {
 		errs = append(errs, r.record(ctx, c))
 	}
 	return errors.Join(errs...)
+}
+
+// untrusted reports whether the hash of a CA is known, and is none of a roster's. An own PKI's CAs are not in the roster.
+func (r *Room) untrusted(authorities [][]byte, hash string) bool {
+	return hash != "" && !r.env.Trust.External() && !slices.ContainsFunc(authorities, func(der []byte) bool { return trust.Hash(der) == hash })
 }
 
 // record stores what the state lacks of a verified certificate.

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -51,7 +52,23 @@ func (r *Room) revoke(ctx context.Context, c *rpc.Request[api.RevokeRequest]) (a
 	for _, key := range keys {
 		answer.Revoked = append(answer.Revoked, identityOf(state.Trust().Fleet, &key))
 	}
+	if req.Role == api.RoleOperator {
+		answer.Issued, answer.IssuedTokens = r.issuedBy(req.Name)
+	}
 	return answer, nil
+}
+
+// issuedBy lists the valid identities and the unused tokens that an operator has made.
+func (r *Room) issuedBy(operator string) (identities []api.Identity, tokens []api.PendingToken) {
+	state, now := r.env.Store.State(), r.now()
+	for _, c := range state.Credentials() {
+		if c.By == operator && c.Valid(now) {
+			identities = append(identities, identityOf(state.Trust().Fleet, c))
+		}
+	}
+	slices.SortStableFunc(identities, func(a, b api.Identity) int { return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(tokens, byRoleAndName)
+	return identities, tokens
 }
 
 func nothingToRevoke(req api.RevokeRequest) error {
@@ -59,7 +76,7 @@ func nothingToRevoke(req api.RevokeRequest) error {
 		return api.Errorf(api.KeyMissing, "the role %.64q has no valid first join file: name the identity to revoke", req.Role)
 	}
 	return api.Errorf(api.KeyMissing, "the roster has no %.64s %.64q: `zeroctl trust list` shows the identities; "+
-		"a certificate that no keeper has seen is revoked by its key", req.Role, req.Name)
+		"a certificate that no keeper has seen is revoked by its key, or ends with `zeroctl trust rotate-ca`", req.Role, req.Name)
 }
 
 // keysOf finds the keys that a request names. Keys that are revoked already count only if there are no others, so that a retry succeeds.

@@ -34,8 +34,10 @@ func (r *Room) status(ctx context.Context, _ *rpc.Request[struct{}]) (api.TrustS
 		k.Unknown, k.Callers = nil, slices.DeleteFunc(slices.Clone(k.Callers), func(c api.PlainCaller) bool { return c.AgeMs >= defaultQuiet.Milliseconds() })
 		answer.Keepers = append(answer.Keepers, k.KeeperTrust)
 	}
+	answer.Problem = differences(keepers)
 	row := state.Trust()
 	if row == nil {
+		r.inTerm(func(t *leading) { answer.Problem = cmp.Or(answer.Problem, t.hindrance) })
 		return answer, nil
 	}
 	answer.Plain = ruleOf(row.Plain)
@@ -52,6 +54,7 @@ func (r *Room) status(ctx context.Context, _ *rpc.Request[struct{}]) (api.TrustS
 	for _, c := range state.Credentials() {
 		entry := api.Enrolment{
 			Identity: identityOf(row.Fleet, c), Since: timeOf(c.Since), Expires: timeOf(c.Expires), Revoked: timeOf(c.Revoked), Adopted: c.Adopted,
+			By: c.By, Rotated: timeOf(c.Rotated), Current: c.Digest, RetiredCA: r.untrusted(row.Authorities, c.Issuer),
 		}
 		r.inTerm(func(t *leading) { entry.Holds = t.confirmed[c.Key].version })
 		answer.Identities = append(answer.Identities, entry)
@@ -61,11 +64,17 @@ func (r *Room) status(ctx context.Context, _ *rpc.Request[struct{}]) (api.TrustS
 	})
 	for _, j := range state.JoinTokens() {
 		if j.Usable(r.now()) {
-			answer.Tokens = append(answer.Tokens, api.PendingToken{Role: j.Role, Name: j.Name, Expires: timeOf(j.Expires)})
+			answer.Tokens = append(answer.Tokens, pending(j))
 		}
 	}
-	slices.SortFunc(answer.Tokens, func(a, b api.PendingToken) int {
-		return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(a.Name, b.Name))
-	})
+	slices.SortFunc(answer.Tokens, byRoleAndName)
 	return answer, nil
+}
+
+func pending(j *fsm.JoinToken) api.PendingToken {
+	return api.PendingToken{Role: j.Role, Name: j.Name, Expires: timeOf(j.Expires)}
+}
+
+func byRoleAndName(a, b api.PendingToken) int {
+	return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(a.Name, b.Name))
 }

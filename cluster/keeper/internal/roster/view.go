@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -157,9 +158,7 @@ func storedRule(rule api.PlainRule) fsm.PlainRule {
 	return stored
 }
 
-func credentialOf(id api.Identity) fsm.Credential {
-	return fsm.Credential{Key: id.Key, Role: id.Role, Name: id.Name, Cluster: id.Cluster, Datasource: id.Datasource, Node: id.Node, Prefixes: id.Prefixes}
-}
+func credentialOf(id api.Identity) fsm.Credential { return propose.Credential(id) }
 
 func identityOf(fleet string, c *fsm.Credential) api.Identity {
 	return api.Identity{

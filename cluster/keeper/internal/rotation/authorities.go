@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +78,7 @@ func (r *Room) gather(ctx context.Context) (complete bool) {
 			continue
 		}
 		if err := r.fetch(ctx, m); err != nil {
-			reasons = append(reasons, fmt.Sprintf("asking keeper %s failed: %v", m.Name, err))
+			reasons = append(reasons, fmt.Sprintf("asking keeper %s failed: %v", cmp.Or(m.Name, m.Address), err))
 		}
 	}
 	missing := ""
@@ -108,7 +109,7 @@ func (r *Room) fetch(ctx context.Context, from api.Member) error {
 	for _, text := range answer.Authorities {
 		a, bad := trust.ParseAuthority([]byte(text))
 		if bad == nil {
-			bad = r.take(a, "keeper "+from.Name)
+			bad = r.take(a, "keeper "+cmp.Or(from.Name, from.Address))
 		}
 		err = errors.Join(err, bad)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/keepertest"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/trust"
 )
 
@@ -36,5 +37,10 @@ func TestAViewerGetsNothingThatTheRosterLacks(t *testing.T) {
 	id, _ := viewer.Identity()
 	if ends := time.Unix(0, r.State().Credential(id.Key).Expires); ends.Before(viewer.Expires().Add(29 * day)) {
 		t.Errorf("the roster ends the viewer at %v, before its new certificate", ends)
+	}
+	var log api.EventListAnswer
+	must(0, rpc.Call(keepertest.Within(t), r.op.Query, api.EventList, nil, api.EventListRequest{Request: api.TrustRenew, Subject: "name=vera"}, &log))
+	if len(log.Events) != 1 || log.Events[0].Name != "vera" || !log.Events[0].Proved || log.Events[0].From == "" {
+		t.Errorf("the renewal's events: %+v", log.Events)
 	}
 }

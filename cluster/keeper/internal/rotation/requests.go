@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -30,10 +31,6 @@ func proved(caller wire.Principal) (api.Identity, error) {
 	return *caller.Identity, nil
 }
 
-func credentialOf(id api.Identity) fsm.Credential {
-	return fsm.Credential{Key: id.Key, Role: id.Role, Name: id.Name, Cluster: id.Cluster, Datasource: id.Datasource, Node: id.Node, Prefixes: id.Prefixes}
-}
-
 // renew records what the caller has proved, and only then hands out what it lacks.
 func (r *Room) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (api.RenewAnswer, error) {
 	caller, err := proved(c.Caller)
@@ -47,7 +44,7 @@ func (r *Room) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (api
 	if err != nil {
 		return api.RenewAnswer{}, err
 	}
-	confirm := &fsm.ConfirmKey{Credential: credentialOf(proof.Identity)}
+	confirm := &fsm.ConfirmKey{Credential: propose.Credential(proof.Identity)}
 	seen := &confirm.Credential
 	seen.Issuer = proof.Issuer
 	if proof.Generation > 0 {
@@ -67,7 +64,12 @@ func (r *Room) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (api
 		seen.Expires = stamp(proof.Expires)
 	}
 	if !confirm.Recorded(r.env.Store.State()) {
-		if _, err := feature.Refused(r.env.Store.Propose(ctx, r.header(), confirm)); err != nil {
+		header := r.header()
+		header.Cause = fsm.Cause{Kind: fsm.EventRoutine, Role: caller.Role, Name: caller.Name, Proved: true, Request: api.TrustRenew}
+		if c.Caller.Remote != nil {
+			header.Cause.From = c.Caller.Remote.String()
+		}
+		if _, err := feature.Refused(r.env.Store.Propose(ctx, header, confirm)); err != nil {
 			return api.RenewAnswer{}, err
 		}
 	}
@@ -136,7 +138,7 @@ func (r *Room) rotateCA(ctx context.Context, c *rpc.Request[api.RotateCARequest]
 	if err := r.env.Trust.SetAuthority(a); err != nil {
 		return api.RotationAnswer{}, fmt.Errorf("keeper %s cannot store the new CA's key, and the old CA stays: %w", r.env.Name(), err)
 	}
-	if _, err := r.env.Propose(ctx, c.Raw, &fsm.AddAuthority{Certificate: a.Certificate(), Caller: credentialOf(caller)}); err != nil {
+	if _, err := r.env.Propose(ctx, c.Raw, &fsm.AddAuthority{Certificate: a.Certificate(), Caller: propose.Credential(caller)}); err != nil {
 		return api.RotationAnswer{}, err
 	}
 	return r.view(r.env.Store.State())
