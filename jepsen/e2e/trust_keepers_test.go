@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -47,6 +48,7 @@ func TestKeepersTrust(t *testing.T) {
 		{"an old snapshot is restored", s.restored},
 		{"the snapshot is older than the CA", s.restoredAfterRotation},
 		{"the CA is lost too", s.restoredWithoutCA},
+		{"a backup is older than the keeper's key", s.recoveredAfterRotation},
 	} {
 		if !t.Run(act.name, func(t *testing.T) { act.play(t, ctx) }) {
 			return
@@ -182,4 +184,25 @@ func (s *trusting) restoredWithoutCA(t *testing.T, ctx context.Context) {
 	succeeds(t, s.node.Kill(), os.RemoveAll(filepath.Join(dataOf(s.node.Proc), "trust")), s.node.Start(ctx))
 	s.reaches(t, ctx, "cid", api.TrustMixed)
 	s.must(t, ctx, "cid", "section", "get", "before", "the restore")
+}
+
+// recoveredAfterRotation: the node knows that the key in the keeper's backup was replaced.
+func (s *trusting) recoveredAfterRotation(t *testing.T, ctx context.Context) {
+	k, backup := s.Keepers()[0], s.path("backup")
+	key := s.reaches(t, ctx, "cid", api.TrustMixed).Keepers[0].Identity.Key
+	succeeds(t, k.Stop(ctx), exec.CommandContext(ctx, "cp", "-a", dataOf(k.Proc), backup).Run(), k.Start(ctx))
+	s.reaches(t, ctx, "cid", api.TrustMixed)
+	s.must(t, ctx, "cid", "trust", "rotate-keys", "keeper")
+	eventually(t, ctx, settled, "the node stores the keeper's new key", func(context.Context) error {
+		held, err := trust.Open(filepath.Join(dataOf(s.node.Proc), "trust"))
+		if err == nil && held.Roster().Keys[api.KeyIndex(key)].Generation == 0 {
+			err = fmt.Errorf("it has roster %d", held.Roster().Version)
+		}
+		return err
+	})
+	succeeds(t, k.Kill(), os.RemoveAll(dataOf(k.Proc)), os.Rename(backup, dataOf(k.Proc)))
+	recovered := run(t, ctx, s.Fleet, "zerokeeper", "recover", "--data", dataOf(k.Proc), "--listen", k.Addr(), "--alone", "--yes")
+	has(t, "zerokeeper recover", recovered.Stdout, "has a new key")
+	succeeds(t, k.Start(ctx))
+	s.reaches(t, ctx, "cid", api.TrustMixed)
 }
