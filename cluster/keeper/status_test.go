@@ -74,6 +74,9 @@ func TestFollowers(t *testing.T) {
 	}
 	eventually(t, "the follower has applied everything", func() bool { return follower.node.State().Index() == leader.node.State().Index() })
 	for name, d := range doors {
+		if d.proved { // this fleet is open, and its operator has no certificate
+			continue
+		}
 		if d.roles != nil && !slices.Contains(d.roles, api.RoleOperator) || slices.Contains([]string{api.NodeStatus, api.ConfigPush, api.HistoryRead, api.HistoryStatus}, name) {
 			continue
 		}
