@@ -35,6 +35,6 @@ func Claims(id api.Identity, hello api.HelloRequest) error {
 }
 
 func mismatch(id api.Identity, what, proved, claimed string) error {
-	return api.Errorf(api.Forbidden, "Hello: the certificate of the %s %q is for the %s %q, not %.64q: correct the setting, or enrol again with a new token",
+	return api.Errorf(api.Forbidden, "Hello: the certificate of the %s %q is for the %s %q, not %.64q: correct the setting, or get a new token or certificate",
 		id.Role, id.Name, what, proved, claimed)
 }

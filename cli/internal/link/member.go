@@ -114,6 +114,11 @@ func (n *Network) OpenTrust(dataDir string, claim api.Identity, log hclog.Logger
 		return err
 	}
 	if n.Trust.External() {
+		// The keepers would refuse the daemon, and a reload keeps role and name. Only a keeper may differ from its certificate's name.
+		own, _ := n.Trust.Identity()
+		if err := m.misfit(own); err != nil && (own.Role != claim.Role && !own.Node || own.Name != claim.Name && claim.Role != api.RoleKeeper) {
+			return fmt.Errorf("%w: correct --name, or have your PKI issue another %s", err, n.sources.pki.Certificate)
+		}
 		if roster := n.Trust.Roster(); fresh && roster.Version == 0 {
 			roster.Mode = api.TrustClosed
 			return n.Trust.SetRoster(roster)
