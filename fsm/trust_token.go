@@ -21,6 +21,7 @@ type JoinToken struct {
 	Expires    int64
 	UsedBy     string // a key
 	Obsolete   bool   // it was made before the newest CA came, and ends with the old ones
+	By         string // the operator who made it; empty for a first join file
 }
 
 // Usable reports whether the token can enrol a key at that time.
@@ -158,7 +159,7 @@ func (c *Enrol) apply(t *txn) ([]byte, *Refusal) {
 		return nil, badToken(&claim, "the join token expired at "+time.Unix(0, j.Expires).UTC().Format(time.RFC3339))
 	}
 	if j.Name != "" {
-		claim.Node = j.Node && claim.Role == roleProxy
+		claim.Node, claim.By = j.Node && claim.Role == roleProxy, j.By
 	}
 	rivals := t.rivalsOf(&claim)
 	for _, rival := range rivals {

@@ -98,7 +98,11 @@ afterwards, for a new key.`,
 			}
 			return a.answer(view{JSON: answer, Text: func(t *text) {
 				for _, id := range answer.Revoked {
-					t.Line("%s %s revoked (key %s)", id.Role, id.Name, shorten(id.Key))
+					if request.Key != "" {
+						t.Line("key %s of %s %s revoked; the name's other keys stay", shorten(id.Key), id.Role, id.Name)
+					} else {
+						t.Line("%s %s revoked (key %s)", id.Role, id.Name, shorten(id.Key))
+					}
 				}
 				if answer.Tokens > 0 {
 					t.Line("%s withdrawn", count(answer.Tokens, "unused token", "unused tokens"))

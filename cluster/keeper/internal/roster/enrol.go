@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -74,7 +75,7 @@ func (r *Room) certify(ctx context.Context, req api.EnrolRequest) (api.EnrolAnsw
 		return api.EnrolAnswer{}, err
 	}
 	id.Key = key
-	command := &fsm.Enrol{Digest: trust.Digest(req.Secret), Credential: credentialOf(id)}
+	command := &fsm.Enrol{Digest: trust.Digest(req.Secret), Credential: propose.Credential(id)}
 	command.Credential.Issuer = ca.Hash()
 	// The caller is a stranger so far: a refusal must cost no entry of the log.
 	granted, refusal := state.PreviewEnrol(command, r.now())
@@ -142,7 +143,7 @@ func (r *Room) token(ctx context.Context, c *rpc.Request[api.TokenRequest]) (api
 	expires := r.env.Now().Add(cmp.Or(time.Duration(req.ValidMs)*time.Millisecond, defaultTokenLife))
 	err = r.propose(ctx, &fsm.AddJoinToken{Token: fsm.JoinToken{
 		Digest: join.Digest(), Role: req.Role, Name: req.Name, Cluster: req.Cluster, Datasource: req.Datasource,
-		Node: req.Node, Replace: req.Replace, Expires: expires.UnixNano(),
+		Node: req.Node, Replace: req.Replace, Expires: expires.UnixNano(), By: c.Caller.Identity.Name,
 	}})
 	if err != nil {
 		return api.TokenAnswer{}, err
@@ -171,8 +172,8 @@ func (r *Room) issue(ctx context.Context, c *rpc.Request[api.IssueRequest]) (api
 		return api.IssueAnswer{}, err
 	}
 	id := api.Identity{Role: req.Role, Name: req.Name, Prefixes: req.Prefixes, Key: key}
-	command := &fsm.IssueCredential{Credential: credentialOf(id), Replace: req.Replace, Caller: c.Caller.Identity.Key}
-	command.Credential.Issuer = ca.Hash()
+	command := &fsm.IssueCredential{Credential: propose.Credential(id), Replace: req.Replace, Caller: c.Caller.Identity.Key}
+	command.Credential.Issuer, command.Credential.By = ca.Hash(), c.Caller.Identity.Name
 	until := r.env.Now().Add(trust.Lifetime).Truncate(time.Second)
 	if req.Role != api.RoleClient { // a client's certificate does not expire
 		command.Credential.Expires = until.UnixNano()

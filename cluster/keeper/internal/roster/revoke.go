@@ -66,6 +66,11 @@ func (r *Room) issuedBy(operator string) (identities []api.Identity, tokens []ap
 			identities = append(identities, identityOf(state.Trust().Fleet, c))
 		}
 	}
+	for _, j := range state.JoinTokens() {
+		if j.By == operator && j.Usable(now) {
+			tokens = append(tokens, pending(j))
+		}
+	}
 	slices.SortStableFunc(identities, func(a, b api.Identity) int { return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(a.Name, b.Name)) })
 	slices.SortFunc(tokens, byRoleAndName)
 	return identities, tokens

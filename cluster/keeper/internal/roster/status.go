@@ -72,7 +72,7 @@ func (r *Room) status(ctx context.Context, _ *rpc.Request[struct{}]) (api.TrustS
 }
 
 func pending(j *fsm.JoinToken) api.PendingToken {
-	return api.PendingToken{Role: j.Role, Name: j.Name, Expires: timeOf(j.Expires)}
+	return api.PendingToken{Role: j.Role, Name: j.Name, Expires: timeOf(j.Expires), By: j.By}
 }
 
 func byRoleAndName(a, b api.PendingToken) int {

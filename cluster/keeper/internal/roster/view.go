@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -157,8 +156,6 @@ func storedRule(rule api.PlainRule) fsm.PlainRule {
 	}
 	return stored
 }
-
-func credentialOf(id api.Identity) fsm.Credential { return propose.Credential(id) }
 
 func identityOf(fleet string, c *fsm.Credential) api.Identity {
 	return api.Identity{
