@@ -30,6 +30,7 @@ type Config struct {
 	Hooks      []hook.Spec      // this keeper's own, run while it leads
 	Monitor    monitor.Config
 	Trust      *trust.Holder // the keeper's credentials, which it keeps up with the roster; nil: it has none
+	JoinCA     func() string // returns the hash of the CA whose key is in the join file, or ""; nil: there is no file
 	DataDir    string        // where the rehearsal writes; empty: nowhere
 	// StartEvents lets a group that stores nothing yet start its event log, and raise its feature level for that.
 	StartEvents bool

@@ -75,7 +75,7 @@ func New(cfg Config) (*Keeper, error) {
 	k := &Keeper{cfg: cfg}
 	k.env = &feature.Env{
 		Store: cfg.Store, Log: cfg.Logger, Now: cfg.Now, CallAt: cfg.Peer.CallAt,
-		Members: cfg.Group.Members, Leader: cfg.Leadership.Leader, Leads: k.leads, Trust: cfg.Trust,
+		Members: cfg.Group.Members, Leader: cfg.Leadership.Leader, Leads: k.leads, Trust: cfg.Trust, JoinCA: cfg.JoinCA,
 		Name:     sync.OnceValue(func() string { return cfg.Group.Status().Name }),
 		MemberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -162,6 +163,13 @@ func (s *trusting) restored(t *testing.T, ctx context.Context) {
 func (s *trusting) restoredAfterRotation(t *testing.T, ctx context.Context) {
 	s.must(t, ctx, "ann", "trust", "rotate-ca", "--dir", s.Dir())
 	s.reaches(t, ctx, "ann", api.TrustClosed)
+	eventually(t, ctx, settled, "status notes the first join file", func(ctx context.Context) error {
+		result, err := s.Zeroctl(ctx, "--identity", s.path("ann.pem"), "status")
+		if err == nil && !strings.Contains(result.Stdout, "the join file of keeper k1 has the CA") {
+			err = fmt.Errorf("it says %s", result.Stdout+result.Stderr)
+		}
+		return err
+	})
 	k := s.Keepers()[0]
 	file := filepath.Join(dataOf(k.Proc), "trust", "ca.key")
 	saved, err := os.ReadFile(file)

@@ -65,6 +65,7 @@ type KeeperTrust struct {
 	Error     string        `json:"error,omitempty"`     // why the keeper did not answer
 	Identity  *Identity     `json:"identity,omitempty"`  // nil: it has no certificate
 	Authority string        `json:"authority,omitempty"` // hash of the CA that signs, by its roster
+	JoinCA    string        `json:"joinCA,omitempty"`    // hash of the CA whose key is in its join file
 	Signs     bool          `json:"signs,omitempty"`     // it has that CA's key
 	Holds     uint64        `json:"holds,omitempty"`     // version of its stored roster
 	Mode      TrustMode     `json:"mode,omitempty"`      // of that roster

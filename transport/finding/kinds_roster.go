@@ -9,5 +9,6 @@ var (
 	TrustUninvited    = warning("trust-uninvited", "Make a token with `zeroctl trust token ROLE NAME`, and save it as that host's join file.")
 	TrustLockedOut    = warning("trust-locked-out", "Give the host a token of `zeroctl trust token ROLE NAME`, or take it out of the fleet.")
 	TrustBehind       = warning("trust-behind", "Read that program's log, and check the disk of its data directory.")
+	TrustOldJoinFile  = note("trust-old-join-file", "Replace that file with the one that `zeroctl trust rotate-ca` wrote, or delete it.")
 	TrustFormerKeeper = note("trust-former-keeper", "Revoke the key, unless that keeper will join again with it.")
 )

@@ -49,6 +49,8 @@ type Env struct {
 	NoteTwin func(who wire.Principal, address string)
 	// Trust has this keeper's credentials and the applied roster. It may be nil, which means an open fleet.
 	Trust *trust.Holder
+	// JoinCA reads the join file, and returns the hash of the CA whose key is in it, or "". It may be nil.
+	JoinCA func() string
 	// NotePlain records a served caller without a certificate: api.PlainOp0 with a section's id, or api.PlainZabbix. It is cheap.
 	NotePlain func(protocol string, remote net.Addr, id string)
 	// Fleet returns the operator's view of the host groups and agents. Only the leader has their heartbeats.

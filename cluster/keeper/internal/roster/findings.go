@@ -42,6 +42,7 @@ func (r *Room) Findings(state *fsm.State) (list []api.Finding) {
 	daemons := registered(state)
 	list = append(list, r.unenrolled(state, v, daemons)...)
 	list = append(list, r.turnedAway(v, daemons)...)
+	list = append(list, r.oldJoinFiles(v, term.keepers)...)
 	if time.Since(term.since) > behindAfter {
 		list = append(list, formerKeepers(state, term.keepers)...)
 		if time.Since(v.since) > behindAfter {
@@ -115,6 +116,17 @@ func (r *Room) stragglers(state *fsm.State, v *view, daemons []daemon, keepers [
 	for _, k := range keepers {
 		if k.Error == "" && k.Holds != v.row.Version {
 			list = append(list, finding.TrustBehind.About(k.Name, text, "keeper "+k.Name, v.row.Version))
+		}
+	}
+	return list
+}
+
+// oldJoinFiles finds the keepers whose join file would fail them after the loss of their directory.
+func (r *Room) oldJoinFiles(v *view, keepers []report) (list []api.Finding) {
+	for _, k := range keepers {
+		if r.untrusted(v.row.Authorities, k.JoinCA) {
+			list = append(list, finding.TrustOldJoinFile.About(k.Name,
+				"the join file of keeper %s has the CA %.12s, which the fleet does not trust: a keeper with an empty directory cannot join with it", k.Name, k.JoinCA))
 		}
 	}
 	return list

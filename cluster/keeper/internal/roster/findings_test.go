@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/trust"
 )
 
 func TestFindingsOfAnOldTerm(t *testing.T) {
@@ -51,6 +52,9 @@ func TestFindingsOfAnOldTerm(t *testing.T) {
 		t.Errorf("the leader remembers %v", term.refused)
 	}
 	term.refused[name{api.RoleProxy, "shop", "away"}] = refusal{at: time.Now().Add(-refusalMemory)}
+
+	term.keepers[0].JoinCA, term.keepers[1].JoinCA = trust.Hash([]byte("ca")), trust.Hash([]byte("retired"))
+	want("trust-old-join-file k2", "trust-former-keeper k9", "trust-behind late", "trust-behind k2")
 
 	// The leader has lost its identity, and has signed a new one.
 	store.Must(&fsm.RegisterMember{ID: "m1", Name: "k1", Address: "k1:1", FeatureLevel: fsm.FeatureLevel()})

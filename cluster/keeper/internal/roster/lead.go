@@ -44,6 +44,9 @@ func (r *Room) ownReport(asked reportRequest) api.KeeperTrust {
 	holder := r.env.Trust
 	roster := holder.Roster()
 	own := api.KeeperTrust{Name: r.env.Name(), Signs: holder.Authority() != nil, Holds: roster.Version, Mode: holder.Mode()}
+	if r.env.JoinCA != nil {
+		own.JoinCA = r.env.JoinCA()
+	}
 	if id, ok := holder.Identity(); ok {
 		own.Identity = &id
 		if !holder.External() {
