@@ -58,8 +58,9 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 
 // perform sends the command and passes the answer on.
 func (s *session) perform(b *backend, x *exchange) error {
-	if x.mayCommit() {
-		s.kills.take() // earlier KILLs do not concern this command
+	// An earlier KILL does not concern a new command. It ends one that a read-only server has refused, because the server forgets a KILL between two tries.
+	if x.mayCommit() && s.kills.take() && !x.fenced.IsZero() {
+		return errQueryKilled
 	}
 	if err := b.readWithin(s.srv.cfg.AnswerTimeout); err != nil {
 		return err
@@ -272,6 +273,9 @@ func (s *session) failed(b *backend, x *exchange, err error) (again bool, _ erro
 	}
 	if errors.Is(err, errFenced) {
 		return s.afterFence(x)
+	}
+	if errors.Is(err, errQueryKilled) {
+		return false, errors.Join(s.settleTicket(b), s.refuse(x, err))
 	}
 	stopped := s.stopped()
 	if errors.Is(err, errLeaseOver) && !x.sent && !x.inTx && x.tries+1 < maxTries {
