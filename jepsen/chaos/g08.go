@@ -203,6 +203,13 @@ func (g *striking) play(ctx context.Context, s strike) (came bool, err error) {
 		if h.excuse >= 0 {
 			g.sampler.excuseFor(h.excuse, strikeTime)
 		}
+		if point.act == actKill { // a process that is still dying would not be revived
+			dying, cancel := context.WithTimeout(ctx, strikeTime)
+			defer cancel()
+			if _, err := point.proc.Wait(dying); err != nil {
+				return came, err
+			}
+		}
 	}
 	if err := g.ends(ctx, s, group, struck, came, h); err != nil {
 		return came, err
