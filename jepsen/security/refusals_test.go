@@ -91,7 +91,7 @@ func (g gate) revokedCertificate() {
 	put := g.putAs(g.issue(api.RoleOperator, "leaver"))
 	must(g.T, put(g.Context()))
 	g.ctl("trust", "revoke", api.RoleOperator, "leaver")
-	g.keeperRefuses(refusal{api.Revoked, "from an operator", "leaver is revoked"}, put)
+	g.keeperRefuses(refusal{api.Revoked, "needs a new token or identity file", "leaver is revoked"}, put)
 }
 
 func (g gate) wrongRole() {
