@@ -1,8 +1,12 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
+	"crypto/ecdsa"
+	"crypto/x509"
 	"database/sql"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -97,6 +101,35 @@ func (s *scene) rotateUnderLoad(t *testing.T, ctx context.Context) {
 		t.Errorf("%d writes, and the errors %v", acknowledged, failures)
 	}
 	succeeds(t, s.Agents[1].Restart(ctx)) // from its rotated files
+	s.caKeyStaysInItsFile(t, ctx)
+}
+
+// caKeyStaysInItsFile searches the Raft logs, a snapshot and the daemons' logs for the key that rotate-ca has sent to the keepers.
+func (s *scene) caKeyStaysInItsFile(t *testing.T, ctx context.Context) {
+	own := filepath.Join(s.Keepers[0].Dir(), "data", "trust", "ca.key")
+	text, err := os.ReadFile(own)
+	succeeds(t, err)
+	var forms [][]byte
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if key, err := x509.ParsePKCS8PrivateKey(block.Bytes); err == nil { // the other blocks are certificates
+			raw, err := key.(*ecdsa.PrivateKey).Bytes()
+			succeeds(t, err)
+			forms = append(forms, raw, bytes.Split(pem.EncodeToMemory(block), []byte("\n"))[2])
+		}
+	}
+	snapshot := filepath.Join(t.TempDir(), "snapshot")
+	s.ctl(t, ctx, exitOK, "snapshot", "save", snapshot)
+	files := append(logs(t, s.Fleet), snapshot, own)
+	for _, k := range s.Keepers {
+		files = append(files, filepath.Join(k.Dir(), "data", "raft.db"))
+	}
+	for _, file := range files {
+		content, err := os.ReadFile(file)
+		succeeds(t, err)
+		if found := slices.ContainsFunc(forms, func(form []byte) bool { return bytes.Contains(content, form) }); found != (file == own) {
+			t.Errorf("%s has the CA's key: %t", file, found)
+		}
+	}
 }
 
 // keepCalling writes a section again and again. Each run of zeroctl makes new handshakes.
