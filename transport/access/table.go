@@ -24,7 +24,8 @@ var requests = []row{
 
 	{topic: "Proxies and agents", roles: proxy | operator, reads: names{api.ConfigFetch}, changes: names{api.ClusterDatasourcesSwitch}},
 	{topic: "Proxies and agents", roles: proxy, reports: names{api.ProxyHeartbeat}, changes: names{api.ProxyRegister, api.ProxyUnregister, api.ClientKill}},
-	{topic: "Proxies and agents", roles: agent, reads: names{api.BinlogNeeds, api.DonorPermit}, reports: names{api.AgentHeartbeat, api.ClonePermit}},
+	{topic: "Proxies and agents", roles: agent, reads: names{api.BinlogNeeds, api.DonorPermit}, reports: names{api.AgentHeartbeat, api.ClonePermit},
+		changes: names{api.AdoptGTIDs}},
 
 	{
 		topic: "Sections", roles: readers | keeper | client, plain: readers | keeper | client | agent,
@@ -88,7 +89,7 @@ var orders = []row{
 		changes: names{
 			api.PrepareDatasource, api.FenceDatasource, api.PromoteDatasource, api.FollowDatasource, api.RestoreDatasource,
 			api.StopReceivingDatasource, api.DrainDatasource, api.SupplyDatasource, api.CatchUpDatasource, api.ResumeDatasource,
-			api.CloneDatasource, api.CancelClone, api.BackupDatasource, api.RestartDatasource,
+			api.ParkDatasource, api.CloneDatasource, api.CancelClone, api.BackupDatasource, api.RestartDatasource, api.AdoptDatasource,
 			api.RewindRestore, api.RewindArchive, api.RewindSwap, api.RewindCommit, api.RewindCancel,
 		},
 	},

@@ -147,7 +147,7 @@ func TestPromises(t *testing.T) {
 			"a viewer reads no secrets":       may(api.RoleViewer) && slices.Contains(names{api.SnapshotSave, api.DebugFetch, api.DebugRelay, api.DirectoryFetch}, request),
 			"a client uses only sections":     may(api.RoleClient) && r.topic != "Sections",
 			"a node touches no host group":    may(api.RoleNode) && r.topic != "Services and tunnels" && r.topic != "Trust",
-			"an agent orders nothing":         may(api.RoleAgent) && Changes(request) && r.topic != "Trust",
+			"an agent orders nothing":         may(api.RoleAgent) && Changes(request) && r.topic != "Trust" && request != api.AdoptGTIDs, // which changes no data
 			"no daemon of MySQL has sections": (may(api.RoleAgent) || may(api.RoleProxy)) && r.topic == "Sections",
 			"a reporter reads only the view":  Judge(reporting, request) == nil && request != api.ClusterView,
 			"an unknown role sends nothing":   Judge(wire.Principal{Role: "king"}, request) == nil,

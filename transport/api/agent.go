@@ -38,6 +38,11 @@ type Agent struct {
 	Applied  string `json:"applied,omitempty"`
 	// RehearsedMS is the age of the agent's rehearsal: the findings show all that it would find so long ago. nil: it does not rehearse.
 	RehearsedMS *int64 `json:"rehearsedMs,omitempty"`
+
+	// Of the server, as in the last heartbeat.
+	Flavor        string `json:"flavor,omitempty"`
+	ServerVersion string `json:"serverVersion,omitempty"`
+	ServerUUID    string `json:"serverUuid,omitempty"`
 }
 
 // AgentListRequest lists agents.
@@ -130,4 +135,10 @@ type AgentState struct {
 	// As in the heartbeat (R27).
 	HighWater string `json:"highWater,omitempty"`
 	Forgot    bool   `json:"forgot,omitempty"`
+
+	// As in the heartbeat.
+	Flavor     string `json:"flavor,omitempty"`
+	ServerUUID string `json:"serverUuid,omitempty"`
+	GTIDPurged string `json:"gtidPurged,omitempty"`
+	ClosedLog  string `json:"closedLog,omitempty"`
 }

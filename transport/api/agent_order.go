@@ -9,11 +9,12 @@ const (
 	PromoteDatasource       = "PromoteDatasource"
 	FollowDatasource        = "FollowDatasource"
 	RestoreDatasource       = "RestoreDatasource"
+	ParkDatasource          = "ParkDatasource"          // planned switch only
 	StopReceivingDatasource = "StopReceivingDatasource" // failover only
 	DrainDatasource         = "DrainDatasource"         // failover only
 	SupplyDatasource        = "SupplyDatasource"        // failover only
 	CatchUpDatasource       = "CatchUpDatasource"       // failover only
-	ResumeDatasource        = "ResumeDatasource"        // failover only
+	ResumeDatasource        = "ResumeDatasource"
 )
 
 // Check is one rule of a preflight with its input and verdict.
@@ -96,6 +97,14 @@ type FollowDatasourceRequest struct {
 	Reign       uint64 `json:"reign,omitempty"` // that began with the commit (R27)
 }
 
+// ParkDatasourceRequest makes a replica apply its relay log, and then receive from Candidate without applying.
+// FollowDatasource then only starts the SQL thread. ResumeDatasource returns the replica to the old primary.
+type ParkDatasourceRequest struct {
+	HostGroup string     `json:"hostGroup"`
+	Replica   Datasource `json:"replica"`
+	Candidate Datasource `json:"candidate"`
+}
+
 // RestoreDatasourceRequest makes the old primary writable again in a rollback. The agent obeys only in the
 // step rolling-back of the same generation.
 type RestoreDatasourceRequest struct {
@@ -136,7 +145,7 @@ type CatchUpDatasourceRequest struct {
 	TimeoutMS int64      `json:"timeoutMs"`
 }
 
-// ResumeDatasourceRequest restarts replication from the primary after a failover was rolled back.
+// ResumeDatasourceRequest restarts replication from the primary after a switch was rolled back.
 type ResumeDatasourceRequest struct {
 	HostGroup string     `json:"hostGroup"`
 	Primary   Datasource `json:"primary"`

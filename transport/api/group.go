@@ -41,6 +41,8 @@ type Group struct {
 	Held  int    `json:"held,omitempty"`  // writes that wait in all proxies
 
 	ArchiveAgeMS *int64 `json:"archiveAgeMs,omitempty"` // every older transaction is archived; nil: no continuous archive
+
+	Flavor string `json:"flavor,omitempty"` // FlavorMySQL, or empty for MariaDB
 }
 
 // GroupMember is one datasource of a group.

@@ -41,6 +41,7 @@ type ProxyHeartbeatRequest struct {
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty"` // nil: the proxy is too old to rehearse
 
 	KnowsRewind bool `json:"knowsRewind,omitempty"` // the proxy ends its sessions when Grant.History shows a rewind
+	KnowsFlavor bool `json:"knowsFlavor,omitempty"` // false: the proxy gets no grant for a MySQL group
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.
@@ -124,6 +125,8 @@ type Grant struct {
 	// ReplicationTLS tells an agent how the group's other servers replicate, for a server that never had a source.
 	// nil: no agent has said.
 	ReplicationTLS *ReplicationTLS `json:"replicationTls,omitempty"`
+
+	Flavor string `json:"flavor,omitempty"` // of the group: FlavorMySQL, or empty for MariaDB
 }
 
 // MySQLStatus describes the database server in an agent's heartbeat.
@@ -207,6 +210,10 @@ type AgentHeartbeatRequest struct {
 
 	// CatchesUp means that agent and server can take both sides of a failover's catch-up (CatchUpDatasource).
 	CatchesUp bool `json:"catchesUp,omitempty"`
+	// Parks means that the replica would obey ParkDatasource now.
+	Parks bool `json:"parks,omitempty"`
+	// IgnoresSource means that the replica drops its source's transactions. It may have acknowledged more than Received shows.
+	IgnoresSource bool `json:"ignoresSource,omitempty"`
 
 	Tasks   AgentTasks `json:"tasks,omitzero"`
 	Archive Archive    `json:"archive,omitzero"`
@@ -222,4 +229,16 @@ type AgentHeartbeatRequest struct {
 	// Started is when the server's process started, in unix seconds. Restart asks for that process's admission (R29).
 	Started int64    `json:"started,omitempty"`
 	Restart *Restart `json:"restart,omitempty"`
+
+	KnowsFlavor bool `json:"knowsFlavor,omitempty"` // false: the agent gets no grant for a MySQL group
+	// Flavor, ServerVersion and ServerUUID describe the server as last seen. They are empty if it never answered.
+	Flavor        string `json:"flavor,omitempty"`
+	ServerVersion string `json:"serverVersion,omitempty"`
+	ServerUUID    string `json:"serverUuid,omitempty"` // MySQL only
+	// GTIDPurged are the transactions that a MySQL server has, but cannot supply from its binary log.
+	GTIDPurged string `json:"gtidPurged,omitempty"`
+	// ClosedLog comes with Dead, from a MySQL server that closed its binary log in a shutdown. It is the set at the log's
+	// end. A shutdown confirms commits that no replica has, so a lossless failover must cover the set. It is empty after
+	// a crash. It is "unknown" if the agent cannot read the log.
+	ClosedLog string `json:"closedLog,omitempty"`
 }

@@ -56,6 +56,8 @@ type StopWritingProxyDatasourceRequest struct {
 	Sever bool `json:"sever,omitempty"`
 	// HoldReads is as in [Grant].
 	HoldReads bool `json:"holdReads,omitempty"`
+	// Candidate is the address of a planned switch's candidate. Held sessions connect there ahead, and send no statement.
+	Candidate string `json:"candidate,omitempty"`
 }
 
 // RecoverWritingProxyDatasourceRequest releases the held writes.

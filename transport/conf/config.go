@@ -75,6 +75,8 @@ type HostGroup struct {
 	TLSCA string
 	// Switch has the group's rules, overrides applied.
 	Switch Switch
+	// Flavor is api.FlavorMariaDB or api.FlavorMySQL. It is empty if the document has none, which means MariaDB.
+	Flavor string
 
 	activeGiven bool
 }

@@ -47,6 +47,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 	r.require(m, "name", "write")
 	g := HostGroup{
 		Name:         m.name("name"),
+		Flavor:       readFlavor(m),
 		EnableSwitch: m.boolean("enable_switch").or(true),
 		MaxConn:      int(m.integer("max_conn").or(preset("host_groups[].max_conn"))),
 		InitConn:     int(m.integer("init_conn").or(preset("host_groups[].init_conn"))),

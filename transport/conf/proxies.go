@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
+
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // keepersKeys are read only by keepers. Older proxies refuse them as unknown.
@@ -66,6 +68,7 @@ func proxiesView(content []byte) *Config {
 	for i := range c.HostGroups {
 		forget(&c.HostGroups[i].Switch)
 		c.HostGroups[i].Observers = nil
+		c.HostGroups[i].Flavor = cmp.Or(c.HostGroups[i].Flavor, api.FlavorMariaDB)
 	}
 	return c
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // Kind is how a key's value is written.
@@ -98,6 +100,7 @@ var schema = markUnused([]Key{
 
 	{Path: "host_groups", Kind: KindList, Default: "required", Range: fmt.Sprintf("1 to %d host groups", MaxHostGroups), Doc: "The host groups, each a primary and its replicas."},
 	text("host_groups[].name", "required", nameRange+", unique", "Name of the host group."),
+	text("host_groups[].flavor", api.FlavorMariaDB, api.FlavorMariaDB+" or "+api.FlavorMySQL, "The kind of the group's servers. Percona Server counts as mysql. An agent changes nothing on a server of another kind."),
 	addresses("host_groups[].write", "required", fmt.Sprintf("1 to %d datasources, each in one host group only", MaxDatasources), "The datasources that can be the primary, as ip:port, name:port or [ipv6]:port. A datasource's index is its position in this list, from 0."),
 	addresses("host_groups[].observers", "none", "datasources of write", "Replicas that follow the primary, but never acknowledge and are never promoted. They may be delayed or filtered."),
 	addresses("host_groups[].read", "none", fmt.Sprintf("at most %d datasources", MaxDatasources), "The datasources that serve reads, each with @weight (1 to 1000, default 1). They may also be listed in write."),

@@ -48,6 +48,7 @@ var sample = map[string]string{
 	"switch.hung_after":                     "1m",
 	"host_groups[].name":                    "g2",
 	"host_groups[].write":                   "10.0.0.9:3306,10.0.0.8:3306,10.0.0.6:3306",
+	"host_groups[].flavor":                  "mysql",
 	"host_groups[].read":                    "10.0.0.7:3306@3",
 	"host_groups[].active_write":            "1",
 	"host_groups[].enable_switch":           "false",

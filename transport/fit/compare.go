@@ -16,6 +16,8 @@ const (
 	TimeZone = "time zone"
 	// ZoneTables is Loaded or Missing.
 	ZoneTables = "time zone tables"
+	// Plugins lists the plugins that a MySQL server has loaded from libraries, with commas between them.
+	Plugins = "plugins"
 )
 
 // Values of ZoneTables.
@@ -35,6 +37,7 @@ type rule struct {
 	only      string // the one value of a setting of the kind fixed
 	refuses   bool
 	effect    string
+	flavor    string // the one flavor that is asked for the setting; "": both
 }
 
 type kind int
@@ -51,11 +54,12 @@ const (
 var rules = []rule{
 	{name: "sql_mode", refuses: true, effect: "statements are judged otherwise: what the primary refuses may be stored cut short"},
 	{name: TimeZone, refuses: true, effect: "NOW() and TIMESTAMP columns give another time"},
-	{name: ZoneTables, kind: lacks, refuses: true, effect: "CONVERT_TZ gives NULL and SET time_zone fails: load them on the primary again, which replicates them (mariadb-tzinfo-to-sql)"},
+	{name: ZoneTables, kind: lacks, refuses: true, effect: "CONVERT_TZ gives NULL and SET time_zone fails: load them on the primary again, which replicates them (mariadb-tzinfo-to-sql, mysql_tzinfo_to_sql)"},
 	{name: "character_set_server", refuses: true, effect: "new schemas have another character set"},
 	{name: "collation_server", refuses: true, effect: "new schemas sort and compare otherwise"},
 	{name: "lower_case_table_names", refuses: true, effect: "names of tables are found otherwise"},
-	{name: "tx_isolation", refuses: true, effect: "transactions see other rows"},
+	{name: "tx_isolation", flavor: api.FlavorMariaDB, refuses: true, effect: "transactions see other rows"},
+	{name: "transaction_isolation", flavor: api.FlavorMySQL, refuses: true, effect: "transactions see other rows"},
 	{name: "autocommit", refuses: true, effect: "statements are committed otherwise"},
 	{name: "default_storage_engine", refuses: true, effect: "new tables have another engine"},
 	{name: "explicit_defaults_for_timestamp", refuses: true, effect: "TIMESTAMP columns of new tables have other defaults"},
@@ -65,7 +69,8 @@ var rules = []rule{
 	{name: "group_concat_max_len", kind: less, refuses: true, effect: "GROUP_CONCAT cuts its result short"},
 	{name: "local_infile", kind: lacks, refuses: true, effect: "LOAD DATA LOCAL fails"},
 	{name: "require_secure_transport", kind: adds, refuses: true, effect: "logins without TLS fail"},
-	{name: "tx_read_only", kind: adds, refuses: true, effect: "new sessions cannot write"},
+	{name: "tx_read_only", flavor: api.FlavorMariaDB, kind: adds, refuses: true, effect: "new sessions cannot write"},
+	{name: "transaction_read_only", flavor: api.FlavorMySQL, kind: adds, refuses: true, effect: "new sessions cannot write"},
 	{name: "foreign_key_checks", kind: lacks, refuses: true, effect: "rows without their parent are stored"},
 	{name: "unique_checks", kind: lacks, refuses: true, effect: "duplicate keys can be stored"},
 	{name: "check_constraint_checks", kind: lacks, refuses: true, effect: "rows that violate a CHECK are stored"},
@@ -79,23 +84,53 @@ var rules = []rule{
 	{name: "default_regex_flags", refuses: true, effect: "regular expressions match other texts"},
 	{name: "lc_time_names", refuses: true, effect: "months and days have other names"},
 	{name: "old_mode", refuses: true, effect: "utf8 can mean another character set"},
-	{name: "slave_skip_errors", kind: fixed, only: "OFF", refuses: true, effect: "what its replication skipped is missing on this server"},
-	{name: "slave_exec_mode", kind: fixed, only: "STRICT", refuses: true, effect: "what its replication skipped is missing on this server"},
+	{name: "slave_skip_errors", flavor: api.FlavorMariaDB, kind: fixed, only: "OFF", refuses: true, effect: "what its replication skipped is missing on this server"},
+	{name: "replica_skip_errors", flavor: api.FlavorMySQL, kind: fixed, only: "OFF", refuses: true, effect: "what its replication skipped is missing on this server"},
+	{name: "slave_exec_mode", flavor: api.FlavorMariaDB, kind: fixed, only: "STRICT", refuses: true, effect: "what its replication skipped is missing on this server"},
+	{name: "replica_exec_mode", flavor: api.FlavorMySQL, kind: fixed, only: "STRICT", refuses: true, effect: "what its replication skipped is missing on this server"},
+	{name: "cte_max_recursion_depth", flavor: api.FlavorMySQL, kind: less, refuses: true, effect: "recursive queries fail sooner"},
+	{name: "sql_require_primary_key", flavor: api.FlavorMySQL, kind: adds, refuses: true, effect: "tables without a primary key cannot be created or altered"},
+	{name: "sql_generate_invisible_primary_key", flavor: api.FlavorMySQL, refuses: true, effect: "new tables without a primary key get other columns"},
+	{name: "default_table_encryption", flavor: api.FlavorMySQL, refuses: true, effect: "new schemas are encrypted otherwise"},
+	{name: "log_bin_trust_function_creators", flavor: api.FlavorMySQL, kind: lacks, refuses: true, effect: "CREATE FUNCTION and CREATE TRIGGER can fail"},
+	{name: "partial_revokes", flavor: api.FlavorMySQL, refuses: true, effect: "grants on schemas mean something else, and a partial revoke can stop replication"},
+	{name: "mandatory_roles", flavor: api.FlavorMySQL, refuses: true, effect: "accounts have other privileges"},
+	{name: "activate_all_roles_on_login", flavor: api.FlavorMySQL, kind: lacks, refuses: true, effect: "sessions begin without their roles"},
+	{name: "default_password_lifetime", flavor: api.FlavorMySQL, kind: less, unlimited: true, refuses: true, effect: "passwords expire sooner"},
+	{name: "disabled_storage_engines", flavor: api.FlavorMySQL, refuses: true, effect: "other engines are refused"},
+	{name: "offline_mode", flavor: api.FlavorMySQL, kind: adds, refuses: true, effect: "clients and replicas are locked out"},
+	{name: "block_encryption_mode", flavor: api.FlavorMySQL, refuses: true, effect: "AES_ENCRYPT and AES_DECRYPT give other results"},
+	{name: "default_collation_for_utf8mb4", flavor: api.FlavorMySQL, refuses: true, effect: "new utf8mb4 tables sort and compare otherwise"},
+	{name: "completion_type", flavor: api.FlavorMySQL, refuses: true, effect: "COMMIT can begin a transaction or end the session"},
+	{name: "sql_auto_is_null", flavor: api.FlavorMySQL, refuses: true, effect: "IS NULL finds other rows after an insert"},
+	{name: "xa_detach_on_prepare", flavor: api.FlavorMySQL, refuses: true, effect: "a session can do other things after XA PREPARE"},
+	{name: "max_sp_recursion_depth", flavor: api.FlavorMySQL, kind: less, refuses: true, effect: "recursive procedures fail sooner"},
+	{name: "restrict_fk_on_non_standard_key", flavor: api.FlavorMySQL, kind: adds, refuses: true, effect: "foreign keys to keys that are not unique fail"},
+	{name: "replica_type_conversions", flavor: api.FlavorMySQL, effect: "its replication may have converted values between column types"},
+	{name: "innodb_ft_enable_stopword", flavor: api.FlavorMySQL, effect: "new full-text indexes find other words"},
+	{name: "show_gipk_in_create_table_and_information_schema", flavor: api.FlavorMySQL, effect: "SHOW CREATE TABLE shows other columns"},
+	{name: Plugins, effect: "a clone fails if its recipient lacks a plugin of the donor"},
 	{name: "init_connect", effect: "sessions begin otherwise"},
 	{name: "auto_increment_increment", effect: "new ids grow in other steps"},
 	{name: "innodb_strict_mode", effect: "CREATE TABLE accepts other options"},
 	{name: "max_connections", kind: less, effect: "fewer clients are let in"},
 	{name: "max_user_connections", kind: less, unlimited: true, effect: "fewer clients of one account are let in"},
-	{name: "max_statement_time", kind: less, unlimited: true, effect: "long statements are ended sooner"},
+	{name: "max_statement_time", flavor: api.FlavorMariaDB, kind: less, unlimited: true, effect: "long statements are ended sooner"},
+	{name: "max_execution_time", flavor: api.FlavorMySQL, kind: less, unlimited: true, effect: "long statements are ended sooner"},
 	{name: "wait_timeout", kind: less, effect: "idle connections are closed sooner"},
 	{name: "innodb_lock_wait_timeout", kind: less, effect: "statements that wait for a lock fail sooner"},
 }
 
-// Variables lists the server variables that Compare needs.
-func Variables() []string {
+// Variables lists the variables that Compare needs of a MariaDB server.
+func Variables() []string { return variables(api.FlavorMariaDB) }
+
+// MySQLVariables lists the variables that Compare needs of a MySQL server.
+func MySQLVariables() []string { return variables(api.FlavorMySQL) }
+
+func variables(flavor string) []string {
 	names := []string{scheduler}
 	for _, r := range rules {
-		if r.name != TimeZone && r.name != ZoneTables {
+		if r.name != TimeZone && r.name != ZoneTables && r.name != Plugins && cmp.Or(r.flavor, flavor) == flavor {
 			names = append(names, r.name)
 		}
 	}

@@ -44,6 +44,9 @@ func (id ID) stream() stream {
 // id returns a MariaDB stream's last transaction.
 func (st stream) id() ID { return ID{st.domain, st.server, st.numbers.last()} }
 
+// IsMariaDB reports whether the set is a MariaDB position or state. An empty or unknown set has no flavour.
+func (s Set) IsMariaDB() bool { return s.kind == position || s.kind == state }
+
 // PositionOf returns the MariaDB position that has the highest of the transactions in each domain.
 func PositionOf(ids ...ID) Set { return upTo(position, ids) }
 

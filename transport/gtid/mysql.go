@@ -1,6 +1,8 @@
 package gtid
 
 import (
+	"iter"
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -10,6 +12,48 @@ var (
 	uuidSyntax = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 	tagSyntax  = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]{0,31}$`)
 )
+
+// Range is consecutive MySQL transactions, from First to Last, both included. An untagged transaction has the empty Tag.
+type Range struct {
+	UUID, Tag   string
+	First, Last uint64
+}
+
+// MySQLOf returns the MySQL set of the ranges, which may overlap. A malformed range makes the set unknown.
+func MySQLOf(ranges ...Range) Set {
+	streams := make([]stream, len(ranges))
+	for i, r := range ranges {
+		if !uuidSyntax.MatchString(r.UUID) || r.Tag != "" && !tagSyntax.MatchString(r.Tag) || r.First == 0 || r.First > r.Last || r.Last > math.MaxInt64 {
+			return Unknown(syntaxErrorf("UUID %q, tag %q and numbers %d to %d name no transactions", clip(r.UUID), clip(r.Tag), r.First, r.Last))
+		}
+		streams[i] = stream{uuid: strings.ToLower(r.UUID), tag: strings.ToLower(r.Tag), numbers: intervals{{r.First, r.Last}}}
+	}
+	return collect(mysqlSet, streams)
+}
+
+// Transaction returns the set of one MySQL transaction. Malformed arguments make the set unknown.
+func Transaction(uuid, tag string, number uint64) Set {
+	return MySQLOf(Range{uuid, tag, number, number})
+}
+
+// Ranges yields a MySQL set's ranges, ordered by UUID, tag and number. Any other set yields none.
+func (s Set) Ranges() iter.Seq[Range] {
+	return func(yield func(Range) bool) {
+		if !s.IsMySQL() {
+			return
+		}
+		for _, st := range s.streams {
+			for _, i := range st.numbers {
+				if !yield(Range{st.uuid, st.tag, i.first, i.last}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// IsMySQL reports whether the set has MySQL's GTIDs. An empty or unknown set has no flavour.
+func (s Set) IsMySQL() bool { return s.kind == mysqlSet }
 
 // parseMySQL accepts entries and intervals in any order, also repeated or overlapping ones.
 func parseMySQL(text string) (Set, error) {

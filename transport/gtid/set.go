@@ -138,6 +138,9 @@ func (s Set) Minus(o Set) Set {
 	return s.with(left)
 }
 
+// Intersect returns the transactions that both sets have. In a MariaDB position, s names the writer.
+func (s Set) Intersect(o Set) Set { return s.Minus(s.Minus(o)) }
+
 // Count returns the number of transactions, at most math.MaxUint64. An unknown set has 0.
 // A MariaDB stream counts all numbers up to its last, so a state counts a domain once for each server.
 func (s Set) Count() uint64 {

@@ -58,6 +58,7 @@ switch:
 # Clients are greeted with the version and collation of the first group's primary.
 host_groups:
   - name: orders
+    # flavor: mysql                  # the kind of the servers (default mariadb)
     # The datasources that can be the primary; the position is the index. Also
     # host names and [ipv6]:port, in quotes.
     write: 10.0.1.11:3306, 10.0.1.12:3306
