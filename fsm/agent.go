@@ -11,6 +11,7 @@ type RegisterAgent struct {
 	ServerID    string
 	Incarnation string
 	Zone        string
+	ServerUUID  string `level:"12"`
 }
 
 func (*RegisterAgent) commandType() Type { return typeRegisterAgent }
@@ -24,6 +25,7 @@ func (c *RegisterAgent) apply(t *txn) ([]byte, *Refusal) {
 		return nil, refuse(CodeRateLimited, "%d agents are registered: no more can be", maxAgents)
 	}
 	a := &Agent{Address: c.Address, ID: c.ID, Listen: c.Listen, Version: c.Version, ServerID: c.ServerID, Incarnation: c.Incarnation, Zone: clip(c.Zone), Status: StatusUp, Since: t.header.Time}
+	a.ServerUUID = clip(c.ServerUUID)
 	if old != nil {
 		if a.ServerID == "" {
 			a.ServerID = old.ServerID // the same server, currently unreachable

@@ -42,6 +42,7 @@ const (
 	typeSetShortfall      Type = 84
 	typeSetHandsOff       Type = 92
 	typeRelaxZones        Type = 93
+	typeSetShutdown       Type = 94
 
 	typePutService         Type = 100
 	typeDeleteService      Type = 101
@@ -146,6 +147,7 @@ func init() {
 		(*IssueCredential)(nil), (*AdoptCredential)(nil), (*RevokeCredentials)(nil),
 		(*ConfirmKey)(nil), (*RotateKeys)(nil), (*AddAuthority)(nil), (*RetireAuthorities)(nil),
 	)
+	enter(12, (*SetShutdown)(nil))
 }
 
 // enter puts commands of one level into the table.

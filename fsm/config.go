@@ -38,6 +38,7 @@ type GroupSpec struct {
 	Datasources []string
 	ActiveWrite int // primary of a new or returning group; ignored for a live group
 	Settings    Settings
+	Flavor      string `level:"12"` // as in the configuration, so that the key alone demands the feature level
 }
 
 func (*PublishConfig) commandType() Type { return typePublishConfig }
@@ -128,6 +129,9 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 	if old != nil && !old.Removed && old.Cluster != cluster {
 		return refuse(CodeConfigCheck, "host group %s belongs to cluster %s: choose another name", spec.Name, old.Cluster)
 	}
+	if flavor := spec.storedFlavor(); flavor != "" && flavor != FlavorMySQL {
+		return refuse(CodeConfigCheck, "host group %s: no flavor %q", spec.Name, clip(flavor))
+	}
 	if old == nil || old.Removed {
 		if spec.ActiveWrite < 0 || spec.ActiveWrite >= len(spec.Datasources) {
 			return refuse(CodeConfigCheck, "host group %s: active_write %d, want 0 to %d", spec.Name, spec.ActiveWrite, len(spec.Datasources)-1)
@@ -150,10 +154,14 @@ func (t *txn) applyGroup(cluster string, spec GroupSpec) *Refusal {
 			g.restart(t.index)
 		}
 		g.Cluster, g.Datasources, g.Writable, g.Settings = cluster, spec.Datasources, spec.ActiveWrite, spec.Settings
+		g.Flavor = spec.storedFlavor()
 		t.put(tableGroups, g)
 		return nil
 	}
 	g := *old
+	if r := t.changeFlavor(&g, spec); r != nil {
+		return r
+	}
 	if !slices.Equal(old.Datasources, spec.Datasources) {
 		if old.OpenSwitch != "" {
 			return refuse(CodeSwitchInProgress, "the datasources of host group %s cannot change while switch %s is open", spec.Name, old.OpenSwitch)

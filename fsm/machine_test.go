@@ -91,6 +91,7 @@ var chapters = []struct {
 	{"testdata/level11-events.golden", events},
 	{"testdata/level11-trust.golden", roster},
 	{"testdata/level11-rotation.golden", rotation},
+	{"testdata/level12-mysql.golden", mysqlGroups},
 }
 
 // story is a run through every command.

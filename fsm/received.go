@@ -6,7 +6,7 @@ import "slices"
 // candidate that covers every such position.
 type Received struct {
 	Address  string
-	Position string // GTID position: the last transaction of each domain
+	Position string // MariaDB's last transaction of each domain, or MySQL's set
 }
 
 // BeginReign resets the received positions without a switch. The running primary has deleted its
@@ -42,13 +42,13 @@ func (c *BeginReign) apply(t *txn) ([]byte, *Refusal) {
 // begin starts a reign. Agents learn its number and forget their earlier positions.
 func (g *HostGroup) begin(index uint64, received []Received) {
 	g.Reign, g.Received = index, received
-	g.Stranger.Until = "" // a position of the earlier history
+	g.Stranger.Until, g.Shutdown = "", Shutdown{} // positions of the earlier history
 }
 
 // restart begins a reign without known positions. A group without a reign gets none, so that older
 // keepers reach the same state.
 func (g *HostGroup) restart(index uint64) {
-	g.Shortfall = Shortfall{}
+	g.Shortfall, g.Shutdown = Shortfall{}, Shutdown{}
 	if g.Reign != 0 {
 		g.begin(index, nil)
 	}

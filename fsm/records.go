@@ -57,6 +57,7 @@ type Agent struct {
 	Status      string // up or lost
 	Since       int64
 	Zone        string // location of the host, from the agent's settings
+	ServerUUID  string `level:"12"` // of a server in a MySQL group
 }
 
 // Config is one version of a cluster's configuration.
@@ -105,6 +106,8 @@ type HostGroup struct {
 	ZonesRelaxed  Hold       `level:"9"` // suspends Settings.CrossZoneAck
 	Rewind        Rewind     `level:"10"`
 	History       History    `level:"10"`
+	Flavor        string     `level:"12"` // FlavorMySQL, or empty for MariaDB
+	Shutdown      Shutdown   `level:"12"`
 }
 
 // Settings are a group's rules of switching, parsed by the leader.

@@ -137,6 +137,7 @@ func (c *SetReplica) apply(t *txn) ([]byte, *Refusal) {
 	switch {
 	case c.Force && (len(c.Received) > 0 || old.Reign != 0):
 		g.begin(t.index, c.Received)
+		g.Shutdown = old.Shutdown // the operator gives up only what the replica had
 	case len(c.Received) > 0:
 		g.Received = c.Received
 	}
@@ -255,7 +256,7 @@ func (t *txn) recordCommit(g *HostGroup, s *Switch, joining bool, enlist []strin
 	}
 	g.Recorded, g.RecordVersion = rows, t.index
 	t.recordApart(g, s.ToAddress)
-	g.Stranger, g.Shortfall = Stranger{}, Shortfall{} // both describe the old primary
+	g.Stranger, g.Shortfall, g.Shutdown = Stranger{}, Shortfall{}, Shutdown{} // all describe the old primary
 	// The new primary is promoted with semi-sync on.
 	g.Degraded = Degraded{}
 	if len(rows) == 0 && cmp.Or(s.Policy, g.Settings.Policy) == PolicyAvailable && g.Settings.Policy == PolicyAvailable {
