@@ -102,7 +102,9 @@ type actor struct {
 	answers map[string]answer
 	usual   answer
 	seq     uint64
-	tooOld  bool // for a rewind
+	tooOld  bool // for a rewind, and for MySQL
+
+	purged, closedLog, version string // of a MySQL server
 
 	status, confVersion, confError string // of a proxy
 
@@ -240,8 +242,7 @@ func (a *actor) handle(ctx context.Context, req *wire.Request) (*wire.Response, 
 	if err != nil || data == nil {
 		return nil, err
 	}
-	encoded, err := json.Marshal(data)
-	return &wire.Response{Data: encoded}, err
+	return &wire.Response{Data: a.inDialect(data)}, nil
 }
 
 // drop ends the connection; the actor connects again.

@@ -196,3 +196,23 @@ func TestNeighbourIsAhead(t *testing.T) {
 		})
 	}
 }
+
+// TestIgnoredSource (R27): the replica has acknowledged more than it shows, so it leaves only when a member has the primary's position.
+func TestIgnoredSource(t *testing.T) {
+	f, _ := apartWorld(t)
+	f.agents[1].set(func(a *actor) { a.received = "0-1-98" })
+	f.agents[1].beat()
+	f.agents[2].set(func(a *actor) {
+		a.received = "0-1-90"
+		a.says = func(beat *api.AgentHeartbeatRequest) { beat.IgnoresSource, beat.Unfit = true, "it drops transactions" }
+	})
+	eventually(t, "the keepers ask for the primary's position", func() bool { return len(f.tape.of(api.BinlogFetch)) > 0 })
+	for range 20 {
+		f.agents[2].beat()
+	}
+	if got := f.state().Group("orders").Replica(db2); got != fsm.ReplicaLeaving {
+		t.Errorf("the replica is %q, although no other has what it acknowledged", got)
+	}
+	f.agents[1].set(func(a *actor) { a.received = "0-1-99" })
+	eventually(t, "the replica has left", func() bool { return f.state().Group("orders").Replica(db2) == "" })
+}

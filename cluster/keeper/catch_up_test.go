@@ -39,6 +39,7 @@ func TestCandidateCatchesUp(t *testing.T) {
 	t.Parallel()
 	const never, prefer = "  never: " + db2 + "\n", "  prefer: " + db1 + "\n"
 	filtered := func(f *rig) {
+		f.agents[1].set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.Clients = &api.ClientView{} } })
 		f.agents[2].set(func(a *actor) {
 			a.says = func(b *api.AgentHeartbeatRequest) {
 				b.Clients = &api.ClientView{Filters: map[string]string{"replicate_do_db": "shop"}}
@@ -67,6 +68,7 @@ func TestCandidateCatchesUp(t *testing.T) {
 		{name: "a released agent", settings: prefer, arrange: released, primary: 2},
 		{name: "a released agent and never", settings: never, arrange: released, says: "earlier release"},
 		{name: "a filtered source", settings: never, arrange: filtered, says: "replicate_do_db"},
+		{name: "a filtered replica is ahead", arrange: filtered, says: "left rows out"},
 		{name: "an unknown order", settings: prefer, arrange: fails(1, api.CatchUpDatasource, refuses(api.UnknownRequest, "what")), primary: 2, tried: true, says: "what"},
 		{name: "the deadline", settings: prefer, arrange: fails(1, api.CatchUpDatasource, refuses(api.StillApplying, "slow")), primary: 2, tried: true, says: "slow"},
 		{name: "a locked source", settings: never, arrange: fails(2, api.SupplyDatasource, refuses(api.PositionTimeout, "a lock")), tried: true, says: "a lock"},

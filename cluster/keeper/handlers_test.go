@@ -49,6 +49,7 @@ var doors = map[string]door{
 	api.CloneCancel:      {roles: operator, body: `{"address":"a:1"}`},
 	api.BackupCreate:     {roles: operator, body: `{"hostGroup":"g","address":"a:1"}`, optional: []string{"address"}},
 	api.TaskList:         {roles: operator, body: `{"kind":"clone"}`, optional: []string{"kind"}},
+	api.AdoptGTIDs:       {roles: []string{api.RoleAgent}, body: `{"gtids":"aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa:1"}`},
 	api.DonorPermit:      {roles: []string{api.RoleAgent}, body: `{"id":"i","recipient":"x:1"}`},
 	api.ClonePermit:      {roles: []string{api.RoleAgent}, body: `{"id":"i","swap":true}`, optional: []string{"swap"}},
 	api.BinlogNeeds:      {roles: []string{api.RoleAgent}, body: `{}`},

@@ -60,6 +60,24 @@ func TestLessThanWasOnceReceived(t *testing.T) {
 	}
 }
 
+// R27: a heartbeat is older than what its replica has, so it alone refuses no failover.
+func TestReceivedAgainSinceTheHeartbeat(t *testing.T) {
+	t.Parallel()
+	for has, want := range map[string]api.Code{"0-1-130": 0, "0-1-110": api.MayLoseWrites} {
+		f := lessThanOnce(t)
+		for _, a := range f.agents[1:] {
+			a.set(func(a *actor) {
+				a.received, a.says = has, func(beat *api.AgentHeartbeatRequest) { beat.Received = "0-1-99" }
+			})
+			a.on(api.StateFetch, says(api.AgentState{Address: a.hello.Address, Received: has}))
+			a.beat()
+		}
+		if s := f.ended(f.failOver(api.AnyIndex, "")); s.Code != want {
+			t.Errorf("the replicas have %s, and the failover ends with %d %s", has, s.Code, s.Error)
+		}
+	}
+}
+
 // R27: the agent remembers it when no leader heard it, and says when it cannot.
 func TestAgentRemembersWhatWasReceived(t *testing.T) {
 	t.Parallel()

@@ -46,6 +46,7 @@ func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 	r.freezer = freeze.New(freeze.Needs{Env: env, Times: times, Presence: f.Presence, Term: t.current, Foreign: foreignOf(cfg.Group)})
 	r.configs = configs.New(configs.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Roster: f.Roster, Connections: f.Connections, Settled: cfg.Store.Settled, Background: t.background,
+		Presence: f.Presence,
 	})
 	r.server = f.Serve(fleet.Observers{Stamps: r.freezer, Replicas: r.replicas, Configs: r.configs})
 	r.switches = switching.New(switching.Needs{

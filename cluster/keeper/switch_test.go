@@ -155,7 +155,7 @@ func wantNames(t *testing.T, f *rig) {
 		case api.PrepareDatasource:
 			want = api.PrepareDatasourceRequest{HostGroup: "orders", Candidate: to, LeaseMS: longLease.Milliseconds()}
 		case api.StopWritingProxyDatasource:
-			want = api.StopWritingProxyDatasourceRequest{HostGroup: "orders", Index: 0, Primary: from}
+			want = api.StopWritingProxyDatasourceRequest{HostGroup: "orders", Index: 0, Primary: from, Candidate: db1}
 		case api.FenceDatasource:
 			want = api.FenceDatasourceRequest{HostGroup: "orders", Primary: from, BoundMS: 1000}
 		case api.WaitPosition:

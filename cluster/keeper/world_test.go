@@ -45,6 +45,9 @@ var plainDocument = document(db0+", "+db1+", "+db2, "", "")
 func world(t *testing.T, size int, content string, tune tuning) *rig {
 	t.Helper()
 	f := newRig(t, size, tune)
+	if onSets(t) {
+		content += mysqlKey
+	}
 	f.must(api.ConfigPush, api.ConfigPushRequest{Content: content}, nil)
 	for i, address := range []string{db0, db1, db2} {
 		f.agents = append(f.agents, f.agent(fmt.Sprintf("a%d", i), address, fmt.Sprintf("server-%d", i)))
@@ -136,6 +139,7 @@ func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
 			ClusterName: "shop", Address: a.hello.Address, Status: a.status, ConfVersion: a.confVersion, ConfError: a.confError, Seq: a.seq, Incarnation: a.hello.Incarnation,
 			Probes: map[string]api.Probe{"orders": {Address: db0, Failures: map[bool]int{true: 9}[a.failing], Error: "2003 refused", NoLogin: a.noLogin, Users: a.users}},
 			Stamps: a.stamps, Leaseless: a.leaseless, InFlight: map[string][]api.InFlight{"orders": a.inFlight}, KnowsRewind: !a.tooOld,
+			KnowsFlavor: !a.tooOld,
 		}
 	} else {
 		beat := api.AgentHeartbeatRequest{Address: a.hello.Address, Seq: a.seq, Incarnation: a.hello.Incarnation, ServerID: a.serverID, ReadOnly: a.readOnly, Role: "some", Dead: a.dead, Zone: a.zone, LastLagMS: a.lag, Listen: a.listen}
@@ -152,10 +156,13 @@ func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
 				beat.ReplicaSet, beat.ReplicaVersion = g.ReplicaSet, g.ReplicaVersion
 			}
 		}
+		if onSets(a.f.t) {
+			a.asMySQL(&beat)
+		}
 		if a.says != nil {
 			a.says(&beat)
 		}
-		name, body = api.AgentHeartbeat, beat
+		name, body = api.AgentHeartbeat, a.inDialect(beat)
 	}
 	seq, sent := a.seq, time.Now()
 	a.mu.Unlock()

@@ -64,7 +64,22 @@ func (v view) planAuto(address string) (string, error) {
 			return "", refused("the outcome of the clone of %s is unknown", other)
 		}
 	}
-	return v.plan(address, "")
+	donor, err := v.plan(address, "")
+	if err == nil && donor == v.primary() && v.commitsWouldWait(address) {
+		return "", refused("no other replica acknowledges, so the commits of %s would block the copy (set `policy: available` meanwhile)", donor)
+	}
+	return donor, err
+}
+
+// commitsWouldWait reports whether a MySQL primary has no acknowledging replica but the recipient. The clone plugin deletes
+// the recipient's data first, and the primary's heartbeat shows waiting commits too late.
+func (v view) commitsWouldWait(recipient string) bool {
+	acknowledges := func(address string) bool {
+		s := v.servers[address]
+		return address != recipient && v.group.Replica(address) != "" && s.fresh && s.Receiving && s.SemiSync.Replica
+	}
+	return v.group.IsMySQL() && v.group.Settings.Policy != fsm.PolicyAvailable && v.servers[v.primary()].SemiSync.Source &&
+		!slices.ContainsFunc(v.group.Datasources, acknowledges)
 }
 
 // operatorsOwn fails for a server whose data only an operator may replace.
@@ -85,8 +100,13 @@ func (v view) recent(address string) []*fsm.Task {
 	return slices.DeleteFunc(v.history(address, fsm.TaskClone), func(t *fsm.Task) bool { return v.now.Sub(time.Unix(0, t.Ended)) >= remembered })
 }
 
-// backOff fails during the pause after a server's last clone.
-func (v view) backOff(address string) error { return v.pauseAfter(v.recent(address), firstPause) }
+// backOff fails during the pause after a server's last clone. A MySQL primary routinely needs a clone after a failover,
+// so there a successful clone counts only until the group's next switch.
+func (v view) backOff(address string) error {
+	return v.pauseAfter(slices.DeleteFunc(v.recent(address), func(t *fsm.Task) bool {
+		return v.group.Flavor == api.FlavorMySQL && t.Outcome.State == fsm.TaskDone && t.Ended < v.group.LastEnd
+	}), firstPause)
+}
 
 // pauseAfter fails during the pause after the newest task. Each older task makes the pause four times longer.
 func (v view) pauseAfter(recent []*fsm.Task, pause time.Duration) error {

@@ -7,9 +7,13 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
+
+// storedPosition is how many bytes of a position a task's record keeps.
+const storedPosition = 4096
 
 const (
 	recordEvery = 250 * time.Millisecond
@@ -135,6 +139,9 @@ func (v view) news() (changes []*fsm.RecordTask) {
 			}
 			key := fsm.TaskKey{Address: address, Kind: r.Kind, ID: r.ID}
 			outcome := fsm.Outcome{State: r.State, Phase: r.Phase, Bytes: r.Bytes, Position: r.Position, Location: r.Location, Error: r.Error}
+			if len(r.Position) > storedPosition { // the record would cut the set, and the rest would read as a smaller one
+				outcome.Position = position.Brief(r.Position)
+			}
 			if newest, ok := s.report(key); ok && newest == r && key.Valid() && outcome.Valid() && recorded[key] != r.State {
 				changes = append(changes, &fsm.RecordTask{Group: v.group.Name, Key: key, Donor: r.Donor, Reported: true, Outcome: outcome})
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -189,7 +190,7 @@ func (r roll) unsettled(address string, reach gtid.Set) string {
 	}
 	applied, unreadable := gtid.Parse(s.Applied)
 	if s.DelayS == 0 && !reach.Empty() && (unreadable != nil || !applied.Covers(reach)) {
-		return fmt.Sprintf("%s has applied %s, and must reach %s", address, s.Applied, reach)
+		return fmt.Sprintf("%s has applied %s, and must reach %s", address, position.Brief(s.Applied), position.Text(reach))
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/fit"
@@ -27,9 +28,24 @@ func (v view) donor(recipient, named string) (string, error) {
 			return "is the recipient"
 		case !s.Tasks.CanDonate || s.Listen == "":
 			return "has an agent that is not set up for clones"
+		case v.group.IsMySQL():
+			return v.unlikeRecipient(s, v.servers[recipient])
 		}
 		return ""
 	})
+}
+
+// unlikeRecipient says why a MySQL server's copy would not serve the recipient, or returns "". The clone plugin needs one
+// series. Replication would skip the transactions that the recipient once wrote, so the copy must have them.
+func (v view) unlikeRecipient(donor, recipient server) string {
+	if a, b := position.Series(donor.ServerVersion), position.Series(recipient.ServerVersion); a != nil && b != nil && !slices.Equal(a, b) {
+		return fmt.Sprintf("runs %s, and the recipient %s", donor.ServerVersion, recipient.ServerVersion)
+	}
+	own := position.Read(v.servers[v.primary()].Applied).From(recipient.ServerUUID)
+	if lacks := own.Minus(position.Read(donor.Applied)); lacks.IsMySQL() {
+		return "has not applied " + position.Text(lacks) + ", which the recipient wrote"
+	}
+	return ""
 }
 
 // backupSource checks the named server of a full backup, or chooses a server.
@@ -113,7 +129,7 @@ func (v view) rank(address, recipient string) int {
 	switch s := v.servers[address]; {
 	case address == v.primary():
 		return primary
-	case s.Alarm != "" || s.DelayS > 0 || s.LagMS > maxLag.Milliseconds() || s.wroteLocally():
+	case s.Alarm != "" || s.DelayS > 0 || s.LagMS > maxLag.Milliseconds() || s.wroteLocally() || v.lacksWritesOf(s):
 		return doubtful
 	case len(recent) > 0 && recent[0].Donor == address: // the donor may be why another clone is needed
 		return tried
@@ -130,4 +146,9 @@ func (s server) wroteLocally() bool {
 	applied, errApplied := gtid.Parse(s.Applied)
 	replicated := func(id gtid.ID) bool { return applied.Last(id.Domain) == id }
 	return err != nil || errApplied != nil || !logged.From(s.ServerID).Drop(replicated).Empty()
+}
+
+// lacksWritesOf is wroteLocally for MySQL, which counts a server's own writes as applied. Only the primary's set shows them.
+func (v view) lacksWritesOf(s server) bool {
+	return v.group.IsMySQL() && !position.Read(v.servers[v.primary()].Position).Covers(position.Read(s.Position).From(s.ServerUUID))
 }

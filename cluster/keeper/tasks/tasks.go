@@ -39,6 +39,7 @@ func (f *Feature) Handlers() wire.Handlers {
 		api.RestartStart: rpc.Handle(f.restartStart, []string{"id", "address"}),
 		api.ClonePermit:  rpc.Handle(f.permit, []string{"id"}),
 		api.DonorPermit:  rpc.Handle(f.donorPermit, []string{"id", "recipient"}),
+		api.AdoptGTIDs:   rpc.Handle(f.adopt, []string{"gtids"}),
 		api.BinlogNeeds:  rpc.Handle(f.binlogNeeds, nil),
 	}
 }

@@ -129,6 +129,18 @@ func TestPlan(t *testing.T) {
 	})
 }
 
+func TestPlanOnMySQL(t *testing.T) {
+	const own = "aaaaaaaa-0000-0000-0000-000000000000"
+	mysql := all(switched(api.FlavorMySQL, remembered), on("abcx", func(s *server) {
+		s.ServerVersion, s.Position, s.Applied = "8.4.2", own+":1-9", own+":1-9"
+	}), on("x", func(s *server) { s.ServerUUID = own }))
+	decide(t, func(v view) (string, error) { return v.plan("x", "c") }, []decision{
+		{"another patch", all(mysql, on("c", func(s *server) { s.ServerVersion = "8.4.5" })), "c"},
+		{"another series", all(mysql, on("c", func(s *server) { s.ServerVersion = "8.0.40" })), "runs 8.0.40, and the recipient 8.4.2"},
+		{"L3 a stale donor", all(mysql, on("c", func(s *server) { s.Applied = own + ":1-8" })), "has not applied " + own + ":9"},
+	})
+}
+
 func TestPlanAuto(t *testing.T) {
 	clones := func(n int, state string, ago time.Duration) change {
 		return all(slices.Repeat([]change{had("x", fsm.TaskClone, state, ago)}, n)...)
@@ -147,10 +159,21 @@ func TestPlanAuto(t *testing.T) {
 		{"failure not recorded yet", all(clones(1, fsm.TaskRunning, remembered), on("x", reports("t", api.TaskFailed))), "one at a time"},
 		{"retry with another donor", clones(1, fsm.TaskFailed, time.Minute), "c"},
 		{"breaks again and again", clones(3, fsm.TaskDone, 15*time.Minute), "the next starts"},
+		{"MariaDB breaks again after a switch", all(clones(3, fsm.TaskDone, time.Minute), switched("", time.Second)), "the next starts"},
+		{"MySQL breaks again after a switch", all(clones(3, fsm.TaskDone, time.Minute), switched(api.FlavorMySQL, time.Second)), "c"},
+		{"MySQL breaks again without a switch", all(clones(3, fsm.TaskDone, time.Minute), switched(api.FlavorMySQL, remembered)), "the next starts"},
+		{"MySQL failed before a switch", all(clones(3, fsm.TaskFailed, time.Minute), switched(api.FlavorMySQL, time.Second)), "the next starts"},
+		{"MySQL has no other replica", all(switched(api.FlavorMySQL, time.Second), on("bc", dead), on("bc", func(s *server) { s.Receiving = false })), "would block the copy"},
+		{"the same, and writes go on", all(switched(api.FlavorMySQL, time.Second), on("bc", silent), func(v *view) { v.group.Settings.Policy = fsm.PolicyAvailable }), "a"},
 		{"longest pause", clones(16, fsm.TaskFailed, longestPause), "c"},
 		{"cancelled", clones(1, fsm.TaskCancelled, 23*time.Hour), "the next starts"},
 		{"forgotten", clones(1, fsm.TaskCancelled, remembered), "b"},
 	}))
+}
+
+// switched gives the group a flavour, and a switch that ended some time ago.
+func switched(flavor string, ago time.Duration) func(*view) {
+	return func(v *view) { v.group.Flavor, v.group.LastEnd = flavor, v.now.Add(-ago).UnixNano() }
 }
 
 func TestMaySwap(t *testing.T) {

@@ -17,6 +17,7 @@ type Needs struct {
 	Times       fleet.Timing
 	Dev         bool // literal passwords are accepted
 	Roster      Roster
+	Presence    Presence
 	Connections Connections
 	// Settled returns the state after every proposal in doubt has been decided.
 	Settled func(ctx context.Context) (*fsm.State, error)
@@ -27,6 +28,12 @@ type Needs struct {
 // Roster is the part of [fleet.Roster] that says who gets a version.
 type Roster interface {
 	Active(state *fsm.State, cluster string) []*fsm.Proxy
+}
+
+// Presence is the part of [fleet.Presence] that has the last heartbeats.
+type Presence interface {
+	Agent(address string) fleet.AgentBeat
+	Proxy(p *fsm.Proxy) fleet.ProxyBeat
 }
 
 // Connections is the part of [fleet.Connections] that reaches proxies.

@@ -67,6 +67,9 @@ func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func
 	if err != nil {
 		return "", nil, err
 	}
+	if err := pub.checkFlavors(state, p); err != nil {
+		return "", nil, err
+	}
 	kept, err := e.keepPrimaries(state, p.Groups)
 	if err != nil {
 		return "", nil, err
@@ -76,8 +79,8 @@ func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func
 		warnings = append(warnings, "older proxies will refuse this version, because it is too large in the basic syntax that they read: upgrade them first")
 	}
 	result, err = pub.Env.Propose(ctx, req, p)
-	if old, ok := errors.AsType[*api.Error](err); ok && old.Code == api.UpgradeFirst && p.Extended {
-		return "", nil, &api.Error{Code: old.Code, Data: old.Data, Msg: old.Msg + "; until then, " + basicSyntax}
+	if old, ok := errors.AsType[*api.Error](err); ok && old.Code == api.UpgradeFirst && untilUpgraded(p) != "" {
+		return "", nil, &api.Error{Code: old.Code, Data: old.Data, Msg: old.Msg + "; until then, " + untilUpgraded(p)}
 	}
 	if err != nil {
 		return "", nil, notBusy(result, err)
@@ -123,7 +126,7 @@ func groupSpecs(parsed *conf.Config) []fsm.GroupSpec {
 	specs := make([]fsm.GroupSpec, 0, len(parsed.HostGroups))
 	for i := range parsed.HostGroups {
 		g := &parsed.HostGroups[i]
-		specs = append(specs, fsm.GroupSpec{Name: g.Name, Datasources: g.Addresses(), ActiveWrite: g.ActiveWrite, Settings: settings(parsed, g)})
+		specs = append(specs, fsm.GroupSpec{Name: g.Name, Datasources: g.Addresses(), ActiveWrite: g.ActiveWrite, Settings: settings(parsed, g), Flavor: g.Flavor})
 	}
 	return specs
 }

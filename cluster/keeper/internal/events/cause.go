@@ -46,6 +46,7 @@ var subjects = map[string]string{
 	api.ReplicaDrop:              "hostGroup address reason",
 	api.CloneStart:               "address donor force",
 	api.CloneCancel:              "address",
+	api.AdoptGTIDs:               "gtids",
 	api.BackupCreate:             "hostGroup address",
 	api.RestartStart:             "address id allowLast",
 	api.RewindStart:              "hostGroup address",

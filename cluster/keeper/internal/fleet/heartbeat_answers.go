@@ -27,7 +27,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 		answer.ConfVersion = live.ConfigID
 	}
 	for _, g := range state.Groups() {
-		if g.Cluster == cluster && !g.IsFrozen() { // R25: a frozen group gets no grant
+		if g.Cluster == cluster && !g.IsFrozen() && (beat.KnowsFlavor || !g.IsMySQL()) { // R25: a frozen group gets no grant
 			one := baseGrant(state, g)
 			one.Open = one.Open && listed
 			if one.Open && slices.Contains(beat.Leaseless, g.Name) && s.awaitsWritable(state, g) {
@@ -35,7 +35,7 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 			}
 			one.Failsafe, one.Peers = failsafe(state, g)
 			one.Members = Members(state, g)
-			one.HoldReads = g.Rewind.Undecided() && g.Rewind.State != fsm.RewindRestoring
+			one.HoldReads = g.Rewind.Undecided() && g.Rewind.State != fsm.RewindRestoring || s.mayShowPhantoms(g)
 			one.Drain = listed && draining(state, g)
 			answer.Grants = append(answer.Grants, one)
 			if one.Open || one.Drain { // R2, R4: a drain lease counts too
@@ -58,6 +58,9 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 	g, _ := state.GroupOf(address)
 	if g != nil && g.IsFrozen() {
 		return answer, nil // R25: a grant would overwrite the agent's memory; replicas keep acknowledging
+	}
+	if g != nil && g.IsMySQL() && !s.fleet.Presence.Agent(address).KnowsFlavor {
+		return answer, nil // an older agent would drive its server as MariaDB
 	}
 	answer.Moment = api.Moment{Epoch: state.Epoch(), Index: state.Index()}
 	if g != nil {
@@ -88,6 +91,16 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 	return answer, counts
 }
 
+// mayShowPhantoms reports whether a MySQL primary is dead or not admitted yet. Its crash recovery commits transactions that no
+// replica has, and a failover would take them back (R34). The server may answer before its agent's next heartbeat.
+func (s *Server) mayShowPhantoms(g *fsm.HostGroup) bool {
+	if !g.IsMySQL() || len(g.Recorded) == 0 {
+		return false
+	}
+	_, held := s.Replicas.Admission(g)
+	return held || s.fleet.Presence.Agent(g.Datasources[g.Writable]).Dead
+}
+
 // agentOpen reports whether the primary of g may be writable (R4). No server may be writable from the start of fencing
 // until the commit or the rollback. A rewound primary waits for a replica.
 func agentOpen(g *fsm.HostGroup) bool {
@@ -103,6 +116,7 @@ func baseGrant(state *fsm.State, g *fsm.HostGroup) api.Grant {
 		Index:     g.Writable,
 		Primary:   Datasource(state, g.Datasources[g.Writable]),
 		Open:      g.Open(),
+		Flavor:    g.Flavor,
 	}
 	if g.History.Rewound != 0 {
 		grant.History = new(api.History(g.History))

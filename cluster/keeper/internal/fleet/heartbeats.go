@@ -98,6 +98,8 @@ func (s *Server) AgentHeartbeat(ctx context.Context, c *rpc.Request[api.AgentHea
 		return api.HeartbeatAnswer{}, err
 	}
 	received := lease.Now()
+	group, _ := s.env.Store.State().GroupOf(c.Body.Address)
+	c.Body = withoutPart(group, c.Body)
 	s.fleet.Presence.beatAgent(c.Body.Address, c.Body)
 	if err := s.heardAgent(ctx, c.Caller, c.Body); err != nil { // R25
 		return api.HeartbeatAnswer{}, err
@@ -152,6 +154,11 @@ func (s *Server) followAgent(ctx context.Context, who wire.Principal, beat api.A
 	if row != nil && want.ServerID == "" {
 		want.ServerID = row.ServerID
 	}
+	if g, _ := s.env.Store.State().GroupOf(beat.Address); g != nil && g.IsMySQL() { // only then do all keepers know the field
+		if want.ServerUUID = beat.ServerUUID; row != nil && want.ServerUUID == "" {
+			want.ServerUUID = row.ServerUUID
+		}
+	}
 	if row == nil || want != registered(row) {
 		if row != nil && row.ServerID != "" && want.ServerID != row.ServerID {
 			s.env.Log.Warn("another server answers at a datasource's address", "datasource", row.Address, "was", row.ServerID, "is", want.ServerID)
@@ -173,5 +180,6 @@ func (s *Server) followAgent(ctx context.Context, who wire.Principal, beat api.A
 func registered(row *fsm.Agent) fsm.RegisterAgent {
 	return fsm.RegisterAgent{
 		Address: row.Address, ID: row.ID, Listen: row.Listen, Version: row.Version, ServerID: row.ServerID, Incarnation: row.Incarnation, Zone: row.Zone,
+		ServerUUID: row.ServerUUID,
 	}
 }

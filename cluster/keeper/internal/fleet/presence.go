@@ -36,8 +36,8 @@ type agentEntry struct {
 	beat api.AgentHeartbeatRequest
 	dead int // consecutive heartbeats that reported the server dead
 
-	before string    // GTID position in the previous heartbeat
-	moved  time.Time // when the received position last changed
+	before, appliedBefore string    // GTID positions in the previous heartbeat
+	moved                 time.Time // when the received position last changed
 
 	shut      bool      // the server answers, and is read-only
 	confirmed api.Stamp // an order below this stamp made the server writable
@@ -70,6 +70,7 @@ type AgentBeat struct {
 	Contact
 	DeadBeats      int           // consecutive heartbeats that reported the server dead
 	PositionBefore string        // GTID position one heartbeat earlier
+	AppliedBefore  string        // applied position of that heartbeat
 	Unmoved        time.Duration // how long the server has received nothing new
 
 	shut bool // see agentEntry
@@ -113,7 +114,7 @@ func (p *Presence) Agent(address string) AgentBeat {
 	e, heard := p.agents[address]
 	return AgentBeat{
 		AgentHeartbeatRequest: e.beat, Contact: p.contact(e.at, heard),
-		DeadBeats: e.dead, PositionBefore: e.before, Unmoved: time.Since(e.moved), shut: e.shut,
+		DeadBeats: e.dead, PositionBefore: e.before, AppliedBefore: e.appliedBefore, Unmoved: time.Since(e.moved), shut: e.shut,
 	}
 }
 
@@ -148,7 +149,7 @@ func (p *Presence) beatAgent(address string, beat api.AgentHeartbeatRequest) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	last := p.agents[address]
-	e := agentEntry{at: now(), beat: beat, before: last.beat.Position, moved: last.moved, confirmed: last.confirmed}
+	e := agentEntry{at: now(), beat: beat, before: last.beat.Position, appliedBefore: last.beat.Applied, moved: last.moved, confirmed: last.confirmed}
 	e.shut = beat.MySQL.Status == 1 && beat.ReadOnly && beat.Stamp.Compare(last.confirmed) >= 0
 	if beat.Dead {
 		e.dead = last.dead + 1

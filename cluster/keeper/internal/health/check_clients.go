@@ -3,6 +3,7 @@ package health
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/fsm"
@@ -13,11 +14,15 @@ import (
 // checkReach reports the proxies that cannot reach a running server.
 func (r *Reporter) checkReach(state *fsm.State, g *fsm.HostGroup, out *report) {
 	for _, address := range g.Datasources {
-		if beat := r.Presence.Agent(address); !beat.Fresh() || beat.MySQL.Status != 1 {
+		if beat := r.Presence.Agent(address); !beat.Fresh() || beat.MySQL.Status != 1 || pluginClones(beat) {
 			continue // already reported as a server or agent problem
 		}
 		if who, why := display.Names(r.Survey.UnreachedBy(state, g, address)); who != "" {
-			out.add(finding.ProbeRefused.About(address, "%s: the probes of proxies cannot log in from %s: %s", datasource(g, address), who, why))
+			f := finding.ProbeRefused.About(address, "%s: the probes of proxies cannot log in from %s: %s", datasource(g, address), who, why)
+			if strings.Contains(why, "require_secure_transport") { // error 3159 names the variable
+				f = f.Advise("Set `tls: true` for the host group, or turn require_secure_transport off on the server.")
+			}
+			out.add(f)
 			if address == g.Datasources[g.Writable] && r.Survey.CutOff(state, g) {
 				out.add(finding.PrimaryCutOff.About(g.Name, "host group %s: no proxy gets through to its primary, which lives, so nobody can write", g.Name).
 					With(failOver(g, "no proxy reaches the primary")))

@@ -1,14 +1,17 @@
 package health
 
 import (
+	"cmp"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// checkErrants reports the replicas that have begun transactions of their own, and still replicate. Replication stops at
-// such a transaction only when the primary next writes in the same GTID domain, which may be never.
+// checkErrants reports the replicas that have begun transactions of their own, and still replicate. MariaDB stops at
+// such a transaction only when the primary next writes in the same GTID domain, which may be never. MySQL never stops.
 func (r *Reporter) checkErrants(state *fsm.State, g *fsm.HostGroup, out *report) {
 	primary := r.Presence.Agent(g.Datasources[g.Writable])
 	if g.OpenSwitch != "" || !primary.Fresh() {
@@ -35,12 +38,15 @@ func ownWrites(primary, replica api.AgentHeartbeatRequest) string {
 	}
 	theirs, err1 := gtid.Parse(primary.Position)
 	ours, err2 := gtid.Parse(replica.Position)
-	if err1 != nil || err2 != nil || primary.ServerID == replica.ServerID { // other checks report these
+	if err1 != nil || err2 != nil || origin(primary) == origin(replica) { // other checks report these
 		return ""
 	}
-	own := ours.From(replica.ServerID)
+	own := ours.From(origin(replica))
 	if theirs.Covers(own) || own.Minus(theirs).Err() != nil {
 		return ""
 	}
-	return own.Minus(theirs).String()
+	return position.Text(own.Minus(theirs))
 }
+
+// origin is the name by which GTIDs know a server.
+func origin(beat api.AgentHeartbeatRequest) string { return cmp.Or(beat.ServerUUID, beat.ServerID) }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -24,12 +25,16 @@ func (r *Reporter) checkRecord(state *fsm.State, g *fsm.HostGroup, out *report) 
 	}
 	gone := slices.DeleteFunc(g.ReplicaSet(), func(a string) bool { return slices.Contains(g.Datasources, a) })
 	for _, address := range slices.Concat(g.Datasources, gone) {
-		switch state := g.Replica(address); {
-		case address == g.Datasources[g.Writable] || state == fsm.ReplicaMember || g.OpenSwitch != "":
+		switch recorded := g.Replica(address); {
+		case address == g.Datasources[g.Writable] || recorded == fsm.ReplicaMember || g.OpenSwitch != "":
 		case !slices.Contains(g.Datasources, address):
 			out.add(finding.ReplicaRemoved.About(address, "%s is not in host group %s any more, and has not confirmed that it acknowledges nothing", address, g.Name))
 		case r.Presence.Agent(address).Fresh() || !r.leading(): // a silent agent is already reported
-			out.add(finding.ReplicaUnrecorded.About(address, "%s cannot take over: %s", datasource(g, address), replicas.NotMember(state)))
+			f := finding.ReplicaUnrecorded.About(address, "%s cannot take over: %s", datasource(g, address), replicas.NotMember(recorded))
+			if why, _ := r.Replicas.Unready(state, g, address); why != "" && recorded == "" && r.Presence.Agent(address).Receiving {
+				f.Text += "; " + why
+			}
+			out.add(f)
 		}
 	}
 }
@@ -39,7 +44,8 @@ func (r *Reporter) checkStranger(state *fsm.State, g *fsm.HostGroup, out *report
 	switch mark := r.Replicas.Stranger(state, g); {
 	case mark.Until != "":
 		out.add(finding.StrangerWrites.About(g.Name,
-			"host group %s: %s acknowledged writes outside the record: a lossless failover needs a recorded replica with %s", g.Name, mark.Hosts, mark.Until))
+			"host group %s: %s acknowledged writes outside the record: a lossless failover needs a recorded replica with %s", g.Name, mark.Hosts,
+			position.Brief(mark.Until)))
 	case mark.Marked():
 		out.add(finding.Stranger.About(g.Name, "host group %s: %s acknowledges writes since %s and is not a recorded replica, so no failover is lossless",
 			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339)).

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -45,9 +46,12 @@ func judgeRehearsals(g *fsm.HostGroup, servers []rehearser) (list []api.Finding)
 	if g.OpenSwitch != "" {
 		return list // agents do not rehearse now, and positions move
 	}
-	up := slices.DeleteFunc(slices.Clone(servers), func(s rehearser) bool { return s.MySQL.Status != 1 }) // the others are reported as down
+	up := slices.DeleteFunc(slices.Clone(servers), func(s rehearser) bool { return s.MySQL.Status != 1 || pluginClones(s.AgentBeat) }) // the others have their findings
 	for _, s := range up {
 		list = slices.Concat(list, untried(g, s, up), failedTrials(g, s, up), twins(g, s, up), differences(g, s, up), expiry(g, s, up))
+		for _, donor := range up {
+			list = append(list, located(g, s.Address, finding.Bound(missingPlugins(s, donor)))...)
+		}
 	}
 	return list
 }
@@ -127,25 +131,23 @@ func failedTrials(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Fin
 // differences compares s with the primary and with the servers that would follow s.
 func differences(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Finding) {
 	primary := g.Datasources[g.Writable]
-	if s.Address == primary {
+	if s.Address == primary || !s.mayLead || s.Rehearsal == nil {
 		return nil
 	}
 	var stranded []string
+	purged := cmp.Or(s.GTIDPurged, s.Rehearsal.LogsAfter) // a heartbeat is newer than a rehearsal
 	for _, other := range up {
 		if other.Address == s.Address {
 			continue
 		}
-		if !s.mayLead || s.Rehearsal == nil {
-			continue
-		}
 		if other.Address == primary {
 			list = slices.Concat(list, unlikePrimary(s, other.Rehearsal), tooFewConnections(g, s, other))
-		} else if behind(other, s.Rehearsal.LogsAfter) {
+		} else if behind(other, purged) {
 			stranded = append(stranded, other.Address)
 		}
 	}
 	if len(stranded) > 0 {
-		list = append(list, finding.BinlogsPurged.New("its binary logs begin after %s, so %s could not follow it", s.Rehearsal.LogsAfter, strings.Join(stranded, ", ")))
+		list = append(list, finding.BinlogsPurged.New("its binary logs begin after %s, so %s could not follow it", position.Brief(purged), strings.Join(stranded, ", ")))
 	}
 	return located(g, s.Address, finding.Bound(list))
 }
@@ -207,10 +209,10 @@ func tooFewConnections(g *fsm.HostGroup, s, primary rehearser) []api.Finding {
 	return []api.Finding{f.With(finding.SQL("", fmt.Sprint("SET GLOBAL max_connections=", theirs)))}
 }
 
-// behind reports whether a replica has applied less than position. Its relay log does not count, because a new source deletes it.
+// behind reports whether a replica has applied less than reach. Its relay log does not count, because a new source deletes it.
 // A server that does not replicate or needs a rebuild, or a position that is unreadable, has a finding of its own.
-func behind(s rehearser, position string) bool {
-	needed, err := gtid.Parse(position)
+func behind(s rehearser, reach string) bool {
+	needed, err := gtid.Parse(reach)
 	applied, err2 := gtid.Parse(s.Applied)
 	return s.Source != "" && s.Tasks.Rebuild == "" && err == nil && err2 == nil && !applied.Covers(needed)
 }

@@ -75,7 +75,7 @@ func checkRole(g *fsm.HostGroup, address string, beat fleet.AgentBeat, out *repo
 		out.add(finding.ServerDown.About(address, "%s: its agent is up, and its server does not answer it", datasource(g, address)))
 	case primary && beat.ReadOnly && !g.Rewind.Holds():
 		out.add(finding.PrimaryReadOnly.About(address, "datasource %s is the writable one of host group %s, but read-only", address, g.Name))
-	case !primary && !beat.ReadOnly && beat.Role != "":
+	case !primary && !beat.ReadOnly && beat.Role != "" && (beat.Role == "primary" || !pluginClones(beat)):
 		out.add(finding.ReplicaWritable.About(address, "%s is not the writable one, but not read-only", datasource(g, address)))
 	}
 }

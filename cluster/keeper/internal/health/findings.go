@@ -45,6 +45,8 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			r.checkObstacles(state, g, out)
 			r.checkFit(state, g, out)
 			r.checkErrants(state, g, out)
+			r.checkFlavor(state, g, out)
+			r.checkSets(state, g, out)
 			r.checkEvidence(state, g, out)
 			r.checkWrites(state, g, out)
 			r.checkLag(g, out)
@@ -60,6 +62,11 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.add(directory.Findings(state)...)
 	out.add(tasks.Findings(r.Env, state)...)
 	out.add(r.Trust.Findings(state)...)
+	for i, f := range out.list {
+		if g := state.Group(f.Group); g != nil && g.Flavor == api.FlavorMySQL {
+			out.list[i] = forMySQL(f)
+		}
+	}
 	out.list = weighApart(state, out.list)
 	finding.Sort(out.list)
 	return out.list

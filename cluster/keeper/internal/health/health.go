@@ -60,6 +60,7 @@ type Replicas interface {
 	Stuck(state *fsm.State, g *fsm.HostGroup) string
 	Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
 	Awaited(state *fsm.State, g *fsm.HostGroup, address string) string
+	Unready(state *fsm.State, g *fsm.HostGroup, address string) (why string, skipped bool)
 	Hold(g *fsm.HostGroup) (_ replicas.Hold, held bool)
 }
 

@@ -42,6 +42,11 @@ var (
 		"explicit_defaults_for_timestamp", "foreign_key_checks", "unique_checks", "check_constraint_checks", "sql_safe_updates", "sql_select_limit",
 		"max_join_size", "max_recursive_iterations", "max_prepared_stmt_count", "div_precision_increment", "default_week_format", "default_regex_flags",
 		"lc_time_names", "old_mode",
+		// MySQL's
+		"transaction_isolation", "cte_max_recursion_depth", "sql_require_primary_key", "sql_generate_invisible_primary_key", "default_table_encryption",
+		"log_bin_trust_function_creators", "activate_all_roles_on_login", "default_password_lifetime", "partial_revokes", "offline_mode",
+		"transaction_read_only", "block_encryption_mode", "default_collation_for_utf8mb4", "completion_type", "sql_auto_is_null", "xa_detach_on_prepare",
+		"max_sp_recursion_depth", "restrict_fk_on_non_standard_key",
 	}
 	number    = regexp.MustCompile(`^\d+$`)
 	plainText = regexp.MustCompile(`^[\w,-]*$`) // needs no escape in any sql_mode

@@ -8,8 +8,8 @@ import (
 
 // State reads a binary log's state. Blank text is the empty set.
 func State(text string) gtid.Set {
-	set, _ := gtid.ParseState(text) // the set carries the error
-	if _, err := set.IDs(); err != nil {
+	set, err := gtid.ParseState(text)
+	if err != nil {
 		return gtid.Unknown(fmt.Errorf("%q is not a GTID position", text))
 	}
 	return set
@@ -26,6 +26,23 @@ func Required(text string) gtid.Set {
 	return gtid.Unknown(nil)
 }
 
+// Beside is Read for a position that must have the flavour of the set other.
+func Beside(other gtid.Set, text string) gtid.Set {
+	set := Read(text)
+	if set.IsMySQL() && other.IsMariaDB() || set.IsMariaDB() && other.IsMySQL() {
+		return gtid.Unknown(fmt.Errorf("%q is not a GTID position of this host group's flavor", text))
+	}
+	return set
+}
+
+// Join returns the position of a server that had a and has fetched b.
+func Join(a, b string) string {
+	if Read(b).Covers(Read(a)) {
+		return b
+	}
+	return Read(a).Union(Read(b)).String()
+}
+
 // Check fails for the first text that is neither blank nor a position.
 func Check(texts ...string) error {
 	for _, text := range texts {
@@ -36,9 +53,12 @@ func Check(texts ...string) error {
 	return nil
 }
 
-// OfPrimary returns a primary's position from its binary log's position and its applied position. The binary log decides for
-// each domain that it contains.
+// OfPrimary returns a primary's position from its binary log's position and its applied position. MariaDB's binary log
+// decides for each domain that it contains.
 func OfPrimary(logged, applied string) gtid.Set {
-	log := Read(logged)
-	return log.Union(Read(applied).Drop(func(id gtid.ID) bool { return log.Last(id.Domain) != gtid.ID{} }))
+	log, data := Read(logged), Read(applied)
+	if data.IsMySQL() {
+		return log.Union(data)
+	}
+	return log.Union(data.Drop(func(id gtid.ID) bool { return log.Last(id.Domain) != gtid.ID{} }))
 }

@@ -1,6 +1,10 @@
 package position
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
 
 func TestOfPrimary(t *testing.T) {
 	for _, test := range []struct{ logged, applied, want string }{
@@ -27,4 +31,17 @@ func FuzzRequired(f *testing.F) {
 			t.Errorf("%q is %v", text, set)
 		}
 	})
+}
+
+func TestBrief(t *testing.T) {
+	text := "3e11fa47-71ca-11e1-9e33-c80aa9429562:1"
+	if Brief(text) != text {
+		t.Errorf("a short set became %q", Brief(text))
+	}
+	for n := 3; n < 1000; n += 2 {
+		text += fmt.Sprint(":", n)
+	}
+	if got := Brief(text); len(got) > briefBytes+30 || !strings.HasSuffix(got, "… (500 transactions)") {
+		t.Errorf("a long set became %q", got)
+	}
 }

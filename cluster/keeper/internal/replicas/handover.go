@@ -11,8 +11,9 @@ import (
 
 // A replica that is apart may have the only copy of its last acknowledged writes, and its reported position may be older than
 // those. So it stays recorded until a member has all that the primary had after the acknowledgements stopped (R30).
+// The same holds for a replica that has acknowledged writes and dropped them.
 
-// handover is what a member must have before a replica that is apart leaves the record.
+// handover is what a member must have before such a replica leaves the record.
 type handover struct {
 	reign
 	leaving  uint64 // index of the entry that made the replica leave
@@ -25,13 +26,18 @@ func (v recordView) stopped(r fsm.Recorded) bool {
 	return r.State == fsm.ReplicaLeaving && v.acted(b, r.Index) && b.SemiSync.Known && !b.SemiSync.Replica
 }
 
+// needsHandover reports whether a replica's own position may lack writes that it has acknowledged.
+func (v recordView) needsHandover(address string) bool {
+	return v.apart[address] != "" || v.beats[address].IgnoresSource
+}
+
 // handedOver reports whether a member has every write that the replica may have acknowledged.
 func (v recordView) handedOver(r fsm.Recorded) bool {
 	h := v.handovers[r.Address]
 	return h.reign == reignOf(v.group) && h.leaving == r.Index && (h.position == "" || v.memberWith(r.Address, h.position) != "")
 }
 
-// readHandovers asks the primary for its position, once for each replica that is apart and has stopped. A heartbeat's position
+// readHandovers asks the primary for its position, once for each such replica that has stopped. A heartbeat's position
 // could predate the stop. The next pass repeats a failed question.
 func (r *Record) readHandovers(ctx context.Context, group string, handovers map[string]handover) {
 	state := r.Env.Store.State()
@@ -45,7 +51,7 @@ func (r *Record) readHandovers(ctx context.Context, group string, handovers map[
 	}
 	for _, row := range v.group.Recorded {
 		now := handover{reign: reignOf(v.group), leaving: row.Index}
-		if was := handovers[row.Address]; v.apart[row.Address] == "" || !v.stopped(row) || was.reign == now.reign && was.leaving == now.leaving {
+		if was := handovers[row.Address]; !v.needsHandover(row.Address) || !v.stopped(row) || was.reign == now.reign && was.leaving == now.leaving {
 			continue
 		}
 		var log api.Binlog

@@ -65,7 +65,7 @@ func (r *receipts) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
 	case beat.Address == primary && beat.Restart != nil:
 		return // R29: the previous process's position counts until this one is admitted
 	case beat.Address == primary:
-		has = position.OfPrimary(beat.Position, beat.Applied)
+		has = lasting(beat)
 	case g.Replica(beat.Address) == "":
 		return
 	default:
@@ -78,6 +78,9 @@ func (r *receipts) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
 	}
 	if has.Empty() {
 		return
+	}
+	if has.Err() == nil && has.IsMySQL() != g.IsMySQL() {
+		has = gtid.Unknown(gtid.ErrMixed)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -115,7 +118,7 @@ func AddMark(list []fsm.Received, address string, had gtid.Set) []fsm.Received {
 	case had.Empty():
 	case i < 0:
 		list = append(list, fsm.Received{Address: address, Position: had.String()})
-	case position.Check(list[i].Position) == nil:
+	case position.Beside(had, list[i].Position).Err() == nil:
 		list[i].Position = had.Union(position.Read(list[i].Position)).String()
 	}
 	return list
@@ -128,7 +131,12 @@ func Missing(marks []fsm.Received, has gtid.Set) string {
 	}
 	var said []string
 	for _, m := range marks {
-		lacks, err := position.Read(m.Position).Minus(has).IDs()
+		gone := position.Beside(has, m.Position).Minus(has)
+		if gone.IsMySQL() {
+			said = append(said, fmt.Sprintf("%s had received %s, which is not left", m.Address, position.Text(gone)))
+			continue
+		}
+		lacks, err := gone.IDs()
 		if err != nil {
 			said = append(said, fmt.Sprintf("what %s had received cannot be read (%v)", m.Address, err))
 		}
@@ -151,7 +159,7 @@ func (v recordView) historyDeleted(last receipt) *fsm.BeginReign {
 	if !p.Fresh() || p.ReadOnly || p.UptimeS == 0 || p.Committed != v.group.Committed || last.reign != reignOf(v.group) {
 		return nil
 	}
-	has, up := position.OfPrimary(p.Position, p.Applied), time.Duration(p.UptimeS)*time.Second
+	has, up := lasting(p.AgentHeartbeatRequest), time.Duration(p.UptimeS)*time.Second
 	if has.Err() != nil || has.Covers(last.position) || up < time.Since(last.at)+uptimeSlack {
 		return nil
 	}
@@ -211,6 +219,14 @@ func (r *Record) PrimaryLacks(ctx context.Context, g *fsm.HostGroup) (string, er
 // as received, although a failover has given them up. The primary's own mark covers the writes that survived.
 func (r *Record) ofThisReign(g *fsm.HostGroup, marks []fsm.Received) []fsm.Received {
 	state, primary := r.Env.Store.State(), g.Datasources[g.Writable]
+	if g.IsMySQL() {
+		for i, m := range marks {
+			if m.Address != primary {
+				marks[i].Position = WithoutReplicas(state, g, position.Read(m.Position)).String()
+			}
+		}
+		return marks
+	}
 	for _, other := range fleet.Members(state, g) {
 		for i, m := range marks {
 			if m.Address != primary && other.ServerID != "" && other.ServerID != fleet.Datasource(state, primary).ServerID {

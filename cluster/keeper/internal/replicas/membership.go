@@ -48,14 +48,18 @@ func (v recordView) replica(address string) (to, why string) {
 	// Record an old primary before it follows. MariaDB takes back events with its own server_id only over an acknowledging
 	// connection, and otherwise skips them.
 	returns := b.Fresh() && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Role == "none" && b.Unfit == "" &&
-		b.SemiSync.Managed && v.group.Committed != 0
+		b.SemiSync.Managed && v.group.Committed != 0 && !v.group.IsMySQL()
+	joins := follows && (now == "" || now == fsm.ReplicaLeaving) && v.unready(address) == "" // R33
+	if why := v.whySkipped(address); why != "" && (now == fsm.ReplicaJoining || now == fsm.ReplicaMember) {
+		return fsm.ReplicaLeaving, why
+	}
 	if apart != "" && now != "" && now != fsm.ReplicaLeaving { // an agent has reported another zone
 		return fsm.ReplicaLeaving, fsm.WhyApart(apart)
 	}
 	switch now {
 	case "":
 		switch {
-		case follows:
+		case joins:
 			return fsm.ReplicaJoining, "it follows " + v.primary
 		case returns:
 			return fsm.ReplicaJoining, "it is about to follow " + v.primary
@@ -78,9 +82,9 @@ func (v recordView) replica(address string) (to, why string) {
 		}
 	case fsm.ReplicaLeaving:
 		switch {
-		case follows:
+		case joins:
 			return fsm.ReplicaJoining, "it follows " + v.primary + " again"
-		case v.stopped(v.group.Recorded[i]) && (apart == "" || v.handedOver(v.group.Recorded[i])): // R20, R30
+		case v.stopped(v.group.Recorded[i]) && (!v.needsHandover(address) || v.handedOver(v.group.Recorded[i])): // R20, R30
 			return "", "it confirmed that it acknowledges nothing"
 		}
 		if holder := v.hasLeft(address, v.group.Recorded[i].Index); holder != "" {

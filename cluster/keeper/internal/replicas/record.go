@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -133,6 +134,8 @@ func (r *Record) logChange(g *fsm.HostGroup, change fsm.Command) {
 		r.Env.Log.Warn("what replicas had received before does not count any more", "group", c.Group, "why", c.Why)
 	case *fsm.MarkStranger:
 		r.Env.Log.Info("a recorded replica has all that a stranger may have acknowledged", "group", c.Group, "stranger", g.Stranger.Hosts)
+	case *fsm.SetShutdown:
+		r.Env.Log.Info("a recorded replica has all that the primary's shutdown confirmed", "group", c.Group)
 	case *fsm.SetHandsOff:
 		r.Env.Log.Info("a server is in zero's hands again: its time is over", "group", c.Group, "datasource", c.Address)
 	case *fsm.SetReplica:
@@ -168,6 +171,9 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, handovers map[st
 		return c
 	}
 	if c := v.strangerCovered(); c != nil {
+		return c
+	}
+	if c := v.shutdownCovered(r.Env.Now()); c != nil {
 		return c
 	}
 	if c := v.historyDeleted(last); c != nil && Storable(r.Env, c.Received...) != nil {
@@ -222,7 +228,14 @@ func (r *Record) Observe(ctx context.Context, beat api.AgentHeartbeatRequest) er
 			if err := r.noteStranger(ctx, state, g, beat); err != nil { // R28
 				return err
 			}
+			if err := r.NoteShutdown(ctx, g, beat.ClosedLog); err != nil && ctx.Err() == nil { // R32; the next heartbeat repeats it
+				r.Env.Log.Warn("the primary's shutdown cannot be recorded", "group", g.Name, "error", err)
+			}
 			r.checkRestart(ctx, g, beat) // R29
+		}
+		if g.IsMySQL() {
+			beat.Received = WithoutReplicas(state, g, position.Read(beat.Received)).String()
+			beat.HighWater = WithoutReplicas(state, g, position.Read(beat.HighWater)).String()
 		}
 		r.receipts.note(g, beat)
 	}

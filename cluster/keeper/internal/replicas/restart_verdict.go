@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -19,6 +20,7 @@ type restartFacts struct {
 	witnessed    gtid.Set // the previous process's last known position; empty: nobody who watched it is left
 	unbroken     bool     // the leader has watched this process all along, and only its agent is new
 	patient      bool     // the silent servers have had no time to answer yet
+	uncopied     bool     // MySQL's recovery may have committed transactions that no recorded replica has received yet (R34)
 }
 
 // restartVerdict says whether a restarted primary may open.
@@ -53,6 +55,8 @@ func (f restartFacts) judge() restartVerdict {
 		v.lacks = shortBy(f.atStart, f.owed)
 	case f.unbroken:
 		v.admitted = true
+	case f.uncopied:
+		v.doubt = "its recovery may have committed unacknowledged transactions, and no recorded replica has all that it started with"
 	case silent == "":
 		v.admitted, v.skip = true, f.unsure
 	case f.patient:
@@ -60,7 +64,7 @@ func (f restartFacts) judge() restartVerdict {
 	case f.witnessed.Empty():
 		v.doubt = silent + " may have received more, and nothing shows that the primary has kept its last writes"
 	case !f.atStart.Covers(f.witnessed):
-		v.doubt = fmt.Sprintf("the primary had %s before its restart, and %s may have received that", f.witnessed, silent)
+		v.doubt = fmt.Sprintf("the primary had %s before its restart, and %s may have received that", position.Text(f.witnessed), silent)
 	default:
 		v.admitted, v.skip = true, true
 	}
@@ -69,7 +73,11 @@ func (f restartFacts) judge() restartVerdict {
 
 // shortBy describes the transactions of want that has lacks. It is empty only if has covers want.
 func shortBy(has, want gtid.Set) string {
-	lacks, err := want.Minus(has).IDs()
+	short := want.Minus(has)
+	if short.IsMySQL() {
+		return "the transactions " + position.Text(short)
+	}
+	lacks, err := short.IDs()
 	if err != nil {
 		return fmt.Sprintf("a position that can be compared (%v)", err)
 	}

@@ -104,9 +104,14 @@ func (r *Record) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 	if f.rewound = beat.Restart.Rewound; f.rewound && len(g.Datasources) > 1 {
 		f.owed = f.owed.Union(f.now) // replicas that are silent have it too
 	}
+	if closed := position.Read(g.Shutdown.Position); closed.Err() == nil && len(g.Datasources) > 1 { // R32
+		f.owed = f.owed.Union(closed)
+	}
 	if p.admitted != beat.Started {
 		f.owed = f.owed.Union(p.owed)
 	}
+	// R34: under policy available the wait ends, because only an open primary lets the group degrade.
+	f.uncopied = g.IsMySQL() && len(g.Recorded) > 0 && !g.Degraded.On() && (f.patient || g.Settings.Policy != fsm.PolicyAvailable)
 	r.askReplicas(ctx, g, beat, &f)
 	if !f.now.Covers(f.received) { // a privileged writer makes the replicas seem ahead of the heartbeat
 		var log api.Binlog
@@ -157,7 +162,10 @@ func (r *Record) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 				has = cmp.Or(answer.Received, answer.Applied)
 			}
 		}
-		received := position.State(has).Without(answer.ServerID).Position()
+		received := WithoutReplicas(state, g, position.State(has).Without(answer.ServerID).Position())
+		if g.Replica(address) != "" && answer.Unfit == "" && position.Read(cmp.Or(answer.Received, answer.Applied)).Covers(f.atStart) {
+			f.uncopied = false
+		}
 		switch err, recorded := cmp.Or(errs[i], received.Err()), g.Replica(address) != ""; {
 		case err != nil && recorded:
 			f.silent = append(f.silent, address)
@@ -192,6 +200,10 @@ func (r *Record) receivedFromPrimary(g *fsm.HostGroup, primary api.AgentHeartbea
 	}
 	all := gtid.Set{}
 	for _, m := range marks {
+		if g.IsMySQL() { // the marks have only what came from the primary
+			all = all.Union(position.Read(m.Position))
+			continue
+		}
 		all = all.Union(position.Read(m.Position).Drop(func(last gtid.ID) bool {
 			writer := strconv.FormatUint(uint64(last.Server), 10)
 			if m.Address == primary.Address || writer == primary.ServerID {
@@ -264,7 +276,7 @@ func (r *Record) Hold(g *fsm.HostGroup) (_ Hold, held bool) {
 	p, restart := r.restarts.get(g), r.Presence.Agent(g.Datasources[g.Writable]).Restart
 	switch short := r.Shortfall(g); {
 	case short != "":
-		return Hold{Rewound: restart != nil && restart.Rewound, Lacks: cmp.Or(p.verdict.lacks, "the transactions up to "+short)}, true
+		return Hold{Rewound: restart != nil && restart.Rewound, Lacks: cmp.Or(p.verdict.lacks, "the transactions up to "+position.Brief(short))}, true
 	case !p.checking || p.verdict.admitted:
 		return Hold{}, false
 	}

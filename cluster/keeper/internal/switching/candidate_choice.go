@@ -32,8 +32,11 @@ type contender struct {
 	delay     time.Duration // deliberate apply delay
 	lagging   bool          // behind by more than safe_lag, and not caught up
 	misfit    string        // differences that would make clients fail or alter data
+	filtered  bool          // its replication filters have left rows out
 	noSource  string        // why no replica may catch up from this one; empty when one may
 	stays     bool          // it cannot catch up from another replica
+	purged    string        // MySQL's gtid_purged, which it cannot supply
+	version   string        // of a MySQL server
 }
 
 // These exclude a sound replica, from which another may still catch up.
@@ -68,12 +71,15 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 		if c.forgot {
 			lost = append(lost, c.forgetful())
 		}
-		if err := position.Check(c.highWater); err != nil {
+		if err := position.Beside(position.Read(c.received), c.highWater).Err(); err != nil {
 			lost = append(lost, fmt.Sprintf("what %s once received cannot be read (%v)", c.address, err))
 		}
 		received := position.Required(c.received)
 		if c.outside {
 			received = position.Read(c.received)
+		}
+		if received.Err() == nil {
+			received = position.Beside(most, c.received)
 		}
 		switch {
 		case !c.stopped:
@@ -94,7 +100,7 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 	}
 	left := most
 	for _, m := range marks {
-		if err := position.Check(m.Position); err != nil {
+		if err := position.Beside(most, m.Position).Err(); err != nil {
 			lost = append(lost, fmt.Sprintf("what %s once received cannot be read (%v)", m.Address, err))
 			continue
 		}
@@ -109,12 +115,12 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 	case len(full) == 0 && policy != fsm.PolicyAvailable && !left.Covers(most):
 		return choice{}, api.Errorf(api.MayLoseWrites, "acknowledged writes are missing: %s. Bring back the server that has them, the old primary above all; or fail over with policy %s, which records the loss", replicas.Missing(marks, left), fsm.PolicyAvailable)
 	case len(full) == 0 && policy != fsm.PolicyAvailable:
-		return choice{}, api.Errorf(api.MayLoseWrites, "no replica that can become the primary has all of %s: %s", most, strings.Join(reasons, "; "))
+		return choice{}, api.Errorf(api.MayLoseWrites, "no replica that can become the primary has all of %s: %s", position.Text(most), strings.Join(reasons, "; "))
 	case len(full) == 0:
 		ahead := known[slices.MaxFunc(eligible, func(a, b int) int { return cmp.Compare(known[a].Count(), known[b].Count()) })]
 		full = passOver(list, slices.DeleteFunc(slices.Clone(eligible), func(i int) bool { return !known[i].Covers(ahead) }))
 		first := slices.MinFunc(full, func(a, b int) int { return precedes(list, a, b) })
-		lost = append(lost, fmt.Sprintf("%s has %s of %s", list[first].address, ahead, most))
+		lost = append(lost, shortOf(list[first].address, ahead, most))
 		if text := replicas.Missing(marks, left); text != "" {
 			lost = append(lost, text)
 		}
@@ -122,4 +128,12 @@ func choose(list []contender, marks []fsm.Received, policy string) (choice, erro
 	full = passOver(list, full)
 	best := slices.MinFunc(full, func(a, b int) int { return precedes(list, a, b) })
 	return choice{address: list[best].address, lost: strings.Join(lost, "; "), why: reason(list, eligible, full, best)}, nil
+}
+
+// shortOf says that a replica has less than all. Two long MySQL sets look alike, so the text names their difference.
+func shortOf(address string, has, all gtid.Set) string {
+	if all.IsMySQL() {
+		return fmt.Sprintf("%s lacks %s", address, position.Text(all.Minus(has)))
+	}
+	return fmt.Sprintf("%s has %s of %s", address, has, all)
 }

@@ -18,8 +18,24 @@ func (c contender) caughtUp() bool {
 	return position.Required(c.applied).Covers(position.Required(c.received))
 }
 
-// passOver drops replicas that are unfit for clients, then lagging replicas. It skips a filter that would leave none.
+// strands names the replicas that could not follow c: they lack what c has purged, or run an older series of MySQL.
+func (c contender) strands(list []contender) string {
+	var stranded []string
+	for _, other := range list {
+		has := position.Required(other.received)
+		if other.address != c.address && !other.outside && has.IsMySQL() && (!has.Covers(position.Read(c.purged)) || olderSeries(other.version, c.version)) {
+			stranded = append(stranded, other.address)
+		}
+	}
+	return strings.Join(stranded, ", ")
+}
+
+// passOver drops replicas that others could not follow, then those that are unfit for clients, then lagging replicas. It skips
+// a filter that would leave none.
 func passOver(list []contender, full []int) []int {
+	if followed := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].strands(list) != "" }); len(followed) > 0 {
+		full = followed
+	}
 	if fit := slices.DeleteFunc(slices.Clone(full), func(i int) bool { return list[i].misfit != "" }); len(fit) > 0 {
 		full = fit
 	}
@@ -61,10 +77,10 @@ func (c contender) String() string {
 		facts = append(facts, "cannot be: "+c.excluded)
 	}
 	if c.received != "" {
-		facts = append(facts, "received "+c.received)
+		facts = append(facts, "received "+position.Brief(c.received))
 	}
 	if c.applied != "" && !c.caughtUp() {
-		facts = append(facts, "applied "+c.applied)
+		facts = append(facts, "applied "+position.Brief(c.applied))
 	}
 	if c.zone != "" {
 		facts = append(facts, "zone "+c.zone)
@@ -95,7 +111,11 @@ func reason(list []contender, eligible, full []int, best int) string {
 	c := list[best]
 	passed := ""
 	for _, i := range eligible {
-		if list[i].misfit != "" && c.misfit == "" {
+		if who := list[i].strands(list); who != "" && i == best {
+			passed += "; " + who + " may not be able to follow it, because of its purged binary logs or its version"
+		} else if who != "" {
+			passed += "; " + list[i].address + " was passed over, " + who + " could not follow it"
+		} else if list[i].misfit != "" && c.misfit == "" {
 			passed += "; " + list[i].address + " was passed over, it is not fit for clients: " + list[i].misfit
 		} else if list[i].lagging && i != best {
 			passed += "; " + list[i].address + " was passed over, it " + list[i].slowness()

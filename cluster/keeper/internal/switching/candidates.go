@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -19,6 +20,9 @@ func (v Survey) contenders(g *fsm.HostGroup, joining bool) []contender {
 		}
 		beat := v.Presence.Agent(address)
 		c := contender{address: address, stopped: true, received: beat.Received, applied: beat.Applied}
+		if g.IsMySQL() {
+			c.highWater = beat.HighWater // for screenErrants
+		}
 		v.rank(&c, state, g.Settings, primary)
 		switch {
 		case !beat.Fresh():
@@ -37,6 +41,8 @@ func (v Survey) contenders(g *fsm.HostGroup, joining bool) []contender {
 		}
 		list = append(list, c)
 	}
+	v.screenErrants(g, list)
+	screenFiltered(list, g.Settings.Policy)
 	return list
 }
 
@@ -85,8 +91,11 @@ func (v Survey) rank(c *contender, state *fsm.State, settings fsm.Settings, from
 	if c.behind = -1; beat.Heard && beat.LastLagMS >= 0 {
 		c.behind = time.Duration(beat.LastLagMS) * time.Millisecond
 	}
-	c.noteCatchUp(beat)
+	if c.noteCatchUp(beat); beat.Flavor == api.FlavorMySQL {
+		c.purged, c.version = cmp.Or(c.purged, beat.GTIDPurged), beat.ServerVersion
+	}
 	c.delay, c.misfit = time.Duration(beat.DelayS)*time.Second, v.Misfit(state, from, c.address)
+	c.filtered = v.filtered(state, from, c.address)
 	c.lagging = (c.delay > 0 || settings.SafeLag > 0 && c.behind > time.Duration(settings.SafeLag)) && !c.caughtUp()
 }
 

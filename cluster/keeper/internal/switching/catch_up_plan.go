@@ -40,6 +40,16 @@ func (c *contender) noteCatchUp(beat fleet.AgentBeat) {
 // supplies reports whether other replicas may fetch from this one.
 func (c contender) supplies() bool { return c.stopped && !c.outside && c.noSource == "" }
 
+// gainsFrom reports whether c may fetch from source, and would get something new. MariaDB refuses a replica that is ahead
+// in any domain. MySQL sends whatever the replica's set lacks, unless it has purged that.
+func (c contender) gainsFrom(source contender, tried map[pair]bool) bool {
+	had, has := position.Required(c.received), position.Required(source.received)
+	if !source.supplies() || c.excluded != "" || c.stays || tried[pair{c.address, source.address}] || had.Covers(has) {
+		return false
+	}
+	return has.Covers(had) && !has.IsMySQL() || had.IsMySQL() && has.IsMySQL() && had.Covers(position.Read(source.purged))
+}
+
 // planCatchUp returns the catch-up that gives the best new primary, apart from those in tried. ok is false if the
 // present choice is as good, or if no catch-up would help. choose judges each plan's result, so a plan weakens no rule.
 func planCatchUp(list []contender, marks []fsm.Received, policy string, tried map[pair]bool) (_ catchUp, ok bool) {
@@ -58,13 +68,11 @@ func planCatchUp(list []contender, marks []fsm.Received, policy string, tried ma
 		needed := present < 0 || !position.Required(list[present].received).Covers(has)
 		for _, candidate := range candidates {
 			c := list[candidate]
-			had := position.Required(c.received)
 			switch {
-			case !list[source].supplies() || c.excluded != "" || c.stays || tried[pair{c.address, list[source].address}]:
-			case !has.Covers(had) || had.Covers(has):
+			case !c.gainsFrom(list[source], tried):
 			case !needed && standing(c, list[present]) >= 0:
 			default:
-				if found, err := choose(afterCatchUp(list, candidate, source), marks, policy); err == nil && found.address == c.address {
+				if found, err := choose(afterCatchUp(list, candidate, source, tried), marks, policy); err == nil && found.address == c.address {
 					return catchUp{candidate, source, needed}, true
 				}
 			}
@@ -94,10 +102,17 @@ func flag(set bool) int {
 	return 0
 }
 
-// afterCatchUp returns the list as a successful catch-up would leave it.
-func afterCatchUp(list []contender, candidate, source int) []contender {
+// afterCatchUp returns the list as a successful catch-up would leave it. MySQL's sets have gaps, so the candidate
+// then goes on to the other sources.
+func afterCatchUp(list []contender, candidate, source int, tried map[pair]bool) []contender {
 	list = slices.Clone(list)
-	list[candidate].received = list[source].received
+	c := &list[candidate]
+	c.received = position.Join(c.received, list[source].received)
+	for _, other := range list {
+		if position.Read(c.received).IsMySQL() && c.gainsFrom(other, tried) {
+			c.received = position.Join(c.received, other.received)
+		}
+	}
 	return list
 }
 
@@ -111,7 +126,7 @@ func foresee(list []contender, marks []fsm.Received, policy string) (choice, err
 	if !ok {
 		return choose(list, marks, policy)
 	}
-	found, err := choose(afterCatchUp(list, plan.candidate, plan.source), marks, policy)
+	found, err := choose(afterCatchUp(list, plan.candidate, plan.source, nil), marks, policy)
 	found.why = fmt.Sprintf("it would first catch up from %s; then %s", list[plan.source].address, found.why)
 	return found, err
 }

@@ -44,6 +44,7 @@ type driver struct {
 	id       string
 	accepts  bool           // a dry run accepts differences; real switches use memory.accepted
 	stamp    api.Stamp      // of the current step
+	parking  *parking       // ParkDatasource at one replica; nil until started
 	early    []string       // replicas ordered to follow during the promotion
 	followed *underway      // FollowDatasource at the early replicas; nil until started
 	pointed  *underway      // SwitchProxyDatasource at every proxy; nil until started

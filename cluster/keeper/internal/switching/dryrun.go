@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/zerokeeper/zero/fsm"
@@ -57,7 +58,7 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 	d.accepts = c.Body.AcceptDifferences
 	out := d.preflight(ctx, s)
 	if failover(s) && out.to == fsm.StateVoting {
-		out = d.verdict(append(out.Checks, sw.Survey.checkCatchUp(g, s)...))
+		out = d.verdict(slices.Concat(out.Checks, sw.Survey.checkCatchUp(g, s), sw.Survey.foreseeShutdown(g, s.Policy)))
 	}
 	for _, check := range out.Checks {
 		answer.Checks = append(answer.Checks, api.Check(check))
@@ -77,10 +78,12 @@ func (v Survey) checkCatchUp(g *fsm.HostGroup, s *fsm.Switch) []fsm.Check {
 	list := v.contenders(g, v.takesJoining(s))
 	for i := range list {
 		switch c := &list[i]; {
+		case c.filtered && refusesFiltered(s):
+			c.excluded = cmp.Or(c.excluded, hasFilters)
 		case s.Any:
 		case c.address != s.ToAddress:
 			c.excluded = cmp.Or(c.excluded, anotherAsked)
-		case c.excluded == inNever:
+		case c.excluded == inNever, c.excluded == hasFilters:
 			c.excluded = ""
 		}
 	}

@@ -1,7 +1,10 @@
 package switching
 
 import (
+	"cmp"
+
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -32,4 +35,44 @@ func outside(c contender, s *fsm.Switch, state api.AgentState) contender {
 	c.own = logged.From(state.ServerID).Position().String()
 	c.received = received.Without(state.ServerID).Union(logged.From(s.FromServer)).Position().String()
 	return c
+}
+
+// outsideMySQL is outside for a MySQL server that is unfit or does not replicate. Only the transactions under the old
+// primary's UUID count. If that UUID is unknown, the server counts as unreachable.
+func outsideMySQL(c contender, primaryUUID string, state api.AgentState) contender {
+	c.outside, c.excluded = true, cmp.Or(state.Unfit, "it does not replicate")
+	if primaryUUID == "" || c.received == "" && c.applied == "" {
+		c.stopped, c.received = false, ""
+		return c
+	}
+	has := position.Read(c.received).Union(position.Read(c.applied))
+	c.own, c.received = has.From(state.ServerUUID).String(), has.From(primaryUUID).String()
+	return c
+}
+
+// screenErrants excludes the MySQL replicas that have transactions of the group's replicas which came not through the
+// primary (R33). Such a replica acknowledges without an error, and its agent may not have noticed yet. It would otherwise
+// seem to have received most. The primary's known set and the other replicas' sets vouch for a transaction. So does the
+// replica's high-water mark, because a new leader has not seen what the primary adopted.
+func (v Survey) screenErrants(g *fsm.HostGroup, list []contender) {
+	if g == nil || !g.IsMySQL() {
+		return
+	}
+	known := v.Replicas.PrimaryHad(g)
+	if !known.IsMySQL() {
+		return // only the agents can tell
+	}
+	for i := range list {
+		c, has := &list[i], position.Read(list[i].received)
+		errant := has.Minus(replicas.WithoutReplicas(v.Env.Store.State(), g, has)).Minus(known).Minus(position.Read(c.highWater))
+		for j, other := range list {
+			if j != i {
+				errant = errant.Minus(position.Read(other.received))
+			}
+		}
+		if errant.IsMySQL() && !c.outside {
+			c.outside, c.excluded = true, "it is errant: the primary lacked "+position.Text(errant)
+			c.own, c.received, c.noSource = errant.String(), has.Minus(errant).String(), c.excluded
+		}
+	}
 }

@@ -33,7 +33,11 @@ func (v Survey) Obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 		Members: g.Datasources, Settings: g.Settings, Policy: cmp.Or(g.Settings.Policy, fsm.PolicyLossless),
 	}
 	s.ToServer = fleet.Datasource(state, s.ToAddress).ServerID
-	for _, c := range []fsm.Check{identityCheck("candidate identity", candidate(s), state), checkDistinct(state, s), checkDegraded(state, s)} {
+	checks := []fsm.Check{identityCheck("candidate identity", candidate(s), state), checkDistinct(state, s), checkDegraded(state, s)}
+	if g.IsMySQL() {
+		checks = append(append(checks, v.checkLength(g)), v.foreseeShutdown(g, s.Policy)...)
+	}
+	for _, c := range checks {
 		if !c.OK {
 			list = append(list, c.Rule+": "+detailOf(c))
 		}
@@ -53,7 +57,8 @@ func (v Survey) Obstacles(state *fsm.State, g *fsm.HostGroup) []string {
 		}
 	}
 	if s.Policy != fsm.PolicyAvailable {
-		list = append(list, deadEnds(v.contenders(g, false))...)
+		contenders := v.contenders(g, false)
+		list = slices.Concat(list, deadEnds(contenders), filteredObstacles(contenders))
 	}
 	if why := v.whyTooFewVotes(state, s); why != "" {
 		list = append(list, why)

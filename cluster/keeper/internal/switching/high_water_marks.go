@@ -12,14 +12,16 @@ import (
 
 // everReceived returns the marks after all replicas have stopped receiving.
 func (d *driver) everReceived(s *fsm.Switch, list []contender) []fsm.Received {
-	var marks []fsm.Received
-	if g := d.Env.Store.State().Group(s.Group); g != nil {
-		marks = d.Replicas.Marks(g)
+	state := d.Env.Store.State()
+	g := state.Group(s.Group)
+	if g == nil {
+		return nil
 	}
+	marks := d.Replicas.Marks(g)
 	for _, c := range list {
 		for _, text := range []string{c.highWater, c.received} {
 			if had := position.Read(text); had.Err() == nil && !c.outside && !control.NoMarks { // choose refuses an unreadable answer
-				marks = replicas.AddMark(marks, c.address, had)
+				marks = replicas.AddMark(marks, c.address, replicas.WithoutReplicas(state, g, had))
 			}
 		}
 	}

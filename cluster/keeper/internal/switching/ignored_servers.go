@@ -26,6 +26,9 @@ func ignored(list []contender, others []bystander, chosen string) []string {
 		case other.Err() != nil:
 			said = append(said, fmt.Sprintf("what %s has cannot be read (%v), and is ignored: %s", address, other.Err(), what))
 		case !has.Covers(other):
+			if more := other.Minus(has); more.IsMySQL() {
+				text = position.Text(more)
+			}
 			said = append(said, fmt.Sprintf("%s has %s, which %s lacks, and is ignored: %s", address, text, chosen, what))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -72,6 +73,9 @@ type Replicas interface {
 	Shortfall(g *fsm.HostGroup) string
 	Stranger(state *fsm.State, g *fsm.HostGroup) fsm.Stranger
 	StrangerRisk(group, received string) string
+	PrimaryHad(g *fsm.HostGroup) gtid.Set
+	NoteShutdown(ctx context.Context, g *fsm.HostGroup, closedLog string) error
+	ShutdownRisk(g *fsm.HostGroup, has gtid.Set) string
 }
 
 // Hooks tells the keeper's hooks about switches.
@@ -93,12 +97,13 @@ type Waits struct {
 	Restore time.Duration // reopening the old primary; heartbeats take over afterwards
 	Repoint time.Duration // ordering replicas to follow; heartbeats take over afterwards
 	Sweep   time.Duration // between checks for open switches without a driver
-	Ahead   time.Duration // a fence's entry waits this long for the candidate, about the cost of the entry saved
+	Ahead   time.Duration // an entry waits this long for the next step's outcome, about the cost of the entry saved
+	Release time.Duration // the held writes commit before the remaining servers are repointed
 }
 
 // DefaultWaits are the timeouts outside tests.
 var DefaultWaits = Waits{
 	Grace: time.Second, Role: 10 * time.Second, Point: 250 * time.Millisecond, Inform: 2 * time.Second,
 	Restore: 5 * time.Second, Repoint: 10 * time.Second, Sweep: time.Second,
-	Ahead: 5 * time.Millisecond,
+	Ahead: 5 * time.Millisecond, Release: 25 * time.Millisecond,
 }

@@ -44,6 +44,11 @@ func (d *driver) meta() wire.Meta { return stamped(d.stamp, d.id) }
 // orderAgent gives an order to the agent of a datasource.
 func (d *driver) orderAgent(ctx context.Context, address, name string, meta wire.Meta, body any) (api.AgentState, error) {
 	var state api.AgentState
+	if g, _ := d.Env.Store.State().GroupOf(address); g != nil && g.IsMySQL() {
+		if beat := d.Presence.Agent(address); beat.Heard && !beat.KnowsFlavor {
+			return state, api.Errorf(api.UpgradeFirst, "%s", d.survey.foreign(g, address))
+		}
+	}
 	err := d.Connections.OrderAgent(ctx, address, name, meta, body, &state)
 	return state, err
 }

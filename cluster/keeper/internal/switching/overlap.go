@@ -107,6 +107,9 @@ func (d *driver) withPosition(ctx context.Context, s *fsm.Switch, out outcome) o
 	}
 	fenced := *s
 	fenced.Position = out.Position
+	if !d.primaryHasAll(&fenced) {
+		return out // R27: the position is not enough, and catchingUp asks the replicas
+	}
 	if then := d.reachPosition(ctx, &fenced); then.to == fsm.StatePromoting {
 		out.then = &then
 	}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -31,7 +33,7 @@ func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check
 		d.checkMember(s),
 		checkDistinct(state, s),
 		d.checkReplicas(s),
-		d.checkReceived(s),
+		d.checkReceived(ctx, s),
 		checkDegraded(state, s),
 		d.checkStranger(state, s),
 		d.checkLoad(ctx, s),
@@ -40,6 +42,11 @@ func (d *driver) examineFailover(ctx context.Context, s *fsm.Switch) []fsm.Check
 	}
 	if g := state.Group(s.Group); s.Any && g != nil {
 		checks = append(checks, d.survey.choiceSoFar(g, d.survey.takesJoining(s)))
+	}
+	if g := state.Group(s.Group); g != nil {
+		if checks = append(checks, d.survey.checkFlavors(g, s)...); g.IsMySQL() {
+			checks = append(checks, d.examineMySQLFailover(g, s)...)
+		}
 	}
 	return append(checks, d.checkSupported(s)...)
 }
@@ -111,7 +118,7 @@ func (d *driver) checkReplicas(s *fsm.Switch) fsm.Check {
 
 // checkReceived compares the replicas' positions with their marks (R27). A restarted server knows its position only after
 // its relay log is read. gatherReceived decides in that case.
-func (d *driver) checkReceived(s *fsm.Switch) fsm.Check {
+func (d *driver) checkReceived(ctx context.Context, s *fsm.Switch) fsm.Check {
 	check := fsm.Check{Rule: ruleReceived, OK: true}
 	g := d.Env.Store.State().Group(s.Group)
 	if g == nil {
@@ -135,11 +142,37 @@ func (d *driver) checkReceived(s *fsm.Switch) fsm.Check {
 		}
 		left = left.Union(received)
 	}
-	check.Input = "the replicas have " + left.String()
-	if check.Detail = replicas.Missing(d.Replicas.Marks(g), left); check.Detail != "" {
+	marks := d.Replicas.Marks(g)
+	if replicas.Missing(marks, left) != "" { // a replica that lost its relay log may have fetched it again since its heartbeat
+		left = left.Union(d.receivedNow(ctx, s))
+	}
+	check.Input = "the replicas have " + position.Text(left)
+	if check.Detail = replicas.Missing(marks, left); check.Detail != "" {
 		check.OK = s.Policy == fsm.PolicyAvailable
 	}
 	return check
+}
+
+// receivedNow asks the recorded replicas what they have received. One that does not answer in time adds nothing.
+func (d *driver) receivedNow(ctx context.Context, s *fsm.Switch) gtid.Set {
+	ctx, cancel := context.WithTimeout(ctx, d.Waits.Grace)
+	defer cancel()
+	addresses := d.survey.recorded(s)
+	each := make([]gtid.Set, len(addresses))
+	var asking sync.WaitGroup
+	for i, address := range addresses {
+		asking.Go(func() {
+			if state, err := d.orderAgent(ctx, address, api.StateFetch, nil, api.StateFetchRequest{}); err == nil {
+				each[i] = position.Read(receivedOf(state))
+			}
+		})
+	}
+	asking.Wait()
+	var all gtid.Set
+	for _, one := range each {
+		all = all.Union(one)
+	}
+	return all
 }
 
 // checkDegraded: a degraded group has acknowledged writes that only its primary

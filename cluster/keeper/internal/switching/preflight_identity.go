@@ -12,9 +12,9 @@ import (
 const ruleDistinct = "every datasource is a server of its own"
 
 // checkDistinct refuses two addresses with one identity (R24). They are either one server, or two servers that replication
-// cannot tell apart.
+// cannot tell apart. MySQL servers must differ in their UUIDs too.
 func checkDistinct(state *fsm.State, s *fsm.Switch) fsm.Check {
-	seen := map[string]string{}
+	seen, uuids := map[string]string{}, map[string]string{}
 	var twice []string
 	for _, address := range s.Members {
 		a := state.Agent(address)
@@ -25,7 +25,10 @@ func checkDistinct(state *fsm.State, s *fsm.Switch) fsm.Check {
 			twice = append(twice, fmt.Sprintf("%s and %s are both %q", other, address, a.ServerID))
 			continue
 		}
-		seen[a.ServerID] = address
+		if other, ok := uuids[a.ServerUUID]; ok && a.ServerUUID != "" {
+			twice = append(twice, fmt.Sprintf("%s and %s both have the server_uuid %s", other, address, a.ServerUUID))
+		}
+		seen[a.ServerID], uuids[a.ServerUUID] = address, address
 	}
 	return fsm.Check{
 		Rule: ruleDistinct, OK: len(twice) == 0, Input: fmt.Sprintf("%d datasources, %d identities", len(s.Members), len(seen)),

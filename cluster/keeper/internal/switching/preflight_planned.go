@@ -25,6 +25,9 @@ func (d *driver) examinePlanned(ctx context.Context, s *fsm.Switch) []fsm.Check 
 		d.checkCandidateReached(ctx, s),
 		d.checkFollowed(s),
 	}
+	if g := state.Group(s.Group); g != nil {
+		checks = append(d.survey.checkFlavors(g, s), checks...) // a foreign server explains other failures
+	}
 	servers, err := d.examineServers(ctx, s, source(s))
 	if checks = append(checks, servers...); err != nil {
 		return append(checks, fsm.Check{Rule: "both agents answer", Input: err.Error(), Detail: "agents must be up and reach their servers"})
@@ -104,6 +107,9 @@ func (d *driver) examineServers(ctx context.Context, s *fsm.Switch, primary api.
 		return checks, fmt.Errorf("primary %s: %w", s.FromAddress, err)
 	}
 	checks = append(checks, named("primary", examined.Checks)...)
+	if g := d.Env.Store.State().Group(s.Group); g != nil && g.IsMySQL() {
+		checks = append(checks, d.examineMySQLPlanned(ctx, g, s, examined.State, candidate.State)...)
+	}
 	return append(checks, d.checkFit(s, examined.Clients, candidate.Clients)...), nil
 }
 

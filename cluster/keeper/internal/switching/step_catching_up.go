@@ -20,7 +20,8 @@ import (
 
 // catchingUp waits until the candidate has every write that counts. The following transition is the commit point.
 func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
-	if s.Position.GTIDPos == "" || !d.primaryHasAll(s) {
+	filtered := refusesFiltered(s) && d.survey.filtered(d.Env.Store.State(), s.FromAddress, s.ToAddress)
+	if s.Position.GTIDPos == "" || !d.primaryHasAll(s) || filtered {
 		return d.gatherReceived(ctx, s, "")
 	}
 	out := d.reachPosition(ctx, s)
@@ -44,7 +45,8 @@ func (d *driver) anotherHas(s *fsm.Switch) bool {
 func (d *driver) primaryHasAll(s *fsm.Switch) bool {
 	g := d.Env.Store.State().Group(s.Group)
 	has := position.Required(s.Position.GTIDPos)
-	return !failover(s) || g == nil || d.Replicas.Shortfall(g) == "" && replicas.Missing(d.Replicas.Marks(g), has) == ""
+	return !failover(s) || g == nil || d.Replicas.Shortfall(g) == "" && replicas.Missing(d.Replicas.Marks(g), has) == "" &&
+		(position.Check(g.Shutdown.Position) != nil || d.Replicas.ShutdownRisk(g, has) == "") // a running primary has its own log, readable or not
 }
 
 // reachPosition waits until the candidate has applied all that the fenced
@@ -69,7 +71,7 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 		if code != api.NotPrepared && code != api.IdentityMismatch {
 			code = api.BinlogInconsistent
 		}
-		return undo(fsm.StateRollingBack, api.Errorf(code, "%s did not reach %s in %s: %v", s.ToAddress, s.Position.GTIDPos, wait, err))
+		return undo(fsm.StateRollingBack, api.Errorf(code, "%s did not reach %s in %s: %v", s.ToAddress, position.Brief(s.Position.GTIDPos), wait, err))
 	case reached.Incarnation != incarnationOf(s, s.ToAddress): // R13
 		return undo(fsm.StateRollingBack, api.Errorf(api.NotPrepared, "the agent of %s was restarted since it was prepared", s.ToAddress))
 	}
@@ -130,11 +132,18 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 	if d.aborted() != nil {
 		return back(d.aborted())
 	}
+	if group := d.Env.Store.State().Group(s.Group); group != nil { // R32
+		risk := d.Replicas.ShutdownRisk(group, position.Read(chosen.received))
+		if risk != "" && policy != fsm.PolicyAvailable {
+			return back(api.Errorf(api.MayLoseWrites, "an acknowledged write might be missing: %s; %s", risk, shutdownRemedy))
+		}
+		found.lost = sentences(found.lost, risk)
+	}
 	if text := replicas.Degradation(d.Env.Store.State().Group(s.Group)); text != "" { // the preflight checked that the policy allows this
 		found.lost = sentences(found.lost, "the group was "+text)
 	}
 	found.lost = sentences(found.lost, d.lostByJoining(s, found.address), d.lostByFilters(found.address))
-	note := fmt.Sprintf("%s has applied all that it received, %s", found.address, chosen.received)
+	note := fmt.Sprintf("%s has applied all that it received, %s", found.address, position.Brief(chosen.received))
 	if found.lost == "" {
 		note += ", and no replica ever had more"
 	} else {
@@ -183,6 +192,10 @@ func (d *driver) stopReceiving(ctx context.Context, s *fsm.Switch, policy string
 		all.Go(func() { rows[i], list[i] = d.stopReceivingOne(ctx, s, policy, address) })
 	}
 	all.Wait()
+	d.survey.screenErrants(d.Env.Store.State().Group(s.Group), list)
+	for i, c := range list {
+		rows[i].Note = cmp.Or(rows[i].Note, c.excluded)
+	}
 	return rows, list
 }
 
@@ -206,12 +219,16 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	}
 	row.Stopped, row.Received = true, receivedOf(state)
 	c.stopped, c.received, c.applied, c.highWater = true, row.Received, appliedOf(state), state.HighWater
-	if isOutside(state) {
+	if state.Flavor == api.FlavorMySQL && (state.Outside || state.Unfit != "") {
+		c = outsideMySQL(c, replicas.UUID(d.Env.Store.State(), s.FromAddress), state)
+	} else if isOutside(state) {
 		c = outside(c, s, state)
+	}
+	if c.outside {
 		row.Stopped, row.Received, row.Note = c.stopped, c.received, c.excluded
 		return row, c
 	}
-	c.forgot = state.Forgot // R27
+	c.forgot, c.purged = state.Forgot, state.GTIDPurged // R27
 	d.survey.rank(&c, d.Env.Store.State(), s.Settings, s.FromAddress)
 	switch prepared := incarnationOf(s, address); {
 	case !d.survey.promotable(s, address):
@@ -229,6 +246,8 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 		c.excluded = "its server is dead"
 	case state.Unfit != "":
 		c.excluded = state.Unfit
+	case c.filtered && refusesFiltered(s):
+		c.excluded = hasFilters
 	}
 	if state.Dead {
 		c.noSource = "its server is dead"

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -27,7 +28,7 @@ func (d *driver) takeFromApart(ctx context.Context, s *fsm.Switch, g *gathering,
 		return nil
 	}
 	t := transfer{candidate: address, source: source.address, position: source.received, deadline: time.Now().Add(d.Waits.Grace)}
-	check := fsm.Check{Rule: ruleCatchUp, Input: fmt.Sprintf("%s had received %s, and %s %s", address, chosen.received, t.source, t.position)}
+	check := fsm.Check{Rule: ruleCatchUp, Input: t.input(chosen.received)}
 	err := d.supply(ctx, s, t)
 	supplied := err == nil
 	if supplied {
@@ -63,8 +64,13 @@ func (d *driver) aheadApart(ctx context.Context, s *fsm.Switch, has string) (bes
 	}
 	all.Wait()
 	most := position.Required(has)
+	primary := replicas.UUID(d.Env.Store.State(), s.FromAddress)
 	for _, c := range list {
-		if received := position.Required(c.received); c.supplies() && received.Covers(most) && !most.Covers(received) {
+		received := position.Required(c.received)
+		if received.IsMySQL() && (!most.Covers(received.Without(primary)) || !position.Read(has).Covers(position.Read(c.purged))) {
+			continue // it may be errant, or cannot supply the rest
+		}
+		if c.supplies() && received.Covers(most) && !most.Covers(received) {
 			best, ahead, most = c, true, received
 		}
 	}

@@ -63,7 +63,7 @@ func (d *driver) settleOnPrimary(ctx context.Context, s *fsm.Switch, g *gatherin
 			failure, least = err, chosen.received
 		}
 		chosen.excluded, chosen.noSource = notApplied, notApplied
-		g.tell(fsm.Check{Rule: ruleApplied, Input: chosen.address + " has received " + chosen.received, Detail: display.Line(err)}, display.Line(err))
+		g.tell(fsm.Check{Rule: ruleApplied, Input: chosen.address + " has received " + position.Brief(chosen.received), Detail: display.Line(err)}, display.Line(err))
 	}
 }
 
@@ -94,15 +94,16 @@ func (d *driver) catchUp(ctx context.Context, s *fsm.Switch, g *gathering) error
 		if plan.needed {
 			t.deadline, t.patient = time.Now().Add(limit), g.policy != fsm.PolicyAvailable
 		}
-		check := fsm.Check{Rule: ruleCatchUp, Input: fmt.Sprintf("%s had received %s, and %s %s", t.candidate, candidate.received, t.source, t.position)}
+		check := fsm.Check{Rule: ruleCatchUp, Input: t.input(candidate.received)}
 		began := time.Now()
 		err := d.supply(ctx, s, t)
 		if err != nil {
 			source.noSource = "the attempt failed"
 		} else if err = d.fetch(ctx, s, t); err == nil {
-			candidate.received, candidate.applied, candidate.lagging = t.position, t.position, false
+			candidate.received = position.Join(candidate.received, t.position)
+			candidate.applied, candidate.lagging = candidate.received, false
 			source.applied, source.lagging = t.position, false
-			g.rows[plan.candidate].Note = "caught up to " + t.position + " from " + t.source
+			g.rows[plan.candidate].Note = "caught up to " + position.Brief(t.position) + " from " + t.source
 		} else if !givenUp(ctx, err) {
 			d.stopFetching(ctx, s, g, plan.candidate)
 		}
@@ -126,6 +127,14 @@ type transfer struct {
 	deadline          time.Time
 	patient           bool // a working applier extends the deadline, because the failover would be refused otherwise
 	marks             []fsm.Received
+}
+
+// input describes both sides for the record.
+func (t transfer) input(had string) string {
+	if more := position.Read(t.position).Minus(position.Read(had)); more.IsMySQL() {
+		return fmt.Sprintf("%s had received %s, which %s lacked", t.source, position.Text(more), t.candidate)
+	}
+	return fmt.Sprintf("%s had received %s, and %s %s", t.candidate, had, t.source, t.position)
 }
 
 // supply has the source apply what it received.
@@ -168,7 +177,7 @@ func (d *driver) orderTransfer(ctx context.Context, s *fsm.Switch, t transfer, a
 		state, err = once()
 	}
 	if err == nil && !position.Required(appliedOf(state)).Covers(position.Required(t.position)) {
-		err = api.Errorf(api.NotDrained, "%s has applied only %q of %s", address, appliedOf(state), t.position)
+		err = api.Errorf(api.NotDrained, "%s has applied only %q of %s", address, position.Brief(appliedOf(state)), position.Brief(t.position))
 	}
 	return state, err
 }
@@ -182,6 +191,7 @@ func (d *driver) stopFetching(ctx context.Context, s *fsm.Switch, g *gathering, 
 	_, now := d.stopReceivingOne(ctx, s, fsm.PolicyAvailable, was.address)
 	if now.stopped {
 		*was = now
+		d.survey.screenErrants(d.Env.Store.State().Group(s.Group), g.list)
 	} else {
 		was.excluded, was.noSource = now.excluded, now.excluded
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/display"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -45,6 +46,11 @@ func (d *driver) fencing(ctx context.Context, s *fsm.Switch) outcome {
 		case r := <-answered:
 			if d.aborted() != nil {
 				return undo(fsm.StateRollingBack, d.aborted())
+			}
+			if g := d.Env.Store.State().Group(s.Group); r.err == nil && g != nil {
+				if err := d.Replicas.NoteShutdown(ctx, g, r.state.ClosedLog); err != nil { // R32
+					return undo(fsm.StateRollingBack, api.Errorf(api.FenceFailed, "the shutdown of %s cannot be recorded: %v", s.FromAddress, err))
+				}
 			}
 			if r.err == nil {
 				if out, ok := d.fenced(s, r.state); ok {
@@ -89,7 +95,7 @@ func (d *driver) fenced(s *fsm.Switch, state api.AgentState) (outcome, bool) {
 		out.Fenced = api.FencedDead
 		return out, true
 	case state.ReadOnly && b != nil && b.GTIDBinlogPos != "":
-		out := next(fsm.StateCatchingUp, fmt.Sprintf("%s is read-only at %s:%d, GTID %s", s.FromAddress, b.File, b.Position, b.GTIDBinlogPos))
+		out := next(fsm.StateCatchingUp, fmt.Sprintf("%s is read-only at %s:%d, GTID %s", s.FromAddress, b.File, b.Position, position.Brief(b.GTIDBinlogPos)))
 		out.Position = fsm.Position{File: b.File, Pos: b.Position, GTIDPos: b.GTIDBinlogPos, GTIDState: b.GTIDBinlogState}
 		out.Fenced = api.FencedConfirmed
 		return out, true

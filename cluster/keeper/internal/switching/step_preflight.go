@@ -32,6 +32,7 @@ var refusalCodes = map[string]api.Code{
 	ruleReceived:  api.MayLoseWrites,
 	ruleDegraded:  api.MayLoseWrites,
 	ruleStranger:  api.MayLoseWrites,
+	ruleShutdown:  api.MayLoseWrites,
 	ruleCatchUp:   api.MayLoseWrites,
 	ruleMember:    api.NotRecorded,
 }

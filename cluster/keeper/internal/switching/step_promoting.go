@@ -15,7 +15,7 @@ const tellEvery = 10 * time.Second
 // promoting promotes the new primary. The commit point has passed, so the step retries and never rolls back. Replicas
 // start following concurrently, because the first write may need their acknowledgement.
 //
-// The proxies are pointed concurrently too, with the applied commit's stamp (R6), and keep holding. If they finish first,
+// The proxies are pointed concurrently too, with the applied commit's stamp (R6), and keep holding. If they finish in time,
 // the outcome includes the next step.
 func (d *driver) promoting(ctx context.Context, s *fsm.Switch) outcome {
 	if d.followed == nil {
@@ -52,7 +52,7 @@ func (d *driver) promoting(ctx context.Context, s *fsm.Switch) outcome {
 	case <-d.pointed.done:
 		then := d.switched()
 		out.then = &then
-	default:
+	case <-time.After(d.Waits.Ahead):
 	}
 	return out
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -22,8 +23,11 @@ func followers(s *fsm.Switch) []string {
 
 // firstFollowers lists the servers that are repointed during the promotion, because the first write may need their
 // acknowledgement. It includes the old primary only if no other server can acknowledge. Repointing the old primary costs
-// the most disk and CPU, and clients would wait for that.
+// the most disk and CPU, and clients would wait for that. Beside a parked replica the list is empty.
 func (d *driver) firstFollowers(s *fsm.Switch) []string {
+	if d.parkedReceives(s) {
+		return nil
+	}
 	all := followers(s)
 	others := slices.DeleteFunc(slices.Clone(all), func(address string) bool { return address == s.FromAddress })
 	if slices.ContainsFunc(others, func(address string) bool { return d.acknowledges(s, address) && d.silent(address) == nil }) {
@@ -53,7 +57,12 @@ func (d *driver) repointing(ctx context.Context, s *fsm.Switch) outcome {
 			late = append(late, address)
 		}
 	}
-	rest := d.begin(func() (int, error) { return d.repoint(ctx, s, late, meta, d.Waits.Repoint) })
+	rest := d.begin(func() (int, error) {
+		if len(late) > 0 {
+			wait.Sleep(ctx, d.Waits.Release)
+		}
+		return d.repoint(ctx, s, late, meta, d.Waits.Repoint)
+	})
 	if d.followed != nil {
 		<-d.followed.done
 	}

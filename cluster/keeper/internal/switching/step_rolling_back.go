@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/fleet"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // rollingBack reopens the old primary and points the proxies back. If the primary may be fenced, the group stays held
@@ -27,6 +28,8 @@ func (d *driver) rollingBack(ctx context.Context, s *fsm.Switch) outcome {
 	defer resumed.Wait()
 	if went(s, fsm.StateCatchingUp) && (s.Position.GTIDPos == "" || len(s.Replicas) > 0) {
 		resumed.Go(func() { d.resumeReceiving(ctx, s, wait) })
+	} else {
+		d.unpark(ctx, s)
 	}
 	restored := make(chan error, 1)
 	meta := d.meta()
@@ -78,16 +81,19 @@ func (d *driver) resumeReceiving(ctx context.Context, s *fsm.Switch, wait time.D
 	meta := d.meta()
 	var all sync.WaitGroup
 	for _, address := range d.survey.recorded(s) {
-		all.Go(func() {
-			err := d.retry(ctx, d.Waits.Role, fleet.Refused, func(ctx context.Context) error {
-				_, err := d.orderAgent(ctx, address, api.ResumeDatasource, meta, api.ResumeDatasourceRequest{HostGroup: s.Group, Primary: source(s)})
-				return err
-			})
-			if err != nil {
-				d.Env.Log.Warn("a replica was not told to receive again; its heartbeat tells it whom to follow",
-					"switch", s.ID, "datasource", address, "error", err)
-			}
-		})
+		all.Go(func() { d.resume(ctx, s, address, meta) })
 	}
 	all.Wait()
+}
+
+// resume orders one replica to receive from the old primary again, until ctx ends.
+func (d *driver) resume(ctx context.Context, s *fsm.Switch, address string, meta wire.Meta) {
+	err := d.retry(ctx, d.Waits.Role, fleet.Refused, func(ctx context.Context) error {
+		_, err := d.orderAgent(ctx, address, api.ResumeDatasource, meta, api.ResumeDatasourceRequest{HostGroup: s.Group, Primary: source(s)})
+		return err
+	})
+	if err != nil {
+		d.Env.Log.Warn("a replica was not told to receive again; its heartbeat tells it whom to follow",
+			"switch", s.ID, "datasource", address, "error", err)
+	}
 }

@@ -18,11 +18,11 @@ import (
 // recheck is the polling interval while a step waits for a lease to expire.
 const recheck = 20 * time.Millisecond
 
-// stopping prepares the candidates, then holds writes on every proxy. R13: fencing needs a prepared candidate, and every
-// proxy stopped or without a lease.
+// stopping prepares the candidates, parks a replica, then holds writes on every proxy. R13: fencing needs a prepared
+// candidate, and every proxy stopped or without a lease.
 func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 	drain := time.Duration(s.Settings.DrainTimeout)
-	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.Times.Promise)
+	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.Times.Promise+d.Waits.Point)
 	defer cancel()
 	prepared, err := d.prepare(ctx, s)
 	switch {
@@ -31,6 +31,7 @@ func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 	case err != nil:
 		return undo(fsm.StateRollingBack, err)
 	}
+	d.park(ctx, s)
 	stopped, err := d.stopWriting(ctx, s, drain+d.Waits.Grace)
 	switch {
 	case d.aborted() != nil:
@@ -170,6 +171,9 @@ func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wai
 	defer cancel()
 	meta := d.meta()
 	body := api.StopWritingProxyDatasourceRequest{HostGroup: s.Group, Index: s.From, Primary: source(s), Sever: failover(s)}
+	if !failover(s) && d.Presence.Agent(s.ToAddress).LagMS == 0 { // a session keeps the privileges that it logged in with
+		body.Candidate = s.ToAddress
+	}
 	answered := make(chan error, 1)
 	var asking sync.WaitGroup
 	defer asking.Wait()

@@ -1,0 +1,104 @@
+package switching
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// The new primary's first commit waits until a replica has connected, and repointing a replica takes longer than a
+// promotion. A planned switch therefore parks one replica before it holds writes: the replica receives from the candidate,
+// and applies nothing until the commit. The switch goes on whatever becomes of that order.
+
+// parking is the order to park.
+type parking struct {
+	address string
+	*underway
+}
+
+// park orders a replica to park at the prepared candidate, and waits for at most Waits.Point.
+func (d *driver) park(ctx context.Context, s *fsm.Switch) {
+	address := d.survey.toPark(s)
+	if address == "" || len(d.parked(s)) > 0 {
+		return
+	}
+	meta, body := d.meta(), api.ParkDatasourceRequest{HostGroup: s.Group, Replica: d.member(s, address), Candidate: candidate(s)}
+	d.parking = &parking{address, d.begin(func() (int, error) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), d.Waits.Inform)
+		defer cancel()
+		if _, err := d.orderAgent(ctx, address, api.ParkDatasource, meta, body); err != nil {
+			d.Env.Log.Info("no replica is parked, so writes wait longer", "switch", s.ID, "datasource", address, "error", err)
+			return 0, err
+		}
+		return 1, nil
+	})}
+	select {
+	case <-d.parking.done:
+	case <-ctx.Done():
+	case <-time.After(d.Waits.Point):
+	}
+}
+
+// toPark names a member that may acknowledge under the candidate, or returns "". The candidate must be a member too,
+// because it may be the only one left to acknowledge to the old primary. It must also pass on all that it receives.
+func (v Survey) toPark(s *fsm.Switch) string {
+	state := v.Env.Store.State()
+	g := state.Group(s.Group)
+	next := v.Presence.Agent(s.ToAddress)
+	var source contender
+	source.noteCatchUp(next)
+	if g == nil || failover(s) || g.Replica(s.ToAddress) != fsm.ReplicaMember || !next.Parks || source.noSource != "" {
+		return ""
+	}
+	list := Acknowledgers(state, g, s.ToAddress)
+	i := slices.IndexFunc(list, func(address string) bool {
+		b := v.Presence.Agent(address)
+		return g.Replica(address) == fsm.ReplicaMember && b.Fresh() && b.Parks
+	})
+	if i < 0 {
+		return ""
+	}
+	return list[i]
+}
+
+// parked lists the replicas that may be parked: by this leader's order, or as their heartbeats show.
+func (d *driver) parked(s *fsm.Switch) []string {
+	if failover(s) {
+		return nil
+	}
+	return slices.DeleteFunc(d.survey.recorded(s), func(address string) bool {
+		beat := d.Presence.Agent(address)
+		ordered := d.parking != nil && d.parking.address == address
+		return !ordered && (beat.Source != s.ToAddress || beat.Parks) // one that offers to park follows the primary that it knows
+	})
+}
+
+// parkedReceives reports whether a replica has confirmed that it receives from the candidate, and is still heard. A switch
+// without the old primary's position has stopped every receiver since (R19).
+func (d *driver) parkedReceives(s *fsm.Switch) bool {
+	if d.parking == nil || len(s.Replicas) > 0 {
+		return false
+	}
+	select {
+	case <-d.parking.done:
+		return d.parking.err == nil && d.silent(d.parking.address) == nil
+	default:
+		return false
+	}
+}
+
+// unpark orders the parked replica back to the old primary, ahead of its heartbeat. The old primary's commits may wait for
+// that replica, but the rollback does not.
+func (d *driver) unpark(ctx context.Context, s *fsm.Switch) {
+	meta := d.meta()
+	for _, address := range d.parked(s) {
+		d.work.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, d.Waits.Restore)
+			defer cancel()
+			d.resume(ctx, s, address, meta)
+		})
+	}
+}
