@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/rehearsal"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/internal/shutdown"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -29,7 +30,8 @@ var ErrForeign = memory.ErrForeign
 type Agent struct {
 	cfg         Config
 	log         hclog.Logger
-	db          Database
+	db          driver
+	lacks       lacks // of an adapted Database
 	incarnation string
 	handlers    wire.Handlers
 	loops       []func(context.Context) // Run gives each a goroutine
@@ -47,11 +49,13 @@ type Agent struct {
 	promises  *failsafe.Promises
 	failsafe  *failsafe.Failsafe
 	follower  *replication.Follower
+	ignoring  replication.Ignoring
 	semiSync  *replication.SemiSync
 	restarts  *replication.Restarts
 	strangers replication.Strangers
 	released  replication.Released
 	rehearsal *rehearsal.Rehearsal
+	closedLog *shutdown.ClosedLog
 
 	contact *contact
 	backups backupLoans

@@ -11,13 +11,8 @@ import (
 	"github.com/zerokeeper/zero/transport/fit"
 )
 
-// filtering is an optional part of Database, which mysql.Server implements.
-type filtering interface {
-	Filters(ctx context.Context) (map[string]string, error)
-}
-
 // Unfiltered returns nil if the server's data and binary log may stand for its host group's. The primary always may.
-// The error for a filtered replica, a delayed observer or a server out of zero's hands wraps mysql.ErrFiltered.
+// The error wraps mysql.ErrFiltered for a replica that filters or skips transactions, a delayed observer, or a server out of zero's hands.
 func (a *Agent) Unfiltered(ctx context.Context) error {
 	switch apart, r := a.place().grant.Apart, a.server.State().Replication; {
 	case apart == api.ApartHandsOff:
@@ -25,11 +20,13 @@ func (a *Agent) Unfiltered(ctx context.Context) error {
 	case apart == api.ApartObserver && r != nil && r.SQLDelay > 0:
 		return fmt.Errorf("%w: %s is a delayed observer", mysql.ErrFiltered, a.db.Address())
 	}
-	db, able := a.db.(filtering)
-	if !able || a.place().primary == a.db.Address() {
+	if a.place().primary == a.db.Address() {
 		return nil
 	}
-	filters, err := db.Filters(ctx)
+	if err := a.follower.Ambiguous(); err != nil {
+		return fmt.Errorf("%w: %s needs a rebuild: %v", mysql.ErrFiltered, a.db.Address(), err)
+	}
+	filters, err := a.db.Filters(ctx)
 	if why := fit.Filtered(filters); why != "" {
 		return fmt.Errorf("%w: %s %s", mysql.ErrFiltered, a.db.Address(), why)
 	}

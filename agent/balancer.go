@@ -43,7 +43,7 @@ func servesWrites(now health.Status, lease error, probeAge time.Duration) error 
 	switch err := answers(now, probeAge); {
 	case err != nil:
 		return err
-	case now.State.ReadOnly:
+	case !now.State.Open():
 		return errors.New("the server is read-only")
 	}
 	return lease

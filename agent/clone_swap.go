@@ -36,6 +36,9 @@ func (a *Agent) permit(ctx context.Context, req api.ClonePermitRequest) (api.Pee
 	if a.memory.Get().HostGroup == "" && errors.Is(a.server.Status().Trouble, mysql.ErrUnsupported) {
 		return api.Peer{}, nil // zero gives such a server no role
 	}
+	if a.memory.Get().HostGroup == "" && a.server.State().Flavor == mysql.MySQL && a.contact.last().answered.IsZero() {
+		return api.Peer{}, nil // an agent without keepers serves MySQL's clones too
+	}
 	if a.server.Status().Clone.Restarting {
 		return api.Peer{}, api.Errorf(api.TaskInProgress, "%s: %s", a.db.Address(), health.UnderRestart)
 	}
@@ -170,6 +173,11 @@ func (a *Agent) Rejoin(ctx context.Context) error {
 		return err
 	}
 	defer release()
+	if a.clients != nil {
+		if err := a.clients.ForgetFilters(); err != nil {
+			return err
+		}
+	}
 	switch p := a.place(); {
 	case p.group == "":
 	case !p.fresh:

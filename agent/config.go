@@ -14,7 +14,8 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// Database is the local database server (package agent/mysql's Server).
+// Database is the local database server (package agent/mysql's Server). With another implementation, the agent leaves out
+// the work that needs a further method of that Server.
 type Database interface {
 	Address() string
 	State(ctx context.Context) (mysql.State, error)

@@ -23,6 +23,7 @@ func (a *Agent) handlerTable() wire.Handlers {
 		api.WaitPosition:            handle(a, a.WaitPositionProcessor, "hostGroup", "candidate", "gtid", "timeoutMs"),
 		api.PromoteDatasource:       handle(a, a.PromoteDatasourceProcessor, "hostGroup", "primary"),
 		api.FollowDatasource:        handle(a, a.FollowDatasourceProcessor, "hostGroup", "replica", "primary"),
+		api.ParkDatasource:          handle(a, a.parkDatasource, "hostGroup", "replica", "candidate"),
 		api.RestoreDatasource:       handle(a, a.RestoreDatasourceProcessor, "hostGroup", "primary"),
 		api.StopReceivingDatasource: handle(a, a.StopReceivingDatasourceProcessor, "hostGroup", "primary"),
 		api.DrainDatasource:         handle(a, a.DrainDatasourceProcessor, "hostGroup", "candidate", "timeoutMs"),

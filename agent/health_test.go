@@ -3,9 +3,13 @@ package agent
 import (
 	"errors"
 	"fmt"
+	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
+
+	sqldriver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -184,5 +188,28 @@ func TestRestoreOfADeadServer(t *testing.T) {
 				t.Errorf("took %s", took)
 			}
 		})
+	}
+}
+
+// TestShutdownRaisesNoAlarm: a shutdown fails every statement and may take long. That is neither a hang nor a wrong role.
+func TestShutdownRaisesNoAlarm(t *testing.T) {
+	t.Parallel()
+	announced, socketGone := &sqldriver.MySQLError{Number: 1053}, &net.OpError{Op: "dial", Err: syscall.ENOENT}
+	if mysql.Answered(announced) {
+		t.Error("a shutdown counts as the refusal of a statement")
+	}
+	state := replica()
+	state.Replication.IORunning = "No"
+	r := newRig(t, state)
+	r.db.set(func() { r.db.fail["Follow"] = announced })
+	r.run(&keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, primary, true)}})
+	eventually(t, "it was to follow twice", func() bool { return r.db.called("Follow") > 1 })
+	r.db.set(func() { r.db.fail["State"], r.db.fail["Greets"] = socketGone, socketGone })
+	eventually(t, "it is silent", func() bool { return r.heartbeat(1).HungMS > 0 })
+	r.later(hang)
+	looks := r.db.called("State")
+	eventually(t, "it was looked at", func() bool { return r.db.called("State") > looks+muteLooks })
+	if alarm := r.heartbeat(1).Alarm; alarm != "" {
+		t.Errorf("the agent says: %s", alarm)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/lease"
@@ -26,6 +27,8 @@ const (
 	silence = time.Second
 	// twinRetry is the pause of an agent whose datasource has another agent.
 	twinRetry = time.Second
+	// heldCheck delays the check of the server while clients wait for a switch. Most switches are over by then.
+	heldCheck = 50 * time.Millisecond
 )
 
 // beat sends heartbeats until ctx ends. It logs an outage once.
@@ -99,7 +102,7 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) error {
 	if err != nil {
 		return err
 	}
-	if a.server.Status().Unsupported {
+	if !a.takesPart(answer.Grants) {
 		answer.Grants = nil
 	}
 	a.failsafe.Answered(sent, answer) // R18f: before the grants
@@ -109,8 +112,17 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) error {
 	if a.clients != nil {
 		a.clients.Granted(answer.Grants)
 	}
-	a.server.Recheck() // the level follows the check
+	if slices.ContainsFunc(answer.Grants, clientsWait) {
+		time.AfterFunc(heldCheck, a.server.Recheck) // Recheck never blocks, so the timer may outlive Run
+	} else {
+		a.server.Recheck() // the level follows the check
+	}
 	return nil
+}
+
+// clientsWait reports whether a switch holds writes and works on the servers. Its orders go before the check of the server.
+func clientsWait(g api.Grant) bool {
+	return g.Stamp.Step == api.StepFencing || g.Stamp.Step == api.StepCatchingUp || g.Stamp.Step == api.StepPromoting
 }
 
 // renewLease passes a keeper's answer to the lease. sent is the heartbeat's send time.
@@ -121,6 +133,7 @@ func (a *Agent) renewLease(sent clock.Instant, answer api.HeartbeatAnswer) {
 
 func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatAnswer, error) {
 	var answer api.HeartbeatAnswer
+	a.awaitClosedLog(ctx)
 	beat := a.heartbeat(seq)
 	beat.Twin, beat.Tasks.CanRestart = a.contact.last().conflict != "", a.handlers[api.RestartDatasource] != nil
 	beat.Tasks.CanRewind = a.handlers[api.RewindRestore] != nil

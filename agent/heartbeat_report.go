@@ -30,14 +30,17 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		ServerID: cmp.Or(s.Identity, m.ServerID), ReadOnly: s.ReadOnly, Role: roleOf(s), Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos,
 		UptimeS: int64(s.Uptime), Started: s.Started, Restart: start.Report(now),
 		Findings: now.Findings, Alarm: now.Alarm, Unfit: now.Unfit,
-		Dead: now.Dead, HungMS: now.Hung.Milliseconds(), StalledMS: now.Stalled.Milliseconds(),
+		HungMS: now.Hung.Milliseconds(), StalledMS: now.Stalled.Milliseconds(),
 		SemiSync: semiSync.Report(now), Acknowledgers: a.strangers.Report(), Released: a.released.Report(),
-		ReplicationTLS: a.ownTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
+		ReplicationTLS: a.db.OwnTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
+		Flavor: string(now.Seen.Flavor), ServerVersion: now.Seen.Version, ServerUUID: now.Seen.UUID, GTIDPurged: s.GTIDPurged,
 		Rehearsal: rehearsed,
 		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
 	}
-	beat.CatchesUp = a.catchesUp(s)
-	beat.KnowsApart, beat.KnowsRewind, beat.History = true, true, m.History()
+	beat.Dead, beat.ClosedLog = a.death(now)
+	beat.CatchesUp, beat.Parks = a.catchesUp(s), a.parks(now)
+	beat.IgnoresSource = a.ignoring.Why(s) != ""
+	beat.KnowsApart, beat.KnowsRewind, beat.KnowsFlavor, beat.History = true, true, true, m.History()
 	beat.Tasks.Rebuild, beat.Tasks.Unsaved = errant.Rebuild(now)
 	if a.logins != nil {
 		beat.NoFollow = a.logins.Unreached()

@@ -15,7 +15,7 @@ func roleOf(s mysql.State) string {
 		return ""
 	case s.Replication != nil:
 		return "replica"
-	case s.ReadOnly:
+	case !s.Open():
 		return "none"
 	}
 	return "primary"
@@ -27,9 +27,11 @@ func (a *Agent) answer(s mysql.State, binlog *api.Binlog) api.AgentState {
 	answer := api.AgentState{
 		Address: a.db.Address(), Incarnation: a.incarnation, ServerID: now.ServerID(), Version: s.Version, ReadOnly: s.ReadOnly, Role: roleOf(s),
 		LagSeconds: -1, Prepared: now.Memory.Prepared, Stamp: now.Memory.Stamp, Alarm: now.Alarm, Unfit: now.Unfit,
-		SemiSync: semiSyncInWords(s.SemiSync), Binlog: binlog, Alive: s.Reachable && !now.Dead, Dead: now.Dead,
+		SemiSync: semiSyncInWords(s.SemiSync), Binlog: binlog, Alive: s.Reachable && !now.Dead,
 		Applied: s.GTIDSlavePos, HighWater: now.HighWater.String(), Forgot: now.Memory.Forgot,
+		Flavor: string(now.Seen.Flavor), ServerUUID: now.Seen.UUID, GTIDPurged: s.GTIDPurged,
 	}
+	answer.Dead, answer.ClosedLog = a.death(now)
 	if r := s.Replication; r != nil {
 		answer.Receiving, answer.Received = r.IORunning != "No", r.GtidIOPos
 		answer.Source, answer.IORunning, answer.SQLRunning, answer.LagSeconds = r.Source(), r.IORunning, r.SQLRunning, r.SecondsBehind

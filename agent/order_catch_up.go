@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
@@ -13,30 +12,18 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// catching is a database that can take part in a failover's catch-up.
-type catching interface {
-	Supply(ctx context.Context, timeout time.Duration) (mysql.Received, error)
-	CatchUp(ctx context.Context, req mysql.CatchUpRequest) (mysql.Received, error)
-	Unblock(ctx context.Context) (stop func())
-}
-
-// A changed signature would turn the catch-up off in silence.
-var _ catching = (*mysql.Server)(nil)
-
 // beginCatchUp is begin for both sides of a catch-up. A new leader's orders have the same stamp, so they cancel this
 // order by their rank.
-func (a *Agent) beginCatchUp(ctx context.Context, req *wire.Request, hostGroup string, d api.Datasource) (*order, catching, error) {
-	db := optional[catching](a.db)
-	if db == nil {
-		return nil, nil, api.Errorf(api.UnknownRequest, "%s: the database of %s cannot do that", req.Name, a.db.Address())
+func (a *Agent) beginCatchUp(ctx context.Context, req *wire.Request, hostGroup string, d api.Datasource) (*order, error) {
+	if a.lacks.catchUp {
+		return nil, api.Errorf(api.UnknownRequest, "%s: the database of %s cannot do that", req.Name, a.db.Address())
 	}
-	o, err := a.begin(ctx, req, rolelock.Follow, hostGroup, d, api.StepCatchingUp)
-	return o, db, err
+	return a.begin(ctx, req, rolelock.Follow, hostGroup, d, api.StepCatchingUp)
 }
 
 // supplyDatasource applies everything that this replica received, so that the candidate can fetch it from here.
 func (a *Agent) supplyDatasource(ctx context.Context, req *wire.Request, body api.SupplyDatasourceRequest) (api.AgentState, error) {
-	o, db, err := a.beginCatchUp(ctx, req, body.HostGroup, body.Source)
+	o, err := a.beginCatchUp(ctx, req, body.HostGroup, body.Source)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -48,7 +35,7 @@ func (a *Agent) supplyDatasource(ctx context.Context, req *wire.Request, body ap
 	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}
-	got, err := db.Supply(o.ctx, milliseconds(body.TimeoutMS))
+	got, err := a.db.Supply(o.ctx, milliseconds(body.TimeoutMS))
 	if err != nil {
 		return api.AgentState{}, a.notApplied(o, err)
 	}
@@ -61,7 +48,7 @@ func (a *Agent) catchUpDatasource(ctx context.Context, req *wire.Request, body a
 	if err != nil {
 		return api.AgentState{}, err
 	}
-	o, db, err := a.beginCatchUp(ctx, req, body.HostGroup, body.Candidate)
+	o, err := a.beginCatchUp(ctx, req, body.HostGroup, body.Candidate)
 	if err != nil {
 		return api.AgentState{}, err
 	}
@@ -76,7 +63,7 @@ func (a *Agent) catchUpDatasource(ctx context.Context, req *wire.Request, body a
 	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}
-	got, err := db.CatchUp(o.ctx, mysql.CatchUpRequest{
+	got, err := a.db.CatchUp(o.ctx, mysql.CatchUpRequest{
 		Host: source.Host, Port: source.Port, ServerID: body.Source.ServerID, GTID: body.GTID, Timeout: milliseconds(body.TimeoutMS),
 	})
 	if err != nil {
@@ -89,14 +76,6 @@ func (a *Agent) catchUpDatasource(ctx context.Context, req *wire.Request, body a
 	return a.received(o, "caught up from "+body.Source.Address, got)
 }
 
-// unblock kills the sessions whose locks hold up the applier, until stop is called.
-func (a *Agent) unblock(ctx context.Context) (stop func()) {
-	if db := optional[catching](a.db); db != nil {
-		return db.Unblock(ctx)
-	}
-	return func() {}
-}
-
 // notApplied is o.failed for an order that waits for the applier. The keepers may repeat the order while the applier works.
 func (a *Agent) notApplied(o *order, err error) error {
 	if late, ok := errors.AsType[*mysql.PositionTimeoutError](err); ok && late.Working {
@@ -107,5 +86,5 @@ func (a *Agent) notApplied(o *order, err error) error {
 
 // catchesUp reports whether this server can take either side of a catch-up.
 func (a *Agent) catchesUp(s mysql.State) bool {
-	return optional[catching](a.db) != nil && (!s.Reachable || s.LogBin && s.LogSlaveUpdates)
+	return !a.lacks.catchUp && (!s.Reachable || s.LogBin && s.LogSlaveUpdates)
 }

@@ -77,12 +77,21 @@ func (a *Agent) FenceDatasourceProcessor(ctx context.Context, req *wire.Request,
 	return a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable, s.ReadOnly = true, result.ReadOnly }), &binlog), nil
 }
 
+// closedLogWait bounds a fence's wait for the reading of a closed binary log. Keepers without an answer would go on without
+// the log when the lease is out.
+const closedLogWait = 500 * time.Millisecond
+
 // fencedDead answers for a dead server. my.cnf restarts the server read-only (R21), and the check of its start enforces that.
 func (a *Agent) fencedDead(o *order) (api.AgentState, error) {
 	confirm := a.lease.BeginFence()
 	confirm()
 	a.log.Info("fenced: the server is dead", "stamp", o.Stamp)
-	return a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable = false }), nil), nil
+	ctx, cancel := context.WithTimeout(o.ctx, closedLogWait)
+	defer cancel()
+	closedLog := a.closedLog.Await(ctx) // R32
+	answer := a.answer(a.server.Acted(func(s *mysql.State) { s.Reachable = false }), nil)
+	answer.Dead, answer.ClosedLog = a.server.Dead(), closedLog
+	return answer, nil
 }
 
 // minFence is the floor to which a lease can shorten a planned fence.
@@ -127,7 +136,7 @@ func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Reques
 	}
 	// read_only=0 is not enough: a restarted server has semi-sync off, and would confirm commits that no replica has.
 	a.contact.Hurry()
-	if _, err := a.db.Promote(o.ctx, a.lease); err != nil { // R14
+	if _, err := a.db.Promote(o.ctx, opening{a}); err != nil { // R14
 		return api.AgentState{}, o.failed(err)
 	}
 	a.log.Info("writable again after a rollback", "stamp", o.Stamp)

@@ -60,7 +60,7 @@ func (a *Agent) WaitPositionProcessor(ctx context.Context, req *wire.Request, bo
 		return api.AgentState{}, err
 	}
 	if body.Unblock {
-		defer a.unblock(ctx)()
+		defer a.db.Unblock(ctx)()
 	}
 	if err := a.db.WaitPosition(ctx, body.GTID, milliseconds(body.TimeoutMS)); err != nil {
 		return api.AgentState{}, convert.Error(err)
@@ -89,16 +89,15 @@ func compare(candidate, primary string) error {
 	}
 	mine, err1 := gtid.ParseState(candidate)
 	theirs, err2 := gtid.ParseState(primary)
-	missing, err3 := theirs.Minus(mine).IDs()
-	errant, err4 := mine.Minus(theirs).IDs()
-	if err := cmp.Or(err1, err2, err3, err4); err != nil {
+	missing, errant := theirs.Minus(mine), mine.Minus(theirs)
+	if err := cmp.Or(err1, err2, missing.Err()); err != nil {
 		return api.Errorf(api.DataRead, "compare what candidate and primary have: %v", err)
 	}
-	if len(missing) > 0 {
-		return api.Errorf(api.BinlogInconsistent, "the candidate lacks %v of the primary", missing)
+	if !missing.Empty() {
+		return api.Errorf(api.BinlogInconsistent, "the candidate lacks %s of the primary", convert.Listed(missing))
 	}
-	if len(errant) > 0 {
-		return api.Errorf(api.BinlogInconsistent, "the candidate has %v that the primary lacks: it is errant", errant)
+	if !errant.Empty() {
+		return api.Errorf(api.BinlogInconsistent, "the candidate has %s that the primary lacks: it is errant", convert.Listed(errant))
 	}
 	return nil
 }
@@ -154,7 +153,9 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 }
 
 // promoted applies a promotion to the cached state.
-func promoted(s *mysql.State) { s.Reachable, s.ReadOnly, s.Replication = true, false, nil }
+func promoted(s *mysql.State) {
+	s.Reachable, s.ReadOnly, s.HalfOpen, s.Replication = true, false, false, nil
+}
 
 // aheadTimeout bounds each step that runs ahead of a promotion.
 const aheadTimeout = 5 * time.Second
@@ -171,7 +172,7 @@ func (a *Agent) rotateAhead() {
 	})
 }
 
-// standByAhead ends a caught-up candidate's replication while the keepers write the commit. This step is about half of
+// standByAhead stops a caught-up candidate's receiver while the keepers write the commit. This step is about half of
 // a promotion. After a rollback the level restarts replication at the next heartbeat.
 func (a *Agent) standByAhead(stamp api.Stamp) {
 	a.ahead.Go(func() {

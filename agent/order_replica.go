@@ -59,7 +59,7 @@ func (a *Agent) StopReceivingDatasourceProcessor(ctx context.Context, req *wire.
 		return api.AgentState{}, err
 	}
 	a.lease.Revoke()
-	defer a.unblock(o.ctx)() // an earlier STOP SLAVE may wait for a blocked applier, and this one behind it
+	defer a.db.Unblock(o.ctx)() // an earlier STOP SLAVE may wait for a blocked applier, and this one behind it
 	got, err := a.db.StopReceiving(o.ctx)
 	if errors.Is(err, mysql.ErrNotReplica) {
 		return a.outside(o)
@@ -67,7 +67,24 @@ func (a *Agent) StopReceivingDatasourceProcessor(ctx context.Context, req *wire.
 	if err != nil {
 		return api.AgentState{}, o.failed(err)
 	}
-	return a.received(o, "receives nothing more", got)
+	if err := a.countsAcknowledged(o); err != nil {
+		return api.AgentState{}, err
+	}
+	answer, err := a.received(o, "receives nothing more", got)
+	answer.HighWater = a.memory.ReceivedFrom(body.Primary.Address).String() // R27: a parked replica may not have heard of the commit
+	return answer, err
+}
+
+// countsAcknowledged refuses to answer for a MySQL replica whose received set may lack what it has acknowledged (R27).
+func (a *Agent) countsAcknowledged(o *order) error {
+	if a.server.Status().Seen.Flavor != mysql.MySQL {
+		return nil
+	}
+	s, err := a.server.Probe(o.ctx) // the last check may predate the setting
+	if why := a.ignoring.Why(s); err == nil && why != "" {
+		return api.Errorf(api.NotReplica, "%s cannot say what it has acknowledged: %s", a.db.Address(), why)
+	}
+	return err
 }
 
 // outside answers with the executed position of a server that has no source and no relay log. The memory keeps
@@ -114,8 +131,8 @@ func (a *Agent) received(o *order, what string, got mysql.Received) (api.AgentSt
 	return answer, nil
 }
 
-// ResumeDatasourceProcessor restarts replication after a rolled-back failover. The level handles a server whose source
-// has changed.
+// ResumeDatasourceProcessor restarts replication after a rolled-back switch. The level handles a server that has caught up
+// from another replica.
 func (a *Agent) ResumeDatasourceProcessor(ctx context.Context, req *wire.Request, body api.ResumeDatasourceRequest) (api.AgentState, error) {
 	o, err := a.begin(ctx, req, rolelock.Follow, body.HostGroup, a.here(), api.StepRollingBack, api.StepIdle)
 	if err != nil {
@@ -130,8 +147,14 @@ func (a *Agent) ResumeDatasourceProcessor(ctx context.Context, req *wire.Request
 	if err != nil {
 		return api.AgentState{}, err
 	}
+	if o.IsParked(s.Replication) {
+		return a.returnTo(o, body.Primary)
+	}
 	if s.Replication == nil || s.Replication.Source() != body.Primary.Address {
 		return api.AgentState{}, api.Errorf(api.NotReplica, "%s does not replicate from %s", a.db.Address(), body.Primary.Address)
+	}
+	if unfit := a.server.Status().Unfit; unfit != "" && s.Flavor == mysql.MySQL { // MySQL lets an errant server acknowledge
+		return api.AgentState{}, api.Errorf(api.NotReplica, "%s stays stopped until its agent has compared it with the primary: %s", a.db.Address(), unfit)
 	}
 	if err := a.db.Resume(o.ctx); err != nil {
 		a.server.Recheck()

@@ -108,7 +108,7 @@ func (a *Agent) remember(m memory.Memory) error {
 	if err := a.memory.Write(m); err != nil {
 		return err
 	}
-	if m.Lost() && !was.Lost() && a.cfg.ServerConf != "" {
+	if m.Lost() && !was.Lost() && a.cfg.ServerConf != "" && !a.server.Status().OnMySQL() { // MySQL's recovery truncates nothing
 		a.server.KillInRecovery()
 	}
 	if a.ordered != "" {
@@ -128,7 +128,7 @@ type pendingWrite struct {
 // rememberMeanwhile writes the memory concurrently with an order's preparatory steps. The caller holds the turn until
 // remembered returns.
 func (a *Agent) rememberMeanwhile(m memory.Memory) (permit *pendingWrite, remembered func()) {
-	p := &pendingWrite{Permit: a.lease, done: make(chan struct{})}
+	p := &pendingWrite{Permit: opening{a}, done: make(chan struct{})}
 	go func() {
 		defer close(p.done)
 		p.err = a.remember(m)

@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -76,25 +77,33 @@ func preflightOptions(body api.PreflightDatasourceRequest, own string) (mysql.Pr
 // errantCheck compares the candidate's transactions with the primary's current state.
 func errantCheck(candidate string, primary mysql.State) mysql.Finding {
 	f := mysql.Finding{Rule: "has all that the candidate has", Input: "candidate " + candidate}
-	theirs, err := mysql.ParseGTIDState(candidate)
-	if err != nil {
-		f.Detail = err.Error()
+	theirs, _ := gtid.ParseState(candidate) // the difference has the error
+	mine := convert.Executed(primary)
+	switch errant := theirs.Minus(mine); {
+	case errant.Err() != nil:
+		if f.Detail = errant.Err().Error(); primary.Flavor != mysql.MySQL {
+			f.Detail = fmt.Sprintf("%v: %s", mysql.ErrBadGTID, f.Detail)
+		}
+		return f
+	case !errant.Empty():
+		f.Detail = fmt.Sprintf("the candidate has %s that the primary lacks: save them and clone it", convert.Listed(errant))
 		return f
 	}
-	mine, err := primary.Executed()
-	if err != nil {
-		f.Detail = err.Error()
-		return f
-	}
-	if errant := mysql.Errant(theirs, mine); len(errant) > 0 {
-		f.Detail = fmt.Sprintf("the candidate has %v that the primary lacks: save them and clone it", errant)
-		return f
-	}
-	if forgotten := mysql.Forgotten(theirs, mine); len(forgotten) > 0 {
+	if forgotten := forgottenBy(theirs, mine); len(forgotten) > 0 {
 		f.Detail = fmt.Sprintf("the candidate is a clone that does not know %v of the primary: the others would look errant to it; "+
 			"stop its agent, RESET SLAVE ALL, RESET MASTER there, start the agent", forgotten)
 		return f
 	}
 	f.OK = true
 	return f
+}
+
+// forgottenBy lists the primary's origins that a MariaDB candidate does not know. A MySQL set forgets nothing.
+func forgottenBy(candidate, primary gtid.Set) []mysql.GTID {
+	theirs, err1 := mysql.StateOf(candidate)
+	mine, err2 := mysql.StateOf(primary)
+	if err1 != nil || err2 != nil {
+		return nil
+	}
+	return mysql.Forgotten(theirs, mine)
 }

@@ -91,7 +91,7 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, retry
 			return nil // R20: the keepers record the replica first
 		}
 	case promote:
-		if a.lease.Holds() != nil {
+		if (opening{a}).Holds() != nil {
 			return nil // R14: only a lease makes the server writable
 		}
 		if err := a.restarts.Admit(taken, seen); errors.Is(err, api.ErrNotReady) {
@@ -112,6 +112,9 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, retry
 func (a *Agent) keepRole(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) {
 	if primary.Address != a.db.Address() {
 		a.follower.KeepApplying(ctx, primary, s)
+		if a.follower.StopErrant(ctx, primary, s) {
+			return
+		}
 	}
 	switch {
 	case v.unfit:
@@ -132,7 +135,9 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok
 	if m.Stale(grant.Stamp) { // R8
 		return m, false, nil
 	}
-	a.learnTLS(grant.ReplicationTLS)
+	if grant.ReplicationTLS != nil { // as the group's other servers have it
+		a.db.SetGroupTLS(*grant.ReplicationTLS)
+	}
 	mine := grant.Primary.Address == a.db.Address()
 	if mine {
 		if err := a.isMe(ctx, grant.Primary); errors.Is(err, &api.Error{Code: api.IdentityMismatch}) {
@@ -155,7 +160,7 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok
 	if !m.StoppedAt(grant.Stamp) {
 		m.Stopped = 0
 	}
-	m = a.restarts.NoteAdmission(replication.NoteReign(m, grant, now), grant)
+	m = a.restarts.NoteAdmission(replication.NoteReign(noteServer(m, grant, now.State), grant, now), grant)
 	return m, true, a.remember(m) // R16
 }
 
@@ -175,16 +180,20 @@ func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Gran
 	switch d {
 	case promote:
 		a.log.Info("this server is the primary: making it writable", "stamp", grant.Stamp)
-		_, err = a.db.Promote(ctx, a.lease)
+		_, err = a.db.Promote(ctx, opening{a})
 		now, wrong = promoted, "this server should be writable and is not"
 	case setReadOnly:
+		if a.awaitScript(ctx) {
+			return nil
+		}
 		a.log.Warn("this server is not the primary, but writable: making it read-only", "primary", primary, "stamp", grant.Stamp)
 		err = a.db.SetReadOnly(ctx)
 		now, wrong = func(s *mysql.State) { s.ReadOnly = true }, "this server is writable and should not be"
 	case stopReceiving:
-		a.log.Warn("the primary lacks what replicas have received: taking nothing more from it", "primary", primary)
+		why := cmp.Or(replication.IgnoresSource(a.server.State()), "the primary lacks what replicas have received")
+		a.log.Warn("taking nothing more from the primary", "primary", primary, "why", why)
 		_, err = a.db.StopReceiving(ctx)
-		now, wrong = func(*mysql.State) {}, "this server receives from a primary that lacks transactions"
+		now, wrong = func(*mysql.State) {}, "this server still receives, although "+why
 	case follow:
 		var source mysql.Source
 		var result mysql.Following
@@ -208,6 +217,7 @@ func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Gran
 	case rolelock.GaveWay(yielding):
 	case late != nil && late.Working: // R27: no alarm, which would tempt an operator to restart the replica
 		a.log.Info("the replica applies what it has received before it follows: leave it alone", "primary", primary, "applied", late.Have, "of", late.Want)
+	case a.server.Ending(yielding, err): // the keepers report that server
 	case err != nil:
 		if alarm := wrong + ": " + a.follower.Explain(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
 			a.alarms.SetUnfit(alarm)
@@ -233,10 +243,10 @@ func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Gran
 func (a *Agent) wantWritable(m memory.Memory) {
 	a.contact.standIn(api.Grant{
 		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
-		ReplicaSet: m.Set(), Failsafe: m.Failsafe, Peers: api.SplitPeers(m.Peers),
+		ReplicaSet: m.Set(), Failsafe: m.Failsafe, Peers: api.SplitPeers(m.Peers), Flavor: m.Flavor,
 		Admission: &api.Admission{}, // R29: no keeper has admitted a restarted server
 	})
-	if a.server.State().ReadOnly {
+	if !a.server.State().Open() {
 		poke(a.act)
 	}
 }

@@ -29,6 +29,11 @@ func TestCompareWith(t *testing.T) {
 	idle := func(committed uint64, address string) api.Grant {
 		return grant(stamp(5, api.StepIdle), committed, address, true)
 	}
+	ignoring := func(io, servers string, id uint32) mysql.State {
+		s := with(replica(), source(primary, io, "Yes"))
+		s.Flavor, s.ServerID, s.Replication.SourceServerID, s.Replication.IgnoredServers = mysql.MySQL, id, 2, servers
+		return s
+	}
 	known := idle(3, primary)
 	known.Primary.ServerID = "2"
 	for _, test := range []struct {
@@ -68,6 +73,10 @@ func TestCompareWith(t *testing.T) {
 		{name: "a replica of another in a new group", grant: idle(0, primary), state: with(replica(), source(other, "Yes", "Yes")), do: rename, alarm: "replicates from " + other},
 		{name: "another server under the primary's name", grant: known, state: with(replica(), func(s *mysql.State) { s.Replication.SourceServerID = 9 }), alarm: "has the server_id 9"},
 		{name: "a replica of the server that is known", grant: known, state: with(replica(), func(s *mysql.State) { s.Replication.SourceServerID = 2 })},
+		{name: "a replica that ignores the primary", grant: known, state: ignoring("Yes", "12, 2", 3), do: stopReceiving, quiet: true},
+		{name: "the same, stopped", grant: known, state: ignoring("No", "12, 2", 3), alarm: "IGNORE_SERVER_IDS=()"},
+		{name: "a replica that ignores others", grant: known, state: ignoring("Yes", "12, 22", 3)},
+		{name: "a replica that took the primary's server_id", grant: known, state: ignoring("Yes", "", 2), do: stopReceiving, quiet: true},
 		{name: "an empty server", grant: idle(3, primary), state: with(fenced(), func(s *mysql.State) { s.GTIDBinlogState = "" }), alarm: "clone it"},
 		{name: "the old primary, before the commit", grant: grant(stamp(5, api.StepFencing), 3, primary, false), state: fenced(), quiet: true},
 		{name: "a broken replica in a rollback", grant: grant(stamp(5, api.StepRollingBack), 3, primary, true), state: with(replica(), source(primary, "No", "No")), quiet: true},

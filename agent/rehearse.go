@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/zerokeeper/zero/agent/internal/rehearsal"
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
 )
@@ -36,7 +37,7 @@ func (a *Agent) Rehearse(more Rehearsed) {
 
 func (a *Agent) wireRehearsal() {
 	a.rehearsal = rehearsal.New(rehearsal.Config{
-		Address: a.db.Address(), Dir: a.cfg.DataDir, ServerConf: a.cfg.ServerConf, Database: optional[rehearsal.Database](a.db),
+		Address: a.db.Address(), Dir: a.cfg.DataDir, ServerConf: a.cfg.ServerConf, Database: unless[rehearsal.Database](a.lacks.rehearsal, a.db),
 		Every: a.cfg.RehearseEvery, Scene: a.scene, Switching: a.Switching,
 	})
 	a.loops = append(a.loops, a.rehearsal.Run)
@@ -48,7 +49,7 @@ func (a *Agent) scene() rehearsal.Scene {
 	link := a.link
 	a.mu.Unlock()
 	return rehearsal.Scene{
-		State: now.State, PID: now.PID, Grant: a.place().grant, Retired: now.Dead || now.Unsupported || now.Clone.Runs(),
-		Routes: drill.Routes(link, a.contact.last().voters),
+		State: now.State, PID: now.PID, Grant: a.place().grant, Routes: drill.Routes(link, a.contact.last().voters),
+		Retired: now.Dead || now.Unsupported || now.Clone.Runs() || mysql.ShuttingDown(now.Trouble),
 	}
 }

@@ -46,7 +46,7 @@ func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 	switch {
 	case !grant.Open || memory.InSwitch(grant.Stamp.Step):
 		return verdict{quiet: true}
-	case r == nil && !s.ReadOnly:
+	case r == nil && s.Open():
 		return verdict{}
 	case r == nil, grant.Committed != 0 && m.Prepared == grant.Committed:
 		return verdict{do: promote}
@@ -81,6 +81,11 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 		return verdict{alone: true}
 	case replication.PrimaryBehind(grant):
 		return verdict{quiet: true}
+	case grant.Apart == "" && r != nil && r.Source() == primary && replication.IgnoresSource(s) != "":
+		if r.IORunning != "No" {
+			return verdict{do: stopReceiving, quiet: true}
+		}
+		return verdict{unfit: true, alarm: replication.IgnoresSource(s)}
 	case r != nil && r.Source() == primary && r.IORunning == "Yes" && replication.OtherSource(r, grant.Primary): // R24
 		return verdict{unfit: true, alarm: fmt.Sprintf("the server that this host knows as %s has the server_id %d, and the primary has %s: "+
 			"fix the name or the server_id", primary, r.SourceServerID, grant.Primary.ServerID)}
@@ -93,10 +98,10 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 			return v
 		}
 		return verdict{}
-	case r == nil && (grant.Committed == 0 || s.GTIDBinlogState == "" && s.GTIDSlavePos == ""):
+	case r == nil && (grant.Committed == 0 || !hadGroupData(m, s)):
 		return verdict{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: "+
 			"clone it, or set replication up", primary)}
-	case r != nil && r.Source() != primary && r.Source() != m.Detour && grant.Committed == 0:
+	case r != nil && r.Source() != primary && r.Source() != m.Detour && !m.IsParked(r) && grant.Committed == 0:
 		return verdict{do: rename, unfit: true, alarm: fmt.Sprintf("this server replicates from %s, but %s is writable", r.Source(), primary)}
 	}
 	return verdict{do: follow}

@@ -14,8 +14,8 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/memory"
-	"github.com/zerokeeper/zero/agent/internal/rehearsal"
 	"github.com/zerokeeper/zero/agent/internal/replication"
+	"github.com/zerokeeper/zero/agent/internal/shutdown"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -35,15 +35,19 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		return nil, errors.Join(err, store.Close())
 	}
 	a := &Agent{
-		cfg: cfg, log: cfg.Logger, db: cfg.Database, incarnation: newIncarnation(), memory: store, promises: promises,
+		cfg: cfg, log: cfg.Logger, incarnation: newIncarnation(), memory: store, promises: promises,
 		alarms: health.NewAlarms(cfg.Database.Address(), cfg.Logger), contact: newContact(), act: make(chan struct{}, 1), lag: -1,
 	}
+	a.db, a.lacks = adapt(cfg.Database)
+	a.db.ExpectFlavor(rememberedFlavor(store.Get()))
 	var pid int
 	a.lease, pid = lease.Open(lease.Config{
 		Dir: cfg.DataDir, Boot: boot, Guard: cfg.Guard, Promised: promises.Left, Hurry: a.contact.Hurry, Alarms: a.alarms, Log: a.log,
 	}, store.Get())
 	a.wireHealth(pid, now)
-	a.wireReplication(boot, now)
+	if err := a.wireReplication(boot, now); err != nil {
+		return nil, errors.Join(err, a.Close())
+	}
 	a.failsafe = failsafe.New(failsafe.Config{
 		Memory: store, Promises: promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Won: a.wantWritable, Log: a.log,
 	})
@@ -51,45 +55,53 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.enforce)
 	a.wireRehearsal()
 	a.handlers = a.handlerTable()
+	if db, own := cfg.Database.(*mysql.Server); own {
+		a.wireAdoption(db)
+		a.loops = append(a.loops, (&shutdown.Lookout{Database: db, Server: a.server, Log: a.log}).Run)
+	}
 	return a, nil
 }
 
 func (a *Agent) wireHealth(pid int, now func() time.Time) {
 	a.server = health.New(health.Config{
 		Database: a.db, Heartbeats: a.contact, Lease: a.lease, Memory: a.memory, Turn: &a.turn, Alarms: a.alarms, Log: a.log,
-		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: func() { poke(a.act) },
+		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: func() { a.closedLog.Look(); poke(a.act) },
 		RehearseEvery: a.cfg.RehearseEvery,
 	})
-	a.loops = append(a.loops, a.server.Watch, a.server.WatchProcess)
-	if db, able := a.db.(health.LoginDatabase); able {
-		a.logins = &health.Logins{Database: db, Grants: a.contact.Grants, Alarms: a.alarms, Log: a.log, Every: a.cfg.RehearseEvery}
+	a.closedLog = shutdown.NewClosedLog(a.server, a.contact.Hurry, a.log)
+	a.loops = append(a.loops, a.server.Watch, a.server.WatchProcess, a.closedLog.Run)
+	if !a.lacks.logins {
+		a.logins = &health.Logins{Database: a.db, Grants: a.contact.Grants, Alarms: a.alarms, Log: a.log, Every: a.cfg.RehearseEvery}
 		a.loops = append(a.loops, a.logins.Run)
 	}
-	if db, able := a.db.(clients.Database); able {
+	if !a.lacks.view {
 		trouble := func() error { return a.server.Status().Trouble }
 		a.clients = clients.New(clients.Config{
-			Database: db, Lease: a.lease, Trouble: trouble, Alarms: a.alarms, Log: a.log, Timeout: a.cfg.StateTimeout, Every: a.cfg.RehearseEvery,
+			Database: a.db, Dir: a.cfg.DataDir, Lease: a.lease, Trouble: trouble, Alarms: a.alarms, Log: a.log,
+			Timeout: a.cfg.StateTimeout, Every: a.cfg.RehearseEvery,
 		})
 		a.loops = append(a.loops, a.clients.Run)
 	}
 }
 
-func (a *Agent) wireReplication(boot string, now func() time.Time) {
+func (a *Agent) wireReplication(boot string, now func() time.Time) error {
 	env := replication.Env{Address: a.db.Address(), Server: a.server, Keepers: a.contact, Alarms: a.alarms, Log: a.log, Now: now}
 	a.restarts = &replication.Restarts{
-		Env: env, Database: optional[replication.RestartDatabase](a.db), Memory: a.memory, Dir: a.cfg.DataDir, Boot: boot,
+		Env: env, Database: unless[replication.RestartDatabase](a.lacks.restarts, a.db), Memory: a.memory, Dir: a.cfg.DataDir, Boot: boot,
 	}
 	a.restarts.LoadRedo()
 	a.follower = &replication.Follower{
-		Env: env, Database: a.db, Repairs: optional[replication.RepairDatabase](a.db), Restarts: a.restarts, Dir: a.cfg.DataDir, CanClone: a.cfg.CanClone,
+		Env: env, Database: a.db, Repairs: unless[replication.RepairDatabase](a.lacks.repairs, a.db),
+		Restarts: a.restarts, Vouch: a.memory.Vouch, Dir: a.cfg.DataDir, CanClone: a.cfg.CanClone,
 	}
 	a.semiSync = &replication.SemiSync{
-		Env: env, Database: a.db, Replicas: optional[replication.ReplicaDatabase](a.db), Memory: a.memory, Turn: &a.turn,
+		Env: env, Database: a.db, Replicas: unless[replication.ReplicaDatabase](a.lacks.replicas, a.db), Memory: a.memory, Turn: &a.turn,
 		Promised: a.promises.Left, Timeout: a.cfg.RoleTimeout,
 	}
-	if db, able := a.db.(replication.SessionDatabase); able {
-		a.loops = append(a.loops, func(ctx context.Context) { a.strangers.Watch(ctx, env, db) })
+	if !a.lacks.sessions {
+		a.loops = append(a.loops, func(ctx context.Context) { a.strangers.Watch(ctx, env, a.db) })
 	}
+	return a.follower.LoadClaims()
 }
 
 // serverAnswered passes the state of a successful check to those who track the server's history.
@@ -101,25 +113,6 @@ func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
 		a.contact.Hurry()
 	}
 	a.restarts.Look(ctx, s)
-}
-
-// A changed signature would turn an optional view off in silence.
-var _ interface {
-	health.LoginDatabase
-	clients.Database
-	rehearsal.Database
-	replication.RestartDatabase
-	replication.RepairDatabase
-	replication.ReplicaDatabase
-	replication.SessionDatabase
-	filtering
-	encrypting
-} = (*mysql.Server)(nil)
-
-// optional returns db as a room's view T, or nil if db lacks a method of T.
-func optional[T any](db Database) T {
-	view, _ := db.(T)
-	return view
 }
 
 // bootID returns the host's boot id, or "" if unknown.

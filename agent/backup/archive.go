@@ -11,13 +11,15 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 const (
 	format = 1 // of manifests
 	// encryptedFormat makes a release without encryption stop at the manifest. It would take the object for a damaged one.
 	encryptedFormat = 2
+	// MySQLFormat marks every manifest of a MySQL archive, with or without encryption. A release without MySQL stops at it.
+	MySQLFormat = 3
 
 	dataSuffix     = ".zst"
 	manifestSuffix = ".json"
@@ -43,8 +45,8 @@ type Segment struct {
 	From     int64  `json:"from"` // offsets in the file
 	To       int64  `json:"to"`
 
-	Before       string    `json:"before"` // gtid_binlog_state at From
-	After        string    `json:"after"`  // gtid_binlog_state at To
+	Before       string    `json:"before"` // the GTID state at From: gtid_binlog_state, or gtid_executed on MySQL
+	After        string    `json:"after"`  // the GTID state at To
 	Transactions int       `json:"transactions"`
 	FirstGTID    string    `json:"firstGtid,omitempty"`
 	LastGTID     string    `json:"lastGtid,omitempty"`
@@ -60,7 +62,9 @@ type Segment struct {
 
 	Recipients crypt.Recipients `json:"recipients,omitempty"` // empty: plain text
 	// Outline stands in for an encrypted segment in which a domain's writer changes. See Landmarks.
-	Outline string `json:"outline,omitempty"`
+	// A MySQL segment always has one: see Runs.
+	Outline    string `json:"outline,omitempty"`
+	ServerUUID string `json:"serverUuid,omitempty"` // only on MySQL
 
 	hashed bool        // this process has computed SHA256 from the bytes that it uploaded
 	own    *crypt.Keys // reads the encrypted object that this process has uploaded
@@ -130,15 +134,29 @@ func (a Archive) manifest(ctx context.Context, s span) (Segment, error) {
 	if err := store.GetJSON(ctx, a.Store, key, &seg); err != nil {
 		return Segment{}, err
 	}
-	if seg.Format > encryptedFormat {
+	if seg.Format > MySQLFormat {
 		return Segment{}, fmt.Errorf("%s has format %d: upgrade zero", key, seg.Format)
 	}
-	_, before := mysql.ParseGTIDState(seg.Before)
-	_, after := mysql.ParseGTIDState(seg.After)
-	if seg.span() != s || before != nil || after != nil {
+	if seg.span() != s || !seg.valid() {
 		return Segment{}, fmt.Errorf("%s: %w: it is not this segment's manifest", key, store.ErrCorrupt)
 	}
 	return seg, nil
+}
+
+// valid reports whether the manifest's GTIDs are readable, and of its format's flavour.
+func (s Segment) valid() bool {
+	if s.MySQL() {
+		_, err := s.Runs()
+		return err == nil
+	}
+	both := stateOf(s.Before).Union(stateOf(s.After))
+	return both.Err() == nil && !both.IsMySQL()
+}
+
+// stateOf reads a GTID state of either flavour. Unreadable text gives an unknown set.
+func stateOf(text string) gtid.Set {
+	state, _ := gtid.ParseState(text)
+	return state
 }
 
 // Segments returns the segments of all servers, ordered by their files' second of creation, by name and by offset.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 // backupManifest marks a backup id as complete.
@@ -105,7 +106,11 @@ func (j *job) backup(ctx context.Context, id string, to store.Store) error {
 	if _, err := up.findBackup(ctx, id); err != nil { // another server may have taken the id meanwhile
 		return err
 	}
-	if err := store.PutJSON(ctx, to, up.backupKey(id), backupManifest{format, id, up.server, time.Now().UTC(), files}); err != nil {
+	m := backupManifest{format, id, up.server, time.Now().UTC(), files}
+	if j.Server.Flavor() == mysql.MySQL {
+		m.Format = MySQLFormat
+	}
+	if err := store.PutJSON(ctx, to, up.backupKey(id), m); err != nil {
 		return err
 	}
 	if err := j.purge(ctx, paths, up); err != nil { // the backup is complete regardless
@@ -120,7 +125,7 @@ func (j *job) secureAll(ctx context.Context, up *uploader, paths []string) ([]ar
 	j.enter(phaseUpload)
 	files, verified := []archivedFile{}, map[string]string{}
 	for i, next := range paths[1:] {
-		f, err := openClosed(paths[i], next)
+		f, err := j.openClosed(paths[i], next)
 		if err != nil {
 			return nil, err
 		}

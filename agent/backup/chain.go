@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strings"
 )
 
 // Continuous mode writes a segment each second. Merges keep the number of objects small.
@@ -66,6 +67,9 @@ func (c *chain) end(f *logFile) (int64, string) {
 		return 0, f.initial.String()
 	}
 	last := c.segments[len(c.segments)-1]
+	if f.mySQL { // SET gtid_purged may have added transactions that no file has
+		return last.To, stateOf(last.After).Union(f.facts.purged).String()
+	}
 	return last.To, last.After
 }
 
@@ -86,7 +90,7 @@ func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 		if err != nil {
 			return cmp.Or(uploads.wait(), err)
 		}
-		if s.Incident {
+		if s.Incident || strings.Contains(s.Outline, "@"+incidentWord) {
 			c.gap(s.File + " reports lost events: take a full backup")
 		}
 		from, before = s.To, s.After
@@ -126,17 +130,20 @@ func (c *chain) mergeDue() (first int, due bool) {
 		return 0, false
 	}
 	c.unmerged = 0
-	for first > 0 && c.segments[first-1].Outline == "" && size(first-1) <= 2*min(size(first), mergeSize) {
+	for first > 0 && !c.segments[first-1].changesWriter() && size(first-1) <= 2*min(size(first), mergeSize) {
 		first--
 	}
 	return first, count >= mergeLeast && size(first) <= 2*mergeSize
 }
 
+// changesWriter reports whether the outline has several runs.
+func (s Segment) changesWriter() bool { return strings.Contains(s.Outline, " ") }
+
 // mergeFrom replaces the segments from first on with one segment.
 func (c *chain) mergeFrom(ctx context.Context, f *logFile, first int) error {
-	to, _ := c.end(f)
-	s, err := f.scan(c.segments[first].From, to, c.segments[first].Before, c.outline(maxRuns))
-	if err != nil || s.To != to { // a file that became damaged replaces nothing, and neither does a full outline
+	last := c.segments[len(c.segments)-1]
+	s, err := f.scan(c.segments[first].From, last.To, c.segments[first].Before, c.outline(maxRuns))
+	if err != nil || s.To != last.To || s.After != last.After { // a file that became damaged replaces nothing, and neither does a full outline
 		return err
 	}
 	if s, err = c.put(ctx, f, s); err != nil {

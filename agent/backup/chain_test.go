@@ -15,7 +15,6 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 // rig has a binary log whose transactions are archived one to a segment.
@@ -148,11 +147,11 @@ func TestDamagedFile(t *testing.T) {
 	r.stock(count)
 	// Only the next file's initial state tells damage from a torn end.
 	for next, want := range map[string]error{s.After: binlog.ErrTruncated, s.Before: io.EOF} {
-		r.file.final, _ = mysql.ParseGTIDState(next)
+		r.file.final = new(stateOf(next))
 		_, err := r.file.scan(s.From, r.file.end, s.Before, nil)
 		r.is(err, want)
 	}
-	r.file.final, _ = mysql.ParseGTIDState(s.After)
+	r.file.final = new(stateOf(s.After))
 	_, err := r.file.scan(s.From, s.From, s.Before, nil) // cut between two transactions
 	r.is(err, binlog.ErrCorrupt)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 const (
@@ -26,7 +27,7 @@ type continuous struct {
 	current  string          // the current file's path and identity at the last listing
 	pending  [][2]string     // closed files to archive, each with its successor
 	complete map[string]bool // by identity
-	reached  mysql.GTIDState // by the files seen so far; nil before the first
+	reached  *gtid.Set       // by the files seen so far; nil before the first
 
 	turn    sync.Mutex        // held during work on a chain
 	chains  map[string]*chain // by identity
@@ -121,6 +122,9 @@ func (c *continuous) round(ctx context.Context) error {
 		return err
 	}
 	p, err := c.archive(ctx, f)
+	if err == nil && !p.claimed && !stateOf(p.state).Covers(f.facts.executed) {
+		err = fmt.Errorf("the server has committed %q, which %s lacks", f.facts.executed.Minus(stateOf(p.state)), f.info.Name())
+	}
 	if err == nil && whole && !p.claimed && !c.behind.Load() {
 		c.mu.Lock()
 		c.asOf, c.archived = start, p.state
@@ -138,7 +142,7 @@ func (c *continuous) relist(ctx context.Context, current *logFile) error {
 	complete := map[string]bool{}
 	c.pending = nil
 	for i, next := range paths[1:] {
-		if f, err := openClosed(paths[i], next); err == nil { // archiveClosed reports the error
+		if f, err := c.openClosed(paths[i], next); err == nil { // archiveClosed reports the error
 			f.Close()
 			if c.complete[f.id] {
 				complete[f.id] = true
@@ -160,7 +164,7 @@ func (c *continuous) archiveClosed(ctx context.Context) (whole bool, err error) 
 	whole = true
 	for i := 0; i < len(c.pending); {
 		var p progress
-		f, err := openClosed(c.pending[i][0], c.pending[i][1])
+		f, err := c.openClosed(c.pending[i][0], c.pending[i][1])
 		missing := errors.Is(err, fs.ErrNotExist)
 		if err == nil {
 			p, err = c.archive(ctx, f)
@@ -168,7 +172,7 @@ func (c *continuous) archiveClosed(ctx context.Context) (whole bool, err error) 
 		}
 		switch {
 		case missing: // checkGap sees what that means
-		case torn(err):
+		case torn(err), errors.Is(err, errAnonymous):
 			c.reportGap(err.Error())
 		case err != nil:
 			return false, err
@@ -196,7 +200,9 @@ func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err e
 	defer c.turn.Unlock()
 	c.checkGap(f)
 	if f.id == "" || f.id == c.claimed {
-		c.reached = c.reached.Merge(f.final)
+		if f.final != nil {
+			c.reach(*f.final)
+		}
 		return progress{state: f.initial.String(), claimed: f.id != ""}, nil
 	}
 	ch := c.chains[f.id]
@@ -220,18 +226,27 @@ func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err e
 	if p.untidy = len(ch.spare) > 0; p.untidy || f.final == nil {
 		c.chains[f.id] = ch
 	}
-	state, err := mysql.ParseGTIDState(p.state)
-	c.reached = c.reached.Merge(state)
+	state, err := gtid.ParseState(p.state)
+	if err == nil {
+		c.reach(state)
+	}
 	return p, err
 }
 
 // checkGap notices transactions before f that left the server without a copy.
 func (c *continuous) checkGap(f *logFile) {
-	purged, _ := c.purged.Load().(mysql.GTIDState)
-	if c.reached != nil && !c.reached.Merge(purged).Contains(f.initial) {
+	purged, _ := c.purged.Load().(gtid.Set)
+	if c.reached != nil && !c.reached.Union(purged).Covers(f.initial) {
 		c.reportGap(fmt.Sprintf("the archive reaches %q, but %s begins after %q", c.reached, f.info.Name(), f.initial))
 	}
-	c.reached = c.reached.Merge(f.initial)
+	c.reach(f.initial)
+}
+
+func (c *continuous) reach(state gtid.Set) {
+	if c.reached != nil {
+		state = c.reached.Union(state)
+	}
+	c.reached = &state
 }
 
 // claim keeps continuous mode away from a file until the next claim. Two writers would make overlapping segments.

@@ -1,4 +1,4 @@
-// Package backup archives a MariaDB server's binary logs, purges them safely, and reads the archive.
+// Package backup archives a MariaDB or MySQL server's binary logs, purges them safely, and reads the archive.
 //
 //	GROUP/binlog/LOG/FROM-TO.zst      a segment: the file's header, then its bytes FROM to TO, compressed
 //	GROUP/binlog/LOG/FROM-TO.zst.age  the same, then encrypted with age
@@ -9,4 +9,6 @@
 // An incident at a file's end gets a segment without transactions.
 // A segment is a valid binary log of whole, committed transactions. A file's chain is a sequence of segments from offset 0
 // without gap or overlap. The storage is the only record of the chain, so a killed agent resumes from a listing.
+//
+// A MySQL manifest has [MySQLFormat]. Its outline has a word SET@WRITER@FIRST@LAST for each [Run], with times in microseconds.
 package backup

@@ -58,7 +58,7 @@ func (h *host) hold(ctx context.Context, paths []string, next mysql.GTIDState) e
 			return fmt.Errorf("keep the binary logs for their backup: %w", err)
 		}
 	}
-	h.purged.Store(next)
+	h.purged.Store(next.Set())
 	h.behind.Store(true)
 	h.Logger.Warn("files named zero-held-* keep the old binary logs on the disk until their backup", "files", len(paths))
 	return nil

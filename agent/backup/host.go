@@ -16,7 +16,8 @@ type host struct {
 	Config
 	files    *mysql.BinlogFiles
 	metrics  *metrics
-	purged   atomic.Value // the mysql.GTIDState at the end of the last file that a job purged, or that is held
+	purged   atomic.Value // the gtid.Set at the end of the last file that a job purged, or that is held
+	facts    atomic.Value // the logFacts of the last openCurrent
 	holding  atomic.Bool  // held files may exist
 	behind   atomic.Bool  // held files are known to wait
 	draining sync.Mutex   // one goroutine archives the held files
@@ -33,7 +34,15 @@ func (h *host) openCurrent(ctx context.Context) (*logFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return openLog(end.Path, end.Offset)
+	facts := factsOf(end)
+	h.facts.Store(facts)
+	return facts.open(end.Path, end.Offset, nil)
+}
+
+// openClosed opens a file that next follows. openCurrent must have been called.
+func (h *host) openClosed(path, next string) (*logFile, error) {
+	facts, _ := h.facts.Load().(logFacts)
+	return facts.openClosed(path, next)
 }
 
 // listThrough returns the paths of the server's files, oldest first. The last path is current's.

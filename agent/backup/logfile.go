@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -13,10 +12,27 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/internal/logname"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // segmentSize ends a segment at the next commit, in bytes before compression.
 const segmentSize = 64 << 20
+
+// errAnonymous refuses a transaction that no restore could tell from another.
+var errAnonymous = errors.New("a transaction has no GTID, so the file is from before gtid_mode=ON: remove it with PURGE BINARY LOGS")
+
+// logFacts is what only a MySQL server can tell about its files. The zero value suits MariaDB.
+type logFacts struct {
+	uuid string
+	// purged precedes every file. A file's own start lacks what a clone or a restore has brought.
+	purged gtid.Set
+	// executed tells the committed transactions of the current file from those that wait for a replica.
+	executed gtid.Set
+}
+
+func factsOf(end mysql.CommittedEnd) logFacts {
+	return logFacts{uuid: end.ServerUUID, purged: stateOf(end.Purged), executed: stateOf(end.Executed)}
+}
 
 // logFile is an open binary log file of the server.
 type logFile struct {
@@ -26,36 +42,43 @@ type logFile struct {
 	segmentSize int64
 	serverID    uint32
 	header      []byte
-	initial     mysql.GTIDState
-	end         int64           // of the committed part
-	final       mysql.GTIDState // the next file's initial state; nil for the current file
+	mySQL       bool
+	facts       logFacts
+	initial     gtid.Set
+	end         int64     // of the committed part; on MySQL, see committed
+	final       *gtid.Set // the next file's initial state; nil for the current file
 	// settled means that every transaction of the earlier files is committed.
 	settled bool
 }
 
 // openClosed opens a file that next follows.
-func openClosed(path, next string) (*logFile, error) {
-	after, err := openLog(next, 0)
+func (facts logFacts) openClosed(path, next string) (*logFile, error) {
+	after, err := facts.open(next, 0, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer after.Close()
-	f, err := openLog(path, math.MaxInt64)
+	f, err := facts.open(path, math.MaxInt64, &after.initial)
 	if err != nil {
 		return nil, err
 	}
-	if f.final = after.initial; f.id == "" && !f.initial.Contains(f.final) {
+	if f.id == "" && !f.initial.Covers(after.initial) {
 		return nil, errors.Join(fmt.Errorf("%s: %w: its transactions are missing", path, binlog.ErrCorrupt), f.Close())
 	}
 	return f, nil
 }
 
+// openLog opens a file of MariaDB.
 func openLog(path string, committed int64) (*logFile, error) {
+	return logFacts{}.open(path, committed, nil)
+}
+
+func (facts logFacts) open(path string, committed int64, final *gtid.Set) (*logFile, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	f := &logFile{File: file, segmentSize: segmentSize}
+	f := &logFile{File: file, segmentSize: segmentSize, facts: facts, final: final}
 	if err := f.identify(committed); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), file.Close())
 	}
@@ -71,18 +94,27 @@ func (f *logFile) identify(committed int64) (err error) {
 		return err
 	}
 	first, err := r.Peek()
-	// A crash may tear the first transaction. The checkpoint follows the initial state, so that state is whole.
-	if err != nil && (err != io.EOF && !torn(err) || r.Checkpoint() == "") {
+	// A crash may tear the first transaction. MariaDB's checkpoint follows the initial state, so that state is whole.
+	f.mySQL = r.MySQL()
+	if err != nil && (err != io.EOF && !torn(err) || !f.mySQL && r.Checkpoint() == "") {
 		return err
 	}
-	_, serverID := r.Created()
-	f.header, f.initial, f.serverID, f.end = r.Header(), r.Initial(), serverID, min(committed, f.info.Size())
-	begun := err == nil && first.From < f.end
+	if f.initial = r.Before().Union(f.facts.purged); f.initial.Err() != nil {
+		return f.initial.Err()
+	}
+	_, f.serverID = r.Created()
+	f.header, f.end = r.Header(), min(committed, f.info.Size())
+	begun := err == nil && first.From < f.end && f.committed(first)
 	if begun || err != nil && first.Incident {
 		f.id = logname.Of(r, first, f.base())
 	}
-	f.settled = begun || filepath.Base(r.Checkpoint()) == f.info.Name()
+	f.settled = begun || filepath.Base(r.Checkpoint()) == f.info.Name() || f.mySQL && f.facts.executed.Covers(f.initial)
 	return nil
+}
+
+// committed reports whether a transaction before end is committed. MySQL logs a commit, and then waits for a replica.
+func (f *logFile) committed(t binlog.Transaction) bool {
+	return !f.mySQL || f.final != nil || t.MySQL.Number == 0 || t.MySQL.In(f.facts.executed)
 }
 
 func torn(err error) bool {
@@ -99,32 +131,41 @@ func (f *logFile) content(from, to int64) io.Reader {
 // It returns io.EOF if no transaction and no incident is left.
 func (f *logFile) scan(from, limit int64, before string, writers *outline) (Segment, error) {
 	s := Segment{Format: format, Log: f.id, ServerID: f.serverID, File: f.base(), From: from, Before: before}
-	state, err := mysql.ParseGTIDState(before)
-	if err != nil {
-		return s, err
+	var sum tally
+	if f.mySQL {
+		s.Format, s.ServerUUID, sum = MySQLFormat, f.facts.uuid, &runList{before: stateOf(before)}
+	} else {
+		state, err := mysql.ParseGTIDState(before)
+		if err != nil {
+			return s, err
+		}
+		sum = stateTally{writers, state}
 	}
 	r, err := binlog.NewReader(f.content(from, limit))
 	if err != nil {
 		return s, err
 	}
 	var t, last binlog.Transaction
-	for last.To < f.segmentSize && !writers.full() {
-		if t, err = r.Next(); err != nil {
+	for last.To < f.segmentSize && !sum.full() {
+		if t, err = f.next(r); err != nil {
 			break
 		}
-		last, state[mysql.Origin{Domain: t.GTID.Domain, Server: t.GTID.Server}] = t, t.GTID.Seq
+		last = t
 		s.count(t)
-		writers.add(t)
+		sum.add(t)
 	}
+	state, outline := sum.result()
 	shift := max(0, from-int64(len(f.header))) // from offsets in the segment to offsets in the file
-	switch {
+	switch whole := state.Union(f.facts.purged); {
+	case state.Err() != nil:
+		err = state.Err()
 	case s.Transactions > 0: // the next scan meets the error again
 		s.Size, s.To = last.To, last.To+shift
-		s.LastGTID, s.After, s.Outline = last.GTID.String(), state.String(), writers.String()
+		s.LastGTID, s.After, s.Outline = last.ID(), state.String(), outline
 		return s, nil
-	case err == io.EOF && f.final != nil && !state.Contains(f.final):
+	case err == io.EOF && f.final != nil && !whole.Covers(*f.final):
 		err = fmt.Errorf("%w: transactions are missing at the end", binlog.ErrCorrupt)
-	case err == io.EOF, torn(err) && f.final != nil && maps.Equal(state, f.final): // crash recovery dropped the torn end too
+	case err == io.EOF, torn(err) && f.final != nil && whole.Equal(*f.final): // crash recovery dropped the torn end too
 		if !t.Incident {
 			return s, io.EOF
 		}
@@ -135,10 +176,26 @@ func (f *logFile) scan(from, limit int64, before string, writers *outline) (Segm
 	return s, fmt.Errorf("%s after offset %d: %w", f.Name(), from, err)
 }
 
+// next returns the next committed transaction, or io.EOF.
+func (f *logFile) next(r *binlog.Reader) (binlog.Transaction, error) {
+	t, err := r.Next()
+	switch {
+	case err != nil || !f.mySQL:
+		return t, err
+	case t.MySQL.Number == 0:
+		return t, errAnonymous
+	case t.MySQL.In(f.facts.purged):
+		return t, fmt.Errorf("%w: the server has just purged or replaced the file", ErrNotNow)
+	case !f.committed(t):
+		return binlog.Transaction{}, io.EOF
+	}
+	return t, nil
+}
+
 // count adds a transaction. Times in a binary log do not always rise.
 func (s *Segment) count(t binlog.Transaction) {
 	if s.Transactions++; s.Transactions == 1 {
-		s.FirstGTID, s.FirstTime = t.GTID.String(), t.Time
+		s.FirstGTID, s.FirstTime = t.ID(), t.Time
 	}
 	if t.Time.Before(s.FirstTime) {
 		s.FirstTime = t.Time

@@ -10,12 +10,33 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// maxRuns ends an encrypted segment, which bounds its outline. Only servers that write to one domain at the same time make so many.
+// maxRuns ends a segment, which bounds its outline. Only servers that write at the same time make so many.
 const maxRuns = 512
 
-// outline collects the runs of a segment. A run is one server's transactions in a domain, up to another server's.
+// tally sums up the transactions of a segment.
+type tally interface {
+	add(binlog.Transaction)
+	full() bool // the segment must end
+	result() (after gtid.Set, outline string)
+}
+
+// stateTally is the tally of a MariaDB segment.
+type stateTally struct {
+	*outline
+	state mysql.GTIDState
+}
+
+func (s stateTally) add(t binlog.Transaction) {
+	s.state[mysql.Origin{Domain: t.GTID.Domain, Server: t.GTID.Server}] = t.GTID.Seq
+	s.outline.add(t)
+}
+
+func (s stateTally) result() (gtid.Set, string) { return s.state.Set(), s.outline.String() }
+
+// outline collects the runs of a MariaDB segment. A run is one server's transactions in a domain, up to another server's.
 // The nil outline collects nothing.
 type outline struct {
 	limit   int                     // runs that fill the outline; 0: no limit
@@ -68,6 +89,9 @@ func (o *outline) String() string {
 // Landmarks returns the first and the last transaction of each writer's turn, with only their GTIDs and times.
 // They let a reader without the key follow a failover. Only an encrypted segment in which a domain's writer changes has any.
 func (s Segment) Landmarks() (marks []binlog.Transaction, err error) {
+	if s.MySQL() {
+		return nil, nil
+	}
 	for word := range strings.FieldsSeq(s.Outline) {
 		id, stamp, _ := strings.Cut(word, "@")
 		g, badID := mysql.ParseGTID(id)

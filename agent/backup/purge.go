@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 const needsTimeout = 10 * time.Second
@@ -44,7 +44,7 @@ func (j *job) purge(ctx context.Context, paths []string, requested *uploader) er
 // purgeFile removes the oldest file, or says why the file stays. The agent keeps the file open meanwhile, so the server
 // does not free the disk blocks under its locks.
 func (j *job) purgeFile(ctx context.Context, up *uploader, path, next string) (kept string, err error) {
-	f, err := openClosed(path, next)
+	f, err := j.openClosed(path, next)
 	if err != nil {
 		return "", err
 	}
@@ -71,7 +71,7 @@ func (j *job) purgeFile(ctx context.Context, up *uploader, path, next string) (k
 	if now, err := os.Stat(path); err != nil || !os.SameFile(now, f.info) {
 		return "the file was replaced during the job", nil
 	}
-	j.purged.Store(f.final)
+	j.purged.Store(*f.final)
 	if err := j.files.PurgeBefore(ctx, next); err != nil {
 		return "", err
 	}
@@ -90,14 +90,14 @@ func (j *job) neededBy(ctx context.Context, f *logFile) string {
 		return "the positions of the other datasources are unknown: " + err.Error()
 	}
 	for _, n := range needs {
-		position, err := mysql.ParseGTIDPos(n.Position)
+		position, err := gtid.Parse(n.Position)
 		if err != nil {
 			n.Unknown = err.Error()
 		}
 		if n.Unknown != "" {
 			return fmt.Sprintf("the position of %s is unknown: %s", n.Address, n.Unknown)
 		}
-		if !position.Set().Covers(f.final.Set().Position()) {
+		if !position.Covers(f.final.Position()) {
 			return fmt.Sprintf("%s is at %q and still needs the file", n.Address, n.Position)
 		}
 	}

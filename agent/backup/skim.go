@@ -153,10 +153,29 @@ func (s stretch) uniform() bool {
 	if l == nil || r == nil || l.Recipients != r.Recipients || !l.timely() || !r.timely() || r.FirstTime.Before(l.FirstTime) {
 		return false
 	}
+	if l.MySQL() || r.MySQL() {
+		_, ok := s.run()
+		return ok
+	}
 	all := writers(l.Before, r.After)
 	domains := slices.CompactFunc(slices.Clone(all), func(a, b mysql.Origin) bool { return a.Domain == b.Domain })
 	return len(domains) == len(all) && len(writers(l.After, r.Before)) > 0 &&
 		slices.Equal(all, writers(l.Before, l.After)) && slices.Equal(all, writers(r.Before, r.After))
+}
+
+// run describes the transactions of a MySQL stretch. It fails unless the neighbours' only writer owns all their GTIDs.
+func (s stretch) run() (Run, bool) {
+	left, _ := s.left.Runs() // validated with the manifests
+	right, _ := s.right.Runs()
+	if len(left) != 1 || len(right) != 1 || left[0].Writer != right[0].Writer {
+		return Run{}, false
+	}
+	between := stateOf(s.right.Before).Minus(stateOf(s.left.After))
+	for first := range between.Ranges() {
+		uniform := between.Union(left[0].Set).Union(right[0].Set).Without(first.UUID).Empty()
+		return Run{Set: between, Writer: left[0].Writer, First: left[0].Last, Last: right[0].First}, uniform
+	}
+	return Run{}, false
 }
 
 func (s Segment) timely() bool {
@@ -165,13 +184,19 @@ func (s Segment) timely() bool {
 
 func (s stretch) standIn() Segment {
 	l, r := s.left, s.right
+	folded := Segment{
+		Log: r.Log, Server: r.Server, ServerID: r.ServerID, File: r.File, From: l.To, To: r.From, Before: l.After, After: r.Before,
+		FirstTime: r.FirstTime, LastTime: r.LastTime, Archived: r.Archived, Recipients: r.Recipients, fold: &s,
+	}
+	if r.MySQL() {
+		run, _ := s.run()
+		folded.Format, folded.ServerUUID, folded.Outline = MySQLFormat, r.ServerUUID, run.String()
+		return folded
+	}
 	writer := writers(l.After, r.Before)[0]
 	state, _ := mysql.ParseGTIDState(l.After)
-	first := mysql.GTID{Domain: writer.Domain, Server: writer.Server, Seq: state[writer] + 1}
-	return Segment{
-		Log: r.Log, Server: r.Server, ServerID: r.ServerID, File: r.File, From: l.To, To: r.From, Before: l.After, After: r.Before,
-		FirstGTID: first.String(), FirstTime: r.FirstTime, LastTime: r.LastTime, Archived: r.Archived, Recipients: r.Recipients, fold: &s,
-	}
+	folded.FirstGTID = mysql.GTID{Domain: writer.Domain, Server: writer.Server, Seq: state[writer] + 1}.String()
+	return folded
 }
 
 // mergedFrom returns the segments that have replaced the vanished ones since the listing. An expired segment has none.

@@ -46,9 +46,9 @@ func (u *uploader) putData(ctx context.Context, f *logFile, s Segment) (Segment,
 	}
 	sum, plain, body := sha256.New(), f.content(s.From, s.To), &meter{}
 	if s.Recipients = u.Keys.Recipients(); s.Recipients != "" {
-		s.Format, body.sum = encryptedFormat, sum
+		s.Format, body.sum = max(s.Format, encryptedFormat), sum
 	} else {
-		s.Format, plain = format, io.TeeReader(plain, sum)
+		plain = io.TeeReader(plain, sum)
 	}
 	packed, err := compress(plain, s.Size)
 	if err != nil {
@@ -114,7 +114,11 @@ func (u *uploader) rescan(f *logFile, s Segment) (Segment, error) {
 		same = hex.EncodeToString(sum.Sum(nil)) == s.SHA256
 	}
 	if !same {
-		return s, fmt.Errorf("%s differs from %s: check both with mariadb-binlog", f.Name(), u.key(s.span(), manifestSuffix))
+		tool := "mariadb-binlog"
+		if f.mySQL {
+			tool = "mysqlbinlog"
+		}
+		return s, fmt.Errorf("%s differs from %s: check both with %s", f.Name(), u.key(s.span(), manifestSuffix), tool)
 	}
 	return fresh, nil
 }
@@ -124,7 +128,7 @@ func (u *uploader) readBack(ctx context.Context, f *logFile, s Segment) error {
 	if err != nil {
 		return err
 	}
-	if stored.SHA256 != s.SHA256 || stored.Before != s.Before || stored.After != s.After || stored.Recipients != s.Recipients {
+	if stored.SHA256 != s.SHA256 || stored.Before != s.Before || stored.After != s.After || stored.Outline != s.Outline && s.MySQL() || stored.Recipients != s.Recipients {
 		return fmt.Errorf("%s: %w", u.key(s.span(), manifestSuffix), store.ErrCorrupt)
 	}
 	a := u.Archive

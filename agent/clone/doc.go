@@ -2,7 +2,8 @@
 //
 // For MariaDB, a [Donor] streams mariadb-backup to a [Recipient]. The recipient prepares the copy beside the running
 // server, and only then stops the server and swaps the files. Until the copy replicates, any failure brings the old files
-// back. For MySQL, the recipient drives the server's clone plugin.
+// back. For MySQL, the recipient drives the server's clone plugin, which deletes the old data first. The link to the donor's
+// agent then carries no data: only O, G, W and F follow the proofs.
 //
 // # The stream
 //
@@ -15,7 +16,8 @@
 //
 //	P  both       the proof of the token; after FleetPrefix only the donor sends it, and it is empty
 //	R  recipient  after FleetPrefix: the clone's id
-//	T  recipient  a rehearsal, with the proof if there is one; the connection ends after the donor's P
+//	T  recipient  a rehearsal, with the proof if there is one; the connection ends after the donor's P, unless L follows
+//	L  recipient  in a rehearsal on MySQL: a salt and the digest of its agent's login, JSON; the donor answers with P or F
 //	O  donor      the offer, JSON: version, format, size and options
 //	G  recipient  go on; the body "links" accepts tables with a DATA DIRECTORY
 //	D  donor      at most 256 KiB of the backup, as one S2 block, which may be a single literal

@@ -32,9 +32,12 @@ const (
 	warnEvery  = time.Minute      // of refused callers
 )
 
-var errNotEnrolled = errors.New("this agent has no identity")
+var (
+	errNotEnrolled = errors.New("this agent has no identity")
+	errCommitsWait = errors.New("its commits wait for an acknowledgement, and a backup waits for them: bring a replica back, or set switch.policy to available for the clone")
+)
 
-// Donor streams the local MariaDB server to one recipient at a time.
+// Donor gives the local server to one recipient at a time. It streams MariaDB, and watches over MySQL's own copy.
 type Donor struct {
 	Server *mysql.Server
 	Login  mariabackup.Login
@@ -102,6 +105,7 @@ func (d *Donor) answer(ctx context.Context, raw *batchConn, anonymous *tls.Confi
 	}
 	switch {
 	case from.trial && err == nil:
+		d.compareLogin(l)
 		return
 	case from.trial: // a recipient repeats its trial, and reports the failure itself
 		d.trials.Do(func() { log.Warn("refused the rehearsal of a clone", "error", err) })
@@ -182,6 +186,9 @@ func (d *Donor) donate(ctx context.Context, l *link, to caller) error {
 	if err != nil {
 		return err
 	}
+	if o.Plugin != nil {
+		return d.lendServer(ctx, l, to)
+	}
 	if o.linked != "" && string(able) != adoptsLinks {
 		return fmt.Errorf("the table of %s has a DATA DIRECTORY: upgrade the recipient's agent", o.linked)
 	}
@@ -200,7 +207,7 @@ func (d *Donor) donate(ctx context.Context, l *link, to caller) error {
 // contents describes the server, unless the server is a filtered replica.
 func (d *Donor) contents(ctx context.Context) (mysql.Contents, error) {
 	has, err := d.Server.Contents(ctx)
-	if err == nil && d.Unfiltered != nil && has.Version.Flavor == mysql.MariaDB {
+	if err == nil && d.Unfiltered != nil {
 		err = d.Unfiltered(ctx)
 	}
 	return has, err
@@ -210,6 +217,9 @@ func (d *Donor) offer(ctx context.Context) (offer, error) {
 	has, err := d.contents(ctx)
 	if err != nil {
 		return offer{}, err
+	}
+	if has.Version.Flavor == mysql.MySQL {
+		return d.offerPlugin(ctx, has)
 	}
 	files, err := survey(has.Layout)
 	switch {
@@ -270,7 +280,7 @@ func (d *Donor) watchCommits(ctx context.Context) error {
 		if stuck, err := d.Server.Unacknowledged(ctx); err != nil || !stuck { // mariadb-backup reports a server that fails
 			moving = time.Now()
 		} else if time.Since(moving) > stuckLimit {
-			return errors.New("its commits wait for an acknowledgement, and a backup waits for them: bring a replica back, or set switch.policy to available for the clone")
+			return errCommitsWait
 		}
 	}
 	return nil

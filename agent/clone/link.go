@@ -32,6 +32,7 @@ const (
 	kindProof   = 'P'
 	kindRequest = 'R'
 	kindTrial   = 'T'
+	kindLogin   = 'L'
 	kindOffer   = 'O'
 	kindGo      = 'G'
 	kindData    = 'D'

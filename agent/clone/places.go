@@ -33,9 +33,9 @@ var (
 	hostFile = regexp.MustCompile(`\.(cnf|pem|key|crt|enc|flag)$|^(mysql|mariadb)_upgrade_info$|^lost\+found$|^zero-held-`)
 	// engineFiles matches the files that a setting moves out of the data directory.
 	engineFiles = map[string]*regexp.Regexp{
-		"innodb_data_home_dir":      regexp.MustCompile(`^(ibdata\d+|ibtmp1|ib_buffer_pool)$`),
-		"innodb_log_group_home_dir": regexp.MustCompile(`^ib_logfile\d+$`),
-		"innodb_undo_directory":     regexp.MustCompile(`^undo\d{3}$`),
+		"innodb_data_home_dir":      regexp.MustCompile(`^(ibdata\d+|ibtmp1|ib_buffer_pool|#ib_\d+_\d+\.b?dblwr)$`),
+		"innodb_log_group_home_dir": regexp.MustCompile(`^(ib_logfile\d+|#innodb_redo)$`),
+		"innodb_undo_directory":     regexp.MustCompile(`^(undo_?\d{3}|.+\.ibu)$`),
 		"aria_log_dir_path":         regexp.MustCompile(`^aria_log(_control|\.\d{8})$`),
 	}
 )
@@ -44,6 +44,9 @@ var (
 func (p place) moves(name string) bool {
 	if len(p.Logs)+len(p.Engines) > 0 {
 		return p.houses(name) || slices.Contains(p.Logs, name) || slices.Contains(p.Logs, numbered.ReplaceAllString(name, ""))
+	}
+	if name == "auto.cnf" { // MySQL's server_uuid belongs to the history
+		return true
 	}
 	return name != mariabackup.WorkDir && !slices.Contains(p.Stay, name) && !hostFile.MatchString(name)
 }

@@ -21,7 +21,7 @@ type plan struct {
 	places places
 	donor  string // for people
 	from   External
-	peer   api.Peer // a donor of the group, for MariaDB
+	peer   api.Peer // a donor of the group
 	run    func(context.Context, plan) error
 }
 
@@ -58,7 +58,7 @@ func (r *Recipient) check(ctx context.Context, req Request) (plan, error) {
 		return p, err
 	}
 	if p.layout.Version.Flavor == mysql.MySQL {
-		err = r.planPlugin(&p)
+		err = r.planPlugin(&p, peer)
 	} else {
 		err = r.planStream(&p, peer)
 	}
@@ -116,9 +116,9 @@ func (r *Recipient) planStream(p *plan, donor api.Peer) (err error) {
 	return err
 }
 
-func (r *Recipient) planPlugin(p *plan) error {
+func (r *Recipient) planPlugin(p *plan, donor api.Peer) error {
 	if !p.External {
-		p.from = External{Address: p.Donor, User: r.cfg.DonorUser, Secret: r.cfg.DonorPassword}
+		p.peer, p.from = donor, External{Address: p.donor, User: r.cfg.DonorUser, Secret: r.cfg.DonorPassword}
 	}
 	switch {
 	case p.External && (p.from.User == "" || p.from.InitUser == "" || p.from.InitPassword == nil):
@@ -127,6 +127,8 @@ func (r *Recipient) planPlugin(p *plan) error {
 		return errors.New("a MySQL clone needs the donor's address and the replication account")
 	case p.from.Address == r.cfg.Server.Address():
 		return errors.New("a server cannot be its own donor")
+	case p.peer.Address != "" && r.cfg.Token == nil && !r.cfg.enrolled():
+		return errNoProof
 	}
 	p.run = r.runPlugin
 	return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 	"sync"
@@ -16,103 +17,231 @@ import (
 // plugin is the journal's part for MySQL. The server clones by itself, so a restarted agent goes on watching.
 type plugin struct {
 	Before   string   `json:"before"`             // identifies the server's previous clone
+	Started  int64    `json:"started,omitempty"`  // identifies the server's process
+	Complete bool     `json:"complete,omitempty"` // the server's data was complete before this clone
 	Accounts []string `json:"accounts,omitempty"` // to restore after an external clone
 }
 
-// runPlugin clones MySQL.
+// untouched reports whether a clone that did not complete has left the server's complete data. Only the process that got
+// the statement can tell, because a crash may lose the record of the deletion, or of the whole clone.
+func (p *plugin) untouched(now mysql.PluginStatus) bool {
+	return p.Complete && now.Started == p.Started && (now.Began == p.Before || !now.Deleting)
+}
+
+// pluginPoll is the pause between two looks at the plugin's status.
+const pluginPoll = 2 * poll
+
+// A server that exits seems gone while the kernel still frees its memory. A service manager then takes it for running, and
+// answers a start with success. So a start that brings no process is repeated.
+const (
+	maxStarts  = 5
+	startPause = 2 * time.Second
+)
+
+// runPlugin clones MySQL. The plugin deletes the server's data before it copies, so every check and the keepers' second
+// permit come first.
 func (r *Recipient) runPlugin(ctx context.Context, p plan) error {
 	password, err := p.from.Secret()
 	if err != nil {
 		return err
 	}
-	before, err := r.cfg.Server.PluginStatus(ctx)
+	donor := mysql.CloneDonor{Address: p.from.Address, User: p.from.User, Password: password, InGroup: p.peer.Address != ""}
+	var helpers sync.WaitGroup
+	defer helpers.Wait()
+	copying, hangUp := context.WithCancel(r.life) // closing the connection would not cancel the statement
+	defer hangUp()
+	c := &pluginClone{Recipient: r, hangUp: hangUp}
+	if donor.InGroup {
+		l, rate, err := r.borrowDonor(ctx, copying, p)
+		if err != nil {
+			return err
+		}
+		withdrawn := make(chan error, 1)
+		helpers.Go(func() { withdrawn <- awaitWithdrawal(l) })
+		c.withdrawn, donor.Rate = withdrawn, rate
+	}
+	resume, err := r.cfg.Host.Suspend(ctx, p.ID, true)
 	if err != nil {
 		return err
 	}
-	note := &plugin{Before: before.Began}
+	return r.suspended(resume, func() error {
+		if err := c.begin(ctx, p); err != nil {
+			return err
+		}
+		statement := make(chan error, 1)
+		helpers.Go(func() { statement <- r.cfg.Server.CloneFrom(copying, donor) })
+		c.statement = statement
+		return c.complete(ctx)
+	})
+}
+
+// resumePlugin returns the rest of a clone that the last agent process has begun.
+func (r *Recipient) resumePlugin(resume func()) func(context.Context) error {
+	c := &pluginClone{Recipient: r, hangUp: func() {}}
+	return func(ctx context.Context) error { return r.suspended(resume, func() error { return c.complete(ctx) }) }
+}
+
+// suspended runs work, and then gives the server back to the agent. A stopping agent leaves it to the next one.
+func (r *Recipient) suspended(resume func(), work func() error) error {
+	err := work()
+	if r.life.Err() == nil {
+		resume()
+	}
+	return err
+}
+
+// pluginClone is a clone of MySQL from the keepers' second permit on.
+type pluginClone struct {
+	*Recipient
+	statement <-chan error // the outcome of CLONE; nil once it has come, and after the agent's restart
+	withdrawn <-chan error // why the donor's agent has ended the donation; nil without one
+	hangUp    func()       // ends the donation
+
+	donorFault error // of withdrawn
+	refusal    error // of statement
+}
+
+// begin looks at the server again, marks its data, and records the clone.
+func (c *pluginClone) begin(ctx context.Context, p plan) error {
+	if _, err := c.replaceable(ctx, p.Force); err != nil {
+		return err
+	}
+	before, err := c.cfg.Server.PluginStatus(ctx)
+	if err != nil {
+		return err
+	}
+	note := &plugin{Before: before.Began, Started: before.Started}
 	if p.External {
-		if note.Accounts, err = r.cfg.Server.SaveAccounts(ctx); err != nil {
+		if note.Accounts, err = c.cfg.Server.SaveAccounts(ctx); err != nil {
 			return err
 		}
 	}
-	r.journal.note(func(rec *record) { rec.Plugin = note })
-	if err := r.enter(ctx, PhaseCopy); err != nil {
+	if err := c.noteDelay(ctx); err != nil {
 		return err
 	}
-	var sending sync.WaitGroup
-	defer sending.Wait()
-	session, hangUp := context.WithCancel(r.life) // closing the connection would not cancel the statement
-	defer hangUp()
-	statement := make(chan error, 1)
-	sending.Go(func() { statement <- r.cfg.Server.CloneInstance(session, p.from.Address, p.from.User, password) })
-	return r.awaitPlugin(ctx, statement)
+	if note.Complete, err = c.cfg.Server.BeginClone(ctx); err != nil {
+		return err
+	}
+	c.journal.note(func(rec *record) { rec.Plugin = note })
+	if err = c.enter(ctx, PhaseCopy); err == nil {
+		select {
+		case err = <-c.withdrawn:
+		default:
+			return nil
+		}
+	}
+	return also(err, c.cfg.Server.EndClone(context.WithoutCancel(ctx), note.Complete))
 }
 
-// awaitPlugin follows MySQL's clone to its end. statement delivers the outcome of CLONE, and is nil after the agent's restart.
-func (r *Recipient) awaitPlugin(ctx context.Context, statement <-chan error) error {
-	note := r.journal.read().Plugin
+// complete follows the server's clone to its end, and makes the copy a replica.
+func (c *pluginClone) complete(ctx context.Context) error {
+	if err := c.watch(ctx); err != nil {
+		return err
+	}
+	c.hangUp()
+	complete, err := c.settle(ctx)
+	if err != nil && c.life.Err() != nil {
+		return err // the next agent settles the clone
+	}
+	if err = also(err, c.cfg.Server.EndClone(c.life, complete)); err != nil && !complete {
+		return fmt.Errorf("%w; the server has no usable data until a clone succeeds", err)
+	}
+	if err != nil {
+		return err
+	}
+	// The old data is gone, so a cancel cannot bring anything back.
+	if err := c.enter(c.life, PhaseFollow); err != nil {
+		return err
+	}
+	if err := c.restoreDelay(c.life); err != nil {
+		return err
+	}
+	return c.rejoin(ctx, func() bool { return alive(c.journal.read().Layout) })
+}
+
+// watch returns when the copy has ended. It interrupts the copy after a cancel, or when the donor's agent withdraws.
+func (c *pluginClone) watch(ctx context.Context) error {
+	before := c.journal.read().Plugin.Before
+	var guarded mysql.PluginStatus
 	for {
 		select {
-		case err := <-statement:
-			if err != nil {
-				return err
-			}
-			statement = nil
-		case <-time.After(4 * poll):
-		case <-r.life.Done():
+		case c.refusal = <-c.statement:
+			c.statement = nil
+		case c.donorFault = <-c.withdrawn:
+		case <-time.After(pluginPoll):
+		case <-c.life.Done():
 			return errInterrupted
 		}
-		s, err := r.cfg.Server.PluginStatus(r.life)
-		copying := err == nil && s.Began != note.Before && s.State == "In Progress"
-		if !copying && statement == nil {
-			return r.finishPlugin(ctx, note)
-		}
-		if copying {
-			r.progress(s.Bytes, s.Total)
-		}
-		if copying && errors.Is(context.Cause(ctx), errCancelled) {
-			if err := r.cfg.Server.KillClone(r.life, s); err != nil {
-				r.cfg.Logger.Warn("the clone goes on", "error", err)
+		s, err := c.cfg.Server.PluginStatus(c.life)
+		if copying := err == nil && s.Began != before && s.State == "In Progress"; !copying {
+			if c.statement == nil {
+				return nil
 			}
+			continue
+		}
+		c.progress(s.Bytes, s.Total)
+		if s.Deleting != guarded.Deleting || s.Deleted != guarded.Deleted {
+			if err = c.cfg.Server.GuardClone(c.life, s); err == nil {
+				guarded = s
+			}
+		}
+		if c.donorFault != nil || errors.Is(context.Cause(ctx), errCancelled) {
+			err = also(err, c.cfg.Server.KillClone(c.life, s))
+		}
+		if err != nil {
+			c.warnings.Do(func() { c.cfg.Logger.Warn("the clone goes on", "error", err) })
 		}
 	}
 }
 
-// finishPlugin waits for the server's restart, and restores the accounts. The data is replaced, so a cancel only ends the wait.
-func (r *Recipient) finishPlugin(ctx context.Context, note *plugin) (err error) {
-	if err := r.enter(r.life, PhaseStart); err != nil {
-		return err
-	}
-	admin := r.cfg.Server
-	if len(note.Accounts) > 0 {
-		if admin, err = admin.As(r.cfg.External.InitUser, r.cfg.External.InitPassword); err != nil {
-			return err
+// settle waits for the server's restart, and judges the outcome. complete is true if the server has the whole copy, or
+// still its old data.
+func (c *pluginClone) settle(ctx context.Context) (complete bool, err error) {
+	note := c.journal.read().Plugin
+	admin := c.cfg.Server
+	if c.refusal == nil {
+		if err := c.enter(c.life, PhaseStart); err != nil {
+			return false, err
 		}
-		defer admin.Close()
+		if len(note.Accounts) > 0 {
+			if admin, err = admin.As(c.cfg.External.InitUser, c.cfg.External.InitPassword); err != nil {
+				return false, err
+			}
+			defer admin.Close()
+		}
 	}
-	s, err := r.awaitRestart(ctx, admin)
-	switch {
+	s, err := c.awaitRestart(ctx, admin)
+	switch cause := cmp.Or(c.donorFault, c.refusal); {
 	case err != nil:
-		return err
-	case s.Began == note.Before:
-		return errors.New("the server did not begin the clone")
-	case s.State != "Completed":
-		return fmt.Errorf("the server's clone ended: %s", cmp.Or(s.Error, s.State))
+		return false, also(cause, err)
+	case s.Began == note.Before || s.Began < note.Before && s.State == "Completed": // a restart forgets a backup's record
+		if s.Started != note.Started {
+			return false, also(cause, errors.New("the server was restarted during the clone, and has no record of it"))
+		}
+		return note.untouched(s), cmp.Or(cause, errors.New("the server did not begin the clone"))
+	case s.State != "Completed" || c.donorFault != nil:
+		complete = c.refusal != nil && note.untouched(s) // only the statement's own answer proves that it has ended
+		s.Deleting, s.Deleted = !complete, true          // no deletion runs any more
+		cause = cmp.Or(cause, fmt.Errorf("the server's clone ended: %s", cmp.Or(s.Error, s.State)))
+		return complete, also(cause, c.cfg.Server.GuardClone(c.life, s))
 	}
-	r.progress(s.Bytes, s.Bytes)
-	r.journal.note(func(rec *record) { rec.Status.GTID = s.GTID })
+	c.progress(s.Bytes, s.Bytes)
+	c.journal.note(func(rec *record) { rec.Status.GTID = s.GTID })
 	if len(note.Accounts) > 0 {
-		if err := admin.RestoreAccounts(r.life, note.Accounts); err != nil {
-			return err
+		if err := admin.RestoreAccounts(c.life, note.Accounts); err != nil {
+			return false, err
 		}
 	}
-	return r.cfg.Server.Ping(r.life)
+	// The donor may have got such a table during the copy, and no agent checks an external donor.
+	err = also(c.cfg.Server.ContinueAt(c.life, s.GTID, ""), onlyInnoDB(c.journal.read().Layout.DataDir))
+	return err == nil, err
 }
 
 // awaitRestart returns the outcome that the server has recorded. It starts a server that no supervisor starts.
 func (r *Recipient) awaitRestart(ctx context.Context, admin *mysql.Server) (mysql.PluginStatus, error) {
-	var started <-chan error
-	layout := r.journal.read().Layout
+	var started <-chan error // while the command runs
+	var quiet time.Time      // until then the last command may still bring a process
+	layout, starts := r.journal.read().Layout, 0
 	for began, hopeful := time.Now(), time.Now(); ; {
 		s, err := admin.PluginStatus(r.life)
 		if mysql.Answered(err) { // a failed clone leaves the old accounts
@@ -125,19 +254,24 @@ func (r *Recipient) awaitRestart(ctx context.Context, admin *mysql.Server) (mysq
 			return s, nil
 		case time.Since(began) > startLimit || time.Since(hopeful) > settleLimit:
 			return s, also(errors.New("the server does not tell the clone's outcome"), err)
-		case started == nil && r.cfg.StartCommand != "" && !alive(layout):
+		case started == nil && starts < maxStarts && time.Now().After(quiet) && r.cfg.StartCommand != "" && !alive(layout):
+			starts++
 			started = service{Config: &r.cfg}.launch(context.Background(), "start", r.cfg.StartCommand)
 		case !mysql.Answered(err):
 			hopeful = time.Now()
 		}
 		select {
 		case err := <-started:
-			if err != nil {
+			if err != nil && !alive(layout) { // a supervisor may have been faster
 				return s, err
 			}
-		case <-time.After(4 * poll):
-		case <-ctx.Done():
-			return s, fmt.Errorf("%w, but the data may be replaced already", context.Cause(ctx))
+			started, quiet = nil, time.Now().Add(startPause)
+		case <-time.After(pluginPoll):
+		case <-r.life.Done():
+			return s, errInterrupted
+		}
+		if ctx.Err() != nil && time.Since(began) > settleLimit { // a server that starts soon is still settled
+			return s, context.Cause(ctx)
 		}
 	}
 }
@@ -145,5 +279,11 @@ func (r *Recipient) awaitRestart(ctx context.Context, admin *mysql.Server) (mysq
 // alive reports whether a MySQL server's process exists.
 func alive(l mysql.Layout) bool {
 	pid, err := os.ReadFile(l.PIDFile)
-	return err == nil && exists("/proc/"+strings.TrimSpace(string(pid))) || mysql.Runs(l.DataDir)
+	if err == nil {
+		_, err = os.Readlink("/proc/" + strings.TrimSpace(string(pid)) + "/exe") // a killed server may be a zombie, which has none
+		if err == nil || errors.Is(err, fs.ErrPermission) {
+			return true
+		}
+	}
+	return mysql.Runs(l.DataDir)
 }

@@ -211,10 +211,14 @@ func (s *staged) follow(ctx context.Context) error {
 	if err := s.restoreDelay(ctx); err != nil {
 		return err
 	}
+	return s.rejoin(ctx, service{&s.cfg, s.places[0].Dir}.up)
+}
+
+// rejoin makes the copy follow the primary. It retries while the server is up.
+func (r *Recipient) rejoin(ctx context.Context, up func() bool) error {
 	for end := time.Now().Add(rejoinLimit); ; {
-		err := s.cfg.Host.Rejoin(ctx)
-		hopeless := errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) || errors.Is(err, &api.Error{Code: api.TaskRefused}) ||
-			!(service{&s.cfg, s.places[0].Dir}).up()
+		err := r.cfg.Host.Rejoin(ctx)
+		hopeless := errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) || errors.Is(err, &api.Error{Code: api.TaskRefused}) || !up()
 		if err == nil || hopeless || time.Now().After(end) || !wait.Sleep(ctx, retryPause) {
 			return err
 		}

@@ -29,6 +29,7 @@ type Recipient struct {
 	stopped  bool
 
 	rewinding atomic.Bool // a Rewinder uses the server
+	warnings  seldom
 
 	mu   sync.Mutex
 	last *job // nil before this process's first clone
@@ -65,7 +66,11 @@ func Open(cfg Config) (*Recipient, error) {
 		// Somebody may have used the copy while no agent ran, so the copy is kept.
 		r.enqueue(was.Status.ID, func(context.Context) error { return r.undo(errInterrupted, dirRejected, resume) })
 	case was.Plugin != nil:
-		r.enqueue(was.Status.ID, func(ctx context.Context) error { return r.awaitPlugin(ctx, nil) })
+		resume, err := cfg.Host.Suspend(context.Background(), was.Status.ID, false)
+		if err != nil {
+			return nil, fmt.Errorf("continue the clone %s: %w", was.Status.ID, err)
+		}
+		r.enqueue(was.Status.ID, r.resumePlugin(resume))
 	case was.Status.State == Running:
 		r.enqueue(was.Status.ID, func(context.Context) error { return errInterrupted })
 	}

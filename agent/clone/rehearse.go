@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -27,6 +29,7 @@ type Readiness struct {
 
 	files    inventory
 	tables   omitted.Tables
+	engines  error // of onlyInnoDB
 	resurvey time.Time
 	parsed   bool // the shell accepts both commands
 }
@@ -37,6 +40,9 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
+	if has.Version.Flavor == mysql.MySQL {
+		return r.checkPlugin(ctx, has.DataDir)
+	}
 	if began := time.Now(); began.After(r.resurvey) {
 		if r.files, err = survey(has.Layout); err != nil {
 			return nil, err
@@ -46,27 +52,19 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 		}
 		r.resurvey = began.Add(surveyShare * time.Since(began))
 	}
-	var faults, remedies []string
-	note := func(err error, remedy string) {
-		if err != nil {
-			faults, remedies = append(faults, err.Error()), append(remedies, remedy)
-		}
-	}
-	note(mariabackup.Installed(), "Install mariadb-backup.")
+	var all obstacles
+	all.note(mariabackup.Installed(), "Install mariadb-backup.")
 	if r.StartCommand != "" {
-		note(r.commandsRun(ctx), "Correct the command, or install its program.")
-		note(swappable(has.Layout), "Move those files into the data directory.")
+		all.note(r.commandsRun(ctx), correctCommand)
+		all.note(swappable(has.Layout), "Move those files into the data directory.")
 		if roomFor(has.DataDir, r.files.size) != nil { // its figures would change with each check
-			note(fmt.Errorf("the volume of %s has no room for a copy beside the old data", has.DataDir), "Free space, or enlarge the volume.")
+			all.note(fmt.Errorf("the volume of %s has no room for a copy beside the old data", has.DataDir), "Free space, or enlarge the volume.")
 		}
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	var found []api.Finding
-	if len(faults) > 0 {
-		found = append(found, finding.CloneUnready.New("a clone would fail on this host: %s", strings.Join(faults, "; ")).Advise("%s", strings.Join(remedies, " ")))
-	}
+	found := all.findings()
 	var lacks []string
 	if len(r.tables.Memory) > 0 {
 		lacks = append(lacks, "has no rows of MEMORY tables ("+omitted.List(r.tables.Memory)+"), and stops replicating when one of those rows changes")
@@ -78,6 +76,47 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 		found = append(found, finding.CloneVolatile.New("a clone of this server %s", strings.Join(lacks, "; it ")))
 	}
 	return found, nil
+}
+
+// checkPlugin is Check for MySQL.
+func (r *Readiness) checkPlugin(ctx context.Context, dataDir string) ([]api.Finding, error) {
+	var all obstacles
+	unfit := r.Server.CanClone(ctx)
+	if unfit != nil && !errors.Is(unfit, mysql.ErrUnsupported) {
+		return nil, unfit
+	}
+	all.note(unfit, "Correct the server's settings.")
+	if began := time.Now(); began.After(r.resurvey) {
+		r.engines = onlyInnoDB(dataDir)
+		r.resurvey = began.Add(surveyShare * time.Since(began))
+	}
+	all.note(r.engines, "Run ALTER TABLE ... ENGINE=InnoDB on the primary.")
+	if r.StartCommand != "" {
+		all.note(r.commandsRun(ctx), correctCommand)
+		if err := unix.Access(dataDir, unix.W_OK); err != nil {
+			all.note(fmt.Errorf("the agent cannot write to %s: %w", dataDir, err), "Run the agent as the server's user.")
+		}
+	}
+	return all.findings(), ctx.Err()
+}
+
+const correctCommand = "Correct the command, or install its program."
+
+// obstacles collects what would fail a clone.
+type obstacles struct{ faults, remedies []string }
+
+func (o *obstacles) note(err error, remedy string) {
+	if err != nil {
+		o.faults, o.remedies = append(o.faults, err.Error()), append(o.remedies, remedy)
+	}
+}
+
+func (o *obstacles) findings() []api.Finding {
+	if len(o.faults) == 0 {
+		return nil
+	}
+	unready := finding.CloneUnready.New("a clone would fail on this host: %s", strings.Join(o.faults, "; "))
+	return []api.Finding{unready.Advise("%s", strings.Join(o.remedies, " "))}
 }
 
 // plainProgram matches a command's first word, unless the shell would expand or assign it.
@@ -115,10 +154,15 @@ func (r *Recipient) TryDonor(ctx context.Context, address string) error {
 }
 
 // TryMember connects to a donor of the group as a clone would. The donor starts no copy, and asks for no permit.
+// On MySQL both agents must also have one login.
 func (r *Recipient) TryMember(ctx context.Context, donor api.Peer) error {
 	l, err := r.cfg.reach(ctx, donor, "")
-	if err == nil {
-		l.close()
+	if err != nil {
+		return err
 	}
-	return err
+	defer l.close()
+	if r.cfg.Server == nil || r.cfg.Server.Flavor() != mysql.MySQL {
+		return nil
+	}
+	return r.tryLogin(l)
 }

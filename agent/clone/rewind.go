@@ -78,6 +78,7 @@ type rewind struct {
 	Fenced   time.Time         `json:"fenced,omitzero"`    // as in the archive's record
 	Past     string            `json:"past,omitempty"`     // the end of the old history
 	Writer   uint32            `json:"writer"`             // of the new history's first transactions
+	Origin   string            `json:"origin,omitempty"`   // the UUID in the new history's first GTID; only on MySQL
 	Events   map[string]string `json:"events,omitempty"`   // of the old data
 }
 

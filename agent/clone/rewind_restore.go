@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,10 +17,10 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
+	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -37,6 +38,7 @@ type setting struct {
 	accounts string // SQL for the restored data
 	premises string // changes with the paths and the accounts
 	warnings []string
+	version  string // of a MySQL server; empty on MariaDB
 }
 
 // survey checks that the server's data can be swapped.
@@ -48,9 +50,6 @@ func (w *Rewinder) survey(ctx context.Context) (s setting, err error) {
 	has, err := cfg.Server.Contents(ctx)
 	if err != nil {
 		return s, err
-	}
-	if has.Version.Flavor != mysql.MariaDB {
-		return s, errors.New("a rewind needs MariaDB")
 	}
 	if err := cfg.Server.CanStopEvents(ctx); err != nil { // the fence would refuse only after the restore
 		return s, err
@@ -71,12 +70,16 @@ func (w *Rewinder) survey(ctx context.Context) (s setting, err error) {
 				"even those before the target, and only the old data has them", name, filters[name]))
 		}
 	}
-	present, err := cfg.Server.RewindAccounts(ctx, w.cfg.Users...)
-	if err != nil {
+	if s.accounts, err = cfg.Server.RewindAccounts(ctx, w.cfg.Users...); err != nil {
 		return s, err
 	}
-	local, err := cfg.Accounts(false)
-	s.accounts = present + local
+	if has.Version.Flavor == mysql.MySQL {
+		s.version = fmt.Sprintf("%d.%d", has.Version.Major, has.Version.Minor)
+	} else {
+		var local string
+		local, err = cfg.Accounts(false)
+		s.accounts += local
+	}
 	s.premises = fmt.Sprintf("%x", sha256.Sum256([]byte(paths(has.Layout)+s.accounts)))
 	return s, err
 }
@@ -109,11 +112,11 @@ func targetOf(t api.RewindTarget) (target restore.Target, err error) {
 	case t.ToTime != "":
 		target.Time, err = time.Parse(time.RFC3339, t.ToTime)
 	case t.ToGTID != "":
-		target.GTID, err = mysql.ParseGTIDPos(t.ToGTID)
+		err = target.SetGTID(t.ToGTID)
 	case t.BeforeGTID != "":
-		target.Before, err = mysql.ParseGTID(t.BeforeGTID)
+		err = target.SetBefore(t.BeforeGTID)
 	}
-	if err == nil && target.Time.IsZero() && len(target.GTID) == 0 && target.Before.Seq == 0 {
+	if err == nil && target.Time.IsZero() && target.GTIDText()+target.BeforeText() == "" {
 		err = errors.New("it names no point")
 	}
 	if err == nil && t.AsOf != "" {
@@ -141,7 +144,7 @@ func (w *Rewinder) Inspect(ctx context.Context, order api.RewindRestoreRequest) 
 	r.Patience = inspectPatience
 	report, size, err := r.Preview(ctx, dir)
 	if err == nil && !w.cfg.Abandoned() {
-		err = unrestorable(restore.Reaches(ctx, r.Archive, nil))
+		err = unrestorable(restore.ReachesSet(ctx, r.Archive, nil))
 	}
 	report.Warnings = append(s.warnings, report.Warnings...)
 	preview := api.RewindPreview{Backup: report.Backup, Bytes: size, Position: report.Position, Transactions: report.Transactions, Warnings: report.Warnings}
@@ -162,7 +165,10 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	if err != nil {
 		return err
 	}
-	if err := w.write(func(j *rewind) { j.Places, j.Premises = s.places, s.premises }); err != nil {
+	if s.version != "" {
+		j.Origin = newUUID()
+	}
+	if err := w.write(func(next *rewind) { next.Places, next.Premises, next.Origin = s.places, s.premises, j.Origin }); err != nil {
 		return err
 	}
 	if err := s.places.create(); err != nil {
@@ -179,7 +185,8 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	}
 	faultpoint.Reach("rewind/restore")
 	w.progress(j, restore.Progress{Phase: "giving the data zero's present accounts"})
-	if err := s.prepare(ctx); err != nil {
+	notes, err := s.prepare(ctx, w.flavor(j))
+	if err != nil {
 		return err
 	}
 	w.progress(j, restore.Progress{Phase: "checking the archive of the present history"})
@@ -187,7 +194,7 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	if err != nil {
 		return unrestorable(err)
 	}
-	restored.Warnings = append(s.warnings, restored.Warnings...)
+	restored.Warnings = slices.Concat(s.warnings, restored.Warnings, notes)
 	for _, warning := range restored.Warnings {
 		w.cfg.Logger.Warn("the restore for the rewind warns", "rewind", j.ID, "warning", warning)
 	}
@@ -216,17 +223,18 @@ func (w *Rewinder) progress(j rewind, p restore.Progress) {
 	w.cfg.Report(r, false)
 }
 
-// prepare makes restored data ready to start. Its events stay disabled until the commit, because they would write.
-func (s setting) prepare(ctx context.Context) error {
+// prepare makes restored data ready to start, and returns notes for the operator.
+func (s setting) prepare(ctx context.Context, f rewindFlavor) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
 	defer cancel()
 	if err := s.places.clash(); err != nil {
-		return err
+		return nil, err
 	}
-	if err := mariabackup.Bootstrap(ctx, s.places[0].work(dirNew), disableEvents+s.accounts); err != nil {
-		return fmt.Errorf("restore zero's accounts: %w", err)
+	notes, err := f.prepare(ctx, s)
+	if err != nil {
+		return nil, fmt.Errorf("restore zero's accounts: %w", err)
 	}
-	return s.places.spread()
+	return notes, s.places.spread()
 }
 
 // secureSoFar proves that the server's present position can be restored, and returns that position.
@@ -234,17 +242,17 @@ func (w *Rewinder) secureSoFar(ctx context.Context, a backup.Archive, target str
 	if w.cfg.Abandoned() { // an earlier rewind has archived this server's history
 		return "", nil
 	}
-	after, err := mysql.ParseGTIDPos(target)
+	after, err := gtid.Parse(target)
 	if err != nil {
 		return "", err
 	}
 	for end := time.Now().Add(restore.DefaultPatience); ; { // an outage must not waste the restore
-		secured, err := w.cfg.Binlogs.Secure(ctx, after)
+		_, secured, err := w.cfg.Binlogs.SecureSet(ctx, after)
 		if err == nil {
-			err = restore.Reaches(ctx, a, secured.To)
+			err = restore.ReachesSet(ctx, a, &secured)
 		}
 		if !errors.Is(err, store.ErrUnavailable) || time.Now().After(end) || !wait.Sleep(ctx, outagePause) {
-			return secured.To.String(), err
+			return secured.String(), err
 		}
 	}
 }
@@ -252,27 +260,27 @@ func (w *Rewinder) secureSoFar(ctx context.Context, a backup.Archive, target str
 // archiveOld archives the fenced server's last transactions, reads them back, and stores the record of the rewind.
 func (w *Rewinder) archiveOld(ctx context.Context, j rewind, order api.RewindOrder) error {
 	faultpoint.Reach("rewind/archive")
-	after, err1 := mysql.ParseGTIDPos(j.Archived)
-	past, err2 := mysql.ParseGTIDPos(order.Past)
+	after, err1 := gtid.Parse(j.Archived)
+	past, err2 := gtid.Parse(order.Past)
 	a, err3 := w.cfg.Binlogs.Archive(j.Group)
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
 	}
 	server, now := w.clones.cfg.Server, time.Now().UTC().Truncate(time.Second)
-	fenced, err := server.Provenance(ctx)
+	mark, err := history.Describe(ctx, server, server.BinlogFiles())
 	if err != nil {
 		return err
 	}
-	mark := history.Mark{Server: server.Address(), ServerID: fenced.ServerID, State: fenced.State, Time: now}
-	end := mark.Position().Merge(past)
+	mark.Time = now
+	end := mark.Set().Union(past)
 	err = history.Retry(ctx, func() error {
-		switch secured, err := w.cfg.Binlogs.Secure(ctx, after); {
+		switch from, to, err := w.cfg.Binlogs.SecureSet(ctx, after); {
 		case err != nil:
 			return err
-		case !after.Covers(secured.From) || !secured.To.Covers(end):
-			return fmt.Errorf("the server's files go from %q to %q, and the archive needs %q to %q", secured.From, secured.To, after, end)
+		case !after.Covers(from) || !to.Covers(end):
+			return fmt.Errorf("the server's files go from %q to %q, and the archive needs %q to %q", from, to, after, end)
 		}
-		return history.Rewind{Writer: j.Writer, To: j.Position, Abandoned: mark}.Put(ctx, a)
+		return history.Rewind{Writer: j.Writer, Origin: j.Origin, To: j.Position, Abandoned: mark}.Put(ctx, a)
 	})
 	if err != nil {
 		return fmt.Errorf("archive the old history: %w", err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/full"
+	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/faultpoint"
@@ -50,7 +51,7 @@ func (w *Rewinder) swapIn(ctx context.Context, j rewind, order api.RewindOrder) 
 		{"rewind/stop", server.stop},
 		{"rewind/swap", j.Places.swap},
 		{"rewind/start", func() error { return server.start(ctx) }},
-		{"rewind/check", func() error { return checkRestored(ctx, server.Server, j.Position) }},
+		{"rewind/check", func() error { return checkRestored(ctx, server.Server, w.flavor(j), j.Position) }},
 	} {
 		faultpoint.Reach(step.point)
 		if err := context.Cause(ctx); err != nil {
@@ -92,8 +93,8 @@ func (w *Rewinder) recheck(ctx context.Context, j rewind) (string, error) {
 }
 
 // checkRestored proves that the running server has the restored data, and that a commit can succeed.
-// With its GTID state, the server refuses the old replicas.
-func checkRestored(ctx context.Context, server *mysql.Server, position string) error {
+// Afterwards the server refuses the old replicas.
+func checkRestored(ctx context.Context, server *mysql.Server, f rewindFlavor, position string) error {
 	if err := server.SetReadOnly(ctx); err != nil {
 		return err
 	}
@@ -106,29 +107,28 @@ func checkRestored(ctx context.Context, server *mysql.Server, position string) e
 	if err := cmp.Or(err1, err2); err != nil {
 		return err
 	}
-	if !has.Equal(want) {
+	if want = want.Union(f.opening()); !has.Equal(want) {
 		return fmt.Errorf("the restarted server is at %q, and the restored data at %q", has, want)
 	}
 	if err := server.CanBeginHistory(ctx); err != nil {
 		return err
 	}
-	return server.ContinueAt(ctx, position, position)
+	return f.refuseReplicas(ctx, position)
 }
 
 // commit begins the new history, and gives the server back to the agent. The old data stays until an operator deletes it.
 func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 	faultpoint.Reach("rewind/commit")
-	from, err1 := mysql.ParseGTIDPos(j.Position)
-	past, err2 := mysql.ParseGTIDPos(j.Past)
-	server := w.server(j)
-	if err := cmp.Or(err1, err2, server.ensure(ctx)); err != nil {
+	from, server := j.Position, w.server(j)
+	next, err := w.flavor(j).newHistory(j)
+	if err := cmp.Or(err, server.ensure(ctx)); err != nil {
 		return err
 	}
 	// The second of the fence names the old history, so the new one must not begin in that second.
 	if !wait.Sleep(ctx, min(time.Until(j.Fenced.Add(time.Second)), time.Second)) {
 		return context.Cause(ctx)
 	}
-	position, notes, err := server.Server.BeginHistory(ctx, mysql.NewHistory{From: from, Past: past, Writer: j.Writer, Events: j.Events})
+	position, notes, err := server.Server.BeginHistory(ctx, next)
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (w *Rewinder) commit(ctx context.Context, j rewind) error {
 		w.cfg.Logger.Warn("the rewind has a note for the operator", "note", note)
 	}
 	if j.Fenced.IsZero() {
-		w.takeOver(ctx, j, from.String())
+		w.takeOver(ctx, j, from)
 	}
 	return nil
 }
@@ -170,7 +170,7 @@ func (w *Rewinder) takeOver(ctx context.Context, j rewind, to string) {
 		if err != nil {
 			return err
 		}
-		return c.TakeOver(ctx, j.Writer, to)
+		return c.Inherit(ctx, history.Rewind{Writer: j.Writer, Origin: j.Origin, To: to})
 	}
 	for err := record(); err != nil; err = record() {
 		if !wait.Sleep(ctx, outagePause) {
@@ -221,7 +221,7 @@ func (w *Rewinder) end(j rewind) error {
 	return nil
 }
 
-// union returns the later GTID of each domain.
+// union returns the transactions of two positions.
 func union(a, b string) (string, error) {
 	one, err1 := gtid.Parse(a)
 	other, err2 := gtid.Parse(b)

@@ -44,7 +44,7 @@ func (ps places) own() error {
 // clash refuses a copy with a database that the swap would leave behind.
 func (ps places) clash() error {
 	for _, name := range ps[0].Stay {
-		if tables, _ := filepath.Glob(filepath.Join(ps[0].work(dirNew), name, "*.frm")); len(tables) > 0 {
+		if tables, _ := filepath.Glob(filepath.Join(ps[0].work(dirNew), name, "*.[fi][rb][md]")); len(tables) > 0 { // frm or ibd
 			return fmt.Errorf("the copy has the database %s, and this server keeps other files under that name: move them", name)
 		}
 	}
@@ -71,10 +71,16 @@ func (ps places) spread() error {
 	return ps.own()
 }
 
-// carry moves a file, also to another file system.
+// carry moves a file or a directory, also to another file system.
 func carry(from, to string) error {
 	if err := os.Rename(from, to); !errors.Is(err, syscall.EXDEV) {
 		return err
+	}
+	if info, err := os.Stat(from); err == nil && info.IsDir() { // MySQL's redo log
+		if err := os.CopyFS(to, os.DirFS(from)); err != nil {
+			return err
+		}
+		return errors.Join(os.Chmod(to, info.Mode()), os.RemoveAll(from))
 	}
 	in, err := os.Open(from)
 	if err != nil {

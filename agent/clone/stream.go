@@ -26,6 +26,8 @@ type offer struct {
 	Size    int64             `json:"size"`
 	// Options are the donor's settings of InnoDB and Aria, with which the recipient opens the copy. An older donor leaves them out.
 	Options []string `json:"options,omitempty"`
+	// Plugin is set on MySQL, whose offer has no Size.
+	Plugin *pluginOffer `json:"plugin,omitempty"`
 
 	linked string // the link of a table with DATA DIRECTORY
 }
@@ -43,7 +45,7 @@ func (o offer) fits(l mysql.Layout) error {
 			return fmt.Errorf("%s is %s on the donor and %s on this server: make them equal", name, theirs, mine)
 		}
 	}
-	return nil
+	return patchesFit(o.Version, l.Version)
 }
 
 // summary ends a stream.

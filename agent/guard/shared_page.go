@@ -5,26 +5,34 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // pageFD is the page's descriptor in each guard: the next agent finds the page there.
 const pageFD = 3
 
-// page is the memory shared by agent and guard. A new layout needs a new version in pageName.
+// page is the memory shared by agent and guard. A new field goes last, and its zero is an older agent's.
+// Any other change needs a new version in pageName.
 type page struct {
 	agent atomic.Int64 // PID of the agent
 	guard atomic.Int64 // PID of the guard in charge
 	beats atomic.Int64 // rises while the guard works
 	fence atomic.Int64 // lease.Instant at which the fence must start; 0: disarmed
 	kill  atomic.Int64 // lease.Instant at which an unfenced server is killed
+
+	flavor atomic.Int64 // index in flavors
 }
+
+// flavors lists the flavors of a host group, after the unknown one.
+var flavors = []mysql.Flavor{"", mysql.MariaDB, mysql.MySQL}
 
 // Post is a page of memory that outlives the agent as long as a guard has it.
 type Post struct {
@@ -120,6 +128,9 @@ func (p *Post) Arm(fence, kill lease.Instant) {
 	p.kill.Store(int64(kill)) // first, so that a reader of the new fence sees the new kill
 	p.fence.Store(int64(fence))
 }
+
+// ExpectFlavor names the flavor of the server's host group. The guard leaves a server of another flavor alone.
+func (p *Post) ExpectFlavor(f mysql.Flavor) { p.flavor.Store(int64(slices.Index(flavors, f))) }
 
 // Disarm clears the deadlines.
 func (p *Post) Disarm() { p.fence.Store(0) }

@@ -100,6 +100,7 @@ func (w *watch) orphan() bool { return int64(w.parent()) != w.post.agent.Load() 
 // takeAway makes the server read-only, or kills it at the deadline. It returns early if the agent changes the
 // deadlines.
 func (w *watch) takeAway(ctx context.Context, fence, kill lease.Instant) {
+	w.passFlavor()
 	began := w.now()
 	killAt := kill
 	if began.Add(behind(fence, kill)) > kill { // the guard was paused: the server still gets its full time
@@ -163,6 +164,14 @@ func (w *watch) takeAway(ctx context.Context, fence, kill lease.Instant) {
 			running = true
 			go set()
 		}
+	}
+}
+
+// passFlavor tells the server its group's flavor, if the agent has named one.
+func (w *watch) passFlavor() {
+	db, able := w.db.(interface{ ExpectFlavor(mysql.Flavor) }) // Server is released, and cannot grow
+	if i := w.post.flavor.Load(); able && i > 0 && i < int64(len(flavors)) {
+		db.ExpectFlavor(flavors[i])
 	}
 }
 

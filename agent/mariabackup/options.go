@@ -5,8 +5,9 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"github.com/zerokeeper/zero/agent/internal/child"
 )
 
 // optionsFile is a backup's own option file. It has the page size and the settings of encryption.
@@ -63,16 +64,11 @@ func confine(dir string) error {
 	return Configure(dir, local)
 }
 
-var printedOption = regexp.MustCompile(`(?:^| )--(?:loose[-_])?([\w-]+)=(\S*)`)
-
 // HostOptions returns what this host's option files give to a server, by name with underscores. A value ends at its first space.
 func HostOptions(ctx context.Context) (map[string]string, error) {
-	var out strings.Builder
-	p := program{name: "mariadbd", args: []string{"--print-defaults"}, stdout: &out}
-	err := p.run(ctx)
-	options := map[string]string{}
-	for _, m := range printedOption.FindAllStringSubmatch(strings.ReplaceAll(out.String(), "\n", " "), -1) {
-		options[strings.ReplaceAll(m[1], "-", "_")] = m[2]
+	path, err := find("mariadbd")
+	if err != nil {
+		return map[string]string{}, err
 	}
-	return options, err
+	return child.HostOptions(ctx, "mariadbd", path)
 }

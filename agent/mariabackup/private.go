@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/agent/internal/child"
 )
 
 var series = regexp.MustCompile(`(\d+\.\d+)\.\d+(-\d+)?-MariaDB`)
@@ -26,7 +28,7 @@ func Fits(ctx context.Context, version string) error {
 			return err
 		}
 		// A server may be set to report any version.
-		if have := series.FindStringSubmatch(p.log.last); want != nil && have != nil && have[1] != want[1] {
+		if have := series.FindStringSubmatch(p.log.Last()); want != nil && have != nil && have[1] != want[1] {
 			return otherSeries(fmt.Sprintf("the backup is of MariaDB %s, and %s is of %s: install MariaDB %[1]s", want[1], name, have[1]))
 		}
 	}
@@ -50,10 +52,7 @@ func Serve(ctx context.Context, dir string, options ...string) error {
 
 // ServeInZone is Serve with a TZif file as the system's time zone. Without a file, the server has this host's zone.
 func ServeInZone(ctx context.Context, dir, zoneFile string, options ...string) error {
-	var env []string
-	if zoneFile != "" {
-		env = []string{"TZ=:" + zoneFile}
-	}
+	env := child.InZone(zoneFile)
 	args := slices.Concat([]string{ownOptions(dir)}, options, []string{
 		"--datadir=" + dir, "--innodb-undo-directory=" + dir,
 		"--skip-networking", "--event-scheduler=OFF", "--skip-slave-start", "--skip-log-bin",
@@ -64,7 +63,7 @@ func ServeInZone(ctx context.Context, dir, zoneFile string, options ...string) e
 	// With a second transactional engine, the server exits after the rollback and asks for another start.
 	again := false
 	p := program{name: "mariadbd", env: env, args: append(slices.Clip(args), rollBackPrepared)}
-	p.log.watch = func(line string) { again = again || strings.Contains(line, "without --tc-heuristic-recover") }
+	p.log.Watch = func(line string) { again = again || strings.Contains(line, "without --tc-heuristic-recover") }
 	if err := p.run(ctx); err == nil || !again {
 		return err
 	}

@@ -137,7 +137,7 @@ func StreamPosition(ctx context.Context, login Login, w io.Writer) (Position, er
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var locks stages
-	p.log.watch = func(line string) {
+	p.log.Watch = func(line string) {
 		if linkedAria(line) {
 			fail(fmt.Errorf("%w (%.200s)", ErrLinkedAria, line))
 		}

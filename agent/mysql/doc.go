@@ -15,5 +15,6 @@
 //   - Every statement has a deadline, and connections are few.
 //   - No password appears in a log or an error.
 //
-// The server is MariaDB 10.6 or later, with strict GTIDs and at most one source. DESIGN.md explains the SQL.
+// The server is MariaDB 10.6 or later, or MySQL 8.0.33 or later. It has GTIDs and at most one source. [Server] forwards
+// each operation to the flavor of the server that greeted. DESIGN.md explains the SQL.
 package mysql

@@ -1,220 +1,86 @@
 package mysql
 
-import (
-	"errors"
-	"fmt"
-	"strings"
-	"time"
+import "github.com/zerokeeper/zero/agent/mysql/internal/core"
 
-	"github.com/go-sql-driver/mysql"
-)
+// ErrNotReceived is returned by AcknowledgeReceived if the replica cannot vouch for its position. Nothing was
+// acknowledged.
+var ErrNotReceived = core.ErrNotReceived
 
 var (
 	// ErrUnreachable is returned if no connection could be made: nothing was changed.
-	ErrUnreachable = errors.New("database server not reachable")
+	ErrUnreachable = core.ErrUnreachable
 	// ErrUnknown is returned if a statement got no answer. The statement may have run, or may still run: check State.
-	ErrUnknown = errors.New("outcome unknown")
+	ErrUnknown = core.ErrUnknown
 	// ErrUnsupported is returned if the server is not one that zero drives.
-	ErrUnsupported = errors.New("unsupported database server")
-
+	ErrUnsupported = core.ErrUnsupported
 	// ErrNotReplica is returned if the server has no source.
-	ErrNotReplica = errors.New("server is not a replica")
+	ErrNotReplica = core.ErrNotReplica
 	// ErrStillReplica is returned by Unfence if the server has a source.
-	ErrStillReplica = errors.New("server still is a replica")
+	ErrStillReplica = core.ErrStillReplica
 	// ErrMultiSource is returned if the server has named replication connections.
-	ErrMultiSource = errors.New("server has named replication connections")
+	ErrMultiSource = core.ErrMultiSource
 	// ErrNotGTID is returned if replication does not use slave_pos.
-	ErrNotGTID = errors.New("replication does not use MASTER_USE_GTID=slave_pos")
+	ErrNotGTID = core.ErrNotGTID
 	// ErrBinlogOff is returned if the server writes no binary log.
-	ErrBinlogOff = errors.New("binary log is off")
-
+	ErrBinlogOff = core.ErrBinlogOff
 	// ErrFenceTimeout is returned if the server could not be fenced within its bound.
-	ErrFenceTimeout = errors.New("not fenced in time")
+	ErrFenceTimeout = core.ErrFenceTimeout
 	// ErrWaitingForAck is returned if a session waits for a semi-sync
 	// acknowledgement. Killing or releasing it would commit what no replica has.
-	ErrWaitingForAck = errors.New("a session waits for a semi-sync acknowledgement")
+	ErrWaitingForAck = core.ErrWaitingForAck
 	// ErrPreparedXA is returned by Fence if XA transactions are prepared.
-	ErrPreparedXA = errors.New("prepared XA transactions exist")
+	ErrPreparedXA = core.ErrPreparedXA
 	// ErrEventsEnabled is returned by Fence if events could run and the agent may not stop the scheduler.
-	ErrEventsEnabled = errors.New("scheduled events are enabled")
+	ErrEventsEnabled = core.ErrEventsEnabled
 	// ErrFencedMeanwhile is returned if SetReadOnly came in while the server was being made writable.
-	ErrFencedMeanwhile = errors.New("the server was fenced meanwhile")
-
+	ErrFencedMeanwhile = core.ErrFencedMeanwhile
 	// ErrRelayNotDrained is returned by Promote if the relay log has unapplied transactions.
-	ErrRelayNotDrained = errors.New("relay log not drained")
+	ErrRelayNotDrained = core.ErrRelayNotDrained
 	// ErrPositionTimeout is returned if a position was not reached in time.
-	ErrPositionTimeout = errors.New("position not reached in time")
+	ErrPositionTimeout = core.ErrPositionTimeout
 	// ErrErrant is returned if the server has transactions that its source lacks.
-	ErrErrant = errors.New("errant transactions")
+	ErrErrant = core.ErrErrant
 	// ErrPurged is returned if the source has purged binary logs that the replica needs.
-	ErrPurged = errors.New("source has purged binary logs that are needed")
+	ErrPurged = core.ErrPurged
 	// ErrSourceUnreachable is returned if the replica cannot connect to its source.
-	ErrSourceUnreachable = errors.New("source not reachable")
+	ErrSourceUnreachable = core.ErrSourceUnreachable
 	// ErrUnresolved is returned if the source's name does not resolve on the replica's host.
-	ErrUnresolved = fmt.Errorf("%w: its name does not resolve here", ErrSourceUnreachable)
+	ErrUnresolved = core.ErrUnresolved
 	// ErrHostBlocked is returned if a server blocks a host after too many aborted connections.
-	ErrHostBlocked = errors.New("the server blocks this host")
+	ErrHostBlocked = core.ErrHostBlocked
 	// ErrNoErrants is returned by TakeBack if the server has nothing that its source lacks.
-	ErrNoErrants = errors.New("there are none in the binary log")
+	ErrNoErrants = core.ErrNoErrants
 	// ErrLogin is returned if a server refuses an account, or a host.
-	ErrLogin = errors.New("login refused")
+	ErrLogin = core.ErrLogin
 	// ErrReplicationLogin is returned if the source refuses the replication account.
-	ErrReplicationLogin = errors.New("source refuses the replication account")
+	ErrReplicationLogin = core.ErrReplicationLogin
 	// ErrTLS is returned if a login to another server, or replication from it, fails because of TLS.
-	ErrTLS = errors.New("TLS fails")
+	ErrTLS = core.ErrTLS
 	// ErrSameServerID is returned if the source has the server's own server_id.
-	ErrSameServerID = errors.New("source has the same server_id")
+	ErrSameServerID = core.ErrSameServerID
 	// ErrReplication is returned for any other replication error.
-	ErrReplication = errors.New("replication error")
+	ErrReplication = core.ErrReplication
 )
 
-// The MariaDB error numbers that the package distinguishes.
-const (
-	errUnknownThread   = 1094 // ER_NO_SUCH_THREAD
-	errUnknownRelayLog = 1220 // ER_ERROR_WHEN_EXECUTING_COMMAND
-	errSpecificAccess  = 1227 // ER_SPECIFIC_ACCESS_DENIED_ERROR
-	errLockWaitTimeout = 1205 // ER_LOCK_WAIT_TIMEOUT
-	errInterrupted     = 1317 // ER_QUERY_INTERRUPTED
-	errConnKilled      = 1927 // ER_CONNECTION_KILLED
-	errStatementTime   = 1969 // ER_STATEMENT_TIMEOUT
+// ErrBadGTID is returned for text that is not a MariaDB GTID list.
+var ErrBadGTID = core.ErrBadGTID
 
-	errAccessDenied  = 1045 // ER_ACCESS_DENIED_ERROR
-	errFatalRead     = 1236 // ER_MASTER_FATAL_ERROR_READING_BINLOG
-	errFatalSlave    = 1593 // ER_SLAVE_FATAL_ERROR
-	errGTIDOrder     = 1950 // ER_GTID_STRICT_OUT_OF_ORDER
-	errDBAccess      = 1044 // ER_DBACCESS_DENIED_ERROR
-	errHostForbidden = 1130 // ER_HOST_NOT_PRIVILEGED
-	errHostBlocked   = 1129 // ER_HOST_IS_BLOCKED
-	errCannotConnect = 2003 // CR_CONN_HOST_ERROR
-	errUnknownHost   = 2005 // CR_UNKNOWN_HOST
-	errServerLost    = 2013 // CR_SERVER_LOST
-	errTLS           = 2026 // CR_SSL_CONNECTION_ERROR
-	errInsecure      = 3159 // ER_SECURE_TRANSPORT_REQUIRED
-	errTooManyConns  = 1040 // ER_CON_COUNT_ERROR
-	errShutdown      = 1053 // ER_SERVER_SHUTDOWN
+// ErrBadLiteral is returned for a replication setting that is too long, is invalid UTF-8, or has control characters.
+// Control characters would break the line-oriented master.info.
+var ErrBadLiteral = core.ErrBadLiteral
+
+var (
+	// ErrNoProcess is returned if the server's process cannot be found.
+	ErrNoProcess = core.ErrNoProcess
+	// ErrCannotKill is returned if the agent may not kill the server's process.
+	ErrCannotKill = core.ErrCannotKill
 )
 
-// errNumber is the server's error number, 0 if err is not an answer of the server.
-func errNumber(err error) uint16 {
-	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		return e.Number
-	}
-	return 0
-}
+// ErrErrantData is returned by TakeBack if an errant transaction carries data.
+var ErrErrantData = core.ErrErrantData
 
-// Answered reports whether the server sent the error, which proves that the server is not hung.
-func Answered(err error) bool { return errNumber(err) != 0 }
+// ErrEventsAsleep is returned by WakeEvents if events that are to run stay disabled.
+var ErrEventsAsleep = core.ErrEventsAsleep
 
-// execError wraps the error of a modifying statement. The outcome is unknown unless the server clearly refused.
-func execError(what string, err error) error {
-	switch errNumber(err) {
-	case 0, errInterrupted, errConnKilled, errShutdown:
-		return fmt.Errorf("%s: %w: %w", what, ErrUnknown, err)
-	}
-	return fmt.Errorf("%s: %w", what, err)
-}
-
-// PositionTimeoutError says how far the server was when time ran out.
-type PositionTimeoutError struct {
-	Want   string        // the position that was waited for
-	Have   string        // gtid_slave_pos at the end
-	Behind time.Duration // Seconds_Behind_Master; negative when unknown
-	Waited time.Duration
-	// Working reports that the applier was still making progress.
-	Working bool
-	// Lock describes the lock that the applier waits for; empty: none.
-	Lock string
-}
-
-func (e *PositionTimeoutError) Error() string {
-	behind := "unknown"
-	if e.Behind >= 0 {
-		behind = e.Behind.String()
-	}
-	text := fmt.Sprintf("%s: waited %s for %s, applied %s, behind %s",
-		ErrPositionTimeout, e.Waited.Round(time.Millisecond), e.Want, orNone(e.Have), behind)
-	if e.Working {
-		text += ", and still at work"
-	}
-	if e.Lock != "" {
-		text += ": " + e.Lock
-	}
-	return text
-}
-
-// Is makes the error match ErrPositionTimeout.
-func (e *PositionTimeoutError) Is(target error) bool { return target == ErrPositionTimeout }
-
-// RelayNotDrainedError holds the received and the applied position.
-type RelayNotDrainedError struct {
-	Received, Applied string
-}
-
-func (e *RelayNotDrainedError) Error() string {
-	return fmt.Sprintf("%s: received %s, applied %s: drain it first", ErrRelayNotDrained, orNone(e.Received), orNone(e.Applied))
-}
-
-// Is makes the error match ErrRelayNotDrained.
-func (e *RelayNotDrainedError) Is(target error) bool { return target == ErrRelayNotDrained }
-
-// ErrantError lists the transactions that the source lacks. Each GTID is the last errant transaction of its origin.
-type ErrantError struct {
-	GTIDs []GTID
-}
-
-func (e *ErrantError) Error() string {
-	return fmt.Sprintf("%s: %s, which its source lacks", ErrErrant, joinGTIDs(e.GTIDs))
-}
-
-// Is makes the error match ErrErrant.
-func (e *ErrantError) Is(target error) bool { return target == ErrErrant }
-
-// ReplicationError is an error of a replica's thread.
-type ReplicationError struct {
-	Thread string // io or sql
-	Errno  uint
-	Text   string // the server's message
-}
-
-func (e *ReplicationError) Error() string {
-	return fmt.Sprintf("%s thread: %s: %d %s", e.Thread, e.kind(), e.Errno, e.Text)
-}
-
-// Unwrap gives the sentinel that the error number and text stand for.
-func (e *ReplicationError) Unwrap() error { return e.kind() }
-
-func (e *ReplicationError) kind() error {
-	switch e.Errno {
-	case errGTIDOrder:
-		return ErrErrant
-	case errFatalRead:
-		switch {
-		case strings.Contains(e.Text, "not in the master's binlog"), strings.Contains(e.Text, "missing the GTID"):
-			return ErrErrant
-		case strings.Contains(e.Text, "purged"), strings.Contains(e.Text, "Could not find"):
-			return ErrPurged
-		}
-	case errFatalSlave:
-		if strings.Contains(e.Text, "equal MariaDB server ids") || strings.Contains(e.Text, "equal MySQL server ids") {
-			return ErrSameServerID
-		}
-	case errAccessDenied, errDBAccess, errHostForbidden:
-		return ErrReplicationLogin
-	case errTLS, errInsecure:
-		return ErrTLS
-	case errHostBlocked:
-		return ErrHostBlocked
-	case errUnknownHost:
-		return ErrUnresolved
-	case 2002, errCannotConnect, errServerLost, errTooManyConns:
-		return ErrSourceUnreachable
-	}
-	return ErrReplication
-}
-
-func orNone(s string) string {
-	if s == "" {
-		return "nothing"
-	}
-	return s
-}
+// ErrFiltered means that a replica's filters forbid a backup, an archive or a clone of it.
+var ErrFiltered = core.ErrFiltered

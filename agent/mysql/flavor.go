@@ -2,106 +2,137 @@ package mysql
 
 import (
 	"context"
-	"fmt"
-	"strconv"
-	"strings"
+	"database/sql"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
 )
 
-// Flavor is the family of a database server.
-type Flavor string
-
-// The known flavors. Only MariaDB is supported.
-const (
-	MariaDB Flavor = "mariadb"
-	MySQL   Flavor = "mysql"
-)
-
-// Version is a server's version.
-type Version struct {
-	Flavor              Flavor
-	Major, Minor, Patch int
+// flavor is every operation whose SQL differs between MariaDB and MySQL. Server documents them.
+type flavor interface {
+	inspector
+	fencer
+	follower
+	acknowledger
+	repairer
+	examiner
+	accountant
+	copier
 }
 
-// ParseVersion reads @@version, such as 10.11.19-MariaDB-log or 8.0.36.
-func ParseVersion(s string) (Version, error) {
-	v := Version{Flavor: MySQL}
-	if strings.Contains(strings.ToLower(s), "mariadb") {
-		v.Flavor = MariaDB
-	}
-	number, _, _ := strings.Cut(s, "-")
-	parts := strings.Split(number, ".")
-	if len(parts) != 3 {
-		return Version{}, fmt.Errorf("%w: version %q", ErrUnsupported, clip(s))
-	}
-	for i, into := range []*int{&v.Major, &v.Minor, &v.Patch} {
-		n, err := strconv.ParseUint(parts[i], 10, 16)
-		if err != nil {
-			return Version{}, fmt.Errorf("%w: version %q", ErrUnsupported, clip(s))
+// inspector reads the state.
+type inspector interface {
+	State(ctx context.Context) (State, error)
+	Binlog(ctx context.Context, role Role) (Binlog, error)
+	Readers(ctx context.Context) (Readers, error)
+	Absent(ctx context.Context, id, host string, cut bool) (upTo string, absent bool, err error)
+	Activity(ctx context.Context) (Activity, error)
+	ClientView(ctx context.Context) (api.ClientView, error)
+	Filters(ctx context.Context) (map[string]string, error)
+}
+
+// fencer takes and gives write access.
+type fencer interface {
+	Fence(ctx context.Context, o FenceOptions) (FenceResult, error)
+	SetReadOnly(ctx context.Context) error
+	Promote(ctx context.Context, may Permit) (Promoted, error)
+	Unfence(ctx context.Context, may Permit) error
+	StandBy(ctx context.Context) error
+	Rotate(ctx context.Context, limit uint64) error
+	Bypass(ctx context.Context) ([]string, error)
+	WakeEvents(ctx context.Context, may Permit, names []string) (woken []string, err error)
+}
+
+// follower receives, drains, follows and waits.
+type follower interface {
+	StopReceiving(ctx context.Context) (Received, error)
+	Resume(ctx context.Context) error
+	Drain(ctx context.Context, timeout time.Duration) (Received, error)
+	Follow(ctx context.Context, src Source) (Following, error)
+	Park(ctx context.Context, src Source) (*Replication, error)
+	WaitPosition(ctx context.Context, gtid string, timeout time.Duration) error
+	Supply(ctx context.Context, timeout time.Duration) (Received, error)
+	CatchUp(ctx context.Context, req CatchUpRequest) (Received, error)
+	SetDelay(ctx context.Context, seconds int64) error
+	Unblock(ctx context.Context) (stop func())
+}
+
+// acknowledger drives semi-sync.
+type acknowledger interface {
+	SemiSyncSource(ctx context.Context, on bool) error
+	SemiSyncReplica(ctx context.Context, on bool) error
+	ReleaseApplier(ctx context.Context) error
+	AcknowledgeReceived(ctx context.Context, may Turn) (Acknowledged, error)
+}
+
+// repairer handles errant transactions and restarts.
+type repairer interface {
+	SourceState(ctx context.Context, src Source) (string, error)
+	SaveErrant(ctx context.Context, sourceState, dir string) (path string, err error)
+	TakeBack(ctx context.Context, sourceState string) error
+	Crashed(ctx context.Context) (bool, error)
+	PositionAtStart(ctx context.Context) (GTIDPos, error)
+	SkipSequence(ctx context.Context, past GTIDPos) error
+}
+
+// examiner judges whether a server can take a role.
+type examiner interface {
+	Preflight(ctx context.Context, o PreflightOptions) ([]Finding, error)
+	Readiness(ctx context.Context, variables []string) (Readiness, error)
+	LogsAfter(ctx context.Context) (GTIDPos, error)
+}
+
+// accountant tries the accounts.
+type accountant interface {
+	TryAgent(ctx context.Context) (Access, error)
+	TryBackup(ctx context.Context, user string, password func() (string, error)) (Access, error)
+	TrySource(ctx context.Context, src Source) (Access, error)
+}
+
+// copier serves clones, backups and rewinds.
+type copier interface {
+	Contents(ctx context.Context) (Contents, error)
+	Unacknowledged(ctx context.Context) (bool, error)
+	ContinueAt(ctx context.Context, position, donorState string) error
+	Provenance(ctx context.Context) (Provenance, error)
+	LoggedAt(ctx context.Context, file string, offset uint64) (GTIDPos, error)
+	DataSettings(ctx context.Context) (DataSettings, error)
+	TemporaryTables(ctx context.Context) (TemporaryTables, error)
+	RewindAccounts(ctx context.Context, users ...string) (string, error)
+	CanStopEvents(ctx context.Context) error
+	Events(ctx context.Context) (map[string]string, error)
+	BeginHistory(ctx context.Context, h NewHistory) (position string, notes []string, err error)
+	CanBeginHistory(ctx context.Context) error
+}
+
+// flavor returns the flavor of the server that last greeted. If none has, it first connects through the work lane.
+func (s *Server) flavor(ctx context.Context) (flavor, error) {
+	return s.flavorThrough(ctx, s.shared.Work)
+}
+
+// flavorThrough is flavor with another lane. The connection stays in the lane, so the operation needs no second one.
+func (s *Server) flavorThrough(ctx context.Context, lane *sql.DB) (flavor, error) {
+	if s.shared.Flavor() == "" {
+		c, err := s.shared.Session(ctx, lane)
+		if err == nil {
+			c.Close()
+		} else if s.shared.Flavor() == "" { // a server that greets and refuses the login is the operation's to report
+			return nil, err
 		}
-		*into = int(n)
 	}
-	return v, nil
+	return s.greeted(), nil
 }
 
-// AtLeast reports whether v is that release or a later one.
-func (v Version) AtLeast(major, minor int) bool {
-	return v.Major > major || v.Major == major && v.Minor >= minor
-}
-
-// Series returns the flavor and major.minor. Servers of one series replicate safely.
-func (v Version) Series() string {
-	return fmt.Sprintf("%s %d.%d", v.Flavor, v.Major, v.Minor)
-}
-
-// Supported returns an error that wraps ErrUnsupported for a server that zero does not drive.
-func (v Version) Supported() error {
-	if v.Flavor != MariaDB || !v.AtLeast(10, 6) {
-		return fmt.Errorf("%w: %s.%d: MariaDB 10.6 or later is needed", ErrUnsupported, v.Series(), v.Patch)
+// greeted returns the flavor of the server that last greeted, and MariaDB if none has.
+func (s *Server) greeted() flavor {
+	if s.shared.Flavor() == MySQL {
+		return s.mysql8
 	}
-	return nil
+	return s.mariadb
 }
 
-// superWrites reports whether SUPER alone bypasses read_only.
-func (v Version) superWrites() bool { return !v.AtLeast(10, 11) }
-
-// demotes reports whether CHANGE MASTER knows MASTER_DEMOTE_TO_SLAVE.
-func (v Version) demotes() bool { return v.AtLeast(10, 10) }
-
-// truncating holds each series' first release in which init_rpl_role=SLAVE rolls back a crashed primary's uncommitted
-// transactions (MDEV-33465). Later series always do so; unlisted earlier series never do.
-var truncating = map[string]int{"10.6": 19, "10.11": 9, "11.1": 6, "11.2": 5, "11.4": 3, "11.5": 2}
-
-func (v Version) truncates() bool {
-	first, known := truncating[fmt.Sprintf("%d.%d", v.Major, v.Minor)]
-	return known && v.Patch >= first || v.AtLeast(11, 6)
-}
-
-// unsupported returns an error that wraps ErrUnsupported if zero does not drive the server that last greeted. A greeting
-// precedes every connection's first statement, so the check costs no query. It also holds for a server that hangs since.
-func (s *Server) unsupported() error {
-	version := s.version.Load()
-	if version == nil {
-		return nil
-	}
-	v, err := ParseVersion(*version)
-	if err != nil {
-		return err
-	}
-	return v.Supported()
-}
-
-func (c *session) version(ctx context.Context) (Version, error) {
-	s, err := c.value(ctx, "read version", "SELECT @@global.version")
-	if err != nil {
-		return Version{}, err
-	}
-	return ParseVersion(s)
-}
-
-func (c *session) supported(ctx context.Context) error {
-	v, err := c.version(ctx)
-	if err != nil {
-		return err
-	}
-	return v.Supported()
+// accountant never fails. A trial only reads, and it must name its account and classify the failure even if no server greets.
+func (s *Server) accountant(ctx context.Context) accountant {
+	_, _ = s.flavor(ctx) // the trial meets the same error
+	return s.greeted()
 }

@@ -2,181 +2,148 @@ package mysql
 
 import (
 	"context"
-	"database/sql"
-	"database/sql/driver"
-	"errors"
-	"fmt"
-	"sync"
-	"sync/atomic"
-	"time"
 
-	"github.com/go-sql-driver/mysql"
-	"github.com/hashicorp/go-hclog"
+	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/mysql/internal/mariadb"
+	"github.com/zerokeeper/zero/agent/mysql/internal/mysql8"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
-// Connections come from three pools, called lanes. The urgent lane serves only Fence. The fence lane serves only
-// SetReadOnly, so that nothing delays the end of a lease. Each lane keeps a connection open, in case the server accepts
-// no more.
-const (
-	workConnections    = 4 + questions
-	questions          = 7 // queries that may hang: see question
-	urgentConnections  = 3
-	fenceConnections   = 2
-	connectionLifetime = 10 * time.Minute
-	readyInterval      = 5 * time.Second // between checks of the fence lane's connection
-)
+var dialects = core.Dialects{MariaDB: mariadb.Dialect{}, MySQL: mysql8.Dialect{}}
 
-// Server is the local database server. It is safe for concurrent use. Modifying operations run one at a time, except
-// SetReadOnly, which waits for none.
+// Server is the local database server, of either flavor. It is safe for concurrent use. Modifying operations run one at a
+// time, except SetReadOnly, which waits for none.
 type Server struct {
-	cfg    Config
-	log    hclog.Logger
-	work   *sql.DB
-	urgent *sql.DB
-	last   *sql.DB // the fence lane
-
-	connector driver.Connector // of all three lanes
-
-	processes processes
-	version   atomic.Pointer[string] // in the server's newest greeting
-	tls       tlsMemory
-	ready     atomic.Pointer[time.Time] // when the fence lane last worked
-
-	underprivileged atomic.Bool // connections may have been opened while the account lacked a privilege
-
-	life   context.Context // until Close
-	end    context.CancelFunc
-	asking sync.WaitGroup // questions in flight
-	// The recurring queries.
-	stateOf, binlogEnd, bypassing, viewing, waking, readying, logsAfter question
-
-	binlogPos atomic.Pointer[string]            // as State last saw it
-	filters   atomic.Pointer[map[string]string] // of the binary log, as last seen
-	disks     []string                          // the kernel's statistics files; guarded by stateOf
-
-	changing chan struct{}             // holds one token while an operation changes the server
-	behind   sync.WaitGroup            // Promote's background work
-	fences   atomic.Uint64             // counts SetReadOnly calls
-	swept    atomic.Bool               // open transactions were killed since the server became read-only
-	trxRead  atomic.Pointer[time.Time] // of our last reading of INNODB_TRX
-
-	beforeReset atomic.Pointer[func(context.Context, []string, GTIDState) error]
+	shared  *core.Server
+	mariadb *mariadb.Server
+	mysql8  *mysql8.Server
 }
 
 // New checks cfg. It does no I/O.
 func New(cfg Config) (*Server, error) {
-	if err := cfg.Validate(); err != nil {
-		return nil, err
-	}
-	cfg = cfg.withDefaults()
-	s := &Server{cfg: cfg, log: cfg.Logger.With("server", cfg.Address), changing: make(chan struct{}, 1),
-		stateOf: newQuestion(), binlogEnd: newQuestion(), bypassing: newQuestion(), viewing: newQuestion(), waking: newQuestion(),
-		readying: newQuestion(), logsAfter: newQuestion()}
-	s.tls.path, s.tls.log = cfg.TLSMemory, s.log
-	connector, err := newConnector(dialConfig{
-		address: cfg.Address, socket: cfg.Socket, user: cfg.User, password: cfg.Password,
-		tls: cfg.TLS, timeout: cfg.StatementTimeout, log: cfg.Logger, peer: s.processes.dialed,
-		greeted: func(g greeting) { s.version.Store(&g.version) },
-	})
+	shared, err := core.New(cfg, dialects)
 	if err != nil {
 		return nil, err
 	}
-	s.connector = connector
-	s.life, s.end = context.WithCancel(context.Background())
-	s.work, s.urgent, s.last = sql.OpenDB(connector), sql.OpenDB(connector), sql.OpenDB(connector)
-	for db, n := range map[*sql.DB]int{s.work: workConnections, s.urgent: urgentConnections, s.last: fenceConnections} {
-		db.SetMaxOpenConns(n)
-		db.SetMaxIdleConns(1)
-		db.SetConnMaxLifetime(connectionLifetime)
-	}
-	return s, nil
+	return &Server{shared: shared, mariadb: mariadb.New(shared), mysql8: mysql8.New(shared)}, nil
 }
+
+// As returns the same server under another login. The caller closes the result.
+func (s *Server) As(user string, password func() (string, error)) (*Server, error) {
+	cfg := s.shared.Cfg
+	cfg.User, cfg.Password, cfg.ReplicationUser, cfg.ReplicationPassword = user, password, "", nil
+	return New(cfg)
+}
+
+// Flavor returns the flavor of the server that last greeted, or "" if none has. It does no I/O.
+func (s *Server) Flavor() Flavor { return s.shared.Flavor() }
+
+// ExpectFlavor names the flavor of the server's host group, or "" if that is not known yet. From the first call on, State
+// fails with ErrUnsupported for a server of another flavor, and for MySQL with GTIDs off, named channels or Group
+// Replication. No operation changes such a server. A MySQL server is neither fenced nor killed while the flavor is unknown.
+// A writable server that State has not refused so far stays in use with GTIDs off or named channels, until it is read-only.
+func (s *Server) ExpectFlavor(f Flavor) { s.shared.ExpectFlavor(f) }
+
+// BinlogFiles does no I/O. Keep the result.
+func (s *Server) BinlogFiles() *BinlogFiles { return s.shared.BinlogFiles() }
+
+// UnblockHosts raises max_connect_errors, which admits blocked hosts at once. A slow server counts the logins that a
+// proxy abandons, and then blocks the proxy's host (error 1129). A server with skip_name_resolve counts nothing and is
+// left alone. raised reports that the limit was lower.
+func (s *Server) UnblockHosts(ctx context.Context) (raised bool, err error) {
+	if _, err := s.flavor(ctx); err != nil || s.shared.Unclaimed() != nil {
+		return false, err
+	}
+	return s.shared.UnblockHosts(ctx)
+}
+
+// BeforeReset makes TakeBack call keep before it deletes the binary log. keep gets the files, and the state with which the
+// new log begins. An error of keep prevents the reset.
+func (s *Server) BeforeReset(keep func(ctx context.Context, paths []string, next GTIDState) error) {
+	s.mariadb.BeforeReset(keep)
+}
+
+// Load reads the figures of the host and the server. After an error the available figures are still filled in.
+func (s *Server) Load(ctx context.Context) (Load, error) { return s.shared.Load(ctx) }
+
+// Reach logs in to another server as replication would, and returns its server_id. It fails as replication would: on an
+// unresolved name, a blocked host, a refused account or TLS.
+func (s *Server) Reach(ctx context.Context, src Source) (serverID string, err error) {
+	return s.shared.Reach(ctx, src)
+}
+
+// Login tests a new login with the agent's account. Open connections survive a password change, so they hide a wrong
+// password until a restart.
+func (s *Server) Login(ctx context.Context) error { return s.shared.Login(ctx) }
+
+// Attach finds the server's process and holds it until the process ends or another serves the socket. dataDir is the
+// server's last known data directory, or empty. The kernel names the socket's listener, so Attach also finds a stopped
+// server.
+func (s *Server) Attach(ctx context.Context, dataDir string) (Process, error) {
+	return s.shared.Attach(ctx, dataDir)
+}
+
+// Kill sends SIGKILL to the server and waits until the process is gone or ctx ends. It also works on a stopped or hung
+// server, and can be repeated. It refuses an unsupported server.
+func (s *Server) Kill(ctx context.Context, dataDir string) error {
+	if err := s.shared.Unclaimed(); err != nil {
+		return err
+	}
+	return s.shared.Kill(ctx, dataDir)
+}
+
+// Dead reports whether the server is confirmed dead: no process exists, and nothing listens on the socket.
+func (s *Server) Dead(ctx context.Context, dataDir string) bool { return s.shared.Dead(ctx, dataDir) }
+
+// Replicates reports whether r's source and src are the same server: a lock taken at one address must show at the
+// other. One server may have several names, and servers of two groups may share a server_id. An error means that an
+// address does not answer.
+func (s *Server) Replicates(ctx context.Context, r *Replication, src Source) (bool, error) {
+	return s.shared.Replicates(ctx, r, src)
+}
+
+// ManagesSemiSync reports whether Config.SemiSync is set.
+func (s *Server) ManagesSemiSync() bool { return s.shared.ManagesSemiSync() }
 
 // Close waits up to a statement timeout for Promote's background work, then closes the connections. Other operations in
 // flight fail.
-func (s *Server) Close() error {
-	s.end()
-	s.asking.Wait()
-	s.behind.Wait()
-	s.processes.mu.Lock()
-	s.processes.release()
-	s.processes.mu.Unlock()
-	return errors.Join(s.work.Close(), s.urgent.Close(), s.last.Close())
-}
+func (s *Server) Close() error { return s.shared.Close() }
 
 // KeepReady keeps a working connection in the fence lane.
-func (s *Server) KeepReady(ctx context.Context) error {
-	if at := s.ready.Load(); at != nil && time.Since(*at) < readyInterval && s.last.Stats().OpenConnections > 0 {
-		return nil
-	}
-	if err := s.last.PingContext(ctx); err != nil {
-		return fmt.Errorf("the connection for fencing: %w", err)
-	}
-	now := time.Now()
-	s.ready.Store(&now)
-	return nil
-}
+func (s *Server) KeepReady(ctx context.Context) error { return s.shared.KeepReady(ctx) }
 
 // Address is the datasource's address.
-func (s *Server) Address() string { return s.cfg.Address }
+func (s *Server) Address() string { return s.shared.Address() }
 
 // Ping asks the server for a sign of life within the statement timeout. An
 // error wraps ErrUnreachable if no connection could be made.
-func (s *Server) Ping(ctx context.Context) error {
-	c, err := s.session(ctx, s.work)
-	if err != nil {
-		return err
-	}
-	defer c.close()
-	_, err = c.value(ctx, "ping", "SELECT 1")
-	return err
+func (s *Server) Ping(ctx context.Context) error { return s.shared.Ping(ctx) }
+
+// TextLogs returns the server's data directory, and the absolute paths of its slow log and its error log. A log that is
+// off, or that goes to the standard error, is left out.
+func (s *Server) TextLogs(ctx context.Context) (dataDir string, paths []string, err error) {
+	return s.shared.TextLogs(ctx)
 }
 
-// begin waits for its turn to change the server. end gives the turn back.
-func (s *Server) begin(ctx context.Context, what string) (end func(), err error) {
-	select {
-	case s.changing <- struct{}{}:
-		return func() { <-s.changing }, nil
-	case <-ctx.Done():
-		return nil, fmt.Errorf("%s: another operation runs: %w", what, ctx.Err())
-	}
+// ReopenLogs makes the server open its slow log and its error log again. The statement is not replicated.
+func (s *Server) ReopenLogs(ctx context.Context) error { return s.shared.ReopenLogs(ctx) }
+
+// MySQLThreads judges the threads of a MySQL server, which State does not support.
+func (s *Server) MySQLThreads(ctx context.Context) (t Threads, err error) {
+	return s.shared.MySQLThreads(ctx)
 }
 
-// session takes a connection of its own from a lane.
-func (s *Server) session(ctx context.Context, lane *sql.DB) (*session, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.StatementTimeout)
-	defer cancel()
-	conn, err := lane.Conn(ctx)
-	if foreign := s.unsupported(); foreign != nil && Answered(err) { // zero's accounts cannot be made there
-		return nil, fmt.Errorf("%w; it also refuses the login: %w", foreign, err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w: %w", s.cfg.Address, ErrUnreachable, err)
-	}
-	return &session{conn: conn, timeout: s.cfg.StatementTimeout, local: s, nudge: s.nudge, effort: s.effort}, nil
-}
+// OwnTLS returns the TLS settings that this server replicates with, or last did, under those of the configuration. The
+// result is nil if none are known. OwnTLS does no I/O.
+func (s *Server) OwnTLS() *api.ReplicationTLS { return s.shared.OwnTLS() }
 
-// workSession takes a connection from the work lane and refuses an unsupported server.
-func (s *Server) workSession(ctx context.Context) (*session, error) {
-	c, err := s.session(ctx, s.work)
-	if err != nil {
-		return nil, err
-	}
-	if err := c.supported(ctx); err != nil {
-		c.close()
-		return nil, fmt.Errorf("%s: %w", s.cfg.Address, err)
-	}
-	return c, nil
-}
+// SetGroupTLS records the OwnTLS of another server of the group. A server that has no source, and no TLS settings of its
+// own, follows with these. SetGroupTLS does no I/O.
+func (s *Server) SetGroupTLS(t api.ReplicationTLS) { s.shared.SetGroupTLS(t) }
 
-// detached returns a context for cleanup that must outlive ctx.
-func (s *Server) detached(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), s.cfg.StatementTimeout)
-}
+// LacksTLS reports whether r lacks a setting of Config.ReplicationTLS. Follow applies the settings.
+func (s *Server) LacksTLS(r *Replication) bool { return s.shared.LacksTLS(r) }
 
-// driverLog logs the driver's messages at debug level. Errors reach the caller anyway.
-type driverLog struct{ log hclog.Logger }
-
-func (l driverLog) Print(v ...any) { l.log.Debug("mysql driver", "message", fmt.Sprint(v...)) }
-
-var _ mysql.Logger = driverLog{}
+// Greets opens a connection and waits for the first byte of the greeting, which even a full server sends. The kernel
+// accepts connections for a stopped process, but no greeting follows.
+func (s *Server) Greets(ctx context.Context) error { return s.shared.Greets(ctx) }

@@ -10,7 +10,10 @@ import (
 	"io"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // The reasons why a binary log is unreadable.
@@ -46,11 +49,22 @@ var le = binary.LittleEndian
 
 // Transaction is one group of events.
 type Transaction struct {
-	GTID     mysql.GTID
-	Time     time.Time // of the committing statement's start, in whole seconds
-	From, To int64     // offsets in the stream
+	GTID mysql.GTID // MariaDB's; zero on MySQL
+	// Time is the start of the committing statement on MariaDB, in whole seconds.
+	// On MySQL it is the commit on the server that wrote the transaction, in microseconds.
+	Time     time.Time
+	From, To int64 // offsets in the stream
 	// Incident means that the server failed to log some changes in or just before this transaction.
 	Incident bool
+	MySQL    MySQLGTID // zero on MariaDB
+}
+
+// ID returns the text of the transaction's GTID, on either flavour.
+func (t Transaction) ID() string {
+	if t.MySQL == (MySQLGTID{}) {
+		return t.GTID.String()
+	}
+	return t.MySQL.String()
 }
 
 // Reader reads a binary log. It is unusable after an error.
@@ -61,6 +75,12 @@ type Reader struct {
 	offset     int64
 	initial    mysql.GTIDState
 	checkpoint string
+	inUse      bool
+
+	mySQL    bool
+	previous *gtid.Set // MySQL's initial state; nil until its event is read
+	length   int64     // of the MySQL transaction that Peek has found
+	unzip    *zstd.Decoder
 }
 
 // NewReader reads the magic bytes and the format description.
@@ -69,6 +89,9 @@ func NewReader(in io.Reader) (*Reader, error) {
 	start, err := r.peek(len(magic) + headerSize)
 	if err != nil {
 		return nil, err
+	}
+	if string(start[:len(magic)]) == encryptedMagic {
+		return nil, encryptedMySQL{}
 	}
 	size := le.Uint32(start[len(magic)+9:])
 	if string(start[:len(magic)]) != magic || start[len(magic)+4] != formatEvent || size < headerSize+5 || size > window/2 {
@@ -79,6 +102,7 @@ func NewReader(in io.Reader) (*Reader, error) {
 	}
 	r.header = bytes.Clone(start)
 	format := r.header[len(magic):]
+	r.inUse, r.mySQL = format[17]&inUse != 0, describesMySQL(size)
 	format[17] &^= inUse
 	if format[size-5] != 0 {
 		r.trailer = crc32.Size
@@ -89,6 +113,9 @@ func NewReader(in io.Reader) (*Reader, error) {
 	return r, r.pass(io.Discard, start)
 }
 
+// InUse reports whether the server had not closed the file: it still writes, or it has crashed.
+func (r *Reader) InUse() bool { return r.inUse }
+
 // Header returns the magic bytes and the format description, as they are in a closed file.
 func (r *Reader) Header() []byte { return r.header }
 
@@ -98,8 +125,23 @@ func (r *Reader) Created() (at time.Time, server uint32) {
 	return time.Unix(int64(le.Uint32(format)), 0).UTC(), le.Uint32(format[5:])
 }
 
-// Initial returns the GTID state at the file's start. The state is known after the first Peek or Next.
+// MySQL reports whether MySQL wrote the log.
+func (r *Reader) MySQL() bool { return r.mySQL }
+
+// Initial returns MariaDB's GTID state at the file's start. The state is known after the first Peek or Next.
 func (r *Reader) Initial() mysql.GTIDState { return r.initial }
+
+// Before is Initial for either flavour. MySQL's set is unknown if the stream has no Previous-GTIDs event.
+// That set has only what the server has logged. It lacks what a clone or SET gtid_purged has brought.
+func (r *Reader) Before() gtid.Set {
+	switch {
+	case !r.mySQL:
+		return r.initial.Set()
+	case r.previous == nil:
+		return gtid.Unknown(fmt.Errorf("%w: it has no Previous-GTIDs event", ErrCorrupt))
+	}
+	return *r.previous
+}
 
 // Checkpoint names the oldest file that crash recovery needs, according to the events read so far.
 func (r *Reader) Checkpoint() string { return r.checkpoint }
@@ -120,6 +162,11 @@ func (r *Reader) Copy(w io.Writer, want func(Transaction) bool) (Transaction, er
 	if !want(t) {
 		w = io.Discard
 	}
+	return r.walk(t, func(e event) error { return r.consume(w, e) })
+}
+
+// walk reads the transaction that Peek has found. take must consume each event.
+func (r *Reader) walk(t Transaction, take func(event) error) (Transaction, error) {
 	for single, last := false, false; !last; {
 		e, err := r.event()
 		switch {
@@ -127,17 +174,30 @@ func (r *Reader) Copy(w io.Writer, want func(Transaction) bool) (Transaction, er
 			return t, err
 		case r.offset == t.From:
 			single = e.body[12]&standalone != 0
-		case e.kind == gtidEvent:
-			return t, r.corrupt("transaction " + t.GTID.String() + " has no end")
+		case r.begins(e):
+			return t, r.corrupt("transaction " + t.ID() + " has no end")
 		}
-		last = e.ends(single)
+		if last = e.ends(single); r.mySQL {
+			left := r.length - (r.offset - t.From) - e.size - int64(r.trailer)
+			if last = left == 0; left < 0 {
+				return t, r.corrupt("transaction " + t.ID() + " exceeds its length")
+			}
+		}
 		t.Incident = t.Incident || e.kind == incidentEvent
-		if err := r.consume(w, e); err != nil {
+		if err := take(e); err != nil {
 			return t, err
 		}
 	}
 	t.To = r.offset
 	return t, nil
+}
+
+// begins reports whether e is a transaction's first event.
+func (r *Reader) begins(e event) bool {
+	if r.mySQL {
+		return e.kind == untaggedEvent || e.kind == taggedEvent || e.kind == anonymousEvent
+	}
+	return e.kind == gtidEvent
 }
 
 // Peek advances to the start of the next transaction, and returns that transaction without To.
@@ -150,6 +210,16 @@ func (r *Reader) Peek() (Transaction, error) {
 		e, err := r.event()
 		if err != nil {
 			return t, err
+		}
+		if r.mySQL {
+			if r.begins(e) {
+				err := r.beginMySQL(e, &t)
+				return t, err
+			}
+			if err := r.passMySQL(e, &t); err != nil {
+				return t, err
+			}
+			continue
 		}
 		switch e.kind {
 		case gtidEvent:
@@ -245,6 +315,11 @@ func (r *Reader) consume(w io.Writer, e event) error {
 			return err
 		}
 	}
+	return r.checksum(w, sum)
+}
+
+// checksum compares an event's trailer with sum, and writes the trailer to w.
+func (r *Reader) checksum(w io.Writer, sum uint32) error {
 	b, err := r.peek(r.trailer)
 	if err != nil || r.trailer == 0 {
 		return err

@@ -45,7 +45,7 @@ func (d *dumper) exactColumn(ctx context.Context, t table, e *editor) error {
 		case token.Is(")"):
 			depth--
 		case depth > 0 || !token.Is("DEFAULT"):
-		case kind.Is("float") && (next.Kind == sqlscan.Number || next.Is("-")):
+		case kind.Is("float") && (next.Kind == sqlscan.Number || next.Is("-") || next.Kind == sqlscan.String): // MySQL quotes it
 			read = "CAST(DEFAULT(" + name + ") AS DOUBLE)"
 		case kind.Is("char", "varchar", "enum", "set") && next.Kind == sqlscan.String && strings.Contains(next.Text, "?"):
 			read = "CONCAT('X''', HEX(DEFAULT(" + name + ")), '''')"
@@ -53,9 +53,7 @@ func (d *dumper) exactColumn(ctx context.Context, t table, e *editor) error {
 		if read == "" {
 			continue
 		}
-		// DEFAULT needs a row, and the table may have none. The first join serves a column that allows NULL, and the second any other.
-		row, err := d.from.one(ctx, fmt.Sprintf("SELECT COALESCE((SELECT %s FROM (SELECT 1 AS zero_row) o LEFT JOIN %s t ON 0), "+
-			"(SELECT %[1]s FROM (SELECT 1 AS zero_row) o LEFT JOIN (SELECT %[3]s FROM %[2]s LIMIT 0) t ON 0)) AS value", read, t.sql(), name))
+		value, err := d.ofDefault(ctx, t, name, read)
 		if err != nil {
 			return err
 		}
@@ -64,12 +62,24 @@ func (d *dumper) exactColumn(ctx context.Context, t table, e *editor) error {
 		for next := e.Peek(); next.From == end && next.Kind != sqlscan.End && !next.Is(",", ")"); next = e.Peek() { // the rest of a number
 			end = e.Next().To()
 		}
-		if row["value"] == "" {
+		if value == "" {
 			d.warn("the default of %s in %s is %s, which may be inexact: the server does not tell its exact value", name, t.Name, e.text[first.From:end])
 		} else {
-			e.replace(first.From, end, row["value"])
+			e.replace(first.From, end, value)
 		}
 	}
+}
+
+// ofDefault returns an expression that reads a column's default. DEFAULT needs a row, and the table may have none.
+func (d *dumper) ofDefault(ctx context.Context, t table, column, read string) (string, error) {
+	if d.out.mysql { // the count has a row
+		row, err := d.from.one(ctx, "SELECT ANY_VALUE("+read+") AS value, COUNT(*) FROM "+t.sql()+" WHERE FALSE")
+		return row["value"], err
+	}
+	// The first join serves a column that allows NULL, and the second any other.
+	row, err := d.from.one(ctx, fmt.Sprintf("SELECT COALESCE((SELECT %s FROM (SELECT 1 AS zero_row) o LEFT JOIN %s t ON 0), "+
+		"(SELECT %[1]s FROM (SELECT 1 AS zero_row) o LEFT JOIN (SELECT %[3]s FROM %[2]s LIMIT 0) t ON 0)) AS value", read, t.sql(), column))
+	return row["value"], err
 }
 
 // member returns the literal for a member of an ENUM or SET. n counts from 0.
@@ -77,6 +87,9 @@ func (d *dumper) member(ctx context.Context, t table, column string, set bool, n
 	number := uint64(n + 1)
 	if set {
 		number = 1 << n
+	}
+	if d.out.mysql {
+		return d.memberOnMySQL(ctx, t, column, number)
 	}
 	block := fmt.Sprintf("BEGIN NOT ATOMIC DECLARE m TYPE OF %s.%s DEFAULT %d; SET @zero_member = HEX(CONCAT(m)); END", t.sql(), column, number)
 	if _, err := d.from.conn.ExecContext(ctx, block); err != nil {

@@ -3,7 +3,7 @@
 // The SQL fills each table under a name that begins with zero_partial_, and compares its rows with a checksum of the source.
 // One RENAME TABLE then gives all tables their names, and fails if a name is taken. So a script that is cut short, or that
 // a client continues after an error, neither writes to an existing table nor leaves a partial table under the wanted name.
-// A new database has a comment that calls it incomplete until the last statement.
+// On MariaDB a new database has a comment that calls it incomplete until the last statement.
 // A trigger that the server refuses does not hold back the rows: the script names it, and fails at the end.
 //
 // Under another name the result is a copy, and must not reach the live tables. It gets no triggers, views, routines or events,

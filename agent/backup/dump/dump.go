@@ -33,7 +33,7 @@ type Result struct {
 	Warnings []string `json:"-"` // what the dump lacks
 }
 
-// Print writes SQL for the client mariadb.
+// Print writes SQL for the client mariadb, or for mysql if the source is MySQL.
 func (s Selection) Print(ctx context.Context, from *sql.Conn, to io.Writer) (Result, error) {
 	out := printed{bufio.NewWriterSize(to, 64<<10)}
 	d := newDumper(s, from, out)
@@ -46,6 +46,7 @@ func (s Selection) Print(ctx context.Context, from *sql.Conn, to io.Writer) (Res
 // Check returns ErrRefused if a load would fail at once, because the server is read-only or the name is taken.
 func (s Selection) Check(ctx context.Context, to *sql.Conn) error {
 	out := &script{sink: loaded{to}}
+	out.mysql, out.err = isMySQL(ctx, to)
 	if s.begin(ctx, out); out.err != nil {
 		return fmt.Errorf("%w %s: %w", ErrRefused, s.As, out.err)
 	}
@@ -57,6 +58,14 @@ func (s Selection) Load(ctx context.Context, from, to *sql.Conn) (Result, error)
 	if err := s.Check(ctx, to); err != nil {
 		return Result{}, err
 	}
+	source, err1 := isMySQL(ctx, from)
+	destination, err2 := isMySQL(ctx, to)
+	if err := errors.Join(err1, err2); err != nil {
+		return Result{}, err
+	}
+	if source != destination {
+		return Result{}, fmt.Errorf("%w %s: one of the backup and the server is MariaDB, and the other MySQL: choose a server of the backup's flavor", ErrRefused, s.As)
+	}
 	d := newDumper(s, from, loaded{to})
 	switch err := d.run(ctx); {
 	case err == nil:
@@ -65,6 +74,8 @@ func (s Selection) Load(ctx context.Context, from, to *sql.Conn) (Result, error)
 		return Result{}, err
 	case strings.Contains(err.Error(), noTriggers):
 		return Result{}, fmt.Errorf("load %s: %w: %s", s.As, err, strings.Join(d.Warnings, "; "))
+	case s.As.Table == "" && d.out.mysql:
+		return Result{}, fmt.Errorf("load %s: %w; if the load has created the database, drop it before the next attempt", s.As, err)
 	case s.As.Table == "":
 		return Result{}, fmt.Errorf("load %s: %w; if the database has the comment %q, drop it before the next attempt", s.As, err, d.incomplete())
 	default:
@@ -76,8 +87,10 @@ func (s Selection) Load(ctx context.Context, from, to *sql.Conn) (Result, error)
 // An account with SUPER could write on a replica.
 func (s Selection) begin(ctx context.Context, out *script) {
 	out.send(ctx, "SET NAMES utf8mb4")
-	out.send(ctx, "SET "+sessionMode+", foreign_key_checks=0, check_constraint_checks=0, autocommit=1, max_statement_time=0, @zero_whole=0, @zero_refused=0"+
-		" /*M!100609 , explicit_defaults_for_timestamp=1 */")
+	out.send(ctx, "SET "+sessionMode+out.pick(
+		", foreign_key_checks=0, check_constraint_checks=0, autocommit=1, max_statement_time=0, @zero_whole=0, @zero_refused=0"+
+			" /*M!100609 , explicit_defaults_for_timestamp=1 */",
+		", foreign_key_checks=0, autocommit=1, max_execution_time=0, @zero_whole=0, @zero_refused=0, explicit_defaults_for_timestamp=1"))
 	taken := "information_schema.schemata WHERE schema_name = " + literal(s.As.Database)
 	if s.As.Table != "" {
 		taken = "information_schema.tables WHERE " + s.As.matches("table_schema", "table_name")
@@ -136,7 +149,10 @@ func (d *dumper) newName(old Name) (name Name, included bool) {
 	return old, false
 }
 
-func (d *dumper) run(ctx context.Context) error {
+func (d *dumper) run(ctx context.Context) (err error) {
+	if d.out.mysql, err = isMySQL(ctx, d.from.conn); err != nil {
+		return fmt.Errorf("read the restored server: %w", err)
+	}
 	db, views, err := d.survey(ctx)
 	if err != nil {
 		return err
@@ -145,7 +161,7 @@ func (d *dumper) run(ctx context.Context) error {
 	options := fmt.Sprintf(" CHARACTER SET %s COLLATE %s", db.charset, db.collation)
 	database := Name{Database: d.As.Database}.sql()
 	if d.begun = d.out.err == nil; d.As.Table == "" {
-		d.out.send(ctx, "CREATE DATABASE "+database+options+" COMMENT "+literal(d.incomplete()))
+		d.out.send(ctx, "CREATE DATABASE "+database+options+d.out.pick(" COMMENT "+literal(d.incomplete()), ""))
 	} else {
 		d.out.send(ctx, "CREATE DATABASE IF NOT EXISTS "+database+options)
 	}
@@ -162,7 +178,7 @@ func (d *dumper) run(ctx context.Context) error {
 	if !d.copies() {
 		d.out.sendIf(ctx, fmt.Sprintf("@zero_refused = 0 OR @zero_whole <> %d", d.staged), "DO 0", noTriggers)
 	}
-	if d.As.Table == "" {
+	if d.As.Table == "" && !d.out.mysql { // MySQL's databases have no comment
 		ours := fmt.Sprintf("EXISTS (SELECT 1 FROM information_schema.schemata WHERE schema_name = %s AND schema_comment = %s)",
 			literal(d.As.Database), literal(d.incomplete()))
 		d.out.sendIf(ctx, fmt.Sprintf("@zero_whole = %d AND @zero_refused = 0 AND %s", d.staged, ours), "ALTER DATABASE "+database+" COMMENT "+literal(db.comment), "the restore is incomplete")

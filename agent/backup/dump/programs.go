@@ -46,7 +46,11 @@ func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
 		d.warnIf(ctx, "@zero_why IS NOT NULL", fmt.Sprintf("CONCAT(%s, CONVERT(@zero_why USING utf8mb4), %s, CONVERT(CONVERT(_binary%s USING %s) USING utf8mb4))",
 			literal("the trigger "+name.String()+" is missing: "), literal(". Create it with sql_mode="+literal(row["sql_mode"])+": "),
 			literal(before+sqlscan.Quote(t.Table)+after), row["character_set_client"]))
-		d.warn("the trigger %s keeps its definer %s: if the loading account may not create it, the table arrives without it", name, trigger["definer"])
+		outcome := "the table arrives without it"
+		if _, prints := d.out.sink.(printed); prints && d.out.mysql {
+			outcome = "the client stops there unless it has --force"
+		}
+		d.warn("the trigger %s keeps its definer %s: if the loading account may not create it, %s", name, trigger["definer"], outcome)
 	}
 	return d.out.err
 }

@@ -33,6 +33,8 @@ func (c column) read() string {
 		return "CAST(" + c.name + " AS DOUBLE)"
 	case "enum": // an invalid value and a member '' have the same text
 		return c.name + "+0"
+	case "vector": // no other function of strings takes one
+		return "UNHEX(HEX(" + c.name + "))"
 	}
 	return c.name
 }
@@ -50,6 +52,8 @@ func (c column) literal(value []byte) string {
 		return "NULL"
 	case slices.Contains(numberTypes, c.dataType):
 		return string(value)
+	case c.dataType == "json":
+		return exactJSON(literal(string(value)), value)
 	case slices.Contains(plainTypes, c.dataType), strings.HasPrefix(c.charset, "utf8") && utf8.Valid(value), c.charset == "latin1" && ascii():
 		return literal(string(value))
 	}
@@ -159,8 +163,8 @@ func (d *dumper) rows(ctx context.Context, t table, partial Name) error {
 	for _, minutes := range slices.Sorted(maps.Keys(batches)) {
 		batches[minutes].flush(ctx)
 	}
-	d.out.send(ctx, "SET @zero_whole = @zero_whole + "+same)
-	return cmp.Or(d.compareGenerated(ctx, t, partial, l), d.out.err)
+	d.out.sendIf(ctx, same, "SET @zero_whole = @zero_whole + 1", fmt.Sprintf("the loaded rows differ from the restored rows of %.64s", t.Name))
+	return cmp.Or(d.compareGenerated(ctx, t, partial, l), d.warnOfTypedJSON(ctx, t, l.columns), d.out.err)
 }
 
 // batch joins rows into statements.
@@ -177,7 +181,8 @@ func newBatch(out *script, head string, columns []column, minutes int) *batch {
 	b := &batch{out: out, head: head, columns: columns}
 	if minutes != 0 {
 		b.zone = zoneAt(minutes)
-		b.head = "SET STATEMENT time_zone=" + literal(b.zone.String()) + " FOR " + head
+		zone := "time_zone=" + literal(b.zone.String())
+		b.head = out.pick("SET STATEMENT "+zone+" FOR "+head, "INSERT /*+ SET_VAR("+zone+") */"+strings.TrimPrefix(head, "INSERT"))
 	}
 	return b
 }
@@ -208,7 +213,11 @@ func (b *batch) add(ctx context.Context, values []sql.RawBytes) {
 			b.out.send(ctx, "SET "+name+" = "+hexLiteral(piece))
 			pieces = append(pieces, name)
 		}
-		b.text.WriteString("CONCAT(" + strings.Join(pieces, ",") + ")")
+		whole := "CONCAT(" + strings.Join(pieces, ",") + ")"
+		if b.columns[i].dataType == "json" { // MySQL's type refuses bytes
+			whole = exactJSON("CONVERT("+whole+" USING utf8mb4)", value)
+		}
+		b.text.WriteString(whole)
 	}
 	if b.text.WriteByte(')'); variables > 0 || b.text.Len() >= batchSize {
 		b.flush(ctx)

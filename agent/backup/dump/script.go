@@ -62,8 +62,9 @@ func (l loaded) ask(ctx context.Context, query string) (text string, err error) 
 
 // script sends nothing after its first error.
 type script struct {
-	sink sink
-	err  error
+	sink  sink
+	mysql bool // the statements are for MySQL, not for MariaDB
+	err   error
 }
 
 func (s *script) send(ctx context.Context, text string) {
@@ -72,10 +73,22 @@ func (s *script) send(ctx context.Context, text string) {
 	}
 }
 
+// pick returns the text for the script's flavor.
+func (s *script) pick(mariadb, mysql string) string {
+	if s.mysql {
+		return mysql
+	}
+	return mariadb
+}
+
 // sendIf runs a statement if a condition holds on the destination, and otherwise fails there with the complaint.
 func (s *script) sendIf(ctx context.Context, condition, text, complaint string) {
 	s.send(ctx, "SET @zero_ok = 0")
 	s.send(ctx, "SET @zero_ok = ("+condition+")")
+	if s.mysql {
+		s.executeIfOK(ctx, text, complaint)
+		return
+	}
 	s.send(ctx, fmt.Sprintf("EXECUTE IMMEDIATE IF(@zero_ok, %s, %s)", literal(text), literal("SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = "+literal(complaint))))
 }
 
@@ -106,6 +119,10 @@ func (s *script) sendProgram(ctx context.Context, text string, row record) {
 
 // tryProgram is like sendProgram, but goes on after a refusal. It leaves the reason or NULL in @zero_why, and counts in @zero_refused.
 func (s *script) tryProgram(ctx context.Context, text string, row record) {
+	if s.mysql {
+		s.tryOnMySQL(ctx, text, row)
+		return
+	}
 	s.send(ctx, "SET @zero_why = NULL, @zero_text = _binary"+literal(text))
 	s.sendCompound(ctx, "BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR SQLEXCEPTION "+
 		"BEGIN GET DIAGNOSTICS CONDITION 1 @zero_why = MESSAGE_TEXT; SET @zero_refused = @zero_refused + 1; END; "+sessionOf(row)+"; EXECUTE IMMEDIATE @zero_text; END")

@@ -71,13 +71,13 @@ func (t table) ownRows() bool {
 // survey prepares the session, and finds the selected tables and views. Sequences come first, because tables use them.
 func (d *dumper) survey(ctx context.Context) (db database, views []Name, err error) {
 	// A reader of the SQL may pause for long. A DATA DIRECTORY belongs to another host.
-	const setup = "SET NAMES utf8mb4, character_set_results=binary, time_zone='+00:00', sql_mode='NO_DIR_IN_CREATE', sql_quote_show_create=1, " +
-		"net_write_timeout=31536000, wait_timeout=31536000, max_statement_time=0"
+	setup := "SET NAMES utf8mb4, character_set_results=binary, time_zone='+00:00', sql_mode='NO_DIR_IN_CREATE', sql_quote_show_create=1, " +
+		"net_write_timeout=31536000, wait_timeout=31536000, " + d.out.pick("max_statement_time=0", "max_execution_time=0")
 	if _, err := d.from.conn.ExecContext(ctx, setup); err != nil {
 		return db, nil, fmt.Errorf("read the restored server: %w", err)
 	}
-	schemas, err := d.from.all(ctx, "SELECT default_character_set_name AS charset, default_collation_name AS collation, schema_comment AS comment "+
-		"FROM information_schema.schemata WHERE schema_name = "+literal(d.Source.Database))
+	schemas, err := d.from.all(ctx, "SELECT default_character_set_name AS charset, default_collation_name AS collation, "+
+		d.out.pick("schema_comment", "''")+" AS comment FROM information_schema.schemata WHERE schema_name = "+literal(d.Source.Database))
 	if err != nil {
 		return db, nil, err
 	}

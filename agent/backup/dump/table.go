@@ -102,7 +102,7 @@ func (d *dumper) definition(t table, text string, partial Name) string {
 	for token := e.Next(); token.Kind != sqlscan.End; token = e.Next() {
 		switch {
 		case token.Is(",") && e.Peek().Is("CONSTRAINT"):
-			d.foreignKey(e, t, token)
+			d.constraint(e, t, token)
 		case token.Is("nextval", "lastval", "setval") && e.Take("("):
 			d.sequenceCall(e, t, token)
 		}
@@ -110,10 +110,13 @@ func (d *dumper) definition(t table, text string, partial Name) string {
 	return e.String()
 }
 
-// foreignKey edits the constraint after a comma, if it is a foreign key.
-func (d *dumper) foreignKey(e *editor, t table, comma sqlscan.Token) {
+// constraint edits the constraint after a comma.
+func (d *dumper) constraint(e *editor, t table, comma sqlscan.Token) {
 	keyword, label := e.Next(), e.Next()
 	if !e.Take("FOREIGN", "KEY") {
+		if d.out.mysql && d.copies() && d.As.Table != "" { // on MySQL the live table's CHECK has its name in the whole database
+			e.replace(keyword.From, label.To(), "")
+		}
 		return
 	}
 	e.seek("REFERENCES")

@@ -121,8 +121,8 @@ func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time) e
 	if err != nil {
 		return err
 	}
-	line, _, _ := c.Surviving() // with several branches, the line is still certain up to the mark
-	base, usable := c.Base(line, time.Time{})
+	line, _, _ := c.Survivor() // with several branches, the line is still certain up to the mark
+	base, usable := c.BaseOf(line, time.Time{})
 	gap := ""
 	switch {
 	case usable:
@@ -146,7 +146,7 @@ func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time) e
 }
 
 // obstacle says why a restore from base would not reach the end of the line, or returns "". It reads no data.
-func (c Catalog) obstacle(ctx context.Context, line history.Line, base Manifest) (string, error) {
+func (c Catalog) obstacle(ctx context.Context, line history.Path, base Manifest) (string, error) {
 	if err := base.Present(ctx, c.Archive); errors.Is(err, store.ErrCorrupt) {
 		return err.Error(), nil
 	} else if err != nil {
@@ -154,20 +154,21 @@ func (c Catalog) obstacle(ctx context.Context, line history.Line, base Manifest)
 	}
 	for _, i := range slices.Backward(line.Incidents()) {
 		if base.Lacks(i) {
-			return fmt.Sprintf("the binary logs after the backup %s report lost events after %q", base.ID, i.After), nil
+			return fmt.Sprintf("the binary logs after the backup %s report lost events after %q", base.ID, i.Position()), nil
 		}
 	}
 	end := line.End()
 	if err := c.DropAbsent(ctx); err != nil {
 		return "", err
 	}
-	if reached := line.Reach(base.Position()).Position; !reached.Covers(end) {
+	if reached := line.Reach(base.Set()).Position; !reached.Covers(end) {
 		return fmt.Sprintf("the binary logs after the backup %s have a gap after %q", base.ID, reached), nil
 	}
 	return "", nil
 }
 
 // Lacks reports whether an incident happened after the backup, so that no replay from this backup can pass it.
+// On MySQL an incident has a GTID, which decides.
 func (m Manifest) Lacks(i history.Incident) bool {
-	return i.After.Covers(m.Position()) && !(m.ServerID == i.ServerID && m.Started.After(i.Archived))
+	return i.Position().Covers(m.Set()) && (m.MySQL() || !(m.ServerID == i.ServerID && m.Started.After(i.Archived)))
 }

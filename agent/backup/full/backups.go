@@ -34,13 +34,14 @@ const (
 	patience = 2 * time.Minute
 )
 
-// Config connects Backups to an agent. Only the durations, Keys, Unfiltered, Archived, Stored and Registry may be zero.
+// Config connects Backups to an agent. Only the durations, Scratch, Keys, Unfiltered, Archived, Stored and Registry may be zero.
 type Config struct {
 	Server  *mysql.Server
 	Login   mariabackup.Login
 	Storage store.Store
 	Keys    *crypt.Keys
 	Dir     string // holds the last task's report
+	Scratch string // has room for a copy of a MySQL server; empty: the parent of its data directory
 
 	// Group names the server's host group. primary means that a keeper has just confirmed this server as the primary.
 	Group func() (name string, primary bool, err error)
@@ -143,10 +144,17 @@ func (b *Backups) Run(ctx context.Context) {
 	if b.cfg.Every > 0 {
 		loops.Go(func() { b.schedule(ctx) })
 	}
+	warn := b.warnOnce(ctx, "a local copy of the server takes disk space")
 	for {
+		var again <-chan time.Time
+		err := b.removeLeftover(ctx)
+		if warn(err); err != nil {
+			again = time.After(leftoverPause)
+		}
 		select {
 		case <-ctx.Done():
 			return
+		case <-again:
 		case id := <-b.orders:
 			b.perform(ctx, id)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 const (
@@ -42,10 +43,26 @@ type Manifest struct {
 	own        *crypt.Keys      // reads the encrypted backup that this process has written
 }
 
-// Position returns GTID, which was validated when the manifest was read.
+// Position returns GTID on MariaDB, which was validated when the manifest was read.
 func (m Manifest) Position() mysql.GTIDPos {
 	pos, _ := mysql.ParseGTIDPos(m.GTID)
 	return pos
+}
+
+// Set is Position on either flavour.
+func (m Manifest) Set() gtid.Set {
+	set, _ := gtid.Parse(m.GTID)
+	return set
+}
+
+// MySQL reports whether the backup is of a MySQL server.
+func (m Manifest) MySQL() bool { return m.Format == backup.MySQLFormat }
+
+// valid reports whether the manifest's GTIDs are readable, and of its format's flavour.
+func (m Manifest) valid() bool {
+	state, _ := gtid.ParseState(m.State)
+	both := state.Union(m.Set().State())
+	return both.Empty() || both.Err() == nil && both.IsMySQL() == m.MySQL()
 }
 
 func key(a backup.Archive, elements ...string) string {
@@ -59,12 +76,10 @@ func readManifest(ctx context.Context, a backup.Archive, key string) (Manifest, 
 	if err := store.GetJSON(ctx, a.Store, key, &m); err != nil {
 		return m, err
 	}
-	if m.Format > encryptedFormat {
+	if m.Format > backup.MySQLFormat {
 		return m, fmt.Errorf("%s has format %d: upgrade zero", key, m.Format)
 	}
-	_, badPosition := mysql.ParseGTIDPos(m.GTID)
-	_, badState := mysql.ParseGTIDState(m.State)
-	if m.ID == "" || m.ID != store.Name(m.ID) || manifestKey(a, m.ID) != key || m.Parts < 1 || badPosition != nil || badState != nil {
+	if m.ID == "" || m.ID != store.Name(m.ID) || manifestKey(a, m.ID) != key || m.Parts < 1 || !m.valid() {
 		return m, fmt.Errorf("%s: %w: it is not this backup's manifest", key, store.ErrCorrupt)
 	}
 	return m, nil
@@ -133,10 +148,15 @@ func load(ctx context.Context, a backup.Archive, asOf time.Time, loadTree treeLo
 
 // Base returns the newest backup on a line that ended by the given time. The zero time is no limit.
 func (c Catalog) Base(line history.Line, by time.Time) (Manifest, bool) {
+	return c.BaseOf(line.Path(), by)
+}
+
+// BaseOf is Base on either flavour.
+func (c Catalog) BaseOf(line history.Path, by time.Time) (Manifest, bool) {
 	var base Manifest
 	for _, m := range c.Backups {
 		// The later backup of a lagging replica may hold the older data.
-		if line.Passes(m.Position(), m.Ended) && (by.IsZero() || !m.Ended.After(by)) && m.Position().Covers(base.Position()) {
+		if line.Passes(m.Set(), m.Ended) && (by.IsZero() || !m.Ended.After(by)) && m.Set().Covers(base.Set()) {
 			base = m
 		}
 	}

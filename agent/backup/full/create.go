@@ -35,15 +35,28 @@ var (
 	errSilent  = errors.New("mariadb-backup wrote nothing for an hour")
 )
 
+// copier is the part of a backup that differs between MariaDB and MySQL.
+type copier interface {
+	// copy writes the parts of m, and records in m what they hold.
+	copy(ctx context.Context, a backup.Archive, m *Manifest, task *api.TaskReport) error
+}
+
+func (b *Backups) copierFor(version string) copier {
+	if v, err := mysql.ParseVersion(version); err == nil && v.Flavor == mysql.MySQL {
+		return cloneLocal{b}
+	}
+	return streamed{b}
+}
+
 // create takes the backup m, and keeps task up to date.
-func (b *Backups) create(ctx context.Context, a backup.Archive, m *Manifest, task *api.TaskReport) error {
-	if _, err := b.cfg.Server.Provenance(ctx); err != nil {
+func (b *Backups) create(ctx context.Context, a backup.Archive, m *Manifest, task *api.TaskReport) (err error) {
+	if m.Provenance, err = b.cfg.Server.Provenance(ctx); err != nil {
 		return err
 	}
 	if err := noteUnfinished(ctx, a, m.ID); err != nil {
 		return err
 	}
-	if err := b.copy(ctx, a, m, task); err != nil {
+	if err := b.copierFor(m.Version).copy(ctx, a, m, task); err != nil {
 		return err
 	}
 	if err := b.cfg.Unfiltered(ctx); err != nil { // a filter may have been set during the copy
@@ -64,31 +77,19 @@ func (b *Backups) create(ctx context.Context, a backup.Archive, m *Manifest, tas
 	return history.Retry(ctx, func() error { return store.PutJSON(ctx, a.Store, manifestKey(a, m.ID), m) })
 }
 
-func (b *Backups) copy(ctx context.Context, a backup.Archive, m *Manifest, task *api.TaskReport) error {
-	ctx, release, err := b.cfg.Lend(ctx)
-	if err != nil {
-		return err
-	}
-	defer release()
+// upload stores the output of produce as the parts of m. It reports the progress, and ends a stream that is stuck.
+func (b *Backups) upload(ctx context.Context, a backup.Archive, m *Manifest, task *api.TaskReport, produce func(context.Context, io.Writer) error) error {
 	ctx, abort := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer abort(nil)
-	out := &meter{}
-	watcher.Go(func() {
-		abort(out.watch(ctx, func(bytes int64) {
-			task.Bytes, task.Rate = bytes, int64(float64(bytes)/time.Since(m.Started).Seconds())
-			b.cfg.Report(*task)
-		}))
-	})
-	err = m.write(ctx, a, func(w io.Writer) error {
+	out, progress := &meter{}, b.progress(task)
+	watcher.Go(func() { abort(out.watch(ctx, progress)) })
+	err := m.write(ctx, a, func(w io.Writer) error {
 		out.to = w
-		at, err := fullcopy.Stream(ctx, b.cfg.Server, b.cfg.Login, out, b.cfg.Logger)
-		if err != nil {
-			return err
-		}
+		err := produce(ctx, out)
 		m.Size = out.bytes.Load()
-		return b.locate(ctx, m, at)
+		return err
 	})
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
@@ -96,9 +97,36 @@ func (b *Backups) copy(ctx context.Context, a backup.Archive, m *Manifest, task 
 	return nil
 }
 
+// progress returns the function that reports the bytes of a step, which begins now.
+func (b *Backups) progress(task *api.TaskReport) func(bytes int64) {
+	began := time.Now()
+	return func(bytes int64) {
+		task.Bytes, task.Rate = bytes, int64(float64(bytes)/time.Since(began).Seconds())
+		b.cfg.Report(*task)
+	}
+}
+
+// streamed is the copier for MariaDB. The stream of mariadb-backup goes straight to the storage.
+type streamed struct{ *Backups }
+
+func (b streamed) copy(ctx context.Context, a backup.Archive, m *Manifest, task *api.TaskReport) error {
+	ctx, release, err := b.cfg.Lend(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return b.upload(ctx, a, m, task, func(ctx context.Context, w io.Writer) error {
+		at, err := fullcopy.Stream(ctx, b.cfg.Server, b.cfg.Login, w, b.cfg.Logger)
+		if err != nil {
+			return err
+		}
+		return b.locate(ctx, m, at)
+	})
+}
+
 // locate records the backup's place in the history. mariadb-backup reports gtid_current_pos, which a replica advances
 // only after a commit. The binary log is exact.
-func (b *Backups) locate(ctx context.Context, m *Manifest, at mariabackup.Position) (err error) {
+func (b streamed) locate(ctx context.Context, m *Manifest, at mariabackup.Position) (err error) {
 	if m.Provenance, err = b.cfg.Server.Provenance(ctx); err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ func (m Manifest) Readable(a backup.Archive) error {
 // encrypt returns the writer that leads to the parts, and records the recipients.
 func (m *Manifest) encrypt(a backup.Archive, parts io.Writer) (w io.WriteCloser, err error) {
 	if m.Recipients = a.Keys.Recipients(); m.Recipients != "" {
-		m.Format = encryptedFormat
+		m.Format = max(m.Format, encryptedFormat)
 	}
 	w, m.own, err = a.Keys.EncryptTo(parts)
 	return w, err

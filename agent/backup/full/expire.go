@@ -44,16 +44,16 @@ func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 	if err != nil {
 		return err
 	}
-	line, _, err := c.Surviving()
+	line, _, err := c.Survivor()
 	if err != nil {
 		return err
 	}
-	base, ok := c.Base(line, cutoff)
+	base, ok := c.BaseOf(line, cutoff)
 	if !ok {
 		return nil
 	}
 	older := c.olderThanNeeded(base, cutoff)
-	if len(older)+len(expired(c.Segments, c.Backups[len(older):], cutoff)) == 0 {
+	if len(older)+len(c.expirable(line.Tip(), c.Backups[len(older):], cutoff)) == 0 {
 		return nil
 	}
 	if err := base.Verify(ctx, a); err != nil && !errors.Is(err, crypt.ErrNoKey) {
@@ -70,7 +70,7 @@ func expire(ctx context.Context, a backup.Archive, cutoff time.Time) error {
 	if held, err := heldBeyond(ctx, a, kept); held || err != nil {
 		return err
 	}
-	for _, s := range slices.Backward(expired(c.Segments, kept, cutoff)) { // an interruption leaves no hole in a file
+	for _, s := range slices.Backward(c.expirable(line.Tip(), kept, cutoff)) { // an interruption leaves no hole in a file
 		if err := a.Remove(ctx, s); err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ func heldBeyond(ctx context.Context, a backup.Archive, backups []Manifest) (bool
 func expired(segments []backup.Segment, kept []Manifest, cutoff time.Time) []backup.Segment {
 	var positions []gtid.Set
 	for _, m := range kept {
-		positions = append(positions, m.Position().Set())
+		positions = append(positions, m.Set())
 	}
 	needed, newest := map[string]bool{}, map[string]backup.Segment{}
 	for _, s := range segments {

@@ -7,6 +7,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -18,17 +19,18 @@ const (
 // markPrimary renews the archive's mark while this server is the confirmed primary.
 func (b *Backups) markPrimary(ctx context.Context) {
 	warn := b.warnOnce(ctx, "cannot name the primary in the backup storage; a restore may need --to-gtid")
+	files := b.cfg.Server.BinlogFiles()
 	for marked := (time.Time{}); wait.Sleep(ctx, roleInterval); {
 		if a, primary, err := b.archive(); err != nil || !primary {
 			marked = time.Time{}
 		} else if time.Since(marked) >= markInterval {
 			marked = time.Now()
-			warn(b.mark(ctx, a))
+			warn(b.mark(ctx, a, files))
 		}
 	}
 }
 
-func (b *Backups) mark(ctx context.Context, a backup.Archive) error {
+func (b *Backups) mark(ctx context.Context, a backup.Archive, files *mysql.BinlogFiles) error {
 	ctx, cancel := context.WithTimeout(ctx, markInterval)
 	defer cancel()
 	now := time.Now().UTC() // before the state is read
@@ -36,18 +38,18 @@ func (b *Backups) mark(ctx context.Context, a backup.Archive) error {
 	if b.cfg.Stored != nil {
 		stored = b.cfg.Stored()
 	}
-	p, err := b.cfg.Server.Provenance(ctx)
+	mark, err := history.Describe(ctx, b.cfg.Server, files)
 	if err != nil {
 		return err
 	}
 	if _, primary, err := b.archive(); err != nil || !primary {
 		return err
 	}
-	mark := history.Mark{Server: b.cfg.Server.Address(), ServerID: p.ServerID, State: p.State, Time: now}
+	mark.Time = now
 	if b.cfg.Archived != nil {
 		mark.Archived = b.cfg.Archived().UTC()
 	}
-	if within(stored, p.State) { // otherwise it is from before a clone or a rewind
+	if within(stored, mark.State) { // otherwise it is from before a clone or a rewind
 		mark.Stored = stored
 	}
 	return mark.Put(ctx, a)
@@ -55,7 +57,7 @@ func (b *Backups) mark(ctx context.Context, a backup.Archive) error {
 
 // within reports whether a GTID state has no transaction beyond another.
 func within(part, whole string) bool {
-	inner, badPart := mysql.ParseGTIDState(part)
-	outer, badWhole := mysql.ParseGTIDState(whole)
-	return badPart == nil && badWhole == nil && outer.Contains(inner)
+	inner, _ := gtid.ParseState(part) // an unknown set covers nothing, and is not covered
+	outer, _ := gtid.ParseState(whole)
+	return outer.Covers(inner)
 }

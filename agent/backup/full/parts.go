@@ -81,7 +81,7 @@ func (r *partReader) explain(err error) error {
 	return fmt.Errorf("backup %s: %w: %v", r.manifest.ID, store.ErrCorrupt, err)
 }
 
-// Read passes mariadb-backup's stream to consume. It succeeds only if the whole stream matches the manifest.
+// Read passes the backup's stream to consume. It succeeds only if the whole stream matches the manifest.
 func (m Manifest) Read(ctx context.Context, a backup.Archive, consume func(io.Reader) error) (err error) {
 	if err := m.Readable(a); err != nil {
 		return err

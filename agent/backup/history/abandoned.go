@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 // readRewinds reads the records up to asOf. If asOf is the time of a fence, the fenced primary replaces the mark.
@@ -20,7 +19,7 @@ func (t *Tree) readRewinds(ctx context.Context, asOf time.Time) error {
 	for _, o := range objects {
 		var r Rewind
 		err := store.GetJSON(ctx, t.archive.Store, o.Key, &r)
-		if _, bad := mysql.ParseGTIDState(r.Abandoned.State); err == nil && (bad != nil || r.key(t.archive) != o.Key || r.Abandoned.Time.IsZero()) {
+		if err == nil && (!r.Abandoned.valid() || r.key(t.archive) != o.Key) {
 			err = fmt.Errorf("%s: %w: it is not the record of a rewind", o.Key, store.ErrCorrupt)
 		}
 		switch {
@@ -48,6 +47,9 @@ func (t *Tree) fences() (list []Sighting) {
 // Rewinds returns the rewinds that have happened, oldest first.
 func (t *Tree) Rewinds() []Rewind {
 	return slices.DeleteFunc(slices.Clone(t.recorded), func(w Rewind) bool {
+		if t.MySQL() {
+			return w.Origin == "" || !t.logs.wrote(w.Origin)
+		}
 		return !slices.ContainsFunc(t.reigns, func(r reign) bool { return r.last.Server == w.Writer || r.since.Server == w.Writer })
 	})
 }
@@ -55,6 +57,11 @@ func (t *Tree) Rewinds() []Rewind {
 // TakeOver records a rewind whose server cannot archive the abandoned history, because the newest rewind has lost its primary.
 // If that primary's new history never reached the archive, only this record keeps the history that was given up.
 func (t *Tree) TakeOver(ctx context.Context, writer uint32, to string) error {
+	return t.Inherit(ctx, Rewind{Writer: writer, To: to})
+}
+
+// Inherit is TakeOver on either flavour. It completes r with the abandoned history.
+func (t *Tree) Inherit(ctx context.Context, r Rewind) error {
 	if len(t.recorded) == 0 {
 		return nil
 	}
@@ -62,7 +69,8 @@ func (t *Tree) TakeOver(ctx context.Context, writer uint32, to string) error {
 	if slices.ContainsFunc(t.Rewinds(), func(r Rewind) bool { return r.Abandoned.Time.Equal(last.Time) }) {
 		return nil
 	}
-	return Rewind{Writer: writer, To: to, Abandoned: last}.Put(ctx, t.archive)
+	r.Abandoned = last
+	return r.Put(ctx, t.archive)
 }
 
 // abandoned returns the lines that rewinds gave up.

@@ -24,6 +24,11 @@ func (t *Tree) DropAbsent(ctx context.Context) error {
 		gone[name{s.Log, s.From, s.To}] = true
 	}
 	t.pieces = slices.DeleteFunc(t.pieces, func(p piece) bool { return gone[name{p.Log, p.From, p.To}] })
+	for i, s := range t.Segments {
+		if t.MySQL() && gone[name{s.Log, s.From, s.To}] {
+			t.logs.absent[&t.Segments[i]] = true
+		}
+	}
 	first := absent[0]
 	t.Damage = append(t.Damage, fmt.Errorf("%d segments have only their manifests, the first in %s of %s: %w", len(absent), first.File, first.Server, store.ErrNotFound))
 	return nil

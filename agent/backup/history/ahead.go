@@ -18,7 +18,7 @@ const (
 
 // readAhead downloads the segments that a route is likely to yield next. It guesses that the route stays with one server's logs.
 type readAhead struct {
-	route *route
+	route *route    // nil on MySQL, whose reader calls fetch
 	until time.Time // zero: no limit
 
 	from    Tree // has only the archive that reads ahead
@@ -29,18 +29,27 @@ type readAhead struct {
 
 // read is Tree.read for the piece that the route has just yielded at pos.
 func (r *readAhead) read(ctx context.Context, p piece, pos mysql.GTIDPos, step func(*binlog.Reader) error) error {
-	if !r.guessed[p.Segment] {
-		r.close()
-		r.from.archive, r.stop = r.route.tree.archive.ReadAhead(ctx, r.guess(p, pos))
-	}
-	r.used++
-	return r.from.read(ctx, p.Segment, step)
+	return r.fetch(ctx, r.route.tree.archive, p.Segment, func(limit int) []*backup.Segment { return r.guess(p, pos, limit) }, step)
 }
 
-func (r *readAhead) guess(p piece, pos mysql.GTIDPos) []backup.Segment {
-	limit := cmp.Or(guessGrowth*r.used, firstGuess)
-	r.guessed, r.used = map[*backup.Segment]bool{p.Segment: true}, 0
-	segments := []backup.Segment{*p.Segment}
+// fetch reads a segment. If the last guess lacks it, guess returns at most limit segments, and that one first.
+func (r *readAhead) fetch(ctx context.Context, a backup.Archive, s *backup.Segment, guess func(limit int) []*backup.Segment, step func(*binlog.Reader) error) error {
+	if !r.guessed[s] {
+		r.close()
+		var segments []backup.Segment
+		r.guessed = map[*backup.Segment]bool{}
+		for _, next := range guess(cmp.Or(guessGrowth*r.used, firstGuess)) {
+			r.guessed[next], segments = true, append(segments, *next)
+		}
+		r.from.archive, r.stop = a.ReadAhead(ctx, segments)
+		r.used = 0
+	}
+	r.used++
+	return r.from.read(ctx, s, step)
+}
+
+func (r *readAhead) guess(p piece, pos mysql.GTIDPos, limit int) []*backup.Segment {
+	segments := []*backup.Segment{p.Segment}
 	for _, pieces := range [][]piece{r.route.near, r.route.ahead} {
 		for _, next := range pieces {
 			if next.Server != p.Server || !r.route.continues(next, pos) {
@@ -49,8 +58,7 @@ func (r *readAhead) guess(p piece, pos mysql.GTIDPos) []backup.Segment {
 			if next.Folded() || len(segments) == limit || !r.until.IsZero() && next.FirstTime.After(r.until) {
 				return segments
 			}
-			r.guessed[next.Segment] = true
-			segments = append(segments, *next.Segment)
+			segments = append(segments, next.Segment)
 		}
 	}
 	return segments

@@ -17,4 +17,9 @@
 //
 // A session can give its transactions any timestamp. Such a wild timestamp dates nothing: the transaction's neighbours and
 // the time of its upload do.
+//
+// # MySQL
+//
+// A MySQL archive needs no tree, because the marked set names the surviving transactions. The manifests give their order.
+// A [Path] offers the work of a line on either flavour. The comment of setPath explains how it keeps lost transactions out.
 package history

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // ErrIncident means that a server changed data without logging the change.
@@ -13,14 +14,19 @@ var ErrIncident = errors.New("the binary log reports lost events")
 
 // Incident is a change that a server failed to log.
 type Incident struct {
-	After          mysql.GTIDPos
+	After          mysql.GTIDPos // nil on MySQL: see Position
 	ServerID       uint32
 	Time, Archived time.Time // the change lies between these times
+
+	set gtid.Set // MySQL's After
 }
+
+// Position is After on either flavour.
+func (i Incident) Position() gtid.Set { return i.set.Union(i.After.Set()) }
 
 // Err returns an error that wraps ErrIncident.
 func (i Incident) Err() error {
-	return fmt.Errorf("%w after %s: restore to that GTID, or from a later full backup", ErrIncident, i.After)
+	return fmt.Errorf("%w after %s: restore to that GTID, or from a later full backup", ErrIncident, i.Position())
 }
 
 // Incidents returns the line's incidents at the ends of files. Copy meets the other incidents itself.
@@ -31,7 +37,7 @@ func (l Line) Incidents() (list []Incident) {
 			if p.wild() {
 				earliest = p.floor
 			}
-			list = append(list, Incident{p.before, p.ServerID, earliest, p.Archived})
+			list = append(list, Incident{After: p.before, ServerID: p.ServerID, Time: earliest, Archived: p.Archived})
 		}
 	}
 	return list

@@ -62,6 +62,9 @@ func (t *Tree) reignOf(g mysql.GTID) reign {
 // Surviving returns the line of the confirmed primary, and the tips of the other branches that no rewind gave up.
 // With ErrBranches the line is certain only up to the mark, because another branch may belong to a newer primary.
 func (t *Tree) Surviving() (l Line, others []string, err error) {
+	if t.MySQL() {
+		return t.Line(nil), nil, fmt.Errorf("%w: MySQL's has no line, so call Survivor", ErrFlavor)
+	}
 	marked, tip := t.Mark.Position(), t.Mark.Position()
 	for _, r := range t.reigns {
 		at := marked[r.last.Domain]

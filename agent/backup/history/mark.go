@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // Mark says that a server was the confirmed primary at Time. State contains every transaction committed before Time.
@@ -21,6 +22,11 @@ type Mark struct {
 	Archived time.Time `json:"archived,omitzero"`
 	// Stored is the part of State that continuous mode had archived. It is empty without that mode, and in earlier releases.
 	Stored string `json:"stored,omitempty"`
+
+	// Only MySQL has the other fields. See Describe.
+	ServerUUID string    `json:"serverUuid,omitempty"`
+	Purged     string    `json:"purged,omitempty"` // what precedes the server's oldest binary log
+	Began      time.Time `json:"began,omitzero"`   // the creation of that file; zero if unknown
 }
 
 func markKey(a backup.Archive) string { return store.Name(a.Group) + "/primary.json" }
@@ -30,8 +36,20 @@ func (m Mark) Put(ctx context.Context, a backup.Archive) error {
 	return store.PutJSON(ctx, a.Store, markKey(a), m)
 }
 
-// Position returns the primary's position at the mark.
+// Position returns a MariaDB primary's position at the mark.
 func (m Mark) Position() mysql.GTIDPos { return position(parse(m.State)) }
+
+// Set is Position on either flavour.
+func (m Mark) Set() gtid.Set {
+	if state := setOf(m.State); state.IsMySQL() {
+		return state
+	}
+	return m.Position().Set()
+}
+
+func (m Mark) valid() bool {
+	return setOf(m.State).Union(setOf(m.Stored)).Union(setOf(m.Purged)).Err() == nil && !m.Time.IsZero()
+}
 
 // End is Archived, advanced to what the mark says was archived. It shows the loss of the last segments, which leaves no gap.
 func (l Line) End() mysql.GTIDPos {
@@ -51,8 +69,7 @@ func readMark(ctx context.Context, a backup.Archive) (Mark, error) {
 	case err != nil:
 		return Mark{}, err
 	}
-	_, badState := mysql.ParseGTIDState(m.State)
-	if _, badStored := mysql.ParseGTIDState(m.Stored); badState != nil || badStored != nil || m.Time.IsZero() {
+	if !m.valid() {
 		return Mark{}, fmt.Errorf("%s: %w: it lacks a GTID state or a time", markKey(a), store.ErrCorrupt)
 	}
 	return m, nil

@@ -19,20 +19,28 @@ func Skim(ctx context.Context, a backup.Archive, sightings []Sighting, asOf time
 		return nil, err
 	}
 	// Only the times inside a fold may tell that a branch is lost, or which of two transactions with one GTID the fold has.
-	if _, _, undecided := t.Surviving(); undecided != nil || t.repeats {
+	if _, _, undecided := t.Survivor(); undecided != nil || t.repeats {
 		return Load(ctx, a, sightings, asOf)
 	}
 	return t, nil
 }
 
-// unfold returns the smaller pieces of a folded piece. Some of them may be folded again.
-func (t *Tree) unfold(ctx context.Context, p piece) ([]piece, error) {
-	var segments []backup.Segment
-	err := Retry(ctx, func() (err error) {
-		segments, err = t.archive.Unfold(ctx, *p.Segment)
+// segmentsOf returns the readable segments that a folded segment stands for.
+func (t *Tree) segmentsOf(ctx context.Context, folded backup.Segment) (segments []backup.Segment, err error) {
+	err = Retry(ctx, func() (err error) {
+		segments, err = t.archive.Unfold(ctx, folded)
 		return err
 	})
 	if !t.Survives(err) {
+		return nil, err
+	}
+	return segments, nil
+}
+
+// unfold returns the smaller pieces of a folded piece. Some of them may be folded again.
+func (t *Tree) unfold(ctx context.Context, p piece) ([]piece, error) {
+	segments, err := t.segmentsOf(ctx, *p.Segment)
+	if err != nil {
 		return nil, err
 	}
 	parts := piecesOf(segments)
@@ -45,6 +53,7 @@ func (t *Tree) unfold(ctx context.Context, p piece) ([]piece, error) {
 			return nil, err
 		}
 		parts[i].runs = t.clip(parts[i].runs)
+		t.anchor(&parts[i])
 	}
 	return parts, nil
 }

@@ -28,10 +28,12 @@ type Tree struct {
 	rewinds []rewind
 	repeats bool // a server wrote a sequence number in two files, whatever the timestamps say
 
+	logs *logs // takes the place of the fields above on MySQL; nil on MariaDB
+
 	recorded []Rewind // oldest first, including those that were undone
 }
 
-// Sighting is a server's valid gtid_binlog_state at some time, such as the end of a full backup.
+// Sighting is a server's valid GTID state at some time, such as the end of a full backup.
 type Sighting struct {
 	State string
 	Time  time.Time
@@ -101,11 +103,21 @@ func load(ctx context.Context, a backup.Archive, list func(context.Context) ([]b
 	if err := t.readRewinds(ctx, asOf); err != nil {
 		return nil, err
 	}
+	if mySQL, err := t.isMySQL(sightings); err != nil {
+		return nil, err
+	} else if mySQL {
+		t.findLogs(sightings, asOf)
+		return t, nil
+	}
 	if err := t.findPieces(ctx, asOf); err != nil {
 		return nil, err
 	}
 	t.findRewinds()
+	t.dropErrant()
 	t.findReigns(slices.Concat(sightings, t.fences()))
+	for i := range t.pieces {
+		t.anchor(&t.pieces[i])
+	}
 	return t, nil
 }
 

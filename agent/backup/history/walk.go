@@ -14,8 +14,6 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-const magicSize = 4 // of a binary log file
-
 // Walk is the progress along a line.
 type Walk struct {
 	Position     mysql.GTIDPos
@@ -181,8 +179,8 @@ func (c *copier) step(r *binlog.Reader) error {
 	wanted := false
 	tx, err := r.Copy(c.out, func(tx binlog.Transaction) bool {
 		if wanted = c.wants(tx.GTID); wanted && len(c.entries) == 0 {
-			header := r.Header()[min(c.size, magicSize):] // the file needs the magic bytes only once
-			_, _ = c.out.Write(header)                    // the next write repeats an error
+			header := r.RelayHeader(c.size == 0, c.piece.From == 0)
+			_, _ = c.out.Write(header) // the next write repeats an error
 			c.size += int64(len(header))
 		}
 		return wanted

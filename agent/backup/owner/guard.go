@@ -52,6 +52,7 @@ type Guard struct {
 	cfg     Config
 	address string
 	inspect func(context.Context) (server, error)
+	flavor  func() mysql.Flavor // "" before the server's first greeting
 
 	mu      sync.Mutex
 	cluster string
@@ -61,11 +62,13 @@ type Guard struct {
 // New reads the remembered cluster id.
 func New(cfg Config) *Guard {
 	files := cfg.Server.BinlogFiles()
-	return newGuard(cfg, cfg.Server.Address(), func(ctx context.Context) (server, error) { return inspect(ctx, cfg.Server, files) })
+	g := newGuard(cfg, cfg.Server.Address(), func(ctx context.Context) (server, error) { return inspect(ctx, cfg.Server, files) })
+	g.flavor = cfg.Server.Flavor
+	return g
 }
 
 func newGuard(cfg Config, address string, inspect func(context.Context) (server, error)) *Guard {
-	g := &Guard{cfg: cfg, address: address, inspect: inspect}
+	g := &Guard{cfg: cfg, address: address, inspect: inspect, flavor: func() mysql.Flavor { return "" }}
 	if _, err := durable.ReadJSON(filepath.Join(cfg.Dir, clusterFile), &g.cluster); err != nil {
 		cfg.Logger.Warn("backups wait until a keeper tells the cluster id", "error", err)
 	}
@@ -106,6 +109,7 @@ type Storage struct {
 
 	turn     chan struct{} // holds a token during a check, which alone uses the fields below
 	group    string
+	flavor   mysql.Flavor
 	checked  time.Time // when the record last named this cluster
 	refusal  error     // of the last search for a proof
 	nextLook time.Time
@@ -187,8 +191,8 @@ func (s *Storage) check(ctx context.Context, group string) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if group != s.group {
-		s.group, s.checked, s.refusal = group, time.Time{}, nil
+	if flavor := s.guard.flavor(); group != s.group || flavor != s.flavor {
+		s.group, s.flavor, s.checked, s.refusal = group, flavor, time.Time{}, nil
 	}
 	if time.Since(s.checked) < trust {
 		return nil
@@ -209,12 +213,25 @@ func (s *Storage) own(ctx context.Context, a backup.Archive) error {
 	switch {
 	case errors.Is(err, store.ErrCorrupt):
 		return refuse(a, "has a damaged record of its owner")
-	case err != nil || r.Cluster == cluster:
+	case err != nil:
 		return err
+	case r.Cluster == cluster && r.suits(s.flavor):
+		return nil
 	case s.refusal != nil && time.Now().Before(s.nextLook):
 		return s.refusal
 	}
 	began := time.Now()
+	if !r.suits(s.flavor) {
+		if err := sameFlavor(ctx, a, s.flavor); err != nil {
+			if errors.Is(err, ErrForeign) {
+				s.refusal, s.nextLook = err, time.Now().Add(searchShare*time.Since(began))
+			}
+			return err
+		}
+		if r.MySQL = !r.MySQL; r.Cluster == cluster {
+			return r.put(ctx, a)
+		}
+	}
 	lacks, err := s.guard.lacksProof(ctx, a, r, cluster)
 	if err != nil {
 		return fmt.Errorf("find out whose archive %s holds for host group %s: %w", a.Store, a.Group, err)

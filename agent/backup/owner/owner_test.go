@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 const productionLog = "20000101T000000Z-1-binlog.000001-aa"
@@ -79,16 +80,16 @@ func write(t *testing.T, s *Storage) error {
 // logged describes a server with one file, which began some time from now.
 func logged(id uint32, executed, initial, name string, began time.Duration) server {
 	s, f := server{id: id}, logFile{name: name, first: mysql.GTID{Server: 1, Seq: 1}, began: time.Now().Add(began)}
-	s.executed, _ = mysql.ParseGTIDState(executed)
-	f.initial, _ = mysql.ParseGTIDState(initial)
+	s.executed, _ = gtid.ParseState(executed)
+	f.initial, _ = gtid.ParseState(initial)
 	s.logs = []logFile{f}
 	return s
 }
 
 func restoredTo(position string) server {
 	s := server{id: 7}
-	s.executed, _ = mysql.ParseGTIDState(position)
-	s.applied, _ = mysql.ParseGTIDPos(position)
+	s.executed, _ = gtid.ParseState(position)
+	s.applied, _ = gtid.Parse(position)
 	return s
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -15,7 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/internal/logname"
 	"github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // silence is how long a primary's mark stays unchanged before the primary counts as gone. That is three renewals.
@@ -25,7 +24,7 @@ const silence = 30 * time.Second
 type sighting struct {
 	address string
 	id      uint32
-	state   mysql.GTIDState
+	state   gtid.Set
 	time    time.Time
 	log     string // of a segment
 }
@@ -72,7 +71,7 @@ func (g *Guard) lacksProof(ctx context.Context, a backup.Archive, r record, clus
 		return "this cluster has lost it before", nil
 	case !inGroup && time.Since(last.time) < silence:
 		return last.address + " is writing to it", nil
-	case wrote && (inGroup || s.executed.Contains(last.state)):
+	case wrote && (inGroup || s.executed.Covers(last.state)):
 		return "", nil
 	case inGroup && s.lived(last.state, last.time) && !s.contradicts(t.own):
 		return "", nil
@@ -101,10 +100,10 @@ func endsAt(ctx context.Context, a backup.Archive, s server) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	line, _, err := c.Surviving()
-	base, ok := c.Base(line, time.Time{})
+	line, _, err := c.Survivor()
+	base, ok := c.BaseOf(line, time.Time{})
 	// With an error the archive has several branches, and thus no known end.
-	return err == nil && ok && maps.Equal(line.Archived().Merge(base.Position()), s.applied), nil
+	return err == nil && ok && line.Archived().Union(base.Set()).Equal(s.applied), nil
 }
 
 // findLast looks for the last writer. It also returns the segments' manifests, newest first.
@@ -138,9 +137,7 @@ const maxOwnReads = 16
 func findOwn(ctx context.Context, a backup.Archive, segments []store.Object, address string, id uint32) (*sighting, error) {
 	segments = slices.DeleteFunc(segments, func(o store.Object) bool { return !logname.By(path.Base(path.Dir(o.Key)), id) })
 	for _, o := range segments[:min(len(segments), maxOwnReads)] {
-		var s backup.Segment
-		err := store.GetJSON(ctx, a.Store, o.Key, &s)
-		own, err := sight(sighting{address: s.Server, id: s.ServerID, time: s.Archived, log: s.Log}, s.After, err)
+		own, err := sightSegment(ctx, a, o.Key)
 		if err != nil || own != nil && own.address == address {
 			return own, err
 		}
@@ -148,12 +145,18 @@ func findOwn(ctx context.Context, a backup.Archive, segments []store.Object, add
 	return nil, nil
 }
 
+func sightSegment(ctx context.Context, a backup.Archive, manifest string) (*sighting, error) {
+	var s backup.Segment
+	err := store.GetJSON(ctx, a.Store, manifest, &s)
+	return sight(sighting{address: s.Server, id: s.ServerID, time: s.Archived, log: s.Log}, s.After, err)
+}
+
 // sight completes a sighting from an object that was read with the error err. A missing or damaged object proves nothing.
 func sight(s sighting, state string, err error) (*sighting, error) {
 	if err != nil && !history.Damaged(err) {
 		return nil, err
 	}
-	parsed, bad := mysql.ParseGTIDState(state)
+	parsed, bad := gtid.ParseState(state)
 	if err != nil || bad != nil || s.address == "" {
 		return nil, nil
 	}

@@ -21,6 +21,7 @@ type record struct {
 	By      string    `json:"by,omitempty"` // the datasource whose agent wrote the record; empty for an operator
 	// Former owners do not get the archive back because the owner is silent.
 	Former []string `json:"former,omitempty"`
+	MySQL  bool     `json:"mysql,omitempty"` // the archive takes only MySQL's transactions; otherwise only MariaDB's
 }
 
 func key(a backup.Archive, name string) string { return store.Name(a.Group) + "/" + name }
@@ -41,8 +42,12 @@ func read(ctx context.Context, a backup.Archive) (record, error) {
 // pass replaces r with a record for cluster.
 func (r record) pass(ctx context.Context, a backup.Archive, cluster, by string) error {
 	former := slices.DeleteFunc(append(slices.Clone(r.Former), r.Cluster), func(id string) bool { return id == "" || id == cluster })
-	next := record{Cluster: cluster, Since: time.Now().UTC(), By: by, Former: former[max(0, len(former)-maxFormer):]}
-	return store.PutJSON(ctx, a.Store, key(a, "owner.json"), next)
+	next := record{Cluster: cluster, Since: time.Now().UTC(), By: by, MySQL: r.MySQL, Former: former[max(0, len(former)-maxFormer):]}
+	return next.put(ctx, a)
+}
+
+func (r record) put(ctx context.Context, a backup.Archive) error {
+	return store.PutJSON(ctx, a.Store, key(a, "owner.json"), r)
 }
 
 // Of returns the id of the cluster that owns an archive, or "". The error for a damaged record wraps store.ErrCorrupt.

@@ -13,13 +13,14 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/binlog"
 	"github.com/zerokeeper/zero/agent/backup/internal/logname"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // server is what the local server can show as a proof.
 type server struct {
 	id        uint32
-	executed  mysql.GTIDState
-	applied   mysql.GTIDPos // gtid_slave_pos
+	executed  gtid.Set
+	applied   gtid.Set // gtid_slave_pos; on MySQL gtid_purged
 	hasSource bool
 	logs      []logFile // the readable files with transactions, oldest first
 	unread    bool      // some files are encrypted, damaged or closed to the agent
@@ -28,9 +29,9 @@ type server struct {
 // logFile describes a binary log file by its start.
 type logFile struct {
 	name    string // in the archive
-	initial mysql.GTIDState
-	first   mysql.GTID
-	began   time.Time // the earlier of its creation and its first transaction, because either may be wild
+	initial gtid.Set
+	first   mysql.GTID // only on MariaDB
+	began   time.Time  // the earlier of its creation and its first transaction, because either may be wild
 }
 
 func inspect(ctx context.Context, db *mysql.Server, files *mysql.BinlogFiles) (server, error) {
@@ -38,11 +39,13 @@ func inspect(ctx context.Context, db *mysql.Server, files *mysql.BinlogFiles) (s
 	if err != nil {
 		return server{}, err
 	}
-	s := server{id: state.ServerID, hasSource: state.Replication != nil}
-	if s.executed, err = state.Executed(); err != nil {
-		return s, err
+	sets := state.Sets()
+	s := server{id: state.ServerID, hasSource: state.Replication != nil, executed: sets.Executed}
+	var unlogged gtid.Set // a MySQL file's start lacks what a copy has brought
+	if s.applied, _ = gtid.Parse(state.GTIDSlavePos); state.Flavor == mysql.MySQL {
+		s.applied, unlogged = sets.Purged, sets.Purged
 	}
-	if s.applied, err = mysql.ParseGTIDPos(state.GTIDSlavePos); err != nil {
+	if err := errors.Join(s.executed.Err(), s.applied.Err()); err != nil {
 		return s, err
 	}
 	paths, err := files.List(ctx)
@@ -52,6 +55,7 @@ func inspect(ctx context.Context, db *mysql.Server, files *mysql.BinlogFiles) (s
 	for _, path := range paths {
 		switch f, err := readStart(path); {
 		case err == nil:
+			f.initial = f.initial.Union(unlogged)
 			s.logs = append(s.logs, f)
 		case errors.Is(err, io.EOF): // no transaction
 		case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission),
@@ -82,7 +86,7 @@ func readStart(path string) (logFile, error) {
 	if first.Time.Before(began) {
 		began = first.Time
 	}
-	return logFile{logname.Of(r, first, filepath.Base(path)), r.Initial(), first.GTID, began}, nil
+	return logFile{logname.Of(r, first, filepath.Base(path)), r.Before(), first.GTID, began}, nil
 }
 
 // has reports whether the archive's file of that name is one of the server's.
@@ -91,9 +95,9 @@ func (s server) has(log string) bool {
 }
 
 // holder returns the file in which the server reached a state. There is none if the file was purged.
-func (s server) holder(state mysql.GTIDState) (logFile, bool) {
+func (s server) holder(state gtid.Set) (logFile, bool) {
 	for _, f := range slices.Backward(s.logs) {
-		if !f.initial.Contains(state) {
+		if !f.initial.Covers(state) {
 			return f, true
 		}
 	}
@@ -101,13 +105,15 @@ func (s server) holder(state mysql.GTIDState) (logFile, bool) {
 }
 
 // lived reports whether the server's history can have passed through a state by the given time.
-func (s server) lived(state mysql.GTIDState, by time.Time) bool {
+func (s server) lived(state gtid.Set, by time.Time) bool {
 	f, found := s.holder(state)
-	return s.executed.Contains(state) && !(found && f.began.After(by.Add(time.Second)))
+	return s.executed.Covers(state) && !(found && f.began.After(by.Add(time.Second)))
 }
 
 // restored reports whether the server got the data up to its applied position from a copy, and follows nobody.
 func (s server) restored() bool {
-	return len(s.applied) > 0 && !s.hasSource && !s.unread &&
-		!slices.ContainsFunc(s.logs, func(f logFile) bool { return f.first.Seq <= s.applied[f.first.Domain].Seq })
+	logged := func(f logFile) bool {
+		return s.applied.IsMariaDB() && f.first.Seq <= s.applied.Last(f.first.Domain).Seq
+	}
+	return !s.applied.Empty() && !s.hasSource && !s.unread && !slices.ContainsFunc(s.logs, logged)
 }

@@ -3,7 +3,6 @@ package restore
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -21,7 +20,7 @@ type Abandoned struct {
 // surveyRewinds adds the abandoned histories whose backups have not expired.
 func (s *Survey) surveyRewinds(c full.Catalog) {
 	for _, r := range c.Rewinds() {
-		end := r.Abandoned.Position()
+		end := r.Abandoned.Set()
 		_, err := reaches(c, end)
 		if errors.Is(err, ErrNoBackup) {
 			continue
@@ -35,14 +34,27 @@ func (s *Survey) surveyRewinds(c full.Catalog) {
 
 // endsAbandoned reports whether the target is the last position of an abandoned history.
 func (p plan) endsAbandoned() bool {
-	return p.target.GTID != nil &&
-		slices.ContainsFunc(p.catalog.Rewinds(), func(r history.Rewind) bool { return maps.Equal(r.Abandoned.Position(), p.target.GTID) })
+	position, named := p.target.position()
+	return named && slices.ContainsFunc(p.catalog.Rewinds(), func(r history.Rewind) bool { return r.Abandoned.Set().Equal(position) })
+}
+
+// course describes the way to the end of a walk, whose transactions are in file.
+func (p plan) course(w history.Progress, file string) course {
+	c := course{from: p.base.Set(), to: w.Position, transactions: w.Transactions, file: file}
+	for _, r := range p.catalog.Rewinds() {
+		if r.Origin != "" && c.to.Covers(r.Opening()) {
+			c.unlogged = c.unlogged.Union(r.Opening().Minus(c.from))
+		}
+	}
+	return c
 }
 
 // warningsRewound explains a target time at which the group had a history that it abandoned later.
-func (p plan) warningsRewound(w history.Walk) (list []string) {
+func (p plan) warningsRewound(w history.Progress) (list []string) {
 	for _, r := range p.catalog.Rewinds() {
-		if at := stamp(r.Abandoned.Time); w.Next.GTID.Server == r.Writer && r.Abandoned.Position().String() != r.To {
+		opened := r.Origin != "" && w.Position.Covers(r.Opening()) && !p.target.Time.IsZero() && !p.target.Time.After(r.Abandoned.Time)
+		begins := w.Next.GTID.Server == r.Writer || opened
+		if at := stamp(r.Abandoned.Time); begins && r.Abandoned.Set().String() != r.To {
 			list = append(list, fmt.Sprintf("the result is the point to which the group was rewound at %s; add --as-of %[1]s for the history that it abandoned", at))
 		}
 	}

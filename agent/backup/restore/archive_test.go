@@ -67,6 +67,8 @@ type world struct {
 	archive backup.Archive
 	now     time.Time
 	domain  uint32
+	doubts  []string       // of the last call of replayed
+	saved   map[string]log // the content of MySQL's backups
 
 	committed map[binlog.Transaction]time.Time // see misdate
 }

@@ -1,4 +1,4 @@
-// Package restore builds a MariaDB data directory at a point in time, from the storage alone.
+// Package restore builds a MariaDB or MySQL data directory at a point in time, from the storage alone.
 //
 // A restore first joins the needed transactions into one local file, so an unreachable target fails before the large download.
 // It then prepares a full backup, and a private server applies the file as a relay log. That server never has a source.

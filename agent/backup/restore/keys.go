@@ -102,5 +102,5 @@ func (p plan) keys() error {
 	if err := p.base.Readable(p.catalog.Archive); err != nil {
 		return err
 	}
-	return p.line.Reads(p.base.Position(), p.target.Time)
+	return p.line.Reads(p.base.Set(), p.target.Time)
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
-	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // The reasons why the storage cannot serve a target. See also history.ErrBranches and history.ErrIncident.
@@ -20,23 +20,12 @@ var (
 	ErrNotReached = errors.New("the archive does not reach the target")
 )
 
-// Target is the point to restore. Without Time, GTID and Before, the target is the end of the archive.
-type Target struct {
-	Time   time.Time     // the first transaction at or after this second is left out
-	GTID   mysql.GTIDPos // the last transaction of each domain
-	Backup string        // the id of the full backup to start from; empty: the newest that fits
-	AsOf   time.Time     // what the group wrote later is ignored; zero: nothing is
-	Before mysql.GTID    // the first transaction that is left out; the other domains stop where its writer was
-
-	beforeAt history.Moment // set by Resolve
-}
-
 // plan is the way to a target.
 type plan struct {
 	catalog   full.Catalog
 	target    Target
-	line      history.Line
-	surviving history.Line
+	line      history.Path
+	surviving history.Path
 	others    []string
 	base      full.Manifest
 }
@@ -46,12 +35,18 @@ func newPlan(c full.Catalog, target Target) (p plan, err error) {
 	if len(c.Backups) == 0 {
 		return p, noBackup(c)
 	}
-	p.surviving, p.others, err = c.Surviving()
+	p.surviving, p.others, err = c.Survivor()
+	if err := target.fits(c.Backups[0].MySQL()); err != nil {
+		return p, err
+	}
+	position, named := target.position()
 	switch p.line = p.surviving; {
-	case target.Before.Seq > 0 && target.GTID == nil:
-		return p, fmt.Errorf("the target before %s is not resolved", target.Before)
-	case target.GTID != nil:
-		p.line = c.Line(target.GTID)
+	case !named && !target.next().Empty():
+		return p, fmt.Errorf("the target before %s is not resolved", target.next())
+	case !named && !target.through.Empty():
+		return p, fmt.Errorf("the target %s is not resolved", target.through)
+	case named:
+		p.line = c.PathTo(position)
 	case err != nil && !p.marked():
 		return p, err
 	}
@@ -63,13 +58,16 @@ func newPlan(c full.Catalog, target Target) (p plan, err error) {
 		c.Backups = c.Backups[i : i+1]
 	}
 	var found bool
-	if p.base, found = c.Base(p.line, target.Time); !found {
+	if p.base, found = c.BaseOf(p.line, target.Time); !found {
 		first := c.Backups[0]
 		for _, domain := range slices.Sorted(maps.Keys(first.Position())) {
 			if _, named := target.GTID[domain]; !named && target.GTID != nil && target.Before.Seq == 0 {
 				return p, fmt.Errorf("%w: the target does not name GTID domain %d, which backup %s has at %q: give the last GTID of every domain, "+
 					"or use --before-gtid", ErrNoBackup, domain, first.ID, first.GTID)
 			}
+		}
+		if lacks := first.Set().Minus(position); named && lacks.IsMySQL() && target.next().Union(target.through).Empty() {
+			return p, fmt.Errorf("%w: the target lacks %q, which backup %s has: give a whole gtid_executed, or one GTID", ErrNoBackup, lacks, first.ID)
 		}
 		return p, fmt.Errorf("%w on its branch: backup %s has the position %q and serves times from %s; the archive ends at %q; "+
 			"if the group was restored or reinstalled since, use --as-of",
@@ -93,12 +91,12 @@ func (p plan) marked() bool {
 }
 
 // collect writes the transactions up to the target into a new file, and returns why they are complete.
-func (p plan) collect(ctx context.Context, path string) (w history.Walk, proof string, err error) {
+func (p plan) collect(ctx context.Context, path string) (w history.Progress, proof string, err error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return w, "", err
 	}
-	w, err = p.line.Copy(ctx, f, p.base.Position(), p.target.Time)
+	w, err = p.line.Copy(ctx, f, p.base.Set(), p.target.Time)
 	if err = errors.Join(err, f.Close()); err != nil {
 		return w, "", err
 	}
@@ -112,45 +110,48 @@ func (p plan) collect(ctx context.Context, path string) (w history.Walk, proof s
 }
 
 // crosses reports whether an incident lies between the backup and the target. The replay ends at end.
-func (p plan) crosses(i history.Incident, end mysql.GTIDPos) bool {
-	if !p.base.Lacks(i) || !end.Covers(i.After) {
+func (p plan) crosses(i history.Incident, end gtid.Set) bool {
+	if !p.base.Lacks(i) || !end.Covers(i.Position()) {
 		return false
 	}
-	return !i.After.Covers(end) || p.target.GTID == nil && (p.target.Time.IsZero() || i.Time.Before(p.target.Time))
+	return !i.Position().Covers(end) || !p.target.byGTID() && (p.target.Time.IsZero() || i.Time.Before(p.target.Time))
 }
 
-func (p plan) prove(w history.Walk) (string, error) {
+func (p plan) prove(w history.Progress) (string, error) {
+	position, named := p.target.position()
 	switch mark := p.catalog.Mark; {
-	case p.target.Before.Seq > 0 && maps.Equal(w.Position, p.target.GTID):
+	case !p.target.next().Empty() && w.Position.Equal(position):
 		return p.proofBefore(), nil
-	case p.target.GTID != nil:
-		if maps.Equal(w.Position, p.target.GTID) {
+	case named:
+		if w.Position.Equal(position) {
 			return "the position equals the target", nil
 		}
 	case p.target.Time.IsZero():
 		// A damaged object may hide the archive's end.
-		if w.Position.Covers(p.line.End()) && (len(p.catalog.Damage) == 0 || !mark.Time.IsZero() && w.Position.Covers(p.line.Tip)) {
+		if w.Position.Covers(p.line.End()) && (len(p.catalog.Damage) == 0 || !mark.Time.IsZero() && w.Position.Covers(p.line.Tip())) {
 			return "the archive has no later transaction on this branch", nil
 		}
 	case !w.Next.Time.IsZero():
 		next := "the next transaction"
-		if !maps.Equal(w.Seen, w.Position) {
+		if !w.Seen.Equal(w.Position) {
 			next += " with a credible timestamp"
 		}
-		return fmt.Sprintf("%s, %s, is of %s", next, w.Next.GTID, stamp(w.Next.Time)), nil
-	case p.marked() && w.Seen.Covers(mark.Position()):
+		return fmt.Sprintf("%s, %s, is of %s", next, w.Next.ID(), stamp(w.Next.Time)), nil
+	case p.marked() && w.Seen.Covers(mark.Set()):
 		return fmt.Sprintf("the primary %s had no later transaction at %s", mark.Server, stamp(mark.Time)), nil
 	}
 	return "", p.shortfall(w)
 }
 
 // shortfall says how far the archive goes.
-func (p plan) shortfall(w history.Walk) error {
+func (p plan) shortfall(w history.Progress) error {
 	text := fmt.Sprintf("from backup %s it goes as far as %q", p.base.ID, w.Position)
 	if latest := latest(p.catalog, w); !latest.IsZero() {
 		text += " and " + stamp(latest)
 	}
-	if end := p.line.Archived(); !w.Position.Covers(end) {
+	if position, _ := p.target.position(); position.IsMySQL() && p.line.Reach(p.base.Set()).Position.Covers(position) && len(p.catalog.Damage) == 0 {
+		text += "; the target leaves out the next transaction, and has later ones"
+	} else if end := p.line.Archived(); !w.Position.Covers(end) {
 		text += fmt.Sprintf("; after a gap it goes on to %q", end)
 	} else if end := p.line.End(); !w.Position.Covers(end) {
 		text += fmt.Sprintf("; the storage has lost the segments up to %q: --to-gtid %s restores what is left", end, w.Position)
@@ -161,46 +162,47 @@ func (p plan) shortfall(w history.Walk) error {
 }
 
 // latest is the last target time that a walk proves, or zero.
-func latest(c full.Catalog, w history.Walk) time.Time {
-	if c.Mark.Time.After(w.Time) && w.Position.Covers(c.Mark.Position()) {
+func latest(c full.Catalog, w history.Progress) time.Time {
+	if c.Mark.Time.After(w.Time) && w.Position.Covers(c.Mark.Set()) {
 		return c.Mark.Time.Truncate(time.Second)
 	}
-	return w.Time
+	return w.Time.Truncate(time.Second)
 }
 
 // warnings names what the result lacks although it has reached the target.
-func (p plan) warnings(w history.Walk) []string {
+func (p plan) warnings(w history.Progress) []string {
 	list := []string{}
 	note := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
 	for _, err := range p.catalog.Damage {
 		note("%v", err)
 	}
-	if p.target.Before.Seq > 0 {
+	if list = append(list, w.Doubts...); !p.target.next().Empty() {
 		return append(list, p.warningsBefore()...)
 	}
 	if p.endsAbandoned() {
 		return list
 	}
-	if p.target.GTID != nil {
+	if p.target.byGTID() {
 		if !p.surviving.Passes(w.Position, time.Now()) {
-			note("the target is not on the branch that leads to %s", p.surviving.Tip)
+			note("the target is not on the branch that leads to %s", p.surviving.Tip())
 		}
-		for _, domain := range slices.Sorted(maps.Keys(p.surviving.Tip)) {
-			if _, named := p.target.GTID[domain]; !named {
-				note("the target does not name GTID domain %d, so all its transactions are left out", domain)
+		tips, _ := p.surviving.Tip().IDs() // MySQL has no domains
+		for _, tip := range tips {
+			if _, named := p.target.GTID[tip.Domain]; !named {
+				note("the target does not name GTID domain %d, so all its transactions are left out", tip.Domain)
 			}
 		}
 		return list
 	}
-	list = slices.Concat(list, w.Doubts, p.warningsRewound(w))
+	list = append(list, p.warningsRewound(w)...)
 	if w.Secondhand && !p.target.Time.IsZero() {
 		note("the last transactions come from a replica's log, which lacks the times of the commits: they may have committed after the target")
 	}
 	for _, tip := range p.others {
 		note("the lost branch that ends at %s is left out", tip)
 	}
-	if mark := p.catalog.Mark; p.target.Time.IsZero() && !w.Position.Covers(mark.Position()) {
-		note("the archive is behind: the primary %s was at %s at %s", mark.Server, mark.Position(), stamp(mark.Time))
+	if mark := p.catalog.Mark; p.target.Time.IsZero() && !w.Position.Covers(mark.Set()) {
+		note("the archive is behind: the primary %s was at %s at %s", mark.Server, mark.Set(), stamp(mark.Time))
 	} else if p.target.Time.IsZero() && p.target.AsOf.IsZero() && mark.Time.IsZero() {
 		note("the archive names no primary, so nothing tells whether the group had later transactions")
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // Preview proves that the archive reaches the target, and that the full backup fits into dir. It returns what Restore would
@@ -45,30 +46,40 @@ func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64,
 // Reaches returns nil if the manifests lead from a full backup to a position. nil is the end of the surviving branch.
 // Errors include ErrNoBackup and ErrNotReached.
 func Reaches(ctx context.Context, a backup.Archive, pos mysql.GTIDPos) error {
+	if pos == nil {
+		return ReachesSet(ctx, a, nil)
+	}
+	return ReachesSet(ctx, a, new(pos.Set()))
+}
+
+// ReachesSet is Reaches on either flavour.
+func ReachesSet(ctx context.Context, a backup.Archive, pos *gtid.Set) error {
 	c, err := full.Skim(ctx, a, time.Time{})
 	if err != nil {
 		return err
 	}
 	if pos == nil {
-		line, _, _ := c.Surviving() // with several branches, the line is still certain up to the mark
-		if pos = line.Archived(); len(pos) == 0 {
+		line, _, _ := c.Survivor() // with several branches, the line is still certain up to the mark
+		end := line.Archived()
+		if end.Empty() {
 			return nil
 		}
-		if base, ok := c.Base(line, time.Time{}); ok {
-			pos = pos.Merge(base.Position())
+		if base, ok := c.BaseOf(line, time.Time{}); ok {
+			end = end.Union(base.Set())
 		}
+		pos = &end
 	}
-	_, err = reaches(c, pos)
+	_, err = reaches(c, *pos)
 	return err
 }
 
-func reaches(c full.Catalog, pos mysql.GTIDPos) (base full.Manifest, err error) {
-	line := c.Line(pos)
-	base, ok := c.Base(line, time.Time{})
+func reaches(c full.Catalog, pos gtid.Set) (base full.Manifest, err error) {
+	line := c.PathTo(pos)
+	base, ok := c.BaseOf(line, time.Time{})
 	if !ok {
 		return base, fmt.Errorf("%w %q", ErrNoBackup, pos)
 	}
-	if reached := line.Reach(base.Position()).Position; !reached.Covers(pos) {
+	if reached := line.Reach(base.Set()).Position; !reached.Covers(pos) {
 		return base, fmt.Errorf("%w %q: the binary logs after the backup %s have a gap after %q", ErrNotReached, pos, base.ID, reached)
 	}
 	return base, nil

@@ -12,7 +12,6 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
-	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -23,8 +22,8 @@ var ErrReplay = errors.New("the replay failed")
 
 var errPreparedLock = errors.New("a prepared XA transaction locks such a table: choose a target after that transaction's end")
 
-// replay applies the file that w has written, and compares the server's own record with w.
-func (s session) replay(ctx context.Context, from mysql.GTIDPos, w history.Walk, file string) error {
+// replay applies a file on MariaDB, and compares the server's own record with the position and the count that the file should give.
+func (s session) replay(ctx context.Context, from, to mysql.GTIDPos, transactions int64, file string) error {
 	if err := s.exec(ctx, "SET GLOBAL gtid_slave_pos='"+from.String()+"'"); err != nil {
 		return err
 	}
@@ -33,7 +32,7 @@ func (s session) replay(ctx context.Context, from mysql.GTIDPos, w history.Walk,
 		return locked
 	}
 	var applied int64
-	if w.Transactions > 0 {
+	if transactions > 0 {
 		var err error
 		if applied, err = s.apply(ctx, file); err != nil {
 			return err
@@ -48,8 +47,8 @@ func (s session) replay(ctx context.Context, from mysql.GTIDPos, w history.Walk,
 	if err := s.conn.QueryRowContext(ctx, "SELECT @@gtid_slave_pos").Scan(&text); err != nil {
 		return err
 	}
-	if pos, err := mysql.ParseGTIDPos(text); err != nil || !maps.Equal(pos, w.Position) || applied != w.Transactions {
-		return fmt.Errorf("%w: the server is at %q after %d transactions, and not at %q after %d", ErrReplay, text, applied, w.Position, w.Transactions)
+	if pos, err := mysql.ParseGTIDPos(text); err != nil || !maps.Equal(pos, to) || applied != transactions {
+		return fmt.Errorf("%w: the server is at %q after %d transactions, and not at %q after %d", ErrReplay, text, applied, to, transactions)
 	}
 	return nil
 }

@@ -14,14 +14,13 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/agent/mariabackup"
 )
 
 // Request describes a restore or a drill.
 type Request struct {
 	Archive backup.Archive
 	Target  Target
-	Options []string     // for the private mariadbd
+	Options []string     // for the private server
 	Phase   func(string) // is told each phase as it begins; may be nil
 
 	// Progress is called at the start of each phase, and then once a second, never concurrently. It may be nil, and must not block.
@@ -30,6 +29,7 @@ type Request struct {
 	Reserve  int64         // bytes that must stay free on the directory's disk
 
 	escort *escort
+	flavor flavor                                 // of the backup; set by plan
 	visit  func(context.Context, *sql.Conn) error // see Inspect
 }
 
@@ -45,10 +45,11 @@ type Report struct {
 	Warnings     []string  `json:"warnings"`
 	Tables       []Table   `json:"tables,omitempty"` // only after a drill
 	Seconds      float64   `json:"seconds"`
-	// Settings are those that the result's server needs and that are not MariaDB's defaults, each as name=value. OptionFile has all.
+	// Settings are those that the result's server needs and that are not the defaults, each as name=value. OptionFile has all.
 	Settings []string `json:"settings,omitempty"`
 
 	directories map[string]string // see Misplaced
+	flavor      flavor
 }
 
 // Restore fills an empty or missing directory, and gives the files to uid and gid. An unproved result never reaches the directory.
@@ -102,7 +103,7 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 		r.Phase("warning: " + unheld)
 	}
 	r.Phase(fmt.Sprintf("fetching the transactions after %q", p.base.GTID))
-	r.escort.follow(s.path(relayLog), p.line.Size(p.base.Position(), p.target.Time))
+	r.escort.follow(s.path(relayLog), p.line.Size(p.base.Set(), p.target.Time))
 	w, proof, err := p.collect(ctx, s.path(relayLog))
 	if err != nil {
 		return report, err
@@ -111,18 +112,18 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 		return report, err
 	}
 	r.Phase("preparing the backup")
-	if err := settings.prepare(ctx, s); err != nil {
+	if err := r.flavor.prepare(ctx, s, settings); err != nil {
 		return report, err
 	}
 	r.Phase(fmt.Sprintf("replaying %d transactions up to %q", w.Transactions, w.Position))
 	var tables []Table
 	var prepared []map[string]string
-	err = serve(ctx, s, settings.zone(s), r.Options, func(ctx context.Context, db session) (err error) {
+	err = r.flavor.serve(ctx, s, settings.zone(s), r.Options, func(ctx context.Context, db session) (err error) {
 		db.meter = &r.escort.meter
 		if err := settings.findPlugins(ctx, db); err != nil {
 			return err
 		}
-		if err := db.replay(ctx, p.base.Position(), w, s.path(relayLog)); err != nil {
+		if err := r.flavor.replay(ctx, db, p.course(w, s.path(relayLog))); err != nil {
 			return err
 		}
 		if prepared, err = db.query(ctx, "XA RECOVER"); err == nil && check {
@@ -142,7 +143,7 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 		return report, err
 	}
 	report = p.report(w, proof, settings)
-	report.Tables, report.Seconds = tables, time.Since(began).Seconds()
+	report.Tables, report.Seconds, report.flavor = tables, time.Since(began).Seconds(), r.flavor
 	if unheld != "" {
 		report.Warnings = append(report.Warnings, unheld)
 	}
@@ -153,14 +154,14 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	return report, nil
 }
 
-func (p plan) report(w history.Walk, proof string, settings *settings) Report {
+func (p plan) report(w history.Progress, proof string, settings *settings) Report {
 	return Report{
 		Point: p.point(w), Backup: p.base.ID, From: p.base.GTID, Position: w.Position.String(), Transactions: w.Transactions, LastTime: w.Time,
 		Proof: proof, Warnings: append(p.warnings(w), settings.warnings...), Settings: settings.needs(), directories: settings.Directories,
 	}
 }
 
-func (r Request) plan(ctx context.Context) (plan, error) {
+func (r *Request) plan(ctx context.Context) (plan, error) {
 	r.Phase("reading the manifests")
 	if err := r.escort.holdAll(ctx); err != nil {
 		return plan{}, err
@@ -180,7 +181,8 @@ func (r Request) plan(ctx context.Context) (plan, error) {
 	if err := p.keys(); err != nil {
 		return p, err
 	}
-	return p, mariabackup.Fits(ctx, p.base.Version)
+	r.flavor, err = flavorOf(ctx, p.base)
+	return p, err
 }
 
 func (r Request) unpack(ctx context.Context, base full.Manifest, s *stage) error {
@@ -189,7 +191,7 @@ func (r Request) unpack(ctx context.Context, base full.Manifest, s *stage) error
 		return err
 	}
 	err := base.Read(ctx, r.Archive, func(stream io.Reader) error {
-		return mariabackup.Extract(ctx, io.TeeReader(stream, &counter{meter: &r.escort.meter, total: base.Size}), s.path(dataDir))
+		return r.flavor.extract(ctx, io.TeeReader(stream, &counter{meter: &r.escort.meter, total: base.Size}), s.path(dataDir))
 	})
 	if errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrDenied) || ctx.Err() != nil {
 		return cmp.Or(err, context.Cause(ctx))
@@ -200,8 +202,8 @@ func (r Request) unpack(ctx context.Context, base full.Manifest, s *stage) error
 }
 
 // point returns the time up to which a restore to the end of the archive has the group's data. Other targets have none.
-func (p plan) point(w history.Walk) time.Time {
-	if p.target.GTID != nil || !p.target.Time.IsZero() {
+func (p plan) point(w history.Progress) time.Time {
+	if p.target.byGTID() || !p.target.Time.IsZero() {
 		return time.Time{}
 	}
 	if last := latest(p.catalog, w); !last.IsZero() {

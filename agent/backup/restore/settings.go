@@ -1,8 +1,8 @@
 package restore
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/backup/full"
-	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
@@ -25,10 +24,10 @@ const (
 )
 
 // engineDirectories are the options that can put an engine's files outside the data directory. A result has all files inside.
-var engineDirectories = []string{"aria_log_dir_path", "innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory"}
-
-// fixedByFiles are the options that mariadb-backup records, with their defaults. No server opens the files with other values.
-var fixedByFiles = map[string]string{"innodb_page_size": "16384", "innodb_data_file_path": "ibdata1:12M:autoextend", "innodb_undo_tablespaces": "0"}
+var (
+	innoDBDirectories = []string{"innodb_data_home_dir", "innodb_log_group_home_dir", "innodb_undo_directory"}
+	engineDirectories = append([]string{"aria_log_dir_path"}, innoDBDirectories...)
+)
 
 // settings are those of a backup's server, as the replay and the result need them.
 type settings struct {
@@ -103,44 +102,6 @@ func (t *settings) options(names []string) (list []string) {
 	return list
 }
 
-// prepare makes an extracted backup ready for the private server, and writes the result's option file.
-func (t *settings) prepare(ctx context.Context, s *stage) error {
-	data := s.path(dataDir)
-	var keys []string
-	for name, value := range t.Options {
-		if strings.HasPrefix(name, "file_key_management_") {
-			keys = append(keys, name+"="+value)
-		}
-	}
-	if err := mariabackup.Configure(data, keys); err != nil {
-		return err
-	}
-	if err := mariabackup.Prepare(ctx, data); err != nil {
-		return err
-	}
-	own, err := mariabackup.Options(data)
-	if err != nil {
-		return err
-	}
-	for name, fallback := range fixedByFiles {
-		if value, ok := own[name]; ok {
-			t.set(name, value, value != fallback)
-		}
-	}
-	tables, err := omitted.Find(data)
-	if err != nil {
-		return err
-	}
-	if len(tables.Memory) > 0 {
-		t.warn("the backup has no rows of its MEMORY tables (%s), and a table that took rows from one of them can lack those rows", omitted.List(tables.Memory))
-	}
-	if len(tables.Archive) > 0 {
-		t.warn("the backup's ARCHIVE tables (%s) can lack rows if they were written while the backup ran", omitted.List(tables.Archive))
-	}
-	all := t.options(slices.Collect(maps.Keys(t.Options)))
-	return errors.Join(mariabackup.Configure(data, all), t.writeZone(s), t.writeOptionFile(data, all))
-}
-
 func (t *settings) writeZone(s *stage) error {
 	if t.Zone.Offsets == "" {
 		return nil
@@ -160,18 +121,18 @@ func (t *settings) zone(s *stage) string {
 	return s.path(zoneFile)
 }
 
-func (t *settings) writeOptionFile(data string, options []string) error {
+func (t *settings) writeOptionFile(data string, options, directories []string) error {
 	text := "# The settings that this data needs. Include this file last in the server's option files.\n"
 	if t.Zone.Name != "" {
 		text += fmt.Sprintf("# The backup's server ran in the system time zone %q.\n", t.Zone.Name)
 	}
-	for _, name := range engineDirectories {
+	for _, name := range directories {
 		options = append(options, name+"=./")
 	}
 	return os.WriteFile(filepath.Join(data, OptionFile), []byte(text+mariabackup.OptionGroup(options)), 0o640)
 }
 
-// needs returns the settings that differ from MariaDB's defaults.
+// needs returns the settings that differ from the server's defaults.
 func (t *settings) needs() []string {
 	list := t.options(t.Changed)
 	if t.Zone.Offsets != "" && t.Zone.Offsets != "0:0" {
@@ -210,7 +171,7 @@ func (r Report) Misplaced(ctx context.Context) (warnings []string) {
 		}
 	}
 	check("the backup's server had", r.directories)
-	host, err := mariabackup.HostOptions(ctx)
+	host, err := cmp.Or[flavor](r.flavor, mariaDB{}).hostOptions(ctx)
 	if err != nil {
 		return append(warnings, fmt.Sprintf("this host's option files were not checked: %v", err))
 	}

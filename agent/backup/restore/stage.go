@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/zerokeeper/zero/agent/mariabackup"
@@ -32,6 +33,11 @@ type stage struct {
 }
 
 func (s *stage) path(name string) string { return filepath.Join(s.dir, workDir, name) }
+
+// indexRelayLog makes the file of transactions the private server's first relay log.
+func (s *stage) indexRelayLog() error {
+	return os.WriteFile(s.path("relay.index"), []byte("../"+relayLog+"\n"), 0o600)
+}
 
 func newStage(dir string) (_ *stage, err error) {
 	defer func() {
@@ -111,8 +117,12 @@ func (s *stage) publish(uid, gid int) error {
 		return err
 	}
 	move := func(name string) error { return os.Rename(filepath.Join(data, name), filepath.Join(s.dir, name)) }
+	accounts := "mysql"
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "mysql.ibd" }) {
+		accounts = "mysql.ibd"
+	}
 	for _, e := range entries {
-		if name := e.Name(); name != "mysql" && name != "lost+found" && name != workDir && name != mariabackup.WorkDir {
+		if name := e.Name(); name != accounts && name != "lost+found" && name != workDir && name != mariabackup.WorkDir {
 			err = errors.Join(err, move(name))
 		}
 	}
@@ -120,5 +130,5 @@ func (s *stage) publish(uid, gid int) error {
 		return fmt.Errorf("%s is incomplete, and must be emptied: %w", s.dir, err)
 	}
 	s.uid, s.gid = uid, gid
-	return errors.Join(move("mysql"), s.held.Sync()) // last, because no server starts without the accounts
+	return errors.Join(move(accounts), s.held.Sync()) // last, because no server starts without the accounts
 }

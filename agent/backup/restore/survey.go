@@ -12,7 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // standstill is how long continuous mode may archive nothing before a survey complains.
@@ -101,7 +101,7 @@ func Verify(ctx context.Context, a backup.Archive) (Survey, error) {
 }
 
 func survey(c full.Catalog) Survey {
-	line, others, err := c.Surviving()
+	line, others, err := c.Survivor()
 	s := Survey{Backups: []Window{}, Segments: len(c.Segments), Primary: c.Mark, Branches: append([]string{}, others...), Problems: []string{}}
 	for _, segment := range c.Segments {
 		s.Stored += segment.Stored
@@ -111,28 +111,28 @@ func survey(c full.Catalog) Survey {
 			s.Problems = append(s.Problems, err.Error())
 		}
 	}
-	if base, ok := c.Base(line, time.Time{}); base.Incomplete() != "" {
+	if base, ok := c.BaseOf(line, time.Time{}); base.Incomplete() != "" {
 		s.Problems = append(s.Problems, base.Incomplete())
 	} else if !ok {
 		s.Problems = append(s.Problems, fmt.Sprintf("%s has no usable full backup of host group %s", c.Archive.Store, c.Archive.Group))
 	}
 	end := line.End()
-	if m := c.Mark; !m.Archived.IsZero() && m.Time.Sub(m.Archived) > standstill && !end.Covers(m.Position()) {
+	if m := c.Mark; !m.Archived.IsZero() && m.Time.Sub(m.Archived) > standstill && !end.Covers(m.Set()) {
 		s.Problems = append(s.Problems, fmt.Sprintf("the continuous archive has stood still since %s: it ends at %q, and the primary is at %q",
-			m.Archived.Format(time.RFC3339), line.Archived(), m.Position()))
+			m.Archived.Format(time.RFC3339), line.Archived(), m.Set()))
 	}
 	reach, incidents := reacher(line), line.Incidents()
 	for _, m := range c.Backups {
-		window := Window{Manifest: m, Lost: !line.Passes(m.Position(), m.Ended), FromTime: earliest(m), ToGTID: m.GTID}
+		window := Window{Manifest: m, Lost: !line.Passes(m.Set(), m.Ended), FromTime: earliest(m), ToGTID: m.GTID}
 		if !window.Lost {
-			w := reach(m.Position())
+			w := reach(m.Set())
 			if !w.Position.Covers(end) {
 				s.Problems = append(s.Problems, fmt.Sprintf("the binary logs have a gap after %q", w.Position))
 			}
 			to := latest(c, w)
 			for _, incident := range incidents {
 				if (plan{base: m}).crosses(incident, w.Position) {
-					w.Position, to = incident.After, incident.Time
+					w.Position, to = incident.Position(), incident.Time
 					s.Problems = append(s.Problems, incident.Err().Error())
 				}
 			}
@@ -150,15 +150,15 @@ func survey(c full.Catalog) Survey {
 
 // reacher returns line.Reach for a series of backups. A backup inside the previous walk ends where that walk did,
 // so a survey walks the segments once, and not once for each backup.
-func reacher(line history.Line) func(mysql.GTIDPos) history.Walk {
-	var start mysql.GTIDPos
-	var w history.Walk
-	return func(from mysql.GTIDPos) history.Walk {
+func reacher(line history.Path) func(gtid.Set) history.Progress {
+	var start *gtid.Set
+	var w history.Progress
+	return func(from gtid.Set) history.Progress {
 		switch {
-		case start == nil || !from.Covers(start) || !w.Position.Covers(from):
-			start, w = from.Merge(nil), line.Reach(from)
+		case start == nil || !from.Covers(*start) || !w.Position.Covers(from):
+			start, w = &from, line.Reach(from)
 		case from.Covers(w.Position):
-			return history.Walk{Position: from}
+			return history.Progress{Position: from}
 		}
 		return w
 	}

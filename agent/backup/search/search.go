@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/internal/change"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // ErrQuery means that a query cannot be answered as it is.
@@ -25,6 +26,7 @@ type Query struct {
 	Database, Table string    // compared without case; Table needs Database
 	Kinds           []string  // see Kinds
 	Branch          mysql.GTIDPos
+	BranchSet       gtid.Set  // Branch on either flavour
 	AsOf            time.Time // what the group wrote later is ignored
 	Limit           int       // the newest matches to return; must be positive
 }
@@ -77,13 +79,17 @@ func Find(ctx context.Context, a backup.Archive, q Query) (Result, error) {
 	if !q.Until.IsZero() && !q.Since.Before(q.Until) {
 		return Result{}, fmt.Errorf("%w: its start must precede its end", ErrQuery)
 	}
+	q.BranchSet = q.BranchSet.Union(q.Branch.Set())
 	c, err := full.Skim(ctx, a, q.AsOf)
 	if err != nil {
 		return Result{}, err
 	}
+	if !q.BranchSet.Empty() && (q.BranchSet.Err() != nil || q.BranchSet.IsMySQL() != c.MySQL()) {
+		return Result{}, fmt.Errorf("%w: the branch's GTIDs are not of the archive's flavour", ErrQuery)
+	}
 	s := search{Query: q, Result: Result{Transactions: []Transaction{}, Problems: []string{}, Warnings: []string{}}}
 	line := s.choose(c)
-	covered, err := history.Scan(ctx, line, q.Since, q.Until, s.decode, s.take)
+	covered, err := history.ScanPath(ctx, line, q.Since, q.Until, s.decode, s.take)
 	if err != nil {
 		return Result{}, err
 	}
@@ -107,19 +113,19 @@ func (s *search) warn(format string, args ...any) {
 	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
 }
 
-func (s *search) choose(c full.Catalog) history.Line {
-	if s.Branch != nil {
-		return c.Line(s.Branch)
+func (s *search) choose(c full.Catalog) history.Path {
+	if s.branched() {
+		return c.PathTo(s.BranchSet)
 	}
-	line, others, err := c.Surviving()
+	line, others, err := c.Survivor()
 	if err != nil {
-		s.problem("the archive has several branches, and no primary was confirmed since they parted: this is the one that ends at %s", line.Tip)
+		s.problem("the archive has several branches, and no primary was confirmed since they parted: this is the one that ends at %s", line.Tip())
 	}
 	for _, tip := range others {
 		s.warn("the branch that ends at %s is left out: --branch %[1]s searches it", tip)
 	}
 	for _, r := range c.Rewinds() {
-		if old := r.Abandoned; !old.Time.Before(s.Since) && !line.Passes(old.Position(), old.Time) {
+		if old := r.Abandoned; !old.Time.Before(s.Since) && !line.Passes(old.Set(), old.Time) {
 			s.warn("the history that the rewind of %s abandoned is left out: --as-of %[1]s searches it", stamp(old.Time))
 		}
 	}
@@ -145,6 +151,8 @@ func (s *search) decode(r *binlog.Reader) (binlog.Transaction, decoded, error) {
 	}
 	return tx, d, err
 }
+
+func (q Query) branched() bool { return q.Branch != nil || !q.BranchSet.Empty() }
 
 func (q Query) wantsRows() bool {
 	return len(q.Kinds) == 0 || slices.ContainsFunc(q.Kinds, func(kind string) bool { return change.Kind(kind).ChangesRows() })
@@ -177,11 +185,11 @@ func (s *search) take(tx history.Scanned, d decoded) {
 	if len(s.Transactions) > s.Limit {
 		s.Transactions = s.Transactions[1:]
 	}
-	s.Transactions = append(s.Transactions, Transaction{tx.GTID.String(), tx.Time, tx.Wild, d.matches})
+	s.Transactions = append(s.Transactions, Transaction{tx.ID(), tx.Time.Truncate(time.Second), tx.Wild, d.matches})
 }
 
 // assess says what the answer may lack.
-func (s *search) assess(c full.Catalog, line history.Line, covered history.Coverage) {
+func (s *search) assess(c full.Catalog, line history.Path, covered history.Covered) {
 	s.Searched = covered.Transactions
 	switch {
 	case covered.Begins.IsZero():
@@ -196,7 +204,7 @@ func (s *search) assess(c full.Catalog, line history.Line, covered history.Cover
 	}
 	for _, i := range line.Incidents() {
 		if !i.Archived.Before(s.Since) && (s.Until.IsZero() || i.Time.Before(s.Until)) {
-			s.problem("the server failed to log some changes after %q", i.After)
+			s.problem("the server failed to log some changes after %q", i.Position())
 		}
 	}
 	for _, err := range c.Damage {
@@ -213,20 +221,20 @@ func (s *search) assess(c full.Catalog, line history.Line, covered history.Cover
 	}
 }
 
-func (s *search) assessEnd(c full.Catalog, line history.Line, end mysql.GTIDPos) {
+func (s *search) assessEnd(c full.Catalog, line history.Path, end gtid.Set) {
 	mark := c.Mark
-	switch whole := end.Covers(line.Tip); {
+	switch whole := end.Covers(line.Tip()); {
 	case len(c.Damage) > 0 && (!whole || mark.Time.IsZero()):
 		s.problem("a damaged object may hide transactions after %q", end)
 	case whole:
 	case !end.Covers(line.End()):
 		s.problem("the storage has lost the segments after %q up to %q", end, line.End())
-	case s.Branch != nil:
+	case s.branched():
 		s.problem("the archive has this branch only up to %q", end)
-	case end.Covers(mark.Position()): // only a full backup is further
-		s.problem("the archive ends at %q, and a full backup is at %q", end, line.Tip)
+	case end.Covers(mark.Set()): // only a full backup is further
+		s.problem("the archive ends at %q, and a full backup is at %q", end, line.Tip())
 	case mark.Archived.IsZero() || mark.Time.Sub(mark.Archived) > usualLag:
-		s.problem("the archive ends at %q, and the primary %s was at %q at %s", end, mark.Server, mark.Position(), stamp(mark.Time))
+		s.problem("the archive ends at %q, and the primary %s was at %q at %s", end, mark.Server, mark.Set(), stamp(mark.Time))
 	default:
 		s.warn("the last seconds are not archived yet: the archive ends at %q", end)
 	}

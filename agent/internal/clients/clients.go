@@ -39,6 +39,7 @@ type Alarms interface {
 // Config is what a Watcher needs.
 type Config struct {
 	Database Database
+	Dir      string // the agent's data directory
 	Lease    mysql.Permit
 	Trouble  func() error // why the server's last probe failed
 	Alarms   Alarms
@@ -56,6 +57,8 @@ type Watcher struct {
 	view   *api.ClientView // nil: never seen
 	events []string        // to enable here
 	leads  bool            // the server is the primary
+
+	filing sync.Mutex // a leaf; guards the file of past filters
 
 	owed []string // of Run: events that could not be enabled
 }
@@ -95,7 +98,8 @@ func (w *Watcher) Run(ctx context.Context) {
 	for told := false; ctx.Err() == nil; {
 		pause := min(w.wakeEvents(ctx), cmp.Or(w.cfg.Every, viewEvery))
 		_, err := w.ReadView(ctx)
-		failed := err != nil && ctx.Err() == nil && !errors.Is(err, mysql.ErrUnreachable) && !errors.Is(w.cfg.Trouble(), mysql.ErrUnsupported)
+		away := errors.Is(err, mysql.ErrUnreachable) || mysql.ShuttingDown(err)
+		failed := err != nil && ctx.Err() == nil && !away && !errors.Is(w.cfg.Trouble(), mysql.ErrUnsupported)
 		if failed && !told {
 			w.cfg.Log.Warn("cannot see what clients depend on: no switch compares it", "datasource", w.cfg.Database.Address(), "error", err)
 		}
@@ -114,6 +118,12 @@ func (w *Watcher) ReadView(ctx context.Context) (*api.ClientView, error) {
 	defer cancel()
 	view, err := w.cfg.Database.ClientView(ctx)
 	if err != nil {
+		return nil, err
+	}
+	w.mu.Lock()
+	leads := w.leads
+	w.mu.Unlock()
+	if view.Filters, err = w.withPastFilters(view.Filters, leads); err != nil {
 		return nil, err
 	}
 	w.mu.Lock()

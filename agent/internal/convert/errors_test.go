@@ -24,7 +24,11 @@ func TestEveryErrorHasACode(t *testing.T) {
 	for _, e := range databaseErrors {
 		known[e.err.Error()] = true
 	}
-	files, err := filepath.Glob("../../mysql/*.go")
+	files, err := filepath.Glob("../../mysql/internal/core/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	public, err := os.ReadFile("../../mysql/errors.go")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +47,7 @@ func TestEveryErrorHasACode(t *testing.T) {
 		}
 		ast.Inspect(tree, func(n ast.Node) bool {
 			v, isSpec := n.(*ast.ValueSpec)
-			if !isSpec || len(v.Values) != 1 || !strings.HasPrefix(v.Names[0].Name, "Err") {
+			if !isSpec || len(v.Values) != 1 || !strings.HasPrefix(v.Names[0].Name, "Err") || !strings.Contains(string(public), "core."+v.Names[0].Name) {
 				return true
 			}
 			if call, isCall := v.Values[0].(*ast.CallExpr); isCall && len(call.Args) == 1 {

@@ -1,15 +1,23 @@
 package convert
 
 import (
+	"fmt"
+
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// Executed returns the state of all transactions that a server has. The set is unknown if the server's text is unreadable.
+// Executed returns all transactions that a server has, with MySQL's commits that wait for an acknowledgement. On MariaDB
+// the result is a state. The set is unknown if the server's text is unreadable.
 func Executed(s mysql.State) gtid.Set {
-	all, err := s.Executed()
-	if err != nil {
-		return gtid.Unknown(err)
+	sets := s.Sets()
+	return sets.Logged.Union(sets.Executed)
+}
+
+// Listed words a known set for a message: MySQL's text, or the last transaction of each MariaDB stream.
+func Listed(set gtid.Set) string {
+	if ids, err := set.IDs(); err == nil {
+		return fmt.Sprint(ids)
 	}
-	return all.Set()
+	return set.String()
 }

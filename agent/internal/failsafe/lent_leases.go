@@ -32,7 +32,7 @@ func (f *Failsafe) Lend(body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, err
 	if body.Stamp.Compare(stamp) > 0 {
 		return answer, api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the proxy %s", stamp, body.Stamp)
 	}
-	if s := f.cfg.Server.State(); !s.Reachable || s.ReadOnly {
+	if s := f.cfg.Server.State(); !s.Reachable || !s.Open() {
 		return answer, api.Errorf(api.NoFailsafe, "nothing is lent: %s is not writable now", m.Address)
 	}
 	length, err := f.lend(m.HostGroup, stamp, timesOf(m.LeaseMS))
@@ -42,7 +42,7 @@ func (f *Failsafe) Lend(body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, err
 	answer.LeaseMS = length.Milliseconds()
 	answer.Grant = api.Grant{
 		HostGroup: m.HostGroup, Stamp: stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
-		Failsafe: true, Peers: api.SplitPeers(m.Peers),
+		Failsafe: true, Peers: api.SplitPeers(m.Peers), Flavor: m.Flavor,
 	}
 	if m.Rewound != 0 {
 		answer.Grant.History = &api.History{Rewound: m.Rewound}

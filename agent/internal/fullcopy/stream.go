@@ -37,6 +37,15 @@ func Stream(ctx context.Context, server Server, login mariabackup.Login, w io.Wr
 	return stream(ctx, server, w, log, func(w io.Writer) (mariabackup.Position, error) { return mariabackup.StreamPosition(ctx, login, w) })
 }
 
+// Around is Stream for a copy that take makes in another way. A table counts if it was open at any time meanwhile.
+func Around(ctx context.Context, server Server, log hclog.Logger, take func() error) error {
+	_, err := stream(ctx, server, nil, log, func(w io.Writer) (mariabackup.Position, error) {
+		w.(mariabackup.Hurried).Hurry()
+		return mariabackup.Position{}, take()
+	})
+	return err
+}
+
 func stream(ctx context.Context, server Server, w io.Writer, log hclog.Logger, backup func(io.Writer) (mariabackup.Position, error)) (mariabackup.Position, error) {
 	if err := awaitNone(ctx, server, log); err != nil {
 		return mariabackup.Position{}, err

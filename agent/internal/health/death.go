@@ -5,11 +5,12 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// Dead reports whether the server's process is known to be gone.
+// Dead reports whether the server's process is known to be gone, or was fenced in its shutdown.
 func (s *Server) Dead() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -19,18 +20,53 @@ func (s *Server) Dead() bool {
 // died records the server's death and reports it to the keepers at once.
 func (s *Server) died() {
 	s.mu.Lock()
+	news := s.markDead()
+	s.mu.Unlock()
+	s.reportDeath(news, "the database server is dead: its process is gone")
+}
+
+// ShutDown records that the process pid was fenced in its shutdown. It writes nothing more, so it counts as dead.
+func (s *Server) ShutDown(pid int) {
+	s.mu.Lock()
+	if s.pid != pid || s.dead {
+		s.mu.Unlock()
+		return
+	}
+	s.shutDown = true
+	news := s.markDead()
+	s.mu.Unlock()
+	s.reportDeath(news, "the database server is dead: it is shutting down, and read-only")
+}
+
+// markDead reports whether the death is new and unexpected. The caller holds mu.
+func (s *Server) markDead() (news bool) {
 	s.changes++
-	told, expected := s.dead, s.clone.Suspended
+	told := s.dead
 	s.dead, s.state.Reachable = true, false
 	if !told {
 		s.diedAt = time.Now()
 	}
-	s.mu.Unlock()
-	if !told && !expected {
-		s.log.Error("the database server is dead: its process is gone", "datasource", s.db.Address())
+	return !told && !s.clone.Suspended
+}
+
+func (s *Server) reportDeath(news bool, text string) {
+	if news {
+		s.log.Error(text, "datasource", s.db.Address())
 	}
 	s.cfg.Heartbeats.Hurry()
 	s.Recheck()
+}
+
+// Ending reports whether a server's shutdown or this server's death explains an operation's error. Such an error deserves
+// no alarm of its own.
+func (s *Server) Ending(ctx context.Context, err error) bool {
+	if err == nil || mysql.Answered(err) || mysql.ShuttingDown(err) {
+		return mysql.ShuttingDown(err)
+	}
+	if _, err := s.Probe(ctx); err == nil || ctx.Err() != nil {
+		return false
+	}
+	return mysql.ShuttingDown(s.Status().Trouble) || s.CheckDead(ctx)
 }
 
 // CheckDead asks whether a server that does not answer is dead.

@@ -64,10 +64,10 @@ func (s *Server) checkHung(ctx context.Context, err error) {
 	}
 	s.mu.Lock()
 	s.mute.look(began, answered || s.dead)
-	hung, pid := s.hungFor(), s.pid
+	hung, pid, stopping := s.hungFor(), s.pid, mysql.ShuttingDown(s.trouble)
 	s.mu.Unlock()
 	switch {
-	case hung == 0:
+	case hung == 0 || stopping: // a shutdown may take minutes; the keepers report a server that does not answer
 		s.alarms.SetWarning(finding.ServerHangs, "")
 	case hung >= hangsAfter:
 		s.alarms.SetWarning(finding.ServerHangs, fmt.Sprintf("the server hangs: its process %d is there and answers nothing, not even a new connection", pid))

@@ -72,23 +72,26 @@ type Server struct {
 	vanished bool      // the server answered the last check, but had no process
 	bypassAt time.Time // when the accounts were last checked
 
-	mu       sync.Mutex  // taken before the locks of the alarms, the lease and the memory
-	state    mysql.State // from the last probe or action
-	changes  uint64      // counts the actions that changed state
-	probed   bool        // state comes from a probe
-	probedAt time.Time   // when the server last answered a probe
-	trouble  error       // why the last probe failed
-	identity string      // as last seen
-	pid      int         // 0: not known
-	dead     bool        // the process is gone
-	diedAt   time.Time
-	wasDead  bool // the server answers again, and checkStart is due
-	rejoined bool // a clone has started replication since the last check, so checkStart cannot judge the start
-	clone    Clone
-	mute     muteness
-	still    standstill
-	unacked  unacked
-	heardOf  hearing
+	mu         sync.Mutex  // taken before the locks of the alarms, the lease and the memory
+	state      mysql.State // from the last probe or action
+	changes    uint64      // counts the actions that changed state
+	probed     bool        // state comes from a probe
+	probedAt   time.Time   // when the server last answered a probe
+	trouble    error       // why the last probe failed
+	identity   string      // as last seen
+	seen       Description
+	pid        int  // 0: not known
+	dead       bool // the process is gone, or shutDown
+	diedAt     time.Time
+	shutDown   bool      // dead since a fence in its shutdown, which the process may outlast
+	unscripted time.Time // the last look at which no script held the server half open
+	wasDead    bool      // the server answers again, and checkStart is due
+	rejoined   bool      // a clone has started replication since the last check, so checkStart cannot judge the start
+	clone      Clone
+	mute       muteness
+	still      standstill
+	unacked    unacked
+	heardOf    hearing
 }
 
 // New returns the knowledge of a server that was not probed yet.
@@ -112,6 +115,9 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if state.Flavor != "" {
+		s.seen = Description{state.Flavor, state.Version, state.ServerUUID}
+	}
 	if s.trouble = err; err != nil {
 		state.Reachable, state.DataDir = false, s.state.DataDir
 		s.state = state
@@ -127,13 +133,21 @@ func (s *Server) Probe(ctx context.Context) (mysql.State, error) {
 	s.state, s.probed = state, true
 	s.unacked.look(state.SemiSync, time.Now())
 	if s.dead {
-		s.dead, s.wasDead = false, true // the server is back
+		s.dead, s.shutDown, s.wasDead = false, false, true // the server is back
 	}
-	if !state.ReadOnly {
+	if !state.Scripted {
+		s.unscripted = time.Now()
+	}
+	// MySQL's clone plugin and the accounts' SQL need super_read_only off.
+	excused := s.clone.Suspended && state.HalfOpen || state.Scripted && time.Since(s.unscripted) < ScriptPatience
+	if !state.ReadOnly && !excused {
 		s.cfg.Lease.Suspect()
 	}
 	return state, nil
 }
+
+// ScriptPatience is how long the SQL of zeroagent init may keep super_read_only off before the agent fences the server.
+const ScriptPatience = 5 * time.Second
 
 // raiseHighWater passes a replica's position to the memory (R27). The caller holds mu.
 func (s *Server) raiseHighWater(r *mysql.Replication) {

@@ -18,8 +18,12 @@ func (s *Server) checkStart(ctx context.Context, seen mysql.State) {
 		return
 	}
 	defer release()
+	writable, replicates, acknowledges := "set read_only=1", ", which deletes its relay log: set skip_slave_start", "set rpl_semi_sync_slave_enabled=0"
+	if seen.Flavor == mysql.MySQL {
+		writable, replicates, acknowledges = "set super_read_only=ON", ", also if it is errant: set skip_replica_start", "set rpl_semi_sync_replica_enabled=0"
+	}
 	if !seen.ReadOnly {
-		wrong = append(wrong, "it came up writable: set read_only=1")
+		wrong = append(wrong, "it came up writable: "+writable)
 		s.cfg.Lease.Suspect()
 		if err := s.db.SetReadOnly(ctx); err != nil {
 			wrong = append(wrong, "it could not be made read-only: "+err.Error())
@@ -28,10 +32,10 @@ func (s *Server) checkStart(ctx context.Context, seen mysql.State) {
 		}
 	}
 	if r := seen.Replication; r != nil && (r.IORunning != "No" || r.SQLRunning != "No") {
-		wrong = append(wrong, "it began to replicate automatically, which deletes its relay log: set skip_slave_start")
+		wrong = append(wrong, "it began to replicate automatically"+replicates)
 	}
 	if seen.SemiSync.ReplicaEnabled {
-		wrong = append(wrong, "it acknowledges before the record names it: set rpl_semi_sync_slave_enabled=0")
+		wrong = append(wrong, "it acknowledges before the record names it: "+acknowledges)
 	}
 	text := ""
 	if len(wrong) > 0 {

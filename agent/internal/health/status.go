@@ -18,9 +18,11 @@ type Status struct {
 	ProbedAt time.Time   // when the server last answered a probe
 	Trouble  error       // why the last probe failed
 	Identity string      // as this process last saw it; empty: not seen
+	Seen     Description // zero: not seen
 	PID      int         // 0: not known
 	Dead     bool
 	DiedAt   time.Time
+	ShutDown bool // Dead since a fence in its shutdown, which the process may outlast
 	Clone    Clone
 
 	Hung           time.Duration // a live process has answered nothing for so long
@@ -52,7 +54,7 @@ func (s *Server) Status() Status {
 		Unfit:      cmp.Or(a.raised[finding.ServerUnsupported].Text, a.unfit, a.raised[finding.ErrantTransactions].Text),
 		Unkillable: a.raised[finding.ServerUnkillable].Text, Unsupported: a.raised[finding.ServerUnsupported].Text != "",
 	}
-	now.ProbedAt = s.probedAt
+	now.ProbedAt, now.Seen, now.ShutDown = s.probedAt, s.seen, s.dead && s.shutDown
 	if s.clone.Runs() {
 		now.Unfit = s.clone.Why()
 	}

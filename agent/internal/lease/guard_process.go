@@ -37,6 +37,15 @@ func (l *Lease) KeepGuard(ctx context.Context) {
 	}
 }
 
+// ExpectFlavor tells the guard the flavor of the host group. Call it before the group's grant renews the lease.
+func (l *Lease) ExpectFlavor(f mysql.Flavor) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.post != nil {
+		l.post.ExpectFlavor(f)
+	}
+}
+
 // Guarded reports whether the guard process works.
 func (l *Lease) Guarded() bool { return l.guarded.Load() }
 

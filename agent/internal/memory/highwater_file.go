@@ -2,6 +2,7 @@ package memory
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,30 +27,36 @@ type received struct {
 	Committed uint64 `json:"committed"`
 	Reign     uint64 `json:"reign"`
 	Position  string `json:"position"`
+	ParkedIn  uint64 `json:"parkedIn,omitempty"`
+	Parked    string `json:"parked,omitempty"` // the position received while parked in that generation
 }
 
-// read returns the previous process's mark, if it belongs to the memory's reign. The set is unknown if a crash of the host
-// has damaged the file.
-func (f *markFile) read(m Memory) (gtid.Set, error) {
+// read returns the previous process's marks, if they belong to the memory's reign and parking. mark is unknown if a crash of
+// the host has damaged the file.
+func (f *markFile) read(m Memory) (mark, parked gtid.Set, err error) {
 	data, err := os.ReadFile(f.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return gtid.Set{}, nil
+		return mark, parked, nil
 	case err != nil:
-		return gtid.Set{}, fmt.Errorf("read what the replica has received: %w", err)
+		return mark, parked, fmt.Errorf("read what the replica has received: %w", err)
 	}
 	var left received
 	if err := json.NewDecoder(bytes.NewReader(data)).Decode(&left); err != nil { // the rest of a longer record may follow
-		return gtid.Unknown(err), nil
+		return gtid.Unknown(err), parked, nil
 	}
 	if left.HostGroup != m.HostGroup || left.Committed != m.Committed || left.Reign != m.Reign {
-		return gtid.Set{}, nil
+		return mark, parked, nil
 	}
-	position, err := gtid.Parse(left.Position)
-	if err != nil {
-		return gtid.Unknown(err), nil
+	if left.ParkedIn != m.ParkedIn {
+		left.Parked = ""
 	}
-	return position, nil
+	mark, err1 := gtid.Parse(left.Position)
+	parked, err2 := gtid.Parse(left.Parked)
+	if err := cmp.Or(err1, err2); err != nil {
+		return gtid.Unknown(err), gtid.Set{}, nil
+	}
+	return mark, parked, nil
 }
 
 func (f *markFile) write(now received) error {

@@ -32,6 +32,10 @@ type Memory struct {
 
 	// Detour is the replica that a failover last ordered this server to catch up from. A commit clears it.
 	Detour string `json:"detour,omitempty"`
+	// Parked is the candidate that a planned switch last ordered this server to receive from. ParkedIn is the generation of
+	// that switch. A commit clears both.
+	Parked   string `json:"parked,omitempty"`
+	ParkedIn uint64 `json:"parkedIn,omitempty"`
 
 	ReplicaVersion uint64 `json:"replicaVersion,omitempty"` // of the record that ReplicaSet is from
 	// Acks is set when the record allows this server to acknowledge (R20), and cleared once acknowledging is confirmed
@@ -65,6 +69,12 @@ type Memory struct {
 	// comma-separated addresses (R31).
 	Rewound   uint64 `json:"rewound,omitempty"`
 	Abandoned string `json:"abandoned,omitempty"`
+
+	// Flavor is the group's, as in a grant. The other two are about a MySQL server. Blank is its UUID while it takes part in a
+	// group that has no transaction yet.
+	Flavor      string `json:"flavor,omitempty"`
+	BinlogIndex string `json:"binlogIndex,omitempty"`
+	Blank       string `json:"blank,omitempty"`
 }
 
 // In returns the memory for a host group. A change of group resets the memory, because each group counts its own
@@ -110,10 +120,15 @@ func (m Memory) StoppedAt(s api.Stamp) bool {
 	return m.Stopped != 0 && m.Stopped == s.Generation && s.Step != api.StepPromoting && s.Step != api.StepIdle
 }
 
+// IsParked reports whether a replica still has the source that a planned switch parked it at. r may be nil.
+func (m Memory) IsParked(r *mysql.Replication) bool {
+	return r != nil && r.Source() == m.Parked && r.Source() != m.Detour
+}
+
 // Admits reports whether the server's process may open without asking. An agent that has never admitted a process
 // accepts a writable one, so that an upgrade stops no write.
 func (m Memory) Admits(s mysql.State) bool {
-	return s.Started == m.Admitted || m.Admitted == 0 && !s.ReadOnly
+	return s.Started == m.Admitted || m.Admitted == 0 && s.Open()
 }
 
 // Set returns the addresses of the replica set.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
@@ -25,9 +26,10 @@ type Store struct {
 	conf     serverConf // guarded by the turn
 	markFile *markFile  // owned by KeepHighWater
 
-	mu        sync.Mutex // a leaf, and never held during I/O
-	memory    Memory
-	highWater gtid.Set
+	mu         sync.Mutex // a leaf, and never held during I/O
+	memory     Memory
+	highWater  gtid.Set
+	parkedMark gtid.Set // the highest position received from Memory.Parked
 }
 
 // Open loads the memory of the server at address, and locks dir until Close. confPath names the optional file that
@@ -60,10 +62,11 @@ func (s *Store) load(dir, address string) error {
 		return fmt.Errorf("what the agent remembers to have been received: %w", err)
 	}
 	s.markFile = &markFile{path: filepath.Join(dir, "received.json")}
-	left, err := s.markFile.read(*m)
+	left, parked, err := s.markFile.read(*m)
 	if err != nil {
 		return err
 	}
+	s.parkedMark = parked
 	if s.highWater = stored.Union(left); s.highWater.Err() != nil {
 		s.log.Warn("received.json is damaged: a failover may not know what this replica had received", "datasource", address, "error", s.highWater.Err())
 		s.highWater = stored
@@ -86,11 +89,15 @@ func (s *Store) Get() Memory {
 // Write puts m on disk, then replaces the memory. An error leaves the memory unchanged. The caller has the turn.
 func (s *Store) Write(m Memory) error {
 	was := s.Get()
-	if !m.SameReign(was) { // R27: the new primary started with everything received earlier
-		m.HighWater = ""
+	var first gtid.Set // the mark of a new reign: its primary started with everything received earlier (R27)
+	if was.Parked != "" && m.Committed == was.ParkedIn && m.Primary == was.Parked {
+		first = s.ReceivedFrom(m.Primary)
+	}
+	if !m.SameReign(was) {
+		m.HighWater = first.String()
 	}
 	if m.Committed != was.Committed {
-		m.Detour = ""
+		m.Detour, m.Parked, m.ParkedIn = "", "", 0
 	}
 	if m.Role == RolePrimary {
 		m.Lent = 0
@@ -104,7 +111,10 @@ func (s *Store) Write(m Memory) error {
 	defer s.mu.Unlock()
 	s.memory = m
 	if !m.SameReign(was) {
-		s.highWater = gtid.Set{}
+		s.highWater = first
+	}
+	if m.ParkedIn != was.ParkedIn {
+		s.parkedMark = gtid.Set{}
 	}
 	return nil
 }
@@ -117,7 +127,7 @@ func (s *Store) writeFiles(was, m Memory) error {
 		confErr, err error
 	)
 	if m.Role != was.Role || m.Lost() != was.Lost() {
-		conf.Go(func() { confErr = s.conf.write(m.Lost()) })
+		conf.Go(func() { confErr = s.conf.write(m.Lost() && m.Flavor != api.FlavorMySQL) }) // MySQL has no init_rpl_role
 	}
 	if m.onDisk() != was.onDisk() && !forgetful {
 		if err = durable.WriteJSON(s.path, m); err != nil {

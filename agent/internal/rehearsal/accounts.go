@@ -14,9 +14,6 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// unlogged keeps a statement out of the binary log. On a replica it would otherwise be an errant transaction.
-const unlogged = "SET STATEMENT sql_log_bin=0 FOR "
-
 // use is what an account is for.
 type use struct {
 	refused, lacking finding.Kind
@@ -70,9 +67,10 @@ func (r *Rehearsal) judge(u use, address string, access mysql.Access, err error)
 		return nil, errors.New(mysql.Plain(err))
 	}
 	var commands []api.RemedyCommand
+	flavor := r.cfg.Scene().flavor()
 	run := func(before, after string) {
 		if host != "" {
-			commands = append(commands, finding.SQL(address, unlogged+before+" '"+access.User+"'@'"+host+"'"+after))
+			commands = append(commands, finding.SQL(address, mysql.Unlogged(flavor, before+" '"+access.User+"'@'"+host+"'"+after)))
 		}
 	}
 	if err == nil {
@@ -95,7 +93,7 @@ func (r *Rehearsal) judge(u use, address string, access mysql.Access, err error)
 		run("ALTER USER", " "+clause)
 	}
 	if refusal == mysql.RefusedPassword || refusal == mysql.RefusedExpired {
-		commands = append(commands, r.reinit(address)...)
+		commands = append(commands, r.reinit(flavor, address)...)
 	}
 	why := mysql.Plain(err)
 	if refusal == mysql.RefusedExpired {
@@ -137,15 +135,19 @@ func (r *Rehearsal) host(u use, address string, access mysql.Access) string {
 
 // reinit returns the command that gives a server's accounts the passwords of its own agent. It needs the host patterns,
 // because the defaults could admit more hosts than the operator chose.
-func (r *Rehearsal) reinit(address string) []api.RemedyCommand {
+func (r *Rehearsal) reinit(flavor mysql.Flavor, address string) []api.RemedyCommand {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	agent, replication := r.hosts[login{use: agentUse}], cmp.Or(r.hosts[login{sourceUse, address}], r.hosts[login{use: sourceUse}])
 	if agent == "" || replication == "" {
 		return nil
 	}
+	init, client := "zeroagent init", "mariadb"
+	if flavor == mysql.MySQL {
+		init, client = "zeroagent init --flavor mysql", "mysql"
+	}
 	return []api.RemedyCommand{{
 		On:    address,
-		Shell: "zeroagent init --print-sql --probe-user '' --agent-host '" + agent + "' --replication-host '" + replication + "' | mariadb",
+		Shell: init + " --print-sql --probe-user '' --agent-host '" + agent + "' --replication-host '" + replication + "' | " + client,
 	}}
 }

@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"sync"
@@ -27,6 +28,11 @@ type Scene struct {
 	Grant   api.Grant     // zero outside a host group
 	Retired bool          // the server is dead, unsupported or being replaced by a clone
 	Routes  []drill.Check // to the keepers
+}
+
+// flavor is the server's. The group knows it also while the server refuses the agent's login.
+func (s Scene) flavor() mysql.Flavor {
+	return cmp.Or(s.State.Flavor, mysql.Flavor(s.Grant.Flavor), mysql.MariaDB)
 }
 
 // Host is what the agent's program adds. A zero field leaves its checks out.
@@ -93,7 +99,7 @@ func (r *Rehearsal) checks() []drill.Check {
 	}
 	add("the server's settings and directories", func(ctx context.Context) ([]api.Finding, error) { return r.tryServer(ctx, now) })
 	if r.Host.BackupUser != "" {
-		add("the account of mariadb-backup", r.tryBackup)
+		add(map[mysql.Flavor]string{mysql.MariaDB: "the account of mariadb-backup", mysql.MySQL: "the backup account"}[now.flavor()], r.tryBackup)
 	}
 	if r.Host.Clone != nil {
 		add("what a clone needs", r.Host.Clone)

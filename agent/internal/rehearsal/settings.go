@@ -39,30 +39,52 @@ var settings = []setting{
 	{"slave_run_triggers_for_rbr", []string{"NO"}, false, finding.SettingRisky, "triggers can write rows here that the primary does not have"},
 }
 
-// ofAnyReplica are the settings that also count on an observer, which never becomes the primary.
-var ofAnyReplica = []string{"gtid_strict_mode", "slave_skip_errors", "slave_exec_mode", "sql_slave_skip_counter", "slave_max_allowed_packet"}
+func settingsOf(flavor mysql.Flavor) []setting {
+	if flavor == mysql.MySQL {
+		return mysqlSettings
+	}
+	return settings
+}
+
+// ofAnyReplica are the settings that also count on an observer, which never becomes the primary. The second line is MySQL's.
+var ofAnyReplica = []string{
+	"gtid_strict_mode", "slave_skip_errors", "slave_exec_mode", "sql_slave_skip_counter", "slave_max_allowed_packet",
+	"replica_skip_errors", "replica_exec_mode", "replica_max_allowed_packet", "performance_schema",
+}
 
 const (
 	maxConnections = "max_connections"
 	logsExpire     = "binlog_expire_logs_seconds"
+	logsPurge      = "binlog_expire_logs_auto_purge" // MySQL's
 )
 
 // tryServer checks the server's settings, connections and directories. It also reads what the keepers compare.
 func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, error) {
 	names := []string{maxConnections, logsExpire}
-	for _, s := range settings {
+	if now.flavor() == mysql.MySQL {
+		names = append(names, logsPurge)
+	}
+	for _, s := range settingsOf(now.flavor()) {
 		names = append(names, s.name)
 	}
-	if now.Grant.Apart == api.ApartObserver {
+	observer := now.Grant.Apart == api.ApartObserver
+	if observer {
 		names = ofAnyReplica
 	}
 	ready, err := r.cfg.Database.Readiness(ctx, names)
 	if err != nil {
 		return nil, err
 	}
-	findings := slices.Concat(
-		wrongSettings(finding.SettingUnsafe, ready), wrongSettings(finding.SettingRisky, ready), fewConnections(ready, len(now.Grant.Members)))
-	if ready.Skipped > 0 {
+	unsafe := wrongSettings(finding.SettingUnsafe, ready)
+	if !observer {
+		unsafe = withHazards(unsafe, ready.Hazards)
+	}
+	findings := slices.Concat(unsafe, wrongSettings(finding.SettingRisky, ready), fewConnections(ready, len(now.Grant.Members)))
+	if ready.Skipped > 0 && now.flavor() == mysql.MySQL {
+		f := finding.TransactionsSkipped.New("its gtid_executed lacks transactions that its applier has passed, as after RESET BINARY LOGS AND GTIDS, " +
+			"so a failover to it would wait in vain")
+		findings = append(findings, f.Advise("Rebuild the server.").With(finding.Zeroctl("clone", "start", r.cfg.Address, "--force")))
+	} else if ready.Skipped > 0 {
 		findings = append(findings, finding.ErrorsSkipped.New("its replication has skipped errors, so its tables may differ from the other servers'"))
 	}
 	if now.State.NamedConnections > 0 {
@@ -70,17 +92,26 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	}
 	unwritable, err := serverDirectories(now.PID, ready.Directories)
 	findings = append(findings, unwritable...)
-	var after mysql.GTIDPos
-	if err == nil && len(unwritable) == 0 && now.State.Replication != nil && now.State.LogBin { // a full disk would make it hang
-		after, err = r.cfg.Database.LogsAfter(ctx)
+	after := ""
+	switch {
+	case err != nil || now.State.Replication == nil || !now.State.LogBin:
+	case now.flavor() == mysql.MySQL:
+		after = now.State.GTIDPurged
+	case len(unwritable) == 0: // a full disk would make the question hang
+		var position mysql.GTIDPos
+		position, err = r.cfg.Database.LogsAfter(ctx)
+		after = position.String()
 	}
 	if err != nil {
 		return findings, err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.series, r.domain, r.logsAfter = ready.Version.Series(), ready.Domain, after.String()
+	r.series, r.domain, r.logsAfter = ready.Version.Series(), ready.Domain, after
 	r.expireS, _ = strconv.ParseInt(ready.Variables[logsExpire], 10, 64) // an observer is not asked
+	if ready.Variables[logsPurge] == "OFF" {
+		r.expireS = 0
+	}
 	if r.started != now.State.Started {
 		r.firstID, r.started = now.State.Identity, now.State.Started
 	}
@@ -92,7 +123,7 @@ func wrongSettings(kind finding.Kind, ready mysql.Readiness) []api.Finding {
 	var texts, lines []string
 	var commands []api.RemedyCommand
 	then := "and with SET GLOBAL"
-	for _, s := range settings {
+	for _, s := range settingsOf(ready.Version.Flavor) {
 		value, known := ready.Variables[s.name]
 		if s.kind != kind || !known || slices.Contains(s.good, value) {
 			continue
@@ -105,7 +136,7 @@ func wrongSettings(kind finding.Kind, ready mysql.Readiness) []api.Finding {
 		if s.restart {
 			then = "and restart the server"
 		} else {
-			commands = append(commands, finding.SQL("", "SET GLOBAL "+line))
+			commands = append(commands, finding.SQL("", setGlobal(ready.Version.Flavor, line)))
 		}
 	}
 	if len(texts) == 0 {
@@ -122,4 +153,12 @@ func fewConnections(ready mysql.Readiness, servers int) []api.Finding {
 	}
 	f := finding.ConnectionsFull.New("nearly all of its %d connections are in use, so replicas and proxies may be refused after a failover", most)
 	return []api.Finding{f.With(finding.SQL("", fmt.Sprint("SET GLOBAL max_connections=", max(most, ready.Connections)+100)))}
+}
+
+// setGlobal returns the SQL for an assignment. MySQL refuses any binlog_format while the applier runs. The agent starts the applier again.
+func setGlobal(flavor mysql.Flavor, assignment string) string {
+	if flavor == mysql.MySQL && strings.HasPrefix(assignment, "binlog_format=") {
+		return "STOP REPLICA SQL_THREAD; SET GLOBAL " + assignment
+	}
+	return "SET GLOBAL " + assignment
 }

@@ -28,7 +28,7 @@ func (f *Follower) lacksOwnWrites(source mysql.Source) error {
 		return api.Errorf(api.NotReady, "%s does not say which transactions it has", addressOf(source))
 	}
 	theirs, err1 := gtid.ParseState(source.GTIDState)
-	missing, err2 := theirs.From(serverID(s)).Position().Minus(convert.Executed(s).Position()).IDs()
+	missing, err2 := theirs.From(s.Origin()).Position().Minus(convert.Executed(s).Position()).IDs()
 	if err := cmp.Or(err1, err2); err != nil || len(missing) == 0 {
 		return err
 	}
@@ -38,13 +38,10 @@ func (f *Follower) lacksOwnWrites(source mysql.Source) error {
 // stopUnapplied stops the IO thread of an acknowledging replica whose applier stands still. Turning acknowledgements off
 // would restart that thread, which deletes the relay log.
 func (ss *SemiSync) stopUnapplied(ctx context.Context, grant api.Grant, s mysql.State) error {
-	db, able := ss.Database.(interface {
-		StopReceiving(ctx context.Context) (mysql.Received, error)
-	})
-	if r := s.Replication; !able || grant.Apart == "" || r == nil || !s.SemiSync.ReplicaActive || r.IORunning == "No" || r.SQLRunning == "Yes" {
+	if r := s.Replication; grant.Apart == "" || r == nil || !s.SemiSync.ReplicaActive || r.IORunning == "No" || r.SQLRunning == "Yes" {
 		return nil
 	}
 	ss.Log.Info("stopping the IO thread: this replica must not acknowledge, and its applier does not run", "datasource", ss.Address)
-	_, err := db.StopReceiving(ctx)
+	_, err := ss.Database.StopReceiving(ctx)
 	return err
 }

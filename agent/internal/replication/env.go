@@ -18,6 +18,7 @@ type Server interface {
 	Status() health.Status
 	State() mysql.State
 	Probe(ctx context.Context) (mysql.State, error)
+	Ending(ctx context.Context, err error) bool
 	Recheck()
 	// These record what this package has done to the server.
 	Acted(change func(*mysql.State)) mysql.State

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 const own = "127.0.0.1:3301"
@@ -33,6 +34,7 @@ func (s *scene) Status() health.Status                     { return s.now }
 func (s *scene) State() mysql.State                        { return s.now.State }
 func (s *scene) Get() memory.Memory                        { return s.now.Memory }
 func (s *scene) Grants() []api.Grant                       { return nil }
+func (s *scene) Ending(context.Context, error) bool        { return false }
 func (s *scene) Hurry()                                    {}
 func (s *scene) SetAlarm(text string)                      { s.warnings[""] = text }
 func (s *scene) SetUnfit(text string)                      { s.warnings[""] = text }
@@ -53,8 +55,8 @@ func (d database) SourceState(context.Context, mysql.Source) (string, error) { r
 func (database) SaveErrant(context.Context, string, string) (string, error) {
 	return "errant-0-7-9", nil
 }
-func (database) PositionAtStart(context.Context) (mysql.GTIDPos, error) { return nil, nil }
-func (database) Crashed(context.Context) (bool, error)                  { return true, nil }
+func (database) SetAtStart(context.Context) (gtid.Set, error) { return gtid.Set{}, nil }
+func (database) Crashed(context.Context) (bool, error)        { return true, nil }
 
 func (s *scene) follower(t *testing.T, db database) *Follower {
 	return &Follower{Env: s.env(), Database: db, Restarts: &Restarts{Env: s.env(), Database: db, Memory: s, Dir: t.TempDir()}}

@@ -36,6 +36,7 @@ type Errant struct {
 	judged
 	rebuild string // why only a rebuild helps; empty: undecided
 	unsaved bool   // the server may have errant transactions of which no copy exists
+	copy    string // where the last attempt saved them
 	copies  int    // attempts to save the errant transactions since the server last followed
 }
 
@@ -50,7 +51,8 @@ func (e Errant) Rebuild(now health.Status) (why string, unsaved bool) {
 	s := now.State
 	// An operator may be repairing the server. New data or another primary needs a new judgement.
 	changed := s.GTIDBinlogState != e.binlog || s.GTIDSlavePos != e.slave || s.Replication != nil && s.Replication.Running()
-	if e.source != now.Memory.Primary || s.Reachable && changed {
+	emptied := s.Flavor == mysql.MySQL && s.GTIDBinlogState == "" // by a clone that failed
+	if e.source != now.Memory.Primary || s.Reachable && changed && !emptied {
 		return "", false
 	}
 	return e.rebuild, e.unsaved
@@ -80,19 +82,22 @@ func needsRebuild(err error) bool {
 // markErrant records why the server cannot follow source. It saves errant transactions before it asks for a rebuild.
 func (f *Follower) markErrant(ctx context.Context, s mysql.State, source mysql.Source, why error) {
 	was := f.errant
-	now := Errant{judged: judgedAs(s, source), copies: was.copies}
+	now := Errant{judged: judgedAs(s, source), copy: was.copy, copies: was.copies}
 	if was.judged == now.judged && was.rebuild != "" {
 		return // repeating a failed copy could keep the disk full
 	}
 	if needsRebuild(why) {
 		var err error
-		if source.GTIDState == "" && f.CanClone { // a replica's transactions are saved only if a clone may replace them
+		onMySQL := s.Flavor == mysql.MySQL                     // its empty set is valid, and its applier goes on beside errant transactions
+		if source.GTIDState == "" && (f.CanClone || onMySQL) { // a MariaDB replica's transactions are saved only if a clone may replace them
 			source.GTIDState, err = f.sourceState(ctx, source)
 		}
 		saved := false
-		if source.GTIDState != "" && now.copies < maxCopies {
-			saved = f.saveErrant(ctx, s, source.GTIDState, why)
-			now.copies++
+		if (source.GTIDState != "" || onMySQL && err == nil) && now.copies < maxCopies {
+			now.copy, saved, err = f.saveErrant(ctx, s, source.GTIDState, why)
+			if err == nil && (!onMySQL || !saved || now.copy != was.copy) {
+				now.copies++
+			}
 		}
 		if err == nil && !errors.Is(ctx.Err(), context.Canceled) {
 			now.rebuild, now.unsaved = because(why), !saved
@@ -109,18 +114,22 @@ func (f *Follower) cannotFollow(source mysql.Source, why error) {
 }
 
 // saveErrant copies the transactions that the source's state lacks, and reports whether a rebuild would lose none.
-func (f *Follower) saveErrant(ctx context.Context, s mysql.State, state string, why error) bool {
+// interrupted is the error of a server that ended meanwhile. The copy is tried again after its return.
+func (f *Follower) saveErrant(ctx context.Context, s mysql.State, state string, why error) (path string, safe bool, interrupted error) {
 	theirs, err := gtid.ParseState(state)
 	if errors.Is(why, mysql.ErrPurged) && err == nil && theirs.Covers(convert.Executed(s)) {
-		return true
+		return "", true, nil
 	}
-	path, err := f.Database.SaveErrant(ctx, state, filepath.Join(f.Dir, "errant"))
+	path, err = f.Database.SaveErrant(ctx, state, filepath.Join(f.Dir, "errant"))
 	if err != nil {
+		if f.Server.Ending(ctx, err) {
+			return "", false, err
+		}
 		f.Alarms.SetWarning(finding.ErrantTransactions, "its errant transactions could not be saved: "+err.Error())
-		return false
+		return "", false, nil
 	}
 	f.Alarms.SetWarning(finding.ErrantTransactions, "the binary logs with its errant transactions were saved in "+path)
-	return errors.Is(why, mysql.ErrErrantData) // otherwise the binary logs may not hold those transactions
+	return path, errors.Is(why, mysql.ErrErrantData), nil // otherwise the binary logs may not hold those transactions
 }
 
 // ClearErrant forgets why the server could not follow.
@@ -154,13 +163,13 @@ func (f *Follower) RecheckErrant(ctx context.Context, primary api.Datasource, s 
 		return
 	}
 	f.Alarms.SetWarning(finding.GTIDsUnreadable, "")
-	if len(errant) > 0 {
+	if !errant.Empty() {
 		if s.Replication != nil && s.Replication.Running() {
 			f.markErrant(ctx, s, source, errUndecided) // a server that replicates needs no rebuild
 			return
 		}
 		if kept := f.takeBack(ctx, source); kept != nil {
-			err = notTakenBack(&mysql.ErrantError{GTIDs: errant}, kept)
+			err = notTakenBack(&mysql.ErrantError{Set: errant}, kept)
 			source.GTIDState = state
 			f.markErrant(ctx, s, source, err)
 			f.cannotFollow(source, err)
@@ -172,15 +181,9 @@ func (f *Follower) RecheckErrant(ctx context.Context, primary api.Datasource, s 
 	f.Alarms.SetAlarm("")
 }
 
-// errantsOf lists, for each origin, the server's last transaction that the source's state lacks.
-func errantsOf(s mysql.State, sourceState string) (errant []mysql.GTID, err error) {
-	theirs, err := gtid.ParseState(sourceState)
-	if err != nil {
-		return nil, err
-	}
-	ids, err := convert.Executed(s).Minus(theirs).IDs()
-	for _, id := range ids {
-		errant = append(errant, mysql.GTID(id))
-	}
-	return errant, err
+// errantsOf returns the server's transactions that the source's state lacks.
+func errantsOf(s mysql.State, sourceState string) (gtid.Set, error) {
+	theirs, _ := gtid.ParseState(sourceState) // the difference has the error
+	errant := convert.Executed(s).Minus(theirs)
+	return errant, errant.Err()
 }

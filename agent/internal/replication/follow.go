@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // FollowDatabase is what a Follower asks of the server and its source.
@@ -38,13 +39,17 @@ type Follower struct {
 	Database FollowDatabase
 	Repairs  RepairDatabase // optional
 	Restarts *Restarts
-	Dir      string // for copies of errant transactions
-	CanClone bool   // a clone may rebuild this server
+	Vouch    func(own gtid.Set) // takes the transactions of a MySQL replica's own UUID that the primary has
+	Dir      string             // for copies of errant transactions
+	CanClone bool               // a clone may rebuild this server
 
-	kept refusal // guarded by the turn
+	// The turn guards these.
+	kept    refusal
+	vouched vouched
 
 	mu     sync.Mutex // taken before the server's lock
 	errant Errant     // writing needs the turn and mu; reading needs either
+	claims claims     // likewise
 }
 
 // Follow follows source unless the server has errant data. In that case it saves the errant transactions to files
@@ -53,16 +58,10 @@ func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Follo
 	if err := f.endDetour(ctx, source); err != nil {
 		return mysql.Following{}, err
 	}
-	// On a replica, transactions that arrive during the comparison would seem errant.
-	if _, givenUp := f.givenUp(); f.Server.State().Replication == nil || !givenUp.Empty() {
-		state, err := f.sourceState(ctx, source)
-		if err != nil {
-			f.Log.Debug("the source does not say what it has; it will refuse what it lacks", "error", err)
-		} else {
-			source.GTIDState = state
-		}
+	if err := f.endParking(ctx, source); err != nil {
+		return mysql.Following{}, err
 	}
-	result, err := mysql.Following{}, f.lacksOwnWrites(source)
+	result, err := mysql.Following{}, f.compare(ctx, &source)
 	if err == nil {
 		result, err = f.Database.Follow(ctx, source)
 	}
@@ -86,9 +85,39 @@ func (f *Follower) Follow(ctx context.Context, source mysql.Source) (mysql.Follo
 		f.markErrant(ctx, f.Server.State(), source, err)
 		if needsRebuild(err) { // the next attempt may settle an undecided case, and an unfit server leaves the record
 			f.cannotFollow(source, err)
+			f.silence(ctx)
 		}
 	}
 	return result, err
+}
+
+// silence stops the receiver of a MySQL replica that needs a rebuild. With a stopped applier such a replica would go on
+// acknowledging, and could never leave the record.
+func (f *Follower) silence(ctx context.Context) {
+	if s := f.Server.State(); s.Flavor != mysql.MySQL || s.Replication == nil || s.Replication.IORunning == "No" {
+		return
+	}
+	defer f.Server.Recheck()
+	if _, err := f.Database.StopReceiving(ctx); err != nil {
+		f.Log.Error("a replica that needs a rebuild still receives, and may acknowledge", "datasource", f.Address, "error", err)
+	}
+}
+
+// compare refuses a server that must not follow source, and notes the source's state if the database must compare it.
+func (f *Follower) compare(ctx context.Context, source *mysql.Source) error {
+	if f.Server.Status().OnMySQL() {
+		return f.vet(ctx, source)
+	}
+	// On a replica, transactions that arrive during the comparison would seem errant.
+	if _, givenUp := f.givenUp(); f.Server.State().Replication == nil || !givenUp.Empty() {
+		state, err := f.sourceState(ctx, *source)
+		if err != nil {
+			f.Log.Debug("the source does not say what it has; it will refuse what it lacks", "error", err)
+		} else {
+			source.GTIDState = state
+		}
+	}
+	return f.lacksOwnWrites(*source)
 }
 
 // detourWait is how long one attempt to follow waits for the applier. It exceeds the time in which locks are cleared.
@@ -135,7 +164,7 @@ func (f *Follower) KeepApplying(ctx context.Context, primary api.Datasource, s m
 			s.SemiSync.SourceEnabled, s.SemiSync.SourceActive, s.SemiSync.WaitSessions = false, false, 0
 		})
 		f.Log.Warn("this replica was a semi-sync source, and waited for acknowledgements of what it applied: turned off. "+
-			"Set rpl_semi_sync_master_enabled=0 in my.cnf", "datasource", f.Address)
+			named(s, "Set rpl_semi_sync_master_enabled=0 in my.cnf"), "datasource", f.Address)
 	}
 	source, err := convert.Source(primary)
 	if err != nil || !s.OwnWrites() || s.Replication.IORunning != "Yes" {
@@ -159,9 +188,9 @@ func (f *Follower) Followed(result mysql.Following, source mysql.Source) func(*m
 
 // NeedsRecord reports whether a server must be recorded before it follows. An old primary with a truncated binary log must
 // receive transactions with its own server_id. In GTID strict mode MariaDB accepts those only over a semi-sync
-// connection, and otherwise skips them silently.
+// connection, and otherwise skips them silently. MySQL skips them on any connection, so a record would not help.
 func (f *Follower) NeedsRecord(named bool, s mysql.State) bool {
-	return !named && s.Replication == nil && f.Database.ManagesSemiSync()
+	return !named && s.Replication == nil && f.Database.ManagesSemiSync() && !f.Server.Status().OnMySQL()
 }
 
 // Reconnect drops the connection to a primary whose history was deleted, because that connection stays open and silent.

@@ -34,15 +34,17 @@ func (r Redo) Rewound(s mysql.State) (bool, error) {
 	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return false, err
 	}
-	if had.Empty() || !has.Covers(had) {
+	if cloned := s.Flavor == mysql.MySQL && s.Sets().Purged.Covers(had); had.Empty() || !has.Covers(had) || cloned {
 		return false, nil // the comparison of GTIDs judges another binary log
 	}
 	return s.RedoCurrent != 0 && s.RedoCurrent < r.Flushed || !applied.Equal(applies) && !applies.Covers(has), nil
 }
 
 // MayBeAhead reports whether a restarted server's data files may hold transactions that its binary log has lost. Such a
-// server would apply them a second time as a replica.
-func (r Redo) MayBeAhead(s mysql.State) bool { return r.Unsynced && s.RedoCurrent >= r.Flushed }
+// server would apply them a second time as a replica. MySQL keeps its GTIDs in the data files too.
+func (r Redo) MayBeAhead(s mysql.State) bool {
+	return r.Unsynced && s.RedoCurrent >= r.Flushed && s.Flavor != mysql.MySQL
+}
 
 // CrashLoses reports whether a crash can have cost a restarted server commits that its binary log has kept. With the
 // policy 0 the process's end is enough, and with 2 the host's. A server that was idle has lost nothing.

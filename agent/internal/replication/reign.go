@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
@@ -17,7 +18,7 @@ const sourceSilence = time.Second
 // that position, even while connected, although the primary has lost that history.
 func PositionBefore(was, m memory.Memory, r *mysql.Replication) string {
 	if r != nil && m.Committed == was.Committed && !m.Forgot {
-		return r.GtidIOPos
+		return cmp.Or(r.Retrieved, r.GtidIOPos)
 	}
 	return ""
 }

@@ -3,6 +3,7 @@ package replication
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -26,6 +27,7 @@ func (f *Follower) FollowAsClone(ctx context.Context, primary api.Datasource) er
 	if err := hasOwnWrites(s, source.GTIDState); err != nil {
 		return err
 	}
+	f.storeClaims(claims{})
 	f.Server.Rejoining()
 	source.Async = true
 	result, err := f.Database.Follow(ctx, source)
@@ -40,9 +42,10 @@ func (f *Follower) FollowAsClone(ctx context.Context, primary api.Datasource) er
 func hasOwnWrites(s mysql.State, primaryState string) error {
 	theirs, err1 := gtid.ParseState(primaryState)
 	copied, err2 := gtid.Parse(s.GTIDSlavePos)
-	missing, err3 := theirs.From(serverID(s)).Position().Minus(copied).IDs()
-	if err := cmp.Or(err1, err2, err3); err != nil || len(missing) == 0 {
+	missing := theirs.From(s.Origin()).Position().Minus(copied)
+	if err := cmp.Or(err1, err2, missing.Err()); err != nil || missing.Empty() {
 		return err
 	}
-	return api.Errorf(api.TaskRefused, "the copy ends at %q, before this server's own transaction %s: clone from the primary", s.GTIDSlavePos, missing[0])
+	first, _, _ := strings.Cut(missing.String(), ",")
+	return api.Errorf(api.TaskRefused, "the copy ends at %q, before this server's own transaction %s: clone from the primary", s.GTIDSlavePos, first)
 }

@@ -22,7 +22,8 @@ func (r *Released) Look(s mysql.State) (released bool) {
 	was, now := r.last.SemiSync, s.SemiSync
 	ended, same := now.Acknowledged != was.Acknowledged, s.Started == r.last.Started && now.SourceActive
 	counted := was.SourceActive && now.Unacknowledged > was.Unacknowledged
-	if released = same && (counted || r.stuck && ended && s.Kills != r.last.Kills); released {
+	killed := s.Kills != r.last.Kills && s.Flavor != mysql.MySQL // there a killed commit goes on waiting
+	if released = same && (counted || r.stuck && ended && killed); released {
 		r.untold = s.GTIDBinlogPos
 	}
 	// Commits that still wait after a release count as stuck, because the next KILL may follow at once.

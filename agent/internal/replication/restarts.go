@@ -21,7 +21,7 @@ import (
 
 // RestartDatabase is a database that knows its position at its start, and can skip GTIDs.
 type RestartDatabase interface {
-	PositionAtStart(ctx context.Context) (mysql.GTIDPos, error)
+	SetAtStart(ctx context.Context) (gtid.Set, error)
 	SkipSequence(ctx context.Context, past mysql.GTIDPos) error
 	Crashed(ctx context.Context) (bool, error)
 }
@@ -78,8 +78,7 @@ func (r *Restarts) Look(ctx context.Context, s mysql.State) {
 	if admitted || known || r.Database == nil {
 		return
 	}
-	read, err := r.Database.PositionAtStart(ctx)
-	atStart := read.Set()
+	atStart, err := r.Database.SetAtStart(ctx)
 	if err != nil {
 		r.Log.Warn("privileged writes since the server's start cannot be told from older ones", "datasource", r.Address, "error", err)
 		logged, err1 := gtid.Parse(s.GTIDBinlogPos)
@@ -161,7 +160,7 @@ func (r *Restarts) Admit(ctx context.Context, s mysql.State) error {
 		r.Keepers.Hurry()
 		return api.Errorf(api.NotReady, "%s was restarted, and the keepers have not compared it with its replicas yet", r.Address)
 	case grants[0].Admission != nil && grants[0].Admission.Skip:
-		if err := r.skipSequence(ctx, grants[0].Admission.Past); err != nil {
+		if err := r.skipSequence(ctx, s, grants[0].Admission.Past); err != nil {
 			r.Alarms.SetAlarm("this server should be writable and is not: " + err.Error())
 			return convert.Error(err)
 		}
@@ -177,8 +176,12 @@ func (r *Restarts) ReceivedNoMore(ctx context.Context, primary *api.Restart) err
 	if err != nil || primary.Unread || primary.Rewound {
 		return api.Errorf(api.NoPromise, "the primary was restarted, and its position is not known")
 	}
-	if _, err := r.Server.Probe(ctx); err != nil {
+	s, err := r.Server.Probe(ctx)
+	if err != nil {
 		return err
+	}
+	if s.Flavor == mysql.MySQL && !s.Sets().Received.Covers(has) { // its recovery commits what no replica has acknowledged
+		return api.Errorf(api.NoPromise, "the primary was restarted at %q, and %s has not received all of that yet", primary.AtStart, r.Address)
 	}
 	if mark := r.Server.Status().HighWater; !has.Covers(mark) {
 		return api.Errorf(api.NoPromise, "the primary was restarted at %q, and %s has received %s", primary.AtStart, r.Address, mark)
@@ -186,7 +189,10 @@ func (r *Restarts) ReceivedNoMore(ctx context.Context, primary *api.Restart) err
 	return nil
 }
 
-func (r *Restarts) skipSequence(ctx context.Context, position string) error {
+func (r *Restarts) skipSequence(ctx context.Context, s mysql.State, position string) error {
+	if s.Flavor == mysql.MySQL {
+		return reusesNone(s, position)
+	}
 	if r.Database == nil {
 		return fmt.Errorf("skip GTIDs: %w", errors.ErrUnsupported)
 	}
@@ -196,4 +202,16 @@ func (r *Restarts) skipSequence(ctx context.Context, position string) error {
 	}
 	r.Log.Warn("skipping GTIDs, because a replica may have other transactions under the next ones", "datasource", r.Address, "past", position)
 	return r.Database.SkipSequence(ctx, past)
+}
+
+// reusesNone refuses a MySQL primary whose next GTIDs name other transactions on a replica. MySQL always takes the lowest
+// free number, so only a new UUID avoids them.
+func reusesNone(s mysql.State, position string) error {
+	past, _ := gtid.Parse(position) // the difference has the error
+	reused := past.From(s.Origin()).Minus(convert.Executed(s))
+	if reused.Err() != nil || reused.Empty() {
+		return reused.Err()
+	}
+	return api.Errorf(api.MayLoseWrites, "MySQL cannot skip the GTIDs %s, which replicas have: "+
+		"stop the server, delete auto.cnf in its data directory, start it, and reopen the group", reused)
 }

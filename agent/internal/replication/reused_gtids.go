@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
@@ -45,6 +44,13 @@ func storedFork(m memory.Memory, s mysql.State) (at gtid.Set, forked bool) {
 // sourceState returns what a source has. It leaves out the GTIDs that name other transactions on this server, so that
 // those count as errant: GTIDs that this server reused while it was behind, and GTIDs that an operator gave up.
 func (f *Follower) sourceState(ctx context.Context, source mysql.Source) (string, error) {
+	if start, now := f.Restarts.now(); now.OnMySQL() {
+		text, err := f.Database.SourceState(ctx, source)
+		if err != nil {
+			return "", err
+		}
+		return f.believable(text, start, now)
+	}
 	text, err := f.Database.SourceState(ctx, source)
 	kept, givenUp := f.givenUp()
 	start, now := f.Restarts.now()
@@ -79,11 +85,8 @@ func (f *Follower) sourceState(ctx context.Context, source mysql.Source) (string
 // lostOwnWrites reports whether a source has transactions of this server that the server's GTIDs lack.
 // An unreadable state counts as such a loss.
 func lostOwnWrites(s mysql.State, source gtid.Set) bool {
-	return !source.Minus(convert.Executed(s)).From(serverID(s)).Empty()
+	return !source.Minus(convert.Executed(s)).From(s.Origin()).Empty()
 }
-
-// serverID returns the name of the server in its own GTIDs.
-func serverID(s mysql.State) string { return strconv.FormatUint(uint64(s.ServerID), 10) }
 
 // givenUp returns the position that an operator's reopening kept. waived has the end of the given-up transactions, for each
 // domain in which this replica stands among them.
@@ -114,8 +117,8 @@ func (f *Follower) sourceBehind(ctx context.Context, source mysql.Source) error 
 	if len(grants) == 0 || grants[0].Admission == nil {
 		return nil // older keepers would never resolve the case
 	}
-	received := now.HighWater.Without(serverID(now.State))
-	if grants[0].Admission.Started != 0 {
+	received := now.HighWater.Without(now.State.Origin())
+	if grants[0].Admission.Started != 0 && !received.IsMySQL() { // on MySQL the mark has only what the primary sent
 		received = received.From(grants[0].Primary.ServerID)
 	}
 	if received.Empty() {

@@ -2,7 +2,9 @@ package replication
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,6 +25,7 @@ const (
 // SemiSyncDatabase is both sides of the server's semi-sync.
 type SemiSyncDatabase interface {
 	ManagesSemiSync() bool
+	StopReceiving(ctx context.Context) (mysql.Received, error)
 	SemiSyncSource(ctx context.Context, on bool) error
 	SemiSyncReplica(ctx context.Context, on bool) error
 	AcknowledgeReceived(ctx context.Context, may mysql.Turn) (mysql.Acknowledged, error)
@@ -133,7 +136,7 @@ func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment ap
 	}
 	retry.Ended(err)
 	if err != nil {
-		if taken.Err() == nil {
+		if taken.Err() == nil && !errors.Is(err, mysql.ErrUnsupported) { // a MySQL server outside every group is left alone
 			ss.Log.Warn("semi-sync is not what the record says", "datasource", ss.Address, "error", err, "again_in", retry.Pause())
 		}
 		return
@@ -221,8 +224,8 @@ func (ss *SemiSync) setSourceSide(ctx context.Context, grant api.Grant, s mysql.
 	}
 	text := ""
 	if !grant.Degraded && s.SemiSync.SourceEnabled && sound && !s.SemiSync.SourceActive {
-		text = "semi-sync has turned itself off: writes are acknowledged that nobody else has; " +
-			"look at rpl_semi_sync_master_timeout and rpl_semi_sync_master_wait_no_slave"
+		text = "semi-sync has turned itself off: writes are acknowledged that nobody else has; look at " +
+			named(s, "rpl_semi_sync_master_timeout and rpl_semi_sync_master_wait_no_slave")
 	}
 	ss.Alarms.SetWarning(finding.SemiSyncOff, text)
 	return true, nil
@@ -243,4 +246,12 @@ func (ss *SemiSync) checkStuck(now health.Status) {
 	if waited < ackUrgent {
 		ss.Keepers.Hurry()
 	}
+}
+
+// named puts a text's semi-sync variables into the words of the server's flavor.
+func named(s mysql.State, text string) string {
+	if s.Flavor != mysql.MySQL {
+		return text
+	}
+	return strings.NewReplacer("_master_", "_source_", "_slave", "_replica").Replace(text)
 }

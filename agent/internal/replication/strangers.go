@@ -1,9 +1,11 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -25,6 +27,7 @@ type Strangers struct {
 	latest   *api.Acknowledgers // nil: unknown
 	untold   *api.Acknowledgers // a sighting that no keeper has confirmed; it outlasts the stranger's session
 	sighting bool               // latest shows a stranger
+	lingers  time.Time          // since when only sessions that may have ended look like strangers; zero: none does
 }
 
 // Look reads the sessions, and reports whether a stranger has appeared. A stranger must show in two readings in a row,
@@ -43,6 +46,11 @@ func (s *Strangers) Look(ctx context.Context, read func(context.Context) (mysql.
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.sighting || !mayHaveEnded(found, grant) {
+		s.lingers = time.Time{}
+	} else if s.lingers = cmp.Or(s.lingers, time.Now()); time.Since(s.lingers) < dumpLingers {
+		found = nil
+	}
 	appeared = sighted(found) && !s.sighting
 	if s.latest, s.sighting = found, sighted(found); s.sighting {
 		s.untold = found
@@ -73,10 +81,22 @@ func (s *Strangers) Told(report *api.Acknowledgers) {
 func (s *Strangers) Forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.latest, s.untold, s.sighting = nil, nil, false
+	s.latest, s.untold, s.sighting, s.lingers = nil, nil, false, time.Time{}
 }
 
 func sighted(a *api.Acknowledgers) bool { return a != nil && a.Surplus > 0 && len(a.Unrecorded) > 0 }
+
+// dumpLingers is how long MySQL may count a replica that has gone. The dump thread notices at its next heartbeat, and then
+// waits up to a second for the thread that reads acknowledgements.
+const dumpLingers = 2 * time.Second
+
+// mayHaveEnded reports whether each stranger of a MySQL primary could be a member that has just disconnected. Such a session
+// has a member's server_id, or none if a refused reconnect has removed the registration.
+func mayHaveEnded(found *api.Acknowledgers, grant api.Grant) bool {
+	return grant.Flavor == api.FlavorMySQL && sighted(found) && !slices.ContainsFunc(found.Unrecorded, func(d api.Datasource) bool {
+		return d.ServerID != "" && !slices.ContainsFunc(grant.Members, func(m api.Datasource) bool { return m.ServerID == d.ServerID })
+	})
+}
 
 // compare assumes that every session of a recorded replica acknowledges, stale sessions too.
 func compare(readers mysql.Readers, grant api.Grant) *api.Acknowledgers {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -67,5 +69,32 @@ func TestStrangers(t *testing.T) {
 	broken := errors.New("denied")
 	if _, err := s.Look(t.Context(), func(context.Context) (mysql.Readers, error) { return mysql.Readers{}, broken }, grant); !errors.Is(err, broken) || s.Report() != nil {
 		t.Errorf("unreadable sessions give %v and the report %+v", err, s.Report())
+	}
+}
+
+// MySQL counts a replica that has disconnected for a moment longer.
+func TestLingeringDumpIsNoStranger(t *testing.T) {
+	grant := api.Grant{Flavor: api.FlavorMySQL, Members: []api.Datasource{{Address: "a:1", ServerID: "1"}, {Address: "b:1", ServerID: "2"}}}
+	for id, atOnce := range map[string]bool{"2": false, "": false, "9": true} {
+		synctest.Test(t, func(t *testing.T) {
+			var s Strangers
+			look := func(sessions ...mysql.Reader) bool {
+				_, err := s.Look(t.Context(), func(context.Context) (mysql.Readers, error) {
+					return mysql.Readers{Acknowledging: len(sessions), Sessions: sessions}, nil
+				}, grant)
+				return err != nil || sighted(s.Report())
+			}
+			session := mysql.Reader{ServerID: id, Host: "host"}
+			for range 2 { // each disconnect gets the whole time
+				look()
+				if look(session) != atOnce {
+					t.Errorf("server_id %q: the first report is %+v", id, s.Report())
+				}
+				time.Sleep(dumpLingers) // of the fake clock
+			}
+			if !look(session) {
+				t.Errorf("server_id %q: a session that stays is no stranger", id)
+			}
+		})
 	}
 }

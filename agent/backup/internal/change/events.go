@@ -17,80 +17,44 @@ const (
 	loadQueryEvent       = 18
 	tableMapEvent        = 19
 	incidentEvent        = 26
+	rowsQueryEvent       = 29 // MySQL's annotation
 	annotateEvent        = 160
 	compressedQueryEvent = 165
 )
 
 var (
 	rowEvents = map[byte]Kind{
-		23: Insert, 24: Update, 25: Delete, 30: Insert, 31: Update, 32: Delete,
+		23: Insert, 24: Update, 25: Delete, 30: Insert, 31: Update, 32: Delete, 39: Update,
 		166: Insert, 167: Update, 168: Delete, 169: Insert, 170: Update, 171: Delete, // compressed
 	}
 	// quietEvents change no table: a statement's variables, the file of LOAD DATA, GTIDs and commits.
-	quietEvents = map[byte]bool{5: true, 9: true, 11: true, 13: true, 14: true, 16: true, 17: true, 38: true, 162: true}
+	quietEvents = map[byte]bool{5: true, 9: true, 11: true, 13: true, 14: true, 16: true, 17: true, 33: true, 34: true, 38: true, 42: true, 162: true}
 )
 
 const (
-	headerSize   = 19
-	maxStatement = 1 << 20 // bytes that are analysed
-	maxOther     = 1 << 10 // bytes of the other events; a table map's names fit
-	maxChanges   = 1 << 14 // of one transaction
+	maxStatement  = 1 << 20 // bytes that are analysed
+	maxAnnotation = 1 << 10 // bytes
+	maxChanges    = 1 << 14 // of one transaction
 )
 
 var le = binary.LittleEndian
 
 // Next returns r's next transaction with its distinct changes. Each keeps the first statement that caused it.
 func Next(r *binlog.Reader) (binlog.Transaction, []Change, error) {
-	d := decoder{}
-	if format := r.Header(); format[len(format)-5] != 0 {
-		d.trailer = 4
-	}
-	tx, err := r.Copy(&d, func(binlog.Transaction) bool { return true })
+	var d decoder
+	tx, err := r.Events(maxStatement, func(e binlog.Event) { d.decode(e.Type, e.Body, e.Cut) })
 	if tx.Incident {
 		d.add(Change{Kind: Other, Unknown: true, Statement: "(the server failed to log some changes)"})
 	}
 	return tx, d.changes, err
 }
 
-// decoder receives the events of one transaction in pieces of any size.
+// decoder receives the events of one transaction.
 type decoder struct {
-	trailer int    // bytes of each event's checksum
-	event   []byte // the start of the current event
-	left    int    // bytes of that event that have not arrived
-
 	tables     map[[6]byte][2]string // database and name
 	annotation string
 	changes    []Change
 	seen       map[Change]bool
-}
-
-func (d *decoder) Write(p []byte) (int, error) {
-	for rest := p; len(rest) > 0; {
-		if missing := headerSize - len(d.event); missing > 0 {
-			n := min(missing, len(rest))
-			if d.event, rest = append(d.event, rest[:n]...), rest[n:]; n < missing {
-				break
-			}
-			d.left = d.size() - headerSize // package binlog has refused a smaller event
-		}
-		n := min(d.left, len(rest))
-		d.event = append(d.event, rest[:min(n, d.limit()-len(d.event))]...)
-		if rest, d.left = rest[n:], d.left-n; d.left == 0 {
-			end := d.size() - d.trailer
-			d.decode(d.event[4], d.event[headerSize:min(end, len(d.event))], len(d.event) < end)
-			d.event = d.event[:0]
-		}
-	}
-	return len(p), nil
-}
-
-func (d *decoder) size() int { return int(le.Uint32(d.event[9:])) }
-
-func (d *decoder) limit() int {
-	if kind := d.event[4]; kind == queryEvent || kind == compressedQueryEvent || kind == loadQueryEvent {
-		return maxStatement
-	}
-	return maxOther
 }
 
 // decode takes one event. cut means that body lacks its end.
@@ -101,8 +65,11 @@ func (d *decoder) decode(kind byte, body []byte, cut bool) {
 		understood = d.rows(change, body)
 	case kind == tableMapEvent:
 		understood = d.tableMap(body)
-	case kind == annotateEvent:
-		d.annotation = statement{text: string(body), cut: cut}.outline()
+	case kind == annotateEvent, kind == rowsQueryEvent:
+		if kind == rowsQueryEvent {
+			body = body[min(1, len(body)):]
+		}
+		d.annotation = statement{text: string(body[:min(len(body), maxAnnotation)]), cut: cut || len(body) > maxAnnotation}.outline()
 	case kind == queryEvent, kind == compressedQueryEvent, kind == loadQueryEvent:
 		var s statement
 		if s, understood = readQuery(kind, body, cut); understood {

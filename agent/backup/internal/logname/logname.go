@@ -12,7 +12,7 @@ import (
 // Of returns the name of the file that r reads. first is the result of r's first Peek.
 func Of(r *binlog.Reader, first binlog.Transaction, file string) string {
 	created, serverID := r.Created()
-	sum := sha256.Sum256(fmt.Appendf(nil, "%x %s %s %d", r.Header(), r.Initial(), first.GTID, first.Time.Unix()))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%x %s %s %d", r.Header(), r.Before(), first.ID(), first.Time.Unix()))
 	return fmt.Sprintf("%s-%d-%s-%x", created.Format("20060102T150405Z"), serverID, store.Name(file), sum[:6])
 }
 

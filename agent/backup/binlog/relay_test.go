@@ -1,0 +1,26 @@
+package binlog
+
+import (
+	"bytes"
+	"hash/crc32"
+	"testing"
+)
+
+func TestOnlyAFilesTopKeepsTheStartTime(t *testing.T) {
+	const startTime = len(magic) + headerSize + 52
+	for _, name := range []string{"kinds.bin", "mysql.bin"} {
+		r, err := NewReader(bytes.NewReader(sample(t, name)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		end := len(r.header) - crc32.Size
+		le.PutUint32(r.header[startTime:], 7)
+		le.PutUint32(r.header[end:], crc32.ChecksumIEEE(r.header[len(magic):end]))
+		for top, want := range map[bool]uint32{true: 7, false: 0} {
+			header := r.RelayHeader(true, top)
+			if _, err := NewReader(bytes.NewReader(header)); err != nil || le.Uint32(header[startTime:]) != want {
+				t.Errorf("%s, top %v: %x, %v", name, top, header, err)
+			}
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package restore
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/zerokeeper/zero/agent/internal/mysqld"
+	"github.com/zerokeeper/zero/transport/gtid"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// mySQL restores a backup that CLONE LOCAL has taken.
+type mySQL struct{ program mysqld.Program }
+
+func (mySQL) extract(ctx context.Context, stream io.Reader, dir string) error {
+	return mysqld.Unpack(ctx, stream, dir)
+}
+
+// prepare has no log to apply, because the backup's copy has been started once.
+func (mySQL) prepare(_ context.Context, s *stage, t *settings) error {
+	options := t.options(slices.Collect(maps.Keys(t.Options)))
+	return errors.Join(t.writeZone(s), t.writeOptionFile(s.path(dataDir), options, innoDBDirectories))
+}
+
+func (f mySQL) serve(ctx context.Context, s *stage, zone string, options []string, work func(context.Context, session) error) error {
+	if info, err := os.Stat(s.path(relayLog)); err != nil {
+		return err
+	} else if info.Size() > 0 { // the server cannot start its relay log after an empty file
+		if err := s.indexRelayLog(); err != nil {
+			return err
+		}
+	} else if err := os.Remove(s.path(relayLog)); err != nil {
+		return err
+	}
+	private := mysqld.Private{Program: f.program, Data: s.path(dataDir), Defaults: filepath.Join(s.path(dataDir), OptionFile), Zone: zone, Options: options}
+	return private.Visit(ctx, func(ctx context.Context, conn *sql.Conn) error { return work(ctx, session{conn: conn}) })
+}
+
+func (f mySQL) hostOptions(ctx context.Context) (map[string]string, error) {
+	return f.program.HostOptions(ctx)
+}
+
+// replay applies the whole file. START REPLICA UNTIL would run past a target with a tag.
+func (f mySQL) replay(ctx context.Context, db session, c course) error {
+	before, err := mysqld.Executed(ctx, db.conn)
+	if err != nil {
+		return err
+	}
+	if !before.Equal(c.from) {
+		return fmt.Errorf("%w: the backup's data is at %q, and its manifest says %q", ErrReplay, before, c.from)
+	}
+	if c.transactions > 0 {
+		if err := f.apply(ctx, db, c); err != nil {
+			return err
+		}
+	}
+	if err := mysqld.AddPurged(ctx, db.conn, c.unlogged); err != nil {
+		return err
+	}
+	after, err := mysqld.Executed(ctx, db.conn)
+	if err != nil {
+		return err
+	}
+	if applied := int64(after.Minus(before).Minus(c.unlogged).Count()); !after.Equal(c.to) || applied != c.transactions {
+		return fmt.Errorf("%w: the server is at %q after %d transactions, and not at %q after %d", ErrReplay, after, applied, c.to, c.transactions)
+	}
+	return nil
+}
+
+// workersLag is how long the workers may show no progress after the status has passed the end of the file.
+const workersLag = 3 * time.Second
+
+// apply runs the applier until it has the target, or has passed the end of the file.
+// The applier needs a source's name. The thread that would connect to a source never starts.
+func (mySQL) apply(ctx context.Context, db session, c course) error {
+	info, err := os.Stat(c.file)
+	if err != nil {
+		return err
+	}
+	err = db.exec(ctx, "CHANGE REPLICATION SOURCE TO SOURCE_HOST='none.invalid', RELAY_LOG_FILE='../"+relayLog+"', RELAY_LOG_POS=4", "START REPLICA SQL_THREAD")
+	if err != nil {
+		return err
+	}
+	had, moved := "", time.Now()
+	for pause := time.Millisecond; ; pause = min(2*pause, pollInterval) {
+		rows, err := db.query(ctx, "SHOW REPLICA STATUS")
+		if err != nil || len(rows) != 1 {
+			return errors.Join(fmt.Errorf("%w: the applier has no status", ErrReplay), err)
+		}
+		status := rows[0]
+		done, _ := strconv.ParseInt(status["Relay_Log_Pos"], 10, 64) // the other conditions stand in for a missing offset
+		executed, _ := gtid.Parse(status["Executed_Gtid_Set"])       // an unknown set covers nothing
+		passed := done >= info.Size() || status["Relay_Log_File"] != relayLog
+		if !passed || had != status["Executed_Gtid_Set"] {
+			had, moved = status["Executed_Gtid_Set"], time.Now()
+		}
+		switch {
+		case status["Replica_SQL_Running"] != "Yes":
+			return applierFailure(ctx, db, status["Last_SQL_Error"])
+		case executed.Covers(c.to.Minus(c.unlogged)), time.Since(moved) > workersLag:
+			return db.exec(ctx, "STOP REPLICA")
+		}
+		db.meter.set(done, info.Size())
+		if !wait.Sleep(ctx, pause) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// applierFailure asks the workers for the cause, because their coordinator only points to them.
+func applierFailure(ctx context.Context, db session, why string) error {
+	workers, err := db.query(ctx, "SELECT last_error_message AS why FROM performance_schema.replication_applier_status_by_worker WHERE last_error_number <> 0")
+	if len(workers) > 0 {
+		why = workers[0]["why"]
+	}
+	reached, readErr := mysqld.Executed(ctx, db.conn)
+	return errors.Join(fmt.Errorf("%w after %q: %s", ErrReplay, reached, why), err, readErr)
+}

@@ -1,0 +1,38 @@
+package clients
+
+import (
+	"maps"
+	"testing"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+func TestRemovedFilterCountsUntilARebuild(t *testing.T) {
+	type filters = map[string]string
+	db, dir := &hosted{}, t.TempDir()
+	start := func() *Watcher {
+		w := watcher(db)
+		w.cfg.Dir = dir
+		return w
+	}
+	reports := func(w *Watcher, present, want filters) {
+		t.Helper()
+		db.view.Filters = present
+		if view, err := w.ReadView(t.Context()); err != nil || !maps.Equal(view.Filters, want) {
+			t.Errorf("with the filters %v the view is %+v, %v; want %v", present, view, err, want)
+		}
+	}
+	set, past := filters{"replicate_ignore_db": "crm", "binlog_ignore_db": "side"}, filters{"replicate_ignore_db": "crm" + removed}
+	reports(start(), set, set)
+	w := start()
+	reports(w, nil, past)
+	if err := w.ForgetFilters(); err != nil {
+		t.Fatal(err)
+	}
+	reports(w, nil, nil)
+
+	reports(w, set, set)
+	w.Granted([]api.Grant{{Primary: api.Datasource{Address: own}}})
+	reports(w, nil, nil)
+	reports(start(), nil, nil)
+}

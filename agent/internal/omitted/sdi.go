@@ -1,0 +1,61 @@
+package omitted
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+)
+
+// OtherEngines lists the tables of a MySQL server that are not InnoDB's, each as "database.table (engine)". CLONE copies those empty.
+// Only such a table has a file with its definition, which is JSON. The server's own tables of logs do not count.
+func OtherEngines(dataDir string) (tables []string, err error) {
+	if _, err := os.ReadDir(dataDir); err != nil { // Glob takes an unreadable directory for an empty one
+		return nil, fmt.Errorf("read the tables' engines: %w", err)
+	}
+	dir := os.DirFS(dataDir)
+	files, err := fs.Glob(dir, "*/*.sdi")
+	for _, file := range files {
+		var sdi struct {
+			Table struct {
+				Database string `json:"schema_ref"`
+				Name     string `json:"name"`
+				Engine   string `json:"engine"`
+			} `json:"dd_object"`
+		}
+		text, err := fs.ReadFile(dir, file)
+		if errors.Is(err, fs.ErrNotExist) { // a table may be dropped meanwhile
+			continue
+		} else if err != nil {
+			return nil, fmt.Errorf("read the tables' engines: %w", err)
+		}
+		if json.Unmarshal(text, &sdi) != nil { // the server is still writing it
+			tables = append(tables, file)
+		} else if t := sdi.Table; t.Database != "performance_schema" && !slices.Contains(LogTables, t.Database+"."+t.Name) {
+			tables = append(tables, fmt.Sprintf("%s.%s (%s)", t.Database, t.Name, t.Engine))
+		}
+	}
+	return append(tables, undefined(dir, files)...), err
+}
+
+// undefined lists the tables that have a file of rows, and none of the definitions. CLONE leaves such tables.
+func undefined(dir fs.FS, definitions []string) (tables []string) {
+	for _, kind := range [][2]string{{".MYD", "MyISAM"}, {".MRG", "MRG_MYISAM"}, {".CSV", "CSV"}, {".ARZ", "ARCHIVE"}} {
+		files, _ := fs.Glob(dir, "*/*"+kind[0]) // the pattern is valid
+		for _, file := range files {
+			stem := strings.TrimSuffix(file, kind[0])
+			name := strings.Replace(stem, "/", ".", 1)
+			defined := slices.ContainsFunc(definitions, func(d string) bool { return strings.HasPrefix(stem, d[:max(0, strings.LastIndexByte(d, '_'))]) })
+			if !defined && !slices.Contains(LogTables, name) {
+				tables = append(tables, fmt.Sprintf("%s (%s)", name, kind[1]))
+			}
+		}
+	}
+	return tables
+}
+
+// LogTables are the tables of a MySQL server that are not InnoDB's, and that no copy needs.
+var LogTables = []string{"mysql.general_log", "mysql.slow_log"}

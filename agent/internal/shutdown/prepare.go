@@ -1,0 +1,117 @@
+package shutdown
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/durable"
+	clock "github.com/zerokeeper/zero/transport/lease"
+)
+
+const (
+	// noticeLasts is how long after the fence's bound the agent leaves a server read-only that nobody stops after all.
+	noticeLasts = 20 * time.Second
+	// MaxBound is the longest time that a server may get to become read-only.
+	MaxBound = time.Minute
+	// stepTimeout bounds each reading of the state, and the wait for a killed server.
+	stepTimeout = 5 * time.Second
+)
+
+// ErrAnnounced is why a server that is about to stop is not made writable.
+var ErrAnnounced = errors.New("the server's service is stopping it")
+
+// Database is what Prepare asks of the server.
+type Database interface {
+	State(ctx context.Context) (mysql.State, error)
+	Flavor() mysql.Flavor
+	SetReadOnly(ctx context.Context) error
+	Attach(ctx context.Context, dataDir string) (mysql.Process, error)
+	Kill(ctx context.Context, dataDir string) error
+}
+
+// notice is stopping.json, in which Prepare's process tells the agent not to undo the fence.
+type notice struct {
+	PID   int           `json:"pid"` // of the server
+	Until clock.Instant `json:"until"`
+}
+
+func noticeFile(dir string) string { return filepath.Join(dir, "stopping.json") }
+
+// announce writes a file that an agent of another user can read.
+func announce(dir string, n notice) error {
+	data, err := json.Marshal(n)
+	if err != nil {
+		return err
+	}
+	return durable.Write(noticeFile(dir), data, 0o644)
+}
+
+// Announced returns ErrAnnounced while Prepare holds the server's process read-only. dir is the agent's data directory.
+func Announced(dir string, pid int) error {
+	var n notice
+	found, err := durable.ReadJSON(noticeFile(dir), &n)
+	if left := clock.Until(n.Until); found && err == nil && n.PID == pid && left > 0 && left <= MaxBound+noticeLasts {
+		return ErrAnnounced
+	}
+	return nil
+}
+
+// Prepare fences a MySQL server, and kills it if its commits could still be confirmed without a replica after bound.
+// It leaves MariaDB alone, and a server that does not run. It needs no running agent.
+func Prepare(ctx context.Context, db Database, dir string, bound time.Duration, log hclog.Logger) error {
+	s, err := state(ctx, db)
+	switch {
+	case db.Flavor() == mysql.MariaDB, err == nil && safe(s):
+		return nil
+	case db.Flavor() == "":
+		log.Warn("the server does not answer, and is left to its service", "error", err)
+		return nil
+	case mysql.Answered(err), errors.Is(err, mysql.ErrUnsupported):
+		return fmt.Errorf("the server is not fenced: %w", err)
+	}
+	p, unannounced := db.Attach(ctx, s.DataDir)
+	if unannounced == nil {
+		unannounced = announce(dir, notice{p.PID, clock.Now().Add(bound + noticeLasts)})
+	}
+	if unannounced != nil {
+		unannounced = fmt.Errorf("the agent may make the server writable again before it stops: %w", unannounced)
+	}
+	return errors.Join(fenceOrKill(ctx, db, s.DataDir, bound, log), unannounced)
+}
+
+func fenceOrKill(ctx context.Context, db Database, dataDir string, bound time.Duration, log hclog.Logger) error {
+	bounded, cancel := context.WithTimeout(ctx, bound)
+	unfenced := db.SetReadOnly(bounded)
+	cancel()
+	s, err := state(ctx, db)
+	switch {
+	case err == nil && safe(s):
+		log.Info("the server is read-only, and no commit waits: it may stop")
+		return nil
+	case err == nil && !s.SemiSync.SourceEnabled:
+		log.Warn("the server is not read-only, but no commit of it waits for a replica: it may stop", "error", unfenced)
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	log.Error("killing the server: its shutdown would confirm commits that no replica has", "error", errors.Join(unfenced, err))
+	bounded, cancel = context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	return db.Kill(bounded, dataDir)
+}
+
+// safe reports whether no commit waits, and none can begin.
+func safe(s mysql.State) bool { return s.ReadOnly && s.SemiSync.WaitSessions == 0 }
+
+func state(ctx context.Context, db Database) (mysql.State, error) {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	return db.State(ctx)
+}

@@ -1,0 +1,37 @@
+package mysql
+
+import (
+	"fmt"
+
+	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/agent/mysql/internal/mariadb"
+	"github.com/zerokeeper/zero/agent/mysql/internal/mysql8"
+)
+
+// InitSQL returns the SQL that an administrator runs on each server, with the server's settings as comments. The SQL
+// can be rerun, also to change a password. It writes no binary log, so it is safe on a replica. Passwords appear only
+// as hashes. MySQL's script also installs the missing plugins, and needs one session for all of its statements.
+func InitSQL(p InitParams) (string, error) { return render(p, mariadb.InitSQL, mysql8.InitSQL) }
+
+// Settings returns the lines for a server's configuration file, and ignores p's accounts. A primary or replica may be
+// restarted with these settings at any time, even before its agent runs.
+func Settings(p InitParams) (string, error) { return render(p, mariadb.Settings, mysql8.Settings) }
+
+func render(p InitParams, forMariaDB, forMySQL func(InitParams) (string, error)) (string, error) {
+	switch p.Flavor {
+	case "", MariaDB:
+		return forMariaDB(p)
+	case MySQL:
+		return forMySQL(p)
+	}
+	return "", fmt.Errorf("flavor %q: want %s or %s", core.Clip(string(p.Flavor)), MariaDB, MySQL)
+}
+
+// Unlogged returns one line of SQL with which an administrator runs statement on one server, read-only or not. The statement
+// stays out of the binary log, where it would be an errant transaction on a replica.
+func Unlogged(f Flavor, statement string) string {
+	if f == MySQL {
+		return mysql8.Unlogged(statement)
+	}
+	return "SET STATEMENT sql_log_bin=0 FOR " + statement
+}

@@ -1,0 +1,70 @@
+package core
+
+import (
+	"encoding/binary"
+	"io"
+	"os"
+)
+
+// Role selects the side of replication that Binlog or Preflight examines.
+type Role string
+
+// The roles, as the protocol spells them.
+const (
+	RoleMaster Role = "master"
+	RoleSlave  Role = "slave"
+)
+
+// Binlog is a position. For RoleMaster it is the end of the server's binary log. For RoleSlave it is the executed
+// position in the source's binary log. Decide by the GTIDs: a replica advances File and Position a moment later.
+type Binlog struct {
+	File     string `json:"file"`
+	Position uint64 `json:"position"` // bytes
+
+	GTIDBinlogPos   string `json:"gtidBinlogPos,omitempty"`
+	GTIDBinlogState string `json:"gtidBinlogState,omitempty"`
+	GTIDSlavePos    string `json:"gtidSlavePos,omitempty"`
+	GTIDIOPos       string `json:"gtidIoPos,omitempty"`
+}
+
+// EndsWithStop looks for a shutdown's event, which is only a header and perhaps a checksum. Its length is never encrypted.
+func EndsWithStop(path string) (bool, error) {
+	const header, lengthAt, checksum = 19, 9, 4
+	f, err := os.Open(path)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	var tail [header + checksum]byte
+	if _, err := f.Seek(-int64(len(tail)), io.SeekEnd); err != nil {
+		return false, err
+	}
+	if _, err := io.ReadFull(f, tail[:]); err != nil {
+		return false, err
+	}
+	return binary.LittleEndian.Uint32(tail[lengthAt:]) == header+checksum || binary.LittleEndian.Uint32(tail[checksum+lengthAt:]) == header, nil
+}
+
+// RotatedInto reports whether a binary log began with a rotation. An unreadable file counts as a server's start.
+func RotatedInto(path string) bool {
+	const createdAt = 4 + 19 + 2 + 50 // in the format description; only a start sets this time
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	var created [4]byte
+	_, err = f.ReadAt(created[:], createdAt)
+	return err == nil && binary.LittleEndian.Uint32(created[:]) == 0
+}
+
+// Binary log file sizes, in bytes, above which the log is rotated.
+//
+// MariaDB 10.11 has no GTID index, so a source scans the current file, up to a GiB, for each connecting replica. A new
+// primary's first commit waits for that scan: about 50 ms after 75,000 small transactions.
+const (
+	// RotateAhead applies while a candidate still replicates, at no cost to clients.
+	RotateAhead = 256 << 10
+	// RotateNow applies during a promotion, when clients wait a few ms for the new file.
+	RotateNow = 8 << 20
+)

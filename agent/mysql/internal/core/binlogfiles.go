@@ -1,0 +1,97 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+)
+
+// BinlogFiles lists, rotates and purges binary logs. These statements hang behind stalled commits, so only one is in
+// flight. A statement that timed out may still take effect.
+type BinlogFiles struct {
+	s        *Server
+	inFlight Question
+}
+
+// BinlogFiles does no I/O. Keep the result.
+func (s *Server) BinlogFiles() *BinlogFiles { return &BinlogFiles{s, NewQuestion()} }
+
+// CommittedEnd is the end of the last committed transaction in the binary log.
+type CommittedEnd struct {
+	Path   string
+	Offset int64
+
+	// Only MySQL has the other fields. Its Offset may lie behind commits that wait, which Executed lacks.
+	ServerID         uint32
+	ServerUUID       string
+	Executed, Purged string
+}
+
+// Committed leaves out transactions that wait for a replica's acknowledgement, unlike SHOW MASTER STATUS.
+// The exception is a rotation, which moves the end to the new file at once.
+func (f *BinlogFiles) Committed(ctx context.Context) (CommittedEnd, error) {
+	return Ask(ctx, f.s, f.inFlight, func(ctx context.Context, c *Session) (end CommittedEnd, _ error) {
+		dir, err := c.BinlogDirectory(ctx)
+		if err != nil {
+			return end, err
+		}
+		if end, err = c.dialect.Committed(ctx, c); end.Path != "" {
+			end.Path = filepath.Join(dir, filepath.Base(end.Path))
+		}
+		return end, err
+	})
+}
+
+// List returns the files' paths, oldest first.
+func (f *BinlogFiles) List(ctx context.Context) ([]string, error) {
+	return Ask(ctx, f.s, f.inFlight, func(ctx context.Context, c *Session) ([]string, error) { return c.BinlogPaths(ctx) })
+}
+
+func (c *Session) BinlogPaths(ctx context.Context) (paths []string, _ error) {
+	dir, err := c.BinlogDirectory(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := c.Query(ctx, "show binary logs", "SHOW BINARY LOGS")
+	for _, r := range rows {
+		paths = append(paths, filepath.Join(dir, filepath.Base(r["Log_name"])))
+	}
+	return paths, err
+}
+
+// Flush closes the current file. The statement is not replicated.
+func (f *BinlogFiles) Flush(ctx context.Context) error {
+	return f.exec(ctx, "flush binary logs", "FLUSH LOCAL BINARY LOGS")
+}
+
+// PurgeBefore removes all files before path. The server silently keeps a file that is in use.
+func (f *BinlogFiles) PurgeBefore(ctx context.Context, path string) error {
+	name, err := QuoteMax("binary log", filepath.Base(path), MaxPathLiteral)
+	if err != nil {
+		return err
+	}
+	return f.exec(ctx, "purge binary logs", "PURGE BINARY LOGS TO "+name)
+}
+
+func (f *BinlogFiles) exec(ctx context.Context, what, statement string) error {
+	_, err := Ask(ctx, f.s, f.inFlight, func(ctx context.Context, c *Session) (struct{}, error) {
+		_, err := c.BinlogDirectory(ctx)
+		if err == nil {
+			err = c.Exec(ctx, what, statement)
+		}
+		return struct{}{}, err
+	})
+	return err
+}
+
+// BinlogDirectory refuses a server that is unsupported or has no binary log.
+func (c *Session) BinlogDirectory(ctx context.Context) (string, error) {
+	if err := c.Supported(ctx); err != nil {
+		return "", err
+	}
+	base, err := c.Value(ctx, "read log_bin_basename", "SELECT @@global.log_bin_basename")
+	if err == nil && base == "" {
+		err = fmt.Errorf("%w: set log_bin", ErrBinlogOff)
+	}
+	return filepath.Dir(base), err
+}

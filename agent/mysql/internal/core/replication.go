@@ -1,0 +1,108 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+)
+
+// Replication is a replica's status. Positions are byte offsets in files.
+type Replication struct {
+	SourceHost     string `json:"sourceHost"`
+	SourcePort     uint16 `json:"sourcePort"`
+	SourceUser     string `json:"sourceUser"`
+	SourceServerID uint32 `json:"sourceServerId"`
+	TLS            bool   `json:"tls"`
+	// TLSSettings are zero without TLS.
+	TLSSettings ReplicationTLS `json:"-"`
+
+	IORunning  string `json:"ioRunning"`  // Yes, No, Connecting or Preparing
+	SQLRunning string `json:"sqlRunning"` // Yes or No
+	SQLState   string `json:"sqlState,omitempty"`
+	IOErrno    uint   `json:"ioErrno,omitempty"`
+	IOError    string `json:"ioError,omitempty"`
+	SQLErrno   uint   `json:"sqlErrno,omitempty"`
+	SQLError   string `json:"sqlError,omitempty"`
+
+	SecondsBehind int64 `json:"secondsBehind"` // -1 when the server does not know
+	SQLDelay      int64 `json:"sqlDelay,omitempty"`
+	ConnectRetry  int64 `json:"connectRetry,omitempty"` // seconds between two tries to connect to the source
+
+	SourceFile      string `json:"sourceFile,omitempty"` // received up to here
+	ReadSourcePos   uint64 `json:"readSourcePos,omitempty"`
+	RelaySourceFile string `json:"relaySourceFile,omitempty"` // executed up to here
+	ExecSourcePos   uint64 `json:"execSourcePos,omitempty"`
+	RelayFile       string `json:"relayFile,omitempty"`
+	RelayPos        uint64 `json:"relayPos,omitempty"`
+
+	UsingGTID string `json:"usingGtid"` // No, Slave_Pos or Current_Pos
+	GtidIOPos string `json:"gtidIoPos"` // received; empty after a start of the server
+	// MySQL only. Retrieved came from this source, so it has no errant and no claimed GTID.
+	Retrieved  string `json:"retrieved,omitempty"`
+	SourceUUID string `json:"sourceUuid,omitempty"`
+	// MySQL only: IGNORE_SERVER_IDS. The receiver acknowledges those servers' transactions, and no position counts them.
+	IgnoredServers string `json:"ignoredServers,omitempty"`
+
+	Heartbeats uint64 `json:"heartbeats,omitempty"` // number received from the source
+}
+
+// Source is the address that the server replicates from.
+func (r *Replication) Source() string {
+	return net.JoinHostPort(r.SourceHost, strconv.Itoa(int(r.SourcePort)))
+}
+
+// Running reports whether both threads run.
+func (r *Replication) Running() bool { return r.IORunning == "Yes" && r.SQLRunning == "Yes" }
+
+// Err returns the SQL thread's error, otherwise the IO thread's, as a *ReplicationError.
+func (r *Replication) Err() error {
+	switch {
+	case r.SQLErrno != 0:
+		return &ReplicationError{Thread: "sql", Errno: r.SQLErrno, Text: r.SQLError}
+	case r.IOErrno != 0:
+		return &ReplicationError{Thread: "io", Errno: r.IOErrno, Text: r.IOError}
+	}
+	return nil
+}
+
+// Behind is SecondsBehind as a duration. It is negative if the lag is unknown, or r is nil.
+func (r *Replication) Behind() time.Duration {
+	if r == nil || r.SecondsBehind < 0 {
+		return -1
+	}
+	return time.Duration(r.SecondsBehind) * time.Second
+}
+
+// Replication reads the default replication connection, nil if there is none,
+// and counts the named ones.
+func (c *Session) Replication(ctx context.Context) (*Replication, int, error) {
+	r, named, err := c.dialect.Replication(ctx, c)
+	if err != nil {
+		return nil, 0, err
+	}
+	if c.local != nil {
+		c.local.tls.saw(r)
+	}
+	return r, named, nil
+}
+
+// Replica reads the server's replication and refuses a server that has none, or
+// more than one.
+func (c *Session) Replica(ctx context.Context) (*Replication, error) {
+	r, err := c.SingleSource(ctx)
+	if err == nil && r == nil {
+		err = ErrNotReplica
+	}
+	return r, err
+}
+
+// SingleSource reads the server's replication, nil if it has none.
+func (c *Session) SingleSource(ctx context.Context) (*Replication, error) {
+	r, named, err := c.Replication(ctx)
+	if err == nil && named > 0 {
+		err = fmt.Errorf("%w: %d of them: zero supports one source, unnamed", ErrMultiSource, named)
+	}
+	return r, err
+}

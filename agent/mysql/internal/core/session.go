@@ -1,0 +1,260 @@
+package core
+
+import (
+	"context"
+	"crypto/tls"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sys/unix"
+)
+
+// maxRows bounds every answer: more connections, accounts or events than any
+// server has.
+const maxRows = 200_000
+
+var errTooManyRows = errors.New("answer has too many rows")
+
+type dialConfig struct {
+	address, socket, user string
+	password              func() (string, error)
+	tls                   *tls.Config
+	timeout               time.Duration
+	dialects              Dialects // for logIn; optional
+	log                   hclog.Logger
+	peer                  func(pid int)           // receives the PID behind a socket connection
+	greeted               func(greeting)          // optional
+	wrap                  func(net.Conn) net.Conn // optional
+}
+
+// newConnector makes connections whose sessions are all alike: utf8mb4,
+// NO_BACKSLASH_ESCAPES (see Quote), autocommit.
+func newConnector(d dialConfig) (driver.Connector, error) {
+	c := mysql.NewConfig()
+	c.User = d.user
+	c.Net, c.Addr, c.TLS = "tcp", d.address, d.tls
+	if d.socket != "" {
+		c.Net, c.Addr, c.TLS = "unix", d.socket, nil
+	}
+	c.DialFunc = d.dial
+	c.Timeout = d.timeout
+	c.InterpolateParams = true
+	c.Collation = "utf8mb4_general_ci"
+	c.Params = map[string]string{ // a site's global limits must cut no list of sessions short, and end no wait
+		"sql_mode": "'NO_BACKSLASH_ESCAPES'", "autocommit": "1", "sql_big_selects": "1", "group_concat_max_len": "1048576",
+		"sql_select_limit": "18446744073709551615 /*!80000 , max_execution_time=0 */", // MariaDB skips this comment
+	}
+	c.ConnectionAttributes = "program_name:zeroagent"
+	c.Logger = driverLog{d.log}
+	// Every connect reads the password, so a change needs no restart.
+	err := c.Apply(mysql.BeforeConnect(func(_ context.Context, c *mysql.Config) error {
+		p, err := d.password()
+		if err != nil {
+			return fmt.Errorf("read password of %s: %w", d.user, err)
+		}
+		c.Passwd = p
+		return nil
+	}))
+	if err != nil {
+		return nil, fmt.Errorf("mysql config: %w", err)
+	}
+	connector, err := mysql.NewConnector(c)
+	if err != nil {
+		return nil, fmt.Errorf("mysql config: %w", err)
+	}
+	return connector, nil
+}
+
+var dialer = net.Dialer{KeepAlive: 30 * time.Second}
+
+// dial connects and reports the peer's PID and greeting.
+func (d dialConfig) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := dialer.DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	if network == "unix" && d.peer != nil {
+		if pid, err := peerPID(conn); err == nil { // without the PID the server cannot be killed, which raises an alarm
+			d.peer(pid)
+		}
+	}
+	if d.wrap != nil {
+		return d.wrap(conn), nil
+	}
+	return &greetedConn{Conn: conn, tell: d.greeted}, nil
+}
+
+// peerPID is the process that listens at the other end of a unix connection.
+func peerPID(conn net.Conn) (int, error) {
+	c, ok := conn.(*net.UnixConn)
+	if !ok {
+		return 0, fmt.Errorf("%T is no unix connection", conn)
+	}
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	var cred *unix.Ucred
+	var asked error
+	if err := raw.Control(func(fd uintptr) { cred, asked = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) }); err != nil {
+		return 0, err
+	}
+	if asked != nil {
+		return 0, asked
+	}
+	return int(cred.Pid), nil
+}
+
+// Session is one connection, held by one operation.
+type Session struct {
+	Conn      *sql.Conn
+	Timeout   time.Duration
+	local     *Server // nil on another server
+	anyFlavor bool    // the operation is made for MySQL, so exec accepts an unsupported server
+	dialect   Dialect // of the server that greeted
+}
+
+// Close returns the connection to its lane.
+func (c *Session) Close() { _ = c.Conn.Close() }
+
+// Discard closes the connection instead of pooling it, for a session that may hold a lock.
+func (c *Session) Discard() {
+	_ = c.Conn.Raw(func(any) error { return driver.ErrBadConn })
+	_ = c.Conn.Close()
+}
+
+// Exec runs a modifying statement within the statement timeout. Errors carry the label what, never the statement.
+// An unsupported server is sent nothing.
+func (c *Session) Exec(ctx context.Context, what, statement string) error {
+	return c.ExecWithin(ctx, c.Timeout, what, statement)
+}
+
+// ExecWithin is Exec with another timeout.
+func (c *Session) ExecWithin(ctx context.Context, timeout time.Duration, what, statement string) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if err := ctx.Err(); err != nil {
+		return fmt.Errorf("%s: not sent: %w", what, err)
+	}
+	if c.local != nil && !c.anyFlavor {
+		if err := c.local.Unsupported(); err != nil {
+			return fmt.Errorf("%s: not sent: %w", what, err)
+		}
+	}
+	if _, err := c.Conn.ExecContext(ctx, statement); err != nil {
+		return ExecError(what, err)
+	}
+	return nil
+}
+
+// Record is one row by column name, without the NULLs.
+type Record map[string]string
+
+// Uint reads a number.
+func (r Record) Uint(column string) uint64 {
+	n, _ := strconv.ParseUint(r[column], 10, 64) // an absent or foreign value counts as 0
+	return n
+}
+
+// On reads a switch.
+func (r Record) On(column string) bool { return r[column] == "ON" || r[column] == "1" }
+
+// Query reads the whole answer, within the statement timeout.
+func (c *Session) Query(ctx context.Context, what, query string, args ...any) ([]Record, error) {
+	var list []Record
+	err := c.Each(ctx, what, query, func(r Record) error {
+		if len(list) == maxRows {
+			return errTooManyRows
+		}
+		list = append(list, r)
+		return nil
+	}, args...)
+	return list, err
+}
+
+// Each streams any number of rows to f. Rows delivered before an error are valid.
+func (c *Session) Each(ctx context.Context, what, query string, f func(Record) error, args ...any) error {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	rows, err := c.Conn.QueryContext(ctx, query, args...)
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	defer rows.Close()
+	columns, err := rows.Columns()
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	values := make([]sql.NullString, len(columns))
+	into := make([]any, len(columns))
+	for i := range values {
+		into[i] = &values[i]
+	}
+	for rows.Next() {
+		if err := rows.Scan(into...); err != nil {
+			return fmt.Errorf("%s: %w", what, err)
+		}
+		r := make(Record, len(columns))
+		for i, v := range values {
+			if v.Valid {
+				r[columns[i]] = v.String
+			}
+		}
+		if err := f(r); err != nil {
+			return fmt.Errorf("%s: %w", what, err)
+		}
+	}
+	if err := rows.Err(); err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return nil
+}
+
+// One reads a single row.
+func (c *Session) One(ctx context.Context, what, query string, args ...any) (Record, error) {
+	list, err := c.Query(ctx, what, query, args...)
+	if err != nil {
+		return nil, err
+	}
+	if len(list) != 1 {
+		return nil, fmt.Errorf("%s: %d rows instead of one", what, len(list))
+	}
+	return list[0], nil
+}
+
+// Value reads a single value.
+func (c *Session) Value(ctx context.Context, what, query string, args ...any) (string, error) {
+	r, err := c.One(ctx, what, query, args...)
+	if err != nil {
+		return "", err
+	}
+	for _, v := range r {
+		return v, nil
+	}
+	return "", nil
+}
+
+// Settings reads an answer of SHOW VARIABLES or SHOW STATUS as one record.
+func (c *Session) Settings(ctx context.Context, what, query string) (Record, error) {
+	list, err := c.Query(ctx, what, query)
+	if err != nil {
+		return nil, err
+	}
+	all := make(Record, len(list))
+	for _, r := range list {
+		all[r["Variable_name"]] = r["Value"]
+	}
+	return all, nil
+}
+
+func (c *Session) ReadOnly(ctx context.Context) (bool, error) {
+	v, err := c.Value(ctx, "read read_only", "SELECT @@global.read_only")
+	return v == "1", err
+}

@@ -1,0 +1,30 @@
+package mariadb
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+)
+
+// domainFinding refuses a candidate that writes in a domain which it has not replicated. That domain would be a second
+// stream, and replicas could apply the two streams in any order.
+func domainFinding(st core.State) core.Finding {
+	pos, err := core.ParseGTIDPos(st.GTIDSlavePos)
+	if err != nil {
+		return core.Finding{Rule: core.RuleDomain, Input: core.Clip(st.GTIDSlavePos), Detail: err.Error()}
+	}
+	_, same := pos[st.GTIDDomain]
+	var domains []string
+	for _, d := range slices.Sorted(maps.Keys(pos)) {
+		domains = append(domains, strconv.FormatUint(uint64(d), 10))
+	}
+	input := fmt.Sprintf("writes in %d, has replicated %s", st.GTIDDomain, strings.Join(domains, ", "))
+	if len(pos) == 0 {
+		input = fmt.Sprintf("writes in %d, has replicated nothing yet", st.GTIDDomain)
+	}
+	return core.Check(core.RuleDomain, same || len(pos) == 0, input, "set gtid_domain_id to that of the primary: the servers of a group write in one domain")
+}

@@ -1,0 +1,91 @@
+package mariadb
+
+import (
+	"crypto/sha1"
+	"fmt"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+)
+
+// defaultHTTP is the default of the agent's --http.
+const defaultHTTP = "127.0.0.1:7301"
+
+// agentGrants are the least privileges that this package needs on MariaDB 10.11. The tests use them, and DESIGN.md
+// explains each.
+var agentGrants = []string{
+	"BINLOG ADMIN", "BINLOG MONITOR", "CONNECTION ADMIN", "PROCESS", "READ_ONLY ADMIN", "RELOAD",
+	"REPLICA MONITOR", "REPLICATION MASTER ADMIN", "REPLICATION SLAVE ADMIN",
+}
+
+// agentTables are the tables that the agent reads.
+var agentTables = []string{"mysql.event", "mysql.global_priv", "mysql.roles_mapping"}
+
+// InitSQL returns the SQL that an administrator runs on each server, with the server's settings as comments. The SQL
+// can be rerun, also to change a password. It writes no binary log, so it is safe on a replica. Passwords appear only
+// as hashes.
+func InitSQL(p core.InitParams) (string, error) {
+	p = core.InitDefaults(p)
+	if err := core.ValidateInit(p); err != nil {
+		return "", fmt.Errorf("init sql: %w", err)
+	}
+	var b strings.Builder
+	b.WriteString("-- Accounts of zero. Run on every server of the group, as an administrator.\n")
+	b.WriteString("SET SESSION sql_log_bin=0;\n")
+	for _, host := range p.AgentHosts {
+		a := account{p.AgentUser, host}.String()
+		writeAccount(&b, a, p.AgentPassword, "")
+		fmt.Fprintf(&b, "GRANT %s ON *.* TO %s;\n", strings.Join(agentGrants, ", "), a)
+		for _, table := range agentTables {
+			fmt.Fprintf(&b, "GRANT SELECT ON %s TO %s;\n", table, a)
+		}
+		if p.ManageEvents {
+			b.WriteString("-- SET GLOBAL event_scheduler needs no less than SUPER. The others are to enable events on a new primary.\n")
+			fmt.Fprintf(&b, "GRANT SUPER, EVENT, SET USER ON *.* TO %s;\n", a)
+		}
+	}
+	if !p.LocalOnly {
+		writeRemote(&b, p)
+	}
+	if p.BackupUser != "" {
+		writeBackup(&b, p)
+	}
+	if p.ImportUser != "" {
+		writeImport(&b, p)
+	}
+	b.WriteString("SET SESSION sql_log_bin=1;\n")
+	b.WriteString(core.AsComment(settingsText(p)))
+	return b.String(), nil
+}
+
+// writeRemote writes the accounts of replicas and proxies.
+func writeRemote(b *strings.Builder, p core.InitParams) {
+	r := account{p.ReplicationUser, p.ReplicationHost}.String()
+	writeAccount(b, r, p.ReplicationPassword, core.RequireClause(p))
+	fmt.Fprintf(b, "GRANT REPLICATION SLAVE ON *.* TO %s;\n", r)
+	if p.ProbeUser != "" {
+		b.WriteString("-- Proxies log in with this one to see whether the server lives. It may do nothing.\n")
+		name := account{p.ProbeUser, p.ProbeHost}.String()
+		if p.ProbePassword == "" {
+			createAccount(b, name, p.AgentPassword)
+		} else {
+			writeAccount(b, name, p.ProbePassword, " REQUIRE NONE")
+		}
+	}
+}
+
+func writeAccount(b *strings.Builder, account, password, require string) {
+	createAccount(b, account, password)
+	fmt.Fprintf(b, "ALTER USER %s IDENTIFIED BY PASSWORD '%s'%s;\n", account, nativeHash(password), require)
+}
+
+func createAccount(b *strings.Builder, account, password string) {
+	fmt.Fprintf(b, "CREATE USER IF NOT EXISTS %s IDENTIFIED BY PASSWORD '%s';\n", account, nativeHash(password))
+}
+
+// nativeHash is what the server stores for mysql_native_password.
+func nativeHash(password string) string {
+	first := sha1.Sum([]byte(password))
+	second := sha1.Sum(first[:])
+	return fmt.Sprintf("*%X", second)
+}

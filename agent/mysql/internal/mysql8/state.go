@@ -1,0 +1,168 @@
+package mysql8
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+)
+
+const variablesQuery = `SELECT @@global.datadir AS datadir, @@global.read_only AS read_only,
+@@global.super_read_only AS super_read_only, @@global.log_bin AS log_bin, @@global.log_bin_index AS log_bin_index,
+@@global.log_replica_updates AS log_replica_updates, @@global.sync_binlog AS sync_binlog, @@global.gtid_mode AS gtid_mode,
+@@global.innodb_flush_log_at_trx_commit AS redo_policy, @@global.event_scheduler AS event_scheduler,
+IS_USED_LOCK(` + scriptLock + `) AS script,
+(SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_NAME = 'group_replication_group_name') AS replication_group`
+
+// statusQuery reads the clock with the uptime. Both count to the statement's start, so their difference is exact.
+const statusQuery = `SELECT VARIABLE_NAME AS Variable_name, VARIABLE_VALUE AS Value FROM performance_schema.global_status
+WHERE VARIABLE_NAME IN ('Threads_connected','Uptime','Innodb_redo_log_current_lsn','Innodb_redo_log_flushed_to_disk_lsn')
+UNION ALL SELECT 'now', UNIX_TIMESTAMP()`
+
+// State reads the variables, the status and the replication. It also reads a server that cannot take part in a group, so
+// that the caller can name the cause. It avoids SHOW GLOBAL VARIABLES, which takes milliseconds.
+func (Dialect) State(ctx context.Context, c *core.Session) (st core.State, err error) {
+	if st.Version, err = c.Value(ctx, "read version", "SELECT @@global.version"); err != nil {
+		return st, err
+	}
+	st.Reachable = true
+	if st.Parsed, err = core.ParseVersion(st.Version); err != nil {
+		return st, err
+	}
+	st.Flavor = st.Parsed.Flavor
+	if err := st.Parsed.Supported(); err != nil { // an older release lacks variables
+		return st, err
+	}
+	if err := readVariables(ctx, c, &st); err != nil {
+		return st, err
+	}
+	status, err := c.Settings(ctx, "read status", statusQuery)
+	if err != nil {
+		return st, err
+	}
+	st.Connections, st.Uptime = status.Uint("Threads_connected"), status.Uint("Uptime")
+	st.Started = int64(status.Uint("now") - st.Uptime)
+	st.RedoCurrent, st.RedoFlushed = status.Uint("Innodb_redo_log_current_lsn"), status.Uint("Innodb_redo_log_flushed_to_disk_lsn")
+	p, err := readPlugins(ctx, c)
+	if err != nil {
+		return st, err
+	}
+	st.SemiSync = p.SemiSync
+	return st, readPositions(ctx, c, &st)
+}
+
+func readVariables(ctx context.Context, c *core.Session, st *core.State) error {
+	v, err := c.One(ctx, "read variables", variablesQuery)
+	if err != nil {
+		return err
+	}
+	st.ReadOnly = fenced(v)
+	st.HalfOpen = v.On("read_only") && !st.ReadOnly
+	st.Scripted = st.HalfOpen && v["script"] != ""
+	st.DataDir, st.BinlogIndex = v["datadir"], v["log_bin_index"]
+	st.LogBin, st.LogSlaveUpdates = v.On("log_bin"), v.On("log_replica_updates")
+	st.SyncBinlog, st.RedoPolicy = v.Uint("sync_binlog"), v["redo_policy"]
+	st.GTIDStrict, st.EventScheduler = v["gtid_mode"] == "ON", v["event_scheduler"]
+	st.GroupReplication = v["replication_group"] != ""
+	return nil
+}
+
+// readPositions reads the replication last, so that the received set covers the executed one.
+func readPositions(ctx context.Context, c *core.Session, st *core.State) error {
+	h, err := readHistory(ctx, c)
+	if err != nil {
+		return err
+	}
+	id, err := strconv.ParseUint(h.id, 10, 32)
+	if err != nil {
+		return fmt.Errorf("read server_id: %w", err)
+	}
+	st.ServerID, st.Identity, st.ServerUUID = uint32(id), h.id, h.uuid
+	if st.Replication, st.NamedConnections, err = c.Replication(ctx); err != nil {
+		return err
+	}
+	logged := h.logged(st.Replication).String()
+	st.GTIDBinlogPos, st.GTIDBinlogState, st.GTIDCurrentPos = logged, logged, logged
+	st.GTIDSlavePos, st.GTIDPurged = h.executed.String(), h.purged.String()
+	if st.Replication == nil {
+		return nil
+	}
+	count, err := c.Value(ctx, "count heartbeats",
+		"SELECT MAX(COUNT_RECEIVED_HEARTBEATS) FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''")
+	st.Replication.Heartbeats = core.Record{"n": count}.Uint("n")
+	return err
+}
+
+// Replication reads the default channel, and counts the named ones.
+func (Dialect) Replication(ctx context.Context, c *core.Session) (r *core.Replication, named int, err error) {
+	list, err := c.Query(ctx, "show replica status", "SHOW REPLICA STATUS")
+	for _, row := range list {
+		switch {
+		case row["Channel_Name"] != "":
+			named++
+		case row["Source_Host"] != "":
+			r, err = parseReplication(row)
+		}
+	}
+	if r != nil && r.SQLErrno != 0 {
+		r.SQLError = cmp.Or(workerError(ctx, c, r.SQLErrno), r.SQLError)
+	}
+	return r, named, err
+}
+
+// workerError returns the cause of an applier's stop, or "". The coordinator's own message only points to its workers.
+func workerError(ctx context.Context, c *core.Session, errno uint) string {
+	text, _ := c.Value(ctx, "read the workers' errors", `SELECT MIN(LAST_ERROR_MESSAGE) FROM performance_schema.replication_applier_status_by_worker
+WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER = ?`, errno) // without it the coordinator's message stands
+	return text
+}
+
+// preparing holds the first words of the states in which a receiver has not asked for the binary log yet.
+var preparing = []string{"Connecting", "Checking", "Registering", "Requesting", "Reconnecting"}
+
+// attempt matches the counter in a receiver's error. It would make a new alarm of one cause every second.
+var attempt = regexp.MustCompile(`This was attempt \d+/\d+, with a delay of \d+ seconds between attempts\. `)
+
+func parseReplication(row core.Record) (*core.Replication, error) {
+	retrieved, err1 := parseSet(row["Retrieved_Gtid_Set"])
+	executed, err2 := parseSet(row["Executed_Gtid_Set"])
+	if err := cmp.Or(err1, err2); err != nil {
+		return nil, fmt.Errorf("show replica status: %w", err)
+	}
+	r := &core.Replication{
+		SourceHost: row["Source_Host"], SourcePort: uint16(row.Uint("Source_Port")), SourceUser: row["Source_User"],
+		SourceServerID: uint32(row.Uint("Source_Server_Id")), SourceUUID: row["Source_UUID"], IgnoredServers: row["Replicate_Ignore_Server_Ids"],
+		TLS: row["Source_SSL_Allowed"] == "Yes", TLSSettings: core.ParseTLS(row, "Source"),
+
+		IORunning: row["Replica_IO_Running"], IOErrno: uint(row.Uint("Last_IO_Errno")), IOError: attempt.ReplaceAllString(row["Last_IO_Error"], ""),
+		SQLRunning: row["Replica_SQL_Running"], SQLErrno: uint(row.Uint("Last_SQL_Errno")), SQLError: row["Last_SQL_Error"],
+		SQLState: row["Replica_SQL_Running_State"],
+
+		SecondsBehind: -1, SQLDelay: int64(row.Uint("SQL_Delay")), ConnectRetry: int64(row.Uint("Connect_Retry")),
+
+		SourceFile: row["Source_Log_File"], ReadSourcePos: row.Uint("Read_Source_Log_Pos"),
+		RelaySourceFile: row["Relay_Source_Log_File"], ExecSourcePos: row.Uint("Exec_Source_Log_Pos"),
+		RelayFile: row["Relay_Log_File"], RelayPos: row.Uint("Relay_Log_Pos"),
+
+		// The retrieved set survives a restart, omits a half transaction, and is empty after the relay log's deletion.
+		UsingGTID: "No", Retrieved: retrieved.String(), GtidIOPos: retrieved.Union(executed).String(),
+	}
+	if row.On("Auto_Position") {
+		r.UsingGTID = core.UsingSlavePos
+	}
+	if n, err := strconv.ParseInt(row["Seconds_Behind_Source"], 10, 64); err == nil {
+		r.SecondsBehind = n
+	}
+	if doing, _, _ := strings.Cut(row["Replica_IO_State"], " "); r.IORunning == "Yes" && slices.Contains(preparing, doing) {
+		r.IORunning = "Preparing"
+	}
+	if r.IORunning == "No" && strings.Contains(r.IOError, "'"+nobody+"@") { // the refusal was intended
+		r.IOErrno, r.IOError = 0, ""
+	}
+	return r, nil
+}

@@ -1,0 +1,62 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/lease"
+	"github.com/zerokeeper/zero/agent/internal/shutdown"
+	"github.com/zerokeeper/zero/agent/mysql"
+)
+
+// PrepareStop readies a MySQL server for its shutdown, which would confirm the commits that wait for a replica (R32).
+// It fences the server, and kills it if that takes longer than bound. The agent with the data directory dir, which may run
+// in another process or not at all, then leaves the server read-only. PrepareStop does nothing to MariaDB.
+func PrepareStop(ctx context.Context, db *mysql.Server, dir string, bound time.Duration, log hclog.Logger) error {
+	if bound <= 0 || bound > shutdown.MaxBound {
+		return fmt.Errorf("a wait of %v for the fence: want more than 0, and at most %v", bound, shutdown.MaxBound)
+	}
+	return shutdown.Prepare(ctx, db, dir, bound, log)
+}
+
+// opening is the permit to make the server writable: the lease, unless the server is about to stop.
+type opening struct{ *Agent }
+
+func (o opening) Holds() error { return cmp.Or(o.lease.Holds(), o.stopping()) }
+
+func (o opening) Await(ctx context.Context) error {
+	if err := o.stopping(); err != nil {
+		return err
+	}
+	return o.lease.Await(ctx)
+}
+
+func (o opening) stopping() error {
+	if now := o.server.Status(); now.OnMySQL() {
+		if err := shutdown.Announced(o.cfg.DataDir, now.PID); err != nil {
+			return fmt.Errorf("%w: %w", lease.ErrNoLease, err)
+		}
+	}
+	return nil
+}
+
+// death returns what the keepers hear about the server's death. They hear nothing before its binary log is read.
+func (a *Agent) death(now health.Status) (dead bool, closedLog string) {
+	closedLog, ready := a.closedLog.Report(now)
+	return now.Dead && ready, closedLog
+}
+
+// crashLook is enough to see that a server has crashed. After a shutdown the whole log is read, and heartbeats go on meanwhile.
+const crashLook = 25 * time.Millisecond
+
+// awaitClosedLog lets the first heartbeat after a death report it. One that does not would wait for a lease, and delay the next.
+func (a *Agent) awaitClosedLog(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, crashLook)
+	defer cancel()
+	a.closedLog.Await(ctx)
+}
