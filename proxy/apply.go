@@ -20,8 +20,9 @@ import (
 type live struct {
 	version
 	secrets
-	conf   *conf.Config // nil before the first configuration
-	groups map[string]*group
+	conf    *conf.Config // nil before the first configuration
+	groups  map[string]*group
+	flavors map[string]string // by host group
 }
 
 // configured finds a user of the configuration, who may be locked out.
@@ -118,7 +119,10 @@ func (p *Proxy) prepare(v version) (*live, error) {
 	if parsed.Name != p.cfg.Cluster {
 		return nil, api.Errorf(api.ConfigCheck, "the configuration is of cluster %q, this proxy of %q", parsed.Name, p.cfg.Cluster)
 	}
-	next := &live{version: v, conf: parsed, secrets: p.readSecrets(parsed), groups: map[string]*group{}}
+	next := &live{version: v, conf: parsed, secrets: p.readSecrets(parsed), groups: map[string]*group{}, flavors: map[string]string{}}
+	for i := range parsed.HostGroups {
+		next.flavors[parsed.HostGroups[i].Name] = parsed.HostGroups[i].Flavor
+	}
 	if err := unusable(p.live.Load(), next); err != nil {
 		return nil, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}

@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -34,8 +35,18 @@ func (g *group) stopWriting(ctx context.Context, stamp api.Stamp, req api.StopWr
 	if err := g.drain(ctx); err != nil {
 		return api.Errorf(api.DrainTimeout, "%v after %s (switch.drain_timeout is %s, and the lease must outlast the way back)", err, lease.Since(began).Round(time.Millisecond), timeout)
 	}
+	g.expect(stamp, req.Candidate)
 	g.log.Info("writing stopped", "group", g.name, "stamp", stamp)
 	return nil
+}
+
+// expect lets the held sessions connect to a planned switch's candidate while the old primary is fenced.
+func (g *group) expect(stamp api.Stamp, candidate string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.state.Stamp == stamp && slices.Contains(g.write, candidate) {
+		g.gate.Expect(target{candidate, stamp.Generation}.primary())
+	}
 }
 
 // Bounds of the time in which idle sessions read their state. A session that runs out of time is closed at the move.

@@ -2,8 +2,11 @@ package proxy
 
 import (
 	"context"
+	"slices"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 )
 
 // Greeting returns the greeting of the first host group's primary, because a client names its user
@@ -27,8 +30,17 @@ func (p *Proxy) Greeting() mysql.ServerGreeting {
 			common.ANSIQuotes = common.ANSIQuotes && g.ANSIQuotes
 		}
 	}
+	if slices.ContainsFunc(now.conf.HostGroups, func(g conf.HostGroup) bool { return g.Flavor == api.FlavorMySQL }) {
+		common.Extended = 0 // MySQL has none of MariaDB's capabilities
+		if common.Version == "" && now.conf.HostGroups[0].Flavor == api.FlavorMySQL {
+			return unseenMySQL
+		}
+	}
 	return common
 }
+
+// unseenMySQL is the greeting of a MySQL group until a server has answered: the oldest supported version, with its default collation.
+var unseenMySQL = mysql.ServerGreeting{Version: "8.0.33-zero", Collation: 255}
 
 // AwaitGreeting waits until each host group's primary has been probed once, for at most a second. A
 // proxy that has just started would otherwise greet with a stored or a default greeting.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
@@ -69,5 +70,17 @@ func TestFirstGreetingHasThePrimarysFlags(t *testing.T) {
 	}
 	if g, _ := r.LookupGroup("orders"); g.Greeting == nil || *g.Greeting != first {
 		t.Errorf("the first group's own greeting is %+v", g.Greeting)
+	}
+}
+
+// TestGreetingOfAnUnreachableGroup: before any server has answered, the greeting follows the group's flavour.
+func TestGreetingOfAnUnreachableGroup(t *testing.T) {
+	r := newRig(t)
+	ok(t, r.push("1.0.0", strings.Replace(docAB, "    write:", "    flavor: mysql\n    write:", 1)))
+	if got := r.Greeting(); got != unseenMySQL {
+		t.Errorf("the greeting is %+v", got)
+	}
+	if g, _ := r.LookupGroup("orders"); g.Flavor != api.FlavorMySQL || g.User == "" {
+		t.Errorf("the data plane gets the flavour %q and the account %q", g.Flavor, g.User)
 	}
 }

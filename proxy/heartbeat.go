@@ -192,6 +192,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 	beat := api.ProxyHeartbeatRequest{
 		ClusterName: p.cfg.Cluster, Address: p.cfg.Address, Status: status, SystemInfo: host.SystemInfo(), ConfVersion: now.ConfigID,
 		Seq: seq, Incarnation: p.incarnation, Stamps: map[string]api.Stamp{}, Rehearsal: p.rehearsed(), KnowsRewind: p.knowsRewind(),
+		KnowsFlavor: true,
 	}
 	for name, g := range now.groups {
 		beat.Stamps[name] = g.snapshot().Stamp

@@ -129,7 +129,8 @@ func (p *Proxy) LookupGroup(name string) (mysql.Group, bool) {
 	if !ok {
 		return mysql.Group{}, false
 	}
-	return mysql.Group{Name: name, Gate: g.gate, TLS: now.accounts[name].tls, Greeting: g.greeting.Load()}, true
+	a := now.accounts[name]
+	return mysql.Group{Name: name, Gate: g.gate, TLS: a.tls, Greeting: g.greeting.Load(), Flavor: now.flavors[name], User: a.user, Password: a.password}, true
 }
 
 var _ mysql.Directory = (*Proxy)(nil)

@@ -24,7 +24,7 @@ func (g *Gate) Acquire(ctx context.Context, size int) (*Ticket, error) {
 }
 
 // AcquireNotify is Acquire with a callback that lets the caller connect before the gate opens.
-// moved receives the known primary at the start of the wait, and each new primary afterwards. moved
+// moved receives the result of Upcoming at the start of the wait, and each new one afterwards. moved
 // runs in the caller's goroutine and needs its own timeout. The ticket may be issued during the
 // call.
 func (g *Gate) AcquireNotify(ctx context.Context, size int, moved func(Primary)) (*Ticket, error) {
@@ -44,7 +44,8 @@ func (g *Gate) AcquireNotify(ctx context.Context, size int, moved func(Primary))
 	}
 	w := &waiter{size: int64(size), done: make(chan struct{})}
 	g.queue.push(w)
-	timeout, epoch, primary, known := g.cfg.HoldTimeout, g.reign.Load().epoch, g.primary, g.known
+	timeout := g.cfg.HoldTimeout
+	primary, known := g.upcoming()
 	var changed <-chan struct{}
 	if moved != nil {
 		changed = g.changed
@@ -65,9 +66,8 @@ func (g *Gate) AcquireNotify(ctx context.Context, size int, moved func(Primary))
 			return w.ticket, nil
 		case <-changed:
 			changed = g.Changed()
-			if e := g.reign.Load().epoch; e != epoch {
-				epoch = e
-				p, _, _ := g.Current()
+			if p, known := g.Upcoming(); known && !p.Same(primary) {
+				primary = p
 				moved(p)
 			}
 		case <-timer.C:

@@ -31,6 +31,7 @@ type Gate struct {
 	known    bool
 	closed   bool
 	primary  Primary
+	expected Primary // see Expect; zero: none
 	inFlight int
 	admitted uint64 // tickets issued ever; the last one's Order
 	queue    queue
@@ -260,7 +261,7 @@ func (g *Gate) setPrimary(p Primary) (ended []*Ticket) {
 		g.reign.Store(&r)
 		ended = g.holders()
 	}
-	g.primary, g.known = p, true
+	g.primary, g.known, g.expected = p, true, Primary{}
 	return ended
 }
 

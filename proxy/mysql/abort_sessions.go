@@ -54,8 +54,12 @@ func (srv *Server) sweep() {
 			return
 		}
 		srv.leaveSevered()
+		needed := map[*witness]bool{}
 		for _, s := range srv.all() {
 			s.mu.Lock()
+			if b := s.backend; b != nil && b.witness != nil {
+				needed[b.witness] = true
+			}
 			if s.idle && s.ticket != nil && s.lapsed == nil && s.backend != nil && !quiet(s.backend.nc) {
 				s.giveUp(errServerGone)
 			}
@@ -67,5 +71,6 @@ func (srv *Server) sweep() {
 			}
 			s.mu.Unlock()
 		}
+		srv.dismissWitnesses(needed, witnessLinger)
 	}
 }

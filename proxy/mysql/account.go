@@ -13,28 +13,28 @@ import (
 // password reaches the servers and the proxy's Directory at different times.
 const rotationWait = 5 * time.Second
 
-// account returns the session's user with the Directory's current passwords. A user whom the
+// account returns a user with the Directory's current passwords. A user whom the
 // Directory does not know at present keeps the passwords of the login.
-func (s *session) account() User {
-	if now, ok := s.srv.cfg.Directory.LookupUser(s.user.Name); ok && now.HostGroup == s.user.HostGroup {
+func (srv *Server) account(user User) User {
+	if now, ok := srv.cfg.Directory.LookupUser(user.Name); ok && now.HostGroup == user.HostGroup {
 		return now
 	}
-	return s.user
+	return user
 }
 
-// logIn opens a server connection with the user's current password. If the server does not know
-// that password yet, logIn tries the one that the session began with.
-func (s *session) logIn(ctx context.Context, address string) (net.Conn, loginResult, error) {
-	now := s.loginParams(s.account())
-	nc, res, err := s.srv.cfg.Dialer.dial(ctx, address, now)
+// logInAs opens a server connection with the current password of a session's user. If the server does not know
+// that password yet, logInAs tries the one that the session began with.
+func (srv *Server) logInAs(ctx context.Context, address string, user User, params func(User) loginParams) (net.Conn, loginResult, error) {
+	now := params(srv.account(user))
+	nc, res, err := srv.cfg.Dialer.dial(ctx, address, now)
 	if !accessDenied(err) {
 		return nc, res, err
 	}
-	first := s.loginParams(s.user)
+	first := params(user)
 	if first.user != now.user || first.password == now.password {
 		return nil, res, err
 	}
-	return s.srv.cfg.Dialer.dial(ctx, address, first)
+	return srv.cfg.Dialer.dial(ctx, address, first)
 }
 
 func accessDenied(err error) bool {

@@ -3,16 +3,19 @@ package mysql
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
 var (
 	errNoPrimary    = errors.New("it has no writable datasource yet")
 	errRewinding    = errors.New("a rewind is replacing its data")
+	errUnsettled    = fmt.Errorf("its primary is down or not yet admitted after a restart, or %w", errRewinding)
 	errGroupUnknown = errors.New("unknown host group")
 	errClientGone   = errors.New("the client has gone")
 )
@@ -88,6 +91,9 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend, error) {
 		s.take(t)
 		primary, known = t.Primary(), true
 	} else if group.Gate.ReadsHeld() {
+		if group.Flavor == api.FlavorMySQL {
+			return nil, errUnsettled
+		}
 		return nil, errRewinding
 	}
 	if !known {
@@ -281,7 +287,7 @@ func (s *session) open(ctx context.Context, primary gate.Primary) (*backend, err
 		return nil, err
 	}
 	defer release()
-	nc, res, err := s.logIn(ctx, primary.Address)
+	nc, res, err := s.srv.logInAs(ctx, primary.Address, s.user, s.loginParams)
 	if err != nil {
 		return nil, err
 	}
@@ -296,9 +302,13 @@ func (s *session) open(ctx context.Context, primary gate.Primary) (*backend, err
 		status:   res.status & sessionFlags,
 		welcome:  res.welcome,
 		mariaDB:  res.greeting.mariaDB(),
+		mysql8:   res.greeting.mysql8(),
 		opened:   lease.Now(),
 	}
-	if err := s.restoreWhile(ctx, b); err != nil {
+	if err = s.restoreWhile(ctx, b); err == nil && s.group.Flavor == api.FlavorMySQL && !b.mariaDB {
+		err = s.summonWitness(ctx, b)
+	}
+	if err != nil {
 		b.close()
 		return nil, err
 	}

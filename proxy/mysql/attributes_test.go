@@ -19,8 +19,8 @@ func TestQueryAttributes(t *testing.T) {
 		t.Errorf("attributes that are cut short: %+v", r)
 	}
 	p.moveTo(t, b.addr)
-	c.must(traced + "DO 1")
-	if got, want := b.seen(), "1:\x00\x01SET @`a`=1 1:"+traced+"DO 1"; got != want {
+	c.must(traced + "SET @b=2")
+	if got, want := b.seen(), "1:\x00\x01SET autocommit=1,autocommit=@@autocommit 1:\x00\x01SET @`a`=1 1:"+traced+"SET @b=2"; got != want {
 		t.Errorf("the next server saw %q, want %q", got, want)
 	}
 }

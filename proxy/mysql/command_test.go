@@ -238,7 +238,7 @@ func TestOtherCommands(t *testing.T) {
 			t.Errorf("statistics %q", got)
 		}
 		c.send(packet.ComProcessInfo)
-		if r := c.result(); r.err != nil || len(r.rows) == 0 {
+		if r := c.result(); (r.err != nil || len(r.rows) == 0) && !onMySQL(t) { // MySQL 8.4 has dropped the command
 			t.Errorf("process info: %+v", r)
 		}
 		c.send(packet.ComInitDB, []byte("mysql")...)

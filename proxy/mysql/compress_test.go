@@ -27,12 +27,15 @@ func TestCompressedClients(t *testing.T) {
 				t.Fatal(err)
 			}
 		})
+		long := func(query string) string {
+			return a.proc.Pick("SET STATEMENT group_concat_max_len=10000000 FOR "+query, "SELECT /*+ SET_VAR(group_concat_max_len=10000000) */"+query[len("SELECT"):])
+		}
 		for _, query := range []string{"SELECT REPEAT('x', 20000000)", "SELECT 'short'", "SELECT GROUP_CONCAT(SHA2(seq,512) SEPARATOR '') FROM shop.seq_1_to_5000"} {
 			var direct, got []byte
-			if err := a.root.QueryRow("SET STATEMENT group_concat_max_len=10000000 FOR " + query).Scan(&direct); err != nil {
+			if err := a.root.QueryRow(long(query)).Scan(&direct); err != nil {
 				t.Fatal(err)
 			}
-			if err := c.QueryRowContext(t.Context(), "SET STATEMENT group_concat_max_len=10000000 FOR "+query).Scan(&got); err != nil || !bytes.Equal(got, direct) {
+			if err := c.QueryRowContext(t.Context(), long(query)).Scan(&got); err != nil || !bytes.Equal(got, direct) {
 				t.Errorf("%s: %d bytes, %v, want %d", query, len(got), err, len(direct))
 			}
 		}

@@ -39,6 +39,10 @@ type Group struct {
 	TLS *tls.Config
 	// Greeting is the primary's latest. A login that reaches no server gets its status flags. Nil: unknown.
 	Greeting *ServerGreeting
+	// Flavor is api.FlavorMySQL for a group whose OKs the proxy withholds during a shutdown. That takes one more connection to the primary.
+	Flavor string
+	// User and Password are the group's own account. On MySQL it lists the user variables of a session that has run a routine.
+	User, Password string
 }
 
 // Directory looks up users and host groups. Every login and statement consults the Directory, so

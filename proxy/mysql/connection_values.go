@@ -67,7 +67,7 @@ func (s *session) noteLeftovers(b *backend, x *exchange) {
 	if info.Class >= sqltext.ClassRead {
 		left.present |= sqltext.LeftUnnamedVariable
 	}
-	s.unverified = b.mariaDB && (s.unverified || left.present&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0 ||
+	s.unverified = b.tracks() && (s.unverified || left.present&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0 ||
 		s.state.hasVariables && left.present&sqltext.LeftUnnamedVariable != 0)
 }
 

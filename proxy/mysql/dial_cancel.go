@@ -16,8 +16,8 @@ var (
 	errNamedMeanwhile = errors.New("the host group has another primary meanwhile")
 )
 
-// whileNamed returns a context for connecting to primary. The context ends when the gate names
-// another primary or, with mustBeOpen, when the gate is held. A dead host never answers, and
+// whileNamed returns a context for connecting to primary. The context ends when the gate neither names
+// nor expects that primary or, with mustBeOpen, when the gate is held. A dead host never answers, and
 // waiting for it would delay the move. The caller must call stop afterwards.
 func (s *session) whileNamed(ctx context.Context, primary gate.Primary, mustBeOpen bool) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -26,11 +26,12 @@ func (s *session) whileNamed(ctx context.Context, primary gate.Primary, mustBeOp
 	watch.Go(func() {
 		for {
 			changed := g.Changed()
+			upcoming, _ := g.Upcoming()
 			switch now, open, known := g.Current(); {
 			case mustBeOpen && !open:
 				cancel(errHeldMeanwhile)
 				return
-			case known && !now.Same(primary):
+			case known && !now.Same(primary) && !upcoming.Same(primary):
 				cancel(errNamedMeanwhile)
 				return
 			}

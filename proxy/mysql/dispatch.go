@@ -163,6 +163,12 @@ func (s *session) resetConnection(ctx context.Context, cmd *command) error {
 			s.state.reset()
 			s.backend.tracking, s.backend.values, s.unverified, s.unread = tracking{}, nil, false, nil
 			s.stmts, s.longBytes = nil, 0
+			if b := s.backend; b.mysql8 {
+				if err := b.mendAutocommitFlag(); err != nil {
+					return err
+				}
+				s.status = b.status
+			}
 			s.start = start{flags: s.status & sessionFlags}
 			return s.concluded(s.backend, x)
 		}

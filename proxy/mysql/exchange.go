@@ -43,6 +43,9 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 			return s.refuse(x, errUnmovable(s.group.Name, reason))
 		}
 		x.inTx = s.inTransaction()
+		if b.witness != nil {
+			s.wrote, x.sentAt = s.wrote && x.inTx || x.info.Class >= sqltext.ClassDML, time.Now()
+		}
 		if err == nil {
 			err = s.performSparingCommits(ctx, b, x)
 		}
@@ -105,6 +108,11 @@ func (s *session) sendTracked(b *backend, x *exchange) error {
 		}
 	}
 	trackers := s.trackersFor(b, x)
+	if s.state.reportDue && trackers != b.tracking.proxy { // the answer to the proxy's SET would swallow the report
+		if err := s.pingForStatus(b); err != nil {
+			return err
+		}
+	}
 	if err := b.sendTrackers(trackers); err != nil {
 		return err
 	}
@@ -162,10 +170,11 @@ func (s *session) concluded(b *backend, x *exchange) error {
 	s.srv.stats.queries.Add(1)
 	if x.err != nil {
 		s.srv.stats.errors.Add(1)
+		s.expectReport(b, x)
 		if readOnly(x.err) && !x.inTx && s.countedOn(x) {
 			return fmt.Errorf("%w: %w", errSessionOver, x.err) // pipelined statements might find the server writable
 		}
-		if s.ticket != nil && (x.inTx || !s.autocommit() || !x.info.Settled()) {
+		if s.ticket != nil && (x.inTx || !s.autocommit() || !x.info.Settled() || s.state.reportDue) {
 			// An ERR packet does not say whether a transaction is open now.
 			if err := s.learnStatus(b); err != nil {
 				return s.lost(x.inTx, err)
@@ -179,6 +188,7 @@ func (s *session) concluded(b *backend, x *exchange) error {
 	if x.info.Unseen != "" { // whether it succeeded or not
 		s.state.unseen = x.info.Unseen
 	}
+	s.noteReports(b, x)
 	s.noteLeftovers(b, x)
 	if len(s.state.once) > 0 && x.info.Class > sqltext.ClassSession && x.err == nil {
 		s.state.usedUp(x.info.Class)
@@ -190,8 +200,10 @@ func (s *session) concluded(b *backend, x *exchange) error {
 	if x.info.Class == sqltext.ClassBegin && x.err == nil {
 		s.state.tableLocks = false // BEGIN unlocks tables
 	}
-	if err := s.askIfHeld(); err != nil {
-		return err
+	if s.warned = b.mysql8 && (x.err != nil || x.last.Warnings > 0); !s.warned || s.hasToAsk() {
+		if err := s.askIfHeld(); err != nil {
+			return err
+		}
 	}
 	return s.settleTicket(b)
 }
@@ -222,11 +234,21 @@ func (s *session) learnStatus(b *backend) error {
 	if err := b.readWithin(s.srv.cfg.ReadTimeout); err != nil {
 		return err
 	}
+	return s.pingForStatus(b)
+}
+
+// pingForStatus is learnStatus under the connection's current deadline.
+func (s *session) pingForStatus(b *backend) error {
 	ok, _, err := b.ping()
 	if err != nil {
 		return fmt.Errorf("ask for status: %v", err) // not wrapped: a refusal is not the answer to the client's command
 	}
-	s.status = ok.Status
+	if s.status = ok.Status; b.mysql8 {
+		if s.state.reportDue && ok.Status&packet.StatusStateChanged != 0 {
+			s.state.changeUnseen()
+		}
+		s.status, s.state.reportDue = ok.Status&^packet.StatusStateChanged, false
+	}
 	return nil
 }
 
@@ -315,7 +337,7 @@ func (s *session) failed(b *backend, x *exchange, err error) (again bool, _ erro
 	switch {
 	case !x.sent && !x.inTx:
 		e = errUnreachable(s.group.Name, err)
-	case x.inTx && (!x.sent || x.info.Class < sqltext.ClassWrite && !x.endsTransaction()):
+	case x.inTx && !errors.Is(err, errUnconfirmed) && (!x.sent || x.info.Class < sqltext.ClassWrite && !x.endsTransaction()):
 		e = errTransactionLost(s.group.Name, why)
 	case x.info.Class <= sqltext.ClassRead && !x.inTx:
 		e = errReadLost(s.group.Name, why)
@@ -330,9 +352,9 @@ func (s *session) failed(b *backend, x *exchange, err error) (again bool, _ erro
 }
 
 // endsTransaction reports whether the command may end its transaction. The test is coarse, because
-// COMMIT shares ClassSession with other statements.
+// COMMIT shares ClassSession with other statements, and has no part in the class of a text of several.
 func (x *exchange) endsTransaction() bool {
-	return x.info != sqltext.InfoSession && (x.info.Class == sqltext.ClassSession || x.info.Class == sqltext.ClassBegin)
+	return x.info != sqltext.InfoSession && (x.info.Class == sqltext.ClassSession || x.info.Class == sqltext.ClassBegin || x.info.Count > 1)
 }
 
 // failureReason says in few words why a server connection ended.
@@ -345,6 +367,8 @@ func failureReason(err error, stopped stopReason, lapsed error) string {
 		return lapseReason(lapsed)
 	case errors.Is(err, errLeaseOver):
 		return errLeaseOver.Error()
+	case errors.Is(err, errUnconfirmed):
+		return errUnconfirmed.Error()
 	case errors.Is(err, errInvalidTicket), errors.Is(err, errFenceEnded), errors.Is(err, errCommitHit):
 		return err.Error()
 	case errors.As(err, &timeout) && timeout.Timeout():

@@ -73,7 +73,21 @@ func (b *backend) awaitInitConnect() error {
 	b.status = ok.Status & sessionFlags // a transaction of init_connect must not spare the first write its ticket
 	changes, err := changesOf(payload)
 	b.welcome.changes = append(b.welcome.changes, changes...)
-	return err
+	if err != nil {
+		return err
+	}
+	return b.mendAutocommitFlag()
+}
+
+// mendAutocommitFlag makes b.status true. MySQL begins each session with the flag on, whatever its default, until the variable changes.
+func (b *backend) mendAutocommitFlag() error {
+	if !b.mysql8 {
+		return nil
+	}
+	if _, err := runAll(b, []string{"SET autocommit=1,autocommit=@@autocommit"}); err != nil { // the server reads the old value first
+		return fmt.Errorf("ask for autocommit: %w", err)
+	}
+	return nil
 }
 
 // adopt sets the flags in mask on a connection whose b.status is current. It changes no other part of sql_mode.

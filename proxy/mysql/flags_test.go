@@ -3,6 +3,7 @@ package mysql
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -74,27 +75,37 @@ func (c *rawClient) has(when string, flags uint16) {
 	}
 }
 
-var flagSettings = []struct {
+type flagSetting struct {
 	name, variable, value string
 	flags                 uint16
-}{
+}
+
+var flagSettings = []flagSetting{
 	{"autocommit off", "autocommit", "0", 0},
 	{"no backslash escapes", "sql_mode", "'NO_BACKSLASH_ESCAPES'", packet.StatusAutocommit | noEscapes},
 	{"ANSI quotes", "sql_mode", "'ANSI_QUOTES,STRICT_ALL_TABLES'", packet.StatusAutocommit | statusANSIQuotes},
 	{"init_connect", "init_connect", `'SET autocommit=0, sql_mode="NO_BACKSLASH_ESCAPES"'`, noEscapes},
 }
 
+// flagSettingsOf omits ANSI_QUOTES on MySQL, which has no flag for it.
+func flagSettingsOf(t *testing.T) []flagSetting {
+	return slices.DeleteFunc(slices.Clone(flagSettings), func(s flagSetting) bool { return onMySQL(t) && s.flags&statusANSIQuotes != 0 })
+}
+
 // TestGreetingHasTheServersFlags also covers a login that gets no server connection.
 func TestGreetingHasTheServersFlags(t *testing.T) {
 	t.Parallel()
 	_, b := servers(t)
-	for _, tt := range flagSettings {
+	for _, tt := range flagSettingsOf(t) {
 		t.Run(tt.name, func(t *testing.T) {
 			b.setGlobal(t, tt.variable, tt.value)
 			p := plainProxy(t, b)
 			_, want := logInWith(t, b.addr)
 			p.gate.Hold()
 			c, got := logInWith(t, p.addr)
+			if onMySQL(t) && tt.variable == "autocommit" { // the server's own flags are wrong
+				want.greeting.NoAutocommit, want.status = true, 0
+			}
 			if got.greeting.status() != want.greeting.status() || got.greeting.status() != want.status || got.status != want.status {
 				t.Errorf("greeting and OK have %#x and %#x, directly %#x and %#x", got.greeting.status(), got.status, want.greeting.status(), want.status)
 			}
@@ -108,7 +119,7 @@ func TestGreetingHasTheServersFlags(t *testing.T) {
 func TestOKDescribesTheSession(t *testing.T) {
 	t.Parallel()
 	_, b := servers(t)
-	for _, tt := range flagSettings {
+	for _, tt := range flagSettingsOf(t) {
 		t.Run(tt.name, func(t *testing.T) {
 			p := plainProxy(t, b)
 			b.setGlobal(t, tt.variable, tt.value)
@@ -128,13 +139,16 @@ func TestOKDescribesTheSession(t *testing.T) {
 			change := func(p *loginParams) { p.changedTo = new(uint16(8)) }
 			_, want := logInWith(t, b.addr, change)
 			changed, got := logInWith(t, p.addr, change)
-			if changed.has("COM_CHANGE_USER", got.status); got.status != want.status {
+			if changed.has("COM_CHANGE_USER", got.status); got.status != want.status && !onMySQL(t) {
 				t.Errorf("COM_CHANGE_USER: told %#x, directly %#x", got.status, want.status)
 			}
 
 			p.moveTo(t, b.addr)
 			c.send(packet.ComResetConnection)
 			check("reset after a switch", c, c.result().ok.Status)
+			if tt.variable == "autocommit" {
+				onlyMariaDB(t, "a true flag in the answer to a reset")
+			}
 			c.must("SET autocommit=1, sql_mode=''")
 			c.send(packet.ComResetConnection)
 			told := c.result().ok.Status & sessionFlags // a server's reset runs no init_connect
@@ -148,7 +162,7 @@ func TestOKDescribesTheSession(t *testing.T) {
 func TestFlagsOutlastAServersChange(t *testing.T) {
 	t.Parallel()
 	_, b := servers(t)
-	for _, tt := range flagSettings {
+	for _, tt := range flagSettingsOf(t) {
 		t.Run(tt.name, func(t *testing.T) {
 			p := plainProxy(t, b)
 			before, _ := logInWith(t, p.addr)
@@ -240,6 +254,7 @@ func TestGreetingIsKeptTrue(t *testing.T) {
 			t.Run(fmt.Sprintf("%s after %q, held %v", tt.connector, tt.first, held), func(t *testing.T) {
 				want := tt.flags
 				if held {
+					onlyMariaDB(t, outdatedAutocommit)
 					p.gate.Hold()
 					want |= packet.StatusAutocommit
 				}

@@ -24,11 +24,14 @@ const (
 
 var (
 	// grantLine ends before the account and its password's hash.
-	grantLine = regexp.MustCompile("^GRANT ((?:[A-Z_, ]|\\(.*?\\))+?) ON ((?:[A-Z ]+ )?(?:\\*|" + quotedName + ")\\.(?:\\*|" + quotedName + ")) TO ")
+	grantLine = regexp.MustCompile("^(?:GRANT|REVOKE) ((?:[A-Z_, ]|\\(.*?\\))+?) ON ((?:[A-Z ]+ )?(?:\\*|" + quotedName + ")\\.(?:\\*|" + quotedName + ")) (?:TO|FROM) ")
 	privilege = regexp.MustCompile(`[A-Z][A-Z_ ]*(?:\(.*?\))?`)
 	// onDatabase finds the database of a table or routine.
 	onDatabase = regexp.MustCompile(quotedName)
 )
+
+// revoked precedes the privilege of a partial revoke, with which MySQL takes one database out of a global privilege.
+const revoked = "REVOKE "
 
 const quotedName = "(?:`(?:[^`]|``)*`|\"(?:[^\"]|\"\")*\")"
 
@@ -66,9 +69,13 @@ func (l *link) askGrants(granted func(Grants)) error {
 }
 
 func (g Grants) add(line string) {
+	prefix := ""
+	if strings.HasPrefix(line, revoked) {
+		prefix = revoked
+	}
 	if m := grantLine.FindStringSubmatch(line); m != nil && m[1] != "USAGE" {
 		for _, p := range privilege.FindAllString(m[1], -1) {
-			g[Grant{strings.ReplaceAll(p, `"`, "`"), strings.ReplaceAll(m[2], `"`, "`")}] = true // ANSI_QUOTES changes only the spelling
+			g[Grant{prefix + strings.ReplaceAll(p, `"`, "`"), strings.ReplaceAll(m[2], `"`, "`")}] = true // ANSI_QUOTES changes only the spelling
 		}
 	}
 }
@@ -80,10 +87,20 @@ func (g Grants) Lack(other Grants) (lacks []string) {
 	}
 	for want := range other {
 		whole, _, _ := strings.Cut(want.Privilege, " (") // without its columns
-		if !slices.ContainsFunc([]string{want.On, onDatabase.FindString(want.On) + ".*", "*.*"}, func(on string) bool {
+		database := onDatabase.FindString(want.On) + ".*"
+		wider := []string{want.On, database, "*.*"}
+		if g[Grant{revoked + whole, database}] {
+			wider = wider[:2]
+		}
+		if !strings.HasPrefix(whole, revoked) && !slices.ContainsFunc(wider, func(on string) bool {
 			return g[Grant{want.Privilege, on}] || g[Grant{whole, on}] || g[Grant{"ALL PRIVILEGES", on}]
 		}) {
 			lacks = append(lacks, fmt.Sprintf("%s ON %.200s", whole, want.On))
+		}
+	}
+	for limit := range g {
+		if p, partial := strings.CutPrefix(limit.Privilege, revoked); partial && other[Grant{p, "*.*"}] && !other[limit] {
+			lacks = append(lacks, fmt.Sprintf("%s ON %.200s", p, limit.On))
 		}
 	}
 	slices.Sort(lacks)

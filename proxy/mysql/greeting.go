@@ -50,6 +50,9 @@ func (g ServerGreeting) mariaDB() bool {
 	return g.Extended != 0 || strings.Contains(g.Version, "MariaDB")
 }
 
+// mysql8 reports whether the server is MySQL 8.0.23 or later.
+func (g ServerGreeting) mysql8() bool { return g.QueryAttributes && !g.mariaDB() }
+
 // defaultGreeting applies while the server's greeting is unknown.
 var defaultGreeting = ServerGreeting{Version: "5.5.5-10.11.0-MariaDB-zero", Collation: 45}
 

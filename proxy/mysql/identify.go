@@ -18,8 +18,18 @@ const askIdentity = "SELECT CONCAT(@@server_id,' ',@@read_only)"
 // identify queries the server's identity. An ERR packet gives an empty Identity and no error,
 // because the server is alive.
 func (l *link) identify() (Identity, error) {
-	if err := l.write(packet.AppendQuery(nil, 0, askIdentity)); err != nil {
+	row, err := l.askRow(askIdentity)
+	if row == "" {
 		return Identity{}, err
+	}
+	id, readOnly, _ := strings.Cut(row, " ")
+	return Identity{ServerID: id, ReadOnly: readOnly != "0" && readOnly != "OFF"}, nil
+}
+
+// askRow runs a query for one value on a probe's connection. An ERR packet gives "" and no error.
+func (l *link) askRow(query string) (string, error) {
+	if err := l.write(packet.AppendQuery(nil, 0, query)); err != nil {
+		return "", err
 	}
 	// The number of columns, the column, the end of the columns, the row, the end of the rows.
 	var row [][]byte
@@ -27,18 +37,17 @@ func (l *link) identify() (Identity, error) {
 		payload, _, err := l.readPayload(packet.MaxLoginPacket)
 		switch {
 		case err != nil:
-			return Identity{}, err
+			return "", err
 		case len(payload) == 0:
-			return Identity{}, fmt.Errorf("%w: an empty packet in the answer to a query", packet.ErrMalformed)
+			return "", fmt.Errorf("%w: an empty packet in the answer to a query", packet.ErrMalformed)
 		case payload[0] == packet.HeadERR:
-			return Identity{}, nil
+			return "", nil
 		case i == 3:
 			row = packet.SplitRow(payload)
 		}
 	}
 	if len(row) != 1 {
-		return Identity{}, fmt.Errorf("%w: a row of %d values with a server_id", packet.ErrMalformed, len(row))
+		return "", fmt.Errorf("%w: a row of %d values instead of one", packet.ErrMalformed, len(row))
 	}
-	id, readOnly, _ := strings.Cut(string(row[0]), " ")
-	return Identity{ServerID: id, ReadOnly: readOnly != "0" && readOnly != "OFF"}, nil
+	return string(row[0]), nil
 }

@@ -53,7 +53,7 @@ func (s *session) kill(ctx context.Context, cmd *command, id uint32, query bool)
 // killSession kills a session or its current statement on behalf of by. The session may be on
 // another proxy.
 func (srv *Server) killSession(ctx context.Context, by *session, id uint32, query bool) *packet.Error {
-	found, err := srv.killFor(ctx, by.user, by.loginParams(by.account()), id, query)
+	found, err := srv.killFor(ctx, by.user, by.loginParams(srv.account(by.user)), id, query)
 	if elsewhere := srv.cfg.KillElsewhere; !found && elsewhere != nil {
 		found, err = elsewhere(ctx, by.user.Name, id, query)
 	}
@@ -139,10 +139,7 @@ func (srv *Server) killThread(ctx context.Context, p loginParams, t serverThread
 		return packet.Errorf(packet.CodeUnknownError, packet.StateGeneral, "KILL was not sent: after %d connections to %s its ids are like "+
 			"those of the proxy, and the id may be of either; use KILL on the server itself", res.threadID, t.address)
 	}
-	defer func() {
-		_ = l.nc.SetWriteDeadline(soon())
-		_ = l.write([]byte{1, 0, 0, 0, packet.ComQuit}) // a courtesy: the server logs no aborted connection
-	}()
+	defer l.quit()
 	timeout := srv.cfg.Dialer.withDefaults().Timeout
 	if _, err := l.awaitKillable(ctx, t.id, timeout); err != nil {
 		return killError(err)

@@ -16,8 +16,12 @@ func (c *rawClient) say(statement any) (answer string) {
 	c.t.Helper()
 	if s, ok := statement.(prepared); ok {
 		c.send(packet.ComStmtPrepare, []byte(s.text)...)
+		id := u32(lastPrepared)
+		if h, err := c.l.peek(5); err == nil && onMySQL(c.t) {
+			id = slices.Clone(h.data[1:])
+		}
 		answer = c.answerTo(packet.ComStmtPrepare) + "; "
-		c.send(packet.ComStmtExecute, slices.Concat(u32(lastPrepared), []byte{0, 1, 0, 0, 0, 0, 1, 253, 0, byte(len(s.arg))}, []byte(s.arg))...)
+		c.send(packet.ComStmtExecute, slices.Concat(id, []byte{0, 1, 0, 0, 0, 0, 1, 253, 0, byte(len(s.arg))}, []byte(s.arg))...)
 	} else {
 		c.send(packet.ComQuery, []byte(statement.(string))...)
 	}

@@ -26,7 +26,7 @@ type loginParams struct {
 	database       string
 	attrs          []byte
 	tls            *tls.Config // nil: the connection is not encrypted
-	track          bool        // ask MariaDB for session tracking, even if the client did not
+	track          bool        // ask for session tracking, even if the client did not
 }
 
 type loginResult struct {
@@ -94,7 +94,7 @@ func login(ctx context.Context, l *link, p loginParams) (loginResult, error) {
 	}
 	want |= packet.CapLongPassword | packet.CapProtocol41 | packet.CapSecureConn
 	want |= (packet.CapPluginAuth | packet.CapAuthLenenc) & g.Caps
-	if p.track && res.greeting.mariaDB() {
+	if p.track && (res.greeting.mariaDB() || res.greeting.mysql8()) {
 		want |= packet.CapSessionTrack
 	}
 	if p.attrs != nil {
@@ -160,7 +160,12 @@ func (d Dialer) Probe(ctx context.Context, address, user, password string) error
 	d = d.withDefaults()
 	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
 	defer cancel()
-	nc, _, err := d.dial(ctx, address, loginParams{user: user, password: password, collation: 45, maxPacket: 1 << 24, tls: d.TLS})
+	greeted := d.Greeted
+	d.Greeted = nil
+	nc, res, err := d.dial(ctx, address, loginParams{user: user, password: password, collation: 45, maxPacket: 1 << 24, tls: d.TLS})
+	if greeted != nil && res.greeting.Version != "" {
+		defer func() { greeted(res.greeting) }()
+	}
 	if err != nil {
 		return fmt.Errorf("probe %s: %w", address, err)
 	}
@@ -186,6 +191,13 @@ func (d Dialer) Probe(ctx context.Context, address, user, password string) error
 	if _, err := packet.ParseOK(payload); err != nil {
 		return fmt.Errorf("probe %s: %w", address, err)
 	}
+	if greeted != nil && res.greeting.mysql8() { // MySQL's greeting has the flag on, whatever the default
+		row, err := l.askRow("SELECT @@global.autocommit+0")
+		if err != nil {
+			return fmt.Errorf("probe %s: ask for its autocommit: %w", address, err)
+		}
+		res.greeting.NoAutocommit = res.greeting.NoAutocommit || row == "0"
+	}
 	if d.Identified != nil {
 		who, err := l.identify()
 		if err != nil {
@@ -198,7 +210,7 @@ func (d Dialer) Probe(ctx context.Context, address, user, password string) error
 			return fmt.Errorf("probe %s: ask for the account's privileges: %w", address, err)
 		}
 	}
-	_ = l.write([]byte{1, 0, 0, 0, packet.ComQuit}) // a courtesy: the server logs no aborted connection
+	l.quit()
 	return nil
 }
 

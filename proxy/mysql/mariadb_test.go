@@ -19,6 +19,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 // mariadb is a server of one test.
@@ -62,7 +63,7 @@ func runTests(m *testing.M) (code int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	defer func() { err = errors.Join(err, serverPool.Close(), os.RemoveAll(dir)) }()
+	defer func() { err = errors.Join(err, serverPool.Close(), mysqlPool.Close(), os.RemoveAll(dir)) }()
 	cert, err := testkit.NewCertificate(testkit.CertificateConfig{})
 	if err != nil {
 		return 0, err
@@ -73,6 +74,7 @@ func runTests(m *testing.M) (code int, err error) {
 	}
 	serverCA = cert.Pool()
 	serverPool.Config.Args = append(serverPool.Config.Args, "--ssl-cert="+file, "--ssl-key="+file)
+	mysqlPool.Config.Args = append(mysqlPool.Config.Args, "--ssl-cert="+file, "--ssl-key="+file)
 	return m.Run(), nil
 }
 
@@ -80,9 +82,9 @@ func runTests(m *testing.M) (code int, err error) {
 func servers(t *testing.T) (a, b *mariadb) {
 	t.Helper()
 	var pair []*mariadb
-	for _, server := range serverPool.Take(t).Servers {
+	for _, server := range poolOf(t).Take(t).Servers {
 		s := &mariadb{addr: server.Addr(), proc: server, root: server.DB()}
-		s.exec(t, "SET STATEMENT sql_log_bin=0 FOR CREATE DATABASE shop")
+		s.exec(t, server.Pick("SET STATEMENT sql_log_bin=0 FOR CREATE DATABASE shop", mysqlShop()))
 		pair = append(pair, s)
 	}
 	return pair[0], pair[1]
@@ -91,8 +93,14 @@ func servers(t *testing.T) (a, b *mariadb) {
 // exec runs a statement on the server itself.
 func (s *mariadb) exec(t *testing.T, query string, args ...any) {
 	t.Helper()
-	if _, err := s.root.Exec(query, args...); err != nil {
-		t.Fatalf("%s: %v", query, err)
+	if query == "KILL USER app" && onMySQL(t) {
+		s.killUser(t)
+		return
+	}
+	for _, text := range dialect(t, query) {
+		if _, err := s.root.Exec(text, args...); err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
 	}
 }
 
@@ -100,7 +108,7 @@ func (s *mariadb) exec(t *testing.T, query string, args ...any) {
 func (s *mariadb) scalar(t *testing.T, query string, args ...any) string {
 	t.Helper()
 	var v sql.NullString
-	if err := s.root.QueryRow(query, args...).Scan(&v); err != nil {
+	if err := s.root.QueryRow(dialect(t, query)[0], args...).Scan(&v); err != nil {
 		t.Fatalf("%s: %v", query, err)
 	}
 	return v.String
@@ -157,6 +165,9 @@ func newProxy(t testing.TB, a string, change ...func(*Config)) *testProxy {
 	}
 	p := &testProxy{gate: g, dir: &directory{groups: map[string]Group{"main": {Name: "main", Gate: g}},
 		users: map[string]User{testUser: {Name: testUser, Password: testPassword, HostGroup: "main"}}}}
+	if onMySQL(t) {
+		p.dir.groups["main"] = Group{Name: "main", Gate: g, Flavor: api.FlavorMySQL, User: "probe", Password: "probe"}
+	}
 	cfg := Config{Directory: p.dir, SweepInterval: 20 * time.Millisecond}
 	if os.Getenv("ZERO_TEST_LOG") != "" {
 		cfg.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.Debug})
@@ -246,11 +257,13 @@ func (p *testProxy) conn(t *testing.T, change ...func(*driver.Config)) *sql.Conn
 
 func mustExec(t *testing.T, c interface {
 	ExecContext(context.Context, string, ...any) (sql.Result, error)
-}, query string, args ...any) sql.Result {
+}, query string, args ...any) (res sql.Result) {
 	t.Helper()
-	res, err := c.ExecContext(t.Context(), query, args...)
-	if err != nil {
-		t.Fatalf("%s: %v", query, err)
+	for _, text := range dialect(t, query) {
+		var err error
+		if res, err = c.ExecContext(t.Context(), text, args...); err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
 	}
 	return res
 }
@@ -260,7 +273,7 @@ func one(t *testing.T, c interface {
 	QueryContext(context.Context, string, ...any) (*sql.Rows, error)
 }, query string, args ...any) string {
 	t.Helper()
-	rows, err := c.QueryContext(t.Context(), query, args...)
+	rows, err := c.QueryContext(t.Context(), dialect(t, query)[0], args...)
 	if err != nil {
 		t.Fatalf("%s: %v", query, err)
 	}

@@ -115,10 +115,13 @@ func (c *rawClient) mustOK(ok packet.OK, err error) packet.OK {
 }
 
 // query runs a statement with one result.
-func (c *rawClient) query(text string) rawResult {
+func (c *rawClient) query(text string) (r rawResult) {
 	c.t.Helper()
-	c.send(packet.ComQuery, []byte(text)...)
-	return c.result()
+	for _, text := range dialect(c.t, text) {
+		c.send(packet.ComQuery, []byte(text)...)
+		r = c.result()
+	}
+	return r
 }
 
 // value runs a query and returns the first value of its only row.
@@ -144,7 +147,7 @@ func (c *rawClient) must(text string) rawResult {
 // prepare prepares a statement and returns its id.
 func (c *rawClient) prepare(text string) (id uint32, params, columns int) {
 	c.t.Helper()
-	c.send(packet.ComStmtPrepare, []byte(text)...)
+	c.send(packet.ComStmtPrepare, []byte(dialect(c.t, text)[0])...)
 	p := c.packet()
 	if p[0] != packet.HeadOK {
 		e, _ := packet.ParseERR(p)

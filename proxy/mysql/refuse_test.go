@@ -70,6 +70,9 @@ func TestRefusedStatementThatOthersCountOn(t *testing.T) {
 					}
 					first := append([]byte{packet.ComQuery}, tt.first...)
 					if prepared {
+						if slices.Contains([]string{"BEGIN", "START TRANSACTION", "XA", "LOCK TABLES", "USE"}, tt.name) {
+							onlyMariaDB(t, "this statement in the binary protocol")
+						}
 						id, _, _ := c.prepare(tt.first)
 						first = slices.Concat([]byte{packet.ComStmtExecute}, u32(id), []byte{0, 1, 0, 0, 0})
 					}

@@ -3,6 +3,7 @@ package mysql
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
@@ -11,6 +12,9 @@ import (
 
 // errKilledUnderway: the server announced the end of the connection instead of an answer.
 var errKilledUnderway = errors.New("connection was killed")
+
+// farewells are the errors by which a server announces that end.
+var farewells = []uint16{packet.CodeConnectionKilled, packet.CodeServerShutdown, packet.CodeSessionKilled, packet.CodeIdleTooLong}
 
 const (
 	peekFirst  = 512 // of a result's first packet: enough for most error messages
@@ -29,6 +33,7 @@ type exchange struct {
 
 	tries    int
 	fenced   time.Time // time of the first refusal by a read-only server
+	sentAt   time.Time // not after the first byte went out; set only if the server has a witness
 	inTx     bool      // it was sent inside of a transaction
 	sent     bool      // bytes went out to the server
 	began    bool      // the answer's first byte came in
@@ -90,15 +95,23 @@ func (s *session) relayEnd(b *backend, x *exchange, h head, parse func([]byte) (
 		return errCommitHit
 	}
 	isOK := h.data[0] == packet.HeadOK
+	if err := s.confirm(b, x, ok, !isOK); err != nil {
+		return err
+	}
 	if s.ticket != nil && !s.ticket.Valid() {
 		if err := s.mayRelay(b, ok); err != nil { // R12c
 			return err
 		}
 	}
-	if ok.Status&packet.StatusStateChanged != 0 && b.mariaDB {
+	if ok.Status&packet.StatusStateChanged != 0 && b.tracks() {
 		if h, err = s.takeChanges(b, x, h); err != nil {
 			return err
 		}
+	}
+	if !isOK && b.caps&packet.CapDeprecateEOF == 0 {
+		s.expectReport(b, x)
+	} else {
+		s.state.reportDue = false
 	}
 	if err := s.step(b, x, h); err != nil {
 		return err
@@ -109,7 +122,7 @@ func (s *session) relayEnd(b *backend, x *exchange, h head, parse func([]byte) (
 	}
 	if ok.InsertID != 0 {
 		s.state.setInsertID(ok.InsertID)
-		if b.mariaDB {
+		if b.tracks() {
 			s.state.left.made(sqltext.LeftReportedID)
 		}
 	}
@@ -133,7 +146,7 @@ func (s *session) relayERR(b *backend, x *exchange) error {
 		return err
 	}
 	first := x.results == 0 && x.seq == x.cmd.seq
-	if first && x.repeatable() && (e.Code == packet.CodeConnectionKilled || e.Code == packet.CodeServerShutdown || e.Code == packet.CodeSessionKilled) {
+	if first && x.repeatable() && slices.Contains(farewells, e.Code) {
 		x.began = false
 		return fmt.Errorf("%w: %w", errKilledUnderway, e)
 	}
@@ -175,7 +188,7 @@ func (s *session) relayRows(b *backend, x *exchange, h head) error {
 		if eof.Status&packet.StatusCursorExists != 0 { // the rows are fetched later
 			return s.relayEnd(b, x, h, packet.ParseEOF)
 		}
-		if eof.Status&packet.StatusStateChanged != 0 && b.mariaDB {
+		if eof.Status&packet.StatusStateChanged != 0 && b.tracks() {
 			if h, err = s.takeChanges(b, x, h); err != nil {
 				return err
 			}

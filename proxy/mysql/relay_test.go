@@ -27,12 +27,12 @@ func TestQueryResults(t *testing.T) {
 			blob := bytes.Repeat([]byte{0, 1, 0xfe, 0xff, '\'', '\\'}, 1000)
 			when := time.Date(2024, 2, 29, 23, 59, 59, 123456000, time.UTC)
 			res := mustExec(t, c, "INSERT INTO types (i,u,d,n,s,b,t,y,j,z) VALUES (?,?,?,?,?,?,?,?,?,?)",
-				-1<<63, uint64(1<<64-1), 1.5e300, "123456789012345.12345", "grün 🌱", blob, when, 2024, `{"a":1}`, "-12:34:56.789")
+				-1<<63, uint64(1<<64-1), 1.5e300, "123456789012345.12345", "grün 🌱", blob, when, 2024, `{"a": 1}`, "-12:34:56.789")
 			if id, err := res.LastInsertId(); err != nil || id != 1 {
 				t.Errorf("insert id %d, %v", id, err)
 			}
 			mustExec(t, c, "INSERT INTO types (i) VALUES (?)", nil)
-			want := "-9223372036854775808|18446744073709551615|1.5e300|123456789012345.12345|grün 🌱|2024-02-29 23:59:59.123456|2024|{\"a\":1}|-12:34:56.789"
+			want := "-9223372036854775808|18446744073709551615|1.5e300|123456789012345.12345|grün 🌱|2024-02-29 23:59:59.123456|2024|{\"a\": 1}|-12:34:56.789"
 			got := one(t, c, "SELECT i,u,d,n,s,t,y,j,z FROM types WHERE id=?", 1)
 			if norm := strings.ReplaceAll(got, "1.5e+300", "1.5e300"); norm != want {
 				t.Errorf("got  %s\nwant %s", norm, want)
@@ -258,7 +258,7 @@ func TestTicketFollowsTheTransaction(t *testing.T) {
 		{"XA START 'x'", false, 1},
 		{"INSERT INTO tick VALUES (5)", false, 1},
 		{"XA END 'x'", false, 1},
-		{"XA PREPARE 'x'", false, 1},
+		{"XA PREPARE 'x'", false, map[bool]int{false: 1, true: 0}[onMySQL(t)]}, // MySQL detaches the transaction from its session
 		{"XA COMMIT 'x'", false, 0},
 		{"SELECT * FROM tick FOR UPDATE", false, 0},
 		{"nonsense", true, 0},

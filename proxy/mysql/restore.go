@@ -145,69 +145,6 @@ func (s *session) readVariable(b *backend, key string) (string, error) {
 	return "SET SESSION " + sqltext.QuoteName(key) + "=" + value, nil
 }
 
-// readSingleRow reads one row of four columns, and the type of the first column. It consumes the
-// whole answer even if the row is unusable.
-func readSingleRow(b *backend) (kind byte, row [][]byte, err error) {
-	defer b.settle()
-	payload, _, err := b.readPayload(maxCapturedSize)
-	if err != nil {
-		return 0, nil, brokenAnswer(err)
-	}
-	if len(payload) > 0 && payload[0] == packet.HeadERR {
-		return 0, nil, serverError(payload)
-	}
-	columns, _, err := packet.ReadLenenc(payload)
-	if err != nil || columns != 4 {
-		return 0, nil, brokenAnswer(packet.ErrMalformed)
-	}
-	for i := range columns {
-		if payload, _, err = b.readPayload(maxCapturedSize); err != nil {
-			return 0, nil, brokenAnswer(err)
-		}
-		if i == 0 {
-			if kind, err = packet.ColumnType(payload, b.extended); err != nil {
-				return 0, nil, brokenAnswer(err)
-			}
-		}
-	}
-	if b.caps&packet.CapDeprecateEOF == 0 {
-		if _, _, err = b.readPayload(maxCapturedSize); err != nil {
-			return 0, nil, brokenAnswer(err)
-		}
-	}
-	for {
-		h, err := b.peek(peekRow)
-		switch {
-		case err != nil:
-			return 0, nil, brokenAnswer(err)
-		case h.size > 0 && h.data[0] == packet.HeadEOF && h.size < packet.MaxPayload && (b.caps&packet.CapDeprecateEOF != 0 || h.size < 9):
-			if _, err := b.skipPacket(h); err != nil {
-				return 0, nil, brokenAnswer(err)
-			}
-			if len(row) != 4 {
-				err = fmt.Errorf("%w: value too long, or none", packet.ErrMalformed)
-			}
-			return kind, row, err
-		case h.size > maxCapturedSize:
-			if _, err := b.skipPacket(h); err != nil {
-				return 0, nil, brokenAnswer(err)
-			}
-		default:
-			if payload, _, err = b.readPayload(maxCapturedSize); err != nil {
-				return 0, nil, brokenAnswer(err)
-			}
-			if len(payload) > 0 && payload[0] == packet.HeadERR { // such as max_statement_time: nothing follows
-				return 0, nil, serverError(payload)
-			}
-			row = packet.SplitRow(payload)
-		}
-	}
-}
-
-// brokenAnswer hides packet.ErrMalformed, which callers tolerate. A partly read answer leaves the
-// connection unusable.
-func brokenAnswer(err error) error { return fmt.Errorf("answer not understood: %v", err) }
-
 // literal returns SQL that gives the same value on any connection. The row holds text, hexadecimal
 // form, character set and collation.
 func literal(kind byte, row [][]byte) (string, error) {

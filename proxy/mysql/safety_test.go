@@ -23,6 +23,7 @@ func TestOKOfAReplacedPrimaryIsNotRelayed(t *testing.T) {
 			case "commit":
 				c.must("BEGIN")
 			case "rows":
+				onlyMariaDB(t, "RETURNING")
 				query = "INSERT INTO replaced (a) SELECT SLEEP(0.3) RETURNING id"
 			}
 			c.send(packet.ComQuery, []byte(query)...)
@@ -122,8 +123,8 @@ func TestPrewarm(t *testing.T) {
 	p := newProxy(t, a.addr)
 	c := raw(t, p.addr, rawCaps)
 	c.must("SET @x = 4")
-	on := func(s *mariadb) string {
-		return s.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE user = ?", testUser)
+	on := func(s *mariadb) string { // MySQL's witness has the same user, and no database
+		return s.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE user = ? AND db = 'shop'", testUser)
 	}
 	old, _, _ := p.gate.Current()
 	p.gate.Hold()

@@ -30,7 +30,7 @@ type Server struct {
 
 	ctx    context.Context // cancelled to abort all sessions
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // sessions, and the sweeper
+	wg     sync.WaitGroup // sessions, witnesses and the sweeper
 
 	examining chan struct{} // a slot for each idle session that is being examined
 
@@ -45,6 +45,7 @@ type Server struct {
 	refusals  map[string]time.Time // the last one at each user's limit
 	overflow  time.Time            // the last refusal at the server's limit
 	nextID    uint32
+	witnesses map[string]*witness // by address
 
 	dialMu sync.Mutex
 	dials  map[string]*dialQueue
@@ -63,6 +64,7 @@ func New(cfg Config) (*Server, error) {
 		sessions:  make(map[uint32]*session),
 		perUser:   make(map[string]int),
 		refusals:  make(map[string]time.Time),
+		witnesses: make(map[string]*witness),
 		dials:     make(map[string]*dialQueue),
 		nextID:    rand.Uint32(), // makes equal ids on two proxies unlikely
 	}
@@ -259,6 +261,7 @@ func (srv *Server) Shutdown(ctx context.Context) error {
 	}
 	srv.cancel()
 	srv.wg.Wait()
+	srv.dismissWitnesses(nil, 0)
 	if len(cut) > 0 {
 		return fmt.Errorf("mysql: shutdown cut off %d sessions: %w", len(cut), context.Cause(ctx))
 	}

@@ -45,6 +45,9 @@ func TestLogin(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
+			if tt.user == "stranger" {
+				onlyMariaDB(t, "one error for every unknown user")
+			}
 			db := p.db(t, func(cfg *driver.Config) { cfg.User, cfg.Passwd, cfg.DBName = tt.user, tt.password, tt.db })
 			defer db.Close()
 			_, err := db.ExecContext(t.Context(), "SELECT 1")
@@ -469,7 +472,7 @@ func TestUnreachable(t *testing.T) {
 	c = p.conn(t)
 	done := make(chan error, 1)
 	go func() {
-		_, err := c.ExecContext(context.Background(), "CREATE OR REPLACE TABLE reached (a INT)")
+		_, err := c.ExecContext(context.Background(), "CREATE TABLE reached (a INT)")
 		done <- err
 	}()
 	p.gate.Hold()

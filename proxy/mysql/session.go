@@ -59,6 +59,8 @@ type session struct {
 
 	unverified  bool // verify has something to compare
 	changedRows bool // ROW_COUNT() is positive
+	warned      bool // the client may be about to read warnings, which verify would clear
+	wrote       bool // the current transaction or command may have written
 	storedKill  bool // a variable or a PREPAREd statement may hold a KILL
 
 	kills killWatch
@@ -117,11 +119,16 @@ type backend struct {
 	busy     bool    // between the first byte of a command and the last of its answer
 	opened   lease.Instant
 	mariaDB  bool
+	mysql8   bool     // MySQL 8 or later. The proxy tracks no sessions on a server that is neither
+	witness  *witness // nil: the server's OK needs no confirmation
 	tracking tracking
 	values   []string // that missedUnnamed has found on this connection
 
 	loginSettings string // restores sql_mode and character sets as after the login; read only for a session with prepared statements
 }
+
+// tracks reports whether the proxy uses the server's session trackers.
+func (b *backend) tracks() bool { return b.mariaDB || b.mysql8 }
 
 // run serves the client until it leaves.
 func (s *session) run(ctx context.Context) {
@@ -233,8 +240,10 @@ func (s *session) awaitClient() error {
 		}
 		s.idle, s.asks, s.sweeps = true, s.hasToAsk() || s.unverified, 0
 		if s.unverified && !s.inTransaction() {
-			s.sweeps = 2 // a whole interval of rest
-			if _, open, _ := s.group.Gate.Current(); !open {
+			if s.verifiesUnnoticed() {
+				s.sweeps = 2 // a whole interval of rest
+			}
+			if _, open, _ := s.group.Gate.Current(); !open && !s.warned {
 				s.wake() // AskAhead may just have missed the session
 			}
 		}
@@ -339,7 +348,7 @@ func (s *session) loseBackend() {
 	s.srv.stats.backends.Add(-1)
 	s.status &^= packet.StatusInTrans
 	s.state.left.lose(s.state.left.present)
-	s.unverified, s.changedRows = false, false
+	s.unverified, s.changedRows, s.state.reportDue = false, false, false
 	if len(s.unread) > 0 {
 		s.state.pin("the value of " + s.unread[0] + " could not be read before its server was gone")
 		s.unread = nil
@@ -350,9 +359,7 @@ func (s *session) loseBackend() {
 // busy connection gets no COM_QUIT, because the bytes would become part of the command.
 func (s *session) leaveBackend() {
 	if b := s.backend; b != nil && !b.busy {
-		b.writeTimeout = 0
-		_ = b.nc.SetWriteDeadline(soon())
-		_ = b.write([]byte{1, 0, 0, 0, packet.ComQuit}) // it is closed in any case
+		b.quit()
 	}
 	s.loseBackend()
 }

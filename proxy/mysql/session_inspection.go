@@ -19,7 +19,7 @@ import (
 // Only the session's server knows those changes. In a planned switch the proxy asks that server
 // after writes are held, and before the server's connections are closed (AskAhead).
 
-// examineQuery counts a connection's unmovable objects and lists its variables. RELEASE_ALL_LOCKS()
+// examineQuery is MariaDB's. It counts a connection's unmovable objects and lists its variables. RELEASE_ALL_LOCKS()
 // is the only way to detect locks with unknown names.
 const examineQuery = `SELECT CONCAT(RELEASE_ALL_LOCKS(),' ',(SELECT CONCAT_WS(' ',SUM(IF(VARIABLE_NAME='COM_CREATE_TEMPORARY_TABLE',VARIABLE_VALUE,0)),
 SUM(IF(VARIABLE_NAME='COM_HA_OPEN',VARIABLE_VALUE,0)),SUM(IF(VARIABLE_NAME='COM_PREPARE_SQL',VARIABLE_VALUE,0))) FROM information_schema.SESSION_STATUS
@@ -44,6 +44,9 @@ func (s *session) ask() error {
 	s.verify(leavingTimeout)
 	if s.hasToAsk() {
 		s.state.left.lose(sqltext.LeftCounts) // the questions overwrite the counts
+		if !s.verifiesUnnoticed() {
+			s.state.left.lose(sqltext.LeftWarnings)
+		}
 	}
 	if s.state.left.present&sqltext.LeftInsertID != 0 && s.backend != nil && quiet(s.backend.nc) {
 		s.unread = append(s.unread, insertIDKey)
@@ -57,7 +60,7 @@ func (s *session) ask() error {
 		return nil
 	}
 	s.state.left.lose(sqltext.LeftWarnings) // a query of tables clears them
-	keys, err := s.examine(b)
+	found, err := s.examine(b)
 	var refused *packet.Error
 	switch {
 	case errors.Is(err, errLocksReleased):
@@ -68,11 +71,13 @@ func (s *session) ask() error {
 	case err != nil:
 		return s.lost(false, err)
 	}
-	if err := s.capture(b, keys); err != nil {
+	if err := s.capture(b, found.keys); err != nil {
 		return s.lost(false, err)
 	}
-	s.state.unseen, s.state.scopeUnknown = "", false
-	s.state.left.present &^= sqltext.LeftUnnamedVariable
+	s.state.unseen, s.state.changedUnseen, s.state.scopeUnknown = "", false, false
+	if !found.unlisted {
+		s.state.left.present &^= sqltext.LeftUnnamedVariable
+	}
 	return nil
 }
 
@@ -92,67 +97,81 @@ func (s *session) tied() bool {
 	return s.unmovable() != ""
 }
 
-// examine returns the names of the session's variables, and pins the session if it has unmovable
-// state.
-func (s *session) examine(b *backend) (keys []string, err error) {
-	if err := b.readWithin(s.questionTimeout(b)); err != nil {
-		return nil, err
+// inspection is what a server knows about a session.
+type inspection struct {
+	locks, temporary, handlers, prepared int
+
+	lastInsertID uint64
+	db           string
+	keys         []string // of its variables
+	unlisted     bool     // keys may lack user variables
+}
+
+// examine inspects the session, and pins it if it has unmovable state.
+func (s *session) examine(b *backend) (inspection, error) {
+	inspect := s.inspectMariaDB
+	if b.mysql8 {
+		inspect = s.inspectMySQL
 	}
-	if err := b.write(packet.AppendQuery(nil, b.caps, examineQuery)); err != nil {
-		return nil, err
-	}
-	_, row, err := readSingleRow(b)
-	if err != nil {
-		return nil, err
-	}
-	var locks, temporary, handlers, prepared int
-	var lastInsertID uint64
-	if _, err := fmt.Sscan(string(row[0]), &locks, &temporary, &handlers, &prepared, &lastInsertID); err != nil {
-		return nil, fmt.Errorf("%w: what the session has done: %q", packet.ErrMalformed, row[0])
-	}
-	what := s.state.unseen
-	for _, found := range []struct {
+	found, err := inspect(b)
+	for _, object := range []struct {
 		there  bool
 		reason string
 	}{
-		{locks > 0, "a lock of GET_LOCK"}, {temporary > 0, "temporary tables"}, {handlers > 0, "a HANDLER"},
-		{prepared > s.state.countPrepared(), "a statement of PREPARE"},
+		{found.locks > 0, "a lock of GET_LOCK"}, {found.temporary > 0, "temporary tables"}, {found.handlers > 0, "a HANDLER"},
+		{found.prepared > s.state.countPrepared(), "a statement of PREPARE"},
 	} {
-		if found.there {
-			s.state.pin("it has run " + what + ", and has or had " + found.reason)
+		if object.there {
+			s.state.pin("it has run " + s.state.unseen + ", and has or had " + object.reason)
 		}
 	}
-	if locks > 0 {
-		return nil, errLocksReleased
+	if found.locks > 0 {
+		return found, errLocksReleased
 	}
-	for _, list := range row[2:] {
-		count, names, _ := bytes.Cut(list, []byte(" "))
-		fields := bytes.Fields(names)
-		if n, err := strconv.Atoi(string(count)); err != nil || n != len(fields) {
-			return nil, fmt.Errorf("%w: %d of %s names of variables", packet.ErrMalformed, len(fields), count) // group_concat_max_len is short
-		}
-		for _, field := range fields {
-			name, err := hex.DecodeString(string(field))
-			if err != nil {
-				return nil, fmt.Errorf("%w: name of a variable: %w", packet.ErrMalformed, err)
-			}
-			keys = append(keys, string(name))
-		}
+	if err != nil {
+		return found, err
 	}
 	// The server's list omits a variable that a routine has set back to the global value.
 	for key, r := range s.state.records {
 		if strings.HasPrefix(r.text, "SET SESSION `") && key != "timestamp" && !strings.HasPrefix(key, "session_track_") {
-			keys = append(keys, key)
+			found.keys = append(found.keys, key)
 		}
 	}
 	if s.state.scopeUnknown {
-		keys = append(keys, scopeVariables...)
+		found.keys = append(found.keys, scopeVariables...)
 	}
-	slices.Sort(keys) // a character set precedes its collation
-	keys = slices.Compact(keys)
-	s.state.db = string(row[1])
-	s.state.setInsertID(lastInsertID)
-	return keys, nil
+	slices.Sort(found.keys) // a character set precedes its collation
+	found.keys = slices.Compact(found.keys)
+	s.state.db = found.db
+	s.state.setInsertID(found.lastInsertID)
+	return found, nil
+}
+
+// inspectMariaDB asks a MariaDB server about the session.
+func (s *session) inspectMariaDB(b *backend) (found inspection, err error) {
+	row, err := b.queryRow(examineQuery, 4, s.questionTimeout(b))
+	if err != nil {
+		return found, err
+	}
+	if _, err := fmt.Sscan(string(row[0]), &found.locks, &found.temporary, &found.handlers, &found.prepared, &found.lastInsertID); err != nil {
+		return found, fmt.Errorf("%w: what the session has done: %q", packet.ErrMalformed, row[0])
+	}
+	found.db = string(row[1])
+	for _, list := range row[2:] {
+		count, names, _ := bytes.Cut(list, []byte(" "))
+		fields := bytes.Fields(names)
+		if n, err := strconv.Atoi(string(count)); err != nil || n != len(fields) {
+			return found, fmt.Errorf("%w: %d of %s names of variables", packet.ErrMalformed, len(fields), count) // group_concat_max_len is short
+		}
+		for _, field := range fields {
+			name, err := hex.DecodeString(string(field))
+			if err != nil {
+				return found, fmt.Errorf("%w: name of a variable: %w", packet.ErrMalformed, err)
+			}
+			found.keys = append(found.keys, string(name))
+		}
+	}
+	return found, nil
 }
 
 // countPrepared counts the recorded PREPARE statements.
@@ -224,7 +243,9 @@ const maxExamining = 16
 
 // askWoken serves wake.
 func (s *session) askWoken() error {
-	s.verify(s.srv.cfg.Dialer.Timeout)
+	if s.verifiesUnnoticed() {
+		s.verify(s.srv.cfg.Dialer.Timeout)
+	}
 	if s.state.unseen != "" && !s.inTransaction() {
 		select {
 		case s.srv.examining <- struct{}{}:

@@ -46,11 +46,11 @@ func TestUnseenStateMovesWithAHeldWrite(t *testing.T) {
 	t.Parallel()
 	a, b := servers(t)
 	for _, s := range []*mariadb{a, b} {
-		s.exec(t, "SET sql_log_bin=0; CREATE OR REPLACE TABLE shop.basket (n INT); CREATE OR REPLACE PROCEDURE shop.sets() SET @v=5; SET sql_log_bin=1")
+		s.exec(t, "SET sql_log_bin=0; CREATE OR REPLACE TABLE shop.basket (n INT); CREATE OR REPLACE PROCEDURE shop.assigns() SET @v=5; SET sql_log_bin=1")
 	}
 	p := newProxy(t, a.addr)
 	c := raw(t, p.addr, rawCaps&^packet.CapNoSchema)
-	c.must("CALL sets()")
+	c.must("CALL assigns()")
 	p.gate.Hold()
 	c.send(packet.ComQuery, []byte("INSERT INTO basket VALUES (@v)")...)
 	eventually(t, "held", func() bool { n, _ := p.gate.Held(); return n == 1 })

@@ -28,6 +28,9 @@ type sessionState struct {
 	pins       map[string]bool // further reasons why the session cannot be moved
 	unseen     string          // the routine or statement that may have changed the session invisibly
 
+	changedUnseen bool // on MySQL, the routine or statement of unseen has changed the session, or ran without the tracker
+	reportDue     bool // MySQL may still report a change by an earlier statement
+
 	hasVariables    bool // records has a user variable
 	scopeUnknown    bool // sql_mode or a character set may differ from the records
 	nextTransaction bool // a routine's SET TRANSACTION is pending

@@ -176,14 +176,14 @@ func runWriter(ctx context.Context, p *testProxy, w int) (n int, err error) {
 			return 0, err
 		}
 	}
-	var insert, count, begin, commit *sql.Stmt
+	var insert, count, commit *sql.Stmt
 	for _, s := range []struct {
 		stmt *(*sql.Stmt)
 		text string
 	}{
 		{&insert, "INSERT INTO log VALUES (?, ?, ?, @@port)"},
 		{&count, "INSERT INTO counter VALUES (?, 1) ON DUPLICATE KEY UPDATE n = n + 1"},
-		{&begin, "BEGIN"}, {&commit, "COMMIT"},
+		{&commit, "COMMIT"},
 	} {
 		if *s.stmt, err = c.PrepareContext(bg, s.text); err != nil {
 			return 0, err
@@ -199,7 +199,7 @@ func runWriter(ctx context.Context, p *testProxy, w int) (n int, err error) {
 		seq := n + 1
 		if w%2 == 1 {
 			if !manual {
-				do(begin)
+				_, err = c.ExecContext(bg, "BEGIN") // MySQL cannot prepare it
 			}
 			do(insert, w, seq, 0)
 			do(count, w)

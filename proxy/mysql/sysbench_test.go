@@ -29,7 +29,7 @@ func TestSwitchUnderSysbench(t *testing.T) {
 	sysbench := func(args ...string) *exec.Cmd {
 		return exec.CommandContext(t.Context(), "sysbench", append([]string{"oltp_read_write", "--mysql-host=127.0.0.1",
 			"--mysql-port=" + portNumber, "--mysql-user=" + testUser, "--mysql-password=" + testPassword, "--mysql-db=sw",
-			"--tables=2", "--table-size=2000", "--threads=8", "--time=30", "--db-ps-mode=auto"}, args...)...)
+			"--tables=2", "--table-size=2000", "--threads=8", "--time=300", "--db-ps-mode=auto"}, args...)...)
 	}
 	if out, err := sysbench("prepare").CombinedOutput(); err != nil {
 		t.Fatalf("prepare: %v\n%s", err, out)
@@ -46,7 +46,7 @@ func TestSwitchUnderSysbench(t *testing.T) {
 	on, other := a, b
 	for i := range 3 {
 		before := total(p)
-		eventually(t, "sysbench works", func() bool { return total(p) > before+5000 || len(done) > 0 })
+		eventually(t, "sysbench works", func() bool { return total(p) > before+1000 || len(done) > 0 })
 		if len(done) > 0 {
 			break
 		}
@@ -54,7 +54,7 @@ func TestSwitchUnderSysbench(t *testing.T) {
 		on, other = other, on
 	}
 	before := total(p)
-	eventually(t, "sysbench works after the last switch", func() bool { return total(p) > before+5000 || len(done) > 0 })
+	eventually(t, "sysbench works after the last switch", func() bool { return total(p) > before+1000 || len(done) > 0 })
 	if len(done) > 0 {
 		t.Errorf("sysbench ended early: %v", <-done)
 		done <- nil

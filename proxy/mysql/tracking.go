@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,7 +12,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
-// tracking holds the session trackers of a connection to MariaDB.
+// tracking holds the session trackers of a server connection.
 type tracking struct {
 	proxy  packet.Trackers // turned on by the proxy
 	client packet.Trackers // on without the proxy; valid while proxy is not empty
@@ -27,8 +28,10 @@ const (
 // trackersFor returns the trackers that the proxy needs during a command.
 func (s *session) trackersFor(b *backend, x *exchange) packet.Trackers {
 	switch info := x.info; {
-	case !b.mariaDB, info.SeesTrackers:
+	case !b.tracks(), info.SeesTrackers:
 		return 0
+	case b.mysql8 && info.Reads&sqltext.LeftWarnings != 0: // there, a SET clears the warnings
+		return b.tracking.proxy
 	case info.Class < sqltext.ClassRead, len(s.unread) > 0,
 		info.Reads&sqltext.LeftCounts != 0, info.Unseen != "" && s.changedRows: // a SET would change ROW_COUNT()
 		return b.tracking.proxy
@@ -136,7 +139,7 @@ func (s *session) changed(x *exchange, c packet.Changes) {
 		s.state.nextTransaction = strings.HasPrefix(c.Characteristics, "SET ") && (info.Opaque || s.state.nextTransaction)
 	}
 	explained := info.Class == sqltext.ClassSession || info.Announces || x.results < len(info.Effects) && info.Effects[x.results] != nil
-	if c.From&packet.TrackState == 0 || explained && info.Unseen == "" {
+	if c.From&packet.TrackState == 0 || explained && info.Unseen == "" && !s.state.reportDue {
 		return
 	}
 	if info.Dynamic || slices.ContainsFunc(c.Variables, isScopeKey) {
@@ -144,7 +147,24 @@ func (s *session) changed(x *exchange, c packet.Changes) {
 	}
 	// The server reports a change whenever it visits another database, as for a trigger there.
 	visit := c.From&packet.TrackSchema != 0 && !slices.ContainsFunc(c.Variables, func(name string) bool { return name != "last_gtid" })
-	if !visit && s.state.unseen == "" {
-		s.state.unseen = "a trigger or a stored routine"
+	if !visit || info.Unseen != "" || s.state.reportDue {
+		s.state.changeUnseen()
+	}
+}
+
+// changeUnseen records a change of the session that no text has shown.
+func (s *sessionState) changeUnseen() {
+	s.unseen, s.changedUnseen = cmp.Or(s.unseen, "a trigger or a stored routine"), true
+}
+
+// expectReport notes that a statement has ended in an ERR or EOF packet. MySQL reports its changes with the next OK.
+func (s *session) expectReport(b *backend, x *exchange) {
+	s.state.reportDue = s.state.reportDue || b.mysql8 && x.info.Unseen != ""
+}
+
+// noteReports presumes a change by a routine that MySQL's tracker has not watched.
+func (s *session) noteReports(b *backend, x *exchange) {
+	if b.mysql8 && x.info.Unseen != "" && b.tracking.proxy&packet.TrackState == 0 {
+		s.state.changeUnseen()
 	}
 }

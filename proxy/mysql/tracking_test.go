@@ -45,6 +45,9 @@ func (p *testProxy) resting() (idle, asks bool) {
 
 // event plays a step that only a proxied session meets. The old server closes its connections, as in production.
 func (p *testProxy) event(t *testing.T, step string, from, to *mariadb) {
+	if step == "rest" || step == "rollback" {
+		onlyMariaDB(t, "a question that leaves no trace")
+	}
 	idle := func() bool { idle, asks := p.resting(); return idle && (step != "rest" || !asks) }
 	eventually(t, "idle", idle)
 	if step == "switch" || step == "rollback" {
@@ -108,7 +111,10 @@ func TestHiddenStateIsSameOrClosed(t *testing.T) {
 	} {
 		for _, kind := range clientKinds[:2] {
 			t.Run(fmt.Sprintf("%s/%x", name, kind), func(t *testing.T) {
-				steps := strings.Split(tt.script, "|")
+				steps, closed := strings.Split(tt.script, "|"), tt.closed
+				if name == "view" && kind == 0 && onMySQL(t) { // MySQL's EOF packet reports no change
+					closed = "@`a`"
+				}
 				p := newProxy(t, a.addr, func(c *Config) {
 					if !slices.Contains(steps, "rest") {
 						c.SweepInterval = time.Hour
@@ -116,7 +122,7 @@ func TestHiddenStateIsSameOrClosed(t *testing.T) {
 				})
 				want := hiddenSession(t, a.addr, kind).play(steps, func(string) {})
 				got := hiddenSession(t, p.addr, kind).play(steps, func(step string) { p.event(t, step, a, b) })
-				sameOrClosed(t, got, want, tt.closed)
+				sameOrClosed(t, got, want, closed)
 			})
 		}
 	}
@@ -154,7 +160,8 @@ func TestTrackingIsInvisible(t *testing.T) {
 				}
 				return all
 			}
-			if want, got := answer(direct), answer(proxied); !bytes.Equal(got, want) {
+			unasked := onMySQL(t) && (query == "BEGIN" || query == "COMMIT") // MySQL reports these even with its tracker off
+			if want, got := answer(direct), answer(proxied); !bytes.Equal(got, want) && !unasked {
 				t.Errorf("capabilities %#x, step %d, %s:\n got %q\nwant %q", kind, i, query, got, want)
 			}
 		}

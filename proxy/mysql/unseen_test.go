@@ -103,7 +103,7 @@ func TestUnseenStateIsNotMoved(t *testing.T) {
 						c.query(query)
 						return
 					}
-					c.send(packet.ComStmtPrepare, []byte(query)...)
+					c.send(packet.ComStmtPrepare, []byte(dialect(t, query)[0])...)
 					c.answerTo(packet.ComStmtPrepare)
 					c.execute(lastPrepared, 0)
 				}

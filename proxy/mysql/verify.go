@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,7 +17,7 @@ const leavingTimeout = 500 * time.Millisecond
 
 // verify compares the recorded state with the server's, where no tracker reports a difference. An
 // OK packet's id need not be LAST_INSERT_ID(), and a trigger can assign a user variable by := or INTO.
-// The client cannot notice the question, so it may be asked at any time outside a transaction.
+// On MariaDB the client cannot notice the question, so it may be asked at any time outside a transaction.
 func (s *session) verify(timeout time.Duration) {
 	b := s.backend
 	if !s.unverified || s.inTransaction() {
@@ -35,7 +36,12 @@ func (s *session) verify(timeout time.Duration) {
 			questions = append(questions, "CAST("+name+" AS BINARY)<=>CAST("+strings.TrimPrefix(r.text, "SET "+name+"=")+" AS BINARY)")
 		}
 	}
-	answers, err := b.evaluate(questions, timeout)
+	evaluate := b.evaluate
+	if !s.verifiesUnnoticed() {
+		evaluate = b.selectValues
+		s.state.left.lose(sqltext.LeftCounts | sqltext.LeftWarnings)
+	}
+	answers, err := evaluate(questions, timeout)
 	if err != nil {
 		s.log.Debug("cannot verify the session's state", "address", b.primary.Address, "error", err)
 		if _, refused := errors.AsType[*packet.Error](err); !refused && !errors.Is(err, errUnsupported) {
@@ -51,6 +57,24 @@ func (s *session) verify(timeout time.Duration) {
 			s.unread = append(s.unread, key)
 		}
 	}
+}
+
+// verifiesUnnoticed reports whether verify leaves the client's counts and warnings alone. MySQL computes no variable when it prepares.
+func (s *session) verifiesUnnoticed() bool { return s.backend == nil || !s.backend.mysql8 }
+
+// selectValues is evaluate by a query.
+func (b *backend) selectValues(expressions []string, timeout time.Duration) ([]uint64, error) {
+	row, err := b.queryRow("SELECT CAST(("+strings.Join(expressions, ") AS BINARY) v,CAST((")+") AS BINARY) v LIMIT 1", len(expressions), timeout)
+	if err != nil {
+		return nil, err
+	}
+	values := make([]uint64, len(row))
+	for i, text := range row {
+		if values[i], err = strconv.ParseUint(string(text), 10, 16); err != nil {
+			return nil, fmt.Errorf("%w: %w", errUnsupported, err)
+		}
+	}
+	return values, nil
 }
 
 // userVariable returns the SQL name of the user variable with the given key.

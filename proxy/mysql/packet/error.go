@@ -26,6 +26,7 @@ const (
 	CodeMalformed          = 1835 // ER_MALFORMED_PACKET
 	CodeConnectionKilled   = 1927
 	CodeSessionKilled      = 3169
+	CodeIdleTooLong        = 4031 // MySQL's ER_CLIENT_INTERACTION_TIMEOUT
 	StateGeneral           = "HY000"
 	StateConnectionFailure = "08S01" // drivers and pools discard a connection after class 08
 	StateUnresolved        = "08007" // of the SQL standard: transaction resolution unknown

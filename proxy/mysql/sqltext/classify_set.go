@@ -6,8 +6,8 @@ import (
 )
 
 // notReplayed are session variables that a new connection must not be given.
-var notReplayed = FunctionSet(`GTID_SEQ_NO GTID_NEXT PSEUDO_THREAD_ID PSEUDO_SLAVE_MODE SKIP_REPLICATION ERROR_COUNT
-WARNING_COUNT`)
+var notReplayed = FunctionSet(`GTID_SEQ_NO GTID_NEXT PSEUDO_THREAD_ID PSEUDO_SLAVE_MODE PSEUDO_REPLICA_MODE SKIP_REPLICATION
+ERROR_COUNT WARNING_COUNT`)
 
 // forNextStatement are session variables whose values apply to one statement only.
 var forNextStatement = FunctionSet(`INSERT_ID RAND_SEED1 RAND_SEED2`)
@@ -31,7 +31,11 @@ func (c *classifier) set() {
 		c.advance()
 		c.statement()
 		return
-	case "PASSWORD", "DEFAULT", "RESOURCE":
+	case "RESOURCE":
+		c.raise(ClassWrite)
+		c.effect(EffPin, "", "it has run SET RESOURCE GROUP")
+		return
+	case "PASSWORD", "DEFAULT":
 		c.raise(ClassWrite)
 		return
 	case "ROLE":
@@ -207,7 +211,7 @@ func (c *classifier) variableAssignment(in scope) {
 		} else {
 			c.out.Leaves |= LeftInsertID
 		}
-	case notReplayed[upper]:
+	case notReplayed[upper] && !(upper == "GTID_NEXT" && literal && isAutomatic(value)):
 		c.effect(EffPin, "", "it has set "+key)
 	case forNextStatement[upper]:
 		if literal {
@@ -220,6 +224,12 @@ func (c *classifier) variableAssignment(in scope) {
 	default:
 		c.effect(EffSet, key, "SET SESSION "+QuoteName(key)+"="+value)
 	}
+}
+
+// isAutomatic reports whether a value of gtid_next leaves the numbers to the server. Such a value may have a tag.
+func isAutomatic(value string) bool {
+	word, _, _ := strings.Cut(strings.Trim(value, "'"), ":")
+	return strings.EqualFold(word, "AUTOMATIC")
 }
 
 // expression reads a value up to the next comma outside parentheses. literal reports whether the

@@ -205,6 +205,7 @@ func TestClassify(t *testing.T) {
 		{"set session transaction isolation level serializable, read only", ClassSession, "set transaction isolation access = SET SESSION TRANSACTION isolation level serializable, read only"},
 		{"set transaction isolation level serializable", ClassSession, "once transaction isolation = SET transaction isolation level serializable"},
 		{"set global transaction read only", ClassWrite, ""},
+		{"SET gtid_next='automatic:blue'", ClassSession, "set gtid_next = SET SESSION `gtid_next`='automatic:blue'"},
 		{"set role r", ClassSession, "set role = SET ROLE r"},
 		{"set password = 'x'", ClassWrite, ""},
 		{"set default role r for u", ClassWrite, ""},
