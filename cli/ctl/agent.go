@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -107,6 +108,11 @@ datasource's own binlog. --role slave shows how far it has executed its source's
 
 // binlogText shows a position with the names that it has on the server.
 func binlogText(t *text, b *api.Binlog) {
+	if commonOf(b.GTIDBinlogPos, b.GTIDSlavePos, b.GTIDIOPos).IsMySQL() {
+		t.Fields(slices.Concat([]string{"position", binlogPosition(b)},
+			setFields("logged", b.GTIDBinlogPos), setFields("gtid_executed", b.GTIDSlavePos), setFields("received", b.GTIDIOPos))...)
+		return
+	}
 	t.Fields("position", binlogPosition(b),
 		"gtid_binlog_pos", b.GTIDBinlogPos, "gtid_binlog_state", b.GTIDBinlogState,
 		"gtid_slave_pos", b.GTIDSlavePos, "gtid_io_pos", b.GTIDIOPos)

@@ -197,7 +197,7 @@ func surveyText(t *text, s restore.Survey) {
 	}))
 	primary := "never confirmed"
 	if m := s.Primary; !m.Time.IsZero() {
-		primary = fmt.Sprintf("%s at %s, confirmed %s", m.Server, m.Position(), targetTime(m.Time))
+		primary = fmt.Sprintf("%s at %s, confirmed %s", m.Server, m.Set(), targetTime(m.Time))
 	}
 	fields := []string{"binary logs", fmt.Sprintf("%d segments, %s", s.Segments, bytesText(uint64(s.Stored))),
 		"primary", primary, "lost branches", strings.Join(s.Branches, " ")}

@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/dump"
 	"github.com/zerokeeper/zero/agent/backup/search"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 func (a *app) backupFindCommand() *cobra.Command {
@@ -40,7 +41,9 @@ Exit code 5 means that a part of the archive could not be searched. It needs no 
 		}
 		name, err := chosenName(cmd)
 		if err == nil && flags.Changed("branch") {
-			q.Branch, err = parsePosition("branch", *branch)
+			if q.BranchSet, err = gtid.Parse(*branch); err != nil || q.BranchSet.Empty() {
+				err = badPosition("branch", *branch)
+			}
 		}
 		if err != nil {
 			return err

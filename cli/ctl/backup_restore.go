@@ -21,7 +21,7 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 	var table *tableRestore
 	cmd := a.restoring(&cobra.Command{
 		Use: "restore GROUP", Short: "Build a data directory, or bring back one table, at a point in time",
-		Long: `Builds a MariaDB data directory on this host from a full backup and the binary logs.
+		Long: `Builds a data directory on this host from a full backup and the binary logs.
 The default target is the end of the archive. The command proves that it has reached
 the target, or fails and says how far the archive goes. It needs no keeper.
 

@@ -84,18 +84,12 @@ is interrupted. The old data stays on disk, and the old history in the archive.`
 }
 
 func rewindTarget(t restore.Target) api.RewindTarget {
-	target := api.RewindTarget{Backup: t.Backup}
+	target := api.RewindTarget{Backup: t.Backup, ToGTID: t.GTIDText(), BeforeGTID: t.BeforeText()}
 	if !t.Time.IsZero() {
 		target.ToTime = t.Time.UTC().Format(time.RFC3339)
 	}
 	if !t.AsOf.IsZero() {
 		target.AsOf = t.AsOf.UTC().Format(time.RFC3339)
-	}
-	if t.GTID != nil {
-		target.ToGTID = t.GTID.String()
-	}
-	if t.Before.Seq != 0 {
-		target.BeforeGTID = t.Before.String()
 	}
 	return target
 }

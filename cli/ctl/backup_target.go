@@ -7,15 +7,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent/backup/restore"
-	"github.com/zerokeeper/zero/agent/mysql"
 )
 
 // targetFlags gives cmd the flags that choose a restore's target. The returned function reads them, and its errors are usage errors.
 func targetFlags(cmd *cobra.Command) func() (restore.Target, error) {
 	flags := cmd.Flags()
 	toTime := flags.String("to-time", "", "stop before this `time`, such as 2026-03-01T14:30:00Z")
-	toGTID := flags.String("to-gtid", "", "stop after this `position`, such as 0-1-4711")
-	before := flags.String("before-gtid", "", "stop just before this `transaction`, such as 0-1-4712, in all domains")
+	toGTID := flags.String("to-gtid", "", "stop after this `position`, such as 0-1-4711; on MySQL a whole set, or one GTID")
+	before := flags.String("before-gtid", "", "stop just before this `transaction`, such as 0-1-4712 or UUID:4712, in all domains")
 	asOf := flags.String("as-of", "", "ignore what the group wrote after this `time`, to get behind an earlier restore or a reinstallation")
 	from := flags.String("from", "", "`id` of the full backup; by default the newest before the target")
 	return func() (t restore.Target, err error) {
@@ -28,10 +27,12 @@ func targetFlags(cmd *cobra.Command) func() (restore.Target, error) {
 		case byTime:
 			t.Time, err = parseTargetTime("to-time", *toTime)
 		case byGTID:
-			t.GTID, err = parsePosition("to-gtid", *toGTID)
+			if t.SetGTID(*toGTID) != nil {
+				err = badPosition("to-gtid", *toGTID)
+			}
 		case byNext:
-			if t.Before, err = mysql.ParseGTID(*before); err != nil || t.Before.Seq == 0 {
-				err = usage("--before-gtid %q: want one domain-server-sequence, such as 0-1-4712", *before)
+			if t.SetBefore(*before) != nil {
+				err = usage("--before-gtid %q: want one domain-server-sequence, such as 0-1-4712, or on MySQL one UUID:number", *before)
 			}
 		}
 		if err == nil && flags.Changed("as-of") {
@@ -51,10 +52,6 @@ func parseTargetTime(flag, text string) (time.Time, error) {
 	return t, nil
 }
 
-func parsePosition(flag, text string) (mysql.GTIDPos, error) {
-	pos, err := mysql.ParseGTIDPos(text)
-	if err != nil || len(pos) == 0 {
-		return nil, usage("--%s %q: want one domain-server-sequence for each domain, such as 0-1-4711", flag, text)
-	}
-	return pos, nil
+func badPosition(flag, text string) error {
+	return usage("--%s %q: want one domain-server-sequence for each domain, such as 0-1-4711, or a GTID set of MySQL", flag, text)
 }

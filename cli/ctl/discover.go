@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -30,6 +31,9 @@ func DiscoverMySQL(ctx context.Context, r DiscoverRequest) (*Topology, error) {
 // topologyOf reduces a discovery to the servers and their failed rules.
 func topologyOf(found mysql.Topology) *Topology {
 	t := &Topology{Primary: serverOf(found.Primary), Replicas: []Server{}, Findings: findingsAbout(found.Primary)}
+	if found.Primary.State.Flavor == mysql.MySQL {
+		t.Flavor = api.FlavorMySQL
+	}
 	for _, m := range found.Replicas {
 		if m.Address != "" {
 			t.Replicas = append(t.Replicas, serverOf(m))
@@ -53,17 +57,17 @@ func serverOf(m mysql.Member) Server {
 	return s
 }
 
-// findingsAbout lists a server's failed rules. Two are only advice: the agent enables semi-sync, and an old patch
-// level costs only a rebuild.
+// findingsAbout lists a server's failed rules. Three are only advice: the agent enables semi-sync, an old patch
+// level costs only a rebuild, and the agent sees the events that the import could not.
 func findingsAbout(m mysql.Member) []Finding {
 	name := m.Address
 	if name == "" {
 		name = fmt.Sprintf("server_id %d", m.ServerID)
 	}
-	out := []Finding{}
+	out, advice := []Finding{}, []string{mysql.RuleSemiSync, mysql.RulePatchLevel, mysql.RuleEvents}
 	for _, f := range m.Findings {
 		if !f.OK {
-			out = append(out, Finding{Server: name, Rule: f.Rule, Problem: f.Rule != mysql.RuleSemiSync && f.Rule != mysql.RulePatchLevel, Input: f.Input, Detail: f.Detail})
+			out = append(out, Finding{Server: name, Rule: f.Rule, Problem: !slices.Contains(advice, f.Rule), Input: f.Input, Detail: f.Detail})
 		}
 	}
 	return out

@@ -84,7 +84,7 @@ func groupText(t *text, groups []api.Group) {
 		if i > 0 {
 			t.Line("")
 		}
-		t.Fields("group", g.Name, "cluster", g.Cluster,
+		t.Fields("group", g.Name, "cluster", g.Cluster, "flavor", g.Flavor,
 			"writable", fmt.Sprintf("%d, %s", g.Writable, g.Primary),
 			"stamp", fmt.Sprintf("%s (epoch.generation.step), last committed generation %d", g.Stamp, g.Committed),
 			"open switch", g.OpenSwitch, "last switch", g.LastSwitch, "policy", g.Policy, "failsafe", failsafeText(g), "hung after", hungAfter(g))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
@@ -28,6 +29,7 @@ type DiscoverRequest struct {
 
 // Topology is a replication setup.
 type Topology struct {
+	Flavor   string    `json:"flavor,omitempty"` // api.FlavorMySQL, or empty for MariaDB
 	Primary  Server    `json:"primary"`
 	Replicas []Server  `json:"replicas"`
 	Findings []Finding `json:"findings"`
@@ -68,7 +70,7 @@ func (a *app) groupImportCommand() *cobra.Command {
 stdout. Problems of the setup go to stderr and cause exit code 5. The command changes
 nothing and contacts no keeper. "zeroagent init --print-sql --import-host HOST" prints a
 suitable account. If the replicas use TLS, comments give the matching settings for
-their agents.`,
+their agents. For MySQL the configuration names the flavor and turns auto_clone on.`,
 		Example: `  zeroctl group import --primary 10.0.0.21:3306 --user zero_import --password-ref '${file:/etc/zero/import.password}' \
           --probe-password-ref '${file:/etc/zero/probe.password}' > zero.yaml
   zeroctl config validate zero.yaml`,
@@ -168,6 +170,10 @@ func importYAML(f importFlags, found *Topology, now time.Time) string {
 		fmt.Fprintf(&b, "  password: %q\n", f.probeRef)
 	}
 	fmt.Fprintf(&b, "host_groups:\n  - name: %q\n", f.group)
+	if found.Flavor == api.FlavorMySQL {
+		b.WriteString("    flavor: mysql\n    switch:\n")
+		b.WriteString("      # A MySQL primary that crashes often keeps transactions that no replica has. It returns through a clone.\n      auto_clone: true\n")
+	}
 	b.WriteString("    # The position is the index; index 0 is the primary now.\n    active_write: 0\n    write:\n")
 	fmt.Fprintf(&b, "      - %q%s\n", found.Primary.Address, comment(found.Primary.Version))
 	for _, r := range found.Replicas {
@@ -178,7 +184,7 @@ func importYAML(f importFlags, found *Topology, now time.Time) string {
 		fmt.Fprintf(&b, "      %s- %q%s\n", mark, r.Address, comment(r.Version))
 	}
 	if observers := observersOf(found.Replicas); len(observers) > 0 {
-		b.WriteString("    # These have a MASTER_DELAY. An observer keeps it, and is never promoted.\n    observers:\n")
+		b.WriteString("    # These have a " + found.Primary.delayOption() + ". An observer keeps it, and is never promoted.\n    observers:\n")
 		for _, address := range observers {
 			fmt.Fprintf(&b, "      - %q\n", address)
 		}
@@ -201,6 +207,13 @@ func observersOf(replicas []Server) (list []string) {
 	return list
 }
 
+func (s Server) delayOption() string {
+	if v, err := mysql.ParseVersion(s.Version); err == nil && v.Flavor == mysql.MySQL {
+		return "SOURCE_DELAY"
+	}
+	return "MASTER_DELAY"
+}
+
 // delayFindings says what becomes of each delayed replica.
 func delayFindings(replicas []Server) (list []Finding) {
 	problem, detail := false, "the configuration makes it an observer, which keeps its delay and is never promoted"
@@ -209,7 +222,7 @@ func delayFindings(replicas []Server) (list []Finding) {
 	}
 	for _, r := range replicas {
 		if r.DelayS > 0 {
-			list = append(list, Finding{Server: r.Address, Rule: "MASTER_DELAY", Problem: problem, Input: fmt.Sprint(r.DelayS, " s"), Detail: detail})
+			list = append(list, Finding{Server: r.Address, Rule: r.delayOption(), Problem: problem, Input: fmt.Sprint(r.DelayS, " s"), Detail: detail})
 		}
 	}
 	return list

@@ -68,16 +68,21 @@ func thawText(t *text, request api.GroupThawRequest, answer api.GroupThawAnswer)
 		t.Line("%s", w)
 	}
 	if len(answer.Agents) > 0 {
-		rows := make([][]any, 0, len(answer.Agents))
+		var sets []string
 		for _, w := range answer.Agents {
-			has := cell{w.Has, plain}
+			sets = append(sets, w.Has)
+		}
+		common, rows := commonOf(sets...), make([][]any, 0, len(answer.Agents))
+		for _, w := range answer.Agents {
+			has := cell{common.cell(w.Has), plain}
 			if w.Most {
-				has = cell{w.Has + " (most)", good}
+				has = cell{common.cell(w.Has) + " (most)", good}
 			}
 			rows = append(rows, []any{w.Address, has, w.Says})
 		}
 		t.Title("WHAT THE AGENTS KNOW")
 		t.Table([]string{"ADDRESS", "ITS SERVER HAS", "SAYS"}, rows)
+		common.explain(t)
 	}
 	for i, w := range answer.Warnings {
 		if i == 0 {

@@ -143,7 +143,11 @@ func dryRunText(t *text, f *api.SwitchDryRunAnswer) {
 	}
 	if len(f.Candidates) > 0 {
 		t.Title("CANDIDATES")
-		rows := make([][]any, 0, len(f.Candidates))
+		var sets []string
+		for _, c := range f.Candidates {
+			sets = append(sets, c.Received, c.Applied)
+		}
+		common, rows := commonOf(sets...), make([][]any, 0, len(f.Candidates))
 		for _, c := range f.Candidates {
 			mark := cell{"", plain}
 			switch {
@@ -156,9 +160,10 @@ func dryRunText(t *text, f *api.SwitchDryRunAnswer) {
 			if c.BehindMS >= 0 {
 				behind = millis(float64(c.BehindMS))
 			}
-			rows = append(rows, []any{c.Address, mark, c.Received, c.Applied, behind, c.Zone, c.Excluded})
+			rows = append(rows, []any{c.Address, mark, common.cell(c.Received), common.cell(c.Applied), behind, c.Zone, c.Excluded})
 		}
 		t.Table([]string{"DATASOURCE", "CHOICE", "RECEIVED", "APPLIED", "WAS BEHIND", "ZONE", "WHY NOT"}, rows)
+		common.explain(t)
 	}
 }
 

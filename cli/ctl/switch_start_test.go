@@ -47,7 +47,7 @@ func TestSwitchStartShowsEachStep(t *testing.T) {
 	}{
 		{
 			"done", doneSwitch, nil, ExitOK,
-			[]string{"switch sw-7 of orders", "requested", "preflight", "6 rules, all ok", "stopping", "promoting", "Done: the primary of orders moved", "writes were held for 12 ms"}, "",
+			[]string{"switch sw-7 of orders", "requested", "preflight", "6 rules, all ok", "stopping", "promoting", "Done: the primary of orders moved", "writes were held for at most 12 ms"}, "",
 		},
 		{
 			"rolled back", rolledBack, nil, ExitFailed,

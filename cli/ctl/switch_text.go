@@ -53,7 +53,7 @@ func verdict(s *api.Switch) string {
 		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; clients also waited from the failure until the request.",
 			s.HostGroup, from, to, millis(s.TotalMS))
 	case s.State == stateDone && s.BlackoutMS > 0:
-		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; writes were held for %s.", s.HostGroup, from, to, millis(s.TotalMS), millis(s.BlackoutMS))
+		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s; writes were held for at most %s.", s.HostGroup, from, to, millis(s.TotalMS), millis(s.BlackoutMS))
 	case s.State == stateDone:
 		return fmt.Sprintf("Done: the primary of %s moved from %s to %s in %s.", s.HostGroup, from, to, millis(s.TotalMS))
 	case s.State == stateSuperseded:
@@ -124,15 +124,20 @@ func switchText(t *text, s *api.Switch) {
 	}
 	if len(s.Replicas) > 0 {
 		t.Title("WHAT THE REPLICAS HAD RECEIVED")
-		rows := make([][]any, 0, len(s.Replicas))
+		var sets []string
+		for _, r := range s.Replicas {
+			sets = append(sets, r.Received)
+		}
+		common, rows := commonOf(sets...), make([][]any, 0, len(s.Replicas))
 		for _, r := range s.Replicas {
 			stopped := cell{"no", bad}
 			if r.Stopped {
 				stopped = cell{"yes", good}
 			}
-			rows = append(rows, []any{r.Address, stopped, r.Received, r.Note})
+			rows = append(rows, []any{r.Address, stopped, common.cell(r.Received), r.Note})
 		}
 		t.Table([]string{"REPLICA", "RECEIVES NO MORE", "GTID", "NOTE"}, rows)
+		common.explain(t)
 	}
 	if s.Position != nil {
 		t.Title("WHERE THE OLD PRIMARY STOPPED")

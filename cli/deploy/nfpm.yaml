@@ -30,7 +30,7 @@ contents:
   - {src: bin/package/fish/*, dst: /usr/share/fish/vendor_completions.d/, file_info: *text}
   - {src: bin/package/examples/*, dst: /usr/share/zero/examples/, file_info: *text}
   - {src: transport/conf/testdata/example.yaml, dst: /usr/share/zero/examples/cluster.yaml, file_info: *text}
-  - {src: cli/deploy/systemd/mariadb-zero.conf, dst: /usr/share/zero/, file_info: *text}
+  - {src: cli/deploy/systemd/*-zero.conf, dst: /usr/share/zero/, file_info: *text}
   - {src: cli/deploy/prometheus/*, dst: /usr/share/zero/prometheus/, file_info: *text}
   - {src: cli/deploy/grafana/*, dst: /usr/share/zero/grafana/, file_info: *text}
   - {src: cli/deploy/zabbix/*, dst: /usr/share/zero/zabbix/, file_info: *text}

@@ -27,6 +27,8 @@ type backupOptions struct {
 	keys           *crypt.Keys // set by validateBackup
 	keyless        error       // why keys lacks the private key
 
+	scratch string
+
 	continuous               bool
 	binlogRetention          time.Duration
 	every, offset, retention time.Duration
@@ -38,13 +40,14 @@ type backupOptions struct {
 func (b *backupOptions) flags() []settings.Flag {
 	b.user, b.binlogRetention = "zero_backup", 7*24*time.Hour
 	return slices.Concat([]settings.Flag{
-		{Name: "backup-user", Value: &b.user, Arg: "name", Usage: "account of mariadb-backup, for clones and full backups"},
-		{Name: "backup-password-ref", Value: &b.password, Arg: "reference", Usage: "password of --backup-user: ${file:/path} or ${env:NAME} (default: mariadb-backup logs in as --user)"},
+		{Name: "backup-user", Value: &b.user, Arg: "name", Usage: "account for full backups, and for clones of MariaDB"},
+		{Name: "backup-password-ref", Value: &b.password, Arg: "reference", Usage: "password of --backup-user: ${file:/path} or ${env:NAME} (default: a backup logs in as --user)"},
 	}, b.storage.Flags(), b.snapshots.flags(), []settings.Flag{
 		{Name: "backup-continuous", Value: &b.continuous, Usage: "archive the binary log while the server writes it"},
 		{Name: "backup-every", Value: &b.every, Usage: "time between the group's full backups, the same on all its agents; 0: no schedule"},
 		{Name: "backup-offset", Value: &b.offset, Usage: "shift of the schedule: 3h with --backup-every 24h means 03:00 UTC"},
 		{Name: "backup-retention", Value: &b.retention, Usage: "how far back restores stay possible; older backups are deleted; 0: delete nothing"},
+		{Name: "backup-scratch-dir", Value: &b.scratch, Arg: "directory", Usage: "where MySQL writes the copy for a full backup (default: beside its data directory)"},
 		{Name: "binlog-retention", Value: &b.binlogRetention, Usage: "age below which the agent purges no binary log from the server"},
 	}, b.drills.flags())
 }
@@ -62,6 +65,9 @@ func (o *options) validateBackup() error {
 	}
 	if err := b.snapshots.validate(); err != nil {
 		return err
+	}
+	if info, err := os.Stat(b.scratch); b.scratch != "" && (err != nil || !info.IsDir()) {
+		return fmt.Errorf("--backup-scratch-dir %q: want a directory that exists", b.scratch)
 	}
 	switch {
 	case b.binlogRetention < 0 || b.retention < 0:
@@ -179,9 +185,9 @@ func (h *host) openFullBackups(o *options, storage store.Store, binlogs func() *
 	backups, err := full.New(full.Config{
 		Server: h.db, Login: o.backupLogin(), Storage: storage, Keys: o.backup.keys, Dir: o.data, Group: h.agent.Group, Lend: h.agent.Lend, Report: h.agent.Report,
 		Every: o.backup.every, Offset: o.backup.offset, Retention: o.backup.retention, Logger: h.Log.Named("backup"), Registry: h.Registry,
-		Unfiltered: h.agent.Unfiltered,
-		Archived:   func() time.Time { asOf, _ := binlogs().Archived(); return asOf },
-		Stored:     func() string { return binlogs().Status().Archived },
+		Scratch: o.backup.scratch, Unfiltered: h.agent.Unfiltered,
+		Archived: func() time.Time { asOf, _ := binlogs().Archived(); return asOf },
+		Stored:   func() string { return binlogs().Status().Archived },
 	})
 	if err != nil {
 		return nil, err

@@ -69,7 +69,7 @@ func (h *host) openGRPC(ctx context.Context, access rpc.Access, clones rpc.Clone
 	return nil
 }
 
-// health uses the agent's last look at the server. The agent does not watch a MySQL server, so health asks that server.
+// health uses the agent's last look at the server. The agent does not watch an unsupported MySQL server, so health asks that server.
 func (h *host) health(ctx context.Context) rpc.Health {
 	v := h.agent.View()
 	if errors.Is(v.Trouble, mysql.ErrUnsupported) {

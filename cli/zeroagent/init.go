@@ -26,6 +26,7 @@ const probeUser = "zero_probe"
 
 type initFlags struct {
 	sql, settings bool
+	flavor        string
 	serverID      uint32
 	hosts         []string
 	replHost      string
@@ -47,17 +48,21 @@ func (o *options) initCommand() *cobra.Command {
 		Long: `init prints the settings for my.cnf and the SQL for three accounts: agent, replication
 and probe. Proxies use the probe account, which has no privilege. Run the SQL as an
 administrator on every server of the group. The SQL is safe to repeat and contains the
-passwords as hashes. With --backup-password-ref, init adds an account for mariadb-backup.
+passwords as hashes. With --backup-password-ref, init adds an account for full backups.
 With --replication-tls the replication account requires TLS, and with
 --replication-tls-cert a client certificate. Otherwise it keeps what it requires.
 
 The settings appear as comments in the SQL. If the SQL goes to a pipe or a file, init
 also prints the settings on stderr. You can restart a server with these settings at any
-time, even before its agent runs.`,
+time, even before its agent runs.
+
+init connects to no server, so MySQL needs --flavor mysql. That SQL also installs the
+plugins for semi-sync and clones, and lifts super_read_only while it runs.`,
 		Example: `  zeroagent init --print-sql --password-ref '${file:/etc/zero/agent.password}' \
             --replication-password-ref '${file:/etc/zero/replication.password}' \
             --probe-password-ref '${file:/etc/zero/probe.password}' | mariadb -u root
-  zeroagent init --print-settings --mysql 10.0.0.21:3306 --server-id 1 --server-conf /etc/mysql/zero.cnf > /etc/mysql/mariadb.conf.d/70-zero.cnf`,
+  zeroagent init --print-settings --mysql 10.0.0.21:3306 --server-id 1 --server-conf /etc/mysql/zero.cnf > /etc/mysql/mariadb.conf.d/70-zero.cnf
+  zeroagent init --flavor mysql --print-settings --mysql 10.0.0.21:3306 > /etc/mysql/mysql.conf.d/zero.cnf`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f.http = flagOf(cmd, "http")
@@ -71,6 +76,7 @@ time, even before its agent runs.`,
 	}
 	cmd.Flags().BoolVar(&f.sql, "print-sql", false, "print the SQL")
 	cmd.Flags().BoolVar(&f.settings, "print-settings", false, "print only the settings, as a my.cnf file")
+	cmd.Flags().StringVar(&f.flavor, "flavor", string(mysql.MariaDB), "the server's flavor: mariadb or mysql")
 	cmd.Flags().Uint32Var(&f.serverID, "server-id", 0, "server_id to show among the settings")
 	cmd.Flags().StringVar(&f.logBin, "log-bin", "", "binary log name for a new server; a server that has a binary log keeps its name")
 	cmd.Flags().StringSliceVar(&f.hosts, "agent-host", nil, "host patterns that the agent connects from (default localhost and 127.0.0.1)")
@@ -91,7 +97,7 @@ func (o *options) printInit(f initFlags, out, notes io.Writer) error {
 		return err
 	}
 	p := mysql.InitParams{
-		AgentUser: o.user, AgentHosts: f.hosts, ReplicationUser: o.replUser, ReplicationHost: f.replHost,
+		Flavor: mysql.Flavor(f.flavor), AgentUser: o.user, AgentHosts: f.hosts, ReplicationUser: o.replUser, ReplicationHost: f.replHost,
 		ProbeUser: f.probeUser, ProbeHost: f.probeHost,
 		ManageEvents: o.events, SemiSync: o.semiSync, ServerID: f.serverID, ServerConf: o.serverConf, LogBin: f.logBin, HTTP: f.http,
 	}

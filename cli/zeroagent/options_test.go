@@ -53,7 +53,7 @@ func TestAccountsOfAClone(t *testing.T) {
 	o := initOptions(t)
 	o.backup.password = o.password
 	for _, external := range []bool{false, true} {
-		sql, err := o.accounts(external)
+		sql, err := o.accounts("", external)
 		if err != nil || strings.Contains(sql, "@'%'") != external || !strings.Contains(sql, "'zero_backup'@'localhost'") {
 			t.Errorf("external %t: %v: %s", external, err, sql)
 		}
