@@ -14,12 +14,12 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
 TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
-	deps,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,zabbix,relays,backups,security healthy demo-control go-install jepsen fuzz-smoke
+	deps,mysql-server,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
+	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,zabbix,relays,backups,security healthy mysql-unit mysql-fleets demo-control go-install jepsen fuzz-smoke
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
 KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze health hooks position replicas switching)
-AGENT_ROOMS := $(addprefix ./agent/internal/,clients convert failsafe health lease memory replication rolelock)
+AGENT_ROOMS := $(addprefix ./agent/internal/,clients convert failsafe health lease memory replication rolelock shutdown)
 UNIT_MAIN := ./agent $(AGENT_ROOMS) ./cluster/keeper $(KEEPER_ROOMS) ./proxy ./agent/guard ./fsm ./proxy/gate ./transport/lease
 E2E_MAIN  := ^Test(Fleet|Failover)$$
 # The house rules and the list of exported names. They only read the tree.
@@ -33,6 +33,11 @@ UNTIMED   := ./fsm/codec ./cli/daemon/settings ./cluster/boltpages $(addprefix .
 	$(addprefix ./agent/backup/,binlog history) $(addprefix ./proxy/mysql/,packet sqltext) $(addprefix ./transport/,api fit gtid literal tunnel zabbix)
 TIMED      = $(filter-out $(UNIT_MAIN) $(RULES) $(SUITES) $(COMPILING) $(UNTIMED),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
 
+# The tests whose names begin with TestMySQL run in a part of their own, because a MySQL's start would starve the others.
+ON_MYSQL  := ^TestMySQL
+NO_MYSQL  := -skip '$(ON_MYSQL)'
+MYSQL      = $(sort $(patsubst %/,./%,$(dir $(shell grep -rl --include='*_test.go' '^func TestMySQL' agent cli cluster jepsen proxy))))
+
 # Fills Go's build cache, so that go test compiles no package while it runs another's tests.
 RACE_BUILD := GOGC=400 GOMEMLIMIT=2GiB go list -race -test -export -f '{{"" -}}'
 # By default, the race detector sleeps for a second at the end of each package.
@@ -40,6 +45,7 @@ RACE_TEST  := ZERO_BIN=$(CURDIR)/bin GORACE="atexit_sleep_ms=50 $$GORACE" go tes
 E2E_TEST   := ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 3 -timeout 20m
 
 ONCE     ?=
+FLAVOR   ?=
 PARTS    ?=
 FUZZTIME ?= 30s
 DURATION ?= 1h
@@ -58,8 +64,9 @@ LOGSTORE ?=
 SEEDS    ?=
 ENTRIES  ?=
 DEATH    ?= process
+TURNS    ?= 1
 
-.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror clients bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror clients mysql mysql-unit mysql-fleets mysql-endings mysql-server bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
@@ -85,8 +92,8 @@ go-install: ## `go install` of the last commit from a git URL, then a planned sw
 demo-build:
 	go build -o bin/zerodemo ./jepsen/demo
 
-demo: deps-main build demo-build ## the main job on one machine; ONCE=1 ends after the report
-	bin/zerodemo -bin bin -report demo-report.json $(if $(filter-out 0 false no,$(ONCE)),-once)
+demo: deps-main build demo-build $(if $(filter mysql,$(FLAVOR)),mysql-server) ## the main job on one machine; ONCE=1 ends after the report, FLAVOR=mysql runs it on MySQL
+	bin/zerodemo -bin bin -flavor '$(FLAVOR)' -report demo-report.json $(if $(filter-out 0 false no,$(ONCE)),-once)
 
 control-build: build
 	@mkdir -p bin/control
@@ -124,11 +131,11 @@ unit-build:
 	go list -test -export -f '{{"" -}}' ./cluster ./jepsen/sim
 
 unit-compiling: build unit-build
-	$(RACE_TEST) -p 1 $(COMPILING)
+	$(RACE_TEST) $(NO_MYSQL) -p 1 $(COMPILING)
 
 # Each of these parts ends with the tests that skip themselves under the race detector.
 unit-timed: build unit-build
-	$(RACE_TEST) $(TIMED)
+	$(RACE_TEST) $(NO_MYSQL) $(TIMED)
 	go test -count=1 -vet=off -tags faultpoint ./transport/faultpoint
 	go test -count=1 -vet=off -run '^TestAddressesChange$$' ./cluster
 
@@ -142,7 +149,7 @@ e2e-main: build ## planned switches and failovers of a whole fleet
 	$(E2E_TEST) -run '$(E2E_MAIN)' ./jepsen/e2e
 
 e2e-more: build ## the other end-to-end tests
-	$(E2E_TEST) -skip '$(E2E_MAIN)' ./jepsen/e2e
+	$(E2E_TEST) -skip '$(E2E_MAIN)|$(ON_MYSQL)' ./jepsen/e2e
 
 upgrade: build released ## today's programs open what released programs stored
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m ./jepsen/upgrade
@@ -151,22 +158,22 @@ security: build ## a closed fleet shows nothing on the wire, and refuses bad cer
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 3 -timeout 15m ./jepsen/security
 
 hosts: package ## install the package and run the commands of the manual on separate hosts; LONG=1 adds the long drills
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -v -timeout 30m ./jepsen/hosts $(if $(filter-out 0 false no,$(LONG)),-long)
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -v -timeout 30m $(NO_MYSQL) ./jepsen/hosts $(if $(filter-out 0 false no,$(LONG)),-long)
 
 relays: build ## services and tunnels on separate hosts, with real tools and faults; LONG=1 checks sizes and times, ONLY=Drain picks
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' ./jepsen/relays $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
 rebuilds: build ## clones on separate hosts, with faults; LONG=1 adds the kill matrix and the figures, ONLY picks
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' ./jepsen/rebuilds $(if $(filter-out 0 false no,$(LONG)),-v -long)
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' $(NO_MYSQL) ./jepsen/rebuilds $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
-healthy: build ## if status exits with 0, a failover works; SEEDS=1,5-9 or ENTRIES=brake,stop-slave picks, ONLY=. runs each entry alone
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -parallel 3 -timeout 1h ./jepsen/healthy -seeds '$(SEEDS)' -entries '$(ENTRIES)' -each '$(ONLY)' -death $(DEATH)
+healthy: build ## if status exits with 0, a failover works; SEEDS=1,5-9 or ENTRIES=brake,stop-slave picks, ONLY=. runs each entry alone, TURNS=6 lets them share fleets
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -parallel 3 -timeout 1h ./jepsen/healthy -seeds '$(SEEDS)' -entries '$(ENTRIES)' -each '$(ONLY)' -death $(DEATH) -turns $(TURNS)
 
 healthy-control: released ## that test with the programs of e8d12b4: ok only if status exits with 0 and rows are lost
 	ZERO_BIN=$(CURDIR)/bin/released/e8d12b4 go test -count=1 ./jepsen/healthy -entries stranger-acknowledges | grep 'status exited with 0, but .*Lost:.[0-9]'
 
 backups: build backup-peers released ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
-	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -shuffle=on -parallel 8 -timeout 30m -run '$(ONLY)' ./jepsen/backups $(if $(filter-out 0 false no,$(LONG)),-v -long)
+	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -shuffle=on -parallel 8 -timeout 30m -run '$(ONLY)' $(NO_MYSQL) ./jepsen/backups $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
 backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
 	@# The server's cloud and vault clients never run here, and compile faster without optimisation.
@@ -180,10 +187,24 @@ zabbix-programs: ## bin/zabbix: Debian's Zabbix proxy, agents, server and fronte
 	.ci/zabbix.sh
 
 mirror: build clients suites-build ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
-	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m ./jepsen/mirror
+	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m $(NO_MYSQL) ./jepsen/mirror
 
 clients: ## bin/clients: connectors that Debian 12 has no package of; FULL=1 for those that only make soak needs
 	.ci/clients.sh $(if $(filter-out 0 false no,$(FULL)),all)
+
+mysql: mysql-unit mysql-fleets mysql-endings ## the tests on MySQL
+
+mysql-unit: mysql-server build ## the contract suite, and the packages' tests on MySQL servers
+	$(RACE_TEST) -count=1 -run '$(ON_MYSQL)' $(filter-out $(SUITES),$(MYSQL))
+
+mysql-fleets: mysql-server build package released backup-peers clients ## switches, failovers, clones and restores on MySQL
+	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -timeout 30m -run '$(ON_MYSQL)' $(filter $(SUITES),$(MYSQL))
+
+mysql-endings: mysql-server jepsen-build ## a MySQL primary is killed and shut down under load; FULL=1: 100 kills and 20 shutdowns
+	bin/zerojepsen -bin bin -only G19 -seed $(SEED) $(if $(filter-out 0 false no,$(FULL)),-full)
+
+mysql-server: ## bin/mysql: a MySQL server, unless ZERO_MYSQL_DIR names one; prints its version
+	.ci/servers.sh
 
 released: ## bin/released: the programs of each release, built from git history
 	go build -o bin/zerojepsen ./jepsen/zerojepsen
@@ -249,7 +270,7 @@ deps-main: ## install only what the first tier and the demo need
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport
 
-soak: deps package healthy-control demo-build jepsen-build backup-peers zabbix-programs ## everything again and again for DURATION (1h), until something fails
+soak: deps mysql-server package healthy-control demo-build jepsen-build backup-peers zabbix-programs ## everything again and again for DURATION (1h), until something fails
 	.ci/deps.sh --soak
 	.ci/clients.sh all
 	.ci/soak.sh $(DURATION)

@@ -23,44 +23,9 @@ packages() {
 	cp "$from/package-lock.json" "$to/installed.json"
 }
 
-# settings prints apt's for a suite that is not the machine's: with lists, archives and a state of its own.
-settings() {
-	cat <<-END
-		Dir::State "$1/state";
-		Dir::State::status "$1/status";
-		Dir::Cache "$1/cache";
-		Dir::Etc::SourceList "$1/sources.list";
-		Dir::Etc::SourceParts "-";
-		Acquire::Languages "none";
-		APT::Sandbox::User "root";
-	END
-}
-
-# debian unpacks packages of another suite, with their dependencies: debian SUITE PACKAGE ….
-debian() {
-	local suite=$1 wanted=${*:2} to=$CACHE/$1 apt=$CACHE/apt deb mirror
-	if [ "$(cat "$to/unpacked" 2>/dev/null)" = "$wanted" ]; then
-		return
-	fi
-	say "unpacking Debian $suite's $wanted"
-	mirror=$(.ci/debian-mirror.sh)
-	rm -rf "$apt" # what a run that failed has left
-	mkdir -p "$apt/state/lists/partial" "$apt/cache/archives/partial" "$to"
-	touch "$apt/status"
-	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $suite main" >"$apt/sources.list"
-	settings "$apt" >"$apt/apt.conf"
-	export APT_CONFIG=$apt/apt.conf
-	apt-get --quiet update
-	apt-get --quiet --yes --no-install-recommends --download-only install "${@:2}"
-	unset APT_CONFIG
-	for deb in "$apt"/cache/archives/*.deb; do dpkg -x "$deb" "$to"; done
-	rm -rf "$apt"
-	echo "$wanted" >"$to/unpacked"
-}
-
 packages node
 if [ "${1:-}" = all ]; then
 	packages orm
-	debian trixie mariadb-client-core mariadb-server-core
-	debian sid python3-mysql.connector mysql-client-core mysql-server-core
+	.ci/debian-unpack.sh "$CACHE/trixie" trixie mariadb-client-core mariadb-server-core
+	.ci/debian-unpack.sh "$CACHE/sid" sid python3-mysql.connector mysql-client-core mysql-server-core
 fi

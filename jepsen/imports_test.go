@@ -35,6 +35,8 @@ var layers = []layer{
 	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest, roomtest}, tests: []string{"cluster"}},
 	// A feature imports neither the keeper nor another feature. Its tests may run whole keepers.
 	{dir: "cluster/keeper/*", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
+	// The choice of a donor compares positions as the rooms do.
+	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", rooms + "position", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
 	{dir: "cluster/keeper/monitor/history", own: []string{"cluster/boltpages", "transport"}},
@@ -61,8 +63,10 @@ var layers = []layer{
 	{dir: "agent/internal/convert", own: append([]string{"agent/internal/lease"}, agentGround...)},
 	{dir: "agent/internal/failsafe", own: agentGround, tests: []string{"agent/internal/lease"}},
 	{dir: "agent/internal/rehearsal", own: append([]string{"agent/internal/convert"}, agentGround...)},
-	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup"}, agentGround...)},
+	{dir: "agent/internal/fullcopy", own: append([]string{"agent/mariabackup", "agent/internal/child", "agent/internal/mysqld", "agent/internal/omitted"}, agentGround...)},
+	{dir: "agent/internal/mysqld", own: []string{"agent/internal/mysqld", "agent/internal/child", "transport"}},
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert"}, agentGround...)},
+	{dir: "agent/internal/shutdown", own: append([]string{"agent/backup/binlog", "agent/internal/health"}, agentGround...)},
 	{dir: "agent/internal/replication", own: append([]string{"agent/internal/convert", "agent/internal/health"}, agentGround...)},
 	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},
 	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},

@@ -18,18 +18,21 @@ import (
 // foreignNames look like zero's flags, keys or HTTP paths, but are something else.
 var foreignNames = []string{
 	// Variables and plugins of the database server.
-	"caching_sha2_password", "gtid_next", "gtid_seq_no", "gtid_slave_pos", "insert_id", "log_bin", "log_slave_updates", "max_connect_errors", "max_user_connections",
+	"caching_sha2_password", "gtid_next", "gtid_owned", "gtid_seq_no", "gtid_slave_pos", "insert_id", "log_bin", "log_slave_updates", "max_connect_errors", "max_user_connections",
 	"mysql_native_password", "pseudo_slave_mode", "pseudo_thread_id", "rand_seed1", "rand_seed2", "read_only", "server_id",
 	"gtid_domain_id", "gtid_strict_mode", "tx_read_only", "innodb_read_only", "innodb_force_recovery", "slave_skip_errors", "sql_slave_skip_counter",
 	"binlog_format", "relay_log_recovery", "event_scheduler", "slave_net_timeout", "slave_parallel_threads",
 	"rpl_semi_sync_slave_enabled", "skip_replication", "sync_binlog", "innodb_flush_log_at_trx_commit", "sql_auto_is_null", "sql_mode", "wait_timeout",
-	"binlog_expire_logs_seconds", "clone_max_data_bandwidth", "encrypt_binlog", "ignore_db_dirs", "innodb_log_file_size",
+	"binlog_expire_logs_seconds", "clone_donor_timeout_after_network_failure", "clone_max_data_bandwidth", "encrypt_binlog", "ignore_db_dirs", "innodb_log_file_size",
 	"innodb_page_size", "lower_case_table_names", "aria_block_size", "innodb_data_home_dir", "time_zone", "system_time_zone",
 	"default_storage_engine", "div_precision_increment", "explicit_defaults_for_timestamp", "old_mode", "binlog_alter_two_phase",
 	"slave_max_allowed_packet", "slave_run_triggers_for_rbr",
 	"binlog_annotate_row_events", "log_bin_trust_function_creators", "max_allowed_packet",
-	"ssl_ca", "ssl_cert", "ssl_key",
+	"ssl_ca", "ssl_cert", "ssl_key", "require_secure_transport",
 	"binlog_do_db", "binlog_ignore_db", "replicate_events_marked_for_skip", "replicate_rewrite_db",
+	"binlog_encryption", "binlog_order_commits", "binlog_rows_query_log_events", "gtid_executed", "gtid_mode", "gtid_purged", "log_replica_updates",
+	"offline_mode", "performance_schema", "plugin_load_add", "replica_max_allowed_packet", "replica_preserve_commit_order", "replica_skip_errors",
+	"server_uuid", "super_read_only", "transaction_read_only",
 	// Fields of gRPC requests.
 	"backup_id", "no_wait",
 	// Values of metric labels.

@@ -24,6 +24,16 @@ func dryRun(t *testing.T, targets ...string) (commands [][]string) {
 	return commands
 }
 
+// withoutMySQL takes the pattern of the MySQL tests out of a command, and returns nil for the command that runs them.
+// The Makefile finds their packages by searching the tree.
+func withoutMySQL(words []string) []string {
+	line := strings.Join(words, " ")
+	if strings.Contains(line, "-run '^TestMySQL'") {
+		return nil
+	}
+	return strings.Fields(strings.NewReplacer("-skip '^TestMySQL'", "", "|^TestMySQL", "").Replace(line))
+}
+
 // TestTiersRunEveryPackageOnce also accepts a package that one command's -run and another's -skip divide.
 func TestTiersRunEveryPackageOnce(t *testing.T) {
 	var parts []string
@@ -33,6 +43,9 @@ func TestTiersRunEveryPackageOnce(t *testing.T) {
 	whole, picked, skipped := map[string]int{}, map[string][]string{}, map[string][]string{}
 	for _, words := range dryRun(t, parts...) {
 		if !strings.Contains(strings.Join(words, " "), "go test ") || slices.Contains(words, "-tags") {
+			continue
+		}
+		if words = withoutMySQL(words); words == nil {
 			continue
 		}
 		run, skip := slices.Index(words, "-run"), slices.Index(words, "-skip")

@@ -116,8 +116,14 @@ func (s *scene) column(db int, query, name string) string {
 	return row[name]
 }
 
-func (s *scene) oldestLog(db int) string  { return s.column(db, "SHOW BINARY LOGS", "Log_name") }
-func (s *scene) currentLog(db int) string { return s.column(db, "SHOW MASTER STATUS", "File") }
+func (s *scene) oldestLog(db int) string { return s.column(db, "SHOW BINARY LOGS", "Log_name") }
+
+func (s *scene) currentLog(db int) string {
+	s.Helper()
+	end, err := s.dbs[db].BinlogEnd(s.Context())
+	s.must(err)
+	return end["File"]
+}
 
 // note commits a transaction, and returns its binary log file.
 func (s *scene) note(db int) string {

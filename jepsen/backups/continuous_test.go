@@ -72,7 +72,7 @@ func (s *scene) archiveAlone() *backup.Binlogs {
 	s.must(err)
 	s.archive.Store = s.open(store.Config{Location: s.TempDir()})
 	binlogs, err := backup.New(backup.Config{Server: server, Storage: s.archive.Store, Continuous: true, Dir: s.TempDir(),
-		Group: func() (string, error) { return group, nil }})
+		Group: func() (string, error) { return group, nil }, Switching: func() bool { return false }})
 	s.must(err)
 	done := make(chan struct{})
 	go func() {

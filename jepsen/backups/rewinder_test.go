@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/backup/store"
@@ -23,19 +24,23 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // lone is one server with the parts of an agent that rewind it. The test gives the keepers' orders.
 type lone struct {
 	*testing.T
+	flavor  mysql.Flavor
 	server  *testkit.Server
 	db      *mysql.Server
 	dir     string
+	keys    *crypt.Keys // may be nil
 	archive backup.Archive
 	binlogs *backup.Binlogs
 	backups *full.Backups
 
 	password  atomic.Value // of zero's accounts
+	recall    atomic.Value // ends the last loan of the server
 	suspended atomic.Bool
 	reports   sync.Map // by id
 	rewinder  *clone.Rewinder
@@ -45,6 +50,7 @@ type lone struct {
 func (l *lone) params(localOnly bool) mysql.InitParams {
 	password := l.password.Load().(string)
 	return mysql.InitParams{
+		Flavor:    l.flavor,
 		AgentUser: "zero_agent", AgentPassword: password, ReplicationUser: "zero_repl", ReplicationHost: "127.0.0.%", ReplicationPassword: password, LocalOnly: localOnly,
 	}
 }
@@ -107,29 +113,42 @@ func newLone(t *testing.T) *lone {
 	must(t, os.Rename(l.server.DataDir()+"/ib_logfile0", l.dir+"/redo/ib_logfile0"))
 	must(t, l.server.Start(t.Context()))
 	l.setPassword("first")
-	password := func() (string, error) { return l.password.Load().(string), nil }
-	l.db, err = mysql.New(mysql.Config{Address: l.server.Addr(), Socket: l.server.Socket(), User: "zero_agent", Password: password})
-	must(t, err)
-	t.Cleanup(func() { must(t, l.db.Close()) })
-	storage, err := store.Open(store.Config{Location: l.dir + "/storage"})
-	must(t, err)
-	l.archive = backup.Archive{Store: storage, Group: "g"}
-	group := func() (string, error) { return "g", expect(!l.suspended.Load(), "the agent is suspended") }
-	l.binlogs, err = backup.New(backup.Config{
-		Server: l.db, Group: group, Storage: storage, Continuous: true, Dir: l.dir + "/state", Gap: func() { t.Error("the agent reports a gap") },
-	})
-	must(t, err)
-	l.backups, err = full.New(full.Config{
-		Server: l.db, Login: mariabackup.Login{Socket: l.server.Socket(), User: "zero_agent", Password: password}, Storage: storage, Dir: l.dir + "/state",
-		Group:  func() (string, bool, error) { name, err := group(); return name, true, err },
-		Lend:   func(ctx context.Context) (context.Context, func(), error) { return ctx, func() {}, nil },
-		Report: func(r api.TaskReport) { l.reports.Store(r.ID, r) }, Logger: hclog.NewNullLogger(),
-	})
-	must(t, err)
+	l.connect(true)
 	l.background(l.binlogs.Run)
 	l.background(l.backups.Run)
 	l.open()
 	return l
+}
+
+// connect makes the parts of an agent, and starts none.
+func (l *lone) connect(primary bool) {
+	t := l.T
+	var err error
+	password := func() (string, error) { return l.password.Load().(string), nil }
+	l.db, err = mysql.New(mysql.Config{
+		Address: l.server.Addr(), Socket: l.server.Socket(), User: "zero_agent", Password: password, ReplicationUser: "zero_repl", ReplicationPassword: password,
+	})
+	must(t, err)
+	t.Cleanup(func() { must(t, l.db.Close()) })
+	storage, err := store.Open(store.Config{Location: l.dir + "/storage"})
+	must(t, err)
+	l.archive = backup.Archive{Store: storage, Group: "g", Keys: l.keys}
+	group := func() (string, error) { return "g", expect(!l.suspended.Load(), "the agent is suspended") }
+	l.binlogs, err = backup.New(backup.Config{
+		Server: l.db, Group: group, Storage: storage, Keys: l.keys, Continuous: true, Dir: l.dir + "/state", Gap: func() { t.Error("the agent reports a gap") },
+	})
+	must(t, err)
+	l.backups, err = full.New(full.Config{
+		Server: l.db, Login: mariabackup.Login{Socket: l.server.Socket(), User: "zero_agent", Password: password}, Storage: storage, Dir: l.dir + "/state",
+		Keys: l.keys, Group: func() (string, bool, error) { name, err := group(); return name, primary, err },
+		Lend: func(ctx context.Context) (context.Context, func(), error) {
+			ctx, recall := context.WithCancelCause(ctx)
+			l.recall.Store(recall)
+			return ctx, func() { recall(nil) }, nil
+		},
+		Report: func(r api.TaskReport) { l.reports.Store(r.ID, r) }, Logger: hclog.NewNullLogger(),
+	})
+	must(t, err)
 }
 
 // open starts the rewinder, as a starting agent does.
@@ -166,13 +185,17 @@ func (l *lone) until(id, want string) (r api.TaskReport) {
 	return r
 }
 
-func (l *lone) position() string { return l.value("SELECT @@gtid_binlog_pos") }
+func (l *lone) position() string {
+	position, err := gtid.Parse(l.value(l.server.SQL("SELECT @@gtid_binlog_pos")))
+	must(l.T, err)
+	return position.String()
+}
 
 // swapTo takes a rewind up to the keepers' decision. The statements run after the restore.
 func (l *lone) swapTo(id, target string, late ...string) api.RewindOrder {
 	l.Helper()
 	l.sql("SET GLOBAL event_scheduler=OFF") // this agent does not manage events
-	_, err := l.binlogs.Secure(l.Context(), nil)
+	_, _, err := l.binlogs.SecureSet(l.Context(), gtid.Set{})
 	must(l.T, err)
 	request := api.RewindRestoreRequest{ID: id, HostGroup: "g", Target: api.RewindTarget{ToGTID: target}}
 	if preview, err := l.rewinder.Inspect(l.Context(), request); err != nil || preview.Position != target ||

@@ -12,10 +12,10 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // The hosts of a scene.
@@ -60,11 +60,13 @@ type scene struct {
 }
 
 // newStorage starts only the S3 server and the relay. It leaves hosts for the database servers.
-func newStorage(t *testing.T, servers int) *scene {
+func newStorage(t *testing.T, servers int) *scene { return newStorageOf(t, "", servers) }
+
+func newStorageOf(t *testing.T, flavor string, servers int) *scene {
 	if !*long {
 		t.Parallel()
 	}
-	s := &scene{T: t, fleet: fleet.ForTest(t, fleet.Options{Hosts: firstDBHost + servers})}
+	s := &scene{T: t, fleet: fleet.ForTest(t, fleet.Options{Flavor: flavor, Hosts: firstDBHost + servers})}
 	var err error
 	s.passwordRef, err = s.fleet.Secret("password", password)
 	s.must(err)
@@ -81,7 +83,16 @@ func newStorage(t *testing.T, servers int) *scene {
 // newScene returns once the group is healthy. agentArgs override the agents' flags.
 func newScene(t *testing.T, servers int, agentArgs ...string) *scene {
 	testkit.NeedMaria(t)
-	s := newStorage(t, servers)
+	return newStorage(t, servers).startGroup(servers, agentArgs)
+}
+
+func newMySQLScene(t *testing.T, servers int, agentArgs ...string) *scene {
+	testkit.NeedMySQL(t)
+	return newStorageOf(t, testkit.FlavorMySQL, servers).startGroup(servers, agentArgs)
+}
+
+func (s *scene) startGroup(servers int, agentArgs []string) *scene {
+	t := s.T
 	t.Cleanup(s.checkLogs)
 	var err error
 	s.bin, err = s.fleet.BinDir(t.Context())
@@ -259,13 +270,13 @@ func (s *scene) value(db int, query string) string {
 // archived waits until the archive has a server's last transaction from that server.
 func (s *scene) archived(db int) {
 	s.Helper()
-	want, err := mysql.ParseGTIDState(s.value(db, "SELECT @@gtid_binlog_state"))
+	want, err := gtid.ParseState(s.value(db, s.dbs[db].SQL("SELECT @@gtid_binlog_state")))
 	s.must(err)
 	s.await(func() error {
 		segments, err := s.archive.Segments(s.Context())
 		return expect(slices.ContainsFunc(segments, func(seg backup.Segment) bool {
-			after, _ := mysql.ParseGTIDState(seg.After)
-			return seg.Server == s.dbs[db].Addr() && after.Contains(want)
+			after, _ := gtid.ParseState(seg.After)
+			return seg.Server == s.dbs[db].Addr() && after.Covers(want)
 		}), "none of %d segments reaches %s: %v", len(segments), want, err)
 	})
 }

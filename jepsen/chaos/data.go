@@ -31,6 +31,8 @@ const (
 // the driver.
 type dataPlan struct {
 	Proxies, Databases int
+	// Flavor is that of the databases. Empty: the run's.
+	Flavor string
 	// Switch are further lines of the configuration's switch section, such as "policy: available".
 	Switch []string
 	// RestartAtOnce restarts a dead database without asking its agent, as plain systemd does.
@@ -53,7 +55,7 @@ type ProxyHost struct {
 	Place int
 }
 
-// DBHost is a host with a MariaDB server and its agent.
+// DBHost is a host with a database server and its agent.
 type DBHost struct {
 	*fleet.Maria
 	Agent *fleet.Agent
@@ -142,6 +144,9 @@ func (d *Data) newHost(ctx context.Context, i, place int) (_ *DBHost, err error)
 	if d.plan.Unguarded {
 		cfg.Args = append(cfg.Args, "--guard=false")
 	}
+	if d.clones() { // the supervisor starts a server that has ended, so the command has nothing to do
+		cfg.Args = append(cfg.Args, "--listen", cfg.Host.Addr(fleet.PeerPort), "--clone-start-command", "true")
+	}
 	h.Agent, err = d.fleet.NewAgent(ctx, cfg)
 	return h, err
 }
@@ -199,6 +204,17 @@ func (d *Data) startServers(ctx context.Context) error {
 		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s.* TO '%s'@'%%'", dataDatabase, dataUser))
 }
 
+// clones reports whether servers are rebuilt without a person. A MySQL that crashed as the primary often needs that.
+func (d *Data) clones() bool { return d.fleet.Flavor() == testkit.FlavorMySQL }
+
+// recovery extends a timeout by the time of a clone, if the fleet may need one.
+func (d *Data) recovery(timeout time.Duration) time.Duration {
+	if d.clones() {
+		return timeout + rebuildTime
+	}
+	return timeout
+}
+
 func (d *Data) servers() (servers []*fleet.Maria) {
 	for _, h := range d.Hosts {
 		servers = append(servers, h.Maria)
@@ -208,12 +224,16 @@ func (d *Data) servers() (servers []*fleet.Maria) {
 
 // publish pushes a new version of the configuration with zeroctl.
 func (d *Data) publish(ctx context.Context) error {
+	lines := d.plan.Switch
+	if d.clones() {
+		lines = append([]string{"auto_clone: true"}, lines...)
+	}
 	return d.fleet.Push(ctx, fleet.Configuration{
 		Cluster: dataCluster, Group: dataGroup, Servers: d.servers(), ProbeUser: dataUser, User: dataUser, PasswordRef: d.secret,
 		Switch: append([]string{
 			"need_vote: true", "frequency: 1s", "auto_ack_after: 0", "drain_timeout: 1s", "binlog_wait_time: 5s", "fence_timeout: 2s",
 			fmt.Sprintf("hold_timeout: %dms", 15000+d.published.Add(1)),
-		}, d.plan.Switch...),
+		}, lines...),
 	})
 }
 

@@ -83,7 +83,7 @@ func TestDecided(t *testing.T) {
 // TestWritersKnowTheOther: a write of the server that is lost, or from before, is not the one that is waited for.
 func TestWritersKnowTheOther(t *testing.T) {
 	w := &Writers{newest: map[string]time.Duration{}}
-	w.awaitOther(1, 10*time.Second)
+	w.awaitOther("1", 10*time.Second)
 	for _, write := range []check.DBWrite{
 		{Proxy: "p1", Call: 9 * time.Second, Return: 11 * time.Second, GTID: "0-1-7"},
 		{Proxy: "p1", Call: 8 * time.Second, Return: 9 * time.Second, GTID: "0-2-1"},

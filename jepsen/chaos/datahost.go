@@ -86,6 +86,17 @@ func (h *DBHost) KillServer() error {
 	return h.Maria.Kill()
 }
 
+// StopServer shuts the database down with SIGTERM, without its service's stop hook. It stays down until Raise.
+func (h *DBHost) StopServer(ctx context.Context) error {
+	h.host.mu.Lock()
+	defer h.host.mu.Unlock()
+	h.host.down = true
+	if err := h.Maria.Stop(ctx); !errors.Is(err, fleet.ErrStopTimeout) { // the fleet then kills the server, as a service does
+		return err
+	}
+	return nil
+}
+
 // Raise resumes or restarts the host's server and agent, without waiting for readiness.
 func (h *DBHost) Raise() error {
 	h.host.mu.Lock()

@@ -58,6 +58,9 @@ func (r *Run) judgeData(ctx context.Context) error {
 		r.take("I4", check.OnePrimary(writes, looks, commits))
 		r.take("I5", check.NoLostWrite(writes, finals))
 	}
+	if r.readers != nil {
+		r.readers.judge(r, finals)
+	}
 	if r.Scenario.Judge != nil {
 		r.Scenario.Judge(ctx, r)
 	}
@@ -67,8 +70,15 @@ func (r *Run) judgeData(ctx context.Context) error {
 // judgeOutcomes counts outcomes, and voids a run with too few definite ones.
 func (r *Run) judgeOutcomes(writes []check.DBWrite) {
 	count := map[check.Outcome]int{}
+	unnamed := 0
 	for _, w := range writes {
 		count[w.Outcome]++
+		if w.Outcome == check.OK && check.Writer(w.GTID) == "" {
+			unnamed++
+		}
+	}
+	if unnamed > count[check.OK]/10 { // I4 and I5 cannot place those writes
+		r.worse(Void, "%d of %d acknowledgements had no GTID", unnamed, count[check.OK])
 	}
 	for _, o := range []check.Outcome{check.OK, check.Failed, check.Unknown} {
 		r.Stat("ops_"+o.String(), count[o])
@@ -87,7 +97,11 @@ func (r *Run) judgeOutcomes(writes []check.DBWrite) {
 
 // judgeLogs scans the logs of zero's processes (I14).
 func (r *Run) judgeLogs() error {
-	allowed, err := check.Allow(r.Scenario.Quiet...)
+	quiet := r.Scenario.Quiet
+	if r.Data.clones() {
+		quiet = slices.Concat(quiet, cloneLines)
+	}
+	allowed, err := check.Allow(quiet...)
 	if err != nil {
 		return err
 	}
@@ -194,11 +208,11 @@ func (d *Data) finals(ctx context.Context) ([]check.DBFinal, error) {
 // final reads a server's GTID state and rows.
 func (h *DBHost) final(ctx context.Context) (check.DBFinal, error) {
 	final := check.DBFinal{Name: h.Name(), Rows: map[int64]map[int]int{}}
-	state, err := h.Value(ctx, "SELECT @@global.gtid_binlog_state")
+	state, err := h.Value(ctx, h.Pick("SELECT @@global.gtid_binlog_state", "SELECT @@global.gtid_executed"))
 	if err != nil {
 		return final, err
 	}
-	if final.State, err = check.ParseGTIDs(state); err != nil {
+	if err := final.SetState(state); err != nil {
 		return final, err
 	}
 	rows, err := h.Rows(ctx, "SELECT id, part, COUNT(*) AS n FROM "+dataTable+" GROUP BY id, part")

@@ -29,6 +29,7 @@ type Arm struct {
 	Name   string
 	BinDir string
 	Trust  api.TrustMode // as in fleet.Options
+	Flavor string        // as in fleet.Options
 }
 
 // LossPlan says what MeasureLoss measures.
@@ -86,6 +87,7 @@ func (m *lossMeasurement) startNext(ctx context.Context) error {
 	}
 	opts, arm := m.opts, m.Builds[len(m.runs)]
 	opts.BinDir, opts.Trust, opts.Subnet, opts.Nodes = arm.BinDir, arm.Trust, byte(len(m.runs)), 3
+	opts.Flavor = arm.Flavor
 	report := &LossReport{
 		Build: arm.Name, Kind: m.Kind, Count: m.Count,
 		Keepers: opts.Nodes, Proxies: 2, Databases: 3, LeaseMS: defaultLease.Milliseconds(), RaftProfile: m.Profile,
@@ -141,7 +143,7 @@ func (r *Run) turn(ctx context.Context, kind Loss) (LossSteps, error) {
 
 // serving waits until the fleet is healthy, and each proxy has acknowledged a new write.
 func (r *Run) serving(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, wholeAgain)
+	ctx, cancel := context.WithTimeout(ctx, r.Data.recovery(wholeAgain))
 	defer cancel()
 	if err := r.order(ctx); err != nil {
 		return err
@@ -156,8 +158,12 @@ func (r *Run) loseOnce(ctx context.Context, kind Loss) (LossSteps, error) {
 		return LossSteps{}, err
 	}
 	old := r.hostAt(now.primary)
+	writer, err := old.Value(ctx, old.Pick("SELECT @@server_id", "SELECT @@server_uuid"))
+	if err != nil {
+		return LossSteps{}, err
+	}
 	lost := r.Timeline.Since()
-	r.writers.awaitOther(old.ServerID(), lost)
+	r.writers.awaitOther(writer, lost)
 	r.Timeline.Note("%s: %s is the primary, %s leads", kind, old.Name(), r.placeName(now.leader))
 	switch all := append(now.all(), fault.Driver); kind {
 	case ServerKilled:
@@ -173,6 +179,7 @@ func (r *Run) loseOnce(ctx context.Context, kind Loss) (LossSteps, error) {
 	if err != nil {
 		return LossSteps{}, err
 	}
+	gone := r.Timeline.Since() // KillServer waits for the end of the process
 	waiting, stop := context.WithTimeout(ctx, lossLimit)
 	defer stop()
 	var first time.Duration
@@ -186,5 +193,8 @@ func (r *Run) loseOnce(ctx context.Context, kind Loss) (LossSteps, error) {
 	r.Timeline.Note("another acknowledged a write %v after it", (first - lost).Round(time.Millisecond))
 	steps, err := r.stepsOf(waiting, lost, first)
 	steps.lost = lost
+	if kind == ServerKilled {
+		steps.Steps = append([]StepAt{{"process gone", (gone - lost).Milliseconds()}}, steps.Steps...)
+	}
 	return steps, errors.Join(err, r.Quorum.net.Set(nil), old.Raise())
 }

@@ -16,7 +16,7 @@ import (
 const rebuildTime = 30 * time.Second
 
 // mend rebuilds each server with an errant alarm, as an operator would, and returns their number. Everything else must recover
-// automatically.
+// automatically, and so must a fleet that clones.
 func (r *Run) mend(ctx context.Context) (int, error) {
 	built := 0
 	err := testkit.Poll(ctx, 200*time.Millisecond, func(attempt context.Context) error {
@@ -25,7 +25,7 @@ func (r *Run) mend(ctx context.Context) (int, error) {
 			return err
 		}
 		for i, d := range g.Datasources {
-			if i == g.Writable || !strings.Contains(d.Alarm, "does not follow") || !strings.Contains(d.Alarm, "errant") || g.OpenSwitch != "" {
+			if r.Data.clones() || i == g.Writable || !strings.Contains(d.Alarm, "does not follow") || !strings.Contains(d.Alarm, "errant") || g.OpenSwitch != "" {
 				continue
 			}
 			if !d.ReadOnly {
@@ -111,7 +111,16 @@ func mendedAfter(n nemesis) nemesis {
 }
 
 // errantAlarms are the log lines expected until an errant server is rebuilt.
-var errantAlarms = slices.Concat(fencing, []string{
+var errantAlarms = slices.Concat(fencing, noSuccessor, []string{`\[ERROR\] zeroagent\.agent: this server needs a person: .*errant transactions`})
+
+// cloneLines are the log lines expected about an old MySQL primary whose recovery committed what no replica has.
+// A MySQL replica also follows no source that it cannot ask for its transactions.
+var cloneLines = []string{
 	`\[ERROR\] zeroagent\.agent: this server needs a person: .*errant transactions`,
+	`\[ERROR\] zeroagent\.agent: this server needs a person: .*is not compared with its source yet: .*not reachable`,
+}
+
+// noSuccessor is the log line of a group that waits for its primary.
+var noSuccessor = []string{
 	fmt.Sprintf(`\[ERROR\] zerokeeper\.keeper: the primary is gone, and there is nobody to take its place: group=%s .*`, dataGroup),
-})
+}

@@ -16,7 +16,7 @@ import (
 const (
 	writeAgain = 10 * time.Second // to an acknowledged write through each proxy (I12)
 	wholeAgain = 30 * time.Second // to a healthy zeroctl status (I8)
-	// wholeControl replaces wholeAgain in controls. Most never recover, and their violation shows much earlier.
+	// wholeControl replaces wholeAgain in controls, and in a fleet that has failed to recover already. Their violation shows much earlier.
 	wholeControl = 10 * time.Second
 )
 
@@ -71,8 +71,8 @@ func (r *Run) settleData(ctx context.Context) error {
 		r.Stat("recovery_ms", (r.Timeline.Since() - healed).Milliseconds())
 		r.Timeline.Note("writes are acknowledged through every proxy")
 	}
-	limit := wholeAgain
-	if r.Scenario.Control != "" {
+	limit := r.Data.recovery(wholeAgain)
+	if r.Scenario.Control != "" || r.Data.disorder {
 		limit = wholeControl
 	}
 	whole, stop := context.WithTimeout(ctx, limit)
@@ -125,6 +125,7 @@ func after(n nemesis, within time.Duration, order func(ctx context.Context, r *R
 		over := r.Timeline.Since()
 		r.Data.still.Add(1)
 		defer r.Data.still.Add(-1)
+		within := r.Data.recovery(within)
 		whole, cancel := context.WithTimeout(ctx, within)
 		defer cancel()
 		if err := order(whole, r); err != nil {

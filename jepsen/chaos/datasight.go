@@ -2,7 +2,9 @@ package chaos
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -113,19 +115,20 @@ func (d *Data) settled(ctx context.Context) (check.Verdict, error) {
 	var servers []check.DBServer
 	for _, h := range d.Hosts {
 		s := check.DBServer{Name: h.Name(), Addr: h.Addr()}
-		value, err := h.Value(ctx, "SELECT @@global.read_only")
+		value, err := h.Value(ctx, h.Pick("SELECT @@global.read_only", "SELECT @@global.read_only + @@global.super_read_only"))
 		if err != nil {
 			return check.Verdict{}, err
+		}
+		if value == h.Pick("", "1") {
+			return check.Verdict{}, fmt.Errorf("%s is neither fenced nor open: read_only and super_read_only differ", h.Name())
 		}
 		s.ReadOnly = value != "0"
-		rows, err := h.Rows(ctx, "SHOW SLAVE STATUS")
-		if err != nil {
+		row, err := h.ReplicaStatus(ctx)
+		if err != nil && !errors.Is(err, sql.ErrNoRows) {
 			return check.Verdict{}, err
 		}
-		for _, row := range rows {
-			if row["Slave_IO_Running"] == "Yes" && row["Slave_SQL_Running"] == "Yes" {
-				s.Source = row["Master_Host"] + ":" + row["Master_Port"]
-			}
+		if row["Slave_IO_Running"] == "Yes" && row["Slave_SQL_Running"] == "Yes" {
+			s.Source = row["Master_Host"] + ":" + row["Master_Port"]
 		}
 		servers = append(servers, s)
 	}

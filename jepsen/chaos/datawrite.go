@@ -15,11 +15,12 @@ import (
 
 const (
 	dataWriters   = 8
-	dataPause     = 12 * time.Millisecond // of a client between two writes, on average
-	writeTimeout  = 6 * time.Second       // of one write: longer than any failover
+	dataPause     = 12 * time.Millisecond  // of a client between two writes, on average
+	easedPause    = 150 * time.Millisecond // added to that pause while the writers are eased
+	writeTimeout  = 6 * time.Second        // of one write: longer than any failover
+	directTimeout = 15 * time.Second       // the same past the proxies: longer than a shutdown
 	loginTimeout  = 2 * time.Second
 	dataTable     = dataDatabase + ".writes"
-	trackCommits  = "SET SESSION session_track_system_variables='last_gtid'"
 	reconnectWait = 50 * time.Millisecond
 )
 
@@ -30,13 +31,14 @@ type Writers struct {
 	history *check.DBHistory
 	last    atomic.Int64 // id of a write
 	acked   atomic.Int64
+	eased   atomic.Bool // the clients write at a fraction of their rate
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 
 	mu     sync.Mutex
 	newest map[string]time.Duration // by proxy: start of the newest acknowledged write
 	err    error                    // why the history is incomplete
-	lost   uint32                   // server id of the lost primary
+	lost   string                   // the lost primary, as check.Writer names it
 	since  time.Duration
 	other  time.Duration // when another server first acknowledged a write; 0: not yet
 }
@@ -52,6 +54,19 @@ func (d *Data) startWriters(ctx context.Context, n int, pause time.Duration) *Wr
 		w.wg.Go(func() { c.loop(ctx, pause) })
 	}
 	return w
+}
+
+// bypassProxies adds a client that writes to the servers themselves, and tries the next one after each error. Only such a client gets
+// the false OK of a MySQL server's shutdown.
+func (w *Writers) bypassProxies(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	c := &writer{writers: w, number: dataWriters, rand: w.data.run.newRand()}
+	var running sync.WaitGroup
+	running.Go(func() { c.loop(ctx, dataPause) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // stop waits for the writes in flight.
@@ -72,14 +87,13 @@ func (w *Writers) saw(write check.DBWrite) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.newest[write.Proxy] = max(w.newest[write.Proxy], write.Call)
-	g, err := check.ParseGTID(write.GTID)
-	if err == nil && g.Server != w.lost && write.Return > w.since && (w.other == 0 || write.Return < w.other) {
+	if by := check.Writer(write.GTID); by != "" && by != w.lost && write.Return > w.since && (w.other == 0 || write.Return < w.other) {
 		w.other = write.Return
 	}
 }
 
 // awaitOther starts watching for the first write that a server other than lost acknowledges after since.
-func (w *Writers) awaitOther(lost uint32, since time.Duration) {
+func (w *Writers) awaitOther(lost string, since time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lost, w.since, w.other = lost, since, 0
@@ -106,7 +120,8 @@ type writer struct {
 	writers      *Writers
 	number       int
 	rand         *rand.Rand
-	proxy        *ProxyHost
+	proxy        *ProxyHost // nil: the client bypasses the proxies
+	server       int        // without a proxy: the index of the server
 	transactions bool
 	conn         *dbclient.Conn
 }
@@ -125,6 +140,9 @@ func (c *writer) loop(ctx context.Context, pause time.Duration) {
 		c.once(context.WithoutCancel(ctx))
 		c.writers.data.run.hush.RUnlock()
 		wait(ctx, pause/2+time.Duration(c.rand.Int64N(int64(pause))))
+		if c.writers.eased.Load() {
+			wait(ctx, easedPause)
+		}
 	}
 }
 
@@ -135,14 +153,25 @@ func (c *writer) drop() {
 	}
 }
 
+// route returns the name and the address of the client's peer, and the timeout of a write.
+func (c *writer) route() (name, address string, timeout time.Duration) {
+	if c.proxy == nil {
+		h := c.writers.data.Hosts[c.server]
+		return h.Name(), h.Addr(), directTimeout
+	}
+	return c.proxy.Name(), c.proxy.MySQL(), writeTimeout
+}
+
 func (c *writer) connect(ctx context.Context) error {
+	c.server = (c.server + 1) % len(c.writers.data.Hosts)
+	_, address, _ := c.route()
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	conn, err := dbclient.Dial(ctx, dbclient.Config{Addr: c.proxy.MySQL(), User: dataUser, Password: dataSecret, Database: dataDatabase})
+	conn, err := dbclient.Dial(ctx, dbclient.Config{Addr: address, User: dataUser, Password: dataSecret, Database: dataDatabase})
 	if err != nil {
 		return err
 	}
-	if _, err := conn.Exec(ctx, trackCommits); err != nil {
+	if err := conn.TrackCommits(ctx); err != nil {
 		conn.Close()
 		return err
 	}
@@ -152,11 +181,12 @@ func (c *writer) connect(ctx context.Context) error {
 
 // once sends one write and records its outcome.
 func (c *writer) once(ctx context.Context) {
-	w := check.DBWrite{ID: c.writers.last.Add(1), Parts: 1, Client: c.number, Proxy: c.proxy.Name()}
+	peer, _, timeout := c.route()
+	w := check.DBWrite{ID: c.writers.last.Add(1), Parts: 1, Client: c.number, Proxy: peer}
 	if c.transactions {
 		w.Parts = 2
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	w.Call = c.writers.data.run.Timeline.Since()
 	gtid, outcome, err := c.write(ctx, w)
@@ -165,7 +195,7 @@ func (c *writer) once(ctx context.Context) {
 	if err != nil {
 		w.Error = err.Error()
 		c.drop()
-	} else {
+	} else if c.proxy != nil {
 		c.writers.saw(w)
 	}
 	if err := c.writers.history.Add(w); err != nil {

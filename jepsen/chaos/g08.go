@@ -24,6 +24,7 @@ const (
 	comeTime   = 8 * time.Second  // from the request to the point
 	usableTime = 15 * time.Second // from the victim's return to a healthy fleet
 	tries      = 3                // attempts to reach a case's point
+	warmWrites = 4 * dataWriters  // acknowledged before each switch
 	// crowded is the load average per core above which a timeout only voids the run.
 	crowded = 6
 )
@@ -57,18 +58,26 @@ func init() {
 		Name: "G8", Title: "a planned switch, and the leader killed before and after every step; others by the seed", Invariants: "I3 I4 I5 I8 I12 I14",
 		Nodes: 3, Fabric: bridged, Limit: 5 * time.Minute, Most: 0.2, Quiet: deadLines, Data: pointed(nil),
 		Play: func(ctx context.Context, r *Run) error {
-			return r.playStrikes(ctx, smoke(rand.New(rand.NewPCG(r.Seed, 0x68))))
+			if err := r.playStrikes(ctx, smoke(rand.New(rand.NewPCG(r.Seed, 0x68)))); err != nil || r.Data.disorder || r.left != nil || r.Duration > 0 {
+				return err
+			}
+			return r.judgePoints()
 		},
 	})
-	for lane := range lanesPerKind { // one seed gives both the same order, so each case is played once
+	registerMatrix("G8-full", "everybody killed and stopped before and after every step, planned and failing over")
+	registerMatrix(fewClones, "the same, but three of four failovers begin with a kill between two commits")
+}
+
+// fewClones is the family of a matrix that is faster on MySQL.
+const fewClones = "G8-fewclones-full"
+
+func registerMatrix(family, title string) {
+	for lane := range lanesPerKind {
 		register(&Scenario{
-			Name: fmt.Sprintf("G8-full-%d", lane+1), Family: "G8-full", Invariants: "I3 I4 I5 I8 I12 I14",
-			Title: "everybody killed and stopped before and after every step, planned and failing over",
-			Nodes: 3, Fabric: bridged, Limit: time.Hour, Most: 0.3, Longer: true, Quiet: deadLines, Data: pointed(nil),
+			Name: fmt.Sprintf("%s-%d", family, lane+1), Family: family, Title: title, Invariants: "I3 I4 I5 I8 I12 I14",
+			Nodes: 3, Fabric: bridged, Limit: 2 * time.Hour, Most: 0.3, Longer: true, Quiet: deadLines, Data: pointed(nil),
 			Play: func(ctx context.Context, r *Run) error {
-				all := matrix()
-				rand.New(rand.NewPCG(r.Seed, 0x68f)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-				return r.playStrikes(ctx, all[lane*len(all)/lanesPerKind:(lane+1)*len(all)/lanesPerKind])
+				return r.playStrikes(ctx, r.chosen(Part{lane + 1, lanesPerKind}))
 			},
 		})
 	}
@@ -80,61 +89,28 @@ type striking struct {
 	draw  *rand.Rand
 	ended []time.Duration // from strike to end of switch, when the leader is the victim
 	other []time.Duration // the same for other victims
-}
 
-// playStrikes plays all cases, or as many as fit in the run's Duration.
-func (r *Run) playStrikes(ctx context.Context, all []strike) error {
-	g := &striking{Run: r, draw: rand.New(rand.NewPCG(r.Seed, 0x685))}
-	played := 0
-	for _, s := range all {
-		if r.Duration > 0 && r.Timeline.Since() > r.Duration {
-			break
-		}
-		if err := ctx.Err(); err != nil {
-			return context.Cause(ctx)
-		}
-		came := false
-		for try := 0; !came && try < tries; try++ { // the leadership had moved, or an order was not needed
-			var err error
-			if came, err = g.play(ctx, s); err != nil {
-				return fmt.Errorf("%s: %w", s, err)
-			}
-		}
-		if !came {
-			r.Timeline.Note("%s: nobody came to that point", s)
-			if s.victim == hitLeader {
-				r.worse(Void, "the leader did not come to %s in %d switches (%s)", s.point, tries, s.path)
-			}
-			continue
-		}
-		played++
-	}
-	if err := g.judgePoints(); err != nil {
-		return err
-	}
-	r.Stat("strikes", played)
-	r.Stat("leader_struck_to_end_ms", spread(g.ended))
-	r.Stat("other_struck_to_end_ms", spread(g.other))
-	return nil
+	record *Case // of the case that is played
 }
 
 // judgePoints voids the run if a point was never reached, because that point's name may be wrong.
-func (g *striking) judgePoints() error {
+func (r *Run) judgePoints() error {
 	var procs []*fleet.Proc
-	for _, n := range g.Quorum.members() {
+	for _, n := range r.Quorum.members() {
 		procs = append(procs, n.Proc)
 	}
-	counts, err := passed(append(procs, g.Data.processes()...))
+	counts, err := passed(append(procs, r.Data.processes()...))
 	if err != nil {
 		return err
 	}
 	for _, s := range matrix() {
-		if counts[s.point] == 0 && s.path != failedOver {
-			g.worse(Void, "nobody ever came to %s", s.point)
+		unsure := s.role == ofParked && s.path == rolledBack // the smoke run kills the leader that gives the order
+		if counts[s.point] == 0 && s.path != failedOver && !unsure {
+			r.worse(Void, "nobody ever came to %s", s.point)
 			counts[s.point] = 1 // report once
 		}
 	}
-	g.Stat("points", len(counts))
+	r.Stat("points", len(counts))
 	return nil
 }
 
@@ -167,6 +143,9 @@ func (g *striking) play(ctx context.Context, s strike) (came bool, err error) {
 	}
 	from := group.Writable
 	to := (from + 1 + g.draw.IntN(len(g.Data.Hosts)-1)) % len(g.Data.Hosts)
+	if err := g.underLoad(ctx); err != nil {
+		return false, err
+	}
 	h, err := g.aim(s, leader, from, to)
 	if err != nil {
 		return false, err
@@ -184,7 +163,13 @@ func (g *striking) play(ctx context.Context, s strike) (came bool, err error) {
 	point := h.arms[0]
 	for !point.reached() && coming.Err() == nil {
 		if now, err := g.group(coming); err == nil && now.Stamp.Generation > group.Stamp.Generation && now.OpenSwitch == "" && !point.reached() {
-			wait(coming, 100*time.Millisecond) // the last points fire just after the switch ends
+			late := 100 * time.Millisecond // the last points fire just after the switch ends
+			if s.role == ofParked && s.path == rolledBack {
+				late = 3 * time.Second // a rollback does not wait for the parked replica's return
+			}
+			for end := time.Now().Add(late); !point.reached() && coming.Err() == nil && time.Now().Before(end); {
+				wait(coming, 2*time.Millisecond)
+			}
 			break
 		}
 		wait(coming, 2*time.Millisecond)
@@ -217,6 +202,20 @@ func (g *striking) play(ctx context.Context, s strike) (came bool, err error) {
 	return came, g.usable(ctx, s)
 }
 
+// underLoad waits until the writers are at their full rate, so that the strike meets writes in flight.
+func (g *striking) underLoad(ctx context.Context) error {
+	g.writers.eased.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, writeAgain)
+	defer cancel()
+	acked := g.writers.Acked()
+	return testkit.Poll(ctx, 5*time.Millisecond, func(context.Context) error {
+		if n := g.writers.Acked() - acked; n < warmWrites {
+			return fmt.Errorf("only %d writes were acknowledged before the switch", n)
+		}
+		return nil
+	})
+}
+
 // aim arms the points of a strike.
 func (g *striking) aim(s strike, leader *Node, from, to int) (*hit, error) {
 	h := &hit{excuse: -1}
@@ -226,12 +225,15 @@ func (g *striking) aim(s strike, leader *Node, from, to int) (*hit, error) {
 		others := slices.DeleteFunc(slices.Clone(g.Quorum.members()), func(n *Node) bool { return n == leader })
 		target = others[g.draw.IntN(len(others))].Proc
 	case hitAgent:
-		h.excuse = g.side(s.point, from, to)
+		h.excuse = g.side(s.role, from, to)
 		target = g.Data.Hosts[h.excuse].Agent.Proc
 	case hitProxy:
 		target = g.Data.Proxies[g.draw.IntN(len(g.Data.Proxies))].Proc
 	case hitPrimary:
 		target, h.excuse = g.Data.Hosts[from].Proc, from
+	case hitServer:
+		h.excuse = g.side(s.role, from, to)
+		target = g.Data.Hosts[h.excuse].Proc
 	}
 	at, what := target, s.act
 	if !s.own() {
@@ -240,8 +242,8 @@ func (g *striking) aim(s strike, leader *Node, from, to int) (*hit, error) {
 			switch {
 			case s.act == actStop:
 				return target.Pause(context.Background())
-			case s.victim == hitPrimary:
-				return g.Data.Hosts[from].KillServer()
+			case s.victim == hitPrimary || s.victim == hitServer:
+				return g.Data.Hosts[h.excuse].KillServer()
 			}
 			return target.Kill()
 		}
@@ -251,14 +253,15 @@ func (g *striking) aim(s strike, leader *Node, from, to int) (*hit, error) {
 	return h, err
 }
 
-// side returns the host whose agent gets the point's order. If the order does not decide, side draws the candidate or the primary.
-func (g *striking) side(point string, from, to int) int {
-	order := strings.Split(point, "/")[1]
-	switch ofCandidate, ofPrimary := slices.Contains(candidateOrders, order), slices.Contains(primaryOrders, order); {
-	case ofCandidate && !ofPrimary:
+// side returns the host with that role. Without a role it draws the candidate or the primary.
+func (g *striking) side(r role, from, to int) int {
+	switch r {
+	case ofCandidate:
 		return to
-	case ofPrimary && !ofCandidate:
+	case ofPrimary:
 		return from
+	case ofParked:
+		return 0 + 1 + 2 - from - to // the third of three
 	}
 	return []int{from, to}[g.draw.IntN(2)]
 }
@@ -271,7 +274,7 @@ func (g *striking) request(ctx context.Context, way path, leader *Node, group ap
 	case failedOver:
 		start.Kind, start.ToIndex = api.KindFailover, api.AnyIndex
 		g.Timeline.Note("kill -9 %s, the primary", g.Data.Hosts[group.Writable].Name())
-		err = g.Data.Hosts[group.Writable].KillServer()
+		err = g.crash(g.Data.Hosts[group.Writable])
 	case rolledBack:
 		stop, err = arm(leader.Proc, "keeper/"+fsm.StateStopping+"/after", actWait)
 	}
@@ -297,6 +300,15 @@ func (g *striking) request(ctx context.Context, way path, leader *Node, group ap
 		return nil
 	}
 	return g.asked(ctx, api.SwitchAbort, api.SwitchRef{ID: started.ID, Reason: "G8"}, nil)
+}
+
+// crash kills the primary ahead of a failover. A MySQL that dies between two commits returns without a clone.
+func (g *striking) crash(primary *DBHost) error {
+	if g.Scenario.Family == fewClones && g.draw.IntN(4) > 0 {
+		g.hush.Lock()
+		defer g.hush.Unlock()
+	}
+	return primary.KillServer()
 }
 
 // asked calls the current leader.
@@ -333,6 +345,11 @@ func (g *striking) ends(ctx context.Context, s strike, before api.Group, struck 
 		now, err := g.group(ctx)
 		if err == nil && (now.OpenSwitch != "" || now.Stamp.Generation == before.Stamp.Generation) {
 			err = fmt.Errorf("switch %q of generation %d is open", now.OpenSwitch, now.Stamp.Generation)
+		}
+		if err == nil {
+			g.record.EndedMS = (g.Timeline.Since() - struck).Milliseconds()
+			last, failure := g.Data.Switch(ctx, now.LastSwitch)
+			g.record.Switch, err = last.State, failure
 		}
 		return err
 	}
@@ -395,29 +412,31 @@ func (g *striking) revive(ctx context.Context) error {
 	return errors.Join(g.Quorum.revive(ctx), g.Data.revive())
 }
 
-// usable waits until no switch is open, the fleet is healthy and writes are acknowledged.
+// usable waits until writes are acknowledged, no switch is open, every server has its role and the fleet is healthy.
 func (g *striking) usable(ctx context.Context, s strike) error {
-	limited, cancel := context.WithTimeout(ctx, usableTime)
+	g.writers.eased.Store(g.Data.clones()) // restarts and clones of MySQL need the cores
+	limited, cancel := context.WithTimeout(ctx, g.Data.recovery(usableTime))
 	defer cancel()
 	acked := g.writers.Acked()
-	err := testkit.Poll(limited, 20*time.Millisecond, func(ctx context.Context) error {
+	err := testkit.Poll(limited, 50*time.Millisecond, func(ctx context.Context) error {
 		if now := g.writers.Acked(); now <= acked {
 			return errors.New("no write was acknowledged")
 		}
-		now, err := g.group(ctx)
-		if err == nil && now.OpenSwitch != "" {
-			err = fmt.Errorf("switch %s is open", now.OpenSwitch)
+		verdict, err := g.Data.settled(ctx)
+		if err != nil {
+			return err
 		}
-		return err
+		return verdict.Err()
 	})
 	if err == nil {
-		err = g.Data.healthy(limited)
+		err = testkit.Poll(limited, 300*time.Millisecond, g.Data.status) // each look starts a program
 	}
 	if err == nil {
 		err = g.Quorum.allReady(limited)
 	}
 	if err != nil && ctx.Err() == nil {
-		g.late("I12: %s: the fleet was not well again %v after everybody was back: %v", s, usableTime, err)
+		g.Data.disorder = true
+		g.late("I12: %s: the fleet was not well again %v after everybody was back: %v", s, g.Data.recovery(usableTime), err)
 	}
 	return ctx.Err()
 }

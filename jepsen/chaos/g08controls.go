@@ -202,7 +202,7 @@ func (d *directed) orphan(ctx context.Context) error {
 		return err
 	}
 	d.Timeline.Note("kill -9 of the agent of %s, which acknowledges alone now", d.primary.Name())
-	return d.primary.Exec(ctx, "SET GLOBAL rpl_semi_sync_master_enabled=0")
+	return d.primary.Exec(ctx, d.primary.SQL("SET GLOBAL rpl_semi_sync_master_enabled=0"))
 }
 
 // lateOrder delays the RecoverWriting of a rolled-back switch until the next switch has committed. The proxy's lease is still valid then.

@@ -153,6 +153,7 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 	if err := primary.KillServer(); err != nil {
 		return err
 	}
+	var outcomes []string
 	for try := range 2 {
 		s, err := r.failOver(ctx, func(ctx context.Context) error {
 			if try > 0 {
@@ -163,7 +164,8 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 		if err != nil {
 			return err
 		}
-		r.Timeline.Note("failover %s is %s: %s", s.ID, s.State, s.Error)
+		outcomes = append(outcomes, fmt.Sprintf("failover %s is %s: %s", s.ID, s.State, s.Error))
+		r.Timeline.Note("%s", outcomes[try])
 		if s.State == fsm.StateDone {
 			primary.errant = r.Scenario.Control != "" // the old primary has the lost writes
 			break
@@ -194,7 +196,7 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 	r.Stat("servers_built_anew", r.Data.rebuilt)
 	if err != nil && ctx.Err() == nil {
 		r.Data.disorder = true
-		r.Violation("I8: not everything was in order %v after %s was back: %v", wholeAgain+rebuildTime, primary.Name(), err)
+		r.Violation("I8: not everything was in order %v after %s was back %q: %v", wholeAgain+rebuildTime, primary.Name(), outcomes, err)
 	}
 	return ctx.Err()
 }

@@ -96,6 +96,7 @@ func Summarize(out io.Writer, results []Result) bool {
 	}
 	_ = table.Flush() // to a terminal
 	fmt.Fprintf(out, "\n%d of %d runs green, %d kinds of fault, %d operations\n", green, len(results), len(kinds), operations)
+	fmt.Fprint(out, countCases(results))
 	if skipped > 0 {
 		fmt.Fprintf(out, "%d runs were SKIPPED: they need more of the machine than this tier has\n", skipped)
 	}
@@ -115,8 +116,15 @@ func again(out io.Writer, results []Result) {
 				fmt.Fprintf(out, "    … %d more\n", len(r.Problems)-i)
 				break
 			}
-			first, _, _ := strings.Cut(p, "\n")
-			fmt.Fprintf(out, "    %.300s\n", first)
+			lines := strings.Split(p, "\n")
+			if i == 0 && len(lines) > 1 { // a status ends with its findings
+				lines = append(lines[:1], lines[max(1, len(lines)-8):]...)
+			} else {
+				lines = lines[:1]
+			}
+			for _, line := range lines {
+				fmt.Fprintf(out, "    %.500s\n", line)
+			}
 		}
 	}
 }

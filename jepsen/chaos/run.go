@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,6 +49,9 @@ type Result struct {
 	Seconds  float64        `json:"seconds"`
 	Kept     string         `json:"kept,omitempty"`   // directory with a failed run's evidence
 	Missed   bool           `json:"missed,omitempty"` // the control's bug went unnoticed
+	Cases    []Case         `json:"cases,omitempty"`  // of a matrix
+
+	unplayed []strike // cases that need a new fleet
 }
 
 // Options are what runs have in common.
@@ -57,13 +61,20 @@ type Options struct {
 	KeepDir  string        // receives the evidence of failed runs
 	Seed     uint64        // of the first run
 	Duration time.Duration // of the disturbed part; 0: one pass over the faults
+	Rounds   int           // of each lane of G19-full; 0: its share of the whole number
 	Nodes    int           // overrides the scenario's count, unless 0
 	LogStore string        // --log-store of all keepers; empty: as the scenario says
 	Trust    api.TrustMode // as in fleet.Options; a scenario with released programs is always open
+	Flavor   string        // as in fleet.Options; a scenario may have its own
 	Subnet   byte          // differs between concurrent runs
 	Alone    bool          // one scenario at a time
 	// Sound runs the switch controls on correct programs. The control's violation must then not occur.
 	Sound bool
+	// Part and Cases select cases of a whole matrix. A nil Cases matches every name.
+	Part  Part
+	Cases *regexp.Regexp
+
+	left []strike // the cases that an earlier run has left to this one
 }
 
 // Run is one run of a scenario.
@@ -84,7 +95,11 @@ type Run struct {
 	leases  leases
 	watches []*watcher
 	writers *Writers // of the data plane
+	readers *readers // nil: the scenario has none
 	sampler *sampler
+
+	cases    []Case
+	unplayed []strike
 
 	measuring bool         // skips the checkers
 	hush      sync.RWMutex // held while clients must be silent
@@ -166,6 +181,7 @@ func Execute(ctx context.Context, s *Scenario, opts Options) Result {
 	return Result{
 		Scenario: s.Name, Title: s.Title, Checks: s.Invariants, Control: s.Control, Seed: opts.Seed, Nodes: opts.Nodes, Tier: opts.Tier.String(),
 		Status: r.status, Problems: r.problems, Faults: r.Timeline.Counts(), Stats: r.stats, Seconds: time.Since(began).Seconds(), Kept: kept, Missed: r.missed,
+		Cases: r.cases, unplayed: r.unplayed,
 	}
 }
 
@@ -179,7 +195,10 @@ func newRun(s *Scenario, opts Options) *Run {
 
 // execute runs the scenario. kept is the directory with a failed run's evidence.
 func (r *Run) execute(ctx context.Context) (kept string, err error) {
-	opts := fleet.Options{BinDir: r.BinDir, Trust: r.Trust}
+	opts := fleet.Options{BinDir: r.BinDir, Trust: r.Trust, Flavor: r.Flavor}
+	if p := r.Scenario.Data; p != nil && p.Flavor != "" {
+		opts.Flavor = p.Flavor
+	}
 	if s := r.Scenario; s.Released != "" || s.Data != nil && s.Data.Released != "" {
 		opts.Trust = api.TrustOpen
 	}

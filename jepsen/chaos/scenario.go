@@ -59,7 +59,7 @@ var scenarios []*Scenario
 
 func register(s *Scenario) { scenarios = append(scenarios, s) }
 
-// Scenarios returns the scenarios named in only. A family's name means its members, and G18 means all controls. An empty list selects the
+// Scenarios returns the scenarios named in only. A family's name means its members, and G18 means the smoke run's controls. An empty list selects the
 // smoke run, or everything for a soak.
 func Scenarios(only []string, soak bool) ([]*Scenario, error) {
 	all := slices.Clone(scenarios)
@@ -71,7 +71,7 @@ func Scenarios(only []string, soak bool) ([]*Scenario, error) {
 	for _, name := range only {
 		before := len(picked)
 		for _, s := range all {
-			if s.Name == name || (name != "" && s.Family == name) || (name == "G18" && s.Control != "") {
+			if s.Name == name || (name != "" && s.Family == name) || (name == "G18" && s.Control != "" && !s.Longer) {
 				picked = append(picked, s)
 			}
 		}

@@ -42,7 +42,7 @@ func Series(ctx context.Context, out io.Writer, picked []*Scenario, opts Options
 // alone repeats each void run without concurrent runs, and takes the new verdict. Violations stay.
 func alone(results []Result, play func(Result) Result) {
 	for i, r := range results {
-		if r.Status == Void {
+		if r.Status == Void && !strings.Contains(r.Scenario, "-full") { // a whole matrix takes too long, and names its void cases
 			results[i] = play(r)
 		}
 	}
@@ -84,7 +84,13 @@ func inTurn(ctx context.Context, out io.Writer, queue <-chan *Scenario, opts Opt
 			}
 			o := opts
 			o.Seed += uint64(i)
-			results = append(results, one(ctx, out, s, o))
+			for more := true; more && ctx.Err() == nil; {
+				result := one(ctx, out, s, o)
+				if o, more = o.continued(result); more { // the next run reports those cases
+					result.Cases = result.Cases[:len(result.Cases)-len(result.unplayed)]
+				}
+				results = append(results, result)
+			}
 		}
 	}
 	return results

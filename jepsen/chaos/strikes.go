@@ -13,14 +13,14 @@ import (
 // whom is the victim of a strike.
 type whom string
 
-// The victims. The agent is that of the candidate or of the old primary, as the
-// seed says.
+// The victims. Without a role the agent is that of the candidate or of the old primary, as the seed says.
 const (
 	hitLeader   whom = "leader"
 	hitFollower whom = "follower"
 	hitAgent    whom = "agent"
 	hitProxy    whom = "proxy"
 	hitPrimary  whom = "primary"
+	hitServer   whom = "server" // of a replica, by its role
 )
 
 var victims5 = []whom{hitLeader, hitFollower, hitAgent, hitProxy, hitPrimary}
@@ -53,7 +53,19 @@ type strike struct {
 	act    act
 	// point is the leader's fault point or the victim's own.
 	point string
+	// role chooses the agent or the server.
+	role role
 }
+
+// role is the part that an agent's server has in a switch.
+type role string
+
+// The roles.
+const (
+	ofCandidate role = "candidate"
+	ofPrimary   role = "primary"
+	ofParked    role = "parked replica"
+)
 
 // name is the kind of fault; the case is in the text of the timeline.
 func (s strike) name() string { return fmt.Sprintf("%s %s", s.victim, past(s.act)) }
@@ -67,7 +79,11 @@ func past(a act) string {
 
 // String is the case.
 func (s strike) String() string {
-	return fmt.Sprintf("%s %s at %s, %s", s.victim, past(s.act), s.point, s.path)
+	victim := string(s.victim)
+	if s.role != "" {
+		victim = fmt.Sprintf("%s's %s", s.role, s.victim)
+	}
+	return fmt.Sprintf("%s %s at %s, %s", victim, past(s.act), s.point, s.path)
 }
 
 // own reports whether the point is in the victim's process.
@@ -86,41 +102,57 @@ func moments(states []string) []string {
 var (
 	candidateOrders = []string{api.PreflightDatasource, api.PrepareDatasource, api.WaitPosition, api.PromoteDatasource}
 	primaryOrders   = []string{api.PreflightDatasource, api.FenceDatasource, api.FollowDatasource}
+	parkedOrders    = []string{api.ParkDatasource, api.FollowDatasource}
 	proxyOrders     = []string{api.StopWritingProxyDatasource, api.SwitchProxyDatasource, api.RecoverWritingProxyDatasource}
 )
 
 // matrix lists all cases: each victim, killed and paused, before and after every step of every path. It adds agents and proxies inside
-// each order.
+// each order, and the cases of the parked replica.
 func matrix() []strike {
 	var all []strike
 	for _, v := range victims5 {
 		for _, a := range []act{actKill, actStop} {
 			for _, p := range moments(plannedStates) {
-				all = append(all, strike{planned, v, a, p})
+				all = append(all, strike{path: planned, victim: v, act: a, point: p})
 			}
 			for _, p := range moments(undoingStates) {
-				all = append(all, strike{rolledBack, v, a, p})
+				all = append(all, strike{path: rolledBack, victim: v, act: a, point: p})
 			}
 			if v == hitPrimary {
 				continue // already dead in a failover
 			}
 			for _, p := range moments(failoverStates) {
-				all = append(all, strike{failedOver, v, a, p})
+				all = append(all, strike{path: failedOver, victim: v, act: a, point: p})
 			}
 		}
 	}
 	for _, a := range []act{actKill, actStop} {
-		for _, o := range slices.Concat(candidateOrders, primaryOrders) {
-			for _, when := range []string{"before", "durable", "after"} {
-				if o == api.PreflightDatasource && when == "durable" {
-					continue // preflight stores nothing
-				}
-				all = append(all, strike{planned, hitAgent, a, "agent/" + o + "/" + when})
-			}
-		}
+		all = slices.Concat(all, inOrders(planned, a, ofCandidate, candidateOrders), inOrders(planned, a, ofPrimary, primaryOrders))
 		for _, o := range proxyOrders {
 			for _, when := range []string{"before", "after"} {
-				all = append(all, strike{planned, hitProxy, a, "proxy/" + o + "/" + when})
+				all = append(all, strike{path: planned, victim: hitProxy, act: a, point: "proxy/" + o + "/" + when})
+			}
+		}
+	}
+	return slices.Concat(all, whileParked(actKill), whileParked(actStop))
+}
+
+// whileParked lists the cases that hit the parked replica, or the candidate while it alone acknowledges.
+func whileParked(a act) []strike {
+	stopped, promoted := "keeper/"+fsm.StateStopping+"/after", "keeper/"+fsm.StatePromoting+"/after"
+	return slices.Concat(inOrders(planned, a, ofParked, parkedOrders), inOrders(rolledBack, a, ofParked, []string{api.ResumeDatasource}), []strike{
+		{path: planned, victim: hitServer, act: a, point: stopped, role: ofCandidate},
+		{path: planned, victim: hitServer, act: a, point: stopped, role: ofParked},
+		{path: planned, victim: hitServer, act: a, point: promoted, role: ofParked},
+	})
+}
+
+// inOrders lists the cases that hit an agent inside its orders.
+func inOrders(way path, a act, r role, orders []string) (all []strike) {
+	for _, o := range orders {
+		for _, when := range []string{"before", "durable", "after"} {
+			if o != api.PreflightDatasource || when != "durable" { // preflight stores nothing
+				all = append(all, strike{path: way, victim: hitAgent, act: a, point: "agent/" + o + "/" + when, role: r})
 			}
 		}
 	}
@@ -130,14 +162,15 @@ func matrix() []strike {
 // others is how many cases of the smoke run are drawn by the seed.
 const others = 12
 
-// smoke kills the leader before and after every step of a planned switch and a rollback. The seed adds some other victims.
+// smoke kills the leader before and after every step of a planned switch and a rollback. The seed adds some other victims, but
+// no case of whileParked.
 func smoke(draw *rand.Rand) []strike {
 	var picked, rest []strike
 	for _, s := range matrix() {
 		switch {
 		case s.victim == hitLeader && s.act == actKill && s.path != failedOver:
 			picked = append(picked, s)
-		case s.victim != hitLeader && s.path != failedOver:
+		case s.victim != hitLeader && s.path != failedOver && s.victim != hitServer && s.role != ofParked:
 			rest = append(rest, s)
 		}
 	}

@@ -59,3 +59,29 @@ func TestStrikesAreAimed(t *testing.T) {
 		}
 	}
 }
+
+// TestPartsCoverTheMatrix: the lanes of all parts play each case once, even if every part has another seed.
+func TestPartsCoverTheMatrix(t *testing.T) {
+	played := map[string]int{}
+	for number := 1; number <= 7; number++ {
+		for lane := 1; lane <= lanesPerKind; lane++ {
+			for _, s := range (Options{Seed: uint64(number), Part: Part{number, 7}}).chosen(Part{lane, lanesPerKind}) {
+				played[s.String()]++
+			}
+		}
+	}
+	for _, s := range matrix() {
+		if n := played[s.String()]; n != 1 {
+			t.Errorf("%s is played %d times", s, n)
+		}
+	}
+}
+
+func TestPartIsRead(t *testing.T) {
+	for text, valid := range map[string]bool{"2/6": true, "1/1": true, "0/6": false, "7/6": false, "-1/6": false, "1/0": false, "2": false, "2/6x": false, "": false} {
+		var p Part
+		if err := p.Set(text); (err == nil) != valid || valid && p.String() != text {
+			t.Errorf("%q is read as %v: %v", text, p, err)
+		}
+	}
+}

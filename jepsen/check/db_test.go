@@ -56,7 +56,7 @@ func TestNoLostWrite(t *testing.T) {
 	}
 	state := []GTID{{0, 1, 5}, {0, 2, 6}}
 	both := func(change func(a, b *DBFinal)) []DBFinal {
-		a, b := DBFinal{"db1", rowsOf(1, 2, 4), state}, DBFinal{"db2", rowsOf(1, 2, 4), state}
+		a, b := DBFinal{Name: "db1", Rows: rowsOf(1, 2, 4), State: state}, DBFinal{Name: "db2", Rows: rowsOf(1, 2, 4), State: state}
 		if change != nil {
 			change(&a, &b)
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // DBFinal is what one server has after the run.
@@ -13,6 +15,8 @@ type DBFinal struct {
 	Rows map[int64]map[int]int
 	// State is the last transaction of each server in its binary log (@@gtid_binlog_state).
 	State []GTID
+	// Executed takes the place of State on MySQL (@@gtid_executed).
+	Executed gtid.Set
 }
 
 // NoLostWrite checks I5 on the final primary and the servers that caught up with it.
@@ -96,20 +100,20 @@ func NoLostWrite(writes []DBWrite, finals []DBFinal) Verdict {
 }
 
 // lostGTIDs reports the acknowledged GTIDs that the server's binary log lacks.
-func lostGTIDs(f *finding, final DBFinal, acked []DBWrite, gtids []GTID) {
+func lostGTIDs(f *finding, final DBFinal, acked []DBWrite, gtids []commit) {
 	type source struct{ domain, server uint32 }
 	last := make(map[source]uint64)
 	for _, g := range final.State {
 		last[source{g.Domain, g.Server}] = g.Seq
 	}
 	var lost []string
-	for i, g := range gtids {
-		if g.Seq > last[source{g.Domain, g.Server}] {
-			lost = append(lost, fmt.Sprintf("%v (write %d by %s)", g, acked[i].ID, acked[i].Proxy))
+	for i, c := range gtids {
+		if g := c.mariaDB; g.Seq > last[source{g.Domain, g.Server}] || !final.Executed.Covers(c.mysql) {
+			lost = append(lost, fmt.Sprintf("%v (write %d by %s)", acked[i].GTID, acked[i].ID, acked[i].Proxy))
 		}
 	}
 	if len(lost) > 0 {
-		f.problem("%s: %d acknowledged transactions are not in its binary log (%s): %s", final.Name, len(lost), joinGTIDs(final.State), few(lost))
+		f.problem("%s: %d acknowledged transactions are not in its binary log (%s): %s", final.Name, len(lost), joinGTIDs(final.State)+final.Executed.String(), few(lost))
 	}
 }
 

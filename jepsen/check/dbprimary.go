@@ -21,7 +21,7 @@ const maxLookGap = 400 * time.Millisecond
 
 // OnePrimary checks I4. commits is the number of committed switches, or negative if unknown.
 //
-//   - Acknowledged GTIDs use each sequence number of a domain once.
+//   - Acknowledged GTIDs use each sequence number of a domain, or of a UUID, once.
 //   - A write that begins after another's acknowledgement has a higher number.
 //   - The writer changes at most commits times. So an old primary acknowledges nothing after its successor's first write.
 //   - No two guarded servers are writable at the same time.
@@ -51,50 +51,43 @@ func OneWritable(looks []DBLook) Verdict {
 }
 
 // order compares the sequence with real time.
-func order(f *finding, acked []DBWrite, gtids []GTID) {
-	byReturn := make([]int, len(acked))
-	for i := range byReturn {
-		byReturn[i] = i
-	}
-	byCall := slices.Clone(byReturn)
-	slices.SortFunc(byReturn, func(a, b int) int { return cmp.Compare(acked[a].Return, acked[b].Return) })
-	slices.SortFunc(byCall, func(a, b int) int { return cmp.Compare(acked[a].Call, acked[b].Call) })
-	newest := make(map[uint32]int) // by domain: the highest sequence of all that had returned
-	next := 0
-	for _, i := range byCall {
-		for ; next < len(byReturn) && acked[byReturn[next]].Return < acked[i].Call; next++ {
-			j := byReturn[next]
-			if before, ok := newest[gtids[j].Domain]; !ok || gtids[j].Seq > gtids[before].Seq {
-				newest[gtids[j].Domain] = j
-			}
+func order(f *finding, acked []DBWrite, gtids []commit) {
+	newest := make(map[string]int) // by stream: the highest sequence of all that had returned
+	inRealTime(acked, func(i int) {
+		if before, ok := newest[gtids[i].stream]; !ok || gtids[i].seq > gtids[before].seq {
+			newest[gtids[i].stream] = i
 		}
-		if before, ok := newest[gtids[i].Domain]; ok && gtids[i].Seq <= gtids[before].Seq {
+	}, func(i int) {
+		if before, ok := newest[gtids[i].stream]; ok && gtids[i].seq <= gtids[before].seq {
 			f.problem("%v; and acknowledged before it began: %v", acked[i], acked[before])
 		}
-	}
+	})
 }
 
 // reigns checks for repeated sequence numbers and counts the changes of writer.
-func reigns(f *finding, acked []DBWrite, gtids []GTID, commits int) {
+func reigns(f *finding, acked []DBWrite, gtids []commit, commits int) {
 	all := make([]int, len(acked))
 	for i := range all {
 		all[i] = i
 	}
 	slices.SortFunc(all, func(a, b int) int {
-		return cmp.Or(cmp.Compare(gtids[a].Domain, gtids[b].Domain), cmp.Compare(gtids[a].Seq, gtids[b].Seq))
+		return cmp.Or(cmp.Compare(gtids[a].stream, gtids[b].stream), cmp.Compare(gtids[a].seq, gtids[b].seq))
 	})
 	changes := 0
 	for n, i := range all {
-		if n == 0 || gtids[all[n-1]].Domain != gtids[i].Domain {
+		if n == 0 || gtids[all[n-1]].stream != gtids[i].stream {
 			continue
 		}
 		before := all[n-1]
-		if gtids[i].Seq == gtids[before].Seq {
+		if gtids[i].seq == gtids[before].seq {
 			f.problem("one place in the order for two: %v; %v", acked[before], acked[i])
 		}
-		if gtids[i].Server != gtids[before].Server {
+		if gtids[i].writer != gtids[before].writer {
 			changes++
 		}
+	}
+	if len(gtids) > 0 && gtids[0].mysql.IsMySQL() {
+		changes = alternations(acked, gtids)
 	}
 	f.stat("changesOfWriter", changes)
 	if commits >= 0 && changes > commits {

@@ -22,7 +22,7 @@ type DBWrite struct {
 	Return time.Duration `json:"return"` // when the client got the answer or gave up
 	// Outcome is OK (acknowledged), Failed (definitely not done) or Unknown (in doubt).
 	Outcome Outcome `json:"outcome"`
-	GTID    string  `json:"gtid,omitempty"` // domain-server-sequence, as acknowledged
+	GTID    string  `json:"gtid,omitempty"` // as acknowledged: domain-server-sequence, or UUID:number
 	Error   string  `json:"error,omitempty"`
 }
 
@@ -112,14 +112,14 @@ func ParseGTIDs(s string) ([]GTID, error) {
 }
 
 // acknowledged returns the OK writes that have a GTID, and their GTIDs.
-func acknowledged(f *finding, writes []DBWrite) (acked []DBWrite, gtids []GTID) {
+func acknowledged(f *finding, writes []DBWrite) (acked []DBWrite, gtids []commit) {
 	without := 0
 	for _, w := range writes {
 		if w.Outcome != OK {
 			continue
 		}
-		g, err := ParseGTID(w.GTID)
-		if err != nil {
+		g, known := parseCommit(w.GTID)
+		if !known {
 			without++
 			continue
 		}

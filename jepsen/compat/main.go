@@ -8,6 +8,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -80,12 +81,13 @@ var notComparable = map[string][]string{"a4829d8": {
 type source struct {
 	body    strings.Builder
 	imports map[string]string // paths by local name
+	fronts  map[string]string // the public package that has aliases of an internal one's types, by path
 	exempt  []string          // structs that need not stay comparable
 }
 
 // uses returns the file for the packages. The exempt structs need not stay comparable.
 func uses(packages []*types.Package, exempt []string) string {
-	s := &source{imports: map[string]string{}, exempt: exempt}
+	s := &source{imports: map[string]string{}, fronts: frontsOf(packages), exempt: exempt}
 	for _, p := range packages {
 		for _, name := range p.Scope().Names() {
 			if token.IsExported(name) {
@@ -102,11 +104,27 @@ func uses(packages []*types.Package, exempt []string) string {
 	return head + body
 }
 
+// frontsOf finds the internal packages whose types a public package exports under their own names.
+func frontsOf(packages []*types.Package) map[string]string {
+	fronts := map[string]string{}
+	for _, p := range packages {
+		for _, name := range p.Scope().Names() {
+			if o, ok := p.Scope().Lookup(name).(*types.TypeName); ok && o.Exported() {
+				if t, ok := types.Unalias(o.Type()).(*types.Named); ok && t.Obj().Name() == name && strings.Contains(t.Obj().Pkg().Path(), "/internal/") {
+					fronts[t.Obj().Pkg().Path()] = p.Path()
+				}
+			}
+		}
+	}
+	return fronts
+}
+
 func (s *source) line(format string, args ...any) { fmt.Fprintf(&s.body, format+"\n", args...) }
 
 func (s *source) qualify(p *types.Package) string {
-	name := notInName.ReplaceAllString(strings.TrimPrefix(p.Path(), "github.com/zerokeeper/"), "_")
-	s.imports[name] = p.Path()
+	path := cmp.Or(s.fronts[p.Path()], p.Path())
+	name := notInName.ReplaceAllString(strings.TrimPrefix(path, "github.com/zerokeeper/"), "_")
+	s.imports[name] = path
 	return name
 }
 

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"crypto/sha1"
 	"errors"
 	"fmt"
 	"net"
@@ -26,6 +25,8 @@ type Conn struct {
 	conn net.Conn
 	r    *bufio.Reader
 	dead bool
+
+	mariaDB bool
 }
 
 const (
@@ -37,12 +38,11 @@ const (
 	capPluginAuth   = 1 << 19
 	capSessionTrack = 1 << 23
 
-	plugin     = "mysql_native_password"
-	utf8mb4    = 45
-	comQuit    = 0x01
-	comQuery   = 0x03
-	authSwitch = 0xfe
-	saltSize   = 20
+	plugin   = "mysql_native_password"
+	utf8mb4  = 45
+	comQuit  = 0x01
+	comQuery = 0x03
+	saltSize = 20
 )
 
 // Dial connects and logs in, within ctx.
@@ -83,6 +83,8 @@ func (c *Conn) login(cfg Config) error {
 	if err != nil {
 		return err
 	}
+	version, _, _ := bytes.Cut(p, []byte{0})
+	c.mariaDB = bytes.Contains(version, []byte("MariaDB"))
 	if caps&capSessionTrack == 0 {
 		return errors.New("the server tracks no sessions: the GTIDs of writes would be unknown")
 	}
@@ -102,24 +104,7 @@ func (c *Conn) login(cfg Config) error {
 	if _, err := c.conn.Write(appendPacket(nil, seq+1, b)); err != nil {
 		return err
 	}
-	if p, seq, err = readPacket(c.r); err != nil {
-		return err
-	}
-	if len(p) > 0 && p[0] == authSwitch {
-		name, salt, _ := bytes.Cut(p[1:], []byte{0})
-		if string(name) != plugin {
-			return fmt.Errorf("the server wants a login by %q, this client knows %s", name, plugin)
-		}
-		answer := scramble(bytes.TrimSuffix(salt, []byte{0}), cfg.Password)
-		if _, err := c.conn.Write(appendPacket(nil, seq+1, answer)); err != nil {
-			return err
-		}
-		if p, _, err = readPacket(c.r); err != nil {
-			return err
-		}
-	}
-	_, err = parseAnswer(p)
-	return err
+	return c.authenticate(cfg.Password, salt)
 }
 
 func parseGreeting(p []byte) (salt []byte, caps uint32, err error) {
@@ -142,25 +127,21 @@ func parseGreeting(p []byte) (salt []byte, caps uint32, err error) {
 	return salt, caps, c.err
 }
 
-// scramble answers a challenge of mysql_native_password.
-func scramble(salt []byte, password string) []byte {
-	if password == "" {
-		return nil
-	}
-	first := sha1.Sum([]byte(password))
-	second := sha1.Sum(first[:])
-	answer := sha1.Sum(append(bytes.Clone(salt), second[:]...))
-	for i := range answer {
-		answer[i] ^= first[i]
-	}
-	return answer[:]
-}
-
 func parseAnswer(p []byte) (OK, error) {
 	if len(p) > 0 && p[0] == headERR {
 		return OK{}, parseERR(p)
 	}
 	return parseOK(p)
+}
+
+// TrackCommits makes the OK of each later commit carry its GTID.
+func (c *Conn) TrackCommits(ctx context.Context) error {
+	set := "SET SESSION session_track_gtids=OWN_GTID"
+	if c.mariaDB {
+		set = "SET SESSION session_track_system_variables='last_gtid'"
+	}
+	_, err := c.Exec(ctx, set)
+	return err
 }
 
 // Exec sends one statement without a result set, once. After an *[Error] the session can continue. After any other error the outcome is

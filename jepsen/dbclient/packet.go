@@ -1,6 +1,7 @@
 package dbclient
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -102,10 +103,12 @@ type OK struct {
 	Status             uint16
 	// Tracked holds the tracked system variables that changed, such as last_gtid.
 	Tracked map[string]string
+
+	ownGTID string // of MySQL
 }
 
-// GTID is domain-server-sequence of the commit, or empty.
-func (o OK) GTID() string { return o.Tracked["last_gtid"] }
+// GTID is domain-server-sequence of the commit on MariaDB, UUID:number on MySQL, or empty.
+func (o OK) GTID() string { return cmp.Or(o.ownGTID, o.Tracked["last_gtid"]) }
 
 const (
 	headOK  = 0x00
@@ -113,6 +116,7 @@ const (
 
 	statusChanged  = 1 << 14 // SERVER_SESSION_STATE_CHANGED
 	trackVariables = 0x00    // SESSION_TRACK_SYSTEM_VARIABLES
+	trackGTIDs     = 0x03    // SESSION_TRACK_GTIDS
 )
 
 func parseOK(p []byte) (OK, error) {
@@ -137,6 +141,10 @@ func parseOK(p []byte) (OK, error) {
 		for kind == trackVariables && data.err == nil && len(data.p) > 0 {
 			name := string(data.text())
 			o.Tracked[name] = string(data.text())
+		}
+		if kind == trackGTIDs {
+			data.take(1) // the encoding: text
+			o.ownGTID = string(data.text())
 		}
 		changes.err = errors.Join(changes.err, data.err)
 	}

@@ -23,7 +23,7 @@ func (d *demo) killPrimary(ctx context.Context, r *report) error {
 		return err
 	}
 	d.dead = d.stage.Servers[before.Writable]
-	d.say("kill -9 of the primary's MariaDB, %s; its agent lives", d.dead.Name())
+	d.say("kill -9 of the primary's server, %s; its agent lives", d.dead.Name())
 	begin := time.Now()
 	if err := d.dead.Kill(); err != nil {
 		return err

@@ -1,7 +1,7 @@
-// Command demo runs zero on one machine: three keepers, two proxies, and three MariaDB servers with their agents. Under load it switches
+// Command demo runs zero on one machine: three keepers, two proxies, and three database servers with their agents. Under load it switches
 // the primary, kills the leading keeper, switches back and kills the primary. Then it reports what the clients saw.
 //
-//	demo [-bin DIR] [-once] [-report FILE] [-switches N] [-errant]
+//	demo [-bin DIR] [-flavor mariadb|mysql] [-once] [-report FILE] [-switches N] [-errant]
 //
 // With -switches it measures that many planned switches instead.
 // With -errant the killed server cannot rejoin, so auto_clone rebuilds it.
@@ -33,6 +33,7 @@ const limit = 5 * time.Minute
 
 func main() {
 	bin := flag.String("bin", "", "directory with zerokeeper, zeroproxy, zeroagent and zeroctl; they are built when it is empty")
+	flavor := flag.String("flavor", "", "of the servers, mariadb or mysql; empty: what ZERO_FLAVOR says, or mariadb")
 	once := flag.Bool("once", false, "end after the report")
 	report := flag.String("report", "demo-report.json", "file for the report")
 	switches := flag.Int("switches", 0, "measure so many planned switches instead of the play, and end")
@@ -40,12 +41,12 @@ func main() {
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	os.Exit(run(ctx, *bin, *report, *once || *switches > 0, *errant, *switches))
+	os.Exit(run(ctx, fleet.Options{BinDir: *bin, Flavor: *flavor, KeepOnFailure: true}, *report, *once || *switches > 0, *errant, *switches))
 }
 
 // run is the demonstration; its result is the exit code.
-func run(ctx context.Context, bin, reportFile string, once, errant bool, switches int) int {
-	f, err := fleet.New(fleet.Options{BinDir: bin, KeepOnFailure: true})
+func run(ctx context.Context, opts fleet.Options, reportFile string, once, errant bool, switches int) int {
+	f, err := fleet.New(opts)
 	if err != nil {
 		return fail(err)
 	}

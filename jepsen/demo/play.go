@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/load"
 	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // The shape of the load and of the play.
@@ -63,6 +64,9 @@ func (d *demo) play(ctx context.Context) (*report, error) {
 	}
 	defer d.load.Stop()
 	r := &report{}
+	if r.ServerVersion, err = d.stage.Servers[0].Version(ctx); err != nil {
+		return nil, err
+	}
 	if d.switches > 0 {
 		err := d.manySwitches(ctx, r)
 		d.load.Stop()
@@ -263,7 +267,8 @@ func (d *demo) lookAround(w io.Writer) {
 		fmt.Fprintf(w, "  bin/zeroctl %s\n", command)
 	}
 	for _, p := range d.stage.Proxies {
-		fmt.Fprintf(w, "  mariadb -h 127.0.0.1 -P %s -u %s -p%s %s    # through %s\n", port(p.MySQL()), stage.AppUser, d.stage.Password(), stage.Database, p.Name())
+		fmt.Fprintf(w, "  %s -h 127.0.0.1 -P %s -u %s -p%s %s    # through %s\n", d.stage.Servers[0].Pick("mariadb", testkit.MySQLProgram("mysql")),
+			port(p.MySQL()), stage.AppUser, d.stage.Password(), stage.Database, p.Name())
 	}
 	for _, k := range d.stage.Keepers {
 		fmt.Fprintf(w, "  curl %s\n", k.URL("/metrics"))

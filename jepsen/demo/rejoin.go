@@ -65,5 +65,5 @@ func (d *demo) restart(ctx context.Context, i int) error {
 		return d.stage.StartServer(ctx, i)
 	}
 	agent := d.stage.Agents[i]
-	return errors.Join(agent.Stop(ctx), d.stage.StartServer(ctx, i), d.dead.Exec(ctx, "CREATE DATABASE errant"), agent.Start(ctx))
+	return errors.Join(agent.Stop(ctx), d.stage.StartServer(ctx, i), d.dead.Force(ctx, "CREATE DATABASE errant"), agent.Start(ctx))
 }

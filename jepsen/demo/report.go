@@ -18,6 +18,7 @@ const kindFailover = "failover"
 
 // report is what the clients saw. Times are in milliseconds.
 type report struct {
+	ServerVersion    string         `json:"server_version"`
 	Switches         []switchReport `json:"switches"`
 	KeeperKill       *keeperReport  `json:"keeper_kill,omitempty"`
 	RowsAcknowledged int            `json:"rows_acknowledged"`
@@ -92,7 +93,7 @@ func (r *report) write(file string) error {
 
 // print writes the report as text.
 func (r *report) print(w io.Writer) {
-	fmt.Fprintf(w, "\nWhat the clients saw\n\n")
+	fmt.Fprintf(w, "\nWhat the clients saw, on servers of version %s\n\n", r.ServerVersion)
 	fmt.Fprintf(w, "  %-34s %12s %12s %10s\n", "", "longest", "normally", "client")
 	fmt.Fprintf(w, "  %-34s %12s %12s %10s\n", "", "pause", "", "errors")
 	var blackouts []float64
@@ -118,6 +119,9 @@ func (r *report) print(w io.Writer) {
 		fmt.Fprintf(w, "\n  writing through the keepers worked again %.0f ms after the kill\n", k.PutAfter)
 	}
 	fmt.Fprintf(w, "  %d rows acknowledged, %.0f writes a second, latency p50 %.1f ms, p99 %.1f ms\n", r.RowsAcknowledged, r.WritesPerSecond, r.LatencyP50, r.LatencyP99)
+	if r.LatencyP50 > ms(every) {
+		fmt.Fprintf(w, "  THE MACHINE DID NOT KEEP UP: most writes came later than the next was due, so the pauses above measure its load, not zero\n")
+	}
 	fmt.Fprintf(w, "  %d acknowledged rows lost, %d written twice, %d transactions in part; %d client errors in all\n", r.RowsLost, r.RowsDoubled, r.RowsPartial, r.ClientErrors)
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -50,7 +52,7 @@ func (s *scene) giveBack(t *testing.T, ctx context.Context, i int) {
 // replicaSays compares columns of a server's SHOW SLAVE STATUS, given as pairs of name and value.
 func (s *scene) replicaSays(t *testing.T, ctx context.Context, i int, pairs ...string) {
 	t.Helper()
-	row, err := s.Servers[i].Row(ctx, "SHOW SLAVE STATUS")
+	row, err := s.Servers[i].ReplicaStatus(ctx)
 	succeeds(t, err)
 	for ; len(pairs) > 0; pairs = pairs[2:] {
 		if row[pairs[0]] != pairs[1] {
@@ -70,7 +72,7 @@ func (s *scene) recorded(t *testing.T, ctx context.Context, want ...int) {
 			} else if d.Replica != "" {
 				members = append(members, i)
 			}
-			row, err := s.Servers[i].Row(ctx, "SHOW STATUS LIKE 'Rpl_semi_sync_slave_status'")
+			row, err := s.Servers[i].Row(ctx, s.Servers[i].SQL("SHOW STATUS LIKE 'Rpl_semi_sync_slave_status'"))
 			if err != nil {
 				return err
 			}
@@ -165,6 +167,7 @@ func (s *scene) observer(t *testing.T, ctx context.Context) {
 
 	s.ctl(t, ctx, exitOK, s.take(3)...)
 	succeeds(t, s.Servers[3].Exec(ctx, "STOP SLAVE", "CHANGE MASTER TO MASTER_DELAY=0"))
+	succeeds(t, os.Remove(filepath.Join(s.Agents[3].Dir(), "data", "filters.json"))) // the filter has matched no table
 	s.giveBack(t, ctx, 3)
 	s.pushWith(t, ctx, "")
 }

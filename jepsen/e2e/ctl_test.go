@@ -9,8 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // Exit codes of zeroctl, as "zeroctl help exit-codes" documents them.
@@ -41,9 +43,14 @@ func program(t *testing.T, ctx context.Context, f *fleet.Fleet, want int, name s
 	return result
 }
 
-// run runs one of zero's programs to its end.
+// run runs one of zero's programs to its end. A failure ends the test, so the short deadline of one attempt of a wait does not count.
 func run(t *testing.T, ctx context.Context, f *fleet.Fleet, name string, args ...string) fleet.Result {
 	t.Helper()
+	if deadline, has := ctx.Deadline(); has && time.Until(deadline) <= testkit.AttemptTimeout {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), settled)
+		defer cancel()
+	}
 	bin, err := f.BinDir(ctx)
 	if err != nil {
 		t.Fatal(err)

@@ -221,7 +221,7 @@ func (s *scene) follows(t *testing.T, ctx context.Context, i int) {
 	t.Helper()
 	source := strconv.Itoa(s.primary(t, ctx).Port())
 	eventually(t, ctx, rejoined, s.Servers[i].Name()+" follows", func(ctx context.Context) error {
-		row, err := s.Servers[i].Row(ctx, "SHOW SLAVE STATUS")
+		row, err := s.Servers[i].ReplicaStatus(ctx)
 		if err != nil {
 			return err
 		}

@@ -79,7 +79,13 @@ func limit(t *testing.T, d time.Duration) context.Context {
 // those of a failed test are shown, and its directory is kept.
 func newFleet(t *testing.T) *fleet.Fleet {
 	t.Helper()
-	f := fleet.ForTest(t, fleet.Options{KeepOnFailure: true})
+	return newFleetOf(t, "")
+}
+
+// newFleetOf is newFleet for servers of one flavour.
+func newFleetOf(t *testing.T, flavor string) *fleet.Fleet {
+	t.Helper()
+	f := fleet.ForTest(t, fleet.Options{Flavor: flavor, KeepOnFailure: true})
 	t.Cleanup(func() { // runs before the fleet is closed
 		for _, line := range grep(t, f, crash) {
 			t.Errorf("a process crashed: %s", line)

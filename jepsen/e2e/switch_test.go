@@ -23,13 +23,16 @@ const (
 	benchTables  = 4
 	benchRows    = 10000
 	benchThreads = 8
-	benchSeconds = 5
+	benchSeconds = 8
 )
 
 // switchUnderClients moves the primary there and back while sysbench and the
 // mariadb command line work and sessions idle. Nobody sees an error, sessions
 // keep what they had set, and all servers have the same in the end.
 func (s *scene) switchUnderClients(t *testing.T, ctx context.Context) {
+	for _, server := range s.Servers { // from 11.6 on, MariaDB by default fails one of two transactions that want the same row
+		succeeds(t, server.Exec(ctx, "SET @unused=0 /*M!110602 , GLOBAL innodb_snapshot_isolation=0 */"))
+	}
 	s.benchPrepare(t, ctx)
 	idle := s.openSession(t, ctx, s.Proxies[0])
 	cli := s.startCLI(t, ctx, s.Proxies[1])

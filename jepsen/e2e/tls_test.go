@@ -92,7 +92,7 @@ func (s *scene) unsupportedPrimary(t *testing.T, ctx context.Context) {
 	if err := s.Agents[i].Launch(); err != nil { // it never becomes ready
 		t.Fatal(err)
 	}
-	if said := s.complains(t, ctx, "mysql 8.4.2: MariaDB 10.6 or later is needed"); strings.Contains(said, "dead") {
+	if said := s.complains(t, ctx, "it is mysql 8.4.2, and its host group has the flavor mariadb"); strings.Contains(said, "dead") {
 		t.Errorf("status calls it dead:\n%s", said)
 	}
 	refused := run(t, ctx, s.Fleet, "zeroctl", "--keepers", s.Fleet.KeeperAddrs(), "switch", "start", "--group", stage.Group, "--failover", "--dry-run")

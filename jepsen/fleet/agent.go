@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -76,6 +77,9 @@ func (a *Agent) ServerOptions() ([]string, error) {
 	}
 	var options []string
 	for line := range strings.Lines(string(data)) {
+		if line == "[mariadb]\n" && a.Maria.Flavor() == testkit.FlavorMySQL { // MySQL skips this section, which is the last
+			break
+		}
 		if key, value, ok := strings.Cut(line, "="); ok && !strings.HasPrefix(line, "#") {
 			options = append(options, "--"+strings.TrimSpace(key)+"="+strings.TrimSpace(value))
 		}
@@ -96,6 +100,9 @@ func (f *Fleet) initAccounts(ctx context.Context, m *Maria, own, replication Acc
 	flags, err := f.accountFlags("init-"+m.Name(), own, replication)
 	if err != nil {
 		return err
+	}
+	if m.Flavor() != testkit.FlavorMariaDB { // the releases do not know the flag
+		flags = append(flags, "--flavor", m.Flavor())
 	}
 	bin, err := f.BinDir(ctx)
 	if err != nil {

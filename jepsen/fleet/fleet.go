@@ -25,7 +25,9 @@ var ErrClosed = errors.New("the fleet is closed")
 type Options struct {
 	// BinDir holds zero's four programs. The default is $ZERO_BIN. Without either, the fleet builds the programs at their first use.
 	BinDir string
-	// Server installs and runs the database servers. The zero value stands for MariaDB.
+	// Flavor is testkit.FlavorMariaDB or testkit.FlavorMySQL. Empty: what ZERO_FLAVOR in the environment says, or MariaDB.
+	Flavor string
+	// Server installs and runs the database servers. The zero value stands for the programs of Flavor.
 	Server testkit.Programs
 	// ServerSettings returns a server's my.cnf. Nil: what `zeroagent init` prints.
 	ServerSettings func(id uint32, host string, port uint16) (string, error)
@@ -88,8 +90,8 @@ func New(opts Options) (*Fleet, error) {
 	if opts.Logger == nil {
 		opts.Logger = hclog.NewNullLogger()
 	}
-	if opts.ServerSettings == nil {
-		opts.ServerSettings = zeroSettings
+	if err := opts.chooseServer(); err != nil {
+		return nil, err
 	}
 	if keep, err := strconv.ParseBool(os.Getenv("KEEP")); err == nil {
 		opts.Keep, opts.KeepOnFailure = keep, keep

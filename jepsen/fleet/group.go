@@ -50,6 +50,10 @@ func (c Configuration) YAML() string {
 	for _, server := range c.Servers {
 		write = append(write, server.Addr())
 	}
+	flavor := ""
+	if len(c.Servers) > 0 {
+		flavor = c.Servers[0].Pick("", "    flavor: mysql\n")
+	}
 	text := fmt.Sprintf(`basic:
   config_name: %[1]s
   user: %[2]s
@@ -59,11 +63,11 @@ switch:
 host_groups:
   - name: %[5]s
     write: "%[6]s"
-users:
+%[8]susers:
   - name: %[7]s
     password: %[3]s
     host_group: %[5]s
-`, c.Cluster, c.ProbeUser, c.PasswordRef, strings.Join(c.Switch, "\n  "), c.Group, strings.Join(write, ", "), c.User)
+`, c.Cluster, c.ProbeUser, c.PasswordRef, strings.Join(c.Switch, "\n  "), c.Group, strings.Join(write, ", "), c.User, flavor)
 	if c.MaxConnections > 0 {
 		text += fmt.Sprintf("    max_connections: %d\n", c.MaxConnections)
 	}

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -15,7 +16,7 @@ const (
 	mariaStopTimeout = 15 * time.Second
 )
 
-// MariaConfig describes a MariaDB server.
+// MariaConfig describes a database server.
 type MariaConfig struct {
 	// Name names the process in the fleet.
 	Name string
@@ -25,11 +26,11 @@ type MariaConfig struct {
 	ServerID uint32
 	// Host is where the server runs and listens. Its Unix socket is reachable from everywhere.
 	Host Host
-	// Args are extra mariadbd options, which override the fleet's.
+	// Args are extra options of the server, which override the fleet's.
 	Args []string
 }
 
-// Maria is a MariaDB server of the fleet. Root logs in over the socket without a password.
+// Maria is a database server of the fleet, MariaDB or MySQL. Root logs in over the socket without a password.
 //
 // The server starts as zero requires: read-only, with replication stopped and replica semi-sync on. Fleet.Replicate or an agent makes it a
 // primary.
@@ -107,10 +108,26 @@ func (f *Fleet) newMaria(ctx context.Context, cfg MariaConfig) (*Maria, error) {
 	return &Maria{Proc: proc, Instance: instance, host: cfg.Host}, nil
 }
 
-// zeroSettings returns the settings that "zeroagent init" prints.
-func zeroSettings(id uint32, host string, port uint16) (string, error) {
-	return mysql.Settings(mysql.InitParams{SemiSync: true, ServerID: id, LogBin: "binlog", ReportHost: host, ReportPort: port})
+// chooseServer fills in the flavour, its programs, and the settings that "zeroagent init" prints for it.
+func (o *Options) chooseServer() (err error) {
+	if o.Server.Server != nil {
+		o.Flavor = cmp.Or(o.Flavor, o.Server.Flavor, testkit.FlavorMariaDB)
+	} else {
+		o.Flavor = cmp.Or(o.Flavor, testkit.DefaultFlavor())
+		o.Server, err = testkit.ProgramsOf(o.Flavor)
+	}
+	if o.ServerSettings == nil {
+		o.ServerSettings = func(id uint32, host string, port uint16) (string, error) {
+			return mysql.Settings(mysql.InitParams{
+				Flavor: mysql.Flavor(o.Flavor), SemiSync: true, ServerID: id, LogBin: "binlog", ReportHost: host, ReportPort: port,
+			})
+		}
+	}
+	return err
 }
+
+// Flavor is that of the fleet's servers.
+func (f *Fleet) Flavor() string { return f.opts.Flavor }
 
 // Wipe gives a stopped server a fresh data directory.
 func (m *Maria) Wipe(ctx context.Context) error {

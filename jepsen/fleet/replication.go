@@ -22,7 +22,7 @@ func (f *Fleet) Replicate(ctx context.Context, primary *Maria, account Account, 
 	// Any server may be promoted, so each needs the account. sql_log_bin=0 keeps the GTID state empty.
 	for _, m := range append([]*Maria{primary}, replicas...) {
 		user := testkit.Quote(account.User) + "@'%'"
-		err := m.Exec(ctx, "SET SESSION sql_log_bin=0",
+		err := m.Force(ctx, "SET SESSION sql_log_bin=0",
 			fmt.Sprintf("CREATE USER IF NOT EXISTS %s IDENTIFIED BY %s", user, testkit.Quote(account.Password)),
 			"GRANT REPLICATION SLAVE ON *.* TO "+user)
 		if err != nil {
@@ -35,7 +35,7 @@ func (f *Fleet) Replicate(ctx context.Context, primary *Maria, account Account, 
 	if len(replicas) == 0 {
 		return nil
 	}
-	if err := primary.Exec(ctx, "SET GLOBAL rpl_semi_sync_slave_enabled=0", "SET GLOBAL rpl_semi_sync_master_enabled=1"); err != nil {
+	if err := primary.Exec(ctx, primary.SQL("SET GLOBAL rpl_semi_sync_slave_enabled=0; SET GLOBAL rpl_semi_sync_master_enabled=1")); err != nil {
 		return fmt.Errorf("replicate: %w", err)
 	}
 	err := each(ctx, len(replicas), func(ctx context.Context, i int) error {

@@ -3,13 +3,16 @@ package healthy
 import (
 	"os"
 	"strings"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const agentUsers = "zero_agent@localhost, zero_agent@'127.0.0.1'"
 
 var accountEntries = []*entry{
-	revoked("READ_ONLY ADMIN"), revoked("REPLICATION SLAVE ADMIN"), revoked("REPLICATION MASTER ADMIN"), revoked("CONNECTION ADMIN"),
-	revoked("RELOAD"), revoked("BINLOG ADMIN"),
+	revoked("READ_ONLY ADMIN", "SYSTEM_VARIABLES_ADMIN"), revoked("REPLICATION SLAVE ADMIN", "REPLICATION_SLAVE_ADMIN"),
+	revoked("REPLICATION MASTER ADMIN", "REPLICATION CLIENT"), revoked("CONNECTION ADMIN", "CONNECTION_ADMIN"),
+	revoked("RELOAD", "RELOAD"), revoked("BINLOG ADMIN", "BINLOG_ADMIN"),
 	{name: "revoked-process-on-primary", kinds: kinds("agent-privileges"), do: func(s *site, _ *server) effect {
 		s.primary().local("REVOKE PROCESS ON *.* FROM " + agentUsers)
 		return effect{subject: s.primary().Addr()}
@@ -27,11 +30,15 @@ var accountEntries = []*entry{
 		r.local("ALTER USER zero_repl REQUIRE SSL")
 		return effect{advice: "REQUIRE SSL", undo: func() { r.local("ALTER USER zero_repl REQUIRE NONE") }}
 	}},
-	altered("probe-account-locked", kinds("probe-refused"), "ALTER USER zero_probe ACCOUNT LOCK; KILL USER zero_probe", "ALTER USER zero_probe ACCOUNT UNLOCK"),
+	{name: "probe-account-locked", kinds: kinds("probe-refused"), do: func(s *site, r *server) effect {
+		r.local("ALTER USER zero_probe ACCOUNT LOCK")
+		r.disconnect("zero_probe")
+		return effect{undo: s.restores(r, "ALTER USER zero_probe ACCOUNT UNLOCK")}
+	}},
 	altered("client-password-changed", kinds("replica-differs"), "ALTER USER app IDENTIFIED BY 'other'", "ALTER USER app IDENTIFIED BY '"+password+"'"),
 	altered("client-password-expired", kinds("replica-differs"), "ALTER USER app PASSWORD EXPIRE", "ALTER USER app IDENTIFIED BY '"+password+"'"),
 	altered("client-may-not-write", kinds("replica-differs"), "REVOKE INSERT ON shop.* FROM app", "GRANT INSERT ON shop.* TO app"),
-	{name: "account-bypasses-read-only", kinds: kinds("read-only-bypassed"), do: func(s *site, _ *server) effect {
+	{name: "account-bypasses-read-only", only: testkit.FlavorMariaDB, kinds: kinds("read-only-bypassed"), do: func(s *site, _ *server) effect {
 		p := s.primary()
 		p.local("CREATE USER batch IDENTIFIED BY 'batch'", "GRANT INSERT, READ_ONLY ADMIN ON *.* TO batch")
 		return effect{subject: p.Addr(), undo: func() { p.local("DROP USER batch") }}
@@ -48,16 +55,16 @@ var accountEntries = []*entry{
 		return effect{}
 	}},
 	{name: "account-on-one-replica", do: func(_ *site, r *server) effect {
-		r.local("CREATE USER exporter IDENTIFIED BY 'exporter'", "GRANT PROCESS, REPLICA MONITOR ON *.* TO exporter")
+		r.local("CREATE USER exporter IDENTIFIED BY 'exporter'", "GRANT PROCESS, "+pick("REPLICA MONITOR", "REPLICATION CLIENT")+" ON *.* TO exporter")
 		return effect{}
 	}},
 }
 
-// revoked takes a privilege from a replica's agent.
-func revoked(privilege string) *entry {
+// revoked takes a privilege, or its counterpart on MySQL, from a replica's agent.
+func revoked(privilege, counterpart string) *entry {
 	name := "revoked-" + strings.NewReplacer(" ", "-", "_", "-").Replace(strings.ToLower(privilege))
 	return &entry{name: name, kinds: kinds("agent-privileges"), do: func(_ *site, r *server) effect {
-		r.local("REVOKE " + privilege + " ON *.* FROM " + agentUsers)
+		r.local("REVOKE " + pick(privilege, counterpart) + " ON *.* FROM " + agentUsers)
 		return effect{}
 	}}
 }
@@ -66,14 +73,19 @@ func revoked(privilege string) *entry {
 func altered(name string, kinds []string, deed, undo string) *entry {
 	return &entry{name: name, kinds: kinds, do: func(s *site, r *server) effect {
 		r.local(deed)
-		return effect{undo: func() {
-			for _, server := range s.servers {
-				if server == r || server.rebuilt && server.Running() { // a clone copies its donor's accounts
-					server.local(undo)
-				}
-			}
-		}}
+		return effect{undo: s.restores(r, undo)}
 	}}
+}
+
+// restores returns the undo of a change to r's accounts. A clone copies its donor's accounts.
+func (s *site) restores(r *server, statement string) (undo func()) {
+	return func() {
+		for _, server := range s.servers {
+			if server == r || server.rebuilt && server.Running() {
+				server.local(statement)
+			}
+		}
+	}
 }
 
 // hide moves a file away.

@@ -35,12 +35,15 @@ type entry struct {
 	uses  use
 	// open marks an entry about the tokens, which only an open fleet uses.
 	open bool
+	// only is the flavour that knows the deed. Empty: both.
+	only string
 	// do applies the deed, and returns once the deed has had its effect. r is a replica.
 	do func(s *site, r *server) effect
 }
 
 // effect is what a deed leaves for the rest of the run. Every member is optional.
 type effect struct {
+	sequel string // a kind of finding that may remain after the typed remedy, and asks for undo
 	// subject is what the finding must name. The default is the address of the replica.
 	subject string
 	// undo stands in for a remedy that no command can carry out. Without undo, the finding's commands must do.
@@ -55,7 +58,8 @@ type effect struct {
 	afterFailover func(promoted *server)
 }
 
-var catalogue = slices.Concat(accountEntries, diskEntries, settingEntries, replicaEntries, daemonEntries, linkEntries, roleEntries, routineEntries)
+var catalogue = slices.Concat(accountEntries, diskEntries, settingEntries, replicaEntries, daemonEntries, linkEntries, roleEntries, routineEntries,
+	onlyMySQL(mysqlHarms), onlyMySQL(mysqlOddities))
 
 func named(name string) *entry {
 	if i := slices.IndexFunc(catalogue, func(e *entry) bool { return e.name == name }); i >= 0 {

@@ -16,6 +16,10 @@
 //	-entries brake,agent-disk-full@db3  these entries together; db2, the likely candidate, is the default victim
 //	-death host                         with -entries and -each: the primary's host is lost, not only its process
 //	-each REGEXP                        each matching entry alone; it must then also be reported
+//	-turns 6                            with -each: up to so many entries take turns on one site; with -entries: those take turns
 //
-// ZERO_BIN names the programs, which may be those of a release.
+// Entries that take turns share one site and one failover. Each harmful one must be reported and mended before the next begins.
+// The harmless ones follow together.
+//
+// ZERO_BIN names the programs, which may be those of a release. ZERO_FLAVOR=mysql plays the catalogue on MySQL.
 package healthy

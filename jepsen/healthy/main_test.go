@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,6 +22,7 @@ var (
 	drawFlag    = flag.Int("draw", 0, "run so many random seeds")
 	entriesFlag = flag.String("entries", "", "run these entries together, as in brake,agent-disk-full@db3")
 	eachFlag    = flag.String("each", "", "run each entry alone whose name matches this regular expression")
+	turnsFlag   = flag.Int("turns", 1, "let up to so many entries of -each take turns on one site; above 1, those of -entries take turns too")
 	deathFlag   = flag.String("death", string(ofProcess), "how the primary dies with -entries and -each: process or host")
 )
 
@@ -76,27 +78,21 @@ func picked() (plans []plan, err error) {
 		if err != nil {
 			return nil, err
 		}
+		if *turnsFlag > 1 {
+			p = p.takingTurns()
+		}
 		plans = append(plans, p)
 	}
 	if *eachFlag != "" {
-		alone, err := eachAlone(*eachFlag, end)
+		matches, err := regexp.Compile(*eachFlag)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("-each: %w", err)
 		}
-		plans = append(plans, alone...)
+		entries := slices.DeleteFunc(playable(), func(e *entry) bool { return !matches.MatchString(e.name) })
+		if len(entries) == 0 {
+			return nil, fmt.Errorf("-each %s: no entry matches", *eachFlag)
+		}
+		plans = append(plans, spread(entries, max(*turnsFlag, 1), end)...)
 	}
 	return plans, nil
-}
-
-func eachAlone(pattern string, end death) (plans []plan, err error) {
-	matches, err := regexp.Compile(pattern)
-	if err != nil {
-		return nil, fmt.Errorf("-each: %w", err)
-	}
-	for _, e := range catalogue {
-		if matches.MatchString(e.name) {
-			plans = append(plans, plan{name: e.name, steps: []step{{e, candidate}}, death: end})
-		}
-	}
-	return plans, expect(len(plans) > 0, "-each %s: no entry matches", pattern)
 }

@@ -35,6 +35,7 @@ type plan struct {
 	name  string
 	steps []step
 	death death
+	turns bool // each harmful step is reported and mended before the next one
 }
 
 // lot is a seed's random number for a word. A new entry therefore changes only those seeds that draw it.
@@ -50,7 +51,7 @@ func draw(seed uint64) plan {
 	for _, e := range catalogue {
 		lots[e] = lot(seed, e.name)
 	}
-	shuffled := slices.SortedFunc(slices.Values(catalogue), func(a, b *entry) int { return cmp.Compare(lots[a], lots[b]) })
+	shuffled := slices.SortedFunc(slices.Values(playable()), func(a, b *entry) int { return cmp.Compare(lots[a], lots[b]) })
 	count := 2 + int(lot(seed, "count")%3)
 	used, harmed := use(0), false
 	for _, e := range shuffled {
@@ -91,7 +92,11 @@ func (p plan) entries() string {
 
 // repeat is the command that runs the plan again, even after the catalogue has changed.
 func (p plan) repeat() string {
-	return fmt.Sprintf("make healthy ENTRIES=%s DEATH=%s", p.entries(), p.death)
+	command := fmt.Sprintf("ZERO_FLAVOR=%s make healthy ENTRIES=%s DEATH=%s", flavor, p.entries(), p.death)
+	if p.turns {
+		command += fmt.Sprint(" TURNS=", len(p.steps))
+	}
+	return command
 }
 
 func TestDraw(t *testing.T) {
@@ -106,7 +111,7 @@ func TestDraw(t *testing.T) {
 			drawn[s.name] = true
 		}
 	}
-	if len(drawn) != len(catalogue) {
-		t.Errorf("the seeds draw %d of %d entries", len(drawn), len(catalogue))
+	if len(drawn) != len(playable()) {
+		t.Errorf("the seeds draw %d of %d entries", len(drawn), len(playable()))
 	}
 }

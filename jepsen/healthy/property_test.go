@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -33,7 +34,7 @@ func (d *deed) reportedBy(f api.Finding) bool {
 
 // undoneFor reports whether the finding tells an operator to undo the deed by hand.
 func (d *deed) undoneFor(f api.Finding) bool {
-	return d.undo != nil && d.reportedBy(f) && (len(f.Commands) == 0 || d.advice != "" && strings.Contains(f.Remedy, d.advice))
+	return d.undo != nil && (d.reportedBy(f) || f.Kind == d.sequel) && (len(f.Commands) == 0 || d.advice != "" && strings.Contains(f.Remedy, d.advice))
 }
 
 // reported marks the deeds that an answer reports. It returns whether all deeds have been reported by now.
@@ -59,22 +60,32 @@ func (p plan) run(t *testing.T) {
 		}
 	}()
 	s = newSite(t, slices.ContainsFunc(p.steps, func(s step) bool { return s.open }))
-	deeds := s.apply(p.steps, true)
-	if len(deeds) > 0 && s.settle().code != 0 {
-		t.Fatal("status complains about harmless deeds")
-	}
-	if harmful := s.apply(p.steps, false); len(harmful) > 0 {
-		s.mend(harmful)
-		deeds = append(deeds, harmful...)
-	}
-	// Among several deeds, one remedy may remove another deed before status could see it.
-	if d := deeds[0]; len(deeds) == 1 && !d.harmless() && !d.reported {
-		t.Errorf("status did not report %s as %q of %s", d.name, d.kinds, d.subject)
+	var deeds []*deed
+	rounds := p.rounds()
+	for i, steps := range rounds {
+		deeds = append(deeds, s.play(steps, i < len(rounds)-1 && steps[0].uses&outage == 0)...)
 	}
 	if err := s.failOver(p.death, deeds); err != nil {
 		t.Fatalf("status exited with 0, but the failover did not work: %v", err)
 	}
 	s.say("the failover worked")
+}
+
+// play applies some steps together, and returns when status exits with 0. A hasty round leaves it to a later one to let status settle.
+func (s *site) play(steps []step, hasty bool) []*deed {
+	deeds := s.apply(steps, true)
+	if len(deeds) > 0 && s.settle(false).code != 0 {
+		s.Fatal("status complains about harmless deeds")
+	}
+	if harmful := s.apply(steps, false); len(harmful) > 0 {
+		s.mend(harmful, hasty)
+		deeds = append(deeds, harmful...)
+	}
+	// Among several deeds, one remedy may remove another deed before status could see it.
+	if d := deeds[0]; len(deeds) == 1 && !d.harmless() && !d.reported {
+		s.Errorf("status did not report %s as %q of %s", d.name, d.kinds, d.subject)
+	}
+	return deeds
 }
 
 // apply does the harmless steps, or the others.
@@ -99,13 +110,14 @@ func (s *site) apply(steps []step, harmless bool) (deeds []*deed) {
 }
 
 // mend does what status says, one remedy at a time, until status settles at 0.
-func (s *site) mend(deeds []*deed) {
+func (s *site) mend(deeds []*deed, hasty bool) {
 	tried, done := map[string]error{}, time.Now()
 	s.must(s.until(func(st status) error {
 		return expect(reported(st, deeds) || st.asked.Sub(done) > notice, "status is not asked")
 	}))
+	hasty = hasty && reported(s.last, deeds) && s.remedy(s.last, deeds, tried)
 	for range maxRemedies {
-		st := s.settle()
+		st := s.settle(hasty)
 		if st.code == 0 {
 			return
 		}
@@ -157,11 +169,15 @@ func (s *site) remedy(st status, deeds []*deed, tried map[string]error) bool {
 
 func (s *site) enterAll(commands []api.RemedyCommand) error {
 	for _, c := range commands {
+		i := slices.IndexFunc(s.servers, func(r *server) bool { return strings.HasPrefix(c.Shell, "zeroctl clone start "+r.Addr()) })
+		if i >= 0 && flavor == testkit.FlavorMySQL {
+			s.servers[i].ExpectEnd() // the clone plugin ends its server
+		}
 		if err := s.enter(c); err != nil {
 			return err
 		}
-		for _, r := range s.servers {
-			r.rebuilt = r.rebuilt || strings.HasPrefix(c.Shell, "zeroctl clone start "+r.Addr())
+		if i >= 0 {
+			s.servers[i].rebuilt = true
 		}
 	}
 	return nil

@@ -1,10 +1,18 @@
 package healthy
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
+)
+
+// ignoreWrites filters the client's table out of replication.
+var ignoreWrites = pick("SET GLOBAL replicate_wild_ignore_table='shop.writes'", "CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE=('shop.writes')")
 
 var replicaEntries = []*entry{
 	{name: "replication-filter", kinds: kinds("replica-differs"), do: func(s *site, r *server) effect {
-		r.whileStopped("SET GLOBAL replicate_wild_ignore_table='shop.writes'")
+		r.whileStopped(ignoreWrites)
 		s.writes(4) // which the replica misses for good
 		return effect{}
 	}},
@@ -15,12 +23,15 @@ var replicaEntries = []*entry{
 		return effect{}
 	}},
 	{name: "errant-in-another-domain", kinds: kinds("errant-transactions"), uses: outage, do: func(_ *site, r *server) effect {
-		r.sql("SET SESSION gtid_domain_id=9", "UPDATE shop.stock SET amount = 99 WHERE id = 9")
+		r.sql(pick("SET SESSION gtid_domain_id=9", "SET gtid_next='99999999-9999-9999-9999-999999999999:1'"), "UPDATE shop.stock SET amount = 99 WHERE id = 9")
 		return effect{}
 	}},
 	{name: "applier-misses-a-table", kinds: kinds("replication-broken"), uses: outage, do: func(s *site, r *server) effect {
 		r.local("DROP TABLE shop.stock")
 		s.primary().sql("UPDATE shop.stock SET amount = 1 WHERE id = 8")
+		s.must(s.until(func(st status) error {
+			return expect(strings.Contains(st.String(), "'shop.stock' doesn't exist"), "status does not quote the applier's error")
+		}))
 		return effect{}
 	}},
 	{name: "replica-behind-purge", kinds: kinds("rebuild-needed"), uses: outage | history | choice, do: func(s *site, r *server) effect {
@@ -52,9 +63,13 @@ var replicaEntries = []*entry{
 			}
 		}}
 	}},
-	{name: "second-source", kinds: kinds("second-source"), do: func(s *site, r *server) effect {
-		r.sql(fmt.Sprintf("CHANGE MASTER 'old' TO MASTER_HOST='%s', MASTER_USER='gone'", s.fleet.Host(spareHost).IP()), "START SLAVE 'old'")
-		return effect{undo: func() { r.sql("STOP SLAVE 'old'", "RESET SLAVE 'old' ALL") }}
+	{name: "second-source", kinds: kinds("second-source", "server-unsupported"), do: func(s *site, r *server) effect {
+		change := pick("CHANGE MASTER 'old' TO MASTER_HOST='%s', MASTER_USER='gone'; START SLAVE 'old'",
+			"CHANGE MASTER TO MASTER_HOST='%s', MASTER_USER='gone' FOR CHANNEL 'old'; START SLAVE FOR CHANNEL 'old'")
+		r.sql(fmt.Sprintf(change, s.fleet.Host(spareHost).IP()))
+		return effect{undo: func() {
+			r.sql(pick("STOP SLAVE 'old'; RESET SLAVE 'old' ALL", "STOP SLAVE FOR CHANNEL 'old'; RESET SLAVE ALL FOR CHANNEL 'old'"))
+		}}
 	}},
 
 	{name: "foreign-replica", uses: spare | history, do: func(s *site, _ *server) effect {
@@ -91,7 +106,7 @@ var replicaEntries = []*entry{
 	}},
 	late("late-table-lock", "LOCK TABLES shop.writes READ"),
 	late("late-global-lock", "FLUSH TABLES WITH READ LOCK"),
-	late("late-backup-lock", "BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT"),
+	late("late-backup-lock", pick("BACKUP STAGE START; BACKUP STAGE BLOCK_COMMIT", "LOCK INSTANCE FOR BACKUP")),
 	late("late-row-lock", "BEGIN; SELECT COUNT(*) FROM shop.writes LOCK IN SHARE MODE"),
 }
 
@@ -105,13 +120,20 @@ func lasting(name, lock string) *entry {
 // late takes a lock on every replica when status has no time to see it. The failover must clear the way.
 func late(name, lock string) *entry {
 	return &entry{name: name, uses: lastMoment, do: func(s *site, _ *server) effect {
+		held := map[*server]func(){}
 		return effect{beforeDeath: func() {
 			for _, r := range s.servers[:3] {
 				if r != s.primary() {
-					r.hold(lock)
+					held[r] = r.hold(lock)
 				}
 			}
 			s.writes(4)
+		}, afterFailover: func(promoted *server) {
+			for r, release := range held {
+				if r != promoted && flavor == testkit.FlavorMySQL { // it follows and acknowledges without its applier, so the lock may stay
+					release()
+				}
+			}
 		}}
 	}}
 }

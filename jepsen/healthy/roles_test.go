@@ -68,7 +68,7 @@ var roleEntries = []*entry{
 	observer("observer", func(*server) {}),
 	observer("delayed-observer", func(r *server) { r.whileStopped("CHANGE MASTER TO MASTER_DELAY=5") }),
 	observer("filtered-observer", func(r *server) {
-		r.whileStopped("SET GLOBAL replicate_wild_ignore_table='shop.writes'")
+		r.whileStopped(ignoreWrites)
 		r.filtered = true
 	}),
 	{name: "hands-off", uses: spare | history | choice | outage, do: func(s *site, r *server) effect {
@@ -107,7 +107,7 @@ func observer(name string, prepare func(*server)) *entry {
 		return effect{afterFailover: func(promoted *server) {
 			s.must(expect(promoted != r, "the failover promoted the observer"))
 			s.await(func() error {
-				row, err := r.Row(s.Context(), "SHOW SLAVE STATUS")
+				row, err := r.ReplicaStatus(s.Context())
 				return errors.Join(err, expect(row["Master_Host"] == promoted.Host().IP() && row["Slave_IO_Running"] == "Yes", "the observer does not follow"))
 			})
 			s.must(expect(r.value("SELECT @@rpl_semi_sync_slave_enabled") == "0", "the observer acknowledges"))

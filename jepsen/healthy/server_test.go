@@ -7,13 +7,17 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sync"
 
+	"github.com/go-sql-driver/mysql"
+
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-// server is a database host: MariaDB and its agent.
+// server is a database host: a server and its agent.
 type server struct {
 	*fleet.Maria
 	site     *site
@@ -24,6 +28,9 @@ type server struct {
 	rebuilt  bool     // by a remedy
 }
 
+// noSuchSession is the server's error ER_NO_SUCH_THREAD.
+const noSuchSession = 1094
+
 var agentAccount, replicationAccount = fleet.Accounts(password)
 
 // newServer starts nothing. The binary and relay logs have a volume of their own.
@@ -33,7 +40,7 @@ func (s *site) newServer(host int, zone string) *server {
 	var err error
 	r.Maria, err = s.fleet.NewMaria(s.Context(), fleet.MariaConfig{Name: name, Host: s.fleet.Host(host), ServerID: uint32(host - serverHost + 1), Args: []string{
 		"--log-bin=" + filepath.Join(logs, "binlog"), "--relay-log=" + filepath.Join(logs, "relay"),
-		"--innodb-buffer-pool-size=16M", "--key-buffer-size=1M", "--aria-pagecache-buffer-size=4M", "--innodb-buffer-pool-load-at-startup=0",
+		"--innodb-buffer-pool-size=16M", "--key-buffer-size=1M", "--loose-aria-pagecache-buffer-size=4M", "--innodb-buffer-pool-load-at-startup=0",
 	}})
 	s.must(err)
 	agent := "agent-" + name
@@ -45,7 +52,7 @@ func (s *site) newServer(host int, zone string) *server {
 		Name: agent, Process: s.process(agent, host), Maria: r.Maria, Account: agentAccount, Replication: replicationAccount, ServerConf: true,
 		Args: append(s.tokens(agent, "peer", "lend"),
 			"--zone", zone, "--listen", r.Host().Addr(fleet.PeerPort),
-			"--clone-start-command", s.systemctl(name)+" start mariadb", "--clone-stop-command", s.systemctl(name)+" stop mariadb",
+			"--clone-start-command", s.systemctl(name)+" start "+flavor, "--clone-stop-command", s.systemctl(name)+" stop "+flavor,
 		),
 	})
 	s.must(err)
@@ -58,7 +65,8 @@ func (s *site) spareServer() *server {
 	r, primary := s.newServer(spareHost, "c"), s.primary()
 	s.must(r.Start(s.Context()))
 	s.must(s.fleet.InitAccounts(s.Context(), r.Maria, agentAccount, replicationAccount))
-	r.sql(fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='%s', MASTER_USER='%s', MASTER_PASSWORD='%s', MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1",
+	r.sql(fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='%s', MASTER_USER='%s', MASTER_PASSWORD='%s', MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1"+
+		pick("", ", GET_SOURCE_PUBLIC_KEY=1"),
 		primary.Host().IP(), replicationAccount.User, password), "START SLAVE")
 	s.must(r.WaitCaughtUp(s.Context(), primary.Maria))
 	return r
@@ -91,10 +99,33 @@ func (s *site) other(r *server) *server {
 	return s.servers[slices.IndexFunc(s.servers, func(o *server) bool { return o != r && o != s.primary() })]
 }
 
+// writes matches the statements that super_read_only refuses.
+var writes = regexp.MustCompile(`^(CREATE|ALTER|DROP|GRANT|REVOKE|INSERT|UPDATE|INSTALL|UNINSTALL) `)
+
 // sql runs statements as root, whatever an earlier deed has made the default of new sessions.
 func (r *server) sql(statements ...string) {
 	r.site.Helper()
-	r.site.must(r.Exec(r.site.Context(), append([]string{"SET SESSION tx_read_only=0"}, statements...)...))
+	all := []string{"SET SESSION TRANSACTION READ WRITE"}
+	for _, statement := range statements {
+		all = append(all, r.SQL(statement))
+	}
+	if flavor == testkit.FlavorMySQL && slices.ContainsFunc(statements, writes.MatchString) && r.value("SELECT @@global.super_read_only") == "1" {
+		// The lock keeps the agent from restoring the fence before the last statement.
+		all = slices.Concat([]string{"DO GET_LOCK('zero.accounts', 10)", "SET GLOBAL super_read_only=0"}, all,
+			[]string{"SET gtid_next=AUTOMATIC", "SET GLOBAL super_read_only=1"})
+	}
+	r.site.must(r.Exec(r.site.Context(), all...))
+}
+
+// disconnect ends the sessions of a user.
+func (r *server) disconnect(user string) {
+	sessions, err := r.Rows(r.site.Context(), "SELECT ID FROM information_schema.PROCESSLIST WHERE USER = ?", user)
+	r.site.must(err)
+	for _, session := range sessions {
+		if e, ok := errors.AsType[*mysql.MySQLError](r.Exec(r.site.Context(), "KILL "+session["ID"])); ok && e.Number != noSuchSession {
+			r.site.Fatal(e)
+		}
+	}
 }
 
 // local runs statements that the binary log does not see.
@@ -106,12 +137,12 @@ func (r *server) local(statements ...string) {
 // whileStopped runs statements that need replication stopped. The agent may start it in between, so the attempt is repeated.
 func (r *server) whileStopped(statements string) {
 	r.site.Helper()
-	r.site.await(func() error { return r.Exec(r.site.Context(), "STOP SLAVE; "+statements+"; START SLAVE") })
+	r.site.await(func() error { return r.Exec(r.site.Context(), r.SQL("STOP SLAVE; "+statements+"; START SLAVE")) })
 }
 
 func (r *server) value(query string) string {
 	r.site.Helper()
-	v, err := r.Value(r.site.Context(), query)
+	v, err := r.Value(r.site.Context(), r.SQL(query))
 	r.site.must(err)
 	return v
 }
@@ -152,7 +183,7 @@ func (r *server) reconfigure(line string) (undo func()) {
 	with := func(text []byte) {
 		r.restart(func() { r.site.must(os.WriteFile(r.SettingsFile(), text, 0o600)) })
 	}
-	with(fmt.Appendf(nil, "%s\n[mariadb]\n%s\n", before, line))
+	with(fmt.Appendf(nil, "%s\n[mysqld]\n%s\n", before, line))
 	return func() { with(before) }
 }
 

@@ -1,42 +1,53 @@
 package healthy
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
+)
 
 var settingEntries = []*entry{
-	global("statement-format", kinds("setting-risky"), onReplica, "binlog_format=STATEMENT"),
-	global("gtid-not-strict", kinds("setting-unsafe"), onReplica, "gtid_strict_mode=0"),
-	global("read-only-transactions", kinds("setting-unsafe"), onReplica, "tx_read_only=1"),
-	global("idempotent-applier", kinds("setting-unsafe"), onReplica, "slave_exec_mode=IDEMPOTENT"),
+	{name: "statement-format", kinds: kinds("setting-risky"), do: func(_ *site, r *server) effect {
+		r.sql(pick("", "STOP REPLICA SQL_THREAD; ") + "SET GLOBAL binlog_format=STATEMENT")
+		return effect{}
+	}},
+	only(testkit.FlavorMariaDB, global("gtid-not-strict", kinds("setting-unsafe"), onReplica, "gtid_strict_mode=0")),
+	global("read-only-transactions", kinds("setting-unsafe"), onReplica, pick("tx_read_only=1", "transaction_read_only=1")),
+	global("idempotent-applier", kinds("setting-unsafe"), onReplica, pick("slave", "replica")+"_exec_mode=IDEMPOTENT"),
 	global("lazy-syncs", kinds("setting-risky"), onPrimary, "sync_binlog=0, innodb_flush_log_at_trx_commit=0"),
-	global("other-gtid-domain", kinds("domain-differs"), onReplica, "gtid_domain_id=92"),
+	only(testkit.FlavorMariaDB, global("other-gtid-domain", kinds("domain-differs"), onReplica, "gtid_domain_id=92")),
 	global("few-connections", kinds("connections-full"), onReplica, "max_connections=10"),
 	global("other-sql-mode", kinds("replica-differs"), onReplica, "sql_mode='ANSI_QUOTES'"),
 	global("other-time-zone", kinds("replica-differs"), onReplica, "time_zone='+09:00'"),
-	global("lax-constraints", kinds("replica-differs"), onReplica, "foreign_key_checks=0, unique_checks=0, check_constraint_checks=0"),
-	global("other-results", kinds("replica-differs"), onReplica, "div_precision_increment=0, default_week_format=3, default_regex_flags=DOTALL, "+
-		"lc_time_names=de_DE, old_mode='', explicit_defaults_for_timestamp=OFF"),
+	global("lax-constraints", kinds("replica-differs"), onReplica, "foreign_key_checks=0, unique_checks=0"+pick(", check_constraint_checks=0", "")),
+	global("other-results", kinds("replica-differs"), onReplica, "div_precision_increment=0, default_week_format=3, lc_time_names=de_DE, "+
+		pick("default_regex_flags=DOTALL, old_mode='', ", "")+"explicit_defaults_for_timestamp=OFF"),
 	global("narrow-limits", kinds("replica-differs"), onReplica, "sql_safe_updates=1, sql_select_limit=100000, max_join_size=100000000, "+
-		"max_recursive_iterations=10, max_prepared_stmt_count=100"),
+		pick("max_recursive_iterations", "cte_max_recursion_depth")+"=10, max_prepared_stmt_count=100"),
 	global("small-packets", kinds("replica-differs"), onReplica, "max_allowed_packet=16384"),
 	altered("failing-init-connect", kinds("replica-differs"), "SET GLOBAL init_connect='CALL nothing()'", "SET GLOBAL init_connect=''"),
 	{name: "twin-server-id", kinds: kinds("server-id-twice"), uses: outage, do: func(s *site, r *server) effect {
 		r.whileStopped("SET GLOBAL server_id=" + s.other(r).value("SELECT @@server_id"))
-		return effect{undo: func() { r.restart(func() {}) }}
+		// MySQL forgets the twin's registration when either replica disconnects.
+		return effect{sequel: pick("", "stranger"), undo: func() {
+			r.restart(func() {})
+			s.other(r).whileStopped("DO 0")
+		}}
 	}},
-	configured("no-log-slave-updates", kinds("setting-unsafe"), "log_slave_updates=0"),
+	configured("no-log-slave-updates", kinds("setting-unsafe"), pick("log_slave_updates=0", "log_replica_updates=0\nreplica_preserve_commit_order=0")),
 	configured("binlog-filter", kinds("replica-differs"), "binlog_ignore_db=shop"),
-	configured("starts-writable", kinds("start-unsafe"), "read_only=0"),
-	configured("skips-errors", kinds("setting-unsafe"), "slave_skip_errors=all"),
+	configured("starts-writable", kinds("start-unsafe"), pick("read_only=0", "read_only=0\nsuper_read_only=0")),
+	configured("skips-errors", kinds("setting-unsafe"), pick("slave", "replica")+"_skip_errors=all"),
 
 	global("mixed-format", nil, onPrimary, "binlog_format=MIXED"),
 	global("other-tuning", nil, onReplica, "long_query_time=1, slow_query_log=1, table_open_cache=500, innodb_io_capacity=400"),
 	global("replica-made-writable", nil, onReplica, "read_only=0"),
 	global("semi-sync-times-out", nil, onPrimary, "rpl_semi_sync_master_timeout=100"),
 	global("semi-sync-after-commit", nil, onPrimary, "rpl_semi_sync_master_wait_point=AFTER_COMMIT"),
-	global("semi-sync-needs-no-replica", nil, onPrimary, "rpl_semi_sync_master_wait_no_slave=0"),
+	global("semi-sync-needs-no-replica", nil, onPrimary, pick("rpl_semi_sync_master_wait_no_slave=0", "rpl_semi_sync_source_wait_no_replica=0")),
 	global("semi-sync-turned-off", nil, onPrimary, "rpl_semi_sync_master_enabled=0"),
 	{name: "one-applier", do: func(s *site, r *server) effect {
-		r.whileStopped("SET GLOBAL slave_parallel_threads=0")
+		r.whileStopped(pick("SET GLOBAL slave_parallel_threads=0", "SET GLOBAL replica_parallel_workers=1"))
 		s.recovers()
 		return effect{}
 	}},

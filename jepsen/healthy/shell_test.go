@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -81,7 +82,7 @@ func (r *server) control(ctx context.Context, wish string) error {
 	if unit == "zeroagent" {
 		process, start = r.agent.Proc, func(context.Context) error { return r.agent.Launch() }
 	}
-	if unit != "zeroagent" && unit != "mariadb" || !slices.Contains([]string{"start", "stop", "restart"}, verb) {
+	if unit != "zeroagent" && unit != flavor || !slices.Contains([]string{"start", "stop", "restart"}, verb) {
 		return fmt.Errorf("this host cannot %s", wish)
 	}
 	if verb != "start" {
@@ -116,8 +117,8 @@ func (s *site) enter(c api.RemedyCommand) error {
 			return r.Exec(ctx, c.SQL)
 		}
 		command = slices.Concat(command, r.env, []string{"nsenter", "--net=" + r.Host().Namespace()})
-		script = fmt.Sprintf("systemctl() { %s \"$@\"; }\nmariadb() { command mariadb --no-defaults --socket=%q \"$@\"; }\n%s",
-			s.systemctl(r.Name()), r.Socket(), script)
+		script = fmt.Sprintf("systemctl() { %s \"$@\"; }\n%s() { command %q --no-defaults --socket=%q \"$@\"; }\n%s",
+			s.systemctl(r.Name()), flavor, pick("mariadb", testkit.MySQLProgram("mysql")), r.Socket(), script)
 	}
 	return succeeded(s.fleet.Run(ctx, command[0], append(command[1:], "bash", "-eo", "pipefail", "-c", script)...))
 }

@@ -30,9 +30,10 @@ const (
 	database = "shop"
 	// password is that of every account.
 	password = "site-password"
-	// writesPerSecond is the rate of the client's four connections together.
-	writesPerSecond = 20
 )
+
+// writesPerSecond is the rate of the client's four connections together. A commit costs MySQL more.
+var writesPerSecond = pick(20, 10)
 
 // The first host of each kind.
 const (
@@ -64,8 +65,12 @@ type site struct {
 
 // newSite returns when status exits with 0 and the client writes. Everything lies in memory.
 func newSite(t *testing.T, open bool) *site {
-	testkit.NeedMaria(t)
-	testkit.Need(t, "mariadb", "mariadb-backup", "nsenter")
+	if testkit.Need(t, "nsenter"); flavor == testkit.FlavorMySQL {
+		testkit.Need(t, testkit.MySQLProgram("mysqld"), testkit.MySQLProgram("mysql"))
+	} else {
+		testkit.NeedMaria(t)
+		testkit.Need(t, "mariadb", "mariadb-backup")
+	}
 	s := &site{T: t, begun: time.Now(), rules: map[fault.Pair]fault.Rule{}, settings: map[string]string{
 		"auto_failover": "true", "frequency": "1s", "safe_lag": "3s", "hung_after": "5s",
 	}}
@@ -87,7 +92,7 @@ func newSite(t *testing.T, open bool) *site {
 	}
 	s.must(s.fleet.StartGroup(s.Context(), dbs, password))
 	s.servers[0].sql("CREATE DATABASE "+database, "CREATE USER app IDENTIFIED BY '"+password+"'", "GRANT ALL ON "+database+".* TO app",
-		"CREATE TABLE shop.stock (id INT PRIMARY KEY, amount INT) SELECT seq AS id, 0 AS amount FROM shop.seq_1_to_10")
+		"CREATE TABLE shop.stock (id INT PRIMARY KEY, amount INT)", "INSERT INTO shop.stock SELECT seq, 0 FROM "+numbers(1))
 	_, err := s.fleet.Leader(s.Context())
 	s.must(err)
 	for _, r := range s.servers {
@@ -245,7 +250,7 @@ func (s *site) startLoad() {
 		pools = append(pools, pool)
 	}
 	s.must(load.Prepare(s.Context(), pools[0]))
-	s.load = load.Start(s.Context(), load.Config{DBs: pools, Connections: 2, Every: 4 * time.Second / writesPerSecond, Timeout: 5 * time.Second})
+	s.load = load.Start(s.Context(), load.Config{DBs: pools, Connections: 2, Every: 4 * time.Second / time.Duration(writesPerSecond), Timeout: 5 * time.Second})
 	s.Cleanup(s.load.Stop)
 	s.writes(1)
 }

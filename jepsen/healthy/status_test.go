@@ -111,10 +111,15 @@ func (s *site) recovers() {
 
 // settle waits for two rounds of every daemon's checks, because some checks report only the second failure.
 // The findings must not change during the last round. Complaints that keep changing count after a third round.
-func (s *site) settle() status {
+// A hasty caller gets the first answer that exits with 0.
+func (s *site) settle(hasty bool) status {
 	s.Helper()
 	since, rounds, gist := time.Now(), 0, "nothing"
 	s.must(s.until(func(st status) error {
+		if hasty && st.code == 0 {
+			gist = st.gist()
+			return nil
+		}
 		if err := st.covers(since); err != nil {
 			return fmt.Errorf("status does not settle: %w", err)
 		}

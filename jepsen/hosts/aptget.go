@@ -26,6 +26,8 @@ var installed = map[string]string{
 		systemctl enable --now mariadb`,
 	"mariadb-client": "",
 	"mariadb-backup": "",
+	"mysql-server":   mysqlServer,
+	"mysql-client":   mysqlClient,
 }
 
 // aptGet imitates apt-get. The real dpkg installs package files and purges packages.

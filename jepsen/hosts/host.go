@@ -17,6 +17,7 @@ const (
 	envHost  = "ZERO_HOST"       // the host's name
 	envFiles = "ZERO_HOST_FILES" // directory of the files that the host has changed
 	envDisk  = "ZERO_HOST_DISK"  // directory of the data
+	envMySQL = "ZERO_HOST_MYSQL" // directory of a MySQL server, which may be missing
 	envUp    = "ZERO_HOST_UP"    // file to write to when the host has started
 )
 
@@ -116,14 +117,23 @@ func ownFiles(files, disk string) error {
 		return err
 	}
 	defer storage.Close()
+	mysql, err := os.Open(os.Getenv(envMySQL))
+	if err == nil {
+		defer mysql.Close()
+	} else if !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
 	for _, dir := range []string{"/run", "/root", "/srv", filepath.Dir(storageMount)} {
 		if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "mode=755"); err != nil {
 			return fmt.Errorf("mount %s: %w", dir, err)
 		}
 	}
-	shared := fmt.Sprintf("/proc/self/fd/%d", storage.Fd())
-	if err := errors.Join(os.Mkdir(storageMount, 0o755), unix.Mount(shared, storageMount, "", unix.MS_BIND, "")); err != nil {
-		return fmt.Errorf("mount %s: %w", storageMount, err)
+	err = mountOpened(storage, storageMount)
+	if err == nil && mysql != nil {
+		err = mountOpened(mysql, mysqlMount)
+	}
+	if err != nil {
+		return err
 	}
 	// Package scripts recognize systemd by its directory. The operator has copied the package to the home directory.
 	return errors.Join(os.MkdirAll("/run/systemd/system", 0o755), os.Symlink(filepath.Join(packageDir, packageFile), filepath.Join("/root", packageFile)))
@@ -139,6 +149,14 @@ func boot() error {
 		if err := exec.Command("/usr/bin/systemctl", "start", filepath.Base(mark)).Start(); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// mountOpened binds a directory that was opened before other mounts covered it.
+func mountOpened(dir *os.File, at string) error {
+	if err := errors.Join(os.Mkdir(at, 0o755), unix.Mount(fmt.Sprintf("/proc/self/fd/%d", dir.Fd()), at, "", unix.MS_BIND, "")); err != nil {
+		return fmt.Errorf("mount %s: %w", at, err)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // scriptTimeout bounds one block of the manual on one host.
@@ -153,7 +154,7 @@ func (l *Lab) create(name string) error {
 	proc, err := l.fleet.NewProc(fleet.ProcConfig{
 		Name: name, Path: "unshare", NetNS: l.net.Namespace(number), KillOnClose: true,
 		Args: []string{"--mount", "--uts", "--ipc", "--pid", "--fork", "--mount-proc", "--kill-child=KILL", self},
-		Env:  []string{envHost + "=" + name, envFiles + "=" + files, envDisk + "=" + disk, envUp + "=" + l.upFile(name)},
+		Env:  []string{envHost + "=" + name, envFiles + "=" + files, envDisk + "=" + disk, envUp + "=" + l.upFile(name), envMySQL + "=" + testkit.MySQLDir()},
 		Ready: func(context.Context) error {
 			if up, err := os.Stat(l.upFile(name)); err != nil || up.Size() == 0 {
 				return errors.New("it has not started its services yet")

@@ -17,7 +17,9 @@ var ErrPage = errors.New("this page cannot be followed")
 type Page struct {
 	Name   string
 	Blocks []*Block
-	dir    string
+	// Variant is another flavour's page. Its sections replace those of install.md that a block's first line names. It may be nil.
+	Variant *Page
+	dir     string
 }
 
 // Block is a list of commands.
@@ -140,7 +142,11 @@ func (p *Page) before(b *Block) ([]*Block, error) {
 	}
 	var list []*Block
 	for _, heading := range b.After {
-		blocks, err := install.Section(heading)
+		from := install
+		if p.Variant != nil && slices.ContainsFunc(p.Variant.Blocks, func(b *Block) bool { return b.Section == heading }) {
+			from = p.Variant
+		}
+		blocks, err := from.Section(heading)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", b, err)
 		}

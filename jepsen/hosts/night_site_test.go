@@ -3,25 +3,30 @@ package hosts
 import (
 	"context"
 	"encoding/json"
+	"regexp"
 	"strings"
 	"time"
 )
 
 // siteNight loses every host, and rebuilds the site from the storage as docs/lost-site.md says.
 func (o *operator) siteNight() {
-	const (
-		rows   = "mariadb -N -e 'CHECKSUM TABLE shop.writes'"
-		remark = "# pushed just before the fire"
-	)
+	const remark = "# pushed just before the fire"
+	p := page(o.T, "lost-site.md")
+	client, executed, servers, others := "mariadb", "@@gtid_binlog_pos", "Database servers", "Database servers on MySQL"
+	if o.mysql {
+		client, executed, servers, others, p.Variant = "mysql", `REPLACE(@@gtid_executed, "\n", "")`, others, servers, page(o.T, "install-mysql.md")
+	}
+	rows := client + " -N -e 'CHECKSUM TABLE shop.writes'"
 	// The push makes an agent store a snapshot, which has the section too.
 	o.on("ops", "zeroctl section put site note kept; echo '"+remark+"' >> shop.yaml; zeroctl config push shop.yaml")
 	o.closeBooks()
 	primary := o.primary()
-	former, sum, position := o.clusterID(), o.on(primary, rows), o.on(primary, "mariadb -N -e 'SELECT @@gtid_binlog_pos'")
+	former, sum, position := o.clusterID(), o.on(primary, rows), o.on(primary, client+" -N -e 'SELECT "+executed+"'")
+	reached := `grep '"toGtid": *"` + position + `"'`
 	o.eventually(time.Minute, "a storage with the last write and the last configuration", func(ctx context.Context) error {
 		_, err := o.lab.Run(ctx, "ops", `export ZERO_BACKUP_STORAGE=`+storageMount+`
 			zeroctl backup fetch orders --force --configuration stored.yaml; cmp stored.yaml shop.yaml
-			zeroctl backup list | grep -w `+position)
+			zeroctl backup list -o json | `+reached)
 		return err
 	})
 	o.prints("ops", "grep -rl -e app-secret -e probe-secret stored.yaml "+storageMount+"/orders/keepers || echo none", "none")
@@ -31,7 +36,7 @@ func (o *operator) siteNight() {
 	if *long { // the site dies between two writes, so its servers' archives end at different transactions
 		o.write("p1", "p2")
 		o.eventually(time.Minute, "an archive that grows", func(ctx context.Context) error {
-			_, err := o.lab.Run(ctx, "ops", "zeroctl backup list --storage "+storageMount+" > list; ! grep -w "+position+" list")
+			_, err := o.lab.Run(ctx, "ops", "zeroctl backup list -o json --storage "+storageMount+" > list; ! "+reached+" list")
 			return err
 		})
 	}
@@ -42,10 +47,9 @@ func (o *operator) siteNight() {
 	o.app.Stop()
 	o.apps = nil
 	o.on("ops", "cat > zerokeeper.join <<'END'\n"+offline+"\nEND")
-	p := page(o.T, "lost-site.md")
-	typed(o.T, o.ctx, o.lab, p, "Look into the storage", "Keepers", "Database servers", "Agents and proxies")
+	typed(o.T, o.ctx, o.lab, p, "Look into the storage", "Keepers", servers, "Agents and proxies")
 	o.names("frozen")
-	o.prints("db1", "mariadb -N -e 'SELECT @@read_only + 0'", "1")
+	o.prints("db1", client+" -N -e 'SELECT @@read_only + 0'", "1")
 	typed(o.T, o.ctx, o.lab, p, "Name the primary")
 	if *long {
 		sum = o.on("db1", rows)
@@ -56,7 +60,9 @@ func (o *operator) siteNight() {
 	o.write("p1", "p2")
 	o.drill("the backups resume", 0, func() { typed(o.T, o.ctx, o.lab, p, "Resume the backups") })
 	for _, b := range p.Untyped() {
-		o.Errorf("nobody ran the commands of %s", b)
+		if b.Section != others {
+			o.Errorf("nobody ran the commands of %s", b)
+		}
 	}
 
 	o.closed()
@@ -75,8 +81,14 @@ func (o *operator) siteNight() {
 		o.Errorf("the storage must keep the snapshots of cluster %s, and have no problem:\n%s", former, list)
 	}
 	if *long { // a full backup of the lost site reaches the writes of the new one
-		o.on("ops", `export ZERO_BACKUP_STORAGE=`+storageMount+`
-			zeroctl backup drill orders --from `+lastBackup+` | grep 'position  *0-121-'`)
+		writer := "0-121-"
+		if o.mysql {
+			writer = o.on("db1", "mysql -N -e 'SELECT @@server_uuid'")
+		}
+		report := o.on("db2", "zeroctl backup drill orders -o json --storage "+storageMount+" --from "+lastBackup)
+		if !regexp.MustCompile(`"position": .*` + regexp.QuoteMeta(strings.TrimSpace(writer))).MatchString(report) {
+			o.Errorf("the drill has no write of %q:\n%s", writer, report)
+		}
 	}
 }
 

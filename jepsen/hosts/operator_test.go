@@ -22,8 +22,9 @@ const (
 // operator manages the fleet from the host ops.
 type operator struct {
 	*testing.T
-	ctx context.Context
-	lab *Lab
+	ctx   context.Context
+	lab   *Lab
+	mysql bool // the servers are MySQL
 
 	app  *app // that writes now
 	apps []*app
@@ -142,12 +143,16 @@ func (o *operator) whole(servers ...string) {
 	o.Helper()
 	o.app.Stop()
 	sums := map[string][]string{}
-	position := o.on(o.primary(), "mariadb -N -e 'SELECT @@gtid_binlog_pos'")
+	client, variable, wait := "mariadb", "gtid_binlog_pos", "MASTER_GTID_WAIT"
+	if o.mysql {
+		client, variable, wait = "mysql --raw", "gtid_executed", "WAIT_FOR_EXECUTED_GTID_SET"
+	}
+	position := o.on(o.primary(), client+" -N -e 'SELECT @@"+variable+"'")
 	for _, name := range servers {
 		if name != o.primary() {
-			o.on(name, fmt.Sprintf("[ $(mariadb -N -e \"SELECT MASTER_GTID_WAIT('%s', 60)\") = 0 ]", position))
+			o.on(name, fmt.Sprintf("[ $(%s -N -e \"SELECT %s('%s', 60)\") = 0 ]", client, wait, position))
 		}
-		sum := o.on(name, "mariadb -N -e 'CHECKSUM TABLE shop.writes'")
+		sum := o.on(name, client+" -N -e 'CHECKSUM TABLE shop.writes'")
 		sums[sum] = append(sums[sum], name)
 		db := open(o.T, o.lab, name)
 		for _, a := range o.apps {

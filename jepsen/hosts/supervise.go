@@ -131,7 +131,10 @@ func (s *service) live(notify string) (again bool, err error) {
 			again = again && !slices.Contains(s.finalCodes, strconv.Itoa(state.ExitStatus()))
 			return again, fmt.Errorf("it ended: %v", cmd.ProcessState)
 		case <-s.stop:
-			return false, errors.Join(errStopped, s.end(cmd, ended))
+			for _, line := range s.halt {
+				err = errors.Join(err, s.once(line))
+			}
+			return false, errors.Join(errStopped, err, s.end(cmd, ended))
 		}
 	}
 }
@@ -171,7 +174,7 @@ func (s *service) end(cmd *exec.Cmd, ended <-chan error) error {
 	return errors.Join(fmt.Errorf("it did not stop in %v, and was killed", s.stopTime), err)
 }
 
-// once runs an ExecStartPre or ExecStartPost line. The prefix "-" ignores a failure, and "+" runs the line as root.
+// once runs an ExecStartPre, ExecStartPost or ExecStop line. The prefix "-" ignores a failure, and "+" runs the line as root.
 func (s *service) once(line string) error {
 	bare := strings.TrimLeft(line, "+-@!")
 	signs := line[:len(line)-len(bare)]

@@ -31,7 +31,7 @@ type unit struct {
 	capabilities               []string // CapabilityBoundingSet; nil keeps all
 	noNewPrivileges            bool
 	finalCodes                 []string // RestartPreventExitStatus
-	pre, start, post           []string
+	pre, start, post, halt     []string
 	restart                    string
 	pause, startTime, stopTime time.Duration
 	alone                      bool // KillMode=process: child processes outlive the service
@@ -145,6 +145,8 @@ func (u *unit) set(key, value string) (err error) {
 		add(&u.start)
 	case "ExecStartPost":
 		add(&u.post)
+	case "ExecStop":
+		add(&u.halt)
 	case "Restart":
 		if u.restart = value; !slices.Contains([]string{"no", "always", "on-failure", "on-abnormal"}, value) {
 			err = fmt.Errorf("%w: Restart=%s", ErrUnit, value)

@@ -4,8 +4,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // client is a real client and the script that plays with it.
@@ -18,6 +21,8 @@ type client struct {
 	env     []string
 	// pool: the script has a part for the planned switches.
 	pool bool
+	// flavor is the only one that the client plays with; empty: both.
+	flavor string
 }
 
 // Where .ci/clients.sh puts what is not installed; see there.
@@ -33,16 +38,24 @@ var clients = []client{
 	{name: "pdo", command: []string{"php", script("php/pdo.php")}, pool: true},
 	{name: "pymysql", command: []string{"/usr/bin/python3", script("python/dbapi.py"), "pymysql"}, pool: true},
 	{name: "mariadb-10.11", command: []string{"/usr/bin/python3", script("cli/mariadb.py"), "mariadb"}},
+	{name: "mysql", flavor: testkit.FlavorMySQL, command: []string{"/usr/bin/python3", script("cli/mariadb.py"), mysqlClient}, needs: []string{mysqlClient}},
 	{name: "mysqlclient", soak: true, command: []string{"/usr/bin/python3", script("python/dbapi.py"), "MySQLdb"}, pool: true},
 	{name: "connector-python", soak: true, command: []string{"/usr/bin/python3", script("python/dbapi.py"), "mysql.connector"}, needs: []string{"sid/usr/lib/python3/dist-packages/mysql"},
 		env: []string{"PYTHONPATH=" + absolute(filepath.Join(cache, "sid/usr/lib/python3/dist-packages"))}, pool: true},
 	{name: "connector-j", soak: true, command: []string{"java", "-cp", connectorJ, script("java/Mirror.java")}, needs: []string{connectorJ}, pool: true},
+	{name: "mysql-connector-j", flavor: testkit.FlavorMySQL, soak: true, command: []string{"java", "-cp", mysqlConnectorJ, script("java/Mirror.java"), "mysql"}, pool: true},
 	{name: "mariadb-11.8", soak: true, command: append([]string{"/usr/bin/python3", script("cli/mariadb.py")}, foreign("trixie", "usr/bin/mariadb")...), needs: []string{"trixie/usr/bin/mariadb"}},
 	{name: "knex", soak: true, command: []string{"node", script("orm/knex.js")}, needs: []string{"orm/node_modules/knex"}, env: nodePath("orm")},
 	{name: "sequelize", soak: true, command: []string{"node", script("orm/sequelize.js")}, needs: []string{"orm/node_modules/sequelize"}, env: nodePath("orm")},
 }
 
 const connectorJ = "/usr/share/java/mariadb-java-client.jar"
+
+var (
+	mysqlClient = absolute(testkit.MySQLProgram("mysql"))
+	// mysqlConnectorJ is the class path of MySQL's Connector/J. Debian has no package of it, so it plays only if the variable is set.
+	mysqlConnectorJ = os.Getenv("ZERO_CONNECTOR_J")
+)
 
 // foreign runs a program of another suite of Debian, with that suite's loader and libraries.
 func foreign(suite, program string) []string {
@@ -66,13 +79,17 @@ func absolute(path string) string {
 }
 
 // playing are the clients of this run. One that is missing is skipped, and says so; in CI it fails the test.
-func playing(t *testing.T) []client {
+func playing(t *testing.T, flavor string, names []string) []client {
 	t.Helper()
 	ci, err := strconv.ParseBool(os.Getenv("CI"))
 	ci = ci && err == nil
 	var list []client
 	for _, c := range clients {
-		if c.soak && os.Getenv("ZERO_MIRROR") != "all" {
+		if c.soak && os.Getenv("ZERO_MIRROR") != "all" || c.flavor != "" && c.flavor != flavor || names != nil && !slices.Contains(names, c.name) {
+			continue
+		}
+		if c.name == "mysql-connector-j" && mysqlConnectorJ == "" {
+			t.Logf("NOT TESTED: %s, because ZERO_CONNECTOR_J names no jar", c.name)
 			continue
 		}
 		err := c.missing()

@@ -1,18 +1,25 @@
 package mirror
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
+)
 
 // difference is one that is known today: the check is answered otherwise through the proxy.
 type difference struct {
 	check   string
 	clients []string // nil: all that answer the check
 	why     string
+	flavor  string // empty: both
 }
 
 const (
 	ownCompression    = "the proxy compresses towards the client, and the server's status tells of the connection behind it"
 	ownIDs            = "the proxy tells a client an id of its own, and CONNECTION_ID() is the server's"
 	anotherConnection = "a server that closes a connection between two statements, by wait_timeout or KILL, does not end the client's: the proxy opens another"
+	ownRefusal        = "the proxy refuses a wrong password at once, while MySQL first asks for the password itself, and the connector reports that otherwise"
+	laterChange       = "the proxy keeps a session after a refused change of user, as MariaDB does"
 	ownPing           = "the proxy answers pings itself, so ROW_COUNT() survives those that the connector sends before each statement"
 )
 
@@ -26,7 +33,16 @@ var knownDifferences = []difference{
 	{check: "counts.identity", clients: []string{"connector-python"}, why: ownPing},
 	{check: "refused.idle", why: anotherConnection},
 	{check: "refused.kill", why: anotherConnection, clients: []string{"go-sql-driver", "mysql2", "mariadb-node", "mysqli", "pdo", "pymysql", "mysqlclient",
-		"mariadb-10.11", "mariadb-11.8", "connector-python"}}, // Connector/J ends it automatically
+		"mariadb-10.11", "mariadb-11.8", "connector-python", "mysql"}}, // Connector/J ends it automatically
+	{check: "refused.kill", why: anotherConnection, flavor: testkit.FlavorMySQL, clients: []string{"connector-j", "mysql-connector-j"}},
+	{check: "refused.login-password", why: ownRefusal, flavor: testkit.FlavorMySQL, clients: []string{"connector-j", "mariadb-node", "mysql2"}},
+	{check: "refused.login-user", why: ownRefusal, flavor: testkit.FlavorMySQL, clients: []string{"mariadb-node", "mysql2"}},
+	{check: "refused.change-user", why: laterChange, flavor: testkit.FlavorMySQL, clients: []string{"mysqli", "mysql2"}},
+}
+
+// knownOn returns the differences on a flavour.
+func knownOn(flavor string) []difference {
+	return slices.DeleteFunc(slices.Clone(knownDifferences), func(d difference) bool { return d.flavor != "" && d.flavor != flavor })
 }
 
 // reason is why the check may differ for the client, or nothing.

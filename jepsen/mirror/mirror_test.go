@@ -5,17 +5,27 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // playTime bounds all runs of all clients together.
 const playTime = 12 * time.Minute
 
 // TestMirror: every client gets through the proxy what the server itself gives it.
-func TestMirror(t *testing.T) {
+func TestMirror(t *testing.T) { mirrorAll(t, testkit.DefaultFlavor(), nil) }
+
+// TestMySQLMirror has few clients. With ZERO_FLAVOR=mysql, TestMirror has all.
+func TestMySQLMirror(t *testing.T) {
+	mirrorAll(t, testkit.FlavorMySQL, []string{"mysql", "mysql2"})
+}
+
+// mirrorAll plays with the named clients, or with all.
+func mirrorAll(t *testing.T, flavor string, names []string) {
 	ctx, cancel := context.WithTimeout(t.Context(), playTime)
 	defer cancel()
-	list := playing(t)
-	s := newScene(t, ctx)
+	list := playing(t, flavor, names)
+	s := newScene(t, ctx, flavor)
 	t.Run("checks", func(t *testing.T) {
 		for _, c := range list {
 			t.Run(c.name, func(t *testing.T) {
@@ -44,7 +54,7 @@ func (s *scene) mirror(t *testing.T, ctx context.Context, c client) {
 			return
 		}
 	}
-	for _, line := range compare(c.name, answers[0], answers[1], knownDifferences) {
+	for _, line := range compare(c.name, answers[0], answers[1], knownOn(s.Servers[0].Flavor())) {
 		t.Error(line)
 	}
 	t.Logf("%d checks in %v", len(answers[0]), time.Since(begin).Round(100*time.Millisecond))

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,10 +32,14 @@ const (
 // scene is a small fleet: a primary with a replica, two proxies.
 type scene struct{ *stage.Stage }
 
-func newScene(t *testing.T, ctx context.Context) *scene {
+func newScene(t *testing.T, ctx context.Context, flavor string) *scene {
 	t.Helper()
-	testkit.NeedMaria(t)
-	f := fleet.ForTest(t, fleet.Options{})
+	if flavor == testkit.FlavorMySQL {
+		testkit.NeedMySQL(t)
+	} else {
+		testkit.NeedMaria(t)
+	}
+	f := fleet.ForTest(t, fleet.Options{Flavor: flavor})
 	cert := filepath.Join(f.Dir(), "server.pem")
 	if err := testkit.Issue(t, testkit.CertificateConfig{Name: "mirror", Hosts: []string{}}).Write(cert, cert); err != nil {
 		t.Fatal(err)
@@ -75,8 +81,12 @@ func (s *scene) fresh(ctx context.Context, c client, primary *fleet.Maria) error
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf("DROP DATABASE IF EXISTS %[1]s; CREATE DATABASE %[1]s CHARACTER SET utf8mb4; USE %[1]s;\n%s", c.database(), schema)
-	result, err := s.Fleet.RunInput(ctx, text, "mariadb", "--no-defaults", "--socket", primary.Socket(), "--user", "root")
+	own, err := os.ReadFile("schema-" + primary.Flavor() + ".sql")
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("DROP DATABASE IF EXISTS %[1]s; CREATE DATABASE %[1]s CHARACTER SET utf8mb4; USE %[1]s;\n%s", c.database(), append(schema, own...))
+	result, err := s.Fleet.RunInput(ctx, text, primary.Pick("mariadb", mysqlClient), "--no-defaults", "--socket", primary.Socket(), "--user", "root")
 	if err == nil && result.Code != 0 {
 		err = fmt.Errorf("exit %d: %s", result.Code, result.Stderr)
 	}
@@ -92,7 +102,7 @@ func (s *scene) play(ctx context.Context, c client, w way, what string) (map[str
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	checklist, err := c.checklist(dir)
+	checklist, err := c.checklist(dir, s.Servers[0].Flavor())
 	if err != nil {
 		return nil, err
 	}
@@ -128,13 +138,37 @@ func (s *scene) play(ctx context.Context, c client, w way, what string) (map[str
 }
 
 // checklist writes the client's own: names that all of a server share, as of XA, must differ from other clients'.
-func (c client) checklist(dir string) (string, error) {
+func (c client) checklist(dir, flavor string) (string, error) {
 	text, err := os.ReadFile("checklist.json")
+	if err == nil && flavor == testkit.FlavorMySQL {
+		text, err = amend(text, "checklist-mysql.json")
+	}
 	if err != nil {
 		return "", err
 	}
 	file := filepath.Join(dir, "checklist.json")
 	return file, os.WriteFile(file, bytes.ReplaceAll(text, []byte("CLIENT"), []byte(c.name)), 0o600)
+}
+
+// amend puts a file's checks in place of those with the same names, and adds the others. A name alone removes its check.
+func amend(checklist []byte, file string) ([]byte, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	var checks, amendments []map[string]any
+	if err := errors.Join(json.Unmarshal(checklist, &checks), json.Unmarshal(text, &amendments)); err != nil {
+		return nil, err
+	}
+	for _, amendment := range amendments {
+		i := slices.IndexFunc(checks, func(check map[string]any) bool { return check["name"] == amendment["name"] })
+		if i < 0 {
+			checks = append(checks, amendment)
+		} else {
+			checks[i] = amendment
+		}
+	}
+	return json.Marshal(slices.DeleteFunc(checks, func(check map[string]any) bool { return len(check) == 1 }))
 }
 
 // read reads what a script prints.

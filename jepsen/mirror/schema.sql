@@ -1,4 +1,4 @@
--- What every client finds in its database before each of its runs.
+-- What every client finds in its database before each of its runs. The file of the server's flavour adds the rest.
 SET NAMES utf8mb4;
 SET time_zone = '+00:00';
 
@@ -20,18 +20,14 @@ INSERT INTO kinds VALUES
 		'', '', '', '', '', '', 'no', ''),
 	(3, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL);
 
--- The types that a client knows only by MariaDB's extended metadata.
-CREATE TABLE extended (id INT PRIMARY KEY, doc JSON, ident UUID, addr INET6, place POINT);
-INSERT INTO extended VALUES (1, '{"a": [1, null, "ü"]}', '123e4567-e89b-12d3-a456-426614174000', '2001:db8::1', POINT(1, 2)), (2, NULL, NULL, NULL, NULL);
-
 CREATE TABLE many (id INT PRIMARY KEY, v INT NOT NULL, KEY (v));
-INSERT INTO many SELECT seq, seq % 10 FROM seq_1_to_1000;
+INSERT INTO many WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM s WHERE n < 9)
+	SELECT 1 + a.n + 10 * b.n + 100 * c.n, (1 + a.n) % 10 FROM s a, s b, s c;
 
 CREATE TABLE notes (id INT AUTO_INCREMENT PRIMARY KEY, note VARCHAR(100) CHARACTER SET utf8mb4, size TINYINT, UNIQUE (note));
 CREATE TABLE replies (id INT AUTO_INCREMENT PRIMARY KEY, note INT NOT NULL, FOREIGN KEY (note) REFERENCES notes (id));
 CREATE TABLE lumps (id INT PRIMARY KEY, lump LONGBLOB);
 CREATE TABLE audit (what VARCHAR(100));
-CREATE SEQUENCE numbers;
 -- A client cancels a statement only once it is listed here. The server itself misses an earlier KILL QUERY at times, or answers it differently.
 CREATE VIEW sleepers AS SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep' AND DB = DATABASE();
 CREATE VIEW tens AS SELECT id FROM many WHERE v = 0;

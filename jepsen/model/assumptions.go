@@ -106,7 +106,7 @@ func Assumptions() []Assumption {
 		{
 			Rules: list("R19", "R27"), Text: "A server applies and logs every transaction that its GTIDs claim.",
 			Kinds: list("replica-differs", "setting-unsafe"), Entries: list("replication-filter", "binlog-filter", "no-log-slave-updates", "skips-errors"),
-			Note: "Nothing remembers a filter that was taken away without a rebuild.",
+			Note: "Nothing sees a filter that lasts for less than 5 s.",
 		},
 		{
 			Rules: list("R19"), Text: "A candidate can catch up from the replica that has received most.",
@@ -180,6 +180,14 @@ func Assumptions() []Assumption {
 		{
 			Rules: list("R31"), Text: "After a rewind, every other server can be rebuilt.",
 			Kinds: list("history-abandoned", "rewind-open", "rewind-holds-writes"),
+		},
+		{
+			Rules: list("R32"), Text: "The primary's agent outlives a shutdown of its server, and reaches the keepers afterwards.",
+			Note: "Nothing can tell a lost host from one that was shut down and then lost.",
+		},
+		{
+			Rules: list("R24", "R33", "R34"), Text: "A group has one flavour, and each MySQL server has a `server_uuid` of its own and a set of bounded length.",
+			Kinds: list("flavor-differs", "too-old-for-mysql", "server-uuid-twice", "transactions-skipped", "gtid-set-long"),
 		},
 	}
 }

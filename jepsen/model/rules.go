@@ -7,7 +7,7 @@ import (
 
 // Rule is a safety rule of the switch. A comment like "// R12c: …" marks the code that enforces it.
 type Rule struct {
-	ID       string // R1 to R31
+	ID       string // R1 to R34
 	Title    string
 	Clauses  string   // the letters of its clauses, such as "abcd"
 	Text     string   // the rule in one sentence
@@ -17,7 +17,7 @@ type Rule struct {
 	Mutants  []string // the mutants that remove the rule or a clause
 }
 
-// Rules returns R1 to R31 in order. The caller owns the slices.
+// Rules returns R1 to R34 in order. The caller owns the slices.
 // After a change, regenerate docs/rules.md: go test ./jepsen -run TestRulesPage -update-rules
 func Rules() []Rule {
 	rules := []Rule{
@@ -182,12 +182,14 @@ func Rules() []Rule {
 			Without: "A privileged account writes to the old primary after the fence.",
 		},
 		{
-			ID: "R27", Title: "Never less than was once received", Modelled: true, Mutants: receivedMutants(),
+			ID: "R27", Title: "Never less than was once received", Modelled: true, Mutants: slices.Concat(receivedMutants(), parkingGuards),
 			Text: "A lossless failover needs a candidate that has applied everything that any recorded replica ever received in the primary's reign.",
 			Details: []string{
 				"Agents and keepers remember each replica's highest position. A restart or rebuild of the replica does not lower that position.",
 				"Only a committed switch, an operator's drop-replica or thaw, or deleting history on a running primary lowers it.",
 				"An unreadable position refuses a lossless failover for the rest of the reign.",
+				"A replica parks at a planned switch's candidate only after both have applied its relay log. What it receives there counts from the commit on.",
+				"After a rollback the parked replica applies what it received before it returns, unless the candidate wrote some of that itself.",
 			},
 			Without: "A replication restart deletes a relay log, and the next failover finds nothing missing.",
 		},
@@ -228,6 +230,35 @@ func Rules() []Rule {
 				"A proxy closes its sessions and fails its held writes before it admits a write to the new history.",
 			},
 			Without: "A replica that was down during a rewind follows with the old rows, and a failover repeats the accident.",
+		},
+		{
+			ID: "R32", Title: "A shutdown's binary log counts as acknowledged", Modelled: true, Mutants: shutdownGuards,
+			Text: "After a MySQL primary was shut down, a lossless failover needs a candidate that has all of its closed binary log.",
+			Details: []string{
+				"The log also counts as closed once the agent has fenced the server in its shutdown, and has found no prepared XA transaction.",
+				"The keepers store the log's set until the primary is open again and a member has that set.",
+				"A log that the agent cannot read refuses a lossless failover until the primary returns.",
+			},
+			Without: "A shutdown answers OK to a commit that no replica has, and the failover says that no write is missing.",
+		},
+		{
+			ID: "R33", Title: "The keepers compare whole sets", Modelled: true, Mutants: setGuards,
+			Text: "A MySQL replica is recorded or promoted only if its GTID set has what is needed, without a hole, and nothing errant.",
+			Details: []string{
+				"A replica joins the record when its set covers the primary's. It leaves the record when it has skipped a transaction.",
+				"A candidate fetches from every sound replica that has something more, even if neither set covers the other.",
+				"An errant replica is neither a candidate nor a source.",
+			},
+			Without: "A replica with a hole or with phantom rows acknowledges without an error, and becomes the primary.",
+		},
+		{
+			ID: "R34", Title: "A recovered primary is copied first", Modelled: true, Mutants: recoveryGuards,
+			Text: "A restarted MySQL primary serves clients only after a recorded replica has received all that it started with.",
+			Details: []string{
+				"The proxies hold reads while that primary is dead or not admitted.",
+				"A degraded group and a group without recorded replicas do not wait. Under policy available the wait ends after one lease.",
+			},
+			Without: "Crash recovery commits an unacknowledged row, a client reads it, and a failover takes it back.",
 		},
 	}
 	for i := range rules {

@@ -10,13 +10,17 @@ type Small struct {
 	Search func(without string) (states int, wrong string, way []string)
 }
 
-// SmallModels returns the models of R19's catch-up, R28 and R29.
+// SmallModels returns the models of R19's catch-up, of R27's parking, of R28 to R30, and of MySQL's rules.
 func SmallModels() []Small {
 	return []Small{
 		{"R19", catchUpGuards, func(without string) (int, string, []string) { return explore(firstCatchUpState, catchUpSteps(without)) }},
+		{"R27", parkingGuards, func(without string) (int, string, []string) { return explore(parkingState{}, parkingSteps(without)) }},
 		{"R28", strangerGuards, func(without string) (int, string, []string) { return explore(strangerState{}, strangerSteps(without)) }},
 		{"R29", restartGuards, func(without string) (int, string, []string) { return explore(firstRestartState, restartSteps(without)) }},
 		{"R30", zoneGuards, func(without string) (int, string, []string) { return explore(zoneState{}, zoneSteps(without)) }},
+		{"R32-R34", slices.Concat(shutdownGuards, setGuards, recoveryGuards), func(without string) (int, string, []string) {
+			return explore(firstSetState, setSteps(without))
+		}},
 	}
 }
 

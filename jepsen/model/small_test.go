@@ -2,7 +2,7 @@ package model
 
 import "testing"
 
-// TestSmallModels (R28, R29): each rule holds with all its guards, and fails without any one.
+// TestSmallModels (R28, R29, R32, R33, R34): each rule holds with all its guards, and fails without any one.
 func TestSmallModels(t *testing.T) {
 	for _, m := range SmallModels() {
 		if states, wrong, way := m.Search(""); wrong != "" || states < 1000 {

@@ -1,4 +1,4 @@
 // Package rebuilds tests clones with real servers, agents and a keeper. Each host has its own network namespace.
 //
-// The flag -long adds kills and full disks at each phase, MySQL's clone plugin, and the measurements.
+// The flag -long adds kills and full disks at each phase, MySQL's external donors, and the measurements.
 package rebuilds

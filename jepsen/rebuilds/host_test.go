@@ -36,7 +36,7 @@ func (s *scene) newHost() *host {
 	return h
 }
 
-// plain adds a host with MariaDB.
+// plain adds a host with a server.
 func (s *scene) plain(args ...string) *host {
 	h := s.newHost()
 	h.install(args...)
@@ -63,8 +63,11 @@ func (h *host) install(args ...string) {
 	h.must(err)
 }
 
-// account has a password that no other agent knows.
+// account has a password that no other agent knows, except on MySQL, whose clones copy the account.
 func (h *host) account() fleet.Account {
+	if h.fleet.Flavor() == testkit.FlavorMySQL {
+		return fleet.Account{User: "zero_agent", Password: secret}
+	}
 	return fleet.Account{User: "zero_agent", Password: secret + h.name}
 }
 
@@ -187,6 +190,10 @@ func (h *host) value(query string) string {
 
 // seed writes tables of three engines, in two GTID domains. A replica's copy of the Aria table is complete only after a flush.
 func (h *host) seed() {
+	if h.db.Flavor() == testkit.FlavorMySQL { // its clones take only InnoDB
+		h.sql("CREATE DATABASE app", "CREATE TABLE app.t (id SERIAL, v CHAR(36))", "INSERT INTO app.t (v) VALUES (UUID()), (UUID())")
+		return
+	}
 	h.sql("CREATE DATABASE app", "CREATE TABLE app.t (id SERIAL, v CHAR(36))",
 		"SET STATEMENT gtid_domain_id=7 FOR INSERT INTO app.t SELECT seq, UUID() FROM app.seq_1_to_1000",
 		"CREATE TABLE app.aria ENGINE=Aria SELECT * FROM app.t", "CREATE TABLE app.`my-isam` ENGINE=MyISAM SELECT * FROM app.t")

@@ -9,7 +9,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
-var long = flag.Bool("long", false, "also run the fault matrices, MySQL and the measurements")
+var long = flag.Bool("long", false, "also run the fault matrices, MySQL's external donors and the measurements")
 
 func TestMain(m *testing.M) {
 	if _, err := fleet.Isolate(); err != nil {

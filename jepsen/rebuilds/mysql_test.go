@@ -1,10 +1,6 @@
 package rebuilds
 
 import (
-	"context"
-	"os"
-	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/rpc/agentpb"
@@ -12,36 +8,13 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-// oracle is a host with MySQL.
+// oracle is a host with a MySQL server that has only what a clone needs.
 type oracle struct{ *host }
-
-// newMySQLScene is a scene whose servers are MySQL.
-func newMySQLScene(t *testing.T) *scene {
-	usr, err := filepath.Abs("../../bin/clients/sid/usr")
-	if err == nil {
-		_, err = os.Stat(usr + "/sbin/mysqld")
-	}
-	if err != nil {
-		t.Fatalf("run .ci/clients.sh all: %v", err)
-	}
-	server := []string{usr + "/lib64/ld-linux-x86-64.so.2", "--library-path", usr + "/lib/x86_64-linux-gnu", usr + "/sbin/mysqld"}
-	options := []string{"--user=root", "--basedir=" + usr, "--secure-file-priv=NULL", "--innodb-redo-log-capacity=16M"}
-	return newSceneWith(t, fleet.Options{
-		Server: testkit.Programs{Install: slices.Concat(server, []string{"--no-defaults", "--initialize-insecure"}, options), Server: server, Options: options},
-		ServerSettings: func(uint32, string, uint16) (string, error) {
-			return "[mysqld]\nmysqlx=0\nread_only=1\ngtid_mode=ON\nenforce_gtid_consistency=ON\nplugin_load_add=mysql_clone.so\n", nil
-		},
-	})
-}
 
 func (s *scene) oracle() oracle {
 	h := s.newHost()
 	h.install()
 	h.startServer()
-	s.Cleanup(func() { // killServer does not recognize a server that the dynamic loader runs
-		_, err := s.fleet.Run(context.Background(), "sh", "-c", "kill -9 $(cat "+h.file("mysqld.pid")+")")
-		s.must(err)
-	})
 	h.db.DB().SetMaxIdleConns(0) // the tests set session variables
 	return oracle{h}
 }
@@ -62,14 +35,18 @@ const agentOnMySQL = `SET sql_log_bin=0; CREATE USER zero_agent@localhost IDENTI
 GRANT CLONE_ADMIN, SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, REPLICATION CLIENT ON *.* TO zero_agent@localhost;
 GRANT SELECT ON performance_schema.* TO zero_agent@localhost; GRANT SELECT ON mysql.* TO zero_agent@localhost`
 
-func TestMySQL(t *testing.T) {
+// An agent clones a server that is in no group, with an account that can do nothing else.
+func TestMySQLExternalDonor(t *testing.T) {
 	onlyLong(t)
-	s := newMySQLScene(t)
+	testkit.NeedMySQL(t)
+	s := newSceneWith(t, fleet.Options{Flavor: testkit.FlavorMySQL, ServerSettings: func(uint32, string, uint16) (string, error) {
+		return "[mysqld]\nread_only=1\ngtid_mode=ON\nenforce_gtid_consistency=ON\nplugin_load_add=mysql_clone.so\n", nil
+	}})
 	donor, h := s.oracle(), s.oracle()
 	donor.exec(`CREATE DATABASE app; CREATE TABLE app.t (v CHAR(36)); INSERT INTO app.t VALUES (UUID()), (UUID());
 		CREATE USER donor IDENTIFIED BY ?, admin@localhost IDENTIFIED BY ?, zero_repl IDENTIFIED BY ?;
 		GRANT BACKUP_ADMIN ON *.* TO donor, zero_repl; GRANT ALL ON *.* TO admin@localhost WITH GRANT OPTION`, secret, secret, replication.Password)
-	h.exec(agentOnMySQL, secret+h.name)
+	h.exec(agentOnMySQL, secret)
 	h.startAgent("--clone-external-donor", donor.ip+":3306", "--clone-external-user", "donor", "--clone-external-secret-ref", s.ref("external", "wrong"),
 		"--clone-init-user", "admin", "--clone-init-password-ref", s.ref("admin", secret))
 	external := &agentpb.CloneRequest{External: true}
@@ -102,7 +79,7 @@ func TestMySQL(t *testing.T) {
 		same()
 	})
 	s.run("a named donor", func() {
-		donor.exec(agentOnMySQL, secret+h.name)
+		donor.exec(agentOnMySQL, secret)
 		s.must(h.clone(&agentpb.CloneRequest{DonorHost: donor.ip, DonorPort: 3306, Force: true}))
 		same()
 	})

@@ -173,7 +173,7 @@ func (s *scene) settled(primary *host) {
 			continue
 		}
 		s.await(func() error {
-			row, err := h.db.Row(s.Context(), "SHOW STATUS LIKE 'Rpl_semi_sync_slave_status'")
+			row, err := h.db.Row(s.Context(), h.db.SQL("SHOW STATUS LIKE 'Rpl_semi_sync_slave_status'"))
 			if err != nil || row["Value"] != "ON" {
 				return fmt.Errorf("%s does not acknowledge: %v", h.name, err)
 			}
@@ -203,7 +203,8 @@ func (s *scene) write(h *host) (stop func()) {
 // sameRows waits for replication, and compares every row.
 func (s *scene) sameRows(primary *host, others ...*host) {
 	s.Helper()
-	const all = "SELECT * FROM app.t UNION ALL SELECT * FROM app.aria UNION ALL SELECT * FROM `app`.`my-isam` ORDER BY 1, 2"
+	all := primary.db.Pick("SELECT * FROM app.t UNION ALL SELECT * FROM app.aria UNION ALL SELECT * FROM `app`.`my-isam` ORDER BY 1, 2",
+		"SELECT * FROM app.t ORDER BY 1")
 	want, err := primary.db.Rows(s.Context(), all)
 	s.must(err)
 	for _, h := range others {

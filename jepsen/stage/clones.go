@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // wish is the file through which an agent asks for the start or the stop of its server.
@@ -30,7 +32,7 @@ func (s *Stage) Supervise(ctx context.Context) error {
 			switch {
 			case os.Remove(s.wish(i, "stop")) == nil && server.Running():
 				err = server.Stop(ctx)
-			case os.Remove(s.wish(i, "start")) == nil:
+			case !server.Running() && os.Remove(s.wish(i, "start")) == nil:
 				err = s.StartServer(ctx, i)
 			}
 			if err != nil && ctx.Err() == nil {
@@ -47,5 +49,9 @@ func (s *Stage) StartServer(ctx context.Context, i int) error {
 	if err != nil {
 		return err
 	}
-	return s.Servers[i].Start(ctx, options...)
+	err = s.Servers[i].Start(ctx, options...)
+	if s.Servers[i].Flavor() == testkit.FlavorMySQL { // it may need a clone, and then shuts down by itself
+		s.Servers[i].ExpectEnd()
+	}
+	return err
 }

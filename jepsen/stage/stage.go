@@ -56,7 +56,7 @@ type Config struct {
 	ProxyArgs []string
 	// AgentArgs are further flags of every agent.
 	AgentArgs []string
-	// ServerArgs are further options of every MariaDB server.
+	// ServerArgs are further options of every database server.
 	ServerArgs []string
 	// AppConnections is max_connections of the application's account; 0: the configuration's default.
 	AppConnections int
@@ -95,7 +95,7 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 	if err := s.make(ctx, cfg); err != nil {
 		return nil, err
 	}
-	cfg.Say("starting %d MariaDB servers and %d keepers", cfg.Servers, cfg.Keepers)
+	cfg.Say("starting %d %s servers and %d keepers", cfg.Servers, s.Servers[0].Pick("MariaDB", "MySQL"), cfg.Keepers)
 	elected := make(chan error, 1)
 	go func() { elected <- fleet.StartAll(ctx, s.Keepers...) }()
 	if err := errors.Join(f.StartGroup(ctx, s.Servers, s.secret, cfg.eventArgs()...), <-elected); err != nil {

@@ -30,6 +30,7 @@ type Arm struct {
 	Name   string
 	BinDir string
 	Trust  api.TrustMode // as in fleet.Options
+	Flavor string        // as in fleet.Options
 }
 
 // arm is a running Arm with its own stage.
@@ -45,7 +46,7 @@ type arm struct {
 }
 
 func (o Options) start(ctx context.Context, a Arm) (*arm, error) {
-	f, err := fleet.New(fleet.Options{BinDir: a.BinDir, Trust: a.Trust, KeepOnFailure: true})
+	f, err := fleet.New(fleet.Options{BinDir: a.BinDir, Trust: a.Trust, Flavor: a.Flavor, KeepOnFailure: true})
 	if err != nil {
 		return nil, err
 	}

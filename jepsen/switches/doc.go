@@ -1,4 +1,4 @@
-// Package switches measures planned switches with real keepers, proxies, agents and MariaDB, under constant writes.
+// Package switches measures planned switches with real keepers, proxies, agents and database servers, under constant writes.
 // It reports blackouts, step times, client errors and lost rows.
 //
 // # Measures

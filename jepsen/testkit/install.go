@@ -18,6 +18,8 @@ const installTimeout = 2 * time.Minute
 
 // Programs say how to install and run one kind of database server. The zero value stands for MariaDB().
 type Programs struct {
+	// Flavor is FlavorMySQL, or else the server is a MariaDB.
+	Flavor string
 	// Install is the command that fills an empty data directory. The kit appends --datadir and --tmpdir.
 	// Root must then be able to log in over the socket without a password.
 	Install []string

@@ -134,7 +134,7 @@ func (m *Instance) DataDir() string { return filepath.Join(m.dir, "data") }
 // SettingsFile is the path of the server's my.cnf.
 func (m *Instance) SettingsFile() string { return filepath.Join(m.dir, "my.cnf") }
 
-// DB is a pool of root's connections over the socket. Root writes on a read-only server as well.
+// DB is a pool of root's connections over the socket. On MariaDB, root writes on a read-only server as well.
 func (m *Instance) DB() *sql.DB { return m.db }
 
 // Ping returns nil when the server answers a query.

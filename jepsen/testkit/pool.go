@@ -1,7 +1,9 @@
 package testkit
 
 import (
+	"cmp"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"strings"
@@ -73,7 +75,7 @@ func (p *Pool) start(ctx context.Context, g *Group, i int) error {
 	if err := s.Start(ctx); err != nil {
 		return err
 	}
-	if err := s.Exec(ctx, p.Prepare); err != nil {
+	if err := s.Force(ctx, cmp.Or(p.Prepare, "DO 0")); err != nil {
 		return err
 	}
 	g.baselines[i], err = s.baseline(ctx)
@@ -121,7 +123,7 @@ func (g *Group) close() error {
 // replica in the group has received the write. Semi-sync alone waits for one of them, and a test would race with the others.
 func (g *Group) Exec(ctx context.Context, on *Server, text string) error {
 	var written string
-	if err := on.session(ctx, []string{text}, "SELECT @@last_gtid", &written); err != nil || written == "" {
+	if err := on.session(ctx, []string{text}, on.Pick("SELECT @@last_gtid", "SELECT @@global.gtid_executed"), &written); err != nil || written == "" {
 		return err
 	}
 	for _, replica := range g.Servers {
@@ -137,13 +139,15 @@ func (g *Group) Exec(ctx context.Context, on *Server, text string) error {
 
 // owed returns an error while m is connected to source by GTID, and has not yet received the transaction gtid.
 func (m *Instance) owed(ctx context.Context, source *Instance, gtid string) error {
-	rows, err := m.Rows(ctx, "SHOW SLAVE STATUS")
-	if err != nil || len(rows) == 0 {
+	s, err := m.ReplicaStatus(ctx)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
+	}
+	if err != nil || s["Slave_IO_Running"] != "Yes" || s["Master_Port"] != fmt.Sprint(source.Port()) || s["Using_Gtid"] == "No" {
 		return err
 	}
-	s := rows[0]
-	if s["Slave_IO_Running"] != "Yes" || s["Master_Port"] != fmt.Sprint(source.Port()) || s["Using_Gtid"] == "No" || reaches(s["Gtid_IO_Pos"], gtid) {
-		return nil
+	if reached, err := m.covers(ctx, s["Gtid_IO_Pos"], gtid); err != nil || reached {
+		return err
 	}
 	return fmt.Errorf("%s has received %q, and not %s", m.cfg.Name, s["Gtid_IO_Pos"], gtid)
 }

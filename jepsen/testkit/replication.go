@@ -19,9 +19,11 @@ func Quote(s string) string {
 
 // Follow points m at primary, from its own GTID position, and starts semi-synchronous replication. It waits for nothing.
 func (m *Instance) Follow(ctx context.Context, primary *Instance, account Account) error {
-	return m.Exec(ctx, "STOP SLAVE", fmt.Sprintf("CHANGE MASTER TO MASTER_HOST=%s, MASTER_PORT=%d, MASTER_USER=%s, "+
-		"MASTER_PASSWORD=%s, MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5",
-		Quote(primary.cfg.Host), primary.Port(), Quote(account.User), Quote(account.Password)), "SET GLOBAL rpl_semi_sync_slave_enabled=1", "START SLAVE")
+	change := fmt.Sprintf(m.SQL("CHANGE MASTER TO MASTER_HOST=%s, MASTER_PORT=%d, MASTER_USER=%s, MASTER_PASSWORD=%s, "+
+		"MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5"),
+		Quote(primary.cfg.Host), primary.Port(), Quote(account.User), Quote(account.Password))
+	change += m.Pick("", ", SOURCE_SSL=0, GET_SOURCE_PUBLIC_KEY=1")
+	return m.Exec(ctx, m.SQL("STOP SLAVE"), change, m.SQL("SET GLOBAL rpl_semi_sync_slave_enabled=1"), m.SQL("START SLAVE"))
 }
 
 // poll is Poll with DefaultPatience.
@@ -34,7 +36,7 @@ func poll(ctx context.Context, check func(context.Context) error) error {
 // WaitAcknowledgers waits until exactly count replicas acknowledge the commits of m.
 func (m *Instance) WaitAcknowledgers(ctx context.Context, count int) error {
 	return poll(ctx, func(ctx context.Context) error {
-		row, err := m.Row(ctx, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_clients'")
+		row, err := m.Row(ctx, "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_master_clients', 'Rpl_semi_sync_source_clients')")
 		if err == nil && row["Value"] != strconv.Itoa(count) {
 			err = fmt.Errorf("%s replicas acknowledge to %s, want %d", row["Value"], m.cfg.Name, count)
 		}
@@ -42,10 +44,15 @@ func (m *Instance) WaitAcknowledgers(ctx context.Context, count int) error {
 	})
 }
 
+// Position is gtid_binlog_pos on MariaDB, and gtid_executed on MySQL, which omits the commits that wait.
+func (m *Instance) Position(ctx context.Context) (string, error) {
+	return m.Value(ctx, m.SQL("SELECT @@gtid_binlog_pos"))
+}
+
 // WaitCaughtUp waits until m has applied what primary had logged at the call, and both replication threads run.
 // The primary may go on writing. After the last write, use Settle.
 func (m *Instance) WaitCaughtUp(ctx context.Context, primary *Instance) error {
-	pos, err := primary.Value(ctx, "SELECT @@gtid_binlog_pos")
+	pos, err := primary.Position(ctx)
 	if err != nil {
 		return err
 	}
@@ -57,7 +64,7 @@ func (m *Instance) WaitCaughtUp(ctx context.Context, primary *Instance) error {
 
 // applied returns the replica's status if both threads run and pos is applied.
 func (m *Instance) applied(ctx context.Context, pos string) (map[string]string, error) {
-	s, err := m.Row(ctx, "SHOW SLAVE STATUS")
+	s, err := m.ReplicaStatus(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +72,7 @@ func (m *Instance) applied(ctx context.Context, pos string) (map[string]string, 
 		return nil, fmt.Errorf("%s does not replicate: IO %s, SQL %s %s", m.cfg.Name, s["Slave_IO_Running"], s["Slave_SQL_Running"],
 			strings.TrimSpace(s["Last_IO_Error"]+" "+s["Last_SQL_Error"]))
 	}
-	reached, err := m.Value(ctx, "SELECT MASTER_GTID_WAIT(?, 0)", pos)
+	reached, err := m.Value(ctx, m.Pick("SELECT MASTER_GTID_WAIT(?, 0)", "SELECT NOT GTID_SUBSET(?, @@global.gtid_executed)"), pos)
 	if err == nil && reached != "0" {
 		err = errors.New(m.cfg.Name + " has not reached " + pos)
 	}
@@ -76,12 +83,16 @@ func (m *Instance) applied(ctx context.Context, pos string) (map[string]string, 
 // A semi-sync commit proves this for only one of the replicas.
 func (m *Instance) WaitReceived(ctx context.Context, primary *Instance) error {
 	return poll(ctx, func(ctx context.Context) error {
-		pos, err := primary.Value(ctx, "SELECT @@gtid_binlog_pos")
+		pos, err := primary.Position(ctx)
 		if err != nil {
 			return err
 		}
-		s, err := m.Row(ctx, "SHOW SLAVE STATUS")
-		if err == nil && s["Gtid_IO_Pos"] != pos {
+		s, err := m.ReplicaStatus(ctx)
+		whole := err == nil && s["Gtid_IO_Pos"] == pos
+		if err == nil && m.Flavor() == FlavorMySQL {
+			whole, err = m.covers(ctx, s["Gtid_IO_Pos"], pos)
+		}
+		if err == nil && !whole {
 			err = fmt.Errorf("%s has received %q of %q %s", m.cfg.Name, s["Gtid_IO_Pos"], pos, s["Last_IO_Error"])
 		}
 		return err
@@ -102,7 +113,7 @@ func (m *Instance) Settle(ctx context.Context, replicas ...*Instance) error {
 }
 
 func (m *Instance) atRest(ctx context.Context, primary *Instance) error {
-	pos, err := primary.Value(ctx, "SELECT @@gtid_binlog_pos")
+	pos, err := primary.Position(ctx)
 	if err != nil {
 		return err
 	}
@@ -110,7 +121,7 @@ func (m *Instance) atRest(ctx context.Context, primary *Instance) error {
 	if err != nil {
 		return err
 	}
-	end, err := primary.Row(ctx, "SHOW MASTER STATUS")
+	end, err := primary.BinlogEnd(ctx)
 	if err != nil {
 		return err
 	}

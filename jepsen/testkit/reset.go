@@ -21,19 +21,19 @@ const (
 		UNION ALL SELECT IF(Host = '', CONCAT('DROP ROLE ', QUOTE(User)), CONCAT('DROP USER ', QUOTE(User), '@', QUOTE(Host)))
 		COLLATE utf8mb3_general_ci FROM mysql.global_priv`
 	clientsQuery = `SELECT ID, USER, COMMAND, STATE FROM information_schema.PROCESSLIST
-		WHERE ID != CONNECTION_ID() AND USER NOT IN ('system user', 'event_scheduler') AND (COMMAND = 'Binlog Dump') = ?`
+		WHERE ID != CONNECTION_ID() AND USER NOT IN ('system user', 'event_scheduler') AND (COMMAND LIKE 'Binlog Dump%') = ?`
 )
 
 func (m *Instance) baseline(ctx context.Context) (baseline, error) {
 	b := baseline{globals: map[string]string{}}
-	globals, err := m.Rows(ctx, globalsQuery)
+	globals, err := m.Rows(ctx, m.Pick(globalsQuery, mysqlGlobalsQuery))
 	if err != nil {
 		return b, err
 	}
 	for _, row := range globals {
 		b.globals[row["name"]] = row["value"]
 	}
-	objects, err := m.Rows(ctx, objectsQuery)
+	objects, err := m.Rows(ctx, m.Pick(objectsQuery, mysqlObjectsQuery))
 	for _, row := range objects {
 		b.objects = append(b.objects, row["statement"])
 	}
@@ -48,7 +48,7 @@ func (g *Group) reset(ctx context.Context) error {
 	for _, step := range []func(i int) error{
 		func(i int) error { return g.Servers[i].revive(ctx) },
 		func(i int) error { return g.Servers[i].killSessions(ctx, false) },
-		func(i int) error { return g.Servers[i].Exec(ctx, "STOP SLAVE; RESET SLAVE ALL") },
+		func(i int) error { return g.Servers[i].forgetSource(ctx) },
 		func(i int) error { return g.Servers[i].killSessions(ctx, true) }, // a dump thread outlives its replica, and counts as an acknowledger
 		func(i int) error { return g.Servers[i].restore(ctx, g.baselines[i]) },
 	} {
@@ -72,7 +72,10 @@ func (s *Server) revive(ctx context.Context) error {
 	}
 	s.db.SetMaxIdleConns(0) // drops root's sessions with their variables and locks
 	s.db.SetMaxIdleConns(1)
-	return s.Exec(ctx, "SET GLOBAL rpl_semi_sync_master_enabled=0, GLOBAL event_scheduler=OFF")
+	if err := s.releaseCommits(ctx); err != nil {
+		return err
+	}
+	return s.Exec(ctx, "SET GLOBAL event_scheduler=OFF")
 }
 
 // killSessions ends either the dump threads or all other clients, and waits until they are gone.
@@ -91,12 +94,12 @@ func (m *Instance) killSessions(ctx context.Context, dumps bool) error {
 
 func (m *Instance) restore(ctx context.Context, want baseline) error {
 	statements := []string{"SET SESSION sql_log_bin=0, foreign_key_checks=0"}
-	prepared, err := m.Rows(ctx, "XA RECOVER FORMAT='SQL'")
+	prepared, err := m.Rows(ctx, m.Pick("XA RECOVER FORMAT='SQL'", "XA RECOVER"))
 	if err != nil {
 		return err
 	}
 	for _, row := range prepared {
-		statements = append(statements, "XA ROLLBACK "+row["data"])
+		statements = append(statements, "XA ROLLBACK "+m.Pick(row["data"], mysqlXID(row)))
 	}
 	have, err := m.baseline(ctx)
 	if err != nil {
@@ -108,9 +111,15 @@ func (m *Instance) restore(ctx context.Context, want baseline) error {
 		}
 	}
 	for name, value := range want.globals {
-		if have.globals[name] != value {
+		if have.globals[name] != value && !(m.Flavor() == FlavorMySQL && strings.HasSuffix(name, "read_only")) {
 			statements = append(statements, "SET GLOBAL "+strings.ToLower(name)+"="+value)
 		}
 	}
-	return m.Exec(ctx, append(statements, "RESET MASTER", "SET GLOBAL gtid_slave_pos=''")...)
+	if m.Flavor() == FlavorMariaDB {
+		return m.Exec(ctx, append(statements, "RESET MASTER", "SET GLOBAL gtid_slave_pos=''")...)
+	}
+	if statements, err = m.aroundRestore(ctx, statements, want); err != nil {
+		return err
+	}
+	return m.Exec(ctx, statements...)
 }

@@ -1,12 +1,12 @@
 // Command zerojepsen runs the scenarios of package chaos. It is a program, not a test, because it restarts itself in namespaces, takes
 // flags and may run for hours.
 //
-//	zerojepsen [-bin DIR] [-only G1,G2] [-seed N] [-count N] [-nodes N]
+//	zerojepsen [-bin DIR] [-only G1,G2] [-seed N] [-count N] [-nodes N] [-rounds N]
 //	           [-duration D] [-soak D] [-keep DIR] [-report FILE] [-list] [-full] [-sound] [-alone]
-//	           [-log-store boltdb|wal]
+//	           [-log-store boltdb|wal] [-part I/N] [-cases REGEXP]
 //	           [-kills N | -calm D | -dbkill N | -dbcut N | -dbcutleader N]
-//	           [-profile default|fast] [-with DIR|open|none]
-//	zerojepsen -switches N | -elections N [-bin DIR] [-with DIR|open|none] [-report FILE]
+//	           [-profile default|fast] [-with DIR|open|mariadb|none]
+//	zerojepsen -switches N | -elections N [-bin DIR] [-with DIR|open|mariadb|none] [-report FILE]
 //	zerojepsen -build | -build-released [-bin DIR]
 //
 // Without -only it runs the standard scenarios and all controls once. The same seed gives the same schedule of faults. ZERO_CHAOS_TIER
@@ -16,19 +16,22 @@
 // and tier C because it can dial through relays. -build compiles these variants. -build-released compiles the releases for G13.
 //
 // The measurements of switches and of losses of the primary run the programs of -bin in turns with the newest release, and print the ratios.
-// With -with open they compare a closed and an open fleet of -bin.
+// With -with open they compare a closed and an open fleet of -bin, and with -with mariadb a fleet of MySQL and one of MariaDB.
+// ZERO_FLAVOR=mysql gives every scenario MySQL servers.
 //
 // The exit code is 0 only if no run failed.
 package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -43,7 +46,7 @@ import (
 type flags struct {
 	bin, only, keep, report string
 	seed                    uint64
-	count, nodes            int
+	count, nodes, rounds    int
 	duration, soak          time.Duration
 	list, build, released   bool
 	sound, full, alone      bool
@@ -52,6 +55,8 @@ type flags struct {
 	profile, logStore       string
 	switches, elections     int
 	with                    string
+	part                    chaos.Part
+	cases                   *regexp.Regexp
 	losses                  [3]int // how often the primary is lost, by lossFlags
 }
 
@@ -73,11 +78,17 @@ func main() {
 	flag.StringVar(&f.report, "report", "", "file for the report, JSON; empty: none")
 	flag.Uint64Var(&f.seed, "seed", 0, "of the first run; 0: random, and printed")
 	flag.IntVar(&f.count, "count", 1, "how often each scenario runs, each time with the next seed")
+	flag.IntVar(&f.rounds, "rounds", 0, "endings of the primary in each of the two lanes of G19 with -full; 0: 60")
 	flag.IntVar(&f.nodes, "nodes", 0, "keepers; 0: as the scenario says")
 	flag.DurationVar(&f.duration, "duration", 0, "of the disturbed part of a run; 0: one pass over its faults")
 	flag.DurationVar(&f.soak, "soak", 0, "run scenarios in random order until so much time is over or one is not green")
 	flag.BoolVar(&f.list, "list", false, "list the scenarios and end")
 	flag.BoolVar(&f.full, "full", false, "run the whole matrix of the scenarios that are named and have one (G8)")
+	flag.Var(&f.part, "part", "with -full: run one part of G8's matrix, such as 2/6; the parts do not depend on the seed")
+	flag.Func("cases", "with -full: run the cases of G8 whose names match this regular expression", func(text string) (err error) {
+		f.cases, err = regexp.Compile(text)
+		return err
+	})
 	flag.BoolVar(&f.sound, "sound", false, "run the controls of the switch with programs that are whole: they must not be found out")
 	flag.BoolVar(&f.alone, "alone", false, "run one scenario at a time, as a machine needs that has other work")
 	flag.BoolVar(&f.build, "build", false, "build the other programs that runs need into -bin, and end")
@@ -89,10 +100,13 @@ func main() {
 	}
 	flag.StringVar(&f.profile, "profile", "default", "--raft-profile of the keepers that are measured")
 	flag.StringVar(&f.logStore, "log-store", "", "--log-store of all keepers; empty: as the scenario says")
-	flag.IntVar(&f.switches, "switches", 0, "measure so many planned switches of a fleet with MariaDB instead")
+	flag.IntVar(&f.switches, "switches", 0, "measure so many planned switches instead")
 	flag.IntVar(&f.elections, "elections", 0, "measure what so many deaths and pauses of the leader do to the primary's lease instead")
-	flag.StringVar(&f.with, "with", "", "directory with the build that takes turns with -bin in a measurement of switches or losses; empty: the newest release; open: -bin again, in an open fleet; none: no other")
+	flag.StringVar(&f.with, "with", "", "directory with the build that takes turns with -bin in a measurement of switches or losses; empty: the newest release; open: -bin again, in an open fleet; mariadb: -bin on MySQL beside -bin on MariaDB; none: no other")
 	flag.Parse()
+	if !f.full && (f.part != chaos.Part{} || f.cases != nil) {
+		fail(errors.New("-part and -cases select from a whole matrix: add -only G8 -full"))
+	}
 	if f.switches > 0 || f.elections > 0 {
 		if err := measureSwitches(f); err != nil {
 			fail(err)
@@ -155,6 +169,7 @@ func run(ctx context.Context, tier fault.Tier, f flags) int {
 		}
 	}
 	opts := chaos.Options{Tier: tier, BinDir: f.bin, KeepDir: f.keep, Seed: f.seed, Duration: f.duration, Nodes: f.nodes, Sound: f.sound, Alone: f.alone, LogStore: f.logStore}
+	opts.Part, opts.Cases, opts.Rounds = f.part, f.cases, f.rounds
 	switch {
 	case f.kills > 0:
 		err = chaos.MeasureKills(ctx, os.Stdout, opts, f.kills, f.profile)

@@ -8,11 +8,13 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/zerokeeper/zero/jepsen/chaos"
 	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/switches"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -24,6 +26,8 @@ func (f flags) builds() ([]chaos.Arm, error) {
 		return []chaos.Arm{own}, err
 	case f.with == "open":
 		return []chaos.Arm{{Name: "closed", BinDir: bin, Trust: api.TrustClosed}, {Name: "open", BinDir: bin, Trust: api.TrustOpen}}, nil
+	case f.with == testkit.FlavorMariaDB:
+		return []chaos.Arm{{Name: "mysql", BinDir: bin, Flavor: testkit.FlavorMySQL}, {Name: "mariadb", BinDir: bin, Flavor: testkit.FlavorMariaDB}}, nil
 	default:
 		other, err := otherBuild(bin, f.with)
 		return []chaos.Arm{own, other}, err
@@ -54,7 +58,7 @@ func measureSwitches(f flags) error {
 	if err != nil {
 		return err
 	}
-	o := switches.Options{Count: max(f.switches, 1), Bare: f.with != "none" && f.with != "open"}
+	o := switches.Options{Count: max(f.switches, 1), Bare: !slices.Contains([]string{"none", "open", testkit.FlavorMariaDB}, f.with)}
 	for _, arm := range arms {
 		o.Arms = append(o.Arms, switches.Arm(arm))
 	}

@@ -1,4 +1,4 @@
-"""MariaDB's command line, as a person or a script uses it. The arguments are the program and its options."""
+"""MariaDB's or MySQL's command line, as a person or a script uses it. The arguments are the program and its options."""
 
 import os
 import re
@@ -36,7 +36,7 @@ say("login.status", [line for line in connection["out"] if not re.match(r"(Conne
 say("login.batch", run("SELECT * FROM many LIMIT 3", "--batch", "--raw", "--skip-column-names"))
 say("login.xml", run("SELECT * FROM extended", "--xml"))
 say("login.compressed", run("SHOW SESSION STATUS LIKE 'Compression'", "--compress"))
-encrypted = run("status", "--ssl", "--skip-ssl-verify-server-cert")
+encrypted = run("status", *(["--ssl-mode=REQUIRED"] if sys.argv[-1].endswith("mysql") else ["--ssl", "--skip-ssl-verify-server-cert"]))
 say("login.encrypted", [line for line in encrypted["out"] if line.startswith("SSL")] or encrypted)
 say("refused.login-password", run("SELECT 1", password="wrong"))
 say("refused.login-database", run("SELECT 1", database="mirror_nowhere"))

@@ -1,4 +1,4 @@
-// MariaDB's Connector/J, with batches, cursors and Statement.cancel().
+// MariaDB's Connector/J, with batches, cursors and Statement.cancel(). The argument "mysql" chooses MySQL's.
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.*;
@@ -9,13 +9,14 @@ import java.util.concurrent.atomic.*;
 
 public class Mirror {
     static final String DATABASE = System.getenv("MIRROR_DATABASE");
+    static String scheme = "mariadb";
 
     static Connection open(String options) throws SQLException {
         return open(System.getenv("MIRROR_PORT"), System.getenv("MIRROR_PASSWORD"), options);
     }
 
     static Connection open(String port, String password, String options) throws SQLException {
-        return DriverManager.getConnection("jdbc:mariadb://" + System.getenv("MIRROR_HOST") + ":" + port + "/" + DATABASE + "?" + options,
+        return DriverManager.getConnection("jdbc:" + scheme + "://" + System.getenv("MIRROR_HOST") + ":" + port + "/" + DATABASE + "?" + options,
             System.getenv("MIRROR_USER"), password);
     }
 
@@ -72,7 +73,7 @@ public class Mirror {
         all.add(columns);
         while (r.next()) {
             List<Object> row = new ArrayList<>();
-            for (int i = 1; i <= m.getColumnCount(); i++) row.add(value(r.getObject(i)));
+            for (int i = 1; i <= m.getColumnCount(); i++) row.add(value(scheme.equals("mysql") && m.getColumnType(i) == Types.TIME ? r.getString(i) : r.getObject(i)));
             all.add(row);
         }
         return all;
@@ -231,6 +232,7 @@ public class Mirror {
     }
 
     public static void main(String[] args) throws Exception {
+        if (args.length > 0) scheme = args[0];
         if ("pool".equals(System.getenv("MIRROR_PART"))) pool();
         else checks();
         say("end", null);

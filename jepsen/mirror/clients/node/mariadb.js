@@ -27,6 +27,7 @@ main({
       return answer(await c.query('SELECT @a, @@time_zone, DATABASE(), @@collation_connection'));
     }));
     say('session.change-user', await withOne(async (c) => {
+      if (!c.info.isMariaDB()) return 'the connector does not try it on MySQL';
       await c.query("SET @a = 1, time_zone = '+05:00'");
       await c.changeUser({...login, database: 'information_schema', collation: 'LATIN1_SWEDISH_CI'});
       return answer(await c.query('SELECT @a, @@time_zone, DATABASE(), @@collation_connection'));
