@@ -12,9 +12,12 @@ function answer(result) {
   return result;
 }
 
+// The connector gives a login 1 s by default. All clients share one address, whose wrong passwords the proxy refuses after up to 2 s.
+const patient = {connectTimeout: 30000};
+
 main({
-  connect: (options) => mariadb.createConnection(options),
-  pool: (options) => mariadb.createPool(options),
+  connect: (options) => mariadb.createConnection({...patient, ...options}),
+  pool: (options) => mariadb.createPool({...patient, acquireTimeout: 60000, ...options}),
   query: async (c, sql) => answer(await c.query({sql, rowsAsArray: true})),
   execute: async (c, sql, values) => answer(await c.execute({sql, rowsAsArray: true}, values)),
   thread: (c) => c.threadId,
