@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
+	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -123,5 +124,5 @@ func applierFailure(ctx context.Context, db session, why string) error {
 		why = workers[0]["why"]
 	}
 	reached, readErr := mysqld.Executed(ctx, db.conn)
-	return errors.Join(fmt.Errorf("%w after %q: %s", ErrReplay, reached, why), err, readErr)
+	return errors.Join(fmt.Errorf("%w after %q: %s", ErrReplay, reached, redact.ApplierError(why)), err, readErr)
 }

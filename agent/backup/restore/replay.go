@@ -12,6 +12,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/agent/backup/binlog"
+	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -92,7 +93,7 @@ func (s session) apply(ctx context.Context, file string) (applied int64, err err
 		switch why := status["Last_SQL_Error"]; {
 		case why != "":
 			if added, err := hollow.add(ctx, why); !added || err != nil {
-				return 0, errors.Join(fmt.Errorf("%w after %q: %s", ErrReplay, status["Gtid_Slave_Pos"], why), err)
+				return 0, errors.Join(fmt.Errorf("%w after %q: %s", ErrReplay, status["Gtid_Slave_Pos"], redact.ApplierError(why)), err)
 			}
 			applied-- // the applier counts the failed transaction again
 			// The filter ends before the next change of the schema. It would skip that change, and the name may then be another table's.

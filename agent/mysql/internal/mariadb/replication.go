@@ -3,6 +3,7 @@ package mariadb
 import (
 	"strconv"
 
+	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
 
@@ -21,7 +22,7 @@ func parseReplication(row core.Record) *core.Replication {
 		IOErrno:    uint(row.Uint("Last_IO_Errno")),
 		IOError:    row["Last_IO_Error"],
 		SQLErrno:   uint(row.Uint("Last_SQL_Errno")),
-		SQLError:   row["Last_SQL_Error"],
+		SQLError:   redact.ApplierError(row["Last_SQL_Error"]),
 
 		SecondsBehind: -1,
 		SQLDelay:      int64(row.Uint("SQL_Delay")),

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zerokeeper/zero/agent/internal/redact"
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
 
@@ -119,7 +120,7 @@ func (Dialect) Replication(ctx context.Context, c *core.Session) (r *core.Replic
 func workerError(ctx context.Context, c *core.Session, errno uint) string {
 	text, _ := c.Value(ctx, "read the workers' errors", `SELECT MIN(LAST_ERROR_MESSAGE) FROM performance_schema.replication_applier_status_by_worker
 WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER = ?`, errno) // without it the coordinator's message stands
-	return text
+	return redact.ApplierError(text)
 }
 
 // preparing holds the first words of the states in which a receiver has not asked for the binary log yet.
@@ -140,7 +141,7 @@ func parseReplication(row core.Record) (*core.Replication, error) {
 		TLS: row["Source_SSL_Allowed"] == "Yes", TLSSettings: core.ParseTLS(row, "Source"),
 
 		IORunning: row["Replica_IO_Running"], IOErrno: uint(row.Uint("Last_IO_Errno")), IOError: attempt.ReplaceAllString(row["Last_IO_Error"], ""),
-		SQLRunning: row["Replica_SQL_Running"], SQLErrno: uint(row.Uint("Last_SQL_Errno")), SQLError: row["Last_SQL_Error"],
+		SQLRunning: row["Replica_SQL_Running"], SQLErrno: uint(row.Uint("Last_SQL_Errno")), SQLError: redact.ApplierError(row["Last_SQL_Error"]),
 		SQLState: row["Replica_SQL_Running_State"],
 
 		SecondsBehind: -1, SQLDelay: int64(row.Uint("SQL_Delay")), ConnectRetry: int64(row.Uint("Connect_Retry")),
