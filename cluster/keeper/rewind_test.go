@@ -79,7 +79,8 @@ func (w *rewindable) script(a *actor) {
 				if !w.stalls(hearing) {
 					b.History = g.History
 				}
-				if g.History != nil && w.stalls(b.Address) {
+				// The swap counts too, because the keepers can order a rebuild before this agent has heard of the history.
+				if w.stalls(b.Address) && (g.History != nil || len(w.tape.of(api.RewindSwap)) > 0) {
 					b.Tasks.CanClone = false
 				}
 				cloned := slices.ContainsFunc(reports, func(r api.TaskReport) bool { return r.Kind == api.TaskClone })
