@@ -23,7 +23,7 @@ func init() {
 		damaged(logPageZeroed, mayBear), damaged(oldChunkOfLog, mayBear), damaged(wipedLog, mustRefuse),
 	}
 	ofOthers := []nemesis{
-		damaged(bitInSnapshot, mayBear), damaged(bitInSnapshotMeta, mayBear), damaged(bitInIdentity, mayBear),
+		afterSnapshots(damaged(bitInSnapshot, mayBear)), afterSnapshots(damaged(bitInSnapshotMeta, mayBear)), damaged(bitInIdentity, mayBear),
 		damaged(foreignDirectory, mustRefuse), damaged(olderDirectory, mustRefuse),
 	}
 	play := func(all []nemesis) func(context.Context, *Run) error {
@@ -174,6 +174,29 @@ func snapshotBit(file string) func(*Run, *rand.Rand, *Node) (string, error) {
 		}
 		return flipAnywhere(paths[len(paths)-1], rand)
 	}
+}
+
+// afterSnapshots delays a fault until every keeper has a whole snapshot. A young group has none.
+func afterSnapshots(fault nemesis) nemesis {
+	run := fault.run
+	fault.run = func(ctx context.Context, r *Run, rand *rand.Rand, on time.Duration) error {
+		waiting, cancel := context.WithTimeout(ctx, 3*settleTime)
+		defer cancel()
+		err := testkit.Poll(waiting, 50*time.Millisecond, func(context.Context) error {
+			for _, n := range r.Quorum.members() {
+				paths, err := filepath.Glob(filepath.Join(n.Data(), "snapshots", "*[0-9]")) // an unfinished one ends in .tmp
+				if err != nil || len(paths) == 0 {
+					return errors.Join(fmt.Errorf("%s has taken no snapshot", n.Name()), err)
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		return run(ctx, r, rand, on)
+	}
+	return fault
 }
 
 func flipAnywhere(path string, rand *rand.Rand) (string, error) {
