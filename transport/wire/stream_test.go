@@ -166,7 +166,8 @@ func TestStreamReadTooSlowly(t *testing.T) {
 		}
 		return nil
 	})
-	if !errors.Is(err, ErrBehind) || next < 100 || next > 400 {
+	const queue = 15_000 / (8 + partCost) // the reader may have taken a whole queue with its first part
+	if !errors.Is(err, ErrBehind) || next < queue || next > 2*queue {
 		t.Errorf("after %d parts: %v", next, err)
 	}
 }
