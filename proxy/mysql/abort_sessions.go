@@ -1,6 +1,10 @@
 package mysql
 
-import "time"
+import (
+	"time"
+
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+)
 
 // Sever aborts the host group's sessions that hold a ticket, and returns their number. A client
 // with a running write gets "outcome unknown". Sever does not wait: drain the gate afterwards.
@@ -54,13 +58,13 @@ func (srv *Server) sweep() {
 			return
 		}
 		srv.leaveSevered()
-		needed := map[*witness]bool{}
+		needed := map[string]bool{}
 		for _, s := range srv.all() {
 			s.mu.Lock()
-			if b := s.backend; b != nil && b.witness != nil {
-				needed[b.witness] = true
+			if b := s.backend; b != nil && b.Witnessed {
+				needed[b.Primary.Address] = true
 			}
-			if s.idle && s.ticket != nil && s.lapsed == nil && s.backend != nil && !quiet(s.backend.nc) {
+			if s.idle && s.ticket != nil && s.lapsed == nil && s.backend != nil && !link.Quiet(s.backend.Net) {
 				s.giveUp(errServerGone)
 			}
 			s.passOnHangUp()

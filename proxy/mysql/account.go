@@ -6,6 +6,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -24,14 +26,14 @@ func (srv *Server) account(user User) User {
 
 // logInAs opens a server connection with the current password of a session's user. If the server does not know
 // that password yet, logInAs tries the one that the session began with.
-func (srv *Server) logInAs(ctx context.Context, address string, user User, params func(User) loginParams) (net.Conn, loginResult, error) {
+func (srv *Server) logInAs(ctx context.Context, address string, user User, params func(User) backend.Login) (net.Conn, backend.LoginResult, error) {
 	now := params(srv.account(user))
 	nc, res, err := srv.cfg.Dialer.dial(ctx, address, now)
 	if !accessDenied(err) {
 		return nc, res, err
 	}
 	first := params(user)
-	if first.user != now.user || first.password == now.password {
+	if first.User != now.User || first.Password == now.Password {
 		return nil, res, err
 	}
 	return srv.cfg.Dialer.dial(ctx, address, first)
@@ -43,21 +45,30 @@ func accessDenied(err error) bool {
 }
 
 // loginParams is how the session logs in to a server as a user.
-func (s *session) loginParams(user User) loginParams {
+func (s *session) loginParams(user User) backend.Login {
 	p := s.srv.loginParams(user)
-	p.caps, p.extended, p.maxPacket, p.collation, p.changedTo = s.caps, s.extended, s.maxPacket, s.collation, s.changedTo
-	p.database, p.attrs, p.track = s.state.db, s.attrs, true
+	p.Caps, p.Extended, p.MaxPacket, p.Collation, p.ChangedTo = s.caps, s.extended, s.maxPacket, s.collation, s.changedTo
+	p.Database, p.Attrs, p.Track = s.state.db, s.attrs, true
 	return p
 }
 
 // loginParams returns a user's login to a server, without the options that a client negotiates.
-func (srv *Server) loginParams(user User) loginParams {
-	p := loginParams{user: user.BackendUser, password: user.BackendPassword, maxPacket: 1 << 24, collation: 45}
-	if p.user == "" {
-		p.user, p.password = user.Name, user.Password
+func (srv *Server) loginParams(user User) backend.Login {
+	p := backend.Login{User: user.BackendUser, Password: user.BackendPassword, MaxPacket: 1 << 24, Collation: 45}
+	if p.User == "" {
+		p.User, p.Password = user.Name, user.Password
 	}
 	if g, ok := srv.cfg.Directory.LookupGroup(user.HostGroup); ok {
-		p.tls = g.TLS
+		p.TLS = g.TLS
 	}
 	return p
+}
+
+// logIn opens a connection to a server with the session's account and options. It replays no state.
+func (s *session) logIn(ctx context.Context, server gate.Primary) (*backend.Conn, error) {
+	nc, res, err := s.srv.logInAs(ctx, server.Address, s.user, s.loginParams)
+	if err != nil {
+		return nil, err
+	}
+	return backend.NewConn(nc, res, server, s.srv.cfg.WriteTimeout), nil
 }

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/lease"
 )
 
 var (
@@ -29,7 +30,7 @@ const (
 // admit returns a connection to the right server, and takes a ticket if the command may write or
 // open a transaction. Nothing was sent yet, so admit waits for a held gate or an unreachable
 // server.
-func (s *session) admit(ctx context.Context, x *exchange) (*backend, error) {
+func (s *session) admit(ctx context.Context, x *exchange) (*backend.Conn, error) {
 	x.seq = x.cmd.seq
 	if s.inTransaction() {
 		if s.backend == nil {
@@ -55,7 +56,7 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend, error) {
 			since = time.Now()
 		}
 		switch {
-		case accessDenied(err) && s.epochs > 0: // the account has worked, so its password may be changing
+		case accessDenied(err) && s.worked: // the account has worked, so its password may be changing
 			if denied.IsZero() {
 				denied = time.Now()
 			}
@@ -76,7 +77,7 @@ func (s *session) admit(ctx context.Context, x *exchange) (*backend, error) {
 }
 
 // tryAdmit is one try of admit. On failure a ticket may have been taken.
-func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend, error) {
+func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, error) {
 	group, ok := s.srv.cfg.Directory.LookupGroup(s.user.HostGroup)
 	if !ok {
 		return nil, errGroupUnknown
@@ -117,7 +118,7 @@ func worthWaiting(err error) bool {
 	case errors.As(err, &e):
 		return e.Code == packet.CodeConCount || e.Code == packet.CodeServerShutdown || e.Code == packet.CodeHostBlocked // the agent unblocks hosts
 	case errors.Is(err, gate.ErrHoldTimeout), errors.Is(err, gate.ErrHoldFull), errors.Is(err, errStopped),
-		errors.Is(err, errQueryKilled), errors.Is(err, errClientGone), errors.Is(err, errUnsupported),
+		errors.Is(err, errQueryKilled), errors.Is(err, errClientGone), errors.Is(err, backend.ErrUnsupported),
 		errors.Is(err, errGroupUnknown):
 		return false
 	}
@@ -143,7 +144,7 @@ func (s *session) acquire(ctx context.Context, size int) (*gate.Ticket, error) {
 	if err != nil {
 		return nil, err
 	}
-	if gone(s.client.nc) {
+	if link.Gone(s.client.Net) {
 		t.Release()
 		return nil, errClientGone // nobody waits for the outcome any more, and nothing was sent
 	}
@@ -188,7 +189,7 @@ func (s *session) pause(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if gone(s.client.nc) {
+	if link.Gone(s.client.Net) {
 		return errClientGone
 	}
 	return nil
@@ -196,12 +197,12 @@ func (s *session) pause(ctx context.Context, d time.Duration) error {
 
 // connection returns the session's connection to the primary. It connects and moves the session if
 // necessary.
-func (s *session) connection(ctx context.Context, primary gate.Primary) (*backend, error) {
-	if s.next != nil && !s.next.primary.Same(primary) { // the switch was rolled back
+func (s *session) connection(ctx context.Context, primary gate.Primary) (*backend.Conn, error) {
+	if s.next != nil && !s.next.Primary.Same(primary) { // the switch was rolled back
 		s.dropNext()
 	}
-	if b := s.backend; b != nil && b.primary.Same(primary) {
-		if quiet(b.nc) {
+	if b := s.backend; b != nil && b.Primary.Same(primary) {
+		if link.Quiet(b.Net) {
 			return b, nil
 		}
 		s.loseBackend() // closed by the server while the session was idle
@@ -217,8 +218,8 @@ func (s *session) connection(ctx context.Context, primary gate.Primary) (*backen
 	}
 	b := s.next
 	s.next = nil
-	if b != nil && !quiet(b.nc) {
-		b.close()
+	if b != nil && !link.Quiet(b.Net) {
+		b.Close()
 		b = nil
 	}
 	if b == nil {
@@ -236,8 +237,8 @@ func (s *session) connection(ctx context.Context, primary gate.Primary) (*backen
 	}
 	s.srv.stats.backends.Add(1)
 	if !s.connected {
-		s.connected, s.status = true, b.status
-		s.start = start{flags: b.status}
+		s.connected, s.status = true, b.Status
+		s.start = start{flags: b.Status}
 	}
 	return b, nil
 }
@@ -245,10 +246,10 @@ func (s *session) connection(ctx context.Context, primary gate.Primary) (*backen
 // prewarm connects to the primary while the session is held, to save time when the gate opens. A
 // failure is harmless: the session connects again on demand.
 func (s *session) prewarm(ctx context.Context, primary gate.Primary) {
-	if s.backend != nil && s.backend.primary.Same(primary) || s.unmovable() != "" {
+	if s.backend != nil && s.backend.Primary.Same(primary) || s.unmovable() != "" {
 		return
 	}
-	if s.next != nil && s.next.primary.Same(primary) {
+	if s.next != nil && s.next.Primary.Same(primary) {
 		return
 	}
 	s.dropNext()
@@ -281,35 +282,22 @@ func (s *session) unmovable() string {
 }
 
 // open connects to a server, logs in and gives the connection the session's state.
-func (s *session) open(ctx context.Context, primary gate.Primary) (*backend, error) {
+func (s *session) open(ctx context.Context, primary gate.Primary) (*backend.Conn, error) {
 	release, err := s.srv.dialSlot(ctx, primary.Address, s.backendWait())
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	nc, res, err := s.srv.logInAs(ctx, primary.Address, s.user, s.loginParams)
+	b, err := s.logIn(ctx, primary)
 	if err != nil {
 		return nil, err
 	}
-	s.epochs++
-	b := &backend{
-		link:     link{nc: nc, writeTimeout: s.srv.cfg.WriteTimeout},
-		primary:  primary,
-		threadID: res.threadID,
-		epoch:    s.epochs,
-		caps:     res.caps,
-		extended: s.extended,
-		status:   res.status & sessionFlags,
-		welcome:  res.welcome,
-		mariaDB:  res.greeting.mariaDB(),
-		mysql8:   res.greeting.mysql8(),
-		opened:   lease.Now(),
-	}
-	if err = s.restoreWhile(ctx, b); err == nil && s.group.Flavor == api.FlavorMySQL && !b.mariaDB {
+	s.worked = true
+	if err = s.restoreWhile(ctx, b); err == nil && s.group.Flavor == api.FlavorMySQL && !b.MariaDB {
 		err = s.summonWitness(ctx, b)
 	}
 	if err != nil {
-		b.close()
+		b.Close()
 		return nil, err
 	}
 	return b, nil

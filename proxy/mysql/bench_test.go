@@ -4,6 +4,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -16,7 +17,7 @@ func BenchmarkRead(b *testing.B) { benchmarkQuery(b, "SELECT 1") }
 func benchmarkQuery(b *testing.B, query string) {
 	f := (&fakeServer{}).start(b)
 	p := newProxy(b, f.addr)
-	nc, _, err := Dialer{}.dial(b.Context(), p.addr, loginParams{user: testUser, password: testPassword, collation: 45, maxPacket: 1 << 24})
+	nc, _, err := Dialer{}.dial(b.Context(), p.addr, backend.Login{User: testUser, Password: testPassword, Collation: 45, MaxPacket: 1 << 24})
 	if err != nil {
 		b.Fatal(err)
 	}

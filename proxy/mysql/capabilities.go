@@ -11,9 +11,4 @@ const (
 		packet.CapAuthLenenc | packet.CapSessionTrack | packet.CapDeprecateEOF
 	// extAdvertised are those of MariaDB's capabilities that the proxy offers if the server has them.
 	extAdvertised = packet.ExtBulk | packet.ExtMetadata
-	// capAuth shapes only the login, so each side of the proxy negotiates it separately.
-	capAuth = packet.CapSecureConn | packet.CapPluginAuth | packet.CapAuthLenenc
-	// capFormat shapes the relayed packets, so client and server must agree on it.
-	capFormat = packet.CapProtocol41 | packet.CapSessionTrack | packet.CapDeprecateEOF | packet.CapMultiResults | packet.CapPSMultiResults |
-		packet.CapQueryAttributes
 )

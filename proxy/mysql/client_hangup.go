@@ -1,5 +1,7 @@
 package mysql
 
+import "github.com/zerokeeper/zero/proxy/mysql/internal/link"
+
 // A session reads nothing from its client while it waits for an answer, so the sweeper looks for
 // clients that have gone meanwhile.
 
@@ -10,14 +12,14 @@ package mysql
 // session keeps its ticket until the server answers or closes, so a drain still waits for the
 // statement, and the end of a lease still aborts it (R12d).
 func (s *session) passOnHangUp() {
-	if b := s.backend; b != nil && !b.deserted && s.awaiting.Load() && gone(s.client.nc) {
-		b.deserted = true
-		closeWrite(b.nc)
+	if b := s.backend; b != nil && !b.Deserted && s.awaiting.Load() && link.Gone(s.client.Net) {
+		b.Deserted = true
+		link.CloseWrite(b.Net)
 	}
 }
 
 // pipelined reports whether the client has sent more than cmd. A server runs such commands even
 // after their client has gone.
 func (s *session) pipelined(cmd *command) bool {
-	return s.client.w-s.client.r > len(cmd.raw)
+	return len(s.client.Unread()) > len(cmd.raw)
 }

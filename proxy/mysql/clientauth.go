@@ -13,14 +13,14 @@ import (
 // handshake greets the client and logs it in.
 func (s *session) handshake(ctx context.Context) error {
 	cfg := &s.srv.cfg
-	if err := s.client.nc.SetDeadline(time.Now().Add(cfg.Handshake)); err != nil {
+	if err := s.client.Net.SetDeadline(time.Now().Add(cfg.Handshake)); err != nil {
 		return fmt.Errorf("set deadline: %w", err)
 	}
 	if s.stopped() != stopNone {
 		return errStopped
 	}
 	// The link must not replace the deadline of the whole handshake.
-	s.client.writeTimeout = 0
+	s.client.WriteTimeout = 0
 	if cfg.AwaitGreeting != nil {
 		cfg.AwaitGreeting(ctx)
 	}
@@ -39,15 +39,15 @@ func (s *session) handshake(ctx context.Context) error {
 	}
 	g := packet.Greeting{Version: as.Version, ConnectionID: s.id, Salt: s.salt, Caps: offered, Extended: extended,
 		Collation: as.Collation, Status: as.status(), Plugin: packet.PluginNative}
-	if err := s.client.write(packet.AppendPacket(nil, 0, packet.AppendGreeting(nil, g))); err != nil {
+	if err := s.client.Write(packet.AppendPacket(nil, 0, packet.AppendGreeting(nil, g))); err != nil {
 		return fmt.Errorf("send greeting: %w", err)
 	}
-	if s.srv.balanced(s.client.nc.RemoteAddr()) {
+	if s.srv.balanced(s.client.Net.RemoteAddr()) {
 		if err := s.readOrigin(); err != nil {
 			return err
 		}
 	}
-	payload, seq, err := s.client.readPayload(packet.MaxLoginPacket)
+	payload, seq, err := s.client.ReadPayload(packet.MaxLoginPacket)
 	if err != nil {
 		return fmt.Errorf("read handshake response: %w", err)
 	}
@@ -55,7 +55,7 @@ func (s *session) handshake(ctx context.Context) error {
 		if err := s.encrypt(ctx); err != nil {
 			return err
 		}
-		if payload, seq, err = s.client.readPayload(packet.MaxLoginPacket); err != nil {
+		if payload, seq, err = s.client.ReadPayload(packet.MaxLoginPacket); err != nil {
 			return fmt.Errorf("read encrypted handshake response: %w", err)
 		}
 	}
@@ -77,10 +77,10 @@ func (s *session) handshake(ctx context.Context) error {
 		return err
 	}
 	s.compress(r.Caps)
-	if err := s.client.nc.SetDeadline(time.Time{}); err != nil {
+	if err := s.client.Net.SetDeadline(time.Time{}); err != nil {
 		return fmt.Errorf("clear deadline: %w", err)
 	}
-	s.client.writeTimeout = cfg.WriteTimeout
+	s.client.WriteTimeout = cfg.WriteTimeout
 	return nil
 }
 
@@ -129,7 +129,7 @@ func (s *session) authenticate(ctx context.Context, r packet.HandshakeResponse, 
 	if plugin == packet.PluginCachingSHA2 && len(response) > 1 {
 		// The proxy knows the password, so it never asks for it.
 		seq++
-		if err := s.client.write(packet.AppendPacket(nil, seq, []byte{packet.HeadAuthMore, packet.SHA2FastDone})); err != nil {
+		if err := s.client.Write(packet.AppendPacket(nil, seq, []byte{packet.HeadAuthMore, packet.SHA2FastDone})); err != nil {
 			return seq, fmt.Errorf("send the end of %s: %w", plugin, err)
 		}
 	}
@@ -155,10 +155,10 @@ func (s *session) authenticate(ctx context.Context, r packet.HandshakeResponse, 
 func (s *session) challenge(plugin string, seq byte) (response []byte, _ byte, err error) {
 	s.salt = packet.NewSalt()
 	request := packet.AppendAuthSwitch(nil, packet.AuthSwitch{Plugin: plugin, Salt: s.salt})
-	if err := s.client.write(packet.AppendPacket(nil, seq+1, request)); err != nil {
+	if err := s.client.Write(packet.AppendPacket(nil, seq+1, request)); err != nil {
 		return nil, seq, fmt.Errorf("send AuthSwitchRequest: %w", err)
 	}
-	response, seq, err = s.client.readPayload(packet.MaxLoginPacket)
+	response, seq, err = s.client.ReadPayload(packet.MaxLoginPacket)
 	if err != nil {
 		return nil, seq, fmt.Errorf("read answer to AuthSwitchRequest: %w", err)
 	}
@@ -184,7 +184,7 @@ func (s *session) changeUser(ctx context.Context, cmd *command) error {
 	}
 	s.forget()
 	s.srv.uncountUser(s)
-	if err := s.client.readWithin(s.srv.cfg.Handshake); err != nil {
+	if err := s.client.ReadWithin(s.srv.cfg.Handshake); err != nil {
 		return err
 	}
 	if seq, err = s.authenticate(ctx, r, seq); err != nil {

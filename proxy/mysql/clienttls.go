@@ -40,6 +40,9 @@ type tlsSocket struct {
 	shown *tls.Certificate // nil: the client resumed a TLS session, and was shown none
 }
 
+// NetConn gives package link the socket.
+func (c *tlsSocket) NetConn() net.Conn { return c.Conn }
+
 func (c *tlsSocket) Read(p []byte) (int, error) {
 	if len(c.ahead) > 0 {
 		n := copy(p, c.ahead)
@@ -52,8 +55,8 @@ func (c *tlsSocket) Read(p []byte) (int, error) {
 // encrypt starts TLS at the client's request.
 func (s *session) encrypt(ctx context.Context) error {
 	l := &s.client
-	socket := &tlsSocket{Conn: l.nc, ahead: slices.Clone(l.buf[l.r:l.w])} // bytes after the request belong to TLS
-	l.mark, l.r, l.w = 0, 0, 0
+	socket := &tlsSocket{Conn: l.Net, ahead: slices.Clone(l.Unread())} // bytes after the request belong to TLS
+	l.Discard()
 	nc := tls.Server(socket, s.srv.tls)
 	// The handshake needs a large stack, which the session's own goroutine would keep.
 	done := make(chan error, 1)
@@ -73,7 +76,7 @@ func (s *session) encrypt(ctx context.Context) error {
 	s.srv.stats.encrypted.Add(1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l.nc = nc
+	l.Net = nc
 	return nil
 }
 
@@ -83,19 +86,4 @@ func (s *session) proof(plugin, password string) string {
 		return ""
 	}
 	return packet.CertificateProof(password, s.salt, s.fingerprint)
-}
-
-// socketOf returns the socket below TLS and compression.
-func socketOf(nc net.Conn) (_ net.Conn, encrypted bool) {
-	if c, ok := nc.(*compressedConn); ok {
-		nc = c.Conn
-	}
-	t, ok := nc.(*tls.Conn)
-	if !ok {
-		return nc, false
-	}
-	if s, ok := t.NetConn().(*tlsSocket); ok {
-		return s.Conn, true
-	}
-	return t.NetConn(), true
 }

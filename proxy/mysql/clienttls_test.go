@@ -11,6 +11,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -64,7 +65,7 @@ func TestEncryptedClients(t *testing.T) {
 
 // startTLS connects, asks for TLS and returns what the login needs. It sends the beginning of TLS together with the
 // request for it if eager is set, as some connectors do.
-func startTLS(t *testing.T, address string, eager bool) (link, packet.Greeting) {
+func startTLS(t *testing.T, address string, eager bool) (link.Link, packet.Greeting) {
 	t.Helper()
 	nc, err := new(net.Dialer).DialContext(t.Context(), "tcp", address)
 	if err != nil {
@@ -74,8 +75,8 @@ func startTLS(t *testing.T, address string, eager bool) (link, packet.Greeting) 
 	if err := nc.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	l := link{nc: nc}
-	payload, _, err := l.readPayload(1 << 16)
+	l := link.Link{Net: nc}
+	payload, _, err := l.ReadPayload(1 << 16)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +91,7 @@ func startTLS(t *testing.T, address string, eager bool) (link, packet.Greeting) 
 	} else if _, err := nc.Write(request); err != nil {
 		t.Fatal(err)
 	}
-	l.nc = tls.Client(socket, &tls.Config{InsecureSkipVerify: true})
+	l.Net = tls.Client(socket, &tls.Config{InsecureSkipVerify: true})
 	return l, g
 }
 
@@ -124,10 +125,10 @@ func TestCertificateIsProved(t *testing.T) {
 			packet.AppendPacket(nil, 2, packet.AppendHandshakeResponse(nil, r)),
 			packet.AppendPacket(nil, 0, packet.AppendChangeUser(nil, r)),
 		} {
-			if err := l.write(login); err != nil {
+			if err := l.Write(login); err != nil {
 				t.Fatal(err)
 			}
-			ok, _, err := l.readPayload(1 << 16)
+			ok, _, err := l.ReadPayload(1 << 16)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -162,8 +163,8 @@ func TestBrokenTLS(t *testing.T) {
 			if err := nc.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
 				t.Fatal(err)
 			}
-			l := link{nc: nc}
-			if _, _, err := l.readPayload(1 << 16); err != nil {
+			l := link.Link{Net: nc}
+			if _, _, err := l.ReadPayload(1 << 16); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := nc.Write(append(append([]byte{}, request...), sent...)); err != nil {

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -21,14 +23,14 @@ func TestCharacterSets(t *testing.T) {
 	p := newProxy(t, b.addr)
 	sets := func(t *testing.T, address string, login byte, changed *uint16, reset bool) string {
 		t.Helper()
-		nc, res, err := Dialer{}.dial(t.Context(), address, loginParams{user: testUser, password: testPassword, caps: rawCaps &^ packet.CapNoSchema, // with which SHOW VARIABLES finds no table
-			collation: login, changedTo: changed, maxPacket: 1 << 24})
+		nc, res, err := Dialer{}.dial(t.Context(), address, backend.Login{User: testUser, Password: testPassword, Caps: rawCaps &^ packet.CapNoSchema, // with which SHOW VARIABLES finds no table
+			Collation: login, ChangedTo: changed, MaxPacket: 1 << 24})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer nc.Close()
 		_ = nc.SetDeadline(time.Now().Add(20 * time.Second))
-		c := &rawClient{t: t, l: link{nc: nc}, caps: res.caps}
+		c := &rawClient{t: t, l: link.Link{Net: nc}, caps: res.Caps}
 		if reset {
 			c.must("SET NAMES latin2")
 			c.send(packet.ComResetConnection)

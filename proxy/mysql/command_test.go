@@ -340,7 +340,7 @@ func TestChangeUser(t *testing.T) {
 			if s.Plugin != plugin {
 				c.t.Errorf("who names %s is asked for %s", plugin, s.Plugin)
 			}
-			if err := c.l.write(packet.AppendPacket(nil, 3, packet.CachingSHA2Response(s.Salt, password))); err != nil {
+			if err := c.l.Write(packet.AppendPacket(nil, 3, packet.CachingSHA2Response(s.Salt, password))); err != nil {
 				c.t.Fatal(err)
 			}
 			if payload = c.packet(); payload[0] == packet.HeadAuthMore {

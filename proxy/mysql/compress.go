@@ -47,8 +47,11 @@ func (s *session) compress(caps uint32) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.client.nc = &compressedConn{Conn: s.client.nc, codec: codec}
+	s.client.Net = &compressedConn{Conn: s.client.Net, codec: codec}
 }
+
+// NetConn gives package link the socket.
+func (c *compressedConn) NetConn() net.Conn { return c.Conn }
 
 func (c *compressedConn) Read(p []byte) (int, error) {
 	for len(c.plain) == 0 {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -47,7 +48,7 @@ func (l *leftovers) missed(info *sqltext.Analysis) string {
 }
 
 // noteLeftovers records what an answered command has left, or may have left, on the connection.
-func (s *session) noteLeftovers(b *backend, x *exchange) {
+func (s *session) noteLeftovers(b *backend.Conn, x *exchange) {
 	info, left := x.info, &s.state.left
 	left.made(info.Leaves)
 	switch {
@@ -67,7 +68,7 @@ func (s *session) noteLeftovers(b *backend, x *exchange) {
 	if info.Class >= sqltext.ClassRead {
 		left.present |= sqltext.LeftUnnamedVariable
 	}
-	s.unverified = b.tracks() && (s.unverified || left.present&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0 ||
+	s.unverified = b.Tracks() && (s.unverified || left.present&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0 ||
 		s.state.hasVariables && left.present&sqltext.LeftUnnamedVariable != 0)
 }
 
@@ -81,7 +82,7 @@ func (s *session) knowsVariable(key string, info *sqltext.Analysis) bool {
 
 // missedUnnamed says which value a statement reads that a trigger or a default may have left on a
 // former connection; "" if it reads none. Such a value is lost unless the current connection has its own.
-func (s *session) missedUnnamed(b *backend, info *sqltext.Analysis) (string, error) {
+func (s *session) missedUnnamed(b *backend.Conn, info *sqltext.Analysis) (string, error) {
 	var values []string
 	if s.state.left.lost&sqltext.LeftUnnamedSequence != 0 {
 		for _, name := range info.Sequences {
@@ -95,24 +96,24 @@ func (s *session) missedUnnamed(b *backend, info *sqltext.Analysis) (string, err
 	}
 	for _, value := range values {
 		key := s.state.db + "." + value
-		if slices.Contains(b.values, key) || info.Reads&sqltext.LeftCounts != 0 { // the question would change the counts
+		if slices.Contains(b.Values, key) || info.Reads&sqltext.LeftCounts != 0 { // the question would change the counts
 			continue
 		}
-		if err := b.readWithin(s.srv.cfg.ReadTimeout); err != nil {
+		if err := b.ReadWithin(s.srv.cfg.ReadTimeout); err != nil {
 			return "", err
 		}
-		if err := b.write(packet.AppendQuery(nil, b.caps, "SELECT LENGTH("+value+"),0,0,0 LIMIT 1")); err != nil {
+		if err := b.Write(packet.AppendQuery(nil, b.Caps, "SELECT LENGTH("+value+"),0,0,0 LIMIT 1")); err != nil {
 			return "", err
 		}
-		_, row, err := readSingleRow(b)
+		_, row, err := b.ReadSingleRow()
 		switch _, refused := errors.AsType[*packet.Error](err); {
 		case refused: // such as an unknown sequence, for which the statement gets the server's error
 		case err != nil:
 			return "", err
 		case row[0] == nil:
 			return sqltext.Abbreviate(value) + " may have had a value on its former server", nil
-		case len(b.values) < maxCaptured:
-			b.values = append(b.values, key)
+		case len(b.Values) < maxCaptured:
+			b.Values = append(b.Values, key)
 		}
 	}
 	return "", nil

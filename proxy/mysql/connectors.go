@@ -3,6 +3,7 @@ package mysql
 import (
 	"bytes"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -27,11 +28,11 @@ var believers = map[string]belief{
 // clientName returns the attribute _client_name, or "".
 func clientName(attrs []byte) string {
 	for len(attrs) > 0 {
-		key, rest, err := cutString(attrs)
+		key, rest, err := backend.CutString(attrs)
 		if err != nil {
 			return ""
 		}
-		value, rest, err := cutString(rest)
+		value, rest, err := backend.CutString(rest)
 		if err != nil {
 			return ""
 		}
@@ -71,8 +72,8 @@ func (s *session) keepQuoting(cmd *command) error {
 	if b == nil {
 		return nil
 	}
-	b.status = was
-	err := b.readWithin(s.srv.cfg.Dialer.Timeout)
+	b.Status = was
+	err := b.ReadWithin(s.srv.cfg.Dialer.Timeout)
 	if err == nil {
 		err = s.adopt(b, escapes, s.greeted)
 	}

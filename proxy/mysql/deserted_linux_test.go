@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -18,7 +20,7 @@ func (s *mariadb) running(t *testing.T, prefix string) string {
 func (p *testProxy) deserted() bool {
 	for _, s := range p.all() {
 		s.mu.Lock()
-		told := s.backend != nil && s.backend.deserted
+		told := s.backend != nil && s.backend.Deserted
 		s.mu.Unlock()
 		if told {
 			return true
@@ -42,11 +44,11 @@ func TestDeadClientsStatementIsAbandoned(t *testing.T) {
 	writer.send(packet.ComQuery, []byte("ALTER TABLE shop.deserted DROP note")...)
 	reader, _ := logInWith(t, p.addr)
 	reader.send(packet.ComQuery, []byte("SELECT * FROM shop.deserted")...)
-	secure, _ := logInWith(t, encrypted.addr, func(p *loginParams) { p.user, p.tls = testUser, &tls.Config{} })
+	secure, _ := logInWith(t, encrypted.addr, func(p *backend.Login) { p.User, p.TLS = testUser, &tls.Config{} })
 	secure.send(packet.ComQuery, []byte("ALTER TABLE shop.deserted ADD more INT")...)
 	eventually(t, "all wait", func() bool { return b.running(t, "ALTER") == "2" && b.running(t, "SELECT * FROM shop.des") == "1" })
 	for _, c := range []*rawClient{writer, reader, secure} {
-		c.l.nc.Close()
+		c.l.Net.Close()
 	}
 	eventually(t, "the sessions end", func() bool { return p.Stats().Connections+encrypted.Stats().Connections == 0 })
 	if alters, reads := b.running(t, "ALTER"), b.running(t, "SELECT * FROM shop.des"); alters != "0" || reads != "0" || p.Stats().Retries != 0 {
@@ -70,7 +72,7 @@ func TestDeadClientsWriteKeepsItsTicket(t *testing.T) {
 	c := raw(t, p.addr, rawCaps)
 	c.send(packet.ComQuery, []byte("UPDATE deserted SET n=n+1")...)
 	eventually(t, "the write waits", func() bool { return b.running(t, "UPDATE deserted") == "1" })
-	closeWrite(c.l.nc) // such a client still gets its answer from a server
+	link.CloseWrite(c.l.Net) // such a client still gets its answer from a server
 	eventually(t, "the server is told", p.deserted)
 	if n := p.gate.InFlight(); n != 1 {
 		t.Errorf("%d tickets while the write runs", n)
@@ -88,11 +90,11 @@ func TestDeadClientsPipelineRuns(t *testing.T) {
 	_, b := servers(t)
 	p := newProxy(t, b.addr)
 	c := raw(t, p.addr, rawCaps)
-	if err := c.l.write(packet.AppendQuery(packet.AppendQuery(nil, c.caps, "DO SLEEP(0.1)"), c.caps, "DO 2")); err != nil {
+	if err := c.l.Write(packet.AppendQuery(packet.AppendQuery(nil, c.caps, "DO SLEEP(0.1)"), c.caps, "DO 2")); err != nil {
 		t.Fatal(err)
 	}
 	first := b.scalar(t, "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='CONNECTIONS'")
-	closeWrite(c.l.nc)
+	link.CloseWrite(c.l.Net)
 	for range 2 {
 		if r := c.result(); r.err != nil {
 			t.Error(r.err)
@@ -109,6 +111,6 @@ func TestDeadClientsUnsentWriteIsDropped(t *testing.T) {
 	p := newProxy(t, full.addr, func(cfg *Config) { cfg.BackendWait = time.Hour })
 	c := raw(t, p.addr, rawCaps)
 	c.send(packet.ComQuery, []byte("DELETE FROM t")...)
-	c.l.nc.Close()
+	c.l.Net.Close()
 	eventually(t, "the session ends", func() bool { return p.Stats().Connections == 0 })
 }

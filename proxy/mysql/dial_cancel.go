@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 )
 
 var (
@@ -50,8 +52,8 @@ func (s *session) whileNamed(ctx context.Context, primary gate.Primary, mustBeOp
 
 // connectionWhile calls connection under whileNamed. An unsent command must not keep a switch, or
 // its own client, waiting for a dead server.
-func (s *session) connectionWhile(ctx context.Context, primary gate.Primary, mustBeOpen bool) (*backend, error) {
-	if b := s.backend; b != nil && s.next == nil && b.primary.Same(primary) && quiet(b.nc) {
+func (s *session) connectionWhile(ctx context.Context, primary gate.Primary, mustBeOpen bool) (*backend.Conn, error) {
+	if b := s.backend; b != nil && s.next == nil && b.Primary.Same(primary) && link.Quiet(b.Net) {
 		return b, nil
 	}
 	if mustBeOpen {
@@ -72,8 +74,8 @@ func (s *session) connectionWhile(ctx context.Context, primary gate.Primary, mus
 }
 
 // restoreWhile calls restore and aborts it when ctx ends.
-func (s *session) restoreWhile(ctx context.Context, b *backend) error {
-	stop := context.AfterFunc(ctx, func() { _ = b.nc.SetDeadline(past) })
+func (s *session) restoreWhile(ctx context.Context, b *backend.Conn) error {
+	stop := context.AfterFunc(ctx, func() { _ = b.Net.SetDeadline(past) })
 	err := s.restore(b)
 	if !stop() && err == nil {
 		err = context.Cause(ctx)

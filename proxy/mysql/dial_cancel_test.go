@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -66,8 +67,8 @@ func TestLoginLeavesASilentPrimary(t *testing.T) {
 	p.open(t, silent)
 	in := make(chan error, 1)
 	go func() {
-		nc, _, err := Dialer{Timeout: 2 * bound}.dial(t.Context(), p.addr, loginParams{user: testUser, password: testPassword,
-			caps: capAdvertised, database: "shop", collation: 45, maxPacket: 1 << 24})
+		nc, _, err := Dialer{Timeout: 2 * bound}.dial(t.Context(), p.addr, backend.Login{User: testUser, Password: testPassword,
+			Caps: capAdvertised, Database: "shop", Collation: 45, MaxPacket: 1 << 24})
 		if err == nil {
 			err = nc.Close()
 		}

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -100,7 +102,7 @@ func (s *session) query(ctx context.Context, cmd *command) error {
 // ping answers COM_PING in the proxy, so that pools keep their connections through a switch or an
 // outage. A session that has lost a transaction or unmovable state gets an error.
 func (s *session) ping(cmd *command) error {
-	if b := s.backend; b != nil && !quiet(b.nc) {
+	if b := s.backend; b != nil && !link.Quiet(b.Net) {
 		inTx, reason := s.inTransaction(), s.unmovable()
 		s.loseBackend()
 		s.release()
@@ -150,9 +152,9 @@ func (s *session) setOption(ctx context.Context, cmd *command) error {
 // resetConnection serves COM_RESET_CONNECTION, which clears all session state except the current
 // database.
 func (s *session) resetConnection(ctx context.Context, cmd *command) error {
-	usable := s.backend != nil && quiet(s.backend.nc)
+	usable := s.backend != nil && link.Quiet(s.backend.Net)
 	if usable && !s.inTransaction() {
-		if primary, _, known := s.group.Gate.Current(); !known || !s.backend.primary.Same(primary) {
+		if primary, _, known := s.group.Gate.Current(); !known || !s.backend.Primary.Same(primary) {
 			usable = false
 		}
 	}
@@ -161,15 +163,15 @@ func (s *session) resetConnection(ctx context.Context, cmd *command) error {
 		err := s.perform(s.backend, x)
 		if err == nil && x.err == nil {
 			s.state.reset()
-			s.backend.tracking, s.backend.values, s.unverified, s.unread = tracking{}, nil, false, nil
-			s.stmts, s.longBytes = nil, 0
-			if b := s.backend; b.mysql8 {
-				if err := b.mendAutocommitFlag(); err != nil {
+			s.backend.Tracking, s.backend.Values, s.unverified, s.unread = backend.Tracking{}, nil, false, nil
+			s.stmts, s.backend.Stmts, s.longBytes = nil, nil, 0
+			if b := s.backend; b.MySQL8 {
+				if err := b.MendAutocommitFlag(); err != nil {
 					return err
 				}
-				s.status = b.status
+				s.status = b.Status
 			}
-			s.start = start{flags: s.status & sessionFlags}
+			s.start = start{flags: s.status & backend.SessionFlags}
 			return s.concluded(s.backend, x)
 		}
 		if err == nil || x.began {

@@ -11,7 +11,7 @@
 //   - sends the command and relays the answer (exchange.go, relay.go);
 //   - records its state, to restore it on another server (state.go, restore.go, stmt.go, scope.go).
 //
-// Package packet holds the wire format.
+// Package packet holds the wire format, internal/link the buffered connection, and internal/backend a server connection with its login.
 //
 // # Invariants
 //

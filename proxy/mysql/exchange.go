@@ -7,6 +7,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -43,7 +45,7 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 			return s.refuse(x, errUnmovable(s.group.Name, reason))
 		}
 		x.inTx = s.inTransaction()
-		if b.witness != nil {
+		if b.Witnessed {
 			s.wrote, x.sentAt = s.wrote && x.inTx || x.info.Class >= sqltext.ClassDML, time.Now()
 		}
 		if err == nil {
@@ -60,69 +62,69 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 }
 
 // perform sends the command and passes the answer on.
-func (s *session) perform(b *backend, x *exchange) error {
+func (s *session) perform(b *backend.Conn, x *exchange) error {
 	// An earlier KILL does not concern a new command. It ends one that a read-only server has refused, because the server forgets a KILL between two tries.
 	if x.mayCommit() && s.kills.take() && !x.fenced.IsZero() {
 		return errQueryKilled
 	}
-	if err := b.readWithin(s.srv.cfg.AnswerTimeout); err != nil {
+	if err := b.ReadWithin(s.srv.cfg.AnswerTimeout); err != nil {
 		return err
 	}
 	if err := s.sendCommand(b, x); err != nil {
 		return err
 	}
-	b.busy = true
-	b.passTo(&s.client)
+	b.Busy = true
+	b.PassTo(&s.client)
 	s.awaiting.Store(!s.pipelined(x.cmd))
 	err := x.read(s, b, x)
 	s.awaiting.Store(false)
 	if err != nil {
 		return err
 	}
-	if err := b.pass(); err != nil {
+	if err := b.Pass(); err != nil {
 		return err
 	}
-	b.passTo(nil)
-	b.settle()
-	b.busy = false
+	b.PassTo(nil)
+	b.Settle()
+	b.Busy = false
 	return nil
 }
 
 // sendCommand sends the client's bytes, or their replacement in x.body.
-func (s *session) sendCommand(b *backend, x *exchange) error {
+func (s *session) sendCommand(b *backend.Conn, x *exchange) error {
 	x.seq = x.cmd.seq
 	if err := s.maySend(); err != nil { // R12b: COMMIT too
 		return err
 	}
-	b.busy = true
+	b.Busy = true
 	err := s.sendTracked(b, x)
-	b.busy = err != nil
+	b.Busy = err != nil
 	return err
 }
 
 // sendTracked sends the command, directly behind any change of trackers that it needs.
-func (s *session) sendTracked(b *backend, x *exchange) error {
+func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 	if x.stmt != nil {
 		if err := s.prepareExecution(b, x); err != nil {
 			return err
 		}
 	}
 	trackers := s.trackersFor(b, x)
-	if s.state.reportDue && trackers != b.tracking.proxy { // the answer to the proxy's SET would swallow the report
+	if s.state.reportDue && trackers != b.Tracking.Proxy { // the answer to the proxy's SET would swallow the report
 		if err := s.pingForStatus(b); err != nil {
 			return err
 		}
 	}
-	if err := b.sendTrackers(trackers); err != nil {
+	if err := b.SendTrackers(trackers); err != nil {
 		return err
 	}
 	if err := s.sendBytes(b, x); err != nil {
 		return err
 	}
-	return b.readTrackers(trackers)
+	return b.ReadTrackers(trackers)
 }
 
-func (s *session) sendBytes(b *backend, x *exchange) error {
+func (s *session) sendBytes(b *backend.Conn, x *exchange) error {
 	switch {
 	case x.body != nil:
 		return s.send(b, x, x.body)
@@ -134,27 +136,27 @@ func (s *session) sendBytes(b *backend, x *exchange) error {
 	// The command is longer than the buffer: stream it.
 	x.sent = true
 	c := &s.client
-	if err := c.readWithin(s.srv.cfg.ReadTimeout); err != nil {
-		return &passError{err}
+	if err := c.ReadWithin(s.srv.cfg.ReadTimeout); err != nil {
+		return &link.PassError{Err: err}
 	}
-	c.passTo(&b.link)
+	c.PassTo(&b.Link)
 	x.cmd.raw = nil
-	seq, err := s.pastPacket(x.cmd.head)
+	seq, err := s.pastPacket(x.cmd.head())
 	if err == nil {
-		err = swapSides(c.pass())
+		err = swapSides(c.Pass())
 	}
-	c.passTo(nil)
+	c.PassTo(nil)
 	x.seq = seq
 	return err
 }
 
 // send writes to the server and records whether any byte was sent.
-func (s *session) send(b *backend, x *exchange, p []byte) error {
-	before := b.written
+func (s *session) send(b *backend.Conn, x *exchange, p []byte) error {
+	before := b.Written
 	for {
 		n := min(len(p), packet.HeaderSize+packet.MaxPayload)
-		err := b.write(p[:n])
-		x.sent = b.written > before
+		err := b.Write(p[:n])
+		x.sent = b.Written > before
 		if p = p[n:]; err != nil || len(p) == 0 {
 			return err
 		}
@@ -165,7 +167,7 @@ func (s *session) send(b *backend, x *exchange, p []byte) error {
 }
 
 // concluded updates the session after a complete answer.
-func (s *session) concluded(b *backend, x *exchange) error {
+func (s *session) concluded(b *backend.Conn, x *exchange) error {
 	s.finishCommand(x.cmd)
 	s.srv.stats.queries.Add(1)
 	if x.err != nil {
@@ -200,7 +202,7 @@ func (s *session) concluded(b *backend, x *exchange) error {
 	if x.info.Class == sqltext.ClassBegin && x.err == nil {
 		s.state.tableLocks = false // BEGIN unlocks tables
 	}
-	if s.warned = b.mysql8 && (x.err != nil || x.last.Warnings > 0); !s.warned || s.hasToAsk() {
+	if s.warned = b.MySQL8 && (x.err != nil || x.last.Warnings > 0); !s.warned || s.hasToAsk() {
 		if err := s.askIfHeld(); err != nil {
 			return err
 		}
@@ -209,7 +211,7 @@ func (s *session) concluded(b *backend, x *exchange) error {
 }
 
 // settleTicket makes the session hold a ticket exactly while a transaction is open.
-func (s *session) settleTicket(b *backend) error {
+func (s *session) settleTicket(b *backend.Conn) error {
 	switch in := s.inTransaction(); {
 	case !in:
 		s.release()
@@ -217,7 +219,7 @@ func (s *session) settleTicket(b *backend) error {
 		// The statement opened a transaction unexpectedly. The session takes a ticket now, or ends
 		// if a switch has begun.
 		t, ok := s.group.Gate.TryAcquire()
-		if !ok || !t.Primary().Same(b.primary) {
+		if !ok || !t.Primary().Same(b.Primary) {
 			if ok {
 				t.Release()
 			}
@@ -230,43 +232,26 @@ func (s *session) settleTicket(b *backend) error {
 }
 
 // learnStatus asks the server whether a transaction is open.
-func (s *session) learnStatus(b *backend) error {
-	if err := b.readWithin(s.srv.cfg.ReadTimeout); err != nil {
+func (s *session) learnStatus(b *backend.Conn) error {
+	if err := b.ReadWithin(s.srv.cfg.ReadTimeout); err != nil {
 		return err
 	}
 	return s.pingForStatus(b)
 }
 
 // pingForStatus is learnStatus under the connection's current deadline.
-func (s *session) pingForStatus(b *backend) error {
-	ok, _, err := b.ping()
+func (s *session) pingForStatus(b *backend.Conn) error {
+	ok, _, err := b.Ping()
 	if err != nil {
 		return fmt.Errorf("ask for status: %v", err) // not wrapped: a refusal is not the answer to the client's command
 	}
-	if s.status = ok.Status; b.mysql8 {
+	if s.status = ok.Status; b.MySQL8 {
 		if s.state.reportDue && ok.Status&packet.StatusStateChanged != 0 {
 			s.state.changeUnseen()
 		}
 		s.status, s.state.reportDue = ok.Status&^packet.StatusStateChanged, false
 	}
 	return nil
-}
-
-// ping returns the server's answer to COM_PING, and its payload.
-func (b *backend) ping() (packet.OK, []byte, error) {
-	if err := b.write([]byte{1, 0, 0, 0, packet.ComPing}); err != nil {
-		return packet.OK{}, nil, err
-	}
-	payload, _, err := b.readPayload(packet.MaxLoginPacket)
-	if err != nil {
-		return packet.OK{}, nil, err
-	}
-	b.settle()
-	if len(payload) > 0 && payload[0] == packet.HeadERR {
-		return packet.OK{}, nil, serverError(payload)
-	}
-	ok, err := packet.ParseOK(payload)
-	return ok, payload, err
 }
 
 // lost handles a server connection that failed after a complete answer. Inside a transaction the
@@ -282,10 +267,10 @@ func (s *session) lost(inTx bool, err error) error {
 
 // failed handles a failed exchange. It reports whether to retry the command. A non-nil error ends
 // the session.
-func (s *session) failed(b *backend, x *exchange, err error) (again bool, _ error) {
-	var pass *passError
+func (s *session) failed(b *backend.Conn, x *exchange, err error) (again bool, _ error) {
+	var pass *link.PassError
 	if errors.As(err, &pass) {
-		return false, fmt.Errorf("client: %w", pass.err)
+		return false, fmt.Errorf("client: %w", pass.Err)
 	}
 	var refused *packet.Error
 	if errors.As(err, &refused) && !x.sent {
@@ -306,9 +291,9 @@ func (s *session) failed(b *backend, x *exchange, err error) (again bool, _ erro
 		s.release()
 		return true, nil
 	}
-	split := b.split || b.pass() != nil
+	split := b.Split || b.Pass() != nil
 	s.mu.Lock()
-	lapsed, deserted := s.lapsed, b.deserted
+	lapsed, deserted := s.lapsed, b.Deserted
 	if s.killing {
 		stopped = stopKilled
 	}
@@ -318,7 +303,7 @@ func (s *session) failed(b *backend, x *exchange, err error) (again bool, _ erro
 	if deserted && x.sent {
 		return false, errClientGone // the server has abandoned the statement, which must not run again
 	}
-	s.log.Debug("server connection failed", "address", b.primary.Address, "sent", x.sent, "began", x.began,
+	s.log.Debug("server connection failed", "address", b.Primary.Address, "sent", x.sent, "began", x.began,
 		"in_transaction", x.inTx, "error", err)
 	retry := (stopped == stopNone || stopped == stopDrain) &&
 		(!x.sent && !x.inTx && x.tries+1 < maxTries || !x.began && x.repeatable())

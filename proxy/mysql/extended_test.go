@@ -4,19 +4,21 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
 // extendedClient logs in as MariaDB's connectors do: with the capabilities that only MariaDB has.
 func extendedClient(t *testing.T, p *testProxy) *rawClient {
 	t.Helper()
-	nc, res, err := Dialer{}.dial(t.Context(), p.addr, loginParams{user: testUser, password: testPassword,
-		caps: rawCaps, extended: extAdvertised, database: "shop", collation: 45, maxPacket: 1 << 24})
+	nc, res, err := Dialer{}.dial(t.Context(), p.addr, backend.Login{User: testUser, Password: testPassword,
+		Caps: rawCaps, Extended: extAdvertised, Database: "shop", Collation: 45, MaxPacket: 1 << 24})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { nc.Close() })
-	return &rawClient{t: t, l: link{nc: nc}, caps: res.caps, id: res.threadID}
+	return &rawClient{t: t, l: link.Link{Net: nc}, caps: res.Caps, id: res.ThreadID}
 }
 
 func asMariaDB(cfg *Config) {

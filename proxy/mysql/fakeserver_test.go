@@ -10,6 +10,7 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -65,29 +66,29 @@ func (f *fakeServer) start(t testing.TB) *fakeServer {
 }
 
 func (f *fakeServer) serve(nc net.Conn, n int) {
-	l := link{nc: nc}
+	l := link.Link{Net: nc}
 	if f.refuse != nil {
 		if e := f.refuse(n); e != nil {
-			_ = l.write(packet.AppendPacket(nil, 0, packet.AppendERR(nil, e)))
+			_ = l.Write(packet.AppendPacket(nil, 0, packet.AppendERR(nil, e)))
 			return
 		}
 	}
-	_ = l.write(packet.AppendPacket(nil, 0, packet.AppendGreeting(nil, f.greeting)))
-	if _, _, err := l.readPayload(packet.MaxLoginPacket); err != nil {
+	_ = l.Write(packet.AppendPacket(nil, 0, packet.AppendGreeting(nil, f.greeting)))
+	if _, _, err := l.ReadPayload(packet.MaxLoginPacket); err != nil {
 		return
 	}
 	reply := packet.AppendOK(nil, packet.StatusAutocommit)
 	if f.login != nil {
 		reply = f.login(n)
 	}
-	_ = l.write(packet.AppendPacket(nil, 2, reply))
+	_ = l.Write(packet.AppendPacket(nil, 2, reply))
 	for first := true; ; first = false {
-		cmd, _, err := l.readPayload(1 << 20)
+		cmd, _, err := l.ReadPayload(1 << 20)
 		if err != nil || cmd[0] == packet.ComQuit {
 			return
 		}
 		if first && cmd[0] == packet.ComPing { // belongs to the login
-			_ = l.write(packet.AppendPacket(nil, 1, packet.AppendOK(nil, packet.StatusAutocommit)))
+			_ = l.Write(packet.AppendPacket(nil, 1, packet.AppendOK(nil, packet.StatusAutocommit)))
 			continue
 		}
 		f.mu.Lock()
@@ -97,7 +98,7 @@ func (f *fakeServer) serve(nc net.Conn, n int) {
 		if f.answer != nil {
 			p, hangUp = f.answer(n, cmd)
 		}
-		_ = l.write(p)
+		_ = l.Write(p)
 		f.answered.Add(1)
 		if hangUp {
 			return

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -40,7 +41,7 @@ func (s *session) waitsForFence(x *exchange, e *packet.Error) bool {
 
 // fenced returns errFenced if the server refused only the statement. An open transaction must have
 // survived, or a retry would commit its remainder alone.
-func (s *session) fenced(b *backend, x *exchange) error {
+func (s *session) fenced(b *backend.Conn, x *exchange) error {
 	x.sent, x.began = false, false
 	if !x.inTx && s.autocommit() {
 		return errFenced
@@ -67,7 +68,7 @@ func (s *session) afterFence(x *exchange) (again bool, _ error) {
 		s.release()
 	}
 	if st := x.stmt; st != nil { // the server has dropped the long data and the types
-		st.longOn, st.typesOn = 0, 0
+		st.longOn, st.typesOn = nil, nil
 	}
 	s.srv.stats.retries.Add(1)
 	err := s.pause(s.srv.ctx, pause)

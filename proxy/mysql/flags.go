@@ -4,16 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
-)
-
-const (
-	// statusANSIQuotes is MariaDB's flag for the sql_mode ANSI_QUOTES.
-	statusANSIQuotes uint16 = 1 << 15
-	// modeFlags are the status flags that follow sql_mode. Connectors quote by them.
-	modeFlags = packet.StatusNoBackslashEscapes | statusANSIQuotes
-	// sessionFlags are the status flags that describe a session's settings.
-	sessionFlags = packet.StatusAutocommit | modeFlags
 )
 
 // start holds the sessionFlags of a session before its first statement. A client acts on the flags
@@ -43,18 +35,18 @@ func (s *session) fix(mask, flags uint16) {
 }
 
 // align gives a new connection the flags that the session started with.
-func (s *session) align(b *backend) error {
-	atLogin := b.status
-	if err := b.awaitInitConnect(); err != nil {
+func (s *session) align(b *backend.Conn) error {
+	atLogin := b.Status
+	if err := b.AwaitInitConnect(); err != nil {
 		return err
 	}
 	mask := s.start.fixed
 	switch {
 	case s.connected:
-		mask = modeFlags // restore sets the current autocommit
+		mask = backend.ModeFlags // restore sets the current autocommit
 	case s.start.told:
 		// The server is not as presumed. A flag that init_connect has changed stays, as on a direct connection.
-		wrong := (s.start.flags ^ atLogin) & (s.start.flags ^ b.status) & sessionFlags &^ mask
+		wrong := (s.start.flags ^ atLogin) & (s.start.flags ^ b.Status) & backend.SessionFlags &^ mask
 		if wrong != 0 && s.start.guessed {
 			return errUnmovable(s.group.Name, "it logged in before this proxy had reached a server, and was told another autocommit or sql_mode")
 		}
@@ -63,39 +55,12 @@ func (s *session) align(b *backend) error {
 	return s.adopt(b, mask, s.start.flags)
 }
 
-// awaitInitConnect reads the status of a new connection. A server runs init_connect after the OK of
-// the login, so only the next answer describes the session.
-func (b *backend) awaitInitConnect() error {
-	ok, payload, err := b.ping()
-	if err != nil {
-		return fmt.Errorf("first command after the login: %w", err)
-	}
-	b.status = ok.Status & sessionFlags // a transaction of init_connect must not spare the first write its ticket
-	changes, err := changesOf(payload)
-	b.welcome.changes = append(b.welcome.changes, changes...)
-	if err != nil {
-		return err
-	}
-	return b.mendAutocommitFlag()
-}
-
-// mendAutocommitFlag makes b.status true. MySQL begins each session with the flag on, whatever its default, until the variable changes.
-func (b *backend) mendAutocommitFlag() error {
-	if !b.mysql8 {
-		return nil
-	}
-	if _, err := runAll(b, []string{"SET autocommit=1,autocommit=@@autocommit"}); err != nil { // the server reads the old value first
-		return fmt.Errorf("ask for autocommit: %w", err)
-	}
-	return nil
-}
-
 // adopt sets the flags in mask on a connection whose b.status is current. It changes no other part of sql_mode.
-func (s *session) adopt(b *backend, mask, flags uint16) error {
-	if !b.mariaDB {
-		mask &^= statusANSIQuotes
+func (s *session) adopt(b *backend.Conn, mask, flags uint16) error {
+	if !b.MariaDB {
+		mask &^= backend.StatusANSIQuotes
 	}
-	differing := (b.status ^ flags) & mask
+	differing := (b.Status ^ flags) & mask
 	if differing == 0 {
 		return nil
 	}
@@ -103,20 +68,20 @@ func (s *session) adopt(b *backend, mask, flags uint16) error {
 	if differing&packet.StatusNoBackslashEscapes != 0 {
 		texts = append(texts, setMode("NO_BACKSLASH_ESCAPES", flags&packet.StatusNoBackslashEscapes != 0))
 	}
-	if differing&statusANSIQuotes != 0 {
-		texts = append(texts, setMode("ANSI_QUOTES", flags&statusANSIQuotes != 0))
+	if differing&backend.StatusANSIQuotes != 0 {
+		texts = append(texts, setMode("ANSI_QUOTES", flags&backend.StatusANSIQuotes != 0))
 	}
 	if differing&packet.StatusAutocommit != 0 {
 		texts = append(texts, setAutocommit(flags&packet.StatusAutocommit != 0))
 	}
-	_, err := runAll(b, texts)
+	_, err := b.RunAll(texts)
 	if e, refused := errors.AsType[*packet.Error](err); refused {
 		return errUnmovable(s.group.Name, fmt.Sprintf("the server refuses the session's autocommit or sql_mode: %v", e))
 	}
 	if err != nil {
 		return fmt.Errorf("set autocommit or sql_mode: %w", err)
 	}
-	if (b.status^flags)&mask != 0 { // a combined mode, such as ANSI, brings its parts back
+	if (b.Status^flags)&mask != 0 { // a combined mode, such as ANSI, brings its parts back
 		return errUnmovable(s.group.Name, "the server's sql_mode reads quotes otherwise than the session was told")
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -43,9 +45,9 @@ func plainProxy(t *testing.T, s *mariadb, change ...func(*Config)) *testProxy {
 }
 
 // logInWith logs in as plainUser. change may alter how.
-func logInWith(t *testing.T, address string, change ...func(*loginParams)) (*rawClient, loginResult) {
+func logInWith(t *testing.T, address string, change ...func(*backend.Login)) (*rawClient, backend.LoginResult) {
 	t.Helper()
-	login := loginParams{user: plainUser, password: testPassword, caps: rawCaps &^ packet.CapNoSchema, collation: 45, maxPacket: 1 << 24}
+	login := backend.Login{User: plainUser, Password: testPassword, Caps: rawCaps &^ packet.CapNoSchema, Collation: 45, MaxPacket: 1 << 24}
 	for _, f := range change {
 		f(&login)
 	}
@@ -57,12 +59,12 @@ func logInWith(t *testing.T, address string, change ...func(*loginParams)) (*raw
 	if err := nc.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	return &rawClient{t: t, l: link{nc: nc}, caps: res.caps, id: res.threadID}, res
+	return &rawClient{t: t, l: link.Link{Net: nc}, caps: res.Caps, id: res.ThreadID}, res
 }
 
-func connector(name string) func(*loginParams) {
-	return func(p *loginParams) {
-		p.attrs = fmt.Appendf(nil, "\x04_pid\x0242\x0c_client_name%c%s", len(name), name)
+func connector(name string) func(*backend.Login) {
+	return func(p *backend.Login) {
+		p.Attrs = fmt.Appendf(nil, "\x04_pid\x0242\x0c_client_name%c%s", len(name), name)
 	}
 }
 
@@ -83,13 +85,13 @@ type flagSetting struct {
 var flagSettings = []flagSetting{
 	{"autocommit off", "autocommit", "0", 0},
 	{"no backslash escapes", "sql_mode", "'NO_BACKSLASH_ESCAPES'", packet.StatusAutocommit | noEscapes},
-	{"ANSI quotes", "sql_mode", "'ANSI_QUOTES,STRICT_ALL_TABLES'", packet.StatusAutocommit | statusANSIQuotes},
+	{"ANSI quotes", "sql_mode", "'ANSI_QUOTES,STRICT_ALL_TABLES'", packet.StatusAutocommit | backend.StatusANSIQuotes},
 	{"init_connect", "init_connect", `'SET autocommit=0, sql_mode="NO_BACKSLASH_ESCAPES"'`, noEscapes},
 }
 
 // flagSettingsOf omits ANSI_QUOTES on MySQL, which has no flag for it.
 func flagSettingsOf(t *testing.T) []flagSetting {
-	return slices.DeleteFunc(slices.Clone(flagSettings), func(s flagSetting) bool { return onMySQL(t) && s.flags&statusANSIQuotes != 0 })
+	return slices.DeleteFunc(slices.Clone(flagSettings), func(s flagSetting) bool { return onMySQL(t) && s.flags&backend.StatusANSIQuotes != 0 })
 }
 
 // TestGreetingHasTheServersFlags also covers a login that gets no server connection.
@@ -104,10 +106,10 @@ func TestGreetingHasTheServersFlags(t *testing.T) {
 			p.gate.Hold()
 			c, got := logInWith(t, p.addr)
 			if onMySQL(t) && tt.variable == "autocommit" { // the server's own flags are wrong
-				want.greeting.NoAutocommit, want.status = true, 0
+				want.Greeting.Status, want.Status = want.Greeting.Status&^packet.StatusAutocommit, 0
 			}
-			if got.greeting.status() != want.greeting.status() || got.greeting.status() != want.status || got.status != want.status {
-				t.Errorf("greeting and OK have %#x and %#x, directly %#x and %#x", got.greeting.status(), got.status, want.greeting.status(), want.status)
+			if greetingOf(got.Greeting).status() != greetingOf(want.Greeting).status() || greetingOf(got.Greeting).status() != want.Status || got.Status != want.Status {
+				t.Errorf("greeting and OK have %#x and %#x, directly %#x and %#x", greetingOf(got.Greeting).status(), got.Status, greetingOf(want.Greeting).status(), want.Status)
 			}
 			p.open(t, b.addr)
 			c.has("after a login during a hold", tt.flags)
@@ -133,14 +135,14 @@ func TestOKDescribesTheSession(t *testing.T) {
 			c, res := logInWith(t, p.addr)
 			c.send(packet.ComPing)
 			check("ping", c, c.result().ok.Status)
-			check("login", c, res.status)
-			c, res = logInWith(t, p.addr, func(p *loginParams) { p.database = "shop" })
-			check("login with a database", c, res.status)
-			change := func(p *loginParams) { p.changedTo = new(uint16(8)) }
+			check("login", c, res.Status)
+			c, res = logInWith(t, p.addr, func(p *backend.Login) { p.Database = "shop" })
+			check("login with a database", c, res.Status)
+			change := func(p *backend.Login) { p.ChangedTo = new(uint16(8)) }
 			_, want := logInWith(t, b.addr, change)
 			changed, got := logInWith(t, p.addr, change)
-			if changed.has("COM_CHANGE_USER", got.status); got.status != want.status && !onMySQL(t) {
-				t.Errorf("COM_CHANGE_USER: told %#x, directly %#x", got.status, want.status)
+			if changed.has("COM_CHANGE_USER", got.Status); got.Status != want.Status && !onMySQL(t) {
+				t.Errorf("COM_CHANGE_USER: told %#x, directly %#x", got.Status, want.Status)
 			}
 
 			p.moveTo(t, b.addr)
@@ -151,7 +153,7 @@ func TestOKDescribesTheSession(t *testing.T) {
 			}
 			c.must("SET autocommit=1, sql_mode=''")
 			c.send(packet.ComResetConnection)
-			told := c.result().ok.Status & sessionFlags // a server's reset runs no init_connect
+			told := c.result().ok.Status & backend.SessionFlags // a server's reset runs no init_connect
 			p.moveTo(t, b.addr)
 			c.has("a switch after a reset", told)
 		})
@@ -216,14 +218,14 @@ func TestOKCarriesTheTrackers(t *testing.T) {
 	_, b := servers(t)
 	p := plainProxy(t, b)
 	for _, caps := range []uint32{rawCaps, rawCaps | packet.CapSessionTrack} {
-		login := func(p *loginParams) { p.caps, p.database = caps, "shop" }
+		login := func(p *backend.Login) { p.Caps, p.Database = caps, "shop" }
 		_, want := logInWith(t, b.addr, login)
 		_, got := logInWith(t, p.addr, login)
-		if tracked := caps&packet.CapSessionTrack != 0; tracked != bytes.Contains(want.welcome.changes, []byte("shop")) {
-			t.Fatalf("capabilities %#x: the server reports %q", caps, want.welcome.changes)
+		if tracked := caps&packet.CapSessionTrack != 0; tracked != bytes.Contains(want.Welcome.Changes, []byte("shop")) {
+			t.Fatalf("capabilities %#x: the server reports %q", caps, want.Welcome.Changes)
 		}
-		if !bytes.Equal(got.welcome.changes, want.welcome.changes) || got.status&sessionFlags != want.status&sessionFlags {
-			t.Errorf("capabilities %#x: the OK has %#x and %q, directly %#x and %q", caps, got.status, got.welcome.changes, want.status, want.welcome.changes)
+		if !bytes.Equal(got.Welcome.Changes, want.Welcome.Changes) || got.Status&backend.SessionFlags != want.Status&backend.SessionFlags {
+			t.Errorf("capabilities %#x: the OK has %#x and %q, directly %#x and %q", caps, got.Status, got.Welcome.Changes, want.Status, want.Welcome.Changes)
 		}
 	}
 }
@@ -277,18 +279,18 @@ func TestGreetingIsKeptTrue(t *testing.T) {
 }
 
 func FuzzWelcome(f *testing.F) {
-	f.Add(welcome{1, []byte("\x01\x05\x04shop")}.payload(packet.StatusAutocommit, "proof"))
+	f.Add(backend.Welcome{Warnings: 1, Changes: []byte("\x01\x05\x04shop")}.Payload(packet.StatusAutocommit, "proof"))
 	f.Add([]byte("\x0c_client_name\x07pymysql"))
 	f.Add([]byte{0, 0, 0, 0, 0x40, 0, 0, 0xfe, 1})
 	f.Fuzz(func(t *testing.T, p []byte) {
 		if name := clientName(p); !bytes.Contains(p, []byte(name)) {
 			t.Errorf("the name %q is not in the attributes", name)
 		}
-		w, err := welcomeOf(p)
+		w, err := backend.WelcomeOf(p)
 		if err != nil {
 			return
 		}
-		if again, err := welcomeOf(w.payload(0, "text")); err != nil || again.warnings != w.warnings || !bytes.Equal(again.changes, w.changes) {
+		if again, err := backend.WelcomeOf(w.Payload(0, "text")); err != nil || again.Warnings != w.Warnings || !bytes.Equal(again.Changes, w.Changes) {
 			t.Errorf("%+v comes back as %+v, %v", w, again, err)
 		}
 	})

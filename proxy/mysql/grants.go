@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -36,13 +37,13 @@ const revoked = "REVOKE "
 const quotedName = "(?:`(?:[^`]|``)*`|\"(?:[^\"]|\"\")*\")"
 
 // askGrants runs SHOW GRANTS. Only an expired password is an error, because such an account logs in and may run nothing.
-func (l *link) askGrants(granted func(Grants)) error {
-	if err := l.write(packet.AppendQuery(nil, 0, "SHOW GRANTS")); err != nil {
+func askGrants(l *link.Link, granted func(Grants)) error {
+	if err := l.Write(packet.AppendQuery(nil, 0, "SHOW GRANTS")); err != nil {
 		return err
 	}
 	grants := Grants{}
 	for i := range maxGrantLines { // the number of columns, the column and the end of the columns come before the rows
-		payload, _, err := l.readPayload(maxGrantLine)
+		payload, _, err := l.ReadPayload(maxGrantLine)
 		switch {
 		case err != nil:
 			return err

@@ -1,8 +1,7 @@
 package mysql
 
 import (
-	"strings"
-
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -27,7 +26,7 @@ func greetingOf(g packet.Greeting) ServerGreeting {
 		Version: g.Version, Collation: g.Collation, Extended: g.Extended, QueryAttributes: g.Caps&packet.CapQueryAttributes != 0,
 		NoAutocommit:       g.Status&packet.StatusAutocommit == 0,
 		NoBackslashEscapes: g.Status&packet.StatusNoBackslashEscapes != 0,
-		ANSIQuotes:         g.Status&statusANSIQuotes != 0,
+		ANSIQuotes:         g.Status&backend.StatusANSIQuotes != 0,
 	}
 }
 
@@ -41,17 +40,10 @@ func (g ServerGreeting) status() uint16 {
 		status |= packet.StatusNoBackslashEscapes
 	}
 	if g.ANSIQuotes {
-		status |= statusANSIQuotes
+		status |= backend.StatusANSIQuotes
 	}
 	return status
 }
-
-func (g ServerGreeting) mariaDB() bool {
-	return g.Extended != 0 || strings.Contains(g.Version, "MariaDB")
-}
-
-// mysql8 reports whether the server is MySQL 8.0.23 or later.
-func (g ServerGreeting) mysql8() bool { return g.QueryAttributes && !g.mariaDB() }
 
 // defaultGreeting applies while the server's greeting is unknown.
 var defaultGreeting = ServerGreeting{Version: "5.5.5-10.11.0-MariaDB-zero", Collation: 45}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -17,7 +18,7 @@ func greetingAt(t *testing.T, address string) ServerGreeting {
 	}
 	defer nc.Close()
 	_ = nc.SetDeadline(time.Now().Add(20 * time.Second))
-	payload, _, err := (&link{nc: nc}).readPayload(packet.MaxLoginPacket)
+	payload, _, err := (&link.Link{Net: nc}).ReadPayload(packet.MaxLoginPacket)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -17,8 +18,8 @@ const askIdentity = "SELECT CONCAT(@@server_id,' ',@@read_only)"
 
 // identify queries the server's identity. An ERR packet gives an empty Identity and no error,
 // because the server is alive.
-func (l *link) identify() (Identity, error) {
-	row, err := l.askRow(askIdentity)
+func identify(l *link.Link) (Identity, error) {
+	row, err := askRow(l, askIdentity)
 	if row == "" {
 		return Identity{}, err
 	}
@@ -27,14 +28,14 @@ func (l *link) identify() (Identity, error) {
 }
 
 // askRow runs a query for one value on a probe's connection. An ERR packet gives "" and no error.
-func (l *link) askRow(query string) (string, error) {
-	if err := l.write(packet.AppendQuery(nil, 0, query)); err != nil {
+func askRow(l *link.Link, query string) (string, error) {
+	if err := l.Write(packet.AppendQuery(nil, 0, query)); err != nil {
 		return "", err
 	}
 	// The number of columns, the column, the end of the columns, the row, the end of the rows.
 	var row [][]byte
 	for i := range 5 {
-		payload, _, err := l.readPayload(packet.MaxLoginPacket)
+		payload, _, err := l.ReadPayload(packet.MaxLoginPacket)
 		switch {
 		case err != nil:
 			return "", err

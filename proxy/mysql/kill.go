@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -76,7 +78,7 @@ func (srv *Server) KillFor(ctx context.Context, user string, id uint32, query bo
 	return srv.killFor(ctx, by, srv.loginParams(by), id, query)
 }
 
-func (srv *Server) killFor(ctx context.Context, by User, login loginParams, id uint32, query bool) (found bool, _ error) {
+func (srv *Server) killFor(ctx context.Context, by User, login backend.Login, id uint32, query bool) (found bool, _ error) {
 	target := srv.session(id)
 	if target == nil {
 		return false, nil
@@ -88,7 +90,7 @@ func (srv *Server) killFor(ctx context.Context, by User, login loginParams, id u
 	var threadID uint32
 	var mariaDB bool
 	if b := target.backend; b != nil && held == nil {
-		address, threadID, mariaDB = b.primary.Address, b.threadID, b.mariaDB
+		address, threadID, mariaDB = b.Primary.Address, b.ThreadID, b.MariaDB
 		target.killing = target.killing || !query
 	}
 	if address == "" && owner == by.Name && query && held != nil {
@@ -127,24 +129,24 @@ type serverThread struct {
 }
 
 // killThread sends a KILL to a server on a connection of its own, unless the thread is committing.
-func (srv *Server) killThread(ctx context.Context, p loginParams, t serverThread, query bool) *packet.Error {
-	p.database, p.attrs, p.caps, p.extended, p.changedTo = "", nil, 0, 0, nil
+func (srv *Server) killThread(ctx context.Context, p backend.Login, t serverThread, query bool) *packet.Error {
+	p.Database, p.Attrs, p.Caps, p.Extended, p.ChangedTo = "", nil, 0, 0, nil
 	nc, res, err := srv.cfg.Dialer.dial(ctx, t.address, p)
 	if err != nil {
 		return killError(err)
 	}
-	l := &backend{link: link{nc: nc, writeTimeout: srv.cfg.WriteTimeout}, caps: res.caps, mariaDB: t.mariaDB}
-	defer l.close()
-	if isProxyID(uint64(res.threadID)) {
+	l := &backend.Conn{Link: link.Link{Net: nc, WriteTimeout: srv.cfg.WriteTimeout}, Caps: res.Caps, MariaDB: t.mariaDB}
+	defer l.Close()
+	if isProxyID(uint64(res.ThreadID)) {
 		return packet.Errorf(packet.CodeUnknownError, packet.StateGeneral, "KILL was not sent: after %d connections to %s its ids are like "+
-			"those of the proxy, and the id may be of either; use KILL on the server itself", res.threadID, t.address)
+			"those of the proxy, and the id may be of either; use KILL on the server itself", res.ThreadID, t.address)
 	}
-	defer l.quit()
+	defer l.Quit()
 	timeout := srv.cfg.Dialer.withDefaults().Timeout
-	if _, err := l.awaitKillable(ctx, t.id, timeout); err != nil {
+	if _, err := awaitKillable(ctx, l, t.id, timeout); err != nil {
 		return killError(err)
 	}
-	if err := l.readWithin(timeout); err != nil {
+	if err := l.ReadWithin(timeout); err != nil {
 		return killError(err)
 	}
 	done, refused := t.kills.begin(), false
@@ -153,10 +155,10 @@ func (srv *Server) killThread(ctx context.Context, p loginParams, t serverThread
 	if query {
 		verb = "KILL QUERY "
 	}
-	if err := l.write(packet.AppendQuery(nil, res.caps, fmt.Sprint(verb, t.id))); err != nil {
+	if err := l.Write(packet.AppendQuery(nil, res.Caps, fmt.Sprint(verb, t.id))); err != nil {
 		return killError(err)
 	}
-	payload, _, err := l.readPayload(packet.MaxLoginPacket)
+	payload, _, err := l.ReadPayload(packet.MaxLoginPacket)
 	if err != nil {
 		return killError(err)
 	}

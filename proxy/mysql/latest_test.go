@@ -82,7 +82,7 @@ func TestLatestStatement(t *testing.T) {
 				together = packet.AppendPacket(together, 0, command)
 			}
 			if between == nil {
-				if err := c.l.write(together); err != nil {
+				if err := c.l.Write(together); err != nil {
 					t.Fatal(err)
 				}
 			}

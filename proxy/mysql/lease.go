@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -40,7 +42,7 @@ func whyInvalid(t *gate.Ticket) error {
 // mayRelay checks the ticket between reading an OK and relaying it (R12c). Without a lease, the OK
 // of a write or COMMIT waits for a new lease of the same primary. An OK inside a transaction does
 // not wait, because the transaction ends with the lease (R12d).
-func (s *session) mayRelay(b *backend, ok packet.OK) error {
+func (s *session) mayRelay(b *backend.Conn, ok packet.OK) error {
 	if s.ticket == nil || s.ticket.Valid() || !leases {
 		return nil
 	}
@@ -66,7 +68,7 @@ func (s *session) mayRelay(b *backend, ok packet.OK) error {
 		return fmt.Errorf("%w: %w", errLeaseOver, err)
 	}
 	// Replace the deadlines that giveUp has set.
-	b.readBy, s.client.readBy, s.client.writeBy = time.Time{}, time.Time{}, time.Time{}
+	b.ReadBy, s.client.ReadBy, s.client.WriteBy = time.Time{}, time.Time{}, time.Time{}
 	return nil
 }
 
@@ -104,15 +106,15 @@ func (s *session) giveUp(why error) {
 	if s.backend == nil {
 		return
 	}
-	switch nc := s.backend.nc; { // R12d: the server must not continue the work
-	case !s.idle && over && peekSocket(nc) == peekData:
+	switch nc := s.backend.Net; { // R12d: the server must not continue the work
+	case !s.idle && over && link.PeekSocket(nc) == link.PeekData:
 		_ = nc.SetReadDeadline(time.Now().Add(answerGrace))
 	default:
 		_ = nc.Close()
 	}
-	_ = s.client.nc.SetReadDeadline(past) // wakes an idle transaction or a file upload
+	_ = s.client.Net.SetReadDeadline(past) // wakes an idle transaction or a file upload
 	if !s.idle {
-		_ = s.client.nc.SetWriteDeadline(soon())
+		_ = s.client.Net.SetWriteDeadline(soon())
 	}
 }
 
@@ -155,20 +157,20 @@ func lapseReason(why error) string {
 
 // pastPacket relays or drops a client's packet and its continuations. It calls maySend before each
 // packet.
-func (s *session) pastPacket(h head) (seq byte, err error) {
+func (s *session) pastPacket(h link.Head) (seq byte, err error) {
 	c := &s.client
 	for {
 		if err := s.maySend(); err != nil {
-			return h.seq, err
+			return h.Seq, err
 		}
-		if err := c.skip(packet.HeaderSize + h.size); err != nil {
-			return h.seq, s.clientFault(err)
+		if err := c.Skip(packet.HeaderSize + h.Size); err != nil {
+			return h.Seq, s.clientFault(err)
 		}
-		if h.size < packet.MaxPayload {
-			return h.seq, nil
+		if h.Size < packet.MaxPayload {
+			return h.Seq, nil
 		}
-		if h, err = c.peek(0); err != nil {
-			return h.seq, s.clientFault(err)
+		if h, err = c.Peek(0); err != nil {
+			return h.Seq, s.clientFault(err)
 		}
 	}
 }

@@ -288,12 +288,12 @@ func TestLoadDataEndsWithTheLease(t *testing.T) {
 		if payload := c.packet(); payload[0] != packet.HeadLocalInfile {
 			t.Fatalf("got % x", payload)
 		}
-		if err := c.l.write(packet.AppendPacket(nil, 2, []byte("1\n"))); err != nil {
+		if err := c.l.Write(packet.AppendPacket(nil, 2, []byte("1\n"))); err != nil {
 			t.Fatal(err)
 		}
 		if !slow {
 			p.over(t)
-			_ = c.l.write(packet.AppendPacket(nil, 3, nil)) // the proxy may have closed by now
+			_ = c.l.Write(packet.AppendPacket(nil, 3, nil)) // the proxy may have closed by now
 		}
 		if r := c.result(); r.err == nil || r.err.Code != packet.CodeOutcomeUnknown {
 			t.Fatalf("slow %v: told %+v", slow, r)

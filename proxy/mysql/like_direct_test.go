@@ -17,8 +17,8 @@ func (c *rawClient) say(statement any) (answer string) {
 	if s, ok := statement.(prepared); ok {
 		c.send(packet.ComStmtPrepare, []byte(s.text)...)
 		id := u32(lastPrepared)
-		if h, err := c.l.peek(5); err == nil && onMySQL(c.t) {
-			id = slices.Clone(h.data[1:])
+		if h, err := c.l.Peek(5); err == nil && onMySQL(c.t) {
+			id = slices.Clone(h.Data[1:])
 		}
 		answer = c.answerTo(packet.ComStmtPrepare) + "; "
 		c.send(packet.ComStmtExecute, slices.Concat(id, []byte{0, 1, 0, 0, 0, 0, 1, 253, 0, byte(len(s.arg))}, []byte(s.arg))...)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -32,13 +34,13 @@ func (s *session) stmtLongData(cmd *command) error {
 	if st == nil || len(cmd.data) < 7 {
 		return s.skipCommand(cmd)
 	}
-	b := s.backend
+	b, on := s.backend, s.backend.Stmt(st.id)
 	// The server gets this piece only if it has all earlier pieces.
-	forward := b != nil && st.epoch == b.epoch && (st.longOn == b.epoch || len(st.long) == 0 && !st.longLost)
+	forward := on != nil && (st.longOn == on || len(st.long) == 0 && !st.longLost)
 	if forward {
-		st.longOn = b.epoch
+		st.longOn = on
 	} else {
-		st.longOn = 0
+		st.longOn = nil
 	}
 	x := &exchange{cmd: cmd, info: sqltext.InfoSession}
 	if size := cmd.size - 7; st.longLost || cmd.size == packet.MaxPayload || s.longBytes+size > s.srv.cfg.MaxLongDataBytes {
@@ -52,7 +54,7 @@ func (s *session) stmtLongData(cmd *command) error {
 	if !forward {
 		return s.skipCommand(cmd)
 	}
-	binary.LittleEndian.PutUint32(cmd.data[1:5], st.server)
+	binary.LittleEndian.PutUint32(cmd.data[1:5], on.ID)
 	return s.forwardLong(b, x)
 }
 
@@ -73,15 +75,15 @@ func (s *session) keepLong(st *stmt, x *exchange) error {
 
 // forwardLong relays the data. After a failure outside a transaction, the execution sends the data
 // again.
-func (s *session) forwardLong(b *backend, x *exchange) error {
+func (s *session) forwardLong(b *backend.Conn, x *exchange) error {
 	err := s.sendCommand(b, x)
 	if err == nil {
 		s.finishCommand(x.cmd)
 		return nil
 	}
-	var pass *passError
+	var pass *link.PassError
 	if errors.As(err, &pass) {
-		return fmt.Errorf("client: %w", pass.err)
+		return fmt.Errorf("client: %w", pass.Err)
 	}
 	inTx, whole := s.inTransaction(), x.cmd.complete
 	if lost := s.lost(inTx, err); lost != nil || !whole {
@@ -92,8 +94,9 @@ func (s *session) forwardLong(b *backend, x *exchange) error {
 }
 
 // resendLong sends a statement's long data to a connection that does not have it.
-func (s *session) resendLong(b *backend, st *stmt) error {
-	if st.longOn == b.epoch || len(st.long) == 0 && !st.longLost {
+func (s *session) resendLong(b *backend.Conn, st *stmt) error {
+	on := b.Stmt(st.id)
+	if st.longOn == on || len(st.long) == 0 && !st.longLost {
 		return nil
 	}
 	if st.longLost {
@@ -101,12 +104,12 @@ func (s *session) resendLong(b *backend, st *stmt) error {
 			"more than %d bytes of long data were sent while the statement had no server to keep them", s.srv.cfg.MaxLongDataBytes)
 	}
 	for _, d := range st.long {
-		payload := binary.LittleEndian.AppendUint32([]byte{packet.ComStmtSendLongData}, st.server)
+		payload := binary.LittleEndian.AppendUint32([]byte{packet.ComStmtSendLongData}, on.ID)
 		payload = append(payload, d.param[0], d.param[1])
-		if err := b.write(packet.AppendPackets(nil, append(payload, d.data...))); err != nil {
+		if err := b.Write(packet.AppendPackets(nil, append(payload, d.data...))); err != nil {
 			return fmt.Errorf("send long data again: %w", err)
 		}
 	}
-	st.longOn = b.epoch
+	st.longOn = on
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -449,7 +450,7 @@ func TestPingTellsOfLoss(t *testing.T) {
 			eventually(t, "the connection is closed", func() bool {
 				s.mu.Lock()
 				defer s.mu.Unlock()
-				return !quiet(s.backend.nc)
+				return !link.Quiet(s.backend.Net)
 			})
 			c.send(packet.ComPing)
 			r := c.result()

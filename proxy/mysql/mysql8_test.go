@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -46,7 +47,7 @@ func TestMySQLSessionOfAnOrdinaryAccountMoves(t *testing.T) {
 			p := newProxy(t, a.addr)
 			p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main"})
 			p.dir.setGroup(Group{Name: "main", Gate: p.gate, Flavor: api.FlavorMySQL, User: tt.account, Password: tt.account})
-			c, _ := logInWith(t, p.addr, func(p *loginParams) { p.database = "shop" })
+			c, _ := logInWith(t, p.addr, func(p *backend.Login) { p.Database = "shop" })
 			got := c.play(strings.Split(tt.script, "|"), func(step string) { p.event(t, step, a, b) })
 			sameOrClosed(t, got, rawResult{rows: [][]byte{append([]byte{byte(len(tt.want))}, tt.want...)}}, tt.closed)
 		})
@@ -66,7 +67,7 @@ func TestMySQLLoginWithAColdCache(t *testing.T) {
 		}
 	}
 	a.exec(t, "FLUSH LOCAL PRIVILEGES")
-	if err := (Dialer{TLS: &tls.Config{}}).Probe(t.Context(), a.addr, testUser, testPassword); !errors.Is(err, errUntrusted) {
+	if err := (Dialer{TLS: &tls.Config{}}).Probe(t.Context(), a.addr, testUser, testPassword); !errors.Is(err, backend.ErrUntrusted) {
 		t.Errorf("a server without a known CA: %v", err)
 	}
 	err := Probe(t.Context(), a.addr, testUser, "guess")

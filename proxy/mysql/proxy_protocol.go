@@ -42,35 +42,35 @@ func (srv *Server) balanced(peer net.Addr) bool {
 // the balancers' network can connect directly.
 func (s *session) readOrigin() error {
 	l := &s.client
-	if err := l.fill(len(originV2)); err != nil {
+	if err := l.Fill(len(originV2)); err != nil {
 		return fmt.Errorf("read handshake response: %w", err)
 	}
 	var size int
-	switch seen := l.buf[l.r:l.w]; {
+	switch seen := l.Unread(); {
 	case bytes.HasPrefix(seen, []byte(originV2)):
-		if err := l.fill(originV2Size); err != nil {
+		if err := l.Fill(originV2Size); err != nil {
 			return fmt.Errorf("read PROXY header: %w", err)
 		}
-		size = originV2Size + int(binary.BigEndian.Uint16(l.buf[l.r+originV2Size-2:]))
+		size = originV2Size + int(binary.BigEndian.Uint16(l.Unread()[originV2Size-2:]))
 		if size > maxOriginV2 {
 			return fmt.Errorf("%w: PROXY header of %d bytes", packet.ErrMalformed, size)
 		}
 	case bytes.HasPrefix(seen, []byte(originV1)):
-		for size = len(originV2); !bytes.HasSuffix(l.buf[l.r:l.r+size], []byte("\r\n")); size++ {
+		for size = len(originV2); !bytes.HasSuffix(l.Unread()[:size], []byte("\r\n")); size++ {
 			if size == maxOriginV1 {
 				return fmt.Errorf("%w: PROXY header without an end", packet.ErrMalformed)
 			}
-			if err := l.fill(size + 1); err != nil {
+			if err := l.Fill(size + 1); err != nil {
 				return fmt.Errorf("read PROXY header: %w", err)
 			}
 		}
 	default:
 		return nil
 	}
-	if err := l.fill(size); err != nil {
+	if err := l.Fill(size); err != nil {
 		return fmt.Errorf("read PROXY header: %w", err)
 	}
-	header, err := proxyproto.Read(bufio.NewReader(bytes.NewReader(l.buf[l.r : l.r+size])))
+	header, err := proxyproto.Read(bufio.NewReader(bytes.NewReader(l.Unread()[:size])))
 	if err != nil {
 		return fmt.Errorf("PROXY header: %w", err)
 	}
@@ -79,7 +79,7 @@ func (s *session) readOrigin() error {
 		s.remote = source.String()
 		s.mu.Unlock()
 	}
-	return l.skip(size)
+	return l.Skip(size)
 }
 
 // ParseNetworks reads a list of networks and addresses.

@@ -5,13 +5,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
 // rawClient speaks the protocol packet by packet, for what no driver does.
 type rawClient struct {
 	t    *testing.T
-	l    link
+	l    link.Link
 	caps uint32
 	id   uint32 // connection id told by the server
 	salt []byte
@@ -22,8 +24,8 @@ const rawCaps = capAdvertised &^ (packet.CapConnectWithDB | packet.CapSessionTra
 // raw logs in to address with the given capabilities.
 func raw(t *testing.T, address string, caps uint32) *rawClient {
 	t.Helper()
-	nc, res, err := Dialer{}.dial(t.Context(), address, loginParams{user: testUser, password: testPassword,
-		caps: caps, database: "shop", collation: 45, maxPacket: 1 << 24})
+	nc, res, err := Dialer{}.dial(t.Context(), address, backend.Login{User: testUser, Password: testPassword,
+		Caps: caps, Database: "shop", Collation: 45, MaxPacket: 1 << 24})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,13 +33,13 @@ func raw(t *testing.T, address string, caps uint32) *rawClient {
 	if err := nc.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	return &rawClient{t: t, l: link{nc: nc}, caps: res.caps, id: res.threadID}
+	return &rawClient{t: t, l: link.Link{Net: nc}, caps: res.Caps, id: res.ThreadID}
 }
 
 // send writes one command.
 func (c *rawClient) send(code byte, body ...byte) {
 	c.t.Helper()
-	if err := c.l.write(packet.AppendPackets(nil, append([]byte{code}, body...))); err != nil {
+	if err := c.l.Write(packet.AppendPackets(nil, append([]byte{code}, body...))); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -45,7 +47,7 @@ func (c *rawClient) send(code byte, body ...byte) {
 // packet reads one payload.
 func (c *rawClient) packet() []byte {
 	c.t.Helper()
-	p, _, err := c.l.readPayload(1 << 26)
+	p, _, err := c.l.ReadPayload(1 << 26)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -181,7 +183,7 @@ func u32(v uint32) []byte { return binary.LittleEndian.AppendUint32(nil, v) }
 // dropped waits for the server to close the connection, and fails the test if it sends something first.
 func (c *rawClient) dropped() {
 	c.t.Helper()
-	if p, _, err := c.l.readPayload(1 << 20); err == nil {
+	if p, _, err := c.l.ReadPayload(1 << 20); err == nil {
 		c.t.Fatalf("the connection is still open and says % x", p)
 	}
 }

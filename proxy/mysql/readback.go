@@ -3,6 +3,7 @@ package mysql
 import (
 	"bytes"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -32,7 +33,7 @@ func (x *exchange) asksAboutLast() bool {
 // ROW_COUNT().
 func (s *session) readBack() error {
 	b, keys := s.backend, s.unread
-	if len(keys) == 0 || b == nil || !quiet(b.nc) {
+	if len(keys) == 0 || b == nil || !link.Quiet(b.Net) {
 		return nil // loseBackend pins a session with unread variables
 	}
 	inTx := s.inTransaction()

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -28,12 +29,12 @@ func TestReadOfASeveredPrimaryIsRepeated(t *testing.T) {
 		t.Errorf("a switch that severs nothing: %+v", st)
 	}
 	old, _, _ := p.gate.Current()
-	b := &backend{primary: old}
-	if b.severed(p.gate) {
+	b := &backend.Conn{Primary: old}
+	if b.Severed(p.gate) {
 		t.Error("nothing was severed")
 	}
 	p.gate.Sever()
-	if _, b.opened = p.gate.Severed(); b.severed(p.gate) {
+	if _, b.Opened = p.gate.Severed(); b.Severed(p.gate) {
 		t.Error("what was opened since is not severed")
 	}
 	p.open(t, f.addr)
@@ -77,7 +78,7 @@ func TestHeldSessionKeepsItsConnection(t *testing.T) {
 // TestSeveredIsAboutOneReign: the same server, promoted again, is another primary.
 func TestSeveredIsAboutOneReign(t *testing.T) {
 	p := newProxy(t, "")
-	if p.gate.Sever(); (&backend{}).severed(p.gate) {
+	if p.gate.Sever(); (&backend.Conn{}).Severed(p.gate) {
 		t.Error("a gate without a primary severs")
 	}
 	p.open(t, "a:1")
@@ -85,14 +86,14 @@ func TestSeveredIsAboutOneReign(t *testing.T) {
 	p.gate.Hold()
 	p.gate.Sever()
 	again.Generation++
-	if (&backend{primary: again}).severed(p.gate) {
+	if (&backend.Conn{Primary: again}).Severed(p.gate) {
 		t.Error("a later reign is severed")
 	}
 	if err := p.gate.SetPrimary(gate.Primary{Address: "b:1", Generation: 9}); err != nil {
 		t.Fatal(err)
 	}
 	again.Generation--
-	if !(&backend{primary: again}).severed(p.gate) {
+	if !(&backend.Conn{Primary: again}).Severed(p.gate) {
 		t.Error("the severed reign is not, with another primary")
 	}
 }

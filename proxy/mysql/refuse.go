@@ -86,12 +86,12 @@ func (s *session) skipCommand(cmd *command) error {
 		return nil
 	}
 	if !cmd.complete {
-		if err := s.client.readWithin(s.srv.cfg.ReadTimeout); err != nil {
+		if err := s.client.ReadWithin(s.srv.cfg.ReadTimeout); err != nil {
 			return err
 		}
 	}
 	cmd.raw = nil
-	seq, err := s.client.skipPacket(cmd.head)
+	seq, err := s.client.SkipPacket(cmd.head())
 	cmd.seq = seq
 	if err != nil {
 		return fmt.Errorf("read command: %w", err)

@@ -82,7 +82,7 @@ func TestRefusedStatementThatOthersCountOn(t *testing.T) {
 						burst = packet.AppendPacket(burst, 0, append([]byte{packet.ComQuery}, "INSERT INTO halves VALUES (2)"...))
 						burst = packet.AppendPacket(burst, 0, append([]byte{packet.ComQuery}, "COMMIT"...))
 					}
-					if err := c.l.write(burst); err != nil {
+					if err := c.l.Write(burst); err != nil {
 						t.Fatal(err)
 					}
 					e := c.result().err
@@ -130,7 +130,7 @@ func TestFencedBegin(t *testing.T) {
 			for _, query := range []string{tt.first, "INSERT INTO halves VALUES (1)", "ROLLBACK"} {
 				burst = packet.AppendPacket(burst, 0, append([]byte{packet.ComQuery}, query...))
 			}
-			if err := c.l.write(burst); err != nil {
+			if err := c.l.Write(burst); err != nil {
 				t.Fatal(err)
 			}
 			if tt.goesOn {

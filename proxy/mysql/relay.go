@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -29,7 +31,7 @@ type exchange struct {
 	stmt     *stmt             // of the COM_STMT_ commands
 	prepares *sqltext.Analysis // of the text of a COM_STMT_PREPARE
 	body     []byte            // whole packets that replace the client's bytes
-	read     func(s *session, b *backend, x *exchange) error
+	read     func(s *session, b *backend.Conn, x *exchange) error
 
 	tries    int
 	fenced   time.Time // time of the first refusal by a read-only server
@@ -50,17 +52,17 @@ func (x *exchange) repeatable() bool {
 }
 
 // relayResults passes on the answer to a COM_QUERY or COM_STMT_EXECUTE: one result after the other.
-func relayResults(s *session, b *backend, x *exchange) error {
+func relayResults(s *session, b *backend.Conn, x *exchange) error {
 	for {
-		h, err := b.peek(peekFirst)
+		h, err := b.Peek(peekFirst)
 		if err != nil {
 			return err
 		}
 		x.began = true
-		if h.size == 0 {
+		if h.Size == 0 {
 			return fmt.Errorf("%w: empty answer", packet.ErrMalformed)
 		}
-		switch h.data[0] {
+		switch h.Data[0] {
 		case packet.HeadOK:
 			err = s.relayEnd(b, x, h, packet.ParseOK)
 		case packet.HeadERR:
@@ -80,21 +82,21 @@ func relayResults(s *session, b *backend, x *exchange) error {
 }
 
 // step passes the packet h on.
-func (s *session) step(b *backend, x *exchange, h head) (err error) {
-	x.seq, err = b.skipPacket(h)
+func (s *session) step(b *backend.Conn, x *exchange, h link.Head) (err error) {
+	x.seq, err = b.SkipPacket(h)
 	return err
 }
 
 // relayEnd checks the ticket, relays the packet that ends a result, and records its status.
-func (s *session) relayEnd(b *backend, x *exchange, h head, parse func([]byte) (packet.OK, error)) error {
-	ok, err := parse(h.data)
+func (s *session) relayEnd(b *backend.Conn, x *exchange, h link.Head, parse func([]byte) (packet.OK, error)) error {
+	ok, err := parse(h.Data)
 	if err != nil {
 		return err
 	}
 	if x.mayHaveCommitted(ok) && s.kills.take() {
 		return errCommitHit
 	}
-	isOK := h.data[0] == packet.HeadOK
+	isOK := h.Data[0] == packet.HeadOK
 	if err := s.confirm(b, x, ok, !isOK); err != nil {
 		return err
 	}
@@ -103,12 +105,12 @@ func (s *session) relayEnd(b *backend, x *exchange, h head, parse func([]byte) (
 			return err
 		}
 	}
-	if ok.Status&packet.StatusStateChanged != 0 && b.tracks() {
+	if ok.Status&packet.StatusStateChanged != 0 && b.Tracks() {
 		if h, err = s.takeChanges(b, x, h); err != nil {
 			return err
 		}
 	}
-	if !isOK && b.caps&packet.CapDeprecateEOF == 0 {
+	if !isOK && b.Caps&packet.CapDeprecateEOF == 0 {
 		s.expectReport(b, x)
 	} else {
 		s.state.reportDue = false
@@ -122,7 +124,7 @@ func (s *session) relayEnd(b *backend, x *exchange, h head, parse func([]byte) (
 	}
 	if ok.InsertID != 0 {
 		s.state.setInsertID(ok.InsertID)
-		if b.tracks() {
+		if b.Tracks() {
 			s.state.left.made(sqltext.LeftReportedID)
 		}
 	}
@@ -136,12 +138,12 @@ func (s *session) relayEnd(b *backend, x *exchange, h head, parse func([]byte) (
 
 // relayERR relays an ERR packet, which ends the answer. If the connection of a repeatable command
 // was killed, relayERR returns a connection failure instead.
-func (s *session) relayERR(b *backend, x *exchange) error {
-	h, err := b.peek(peekFirst)
+func (s *session) relayERR(b *backend.Conn, x *exchange) error {
+	h, err := b.Peek(peekFirst)
 	if err != nil {
 		return err
 	}
-	e, err := packet.ParseERR(h.data)
+	e, err := packet.ParseERR(h.Data)
 	if err != nil {
 		return err
 	}
@@ -152,12 +154,12 @@ func (s *session) relayERR(b *backend, x *exchange) error {
 	}
 	if first && s.waitsForFence(x, e) {
 		// The read-only server did not execute the statement.
-		b.passTo(nil)
-		if _, err := b.skipPacket(h); err != nil {
+		b.PassTo(nil)
+		if _, err := b.SkipPacket(h); err != nil {
 			return err
 		}
-		b.settle()
-		b.busy = false
+		b.Settle()
+		b.Busy = false
 		return s.fenced(b, x)
 	}
 	x.err = e
@@ -165,10 +167,10 @@ func (s *session) relayERR(b *backend, x *exchange) error {
 }
 
 // relayRows passes on a result set, from the packet with the number of columns on.
-func (s *session) relayRows(b *backend, x *exchange, h head) error {
-	columns, n, err := packet.ReadLenenc(h.data)
-	if err != nil || columns > maxColumns || n != h.size {
-		return fmt.Errorf("%w: result set that starts with % x", packet.ErrMalformed, h.data[:min(len(h.data), 9)])
+func (s *session) relayRows(b *backend.Conn, x *exchange, h link.Head) error {
+	columns, n, err := packet.ReadLenenc(h.Data)
+	if err != nil || columns > maxColumns || n != h.Size {
+		return fmt.Errorf("%w: result set that starts with % x", packet.ErrMalformed, h.Data[:min(len(h.Data), 9)])
 	}
 	if err := s.step(b, x, h); err != nil {
 		return err
@@ -176,19 +178,19 @@ func (s *session) relayRows(b *backend, x *exchange, h head) error {
 	if err := s.relayPackets(b, x, int(columns)); err != nil {
 		return err
 	}
-	if b.caps&packet.CapDeprecateEOF == 0 {
-		h, err := b.peek(peekRow)
+	if b.Caps&packet.CapDeprecateEOF == 0 {
+		h, err := b.Peek(peekRow)
 		if err != nil {
 			return err
 		}
-		eof, err := packet.ParseEOF(h.data)
+		eof, err := packet.ParseEOF(h.Data)
 		if err != nil {
 			return err
 		}
 		if eof.Status&packet.StatusCursorExists != 0 { // the rows are fetched later
 			return s.relayEnd(b, x, h, packet.ParseEOF)
 		}
-		if eof.Status&packet.StatusStateChanged != 0 && b.tracks() {
+		if eof.Status&packet.StatusStateChanged != 0 && b.Tracks() {
 			if h, err = s.takeChanges(b, x, h); err != nil {
 				return err
 			}
@@ -201,23 +203,23 @@ func (s *session) relayRows(b *backend, x *exchange, h head) error {
 }
 
 // relayFetched passes on rows up to the packet that ends them.
-func relayFetched(s *session, b *backend, x *exchange) error {
-	deprecated := b.caps&packet.CapDeprecateEOF != 0
+func relayFetched(s *session, b *backend.Conn, x *exchange) error {
+	deprecated := b.Caps&packet.CapDeprecateEOF != 0
 	for {
-		h, err := b.peek(peekRow)
+		h, err := b.Peek(peekRow)
 		if err != nil {
 			return err
 		}
 		x.began = true
-		if h.size == 0 {
+		if h.Size == 0 {
 			return fmt.Errorf("%w: empty row", packet.ErrMalformed)
 		}
 		switch {
-		case h.data[0] == packet.HeadERR:
+		case h.Data[0] == packet.HeadERR:
 			return s.relayERR(b, x)
-		case h.data[0] == packet.HeadEOF && deprecated && h.size < packet.MaxPayload:
+		case h.Data[0] == packet.HeadEOF && deprecated && h.Size < packet.MaxPayload:
 			return s.relayEnd(b, x, h, packet.ParseOK)
-		case h.data[0] == packet.HeadEOF && !deprecated && h.size < 9:
+		case h.Data[0] == packet.HeadEOF && !deprecated && h.Size < 9:
 			return s.relayEnd(b, x, h, packet.ParseEOF)
 		}
 		if err := s.step(b, x, h); err != nil {
@@ -227,9 +229,9 @@ func relayFetched(s *session, b *backend, x *exchange) error {
 }
 
 // relayPackets passes on n packets whose content does not matter.
-func (s *session) relayPackets(b *backend, x *exchange, n int) error {
+func (s *session) relayPackets(b *backend.Conn, x *exchange, n int) error {
 	for range n {
-		h, err := b.peek(0)
+		h, err := b.Peek(0)
 		if err != nil {
 			return err
 		}
@@ -241,23 +243,23 @@ func (s *session) relayPackets(b *backend, x *exchange, n int) error {
 }
 
 // relayFields passes on the answer to a COM_FIELD_LIST: columns up to an EOF.
-func relayFields(s *session, b *backend, x *exchange) error { return relayFetched(s, b, x) }
+func relayFields(s *session, b *backend.Conn, x *exchange) error { return relayFetched(s, b, x) }
 
 // relayOne passes on an answer of one packet: OK, EOF, ERR, or the text of COM_STATISTICS.
-func relayOne(s *session, b *backend, x *exchange) error {
-	h, err := b.peek(peekFirst)
+func relayOne(s *session, b *backend.Conn, x *exchange) error {
+	h, err := b.Peek(peekFirst)
 	if err != nil {
 		return err
 	}
 	x.began = true
 	switch {
-	case h.size > 0 && h.data[0] == packet.HeadERR:
+	case h.Size > 0 && h.Data[0] == packet.HeadERR:
 		return s.relayERR(b, x)
-	case h.size > 0 && h.data[0] == packet.HeadOK:
+	case h.Size > 0 && h.Data[0] == packet.HeadOK:
 		return s.relayEnd(b, x, h, packet.ParseOK)
-	case h.size > 0 && h.size < 9 && h.data[0] == packet.HeadEOF:
+	case h.Size > 0 && h.Size < 9 && h.Data[0] == packet.HeadEOF:
 		parse := packet.ParseEOF
-		if b.caps&packet.CapDeprecateEOF != 0 {
+		if b.Caps&packet.CapDeprecateEOF != 0 {
 			parse = packet.ParseOK
 		}
 		return s.relayEnd(b, x, h, parse)
@@ -267,31 +269,31 @@ func relayOne(s *session, b *backend, x *exchange) error {
 
 // relayInfile relays a request for a local file, then the file's packets up to the empty packet.
 // The caller reads the server's result.
-func (s *session) relayInfile(b *backend, x *exchange, request head) error {
+func (s *session) relayInfile(b *backend.Conn, x *exchange, request link.Head) error {
 	if err := s.step(b, x, request); err != nil {
 		return err
 	}
-	if err := b.pass(); err != nil {
+	if err := b.Pass(); err != nil {
 		return err
 	}
 	s.finishCommand(x.cmd)
 	c := &s.client
-	c.passTo(&b.link)
-	defer c.passTo(nil)
+	c.PassTo(&b.Link)
+	defer c.PassTo(nil)
 	defer s.awaiting.Store(s.awaiting.Swap(false)) // the file's last bytes may still be on their way to the server
 	for {
-		if err := c.readWithin(s.srv.cfg.ReadTimeout); err != nil {
-			return &passError{err}
+		if err := c.ReadWithin(s.srv.cfg.ReadTimeout); err != nil {
+			return &link.PassError{Err: err}
 		}
-		h, err := c.peek(0)
+		h, err := c.Peek(0)
 		if err != nil {
 			return s.clientFault(err)
 		}
 		if x.seq, err = s.pastPacket(h); err != nil { // R12b: each chunk, and the empty packet that ends them
 			return err
 		}
-		if h.size == 0 {
-			return swapSides(c.pass())
+		if h.Size == 0 {
+			return swapSides(c.Pass())
 		}
 	}
 }
@@ -299,14 +301,14 @@ func (s *session) relayInfile(b *backend, x *exchange, request head) error {
 // swapSides converts an error of the direction from client to server. Callers take a passError for
 // the client's fault, and any other error for the server's.
 func swapSides(err error) error {
-	var pass *passError
+	var pass *link.PassError
 	switch {
 	case err == nil:
 		return nil
 	case errors.As(err, &pass):
-		return pass.err
+		return pass.Err
 	default:
-		return &passError{err}
+		return &link.PassError{Err: err}
 	}
 }
 
@@ -324,7 +326,7 @@ func (s *session) applyEffects(x *exchange, effects []sqltext.Effect) {
 // finishCommand consumes the client's command if it is still in the buffer.
 func (s *session) finishCommand(cmd *command) {
 	if cmd.raw != nil && cmd.complete {
-		_ = s.client.skip(len(cmd.raw)) // in the buffer: cannot fail
+		_ = s.client.Skip(len(cmd.raw)) // in the buffer: cannot fail
 		cmd.raw = nil
 	}
 }

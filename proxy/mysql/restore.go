@@ -6,34 +6,32 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
-const (
-	maxCaptured     = 64 // variables read back after one statement
-	maxCapturedSize = 1 << 20
-)
+const maxCaptured = 64 // variables read back after one statement
 
 // restore gives a new connection the session's state.
-func (s *session) restore(b *backend) error {
-	if err := b.readWithin(s.srv.cfg.Dialer.Timeout); err != nil {
+func (s *session) restore(b *backend.Conn) error {
+	if err := b.ReadWithin(s.srv.cfg.Dialer.Timeout); err != nil {
 		return err
 	}
 	if err := s.align(b); err != nil { // first, because the replayed texts were quoted for these flags
 		return err
 	}
 	texts := s.state.replay()
-	if s.connected && (s.status^b.status)&packet.StatusAutocommit != 0 {
+	if s.connected && (s.status^b.Status)&packet.StatusAutocommit != 0 {
 		texts = append(texts, setAutocommit(s.autocommit()))
 	}
 	var err error
 	if len(s.stmts) > 0 {
-		if b.loginSettings, err = readSettings(b); err != nil {
+		if b.LoginSettings, err = readSettings(b); err != nil {
 			return fmt.Errorf("restore session: %w", err)
 		}
 	}
-	text, err := runAll(b, texts)
+	text, err := b.RunAll(texts)
 	if e, refused := errors.AsType[*packet.Error](err); refused {
 		return errUnmovable(s.group.Name, fmt.Sprintf("%q failed: %v", sqltext.Abbreviate(text), e))
 	}
@@ -43,53 +41,10 @@ func (s *session) restore(b *backend) error {
 	return nil
 }
 
-// runAll sends statements that return no rows, in one write, and reads all answers. It returns the first statement that the server
-// refused, with a *packet.Error. After any other error the connection is unusable.
-func runAll(b *backend, texts []string) (refused string, first error) {
-	if len(texts) == 0 {
-		return "", nil
-	}
-	var out []byte
-	for _, text := range texts {
-		out = packet.AppendQuery(out, b.caps, text)
-	}
-	if err := b.write(out); err != nil {
-		return texts[0], err
-	}
-	defer b.settle()
-	for _, text := range texts {
-		payload, _, err := b.readPayload(packet.MaxLoginPacket)
-		if err != nil {
-			return text, err
-		}
-		if len(payload) > 0 && payload[0] == packet.HeadERR {
-			if first == nil {
-				refused, first = text, serverError(payload)
-			}
-			continue
-		}
-		ok, err := packet.ParseOK(payload)
-		if err != nil {
-			return text, err
-		}
-		b.status = ok.Status & sessionFlags
-	}
-	return refused, first
-}
-
-// serverError reads an ERR packet.
-func serverError(payload []byte) error {
-	e, err := packet.ParseERR(payload)
-	if err != nil {
-		return brokenAnswer(err)
-	}
-	return e
-}
-
 // capture reads variables whose assignment cannot be replayed, such as @a := @a + 1. It returns
 // only connection errors. An unknown variable is skipped. Any other unreadable variable pins the
 // session.
-func (s *session) capture(b *backend, keys []string) error {
+func (s *session) capture(b *backend.Conn, keys []string) error {
 	if len(keys) > maxCaptured {
 		s.state.pin(tooMuchState)
 		return nil
@@ -119,19 +74,19 @@ func (s *session) capture(b *backend, keys []string) error {
 }
 
 // readVariable asks the server for a variable's value and returns the statement that sets it.
-func (s *session) readVariable(b *backend, key string) (string, error) {
+func (s *session) readVariable(b *backend.Conn, key string) (string, error) {
 	name := "@@session." + sqltext.QuoteName(key)
 	if key[0] == '@' {
 		name = userVariable(key)
 	}
 	query := "SELECT " + name + ",HEX(" + name + "),CHARSET(" + name + "),COLLATION(" + name + ") LIMIT 1" // overrides sql_select_limit
-	if err := b.readWithin(s.questionTimeout(b)); err != nil {
+	if err := b.ReadWithin(s.questionTimeout(b)); err != nil {
 		return "", err
 	}
-	if err := b.write(packet.AppendQuery(nil, b.caps, query)); err != nil {
+	if err := b.Write(packet.AppendQuery(nil, b.Caps, query)); err != nil {
 		return "", err
 	}
-	kind, row, err := readSingleRow(b)
+	kind, row, err := b.ReadSingleRow()
 	if err != nil {
 		return "", err
 	}

@@ -75,7 +75,7 @@ func TestLoadDataStopsWithItsPrimary(t *testing.T) {
 	}
 	chunk := func(seq byte, data string) {
 		t.Helper()
-		if err := c.l.write(packet.AppendPacket(nil, seq, []byte(data))); err != nil {
+		if err := c.l.Write(packet.AppendPacket(nil, seq, []byte(data))); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -104,7 +104,7 @@ func TestHeldWriteOfAGoneClientIsNotExecuted(t *testing.T) {
 	p.gate.Hold()
 	c.send(packet.ComQuery, []byte("INSERT INTO gone VALUES (1)")...)
 	eventually(t, "held", func() bool { n, _ := p.gate.Held(); return n == 1 })
-	c.l.nc.Close()
+	c.l.Net.Close()
 	primary, _, _ := p.gate.Current()
 	if err := p.gate.Open(primary, forever); err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -60,11 +61,11 @@ func (sc scope) visit(current string) (there, back []string) {
 }
 
 // prepareInScope prepares a statement again, in the scope of its first preparation. Then it puts the session's own scope back.
-func (s *session) prepareInScope(b *backend, st *stmt) error {
-	b.passTo(nil)
+func (s *session) prepareInScope(b *backend.Conn, st *stmt) error {
+	b.PassTo(nil)
 	there, back := st.scope.visit(s.state.db)
 	if current := s.state.scope().settings; s.state.scopeUnknown || !slices.Equal(st.scope.settings, current) {
-		if b.loginSettings == "" {
+		if b.LoginSettings == "" {
 			return packet.Errorf(packet.CodeUnknownError, packet.StateGeneral,
 				"The statement was prepared with another sql_mode or character set, which cannot be restored: prepare the statement again")
 		}
@@ -75,29 +76,29 @@ func (s *session) prepareInScope(b *backend, st *stmt) error {
 			}
 			current = []string{now}
 		}
-		login := []string{b.loginSettings}
+		login := []string{b.LoginSettings}
 		there, back = slices.Concat(login, st.scope.settings, there), slices.Concat(login, current, back)
 	}
-	_, err := runAll(b, there)
+	_, err := b.RunAll(there)
 	if err == nil {
 		err = s.prepareAgain(b, st)
 	}
 	if _, refused := errors.AsType[*packet.Error](err); err != nil && !refused {
 		return err
 	}
-	if text, err := runAll(b, back); err != nil {
+	if text, err := b.RunAll(back); err != nil {
 		return fmt.Errorf("%s: %v", text, err) // not wrapped: the connection must be closed, even if the server only refused
 	}
 	return err
 }
 
 // readSettings returns the statement that restores a connection's current sql_mode and character sets.
-func readSettings(b *backend) (string, error) {
+func readSettings(b *backend.Conn) (string, error) {
 	const query = "SELECT HEX(@@sql_mode),@@character_set_client,@@collation_connection,IFNULL(@@character_set_results,'NULL') LIMIT 1"
-	if err := b.write(packet.AppendQuery(nil, b.caps, query)); err != nil {
+	if err := b.Write(packet.AppendQuery(nil, b.Caps, query)); err != nil {
 		return "", err
 	}
-	_, row, err := readSingleRow(b)
+	_, row, err := b.ReadSingleRow()
 	if err != nil {
 		return "", err
 	}

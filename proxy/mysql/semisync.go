@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -55,19 +57,19 @@ func committing(state string) bool {
 
 // awaitKillable returns no error once a KILL of thread would end no commit's wait. If the account
 // does not see the thread, no commit of the server may be stalled.
-func (b *backend) awaitKillable(ctx context.Context, thread uint32, timeout time.Duration) (seen bool, _ error) {
-	if !b.mariaDB {
+func awaitKillable(ctx context.Context, b *backend.Conn, thread uint32, timeout time.Duration) (seen bool, _ error) {
+	if !b.MariaDB {
 		return false, nil
 	}
 	giveUp := time.Now().Add(commitPatience)
 	for before := ""; ; {
-		if err := b.readWithin(timeout); err != nil {
+		if err := b.ReadWithin(timeout); err != nil {
 			return false, err
 		}
-		if err := b.write(packet.AppendQuery(nil, b.caps, fmt.Sprintf(commitQuery, thread))); err != nil {
+		if err := b.Write(packet.AppendQuery(nil, b.Caps, fmt.Sprintf(commitQuery, thread))); err != nil {
 			return false, err
 		}
-		_, row, err := readSingleRow(b)
+		_, row, err := b.ReadSingleRow()
 		if e := (*packet.Error)(nil); errors.As(err, &e) {
 			return false, packet.Errorf(packet.CodeUnknownError, packet.StateGeneral, "KILL was not sent: the server does not say whether a commit waits: %v", e)
 		} else if err != nil {
@@ -115,16 +117,16 @@ func (s *session) killedThread(x *exchange) (thread uint32, kills bool) {
 }
 
 // performSparingCommits is perform, except that it refuses a KILL that might end a commit's wait.
-func (s *session) performSparingCommits(ctx context.Context, b *backend, x *exchange) error {
+func (s *session) performSparingCommits(ctx context.Context, b *backend.Conn, x *exchange) error {
 	thread, kills := s.killedThread(x)
 	if !kills {
 		return s.perform(b, x)
 	}
 	x.seq = x.cmd.seq
-	seen, err := b.awaitKillable(ctx, thread, s.srv.cfg.ReadTimeout)
+	seen, err := awaitKillable(ctx, b, thread, s.srv.cfg.ReadTimeout)
 	if e := (*packet.Error)(nil); errors.As(err, &e) {
 		if err := s.skipCommand(x.cmd); err != nil {
-			return &passError{err}
+			return &link.PassError{Err: err}
 		}
 		x.seq = x.cmd.seq
 	}
@@ -132,7 +134,7 @@ func (s *session) performSparingCommits(ctx context.Context, b *backend, x *exch
 		return err
 	}
 	if seen {
-		if target := s.srv.sessionOn(b.primary.Address, thread); target != nil {
+		if target := s.srv.sessionOn(b.Primary.Address, thread); target != nil {
 			done := target.kills.begin()
 			defer func() { done(x.sent && x.err == nil) }()
 		}
@@ -145,7 +147,7 @@ func (srv *Server) sessionOn(address string, thread uint32) *session {
 	for _, s := range srv.all() {
 		s.mu.Lock()
 		b := s.backend
-		uses := b != nil && b.threadID == thread && b.primary.Address == address
+		uses := b != nil && b.ThreadID == thread && b.Primary.Address == address
 		s.mu.Unlock()
 		if uses {
 			return s

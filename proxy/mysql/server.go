@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/newcomers"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -131,18 +132,20 @@ func (srv *Server) unlisten(ln net.Listener) {
 	_ = ln.Close() // closed already, unless accepting failed
 }
 
+// idleBufferSize is what a client's link keeps between commands. Most commands fit.
+const idleBufferSize = 1 << 10
+
 // welcome starts a client's session or refuses the client. At the limit, an unfinished login of
 // the source with the most is closed, so that silent connections cannot keep clients out.
 func (srv *Server) welcome(nc net.Conn) {
 	srv.stats.accepted.Add(1)
 	if tc, ok := nc.(*net.TCPConn); ok {
-		if err := tc.SetKeepAliveConfig(keepAlive); err != nil {
+		if err := tc.SetKeepAliveConfig(link.KeepAlive); err != nil {
 			srv.cfg.Logger.Debug("cannot enable keep-alive", "client", nc.RemoteAddr().String(), "error", err)
 		}
 	}
 	s := &session{srv: srv, log: srv.cfg.Logger, remote: remoteOf(nc), local: nc.RemoteAddr().Network() == "unix", salt: packet.NewSalt(),
-		client: link{nc: prompt(nc), small: make([]byte, idleBufferSize)}}
-	s.client.buf = s.client.small
+		client: link.New(link.Prompt(nc), idleBufferSize)}
 	var silent *session
 	source := newcomers.Source(nc.RemoteAddr())
 	srv.mu.Lock()

@@ -17,6 +17,8 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -80,8 +82,8 @@ func TestPlugins(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer nc.Close()
-		l := link{nc: nc}
-		payload, _, err := l.readPayload(1 << 16)
+		l := link.Link{Net: nc}
+		payload, _, err := l.ReadPayload(1 << 16)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,13 +92,13 @@ func TestPlugins(t *testing.T) {
 			t.Fatalf("greeting %+v, %v", g, err)
 		}
 		r := packet.HandshakeResponse{Caps: rawCaps, User: testUser, Plugin: tt.named, Auth: make([]byte, 32), Collation: 45}
-		if err := l.write(packet.AppendPacket(nil, 1, packet.AppendHandshakeResponse(nil, r))); err != nil {
+		if err := l.Write(packet.AppendPacket(nil, 1, packet.AppendHandshakeResponse(nil, r))); err != nil {
 			t.Fatal(err)
 		}
-		login := authentication{password: password}
-		status, err := login.run(&l)
-		if want := map[bool]string{true: packet.PluginCachingSHA2, false: packet.PluginNative}[tt.named == packet.PluginCachingSHA2]; login.plugin != want {
-			t.Errorf("who names %q logs in with %s, want %s", tt.named, login.plugin, want)
+		login := backend.Authentication{Password: password}
+		status, err := login.Run(&l)
+		if want := map[bool]string{true: packet.PluginCachingSHA2, false: packet.PluginNative}[tt.named == packet.PluginCachingSHA2]; login.Plugin != want {
+			t.Errorf("who names %q logs in with %s, want %s", tt.named, login.Plugin, want)
 		}
 		var e *packet.Error
 		switch {

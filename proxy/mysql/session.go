@@ -15,8 +15,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
-	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // session serves one client in one goroutine. mu guards the fields below it, which other goroutines
@@ -25,7 +26,7 @@ type session struct {
 	srv    *Server
 	log    hclog.Logger
 	id     uint32 // connection id told to the client
-	client link
+	client link.Link
 	remote string
 	local  bool   // over a unix socket, which needs no TLS
 	salt   []byte // of the latest challenge
@@ -47,14 +48,14 @@ type session struct {
 	greeted   uint16 // status in the greeting
 	belief    belief // how the client still acts on greeted
 	connected bool   // a server connection was opened since the login or reset
-	epochs    uint64 // server connections opened
+	worked    bool   // a server has accepted the session's account
 	state     sessionState
 	unread    []string // variables that readBack has still to read
 	stmts     map[uint32]*stmt
 	lastStmt  uint32        // latest statement id issued
 	latest    uint32        // id from the latest COM_STMT_PREPARE; 0: it failed
 	longBytes int           // of all statements' long data
-	next      *backend      // opened ahead of a move
+	next      *backend.Conn // opened ahead of a move
 	aborted   *packet.Error // answers the next command after an idle transaction was aborted
 
 	unverified  bool // verify has something to compare
@@ -75,7 +76,7 @@ type session struct {
 	ahead   chan struct{}           // closed after ask; nil: nobody has woken the session
 	stop    stopReason              // set by other goroutines
 	killing bool                    // a KILL is in flight, so the command is not retried
-	backend *backend                // nil: none open
+	backend *backend.Conn           // nil: none open
 	ticket  *gate.Ticket            // nil: nothing in flight
 	lapsed  error                   // giveUp's reason, until the ticket is released
 	kept    bool                    // an OK is kept until there is a lease again
@@ -104,31 +105,6 @@ var (
 	errStopped     = errors.New("session was stopped")
 	errQueryKilled = errors.New("query was killed")
 )
-
-// backend is the session's connection to a server.
-type backend struct {
-	link
-	primary  gate.Primary
-	threadID uint32
-	epoch    uint64 // number among the session's server connections, from 1
-	caps     uint32
-	extended uint32
-	status   uint16  // sessionFlags after the login, or after the proxy's own latest statement
-	welcome  welcome // of the login
-	deserted bool    // the server was told that the client has gone; guarded by the session's mu
-	busy     bool    // between the first byte of a command and the last of its answer
-	opened   lease.Instant
-	mariaDB  bool
-	mysql8   bool     // MySQL 8 or later. The proxy tracks no sessions on a server that is neither
-	witness  *witness // nil: the server's OK needs no confirmation
-	tracking tracking
-	values   []string // that missedUnnamed has found on this connection
-
-	loginSettings string // restores sql_mode and character sets as after the login; read only for a session with prepared statements
-}
-
-// tracks reports whether the proxy uses the server's session trackers.
-func (b *backend) tracks() bool { return b.mariaDB || b.mysql8 }
 
 // run serves the client until it leaves.
 func (s *session) run(ctx context.Context) {
@@ -172,17 +148,21 @@ func (s *session) close() {
 	s.dropNext()
 	s.release()
 	s.mu.Lock()
-	s.client.close()
+	s.client.Close()
 	s.mu.Unlock()
 	s.srv.remove(s)
 }
 
 // command is the buffered part of a client's command.
 type command struct {
-	head
+	size     int // of the first packet's payload
+	seq      byte
+	data     []byte // start of the payload
 	raw      []byte // header and data
 	complete bool   // all of it is in the buffer
 }
+
+func (c *command) head() link.Head { return link.Head{Size: c.size, Seq: c.seq, Data: c.data} }
 
 func (c *command) code() byte { return c.data[0] }
 
@@ -191,8 +171,8 @@ func (c *command) body() []byte { return c.data[1:] }
 
 // nextCommand waits for a command, which stays in the buffer until it is consumed.
 func (s *session) nextCommand() (command, error) {
-	s.client.settle()
-	if s.client.w-s.client.r < packet.HeaderSize {
+	s.client.Settle()
+	if len(s.client.Unread()) < packet.HeaderSize {
 		if err := s.awaitClient(); err != nil {
 			return command{}, err
 		}
@@ -201,24 +181,24 @@ func (s *session) nextCommand() (command, error) {
 	} else {
 		s.abandon()
 	}
-	h, err := s.client.peek(0)
+	h, err := s.client.Peek(0)
 	if err != nil {
 		return command{}, fmt.Errorf("read command: %w", err)
 	}
-	want := min(h.size, s.srv.cfg.MaxBufferedBytes)
-	if s.client.w-s.client.r < packet.HeaderSize+want {
-		if err := s.client.readWithin(s.srv.cfg.ReadTimeout); err != nil {
+	want := min(h.Size, s.srv.cfg.MaxBufferedBytes)
+	if len(s.client.Unread()) < packet.HeaderSize+want {
+		if err := s.client.ReadWithin(s.srv.cfg.ReadTimeout); err != nil {
 			return command{}, err
 		}
 	}
-	if h, err = s.client.peek(want); err != nil {
+	if h, err = s.client.Peek(want); err != nil {
 		return command{}, fmt.Errorf("read command: %w", err)
 	}
-	if h.size == 0 || h.seq != 0 {
-		return command{}, fmt.Errorf("%w: command of %d bytes with sequence id %d", packet.ErrMalformed, h.size, h.seq)
+	if h.Size == 0 || h.Seq != 0 {
+		return command{}, fmt.Errorf("%w: command of %d bytes with sequence id %d", packet.ErrMalformed, h.Size, h.Seq)
 	}
-	raw := s.client.buf[s.client.r : s.client.r+packet.HeaderSize+len(h.data)]
-	return command{head: h, raw: raw, complete: len(h.data) == h.size && h.size < packet.MaxPayload}, nil
+	raw := s.client.Unread()[:packet.HeaderSize+len(h.Data)]
+	return command{size: h.Size, seq: h.Seq, data: h.Data, raw: raw, complete: len(h.Data) == h.Size && h.Size < packet.MaxPayload}, nil
 }
 
 // awaitClient waits for the first bytes of a command, or for a stop. Meanwhile it handles giveUp
@@ -226,7 +206,7 @@ func (s *session) nextCommand() (command, error) {
 func (s *session) awaitClient() error {
 	for {
 		s.abandon()
-		if err := s.client.readWithin(s.srv.cfg.IdleTimeout); err != nil {
+		if err := s.client.ReadWithin(s.srv.cfg.IdleTimeout); err != nil {
 			return err
 		}
 		s.mu.Lock()
@@ -248,12 +228,12 @@ func (s *session) awaitClient() error {
 			}
 		}
 		s.mu.Unlock()
-		err := s.client.fill(packet.HeaderSize)
+		err := s.client.Fill(packet.HeaderSize)
 		s.mu.Lock()
 		s.idle = false
 		stop, lapsed, ahead := s.stop, s.lapsed, s.ahead
 		if s.ahead = nil; ahead != nil {
-			s.client.readBy = time.Time{} // wake has set another deadline
+			s.client.ReadBy = time.Time{} // wake has set another deadline
 		}
 		s.mu.Unlock()
 		if ahead != nil {
@@ -299,19 +279,19 @@ func (s *session) end(reason stopReason) {
 	if reason == stopDrain {
 		switch {
 		case s.user.Name == "": // not logged in yet
-			_ = s.client.nc.SetDeadline(past)
+			_ = s.client.Net.SetDeadline(past)
 		case s.idle && s.ticket == nil:
-			_ = s.client.nc.SetReadDeadline(past)
+			_ = s.client.Net.SetReadDeadline(past)
 		}
 		return
 	}
 	if s.backend != nil {
-		_ = s.backend.nc.Close()
+		_ = s.backend.Net.Close()
 	}
 	if s.idle {
-		_ = s.client.nc.SetReadDeadline(past)
+		_ = s.client.Net.SetReadDeadline(past)
 	} else {
-		_ = s.client.nc.SetDeadline(soon())
+		_ = s.client.Net.SetDeadline(soon())
 	}
 }
 
@@ -324,11 +304,11 @@ func (s *session) autocommit() bool { return s.status&packet.StatusAutocommit !=
 
 // setBackend replaces the server connection. If the session was aborted, setBackend closes b and
 // reports false.
-func (s *session) setBackend(b *backend) bool {
+func (s *session) setBackend(b *backend.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stop != stopNone && s.stop != stopDrain {
-		b.close()
+		b.Close()
 		return false
 	}
 	s.backend = b
@@ -344,7 +324,7 @@ func (s *session) loseBackend() {
 	b := s.backend
 	s.backend = nil
 	s.mu.Unlock()
-	b.close()
+	b.Close()
 	s.srv.stats.backends.Add(-1)
 	s.status &^= packet.StatusInTrans
 	s.state.left.lose(s.state.left.present)
@@ -358,8 +338,8 @@ func (s *session) loseBackend() {
 // leaveBackend sends COM_QUIT before closing, so that the server counts no aborted connection. A
 // busy connection gets no COM_QUIT, because the bytes would become part of the command.
 func (s *session) leaveBackend() {
-	if b := s.backend; b != nil && !b.busy {
-		b.quit()
+	if b := s.backend; b != nil && !b.Busy {
+		b.Quit()
 	}
 	s.loseBackend()
 }
@@ -367,7 +347,7 @@ func (s *session) leaveBackend() {
 // dropNext closes the connection that was opened ahead of a move.
 func (s *session) dropNext() {
 	if s.next != nil {
-		s.next.close()
+		s.next.Close()
 		s.next = nil
 	}
 }
@@ -398,9 +378,9 @@ func (s *session) release() {
 	s.ticket = nil
 	if s.lapsed != nil { // also replace giveUp's deadlines
 		s.lapsed = nil
-		s.client.readBy, s.client.writeBy = time.Time{}, time.Time{}
+		s.client.ReadBy, s.client.WriteBy = time.Time{}, time.Time{}
 		if s.backend != nil {
-			s.backend.readBy = time.Time{}
+			s.backend.ReadBy = time.Time{}
 		}
 	}
 	s.mu.Unlock()
@@ -411,11 +391,11 @@ func (s *session) release() {
 // sendError answers the client with an error. seq is that of the packet before.
 func (s *session) sendError(seq byte, e *packet.Error) error {
 	s.srv.stats.errors.Add(1)
-	return s.client.write(packet.AppendPacket(nil, seq+1, packet.AppendERR(nil, e)))
+	return s.client.Write(packet.AppendPacket(nil, seq+1, packet.AppendERR(nil, e)))
 }
 
 // sendOK answers the client with a plain OK.
 func (s *session) sendOK(seq byte) error {
 	s.belief = belief{}
-	return s.client.write(packet.AppendPacket(nil, seq+1, packet.AppendOK(nil, s.status)))
+	return s.client.Write(packet.AppendPacket(nil, seq+1, packet.AppendOK(nil, s.status)))
 }

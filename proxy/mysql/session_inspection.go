@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -48,7 +50,7 @@ func (s *session) ask() error {
 			s.state.left.lose(sqltext.LeftWarnings)
 		}
 	}
-	if s.state.left.present&sqltext.LeftInsertID != 0 && s.backend != nil && quiet(s.backend.nc) {
+	if s.state.left.present&sqltext.LeftInsertID != 0 && s.backend != nil && link.Quiet(s.backend.Net) {
 		s.unread = append(s.unread, insertIDKey)
 		s.state.setInsertID(0)
 	}
@@ -56,7 +58,7 @@ func (s *session) ask() error {
 		return err
 	}
 	b := s.backend
-	if s.state.unseen == "" || s.tied() || b == nil || s.inTransaction() || !quiet(b.nc) {
+	if s.state.unseen == "" || s.tied() || b == nil || s.inTransaction() || !link.Quiet(b.Net) {
 		return nil
 	}
 	s.state.left.lose(sqltext.LeftWarnings) // a query of tables clears them
@@ -82,8 +84,8 @@ func (s *session) ask() error {
 }
 
 // questionTimeout bounds the wait for an answer about the session. A severed primary may be dead.
-func (s *session) questionTimeout(b *backend) time.Duration {
-	if b.severed(s.group.Gate) {
+func (s *session) questionTimeout(b *backend.Conn) time.Duration {
+	if b.Severed(s.group.Gate) {
 		return leavingTimeout
 	}
 	return s.srv.cfg.ReadTimeout
@@ -108,9 +110,9 @@ type inspection struct {
 }
 
 // examine inspects the session, and pins it if it has unmovable state.
-func (s *session) examine(b *backend) (inspection, error) {
+func (s *session) examine(b *backend.Conn) (inspection, error) {
 	inspect := s.inspectMariaDB
-	if b.mysql8 {
+	if b.MySQL8 {
 		inspect = s.inspectMySQL
 	}
 	found, err := inspect(b)
@@ -148,8 +150,8 @@ func (s *session) examine(b *backend) (inspection, error) {
 }
 
 // inspectMariaDB asks a MariaDB server about the session.
-func (s *session) inspectMariaDB(b *backend) (found inspection, err error) {
-	row, err := b.queryRow(examineQuery, 4, s.questionTimeout(b))
+func (s *session) inspectMariaDB(b *backend.Conn) (found inspection, err error) {
+	row, err := b.QueryRow(examineQuery, 4, s.questionTimeout(b))
 	if err != nil {
 		return found, err
 	}
@@ -232,7 +234,7 @@ func answered(done chan struct{}) bool {
 func (s *session) wake() chan struct{} {
 	if s.ahead == nil {
 		s.ahead = make(chan struct{})
-		_ = s.client.nc.SetReadDeadline(past)
+		_ = s.client.Net.SetReadDeadline(past)
 	}
 	return s.ahead
 }

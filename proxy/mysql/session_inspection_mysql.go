@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -30,15 +32,15 @@ AND VARIABLE_NAME NOT IN ('autocommit','session_track_state_change','session_tra
 )
 
 // inspectMySQL asks a MySQL server about the session.
-func (s *session) inspectMySQL(b *backend) (found inspection, err error) {
+func (s *session) inspectMySQL(b *backend.Conn) (found inspection, err error) {
 	timeout := s.questionTimeout(b)
-	if err := b.readWithin(timeout); err != nil {
+	if err := b.ReadWithin(timeout); err != nil {
 		return found, err
 	}
 	if err := s.pingForStatus(b); err != nil { // collects a report that no packet has carried yet
 		return found, err
 	}
-	row, err := b.queryRow(mysqlSessionQuery, 3, timeout)
+	row, err := b.QueryRow(mysqlSessionQuery, 3, timeout)
 	if err != nil {
 		return found, err
 	}
@@ -49,7 +51,7 @@ func (s *session) inspectMySQL(b *backend) (found inspection, err error) {
 	if found.db = string(row[1]); found.locks > 0 {
 		return found, nil
 	}
-	counters, err := b.query(mysqlCountersQuery, 2, timeout)
+	counters, err := b.Query(mysqlCountersQuery, 2, timeout)
 	if err != nil {
 		return found, err
 	}
@@ -74,7 +76,7 @@ func (s *session) inspectMySQL(b *backend) (found inspection, err error) {
 			s.state.keep("role", "SET ROLE "+string(row[2]))
 		}
 	}
-	settings, err := b.query(mysqlSettingsQuery, 1, timeout)
+	settings, err := b.Query(mysqlSettingsQuery, 1, timeout)
 	if err != nil {
 		return found, err
 	}
@@ -86,8 +88,8 @@ func (s *session) inspectMySQL(b *backend) (found inspection, err error) {
 
 // findUserVariables adds the session's user variables. If the server does not list them, the session moves with those that its own
 // statements have named, unless the tracker has reported a hidden change.
-func (s *session) findUserVariables(b *backend, found *inspection) error {
-	row, err := b.queryRow(mysqlThreadQuery, 1, s.questionTimeout(b))
+func (s *session) findUserVariables(b *backend.Conn, found *inspection) error {
+	row, err := b.QueryRow(mysqlThreadQuery, 1, s.questionTimeout(b))
 	if _, refused := errors.AsType[*packet.Error](err); err != nil && !refused {
 		return err
 	}
@@ -117,19 +119,19 @@ func (s *session) findUserVariables(b *backend, found *inspection) error {
 }
 
 // listUserVariables asks for a thread's user variables on a connection of the host group's account.
-func (s *session) listUserVariables(b *backend, thread string) ([][][]byte, error) {
+func (s *session) listUserVariables(b *backend.Conn, thread string) ([][][]byte, error) {
 	id, err := strconv.ParseUint(thread, 10, 64)
 	if err != nil || s.group.User == "" {
 		return nil, errors.New("performance_schema does not know the session, or the host group has no account")
 	}
 	ctx, cancel := context.WithTimeout(s.srv.ctx, s.questionTimeout(b))
 	defer cancel()
-	nc, res, err := s.srv.cfg.Dialer.dial(ctx, b.primary.Address, s.srv.loginParams(User{Name: s.group.User, Password: s.group.Password, HostGroup: s.group.Name}))
+	nc, res, err := s.srv.cfg.Dialer.dial(ctx, b.Primary.Address, s.srv.loginParams(User{Name: s.group.User, Password: s.group.Password, HostGroup: s.group.Name}))
 	if err != nil {
 		return nil, err
 	}
-	own := &backend{link: link{nc: nc, writeTimeout: s.srv.cfg.WriteTimeout}, caps: res.caps}
-	defer own.close()
-	defer own.quit()
-	return own.query(fmt.Sprintf(mysqlVariablesQuery, id, maxRows+1), 1, s.srv.cfg.Dialer.Timeout) // too many are an error
+	own := &backend.Conn{Link: link.Link{Net: nc, WriteTimeout: s.srv.cfg.WriteTimeout}, Caps: res.Caps}
+	defer own.Close()
+	defer own.Quit()
+	return own.Query(fmt.Sprintf(mysqlVariablesQuery, id, backend.MaxRows+1), 1, s.srv.cfg.Dialer.Timeout) // too many are an error
 }

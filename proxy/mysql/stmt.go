@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -17,16 +19,14 @@ type stmt struct {
 	info    sqltext.Analysis
 	scope   scope
 	params  int
-	epoch   uint64 // of the server connection that knows the statement; 0: none
-	server  uint32 // id on that connection
-	types   []byte // of the parameters, as the client last sent them
-	typesOn uint64 // epoch of the connection that last received the types
+	types   []byte        // of the parameters, as the client last sent them
+	typesOn *backend.Stmt // the preparation that last received the types
 
 	long      []longData
 	longBytes int
-	longOn    uint64 // epoch of the connection that has all of long
-	longLost  bool   // more long data came than is kept
-	cursor    bool   // rows are still to be fetched
+	longOn    *backend.Stmt // the preparation that has all of long
+	longLost  bool          // more long data came than is kept
+	cursor    bool          // rows are still to be fetched
 }
 
 // unmovable returns the reason why the statement prevents a move, or "".
@@ -53,31 +53,32 @@ func (s *session) stmtPrepare(ctx context.Context, cmd *command) error {
 	if cmd.complete {
 		st.text = append([]byte{}, cmd.body()...)
 	}
-	return s.exchange(ctx, &exchange{cmd: cmd, info: sqltext.InfoSession, prepares: &st.info, read: func(s *session, b *backend, x *exchange) error {
+	return s.exchange(ctx, &exchange{cmd: cmd, info: sqltext.InfoSession, prepares: &st.info, read: func(s *session, b *backend.Conn, x *exchange) error {
 		return s.relayPrepared(b, x, st)
 	}})
 }
 
 // relayPrepared passes on the answer to a COM_STMT_PREPARE, with the proxy's id in it.
-func (s *session) relayPrepared(b *backend, x *exchange, st *stmt) error {
-	h, err := b.peek(peekFirst)
+func (s *session) relayPrepared(b *backend.Conn, x *exchange, st *stmt) error {
+	h, err := b.Peek(peekFirst)
 	if err != nil {
 		return err
 	}
 	x.began = true
-	if h.size > 0 && h.data[0] == packet.HeadERR {
+	if h.Size > 0 && h.Data[0] == packet.HeadERR {
 		return s.relayERR(b, x)
 	}
-	var columns int
-	if st.params, columns, err = st.prepared(b, h); err != nil {
+	on, err := backend.ParsePrepared(h.Data)
+	if err != nil {
 		return err
 	}
-	st.id, st.scope = s.newStmtID(), s.state.scope()
-	binary.LittleEndian.PutUint32(h.data[1:5], st.id)
+	st.id, st.params, st.scope = s.newStmtID(), on.Params, s.state.scope()
+	b.Keep(st.id, on)
+	binary.LittleEndian.PutUint32(h.Data[1:5], st.id)
 	if err := s.step(b, x, h); err != nil {
 		return err
 	}
-	if err := s.relayPackets(b, x, definitions(b, st.params)+definitions(b, columns)); err != nil {
+	if err := s.relayPackets(b, x, b.Definitions(st.params)+b.Definitions(on.Columns)); err != nil {
 		return err
 	}
 	if s.stmts == nil {
@@ -96,23 +97,6 @@ func (s *session) newStmtID() uint32 {
 			return id
 		}
 	}
-}
-
-// prepared records the statement's id on b, and returns the counts from the server's answer.
-func (st *stmt) prepared(b *backend, h head) (params, columns int, err error) {
-	if len(h.data) < 9 || h.data[0] != packet.HeadOK {
-		return 0, 0, fmt.Errorf("%w: answer to prepare of %d bytes", packet.ErrMalformed, h.size)
-	}
-	st.epoch, st.server = b.epoch, binary.LittleEndian.Uint32(h.data[1:5])
-	return int(binary.LittleEndian.Uint16(h.data[7:9])), int(binary.LittleEndian.Uint16(h.data[5:7])), nil
-}
-
-// definitions is how many packets describe n parameters or columns.
-func definitions(b *backend, n int) int {
-	if n > 0 && b.caps&packet.CapDeprecateEOF == 0 {
-		return n + 1 // an EOF ends them
-	}
-	return n
 }
 
 // lastPrepared is the id by which MariaDB's clients name their latest prepared statement. These
@@ -159,7 +143,7 @@ func (s *session) stmtCommand(ctx context.Context, cmd *command) error {
 	case packet.ComStmtReset:
 		x.read = relayOne
 		st.dropLong(s)
-		if s.backend == nil || st.epoch != s.backend.epoch { // unknown to the server: nothing to reset there
+		if s.backend.Stmt(st.id) == nil { // unknown to the server: nothing to reset there
 			st.cursor = false
 			s.finishCommand(cmd)
 			return s.sendOK(cmd.seq)
@@ -172,7 +156,7 @@ func (s *session) stmtCommand(ctx context.Context, cmd *command) error {
 		st.cursor = st.cursor && x.err == nil && x.last.Status&packet.StatusLastRowSent == 0
 	} else {
 		st.cursor = x.err == nil && x.last.Status&packet.StatusCursorExists != 0
-		if executes(cmd) && !x.sent && st.longOn != 0 {
+		if executes(cmd) && !x.sent && st.longOn != nil {
 			s.closeOnServer(st) // the server still has long data that the client considers consumed
 		}
 		st.dropLong(s)
@@ -182,30 +166,27 @@ func (s *session) stmtCommand(ctx context.Context, cmd *command) error {
 
 // closeOnServer makes the server forget a statement, which is prepared again when it is used.
 func (s *session) closeOnServer(st *stmt) {
-	if b := s.backend; b != nil && st.epoch == b.epoch {
-		// A dead connection is noticed by the next command that needs it.
-		_ = b.closeStatement(st.server)
-	}
-	st.epoch = 0
+	s.backend.Forget(st.id)
 }
 
 // dropLong forgets the long data: the server does so after each execution and reset.
 func (st *stmt) dropLong(s *session) {
 	s.longBytes -= st.longBytes
-	st.long, st.longBytes, st.longLost, st.longOn = nil, 0, false, 0
+	st.long, st.longBytes, st.longLost, st.longOn = nil, 0, false, nil
 }
 
 // prepareExecution prepares the statement on b if necessary, and writes the server's id into the
 // command.
-func (s *session) prepareExecution(b *backend, x *exchange) error {
+func (s *session) prepareExecution(b *backend.Conn, x *exchange) error {
 	st := x.stmt
 	x.body = nil // of a try on another connection
-	if st.epoch != b.epoch {
+	if b.Stmt(st.id) == nil {
 		if err := s.prepareInScope(b, st); err != nil {
 			return err
 		}
 	}
-	binary.LittleEndian.PutUint32(x.cmd.data[1:5], st.server)
+	on := b.Stmt(st.id)
+	binary.LittleEndian.PutUint32(x.cmd.data[1:5], on.ID)
 	if !executes(x.cmd) {
 		return nil
 	}
@@ -217,8 +198,8 @@ func (s *session) prepareExecution(b *backend, x *exchange) error {
 	case !ok: // no parameters, or malformed: the server reports the error
 	case layout.Bound:
 		st.types = append(st.types[:0], layout.Types...)
-		st.typesOn = b.epoch
-	case st.typesOn != b.epoch && st.types != nil && layout.Count == st.params:
+		st.typesOn = on
+	case st.typesOn != on && st.types != nil && layout.Count == st.params:
 		if !x.cmd.complete {
 			// Inserting the types shifts all packet boundaries, so the whole command is needed.
 			if err := s.readWhole(x); err != nil {
@@ -226,19 +207,19 @@ func (s *session) prepareExecution(b *backend, x *exchange) error {
 			}
 		}
 		x.body = packet.AppendPackets(nil, packet.InsertTypes(x.cmd.data, layout, st.types))
-		st.typesOn = b.epoch
+		st.typesOn = on
 	}
 	return nil
 }
 
 // readWhole reads a command that is longer than the buffer into memory.
 func (s *session) readWhole(x *exchange) error {
-	if err := s.client.readWithin(s.srv.cfg.ReadTimeout); err != nil {
-		return &passError{err}
+	if err := s.client.ReadWithin(s.srv.cfg.ReadTimeout); err != nil {
+		return &link.PassError{Err: err}
 	}
-	whole, seq, err := s.client.readPayload(s.srv.cfg.MaxPacketBytes)
+	whole, seq, err := s.client.ReadPayload(s.srv.cfg.MaxPacketBytes)
 	if err != nil {
-		return &passError{err}
+		return &link.PassError{Err: err}
 	}
 	x.cmd.data, x.cmd.raw, x.cmd.complete = whole, nil, true
 	x.seq, x.cmd.seq = seq, seq
@@ -247,40 +228,41 @@ func (s *session) readWhole(x *exchange) error {
 
 // prepareAgain prepares a statement on a new connection. It returns a *MySQLError if the server
 // refuses.
-func (s *session) prepareAgain(b *backend, st *stmt) error {
-	if err := b.write(packet.AppendPackets(nil, append([]byte{packet.ComStmtPrepare}, st.text...))); err != nil {
+func (s *session) prepareAgain(b *backend.Conn, st *stmt) error {
+	if err := b.Write(packet.AppendPackets(nil, append([]byte{packet.ComStmtPrepare}, st.text...))); err != nil {
 		return fmt.Errorf("prepare again: %w", err)
 	}
-	h, err := b.peek(peekFirst)
+	h, err := b.Peek(peekFirst)
 	if err != nil {
 		return fmt.Errorf("prepare again: %w", err)
 	}
-	if h.size > 0 && h.data[0] == packet.HeadERR {
-		e, err := packet.ParseERR(h.data)
+	if h.Size > 0 && h.Data[0] == packet.HeadERR {
+		e, err := packet.ParseERR(h.Data)
 		if err != nil {
 			return err
 		}
-		if _, err := b.skipPacket(h); err != nil {
+		if _, err := b.SkipPacket(h); err != nil {
 			return err
 		}
-		b.settle()
+		b.Settle()
 		return e
 	}
-	params, columns, err := st.prepared(b, h)
+	on, err := backend.ParsePrepared(h.Data)
 	if err != nil {
 		return err
 	}
-	for n := 1 + definitions(b, params) + definitions(b, columns); n > 0; n-- {
-		if h, err = b.peek(0); err != nil {
+	for n := 1 + b.Definitions(on.Params) + b.Definitions(on.Columns); n > 0; n-- {
+		if h, err = b.Peek(0); err != nil {
 			return fmt.Errorf("prepare again: %w", err)
 		}
-		if _, err := b.skipPacket(h); err != nil {
+		if _, err := b.SkipPacket(h); err != nil {
 			return fmt.Errorf("prepare again: %w", err)
 		}
 	}
-	if st.params != params {
-		s.closeOnServer(st)
-		return packet.Errorf(packet.CodeUnknownError, packet.StateGeneral, "prepared on another server the statement has %d parameters, and had %d", params, st.params)
+	b.Keep(st.id, on)
+	if st.params != on.Params {
+		b.Forget(st.id)
+		return packet.Errorf(packet.CodeUnknownError, packet.StateGeneral, "prepared on another server the statement has %d parameters, and had %d", on.Params, st.params)
 	}
 	s.srv.stats.reprepared.Add(1)
 	return nil

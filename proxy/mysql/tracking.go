@@ -3,125 +3,57 @@ package mysql
 import (
 	"cmp"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
-// tracking holds the session trackers of a server connection.
-type tracking struct {
-	proxy  packet.Trackers // turned on by the proxy
-	client packet.Trackers // on without the proxy; valid while proxy is not empty
-}
-
-const (
-	trackTransactions = packet.TrackTransaction | packet.TrackCharacteristics
-
-	// trackersQuery reads the client's own trackers. Binary results ignore character_set_results.
-	trackersQuery = "SELECT BINARY @@session_track_state_change,BINARY @@session_track_transaction_info,0,0 LIMIT 1"
-)
-
 // trackersFor returns the trackers that the proxy needs during a command.
-func (s *session) trackersFor(b *backend, x *exchange) packet.Trackers {
+func (s *session) trackersFor(b *backend.Conn, x *exchange) packet.Trackers {
 	switch info := x.info; {
-	case !b.tracks(), info.SeesTrackers:
+	case !b.Tracks(), info.SeesTrackers:
 		return 0
-	case b.mysql8 && info.Reads&sqltext.LeftWarnings != 0: // there, a SET clears the warnings
-		return b.tracking.proxy
+	case b.MySQL8 && info.Reads&sqltext.LeftWarnings != 0: // there, a SET clears the warnings
+		return b.Tracking.Proxy
 	case info.Class < sqltext.ClassRead, len(s.unread) > 0,
 		info.Reads&sqltext.LeftCounts != 0, info.Unseen != "" && s.changedRows: // a SET would change ROW_COUNT()
-		return b.tracking.proxy
+		return b.Tracking.Proxy
 	case info.Opaque && info.Unseen != "":
-		return packet.TrackState | trackTransactions
+		return packet.TrackState | backend.TrackTransactions
 	}
-	return b.tracking.proxy | packet.TrackState
-}
-
-// sendTrackers changes the proxy's trackers to want. The command follows at once, and readTrackers
-// then reads the answers.
-func (b *backend) sendTrackers(want packet.Trackers) error {
-	t := b.tracking
-	if want == t.proxy {
-		return nil
-	}
-	var out []byte
-	if t.proxy == 0 {
-		out = packet.AppendQuery(out, b.caps, trackersQuery)
-	}
-	on := want
-	if want == 0 {
-		on = t.client
-	}
-	set := "SET session_track_state_change=OFF"
-	if on&packet.TrackState != 0 {
-		set = "SET session_track_state_change=ON"
-	}
-	switch {
-	case (want^t.proxy)&trackTransactions == 0:
-	case on&packet.TrackCharacteristics != 0:
-		set += ",session_track_transaction_info=CHARACTERISTICS"
-	case on&packet.TrackTransaction != 0:
-		set += ",session_track_transaction_info=STATE"
-	default:
-		set += ",session_track_transaction_info=OFF"
-	}
-	return b.write(packet.AppendQuery(out, b.caps, set))
-}
-
-// readTrackers consumes the answers to sendTrackers. After a refused SET, the next command tries again.
-func (b *backend) readTrackers(want packet.Trackers) error {
-	t := &b.tracking
-	if want == t.proxy {
-		return nil
-	}
-	if t.proxy == 0 {
-		_, row, err := readSingleRow(b)
-		if _, refused := errors.AsType[*packet.Error](err); err != nil && !refused {
-			return err
-		}
-		if err == nil {
-			t.client = map[string]packet.Trackers{"STATE": packet.TrackTransaction, "CHARACTERISTICS": trackTransactions}[string(row[1])]
-			if on := string(row[0]); on == "1" || on == "ON" {
-				t.client |= packet.TrackState
-			}
-		}
-	}
-	payload, _, err := b.readPayload(packet.MaxLoginPacket)
-	if len(payload) > 0 && payload[0] == packet.HeadOK {
-		t.proxy = want
-	}
-	return err
+	return b.Tracking.Proxy | packet.TrackState
 }
 
 // takeChanges records the session changes that the OK or EOF packet h reports. It removes from the
 // packet what the client did not ask for.
-func (s *session) takeChanges(b *backend, x *exchange, h head) (head, error) {
-	t := b.tracking
-	hidden := t.proxy &^ t.client
-	if h.size == 5 { // an EOF packet has the flag alone
-		if t.client&trackTransactions == 0 && (x.stmt == nil || x.stmt.scope.db == s.state.db) {
-			s.changed(x, packet.Changes{From: t.proxy & packet.TrackState})
+func (s *session) takeChanges(b *backend.Conn, x *exchange, h link.Head) (link.Head, error) {
+	t := b.Tracking
+	hidden := t.Proxy &^ t.Client
+	if h.Size == 5 { // an EOF packet has the flag alone
+		if t.Client&backend.TrackTransactions == 0 && (x.stmt == nil || x.stmt.scope.db == s.state.db) {
+			s.changed(x, packet.Changes{From: t.Proxy & packet.TrackState})
 		}
-		if hidden != 0 && t.client == 0 {
-			binary.LittleEndian.PutUint16(h.data[3:], binary.LittleEndian.Uint16(h.data[3:])&^packet.StatusStateChanged)
+		if hidden != 0 && t.Client == 0 {
+			binary.LittleEndian.PutUint16(h.Data[3:], binary.LittleEndian.Uint16(h.Data[3:])&^packet.StatusStateChanged)
 		}
 		return h, nil
 	}
 	if s.caps&packet.CapSessionTrack == 0 {
 		hidden = packet.TrackAll
 	}
-	if h.size == packet.MaxPayload {
+	if h.Size == packet.MaxPayload {
 		return h, fmt.Errorf("%w: OK packet of 16 MiB", packet.ErrMalformed)
 	}
-	h, err := b.peek(h.size)
+	h, err := b.Peek(h.Size)
 	if err != nil {
 		return h, err
 	}
-	changes, payload, err := packet.CutChanges(h.data, hidden)
+	changes, payload, err := packet.CutChanges(h.Data, hidden)
 	if err != nil {
 		return h, err
 	}
@@ -129,7 +61,7 @@ func (s *session) takeChanges(b *backend, x *exchange, h head) (head, error) {
 	if hidden == 0 {
 		return h, nil
 	}
-	return b.shorten(h, payload), nil
+	return b.Shorten(h, payload), nil
 }
 
 // changed records the reported changes that the statement's text does not explain.
@@ -158,13 +90,13 @@ func (s *sessionState) changeUnseen() {
 }
 
 // expectReport notes that a statement has ended in an ERR or EOF packet. MySQL reports its changes with the next OK.
-func (s *session) expectReport(b *backend, x *exchange) {
-	s.state.reportDue = s.state.reportDue || b.mysql8 && x.info.Unseen != ""
+func (s *session) expectReport(b *backend.Conn, x *exchange) {
+	s.state.reportDue = s.state.reportDue || b.MySQL8 && x.info.Unseen != ""
 }
 
 // noteReports presumes a change by a routine that MySQL's tracker has not watched.
-func (s *session) noteReports(b *backend, x *exchange) {
-	if b.mysql8 && x.info.Unseen != "" && b.tracking.proxy&packet.TrackState == 0 {
+func (s *session) noteReports(b *backend.Conn, x *exchange) {
+	if b.MySQL8 && x.info.Unseen != "" && b.Tracking.Proxy&packet.TrackState == 0 {
 		s.state.changeUnseen()
 	}
 }

@@ -57,7 +57,7 @@ func (p *testProxy) event(t *testing.T, step string, from, to *mariadb) {
 	}
 	switch step {
 	case "rollback":
-		if err := p.gate.Open(p.all()[0].backend.primary, forever); err != nil {
+		if err := p.gate.Open(p.all()[0].backend.Primary, forever); err != nil {
 			t.Fatal(err)
 		}
 	case "switch", "crash":

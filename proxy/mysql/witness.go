@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -41,8 +43,8 @@ type witness struct {
 	asking bool      // a goroutine runs answer, and owns the fields below
 	used   time.Time
 
-	conn  *backend  // nil: none open
-	since time.Time // the process behind conn has been the server at least from then on
+	conn  *backend.Conn // nil: none open
+	since time.Time     // the process behind conn has been the server at least from then on
 }
 
 // question is shared by all sessions that joined it before it was sent.
@@ -128,10 +130,10 @@ func (w *witness) connect(user User) error {
 	if err != nil {
 		return err
 	}
-	b := &backend{link: link{nc: nc, writeTimeout: w.srv.cfg.WriteTimeout}, caps: res.caps}
+	b := &backend.Conn{Link: link.Link{Net: nc, WriteTimeout: w.srv.cfg.WriteTimeout}, Caps: res.Caps}
 	row, err := w.query(b, uptimeQuery, 1)
 	if err != nil {
-		b.close()
+		b.Close()
 		return err
 	}
 	w.hangUp()
@@ -145,9 +147,9 @@ func (w *witness) connect(user User) error {
 }
 
 // query returns the first row of an answer, or nil. It ends with the Server.
-func (w *witness) query(b *backend, text string, columns int) ([][]byte, error) {
-	defer context.AfterFunc(w.srv.ctx, func() { _ = b.nc.Close() })()
-	rows, err := b.query(text, columns, w.srv.cfg.ReadTimeout)
+func (w *witness) query(b *backend.Conn, text string, columns int) ([][]byte, error) {
+	defer context.AfterFunc(w.srv.ctx, func() { _ = b.Net.Close() })()
+	rows, err := b.Query(text, columns, w.srv.cfg.ReadTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("ask %s for its status: %w", w.address, err)
 	}
@@ -159,19 +161,19 @@ func (w *witness) query(b *backend, text string, columns int) ([][]byte, error) 
 
 func (w *witness) hangUp() {
 	if w.conn != nil {
-		w.conn.quit()
-		w.conn.close()
+		w.conn.Quit()
+		w.conn.Close()
 		w.conn = nil
 	}
 }
 
 // dismissWitnesses closes the connections of witnesses that have rested for linger, unless a session is on their server.
-func (srv *Server) dismissWitnesses(needed map[*witness]bool, linger time.Duration) {
+func (srv *Server) dismissWitnesses(needed map[string]bool, linger time.Duration) {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
 	for _, w := range srv.witnesses {
 		w.mu.Lock()
-		if !w.asking && !needed[w] && time.Since(w.used) >= linger {
+		if !w.asking && !needed[w.address] && time.Since(w.used) >= linger {
 			w.hangUp()
 		}
 		w.mu.Unlock()
@@ -179,9 +181,9 @@ func (srv *Server) dismissWitnesses(needed map[*witness]bool, linger time.Durati
 }
 
 // summonWitness gives a new connection its witness. A server without room for the witness thus delays a statement before it is sent.
-func (s *session) summonWitness(ctx context.Context, b *backend) error {
-	b.witness = s.srv.witnessOf(b.primary.Address)
-	q := b.witness.join(s.user)
+func (s *session) summonWitness(ctx context.Context, b *backend.Conn) error {
+	b.Witnessed = true
+	q := s.srv.witnessOf(b.Primary.Address).join(s.user)
 	select {
 	case <-q.done:
 		return q.err
@@ -191,11 +193,11 @@ func (s *session) summonWitness(ctx context.Context, b *backend) error {
 }
 
 // confirm returns nil if the packet that ends a result stands for no commit, or for one that a shutdown has not released.
-func (s *session) confirm(b *backend, x *exchange, ok packet.OK, rows bool) error {
-	if b.witness == nil || !s.wrote || x.info == sqltext.InfoSession || !x.mayHaveEnded(ok, rows) {
+func (s *session) confirm(b *backend.Conn, x *exchange, ok packet.OK, rows bool) error {
+	if !b.Witnessed || !s.wrote || x.info == sqltext.InfoSession || !x.mayHaveEnded(ok, rows) {
 		return nil
 	}
-	q := b.witness.join(s.user)
+	q := s.srv.witnessOf(b.Primary.Address).join(s.user)
 	look := time.NewTicker(answerGrace)
 	defer look.Stop()
 	for {
@@ -208,7 +210,7 @@ func (s *session) confirm(b *backend, x *exchange, ok packet.OK, rows bool) erro
 			if err == nil {
 				return nil
 			}
-			s.srv.warn("withholding the OK of a commit: its client gets \"outcome unknown\"", "address", b.primary.Address, "error", err)
+			s.srv.warn("withholding the OK of a commit: its client gets \"outcome unknown\"", "address", b.Primary.Address, "error", err)
 			return fmt.Errorf("%w: %v", errUnconfirmed, err) // not wrapped: a refusal is not the answer to the client's command
 		case <-look.C:
 			s.mu.Lock()

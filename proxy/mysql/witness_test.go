@@ -178,11 +178,11 @@ func TestMySQLL1ManyShutdowns(t *testing.T) {
 				if i == 2*(round%5) {
 					a.shutDown(t)
 				}
-				_ = c.l.write(packet.AppendQuery(nil, c.caps, "INSERT INTO t VALUES (1)")) // a closed connection gives no OK
+				_ = c.l.Write(packet.AppendQuery(nil, c.caps, "INSERT INTO t VALUES (1)")) // a closed connection gives no OK
 				time.Sleep(time.Duration(round%4) * 50 * time.Microsecond)                 // spreads the commits over the shutdown's first steps
 			}
 			for i, c := range clients {
-				if answer, _, err := c.l.readPayload(packet.MaxLoginPacket); err == nil && answer[0] == packet.HeadOK {
+				if answer, _, err := c.l.ReadPayload(packet.MaxLoginPacket); err == nil && answer[0] == packet.HeadOK {
 					direct, proxied = direct+1-i%2, proxied+i%2
 				}
 			}

@@ -1,4 +1,4 @@
-package mysql
+package link
 
 import (
 	"bytes"
@@ -25,10 +25,10 @@ func TestPrompt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	near, far := prompt(dialed), prompt(accepted)
+	near, far := Prompt(dialed), Prompt(accepted)
 	defer near.Close()
 	defer far.Close()
-	if !quiet(near) || gone(near) {
+	if !Quiet(near) || Gone(near) {
 		t.Error("an idle connection is not quiet")
 	}
 	long := bytes.Repeat([]byte("0123456789abcde"), 1<<20) // more than the kernel keeps: the writer has to wait
@@ -59,7 +59,7 @@ func TestPrompt(t *testing.T) {
 	if n, err := near.Read(got); n != 0 || err != io.EOF {
 		t.Errorf("after the end: %d bytes, %v", n, err)
 	}
-	if !gone(near) {
+	if !Gone(near) {
 		t.Error("a connection that the peer has closed is not gone")
 	}
 	if err := near.Close(); err != nil {

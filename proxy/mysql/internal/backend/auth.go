@@ -1,4 +1,4 @@
-package mysql
+package backend
 
 import (
 	"crypto/rand"
@@ -10,27 +10,28 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
-// errUntrusted: a server could not prove that its certificate is its own.
-var errUntrusted = errors.New("the server's certificate is not trusted")
+// ErrUntrusted: a server could not prove that its certificate is its own.
+var ErrUntrusted = errors.New("the server's certificate is not trusted")
 
-// authentication is the proxy's side of a login to a server.
-type authentication struct {
-	password string
-	plugin   string
+// Authentication is the proxy's side of a login to a server.
+type Authentication struct {
+	Password string
+	Plugin   string
 	salt     []byte // of the latest challenge
 
 	certificate []byte // SHA-256 of the server's certificate; nil: no TLS
 	trusted     bool   // a CA has verified the certificate
 
-	welcome welcome // of the OK that ended the login
+	welcome Welcome // of the OK that ended the login
 }
 
 // known reports whether the proxy speaks the plugin.
-func (a *authentication) known() bool {
-	switch a.plugin {
+func (a *Authentication) known() bool {
+	switch a.Plugin {
 	case packet.PluginNative, packet.PluginCachingSHA2, packet.PluginEd25519:
 		return true
 	}
@@ -38,22 +39,22 @@ func (a *authentication) known() bool {
 }
 
 // response answers the latest challenge.
-func (a *authentication) response() ([]byte, error) {
-	switch a.plugin {
+func (a *Authentication) response() ([]byte, error) {
+	switch a.Plugin {
 	case packet.PluginNative:
-		return packet.NativeResponse(a.salt, a.password), nil
+		return packet.NativeResponse(a.salt, a.Password), nil
 	case packet.PluginCachingSHA2:
-		return packet.CachingSHA2Response(a.salt, a.password), nil
+		return packet.CachingSHA2Response(a.salt, a.Password), nil
 	case packet.PluginEd25519:
-		return packet.Ed25519Response(a.salt, a.password), nil
+		return packet.Ed25519Response(a.salt, a.Password), nil
 	}
-	return nil, fmt.Errorf("%w: the account uses plugin %s; give it %s, ed25519 or %s", errUnsupported, a.plugin, packet.PluginNative, packet.PluginCachingSHA2)
+	return nil, fmt.Errorf("%w: the account uses plugin %s; give it %s, ed25519 or %s", ErrUnsupported, a.Plugin, packet.PluginNative, packet.PluginCachingSHA2)
 }
 
-// run answers the server's challenges until the login succeeds or fails.
-func (a *authentication) run(l *link) (status uint16, err error) {
+// Run answers the server's challenges until the login succeeds or fails.
+func (a *Authentication) Run(l *link.Link) (status uint16, err error) {
 	for range 5 { // plugin switch, request for the password, key, result, and one spare
-		payload, seq, err := l.readPayload(packet.MaxLoginPacket)
+		payload, seq, err := l.ReadPayload(packet.MaxLoginPacket)
 		if err != nil {
 			return 0, fmt.Errorf("read answer to login: %w", err)
 		}
@@ -68,7 +69,7 @@ func (a *authentication) run(l *link) (status uint16, err error) {
 				err = a.checkProof(payload)
 			}
 			if err == nil {
-				a.welcome, err = welcomeOf(payload)
+				a.welcome, err = WelcomeOf(payload)
 			}
 			return ok.Status, err
 		case packet.HeadERR:
@@ -82,21 +83,21 @@ func (a *authentication) run(l *link) (status uint16, err error) {
 			if err != nil {
 				return 0, err
 			}
-			a.plugin, a.salt = s.Plugin, s.Salt
+			a.Plugin, a.salt = s.Plugin, s.Salt
 			if answer, err = a.response(); err != nil {
 				return 0, err
 			}
 		case packet.HeadAuthMore:
-			if a.plugin == packet.PluginCachingSHA2 && len(payload) == 2 && payload[1] == packet.SHA2FastDone {
+			if a.Plugin == packet.PluginCachingSHA2 && len(payload) == 2 && payload[1] == packet.SHA2FastDone {
 				continue
 			}
 			if answer, err = a.full(payload[1:]); err != nil {
 				return 0, err
 			}
 		default:
-			return 0, fmt.Errorf("%w: answer to login starts with %#x", errUnsupported, payload[0])
+			return 0, fmt.Errorf("%w: answer to login starts with %#x", ErrUnsupported, payload[0])
 		}
-		if err := l.write(packet.AppendPacket(nil, seq+1, answer)); err != nil {
+		if err := l.Write(packet.AppendPacket(nil, seq+1, answer)); err != nil {
 			return 0, fmt.Errorf("send password: %w", err)
 		}
 	}
@@ -105,14 +106,14 @@ func (a *authentication) run(l *link) (status uint16, err error) {
 
 // full answers a server that wants the password itself (caching_sha2_password, at an account's first login since the
 // server's start). The password goes through TLS, or is encrypted with the server's RSA key.
-func (a *authentication) full(more []byte) ([]byte, error) {
-	password := append([]byte(a.password), 0)
+func (a *Authentication) full(more []byte) ([]byte, error) {
+	password := append([]byte(a.Password), 0)
 	switch {
-	case a.plugin != packet.PluginCachingSHA2 || len(more) == 0:
-		return nil, fmt.Errorf("%w: plugin %s asks for more", errUnsupported, a.plugin)
+	case a.Plugin != packet.PluginCachingSHA2 || len(more) == 0:
+		return nil, fmt.Errorf("%w: plugin %s asks for more", ErrUnsupported, a.Plugin)
 	case len(more) == 1 && more[0] == packet.SHA2Full && a.certificate != nil:
 		if !a.trusted {
-			return nil, fmt.Errorf("%w: it asks for the password itself, which only a server of a known CA gets; set tls_ca", errUntrusted)
+			return nil, fmt.Errorf("%w: it asks for the password itself, which only a server of a known CA gets; set tls_ca", ErrUntrusted)
 		}
 		return password, nil
 	case len(more) == 1 && more[0] == packet.SHA2Full:
@@ -141,21 +142,21 @@ func (a *authentication) full(more []byte) ([]byte, error) {
 }
 
 // checkProof verifies a certificate without a CA: the server must know the account's password.
-func (a *authentication) checkProof(ok []byte) error {
+func (a *Authentication) checkProof(ok []byte) error {
 	if a.certificate == nil || a.trusted {
 		return nil
 	}
 	var want string
 	switch {
-	case a.password == "":
-		return fmt.Errorf("%w: an account without a password proves nothing; set tls_ca", errUntrusted)
-	case a.plugin == packet.PluginNative:
-		want = packet.CertificateProof(a.password, a.salt, a.certificate)
-	case a.plugin == packet.PluginEd25519:
-		want = packet.Ed25519CertificateProof(a.password, a.salt, a.certificate)
+	case a.Password == "":
+		return fmt.Errorf("%w: an account without a password proves nothing; set tls_ca", ErrUntrusted)
+	case a.Plugin == packet.PluginNative:
+		want = packet.CertificateProof(a.Password, a.salt, a.certificate)
+	case a.Plugin == packet.PluginEd25519:
+		want = packet.Ed25519CertificateProof(a.Password, a.salt, a.certificate)
 	}
 	if said := packet.OKSays(ok); want == "" || subtle.ConstantTimeCompare([]byte(said), []byte(want)) != 1 {
-		return fmt.Errorf("%w: it did not prove the certificate with the account's password, as MariaDB does from 11.4 on; set tls_ca", errUntrusted)
+		return fmt.Errorf("%w: it did not prove the certificate with the account's password, as MariaDB does from 11.4 on; set tls_ca", ErrUntrusted)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package mysql
+package backend
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 )
 
 // serverTLS completes a host group's configuration for one of its servers.
@@ -14,21 +16,21 @@ func serverTLS(cfg *tls.Config, address string) *tls.Config {
 	if cfg.ServerName == "" {
 		cfg.ServerName, _, _ = net.SplitHostPort(address)
 	}
-	// Without a CA the server proves its certificate at the end of the login (authentication.checkProof).
+	// Without a CA the server proves its certificate at the end of the login (Authentication.checkProof).
 	cfg.InsecureSkipVerify = cfg.RootCAs == nil
 	return cfg
 }
 
 // encryptTo starts TLS with a server and returns the SHA-256 of its certificate.
-func encryptTo(ctx context.Context, l *link, cfg *tls.Config) ([]byte, error) {
-	if l.r != l.w {
-		return nil, fmt.Errorf("%w: the server sent data before TLS", errUntrusted)
+func encryptTo(ctx context.Context, l *link.Link, cfg *tls.Config) ([]byte, error) {
+	if len(l.Unread()) > 0 {
+		return nil, fmt.Errorf("%w: the server sent data before TLS", ErrUntrusted)
 	}
-	nc := tls.Client(l.nc, cfg)
+	nc := tls.Client(l.Net, cfg)
 	if err := nc.HandshakeContext(ctx); err != nil {
 		return nil, fmt.Errorf("TLS with the server: %w", err)
 	}
-	l.nc = nc
+	l.Net = nc
 	print := sha256.Sum256(nc.ConnectionState().PeerCertificates[0].Raw)
 	return print[:], nil
 }

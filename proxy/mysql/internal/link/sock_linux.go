@@ -1,4 +1,4 @@
-package mysql
+package link
 
 import (
 	"net"
@@ -12,9 +12,9 @@ import (
 // tcpUserTimeout is TCP_USER_TIMEOUT, which package syscall does not name.
 const tcpUserTimeout = 0x12
 
-// limitUnacked fails a connection whose data stays unacknowledged for unackedTimeout. The kernel
+// LimitUnacked fails a connection whose data stays unacknowledged for unackedTimeout. The kernel
 // sends no keep-alive probes while data is in flight, and would retransmit for 15 minutes.
-func limitUnacked(_, _ string, c syscall.RawConn) error {
+func LimitUnacked(_, _ string, c syscall.RawConn) error {
 	var err error
 	if cerr := c.Control(func(fd uintptr) {
 		err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout, int(unackedTimeout/time.Millisecond))
@@ -24,16 +24,16 @@ func limitUnacked(_, _ string, c syscall.RawConn) error {
 	return err
 }
 
-// quiet reports whether an idle connection is open and has no unread bytes, such as a server's
+// Quiet reports whether an idle connection is open and has no unread bytes, such as a server's
 // final error.
-func quiet(nc net.Conn) bool { return peekSocket(nc) == peekNothing }
+func Quiet(nc net.Conn) bool { return PeekSocket(nc) == PeekNothing }
 
-// gone reports whether the peer has closed the connection.
-func gone(nc net.Conn) bool { return peekSocket(nc) == peekClosed }
+// Gone reports whether the peer has closed the connection.
+func Gone(nc net.Conn) bool { return PeekSocket(nc) == PeekClosed }
 
-// closeWrite ends the sending half of a connection's socket, as the death of a process does. It
+// CloseWrite ends the sending half of a connection's socket, as the death of a process does. It
 // fails only on a broken connection, which the next read reports.
-func closeWrite(nc net.Conn) {
+func CloseWrite(nc net.Conn) {
 	nc, _ = socketOf(nc)
 	sc, ok := nc.(syscall.Conn)
 	if !ok {
@@ -44,37 +44,37 @@ func closeWrite(nc net.Conn) {
 	}
 }
 
-type peekResult uint8
+type PeekResult uint8
 
 const (
-	peekNothing peekResult = iota
-	peekData
-	peekClosed
+	PeekNothing PeekResult = iota
+	PeekData
+	PeekClosed
 )
 
-// peekSocket checks for unread bytes without blocking or consuming them.
-func peekSocket(nc net.Conn) peekResult {
+// PeekSocket checks for unread bytes without blocking or consuming them.
+func PeekSocket(nc net.Conn) PeekResult {
 	nc, encrypted := socketOf(nc)
 	sc, ok := nc.(syscall.Conn)
 	if !ok {
-		return peekNothing // no socket underneath, as in tests
+		return PeekNothing // no socket underneath, as in tests
 	}
 	raw, err := sc.SyscallConn()
 	if err != nil {
-		return peekClosed
+		return PeekClosed
 	}
-	res := peekClosed
+	res := PeekClosed
 	err = raw.Control(func(fd uintptr) {
 		n, errno := peekByte(fd)
 		switch {
 		case n > 0 && (!encrypted || !hungUp(fd)): // TLS's close_notify looks like data
-			res = peekData
+			res = PeekData
 		case errno == syscall.EAGAIN || errno == syscall.EINTR:
-			res = peekNothing
+			res = PeekNothing
 		}
 	})
 	if err != nil {
-		return peekClosed
+		return PeekClosed
 	}
 	return res
 }

@@ -1,6 +1,6 @@
 //go:build !race
 
-package mysql
+package link
 
 import (
 	"io"
@@ -19,8 +19,8 @@ type promptConn struct {
 	tryRead, tryWrite func(fd uintptr) bool // made once, to avoid an allocation for each call
 }
 
-// prompt wraps a socket in a promptConn. Other connections are returned unchanged.
-func prompt(nc net.Conn) net.Conn {
+// Prompt wraps a socket in a promptConn. Other connections are returned unchanged.
+func Prompt(nc net.Conn) net.Conn {
 	sc, ok := nc.(syscall.Conn)
 	if !ok {
 		return nc
@@ -35,7 +35,7 @@ func prompt(nc net.Conn) net.Conn {
 	return c
 }
 
-// SyscallConn gives peekSocket the socket.
+// SyscallConn gives PeekSocket the socket.
 func (c *promptConn) SyscallConn() (syscall.RawConn, error) { return c.raw, nil }
 
 func (c *promptConn) Read(p []byte) (int, error) {

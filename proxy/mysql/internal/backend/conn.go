@@ -1,0 +1,80 @@
+package backend
+
+import (
+	"net"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/lease"
+)
+
+// Conn is a logged-in connection to a server. One goroutine owns it at a time. Others may only
+// close Net or set its deadlines, and read the fields that never change.
+type Conn struct {
+	link.Link
+
+	// These never change.
+	Primary   gate.Primary // the server; only Address is set for a replica
+	ThreadID  uint32
+	Caps      uint32 // agreed at the login
+	Extended  uint32
+	Opened    lease.Instant
+	MariaDB   bool
+	MySQL8    bool // MySQL 8 or later. The proxy tracks no sessions on a server that is neither
+	Witnessed bool // the server's OK of a commit needs a confirmation
+
+	Status   uint16  // SessionFlags after the login, or after the proxy's own latest statement
+	Welcome  Welcome // of the login
+	Deserted bool    // the server was told that the client has gone; guarded by the session's mutex
+	Busy     bool    // between the first byte of a command and the last of its answer
+	Tracking Tracking
+	Values   []string         // sequences and variables that are known to have a value on this connection
+	Stmts    map[uint32]*Stmt // the prepared statements that the server knows, by the proxy's id
+
+	LoginSettings string // restores sql_mode and character sets as after the login; read only for a session with prepared statements
+}
+
+// NewConn returns the connection that Dial has opened to primary.
+func NewConn(nc net.Conn, res LoginResult, primary gate.Primary, writeTimeout time.Duration) *Conn {
+	return &Conn{
+		Link:     link.Link{Net: nc, WriteTimeout: writeTimeout},
+		Primary:  primary,
+		ThreadID: res.ThreadID,
+		Caps:     res.Caps,
+		Extended: res.Extended,
+		Opened:   lease.Now(),
+		MariaDB:  IsMariaDB(res.Greeting),
+		MySQL8:   IsMySQL8(res.Greeting),
+		Status:   res.Status & SessionFlags,
+		Welcome:  res.Welcome,
+	}
+}
+
+// IsMariaDB reports whether a greeting is MariaDB's.
+func IsMariaDB(g packet.Greeting) bool {
+	return g.Extended != 0 || strings.Contains(g.Version, "MariaDB")
+}
+
+// IsMySQL8 reports whether a greeting is that of MySQL 8.0.23 or later.
+func IsMySQL8(g packet.Greeting) bool { return g.Caps&packet.CapQueryAttributes != 0 && !IsMariaDB(g) }
+
+// Tracks reports whether the proxy uses the server's session trackers.
+func (b *Conn) Tracks() bool { return b.MariaDB || b.MySQL8 }
+
+// Severed reports whether the connection was open when its primary was severed.
+func (b *Conn) Severed(g *gate.Gate) bool {
+	given, at := g.Severed()
+	return at != 0 && b.Opened < at && b.Primary.Same(given)
+}
+
+// Leave closes the connection. It sends COM_QUIT first, so that the server counts no aborted connection. A busy
+// connection gets no COM_QUIT, because the bytes would become part of the command.
+func (b *Conn) Leave() {
+	if !b.Busy {
+		b.Quit()
+	}
+	b.Close()
+}

@@ -1,0 +1,60 @@
+package backend
+
+import (
+	"fmt"
+
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+)
+
+const (
+	// StatusANSIQuotes is MariaDB's flag for the sql_mode ANSI_QUOTES.
+	StatusANSIQuotes uint16 = 1 << 15
+	// ModeFlags are the status flags that follow sql_mode. Connectors quote by them.
+	ModeFlags = packet.StatusNoBackslashEscapes | StatusANSIQuotes
+	// SessionFlags are the status flags that describe a session's settings.
+	SessionFlags = packet.StatusAutocommit | ModeFlags
+)
+
+// Ping returns the server's answer to COM_PING, and its payload.
+func (b *Conn) Ping() (packet.OK, []byte, error) {
+	if err := b.Write([]byte{1, 0, 0, 0, packet.ComPing}); err != nil {
+		return packet.OK{}, nil, err
+	}
+	payload, _, err := b.ReadPayload(packet.MaxLoginPacket)
+	if err != nil {
+		return packet.OK{}, nil, err
+	}
+	b.Settle()
+	if len(payload) > 0 && payload[0] == packet.HeadERR {
+		return packet.OK{}, nil, ServerError(payload)
+	}
+	ok, err := packet.ParseOK(payload)
+	return ok, payload, err
+}
+
+// AwaitInitConnect reads the status of a new connection. A server runs init_connect after the OK of
+// the login, so only the next answer describes the session.
+func (b *Conn) AwaitInitConnect() error {
+	ok, payload, err := b.Ping()
+	if err != nil {
+		return fmt.Errorf("first command after the login: %w", err)
+	}
+	b.Status = ok.Status & SessionFlags // a transaction of init_connect must not spare the first write its ticket
+	changes, err := changesOf(payload)
+	b.Welcome.Changes = append(b.Welcome.Changes, changes...)
+	if err != nil {
+		return err
+	}
+	return b.MendAutocommitFlag()
+}
+
+// MendAutocommitFlag makes b.Status true. MySQL begins each session with the flag on, whatever its default, until the variable changes.
+func (b *Conn) MendAutocommitFlag() error {
+	if !b.MySQL8 {
+		return nil
+	}
+	if _, err := b.RunAll([]string{"SET autocommit=1,autocommit=@@autocommit"}); err != nil { // the server reads the old value first
+		return fmt.Errorf("ask for autocommit: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package backend
+
+import (
+	"errors"
+
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+)
+
+// Tracking holds the session trackers of a server connection.
+type Tracking struct {
+	Proxy  packet.Trackers // turned on by the proxy
+	Client packet.Trackers // on without the proxy; valid while proxy is not empty
+}
+
+const (
+	TrackTransactions = packet.TrackTransaction | packet.TrackCharacteristics
+
+	// trackersQuery reads the client's own trackers. Binary results ignore character_set_results.
+	trackersQuery = "SELECT BINARY @@session_track_state_change,BINARY @@session_track_transaction_info,0,0 LIMIT 1"
+)
+
+// SendTrackers changes the proxy's trackers to want. The command follows at once, and ReadTrackers
+// then reads the answers.
+func (b *Conn) SendTrackers(want packet.Trackers) error {
+	t := b.Tracking
+	if want == t.Proxy {
+		return nil
+	}
+	var out []byte
+	if t.Proxy == 0 {
+		out = packet.AppendQuery(out, b.Caps, trackersQuery)
+	}
+	on := want
+	if want == 0 {
+		on = t.Client
+	}
+	set := "SET session_track_state_change=OFF"
+	if on&packet.TrackState != 0 {
+		set = "SET session_track_state_change=ON"
+	}
+	switch {
+	case (want^t.Proxy)&TrackTransactions == 0:
+	case on&packet.TrackCharacteristics != 0:
+		set += ",session_track_transaction_info=CHARACTERISTICS"
+	case on&packet.TrackTransaction != 0:
+		set += ",session_track_transaction_info=STATE"
+	default:
+		set += ",session_track_transaction_info=OFF"
+	}
+	return b.Write(packet.AppendQuery(out, b.Caps, set))
+}
+
+// ReadTrackers consumes the answers to SendTrackers. After a refused SET, the next command tries again.
+func (b *Conn) ReadTrackers(want packet.Trackers) error {
+	t := &b.Tracking
+	if want == t.Proxy {
+		return nil
+	}
+	if t.Proxy == 0 {
+		_, row, err := b.ReadSingleRow()
+		if _, refused := errors.AsType[*packet.Error](err); err != nil && !refused {
+			return err
+		}
+		if err == nil {
+			t.Client = map[string]packet.Trackers{"STATE": packet.TrackTransaction, "CHARACTERISTICS": TrackTransactions}[string(row[1])]
+			if on := string(row[0]); on == "1" || on == "ON" {
+				t.Client |= packet.TrackState
+			}
+		}
+	}
+	payload, _, err := b.ReadPayload(packet.MaxLoginPacket)
+	if len(payload) > 0 && payload[0] == packet.HeadOK {
+		t.Proxy = want
+	}
+	return err
+}

@@ -1,0 +1,29 @@
+//go:build !linux
+
+package link
+
+import (
+	"net"
+	"syscall"
+)
+
+// Outside Linux, a dead idle connection is detected only at its next use, and a dead client only
+// after its statement.
+
+func LimitUnacked(_, _ string, _ syscall.RawConn) error { return nil }
+
+func CloseWrite(net.Conn) {}
+
+type PeekResult uint8
+
+const (
+	PeekNothing PeekResult = iota
+	PeekData
+	PeekClosed
+)
+
+func PeekSocket(net.Conn) PeekResult { return PeekNothing }
+
+func Quiet(nc net.Conn) bool { return PeekSocket(nc) == PeekNothing }
+
+func Gone(nc net.Conn) bool { return PeekSocket(nc) == PeekClosed }
