@@ -75,6 +75,7 @@ func (srv *Server) sweep() {
 			}
 			s.mu.Unlock()
 		}
+		srv.sweepPools(needed)
 		srv.dismissWitnesses(needed, witnessLinger)
 	}
 }

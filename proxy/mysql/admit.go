@@ -119,7 +119,7 @@ func worthWaiting(err error) bool {
 		return e.Code == packet.CodeConCount || e.Code == packet.CodeServerShutdown || e.Code == packet.CodeHostBlocked // the agent unblocks hosts
 	case errors.Is(err, gate.ErrHoldTimeout), errors.Is(err, gate.ErrHoldFull), errors.Is(err, errStopped),
 		errors.Is(err, errQueryKilled), errors.Is(err, errClientGone), errors.Is(err, backend.ErrUnsupported),
-		errors.Is(err, errGroupUnknown):
+		errors.Is(err, errGroupUnknown), poolFull(err):
 		return false
 	}
 	return true // the network, a gate that was replaced, no primary yet
@@ -131,6 +131,9 @@ func (s *session) acquire(ctx context.Context, size int) (*gate.Ticket, error) {
 		return t, nil
 	}
 	if err := s.ask(); err != nil { // AskAhead reaches only idle sessions
+		return nil, err
+	}
+	if err := s.yieldWhileHeld(); err != nil {
 		return nil, err
 	}
 	ctx, done, err := s.waiting(ctx)
@@ -222,13 +225,17 @@ func (s *session) connection(ctx context.Context, primary gate.Primary) (*backen
 		b.Close()
 		b = nil
 	}
+	moves := s.backend != nil
 	if b == nil {
+		if s.group.Pool.Max > 0 { // a session that waits for a pool must hold nothing of it
+			s.leaveBackend()
+		}
 		var err error
-		if b, err = s.open(ctx, primary); err != nil {
+		if b, err = s.open(ctx, primary, false); err != nil {
 			return nil, err
 		}
 	}
-	if s.backend != nil {
+	if moves {
 		s.leaveBackend()
 		s.srv.stats.moves.Add(1)
 	}
@@ -260,7 +267,7 @@ func (s *session) prewarm(ctx context.Context, primary gate.Primary) {
 	defer cancel()
 	ctx, stop := s.whileNamed(ctx, primary, false)
 	defer stop()
-	b, err := s.open(ctx, primary)
+	b, err := s.open(ctx, primary, true)
 	if err != nil {
 		s.log.Debug("cannot connect ahead of the switch", "address", primary.Address, "error", err)
 		return
@@ -282,18 +289,28 @@ func (s *session) unmovable() string {
 }
 
 // open connects to a server, logs in and gives the connection the session's state.
-func (s *session) open(ctx context.Context, primary gate.Primary) (*backend.Conn, error) {
-	release, err := s.srv.dialSlot(ctx, primary.Address, s.backendWait())
-	if err != nil {
-		return nil, err
+// A connection that is opened ahead of its need leaves half of a pool to others.
+func (s *session) open(ctx context.Context, primary gate.Primary, ahead bool) (b *backend.Conn, err error) {
+	switch limit := s.group.Pool.Max; {
+	case limit == 0:
+		var release func()
+		if release, err = s.srv.dialSlot(ctx, primary.Address, s.backendWait()); err != nil {
+			return nil, err
+		}
+		defer release()
+		b, err = s.logIn(ctx, primary)
+	case !ahead:
+		b, err = s.borrow(ctx, primary, 0)
+	case limit > 1:
+		b, err = s.borrow(ctx, primary, limit/2)
+	default:
+		err = errNoRoom
 	}
-	defer release()
-	b, err := s.logIn(ctx, primary)
 	if err != nil {
 		return nil, err
 	}
 	s.worked = true
-	if err = s.restoreWhile(ctx, b); err == nil && s.group.Flavor == api.FlavorMySQL && !b.MariaDB {
+	if err = s.restoreWhile(ctx, b); err == nil && s.group.Flavor == api.FlavorMySQL && !b.MariaDB && !b.Witnessed {
 		err = s.summonWitness(ctx, b)
 	}
 	if err != nil {

@@ -43,6 +43,8 @@ type Group struct {
 	Flavor string
 	// User and Password are the group's own account. On MySQL it lists the user variables of a session that has run a routine.
 	User, Password string
+	// Pool shares the connections to the group's primary between sessions.
+	Pool PoolLimits
 }
 
 // Directory looks up users and host groups. Every login and statement consults the Directory, so
@@ -89,6 +91,10 @@ type Config struct {
 
 	// KillElsewhere passes on a KILL of a connection that this proxy does not have. Nil: there is no other proxy.
 	KillElsewhere func(ctx context.Context, user string, id uint32, query bool) (found bool, err error)
+
+	// WarmUsers names one user of each host group that has PoolLimits.Init. That user's account opens the connections
+	// until a client has come. Nil: no connection is opened beforehand.
+	WarmUsers func() []string
 
 	// Balancers are the networks whose peers may send a PROXY protocol header.
 	Balancers []netip.Prefix

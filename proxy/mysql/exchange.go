@@ -37,6 +37,7 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 		if err != nil {
 			return s.refuse(x, err)
 		}
+		s.beforePooled(x)
 		reason := s.state.left.missed(x.info)
 		if reason == "" {
 			reason, err = s.missedUnnamed(b, x.info)
@@ -192,6 +193,7 @@ func (s *session) concluded(b *backend.Conn, x *exchange) error {
 	}
 	s.noteReports(b, x)
 	s.noteLeftovers(b, x)
+	s.notePooled(b, x)
 	if len(s.state.once) > 0 && x.info.Class > sqltext.ClassSession && x.err == nil {
 		s.state.usedUp(x.info.Class)
 	}

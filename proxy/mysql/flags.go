@@ -37,8 +37,10 @@ func (s *session) fix(mask, flags uint16) {
 // align gives a new connection the flags that the session started with.
 func (s *session) align(b *backend.Conn) error {
 	atLogin := b.Status
-	if err := b.AwaitInitConnect(); err != nil {
-		return err
+	if !b.Renewed {
+		if err := b.AwaitInitConnect(); err != nil {
+			return err
+		}
 	}
 	mask := s.start.fixed
 	switch {

@@ -92,6 +92,7 @@ func (srv *Server) killFor(ctx context.Context, by User, login backend.Login, id
 	if b := target.backend; b != nil && held == nil {
 		address, threadID, mariaDB = b.Primary.Address, b.ThreadID, b.MariaDB
 		target.killing = target.killing || !query
+		b.Private = true // the KILL must not reach the connection's next owner
 	}
 	if address == "" && owner == by.Name && query && held != nil {
 		held(errQueryKilled)

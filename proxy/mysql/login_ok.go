@@ -52,7 +52,7 @@ func (s *session) connectEarly(ctx context.Context) *packet.Error {
 	defer stop()
 	_, err := s.connection(ctx, primary)
 	var e *packet.Error
-	if errors.As(err, &e) && !worthWaiting(e) {
+	if errors.As(err, &e) && (!worthWaiting(e) || group.Pool.Max > 0 && e.Code == packet.CodeConCount) {
 		return e
 	}
 	if err != nil {

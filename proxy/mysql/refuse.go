@@ -33,6 +33,8 @@ func (s *session) refuse(x *exchange, err error) error {
 	case errors.Is(err, gate.ErrHoldTimeout), errors.Is(err, gate.ErrHoldFull), errors.Is(err, errNoPrimary), errors.Is(err, errRewinding):
 		e = errNotWritable(s.group.Name, err)
 		s.srv.stats.heldOut.Add(1)
+	case poolFull(err):
+		e = errPoolFull(s.group, err)
 	case errors.Is(err, errGroupUnknown):
 		e = errNoGroup(s.user.HostGroup)
 	case errors.Is(err, errClientGone):

@@ -33,6 +33,8 @@ type exchange struct {
 	body     []byte            // whole packets that replace the client's bytes
 	read     func(s *session, b *backend.Conn, x *exchange) error
 
+	mentions mentions // set only for a pooled session
+
 	tries    int
 	fenced   time.Time // time of the first refusal by a read-only server
 	sentAt   time.Time // not after the first byte went out; set only if the server has a witness

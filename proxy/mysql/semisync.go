@@ -148,6 +148,9 @@ func (srv *Server) sessionOn(address string, thread uint32) *session {
 		s.mu.Lock()
 		b := s.backend
 		uses := b != nil && b.ThreadID == thread && b.Primary.Address == address
+		if uses {
+			b.Private = true // the KILL must not reach the connection's next owner
+		}
 		s.mu.Unlock()
 		if uses {
 			return s

@@ -28,6 +28,7 @@ type Server struct {
 	stats counters
 
 	failed failedLogins
+	pools  pools
 
 	ctx    context.Context // cancelled to abort all sessions
 	cancel context.CancelFunc
@@ -265,6 +266,7 @@ func (srv *Server) Shutdown(ctx context.Context) error {
 	srv.cancel()
 	srv.wg.Wait()
 	srv.dismissWitnesses(nil, 0)
+	srv.closePools()
 	if len(cut) > 0 {
 		return fmt.Errorf("mysql: shutdown cut off %d sessions: %w", len(cut), context.Cause(ctx))
 	}

@@ -64,7 +64,8 @@ type session struct {
 	wrote       bool // the current transaction or command may have written
 	storedKill  bool // a variable or a PREPAREd statement may hold a KILL
 
-	kills killWatch
+	kills   killWatch
+	pooling pooling
 
 	awaiting atomic.Bool // the server has all that the client sent, and its answer is due
 
@@ -79,6 +80,7 @@ type session struct {
 	backend *backend.Conn           // nil: none open
 	ticket  *gate.Ticket            // nil: nothing in flight
 	lapsed  error                   // giveUp's reason, until the ticket is released
+	pinned  string                  // why the idle session keeps its pooled connection; empty: it does not
 	kept    bool                    // an OK is kept until there is a lease again
 	wait    context.CancelCauseFunc // ends a wait for the gate or for a server; nil: not waiting
 }
@@ -228,6 +230,7 @@ func (s *session) awaitClient() error {
 			}
 		}
 		s.mu.Unlock()
+		slot := s.rest()
 		err := s.client.Fill(packet.HeaderSize)
 		s.mu.Lock()
 		s.idle = false
@@ -236,12 +239,15 @@ func (s *session) awaitClient() error {
 			s.client.ReadBy = time.Time{} // wake has set another deadline
 		}
 		s.mu.Unlock()
+		asked := s.endRest(slot, ahead != nil && errors.Is(err, os.ErrDeadlineExceeded))
 		if ahead != nil {
-			asked := s.askWoken()
-			close(ahead)
-			if asked != nil {
-				return asked
+			if asked == nil {
+				asked = s.askWoken()
 			}
+			close(ahead)
+		}
+		if asked != nil {
+			return asked
 		}
 		switch {
 		case err != nil && stop != stopNone:
@@ -316,15 +322,18 @@ func (s *session) setBackend(b *backend.Conn) bool {
 }
 
 // loseBackend closes the server connection, which ends any open transaction.
-func (s *session) loseBackend() {
+func (s *session) loseBackend() { s.partFromBackend((*backend.Conn).Close) }
+
+// partFromBackend takes the server connection from the session, and passes it to dispose.
+func (s *session) partFromBackend(dispose func(*backend.Conn)) {
 	if s.backend == nil {
 		return
 	}
 	s.mu.Lock()
 	b := s.backend
-	s.backend = nil
+	s.backend, s.pinned = nil, ""
 	s.mu.Unlock()
-	b.Close()
+	dispose(b)
 	s.srv.stats.backends.Add(-1)
 	s.status &^= packet.StatusInTrans
 	s.state.left.lose(s.state.left.present)
@@ -335,14 +344,8 @@ func (s *session) loseBackend() {
 	}
 }
 
-// leaveBackend sends COM_QUIT before closing, so that the server counts no aborted connection. A
-// busy connection gets no COM_QUIT, because the bytes would become part of the command.
-func (s *session) leaveBackend() {
-	if b := s.backend; b != nil && !b.Busy {
-		b.Quit()
-	}
-	s.loseBackend()
-}
+// leaveBackend ends the use of the server connection in good order.
+func (s *session) leaveBackend() { s.partFromBackend(s.handBack) }
 
 // dropNext closes the connection that was opened ahead of a move.
 func (s *session) dropNext() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/pool"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/transport/lease"
 )
@@ -34,8 +35,17 @@ type Conn struct {
 	Values   []string         // sequences and variables that are known to have a value on this connection
 	Stmts    map[uint32]*Stmt // the prepared statements that the server knows, by the proxy's id
 
+	Slot    *Slot // in a pool, while the connection has an owner; nil: none
+	Private bool  // no other session may get the connection; guarded by the session's mutex
+	Unused  bool  // it was opened beforehand, and has had no owner
+	Renewed bool  // Renew has made Status current
+	reuse   reuse
+
 	LoginSettings string // restores sql_mode and character sets as after the login; read only for a session with prepared statements
 }
+
+// Slot is a connection's place in a pool.
+type Slot = pool.Slot[*Conn]
 
 // NewConn returns the connection that Dial has opened to primary.
 func NewConn(nc net.Conn, res LoginResult, primary gate.Primary, writeTimeout time.Duration) *Conn {
@@ -50,6 +60,7 @@ func NewConn(nc net.Conn, res LoginResult, primary gate.Primary, writeTimeout ti
 		MySQL8:   IsMySQL8(res.Greeting),
 		Status:   res.Status & SessionFlags,
 		Welcome:  res.Welcome,
+		reuse:    reuse{auth: res.auth},
 	}
 }
 
@@ -77,4 +88,12 @@ func (b *Conn) Leave() {
 		b.Quit()
 	}
 	b.Close()
+}
+
+// Close closes the connection, and frees its slot.
+func (b *Conn) Close() {
+	b.Link.Close()
+	if b.Slot != nil {
+		b.Slot.Free()
+	}
 }

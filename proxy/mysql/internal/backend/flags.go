@@ -48,12 +48,14 @@ func (b *Conn) AwaitInitConnect() error {
 	return b.MendAutocommitFlag()
 }
 
+const mendAutocommit = "SET autocommit=1,autocommit=@@autocommit" // the server reads the old value first
+
 // MendAutocommitFlag makes b.Status true. MySQL begins each session with the flag on, whatever its default, until the variable changes.
 func (b *Conn) MendAutocommitFlag() error {
 	if !b.MySQL8 {
 		return nil
 	}
-	if _, err := b.RunAll([]string{"SET autocommit=1,autocommit=@@autocommit"}); err != nil { // the server reads the old value first
+	if _, err := b.RunAll([]string{mendAutocommit}); err != nil {
 		return fmt.Errorf("ask for autocommit: %w", err)
 	}
 	return nil

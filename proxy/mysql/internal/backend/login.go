@@ -45,6 +45,8 @@ type LoginResult struct {
 	Caps     uint32 // agreed
 	Status   uint16
 	Welcome  Welcome
+
+	auth Authentication // for Renew
 }
 
 // Dial connects and logs in, until ctx ends. A nil connect means the operating system's TCP. The error is
@@ -137,7 +139,7 @@ func login(ctx context.Context, l *link.Link, p Login) (LoginResult, error) {
 	if err == nil && p.ChangedTo != nil && *p.ChangedTo != uint16(p.Collation) {
 		res.Status, err = changeCollation(l, r, *p.ChangedTo, &a)
 	}
-	res.Welcome = a.welcome
+	res.Welcome, res.auth = a.welcome, a
 	return res, err
 }
 

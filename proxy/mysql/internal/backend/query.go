@@ -114,6 +114,11 @@ func (b *Conn) RunAll(texts []string) (refused string, first error) {
 	if err := b.Write(out); err != nil {
 		return texts[0], err
 	}
+	return b.readAll(texts)
+}
+
+// readAll reads the answers for RunAll.
+func (b *Conn) readAll(texts []string) (refused string, first error) {
 	defer b.Settle()
 	for _, text := range texts {
 		payload, _, err := b.ReadPayload(packet.MaxLoginPacket)

@@ -1,0 +1,209 @@
+package backend
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+)
+
+// COM_RESET_CONNECTION checks no account, and leaves the database. COM_CHANGE_USER mends both. It still leaves
+// FOUND_ROWS() and the role, and it undoes init_connect and the settings that capabilities stand for.
+
+const (
+	// unusualQuery has a row if a connection needs more than COM_CHANGE_USER. Otherwise it sets FOUND_ROWS() to 0.
+	unusualQuery = "SELECT 1 FROM DUAL WHERE LENGTH(@@global.init_connect) OR @@session_track_state_change OR LENGTH(@@session_track_transaction_info)>3"
+	orRole       = " OR LENGTH(CURRENT_ROLE())"
+	orMySQLRole  = orRole + ">4" // longer than NONE, because a role is quoted
+	noRowsQuery  = "SELECT 1 FROM DUAL WHERE 0"
+
+	initConnectQuery = "SELECT CAST(@@global.init_connect AS BINARY) LIMIT 1"
+	questionsQuery   = "SHOW SESSION STATUS LIKE 'Questions'"
+)
+
+var errOtherInitConnect = errors.New("init_connect has changed since the connection was opened")
+
+// reuse is what Renew needs to know of a connection's first login.
+type reuse struct {
+	auth        Authentication
+	unusual     bool   // it has init_connect, a role or trackers
+	initConnect string // the server's
+	initialized bool   // the server ran initConnect, from which a privilege exempts
+}
+
+// Survey prepares a connection for Renew. It must come before any other statement.
+func (b *Conn) Survey(timeout time.Duration) error {
+	row, err := b.QueryRow(initConnectQuery, 1, timeout)
+	if err != nil {
+		return fmt.Errorf("read init_connect: %w", err)
+	}
+	if !b.Tracks() {
+		b.Private = true // the proxy does not know what such a server keeps
+	}
+	if r := &b.reuse; len(row[0]) > 0 {
+		r.unusual, r.initConnect = true, string(row[0])
+		if row, err = b.QueryRow(questionsQuery, 2, timeout); err != nil {
+			return fmt.Errorf("ask whether init_connect ran: %w", err)
+		}
+		r.initialized = string(row[1]) != "2" // these two statements
+	}
+	_, err = b.Query(noRowsQuery, 1, timeout)
+	return err
+}
+
+// Reset makes the server end the session's transaction, locks, temporary tables and prepared statements.
+func (b *Conn) Reset(timeout time.Duration) error {
+	if err := b.ReadWithin(timeout); err != nil {
+		return err
+	}
+	return b.command(packet.ComResetConnection)
+}
+
+// Renew logs in again, with the password of the first login, and leaves the connection like a new one. b.Status is
+// then current. With track, Renew may turn the tracker of state on. After an error the connection is unusable.
+func (b *Conn) Renew(p Login, track bool, timeout time.Duration) error {
+	if err := b.ReadWithin(timeout); err != nil {
+		return err
+	}
+	b.Tracking, b.Values, b.Stmts, b.LoginSettings = Tracking{}, nil, nil, ""
+	if !b.reuse.unusual {
+		if done, err := b.renewUsual(p, track); done || err != nil {
+			return err
+		}
+		b.reuse.unusual = true
+	}
+	if _, err := b.RunAll([]string{"SET ROLE NONE"}); err != nil { // the login then sets the account's default role
+		return fmt.Errorf("clear the role: %w", err)
+	}
+	if err := b.changeUser(p); err != nil {
+		return err
+	}
+	row, err := b.QueryRow(initConnectQuery, 1, timeout)
+	if err != nil {
+		return fmt.Errorf("read init_connect: %w", err)
+	}
+	if string(row[0]) != b.reuse.initConnect {
+		return errOtherInitConnect
+	}
+	if _, err := b.RunAll(b.capabilitySettings()); err != nil {
+		return err
+	}
+	if _, err := b.Query(noRowsQuery, 1, timeout); err != nil {
+		return err
+	}
+	if b.reuse.initialized {
+		if err := b.runInitConnect(p.Caps&packet.CapMultiStmts != 0); err != nil {
+			return fmt.Errorf("run init_connect: %w", err)
+		}
+	}
+	return b.AwaitInitConnect()
+}
+
+// renewUsual is Renew in two round trips. It reports false if the connection turns out to need more.
+func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
+	if err := b.changeUser(p); err != nil {
+		return false, err
+	}
+	query, settings := unusualQuery, b.capabilitySettings()
+	if b.MariaDB {
+		query += orRole
+	}
+	if b.MySQL8 {
+		query += orMySQLRole
+		settings = append(settings, mendAutocommit)
+	}
+	if track {
+		settings = append(settings, "SET session_track_state_change=ON")
+		b.Tracking.Proxy = packet.TrackState
+	}
+	out := packet.AppendQuery(nil, b.Caps, query+" LIMIT 1")
+	for _, text := range settings {
+		out = packet.AppendQuery(out, b.Caps, text)
+	}
+	if err := b.Write(out); err != nil {
+		return false, err
+	}
+	_, rows, err := b.ReadRows(1)
+	if err == nil {
+		_, err = b.readAll(settings)
+	}
+	if len(rows) > 0 {
+		b.Tracking = Tracking{}
+	}
+	return len(rows) == 0, err
+}
+
+// changeUser repeats the login.
+func (b *Conn) changeUser(p Login) (err error) {
+	defer b.Settle()
+	a := &b.reuse.auth
+	r := packet.HandshakeResponse{Caps: b.Caps, Collation: uint16(p.Collation), User: p.User, Database: p.Database, Attrs: p.Attrs}
+	if p.ChangedTo != nil {
+		r.Collation = *p.ChangedTo
+	}
+	if b.MariaDB && a.Plugin == packet.PluginNative { // MariaDB keeps the challenge, which saves a round trip
+		r.Plugin = a.Plugin
+		if r.Auth, err = a.response(); err != nil {
+			return err
+		}
+	}
+	if err := b.Write(packet.AppendPacket(nil, 0, packet.AppendChangeUser(nil, r))); err != nil {
+		return fmt.Errorf("send change user: %w", err)
+	}
+	status, err := a.Run(&b.Link)
+	b.Status, b.Welcome = status&SessionFlags, a.welcome
+	return err
+}
+
+// capabilitySettings returns the statements that do what the capabilities did at the first login.
+func (b *Conn) capabilitySettings() (texts []string) {
+	if b.Caps&packet.CapIgnoreSpace != 0 {
+		texts = append(texts, "SET sql_mode=TRIM(LEADING ',' FROM CONCAT(@@sql_mode,',IGNORE_SPACE'))")
+	}
+	if b.Caps&packet.CapInteractive != 0 {
+		texts = append(texts, "SET wait_timeout=@@interactive_timeout")
+	}
+	return texts
+}
+
+// runInitConnect runs init_connect, which may have several statements whatever the client may send.
+func (b *Conn) runInitConnect(multi bool) error {
+	if err := b.command(packet.ComSetOption, 0, 0); err != nil {
+		return err
+	}
+	if err := b.Write(packet.AppendQuery(nil, b.Caps, b.reuse.initConnect)); err != nil {
+		return err
+	}
+	for more := true; more; {
+		payload, _, err := b.ReadPayload(packet.MaxLoginPacket)
+		if err != nil {
+			return err
+		}
+		if len(payload) == 0 || payload[0] != packet.HeadOK {
+			return fmt.Errorf("%w: it failed, or returned rows", ErrUnsupported) // the server runs it on a new connection
+		}
+		ok, err := packet.ParseOK(payload)
+		if err != nil {
+			return err
+		}
+		more = ok.Status&packet.StatusMoreResults != 0
+	}
+	if multi {
+		return nil
+	}
+	return b.command(packet.ComSetOption, 1, 0)
+}
+
+// command sends a command whose answer is one packet.
+func (b *Conn) command(payload ...byte) error {
+	defer b.Settle()
+	if err := b.Write(packet.AppendPacket(nil, 0, payload)); err != nil {
+		return err
+	}
+	answer, _, err := b.ReadPayload(packet.MaxLoginPacket)
+	if len(answer) > 0 && answer[0] == packet.HeadERR {
+		return ServerError(answer)
+	}
+	return err
+}

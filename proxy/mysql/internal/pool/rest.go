@@ -1,0 +1,124 @@
+package pool
+
+import "time"
+
+// Rest says what an owner loses with its connection.
+type Rest uint8
+
+const (
+	// Plain loses nothing.
+	Plain Rest = iota
+	// Reluctant loses values that the owner's next statement may read.
+	Reluctant
+	rests
+)
+
+const (
+	// few is the size up to which a pool opens a connection rather than recall one.
+	few = 32
+	// pause is the rest after which a larger pool recalls a connection rather than open one.
+	pause = 10 * time.Millisecond
+	// idleLife is how long an idle connection stays open.
+	idleLife = 30 * time.Second
+)
+
+var (
+	whenFull = [rests]time.Duration{Plain: 0, Reluctant: time.Second}               // rest before a full pool recalls
+	atLast   = [rests]time.Duration{Plain: time.Second, Reluctant: 5 * time.Second} // rest before Sweep recalls
+)
+
+// Rest lets the pool recall the slot. recall must not block. It may run in any goroutine, during this call, and even
+// after Resume.
+func (s *Slot[C]) Rest(how Rest, recall func()) {
+	p := s.pool
+	now := p.now()
+	p.mu.Lock()
+	defer p.unlock()
+	s.unlist()
+	s.since, s.recall = now, recall
+	s.enlist(0, &p.resting[how])
+	if how == Plain {
+		s.enlist(1, &s.kind.resting)
+	}
+	p.dispatch()
+}
+
+// Recalled reports whether the pool wants a resting slot back. The owner then calls Put, Free or Resume.
+func (s *Slot[C]) Recalled() bool {
+	s.pool.mu.Lock()
+	defer s.pool.unlock()
+	return s.recalled
+}
+
+// Resume ends a rest.
+func (s *Slot[C]) Resume() {
+	p := s.pool
+	p.mu.Lock()
+	defer p.unlock()
+	s.unlist()
+	p.dispatch()
+}
+
+// call recalls a resting slot. w may be nil.
+func (p *Pool[C]) call(s *Slot[C], w *waiter[C]) {
+	p.after = append(p.after, s.recall)
+	s.unlist()
+	if s.recalled, s.wanted = true, w; w != nil {
+		w.awaits = true
+	}
+}
+
+// recallLike recalls a slot of the waiter's key, if that is better than another connection.
+func (p *Pool[C]) recallLike(w *waiter[C]) bool {
+	k := p.kinds[w.key]
+	if p.open < few || k == nil || k.resting.Len() == 0 {
+		return false
+	}
+	s := k.resting.Front().Value.(*Slot[C])
+	if p.now().Sub(s.since) < pause {
+		return false
+	}
+	p.call(s, w)
+	return true
+}
+
+// recallAny recalls a slot of a full pool.
+func (p *Pool[C]) recallAny(w *waiter[C]) bool {
+	for how := range rests {
+		if s := p.rested(how, whenFull[how]); s != nil {
+			p.call(s, w)
+			return true
+		}
+	}
+	return false
+}
+
+// rested returns the slot that has rested longest, if it has rested for least.
+func (p *Pool[C]) rested(how Rest, least time.Duration) *Slot[C] {
+	if e := p.resting[how].Front(); e != nil {
+		if s := e.Value.(*Slot[C]); p.now().Sub(s.since) >= least {
+			return s
+		}
+	}
+	return nil
+}
+
+// Sweep recalls the slots that have rested for long, and closes old idle connections until keep slots are left.
+// Call it regularly.
+func (p *Pool[C]) Sweep(keep int) {
+	p.mu.Lock()
+	defer p.unlock()
+	p.dispatch()
+	for how := range rests {
+		for s := p.rested(how, atLast[how]); s != nil; s = p.rested(how, atLast[how]) {
+			p.call(s, nil)
+		}
+	}
+	for e := p.idle.Front(); e != nil && p.open > keep; e = p.idle.Front() {
+		s := e.Value.(*Slot[C])
+		if p.now().Sub(s.since) < idleLife && p.open <= p.limit {
+			break
+		}
+		p.evict(s)
+	}
+}

@@ -1,0 +1,157 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/pool"
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+)
+
+// errNoRoom: a pool has no connection for a session that must not wait.
+var errNoRoom = errors.New("the pool has no room")
+
+// serverLimits are ER_CON_COUNT_ERROR, ER_TOO_MANY_USER_CONNECTIONS and ER_USER_LIMIT_REACHED.
+var serverLimits = []uint16{packet.CodeConCount, packet.CodeTooManyUserConns, 1226}
+
+// poolFull reports whether a pool has refused a session.
+func poolFull(err error) bool {
+	return errors.Is(err, pool.ErrQueueFull) || errors.Is(err, pool.ErrTimeout)
+}
+
+func errPoolFull(group Group, why error) *packet.Error {
+	return packet.Errorf(packet.CodeConCount, "08004",
+		"Too many connections: the %d of host group [%s] (max_conn) are in use, and %v; nothing was executed, try again", group.Pool.Max, group.Name, why)
+}
+
+// borrow takes a connection from a server's pool, as after a login of the session. With most above 0 it does not wait,
+// and fails if that many connections are taken.
+func (s *session) borrow(ctx context.Context, server gate.Primary, most int) (*backend.Conn, error) {
+	p, login := s.srv.poolOf(s.group, server.Address), s.loginParams(s.srv.account(s.user))
+	key := keyOf(server, login)
+	s.noteModel(p, key, login)
+	slot, err := s.takeSlot(ctx, p, key, most)
+	if err != nil {
+		return nil, err
+	}
+	if b := slot.Conn; b != nil {
+		b.Slot, b.Unused, slot.Conn = slot, false, nil
+		err := errServerGone
+		if link.Quiet(b.Net) && !b.Severed(s.group.Gate) {
+			err = during(ctx, b, func() error { return b.Renew(login, b.Tracks() && !s.state.setsTrackers(), s.srv.cfg.Dialer.Timeout) })
+		}
+		if b.Renewed = err == nil; b.Renewed {
+			return b, nil
+		}
+		s.log.Debug("cannot reuse a connection", "address", server.Address, "error", err)
+		b.Slot = nil
+		b.Close()
+		if _, refused := errors.AsType[*packet.Error](err); refused && !unknownDatabase(err) {
+			p.Drop(func(k any, _ *backend.Conn) bool { return k == key }) // MariaDB delays each such refusal by a second
+		}
+	}
+	// A new login also gets the server's own answer to a refused account.
+	release, err := s.srv.dialSlot(ctx, server.Address, s.backendWait())
+	if err != nil {
+		slot.Free()
+		return nil, err
+	}
+	defer release()
+	b, err := s.srv.openInto(ctx, slot, server, s.user, s.loginParams)
+	if e, ok := errors.AsType[*packet.Error](err); ok && slices.Contains(serverLimits, e.Code) {
+		p.Drop(func(k any, _ *backend.Conn) bool { return k != key }) // makes room for the next try
+	}
+	return b, err
+}
+
+// unknownDatabase reports ER_DBACCESS_DENIED_ERROR and ER_BAD_DB_ERROR.
+func unknownDatabase(err error) bool {
+	e, ok := errors.AsType[*packet.Error](err)
+	return ok && (e.Code == 1044 || e.Code == 1049)
+}
+
+// takeSlot waits for a slot, unless most is above 0. A statement whose client has gone meanwhile does not run.
+func (s *session) takeSlot(ctx context.Context, p *connPool, key poolKey, most int) (*backend.Slot, error) {
+	if most > 0 {
+		if slot := p.TryGet(key, most); slot != nil {
+			return slot, nil
+		}
+		return nil, errNoRoom
+	}
+	if s.wait == nil {
+		waiting, done, err := s.waiting(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+		ctx = waiting
+	}
+	slot, err := p.Get(ctx, key, s.backendWait())
+	switch {
+	case err != nil && s.start.told || errors.Is(err, errStopped):
+		return nil, err
+	case errors.Is(err, context.DeadlineExceeded): // the time for a login
+		return nil, errPoolFull(s.group, pool.ErrTimeout)
+	case poolFull(err):
+		return nil, errPoolFull(s.group, err)
+	case err != nil:
+		return nil, fmt.Errorf("wait for a connection of the pool: %w", err)
+	case s.start.told && link.Gone(s.client.Net):
+		if slot.Conn != nil {
+			slot.Put(key, slot.Conn)
+		} else {
+			slot.Free()
+		}
+		return nil, errClientGone
+	}
+	return slot, nil
+}
+
+// noteModel makes the connections of init_conn like this session's. The first client replaces those that were guessed.
+func (s *session) noteModel(p *connPool, key poolKey, login backend.Login) {
+	if s.pooling.group == nil {
+		s.pooling.group = s.srv.pools.of(s.group.Name)
+	}
+	_, s.pooling.careful = s.pooling.group.careful.Load(s.user.Name)
+	if s.group.Pool.Init > 0 && s.pooling.group.model.Swap(&model{s.user, login}) == nil {
+		p.Drop(func(k any, b *backend.Conn) bool { return b.Unused && k != key })
+	}
+}
+
+// setsTrackers reports whether a replay sets one of the server's trackers.
+func (s *sessionState) setsTrackers() bool {
+	for key := range s.records {
+		if strings.HasPrefix(key, "session_track_") {
+			return true
+		}
+	}
+	return false
+}
+
+// handBack ends the session's use of a connection that no other goroutine can find any more. The connection goes to its
+// pool if it has one, and is closed otherwise.
+func (s *session) handBack(b *backend.Conn) {
+	slot := b.Slot
+	if slot == nil || b.Busy || b.Private || b.Deserted || len(b.Unread()) > 0 {
+		b.Leave()
+		return
+	}
+	// The reset frees locks at once, and proves that nothing is on its way.
+	if group, _ := s.srv.cfg.Directory.LookupGroup(s.group.Name); !reusable(group, b) || b.Reset(s.srv.cfg.Dialer.Timeout) != nil {
+		b.Leave()
+		return
+	}
+	key := slot.Key().(poolKey)
+	if b == s.pooling.optioned {
+		key.caps = s.caps &^ unkeyedCaps
+	}
+	b.PassTo(nil)
+	b.Slot, b.Stmts, s.pooling.optioned = nil, nil, nil
+	slot.Put(key, b)
+}

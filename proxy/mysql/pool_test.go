@@ -1,0 +1,226 @@
+package mysql
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/packet"
+)
+
+// pooled turns the host group's pool on.
+func (p *testProxy) pooled(limits PoolLimits) *testProxy {
+	g, _ := p.dir.LookupGroup("main")
+	g.Pool = limits
+	p.dir.setGroup(g)
+	return p
+}
+
+// pool returns the figures of a server's pool.
+func (p *testProxy) pool(s *mariadb) PoolStats {
+	for _, st := range p.Pools() {
+		if st.Address == s.addr {
+			return st
+		}
+	}
+	return PoolStats{}
+}
+
+// leave ends a client, and waits until the proxy has ended its session.
+func (p *testProxy) leave(c *rawClient) {
+	c.t.Helper()
+	c.send(packet.ComQuit)
+	c.dropped()
+}
+
+// poolCaps leave out NO_SCHEMA, with which the proxy could not list user variables.
+const poolCaps = rawCaps &^ packet.CapNoSchema
+
+func inShop(p *backend.Login) { p.Database = "shop" }
+
+func TestMySQLPool(t *testing.T) {
+	for name, test := range map[string]func(*testing.T){
+		"nothing inherited": TestPoolHandsNothingOn, "state follows": TestPooledSessionKeepsItsState, "pins": TestPoolPinsAndRefuses,
+	} {
+		t.Run(name, test)
+	}
+}
+
+// TestPoolHandsNothingOn: on the only connection of a pool, each client starts as on a direct connection.
+func TestPoolHandsNothingOn(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.exec(t, `CREATE USER plain@'%' IDENTIFIED BY 'app-password'; GRANT ALL ON shop.* TO plain@'%'; CREATE ROLE pooled; GRANT pooled TO plain@'%';
+		CREATE TABLE shop.t (id SERIAL); INSERT shop.t VALUES (1),(2),(3)`)
+	t.Cleanup(func() { a.exec(t, "DROP USER plain@'%'; DROP ROLE pooled") })
+	p := newProxy(t, a.addr).pooled(PoolLimits{Max: 1})
+	p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main"})
+	const look = `SELECT CONCAT_WS('|',IFNULL(CURRENT_ROLE(),'-'),IFNULL(DATABASE(),'-'),IFNULL(@v,'-'),IFNULL(@init,'-'),
+		LAST_INSERT_ID(),@@sql_mode,@@wait_timeout,@@time_zone,@@autocommit,@@collation_connection,IS_FREE_LOCK('l'),(SELECT COUNT(*) FROM shop.t))`
+	a.exec(t, "SET GLOBAL interactive_timeout=1234")
+	t.Cleanup(func() { a.exec(t, "SET GLOBAL interactive_timeout=DEFAULT") })
+	for _, initConnect := range []string{"", "SET @init=7; SET time_zone=''+02:00''"} {
+		a.setGlobal(t, "init_connect", "'"+initConnect+"'")
+		for _, role := range []string{"DO 1", "SET ROLE pooled", "SET ROLE NONE"} {
+			if role == "SET ROLE NONE" && initConnect != "" {
+				a.exec(t, a.proc.Pick("SET DEFAULT ROLE pooled FOR plain@'%'", "SET DEFAULT ROLE pooled TO plain@'%'"))
+			}
+			first, _ := logInWith(t, p.addr, inShop)
+			for _, text := range []string{role, "SET NAMES latin1, @v=1, @init=8, sql_mode='ANSI', time_zone='+05:00', autocommit=0", "INSERT t VALUES (NULL)",
+				"CREATE TEMPORARY TABLE t (id INT)", "DO GET_LOCK('l',0)", "SELECT 1/0 UNION SELECT 2 UNION SELECT 3"} {
+				first.must(text)
+			}
+			p.leave(first)
+			before := p.pool(a).Opened
+			id, _ := strconv.Atoi(a.scalar(t, "SELECT MAX(ID) FROM information_schema.PROCESSLIST"))
+			second, _ := logInWith(t, p.addr)
+			direct, _ := logInWith(t, a.addr)
+			if got := second.value("SELECT FOUND_ROWS()"); got != "0" {
+				t.Errorf("init_connect %q, %s: the next client finds %s rows", initConnect, role, got)
+			}
+			if got, want := second.value(look), direct.value(look); got != want {
+				t.Errorf("init_connect %q, %s: the next client has\n%s, a direct one\n%s", initConnect, role, got, want)
+			}
+			if got, _ := strconv.Atoi(second.value("SELECT CONNECTION_ID()")); got > id || p.pool(a).Opened != before {
+				t.Errorf("init_connect %q, %s: connection %d is a new one", initConnect, role, got)
+			}
+			p.leave(second)
+			p.leave(direct)
+		}
+	}
+	a.exec(t, "SET GLOBAL init_connect=''")
+	c, _ := logInWith(t, p.addr)
+	p.leave(c)
+	a.exec(t, "ALTER USER plain@'%' ACCOUNT LOCK")
+	_, _, err := Dialer{Timeout: 20 * time.Second}.dial(t.Context(), p.addr, backend.Login{User: plainUser, Password: testPassword,
+		Caps: rawCaps &^ packet.CapNoSchema, Collation: 45, MaxPacket: 1 << 24})
+	if err == nil || !strings.Contains(err.Error(), "locked") {
+		t.Errorf("a locked account logs in: %v", err)
+	}
+}
+
+// TestPooledSessionKeepsItsState: clients that take turns on one connection each see their own session.
+func TestPooledSessionKeepsItsState(t *testing.T) {
+	t.Parallel()
+	a, b := servers(t)
+	a.exec(t, "CREATE TABLE shop.t (id SERIAL, v INT)")
+	p := newProxy(t, a.addr).pooled(PoolLimits{Max: 1})
+	c, other := raw(t, p.addr, poolCaps), raw(t, p.addr, poolCaps)
+	id, _, _ := c.prepare("SELECT v FROM t")
+	for _, step := range [][2]string{
+		{"SET @v=CONCAT('a','b'), time_zone='+03:00'"}, {"INSERT t(v) VALUES (1),(2)"}, {"SELECT ROW_COUNT()", "2"},
+		{"SELECT * FROM t"}, {"select found_rows() AS n", "2"},
+		{"SELECT CONCAT(@v,@@time_zone,LAST_INSERT_ID(),DATABASE())", "ab+03:001shop"},
+	} {
+		if step[1] == "" {
+			c.must(step[0])
+		} else if got := c.value(step[0]); got != step[1] {
+			t.Errorf("%s: %s, want %s", step[0], got, step[1])
+		}
+		if got := other.value("SELECT CONCAT(IFNULL(@v,'-'),LAST_INSERT_ID())"); got != "-0" {
+			t.Errorf("after %s the other client has %s", step[0], got)
+		}
+	}
+	if r := c.execute(id, 0); r.err != nil || len(r.rows) != 2 {
+		t.Errorf("the prepared statement: %d rows, %v", len(r.rows), r.err)
+	}
+	if st := p.pool(a); st.Opened != 1 || st.Reused < 12 {
+		t.Errorf("%+v", st)
+	}
+	eventually(t, "idle clients give the connection back", func() bool { return p.pool(a).Idle == 1 })
+	p.moveTo(t, b.addr)
+	if got, want := c.value("SELECT CONCAT(@v,@@port)"), "ab"+b.scalar(t, "SELECT @@port"); got != want {
+		t.Errorf("after a switch: %s, want %s", got, want)
+	}
+	eventually(t, "the old primary's connection is closed", func() bool { return p.pool(a).Open == 0 })
+}
+
+// TestPoolPinsAndRefuses: state that cannot follow keeps the connection, and a full pool ends in error 1040.
+func TestPoolPinsAndRefuses(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.exec(t, "CREATE PROCEDURE shop.hides() SET @hidden=1")
+	for text, reason := range map[string]string{
+		"BEGIN": "open transaction", "CREATE TEMPORARY TABLE t (id INT)": "temporary tables", "DO GET_LOCK('l',0)": "GET_LOCK",
+		"CALL hides()": "procedure hides", "SELECT connection_id()": "CONNECTION_ID()",
+	} {
+		p := newProxy(t, a.addr).pooled(PoolLimits{Max: 1})
+		other := raw(t, p.addr, poolCaps)
+		c := raw(t, p.addr, poolCaps)
+		c.must(text)
+		eventually(t, text+" pins its session", func() bool { return strings.Contains(fmt.Sprint(p.pool(a).Pinned), reason) })
+		if err := p.gate.Configure(gateConfig(50)); err != nil {
+			t.Fatal(err)
+		}
+		if r := other.query("SELECT 1"); r.err == nil || r.err.Code != packet.CodeConCount {
+			t.Errorf("%s: a client of the full pool gets %v", text, r.err)
+		}
+		if err := p.gate.Configure(gateConfig(10_000)); err != nil {
+			t.Fatal(err)
+		}
+		c.l.Net.Close()
+		eventually(t, "a vanished client leaves no lock", func() bool { return other.value("SELECT IS_FREE_LOCK('l')") == "1" })
+		p.leave(other)
+	}
+}
+
+// TestFullPoolDelaysNoDrain: a write that waits for the pool leaves the drain, and a held write leaves the pool.
+func TestFullPoolDelaysNoDrain(t *testing.T) {
+	t.Parallel()
+	a, b := servers(t)
+	for _, s := range []*mariadb{a, b} {
+		s.exec(t, "CREATE TABLE shop.t (v INT)")
+	}
+	p := newProxy(t, a.addr).pooled(PoolLimits{Max: 2})
+	reader, writer, tx, second := raw(t, p.addr, poolCaps), raw(t, p.addr, poolCaps), raw(t, p.addr, poolCaps), raw(t, p.addr, poolCaps)
+	tx.must("BEGIN")
+	second.must("BEGIN")
+	writer.send(packet.ComQuery, []byte("INSERT t VALUES (1)")...)
+	eventually(t, "the write waits for the pool", func() bool { return p.pool(a).Waiting == 1 })
+	p.gate.Hold()
+	eventually(t, "the write is held", func() bool { return p.Stats().Held == 1 })
+	second.must("COMMIT")
+	second.send(packet.ComQuery, []byte("INSERT t VALUES (2)")...)
+	eventually(t, "both writes are held", func() bool { return p.Stats().Held == 2 })
+	reader.must("SELECT 1")
+	tx.must("COMMIT")
+	p.moveTo(t, b.addr)
+	for _, c := range []*rawClient{writer, second} {
+		if r := c.result(); r.err != nil {
+			t.Error(r.err)
+		}
+	}
+	if got := b.scalar(t, "SELECT SUM(v) FROM shop.t"); got != "3" {
+		t.Errorf("the new primary has %s", got)
+	}
+}
+
+// TestPoolUnderLoad: many clients share few connections, which were opened beforehand.
+func TestPoolUnderLoad(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	p := newProxy(t, a.addr, func(cfg *Config) { cfg.WarmUsers = func() []string { return []string{testUser} } }).pooled(PoolLimits{Max: 3, Init: 2})
+	eventually(t, "init_conn opens connections", func() bool { return p.pool(a).Idle == 2 })
+	var wg sync.WaitGroup
+	for i := range 12 {
+		c := p.conn(t)
+		mustExec(t, c, fmt.Sprintf("SET @me=%d", i))
+		wg.Go(func() {
+			for range 15 {
+				var sum int
+				if err := c.QueryRowContext(t.Context(), "SELECT @me+?", 100).Scan(&sum); err != nil || sum != i+100 {
+					t.Errorf("client %d reads %d, %v", i, sum, err)
+					return
+				}
+			}
+		})
+	}
+	wg.Wait()
+	if st := p.pool(a); st.Open > 3 || st.Reused == 0 {
+		t.Errorf("%+v", st)
+	}
+}
