@@ -52,6 +52,7 @@ var shown = map[string][]string{
 	"R32": {"fsm.TestAShutdownOutlastsADroppedReplica", "cluster/keeper.TestL1AShutdownConfirmsItsWholeLog", "cluster/keeper.TestL1AShutdownIsKeptUntilAMemberHasIt"},
 	"R33": {"cluster/keeper.TestL3AReplicaIsRecordedByItsSet", "cluster/keeper.TestFailoverOnSets", "cluster/keeper/internal/switching.TestCatchUpFromSeveralSources"},
 	"R34": {"cluster/keeper.TestP1ARecoveredPrimaryIsCopiedFirst"},
+	"R35": {"proxy.TestTriesOnlyRise", "proxy/gate.TestLetThrough", "proxy/gate.TestPassageEndsWithTheLease"},
 }
 
 // pending are the rules that nothing enforces yet, and why. One that has a place

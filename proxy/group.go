@@ -91,6 +91,7 @@ type group struct {
 	autoFailover bool // the proxy may request failovers
 	state        groupState
 	borrowed     borrowed // R18e
+	tries        tries    // R35
 }
 
 // admit checks that an order's stamp is not below the highest seen (R8), and has one of the given
@@ -254,8 +255,12 @@ func (g *group) grant(grant api.Grant, until lease.Instant) error {
 		return nil
 	}
 	foreign := !slices.Contains(g.write, grant.Primary.Address)
-	if foreign || !grant.Open {
+	passing := grant.Drain && grant.Stamp == g.tries.stamp && g.tries.passing // only an order ends what an order has let through
+	if foreign || !grant.Open && !passing {
 		g.hold("stamp", grant.Stamp) // always safe, so it precedes the disk write
+	}
+	if !grant.Open {
+		g.gate.ExpectFence(grant.Stamp.Step != api.StepRequested && grant.Stamp.Step != api.StepIdle)
 	}
 	next := g.state
 	next.Stamp, next.Rewound = grant.Stamp, g.leaveHistory(grant)

@@ -21,6 +21,8 @@ func (p *Proxy) handlerTable() wire.Handlers {
 		api.RollbackProxyDatasource:       handle(p.RollbackProxyDatasourceProcessor, "hostGroup"),
 		api.StopWritingProxyDatasource:    handle(p.StopWritingProxyDatasourceProcessor, "hostGroup", "index"),
 		api.RecoverWritingProxyDatasource: handle(p.RecoverWritingProxyDatasourceProcessor, "hostGroup", "index"),
+		api.LetWritesThrough:              handle(p.letWritesThrough, "hostGroup", "index", "try", "let", "forMs"),
+		api.LockHoldersFetch:              handle(p.lockHolders, "hostGroup"),
 		api.ClientKill:                    handle(p.clientKill, "id", "user"),
 	}
 }

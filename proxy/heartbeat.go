@@ -192,7 +192,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 	beat := api.ProxyHeartbeatRequest{
 		ClusterName: p.cfg.Cluster, Address: p.cfg.Address, Status: status, SystemInfo: host.SystemInfo(), ConfVersion: now.ConfigID,
 		Seq: seq, Incarnation: p.incarnation, Stamps: map[string]api.Stamp{}, Rehearsal: p.rehearsed(), KnowsRewind: p.knowsRewind(),
-		KnowsFlavor: true,
+		KnowsFlavor: true, KnowsTries: true,
 	}
 	for name, g := range now.groups {
 		beat.Stamps[name] = g.snapshot().Stamp
@@ -205,13 +205,11 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 			}
 			beat.Held[name] = held
 		}
-		if list := g.gate.Flights(maxInFlight, time.Second); len(list) > 0 {
+		if list := g.inFlight(time.Second); len(list) > 0 {
 			if beat.InFlight == nil {
 				beat.InFlight = map[string][]api.InFlight{}
 			}
-			for _, f := range list {
-				beat.InFlight[name] = append(beat.InFlight[name], api.InFlight{Client: f.Holder, ForMS: f.For.Milliseconds()})
-			}
+			beat.InFlight[name] = list
 		}
 	}
 	p.mu.Lock()

@@ -43,7 +43,7 @@ var apiExit = map[api.Code]int{
 
 	api.NetConnect: ExitFailed, api.DataRead: ExitFailed, api.Common: ExitFailed,
 	api.UnknownRequest: ExitFailed, api.Deadline: ExitFailed, api.Cancelled: ExitFailed,
-	api.DrainTimeout: ExitFailed, api.LockSession: ExitFailed, api.LockGet: ExitFailed,
+	api.DrainTimeout: ExitFailed, api.DrainStalled: ExitFailed, api.LockSession: ExitFailed, api.LockGet: ExitFailed,
 	api.StoreGet: ExitFailed, api.StorePut: ExitFailed, api.VoteFetchFailed: ExitFailed,
 	api.LoadFetchFailed: ExitFailed, api.MySQLQuery: ExitFailed, api.StoreOperation: ExitFailed,
 	api.SetDatabase: ExitFailed, api.Unlock: ExitFailed, api.OutcomeUnknown: ExitFailed,

@@ -46,6 +46,7 @@ safe, and --since skips the servers that are done.`,
 	flags.DurationVar(&r.limit, "wait", 30*time.Minute, "how long each server may take to restart, and then to catch up")
 	flags.BoolVar(&r.allowLast, "allow-last-replica", false, "also restart the only replica that acknowledges commits")
 	flags.BoolVar(&r.accept, "accept-differences", false, "switch even if the restarted replicas differ from the primary for clients")
+	flags.BoolVar(&r.closeLocks, "close-lock-holders", false, "let the switch close the sessions whose GET_LOCK outlasts its drain")
 	flags.BoolVar(&r.DryRun, "dry-run", false, "check the group, show the steps and restart nothing")
 	a.completeArg(cmd, a.groupNames)
 	return cmd
@@ -53,14 +54,15 @@ safe, and --since skips the servers that are done.`,
 
 // rollingRestart is one run of "zeroctl group restart". Its exported fields are the command's JSON.
 type rollingRestart struct {
-	app       *app
-	reason    string
-	since     time.Time // of the first run
-	resumed   bool      // since is an earlier run's
-	limit     time.Duration
-	allowLast bool
-	accept    bool // the differences that a new my.cnf makes
-	began     bool // something may have been changed
+	app        *app
+	reason     string
+	since      time.Time // of the first run
+	resumed    bool      // since is an earlier run's
+	limit      time.Duration
+	allowLast  bool
+	accept     bool // the differences that a new my.cnf makes
+	closeLocks bool
+	began      bool // something may have been changed
 
 	Group     string          `json:"hostGroup"`
 	DryRun    bool            `json:"dryRun,omitempty"`
@@ -271,6 +273,7 @@ func (r *rollingRestart) successor(ctx context.Context, plan api.RestartPlanAnsw
 		var refusals []string
 		for _, m := range candidates {
 			request = api.SwitchStartRequest{HostGroup: g.Name, FromIndex: &g.Writable, ToIndex: m.Index, Reason: r.reason, AcceptDifferences: r.accept}
+			request.CloseLockHolders = r.closeLocks
 			var dry api.SwitchDryRunAnswer
 			if err := r.app.read(ctx, api.SwitchDryRun, request, &dry); err != nil || dry.Would || dry.Code == api.TooFrequent && !cooled {
 				return "", err

@@ -26,6 +26,7 @@ type startFlags struct {
 	dryRun        bool
 	policy        string
 	accept        bool
+	closeLocks    bool
 	wait          time.Duration
 }
 
@@ -45,6 +46,10 @@ promotes the best replica and records the possible loss.
 The keepers refuse a planned switch if the new primary differs in a way that breaks
 clients or alters data. Examples are accounts, replication filters, sql_mode and the
 time zone. --accept-differences overrides the refusal, and the record says so.
+
+A planned switch waits for the holders of GET_LOCK as for transactions. A holder that
+outlasts drain_timeout rolls the switch back, unless --close-lock-holders closes its
+session. Another session can then take the lock while the first one's job still runs.
 
 --dry-run starts nothing and shows every rule with its input and verdict. Exit code 0
 means that the switch would proceed to hold writes; 4 means that it would be refused.
@@ -68,6 +73,7 @@ Ctrl-C only stops watching. "zeroctl switch abort" stops the switch.`,
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check every rule and start nothing")
 	flags.BoolVar(&f.failover, "failover", false, "treat the primary as lost")
 	flags.BoolVar(&f.accept, "accept-differences", false, "switch even if the new primary differs for clients")
+	flags.BoolVar(&f.closeLocks, "close-lock-holders", false, "close the sessions whose GET_LOCK outlasts the drain, instead of rolling back")
 	flags.StringVar(&f.policy, "policy", "", "override the group's policy for this failover: lossless or available")
 	require(cmd, "group")
 	a.complete(cmd, "group", a.groupNames)
@@ -76,6 +82,7 @@ Ctrl-C only stops watching. "zeroctl switch abort" stops the switch.`,
 
 func (a *app) switchStart(ctx context.Context, f startFlags, fromGiven, toGiven bool) error {
 	request := api.SwitchStartRequest{HostGroup: f.group, ToIndex: f.to, Reason: f.reason, Policy: f.policy, AcceptDifferences: f.accept}
+	request.CloseLockHolders = f.closeLocks
 	if f.failover {
 		request.Kind = api.KindFailover
 	}
@@ -91,6 +98,8 @@ func (a *app) switchStart(ctx context.Context, f startFlags, fromGiven, toGiven 
 		return usage("--to is missing: the index of the new primary; only with --failover may the keepers choose")
 	case f.accept && f.failover:
 		return usage("--accept-differences is for planned switches: no failover is refused for differences")
+	case f.closeLocks && f.failover:
+		return usage("--close-lock-holders is for planned switches: a failover always closes them")
 	case f.policy != "" && !f.failover:
 		return usage("--policy is for --failover")
 	case f.policy != "" && f.policy != api.PolicyLossless && f.policy != api.PolicyAvailable:

@@ -260,6 +260,15 @@ func Rules() []Rule {
 			},
 			Without: "Crash recovery commits an unacknowledged row, a client reads it, and a failover takes it back.",
 		},
+		{
+			ID: "R35", Title: "Held writes pass only under a new try", Modelled: true, Mutants: tryGuards,
+			Text: "When a planned switch's drain stands still, only the leader lets held writes through, before the fence and a bounded number of times.",
+			Details: []string{
+				"Each time is a try, which extends the stamp by the leader's term and a number. The fence needs every proxy's stop under the latest try.",
+				"A proxy lets writes through only under a live lease, and for a try above every order to stop. An order to stop without a try is the highest.",
+			},
+			Without: "A delayed order lets a write through at a proxy that the leader counts as stopped.",
+		},
 	}
 	for i := range rules {
 		for _, m := range Mutants() {

@@ -10,7 +10,7 @@ type Small struct {
 	Search func(without string) (states int, wrong string, way []string)
 }
 
-// SmallModels returns the models of R19's catch-up, of R27's parking, of R28 to R30, and of MySQL's rules.
+// SmallModels returns the models of R19's catch-up, of R27's parking, of R28 to R30, of MySQL's rules, and of R35.
 func SmallModels() []Small {
 	return []Small{
 		{"R19", catchUpGuards, func(without string) (int, string, []string) { return explore(firstCatchUpState, catchUpSteps(without)) }},
@@ -21,6 +21,7 @@ func SmallModels() []Small {
 		{"R32-R34", slices.Concat(shutdownGuards, setGuards, recoveryGuards), func(without string) (int, string, []string) {
 			return explore(firstSetState, setSteps(without))
 		}},
+		{"R35", tryGuards, func(without string) (int, string, []string) { return explore(tryState{}, trySteps(without)) }},
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // TryAcquire takes a ticket if the gate is open, without waiting.
@@ -28,12 +30,26 @@ func (g *Gate) Acquire(ctx context.Context, size int) (*Ticket, error) {
 // runs in the caller's goroutine and needs its own timeout. The ticket may be issued during the
 // call.
 func (g *Gate) AcquireNotify(ctx context.Context, size int, moved func(Primary)) (*Ticket, error) {
+	return g.AcquireFor(ctx, Need{Size: size, Moved: moved})
+}
+
+// Need describes a statement that needs a ticket.
+type Need struct {
+	Size   int           // as for Acquire
+	Moved  func(Primary) // as for AcquireNotify
+	Single bool          // the statement leaves no transaction or lock behind
+	After  *Ticket       // the caller's previous ticket; nil: none
+}
+
+// AcquireFor is AcquireNotify for a statement that LetThrough may prefer to others.
+func (g *Gate) AcquireFor(ctx context.Context, need Need) (*Ticket, error) {
+	size, moved := need.Size, need.Moved
 	g.mu.Lock()
 	switch {
 	case g.closed:
 		g.mu.Unlock()
 		return nil, g.refuse(ErrClosed)
-	case g.admits():
+	case g.admits(), g.passes(need):
 		t := g.issue()
 		g.mu.Unlock()
 		return t, nil
@@ -42,7 +58,7 @@ func (g *Gate) AcquireNotify(ctx context.Context, size int, moved func(Primary))
 		g.mu.Unlock()
 		return nil, g.refuse(fmt.Errorf("%w: %d statements, %d bytes", ErrHoldFull, n, bytes))
 	}
-	w := &waiter{size: int64(size), done: make(chan struct{})}
+	w := &waiter{size: int64(size), need: need, since: g.clock.now(), done: make(chan struct{})}
 	g.queue.push(w)
 	timeout := g.cfg.HoldTimeout
 	primary, known := g.upcoming()
@@ -103,6 +119,8 @@ func (g *Gate) leave(w *waiter) bool {
 // waiter is one statement that waits. ticket and err are written before done is closed.
 type waiter struct {
 	size       int64
+	need       Need
+	since      lease.Instant
 	done       chan struct{}
 	ticket     *Ticket
 	err        error

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -17,7 +18,14 @@ type Flight struct {
 // Flights returns the oldest tickets, oldest first. most limits their number, and least is their
 // minimum age. Call Flights regularly: a ticket's age counts from the first call that sees it,
 // which saves a clock read for each ticket.
-func (g *Gate) Flights(most int, least time.Duration) []Flight {
+func (g *Gate) Flights(most int, least time.Duration) []Flight { return g.flights(most, least, false) }
+
+// LockHolders is Flights for the tickets whose holders have a named lock.
+func (g *Gate) LockHolders(most int, least time.Duration) []Flight {
+	return g.flights(most, least, true)
+}
+
+func (g *Gate) flights(most int, least time.Duration, locks bool) []Flight {
 	g.mu.Lock()
 	now := g.clock.now()
 	var oldest []*Ticket
@@ -26,7 +34,7 @@ func (g *Gate) Flights(most int, least time.Duration) []Flight {
 		if t.found == 0 {
 			t.found = now
 		}
-		if time.Duration(now-t.found) >= least {
+		if time.Duration(now-t.found) >= least && (!locks || t.lock.Load()) {
 			oldest, since = append(oldest, t), append(since, t.found)
 		}
 	}
@@ -45,4 +53,46 @@ func (g *Gate) Flights(most int, least time.Duration) []Flight {
 		list = append(list, f)
 	}
 	return list
+}
+
+// Backlog holds the longest waits at a gate.
+type Backlog struct {
+	InFlight time.Duration // of a ticket, counted as in Flights
+	Rest     time.Duration // of a ticket's holder for its client
+	Held     time.Duration // of a statement for its ticket
+}
+
+// Backlog returns the longest waits that are going on.
+func (g *Gate) Backlog() (b Backlog) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	now := g.clock.now()
+	for t := g.flight; t != nil; t = t.next {
+		if t.found == 0 {
+			t.found = now
+		}
+		b.InFlight, b.Rest = max(b.InFlight, now.Sub(t.found)), max(b.Rest, t.rested(now))
+	}
+	if w := g.queue.head; w != nil {
+		b.Held = now.Sub(w.since)
+	}
+	return b
+}
+
+// ErrLockOutlasted: EndLockHolders aborted the holder of a named lock.
+var ErrLockOutlasted = errors.New("its lock outlasted the drain of a switch, and the operator chose to close such sessions")
+
+// EndLockHolders tells the holders of named locks to abort, and returns their number. least is their minimum age, as in Flights.
+func (g *Gate) EndLockHolders(least time.Duration) int {
+	g.mu.Lock()
+	now := g.clock.now()
+	ended := slices.DeleteFunc(g.holders(), func(t *Ticket) bool {
+		return !t.lock.Load() || least > 0 && (t.found == 0 || now.Sub(t.found) < least)
+	})
+	for _, t := range ended {
+		t.lock.Store(false) // the next call does not count it again
+	}
+	g.mu.Unlock()
+	tell(ended, ErrLockOutlasted)
+	return len(ended)
 }

@@ -41,8 +41,11 @@ type Gate struct {
 	timer    *time.Timer   // at the end of the lease, or before
 	watched  bool          // the timer is set
 	severed  severed
+	passage  passage
+	openings uint64 // how often the held gate was opened
 
 	readsHeld atomic.Bool // changed under mu
+	fence     atomic.Bool // see ExpectFence
 
 	clock clock
 	reign atomic.Pointer[reign] // replaced under mu
@@ -80,10 +83,11 @@ func (g *Gate) Configure(cfg Config) error {
 	return nil
 }
 
-// Hold makes new statements wait. The work in flight continues.
+// Hold makes new statements wait, also after LetThrough. The work in flight continues.
 func (g *Gate) Hold() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.endPassage()
 	if g.open {
 		g.open = false
 		g.publish()
@@ -102,6 +106,12 @@ func (g *Gate) HoldReads(on bool) {
 // ReadsHeld returns the last value of HoldReads.
 func (g *Gate) ReadsHeld() bool { return g.readsHeld.Load() }
 
+// ExpectFence says whether a switch holds the gate, so that its servers may be read-only for a moment. Open ends the expectation.
+func (g *Gate) ExpectFence(on bool) { g.fence.Store(on) }
+
+// FenceExpected returns the last value of ExpectFence.
+func (g *Gate) FenceExpected() bool { return g.fence.Load() }
+
 // Drain returns nil once the gate is held and nothing is in flight. Otherwise it returns a
 // *DrainError with ctx's error, ErrOpen or ErrClosed.
 func (g *Gate) Drain(ctx context.Context) error {
@@ -111,7 +121,7 @@ func (g *Gate) Drain(ctx context.Context) error {
 		switch {
 		case g.closed:
 			err = ErrClosed
-		case g.open:
+		case g.open, g.passage.lets != PassNothing:
 			err = ErrOpen
 		case g.drained():
 			g.mu.Unlock()
@@ -189,6 +199,8 @@ func (g *Gate) reopen(p Primary, until lease.Instant) (ended []*Ticket, err erro
 	}
 	ended = g.setPrimary(p)
 	g.open = true
+	g.openings++
+	g.fence.Store(false)
 	g.restored()
 	for w := g.queue.pop(); w != nil; w = g.queue.pop() {
 		w.ticket = g.issue()
@@ -206,6 +218,7 @@ func (g *Gate) Close() {
 		return
 	}
 	g.closed, g.open = true, false
+	g.endPassage()
 	if g.inFlight == 0 && g.timer != nil {
 		g.timer.Stop()
 	}
@@ -262,6 +275,7 @@ func (g *Gate) setPrimary(p Primary) (ended []*Ticket) {
 		ended = g.holders()
 	}
 	g.primary, g.known, g.expected = p, true, Primary{}
+	g.endPassage()
 	return ended
 }
 

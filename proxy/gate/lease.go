@@ -78,6 +78,7 @@ func (g *Gate) lapse() {
 		return
 	}
 	g.watched = false
+	g.endPassage()
 	if g.open {
 		g.open = false
 		g.publish()
@@ -91,6 +92,7 @@ func (g *Gate) lapse() {
 func (g *Gate) Sever() int {
 	g.mu.Lock()
 	g.sever()
+	g.endPassage()
 	ended := g.holders()
 	g.mu.Unlock()
 	tell(ended, ErrSevered)

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/lease"
 )
@@ -14,9 +15,12 @@ type Ticket struct {
 	order    uint64
 	released atomic.Bool
 	holder   atomic.Pointer[Holder]
+	restedAt atomic.Int64 // a lease.Instant; 0: a statement runs
+	lock     atomic.Bool
 
 	prev, next *Ticket       // in the gate's list, guarded by its mu
 	found      lease.Instant // when Flights first saw it, guarded by the gate's mu; 0: never
+	stalled    uint64        // 1 + the gate's openings when it stalled a drain, guarded by the gate's mu; 0: never
 }
 
 // Primary returns the primary that the ticket was issued for.
@@ -41,6 +45,23 @@ func (t *Ticket) Current() bool { return t.gate.reign.Load().epoch == t.epoch }
 // after Tell.
 func (t *Ticket) Tell(h Holder) { t.holder.Store(&h) }
 
+// Rest says that the holder keeps the ticket and waits for its client. lock means that it holds a named lock.
+func (t *Ticket) Rest(lock bool) {
+	t.restedAt.Store(int64(t.gate.clock.now()))
+	t.lock.Store(lock)
+}
+
+// Work ends a Rest.
+func (t *Ticket) Work() { t.restedAt.Store(0) }
+
+// rested returns the length of the holder's current rest.
+func (t *Ticket) rested(now lease.Instant) time.Duration {
+	if at := t.restedAt.Load(); at != 0 {
+		return now.Sub(lease.Instant(at))
+	}
+	return 0
+}
+
 // Release returns the ticket. Further calls do nothing.
 func (t *Ticket) Release() {
 	if t.released.Swap(true) {
@@ -59,6 +80,7 @@ func (t *Ticket) Release() {
 	}
 	t.prev, t.next = nil, nil
 	g.inFlight--
+	g.passed(t)
 	if g.inFlight == 0 && g.empty != nil {
 		close(g.empty)
 		g.empty = nil

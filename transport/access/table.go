@@ -94,10 +94,11 @@ var orders = []row{
 		},
 	},
 	{
-		topic: "Orders to proxies", roles: keeper, reads: names{api.ProxyVoteFetch},
+		topic: "Orders to proxies", roles: keeper, reads: names{api.LockHoldersFetch, api.ProxyVoteFetch},
 		changes: names{
 			api.PushConfig, api.RollbackConfig, api.ActivateProxy, api.UnregisterProxy, api.ClientKill,
 			api.StopWritingProxyDatasource, api.SwitchProxyDatasource, api.RecoverWritingProxyDatasource, api.RollbackProxyDatasource,
+			api.LetWritesThrough,
 		},
 	},
 	{topic: "Orders to both", roles: keeper, reads: names{api.DebugFetch}},

@@ -44,6 +44,7 @@ const (
 	DrainTimeout     Code = 1101
 	NothingToUndo    Code = 1102
 	IdentityMismatch Code = 1103
+	DrainStalled     Code = 1110
 
 	StoreConnect       Code = 2001
 	LockSession        Code = 2002
@@ -137,6 +138,7 @@ var codeText = map[Code]string{
 	NotWritable:        "the host group is not writable",
 	NoSuchGroup:        "no such host group on this proxy",
 	DrainTimeout:       "writes are still in flight",
+	DrainStalled:       "the work in flight waits for its clients",
 	NothingToUndo:      "there is nothing to roll back to",
 	IdentityMismatch:   "the datasource is not the one that was named",
 	StoreConnect:       "the quorum store cannot be reached",

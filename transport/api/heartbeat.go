@@ -42,12 +42,14 @@ type ProxyHeartbeatRequest struct {
 
 	KnowsRewind bool `json:"knowsRewind,omitempty"` // the proxy ends its sessions when Grant.History shows a rewind
 	KnowsFlavor bool `json:"knowsFlavor,omitempty"` // false: the proxy gets no grant for a MySQL group
+	KnowsTries  bool `json:"knowsTries,omitempty"`  // the proxy obeys LetWritesThrough, and drains the holders of GET_LOCK
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.
 type InFlight struct {
 	Client string `json:"client"` // connection, user and address
 	ForMS  int64  `json:"forMs"`
+	Lock   bool   `json:"lock,omitempty"` // the session holds a lock of GET_LOCK
 }
 
 // Probe is the result of a proxy's probes of the datasource that the proxy considers writable.

@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Orders from the leader to a proxy.
 const (
@@ -9,6 +12,8 @@ const (
 	SwitchProxyDatasource         = "SwitchProxyDatasource"
 	RecoverWritingProxyDatasource = "RecoverWritingProxyDatasource"
 	RollbackProxyDatasource       = "RollbackProxyDatasource"
+	LetWritesThrough              = "LetWritesThrough"
+	LockHoldersFetch              = "LockHoldersFetch" // read-only
 )
 
 // ProxyVoteFetchRequest asks a proxy for its vote.
@@ -58,6 +63,52 @@ type StopWritingProxyDatasourceRequest struct {
 	HoldReads bool `json:"holdReads,omitempty"`
 	// Candidate is the address of a planned switch's candidate. Held sessions connect there ahead, and send no statement.
 	Candidate string `json:"candidate,omitempty"`
+	// Try numbers the drain. After an order without one, the proxy lets nothing through under this stamp.
+	Try DrainTry `json:"try,omitzero"`
+	// PatienceMS makes the proxy answer DrainStalled once work in flight has waited this long for its client. 0: never.
+	PatienceMS int64 `json:"patienceMs,omitempty"`
+	// CloseLockHolders closes the holders of GET_LOCK that outlast the drain, instead of failing.
+	CloseLockHolders bool `json:"closeLockHolders,omitempty"`
+}
+
+// DrainTry extends the stamp of the step stopping: the leader's term, and how often that leader has let writes through (R35).
+type DrainTry struct {
+	Term   uint64 `json:"term"`
+	Number int    `json:"number"`
+}
+
+// Compare is -1, 0 or 1: term first, then number.
+func (t DrainTry) Compare(u DrainTry) int {
+	return cmp.Or(cmp.Compare(t.Term, u.Term), cmp.Compare(t.Number, u.Number))
+}
+
+// What LetWritesThrough lets through. Each value includes the ones before it.
+const (
+	LetSingles    = "singles"   // statements that leave no transaction or lock behind
+	LetNewcomers  = "newcomers" // transactions of the sessions that have not stalled the drain
+	LetEverything = "everything"
+)
+
+// LetWritesThroughRequest lets held writes go to the old primary, until the next StopWritingProxyDatasource. The answer comes
+// when the work that was in flight has ended. After ForMS it is DrainStalled.
+type LetWritesThroughRequest struct {
+	HostGroup        string     `json:"hostGroup"`
+	Index            int        `json:"index"`
+	Primary          Datasource `json:"primary,omitzero"`
+	Try              DrainTry   `json:"try"`
+	Let              string     `json:"let"`
+	ForMS            int64      `json:"forMs"`
+	CloseLockHolders bool       `json:"closeLockHolders,omitempty"` // as in StopWritingProxyDatasourceRequest
+}
+
+// LockHoldersFetchRequest asks a proxy for its sessions that hold a lock of GET_LOCK.
+type LockHoldersFetchRequest struct {
+	HostGroup string `json:"hostGroup"`
+}
+
+// LockHoldersAnswer lists the oldest holders.
+type LockHoldersAnswer struct {
+	Holders []InFlight `json:"holders"`
 }
 
 // RecoverWritingProxyDatasourceRequest releases the held writes.

@@ -29,6 +29,8 @@ type SwitchStartRequest struct {
 	Policy string `json:"policy,omitempty"`
 	// AcceptDifferences lets a planned switch proceed although clients will find the new primary different.
 	AcceptDifferences bool `json:"acceptDifferences,omitempty"`
+	// CloseLockHolders makes a planned switch close the holders of GET_LOCK that outlast its drain, instead of rolling back.
+	CloseLockHolders bool `json:"closeLockHolders,omitempty"`
 }
 
 // SwitchRef names a switch.

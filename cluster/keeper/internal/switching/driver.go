@@ -43,7 +43,9 @@ type driver struct {
 	term     uint64
 	id       string
 	accepts  bool           // a dry run accepts differences; real switches use memory.accepted
+	closes   bool           // likewise for memory.closing
 	stamp    api.Stamp      // of the current step
+	tries    int            // how often this driver has let held writes through
 	parking  *parking       // ParkDatasource at one replica; nil until started
 	early    []string       // replicas ordered to follow during the promotion
 	followed *underway      // FollowDatasource at the early replicas; nil until started
@@ -98,6 +100,7 @@ func (d *driver) drive(ctx context.Context) {
 	defer d.work.Wait()
 	defer d.Hooks.Changed(d.id)
 	defer d.memory.accepted.Delete(d.id)
+	defer d.memory.closing.Delete(d.id)
 	for ctx.Err() == nil {
 		// Read record and stamp from one state. A deposed leader may apply its successor's entries, and must not put their stamp
 		// on its own orders.

@@ -55,7 +55,10 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 		answer.Warnings = append(answer.Warnings, "not asked in a dry run: the hooks that may say no, "+strings.Join(names, ", "))
 	}
 	d := sw.newDriver(0, s.ID) // without a term: a preflight proposes nothing
-	d.accepts = c.Body.AcceptDifferences
+	d.accepts, d.closes = c.Body.AcceptDifferences, c.Body.CloseLockHolders
+	if !failover(s) {
+		answer.Warnings = append(answer.Warnings, d.foreseeLockHolders(ctx, s)...)
+	}
 	out := d.preflight(ctx, s)
 	if failover(s) && out.to == fsm.StateVoting {
 		out = d.verdict(slices.Concat(out.Checks, sw.Survey.checkCatchUp(g, s), sw.Survey.foreseeShutdown(g, s.Policy)))

@@ -59,25 +59,32 @@ func (d *driver) checkProxies(s *fsm.Switch) fsm.Check {
 // agent uses the same limit.
 const longFlight = 5 * time.Second
 
-// checkInFlight finds long transactions at the proxies, including read-only ones. A drain would hold writes and wait for them in vain.
+// checkInFlight finds long transactions and locks at the proxies, also read-only ones. A drain would hold writes and wait for them in vain.
 func (d *driver) checkInFlight(s *fsm.Switch) fsm.Check {
 	least := max(longFlight, time.Duration(s.Settings.DrainTimeout))
 	check := fsm.Check{Rule: "no transaction is open for long", OK: true, Input: "none for " + least.String()}
 	var long []string
+	var locks bool
 	for _, p := range d.Env.Store.State().Proxies(s.Cluster) {
 		beat := d.Presence.Proxy(p)
 		if !beat.Fresh() {
 			continue // checkProxies reports this proxy
 		}
 		for _, f := range beat.InFlight[s.Group] {
-			if open := time.Duration(f.ForMS) * time.Millisecond; open >= least {
-				long = append(long, fmt.Sprintf("%s, at proxy %s, for %v", f.Client, p.ID, open.Round(time.Second)))
+			if open := time.Duration(f.ForMS) * time.Millisecond; open >= least && !(f.Lock && d.closesLockHolders()) {
+				long, locks = append(long, describeFlight(f, p)), locks || f.Lock
 			}
 		}
 	}
 	if len(long) > 0 {
 		check.OK, check.Input = false, strings.Join(long[:min(len(long), 5)], "; ")
 		check.Detail = "a switch would hold all writes and wait for these in vain: let them end, or KILL the connection at its proxy"
+	}
+	if locks {
+		check.Detail += "; --close-lock-holders closes the holders of locks"
+	}
+	if check.OK && d.closesLockHolders() {
+		check.Detail = "holders of GET_LOCK that outlast the drain are closed, as " + s.RequestedBy + " chose"
 	}
 	return check
 }

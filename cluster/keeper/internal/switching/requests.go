@@ -146,6 +146,9 @@ func (sw *Switches) start(ctx context.Context, c *rpc.Request[api.SwitchStartReq
 	if c.Body.AcceptDifferences { // in memory only: another leader's preflight would refuse, which is harmless
 		sw.memory.accepted.Store(id, true)
 	}
+	if c.Body.CloseLockHolders { // likewise: another leader would roll back, and name the holder
+		sw.memory.closing.Store(id, true)
+	}
 	sw.startDriver(id)
 	started := api.SwitchStarted{ID: id}
 	if s := sw.Env.Store.State().Switch(id); s != nil {

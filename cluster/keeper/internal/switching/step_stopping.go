@@ -22,7 +22,7 @@ const recheck = 20 * time.Millisecond
 // candidate, and every proxy stopped or without a lease.
 func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 	drain := time.Duration(s.Settings.DrainTimeout)
-	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.Times.Promise+d.Waits.Point)
+	ctx, cancel := context.WithTimeout(ctx, max(drain, d.Times.Wait)+d.Waits.Grace+d.Times.Promise+d.Waits.Point+triesTime(s))
 	defer cancel()
 	prepared, err := d.prepare(ctx, s)
 	switch {
@@ -32,7 +32,7 @@ func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 		return undo(fsm.StateRollingBack, err)
 	}
 	d.park(ctx, s)
-	stopped, err := d.stopWriting(ctx, s, drain+d.Waits.Grace)
+	stopped, err := d.drainProxies(ctx, s)
 	switch {
 	case d.aborted() != nil:
 		return undo(fsm.StateRollingBack, d.aborted())
@@ -43,7 +43,7 @@ func (d *driver) stopping(ctx context.Context, s *fsm.Switch) outcome {
 		}
 		return undo(fsm.StateRollingBack, api.Errorf(code, "stop writing: %s", display.Line(err)))
 	}
-	out := next(fsm.StateFencing, stoppedNote(stopped)+", candidate prepared")
+	out := next(fsm.StateFencing, stoppedNote(stopped)+d.triesNote()+", candidate prepared")
 	out.Incarnation, out.Prepared, out.Stopped = prepared[0].Incarnation, prepared, stopped
 	return out
 }
@@ -129,8 +129,9 @@ func (d *driver) prepareOne(ctx context.Context, s *fsm.Switch, address string) 
 	return fsm.Prepared{Address: address, Incarnation: state.Incarnation}, nil
 }
 
-// stopWriting stops every proxy. One refusal cancels the rest, which would hold writes in vain.
-func (d *driver) stopWriting(ctx context.Context, s *fsm.Switch, wait time.Duration) ([]fsm.Stopped, error) {
+// stopWriting stops every proxy. One refusal cancels the rest, which would hold writes in vain. With patience, a
+// proxy whose drain stands still for so long refuses with DrainStalled.
+func (d *driver) stopWriting(ctx context.Context, s *fsm.Switch, wait, patience time.Duration) ([]fsm.Stopped, error) {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	var (
@@ -142,7 +143,7 @@ func (d *driver) stopWriting(ctx context.Context, s *fsm.Switch, wait time.Durat
 	// All other proxies have no lease (R5).
 	for _, p := range d.Roster.Active(d.Env.Store.State(), s.Cluster) {
 		all.Go(func() {
-			how, err := d.stopProxy(ctx, s, p, wait)
+			how, err := d.stopProxy(ctx, s, p, wait, patience)
 			if err != nil && fleet.Refused(err) {
 				giveUp(fmt.Errorf("proxy %s: %w", p.ID, err))
 			}
@@ -166,13 +167,16 @@ func (d *driver) stopWriting(ctx context.Context, s *fsm.Switch, wait time.Durat
 
 // stopProxy returns when the proxy has drained or its lease has expired (R2). In a planned switch a live proxy gets the
 // drain timeout, and may refuse. A failover waits only for the lease, because a transaction on a dead primary never ends.
-func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wait time.Duration) (fsm.Stopped, error) {
+func (d *driver) stopProxy(ctx context.Context, s *fsm.Switch, p *fsm.Proxy, wait, patience time.Duration) (fsm.Stopped, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(wait, d.Times.Wait+d.Waits.Grace))
 	defer cancel()
 	meta := d.meta()
 	body := api.StopWritingProxyDatasourceRequest{HostGroup: s.Group, Index: s.From, Primary: source(s), Sever: failover(s)}
 	if !failover(s) && d.Presence.Agent(s.ToAddress).LagMS == 0 { // a session keeps the privileges that it logged in with
 		body.Candidate = s.ToAddress
+	}
+	if !failover(s) && d.Presence.Proxy(p).KnowsTries {
+		body.Try, body.PatienceMS, body.CloseLockHolders = d.try(), patience.Milliseconds(), d.closesLockHolders()
 	}
 	answered := make(chan error, 1)
 	var asking sync.WaitGroup

@@ -37,6 +37,7 @@ type memory struct {
 	refusals refusals
 	applying sync.Map // by switch: the candidate's progress while a failover waits for it
 	accepted sync.Map // switches started with --accept-differences
+	closing  sync.Map // switches started with --close-lock-holders
 }
 
 // drivers are one term's drivers. The lock of Switches guards driving, and every call of running.Go.
