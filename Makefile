@@ -246,10 +246,11 @@ bench-keeper: build peers ## three keepers beside three members of etcd; LOGSTOR
 	go build -o bin/zerokeeperbench ./jepsen/keeperbench
 	bin/zerokeeperbench -bin bin -peers bin/peers -store '$(LOGSTORE)' -duration $(POINT) -report bench-keeper$(if $(LOGSTORE),-$(LOGSTORE)).json
 
-bench-mysql: build ## sysbench directly, through HAProxy and through zeroproxy in turn; ROUNDS=5, POINT=2s, ONLY=point_select_16 picks, WITH=FILE is another build of zeroproxy; bench-mysql.json
+bench-mysql: build ## sysbench directly, through HAProxy, MySQL Router and zeroproxy in turn, then with the pool; ROUNDS=5, POINT=2s, ONLY=point_select_16 picks, WITH=FILE is another build of zeroproxy; bench-mysql.json
 	@.ci/deps.sh haproxy:haproxy
+	@.ci/debian-unpack.sh $(CURDIR)/bin/router sid mysql-router
 	go build -o bin/zeromysqlbench ./jepsen/mysqlbench
-	bin/zeromysqlbench -bin bin -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),2s,$(POINT)) -only '$(ONLY)' -with '$(WITH)' -report bench-mysql.json
+	bin/zeromysqlbench -bin bin -router bin/router -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),2s,$(POINT)) -only '$(ONLY)' -with '$(WITH)' -report bench-mysql.json
 
 bench-relay: build ## services beside HAProxy, and tunnels beside frp; ROUNDS=5, POINT=1s, ONLY picks; bench-relay.json
 	@.ci/deps.sh haproxy:haproxy

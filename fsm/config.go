@@ -30,6 +30,8 @@ type PublishConfig struct {
 	// Extended marks a Content that older keepers cannot parse, and would hand to proxies that refuse it. The field
 	// only demands the feature level.
 	Extended bool `level:"8"`
+	// Routing does the same for the keys of level 13, such as pool.
+	Routing bool `level:"13"`
 }
 
 // GroupSpec is a host group as a configuration names it.

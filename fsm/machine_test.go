@@ -92,6 +92,7 @@ var chapters = []struct {
 	{"testdata/level11-trust.golden", roster},
 	{"testdata/level11-rotation.golden", rotation},
 	{"testdata/level12-mysql.golden", mysqlGroups},
+	{"testdata/level13-routing.golden", routingKeys},
 }
 
 // story is a run through every command.

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
 	"github.com/zerokeeper/zero/transport/conf"
@@ -22,7 +23,9 @@ type live struct {
 	secrets
 	conf    *conf.Config // nil before the first configuration
 	groups  map[string]*group
-	flavors map[string]string // by host group
+	flavors map[string]string           // by host group
+	pools   map[string]mysql.PoolLimits // likewise
+	warm    []string                    // see WarmUsers
 }
 
 // configured finds a user of the configuration, who may be locked out.
@@ -123,6 +126,7 @@ func (p *Proxy) prepare(v version) (*live, error) {
 	for i := range parsed.HostGroups {
 		next.flavors[parsed.HostGroups[i].Name] = parsed.HostGroups[i].Flavor
 	}
+	next.pools, next.warm = poolsOf(parsed)
 	if err := unusable(p.live.Load(), next); err != nil {
 		return nil, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}

@@ -20,7 +20,7 @@ type collector struct {
 
 func registerMetrics(registry *prometheus.Registry, p *proxy.Proxy, s *mysql.Server) {
 	group := []string{"host_group"}
-	registry.MustRegister(&collector{
+	registry.MustRegister(poolCollector{s}, &collector{
 		proxy: p, server: s,
 		open:        prometheus.NewDesc("zero_proxy_group_open", "1 when writes of the host group are admitted.", []string{"host_group", "primary"}, nil),
 		inFlight:    prometheus.NewDesc("zero_proxy_group_in_flight", "Writes and transactions of the host group in flight.", group, nil),

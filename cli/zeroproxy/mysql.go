@@ -44,7 +44,7 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 		return err
 	}
 	server, err := mysql.New(mysql.Config{Directory: p, TLS: encryption, Balancers: balancers, Greeting: p.Greeting, AwaitGreeting: p.AwaitGreeting,
-		KillElsewhere: p.KillElsewhere, Logger: env.Log.Named("mysql"), MaxConnections: clients})
+		KillElsewhere: p.KillElsewhere, Logger: env.Log.Named("mysql"), MaxConnections: clients, WarmUsers: p.WarmUsers})
 	if err != nil {
 		return err
 	}

@@ -42,6 +42,8 @@ type Configuration struct {
 	MaxConnections int
 	// Switch are the lines of the switch section, such as "policy: available".
 	Switch []string
+	// GroupKeys are further lines of the host group, such as "pool: true".
+	GroupKeys []string
 }
 
 // YAML is the configuration's text. The application's account comes last, so a test can append others.
@@ -53,6 +55,9 @@ func (c Configuration) YAML() string {
 	flavor := ""
 	if len(c.Servers) > 0 {
 		flavor = c.Servers[0].Pick("", "    flavor: mysql\n")
+	}
+	for _, line := range c.GroupKeys {
+		flavor += "    " + line + "\n"
 	}
 	text := fmt.Sprintf(`basic:
   config_name: %[1]s

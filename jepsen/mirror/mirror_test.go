@@ -35,6 +35,7 @@ func mirrorAll(t *testing.T, flavor string, names []string) {
 		}
 	})
 	t.Run("switches", func(t *testing.T) { s.switches(t, ctx, list) })
+	t.Run("pool", func(t *testing.T) { s.pooled(t, ctx, list) })
 }
 
 // mirror runs the client's checks both ways, each on a fresh database.

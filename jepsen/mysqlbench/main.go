@@ -1,11 +1,11 @@
-// Command mysqlbench measures a proxy's cost. sysbench reaches one MariaDB server by three routes in turn: directly, through HAProxy in
-// TCP mode and through zeroproxy.
+// Command mysqlbench measures a proxy's cost. sysbench reaches one MariaDB server by several routes in turn: directly, through HAProxy in
+// TCP mode, through zeroproxy and, with -router, through MySQL Router.
 //
 //	mysqlbench [-bin DIR] [-dir DIR] [-report FILE] [-rounds N] [-duration D]
-//	           [-only NAME,…] [-idle N] [-profile FILE] [-with FILE]
+//	           [-only NAME,…] [-idle N] [-profile FILE] [-with FILE] [-router DIR]
 //
 // The report has the medians of the rounds and of their ratios. It also has zeroproxy's memory for idle clients, and its login rate. -with
-// adds another build of zeroproxy.
+// adds another build of zeroproxy. The last part has the pool on: a connection for each query, and mostly idle clients.
 //
 // The exit code is 0 on success, 1 on failure and 64 for invalid flags.
 package main
@@ -37,6 +37,7 @@ type plan struct {
 	idle     int    // clients; 0: neither idle clients nor logins are measured
 	profile  string // file for zeroproxy's processor profile; empty: none
 	with     string // another build of zeroproxy; empty: none
+	router   string // where Debian's mysql-router is unpacked; empty: it is not measured
 }
 
 // point is one load.
@@ -92,6 +93,7 @@ func parse(args []string) (p *plan, report string, err error) {
 	f.IntVar(&p.idle, "idle", 5000, "idle clients whose memory is measured; 0: neither that nor logins")
 	f.StringVar(&p.profile, "profile", "", "file for a processor profile of zeroproxy under the first point")
 	f.StringVar(&p.with, "with", "", "another build of zeroproxy, to be measured beside the one in -bin")
+	f.StringVar(&p.router, "router", "", "directory with Debian's unpacked mysql-router, to be measured too")
 	only := f.String("only", "", "names of points, with commas between; empty: all")
 	if err := f.Parse(args); err != nil {
 		return nil, "", err
@@ -106,7 +108,7 @@ func parse(args []string) (p *plan, report string, err error) {
 		return nil, "", err
 	}
 	// The programs run in directories of their own.
-	for _, dir := range []*string{&p.bin, &p.dir, &p.with} {
+	for _, dir := range []*string{&p.bin, &p.dir, &p.with, &p.router} {
 		if *dir == "" {
 			continue
 		}

@@ -17,6 +17,7 @@ const (
 	direct  = "direct"
 	haproxy = "haproxy"
 	zero    = "zeroproxy"
+	router  = "router"
 	other   = "other" // build of zeroproxy
 )
 
@@ -68,6 +69,9 @@ func (p *plan) measure(ctx context.Context) (r *report, err error) {
 		if r.TLS, err = s.clients(ctx, p.idle, true); err != nil {
 			return nil, err
 		}
+	}
+	if r.Pool, err = p.pooled(ctx, s); err != nil {
+		return nil, fmt.Errorf("with the pool: %w", err)
 	}
 	return r, nil
 }

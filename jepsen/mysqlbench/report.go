@@ -17,18 +17,20 @@ type report struct {
 	Idle    int                `json:"idle,omitempty"`
 	Plain   *logged            `json:"plain,omitempty"` // clients that only log in
 	TLS     *logged            `json:"tls,omitempty"`
+	Pool    *pooled            `json:"pool,omitempty"`
 
 	order []point
 }
 
 // figures are a point's medians over the rounds. Ratios are taken within each round first.
 type figures struct {
-	Queries  map[string]float64 `json:"queries"`         // a second, by the way's name
-	P95MS    map[string]float64 `json:"p95_ms"`          // of a transaction
-	CPUs     map[string]float64 `json:"cpu_us"`          // processor time of the proxy for each query
-	Ratio    float64            `json:"ratio"`           // of queries a second, zeroproxy to HAProxy
-	RatioCPU float64            `json:"ratio_cpu"`       // of processor time for each query
-	Other    *[2]float64        `json:"other,omitempty"` // both ratios, of zeroproxy to its other build
+	Queries  map[string]float64 `json:"queries"`          // a second, by the way's name
+	P95MS    map[string]float64 `json:"p95_ms"`           // of a transaction
+	CPUs     map[string]float64 `json:"cpu_us"`           // processor time of the proxy for each query
+	Ratio    float64            `json:"ratio"`            // of queries a second, zeroproxy to HAProxy
+	RatioCPU float64            `json:"ratio_cpu"`        // of processor time for each query
+	Other    *[2]float64        `json:"other,omitempty"`  // both ratios, of zeroproxy to its other build
+	Router   *[2]float64        `json:"router,omitempty"` // both ratios, of MySQL Router to HAProxy
 }
 
 func (p *plan) summary(rounds []round) *report {
@@ -42,14 +44,18 @@ func (p *plan) summary(rounds []round) *report {
 				f.CPUs[w] = gauge.Median(rounds, func(r round) float64 { return r[pt.name][w].cpu })
 			}
 		}
-		ratios := func(to string) (queries, cpu float64) {
-			return gauge.Median(rounds, func(r round) float64 { return r[pt.name][zero].queries / r[pt.name][to].queries }),
-				gauge.Median(rounds, func(r round) float64 { return r[pt.name][zero].cpu / r[pt.name][to].cpu })
+		ratios := func(of, to string) (queries, cpu float64) {
+			return gauge.Median(rounds, func(r round) float64 { return r[pt.name][of].queries / r[pt.name][to].queries }),
+				gauge.Median(rounds, func(r round) float64 { return r[pt.name][of].cpu / r[pt.name][to].cpu })
 		}
-		f.Ratio, f.RatioCPU = ratios(haproxy)
+		f.Ratio, f.RatioCPU = ratios(zero, haproxy)
 		if p.with != "" {
 			f.Other = new([2]float64)
-			f.Other[0], f.Other[1] = ratios(other)
+			f.Other[0], f.Other[1] = ratios(zero, other)
+		}
+		if p.router != "" {
+			f.Router = new([2]float64)
+			f.Router[0], f.Router[1] = ratios(router, haproxy)
 		}
 		r.Points[pt.name] = f
 	}
@@ -66,9 +72,15 @@ func (r *report) print(w io.Writer) {
 	}
 	_ = t.Flush() // the report is in the file as well
 	for _, pt := range r.order {
+		if o := r.Points[pt.name].Router; o != nil {
+			fmt.Fprintf(w, "%s: MySQL Router has %.2f of HAProxy's queries a second, %.2f of its processor time for each\n", pt.name, o[0], o[1])
+		}
 		if o := r.Points[pt.name].Other; o != nil {
 			fmt.Fprintf(w, "%s: %.2f of the other build's queries a second, %.2f of its processor time for each\n", pt.name, o[0], o[1])
 		}
+	}
+	if r.Pool != nil {
+		r.Pool.print(w)
 	}
 	fmt.Fprintf(w, "load average at each round's start: %.1f\n", r.Load)
 	for _, c := range []struct {

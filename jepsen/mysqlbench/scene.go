@@ -62,6 +62,13 @@ func (p *plan) set(ctx context.Context, f *fleet.Fleet) (*scene, error) {
 		return nil, err
 	}
 	s.ways = []way{{name: direct, addr: st.Servers[0].Addr()}, haproxy, {name: zero, addr: st.Proxies[0].MySQL(), pid: st.Proxies[0].PID()}}
+	if p.router != "" {
+		w, err := startRouter(ctx, f, p.router, st.Servers[0].Addr())
+		if err != nil {
+			return nil, err
+		}
+		s.ways = append(s.ways, w)
+	}
 	if p.with != "" {
 		proxy, err := f.StartProxy(ctx, fleet.ProxyConfig{Name: other, Cluster: stage.Cluster, Process: fleet.Process{Path: p.with}, Args: args})
 		if err != nil {

@@ -81,6 +81,7 @@ type Stage struct {
 	Agents  []*fleet.Agent
 	Config  string // the YAML that was pushed
 
+	pushed fleet.Configuration
 	secret string // password of every account
 }
 
@@ -203,8 +204,15 @@ func (s *Stage) publish(ctx context.Context, cfg Config) error {
 	if cfg.Failsafe {
 		c.Switch = append(c.Switch, "failsafe: true")
 	}
-	s.Config = c.YAML()
-	return s.Fleet.Push(ctx, c)
+	s.pushed = c
+	return s.PushGroupKeys(ctx)
+}
+
+// PushGroupKeys pushes the configuration with these further lines of the host group, in the place of earlier ones.
+func (s *Stage) PushGroupKeys(ctx context.Context, lines ...string) error {
+	s.pushed.GroupKeys = lines
+	s.Config = s.pushed.YAML()
+	return s.Fleet.Push(ctx, s.pushed)
 }
 
 // Zeroctl runs zeroctl and fails unless it exits 0. What it prints goes to out, if that is not nil.

@@ -100,6 +100,9 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, err
 	if !known {
 		return nil, errNoPrimary
 	}
+	if s.needsNoPeek(x, primary) {
+		return s.backend, nil
+	}
 	return s.connectionWhile(ctx, primary, s.ticket != nil)
 }
 

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
 var (
@@ -71,6 +73,22 @@ func (s *session) connectionWhile(ctx context.Context, primary gate.Primary, mus
 		err = fmt.Errorf("%w: %w", why, err)
 	}
 	return b, err
+}
+
+// freshAnswer is shorter than any wait_timeout.
+const freshAnswer = 100 * time.Millisecond
+
+// needsNoPeek reports whether a command may use the session's connection without a look for the server's farewell. A
+// plain read that meets a dead connection is retried, which ends like the look, and saves a system call for each query.
+func (s *session) needsNoPeek(x *exchange, primary gate.Primary) bool {
+	b := s.backend
+	if b == nil || s.next != nil || s.ticket != nil || !b.Primary.Same(primary) || x.info.Class != sqltext.ClassRead || x.tries > 0 || !x.repeatable() {
+		return false
+	}
+	now := time.Now() // the lease's clock takes a system call
+	fresh := now.Sub(b.Asked) < freshAnswer
+	b.Asked = now
+	return fresh && x.info.Variables == nil && x.info.Reads == 0 && (x.stmt == nil || b.Stmt(x.stmt.id) != nil)
 }
 
 // restoreWhile calls restore and aborts it when ctx ends.

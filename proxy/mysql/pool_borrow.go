@@ -142,8 +142,9 @@ func (s *session) handBack(b *backend.Conn) {
 		b.Leave()
 		return
 	}
-	// The reset frees locks at once, and proves that nothing is on its way.
-	if group, _ := s.srv.cfg.Directory.LookupGroup(s.group.Name); !reusable(group, b) || b.Reset(s.srv.cfg.Dialer.Timeout) != nil {
+	// The next owner's login clears everything. A reset frees at once what others may wait for.
+	holds := s.pooling.wrote || s.inTransaction() || len(b.Stmts) > 0 || s.state.countPrepared() > 0 || s.unmovable() != ""
+	if group, _ := s.srv.cfg.Directory.LookupGroup(s.group.Name); !reusable(group, b) || holds && b.Reset(s.srv.cfg.Dialer.Timeout) != nil {
 		b.Leave()
 		return
 	}
@@ -152,6 +153,7 @@ func (s *session) handBack(b *backend.Conn) {
 		key.caps = s.caps &^ unkeyedCaps
 	}
 	b.PassTo(nil)
+	b.Settle()
 	b.Slot, b.Stmts, s.pooling.optioned = nil, nil, nil
 	slot.Put(key, b)
 }

@@ -211,8 +211,8 @@ func (s *session) giveBack() error {
 		return err
 	}
 	if p.refusing = s.unmovable(); p.refusing == "" && s.backend != nil {
-		p.counting, p.wrote = false, false
 		s.leaveBackend()
+		p.counting, p.wrote = false, false
 	}
 	return nil
 }

@@ -146,7 +146,7 @@ func TestPoolPinsAndRefuses(t *testing.T) {
 	a.exec(t, "CREATE PROCEDURE shop.hides() SET @hidden=1")
 	for text, reason := range map[string]string{
 		"BEGIN": "open transaction", "CREATE TEMPORARY TABLE t (id INT)": "temporary tables", "DO GET_LOCK('l',0)": "GET_LOCK",
-		"CALL hides()": "procedure hides", "SELECT connection_id()": "CONNECTION_ID()",
+		"CALL hides()": "a routine", "SELECT connection_id()": "CONNECTION_ID()",
 	} {
 		p := newProxy(t, a.addr).pooled(PoolLimits{Max: 1})
 		other := raw(t, p.addr, poolCaps)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,7 +31,7 @@ type PoolStats struct {
 	HostGroup, Address         string
 	Limit, Open, Idle, Waiting int
 	Opened, Reused, Refused    uint64
-	// Pinned counts the sessions that keep their connection while they are idle, by reason.
+	// Pinned counts the sessions that keep their connection while they are idle, by reason. A reason has no names from SQL.
 	Pinned map[string]int
 }
 
@@ -262,6 +263,17 @@ func (srv *Server) closePools() {
 	}
 }
 
+// pinKind leaves the names of routines and variables out of a reason.
+func pinKind(reason string) string {
+	switch {
+	case strings.HasPrefix(reason, "it has run ") && strings.Contains(reason, ", "):
+		return "it has run a routine, a trigger or dynamic SQL"
+	case strings.HasPrefix(reason, "the value of "):
+		return "the value of a variable could not be read"
+	}
+	return reason
+}
+
 // Pools describes the pools, sorted by host group and address.
 func (srv *Server) Pools() []PoolStats {
 	pinned := map[poolName]map[string]int{}
@@ -272,7 +284,7 @@ func (srv *Server) Pools() []PoolStats {
 			if pinned[name] == nil {
 				pinned[name] = map[string]int{}
 			}
-			pinned[name][s.pinned]++
+			pinned[name][pinKind(s.pinned)]++
 		}
 		s.mu.Unlock()
 	}

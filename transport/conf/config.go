@@ -77,8 +77,10 @@ type HostGroup struct {
 	Switch Switch
 	// Flavor is api.FlavorMariaDB or api.FlavorMySQL. It is empty if the document has none, which means MariaDB.
 	Flavor string
+	// Pool shares connections to the primary between clients. MaxConn and InitConn apply only with Pool.
+	Pool bool
 
-	activeGiven bool
+	activeGiven, poolGiven bool
 }
 
 // User is an account that clients log in with.

@@ -66,6 +66,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 			g.Read = append(g.Read, source)
 		}
 	}
+	readPool(m, &g)
 	if g.InitConn > g.MaxConn {
 		m.fail("init_conn", "is %d; must not be above max_conn %d", g.InitConn, g.MaxConn)
 	}

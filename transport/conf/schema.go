@@ -106,8 +106,9 @@ var schema = markUnused([]Key{
 	addresses("host_groups[].read", "none", fmt.Sprintf("at most %d datasources", MaxDatasources), "The datasources that serve reads, each with @weight (1 to 1000, default 1). They may also be listed in write."),
 	integer("host_groups[].active_write", 0, 0, MaxDatasources-1, "", "Index into write of the first primary of a new host group. An existing or returning group keeps its primary, and a different value causes a warning."),
 	boolean("host_groups[].enable_switch", "true", "Let proxies and the failure detector request a switch of the host group. An operator can always switch."),
-	integer("host_groups[].max_conn", 1024, 1024, 1000000, "connections", "Backend connections of one proxy to one datasource."),
-	integer("host_groups[].init_conn", 0, 0, 1000000, "connections", "Backend connections that a proxy opens beforehand; at most max_conn."),
+	boolean("host_groups[].pool", "false", "Proxies reuse connections to the primary between clients, and take them back from idle clients."),
+	integer("host_groups[].max_conn", 1024, 1, 1000000, "connections", "With pool, the most connections of one proxy's clients to one datasource. Without pool it must be at least 1024."),
+	integer("host_groups[].init_conn", 0, 0, 1000000, "connections", "With pool, the connections to the primary that a proxy opens beforehand and keeps open; at most max_conn."),
 	text("host_groups[].user", "basic.user", userRange, "Backend account of the host group. Needs a password of its own."),
 	reference("host_groups[].password", "basic.password", "Password of the host group's user."),
 	boolean("host_groups[].tls", "false", "Proxies encrypt their connections to the group's servers and verify each certificate against tls_ca. Without tls_ca, the server must prove its certificate with the account's password (MariaDB 11.4 and later)."),
@@ -122,7 +123,7 @@ var schema = markUnused([]Key{
 	boolean("users[].require_tls", "false", "Refuse logins over connections that are not encrypted."),
 	text("users[].backend_user", "name", userRange, "Account that the user is mapped to on the backend. Needs backend_password."),
 	reference("users[].backend_password", "password", "Password of backend_user."),
-}, "basic.slow_log_time", "stop_service", "host_groups[].read", "host_groups[].max_conn", "host_groups[].init_conn")
+}, "basic.slow_log_time", "stop_service", "host_groups[].read")
 
 func markUnused(keys []Key, paths ...string) []Key {
 	for i := range keys {

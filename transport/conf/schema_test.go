@@ -52,6 +52,7 @@ var sample = map[string]string{
 	"host_groups[].read":                    "10.0.0.7:3306@3",
 	"host_groups[].active_write":            "1",
 	"host_groups[].enable_switch":           "false",
+	"host_groups[].pool":                    "true",
 	"host_groups[].max_conn":                "3000",
 	"host_groups[].init_conn":               "3",
 	"host_groups[].user":                    "groupuser",

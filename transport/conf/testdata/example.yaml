@@ -67,8 +67,9 @@ host_groups:
     active_write: 0                  # the primary of a NEW group (default 0); later it is ignored
     observers: []                    # those of write that never acknowledge and are never promoted
     enable_switch: true              # proxies and the detector may switch (default true)
-    max_conn: 2048                   # connections of one proxy to one datasource (no effect; default 1024)
-    init_conn: 16                    # of them opened beforehand (no effect; default 0)
+    # pool: true                     # reuse server connections between clients (default false)
+    max_conn: 2048                   # connections of one proxy to one datasource (no effect without pool; default 1024)
+    init_conn: 16                    # of them opened beforehand (no effect without pool; default 0)
     switch:                          # overrides for this group
       frequency: 30
       safe_load: 12.5

@@ -103,6 +103,7 @@ func (e *edition) command(state *fsm.State) (*fsm.PublishConfig, error) {
 		Cluster: e.parsed.Name, Content: e.content, Digest: conf.Digest(e.content), Author: e.author, Comment: e.comment, Of: e.of,
 		Groups:   groupSpecs(e.parsed),
 		Extended: conf.Extended(e.content),
+		Routing:  e.parsed.NeedsRouting(),
 	}
 	version := conf.Version{}
 	if live := state.LiveConfig(p.Cluster); live != nil {

@@ -27,10 +27,11 @@ type Conn struct {
 	MySQL8    bool // MySQL 8 or later. The proxy tracks no sessions on a server that is neither
 	Witnessed bool // the server's OK of a commit needs a confirmation
 
-	Status   uint16  // SessionFlags after the login, or after the proxy's own latest statement
-	Welcome  Welcome // of the login
-	Deserted bool    // the server was told that the client has gone; guarded by the session's mutex
-	Busy     bool    // between the first byte of a command and the last of its answer
+	Status   uint16    // SessionFlags after the login, or after the proxy's own latest statement
+	Welcome  Welcome   // of the login
+	Deserted bool      // the server was told that the client has gone; guarded by the session's mutex
+	Busy     bool      // between the first byte of a command and the last of its answer
+	Asked    time.Time // when the latest plain read was sent
 	Tracking Tracking
 	Values   []string         // sequences and variables that are known to have a value on this connection
 	Stmts    map[uint32]*Stmt // the prepared statements that the server knows, by the proxy's id

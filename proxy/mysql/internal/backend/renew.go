@@ -76,7 +76,7 @@ func (b *Conn) Renew(p Login, track bool, timeout time.Duration) error {
 	if _, err := b.RunAll([]string{"SET ROLE NONE"}); err != nil { // the login then sets the account's default role
 		return fmt.Errorf("clear the role: %w", err)
 	}
-	if err := b.changeUser(p); err != nil {
+	if err := b.changeUser(p, nil); err != nil {
 		return err
 	}
 	row, err := b.QueryRow(initConnectQuery, 1, timeout)
@@ -100,11 +100,8 @@ func (b *Conn) Renew(p Login, track bool, timeout time.Duration) error {
 	return b.AwaitInitConnect()
 }
 
-// renewUsual is Renew in two round trips. It reports false if the connection turns out to need more.
+// renewUsual is Renew in few round trips. It reports false if the connection turns out to need more.
 func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
-	if err := b.changeUser(p); err != nil {
-		return false, err
-	}
 	query, settings := unusualQuery, b.capabilitySettings()
 	if b.MariaDB {
 		query += orRole
@@ -121,7 +118,7 @@ func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
 	for _, text := range settings {
 		out = packet.AppendQuery(out, b.Caps, text)
 	}
-	if err := b.Write(out); err != nil {
+	if err := b.changeUser(p, out); err != nil {
 		return false, err
 	}
 	_, rows, err := b.ReadRows(1)
@@ -134,25 +131,22 @@ func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
 	return len(rows) == 0, err
 }
 
-// changeUser repeats the login.
-func (b *Conn) changeUser(p Login) (err error) {
+// changeUser repeats the login, for which the server sends a new challenge. It then sends the commands in then. The caller reads their answers.
+func (b *Conn) changeUser(p Login, then []byte) error {
 	defer b.Settle()
 	a := &b.reuse.auth
 	r := packet.HandshakeResponse{Caps: b.Caps, Collation: uint16(p.Collation), User: p.User, Database: p.Database, Attrs: p.Attrs}
 	if p.ChangedTo != nil {
 		r.Collation = *p.ChangedTo
 	}
-	if b.MariaDB && a.Plugin == packet.PluginNative { // MariaDB keeps the challenge, which saves a round trip
-		r.Plugin = a.Plugin
-		if r.Auth, err = a.response(); err != nil {
-			return err
-		}
-	}
 	if err := b.Write(packet.AppendPacket(nil, 0, packet.AppendChangeUser(nil, r))); err != nil {
 		return fmt.Errorf("send change user: %w", err)
 	}
 	status, err := a.Run(&b.Link)
 	b.Status, b.Welcome = status&SessionFlags, a.welcome
+	if err == nil && then != nil {
+		err = b.Write(then)
+	}
 	return err
 }
 

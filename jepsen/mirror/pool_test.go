@@ -1,0 +1,40 @@
+package mirror
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"slices"
+	"testing"
+)
+
+// pooledClients play again with the pool on. They are quick, and each has its own implementation of the protocol.
+// With ZERO_MIRROR=all, every client does.
+var pooledClients = []string{"mysqli", "mysql2"}
+
+// pooled turns the pool on in the running fleet, and repeats the checks.
+func (s *scene) pooled(t *testing.T, ctx context.Context, list []client) {
+	if err := s.PushGroupKeys(ctx, "pool: true", "max_conn: 100", "init_conn: 2"); err != nil {
+		t.Fatal(err)
+	}
+	t.Run("checks", func(t *testing.T) {
+		for _, c := range list {
+			if os.Getenv("ZERO_MIRROR") == "all" || slices.Contains(pooledClients, c.name) {
+				t.Run(c.name, func(t *testing.T) {
+					t.Parallel()
+					s.mirror(t, ctx, c)
+				})
+			}
+		}
+	})
+	result, err := s.Fleet.Zeroctl(ctx, "proxy", "pools", "-o", "json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	type pool struct{ Limit, Open int }
+	var answer struct{ Pools []pool }
+	err = json.Unmarshal([]byte(result.Stdout), &answer)
+	if err != nil || !slices.ContainsFunc(answer.Pools, func(p pool) bool { return p.Limit == 100 && p.Open > 0 }) {
+		t.Errorf("zeroctl shows no pool in use: %v in %s%s", err, result.Stdout, result.Stderr)
+	}
+}
