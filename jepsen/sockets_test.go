@@ -42,6 +42,7 @@ var ownSockets = map[string]string{
 	"cli/ctl/service_dial.go":            "the local port for an operator's program",
 	"cli/daemon/http.go":                 "health and metrics",
 	"cli/daemon/notify.go":               "systemd",
+	"cli/internal/handover/control.go":   "the socket for reloads, in the data directory",
 	"cli/zeroproxy/listen.go":            "MySQL clients",
 	"cli/zeroproxy/zabbix.go":            "a Zabbix server",
 	"cluster/config.go":                  "the default of Config.Dial",

@@ -28,6 +28,11 @@ type Config struct {
 	Dev     bool // literal passwords are accepted in configurations
 	Logger  hclog.Logger
 
+	// Locked means that the caller holds the lock of DataDir.
+	Locked bool
+	// Successor means that another process of this proxy serves, and owns DataDir until TakeOver. It needs Locked.
+	Successor bool
+
 	// ReadSecretFile and Getenv resolve password references; nil: the operating
 	// system's.
 	ReadSecretFile func(path string) ([]byte, error)

@@ -102,7 +102,14 @@ func (p *Proxy) ask(ctx context.Context, link Link, seq uint64) (api.HeartbeatAn
 	if err := connected(link); err != nil {
 		return answer, s.life, err
 	}
-	if s.status == api.StatusReady && !s.registered && !s.leaving {
+	p.line.beating.Lock()
+	defer p.line.beating.Unlock()
+	if p.line.gone {
+		return answer, s.life, errors.New("this process has left the keepers' list")
+	}
+	if heard := p.line.heard.Load(); p.line.beside.Load() || heard != nil && heard.Instance {
+		p.registered(s.life) // the heartbeat lists an instance
+	} else if s.status == api.StatusReady && !s.registered && !s.leaving {
 		if err := p.call(ctx, link, api.ProxyRegister, api.ProxyRegisterRequest{Version: p.cfg.Version}, nil); err != nil {
 			return answer, s.life, err
 		}
@@ -116,6 +123,7 @@ func (p *Proxy) ask(ctx context.Context, link Link, seq uint64) (api.HeartbeatAn
 	if answer.Seq != seq {
 		return answer, s.life, fmt.Errorf("heartbeat %d was answered as %d", seq, answer.Seq)
 	}
+	p.line.heard.Store(new(answer))
 	p.leaseMS.Store(min(max(answer.LeaseMS, 0), lease.Longest.Milliseconds()))
 	return answer, s.life, nil
 }
@@ -130,7 +138,8 @@ func leaseUntil(sent lease.Instant, answer api.HeartbeatAnswer) lease.Instant {
 
 // obey applies a heartbeat's answer. An error in one host group does not affect the others.
 func (p *Proxy) obey(ctx context.Context, link Link, life uint64, sent lease.Instant, answer api.HeartbeatAnswer) error {
-	if !p.counted(life, answer.Status) {
+	// A proxy that has stopped itself follows the primaries and the configuration, to know when to return. Its groups stay held.
+	if !p.counted(life, answer.Status) && p.stand().stopped == "" {
 		return nil
 	}
 	err := p.take(sent, answer) // first, because a lease must not wait for the configuration
@@ -194,6 +203,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 		Seq: seq, Incarnation: p.incarnation, Stamps: map[string]api.Stamp{}, Rehearsal: p.rehearsed(), KnowsRewind: p.knowsRewind(),
 		KnowsFlavor: true, KnowsTries: true,
 	}
+	beat.Beside, beat.Version, beat.AsksOthers = p.line.beside.Load(), p.cfg.Version, p.stopRule().Active
 	for name, g := range now.groups {
 		beat.Stamps[name] = g.snapshot().Stamp
 		if g.gate.Until() <= lease.Now() {

@@ -42,6 +42,7 @@ type Proxy struct {
 	peers    Lenders       // agents that lend leases; nil: no borrowing
 
 	rehearsal *drill.Schedule
+	line      succession
 
 	conflict atomic.Pointer[string] // why the keepers refuse this proxy's name; nil: they do not
 
@@ -70,7 +71,7 @@ func Open(cfg Config) (*Proxy, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	store, err := openStore(cfg.DataDir)
+	store, err := openStore(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -84,6 +85,7 @@ func Open(cfg Config) (*Proxy, error) {
 	}
 	p.rehearsal = drill.New(cfg.RehearseEvery, p.checks, func() bool { return false })
 	p.live.Store(&live{})
+	p.line.beside.Store(cfg.Successor)
 	p.handlers = p.handlerTable()
 	if v := keep.Applied; v != nil {
 		p.applying.Lock()
@@ -155,6 +157,8 @@ func (p *Proxy) Ready() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
+	case p.standing.stopped != "":
+		return errors.New(p.standing.stopped)
 	case p.standing.status == api.StatusUnreg:
 		return fmt.Errorf("unregistered: `zeroctl proxy activate %s` brings it back", p.cfg.ID)
 	case p.live.Load().conf == nil && p.confError != "":
@@ -209,6 +213,7 @@ func (p *Proxy) Run(ctx context.Context, link Link) {
 	lending.Go(func() { p.borrow(ctx) })
 	lending.Go(func() { p.keepSecrets(ctx) })
 	lending.Go(func() { p.rehearsal.Run(ctx) })
+	lending.Go(func() { p.watchService(ctx, link) })
 	p.beat(ctx, link)
 	lending.Wait()
 	p.stopProbers()

@@ -17,6 +17,8 @@ type standing struct {
 	status     string // ready, up or unreg
 	registered bool   // since the start, or the last activation
 	leaving    bool   // the keepers' answers must not put the proxy back in service
+	left       bool   // leaving is final
+	stopped    string // why stop_service has unregistered the proxy; empty: it has not
 	// life rises when the proxy leaves or re-enters service. Answers to heartbeats of an earlier
 	// life are ignored.
 	life uint64
@@ -94,10 +96,12 @@ func (p *Proxy) stopGroups(why string) {
 func (p *Proxy) UnregisterProxyProcessor(ctx context.Context, _ *wire.Request, body api.UnregisterProxyRequest) (any, error) {
 	p.turn.Lock()
 	defer p.turn.Unlock()
-	if p.Status() == api.StatusUnreg {
+	p.mu.Lock()
+	p.standing.stopped = "" // an operator's word lasts until an activation
+	if p.standing.status == api.StatusUnreg {
+		p.mu.Unlock()
 		return nil, nil
 	}
-	p.mu.Lock()
 	p.standing.leaving = true
 	p.standing.life++
 	p.mu.Unlock()
@@ -153,14 +157,19 @@ func (g *group) drainBound() time.Duration {
 func (p *Proxy) ActivateProxyProcessor(context.Context, *wire.Request, api.ActivateProxyRequest) (any, error) {
 	p.turn.Lock()
 	defer p.turn.Unlock()
+	p.reenter()
+	p.log.Info("activated")
+	return nil, nil
+}
+
+// reenter makes the proxy register again. The caller holds turn.
+func (p *Proxy) reenter() {
 	p.mu.Lock()
-	p.standing.status, p.standing.registered = api.StatusReady, false
+	p.standing.status, p.standing.registered, p.standing.stopped = api.StatusReady, false, ""
 	p.standing.life++
 	p.refused, p.confError = "", "" // to be tried again
 	p.mu.Unlock()
-	p.log.Info("activated")
 	p.poke()
-	return nil, nil
 }
 
 // Leave unregisters the proxy for the rest of its run. Call it after the data plane has stopped,
@@ -168,10 +177,15 @@ func (p *Proxy) ActivateProxyProcessor(context.Context, *wire.Request, api.Activ
 // proxy that is up.
 func (p *Proxy) Leave(ctx context.Context, link Link, reason string) error {
 	p.mu.Lock()
-	p.standing.leaving = true
+	p.standing.leaving, p.standing.left = true, true
 	p.standing.life++
 	p.mu.Unlock()
 	p.serving.Store(false)
 	p.stopGroups("leaving") // R5: release the lease
+	if p.line.beside.Load() {
+		p.line.beating.Lock()
+		p.line.gone = true
+		p.line.beating.Unlock()
+	}
 	return p.call(ctx, link, api.ProxyUnregister, api.ProxyUnregisterRequest{Reason: reason, Released: true}, nil)
 }

@@ -20,6 +20,9 @@ const (
 type requests struct {
 	next  lease.Instant // earliest time of the next request
 	pause time.Duration // the latest pause
+
+	refused  int  // requests in a row that brought no failover
+	accepted bool // the latest request was accepted, and is not counted yet
 }
 
 // due reports whether a request may be made now, and counts it.
@@ -37,7 +40,7 @@ func (r *requests) due(now lease.Instant) bool {
 // flight.
 func (p *Proxy) request(ctx context.Context, g *group, found probeResult) {
 	p.mu.Lock()
-	link := p.link
+	link, pr := p.link, p.probers[g.name]
 	p.mu.Unlock()
 	from := g.requestable(found.Address)
 	if link == nil || from < 0 || !p.serving.Load() {
@@ -48,6 +51,9 @@ func (p *Proxy) request(ctx context.Context, g *group, found probeResult) {
 		HostGroup: g.name, FromIndex: from, ToIndex: api.AnyIndex, Kind: api.KindFailover, Wait: &wait,
 		Reason: fmt.Sprintf("%d probes of %s failed in a row: %s", found.Failures, found.Address, found.Error),
 	}, nil)
+	if pr != nil {
+		pr.answeredWith(found.Address, err)
+	}
 	code, _ := api.CodeOf(err)
 	log := p.log.With("group", g.name, "datasource", found.Address, "failures", found.Failures)
 	switch {

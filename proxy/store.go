@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/zerokeeper/zero/transport/durable"
 )
@@ -32,21 +33,47 @@ type kept struct {
 //	groups/NAME.json    groupState of a host group; it stays when the group is removed
 type store struct {
 	dir  string
-	lock *durable.DirLock
+	lock *durable.DirLock // nil: the caller holds it
+
+	mu     sync.RWMutex // read-locked during a write
+	shared bool         // another process owns the directory, so nothing is written
 }
 
-func openStore(dir string) (*store, error) {
-	lock, err := durable.Lock(dir)
-	if err != nil {
-		return nil, err
+func openStore(cfg Config) (_ *store, err error) {
+	s := &store{dir: cfg.DataDir, shared: cfg.Successor}
+	if !cfg.Locked {
+		if s.lock, err = durable.Lock(s.dir); err != nil {
+			return nil, err
+		}
 	}
-	if err := os.MkdirAll(filepath.Join(dir, "groups"), 0o700); err != nil {
-		return nil, errors.Join(fmt.Errorf("open data directory: %w", err), lock.Close())
+	if err := os.MkdirAll(filepath.Join(s.dir, "groups"), 0o700); err != nil {
+		return nil, errors.Join(fmt.Errorf("open data directory: %w", err), s.close())
 	}
-	return &store{dir, lock}, nil
+	return s, nil
 }
 
-func (s *store) close() error { return s.lock.Close() }
+func (s *store) close() error {
+	if s.lock == nil {
+		return nil
+	}
+	return s.lock.Close()
+}
+
+// share ends or begins the writes. It waits for those under way.
+func (s *store) share(shared bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.shared = shared
+}
+
+func (s *store) write(path string, v any) error {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.shared {
+		return nil
+	}
+	return durable.WriteJSON(path, v)
+}
 
 func (s *store) configs(cluster string) (kept, error) {
 	var k kept
@@ -62,7 +89,7 @@ func (s *store) configs(cluster string) (kept, error) {
 }
 
 func (s *store) saveConfigs(k kept) error {
-	if err := durable.WriteJSON(filepath.Join(s.dir, "config.json"), k); err != nil {
+	if err := s.write(filepath.Join(s.dir, "config.json"), k); err != nil {
 		return fmt.Errorf("keep the configuration: %w", err)
 	}
 	return nil
@@ -90,7 +117,7 @@ func (s *store) group(name string) (groupState, error) {
 func (s *store) saveGroup(name string, g groupState) error {
 	path, err := s.groupFile(name)
 	if err == nil {
-		err = durable.WriteJSON(path, g)
+		err = s.write(path, g)
 	}
 	if err != nil {
 		return fmt.Errorf("remember host group %s: %w", name, err)

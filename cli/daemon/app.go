@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
@@ -36,6 +37,9 @@ type App struct {
 	// ShutdownTimeout is the default of --shutdown-timeout; 0 is 30 s.
 	ShutdownTimeout time.Duration
 
+	// ListenHTTP, if not nil, supplies the HTTP port. open binds the address.
+	ListenHTTP func(address string, open func() (net.Listener, error)) (net.Listener, error)
+
 	// Validate, if not nil, checks the loaded settings. An error exits with ExitUsage before any port opens.
 	Validate func() error
 	// Run is the daemon. It returns nil after ctx has ended and everything that
@@ -58,12 +62,26 @@ type Env struct {
 	ready  func(bool)
 	access *guard
 
+	stops    chan string
+	handOver func(pid int)
+
 	recent    *recentLog
 	debugging sync.Mutex // held during debugFetch
 }
 
 // Ready sets the state of /readyz, at any time. The first true also notifies the service manager.
 func (e *Env) Ready(ready bool) { e.ready(ready) }
+
+// Stop shuts the daemon down as a first signal does. It does nothing during a shutdown.
+func (e *Env) Stop(why string) {
+	select {
+	case e.stops <- why:
+	default:
+	}
+}
+
+// HandOver leaves the HTTP port and the service manager to another process. A pid above 0 becomes the service's main process.
+func (e *Env) HandOver(pid int) { e.handOver(pid) }
 
 // AddCheck adds a health check. A check of the same name is replaced.
 func (e *Env) AddCheck(c Check) { e.health.add(c) }

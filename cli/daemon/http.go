@@ -37,28 +37,31 @@ const (
 type httpServer struct {
 	server *http.Server
 	addr   string
+	port   net.Listener
 	done   sync.WaitGroup
 }
 
 // openHTTP binds the address and serves the handler until close. An empty
 // address is no port.
-func openHTTP(ctx context.Context, address string, handler http.Handler, g *guard, log hclog.Logger) (*httpServer, error) {
+func (a App) openHTTP(ctx context.Context, address string, handler http.Handler, g *guard, log hclog.Logger) (*httpServer, error) {
 	if address == "" {
 		return nil, nil
 	}
-	var lc net.ListenConfig
-	ln, err := lc.Listen(ctx, "tcp", address)
+	if a.ListenHTTP == nil {
+		a.ListenHTTP = func(_ string, open func() (net.Listener, error)) (net.Listener, error) { return open() }
+	}
+	ln, err := a.ListenHTTP(address, func() (net.Listener, error) { return new(net.ListenConfig).Listen(ctx, "tcp", address) })
 	if err != nil {
 		return nil, fmt.Errorf("open the HTTP port (--http): %w", err)
 	}
-	h := &httpServer{addr: ln.Addr().String(), server: &http.Server{
+	h := &httpServer{addr: ln.Addr().String(), port: ln, server: &http.Server{
 		Handler: g.protect(handler), ConnContext: withConn, MaxHeaderBytes: httpHeaderBytes, ReadHeaderTimeout: httpHeaderTime,
 		ReadTimeout: httpReadTime, WriteTimeout: httpWriteTime, IdleTimeout: httpIdleTime,
 		ErrorLog: log.Named("http").StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
 	}}
 	bounded := &httpListener{Listener: ln, tls: g.tlsConfig(), log: g.log, most: httpConns, perSource: httpSourceConns, patience: newcomers.Patience}
 	h.done.Go(func() {
-		if err := h.server.Serve(bounded); !errors.Is(err, http.ErrServerClosed) {
+		if err := h.server.Serve(bounded); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 			log.Error("the HTTP port stopped", "error", err)
 		}
 	})
@@ -76,6 +79,14 @@ func (h *httpServer) close() {
 		h.server.Close()
 	}
 	h.done.Wait()
+}
+
+// release stops accepting. Accepted connections get one more answer, which Shutdown would deny them.
+func (h *httpServer) release() {
+	if h != nil {
+		_ = h.port.Close() // a listener has nothing to flush
+		h.server.SetKeepAlivesEnabled(false)
+	}
 }
 
 // kill ends the port without waiting for anything.

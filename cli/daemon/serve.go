@@ -31,7 +31,7 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 	mux := http.NewServeMux()
 	access := newGuard(f.access, log, f.process.getenv)
 	defer access.watchExpiry(registry)()
-	server, err := openHTTP(ctx, f.httpAddr, choose(mux, frameMux(log, state, registry, f.pprof)), access, log)
+	server, err := f.app.openHTTP(ctx, f.httpAddr, choose(mux, frameMux(log, state, registry, f.pprof)), access, log)
 	if err != nil {
 		return ExitFailed, err
 	}
@@ -41,8 +41,9 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 		env.HTTPAddr = server.addr
 	}
 	socket, _ := f.process.getenv("NOTIFY_SOCKET")
-	r := &running{log: log, health: state, socket: socket}
-	env.ready = r.ready
+	r := &running{log: log, health: state, socket: socket, stops: make(chan string, 1)}
+	env.ready, env.stops = r.ready, r.stops
+	env.handOver = func(pid int) { server.release(); r.handOver(pid) }
 	log.Info("starting", "version", ThisBuild().Version, "http", env.HTTPAddr)
 
 	ctx, cancel := context.WithCancel(ctx)
@@ -70,9 +71,23 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 // ExitOK ends the process immediately.
 func (f *frame) wait(r *running, cancel context.CancelFunc, ended <-chan error) (int, error) {
 	var late <-chan time.Time
+	signalled := false
+	stop := func(key string, cause any) {
+		if late == nil {
+			r.log.Info("stopping", key, cause, "at-most", f.shutdown)
+			r.stop()
+			cancel()
+			late = time.After(f.shutdown)
+		}
+	}
 	for {
 		select {
+		case why := <-r.stops:
+			stop("reason", why)
 		case err := <-ended:
+			if len(r.stops) > 0 {
+				stop("reason", <-r.stops)
+			}
 			return ExitOK, err
 		case <-late:
 			r.log.Error("the stop took too long; exiting with work undone", "shutdown-timeout", f.shutdown)
@@ -86,16 +101,12 @@ func (f *frame) wait(r *running, cancel context.CancelFunc, ended <-chan error) 
 			case syscall.SIGHUP: // a terminal that closed, or an operator who expects a reload
 				r.log.Info("SIGHUP changes nothing: settings are read at a start")
 			default:
-				if r.isStopping() {
+				if signalled {
 					r.log.Error("second signal: exiting at once", "signal", sig)
 					return signalCode(sig), nil
 				}
-				r.log.Info("stopping", "signal", sig, "at-most", f.shutdown)
-				r.stop()
-				cancel()
-				timer := time.NewTimer(f.shutdown)
-				defer timer.Stop()
-				late = timer.C
+				signalled = true
+				stop("signal", sig)
 			}
 		}
 	}
@@ -113,9 +124,10 @@ func signalCode(sig os.Signal) int {
 type running struct {
 	log    hclog.Logger
 	health *health
-	socket string
+	stops  chan string
 
 	mu       sync.Mutex
+	socket   string
 	stopping bool
 	told     bool // READY=1 was sent
 }
@@ -146,6 +158,16 @@ func (r *running) stop() {
 	r.stopping = true
 	r.health.setState(errStopping)
 	r.tell(notifyStopping)
+}
+
+// handOver is the last word to the service manager, which listens only to the main process.
+func (r *running) handOver(pid int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if pid > 0 {
+		r.tell(fmt.Sprintf("MAINPID=%d", pid))
+	}
+	r.socket = ""
 }
 
 func (r *running) isStopping() bool {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/handover"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/proxy/directory"
 	"github.com/zerokeeper/zero/proxy/ingress"
@@ -37,6 +39,11 @@ type frames struct {
 	traffic   *traffic.Proxy
 	node      *node.Node
 	ingress   *ingress.Server
+
+	owned     chan struct{} // closed when this process has the ports and the data directory
+	accepting chan struct{} // closed when it accepts
+	release   func()        // ends the saving of services; set before accepting is closed
+	succeeds  bool
 }
 
 // relayFiles keeps the process below 90 % of its descriptors. It counts 64 for pipes, listeners, keepers and metrics.
@@ -44,15 +51,18 @@ func relayFiles(files int) int { return max(files-files/10-64, files/4) }
 
 // openFrames opens the frame ports. The caller must then call serve.
 func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int) (_ *frames, err error) {
-	f := &frames{log: env.Log, saved: filepath.Join(o.data, "services.json")}
+	f := &frames{log: env.Log, saved: filepath.Join(o.data, "services.json"), succeeds: o.process.Succeeds()}
+	f.owned, f.accepting = make(chan struct{}), make(chan struct{})
 	defer func() {
 		if err != nil {
 			f.closeListeners()
 		}
 	}()
 	var bound []string
-	for _, address := range o.frames.listen {
-		ln, err := o.network.ListenFramePort(ctx, address)
+	for i, address := range o.frames.listen {
+		ln, err := o.process.ListenAs(fmt.Sprint("frames ", address, " ", count(o.frames.listen[:i], address)),
+			func() (net.Listener, error) { return o.network.ListenFramePort(ctx, address) },
+			func(ln net.Listener) (net.Listener, error) { return relay.AdoptListener(ln.(*net.TCPListener)) })
 		if err != nil {
 			return nil, fmt.Errorf("--frame-listen: %w", err)
 		}
@@ -88,6 +98,7 @@ func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int)
 		Files: files, Logger: env.Log.Named("ingress"),
 		Tunnel: f.node.ServeTunnel, Plain: f.node.ServePlain, PlainMagic: stream.Magic, TLS: f.node.ServeTLS, HTTP: f.node.ServeHTTP,
 	})
+	o.process.Add(f.part())
 	env.Registry.MustRegister(f.ingress, f.traffic, f.node.Metrics())
 	env.Log.Info("serving services and tunnels", "name", o.name, "listen", bound, "advertise", advertised, "http", env.HTTPAddr, "descriptors", files.Left())
 	return f, nil
@@ -121,10 +132,10 @@ func (f *frames) serve(ctx context.Context, drainTimeout time.Duration) {
 	f.targets.Refresh(ctx)
 	running.Go(func() { f.targets.Run(live) })
 	running.Go(func() { f.directory.Run(live) })
-	running.Go(func() { f.directory.KeepServices(live, f.saved) })
-	running.Go(func() { f.node.Run(live) })
-	for _, ln := range f.listeners {
-		running.Go(func() { f.ingress.Serve(ln) })
+	select {
+	case <-f.owned:
+		f.start(live, &running)
+	case <-ctx.Done():
 	}
 	<-ctx.Done()
 	f.drain(drainTimeout)
@@ -133,6 +144,59 @@ func (f *frames) serve(ctx context.Context, drainTimeout time.Duration) {
 	f.ingress.Close()
 	f.traffic.Close()
 	f.keepers.Close()
+}
+
+// count tells the ports of one address apart, which has several only with port 0.
+func count(list []string, address string) int {
+	return len(slices.DeleteFunc(slices.Clone(list), func(a string) bool { return a != address }))
+}
+
+// registerWait bounds how long a successor lets connections wait in the ports' queues for its node's registration.
+const registerWait = 2 * time.Second
+
+func (f *frames) start(live context.Context, running *sync.WaitGroup) {
+	saving, cancel := context.WithCancel(live)
+	saved := make(chan struct{})
+	f.release = func() { cancel(); <-saved }
+	running.Go(func() { defer close(saved); f.directory.KeepServices(saving, f.saved) })
+	running.Go(func() { f.node.Run(live) })
+	for began := time.Now(); f.succeeds && !f.node.Registered() && time.Since(began) < registerWait; {
+		wait.Sleep(live, 2*time.Millisecond)
+	}
+	for _, ln := range f.listeners {
+		running.Go(func() { f.ingress.Serve(ln) })
+	}
+	close(f.accepting)
+}
+
+// part is the frame ports' share of a reload. Only one process can be the node, so the ports close before the successor starts.
+func (f *frames) part() handover.Part {
+	accepts := func() bool {
+		select {
+		case <-f.accepting:
+			return true
+		default:
+			return false
+		}
+	}
+	return handover.Part{
+		Check: func() error {
+			if !accepts() || !f.node.Registered() {
+				return errors.New("the node is not registered with the keepers, so a new process could not serve tunnels")
+			}
+			return nil
+		},
+		Release: func() {
+			f.node.Evacuate(context.Background())
+			f.release()
+			f.closeListeners()
+			f.node.Withdraw()
+		},
+		Busy:    func() (int, error) { return f.ingress.Handshakes() + f.traffic.Open() + f.node.Running(), nil },
+		Ready:   func(ctx context.Context, _ []string) error { return f.directory.Sync(ctx) },
+		Start:   func() error { close(f.owned); return nil },
+		Settled: accepts,
+	}
 }
 
 // drain moves the tunnel clients, closes the ports, and waits for the relays.

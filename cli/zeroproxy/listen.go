@@ -19,7 +19,7 @@ func (o *options) listen(ctx context.Context) (listeners []net.Listener, err err
 			}
 		}
 	}()
-	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", o.mysql)
+	ln, err := o.process.Listen("mysql "+o.mysql, func() (net.Listener, error) { return new(net.ListenConfig).Listen(ctx, "tcp", o.mysql) })
 	if err != nil {
 		return nil, fmt.Errorf("listen for MySQL clients: %w", err)
 	}
@@ -27,17 +27,24 @@ func (o *options) listen(ctx context.Context) (listeners []net.Listener, err err
 	if o.socket == "" {
 		return listeners, nil
 	}
+	if ln, err = o.process.Listen("mysql-socket "+o.socket, func() (net.Listener, error) { return o.listenSocket(ctx) }); err != nil {
+		return listeners, err
+	}
+	return append(listeners, ln), nil
+}
+
+func (o *options) listenSocket(ctx context.Context) (net.Listener, error) {
 	if err := removeDeadSocket(ctx, o.socket); err != nil {
-		return listeners, fmt.Errorf("--mysql-socket: %w", err)
+		return nil, fmt.Errorf("--mysql-socket: %w", err)
 	}
-	if ln, err = new(net.ListenConfig).Listen(ctx, "unix", o.socket); err != nil {
-		return listeners, fmt.Errorf("listen for MySQL clients on this host: %w", err)
+	ln, err := new(net.ListenConfig).Listen(ctx, "unix", o.socket)
+	if err != nil {
+		return nil, fmt.Errorf("listen for MySQL clients on this host: %w", err)
 	}
-	listeners = append(listeners, ln)
 	if err := os.Chmod(o.socket, 0o777); err != nil { // passwords control access
-		return listeners, fmt.Errorf("--mysql-socket: %w", err)
+		return nil, errors.Join(fmt.Errorf("--mysql-socket: %w", err), ln.Close())
 	}
-	return listeners, nil
+	return ln, nil
 }
 
 // removeDeadSocket removes a socket file only if no process listens on it.

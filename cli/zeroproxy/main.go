@@ -3,9 +3,18 @@
 package main
 
 import (
+	"fmt"
 	"os"
 
 	"github.com/zerokeeper/zero/cli/daemon"
+	"github.com/zerokeeper/zero/cli/internal/handover"
 )
 
-func main() { os.Exit(daemon.Main(new(options).app())) }
+func main() {
+	process, err := handover.Begin()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "zeroproxy:", err)
+		os.Exit(daemon.ExitFailed)
+	}
+	os.Exit(process.End(daemon.Main((&options{process: process}).app())))
+}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -67,24 +66,20 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 		}
 	})
 	running.Go(func() { p.Run(linked, client) })
-	failed := make(chan error, len(listeners))
-	for _, ln := range listeners {
-		running.Go(func() {
-			if err := server.Serve(linked, ln); err != nil {
-				failed <- fmt.Errorf("serve MySQL clients: %w", err)
-			}
-		})
-	}
-	env.Ready(true)
+	ports := &door{log: env.Log, proxy: p, server: server, listen: o.listen, listeners: listeners}
+	o.process.Add(ports.part(linked, o.process.Succeeds()))
 	env.Log.Info("serving", "name", o.name, "cluster", o.cluster, "mysql", listeners[0].Addr(), "http", env.HTTPAddr, "max-clients", clients)
+	err = o.serve(ctx, env)
 
-	select {
-	case <-ctx.Done():
-		env.Log.Info("stopping: running transactions may end", "at-most", o.drain)
-	case err = <-failed:
-	}
+	env.Log.Info("stopping: running transactions may end", "at-most", o.drain)
+	ports.shut()
 	draining, cancel := context.WithTimeout(linked, o.drain)
 	defer cancel()
+	running.Go(func() {
+		if n := server.CloseIdle(draining, o.drainIdle); n > 0 {
+			env.Log.Warn("rolled back transactions that sent nothing for --drain-idle-timeout", "sessions", n)
+		}
+	})
 	err = errors.Join(err, server.Shutdown(draining))
 	leave(linked, env, p, client)
 	return err

@@ -1,13 +1,17 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"slices"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/handover"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/drill"
@@ -18,6 +22,9 @@ const defaultMySQL = "127.0.0.1:3306"
 // options are the proxy's flags.
 type options struct {
 	network link.Network
+	process *handover.Process
+
+	drainIdle, reloadDrain time.Duration
 
 	name      string
 	cluster   string
@@ -42,6 +49,7 @@ type options struct {
 func (o *options) app() daemon.App {
 	o.rehearse = drill.DefaultEvery
 	o.mysql, o.drain = defaultMySQL, 20*time.Second
+	o.drainIdle, o.reloadDrain = 4*time.Second, time.Hour
 	o.tls, o.tlsLeast = true, "1.0"
 	return daemon.App{
 		Name:  "zeroproxy",
@@ -66,12 +74,16 @@ func (o *options) app() daemon.App {
 			{Name: "tls-key", Value: &o.tlsKey, Arg: "file", Usage: "key of --tls-cert, PEM (default: in the same file)"},
 			{Name: "tls-min-version", Value: &o.tlsLeast, Arg: "version", Usage: "minimum TLS version for MySQL clients: 1.0, 1.1, 1.2 or 1.3"},
 			{Name: "drain-timeout", Value: &o.drain, Arg: "duration", Usage: "how long running transactions and relays may continue at shutdown; keep it a few seconds below --shutdown-timeout"},
+			{Name: "drain-idle-timeout", Value: &o.drainIdle, Arg: "duration", Usage: "how long an open transaction may send nothing at shutdown, before it is rolled back"},
+			{Name: "reload-drain-timeout", Value: &o.reloadDrain, Arg: "duration", Usage: "how long the old process serves its sessions and relays after a reload, before it shuts down"},
 			{Name: "lend-token-ref", Value: &o.lendToken, Arg: "reference", Usage: "token with which this proxy borrows leases from agents while no keeper is reachable (failsafe): ${file:/path} or ${env:NAME}"},
 			{Name: "rehearse-every", Value: &o.rehearse, Usage: "pause between two harmless attempts at what only a failover needs"},
 			{Name: "dev", Value: &o.dev, Usage: "accept literal passwords in configurations"},
 		}, o.network.Flags("zeroproxy"), o.frames.flags(), o.zabbix.flags()),
-		Validate: o.validate,
-		Run:      o.run,
+		Validate:   func() error { return o.process.Report(o.validate()) },
+		Run:        func(ctx context.Context, env *daemon.Env) error { return o.process.Report(o.run(ctx, env)) },
+		ListenHTTP: o.listenHTTP,
+		Commands:   []*cobra.Command{o.reloadCommand()},
 	}
 }
 
@@ -113,6 +125,8 @@ func (o *options) validate() (err error) {
 		return fmt.Errorf("--data is needed: the proxy stores its state there")
 	case len(o.keepers) == 0:
 		return fmt.Errorf("--keepers is needed")
+	case o.drainIdle <= 0 || o.reloadDrain <= 0:
+		return fmt.Errorf("--drain-idle-timeout and --reload-drain-timeout must be above 0")
 	case o.drain <= 0:
 		return fmt.Errorf("--drain-timeout must be above 0")
 	}

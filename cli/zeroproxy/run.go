@@ -9,7 +9,6 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
-	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/proxy"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -21,22 +20,23 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return final(err)
 	}
 	env.RestrictProfiles(func() bool { return o.network.Trust.Mode() == api.TrustClosed })
+	unlock, err := o.process.Lock(o.data, fmt.Sprintf("--name %s --cluster %s", o.name, cmp.Or(o.cluster, "none")))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, unlock()) }()
 	if o.cluster == "" {
 		return o.runWithoutMySQL(ctx, env)
 	}
 	p, err := proxy.Open(proxy.Config{
 		ID: o.name, Cluster: o.cluster, Address: o.advertise, DataDir: o.data, Version: daemon.Version, Dev: o.dev, Logger: env.Log.Named("proxy"),
-		ReadSecretFile: daemon.ReadSecretFile, RehearseEvery: o.rehearse,
+		ReadSecretFile: daemon.ReadSecretFile, RehearseEvery: o.rehearse, Locked: true, Successor: o.process.Succeeds(),
 	})
 	if err != nil {
 		return final(err)
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
-	stopTrust, err := o.network.KeepTrust(ctx, link.Caller{Keepers: o.keepers, Hello: p.Hello()})
-	if err != nil {
-		return err
-	}
-	defer stopTrust()
+	defer o.keepTrust(ctx, env, p.Hello())()
 	defer expiry.Watch(env.Log, env.Registry, func() []expiry.File { return o.certificateFiles(p) })()
 	stopZabbix, err := o.startZabbix(ctx, env)
 	if err != nil {
@@ -61,16 +61,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 }
 
 func (o *options) runWithoutMySQL(ctx context.Context, env *daemon.Env) (err error) {
-	lock, err := durable.Lock(o.data)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
-	stopTrust, err := o.network.KeepTrust(ctx, link.Caller{Keepers: o.keepers, Hello: api.HelloRequest{Role: api.RoleNode, ID: o.name}})
-	if err != nil {
-		return err
-	}
-	defer stopTrust()
+	defer o.keepTrust(ctx, env, api.HelloRequest{Role: api.RoleNode, ID: o.name})()
 	defer expiry.Watch(env.Log, env.Registry, o.zabbixFiles)()
 	stopZabbix, err := o.startZabbix(ctx, env)
 	if err != nil {
@@ -78,18 +69,19 @@ func (o *options) runWithoutMySQL(ctx context.Context, env *daemon.Env) (err err
 	}
 	defer stopZabbix()
 	if len(o.frames.listen) == 0 {
-		env.Ready(true)
-		<-ctx.Done()
-		return nil
+		return o.serve(ctx, env)
 	}
 	f, err := o.openFrames(ctx, env, daemon.MaxFiles())
 	if err != nil {
 		return final(err)
 	}
 	env.AddCheck(daemon.Check{Name: "node", Run: func(context.Context) error { return cmp.Or(o.network.Revoked(), f.node.Ready()) }})
-	env.Ready(true)
-	f.serve(ctx, o.drain)
-	return nil
+	ctx, stop := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	running.Go(func() { f.serve(ctx, o.drain) })
+	return o.serve(ctx, env)
 }
 
 // claim returns the identity that the flags need.

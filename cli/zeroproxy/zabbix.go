@@ -16,6 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/handover"
 	"github.com/zerokeeper/zero/cli/internal/link"
 	"github.com/zerokeeper/zero/proxy/monitor"
 	"github.com/zerokeeper/zero/proxy/mysql"
@@ -132,7 +133,8 @@ func (o *options) startZabbix(ctx context.Context, env *daemon.Env) (stop func()
 	}
 	cfg.Keepers = keepers
 	if z.listen != "" {
-		if cfg.Listener, err = new(net.ListenConfig).Listen(ctx, "tcp", z.listen); err != nil {
+		open := func() (net.Listener, error) { return new(net.ListenConfig).Listen(ctx, "tcp", z.listen) }
+		if cfg.Listener, err = o.process.Listen("zabbix "+z.listen, open); err != nil {
 			return nil, errors.Join(fmt.Errorf("--zabbix-listen: %w", err), keepers.Close())
 		}
 	}
@@ -141,9 +143,8 @@ func (o *options) startZabbix(ctx context.Context, env *daemon.Env) (stop func()
 	log.Info("reporting to Zabbix", "name", z.name, "servers", z.servers, "listen", z.listen, "tls", cfg.TLS != nil)
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	running.Go(func() {
-		defer keepers.Close()
-		reporter.Run(ctx)
-	})
-	return func() { cancel(); running.Wait() }, nil
+	stop = sync.OnceFunc(func() { cancel(); running.Wait(); keepers.Close() })
+	// Only one process reports, because the buffer is in the data directory. A server that calls in between waits in the port's queue.
+	o.process.Add(handover.Part{Start: func() error { running.Go(func() { reporter.Run(ctx) }); return nil }, Release: stop})
+	return stop, nil
 }

@@ -68,6 +68,14 @@ func (o *operator) reinstall(host string) {
 	pid := o.on(host, "pidof zerokeeper")
 	o.on(host, "apt-get install --yes --reinstall ./zero_*.deb")
 	o.prints(host, "pidof zerokeeper", pid)
+
+	// On a proxy's host the upgrade reloads. Wrong settings fail a reload, and the service goes on.
+	old := o.on("p1", "pidof zeroproxy")
+	o.on("p1", "cp /etc/zero/zeroproxy.yaml /root/good.yaml; echo 'drain-timeout: 0s' >> /etc/zero/zeroproxy.yaml")
+	o.prints("p1", "systemctl reload zeroproxy >/dev/null 2>&1 || echo failed; cat /root/good.yaml > /etc/zero/zeroproxy.yaml", "failed")
+	o.on("p1", "apt-get install --yes --reinstall ./zero_*.deb")
+	o.on("p1", "grep -q 'a new process has the ports' /var/log/zeroproxy.log; kill "+old+" || true; while [ -e /proc/"+old+" ]; do sleep 0.1; done")
+	o.on("p1", "systemctl is-active zeroproxy; systemctl reload zeroproxy")
 }
 
 // purge removes the package under a running keeper. The keeper must stop, and its files must stay.

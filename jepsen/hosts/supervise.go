@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ type service struct {
 	stop  <-chan os.Signal
 	ready <-chan struct{} // the service sent READY=1
 	began func(error)     // reports the result of the start to systemctl, once
+	mains *mains
 }
 
 // supervise runs a service until it is stopped, and starts it again when its unit says so.
@@ -47,15 +49,21 @@ func supervise(name string, began func(error)) error {
 		return errors.Join(err, socket.Close())
 	}
 	ready, heard := make(chan struct{}, 1), make(chan struct{})
+	mains := newMains(socket)
 	go func() {
 		defer close(heard)
-		listen(socket, ready)
+		listen(socket, ready, mains)
 	}()
 	defer func() {
 		socket.Close()
 		<-heard
 	}()
-	s := &service{unit: u, stop: stop, ready: ready, began: began}
+	s := &service{unit: u, stop: stop, ready: ready, began: began, mains: mains}
+	stopReloads, err := s.serveReloads()
+	if err != nil {
+		return err
+	}
+	defer stopReloads()
 	for {
 		again, err := s.live(path)
 		if err != nil {
@@ -97,8 +105,10 @@ func (s *service) live(notify string) (again bool, err error) {
 		return false, err
 	}
 	ended := make(chan error, 1)
+	var state syscall.WaitStatus // of the last main process
 	go func() {
 		err := cmd.Wait()
+		state, err = s.mains.outwait(cmd.ProcessState.Sys().(syscall.WaitStatus), err)
 		if !s.alone {
 			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // most services leave no process
 		}
@@ -126,10 +136,9 @@ func (s *service) live(notify string) (again bool, err error) {
 		case <-late:
 			return restart(true), errors.Join(fmt.Errorf("it did not say in %v that it is ready", s.startTime), s.end(cmd, ended))
 		case err := <-ended:
-			state := cmd.ProcessState.Sys().(syscall.WaitStatus)
 			again := restart(state.Signaled()) && (s.restart == "always" || err != nil)
 			again = again && !slices.Contains(s.finalCodes, strconv.Itoa(state.ExitStatus()))
-			return again, fmt.Errorf("it ended: %v", cmd.ProcessState)
+			return again, fmt.Errorf("it ended: %v", cmp.Or(err, errors.New("exit status 0")))
 		case <-s.stop:
 			for _, line := range s.halt {
 				err = errors.Join(err, s.once(line))
@@ -140,13 +149,14 @@ func (s *service) live(notify string) (again bool, err error) {
 }
 
 // listen reads notifications until the socket is closed. Unread notifications would block the service.
-func listen(socket *net.UnixConn, ready chan<- struct{}) {
+func listen(socket *net.UnixConn, ready chan<- struct{}, mains *mains) {
 	message := make([]byte, 4096)
 	for {
 		n, err := socket.Read(message)
 		if err != nil {
 			return
 		}
+		mains.hear(string(message[:n]))
 		if strings.Contains("\n"+string(message[:n])+"\n", "\nREADY=1\n") {
 			select {
 			case ready <- struct{}{}:
@@ -158,7 +168,9 @@ func listen(socket *net.UnixConn, ready chan<- struct{}) {
 
 // end stops the process, and kills it when it does not stop in time.
 func (s *service) end(cmd *exec.Cmd, ended <-chan error) error {
-	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if s.mains.moved.Load() {
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) // the group may have ended
+	} else if err := cmd.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
 	}
 	select {
@@ -170,6 +182,9 @@ func (s *service) end(cmd *exec.Cmd, ended <-chan error) error {
 		return fmt.Errorf("it did not stop in %v, and is not killed", s.stopTime)
 	}
 	err := cmd.Process.Kill()
+	if s.mains.moved.Load() {
+		err = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+	}
 	<-ended
 	return errors.Join(fmt.Errorf("it did not stop in %v, and was killed", s.stopTime), err)
 }

@@ -78,6 +78,8 @@ func control(verb, name string, now bool) error {
 			return err
 		}
 		return start(name)
+	case "reload":
+		return reload(name)
 	case "is-active":
 		lock, err := locked(name)
 		if err != nil {

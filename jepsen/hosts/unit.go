@@ -32,6 +32,7 @@ type unit struct {
 	noNewPrivileges            bool
 	finalCodes                 []string // RestartPreventExitStatus
 	pre, start, post, halt     []string
+	reload                     []string
 	restart                    string
 	pause, startTime, stopTime time.Duration
 	alone                      bool // KillMode=process: child processes outlive the service
@@ -145,6 +146,8 @@ func (u *unit) set(key, value string) (err error) {
 		add(&u.start)
 	case "ExecStartPost":
 		add(&u.post)
+	case "ExecReload":
+		add(&u.reload)
 	case "ExecStop":
 		add(&u.halt)
 	case "Restart":

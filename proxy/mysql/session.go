@@ -73,6 +73,7 @@ type session struct {
 	user    User
 	idle    bool                    // waiting for a command
 	asks    bool                    // hasToAsk or unverified, while idle
+	idles   uint64                  // how often the session has become idle
 	sweeps  int                     // sweeps until the idle session is woken to verify; 0: none
 	ahead   chan struct{}           // closed after ask; nil: nobody has woken the session
 	stop    stopReason              // set by other goroutines
@@ -220,6 +221,7 @@ func (s *session) awaitClient() error {
 			s.mu.Unlock()
 			continue
 		}
+		s.idles++
 		s.idle, s.asks, s.sweeps = true, s.hasToAsk() || s.unverified, 0
 		if s.unverified && !s.inTransaction() {
 			if s.verifiesUnnoticed() {

@@ -84,6 +84,7 @@ func (c *command) supervise() {
 	case <-c.inv.Done():
 		return
 	case <-c.deadline.C:
+	case <-c.node.online.Done(): // a standby must connect to the successor
 	case <-c.settled:
 	}
 	c.mu.Lock()

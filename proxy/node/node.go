@@ -63,6 +63,10 @@ type Node struct {
 	stop     context.CancelFunc
 	stopping atomic.Bool
 
+	online   context.Context // ends with Withdraw
+	withdraw context.CancelFunc
+	offline  chan struct{} // closed when the registration has ended
+
 	registration *registration
 	logins       *logins
 	peers        *peers
@@ -104,6 +108,8 @@ func New(cfg Config) (*Node, error) {
 		warnings:  newQuota(10),
 	}
 	n.ctx, n.stop = context.WithCancel(context.Background())
+	n.online, n.withdraw = context.WithCancel(context.Background())
+	n.offline = make(chan struct{})
 	n.registration = newRegistration(cfg, auth.Fingerprint(cert.Leaf), n.logins.wakeAll)
 	n.flows = &flows{ctx: n.ctx, dir: n.dir, byID: make(map[string]*flow)}
 	n.web = newWeb(n)
@@ -115,7 +121,13 @@ func New(cfg Config) (*Node, error) {
 func (n *Node) Run(ctx context.Context) {
 	defer n.dir.Subscribe(n.follow)()
 	var wg sync.WaitGroup
-	wg.Go(func() { n.registration.keep(ctx) })
+	wg.Go(func() {
+		defer close(n.offline)
+		registered, end := context.WithCancel(ctx)
+		defer end()
+		defer context.AfterFunc(n.online, end)()
+		n.registration.keep(registered)
+	})
 	wg.Go(func() { n.registration.watch(ctx) })
 	wg.Go(func() { n.logOutOrphans(ctx) })
 	wg.Go(func() { n.followRoster(ctx) })

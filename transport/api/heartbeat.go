@@ -43,6 +43,12 @@ type ProxyHeartbeatRequest struct {
 	KnowsRewind bool `json:"knowsRewind,omitempty"` // the proxy ends its sessions when Grant.History shows a rewind
 	KnowsFlavor bool `json:"knowsFlavor,omitempty"` // false: the proxy gets no grant for a MySQL group
 	KnowsTries  bool `json:"knowsTries,omitempty"`  // the proxy obeys LetWritesThrough, and drains the holders of GET_LOCK
+
+	// Beside means that another process of this proxy has the ports, before or after a reload. The keepers list the sender as an instance.
+	Beside  bool   `json:"beside,omitempty"`
+	Version string `json:"version,omitempty"` // of the program
+	// AsksOthers requests HeartbeatAnswer.Others.
+	AsksOthers bool `json:"asksOthers,omitempty"`
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.
@@ -75,6 +81,17 @@ type HeartbeatAnswer struct {
 	Grants      []Grant `json:"grants"`
 	Moment      Moment  `json:"moment,omitzero"`  // to an agent: log position of the grants; zero for a frozen group, which has no grant
 	Voters      []Voter `json:"voters,omitempty"` // the keepers to which the sender rehearses its routes
+
+	KnowsReload bool          `json:"knowsReload,omitempty"` // to a proxy: the leader lists instances
+	OldKeepers  []string      `json:"oldKeepers,omitempty"`  // to a proxy: the keepers that list no instances
+	Instance    bool          `json:"instance,omitempty"`    // to a proxy: the sender is listed as an instance, and not under its name
+	Others      *OtherProxies `json:"others,omitempty"`      // to a proxy that asks; nil: unknown
+}
+
+// OtherProxies counts the proxies of a cluster besides the one that asks.
+type OtherProxies struct {
+	Up   int `json:"up"`
+	Well int `json:"well"` // of those, the proxies that reach every primary
 }
 
 // Grant is the current state of one host group (R4). Index and Primary always come together (R24).

@@ -39,6 +39,8 @@ type Config struct {
 type StopService struct {
 	// Enabled is false if the section is absent. The other fields are then ignored.
 	Enabled bool
+	// Active is the key enabled. Without it the section changes nothing.
+	Active bool
 	// CloseMySQL: close the MySQL port too (offline_on_lost_keeper).
 	CloseMySQL bool
 	// RejectedSwitches is the number of refusals in a row after which a group

@@ -76,8 +76,12 @@ func (p *reader) config(root *mapping) *Config {
 
 func readStopService(root *mapping) StopService {
 	s := root.section("stop_service", "stop_service")
+	if s != nil && !s.has("enabled") {
+		root.warnf(root.where("stop_service"), "stop_service", "has no effect without enabled: true")
+	}
 	return StopService{
 		Enabled:          s != nil,
+		Active:           s.boolean("enabled").or(false),
 		CloseMySQL:       s.boolean("offline_on_lost_keeper").or(false),
 		RejectedSwitches: int(s.integer("offline_swh_rejected_num").or(preset("stop_service.offline_swh_rejected_num"))),
 		DownGroups:       max(1, int(s.integer("offline_down_host_num").or(preset("stop_service.offline_down_host_num")))),

@@ -55,6 +55,7 @@ var schema = markUnused([]Key{
 	boolean("basic.push_when_fail", "false", "Keep a pushed version live even if a proxy refuses it. By default the keepers roll the push back."),
 
 	section("stop_service", "a proxy never takes itself out of service", "Conditions under which a proxy unregisters after too many refused switch requests."),
+	boolean("stop_service.enabled", "false", "Let a proxy take itself out of service. Without it, the section changes nothing."),
 	boolean("stop_service.offline_on_lost_keeper", "false", "Also close the MySQL port when the proxy stops serving."),
 	integer("stop_service.offline_swh_rejected_num", 3, 1, 1000, "refusals", "Consecutive refusals after which a host group counts as down."),
 	integer("stop_service.offline_down_host_num", 1, 0, MaxHostGroups, "host groups", "Number of host groups that must be down. 0 means 1."),
@@ -123,7 +124,7 @@ var schema = markUnused([]Key{
 	boolean("users[].require_tls", "false", "Refuse logins over connections that are not encrypted."),
 	text("users[].backend_user", "name", userRange, "Account that the user is mapped to on the backend. Needs backend_password."),
 	reference("users[].backend_password", "password", "Password of backend_user."),
-}, "basic.slow_log_time", "stop_service", "host_groups[].read")
+}, "basic.slow_log_time", "host_groups[].read")
 
 func markUnused(keys []Key, paths ...string) []Key {
 	for i := range keys {

@@ -16,6 +16,7 @@ var sample = map[string]string{
 	"basic.password":                        "${file:/p}",
 	"basic.slow_log_time":                   "250ms",
 	"basic.push_when_fail":                  "true",
+	"stop_service.enabled":                  "true",
 	"stop_service.offline_on_lost_keeper":   "true",
 	"stop_service.offline_swh_rejected_num": "7",
 	"stop_service.offline_down_host_num":    "2",

@@ -43,3 +43,6 @@ func (l *DirLock) Close() error {
 	}
 	return nil
 }
+
+// SyscallConn gives the lock's descriptor. A process that inherits a copy shares the lock, which ends with the last copy.
+func (l *DirLock) SyscallConn() (syscall.RawConn, error) { return l.file.SyscallConn() }

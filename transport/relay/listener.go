@@ -38,9 +38,14 @@ func Listen(ctx context.Context, address string) (*Listener, error) {
 	if err != nil {
 		return nil, err
 	}
+	return AdoptListener(ln.(*net.TCPListener))
+}
+
+// AdoptListener takes over a socket that Listen has opened, usually in another process. It closes ln.
+func AdoptListener(ln *net.TCPListener) (_ *Listener, err error) {
 	defer ln.Close()
 	l := &Listener{addr: ln.Addr()}
-	if l.file, err = ln.(*net.TCPListener).File(); err != nil {
+	if l.file, err = ln.File(); err != nil {
 		return nil, err
 	}
 	l.raw, _ = l.file.SyscallConn() // fails only for a nil file
@@ -49,6 +54,9 @@ func Listen(ctx context.Context, address string) (*Listener, error) {
 
 // Addr implements net.Listener.
 func (l *Listener) Addr() net.Addr { return l.addr }
+
+// SyscallConn implements syscall.Conn.
+func (l *Listener) SyscallConn() (syscall.RawConn, error) { return l.raw, nil }
 
 // Close implements net.Listener.
 func (l *Listener) Close() error {

@@ -263,3 +263,10 @@ func (h *Holder) File() []byte {
 	note := fmt.Sprintf("# The secret identity of %s %q in the zero fleet %s.\n", id.Role, id.Name, id.Fleet)
 	return append([]byte(note), bundle{[]crypto.Signer{s.key}, slices.Concat(s.chain, s.trusted)}.encode()...)
 }
+
+// StopStoring leaves the directory to another process. Later changes stay in memory. No upkeep may run during the call.
+func (h *Holder) StopStoring() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.dir = ""
+}

@@ -23,6 +23,16 @@ const (
 // KeepTrust starts a daemon's upkeep of its identity: it enrols when the join file allows, follows the roster, and rotates the key.
 // The returned function stops the upkeep and waits for it. Links move to TLS by themselves.
 func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err error) {
+	return n.upkeep(ctx, c, true)
+}
+
+// FollowTrust replaces KeepTrust in a process that has left its data directory to a successor. It follows the roster in memory.
+func (n Network) FollowTrust(ctx context.Context, c Caller) (stop func(), err error) {
+	n.Trust.StopStoring()
+	return n.upkeep(ctx, c, false)
+}
+
+func (n Network) upkeep(ctx context.Context, c Caller, ownsKey bool) (stop func(), err error) {
 	cfg := n.config(c)
 	cfg.Logger = nil // the loops log their own failures
 	cfg.DialPeer = func(ctx context.Context, address string) (transport.Dialled, error) {
@@ -38,7 +48,7 @@ func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err erro
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
-	if !n.Trust.External() {
+	if ownsKey && !n.Trust.External() {
 		running.Go(func() { n.followJoinFile(ctx, c) })
 	}
 	running.Go(func() {
@@ -47,6 +57,9 @@ func (n Network) KeepTrust(ctx context.Context, c Caller) (stop func(), err erro
 		}
 	})
 	running.Go(func() {
+		if !ownsKey {
+			return
+		}
 		n.Trust.Maintain(ctx, func(ctx context.Context, r api.RenewRequest) (answer api.RenewAnswer, err error) {
 			err = rpc.Call(ctx, keepers.Query, api.TrustRenew, nil, r, &answer)
 			return answer, err

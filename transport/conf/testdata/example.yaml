@@ -17,8 +17,9 @@ basic:
   slow_log_time: 1                   # log statements above this (no effect; default 1s)
   push_when_fail: false              # keep a push live even if a proxy refuses it (default false)
 
-# When a proxy takes itself out of service (no effect).
+# When a proxy takes itself out of service.
 stop_service:
+  # enabled: true                    # the other keys act only with it (default false)
   offline_on_lost_keeper: false      # also close the MySQL port (default false)
   offline_swh_rejected_num: 3        # refused switches in a row after which a group counts as down (default 3)
   offline_down_host_num: 1           # groups that must be down (default 1)

@@ -94,10 +94,19 @@ func (c *Connections) to(n name) (found *wire.Invoker) {
 	return found
 }
 
-// order calls a name's holder. key is how errors name the holder.
-func (c *Connections) order(ctx context.Context, to name, key, order string, meta wire.Meta, body, answer any) error {
+// toProxy returns the connection of the process that a row stands for, or nil.
+func (c *Connections) toProxy(p *fsm.Proxy) *wire.Invoker {
+	n := name{api.RoleProxy, p.Cluster, p.Name()}
+	if p.IsInstance() {
+		return c.of(claimant{n, p.Incarnation})
+	}
+	return c.to(n)
+}
+
+// order calls a process over its connection, which may be nil. key is how errors name the process.
+func (c *Connections) order(ctx context.Context, inv *wire.Invoker, key, order string, meta wire.Meta, body, answer any) error {
 	var route wire.InvokeRoute // it words the error for a missing connection
-	if inv := c.to(to); inv != nil {
+	if inv != nil {
 		route.Register(key, inv)
 	}
 	return rpc.Call(ctx, rpc.To(route.Call, key), order, meta, body, answer)
@@ -105,7 +114,7 @@ func (c *Connections) order(ctx context.Context, to name, key, order string, met
 
 // HasProxy reports whether a proxy is connected. A connection proves nothing: its host may be gone.
 func (c *Connections) HasProxy(p *fsm.Proxy) bool {
-	return c.to(name{api.RoleProxy, p.Cluster, p.ID}) != nil
+	return c.toProxy(p) != nil
 }
 
 // HasAgent is HasProxy for the agent of a datasource.
@@ -115,12 +124,12 @@ func (c *Connections) HasAgent(address string) bool {
 
 // OrderProxy calls a proxy until ctx ends. answer may be nil. Without a connection the error is NetConnect.
 func (c *Connections) OrderProxy(ctx context.Context, p *fsm.Proxy, order string, meta wire.Meta, body, answer any) error {
-	return c.order(ctx, name{api.RoleProxy, p.Cluster, p.ID}, ProxyKey(p.Cluster, p.ID), order, meta, body, answer)
+	return c.order(ctx, c.toProxy(p), ProxyKey(p.Cluster, p.ID), order, meta, body, answer)
 }
 
 // OrderAgent is OrderProxy for the agent of a datasource.
 func (c *Connections) OrderAgent(ctx context.Context, address, order string, meta wire.Meta, body, answer any) error {
-	return c.order(ctx, name{role: api.RoleAgent, id: address}, address, order, meta, body, answer)
+	return c.order(ctx, c.to(name{role: api.RoleAgent, id: address}), address, order, meta, body, answer)
 }
 
 // Refused reports whether an order's error is permanent. A missing connection, a timeout or an unknown outcome deserves a retry (R9).

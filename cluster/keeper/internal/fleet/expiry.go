@@ -67,6 +67,9 @@ func (r *Roster) expired(state *fsm.State) []expiry {
 		age := silent()
 		out := r.leases.proxyLeftAnywhere(state, row) == 0 // R5
 		switch {
+		case row.IsInstance() && out && age > r.times.Lease: // nobody misses it; a process that comes back is listed again
+			r.env.Log.Info("silent process of a reload removed", "cluster", row.Cluster, "proxy", row.ID, "silent", age.Round(time.Millisecond))
+			list = append(list, expiry{&fsm.RemoveProxy{Cluster: row.Cluster, ID: row.ID, From: row.Status}, silent, r.times.Lease})
 		case row.Status == fsm.StatusUp && age >= r.times.LostAfter:
 			r.env.Log.Warn("proxy lost", "cluster", row.Cluster, "proxy", row.ID, "silent", age.Round(time.Millisecond))
 			lost := &fsm.SetProxyStatus{Cluster: row.Cluster, ID: row.ID, From: row.Status, To: fsm.StatusLost, Reason: "no heartbeat for " + age.Round(time.Millisecond).String()}

@@ -32,6 +32,7 @@ func New(env *feature.Env, times Timing, term func() uint64) Fleet {
 	f.Names.conns = f.Connections
 	f.Leases = &Leases{env: env, times: times, term: term, proofs: f.Proofs}
 	f.Roster = &Roster{env: env, times: times, presence: f.Presence, leases: f.Leases, names: f.Names}
+	f.Names.yields = func(of name) bool { return f.Roster.yields(env.Store.State(), of) }
 	f.Names.reset()
 	f.Presence.Reset()
 	f.Leases.reset()

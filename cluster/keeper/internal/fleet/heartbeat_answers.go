@@ -16,9 +16,12 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 	answer := api.HeartbeatAnswer{Seq: beat.Seq, Grants: []api.Grant{}}
 	var counts []string
 	listed := false
-	if row := state.Proxy(cluster, who.ID); row != nil && row.Incarnation == who.Hello.Incarnation {
-		answer.Status = row.Status
+	if row := cmp.Or(callersRows(state, who)); row != nil {
+		answer.Status, answer.Instance = row.Status, row.IsInstance()
 		listed = row.Status != fsm.StatusUnreg && !leaving
+		if listed && answer.Instance != beat.Beside { // the name is about to pass
+			answer.IntervalMS = max(s.times.HeartbeatInterval.Milliseconds()/8, 1)
+		}
 	}
 	if listed {
 		answer.LeaseMS = s.times.Lease.Milliseconds()

@@ -21,39 +21,53 @@ func (s *Server) ProxyHeartbeat(ctx context.Context, c *rpc.Request[api.ProxyHea
 	if known := []string{api.StatusReady, api.StatusUp, api.StatusLost, api.StatusUnreg}; !slices.Contains(known, c.Body.Status) {
 		return api.HeartbeatAnswer{}, api.Errorf(api.BadRequest, "%s: no status %q: one of %v", c.Raw.Name, c.Body.Status, known)
 	}
-	if err := s.fleet.Names.claim(ctx, c.Caller, false); err != nil {
+	take := s.beatNamed
+	if s.staysBeside(ctx, c.Caller, c.Body) {
+		take = s.beatBeside
+	} else if err := s.fleet.Names.claim(ctx, c.Caller, false); err != nil {
 		return api.HeartbeatAnswer{}, err
 	}
-	received, hello := lease.Now(), c.Caller.Hello
-	row := s.env.Store.State().Proxy(hello.Cluster, c.Caller.ID)
-	if row != nil && row.Incarnation != hello.Incarnation {
-		row = nil // the row belongs to the previous process
+	received := lease.Now()
+	if err := take(ctx, c.Caller, c.Body); err != nil {
+		return api.HeartbeatAnswer{}, err
 	}
+	answer, err := s.fleet.Leases.grantProxy(ctx, c.Caller, received, func(state *fsm.State, leaving bool) (api.HeartbeatAnswer, []string) {
+		return s.proxyAnswer(state, c.Caller, c.Body, leaving)
+	})
+	answer.KnowsReload, answer.OldKeepers = true, s.keepersWithoutReload()
+	if c.Body.AsksOthers {
+		answer.Others = s.others(c.Caller)
+	}
+	return s.withVoters(answer, err)
+}
+
+// beatNamed takes the heartbeat of the process that has a proxy's name.
+func (s *Server) beatNamed(ctx context.Context, who wire.Principal, beat api.ProxyHeartbeatRequest) error {
+	hello := who.Hello
+	row, instance := callersRows(s.env.Store.State(), who) // a row of the name may belong to the previous process
 	switch {
-	case row == nil && c.Body.Status == api.StatusReady:
-		if err := s.register(ctx, &wire.Request{}, c.Caller, c.Body.Address, ""); err != nil {
-			return api.HeartbeatAnswer{}, err
+	case row == nil && beat.Status == api.StatusReady:
+		if err := s.register(ctx, &wire.Request{}, who, beat.Address, beat.Version); err != nil {
+			return err
 		}
-	case row == nil && c.Body.Status == api.StatusUp:
+	case row == nil && beat.Status == api.StatusUp:
 		// An unlisted proxy that reports up must fetch its configuration first.
-		s.Configs.Activate(hello.Cluster, c.Caller.ID)
+		s.Configs.Activate(hello.Cluster, who.ID)
 	}
-	s.fleet.Presence.beatProxy(ProxyKey(hello.Cluster, c.Caller.ID), c.Body)
-	if now := s.env.Store.State().Proxy(hello.Cluster, c.Caller.ID); row != nil && now != nil && now.Incarnation == row.Incarnation {
+	s.fleet.Presence.beatProxy(ProxyKey(hello.Cluster, who.ID), beat)
+	if now := s.env.Store.State().Proxy(hello.Cluster, who.ID); row != nil && now != nil && now.Incarnation == row.Incarnation {
 		row = now // the proxy may have been marked lost meanwhile
 	}
-	if err := s.heardAll(ctx, hello.Cluster, c.Caller.ID, c.Body.Stamps); err != nil { // R25
-		return api.HeartbeatAnswer{}, err
+	if err := s.heardAll(ctx, hello.Cluster, who.ID, beat.Stamps); err != nil { // R25
+		return err
 	}
-	if row != nil && row.Status != fsm.StatusUnreg {
-		if err := s.followProxy(ctx, row, c.Body); err != nil {
-			return api.HeartbeatAnswer{}, err
-		}
+	if row == nil || row.Status == fsm.StatusUnreg {
+		return nil
 	}
-	by := process{proxyHolder(hello.Cluster, c.Caller.ID), hello.Incarnation}
-	return s.withVoters(s.fleet.Leases.grant(ctx, by, received, func(state *fsm.State, leaving bool) (api.HeartbeatAnswer, []string) {
-		return s.proxyAnswer(state, c.Caller, c.Body, leaving)
-	}))
+	if err := s.followProxy(ctx, row, beat); err != nil || instance == nil {
+		return err
+	}
+	return s.unlistInstance(ctx, instance)
 }
 
 // withVoters adds the keepers to which a daemon rehearses its routes.

@@ -18,7 +18,7 @@ func (s *Server) clientKill(ctx context.Context, c *rpc.Request[api.ClientKillRe
 	asked := 0
 	answers := make(chan api.ClientKillAnswer)
 	for _, p := range s.env.Store.State().Proxies(c.Caller.Hello.Cluster) {
-		if !s.fleet.Connections.HasProxy(p) || p.ID == c.Caller.ID {
+		if !s.fleet.Connections.HasProxy(p) || p.Name() == c.Caller.ID && p.Incarnation == c.Caller.Hello.Incarnation {
 			continue
 		}
 		asked++

@@ -13,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wait"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // Leases grants leases, and tracks one term's grants on the lease clock.
@@ -102,6 +103,25 @@ type answerer func(state *fsm.State, leaving bool) (_ api.HeartbeatAnswer, group
 // R1: the proof of leadership starts after the heartbeat arrived. grant reads the newest state and notes the grant under
 // one lock, before it answers. A switch that has applied its step therefore sees every earlier grant.
 func (l *Leases) grant(ctx context.Context, by process, received lease.Instant, answer answerer) (api.HeartbeatAnswer, error) {
+	return l.grantAs(ctx, by, received, func(*fsm.State) []string { return []string{by.holder} }, answer)
+}
+
+// grantProxy is grant for a proxy's process. The lease counts for the name while the process has that, and always for its
+// instance. An instance that is listed later thus shows the leases that its process got under the name (R2).
+func (l *Leases) grantProxy(ctx context.Context, who wire.Principal, received lease.Instant, answer answerer) (api.HeartbeatAnswer, error) {
+	cluster, incarnation := who.Hello.Cluster, who.Hello.Incarnation
+	by := process{proxyHolder(cluster, who.ID), incarnation}
+	return l.grantAs(ctx, by, received, func(state *fsm.State) []string {
+		holders := []string{proxyHolder(cluster, fsm.InstanceID(who.ID, incarnation))}
+		if named, _ := callersRows(state, who); named != nil {
+			holders = append(holders, by.holder)
+		}
+		return holders
+	}, answer)
+}
+
+// grantAs is grant for a process that holds its lease under each of several names.
+func (l *Leases) grantAs(ctx context.Context, by process, received lease.Instant, as func(*fsm.State) []string, answer answerer) (api.HeartbeatAnswer, error) {
 	term := l.term()
 	if !control.UnprovenGrants {
 		if err := l.proofs.await(ctx, l.clientsWait(by)); err != nil {
@@ -114,10 +134,13 @@ func (l *Leases) grant(ctx context.Context, by process, received lease.Instant, 
 	if term == 0 || l.term() != term || state.Term() > term {
 		return api.HeartbeatAnswer{}, api.Errorf(api.NotReady, "the leadership of term %d is over", term)
 	}
-	a, groups := answer(state, l.leaving[by] > 0)
-	for _, group := range groups {
-		key := granted{by.holder, group}
-		l.last[key] = max(l.last[key], received)
+	holders := as(state)
+	a, groups := answer(state, slices.ContainsFunc(holders, func(h string) bool { return l.leaving[process{h, by.incarnation}] > 0 }))
+	for _, holder := range holders {
+		for _, group := range groups {
+			key := granted{holder, group}
+			l.last[key] = max(l.last[key], received)
+		}
 	}
 	// Subtract the proof's time, so that heartbeats stay evenly spaced.
 	late := min(lease.Since(received), l.times.HeartbeatInterval/8)

@@ -52,6 +52,8 @@ type Names struct {
 	env   *feature.Env
 	lease time.Duration
 	conns *Connections
+	// yields reports whether a name's holder has handed its ports over, and needs the name no more.
+	yields func(name) bool
 
 	mu      sync.Mutex // a leaf
 	since   time.Time  // the term's start
@@ -106,7 +108,7 @@ func (n *Names) claim(ctx context.Context, who wire.Principal, refused bool) err
 	c := claimant{nameOf(who), who.Hello.Incarnation}
 	for {
 		h, silent, twin := n.standing(c)
-		if h.incarnation != "" && h.incarnation != c.incarnation {
+		if h.incarnation != "" && h.incarnation != c.incarnation && !n.yields(c.name) {
 			inv := n.conns.of(claimant{c.name, h.incarnation})
 			if (twin || refused) && silent < n.lease || inv != nil && n.answers(ctx, inv) {
 				return n.refuse(who, inv)

@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wire"
 )
 
 // proxyNamed finds a proxy by id or by cluster/id.
@@ -38,17 +39,29 @@ func (s *Server) proxyActivate(ctx context.Context, c *rpc.Request[api.ProxyRef]
 	if err != nil {
 		return rpc.None{}, err
 	}
+	if err := s.activate(ctx, c.Raw, p, c.Body.Reason); err != nil {
+		return rpc.None{}, err
+	}
+	for _, instance := range instancesOf(s.env.Store.State(), p.Cluster, p.ID) {
+		if instance.Status == fsm.StatusUnreg && s.fleet.Connections.HasProxy(instance) {
+			err = errors.Join(err, s.activate(ctx, &wire.Request{}, instance, c.Body.Reason))
+		}
+	}
+	return rpc.None{}, err
+}
+
+func (s *Server) activate(ctx context.Context, req *wire.Request, p *fsm.Proxy, reason string) error {
 	if p.Status == fsm.StatusUnreg {
-		if _, err := s.env.Propose(ctx, c.Raw, &fsm.SetProxyStatus{Cluster: p.Cluster, ID: p.ID, To: fsm.StatusReady, Reason: c.Body.Reason}); err != nil {
-			return rpc.None{}, err
+		if _, err := s.env.Propose(ctx, req, &fsm.SetProxyStatus{Cluster: p.Cluster, ID: p.ID, To: fsm.StatusReady, Reason: reason}); err != nil {
+			return err
 		}
 	}
 	if err := propose.Announce(ctx); err != nil {
-		return rpc.None{}, err
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.times.PushTimeout)
 	defer cancel()
-	return rpc.None{}, s.fleet.Connections.OrderProxy(ctx, p, api.ActivateProxy, nil, api.ActivateProxyRequest{}, nil)
+	return s.fleet.Connections.OrderProxy(ctx, p, api.ActivateProxy, nil, api.ActivateProxyRequest{}, nil)
 }
 
 // proxyDrop unregisters a proxy after it has stopped writing, so that a concurrent switch still counts the proxy. Dropping
@@ -64,24 +77,39 @@ func (s *Server) proxyDrop(ctx context.Context, c *rpc.Request[api.ProxyRef]) (r
 	if err := s.lastProxy(p, c.Body.Force); err != nil {
 		return rpc.None{}, err
 	}
+	if err := s.drop(ctx, c.Raw, p, c.Body); err != nil {
+		return rpc.None{}, err
+	}
+	// The processes that a reload has left must not write either.
+	for _, instance := range instancesOf(s.env.Store.State(), p.Cluster, p.ID) {
+		if err := s.drop(ctx, &wire.Request{}, instance, api.ProxyRef{Reason: c.Body.Reason, Force: true}); err != nil {
+			if code, _ := api.CodeOf(err); code != api.KeyMissing { // it has just ended
+				return rpc.None{}, err
+			}
+		}
+	}
+	return rpc.None{}, nil
+}
+
+func (s *Server) drop(ctx context.Context, req *wire.Request, p *fsm.Proxy, ref api.ProxyRef) error {
 	told := false
 	if s.fleet.Connections.HasProxy(p) {
 		if err := propose.Announce(ctx); err != nil {
-			return rpc.None{}, err
+			return err
 		}
 		attempt, cancel := context.WithTimeout(ctx, s.times.CallTimeout)
-		err := s.fleet.Connections.OrderProxy(attempt, p, api.UnregisterProxy, nil, api.UnregisterProxyRequest{Reason: c.Body.Reason}, nil)
+		err := s.fleet.Connections.OrderProxy(attempt, p, api.UnregisterProxy, nil, api.UnregisterProxyRequest{Reason: ref.Reason}, nil)
 		cancel()
 		if err != nil && Refused(err) {
-			return rpc.None{}, fmt.Errorf("proxy %s did not confirm that it stopped, and stays on the list: %w", p.ID, err)
+			return fmt.Errorf("proxy %s did not confirm that it stopped, and stays on the list: %w", p.ID, err)
 		}
 		told = err == nil
 	}
-	err = s.unregister(ctx, c.Raw, p.Cluster, p.ID, c.Body.Reason, c.Body.Force, told)
+	err := s.unregister(ctx, req, p.Cluster, p.ID, ref.Reason, ref.Force, told)
 	if errors.Is(err, &api.Error{Code: api.LastProxy}) { // another proxy left concurrently
 		s.Configs.Activate(p.Cluster, p.ID)
 	}
-	return rpc.None{}, err
+	return err
 }
 
 // askAgent forwards an operator's question to an agent and returns the answer unchanged.

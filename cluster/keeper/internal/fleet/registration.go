@@ -31,7 +31,9 @@ func (s *Server) register(ctx context.Context, req *wire.Request, who wire.Princ
 	if address == "" {
 		address = hello.Address
 	}
-	if old := s.env.Store.State().Proxy(hello.Cluster, who.ID); old != nil && old.Incarnation != hello.Incarnation && old.Status != fsm.StatusUnreg {
+	state := s.env.Store.State()
+	old := state.Proxy(hello.Cluster, who.ID)
+	if old != nil && old.Incarnation != hello.Incarnation && old.Status != fsm.StatusUnreg && !s.fleet.Roster.yields(state, nameOf(who)) {
 		// R5: the previous process may still hold a lease.
 		back, err := s.fleet.Leases.awaitOut(ctx, old)
 		if err != nil {
@@ -50,6 +52,11 @@ func (s *Server) register(ctx context.Context, req *wire.Request, who wire.Princ
 func (s *Server) ProxyUnregister(ctx context.Context, c *rpc.Request[api.ProxyUnregisterRequest]) (rpc.None, error) {
 	if err := s.env.Leads(); err != nil {
 		return rpc.None{}, err
+	}
+	if named, instance := callersRows(s.env.Store.State(), c.Caller); instance != nil && c.Body.Released {
+		if err := s.unlistInstance(ctx, instance); err != nil || named == nil {
+			return rpc.None{}, err
+		}
 	}
 	if h := s.fleet.Names.holderOf(nameOf(c.Caller)); h.incarnation != "" && h.incarnation != c.Caller.Hello.Incarnation {
 		return rpc.None{}, api.Errorf(api.Conflict, "the proxy %s on the list is another process", c.Caller.ID)
@@ -85,7 +92,7 @@ func (s *Server) unregister(ctx context.Context, req *wire.Request, cluster, id,
 
 // lastProxy refuses to take the last proxy that is up off the list.
 func (s *Server) lastProxy(p *fsm.Proxy, force bool) error {
-	if p.Status == fsm.StatusUp && !force && s.proxiesUp(p.Cluster) <= 1 {
+	if p.Status == fsm.StatusUp && !force && !p.IsInstance() && s.proxiesUp(p.Cluster) <= 1 {
 		return api.Errorf(api.LastProxy, "proxy %s is the last one of cluster %s that is up: unregistering it would leave clients without a way; force it if that is meant",
 			p.ID, p.Cluster)
 	}
@@ -95,7 +102,7 @@ func (s *Server) lastProxy(p *fsm.Proxy, force bool) error {
 func (s *Server) proxiesUp(cluster string) int {
 	up := 0
 	for _, p := range s.env.Store.State().Proxies(cluster) {
-		if p.Status == fsm.StatusUp {
+		if p.Status == fsm.StatusUp && !p.IsInstance() {
 			up++
 		}
 	}

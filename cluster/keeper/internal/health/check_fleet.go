@@ -29,6 +29,9 @@ func (r *Reporter) checkKeepers(state *fsm.State, out *report) {
 // checkProxies reports proxies that are away, or do not run the live configuration.
 func (r *Reporter) checkProxies(state *fsm.State, out *report) {
 	for _, p := range state.Proxies("") {
+		if p.ConfError == "" && (p.IsInstance() || p.Status != api.StatusUp && r.Roster.Passing(state, p)) {
+			continue // a reload is no fault
+		}
 		switch {
 		case r.leading() && r.Roster.Missing(p):
 			out.add(finding.ProxyMissing.About(p.ID, "proxy %s is missing since %s", p.ID, display.Time(p.Since).Format(time.RFC3339)).

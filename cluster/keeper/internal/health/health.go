@@ -51,6 +51,7 @@ type Connections interface {
 
 // Roster says which proxies count: see [fleet.Roster].
 type Roster interface {
+	Passing(state *fsm.State, p *fsm.Proxy) bool
 	Active(state *fsm.State, cluster string) []*fsm.Proxy
 	Missing(p *fsm.Proxy) bool
 }

@@ -164,6 +164,9 @@ func (c *collector) proxies(out samples, state *fsm.State) {
 		counts := map[string]float64{fsm.StatusReady: 0, fsm.StatusUp: 0, fsm.StatusLost: 0, fsm.StatusUnreg: 0}
 		live, outdated := state.LiveConfig(name), 0.0
 		for _, p := range state.Proxies(name) {
+			if p.IsInstance() {
+				continue
+			}
 			counts[p.Status]++
 			if (p.Status == fsm.StatusUp || p.Status == fsm.StatusReady) && live != nil && p.ConfVersion != live.ConfigID {
 				outdated++

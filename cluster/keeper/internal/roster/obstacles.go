@@ -28,7 +28,7 @@ type daemon struct {
 // registered lists the daemons that the fleet counts on.
 func registered(state *fsm.State) (list []daemon) {
 	for _, p := range state.Proxies("") {
-		if p.Status != fsm.StatusUnreg {
+		if p.Status != fsm.StatusUnreg && !p.IsInstance() {
 			id := api.Identity{Role: api.RoleProxy, Name: p.ID, Cluster: p.Cluster}
 			list = append(list, daemon{name{id.Role, p.Cluster, p.ID}, id, p.Status != fsm.StatusLost})
 		}

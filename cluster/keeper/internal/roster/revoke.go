@@ -148,7 +148,7 @@ func neededAgent(state *fsm.State, c fsm.Credential) string {
 func (r *Room) neededProxy(state *fsm.State, c fsm.Credential) string {
 	v := r.refresh()
 	takesOver := func(p *fsm.Proxy) bool {
-		return p.ID != c.Name && p.Status == fsm.StatusUp && (v.row.Mode != fsm.TrustClosed || len(v.valid[name{api.RoleProxy, p.Cluster, p.ID}]) > 0)
+		return p.ID != c.Name && !p.IsInstance() && p.Status == fsm.StatusUp && (v.row.Mode != fsm.TrustClosed || len(v.valid[name{api.RoleProxy, p.Cluster, p.ID}]) > 0)
 	}
 	own := state.Proxy(c.Cluster, c.Name)
 	if own == nil || own.Status == fsm.StatusUnreg || slices.ContainsFunc(state.Proxies(c.Cluster), takesOver) {

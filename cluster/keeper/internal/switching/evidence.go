@@ -136,7 +136,7 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 	e.stalled = time.Duration(max(0, agent.StalledMS)) * time.Millisecond
 	for _, p := range state.Proxies(g.Cluster) {
 		beat := v.Presence.Proxy(p)
-		if p.Status != fsm.StatusUp || !beat.Fresh() {
+		if p.Status != fsm.StatusUp || !beat.Fresh() || p.IsInstance() {
 			continue
 		}
 		e.proxies++

@@ -92,7 +92,7 @@ func (v Survey) whyTooFewVotes(state *fsm.State, s *fsm.Switch) string {
 	}
 	t := tally{ratio: s.Settings.VoteRatio}
 	var cannot []string
-	for _, p := range v.Roster.Active(state, s.Cluster) {
+	for _, p := range v.Roster.Named(state, s.Cluster) {
 		t.listed++
 		beat := v.Presence.Proxy(p)
 		connected := v.Connections.HasProxy(p)

@@ -50,6 +50,8 @@ type Connections interface {
 
 // Roster says which proxies take part in a switch: see [fleet.Roster].
 type Roster interface {
+	Named(state *fsm.State, cluster string) []*fsm.Proxy
+	Passing(state *fsm.State, p *fsm.Proxy) bool
 	Active(state *fsm.State, cluster string) []*fsm.Proxy
 	Lapsed(p *fsm.Proxy) bool
 }

@@ -40,9 +40,10 @@ func (d *driver) checkProxies(s *fsm.Switch) fsm.Check {
 	check := fsm.Check{Rule: ruleProxies, OK: true}
 	count := 0
 	var missing []string
-	for _, p := range d.Roster.Active(d.Env.Store.State(), s.Cluster) {
+	state := d.Env.Store.State()
+	for _, p := range d.Roster.Named(state, s.Cluster) { // the switch stops or outwaits the other processes of a reload
 		count++
-		if ok := d.Connections.HasProxy(p); p.Status != fsm.StatusUp || !ok {
+		if ok := d.Connections.HasProxy(p); (p.Status != fsm.StatusUp || !ok) && !d.Roster.Passing(state, p) {
 			check.OK = false
 			missing = append(missing, fmt.Sprintf("%s is %s (connected: %v)", p.ID, p.Status, ok))
 		}

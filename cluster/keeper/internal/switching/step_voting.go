@@ -112,7 +112,7 @@ func (d *driver) poll(ctx context.Context, s *fsm.Switch) (tally, error) {
 		failure error
 		t       = tally{ratio: s.Settings.VoteRatio}
 	)
-	for _, p := range d.Roster.Active(d.Env.Store.State(), s.Cluster) {
+	for _, p := range d.Roster.Named(d.Env.Store.State(), s.Cluster) {
 		t.listed++
 		all.Go(func() {
 			v, lapsed := d.voteOf(ctx, s, p)

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/cli/internal/handover"
+	"github.com/zerokeeper/zero/proxy"
+	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// doorLook is the pause between two looks at stop_service.
+const doorLook = 250 * time.Millisecond
+
+// door opens and closes the ports for MySQL clients: at a start, in a reload, and for stop_service.
+type door struct {
+	log    hclog.Logger
+	proxy  *proxy.Proxy
+	server *mysql.Server
+	listen func(context.Context) ([]net.Listener, error)
+
+	listeners []net.Listener // nil: closed
+	accepting sync.WaitGroup
+	unwatch   func() // ends watch, which owns listeners meanwhile
+}
+
+// part is the MySQL side's share of a reload.
+func (d *door) part(ctx context.Context, succeeds bool) handover.Part {
+	return handover.Part{
+		Check: d.proxy.CanHandOver, Writable: d.writable, Release: d.proxy.HandOver, Retire: d.shut,
+		Busy:  func() (int, error) { return int(d.server.Stats().Connections), d.proxy.Rejected() },
+		Ready: d.ready, Settled: d.proxy.Named,
+		Start: func() error {
+			if succeeds {
+				if err := d.proxy.TakeOver(); err != nil {
+					d.log.Error("the data directory lags behind this process", "error", err)
+				}
+			}
+			d.accept(ctx)
+			watching, cancel := context.WithCancel(ctx)
+			var running sync.WaitGroup
+			running.Go(func() { d.watch(watching, ctx) })
+			d.unwatch = func() { cancel(); running.Wait() }
+			return nil
+		},
+	}
+}
+
+// writable lists the host groups to which this process may write.
+func (d *door) writable() (names []string) {
+	for _, g := range d.proxy.Groups() {
+		if g.Open && g.Lease > 0 {
+			names = append(names, g.Name)
+		}
+	}
+	return names
+}
+
+// ready returns nil once this process can write wherever its predecessor could.
+func (d *door) ready(_ context.Context, needed []string) error {
+	if err := d.proxy.Rejected(); err != nil {
+		return fmt.Errorf("%w: %w", handover.ErrHopeless, err)
+	}
+	var held error
+	for _, g := range d.proxy.Groups() {
+		if slices.Contains(needed, g.Name) && (!g.Open || g.Lease == 0) {
+			held = fmt.Errorf("it has no lease for host group %s", g.Name)
+		}
+	}
+	return cmp.Or(d.proxy.Ready(), held)
+}
+
+func (d *door) accept(ctx context.Context) {
+	for _, ln := range d.listeners {
+		d.accepting.Go(func() { _ = d.server.Serve(ctx, ln) }) // it ends only with its listener
+	}
+}
+
+// close returns when every accepted client has its session.
+func (d *door) close() {
+	for _, ln := range d.listeners {
+		_ = ln.Close() // a listener has nothing to flush
+	}
+	d.listeners = nil
+	d.accepting.Wait()
+}
+
+// shut closes the ports for good.
+func (d *door) shut() {
+	if d.unwatch != nil {
+		d.unwatch()
+	}
+	d.close()
+}
+
+// watch follows stop_service until ctx ends. The ports serve until serving ends.
+func (d *door) watch(ctx, serving context.Context) {
+	for failed := false; wait.Sleep(ctx, doorLook); {
+		switch closed := d.proxy.PortClosed(); {
+		case closed && d.listeners != nil:
+			d.log.Warn("stop_service: closing the MySQL port and its sessions")
+			d.close()
+			d.server.Dismiss()
+		case !closed && d.listeners == nil:
+			listeners, err := d.listen(ctx)
+			if err != nil && !failed {
+				d.log.Error("cannot open the MySQL port again; trying until it works", "error", err)
+			}
+			if failed = err != nil; !failed {
+				d.log.Info("the MySQL port is open again")
+				d.listeners = listeners
+				d.accept(serving)
+			}
+		}
+	}
+}
