@@ -30,6 +30,7 @@ readonly MORE=(
 	# jepsen/backups reads an archive without zero
 	age:age
 	zstd:zstd
+	percona-toolkit:pt-query-digest # reads the proxy's slow log
 	# the tools of jepsen/relays
 	curl:curl
 	nginx:nginx

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -26,14 +25,15 @@ type live struct {
 	flavors map[string]string           // by host group
 	pools   map[string]mysql.PoolLimits // likewise
 	warm    []string                    // see WarmUsers
+
+	userIndex  map[string]int      // into conf.Users
+	groupUsers map[string][]string // names by host group
 }
 
 // configured finds a user of the configuration, who may be locked out.
 func (l *live) configured(name string) (conf.User, bool) {
-	if l.conf != nil {
-		if i := slices.IndexFunc(l.conf.Users, func(u conf.User) bool { return u.Name == name }); i >= 0 {
-			return l.conf.Users[i], true
-		}
+	if i, ok := l.userIndex[name]; ok {
+		return l.conf.Users[i], true
 	}
 	return conf.User{}, false
 }
@@ -127,6 +127,10 @@ func (p *Proxy) prepare(v version) (*live, error) {
 		next.flavors[parsed.HostGroups[i].Name] = parsed.HostGroups[i].Flavor
 	}
 	next.pools, next.warm = poolsOf(parsed)
+	next.userIndex, next.groupUsers = make(map[string]int, len(parsed.Users)), map[string][]string{}
+	for i, u := range parsed.Users {
+		next.userIndex[u.Name], next.groupUsers[u.HostGroup] = i, append(next.groupUsers[u.HostGroup], u.Name)
+	}
 	if err := unusable(p.live.Load(), next); err != nil {
 		return nil, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}
@@ -163,6 +167,11 @@ func (p *Proxy) commit(next *live) {
 		}
 	}
 	p.dismiss(before, next)
+	if clients, ok := p.clients.(visited); ok {
+		if n := clients.CloseStrangers(); n > 0 {
+			p.log.Info("sessions from outside their users' networks are closed", "sessions", n)
+		}
+	}
 	p.logLockouts(before, next)
 	p.reprobe()
 }

@@ -24,6 +24,9 @@ func (p *Proxy) handlerTable() wire.Handlers {
 		api.LetWritesThrough:              handle(p.letWritesThrough, "hostGroup", "index", "try", "let", "forMs"),
 		api.LockHoldersFetch:              handle(p.lockHolders, "hostGroup"),
 		api.ClientKill:                    handle(p.clientKill, "id", "user"),
+		api.ProxyDigests:                  handle(p.digests),
+		api.ProxySessions:                 handle(p.sessions),
+		api.ProxySessionKill:              handle(p.killSession, "id", "user"),
 	}
 }
 

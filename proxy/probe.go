@@ -3,7 +3,6 @@ package proxy
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"sync"
 	"time"
@@ -224,9 +223,7 @@ func (p *Proxy) newProber(name string, g *group) *prober {
 	p.probers[name] = pr
 	go pr.run(ctx)
 	pr.around.Go(func() { pr.lookAround(ctx) })
-	pr.around.Go(func() {
-		pr.tryUsers(ctx, p.cfg.RehearseEvery, func() []mysql.User { return p.usersOf(name) }, func() *tls.Config { return p.live.Load().accounts[name].tls })
-	})
+	pr.around.Go(func() { pr.tryUsers(ctx, p) })
 	return pr
 }
 
@@ -268,7 +265,7 @@ func (p *Proxy) failing(g *group) bool {
 // greeted may be nil.
 func (p *Proxy) probe(ctx context.Context, g *group, address string, greeted func(mysql.ServerGreeting)) error {
 	a, is := p.live.Load().accounts[g.name], mysql.Identity{}
-	if err := (mysql.Dialer{Greeted: greeted, TLS: a.tls, Identified: func(who mysql.Identity) { is = who }}).Probe(ctx, address, a.user, a.password); err != nil {
+	if err := (mysql.Dialer{Greeted: greeted, TLS: a.tls, ClientAddress: p.dialer(g.name).ClientAddress, Identified: func(who mysql.Identity) { is = who }}).Probe(ctx, address, a.user, a.password); err != nil {
 		return err
 	}
 	g.readOnly.Store(address, is.ReadOnly)

@@ -19,8 +19,9 @@ const secretsEvery = 2 * time.Second
 
 // secrets are the passwords and certificates that a configuration refers to.
 type secrets struct {
-	users    map[string]mysql.User // those who may log in
-	accounts map[string]account    // of probes, by host group
+	users         map[string]mysql.User // those who may log in
+	accounts      map[string]account    // of probes, by host group
+	clientAddress map[string]bool       // by host group
 	// unreadUsers and unreadGroups say why the latest reading failed, by name. A user who is not also
 	// in users is locked out.
 	unreadUsers, unreadGroups map[string]error
@@ -29,8 +30,10 @@ type secrets struct {
 // readSecrets reads each secret on its own, so that one unreadable file affects only its user or host group.
 func (p *Proxy) readSecrets(c *conf.Config) secrets {
 	s := secrets{users: map[string]mysql.User{}, accounts: map[string]account{}, unreadUsers: map[string]error{}, unreadGroups: map[string]error{}}
+	s.clientAddress = map[string]bool{}
+	read := passwords{p, map[conf.Ref]passwordTable{}}
 	for i := range c.Users {
-		if user, err := p.readUser(&c.Users[i]); err != nil {
+		if user, err := p.readUser(&c.Users[i], read); err != nil {
 			s.unreadUsers[user.Name] = err
 		} else {
 			s.users[user.Name] = user
@@ -38,6 +41,7 @@ func (p *Proxy) readSecrets(c *conf.Config) secrets {
 	}
 	for i := range c.HostGroups {
 		g := &c.HostGroups[i]
+		s.clientAddress[g.Name] = g.ClientAddress
 		password, err := p.readPassword(g.Password, "host group "+g.Name)
 		encrypted, tlsErr := serversTLS(g)
 		if err := errors.Join(err, tlsErr); err != nil {
@@ -49,9 +53,9 @@ func (p *Proxy) readSecrets(c *conf.Config) secrets {
 	return s
 }
 
-func (p *Proxy) readUser(u *conf.User) (user mysql.User, err error) {
+func (p *Proxy) readUser(u *conf.User, read passwords) (user mysql.User, err error) {
 	user = mysql.User{Name: u.Name, HostGroup: u.HostGroup, MaxConnections: u.MaxConnections, RequireTLS: u.RequireTLS}
-	user.Password, err = p.readPassword(u.Password, "user "+u.Name)
+	err = read.fill(&user, u)
 	if err == nil && u.Mapped {
 		user.BackendUser = u.BackendUser
 		user.BackendPassword, err = p.readPassword(u.BackendPassword, "backend user "+u.BackendUser)
@@ -77,10 +81,11 @@ func unusable(now, next *live) error {
 	}
 	for _, u := range next.conf.Users {
 		why, unread := next.unreadUsers[u.Name]
-		if !unread || now.conf == nil {
+		if !unread || now.conf == nil || len(errs) >= conf.MaxErrors {
 			continue
 		}
-		if before, ok := now.configured(u.Name); !ok || before.Password != u.Password || before.BackendPassword != u.BackendPassword {
+		if before, ok := now.configured(u.Name); !ok || before.Password != u.Password || before.BackendPassword != u.BackendPassword ||
+			before.SecondPassword != u.SecondPassword || before.PasswordHashed != u.PasswordHashed || before.Listed != u.Listed {
 			errs = append(errs, why)
 		}
 	}

@@ -2,17 +2,12 @@ package proxy
 
 import (
 	"cmp"
-	"context"
-	"crypto/tls"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
-	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Pace of the test logins. Each login closes cleanly, so that no server counts it towards
@@ -48,60 +43,12 @@ func (t attempt) due(every time.Duration) bool {
 	return t.at.IsZero() || time.Since(t.at) >= every
 }
 
-// tryUsers logs in to every datasource as each of the group's users, one at a time, until ctx ends.
-// No other check covers these accounts, because only proxies have the passwords.
-func (pr *prober) tryUsers(ctx context.Context, every time.Duration, users func() []mysql.User, encryption func() *tls.Config) {
-	attempts := map[userLogin]attempt{}
-	for {
-		needed := loginsOf(pr.group.addresses(), users())
-		before := attempts
-		attempts = make(map[userLogin]attempt, len(needed)) // of the live configuration only
-		for _, l := range needed {
-			attempts[l] = before[l]
-		}
-		silent := map[string]bool{}
-		for _, l := range needed {
-			before := attempts[l]
-			if !before.due(every) || silent[l.address] {
-				continue
-			}
-			limited, cancel := context.WithTimeout(ctx, probeFloor)
-			now := attempt{known: true, short: before.short}
-			err := mysql.Dialer{TLS: encryption(), Granted: func(g mysql.Grants) { now.grants = g }}.Probe(limited, l.address, l.user, l.password)
-			cancel()
-			if ctx.Err() != nil {
-				return
-			}
-			now.at = time.Now()
-			switch {
-			case mysql.Refused(err):
-				now.refused = because(err)
-				if before.refused == "" {
-					pr.group.log.Warn("a configured user cannot log in to this datasource", "datasource", l.address, "user", l.name, "error", now.refused)
-				}
-			case err != nil: // inconclusive; skip this server for the other users
-				silent[l.address] = true
-				now.refused, now.known, now.grants = before.refused, before.known, before.grants
-			}
-			attempts[l] = now
-			if !wait.Sleep(ctx, usersGap) {
-				return
-			}
-		}
-		primary, _, _ := pr.group.gate.Current()
-		pr.noteUsers(summary(needed, attempts, shortfalls(attempts, primary.Address)))
-		if !wait.Sleep(ctx, min(every, usersLook)) {
-			return
-		}
-	}
-}
-
 // loginsOf are the logins that users of a host group need, server by server.
 func loginsOf(addresses []string, users []mysql.User) []userLogin {
 	list := make([]userLogin, 0, len(addresses)*len(users))
 	for _, address := range addresses {
 		for _, u := range users {
-			l := userLogin{address, u.Name, u.Name, u.Password}
+			l := userLogin{address, u.Name, u.Name, u.Password + "\n" + u.SecondPassword}
 			if u.BackendUser != "" {
 				l.user, l.password = u.BackendUser, u.BackendPassword
 			}
@@ -172,12 +119,12 @@ func (pr *prober) userLogins() *api.UserLogins {
 	return pr.users
 }
 
-// usersOf are the configured users of a host group, by name.
+// usersOf are the configured users of a host group who may log in.
 func (p *Proxy) usersOf(hostGroup string) []mysql.User {
 	now := p.live.Load()
 	var list []mysql.User
-	for _, name := range slices.Sorted(maps.Keys(now.users)) {
-		if u := now.users[name]; u.HostGroup == hostGroup {
+	for _, name := range now.groupUsers[hostGroup] {
+		if u, ok := now.users[name]; ok {
 			list = append(list, u)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 
 // proxyCommand is "zeroctl proxy".
 func (a *app) proxyCommand() *cobra.Command {
-	return group("proxy", "The proxies", a.proxyListCommand(), a.proxyPoolsCommand(), a.proxyActivateCommand(), a.proxyUnregisterCommand())
+	return group("proxy", "The proxies", a.proxyListCommand(), a.proxyTopCommand(), a.proxySessionsCommand(),
+		a.proxyPoolsCommand(), a.proxyActivateCommand(), a.proxyUnregisterCommand())
 }
 
 func (a *app) proxyListCommand() *cobra.Command {

@@ -43,6 +43,7 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 		return err
 	}
 	server, err := mysql.New(mysql.Config{Directory: p, TLS: encryption, Balancers: balancers, Greeting: p.Greeting, AwaitGreeting: p.AwaitGreeting,
+		Digests: o.digests, SlowLog: o.slowLog, SlowLogSize: int64(o.slowLogSize), SlowLogTime: p.SlowLogTime,
 		KillElsewhere: p.KillElsewhere, Logger: env.Log.Named("mysql"), MaxConnections: clients, WarmUsers: p.WarmUsers})
 	if err != nil {
 		return err
@@ -53,6 +54,7 @@ func (o *options) serveMySQL(ctx context.Context, env *daemon.Env, p *proxy.Prox
 		return err
 	}
 	registerMetrics(env.Registry, p, server)
+	env.Registry.MustRegister(server.QueryMetrics())
 	env.AddCheck(daemon.Check{Name: "proxy", Run: func(context.Context) error { return cmp.Or(o.network.Revoked(), p.Ready()) }})
 
 	// The link outlives ctx: a draining proxy stays registered, so a switch still waits for it.

@@ -44,6 +44,10 @@ type options struct {
 	rehearse  time.Duration
 	frames    frameOptions
 	zabbix    zabbixOptions
+
+	digests     bool
+	slowLog     string
+	slowLogSize settings.Size
 }
 
 func (o *options) app() daemon.App {
@@ -51,6 +55,7 @@ func (o *options) app() daemon.App {
 	o.mysql, o.drain = defaultMySQL, 20*time.Second
 	o.drainIdle, o.reloadDrain = 4*time.Second, time.Hour
 	o.tls, o.tlsLeast = true, "1.0"
+	o.digests, o.slowLogSize = true, mysql.DefaultSlowLogSize
 	return daemon.App{
 		Name:  "zeroproxy",
 		Short: "zeroproxy serves MySQL clients and holds their writes while the primary moves",
@@ -73,6 +78,9 @@ func (o *options) app() daemon.App {
 			{Name: "tls-cert", Value: &o.tlsCert, Arg: "file", Usage: "PEM certificate chain for MySQL clients, reloaded when the file changes (default: self-signed, kept in --data)"},
 			{Name: "tls-key", Value: &o.tlsKey, Arg: "file", Usage: "key of --tls-cert, PEM (default: in the same file)"},
 			{Name: "tls-min-version", Value: &o.tlsLeast, Arg: "version", Usage: "minimum TLS version for MySQL clients: 1.0, 1.1, 1.2 or 1.3"},
+			{Name: "digests", Value: &o.digests, Usage: "count and time statements, for zeroctl proxy top and the latency histograms"},
+			{Name: "slow-log", Value: &o.slowLog, Arg: "file", Usage: "log statements that take slow_log_time or longer, without their literals"},
+			{Name: "slow-log-size", Value: &o.slowLogSize, Usage: "size at which the slow log is renamed with the ending .1"},
 			{Name: "drain-timeout", Value: &o.drain, Arg: "duration", Usage: "how long running transactions and relays may continue at shutdown; keep it a few seconds below --shutdown-timeout"},
 			{Name: "drain-idle-timeout", Value: &o.drainIdle, Arg: "duration", Usage: "how long an open transaction may send nothing at shutdown, before it is rolled back"},
 			{Name: "reload-drain-timeout", Value: &o.reloadDrain, Arg: "duration", Usage: "how long the old process serves its sessions and relays after a reload, before it shuts down"},
@@ -121,6 +129,10 @@ func (o *options) validate() (err error) {
 		return fmt.Errorf("--tls-cert has no effect with --tls=false")
 	case o.cluster == "" && (len(o.frames.listen) == 0 && !o.zabbix.enabled() || o.mysql != defaultMySQL || o.socket != ""):
 		return fmt.Errorf("--cluster is needed: the config_name of the configuration to run")
+	case o.slowLog != "" && !o.digests:
+		return fmt.Errorf("--slow-log needs --digests")
+	case o.slowLogSize < 1<<20:
+		return fmt.Errorf("--slow-log-size must be at least 1MiB")
 	case o.data == "":
 		return fmt.Errorf("--data is needed: the proxy stores its state there")
 	case len(o.keepers) == 0:

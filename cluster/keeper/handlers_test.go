@@ -66,6 +66,10 @@ var doors = map[string]door{
 	api.SwitchAck:        {roles: operator, body: `{"id":"orders-99","reason":"r"}`, optional: []string{"reason"}},
 	api.SwitchDryRun:     {roles: operator, body: `{"hostGroup":"g","toIndex":1,"reason":"r"}`},
 
+	api.ProxyDigests:     {roles: operator, body: `{"proxy":"p","from":1}`, optional: []string{"from"}},
+	api.ProxySessions:    {roles: operator, body: `{"proxy":"p","after":1}`, optional: []string{"after"}},
+	api.ProxySessionKill: {roles: operator, body: `{"proxy":"p","id":1,"user":"app"}`},
+
 	api.EventList:   {roles: operator, body: `{"after":"0-0","last":1,"kinds":["change"]}`, optional: []string{"after", "last", "kinds"}},
 	api.EventStart:  {roles: operator, body: `{}`},
 	api.EventReport: {roles: []string{api.RoleKeeper, api.RoleAgent}, body: `{"events":[]}`},

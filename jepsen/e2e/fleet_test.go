@@ -34,6 +34,7 @@ func TestFleet(t *testing.T) {
 		{"agents", s.agents},
 		{"import", s.importGroup},
 		{"tools", s.tools},
+		{"queries", s.queries},
 		{"switch under clients", s.switchUnderClients},
 		{"quiet logs", s.quietLogs},
 		{"directories taken", s.directoriesTaken},

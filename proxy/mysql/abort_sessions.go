@@ -26,6 +26,7 @@ func (srv *Server) CloseRewound(group string) int {
 // CloseUser ends every session of a user at once, and returns their number. Call it after the
 // Directory has dropped the user, so that no login slips through.
 func (srv *Server) CloseUser(name string) int {
+	srv.visits.forget(name)
 	return srv.endWhere(stopRemoved, func(s *session) bool { return s.user.Name == name })
 }
 

@@ -15,28 +15,35 @@ import (
 // password reaches the servers and the proxy's Directory at different times.
 const rotationWait = 5 * time.Second
 
-// account returns a user with the Directory's current passwords. A user whom the
-// Directory does not know at present keeps the passwords of the login.
-func (srv *Server) account(user User) User {
-	if now, ok := srv.cfg.Directory.LookupUser(user.Name); ok && now.HostGroup == user.HostGroup {
-		return now
+// accounts returns a session's user with each password that a server may want, the likeliest first: the Directory's current
+// ones, and then that of the session's login. A user whom the Directory does not know at present has only the last.
+func (srv *Server) accounts(user User) []User {
+	now, ok := srv.cfg.Directory.LookupUser(user.Name)
+	if !ok || now.HostGroup != user.HostGroup {
+		return []User{user}
 	}
-	return user
+	now.from = user.from
+	list, own := srv.Visit(user.Name).choices(now), accountOf(user)
+	for _, u := range list {
+		if p := accountOf(u); p.User != own.User || p.Password == own.Password && p.Key == own.Key {
+			return list
+		}
+	}
+	return append(list, user)
 }
 
-// logInAs opens a server connection with the current password of a session's user. If the server does not know
-// that password yet, logInAs tries the one that the session began with.
-func (srv *Server) logInAs(ctx context.Context, address string, user User, params func(User) backend.Login) (net.Conn, backend.LoginResult, error) {
-	now := params(srv.account(user))
-	nc, res, err := srv.cfg.Dialer.dial(ctx, address, now)
-	if !accessDenied(err) {
-		return nc, res, err
+// account is the likeliest of accounts.
+func (srv *Server) account(user User) User { return srv.accounts(user)[0] }
+
+// logInAs opens a server connection with the first of a user's accounts that the server accepts.
+func (srv *Server) logInAs(ctx context.Context, address string, user User, params func(User) backend.Login) (nc net.Conn, res backend.LoginResult, err error) {
+	for _, user = range srv.accounts(user) {
+		if nc, res, err = srv.cfg.Dialer.dial(ctx, address, params(user)); !accessDenied(err) {
+			break
+		}
 	}
-	first := params(user)
-	if first.User != now.User || first.Password == now.Password {
-		return nil, res, err
-	}
-	return srv.cfg.Dialer.dial(ctx, address, first)
+	srv.visits.answered(user, err)
+	return nc, res, err
 }
 
 func accessDenied(err error) bool {
@@ -54,12 +61,11 @@ func (s *session) loginParams(user User) backend.Login {
 
 // loginParams returns a user's login to a server, without the options that a client negotiates.
 func (srv *Server) loginParams(user User) backend.Login {
-	p := backend.Login{User: user.BackendUser, Password: user.BackendPassword, MaxPacket: 1 << 24, Collation: 45}
-	if p.User == "" {
-		p.User, p.Password = user.Name, user.Password
-	}
+	p := accountOf(user)
 	if g, ok := srv.cfg.Directory.LookupGroup(user.HostGroup); ok {
-		p.TLS = g.TLS
+		if p.TLS = g.TLS; g.ClientAddress {
+			p.Origin = user.from
+		}
 	}
 	return p
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -90,10 +91,11 @@ var errBadHandshake = packet.Errorf(packet.CodeHandshake, packet.StateConnection
 // client's last packet. On a refusal, authenticate sends the error to the client.
 func (s *session) authenticate(ctx context.Context, r packet.HandshakeResponse, seq byte) (byte, error) {
 	response, plugin := r.Auth, packet.PluginNative
+	configured, known := s.srv.cfg.Directory.LookupUser(r.User)
 	if r.Caps&packet.CapPluginAuth != 0 && r.Plugin != packet.PluginNative {
 		// The client began with another plugin, or with none. MySQL 9's clients need
 		// caching_sha2_password.
-		if r.Plugin == packet.PluginCachingSHA2 {
+		if r.Plugin == packet.PluginCachingSHA2 && !configured.Hashed {
 			plugin = r.Plugin
 		}
 		var err error
@@ -101,16 +103,15 @@ func (s *session) authenticate(ctx context.Context, r packet.HandshakeResponse, 
 			return seq, err
 		}
 	}
-	user, known := s.srv.cfg.Directory.LookupUser(r.User)
-	password := user.Password
 	if !known {
-		password = "no such user" // an unknown user takes as long as a wrong password
+		configured.Password = "no such user" // an unknown user takes as long as a wrong password
 	}
-	verify := packet.VerifyNative
-	if plugin == packet.PluginCachingSHA2 {
-		verify = packet.VerifyCachingSHA2
+	user, right := configured.verified(plugin, s.salt, response)
+	if user.from = s.origin(); right && known && !user.admits(user.from) {
+		right = false // the client must not learn that it has the password
+		s.srv.warn("refused a login from outside the user's networks", "user", user.Name, "client", host(s.remote))
 	}
-	if right := verify(s.salt, response, password); !right || !known {
+	if !right || !known {
 		with := "YES"
 		if len(response) == 0 {
 			with = "NO"
@@ -141,13 +142,18 @@ func (s *session) authenticate(ctx context.Context, r packet.HandshakeResponse, 
 	s.mu.Lock()
 	s.user = user
 	s.mu.Unlock()
-	if now, ok := s.srv.cfg.Directory.LookupUser(user.Name); !ok || now.HostGroup != user.HostGroup {
+	if now, ok := s.srv.cfg.Directory.LookupUser(user.Name); !ok || now.HostGroup != user.HostGroup || !now.admits(user.from) {
 		// The user was removed during the login, and CloseUser may have missed this session.
 		return seq, errors.Join(errStopped, s.sendError(seq, errUserRemoved()))
 	}
 	s.group = Group{Name: user.HostGroup}
 	s.attrs = r.Attrs
-	s.certificateProof = s.proof(plugin, password)
+	s.srv.visits.begin(configured, user)
+	s.activity.statement.Store(nil)
+	s.activity.since.Store(int64(s.srv.queries.now()))
+	if s.certificateProof = s.proof(plugin, user.Password); user.Hashed && s.certificateProof != "" {
+		s.certificateProof = backend.KeyProof(user.key, s.salt, s.fingerprint)
+	}
 	return seq, nil
 }
 

@@ -28,6 +28,17 @@ type User struct {
 	// MaxConnections bounds the user's connections to this proxy. With 0, only
 	// Config.MaxConnections applies.
 	MaxConnections int
+	// SecondPassword, if not empty, is accepted too, and is tried on servers that refuse Password.
+	SecondPassword string
+	// Hashed: Password and SecondPassword are hashes of mysql_native_password, "*" and 40 hexadecimal digits.
+	Hashed bool
+	// Networks are where clients may connect from: prefixes such as 10.0.0.0/24, and "socket" for the unix socket, with
+	// commas between them. Empty: anywhere.
+	Networks string
+
+	// Of one client's login.
+	key  string         // of Password, if Hashed
+	from netip.AddrPort // not valid for the unix socket
 }
 
 // Group is a host group.
@@ -45,6 +56,8 @@ type Group struct {
 	User, Password string
 	// Pool shares the connections to the group's primary between sessions.
 	Pool PoolLimits
+	// ClientAddress tells the servers each client's address, with the PROXY protocol. They must be MariaDB.
+	ClientAddress bool
 }
 
 // Directory looks up users and host groups. Every login and statement consults the Directory, so
@@ -68,6 +81,8 @@ type Dialer struct {
 	Identified func(Identity)
 	// Granted, if set, makes a probe ask for the account's privileges. It receives them unless the server does not say.
 	Granted func(Grants)
+	// ClientAddress is Group.ClientAddress for probes.
+	ClientAddress bool
 }
 
 // DefaultMaxConnections is the default of Config.MaxConnections.
@@ -126,6 +141,13 @@ type Config struct {
 	// The list may also name procedures that leave the session unchanged. After any other routine,
 	// a session moves only if its old server can report the session's state.
 	PureFunctions []string
+
+	// Digests counts and times statements, for Digests, Sessions and QueryMetrics.
+	Digests bool
+	// SlowLog is the file for statements that take SlowLogTime or longer. It implies Digests. Empty: none.
+	SlowLog     string
+	SlowLogSize int64                // in bytes, at which the file is rotated. Default DefaultSlowLogSize
+	SlowLogTime func() time.Duration // must answer from memory. Default 1 s
 }
 
 // Validate reports every field that cannot be used.

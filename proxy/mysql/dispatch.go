@@ -96,7 +96,7 @@ func (s *session) query(ctx context.Context, cmd *command) error {
 	if k := info.Kill; k != nil && isProxyID(k.ID) {
 		return s.kill(ctx, cmd, uint32(k.ID), k.Query)
 	}
-	return s.exchange(ctx, &exchange{cmd: cmd, info: info, read: relayResults})
+	return s.timed(ctx, &exchange{cmd: cmd, info: info, read: relayResults}, s.shapeOf(cmd, text))
 }
 
 // ping answers COM_PING in the proxy, so that pools keep their connections through a switch or an

@@ -93,6 +93,7 @@ func (s *session) perform(b *backend.Conn, x *exchange) error {
 
 // sendCommand sends the client's bytes, or their replacement in x.body.
 func (s *session) sendCommand(b *backend.Conn, x *exchange) error {
+	s.sending(b)
 	x.seq = x.cmd.seq
 	if err := s.maySend(); err != nil { // R12b: COMMIT too
 		return err

@@ -75,7 +75,18 @@ func (srv *Server) KillFor(ctx context.Context, user string, id uint32, query bo
 	if !ok {
 		return false, nil
 	}
-	return srv.killFor(ctx, by, srv.loginParams(by), id, query)
+	if target := srv.session(id); target != nil {
+		target.mu.Lock()
+		owner := target.user
+		target.mu.Unlock()
+		if g, _ := srv.cfg.Directory.LookupGroup(by.HostGroup); owner.Name == by.Name {
+			by = owner // with its address and its key
+		} else if g.ClientAddress {
+			return true, packet.Errorf(packet.CodeNotOwner, packet.StateGeneral,
+				"You are not owner of thread %d, and its proxy does not know your address: use the server's id, or zeroctl proxy sessions kill", id)
+		}
+	}
+	return srv.killFor(ctx, by, srv.loginParams(srv.account(by)), id, query)
 }
 
 func (srv *Server) killFor(ctx context.Context, by User, login backend.Login, id uint32, query bool) (found bool, _ error) {

@@ -27,12 +27,20 @@ func (d Dialer) dial(ctx context.Context, address string, p backend.Login) (net.
 // Probe logs in to a server and pings it, within the Dialer's timeout. It returns nil, a *MySQLError if the server
 // answered with an error, or an error of the network.
 func (d Dialer) Probe(ctx context.Context, address, user, password string) error {
+	login := accountOf(User{Name: user, Password: password})
+	if login.TLS = d.TLS; d.ClientAddress {
+		return d.probeHeader(ctx, address, login)
+	}
+	return d.probe(ctx, address, login)
+}
+
+func (d Dialer) probe(ctx context.Context, address string, login backend.Login) error {
 	d = d.withDefaults()
 	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
 	defer cancel()
 	greeted := d.Greeted
 	d.Greeted = nil
-	nc, res, err := d.dial(ctx, address, backend.Login{User: user, Password: password, Collation: 45, MaxPacket: 1 << 24, TLS: d.TLS})
+	nc, res, err := d.dial(ctx, address, login)
 	greeting := greetingOf(res.Greeting)
 	if greeted != nil && greeting.Version != "" {
 		defer func() { greeted(greeting) }()

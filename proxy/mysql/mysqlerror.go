@@ -46,7 +46,7 @@ func errReadLost(group, why string) *packet.Error {
 // errUserRemoved answers a command or login that had not reached a server when its user was removed.
 func errUserRemoved() *packet.Error {
 	return packet.Errorf(packet.CodeConnectionKilled, packet.StateConnectionFailure,
-		"Connection was closed: its user was removed from the configuration, or from its host group")
+		"Connection was closed: its user was removed from the configuration, or from its host group, or may no longer connect from this address")
 }
 
 func errRewound(group string) *packet.Error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -77,6 +78,8 @@ type poolKey struct {
 	collation      byte
 	changed, attrs bool
 	encrypted      bool
+	key            string
+	origin         netip.Addr // the server takes the connection for one from this address
 }
 
 // unkeyedCaps change nothing on a server connection, or the proxy negotiates them itself.
@@ -84,7 +87,8 @@ const unkeyedCaps = packet.CapLongPassword | packet.CapLongFlag | packet.CapConn
 	packet.CapPluginAuth | packet.CapConnectAttrs | packet.CapAuthLenenc | packet.CapSessionTrack
 
 func keyOf(server gate.Primary, p backend.Login) poolKey {
-	return poolKey{generation: server.Generation, user: p.User, password: p.Password, caps: p.Caps &^ unkeyedCaps, extended: p.Extended,
+	return poolKey{generation: server.Generation, user: p.User, password: p.Password, key: p.Key, origin: p.Origin.Addr(),
+		caps: p.Caps &^ unkeyedCaps, extended: p.Extended,
 		maxPacket: p.MaxPacket, collation: p.Collation, changed: p.ChangedTo != nil, attrs: p.Attrs != nil, encrypted: p.TLS != nil}
 }
 

@@ -134,6 +134,7 @@ func (s *session) relayEnd(b *backend.Conn, x *exchange, h link.Head, parse func
 		s.applyEffects(x, x.info.Effects[x.results])
 	}
 	x.last = ok
+	s.activity.affected += ok.Affected
 	x.results++
 	return nil
 }
@@ -224,6 +225,7 @@ func relayFetched(s *session, b *backend.Conn, x *exchange) error {
 		case h.Data[0] == packet.HeadEOF && !deprecated && h.Size < 9:
 			return s.relayEnd(b, x, h, packet.ParseEOF)
 		}
+		s.activity.rows++
 		if err := s.step(b, x, h); err != nil {
 			return err
 		}

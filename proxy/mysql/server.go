@@ -27,8 +27,10 @@ type Server struct {
 	tls   *tls.Config // nil: clients are not offered TLS
 	stats counters
 
-	failed failedLogins
-	pools  pools
+	failed  failedLogins
+	visits  visits
+	queries queryWatch
+	pools   pools
 
 	ctx    context.Context // cancelled to abort all sessions
 	cancel context.CancelFunc
@@ -73,6 +75,9 @@ func New(cfg Config) (*Server, error) {
 	srv.pure = make(map[string]bool, len(cfg.PureFunctions))
 	for _, name := range cfg.PureFunctions {
 		srv.pure[strings.ToUpper(name)] = true
+	}
+	if err := srv.queries.open(srv.cfg); err != nil {
+		return nil, err
 	}
 	srv.ctx, srv.cancel = context.WithCancel(context.Background())
 	return srv, nil
@@ -265,6 +270,7 @@ func (srv *Server) Shutdown(ctx context.Context) error {
 	}
 	srv.cancel()
 	srv.wg.Wait()
+	srv.queries.close()
 	srv.dismissWitnesses(nil, 0)
 	srv.closePools()
 	if len(cut) > 0 {

@@ -67,6 +67,8 @@ type session struct {
 	kills   killWatch
 	pooling pooling
 
+	activity activity
+
 	awaiting atomic.Bool // the server has all that the client sent, and its answer is due
 
 	mu      sync.Mutex
@@ -395,6 +397,7 @@ func (s *session) release() {
 
 // sendError answers the client with an error. seq is that of the packet before.
 func (s *session) sendError(seq byte, e *packet.Error) error {
+	s.activity.refusal = e.Code
 	s.srv.stats.errors.Add(1)
 	return s.client.Write(packet.AppendPacket(nil, seq+1, packet.AppendERR(nil, e)))
 }

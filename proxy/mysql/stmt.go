@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/digest"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
@@ -17,6 +18,7 @@ type stmt struct {
 	id      uint32
 	text    []byte // nil if it was too long to keep
 	info    sqltext.Analysis
+	shape   *digest.Statement // nil without digests
 	scope   scope
 	params  int
 	types   []byte        // of the parameters, as the client last sent them
@@ -49,7 +51,7 @@ func (s *session) stmtPrepare(ctx context.Context, cmd *command) error {
 		return s.reject(cmd, packet.Errorf(packet.CodeTooManyStmts, "42000",
 			"Can't create more than %d prepared statements in one session", s.srv.cfg.MaxStatements))
 	}
-	st := &stmt{info: *s.classify(cmd, cmd.body())}
+	st := &stmt{info: *s.classify(cmd, cmd.body()), shape: s.shapeOf(cmd, cmd.body())}
 	if cmd.complete {
 		st.text = append([]byte{}, cmd.body()...)
 	}
@@ -137,6 +139,7 @@ func (s *session) stmtCommand(ctx context.Context, cmd *command) error {
 		return s.reject(cmd, packet.Errorf(packet.CodeMalformed, packet.StateGeneral, "Malformed communication packet"))
 	}
 	x := &exchange{cmd: cmd, stmt: st, info: sqltext.InfoSession}
+	var shape *digest.Statement
 	switch cmd.code() {
 	case packet.ComStmtFetch:
 		x.read = relayFetched
@@ -149,9 +152,9 @@ func (s *session) stmtCommand(ctx context.Context, cmd *command) error {
 			return s.sendOK(cmd.seq)
 		}
 	default:
-		x.info, x.read = &st.info, relayResults
+		x.info, x.read, shape = &st.info, relayResults, st.shape
 	}
-	err := s.exchange(ctx, x)
+	err := s.timed(ctx, x, shape)
 	if cmd.code() == packet.ComStmtFetch {
 		st.cursor = st.cursor && x.err == nil && x.last.Status&packet.StatusLastRowSent == 0
 	} else {

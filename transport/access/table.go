@@ -19,6 +19,9 @@ var requests = []row{
 		api.CloneStart, api.CloneCancel, api.BackupCreate, api.RestartStart, api.RewindStart, api.RewindAbort,
 	}},
 
+	{topic: "Queries", roles: readers, reads: names{api.ProxyDigests, api.ProxySessions}},
+	{topic: "Queries", roles: operator, changes: names{api.ProxySessionKill}},
+
 	{topic: "Snapshots and logs", roles: operator | agent, plain: operator, reads: names{api.SnapshotSave}},
 	{topic: "Snapshots and logs", roles: operator, reads: names{api.DebugFetch, api.DebugRelay}},
 
@@ -101,5 +104,6 @@ var orders = []row{
 			api.LetWritesThrough,
 		},
 	},
+	{topic: "Orders to proxies", roles: keeper, reads: names{api.ProxyDigests, api.ProxySessions}, changes: names{api.ProxySessionKill}},
 	{topic: "Orders to both", roles: keeper, reads: names{api.DebugFetch}},
 }

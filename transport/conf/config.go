@@ -79,6 +79,8 @@ type HostGroup struct {
 	Switch Switch
 	// Flavor is api.FlavorMariaDB or api.FlavorMySQL. It is empty if the document has none, which means MariaDB.
 	Flavor string
+	// ClientAddress tells the servers each client's address, with the PROXY protocol.
+	ClientAddress bool
 	// Pool shares connections to the primary between clients. MaxConn and InitConn apply only with Pool.
 	Pool bool
 
@@ -100,6 +102,14 @@ type User struct {
 	BackendUser     string
 	BackendPassword Ref
 	Mapped          bool
+	// SecondPassword is accepted beside Password during a rotation; it may be empty.
+	SecondPassword Ref
+	// PasswordHashed: both passwords are hashes of mysql_native_password.
+	PasswordHashed bool
+	// Listed: the user is one of an entry's names, and both passwords are in tables (see [Ref.ResolveTable]).
+	Listed bool
+	// Networks are where the user may connect from: sorted prefixes and "socket", with commas between them. Empty: anywhere.
+	Networks string
 }
 
 // HostGroup is the host group of that name.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/literal"
 )
 
@@ -82,6 +83,9 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 		m.fail("user", "is required: give user and password here or in basic")
 	}
 	g.User, g.Password = own.user, own.password
+	if g.ClientAddress = m.boolean("client_address").or(false); g.ClientAddress && g.Flavor == api.FlavorMySQL {
+		m.fail("client_address", "needs MariaDB, because MySQL takes no PROXY header; limit each user with networks instead")
+	}
 	g.TLS = m.boolean("tls").or(false)
 	g.TLSCA, _ = m.text("tls_ca")
 	switch {

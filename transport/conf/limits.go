@@ -21,7 +21,7 @@ const (
 	MaxHostGroups = 256
 	// MaxDatasources is the largest number of entries of one write or read list.
 	MaxDatasources = 64
-	// MaxUsers is the largest number of users.
+	// MaxUsers is the largest number of entries of users. An entry with names stands for many users.
 	MaxUsers = 1024
 	// MaxName is the longest name of a cluster or a host group, in bytes.
 	MaxName = 64

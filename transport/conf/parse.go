@@ -133,20 +133,32 @@ func (p *reader) users(root *mapping, c *Config) {
 			continue
 		}
 		u := p.user(m, c)
-		if u.Name == "" {
-			continue
+		for _, u.Name = range m.userNames(u) {
+			first, twice := names[u.Name]
+			switch {
+			case u.Name == "":
+			case twice && u.Listed:
+				m.fail("names", "%s is in users[%d] already", u.Name, first)
+			case twice:
+				m.fail("name", "is the same as in users[%d]", first)
+			case len(c.Users) == maxAllUsers:
+				root.fail("users", "names more than %d users", maxAllUsers)
+				return
+			default:
+				if names[u.Name] = i; !u.Mapped {
+					u.BackendUser = u.Name
+				}
+				c.Users = append(c.Users, u)
+			}
 		}
-		if first, twice := names[u.Name]; twice {
-			m.fail("name", "is the same as in users[%d]", first)
-			continue
-		}
-		names[u.Name] = i
-		c.Users = append(c.Users, u)
 	}
 }
 
 func (p *reader) user(m *mapping, c *Config) User {
-	p.require(m, "name", "host_group")
+	if !m.has("names") {
+		p.require(m, "name")
+	}
+	p.require(m, "host_group")
 	if !p.opts.Dev {
 		p.require(m, "password")
 	}
@@ -158,6 +170,7 @@ func (p *reader) user(m *mapping, c *Config) User {
 		Mapped:         m.has("backend_user"),
 	}
 	u.Password, _ = m.password("password", p.opts.Dev)
+	p.access(m, &u)
 	if u.HostGroup != "" {
 		if _, known := c.HostGroup(u.HostGroup); !known {
 			m.fail("host_group", "there is no host group %s", u.HostGroup)

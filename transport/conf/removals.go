@@ -20,10 +20,20 @@ func Removals(live, next *Config) []string {
 		}
 		lines = append(lines, fmt.Sprintf("removes host group %s (%s): %s", g.Name, strings.Join(g.Addresses(), ", "), effect))
 	}
+	kept, removed := make(map[string]bool, len(next.Users)), 0
+	for _, u := range next.Users {
+		kept[u.Name] = true
+	}
 	for _, u := range live.Users {
-		if _, kept := next.User(u.Name); !kept {
+		if kept[u.Name] {
+			continue
+		}
+		if removed++; removed <= MaxUsers { // the lines must fit into a frame
 			lines = append(lines, fmt.Sprintf("removes user %s of host group %s: its clients can no longer log in", u.Name, u.HostGroup))
 		}
+	}
+	if removed > MaxUsers {
+		lines = append(lines, fmt.Sprintf("removes %d more users", removed-MaxUsers))
 	}
 	return lines
 }

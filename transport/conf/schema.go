@@ -51,7 +51,7 @@ var schema = markUnused([]Key{
 	text("basic.config_name", "required", nameRange, "Name of the cluster. A push with another name configures another cluster."),
 	text("basic.user", "none", userRange, "Default backend account of the host groups. Proxies probe the servers with this account. Needs basic.password."),
 	reference("basic.password", "none", "Password of basic.user."),
-	duration("basic.slow_log_time", time.Second, time.Millisecond, time.Hour, "A proxy logs statements that take longer."),
+	duration("basic.slow_log_time", time.Second, time.Millisecond, time.Hour, "A proxy that runs with --slow-log logs statements that take at least this long."),
 	boolean("basic.push_when_fail", "false", "Keep a pushed version live even if a proxy refuses it. By default the keepers roll the push back."),
 
 	section("stop_service", "a proxy never takes itself out of service", "Conditions under which a proxy unregisters after too many refused switch requests."),
@@ -112,19 +112,24 @@ var schema = markUnused([]Key{
 	integer("host_groups[].init_conn", 0, 0, 1000000, "connections", "With pool, the connections to the primary that a proxy opens beforehand and keeps open; at most max_conn."),
 	text("host_groups[].user", "basic.user", userRange, "Backend account of the host group. Needs a password of its own."),
 	reference("host_groups[].password", "basic.password", "Password of the host group's user."),
+	boolean("host_groups[].client_address", "false", "Proxies tell the servers each client's address (PROXY protocol), so that accounts with hosts work. Needs MariaDB with proxy_protocol_networks."),
 	boolean("host_groups[].tls", "false", "Proxies encrypt their connections to the group's servers and verify each certificate against tls_ca. Without tls_ca, the server must prove its certificate with the account's password (MariaDB 11.4 and later)."),
 	text("host_groups[].tls_ca", "none", "an absolute path", "PEM file on the proxies' hosts with the servers' CA certificates, or a server's own certificate. Needs tls."),
 	section("host_groups[].switch", "the switch section", "Overrides of single keys of the switch section for this host group."),
 
-	{Path: "users", Kind: KindList, Default: "none", Range: fmt.Sprintf("at most %d users", MaxUsers), Doc: "The users that clients log in with."},
-	text("users[].name", "required", userRange+", unique", "User name."),
+	{Path: "users", Kind: KindList, Default: "none", Range: fmt.Sprintf("at most %d entries for %d users", MaxUsers, maxAllUsers), Doc: "The users that clients log in with."},
+	text("users[].name", "required without names", userRange+", unique", "User name."),
+	text("users[].names", "none", "a list of user names", "Replaces name for many users with the same settings. password and second_password then refer to tables with a name and a password on each line."),
 	reference("users[].password", "required", "Password of the user."),
+	reference("users[].second_password", "none", "Another password that clients may use, and that proxies try on the servers. A missing or empty file means none."),
+	boolean("users[].password_hashed", "false", "password and second_password hold hashes of mysql_native_password, as the servers store them."),
+	text("users[].networks", "anywhere", fmt.Sprintf("a list of at most %d addresses, networks or socket", maxNetworks), "Where the user's clients may connect from. A push closes the sessions outside."),
 	text("users[].host_group", "required", "the name of a host group", "Host group of the user's sessions."),
 	integer("users[].max_connections", 1000, 1, 1000000, "connections", "Maximum number of the user's connections to one proxy."),
 	boolean("users[].require_tls", "false", "Refuse logins over connections that are not encrypted."),
 	text("users[].backend_user", "name", userRange, "Account that the user is mapped to on the backend. Needs backend_password."),
 	reference("users[].backend_password", "password", "Password of backend_user."),
-}, "basic.slow_log_time", "host_groups[].read")
+}, "host_groups[].read")
 
 func markUnused(keys []Key, paths ...string) []Key {
 	for i := range keys {

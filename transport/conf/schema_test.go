@@ -65,6 +65,11 @@ var sample = map[string]string{
 	"users[].host_group":                    "h",
 	"users[].max_connections":               "2",
 	"users[].require_tls":                   "true",
+	"users[].names":                         "a, b",
+	"users[].second_password":               "${env:Y}",
+	"users[].password_hashed":               "true",
+	"users[].networks":                      "10.0.0.0/8",
+	"host_groups[].client_address":          "true",
 	"users[].backend_user":                  "mapped",
 	"users[].backend_password":              "${env:BP}",
 }
@@ -90,6 +95,9 @@ func schemaDoc(values map[string]string, groupSwitch string) string {
 	}
 	for path, value := range values {
 		base[path] = value
+	}
+	if base["users[].names"] != "" {
+		delete(base, "users[].name")
 	}
 	if base["users[].host_group"] == "{g}" {
 		base["users[].host_group"] = base["host_groups[].name"]

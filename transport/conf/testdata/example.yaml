@@ -14,7 +14,7 @@ basic:
   config_name: shop                  # the cluster's name; required
   user: zero_probe                   # backend account of the host groups that name none:
   password: ${file:/etc/zero/probe.pw} # the proxies probe and warm up with it
-  slow_log_time: 1                   # log statements above this (no effect; default 1s)
+  slow_log_time: 1                   # for zeroproxy --slow-log (default 1s)
   push_when_fail: false              # keep a push live even if a proxy refuses it (default false)
 
 # When a proxy takes itself out of service.
@@ -82,6 +82,7 @@ host_groups:
     read: ["[2001:db8::13]:3306@2"]  # (no effect)
     tls: true                        # connections to these servers are encrypted (default false)
     tls_ca: /etc/zero/db-ca.pem      # on the proxies' hosts; without it MariaDB 11.4 and later prove themselves by the password
+    client_address: false            # MariaDB sees the clients' own addresses (default false)
     user: catalog_probe              # an account of its own
     password: ${env:ZERO_CATALOG_PASSWORD}
 
@@ -96,3 +97,7 @@ users:
     password: ${file:/etc/zero/reporting.pw}
     host_group: catalog
     require_tls: true                # logins only over encrypted connections (default false)
+    # networks: 10.0.2.0/24, socket  # where its clients may connect from (default: anywhere)
+    # second_password: ${file:/etc/zero/reporting.next} # accepted too, during a rotation
+    # password_hashed: true          # the files hold hashes of mysql_native_password (default false)
+    # names: [shop1, shop2]          # instead of name; the password files are then tables

@@ -33,6 +33,8 @@ var subjects = map[string]string{
 	api.ConfigPush:      "comment",
 	api.ConfigRollback:  "cluster configId comment",
 
+	api.ProxySessionKill: "proxy id user query reason",
+
 	api.SwitchStart:              "hostGroup toIndex kind policy reason",
 	api.ClusterDatasourcesSwitch: "hostGroup toIndex kind reason",
 	api.SwitchAbort:              "id reason",

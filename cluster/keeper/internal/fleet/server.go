@@ -71,6 +71,10 @@ func (s *Server) Handlers() wire.Handlers {
 		api.AgentBinlog:     rpc.Handle(s.agentBinlog, []string{"address"}),
 		api.DebugRelay:      rpc.Handle(s.debugRelay, []string{"role", "name"}),
 		api.AgentStateFetch: rpc.Handle(s.agentState, []string{"address"}),
+
+		api.ProxyDigests:     rpc.Handle(s.proxyDigests, []string{"proxy"}),
+		api.ProxySessions:    rpc.Handle(s.proxySessions, []string{"proxy"}),
+		api.ProxySessionKill: rpc.Handle(s.proxySessionKill, []string{"proxy", "id", "user"}),
 	}
 }
 

@@ -20,6 +20,7 @@ var ErrUntrusted = errors.New("the server's certificate is not trusted")
 // Authentication is the proxy's side of a login to a server.
 type Authentication struct {
 	Password string
+	key      string // replaces Password
 	Plugin   string
 	salt     []byte // of the latest challenge
 
@@ -40,6 +41,12 @@ func (a *Authentication) known() bool {
 
 // response answers the latest challenge.
 func (a *Authentication) response() ([]byte, error) {
+	if a.key != "" {
+		if a.Plugin != packet.PluginNative {
+			return nil, fmt.Errorf("%w: the account uses plugin %s, and a user with password_hashed needs %s", ErrUnsupported, a.Plugin, packet.PluginNative)
+		}
+		return keyResponse(a.salt, a.key), nil
+	}
 	switch a.Plugin {
 	case packet.PluginNative:
 		return packet.NativeResponse(a.salt, a.Password), nil
@@ -148,6 +155,8 @@ func (a *Authentication) checkProof(ok []byte) error {
 	}
 	var want string
 	switch {
+	case a.key != "":
+		want = KeyProof(a.key, a.salt, a.certificate)
 	case a.Password == "":
 		return fmt.Errorf("%w: an account without a password proves nothing; set tls_ca", ErrUntrusted)
 	case a.Plugin == packet.PluginNative:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
@@ -35,6 +36,10 @@ type Login struct {
 	Attrs          []byte
 	TLS            *tls.Config // nil: the connection is not encrypted
 	Track          bool        // ask for session tracking, even if the client did not
+
+	Key       string         // replaces Password for mysql_native_password; see RecoverKey
+	Origin    netip.AddrPort // the client's address, sent in a PROXY header if it is valid
+	OwnOrigin bool           // send a PROXY header with this connection's own address
 }
 
 // LoginResult is what a server has said during a login.
@@ -72,7 +77,7 @@ func Dial(ctx context.Context, connect func(ctx context.Context, network, addres
 	}
 	if err != nil {
 		_ = nc.Close() // err is the failure to report
-		return nil, res, fmt.Errorf("log in to %s: %w", address, err)
+		return nil, res, fmt.Errorf("log in to %s: %w", address, explainHeader(p, err))
 	}
 	return l.Net, res, nil
 }
@@ -113,26 +118,30 @@ func login(ctx context.Context, l *link.Link, p Login) (LoginResult, error) {
 		want &^= packet.CapLongPassword
 	}
 	res.Caps = want & (g.Caps | packet.CapLongPassword)
-	a := Authentication{Password: p.Password, salt: g.Salt, Plugin: g.Plugin}
-	if !a.known() {
+	header, err := originHeader(l.Net, g, p) // goes with the first packet, so that a refusal cannot break a second write
+	if err != nil {
+		return res, err
+	}
+	a := Authentication{Password: p.Password, key: p.Key, salt: g.Salt, Plugin: g.Plugin}
+	if !a.known() || a.key != "" {
 		a.Plugin = packet.PluginNative // the server asks for another if it must
 	}
 	r := packet.HandshakeResponse{Caps: res.Caps, Extended: p.Extended, MaxPacket: p.MaxPacket, Collation: uint16(p.Collation), User: p.User,
 		Database: p.Database, Plugin: a.Plugin, Attrs: p.Attrs}
 	if p.TLS != nil {
-		if err := l.Write(packet.AppendPacket(nil, seq+1, packet.AppendTLSRequest(nil, r))); err != nil {
+		if err := l.Write(packet.AppendPacket(header, seq+1, packet.AppendTLSRequest(nil, r))); err != nil {
 			return res, fmt.Errorf("ask for TLS: %w", err)
 		}
 		if a.certificate, err = encryptTo(ctx, l, p.TLS); err != nil {
 			return res, err
 		}
 		a.trusted = p.TLS.RootCAs != nil
-		seq++
+		seq, header = seq+1, nil
 	}
 	if r.Auth, err = a.response(); err != nil {
 		return res, err
 	}
-	if err := l.Write(packet.AppendPacket(nil, seq+1, packet.AppendHandshakeResponse(nil, r))); err != nil {
+	if err := l.Write(packet.AppendPacket(header, seq+1, packet.AppendHandshakeResponse(nil, r))); err != nil {
 		return res, fmt.Errorf("send handshake response: %w", err)
 	}
 	res.Status, err = a.Run(l)

@@ -1,0 +1,249 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+// topOrders are the values of --sort.
+var topOrders = map[string]func(api.QueryFigures) uint64{
+	"time":   func(f api.QueryFigures) uint64 { return f.TotalUS },
+	"calls":  func(f api.QueryFigures) uint64 { return f.Calls },
+	"mean":   func(f api.QueryFigures) uint64 { return f.TotalUS / max(f.Calls, 1) },
+	"max":    func(f api.QueryFigures) uint64 { return f.MaxUS },
+	"errors": func(f api.QueryFigures) uint64 { return f.Errors },
+	"rows":   func(f api.QueryFigures) uint64 { return f.Rows + f.Affected },
+}
+
+type topFlags struct {
+	proxyChoice
+	group, sort string
+	limit       int
+	window      time.Duration
+	full        bool
+}
+
+// topDigest is a statement on all proxies of its cluster.
+type topDigest struct {
+	Cluster string `json:"cluster"`
+	api.QueryDigest
+}
+
+// topAnswer is the output of "proxy top".
+type topAnswer struct {
+	Digests  []topDigest      `json:"digests"`
+	Total    api.QueryFigures `json:"total"`     // of all statements, listed or not
+	Unlisted uint64           `json:"displaced"` // calls whose statement has lost its row
+	Proxies  []string         `json:"proxies"`   // that are counted
+	Silent   []silentProxy    `json:"unanswered"`
+}
+
+func (a *app) proxyTopCommand() *cobra.Command {
+	var f topFlags
+	cmd := &cobra.Command{
+		Use: "top", Short: "Show the statements that take the most time", Args: cobra.NoArgs,
+		Long: `Shows statements without their literals, summed over the proxies. The figures count from
+each proxy's start, or with --for during that time. If a proxy does not answer, the command
+names it and exits with 5.`,
+		Example: "  zeroctl proxy top --for 10s\n  zeroctl proxy top --group orders --sort errors --full",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.top(cmd.Context(), f) },
+	}
+	f.proxyChoice.declare(cmd)
+	cmd.Flags().StringVar(&f.group, "group", "", "only this host group")
+	cmd.Flags().StringVar(&f.sort, "sort", "time", "order: time, calls, mean, max, errors or rows")
+	cmd.Flags().IntVar(&f.limit, "limit", 20, "most statements to show")
+	cmd.Flags().DurationVar(&f.window, "for", 0, "watch for this long, and count only that time")
+	cmd.Flags().BoolVar(&f.full, "full", false, "do not shorten statements")
+	return cmd
+}
+
+func (c *proxyChoice) declare(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&c.cluster, "cluster", "", "only the proxies of this cluster")
+	cmd.Flags().StringVar(&c.proxy, "proxy", "", "only this proxy")
+}
+
+func (a *app) top(ctx context.Context, f topFlags) error {
+	order := topOrders[f.sort]
+	switch {
+	case order == nil:
+		return usage("--sort %q: want time, calls, mean, max, errors or rows", f.sort)
+	case f.limit < 1 || f.window < 0:
+		return usage("--limit must be at least 1, and --for must not be negative")
+	}
+	now, err := a.countedSoFar(ctx, f.proxyChoice)
+	if err == nil && f.window > 0 {
+		before := now
+		done := a.progress("watching for %s", f.window)
+		wait.Sleep(ctx, f.window)
+		done()
+		if now, err = a.countedSoFar(ctx, f.proxyChoice); err == nil {
+			now.subtract(before)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	top := now.merged(f.group)
+	slices.SortFunc(top.Digests, func(x, y topDigest) int {
+		return cmp.Or(cmp.Compare(order(y.QueryFigures), order(x.QueryFigures)), cmp.Compare(x.ID, y.ID), cmp.Compare(x.HostGroup, y.HostGroup))
+	})
+	top.Digests = top.Digests[:min(len(top.Digests), f.limit)]
+	return a.answer(view{JSON: top, Text: func(t *text) { topTable(t, top, f.full) }, Err: incomplete(top.Silent)})
+}
+
+// counted is what the proxies had counted at one time.
+type counted struct {
+	proxies []api.Proxy
+	tables  []*api.ProxyDigestsAnswer // by index in proxies; nil: unknown
+	silent  []silentProxy
+}
+
+func (a *app) countedSoFar(ctx context.Context, choice proxyChoice) (c counted, err error) {
+	if c.proxies, err = a.chosenProxies(ctx, choice); err != nil {
+		return c, err
+	}
+	c.tables, c.silent, err = askEach(ctx, a, c.proxies, func(key string, read pageReader) (*api.ProxyDigestsAnswer, error) {
+		var all api.ProxyDigestsAnswer
+		for from := 0; ; {
+			var page api.ProxyDigestsAnswer
+			switch err := read(api.ProxyDigests, api.ProxyDigestsRequest{Proxy: key, From: from}, &page); {
+			case err != nil:
+				return nil, err
+			case page.Unanswered != "":
+				return nil, errors.New(page.Unanswered)
+			case from > 0 && page.Process != all.Process:
+				return nil, errors.New("it restarted while it answered")
+			}
+			all.Process, all.Digests = page.Process, append(all.Digests, page.Digests...)
+			addFigures(&all.Displaced, page.Displaced)
+			if from = page.Next; from == 0 {
+				return &all, nil
+			}
+		}
+	})
+	return c, err
+}
+
+// subtract leaves what was counted since before. A process that has started since counts whole.
+func (c *counted) subtract(before counted) {
+	earlier := map[string]*api.ProxyDigestsAnswer{}
+	for _, table := range before.tables {
+		if table != nil {
+			earlier[table.Process] = table
+		}
+	}
+	for i, table := range c.tables {
+		if table == nil {
+			continue
+		}
+		if was := earlier[table.Process]; was != nil {
+			delete(earlier, table.Process)
+			subtractTable(table, was)
+		} else if j := slices.IndexFunc(before.silent, func(s silentProxy) bool { return s.Proxy == c.proxies[i].ID }); j >= 0 {
+			c.tables[i], c.silent = nil, append(c.silent, before.silent[j])
+		}
+	}
+	for i, table := range before.tables {
+		id := before.proxies[i].ID
+		if table != nil && earlier[table.Process] != nil && !slices.ContainsFunc(c.silent, func(s silentProxy) bool { return s.Proxy == id }) {
+			c.silent = append(c.silent, silentProxy{id, "a process of it ended meanwhile"})
+		}
+	}
+}
+
+func subtractTable(table, was *api.ProxyDigestsAnswer) {
+	rows := make(map[uint64]api.QueryFigures, len(was.Digests))
+	for _, d := range was.Digests {
+		rows[d.Serial] = d.QueryFigures
+	}
+	for i := range table.Digests {
+		d := &table.Digests[i]
+		d.QueryFigures = figuresSince(d.QueryFigures, rows[d.Serial])
+		delete(rows, d.Serial)
+	}
+	for _, displaced := range rows { // their earlier calls have moved to the remainder
+		addFigures(&was.Displaced, displaced)
+	}
+	table.Displaced = figuresSince(table.Displaced, was.Displaced)
+}
+
+// figuresSince is is - was. The longest time is known only if it rose, and is 0 otherwise.
+func figuresSince(is, was api.QueryFigures) api.QueryFigures {
+	less := func(a, b uint64) uint64 { return a - min(a, b) }
+	if is.MaxUS <= was.MaxUS {
+		is.MaxUS = 0
+	}
+	return api.QueryFigures{Calls: less(is.Calls, was.Calls), Errors: less(is.Errors, was.Errors), Rows: less(is.Rows, was.Rows),
+		Affected: less(is.Affected, was.Affected), TotalUS: less(is.TotalUS, was.TotalUS), MaxUS: is.MaxUS}
+}
+
+func addFigures(sum *api.QueryFigures, f api.QueryFigures) {
+	*sum = api.QueryFigures{Calls: sum.Calls + f.Calls, Errors: sum.Errors + f.Errors, Rows: sum.Rows + f.Rows,
+		Affected: sum.Affected + f.Affected, TotalUS: sum.TotalUS + f.TotalUS, MaxUS: max(sum.MaxUS, f.MaxUS)}
+}
+
+// merged sums the proxies' tables. Displaced calls have no host group, so a group's total lacks them.
+func (c *counted) merged(group string) topAnswer {
+	top := topAnswer{Digests: []topDigest{}, Proxies: []string{}, Silent: c.silent}
+	places := map[[3]string]int{}
+	for i, table := range c.tables {
+		if table == nil {
+			continue
+		}
+		p := c.proxies[i]
+		top.Proxies, top.Unlisted = append(top.Proxies, p.ID), top.Unlisted+table.Displaced.Calls
+		if group == "" {
+			addFigures(&top.Total, table.Displaced)
+		}
+		for _, d := range table.Digests {
+			if d.Calls == 0 || group != "" && d.HostGroup != group {
+				continue
+			}
+			addFigures(&top.Total, d.QueryFigures)
+			key := [3]string{p.Cluster, d.HostGroup, d.ID}
+			if at, ok := places[key]; ok {
+				addFigures(&top.Digests[at].QueryFigures, d.QueryFigures)
+				continue
+			}
+			d.Serial = 0
+			places[key], top.Digests = len(top.Digests), append(top.Digests, topDigest{p.Cluster, d})
+		}
+	}
+	return top
+}
+
+func topTable(t *text, top topAnswer, full bool) {
+	if len(top.Proxies) == 0 {
+		return // nothing is known
+	}
+	t.Line("%d calls and %d errors in %s, on %s", top.Total.Calls, top.Total.Errors, micros(top.Total.TotalUS), count(len(top.Proxies), "proxy", "proxies"))
+	if top.Unlisted > 0 {
+		t.Line("%d calls belong to rare statements that have lost their rows", top.Unlisted)
+	}
+	rows := make([][]any, len(top.Digests))
+	for i, d := range top.Digests {
+		longest := ""
+		if d.MaxUS > 0 {
+			longest = micros(d.MaxUS)
+		}
+		rows[i] = []any{d.ID, d.HostGroup, micros(d.TotalUS), fmt.Sprintf("%.0f%%", 100*float64(d.TotalUS)/float64(max(top.Total.TotalUS, 1))), d.Calls,
+			micros(d.TotalUS / d.Calls), longest, d.Errors, d.Rows + d.Affected, d.User, shortened(d.Text, full)}
+	}
+	t.Table([]string{"DIGEST", "GROUP", "TIME", "SHARE", "CALLS", "MEAN", "MAX", "ERRORS", "ROWS", "USER", "STATEMENT"}, rows)
+}
+
+func micros(us uint64) string {
+	if us < 1000 {
+		return fmt.Sprintf("%d µs", us)
+	}
+	return millis(float64(us) / 1000)
+}

@@ -1,0 +1,90 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// sessionsPageBytes bounds a page of sessions as JSON, in which a byte of text may take six.
+const sessionsPageBytes = 400 << 10
+
+// Sessions returns a page of the sessions that match.
+func (srv *Server) Sessions(r api.ProxySessionsRequest) (page api.ProxySessionsAnswer) {
+	all := slices.DeleteFunc(srv.all(), func(s *session) bool { return s.id <= r.After || r.ID != 0 && s.id != r.ID })
+	slices.SortFunc(all, func(a, b *session) int { return cmp.Compare(a.id, b.id) })
+	size := 0
+	for _, s := range all {
+		v := s.view()
+		if r.User != "" && v.User != r.User || r.HostGroup != "" && v.HostGroup != r.HostGroup {
+			continue
+		}
+		page.Sessions = append(page.Sessions, v)
+		if size += 700 + 6*(len(v.User)+len(v.Database)+len(v.Pinned)+len(v.Statement)); size > sessionsPageBytes {
+			page.Next = s.id
+			break
+		}
+	}
+	return page
+}
+
+// view describes the session to another goroutine.
+func (s *session) view() api.ClientSession {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	v := api.ClientSession{ID: s.id, User: s.user.Name, Client: s.remote, HostGroup: s.user.HostGroup, State: "running", ForMS: -1}
+	if name := s.activity.database.Load(); name != nil {
+		v.Database = *name
+	}
+	switch {
+	case s.user.Name == "":
+		v.State = "login"
+	case s.idle: // the session's own fields rest
+		if v.State, v.Database = "idle", shownName(s.state.db); s.inTransaction() {
+			v.State = "transaction"
+		}
+	case s.wait != nil:
+		v.State = "waiting"
+	}
+	if b := s.backend; b != nil {
+		v.Server, v.Thread = b.Primary.Address, b.ThreadID
+	}
+	v.Pinned = shownName(s.pinned)
+	if since := s.activity.since.Load(); since != 0 && s.srv.queries.table != nil {
+		v.ForMS = (s.srv.queries.now() - time.Duration(since)).Milliseconds()
+	}
+	if st := s.activity.statement.Load(); st != nil {
+		v.Digest, v.Statement = st.ID, st.Text
+	}
+	return v
+}
+
+// KillSession ends a session or its statement for an operator. The server gets a KILL from the session's own account, unless the
+// statement is committing. A session ends even if the server cannot be told. Errors are of package api.
+func (srv *Server) KillSession(ctx context.Context, r api.ProxySessionKillRequest) (answer api.ProxySessionKillAnswer, _ error) {
+	gone := api.Errorf(api.KeyMissing, "the proxy has no session %d of user %q any more", r.ID, r.User)
+	target := srv.session(r.ID)
+	if target == nil {
+		return answer, gone
+	}
+	target.mu.Lock()
+	owner := target.user
+	target.mu.Unlock()
+	if owner.Name != r.User {
+		return answer, gone
+	}
+	found, err := srv.killFor(ctx, owner, srv.loginParams(srv.account(owner)), r.ID, r.Query)
+	switch {
+	case !found:
+		return answer, gone
+	case err != nil && r.Query:
+		return answer, api.Errorf(api.MySQLQuery, "the statement of session %d was not killed: %v", r.ID, err)
+	case err != nil:
+		answer.Running = err.Error()
+		target.end(stopKilled)
+	}
+	return answer, nil
+}

@@ -1,0 +1,217 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/transport/drill"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	// maxUnused is how many users may arrive at once and be tested without a client. More wait for their first client.
+	maxUnused = 1024
+	// repeats is how many users are tested again in one period, however many there are.
+	repeats = 10
+)
+
+// visited is the part of the data plane that remembers clients' logins. A released Clients need not have it.
+type visited interface {
+	Visit(user string) mysql.Visit
+	CloseStrangers() int
+}
+
+var _ visited = (*mysql.Server)(nil)
+
+func (p *Proxy) visit(user string) (v mysql.Visit) {
+	if clients, ok := p.clients.(visited); ok {
+		v = clients.Visit(user)
+	}
+	return v
+}
+
+// allowance admits repeats users in each period.
+type allowance struct {
+	period time.Duration
+	began  time.Time
+	used   int
+}
+
+func (a *allowance) take() bool {
+	if time.Since(a.began) >= a.period {
+		a.began, a.used = time.Now(), 0
+	}
+	if a.used >= repeats {
+		return false
+	}
+	a.used++
+	return true
+}
+
+// userTests decides which test logins of a host group are made, and keeps their results.
+type userTests struct {
+	every time.Duration // between two rehearsals
+	visit func(user string) mysql.Visit
+	login func(ctx context.Context, l userLogin, u mysql.User, before attempt) (now attempt, silent bool)
+
+	users    map[string]testedUser
+	attempts map[userLogin]attempt
+	routine  allowance // for accounts that work
+	retries  allowance // for the others
+}
+
+type testedUser struct {
+	mysql.User
+	chosen   bool
+	refusals uint64 // of clients, up to the latest test
+}
+
+func newUserTests(every time.Duration) *userTests {
+	t := &userTests{every: every, routine: allowance{period: every}, retries: allowance{period: every}}
+	if every >= drill.DefaultEvery {
+		t.routine.period = max(every, usersEvery)
+	}
+	return t
+}
+
+// choose returns the users that are tested: those with clients, and those that did not arrive in a crowd.
+func (t *userTests) choose(all []mysql.User) (chosen []mysql.User) {
+	arrived := 0
+	for _, u := range all {
+		if t.users[u.Name].User != u {
+			arrived++
+		}
+	}
+	users := make(map[string]testedUser, len(all))
+	for _, u := range all {
+		was := t.users[u.Name]
+		is := testedUser{u, was.chosen || was.User != u && arrived <= maxUnused || t.visit(u.Name).Seen(), was.refusals}
+		if users[u.Name] = is; is.chosen {
+			chosen = append(chosen, u)
+		}
+	}
+	t.users = users
+	return chosen
+}
+
+// round makes the logins that are due, for about usersLook. It returns the logins of the chosen users, and how many it made.
+func (t *userTests) round(ctx context.Context, addresses []string, all []mysql.User) (needed []userLogin, made int) {
+	chosen := t.choose(all)
+	needed = loginsOf(addresses, chosen)
+	before, oldest := t.attempts, make(map[string]time.Time, len(chosen))
+	t.attempts = make(map[userLogin]attempt, len(needed)) // of the live configuration only
+	for _, l := range needed {
+		a := before[l]
+		t.attempts[l] = a
+		if at, ok := oldest[l.name]; !ok || a.at.Before(at) {
+			oldest[l.name] = a.at
+		}
+	}
+	alarmed := map[string]uint64{} // a server has refused a client since the latest test
+	for _, u := range chosen {
+		if n := t.visit(u.Name).Refusals; n != t.users[u.Name].refusals && time.Since(oldest[u.Name]) >= t.every {
+			alarmed[u.Name], oldest[u.Name] = n, time.Time{}.Add(-1)
+		}
+	}
+	slices.SortStableFunc(chosen, func(a, b mysql.User) int { return oldest[a.Name].Compare(oldest[b.Name]) })
+	silent, end := map[string]bool{}, time.Now().Add(usersLook)
+	for _, u := range chosen {
+		if ctx.Err() != nil || made > 0 && time.Now().After(end) {
+			break
+		}
+		refusals, alarm := alarmed[u.Name]
+		n := t.test(ctx, u, addresses, alarm, silent)
+		if made += n; alarm && n > 0 {
+			t.users[u.Name] = testedUser{u, true, refusals}
+		}
+	}
+	return needed, made
+}
+
+// test makes one user's due logins. A first login is always allowed, and a repeated one needs an allowance.
+func (t *userTests) test(ctx context.Context, u mysql.User, addresses []string, alarm bool, silent map[string]bool) (made int) {
+	var paid *allowance
+	for _, l := range loginsOf(addresses, []mysql.User{u}) {
+		before := t.attempts[l]
+		if silent[l.address] || !alarm && !before.due(t.every) {
+			continue
+		}
+		if !before.at.IsZero() && paid == nil {
+			from := &t.retries
+			if !alarm && before.known && before.refused == "" && !before.recheck {
+				from = &t.routine
+			}
+			if !from.take() {
+				continue
+			}
+			paid = from
+		}
+		now, quiet := t.login(ctx, l, u, before)
+		if t.attempts[l], silent[l.address] = now, quiet; now.at.After(before.at) {
+			made++
+		}
+		if paid == &t.retries && before.refused != "" && now.refused == "" {
+			paid.used = max(paid.used-1, 0) // mended accounts leave the findings at full pace
+		}
+	}
+	return made
+}
+
+// tryUsers logs in to the datasources as the group's users, one at a time, until ctx ends.
+// No other check covers these accounts, because only proxies have the passwords.
+func (pr *prober) tryUsers(ctx context.Context, p *Proxy) {
+	t, name := newUserTests(p.cfg.RehearseEvery), pr.group.name
+	t.visit = p.visit
+	t.login = func(ctx context.Context, l userLogin, u mysql.User, before attempt) (attempt, bool) {
+		return pr.tryUser(ctx, p.dialer(name), l, u, p.visit(u.Name), before)
+	}
+	var last []userLogin
+	var primary string
+	for {
+		needed, made := t.round(ctx, pr.group.addresses(), p.usersOf(name))
+		if ctx.Err() != nil {
+			return
+		}
+		current, _, _ := pr.group.gate.Current()
+		if made > 0 || current.Address != primary || !slices.Equal(needed, last) {
+			pr.noteUsers(summary(needed, t.attempts, shortfalls(t.attempts, current.Address)))
+		}
+		last, primary = needed, current.Address
+		if !wait.Sleep(ctx, min(t.every, usersLook)) {
+			return
+		}
+	}
+}
+
+// tryUser makes one login. silent reports a server that proves nothing about any account at present.
+func (pr *prober) tryUser(ctx context.Context, d mysql.Dialer, l userLogin, u mysql.User, v mysql.Visit, before attempt) (_ attempt, silent bool) {
+	limited, cancel := context.WithTimeout(ctx, probeFloor)
+	defer cancel()
+	now, reached := attempt{known: true, short: before.short}, false
+	d.Granted, d.Greeted = func(g mysql.Grants) { now.grants = g }, func(mysql.ServerGreeting) { reached = true }
+	err := d.ProbeUser(limited, l.address, u, v)
+	untested := errors.Is(err, mysql.ErrUntested)
+	if untested && !reached {
+		return before, false
+	}
+	now.at = time.Now()
+	switch {
+	case mysql.Refused(err):
+		if now.refused = because(err); before.refused == "" {
+			pr.group.log.Warn("a configured user cannot log in to this datasource", "datasource", l.address, "user", l.name, "error", now.refused)
+		}
+	case err != nil:
+		now.refused, now.known, now.grants, silent = before.refused, before.known, before.grants, !untested
+	}
+	wait.Sleep(ctx, usersGap)
+	return now, silent
+}
+
+// dialer logs in to the servers of a host group.
+func (p *Proxy) dialer(group string) mysql.Dialer {
+	a := p.live.Load().accounts[group]
+	return mysql.Dialer{TLS: a.tls, ClientAddress: p.live.Load().clientAddress[group]}
+}

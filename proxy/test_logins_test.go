@@ -1,0 +1,81 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/transport/conf"
+)
+
+// TestManyUsersCostFewLogins: the number of repeated logins does not grow with the users, and a refused account is still found.
+func TestManyUsersCostFewLogins(t *testing.T) {
+	var users []mysql.User
+	for i := range 10_000 {
+		users = append(users, mysql.User{Name: fmt.Sprint("u", i), Password: "p"})
+	}
+	servers, refusals := []string{"a:1", "b:1"}, map[string]uint64{}
+	tests := newUserTests(time.Hour)
+	tests.visit = func(user string) mysql.Visit { return mysql.Visit{Refusals: refusals[user]} }
+	tests.login = func(_ context.Context, l userLogin, _ mysql.User, _ attempt) (attempt, bool) {
+		if refusals[l.name] > 0 {
+			return attempt{at: time.Now(), known: true, refused: "1045"}, false
+		}
+		return attempt{at: time.Now(), known: true}, false
+	}
+	settle := func(what string, want int) (needed []userLogin) {
+		t.Helper()
+		total := 0
+		for made := 1; made > 0; total += made {
+			needed, made = tests.round(t.Context(), servers, users)
+		}
+		if total != want {
+			t.Fatalf("%s: %d logins, want %d", what, total, want)
+		}
+		return needed
+	}
+	settle("10,000 users without clients", 0)
+	for i := range 500 {
+		users[i].Password = "changed"
+	}
+	settle("500 changed users", 1000)
+	for l, a := range tests.attempts {
+		a.at = a.at.Add(-2 * time.Hour)
+		tests.attempts[l] = a
+	}
+	settle("a period later", 2*repeats)
+	refusals["u499"]++
+	if found := summary(settle("a server has refused a client", 2), tests.attempts, nil); found.Users != 500 || found.Refused["b:1"]["u499"] == "" {
+		t.Errorf("%+v", found)
+	}
+}
+
+func TestPasswordFiles(t *testing.T) {
+	hash := "*" + strings.Repeat("ab", 20)
+	files := map[string]string{"/table": "a " + hash + "\nb plain\n", "/one": "first\n", "/empty": ""}
+	p := &Proxy{cfg: Config{ReadSecretFile: func(path string) ([]byte, error) {
+		if content, ok := files[path]; ok {
+			return []byte(content), nil
+		}
+		return nil, os.ErrNotExist
+	}}}
+	listed := func(name string) conf.User {
+		return conf.User{Name: name, Password: "${file:/table}", SecondPassword: "${file:/empty}", Listed: true, PasswordHashed: true}
+	}
+	single := func(name string, second conf.Ref) conf.User {
+		return conf.User{Name: name, Password: "${file:/one}", SecondPassword: second}
+	}
+	s := p.readSecrets(&conf.Config{Users: []conf.User{
+		listed("a"), listed("b"), listed("c"), single("d", "${file:/gone}"), single("e", "${file:/empty}"), single("f", "${file:/one}"),
+	}})
+	if len(s.users) != 4 || s.users["a"].Password != strings.ToUpper(hash) || s.users["d"].SecondPassword != "" || s.users["f"].SecondPassword != "first" {
+		t.Errorf("%d users, unread: %v", len(s.users), s.unreadUsers)
+	}
+	if got := fmt.Sprint(s.unreadUsers); !strings.Contains(got, "holds no hash") || !strings.Contains(got, "no line for it") || strings.Contains(got, "plain") {
+		t.Error(got)
+	}
+}
