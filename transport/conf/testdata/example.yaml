@@ -19,7 +19,7 @@ basic:
 
 # When a proxy takes itself out of service.
 stop_service:
-  # enabled: true                    # the other keys act only with it (default false)
+  # enabled: true                    # without it the section has no effect (default false)
   offline_on_lost_keeper: false      # also close the MySQL port (default false)
   offline_swh_rejected_num: 3        # refused switches in a row after which a group counts as down (default 3)
   offline_down_host_num: 1           # groups that must be down (default 1)
