@@ -76,6 +76,7 @@ type group struct {
 	rewound func() int             // ends the group's sessions, and counts them
 
 	greeting atomic.Pointer[mysql.ServerGreeting] // the primary's latest; nil: unknown
+	outage   atomic.Pointer[mysql.Outage]         // nil: the latest probe of the primary got in
 	members  atomic.Pointer[[]api.Datasource]     // from the latest grant; nil: none yet
 
 	probed     chan struct{} // closed after the first probe of the primary

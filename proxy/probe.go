@@ -265,7 +265,8 @@ func (p *Proxy) failing(g *group) bool {
 // greeted may be nil.
 func (p *Proxy) probe(ctx context.Context, g *group, address string, greeted func(mysql.ServerGreeting)) error {
 	a, is := p.live.Load().accounts[g.name], mysql.Identity{}
-	if err := (mysql.Dialer{Greeted: greeted, TLS: a.tls, ClientAddress: p.dialer(g.name).ClientAddress, Identified: func(who mysql.Identity) { is = who }}).Probe(ctx, address, a.user, a.password); err != nil {
+	err := (mysql.Dialer{Greeted: greeted, TLS: a.tls, ClientAddress: p.dialer(g.name).ClientAddress, Identified: func(who mysql.Identity) { is = who }}).Probe(ctx, address, a.user, a.password)
+	if g.noteProbe(address, err); err != nil {
 		return err
 	}
 	g.readOnly.Store(address, is.ReadOnly)

@@ -71,8 +71,8 @@ func (o *operator) reinstall(host string) {
 
 	// On a proxy's host the upgrade reloads. Wrong settings fail a reload, and the service goes on.
 	old := o.on("p1", "pidof zeroproxy")
-	o.on("p1", "cp /etc/zero/zeroproxy.yaml /root/good.yaml; echo 'drain-timeout: 0s' >> /etc/zero/zeroproxy.yaml")
-	o.prints("p1", "systemctl reload zeroproxy >/dev/null 2>&1 || echo failed; cat /root/good.yaml > /etc/zero/zeroproxy.yaml", "failed")
+	o.on("p1", "cp /etc/zero/zeroproxy.yaml good.yaml; echo 'drain-timeout: 0s' >> /etc/zero/zeroproxy.yaml")
+	o.prints("p1", "systemctl reload zeroproxy >/dev/null 2>&1 || echo failed; cat good.yaml > /etc/zero/zeroproxy.yaml", "failed")
 	o.on("p1", "apt-get install --yes --reinstall ./zero_*.deb")
 	o.on("p1", "grep -q 'a new process has the ports' /var/log/zeroproxy.log; kill "+old+" || true; while [ -e /proc/"+old+" ]; do sleep 0.1; done")
 	o.on("p1", "systemctl is-active zeroproxy; systemctl reload zeroproxy")

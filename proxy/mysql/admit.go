@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -32,15 +33,18 @@ const (
 // server.
 func (s *session) admit(ctx context.Context, x *exchange) (*backend.Conn, error) {
 	x.seq = x.cmd.seq
-	if s.inTransaction() {
-		if s.backend == nil {
-			return nil, errTransactionLost(s.group.Name, "the server connection ended")
+	if s.bound() {
+		if s.backend == nil || s.ticket == nil && s.holdsLock() {
+			return nil, s.errLost("the server connection ended")
 		}
 		if s.ticket != nil && !s.ticket.Valid() {
 			why := whyInvalid(s.ticket)
 			s.loseBackend() // R12d
 			s.release()
-			return nil, errTransactionLost(s.group.Name, why.Error())
+			return nil, s.errLost(why.Error())
+		}
+		if s.ticket != nil {
+			s.ticket.Work()
 		}
 		return s.backend, nil
 	}
@@ -84,8 +88,8 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, err
 	}
 	s.group = group
 	primary, _, known := group.Gate.Current()
-	if x.info.NeedsTicket(s.autocommit()) {
-		t, err := s.acquire(ctx, len(x.cmd.raw))
+	if x.info.NeedsTicket(s.autocommit()) || x.info.SeesFence && seesFence(group.Gate) {
+		t, err := s.acquire(ctx, x)
 		if err != nil {
 			return nil, err
 		}
@@ -104,6 +108,13 @@ func (s *session) tryAdmit(ctx context.Context, x *exchange) (*backend.Conn, err
 		return s.backend, nil
 	}
 	return s.connectionWhile(ctx, primary, s.ticket != nil)
+}
+
+// seesFence reports whether a read of read_only needs a ticket, so that it runs before a switch's fence or after the promotion.
+// A gate that is held for want of a lease delays no read.
+func seesFence(g *gate.Gate) bool {
+	_, open, _ := g.Current()
+	return open && !g.ReadsHeld() || g.FenceExpected()
 }
 
 // backendWait is how long an unsent statement waits for an unreachable primary.
@@ -129,7 +140,7 @@ func worthWaiting(err error) bool {
 }
 
 // acquire takes a ticket, waiting for the gate if it is held.
-func (s *session) acquire(ctx context.Context, size int) (*gate.Ticket, error) {
+func (s *session) acquire(ctx context.Context, x *exchange) (*gate.Ticket, error) {
 	if t, ok := s.group.Gate.TryAcquire(); ok {
 		return t, nil
 	}
@@ -146,7 +157,10 @@ func (s *session) acquire(ctx context.Context, size int) (*gate.Ticket, error) {
 	defer done()
 	s.srv.stats.held.Add(1)
 	defer s.srv.stats.held.Add(-1)
-	t, err := s.group.Gate.AcquireNotify(ctx, size, func(p gate.Primary) { s.prewarm(ctx, p) })
+	t, err := s.group.Gate.AcquireFor(ctx, gate.Need{
+		Size: len(x.cmd.raw), Moved: func(p gate.Primary) { s.prewarm(ctx, p) }, After: s.state.lastTicket,
+		Single: x.info.Locks == nil && (!x.info.CountedOn || x.info.Opaque || x.info.Class < sqltext.ClassBegin) && s.autocommit(),
+	})
 	if err != nil {
 		return nil, err
 	}

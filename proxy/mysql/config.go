@@ -54,6 +54,8 @@ type Group struct {
 	Flavor string
 	// User and Password are the group's own account. On MySQL it lists the user variables of a session that has run a routine.
 	User, Password string
+	// Outage makes logins and pings fail once it has lasted. Nil: the primary takes connections, or nobody knows.
+	Outage *Outage
 	// Pool shares the connections to the group's primary between sessions.
 	Pool PoolLimits
 	// ClientAddress tells the servers each client's address, with the PROXY protocol. They must be MariaDB.

@@ -99,8 +99,8 @@ func (s *session) query(ctx context.Context, cmd *command) error {
 	return s.timed(ctx, &exchange{cmd: cmd, info: info, read: relayResults}, s.shapeOf(cmd, text))
 }
 
-// ping answers COM_PING in the proxy, so that pools keep their connections through a switch or an
-// outage. A session that has lost a transaction or unmovable state gets an error.
+// ping answers COM_PING in the proxy, so that pools keep their connections through a switch. A session
+// that has lost a transaction or unmovable state gets an error. So does one that could get no server connection.
 func (s *session) ping(cmd *command) error {
 	if b := s.backend; b != nil && !link.Quiet(b.Net) {
 		inTx, reason := s.inTransaction(), s.unmovable()
@@ -112,6 +112,9 @@ func (s *session) ping(cmd *command) error {
 		case reason != "":
 			return s.fatal(cmd, errUnmovable(s.group.Name, reason))
 		}
+	}
+	if e := s.pingThroughOutage(); e != nil {
+		return s.fatal(cmd, e)
 	}
 	if err := s.skipCommand(cmd); err != nil {
 		return err
@@ -152,6 +155,7 @@ func (s *session) setOption(ctx context.Context, cmd *command) error {
 // resetConnection serves COM_RESET_CONNECTION, which clears all session state except the current
 // database.
 func (s *session) resetConnection(ctx context.Context, cmd *command) error {
+	role := s.state.records["role"]
 	usable := s.backend != nil && link.Quiet(s.backend.Net)
 	if usable && !s.inTransaction() {
 		if primary, _, known := s.group.Gate.Current(); !known || !s.backend.Primary.Same(primary) {
@@ -163,6 +167,7 @@ func (s *session) resetConnection(ctx context.Context, cmd *command) error {
 		err := s.perform(s.backend, x)
 		if err == nil && x.err == nil {
 			s.state.reset()
+			s.state.keepRole(role)
 			s.backend.Tracking, s.backend.Values, s.unverified, s.unread = backend.Tracking{}, nil, false, nil
 			s.stmts, s.backend.Stmts, s.longBytes = nil, nil, 0
 			if b := s.backend; b.MySQL8 {
@@ -181,6 +186,7 @@ func (s *session) resetConnection(ctx context.Context, cmd *command) error {
 	}
 	// No server connection is worth keeping. A new connection is equivalent to a reset.
 	s.forget()
+	s.state.keepRole(role)
 	if err := s.skipCommand(cmd); err != nil {
 		return err
 	}

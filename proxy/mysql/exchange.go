@@ -32,12 +32,14 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 			return err
 		}
 	}
+	s.followWriteTimeout()
 	for {
 		b, err := s.admit(ctx, x)
 		if err != nil {
 			return s.refuse(x, err)
 		}
 		s.beforePooled(x)
+		s.restoreFoundRows(b, x)
 		reason := s.state.left.missed(x.info)
 		if reason == "" {
 			reason, err = s.missedUnnamed(b, x.info)
@@ -199,6 +201,9 @@ func (s *session) concluded(b *backend.Conn, x *exchange) error {
 		s.state.usedUp(x.info.Class)
 	}
 	s.unread = append(s.unread, x.captures...)
+	if err := s.noteLocks(b, x); err != nil {
+		return s.lost(true, err)
+	}
 	if s.status&packet.StatusDBDropped != 0 {
 		s.state.db = ""
 	}
@@ -213,9 +218,9 @@ func (s *session) concluded(b *backend.Conn, x *exchange) error {
 	return s.settleTicket(b)
 }
 
-// settleTicket makes the session hold a ticket exactly while a transaction is open.
+// settleTicket makes the session hold a ticket exactly while a transaction is open or a lock is held.
 func (s *session) settleTicket(b *backend.Conn) error {
-	switch in := s.inTransaction(); {
+	switch in := s.bound(); {
 	case !in:
 		s.release()
 	case s.ticket == nil:
@@ -230,6 +235,10 @@ func (s *session) settleTicket(b *backend.Conn) error {
 			return fmt.Errorf("%w: a transaction was opened by a statement that reads, during a switch", errSessionOver)
 		}
 		s.take(t)
+	}
+	if t := s.ticket; t != nil {
+		s.state.lastTicket = t
+		t.Rest(s.holdsLock())
 	}
 	return nil
 }

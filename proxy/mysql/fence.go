@@ -63,7 +63,7 @@ func (s *session) afterFence(x *exchange) (again bool, _ error) {
 	} else {
 		pause = min(max(time.Since(x.fenced)/2, retryMin), retryMax)
 	}
-	open := s.inTransaction()
+	open := s.bound()
 	if !open {
 		s.release()
 	}

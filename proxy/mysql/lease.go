@@ -129,7 +129,7 @@ func (s *session) abandon() {
 	}
 	s.loseBackend()
 	s.release()
-	s.aborted = errTransactionLost(s.group.Name, lapseReason(why))
+	s.aborted = s.errLost(lapseReason(why))
 }
 
 // tellAborted answers the next command after an aborted transaction.

@@ -32,8 +32,8 @@ func (s *session) finishLogin(ctx context.Context, seq byte) error {
 }
 
 // connectEarly connects a session that begins, so that the server decides its flags, and whether its
-// database may be used. It returns only a server's refusal. If no server is available, the session
-// keeps the presumed flags.
+// database may be used. It returns a server's refusal, or a lasting outage. If no server is available
+// otherwise, the session keeps the presumed flags.
 func (s *session) connectEarly(ctx context.Context) *packet.Error {
 	s.start.told = false
 	defer func() { s.start.told = true }()
@@ -44,7 +44,7 @@ func (s *session) connectEarly(ctx context.Context) *packet.Error {
 	s.group = group
 	primary, open, known := group.Gate.Current()
 	if !open || !known {
-		return nil
+		return group.outage()
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.srv.cfg.Handshake/2) // a queue for a dead server must not outlast the login
 	defer cancel()
@@ -52,11 +52,12 @@ func (s *session) connectEarly(ctx context.Context) *packet.Error {
 	defer stop()
 	_, err := s.connection(ctx, primary)
 	var e *packet.Error
-	if errors.As(err, &e) && (!worthWaiting(e) || group.Pool.Max > 0 && e.Code == packet.CodeConCount) {
+	if errors.As(err, &e) && (!worthWaiting(e) || (group.Pool.Max > 0 || group.Outage != nil) && e.Code == packet.CodeConCount) {
 		return e
 	}
 	if err != nil {
 		s.log.Debug("cannot connect at login", "host_group", group.Name, "error", err)
+		return group.outage()
 	}
 	return nil
 }

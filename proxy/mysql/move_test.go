@@ -102,9 +102,6 @@ func TestUnmovable(t *testing.T) {
 	}{
 		{"temporary table", []string{"CREATE TEMPORARY TABLE tt (a INT)", "CREATE TEMPORARY TABLE shop.tt2 (a INT)"},
 			[]string{"DROP TABLE shop.tt", "DROP TEMPORARY TABLE IF EXISTS tt2"}, "temporary tables"},
-		{"lock by name", []string{"SELECT GET_LOCK('l1', 1)", "SELECT GET_LOCK('l2', 1)"},
-			[]string{"SELECT RELEASE_LOCK('l1')", "DO RELEASE_LOCK('L2')"}, "GET_LOCK"},
-		{"lock by expression", []string{"SELECT GET_LOCK(CONCAT('l', 3), 1)"}, []string{"SELECT RELEASE_ALL_LOCKS()"}, "GET_LOCK"},
 		{"handler", []string{"CREATE OR REPLACE TABLE h (a INT)", "HANDLER h OPEN"}, nil, "HANDLER"},
 		{"prepared from a variable", []string{"SET @q = 'SELECT 1'", "PREPARE v FROM @q"}, nil, "PREPARE"},
 	}

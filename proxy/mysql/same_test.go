@@ -25,7 +25,7 @@ func TestSameAfterAMove(t *testing.T) {
 		"PREPARE keeps the results' charset": {script: "SET NAMES latin1|SET character_set_results=NULL|PREPARE p FROM 'SELECT 1'|SELECT @@character_set_results"},
 		"prepared after an expression":       {script: `SET sql_mode=CONCAT(@@sql_mode,',ANSI_QUOTES')|?SELECT "s" AS last_error FROM side|!`},
 		"rows found after the move":          {script: "?SELECT FOUND_ROWS()|SET sql_mode=''|move|SELECT SQL_CALC_FOUND_ROWS * FROM seq_1_to_9 LIMIT 1|!"},
-		"rows found before the move":         {"SELECT SQL_CALC_FOUND_ROWS * FROM seq_1_to_9 LIMIT 1|SELECT FOUND_ROWS()", "FOUND_ROWS()"},
+		"rows found before the move":         {script: "SELECT SQL_CALC_FOUND_ROWS * FROM seq_1_to_9 LIMIT 1|SELECT FOUND_ROWS()"},
 		"sequence before the move":           {"SELECT NEXTVAL(tickets)|SELECT LASTVAL(tickets)", "sequences"},
 		"sequence after the move":            {script: "SELECT NEXTVAL(tickets)|SELECT NEXTVAL(tickets) - LASTVAL(tickets)"},
 		"USE stays":                          {script: "?SELECT s FROM side|USE west|move|!|SELECT DATABASE()"},

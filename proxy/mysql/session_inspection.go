@@ -24,8 +24,8 @@ import (
 // examineQuery is MariaDB's. It counts a connection's unmovable objects and lists its variables. RELEASE_ALL_LOCKS()
 // is the only way to detect locks with unknown names.
 const examineQuery = `SELECT CONCAT(RELEASE_ALL_LOCKS(),' ',(SELECT CONCAT_WS(' ',SUM(IF(VARIABLE_NAME='COM_CREATE_TEMPORARY_TABLE',VARIABLE_VALUE,0)),
-SUM(IF(VARIABLE_NAME='COM_HA_OPEN',VARIABLE_VALUE,0)),SUM(IF(VARIABLE_NAME='COM_PREPARE_SQL',VARIABLE_VALUE,0))) FROM information_schema.SESSION_STATUS
-WHERE VARIABLE_NAME IN ('COM_CREATE_TEMPORARY_TABLE','COM_HA_OPEN','COM_PREPARE_SQL')),' ',LAST_INSERT_ID()),
+SUM(IF(VARIABLE_NAME='COM_HA_OPEN',VARIABLE_VALUE,0)),SUM(IF(VARIABLE_NAME='COM_PREPARE_SQL',VARIABLE_VALUE,0))-SUM(IF(VARIABLE_NAME='COM_DEALLOC_SQL',VARIABLE_VALUE,0))) FROM information_schema.SESSION_STATUS
+WHERE VARIABLE_NAME IN ('COM_CREATE_TEMPORARY_TABLE','COM_HA_OPEN','COM_PREPARE_SQL','COM_DEALLOC_SQL')),' ',LAST_INSERT_ID()),
 IFNULL(DATABASE(),''),
 (SELECT CONCAT(COUNT(*),' ',IFNULL(GROUP_CONCAT(HEX(LOWER(VARIABLE_NAME)) SEPARATOR ' '),'')) FROM information_schema.SYSTEM_VARIABLES
 WHERE VARIABLE_SCOPE='SESSION' AND READ_ONLY='NO' AND NOT(SESSION_VALUE<=>GLOBAL_VALUE) AND VARIABLE_NAME NOT IN ('AUTOCOMMIT','SQL_LOG_BIN','GTID_DOMAIN_ID','SERVER_ID',
@@ -37,12 +37,21 @@ var errLocksReleased = errors.New("the session had locks of GET_LOCK")
 
 // hasToAsk reports whether the session has state that only the server knows.
 func (s *session) hasToAsk() bool {
-	return len(s.unread) > 0 || s.state.unseen != "" || s.state.left.present&sqltext.LeftInsertID != 0
+	return len(s.unread) > 0 || s.state.unseen != "" || s.state.left.present&sqltext.LeftInsertID != 0 || s.state.found.unread || s.state.locks.due
 }
 
 // ask reads the hidden session state from the current server. State that cannot be read makes the
 // session unmovable.
 func (s *session) ask() error {
+	if err := s.saveFoundRows(); err != nil {
+		return s.lost(false, err)
+	}
+	if s.state.locks.due {
+		s.state.left.lose(sqltext.LeftCounts)
+		if err := s.askLocks(); err != nil {
+			return s.lost(true, err)
+		}
+	}
 	s.verify(leavingTimeout)
 	if s.hasToAsk() {
 		s.state.left.lose(sqltext.LeftCounts) // the questions overwrite the counts
@@ -256,7 +265,11 @@ func (s *session) askWoken() error {
 			return nil // the state stays unseen
 		}
 	}
-	return s.askIfHeld()
+	err := s.askIfHeld()
+	if !s.bound() {
+		s.release() // its lock has turned out not to be held
+	}
+	return err
 }
 
 // askIfHeld calls ask if a switch began during the command. The session still has its ticket, so

@@ -21,7 +21,7 @@ const (
 	mysqlSessionQuery = "SELECT CAST(CONCAT_WS(' ',RELEASE_ALL_LOCKS(),LAST_INSERT_ID(),@@sql_select_limit) AS BINARY)," +
 		"CAST(IFNULL(DATABASE(),'') AS BINARY),CAST(CURRENT_ROLE() AS BINARY) LIMIT 1"
 	// mysqlCountersQuery is a SHOW, because performance_schema omits these counters.
-	mysqlCountersQuery = "SHOW SESSION STATUS WHERE Variable_name IN ('Com_create_table','Com_ha_open','Com_prepare_sql','Com_set_role') AND Value>0"
+	mysqlCountersQuery = "SHOW SESSION STATUS WHERE Variable_name IN ('Com_create_table','Com_ha_open','Com_prepare_sql','Com_dealloc_sql','Com_set_role') AND Value>0"
 	// mysqlSettingsQuery omits the variables that the proxy sets itself, and those that no session can set.
 	mysqlSettingsQuery = `SELECT CAST(VARIABLE_NAME AS BINARY) FROM performance_schema.session_variables s
 JOIN performance_schema.global_variables g USING(VARIABLE_NAME) WHERE NOT(CAST(s.VARIABLE_VALUE AS BINARY)<=>CAST(g.VARIABLE_VALUE AS BINARY))
@@ -71,7 +71,9 @@ func (s *session) inspectMySQL(b *backend.Conn) (found inspection, err error) {
 		case "Com_ha_open":
 			found.handlers = n
 		case "Com_prepare_sql":
-			found.prepared = n
+			found.prepared += n
+		case "Com_dealloc_sql":
+			found.prepared -= n
 		case "Com_set_role":
 			s.state.keep("role", "SET ROLE "+string(row[2]))
 		}

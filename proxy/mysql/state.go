@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
@@ -35,6 +36,11 @@ type sessionState struct {
 	scopeUnknown    bool // sql_mode or a character set may differ from the records
 	nextTransaction bool // a routine's SET TRANSACTION is pending
 
+	locks      namedLocks
+	found      foundRows
+	computed   map[string]string // by name: why a PREPAREd statement cannot be replayed
+	lastTicket *gate.Ticket      // see gate.Need
+
 	tableLocks bool // LOCK TABLES
 	globalLock bool // FLUSH TABLES WITH READ LOCK
 }
@@ -54,6 +60,13 @@ const tooMuchState = "it has set more session state than the proxy records"
 
 // reset clears everything except the current database.
 func (s *sessionState) reset() { *s = sessionState{db: s.db, limit: s.limit} }
+
+// keepRole restores the record of SET ROLE after a reset, which leaves a server's role alone.
+func (s *sessionState) keepRole(role record) {
+	if role.text != "" {
+		s.keep("role", role.text)
+	}
+}
 
 // keep records the statement that sets key. A later record replaces the earlier one and moves to
 // the end, so the last assignment also wins on replay.
@@ -144,11 +157,20 @@ func (s *sessionState) apply(e sqltext.Effect) {
 	case sqltext.EffTableUnlock:
 		s.tableLocks, s.globalLock = false, false
 	case sqltext.EffPrepare:
+		delete(s.computed, e.Key)
 		s.keep("prepare "+e.Key, e.Text)
 	case sqltext.EffDeallocate:
+		delete(s.computed, e.Key)
 		s.forget("prepare " + e.Key)
 	case sqltext.EffPin:
-		s.pin(e.Text)
+		if e.Key == "" || len(s.computed) >= maxCaptured {
+			s.pin(e.Text)
+			return
+		}
+		if s.computed == nil {
+			s.computed = make(map[string]string)
+		}
+		s.computed[e.Key] = e.Text
 	case sqltext.EffLastInsertID:
 		if id, err := strconv.ParseUint(e.Text, 10, 64); err == nil {
 			s.setInsertID(id)
@@ -182,6 +204,9 @@ func (s *sessionState) unmovable() string {
 		return "it has locked tables"
 	case s.nextTransaction:
 		return "a routine has run SET TRANSACTION for its next transaction"
+	}
+	for _, reason := range s.computed { // all are the same
+		return reason
 	}
 	if s.unseen != "" {
 		return "it has run " + s.unseen + ", whose effects on the session are not seen"

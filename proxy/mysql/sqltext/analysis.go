@@ -48,7 +48,7 @@ const (
 	EffTableUnlock                     // UNLOCK TABLES
 	EffPrepare                         // PREPARE Key; Text replays it
 	EffDeallocate                      // DEALLOCATE PREPARE Key
-	EffPin                             // the session cannot move; Text is the reason
+	EffPin                             // the session cannot move; Text is the reason. With Key, until that statement is deallocated
 	EffLastInsertID                    // SET last_insert_id; Text is the number
 	EffRenameTable                     // a table, temporary or not, has another name
 )
@@ -102,6 +102,13 @@ type Analysis struct {
 	Kill      *killTarget
 	// Kills: one of the statements is a KILL, in any form.
 	Kills bool
+	// Locks are the names in the calls of GET_LOCK. Unlocks counts the calls of RELEASE_LOCK and RELEASE_ALL_LOCKS.
+	Locks      []LockName
+	Unlocks    int
+	UnlocksAll bool
+	// SeesFence: the text may read whether its server is read-only or replicates.
+	SeesFence     bool
+	CalcFoundRows bool
 }
 
 // NeedsTicket reports whether the text, sent outside a transaction, may write or open a

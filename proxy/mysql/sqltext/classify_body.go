@@ -49,6 +49,7 @@ func (c *classifier) bodyToken() {
 func (c *classifier) qualified() {
 	name := c.tok
 	c.out.SeesTrackers = c.out.SeesTrackers || c.is("SESSION_VARIABLES") || c.is("SYSTEM_VARIABLES")
+	c.out.SeesFence = c.out.SeesFence || c.is("GLOBAL_VARIABLES") || c.is("SESSION_VARIABLES") || c.is("SYSTEM_VARIABLES")
 	if c.is("CURRVAL") {
 		c.reads(LeftSequence)
 	}
@@ -145,13 +146,22 @@ func (c *classifier) bodyWord() {
 	case "GET_LOCK":
 		c.raise(ClassWrite)
 		c.advance()
+		c.out.Locks = append(c.out.Locks, c.lockArgument())
 		c.effect(EffUserLock, c.lockName(), "")
+	case "SQL_CALC_FOUND_ROWS":
+		c.out.CalcFoundRows = true
+		c.advance()
+	case "GLOBAL_VARIABLES", "SESSION_VARIABLES", "SYSTEM_VARIABLES":
+		c.out.SeesFence = true
+		c.call()
 	case "RELEASE_LOCK":
+		c.out.Unlocks++
 		c.advance()
 		if name := c.lockName(); name != "" {
 			c.effect(EffUserUnlock, name, "")
 		}
 	case "RELEASE_ALL_LOCKS":
+		c.out.Unlocks, c.out.UnlocksAll = c.out.Unlocks+1, true
 		c.advance()
 		c.effect(EffUserUnlockAll, "", "")
 	default:

@@ -41,6 +41,8 @@ func (c *classifier) systemVariable() {
 	switch name = strings.Trim(name[strings.LastIndexAny(name, "@.")+1:], "`"); name {
 	case "warning_count", "error_count":
 		c.readsWarnings()
+	case "read_only", "super_read_only":
+		c.out.SeesFence = true
 	case "last_insert_id", "identity":
 		c.readsInsertID()
 	default:
@@ -53,12 +55,18 @@ func (c *classifier) systemVariable() {
 func (c *classifier) show() {
 	c.raise(ClassRead)
 	c.out.Announces = true
+	if c.accept("GLOBAL") {
+		c.out.SeesFence = c.out.SeesFence || c.is("VARIABLES")
+		return
+	}
 	c.accept("SESSION", "LOCAL")
 	switch c.upper() {
 	case "WARNINGS", "ERRORS", "COUNT":
 		c.readsWarnings()
 	case "VARIABLES":
-		c.out.SeesTrackers = true
+		c.out.SeesTrackers, c.out.SeesFence = true, true
+	case "SLAVE", "REPLICA", "ALL":
+		c.out.SeesFence = true
 	}
 }
 

@@ -187,7 +187,7 @@ func (c *classifier) prepare() {
 		c.effect(EffPrepare, key, "PREPARE "+QuoteName(name)+" FROM "+string(c.text[start:end]))
 		return
 	}
-	c.effect(EffPin, "", "it has a PREPAREd statement whose text is not a string")
+	c.effect(EffPin, key, "it has a PREPAREd statement whose text is not a string")
 }
 
 // killStatement reads what follows KILL.

@@ -167,7 +167,7 @@ func TestClassify(t *testing.T) {
 		{"/*!40101 use shop */", ClassSession, "use shop"},
 		{"kill 5", ClassSession, ""},
 		{"prepare s from 'select 1'", ClassSession, "prepare s = PREPARE `s` FROM 'select 1'"},
-		{"prepare s from @x", ClassSession, "pin"},
+		{"prepare s from @x", ClassSession, "pin s"},
 		{"deallocate prepare S", ClassSession, "deallocate s"},
 		{"drop prepare S", ClassSession, "deallocate s"},
 		{"get diagnostics @a = number", ClassSession, "capture @a"},
