@@ -76,6 +76,8 @@ func (o *operator) reinstall(host string) {
 	o.on("p1", "apt-get install --yes --reinstall ./zero_*.deb")
 	o.on("p1", "grep -q 'a new process has the ports' /var/log/zeroproxy.log; kill "+old+" || true; while [ -e /proc/"+old+" ]; do sleep 0.1; done")
 	o.on("p1", "systemctl is-active zeroproxy; systemctl reload zeroproxy")
+	// The restart ends every process, so the later drills meet none that is left from a reload.
+	o.drill("a restart after reloads", noProxy, func() { o.on("p1", "systemctl restart zeroproxy") })
 }
 
 // purge removes the package under a running keeper. The keeper must stop, and its files must stay.

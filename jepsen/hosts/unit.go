@@ -26,7 +26,7 @@ type unit struct {
 	moreGroups                 []string // SupplementaryGroups
 	emptied                    string   // TemporaryFileSystem, which is read-only
 	asRoot                     bool     // ExecStartPre and ExecStartPost run as root
-	dirs                       []string // StateDirectory and RuntimeDirectory
+	dirs                       []string // StateDirectory, RuntimeDirectory and LogsDirectory
 	protect                    string   // ProtectSystem
 	capabilities               []string // CapabilityBoundingSet; nil keeps all
 	noNewPrivileges            bool
@@ -41,7 +41,7 @@ type unit struct {
 
 // withoutEffect are the settings that the lab accepts and ignores.
 var withoutEffect = []string{
-	"AmbientCapabilities", "PrivateNetwork", "PrivateDevices", "PrivateTmp", "ProtectHome", "StateDirectoryMode",
+	"AmbientCapabilities", "PrivateNetwork", "PrivateDevices", "PrivateTmp", "ProtectHome", "StateDirectoryMode", "LogsDirectoryMode",
 	"KillSignal", "UMask", "TasksMax", "LimitNOFILE", "LimitMEMLOCK", "OOMScoreAdjust",
 }
 
@@ -130,6 +130,8 @@ func (u *unit) set(key, value string) (err error) {
 		u.dirs = append(u.dirs, filepath.Join("/var/lib", value))
 	case "RuntimeDirectory":
 		u.dirs = append(u.dirs, filepath.Join("/run", value))
+	case "LogsDirectory":
+		u.dirs = append(u.dirs, filepath.Join("/var/log", value))
 	case "ProtectSystem":
 		if u.protect = value; protected[value] == nil {
 			err = fmt.Errorf("%w: ProtectSystem=%s", ErrUnit, value)

@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"errors"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -18,6 +19,18 @@ func TestParseUnit(t *testing.T) {
 	}
 	if !slices.Equal(u.pre, []string{"+/bin/three"}) {
 		t.Errorf("an empty ExecStartPre does not take back those before it: %q", u.pre)
+	}
+}
+
+func TestPackagedUnitsAreUnderstood(t *testing.T) {
+	for _, name := range []string{"zerokeeper", "zeroproxy", "zeroagent"} {
+		text, err := os.ReadFile("../../cli/deploy/systemd/" + name + ".service")
+		if err == nil {
+			_, err = parseUnit(name, string(text))
+		}
+		if err != nil {
+			t.Error(err)
+		}
 	}
 }
 
