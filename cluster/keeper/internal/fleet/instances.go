@@ -71,7 +71,14 @@ func (r *Roster) yields(state *fsm.State, of name) bool {
 // staysBeside reports whether a heartbeat counts for the caller's instance. A successor that has the ports takes the name here, when it can.
 func (s *Server) staysBeside(ctx context.Context, who wire.Principal, beat api.ProxyHeartbeatRequest) bool {
 	state := s.env.Store.State()
-	if named, instance := callersRows(state, who); beat.Beside || named != nil || instance == nil {
+	named, instance := callersRows(state, who)
+	if instance != nil {
+		// R5: a predecessor's late heartbeat must not unlist its instance, because the name may be passing on the strength of it.
+		if last := s.fleet.Presence.Proxy(instance); last.Beside && last.Seq > beat.Seq {
+			return true
+		}
+	}
+	if beat.Beside || named != nil || instance == nil {
 		return beat.Beside
 	}
 	return beat.Status != api.StatusUp || !s.inherit(ctx, state, who, beat.Version)

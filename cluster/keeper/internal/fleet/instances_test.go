@@ -12,8 +12,12 @@ import (
 
 // process sends a heartbeat of one process of p1.
 func (r *rig) process(incarnation string, beside bool) (api.HeartbeatAnswer, error) {
+	return r.numbered(incarnation, beside, 0)
+}
+
+func (r *rig) numbered(incarnation string, beside bool, seq uint64) (api.HeartbeatAnswer, error) {
 	who := wire.Principal{Role: api.RoleProxy, ID: "p1", Hello: api.HelloRequest{Cluster: "shop", Address: "p1:3307", Incarnation: incarnation}}
-	beat := api.ProxyHeartbeatRequest{Status: api.StatusUp, Beside: beside}
+	beat := api.ProxyHeartbeatRequest{Status: api.StatusUp, Beside: beside, Seq: seq}
 	return r.server.ProxyHeartbeat(r.t.Context(), &rpc.Request[api.ProxyHeartbeatRequest]{Caller: who, Raw: &wire.Request{}, Body: beat})
 }
 
@@ -46,6 +50,15 @@ func TestNamePassesOnlyWhenThePredecessorIsListed(t *testing.T) {
 	state := r.store.State()
 	if stopped, voting := len(r.Roster.Active(state, "shop")), len(r.Roster.Named(state, "shop")); stopped != 3 || voting != 2 {
 		t.Errorf("a switch stops %d processes, and %d vote", stopped, voting)
+	}
+}
+
+func TestLateHeartbeatKeepsThePredecessorListed(t *testing.T) {
+	r := newRig(t)
+	r.must(r.numbered("p1-1", true, 8))
+	r.must(r.numbered("p1-1", false, 7))
+	if _, instance := rowsOf(r.store.State(), "shop", "p1", "p1-1"); instance == nil {
+		t.Error("the predecessor has a lease and no instance")
 	}
 }
 
