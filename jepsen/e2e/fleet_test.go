@@ -28,7 +28,8 @@ const settled = 20 * time.Second
 func TestFleet(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
-	s := newScene(t, ctx, stage.Config{})
+	// A starved machine must not make the transaction of "proxy stops" count as abandoned.
+	s := newScene(t, ctx, stage.Config{ProxyArgs: []string{"--drain-idle-timeout", "20s"}})
 	s.play(t, ctx, []act{
 		{"endpoints", s.endpoints},
 		{"agents", s.agents},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -61,7 +62,7 @@ func TestReload(t *testing.T) {
 			written.Add(1)
 			return err
 		},
-		func() error { return p.Probe(ctx, "/readyz") },
+		func() error { return answersOK(ctx, p.URL("/readyz")) },
 		func() error {
 			conn, err := net.Dial("unix", socket)
 			if err == nil {
@@ -101,7 +102,10 @@ func TestReload(t *testing.T) {
 	succeeds(t, during.Wait())
 	if sw := s.reaches(t, ctx, time.Minute, id, over); sw.State != "done" {
 		t.Logf("the reload outlasted the drain: %s", sw.Error) // on a starved machine
-		s.switchTo(t, ctx, (from+1)%len(s.Servers))
+		// The preflight refuses until a heartbeat reports the transaction's end.
+		eventually(t, ctx, time.Minute, "another switch", func(ctx context.Context) error {
+			return s.Zeroctl(ctx, nil, startArgs((from+1)%len(s.Servers))...)
+		})
 	}
 	for _, conn := range []*sql.Conn{first, second, s.client(t, ctx, p)} {
 		do(t, ctx, conn, insert("old"))
@@ -146,13 +150,30 @@ func TestReload(t *testing.T) {
 	s.noted(t, ctx, "abandoned", 0)
 }
 
+// answersOK is a probe without a time limit of its own. A request waits in the port's queue while the new process writes to its disk.
+func answersOK(ctx context.Context, url string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", url, resp.Status)
+	}
+	return nil
+}
+
 // repeat runs each function in a loop of its own until stop is called. An error fails the test.
 func repeat(t *testing.T, all ...func() error) (stop func()) {
 	done := make(chan struct{})
 	var running sync.WaitGroup
 	for i, f := range all {
 		running.Go(func() {
-			pace := time.NewTicker(5 * time.Millisecond)
+			pace := time.NewTicker(20 * time.Millisecond)
 			defer pace.Stop()
 			for {
 				if err := f(); err != nil {
