@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -177,7 +178,8 @@ type held struct {
 const heldWriters = 4
 
 // holdSwitch opens a transaction through the first proxy, starts a switch that
-// has to wait for it, and writes through both.
+// has to wait for it, and writes through both. The writes are held until the
+// drain stands still, and the keeper then lets them through.
 func (s *scene) holdSwitch(t *testing.T, ctx context.Context, note string) *held {
 	t.Helper()
 	s.notes(t, ctx)
@@ -188,9 +190,11 @@ func (s *scene) holdSwitch(t *testing.T, ctx context.Context, note string) *held
 	}
 	do(t, ctx, d.open, "BEGIN", insert(note))
 	d.id = s.started(t, ctx, 1)
-	s.gauge(t, ctx, "zero_proxy_group_open", 0)
+	s.gauge(t, ctx, "zero_proxy_group_open", func() int { return 0 })
+	var answered atomic.Int64
 	for _, conn := range conns {
 		d.wg.Go(func() {
+			defer answered.Add(1)
 			if _, err := conn.ExecContext(ctx, insert(note)); err != nil {
 				d.mu.Lock()
 				defer d.mu.Unlock()
@@ -198,12 +202,12 @@ func (s *scene) holdSwitch(t *testing.T, ctx context.Context, note string) *held
 			}
 		})
 	}
-	s.gauge(t, ctx, "zero_proxy_group_held", heldWriters)
+	s.gauge(t, ctx, "zero_proxy_group_held", func() int { return heldWriters - int(answered.Load()) })
 	return d
 }
 
-// gauge waits until the proxies' metrics of the host group add up to that.
-func (s *scene) gauge(t *testing.T, ctx context.Context, metric string, want int) {
+// gauge waits until the proxies' metrics of the host group add up to what is wanted at that moment.
+func (s *scene) gauge(t *testing.T, ctx context.Context, metric string, wanted func() int) {
 	t.Helper()
 	value := regexp.MustCompile(`(?m)^` + metric + `\{host_group="` + stage.Group + `"[^}]*\} (\d+)$`)
 	eventually(t, ctx, 5*time.Second, metric, func(ctx context.Context) error {
@@ -223,7 +227,7 @@ func (s *scene) gauge(t *testing.T, ctx context.Context, metric string, want int
 			}
 			sum += n
 		}
-		if sum != want {
+		if want := wanted(); sum != want {
 			return fmt.Errorf("it is %d, not %d", sum, want)
 		}
 		return nil

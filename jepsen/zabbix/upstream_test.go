@@ -206,7 +206,8 @@ func (s *site) switchDuringOutage() {
 	s.alarms("The primary has changed", len(s.reporters))
 }
 
-// switchSlowly delays a switch with an open transaction, until the reporters have seen a held write.
+// switchSlowly delays a switch with a running statement, until the reporters have seen a held write.
+// An idle transaction would make the keeper let that write through.
 func (s *site) switchSlowly() {
 	t, ctx := s.t, s.t.Context()
 	must(t, s.stage.Healthy(ctx))
@@ -215,6 +216,17 @@ func (s *site) switchSlowly() {
 	defer db.Close()
 	tx, err := db.BeginTx(ctx, nil)
 	must(t, err)
+	const sleep = "SELECT SLEEP(600)"
+	slept := make(chan struct{})
+	go func() {
+		defer close(slept)
+		_, _ = tx.ExecContext(ctx, sleep) // KILL QUERY ends it, with or without an error
+	}()
+	var sleeper string
+	await(t, func() (err error) {
+		sleeper, err = s.stage.Servers[0].Value(ctx, "SELECT IFNULL(MAX(ID), 0) FROM information_schema.PROCESSLIST WHERE INFO = '"+sleep+"'")
+		return expect(err == nil && sleeper != "0", "the statement does not run: %v", err)
+	})
 	done := make(chan error, 2)
 	go func() {
 		done <- s.stage.Zeroctl(ctx, nil, "switch", "start", "--group", stage.Group, "--to", "1", "--reason", "test")
@@ -227,6 +239,8 @@ func (s *site) switchSlowly() {
 		done <- err
 	}()
 	s.collect(3)
+	must(t, s.stage.Servers[0].Exec(ctx, "KILL QUERY "+sleeper))
+	<-slept
 	must(t, tx.Rollback())
 	must(t, <-done)
 	must(t, <-done)
