@@ -103,6 +103,7 @@ type actor struct {
 	usual   answer
 	seq     uint64
 	tooOld  bool // for a rewind, and for MySQL
+	tries   bool // a proxy obeys LetWritesThrough
 
 	purged, closedLog, version string // of a MySQL server
 
