@@ -1,17 +1,23 @@
 package proxy
 
 import (
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 )
+
+// accountLimits are ER_TOO_MANY_USER_CONNECTIONS and ER_USER_LIMIT_REACHED. They concern only the probes' own account.
+var accountLimits = []uint16{1203, 1226}
 
 // noteProbe tells logins and pings since when the primary has taken no connection. A refused account proves a living server.
 func (g *group) noteProbe(address string, err error) {
 	if primary, _, _ := g.gate.Current(); primary.Address != address {
 		return
 	}
-	if err == nil || mysql.Refused(err) {
+	e, _ := errors.AsType[*mysql.MySQLError](err)
+	if err == nil || mysql.Refused(err) || e != nil && slices.Contains(accountLimits, e.Code) {
 		g.outage.Store(nil)
 		return
 	}

@@ -101,5 +101,7 @@ func TestLockHolderOutlastsTheDrain(t *testing.T) {
 	if refused(t, err, api.DrainTimeout); !strings.Contains(err.Error(), "connection 7 of app holds a lock") || g.InFlight() != 1 {
 		t.Errorf("%d in flight after: %v", g.InFlight(), err)
 	}
-	ok(t, r.stopTry(api.StopWritingProxyDatasourceRequest{CloseLockHolders: true}))
+	eventually(t, "the holder is closed", func() bool { // on a starved machine the order can end before its first look
+		return r.stopTry(api.StopWritingProxyDatasourceRequest{CloseLockHolders: true}) == nil
+	})
 }

@@ -87,8 +87,9 @@ func (g *Gate) Configure(cfg Config) error {
 func (g *Gate) Hold() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	admitted := g.open || g.passage.lets != PassNothing
 	g.endPassage()
-	if g.open {
+	if admitted {
 		g.open = false
 		g.publish()
 	}

@@ -66,6 +66,13 @@ func (g *Gate) LetThrough(lets Passage) (int, error) {
 	return n, nil
 }
 
+// Passing reports whether the held gate lets statements through. Changed reports a Hold that ends this.
+func (g *Gate) Passing() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.passage.lets != PassNothing
+}
+
 // AwaitPassage returns nil once the work has ended that was in flight at LetThrough. Otherwise it returns a *DrainError with
 // ctx's error or ErrNoPassage.
 func (g *Gate) AwaitPassage(ctx context.Context) error {

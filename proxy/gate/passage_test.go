@@ -54,7 +54,16 @@ func TestLetThrough(t *testing.T) {
 		}
 		transaction := waitFor(t.Context(), g, Need{})
 		(<-waitFor(t.Context(), g, Need{Single: true})).Release()
+		changed, passing := g.Changed(), g.Passing()
 		g.Hold()
+		select {
+		case <-changed:
+		default:
+			t.Error("nobody hears of the end of the passage")
+		}
+		if !passing || g.Passing() {
+			t.Errorf("passing before the hold: %v, after it: %v", passing, g.Passing())
+		}
 		if late := waitFor(t.Context(), g, Need{Single: true}); len(late)+len(transaction) != 0 {
 			t.Error("a statement passed after the passage had narrowed or ended")
 		}

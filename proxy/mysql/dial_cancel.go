@@ -21,8 +21,8 @@ var (
 )
 
 // whileNamed returns a context for connecting to primary. The context ends when the gate neither names
-// nor expects that primary or, with mustBeOpen, when the gate is held. A dead host never answers, and
-// waiting for it would delay the move. The caller must call stop afterwards.
+// nor expects that primary or, with mustBeOpen, when the gate is held and lets nothing through.
+// A dead host never answers, and waiting for it would delay the move. The caller must call stop afterwards.
 func (s *session) whileNamed(ctx context.Context, primary gate.Primary, mustBeOpen bool) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	g := s.group.Gate
@@ -32,7 +32,7 @@ func (s *session) whileNamed(ctx context.Context, primary gate.Primary, mustBeOp
 			changed := g.Changed()
 			upcoming, _ := g.Upcoming()
 			switch now, open, known := g.Current(); {
-			case mustBeOpen && !open:
+			case mustBeOpen && !open && !g.Passing():
 				cancel(errHeldMeanwhile)
 				return
 			case known && !now.Same(primary) && !upcoming.Same(primary):

@@ -35,7 +35,7 @@ func (s *session) saveFoundRows() error {
 	if s.state.left.lose(sqltext.LeftCounts); b.MySQL8 {
 		s.state.left.lose(sqltext.LeftWarnings)
 	}
-	row, err := b.QueryRow("SELECT CAST(FOUND_ROWS() AS BINARY) LIMIT 1", 1, leavingTimeout)
+	row, err := b.QueryRow("SELECT CAST(FOUND_ROWS() AS BINARY) LIMIT 1", 1, s.questionTimeout(b))
 	if _, refused := errors.AsType[*packet.Error](err); refused {
 		return nil // the count stays lost
 	} else if err != nil {
@@ -54,6 +54,8 @@ func (s *session) restoreFoundRows(b *backend.Conn, x *exchange) {
 	}
 	if _, err := b.Query(countingQuery(f.n), 1, s.srv.cfg.ReadTimeout); err != nil {
 		s.log.Debug("cannot restore FOUND_ROWS()", "address", b.Primary.Address, "error", err)
+		_, refused := errors.AsType[*packet.Error](err)
+		b.Busy = !refused // a late answer must not reach a pool's next client
 		return
 	}
 	s.state.left.made(sqltext.LeftCounts)

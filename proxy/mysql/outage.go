@@ -46,5 +46,6 @@ func (s *session) pingThroughOutage() *packet.Error {
 	if b := s.backend; b != nil && b.ReadWithin(s.srv.cfg.Dialer.Timeout) == nil && s.pingForStatus(b) == nil {
 		return nil
 	}
+	s.loseBackend() // a late answer must not reach a pool's next client
 	return e
 }

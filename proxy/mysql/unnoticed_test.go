@@ -3,9 +3,14 @@ package mysql
 import (
 	"context"
 	"errors"
+	"net"
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
 // TestLockHoldersAreDrained: a session keeps its ticket exactly while the server says that it holds a lock.
@@ -116,5 +121,37 @@ func TestWriteTimeoutFollowsTheSession(t *testing.T) {
 		if s.followWriteTimeout(); s.client.WriteTimeout != want {
 			t.Errorf("%s: %v, want %v", value, s.client.WriteTimeout, want)
 		}
+	}
+}
+
+// TestLetThroughConnects: a request may open its second connection only during the drain.
+func TestLetThroughConnects(t *testing.T) {
+	a, _ := servers(t)
+	p := newProxy(t, a.addr)
+	p.gate.Hold()
+	c := p.conn(t) // gets no server connection at a held gate
+	if _, err := p.gate.LetThrough(gate.PassSingles); err != nil {
+		t.Fatal(err)
+	}
+	mustExec(t, c, "CREATE TABLE let_through (id INT PRIMARY KEY)")
+}
+
+// TestUnansweredQuestionSpoilsTheConnection: a pool must not get a connection on which an answer may still come.
+func TestUnansweredQuestionSpoilsTheConnection(t *testing.T) {
+	p := newProxy(t, "127.0.0.1:1")
+	p.dir.mu.Lock()
+	p.dir.groups["main"] = Group{Name: "main", Gate: p.gate, Outage: &Outage{Address: "127.0.0.1:1", Err: errors.New("silent")}}
+	p.dir.mu.Unlock()
+	b := &backend.Conn{}
+	near, far := net.Pipe()
+	b.Net = near
+	far.Close()
+	s := &session{srv: &Server{cfg: p.cfg}, log: p.cfg.Logger, user: User{HostGroup: "main"}, backend: b}
+	s.state.found.saved, s.state.left.lost = true, sqltext.LeftCounts
+	if s.restoreFoundRows(b, &exchange{info: &sqltext.Analysis{Reads: sqltext.LeftCounts}}); !b.Busy {
+		t.Error("the connection is reusable after a failed count")
+	}
+	if e := s.pingThroughOutage(); e == nil || s.backend != nil {
+		t.Errorf("a failed ping gives %v, and keeps the connection: %v", e, s.backend != nil)
 	}
 }
