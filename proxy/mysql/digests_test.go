@@ -32,7 +32,7 @@ func TestMySQLStatementsAreSeen(t *testing.T) { TestStatementsAreSeen(t) }
 func TestStatementsAreSeen(t *testing.T) {
 	a, _ := servers(t)
 	file := filepath.Join(t.TempDir(), "slow.log")
-	p := newProxy(t, a.addr, func(c *Config) {
+	p := newProxy(t, a.addr, unhurried, func(c *Config) {
 		c.SlowLog, c.SlowLogTime = file, func() time.Duration { return 10 * time.Millisecond }
 	})
 	c := p.conn(t)
@@ -70,6 +70,10 @@ func TestStatementsAreSeen(t *testing.T) {
 			t.Errorf("after the kill, with query=%v: %v", query, err)
 		}
 	}
+	eventually(t, "the slow log is written", func() bool { // Shutdown waits only briefly for the disk
+		logged, _ := os.ReadFile(file)
+		return strings.Count(string(logged), "\nselect sleep(?);") == 3
+	})
 	if err := p.Shutdown(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ func logInWith(t *testing.T, address string, change ...func(*backend.Login)) (*r
 	for _, f := range change {
 		f(&login)
 	}
-	nc, res, err := Dialer{}.dial(t.Context(), address, login)
+	nc, res, err := Dialer{Timeout: 20 * time.Second}.dial(t.Context(), address, login)
 	if err != nil {
 		t.Fatal(err)
 	}

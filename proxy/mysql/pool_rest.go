@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
@@ -207,6 +208,7 @@ func (s *session) giveBack() error {
 	} else if err != nil {
 		return s.lost(false, err)
 	}
+	s.verify(s.srv.cfg.Dialer.Timeout) // ask would take a busy server for a dead one
 	if err := s.ask(); err != nil {
 		return err
 	}
@@ -236,6 +238,9 @@ func (s *session) readParting(b *backend.Conn) (counts []string, _ error) {
 	}
 	if left.present&sqltext.LeftCounts == 0 { // an earlier question has overwritten them
 		counts = s.pooling.counts
+	} else if s.state.found.unread { // for restoreFoundRows
+		n, err := strconv.ParseUint(counts[0], 10, 64)
+		s.state.found = foundRows{n: n, saved: err == nil && n <= maxFoundRows}
 	}
 	left.lose(sqltext.LeftCounts | sqltext.LeftWarnings)
 	if string(row[2]) != "0" {

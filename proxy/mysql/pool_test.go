@@ -1,7 +1,9 @@
 package mysql
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,6 +21,9 @@ func (p *testProxy) pooled(limits PoolLimits) *testProxy {
 	p.dir.setGroup(g)
 	return p
 }
+
+// unhurried keeps a starved machine from failing a renewal, after which the pool would open another connection.
+func unhurried(cfg *Config) { cfg.Dialer.Timeout, cfg.Handshake = time.Minute, 2*time.Minute }
 
 // pool returns the figures of a server's pool.
 func (p *testProxy) pool(s *mariadb) PoolStats {
@@ -45,6 +50,7 @@ func inShop(p *backend.Login) { p.Database = "shop" }
 func TestMySQLPool(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"nothing inherited": TestPoolHandsNothingOn, "state follows": TestPooledSessionKeepsItsState, "pins": TestPoolPinsAndRefuses,
+		"busy server": TestGivingBackLosesNoValue,
 	} {
 		t.Run(name, test)
 	}
@@ -57,7 +63,7 @@ func TestPoolHandsNothingOn(t *testing.T) {
 	a.exec(t, `CREATE USER plain@'%' IDENTIFIED BY 'app-password'; GRANT ALL ON shop.* TO plain@'%'; CREATE ROLE pooled; GRANT pooled TO plain@'%';
 		CREATE TABLE shop.t (id SERIAL); INSERT shop.t VALUES (1),(2),(3)`)
 	t.Cleanup(func() { a.exec(t, "DROP USER plain@'%'; DROP ROLE pooled") })
-	p := newProxy(t, a.addr).pooled(PoolLimits{Max: 1})
+	p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 1})
 	p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main"})
 	const look = `SELECT CONCAT_WS('|',IFNULL(CURRENT_ROLE(),'-'),IFNULL(DATABASE(),'-'),IFNULL(@v,'-'),IFNULL(@init,'-'),
 		LAST_INSERT_ID(),@@sql_mode,@@wait_timeout,@@time_zone,@@autocommit,@@collation_connection,IS_FREE_LOCK('l'),(SELECT COUNT(*) FROM shop.t))`
@@ -108,7 +114,7 @@ func TestPooledSessionKeepsItsState(t *testing.T) {
 	t.Parallel()
 	a, b := servers(t)
 	a.exec(t, "CREATE TABLE shop.t (id SERIAL, v INT)")
-	p := newProxy(t, a.addr).pooled(PoolLimits{Max: 1})
+	p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 1})
 	c, other := raw(t, p.addr, poolCaps), raw(t, p.addr, poolCaps)
 	id, _, _ := c.prepare("SELECT v FROM t")
 	for _, step := range [][2]string{
@@ -148,7 +154,7 @@ func TestPoolPinsAndRefuses(t *testing.T) {
 		"BEGIN": "open transaction", "CREATE TEMPORARY TABLE t (id INT)": "temporary tables", "DO GET_LOCK('l',0)": "GET_LOCK",
 		"CALL hides()": "a routine", "SELECT connection_id()": "CONNECTION_ID()",
 	} {
-		p := newProxy(t, a.addr).pooled(PoolLimits{Max: 1})
+		p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 1})
 		other := raw(t, p.addr, poolCaps)
 		c := raw(t, p.addr, poolCaps)
 		c.must(text)
@@ -175,7 +181,7 @@ func TestFullPoolDelaysNoDrain(t *testing.T) {
 	for _, s := range []*mariadb{a, b} {
 		s.exec(t, "CREATE TABLE shop.t (v INT)")
 	}
-	p := newProxy(t, a.addr).pooled(PoolLimits{Max: 2})
+	p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 2})
 	reader, writer, tx, second := raw(t, p.addr, poolCaps), raw(t, p.addr, poolCaps), raw(t, p.addr, poolCaps), raw(t, p.addr, poolCaps)
 	tx.must("BEGIN")
 	second.must("BEGIN")
@@ -203,7 +209,7 @@ func TestFullPoolDelaysNoDrain(t *testing.T) {
 func TestPoolUnderLoad(t *testing.T) {
 	t.Parallel()
 	a, _ := servers(t)
-	p := newProxy(t, a.addr, func(cfg *Config) { cfg.WarmUsers = func() []string { return []string{testUser} } }).pooled(PoolLimits{Max: 3, Init: 2})
+	p := newProxy(t, a.addr, unhurried, func(cfg *Config) { cfg.WarmUsers = func() []string { return []string{testUser} } }).pooled(PoolLimits{Max: 3, Init: 2})
 	eventually(t, "init_conn opens connections", func() bool { return p.pool(a).Idle == 2 })
 	var wg sync.WaitGroup
 	for i := range 12 {
@@ -222,5 +228,64 @@ func TestPoolUnderLoad(t *testing.T) {
 	wg.Wait()
 	if st := p.pool(a); st.Open > 3 || st.Reused == 0 {
 		t.Errorf("%+v", st)
+	}
+}
+
+// busyConn is a connection to a server that misses every short deadline.
+type busyConn struct{ net.Conn }
+
+func (c busyConn) SetReadDeadline(at time.Time) error {
+	if !at.IsZero() && time.Until(at) <= 2*leavingTimeout {
+		at = past
+	}
+	return c.Conn.SetReadDeadline(at)
+}
+
+// TestGivingBackLosesNoValue: LAST_INSERT_ID() and the count of SQL_CALC_FOUND_ROWS follow a session, also from a busy server.
+func TestGivingBackLosesNoValue(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.exec(t, "CREATE TABLE shop.t (id SERIAL)")
+	p := newProxy(t, a.addr, unhurried, func(cfg *Config) {
+		cfg.Dialer.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			nc, err := new(net.Dialer).DialContext(ctx, network, address)
+			return busyConn{nc}, err
+		}
+	}).pooled(PoolLimits{Max: 1})
+	c, other := raw(t, p.addr, poolCaps), raw(t, p.addr, poolCaps)
+	for _, step := range [][3]string{
+		{"INSERT t VALUES (NULL),(NULL),(NULL)", "SELECT LAST_INSERT_ID()", "1"},
+		{"SELECT SQL_CALC_FOUND_ROWS * FROM t LIMIT 1", "SELECT FOUND_ROWS()+0", "3"},
+	} {
+		c.must(step[0])
+		other.must("DO 1")
+		if got := c.value(step[1]); got != step[2] {
+			t.Errorf("%s: %s, want %s", step[1], got, step[2])
+		}
+	}
+}
+
+// TestInitConnLogsInLikeAClient: with a hash or client_address, init_conn waits for a client, and then opens connections that suit it.
+func TestInitConnLogsInLikeAClient(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.setGlobal(t, "proxy_protocol_networks", "'127.0.0.1'")
+	for _, hashed := range []bool{true, false} {
+		p := newProxy(t, a.addr, unhurried)
+		p.dir.setGroup(Group{Name: "main", Gate: p.gate, ClientAddress: !hashed, Pool: PoolLimits{Max: 2, Init: 2}})
+		user := User{Name: testUser, Password: testPassword, HostGroup: "main", Hashed: hashed}
+		if hashed {
+			user.Password = a.scalar(t, "SELECT PASSWORD(?)", testPassword)
+		}
+		p.dir.addUser(user)
+		if p.warm(p.pools.of("main"), user); p.pool(a).Opened != 0 {
+			t.Fatalf("hashed: %v; a login before the first client: %+v", hashed, p.pool(a))
+		}
+		raw(t, p.addr, poolCaps).must("BEGIN")
+		p.warm(p.pools.of("main"), user)
+		raw(t, p.addr, poolCaps).must("BEGIN")
+		if st := p.pool(a); st.Opened != 2 || st.Reused == 0 {
+			t.Errorf("hashed: %v; the second client gets no connection of init_conn: %+v", hashed, st)
+		}
 	}
 }

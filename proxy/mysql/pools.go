@@ -202,8 +202,11 @@ func (srv *Server) warm(g *groupPools, first User) {
 		}
 		if latest := g.model.Load(); latest != nil {
 			if user, ok := srv.cfg.Directory.LookupUser(latest.user.Name); ok && user.HostGroup == group.Name {
-				m = model{user, latest.login}
+				m = model{latest.user, latest.login} // with its address and its key
 			}
+		}
+		if m.user = srv.account(m.user); m.user.needsClient(group) {
+			return
 		}
 		params := func(user User) backend.Login {
 			p, like := srv.loginParams(user), m.login
@@ -229,6 +232,11 @@ func (srv *Server) warm(g *groupPools, first User) {
 		b.Slot = nil
 		slot.Put(slot.Key(), b)
 	}
+}
+
+// needsClient reports whether a login as the user lacks a key or an address that only a client tells.
+func (u User) needsClient(group Group) bool {
+	return u.Hashed && u.BackendUser == "" && u.key == "" || group.ClientAddress && !u.from.IsValid()
 }
 
 // openInto opens the connection of an empty slot. After a failure the slot is free.

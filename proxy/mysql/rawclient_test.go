@@ -24,7 +24,7 @@ const rawCaps = capAdvertised &^ (packet.CapConnectWithDB | packet.CapSessionTra
 // raw logs in to address with the given capabilities.
 func raw(t *testing.T, address string, caps uint32) *rawClient {
 	t.Helper()
-	nc, res, err := Dialer{}.dial(t.Context(), address, backend.Login{User: testUser, Password: testPassword,
+	nc, res, err := Dialer{Timeout: 20 * time.Second}.dial(t.Context(), address, backend.Login{User: testUser, Password: testPassword,
 		Caps: caps, Database: "shop", Collation: 45, MaxPacket: 1 << 24})
 	if err != nil {
 		t.Fatal(err)
