@@ -27,13 +27,14 @@ type passwordTable struct {
 // fill gives user the passwords that u refers to.
 func (r passwords) fill(user *mysql.User, u *conf.User) (err error) {
 	user.Hashed, user.Networks = u.PasswordHashed, u.Networks
-	if user.Password, err = r.read(u, u.Password, false); err != nil {
-		return fmt.Errorf("password of user %s: %w", u.Name, err)
-	}
+	// A rotation renames the second file over the first. In the other order, a rename between the readings would lose the new password.
 	if u.SecondPassword != "" {
 		if user.SecondPassword, err = r.read(u, u.SecondPassword, true); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("second password of user %s: %w", u.Name, err)
 		}
+	}
+	if user.Password, err = r.read(u, u.Password, false); err != nil {
+		return fmt.Errorf("password of user %s: %w", u.Name, err)
 	}
 	return nil
 }

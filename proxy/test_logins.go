@@ -97,7 +97,7 @@ func (t *userTests) choose(all []mysql.User) (chosen []mysql.User) {
 	return chosen
 }
 
-// round makes the logins that are due, for about usersLook. It returns the logins of the chosen users, and how many it made.
+// round makes the logins that are due, for about usersLook. It returns the logins of the chosen users, and how many results it has replaced.
 func (t *userTests) round(ctx context.Context, addresses []string, all []mysql.User) (needed []userLogin, made int) {
 	chosen := t.choose(all)
 	needed = loginsOf(addresses, chosen)
@@ -150,7 +150,7 @@ func (t *userTests) test(ctx context.Context, u mysql.User, addresses []string, 
 			paid = from
 		}
 		now, quiet := t.login(ctx, l, u, before)
-		if t.attempts[l], silent[l.address] = now, quiet; now.at.After(before.at) {
+		if t.attempts[l], silent[l.address] = now, quiet; !now.at.Equal(before.at) {
 			made++
 		}
 		if paid == &t.retries && before.refused != "" && now.refused == "" {
@@ -195,7 +195,7 @@ func (pr *prober) tryUser(ctx context.Context, d mysql.Dialer, l userLogin, u my
 	err := d.ProbeUser(limited, l.address, u, v)
 	untested := errors.Is(err, mysql.ErrUntested)
 	if untested && !reached {
-		return before, false
+		return attempt{}, false // an earlier result is of another kind of login, and could never be renewed
 	}
 	now.at = time.Now()
 	switch {

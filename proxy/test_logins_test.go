@@ -79,3 +79,33 @@ func TestPasswordFiles(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// TestUntestableUsersLoseTheirResults: after a push of client_address, a user without clients is neither refused nor counted as tried.
+func TestUntestableUsersLoseTheirResults(t *testing.T) {
+	tests, users, servers := newUserTests(time.Hour), []mysql.User{{Name: "u", Password: "p"}}, []string{"127.0.0.1:1"}
+	tests.visit = func(string) mysql.Visit { return mysql.Visit{} }
+	tests.login = func(ctx context.Context, l userLogin, u mysql.User, before attempt) (attempt, bool) {
+		return new(prober).tryUser(ctx, mysql.Dialer{ClientAddress: true}, l, u, mysql.Visit{}, before)
+	}
+	tests.attempts = map[userLogin]attempt{loginsOf(servers, users)[0]: {at: time.Now().Add(-2 * time.Hour), known: true, refused: "1045"}}
+	needed, changed := tests.round(t.Context(), servers, users)
+	if found := summary(needed, tests.attempts, nil); found != nil || changed != 1 {
+		t.Errorf("%d results have changed: %+v", changed, found)
+	}
+}
+
+// TestRotationKeepsTheNewPassword: the second file is renamed over the first while the proxy reads them.
+func TestRotationKeepsTheNewPassword(t *testing.T) {
+	files := map[string]string{"/first": "old", "/second": "new"}
+	p := &Proxy{cfg: Config{ReadSecretFile: func(path string) ([]byte, error) {
+		content, ok := files[path]
+		if files = map[string]string{"/first": "new"}; !ok {
+			return nil, os.ErrNotExist
+		}
+		return []byte(content), nil
+	}}}
+	s := p.readSecrets(&conf.Config{Users: []conf.User{{Name: "u", Password: "${file:/first}", SecondPassword: "${file:/second}"}}})
+	if u := s.users["u"]; u.Password != "new" && u.SecondPassword != "new" {
+		t.Errorf("the user has %q and %q", u.Password, u.SecondPassword)
+	}
+}
