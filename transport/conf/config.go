@@ -32,7 +32,8 @@ type Config struct {
 	// of lines.
 	Warnings []Issue
 
-	digest string
+	digest  string
+	routing bool // the document has a switch of feature level 13. Older programs cannot parse it even if it is false
 }
 
 // StopService says when a proxy takes itself out of service.

@@ -83,6 +83,7 @@ func (r *groupReader) hostGroup(m *mapping, index int, base account, global swit
 		m.fail("user", "is required: give user and password here or in basic")
 	}
 	g.User, g.Password = own.user, own.password
+	r.routing = r.routing || m.has("client_address")
 	if g.ClientAddress = m.boolean("client_address").or(false); g.ClientAddress && g.Flavor == api.FlavorMySQL {
 		m.fail("client_address", "needs MariaDB, because MySQL takes no PROXY header; limit each user with networks instead")
 	}

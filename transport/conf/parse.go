@@ -26,7 +26,8 @@ func Parse(content []byte, opts Options) (*Config, error) {
 // reader builds a Config from a document.
 type reader struct {
 	*findings
-	opts Options
+	opts    Options
+	routing bool // see Config.routing
 }
 
 // read returns a document's configuration and its tree. Both are valid only if no error was found.
@@ -61,7 +62,7 @@ func (p *reader) config(root *mapping) *Config {
 		c.PushWhenFail = basic.boolean("push_when_fail").or(false)
 		account = p.account(basic)
 	}
-	c.StopService = readStopService(root)
+	c.StopService = p.stopService(root)
 
 	section := root.section("switch", "switch")
 	global := readSwitch(section)
@@ -71,11 +72,13 @@ func (p *reader) config(root *mapping) *Config {
 	p.hostGroups(root, c, account, global)
 	checkCandidates(section, c.Switch, c.HostGroups, "any host group")
 	p.users(root, c)
+	c.routing = p.routing
 	return c
 }
 
-func readStopService(root *mapping) StopService {
+func (p *reader) stopService(root *mapping) StopService {
 	s := root.section("stop_service", "stop_service")
+	p.routing = p.routing || s != nil && s.has("enabled")
 	if s != nil && !s.has("enabled") {
 		root.warnf(root.where("stop_service"), "stop_service", "has no effect without enabled: true")
 	}

@@ -24,5 +24,5 @@ func readPool(m *mapping, g *HostGroup) {
 
 // NeedsRouting reports whether the document has a key that programs below feature level 13 cannot parse.
 func (c *Config) NeedsRouting() bool {
-	return c.hasUserKeys() || c.StopService.Active || slices.ContainsFunc(c.HostGroups, func(g HostGroup) bool { return g.poolGiven })
+	return c.routing || c.hasUserKeys() || c.StopService.Active || slices.ContainsFunc(c.HostGroups, func(g HostGroup) bool { return g.poolGiven })
 }

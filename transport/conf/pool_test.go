@@ -13,3 +13,15 @@ func TestPool(t *testing.T) {
 		}
 	}
 }
+
+// TestFalseKeysNeedRouting: an older keeper cannot parse a new key, whatever its value.
+func TestFalseKeysNeedRouting(t *testing.T) {
+	for _, rest := range []string{
+		", client_address: false}", "}\nstop_service: {enabled: false}", "}\nusers: [{name: u, password: '${env:P}', host_group: g, password_hashed: false}]",
+	} {
+		c, err := Parse([]byte("basic: {config_name: c, user: u, password: '${env:P}'}\nhost_groups:\n- {name: g, write: 'a:1,b:1'"+rest+"\n"), Options{})
+		if err != nil || !c.NeedsRouting() {
+			t.Errorf("%q passes as an older document: %v", rest, err)
+		}
+	}
+}

@@ -69,6 +69,7 @@ func (m *mapping) userNames(u User) []string {
 // access reads the keys that say with what, and from where, a user logs in.
 func (p *reader) access(m *mapping, u *User) {
 	u.Listed, u.PasswordHashed = m.has("names"), m.boolean("password_hashed").or(false)
+	p.routing = p.routing || m.has("password_hashed")
 	u.SecondPassword, _ = m.password("second_password", p.opts.Dev)
 	if u.Listed && (u.Password.Literal() || u.SecondPassword != "" && u.SecondPassword.Literal()) {
 		m.fail("names", "needs references to tables of passwords, such as ${file:/etc/zero/users}")
