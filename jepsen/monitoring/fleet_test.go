@@ -47,6 +47,12 @@ var rare = map[string]string{
 	"zero_keeper_group_restore_proven_timestamp_seconds": "../../cluster/keeper/internal/health/check_drills.go",
 	"zero_logs_failures_total":                           "../../agent/logs/rotate.go",
 	"zero_logs_rotations_total":                          "../../agent/logs/rotate.go",
+	"zero_proxy_pool_connections":                        "../../cli/zeroproxy/metrics_pools.go",
+	"zero_proxy_pool_idle":                               "../../cli/zeroproxy/metrics_pools.go",
+	"zero_proxy_pool_limit":                              "../../cli/zeroproxy/metrics_pools.go",
+	"zero_proxy_pool_pinned":                             "../../cli/zeroproxy/metrics_pools.go",
+	"zero_proxy_pool_requests_total":                     "../../cli/zeroproxy/metrics_pools.go",
+	"zero_proxy_pool_waiting":                            "../../cli/zeroproxy/metrics_pools.go",
 	"zero_remote_write_failures_total":                   "../../cluster/keeper/monitor/remotewrite/metrics.go",
 	"zero_remote_write_gaps_total":                       "../../cluster/keeper/monitor/remotewrite/metrics.go",
 	"zero_remote_write_lag_seconds":                      "../../cluster/keeper/monitor/remotewrite/metrics.go",
@@ -103,6 +109,16 @@ func TestFleet(t *testing.T) {
 		`zero_keeper_switch_last_duration_seconds > (zero_keeper_switch_last_blackout_seconds > 0)`,
 		`zero_keeper_hook_runs_total{hook="good", outcome="ok"} == 1`, `zero_keeper_hook_runs_total{hook="bad", outcome="failed"} == 1`,
 		`ALERTS{alertname="ZeroHookFailed", alertstate="firing", hook="bad"}`, `absent(ALERTS{hook="good"})`, `absent(ALERTS{alertname="ZeroFailedOver"})`)
+
+	t.Log("a statement moves the histograms")
+	db, err := s.Open(s.Proxies[0])
+	must(t, err)
+	eventually(t, func(ctx context.Context) error {
+		_, err := db.ExecContext(ctx, "SELECT 1")
+		return err
+	})
+	must(t, db.Close())
+	p.await(`zero_proxy_query_seconds_count{kind="read"} > 0`)
 
 	t.Log("the files agree with the programs")
 	checkNames(t, p)
