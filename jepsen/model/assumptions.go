@@ -49,7 +49,7 @@ func Assumptions() []Assumption {
 			Entries: list("client-password-changed", "client-password-expired", "client-may-not-write", "other-sql-mode", "other-time-zone", "small-packets"),
 		},
 		{
-			Rules: list("R5", "R14"), Text: "One process stands behind each proxy's name and each agent's server.",
+			Rules: list("R5", "R14", "R35"), Text: "One process stands behind each proxy's name and each agent's server.",
 			Kinds: list("twin-proxy", "twin-agent"), Entries: list("twin-proxy", "twin-agent"),
 		},
 		{
