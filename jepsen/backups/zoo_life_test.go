@@ -169,6 +169,8 @@ func (z *zoo) deed(r *rand.Rand) []string {
 		return []string{fmt.Sprintf("INSERT IGNORE INTO zoo.cache VALUES (%d, 0)", 100+r.IntN(1000))}
 	case kind < 96:
 		return []string{fmt.Sprint("UPDATE zoo.cache SET n = n + 1 WHERE id = ", 1+r.IntN(10))}
+	case z.copied.Load() && !*long: // mariadb-backup can fail on a file that a rebuild replaces, so only the long run risks that
+		return []string{"INSERT INTO " + table + values}
 	case kind < 98:
 		return []string{"OPTIMIZE TABLE zoo." + []string{"far", "farparts", "plain", "aria"}[r.IntN(4)]}
 	}
