@@ -47,7 +47,7 @@ func (p *plan) set(ctx context.Context, f *fleet.Fleet) (*scene, error) {
 	args := []string{"--pprof", "--tls-cert", cert}
 	st, err := stage.Set(ctx, f, stage.Config{
 		Proxies: 1, Servers: 1, ProxyArgs: args, AppConnections: max(p.idle, 1000),
-		ServerArgs: []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + cert},
+		ServerArgs: []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + cert, fmt.Sprint("--max-connections=", 2*p.idle+1000)},
 	})
 	if err != nil {
 		return nil, err
