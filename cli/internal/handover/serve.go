@@ -146,7 +146,7 @@ func (p *Process) start() error {
 	return nil
 }
 
-// closeUnused closes the inherited ports that the settings no longer name.
+// closeUnused closes the inherited ports that are not in the settings.
 func (p *Process) closeUnused() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -266,7 +266,7 @@ func (p *Process) prepare(ctx context.Context) (_ *successor, err error) {
 	return s, nil
 }
 
-// drain waits until the sessions have ended, or can go on no longer.
+// drain waits until the sessions have ended, or must end.
 func (p *Process) drain(ctx context.Context, d Daemon) error {
 	watching, cancel := context.WithTimeout(ctx, d.Drain)
 	var running sync.WaitGroup
