@@ -43,7 +43,8 @@ func (v view) mayReplace(address string) error {
 	case !p.alive() && v.group.Alone() && v.group.History.Abandons(address):
 		return api.Errorf(api.NotWritable, "the primary %s does not answer: repair it, or if it is lost, repeat the rewind with `--on %s`", v.primary(), address)
 	case !p.alive() || p.ReadOnly && !v.group.Rewind.Closed: // a rewound primary opens after the first clone
-		return api.Errorf(api.NotWritable, "the primary %s is not known to be alive and writable, so %s may have the last copy of a write: repair the primary or fail over first", v.primary(), address)
+		return api.Errorf(api.NotWritable, "the primary %s is not known to be alive and writable (%s), so %s may have the last copy of a write: repair the primary or fail over first",
+			v.primary(), cmp.Or(p.trouble(), "it is read-only"), address)
 	case !v.servers[address].fresh:
 		return refused("the agent of %s is silent: start the agent", address)
 	}

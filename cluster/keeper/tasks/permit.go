@@ -14,11 +14,17 @@ import (
 // permit decides whether the caller's server may lose its data.
 func (f *Feature) permit(ctx context.Context, c *rpc.Request[api.ClonePermitRequest]) (api.ClonePermitAnswer, error) {
 	var answer api.ClonePermitAnswer
-	state, err := f.current(ctx)
+	address := c.Caller.Hello.Address
+	state, err := f.decidable(ctx, around(address), func(_ *fsm.State, v view) error {
+		if c.Body.Swap { // the agent holds its turn, and asks again
+			return nil
+		}
+		_, err := v.begin(address, c.Body)
+		return err
+	})
 	if err != nil {
 		return answer, err
 	}
-	address := c.Caller.Hello.Address
 	g, _ := state.GroupOf(address)
 	if err := recordedElsewhere(state, g, address); err != nil || g == nil {
 		return answer, err
@@ -43,16 +49,21 @@ func (f *Feature) permit(ctx context.Context, c *rpc.Request[api.ClonePermitRequ
 	return answer, nil
 }
 
-// begin checks the start of a clone, and returns the donor's agent.
+// begin checks the start of a clone, and returns the donor. An external donor is "".
+func (v view) begin(address string, r api.ClonePermitRequest) (string, error) {
+	if err := v.mayBegin(address); err != nil || r.External {
+		return "", err
+	}
+	return v.donor(address, r.Donor)
+}
+
+// begin permits the start of a clone, and returns the donor's agent.
 func (f *Feature) begin(v view, address string, r api.ClonePermitRequest) (peer api.Peer, err error) {
-	if err := v.mayBegin(address); err != nil {
+	donor, err := v.begin(address, r)
+	if err != nil {
 		return peer, err
 	}
-	if !r.External {
-		donor, err := v.donor(address, r.Donor)
-		if err != nil {
-			return peer, err
-		}
+	if donor != "" {
 		peer = f.peer(donor)
 	}
 	return peer, f.permits.take(v, fsm.TaskKey{Address: address, Kind: fsm.TaskClone, ID: r.ID})

@@ -77,7 +77,12 @@ func (f *Feature) restartStart(ctx context.Context, c *rpc.Request[api.RestartSt
 	case <-ctx.Done():
 		return rpc.None{}, api.Errorf(api.Busy, "another restart is being ordered")
 	}
-	state, err := f.current(ctx)
+	state, err := f.decidable(ctx, around(key.Address), func(state *fsm.State, v view) error {
+		if f.reported(key) {
+			return nil
+		}
+		return f.rollOf(state, v.group).mayRestart(key.Address, c.Body.AllowLast)
+	})
 	if err != nil {
 		return rpc.None{}, err
 	}

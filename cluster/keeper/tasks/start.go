@@ -12,7 +12,14 @@ import (
 )
 
 func (f *Feature) cloneStart(ctx context.Context, c *rpc.Request[api.CloneStartRequest]) (api.Task, error) {
-	v, err := f.groupOf(ctx, c.Body.Address)
+	state, err := f.decidable(ctx, around(c.Body.Address), func(_ *fsm.State, v view) error {
+		_, err := v.plan(c.Body.Address, c.Body.Donor)
+		return err
+	})
+	if err != nil {
+		return api.Task{}, err
+	}
+	v, err := f.groupIn(state, c.Body.Address)
 	if err != nil {
 		return api.Task{}, err
 	}
@@ -26,7 +33,14 @@ func (f *Feature) cloneStart(ctx context.Context, c *rpc.Request[api.CloneStartR
 }
 
 func (f *Feature) backupCreate(ctx context.Context, c *rpc.Request[api.BackupCreateRequest]) (api.Task, error) {
-	state, err := f.current(ctx)
+	named := func(state *fsm.State) *fsm.HostGroup {
+		g, _ := groupNamed(state, c.Body.HostGroup) // the error is returned below
+		return g
+	}
+	state, err := f.decidable(ctx, named, func(_ *fsm.State, v view) error {
+		_, err := v.backupSource(c.Body.Address)
+		return err
+	})
 	if err != nil {
 		return api.Task{}, err
 	}

@@ -58,6 +58,10 @@ func (f *Feature) groupOf(ctx context.Context, address string) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
+	return f.groupIn(state, address)
+}
+
+func (f *Feature) groupIn(state *fsm.State, address string) (view, error) {
 	g, _ := state.GroupOf(address)
 	if g == nil {
 		return view{}, noDatasource(address)

@@ -18,8 +18,21 @@ type server struct {
 	apartAfterRebuild string // the same, without regard to a rewind
 }
 
-func (s server) alive() bool {
-	return s.fresh && !s.Dead && s.MySQL.Status == 1 && s.HungMS == 0 && s.StalledMS == 0
+func (s server) alive() bool { return s.trouble() == "" }
+
+// trouble says why a server is not known to be alive, or returns "".
+func (s server) trouble() string {
+	switch {
+	case !s.fresh:
+		return "its agent is silent"
+	case s.Dead:
+		return "its process is gone"
+	case s.MySQL.Status != 1 || s.HungMS != 0:
+		return "it does not answer its agent"
+	case s.StalledMS != 0:
+		return "its commits stand still"
+	}
+	return ""
 }
 
 // report returns the agent's current report of a task.
