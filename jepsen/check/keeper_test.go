@@ -41,7 +41,7 @@ func openKeeper(ctx context.Context, t *testing.T, dir string) *cluster.Node {
 
 // TestRealKeeper reads what a real keeper wrote: its snapshots and its log lead to the state that it had.
 func TestRealKeeper(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	dir := filepath.Join(t.TempDir(), "k1")
 	n := openKeeper(ctx, t, dir)

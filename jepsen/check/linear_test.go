@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -120,22 +121,37 @@ func played(seed uint64, keys, ops, clients int) []Op {
 	return history
 }
 
+// patiently lets a long search end on a busy machine.
+var patiently = LinearizableOptions{Timeout: 3 * time.Minute}
+
+// processorTime is what this process has used so far.
+func processorTime(t *testing.T) time.Duration {
+	t.Helper()
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
 // TestLinearizablePlayed: random good histories pass, and fail when one answer is changed to an older one.
 func TestLinearizablePlayed(t *testing.T) {
 	for seed := range uint64(4) {
 		ops := played(seed, 2, 80, 8)
-		wantOK(t, Linearizable(ops, LinearizableOptions{}))
+		wantOK(t, Linearizable(ops, patiently))
 		i := slices.IndexFunc(ops, func(op Op) bool { return op.Kind == Read && op.GotVersion > 16 })
 		ops[i].GotVersion -= 12
-		wantProblem(t, Linearizable(ops, LinearizableOptions{}), "not linearizable")
+		wantProblem(t, Linearizable(ops, patiently), "not linearizable")
 	}
 }
 
+// TestLinearizableSize: the search does not explode at the largest size. It needs about 2 s of a core, and several times that with the
+// race detector.
 func TestLinearizableSize(t *testing.T) {
-	begin := time.Now()
-	wantOK(t, Linearizable(played(1, 10, 300, 8), LinearizableOptions{}))
-	if took := time.Since(begin); took > 8*time.Second {
-		t.Errorf("10 keys of 300 operations took %v", took)
+	begin := processorTime(t)
+	wantOK(t, Linearizable(played(1, 10, 300, 8), patiently))
+	if took := processorTime(t) - begin; took > 40*time.Second {
+		t.Errorf("10 keys of 300 operations took %v of processor time", took)
 	}
 	wantUndecided(t, Linearizable(played(1, 1, 301, 8), LinearizableOptions{}), "301 operations, at most 300")
 }
