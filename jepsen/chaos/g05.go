@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/check"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -36,7 +37,7 @@ func init() {
 			return r.playLeases(ctx, []nemesis{
 				clockMoved("clock a day ahead", 24*time.Hour), clockMoved("clock a day back", -24*time.Hour),
 				clockMoved("clock an hour back", -time.Hour), clockStrobed(),
-				paused("leader paused", theLeader), handedOver(), killed("leader killed", theLeader),
+				thenLosses(paused("leader paused", theLeader)), thenLosses(handedOver()), thenLosses(killed("leader killed", theLeader)),
 			}, pace{on: 1800 * time.Millisecond, off: 400 * time.Millisecond})
 		},
 		Judge: judgeLeases,
@@ -163,6 +164,32 @@ func (r *Run) awaitLost(ctx context.Context, holder string) {
 	}
 }
 
+// thenLosses runs a fault that changes the leader, and waits until the silent holders are seen lost. Each new leader restarts every TTL,
+// and leaseBound does not allow for several elections in a row.
+func thenLosses(n nemesis) nemesis {
+	return nemesis{name: n.name, run: func(ctx context.Context, r *Run, rand *rand.Rand, on time.Duration) error {
+		if err := n.run(ctx, r, rand, on); err != nil {
+			return err
+		}
+		for _, holder := range r.silentHolders() {
+			r.awaitLost(ctx, holder)
+		}
+		return nil
+	}}
+}
+
+// silentHolders returns the holders that have stopped and were not seen lost since.
+func (r *Run) silentHolders() (holders []string) {
+	r.leases.mu.Lock()
+	defer r.leases.mu.Unlock()
+	for _, e := range r.leases.events {
+		if e.Kind == check.Stopped && !r.leases.lost[e.Holder] && !slices.Contains(holders, e.Holder) {
+			holders = append(holders, e.Holder)
+		}
+	}
+	return holders
+}
+
 // watchLeases polls the agent list linearizably and records each agent's status.
 func (r *Run) watchLeases(ctx context.Context) {
 	for ctx.Err() == nil {
@@ -222,7 +249,13 @@ func clockMoved(name string, offset time.Duration) nemesis {
 			return err
 		}
 		wait(ctx, on)
-		skew, err := leader.wallSkew(ctx)
+		var skew time.Duration
+		asking, cancel := context.WithTimeout(ctx, settleTime)
+		defer cancel()
+		err = testkit.Poll(asking, 50*time.Millisecond, func(ctx context.Context) (err error) { // a busy keeper may miss askTimeout
+			skew, err = leader.wallSkew(ctx)
+			return err
+		})
 		if err != nil {
 			return err
 		}

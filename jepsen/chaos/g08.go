@@ -195,6 +195,11 @@ func (g *striking) play(ctx context.Context, s strike) (came bool, err error) {
 				return came, err
 			}
 		}
+		if point.act == actStop { // a process that is about to stop would miss its SIGCONT
+			if err := testkit.WaitStopped(ctx, point.proc.PID()); err != nil {
+				return came, err
+			}
+		}
 	}
 	if err := g.ends(ctx, s, group, struck, came, h); err != nil {
 		return came, err
@@ -283,7 +288,7 @@ func (g *striking) request(ctx context.Context, way path, leader *Node, group ap
 	}
 	var started api.SwitchStarted
 	err = g.asked(ctx, api.SwitchStart, start, &started)
-	for ; errors.Is(err, &api.Error{Code: api.TooFrequent}) && ctx.Err() == nil; err = g.asked(ctx, api.SwitchStart, start, &started) {
+	for ; tooEarly(err) && ctx.Err() == nil; err = g.asked(ctx, api.SwitchStart, start, &started) {
 		wait(ctx, 20*time.Millisecond)
 	}
 	if err != nil && !errors.Is(err, api.ErrOutcomeUnknown) && !errors.Is(err, api.ErrNoLeader) && ctx.Err() == nil {
@@ -300,6 +305,11 @@ func (g *striking) request(ctx context.Context, way path, leader *Node, group ap
 		return nil
 	}
 	return g.asked(ctx, api.SwitchAbort, api.SwitchRef{ID: started.ID, Reason: "G8"}, nil)
+}
+
+// tooEarly reports whether a request opened no switch, and may succeed in a moment.
+func tooEarly(err error) bool {
+	return errors.Is(err, &api.Error{Code: api.TooFrequent}) || errors.Is(err, api.ErrNoLeader) && !errors.Is(err, api.ErrOutcomeUnknown)
 }
 
 // crash kills the primary ahead of a failover. A MySQL that dies between two commits returns without a clone.

@@ -123,6 +123,10 @@ func (d *directed) startFailover(ctx context.Context, leader *Node) error {
 		_, err := d.Quorum.peers.CallAt(ctx, leader.Addr(), api.SwitchStart, nil, body)
 		if err == nil {
 			d.Timeline.Note("a failover was ordered of %s", leader.Name())
+			return nil
+		}
+		if now, look := d.Quorum.leader(ctx); look == nil { // a busy machine may have caused an election
+			leader = now
 		}
 		return err
 	})
@@ -229,6 +233,10 @@ func (d *directed) lateOrder(ctx context.Context) error {
 		return err
 	}
 	wait(ctx, leaseOver) // the agent's lease; the proxies renew theirs
+
+	if d.leader, err = d.Run.leader(ctx); err != nil { // a busy machine may have caused an election
+		return err
+	}
 	committed, err := d.arm(d.leader.Proc, "keeper/"+fsm.StatePromoting+"/before", actWait)
 	if err != nil {
 		return err

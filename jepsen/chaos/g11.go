@@ -250,7 +250,9 @@ func damaged(d damage, want demand) nemesis {
 		if err := r.keepOlder(ctx, n); err != nil {
 			return err
 		}
-		wait(ctx, on) // entries that the older copy lacks
+		if err := r.moreEntries(ctx, n, on); err != nil { // the older copy lacks them
+			return err
+		}
 		if err := n.Stop(ctx); err != nil {
 			return err
 		}
@@ -269,6 +271,26 @@ func damaged(d damage, want demand) nemesis {
 		}
 		return nil
 	}}
+}
+
+// moreEntries waits for the duration on, and until the keeper has applied some entries. A keeper that has just received a snapshot may
+// have no log to damage.
+func (r *Run) moreEntries(ctx context.Context, n *Node, on time.Duration) error {
+	const some = 5
+	before, err := r.Quorum.awaitStatus(ctx, n)
+	if err != nil {
+		return err
+	}
+	wait(ctx, on)
+	ctx, cancel := context.WithTimeout(ctx, 3*settleTime)
+	defer cancel()
+	return testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error {
+		now, err := r.Quorum.status(ctx, n)
+		if err == nil && now.Index < before.Index+some {
+			err = fmt.Errorf("%s was at entry %d, and is only at %d", n.Name(), before.Index, now.Index)
+		}
+		return err
+	})
 }
 
 // keepOlder copies a keeper's directory during a restart.

@@ -85,7 +85,7 @@ func (r *Run) voting(ctx context.Context, n *Node) error {
 
 // members is the group as it sees itself.
 func (r *Run) members(ctx context.Context) ([]api.Member, error) {
-	resp, err := r.Quorum.peers.Call(ctx, api.MemberList, nil, []byte("{}"))
+	resp, err := r.Quorum.peers.Query(ctx, api.MemberList, nil, []byte("{}"))
 	if err != nil {
 		return nil, err
 	}
@@ -93,15 +93,9 @@ func (r *Run) members(ctx context.Context) ([]api.Member, error) {
 	return list.Members, json.Unmarshal(resp.Data, &list)
 }
 
-func (r *Run) memberID(ctx context.Context, n *Node) (id string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, settleTime)
-	defer cancel()
-	err = testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error {
-		status, err := r.Quorum.status(ctx, n)
-		id = status.MemberID
-		return err
-	})
-	return id, err
+func (r *Run) memberID(ctx context.Context, n *Node) (string, error) {
+	status, err := r.Quorum.awaitStatus(ctx, n)
+	return status.MemberID, err
 }
 
 // replaced takes a keeper's disk away: it is removed, and comes back as a new

@@ -93,7 +93,7 @@ func (r *Run) replace(ctx context.Context, kind string, n *Node, program string)
 	if err := r.voting(ctx, n); err != nil {
 		return err
 	}
-	status, err := r.Quorum.status(ctx, n)
+	status, err := r.Quorum.awaitStatus(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (r *Run) lead(ctx context.Context, kind string, n *Node) error {
 func (r *Run) sendSnapshot(ctx context.Context, kind string, leader, n *Node) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*settleTime)
 	defer cancel()
-	before, err := r.Quorum.status(ctx, n)
+	before, err := r.Quorum.awaitStatus(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -210,18 +210,28 @@ func (r *Run) serves(ctx context.Context) error {
 
 // wayBackOpen checks that the group's feature level is unchanged, so that a rollback remains possible.
 func (r *Run) wayBackOpen(ctx context.Context) error {
-	resp, err := r.Quorum.peers.Call(ctx, api.ClusterView, nil, []byte("{}"))
-	if err != nil {
-		return err
-	}
+	ctx, cancel := context.WithTimeout(ctx, 2*settleTime)
+	defer cancel()
 	var view api.ClusterViewAnswer
-	if err := json.Unmarshal(resp.Data, &view); err != nil {
-		return err
-	}
-	for _, m := range view.Members {
-		if m.FeatureLevel != fsm.FeatureLevel() {
-			r.Violation("I12: %s is upgraded, and known with feature level %d", m.Name, m.FeatureLevel)
+	err := testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error { // a keeper may be ready before the group records its start
+		resp, err := r.Quorum.peers.Query(ctx, api.ClusterView, nil, []byte("{}"))
+		if err != nil {
+			return err
 		}
+		view = api.ClusterViewAnswer{}
+		if err := json.Unmarshal(resp.Data, &view); err != nil {
+			return err
+		}
+		for _, m := range view.Members {
+			if m.FeatureLevel != fsm.FeatureLevel() {
+				return fmt.Errorf("%s is upgraded, and known with feature level %d", m.Name, m.FeatureLevel)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		r.Violation("I12: %v", err)
+		return nil
 	}
 	if view.FeatureLevel != fsm.BaseLevel {
 		r.Violation("I12: the keepers use feature level %d, and nobody used anything new", view.FeatureLevel)

@@ -214,6 +214,17 @@ func (q *Quorum) status(ctx context.Context, n *Node) (api.NodeStatusAnswer, err
 	return answer, json.Unmarshal(resp.Data, &answer)
 }
 
+// awaitStatus repeats status until the keeper answers. A busy keeper may miss askTimeout.
+func (q *Quorum) awaitStatus(ctx context.Context, n *Node) (answer api.NodeStatusAnswer, err error) {
+	ctx, cancel := context.WithTimeout(ctx, settleTime)
+	defer cancel()
+	err = testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) (err error) {
+		answer, err = q.status(ctx, n)
+		return err
+	})
+	return answer, err
+}
+
 // heal ends the network and disk faults that need no remount.
 func (q *Quorum) heal() error {
 	errs := []error{q.net.Set(nil)}
