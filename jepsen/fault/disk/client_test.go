@@ -286,7 +286,7 @@ func (p *proc) wait() {
 	}
 }
 
-// stuck waits until a thread of it waits in the kernel uninterruptibly.
+// stuck waits until a thread of it waits in a system call uninterruptibly.
 func (p *proc) stuck() {
 	p.t.Helper()
 	eventually(p.t, "no thread hangs", func() bool { return inD(p.cmd.Process.Pid) })
@@ -299,11 +299,17 @@ func inD(pid int) bool {
 	}
 	for _, task := range tasks {
 		text, err := os.ReadFile(task)
-		if _, after, ok := strings.Cut(string(text), ") "); err == nil && ok && strings.HasPrefix(after, "D") {
+		if _, after, ok := strings.Cut(string(text), ") "); err == nil && ok && strings.HasPrefix(after, "D") && inSyscall(filepath.Dir(task)) {
 			return true
 		}
 	}
 	return false
+}
+
+// inSyscall tells a wait for the volume from a page fault, which reads the program's own file. Without the kernel's answer, every wait counts.
+func inSyscall(task string) bool {
+	text, err := os.ReadFile(filepath.Join(task, "syscall"))
+	return err != nil || !bytes.HasPrefix(text, []byte("-1")) && !bytes.HasPrefix(text, []byte("running"))
 }
 
 // keys counts the keys of a database, or says why it cannot.

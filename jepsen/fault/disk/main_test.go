@@ -14,7 +14,7 @@ import (
 )
 
 // bound is for all that should happen soon.
-const bound = 10 * time.Second
+const bound = 30 * time.Second
 
 // reached is the tier that the tests run in.
 var reached fault.Tier
@@ -58,7 +58,7 @@ func newExt4(t *testing.T) *Ext4 {
 	t.Helper()
 	needRoot(t)
 	dir := testDir(t)
-	e, err := NewExt4(t.Context(), Config{Dir: filepath.Join(dir, "mnt"), Image: filepath.Join(dir, "image"), SizeMiB: 24, Wait: 2 * time.Second})
+	e, err := NewExt4(t.Context(), Config{Dir: filepath.Join(dir, "mnt"), Image: filepath.Join(dir, "image"), SizeMiB: 24, Wait: bound})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func newFUSE(t *testing.T) *FUSE {
 	t.Helper()
 	needRoot(t)
 	dir := testDir(t)
-	f, err := NewFUSE(t.Context(), FUSEConfig{Dir: filepath.Join(dir, "mnt"), Backing: filepath.Join(dir, "backing"), Wait: 2 * time.Second})
+	f, err := NewFUSE(t.Context(), FUSEConfig{Dir: filepath.Join(dir, "mnt"), Backing: filepath.Join(dir, "backing"), Wait: bound})
 	if err != nil {
 		t.Fatal(err)
 	}

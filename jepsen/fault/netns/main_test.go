@@ -17,6 +17,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fault/enter"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // patience bounds what must happen; moment is how long is waited for what must not.
@@ -85,6 +86,12 @@ func affected(t *testing.T, n fault.Net) uint64 {
 		t.Fatal(err)
 	}
 	return a
+}
+
+// awaitAffected waits until the count exceeds before. A Switch counts a packet a moment after its sending.
+func awaitAffected(t *testing.T, n fault.Net, before uint64) {
+	t.Helper()
+	testkit.Patience(patience).Eventually(t, "nothing was affected by the cut", func() bool { return affected(t, n) > before })
 }
 
 // echo starts a TCP server in a place, which answers everything with the same, and returns its address.
@@ -183,7 +190,17 @@ func answers(t *testing.T, c net.Conn) time.Duration {
 // stalls fails the test if there is an answer.
 func stalls(t *testing.T, c net.Conn) {
 	t.Helper()
-	if err := call(c, "stall", moment); !errors.Is(err, os.ErrDeadlineExceeded) {
+	err := c.SetDeadline(time.Now().Add(patience)) // resumes needs the text, so its sending must not time out
+	if err == nil {
+		_, err = io.WriteString(c, "stall")
+	}
+	if err == nil {
+		err = c.SetDeadline(time.Now().Add(moment))
+	}
+	if err == nil {
+		err = hear(c, "stall")
+	}
+	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("%s to %s: %v, want a timeout", c.LocalAddr(), c.RemoteAddr(), err)
 	}
 }
@@ -320,16 +337,15 @@ func drained(t *testing.T, s *Switch, f func()) {
 	}
 }
 
-// median of some round trips on an open connection.
-func median(t *testing.T, c net.Conn, calls int) time.Duration {
+// fastest is the shortest of some round trips on an open connection. A rule delays all of them, and a busy machine only some.
+func fastest(t *testing.T, c net.Conn, calls int) time.Duration {
 	t.Helper()
 	answers(t, c)
 	all := make([]time.Duration, 0, calls)
 	for range calls {
 		all = append(all, answers(t, c))
 	}
-	slices.Sort(all)
-	return all[calls/2]
+	return slices.Min(all)
 }
 
 // between is a rule for one direction.

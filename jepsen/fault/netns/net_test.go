@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // networks of both kinds, for what they have in common.
@@ -82,9 +83,7 @@ func TestCutAndHeal(t *testing.T) {
 				set(t, n, rules)
 				answers(t, conns[tt.whole])
 				stalls(t, conns[tt.stalling])
-				if a := affected(t, n); a == before {
-					t.Error("nothing was affected by the cut")
-				}
+				awaitAffected(t, n, before)
 				if _, err := dial(n, tt.stalling, server, moment); err == nil {
 					t.Error("a new connection was made through the cut")
 				}
@@ -108,14 +107,14 @@ func TestAffectedRisesOnlyWhenHit(t *testing.T) {
 		if a := affected(t, n); a != 0 {
 			t.Errorf("%d packets were affected, and none was sent that way", a)
 		}
-		if _, err := dial(n, 2, server, moment); err == nil {
-			t.Error("a connection was made through the cut")
-		}
-		hit := affected(t, n)
-		if hit == 0 {
-			t.Error("nothing was affected by the cut")
-		}
+		testkit.Patience(patience).Eventually(t, "nothing was affected by the cut", func() bool { // a dial may time out before it sends
+			if _, err := dial(n, 2, server, moment); err == nil {
+				t.Error("a connection was made through the cut")
+			}
+			return affected(t, n) > 0
+		})
 		set(t, n, nil)
+		hit := affected(t, n)
 		answers(t, dialed(t, n, 2, server))
 		if a := affected(t, n); a != hit {
 			t.Errorf("%d packets were affected after healing", a-hit)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func TestPauseAndResume(t *testing.T) {
@@ -158,16 +159,18 @@ func TestLimitFiles(t *testing.T) {
 func TestLimitWrites(t *testing.T) {
 	v := newVictim(t)
 	file := v.opts.DataPath + "/file"
-	free := v.takes("write " + file)
+	v.takes("write " + file)
 	did(t, v.LimitWrites(256<<10))
 	// 128 KiB at 256 KiB/s; the kernel lets a little pass at first.
-	if took := v.takes("write " + file); took < 300*time.Millisecond || took < free {
-		t.Errorf("it took %v with the limit and %v without", took, free)
+	took := v.takes("write " + file)
+	if took < 300*time.Millisecond {
+		t.Errorf("it took %v with the limit", took)
 	}
 	if err := v.Release(); err != nil {
 		t.Fatal(err)
 	}
-	v.takes("write " + file)
+	// Other users of the disk can slow any single write down.
+	testkit.Eventually(t, fmt.Sprintf("a write without the limit takes less than %v", took), func() bool { return v.takes("write "+file) < took })
 }
 
 func TestBadLimits(t *testing.T) {

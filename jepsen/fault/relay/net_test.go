@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fault"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 type rulesOf = map[fault.Pair]fault.Rule
@@ -92,9 +93,10 @@ func TestCutOneWay(t *testing.T) {
 			ends[1].says("the other way")
 			ends[0].hears("the other way")
 			ends[1].hearsNothing()
-			if n, err := w.Affected(); n == 0 || err != nil {
-				t.Errorf("affected %d, %v", n, err)
-			}
+			testkit.Eventually(t, "the cut holds something up", func() bool {
+				n, err := w.Affected()
+				return n > 0 && err == nil
+			})
 			w.set(nil)
 			ends[1].hears("under the cut")
 			ends[1].says("and back")
