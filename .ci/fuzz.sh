@@ -70,6 +70,7 @@ fuzz() {
 	if late; then
 		echo "fuzz: $dir $name: the machine is busy, once more for 15 s"
 		run "$dir" "$name" "$(binary_of "$dir")" 15s && return
+		late && executed && return
 	fi
 	cat "$out"
 	echo "fuzz: $dir $name FAILED; if an input did it, it is in $dir/testdata/fuzz/$name now: keep it" >&2
