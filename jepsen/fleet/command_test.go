@@ -3,10 +3,15 @@ package fleet
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func TestRun(t *testing.T) {
@@ -28,9 +33,18 @@ func TestRun(t *testing.T) {
 
 func TestRunIsKilledWithItsGroup(t *testing.T) {
 	f := newTestFleet(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-	defer cancel()
-	res, err := f.Run(ctx, "sh", "-c", "sleep 1000 & echo $!; wait")
+	ctx, cancel := context.WithCancelCause(limited(t))
+	var ending sync.WaitGroup
+	defer ending.Wait()
+	defer cancel(nil)
+	ending.Go(func() { // the time is up once the command has named its child
+		_ = testkit.Poll(ctx, time.Millisecond, func(context.Context) error {
+			_, err := os.Stat(filepath.Join(f.Dir(), "named"))
+			return err
+		})
+		cancel(context.DeadlineExceeded)
+	})
+	res, err := f.Run(ctx, "sh", "-c", "sleep 1000 & echo $!; : > named; wait")
 	if !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v, want the deadline", err)
 	}

@@ -17,8 +17,8 @@ import (
 const (
 	// DefaultStopTimeout bounds the time between SIGTERM and SIGKILL.
 	DefaultStopTimeout = 10 * time.Second
-	// DefaultReadyTimeout bounds the time from a process's start to its readiness.
-	DefaultReadyTimeout = 30 * time.Second
+	// DefaultReadyTimeout bounds the time from a process's start to its readiness. An agent's includes the start of its server.
+	DefaultReadyTimeout = time.Minute
 	// killTimeout bounds the wait for a process that was killed. Only a process stuck in the kernel takes so long.
 	killTimeout = 10 * time.Second
 )

@@ -44,7 +44,11 @@ func TestProcStopAndExitStatus(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			f := newTestFleet(t)
-			p := shell(t, f, "p", tt.script, func(c *ProcConfig) { c.StopTimeout = 300 * time.Millisecond })
+			p := shell(t, f, "p", tt.script, func(c *ProcConfig) {
+				if tt.err != nil { // only this case waits for the timeout
+					c.StopTimeout = 300 * time.Millisecond
+				}
+			})
 			waitLog(t, p, "up")
 			if !p.Running() {
 				t.Fatal("it does not run")
@@ -159,24 +163,25 @@ func TestProcRestartKeepsTheLogAndTheDirectory(t *testing.T) {
 
 func TestProcNotReady(t *testing.T) {
 	notYet := errors.New("not yet")
-	never := func(c *ProcConfig) {
-		c.Ready = func(context.Context) error { return notYet }
-		c.ReadyTimeout = 200 * time.Millisecond
-	}
 	tests := []struct {
 		name, script string
+		timeout      time.Duration
 		want         []string
 	}{
 		{name: "it ends", script: "echo cannot open the disk; exit 3", want: []string{"exit 3", "cannot open the disk", "not yet"}},
-		{name: "it takes too long", script: "echo still thinking; exec sleep 1000", want: []string{"deadline", "still thinking", "not yet"}},
+		{name: "it takes too long", script: "echo still thinking; exec sleep 1000", timeout: 200 * time.Millisecond,
+			want: []string{"deadline", "still thinking", "not yet"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			f := newTestFleet(t)
-			cfg := ProcConfig{Name: "p", Path: "sh", Args: []string{"-c", tt.script}}
-			never(&cfg)
-			p, err := f.NewProc(cfg)
+			var p *Proc
+			never := func(context.Context) error {
+				waitLog(t, p, tt.want[1]) // the timeout must not kill the process before it has spoken
+				return notYet
+			}
+			p, err := f.NewProc(ProcConfig{Name: "p", Path: "sh", Args: []string{"-c", tt.script}, Ready: never, ReadyTimeout: tt.timeout})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -4,10 +4,11 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 )
 
 func TestWaitHTTP(t *testing.T) {
@@ -25,9 +26,16 @@ func TestWaitHTTP(t *testing.T) {
 		t.Errorf("asked %d times, want 3", n)
 	}
 	asked.Store(-1 << 30)
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	ctx, cancel := context.WithCancel(limited(t))
 	defer cancel()
-	if err := WaitHTTP(ctx, srv.URL, StatusOK); err == nil || !strings.Contains(err.Error(), "no leader") {
+	answers := 0
+	twice := func(status int, body []byte) error {
+		if answers++; answers == 2 {
+			cancel()
+		}
+		return StatusOK(status, body)
+	}
+	if err := WaitHTTP(ctx, srv.URL, twice); err == nil || !strings.Contains(err.Error(), "no leader") {
 		t.Errorf("got %v, want the server's last answer in it", err)
 	}
 }
@@ -38,8 +46,11 @@ func TestProcWaitHTTPSeesTheEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := shell(t, f, "p", "sleep 0.05; echo the disk is full; exit 1")
+	p := shell(t, f, "p", "until [ -e end ]; do sleep 0.01; done; sleep 0.05; echo the disk is full; exit 1")
 	p.ExpectEnd()
+	if err := os.WriteFile(filepath.Join(p.Dir(), "end"), nil, 0o600); err != nil { // an earlier end would fail the start
+		t.Fatal(err)
+	}
 	err = p.WaitHTTP(limited(t), "http://"+Host{}.Addr(ports[0])+"/readyz", StatusOK)
 	if err == nil || !strings.Contains(err.Error(), "exit 1") || !strings.Contains(err.Error(), "the disk is full") {
 		t.Errorf("got %v, want the end of the process and its log", err)
