@@ -69,7 +69,9 @@ func TestPortInUseIsNotClaimed(t *testing.T) {
 
 func TestPortsAllOrNone(t *testing.T) {
 	p := NewPorts()
-	port := p.pick()
+	port, claim, err := p.take() // another program may hold a port that is only picked
+	must(t, err)
+	must(t, claim.Close())
 	p.pick = func() int { return port } // a machine with one port left
 	if _, err := p.Take(2); !errors.Is(err, ErrNoPorts) {
 		t.Fatalf("two ports of one: %v, want ErrNoPorts", err)

@@ -14,6 +14,9 @@ import (
 	"time"
 )
 
+// startTimeout bounds a start. A server syncs hundreds of times before it answers, and shares the disk with other tests' servers.
+const startTimeout = 2 * time.Minute
+
 // Server is a database server that runs as a child of the test binary, in a temporary directory.
 // One goroutine at a time may start it.
 type Server struct {
@@ -64,7 +67,7 @@ func (s *Server) Start(ctx context.Context, extra ...string) error {
 	if err := s.launch(extra); err != nil {
 		return fmt.Errorf("start %s: %w", s.cfg.Name, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(DefaultPatience))
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	err := Poll(ctx, 0, func(ctx context.Context) error {
 		if !s.Running() {
