@@ -49,16 +49,18 @@ func (s *scene) giveBack(t *testing.T, ctx context.Context, i int) {
 	s.ctl(t, ctx, exitOK, "group", "hands-off", stage.Group, s.Servers[i].Addr(), "off")
 }
 
-// replicaSays compares columns of a server's SHOW SLAVE STATUS, given as pairs of name and value.
+// replicaSays waits for columns of a server's SHOW SLAVE STATUS, given as pairs of name and value.
 func (s *scene) replicaSays(t *testing.T, ctx context.Context, i int, pairs ...string) {
 	t.Helper()
-	row, err := s.Servers[i].ReplicaStatus(ctx)
-	succeeds(t, err)
-	for ; len(pairs) > 0; pairs = pairs[2:] {
-		if row[pairs[0]] != pairs[1] {
-			t.Errorf("%s has %s %q, want %q", s.Servers[i].Name(), pairs[0], row[pairs[0]], pairs[1])
+	eventually(t, ctx, settled, s.Servers[i].Name(), func(ctx context.Context) error {
+		row, err := s.Servers[i].ReplicaStatus(ctx)
+		for rest := pairs; err == nil && len(rest) > 0; rest = rest[2:] {
+			if row[rest[0]] != rest[1] {
+				err = fmt.Errorf("it has %s %q, want %q", rest[0], row[rest[0]], rest[1])
+			}
 		}
-	}
+		return err
+	})
 }
 
 // recorded waits until exactly those servers are in the record, and acknowledge.

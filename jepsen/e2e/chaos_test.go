@@ -20,7 +20,7 @@ const (
 	chaosSeed   = 20240229
 	chaosRounds = 3
 	chaosWindow = 120 * time.Millisecond // from a switch's start: the kill falls in it
-	chaosEnd    = 5 * time.Second        // within which the switch ends either way
+	chaosEnd    = settled                // within which the switch ends either way, after an election and perhaps a lease
 )
 
 // fromEnv is a number from the environment, or the default.
@@ -41,7 +41,7 @@ func fromEnv(t *testing.T, name string, preset int) int {
 // service with it.
 func TestDisturbed(t *testing.T) {
 	t.Parallel()
-	ctx := limit(t, 2*time.Minute+time.Duration(fromEnv(t, "ZERO_E2E_ROUNDS", chaosRounds))*10*time.Second)
+	ctx := limit(t, 4*time.Minute+time.Duration(fromEnv(t, "ZERO_E2E_ROUNDS", chaosRounds))*10*time.Second)
 	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2})
 	s.play(t, ctx, []act{
 		{"keeper leader killed in a switch", s.leaderKilled},

@@ -53,6 +53,9 @@ func TestDrainOutlivesLease(t *testing.T) {
 	if took < length {
 		t.Errorf("the switch took %v, less than the transaction that it had to wait for", took)
 	}
+	if late := record.Steps[0].Time.Sub(began); late >= length {
+		t.Errorf("the switch began only after %v, when the transaction was over", late)
+	}
 	t.Logf("a switch that waited for a transaction of %v: %.0f ms without writes", length, record.BlackoutMS)
 	if failures := l.work.Failures(l.work.Span()); len(failures) > 0 {
 		t.Errorf("%d client errors, first: %v", len(failures), failures[0].Err)

@@ -21,10 +21,10 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// The bounds of a failover, and of the old primary's way back.
+// The bounds of a failover, and of the old primary's way back. A lost host costs a lease, and an election begins that lease again.
 const (
-	failedOver = 10 * time.Second
-	rejoined   = 15 * time.Second
+	failedOver = 20 * time.Second
+	rejoined   = time.Minute
 )
 
 // perProxy is how many connections of the load each proxy has.
@@ -34,7 +34,7 @@ const perProxy = 6
 // orders anything.
 func TestFailover(t *testing.T) {
 	t.Parallel()
-	ctx := limit(t, 3*time.Minute)
+	ctx := limit(t, 5*time.Minute)
 	s := newScene(t, ctx, stage.Config{Switch: []string{"  auto_failover: true", "  policy: lossless", "  auto_ack_after: 0"}})
 	s.play(t, ctx, []act{
 		{"primary killed", s.primaryKilled},

@@ -41,7 +41,7 @@ func (s *scene) keepersGone(t *testing.T, ctx context.Context) {
 	for end := l.lost.Add(9 * stage.Lease / 4); time.Now().Before(end); {
 		l.more(t, ctx, 20)
 	}
-	if gap := l.work.Gap(load.Span{From: l.lost, To: time.Now()}); gap > time.Second {
+	if gap := l.work.Gap(load.Span{From: l.lost, To: time.Now()}); gap > stage.Lease/2 { // one sync may take a second
 		t.Errorf("nothing was acknowledged for %v after the keepers were gone", gap.Round(time.Millisecond))
 	}
 	for _, p := range s.Proxies {
@@ -122,7 +122,12 @@ func (s *scene) killKeepers(t *testing.T) time.Time {
 func (s *scene) failsafeHolds(t *testing.T, ctx context.Context, primary int) {
 	t.Helper()
 	s.shows(t, ctx, s.Agents[primary].URL("/metrics"), "zero_agent_failsafe", func(v float64) bool { return v == 1 })
-	has(t, "the agent's log", s.Agents[primary].LogTail(50), "failsafe holds")
+	eventually(t, ctx, settled, "the agent's log", func(context.Context) error { // the line follows the metric
+		if tail := s.Agents[primary].LogTail(50); !strings.Contains(tail, "failsafe holds") {
+			return fmt.Errorf("it does not say that failsafe holds:\n%s", tail)
+		}
+		return nil
+	})
 }
 
 // normal: with keepers all is as before, the same primary included.

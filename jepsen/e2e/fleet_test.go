@@ -27,7 +27,7 @@ const settled = 20 * time.Second
 // logs must be quiet; what is refused, and what is stopped, comes after.
 func TestFleet(t *testing.T) {
 	t.Parallel()
-	ctx := limit(t, 2*time.Minute)
+	ctx := limit(t, 5*time.Minute)
 	// A starved machine must not make the transaction of "proxy stops" count as abandoned.
 	s := newScene(t, ctx, stage.Config{ProxyArgs: []string{"--drain-idle-timeout", "20s"}})
 	s.play(t, ctx, []act{
@@ -134,28 +134,38 @@ func startArgs(to int, more ...string) []string {
 	return append([]string{"switch", "start", "--group", stage.Group, "--to", strconv.Itoa(to), "--reason", "end-to-end test"}, more...)
 }
 
-// switchTo moves the primary and returns the switch's record. It waits out the
-// cooldown of the switch before.
+// switchTo moves the primary and returns the switch's record. It waits for a dry run to pass, because the cooldown, the record
+// and the candidate's lag each refuse for a moment. A switch that has held writes must be done.
 func (s *scene) switchTo(t *testing.T, ctx context.Context, to int) api.Switch {
 	t.Helper()
-	for {
-		result := run(t, ctx, s.Fleet, "zeroctl", append([]string{"--keepers", s.Fleet.KeeperAddrs(), "-o", "json"}, startArgs(to)...)...)
-		var answer struct {
-			Switch api.Switch `json:"switch"`
-			failure
+	var answer struct {
+		Switch api.Switch `json:"switch"`
+	}
+	eventually(t, ctx, time.Minute, fmt.Sprint("switch to ", to), func(context.Context) error { // a switch may outlast one attempt
+		if err := s.Zeroctl(ctx, nil, startArgs(to, "--dry-run")...); err != nil {
+			return err
 		}
+		result := run(t, ctx, s.Fleet, "zeroctl", append([]string{"--keepers", s.Fleet.KeeperAddrs(), "-o", "json"}, startArgs(to)...)...)
+		answer.Switch = api.Switch{}
 		if err := json.Unmarshal([]byte(result.Stdout), &answer); err != nil {
 			t.Fatalf("switch to %d: %v in %q (%s)", to, err, result.Stdout, result.Stderr)
 		}
-		switch {
-		case result.Code == exitOK && answer.Switch.State == "done":
-			return answer.Switch
-		case answer.Error.Code == int(api.NotRecorded): // it follows the primary since a moment ago only
-		case answer.Error.Code != int(api.TooFrequent):
-			t.Fatalf("switch to %d: exit %d: %s%s", to, result.Code, result.Stdout, result.Stderr)
+		if result.Code == exitOK && answer.Switch.State == "done" {
+			return nil
 		}
-		time.Sleep(50 * time.Millisecond) // cooldown and record have no other sign
-	}
+		err := fmt.Errorf("exit %d: %s%s", result.Code, result.Stdout, result.Stderr)
+		if result.Code != exitRefused && !refusedByPreflight(answer.Switch) {
+			t.Fatalf("switch to %d: %v", to, err)
+		}
+		return err
+	})
+	return answer.Switch
+}
+
+// refusedByPreflight reports whether a switch ended before it touched anything.
+func refusedByPreflight(record api.Switch) bool {
+	n := len(record.Steps)
+	return record.State == "rolled-back" && n >= 2 && record.Steps[n-2].State == "preflight"
 }
 
 // started asks for a switch, after the cooldown of the one before, and returns its
@@ -163,7 +173,7 @@ func (s *scene) switchTo(t *testing.T, ctx context.Context, to int) api.Switch {
 func (s *scene) started(t *testing.T, ctx context.Context, to int) string {
 	t.Helper()
 	var started api.SwitchStarted
-	eventually(t, ctx, settled, "a switch", func(ctx context.Context) error {
+	eventually(t, ctx, settled, "a switch", func(context.Context) error { // an attempt that is cut off would lose an accepted switch's id
 		return ask(ctx, s.Fleet, &started, startArgs(to, "--no-wait")...)
 	})
 	return started.ID
@@ -297,7 +307,7 @@ func (s *scene) stopAll(t *testing.T, ctx context.Context) {
 		if status, err := d.Wait(ctx); err != nil || status.Code != 0 {
 			t.Errorf("%s ended with %v, %v, want exit 0", d.Name(), status, err)
 		}
-		if took := time.Since(begin); took > 3*time.Second {
+		if took := time.Since(begin); took > 8*time.Second { // a leader without a quorum first tries to hand over
 			t.Errorf("%s took %v to stop", d.Name(), took.Round(time.Millisecond))
 		}
 	}

@@ -33,7 +33,7 @@ func TestGuard(t *testing.T) {
 		return
 	}
 	for _, a := range s.Agents {
-		eventually(t, ctx, time.Second, "no guard of "+a.Name()+" is left", func(context.Context) error { return guards(a, 0) })
+		eventually(t, ctx, settled, "no guard of "+a.Name()+" is left", func(context.Context) error { return guards(a, 0) })
 	}
 }
 
@@ -99,7 +99,7 @@ func (s *scene) primarysAgentKilled(t *testing.T, ctx context.Context) {
 		t.Fatal(err)
 	}
 	s.readOnlyWithin(t, ctx, old, killed)
-	eventually(t, ctx, time.Second, "the guard has ended", func(context.Context) error { return guards(s.Agents[old], 0) })
+	eventually(t, ctx, settled, "the guard has ended", func(context.Context) error { return guards(s.Agents[old], 0) })
 	// Replicas still hear the old primary. That nobody can write is what counts.
 	eventually(t, ctx, settled, "another primary", func(ctx context.Context) error {
 		if s.group(t, ctx).Writable == old {

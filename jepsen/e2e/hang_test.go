@@ -17,8 +17,8 @@ import (
 // than parts that are gone.
 func TestHangs(t *testing.T) {
 	t.Parallel()
-	ctx := limit(t, 2*time.Minute)
-	s := newScene(t, ctx, stage.Config{})
+	ctx := limit(t, 5*time.Minute)
+	s := newScene(t, ctx, stage.Config{Drain: 6 * time.Second}) // an agent restarts within one drain
 	s.play(t, ctx, []act{
 		{"candidate's agent away", s.agentAway},
 		{"candidate's agent restarted in a switch", s.agentRestarted},
@@ -76,8 +76,8 @@ func (s *scene) agentAway(t *testing.T, ctx context.Context) {
 func (s *scene) agentRestarted(t *testing.T, ctx context.Context) {
 	d := s.holdSwitch(t, ctx, "forgotten")
 	agent := s.Agents[1]
-	eventually(t, ctx, time.Second, "the candidate is prepared", func(context.Context) error {
-		if !strings.Contains(agent.LogTail(5), "prepared") {
+	eventually(t, ctx, settled, "the candidate is prepared", func(context.Context) error {
+		if !strings.Contains(agent.LogTail(50), "prepared") {
 			return errors.New("not yet")
 		}
 		return nil

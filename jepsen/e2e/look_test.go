@@ -21,13 +21,16 @@ import (
 
 // endpoints: every daemon answers people and monitors.
 func (s *scene) endpoints(t *testing.T, ctx context.Context) {
-	page := func(url string, want int) string {
+	page := func(url string, want int) (text string) {
 		t.Helper()
-		status, body, err := fleet.Get(ctx, url)
-		if err != nil || status != want {
-			t.Errorf("%s: %d, %v, want %d: %s", url, status, err, want, body)
-		}
-		return string(body)
+		eventually(t, ctx, settled, url, func(ctx context.Context) error { // a keeper is not ready during an election
+			status, body, err := fleet.Get(ctx, url)
+			if text = string(body); err == nil && status != want {
+				err = fmt.Errorf("status %d, want %d: %s", status, want, body)
+			}
+			return err
+		})
+		return text
 	}
 	daemon := func(name string, url func(string) string, metrics ...string) {
 		t.Helper()
@@ -47,20 +50,25 @@ func (s *scene) endpoints(t *testing.T, ctx context.Context) {
 			page(url("/nothing"), http.StatusNotFound)
 		}
 	}
-	leaders := 0
 	for _, k := range s.Keepers {
 		daemon(k.Name(), k.URL, "zero_transport_connections ", "zero_transport_updates_total ", "zero_cluster_")
-		status, _, err := fleet.Get(ctx, k.URL("/leaderz"))
-		switch {
-		case err == nil && status == http.StatusOK:
-			leaders++
-		case err != nil || status != http.StatusServiceUnavailable:
-			t.Errorf("%s /leaderz: %d, %v", k.Name(), status, err)
+	}
+	eventually(t, ctx, settled, "/leaderz", func(ctx context.Context) error {
+		leaders := 0
+		for _, k := range s.Keepers {
+			status, _, err := fleet.Get(ctx, k.URL("/leaderz"))
+			switch {
+			case err == nil && status == http.StatusOK:
+				leaders++
+			case err != nil || status != http.StatusServiceUnavailable:
+				return fmt.Errorf("%s: %d, %v", k.Name(), status, err)
+			}
 		}
-	}
-	if leaders != 1 {
-		t.Errorf("%d keepers say at /leaderz that they lead", leaders)
-	}
+		if leaders != 1 {
+			return fmt.Errorf("%d keepers say that they lead", leaders)
+		}
+		return nil
+	})
 	for _, p := range s.Proxies {
 		daemon(p.Name(), p.URL, "zero_proxy_group_open{", "zero_proxy_group_in_flight{", "zero_proxy_group_held{", "zero_proxy_client_connections ")
 	}

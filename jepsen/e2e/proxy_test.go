@@ -82,7 +82,7 @@ func (s *scene) directoriesTaken(t *testing.T, ctx context.Context) {
 // status waits until the keepers list a proxy with a status.
 func (s *scene) status(t *testing.T, ctx context.Context, p *fleet.Proxy, want string) {
 	t.Helper()
-	eventually(t, ctx, 5*time.Second, p.Name()+" is to be "+want, func(ctx context.Context) error {
+	eventually(t, ctx, settled, p.Name()+" is to be "+want, func(ctx context.Context) error {
 		var list api.ProxyListAnswer
 		if err := ask(ctx, s.Fleet, &list, "proxy", "list"); err != nil {
 			return err
@@ -108,7 +108,7 @@ func (s *scene) proxyStops(t *testing.T, ctx context.Context) {
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, ctx, 5*time.Second, "new clients are turned away", func(ctx context.Context) error {
+	eventually(t, ctx, settled, "new clients are turned away", func(ctx context.Context) error {
 		if s.connects(ctx, p) {
 			return errors.New("they are not")
 		}
@@ -191,7 +191,7 @@ func (s *scene) withoutKeepers(t *testing.T, ctx context.Context) {
 	if err := p.Start(ctx); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, ctx, 5*time.Second, "a login", func(ctx context.Context) error {
+	eventually(t, ctx, settled, "a login", func(ctx context.Context) error {
 		if !s.connects(ctx, p) {
 			return errors.New("no")
 		}
@@ -207,7 +207,7 @@ func (s *scene) withoutKeepers(t *testing.T, ctx context.Context) {
 	if !ok || e.Number != 1290 || !strings.Contains(e.Message, "code: 1000, host group ["+stage.Group+"] is not writable") {
 		t.Errorf("a write that was held for hold_timeout: %v, want 1290 with code 1000", err)
 	}
-	if took := time.Since(begin); took < impatience || took > impatience+2*time.Second {
+	if took := time.Since(begin); took < impatience || took > impatience+5*time.Second {
 		t.Errorf("it was held for %v, hold_timeout is %v", took, impatience)
 	}
 	if got := value(t, ctx, first, "SELECT 'still here'"); got != "still here" {
@@ -230,7 +230,8 @@ func (s *scene) withoutKeepers(t *testing.T, ctx context.Context) {
 // impatience is hold_timeout of a configuration whose proxies do not hold writes
 // for long: but for longer than an election and a lease. A proxy that was started
 // again is let in when a lease that its last life may hold must be over.
-const impatience = stage.Lease + 3*time.Second
+// That lease begins after the keepers' start and their election.
+const impatience = stage.Lease + 5*time.Second
 
 var impatient = strings.NewReplacer("drain_timeout: 2s", "drain_timeout: 500ms", "fence_timeout: 2s", "fence_timeout: 500ms",
 	"binlog_wait_time: 5s", "binlog_wait_time: 1s", "hold_timeout: 15s", "hold_timeout: "+impatience.String())

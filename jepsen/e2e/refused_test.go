@@ -60,7 +60,8 @@ func (s *scene) switchesRefused(t *testing.T, ctx context.Context) {
 func (s *scene) oneOfMany(t *testing.T, ctx context.Context) {
 	t.Helper()
 	s.switchTo(t, ctx, 0)
-	eventually(t, ctx, settled, "a switch", func(ctx context.Context) error {
+	s.healthy(t, ctx)                                                     // the old primary is a candidate only once it is recorded
+	eventually(t, ctx, settled, "a switch", func(context.Context) error { // a switch may outlast one attempt
 		codes := atOnce(ctx, s.Fleet, startArgs(1), startArgs(2), startArgs(1), startArgs(2))
 		switch done, refused := codes[exitOK], codes[exitRefused]; {
 		case refused == 4:
@@ -210,7 +211,7 @@ func (s *scene) holdSwitch(t *testing.T, ctx context.Context, note string) *held
 func (s *scene) gauge(t *testing.T, ctx context.Context, metric string, wanted func() int) {
 	t.Helper()
 	value := regexp.MustCompile(`(?m)^` + metric + `\{host_group="` + stage.Group + `"[^}]*\} (\d+)$`)
-	eventually(t, ctx, 5*time.Second, metric, func(ctx context.Context) error {
+	eventually(t, ctx, settled, metric, func(ctx context.Context) error {
 		sum := 0
 		for _, p := range s.Proxies {
 			_, body, err := fleet.Get(ctx, p.URL("/metrics"))

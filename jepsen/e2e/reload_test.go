@@ -102,10 +102,7 @@ func TestReload(t *testing.T) {
 	succeeds(t, during.Wait())
 	if sw := s.reaches(t, ctx, time.Minute, id, over); sw.State != "done" {
 		t.Logf("the reload outlasted the drain: %s", sw.Error) // on a starved machine
-		// The preflight refuses until a heartbeat reports the transaction's end.
-		eventually(t, ctx, time.Minute, "another switch", func(ctx context.Context) error {
-			return s.Zeroctl(ctx, nil, startArgs((from+1)%len(s.Servers))...)
-		})
+		s.switchTo(t, ctx, (from+1)%len(s.Servers))
 	}
 	for _, conn := range []*sql.Conn{first, second, s.client(t, ctx, p)} {
 		do(t, ctx, conn, insert("old"))

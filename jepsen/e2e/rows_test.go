@@ -18,7 +18,7 @@ import (
 // TestAcknowledgedRows (R28, R29): a stranger acknowledges, and a primary returns with less than it had.
 func TestAcknowledgedRows(t *testing.T) {
 	t.Parallel()
-	ctx := limit(t, 4*time.Minute)
+	ctx := limit(t, 8*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1})
 	s.notes(t, ctx)
 	s.play(t, ctx, []act{
@@ -65,7 +65,7 @@ func (s *scene) complains(t *testing.T, ctx context.Context, parts ...string) (t
 // refuses repeats a command until the keepers refuse it for that reason. The command must never succeed.
 func (s *scene) refuses(t *testing.T, ctx context.Context, reason string, args ...string) {
 	t.Helper()
-	eventually(t, ctx, settled, "the refusal", func(ctx context.Context) error {
+	eventually(t, ctx, settled, "the refusal", func(context.Context) error { // a failover may outlast one attempt
 		result, err := s.Fleet.Zeroctl(ctx, args...)
 		if err == nil && result.Code == exitOK {
 			t.Fatalf("%v succeeded: %s", args, result.Stdout)
@@ -107,7 +107,7 @@ func (s *scene) strangerAcknowledges(t *testing.T, ctx context.Context) {
 	s.complains(t, ctx, name+" acknowledges writes", "rpl_semi_sync_slave_enabled=0")
 
 	succeeds(t, primary.Kill())
-	s.ctl(t, ctx, exitOK, "leader", "transfer")
+	transferLeadership(t, ctx, s.Fleet)
 	s.refuses(t, ctx, name+" acknowledged writes outside the record", failOver...)
 
 	s.startServer(t, ctx, 0)
@@ -171,7 +171,9 @@ func (s *scene) returnsOlder(t *testing.T, ctx context.Context, note string) (ol
 // failsOverByHand waits out the cooldown, and wants a lossless failover.
 func (s *scene) failsOverByHand(t *testing.T, ctx context.Context) {
 	t.Helper()
-	eventually(t, ctx, settled, "the failover", func(ctx context.Context) error { return s.Zeroctl(ctx, nil, failOver...) })
+	eventually(t, ctx, settled, "the failover", func(context.Context) error { // after an attempt that is cut off, the next would fail over again
+		return s.Zeroctl(ctx, nil, failOver...)
+	})
 	if record, err := s.record(ctx, s.group(t, ctx).LastSwitch); err != nil || record.MayBeLost != "" {
 		t.Fatalf("may be lost: %q, %v", record.MayBeLost, err)
 	}
@@ -179,7 +181,7 @@ func (s *scene) failsOverByHand(t *testing.T, ctx context.Context) {
 
 func (s *scene) olderImage(t *testing.T, ctx context.Context) {
 	old := s.returnsOlder(t, ctx, "image")
-	s.ctl(t, ctx, exitOK, "leader", "transfer")
+	transferLeadership(t, ctx, s.Fleet)
 	if text := s.complains(t, ctx, "was restarted without"); strings.Contains(text, "rebuild") {
 		t.Errorf("status blames the good copies:\n%s", text)
 	}

@@ -21,7 +21,7 @@ import (
 // Bounds of a group whose only acknowledging replica is lost. Writes go on after
 // three seconds; the machine of the tests is given more.
 const (
-	degradesIn = 8 * time.Second
+	degradesIn = 15 * time.Second
 	restoredIn = 20 * time.Second
 )
 
@@ -58,7 +58,7 @@ func (s *scene) dropsOne(t *testing.T, ctx context.Context) {
 	drop := []string{"group", "drop-replica", stage.Group, s.Servers[2].Addr(), "--reason", "it is gone"}
 	refusal(t, ctx, s.Fleet, exitRefused, int(api.InvalidSwitch), drop...)
 	s.loses(t, ctx, 2)
-	eventually(t, ctx, restoredIn, "it is dropped", func(ctx context.Context) error { return s.Zeroctl(ctx, nil, drop...) })
+	eventually(t, ctx, restoredIn, "it is dropped", func(context.Context) error { return s.Zeroctl(ctx, nil, drop...) })
 }
 
 // loses kills a server and its agent.

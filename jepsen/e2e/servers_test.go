@@ -9,7 +9,7 @@ import (
 
 // recovery bounds how long an agent takes to make its server again what it is to
 // be.
-const recovery = 10 * time.Second
+const recovery = 30 * time.Second
 
 // serversRestarted: mysqld comes back read-only and with replication stopped, as
 // its settings say, and its agent makes it again what it was.

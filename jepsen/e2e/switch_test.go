@@ -1,16 +1,17 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/stage"
@@ -37,7 +38,7 @@ func (s *scene) switchUnderClients(t *testing.T, ctx context.Context) {
 	idle := s.openSession(t, ctx, s.Proxies[0])
 	cli := s.startCLI(t, ctx, s.Proxies[1])
 	bench := s.benchStart(t, ctx, s.Proxies[0])
-	eventually(t, ctx, 10*time.Second, "the load", func(ctx context.Context) error {
+	eventually(t, ctx, settled, "the load", func(ctx context.Context) error {
 		return s.benchThreadsAt(ctx, s.Servers[0])
 	})
 	var switches []api.Switch
@@ -51,6 +52,7 @@ func (s *scene) switchUnderClients(t *testing.T, ctx context.Context) {
 	if !bench.Running() {
 		t.Errorf("sysbench ended before the second switch did: this shows nothing")
 	}
+	succeeds(t, os.WriteFile(filepath.Join(bench.Dir(), benchEnough), nil, 0o600))
 	cli.more(t, 5)
 	cli.end(t)
 	s.benchVerdict(t, ctx, bench)
@@ -82,9 +84,14 @@ func (s *scene) benchPrepare(t *testing.T, ctx context.Context) {
 	}
 }
 
+// benchEnough is the file after which no further run of sysbench begins.
+const benchEnough = "enough"
+
+// benchStart repeats sysbench's run, because two switches on a busy machine may outlast one.
 func (s *scene) benchStart(t *testing.T, ctx context.Context, p *fleet.Proxy) *fleet.Proc {
 	t.Helper()
-	bench, err := s.Fleet.NewProc(fleet.ProcConfig{Name: "sysbench", Path: "sysbench", Args: s.benchArgs(t, p, "run")})
+	again := []string{"-c", `until [ -e ` + benchEnough + ` ]; do sysbench "$@" || exit; done`, "sh"}
+	bench, err := s.Fleet.NewProc(fleet.ProcConfig{Name: "sysbench", Path: "sh", Args: append(again, s.benchArgs(t, p, "run")...)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,11 +133,12 @@ func (s *scene) benchVerdict(t *testing.T, ctx context.Context, bench *fleet.Pro
 	if err != nil {
 		t.Fatal(err)
 	}
-	number := func(pattern *regexp.Regexp) string {
-		if m := pattern.FindSubmatch(output); m != nil {
-			return string(m[1])
+	number := func(pattern *regexp.Regexp) string { // of all runs; equal numbers count once
+		var all []string
+		for _, m := range pattern.FindAllSubmatch(output, -1) {
+			all = append(all, string(m[1]))
 		}
-		return "none"
+		return cmp.Or(strings.Join(slices.Compact(all), ", "), "none")
 	}
 	t.Logf("sysbench: %s transactions, the longest %s ms", number(transactions), number(maxLatency))
 	if status.Code != 0 || number(ignoredErrors) != "0" || number(reconnects) != "0" || number(transactions) == "0" {
