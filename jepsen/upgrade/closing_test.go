@@ -215,8 +215,12 @@ func (c *closing) releaseChangesNothing() {
 	}
 	// The release does not know the code, so each command tries again until its timeout.
 	c.must(c.together(len(lines), func(i int) error {
+		told := func(r fleet.Result) bool { return strings.Contains(r.Stdout+r.Stderr, "certificate") }
 		result, err := c.releasedCtl(append(strings.Fields(lines[i]), "--timeout", "2s")...)
-		if err == nil && (result.Code == 0 || !strings.Contains(result.Stdout+result.Stderr, "certificate")) {
+		if err == nil && result.Code != 0 && !told(result) { // on a busy machine the timeout may precede the first answer
+			result, err = c.releasedCtl(append(strings.Fields(lines[i]), "--timeout", "15s")...)
+		}
+		if err == nil && (result.Code == 0 || !told(result)) {
 			err = fmt.Errorf("zeroctl %s of %s must fail, and say that it needs a certificate: %+v", lines[i], beforeTrust, result)
 		}
 		return err

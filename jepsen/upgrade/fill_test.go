@@ -156,7 +156,9 @@ func (s *site) addRows() {
 }
 
 func (s *site) switchTo(i int) {
-	s.ctl("switch", "start", "--group", stage.Group, "--to", fmt.Sprint(i), "--reason", "a drill")
+	start := []string{"switch", "start", "--group", stage.Group, "--to", fmt.Sprint(i), "--reason", "a drill"}
+	s.eventually("a dry run passes", func() error { return s.Zeroctl(s.ctx, nil, append(start, "--dry-run")...) }) // the candidate may lag
+	s.ctl(start...)
 	s.eventually("the old primary is a recorded replica", func() error {
 		var answer struct{ Groups []api.Group }
 		err := s.ask(&answer, "group", "show", stage.Group)

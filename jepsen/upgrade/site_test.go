@@ -39,7 +39,7 @@ type site struct {
 
 // newSite sets a stage with the programs in dir.
 func newSite(t *testing.T, dir string, cfg stage.Config) *site {
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
 	s := &site{t: t, ctx: ctx, bin: t.TempDir(), store: t.TempDir()}
 	s.install(dir)

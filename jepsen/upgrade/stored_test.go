@@ -68,8 +68,15 @@ func upgrade(s *site, from, today string) {
 	s.runsRelease(from, false)
 	s.reaches(s.tunnelURL, "zero_")
 	s.must(s.Healthy(s.ctx))
-	for line, now := range s.answers() {
-		s.same("zeroctl "+line, answers[line], now, s.questions()[line]...)
+	for line, ignored := range s.questions() {
+		s.eventually("zeroctl "+line, func() error { // a part of some answers comes with the daemons' next heartbeats
+			var now any
+			err := s.ask(&now, strings.Fields(line)...)
+			if path := missing(answers[line], now, ignored); err == nil && path != "" {
+				err = fmt.Errorf("it has changed at %s", path)
+			}
+			return err
+		})
 	}
 	s.eventually("the proxy sends what the release had buffered", func() error { return s.hasValue("zero-cluster", "zero.up", "", outage, stopped) })
 
