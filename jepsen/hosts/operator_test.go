@@ -61,7 +61,7 @@ func (o *operator) eventually(d time.Duration, what string, fn func(ctx context.
 }
 
 // group is what zeroctl says of the host group.
-type group struct{ Primary, LastSwitch string }
+type group struct{ Primary, OpenSwitch, LastSwitch string }
 
 func (o *operator) group(ctx context.Context) (group, error) {
 	out, err := o.lab.Run(ctx, "ops", "zeroctl group list -o json")
@@ -99,8 +99,8 @@ func (o *operator) lose(do func(primary string)) {
 	do(o.primary())
 	var now group
 	o.eventually(failoverWithin, "a failover away from "+before.Primary, func(ctx context.Context) (err error) {
-		if now, err = o.group(ctx); err == nil && (now.Primary == "" || now.Primary == before.Primary || now.LastSwitch == before.LastSwitch) {
-			err = fmt.Errorf("the primary is %q, the last switch %q", now.Primary, now.LastSwitch)
+		if now, err = o.group(ctx); err == nil && (now.Primary == "" || now.Primary == before.Primary || now.OpenSwitch != "" || now.LastSwitch == before.LastSwitch) {
+			err = fmt.Errorf("the primary is %q, the open switch %q, the last %q", now.Primary, now.OpenSwitch, now.LastSwitch)
 		}
 		return err
 	})
