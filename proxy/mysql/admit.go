@@ -209,6 +209,10 @@ func (s *session) pause(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+	done() // a KILL QUERY finds this wait until now, also after the select
+	if why := context.Cause(ctx); errors.Is(why, errQueryKilled) {
+		return why
+	}
 	if link.Gone(s.client.Net) {
 		return errClientGone
 	}

@@ -2,12 +2,16 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
 
@@ -77,6 +81,28 @@ func TestKilledWhileHeld(t *testing.T) {
 		t.Errorf("the victim was told %+v", r)
 	}
 	victim.dropped()
+}
+
+// TestKillAtTheEndOfAPause: the KILL QUERY finds a wait that is over, but that the session has not yet left.
+func TestKillAtTheEndOfAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, err := gate.New("main", gate.Config{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, _, _ := fuzzSession(nil, rawCaps)
+		s.group.Gate = g
+		ended := make(chan error)
+		go func() { ended <- s.pause(t.Context(), time.Hour) }()
+		synctest.Wait()
+		s.mu.Lock()
+		g.Close() // any change of the gate ends the pause
+		s.wait(errQueryKilled)
+		s.mu.Unlock()
+		if err := <-ended; !errors.Is(err, errQueryKilled) {
+			t.Errorf("the pause ended with %v", err)
+		}
+	})
 }
 
 // TestKillOfAnIDThatMayBeTheServers: a server that has counted connections up to the proxy's ids has threads that look
