@@ -182,5 +182,9 @@ func TestBrokenTLS(t *testing.T) {
 			}
 		})
 	}
+	eventually(t, "the sessions end", func() bool { return p.Stats().Connections == 0 })
+	p.mu.Lock()
+	p.cfg.Handshake = time.Minute // a good login can take longer on a busy machine
+	p.mu.Unlock()
 	raw(t, p.addr, rawCaps).must("DO 1")
 }

@@ -51,8 +51,10 @@ func TestDeadClientsStatementIsAbandoned(t *testing.T) {
 		c.l.Net.Close()
 	}
 	eventually(t, "the sessions end", func() bool { return p.Stats().Connections+encrypted.Stats().Connections == 0 })
-	if alters, reads := b.running(t, "ALTER"), b.running(t, "SELECT * FROM shop.des"); alters != "0" || reads != "0" || p.Stats().Retries != 0 {
-		t.Errorf("%s ALTERs and %s reads still wait, after %d retries", alters, reads, p.Stats().Retries)
+	// The server answers before it clears a statement from its list.
+	eventually(t, "nothing waits", func() bool { return b.running(t, "ALTER") == "0" && b.running(t, "SELECT * FROM shop.des") == "0" })
+	if n := p.Stats().Retries; n != 0 {
+		t.Errorf("%d retries", n)
 	}
 	locker.must("UNLOCK TABLES")
 	if n := locker.must("SELECT id, note, deserted.* FROM deserted").columns; n != 4 {

@@ -114,6 +114,15 @@ func (s *mariadb) scalar(t *testing.T, query string, args ...any) string {
 	return v.String
 }
 
+// lockTable makes an empty table in shop. Statements on that table wait until unlock is called.
+func (s *mariadb) lockTable(t *testing.T, name string) (unlock func()) {
+	t.Helper()
+	locker := raw(t, s.addr, rawCaps)
+	locker.must("CREATE OR REPLACE TABLE " + name + " (a INT)")
+	locker.must("LOCK TABLES " + name + " WRITE")
+	return func() { locker.must("UNLOCK TABLES") }
+}
+
 // directory is a Directory for tests.
 type directory struct {
 	mu     sync.Mutex
@@ -168,7 +177,7 @@ func newProxy(t testing.TB, a string, change ...func(*Config)) *testProxy {
 	if onMySQL(t) {
 		p.dir.groups["main"] = Group{Name: "main", Gate: g, Flavor: api.FlavorMySQL, User: "probe", Password: "probe"}
 	}
-	cfg := Config{Directory: p.dir, SweepInterval: 20 * time.Millisecond}
+	cfg := Config{Directory: p.dir, SweepInterval: 20 * time.Millisecond, Dialer: Dialer{Timeout: 15 * time.Second}}
 	if os.Getenv("ZERO_TEST_LOG") != "" {
 		cfg.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.Debug})
 	}

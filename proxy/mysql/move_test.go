@@ -410,12 +410,14 @@ func TestReadIsRepeated(t *testing.T) {
 	c := p.conn(t)
 	mustExec(t, c, "SET @x = 5")
 	id := one(t, c, "SELECT CONNECTION_ID()")
+	unlock := a.lockTable(t, "awaited")
 	done := make(chan string, 1)
-	go func() { done <- one(t, c, "SELECT @x, SLEEP(1)") }()
+	go func() { done <- one(t, c, "SELECT @x, COUNT(*) FROM awaited") }()
 	eventually(t, "the query runs", func() bool {
-		return a.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE id = ? AND info LIKE '%SLEEP%'", id) == "1"
+		return a.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE id = ? AND info LIKE '%awaited'", id) == "1"
 	})
 	relay.cut()
+	unlock()
 	if got := <-done; got != "5|0" {
 		t.Errorf("got %s", got)
 	}

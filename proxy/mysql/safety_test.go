@@ -17,20 +17,21 @@ func TestOKOfAReplacedPrimaryIsNotRelayed(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			p := newProxy(t, a.addr)
 			c := raw(t, p.addr, rawCaps)
-			c.must("CREATE OR REPLACE TABLE replaced (id INT AUTO_INCREMENT PRIMARY KEY, a INT)")
-			query := "INSERT INTO replaced (a) SELECT SLEEP(0.3)"
+			unlock := a.lockTable(t, "replaced")
+			query := "INSERT INTO replaced VALUES (1)"
 			switch mode {
 			case "commit":
 				c.must("BEGIN")
 			case "rows":
 				onlyMariaDB(t, "RETURNING")
-				query = "INSERT INTO replaced (a) SELECT SLEEP(0.3) RETURNING id"
+				query += " RETURNING a"
 			}
 			c.send(packet.ComQuery, []byte(query)...)
 			eventually(t, "the write runs", func() bool {
 				return a.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'INSERT INTO replaced%'") == "1"
 			})
 			if mode == "commit" {
+				unlock()
 				if r := c.result(); r.err != nil {
 					t.Fatal(r.err)
 				}
@@ -41,6 +42,8 @@ func TestOKOfAReplacedPrimaryIsNotRelayed(t *testing.T) {
 			}
 			if mode == "commit" {
 				c.send(packet.ComQuery, []byte("COMMIT")...)
+			} else {
+				unlock()
 			}
 			code, want := uint16(packet.CodeOutcomeUnknown), "outcome unknown"
 			if mode == "commit" { // it was not even sent

@@ -320,9 +320,8 @@ func TestCommandLineClient(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = sleeper.Wait() // it ends with or without an error, depending on its mind
-	if running() {
-		t.Errorf("the query still runs after Ctrl-C; the client said %s", said.String())
-	}
+	// The server answers before it clears the statement from its list.
+	eventually(t, "the query ends after Ctrl-C; the client said "+said.String(), func() bool { return !running() })
 }
 
 func TestShutdownIsGraceful(t *testing.T) {
@@ -334,14 +333,17 @@ func TestShutdownIsGraceful(t *testing.T) {
 	busy := raw(t, p.addr, rawCaps)
 	busy.must("BEGIN")
 	running := raw(t, p.addr, rawCaps)
-	running.send(packet.ComQuery, []byte("SELECT SLEEP(0.3)")...)
+	unlock := a.lockTable(t, "awaited")
+	running.send(packet.ComQuery, []byte("SELECT COUNT(*) FROM awaited")...)
 	eventually(t, "the query runs", func() bool {
-		return a.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE info = 'SELECT SLEEP(0.3)'") == "1"
+		return a.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE info = 'SELECT COUNT(*) FROM awaited'") == "1"
 	})
 	done := make(chan error, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	go func() { done <- p.Shutdown(ctx) }()
+	eventually(t, "the shutdown has reached the query", func() bool { return p.session(running.id).stopped() == stopDrain })
+	unlock()
 	idle.dropped()
 	if r := running.result(); r.err != nil || len(r.rows) != 1 {
 		t.Errorf("a running query was cut off: %+v", r)
@@ -368,9 +370,12 @@ func TestShutdownIsGraceful(t *testing.T) {
 	held := raw(t, p.addr, rawCaps)
 	held.send(packet.ComQuery, []byte("CREATE TABLE never (a INT)")...)
 	eventually(t, "held", func() bool { n, _ := p.gate.Held(); return n == 1 })
-	ctx, cancel = context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	if err := p.Shutdown(ctx); err == nil || !strings.Contains(err.Error(), "1 sessions") || !errors.Is(err, context.DeadlineExceeded) {
+	ctx, expire := context.WithCancelCause(t.Context())
+	defer expire(nil)
+	go func() { done <- p.Shutdown(ctx) }()
+	eventually(t, "only the transaction is left", func() bool { return p.Stats().Connections == 1 })
+	expire(context.DeadlineExceeded)
+	if err := <-done; err == nil || !strings.Contains(err.Error(), "1 sessions") || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Shutdown with a transaction that does not end: %v", err)
 	}
 	if r := held.result(); r.err == nil || r.err.Code != packet.CodeServerShutdown {
@@ -393,7 +398,9 @@ func TestSever(t *testing.T) {
 	inTx.must("BEGIN")
 	running := raw(t, p.addr, rawCaps)
 	running.send(packet.ComQuery, []byte("INSERT INTO severed SELECT SLEEP(30)")...)
-	eventually(t, "both in flight", func() bool { return p.Stats().InFlight == 2 })
+	eventually(t, "both in flight", func() bool { // a write has its ticket before it is sent
+		return p.Stats().InFlight == 2 && a.scalar(t, "SELECT COUNT(*) FROM information_schema.processlist WHERE info LIKE 'INSERT INTO severed%'") == "1"
+	})
 	p.gate.Hold()
 	if n := p.Sever("other"); n != 0 {
 		t.Errorf("severed %d of a group that has none", n)

@@ -73,9 +73,12 @@ func TestLocksThatTheQuestionTakes(t *testing.T) {
 	p := newProxy(t, a.addr)
 	c := raw(t, p.addr, rawCaps&^packet.CapNoSchema) // else no schema may be named, and nothing can be asked
 	c.must("CALL locks()")
+	idle := func() bool { idle, _ := p.resting(); return idle }
+	eventually(t, "idle", idle) // AskAhead reaches only idle sessions
 	p.gate.Hold()
 	p.AskAhead(context.Background(), "main")
-	p.open(t, a.addr) // rolled back
+	eventually(t, "asked", idle) // AskAhead waits only briefly
+	p.open(t, a.addr)            // rolled back
 	if r := c.query("SELECT 1"); r.err == nil || r.err.Code != packet.CodeConnectionKilled {
 		t.Errorf("it goes on without its lock: %+v", r)
 	}

@@ -32,6 +32,9 @@ func (s *mariadb) follow(t *testing.T, primary *mariadb, options ...string) {
 // whoever is still connected, let the replica catch up, promote, open.
 func (p *testProxy) switchTo(t *testing.T, from, to *mariadb) (blackout time.Duration) {
 	t.Helper()
+	if err := p.gate.Configure(gateConfig(60_000)); err != nil { // the promotion waits for the disk several times
+		t.Fatal(err)
+	}
 	start := time.Now()
 	p.gate.Hold()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
