@@ -54,7 +54,9 @@ func TestDrainingProlongs(t *testing.T) {
 func TestDrainOutlivesALease(t *testing.T) {
 	r := newRig(t)
 	ok(t, r.push("1.0.0", docAB))
-	r.hearAt(lease.Now(), (wayBack + 200*time.Millisecond).Milliseconds(), grant(stamp(1, api.StepIdle), 0, 0, addrA, true))
+	requested := grant(stamp(2, api.StepRequested), 0, 0, addrA, true)
+	r.hearAt(lease.Now(), 0, requested) // the disk gets the generation before the short lease begins
+	r.hearAt(lease.Now(), (wayBack + 200*time.Millisecond).Milliseconds(), requested)
 	group := r.live.Load().groups["orders"]
 	group.mu.Lock()
 	group.drainTimeout = 10 * time.Second

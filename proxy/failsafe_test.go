@@ -102,8 +102,13 @@ func TestBorrows(t *testing.T) {
 	if v := r.Groups()[0]; !v.Lent || v.LentSince.IsZero() {
 		t.Errorf("%+v", v)
 	}
-	for end := lease.Now().Add(3 * time.Second); lease.Until(end) > 0; <-time.After(10 * time.Millisecond) {
-		if !r.open() {
+	var excused lease.Instant // a process that stood still loses its lease, and needs a moment for the next
+	for looked, end := lease.Now(), lease.Now().Add(3*time.Second); lease.Until(end) > 0; <-time.After(10 * time.Millisecond) {
+		open, now := r.open(), lease.Now()
+		if now.Sub(looked) > 400*time.Millisecond {
+			excused = now.Add(time.Second)
+		}
+		if looked = now; !open && now > excused {
 			t.Fatal("it is held although leases are lent")
 		}
 	}

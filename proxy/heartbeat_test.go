@@ -269,7 +269,7 @@ func TestLossOfKeepers(t *testing.T) {
 	k.grants = []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, addrA, true)}
 	r := newRig(t)
 	k.linked(r)
-	eventually(t, "it is up", func() bool { return k.last().Status == api.StatusUp })
+	eventually(t, "it is up", func() bool { return k.last().Status == api.StatusUp && r.open() })
 
 	k.elect(-1)
 	beats := k.count(api.ProxyHeartbeat)
@@ -278,12 +278,12 @@ func TestLossOfKeepers(t *testing.T) {
 	if n := k.count(api.ProxyHeartbeat); n != beats {
 		t.Errorf("%d heartbeats were answered without a leader", n-beats)
 	}
-	r.is(addrA, true)
 	g, _ := r.LookupGroup("orders")
 	eventually(t, "writes are held", func() bool { _, open, _ := g.Gate.Current(); return !open })
-	if silence := r.Silence(); silence < 1400*time.Millisecond-200*time.Millisecond {
-		t.Errorf("held after %v", silence)
+	if left := lease.Until(g.Gate.Until()); left > 0 {
+		t.Errorf("held %v before the lease ends", left)
 	}
+	r.is(addrA, false)
 	ok(t, r.Ready()) // clients are better served by it than by none
 
 	k.stopped[0]() // the leader dies, and the other leads

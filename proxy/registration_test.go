@@ -79,7 +79,7 @@ func TestUnregisterWaits(t *testing.T) {
 	life := r.stand().life
 	done := make(chan error, 1)
 	go func() { done <- r.unregister(r.call) }()
-	eventually(t, "it is leaving", func() bool { return r.stand().leaving })
+	eventually(t, "it is leaving", func() bool { return r.stand().leaving && !r.open() })
 	// Neither an answer from before nor one that comes meanwhile opens it.
 	open := api.HeartbeatAnswer{Status: api.StatusUp, Grants: []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, addrA, true)}, LeaseMS: 30_000}
 	ok(t, r.obey(t.Context(), nil, life, lease.Now(), open))

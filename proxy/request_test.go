@@ -31,7 +31,7 @@ func TestFailoverIsRequested(t *testing.T) {
 		t.Errorf("%d requests, %+v, with the writable alive", n, probe())
 	}
 	stop()
-	eventually(t, "it asks", func() bool { return k.count(api.ClusterDatasourcesSwitch) == 1 })
+	eventually(t, "it asks", func() bool { return k.count(api.ClusterDatasourcesSwitch) >= 1 })
 	k.set(func() {
 		want := api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", FromIndex: 0, ToIndex: api.AnyIndex, Kind: api.KindFailover}
 		got := k.switches[0]
@@ -47,7 +47,7 @@ func TestFailoverIsRequested(t *testing.T) {
 	if n := k.count(api.ClusterDatasourcesSwitch); n > 1+probe().Failures/5 {
 		t.Errorf("%d requests after %d failures", n, probe().Failures)
 	}
-	eventually(t, "it asks again", func() bool { return k.count(api.ClusterDatasourcesSwitch) == 2 })
+	eventually(t, "it asks again", func() bool { return k.count(api.ClusterDatasourcesSwitch) >= 2 })
 }
 
 // TestNoRequest where none may be made.

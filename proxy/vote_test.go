@@ -225,11 +225,22 @@ func TestProbersFollowTheConfiguration(t *testing.T) {
 	}
 }
 
+// refusesNobody refuses the user "nobody" at once, because that user lacks TLS. The server would delay the refusals of an unknown
+// user until the probes time out.
+type refusesNobody struct{ directory }
+
+func (d refusesNobody) LookupUser(name string) (mysql.User, bool) {
+	user, known := d.directory.LookupUser(name)
+	user.RequireTLS = name == "nobody"
+	return user, known || user.RequireTLS
+}
+
 // TestRefusedLoginIsTold: a server that refuses the account of the probes runs, so it fails no
 // probe; no vote goes to it as a candidate, and heartbeats say which server refuses, and how.
 func TestRefusedLoginIsTold(t *testing.T) {
-	a, _ := datasource(t)
-	b, _ := datasource(t)
+	refusing := func(c *mysql.Config) { c.Directory = refusesNobody{} }
+	a, _ := datasource(t, refusing)
+	b, _ := datasource(t, refusing)
 	k := newKeepers(t, 1)
 	k.confID, k.content = "1.0.0", strings.Replace(document("", "orders "+a+" "+b), "user: probe", "user: nobody", 1)
 	k.grants = []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, a, true)}
