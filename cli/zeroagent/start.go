@@ -111,13 +111,17 @@ func agentAt(listen string) (string, error) {
 
 // awaitStart polls until the server may start. If ctx ends first, it returns the last refusal.
 func awaitStart(ctx context.Context, url string) error {
+	var refusal error
 	for {
 		err := mayStart(ctx, url)
 		if err == nil {
 			return nil
 		}
+		if refusal == nil || ctx.Err() == nil { // a question that ctx has cut off gives no reason
+			refusal = err
+		}
 		if !wait.Sleep(ctx, startLook) {
-			return err
+			return refusal
 		}
 	}
 }

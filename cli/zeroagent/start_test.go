@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,11 +16,17 @@ import (
 // TestAwaitStart: it waits for as long as the agent says no, and gives up with the reason.
 func TestAwaitStart(t *testing.T) {
 	var asked atomic.Int32
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
 	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != startPath {
 			t.Errorf("asked %s", r.URL.Path)
 		}
-		if asked.Add(1) < 3 {
+		switch n := asked.Add(1); {
+		case n == -1: // the time is over during the second question
+			giveUp()
+			<-r.Context().Done()
+		case n < 3:
 			http.Error(w, "a switch is open", http.StatusServiceUnavailable)
 		}
 	}))
@@ -29,9 +34,7 @@ func TestAwaitStart(t *testing.T) {
 	if err := awaitStart(t.Context(), agent.URL+startPath); err != nil || asked.Load() != 3 {
 		t.Errorf("asked %d times: %v", asked.Load(), err)
 	}
-	asked.Store(-1 << 20)
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
+	asked.Store(-3)
 	if err := awaitStart(ctx, agent.URL+startPath); err == nil || !strings.Contains(err.Error(), "a switch is open") {
 		t.Errorf("without a yes: %v", err)
 	}
