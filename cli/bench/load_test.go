@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -69,7 +70,9 @@ func (c *storeConn) Close() error {
 	return nil
 }
 
-func TestRun(t *testing.T) {
+func TestRun(t *testing.T) { synctest.Test(t, testRun) }
+
+func testRun(t *testing.T) {
 	s := &store{values: make(map[string]int)}
 	load := &Load{Dial: s.dial, Clients: 7, Size: 33, Keys: 50, Reads: 50, Warmup: 20 * time.Millisecond, Duration: 100 * time.Millisecond}
 	r, err := load.Run(t.Context(), nil)
@@ -93,7 +96,9 @@ func TestRun(t *testing.T) {
 }
 
 // A refusal keeps the connection, everything else costs it; both are counted by kind.
-func TestErrorsAreCounted(t *testing.T) {
+func TestErrorsAreCounted(t *testing.T) { synctest.Test(t, testErrorsAreCounted) }
+
+func testErrorsAreCounted(t *testing.T) {
 	s := &store{values: make(map[string]int)}
 	s.fault = func(n int) error {
 		switch {

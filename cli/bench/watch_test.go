@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -49,7 +50,9 @@ func (n *news) follow(ctx context.Context, begun func(), each func([]byte)) erro
 	}
 }
 
-func TestWatch(t *testing.T) {
+func TestWatch(t *testing.T) { synctest.Test(t, testWatch) }
+
+func testWatch(t *testing.T) {
 	n := &news{store: store{values: make(map[string]int)}}
 	w := &Watch{Dial: n.dial, Follow: n.follow, Clients: 5, Size: 20, Keys: 3, Rate: 200, Warmup: 50 * time.Millisecond, Duration: 200 * time.Millisecond}
 	r, err := w.Run(t.Context(), func(Progress) {})

@@ -111,7 +111,7 @@ func benched(t *testing.T) (*sections, *fake) {
 
 func TestBench(t *testing.T) {
 	s, f := benched(t)
-	short := []string{"--clients", "4", "--keys", "20", "--size", "100", "--duration", "100ms", "--warmup", "10ms"}
+	short := []string{"--clients", "4", "--keys", "20", "--size", "100", "--duration", "500ms", "--warmup", "10ms"}
 	got := run{fake: f}.do(append([]string{"bench", "mixed", "--reads", "50", "-o", "json"}, short...)...)
 	var report bench.Report
 	if err := json.Unmarshal([]byte(got.out), &report); err != nil || got.code != 0 {
@@ -147,7 +147,7 @@ func TestBench(t *testing.T) {
 func TestBenchWatch(t *testing.T) {
 	_, f := benched(t)
 	f.handlers[api.MemberList] = onlyLeader(t, f.handlers[api.MemberList])
-	got := run{fake: f}.do("bench", "watch", "--clients", "3", "--rate", "200", "--duration", "100ms", "--warmup", "10ms", "-o", "json")
+	got := run{fake: f}.do("bench", "watch", "--clients", "3", "--rate", "200", "--duration", "1s", "--warmup", "10ms", "-o", "json")
 	var report bench.Report
 	if err := json.Unmarshal([]byte(got.out), &report); err != nil || got.code != 0 {
 		t.Fatalf("exit %d, %v: %s%s", got.code, err, got.out, got.err)

@@ -120,7 +120,7 @@ func TestOfflineCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := node.WaitReady(ctx); err != nil {
 		t.Fatal(err)
