@@ -261,9 +261,12 @@ func (d *Donor) stream(ctx context.Context, l *link, to caller) (summary, error)
 	}
 	helpers.Go(func() { d.pace(ctx, out) })
 	var at mariabackup.Position
-	err = out.send(func(w io.Writer) (err error) {
-		at, err = fullcopy.Stream(ctx, d.Server, d.Login, w, cmp.Or(d.Logger, hclog.NewNullLogger()))
-		return err
+	log := cmp.Or(d.Logger, hclog.NewNullLogger())
+	err = out.send(func(w io.Writer) error {
+		return fullcopy.Repeat(ctx, log, func() (traceless bool, err error) {
+			at, err = fullcopy.Stream(ctx, d.Server, d.Login, w, log)
+			return out.sum.Bytes == 0, err // a recipient cannot take bytes back
+		})
 	})
 	if err != nil {
 		return summary{}, err

@@ -16,6 +16,8 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/agent/internal/child"
 )
 
 // WorkDir names a directory inside a data directory that is no database. A backup omits its subdirectories.
@@ -137,7 +139,9 @@ func StreamPosition(ctx context.Context, login Login, w io.Writer) (Position, er
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var locks stages
+	var changes schemaChanges
 	p.log.Watch = func(line string) {
+		changes.watch(line)
 		if linkedAria(line) {
 			fail(fmt.Errorf("%w (%.200s)", ErrLinkedAria, line))
 		}
@@ -149,7 +153,11 @@ func StreamPosition(ctx context.Context, login Login, w io.Writer) (Position, er
 			at.Offset, _ = strconv.ParseUint(m[2], 10, 64) // 19 digits fit
 		}
 	}
-	if err = p.complete(ctx); err != nil && strings.Contains(err.Error(), "Can't open Aria control file") {
+	switch err = p.complete(ctx); {
+	case err == nil, ctx.Err() != nil:
+	case changes.fatal != "":
+		err = fmt.Errorf("%w (%s): %w", child.ErrTableChanged, changes.fatal, err)
+	case strings.Contains(err.Error(), "Can't open Aria control file"):
 		err = fmt.Errorf("%w: mariadb-backup needs access to aria_log_control, and an aria_block_size of 8192", err)
 	}
 	return at, err

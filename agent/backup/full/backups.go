@@ -18,6 +18,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/internal/patient"
 	"github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/agent/internal/fullcopy"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -213,14 +214,23 @@ func (b *Backups) take(ctx context.Context, task *api.TaskReport) error {
 		return err
 	}
 	defer release()
-	m := Manifest{Format: format, ID: newID(), Server: b.cfg.Server.Address(), Started: time.Now().UTC()}
-	if err := b.create(ctx, waiting, &m, task); err != nil {
+	var m Manifest
+	err = fullcopy.Repeat(ctx, b.cfg.Logger, func() (traceless bool, err error) {
+		// Each attempt has an id of its own, because a cancelled upload may still arrive.
+		m = Manifest{Format: format, ID: newID(), Server: b.cfg.Server.Address(), Started: time.Now().UTC()}
+		if err = b.create(ctx, waiting, &m, task); err == nil {
+			return false, nil
+		}
 		if task.Phase == phaseManifest { // the manifest may still arrive, and then needs its parts
-			return fmt.Errorf("backup %s exists only if \"zeroctl backup list\" shows it: %w", m.ID, err)
+			return false, fmt.Errorf("backup %s exists only if \"zeroctl backup list\" shows it: %w", m.ID, err)
 		}
-		if err := remove(ctx, a, m.ID); err != nil {
-			b.cfg.Logger.Warn("the parts of a failed backup stay until a later backup removes them", "backup", m.ID, "error", err)
+		left := remove(ctx, a, m.ID)
+		if left != nil {
+			b.cfg.Logger.Warn("the parts of a failed backup stay until a later backup removes them", "backup", m.ID, "error", left)
 		}
+		return left == nil, err
+	})
+	if err != nil {
 		return err
 	}
 	task.Location = m.ID + " in " + a.Store.String()
