@@ -28,7 +28,7 @@ func TestContinuous(t *testing.T) {
 		s.relay.set(http.MethodPut, ".zst", loseAnswer)
 		s.note(0)
 		s.await(func() error { return expect(s.binlogStatus(0).Error != "", "no error in the status") })
-		s.must(expect(s.binlogMetric(0, "lag_seconds") > 1, "no lag"))
+		s.await(func() error { return expect(s.binlogMetric(0, "lag_seconds") > 1, "no lag") })
 		s.note(0)
 		s.sql(0, "FLUSH LOCAL BINARY LOGS")
 		s.relay.heal()

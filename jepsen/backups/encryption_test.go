@@ -109,10 +109,7 @@ func TestEncryption(t *testing.T) {
 		s.fullBackup("--from", s.dbs[1].Addr())
 		s.fullBackup("--from", s.dbs[0].Addr())
 		stop()
-		s.await(func() error {
-			survey := s.survey("list")
-			return expect(len(survey.Backups) == 1, "%+v", survey)
-		})
+		s.awaitList(func(survey restore.Survey) error { return expect(len(survey.Backups) == 1, "%+v", survey) })
 	})
 	s.sql(0, "INSERT INTO app.covert_table VALUES ('covert too')")
 	last := s.momentOf(s.dbs[0])

@@ -48,7 +48,7 @@ func TestIncompleteLogs(t *testing.T) {
 	s.sql(0, "SET GLOBAL gtid_slave_pos=CONCAT(@@gtid_binlog_pos, ',5-9-3')")
 	stop := s.tally(0)
 	s.step("a full backup needs every domain in the binary log", func(s *scene) {
-		result := s.zeroctl("backup", "create", group)
+		result := s.accepted("backup", "create", group)
 		s.must(expect(result.Code != 0 && strings.Contains(result.Stdout+result.Stderr, "lacks the domain of 5-9-3"), "%+v", result))
 		s.sql(0, "SET STATEMENT gtid_domain_id=5 FOR CREATE TABLE app.plain (v TEXT) ENGINE=MyISAM")
 		s.fullBackup()

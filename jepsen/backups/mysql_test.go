@@ -180,9 +180,8 @@ func (s *scene) caughtUp(db, primary int) {
 func (s *scene) awaitEnd(primary int) {
 	s.Helper()
 	s.archived(primary)
-	s.awaitZeroctl(s.backupArgs("list")...)
-	s.await(func() error {
-		survey, want := s.survey("list"), s.executed(primary).String()
+	s.awaitList(func(survey restore.Survey) error {
+		want := s.executed(primary).String()
 		ends := survey.Backups[len(survey.Backups)-1].ToGTID
 		return expect(survey.Primary.Server == s.dbs[primary].Addr() && ends == want, "the archive of %s ends at %s, want %s", survey.Primary.Server, ends, want)
 	})

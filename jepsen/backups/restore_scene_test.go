@@ -34,6 +34,20 @@ func (s *scene) survey(verb string) (survey restore.Survey) {
 	return survey
 }
 
+// awaitList waits for a listing of the archive that meets a condition. A listing may fail while the agents change the archive.
+func (s *scene) awaitList(cond func(restore.Survey) error) {
+	s.Helper()
+	s.await(func() error {
+		result := s.zeroctl(s.backupArgs("list")...)
+		if result.Code != 0 {
+			return fmt.Errorf("backup list: %+v", result)
+		}
+		var survey restore.Survey
+		s.must(json.Unmarshal([]byte(result.Stdout), &survey))
+		return cond(survey)
+	})
+}
+
 // restoreFails checks the message, and that the directory stays empty.
 func (s *scene) restoreFails(dir, text string, args ...string) {
 	s.Helper()
@@ -111,7 +125,7 @@ func (s *scene) tally(db int) (stop func()) {
 
 func (s *scene) fullBackup(args ...string) {
 	s.Helper()
-	result := s.zeroctl(append([]string{"backup", "create", group}, args...)...)
+	result := s.accepted(append([]string{"backup", "create", group}, args...)...)
 	s.must(expect(result.Code == 0, "backup create: %+v", result))
 }
 

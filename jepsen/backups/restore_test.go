@@ -35,8 +35,8 @@ func (s *scene) loseBranch() moment {
 	s.awaitZeroctl("switch", "start", "--group", group, "--failover", "--policy", "available", "--to", "1", "--reason", "test")
 	s.must(s.agents[0].Start(s.Context()))
 	s.archived(0)
-	s.await(func() error {
-		return expect(s.survey("list").Primary.Server == s.dbs[1].Addr(), "no mark of the new primary")
+	s.awaitList(func(survey restore.Survey) error {
+		return expect(survey.Primary.Server == s.dbs[1].Addr(), "no mark of the new primary")
 	})
 	return lost
 }

@@ -236,6 +236,20 @@ func (s *scene) zeroctl(args ...string) fleet.Result {
 	return result
 }
 
+// exitRefused is zeroctl's exit code for a request that has started nothing.
+const exitRefused = 4
+
+// accepted repeats a command while the keeper refuses it, because the keeper judges from the last heartbeats.
+// A task that has begun is not repeated.
+func (s *scene) accepted(args ...string) (result fleet.Result) {
+	s.Helper()
+	s.await(func() error {
+		result = s.zeroctl(args...)
+		return expect(result.Code != exitRefused, "zeroctl %v: %+v", args, result)
+	})
+	return result
+}
+
 func (s *scene) awaitZeroctl(args ...string) {
 	s.Helper()
 	s.await(func() error {

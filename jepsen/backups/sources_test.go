@@ -26,6 +26,7 @@ func TestReplicaAsSource(t *testing.T) {
 		copied := s.momentOf(s.dbs[1])
 		s.fullBackup("--from", replica)
 		s.must(release())
+		s.must(s.dbs[1].WaitCaughtUp(s.Context(), s.dbs[0])) // the next step counts the replica's segments
 		s.archived(0)
 		s.archived(1)
 		s.restores(s.momentOf(s.dbs[0]))
@@ -42,7 +43,9 @@ func TestReplicaAsSource(t *testing.T) {
 	s.step("a filtered replica", func(s *scene) {
 		const why = "is a filtered replica (replicate_wild_ignore_table=billing.%)"
 		before := s.segmentsOf(1)
-		s.sql(1, "STOP SLAVE SQL_THREAD", "SET GLOBAL replicate_wild_ignore_table='billing.%'", "START SLAVE SQL_THREAD")
+		s.await(func() error { // the agent may start the applier in between
+			return s.dbs[1].Exec(s.Context(), "STOP SLAVE SQL_THREAD", "SET GLOBAL replicate_wild_ignore_table='billing.%'", "START SLAVE SQL_THREAD")
+		})
 		s.sql(0, "INSERT INTO app.held VALUES (5, 'filtered')")
 		s.refused(why, "backup", "create", group, "--from", replica)
 		s.await(func() error {

@@ -116,6 +116,10 @@ type zoo struct {
 	cloned atomic.Bool  // a clone has no older rows of MEMORY tables, so the writers change none
 	copied atomic.Bool  // a copy can lack the rows that an ARCHIVE table gets meanwhile, so the writers add none
 	writes atomic.Int64
+
+	// mayRebuild permits one rebuild during the short run's backup. The rebuild removes three file names. Each can spoil
+	// one attempt of the agent, which has five.
+	mayRebuild atomic.Bool
 }
 
 func (z *zoo) populate() {
@@ -169,7 +173,10 @@ func (z *zoo) deed(r *rand.Rand) []string {
 		return []string{fmt.Sprintf("INSERT IGNORE INTO zoo.cache VALUES (%d, 0)", 100+r.IntN(1000))}
 	case kind < 96:
 		return []string{fmt.Sprint("UPDATE zoo.cache SET n = n + 1 WHERE id = ", 1+r.IntN(10))}
-	case z.copied.Load() && !*long: // mariadb-backup can fail on a file that a rebuild replaces, so only the long run risks that
+	case z.copied.Load() && !*long: // only the long run risks all attempts of a copy
+		if z.mayRebuild.Swap(false) {
+			return []string{"OPTIMIZE TABLE zoo.plain"}
+		}
 		return []string{"INSERT INTO " + table + values}
 	case kind < 98:
 		return []string{"OPTIMIZE TABLE zoo." + []string{"far", "farparts", "plain", "aria"}[r.IntN(4)]}
