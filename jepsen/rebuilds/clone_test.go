@@ -31,7 +31,7 @@ func TestAutoClone(t *testing.T) {
 	old.metric(`zero_clone_outcomes_total{state="done"} 1`)
 	s.settled(next)
 	stop()
-	s.must(s.switchover("--to", old.index))
+	s.switchTo(old)
 	old.sql("INSERT INTO app.t (v) VALUES ('after the switch')")
 	s.sameRows(old, next)
 }

@@ -181,6 +181,12 @@ func (h *host) sql(statements ...string) {
 	h.must(h.db.Exec(h.Context(), statements...))
 }
 
+// whileStopped runs a statement that needs replication stopped. The agent may start replication in between, so the attempt is repeated.
+func (h *host) whileStopped(thread, statement string) {
+	h.Helper()
+	h.await(func() error { return h.db.Exec(h.Context(), "STOP SLAVE "+thread, statement, "START SLAVE "+thread) })
+}
+
 func (h *host) value(query string) string {
 	h.Helper()
 	v, err := h.db.Value(h.Context(), query)

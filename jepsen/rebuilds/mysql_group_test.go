@@ -91,8 +91,8 @@ func TestMySQLAutoClone(t *testing.T) {
 		s.must(old.db.Kill())
 		release()
 		s.await(func() error { return s.switchover("--failover", "--to", b.index) })
-		stop := s.write(b)
 		b.shows("SELECT @@read_only", "0")
+		stop := s.write(b)
 		b.sql("XA COMMIT 'x','y',7")
 		s.must(old.db.Start(s.Context()))
 		old.db.ExpectEnd()
@@ -102,7 +102,7 @@ func TestMySQLAutoClone(t *testing.T) {
 		s.sh(`cd db1/agent/errant/errant-*; PATH=%s:$PATH; eval "$(sed -n 's/^show them: //p' errant.txt)" | grep "'stranded'"`,
 			filepath.Dir(testkit.MySQLProgram("mysqlbinlog")))
 		s.must(expect(old.value("SELECT @@server_uuid") != uuid, "the errant GTID would name a second transaction"))
-		s.must(s.switchover("--to", old.index))
+		s.switchTo(old)
 		old.sql("INSERT INTO app.t (v) VALUES ('after the switch')")
 		old.shows("SELECT COUNT(*) FROM app.t WHERE v='stranded'", "0")
 		s.sameRows(old, b, c)

@@ -14,7 +14,7 @@ func TestReplicaAsDonor(t *testing.T) {
 	s.run("with prepared transactions", func() {
 		release, err := donor.db.HoldPrepared(s.Context(), primary.db)
 		s.must(err)
-		s.must(clone())
+		s.must(s.accepted(clone))
 		s.must(release())
 		s.sameRows(primary, h)
 		rows := h.value("SELECT GROUP_CONCAT(v ORDER BY id) FROM app.held")
@@ -29,9 +29,9 @@ func TestReplicaAsDonor(t *testing.T) {
 		s.must(run("CREATE TEMPORARY TABLE app.scratch (v CHAR(9))"))
 		s.must(run("INSERT INTO app.scratch VALUES ('scratch')"))
 		s.must(donor.db.WaitCaughtUp(s.Context(), primary.db))
-		h.sql("STOP SLAVE; CHANGE MASTER TO MASTER_DELAY=1; START SLAVE")
+		h.whileStopped("", "CHANGE MASTER TO MASTER_DELAY=1")
 		cloned := make(chan error, 1)
-		go func() { cloned <- clone() }()
+		go func() { cloned <- s.accepted(clone) }()
 		s.await(func() error {
 			log := donor.agent.LogTail(20)
 			return expect(strings.Contains(log, "waits for temporary tables"), "the donor does not wait: %s", log)
@@ -46,7 +46,7 @@ func TestReplicaAsDonor(t *testing.T) {
 	})
 	s.run("with a filter", func() {
 		s.must(donor.db.WaitCaughtUp(s.Context(), primary.db))
-		donor.sql("STOP SLAVE SQL_THREAD", "SET GLOBAL replicate_ignore_db='billing'", "START SLAVE SQL_THREAD")
+		donor.whileStopped("SQL_THREAD", "SET GLOBAL replicate_ignore_db='billing'")
 		s.await(func() error { // the donor's agent refuses at once, and the keepers after a heartbeat
 			err := clone()
 			s.must(expect(err != nil, "a filtered replica has donated"))

@@ -1,6 +1,7 @@
 package rebuilds
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -117,6 +118,24 @@ func (s *scene) zeroctl(args ...string) error {
 
 func (s *scene) switchover(args ...string) error {
 	return s.zeroctl(append([]string{"switch", "start", "--group", "orders", "--reason", "test"}, args...)...)
+}
+
+// accepted repeats a command while the keeper refuses it, because the keeper judges from the last heartbeats.
+// Any other outcome is final.
+func (s *scene) accepted(command func() error) (outcome error) {
+	ctx, cancel := context.WithTimeout(s.Context(), patience)
+	defer cancel()
+	refusal := testkit.Poll(ctx, 50*time.Millisecond, func(context.Context) error {
+		outcome = command()
+		return expect(outcome == nil || !strings.Contains(outcome.Error(), ": exit 4: "), "%v", outcome)
+	})
+	return cmp.Or(refusal, outcome)
+}
+
+// switchTo makes a host the primary.
+func (s *scene) switchTo(h *host) {
+	s.Helper()
+	s.must(s.accepted(func() error { return s.switchover("--to", h.index) }))
 }
 
 // fails checks that an error mentions a text.
