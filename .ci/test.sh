@@ -16,6 +16,18 @@ dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 touch "$dir/made" "$dir/failed"
 
+# These parts keep their files in memory, where the machine has room and TMPDIR is not set. On one disk, a test's writes
+# stall the syncs of another's keepers, which then lose their leader.
+IN_MEMORY='unit-main unit-timed unit-untimed e2e-more hosts upgrade rebuilds mirror zabbix relays backups security mysql-unit mysql-fleets'
+MEMORY=/dev/shm
+ROOM_KIB=$((8 << 20))
+roomy() {
+	[ -w $MEMORY ] && ! grep -qE "^\S+ $MEMORY \S+ \S*noexec" /proc/mounts &&
+		[ "$(df -Pk $MEMORY | awk 'NR == 2 { print $4 }')" -ge $ROOM_KIB ] &&
+		[ "$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)" -ge $((2 * ROOM_KIB)) ]
+}
+[ -z "${TMPDIR:-}" ] && roomy && in_memory=TMPDIR=$MEMORY || in_memory=
+
 # What failed, once more at the very end: where only the end of a log is kept, it is all that can be read.
 why() {
 	printf '\nwhy %s failed:\n' "$1"
@@ -33,11 +45,12 @@ row() { printf '%-18s %8s %8s  %s\n' "$@" >>"$dir/table"; }
 
 # run makes one part. make takes the parts before it as done, so that no lane rebuilds what another lane uses.
 run() {
-	local part=$1 begin=$SECONDS result=ok made
+	local part=$1 begin=$SECONDS result=ok made place=
 	mapfile -t made <"$dir/made"
+	[[ " $IN_MEMORY " == *" $part "* ]] && place=$in_memory
 	printf '\n=== %s\n' "$part"
 	# bash starts a lane with Ctrl-C ignored.
-	if env --default-signal=INT,QUIT ONCE=1 make --no-print-directory "${made[@]/#/--old-file=}" "$part" 2>&1 | tee "$dir/$part.log"; then
+	if env --default-signal=INT,QUIT ONCE=1 ${place:+"$place"} make --no-print-directory "${made[@]/#/--old-file=}" "$part" 2>&1 | tee "$dir/$part.log"; then
 		echo "$part" >>"$dir/made"
 	else
 		result=FAILED

@@ -14,7 +14,9 @@ func TestCarryToAnotherFileSystem(t *testing.T) {
 		testkit.Missing(t, "a writable /dev/shm", err)
 	}
 	defer os.RemoveAll(far)
-	near := t.TempDir()
+	near, err := os.MkdirTemp("/var/tmp", "zero-") // TMPDIR may be /dev/shm too
+	must(t, err)
+	defer os.RemoveAll(near)
 	put(t, near, "redo", "ib_logfile0")
 	must(t, carry(near+"/ib_logfile0", far+"/ib_logfile0"))
 	if got := live(t, far)["ib_logfile0"]; got != "redo" || exists(near+"/ib_logfile0") {

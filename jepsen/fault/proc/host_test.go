@@ -99,7 +99,7 @@ func TestV2(t *testing.T) {
 	}
 	defer unix.Close(fd)
 	h, point := v2Host(t, "cpu memory io\n")
-	p := &Proc{pid: os.Getpid(), pidfd: fd, opts: Options{DataPath: t.TempDir()}, host: h, groups: make(map[string]*group)}
+	p := &Proc{pid: os.Getpid(), pidfd: fd, opts: Options{DataPath: onDisk(t)}, host: h, groups: make(map[string]*group)}
 	if err := p.LimitCPU(0.05); err != nil {
 		t.Fatal(err)
 	}

@@ -136,7 +136,7 @@ func newVictim(t *testing.T) *victim {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	p, err := New(cmd.Process.Pid, Options{DataPath: t.TempDir()})
+	p, err := New(cmd.Process.Pid, Options{DataPath: onDisk(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -248,4 +248,19 @@ func killedBy(cmd *exec.Cmd) syscall.Signal {
 		return ws.Signal()
 	}
 	return 0
+}
+
+// onDisk returns a directory that ends with the test. TMPDIR may be in memory, where writes have no limit.
+func onDisk(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/var/tmp", "zero-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
 }
