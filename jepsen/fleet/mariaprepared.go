@@ -20,8 +20,12 @@ func (m *Maria) HoldPrepared(ctx context.Context, primary *Maria) (release func(
 	prepare := func(name string, id int) error { // the transaction outlives its session
 		return primary.Exec(ctx, fmt.Sprintf("XA START '%s'; INSERT INTO app.held VALUES (%d, '%[1]s'); XA END '%[1]s'; XA PREPARE '%[1]s'", name, id))
 	}
+	configuring, cancel := context.WithTimeout(ctx, ReplicationTimeout)
+	defer cancel()
 	if err := errors.Join(
-		m.Exec(ctx, "STOP SLAVE SQL_THREAD", "SET GLOBAL slave_parallel_threads=8, slave_parallel_mode=optimistic, innodb_lock_wait_timeout=600", "START SLAVE SQL_THREAD"),
+		testkit.Poll(configuring, 50*time.Millisecond, func(ctx context.Context) error { // an agent may start the thread in between
+			return m.Exec(ctx, "STOP SLAVE SQL_THREAD", "SET GLOBAL slave_parallel_threads=8, slave_parallel_mode=optimistic, innodb_lock_wait_timeout=600", "START SLAVE SQL_THREAD")
+		}),
 		primary.Exec(ctx, "CREATE TABLE app.held (id INT PRIMARY KEY, v TEXT)", "INSERT INTO app.held VALUES (1, 'old')"),
 		prepare("early", 2), m.WaitCaughtUp(ctx, primary),
 	); err != nil {
