@@ -64,12 +64,12 @@ func contentOf(cfg Config) (c content, err error) {
 // settledFleet is a group whose keepers have snapshots and a log behind them; the
 // last node is stopped.
 func settledFleet(t *testing.T) (f *fleet, running []*Node, stopped *Node) {
-	f = newFleet(t)
+	f = newCalmFleet(t, oneElection)
 	f.setup = func(_ string, c *Config) {
 		c.SnapshotThreshold, c.SnapshotInterval, c.TrailingLogs = 20, 20*time.Millisecond, 10
 	}
 	nodes := f.group(3)
-	for i := range 200 { // the first snapshot may come late, and the second wants 20 more
+	for i := range 200 {
 		f.mustPut(fmt.Sprint(i), strings.Repeat("v", 20*(i%7)))
 	}
 	leader := f.leader(nodes...)
@@ -77,6 +77,7 @@ func settledFleet(t *testing.T) (f *fleet, running []*Node, stopped *Node) {
 	f.eventually("snapshots are taken", func() bool {
 		for _, n := range nodes {
 			if len(snapshotsOf(t, n)) < 2 || firstIndex(t, n) < 20 {
+				f.mustPut("more", "v") // the first snapshot may come late, and the second wants 20 more entries
 				return false
 			}
 		}

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 
+	"github.com/zerokeeper/zero/cluster/internal/testdir"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
@@ -28,17 +31,32 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // testTiming is quick, but bears two busy cores under the race detector.
 var testTiming = Timing{Heartbeat: 200 * time.Millisecond, Election: 200 * time.Millisecond, Lease: 200 * time.Millisecond, Commit: 5 * time.Millisecond}
 
+// patience bounds the waits of a test.
+const patience = 30 * time.Second
+
+// Timeouts for newCalmFleet.
+const (
+	noElection  = 5 * time.Second // the leader stays until it hands over
+	oneElection = time.Second     // the test waits for an election, and relies on the winner
+)
+
+// fleets counts the fleets of this process.
+var fleets atomic.Int32
+
 // fleet is some keepers of one test, on loopback.
 type fleet struct {
-	t     testing.TB
-	dir   string
-	peers *directory
-	log   *syncBuffer
-	nodes map[string]*Node
-	addrs map[string]string
-	held  map[string]net.Listener // of names that have an address and were not opened yet
-	store string                  // Config.LogStore
-	setup func(name string, c *Config)
+	t        testing.TB
+	dir      string
+	peers    *directory
+	host     string // of all addresses
+	groupDir string // replaces dir for a group of several
+	timing   Timing
+	log      *syncBuffer
+	nodes    map[string]*Node
+	addrs    map[string]string
+	held     map[string]net.Listener // of names that have an address and were not opened yet
+	store    string                  // Config.LogStore
+	setup    func(name string, c *Config)
 }
 
 func newFleet(t testing.TB) *fleet {
@@ -46,6 +64,13 @@ func newFleet(t testing.TB) *fleet {
 		t: t, dir: t.TempDir(), log: new(syncBuffer),
 		peers: &directory{nodes: make(map[string]*Node)},
 		nodes: make(map[string]*Node), addrs: make(map[string]string), held: make(map[string]net.Listener),
+	}
+	// A stopped keeper's port must stay free for its restart, so no other test listens at this host.
+	count := fleets.Add(1)
+	f.host = fmt.Sprintf("127.%d.%d.%d", 32+os.Getpid()%200, count/250%250, 1+count%250)
+	f.timing, f.groupDir = testTiming, f.dir
+	if _, benchmark := t.(*testing.B); !benchmark {
+		f.groupDir = testdir.InMemory(t)
 	}
 	if f.store = LogBolt; slices.Contains(strings.Split(t.Name(), "/"), LogWAL) {
 		f.store = LogWAL
@@ -62,6 +87,18 @@ func newFleet(t testing.TB) *fleet {
 		}
 	})
 	return f
+}
+
+// newCalmFleet is for a test that an unplanned election would fail.
+func newCalmFleet(t testing.TB, timeout time.Duration) *fleet {
+	f := newFleet(t)
+	f.calm(timeout)
+	return f
+}
+
+// calm sets the timeouts of raft for the keepers to come.
+func (f *fleet) calm(timeout time.Duration) {
+	f.timing.Heartbeat, f.timing.Election, f.timing.Lease = timeout, timeout, timeout
 }
 
 // overStores runs a test of a fleet with each kind of log store; newFleet knows
@@ -93,7 +130,7 @@ func (f *fleet) listen(name string) net.Listener {
 	}
 	address := f.addrs[name]
 	if address == "" {
-		address = "127.0.0.1:0"
+		address = f.host + ":0"
 	}
 	l, err := net.Listen("tcp", address)
 	if err != nil {
@@ -112,7 +149,7 @@ func (f *fleet) config(name string, expect int, join ...string) Config {
 	c.LogStore, c.segmentSize = f.store, 16<<10
 	c.Join = join
 	c.Peers = f.peers
-	c.Timing = testTiming
+	c.Timing, c.DiskTimeout = f.timing, patience
 	c.DiskReserve = 1 << 20
 	c.Version = "test"
 	c.Logger = hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.Info, Output: f.log})
@@ -154,10 +191,22 @@ func (f *fleet) group(size int) []*Node {
 	for i := range size {
 		names = append(names, fmt.Sprintf("k%d", i+1))
 	}
+	if size > 1 {
+		f.dir = f.groupDir
+	}
 	join := f.reserve(names...)
 	nodes := make([]*Node, 0, size)
 	for _, name := range names {
 		nodes = append(nodes, f.mustOpen(f.config(name, size, join...)))
+	}
+	if f.timing != testTiming { // the first election need not wait for a timeout
+		f.eventually("a keeper has bootstrapped", func() bool {
+			i := slices.IndexFunc(nodes, func(n *Node) bool { return !n.fresh() })
+			if i >= 0 {
+				nodes[i].prompt(f.timing.Heartbeat)
+			}
+			return i >= 0
+		})
 	}
 	f.ready(nodes...)
 	return nodes
@@ -165,7 +214,7 @@ func (f *fleet) group(size int) []*Node {
 
 func (f *fleet) ready(nodes ...*Node) {
 	f.t.Helper()
-	ctx, cancel := context.WithTimeout(f.t.Context(), 15*time.Second)
+	ctx, cancel := context.WithTimeout(f.t.Context(), patience)
 	defer cancel()
 	for _, n := range nodes {
 		if err := n.WaitReady(ctx); err != nil {
@@ -207,7 +256,7 @@ func (f *fleet) eventually(what string, ok func() bool) {
 	eventually(f.t, what, ok)
 }
 
-var eventually = testkit.Patience(15 * time.Second).Eventually
+var eventually = testkit.Patience(patience).Eventually
 
 func pause(ctx context.Context, d time.Duration) { wait.Sleep(ctx, d) }
 
@@ -228,6 +277,19 @@ func (f *fleet) close(n *Node) {
 	}
 	f.peers.drop(n.cfg.Advertise)
 	delete(f.nodes, n.cfg.Name)
+}
+
+// remove has the leader of the nodes remove a member. An election can turn the answer to a removal into an error, and
+// the next attempt then finds no such member.
+func (f *fleet) remove(who string, nodes ...*Node) {
+	f.t.Helper()
+	again := false
+	f.eventually(who+" is removed", func() bool {
+		err := f.leader(nodes...).RemoveMember(f.t.Context(), who)
+		gone := err == nil || again && errors.Is(err, api.ErrKeyMissing)
+		again = again || !errors.Is(err, api.ErrKeyMissing)
+		return gone
+	})
 }
 
 // restart opens a stopped node with the same configuration.
@@ -292,7 +354,7 @@ func wantFatal(t *testing.T, n *Node, target error) error {
 			t.Fatalf("fatal error %v, want %v", err, target)
 		}
 		return err
-	case <-time.After(15 * time.Second):
+	case <-time.After(patience):
 		t.Fatal("the node did not end itself")
 		return nil
 	}

@@ -33,14 +33,14 @@ func TestHealthOfANode(t *testing.T) {
 		return failed["member"] != nil && strings.Contains(failed["member"].Error(), "1 of 3")
 	})
 
-	nodes := newFleet(t).group(3)
+	nodes := newCalmFleet(t, noElection).group(3)
 	leaders := 0
 	for _, n := range nodes {
 		f.eventually("ready", func() bool { failed, _ := unhealthy(t, n); return len(failed) == 0 })
 		switch err := n.Leading(); {
 		case err == nil:
 			leaders++
-		case !strings.Contains(err.Error(), "ask 127.0.0.1:") && !strings.Contains(err.Error(), "leader"):
+		case !strings.Contains(err.Error(), "ask "+n.Leader().Address) && !strings.Contains(err.Error(), "leader"):
 			t.Errorf("a follower says: %v", err)
 		}
 		metrics := scrape(t, n)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -19,8 +20,8 @@ import (
 // elect.
 func TestSnapshotStallsHalfWay(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	f.setup = func(_ string, c *Config) { c.stallTimeout = 500 * time.Millisecond }
+	f := newCalmFleet(t, oneElection)
+	f.setup = func(_ string, c *Config) { c.stallTimeout = 2 * time.Second }
 	nodes := f.group(3)
 	f.mustPut("a", "1")
 	leader := f.leader(nodes...)
@@ -98,7 +99,9 @@ func sendSnapshot(t *testing.T, from, to *Node, size int64, data io.Reader) <-ch
 
 // A connection may be idle for ever, before an RPC and after one, but an RPC
 // that has begun must go on.
-func TestInbound(t *testing.T) {
+func TestInbound(t *testing.T) { synctest.Test(t, inboundStalls) }
+
+func inboundStalls(t *testing.T) {
 	near, far := net.Pipe()
 	const stall = 20 * time.Millisecond
 	c := &inbound{Conn: far, stall: stall, log: hclog.NewNullLogger()}

@@ -41,7 +41,7 @@ func TestFourthJoinsAndIsPromoted(t *testing.T) {
 		return true
 	})
 	// Removed permanently: its directory is not let in again, a new one is.
-	f.eventually("it is removed", func() bool { return f.leader(nodes...).RemoveMember(t.Context(), "k4") == nil })
+	f.remove("k4", nodes...)
 	if err := wantFatal(t, fourth, nil); !errors.Is(err, api.ErrForbidden) {
 		t.Errorf("a removed keeper ends with %v", err)
 	}
@@ -78,7 +78,7 @@ func TestWipedVoterRefused(t *testing.T) {
 	}
 	f.close(back)
 	// As the message says: remove the member, then it may join again.
-	f.eventually("the old one is removed", func() bool { return f.leader(rest...).RemoveMember(t.Context(), wiped.ID()) == nil })
+	f.remove(wiped.ID(), rest...)
 	again := f.restart(wiped)
 	f.ready(again)
 	f.eventually("the new one votes", func() bool { return voter(f.leader(rest...), again.ID()) })
@@ -103,7 +103,7 @@ func TestForeignJoinRefused(t *testing.T) {
 // so is one of another cluster, with what to do.
 func TestJoinTwiceAndUnderAnothersID(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	f.mustPut("a", "1")
 	leader := f.leader(nodes...)
@@ -204,15 +204,13 @@ func TestAddressesChange(t *testing.T) {
 		for _, n := range nodes {
 			f.crash(n)
 			delete(f.addrs, n.cfg.Name)
-			l := f.listen(n.cfg.Name)
-			join = append(join, l.Addr().String())
-			_ = l.Close()
+			join = append(join, f.reserve(n.cfg.Name)...)
 		}
 		for i, n := range nodes {
 			nodes[i] = f.mustOpen(f.config(n.cfg.Name, 3, join...))
 		}
 		f.ready(nodes...)
-		state, err := f.leader(nodes...).Linearizable(t.Context())
+		state, err := f.read(nodes)
 		if err != nil || get(state, "a") != "1" {
 			t.Errorf("a = %q, %v", get(state, "a"), err)
 		}
@@ -357,7 +355,7 @@ func TestHandleDiscoverAndJoinRefuseNonsense(t *testing.T) {
 // A leader that is to be removed hands over; the next one removes it.
 func TestRemoveLeader(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	f.mustPut("a", "1")
 	var removed *Node
@@ -404,7 +402,7 @@ func TestCloseWithoutQuorum(t *testing.T) {
 // Removing one of the two that are left would stop the group permanently.
 func TestRemoveKeepsQuorum(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	rest := others(nodes, f.leader(nodes...))
 	f.crash(rest[0])
@@ -414,8 +412,6 @@ func TestRemoveKeepsQuorum(t *testing.T) {
 		t.Errorf("removing the last one that lives: %v", err)
 	}
 	f.mustPut("a", "1")
-	f.eventually("the dead one is removed", func() bool {
-		return f.leader(leader, alive).RemoveMember(t.Context(), rest[0].ID()) == nil
-	})
+	f.remove(rest[0].ID(), leader, alive)
 	f.mustPut("b", "1")
 }

@@ -133,7 +133,7 @@ func TestRecoveredGroupIsAnother(t *testing.T) { overStores(t, recoveredGroupIsA
 
 func recoveredGroupIsAnother(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, oneElection)
 	w := newWires(f, "k1", "k2", "k3")
 	nodes := f.group(3)
 	f.mustPut("before", "both")
@@ -199,9 +199,7 @@ func recoveredGroupIsAnother(t *testing.T) {
 	}
 	// The way back into the group that stays: out with the old member, and a new directory.
 	f.crash(last)
-	if err := f.leader(rest...).RemoveMember(t.Context(), last.ID()); err != nil {
-		t.Fatal(err)
-	}
+	f.remove(last.ID(), rest...)
 	if err := os.RemoveAll(last.cfg.DataDir); err != nil {
 		t.Fatal(err)
 	}

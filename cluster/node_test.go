@@ -38,8 +38,7 @@ func TestBootstrapWriteRestart(t *testing.T) {
 		nodes[i] = f.restart(n)
 	}
 	f.ready(nodes...)
-	leader = f.leader(nodes...)
-	state, err := leader.Linearizable(t.Context())
+	state, err := f.read(nodes)
 	if err != nil || get(state, "a") != "1" {
 		t.Errorf("after the restart of all: a = %q, %v", get(state, "a"), err)
 	}
@@ -92,7 +91,7 @@ func TestLeaderKilled(t *testing.T) {
 	stop()
 	clients.Wait()
 
-	state, err := f.leader(rest...).Linearizable(t.Context())
+	state, err := f.read(rest)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -321,7 +320,7 @@ func TestDamagedNewestSnapshot(t *testing.T) {
 
 func TestHaltingEntry(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, oneElection)
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
 	entry, err := fsm.Encode(fsm.Header{Time: 1}, &fsm.PutSection{ID: "x"})

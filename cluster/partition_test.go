@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -80,7 +79,7 @@ func (w *wires) heal() {
 // others go on, and afterwards all are the same.
 func TestLeaderCutOff(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, oneElection)
 	w := newWires(f, "k1", "k2", "k3")
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
@@ -88,7 +87,7 @@ func TestLeaderCutOff(t *testing.T) {
 	f.mustPut("a", "before")
 	w.isolate(leader.cfg.Name)
 
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	if state, err := leader.Linearizable(ctx); err == nil {
 		t.Errorf("a leader that is cut off reads %q", get(state, "a"))
@@ -172,7 +171,7 @@ func TestRemovedWhileCutOff(t *testing.T) {
 	f.eventually("it follows again", func() bool { return get(gone.State(), "a") == "1" && gone.group.currentProblem() == nil })
 
 	w.isolate(gone.cfg.Name)
-	f.eventually("it is removed", func() bool { return f.leader(rest...).RemoveMember(t.Context(), gone.ID()) == nil })
+	f.remove(gone.ID(), rest...)
 	if err := gone.usable(); err != nil {
 		t.Errorf("it stops before anybody can have told it: %v", err)
 	}

@@ -97,7 +97,7 @@ func TestOlder(t *testing.T) {
 // leader, or that is the only voter, knows better.
 func TestOutsiderRefused(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, oneElection)
 	nodes := f.group(3)
 	alone := f.mustOpen(f.config("a1", 1))
 	f.ready(alone)

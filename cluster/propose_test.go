@@ -35,7 +35,7 @@ func TestProposeStampsTime(t *testing.T) {
 
 func TestProposeOnce(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
 	h := fsm.Header{Session: "s", Seq: 1}
@@ -53,7 +53,7 @@ func TestProposeOnce(t *testing.T) {
 
 func TestProposeInTerm(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
 	term := leader.Term()
@@ -136,11 +136,8 @@ func TestProposeOutcomes(t *testing.T) {
 // would wait.
 func TestProposeWithoutQuorum(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	f.setup = func(_ string, c *Config) {
-		c.ApplyTimeout = 50 * time.Millisecond
-		c.Timing.Heartbeat, c.Timing.Election, c.Timing.Lease = time.Second, time.Second, time.Second
-	}
+	f := newCalmFleet(t, noElection)
+	f.setup = func(_ string, c *Config) { c.ApplyTimeout = 50 * time.Millisecond }
 	nodes := f.group(3)
 	var err error
 	f.eventually("an unknown outcome", func() bool {

@@ -58,7 +58,7 @@ func (f *fleet) read(nodes []*Node) (*fsm.State, error) {
 
 func TestReadersShareProofs(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	n := f.leader(nodes...)
 	before := metric(t, n, "zero_cluster_proofs_total")
@@ -85,7 +85,7 @@ func TestReadersShareProofs(t *testing.T) {
 // log is left alone; what was written before a read is in it all the same.
 func TestReadsWriteNothing(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	n := f.leader(nodes...)
 	f.eventually("the term's barrier is done", func() bool { term, leading := n.leads(); return leading && n.tenures.barrierDone(term) })
@@ -151,7 +151,7 @@ func metric(t *testing.T, n *Node, name string) float64 {
 
 func TestFollowerPointsToTheLeader(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
 	follower := others(nodes, leader)[0]
@@ -171,7 +171,7 @@ func TestFollowerPointsToTheLeader(t *testing.T) {
 
 func TestStale(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
 	f.mustPut("a", "1")

@@ -51,7 +51,7 @@ func mustClose(t *testing.T, o *Offline) {
 // haltedGroup is a group whose keepers all have an entry at which they halt, and
 // are stopped.
 func haltedGroup(t *testing.T, entry []byte) (f *fleet, nodes []*Node, index uint64) {
-	f = newFleet(t)
+	f = newCalmFleet(t, oneElection)
 	nodes = f.group(3)
 	leader := f.leader(nodes...)
 	for i := range 5 {

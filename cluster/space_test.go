@@ -107,7 +107,7 @@ func TestSpaceLooksWhileWriting(t *testing.T) {
 // leadership to one that has room; when none has, reads go on.
 func TestLeaderDiskLow(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	volumes := map[string]*fakeVolume{}
 	f.setup = func(name string, c *Config) {
 		if volumes[name] == nil {
@@ -132,6 +132,7 @@ func TestLeaderDiskLow(t *testing.T) {
 		t.Errorf("no alarm: %v, live %v", failed, live)
 	}
 
+	f.eventually("the other follower is low", rest[0].stores.space.isLow) // or it would take over
 	fill(rest[1])
 	f.eventually("all are low", func() bool { return rest[1].stores.space.isLow() })
 	last := f.leader(nodes...)

@@ -105,6 +105,7 @@ func TestDivergedStops(t *testing.T) {
 func TestNoMajorityStopsNobody(t *testing.T) {
 	t.Parallel()
 	f, s := comparingFleet(t)
+	f.calm(oneElection)
 	nodes := f.group(3)
 	f.mustPut("a", "0")
 	s.set(nodes[0].cfg.Name)
@@ -132,6 +133,7 @@ func TestNoMajorityStopsNobody(t *testing.T) {
 func TestEqualStatesAreQuiet(t *testing.T) {
 	t.Parallel()
 	f, _ := comparingFleet(t)
+	f.calm(noElection)
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
 	agreed := func() float64 { return metric(t, leader, `zero_cluster_state_comparisons_total{outcome="agreed"}`) }

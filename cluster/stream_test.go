@@ -278,7 +278,7 @@ func TestDialRefused(t *testing.T) {
 		"":            "await answer",
 	} {
 		next <- []byte(answer)
-		if _, err := s.Dial(target(randomID(), l.Addr().String()), time.Second); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := s.Dial(target(randomID(), l.Addr().String()), patience); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("answer %q: dial says %v, want %q", answer, err, want)
 		}
 	}

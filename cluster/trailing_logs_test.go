@@ -44,6 +44,7 @@ func (c slowConn) Write(p []byte) (int, error) {
 func TestSlowFollowerLargeSnapshot(t *testing.T) {
 	f := newFleet(t)                     // alone: it keeps disk and processor busy
 	const sections, size = 26, 500 << 10 // 13 MiB
+	f.dir = f.groupDir
 	join := f.reserve("k1", "k2", "k3")
 	link := &slowLink{rate: 12 << 20}
 	f.setup = func(_ string, c *Config) {

@@ -14,7 +14,7 @@ import (
 
 func TestCloseHandsOver(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
 	f.close(leader)
@@ -27,7 +27,7 @@ func TestCloseHandsOver(t *testing.T) {
 
 func TestTransferByName(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
 	to := others(nodes, leader)[0]
@@ -47,6 +47,7 @@ func TestTransferByName(t *testing.T) {
 	if err := to.TransferLeadership(t.Context(), "nobody"); !errors.Is(err, api.ErrKeyMissing) {
 		t.Errorf("transfer to nobody: %v", err)
 	}
+	f.eventually("the former leader knows its successor", func() bool { return leader.Leader().ID == to.ID() })
 	if err := leader.TransferLeadership(t.Context(), ""); !errors.Is(err, api.ErrNotLeader) {
 		t.Errorf("transfer on a follower: %v", err)
 	}
@@ -55,7 +56,7 @@ func TestTransferByName(t *testing.T) {
 // A transfer to a member that is down costs those who write a moment, and nothing more.
 func TestTransferFails(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, 2*time.Second) // the transfer takes this long, and the write must outlast it
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
 	down := others(nodes, leader)[0]
@@ -83,7 +84,7 @@ func TestTransferFails(t *testing.T) {
 // The members change before a transfer of leadership or after it.
 func TestMembersWaitForTransfer(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
+	f := newCalmFleet(t, noElection)
 	nodes := f.group(3)
 	leader := f.leader(nodes...)
 	end, ok := leader.moving.begin()

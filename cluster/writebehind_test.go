@@ -160,7 +160,7 @@ func (s *slowStore) StoreLogs(logs []*raft.Log) error {
 
 func committedAfterDisk(t *testing.T) {
 	t.Parallel()
-	f, stores := newFleet(t), make(map[string]*slowStore)
+	f, stores := newCalmFleet(t, noElection), make(map[string]*slowStore)
 	f.setup = func(name string, c *Config) {
 		c.wrapStore = func(s logStore) logStore {
 			stores[name] = &slowStore{logStore: s}
