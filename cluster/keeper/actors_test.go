@@ -98,6 +98,8 @@ type actor struct {
 	client *transport.Client
 	stop   func() // ends its connection permanently
 
+	beating sync.Mutex // held during a heartbeat, so that none overtakes an earlier one
+
 	mu      sync.Mutex
 	answers map[string]answer
 	usual   answer

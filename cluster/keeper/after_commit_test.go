@@ -146,7 +146,7 @@ func TestForwardAfterCommit(t *testing.T) {
 // TestSlowProxyDoesNotHoldTheOthers: the others recover while one is not
 // pointed yet.
 func TestSlowProxyDoesNotHoldTheOthers(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{waits: func(w *switching.Waits) { w.Point = 50 * time.Millisecond }})
+	f := world(t, 1, plainDocument, tuning{waits: func(w *switching.Waits) { w.Point, w.Inform = 50*time.Millisecond, time.Minute }})
 	f.proxies[0].on(api.SwitchProxyDatasource, silent)
 	entered, release := f.proxies[0].block(api.RecoverWritingProxyDatasource)
 	defer release()

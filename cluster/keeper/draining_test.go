@@ -46,7 +46,7 @@ func TestDraining(t *testing.T) {
 		if g := only(t, f.proxies[1].beat()); g.Drain {
 			t.Error("in a failover, where nothing ends well")
 		}
-	case <-time.After(5 * time.Second):
+	case <-time.After(patience):
 		t.Error("no failover")
 	}
 	release()

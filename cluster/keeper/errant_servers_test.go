@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -74,7 +75,7 @@ func TestAbsentAgentDelaysNothing(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, plainDocument, short)
+			f := world(t, 1, plainDocument, tuning{config: short.config, waits: func(w *switching.Waits) { stubborn(w); w.Grace = time.Minute }})
 			test.leave(f, f.beating())
 			k := f.leader().keeper.Load()
 			eventually(t, "its lease is over", func() bool {
@@ -85,7 +86,7 @@ func TestAbsentAgentDelaysNothing(t *testing.T) {
 				t.Fatalf("%s: %s", s.State, s.Error)
 			}
 			for _, step := range s.Steps {
-				if step.State == fsm.StateRepointing && step.TookMS > float64(500*time.Millisecond/time.Millisecond) {
+				if step.State == fsm.StateRepointing && step.TookMS > 10_000 { // each wait takes a minute
 					t.Errorf("repointing took %.0f ms: %s", step.TookMS, s.Steps[len(s.Steps)-2].Note)
 				}
 			}

@@ -32,7 +32,7 @@ func TestResumeFailover(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.state+" "+test.order, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, autoDocument(""), short)
+			f := world(t, 1, autoDocument(""), tuning{waits: holding})
 			f.beating()
 			if test.fails {
 				for _, a := range f.agents[1:] {

@@ -81,7 +81,7 @@ func stepTime(s api.Switch, state string) time.Time {
 // A dead mysqld under a live agent is fenced: no lease is waited for.
 func TestFailoverOfDeadServer(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument(""), short)
+	f := world(t, 1, autoDocument(""), steady)
 	f.beating()
 	f.kill()
 	s := f.opened()
@@ -89,7 +89,7 @@ func TestFailoverOfDeadServer(t *testing.T) {
 	if s.Kind != api.KindFailover || s.RequestedBy != "detector" || !strings.Contains(s.Reason, "dead") || s.Fenced != api.FencedDead || s.Policy != api.PolicyLossless || s.MayBeLost != "" {
 		t.Errorf("the record: %+v", s)
 	}
-	if took := stepTime(s, fsm.StatePromoting).Sub(stepTime(s, fsm.StateRequested)); took >= time.Second {
+	if took := stepTime(s, fsm.StatePromoting).Sub(stepTime(s, fsm.StateRequested)); took >= longLease/2 {
 		t.Errorf("committed %v after the request: a lease was waited for", took)
 	}
 	if len(s.Replicas) != 2 || !s.Replicas[0].Stopped || s.Replicas[0].Received != "0-1-99" || len(s.Votes) != 2 {
@@ -115,7 +115,7 @@ func wantStampsRise(t *testing.T, f *rig) {
 // A host that went silent costs what is left of its agent's lease.
 func TestFailoverOfSilentHost(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument(""), short)
+	f := world(t, 1, autoDocument(""), roomy)
 	silence := f.beating()
 	silence(f.agents[0])
 	f.agents[0].stop()
@@ -127,7 +127,7 @@ func TestFailoverOfSilentHost(t *testing.T) {
 		t.Errorf("the record: %+v", s)
 	}
 	wantWaited(t, f, s, f.agents[0])
-	if took := stepTime(s, fsm.StateRecovering).Sub(stepTime(s, fsm.StateRequested)); took > time.Second {
+	if took := stepTime(s, fsm.StateRecovering).Sub(stepTime(s, fsm.StateRequested)); took > f.leader().keeper.Load().cfg.Lease*3/4 {
 		t.Errorf("it took %v, though the lease was out when the host was taken for gone", took)
 	}
 }
@@ -196,7 +196,7 @@ func TestLosslessNeedsEveryReplica(t *testing.T) {
 	})
 	t.Run("does not stop", func(t *testing.T) {
 		t.Parallel()
-		f := world(t, 1, autoDocument(""), short)
+		f := world(t, 1, autoDocument(""), steady)
 		f.agents[0].set(func(a *actor) { a.dead = true })
 		f.agents[2].on(api.StopReceivingDatasource, refuses(api.MySQLUnreachable, "its server hangs"))
 		s := f.ended(f.failOver(1, ""))
@@ -217,6 +217,7 @@ func TestLosslessNeedsEveryReplica(t *testing.T) {
 func TestAvailableRecordsTheLoss(t *testing.T) {
 	t.Parallel()
 	f := world(t, 1, autoDocument("  policy: available\n"), short)
+	f.beatAll(f.agents[1], f.proxies[0], f.proxies[1])
 	f.agents[0].set(func(a *actor) { a.dead = true })
 	f.agents[2].stop()
 	f.agents[2].disconnected()

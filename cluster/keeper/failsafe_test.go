@@ -33,8 +33,8 @@ func TestOutlivesAPromise(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, autoDocument(""), short)
-			until := time.Now().Add(1500 * time.Millisecond) // longer than the grace
+			f := world(t, 1, autoDocument(""), steady)
+			until := time.Now().Add(2500 * time.Millisecond) // longer than the grace
 			f.agents[1].on(api.PrepareDatasource, promised(f.agents[1], until))
 			f.agents[2].on(api.PrepareDatasource, promised(f.agents[2], until))
 			s := f.ended(start(f))
@@ -52,7 +52,7 @@ func TestOutlivesAPromise(t *testing.T) {
 // TestPromiseThatDoesNotEnd: the wait is bounded, and then the switch is undone.
 func TestPromiseThatDoesNotEnd(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, tuning{config: short.config, waits: brief})
 	f.agents[1].on(api.PrepareDatasource, promised(f.agents[1], time.Now().Add(time.Hour)))
 	s := f.ended(f.startSwitch(1))
 	if wantStates(t, s, undoneFrom(fsm.StateStopping)...); s.Code != api.PromiseAlive {

@@ -189,7 +189,7 @@ func TestLeavingReplicaLeavesItsMark(t *testing.T) {
 // R27: who drops a replica gives up what it alone had.
 func TestDroppedReplicaTakesItsMark(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, steady)
 	f.agents[2].set(func(a *actor) { a.received = "0-1-120" })
 	f.agents[2].beat()
 	f.agents[2].stop()

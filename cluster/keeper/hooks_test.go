@@ -242,6 +242,7 @@ func TestHookOfLongAgo(t *testing.T) {
 	f := world(t, 1, plainDocument, withHooks(hook.Spec{Name: "late", On: []string{"switch/before", "switch/after"}, URL: e.url, Timeout: 30 * time.Second}))
 	id := f.startSwitch(1)
 	f.ended(id)
+	eventually(t, "the first event arrives", func() bool { return len(e.events()) > 0 })
 	f.clock.advance(hooks.Horizon)
 	close(block)
 	if r := f.results(id)["late switch/after"]; r.OK || !strings.Contains(r.Note, "not told") || len(e.events()) != 1 {

@@ -45,7 +45,7 @@ func TestResume(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, plainDocument, tuning{})
+			f := world(t, 1, plainDocument, tuning{waits: holding})
 			for order, at := range test.fails {
 				if order != test.order {
 					at(f).on(order, refuses(api.PositionTimeout, "no"))

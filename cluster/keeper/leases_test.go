@@ -6,16 +6,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
-// steady is for tests in which somebody does not answer, and no lease ends.
-var steady = tuning{waits: brief}
+// stepwise gives each step an entry of its own.
+func stepwise(w *switching.Waits) { w.Ahead = 0 }
+
+// steady is for tests in which no lease ends.
+var steady = tuning{waits: stepwise}
 
 // short is for tests in which a lease ends.
-var short = tuning{config: func(c *Config) { c.Lease = 1500 * time.Millisecond }, waits: brief}
+var short = tuning{config: func(c *Config) { c.Lease = 1500 * time.Millisecond }, waits: stepwise}
+
+// roomy is for tests in which a lease ends, and something must happen before that.
+var roomy = tuning{config: func(c *Config) { c.Lease = 3 * time.Second }, waits: stepwise}
 
 // prover is a store whose proofs a test counts.
 type prover struct {
@@ -62,6 +69,7 @@ func TestProofsAreShared(t *testing.T) {
 func TestUnreachableProxyIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	f := world(t, 1, plainDocument, short)
+	f.beatAll(f.proxies[0])
 	p2, a1 := f.proxies[1], f.agents[1]
 	entered, release := a1.block(api.PrepareDatasource)
 	p2.beat()
@@ -118,13 +126,13 @@ func TestPrimaryHostLostInPlannedSwitch(t *testing.T) {
 // and gets no other.
 func TestLeavingTakesALease(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, roomy)
 	p1 := f.proxies[0]
 	k := f.leader().keeper.Load()
+	asked := time.Now()
 	if answer := p1.beat(); answer.LeaseMS == 0 {
 		t.Fatalf("it is answered %+v", answer)
 	}
-	granted := time.Now().Add(-10 * time.Millisecond)
 	left := make(chan error, 1)
 	go func() {
 		left <- send(t, p1.client, api.ProxyUnregister, nil, api.ProxyUnregisterRequest{Reason: "r"}, nil)
@@ -137,8 +145,8 @@ func TestLeavingTakesALease(t *testing.T) {
 		t.Error("it is off the list already")
 	}
 	wantCode(t, "the answer", <-left, api.OK)
-	if took := time.Since(granted); took < k.cfg.timing().Wait-300*time.Millisecond || f.status("p1") != api.StatusUnreg {
-		t.Errorf("off the list %v after its lease was granted, as %q", took, f.status("p1"))
+	if took := time.Since(asked); took < k.cfg.timing().Wait || f.status("p1") != api.StatusUnreg {
+		t.Errorf("off the list %v after it asked for its lease, as %q", took, f.status("p1"))
 	}
 }
 

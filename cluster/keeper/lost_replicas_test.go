@@ -16,7 +16,7 @@ func TestDeadReplicaLeaves(t *testing.T) {
 	for name, content := range map[string]string{"in the configuration": autoDocument(""), "taken out of it": strings.Replace(autoDocument(""), ", "+db2, "", 1)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, autoDocument(""), tuning{waits: brief, config: func(c *Config) {
+			f := world(t, 1, autoDocument(""), tuning{waits: stepwise, config: func(c *Config) {
 				short.config(c)
 				c.HeartbeatInterval, c.LostAfter, c.RemoveAfter = 20*time.Millisecond, 2*time.Second, 4*time.Second
 			}})

@@ -12,8 +12,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience bounds every wait of a test.
-const patience = 15 * time.Second
+// patience bounds every wait of a test. It is below longLease, so a wait for such a lease fails.
+const patience = 25 * time.Second
 
 var eventually = testkit.Patience(patience).Eventually
 

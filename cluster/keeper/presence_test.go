@@ -14,7 +14,7 @@ import (
 
 // hasty notices silence soon; who is to stay beats much more often.
 var hasty = tuning{config: func(c *Config) {
-	c.HeartbeatInterval, c.LostAfter, c.RemoveAfter = 20*time.Millisecond, 400*time.Millisecond, 600*time.Millisecond
+	c.HeartbeatInterval, c.LostAfter, c.RemoveAfter = 20*time.Millisecond, 1500*time.Millisecond, 1500*time.Millisecond
 }}
 
 // keepBeating sends heartbeats for an actor until stopped, which must be before
@@ -140,9 +140,9 @@ func TestMissingProxy(t *testing.T) {
 	f := world(t, 1, plainDocument, tuning{config: func(c *Config) {
 		hasty.config(c)
 		short.config(c)
-		c.LostAfter = 800 * time.Millisecond
+		c.LostAfter = 2 * time.Second
 		c.RemoveAfter = c.LostAfter
-	}, waits: brief})
+	}, waits: stepwise})
 	for _, a := range append(f.agents, f.proxies[0]) {
 		defer a.keepBeating()()
 	}
@@ -224,7 +224,7 @@ func TestSecondConnectionTakesOver(t *testing.T) {
 
 func TestIdleSessionsAreForgotten(t *testing.T) {
 	t.Parallel()
-	f := newRig(t, 1, tuning{config: func(c *Config) { c.SessionIdle = 300 * time.Millisecond }})
+	f := newRig(t, 1, tuning{config: func(c *Config) { c.SessionIdle = 1500 * time.Millisecond }})
 	busy := f.op.NewSession()
 	put := func() {
 		if _, err := busy.Do(within(t), api.SectionPut, nil, []byte(`{"id":"YQ==","section":"Yg=="}`)); err != nil {

@@ -97,7 +97,7 @@ func TestErrantReplicaLeaves(t *testing.T) {
 // TestReplicaDrop: an operator drops one that is gone, not one that would come back.
 func TestReplicaDrop(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, short)
+	f := world(t, 1, plainDocument, steady)
 	drop := func() error {
 		return f.ask(api.ReplicaDrop, api.ReplicaDropRequest{HostGroup: "orders", Address: db2, Reason: "burnt down"}, nil)
 	}

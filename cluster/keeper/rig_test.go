@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/cluster"
+	"github.com/zerokeeper/zero/cluster/internal/testdir"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport"
@@ -22,10 +23,10 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// groupTiming is quick, but bears two busy cores under the race detector. A
+// groupTiming is slow enough that a busy machine causes no election. A
 // keeper alone has nobody to wait for.
 var (
-	groupTiming = cluster.Timing{Heartbeat: 500 * time.Millisecond, Election: 500 * time.Millisecond, Lease: 500 * time.Millisecond, Commit: 50 * time.Millisecond}
+	groupTiming = cluster.Timing{Heartbeat: 2 * time.Second, Election: 2 * time.Second, Lease: 2 * time.Second, Commit: 50 * time.Millisecond}
 	aloneTiming = cluster.Timing{Heartbeat: 10 * time.Millisecond, Election: 10 * time.Millisecond, Lease: 10 * time.Millisecond, Commit: 5 * time.Millisecond}
 )
 
@@ -82,7 +83,10 @@ func startMember(t *testing.T, log hclog.Logger, name string, listener net.Liste
 	if len(endpoints) == 0 {
 		endpoints = []string{m.address}
 	}
-	m.peers, err = transport.NewClient(transport.ClientConfig{Endpoints: endpoints, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: name, Address: m.address}})
+	m.peers, err = transport.NewClient(transport.ClientConfig{
+		Endpoints: endpoints, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: name, Address: m.address},
+		DialTimeout: patience, Invoker: wire.Config{PingTimeout: patience},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +98,7 @@ func startMember(t *testing.T, log hclog.Logger, name string, listener net.Liste
 	if cfg.Dev {
 		cfg.Timing = aloneTiming
 	} else {
-		cfg.DataDir = t.TempDir()
+		cfg.DataDir, cfg.DiskTimeout = testdir.InMemory(t), patience
 	}
 	if m.node, err = cluster.Open(t.Context(), cfg); err != nil {
 		t.Fatal(err)
@@ -261,6 +265,7 @@ func (f *rig) client(hello api.HelloRequest, handler wire.Handler) *transport.Cl
 	}
 	c, err := transport.NewClient(transport.ClientConfig{
 		Endpoints: endpoints, Hello: hello, Handler: handler, BackoffMin: 2 * time.Millisecond, BackoffMax: 20 * time.Millisecond, GreyTime: 50 * time.Millisecond,
+		DialTimeout: patience, Invoker: wire.Config{PingTimeout: patience}, // a dropped connection would repeat orders
 	})
 	if err != nil {
 		f.t.Fatal(err)

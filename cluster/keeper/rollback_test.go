@@ -39,12 +39,11 @@ func TestFailureBeforeCommit(t *testing.T) {
 		{name: "a proxy does not answer", state: fsm.StateStopping, code: api.ProxyNotStopped, says: "proxy p2",
 			fail: func(f *rig) {
 				f.proxies[1].on(api.StopWritingProxyDatasource, silent)
-				f.t.Cleanup(f.proxies[1].keepBeating())
 			}},
 		{name: "the old primary cannot be fenced", state: fsm.StateFencing, code: api.FenceFailed, says: "fence " + db0,
 			fail: func(f *rig) { f.agents[0].on(api.FenceDatasource, refuses(api.FenceTimeout, "locked")) }},
 		{name: "the old primary's agent does not answer", state: fsm.StateFencing, code: api.FenceFailed, says: "fence " + db0,
-			fail: func(f *rig) { f.agents[0].on(api.FenceDatasource, silent); f.t.Cleanup(f.agents[0].keepBeating()) }},
+			fail: func(f *rig) { f.agents[0].on(api.FenceDatasource, silent) }},
 		{name: "the old primary stays writable", state: fsm.StateFencing, code: api.FenceFailed, says: "did not confirm",
 			fail: func(f *rig) {
 				f.agents[0].on(api.FenceDatasource, says(api.AgentState{ReadOnly: false, Binlog: &api.Binlog{}}))
@@ -65,9 +64,12 @@ func TestFailureBeforeCommit(t *testing.T) {
 			t.Parallel()
 			tune := steady
 			if strings.HasSuffix(test.name, "does not answer") {
-				tune.config = expiring
+				tune.config, tune.waits = expiring, func(w *switching.Waits) { stepwise(w); w.Grace = 500 * time.Millisecond }
 			}
 			f := world(t, 1, plainDocument, tune)
+			if tune.config != nil { // the leader would give a silent proxy only a moment for each order
+				f.beating()
+			}
 			test.fail(f)
 			err := f.ask(api.ClusterDatasourcesSwitch, api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, nil)
 			if wantCode(t, "the answer", err, test.code); err == nil || !strings.Contains(err.Error(), test.says) {
@@ -91,7 +93,7 @@ func (f *rig) refusesLast(code api.Code, msg string) answer {
 	}
 }
 
-// brief are waits for tests in which somebody does not answer.
+// brief are waits for tests that sit them out. No success may depend on them.
 func brief(w *switching.Waits) {
 	const short = 500 * time.Millisecond
 	*w = switching.Waits{Grace: short, Role: short, Point: short, Inform: short, Restore: short, Repoint: short, Sweep: short}
@@ -139,7 +141,7 @@ func wantUndone(t *testing.T, f *rig) {
 // What waits, in this configuration and with these times, waits for longer than
 // a test does.
 var (
-	slowDocument = strings.NewReplacer("drain_timeout: 1", "drain_timeout: 60", "fence_timeout: 1", "fence_timeout: 30", "binlog_wait_time: 1", "binlog_wait_time: 60").Replace(plainDocument)
+	slowDocument = strings.NewReplacer("drain_timeout: 1", "drain_timeout: 60", "fence_timeout: 1", "fence_timeout: 30", "binlog_wait_time: 2", "binlog_wait_time: 60").Replace(plainDocument)
 	patient      = tuning{config: func(c *Config) { c.CallTimeout, c.VoteTimeout = time.Minute, time.Minute }}
 )
 

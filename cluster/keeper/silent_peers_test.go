@@ -12,8 +12,13 @@ import (
 
 // stubborn are waits that a test would notice.
 func stubborn(w *switching.Waits) {
-	brief(w)
+	stepwise(w)
 	w.Role, w.Point, w.Inform, w.Repoint = time.Minute, time.Minute, time.Minute, time.Minute
+}
+
+// holding keeps a switch in the step whose order a test has blocked.
+func holding(w *switching.Waits) {
+	w.Role, w.Point, w.Inform, w.Repoint, w.Restore = time.Minute, time.Minute, time.Minute, time.Minute, time.Minute
 }
 
 // A proxy whose process is stopped was waited for until its lease was out. It is not
@@ -43,7 +48,10 @@ func TestSwitchEndsWithoutThoseWhoDoNotCome(t *testing.T) {
 		ended func(f *rig) api.Switch
 		waits func(w *switching.Waits)
 	}{
-		{"an agent that is stopped", 2, func(f *rig) api.Switch { return f.ended(f.startSwitch(1)) }, stubborn},
+		{"an agent that is stopped", 2, func(f *rig) api.Switch {
+			f.beating()(f.agents[2])
+			return f.ended(f.startSwitch(1))
+		}, stubborn},
 		{"the old primary of a failover, which hangs", 0, func(f *rig) api.Switch {
 			f.beating()
 			f.kill()

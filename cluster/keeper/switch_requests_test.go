@@ -3,6 +3,7 @@ package keeper
 import (
 	"context"
 	"encoding/json"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,7 +46,7 @@ func TestRefusedRequests(t *testing.T) {
 }
 
 func TestOneSwitchAtATimeAndCooldown(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{})
+	f := world(t, 1, strings.Replace(plainDocument, "frequency: 10", "frequency: 600", 1), tuning{})
 	entered, release := f.proxies[0].block(api.StopWritingProxyDatasource)
 	resp, err := f.op.Call(within(t), api.ClusterDatasourcesSwitch, nil, []byte(`{"hostGroup":"orders","fromIndex":0,"toIndex":1,"reason":"r","wait":false}`))
 	if err != nil || resp.Meta.Get(api.MetaSwitchID) != "orders-1" || len(resp.Data) != 0 {
@@ -57,9 +58,9 @@ func TestOneSwitchAtATimeAndCooldown(t *testing.T) {
 	release()
 	f.ended("orders-1")
 	wantCode(t, "a switch in the cooldown", f.ask(api.SwitchStart, start, nil), api.TooFrequent)
-	f.clock.advance(9 * time.Second) // of ten
+	f.clock.advance(9 * time.Minute) // of ten
 	wantCode(t, "a switch late in the cooldown", f.ask(api.SwitchStart, start, nil), api.TooFrequent)
-	f.clock.advance(time.Second)
+	f.clock.advance(time.Minute)
 	s := f.ended(f.startSwitch(2))
 	if wantStates(t, s, wayDone...); s.From != db1 || s.To != db2 || s.Generation != 2 {
 		t.Errorf("the second switch: %+v", s)

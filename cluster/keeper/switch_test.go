@@ -159,7 +159,7 @@ func wantNames(t *testing.T, f *rig) {
 		case api.FenceDatasource:
 			want = api.FenceDatasourceRequest{HostGroup: "orders", Primary: from, BoundMS: 1000}
 		case api.WaitPosition:
-			want = api.WaitPositionRequest{HostGroup: "orders", Candidate: to, GTID: "0-1-99", State: "0-1-99", TimeoutMS: 1000}
+			want = api.WaitPositionRequest{HostGroup: "orders", Candidate: to, GTID: "0-1-99", State: "0-1-99", TimeoutMS: 2000}
 		case api.PromoteDatasource:
 			want = api.PromoteDatasourceRequest{HostGroup: "orders", Primary: to, ReplicaSet: []string{db2, db0}, ReplicaVersion: f.state().Group("orders").RecordVersion, Reign: reign}
 		case api.SwitchProxyDatasource:
@@ -177,7 +177,7 @@ func wantNames(t *testing.T, f *rig) {
 			if g.to == "a0" {
 				role, state = api.BinlogMaster, "0-1-99"
 			}
-			want = api.PreflightDatasourceRequest{HostGroup: "orders", Role: role, Primary: from, MaxLagMS: 1000, Peers: identities, PrimaryVersion: "10.11.6-MariaDB", CandidateState: state}
+			want = api.PreflightDatasourceRequest{HostGroup: "orders", Role: role, Primary: from, MaxLagMS: 2000, Peers: identities, PrimaryVersion: "10.11.6-MariaDB", CandidateState: state}
 		default:
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -30,7 +31,7 @@ func TestUnregister(t *testing.T) {
 	}
 	// While it beats it stays on the list, to be activated.
 	first := f.state().Proxy("shop", "p2").Since
-	eventually(t, "the time for the removal of the silent is over", func() bool { return f.clock.now().UnixNano()-first > int64(700e6) })
+	eventually(t, "the time for the removal of the silent is over", func() bool { return f.clock.now().UnixNano()-first > int64(1600*time.Millisecond) })
 	if f.status("p2") != api.StatusUnreg {
 		t.Fatalf("it is %q", f.status("p2"))
 	}

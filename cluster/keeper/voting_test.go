@@ -40,7 +40,7 @@ func TestVoting(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			content := document(db0+", "+db1+", "+db2, "", fmt.Sprintf("  vote_approve_ratio: %d", test.ratio))
-			f := world(t, 1, content, tuning{config: func(c *Config) { c.VoteTimeout = 200 * time.Millisecond }})
+			f := world(t, 1, content, tuning{config: func(c *Config) { c.VoteTimeout = 2 * time.Second }})
 			votes := 0
 			for i, a := range test.answers {
 				if i >= len(f.proxies) {

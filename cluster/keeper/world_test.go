@@ -31,7 +31,7 @@ switch:
   frequency: 10
   drain_timeout: 1
   fence_timeout: 1
-  binlog_wait_time: 1
+  binlog_wait_time: 2
 %s
 host_groups:
   - name: orders
@@ -130,6 +130,8 @@ func (a *actor) beat() api.HeartbeatAnswer {
 }
 
 func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
+	a.beating.Lock()
+	defer a.beating.Unlock()
 	a.mu.Lock()
 	a.seq++
 	var name string

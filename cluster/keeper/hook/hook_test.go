@@ -86,10 +86,11 @@ func TestProgramThatFails(t *testing.T) {
 // TestProgramThatHangs: it and its children are killed at the deadline.
 func TestProgramThatHangs(t *testing.T) {
 	dir := t.TempDir()
-	s := Spec{Name: "h", Timeout: 300 * time.Millisecond, Program: append(script(t, `sleep 600 & echo $! > "$2/child"; echo begun; wait`), dir)}
+	// The shell must start its child before the deadline.
+	s := Spec{Name: "h", Timeout: 3 * time.Second, Program: append(script(t, `sleep 600 & echo $! > "$2/child"; echo begun; wait`), dir)}
 	began := time.Now()
 	_, err := s.Run(t.Context(), event)
-	if took := time.Since(began); took > 10*time.Second {
+	if took := time.Since(began); took > time.Minute {
 		t.Errorf("it took %v", took)
 	}
 	if !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), "not over in time") || !strings.Contains(err.Error(), "begun") {
@@ -197,7 +198,11 @@ func TestWebhookThatFails(t *testing.T) {
 		{"down", gone.URL + "/?key=hush", "connection refused"},
 	} {
 		began := time.Now()
-		_, err := Spec{Name: "h", URL: test.url, Timeout: 300 * time.Millisecond}.Run(t.Context(), event)
+		s := Spec{Name: "h", URL: test.url, Timeout: 20 * time.Second}
+		if test.says == "deadline exceeded" {
+			s.Timeout = 300 * time.Millisecond
+		}
+		_, err := s.Run(t.Context(), event)
 		if !errors.Is(err, ErrFailed) || !strings.Contains(err.Error(), test.says) {
 			t.Errorf("%s: %v", test.name, err)
 		}

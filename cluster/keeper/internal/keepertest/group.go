@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster"
+	"github.com/zerokeeper/zero/cluster/internal/testdir"
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport"
@@ -75,8 +76,9 @@ func start(t testing.TB, name string, l net.Listener, group []string, holder *tr
 	cfg.Name, cfg.Advertise, cfg.Listener, cfg.Peers = name, m.Address, mux.Match(transport.PrefixRaft), cluster.PeersOver(peers)
 	timeout := 10 * time.Millisecond // a single keeper waits for nobody
 	if cfg.Dev = len(group) == 1; !cfg.Dev {
-		timeout, cfg.BootstrapExpect, cfg.Join, cfg.DataDir = time.Second, len(group), group, t.TempDir()
+		timeout, cfg.BootstrapExpect, cfg.Join, cfg.DataDir = 2*time.Second, len(group), group, testdir.InMemory(t)
 	}
+	cfg.DiskTimeout = Patience
 	cfg.Timing = cluster.Timing{Heartbeat: timeout, Election: timeout, Lease: timeout, Commit: 5 * time.Millisecond}
 	run(t, mux.Serve)
 	m.Node, err = cluster.Open(t.Context(), cfg)
@@ -124,9 +126,8 @@ func clientOver(t testing.TB, dial dialer, hello api.HelloRequest, endpoints []s
 	cfg := transport.ClientConfig{
 		Endpoints: endpoints, Hello: hello, DialPeer: dial,
 		BackoffMin: 2 * time.Millisecond, BackoffMax: 20 * time.Millisecond, GreyTime: 50 * time.Millisecond,
-	}
-	if dial != nil { // a handshake may take seconds on a busy machine, and Try and CallAt make only one
-		cfg.DialTimeout = Patience
+		// A handshake or a ping may take seconds on a busy machine, and Try and CallAt make only one attempt.
+		DialTimeout: Patience, Invoker: wire.Config{PingTimeout: Patience},
 	}
 	c, err := transport.NewClient(cfg)
 	must(t, err)

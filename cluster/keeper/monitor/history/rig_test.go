@@ -90,7 +90,10 @@ func (n *node) listen() {
 }
 
 func (n *node) client(role, id string) *transport.Client {
-	c, err := transport.NewClient(transport.ClientConfig{Endpoints: []string{n.address}, Hello: api.HelloRequest{Role: role, ID: id}})
+	c, err := transport.NewClient(transport.ClientConfig{
+		Endpoints: []string{n.address}, Hello: api.HelloRequest{Role: role, ID: id},
+		DialTimeout: time.Minute, Invoker: wire.Config{PingTimeout: time.Minute}, // CallAt makes only one attempt
+	})
 	must(n.t, err)
 	n.t.Cleanup(func() { must(n.t, c.Close()) })
 	return c
