@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
@@ -158,34 +159,36 @@ func (g *trio) writableFor(d time.Duration) {
 // TestFailsafe: without keepers the primary stays writable while all promise, and
 // is read-only before a promise is over when one does not. Keepers that are back end it.
 func TestFailsafe(t *testing.T) {
-	g := newTrio(t)
-	g.start()
-	g.keepersGone(true)
-	g.writableFor(3 * brief)
-	if v := g.agents[0].View().Failsafe; !v.Holds || v.Since.IsZero() || v.Begun != 1 || v.Left == 0 {
-		t.Errorf("%+v", v)
-	}
-	for _, r := range g.agents[1:] {
-		if r.promises.Left() == 0 {
-			t.Error("held without a promise")
+	synctest.Test(t, func(t *testing.T) {
+		g := newTrio(t)
+		g.start()
+		g.keepersGone(true)
+		g.writableFor(3 * brief)
+		if v := g.agents[0].View().Failsafe; !v.Holds || v.Since.IsZero() || v.Begun != 1 || v.Left == 0 {
+			t.Errorf("%+v", v)
 		}
-	}
-	// Keepers are back in the middle.
-	g.keepersGone(false)
-	eventually(t, "it is over", func() bool { v := g.agents[0].View().Failsafe; return !v.Holds && v.Ended == "keeper answers" })
-	g.writableFor(brief)
+		for _, r := range g.agents[1:] {
+			if r.promises.Left() == 0 {
+				t.Error("held without a promise")
+			}
+		}
+		// Keepers are back in the middle.
+		g.keepersGone(false)
+		eventually(t, "it is over", func() bool { v := g.agents[0].View().Failsafe; return !v.Holds && v.Ended == "keeper answers" })
+		g.writableFor(brief)
 
-	// One replica's agent does not answer.
-	g.keepersGone(true)
-	eventually(t, "it holds again", g.holds)
-	g.set(func() { g.frozen[listens(other)] = true })
-	eventually(t, "it is read-only", g.agents[0].db.readOnly)
-	if g.agents[1].promises.Left() == 0 || g.agents[2].promises.Left() == 0 {
-		t.Error("read-only only when a promise was over")
-	}
-	eventually(t, "it shows", func() bool { v := g.agents[0].View().Failsafe; return !v.Holds && v.Ended == "promises missing" })
-	g.set(func() { g.frozen[listens(other)] = false })
-	eventually(t, "it is writable again", func() bool { return !g.agents[0].db.readOnly() })
+		// One replica's agent does not answer.
+		g.keepersGone(true)
+		eventually(t, "it holds again", g.holds)
+		g.set(func() { g.frozen[listens(other)] = true })
+		eventually(t, "it is read-only", g.agents[0].db.readOnly)
+		if g.agents[1].promises.Left() == 0 || g.agents[2].promises.Left() == 0 {
+			t.Error("read-only only when a promise was over")
+		}
+		eventually(t, "it shows", func() bool { v := g.agents[0].View().Failsafe; return !v.Holds && v.Ended == "promises missing" })
+		g.set(func() { g.frozen[listens(other)] = false })
+		eventually(t, "it is writable again", func() bool { return !g.agents[0].db.readOnly() })
+	})
 }
 
 // TestNoFailsafe: nothing is asked for in a group that does not use it, or whose
@@ -197,18 +200,20 @@ func TestNoFailsafe(t *testing.T) {
 		"the replicas are not known": func(g *trio) { g.grant.ReplicaSet = nil },
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := newTrio(t)
-			change(g)
-			g.keepers[0].set(func() { g.keepers[0].grants = []api.Grant{g.grant} })
-			for i, r := range g.agents {
-				r.run(g.keepers[i])
-			}
-			eventually(t, "it is writable", func() bool { return !g.agents[0].db.readOnly() })
-			g.keepersGone(true)
-			eventually(t, "it is read-only", g.agents[0].db.readOnly)
-			if g.holds() || g.count(listens(other)) > 0 {
-				t.Error("it holds")
-			}
+			synctest.Test(t, func(t *testing.T) {
+				g := newTrio(t)
+				change(g)
+				g.keepers[0].set(func() { g.keepers[0].grants = []api.Grant{g.grant} })
+				for i, r := range g.agents {
+					r.run(g.keepers[i])
+				}
+				eventually(t, "it is writable", func() bool { return !g.agents[0].db.readOnly() })
+				g.keepersGone(true)
+				eventually(t, "it is read-only", g.agents[0].db.readOnly)
+				if g.holds() || g.count(listens(other)) > 0 {
+					t.Error("it holds")
+				}
+			})
 		})
 	}
 }
@@ -216,46 +221,50 @@ func TestNoFailsafe(t *testing.T) {
 // TestPrimaryRestartsAlone: the primary's agent is restarted while no keeper
 // answers. It has no lease, and gets one by promises.
 func TestPrimaryRestartsAlone(t *testing.T) {
-	g := newTrio(t)
-	stop := g.start()
-	g.keepersGone(true)
-	eventually(t, "it holds", g.holds)
-	stop[0]()
-	old := g.agents[0]
-	ok(t, old.Close())
-	g.open(0, old.dir, old.db, own)
-	fences := old.db.called("SetReadOnly")
-	g.agents[0].run(g.keepers[0])
-	eventually(t, "a start is read-only", func() bool { return old.db.called("SetReadOnly") > fences })
-	eventually(t, "it is writable by promises", func() bool { return !old.db.readOnly() })
-	g.writableFor(brief)
+	synctest.Test(t, func(t *testing.T) {
+		g := newTrio(t)
+		stop := g.start()
+		g.keepersGone(true)
+		eventually(t, "it holds", g.holds)
+		stop[0]()
+		old := g.agents[0]
+		ok(t, old.Close())
+		g.open(0, old.dir, old.db, own)
+		fences := old.db.called("SetReadOnly")
+		g.agents[0].run(g.keepers[0])
+		eventually(t, "a start is read-only", func() bool { return old.db.called("SetReadOnly") > fences })
+		eventually(t, "it is writable by promises", func() bool { return !old.db.readOnly() })
+		g.writableFor(brief)
+	})
 }
 
 // TestSetIsAgreedWhenQuiet (R17): a replica that is added during the outage is not
 // known to the primary's agent while anything of failsafe is alive.
 func TestSetIsAgreedWhenQuiet(t *testing.T) {
-	g := newTrio(t)
-	g.grant = groupGrant(stamp(1, api.StepIdle), own, true, own, primary)
-	for _, k := range g.keepers {
-		k.set(func() { k.grants = []api.Grant{g.grant} })
-	}
-	g.start()
-	eventually(t, "the set of two is stored", func() bool { return g.agents[0].memory.Get().ReplicaSet == own+","+primary })
-	g.keepersGone(true)
-	eventually(t, "it holds by the promise of one", g.holds)
-	if g.count(listens(other)) > 0 {
-		t.Error("one was asked that is not in the set")
-	}
-	more := groupGrant(stamp(1, api.StepIdle), own, true, members...)
-	for _, k := range g.keepers {
-		k.set(func() { k.grants = []api.Grant{more}; k.down = false })
-	}
-	eventually(t, "the set of three is stored", func() bool {
-		stored := g.agents[0].memory.Get().ReplicaSet == strings.Join(members, ",")
-		if left := g.agents[0].View().Failsafe.Left; stored && left > 0 {
-			t.Fatalf("stored while %v of failsafe are left", left)
+	synctest.Test(t, func(t *testing.T) {
+		g := newTrio(t)
+		g.grant = groupGrant(stamp(1, api.StepIdle), own, true, own, primary)
+		for _, k := range g.keepers {
+			k.set(func() { k.grants = []api.Grant{g.grant} })
 		}
-		return stored
+		g.start()
+		eventually(t, "the set of two is stored", func() bool { return g.agents[0].memory.Get().ReplicaSet == own+","+primary })
+		g.keepersGone(true)
+		eventually(t, "it holds by the promise of one", g.holds)
+		if g.count(listens(other)) > 0 {
+			t.Error("one was asked that is not in the set")
+		}
+		more := groupGrant(stamp(1, api.StepIdle), own, true, members...)
+		for _, k := range g.keepers {
+			k.set(func() { k.grants = []api.Grant{more}; k.down = false })
+		}
+		eventually(t, "the set of three is stored", func() bool {
+			stored := g.agents[0].memory.Get().ReplicaSet == strings.Join(members, ",")
+			if left := g.agents[0].View().Failsafe.Left; stored && left > 0 {
+				t.Fatalf("stored while %v of failsafe are left", left)
+			}
+			return stored
+		})
 	})
 }
 
@@ -339,17 +348,19 @@ func (f peersFunc) CallAt(_ context.Context, _, _ string, _ wire.Meta, body []by
 
 // Only a proxy with its token borrows, and it borrows while failsafe holds.
 func TestProxiesBorrow(t *testing.T) {
-	g := newTrio(t)
-	g.start()
-	borrow := func(from context.Context) error {
-		body, err := json.Marshal(api.BorrowLeaseRequest{HostGroup: "orders", Stamp: g.grant.Stamp})
-		ok(t, err)
-		_, err = g.agents[0].PeerHandler()(from, &wire.Request{Name: api.BorrowLease, Body: body})
-		return err
-	}
-	refused(t, borrow(asPeer(t, api.RoleAgent, primary)), api.Forbidden)
-	refused(t, borrow(asRole(t, api.RoleProxy)), api.Forbidden)
-	proxy := asPeer(t, api.RoleProxy, "")
-	g.keepersGone(true)
-	eventually(t, "a lease is lent", func() bool { return borrow(proxy) == nil })
+	synctest.Test(t, func(t *testing.T) {
+		g := newTrio(t)
+		g.start()
+		borrow := func(from context.Context) error {
+			body, err := json.Marshal(api.BorrowLeaseRequest{HostGroup: "orders", Stamp: g.grant.Stamp})
+			ok(t, err)
+			_, err = g.agents[0].PeerHandler()(from, &wire.Request{Name: api.BorrowLease, Body: body})
+			return err
+		}
+		refused(t, borrow(asPeer(t, api.RoleAgent, primary)), api.Forbidden)
+		refused(t, borrow(asRole(t, api.RoleProxy)), api.Forbidden)
+		proxy := asPeer(t, api.RoleProxy, "")
+		g.keepersGone(true)
+		eventually(t, "a lease is lent", func() bool { return borrow(proxy) == nil })
+	})
 }

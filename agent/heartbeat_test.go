@@ -7,6 +7,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -82,45 +83,47 @@ func (r *rig) runUntil(link Link) (stop func()) {
 
 func TestLifeWithKeepers(t *testing.T) {
 	t.Parallel()
-	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 0, own, true)}}
-	r := newRig(t, fenced())
-	if err := r.Ready(); err == nil {
-		t.Error("ready before the server was asked")
-	}
-	r.run(k)
-	eventually(t, "the server is writable", func() bool { return k.last().Role == "primary" })
-	ok(t, r.Ready())
-	k.set(func() {
-		if b := k.beats[0]; b.Seq != 1 || b.Address != own || b.ServerID != "7" || b.MySQL.Status != 1 || b.Role != "none" || !b.ReadOnly || b.Incarnation == "" || b.Version != "test" {
-			t.Errorf("the first heartbeat: %+v", b)
+	synctest.Test(t, func(t *testing.T) {
+		k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 0, own, true)}}
+		r := newRig(t, fenced())
+		if err := r.Ready(); err == nil {
+			t.Error("ready before the server was asked")
 		}
+		r.run(k)
+		eventually(t, "the server is writable", func() bool { return k.last().Role == "primary" })
+		ok(t, r.Ready())
+		k.set(func() {
+			if b := k.beats[0]; b.Seq != 1 || b.Address != own || b.ServerID != "7" || b.MySQL.Status != 1 || b.Role != "none" || !b.ReadOnly || b.Incarnation == "" || b.Version != "test" {
+				t.Errorf("the first heartbeat: %+v", b)
+			}
+		})
+		if b := k.last(); b.Stamp != stamp(1, api.StepIdle) || b.HostGroup != "orders" || b.ReadOnly {
+			t.Errorf("a later heartbeat: %+v", b)
+		}
+
+		// Another one was committed: this server becomes its replica automatically.
+		k.set(func() { k.grants = []api.Grant{grant(stamp(2, api.StepIdle), 2, primary, true)} })
+		eventually(t, "it is a replica", func() bool { return k.last().Role == "replica" })
+		r.did("SetReadOnly", "Promote", "SetReadOnly", "Follow") // R14: an agent that starts has no lease
+
+		// An answer to another heartbeat is no answer.
+		k.set(func() { k.seq, k.grants = 1, []api.Grant{grant(stamp(3, api.StepIdle), 2, own, true)} })
+		n := k.count()
+		eventually(t, "time goes by", func() bool { return k.count() > n+3 })
+		if m := r.memory.Get(); m.Stamp.Generation != 2 {
+			t.Errorf("it took %+v", m)
+		}
+
+		// Nobody answers: all stays as it is, and shows.
+		k.set(func() { k.down, k.seq = true, 0 })
+		eventually(t, "the silence shows", func() bool { return r.View().Silence > 100*time.Millisecond })
+		ok(t, r.Ready())
+		k.set(func() { k.down, k.grants = false, nil })
+		n = k.count()
+		eventually(t, "it knows of no group", func() bool { return k.count() > n+3 })
+		r.alarms.SetAlarm("x")
+		eventually(t, "the alarm is over with the group", func() bool { return r.View().Alarm == "" })
 	})
-	if b := k.last(); b.Stamp != stamp(1, api.StepIdle) || b.HostGroup != "orders" || b.ReadOnly {
-		t.Errorf("a later heartbeat: %+v", b)
-	}
-
-	// Another one was committed: this server becomes its replica automatically.
-	k.set(func() { k.grants = []api.Grant{grant(stamp(2, api.StepIdle), 2, primary, true)} })
-	eventually(t, "it is a replica", func() bool { return k.last().Role == "replica" })
-	r.did("SetReadOnly", "Promote", "SetReadOnly", "Follow") // R14: an agent that starts has no lease
-
-	// An answer to another heartbeat is no answer.
-	k.set(func() { k.seq, k.grants = 1, []api.Grant{grant(stamp(3, api.StepIdle), 2, own, true)} })
-	n := k.count()
-	eventually(t, "time goes by", func() bool { return k.count() > n+3 })
-	if m := r.memory.Get(); m.Stamp.Generation != 2 {
-		t.Errorf("it took %+v", m)
-	}
-
-	// Nobody answers: all stays as it is, and shows.
-	k.set(func() { k.down, k.seq = true, 0 })
-	eventually(t, "the silence shows", func() bool { return r.View().Silence > 100*time.Millisecond })
-	ok(t, r.Ready())
-	k.set(func() { k.down, k.grants = false, nil })
-	n = k.count()
-	eventually(t, "it knows of no group", func() bool { return k.count() > n+3 })
-	r.alarms.SetAlarm("x")
-	eventually(t, "the alarm is over with the group", func() bool { return r.View().Alarm == "" })
 }
 
 // TestServerDoesNotAnswer: heartbeats go on and say so; nothing is done to it.

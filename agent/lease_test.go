@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
@@ -14,7 +15,7 @@ import (
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
-// brief is the shortest lease that the tests use: a loaded machine must keep it.
+// brief is the shortest lease that the tests use. A busy machine can miss it, so a test that must keep it runs in simulated time.
 const brief = 1500 * time.Millisecond
 
 func (d *database) readOnly() bool {
@@ -26,63 +27,69 @@ func (d *database) readOnly() bool {
 // TestLeaseEnds: a server is read-only before the lease ends that made it
 // writable, and writable again with the next one (R14, R15).
 func TestLeaseEnds(t *testing.T) {
-	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}, length: brief}
-	r := newRig(t, fenced())
-	r.run(k)
-	eventually(t, "it is writable", func() bool { return !r.db.readOnly() })
-	k.set(func() { k.down = true })
-	end := r.leaseEnd()
-	eventually(t, "it is read-only", r.db.readOnly)
-	if left := clock.Until(end); left < clock.For(brief).Kill {
-		t.Errorf("read-only %v before the end of the lease", left)
-	}
-	k.set(func() { k.down = false })
-	eventually(t, "it is writable again", func() bool { return !r.db.readOnly() })
+	synctest.Test(t, func(t *testing.T) {
+		k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}, length: brief}
+		r := newRig(t, fenced())
+		r.run(k)
+		eventually(t, "it is writable", func() bool { return !r.db.readOnly() })
+		k.set(func() { k.down = true })
+		end := r.leaseEnd()
+		eventually(t, "it is read-only", r.db.readOnly)
+		if left := clock.Until(end); left < clock.For(brief).Kill {
+			t.Errorf("read-only %v before the end of the lease", left)
+		}
+		k.set(func() { k.down = false })
+		eventually(t, "it is writable again", func() bool { return !r.db.readOnly() })
 
-	// Granted without a lease, then not open: both end it.
-	k.set(func() { k.length = -1 })
-	eventually(t, "without a lease it is read-only", r.db.readOnly)
-	k.set(func() { k.length = 0 })
-	eventually(t, "it is writable again", func() bool { return !r.db.readOnly() })
-	if r.db.called("Kill") != 0 {
-		t.Error("it was killed")
-	}
+		// Granted without a lease, then not open: both end it.
+		k.set(func() { k.length = -1 })
+		eventually(t, "without a lease it is read-only", r.db.readOnly)
+		k.set(func() { k.length = 0 })
+		eventually(t, "it is writable again", func() bool { return !r.db.readOnly() })
+		if r.db.called("Kill") != 0 {
+			t.Error("it was killed")
+		}
+	})
 }
 
 // TestHangsAtTheEnd: a server that does not become read-only is dead before the
 // lease ends, and the keepers hear of it.
 func TestHangsAtTheEnd(t *testing.T) {
-	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}, length: brief}
-	r := newRig(t, fenced())
-	r.run(k)
-	eventually(t, "it is writable", func() bool { return !r.db.readOnly() })
-	r.db.set(func() { r.db.hang["SetReadOnly"], r.db.hang["State"] = true, true })
-	k.set(func() { k.length = -1 }) // it goes on to answer, and grants nothing
-	eventually(t, "it is killed", func() bool { return r.db.called("Kill") > 0 })
-	if left := clock.Until(r.leaseEnd()); left < 0 {
-		t.Errorf("killed %v after the end of the lease", -left)
-	}
-	eventually(t, "the keepers are told", func() bool { b := k.last(); return b.Dead && b.MySQL.Status == 0 })
+	synctest.Test(t, func(t *testing.T) {
+		k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}, length: brief}
+		r := newRig(t, fenced())
+		r.run(k)
+		eventually(t, "it is writable", func() bool { return !r.db.readOnly() })
+		r.db.set(func() { r.db.hang["SetReadOnly"], r.db.hang["State"] = true, true })
+		k.set(func() { k.length = -1 }) // it goes on to answer, and grants nothing
+		eventually(t, "it is killed", func() bool { return r.db.called("Kill") > 0 })
+		if left := clock.Until(r.leaseEnd()); left < 0 {
+			t.Errorf("killed %v after the end of the lease", -left)
+		}
+		eventually(t, "the keepers are told", func() bool { b := k.last(); return b.Dead && b.MySQL.Status == 0 })
+	})
 }
 
 // TestRenewedInBetween: a lease that comes while the server is being fenced
 // leaves it alive, and writable in the end.
 func TestRenewedInBetween(t *testing.T) {
-	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}, length: brief}
-	r := newRig(t, fenced())
-	r.run(k)
-	eventually(t, "it is writable", func() bool { return !r.db.readOnly() })
-	before := r.db.called("SetReadOnly")
-	r.db.set(func() { r.db.hang["SetReadOnly"] = true })
-	k.set(func() { k.down = true })
-	eventually(t, "it is being fenced", func() bool { return r.db.called("SetReadOnly") > before })
-	k.set(func() { k.down = false })
-	r.db.set(func() { r.db.hang["SetReadOnly"] = false })
-	n := k.count()
-	eventually(t, "heartbeats go on", func() bool { return k.count() > n+8 })
-	if r.db.called("Kill") != 0 || r.db.readOnly() {
-		t.Error("it was killed, or is not writable")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}, length: brief}
+		r := newRig(t, fenced())
+		r.run(k)
+		eventually(t, "it is writable", func() bool { return !r.db.readOnly() })
+		before := r.db.called("SetReadOnly")
+		r.db.set(func() { r.db.hang["SetReadOnly"] = true })
+		k.set(func() { k.down = true })
+		eventually(t, "it is being fenced", func() bool { return r.db.called("SetReadOnly") > before })
+		k.set(func() { k.down = false })
+		r.db.set(func() { r.db.hang["SetReadOnly"] = false })
+		n := k.count()
+		eventually(t, "heartbeats go on", func() bool { return k.count() > n+8 })
+		if r.db.called("Kill") != 0 || r.db.readOnly() {
+			t.Error("it was killed, or is not writable")
+		}
+	})
 }
 
 // TestStarts: an agent that starts has no lease, unless it takes one up.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -65,27 +66,29 @@ func TestReplicaLeavesAPrimaryThatIsBehind(t *testing.T) {
 
 // R29: without keepers, the replicas compare a restarted primary with what they received.
 func TestFailsafeComparesARestart(t *testing.T) {
-	g := newTrio(t)
-	g.start()
-	g.keepersGone(true)
-	eventually(t, "failsafe holds", g.holds)
-	restarted, ahead := g.agents[0], g.agents[1]
-	ahead.has("0-1-8", "Yes")
-	eventually(t, "the replica's agent has seen that", func() bool { return ahead.heartbeat(1).HighWater == "0-1-8" })
-	last := restarted.contact.Grants()[0]
-	last.Admission = &api.Admission{}
-	restarted.granted(last)
-	startsAt := func(started int64, position string) {
-		s := &restarted.db.state
-		restarted.db.set(func() { s.Started, s.GTIDBinlogPos, s.ReadOnly = started, position, true })
-	}
-	startsAt(1000, "0-1-5")
-	eventually(t, "failsafe ends", func() bool { return !g.holds() })
-	if !restarted.server.State().ReadOnly {
-		t.Error("the older copy is writable")
-	}
-	startsAt(2000, "0-1-8")
-	eventually(t, "the whole copy opens", func() bool { s := restarted.server.State(); return s.Started == 2000 && !s.ReadOnly })
+	synctest.Test(t, func(t *testing.T) {
+		g := newTrio(t)
+		g.start()
+		g.keepersGone(true)
+		eventually(t, "failsafe holds", g.holds)
+		restarted, ahead := g.agents[0], g.agents[1]
+		ahead.has("0-1-8", "Yes")
+		eventually(t, "the replica's agent has seen that", func() bool { return ahead.heartbeat(1).HighWater == "0-1-8" })
+		last := restarted.contact.Grants()[0]
+		last.Admission = &api.Admission{}
+		restarted.granted(last)
+		startsAt := func(started int64, position string) {
+			s := &restarted.db.state
+			restarted.db.set(func() { s.Started, s.GTIDBinlogPos, s.ReadOnly = started, position, true })
+		}
+		startsAt(1000, "0-1-5")
+		eventually(t, "failsafe ends", func() bool { return !g.holds() })
+		if !restarted.server.State().ReadOnly {
+			t.Error("the older copy is writable")
+		}
+		startsAt(2000, "0-1-8")
+		eventually(t, "the whole copy opens", func() bool { s := restarted.server.State(); return s.Started == 2000 && !s.ReadOnly })
+	})
 }
 
 // PositionAtStart takes the server as one without writes since its start.

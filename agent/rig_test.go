@@ -19,16 +19,18 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
-	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// A test is parallel only if no delay can fail it. Tests with brief leases, with a deadline or with real servers run alone,
-// before the parallel ones.
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// A test is parallel only if no delay can fail it. Tests with a deadline or with real servers run alone, before the
+// parallel ones. Tests with brief leases run in simulated time.
+func TestMain(m *testing.M) {
+	simulateLeaseClock()
+	goleak.VerifyTestMain(m)
+}
 
 const (
 	own     = "127.0.0.1:3301" // the server of the agent under test
@@ -262,7 +264,5 @@ func refused(t testing.TB, err error, code api.Code) {
 		t.Errorf("code %d (%s), want %d (%s)", got, msg, code, code)
 	}
 }
-
-var eventually = testkit.Eventually
 
 var _ Link = (*transport.Client)(nil)

@@ -14,8 +14,13 @@ type Instant int64
 // monotonic clock does not.
 const clockBoottime = 7
 
+// read is the source of Now. The agent's tests replace it by its linker name, to let leases end in simulated time.
+var read = boottime
+
 // Now reads the lease clock.
-func Now() Instant {
+func Now() Instant { return read() }
+
+func boottime() Instant {
 	var ts syscall.Timespec
 	if _, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockBoottime, uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
 		panic(fmt.Sprintf("lease: clock_gettime(CLOCK_BOOTTIME): %v", errno)) // every Linux since 2.6.39 has it
