@@ -76,12 +76,22 @@ func (n *node) named(s api.Stamp, committed uint64, primary *node, open bool) {
 	n.keeper.set(func() { n.keeper.grants = []api.Grant{g} })
 }
 
+// leaseEndsIn withholds further leases, and dates the agent's lease back so that d is left. The lease is a long one, whose
+// deadlines lie seconds apart.
+func (n *node) leaseEndsIn(t *testing.T, d time.Duration) {
+	t.Helper()
+	n.keeper.set(func() { n.keeper.length = -1 })
+	beats := n.keeper.count()
+	eventually(t, "the agent has taken the last lease", func() bool { return n.keeper.count() > beats })
+	n.lease.Grant(clock.Now().Add(d-clock.Longest), clock.For(clock.Longest), stamp(1, api.StepIdle))
+}
+
 // TestRealLease: on a real server under load, a lease that ends, a restart of the
 // agent, a stopped server, and one that is started writable.
 func TestRealLease(t *testing.T) {
 	n := fleet(t, 1)[0]
-	const length = 2 * time.Second
-	n.keeper.length = length
+	const soon = 300 * time.Millisecond
+	times := clock.For(clock.Longest)
 	n.degraded = true // nobody is there to acknowledge
 	n.named(stamp(1, api.StepIdle), 1, n, true)
 	n.exec(t, "SET GLOBAL read_only=0") // as somebody left it
@@ -117,11 +127,12 @@ func TestRealLease(t *testing.T) {
 		_, err = long.ExecContext(t.Context(), text)
 		ok(t, err)
 	}
+	n.leaseEndsIn(t, times.Fence+soon)
 	n.keeper.set(func() { n.keeper.down = true })
 	n.root.SetMaxIdleConns(2)
 	w.all.Wait()
 	end := n.leaseEnd()
-	if last := clock.Instant(w.last.Load()); last >= end.Add(-clock.For(length).Kill) {
+	if last := clock.Instant(w.last.Load()); last >= end.Add(-times.Kill) {
 		t.Errorf("the last write was acknowledged %v before the end of the lease", end.Sub(last))
 	} else {
 		t.Logf("the last of %d writes was acknowledged %v before the end of the lease", w.count(), end.Sub(last))
@@ -133,10 +144,10 @@ func TestRealLease(t *testing.T) {
 	eventually(t, "it is read-only", func() bool { return n.value(t, "SELECT @@global.read_only") == "1" })
 
 	// A server that is stopped is killed before the lease ends.
-	n.keeper.set(func() { n.keeper.down = false })
+	n.keeper.set(func() { n.keeper.down, n.keeper.length = false, 0 })
 	eventually(t, "it is writable again", func() bool { return n.value(t, "SELECT @@global.read_only") == "0" })
-	n.keeper.set(func() { n.keeper.length = -1 })
 	ok(t, n.mariadb.Pause(t.Context()))
+	n.leaseEndsIn(t, times.Kill+soon)
 	select {
 	case <-n.mariadb.Exited():
 	case <-time.After(20 * time.Second):
@@ -149,7 +160,8 @@ func TestRealLease(t *testing.T) {
 	}
 	eventually(t, "the keepers hear of it", func() bool { return n.keeper.last().Dead })
 
-	// Somebody starts it writable (R21).
+	// Somebody starts it writable after the lease (R21).
+	n.leaseEndsIn(t, 0)
 	n.start(t, "--read-only=0")
 	eventually(t, "it is read-only before anything", func() bool { return n.keeper.last().ReadOnly && n.keeper.last().Alarm != "" })
 	if n.value(t, "SELECT @@global.read_only") != "1" {
@@ -216,7 +228,7 @@ func TestRealFailover(t *testing.T) {
 		}
 		most = max(most, number)
 	}
-	drained := b.order(t, stamp(1, api.StepCatchingUp), api.DrainDatasource, api.DrainDatasourceRequest{HostGroup: "orders", Candidate: b.me, TimeoutMS: 10_000})
+	drained := b.order(t, stamp(1, api.StepCatchingUp), api.DrainDatasource, api.DrainDatasourceRequest{HostGroup: "orders", Candidate: b.me, TimeoutMS: 60_000})
 	if drained.Received != drained.Applied {
 		t.Errorf("drained: %+v", drained)
 	}

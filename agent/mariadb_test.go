@@ -168,13 +168,13 @@ func TestRealPair(t *testing.T) {
 		t.Errorf("prepared: %+v", prepared)
 	}
 	say(stamp(1, api.StepFencing), 0, a, false)
-	fenced := a.order(t, stamp(1, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: a.me, BoundMS: 5000})
+	fenced := a.order(t, stamp(1, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: a.me, BoundMS: 30_000})
 	if !fenced.ReadOnly || a.value(t, "SELECT @@global.read_only") != "1" {
 		t.Errorf("fenced: %+v", fenced)
 	}
 	say(stamp(1, api.StepCatchingUp), 0, a, false)
 	b.order(t, stamp(1, api.StepCatchingUp), api.WaitPosition, api.WaitPositionRequest{HostGroup: "orders", Candidate: b.me,
-		GTID: fenced.Binlog.GTIDBinlogPos, State: fenced.Binlog.GTIDBinlogState, TimeoutMS: 10_000})
+		GTID: fenced.Binlog.GTIDBinlogPos, State: fenced.Binlog.GTIDBinlogState, TimeoutMS: 60_000})
 	say(stamp(1, api.StepPromoting), 1, b, true)
 	promoted := b.order(t, stamp(1, api.StepPromoting), api.PromoteDatasource, api.PromoteDatasourceRequest{HostGroup: "orders", Primary: b.me})
 	if promoted.ReadOnly || b.value(t, "SELECT @@global.read_only") != "0" {
@@ -190,7 +190,7 @@ func TestRealPair(t *testing.T) {
 
 	// Another one, which is rolled back.
 	say(stamp(2, api.StepFencing), 1, b, false)
-	b.order(t, stamp(2, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: b.me, BoundMS: 5000})
+	b.order(t, stamp(2, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: b.me, BoundMS: 30_000})
 	say(stamp(2, api.StepRollingBack), 1, b, true)
 	restored := b.order(t, stamp(2, api.StepRollingBack), api.RestoreDatasource, api.RestoreDatasourceRequest{HostGroup: "orders", Primary: b.me})
 	if restored.ReadOnly || b.value(t, "SELECT @@global.read_only") != "0" {

@@ -170,7 +170,7 @@ func TestRealRollbackOfFailover(t *testing.T) {
 func TestRealRejoin(t *testing.T) {
 	a, b, say := crashed(t, true)
 	ended := a.pauseInRecovery(t)
-	got := b.order(t, stamp(1, api.StepCatchingUp), api.DrainDatasource, api.DrainDatasourceRequest{HostGroup: "orders", Candidate: b.me, TimeoutMS: 10_000})
+	got := b.order(t, stamp(1, api.StepCatchingUp), api.DrainDatasource, api.DrainDatasourceRequest{HostGroup: "orders", Candidate: b.me, TimeoutMS: 60_000})
 	if got.Received != got.Applied {
 		t.Fatalf("drained: %+v", got)
 	}

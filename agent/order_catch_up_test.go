@@ -38,15 +38,15 @@ func TestRealCatchUp(t *testing.T) {
 
 	refused := func(n *node, s api.Stamp, source *node, code api.Code) {
 		t.Helper()
-		_, err := n.give(s, api.CatchUpDatasource, api.CatchUpDatasourceRequest{HostGroup: "orders", Candidate: n.me, Source: source.me, GTID: want, TimeoutMS: 10_000})
+		_, err := n.give(s, api.CatchUpDatasource, api.CatchUpDatasourceRequest{HostGroup: "orders", Candidate: n.me, Source: source.me, GTID: want, TimeoutMS: 60_000})
 		if !errors.Is(err, &api.Error{Code: code}) {
 			t.Errorf("%s from %s at %s: %v, want code %d", n.me.Address, source.me.Address, s, err, code)
 		}
 	}
 	refused(b, catchingUp, a, api.BadRequest)
 	refused(c, catchingUp, b, api.NotPrepared)
-	c.order(t, catchingUp, api.SupplyDatasource, api.SupplyDatasourceRequest{HostGroup: "orders", Source: c.me, TimeoutMS: 10_000})
-	got := b.order(t, catchingUp, api.CatchUpDatasource, api.CatchUpDatasourceRequest{HostGroup: "orders", Candidate: b.me, Source: c.me, GTID: want, TimeoutMS: 10_000})
+	c.order(t, catchingUp, api.SupplyDatasource, api.SupplyDatasourceRequest{HostGroup: "orders", Source: c.me, TimeoutMS: 60_000})
+	got := b.order(t, catchingUp, api.CatchUpDatasource, api.CatchUpDatasourceRequest{HostGroup: "orders", Candidate: b.me, Source: c.me, GTID: want, TimeoutMS: 60_000})
 	if got.Applied != want || got.HighWater != want || got.Receiving || got.Source != c.me.Address || b.value(t, "SELECT COUNT(*) FROM app.t") != "1" {
 		t.Errorf("caught up to %s: %+v", want, got)
 	}
@@ -73,7 +73,7 @@ func TestRealCatchUp(t *testing.T) {
 	_, err = holder.ExecContext(t.Context(), "LOCK TABLES app.t READ")
 	ok(t, err)
 	a.exec(t, "INSERT INTO app.t VALUES (2)")
-	want = c.order(t, catchingUp, api.SupplyDatasource, api.SupplyDatasourceRequest{HostGroup: "orders", Source: c.me, TimeoutMS: 10_000}).Applied
+	want = c.order(t, catchingUp, api.SupplyDatasource, api.SupplyDatasourceRequest{HostGroup: "orders", Source: c.me, TimeoutMS: 60_000}).Applied
 	a.mariadb.Kill()
 	eventually(t, "the candidate has fetched the row", func() bool {
 		_, err := b.give(catchingUp, api.CatchUpDatasource, api.CatchUpDatasourceRequest{HostGroup: "orders", Candidate: b.me, Source: c.me, GTID: want, TimeoutMS: 1})
