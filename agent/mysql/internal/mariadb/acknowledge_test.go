@@ -55,7 +55,7 @@ func released(t *testing.T, written chan error) {
 			if err != nil {
 				t.Error(err)
 			}
-		case <-time.After(8 * time.Second):
+		case <-time.After(patience):
 			t.Fatal("a commit still waits")
 		}
 	}
@@ -227,7 +227,7 @@ func TestFenceOfLostAcknowledgements(t *testing.T) {
 	done := make(chan fenced, 1)
 	s := a.server(t)
 	go func() {
-		res, err := s.Fence(t.Context(), core.FenceOptions{Bound: 8 * time.Second})
+		res, err := s.Fence(t.Context(), patientFence)
 		done <- fenced{res, err}
 	}()
 	eventually(t, "the fence waits", func() bool {

@@ -19,7 +19,7 @@ func TestDrainLiftsDelay(t *testing.T) {
 	}
 	hasReceived(t, a, b)
 	a.exec(t, "SET GLOBAL read_only=1; RESET MASTER") // nobody can send it again
-	rec := must[core.Received](t)(s.Drain(t.Context(), 5*time.Second))
+	rec := must[core.Received](t)(s.Drain(t.Context(), patience))
 	if rec.GTID != "0-1-3" || rec.Applied != "0-1-3" || b.rows(t) != "3" {
 		t.Errorf("%+v, %s rows", rec, b.rows(t))
 	}

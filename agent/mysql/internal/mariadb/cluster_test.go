@@ -163,7 +163,7 @@ func (n *node) awaitReplication(t *testing.T) {
 // exec runs SQL as root, in a session of its own. It returns when the connected replicas have received what it wrote.
 func (n *node) exec(t *testing.T, text string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	succeed(t, n.group.Exec(ctx, n.proc, text))
 }
@@ -228,7 +228,13 @@ func (n *node) server(t *testing.T, change ...func(*core.Config)) *Server {
 	return New(s)
 }
 
-var eventually = testkit.Patience(8 * time.Second).Eventually
+// patience bounds whatever must succeed.
+const patience = time.Duration(testkit.DefaultPatience)
+
+var eventually = testkit.Eventually
+
+// patientFence has time for a slow disk.
+var patientFence = core.FenceOptions{Bound: patience}
 
 // caughtUp waits until replication to these replicas is at rest.
 func caughtUp(t *testing.T, primary *node, replicas ...*node) {

@@ -11,7 +11,7 @@ func TestUnfence(t *testing.T) {
 	t.Parallel()
 	a, b, _ := servers(t)
 	s := a.server(t)
-	must[core.FenceResult](t)(s.Fence(t.Context(), core.FenceOptions{}))
+	must[core.FenceResult](t)(s.Fence(t.Context(), patientFence))
 	if err := s.Unfence(t.Context(), free{}); err != nil {
 		t.Fatal(err)
 	}

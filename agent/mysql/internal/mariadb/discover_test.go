@@ -39,6 +39,7 @@ func TestDiscoverFindsWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	a, b, c := servers(t)
 	b.exec(t, "STOP SLAVE; SET GLOBAL rpl_semi_sync_slave_enabled=0, GLOBAL read_only=0; CHANGE MASTER TO MASTER_USE_GTID=no; START SLAVE")
+	b.awaitReplication(t)
 	eventually(t, "b reads", func() bool {
 		return a.value(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'") == "2"
 	})

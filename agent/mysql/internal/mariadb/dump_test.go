@@ -20,7 +20,7 @@ func TestDemotionEndsDumpThreads(t *testing.T) {
 	caughtUp(t, a, b, c)
 	mend := silence(t, b)
 	sa, sc := a.server(t), c.server(t)
-	must[core.FenceResult](t)(sa.Fence(t.Context(), core.FenceOptions{}))
+	must[core.FenceResult](t)(sa.Fence(t.Context(), patientFence))
 	promote(t, sc)
 	must[core.Following](t)(sa.Follow(t.Context(), c.source()))
 	eventually(t, "no dump thread is left", func() bool { return a.value(t, dumps) == "0" })
@@ -108,7 +108,7 @@ func TestKilledDumpThreadsReleaseNobody(t *testing.T) {
 	// any more: with GTIDs a source does not take their new position for it. The next
 	// commit's acknowledgement counts for both.
 	next := a.login(t, "app")
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	if _, err := next.ExecContext(ctx, "INSERT INTO app.t(v) VALUES (2)"); err != nil {
 		t.Fatal(err)

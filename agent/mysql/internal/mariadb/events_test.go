@@ -40,7 +40,7 @@ CREATE EVENT app.off ON SCHEDULE EVERY 1 HOUR DISABLE DO INSERT INTO app.t(v) VA
 	if woken, err := s.WakeEvents(t.Context(), free{}, names); !errors.Is(err, core.ErrFencedMeanwhile) || len(woken) != 0 {
 		t.Errorf("on a replica: %v, %v", woken, err)
 	}
-	must[core.FenceResult](t)(a.server(t).Fence(t.Context(), core.FenceOptions{}))
+	must[core.FenceResult](t)(a.server(t).Fence(t.Context(), patientFence))
 	promote(t, s)
 	if woken, err := s.WakeEvents(t.Context(), denied{}, names); !errors.Is(err, core.ErrFencedMeanwhile) || len(woken) != 0 {
 		t.Errorf("without a lease: %v, %v", woken, err)

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
@@ -60,7 +59,7 @@ func failOver(t *testing.T, backlog bool) {
 			t.Errorf("promotion: %v", err)
 		}
 	}
-	rec := must[core.Received](t)(s.Drain(t.Context(), 5*time.Second))
+	rec := must[core.Received](t)(s.Drain(t.Context(), patience))
 	p := promote(t, s)
 	t.Logf("%d acknowledged, drained to %s, promoted at %s", count(), rec.GTID, p.GTIDBinlogPos)
 	rows, err := b.proc.DB().Query("SELECT id FROM app.t")

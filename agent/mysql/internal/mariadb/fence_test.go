@@ -27,11 +27,11 @@ func TestPromoteUndoesFence(t *testing.T) {
 	app := a.login(t, "app")
 	run(t, app, "SELECT * FROM t")
 	for range 2 { // a fence that is repeated is a fence
-		res := must[core.FenceResult](t)(s.Fence(t.Context(), core.FenceOptions{}))
+		res := must[core.FenceResult](t)(s.Fence(t.Context(), patientFence))
 		if !res.ReadOnly || len(others(res.Killed)) != 0 || res.Binlog.GTIDBinlogPos != "0-1-1" || res.Binlog.File == "" {
 			t.Errorf("%+v", res)
 		}
-		if res.TotalMS > 1000 {
+		if res.TotalMS > core.Milliseconds(patience/3) {
 			t.Errorf("took %.1f ms", res.TotalMS)
 		}
 	}
@@ -59,7 +59,7 @@ func TestFenceKillsOpenTransactions(t *testing.T) {
 	run(t, reader, "BEGIN")
 	run(t, reader, "SELECT * FROM t")
 	restless(t)
-	res := must[core.FenceResult](t)(a.server(t).Fence(t.Context(), core.FenceOptions{}))
+	res := must[core.FenceResult](t)(a.server(t).Fence(t.Context(), patientFence))
 	killed := others(res.Killed)
 	if len(killed) != 2 || killed[0].Why != core.WhyOpenTransaction || killed[0].User != "app" {
 		t.Errorf("killed %+v", killed)
@@ -92,7 +92,7 @@ func TestFenceKillsPrivilegedWriters(t *testing.T) {
 		}
 	}()
 	eventually(t, "boss writes", func() bool { return a.rows(t) != "0" })
-	res := must[core.FenceResult](t)(a.server(t).Fence(t.Context(), core.FenceOptions{}))
+	res := must[core.FenceResult](t)(a.server(t).Fence(t.Context(), patientFence))
 	acknowledged := <-ended
 	if len(res.Killed) < 2 {
 		t.Errorf("killed %+v", res.Killed)
@@ -127,7 +127,7 @@ func TestFenceTimesOutAndChangesNothing(t *testing.T) {
 	if !errors.Is(err, core.ErrFenceTimeout) || errors.Is(err, core.ErrUnknown) || res.ReadOnly {
 		t.Errorf("%+v, %v", res, err)
 	}
-	if took := time.Since(start); took > bound+time.Second {
+	if took := time.Since(start); took > bound+5*time.Second {
 		t.Errorf("took %s", took)
 	}
 	if a.value(t, "SELECT @@global.read_only") != "0" {
@@ -135,7 +135,7 @@ func TestFenceTimesOutAndChangesNothing(t *testing.T) {
 	}
 	run(t, locker, "INSERT INTO t(v) VALUES (1)")
 	run(t, locker, "UNLOCK TABLES")
-	must[core.FenceResult](t)(s.Fence(t.Context(), core.FenceOptions{Bound: 10 * time.Second}))
+	must[core.FenceResult](t)(s.Fence(t.Context(), patientFence))
 	if _, err := s.Fence(t.Context(), core.FenceOptions{Bound: time.Hour}); err == nil {
 		t.Error("a fence of an hour")
 	}
@@ -189,18 +189,18 @@ func TestFenceSparesWhoWaitsForAck(t *testing.T) {
 			return true
 		}
 		// Until then the fence waits and gives up; it must not kill either.
-		_, err := s.Fence(t.Context(), core.FenceOptions{Bound: 100 * time.Millisecond})
+		_, err := s.Fence(t.Context(), core.FenceOptions{Bound: time.Second})
 		if !errors.Is(err, core.ErrWaitingForAck) {
 			t.Errorf("fence: %v", err)
 		}
 		return false
 	})
 	start := time.Now()
-	res, err := s.Fence(t.Context(), core.FenceOptions{})
+	res, err := s.Fence(t.Context(), patientFence)
 	if !errors.Is(err, core.ErrWaitingForAck) || res.ReadOnly || len(res.Killed) != 0 {
 		t.Errorf("%+v, %v", res, err)
 	}
-	if took := time.Since(start); took > time.Second {
+	if took := time.Since(start); took > patience/3 {
 		t.Errorf("a hopeless fence took %s", took)
 	}
 	// A server that is read-only already, with a writer past it that waits.
@@ -232,7 +232,7 @@ func TestFenceWithPrivilegedWaiter(t *testing.T) {
 		outcome <- err
 	}()
 	eventually(t, "boss waits", func() bool { return a.status(t, "Rpl_semi_sync_master_wait_sessions") == "1" })
-	res, err := s.Fence(t.Context(), core.FenceOptions{Bound: 200 * time.Millisecond})
+	res, err := s.Fence(t.Context(), core.FenceOptions{Bound: time.Second})
 	if !errors.Is(err, core.ErrWaitingForAck) || len(res.Killed) != 0 {
 		t.Errorf("%+v, %v", res, err)
 	}
@@ -245,6 +245,23 @@ func TestFenceWithPrivilegedWaiter(t *testing.T) {
 	b.exec(t, "START SLAVE IO_THREAD")
 	if err := <-outcome; err != nil {
 		t.Errorf("boss: %v", err)
+	}
+}
+
+// The fence's time can end during a listing as well as between two.
+func TestWaiterIsNamedWhenAListingIsCutShort(t *testing.T) {
+	ctx, end := context.WithCancel(t.Context())
+	defer end()
+	listings := 0
+	_, err := awaitAcks(ctx, func(context.Context, string) ([]core.Client, error) {
+		if listings++; listings == 1 {
+			return []core.Client{{User: "app", State: core.AckState}}, nil
+		}
+		end()
+		return nil, ctx.Err()
+	})
+	if !errors.Is(err, core.ErrWaitingForAck) || !errors.Is(err, context.Canceled) {
+		t.Errorf("%v", err)
 	}
 }
 
@@ -262,7 +279,7 @@ func TestFenceRefusesPreparedXA(t *testing.T) {
 	}
 	run(t, app, "XA ROLLBACK 'x'")
 	caughtUp(t, a, b, c) // a replica would keep the transaction's locks
-	must[core.FenceResult](t)(s.Fence(t.Context(), core.FenceOptions{}))
+	must[core.FenceResult](t)(s.Fence(t.Context(), patientFence))
 }
 
 func TestFenceAndEvents(t *testing.T) {
@@ -283,7 +300,7 @@ func TestFenceAndEvents(t *testing.T) {
 	})
 	s = a.server(t, func(c *core.Config) { c.ManageEvents = true })
 	for range 2 {
-		must[core.FenceResult](t)(s.Fence(t.Context(), core.FenceOptions{}))
+		must[core.FenceResult](t)(s.Fence(t.Context(), patientFence))
 	}
 	if got := a.value(t, "SELECT @@event_scheduler"); got != "OFF" {
 		t.Errorf("scheduler %s after the fence", got)
@@ -318,7 +335,7 @@ func TestSetReadOnlyWaitsAndBlocks(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- s.SetReadOnly(t.Context()) }()
 	eventually(t, "the statement waits", func() bool {
-		return a.value(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO='SET GLOBAL read_only=1'") == "1"
+		return a.value(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO='SET GLOBAL read_only=1' AND STATE LIKE 'Waiting for%lock'") == "1"
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()

@@ -136,7 +136,7 @@ func TestGrantsAreMinimal(t *testing.T) {
 	on := func(n *node, f func(s *Server) error) func(t *testing.T) error {
 		return func(t *testing.T) error { return f(n.server(t)) }
 	}
-	fence := on(a, func(s *Server) error { _, err := s.Fence(ctx, core.FenceOptions{}); return err })
+	fence := on(a, func(s *Server) error { _, err := s.Fence(ctx, patientFence); return err })
 	preflight := on(a, func(s *Server) error {
 		_, err := s.Preflight(ctx, core.PreflightOptions{Role: core.RoleMaster})
 		return err

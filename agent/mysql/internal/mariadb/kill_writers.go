@@ -22,7 +22,7 @@ func (s *Server) sweep(ctx context.Context, c *session, w *writers, patient bool
 		}
 	}
 	for {
-		now, err := c.awaitAcks(ctx)
+		now, err := awaitAcks(ctx, c.Clients)
 		if err != nil {
 			return err
 		}
@@ -59,14 +59,17 @@ func (s *Server) sweep(ctx context.Context, c *session, w *writers, patient bool
 
 // awaitAcks waits until no session waits for an acknowledgement, then returns all sessions. Without a connected replica
 // it times out with ErrWaitingForAck.
-func (c *session) awaitAcks(ctx context.Context) ([]core.Client, error) {
+func awaitAcks(ctx context.Context, list func(ctx context.Context, query string) ([]core.Client, error)) ([]core.Client, error) {
+	var ack error
 	for {
-		now, err := c.Clients(ctx, core.ClientsQuery)
+		now, err := list(ctx, core.ClientsQuery)
 		if err != nil {
+			if ack != nil && ctx.Err() != nil { // the time has ended during this listing
+				err = fmt.Errorf("%w: %w", ack, err)
+			}
 			return nil, err
 		}
-		ack := core.WaitingForAck(now)
-		if ack == nil {
+		if ack = core.WaitingForAck(now); ack == nil {
 			return now, nil
 		}
 		if !wait.Sleep(ctx, core.AckPause) {

@@ -42,7 +42,7 @@ func TestKill(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
 			for range 2 { // done already is done
 				if err := s.Kill(ctx, test.n.dir); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
@@ -96,7 +95,7 @@ func TestStandBy(t *testing.T) {
 	if err := s.StandBy(t.Context()); !errors.Is(err, core.ErrRelayNotDrained) {
 		t.Errorf("with what is not applied: %v", err)
 	}
-	if rec := must[core.Received](t)(s.Drain(t.Context(), 3*time.Second)); rec.Applied != "0-1-3" || b.rows(t) != "3" {
+	if rec := must[core.Received](t)(s.Drain(t.Context(), patience)); rec.Applied != "0-1-3" || b.rows(t) != "3" {
 		t.Errorf("%+v, %s rows", rec, b.rows(t))
 	}
 }

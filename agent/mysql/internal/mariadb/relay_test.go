@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
@@ -61,7 +60,7 @@ func TestPromoteRefusesUndrained(t *testing.T) {
 	}
 	// Both threads are stopped now: a START SLAVE would delete what was received.
 	a.exec(t, "SET GLOBAL read_only=1; RESET MASTER") // nobody can send it again
-	rec := must[core.Received](t)(s.Drain(t.Context(), 3*time.Second))
+	rec := must[core.Received](t)(s.Drain(t.Context(), patience))
 	if rec.Applied != "0-1-1" || b.rows(t) != "1" {
 		t.Errorf("%+v, %s rows", rec, b.rows(t))
 	}
@@ -121,7 +120,7 @@ func TestDrainAfterCrash(t *testing.T) {
 		t.Errorf("%+v, want %s", rec, want)
 	}
 	for range 2 {
-		rec = must[core.Received](t)(s.Drain(t.Context(), 5*time.Second))
+		rec = must[core.Received](t)(s.Drain(t.Context(), patience))
 		if rec.GTID != want || rec.Applied != want {
 			t.Errorf("%+v, want %s", rec, want)
 		}
@@ -159,7 +158,7 @@ func TestReplicaWithSemiSyncSourceOn(t *testing.T) {
 	t.Parallel()
 	operations := map[string]func(*Server, *node) error{
 		"resume": func(s *Server, _ *node) error { return s.Resume(t.Context()) },
-		"drain":  func(s *Server, _ *node) error { _, err := s.Drain(t.Context(), 5*time.Second); return err },
+		"drain":  func(s *Server, _ *node) error { _, err := s.Drain(t.Context(), patience); return err },
 		"follow": func(s *Server, a *node) error { _, err := s.Follow(t.Context(), a.source()); return err },
 	}
 	for name, op := range operations {

@@ -60,7 +60,7 @@ func TestOnlyWhoIsToldAcknowledges(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-	case <-time.After(8 * time.Second):
+	case <-time.After(patience):
 		t.Error("it still waits")
 	}
 	if st := must[core.State](t)(sa.State(t.Context())); st.SemiSync.Acknowledged <= before || st.SemiSync.WaitSessions != 0 || st.SemiSync.Clients != 1 {

@@ -17,7 +17,12 @@ func TestStateOfPrimaryAndReplica(t *testing.T) {
 	caughtUp(t, a, b)
 
 	tcp := func(c *core.Config) { c.Socket = "" }
-	p := must[core.State](t)(a.server(t, tcp).State(t.Context()))
+	var p core.State
+	primary := a.server(t, tcp)
+	eventually(t, "the state names the binary log's file", func() bool { // State leaves it out if the server is slow
+		p = must[core.State](t)(primary.State(t.Context()))
+		return p.BinlogFile != ""
+	})
 	if !p.Reachable || p.ReadOnly || !p.LogBin || !p.LogSlaveUpdates || !p.GTIDStrict || p.Replication != nil ||
 		p.Flavor != core.MariaDB || p.Identity != "1" || p.ServerID != 1 || p.ServerUID == "" || p.SyncBinlog != 1 {
 		t.Errorf("primary: %+v", p)

@@ -1,12 +1,14 @@
 package mariadb
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -39,6 +41,14 @@ func TestPromote(t *testing.T) {
 	}
 }
 
+// awaited is a context that tells when somebody begins to wait on it.
+type awaited struct {
+	context.Context
+	tell func()
+}
+
+func (c awaited) Done() <-chan struct{} { c.tell(); return c.Context.Done() }
+
 func TestPromoteGivesWay(t *testing.T) {
 	t.Parallel()
 	a, b, _ := servers(t)
@@ -50,10 +60,10 @@ func TestPromoteGivesWay(t *testing.T) {
 	}
 	done := make(chan error, 1)
 	began := make(chan struct{})
-	go func() { close(began); _, err := s.Promote(t.Context(), free{}); done <- err }()
+	ctx := awaited{t.Context(), sync.OnceFunc(func() { close(began) })}
+	go func() { _, err := s.Promote(ctx, free{}); done <- err }()
 	<-began
-	// The promotion reads the count before it waits for its turn; give it until
-	// it is seen waiting, which only its turn ends.
+	// The promotion has read the count of fences, and waits for its turn.
 	select {
 	case err := <-done:
 		t.Fatalf("it did not wait: %v", err)
@@ -156,7 +166,7 @@ func TestFollowRefusals(t *testing.T) {
 		{"wrong password", c, b.source(), func(c *core.Config) {
 			c.ReplicationPassword = func() (string, error) { return `secret'`, nil }
 		}, core.ErrReplicationLogin, "1045"},
-		{"nobody there", c, core.Source{Host: "127.0.0.1", Port: 1}, func(c *core.Config) { c.StatementTimeout = 2 * time.Second }, core.ErrSourceUnreachable, "2003"},
+		{"nobody there", c, core.Source{Host: "127.0.0.1", Port: 1}, func(c *core.Config) { c.StatementTimeout = 5 * time.Second }, core.ErrSourceUnreachable, "2003"},
 		{"errant", c, core.Source{Host: "127.0.0.1", Port: uint16(b.port), GTIDState: "0-2-9"}, nil, core.ErrErrant, "0-1-1"},
 	}
 	for _, tt := range tests {
@@ -300,8 +310,8 @@ func TestPlannedSwitches(t *testing.T) {
 		for range writers {
 			<-inFlight
 		}
-		fence := must[core.FenceResult](t)(servers[from].Fence(t.Context(), core.FenceOptions{Bound: 10 * time.Second}))
-		if err := servers[to].WaitPosition(t.Context(), fence.Binlog.GTIDBinlogPos, 10*time.Second); err != nil {
+		fence := must[core.FenceResult](t)(servers[from].Fence(t.Context(), patientFence))
+		if err := servers[to].WaitPosition(t.Context(), fence.Binlog.GTIDBinlogPos, patience); err != nil {
 			t.Fatal(err)
 		}
 		// The agent compares these states at once. File and offset may still trail.

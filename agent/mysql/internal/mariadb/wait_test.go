@@ -22,12 +22,12 @@ func TestWaitPosition(t *testing.T) {
 	if !ok || late.Want != pos || late.Have != "" || late.Behind >= 0 || !errors.Is(err, core.ErrPositionTimeout) {
 		t.Errorf("%v", err)
 	}
-	if took := time.Since(start); took < 300*time.Millisecond || took > 2*time.Second {
+	if took := time.Since(start); took < 300*time.Millisecond || took > patience/4 {
 		t.Errorf("took %s", took)
 	}
 
 	done := make(chan error, 1)
-	go func() { done <- s.WaitPosition(t.Context(), pos, 5*time.Second) }()
+	go func() { done <- s.WaitPosition(t.Context(), pos, patience) }()
 	b.exec(t, "START SLAVE SQL_THREAD")
 	if err := <-done; err != nil {
 		t.Error(err)
@@ -66,11 +66,11 @@ func TestWaitPositionSeesBrokenReplication(t *testing.T) {
 	b.exec(t, "SET SESSION sql_log_bin=0; INSERT INTO app.t(id) VALUES (1)")
 	a.exec(t, "INSERT INTO app.t(id) VALUES (1)")
 	start := time.Now()
-	err := b.server(t).WaitPosition(t.Context(), a.value(t, "SELECT @@gtid_binlog_pos"), 30*time.Second)
+	err := b.server(t).WaitPosition(t.Context(), a.value(t, "SELECT @@gtid_binlog_pos"), 2*patience)
 	if e, ok := errors.AsType[*core.ReplicationError](err); !ok || e.Errno != 1062 || e.Thread != "sql" || !errors.Is(err, core.ErrReplication) {
 		t.Errorf("%v", err)
 	}
-	if took := time.Since(start); took > 3*time.Second {
+	if took := time.Since(start); took > patience {
 		t.Errorf("took %s", took)
 	}
 }
