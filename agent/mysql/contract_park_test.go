@@ -65,6 +65,7 @@ func (g *trio) parkingKeeps() {
 	g.has(g.b, "1,2,3")
 
 	g.caughtUp(g.a, g.c)
+	g.until(g.b, "receiving after the refusal", func(s mysql.State) bool { return s.Replication.Running() })
 	source, full := g.c.source(), errors.New("the disk is full")
 	source.Ready = func(ctx context.Context) error {
 		return errors.Join(full, g.b.root.Exec(ctx, g.b.root.SQL("STOP SLAVE SQL_THREAD")))

@@ -30,7 +30,8 @@ type stage struct {
 }
 
 func newStage(t *testing.T) *stage {
-	s := &stage{server: testkit.StartServer(t, testkit.ServerConfig{Name: "db", ID: 1, Settings: func(id uint32, host string, port uint16) (string, error) {
+	silent := []string{"--innodb-buffer-pool-load-at-startup=0"} // that load logs its end at any time
+	s := &stage{server: testkit.StartServer(t, testkit.ServerConfig{Name: "db", ID: 1, Args: silent, Settings: func(id uint32, host string, port uint16) (string, error) {
 		return mysql.Settings(mysql.InitParams{SemiSync: true, ServerID: id, LogBin: "binlog", ReportHost: host, ReportPort: port})
 	}})}
 	var err error

@@ -163,6 +163,13 @@ func (n *node) state() core.State {
 	return must[core.State](n.t)(n.State(n.t.Context()))
 }
 
+// stateWithFile waits for a state that names the binary log's file. State leaves the file out if the server is slow.
+func (n *node) stateWithFile() (st core.State) {
+	n.t.Helper()
+	testkit.Eventually(n.t, "the state names the binary log's file", func() bool { st = n.state(); return st.BinlogFile != "" })
+	return st
+}
+
 func (n *node) source() core.Source {
 	return core.Source{Host: "127.0.0.1", Port: uint16(n.proc.Port())}
 }
@@ -244,7 +251,7 @@ func (n *node) purge() {
 	n.exec("FLUSH BINARY LOGS")
 	n.dropReplicas()
 	testkit.Eventually(n.t, "the binary log is purged", func() bool { // a dump thread keeps its file
-		n.exec("PURGE BINARY LOGS TO '" + n.state().BinlogFile + "'")
+		n.exec("PURGE BINARY LOGS TO '" + n.stateWithFile().BinlogFile + "'")
 		st := n.state()
 		return st.GTIDPurged == st.GTIDSlavePos
 	})

@@ -1,6 +1,7 @@
 package mysql8
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -97,11 +98,15 @@ func TestMySQLBlockedApplier(t *testing.T) {
 	a.delivers(b, c)
 	run(t, "L10 a set with a hole is not complete", func(t *testing.T) {
 		testkit.Eventually(t, "the later transaction is applied", func() bool { return b.value("SELECT COUNT(*) FROM app.t WHERE id=4") == "1" })
-		err := b.WaitPosition(t.Context(), a.state().GTIDBinlogPos, core.LeastWait)
-		refused(t, err, core.ErrPositionTimeout)
-		if !strings.Contains(err.Error(), "row lock), which may be held by session") {
-			t.Error(err)
-		}
+		// One tick of an applier's processor time counts as work, and that answer names no lock.
+		testkit.Await(t, "the refusal names the lock's holder", func(context.Context) error {
+			err := b.WaitPosition(t.Context(), a.state().GTIDBinlogPos, core.LeastWait)
+			refused(t, err, core.ErrPositionTimeout)
+			if !strings.Contains(err.Error(), "row lock), which may be held by session") {
+				return err
+			}
+			return nil
+		})
 		refused(t, b.StandBy(t.Context()), core.ErrRelayNotDrained)
 	}, a, b, c)
 	run(t, "H8 a wait without time ends", func(t *testing.T) {

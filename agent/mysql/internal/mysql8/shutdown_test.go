@@ -7,7 +7,17 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
+
+// beginShutdown returns when the shutdown has reached the sessions. A session whose statement ends at that moment is closed
+// without an error, so the agent's next look must come later.
+func (n *node) beginShutdown() {
+	n.t.Helper()
+	witness := n.login("boss")
+	n.do(syscall.Kill(n.proc.PID(), syscall.SIGTERM))
+	testkit.Eventually(n.t, "the shutdown ends a session", func() bool { return witness.try("SELECT @@global.version") != nil })
+}
 
 // fencedInShutdown shuts the server down, and returns the outcome of the fence. The server is left in its shutdown.
 func (n *node) fencedInShutdown() error {
@@ -15,7 +25,7 @@ func (n *node) fencedInShutdown() error {
 	n.t.Cleanup(n.proc.Kill)
 	var signal sync.Once
 	begun, err := n.FenceAtShutdown(n.t.Context(), func() bool {
-		signal.Do(func() { n.do(syscall.Kill(n.proc.PID(), syscall.SIGTERM)) })
+		signal.Do(n.beginShutdown)
 		return true
 	})
 	if !begun {

@@ -60,7 +60,7 @@ func TestMySQLSwitch(t *testing.T) {
 	}
 	refused(t, b.Unfence(t.Context(), permit{}), core.ErrStillReplica)
 
-	primary, replica := a.state(), b.state()
+	primary, replica := a.stateWithFile(), b.stateWithFile()
 	if sound, why := primary.SemiSync.Sound(); !sound || !primary.SemiSync.SourceActive || !primary.Open() || primary.Replication != nil || primary.BinlogFile == "" {
 		t.Errorf("the primary: %+v, %s", primary, why)
 	}
@@ -88,7 +88,7 @@ func TestMySQLSwitch(t *testing.T) {
 	b.do(b.Rotate(t.Context(), 0))
 	b.do(b.ReopenLogs(t.Context()))
 	must[bool](t)(b.UnblockHosts(t.Context()))
-	if now := b.state(); now.BinlogFile == replica.BinlogFile || now.GTIDBinlogPos != primary.GTIDBinlogPos {
+	if now := b.stateWithFile(); now.BinlogFile == replica.BinlogFile || now.GTIDBinlogPos != primary.GTIDBinlogPos {
 		t.Errorf("after the rotation: %s at %s", now.BinlogFile, now.GTIDBinlogPos)
 	}
 	if dir, _, err := b.TextLogs(t.Context()); dir != replica.DataDir || err != nil {
