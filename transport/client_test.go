@@ -34,7 +34,8 @@ func TestClientFindsTheLeader(t *testing.T) {
 func TestClientWaitsForALeader(t *testing.T) {
 	g := newGroup(t, 3)
 	c := testClient(t, quick(g.endpoints()))
-	_, err := c.Query(within(t, 100*time.Millisecond), "Read", nil, nil)
+	allAsked := func() bool { return !slices.ContainsFunc(g.members, func(m *member) bool { return m.asked == 0 }) }
+	_, err := c.Query(g.after(allAsked, 50*time.Millisecond), "Read", nil, nil)
 	if !errors.Is(err, api.ErrNoLeader) || !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, api.ErrOutcomeUnknown) || errors.Is(err, ErrNoKeeper) {
 		t.Errorf("without a leader: %v", err)
 	}
@@ -86,8 +87,10 @@ func TestHopLoopsAreBounded(t *testing.T) {
 	})
 	cfg := quick(g.endpoints())
 	cfg.BackoffMin, cfg.BackoffMax = time.Hour, time.Hour // one attempt
+	refusals := 0
+	cfg.Invoker.OnError = func(*wire.Invoker, *api.Error) { g.set(func() { refusals++ }) }
 	c := testClient(t, cfg)
-	if _, err := c.Call(within(t, 300*time.Millisecond), "Write", nil, nil); !errors.Is(err, api.ErrNotLeader) {
+	if _, err := c.Call(g.after(func() bool { return refusals > maxHops }, 300*time.Millisecond), "Write", nil, nil); !errors.Is(err, api.ErrNotLeader) {
 		t.Errorf("%v", err)
 	}
 	g.set(func() {
@@ -119,7 +122,7 @@ func TestOlderTermIsNotFollowed(t *testing.T) {
 			m.asked = 0
 		}
 	})
-	if _, err := c.Query(within(t, 200*time.Millisecond), "Read", nil, nil); !errors.Is(err, api.ErrNotLeader) {
+	if _, err := c.Query(g.after(func() bool { return g.asked() > 1 }, 200*time.Millisecond), "Read", nil, nil); !errors.Is(err, api.ErrNotLeader) {
 		t.Errorf("%v", err)
 	}
 	if hint := c.Leader(); hint.Term != g.term || hint.Address != "" {
@@ -168,7 +171,7 @@ func TestLostAnswerOfACall(t *testing.T) {
 		t.Errorf("query without an end: %v", err)
 	}
 	c = testClient(t, quick(g.endpoints()))
-	if _, err := c.Call(within(t, 50*time.Millisecond), "Block", nil, nil); !errors.Is(err, api.ErrOutcomeUnknown) {
+	if _, err := c.Call(g.after(func() bool { return g.blocked > 0 }, 0), "Block", nil, nil); !errors.Is(err, api.ErrOutcomeUnknown) {
 		t.Errorf("a call that took too long: %v", err)
 	}
 }

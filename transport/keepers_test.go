@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -26,6 +28,8 @@ type group struct {
 	term   uint64
 	state  map[string]*fakeSession
 	order  []string // bodies of the writes, as they happened
+
+	blocked int // requests that have reached Block
 
 	loseAnswers float64 // probability that a write happens and its connection is lost
 	loseWrites  float64 // probability that the connection is lost and nothing happens
@@ -225,6 +229,7 @@ func (m *member) read(ctx context.Context, _ *wire.Request) (*wire.Response, err
 }
 
 func (m *member) block(ctx context.Context, _ *wire.Request) (*wire.Response, error) {
+	m.group.set(func() { m.group.blocked++ })
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
@@ -233,11 +238,11 @@ func (m *member) local(context.Context, *wire.Request) (*wire.Response, error) {
 	return &wire.Response{Data: []byte(m.id())}, nil
 }
 
-// quick has short waits.
+// quick has short pauses, and time for a dial on a busy machine.
 func quick(endpoints []string) ClientConfig {
 	return ClientConfig{
 		Endpoints: endpoints, BackoffMin: time.Millisecond, BackoffMax: 10 * time.Millisecond, GreyTime: 20 * time.Millisecond,
-		Hello: api.HelloRequest{Role: api.RoleProxy, ID: "p1"},
+		DialTimeout: 30 * time.Second, Hello: api.HelloRequest{Role: api.RoleProxy, ID: "p1"},
 	}
 }
 
@@ -245,4 +250,43 @@ func within(t testing.TB, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	t.Cleanup(cancel)
 	return ctx
+}
+
+// expiring is a context whose deadline passes when over is closed.
+type expiring struct {
+	context.Context
+	over chan struct{}
+}
+
+func (c expiring) Done() <-chan struct{} { return c.over }
+
+func (c expiring) Err() error {
+	select {
+	case <-c.over:
+		return context.DeadlineExceeded
+	default:
+		return nil
+	}
+}
+
+// after is within, but counts d from the moment at which reached holds. A busy machine then cannot end a call before its
+// attempts. reached runs under the group's lock, and gets the default patience.
+func (g *group) after(reached func() bool, d time.Duration) context.Context {
+	ctx, patient := expiring{context.Background(), make(chan struct{})}, within(g.t, time.Duration(testkit.DefaultPatience))
+	go func() {
+		defer close(ctx.over)
+		for holds := false; !holds && wait.Sleep(patient, time.Millisecond); {
+			g.set(func() { holds = reached() })
+		}
+		wait.Sleep(patient, d)
+	}()
+	return ctx
+}
+
+// asked counts the requests to all members. mu is held.
+func (g *group) asked() (n int) {
+	for _, m := range g.members {
+		n += m.asked
+	}
+	return n
 }

@@ -37,7 +37,12 @@ func (g *group) at(i int, c *Client) {
 	g.t.Helper()
 	eventually(g.t, "the command connection is at member "+g.members[i].id(), func() bool {
 		inv := c.CommandConnection()
-		return inv != nil && inv.RemoteAddr().String() == g.members[i].address && len(g.members[i].route.IDs()) == 1
+		if inv == nil || inv.RemoteAddr().String() != g.members[i].address {
+			return false
+		}
+		// A keeper answers only after it has registered the connection. Until then its route may hold the previous one.
+		_, err := inv.Call(g.t.Context(), "Local", nil, nil)
+		return err == nil && len(g.members[i].route.IDs()) == 1
 	})
 	resp, err := g.members[i].route.Call(within(g.t, 10*time.Second), "p1", "Push", nil, []byte("x"))
 	if err != nil || string(resp.Data) != "back: x" {
@@ -330,7 +335,7 @@ func TestLinkLeavesASilentLeader(t *testing.T) {
 	c := linked(t, g, func(cfg *ClientConfig) {
 		cfg.Dial = host.dial
 		cfg.GreyTime, cfg.DialTimeout = time.Minute, 30*time.Second
-		cfg.Invoker.PingInterval, cfg.Invoker.PingTimeout = 50*time.Millisecond, 100*time.Millisecond
+		cfg.Invoker.PingInterval, cfg.Invoker.PingTimeout = 50*time.Millisecond, time.Second
 	})
 	g.at(0, c)
 	began := time.Now()

@@ -283,8 +283,8 @@ func TestFrameMustComeInTime(t *testing.T) {
 	_, address := startServer(t, ServerConfig{Agent: new(sections), FrameTimeout: 60 * time.Millisecond})
 	full := frames["agent_query_request"]
 	for _, n := range []int{0, 5, wire.HeaderSize, len(full) - 1} {
+		begin := time.Now() // the server counts from its accept
 		conn := dialTo(t, address)
-		begin := time.Now()
 		write(t, conn, full[:n])
 		wantClosed(t, conn)
 		if took := time.Since(begin); took < 30*time.Millisecond {

@@ -103,7 +103,7 @@ func TestUnknownStaysUnknown(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.End()
-	if _, err := w.Do(within(t, 100*time.Millisecond)); !errors.Is(err, api.ErrOutcomeUnknown) {
+	if _, err := w.Do(g.after(func() bool { return len(g.order) > 0 }, 100*time.Millisecond)); !errors.Is(err, api.ErrOutcomeUnknown) {
 		t.Errorf("while answers are lost: %v", err)
 	}
 	// Nobody leads now, and later it is refused at the door: still unknown.

@@ -204,7 +204,7 @@ func TestOneWayQueueIsBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "all are taken or dropped", func() bool { return counters.OneWays.Load() == 100 })
+	eventually(t, "all are taken or dropped", func() bool { return counters.OneWays.Load() == 100 && counters.DroppedOneWays.Load() >= 95 })
 	if dropped := counters.DroppedOneWays.Load(); dropped < 95 || dropped > 96 {
 		t.Errorf("%d dropped of 100, with a queue of 4", dropped)
 	}

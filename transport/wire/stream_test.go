@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -123,23 +125,27 @@ func TestStreamEndsWithItsReader(t *testing.T) {
 
 // TestStreamOutlivesItsDeadline: the deadline bounds the beginning.
 func TestStreamOutlivesItsDeadline(t *testing.T) {
-	a, _ := invokers(t, Config{CallTimeout: 50 * time.Millisecond}, Config{Handler: func(ctx context.Context, req *Request) (*Response, error) {
-		if req.Name == "Never" {
-			<-ctx.Done()
-			return nil, ctx.Err()
+	synctest.Test(t, func(t *testing.T) {
+		connA, connB := net.Pipe()
+		a := serve(t, connA, Principal{}, Config{CallTimeout: 50 * time.Millisecond})
+		serve(t, connB, Principal{}, Config{Handler: func(ctx context.Context, req *Request) (*Response, error) {
+			if req.Name == "Never" {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return &Response{Stream: func(_ context.Context, to *Sink) error {
+				<-ctx.Done()
+				return to.Send([]byte("late"))
+			}}, nil
+		}})
+		parts := 0
+		if err := a.Stream(t.Context(), "Slow", nil, nil, func([]byte) error { parts++; return nil }); err != nil || parts != 1 {
+			t.Errorf("%d parts, %v", parts, err)
 		}
-		return &Response{Stream: func(_ context.Context, to *Sink) error {
-			<-ctx.Done()
-			return to.Send([]byte("late"))
-		}}, nil
-	}})
-	parts := 0
-	if err := a.Stream(t.Context(), "Slow", nil, nil, func([]byte) error { parts++; return nil }); err != nil || parts != 1 {
-		t.Errorf("%d parts, %v", parts, err)
-	}
-	if err := a.Stream(t.Context(), "Never", nil, nil, nil); !errors.Is(err, api.ErrDeadline) {
-		t.Errorf("nothing began: %v", err)
-	}
+		if err := a.Stream(t.Context(), "Never", nil, nil, nil); !errors.Is(err, api.ErrDeadline) {
+			t.Errorf("nothing began: %v", err)
+		}
+	})
 }
 
 // TestStreamReadTooSlowly: what came is handed over, then the reader is told; others
@@ -245,7 +251,7 @@ func TestStreamThatPanics(t *testing.T) {
 }
 
 func TestStreamOfALostConnection(t *testing.T) {
-	a, b := invokers(t, Config{}, streaming(count))
+	a, b := invokers(t, Config{MaxUnread: 1 << 30}, streaming(count)) // a late reader is not behind
 	err := a.Stream(t.Context(), "Count", nil, nil, func(part []byte) error {
 		if binary.LittleEndian.Uint64(part) == 0 {
 			b.Stop(nil)
