@@ -172,6 +172,8 @@ type GroupDetail struct {
 	// that could refuse one.
 	Obstacles []string `json:"obstacles,omitempty"`
 	Vetoes    []string `json:"vetoes,omitempty"`
+
+	Reads []ReadReport `json:"reads,omitempty"` // of the proxies that split the group's reads
 }
 
 // Refused is the last refused switch or rolled-back automatic failover. The leader keeps it in memory only.

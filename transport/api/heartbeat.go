@@ -49,6 +49,8 @@ type ProxyHeartbeatRequest struct {
 	Version string `json:"version,omitempty"` // of the program
 	// AsksOthers requests HeartbeatAnswer.Others.
 	AsksOthers bool `json:"asksOthers,omitempty"`
+
+	Reads map[string]ReadReport `json:"reads,omitempty"` // by host group that splits reads; its grant then has Readers
 }
 
 // InFlight is a statement or transaction that a planned switch waits for, even if it only reads.
@@ -146,6 +148,8 @@ type Grant struct {
 	ReplicationTLS *ReplicationTLS `json:"replicationTls,omitempty"`
 
 	Flavor string `json:"flavor,omitempty"` // of the group: FlavorMySQL, or empty for MariaDB
+
+	Readers []ReadServer `json:"readers,omitempty"` // to a proxy that splits reads: which servers may serve them
 }
 
 // MySQLStatus describes the database server in an agent's heartbeat.

@@ -38,6 +38,9 @@ func (s *Server) proxyAnswer(state *fsm.State, who wire.Principal, beat api.Prox
 			}
 			one.Failsafe, one.Peers = failsafe(state, g)
 			one.Members = Members(state, g)
+			if _, splits := beat.Reads[g.Name]; splits {
+				one.Readers = s.readServers(state, g)
+			}
 			one.HoldReads = g.Rewind.Undecided() && g.Rewind.State != fsm.RewindRestoring || s.mayShowPhantoms(g)
 			one.Drain = listed && draining(state, g)
 			answer.Grants = append(answer.Grants, one)

@@ -122,6 +122,7 @@ func viewPending(g *fsm.HostGroup, now time.Time) *api.PendingAck {
 // viewDetail returns everything about one group.
 func (r *Reporter) viewDetail(state *fsm.State, g *fsm.HostGroup) *api.GroupDetail {
 	view := &api.GroupDetail{Settings: viewSettings(g.Settings), Refused: r.Switches.LastRefusal(g.Name), Proxies: []api.Proxy{}, Agents: []api.Agent{}, Obstacles: r.Survey.Obstacles(state, g), Vetoes: r.Vetoes}
+	view.Reads = r.viewReads(state, g)
 	for id, into := range map[string]**api.Switch{g.OpenSwitch: &view.Open, g.LastSwitch: &view.Last} {
 		if s := state.Switch(id); s != nil {
 			one := r.viewSwitch(state, s)

@@ -1,0 +1,23 @@
+package api
+
+// ReadServer is a server of a host group, as a source of reads for users with read_split.
+type ReadServer struct {
+	Address  string `json:"address"`
+	ServerID string `json:"serverId,omitempty"`
+	// Recorded means that a lossless failover keeps all that the server has received (R27).
+	Recorded bool `json:"recorded,omitempty"`
+	// Unfit is why the server serves no reads now.
+	Unfit string `json:"unfit,omitempty"`
+
+	// Only a proxy sets these. Weight is 0 for a server outside the group's read list.
+	Weight int    `json:"weight,omitempty"`
+	Reads  uint64 `json:"reads,omitempty"` // since the proxy's start
+}
+
+// ReadReport says where a proxy has sent a host group's reads since its start.
+type ReadReport struct {
+	Proxy     string            `json:"proxy,omitempty"` // set by the keeper
+	Servers   []ReadServer      `json:"servers"`
+	OnPrimary map[string]uint64 `json:"onPrimary"` // by reason
+	Questions uint64            `json:"questions"` // for the primary's position
+}
