@@ -160,6 +160,7 @@ func (p *Proxy) commit(next *live) {
 			p.log.Error("a host group keeps its former limits", "group", hg.Name, "error", err) // prepare has checked them
 		}
 	}
+	next.splitReads()
 	before := p.live.Swap(next)
 	for name, g := range before.groups {
 		if next.groups[name] == nil {

@@ -78,6 +78,7 @@ type group struct {
 	greeting atomic.Pointer[mysql.ServerGreeting] // the primary's latest; nil: unknown
 	outage   atomic.Pointer[mysql.Outage]         // nil: the latest probe of the primary got in
 	members  atomic.Pointer[[]api.Datasource]     // from the latest grant; nil: none yet
+	reads    atomic.Pointer[mysql.ReadServers]    // nil: no user has read_split; replaced under mu
 
 	probed     chan struct{} // closed after the first probe of the primary
 	probedOnce sync.Once
@@ -88,6 +89,7 @@ type group struct {
 
 	mu           sync.Mutex // held during an order or a grant, except during a drain
 	write        []string   // addresses of the live configuration, by index
+	read         []conf.ReadSource
 	drainTimeout time.Duration
 	autoFailover bool // the proxy may request failovers
 	state        groupState

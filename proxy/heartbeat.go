@@ -160,6 +160,7 @@ func (p *Proxy) take(sent lease.Instant, answer api.HeartbeatAnswer) error {
 			continue // the group's configuration has not arrived yet
 		}
 		errs = append(errs, g.grant(grant, leaseUntil(sent, answer)))
+		g.keepReaders(grant, leaseUntil(sent, answer))
 	}
 	return errors.Join(errs...)
 }
@@ -201,7 +202,7 @@ func (p *Proxy) heartbeat(seq uint64, status string) api.ProxyHeartbeatRequest {
 	beat := api.ProxyHeartbeatRequest{
 		ClusterName: p.cfg.Cluster, Address: p.cfg.Address, Status: status, SystemInfo: host.SystemInfo(), ConfVersion: now.ConfigID,
 		Seq: seq, Incarnation: p.incarnation, Stamps: map[string]api.Stamp{}, Rehearsal: p.rehearsed(), KnowsRewind: p.knowsRewind(),
-		KnowsFlavor: true, KnowsTries: true,
+		KnowsFlavor: true, Reads: p.readReports(now), KnowsTries: true,
 	}
 	beat.Beside, beat.Version, beat.AsksOthers = p.line.beside.Load(), p.cfg.Version, p.stopRule().Active
 	for name, g := range now.groups {

@@ -58,6 +58,17 @@ func TestGolden(t *testing.T) {
 		{"config-rollback", "config rollback", nil, 5},
 		{"group-list", "group list", nil, 0},
 		{"group-show", "group show orders", nil, 0},
+		{"group-reads-none", "group reads orders", func(f *fake) {
+			g := orders
+			g.Detail = new(api.GroupDetail)
+			f.handlers[api.GroupList] = say(api.GroupListAnswer{Groups: []api.Group{g}})
+		}, 0},
+		{"group-reads", "group reads orders", func(f *fake) {
+			g := orders
+			g.Detail = &api.GroupDetail{Reads: []api.ReadReport{{Proxy: "p1", Questions: 40, OnPrimary: map[string]uint64{"lag": 3, "transaction": 12, "view": 0},
+				Servers: []api.ReadServer{{Address: "10.0.1.1:3306", Weight: 1, Unfit: "it is the primary"}, {Address: "10.0.1.2:3306", Recorded: true, Weight: 3, Reads: 900}}}}}
+			f.handlers[api.GroupList] = say(api.GroupListAnswer{Groups: []api.Group{g}})
+		}, 0},
 		{"group-show-frozen", "group show orders", func(f *fake) {
 			f.handlers[api.GroupList] = say(api.GroupListAnswer{Groups: []api.Group{frozenOrders()}})
 		}, 0},

@@ -71,16 +71,11 @@ func allowed(key conf.Key) string {
 }
 
 func TestManualConfiguration(t *testing.T) {
-	var b, unused strings.Builder
-	unusedSections := map[string]bool{}
+	var b strings.Builder
 	for _, key := range conf.Schema() {
 		doc := markCode(key.Doc)
-		section, name, nested := strings.Cut(key.Path, ".")
+		_, name, nested := strings.Cut(key.Path, ".")
 		switch {
-		case key.Unused && !nested:
-			unusedSections[section] = true
-		case key.Unused || unusedSections[section]:
-			fmt.Fprintf(&unused, "| `%s` | %s |\n", key.Path, allowed(key))
 		case nested:
 			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", name, allowed(key), key.Default, doc)
 		default:
@@ -94,7 +89,7 @@ func TestManualConfiguration(t *testing.T) {
 			fmt.Fprintf(&b, "\n## %s\n\n%s %s\n\n| key | value | default | meaning |\n|---|---|---|---|\n", key.Path, doc, absent)
 		}
 	}
-	holdPage(t, "configuration.md", map[string]string{"keys": b.String(), "unused": "| key | value |\n|---|---|\n" + unused.String()})
+	holdPage(t, "configuration.md", map[string]string{"keys": b.String()})
 
 	_, example, _ := strings.Cut(fileText(t, "../../docs/configuration.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")

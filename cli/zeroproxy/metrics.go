@@ -19,6 +19,7 @@ type collector struct {
 }
 
 func registerMetrics(registry *prometheus.Registry, p *proxy.Proxy, s *mysql.Server) {
+	registry.MustRegister(newReadCollector(p, s))
 	group := []string{"host_group"}
 	registry.MustRegister(poolCollector{s}, &collector{
 		proxy: p, server: s,

@@ -68,7 +68,9 @@ func (srv *Server) sweep() {
 			if s.idle && s.ticket != nil && s.lapsed == nil && s.backend != nil && !link.Quiet(s.backend.Net) {
 				s.giveUp(errServerGone)
 			}
-			s.passOnHangUp()
+			if s.watchRead(); s.reading == nil {
+				s.passOnHangUp()
+			}
 			if s.idle && s.sweeps > 0 {
 				if s.sweeps--; s.sweeps == 0 {
 					s.wake()
@@ -77,6 +79,7 @@ func (srv *Server) sweep() {
 			s.mu.Unlock()
 		}
 		srv.sweepPools(needed)
+		srv.sweepRouters(false)
 		srv.dismissWitnesses(needed, witnessLinger)
 	}
 }

@@ -35,6 +35,10 @@ type User struct {
 	// Networks are where clients may connect from: prefixes such as 10.0.0.0/24, and "socket" for the unix socket, with
 	// commas between them. Empty: anywhere.
 	Networks string
+	// ReadSplit sends the user's plain reads to the replicas in Group.Reads.
+	ReadSplit bool
+	// MaxStaleness is the age of the oldest write that such a read may miss. With 0 it misses none.
+	MaxStaleness time.Duration
 
 	// Of one client's login.
 	key  string         // of Password, if Hashed
@@ -60,6 +64,8 @@ type Group struct {
 	Pool PoolLimits
 	// ClientAddress tells the servers each client's address, with the PROXY protocol. They must be MariaDB.
 	ClientAddress bool
+	// Reads names the replicas for users with ReadSplit. Nil: the group has no such user.
+	Reads *ReadServers
 }
 
 // Directory looks up users and host groups. Every login and statement consults the Directory, so

@@ -7,7 +7,8 @@
 //
 //   - logs the client in, and tells it its server's status flags (clientauth.go, login_ok.go, flags.go);
 //   - reads a command (session.go, dispatch.go) and classifies its text (package sqltext);
-//   - gets a ticket from the host group's gate, and a server connection (admit.go);
+//   - sends a plain read to a replica, if its user has ReadSplit (split.go, internal/route);
+//   - otherwise gets a ticket from the host group's gate, and a server connection (admit.go);
 //   - sends the command and relays the answer (exchange.go, relay.go);
 //   - records its state, to restore it on another server (state.go, restore.go, stmt.go, scope.go).
 //

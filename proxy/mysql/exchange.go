@@ -33,6 +33,14 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 		}
 	}
 	s.followWriteTimeout()
+	if s.group.Reads != nil || s.state.lastRead.pending {
+		return s.split(ctx, x)
+	}
+	return s.onPrimary(ctx, x)
+}
+
+// onPrimary is exchange for a command that goes to the primary.
+func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 	for {
 		b, err := s.admit(ctx, x)
 		if err != nil {

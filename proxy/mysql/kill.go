@@ -94,6 +94,9 @@ func (srv *Server) killFor(ctx context.Context, by User, login backend.Login, id
 	if target == nil {
 		return false, nil
 	}
+	if found, err := srv.killRead(ctx, target, by, login, query); found {
+		return true, err
+	}
 	target.mu.Lock()
 	owner := target.user.Name
 	held := target.wait

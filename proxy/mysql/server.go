@@ -31,6 +31,7 @@ type Server struct {
 	visits  visits
 	queries queryWatch
 	pools   pools
+	routers routers
 
 	ctx    context.Context // cancelled to abort all sessions
 	cancel context.CancelFunc
@@ -273,6 +274,7 @@ func (srv *Server) Shutdown(ctx context.Context) error {
 	srv.queries.close()
 	srv.dismissWitnesses(nil, 0)
 	srv.closePools()
+	srv.sweepRouters(true)
 	if len(cut) > 0 {
 		return fmt.Errorf("mysql: shutdown cut off %d sessions: %w", len(cut), context.Cause(ctx))
 	}

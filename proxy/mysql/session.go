@@ -64,8 +64,9 @@ type session struct {
 	wrote       bool // the current transaction or command may have written
 	storedKill  bool // a variable or a PREPAREd statement may hold a KILL
 
-	kills   killWatch
-	pooling pooling
+	kills     killWatch
+	pooling   pooling
+	splitting splitting
 
 	activity activity
 
@@ -82,6 +83,7 @@ type session struct {
 	killing bool                    // a KILL is in flight, so the command is not retried
 	backend *backend.Conn           // nil: none open
 	ticket  *gate.Ticket            // nil: nothing in flight
+	reading *reading                // nil: no read is with a replica
 	lapsed  error                   // giveUp's reason, until the ticket is released
 	pinned  string                  // why the idle session keeps its pooled connection; empty: it does not
 	kept    bool                    // an OK is kept until there is a lease again
@@ -298,6 +300,7 @@ func (s *session) end(reason stopReason) {
 	if s.backend != nil {
 		_ = s.backend.Net.Close()
 	}
+	s.abortRead()
 	if s.idle {
 		_ = s.client.Net.SetReadDeadline(past)
 	} else {

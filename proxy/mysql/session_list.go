@@ -52,6 +52,9 @@ func (s *session) view() api.ClientSession {
 	if b := s.backend; b != nil {
 		v.Server, v.Thread = b.Primary.Address, b.ThreadID
 	}
+	if r := s.reading; r != nil && r.conn != nil {
+		v.Server, v.Thread = r.conn.Primary.Address, r.conn.ThreadID
+	}
 	v.Pinned = shownName(s.pinned)
 	if since := s.activity.since.Load(); since != 0 && s.srv.queries.table != nil {
 		v.ForMS = (s.srv.queries.now() - time.Duration(since)).Milliseconds()

@@ -20,6 +20,9 @@ type sessionState struct {
 	bytes   int
 	limit   int // of bytes
 
+	forReads *replicaSettings // as last computed
+	lastRead lastRead
+
 	once         map[string]string // SETs for the next transaction or statement only
 	lastInsertID uint64
 	left         leftovers

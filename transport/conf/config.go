@@ -111,6 +111,9 @@ type User struct {
 	Listed bool
 	// Networks are where the user may connect from: sorted prefixes and "socket", with commas between them. Empty: anywhere.
 	Networks string
+	// ReadSplit sends plain reads to the host group's Read servers. They may miss the writes of the last MaxStaleness.
+	ReadSplit    bool
+	MaxStaleness time.Duration
 }
 
 // HostGroup is the host group of that name.

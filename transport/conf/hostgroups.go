@@ -31,6 +31,7 @@ func (p *reader) hostGroups(root *mapping, c *Config, base account, global switc
 		root.fail("host_groups", "is empty; there must be at least one host group")
 	}
 	r := &groupReader{reader: p, servers: map[string]placed{}}
+	p.readLists = map[string]*mapping{}
 	for i, m := range entries {
 		if m == nil {
 			continue
@@ -40,7 +41,9 @@ func (p *reader) hostGroups(root *mapping, c *Config, base account, global switc
 			m.fail("name", "there is another host group %s", g.Name)
 			continue
 		}
-		c.HostGroups = append(c.HostGroups, g)
+		if c.HostGroups = append(c.HostGroups, g); m.has("read") {
+			p.readLists[g.Name] = m
+		}
 	}
 }
 

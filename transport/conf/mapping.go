@@ -50,9 +50,6 @@ func newMapping(f *findings, n *ast.MappingNode, path, kind string) *mapping {
 			continue
 		}
 		m.fields[name] = value.Value
-		if keyByPath[strings.TrimPrefix(kind+"."+name, ".")].Unused {
-			f.warnf(at, m.keyPath(name), "has no effect")
-		}
 	}
 	return m
 }

@@ -28,6 +28,8 @@ type reader struct {
 	*findings
 	opts    Options
 	routing bool // see Config.routing
+
+	readLists map[string]*mapping // the host groups that have the key read, by name
 }
 
 // read returns a document's configuration and its tree. Both are valid only if no error was found.
@@ -72,6 +74,7 @@ func (p *reader) config(root *mapping) *Config {
 	p.hostGroups(root, c, account, global)
 	checkCandidates(section, c.Switch, c.HostGroups, "any host group")
 	p.users(root, c)
+	p.checkReadLists(c)
 	c.routing = p.routing
 	return c
 }
@@ -179,6 +182,7 @@ func (p *reader) user(m *mapping, c *Config) User {
 			m.fail("host_group", "there is no host group %s", u.HostGroup)
 		}
 	}
+	p.readSplit(m, c, &u)
 	u.BackendUser, u.BackendPassword = u.Name, u.Password
 	if u.Mapped {
 		u.BackendUser = m.account("backend_user")

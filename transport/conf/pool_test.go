@@ -18,6 +18,7 @@ func TestPool(t *testing.T) {
 func TestFalseKeysNeedRouting(t *testing.T) {
 	for _, rest := range []string{
 		", client_address: false}", "}\nstop_service: {enabled: false}", "}\nusers: [{name: u, password: '${env:P}', host_group: g, password_hashed: false}]",
+		"}\nusers: [{name: u, password: '${env:P}', host_group: g, read_split: false}]", "}\nusers: [{name: u, password: '${env:P}', host_group: g, max_staleness: 0s}]",
 	} {
 		c, err := Parse([]byte("basic: {config_name: c, user: u, password: '${env:P}'}\nhost_groups:\n- {name: g, write: 'a:1,b:1'"+rest+"\n"), Options{})
 		if err != nil || !c.NeedsRouting() {

@@ -35,7 +35,7 @@ type Key struct {
 	Default, Range string
 	// Doc says what the key does.
 	Doc string
-	// Unused: the key is checked, and changes nothing.
+	// Unused is false, because every key has an effect.
 	Unused bool
 
 	// Range and default of integers (in their unit) and durations (in nanoseconds).
@@ -46,7 +46,7 @@ type Key struct {
 // switch. docs/configuration.md is generated from this list.
 func Schema() []Key { return slices.Clone(schema) }
 
-var schema = markUnused([]Key{
+var schema = []Key{
 	section("basic", "required", "The cluster and its defaults."),
 	text("basic.config_name", "required", nameRange, "Name of the cluster. A push with another name configures another cluster."),
 	text("basic.user", "none", userRange, "Default backend account of the host groups. Proxies probe the servers with this account. Needs basic.password."),
@@ -104,7 +104,7 @@ var schema = markUnused([]Key{
 	text("host_groups[].flavor", api.FlavorMariaDB, api.FlavorMariaDB+" or "+api.FlavorMySQL, "The kind of the group's servers. Percona Server counts as mysql. An agent changes nothing on a server of another kind."),
 	addresses("host_groups[].write", "required", fmt.Sprintf("1 to %d datasources, each in one host group only", MaxDatasources), "The datasources that can be the primary, as ip:port, name:port or [ipv6]:port. A datasource's index is its position in this list, from 0."),
 	addresses("host_groups[].observers", "none", "datasources of write", "Replicas that follow the primary, but never acknowledge and are never promoted. They may be delayed or filtered."),
-	addresses("host_groups[].read", "none", fmt.Sprintf("at most %d datasources", MaxDatasources), "The datasources that serve reads, each with @weight (1 to 1000, default 1). They may also be listed in write."),
+	addresses("host_groups[].read", "none", fmt.Sprintf("at most %d datasources", MaxDatasources), "The datasources of write that serve the reads of users with read_split, each with @weight (1 to 1000, default 1). The current primary is passed over."),
 	integer("host_groups[].active_write", 0, 0, MaxDatasources-1, "", "Index into write of the first primary of a new host group. An existing or returning group keeps its primary, and a different value causes a warning."),
 	boolean("host_groups[].enable_switch", "true", "Let proxies and the failure detector request a switch of the host group. An operator can always switch."),
 	boolean("host_groups[].pool", "false", "Proxies reuse connections to the primary between clients, and take them back from idle clients."),
@@ -127,15 +127,10 @@ var schema = markUnused([]Key{
 	text("users[].host_group", "required", "the name of a host group", "Host group of the user's sessions."),
 	integer("users[].max_connections", 1000, 1, 1000000, "connections", "Maximum number of the user's connections to one proxy."),
 	boolean("users[].require_tls", "false", "Refuse logins over connections that are not encrypted."),
+	boolean("users[].read_split", "false", "Send the user's plain reads to the host group's read servers. A read still sees every write that was acknowledged before it began."),
+	duration("users[].max_staleness", 0, 0, time.Hour, "With read_split, a read may miss other sessions' writes of this last period. The proxies then seldom ask the primary."),
 	text("users[].backend_user", "name", userRange, "Account that the user is mapped to on the backend. Needs backend_password."),
 	reference("users[].backend_password", "password", "Password of backend_user."),
-}, "host_groups[].read")
-
-func markUnused(keys []Key, paths ...string) []Key {
-	for i := range keys {
-		keys[i].Unused = slices.Contains(paths, keys[i].Path)
-	}
-	return keys
 }
 
 const (

@@ -1,6 +1,6 @@
 # The configuration of one cluster: every key that zero knows, with what it
 # means. Keys that show "default" may be left out; those marked (no effect)
-# are checked and change nothing. Check a file with
+# need another key, which the mark names. Check a file with
 # `zeroctl config validate FILE`, make it live with `zeroctl config push FILE`.
 #
 # A duration is an integer (seconds) or a text such as 250ms, 1m30s or 14d.
@@ -63,7 +63,7 @@ host_groups:
     # The datasources that can be the primary; the position is the index. Also
     # host names and [ipv6]:port, in quotes.
     write: 10.0.1.11:3306, 10.0.1.12:3306
-    # The servers that serve reads, with @weight (no effect; default 1).
+    # The servers that serve reads, with @weight (default 1), if write lists them too (no effect without read_split).
     read: 10.0.1.12:3306@10, 10.0.1.13:3306@5
     active_write: 0                  # the primary of a NEW group (default 0); later it is ignored
     observers: []                    # those of write that never acknowledge and are never promoted
@@ -79,7 +79,7 @@ host_groups:
     write:                           # a YAML list works too
       - db-cat-1.example.net:3306
       - db-cat-2.example.net:3306
-    read: ["[2001:db8::13]:3306@2"]  # (no effect)
+    read: ["[2001:db8::13]:3306@2"]  # (no effect without read_split)
     tls: true                        # connections to these servers are encrypted (default false)
     tls_ca: /etc/zero/db-ca.pem      # on the proxies' hosts; without it MariaDB 11.4 and later prove themselves by the password
     client_address: false            # MariaDB sees the clients' own addresses (default false)
@@ -97,6 +97,8 @@ users:
     password: ${file:/etc/zero/reporting.pw}
     host_group: catalog
     require_tls: true                # logins only over encrypted connections (default false)
+    read_split: false                # plain reads go to the read servers (default false)
+    max_staleness: 0s                # how far behind such a read may be (default 0s: not at all)
     # networks: 10.0.2.0/24, socket  # where its clients may connect from (default: anywhere)
     # second_password: ${file:/etc/zero/reporting.next} # accepted too, during a rotation
     # password_hashed: true          # the files hold hashes of mysql_native_password (default false)

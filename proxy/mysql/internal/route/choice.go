@@ -1,0 +1,63 @@
+package route
+
+import (
+	"slices"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Choice is the replica for one read.
+type Choice struct {
+	replica *replica
+	want    *position
+}
+
+// Address is the replica's.
+func (c Choice) Address() string { return c.replica.address }
+
+// Admit returns None if the read may run on a connection. A replica can restart with less than it had, so its position
+// counts only if it was read after the connection was opened. An answer on that connection then comes from the same process.
+func (c Choice) Admit(conn *Conn) Reason { return c.replica.reach(c.want, conn.Opened) }
+
+// Vouch returns None if the client may see the rows that the replica has sent. list is the keepers' latest.
+//
+// A lossless failover keeps whatever a recorded replica has received (R27). Another replica may be alone with a
+// transaction, so its rows wait until a recorded replica has all that the primary has sent by now.
+func (c Choice) Vouch(list *List) Reason {
+	g := c.replica.reign
+	if why := g.admits(list); why != None {
+		return why
+	}
+	i := slices.IndexFunc(list.Servers, func(s api.ReadServer) bool { return identity{s.Address, s.ServerID} == c.replica.identity })
+	switch {
+	case i < 0 || list.Servers[i].Unfit != "":
+		return NoReplica
+	case list.Servers[i].Recorded:
+		return None
+	}
+	witness := g.witness(list)
+	if witness == nil {
+		return Doubt
+	}
+	sent, why := g.ask(true)
+	if why != None {
+		return why
+	}
+	if witness.reach(sent.position, 0) != None {
+		return Doubt
+	}
+	return None
+}
+
+// Lose notes that the replica could not be reached. No read tries it until a probe has succeeded.
+func (c Choice) Lose(err error) { c.replica.fail(Lost, "it does not answer: "+err.Error()) }
+
+// Silent reports whether the replica has stopped answering, and asks it again for the next call. A read on a host that
+// hangs or has vanished would otherwise wait for hours.
+func (c Choice) Silent() bool {
+	g := c.replica.reign.router.current() // a read outlasts a switch
+	p := g.replica(&api.ReadServer{Address: c.replica.address, ServerID: c.replica.serverID})
+	silent := p.silent.Load()
+	p.line.join(nil, false)
+	return silent
+}

@@ -1,0 +1,61 @@
+package route
+
+import (
+	"sync/atomic"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
+)
+
+// Served counts a read that a replica has answered.
+func (r *Router) Served(address string) {
+	n, ok := r.served.Load(address)
+	if !ok {
+		n, _ = r.served.LoadOrStore(address, new(atomic.Uint64))
+	}
+	n.(*atomic.Uint64).Add(1)
+}
+
+// OnPrimary counts a read that goes to the primary.
+func (r *Router) OnPrimary(why Reason) { r.onPrimary[why].Add(1) }
+
+// Report says where the reads have gone, and why a read server gets none now.
+func (r *Router) Report(list *List) api.ReadReport {
+	report := api.ReadReport{Servers: []api.ReadServer{}, OnPrimary: map[string]uint64{}, Questions: r.questions.Load()}
+	for why := None + 1; why < reasons; why++ {
+		report.OnPrimary[why.String()] = r.onPrimary[why].Load()
+	}
+	g := r.reign.Load()
+	for _, s := range list.Servers {
+		if s.Weight == 0 {
+			continue
+		}
+		if n, ok := r.served.Load(s.Address); ok {
+			s.Reads = n.(*atomic.Uint64).Load()
+		}
+		if s.Unfit == "" {
+			s.Unfit = g.objection(list, &s)
+		}
+		report.Servers = append(report.Servers, s)
+	}
+	return report
+}
+
+// objection says why the proxy sends no reads to a server that the keepers have called fit. g may be nil.
+func (g *reign) objection(list *List, s *api.ReadServer) string {
+	switch {
+	case lease.Now() >= list.Until:
+		return "the keepers have said nothing fresh about it"
+	case g == nil || !g.primary.Same(list.Primary):
+		return ""
+	}
+	if t := g.replica(s).trouble.Load(); t != nil {
+		return t.text
+	}
+	for i := range list.Servers {
+		if o := &list.Servers[i]; o.Recorded && o.Unfit == "" && g.replica(o).trouble.Load() == nil {
+			return ""
+		}
+	}
+	return "it is not recorded, and no recorded replica can vouch for its rows"
+}

@@ -1,0 +1,192 @@
+package route
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
+)
+
+// linger is how long an unused connection stays open.
+const linger = 10 * time.Second
+
+// Config connects a Router to its host group.
+type Config struct {
+	Context context.Context // ends all questions
+	Gate    *gate.Gate
+	// Dial logs in with the host group's own account, within a timeout.
+	Dial func(ctx context.Context, address string) (*backend.Conn, error)
+	// Go starts a goroutine that the caller waits for before Close.
+	Go  func(func())
+	Log hclog.Logger
+	// Budget counts the connections for reads of all host groups.
+	Budget *Budget
+}
+
+// List is the keepers' word on a group's servers. It has the fields of mysql.ReadServers.
+type List struct {
+	Primary   gate.Primary
+	PrimaryID string
+	Until     lease.Instant
+	Servers   []api.ReadServer
+}
+
+// Need is how fresh a read must be.
+type Need struct {
+	// Staleness is the age of the oldest write that the read may miss. With 0 it misses none.
+	Staleness time.Duration
+	// Since overrides Staleness: the read sees all writes before this moment.
+	Since lease.Instant
+}
+
+// Router routes the reads of one host group. Its methods may be called from any goroutine.
+type Router struct {
+	Shelf Shelf
+	Views Views
+
+	cfg   Config
+	reign atomic.Pointer[reign]
+	mu    sync.Mutex // replaces reign
+
+	questions atomic.Uint64
+	onPrimary [reasons]atomic.Uint64
+	served    sync.Map // *atomic.Uint64 by address
+}
+
+// New returns a router without connections.
+func New(cfg Config) *Router { return &Router{cfg: cfg, Shelf: Shelf{budget: cfg.Budget}} }
+
+// current returns the reign of the gate's primary.
+func (r *Router) current() *reign {
+	primary, _, _ := r.cfg.Gate.Current()
+	if g := r.reign.Load(); g != nil && g.primary.Same(primary) {
+		return g
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	primary, _, _ = r.cfg.Gate.Current()
+	g := r.reign.Load()
+	if g == nil || !g.primary.Same(primary) {
+		if g != nil {
+			g.end()
+		}
+		g = newReign(r, primary)
+		r.reign.Store(g)
+	}
+	return g
+}
+
+// admits says why a list allows no read on a replica now.
+func (g *reign) admits(list *List) Reason {
+	switch {
+	case !g.leased():
+		return NoLease
+	case list == nil || !list.Primary.Same(g.primary) || lease.Now() >= list.Until:
+		return NoReplica
+	}
+	return None
+}
+
+// witness returns a recorded replica without trouble, or nil.
+func (g *reign) witness(list *List) *replica {
+	for i := range list.Servers {
+		if s := &list.Servers[i]; s.Recorded && s.Unfit == "" {
+			if p := g.replica(s); p.state() == None {
+				return p
+			}
+		}
+	}
+	return nil
+}
+
+// candidate is a replica that may be chosen.
+type candidate struct {
+	*replica
+	weight int
+	lags   bool
+}
+
+// candidates appends the read servers that are worth a question to the primary. The reason is why another one is not.
+func (g *reign) candidates(found []candidate, list *List, need Need) (_ []candidate, missing Reason) {
+	missing = NoReplica
+	for i := range list.Servers {
+		s := &list.Servers[i]
+		if s.Weight == 0 || s.Unfit != "" {
+			continue
+		}
+		switch p := g.replica(s); {
+		case !s.Recorded && g.witness(list) == nil:
+			missing = Doubt
+		default:
+			if why := p.state(); why == None || why == Lag && need.Staleness > 0 {
+				found = append(found, candidate{p, s.Weight, why == Lag})
+			} else {
+				missing = why
+			}
+		}
+	}
+	return found, missing
+}
+
+// Choose returns a replica, drawn by weight, that has all the writes that a read needs.
+func (r *Router) Choose(list *List, need Need) (Choice, Reason) {
+	g := r.current()
+	if why := g.admits(list); why != None {
+		r.Shelf.Keep(nil) // a replica that is being promoted needs its connections for the sessions
+		return Choice{}, why
+	}
+	found, missing := g.candidates(make([]candidate, 0, 8), list, need)
+	if len(found) == 0 {
+		return Choice{}, missing
+	}
+	want, why := g.target(need)
+	switch {
+	case why != None:
+		return Choice{}, why
+	case want.serverID != list.PrimaryID: // R24
+		return Choice{}, Doubt
+	}
+	found = slices.DeleteFunc(found, func(c candidate) bool { return c.lags && c.known(want.position, 0) != None })
+	if len(found) == 0 {
+		return Choice{}, Lag
+	}
+	p := draw(found)
+	return Choice{p, want.position}, p.reach(want.position, 0)
+}
+
+func draw(found []candidate) *replica {
+	total := 0
+	for _, c := range found {
+		total += c.weight
+	}
+	i := 0
+	for n := rand.IntN(total); n >= found[i].weight; i++ {
+		n -= found[i].weight
+	}
+	return found[i].replica
+}
+
+// Sweep closes the connections that are unused, or that lead to a server which serves no reads now. list may be nil.
+func (r *Router) Sweep(list *List) {
+	g := r.current()
+	g.rest(linger)
+	if g.admits(list) != None {
+		list = nil
+	}
+	r.Shelf.Keep(list)
+}
+
+// Close closes all unused connections. Reads that still run close theirs when they end.
+func (r *Router) Close() {
+	r.Shelf.close()
+	r.current().end()
+}
