@@ -99,7 +99,7 @@ control-build: build
 	@mkdir -p bin/control
 	@for p in $(PROGRAMS); do ln -sf ../$$p bin/control/$$p || exit 1; done
 	@rm -f bin/control/zeroproxy
-	$(GOBUILD) -tags nohold -o bin/control/ ./cli/zeroproxy
+	$(GOBUILD) -tags nohold,noreadwait -o bin/control/ ./cli/zeroproxy
 
 demo-control: deps-main demo-build control-build ## the demo with a proxy that holds nothing: ok only if clients saw errors
 	.ci/demo-control.sh
@@ -148,7 +148,7 @@ e2e: e2e-main e2e-more ## the end-to-end tests, with real processes
 e2e-main: build ## planned switches and failovers of a whole fleet
 	$(E2E_TEST) -run '$(E2E_MAIN)' ./jepsen/e2e
 
-e2e-more: build ## the other end-to-end tests
+e2e-more: build control-build ## the other end-to-end tests
 	$(E2E_TEST) -skip '$(E2E_MAIN)|$(ON_MYSQL)' ./jepsen/e2e
 
 upgrade: build released ## today's programs open what released programs stored
@@ -246,7 +246,7 @@ bench-keeper: build peers ## three keepers beside three members of etcd; LOGSTOR
 	go build -o bin/zerokeeperbench ./jepsen/keeperbench
 	bin/zerokeeperbench -bin bin -peers bin/peers -store '$(LOGSTORE)' -duration $(POINT) -report bench-keeper$(if $(LOGSTORE),-$(LOGSTORE)).json
 
-bench-mysql: build ## sysbench directly, through HAProxy, MySQL Router and zeroproxy in turn, then with the pool; ROUNDS=5, POINT=2s, ONLY=point_select_16 picks, WITH=FILE is another build of zeroproxy; bench-mysql.json
+bench-mysql: build ## sysbench directly, through HAProxy, MySQL Router and zeroproxy in turn, then with the pool and the read split; ROUNDS=5, POINT=2s, ONLY=point_select_16 or ONLY=split picks, WITH=FILE is another build of zeroproxy; bench-mysql.json
 	@.ci/deps.sh haproxy:haproxy
 	@.ci/debian-unpack.sh $(CURDIR)/bin/router sid mysql-router
 	go build -o bin/zeromysqlbench ./jepsen/mysqlbench
@@ -271,7 +271,7 @@ deps-main: ## install only what the first tier and the demo need
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport
 
-soak: deps mysql-server package healthy-control demo-build jepsen-build backup-peers zabbix-programs ## everything again and again for DURATION (1h), until something fails
+soak: deps mysql-server package healthy-control control-build demo-build jepsen-build backup-peers zabbix-programs ## everything again and again for DURATION (1h), until something fails
 	.ci/deps.sh --soak
 	.ci/clients.sh all
 	.ci/soak.sh $(DURATION)

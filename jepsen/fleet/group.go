@@ -44,6 +44,8 @@ type Configuration struct {
 	Switch []string
 	// GroupKeys are further lines of the host group, such as "pool: true".
 	GroupKeys []string
+	// UserKeys are further lines of the application's account.
+	UserKeys []string
 }
 
 // YAML is the configuration's text. The application's account comes last, so a test can append others.
@@ -75,6 +77,9 @@ host_groups:
 `, c.Cluster, c.ProbeUser, c.PasswordRef, strings.Join(c.Switch, "\n  "), c.Group, strings.Join(write, ", "), c.User, flavor)
 	if c.MaxConnections > 0 {
 		text += fmt.Sprintf("    max_connections: %d\n", c.MaxConnections)
+	}
+	for _, line := range c.UserKeys {
+		text += "    " + line + "\n"
 	}
 	return text
 }

@@ -6,15 +6,25 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/stage"
 )
 
-// pooledClients play again with the pool on. They are quick, and each has its own implementation of the protocol.
+// pooledClients play again with the pool and the read split on. They are quick, and each has its own implementation of the protocol.
 // With ZERO_MIRROR=all, every client does.
 var pooledClients = []string{"mysqli", "mysql2"}
 
-// pooled turns the pool on in the running fleet, and repeats the checks.
+// pooled turns the pool and the read split on in the running fleet, and repeats the checks.
 func (s *scene) pooled(t *testing.T, ctx context.Context, list []client) {
-	if err := s.PushGroupKeys(ctx, "pool: true", "max_conn: 100", "init_conn: 2"); err != nil {
+	const table = stage.Database + ".split"
+	if err := s.Servers[0].Exec(ctx, "CREATE TABLE "+table+" (id INT PRIMARY KEY)"); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.SplitReads(ctx, table, "pool: true", "max_conn: 100", "init_conn: 2"); err != nil {
+		t.Fatal(err)
+	}
+	before, err := stage.ReplicaReads(ctx, s.Proxies[0])
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Run("checks", func(t *testing.T) {
@@ -27,6 +37,11 @@ func (s *scene) pooled(t *testing.T, ctx context.Context, list []client) {
 			}
 		}
 	})
+	// A starved replica lags, so only the long run must have sent checks there.
+	served, err := stage.ReplicaReads(ctx, s.Proxies[0])
+	if t.Logf("the replica has served %v reads", served-before); err != nil || os.Getenv("ZERO_MIRROR") == "all" && served == before {
+		t.Errorf("no check has reached the replica: %v", err)
+	}
 	result, err := s.Fleet.Zeroctl(ctx, "proxy", "pools", "-o", "json")
 	if err != nil {
 		t.Fatal(err)

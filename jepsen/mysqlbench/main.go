@@ -5,7 +5,8 @@
 //	           [-only NAME,…] [-idle N] [-profile FILE] [-with FILE] [-router DIR]
 //
 // The report has the medians of the rounds and of their ratios. It also has zeroproxy's memory for idle clients, and its login rate. -with
-// adds another build of zeroproxy. The last part has the pool on: a connection for each query, and mostly idle clients.
+// adds another build of zeroproxy. The next part has the pool on: a connection for each query, and mostly idle clients.
+// The last has a replica, and compares the primary's processor time with the read split and without. -only split runs it alone.
 //
 // The exit code is 0 on success, 1 on failure and 64 for invalid flags.
 package main
@@ -34,6 +35,7 @@ type plan struct {
 	rounds   int
 	duration time.Duration // of each load
 	points   []point
+	splits   bool   // the read split is measured
 	idle     int    // clients; 0: neither idle clients nor logins are measured
 	profile  string // file for zeroproxy's processor profile; empty: none
 	with     string // another build of zeroproxy; empty: none
@@ -94,7 +96,7 @@ func parse(args []string) (p *plan, report string, err error) {
 	f.StringVar(&p.profile, "profile", "", "file for a processor profile of zeroproxy under the first point")
 	f.StringVar(&p.with, "with", "", "another build of zeroproxy, to be measured beside the one in -bin")
 	f.StringVar(&p.router, "router", "", "directory with Debian's unpacked mysql-router, to be measured too")
-	only := f.String("only", "", "names of points, with commas between; empty: all")
+	only := f.String("only", "", "names of points, with commas between, or split; empty: all")
 	if err := f.Parse(args); err != nil {
 		return nil, "", err
 	}
@@ -104,8 +106,10 @@ func parse(args []string) (p *plan, report string, err error) {
 	if p.rounds < 1 || p.idle < 0 || p.duration < time.Second || p.duration%time.Second != 0 {
 		return nil, "", errors.New("-rounds must be above 0, -idle not below, and -duration whole seconds")
 	}
-	if p.points, err = pick(*only); err != nil {
-		return nil, "", err
+	if p.splits = *only == splitPart || *only == "" && p.with == ""; *only != splitPart {
+		if p.points, err = pick(*only); err != nil {
+			return nil, "", err
+		}
 	}
 	// The programs run in directories of their own.
 	for _, dir := range []*string{&p.bin, &p.dir, &p.with, &p.router} {

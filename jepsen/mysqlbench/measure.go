@@ -24,8 +24,23 @@ const (
 // round is what one round saw, by the point's name and the way's.
 type round map[string]map[string]seen
 
-// measure starts the scene, runs all rounds, and then measures idle clients and logins.
+// measure runs the parts of the plan.
 func (p *plan) measure(ctx context.Context) (r *report, err error) {
+	if r = (&report{Rounds: p.rounds, Seconds: p.duration.Seconds()}); len(p.points) > 0 {
+		if r, err = p.onOneServer(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if p.splits {
+		if r.Split, err = p.split(ctx); err != nil {
+			return nil, fmt.Errorf("with the read split: %w", err)
+		}
+	}
+	return r, nil
+}
+
+// onOneServer starts the scene, runs all rounds, and then measures idle clients and logins.
+func (p *plan) onOneServer(ctx context.Context) (r *report, err error) {
 	f, err := fleet.New(fleet.Options{BinDir: p.bin, TempDir: p.dir, KeepOnFailure: true})
 	if err != nil {
 		return nil, err

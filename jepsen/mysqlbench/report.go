@@ -18,6 +18,7 @@ type report struct {
 	Plain   *logged            `json:"plain,omitempty"` // clients that only log in
 	TLS     *logged            `json:"tls,omitempty"`
 	Pool    *pooled            `json:"pool,omitempty"`
+	Split   []relief           `json:"split,omitempty"`
 
 	order []point
 }
@@ -63,6 +64,15 @@ func (p *plan) summary(rounds []round) *report {
 }
 
 func (r *report) print(w io.Writer) {
+	if len(r.order) > 0 {
+		r.printPoints(w)
+	}
+	for _, one := range r.Split {
+		one.print(w)
+	}
+}
+
+func (r *report) printPoints(w io.Writer) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(t, "\tdirect/s\thaproxy/s\tzeroproxy/s\tratio\thaproxy CPU\tzeroproxy CPU\tratio\thaproxy p95\tzeroproxy p95\t")
 	for _, pt := range r.order {

@@ -23,12 +23,12 @@ type seen struct {
 }
 
 // load runs sysbench for a while and reads what the proxy used meanwhile.
-func (s *scene) load(ctx context.Context, w way, pt point, d time.Duration) (seen, error) {
+func (s *scene) load(ctx context.Context, w way, pt point, d time.Duration, args ...string) (seen, error) {
 	before, err := gauge.ProcessorTime(w.pid)
 	if err != nil {
 		return seen{}, err
 	}
-	out, err := s.sysbench(ctx, w, pt, d, "run", "--time="+strconv.Itoa(int(d.Seconds())))
+	out, err := s.sysbench(ctx, w, pt, d, append(args, "run", "--time="+strconv.Itoa(int(d.Seconds())))...)
 	if err != nil {
 		return seen{}, err
 	}
