@@ -56,9 +56,8 @@ func (l *Link) Discard() { l.mark, l.r, l.w = 0, 0, 0 }
 // ReadWithin keeps the read deadline between d and 2d from now. The slack avoids setting a deadline
 // for every packet.
 func (l *Link) ReadWithin(d time.Duration) error {
-	now := time.Now()
-	if left := l.ReadBy.Sub(now); left < d || left > 2*d {
-		l.ReadBy = now.Add(2 * d)
+	if left := time.Until(l.ReadBy); left < d || left > 2*d {
+		l.ReadBy = time.Now().Add(2 * d)
 		if err := l.Net.SetReadDeadline(l.ReadBy); err != nil {
 			return fmt.Errorf("set read deadline: %w", err)
 		}
@@ -69,9 +68,8 @@ func (l *Link) ReadWithin(d time.Duration) error {
 // Write writes b without buffering.
 func (l *Link) Write(b []byte) error {
 	if l.WriteTimeout > 0 {
-		now := time.Now()
-		if left := l.WriteBy.Sub(now); left < l.WriteTimeout || left > 2*l.WriteTimeout {
-			l.WriteBy = now.Add(2 * l.WriteTimeout)
+		if left := time.Until(l.WriteBy); left < l.WriteTimeout || left > 2*l.WriteTimeout {
+			l.WriteBy = time.Now().Add(2 * l.WriteTimeout)
 			if err := l.Net.SetWriteDeadline(l.WriteBy); err != nil {
 				return fmt.Errorf("set write deadline: %w", err)
 			}

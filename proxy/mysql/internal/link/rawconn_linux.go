@@ -14,9 +14,8 @@ import (
 // and that costs more than the call. One reader and one writer may run concurrently.
 type promptConn struct {
 	net.Conn
-	raw               syscall.RawConn
-	in, out           transfer
-	tryRead, tryWrite func(fd uintptr) bool // made once, to avoid an allocation for each call
+	raw     syscall.RawConn
+	in, out transfer
 }
 
 // Prompt wraps a socket in a promptConn. Other connections are returned unchanged.
@@ -30,8 +29,9 @@ func Prompt(nc net.Conn) net.Conn {
 		return nc // closed: the next read or write reports that
 	}
 	c := &promptConn{Conn: nc, raw: raw}
-	c.tryRead = func(fd uintptr) bool { return c.in.try(syscall.SYS_READ, fd) }
-	c.tryWrite = func(fd uintptr) bool { return c.out.try(syscall.SYS_WRITE, fd) }
+	// The socket calls skip the file layer, which read and write pass through.
+	c.in.bind(syscall.SYS_RECVFROM, 0)
+	c.out.bind(syscall.SYS_SENDTO, syscall.MSG_NOSIGNAL)
 	return c
 }
 
@@ -42,7 +42,8 @@ func (c *promptConn) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
-	n, err := c.in.run(p, c.raw.Read, c.tryRead)
+	c.in.p = p
+	n, err := c.in.end(c.raw.Read(c.in.try))
 	if n == 0 && err == nil {
 		err = io.EOF
 	}
@@ -52,7 +53,8 @@ func (c *promptConn) Read(p []byte) (int, error) {
 func (c *promptConn) Write(p []byte) (n int, err error) {
 	for n < len(p) && err == nil {
 		var m int
-		m, err = c.out.run(p[n:], c.raw.Write, c.tryWrite)
+		c.out.p = p[n:]
+		m, err = c.out.end(c.raw.Write(c.out.try))
 		n += m
 	}
 	return n, err
@@ -63,33 +65,34 @@ type transfer struct {
 	p   []byte
 	n   int
 	err error
+	try func(fd uintptr) bool // makes the system call, and reports false if the socket was not ready
 }
 
-// run waits for the socket until the transfer succeeds or fails.
-func (t *transfer) run(p []byte, when func(func(fd uintptr) bool) error, try func(fd uintptr) bool) (int, error) {
-	*t = transfer{p: p}
-	err := when(try)
-	if err == nil {
-		err = t.err
-	}
-	t.p = nil
-	return t.n, err
-}
-
-// try makes the system call. It reports false if the socket was not ready.
-func (t *transfer) try(call, fd uintptr) bool {
-	for {
-		n, _, errno := syscall.RawSyscall(call, fd, uintptr(unsafe.Pointer(&t.p[0])), uintptr(len(t.p)))
-		switch errno {
-		case 0:
-			t.n = int(n)
-			return true
-		case syscall.EINTR:
-		case syscall.EAGAIN:
-			return false
-		default:
-			t.err = errno
-			return true
+// bind makes try once, to avoid an allocation for each call.
+func (t *transfer) bind(call, flags uintptr) {
+	t.try = func(fd uintptr) bool {
+		for {
+			n, _, errno := syscall.RawSyscall6(call, fd, uintptr(unsafe.Pointer(&t.p[0])), uintptr(len(t.p)), flags, 0, 0)
+			switch errno {
+			case 0:
+				t.n = int(n)
+				return true
+			case syscall.EINTR:
+			case syscall.EAGAIN:
+				return false
+			default:
+				t.err = errno
+				return true
+			}
 		}
 	}
+}
+
+// end returns the outcome, given the error of the wait for the socket. It clears the transfer for the next one.
+func (t *transfer) end(waited error) (n int, err error) {
+	if n, err = t.n, waited; err == nil {
+		err = t.err
+	}
+	t.p, t.n, t.err = nil, 0, nil
+	return n, err
 }
