@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -45,11 +46,20 @@ var unseenMySQL = mysql.ServerGreeting{Version: "8.0.33-zero", Collation: 255}
 // AwaitGreeting waits until each host group's primary has been probed once, for at most a second. A
 // proxy that has just started would otherwise greet with a stored or a default greeting.
 func (p *Proxy) AwaitGreeting(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, probeFloor)
-	defer cancel()
+	var timeout <-chan time.Time // most logins need no timer
 	for _, g := range p.live.Load().groups {
 		select {
 		case <-g.probed:
+			continue
+		default:
+		}
+		if timeout == nil {
+			timeout = time.After(probeFloor)
+		}
+		select {
+		case <-g.probed:
+		case <-timeout:
+			return
 		case <-ctx.Done():
 			return
 		}

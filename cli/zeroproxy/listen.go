@@ -19,7 +19,8 @@ func (o *options) listen(ctx context.Context) (listeners []net.Listener, err err
 			}
 		}
 	}()
-	ln, err := o.process.Listen("mysql "+o.mysql, func() (net.Listener, error) { return new(net.ListenConfig).Listen(ctx, "tcp", o.mysql) })
+	tcp := net.ListenConfig{KeepAlive: -1} // mysql.Server sets its own keep-alive on each connection
+	ln, err := o.process.Listen("mysql "+o.mysql, func() (net.Listener, error) { return tcp.Listen(ctx, "tcp", o.mysql) })
 	if err != nil {
 		return nil, fmt.Errorf("listen for MySQL clients: %w", err)
 	}
