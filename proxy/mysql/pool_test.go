@@ -75,6 +75,8 @@ func TestPoolHandsNothingOn(t *testing.T) {
 			if role == "SET ROLE NONE" && initConnect != "" {
 				a.exec(t, a.proc.Pick("SET DEFAULT ROLE pooled FOR plain@'%'", "SET DEFAULT ROLE pooled TO plain@'%'"))
 			}
+			opener, _ := logInWith(t, p.addr) // from its second renewal on, a connection may need only one round trip
+			p.leave(opener)
 			first, _ := logInWith(t, p.addr, inShop)
 			for _, text := range []string{role, "SET NAMES latin1, @v=1, @init=8, sql_mode='ANSI', time_zone='+05:00', autocommit=0", "INSERT t VALUES (NULL)",
 				"CREATE TEMPORARY TABLE t (id INT)", "DO GET_LOCK('l',0)", "SELECT 1/0 UNION SELECT 2 UNION SELECT 3"} {
@@ -99,8 +101,10 @@ func TestPoolHandsNothingOn(t *testing.T) {
 		}
 	}
 	a.exec(t, "SET GLOBAL init_connect=''")
-	c, _ := logInWith(t, p.addr)
-	p.leave(c)
+	for range 2 {
+		c, _ := logInWith(t, p.addr)
+		p.leave(c)
+	}
 	a.exec(t, "ALTER USER plain@'%' ACCOUNT LOCK")
 	_, _, err := Dialer{Timeout: 20 * time.Second}.dial(t.Context(), p.addr, backend.Login{User: plainUser, Password: testPassword,
 		Caps: rawCaps &^ packet.CapNoSchema, Collation: 45, MaxPacket: 1 << 24})

@@ -23,6 +23,7 @@ type Authentication struct {
 	key      string // replaces Password
 	Plugin   string
 	salt     []byte // of the latest challenge
+	answers  int    // packets that the latest Run has sent
 
 	certificate []byte // SHA-256 of the server's certificate; nil: no TLS
 	trusted     bool   // a CA has verified the certificate
@@ -60,6 +61,7 @@ func (a *Authentication) response() ([]byte, error) {
 
 // Run answers the server's challenges until the login succeeds or fails.
 func (a *Authentication) Run(l *link.Link) (status uint16, err error) {
+	a.answers = 0
 	for range 5 { // plugin switch, request for the password, key, result, and one spare
 		payload, seq, err := l.ReadPayload(packet.MaxLoginPacket)
 		if err != nil {
@@ -104,6 +106,7 @@ func (a *Authentication) Run(l *link.Link) (status uint16, err error) {
 		default:
 			return 0, fmt.Errorf("%w: answer to login starts with %#x", ErrUnsupported, payload[0])
 		}
+		a.answers++
 		if err := l.Write(packet.AppendPacket(nil, seq+1, answer)); err != nil {
 			return 0, fmt.Errorf("send password: %w", err)
 		}

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"time"
@@ -22,11 +23,15 @@ const (
 	questionsQuery   = "SHOW SESSION STATUS LIKE 'Questions'"
 )
 
-var errOtherInitConnect = errors.New("init_connect has changed since the connection was opened")
+var (
+	errOtherInitConnect = errors.New("init_connect has changed since the connection was opened")
+	errOtherChallenge   = errors.New("the server has not repeated the challenge of the connection's earlier logins")
+)
 
 // reuse is what Renew needs to know of a connection's first login.
 type reuse struct {
 	auth        Authentication
+	repeats     bool   // the server has answered COM_CHANGE_USER with the challenge of the login before, and no other
 	unusual     bool   // it has init_connect, a role or trackers
 	initConnect string // the server's
 	initialized bool   // the server ran initConnect, from which a privilege exempts
@@ -131,7 +136,7 @@ func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
 	return len(rows) == 0, err
 }
 
-// changeUser repeats the login, for which the server sends a new challenge. It then sends the commands in then. The caller reads their answers.
+// changeUser repeats the login, for which the server sends a challenge. It then sends the commands in then. The caller reads their answers.
 func (b *Conn) changeUser(p Login, then []byte) error {
 	defer b.Settle()
 	a := &b.reuse.auth
@@ -139,15 +144,58 @@ func (b *Conn) changeUser(p Login, then []byte) error {
 	if p.ChangedTo != nil {
 		r.Collation = *p.ChangedTo
 	}
-	if err := b.Write(packet.AppendPacket(nil, 0, packet.AppendChangeUser(nil, r))); err != nil {
-		return fmt.Errorf("send change user: %w", err)
+	logIn := b.logInByTurns
+	if b.reuse.repeats {
+		logIn = b.logInAtOnce
 	}
-	status, err := a.Run(&b.Link)
+	status, err := logIn(packet.AppendPacket(nil, 0, packet.AppendChangeUser(nil, r)), then)
 	b.Status, b.Welcome = status&SessionFlags, a.welcome
-	if err == nil && then != nil {
+	return err
+}
+
+// logInByTurns waits for each challenge, and notes whether the next login can do without that.
+func (b *Conn) logInByTurns(changeUser, then []byte) (status uint16, err error) {
+	if err := b.Write(changeUser); err != nil {
+		return 0, fmt.Errorf("send change user: %w", err)
+	}
+	a := &b.reuse.auth
+	before := a.salt
+	if status, err = a.Run(&b.Link); err != nil {
+		return 0, err
+	}
+	b.reuse.repeats = a.answers == 1 && a.Plugin == packet.PluginNative && bytes.Equal(a.salt, before)
+	if then != nil {
 		err = b.Write(then)
 	}
-	return err
+	return status, err
+}
+
+// logInAtOnce sends the answer ahead of its challenge, so that the whole renewal takes one round trip. MariaDB keeps one
+// challenge of mysql_native_password for the life of a connection. The server still checks the account.
+func (b *Conn) logInAtOnce(changeUser, then []byte) (status uint16, err error) {
+	a := &b.reuse.auth
+	answer, err := a.response()
+	if err != nil {
+		return 0, err
+	}
+	const answerSeq = 2 // after the command and the challenge
+	if err := b.Write(append(packet.AppendPacket(changeUser, answerSeq, answer), then...)); err != nil {
+		return 0, fmt.Errorf("send change user: %w", err)
+	}
+	payload, _, err := b.ReadPayload(packet.MaxLoginPacket)
+	if err != nil {
+		return 0, fmt.Errorf("read answer to change user: %w", err)
+	}
+	if len(payload) > 0 && payload[0] == packet.HeadERR {
+		return 0, ServerError(payload)
+	}
+	if c, err := packet.ParseAuthSwitch(payload); err != nil || c.Plugin != a.Plugin || !bytes.Equal(c.Salt, a.salt) {
+		return 0, errOtherChallenge
+	}
+	if status, err = a.Run(&b.Link); err == nil && a.answers > 0 {
+		err = errOtherChallenge
+	}
+	return status, err
 }
 
 // capabilitySettings returns the statements that do what the capabilities did at the first login.
