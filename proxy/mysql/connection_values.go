@@ -51,6 +51,7 @@ func (l *leftovers) missed(info *sqltext.Analysis) string {
 func (s *session) noteLeftovers(b *backend.Conn, x *exchange) {
 	info, left := x.info, &s.state.left
 	left.made(info.Leaves)
+	s.noteTables(x)
 	if info.Leaves&sqltext.LeftCounts != 0 {
 		s.state.found = foundRows{unread: info.CalcFoundRows && x.err == nil && info.Count == 1}
 	}

@@ -167,7 +167,7 @@ func (s *session) resetConnection(ctx context.Context, cmd *command) error {
 		err := s.perform(s.backend, x)
 		if err == nil && x.err == nil {
 			s.state.reset()
-			s.state.keepRole(role)
+			s.state.afterReset(role)
 			s.backend.Tracking, s.backend.Values, s.unverified, s.unread = backend.Tracking{}, nil, false, nil
 			s.stmts, s.backend.Stmts, s.longBytes = nil, nil, 0
 			if b := s.backend; b.MySQL8 {
@@ -186,7 +186,7 @@ func (s *session) resetConnection(ctx context.Context, cmd *command) error {
 	}
 	// No server connection is worth keeping. A new connection is equivalent to a reset.
 	s.forget()
-	s.state.keepRole(role)
+	s.state.afterReset(role)
 	if err := s.skipCommand(cmd); err != nil {
 		return err
 	}

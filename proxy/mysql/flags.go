@@ -34,13 +34,27 @@ func (s *session) fix(mask, flags uint16) {
 	s.status = s.status&^mask | flags&mask
 }
 
+// begin makes b.Status of a new connection current. A reset undoes init_connect, so a session that was reset repeats it.
+func (s *session) begin(b *backend.Conn) error {
+	if s.state.wasReset {
+		if err := b.Reset(s.srv.cfg.Dialer.Timeout); err != nil {
+			return fmt.Errorf("repeat the session's reset: %w", err)
+		}
+		b.Tracking = backend.Tracking{}
+	} else if b.Renewed {
+		return nil
+	}
+	return b.AwaitInitConnect()
+}
+
 // align gives a new connection the flags that the session started with.
 func (s *session) align(b *backend.Conn) error {
 	atLogin := b.Status
-	if !b.Renewed {
-		if err := b.AwaitInitConnect(); err != nil {
-			return err
-		}
+	if err := s.begin(b); err != nil {
+		return err
+	}
+	if g := s.group.Greeting; b.Expired && g != nil && g.NoAutocommit { // the flag stays wrong, and a move would turn autocommit on
+		s.state.pin("it logged in with an expired password")
 	}
 	mask := s.start.fixed
 	switch {

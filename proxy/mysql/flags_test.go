@@ -147,7 +147,11 @@ func TestOKDescribesTheSession(t *testing.T) {
 
 			p.moveTo(t, b.addr)
 			c.send(packet.ComResetConnection)
-			check("reset after a switch", c, c.result().ok.Status)
+			if told := c.result().ok.Status; tt.variable != "init_connect" {
+				check("reset after a switch", c, told)
+			} else if c.has("reset after a switch", told); told != packet.StatusAutocommit {
+				t.Errorf("reset after a switch: told %#x, as if init_connect had run", told)
+			}
 			if tt.variable == "autocommit" {
 				onlyMariaDB(t, "a true flag in the answer to a reset")
 			}

@@ -46,6 +46,7 @@ func (s *session) errLost(why string) *packet.Error {
 func (s *session) noteLocks(b *backend.Conn, x *exchange) error {
 	info, l := x.info, &s.state.locks
 	if info.Locks == nil && info.Unlocks == 0 {
+		l.due = l.due || info.Unseen != "" && len(l.names) > 0 // a routine may have released them
 		return nil
 	}
 	if info.UnlocksAll && x.err == nil && info.Locks == nil {

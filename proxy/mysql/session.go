@@ -343,6 +343,7 @@ func (s *session) partFromBackend(dispose func(*backend.Conn)) {
 	dispose(b)
 	s.srv.stats.backends.Add(-1)
 	s.status &^= packet.StatusInTrans
+	s.state.hidden.own = 0
 	s.state.left.lose(s.state.left.present)
 	s.unverified, s.changedRows, s.state.reportDue = false, false, false
 	if len(s.unread) > 0 {

@@ -22,15 +22,16 @@ import (
 // after writes are held, and before the server's connections are closed (AskAhead).
 
 // examineQuery is MariaDB's. It counts a connection's unmovable objects and lists its variables. RELEASE_ALL_LOCKS()
-// is the only way to detect locks with unknown names.
+// is the only way to detect locks with unknown names. The query has no empty string, which EMPTY_STRING_IS_NULL would change.
 const examineQuery = `SELECT CONCAT(RELEASE_ALL_LOCKS(),' ',(SELECT CONCAT_WS(' ',SUM(IF(VARIABLE_NAME='COM_CREATE_TEMPORARY_TABLE',VARIABLE_VALUE,0)),
+SUM(IF(VARIABLE_NAME IN ('COM_ALTER_TABLE','COM_RENAME_TABLE'),VARIABLE_VALUE,0)),
 SUM(IF(VARIABLE_NAME='COM_HA_OPEN',VARIABLE_VALUE,0)),SUM(IF(VARIABLE_NAME='COM_PREPARE_SQL',VARIABLE_VALUE,0))-SUM(IF(VARIABLE_NAME='COM_DEALLOC_SQL',VARIABLE_VALUE,0))) FROM information_schema.SESSION_STATUS
-WHERE VARIABLE_NAME IN ('COM_CREATE_TEMPORARY_TABLE','COM_HA_OPEN','COM_PREPARE_SQL','COM_DEALLOC_SQL')),' ',LAST_INSERT_ID()),
-IFNULL(DATABASE(),''),
-(SELECT CONCAT(COUNT(*),' ',IFNULL(GROUP_CONCAT(HEX(LOWER(VARIABLE_NAME)) SEPARATOR ' '),'')) FROM information_schema.SYSTEM_VARIABLES
+WHERE VARIABLE_NAME IN ('COM_CREATE_TEMPORARY_TABLE','COM_ALTER_TABLE','COM_RENAME_TABLE','COM_HA_OPEN','COM_PREPARE_SQL','COM_DEALLOC_SQL')),' ',LAST_INSERT_ID()),
+DATABASE(),
+(SELECT CONCAT_WS(' ',COUNT(*),GROUP_CONCAT(HEX(LOWER(VARIABLE_NAME)) SEPARATOR ' ')) FROM information_schema.SYSTEM_VARIABLES
 WHERE VARIABLE_SCOPE='SESSION' AND READ_ONLY='NO' AND NOT(SESSION_VALUE<=>GLOBAL_VALUE) AND VARIABLE_NAME NOT IN ('AUTOCOMMIT','SQL_LOG_BIN','GTID_DOMAIN_ID','SERVER_ID',
 'SESSION_TRACK_STATE_CHANGE','SESSION_TRACK_TRANSACTION_INFO')),
-(SELECT CONCAT(COUNT(*),' ',IFNULL(GROUP_CONCAT(HEX(CONCAT('@',LOWER(VARIABLE_NAME))) SEPARATOR ' '),'')) FROM information_schema.USER_VARIABLES) LIMIT 1`
+(SELECT CONCAT_WS(' ',COUNT(*),GROUP_CONCAT(HEX(CONCAT('@',LOWER(VARIABLE_NAME))) SEPARATOR ' ')) FROM information_schema.USER_VARIABLES) LIMIT 1`
 
 // errLocksReleased: examineQuery released the session's locks, so the session must end.
 var errLocksReleased = errors.New("the session had locks of GET_LOCK")
@@ -67,7 +68,13 @@ func (s *session) ask() error {
 		return err
 	}
 	b := s.backend
-	if s.state.unseen == "" || s.tied() || b == nil || s.inTransaction() || !link.Quiet(b.Net) {
+	if s.state.unseen == "" || b == nil || s.inTransaction() || !link.Quiet(b.Net) {
+		return nil
+	}
+	if err := s.forgetDroppedTables(b); err != nil {
+		return s.lost(false, err)
+	}
+	if s.tied() {
 		return nil
 	}
 	s.state.left.lose(sqltext.LeftWarnings) // a query of tables clears them
@@ -75,6 +82,7 @@ func (s *session) ask() error {
 	var refused *packet.Error
 	switch {
 	case errors.Is(err, errLocksReleased):
+		s.state.unseen = "" // the pin says more
 		s.loseBackend()
 		return nil
 	case errors.As(err, &refused), errors.Is(err, packet.ErrMalformed):
@@ -83,6 +91,9 @@ func (s *session) ask() error {
 		return s.lost(false, err)
 	}
 	if err := s.capture(b, found.keys); err != nil {
+		return s.lost(false, err)
+	}
+	if err := s.forgetDroppedTables(b); err != nil {
 		return s.lost(false, err)
 	}
 	s.state.unseen, s.state.changedUnseen, s.state.scopeUnknown = "", false, false
@@ -129,15 +140,18 @@ func (s *session) examine(b *backend.Conn) (inspection, error) {
 		there  bool
 		reason string
 	}{
-		{found.locks > 0, "a lock of GET_LOCK"}, {found.temporary > 0, "temporary tables"}, {found.handlers > 0, "a HANDLER"},
-		{found.prepared > s.state.countPrepared(), "a statement of PREPARE"},
+		{found.handlers > 0, "a HANDLER"}, {found.prepared > s.state.countPrepared(), "a statement of PREPARE"},
 	} {
 		if object.there {
 			s.state.pin("it has run " + s.state.unseen + ", and has or had " + object.reason)
 		}
 	}
 	if found.locks > 0 {
+		s.state.pin("it has run " + s.state.unseen + ", and its locks of GET_LOCK were released")
 		return found, errLocksReleased
+	}
+	if found.temporary > 0 {
+		s.state.hidden.reason = "it has run " + s.state.unseen + ", and has or had temporary tables"
 	}
 	if err != nil {
 		return found, err
@@ -164,8 +178,12 @@ func (s *session) inspectMariaDB(b *backend.Conn) (found inspection, err error) 
 	if err != nil {
 		return found, err
 	}
-	if _, err := fmt.Sscan(string(row[0]), &found.locks, &found.temporary, &found.handlers, &found.prepared, &found.lastInsertID); err != nil {
+	var renames int
+	if _, err := fmt.Sscan(string(row[0]), &found.locks, &found.temporary, &renames, &found.handlers, &found.prepared, &found.lastInsertID); err != nil {
 		return found, fmt.Errorf("%w: what the session has done: %q", packet.ErrMalformed, row[0])
+	}
+	if found.temporary == s.state.hidden.own && renames == 0 { // the client has created them all, and dropped them by those names
+		found.temporary = 0
 	}
 	found.db = string(row[1])
 	for _, list := range row[2:] {

@@ -83,3 +83,25 @@ func TestLocksThatTheQuestionTakes(t *testing.T) {
 		t.Errorf("it goes on without its lock: %+v", r)
 	}
 }
+
+// TestQuestionsUnderAnySQLMode: the server's default sql_mode changes how the proxy's own questions are read.
+func TestQuestionsUnderAnySQLMode(t *testing.T) {
+	t.Parallel()
+	a, b := servers(t)
+	onlyMariaDB(t, "these modes")
+	a.exec(t, "CREATE PROCEDURE shop.idles() DO 1")
+	for _, mode := range []string{"EMPTY_STRING_IS_NULL", "ANSI,NO_BACKSLASH_ESCAPES,ONLY_FULL_GROUP_BY", "ORACLE"} {
+		t.Run(mode, func(t *testing.T) {
+			for _, s := range []*mariadb{a, b} {
+				s.setGlobal(t, "sql_mode", "'"+mode+"'")
+			}
+			p := newProxy(t, a.addr)
+			c := raw(t, p.addr, rawCaps&^(packet.CapNoSchema|packet.CapIgnoreSpace|packet.CapInteractive))
+			c.must("CALL idles()")
+			p.moveTo(t, b.addr)
+			if got := c.value("SELECT @@port"); got != port(b) {
+				t.Errorf("on port %s", got)
+			}
+		})
+	}
+}

@@ -37,9 +37,11 @@ type sessionState struct {
 
 	hasVariables    bool // records has a user variable
 	scopeUnknown    bool // sql_mode or a character set may differ from the records
+	wasReset        bool // by COM_RESET_CONNECTION
 	nextTransaction bool // a routine's SET TRANSACTION is pending
 
 	locks      namedLocks
+	hidden     hiddenTables
 	found      foundRows
 	computed   map[string]string // by name: why a PREPAREd statement cannot be replayed
 	lastTicket *gate.Ticket      // see gate.Need
@@ -64,8 +66,9 @@ const tooMuchState = "it has set more session state than the proxy records"
 // reset clears everything except the current database.
 func (s *sessionState) reset() { *s = sessionState{db: s.db, limit: s.limit} }
 
-// keepRole restores the record of SET ROLE after a reset, which leaves a server's role alone.
-func (s *sessionState) keepRole(role record) {
+// afterReset records a COM_RESET_CONNECTION, which leaves a server's role alone.
+func (s *sessionState) afterReset(role record) {
+	s.wasReset = true
 	if role.text != "" {
 		s.keep("role", role.text)
 	}
@@ -201,6 +204,8 @@ func (s *sessionState) unmovable() string {
 	switch {
 	case len(s.tempTables) > 0:
 		return "it has temporary tables"
+	case s.hidden.reason != "":
+		return s.hidden.reason
 	case len(s.userLocks) > 0:
 		return "it holds a lock of GET_LOCK"
 	case s.tableLocks || s.globalLock:

@@ -183,6 +183,9 @@ func (srv *Server) dismissWitnesses(needed map[string]bool, linger time.Duration
 // summonWitness gives a new connection its witness. A server without room for the witness thus delays a statement before it is sent.
 func (s *session) summonWitness(ctx context.Context, b *backend.Conn) error {
 	b.Witnessed = true
+	if b.Expired {
+		return nil // this account can ask nothing yet
+	}
 	q := s.srv.witnessOf(b.Primary.Address).join(s.user)
 	select {
 	case <-q.done:

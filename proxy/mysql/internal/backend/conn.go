@@ -31,6 +31,7 @@ type Conn struct {
 	Welcome  Welcome   // of the login
 	Deserted bool      // the server was told that the client has gone; guarded by the session's mutex
 	Busy     bool      // between the first byte of a command and the last of its answer
+	Expired  bool      // MySQL has refused the proxy's first statement, because the password has expired
 	Asked    time.Time // when the latest plain read was sent
 	Tracking Tracking
 	Values   []string         // sequences and variables that are known to have a value on this connection

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
@@ -48,6 +49,8 @@ func (b *Conn) AwaitInitConnect() error {
 	return b.MendAutocommitFlag()
 }
 
+const codePasswordExpired = 1820 // ER_MUST_CHANGE_PASSWORD
+
 const mendAutocommit = "SET autocommit=1,autocommit=@@autocommit" // the server reads the old value first
 
 // MendAutocommitFlag makes b.Status true. MySQL begins each session with the flag on, whatever its default, until the variable changes.
@@ -55,7 +58,10 @@ func (b *Conn) MendAutocommitFlag() error {
 	if !b.MySQL8 {
 		return nil
 	}
-	if _, err := b.RunAll([]string{mendAutocommit}); err != nil {
+	_, err := b.RunAll([]string{mendAutocommit})
+	if e, refused := errors.AsType[*packet.Error](err); refused && e.Code == codePasswordExpired {
+		b.Expired = true // the client may log in to change it
+	} else if err != nil {
 		return fmt.Errorf("ask for autocommit: %w", err)
 	}
 	return nil

@@ -145,7 +145,7 @@ func login(ctx context.Context, l *link.Link, p Login) (LoginResult, error) {
 		return res, fmt.Errorf("send handshake response: %w", err)
 	}
 	res.Status, err = a.Run(l)
-	if err == nil && p.ChangedTo != nil && *p.ChangedTo != uint16(p.Collation) {
+	if err == nil && p.ChangedTo != nil {
 		res.Status, err = changeCollation(l, r, *p.ChangedTo, &a)
 	}
 	res.Welcome, res.auth = a.welcome, a
@@ -153,7 +153,7 @@ func login(ctx context.Context, l *link.Link, p Login) (LoginResult, error) {
 }
 
 // changeCollation repeats a login as COM_CHANGE_USER, which has room for collations above 255. A
-// later COM_RESET_CONNECTION also depends on the server having seen that command.
+// later COM_RESET_CONNECTION also depends on the server having seen that command, which undoes init_connect too.
 func changeCollation(l *link.Link, r packet.HandshakeResponse, collation uint16, a *Authentication) (status uint16, err error) {
 	r.Collation = collation
 	r.Auth, r.Plugin = nil, "" // forces a new challenge
