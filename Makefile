@@ -66,7 +66,7 @@ ENTRIES  ?=
 DEATH    ?= process
 TURNS    ?= 1
 
-.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror clients mysql mysql-unit mysql-fleets mysql-endings mysql-server bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror mirror-settings applications application-programs clients mysql mysql-unit mysql-fleets mysql-endings mysql-server bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
@@ -189,6 +189,15 @@ zabbix-programs: ## bin/zabbix: Debian's Zabbix proxy, agents, server and fronte
 mirror: build clients suites-build ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
 	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m $(NO_MYSQL) ./jepsen/mirror
 
+mirror-settings: build clients ## the mirror under the drawn server settings of RUNS random seeds; SEED=7 repeats one
+	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -v -count=1 -timeout 2h -run '^TestDrawnSettings$$' ./jepsen/mirror -seed $(SEED) -draw $(RUNS)
+
+applications: build application-programs ## MediaWiki and ActiveRecord's migrations through 20 planned switches
+	ZERO_BIN=$(CURDIR)/bin go test -v -count=1 -timeout 15m -run '^TestApplications$$' ./jepsen/mirror -long
+
+application-programs: ## bin/mediawiki: Debian's MediaWiki, unpacked; installs Debian's ActiveRecord
+	.ci/applications.sh
+
 clients: ## bin/clients: connectors that Debian 12 has no package of; FULL=1 for those that only make soak needs
 	.ci/clients.sh $(if $(filter-out 0 false no,$(FULL)),all)
 
@@ -271,7 +280,7 @@ deps-main: ## install only what the first tier and the demo need
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport
 
-soak: deps mysql-server package healthy-control control-build demo-build jepsen-build backup-peers zabbix-programs ## everything again and again for DURATION (1h), until something fails
+soak: deps mysql-server package healthy-control control-build demo-build jepsen-build backup-peers zabbix-programs application-programs ## everything again and again for DURATION (1h), until something fails
 	.ci/deps.sh --soak
 	.ci/clients.sh all
 	.ci/soak.sh $(DURATION)

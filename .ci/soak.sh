@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the demo, the end-to-end tests, the manual on hosts of their own, the relays, the clones, the backups, the Zabbix tests,
-# the upgrade, the mirror with all clients, a thousand simulations, forty new seeds of jepsen/healthy and ten minutes of chaos again and again,
+# the upgrade, the mirror with all clients and under five new seeds of server settings, MediaWiki and ActiveRecord through switches,
+# a thousand simulations, forty new seeds of jepsen/healthy and ten minutes of chaos again and again,
 # for DURATION seconds (or 90s, 30m, 8h), until one fails. What the failed round left is kept.
 # Each round ends with the other servers: MySQL 8.0, 8.4 and 9, and MariaDB 11.8.
 set -uo pipefail
@@ -59,6 +60,8 @@ while [ $SECONDS -lt "$limit" ]; do
 			go test -count=1 -timeout 15m ./jepsen/upgrade &&
 			CI=true go test -count=1 -timeout 15m ./jepsen/security &&
 			CI=true ZERO_MIRROR=all go test -count=1 -timeout 15m ./jepsen/mirror &&
+			CI=true go test -v -count=1 -timeout 1h -run ^TestDrawnSettings$ ./jepsen/mirror -draw 5 &&
+			go test -v -count=1 -timeout 15m -run ^TestApplications$ ./jepsen/mirror -long &&
 			ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim &&
 			CI=true go test -count=1 -parallel 3 -timeout 1h ./jepsen/healthy -draw 40 &&
 			bin/zerojepsen -bin bin -soak 10m &&

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
@@ -23,6 +24,8 @@ type client struct {
 	pool bool
 	// flavor is the only one that the client plays with; empty: both.
 	flavor string
+	// patience bounds a run of the script; 0: scriptTime.
+	patience time.Duration
 }
 
 // Where .ci/clients.sh puts what is not installed; see there.

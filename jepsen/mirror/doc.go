@@ -5,6 +5,8 @@
 //   - known_test.go lists the known differences, with reasons. An unlisted difference fails the test, and so does an obsolete row.
 //   - normal_test.go normalizes the values that cannot be equal.
 //   - switches_test.go runs the same clients in pools while the primary moves.
+//   - settings_test.go repeats the checks under drawn server settings.
+//   - applications_test.go runs MediaWiki and ActiveRecord's migrations through switches.
 //
 // A script prints one JSON object a line, {"check": name, "value": answer}, and finally {"check": "end"}.
 // The variables in scene_test.go tell the script where to connect.

@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -25,7 +26,7 @@ func mirrorAll(t *testing.T, flavor string, names []string) {
 	ctx, cancel := context.WithTimeout(t.Context(), playTime)
 	defer cancel()
 	list := playing(t, flavor, names)
-	s := newScene(t, ctx, flavor)
+	s := newScene(t, ctx, flavor, 0)
 	t.Run("checks", func(t *testing.T) {
 		for _, c := range list {
 			t.Run(c.name, func(t *testing.T) {
@@ -35,6 +36,10 @@ func mirrorAll(t *testing.T, flavor string, names []string) {
 		}
 	})
 	t.Run("switches", func(t *testing.T) { s.switches(t, ctx, list) })
+	if flavor == testkit.FlavorMariaDB {
+		few := slices.DeleteFunc(slices.Clone(list), func(c client) bool { return !slices.Contains(fixedClients, c.name) })
+		t.Run("settings", func(t *testing.T) { s.underSettings(t, ctx, fixedSeed, few) })
+	}
 	t.Run("pool", func(t *testing.T) { s.pooled(t, ctx, list) })
 }
 
@@ -54,6 +59,10 @@ func (s *scene) mirror(t *testing.T, ctx context.Context, c client) {
 		if errors.Is(err, context.DeadlineExceeded) {
 			return
 		}
+	}
+	if s.usualMode != "" {
+		excuseRefusals(t, answers[0], answers[1])
+		dropReports([]any{answers[0], answers[1]})
 	}
 	for _, line := range compare(c.name, answers[0], answers[1], knownOn(s.Servers[0].Flavor())) {
 		t.Error(line)

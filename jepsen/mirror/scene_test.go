@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,12 +28,18 @@ const (
 	scriptTime = 3 * time.Minute
 	// lease is long: the clients take all of a small machine at times, and a lease that ends meanwhile is another test's matter.
 	lease = 10 * time.Second
+	// defaultDrain is the drain_timeout of a configuration that names none. The stage has a shorter one.
+	defaultDrain = 5 * time.Second
 )
 
 // scene is a small fleet: a primary with a replica, two proxies.
-type scene struct{ *stage.Stage }
+type scene struct {
+	*stage.Stage
+	// usualMode is the sql_mode that the schema is written for, as SQL. It is set while the servers have drawn settings.
+	usualMode string
+}
 
-func newScene(t *testing.T, ctx context.Context, flavor string) *scene {
+func newScene(t *testing.T, ctx context.Context, flavor string, drain time.Duration) *scene {
 	t.Helper()
 	if flavor == testkit.FlavorMySQL {
 		testkit.NeedMySQL(t)
@@ -45,14 +52,14 @@ func newScene(t *testing.T, ctx context.Context, flavor string) *scene {
 		t.Fatal(err)
 	}
 	encryption := []string{"--ssl-cert=" + cert, "--ssl-key=" + cert}
-	s, err := stage.Set(ctx, f, stage.Config{Servers: 2, Lease: lease, ServerArgs: append(encryption, fmt.Sprintf("--max-allowed-packet=%d", maxPacket), "--local-infile=1")})
+	s, err := stage.Set(ctx, f, stage.Config{Servers: 2, Lease: lease, Drain: drain, ServerArgs: append(encryption, fmt.Sprintf("--max-allowed-packet=%d", maxPacket), "--local-infile=1")})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Servers[0].Exec(ctx, fmt.Sprintf("GRANT ALL ON `mirror\\_%%`.* TO '%s'@'%%'", stage.AppUser)); err != nil {
 		t.Fatal(err)
 	}
-	return &scene{s}
+	return &scene{Stage: s}
 }
 
 // database is the client's own, and has the same name in all of its runs: errors name it.
@@ -86,6 +93,10 @@ func (s *scene) fresh(ctx context.Context, c client, primary *fleet.Maria) error
 		return err
 	}
 	text := fmt.Sprintf("DROP DATABASE IF EXISTS %[1]s; CREATE DATABASE %[1]s CHARACTER SET utf8mb4; USE %[1]s;\n%s", c.database(), append(schema, own...))
+	if s.usualMode != "" {
+		text = "SET sql_mode=" + s.usualMode + ";\n" + text
+	}
+	text = "SET autocommit=1;\n" + text
 	result, err := s.Fleet.RunInput(ctx, text, primary.Pick("mariadb", mysqlClient), "--no-defaults", "--socket", primary.Socket(), "--user", "root")
 	if err == nil && result.Code != 0 {
 		err = fmt.Errorf("exit %d: %s", result.Code, result.Stderr)
@@ -119,13 +130,14 @@ func (s *scene) play(ctx context.Context, c client, w way, what string) (map[str
 		"MIRROR_USER=" + stage.AppUser, "MIRROR_PASSWORD=" + s.Password(), "MIRROR_DATABASE=" + c.database(),
 		"MIRROR_CHECKLIST=" + checklist, "MIRROR_DIR=" + dir, "MIRROR_PART=" + what,
 	}, c.env...)
-	ctx, cancel := context.WithTimeout(ctx, scriptTime)
+	patience := cmp.Or(c.patience, scriptTime)
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	result, err := s.Fleet.Run(ctx, "env", append(args, c.command...)...)
 	answers, incomplete := read(result.Stdout)
 	switch {
 	case err != nil: // it was ended; what it had said is too long to be shown
-		err = fmt.Errorf("%w after %d checks in %v", context.Cause(ctx), len(answers), scriptTime)
+		err = fmt.Errorf("%w after %d checks in %v", context.Cause(ctx), len(answers), patience)
 	case result.Code != 0:
 		err = fmt.Errorf("exit %d after %d checks", result.Code, len(answers))
 	default:

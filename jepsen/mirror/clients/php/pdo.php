@@ -45,11 +45,13 @@ foreach (['x1', 'x2'] as $note) {
     $ids[] = $c->lastInsertId();
 }
 say('prepared.twice', $ids);
+if ($c->inTransaction()) $c->commit(); // the server's default may be autocommit=0
 $c->beginTransaction();
 $c->exec("INSERT INTO notes (note) VALUES ('gone')");
 $inside = $c->inTransaction();
 $c->rollBack();
 say('transactions.calls', [$inside, $c->inTransaction(), $one($c, "SELECT COUNT(*) FROM notes WHERE note = 'gone'")]);
+if ($c->inTransaction()) $c->commit();
 $c->beginTransaction();
 $c->exec('CREATE TABLE implicit (n INT)'); // commits
 say('transactions.implicit', $c->inTransaction());
