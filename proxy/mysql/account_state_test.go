@@ -110,3 +110,28 @@ func TestInitConnectStaysUndone(t *testing.T) {
 		}
 	}
 }
+
+// TestInitConnectStaysUndoneOnAReplica: a read after a reset gets no connection on which init_connect is in effect.
+func TestInitConnectStaysUndoneOnAReplica(t *testing.T) {
+	t.Parallel()
+	a, b := splitServers(t)
+	for _, s := range []*mariadb{a, b} {
+		s.exec(t, "SET sql_log_bin=0; CREATE USER plain IDENTIFIED BY 'app-password'; GRANT SELECT ON shop.* TO plain; SET sql_log_bin=1")
+		s.exec(t, "SET GLOBAL init_connect='SET div_precision_increment=1'")
+	}
+	p := splitProxy(t, a, b)
+	p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main", ReadSplit: true})
+	c, _ := logInWith(t, p.addr, func(l *backend.Login) { l.Database = "shop" })
+	for _, want := range []string{"0.3", "0.3333"} {
+		patiently(t, "the replica serves a read", func() bool {
+			_ = c.l.Net.SetDeadline(time.Now().Add(time.Minute))
+			where, got, _ := strings.Cut(c.value("SELECT CONCAT(name,' ',1/3) FROM here"), " ")
+			if got != want {
+				t.Fatalf("the %s answers %s, want %s", where, got, want)
+			}
+			return where == "replica"
+		})
+		c.send(packet.ComResetConnection)
+		c.mustOK(packet.ParseOK(c.packet()))
+	}
+}

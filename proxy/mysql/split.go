@@ -212,7 +212,7 @@ func (s *session) replicaSettings() *replicaSettings {
 		collation = int(*s.changedTo)
 	}
 	set.key = unique.Make(replicaKey{s.user.Name, keyOf(gate.Primary{}, s.replicaLogin(s.srv.account(s.user))),
-		fmt.Sprintf("%d %q %d %d %q", collation, st.db, version.start, version.flags, set.texts)})
+		fmt.Sprintf("%d %t %q %d %d %q", collation, st.wasReset, st.db, version.start, version.flags, set.texts)})
 	st.forReads = set
 	return set
 }

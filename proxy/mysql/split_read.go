@@ -215,7 +215,7 @@ func (s *session) setUpReplica(b *backend.Conn) error {
 	if err := b.ReadWithin(s.srv.cfg.Dialer.Timeout); err != nil {
 		return err
 	}
-	if err := b.AwaitInitConnect(); err != nil {
+	if err := s.begin(b); err != nil {
 		return err
 	}
 	if err := s.adopt(b, backend.ModeFlags, s.start.flags); err != nil {
