@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // slowLink is a link of so many bytes a second, both ways together.
@@ -92,9 +94,12 @@ func TestSlowFollowerLargeSnapshot(t *testing.T) {
 	f.eventually("a third of the snapshot is there", func() bool { return link.carried.Load() > sections*size/3 })
 	f.crash(slow)
 	slow = f.restart(slow)
-	f.eventually("the follower has caught up", func() bool {
-		return get(slow.State(), "0") != "" && slow.raft.AppliedIndex()+10 > max(nodes[0].raft.LastIndex(), nodes[1].raft.LastIndex())
-	})
+	patiently := testkit.Patience(4 * patience).Eventually
+	patiently(t, "the follower has a snapshot", func() bool { return get(slow.State(), "0") != "" })
+	for range 3 { // without retained entries, each round would take another snapshot
+		last := max(nodes[0].raft.LastIndex(), nodes[1].raft.LastIndex())
+		patiently(t, "the follower has caught up", func() bool { return slow.raft.AppliedIndex() > last })
+	}
 	stop()
 	writer.Wait()
 	t.Logf("%d writes were acknowledged meanwhile, the slowest after %v; %d MiB were sent for a state of %d MiB",

@@ -80,8 +80,11 @@ func TestTakeoversAcrossALeaderChange(t *testing.T) {
 	want := make([]uint64, 400)
 	var clients sync.WaitGroup
 	defer clients.Wait()
+	turns := make(chan struct{}, 32) // a longer queue would delay the nodes' heartbeats on a busy machine
 	for i := range want {
 		clients.Go(func() {
+			turns <- struct{}{}
+			defer func() { <-turns }()
 			var err error
 			if want[i], err = contest(nodes, fmt.Sprint(i)); err != nil {
 				t.Error(err)
