@@ -136,8 +136,24 @@ func (s *scene) stall(t *testing.T, ctx context.Context, servers ...int) (resume
 type checker struct {
 	acked        [2]atomic.Int64
 	reads, stale atomic.Int64
-	failure      atomic.Pointer[error] // of a read
+	failure      atomic.Pointer[error]     // of a read
+	awaited      atomic.Pointer[time.Time] // since when the test waits for a replica; nil: it does not
 	stop         func()
+}
+
+// await makes the writers pause ever longer, from two seconds on, until done is called. A starved replica never catches
+// up with writers at full speed, and then serves no read.
+func (c *checker) await() (done func()) {
+	c.awaited.Store(new(time.Now()))
+	return func() { c.awaited.Store(nil) }
+}
+
+// pause is the time between two writes, beyond the least.
+func (c *checker) pause() time.Duration {
+	if since := c.awaited.Load(); since != nil {
+		return (time.Since(*since) - 2*time.Second) / 4
+	}
+	return 0
 }
 
 func (s *scene) check(t *testing.T, ctx context.Context, proxies ...*fleet.Proxy) *checker {
@@ -154,7 +170,10 @@ func (s *scene) check(t *testing.T, ctx context.Context, proxies ...*fleet.Proxy
 				if _, err := db.ExecContext(ctx, fmt.Sprintf("UPDATE regs SET n=GREATEST(n,%d) WHERE id=%d", n, i)); err == nil {
 					c.acked[i].Store(n)
 				}
-				time.Sleep(2 * time.Millisecond) // paces the load
+				wrote := time.Now()
+				for rests := true; rests; rests = !over.Load() && time.Since(wrote) < c.pause() {
+					time.Sleep(2 * time.Millisecond) // paces the load
+				}
 			}
 		})
 		for id := range proxies {
@@ -183,6 +202,7 @@ func (s *scene) serves(t *testing.T, ctx context.Context, c *checker, when strin
 	for n, p := range s.Proxies {
 		for _, i := range servers {
 			before, wrote := counted(t, ctx, p, onReplicas, s.Servers[i].Addr()), c.acked[n].Load()
+			done := c.await()
 			eventually(t, ctx, caughtUp, when+": reads on "+s.Servers[i].Name(), func(context.Context) error {
 				c.verify(t, when)
 				if served := counted(t, ctx, p, onReplicas, s.Servers[i].Addr()) - before; served < 5 || c.acked[n].Load() == wrote {
@@ -190,6 +210,7 @@ func (s *scene) serves(t *testing.T, ctx context.Context, c *checker, when strin
 				}
 				return nil
 			})
+			done()
 		}
 	}
 }
@@ -211,7 +232,9 @@ func (s *scene) splitStopped(t *testing.T, ctx context.Context) {
 	resume := s.stall(t, ctx, 1)
 	c := s.check(t, ctx, s.Proxies...)
 	s.serves(t, ctx, c, "a replica lags", 2)
+	done := c.await()
 	s.readsSay(t, ctx, "serves", "it is the primary", "behind")
+	done()
 	c.stop()
 	resume()
 	c.verify(t, "a replica lags")

@@ -52,9 +52,15 @@ func ReplicaReads(ctx context.Context, p *fleet.Proxy) (sum float64, _ error) {
 	return Counted(ctx, p, "zero_proxy_replica_reads_total", "")
 }
 
-// Counted sums a proxy's samples of a metric whose labels contain a text.
+// Counted sums a proxy's samples of a metric whose labels contain a text. It asks again if a starved proxy answers late.
 func Counted(ctx context.Context, p *fleet.Proxy, metric, label string) (sum float64, _ error) {
-	_, body, err := fleet.Get(ctx, p.URL("/metrics"))
+	ctx, cancel := context.WithTimeout(ctx, settle)
+	defer cancel()
+	var body []byte
+	err := testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) (err error) {
+		_, body, err = fleet.Get(ctx, p.URL("/metrics"))
+		return err
+	})
 	if err != nil {
 		return 0, err
 	}
