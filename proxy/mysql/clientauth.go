@@ -201,6 +201,7 @@ func (s *session) changeUser(ctx context.Context, cmd *command) error {
 		return fmt.Errorf("%w: %w", errSessionOver, err)
 	}
 	s.changedTo = new(r.Collation)
+	s.splitting.gate = nil // the same user too gets new connections to replicas, with the current privileges
 	s.state.db = r.Database
 	s.presume() // the new user may have another host group
 	return s.finishLogin(ctx, seq)

@@ -101,6 +101,7 @@ func (s *session) runOnReplica(ctx context.Context, r *reading, x *exchange, hol
 	if s.group.Pool.Max > 0 { // clients share connections
 		order.Since, order.Limit = 0, s.group.Pool.Max
 	}
+	order.Since = max(order.Since, choice.DefaultsSince())
 	c, why := router.Shelf.Take(order)
 	if why != route.None {
 		return why

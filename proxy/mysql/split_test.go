@@ -71,6 +71,16 @@ func onReplica(t *testing.T, c *sql.Conn) {
 	patiently(t, "the replica serves a read", func() bool { return one(t, c, "SELECT name FROM here") == "replica" })
 }
 
+// patientRaw is raw with a deadline that outlasts patiently.
+func (p *testProxy) patientRaw(t *testing.T, caps uint32) *rawClient {
+	t.Helper()
+	c := raw(t, p.addr, caps)
+	if err := c.l.Net.SetDeadline(time.Now().Add(3 * time.Minute)); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
 // rowsOf returns all rows of a query as text, or its error. Each parameter is 2.
 func rowsOf(ctx context.Context, c *sql.Conn, query string) string {
 	rows, err := c.QueryContext(ctx, query, []any{2}[:strings.Count(query, "?")]...)
@@ -115,6 +125,7 @@ func TestMySQLSplit(t *testing.T) {
 	}
 	for name, test := range map[string]func(*testing.T){
 		"answers": TestSplitAnswersLikeThePrimary, "fresh": TestSplitIsNeverStale, "interrupted": TestSplitReadIsInterrupted,
+		"globals": TestSplitFollowsGlobals,
 	} {
 		t.Run(name, test)
 	}
@@ -168,7 +179,7 @@ func TestSplitAnswersLikeThePrimary(t *testing.T) {
 	}
 
 	// A reset or a change of user hands nothing of the last read on.
-	c := raw(t, p.addr, poolCaps)
+	c := p.patientRaw(t, poolCaps)
 	p.routes(t, "", func() {
 		c.must("SELECT 1") // a session with warnings stays on the primary
 		c.must(warns + "1")
@@ -281,6 +292,52 @@ func TestSplitKeepsAccountsApart(t *testing.T) {
 	p.routes(t, "", func() { one(t, may, "SELECT n FROM regs") })
 	if got := rowsOf(t.Context(), mayNot, "SELECT n FROM regs"); !strings.Contains(got, "denied") {
 		t.Errorf("an account without the privilege reads %s", got)
+	}
+}
+
+// TestSplitFollowsGlobals: with a pool, a new session gets no connection from before a SET GLOBAL.
+func TestSplitFollowsGlobals(t *testing.T) {
+	t.Parallel()
+	a, b := splitServers(t)
+	p := splitProxy(t, a, b).pooled(PoolLimits{Max: 4})
+	onReplica(t, p.conn(t))
+	for _, s := range []*mariadb{a, b} {
+		s.setGlobal(t, "time_zone", "'+05:17'")
+	}
+	a.exec(t, "UPDATE shop.regs SET n=1") // the proxy must ask the replica again
+	c := p.conn(t)
+	patiently(t, "the replica serves a read", func() bool {
+		where, at, _ := strings.Cut(one(t, c, "SELECT name, FROM_UNIXTIME(60) FROM here"), "|")
+		if at != "1970-01-01 05:18:00" {
+			t.Errorf("the %s returns %s", where, at)
+		}
+		return where == "replica" || t.Failed()
+	})
+}
+
+// TestSplitRevokesAtAChangeOfUser: a change to the same user is a new login, so a REVOKE holds for it.
+func TestSplitRevokesAtAChangeOfUser(t *testing.T) {
+	t.Parallel()
+	a, b := splitServers(t)
+	onlyMariaDB(t, "an account with a native password")
+	a.exec(t, "CREATE USER plain@'%' IDENTIFIED BY 'app-password'; GRANT SELECT, INSERT ON shop.* TO plain@'%'")
+	p := splitProxy(t, a, b)
+	p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main", ReadSplit: true})
+	c := p.patientRaw(t, rawCaps)
+	change := func() {
+		proof := packet.NativeResponse(p.saltOf(c.id), testPassword)
+		c.send(packet.ComChangeUser, fmt.Appendf(nil, "%s\x00%c%sshop\x00\x2d\x00%s\x00", plainUser, len(proof), proof, packet.PluginNative)...)
+		if answer := c.packet(); answer[0] != packet.HeadOK {
+			t.Fatalf("a change of user returns %q", answer)
+		}
+	}
+	const read = "SELECT name FROM here"
+	change()
+	patiently(t, "the replica serves a read", func() bool { return c.value(read) == "replica" })
+	a.exec(t, "REVOKE SELECT ON shop.* FROM plain@'%'")
+	change()
+	if r := c.query(read); r.err == nil {
+		t.Errorf("an account without the privilege reads %q", r.rows)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/lease"
 )
 
 // Choice is the replica for one read.
@@ -14,6 +15,9 @@ type Choice struct {
 
 // Address is the replica's.
 func (c Choice) Address() string { return c.replica.address }
+
+// DefaultsSince is when the replica's current global settings were first seen. An older connection may have former ones.
+func (c Choice) DefaultsSince() lease.Instant { return lease.Instant(c.replica.defaultsSince.Load()) }
 
 // Admit returns None if the read may run on a connection. A replica can restart with less than it had, so its position
 // counts only if it was read after the connection was opened. An answer on that connection then comes from the same process.

@@ -113,7 +113,7 @@ func (l *line) exchange(q *question) ([]byte, error) {
 	if err := b.ReadWithin(questionTimeout); err != nil {
 		return nil, err
 	}
-	if err := b.Write(packet.AppendQuery(out, b.Caps, positionQuery(b.MariaDB, q.owned, l.filters))); err != nil {
+	if err := b.Write(packet.AppendQuery(out, b.Caps, positionQuery(b.MariaDB, l.primary, q.owned, l.filters))); err != nil {
 		return nil, err
 	}
 	if await {

@@ -10,22 +10,27 @@ import (
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
-// A server answers a question with one value of six fields, between bars:
+// A server answers a question with one value of seven fields, between bars:
 //
-//	server_id | its name in GTIDs | read_only | size of its replication filters | logged | applied
+//	server_id | its name in GTIDs | read_only | size of its replication filters | logged | applied | checksum of its defaults
 //
-// On MariaDB the last two are gtid_binlog_pos and gtid_slave_pos. On MySQL they are gtid_owned and gtid_executed.
+// On MariaDB logged and applied are gtid_binlog_pos and gtid_slave_pos. On MySQL they are gtid_owned and gtid_executed.
 const (
 	mariaDBFilters = "LENGTH(CONCAT_WS('',@@replicate_do_db,@@replicate_ignore_db,@@replicate_do_table,@@replicate_ignore_table," +
 		"@@replicate_wild_do_table,@@replicate_wild_ignore_table))"
 	mysqlFilters = "(SELECT COUNT(*) FROM performance_schema.replication_applier_filters WHERE FILTER_RULE<>'')"
 	noFilters    = "0"
+
+	// defaultsSum covers the globals that a connection takes at its login, and that commonly change a read's answer.
+	defaultsSum = "CRC32(CONCAT_WS(',',@@global.time_zone,@@global.sql_mode,@@global.lc_time_names,@@global.default_week_format," +
+		"@@global.div_precision_increment,@@global.group_concat_max_len,@@global.sql_select_limit,@@global.init_connect))"
 )
 
 var errAnswer = errors.New("the server's position is not understood")
 
 // positionQuery returns the question. With owned, MySQL also names the commits that still wait for an acknowledgement.
-func positionQuery(mariaDB, owned bool, filters string) string {
+// The primary is spared the checksum.
+func positionQuery(mariaDB, primary, owned bool, filters string) string {
 	origin, logged, applied := "@@global.server_uuid", "''", "@@global.gtid_executed"
 	switch {
 	case mariaDB:
@@ -33,7 +38,12 @@ func positionQuery(mariaDB, owned bool, filters string) string {
 	case owned:
 		logged = "@@global.gtid_owned"
 	}
-	return "SELECT CAST(CONCAT_WS('|',@@global.server_id," + origin + ",@@global.read_only," + filters + "," + logged + "," + applied + ") AS BINARY) p LIMIT 1"
+	defaults := defaultsSum
+	if primary {
+		defaults = "0"
+	}
+	return "SELECT CAST(CONCAT_WS('|',@@global.server_id," + origin + ",@@global.read_only," + filters + "," + logged + "," + applied + "," + defaults +
+		") AS BINARY) p LIMIT 1"
 }
 
 // waitQuery lets a replica pause until it has a position. Its result proves nothing: MariaDB's function ignores the server
@@ -52,6 +62,7 @@ type position struct {
 	serverID, origin string
 	readOnly         bool
 	filtered         bool
+	defaults         string   // see defaultsSum
 	has              gtid.Set // on the primary every commit so far, on a replica what it has applied
 	own              gtid.Set // MariaDB's domains that end with a write of the replica itself
 
@@ -72,10 +83,10 @@ type sample struct {
 // parsePosition reads an answer to positionQuery.
 func parsePosition(text string, mariaDB, primary bool) (*position, error) {
 	f := strings.Split(text, "|")
-	if len(f) != 6 {
+	if len(f) != 7 {
 		return nil, fmt.Errorf("%w: it has %d fields", errAnswer, len(f))
 	}
-	p := &position{text: text, serverID: f[0], origin: f[1], readOnly: f[2] != "0" && f[2] != "OFF", filtered: f[3] != "0"}
+	p := &position{text: text, serverID: f[0], origin: f[1], readOnly: f[2] != "0" && f[2] != "OFF", filtered: f[3] != "0", defaults: f[6]}
 	logged, errLogged := gtid.Parse(withoutOwners(f[4]))
 	applied, errApplied := gtid.Parse(f[5])
 	switch {

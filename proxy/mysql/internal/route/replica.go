@@ -21,6 +21,8 @@ const (
 	lagPause, troublePause = 100 * time.Millisecond, time.Second
 	// filterMemory is how long a filter that the proxy has seen counts. The agent reports it within 5 s, and remembers it.
 	filterMemory = 15 * time.Second
+	// failureMemory is how long a failed question counts. Nobody asks a server outside the read list whether it has returned.
+	failureMemory = 10 * time.Second
 )
 
 // identity names a replica as the keepers do.
@@ -38,6 +40,9 @@ type replica struct {
 	failed   atomic.Int64            // a lease.Instant: when the last question failed; 0: it has not
 	filtered atomic.Int64            // a lease.Instant: when a filter was last seen; 0: never
 	probing  atomic.Bool
+
+	defaults      string       // as in the latest position; only answered uses it
+	defaultsSince atomic.Int64 // a lease.Instant: when that value was first seen
 }
 
 // trouble is why reads do not wait for a replica.
@@ -62,6 +67,10 @@ func (p *replica) answered(q *question) {
 	_, refused := errors.AsType[*packet.Error](q.err)
 	unreadable := errors.Is(q.err, errAnswer) || errors.Is(q.err, packet.ErrMalformed)
 	p.silent.Store(q.err != nil && !refused && !unreadable && p.reign.ctx.Err() == nil)
+	if q.err == nil && q.sample.defaults != p.defaults {
+		p.defaults = q.sample.defaults
+		p.defaultsSince.Store(int64(lease.Now()))
+	}
 	p.latest.Store(q.sample)
 	if p.failed.Store(0); q.err != nil {
 		p.failed.Store(int64(lease.Now()))
@@ -78,8 +87,11 @@ func (p *replica) answered(q *question) {
 	}
 }
 
-// answers reports whether the last question, if there was one, got a position.
-func (p *replica) answers() bool { return p.failed.Load() == 0 }
+// answers reports whether the last question, if there was a recent one, got a position.
+func (p *replica) answers() bool {
+	failed := lease.Instant(p.failed.Load())
+	return failed == 0 || lease.Since(failed) >= failureMemory
+}
 
 // due reports whether a server that has not answered is worth another question.
 func (p *replica) due() bool { return lease.Since(lease.Instant(p.failed.Load())) >= lagPause }

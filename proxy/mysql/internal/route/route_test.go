@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/proxy/gate"
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -34,8 +35,8 @@ func TestJudge(t *testing.T) {
 		{"a hole", mysql, "2|" + b + "|1|0||" + a + ":1-4:6-13", Lag},
 		{"an errant set", mysql, "2|" + b + "|1|0||" + a + ":1-12,\n" + b + ":1", Doubt},
 	} {
-		want, err1 := parsePosition(c.primary, c.primary == maria, true)
-		has, err2 := parsePosition(c.replica, c.primary == maria, false)
+		want, err1 := parsePosition(c.primary+"|0", c.primary == maria, true)
+		has, err2 := parsePosition(c.replica+"|0", c.primary == maria, false)
 		if err := errors.Join(err1, err2); err != nil {
 			t.Fatalf("%s: %v", c.what, err)
 		}
@@ -74,6 +75,24 @@ func TestAnswerCountsOnlyUnderItsLease(t *testing.T) {
 	}
 }
 
+// TestReplacedForgetsAnOldFailure: a server that was down long ago may be the primary now.
+func TestReplacedForgetsAnOldFailure(t *testing.T) {
+	g, err := gate.New("orders", gate.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Close()
+	r := New(Config{Context: t.Context(), Gate: g, Go: func(func()) {}})
+	list := &List{Servers: []api.ReadServer{{Address: "b:1", ServerID: "2", Recorded: true}}}
+	p := r.current().replica(&list.Servers[0])
+	p.failed.Store(int64(lease.Now().Add(-failureMemory)))
+	p.line.next = &question{done: make(chan struct{}), sample: &sample{position: &position{serverID: "2"}}}
+	close(p.line.next.done)
+	if !r.Replaced(list) {
+		t.Error("the proxy does not wait for the answer of a writable server")
+	}
+}
+
 func TestDrawFollowsTheWeights(t *testing.T) {
 	light, heavy, n := new(replica), new(replica), 0
 	for range 40_000 {
@@ -88,8 +107,8 @@ func TestDrawFollowsTheWeights(t *testing.T) {
 
 // FuzzPosition: a primary's answer goes into a statement for its replicas, so it must stay inside the quotes.
 func FuzzPosition(f *testing.F) {
-	f.Add("1|1|OFF|0|0-1-10|0-2-4,7-9-3", true)
-	f.Add("1|a|0|0|aaaaaaaa-0000-0000-0000-000000000000:11#4:12#5|aaaaaaaa-0000-0000-0000-000000000000:1-10", false)
+	f.Add("1|1|OFF|0|0-1-10|0-2-4,7-9-3|0", true)
+	f.Add("1|a|0|0|aaaaaaaa-0000-0000-0000-000000000000:11#4:12#5|aaaaaaaa-0000-0000-0000-000000000000:1-10|0", false)
 	f.Fuzz(func(t *testing.T, text string, mariaDB bool) {
 		p, err := parsePosition(text, mariaDB, true)
 		if err != nil {
