@@ -222,7 +222,11 @@ func (s *session) setUpReplica(b *backend.Conn) error {
 	if err := s.adopt(b, backend.ModeFlags, s.start.flags); err != nil {
 		return err
 	}
-	if _, err := b.RunAll(slices.Concat(s.replicaSettings().texts, []string{setAutocommit(true), "SET SESSION TRANSACTION READ ONLY"})); err != nil {
+	texts := slices.Concat(s.replicaSettings().texts, []string{setAutocommit(true), "SET SESSION TRANSACTION READ ONLY"})
+	if b.MariaDB { // the cache can keep an old result after the position has passed a commit
+		texts = append(texts, "SET SESSION query_cache_type=OFF")
+	}
+	if _, err := b.RunAll(texts); err != nil {
 		return err
 	}
 	if (b.Status^s.status)&backend.SessionFlags != 0 {

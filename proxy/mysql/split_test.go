@@ -315,6 +315,24 @@ func TestSplitFollowsGlobals(t *testing.T) {
 	})
 }
 
+// TestSplitBypassesTheQueryCache: a replica's cache can hold rows from before its position.
+func TestSplitBypassesTheQueryCache(t *testing.T) {
+	t.Parallel()
+	a, b := splitServers(t)
+	onlyMariaDB(t, "the query cache")
+	for _, s := range []*mariadb{a, b} {
+		s.setGlobal(t, "query_cache_type", "'ON'")
+	}
+	const cached = "SELECT SUM(VARIABLE_VALUE) FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME IN ('QCACHE_INSERTS','QCACHE_HITS')"
+	c, before := splitProxy(t, a, b).conn(t), b.scalar(t, cached)
+	onReplica(t, c)
+	mustExec(t, c, "SET query_cache_type=ON")
+	onReplica(t, c)
+	if after := b.scalar(t, cached); after != before {
+		t.Errorf("the replica's cache was used %s times before the reads, and %s after them", before, after)
+	}
+}
+
 // TestSplitRevokesAtAChangeOfUser: a change to the same user is a new login, so a REVOKE holds for it.
 func TestSplitRevokesAtAChangeOfUser(t *testing.T) {
 	t.Parallel()
