@@ -25,6 +25,8 @@ type reading struct {
 	sweeps int
 	killed bool // the read must not run again
 	spent  bool // a KILL or a hang-up may still reach conn, so no other read gets it
+
+	deserted bool // the replica was told that the client has gone
 }
 
 // readOnReplica is tryReplica for a read that may leave the primary.
@@ -288,13 +290,18 @@ func (s *session) abortRead() {
 	}
 }
 
-// watchRead aborts a long read whose client has gone, or whose replica has fallen silent. The caller holds mu.
+// watchRead aborts a long read whose replica has fallen silent, and tells the replica if the client has gone. A server
+// finishes most such reads, so the session stays listed and keeps its connection, as in passOnHangUp. The caller holds mu.
 func (s *session) watchRead() {
 	r := s.reading
 	if r == nil || r.conn == nil {
 		return
 	}
-	if r.sweeps++; s.awaiting.Load() && link.Gone(s.client.Net) || r.sweeps > 1 && r.choice.Silent() {
+	switch r.sweeps++; {
+	case r.sweeps > 1 && r.choice.Silent():
 		s.abortRead()
+	case !r.deserted && s.awaiting.Load() && link.Gone(s.client.Net):
+		r.deserted, r.spent = true, true
+		link.CloseWrite(r.conn.Net)
 	}
 }

@@ -422,3 +422,44 @@ func TestSplitReadIsInterrupted(t *testing.T) {
 	patiently(t, "the session of a vanished client ends", func() bool { return p.session(v.ID) == nil })
 	_, _ = b.root.Exec(fmt.Sprint("KILL ", v.Thread)) // the server may have noticed
 }
+
+// The replica goes on computing for a client that has gone, so an operator must still find that read.
+func TestSplitListsADesertedRead(t *testing.T) {
+	t.Parallel()
+	a, b := splitServers(t)
+	p := splitProxy(t, a, b)
+	const endless = "SELECT IF(pause>0, (SELECT COUNT(*) FROM seq_1_to_90000000000 WHERE seq%7=8), 0) FROM here"
+	ctx, leave := context.WithCancel(t.Context())
+	c, left := p.conn(t), make(chan struct{})
+	go func() {
+		defer close(left)
+		for ctx.Err() == nil {
+			rowsOf(ctx, c, endless) // the primary answers at once
+		}
+	}()
+	defer func() { leave(); <-left }()
+	var v api.ClientSession
+	running := func() bool {
+		return b.scalar(t, fmt.Sprint("SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT IF(pause%' AND ID=", v.Thread)) == "1"
+	}
+	patiently(t, "the replica runs the read", func() bool {
+		for _, v = range p.Sessions(api.ProxySessionsRequest{}).Sessions {
+			if v.Server == b.addr {
+				return running()
+			}
+		}
+		return false
+	})
+	s := p.session(v.ID)
+	leave()
+	patiently(t, "the proxy notices that the client has gone", func() bool {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.reading == nil || s.reading.deserted
+	})
+	if listed := p.Sessions(api.ProxySessionsRequest{}).Sessions; len(listed) != 1 || listed[0].Thread != v.Thread || !running() {
+		t.Errorf("the replica's thread %d is not among %+v", v.Thread, listed)
+	}
+	mustExec(t, p.conn(t), fmt.Sprint("KILL ", v.ID))
+	patiently(t, "the read and its session end", func() bool { return !running() && p.session(v.ID) == nil })
+}
