@@ -318,7 +318,12 @@ func swapSides(err error) error {
 
 // applyEffects records a statement's effects on the session.
 func (s *session) applyEffects(x *exchange, effects []sqltext.Effect) {
-	for _, e := range effects {
+	for i, e := range effects {
+		for _, key := range s.unreplayable(x, e, effects[:i]) {
+			if !slices.Contains(x.captures, key) {
+				x.captures = append(x.captures, key)
+			}
+		}
 		if e.Kind == sqltext.EffCapture {
 			x.captures = append(x.captures, e.Key)
 			continue

@@ -54,7 +54,16 @@ type sessionState struct {
 type record struct {
 	text  string
 	seq   uint64
-	scope scope // of a PREPARE
+	scope scope // of a PREPARE, or of an assignment that needs it
+}
+
+// size is what a record counts against the limit.
+func (r record) size(key string) int {
+	n := len(key) + len(r.text)
+	for _, text := range r.scope.settings {
+		n += len(text)
+	}
+	return n
 }
 
 func (r record) compare(other record) int { return cmp.Compare(r.seq, other.seq) }
@@ -78,7 +87,13 @@ func (s *sessionState) afterReset(role record) {
 // the end, so the last assignment also wins on replay.
 func (s *sessionState) keep(key, text string) {
 	s.forget(key)
-	if s.bytes+len(key)+len(text) > s.limit {
+	r := record{text: text, seq: s.seq + 1}
+	if strings.HasPrefix(key, "prepare ") {
+		r.scope = s.scope()
+	} else if needsItsScope(key, text) {
+		r.scope.settings = s.scope().settings
+	}
+	if s.bytes+r.size(key) > s.limit {
 		s.pin(tooMuchState)
 		return
 	}
@@ -87,18 +102,15 @@ func (s *sessionState) keep(key, text string) {
 	}
 	s.seq++
 	s.hasVariables = s.hasVariables || key[0] == '@'
-	s.bytes += len(key) + len(text)
-	r := record{text: text, seq: s.seq}
-	if strings.HasPrefix(key, "prepare ") {
-		r.scope = s.scope()
-	}
+	s.bytes += r.size(key)
 	s.records[key] = r
 }
 
 func (s *sessionState) forget(key string) {
 	if old, ok := s.records[key]; ok {
-		s.bytes -= len(key) + len(old.text)
+		s.bytes -= old.size(key)
 		delete(s.records, key)
+		s.seq++ // see settingsVersion
 	}
 }
 
@@ -127,6 +139,8 @@ func (s *sessionState) apply(e sqltext.Effect) {
 		s.once[e.Key] = e.Text
 	case sqltext.EffUse:
 		s.db = e.Key
+		s.forget("character_set_database") // USE sets both
+		s.forget("collation_database")
 	case sqltext.EffDropDatabase:
 		if strings.EqualFold(e.Key, s.db) {
 			s.db = ""
@@ -227,12 +241,19 @@ func (s *sessionState) unmovable() string {
 
 // replay returns the statements that give a new connection the session's state, in order.
 func (s *sessionState) replay() []string {
-	records := slices.SortedFunc(maps.Values(s.records), record.compare)
-	texts := make([]string, 0, len(records)+2)
-	for _, r := range records {
-		// Later records override the settings of a scope, as they did in the session.
+	keys := slices.SortedFunc(maps.Keys(s.records), func(a, b string) int { return s.records[a].compare(s.records[b]) })
+	texts := make([]string, 0, len(keys)+2)
+	var inForce []string // the settings of a scope that have run
+	for _, key := range keys {
+		r := s.records[key]
+		if isScopeKey(key) {
+			inForce = append(slices.Clip(inForce), r.text)
+		} else if r.scope.settings != nil && !slices.Equal(r.scope.settings, inForce) {
+			// Later records override the settings of a scope, as they did in the session.
+			texts, inForce = append(texts, r.scope.settings...), r.scope.settings
+		}
 		there, back := r.scope.visit(s.db)
-		texts = append(texts, slices.Concat(r.scope.settings, there, []string{r.text}, back)...)
+		texts = append(texts, slices.Concat(there, []string{r.text}, back)...)
 	}
 	if s.lastInsertID != 0 {
 		texts = append(texts, "SET last_insert_id="+strconv.FormatUint(s.lastInsertID, 10))

@@ -24,7 +24,7 @@ func TestStateReplay(t *testing.T) {
 	} {
 		s.apply(e)
 	}
-	want := []string{"SET SESSION sql_mode=''", "SET @a=2", "SET SESSION sql_mode=''", "USE `shop`", "PREPARE q FROM 'x'", "USE `other`",
+	want := []string{"SET SESSION sql_mode=''", "SET @a=2", "USE `shop`", "PREPARE q FROM 'x'", "USE `other`",
 		"SET last_insert_id=77", "SET TRANSACTION READ ONLY"}
 	if got := s.replay(); !slices.Equal(got, want) {
 		t.Errorf("replay\n got %q\nwant %q", got, want)
