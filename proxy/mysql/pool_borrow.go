@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
@@ -34,8 +35,31 @@ func errPoolFull(group Group, why error) *packet.Error {
 // and fails if that many connections are taken.
 func (s *session) borrow(ctx context.Context, server gate.Primary, most int) (*backend.Conn, error) {
 	p, login := s.srv.poolOf(s.group, server.Address), s.loginParams(s.srv.account(s.user))
+	s.noteModel(p, keyOf(server, login), login)
+	began, patience := time.Now(), s.srv.cfg.Dialer.Timeout
+	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+		b, err := s.tryBorrow(ctx, p, server, login, most)
+		// A server counts a closed connection until its thread has ended.
+		if at := p.yielded.Load(); !atServerLimit(err) || most > 0 || at == nil || time.Since(*at) > patience || time.Since(began) > patience {
+			return b, err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return nil, err
+		}
+	}
+}
+
+// atServerLimit reports whether a server has refused a login for the number of connections.
+func atServerLimit(err error) bool {
+	e, ok := errors.AsType[*packet.Error](err)
+	return ok && slices.Contains(serverLimits, e.Code) && !poolFull(err)
+}
+
+// tryBorrow is one try of borrow. At a server's limit it closes the idle connections that count against that limit.
+func (s *session) tryBorrow(ctx context.Context, p *connPool, server gate.Primary, login backend.Login, most int) (*backend.Conn, error) {
 	key := keyOf(server, login)
-	s.noteModel(p, key, login)
 	slot, err := s.takeSlot(ctx, p, key, most)
 	if err != nil {
 		return nil, err
@@ -52,6 +76,7 @@ func (s *session) borrow(ctx context.Context, server gate.Primary, most int) (*b
 		s.log.Debug("cannot reuse a connection", "address", server.Address, "error", err)
 		b.Slot = nil
 		b.Close()
+		p.yielded.Store(new(time.Now()))
 		if _, refused := errors.AsType[*packet.Error](err); refused && !unknownDatabase(err) {
 			p.Drop(func(k any, _ *backend.Conn) bool { return k == key }) // MariaDB delays each such refusal by a second
 		}
@@ -64,8 +89,14 @@ func (s *session) borrow(ctx context.Context, server gate.Primary, most int) (*b
 	}
 	defer release()
 	b, err := s.srv.openInto(ctx, slot, server, s.user, s.loginParams)
-	if e, ok := errors.AsType[*packet.Error](err); ok && slices.Contains(serverLimits, e.Code) {
-		p.Drop(func(k any, _ *backend.Conn) bool { return k != key }) // makes room for the next try
+	if e, _ := errors.AsType[*packet.Error](err); atServerLimit(err) {
+		p.Drop(func(k any, _ *backend.Conn) bool {
+			counts := e.Code == packet.CodeConCount || k.(poolKey).user == key.user
+			if counts {
+				p.yielded.Store(new(time.Now()))
+			}
+			return counts
+		})
 	}
 	return b, err
 }
@@ -96,11 +127,9 @@ func (s *session) takeSlot(ctx context.Context, p *connPool, key poolKey, most i
 	switch {
 	case err != nil && s.start.told || errors.Is(err, errStopped):
 		return nil, err
-	case errors.Is(err, context.DeadlineExceeded): // the time for a login
-		return nil, errPoolFull(s.group, pool.ErrTimeout)
-	case poolFull(err):
-		return nil, errPoolFull(s.group, err)
-	case err != nil:
+	case errors.Is(err, pool.ErrQueueFull):
+		return nil, fmt.Errorf("%w: %w", err, errPoolFull(s.group, err))
+	case err != nil: // a login goes on without a connection, because it may have come to send a KILL
 		return nil, fmt.Errorf("wait for a connection of the pool: %w", err)
 	case s.start.told && link.Gone(s.client.Net):
 		if slot.Conn != nil {

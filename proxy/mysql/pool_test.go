@@ -50,7 +50,7 @@ func inShop(p *backend.Login) { p.Database = "shop" }
 func TestMySQLPool(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"nothing inherited": TestPoolHandsNothingOn, "state follows": TestPooledSessionKeepsItsState, "pins": TestPoolPinsAndRefuses,
-		"busy server": TestGivingBackLosesNoValue,
+		"busy server": TestGivingBackLosesNoValue, "cancel": TestCancelInAFullPool, "account's limit": TestIdleConnectionsYieldToTheirAccount,
 	} {
 		t.Run(name, test)
 	}
@@ -175,6 +175,44 @@ func TestPoolPinsAndRefuses(t *testing.T) {
 		c.l.Net.Close()
 		eventually(t, "a vanished client leaves no lock", func() bool { return other.value("SELECT IS_FREE_LOCK('l')") == "1" })
 		p.leave(other)
+	}
+}
+
+// TestCancelInAFullPool: a second connection logs in and kills the statement that fills the pool.
+func TestCancelInAFullPool(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	defer a.lockTable(t, "locked")()
+	p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 1})
+	c := raw(t, p.addr, poolCaps)
+	c.send(packet.ComQuery, []byte("SELECT * FROM locked")...)
+	eventually(t, "the statement waits", func() bool {
+		return a.scalar(t, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO='SELECT * FROM locked' AND STATE LIKE 'Waiting%'") == "1"
+	})
+	if err := p.gate.Configure(gateConfig(50)); err != nil {
+		t.Fatal(err)
+	}
+	raw(t, p.addr, poolCaps).must(fmt.Sprint("KILL QUERY ", c.id))
+	if r := c.result(); r.err == nil || r.err.Code != packet.CodeQueryInterrupted {
+		t.Errorf("the statement ends with %v", r.err)
+	}
+	if st := p.pool(a); st.Refused != 1 {
+		t.Errorf("%+v", st)
+	}
+}
+
+// TestIdleConnectionsYieldToTheirAccount: clients that come one at a time never meet their account's limit.
+func TestIdleConnectionsYieldToTheirAccount(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.exec(t, "CREATE USER plain@'%' IDENTIFIED BY 'app-password' WITH MAX_USER_CONNECTIONS 2")
+	t.Cleanup(func() { a.exec(t, "DROP USER plain@'%'") })
+	p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 8})
+	p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main"})
+	for _, collation := range []byte{45, 8, 33, 45, 45} {
+		c, _ := logInWith(t, p.addr, func(l *backend.Login) { l.Collation = collation })
+		c.must("DO 1")
+		p.leave(c)
 	}
 }
 

@@ -45,7 +45,8 @@ type poolName struct{ group, address string }
 // connPool is the pool of one server.
 type connPool struct {
 	*pool.Pool[*backend.Conn]
-	used time.Time // by poolOf; guarded by the mutex of pools
+	used    time.Time                 // by poolOf; guarded by the mutex of pools
+	yielded atomic.Pointer[time.Time] // when a connection was last closed to make room on the server
 }
 
 // groupPools is what the pools of a host group share.

@@ -167,6 +167,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No keeper answers proxy {{ $labels.instance }}."
+      - alert: ZeroPoolFull
+        expr: sum by (job, instance, host_group) (rate(zero_proxy_pool_requests_total{result="refused"}[3m])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The pool of {{ $labels.host_group }} at proxy {{ $labels.instance }} refuses clients."
       - alert: ZeroCertificateExpiring
         # Only the proxy's own metric covers its self-signed certificate.
         expr: >-

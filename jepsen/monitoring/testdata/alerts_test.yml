@@ -223,6 +223,17 @@ tests:
           - {labels: '{alertname="ZeroProxyCutOff"}', value: 1}
       - {expr: *firing, eval_time: 20m, exp_samples: []}
 
+  - name: a pool refuses clients for a while
+    interval: 1m
+    input_series:
+      - {series: 'up{job="zerokeeper", instance="k1"}', values: 1x30}
+      - {series: 'zero_proxy_pool_requests_total{job="zeroproxy", instance="p1", host_group="g", server="s", result="reused"}', values: 0+9x30}
+      - {series: 'zero_proxy_pool_requests_total{job="zeroproxy", instance="p1", host_group="g", server="s", result="refused"}', values: 0x4 1+1x4 5x20}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m, exp_samples: []}
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="ZeroPoolFull"}', value: 1}]}
+      - {expr: *firing, eval_time: 20m, exp_samples: []}
+
   - name: a certificate expires and is replaced
     interval: 1m
     input_series:

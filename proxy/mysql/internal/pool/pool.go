@@ -124,7 +124,7 @@ func (p *Pool[C]) Get(ctx context.Context, key any, timeout time.Duration) (*Slo
 		return <-w.granted, nil
 	}
 	p.queue.Remove(w.at)
-	if err == ErrTimeout {
+	if err == ErrTimeout || errors.Is(err, context.DeadlineExceeded) {
 		p.stats.Refused++
 	}
 	return nil, err

@@ -33,6 +33,11 @@ func TestQueueIsFairAndBounded(t *testing.T) {
 	if _, err := p.Get(t.Context(), 0, time.Millisecond); !errors.Is(err, ErrTimeout) {
 		t.Errorf("a full pool: %v", err)
 	}
+	late, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if _, err := p.Get(late, 0, time.Minute); !errors.Is(err, context.DeadlineExceeded) || p.Stats().Refused != 2 {
+		t.Errorf("a caller's own deadline: %v, %+v", err, p.Stats())
+	}
 	var wg sync.WaitGroup
 	served := 0
 	for i := range MaxWaiting {
