@@ -68,6 +68,9 @@ func (s *session) forgetDroppedTables(b *backend.Conn) error {
 	if len(s.state.tempTables) == 0 && s.state.hidden.reason == "" {
 		return nil
 	}
+	if len(s.state.once) > 0 || s.state.nextTransaction || len(s.state.pins) > 0 {
+		return nil // the question ends a transaction, which would use up a SET TRANSACTION or a gtid_next
+	}
 	s.state.left.lose(sqltext.LeftWarnings)
 	if err := b.ReadWithin(s.questionTimeout(b)); err != nil {
 		return err

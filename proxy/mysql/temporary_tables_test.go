@@ -116,6 +116,25 @@ func TestDroppedTemporaryTables(t *testing.T) {
 	}
 }
 
+func TestMySQLTablesCheckSparesSetTransaction(t *testing.T) { TestTablesCheckSparesSetTransaction(t) }
+
+// TestTablesCheckSparesSetTransaction: a SET TRANSACTION outlasts the questions of a switch that is rolled back.
+func TestTablesCheckSparesSetTransaction(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.exec(t, "CREATE TABLE shop.t (n INT); CREATE PROCEDURE shop.idles() DO 1")
+	p := newProxy(t, a.addr, unhurried)
+	const script = "CREATE TEMPORARY TABLE w (n INT)|CALL idles()|SET autocommit=0|SET TRANSACTION READ ONLY|hold|INSERT INTO t VALUES (1)"
+	r := raw(t, p.addr, poolCaps).play(strings.Split(script, "|"), func(string) {
+		p.askHeld(t)
+		p.rollBack(t)
+	})
+	const readOnlyTransaction = 1792
+	if r.err == nil || r.err.Code != readOnlyTransaction {
+		t.Errorf("the write ends with %v, want error %d", r.err, readOnlyTransaction)
+	}
+}
+
 // askHeld holds the gate, and waits until the only session has asked its server.
 func (p *testProxy) askHeld(t *testing.T) {
 	t.Helper()
