@@ -44,11 +44,15 @@ func TestExpiredPassword(t *testing.T) {
 	a.exec(t, "CREATE USER plain IDENTIFIED BY 'app-password'")
 	if !onMySQL(t) { // MySQL's default
 		a.exec(t, "SET GLOBAL disconnect_on_expired_password=ON")
+	} else { // the witness connects after the change, and must tell from whole seconds that the server is older
+		patiently(t, "the server has run for some seconds", func() bool {
+			return a.scalar(t, "SELECT VARIABLE_VALUE>=6 FROM performance_schema.global_status WHERE VARIABLE_NAME='Uptime'") == "1"
+		})
 	}
 	for _, way := range []string{"directly", "through the proxy", "through the pool"} {
 		t.Run(way, func(t *testing.T) {
 			a.exec(t, "ALTER USER plain PASSWORD EXPIRE")
-			p := newProxy(t, a.addr)
+			p := newProxy(t, a.addr, unhurried)
 			p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main"})
 			address := p.addr
 			switch way {
