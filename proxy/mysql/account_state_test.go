@@ -139,3 +139,29 @@ func TestInitConnectStaysUndoneOnAReplica(t *testing.T) {
 		c.mustOK(packet.ParseOK(c.packet()))
 	}
 }
+
+func TestMySQLInitConnectStaysUndoneInAPool(t *testing.T) { TestInitConnectStaysUndoneInAPool(t) }
+
+// TestInitConnectStaysUndoneInAPool: the renewal of another client's connection does not bring init_connect back.
+func TestInitConnectStaysUndoneInAPool(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.exec(t, "CREATE USER plain IDENTIFIED BY 'app-password'; SET GLOBAL init_connect='SET time_zone=''+02:00'''")
+	want := a.scalar(t, "SELECT @@global.time_zone")
+	for _, changed := range []*uint16{nil, new(uint16(45))} {
+		p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 1})
+		p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main"})
+		change := func(l *backend.Login) { l.ChangedTo = changed }
+		other, _ := logInWith(t, p.addr, change)
+		c, _ := logInWith(t, p.addr, change)
+		if changed == nil {
+			c.send(packet.ComResetConnection)
+			c.mustOK(packet.ParseOK(c.packet()))
+		}
+		other.must("DO 1")
+		before := p.pool(a).Reused
+		if got := c.value("SELECT @@time_zone"); got != want || p.pool(a).Reused == before {
+			t.Errorf("changed %v: the time zone is %s, want %s on a reused connection; %+v", changed != nil, got, want, p.pool(a))
+		}
+	}
+}
