@@ -192,11 +192,16 @@ func TestCancelInAFullPool(t *testing.T) {
 	if err := p.gate.Configure(gateConfig(50)); err != nil {
 		t.Fatal(err)
 	}
+	opening := raw(t, p.addr, poolCaps)
+	opening.send(packet.ComQuery, []byte("SET NAMES utf8mb4")...)
+	if r := opening.result(); r.err == nil || r.err.Code != packet.CodeConCount {
+		t.Errorf("a connector's first statement ends with %v", r.err)
+	}
 	raw(t, p.addr, poolCaps).must(fmt.Sprint("KILL QUERY ", c.id))
 	if r := c.result(); r.err == nil || r.err.Code != packet.CodeQueryInterrupted {
 		t.Errorf("the statement ends with %v", r.err)
 	}
-	if st := p.pool(a); st.Refused != 1 {
+	if st := p.pool(a); st.Refused != 3 { // two logins and the SET
 		t.Errorf("%+v", st)
 	}
 }

@@ -34,7 +34,8 @@ func (s *session) refuse(x *exchange, err error) error {
 		e = errNotWritable(s.group.Name, err)
 		s.srv.stats.heldOut.Add(1)
 	case poolFull(err):
-		e = errPoolFull(s.group, err)
+		// A connector's opening SET is a part of its login, and fails like one.
+		e, over = errPoolFull(s.group, err), !s.connected && s.countedOn(x)
 	case errors.Is(err, errGroupUnknown):
 		e = errNoGroup(s.user.HostGroup)
 	case errors.Is(err, errClientGone):
