@@ -266,8 +266,21 @@ func TestP1ARecoveredPrimaryIsCopiedFirst(t *testing.T) {
 	f.agents[0].set(func(a *actor) {
 		a.dead, a.readOnly, a.says = false, true, func(b *api.AgentHeartbeatRequest) {
 			b.Position, b.Applied, b.Source, b.Started, b.Restart = "0-1-100", "0-1-100", "", 7, &api.Restart{AtStart: "0-1-100", SyncBinlog: true}
+			b.Primary = b.Address
 		}
 	})
+	asked, answer := f.agents[1].block(api.StateFetch)
+	judged := make(chan struct{})
+	go func() { defer close(judged); f.agents[0].beat() }()
+	select {
+	case <-asked:
+	case <-judged: // the question has timed out
+	}
+	if !only(t, f.proxies[0].beat()).HoldReads {
+		t.Error("clients may read while the keeper asks the replicas")
+	}
+	answer()
+	<-judged
 	want("with a recovered transaction", false)
 	f.problem("its recovery may have committed")
 	f.agents[2].has("0-1-100")

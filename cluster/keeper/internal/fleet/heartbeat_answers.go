@@ -103,8 +103,11 @@ func (s *Server) mayShowPhantoms(g *fsm.HostGroup) bool {
 	if !g.IsMySQL() || len(g.Recorded) == 0 {
 		return false
 	}
-	_, held := s.Replicas.Admission(g)
-	return held || s.fleet.Presence.Agent(g.Datasources[g.Writable]).Dead
+	beat := s.fleet.Presence.Agent(g.Datasources[g.Writable])
+	verdict, held := s.Replicas.Admission(g)
+	// The heartbeat that ends a death is stored before the replicas are asked about it.
+	unjudged := beat.Restart != nil && beat.Primary == beat.Address && verdict.Started != beat.Started
+	return held || beat.Dead || unjudged
 }
 
 // agentOpen reports whether the primary of g may be writable (R4). No server may be writable from the start of fencing
