@@ -98,9 +98,23 @@ func (s *scene) working(t *testing.T, ctx context.Context, primary *fleet.Maria,
 	}
 }
 
+// awaitPreflight repeats a dry run until it passes. The candidate may still be applying the large rows of earlier checks.
+func (s *scene) awaitPreflight(t *testing.T, ctx context.Context, to int) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(ctx, atWork)
+	defer cancel()
+	err := testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
+		return s.Zeroctl(ctx, nil, "switch", "start", "--group", stage.Group, "--to", strconv.Itoa(to), "--dry-run")
+	})
+	if err != nil {
+		t.Fatalf("dry run of a switch to %d: %v", to, err)
+	}
+}
+
 // switchTo moves the primary. It waits out the cooldown of the switch before.
 func (s *scene) switchTo(t *testing.T, ctx context.Context, to int) {
 	t.Helper()
+	s.awaitPreflight(t, ctx, to)
 	ctx, cancel := context.WithTimeout(ctx, atWork)
 	defer cancel()
 	for {
