@@ -209,7 +209,7 @@ func (s *session) pause(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	done() // a KILL QUERY finds this wait until now, also after the select
+	done() // a KILL QUERY can cancel ctx between the select and this call
 	if why := context.Cause(ctx); errors.Is(why, errQueryKilled) {
 		return why
 	}

@@ -226,7 +226,7 @@ func (l *Link) Peek(want int) (Head, error) {
 	return Head{Size: size, Seq: b[3], Data: b[packet.HeaderSize : packet.HeaderSize+n]}, nil
 }
 
-// Shorten replaces the payload of h, which must be wholly in the buffer, by one that is no longer.
+// Shorten replaces the payload of h by one of at most the same size. All of h must be in the buffer.
 func (l *Link) Shorten(h Head, payload []byte) Head {
 	end := l.r + packet.HeaderSize + h.Size
 	p := packet.AppendPacket(l.buf[l.r:l.r], h.Seq, payload)
