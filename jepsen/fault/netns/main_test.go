@@ -115,6 +115,7 @@ func echo(t testing.TB, n fault.Net, place int) netip.AddrPort {
 			if err != nil {
 				break
 			}
+			leaveNoOrphan(c)
 			conns = append(conns, c)
 			go func() {
 				_, _ = io.Copy(c, c) // until Close
@@ -142,7 +143,16 @@ func dial(n fault.Net, place int, to netip.AddrPort, timeout time.Duration) (net
 		c, err = new(net.Dialer).DialContext(ctx, "tcp4", to.String())
 		return err
 	})
+	if err == nil {
+		leaveNoOrphan(c)
+	}
 	return c, err
+}
+
+// leaveNoOrphan makes Close reset the connection. The driver's namespace outlives each test, and a connection that was closed
+// under a cut would send its FIN into the next test's network, which counts packets.
+func leaveNoOrphan(c net.Conn) {
+	_ = c.(*net.TCPConn).SetLinger(0) // fails only for a connection that is closed already
 }
 
 func dialed(t *testing.T, n fault.Net, place int, to netip.AddrPort) net.Conn {
