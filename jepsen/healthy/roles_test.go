@@ -57,7 +57,12 @@ var roleEntries = []*entry{
 		return effect{}
 	}},
 	{name: "planned-switch", uses: choice, do: func(s *site, r *server) effect {
-		s.ctl("switch", "start", "--group", group, "--to", fmt.Sprint(slices.Index(s.servers, r)), "--reason", "kernel update")
+		start := []string{"switch", "start", "--group", group, "--to", fmt.Sprint(slices.Index(s.servers, r))}
+		s.await(func() error {
+			_, err := s.fleet.Ctl(s.Context(), append(start, "--dry-run")...)
+			return err
+		})
+		s.ctl(append(start, "--reason", "kernel update")...)
 		s.recovers()
 		return effect{}
 	}},

@@ -211,6 +211,9 @@ func (s *site) switchDuringOutage() {
 func (s *site) switchSlowly() {
 	t, ctx := s.t, s.t.Context()
 	must(t, s.stage.Healthy(ctx))
+	await(t, func() error {
+		return s.stage.Zeroctl(ctx, nil, "switch", "start", "--group", stage.Group, "--to", "1", "--dry-run")
+	})
 	db, err := s.stage.Open(s.stage.Proxies[0])
 	must(t, err)
 	defer db.Close()
