@@ -48,6 +48,7 @@ var foreignNames = []string{
 
 var (
 	helpCommand = regexp.MustCompile(`(?m)^  ([a-z][\w-]*) `)
+	helpHeading = regexp.MustCompile(`^[A-Z].*:\n`)
 	helpFlag    = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[\w-]+)( \S)?`)
 	makeName    = regexp.MustCompile(`(?m)^([\w-]+)(?::| *[?:]?=)|\$\(([A-Z]+)\)|\b([A-Z]+)=`)
 
@@ -84,10 +85,15 @@ func readHelp(t *testing.T, program string, args ...string) *commandHelp {
 	for _, m := range helpFlag.FindAllStringSubmatch(flags, -1) {
 		c.flags[m[1]], c.flags[m[2]] = m[3] != "", m[3] != ""
 	}
-	_, list, _ := strings.Cut(string(out), "\nAvailable Commands:\n")
-	list, _, _ = strings.Cut(list, "\n\n")
-	for _, m := range helpCommand.FindAllStringSubmatch(list, -1) {
-		c.subs[m[1]] = readHelp(t, program, slices.Concat(args, m[1:2])...)
+	_, parts, _ := strings.Cut(string(out), "\nUsage:\n")
+	parts, _, _ = strings.Cut(parts, "\nFlags:\n")
+	for _, list := range strings.Split(parts, "\n\n")[1:] { // commands stand under one heading, or under several
+		if !helpHeading.MatchString(list) || strings.HasPrefix(list, "Examples:") || strings.HasPrefix(list, "Aliases:") {
+			continue
+		}
+		for _, m := range helpCommand.FindAllStringSubmatch(list, -1) {
+			c.subs[m[1]] = readHelp(t, program, slices.Concat(args, m[1:2])...)
+		}
 	}
 	return c
 }

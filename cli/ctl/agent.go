@@ -49,11 +49,13 @@ func (a *app) agentAddresses(ctx context.Context) ([]string, error) {
 
 func (a *app) agentLoadCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "load ADDRESS", Short: "Show the load of a database's host", Args: cobra.ExactArgs(1),
-		Long: `Asks the agent of a datasource for the current load of its host. ADDRESS is the
-datasource's address in the configuration.`,
-		Example: "  zeroctl agent load 10.0.0.2:3306",
+		Use: "load SERVER", Short: "Show the load of a database's host", Args: cobra.ExactArgs(1),
+		Long:    "Asks the agent of a server for the current load of its host.",
+		Example: "  zeroctl agent load db2",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.serverAddress(cmd.Context(), "", &args[0]); err != nil {
+				return err
+			}
 			done := a.progress("asking the agent of %s", args[0])
 			defer done()
 			var load api.Load
@@ -79,13 +81,16 @@ func hostText(t *text, address string, l *api.Load) {
 func (a *app) agentBinlogCommand() *cobra.Command {
 	role := api.BinlogMaster
 	cmd := &cobra.Command{
-		Use: "binlog ADDRESS", Short: "Show a binlog position of a database", Args: cobra.ExactArgs(1),
-		Long: `Shows a binlog position of the datasource at ADDRESS. --role master shows the
+		Use: "binlog SERVER", Short: "Show a binlog position of a database", Args: cobra.ExactArgs(1),
+		Long: `Shows a binlog position of SERVER. --role master shows the
 datasource's own binlog. --role slave shows how far it has executed its source's binlog.`,
 		Example: "  zeroctl agent binlog 10.0.0.1:3306 --role master\n  zeroctl agent binlog 10.0.0.2:3306 --role slave",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if role != api.BinlogMaster && role != api.BinlogSlave {
 				return usage("--role %q: want %s or %s", role, api.BinlogMaster, api.BinlogSlave)
+			}
+			if err := a.serverAddress(cmd.Context(), "", &args[0]); err != nil {
+				return err
 			}
 			done := a.progress("asking the agent of %s", args[0])
 			defer done()
@@ -156,15 +161,8 @@ func agentTable(t *text, agents []api.Agent) {
 			status.style = bad
 		}
 		mysql := mysqlCell(&g)
-		access := "read-write"
-		if g.ReadOnly {
-			access = "read-only"
-		}
-		if g.Role == "" {
-			access = ""
-		}
 		rows = append(rows, []any{
-			g.Address, g.ID, status, yesNo(g.Connected), age(g.AgeMS), mysql, g.Role, access,
+			g.Address, g.ID, status, yesNo(g.Connected), age(g.AgeMS), mysql, g.Role, accessText(g.Role, g.ReadOnly),
 			loadText(g.AgeMS, g.SystemInfo), g.Version, cell{g.Alarm, bad},
 		})
 	}

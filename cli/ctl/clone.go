@@ -1,6 +1,8 @@
 package ctl
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -19,30 +21,46 @@ func (a *app) cloneStartCommand() *cobra.Command {
 	var request api.CloneStartRequest
 	var noWait bool
 	cmd := &cobra.Command{
-		Use: "start ADDRESS", Short: "Replace a replica's data with a copy of a donor's data", Args: oneName,
-		Long: `Copies a donor's data to the server at ADDRESS, restarts that server with the copy, and
+		Use: "start SERVER", Short: "Replace a replica's data with a copy of a donor's data", Args: oneName,
+		Long: `Copies a donor's data to SERVER, restarts that server with the copy, and
 starts replication. The command shows the progress until the clone ends. The clone
 continues if the command is interrupted.
 
 The keepers never replace a primary or the last copy of a received write, even with
 --force. They also refuse during a switch, and while the primary is down.`,
-		Example: "  zeroctl clone start 10.0.0.3:3306 --force",
+		Example: "  zeroctl clone start db3 --force",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.Address = args[0]
+			if err := a.cloneServers(cmd.Context(), &request); err != nil {
+				return err
+			}
 			return a.startTask(cmd.Context(), api.CloneStart, request, noWait)
 		},
 	}
-	cmd.Flags().StringVar(&request.Donor, "from", "", "`address` of the donor (default: a healthy replica, otherwise the primary)")
+	cmd.Flags().StringVar(&request.Donor, "from", "", "`server` that gives the copy (default: a healthy replica, otherwise the primary)")
 	cmd.Flags().BoolVar(&request.Force, "force", false, "replace a server that has data or does not answer")
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return when the clone has started")
 	return cmd
 }
 
+// cloneServers puts addresses into a request. It looks for the donor in the host group of the server that is rebuilt.
+func (a *app) cloneServers(ctx context.Context, request *api.CloneStartRequest) error {
+	if request.Donor == "" || checkAddress(request.Donor) == nil {
+		return a.serverAddress(ctx, "", &request.Address)
+	}
+	target, err := a.findServer(ctx, "", request.Address)
+	if err != nil {
+		return err
+	}
+	request.Address = target.address
+	return a.serverAddress(ctx, target.group, &request.Donor)
+}
+
 func (a *app) cloneStatusCommand() *cobra.Command {
 	var wait bool
 	cmd := &cobra.Command{
-		Use: "status [ADDRESS]", Short: "List the clones, or show one server's last clone", Args: cobra.MaximumNArgs(1),
-		Long:    "Lists the running and the recent clones. With ADDRESS, the command shows that server's\nlast clone, and exits with 1 if that clone ended without success.",
+		Use: "status [SERVER]", Short: "List the clones, or show one server's last clone", Args: cobra.MaximumNArgs(1),
+		Long:    "Lists the running and the recent clones. With SERVER, the command shows that server's\nlast clone, and exits with 1 if that clone ended without success.",
 		Example: "  zeroctl clone status 10.0.0.3:3306 --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request := api.TaskListRequest{Kind: api.TaskClone}
@@ -50,7 +68,10 @@ func (a *app) cloneStatusCommand() *cobra.Command {
 				return a.listTasks(cmd.Context(), request)
 			}
 			if len(args) == 0 || args[0] == "" {
-				return usage("give the address of the server")
+				return usage("name the server")
+			}
+			if err := a.serverAddress(cmd.Context(), "", &args[0]); err != nil {
+				return err
 			}
 			request.Address, request.Limit = args[0], 1
 			var answer api.TaskListAnswer
@@ -71,9 +92,12 @@ func (a *app) cloneStatusCommand() *cobra.Command {
 
 func (a *app) cloneCancelCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "cancel ADDRESS", Short: "Stop a server's clone and keep the old data", Args: oneName,
-		Long: "Stops the clone of the server at ADDRESS, and waits until the agent confirms the end.\nauto_clone then leaves that server alone for 24 hours.",
+		Use: "cancel SERVER", Short: "Stop a server's clone and keep the old data", Args: oneName,
+		Long: "Stops the clone of SERVER, and waits until the agent confirms the end.\nauto_clone then leaves that server alone for 24 hours.",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.serverAddress(cmd.Context(), "", &args[0]); err != nil {
+				return err
+			}
 			var task api.Task
 			if err := a.write(cmd.Context(), 0, api.CloneCancel, api.CloneCancelRequest{Address: args[0]}, &task); err != nil {
 				return err

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,24 +38,37 @@ func (a *app) confirmPush(ctx context.Context, name string, next *conf.Config, r
 	return a.confirmRemovals(ctx, name, live, next)
 }
 
+// aimRollback fills in the version before the live one. It refuses if the live version is a rollback itself, because
+// the version before that is the one that somebody has just taken back.
+func (a *app) aimRollback(ctx context.Context, request *api.ConfigRollbackRequest) error {
+	live, err := a.configShow(ctx, api.ConfigShowRequest{Cluster: request.Cluster})
+	if err != nil {
+		return err
+	}
+	versions, err := a.configs(ctx, live.Cluster, 0)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(versions, func(v api.ConfigInfo) bool { return v.ConfigID == live.ConfigID })
+	if i < 0 || i+1 == len(versions) {
+		return api.Errorf(api.KeyMissing, "cluster %s has no version before %s", live.Cluster, live.ConfigID)
+	}
+	previous := versions[i+1].ConfigID
+	if live.Of != "" {
+		return &exitError{code: ExitRefused, api: api.Conflict, err: fmt.Errorf("nothing was published: the live version %s is already a rollback, "+
+			"from %s to %s, and another would bring %[2]s back. Name the version that you want: `zeroctl config list` shows them", live.ConfigID, previous, live.Of)}
+	}
+	request.Cluster, request.ConfigID, request.Expect = live.Cluster, previous, live.ConfigID
+	return nil
+}
+
 // confirmRollback is confirmPush for a rollback.
 func (a *app) confirmRollback(ctx context.Context, request *api.ConfigRollbackRequest) error {
 	live, err := a.configShow(ctx, api.ConfigShowRequest{Cluster: request.Cluster})
 	if err != nil {
 		return err
 	}
-	request.Cluster, request.Expect = live.Cluster, live.ConfigID
-	if request.ConfigID == "" {
-		versions, err := a.configs(ctx, live.Cluster, 0)
-		if err != nil {
-			return err
-		}
-		i := slices.IndexFunc(versions, func(v api.ConfigInfo) bool { return v.ConfigID == live.ConfigID })
-		if i < 0 || i+1 == len(versions) {
-			return badInput("cluster %s has no version before %s", live.Cluster, live.ConfigID)
-		}
-		request.ConfigID = versions[i+1].ConfigID
-	}
+	request.Cluster, request.Expect = live.Cluster, cmp.Or(request.Expect, live.ConfigID)
 	target, err := a.configShow(ctx, api.ConfigShowRequest{Cluster: live.Cluster, ConfigID: request.ConfigID})
 	if err != nil {
 		return err

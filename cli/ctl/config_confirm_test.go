@@ -58,7 +58,7 @@ func TestRemovalsAreConfirmed(t *testing.T) {
 			if asked != test.asks || (written != "") != test.publishes || (got.code == ExitOK) != test.publishes {
 				t.Errorf("%s, %s: %+v, wrote %q", command, test.name, got, written)
 			}
-			if compared := test.terminal && test.flags == ""; test.publishes && strings.Contains(written, `"expect":"1.0.3"`) != compared {
+			if compared := test.terminal && test.flags == "" || command == "config rollback"; test.publishes && strings.Contains(written, `"expect":"1.0.3"`) != compared {
 				t.Errorf("%s, %s: wrote %s", command, test.name, written)
 			}
 		}
@@ -91,5 +91,18 @@ func TestQuestionEndsWithCtrlC(t *testing.T) {
 	f := versioned(strings.ReplaceAll(validConfig, "orders", "catalog"), validConfig)
 	if got, written := typing(ctx, f, interrupted{cancel, t.Context().Done()}, true, "config rollback"); got.code == ExitOK || written != "" {
 		t.Errorf("%+v, wrote %q", got, written)
+	}
+}
+
+func TestSecondRollbackIsRefused(t *testing.T) {
+	for args, publishes := range map[string]bool{"config rollback": false, "config rollback --yes": false, "config rollback 1.0.2": true} {
+		f, live := versioned(validConfig, validConfig), liveConfig
+		live.Of = "1.0.1"
+		f.handlers[api.ConfigShow] = say(api.ConfigShowAnswer{ConfigInfo: live})
+		got, written := typing(t.Context(), f, strings.NewReader(""), false, args)
+		refused := got.code == ExitRefused && strings.Contains(got.err, "from 1.0.2 to 1.0.1, and another would bring 1.0.2 back")
+		if (written != "") != publishes || refused == publishes {
+			t.Errorf("%s: %+v, wrote %q", args, got, written)
+		}
 	}
 }

@@ -33,7 +33,7 @@ func (a *app) configPushCommand() *cobra.Command {
 		Long: `Checks the file, publishes it as a new version and waits until every connected proxy has
 applied it. If a proxy refuses the version, the keepers roll back and the exit code is
 4. With push_when_fail the version stays live and the exit code is 5. A push never moves
-a primary: use "zeroctl switch start".
+a primary: use "zeroctl switchover".
 
 The file replaces the cluster's whole configuration. The command names every host group
 and user that the file lacks. If the standard input is a terminal, it asks before it
@@ -151,6 +151,9 @@ func (a *app) configRollbackCommand(f *configFlags) *cobra.Command {
 version. A rollback never moves the primary of a host group. A removed group returns
 with the primary that it had.
 
+If the live version is a rollback itself, the command needs VERSION. The version before
+the live one is then the one that was taken back.
+
 The command names every host group and user that it removes. If the standard input is a
 terminal, it asks first.`,
 		Example: "  zeroctl config rollback\n  zeroctl config rollback 1.0.3 --comment \"too many connections\"",
@@ -164,6 +167,8 @@ terminal, it asks first.`,
 					return badInput("VERSION: %w", err)
 				}
 				request.ConfigID = args[0]
+			} else if err := a.aimRollback(cmd.Context(), &request); err != nil {
+				return err
 			}
 			if a.streams.InTTY && !yes {
 				if err := a.confirmRollback(cmd.Context(), &request); err != nil {

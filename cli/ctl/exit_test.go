@@ -85,7 +85,7 @@ func TestRunsExit(t *testing.T) {
 		{"unknown command below", "switch nonsense", nil, nil, 64, "unknown command"},
 		{"no command below", "switch", nil, nil, 64, "switch needs a command: start, list, show, abort"},
 		{"unknown flag", "status --nonsense", nil, nil, 64, "unknown flag"},
-		{"missing argument", "group show", nil, nil, 64, "accepts 1 arg"},
+		{"missing argument", "group show", nil, nil, 64, "GROUP is missing"},
 		{"missing flag", "switch start --group g --to 1", nil, nil, 64, "--reason is empty"},
 		{"empty reason", "switch abort sw-1 --reason=", nil, nil, 64, "say why"},
 		{"format", "status -o yaml", nil, nil, 64, "want table or json"},
@@ -103,7 +103,7 @@ func TestRunsExit(t *testing.T) {
 		{"no such group", "group show x", nil, &fake{handlers: map[string]handler{api.GroupList: say(api.GroupListAnswer{})}}, 3, `no host group "x"`},
 		{"unreachable", "group list", nil, &fake{down: ErrUnreachable}, 2, "--keepers"},
 		{"older keeper", "group list", nil, &fake{}, 1, "older than this zeroctl"},
-		{"interrupted", "group list", nil, &fake{down: context.Canceled}, 1, "canceled"},
+		{"interrupted", "group list", nil, &fake{down: context.Canceled}, 1, "interrupted"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			got := run{fake: test.fake, env: test.env}.do(strings.Fields(test.args)...)

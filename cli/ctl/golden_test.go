@@ -108,6 +108,7 @@ func TestGolden(t *testing.T) {
 			f.handlers[api.SwitchAck] = refuse(api.Conflict, "switch orders-12 was acknowledged already, by ada@bastion at 2026-03-01 02:03:04 UTC")
 		}, 4},
 		{"switch-dry-run", "switch start --group orders --to 1 --dry-run", nil, 0},
+		{"switch-dry-run-all", "switch start orders --to a2 --dry-run --all", nil, 0},
 		{"switch-dry-run-refused", "switch start --group orders --failover --dry-run", func(f *fake) { f.handlers[api.SwitchDryRun] = say(refusedDryRun) }, 4},
 		{"group-maintenance-on", "group maintenance orders on --reason disks --for 2h", nil, 0},
 		{"group-maintenance-off", "group maintenance orders off", nil, 0},

@@ -31,7 +31,7 @@ func (a *app) groupListCommand() *cobra.Command {
 
 func (a *app) groupShowCommand() *cobra.Command {
 	cmd := a.consistencyFlag(&cobra.Command{
-		Use: "show NAME", Short: "Show a host group and its datasources", Args: cobra.ExactArgs(1),
+		Use: "show GROUP", Short: "Show a host group and its datasources", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			groups, err := a.groups(cmd.Context(), args[0])
 			if err != nil {
@@ -75,7 +75,7 @@ func groupTable(t *text, groups []api.Group) {
 			behindText(g.LagMS), behindText(g.ArchiveAgeMS), g.OpenSwitch, g.LastSwitch,
 		})
 	}
-	t.Table([]string{"NAME", "CLUSTER", "WRITABLE", "PRIMARY", "DATASOURCES", "GENERATION", "LAG", "ARCHIVE", "OPEN SWITCH", "LAST SWITCH"}, rows)
+	t.Table([]string{"NAME", "CLUSTER", "INDEX", "PRIMARY", "DATASOURCES", "GENERATION", "LAG", "ARCHIVE", "OPEN SWITCH", "LAST SWITCH"}, rows)
 }
 
 // groupText shows groups with everything that is known.
@@ -91,7 +91,7 @@ func groupText(t *text, groups []api.Group) {
 		frozenText(t, g)
 		recordText(t, g)
 		t.Line("")
-		datasourceTable(t, groups[i:i+1])
+		datasourceTable(t, g)
 		groupDetailText(t, &groups[i])
 	}
 }
@@ -104,30 +104,19 @@ func hungAfter(g api.Group) string {
 	return (time.Duration(g.HungAfterMS) * time.Millisecond).String()
 }
 
-// datasourceTable shows the datasources of groups.
-func datasourceTable(t *text, groups []api.Group) {
-	var rows [][]any
-	for _, g := range groups {
-		for _, d := range g.Datasources {
-			use := ""
-			if d.Index == g.Writable {
-				use = "writable"
-			}
-			agent := cell{d.Agent, plain}
-			if d.Agent == api.StatusLost {
-				agent.style = bad
-			}
-			access := "read-write"
-			if d.ReadOnly {
-				access = "read-only"
-			}
-			if d.Role == "" {
-				access = "" // no agent has reported
-			}
-			rows = append(rows, []any{g.Name, d.Index, d.Address, use, d.Role, access, lagText(d), replicaCell(d), agent, d.ServerID, cell{d.Alarm, bad}})
-		}
+// datasourceTable shows the datasources of a group.
+func datasourceTable(t *text, g api.Group) {
+	var agentOf map[string]api.Agent
+	if g.Detail != nil {
+		agentOf = agentsByAddress(g.Detail.Agents)
 	}
-	t.Table([]string{"GROUP", "INDEX", "ADDRESS", "USE", "ROLE", "ACCESS", "LAG", "RECORDED", "AGENT", "SERVER", "ALARM"}, rows)
+	head := []string{"GROUP", "INDEX", "NAME", "ADDRESS", "ROLE", "ACCESS", "LAG", "RECORDED", "AGENT", "SERVER ID", "ALARM"}
+	t.Table(head, each(g.Datasources, func(d api.GroupMember) []any {
+		return []any{
+			g.Name, d.Index, agentOf[d.Address].ID, d.Address, roleCell(d, d.Index == g.Writable), accessText(d.Role, d.ReadOnly),
+			lagText(d), replicaCell(d), agentCell(d.Agent), d.ServerID, cell{d.Alarm, bad},
+		}
+	}))
 }
 
 // differenceTable shows the client-visible differences between each datasource and its primary.

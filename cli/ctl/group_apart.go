@@ -16,13 +16,13 @@ func (a *app) handsOffCommand() *cobra.Command {
 	var why string
 	var length time.Duration
 	cmd := &cobra.Command{
-		Use: "hands-off GROUP ADDRESS on|off [--reason TEXT] [--for DURATION]", Short: "Take a replica out of zero's hands, or give it back",
+		Use: "hands-off GROUP SERVER on|off [--reason TEXT] [--for DURATION]", Short: "Take a replica out of zero's hands, or give it back",
 		Args: cobra.ExactArgs(3),
 		Long: `With "on", the replica stops acknowledging and leaves the record. Once the command has
 returned, zero neither starts nor repoints its replication, and does not clone or promote it.
 Its agent still keeps it read-only. The primary and the last acknowledging replica are refused.
 After --for, or with "off", the replica follows the current primary again.`,
-		Example: "  zeroctl group hands-off orders 10.0.0.3:3306 on --reason \"rescue a table\" --for 2h\n  zeroctl group hands-off orders 10.0.0.3:3306 off",
+		Example: "  zeroctl group hands-off orders db3 on --reason \"rescue a table\" --for 2h\n  zeroctl group hands-off orders db3 off",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			on, err := onOff(args[2])
 			switch {
@@ -32,6 +32,9 @@ After --for, or with "off", the replica follows the current primary again.`,
 				return usage("--reason is empty: say why; other operators will read it")
 			case length < 0 || !on && length != 0 || length > 0 && length < time.Second:
 				return usage("--for goes with on, and is at least 1s")
+			}
+			if err := a.serverAddress(cmd.Context(), args[0], &args[1]); err != nil {
+				return err
 			}
 			request := api.GroupHandsOffRequest{HostGroup: args[0], Address: args[1], On: on, Reason: why, ForMS: length.Milliseconds()}
 			if err := a.write(cmd.Context(), handsOffWait, api.GroupHandsOff, request, nil); err != nil {

@@ -110,7 +110,7 @@ func TestGroupImportFails(t *testing.T) {
 		{"literal password", importArgs("hunter2"), ExitBadInput, "${file:/path} or ${env:NAME}"},
 		{"no such variable", importArgs("${env:NO_SUCH}"), ExitBadInput, "NO_SUCH"},
 		{"no address", []string{"group", "import", "--primary", "db1"}, ExitBadInput, "--primary"},
-		{"no primary", []string{"group", "import"}, ExitUsage, `"primary" not set`},
+		{"no primary", []string{"group", "import"}, ExitUsage, "--primary is missing"},
 		{"unreachable", []string{"group", "import", "--primary", "10.0.1.1:3306"}, ExitFailed, "connection refused"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -16,7 +16,7 @@ const thawTime = 5 * time.Second
 func (a *app) groupThawCommand() *cobra.Command {
 	request := api.GroupThawRequest{}
 	cmd := &cobra.Command{
-		Use: "thaw NAME --primary ADDRESS [--reason TEXT --yes]", Short: "Name the primary of a frozen host group", Args: cobra.ExactArgs(1),
+		Use: "thaw GROUP --primary SERVER [--reason TEXT --yes]", Short: "Name the primary of a frozen host group", Args: cobra.ExactArgs(1),
 		Long: `A restore or recovery of the keepers freezes every host group. A frozen group takes no
 writes until all its agents have reported the primary. The keepers then thaw the group
 automatically, usually within three seconds.
@@ -27,8 +27,8 @@ primary. thaw shows each agent's report and the objections to the named server. 
 are then lost. The named server must not be a replica.
 
 If the primary is lost too, name it anyway: this changes no data. thaw shows the
-position of each replica. Then promote the most advanced replica with "zeroctl switch
-start --group NAME --failover --policy available".`,
+position of each replica. Then promote the most advanced replica with "zeroctl
+failover GROUP --policy available".`,
 		Example: `  zeroctl group thaw orders --primary 10.0.1.1:3306
   zeroctl group thaw orders --primary 10.0.1.1:3306 --reason "db3 burned" --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,10 +37,11 @@ start --group NAME --failover --policy available".`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&request.Primary, "primary", "", "address of the datasource that is the primary")
+	flags.StringVar(&request.Primary, "primary", "", "`server` that is the primary: its name, address or index")
 	flags.StringVar(&request.Reason, "reason", "", "reason to record; required with --yes")
 	flags.BoolVar(&request.Apply, "yes", false, "thaw the group")
 	require(cmd, "primary")
+	a.completeServer(cmd, "primary")
 	a.completeArg(cmd, a.groupNames)
 	return cmd
 }
@@ -48,9 +49,12 @@ start --group NAME --failover --policy available".`,
 func (a *app) groupThaw(ctx context.Context, request api.GroupThawRequest) error {
 	switch {
 	case request.Primary == "":
-		return usage("--primary is empty: the address of a datasource")
+		return usage("--primary is empty: name a server")
 	case request.Apply && request.Reason == "":
 		return usage("--reason is missing: say why, it is kept")
+	}
+	if err := a.serverAddress(ctx, request.HostGroup, &request.Primary); err != nil {
+		return err
 	}
 	var answer api.GroupThawAnswer
 	if err := a.write(ctx, thawTime, api.GroupThaw, request, &answer); err != nil {

@@ -223,6 +223,8 @@ var topics = map[string]string{
 	"zeroctl switch abort":      "switching.md#steps",
 	"zeroctl switch ack":        "switching.md#after-a-failover",
 	"zeroctl switch start":      "switching.md",
+	"zeroctl switchover":        "switching.md",
+	"zeroctl failover":          "switching.md#failover",
 	"zeroctl trust allow":       "trust.md#plain-op-0-and-zabbix",
 	"zeroctl trust close":       "trust.md#closing-a-running-fleet",
 	"zeroctl trust init":        "trust.md#a-new-fleet",

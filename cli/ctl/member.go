@@ -10,7 +10,9 @@ import (
 
 // memberCommand is "zeroctl member".
 func (a *app) memberCommand() *cobra.Command {
-	return group("member", "The keepers of the group", a.memberListCommand(), a.memberRemoveCommand())
+	cmd := group("member", "The keepers; also spelled keeper", a.memberListCommand(), a.memberRemoveCommand())
+	cmd.Aliases = []string{"keeper"}
+	return cmd
 }
 
 // memberListCommand lists the keepers, reachable or not. Without a leader it still shows the status of each of
@@ -85,7 +87,7 @@ func memberTable(t *text, members []member) {
 			role = "non-voter"
 		}
 		if !m.Reachable {
-			rows = append(rows, []any{m.Name, m.ID, m.Endpoint, role, cell{"unreachable", bad}, "", "", "", m.Version, m.Error})
+			rows = append(rows, []any{m.Name, m.ID, m.Endpoint, role, cell{"unreachable", bad}, "", "", "", m.Version, plainWords(m.Error)})
 			continue
 		}
 		s, state, trouble := m.Status, cell{m.Status.State, plain}, ""

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -107,71 +106,6 @@ record names the operator.`,
 	cmd.Flags().StringVar(&why, "reason", "", "cause of the failover, for the record")
 	a.completeArg(cmd, a.switchIDs)
 	return cmd
-}
-
-// switchDryRun shows what a switch would find.
-func (a *app) switchDryRun(ctx context.Context, request api.SwitchStartRequest) error {
-	var found api.SwitchDryRunAnswer
-	if err := a.read(ctx, api.SwitchDryRun, request, &found); err != nil {
-		return err
-	}
-	v := view{JSON: map[string]any{"dryRun": found}, Text: func(t *text) { dryRunText(t, &found) }}
-	if !found.Would {
-		v.Err = &exitError{code: ExitRefused, api: found.Code, err: fmt.Errorf("the switch would be refused: %s (%d, %s)", found.Error, int32(found.Code), found.Code)}
-	}
-	return a.answer(v)
-}
-
-func dryRunText(t *text, f *api.SwitchDryRunAnswer) {
-	if f.Would {
-		t.Marked(good, "It would go on: the %s of %s from %s to %s. Nothing was done.", kindName(f.Kind), f.HostGroup, place(f.FromIndex, f.From), place(f.ToIndex, f.To))
-	} else {
-		t.Marked(bad, "It would be refused: %s. Nothing was done.", f.Error)
-	}
-	for _, warning := range f.Warnings {
-		t.Marked(bad, "! %s", warning)
-	}
-	t.Line("")
-	byItself := "it would be allowed now"
-	if f.Automatic != "" {
-		byItself = "it would be refused now: " + f.Automatic
-	}
-	t.Fields("votes", f.VoteRule, "without an operator", f.VoteAuto, "automatic failover", byItself, "policy", f.Policy)
-	if len(f.Checks) > 0 {
-		t.Title("RULES")
-		checkTable(t, f.Checks)
-	}
-	if len(f.Candidates) > 0 {
-		t.Title("CANDIDATES")
-		var sets []string
-		for _, c := range f.Candidates {
-			sets = append(sets, c.Received, c.Applied)
-		}
-		common, rows := commonOf(sets...), make([][]any, 0, len(f.Candidates))
-		for _, c := range f.Candidates {
-			mark := cell{"", plain}
-			switch {
-			case c.Chosen:
-				mark = cell{"first", good}
-			case c.Excluded != "":
-				mark = cell{"no", bad}
-			}
-			behind := ""
-			if c.BehindMS >= 0 {
-				behind = millis(float64(c.BehindMS))
-			}
-			rows = append(rows, []any{c.Address, mark, common.cell(c.Received), common.cell(c.Applied), behind, c.Zone, c.Excluded})
-		}
-		t.Table([]string{"DATASOURCE", "CHOICE", "RECEIVED", "APPLIED", "WAS BEHIND", "ZONE", "WHY NOT"}, rows)
-		common.explain(t)
-	}
-}
-
-func kindName(kind string) string {
-	if kind == api.KindFailover {
-		return "failover"
-	}
-	return "planned switch"
 }
 
 // holdText describes a brake or maintenance: operator, period and reason.

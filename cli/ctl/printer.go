@@ -52,7 +52,7 @@ func (p *tablePrinter) Failure(err error) { complain(p.streams.Err, err) }
 
 // complain prints an error and its advice.
 func complain(w io.Writer, err error) {
-	fmt.Fprintf(w, "zeroctl: %v\n", printable(err.Error(), true))
+	fmt.Fprintf(w, "zeroctl: %v\n", printable(plainWords(err.Error()), true))
 	if hint := advice(err); hint != "" {
 		fmt.Fprintln(w, hint)
 	}

@@ -12,7 +12,7 @@ import (
 func (a *app) dropReplicaCommand() *cobra.Command {
 	request := api.ReplicaDropRequest{}
 	cmd := &cobra.Command{
-		Use: "drop-replica GROUP ADDRESS --reason TEXT", Short: "Remove a permanently lost replica from the group's record", Args: cobra.ExactArgs(2),
+		Use: "drop-replica GROUP SERVER --reason TEXT", Short: "Remove a permanently lost replica from the group's record", Args: cobra.ExactArgs(2),
 		Long: `Forces a replica out of a host group's record. A recorded replica may have acknowledged
 writes, so a lossless failover waits for its report. A permanently lost replica never
 reports.
@@ -26,6 +26,9 @@ returns and follows the primary is recorded again automatically.`,
 			request.HostGroup, request.Address = args[0], args[1]
 			if request.Reason == "" {
 				return usage("--reason is empty: say why, it is kept")
+			}
+			if err := a.serverAddress(cmd.Context(), args[0], &request.Address); err != nil {
+				return err
 			}
 			done := a.progress("dropping %s from the record of %s", request.Address, request.HostGroup)
 			defer done()

@@ -148,7 +148,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 /etc/zero/zeroctl.yaml.`,
 		Example: `  export ZERO_KEEPERS=k1:7001,k2:7001,k3:7001
   zeroctl status
-  zeroctl switch start --group orders --to 1 --reason "kernel update"
+  zeroctl switchover orders --to db2 --reason "kernel update"
   zeroctl config push zero.yaml --comment "more connections"`,
 		Version: daemon.ThisBuild().String(), Args: cobra.NoArgs, SilenceUsage: true, SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.load(cmd) },
@@ -163,18 +163,38 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 		return nil, err
 	}
 	a.settings = set
-	root.AddCommand(a.serviceCommand(), a.nodeCommand(), a.clientCommand(), a.transferCommand(), a.monitorCommand(), a.trustCommand())
+	addJob(root, "See what happens", a.statusCommand(), a.eventsCommand(), a.watchCommand())
+	addJob(root, "Move a primary", a.switchoverCommand(), a.failoverCommand(), a.switchCommand(), a.brakeCommand())
+	addJob(root, "Run the databases", a.configCommand(), a.groupCommand(), a.proxyCommand(), a.agentCommand())
+	addJob(root, "Back up, restore and rebuild", a.backupCommand(), a.cloneCommand())
+	addJob(root, "Run the keepers", a.memberCommand(), a.leaderCommand(), a.snapshotCommand(), a.trustCommand())
+	addJob(root, "Relay other traffic", a.serviceCommand(), a.tunnelCommand(), a.nodeCommand(), a.clientCommand(), a.transferCommand())
+	addJob(root, "Store other data", a.monitorCommand(), a.sectionCommand())
+	addJob(root, otherJob, a.debugCommand(), a.benchCommand(), a.versionCommand())
+	root.SetHelpCommandGroupID(otherJob)
+	root.SetCompletionCommandGroupID(otherJob)
 	root.AddCommand(
-		a.statusCommand(), a.memberCommand(), a.leaderCommand(), a.configCommand(), a.groupCommand(),
-		a.proxyCommand(), a.agentCommand(), a.cloneCommand(), a.sectionCommand(), a.switchCommand(), a.brakeCommand(), a.snapshotCommand(),
-		a.backupCommand(), a.tunnelCommand(), a.watchCommand(), a.eventsCommand(), a.benchCommand(), a.debugCommand(),
-		a.versionCommand(), &cobra.Command{Use: "exit-codes", Short: "Exit codes of zeroctl", Long: exitHelp()},
+		&cobra.Command{Use: "exit-codes", Short: "Exit codes of zeroctl", Long: exitHelp()},
+		&cobra.Command{Use: "servers", Short: "How to name a database server", Long: serverHelp},
 	)
+	a.acceptArguments(root)
 	settings.ExtendCommands(root)
 	if err := root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{formatTable, formatJSON}, cobra.ShellCompDirectiveNoFileComp)); err != nil {
 		return nil, fmt.Errorf("complete --output: %w", err)
 	}
 	return root, nil
+}
+
+// otherJob is the last heading of the help.
+const otherJob = "Other"
+
+// addJob adds commands, which the help lists under one heading.
+func addJob(root *cobra.Command, job string, cmds ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: job, Title: job + ":"})
+	for _, cmd := range cmds {
+		cmd.GroupID = job
+	}
+	root.AddCommand(cmds...)
 }
 
 // group makes a parent command. An unknown subcommand is an error, not a help page.
@@ -228,8 +248,8 @@ func (a *app) load(cmd *cobra.Command) error {
 		}
 	}
 	// Cobra checks required flags only later, and with an untyped error.
-	if err := cmd.ValidateRequiredFlags(); err != nil {
-		return usage("%w", err)
+	if err := missingFlags(cmd); err != nil {
+		return err
 	}
 	a.entered = true
 	return nil

@@ -133,7 +133,7 @@ func TestBadSections(t *testing.T) {
 		{"both conditions", `{"changes":[{"do":"check","id":"a","section":"b","ifIndex":0,"ifVersion":0}]}`, []string{"section", "apply", "-"}, ExitBadInput, "not both"},
 		{"a TTL of no unit", `{"changes":[{"do":"put","id":"a","section":"b","ttl":"30"}]}`, []string{"section", "apply", "-"}, ExitBadInput, "missing unit"},
 		{"data that is no hex", `{"changes":[{"do":"put","id":"00","section":"00","data":"x"}]}`, []string{"section", "apply", "--hex", "-"}, ExitBadInput, "data is not hexadecimal"},
-		{"too many", "", []string{"section", "put", "id", "s", "a", "b"}, ExitUsage, "accepts between"},
+		{"too many", "", []string{"section", "put", "id", "s", "a", "b"}, ExitUsage, "one too many"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			f := store()

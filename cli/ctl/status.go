@@ -1,12 +1,10 @@
 package ctl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -24,12 +22,14 @@ type statusAnswer struct {
 	Findings []api.Finding `json:"findings"` // the same with types, and the notes; the most severe first
 	Keepers  []member      `json:"keepers"`
 	*api.ClusterViewAnswer
+
+	problem error // gives the exit code
 }
 
 // statusOptions are the flags of "zeroctl status".
 type statusOptions struct {
-	group string
-	all   bool
+	group      string
+	all, watch bool
 }
 
 // statusCommand is "zeroctl status".
@@ -37,59 +37,71 @@ func (a *app) statusCommand() *cobra.Command {
 	var o statusOptions
 	cmd := a.consistencyFlag(&cobra.Command{
 		Use: "status", Short: "Show the whole cluster and its problems", Args: cobra.NoArgs,
-		Long: `Shows the findings first, each with its remedy, then keepers, host groups, proxies, nodes and
-agents. The exit code is 5 for a critical finding or a warning, and if keepers answer but have
-no leader. Notes leave it at 0. The exit code is 2 if no keeper answers.`,
-		Example: "  zeroctl status\n  zeroctl status --group orders\n  zeroctl status --consistency stale    # also without a leader\n" +
+		Long: `Shows the verdict and the findings, each with its remedy, then host groups, servers, proxies,
+nodes and keepers. The exit code is 5 for a critical finding or a warning, and if keepers answer
+but have no leader. Notes leave it at 0. The exit code is 2 if no keeper answers.
+
+--watch asks every second until it is interrupted, and then exits with 0. It redraws a terminal.
+A pipe gets the status whenever a finding, a role or a member changes; with -o json, as one line.`,
+		Example: "  zeroctl status\n  zeroctl status orders --watch\n  zeroctl status --consistency stale    # also without a leader\n" +
 			"  zeroctl status >/dev/null || page-somebody",
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.status(cmd.Context(), o) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.watch {
+				return a.watchStatus(cmd.Context(), o)
+			}
+			return a.status(cmd.Context(), o)
+		},
 	})
 	cmd.Flags().StringVar(&o.group, "group", "", "leave out the other host groups and their findings")
 	cmd.Flags().BoolVar(&o.all, "all", false,
 		fmt.Sprintf("print more than %d findings of a kind, and the servers of more than %d host groups", findingsPerKind, manyGroups))
+	cmd.Flags().BoolVarP(&o.watch, "watch", "w", false, "keep the status current until interrupted")
+	a.complete(cmd, "group", a.groupNames)
 	return cmd
 }
 
 func (a *app) status(ctx context.Context, o statusOptions) error {
-	done := a.progress("asking the keepers")
-	defer done()
+	s, err := a.readStatus(ctx, o.group)
+	if err != nil {
+		return err
+	}
+	return a.answer(view{JSON: s, Err: s.problem, Text: func(t *text) {
+		statusHead(t, s, o.all)
+		statusTables(t, s, o.all)
+	}})
+}
+
+// readStatus asks the keepers about the fleet, or about one host group. Keepers that do not answer are a status too.
+func (a *app) readStatus(ctx context.Context, group string) (*statusAnswer, error) {
+	defer a.progress("asking the keepers")()
 	var cluster api.ClusterViewAnswer
 	problem := a.ask(ctx, api.ClusterView, &cluster)
 	members, err := a.askMembers(ctx, cluster.Members)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	done()
 	if problem != nil {
-		return a.statusWithout(members, problem)
+		return statusWithout(members, problem), nil
 	}
-	if o.group != "" {
-		if err := narrow(&cluster, o.group); err != nil {
-			return err
+	if group != "" {
+		if err := narrow(&cluster, group); err != nil {
+			return nil, err
 		}
 	}
-	own := troubles(members)
-	s := statusAnswer{Keepers: members, ClusterViewAnswer: &cluster}
-	s.Trouble = append(append([]string{}, cluster.Problems...), finding.Lines(own)...)
-	theirs := slices.DeleteFunc(append([]api.Finding{}, findingsOf(&cluster)...), func(f api.Finding) bool { // both may miss one keeper
-		return slices.ContainsFunc(own, func(o api.Finding) bool { return o.Kind == f.Kind && o.Subject == f.Subject })
-	})
-	s.Findings = append(theirs, own...)
-	finding.Sort(s.Findings)
+	s := &statusAnswer{Keepers: members, ClusterViewAnswer: &cluster, Findings: fleetFindings(&cluster, members)}
+	s.Trouble = append(append([]string{}, cluster.Problems...), finding.Lines(troubles(members))...)
 	urgent := len(finding.Problems(s.Findings))
-	s.Healthy = urgent == 0
-	v := view{JSON: s, Text: func(t *text) { statusText(t, &s, o.all) }}
-	if !s.Healthy {
-		v.Err = unhealthy("%s", count(urgent, "thing needs a look", "things need a look"))
+	if s.Healthy = urgent == 0; !s.Healthy {
+		s.problem = unhealthy("%s", count(urgent, "thing needs a look", "things need a look"))
 	}
-	return a.answer(v)
+	return s, nil
 }
 
 // narrow removes the other host groups from a view, with their agents and findings.
 func narrow(cluster *api.ClusterViewAnswer, name string) error {
 	cluster.Groups = slices.DeleteFunc(cluster.Groups, func(g api.Group) bool { return g.Name != name })
 	if len(cluster.Groups) == 0 {
-		return api.Errorf(api.KeyMissing, "no host group %q: `zeroctl group list` shows them", name)
+		return noSuchGroup(name)
 	}
 	cluster.Agents = slices.DeleteFunc(cluster.Agents, func(a api.Agent) bool {
 		return !slices.ContainsFunc(cluster.Groups[0].Datasources, func(d api.GroupMember) bool { return d.Address == a.Address })
@@ -101,9 +113,9 @@ func narrow(cluster *api.ClusterViewAnswer, name string) error {
 	return nil
 }
 
-// statusWithout shows each keeper's own status when there is no cluster view. Keepers that answer without a leader
+// statusWithout has each keeper's own status when there is no cluster view. Keepers that answer without a leader
 // are unhealthy, not unreachable.
-func (a *app) statusWithout(members []member, problem error) error {
+func statusWithout(members []member, problem error) *statusAnswer {
 	kind, reachable := finding.StatusUnknown, 0
 	for _, m := range members {
 		if m.Reachable {
@@ -125,82 +137,10 @@ func (a *app) statusWithout(members []member, problem error) error {
 		asked = append(asked, m)
 	}
 	own := troubles(asked)
-	s := statusAnswer{
-		Keepers: members, Trouble: append([]string{problem.Error()}, finding.Lines(own)...),
+	return &statusAnswer{
+		Keepers: members, problem: problem, Trouble: append([]string{problem.Error()}, finding.Lines(own)...),
 		Findings: append([]api.Finding{kind.About(finding.Cluster, "%s", problem)}, own...),
 	}
-	return a.answer(view{JSON: s, Err: problem, Text: func(t *text) {
-		memberTable(t, members)
-		findingsText(t, s.Findings, true)
-	}})
-}
-
-// statusText shows the cluster, findings first.
-func statusText(t *text, s *statusAnswer, all bool) {
-	reachable, voters := 0, 0
-	for _, m := range s.Keepers {
-		if m.Known && m.Reachable {
-			reachable++
-		}
-		if m.Known && m.Voter {
-			voters++
-		}
-	}
-	t.Fields("cluster", fmt.Sprintf("%s (epoch %d)", s.ClusterID, s.Epoch),
-		"leader", fmt.Sprintf("%s (%s)", cmp.Or(s.Leader.Name, "-"), s.Leader.Address),
-		"keepers", fmt.Sprintf("%d of %d reachable, %s", reachable, len(s.Members), count(voters, "voter", "voters")),
-		"level", levelText(s.ClusterViewAnswer))
-	if s.Brake != nil {
-		t.Marked(bad, "THE BRAKE IS ON  %s", holdText(s.Brake))
-	}
-	if s.Healthy {
-		t.Marked(good, "healthy  nothing needs a look")
-	}
-	findingsText(t, s.Findings, all)
-	servers := all || len(s.Groups) <= manyGroups
-	t.Title("KEEPERS")
-	memberTable(t, s.Keepers)
-	if len(s.Groups) > 0 {
-		t.Title("HOST GROUPS")
-		groupTable(t, s.Groups)
-	}
-	if !servers {
-		t.Line("--group NAME and --all show the servers and agents.")
-	} else if len(s.Groups) > 0 {
-		t.Title("DATASOURCES")
-		datasourceTable(t, s.Groups)
-		differenceTable(t, s.Groups)
-	}
-	if len(s.Proxies) > 0 {
-		t.Title("PROXIES")
-		proxyTable(t, s.Proxies)
-	}
-	if len(s.Nodes) > 0 {
-		t.Title("NODES")
-		nodeTable(t, s.Nodes, false)
-	}
-	if servers && len(s.Agents) > 0 {
-		t.Title("AGENTS")
-		agentTable(t, s.Agents)
-	}
-}
-
-// levelText names the keepers that hold the feature level back, if any.
-func levelText(c *api.ClusterViewAnswer) string {
-	var newest uint32
-	for _, m := range c.Members {
-		newest = max(newest, m.FeatureLevel)
-	}
-	var older []string
-	for _, m := range c.Members {
-		if m.FeatureLevel < newest {
-			older = append(older, fmt.Sprintf("%s (%s)", cmp.Or(m.Name, m.Address), cmp.Or(m.Version, "-")))
-		}
-	}
-	if len(older) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%d in use; %d needs an upgrade of %s", c.FeatureLevel, newest, strings.Join(older, ", "))
 }
 
 // count is a number with its noun.

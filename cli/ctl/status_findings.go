@@ -21,6 +21,17 @@ func findingsOf(cluster *api.ClusterViewAnswer) []api.Finding {
 	return list
 }
 
+// fleetFindings returns the keepers' findings and what zeroctl saw of the keepers itself, the most severe first.
+func fleetFindings(cluster *api.ClusterViewAnswer, members []member) []api.Finding {
+	own := troubles(members)
+	theirs := slices.DeleteFunc(append([]api.Finding{}, findingsOf(cluster)...), func(f api.Finding) bool { // both may miss one keeper
+		return slices.ContainsFunc(own, func(o api.Finding) bool { return o.Kind == f.Kind && o.Subject == f.Subject })
+	})
+	list := append(theirs, own...)
+	finding.Sort(list)
+	return list
+}
+
 // findingsText prints the findings that need a look, then the notes.
 func findingsText(t *text, list []api.Finding, all bool) {
 	var urgent, notes []api.Finding
@@ -57,7 +68,7 @@ func findingsPart(t *text, title string, mark cell, list []api.Finding, all bool
 		}
 		t.Marked(weak, "%s %s (%s)", first.Severity, first.Kind, first.Anchor)
 		for i, f := range shown {
-			t.Marked(mark.style, "%s %s", mark.text, f.Text)
+			t.Marked(mark.style, "%s %s", mark.text, plainWords(f.Text))
 			if len(f.Commands) > 0 || i == len(shown)-1 || shown[i+1].Remedy != f.Remedy || len(shown[i+1].Commands) > 0 {
 				remedyText(t, f)
 			}

@@ -1,10 +1,13 @@
 package ctl
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -74,8 +77,60 @@ func TestStatusOfManyGroups(t *testing.T) {
 	if out := r.wantStatus(t, ExitUnhealthy, []string{"g10 is silent\n  Start", "189 more"}); strings.Count(out, "\n") > 230 {
 		t.Errorf("%d lines", strings.Count(out, "\n"))
 	}
-	r.wantStatus(t, ExitUnhealthy, []string{"g199 is silent", "DATASOURCES\n"}, "--all")
-	r.wantStatus(t, ExitUnhealthy, []string{"g150 is silent", "DATASOURCES\n"}, "--group", "g150")
+	r.wantStatus(t, ExitUnhealthy, []string{"g199 is silent", "SERVERS\n"}, "--all")
+	r.wantStatus(t, ExitUnhealthy, []string{"g150 is silent", "SERVERS\n"}, "--group", "g150")
 	r.wantStatus(t, 0, []string{"healthy"}, "--group", "g0")
 	r.wantStatus(t, exitOf(&api.Error{Code: api.KeyMissing}), nil, "--group", "nowhere")
+}
+
+func TestStatusLeadsWithTheVerdict(t *testing.T) {
+	for verdict, r := range map[string]run{
+		"healthy  ":                                  finds(1),
+		"WARNING  1 thing needs a look\n":            finds(1, finding.KeeperProblem.About("g0", "hm")),
+		"CRITICAL  1 thing needs a look, 1 critical": finds(1, finding.Stranger.About("g0", "hm")),
+		"UNKNOWN  ":                                  {fake: &fake{down: ErrUnreachable}},
+	} {
+		if got := r.do("status", "g0", "--keepers", "10.0.0.1:7001"); !strings.HasPrefix(got.out, verdict) {
+			t.Errorf("want %q first:\n%s", verdict, got.out)
+		}
+	}
+}
+
+func TestStatusListsEachServerOnce(t *testing.T) {
+	f := healthy()
+	dead, spare := agentTwo, api.Agent{ID: "spare", Address: "10.0.1.9:3306", Status: api.StatusUp}
+	dead.Status = api.StatusUp
+	f.handlers[api.ClusterView] = say(api.ClusterViewAnswer{Members: members, Groups: []api.Group{orders}, Agents: []api.Agent{agentOne, dead, spare}})
+	out := run{fake: f}.wantStatus(t, 0, []string{"a2     10.0.1.2:3306  replica  dead"})
+	for _, address := range []string{"10.0.1.1:3306", "10.0.1.2:3306", "10.0.1.3:3306", spare.Address} {
+		if strings.Count(out, address) != 1 {
+			t.Errorf("%s is not listed once:\n%s", address, out)
+		}
+	}
+}
+
+// TestStatusWatch plays five seconds: healthy twice, no leader twice, and healthy again.
+func TestStatusWatch(t *testing.T) {
+	for _, test := range []struct {
+		format, frame string
+		tty           bool
+		want          int
+	}{{formatTable, " UTC\n", false, 3}, {formatJSON, "\n", false, 3}, {formatTable, clearScreen, true, 5}} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 4*watchEvery+watchEvery/2)
+			defer cancel()
+			f, began := healthy(), time.Now()
+			well := f.handlers[api.ClusterView]
+			f.handlers[api.ClusterView] = func(body []byte) (any, error) {
+				if second := time.Since(began) / watchEvery; second == 2 || second == 3 {
+					return nil, api.ErrNoLeader
+				}
+				return well(body)
+			}
+			got := run{fake: f, ctx: ctx, tty: test.tty, env: threeKeepers}.do("status", "orders", "--watch", "-o", test.format)
+			if got.code != ExitOK || strings.Count(got.out, test.frame) != test.want || !strings.Contains(got.out, "no-leader") || got.err != "" {
+				t.Errorf("%+v: %+v", test, got)
+			}
+		})
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -18,22 +19,62 @@ const pollEvery = 100 * time.Millisecond
 // noteColumn is where the notes of the steps begin.
 const noteColumn = len("15:04:05.000" + gap + "rolling-back")
 
+// startFlags are the flags of "switch start", "switchover" and "failover".
 type startFlags struct {
 	group, reason string
-	to, from      int
+	to, from      string
 	noWait        bool
 	failover      bool
-	dryRun        bool
+	dryRun, all   bool
 	policy        string
 	accept        bool
 	closeLocks    bool
 	wait          time.Duration
+	choose        bool // --to and --reason are optional
+}
+
+// planned declares the flags of a planned switch.
+func (f *startFlags) planned(flags *pflag.FlagSet) {
+	flags.BoolVar(&f.accept, "accept-differences", false, "switch even if the new primary differs for clients")
+	flags.BoolVar(&f.closeLocks, "close-lock-holders", false, "close the sessions whose GET_LOCK outlasts the drain, instead of rolling back")
+}
+
+// unplanned declares the flags of a failover.
+func (f *startFlags) unplanned(flags *pflag.FlagSet) {
+	flags.StringVar(&f.policy, "policy", "", "override the group's policy for this failover: lossless or available")
+}
+
+// startCommand completes a command that starts a switch. own declares the flags that not all such commands have.
+func (a *app) startCommand(f *startFlags, own func(*pflag.FlagSet), cmd *cobra.Command) *cobra.Command {
+	flags := cmd.Flags()
+	flags.StringVar(&f.group, "group", "", "host group, instead of the argument")
+	flags.StringVar(&f.to, "to", "", "`server` that becomes the primary: its name, address or index")
+	flags.StringVar(&f.from, "from", "", "refuse unless this `server` is the primary now")
+	flags.StringVar(&f.reason, "reason", "", "reason to record")
+	flags.BoolVar(&f.noWait, "no-wait", false, "return as soon as the keepers accept the switch")
+	flags.DurationVar(&f.wait, "wait", 5*time.Minute, "how long to watch; the switch continues afterwards")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "check every rule and start nothing")
+	flags.BoolVar(&f.all, "all", false, "with --dry-run: also show the rules that passed")
+	own(flags)
+	a.groupArgument(cmd)
+	a.complete(cmd, "group", a.groupNames)
+	a.completeServer(cmd, "to")
+	a.completeServer(cmd, "from")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return a.switchStart(cmd.Context(), *f, flags.Changed("from"), flags.Changed("to"))
+	}
+	return cmd
 }
 
 func (a *app) switchStartCommand() *cobra.Command {
-	f := startFlags{wait: 5 * time.Minute}
-	cmd := &cobra.Command{
-		Use: "start --group NAME [--to INDEX] --reason TEXT", Short: "Move the primary of a host group to another datasource", Args: cobra.NoArgs,
+	var f startFlags
+	own := func(flags *pflag.FlagSet) {
+		flags.BoolVar(&f.failover, "failover", false, "treat the primary as lost")
+		f.planned(flags)
+		f.unplanned(flags)
+	}
+	return a.startCommand(&f, own, &cobra.Command{
+		Use: "start GROUP [--to SERVER] --reason TEXT", Short: "Move the primary of a host group to another datasource",
 		Long: `Starts a planned switch and shows each step until the switch is done (exit code 0) or
 rolled back (1, with the reason). Proxies hold writes meanwhile: clients see a pause,
 not an error.
@@ -51,51 +92,26 @@ A planned switch waits for the holders of GET_LOCK as for transactions. A holder
 outlasts drain_timeout rolls the switch back, unless --close-lock-holders closes its
 session. Another session can then take the lock while the first one's job still runs.
 
---dry-run starts nothing and shows every rule with its input and verdict. Exit code 0
+--dry-run starts nothing and shows the rules that fail; --all adds the others. Exit code 0
 means that the switch would proceed to hold writes; 4 means that it would be refused.
 
 Ctrl-C only stops watching. "zeroctl switch abort" stops the switch.`,
-		Example: `  zeroctl switch start --group orders --to 1 --reason "kernel update of db1"
+		Example: `  zeroctl switch start orders --to db2 --reason "kernel update of db1"
   zeroctl switch start --group orders --from 0 --to 1 --reason "drill" -o json
-  zeroctl switch start --group orders --failover --reason "db1 burns"
-  zeroctl switch start --group orders --to 1 --dry-run`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.switchStart(cmd.Context(), f, cmd.Flags().Changed("from"), cmd.Flags().Changed("to"))
-		},
-	}
-	flags := cmd.Flags()
-	flags.StringVar(&f.group, "group", "", "host group")
-	flags.IntVar(&f.to, "to", 0, "index of the datasource that becomes the primary")
-	flags.IntVar(&f.from, "from", 0, "refuse unless this index is the primary now")
-	flags.StringVar(&f.reason, "reason", "", "reason to record")
-	flags.BoolVar(&f.noWait, "no-wait", false, "return as soon as the keepers accept the switch")
-	flags.DurationVar(&f.wait, "wait", f.wait, "how long to watch; the switch continues afterwards")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "check every rule and start nothing")
-	flags.BoolVar(&f.failover, "failover", false, "treat the primary as lost")
-	flags.BoolVar(&f.accept, "accept-differences", false, "switch even if the new primary differs for clients")
-	flags.BoolVar(&f.closeLocks, "close-lock-holders", false, "close the sessions whose GET_LOCK outlasts the drain, instead of rolling back")
-	flags.StringVar(&f.policy, "policy", "", "override the group's policy for this failover: lossless or available")
-	require(cmd, "group")
-	a.complete(cmd, "group", a.groupNames)
-	return cmd
+  zeroctl switch start orders --failover --reason "db1 burns"
+  zeroctl switch start orders --to db2 --dry-run`,
+	})
 }
 
-func (a *app) switchStart(ctx context.Context, f startFlags, fromGiven, toGiven bool) error {
-	request := api.SwitchStartRequest{HostGroup: f.group, ToIndex: f.to, Reason: f.reason, Policy: f.policy, AcceptDifferences: f.accept}
-	request.CloseLockHolders = f.closeLocks
-	if f.failover {
-		request.Kind = api.KindFailover
-	}
-	if fromGiven {
-		request.FromIndex = &f.from
-	}
+// check refuses flags that do not fit together.
+func (f *startFlags) check(toGiven bool) error {
 	switch {
 	case f.group == "":
-		return usage("--group is empty")
-	case f.reason == "" && !f.dryRun:
+		return usage("GROUP is missing: `zeroctl group list` shows the host groups")
+	case f.reason == "" && !f.dryRun && !f.choose:
 		return usage("--reason is empty: say why, it is kept")
-	case !toGiven && !f.failover:
-		return usage("--to is missing: the index of the new primary; only with --failover may the keepers choose")
+	case !toGiven && !f.failover && !f.choose:
+		return usage("--to is missing: name the new primary, or let `zeroctl switchover %s` choose", f.group)
 	case f.accept && f.failover:
 		return usage("--accept-differences is for planned switches: no failover is refused for differences")
 	case f.closeLocks && f.failover:
@@ -104,17 +120,54 @@ func (a *app) switchStart(ctx context.Context, f startFlags, fromGiven, toGiven 
 		return usage("--policy is for --failover")
 	case f.policy != "" && f.policy != api.PolicyLossless && f.policy != api.PolicyAvailable:
 		return usage("--policy %q: want %s or %s", f.policy, api.PolicyLossless, api.PolicyAvailable)
-	case f.to < 0 || f.from < 0:
-		return usage("--to and --from are indexes: 0, 1, …")
+	case f.all && !f.dryRun:
+		return usage("--all is for --dry-run")
 	case f.wait <= 0:
 		return usage("--wait must be above 0; --no-wait does not wait")
 	}
-	if !toGiven {
-		request.ToIndex = api.AnyIndex
+	return nil
+}
+
+// switchRequest turns the flags into a request, with indexes for the servers.
+func (a *app) switchRequest(ctx context.Context, f startFlags, fromGiven, toGiven bool) (request api.SwitchStartRequest, err error) {
+	request = api.SwitchStartRequest{
+		HostGroup: f.group, ToIndex: api.AnyIndex, Reason: cmp.Or(f.reason, noReason), Policy: f.policy, AcceptDifferences: f.accept, CloseLockHolders: f.closeLocks,
+	}
+	if f.failover {
+		request.Kind = api.KindFailover
 	}
 	if f.dryRun {
 		request.Reason = cmp.Or(f.reason, "dry run")
-		return a.switchDryRun(ctx, request)
+	}
+	if fromGiven {
+		request.FromIndex = new(int)
+		*request.FromIndex, err = a.serverIndex(ctx, f.group, "from", f.from)
+	}
+	if toGiven && err == nil {
+		request.ToIndex, err = a.serverIndex(ctx, f.group, "to", f.to)
+	}
+	return request, err
+}
+
+func (a *app) switchStart(ctx context.Context, f startFlags, fromGiven, toGiven bool) error {
+	if err := f.check(toGiven); err != nil {
+		return err
+	}
+	request, err := a.switchRequest(ctx, f, fromGiven, toGiven)
+	if err != nil {
+		return err
+	}
+	var found *api.SwitchDryRunAnswer
+	if !toGiven && !f.failover {
+		found, err = a.chooseSuccessor(ctx, &request)
+	} else if f.dryRun {
+		found, err = a.dryRun(ctx, request)
+	}
+	if err != nil {
+		return err
+	}
+	if found != nil && (f.dryRun || !found.Would) {
+		return a.showDryRun(found, f.all)
 	}
 	var started api.SwitchStarted
 	if err := a.write(ctx, 0, api.SwitchStart, request, &started); err != nil {
@@ -174,7 +227,7 @@ func (a *app) watchSwitch(ctx context.Context, id string, wait time.Duration) (*
 			return nil, fmt.Errorf("switch %s was accepted, but cannot be watched: %w", id, err)
 		case !silent:
 			silent = true
-			fmt.Fprintf(a.streams.Err, "no keeper answers (%s); asking on\n", printable(err.Error(), false))
+			fmt.Fprintf(a.streams.Err, "no keeper answers (%s); asking on\n", printable(plainWords(err.Error()), false))
 		}
 		select {
 		case <-ctx.Done():

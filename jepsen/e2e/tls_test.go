@@ -95,7 +95,7 @@ func (s *scene) unsupportedPrimary(t *testing.T, ctx context.Context) {
 	if said := s.complains(t, ctx, "it is mysql 8.4.2, and its host group has the flavor mariadb"); strings.Contains(said, "dead") {
 		t.Errorf("status calls it dead:\n%s", said)
 	}
-	refused := run(t, ctx, s.Fleet, "zeroctl", "--keepers", s.Fleet.KeeperAddrs(), "switch", "start", "--group", stage.Group, "--failover", "--dry-run")
+	refused := run(t, ctx, s.Fleet, "zeroctl", "--keepers", s.Fleet.KeeperAddrs(), "switch", "start", "--group", stage.Group, "--failover", "--dry-run", "--all")
 	has(t, "a failover", refused.Stdout+refused.Stderr, "is an unsupported server")
 	s.readOnly(t, ctx, i, "0")
 }

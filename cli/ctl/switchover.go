@@ -1,0 +1,116 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// noReason is recorded for a switchover or failover without --reason.
+const noReason = "no reason was given"
+
+// switchoverCommand is "zeroctl switchover".
+func (a *app) switchoverCommand() *cobra.Command {
+	f := startFlags{choose: true}
+	return a.startCommand(&f, f.planned, &cobra.Command{
+		Use: "switchover GROUP [--to SERVER] [--reason TEXT]", Short: "Move a running primary to the best replica, or to a named one",
+		Long: `Starts a planned switch and shows each step. Proxies hold writes meanwhile: clients see a
+pause, not an error. The exit code is 0 if it is done, 1 if it was rolled back, and 4 if
+it was refused.
+
+Without --to, zeroctl takes the first replica that passes a dry run. It tries those in
+prefer first, then those in the primary's zone, then those with the least lag. It skips
+observers, replicas in never, and replicas that are out of zero's hands.
+
+Ctrl-C only stops watching. "zeroctl switch abort" stops the switch.`,
+		Example: `  zeroctl switchover orders --dry-run
+  zeroctl switchover orders --reason "kernel update of db1"
+  zeroctl switchover orders --from db1 --to db2 --reason drill`,
+	})
+}
+
+// failoverCommand is "zeroctl failover".
+func (a *app) failoverCommand() *cobra.Command {
+	f := startFlags{choose: true, failover: true}
+	return a.startCommand(&f, f.unplanned, &cobra.Command{
+		Use: "failover GROUP [--to SERVER] [--reason TEXT]", Short: "Replace a lost primary",
+		Long: `The keepers treat the primary as lost and do not depend on it. They promote the replica
+that received the most, unless --to names another. For a primary that still works, use
+"zeroctl switchover".
+
+The lossless policy refuses a failover that might lose acknowledged writes. --policy
+available promotes the best replica and records the possible loss.`,
+		Example: `  zeroctl failover orders --dry-run
+  zeroctl failover orders --from db1 --reason "db1 burns"`,
+	})
+}
+
+// chooseSuccessor aims a planned switch at the best replica whose dry run passes, and returns that dry run. If none
+// passes, it returns the best replica's.
+func (a *app) chooseSuccessor(ctx context.Context, request *api.SwitchStartRequest) (*api.SwitchDryRunAnswer, error) {
+	groups, err := a.groups(ctx, request.HostGroup)
+	if err != nil {
+		return nil, err
+	}
+	if len(groups) == 0 {
+		return nil, noSuchGroup(request.HostGroup)
+	}
+	g := groups[0]
+	if g.Detail == nil {
+		return nil, usage("the keepers do not tell the settings of %s, so zeroctl cannot choose: give --to", g.Name)
+	}
+	if request.FromIndex == nil { // the choice holds only for this primary
+		request.FromIndex = &g.Writable
+	}
+	candidates := bestFirst(g)
+	if len(candidates) == 0 {
+		return nil, api.Errorf(api.NoCandidate, "host group %s has no replica that zeroctl may choose; --to can name one that is in never", g.Name)
+	}
+	var refused []*api.SwitchDryRunAnswer
+	for _, m := range candidates {
+		request.ToIndex = m.Index
+		found, err := a.dryRun(ctx, *request)
+		if err != nil {
+			return nil, err
+		}
+		if found.Would {
+			a.passedOver(refused, "")
+			return found, nil
+		}
+		refused = append(refused, found)
+	}
+	a.passedOver(refused[1:], refused[0].Error)
+	return refused[0], nil
+}
+
+// passedOver says on stderr why replicas were not chosen. It leaves out a reason that the caller reports itself.
+func (a *app) passedOver(refused []*api.SwitchDryRunAnswer, reported string) {
+	for _, r := range refused {
+		if r.Error != reported {
+			fmt.Fprintln(a.streams.Err, printable("passed over "+r.To+": "+strings.TrimSpace(r.Error), false))
+		}
+	}
+}
+
+// bestFirst orders the replicas that may become the primary: by prefer, the primary's zone, lag and index.
+func bestFirst(g api.Group) []api.GroupMember {
+	list := slices.DeleteFunc(successors(g, api.RestartPlanAnswer{}), func(m api.GroupMember) bool { return m.HandsOff != nil })
+	agentOf := agentsByAddress(g.Detail.Agents)
+	rank := func(m api.GroupMember) []uint64 {
+		far := uint64(0)
+		if agentOf[m.Address].Zone != agentOf[g.Primary].Zone {
+			far = 1
+		}
+		// An absent address has the position -1, which comes last.
+		return []uint64{uint64(slices.Index(g.Detail.Settings.Prefer, m.Address)), far, uint64(*cmp.Or(m.LagMS, new(int64(math.MaxInt64))))}
+	}
+	slices.SortStableFunc(list, func(a, b api.GroupMember) int { return slices.Compare(rank(a), rank(b)) })
+	return list
+}
