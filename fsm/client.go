@@ -149,10 +149,8 @@ func (c *DeleteClient) apply(t *txn) ([]byte, *Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
-	for _, transfer := range all[Transfer](t.Txn, tableTransfers, nil) {
-		if transfer.Involves(client.ID) {
-			t.drop(tableTransfers, transfer)
-		}
+	for _, transfer := range t.transfersOf(client.ID) {
+		t.drop(tableTransfers, transfer)
 	}
 	t.dropClient(client)
 	return nil, nil

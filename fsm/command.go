@@ -62,6 +62,7 @@ const (
 	typeKickClient         Type = 132
 	typeAddTransfer        Type = 140
 	typeDeleteTransfer     Type = 141
+	typeCheckAuthCode      Type = 145
 
 	typeStartTask    Type = 150
 	typeRecordTask   Type = 151
@@ -148,6 +149,7 @@ func init() {
 		(*ConfirmKey)(nil), (*RotateKeys)(nil), (*AddAuthority)(nil), (*RetireAuthorities)(nil),
 	)
 	enter(12, (*SetShutdown)(nil))
+	enter(14, (*CheckAuthCode)(nil))
 }
 
 // enter puts commands of one level into the table.

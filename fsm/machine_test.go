@@ -93,6 +93,7 @@ var chapters = []struct {
 	{"testdata/level11-rotation.golden", rotation},
 	{"testdata/level12-mysql.golden", mysqlGroups},
 	{"testdata/level13-routing.golden", routingKeys},
+	{"testdata/level14-users.golden", users},
 }
 
 // story is a run through every command.

@@ -48,7 +48,7 @@ func ReadSnapshot(r io.Reader) (*State, error) {
 			t.sections.put(s)
 			return nil
 		}
-		return t.Insert(table.name, row)
+		return t.insert(table.name, row)
 	})
 	if err != nil {
 		return nil, err

@@ -98,6 +98,8 @@ const (
 	byInterface  = "interface"
 	byProxy      = "proxy"
 	byDatasource = "datasource"
+	byListener   = "listener"
+	byTarget     = "target"
 )
 
 // secondary lists further unique keys of tables. Snapshots do not hold them.
@@ -105,6 +107,8 @@ var secondary = []struct {
 	table, index string
 	key          func(row any) []byte
 }{
+	{tableTransfers, byListener, func(r any) []byte { t := r.(*Transfer); return key(t.ListenClient, t.Claim, t.ID) }},
+	{tableTransfers, byTarget, func(r any) []byte { return key(r.(*Transfer).TargetClient, r.(*Transfer).ID) }},
 	{tableEvents, byNumber, func(r any) []byte { return number(r.(*Event).Number) }},
 	{tableMonitorHosts, byNumber, func(r any) []byte { return number(r.(*MonitorHost).ID) }},
 	{tableMonitorHosts, byInterface, func(r any) []byte { return number(r.(*MonitorHost).InterfaceID) }},
@@ -173,8 +177,9 @@ func (x indexer) PrefixFromArgs(args ...any) ([]byte, error) { return x.FromArgs
 
 // database holds all tables. Sections have their own tree, because they are many and change often.
 type database struct {
-	db       *memdb.MemDB
-	sections sectionTree
+	db        *memdb.MemDB
+	sections  sectionTree
+	transfers int // rows of that table, which memdb cannot count without a scan
 }
 
 // snapshot returns a view that later writes do not change.

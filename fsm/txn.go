@@ -10,14 +10,15 @@ import (
 // type. err keeps the failure, which halts the node.
 type txn struct {
 	*memdb.Txn
-	sections sectionTree
-	base     database // as it was before the entry
-	header   Header
-	index    uint64
-	term     uint64 // of the entry
-	shared   bool   // the entry has several commands
-	wrote    bool   // the command wrote or deleted a row
-	err      error
+	sections  sectionTree
+	transfers int
+	base      database // as it was before the entry
+	header    Header
+	index     uint64
+	term      uint64 // of the entry
+	shared    bool   // the entry has several commands
+	wrote     bool   // the command wrote or deleted a row
+	err       error
 
 	changes []Change   // of the entry
 	spare   PutSection // reused by decode, to save an allocation
@@ -35,28 +36,39 @@ func (t *txn) restart() {
 	if t.Txn != nil {
 		t.Abort()
 	}
-	t.Txn, t.sections = t.base.db.Txn(true), t.base.sections.at(t.index)
+	t.Txn, t.sections, t.transfers = t.base.db.Txn(true), t.base.sections.at(t.index), t.base.transfers
 }
 
 // commit ends the transaction and returns the new database.
 func (t *txn) commit() database {
 	t.Commit()
-	return database{db: t.base.db, sections: t.sections}
+	return database{db: t.base.db, sections: t.sections, transfers: t.transfers}
 }
 
 // put writes a row.
 func (t *txn) put(table string, row any) {
 	t.wrote = true
 	t.note(table, row, false)
-	if err := t.Insert(table, row); err != nil && t.err == nil {
+	if err := t.insert(table, row); err != nil && t.err == nil {
 		t.err = fmt.Errorf("write %s: %w", table, err)
 	}
+}
+
+// insert stores a row, and keeps the number of transfers.
+func (t *txn) insert(table string, row any) error {
+	if transfer, ok := row.(*Transfer); ok && first[Transfer](t.Txn, table, key(transfer.ID)) == nil {
+		t.transfers++
+	}
+	return t.Insert(table, row)
 }
 
 // drop removes a row.
 func (t *txn) drop(table string, row any) {
 	t.wrote = true
 	t.note(table, row, true)
+	if table == tableTransfers {
+		t.transfers--
+	}
 	if err := t.Delete(table, row); err != nil && t.err == nil {
 		t.err = fmt.Errorf("delete from %s: %w", table, err)
 	}

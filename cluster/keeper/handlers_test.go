@@ -113,6 +113,7 @@ var doors = map[string]door{
 	api.TunnelRegister:      {roles: nodes, body: `{"clientId":"x","tunnelId":"x","tokenDigest":` + digest + `,"authCodeDigest":` + digest + `}`},
 	api.TunnelLogin:         {roles: nodes, body: `{"clientId":"x","connectionId":"x","node":{},"tokenDigest":` + digest + `}`},
 	api.TunnelLogout:        {roles: nodes, body: `{"clientId":"x","connectionId":"x"}`},
+	api.TunnelConnect:       {roles: nodes, body: `{"nodeId":"x","tunnelId":"x","proof":"eA=="}`},
 	api.TunnelTokenSet:      {roles: nodes, body: `{"clientId":"x","connectionId":"x","tokenDigest":` + digest + `}`},
 	api.ServiceList:         {roles: operator, body: `{"limit":1}`, optional: []string{"limit"}},
 	api.ServicePut:          {roles: operator, body: `{"name":"x","hosts":[{"field":"f","host":"h","service":"1"}]}`},

@@ -64,15 +64,17 @@ type replica struct {
 	subscribers []*func(Update)
 	loaded      chan struct{}
 
-	mu        sync.RWMutex
-	position  api.DirectoryPosition
-	moved     chan struct{} // closed by the next update
-	services  table[api.Service]
-	nodes     table[api.Node]
-	clients   table[api.TunnelClient]
-	transfers table[api.Transfer]
-	byClient  map[string]table[api.Transfer]
-	byHost    map[hostKey]*api.Transfer
+	mu         sync.RWMutex
+	position   api.DirectoryPosition
+	moved      chan struct{} // closed by the next update
+	services   table[api.Service]
+	nodes      table[api.Node]
+	clients    table[api.TunnelClient]
+	transfers  table[api.Transfer]
+	byClient   map[string]table[api.Transfer]
+	byListener map[string]table[api.Transfer] // without those of the nodes
+	sources    map[string]map[Source]int      // of each target
+	byHost     map[hostKey]*api.Transfer
 }
 
 func newReplica() replica {
@@ -81,6 +83,7 @@ func newReplica() replica {
 		loaded: first, moved: first,
 		services: table[api.Service]{}, nodes: table[api.Node]{}, clients: table[api.TunnelClient]{}, transfers: table[api.Transfer]{},
 		byClient: map[string]table[api.Transfer]{}, byHost: map[hostKey]*api.Transfer{},
+		byListener: map[string]table[api.Transfer]{}, sources: map[string]map[Source]int{},
 	}
 }
 
@@ -120,6 +123,7 @@ func (r *replica) list(t *api.Transfer) {
 	if t.ListenClientID == "" {
 		r.byHost[hostKey{t.Kind, t.ListenAddr}] = t
 	}
+	r.count(t)
 	for _, client := range clientsOf(t) {
 		if r.byClient[client] == nil {
 			r.byClient[client] = table[api.Transfer]{}
@@ -133,6 +137,7 @@ func (r *replica) unlist(t *api.Transfer) {
 		return
 	}
 	delete(r.byHost, hostKey{t.Kind, t.ListenAddr})
+	r.discount(t)
 	for _, client := range clientsOf(t) {
 		if delete(r.byClient[client], t.ID); len(r.byClient[client]) == 0 {
 			delete(r.byClient, client)

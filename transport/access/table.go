@@ -49,7 +49,7 @@ var requests = []row{
 	}},
 	{
 		topic: "Services and tunnels", roles: node, reads: names{api.DirectoryFetch},
-		reports: names{api.TunnelNodeOnline, api.TunnelNodeHeartbeat, api.TunnelNodeOffline, api.TunnelLogin, api.TunnelLogout},
+		reports: names{api.TunnelNodeOnline, api.TunnelNodeHeartbeat, api.TunnelNodeOffline, api.TunnelLogin, api.TunnelLogout, api.TunnelConnect},
 		changes: names{api.TunnelRegister, api.TunnelTokenSet},
 	},
 

@@ -32,6 +32,7 @@ func (f *Feature) Handlers() wire.Handlers {
 		api.TunnelRegister:      rpc.Handle(f.register, []string{"clientId", "tunnelId", "tokenDigest", "authCodeDigest"}),
 		api.TunnelLogin:         rpc.Handle(f.login, []string{"clientId", "connectionId", "node", "tokenDigest"}),
 		api.TunnelLogout:        rpc.Handle(f.logout, []string{"clientId", "connectionId"}),
+		api.TunnelConnect:       rpc.Handle(f.connect, []string{"nodeId", "tunnelId", "proof"}),
 		api.TunnelTokenSet:      rpc.Handle(f.tokenSet, []string{"clientId", "connectionId", "tokenDigest"}),
 
 		api.ServiceList:        rpc.Handle(f.serviceList, nil),
