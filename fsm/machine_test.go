@@ -94,6 +94,7 @@ var chapters = []struct {
 	{"testdata/level12-mysql.golden", mysqlGroups},
 	{"testdata/level13-routing.golden", routingKeys},
 	{"testdata/level14-users.golden", users},
+	{"testdata/level14-visitors.golden", visitorRules},
 }
 
 // story is a run through every command.

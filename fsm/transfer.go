@@ -30,6 +30,9 @@ type Transfer struct {
 	Created      int64
 	Index        uint64
 	By           string
+
+	AllowFrom     string `level:"14"` // the visitors' networks, with commas between them; empty: all
+	ProxyProtocol int    `level:"14"` // version of the header for the target; 0: none
 }
 
 // Involves reports whether a client is the listener or the target.
@@ -58,6 +61,9 @@ type AddTransfer struct {
 	AuthCode   []byte // digest
 	Plain      bool
 	By         string
+
+	AllowFrom     string `level:"14"`
+	ProxyProtocol int    `level:"14"`
 }
 
 func (*AddTransfer) commandType() Type { return typeAddTransfer }
@@ -73,6 +79,7 @@ func (c *AddTransfer) apply(t *txn) ([]byte, *Refusal) {
 	row := &Transfer{
 		ID: cmp.Or(c.ID, fmt.Sprint(c.Kind, "-", t.index)), Kind: c.Kind, ListenAddr: c.ListenAddr, Claim: c.Claim,
 		TargetClient: target.ID, TargetTunnel: target.TunnelID, TargetAddr: c.TargetAddr, Plain: c.Plain, Created: t.header.Time, Index: t.index, By: c.By,
+		AllowFrom: c.AllowFrom, ProxyProtocol: c.ProxyProtocol,
 	}
 	if c.Listener != "" {
 		listener, refusal := t.client(c.Listener)

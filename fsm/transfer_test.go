@@ -37,3 +37,20 @@ func TestTransfersEndWithEitherClient(t *testing.T) {
 		}
 	}
 }
+
+// visitorRules is a chapter of level 14.
+func visitorRules(r *rig) {
+	r.do(0, newClient("site"))
+	r.do(0, &AddTransfer{
+		ID: "guarded", Kind: "tls", ListenAddr: "*.home.test", Claim: "tls *.home.test", Target: "site", TargetAddr: "web:443",
+		AuthCode: digestOf("code"), AllowFrom: "10.0.0.0/8,fd00::/8", ProxyProtocol: 2,
+	})
+}
+
+func TestRulesForVisitorsNeedLevel14(t *testing.T) {
+	for add, want := range map[*AddTransfer]uint32{{}: 5, {AllowFrom: "10.0.0.0/8"}: 14, {ProxyProtocol: 1}: 14} {
+		if level, _ := Needs(Header{}, add); level != want {
+			t.Errorf("%+v needs level %d, want %d", add, level, want)
+		}
+	}
+}

@@ -1,6 +1,10 @@
 package directory
 
-import "github.com/zerokeeper/zero/transport/api"
+import (
+	"strings"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
 
 // Service returns a service, or nil.
 func (r *replica) Service(name string) *api.Service {
@@ -64,8 +68,21 @@ func (r *replica) TransfersOf(clientID string) []*api.Transfer {
 }
 
 // TransferByHost returns the http or tls transfer of a host name without a port, or nil.
+// The exact name wins, and then the longest wildcard. A wildcard stands for one or more labels.
 func (r *replica) TransferByHost(kind, host string) *api.Transfer {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return r.byHost[hostKey{kind, api.CanonicalHost(host)}]
+	host = api.CanonicalHost(host)
+	t := r.byHost[hostKey{kind, host}]
+	for t == nil && len(host) <= maxHostName {
+		label, parent, found := strings.Cut(host, ".")
+		if !found || label == "" {
+			break
+		}
+		t, host = r.byHost[hostKey{kind, "*." + parent}], parent
+	}
+	return t
 }
+
+// maxHostName is the length of the longest name in DNS. It bounds the search for a wildcard.
+const maxHostName = 253

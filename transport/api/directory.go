@@ -20,6 +20,9 @@ type DirectoryPosition struct {
 type DirectoryRequest struct {
 	After DirectoryPosition `json:"after"`
 	Wait  bool              `json:"wait,omitempty"` // for a change, at most DirectoryWait
+	// VisitorRules promises that the node applies a transfer's AllowFrom and ProxyProtocol.
+	// Any other node is told that such a transfer does not exist.
+	VisitorRules bool `json:"visitorRules,omitempty"`
 }
 
 // DirectoryUpdate has each changed row as of its position, by name or id. A nil row was deleted.

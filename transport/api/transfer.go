@@ -28,11 +28,21 @@ type TransferSpec struct {
 	ID             string `json:"id"` // empty in TransferAdd: the keepers choose
 	Kind           string `json:"kind"`
 	ListenClientID string `json:"listenClientId,omitempty"` // empty for http and tls; TransferAdd also takes a TunnelId
-	ListenAddr     string `json:"listenAddr"`               // IP:port, or a host name for http and tls
+	ListenAddr     string `json:"listenAddr"`               // IP:port, or a host name for http and tls, which may begin with "*."
 	TargetTunnelID string `json:"targetTunnelId"`
 	TargetAddr     string `json:"targetAddr,omitempty"` // host:port as the target client dials it; empty for socks5
 	Plain          bool   `json:"plain,omitempty"`      // the streams travel without TLS
+
+	// Keepers below VisitorRulesLevel would drop these two fields, so ask for their level first.
+	AllowFrom     string `json:"allowFrom,omitempty"`     // the visitors' networks as CIDRs, with commas between them; empty: all
+	ProxyProtocol int    `json:"proxyProtocol,omitempty"` // version of the header for the target, 1 or 2; 0: no header
 }
+
+// VisitorRulesLevel is the feature level of AllowFrom and ProxyProtocol.
+const VisitorRulesLevel = 14
+
+// HasVisitorRules reports whether only a node that sets [DirectoryRequest.VisitorRules] may serve the transfer.
+func (t TransferSpec) HasVisitorRules() bool { return t.AllowFrom != "" || t.ProxyProtocol != 0 }
 
 // Transfer is a stored transfer. A transfer never changes, but its id is free again after its deletion.
 type Transfer struct {

@@ -24,7 +24,7 @@ func (h Hello) Encode() []byte {
 	return data
 }
 
-// Open is the header of a stream. A listener sets Transfer and Source, and Address for socks5. The nodes set the rest.
+// Open is the header of a stream. A listener sets Transfer, Source and Local, and Address for socks5. The nodes set the rest.
 type Open struct {
 	Epoch    uint64 // of the target's login
 	Created  uint64 // the transfer's log index, because a later transfer may reuse the id
@@ -32,7 +32,8 @@ type Open struct {
 	Transfer string
 	Network  string // tcp or udp
 	Address  string // host:port that the target dials
-	Source   string // the visitor's address, for logs
+	Source   string // the visitor's address
+	Local    string // the address that the visitor has dialled; an older listener sends none
 }
 
 // maxField limits each text of an Open, in bytes.
@@ -44,6 +45,9 @@ func (o Open) Encode() []byte {
 	data = append(binary.LittleEndian.AppendUint64(data, o.Created), o.Hops)
 	for _, field := range []string{o.Transfer, o.Network, o.Address, o.Source} {
 		data = wire.AppendBinary(data, field)
+	}
+	if o.Local != "" {
+		data = wire.AppendBinary(data, o.Local)
 	}
 	return data
 }
@@ -57,6 +61,9 @@ func DecodeOpen(data []byte) (Open, error) {
 	}
 	if err := r.Err(); err != nil {
 		return Open{}, fmt.Errorf("read the header of a stream: %w", err)
+	}
+	if local := r.BinaryMax(maxField); r.Err() == nil {
+		o.Local = string(local)
 	}
 	return o, nil
 }

@@ -11,6 +11,10 @@ func TestOpenLayout(t *testing.T) {
 	if got, err := DecodeOpen([]byte(data + "later")); err != nil || got != want {
 		t.Errorf("decoded %+v, %v", got, err)
 	}
+	want.Local = "c:3"
+	if got, err := DecodeOpen([]byte(data + "\x03\x00\x00\x00c:3later")); err != nil || got != want {
+		t.Errorf("decoded %+v, %v", got, err)
+	}
 	for n := range len(data) {
 		if _, err := DecodeOpen([]byte(data[:n])); err == nil {
 			t.Errorf("the first %d bytes were accepted", n)

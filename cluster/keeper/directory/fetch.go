@@ -40,7 +40,7 @@ func (f *Feature) fetch(ctx context.Context, c *rpc.Request[api.DirectoryRequest
 		}
 		u.Full = u.Full || u.Index < state.Index()
 	}
-	text, err := f.encode(ctx, u, state)
+	text, err := f.encode(ctx, c, u, state)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func (f *Feature) fetch(ctx context.Context, c *rpc.Request[api.DirectoryRequest
 
 // encode fills an update from a state. All nodes may need a large update at once, and must not take
 // every processor from the leases.
-func (f *Feature) encode(ctx context.Context, u *update, state *fsm.State) ([]byte, error) {
+func (f *Feature) encode(ctx context.Context, c *rpc.Request[api.DirectoryRequest], u *update, state *fsm.State) ([]byte, error) {
 	if u.Full || u.rows() >= largeUpdate {
 		select {
 		case f.encoding <- struct{}{}:
@@ -76,6 +76,9 @@ func (f *Feature) encode(ctx context.Context, u *update, state *fsm.State) ([]by
 	fill(u.Nodes, state.Node, viewNode)
 	fill(u.Clients, state.Client, clientWithDigests)
 	fill(u.Transfers, state.Transfer, viewTransfer)
+	if !c.Body.VisitorRules {
+		f.withhold(u, c.Caller.ID)
+	}
 	return json.Marshal(u)
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"math"
-	"net/netip"
 	"slices"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
@@ -13,10 +12,7 @@ import (
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
-const (
-	maxHosts    = 64 // of one service
-	maxNetworks = 64
-)
+const maxHosts = 64 // of one service
 
 func (f *Feature) serviceList(ctx context.Context, c *rpc.Request[api.ServiceListRequest]) (answer api.ServiceListAnswer, err error) {
 	state, err := feature.Read(ctx, f.env, c)
@@ -71,27 +67,15 @@ func checkHosts(hosts []api.ServiceHost) error {
 func relayOptions(o api.RelayOptions) (fsm.RelayOptions, error) {
 	row := fsm.RelayOptions(o)
 	switch {
-	case o.ProxyProtocol < 0 || o.ProxyProtocol > 2:
-		return row, bad("PROXY protocol version %d: want 1, 2, or 0 for none", o.ProxyProtocol)
 	case o.MaxConnections < 0 || o.MaxConnections > math.MaxInt32:
 		return row, bad("a limit of %d connections: want 0 to %d", o.MaxConnections, math.MaxInt32)
 	case o.BytesPerSecond < 0:
 		return row, bad("the bandwidth must not be negative")
-	case len(o.Allow) > maxNetworks:
-		return row, bad("the service permits %d networks: want at most %d", len(o.Allow), maxNetworks)
 	}
-	row.Allow = nil
-	for _, text := range o.Allow {
-		network, err := netip.ParsePrefix(text)
-		if ip, notIP := netip.ParseAddr(text); notIP == nil {
-			network, err = ip.Prefix(ip.BitLen())
-		}
-		if err != nil || network.Addr().Is4In6() { // proxies compare unmapped sources
-			return row, bad("network %.80q: want a form such as 10.0.0.0/8, 10.1.2.3 or fd00::/8", text)
-		}
-		row.Allow = append(row.Allow, network.Masked().String())
-	}
-	return row, cmp.Or(checkMillis("an idle timeout", o.IdleTimeoutMs, 365*day), checkMillis("a half-close timeout", o.HalfCloseTimeoutMs, 365*day))
+	var err error
+	row.Allow, err = canonicalNetworks("service", o.Allow)
+	return row, cmp.Or(err, checkProxyProtocol(o.ProxyProtocol),
+		checkMillis("an idle timeout", o.IdleTimeoutMs, 365*day), checkMillis("a half-close timeout", o.HalfCloseTimeoutMs, 365*day))
 }
 
 func (f *Feature) serviceDelete(ctx context.Context, c *rpc.Request[api.ServiceRequest]) (api.Written, error) {

@@ -16,7 +16,8 @@ import (
 func (f *Feature) transferAdd(ctx context.Context, c *rpc.Request[api.TransferAddRequest]) (api.Written, error) {
 	b := c.Body
 	address, claim, err := listenerOf(b.TransferSpec)
-	if err := cmp.Or(err, checkOptionalID("transfer", b.ID), checkTransferTarget(b.TransferSpec), checkDigest("AuthCode", b.AuthCodeDigest)); err != nil {
+	allowFrom, badRules := visitorRules(b.TransferSpec)
+	if err := cmp.Or(err, badRules, checkOptionalID("transfer", b.ID), checkTransferTarget(b.TransferSpec), checkDigest("AuthCode", b.AuthCodeDigest)); err != nil {
 		return api.Written{}, err
 	}
 	if port, local := strings.CutPrefix(b.TargetAddr, "localhost:"); local && b.Kind == api.TransferUDP {
@@ -28,6 +29,7 @@ func (f *Feature) transferAdd(ctx context.Context, c *rpc.Request[api.TransferAd
 	written, err := f.write(ctx, c.Raw, &fsm.AddTransfer{
 		ID: b.ID, Kind: b.Kind, Listener: b.ListenClientID, ListenAddr: address, Claim: claim,
 		Target: b.TargetTunnelID, TargetAddr: b.TargetAddr, AuthCode: b.AuthCodeDigest, Plain: b.Plain, By: c.Caller.ID,
+		AllowFrom: allowFrom, ProxyProtocol: b.ProxyProtocol,
 	})
 	if err != nil {
 		return api.Written{}, err
@@ -95,8 +97,8 @@ func nodeListener(t api.TransferSpec) (host, claim string, err error) {
 	switch {
 	case t.ListenClientID != "":
 		return "", "", bad("the nodes listen for %s transfers: name no listening client", t.Kind)
-	case !isHostName(t.ListenAddr):
-		return "", "", bad("host %.80q: want an ASCII host name without a port or a wildcard", t.ListenAddr)
+	case !isHostName(strings.TrimPrefix(t.ListenAddr, "*.")):
+		return "", "", bad("host %.80q: want an ASCII host name without a port, such as app.example.com or *.example.com", t.ListenAddr)
 	}
 	host = api.CanonicalHost(t.ListenAddr)
 	return host, t.Kind + " " + host, nil
@@ -145,6 +147,7 @@ func viewTransfer(t *fsm.Transfer) *api.Transfer {
 	return &api.Transfer{
 		TransferSpec: api.TransferSpec{
 			ID: t.ID, Kind: t.Kind, ListenClientID: t.ListenClient, ListenAddr: t.ListenAddr, TargetTunnelID: t.TargetTunnel, TargetAddr: t.TargetAddr, Plain: t.Plain,
+			AllowFrom: t.AllowFrom, ProxyProtocol: t.ProxyProtocol,
 		},
 		ListenTunnelID: t.ListenTunnel, TargetClientID: t.TargetClient, CreateTime: timeOf(t.Created), Index: t.Index,
 	}
