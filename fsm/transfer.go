@@ -3,16 +3,11 @@ package fsm
 import (
 	"cmp"
 	"fmt"
-	"time"
 )
 
 const (
 	maxTransfers = 20000
 	maxListens   = 128 // of one client
-
-	maxGuesses  = 5 // wrong AuthCodes that lock a target; each further one doubles the lock
-	firstLock   = time.Minute
-	longestLock = time.Hour
 )
 
 // Transfer connects a listener to an address that a tunnel client dials.
@@ -69,12 +64,9 @@ type AddTransfer struct {
 func (*AddTransfer) commandType() Type { return typeAddTransfer }
 
 func (c *AddTransfer) apply(t *txn) ([]byte, *Refusal) {
-	target, refusal := t.client(c.Target)
+	target, refusal := t.unlocked(c.Target)
 	if refusal != nil {
 		return nil, refusal
-	}
-	if left := time.Duration(target.LockedUntil - t.header.Time); left > 0 {
-		return nil, refuse(CodeRateLimited, "tunnel %s is locked after %d wrong AuthCodes: try again in %d s", target.TunnelID, target.Guesses, (left+time.Second-1)/time.Second)
 	}
 	row := &Transfer{
 		ID: cmp.Or(c.ID, fmt.Sprint(c.Kind, "-", t.index)), Kind: c.Kind, ListenAddr: c.ListenAddr, Claim: c.Claim,
@@ -100,43 +92,18 @@ func (c *AddTransfer) apply(t *txn) ([]byte, *Refusal) {
 
 // roomForTransfer checks the limits, and that the id and the listener are free.
 func (t *txn) roomForTransfer(row *Transfer) *Refusal {
-	others, listens := all[Transfer](t.Txn, tableTransfers, nil), 0
-	for _, o := range others {
-		switch {
-		case o.ID == row.ID:
-			return refuse(CodeConflict, "transfer %s exists: delete it first, or choose another name", o.ID)
-		case o.ListenClient != row.ListenClient:
-		case o.Claim != "" && o.Claim == row.Claim:
-			return refuse(CodeConflict, "transfer %s already listens on %s", o.ID, o.ListenAddr)
-		case o.ListenClient != "":
-			listens++
-		}
-	}
-	switch {
-	case listens >= maxListens:
+	// A session stores the refusal, so every version must name the same conflict: that of the lower id.
+	switch other := t.claimant(row); {
+	case first[Transfer](t.Txn, tableTransfers, key(row.ID)) != nil && (other == nil || row.ID <= other.ID):
+		return refuse(CodeConflict, "transfer %s exists: delete it first, or choose another name", row.ID)
+	case other != nil:
+		return refuse(CodeConflict, "transfer %s already listens on %s", other.ID, other.ListenAddr)
+	case row.ListenClient != "" && len(allBy[Transfer](t.Txn, tableTransfers, byListener, key(row.ListenClient))) >= maxListens:
 		return refuse(CodeRateLimited, "client %s listens for %d transfers, which is the limit: delete one first", row.ListenClient, maxListens)
-	case len(others) >= maxTransfers:
+	case t.transfers >= maxTransfers:
 		return refuse(CodeRateLimited, "%d transfers exist, which is the limit: delete one first", maxTransfers)
 	}
 	return nil
-}
-
-// guess checks an AuthCode and keeps the target's count of wrong ones.
-func (t *txn) guess(target *Client, authCode []byte) (right bool) {
-	right = sameDigest(target.AuthCode, authCode)
-	switch {
-	case right && target.Guesses == 0:
-		return true
-	case right:
-		target.Guesses, target.LockedUntil = 0, 0
-	default:
-		if target.Guesses++; target.Guesses >= maxGuesses {
-			doublings := min(target.Guesses-maxGuesses, 16) // more could overflow
-			target.LockedUntil = t.header.Time + int64(min(firstLock<<doublings, longestLock))
-		}
-	}
-	t.put(tableClients, target)
-	return right
 }
 
 // DeleteTransfer deletes a transfer.

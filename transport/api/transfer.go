@@ -14,7 +14,7 @@ const (
 	TransferAdd = "TransferAdd"
 )
 
-// Kinds of transfers. A client listens for the first three. Every node listens for the others.
+// Kinds of transfers. A client listens for socks5, and every node for http and tls. Either may listen for tcp and udp.
 const (
 	TransferTCP    = "tcp"
 	TransferUDP    = "udp"
@@ -27,8 +27,8 @@ const (
 type TransferSpec struct {
 	ID             string `json:"id"` // empty in TransferAdd: the keepers choose
 	Kind           string `json:"kind"`
-	ListenClientID string `json:"listenClientId,omitempty"` // empty for http and tls; TransferAdd also takes a TunnelId
-	ListenAddr     string `json:"listenAddr"`               // IP:port, or a host name for http and tls, which may begin with "*."
+	ListenClientID string `json:"listenClientId,omitempty"` // empty: the nodes listen; TransferAdd also takes a TunnelId
+	ListenAddr     string `json:"listenAddr"`               // IP:port; at the nodes :port, or a host name that may begin with "*."
 	TargetTunnelID string `json:"targetTunnelId"`
 	TargetAddr     string `json:"targetAddr,omitempty"` // host:port as the target client dials it; empty for socks5
 	Plain          bool   `json:"plain,omitempty"`      // the streams travel without TLS
@@ -40,6 +40,11 @@ type TransferSpec struct {
 
 // VisitorRulesLevel is the feature level of AllowFrom and ProxyProtocol.
 const VisitorRulesLevel = 14
+
+// OnNodePort reports whether every node opens a port for the transfer.
+func (t TransferSpec) OnNodePort() bool {
+	return t.ListenClientID == "" && (t.Kind == TransferTCP || t.Kind == TransferUDP)
+}
 
 // HasVisitorRules reports whether only a node that sets [DirectoryRequest.VisitorRules] may serve the transfer.
 func (t TransferSpec) HasVisitorRules() bool { return t.AllowFrom != "" || t.ProxyProtocol != 0 }

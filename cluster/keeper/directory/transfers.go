@@ -3,8 +3,9 @@ package directory
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/netip"
-	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
@@ -67,6 +68,9 @@ func parseLocal(address string) (netip.AddrPort, error) {
 
 // listenerOf returns a listener's canonical address, and the claim that no second transfer may make.
 func listenerOf(t api.TransferSpec) (address, claim string, err error) {
+	if t.OnNodePort() {
+		return nodePort(t)
+	}
 	switch t.Kind {
 	case api.TransferTCP, api.TransferSOCKS5:
 		return clientListener(t, "tcp")
@@ -91,6 +95,16 @@ func clientListener(t api.TransferSpec, network string) (address, claim string, 
 		return address, "", nil
 	}
 	return address, network + " " + address, nil
+}
+
+func nodePort(t api.TransferSpec) (address, claim string, err error) {
+	text, bare := strings.CutPrefix(t.ListenAddr, ":")
+	port, err := strconv.ParseUint(text, 10, 16)
+	if !bare || err != nil || port == 0 {
+		return "", "", bad("listen address %.80q: want a client that listens, or a port of the nodes from :1 to :65535", t.ListenAddr)
+	}
+	address = fmt.Sprint(":", port)
+	return address, t.Kind + " " + address, nil
 }
 
 func nodeListener(t api.TransferSpec) (host, claim string, err error) {
@@ -123,13 +137,15 @@ func (f *Feature) transferList(ctx context.Context, c *rpc.Request[api.TransferL
 	if err != nil {
 		return answer, err
 	}
-	rows := state.Transfers()
-	if c.Body.Client != "" {
+	var rows []*fsm.Transfer
+	if c.Body.Client == "" {
+		rows = state.Transfers()
+	} else {
 		client, missing := state.FindClient(c.Body.Client)
 		if missing != nil {
 			return answer, &api.Error{Code: api.KeyMissing, Msg: missing.Msg}
 		}
-		rows = slices.DeleteFunc(rows, func(t *fsm.Transfer) bool { return !t.Involves(client.ID) })
+		rows = state.TransfersOf(client.ID)
 	}
 	owner := func(id string) string {
 		if client := state.Client(id); client != nil {

@@ -30,6 +30,9 @@ func TestTransfers(t *testing.T) {
 		{"tls", "", "app.test", "[::1]:443", "code", api.OK},
 		{"tcp", "nobody", "127.0.0.1:1", "db:1", "code", api.KeyMissing},
 		{"tcp", "", "127.0.0.1:1", "db:1", "code", api.BadRequest},
+		{"tcp", "", ":0", "db:1", "code", api.BadRequest},
+		{"udp", "", ":65536", "db:1", "code", api.BadRequest},
+		{"socks5", "", ":1", "", "code", api.BadRequest},
 		{"tcp", "a", ":1", "db:1", "code", api.BadRequest},
 		{"tcp", "a", "127.0.0.1:1", "db", "code", api.BadRequest},
 		{"socks5", "a", "127.0.0.1:1", "db:1", "code", api.BadRequest},
@@ -63,4 +66,15 @@ func TestTransfers(t *testing.T) {
 	if len(n.TransfersOf("a")) != 0 || n.TransferByHost("tls", "app.test") != nil {
 		t.Error("transfers outlive their target")
 	}
+}
+
+func TestANodePortHasOneTransferOfEachKind(t *testing.T) {
+	g := keepertest.Start(t, 1)
+	must(t, follow(t, g).register("b"))
+	add := func(kind, listen string) error {
+		spec := api.TransferSpec{Kind: kind, ListenAddr: listen, TargetTunnelID: "tunnel-b", TargetAddr: "db:53"}
+		return g.Ask(api.TransferAdd, api.TransferAddRequest{TransferSpec: spec, AuthCodeDigest: api.Digest("code")}, nil)
+	}
+	must(t, errors.Join(add("tcp", ":53"), add("udp", ":53"), add("tcp", ":5")))
+	keepertest.WantCode(t, "another spelling", add("tcp", ":053"), api.Conflict)
 }
