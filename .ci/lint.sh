@@ -2,7 +2,7 @@
 # The checks that run nothing of zero: form, vet, staticcheck, module files, shell syntax. All are run, even after a failure.
 #
 #	.ci/lint.sh          the ordinary build and the main module
-#	.ci/lint.sh more     the builds with tags, and the modules of tools and peers
+#	.ci/lint.sh more     the builds with tags, zeroctl for other systems, and the modules of tools and peers
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
@@ -31,6 +31,8 @@ vet_tagged() {
 	mapfile -t packages < <(grep -rlE --include='*.go' "^//go:build .*\\b(${1//,/|})\\b" ./agent ./cli ./cluster ./fsm ./jepsen ./proxy ./transport | xargs dirname | sort -u)
 	[ ${#packages[@]} -gt 0 ] && go vet -tags "$1" "${packages[@]}"
 }
+# cross compiles and links zeroctl for another system. Nobody runs the result, so the compiler optimises nothing.
+cross() { CGO_ENABLED=0 GOOS=$1 GOARCH=$2 go build -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o /dev/null ./cli/zeroctl; }
 module_tidy() { (cd "$1" && go mod tidy -diff); }
 shell_syntax() {
 	local script
@@ -39,6 +41,8 @@ shell_syntax() {
 
 if [ "${1:-}" = more ]; then
 	for tags in nohold nolease control,faultpoint; do check "go vet -tags $tags" vet_tagged $tags; done
+	check 'zeroctl for macOS' cross darwin arm64
+	check 'zeroctl for Windows' cross windows amd64
 	check 'go mod tidy (tools)' module_tidy jepsen/tools
 	check 'go mod tidy (peers)' module_tidy jepsen/peers
 	check 'go mod tidy (frp)' module_tidy jepsen/peers/frp

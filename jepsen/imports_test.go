@@ -28,6 +28,8 @@ var layers = []layer{
 	{dir: "transport/wait", own: []string{}, libs: []string{}},
 	// Package syscall lacks some of epoll's and TCP's constants.
 	{dir: "transport/relay", own: []string{}, libs: []string{"golang.org/x/sys/unix"}},
+	// Package syscall lacks the locks and access lists of Windows.
+	{dir: "transport/durable", own: []string{}, libs: []string{"golang.org/x/sys/windows"}},
 	{dir: "transport/rpc", own: []string{"transport/api", "transport/wire"}, libs: []string{}},
 	{dir: "transport/zabbix", own: []string{}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},

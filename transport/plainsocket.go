@@ -3,7 +3,6 @@ package transport
 import (
 	"crypto/tls"
 	"errors"
-	"io"
 	"net"
 	"os"
 	"syscall"
@@ -123,28 +122,4 @@ func (c *polledConn) write(answer []byte) (unsent []byte, done bool, err error) 
 	}
 	_, err = c.records.secure.Write(answer)
 	return nil, len(c.records.unsent) == 0, err
-}
-
-// readFD reads a non-blocking socket. It returns io.EOF at the end of the stream.
-func readFD(fd int, b []byte) (int, error) {
-	for {
-		switch n, err := syscall.Read(fd, b); {
-		case err == syscall.EINTR:
-		case err != nil:
-			return 0, err
-		case n == 0:
-			return 0, io.EOF
-		default:
-			return n, nil
-		}
-	}
-}
-
-// writeFD writes as much as a non-blocking socket takes. A full socket is no error.
-func writeFD(fd int, b []byte) (int, error) {
-	sent, err := syscall.Write(fd, b)
-	if err == syscall.EAGAIN || err == syscall.EINTR {
-		err = nil
-	}
-	return max(sent, 0), err
 }

@@ -2,8 +2,7 @@ package mysql
 
 import (
 	"context"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -49,7 +48,7 @@ func Errant(candidate, source GTIDState) []GTID { return core.Errant(candidate, 
 func Runs(dataDir string) bool { return core.Runs(dataDir) }
 
 // Signal sends a signal to the server that works in dataDir, if one does.
-func Signal(dataDir string, sig unix.Signal) error { return core.Signal(dataDir, sig) }
+func Signal(dataDir string, sig syscall.Signal) error { return core.Signal(dataDir, sig) }
 
 // Plain shortens a connection error for an operator, to the fault of TLS, the server's message or the unresolved name.
 func Plain(err error) string { return core.Plain(err) }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -65,15 +64,15 @@ func New(opts Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+	limit, err := fileLimit()
+	if err != nil {
 		return nil, fmt.Errorf("read the limit of open files: %w", err)
 	}
 	c := &Client{
 		opts: opts, policy: allowed, file: identityFile{dir: opts.Dir}, patience: 750 * time.Millisecond,
 		nodes: nodeList{given: opts.Nodes, trusted: opts.Fingerprints, failed: map[string]time.Time{}},
 		// The other half is for idle pooled connections and the rest of the process, which may guard a database.
-		files: relay.NewFiles(int(min(limit.Cur, 1<<20) / 2)),
+		files: relay.NewFiles(int(min(limit, 1<<20) / 2)),
 	}
 	c.report = reporter{log: opts.Logger, onEvent: opts.OnEvent, file: &c.file, quotas: map[string]quota{}}
 	return c, nil

@@ -3,13 +3,11 @@ package tunnel
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"net"
 	"net/netip"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/stream"
@@ -73,17 +71,6 @@ func (l *listener) serveUDP(network, address string, host netip.Addr) error {
 		}
 		p.dispatch(flowKey{visitor, string(control[:controlled])}, datagram[:n])
 	}
-}
-
-// reportDestinations lets a reply leave from the address that the visitor used. A visitor ignores replies from any other.
-func reportDestinations(network, _ string, raw syscall.RawConn) error {
-	level, option := syscall.IPPROTO_IPV6, syscall.IPV6_RECVPKTINFO
-	if network == "udp4" {
-		level, option = syscall.IPPROTO_IP, syscall.IP_PKTINFO
-	}
-	var refused error
-	err := raw.Control(func(fd uintptr) { refused = syscall.SetsockoptInt(int(fd), level, option, 1) })
-	return errors.Join(err, refused)
 }
 
 func (p *udpPort) dispatch(key flowKey, datagram []byte) {

@@ -1,17 +1,16 @@
+//go:build linux && !portable
+
 package ctl
 
 import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/agent/backup/crypt"
 	"github.com/zerokeeper/zero/agent/backup/restore"
-	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // newKey is the answer of "zeroctl backup keygen".
@@ -40,19 +39,6 @@ without FILE, so keep copies of it outside the site. It needs no keeper.`,
 			return a.answer(view{JSON: newKey{recipient, args[0]}, Text: func(t *text) { t.Line("%s", recipient) }})
 		},
 	}
-}
-
-// writeKeyFile never replaces a file.
-func writeKeyFile(path, content string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(content)
-	if err = errors.Join(err, f.Sync(), f.Close(), durable.SyncDir(filepath.Dir(path))); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
 }
 
 // encryptionFields says which key reads how much of an archive.

@@ -38,10 +38,10 @@ func (a *app) identityFile() (string, error) {
 	if dir, _ := a.streams.LookupEnv("XDG_CONFIG_HOME"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "zero", "identity.pem"), nil
 	}
-	if home, _ := a.streams.LookupEnv("HOME"); home != "" {
+	if home, _ := a.streams.LookupEnv(homeVariable); home != "" {
 		return filepath.Join(home, ".config", "zero", "identity.pem"), nil
 	}
-	return "", usage("HOME is not set, so the identity has no default place: give --identity")
+	return "", usage("%s is not set, so the identity has no default place: give --identity", homeVariable)
 }
 
 // loadIdentity reads the identity. The holder is nil for --identity none, and if the default place has no file.

@@ -4,8 +4,6 @@ import (
 	"io"
 	"os"
 	"os/user"
-
-	"golang.org/x/sys/unix"
 )
 
 // Streams holds a command's input, output and environment.
@@ -37,11 +35,6 @@ func (s *Streams) color(tty bool) bool {
 	}
 	term, _ := s.LookupEnv("TERM")
 	return term != "dumb"
-}
-
-func isTerminal(f *os.File) bool {
-	_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
-	return err == nil
 }
 
 // Operator returns user@host, which the keepers record as the requester.

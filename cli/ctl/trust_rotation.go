@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -277,13 +276,11 @@ func replaceSecret(path string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := durable.Write(path, data, old.Mode().Perm()); err != nil {
+	if err := durable.Write(path, data, secretMode(old)); err != nil {
 		return fmt.Errorf("store the identity: %w", err)
 	}
-	if owner, ok := old.Sys().(*syscall.Stat_t); ok {
-		if err := os.Chown(path, int(owner.Uid), int(owner.Gid)); err != nil {
-			return fmt.Errorf("give the renewed identity its former owner: %w", err)
-		}
+	if err := restoreOwner(path, old); err != nil {
+		return fmt.Errorf("give the renewed identity its former owner: %w", err)
 	}
 	return nil
 }

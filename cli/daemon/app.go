@@ -106,7 +106,7 @@ type process struct {
 // code.
 func Main(app App) int {
 	signals := make(chan os.Signal, 8)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGHUP)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, sigVerbose, sigQuiet, syscall.SIGHUP)
 	defer signal.Stop(signals)
 	return execute(app, process{args: os.Args[1:], out: os.Stdout, err: os.Stderr, getenv: os.LookupEnv, signals: signals})
 }

@@ -94,9 +94,9 @@ func (f *frame) wait(r *running, cancel context.CancelFunc, ended <-chan error) 
 			return ExitFailed, nil
 		case sig := <-f.process.signals:
 			switch sig {
-			case syscall.SIGUSR1:
+			case sigVerbose:
 				r.log.Warn("log level changed", "to", shift(r.log, -1), "by", "SIGUSR1")
-			case syscall.SIGUSR2:
+			case sigQuiet:
 				r.log.Warn("log level changed", "to", shift(r.log, +1), "by", "SIGUSR2")
 			case syscall.SIGHUP: // a terminal that closed, or an operator who expects a reload
 				r.log.Info("SIGHUP changes nothing: settings are read at a start")

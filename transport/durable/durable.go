@@ -33,7 +33,7 @@ func replace(path string, data []byte, perm fs.FileMode) error {
 	}
 	err = fill(tmp, data, perm)
 	if err == nil {
-		err = os.Rename(tmp.Name(), path)
+		err = rename(tmp.Name(), path)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(tmp.Name()))
@@ -43,7 +43,7 @@ func replace(path string, data []byte, perm fs.FileMode) error {
 
 // fill writes, syncs and closes a fresh file.
 func fill(f *os.File, data []byte, perm fs.FileMode) error {
-	err := f.Chmod(perm)
+	err := setMode(f, perm)
 	if err == nil {
 		_, err = f.Write(data)
 	}
@@ -55,11 +55,7 @@ func fill(f *os.File, data []byte, perm fs.FileMode) error {
 
 // SyncDir makes the new, renamed and removed entries of a directory durable.
 func SyncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("sync directory %s: %w", dir, err)
-	}
-	if err := errors.Join(d.Sync(), d.Close()); err != nil {
+	if err := syncDir(dir); err != nil {
 		return fmt.Errorf("sync directory %s: %w", dir, err)
 	}
 	return nil

@@ -1,3 +1,5 @@
+//go:build linux && !portable
+
 package relay
 
 import (
@@ -6,7 +8,6 @@ import (
 	"errors"
 	"net/netip"
 	"os"
-	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -130,9 +131,6 @@ func (d descriptor) quickAck(on int32)      { _ = d.set(unix.IPPROTO_TCP, unix.T
 // anyPort spares connect its search through all even ports before it takes an odd one. The range is 1 to 65535, and the
 // kernel narrows that to the host's range. An old kernel refuses or ignores the option.
 func (d descriptor) anyPort() { _ = d.set(unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE, -1<<16|1) }
-
-// probeEvery is the silence before each keep-alive probe.
-const probeEvery = 15 * time.Second
 
 func (d descriptor) keepAlive() error {
 	return errors.Join(

@@ -14,4 +14,7 @@
 //
 // A [Listener] hands sockets to [Forward] before Go's runtime knows them.
 // [Direct], [Copy] and [Park] serve callers that read in goroutines of their own.
+//
+// All of that needs Linux. Other systems get only what a client needs, with a goroutine for each direction.
+// The build tag portable selects that code on Linux, so that tests can run it.
 package relay

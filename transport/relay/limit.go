@@ -9,6 +9,9 @@ import (
 // burst is how much unused time a Limiter saves, to make up for late timers.
 const burst = 50 * time.Millisecond
 
+// maxPortion is the most bytes of one read.
+const maxPortion = 1 << 20
+
 var started = time.Now()
 
 // now reads the monotonic clock.
@@ -34,10 +37,10 @@ func (l *Limiter) SetRate(bytes int64) {
 func (l *Limiter) portion() int {
 	if l != nil {
 		if rate := l.rate.Load(); rate > 0 {
-			return int(min(rate/50+1, pipeSize))
+			return int(min(rate/50+1, maxPortion))
 		}
 	}
-	return pipeSize
+	return maxPortion
 }
 
 // reserve returns the time at which n bytes may be sent.

@@ -1,3 +1,5 @@
+//go:build linux && !portable
+
 package relay
 
 import (
@@ -8,7 +10,7 @@ import (
 )
 
 const (
-	pipeSize = 1 << 20
+	pipeSize = maxPortion
 	// maxPipes is a quarter of the kernel's default quota for an unprivileged user.
 	maxPipes = 16
 	// pipeLife is the time between two sweeps, which close the unused pipes.

@@ -29,9 +29,7 @@ func JoinSecure(ctx context.Context, client, target io.ReadWriter, o Options) er
 	sockets := []Conn{below(client), below(target)}
 	for _, s := range sockets {
 		Unfinished(s)
-		if raw, err := s.SyscallConn(); err == nil {
-			_ = KeepAlive(raw) // fails only on a closed socket, whose first read fails too
-		}
+		probe(s)
 	}
 	client, target = noticingResets(client), noticingResets(target)
 	var directions sync.WaitGroup
@@ -56,13 +54,6 @@ func JoinSecure(ctx context.Context, client, target io.ReadWriter, o Options) er
 	}
 	directions.Wait()
 	return err
-}
-
-func noticingResets(c io.ReadWriter) io.ReadWriter {
-	if tcp, plain := c.(Conn); plain {
-		return socketOf(tcp)
-	}
-	return c
 }
 
 func below(c io.ReadWriter) Conn {

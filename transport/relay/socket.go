@@ -1,20 +1,16 @@
+//go:build linux && !portable
+
 package relay
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"sync"
 	"syscall"
 )
-
-// Conn is a TCP connection, such as a *net.TCPConn. A relay uses its descriptor, and bypasses its Read and Write.
-type Conn interface {
-	io.ReadWriteCloser
-	CloseWrite() error
-	syscall.Conn
-	SetLinger(seconds int) error
-}
 
 // socket reads and writes with direct system calls.
 type socket struct {
@@ -91,20 +87,35 @@ func KeepAlive(raw syscall.RawConn) (err error) {
 	return errors.Join(failed, err)
 }
 
-// Reset closes c. The peer of a TCP connection sees an error instead of a clean end.
-func Reset(c io.Closer) {
-	if c, ok := c.(Conn); ok {
-		Unfinished(c)
+// probe enables keep-alive. That fails only on a closed socket, whose first read fails too.
+func probe(c Conn) {
+	if raw, err := c.SyscallConn(); err == nil {
+		_ = KeepAlive(raw)
 	}
-	_ = c.Close()
 }
 
-// Unfinished makes every close of c a reset, until [Finished]. Otherwise the kernel sends a FIN when this process
-// dies, and the peer takes a part of the stream for the whole.
-func Unfinished(c Conn) { _ = c.SetLinger(0) } // fails only on a closed connection
+func noticingResets(c io.ReadWriter) io.ReadWriter {
+	if tcp, plain := c.(Conn); plain {
+		return socketOf(tcp)
+	}
+	return c
+}
 
-// Finished lets c close cleanly again. The caller has written its last byte.
-func Finished(c Conn) { _ = c.SetLinger(-1) }
+// DialTCP is Dial for TCP. A caller that will write at once sets eager. The first bytes then carry the last ACK of the
+// handshake, which saves a packet and wakes the target only once. Without bytes, that ACK waits 200 ms.
+func DialTCP(ctx context.Context, address string, check func(netip.AddrPort) error, eager bool) (Conn, error) {
+	var prepare func(fd uintptr)
+	if eager {
+		prepare = func(fd uintptr) { descriptor(fd).quickAck(0) }
+	}
+	c, err := dial(ctx, "tcp", address, check, prepare)
+	if err != nil {
+		return nil, err
+	}
+	s := socketOf(c.(Conn))
+	s.lateAcks = eager
+	return s, nil
+}
 
 // Read implements net.Conn.
 func (s *socket) Read(b []byte) (int, error) {

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 
 	"github.com/zerokeeper/zero/transport/durable"
@@ -101,7 +102,8 @@ func readSecret(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if mode := info.Mode().Perm(); info.Mode().IsRegular() && mode&0o006 != 0 {
+	hasModes := runtime.GOOS != "windows" // it reports 0666 for every writable file
+	if mode := info.Mode().Perm(); hasModes && info.Mode().IsRegular() && mode&0o006 != 0 {
 		return nil, fmt.Errorf("%s holds a secret and has the mode %04o, which lets every user in: run chmod o-rw %s", path, mode, path)
 	}
 	return durable.Read(path)

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"syscall"
 )
 
@@ -30,7 +31,7 @@ type transfer struct {
 // direct wraps a TCP connection in a socket. It returns other connections (TLS, pipes) unchanged.
 func direct(conn net.Conn) net.Conn {
 	tcp, ok := conn.(*net.TCPConn)
-	if !ok {
+	if !ok || runtime.GOOS == "windows" { // its sockets block
 		return conn
 	}
 	raw, err := tcp.SyscallConn()
@@ -92,9 +93,9 @@ func (s *socket) call(name string, t *transfer, b []byte, run func(func(uintptr)
 }
 
 // again retries a system call on EINTR.
-func again(call func(int, []byte) (int, error), fd uintptr, b []byte) (int, error) {
+func again[FD ~int | ~uintptr](call func(FD, []byte) (int, error), fd uintptr, b []byte) (int, error) {
 	for {
-		n, err := call(int(fd), b)
+		n, err := call(FD(fd), b)
 		if err != syscall.EINTR {
 			return max(n, 0), err
 		}

@@ -6,11 +6,13 @@ import (
 	"crypto/tls"
 	"net"
 
-	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/trust"
 )
+
+// serviceALPN repeats ServiceALPN of proxy/ingress, which builds only for Linux.
+const serviceALPN = "zero-service"
 
 // Network is how one program reaches the others and lets them in. The zero value uses plain TCP.
 type Network struct {
@@ -41,7 +43,7 @@ func (n Network) DialFramePort(ctx context.Context, address string) (*net.TCPCon
 // It shows no certificate, because a service knows its clients by their tokens.
 func (n Network) SecureFramePort(ctx context.Context, conn *net.TCPConn) (*tls.Conn, error) {
 	config := n.Trust.ClientTLS(api.RoleNode)
-	config.NextProtos = []string{ingress.ServiceALPN}
+	config.NextProtos = []string{serviceALPN}
 	secure := tls.Client(relay.Direct(conn), config)
 	return secure, explainHandshake(secure.HandshakeContext(ctx))
 }

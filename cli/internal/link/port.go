@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -44,11 +43,6 @@ func (n Network) Listen(ctx context.Context, address string, maxUndecided int, l
 		return nil, errors.Join(err, listener.Close())
 	}
 	return &Port{listener: listener, mux: mux, frames: mux.Match(transport.PrefixFrames), network: n, refusals: access.NewRefusals(log)}, nil
-}
-
-// ListenFramePort opens a proxy's port for services, tunnels and op 0.
-func (n Network) ListenFramePort(ctx context.Context, address string) (net.Listener, error) {
-	return ingress.Listen(ctx, address)
 }
 
 // Match returns a listener for the connections that begin with prefix, within TLS or without. Call it before Serve.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"syscall"
 
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
@@ -35,7 +34,7 @@ func (n Network) dialAs(ctx context.Context, address, wantRole string) (transpor
 	_, enrolled := n.Trust.Identity()
 	if enrolled {
 		d, err := n.dialProved(ctx, address, wantRole)
-		if err == nil || !n.fallsBack() || errors.Is(err, syscall.ECONNREFUSED) {
+		if err == nil || !n.fallsBack() || errors.Is(err, errRefused) {
 			return d, err
 		}
 		if code, _ := api.CodeOf(err); code == api.ForeignIdentity {
@@ -87,7 +86,7 @@ func explainHandshake(err error) error {
 		refusal := api.Errorf(api.PlainRefused, "the program there has no identity (%v): give it its join file, or check the address", op.Err)
 		return fmt.Errorf("%w: %w", ErrNoTLS, refusal)
 	}
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+	if errors.Is(err, io.EOF) || errors.Is(err, errReset) {
 		return fmt.Errorf("%w: it closed the connection, so it is stopping, or must be upgraded and given a join file: %w", ErrNoTLS, err)
 	}
 	return err

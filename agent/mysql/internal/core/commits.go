@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"golang.org/x/sys/unix"
 )
 
 // The things that a commit in flight can wait for.
@@ -48,13 +46,11 @@ func (s *Server) Written(ctx context.Context, c *Session, pid int, dataDir strin
 		}
 		s.disks = []string{}
 		for _, path := range []string{dataDir, name[:strings.LastIndexByte(name, '/')+1]} {
-			var stat unix.Stat_t
 			root := fmt.Sprintf("/proc/%d/root", pid) // the server may have its own mount namespace
-			if path == "" || unix.Stat(root+path, &stat) != nil && unix.Stat(path, &stat) != nil {
+			if path == "" {
 				continue
 			}
-			disk := fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(stat.Dev), unix.Minor(stat.Dev))
-			if !slices.Contains(s.disks, disk) {
+			if disk := diskStatistics(root, path); disk != "" && !slices.Contains(s.disks, disk) {
 				s.disks = append(s.disks, disk)
 			}
 		}

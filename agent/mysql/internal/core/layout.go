@@ -5,8 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"regexp"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 )
 
 // Layout says where and how a server stores its data. All paths are absolute.
@@ -77,13 +76,13 @@ func LayoutOf(v Record) Layout {
 func Runs(dataDir string) bool { return FindProcess(dataDir) != 0 }
 
 // Signal sends a signal to the server that works in dataDir, if one does.
-func Signal(dataDir string, sig unix.Signal) error {
+func Signal(dataDir string, sig syscall.Signal) error {
 	h, err := Hold(FindProcess(dataDir), dataDir)
 	if err == nil {
 		err = h.signal(sig)
 		(&processes{held: h}).release()
 	}
-	if errors.Is(err, ErrNoProcess) || errors.Is(err, unix.ESRCH) {
+	if errors.Is(err, ErrNoProcess) || errors.Is(err, syscall.ESRCH) {
 		return nil
 	}
 	return err

@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
-	"syscall"
 )
 
 // Load is the load of the database's host.
@@ -123,12 +122,4 @@ func (l *Load) parseMeminfo(r io.Reader) error {
 		return errors.New("MemTotal or MemAvailable is missing")
 	}
 	return nil
-}
-
-func diskFree(dir string) (uint64, error) {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
-		return 0, fmt.Errorf("free space of %s: %w", dir, err)
-	}
-	return st.Bavail * uint64(st.Bsize), nil
 }

@@ -9,9 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 var (
@@ -102,7 +101,7 @@ func (s *Server) Kill(ctx context.Context, dataDir string) error {
 		h = p.held
 		p.mu.Unlock()
 	}
-	if err := h.signal(unix.SIGKILL); err != nil && !errors.Is(err, unix.ESRCH) {
+	if err := h.signal(syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
 		return fmt.Errorf("kill %s: %w: process %d: %w", s.Cfg.Address, ErrCannotKill, h.PID, err)
 	}
 	select {
@@ -130,7 +129,7 @@ func (s *Server) Dead(ctx context.Context, dataDir string) bool {
 		return false // a server may run although its socket file was removed
 	}
 	_, err := peerOf(ctx, s.Cfg.Socket)
-	return errors.Is(err, unix.ECONNREFUSED) || errors.Is(err, unix.ENOENT)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
 }
 
 func Closed(c <-chan struct{}) bool {
@@ -148,7 +147,7 @@ func Hold(pid int, dataDir string) (*heldProcess, error) {
 	if pid <= 1 || pid == os.Getpid() {
 		return nil, fmt.Errorf("%w: process %d listens at its socket", ErrNoProcess, pid)
 	}
-	fd, err := unix.PidfdOpen(pid, unix.PIDFD_NONBLOCK)
+	fd, err := pidfdOpen(pid)
 	if err != nil {
 		return nil, fmt.Errorf("%w: process %d: %w", ErrNoProcess, pid, err)
 	}
@@ -156,7 +155,7 @@ func Hold(pid int, dataDir string) (*heldProcess, error) {
 	h := &heldProcess{Process: Process{PID: pid, Gone: gone}, fd: os.NewFile(uintptr(fd), "pidfd"), over: make(chan struct{})}
 	err = isServer(pid, dataDir)
 	if err == nil {
-		if err = h.signal(0); errors.Is(err, unix.EPERM) {
+		if err = h.signal(0); errors.Is(err, syscall.EPERM) {
 			err = fmt.Errorf("%w: process %d belongs to another user: run the agent as root or as that user", ErrCannotKill, pid)
 		}
 	}
@@ -215,13 +214,13 @@ func FindProcess(dataDir string) int {
 }
 
 // signal sends a signal through the pidfd.
-func (h *heldProcess) signal(sig unix.Signal) error {
+func (h *heldProcess) signal(sig syscall.Signal) error {
 	raw, err := h.fd.SyscallConn()
 	if err != nil {
 		return err
 	}
 	var sent error
-	if err := raw.Control(func(fd uintptr) { sent = unix.PidfdSendSignal(int(fd), sig, nil, 0) }); err != nil {
+	if err := raw.Control(func(fd uintptr) { sent = pidfdSignal(fd, sig) }); err != nil {
 		return err
 	}
 	return sent
@@ -236,8 +235,7 @@ func (h *heldProcess) watch(gone chan<- struct{}) {
 	}
 	ended := false
 	_ = raw.Read(func(fd uintptr) bool { // fails only when fd is closed
-		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
-		ended = err == nil && n > 0
+		ended = pidfdEnded(fd)
 		return ended
 	})
 	if ended {

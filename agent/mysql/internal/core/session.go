@@ -13,7 +13,6 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/hashicorp/go-hclog"
-	"golang.org/x/sys/unix"
 )
 
 // maxRows bounds every answer: more connections, accounts or events than any
@@ -89,27 +88,6 @@ func (d dialConfig) dial(ctx context.Context, network, address string) (net.Conn
 		return d.wrap(conn), nil
 	}
 	return &greetedConn{Conn: conn, tell: d.greeted}, nil
-}
-
-// peerPID is the process that listens at the other end of a unix connection.
-func peerPID(conn net.Conn) (int, error) {
-	c, ok := conn.(*net.UnixConn)
-	if !ok {
-		return 0, fmt.Errorf("%T is no unix connection", conn)
-	}
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return 0, err
-	}
-	var cred *unix.Ucred
-	var asked error
-	if err := raw.Control(func(fd uintptr) { cred, asked = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED) }); err != nil {
-		return 0, err
-	}
-	if asked != nil {
-		return 0, asked
-	}
-	return int(cred.Pid), nil
 }
 
 // Session is one connection, held by one operation.

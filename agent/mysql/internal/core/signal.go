@@ -9,15 +9,14 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // wake interrupts the wait of one server thread, with a signal whose handler is empty.
-func wake(p Process, thread int, signal unix.Signal) error {
+func wake(p Process, thread int, signal syscall.Signal) error {
 	status, err := os.ReadFile("/proc/" + strconv.Itoa(p.PID) + "/status")
 	if err != nil {
 		return fmt.Errorf("process %d: %w", p.PID, err)
@@ -28,7 +27,7 @@ func wake(p Process, thread int, signal unix.Signal) error {
 	if Closed(p.Gone) { // the PID may have been reused
 		return fmt.Errorf("%w: process %d has ended", ErrNoProcess, p.PID)
 	}
-	if err := unix.Tgkill(p.PID, thread, signal); err != nil && !errors.Is(err, unix.ESRCH) { // ESRCH: the thread has stopped
+	if err := signalThread(p.PID, thread, signal); err != nil && !errors.Is(err, syscall.ESRCH) { // ESRCH: the thread has stopped
 		return fmt.Errorf("thread %d of process %d: %w", thread, p.PID, err)
 	}
 	return nil
@@ -36,7 +35,7 @@ func wake(p Process, thread int, signal unix.Signal) error {
 
 // Wakeable refuses a process that the signal would kill, or that runs in another PID namespace. status is the content
 // of /proc/PID/status.
-func Wakeable(status []byte, signal unix.Signal) error {
+func Wakeable(status []byte, signal syscall.Signal) error {
 	field := func(name string) string {
 		for line := range bytes.Lines(status) {
 			if key, value, ok := strings.Cut(string(line), ":"); ok && key == name {
@@ -60,7 +59,7 @@ func Wakeable(status []byte, signal unix.Signal) error {
 
 // Waking says how to interrupt the threads that a statement waits for.
 type Waking struct {
-	Signal       unix.Signal
+	Signal       syscall.Signal
 	After, Every time.Duration
 	Threads      func(context.Context) ([]Record, error) // with the column TID
 }

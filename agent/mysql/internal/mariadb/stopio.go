@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
 
@@ -23,7 +21,7 @@ const (
 	nudgeAfter = 100 * time.Millisecond
 	nudgeEvery = 50 * time.Millisecond
 	// wakeSignal is the server's thr_client_alarm. Its handler is empty, so the signal only interrupts a wait.
-	wakeSignal = unix.SIGUSR1
+	wakeSignal = core.SIGUSR1
 )
 
 // stopIO stops the IO thread. Call it before STOP SLAVE, which stops the SQL thread first: only a stopping IO thread

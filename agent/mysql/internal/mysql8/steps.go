@@ -3,14 +3,13 @@ package mysql8
 import (
 	"context"
 	"strings"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
 
 // wakeSignal only interrupts a wait. The server sends it to its own threads.
-const wakeSignal = unix.SIGALRM
+const wakeSignal = syscall.SIGALRM
 
 // The threads of replication, under their current and their former names.
 const (

@@ -1,9 +1,17 @@
+//go:build unix
+
 package daemon
 
 import (
 	"math"
 
 	"golang.org/x/sys/unix"
+)
+
+// The signals that change the log level.
+const (
+	sigVerbose = unix.SIGUSR1
+	sigQuiet   = unix.SIGUSR2
 )
 
 // MaxFiles returns the process's limit of open files. Callers give only a part to incoming connections, so that

@@ -1,0 +1,181 @@
+//go:build linux && !portable
+
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/agent/backup/crypt"
+	"github.com/zerokeeper/zero/agent/backup/restore"
+	backupstore "github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/cli/internal/storage"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// storageCommands are the commands of "zeroctl backup" that open the storage or its keys. backup_other.go repeats their names.
+func (a *app) storageCommands() []*cobra.Command {
+	return []*cobra.Command{
+		a.backupListCommand(), a.backupVerifyCommand(), a.backupRestoreCommand(), a.backupDrillCommand(),
+		a.backupFindCommand(), a.backupRewindCommand(), a.backupFetchCommand(), a.backupAdoptCommand(), a.backupKeygenCommand(),
+	}
+}
+
+// onStorage makes cmd work on the archive of its argument, without a keeper. It refuses a name that has no archive.
+func (a *app) onStorage(cmd *cobra.Command, run func(context.Context, backup.Archive) error) *cobra.Command {
+	return a.withStorage(cmd, func(ctx context.Context, archive backup.Archive) error {
+		if err := requireArchive(ctx, archive); err != nil {
+			return err
+		}
+		return run(ctx, archive)
+	})
+}
+
+// withStorage gives cmd the storage flags. The agent's variables stand in for missing flags. The argument, if any, names the host group.
+func (a *app) withStorage(cmd *cobra.Command, run func(context.Context, backup.Archive) error) *cobra.Command {
+	var where storage.Settings
+	flags := where.CommandFlags()
+	cmd.Flags().AddFlagSet(flags)
+	if cmd.Args == nil {
+		cmd.Args = oneName
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := storage.FillFromEnvironment(flags, a.streams.LookupEnv); err != nil {
+			return usage("%w", err)
+		}
+		opened, err := where.Open(a.streams.LookupEnv, false)
+		if errors.Is(err, backupstore.ErrConfig) {
+			return usage("%w", err)
+		} else if err != nil {
+			return badInput("%w", err)
+		}
+		defer opened.Close()
+		keys, err := where.Keys(a.streams.LookupEnv)
+		if err != nil {
+			return badInput("%w", err)
+		}
+		switch err := run(cmd.Context(), backup.Archive{Store: opened, Group: strings.Join(args, ""), Keys: keys}); {
+		case errors.Is(err, backupstore.ErrNoBucket), errors.Is(err, backupstore.ErrDenied), errors.Is(err, restore.ErrDirectory), errors.Is(err, crypt.ErrNoKey):
+			return badInput("%w", err)
+		case errors.Is(err, backupstore.ErrUnavailable):
+			return failed(api.Common, "%w", err) // advice about keepers or --timeout would mislead
+		default:
+			return err
+		}
+	}
+	return cmd
+}
+
+func (a *app) backupListCommand() *cobra.Command {
+	return a.withStorage(&cobra.Command{
+		Use: "list [GROUP]", Short: "Show what a storage holds, or the full backups of a host group",
+		Long: `With GROUP, shows its full backups and the targets that each can reach. Without GROUP, sums
+up every host group in the storage, with the snapshots of the keepers. It needs no keeper.`,
+		Example: "  zeroctl backup list --storage /mnt/backups\n  zeroctl backup list orders --storage /mnt/backups",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return oneName(cmd, args)
+		},
+	}, func(ctx context.Context, archive backup.Archive) error {
+		if archive.Group == "" {
+			return a.listStorage(ctx, archive)
+		}
+		if err := requireArchive(ctx, archive); err != nil {
+			return err
+		}
+		done := a.progress("reading the manifests")
+		s, err := restore.List(ctx, archive)
+		if done(); err != nil {
+			return err
+		}
+		return a.answer(view{JSON: s, Text: func(t *text) { surveyText(t, s) }})
+	})
+}
+
+// markSilence is the age at which the primary's mark shows that its agent has stopped renewing it.
+const markSilence = time.Minute
+
+func (a *app) backupVerifyCommand() *cobra.Command {
+	var maxAge time.Duration
+	cmd := a.onStorage(&cobra.Command{
+		Use: "verify GROUP", Short: "Read every backup and binary log, and check for damage and gaps",
+		Long: `Reads the host group's full backups, binary logs and snapshots, and compares the checksums.
+Without the key of an encrypted object it compares the stored bytes, and says so.
+Exit code 5 means damage, a gap, or no usable backup. It needs no keeper.`,
+		Example: "  zeroctl backup verify orders --storage /mnt/backups",
+	}, func(ctx context.Context, archive backup.Archive) error {
+		if maxAge < 0 {
+			return usage("--max-age %v: want at least 0", maxAge)
+		}
+		began := a.deps.Now() // the manifests are read first
+		done := a.progress("reading every object")
+		s, err := restore.Verify(ctx, archive)
+		if err == nil {
+			var problems []string
+			problems, err = verifySnapshots(ctx, archive)
+			s.Problems = append(s.Problems, problems...)
+		}
+		if done(); err != nil {
+			return err
+		}
+		if oldest := began.Add(-maxAge); maxAge > 0 && s.Reached().Before(oldest) {
+			s.Problems = append(s.Problems, fmt.Sprintf("no backup reaches %s, which --max-age asks for", targetTime(oldest)))
+		}
+		if len(s.Problems) > 0 {
+			err = unhealthy("the backups of %s failed the verification", archive.Group)
+		}
+		return a.answer(view{JSON: s, Err: err, Text: func(t *text) {
+			if surveyText(t, s); err == nil {
+				t.Line("Every checksum matches, and the binary logs have no gap.")
+			}
+			if m := s.Primary; !m.Time.IsZero() && maxAge == 0 && began.Sub(m.Time) > markSilence {
+				t.Line("No primary's agent has written to this archive since %s. With --max-age that is a problem.", targetTime(m.Time))
+			}
+			uncheckedText(t, s.Encryption)
+		}})
+	})
+	cmd.Flags().DurationVar(&maxAge, "max-age", 0, "also fail unless a restore reaches a moment of this `age` or less, such as 5m")
+	return cmd
+}
+
+// targetTime formats a time as --to-time takes it.
+func targetTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format(time.RFC3339)
+}
+
+func surveyText(t *text, s restore.Survey) {
+	t.Table([]string{"BACKUP", "SERVER", "STORED", "FROM TIME", "TO TIME", "FROM GTID", "TO GTID"}, each(s.Backups, func(w restore.Window) []any {
+		to := targetTime(w.ToTime)
+		if w.Lost {
+			to = "(lost branch)"
+		}
+		return []any{w.ID, w.Server, bytesText(uint64(w.Stored)), targetTime(w.FromTime), to, w.GTID, w.ToGTID}
+	}))
+	primary := "never confirmed"
+	if m := s.Primary; !m.Time.IsZero() {
+		primary = fmt.Sprintf("%s at %s, confirmed %s", m.Server, m.Set(), targetTime(m.Time))
+	}
+	fields := []string{"binary logs", fmt.Sprintf("%d segments, %s", s.Segments, bytesText(uint64(s.Stored))),
+		"primary", primary, "lost branches", strings.Join(s.Branches, " ")}
+	for _, a := range s.Abandoned {
+		fields = append(fields, "abandoned", fmt.Sprintf("after %s, by the rewind of %s: restore or rewind with --as-of %[2]s, or with --to-gtid %s",
+			a.After, targetTime(a.Time), a.End))
+	}
+	fields = append(fields, encryptionFields(s.Encryption)...)
+	for _, problem := range s.Problems {
+		fields = append(fields, "problem", problem)
+	}
+	t.Line("")
+	t.Fields(fields...)
+}

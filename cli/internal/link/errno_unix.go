@@ -1,0 +1,10 @@
+//go:build unix
+
+package link
+
+import "syscall"
+
+const (
+	errRefused = syscall.ECONNREFUSED
+	errReset   = syscall.ECONNRESET
+)
