@@ -13,7 +13,7 @@ import (
 type Conn struct {
 	*net.TCPConn
 	// Host is the TLS server name or the HTTP host, in lower case and without a port or a final dot.
-	// It is empty for an HTTP head that is malformed or longer than 32 KiB.
+	// It is empty for HTTP/2, and for an HTTP head that is malformed or longer than 32 KiB.
 	Host string
 	// Arrived is the number of bytes that had arrived when the handler was chosen.
 	Arrived int
@@ -21,14 +21,28 @@ type Conn struct {
 	Head [wire.HeaderSize]byte
 
 	server          *Server
+	origin          origin
 	silent          bool // no byte had arrived at the accept; see relay.Silence
 	settled, closed atomic.Bool
 }
 
-// Source returns the peer's address. An IPv4 address is never mapped to IPv6.
-func (c *Conn) Source() netip.AddrPort {
-	a := c.RemoteAddr().(*net.TCPAddr).AddrPort()
-	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
+// Source returns the client's address, which a load balancer may have named. An IPv4 address is never mapped to IPv6.
+func (c *Conn) Source() netip.AddrPort { return addrPort(c.RemoteAddr()) }
+
+// RemoteAddr is Source for [net.Conn].
+func (c *Conn) RemoteAddr() net.Addr {
+	if c.origin.source.IsValid() {
+		return net.TCPAddrFromAddrPort(c.origin.source)
+	}
+	return c.TCPConn.RemoteAddr()
+}
+
+// Local returns the address that the client has dialled, which may be a load balancer's.
+func (c *Conn) Local() netip.AddrPort {
+	if c.origin.source.IsValid() {
+		return c.origin.local
+	}
+	return addrPort(c.LocalAddr())
 }
 
 // Established ends the handshake. The connection loses its deadline and can no longer be evicted.

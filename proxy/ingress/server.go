@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"slices"
 	"sync"
@@ -37,6 +38,8 @@ type Config struct {
 	PlainMagic    string
 	// Express may take a connection before Traffic gets it. Express must not block, and reads nothing unless it returns true.
 	Express func(Arrival) bool
+	// Balancers are the peers that may name their client in a PROXY header.
+	Balancers []netip.Prefix
 
 	Files            *relay.Files  // each accepted connection takes one
 	HandshakeTimeout time.Duration // from accept to Established; 5 s
@@ -164,6 +167,9 @@ func (s *Server) serve(c *Conn) {
 		return
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		s.Counters.Slow.Add(1)
+	case err == errUntrustedOrigin:
+		s.Counters.Malformed.Add(1)
+		s.warn("closed a connection", "source", c.Source(), "error", err)
 	case err != io.EOF && !errors.Is(err, net.ErrClosed):
 		s.Counters.Malformed.Add(1)
 		s.cfg.Logger.Debug("closed a connection", "source", c.Source(), "error", err)

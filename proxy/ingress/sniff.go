@@ -30,6 +30,7 @@ const (
 
 	tunnelALPN   = "zero-tunnel"
 	tlsHandshake = 0x16
+	http2Preface = "PRI * HTTP/2.0\r\n" // its first line
 )
 
 var (
@@ -39,7 +40,7 @@ var (
 	heads = sync.Pool{New: func() any { return new([maxHead]byte) }}
 )
 
-// sniff sets the handshake's deadline, and waits until the first bytes choose a handler. It holds no buffer while it waits.
+// sniff sets the handshake's deadline, and waits until the first bytes choose a handler.
 // The kernel's wait counts only against a connection that stays silent, because a distant client also arrives without bytes.
 func (s *Server) sniff(c *Conn) (h Handler, err error) {
 	deadline, waited := time.Now().Add(s.cfg.HandshakeTimeout), time.Duration(0)
@@ -47,9 +48,28 @@ func (s *Server) sniff(c *Conn) (h Handler, err error) {
 		waited = min(relay.Silence, s.cfg.HandshakeTimeout/2)
 	}
 	_ = c.SetDeadline(deadline.Add(-waited)) // fails only on a closed connection
+	if len(s.cfg.Balancers) > 0 && relay.Within(s.cfg.Balancers, c.Source().Addr()) {
+		if err := c.readOrigin(deadline); err != nil {
+			return nil, err
+		}
+	}
+	err = c.peek(deadline, func(head []byte) (err error) {
+		c.Arrived = len(head)
+		copy(c.Head[:], head)
+		h, c.Host, err = s.cfg.choose(head)
+		return err
+	})
+	if err == nil && h == nil {
+		err = errUnknown
+	}
+	return h, err
+}
+
+// peek shows judge the unread bytes whenever more have arrived, until its result is not errShort. It holds no buffer while it waits.
+func (c *Conn) peek(deadline time.Time, judge func(head []byte) error) error {
 	raw, err := c.SyscallConn()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if failed := raw.Read(func(fd uintptr) bool {
 		head := heads.Get().(*[maxHead]byte)
@@ -62,11 +82,10 @@ func (s *Server) sniff(c *Conn) (h Handler, err error) {
 				err = io.EOF
 				return true
 			}
-			if c.Arrived = n; c.silent {
+			if c.silent {
 				_ = c.SetDeadline(deadline)
 			}
-			copy(c.Head[:], head[:n])
-			if h, c.Host, err = s.cfg.choose(head[:n]); err != errShort || n == maxHead || ended {
+			if err = judge(head[:n]); err != errShort || n == maxHead || ended {
 				return true
 			}
 			if !hungUp(fd) { // otherwise the rest may have come just before the FIN
@@ -74,12 +93,9 @@ func (s *Server) sniff(c *Conn) (h Handler, err error) {
 			}
 		}
 	}); failed != nil {
-		return nil, failed
+		return failed
 	}
-	if err == nil && h == nil {
-		err = errUnknown
-	}
-	return h, err
+	return err
 }
 
 // hungUp reports whether the peer has stopped sending. Unread bytes hide that from a peek.
@@ -120,6 +136,10 @@ func (cfg *Config) choose(head []byte) (h Handler, host string, err error) {
 			return cfg.SecureTraffic, "", nil
 		}
 		return cfg.TLS, hostName(hello.ServerName), nil
+	case bytes.HasPrefix(head, []byte(originV1)), len(head) > 4 && agrees(head, originV2):
+		return nil, "", errUntrustedOrigin
+	case bytes.HasPrefix(head, []byte(http2Preface)):
+		return cfg.HTTP, "", nil
 	case 'A' <= head[0] && head[0] <= 'Z':
 		host, err := requestHost(head)
 		return cfg.HTTP, hostName(host), err

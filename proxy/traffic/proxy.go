@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/pires/go-proxyproto"
 
 	"github.com/zerokeeper/zero/proxy/directory"
 	"github.com/zerokeeper/zero/proxy/ingress"
@@ -114,7 +113,8 @@ func (p *Proxy) Serve(ctx context.Context, c *ingress.Conn) {
 		c.Close()
 		return
 	}
-	p.forward(client, t, c.Arrived > q.size, func() { c.Close() })
+	client.Peer = c.Source()
+	p.forward(client, c.Local, t, c.Arrived > q.size, func() { c.Close() })
 }
 
 // welcome admits a connection, or closes it. unread is the error of reading its request.
@@ -148,7 +148,7 @@ func (p *Proxy) Express(a ingress.Arrival) bool {
 		return false
 	}
 	a.Skip(a.Frame)
-	p.forward(a.Bare, t, a.More, a.Release)
+	p.forward(a.Bare, a.Local, t, a.More, a.Release)
 	return true
 }
 
@@ -182,7 +182,7 @@ func (p *Proxy) catchUp(ctx context.Context) bool {
 var errNoFiles = errors.New("no file descriptor is free: raise the open-file limit")
 
 // forward starts the relay of an admitted connection, and calls closed after its end. The target holds one descriptor of the budget.
-func (p *Proxy) forward(client relay.Bare, t ticket, dataWaits bool, closed func()) {
+func (p *Proxy) forward(client relay.Bare, local func() netip.AddrPort, t ticket, dataWaits bool, closed func()) {
 	s, address, hasFile := t.service, t.target, p.cfg.Files.Take(1)
 	p.relays.Add(1)
 	done := func(err error) {
@@ -193,7 +193,7 @@ func (p *Proxy) forward(client relay.Bare, t ticket, dataWaits bool, closed func
 		closed()
 		p.finish(client.Peer, s, address, err)
 	}
-	preamble, err := proxyHeader(t.proxyProtocol, client.Peer, client.Local)
+	preamble, err := proxyHeader(t.proxyProtocol, client.Peer, local)
 	if !hasFile {
 		err = errNoFiles
 	}
@@ -227,10 +227,9 @@ func proxyHeader(version int, source netip.AddrPort, local func() netip.AddrPort
 	if version == 0 {
 		return nil, nil
 	}
-	from, to := net.TCPAddrFromAddrPort(source), net.TCPAddrFromAddrPort(local())
-	header, err := proxyproto.HeaderProxyFromAddrs(byte(version), from, to).Format()
+	header, err := ingress.ProxyHeader(version, source, local())
 	if err != nil {
-		return nil, fmt.Errorf("%w: make the PROXY header: %w", relay.ErrNotConnected, err)
+		return nil, fmt.Errorf("%w: %w", relay.ErrNotConnected, err)
 	}
 	return header, nil
 }

@@ -66,13 +66,14 @@ func (r *replica) put(row *api.Service) {
 
 type rig struct {
 	replica
-	t        *testing.T
-	proxy    *Proxy
-	sections Sections
-	address  string
-	hosts    []api.ServiceHost
-	serves   atomic.Int32 // connections that Express has not taken
-	ordinary bool         // the port has no Express
+	t         *testing.T
+	proxy     *Proxy
+	sections  Sections
+	address   string
+	hosts     []api.ServiceHost
+	serves    atomic.Int32 // connections that Express has not taken
+	balancers []netip.Prefix
+	ordinary  bool // the port has no Express
 }
 
 // bothWays runs a test with and without Express.
@@ -90,7 +91,7 @@ func start(t *testing.T, setup ...func(*rig)) *rig {
 		f(r)
 	}
 	r.proxy = New(Config{Directory: r, Check: relay.Guard{Allow: loopback}.Check, Files: files, Logger: log})
-	cfg := ingress.Config{Sections: r.sections.Serve, Files: files, HandshakeTimeout: time.Hour, Traffic: func(ctx context.Context, c *ingress.Conn) {
+	cfg := ingress.Config{Sections: r.sections.Serve, Balancers: r.balancers, Files: files, HandshakeTimeout: time.Hour, Traffic: func(ctx context.Context, c *ingress.Conn) {
 		r.serves.Add(1)
 		r.proxy.Serve(ctx, c)
 	}}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 
 	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/transport/relay"
@@ -32,18 +31,18 @@ func (p *Proxy) ServeSecure(ctx context.Context, c *ingress.Conn) {
 	}
 	s, source := t.service, c.Source()
 	p.relays.Go(func() {
-		err := p.forwardSecure(conn, t)
+		err := p.forwardSecure(c, conn, t)
 		c.Close()
 		p.finish(source, s, t.target, err)
 	})
 }
 
-func (p *Proxy) forwardSecure(client *tls.Conn, t ticket) error {
+func (p *Proxy) forwardSecure(c *ingress.Conn, client *tls.Conn, t ticket) error {
 	if !p.cfg.Files.Take(1) {
 		return errNoFiles
 	}
 	defer p.cfg.Files.Give(1)
-	preamble, err := proxyHeader(t.proxyProtocol, client.RemoteAddr().(*net.TCPAddr).AddrPort(), client.LocalAddr().(*net.TCPAddr).AddrPort)
+	preamble, err := proxyHeader(t.proxyProtocol, c.Source(), c.Local)
 	if err != nil {
 		return err
 	}
