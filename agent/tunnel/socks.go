@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/stream"
@@ -32,6 +33,7 @@ const (
 	socksForbidden          = 2
 	socksNetworkUnreachable = 3
 	socksHostUnreachable    = 4
+	socksRefused            = 5
 	socksBadCommand         = 7
 	socksBadAddress         = 8
 )
@@ -118,6 +120,8 @@ func socksCode(err error) byte {
 		return socksFailed
 	case refusal.Code == stream.Forbidden:
 		return socksForbidden
+	case refusal.Code == stream.Unreachable && strings.HasSuffix(refusal.Reason, "connection refused"): // targets of every version end so
+		return socksRefused
 	case refusal.Code == stream.Unreachable:
 		return socksHostUnreachable
 	}
