@@ -2,33 +2,35 @@ package node
 
 import (
 	"context"
-	"net/http"
 	"sync"
 	"sync/atomic"
 
 	"github.com/zerokeeper/zero/proxy/directory"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/tunnel"
 )
 
 // flow is a transfer that has carried a stream through this node.
 type flow struct {
 	*api.Transfer
-	ctx    context.Context // its end cuts the transfer's streams
-	cancel context.CancelFunc
-	http   atomic.Pointer[http.Transport] // keeps streams between HTTP requests
+	networks tunnel.Networks
+	ctx      context.Context // its end cuts the transfer's streams
+	cancel   context.CancelFunc
+	http     atomic.Pointer[httpPool] // keeps streams between HTTP requests
 }
 
 // dropIdle makes later HTTP requests open new streams.
 func (f *flow) dropIdle() {
 	if old := f.http.Swap(nil); old != nil {
-		old.CloseIdleConnections()
+		old.close()
 	}
 }
 
 // flows finds the running streams of a transfer.
 type flows struct {
-	ctx context.Context
-	dir *directory.Directory
+	ctx      context.Context
+	dir      *directory.Directory
+	visitors tunnel.VisitorLog
 
 	mu   sync.Mutex
 	byID map[string]*flow
@@ -44,7 +46,7 @@ func (t *flows) get(id string) *flow {
 		f = nil
 	}
 	if f == nil && row != nil {
-		f = &flow{Transfer: row}
+		f = &flow{Transfer: row, networks: tunnel.ParseNetworks(row.AllowFrom)}
 		f.ctx, f.cancel = context.WithCancel(t.ctx)
 		t.byID[id] = f
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"io"
 	"net"
 	"os"
 	"time"
@@ -9,7 +10,7 @@ import (
 	"github.com/zerokeeper/zero/transport/stream"
 )
 
-// httpStream is a stream as a connection of an http.Transport, which uses neither addresses nor deadlines.
+// httpStream is a stream as a connection of an HTTP client, which uses neither addresses nor deadlines.
 type httpStream struct {
 	*stream.Stream
 	metrics *metrics
@@ -17,7 +18,7 @@ type httpStream struct {
 }
 
 // newHTTPStream also closes the stream when ctx ends.
-func newHTTPStream(ctx context.Context, s *stream.Stream, m *metrics) net.Conn {
+func newHTTPStream(ctx context.Context, s *stream.Stream, m *metrics) *httpStream {
 	ctx, cancel := context.WithCancel(ctx)
 	context.AfterFunc(ctx, func() { s.Close() })
 	return &httpStream{Stream: s, metrics: m, cancel: cancel}
@@ -34,6 +35,9 @@ func (s *httpStream) Write(b []byte) (int, error) {
 	s.metrics.toTarget(n)
 	return n, err
 }
+
+// ReadFrom makes a bufio.Writer pass each piece of a slow upload on at once.
+func (s *httpStream) ReadFrom(r io.Reader) (int64, error) { return io.Copy(struct{ io.Writer }{s}, r) }
 
 // Close does not wait for the stream's last round trip, because the transport calls it under locks.
 func (s *httpStream) Close() error {

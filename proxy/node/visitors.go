@@ -6,9 +6,7 @@ import (
 	"log"
 	"net"
 	"net/http"
-	"net/http/httputil"
 	"net/url"
-	"regexp"
 	"sync"
 	"time"
 
@@ -18,7 +16,6 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/stream"
-	"github.com/zerokeeper/zero/transport/tunnel"
 )
 
 // byHost returns the transfer that serves a host name, or nil.
@@ -47,7 +44,7 @@ func (n *Node) ServeTLS(_ context.Context, socket *ingress.Conn) {
 	}
 	n.metrics.running.Add(1)
 	socket.Established()
-	s, err := n.open(f.ctx, f, tunnel.Open{Source: socket.Source().String()}, nil)
+	s, err := n.open(f.ctx, f, openOf(socket), nil)
 	if err != nil {
 		relay.Reset(socket)
 		n.metrics.running.Add(-1)
@@ -64,7 +61,7 @@ func (n *Node) ServeTLS(_ context.Context, socket *ingress.Conn) {
 	})
 }
 
-// ServeHTTP routes each request of a visitor's connection by its Host header.
+// ServeHTTP routes each request of a visitor's connection by its host name. HTTP/2 needs prior knowledge.
 func (n *Node) ServeHTTP(_ context.Context, socket *ingress.Conn) {
 	select {
 	case n.web.visitors <- socket:
@@ -72,6 +69,9 @@ func (n *Node) ServeHTTP(_ context.Context, socket *ingress.Conn) {
 		relay.Reset(socket)
 	}
 }
+
+// maxCalls limits the concurrent requests on one connection of HTTP/2.
+const maxCalls = 250
 
 // web is the node's HTTP proxy. It is also the listener of its own server.
 type web struct {
@@ -89,7 +89,11 @@ func newWeb(n *Node) *web {
 		DisableGeneralOptionsHandler: true,
 		ErrorLog:                     n.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Warn}),
 		ConnContext:                  withVisitor,
+		Protocols:                    new(http.Protocols),
+		HTTP2:                        &http.HTTP2Config{MaxConcurrentStreams: maxCalls},
 	}
+	w.server.Protocols.SetHTTP1(true)
+	w.server.Protocols.SetUnencryptedHTTP2(true)
 	return w
 }
 
@@ -122,108 +126,42 @@ func (w *web) run() {
 }
 
 func (w *web) serve(answer http.ResponseWriter, req *http.Request) {
-	n, socket := w.node, visitorOf(req.Context()).socket
+	n, v := w.node, visitorOf(req.Context())
 	f := n.byHost(api.TransferHTTP, (&url.URL{Host: req.Host}).Hostname())
-	if f == nil {
-		fail(answer, http.StatusNotFound, "No tunnel serves this host name.")
+	switch {
+	case f == nil:
+		v.refuse(answer, req, http.StatusNotFound, "No tunnel serves this host name.")
+		return
+	case !v.admittedBy(n, f):
+		v.refuse(answer, req, http.StatusForbidden, "The tunnel admits no visitor from your address.")
 		return
 	}
 	n.metrics.running.Add(1)
 	defer n.metrics.running.Add(-1)
-	socket.Established()
-	defer context.AfterFunc(f.ctx, func() { relay.Reset(socket) })()
-
-	if !req.ProtoAtLeast(1, 1) && req.Header.Get("Upgrade") == "" { // a close may mark the end of this answer
-		relay.Unfinished(socket)
-		defer relay.Finished(socket)
+	v.socket.Established()
+	if req.ProtoMajor == 1 {
+		w.forward1(f, answer, req)
+	} else {
+		w.forward2(f, answer, req)
 	}
-	// The proxy panics if a body breaks off. The visitor must not mistake that for the body's end.
-	complete := false
-	defer func() {
-		if !complete {
-			relay.Reset(socket)
+}
+
+// pool returns the streams that the transfer's visitors share. The pool is replaced when the target logs in anew.
+func (w *web) pool(f *flow) *httpPool {
+	if p := f.http.Load(); p != nil {
+		return p
+	}
+	p := &httpPool{idleFor: sharedIdle, dial: func(ctx context.Context) (*httpStream, error) {
+		s, err := w.node.open(f.ctx, f, openOf(visitorOf(ctx).socket), nil)
+		if err != nil {
+			return nil, err
 		}
-	}()
-	w.forward(f, answer, req)
-	complete = true
-}
-
-// forward relays one request and its answer.
-func (w *web) forward(f *flow, answer http.ResponseWriter, req *http.Request) {
-	body := &upload{ReadCloser: req.Body}
-	proxy := httputil.ReverseProxy{
-		Rewrite: rewrite, Transport: visitorOf(req.Context()).transport(w.transport(f), req),
-		BufferPool: &w.buffers, FlushInterval: 10 * time.Millisecond, ErrorLog: w.quiet,
-		ModifyResponse: func(resp *http.Response) error {
-			answer.Header()["Content-Type"] = nil // the server would guess a missing type
-			if req.ContentLength != 0 && !body.ended.Load() && resp.StatusCode != http.StatusSwitchingProtocols {
-				answer.Header().Set("Connection", "close") // in full duplex, the server panics if it reads on after an unfinished body
-			}
-			return http.NewResponseController(answer).EnableFullDuplex()
-		},
-		ErrorHandler: func(answer http.ResponseWriter, _ *http.Request, err error) {
-			if req.Context().Err() == nil && !errors.Is(err, stream.ErrNotOpened) {
-				w.node.warn("transfer "+f.ID, "an HTTP request failed", "transfer", f.ID, "error", err)
-			}
-			fail(answer, http.StatusBadGateway, "The tunnel's target is not reachable.")
-		},
+		return newHTTPStream(f.ctx, s.Stream, w.node.metrics), nil
+	}}
+	if !f.http.CompareAndSwap(nil, p) {
+		return w.pool(f)
 	}
-	ctx, cancel := outlast(req.Context(), halfCloseGrace)
-	defer cancel()
-	out := req.WithContext(ctx)
-	out.Body = body
-	proxy.ServeHTTP(upgradable{answer}, out)
-}
-
-// halfCloseGrace is how long a request continues after the visitor's FIN.
-// The server cannot tell a visitor that has left from `nc -N`, which still reads.
-const halfCloseGrace = 2 * time.Second
-
-// outlast returns a context that ends some time after its parent.
-func outlast(parent context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
-	stop := context.AfterFunc(parent, func() { time.AfterFunc(grace, cancel) })
-	return ctx, func() { stop(); cancel() }
-}
-
-func fail(answer http.ResponseWriter, status int, text string) {
-	answer.Header().Set("Connection", "close")
-	http.Error(answer, text, status)
-}
-
-// unescaped matches the bytes that net/url rejects in a raw path. That package would then decode the path's other escapes, such as %2F.
-var unescaped = regexp.MustCompile(`[^\w.~!$&'()*+,;=:@\[\]/%-]+`)
-
-// rewrite keeps the Host and the query as they came. The visitor's address is the last one in X-Forwarded-For.
-func rewrite(r *httputil.ProxyRequest) {
-	r.Out.URL.Scheme, r.Out.URL.Host, r.Out.URL.RawQuery = "http", "target", r.In.URL.RawQuery
-	r.Out.URL.RawPath = unescaped.ReplaceAllStringFunc(r.In.URL.RawPath, url.PathEscape)
-	r.Out.Header["X-Forwarded-For"] = r.In.Header["X-Forwarded-For"]
-	r.SetXForwarded()
-	if r.In.Header.Get("X-Forwarded-Proto") == "https" { // a proxy in front has ended TLS
-		r.Out.Header.Set("X-Forwarded-Proto", "https")
-	}
-}
-
-// transport returns the HTTP client whose connections are streams of the transfer.
-func (w *web) transport(f *flow) *http.Transport {
-	if t := f.http.Load(); t != nil {
-		return t
-	}
-	t := &http.Transport{
-		DisableCompression: true, MaxIdleConnsPerHost: 64, MaxResponseHeaderBytes: 256 << 10, ExpectContinueTimeout: time.Second,
-		IdleConnTimeout: time.Second, // a target that closes first can lose a request, and some close after two seconds
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			source := visitorOf(ctx).socket.Source()
-			s, err := w.node.open(f.ctx, f, tunnel.Open{Source: source.String()}, nil)
-			if err != nil {
-				return nil, err
-			}
-			return newHTTPStream(f.ctx, s.Stream, w.node.metrics), nil
-		},
-	}
-	f.http.CompareAndSwap(nil, t)
-	return t
+	return p
 }
 
 const bufferSize = 32 << 10
