@@ -37,7 +37,7 @@ func (c *Client) vouched(ctx context.Context, address string) (string, error) {
 		}
 		return err
 	}
-	inv, _, err := protocol.Dial(ctx, address, config, wire.Config{CallTimeout: callTimeout})
+	inv, _, err := c.dialTunnel(ctx, address, config, wire.Config{CallTimeout: callTimeout})
 	if err != nil {
 		return "", err
 	}

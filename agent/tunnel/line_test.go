@@ -53,10 +53,11 @@ func TestAFullLineCausesNoMove(t *testing.T) {
 		}
 	})
 	r.online()
-	r.listen("tcp", r.echo)
+	address := r.listen("tcp", r.echo)
 	r.await(Standby)
-	r.a.frozen.Lock()
 	delayed.Store(r.client)
+	r.a.frozen.Lock()
+	r.dial("tcp", address) // starts the probes
 	r.await(Standby)
 	if len(r.events[Online]) > 0 {
 		t.Error(r.await(Online))

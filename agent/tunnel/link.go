@@ -2,6 +2,7 @@ package tunnel
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -15,10 +16,12 @@ import (
 
 const (
 	callTimeout = 10 * time.Second
+	// reachTimeout bounds the way to a node, before the handshake of a command tunnel.
+	reachTimeout = 5 * time.Second
 	// dialStagger is how long a silent node delays the attempt at the next node.
 	dialStagger = time.Second
-	// A command tunnel ends after pingInterval and pingTimeout of silence.
-	pingInterval = 4 * time.Second
+	// A command tunnel ends after pingInterval and pingTimeout of silence. These pings are most of an idle client's traffic.
+	pingInterval = 20 * time.Second
 	pingTimeout  = 4 * time.Second
 )
 
@@ -100,11 +103,11 @@ func (c *Client) dial(ctx context.Context, address, except string) (*link, error
 		CallTimeout: callTimeout, PingInterval: pingInterval, PingTimeout: pingTimeout, MaxOneWay: 256, MaxHeld: 1 << 20,
 	}
 	var err error
-	l.Invoker, l.fingerprint, err = protocol.Dial(ctx, address, protocol.TLS(c.nodes.pins()...), config)
+	l.Invoker, l.fingerprint, err = c.dialTunnel(ctx, address, protocol.TLS(c.nodes.pins()...), config)
 	if errors.Is(err, protocol.ErrFingerprint) {
 		if pin, unvouched := c.vouched(ctx, address); unvouched == nil {
 			began = time.Now()
-			l.Invoker, l.fingerprint, err = protocol.Dial(ctx, address, protocol.TLS(pin), config)
+			l.Invoker, l.fingerprint, err = c.dialTunnel(ctx, address, protocol.TLS(pin), config)
 		} else {
 			c.report.log.Debug("no pinned CA vouches for a node", "node", address, "reason", unvouched)
 		}
@@ -126,11 +129,24 @@ func (c *Client) dial(ctx context.Context, address, except string) (*link, error
 	return l, nil
 }
 
+func (c *Client) dialTunnel(ctx context.Context, address string, trust *tls.Config, config wire.Config) (*wire.Invoker, string, error) {
+	soon, cancel := context.WithTimeout(ctx, reachTimeout)
+	defer cancel()
+	conn, err := c.opts.route.dial(soon, address)
+	if err != nil {
+		return nil, "", fmt.Errorf("connect to node %s: %w", address, err)
+	}
+	return protocol.Over(ctx, conn, address, trust, config)
+}
+
 // handlers serves the node's calls on l.
 func (c *Client) handlers(l *link) wire.Handlers {
 	return wire.Handlers{
 		protocol.Changed: func(context.Context, *wire.Request) (*wire.Response, error) {
 			l.changed.raise()
+			if in := c.current.Load(); in != nil && l.login.Load() == nil { // the standby's node has seen the login end
+				in.use.raise()
+			}
 			return nil, nil
 		},
 		protocol.Kick: rpc.Handle(func(_ context.Context, r *rpc.Request[protocol.Goodbye]) (rpc.None, error) {

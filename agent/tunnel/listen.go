@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -26,7 +27,8 @@ type listener struct {
 	client *Client
 	ctx    context.Context // ends with the transfer, and resets its streams
 	cancel context.CancelFunc
-	done   chan struct{} // closed once the port is free
+	done   chan struct{}                 // closed once the port is free
+	port   atomic.Pointer[protocol.Port] // nil before the first attempt
 }
 
 // keepListens opens and closes ports as the listing changes. The ports stay open while the client is offline.
@@ -36,6 +38,7 @@ func (c *Client) keepListens() {
 		news := c.news.next()
 		if in := c.current.Load(); in != nil {
 			c.adjustListens(running, in.listing.Load().Listens)
+			in.offerPorts(running)
 		}
 		c.await(news)
 	}
@@ -62,9 +65,8 @@ func (c *Client) adjustListens(running map[protocol.Listen]*listener, wanted []p
 // run keeps trying a port that it cannot open.
 func (l *listener) run() {
 	defer close(l.done)
-	for failures, said := 0, ""; l.ctx.Err() == nil; failures++ {
-		if err := l.serve(); l.ctx.Err() == nil && err.Error() != said {
-			said = err.Error()
+	for failures := 0; l.ctx.Err() == nil; failures++ {
+		if err := l.serve(); l.ctx.Err() == nil && l.note("", err.Error()) {
 			l.client.report.log.Warn("cannot listen; trying again", "transfer", l.Transfer, "address", l.Address, "error", err)
 		}
 		wait.Sleep(l.ctx, backoff(failures, time.Second))
@@ -94,6 +96,7 @@ func (l *listener) serve() error {
 
 // hold announces an open port, and closes the port when the transfer ends or release is called.
 func (l *listener) hold(address net.Addr, closePort func() error) (release func()) {
+	l.note(address.String(), "")
 	l.client.report.event(Event{Kind: Listening, Transfer: l.Transfer, Address: address.String()})
 	stop := context.AfterFunc(l.ctx, func() { closePort() })
 	return func() {
@@ -164,7 +167,7 @@ func (l *listener) open(visitor, destination string, first []byte) (s *stream.St
 	for began := time.Now(); ; {
 		if in = l.client.current.Load(); in == nil || in.silent.Load() {
 			err = errOffline
-		} else if s, err = in.pools[l.Plain].Open(l.scope(in), header, first); err == nil {
+		} else if s, err = in.open(l.scope(in), l.Plain, header, first); err == nil {
 			return s, in, nil
 		}
 		waited := time.Since(began)

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// probeInterval is the time between the pings of a client that has transfers.
+	// A client pings its node every probeInterval, until no stream has started for probeTime.
 	probeInterval = 250 * time.Millisecond
+	probeTime     = 10 * time.Second
 	// overlap is how long a replaced login still serves, because other nodes learn of its successor later.
 	overlap = 5 * time.Second
 	// warmConnections is the number of idle connections that a listener keeps.
@@ -41,10 +42,17 @@ type login struct {
 	lag      time.Duration   // how long the last answer took; only follow uses it
 	flows    context.Context // of UDP visitors; ends as soon as the login has a successor
 	endFlows context.CancelFunc
+	route    route
+	use      signal // a stream starts, or the node is suspect
+
+	ports        atomic.Pointer[[]*protocol.Port]
+	portsChanged signal
+	reported     []*protocol.Port // only follow uses it
 }
 
-func newLogin(l *link, clientID string, answer protocol.LoginAnswer) *login {
+func newLogin(l *link, via route, clientID string, answer protocol.LoginAnswer) *login {
 	in := &login{link: l, LoginAnswer: answer, clientID: clientID, since: time.Now(), pools: map[bool]*stream.Pool{}}
+	in.route, in.use, in.portsChanged = via, newSignal(), newSignal()
 	for _, plain := range []bool{false, true} {
 		in.pools[plain] = stream.NewPool(stream.PoolOptions{Dial: func(ctx context.Context) (*stream.Conn, error) {
 			return in.dialStreams(ctx, wire.ConnectionListen, plain)
@@ -56,6 +64,12 @@ func newLogin(l *link, clientID string, answer protocol.LoginAnswer) *login {
 	return in
 }
 
+// open opens a stream, and starts the probes of the node.
+func (in *login) open(ctx context.Context, plain bool, header, first []byte) (*stream.Stream, error) {
+	in.use.raise()
+	return in.pools[plain].Open(ctx, header, first)
+}
+
 // dialStreams connects to the tunnel's resolved address, because a name may stand for several nodes.
 // If that address keeps leading to other nodes, the node's own address is the last resort.
 func (in *login) dialStreams(ctx context.Context, connectionType string, plain bool) (*stream.Conn, error) {
@@ -64,15 +78,25 @@ func (in *login) dialStreams(ctx context.Context, connectionType string, plain b
 		trust = protocol.TLS(in.fingerprint)
 	}
 	hello := protocol.Hello{Type: connectionType, TerminalID: in.clientID, ConnectionID: in.ConnectionID}
-	own := in.ownAddress()
+	dial := func(address string, via route) (*stream.Conn, error) {
+		conn, err := via.dial(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		return stream.Over(ctx, conn, trust, hello.Encode(), in.Key)
+	}
+	resolved, via, own := in.RemoteAddr().String(), route{}, in.ownAddress() // NO_PROXY may name the host, but not its address
+	if in.route.proxied(in.address) {
+		resolved, via = in.address, in.route // only the proxy resolves it
+	}
 	for range balancerTries {
-		conn, err := stream.Dial(ctx, in.RemoteAddr().String(), trust, hello.Encode(), in.Key)
+		conn, err := dial(resolved, via)
 		wrongNode := errors.Is(err, protocol.ErrFingerprint) || plain && errors.Is(err, io.EOF)
 		if !wrongNode || own == in.address {
 			return conn, err
 		}
 	}
-	return stream.Dial(ctx, own, trust, hello.Encode(), in.Key)
+	return dial(own, in.route)
 }
 
 // ownAddress returns the address that the login's node advertises.
@@ -131,23 +155,36 @@ func (c *Client) refresh(in *login) error {
 	return nil
 }
 
-// follow keeps the listing fresh and probes the node, until the login ends.
+// follow keeps the listing fresh, reports the ports and probes the node, until the login ends. An idle client sends no probes.
 func (c *Client) follow(in *login) {
 	for _, pool := range in.pools {
 		defer pool.Close()
 	}
+	var used time.Time
 	for {
 		var probe <-chan time.Time
-		if in.inUse() {
-			probe = time.After(probeInterval)
+		use := in.use
+		if time.Since(used) < probeTime {
+			probe, use = time.After(probeInterval), nil // a busy client looks at its use only with each probe
 		}
 		var err error
 		select {
 		case <-in.ctx.Done():
 			return
 		case <-in.changed:
+			in.reported = nil // the node may have dropped a transfer that this client never saw go
 			err = c.timed(in, func() error { return c.refresh(in) })
+		case <-in.portsChanged:
+			if news := in.portNews(); len(news) > 0 {
+				err = c.timed(in, func() error { return in.reportPorts(news) })
+			}
+		case <-use:
+			used = time.Now()
+			err = c.timed(in, func() error { return in.ping(callTimeout) })
 		case <-probe:
+			if in.use.taken() {
+				used = time.Now()
+			}
 			err = c.timed(in, func() error { return in.ping(callTimeout) })
 		}
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/net/http/httpproxy"
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
@@ -24,6 +25,8 @@ type Options struct {
 	AllowListen  []string // addresses or networks to listen on, besides loopback
 	Logger       hclog.Logger
 	OnEvent      func(Event) // optional; called for one event at a time, and must not block
+
+	route route // from HTTPS_PROXY and NO_PROXY
 }
 
 // Event is a change of a client's state.
@@ -91,7 +94,7 @@ func (o *Options) normalize() (err error) {
 		}
 		o.EnrolKey, pins = join.Token(), append(pins, join.Hash())
 	}
-	o.Fingerprints = pins
+	o.Fingerprints, o.route = pins, newRoute(httpproxy.FromEnvironment())
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}

@@ -159,7 +159,7 @@ func (p *presence) logIn(l *link) (*login, error) {
 		return nil, err
 	}
 	p.trust(l) // a client.json may come without nodes
-	in := newLogin(l, id.ClientID, answer)
+	in := newLogin(l, p.opts.route, id.ClientID, answer)
 	p.newest.Store(in)
 	if err := p.file.update(func(id *Identity) {
 		if id.Token == request.Token {

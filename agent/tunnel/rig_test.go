@@ -52,6 +52,7 @@ type rig struct {
 	*testing.T
 	a, b   *scriptedNode
 	opts   Options
+	route  route
 	client *Client // the last that was started
 	echo   string
 	events map[string]chan Event
@@ -61,7 +62,9 @@ type rig struct {
 	token   string
 	listing protocol.Listing
 	leave   *scriptedNode
-	tunnel  *wire.Invoker // of the last login
+	tunnel  *wire.Invoker            // of the last login
+	spare   *wire.Invoker            // the last standby
+	ports   map[string]protocol.Port // by node and transfer
 }
 
 type scriptedNode struct {
@@ -129,8 +132,18 @@ func (n *scriptedNode) answer(ctx context.Context, req *wire.Request) (*wire.Res
 	case req.Name == protocol.TransferList:
 		r.listing.Leave = r.leave == n
 		answer = r.listing
+	case req.Name == protocol.Listening && r.ports == nil:
+		return nil, api.ErrUnknownRequest // as from an older node
+	case req.Name == protocol.Listening:
+		var report protocol.Ports
+		json.Unmarshal(req.Body, &report)
+		for _, p := range report.Ports {
+			r.ports[n.ID+" "+p.Transfer] = p
+		}
 	case login.Token != r.token:
 		return nil, api.ErrUnauthenticated
+	case req.Name == protocol.Standby:
+		r.spare = wire.FromContext(ctx)
 	case req.Name == protocol.Login:
 		r.tunnel = wire.FromContext(ctx)
 		answer = protocol.LoginAnswer{NodeID: n.ID, Epoch: testEpoch, Key: []byte(n.ID)}
@@ -177,7 +190,7 @@ func (r *rig) call(name string, body any) error {
 func (r *rig) start(want error) (stop func(), ended chan struct{}) {
 	ctx, cancel := context.WithTimeout(r.Context(), 2*patience)
 	client, ended := must(New(r.opts)), make(chan struct{})
-	r.client, client.patience = client, r.late
+	r.client, client.patience, client.opts.route = client, r.late, r.route
 	go func() {
 		defer close(ended)
 		if err := client.Run(ctx); !errors.Is(err, want) {

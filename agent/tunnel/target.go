@@ -38,6 +38,7 @@ func (c *Client) offerTarget(in *login, plain bool) {
 }
 
 func (c *Client) serveTarget(in *login, s *stream.Stream, header, first []byte) {
+	in.use.raise()
 	open, err := protocol.DecodeOpen(header)
 	var conn net.Conn
 	if err == nil {

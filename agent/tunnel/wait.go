@@ -19,6 +19,16 @@ func (s signal) raise() {
 	}
 }
 
+// taken takes a signal without waiting.
+func (s signal) taken() bool {
+	select {
+	case <-s:
+		return true
+	default:
+		return false
+	}
+}
+
 // broadcast wakes every waiting goroutine. A goroutine calls next before it looks at the state.
 type broadcast struct {
 	mu     sync.Mutex

@@ -47,7 +47,11 @@ func (a *app) clientShowCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			transfers, err := a.transfers(cmd.Context(), c.ClientID)
+			views, err := a.transfers(cmd.Context(), c.ClientID)
+			if err != nil {
+				return err
+			}
+			transfers, err := a.withListeners(cmd.Context(), views)
 			if err != nil {
 				return err
 			}

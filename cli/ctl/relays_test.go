@@ -46,6 +46,7 @@ func relays() *fake {
 		api.TunnelClientList: say(api.TunnelClientListAnswer{Clients: []*api.TunnelClient{
 			{ClientID: "c-laptop", TunnelID: "LAPTOP", Ended: api.EndedNodeGone, Since: moment}, &officeClient,
 		}}),
+		api.ListenerList: say(api.ListenerListAnswer{Listeners: map[string][]api.Listener{"ssh": {{Status: api.ListenerOffline}}}}),
 		api.TransferList: say(api.TransferListAnswer{Transfers: []api.TransferView{
 			{TargetNodeID: "p1", Transfer: api.Transfer{ListenTunnelID: "LAPTOP", TransferSpec: api.TransferSpec{
 				ID: "ssh", Kind: "tcp", ListenClientID: "c-laptop", ListenAddr: "127.0.0.1:2222", TargetTunnelID: "OFFICE", TargetAddr: "127.0.0.1:22", Plain: true}}},

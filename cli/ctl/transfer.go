@@ -32,9 +32,13 @@ func (a *app) transferListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "List the transfers", Args: cobra.NoArgs,
 		Long: `Lists the transfers. FROM and TO are tunnel ids. NODES shows where both clients are logged in.
-Only the clients' logs show a busy port or a refused target.`,
+STATE shows the open port, or why it is not open. Only the clients' logs show a refused target.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			transfers, err := a.transfers(cmd.Context(), client)
+			views, err := a.transfers(cmd.Context(), client)
+			if err != nil {
+				return err
+			}
+			transfers, err := a.withListeners(cmd.Context(), views)
 			if err != nil {
 				return err
 			}
@@ -55,7 +59,10 @@ func (a *app) transferAddCommand() *cobra.Command {
 host prints the tunnel id and the auth code. That client's --allow must permit the target.
 
 For tcp, udp and socks5, a client listens on a local address. For http and tls, every node
-serves a host name.`,
+serves a host name.
+
+The command waits up to 3 s for the port. If the port cannot open, the transfer stays, and the
+command exits with 5.`,
 		Example: `  zeroctl transfer add ssh --client $LAPTOP --listen 127.0.0.1:2222 \
           --tunnel $OFFICE --auth-code-ref '${env:CODE}' --target 127.0.0.1:22
   zeroctl transfer add wiki --type http --host wiki.example.com \
@@ -73,7 +80,7 @@ serves a host name.`,
 			if err := a.write(cmd.Context(), 0, api.TransferAdd, request, nil); err != nil {
 				return err
 			}
-			return a.done("transfer", spec.ID, "added")
+			return a.transferAdded(cmd.Context(), spec)
 		},
 	}
 	flags := cmd.Flags()
@@ -120,8 +127,8 @@ func (a *app) transferIDs(ctx context.Context) ([]string, error) {
 	return each(transfers, func(v api.TransferView) string { return v.ID + "\t" + v.Kind + " " + v.ListenAddr }), err
 }
 
-func transferTable(t *text, transfers []api.TransferView) {
-	t.Table([]string{"NAME", "TYPE", "FROM", "LISTEN", "TO", "TARGET", "PLAIN", "NODES"}, each(transfers, func(v api.TransferView) []any {
+func transferTable(t *text, transfers []listedTransfer) {
+	t.Table([]string{"NAME", "TYPE", "FROM", "LISTEN", "TO", "TARGET", "PLAIN", "NODES", "STATE"}, each(transfers, func(v listedTransfer) []any {
 		from := v.ListenNodeID
 		if v.ListenClientID == "" {
 			from = "any"
@@ -130,6 +137,6 @@ func transferTable(t *text, transfers []api.TransferView) {
 		if from == "" || v.TargetNodeID == "" {
 			nodes.style = bad
 		}
-		return []any{v.ID, v.Kind, v.ListenTunnelID, v.ListenAddr, v.TargetTunnelID, v.TargetAddr, yesNo(v.Plain), nodes}
+		return []any{v.ID, v.Kind, v.ListenTunnelID, v.ListenAddr, v.TargetTunnelID, v.TargetAddr, yesNo(v.Plain), nodes, listenersCell(v.Listeners)}
 	}))
 }

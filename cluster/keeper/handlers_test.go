@@ -131,6 +131,8 @@ var doors = map[string]door{
 	api.TunnelClientPrune:   {roles: operator, body: `{"offlineMs":1}`},
 	api.TransferList:        {roles: operator, body: `{"limit":1}`, optional: []string{"limit"}},
 	api.TransferAdd:         {roles: operator, body: `{"kind":"http","listenAddr":"a.test","targetTunnelId":"x","targetAddr":"a:1","authCodeDigest":` + digest + `}`},
+	api.ListenerReport:      {roles: nodes, body: `{"nodeId":"x","connectionId":"x"}`},
+	api.ListenerList:        {roles: operator, body: `{"transfers":["x"]}`},
 	api.TransferDelete:      {roles: operator, body: `{"id":"x"}`},
 
 	api.MonitorPut:      {roles: operator, body: `{"proxies":[{"name":"x"}]}`},

@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/freeze"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/health"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/hooks"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/listeners"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/rehearsal"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/replicas"
@@ -34,6 +35,7 @@ type rooms struct {
 	rehearsal *rehearsal.Room
 	rotation  *rotation.Room
 	roster    *roster.Room
+	listeners *listeners.Room
 	health    *health.Reporter
 }
 
@@ -41,7 +43,7 @@ type rooms struct {
 func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 	times := cfg.timing()
 	f := fleet.New(env, times, t.current)
-	r := rooms{fleet: f, hooks: hooks.New(env, cfg.Hooks), roster: roster.New(env)}
+	r := rooms{fleet: f, hooks: hooks.New(env, cfg.Hooks), roster: roster.New(env), listeners: listeners.New(env)}
 	r.replicas = replicas.New(replicas.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections})
 	r.freezer = freeze.New(freeze.Needs{Env: env, Times: times, Presence: f.Presence, Term: t.current, Foreign: foreignOf(cfg.Group)})
 	r.configs = configs.New(configs.Needs{
@@ -62,14 +64,14 @@ func newRooms(cfg Config, env *feature.Env, t *term) rooms {
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
 		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Twins: f.Names.Twins,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
-		Rewinds: r.rewinds, Rotations: r.rotation.Findings, Trust: r.roster,
+		Rewinds: r.rewinds, Rotations: r.rotation.Findings, Trust: r.roster, Listeners: r.listeners.Findings,
 	})
 	return r
 }
 
 // list returns the rooms, which answer requests and lead as features do.
 func (r rooms) list() []feature.Feature {
-	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.rotation, r.roster, r.health}
+	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.rotation, r.roster, r.listeners, r.health}
 }
 
 // beginTerm makes the rooms forget what earlier terms heard and granted.

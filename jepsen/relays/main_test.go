@@ -26,6 +26,10 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == crowdCommand {
+		fmt.Fprintln(os.Stderr, runCrowd(os.Args[2], os.Args[3]))
+		os.Exit(1)
+	}
 	tier, err := fleet.Isolate()
 	if err == nil && tier == fault.TierA {
 		err = privateFiles()

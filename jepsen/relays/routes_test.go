@@ -124,6 +124,21 @@ func (l lab) addTransfer(flags ...string) string {
 	return name
 }
 
+// addFailingTransfer is addTransfer for a port that cannot open. It waits until status has the reason.
+func (l lab) addFailingTransfer(reason string, flags ...string) string {
+	l.Helper()
+	name := unique("transfer")
+	out, err := l.tryCtl(append([]string{"transfer", "add", name, "--tunnel", l.target.TunnelID, "--auth-code-ref", l.ref("code", l.target.AuthCode)}, flags...)...)
+	refused := err != nil && strings.Contains(err.Error(), "exit 5") && strings.Contains(out, reason)
+	late := err == nil && strings.Contains(out, api.ListenerUnknown) // on a stalled machine
+	l.must(expect(refused || late, "transfer add has said %s, %v", out, err))
+	await(l.T, func() error {
+		out, _ := l.tryCtl("status")
+		return expect(strings.Contains(out, "listener-down") && strings.Contains(out, reason), "status lacks %q: %s", reason, out)
+	})
+	return name
+}
+
 // listenAt adds a transfer from the office, and waits until the client listens.
 func (l lab) listenAt(port int, flags ...string) string {
 	l.Helper()

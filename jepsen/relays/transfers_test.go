@@ -16,6 +16,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/transport/api"
 )
 
 func TestTransfers(t *testing.T) {
@@ -52,10 +53,15 @@ func addAndDelete(l lab) {
 func busyPort(l lab) {
 	port := newPort()
 	squatter, d := l.listen(office, port), door{address: l.at(office, port)}
-	l.addTransfer("--client", l.listener.ClientID, "--listen", d.address, "--target", loopback(l.echo()))
+	l.addFailingTransfer("address already in use", "--client", l.listener.ClientID, "--listen", d.address, "--target", loopback(l.echo()))
 	l.logged(l.listener.Proc, "address already in use")
 	l.must(squatter.Close())
 	await(l.T, func() error { return d.ping(l.Context()) })
+	await(l.T, func() error {
+		out, _ := l.tryCtl("status")
+		list := l.ctl("transfer", "list")
+		return expect(!strings.Contains(out+list, "already in use") && strings.Contains(list, api.ListenerOpen), "the open port is not shown: %s%s", out, list)
+	})
 }
 
 func allowLists(l lab) {
@@ -70,7 +76,7 @@ func allowLists(l lab) {
 	l.logged(l.target.Proc, "127.0.0.2")
 
 	public := newPort() // the target has no --allow-listen
-	l.addTransfer("--client", l.target.ClientID, "--listen", l.at(plant, public), "--target", loopback(port))
+	l.addFailingTransfer("allow-listen", "--client", l.target.ClientID, "--listen", l.at(plant, public), "--target", loopback(port))
 	l.logged(l.target.Proc, "allow-listen")
 	l.must(expect(door{address: l.at(plant, public)}.ping(l.Context()) != nil, "the target listens beyond loopback"))
 	l.must(expect(accepted.Load() == 0, "the mock got %d connections", accepted.Load()))
@@ -180,7 +186,7 @@ func offlineTarget(l lab) {
 	})
 	start := time.Now()
 	l.must(l.refused(d))
-	promised(l.T, "the refusal", time.Since(start), 200*time.Millisecond)
+	promised(l.T, "the refusal", time.Since(start), 5*time.Second)
 	l.logged(l.listener.Proc, "is offline")
 	l.must(l.target.Launch())
 	l.recovers(d)

@@ -185,3 +185,8 @@ func (d *Directory) send(ctx context.Context, name string, meta wire.Meta, body 
 func (d *Directory) Heartbeat(ctx context.Context, node api.NodeRef) error {
 	return rpc.Call(ctx, d.keepers.Query, api.TunnelNodeHeartbeat, nil, node, nil)
 }
+
+// ReportListeners tells the leader about ports. It does not queue behind writes.
+func (d *Directory) ReportListeners(ctx context.Context, report api.ListenerReportRequest) error {
+	return rpc.Call(ctx, d.keepers.Query, api.ListenerReport, nil, report, nil)
+}

@@ -63,7 +63,14 @@ func (n *Node) serveStreams(socket *ingress.Conn, raw net.Conn) {
 		socket.Close()
 		return
 	}
-	conn.OnClose(func() { socket.Close() })
+	untie := func() bool { return false }
+	if from.login != nil {
+		untie = n.processes.tie(from.login, socket)
+	}
+	conn.OnClose(func() {
+		untie()
+		socket.Close()
+	})
 	socket.Established()
 	from.plain = conn.Plain()
 	ctx := n.ctx

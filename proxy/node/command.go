@@ -28,6 +28,9 @@ const (
 	strangerBytes = 16 << 10
 )
 
+// clientSilence is the silence after which the node pings a client. A live client pings sooner.
+const clientSilence = 25 * time.Second
+
 var errStranger = errors.New("the peer sent too much before its login")
 
 // command is the node's end of a command tunnel.
@@ -40,6 +43,7 @@ type command struct {
 	trusted  atomic.Bool
 	deadline *time.Timer   // for showing a token
 	settled  chan struct{} // signalled by a login, and by a refusal that closes the tunnel
+	alarm    chan struct{} // signalled on a spare tunnel when its client has no login
 
 	mu       sync.Mutex // held during a request
 	terminal string     // the client whose token was shown
@@ -58,15 +62,20 @@ func (c *command) Read(b []byte) (int, error) {
 
 // serveCommand runs a command tunnel and returns why the tunnel ended.
 func (n *Node) serveCommand(socket *ingress.Conn, conn *tls.Conn) (err error) {
-	c := &command{Conn: conn, node: n, socket: socket, deadline: time.NewTimer(strangerTime), settled: make(chan struct{}, 1)}
+	if err := socket.SetKeepAlive(false); err != nil { // the pings do its work
+		return err
+	}
+	c := &command{Conn: conn, node: n, socket: socket, deadline: time.NewTimer(strangerTime), settled: make(chan struct{}, 1), alarm: make(chan struct{}, 1)}
 	c.inv, err = tunnel.NewInvoker(c, wire.Config{
 		Handler: c.handle, Logger: n.log, Counters: &n.metrics.commands,
 		MaxInFlight: 8, MaxOneWay: 8, MaxHeld: strangerBytes, MaxQueued: 256 << 10, MaxHandlerTime: writeTimeout,
-		PingInterval: 10 * time.Second, PingTimeout: 10 * time.Second, // a live client pings sooner
+		PingInterval: clientSilence, PingTimeout: 10 * time.Second,
 	})
 	if err != nil {
 		return err
 	}
+	n.logins.alarms.Store(c.inv, c.alarm)
+	defer n.logins.alarms.Delete(c.inv)
 	var wg sync.WaitGroup
 	wg.Go(c.supervise)
 	err = c.inv.Serve(n.ctx)
@@ -80,12 +89,8 @@ func (n *Node) serveCommand(socket *ingress.Conn, conn *tls.Conn) (err error) {
 
 // supervise decides when the tunnel closes. Pending answers are written first.
 func (c *command) supervise() {
-	select {
-	case <-c.inv.Done():
+	if !c.awaitLogin() {
 		return
-	case <-c.deadline.C:
-	case <-c.node.online.Done(): // a standby must connect to the successor
-	case <-c.settled:
 	}
 	c.mu.Lock()
 	l := c.login
@@ -98,6 +103,25 @@ func (c *command) supervise() {
 	defer cancel()
 	if err := c.inv.Drain(ctx); err != nil {
 		c.node.log.Debug("a command tunnel closed before its last answer", "error", err)
+	}
+}
+
+// awaitLogin returns at a login, or when the tunnel must close without one. It reports whether the tunnel is still open.
+func (c *command) awaitLogin() bool {
+	for {
+		select {
+		case <-c.alarm:
+			if err := c.inv.Send(c.node.ctx, tunnel.Changed, nil, []byte("{}")); err != nil {
+				c.inv.Stop(err)
+			}
+			continue
+		case <-c.inv.Done():
+			return false
+		case <-c.deadline.C:
+		case <-c.node.online.Done(): // a standby must connect to the successor
+		case <-c.settled:
+		}
+		return true
 	}
 }
 
@@ -122,6 +146,8 @@ func (c *command) handle(ctx context.Context, req *wire.Request) (resp *wire.Res
 		resp, err = rpc.Handle(c.standBy, nil)(ctx, req)
 	case tunnel.TransferList:
 		resp, err = rpc.Handle(c.list, nil)(ctx, req)
+	case tunnel.Listening:
+		resp, err = rpc.Handle(c.listening, nil)(ctx, req)
 	case tunnel.NodeKey:
 		resp, err = c.nodeKey()
 	case tunnel.NodeFingerprint:
@@ -240,6 +266,9 @@ func (c *command) standBy(ctx context.Context, req *rpc.Request[tunnel.LoginRequ
 	if older := c.node.logins.standby.Register(c.terminal, c.inv); older != nil {
 		older.Stop(nil)
 	}
+	if client := c.node.dir.Client(c.terminal); client != nil && client.Login == nil {
+		signal(c.alarm)
+	}
 	return rpc.None{}, nil
 }
 
@@ -266,6 +295,7 @@ func (c *command) logIn(ctx context.Context, req *rpc.Request[tunnel.LoginReques
 		return nil, err
 	}
 	l.epoch, c.login = answer.Epoch, l
+	n.processes.enter(l)
 	signal(c.settled)
 	return &tunnel.LoginAnswer{ConnectionID: l.ConnectionID, NodeID: n.cfg.ID, Epoch: l.epoch, Key: l.key}, nil
 }

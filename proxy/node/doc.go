@@ -20,4 +20,5 @@
 // The fence also ends after a further TTL without an answer. A target refuses a stream for any login but its own.
 //
 // A running TCP stream outlives its login. Deleting the transfer or kicking one of its clients cuts the stream.
+// So does the login of another process of that client. The node that holds the old process's connections cuts them.
 package node

@@ -16,9 +16,10 @@ import (
 type keeper struct {
 	loseLogins atomic.Bool // commit each login, but answer with an error
 
-	mu      sync.Mutex
-	rows    api.DirectoryUpdate
-	changed chan struct{}
+	mu        sync.Mutex
+	rows      api.DirectoryUpdate
+	changed   chan struct{}
+	listeners map[string]api.ListenerState // nil: as a new leader
 }
 
 func newKeeper() *keeper {
@@ -69,6 +70,7 @@ func (k *keeper) handlers() wire.Handlers {
 			return api.HelloAnswer{Version: api.ProtocolVersion}, nil
 		}, nil),
 		api.DirectoryFetch:      rpc.Handle(k.fetch, nil),
+		api.ListenerReport:      rpc.Handle(k.listenerReport, nil),
 		api.TunnelNodeHeartbeat: rpc.Handle(k.heartbeat, nil),
 		api.TunnelNodeOnline:    write(k, func(r api.NodeRecord) { k.rows.Nodes[r.NodeID] = &api.Node{NodeRecord: r, Status: api.NodeOnline} }),
 		api.TunnelNodeOffline:   write(k, func(r api.NodeRef) { k.expire(r.NodeID) }),
@@ -88,6 +90,20 @@ func (k *keeper) handlers() wire.Handlers {
 			c.TokenDigest, c.Rotating = r.TokenDigest, false
 		}),
 	}
+}
+
+func (k *keeper) listenerReport(_ context.Context, req *rpc.Request[api.ListenerReportRequest]) (rpc.None, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if req.Body.Number == 0 {
+		k.listeners = map[string]api.ListenerState{}
+	} else if k.listeners == nil {
+		return rpc.None{}, api.ErrConflict
+	}
+	for _, s := range req.Body.States {
+		k.listeners[s.Transfer] = s
+	}
+	return rpc.None{}, nil
 }
 
 func (k *keeper) heartbeat(_ context.Context, req *rpc.Request[api.NodeRef]) (rpc.None, error) {

@@ -49,6 +49,9 @@ type login struct {
 	once     sync.Once
 	known    atomic.Pointer[tunnel.Listing] // the client's listing; nil while the client is due to fetch one
 	rotating atomic.Bool
+
+	portsMu sync.Mutex
+	ports   map[string]tunnel.Port // by transfer, as the client has reported them
 }
 
 // newLogin enters the login into the table before the keepers know it, so that it never looks orphaned.
@@ -56,7 +59,7 @@ func (n *Node) newLogin(inv *wire.Invoker, ref *api.NodeRef, req tunnel.LoginReq
 	l := &login{
 		LoginRef: api.LoginRef{ClientID: req.ClientID, ConnectionID: rand.Text()},
 		node:     n, registration: ref, instance: req.Instance, key: []byte(rand.Text()), inv: inv,
-		woken: make(chan struct{}, 1), listed: make(chan struct{}),
+		woken: make(chan struct{}, 1), listed: make(chan struct{}), ports: make(map[string]tunnel.Port),
 	}
 	l.ctx, l.cancel = context.WithCancel(n.ctx)
 	l.pools = newPools(func(plain bool) stream.PoolOptions {
@@ -146,6 +149,7 @@ func (l *login) follow(rotation *sync.WaitGroup) string {
 		switch verdict := l.verdict(); verdict {
 		case "":
 			l.announce()
+			l.publishPorts()
 			if l.mustRotate() != nil && l.rotating.CompareAndSwap(false, true) {
 				rotation.Go(l.rotate)
 			}

@@ -21,6 +21,7 @@ const (
 type logins struct {
 	orphans chan struct{} // signalled when the keepers may hold a login that the node does not
 	standby wire.InvokeRoute
+	alarms  sync.Map // a tunnel's *wire.Invoker to its command's alarm
 
 	mu       sync.RWMutex
 	byClient map[string][]*login
@@ -86,6 +87,15 @@ func (t *logins) wakeAll() {
 func (t *logins) closeStandby(clientID string) {
 	if inv, ok := t.standby.Get(clientID); ok {
 		inv.Stop(nil)
+	}
+}
+
+// alarmStandby tells a client that it has no login. An idle client seldom pings, and would not notice a silent node.
+func (t *logins) alarmStandby(clientID string) {
+	if inv, ok := t.standby.Get(clientID); ok {
+		if alarm, ok := t.alarms.Load(inv); ok {
+			signal(alarm.(chan struct{}))
+		}
 	}
 }
 

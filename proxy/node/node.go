@@ -69,6 +69,8 @@ type Node struct {
 
 	registration *registration
 	logins       *logins
+	processes    *processes
+	listeners    *listeners
 	peers        *peers
 	flows        *flows
 	web          *web
@@ -103,6 +105,8 @@ func New(cfg Config) (*Node, error) {
 			DynamicRecordSizingDisabled: true,
 		},
 		logins:    newLogins(),
+		processes: &processes{dir: cfg.Directory, byClient: make(map[string][]*process)},
+		listeners: newListeners(),
 		peers:     newPeers(cfg, shown),
 		newcomers: newQuota(cmp.Or(cfg.RegisterRate, DefaultRegisterRate)),
 		warnings:  newQuota(10),
@@ -131,6 +135,7 @@ func (n *Node) Run(ctx context.Context) {
 	wg.Go(func() { n.registration.watch(ctx) })
 	wg.Go(func() { n.logOutOrphans(ctx) })
 	wg.Go(func() { n.followRoster(ctx) })
+	wg.Go(func() { n.reportListeners(ctx) })
 	wg.Go(n.web.run)
 	<-ctx.Done()
 	n.stop()
@@ -141,6 +146,7 @@ func (n *Node) Run(ctx context.Context) {
 // follow passes a change of the directory to the parts that it concerns. It does not block.
 func (n *Node) follow(u directory.Update) {
 	n.flows.follow(u)
+	n.listeners.follow(u)
 	for _, change := range u.Transfers {
 		for _, t := range []*api.Transfer{change.Old, change.New} {
 			if t != nil {
@@ -152,8 +158,11 @@ func (n *Node) follow(u directory.Update) {
 	for _, change := range u.Clients {
 		id := cmp.Or(change.New, change.Old).ClientID
 		n.logins.wake(id)
+		n.processes.follow(id)
 		if change.New == nil {
 			n.logins.closeStandby(id)
+		} else if change.New.Login == nil {
+			n.logins.alarmStandby(id)
 		} else if n.orphaned(change.New) {
 			signal(n.logins.orphans)
 		}

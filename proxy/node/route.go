@@ -17,8 +17,11 @@ import (
 const (
 	// maxHops ends a loop between nodes that disagree about an owner.
 	maxHops = 2
-	// routePatience is how long a stream's first node waits for a target that is between two nodes.
+	// routePatience is how long a stream's first node waits for a target that is between two logins.
 	routePatience = api.NodeTTL + time.Second
+	// awayAfter is how long a target may be offline before its visitors are refused without a wait.
+	// It is generous, because the keepers' clock gives its start.
+	awayAfter = 30 * time.Second
 )
 
 func refusal(code stream.Code, format string, args ...any) error {
@@ -133,10 +136,17 @@ func (n *Node) retry(ctx context.Context, f *flow, open tunnel.Open, first []byt
 	pauses := wait.Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
 	for {
 		s, err := n.attempt(ctx, f, open, first, true)
-		if !mayRepeat(err, first) || open.Hops > 0 || time.Since(start) > routePatience || !wait.Sleep(ctx, pauses.Next()) {
+		hopeful := mayRepeat(err, first) || codeOf(err) == stream.Offline && n.mayReturn(f.TargetClientID)
+		if !hopeful || open.Hops > 0 || time.Since(start) > routePatience || !wait.Sleep(ctx, pauses.Next()) {
 			return s, err
 		}
 	}
+}
+
+// mayReturn reports whether a client is online or has just left, as for a restart or a dropped line.
+func (n *Node) mayReturn(clientID string) bool {
+	c := n.dir.Client(clientID)
+	return c != nil && (c.Login != nil || time.Since(c.Since) < awayAfter)
 }
 
 // mayRepeat reports whether a failed open may succeed on a newer route, and cannot deliver a byte twice.

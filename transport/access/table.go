@@ -41,7 +41,7 @@ var requests = []row{
 	{topic: "Sections", roles: readers | keeper | client, plain: readers | keeper | client | agent | proxy, reads: names{api.Watch}},
 
 	{topic: "Services and tunnels", roles: readers, reads: names{
-		api.ServiceList, api.TunnelNodeList, api.TunnelClientList, api.TunnelClientShow, api.TransferList,
+		api.ServiceList, api.TunnelNodeList, api.TunnelClientList, api.TunnelClientShow, api.TransferList, api.ListenerList,
 	}},
 	{topic: "Services and tunnels", roles: operator, changes: names{
 		api.ServicePut, api.ServiceDelete, api.ServiceTokenAdd, api.ServiceTokenRevoke, api.TunnelNodeDrain, api.TunnelNodeRemove,
@@ -49,7 +49,7 @@ var requests = []row{
 	}},
 	{
 		topic: "Services and tunnels", roles: node, reads: names{api.DirectoryFetch},
-		reports: names{api.TunnelNodeOnline, api.TunnelNodeHeartbeat, api.TunnelNodeOffline, api.TunnelLogin, api.TunnelLogout, api.TunnelConnect},
+		reports: names{api.TunnelNodeOnline, api.TunnelNodeHeartbeat, api.TunnelNodeOffline, api.TunnelLogin, api.TunnelLogout, api.ListenerReport, api.TunnelConnect},
 		changes: names{api.TunnelRegister, api.TunnelTokenSet},
 	},
 

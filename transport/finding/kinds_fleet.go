@@ -21,9 +21,10 @@ var (
 	HookFailing = warning("hook-failing", "Repair the hook's program or receiver. The keeper sends the missed events again.")
 )
 
-// Kinds about tunnels. The subject is a node's name, or "cluster".
+// Kinds about tunnels. The subject is the name of a node or a transfer, or "cluster".
 var (
 	NodeLost          = warning("node-lost", "Start the node. `zeroctl node forget` removes one that is gone for good.")
 	NodeDraining      = warning("node-draining", "Let the node take clients again when the work is done.")
+	ListenerDown      = warning("listener-down", "Free the port or permit it on the listener, which keeps trying. Or delete the transfer.")
 	TunnelClientsFull = warning("tunnel-clients-full", "Delete unused clients. --enrol-key-ref on the nodes keeps unknown clients out.")
 )

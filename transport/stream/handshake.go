@@ -27,20 +27,31 @@ const (
 	nonceSize   = 16
 )
 
+// keepAlive finds a vanished peer in 150 s. It probes a live peer seldom, because a client's line may be metered.
+var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 50 * time.Second, Interval: 10 * time.Second, Count: 10}
+
 // Dial connects to addr and authenticates both ends by key. The acceptor finds the key from hello.
 // A nil cfg makes a plain connection. Otherwise Dial offers ALPNSeal and ALPN before the protocols of cfg.
 // The key may be empty only inside TLS, where certificates then identify the ends.
 func Dial(ctx context.Context, addr string, cfg *tls.Config, hello, key []byte) (*Conn, error) {
-	if len(hello) > MaxHeader {
-		return nil, fmt.Errorf("a hello of %d bytes exceeds the limit of %d", len(hello), MaxHeader)
-	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	tcp, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	conn := Socket(tcp.(*net.TCPConn))
+	return Over(ctx, tcp.(*net.TCPConn), cfg, hello, key)
+}
+
+// Over is Dial on a connection that already leads to the acceptor. It closes tcp on failure.
+func Over(ctx context.Context, tcp *net.TCPConn, cfg *tls.Config, hello, key []byte) (*Conn, error) {
+	if len(hello) > MaxHeader {
+		tcp.Close()
+		return nil, fmt.Errorf("a hello of %d bytes exceeds the limit of %d", len(hello), MaxHeader)
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn := Socket(tcp)
 	if cfg != nil {
 		cfg = cfg.Clone()
 		cfg.NextProtos = append([]string{ALPNSeal, ALPN}, cfg.NextProtos...)
@@ -55,12 +66,7 @@ func Dial(ctx context.Context, addr string, cfg *tls.Config, hello, key []byte) 
 func Accept(conn net.Conn, keyOf func(hello []byte) (key []byte, err error)) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 	defer cancel()
-	return handshake(ctx, conn, func(c *Conn) error {
-		if err := c.sock.tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true}); err != nil {
-			return err
-		}
-		return c.challenge(keyOf)
-	})
+	return handshake(ctx, conn, func(c *Conn) error { return c.challenge(keyOf) })
 }
 
 func handshake(ctx context.Context, conn net.Conn, exchange func(*Conn) error) (*Conn, error) {
@@ -75,6 +81,9 @@ func handshake(ctx context.Context, conn net.Conn, exchange func(*Conn) error) (
 		return nil, fmt.Errorf("a pooled connection needs a stream.Socket, not a %T", below)
 	}
 	c := &Conn{sock: sock, top: conn, source: conn, secure: secure, r: bufio.NewReaderSize(conn, readAhead)}
+	if err := sock.tcp.SetKeepAliveConfig(keepAlive); err != nil {
+		return nil, c.broken(err)
+	}
 	began := time.Now()
 	if err := c.within(ctx, func() error { return exchange(c) }); err != nil {
 		return nil, c.broken(fmt.Errorf("handshake: %w", err))

@@ -11,6 +11,7 @@ const (
 	Standby      = "/client/standby"
 	Login        = "/client/login"
 	TransferList = "/client/transfer/list"
+	Listening    = "/client/listening"
 )
 
 // Calls from a node to a client.
@@ -82,6 +83,20 @@ type Listen struct {
 	Type     string `json:"type"` // tcp, udp or socks5
 	Address  string `json:"address"`
 	Plain    bool   `json:"plain,omitempty"` // the streams travel without TLS
+}
+
+// Ports tells a node which ports have opened or failed since the login's last [Listening].
+type Ports struct {
+	Ports []Port `json:"ports"`
+}
+
+// Port is what became of a [Listen]. Either Bound or Error is set.
+type Port struct {
+	Transfer string `json:"transfer"`
+	Type     string `json:"type"`
+	Address  string `json:"address"`         // as the listing has it
+	Bound    string `json:"bound,omitempty"` // the open port
+	Error    string `json:"error,omitempty"`
 }
 
 // Node tells a client how to reach a node.

@@ -42,12 +42,27 @@ func TLS(fingerprints ...string) *tls.Config {
 
 // Dial opens a command tunnel and returns it with the node's fingerprint. The caller runs [wire.Invoker.Serve].
 func Dial(ctx context.Context, address string, trust *tls.Config, cfg wire.Config) (*wire.Invoker, string, error) {
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: trust}
-	conn, err := dialer.DialContext(ctx, "tcp", address)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, "", fmt.Errorf("connect to node %s: %w", address, err)
 	}
-	secure := conn.(*tls.Conn)
+	return Over(ctx, conn, address, trust, cfg)
+}
+
+// Over is [Dial] on a connection that already leads to the node at address. It closes conn on failure.
+func Over(ctx context.Context, conn net.Conn, address string, trust *tls.Config, cfg wire.Config) (*wire.Invoker, string, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	if trust = trust.Clone(); trust.ServerName == "" {
+		trust.ServerName, _, _ = net.SplitHostPort(address) // a load balancer may route by it
+	}
+	secure := tls.Client(conn, trust)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, "", fmt.Errorf("connect to node %s: %w", address, err)
+	}
 	inv, err := NewInvoker(secure, cfg)
 	if err != nil {
 		return nil, "", errors.Join(err, conn.Close())

@@ -10,6 +10,7 @@
 //	/client/standby        clientId     LoginRequest     nothing      only on a spare tunnel
 //	/client/login          clientId     LoginRequest     LoginAnswer  once for each tunnel
 //	/client/transfer/list               nothing          Listing      after the login and each /client/changed
+//	/client/listening                   Ports            nothing      when ports open or fail; an older node does not know it
 //
 // The metadata terminal-id and connection-type state who opens the tunnel. The node closes a tunnel that breaks
 // these rules, or that shows no valid token within five seconds.
@@ -20,6 +21,8 @@
 //	/transfer/target/out  one-way  Demand    dial one connection of the type target
 //	/client/token         two-way  NewToken  store the token, then answer
 //	/client/kick          two-way  Goodbye   the login has ended; answer, and the node closes the tunnel
+//
+// A spare tunnel gets /client/changed when the client's login has ended. The client then probes the node of that login.
 //
 // The newest login of a client wins. Its epoch is its index in the keepers' log.
 //

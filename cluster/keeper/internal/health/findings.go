@@ -60,6 +60,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.group = ""
 	checkHooks(state, out)
 	out.add(directory.Findings(state)...)
+	out.add(r.Listeners(state)...)
 	out.add(tasks.Findings(r.Env, state)...)
 	out.add(r.Trust.Findings(state)...)
 	for i, f := range out.list {

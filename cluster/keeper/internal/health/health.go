@@ -35,6 +35,7 @@ type Needs struct {
 	Rewinds     Rewinds
 	Trust       Trust
 	Rotations   func(*fsm.State) []api.Finding // about keys and CAs
+	Listeners   func(*fsm.State) []api.Finding // about the ports of transfers
 }
 
 // Presence has the last heartbeats: see [fleet.Presence].
