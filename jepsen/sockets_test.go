@@ -39,6 +39,7 @@ var ownSockets = map[string]string{
 	"agent/mysql":                        "database servers",
 	"agent/rpc":                          "the gRPC port, for other software and with its own TLS",
 	"agent/tunnel":                       "tunnels, with their own TLS and identities",
+	"cli/ctl/console.go":                 "the console, for browsers",
 	"cli/ctl/service_dial.go":            "the local port for an operator's program",
 	"cli/daemon/http.go":                 "health and metrics",
 	"cli/daemon/notify.go":               "systemd",

@@ -163,7 +163,7 @@ Flags" is also an environment variable (--keepers is ZERO_KEEPERS) and a key of
 		return nil, err
 	}
 	a.settings = set
-	addJob(root, "See what happens", a.statusCommand(), a.eventsCommand(), a.watchCommand())
+	addJob(root, "See what happens", a.statusCommand(), a.consoleCommand(), a.eventsCommand(), a.watchCommand())
 	addJob(root, "Move a primary", a.switchoverCommand(), a.failoverCommand(), a.switchCommand(), a.brakeCommand())
 	addJob(root, "Run the databases", a.configCommand(), a.groupCommand(), a.proxyCommand(), a.agentCommand())
 	addJob(root, "Back up, restore and rebuild", a.backupCommand(), a.cloneCommand())

@@ -1,0 +1,159 @@
+package ctl
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"path"
+	"strings"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	backupstore "github.com/zerokeeper/zero/agent/backup/store"
+	"github.com/zerokeeper/zero/cli/internal/console"
+	"github.com/zerokeeper/zero/cli/internal/storage"
+)
+
+// consoleFlags are the flags of "zeroctl console".
+type consoleFlags struct {
+	listen, url, logins, cert, key string
+	login                          bool
+	storage                        storage.Settings
+	storageFlags                   *pflag.FlagSet
+}
+
+// consoleCommand is "zeroctl console".
+func (a *app) consoleCommand() *cobra.Command {
+	var f consoleFlags
+	cmd := &cobra.Command{
+		Use: "console", Short: "Serve the fleet's pages for a browser, and their data as JSON", Args: cobra.NoArgs,
+		Long: `Prints the console's address, and serves it until it is interrupted. Without a login the
+console only reads, and listens only on loopback. --login prints a link that lets you act
+in your own name. --logins names a file of people, for a console that a team shares.
+
+With the storage flags, the page of backups shows what a restore can reach.`,
+		Example: `  zeroctl console
+  zeroctl console --login --storage /mnt/backups
+  zeroctl console --logins logins.yaml --url https://ops.example.com/zero/`,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.serveConsole(cmd.Context(), &f) },
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.listen, "listen", "127.0.0.1:7400", "`host:port` to serve on; beyond loopback it needs a login and an https --url")
+	flags.BoolVar(&f.login, "login", false, "make a token for you, and print a link that logs in with it")
+	flags.StringVar(&f.logins, "logins", "", "YAML `file` of the people who may log in")
+	flags.StringVar(&f.url, "url", "", "the `address` that browsers use, with the path prefix if there is one")
+	flags.StringVar(&f.cert, "tls-cert", "", "certificate `file` to serve https with, PEM")
+	flags.StringVar(&f.key, "tls-key", "", "key `file` of that certificate")
+	f.storageFlags = f.storage.CommandFlags()
+	flags.AddFlagSet(f.storageFlags)
+	return cmd
+}
+
+// check refuses a console that strangers could read, or whose tokens would cross the network in clear. It returns --url, or nil.
+func (f *consoleFlags) check() (public *url.URL, err error) {
+	host, _, err := net.SplitHostPort(f.listen)
+	if err != nil {
+		return nil, usage("--listen %q: want host:port", f.listen)
+	}
+	if f.url != "" {
+		public, err = url.Parse(strings.TrimSuffix(f.url, "/") + "/")
+		if err != nil || public.Scheme != "http" && public.Scheme != "https" || public.Hostname() == "" || public.User != nil ||
+			public.RawQuery != "" || public.Fragment != "" || public.Path != "/" && path.Clean(public.Path)+"/" != public.Path {
+			return nil, usage("--url: want an address such as https://ops.example.com/zero/")
+		}
+	}
+	switch {
+	case f.login && f.logins != "":
+		return nil, usage("give --login or --logins, not both")
+	case (f.cert == "") != (f.key == ""):
+		return nil, usage("--tls-cert and --tls-key go together")
+	case console.Loopback(host):
+	case !f.login && f.logins == "":
+		return nil, usage("--listen %s: without --login or --logins the console listens only on loopback", f.listen)
+	case public == nil || public.Scheme != "https":
+		return nil, usage("--listen %s: give the https address that browsers use as --url, and serve it with --tls-cert or a reverse proxy", f.listen)
+	}
+	return public, nil
+}
+
+func (a *app) serveConsole(ctx context.Context, f *consoleFlags) error {
+	public, err := f.check()
+	if err != nil {
+		return err
+	}
+	if err := a.identify(); err != nil {
+		return err
+	}
+	cfg := console.Config{URL: public, Timeout: a.timeout, Logger: hclog.New(&hclog.LoggerOptions{Name: "console", Output: a.streams.Err})}
+	if a.verbose {
+		cfg.Logger.SetLevel(hclog.Debug)
+	}
+	if cfg.Logins, err = a.consoleLogins(f); err != nil {
+		return err
+	}
+	if cfg.Source, err = a.consoleSource(); err != nil {
+		return err
+	}
+	if err := storage.FillFromEnvironment(f.storageFlags, a.streams.LookupEnv); err != nil {
+		return usage("%w", err)
+	}
+	if f.storage.Given() {
+		opened, err := f.storage.Open(a.streams.LookupEnv, false)
+		if errors.Is(err, backupstore.ErrConfig) {
+			return usage("%w", err)
+		} else if err != nil {
+			return badInput("%w", err)
+		}
+		defer opened.Close()
+		keys, err := f.storage.Keys(a.streams.LookupEnv)
+		if err != nil {
+			return badInput("%w", err)
+		}
+		cfg.Storage = consoleStorage(opened, keys)
+	}
+	listener, address, err := f.open()
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	if public != nil {
+		address = public.String()
+	}
+	said := map[string]string{"url": address, "listen": listener.Addr().String()}
+	if f.login {
+		said["login"] = address + "login#" + cfg.Logins[0].Token
+	}
+	if err := a.answer(view{JSON: said, Text: func(t *text) {
+		if t.Line("console: %s", address); f.login {
+			t.Line("log in as %s: %s", cfg.Logins[0].Name, said["login"])
+		}
+	}}); err != nil {
+		return err
+	}
+	return console.New(cfg).Serve(ctx, listener)
+}
+
+// open listens, and returns the address for a browser on this machine.
+func (f *consoleFlags) open() (net.Listener, string, error) {
+	var secure *tls.Config
+	if f.cert != "" {
+		pair, err := tls.LoadX509KeyPair(f.cert, f.key)
+		if err != nil {
+			return nil, "", badInput("--tls-cert and --tls-key: %w", err)
+		}
+		secure = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
+	}
+	listener, err := net.Listen("tcp", f.listen)
+	if err != nil {
+		return nil, "", badInput("cannot listen on %s: %s; --listen chooses another address", f.listen, reason(err))
+	}
+	if secure != nil {
+		return tls.NewListener(listener, secure), fmt.Sprintf("https://%s/", listener.Addr()), nil
+	}
+	return listener, fmt.Sprintf("http://%s/", listener.Addr()), nil
+}

@@ -1,0 +1,191 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
+)
+
+// pushWait is how long the proxies have to apply a version.
+const pushWait = 10 * time.Second
+
+// editor is the page on which an operator changes the configuration.
+type editor struct {
+	Cluster, Base, Content string
+	Errors                 []string
+}
+
+func loadEditor(r *request) (*editor, error) {
+	live, err := readNow[api.ConfigShowAnswer](r, api.ConfigShow, api.ConfigShowRequest{Cluster: r.query.Get("cluster")})
+	return &editor{Cluster: live.Cluster, Base: live.ConfigID, Content: live.Content}, err
+}
+
+// previewPush shows what a push would do. If the text cannot be pushed, the editor returns with it and the errors.
+func previewPush(w http.ResponseWriter, r *request, params url.Values) {
+	p := page{Title: "Configuration", Section: "Configuration", Still: true}
+	push, err := planPush(r, params)
+	if err != nil {
+		p.Data = &editor{params.Get("cluster"), params.Get("base"), params.Get("content"), strings.Split(explain(err), "\n")}
+		r.render(w, http.StatusOK, "edit", p)
+		return
+	}
+	p.Data = r.form("push", params, push)
+	r.render(w, http.StatusOK, "act", p)
+}
+
+func planPush(r *request, params url.Values) (*plan, error) {
+	live, err := readNow[api.ConfigShowAnswer](r, api.ConfigShow, api.ConfigShowRequest{Cluster: params.Get("cluster")})
+	if err != nil {
+		return nil, err
+	}
+	if base := params.Get("base"); base != live.ConfigID {
+		return nil, api.Errorf(api.Conflict, "you edited version %s, but %s has published %s since: repeat your change there", base, live.Author, live.ConfigID)
+	}
+	content := params.Get("content")
+	if !strings.Contains(live.Content, "\r\n") {
+		content = strings.ReplaceAll(content, "\r\n", "\n") // browsers send every line's end as CRLF
+	}
+	if content == live.Content {
+		return nil, api.Errorf(api.BadRequest, "the text equals the live version %s", live.ConfigID)
+	}
+	p, err := r.planPublishing(&live, content, conf.Options{})
+	if err != nil {
+		return nil, err
+	}
+	p.Title, p.Button = "Publish a new version of "+live.Cluster, "Publish"
+	p.words = []string{"config", "push", "zero.yaml", "--expect", live.ConfigID}
+	return p.publishes(api.ConfigPush, func(comment string) any {
+		return api.ConfigPushRequest{Content: content, Comment: comment, Expect: live.ConfigID, WaitMS: pushWait.Milliseconds()}
+	}), nil
+}
+
+func planRollback(r *request, params url.Values) (*plan, error) {
+	live, err := readNow[api.ConfigShowAnswer](r, api.ConfigShow, api.ConfigShowRequest{Cluster: params.Get("cluster")})
+	if err != nil {
+		return nil, err
+	}
+	old, err := readNow[api.ConfigShowAnswer](r, api.ConfigShow, api.ConfigShowRequest{Cluster: live.Cluster, ConfigID: params.Get("version")})
+	if err != nil {
+		return nil, err
+	}
+	if old.Content == live.Content {
+		return nil, api.Errorf(api.Conflict, "the live version %s has the content of version %s already", live.ConfigID, old.ConfigID)
+	}
+	p, err := r.planPublishing(&live, old.Content, conf.Options{Dev: true})
+	if err != nil {
+		return nil, err
+	}
+	p.Title, p.Button = "Roll "+live.Cluster+" back to version "+old.ConfigID, "Roll back"
+	p.words = []string{"config", "rollback", old.ConfigID, "--cluster", live.Cluster}
+	return p.publishes(api.ConfigRollback, func(comment string) any {
+		return api.ConfigRollbackRequest{Cluster: live.Cluster, ConfigID: old.ConfigID, Comment: comment, Expect: live.ConfigID, WaitMS: pushWait.Milliseconds()}
+	}), nil
+}
+
+// planPublishing says what would follow if content replaced the live version.
+func (r *request) planPublishing(live *api.ConfigShowAnswer, content string, options conf.Options) (*plan, error) {
+	was, err := conf.Parse([]byte(live.Content), conf.Options{Dev: true})
+	if err != nil {
+		return nil, api.Errorf(api.ConfigCheck, "this zeroctl cannot read the live version %s, so upgrade it: %v", live.ConfigID, err)
+	}
+	next, err := conf.Parse([]byte(content), options)
+	if err != nil {
+		return nil, api.Errorf(api.ConfigCheck, "%v", err)
+	}
+	if next.Name != live.Cluster {
+		return nil, api.Errorf(api.ConfigCheck, "config_name is %s, and this cluster is %s: add a cluster with `zeroctl config push`", next.Name, live.Cluster)
+	}
+	p := &plan{
+		Reason: reasonComment, Back: link("config", "cluster", live.Cluster), saw: live.ConfigID,
+		Effect:   "It replaces version " + live.ConfigID + " on every proxy of the cluster. No primary moves.",
+		Warnings: conf.Removals(was, next), Effects: additions(was, next), Diff: diffOf(live.Content, content),
+	}
+	p.Grave = len(p.Warnings) > 0
+	for _, w := range next.Warnings {
+		p.Warnings = append(p.Warnings, w.String())
+	}
+	for i := range next.HostGroups {
+		g := &next.HostGroups[i]
+		if now, err := r.group(g.Name); err == nil {
+			addresses := make([]string, len(now.Datasources))
+			for i, d := range now.Datasources {
+				addresses[i] = d.Address
+			}
+			_, warnings, err := conf.Remap(addresses, now.Writable, now.OpenSwitch != "", g.Addresses(), g.GivenActive())
+			if err != nil {
+				return nil, api.Errorf(api.ConfigCheck, "host group %s: %s", g.Name, strings.TrimPrefix(err.Error(), "remap: "))
+			}
+			for _, w := range warnings {
+				p.Warnings = append(p.Warnings, "host group "+g.Name+": "+w)
+			}
+		}
+	}
+	return p, nil
+}
+
+// additions words the changes of groups, servers and users that conf.Removals leaves out.
+func additions(was, next *conf.Config) (lines []string) {
+	for i := range next.HostGroups {
+		g := &next.HostGroups[i]
+		old, known := was.HostGroup(g.Name)
+		if !known {
+			lines = append(lines, fmt.Sprintf("adds host group %s (%s)", g.Name, strings.Join(g.Addresses(), ", ")))
+			continue
+		}
+		for _, address := range keep(g.Addresses(), func(a string) bool { return old.IndexOf(a) < 0 }) {
+			lines = append(lines, fmt.Sprintf("adds server %s to host group %s", address, g.Name))
+		}
+		for _, address := range keep(old.Addresses(), func(a string) bool { return g.IndexOf(a) < 0 }) {
+			lines = append(lines, fmt.Sprintf("takes server %s out of host group %s", address, g.Name))
+		}
+	}
+	groupOf := map[string]string{}
+	for _, u := range was.Users {
+		groupOf[u.Name] = u.HostGroup
+	}
+	for _, u := range next.Users {
+		if group, known := groupOf[u.Name]; !known {
+			lines = append(lines, fmt.Sprintf("adds user %s to host group %s", u.Name, u.HostGroup))
+		} else if group != u.HostGroup {
+			lines = append(lines, fmt.Sprintf("moves user %s from host group %s to %s", u.Name, group, u.HostGroup))
+		}
+	}
+	return lines
+}
+
+// publishes makes p send a push or a rollback. A proxy that does not apply the version makes it an error.
+func (p *plan) publishes(name string, body func(comment string) any) *plan {
+	p.do = func(ctx context.Context, write Writer, comment string) (outcome, error) {
+		var pushed api.ConfigPushAnswer
+		if err := write(ctx, name, body(comment), &pushed); err != nil {
+			return outcome{}, err
+		}
+		var refusers []string
+		for _, ack := range pushed.Proxies {
+			if !ack.Applied {
+				refusers = append(refusers, fmt.Sprintf("Proxy %s did not apply it: %s.", ack.ID, ack.Error))
+			}
+		}
+		said := []string{"Version " + pushed.ConfigID + " is live."}
+		if pushed.RolledBack != "" {
+			said = []string{fmt.Sprintf("Version %s was refused, and version %s with the content from before is live.", pushed.ConfigID, pushed.RolledBack)}
+		}
+		if pushed.RolledBack != "" || len(refusers) > 0 {
+			return outcome{}, partOutcome{errors.New(strings.Join(slices.Concat(said, refusers), " "))}
+		}
+		said = append(said, plural(len(pushed.Proxies), "proxy has", "proxies have")+" applied it.")
+		for _, w := range pushed.Warnings {
+			said = append(said, sentence(w))
+		}
+		return outcome{p.Back, strings.Join(said, " ")}, nil
+	}
+	return p
+}

@@ -1,0 +1,251 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
+)
+
+const (
+	// viewEvery is the pause between two views. A change of a group or a switch shortens it to viewGap.
+	viewEvery = time.Second
+	viewGap   = 100 * time.Millisecond
+	// viewLife is how long a view may support a verdict. rollLife is longer, because a silent keeper delays a roll call by 2 s.
+	viewLife = 3 * time.Second
+	rollLife = 6 * time.Second
+	// staleTimeout bounds a read from one keeper.
+	staleTimeout = 2 * time.Second
+)
+
+// errNoAnswer stands for a read that is still waiting.
+var errNoAnswer = api.Errorf(api.Deadline, "no leader has answered within %s", viewLife)
+
+// sighting is a view of the cluster.
+type sighting struct {
+	view   *api.ClusterViewAnswer
+	at     time.Time // when it was true; zero: unknown
+	keeper Keeper    // that gave it
+}
+
+// observer keeps the newest of what the keepers have said.
+type observer struct {
+	cfg              Config
+	samples          *samples
+	viewNow, rollNow bell
+	started          time.Time
+
+	mu      sync.Mutex
+	led     sighting // from the leader
+	problem error    // of the last read from the leader
+	stale   sighting // from any keeper, while no leader answers
+	roll    Roll
+	rollAt  time.Time
+	rollOf  []api.Member
+}
+
+func newObserver(cfg Config, s *samples) *observer {
+	return &observer{cfg: cfg, samples: s, viewNow: newBell(), rollNow: newBell(), started: cfg.Now()}
+}
+
+// follow reads the leader's view again and again.
+func (o *observer) follow(ctx context.Context) {
+	for {
+		o.look(ctx)
+		if !wait.Sleep(ctx, viewGap) || !o.viewNow.sleep(ctx, viewEvery-viewGap) {
+			return
+		}
+	}
+}
+
+// look reads the leader's view once.
+func (o *observer) look(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, o.cfg.Timeout)
+	defer cancel()
+	asked, view := o.cfg.Now(), new(api.ClusterViewAnswer)
+	err := o.cfg.Source.Read(ctx, api.ClusterView, struct{}{}, view)
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.problem = err; err != nil {
+		return
+	}
+	o.led, o.stale = sighting{view, asked, Keeper{Name: view.Leader.Name, Address: view.Leader.Address}}, sighting{}
+	if since(o.cfg.Now(), asked) > viewLife || !slices.Equal(view.Members, o.rollOf) {
+		o.viewNow.ring() // the read has waited for an election, so its time is unknown
+		o.rollNow.ring()
+	}
+	o.samples.addView(asked, view)
+}
+
+// watch brings the next view forward when a primary moves. The views' own rhythm covers a watch that fails.
+func (o *observer) watch(ctx context.Context) {
+	for {
+		err := o.cfg.Source.Watch(ctx, api.WatchRequest{Kinds: []string{api.WatchGroup, api.WatchSwitch, api.WatchConfig}}, func(line api.WatchLine) error {
+			if len(line.Events) > 0 {
+				o.viewNow.ring()
+			}
+			return nil
+		})
+		o.cfg.Logger.Debug("the watch has ended", "error", err)
+		if !wait.Sleep(ctx, viewEvery) {
+			return
+		}
+	}
+}
+
+// callRolls asks each keeper for its own status again and again.
+func (o *observer) callRolls(ctx context.Context) {
+	for {
+		o.callRoll(ctx)
+		if !wait.Sleep(ctx, viewGap) || !o.rollNow.sleep(ctx, viewEvery-viewGap) {
+			return
+		}
+	}
+}
+
+// callRoll asks each keeper for its status. While no leader answers, it also fetches what the most advanced keeper last knew.
+func (o *observer) callRoll(ctx context.Context) {
+	asked, members := o.cfg.Now(), o.snapshot().view.Members
+	roll := o.cfg.Source.RollCall(ctx, members)
+	o.mu.Lock()
+	o.roll, o.rollAt, o.rollOf = roll, asked, members
+	led := o.trouble() == nil
+	o.mu.Unlock()
+	reachable := slices.DeleteFunc(slices.Clone(roll.Keepers), func(k Keeper) bool { return !k.Reachable })
+	if led || len(reachable) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, staleTimeout)
+	defer cancel()
+	s := sighting{view: new(api.ClusterViewAnswer), keeper: slices.MaxFunc(reachable, func(a, b Keeper) int { return cmp.Compare(a.Applied, b.Applied) })}
+	asked = o.cfg.Now()
+	age, err := o.cfg.Source.ReadStale(ctx, s.keeper.Address, api.ClusterView, struct{}{}, s.view)
+	if err != nil {
+		o.cfg.Logger.Debug("a keeper gave no stale view", "keeper", s.keeper.Address, "error", err)
+		return
+	}
+	if age != UnknownAge {
+		s.at = asked.Add(-age)
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.trouble() != nil {
+		o.stale = s
+	}
+}
+
+// trouble says why the leader's view supports no verdict, or returns nil. The caller holds mu.
+func (o *observer) trouble() error {
+	if o.problem == nil && (o.led.view == nil || since(o.cfg.Now(), o.led.at) > viewLife) {
+		return errNoAnswer
+	}
+	return o.problem
+}
+
+// The verdicts on the fleet.
+const (
+	verdictHealthy  = "healthy"
+	verdictWarning  = "warning"
+	verdictCritical = "critical"
+	verdictUnknown  = "unknown"
+)
+
+// State says how the fleet is, and how far the rest of an answer can be trusted.
+type State struct {
+	Verdict  string `json:"verdict" doc:"healthy exactly when zeroctl status exits with 0; else warning, critical, or unknown"`
+	Live     bool   `json:"live" doc:"a leader has answered within the last seconds; otherwise the data is what was last known"`
+	Critical int    `json:"critical" doc:"number of critical findings"`
+	Warnings int    `json:"warnings" doc:"number of warnings"`
+	Keeper   string `json:"keeper,omitempty" doc:"the keeper that gave the data; absent if none has"`
+	AgeMS    *int64 `json:"ageMs,omitempty" doc:"age of the data; absent if it is unknown"`
+	Problem  string `json:"problem,omitempty" doc:"why the data is not live"`
+}
+
+// snapshot is what the console knows at one moment. Its parts are shared, and nobody changes them.
+type snapshot struct {
+	State
+	view     *api.ClusterViewAnswer // never nil
+	findings []api.Finding
+	keepers  []Keeper
+	// led means that reads go to the leader. Otherwise they go to the keeper at staleAt, if there is one.
+	led     bool
+	staleAt string
+}
+
+var errRollPending = errors.New("the console is still asking the keepers")
+
+func (o *observer) snapshot() *snapshot {
+	o.mu.Lock()
+	now, trouble, seen, stale, roll := o.cfg.Now(), o.trouble(), o.led, o.stale, o.roll
+	rolled := roll.Judge != nil && since(now, o.rollAt) <= rollLife
+	// A roll call that knew other members would take some keepers for strangers.
+	matches := seen.view != nil && slices.EqualFunc(seen.view.Members, o.rollOf, func(a, b api.Member) bool { return a.ID == b.ID })
+	o.mu.Unlock()
+
+	s := &snapshot{State: State{Verdict: verdictUnknown}, view: new(api.ClusterViewAnswer), led: trouble == nil}
+	if rolled {
+		s.keepers = roll.Keepers
+	}
+	switch {
+	case !rolled, trouble == nil && !matches, trouble == error(errNoAnswer) && since(now, o.started) < viewLife:
+		s.Problem = errRollPending.Error()
+	case trouble != nil:
+		s.findings, s.Problem = roll.Judge(nil, trouble), explain(trouble)
+	default:
+		s.findings, s.Live = roll.Judge(seen.view, nil), true
+	}
+	if trouble != nil && stale.view != nil {
+		if s.staleAt = stale.keeper.Address; seen.view == nil || !stale.at.Before(seen.at) {
+			seen = stale
+		}
+	}
+	if seen.view != nil {
+		s.view, s.Keeper = seen.view, cmp.Or(seen.keeper.Name, seen.keeper.Address)
+	}
+	if !seen.at.IsZero() {
+		s.AgeMS = new(since(now, seen.at).Milliseconds())
+	}
+	s.Critical, s.Warnings = tally(s.findings)
+	if s.Live {
+		s.Verdict = verdictOf(s.Critical, s.Warnings)
+	}
+	return s
+}
+
+// tally counts findings. A severity that the console does not know is a warning, because status exits with 5 for it.
+func tally(findings []api.Finding) (critical, warnings int) {
+	for _, f := range findings {
+		if f.Severity == api.SeverityCritical {
+			critical++
+		} else if f.Severity != api.SeverityNote {
+			warnings++
+		}
+	}
+	return critical, warnings
+}
+
+func verdictOf(critical, warnings int) string {
+	switch {
+	case critical > 0:
+		return verdictCritical
+	case warnings > 0:
+		return verdictWarning
+	}
+	return verdictHealthy
+}
+
+// group finds a host group in the view.
+func (s *snapshot) group(name string) (*api.Group, error) {
+	if i := slices.IndexFunc(s.view.Groups, func(g api.Group) bool { return g.Name == name }); i >= 0 {
+		return &s.view.Groups[i], nil
+	}
+	if !s.Live {
+		return nil, api.Errorf(api.NoLeader, "nothing is known of host group %q: %s", name, s.Problem)
+	}
+	return nil, api.Errorf(api.KeyMissing, "there is no host group %q", name)
+}

@@ -1,0 +1,84 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// How many statements and sessions the page lists.
+const (
+	maxDigests      = 25
+	maxListSessions = 100
+)
+
+// orders are the values of the parameter sort, as for `zeroctl proxy top`.
+var orders = map[string]func(api.QueryFigures) uint64{
+	"time":   func(f api.QueryFigures) uint64 { return f.TotalUS },
+	"calls":  func(f api.QueryFigures) uint64 { return f.Calls },
+	"mean":   func(f api.QueryFigures) uint64 { return f.TotalUS / max(f.Calls, 1) },
+	"max":    func(f api.QueryFigures) uint64 { return f.MaxUS },
+	"errors": func(f api.QueryFigures) uint64 { return f.Errors },
+	"rows":   func(f api.QueryFigures) uint64 { return f.Rows + f.Affected },
+}
+
+// Queries is the page of statements and sessions.
+type Queries struct {
+	Sort     string                `json:"sort"`
+	WindowMS int64                 `json:"windowMs,omitempty" doc:"how long the recent digests were counted"`
+	TotalUS  uint64                `json:"totalUs" doc:"the time of all digests that match, listed or not"`
+	Digests  List[api.QueryDigest] `json:"digests"`
+	Sessions List[Session]         `json:"sessions" doc:"idle ones last"`
+	Matching int                   `json:"matchingSessions"`
+	Silent   []Silent              `json:"unanswered" doc:"the proxies that are missing from digests or sessions"`
+}
+
+func loadQueries(r *request) (*Queries, error) {
+	p := &Queries{Sort: cmp.Or(r.query.Get("sort"), "time"), Silent: []Silent{}}
+	group, user, span, order := r.query.Get("group"), r.query.Get("user"), cmp.Or(r.query.Get("span"), "total"), orders[p.Sort]
+	if order == nil || span != "total" && span != "recent" {
+		return nil, api.Errorf(api.BadRequest, "sort is time, calls, mean, max, errors or rows, and span is total or recent")
+	}
+	if err := r.needLeader(); err != nil {
+		return nil, err
+	}
+	n := r.counter.latest()
+	digests := n.total
+	if span == "recent" && n.err == nil {
+		if n.recent == nil {
+			n.err = api.Errorf(api.NotReady, "the console has counted only once so far")
+		} else {
+			digests, p.WindowMS = *n.recent, n.window.Milliseconds()
+		}
+	}
+	if n.err == nil && digests.Proxies == 0 {
+		n.err = api.Errorf(api.NotReady, "no proxy has given its count")
+	}
+	top := keep(digests.List, func(d api.QueryDigest) bool { return group == "" || d.HostGroup == group })
+	for _, d := range top {
+		p.TotalUS += d.TotalUS
+	}
+	slices.SortFunc(top, func(a, b api.QueryDigest) int {
+		return cmp.Or(cmp.Compare(order(b.QueryFigures), order(a.QueryFigures)), cmp.Compare(a.ID, b.ID), cmp.Compare(a.HostGroup, b.HostGroup))
+	})
+	p.Digests = listOf(top, maxDigests, false, n.err)
+
+	type answer struct {
+		list   []Session
+		silent []Silent
+	}
+	all, err := shared(r.ctx, r.cache, "sessions", countEvery, func(ctx context.Context) (a answer, err error) {
+		a.list, a.silent, err = r.cfg.Source.Sessions(ctx)
+		return a, err
+	})
+	sessions := keep(all.list, func(s Session) bool { return (group == "" || s.HostGroup == group) && (user == "" || s.User == user) })
+	p.Sessions, p.Matching = listOf(sessions, maxListSessions, false, err), len(sessions)
+	for _, s := range slices.Concat(all.silent, digests.Silent) {
+		if !slices.ContainsFunc(p.Silent, func(o Silent) bool { return o.Proxy == s.Proxy }) {
+			p.Silent = append(p.Silent, s)
+		}
+	}
+	return p, nil
+}

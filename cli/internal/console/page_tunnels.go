@@ -1,0 +1,80 @@
+package console
+
+import (
+	"cmp"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+const (
+	// maxRows bounds a table, and maxListed the rows that the console reads to fill it.
+	maxRows   = 200
+	maxListed = 5000
+)
+
+// readAll reads a list page by page, up to maxListed rows. more means that there are further rows.
+func readAll[A, T any](r *request, name string, body func(api.Page) any, rows func(A) ([]T, string)) (all []T, more bool, err error) {
+	for page := (api.Page{}); len(all) < maxListed; {
+		answer, err := read[A](r, name, body(page))
+		if err != nil {
+			return nil, false, err
+		}
+		items, next := rows(answer)
+		if all, page.Cursor = append(all, items...), next; next == "" || len(items) == 0 {
+			return all, false, nil
+		}
+	}
+	return all, true, nil
+}
+
+// Tunnels is the page of nodes, clients, transfers and services.
+type Tunnels struct {
+	Nodes     List[*api.Node]         `json:"nodes"`
+	Clients   List[*api.TunnelClient] `json:"clients"`
+	Transfers List[api.TransferView]  `json:"transfers"`
+	Services  List[*api.Service]      `json:"services"`
+
+	names map[string]string // by client id
+}
+
+func loadTunnels(r *request) (*Tunnels, error) {
+	p := &Tunnels{names: map[string]string{}}
+	nodes, err := read[api.NodeListAnswer](r, api.TunnelNodeList, struct{}{})
+	if err != nil {
+		return nil, err
+	}
+	p.Nodes = listOf(keep(nodes.Nodes, func(n *api.Node) bool { return r.matches(n.NodeID, n.ServiceAddr) }), maxRows, false, nil)
+
+	clients, more, err := readAll(r, api.TunnelClientList, func(p api.Page) any { return api.TunnelClientListRequest{Page: p} },
+		func(a api.TunnelClientListAnswer) ([]*api.TunnelClient, string) { return a.Clients, a.Next })
+	p.Clients = listOf(keep(clients, func(c *api.TunnelClient) bool {
+		p.names[c.ClientID] = c.Name
+		login := cmp.Or(c.Login, &api.Login{})
+		return r.matches(c.Name, c.ClientID, c.TunnelID, login.NodeID, login.RemoteAddr)
+	}), maxRows, more, err)
+
+	transfers, more, err := readAll(r, api.TransferList, func(p api.Page) any { return api.TransferListRequest{Page: p} },
+		func(a api.TransferListAnswer) ([]api.TransferView, string) { return a.Transfers, a.Next })
+	p.Transfers = listOf(keep(transfers, func(t api.TransferView) bool {
+		return r.matches(t.ID, t.ListenAddr, t.TargetAddr, t.ListenClientID, t.TargetClientID, p.Name(t.ListenClientID), p.Name(t.TargetClientID))
+	}), maxRows, more, err)
+
+	services, more, err := readAll(r, api.ServiceList, func(p api.Page) any { return api.ServiceListRequest{Page: p} },
+		func(a api.ServiceListAnswer) ([]*api.Service, string) { return a.Services, a.Next })
+	p.Services = listOf(keep(services, func(s *api.Service) bool {
+		texts := []string{s.Name}
+		for _, h := range s.Hosts {
+			texts = append(texts, h.Host)
+		}
+		return r.matches(texts...)
+	}), maxRows, more, err)
+	return p, nil
+}
+
+// Name is the name that a client gave itself, or its id.
+func (t *Tunnels) Name(client string) string { return cmp.Or(t.names[client], client) }
+
+// Valid counts a service's tokens that are not revoked.
+func (*Tunnels) Valid(s *api.Service) int {
+	return len(keep(s.Tokens, func(t api.ServiceToken) bool { return !t.Revoked }))
+}

@@ -1,0 +1,161 @@
+package console
+
+import (
+	"cmp"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Tones say how a thing is. Each has a shape of its own beside its colour.
+const (
+	toneOK       = "ok"
+	toneWarning  = "warning"
+	toneCritical = "critical"
+	toneBusy     = "busy"
+	toneNote     = "note"
+	toneUnknown  = "unknown"
+)
+
+// GroupRow is a host group at a glance. Without live data it has no measurements.
+type GroupRow struct {
+	Name         string   `json:"name"`
+	Cluster      string   `json:"cluster"`
+	Tone         string   `json:"tone" doc:"ok: no finding that names the group needs a look; else warning, critical, busy (switching) or unknown"`
+	Condition    string   `json:"condition" doc:"the tone in words"`
+	Primary      string   `json:"primary"`
+	Servers      []Server `json:"servers"`
+	LagMS        *int64   `json:"lagMs,omitempty" doc:"of the replica that is furthest behind"`
+	Held         *int     `json:"held,omitempty" doc:"writes that wait in the proxies"`
+	Queries      *float64 `json:"queriesPerSecond,omitempty" doc:"on the proxies that answer"`
+	ArchiveAgeMS *int64   `json:"archiveAgeMs,omitempty" doc:"every older transaction is archived"`
+	OpenSwitch   string   `json:"openSwitch,omitempty"`
+	LastSwitch   string   `json:"lastSwitch,omitempty"`
+}
+
+// Server is a datasource, with what its agent reports.
+type Server struct {
+	Index        int              `json:"index"`
+	Address      string           `json:"address"`
+	Primary      bool             `json:"primary" doc:"by the keepers' record"`
+	Zone         string           `json:"zone,omitempty"`
+	Up           bool             `json:"up" doc:"its agent has just said that it runs"`
+	Tone         string           `json:"tone" doc:"ok, warning, critical or unknown"`
+	Condition    string           `json:"condition" doc:"the tone in words"`
+	Acknowledges bool             `json:"acknowledges" doc:"it is a running member of the record, and the primary's commits wait for a member"`
+	Replication  string           `json:"replication,omitempty" doc:"a replica's place in the record, in words"`
+	LagMS        *int64           `json:"lagMs,omitempty"`
+	DelayS       int64            `json:"delayS,omitempty"`
+	Version      string           `json:"version,omitempty"`
+	Position     string           `json:"position,omitempty"`
+	Connections  *int             `json:"connections,omitempty"`
+	Load         *float64         `json:"load,omitempty"`
+	Differences  []api.Difference `json:"differences,omitempty" doc:"from the primary, as clients would notice them"`
+}
+
+// rowMaker joins the parts of a snapshot.
+type rowMaker struct {
+	live      bool
+	count     count
+	agents    map[string]*api.Agent
+	byGroup   map[string][]api.Finding
+	bySubject map[string][]api.Finding
+}
+
+func (r *request) rows() *rowMaker {
+	m := &rowMaker{
+		live: r.Live, count: r.counter.latest(),
+		agents: map[string]*api.Agent{}, byGroup: map[string][]api.Finding{}, bySubject: map[string][]api.Finding{},
+	}
+	for i, a := range r.view.Agents {
+		m.agents[a.Address] = &r.view.Agents[i]
+	}
+	for _, f := range r.findings {
+		m.byGroup[f.Group], m.bySubject[f.Subject] = append(m.byGroup[f.Group], f), append(m.bySubject[f.Subject], f)
+	}
+	return m
+}
+
+// toneOf is the tone of the worst finding.
+func toneOf(findings []api.Finding) string {
+	if verdict := verdictOf(tally(findings)); verdict != verdictHealthy {
+		return verdict
+	}
+	return toneOK
+}
+
+func (m *rowMaker) group(g *api.Group) GroupRow {
+	row := GroupRow{
+		Name: g.Name, Cluster: g.Cluster, Tone: toneUnknown, Condition: "Unknown", Primary: g.Primary, Servers: make([]Server, len(g.Datasources)),
+		OpenSwitch: g.OpenSwitch, LastSwitch: g.LastSwitch,
+	}
+	for i, d := range g.Datasources {
+		row.Servers[i] = m.server(g, d)
+	}
+	if !m.live {
+		return row
+	}
+	row.LagMS, row.Held, row.ArchiveAgeMS, row.Queries = g.LagMS, new(g.Held), g.ArchiveAgeMS, m.count.rate(g.Name)
+	switch row.Tone = toneOf(m.byGroup[g.Name]); {
+	case g.Frozen != "":
+		row.Tone, row.Condition = toneCritical, "Frozen"
+	case row.Tone == toneCritical:
+		row.Condition = "Critical"
+	case g.OpenSwitch != "":
+		row.Tone, row.Condition = toneBusy, "Switching"
+	case g.Maintenance != nil:
+		row.Tone, row.Condition = toneWarning, "Maintenance"
+	case row.Tone == toneWarning:
+		row.Condition = "Warning"
+	default:
+		row.Condition = "OK"
+	}
+	return row
+}
+
+func (m *rowMaker) server(g *api.Group, d api.GroupMember) Server {
+	s := Server{Index: d.Index, Address: d.Address, Primary: d.Index == g.Writable, Tone: toneUnknown, DelayS: d.DelayS}
+	a := cmp.Or(m.agents[d.Address], &api.Agent{AgeMS: -1})
+	s.Zone, s.Version = a.Zone, a.ServerVersion
+	switch {
+	case !m.live:
+		s.Condition = "unknown"
+	case d.Agent == "none":
+		s.Condition = "no agent"
+	case !a.Heard() || !a.Connected:
+		s.Condition = "agent silent"
+	case a.MySQL.Unsupported:
+		s.Tone, s.Condition = toneCritical, "unsupported"
+	case a.MySQL.Status == 0:
+		s.Tone, s.Condition = toneCritical, "down"
+	default:
+		s.Up, s.Tone, s.Condition = true, toneOf(m.bySubject[d.Address]), "writable"
+		if d.ReadOnly {
+			s.Condition = "read-only"
+		}
+		s.LagMS, s.Differences, s.Connections, s.Load = d.LagMS, d.Differences, new(a.MySQL.Connected), new(a.SystemInfo.LoadAvg.Avg1Min)
+		if s.Position = a.Position; !s.Primary {
+			s.Position = cmp.Or(a.Applied, a.Position)
+		}
+	}
+	if !s.Primary {
+		s.Acknowledges, s.Replication = m.replication(g, d, &s)
+	}
+	return s
+}
+
+// replication says whether a replica acknowledges the primary's commits.
+func (m *rowMaker) replication(g *api.Group, d api.GroupMember, s *Server) (acknowledges bool, words string) {
+	switch {
+	case d.Apart != "":
+		return false, "apart: " + d.Apart
+	case d.Replica == "":
+		return false, "not recorded"
+	case d.Replica != api.ReplicaMember:
+		return false, d.Replica
+	case g.Degraded != nil:
+		return false, "not awaited"
+	case !s.Up || s.Tone == toneCritical:
+		return false, "recorded"
+	}
+	return true, "acknowledges"
+}
