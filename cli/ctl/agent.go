@@ -163,7 +163,7 @@ func agentTable(t *text, agents []api.Agent) {
 		mysql := mysqlCell(&g)
 		rows = append(rows, []any{
 			g.Address, g.ID, status, yesNo(g.Connected), age(g.AgeMS), mysql, g.Role, accessText(g.Role, g.ReadOnly),
-			loadText(g.AgeMS, g.SystemInfo), g.Version, cell{g.Alarm, bad},
+			loadText(g.AgeMS, g.SystemInfo), g.Version, cell{plainWords(g.Alarm), bad},
 		})
 	}
 	t.Table([]string{"ADDRESS", "ID", "STATUS", "CONNECTED", "HEARTBEAT", "MYSQL", "ROLE", "ACCESS", "LOAD", "VERSION", "ALARM"}, rows)

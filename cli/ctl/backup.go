@@ -23,10 +23,14 @@ func (a *app) backupCreateCommand() *cobra.Command {
 		Example: "  zeroctl backup create orders",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.HostGroup = args[0]
+			if err := a.serverAddress(cmd.Context(), args[0], &request.Address); err != nil {
+				return err
+			}
 			return a.startTask(cmd.Context(), api.BackupCreate, request, noWait)
 		},
 	}
-	cmd.Flags().StringVar(&request.Address, "from", "", "`host:port` of the datasource to copy; by default the keepers prefer a replica")
+	cmd.Flags().StringVar(&request.Address, "from", "", "`server` to copy; by default the keepers prefer a replica")
+	a.completeServer(cmd, "from")
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return once the backup has started")
 	a.completeArg(cmd, a.groupNames)
 	return cmd

@@ -46,7 +46,7 @@ is interrupted. The old data stays on disk, and the old history in the archive.`
 	flags.BoolVar(&status, "status", false, "show the group's last rewind, and follow it if it is open")
 	flags.StringVar(&abort, "abort", "", "undo the open rewind for this `reason`, if it has not passed its commit point")
 	flags.StringVar(&request.KeyRef, "identity-ref", "", "`reference` to the key of an encrypted storage, which the primary's agent reads on its own host")
-	flags.StringVar(&request.Address, "on", "", "`host:port` of the server to restore, if a rewound primary is lost before any replica is rebuilt")
+	flags.StringVar(&request.Address, "on", "", "`server` to restore, if a rewound primary is lost before any replica is rebuilt")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, group := cmd.Context(), args[0]
 		t, err := target()
@@ -66,6 +66,9 @@ is interrupted. The old data stays on disk, and the old history in the archive.`
 		case !aimed:
 			err = usage("give --to-time, --to-gtid or --before-gtid; `zeroctl backup find %s` lists the transactions", group)
 		default:
+			if err = a.serverAddress(ctx, group, &request.Address); err != nil {
+				return err
+			}
 			if err = a.planRewind(ctx, request, yes); err != nil || !yes {
 				return err
 			}

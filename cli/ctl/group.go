@@ -114,7 +114,7 @@ func datasourceTable(t *text, g api.Group) {
 	t.Table(head, each(g.Datasources, func(d api.GroupMember) []any {
 		return []any{
 			g.Name, d.Index, agentOf[d.Address].ID, d.Address, roleCell(d, d.Index == g.Writable), accessText(d.Role, d.ReadOnly),
-			lagText(d), replicaCell(d), agentCell(d.Agent), d.ServerID, cell{d.Alarm, bad},
+			lagText(d), replicaCell(d), agentCell(d.Agent), d.ServerID, cell{plainWords(d.Alarm), bad},
 		}
 	}))
 }

@@ -33,7 +33,7 @@ func twoGroups(change func(shop *api.Group)) *fake {
 		err := json.Unmarshal(body, &r)
 		return api.GroupListAnswer{Groups: slices.DeleteFunc(slices.Clone(groups), func(g api.Group) bool { return r.Name != "" && g.Name != r.Name })}, err
 	}
-	for _, name := range []string{api.CloneStart, api.CloneCancel, api.TaskList, api.BackupCreate} {
+	for _, name := range []string{api.CloneStart, api.CloneCancel, api.TaskList, api.BackupCreate, api.RewindPlan} {
 		f.handlers[name] = refuse(api.TaskRefused, "enough")
 	}
 	return f
@@ -67,6 +67,8 @@ func TestServersAndGroupsAreSpelledFreely(t *testing.T) {
 		{"clone start db3 --from 1", api.CloneStart, `{"address":"c.example:3306","donor":"b.example:3306"`},
 		{"clone status db3", api.TaskList, `"c.example:3306"`},
 		{"clone cancel log1", api.CloneCancel, `"10.0.0.9:3306"`},
+		{"backup create shop --from db3", api.BackupCreate, `"c.example:3306"`},
+		{"backup rewind shop --on db2 --to-gtid 0-1-1", api.RewindPlan, `"b.example:3306"`},
 		{"group drop-replica logs 1 --reason r", api.ReplicaDrop, `"10.0.0.9:3307"`},
 		{"group hands-off shop db2 off", api.GroupHandsOff, `"b.example:3306"`},
 		{"group thaw shop --primary db1", api.GroupThaw, `"a.example:3306"`},

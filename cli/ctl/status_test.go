@@ -100,8 +100,9 @@ func TestStatusListsEachServerOnce(t *testing.T) {
 	f := healthy()
 	dead, spare := agentTwo, api.Agent{ID: "spare", Address: "10.0.1.9:3306", Status: api.StatusUp}
 	dead.Status = api.StatusUp
-	f.handlers[api.ClusterView] = say(api.ClusterViewAnswer{Members: members, Groups: []api.Group{orders}, Agents: []api.Agent{agentOne, dead, spare}})
-	out := run{fake: f}.wantStatus(t, 0, []string{"a2     10.0.1.2:3306  replica  dead"})
+	f.handlers[api.ClusterView] = say(api.ClusterViewAnswer{Members: members, Groups: []api.Group{orders}, Agents: []api.Agent{agentOne, dead, spare},
+		Findings: []api.Finding{finding.AgentSilent.About(agentOne.Address, "hush")}})
+	out := run{fake: f}.wantStatus(t, ExitUnhealthy, []string{"a2     10.0.1.2:3306  replica  dead", "  silent  "})
 	for _, address := range []string{"10.0.1.1:3306", "10.0.1.2:3306", "10.0.1.3:3306", spare.Address} {
 		if strings.Count(out, address) != 1 {
 			t.Errorf("%s is not listed once:\n%s", address, out)

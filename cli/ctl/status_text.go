@@ -48,7 +48,7 @@ func statusTables(t *text, s *statusAnswer, all bool) {
 		t.Line(`"zeroctl status GROUP" and --all show the servers.`)
 	} else if len(s.Groups)+len(s.Agents) > 0 {
 		t.Title("SERVERS")
-		serverTable(t, s.Groups, s.Agents)
+		serverTable(t, s.ClusterViewAnswer)
 		differenceTable(t, s.Groups)
 	}
 	if len(s.Proxies) > 0 {
@@ -86,23 +86,33 @@ func groupSummary(t *text, groups []api.Group, agents []api.Agent) {
 }
 
 // serverTable shows each server once, with what its agent reports. Servers outside every host group come last.
-func serverTable(t *text, groups []api.Group, agents []api.Agent) {
+func serverTable(t *text, cluster *api.ClusterViewAnswer) {
 	var rows [][]any
-	agentOf, listed := agentsByAddress(agents), map[string]bool{}
-	for _, g := range groups {
+	agentOf, listed := agentsByAddress(cluster.Agents), map[string]bool{}
+	silent := map[string]bool{} // an agent counts as up for some time after its last heartbeat
+	for _, f := range cluster.Findings {
+		if f.Kind == string(finding.AgentSilent) {
+			silent[f.Subject] = true
+		}
+	}
+	for _, g := range cluster.Groups {
 		for _, d := range g.Datasources {
 			agent := agentOf[d.Address]
 			listed[d.Address] = true
+			heard := agentCell(d.Agent)
+			if d.Agent == api.StatusUp && silent[d.Address] {
+				heard = cell{"silent", bad}
+			}
 			rows = append(rows, []any{
 				g.Name, d.Index, agent.ID, d.Address, roleCell(d, d.Index == g.Writable), mysqlCell(&agent), accessText(d.Role, d.ReadOnly),
-				lagText(d), replicaCell(d), agentCell(d.Agent), cell{d.Alarm, bad},
+				lagText(d), replicaCell(d), heard, cell{plainWords(d.Alarm), bad},
 			})
 		}
 	}
-	for _, g := range agents {
+	for _, g := range cluster.Agents {
 		if !listed[g.Address] {
 			rows = append(rows, []any{
-				"", "", g.ID, g.Address, g.Role, mysqlCell(&g), accessText(g.Role, g.ReadOnly), behindText(g.LagMS), "", agentCell(g.Status), cell{g.Alarm, bad},
+				"", "", g.ID, g.Address, g.Role, mysqlCell(&g), accessText(g.Role, g.ReadOnly), behindText(g.LagMS), "", agentCell(g.Status), cell{plainWords(g.Alarm), bad},
 			})
 		}
 	}

@@ -30,14 +30,14 @@ func dryRunText(t *text, f *api.SwitchDryRunAnswer, all bool) {
 	if f.Would {
 		t.Marked(good, "It would go on: the %s of %s from %s to %s. Nothing was done.", kindName(f.Kind), f.HostGroup, place(f.FromIndex, f.From), place(f.ToIndex, f.To))
 	} else {
-		t.Marked(bad, "It would be refused: %s. Nothing was done.", f.Error)
+		t.Marked(bad, "It would be refused: %s. Nothing was done.", plainWords(f.Error))
 	}
 	for _, warning := range f.Warnings {
-		t.Marked(bad, "! %s", warning)
+		t.Marked(bad, "! %s", plainWords(warning))
 	}
 	byItself := "would be allowed now"
 	if f.Automatic != "" {
-		byItself = "would be refused now: " + f.Automatic
+		byItself = "would be refused now: " + plainWords(f.Automatic)
 	}
 	checks := f.Checks
 	if !all {

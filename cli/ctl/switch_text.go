@@ -76,7 +76,7 @@ func switchText(t *text, s *api.Switch) {
 	if !s.Open {
 		style = stateCell(s).style
 	}
-	t.Marked(style, "%s", verdict(s))
+	t.Marked(style, "%s", plainWords(verdict(s)))
 	storyText(t, s)
 	t.Line("")
 	blackout := ""
@@ -172,7 +172,7 @@ func checkTable(t *text, checks []api.Check) {
 		if !c.OK {
 			result = cell{"FAILED", bad}
 		}
-		rows = append(rows, []any{c.Rule, result, c.Input, c.Detail})
+		rows = append(rows, []any{c.Rule, result, c.Input, plainWords(c.Detail)})
 	}
 	t.Table([]string{"RULE", "VERDICT", "INPUT", "DETAIL"}, rows)
 }
@@ -192,10 +192,10 @@ func voteTable(t *text, votes []api.SwitchVote) {
 			last = clock(*v.LastSuccess)
 		}
 		if v.NoAnswer != "" {
-			rows = append(rows, []any{v.Proxy, vote, "", "", "", v.NoAnswer})
+			rows = append(rows, []any{v.Proxy, vote, "", "", "", plainWords(v.NoAnswer)})
 			continue
 		}
-		rows = append(rows, []any{v.Proxy, vote, last, v.Failures, yesNo(v.TargetReachable), v.Error})
+		rows = append(rows, []any{v.Proxy, vote, last, v.Failures, yesNo(v.TargetReachable), plainWords(v.Error)})
 	}
 	t.Table([]string{"PROXY", "VOTE", "LAST REACHED PRIMARY (UTC)", "FAILED PROBES", "REACHES TARGET", "ERROR"}, rows)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -94,7 +93,7 @@ func (a *app) chooseSuccessor(ctx context.Context, request *api.SwitchStartReque
 func (a *app) passedOver(refused []*api.SwitchDryRunAnswer, reported string) {
 	for _, r := range refused {
 		if r.Error != reported {
-			fmt.Fprintln(a.streams.Err, printable("passed over "+r.To+": "+strings.TrimSpace(r.Error), false))
+			fmt.Fprintln(a.streams.Err, printable("passed over "+r.To+": "+plainWords(r.Error), false))
 		}
 	}
 }

@@ -42,7 +42,7 @@ func TestUsage(t *testing.T) {
 		{"command", "zeroctl", []string{"no-such-command"}, "no-such-command"},
 		{"missing flag", "zeroctl", []string{"switch", "start", "--group", "g", "--to", "1"}, "reason"},
 		{"negative index", "zeroctl", []string{"switch", "start", "--group", "g", "--to", "-1", "--reason", "x"}, "--to"},
-		{"index in words", "zeroctl", []string{"switch", "start", "--group", "g", "--to", "one", "--reason", "x"}, "--to"},
+		{"empty server", "zeroctl", []string{"switch", "start", "--group", "g", "--to", "", "--reason", "x"}, "--to"},
 		{"wait", "zeroctl", []string{"config", "push", "file", "--wait", "0s"}, "--wait"},
 	} {
 		t.Run(test.program+" "+test.name, func(t *testing.T) {
