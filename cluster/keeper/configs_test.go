@@ -38,6 +38,7 @@ func TestPushRefused(t *testing.T) {
 		{"an unknown key", plainDocument + "colour: red\n", []string{"line 15", "colour"}},
 		{"two mistakes", document(db0+", "+db0, "  slow_log_time: never", ""), []string{"line 5", "line 14"}},
 		{"sharding", plainDocument + "schema_configs: []\n", []string{"schema_configs"}},
+		{"the cluster's name is mistyped", strings.Replace(plainDocument, "shop", "shpo", 1), []string{"belongs to cluster shop", "basic.config_name"}},
 		{"the writable is removed", document(db1+", "+db2, "", ""), []string{"host group orders", db0}},
 		{"the group is renamed", strings.Replace(plainDocument, "name: orders", "name: other", 1) + "  - name: third\n    write: " + db0 + "\n", []string{db0}},
 	}

@@ -67,6 +67,9 @@ func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func
 	if err != nil {
 		return "", nil, err
 	}
+	if err := checkCluster(state, p); err != nil {
+		return "", nil, err
+	}
 	if err := pub.checkFlavors(state, p); err != nil {
 		return "", nil, err
 	}
@@ -87,6 +90,17 @@ func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func
 	}
 	pub.Env.Log.Info("configuration published", "cluster", p.Cluster, "config", p.ConfigID, "replaces", p.Previous, "of", p.Of, "author", p.Author)
 	return string(result.Data), warnings, nil
+}
+
+// checkCluster refuses a host group of another cluster. The state machine does so too, but cannot guess the likely cause.
+func checkCluster(state *fsm.State, p *fsm.PublishConfig) error {
+	for _, spec := range p.Groups {
+		if g := state.Group(spec.Name); g != nil && !g.Removed && g.Cluster != p.Cluster {
+			return api.Errorf(api.ConfigCheck, "host group %s belongs to cluster %s, but this file is for cluster %s: correct basic.config_name, or choose another name for the group",
+				spec.Name, g.Cluster, p.Cluster)
+		}
+	}
+	return nil
 }
 
 // notBusy turns a version conflict into StaleGeneration, because clients would retry Busy in vain.
