@@ -66,7 +66,7 @@ ENTRIES  ?=
 DEATH    ?= process
 TURNS    ?= 1
 
-.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror mirror-settings applications application-programs clients mysql mysql-unit mysql-fleets mysql-endings mysql-server bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror mirror-settings applications application-programs clients mysql mysql-unit mysql-fleets mysql-endings mysql-server bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main deps-demo fmt soak fuzz fuzz-smoke clean
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
@@ -92,7 +92,7 @@ go-install: ## `go install` of the last commit from a git URL, then a planned sw
 demo-build:
 	go build -o bin/zerodemo ./jepsen/demo
 
-demo: deps-main build demo-build $(if $(filter mysql,$(FLAVOR)),mysql-server) ## the main job on one machine; ONCE=1 ends after the report, FLAVOR=mysql runs it on MySQL
+demo: deps-demo build demo-build $(if $(filter mysql,$(FLAVOR)),mysql-server) ## the main job on one machine; ONCE=1 ends after the report, FLAVOR=mysql runs it on MySQL
 	bin/zerodemo -bin bin -flavor '$(FLAVOR)' -report demo-report.json $(if $(filter-out 0 false no,$(ONCE)),-once)
 
 control-build: build
@@ -274,8 +274,12 @@ bench-monitor: deps build ## monitored values on three keepers: rate, latency, r
 deps: ## install the Debian packages that the tests need; check Go
 	@.ci/deps.sh --more
 
-deps-main: ## install only what the first tier and the demo need
+deps-main: ## install only what the first tier needs
 	@.ci/deps.sh
+
+deps-demo: ## install only what the demo needs: MariaDB
+	@.ci/deps.sh --demo
+	@echo "demo: compiling; the first time takes some minutes"
 
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport

@@ -1,17 +1,20 @@
 #!/usr/bin/env bash
 # Installs what the tests and the demo need and this machine lacks: Debian packages, by name. Does nothing, quickly and
-# without a network, when all is there. It starts no daemon. Without an option it covers `make test` and the demo.
+# without a network, when all is there. It starts no daemon. Without an option it covers `make test`, and --demo covers only `make demo`.
 # --more adds what `make test-more` needs, and --soak adds that and what only `make soak` needs.
 # Other arguments are what one target alone needs beside that, as "package:test": `make bench-mysql` calls `deps.sh haproxy:haproxy`.
 set -euo pipefail
 
 readonly GO_WANTED=1.26
 # What a package is wanted for, as "package:test"; the test is a program to be found, a file, or "dpkg" for the package's status.
-WANTED=(
+readonly DEMO=(
 	mariadb-server:mariadbd
 	mariadb-server:mariadb-install-db
 	mariadb-client:mariadb
 	mariadb-backup:mariadb-backup
+)
+WANTED=(
+	"${DEMO[@]}"
 	sysbench:sysbench
 	iproute2:ip         # namespaces and links of the chaos tests
 	e2fsprogs:mkfs.ext4 # volumes that lose power
@@ -90,7 +93,7 @@ readonly PRESET=/run/systemd/system-preset/00-zero-deps.preset
 
 # restore puts the machine's own policy back, or leaves it without one as it was.
 restore() {
-	rm -f "$PRESET"
+	rm -f "$PRESET" "$apt_log"
 	if [ -n "${policy_kept:-}" ]; then
 		mv -f "$policy_kept" "$POLICY"
 	else
@@ -98,10 +101,40 @@ restore() {
 	fi
 }
 
+# progress shows apt's status lines: on a terminal as one line that it redraws, and otherwise a line for each quarter.
+progress() {
+	local kind percent text step shown=
+	while IFS=: read -r kind _ percent text; do
+		[[ $percent =~ ^[0-9]+(\.|$) ]] || IFS=: read -r percent text <<<"$text" # the package's name had an architecture
+		percent=${percent%%.*}
+		[[ $percent =~ ^[0-9]+$ ]] || continue
+		case $kind in
+		dlstatus) step=downloading ;;
+		pmstatus) step=installing ;;
+		*) continue ;;
+		esac
+		if [ -t 1 ]; then
+			printf '\r\033[Kdeps: %s %3d %%  %.50s' "$step" "$percent" "$text"
+		elif [ "$shown" != "$step $((percent / 25))" ]; then
+			shown="$step $((percent / 25))"
+			say "$step, $percent %"
+		fi
+	done
+	[ ! -t 1 ] || printf '\r\033[K'
+}
+
+# quietly runs apt-get and shows its progress. Its own output appears only if it fails.
+quietly() {
+	apt-get -o APT::Status-Fd=3 -o Dpkg::Use-Pty=0 "$@" 3>&1 >"$apt_log" 2>&1 </dev/null | progress && return
+	cat "$apt_log" >&2
+	return 1
+}
+
 # install installs packages, as root. A policy-rc.d that answers 101 ("forbidden by policy") keeps their daemons from being
 # started. A preset keeps systemd from starting them at the next boot.
 install() {
 	export DEBIAN_FRONTEND=noninteractive
+	apt_log=$(mktemp)
 	if [ -e "$POLICY" ] || [ -L "$POLICY" ]; then
 		policy_kept=$(mktemp -u "$POLICY.zero-XXXXXX")
 		mv "$POLICY" "$policy_kept"
@@ -117,12 +150,13 @@ install() {
 	local options=(--yes --quiet --no-remove --no-install-recommends)
 	# The lists may be missing (a fresh image) or old (the versions that they name are gone).
 	if ! apt-get "${options[@]}" --simulate install "$@" >/dev/null 2>&1; then
-		apt-get --quiet update || die "apt-get update failed: see above"
+		say "fetching the package lists"
+		quietly --quiet update || die "apt-get update failed: see above"
 	fi
-	if ! apt-get "${options[@]}" install "$@"; then
+	if ! quietly "${options[@]}" install "$@"; then
 		say "trying once more with fresh package lists"
-		apt-get --quiet update || die "apt-get update failed: see above"
-		apt-get "${options[@]}" install "$@" || die "could not install $*: see above"
+		quietly --quiet update || die "apt-get update failed: see above"
+		quietly "${options[@]}" install "$@" || die "could not install $*: see above"
 	fi
 }
 
@@ -133,6 +167,11 @@ if [ "${1:-}" = --install ]; then # the part that needs root
 fi
 
 case ${1:-} in
+--demo)
+	WANTED=("${DEMO[@]}") && shift
+	# Go builds without a C compiler, but uses one that it finds.
+	! command -v gcc >/dev/null || WANTED+=(libc6-dev:/usr/include/stdlib.h)
+	;;
 --more) WANTED+=("${MORE[@]}") && shift ;;
 --soak) WANTED+=("${MORE[@]}" "${SOAK[@]}") && shift ;;
 esac
