@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -12,19 +11,14 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	backupstore "github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/cli/internal/console"
-	"github.com/zerokeeper/zero/cli/internal/storage"
 )
 
 // consoleFlags are the flags of "zeroctl console".
 type consoleFlags struct {
 	listen, url, logins, cert, key string
 	login                          bool
-	storage                        storage.Settings
-	storageFlags                   *pflag.FlagSet
 }
 
 // consoleCommand is "zeroctl console".
@@ -36,11 +30,10 @@ func (a *app) consoleCommand() *cobra.Command {
 console only reads, and listens only on loopback. --login prints a link that lets you act
 in your own name. --logins names a file of people, for a console that a team shares.
 
-With the storage flags, the page of backups shows what a restore can reach.`,
+With the storage flags, which need Linux, the page of backups shows what a restore can reach.`,
 		Example: `  zeroctl console
   zeroctl console --login --storage /mnt/backups
   zeroctl console --logins logins.yaml --url https://ops.example.com/zero/`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.serveConsole(cmd.Context(), &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.listen, "listen", "127.0.0.1:7400", "`host:port` to serve on; beyond loopback it needs a login and an https --url")
@@ -49,9 +42,7 @@ With the storage flags, the page of backups shows what a restore can reach.`,
 	flags.StringVar(&f.url, "url", "", "the `address` that browsers use, with the path prefix if there is one")
 	flags.StringVar(&f.cert, "tls-cert", "", "certificate `file` to serve https with, PEM")
 	flags.StringVar(&f.key, "tls-key", "", "key `file` of that certificate")
-	f.storageFlags = f.storage.CommandFlags()
-	flags.AddFlagSet(f.storageFlags)
-	return cmd
+	return a.withOptionalStorage(cmd, func(ctx context.Context, storage console.Storage) error { return a.serveConsole(ctx, &f, storage) })
 }
 
 // check refuses a console that strangers could read, or whose tokens would cross the network in clear. It returns --url, or nil.
@@ -81,7 +72,7 @@ func (f *consoleFlags) check() (public *url.URL, err error) {
 	return public, nil
 }
 
-func (a *app) serveConsole(ctx context.Context, f *consoleFlags) error {
+func (a *app) serveConsole(ctx context.Context, f *consoleFlags, storage console.Storage) error {
 	public, err := f.check()
 	if err != nil {
 		return err
@@ -89,7 +80,7 @@ func (a *app) serveConsole(ctx context.Context, f *consoleFlags) error {
 	if err := a.identify(); err != nil {
 		return err
 	}
-	cfg := console.Config{URL: public, Timeout: a.timeout, Logger: hclog.New(&hclog.LoggerOptions{Name: "console", Output: a.streams.Err})}
+	cfg := console.Config{URL: public, Storage: storage, Timeout: a.timeout, Logger: hclog.New(&hclog.LoggerOptions{Name: "console", Output: a.streams.Err})}
 	if a.verbose {
 		cfg.Logger.SetLevel(hclog.Debug)
 	}
@@ -98,23 +89,6 @@ func (a *app) serveConsole(ctx context.Context, f *consoleFlags) error {
 	}
 	if cfg.Source, err = a.consoleSource(); err != nil {
 		return err
-	}
-	if err := storage.FillFromEnvironment(f.storageFlags, a.streams.LookupEnv); err != nil {
-		return usage("%w", err)
-	}
-	if f.storage.Given() {
-		opened, err := f.storage.Open(a.streams.LookupEnv, false)
-		if errors.Is(err, backupstore.ErrConfig) {
-			return usage("%w", err)
-		} else if err != nil {
-			return badInput("%w", err)
-		}
-		defer opened.Close()
-		keys, err := f.storage.Keys(a.streams.LookupEnv)
-		if err != nil {
-			return badInput("%w", err)
-		}
-		cfg.Storage = consoleStorage(opened, keys)
 	}
 	listener, address, err := f.open()
 	if err != nil {

@@ -2,15 +2,9 @@ package ctl
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/agent/backup"
-	"github.com/zerokeeper/zero/agent/backup/crypt"
-	"github.com/zerokeeper/zero/agent/backup/restore"
-	backupstore "github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/cli/internal/console"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -123,29 +117,4 @@ func (s *commandSource) Sessions(ctx context.Context) (list []console.Session, _
 		list = append(list, console.Session(session))
 	}
 	return list, silentOf(silent), err
-}
-
-// consoleStorage reads an archive as "backup list" does, and the record of its scheduled drills.
-func consoleStorage(store backupstore.Store, keys *crypt.Keys) console.Storage {
-	return func(ctx context.Context, group string) (console.Archive, error) {
-		s, err := restore.List(ctx, backup.Archive{Store: store, Group: group, Keys: keys})
-		if err != nil {
-			return console.Archive{}, err
-		}
-		archive := console.Archive{Backups: []console.Backup{}, Stored: s.Stored, Problems: append([]string{}, s.Problems...)}
-		for _, w := range s.Backups {
-			archive.Stored += w.Stored
-			archive.Backups = append(archive.Backups, console.Backup{ID: w.ID, Server: w.Server, Stored: w.Stored, From: w.FromTime, To: w.ToTime, Lost: w.Lost})
-		}
-		// Package drills writes the record. It runs servers, so zeroctl does not import it.
-		var record struct {
-			Last *console.Drill `json:"last"`
-		}
-		if err := backupstore.GetJSON(ctx, store, backupstore.Name(group)+"/drills/record.json", &record); err == nil {
-			archive.Drill = record.Last
-		} else if !errors.Is(err, backupstore.ErrNotFound) {
-			archive.Problems = append(archive.Problems, fmt.Sprintf("the record of the drills cannot be read: %v", err))
-		}
-		return archive, nil
-	}
 }

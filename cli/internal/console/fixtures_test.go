@@ -202,6 +202,12 @@ func listsAt(now time.Time) map[string]any {
 				ID: "stock", Kind: api.TransferHTTP, ListenAddr: "stock.example.com", TargetAddr: "127.0.0.1:8080"}}},
 			{By: "anna", TargetNodeID: "p1", Transfer: api.Transfer{TargetClientID: "c1", TransferSpec: api.TransferSpec{
 				ID: "ssh", Kind: api.TransferTCP, ListenClientID: "c2", ListenAddr: "127.0.0.1:2222", TargetAddr: "127.0.0.1:22"}}},
+			{By: "anna", TargetNodeID: "p1", Transfer: api.Transfer{TargetClientID: "c1", TransferSpec: api.TransferSpec{
+				ID: "git", Kind: api.TransferTCP, ListenAddr: ":2200", TargetAddr: "127.0.0.1:22", AllowFrom: "192.0.2.0/24"}}},
+		}},
+		api.ListenerList: api.ListenerListAnswer{Listeners: map[string][]api.Listener{
+			"ssh": {{Status: api.ListenerOffline}},
+			"git": {{NodeID: "p1", Status: api.ListenerOpen, Address: "[::]:2200"}, {NodeID: "p2", Status: api.ListenerFailed, Error: "address already in use"}},
 		}},
 		api.ServiceList: api.ServiceListAnswer{Services: []*api.Service{{
 			ServiceSpec: api.ServiceSpec{Name: "cache", Hosts: []api.ServiceHost{{Field: api.DefaultField, Host: "10.3.0.1", Service: "6379"}}},

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -31,10 +32,18 @@ func readAll[A, T any](r *request, name string, body func(api.Page) any, rows fu
 type Tunnels struct {
 	Nodes     List[*api.Node]         `json:"nodes"`
 	Clients   List[*api.TunnelClient] `json:"clients"`
-	Transfers List[api.TransferView]  `json:"transfers"`
+	Transfers List[Transfer]          `json:"transfers"`
 	Services  List[*api.Service]      `json:"services"`
 
 	names map[string]string // by client id
+}
+
+// Transfer is a transfer with the state of its ports.
+type Transfer struct {
+	api.TransferView
+	Listeners []api.Listener `json:"listeners,omitempty" doc:"absent if the nodes serve it by host name"`
+	Tone      string         `json:"tone" doc:"ok: its ends are online and its ports open; else warning, critical or unknown"`
+	Condition string         `json:"condition" doc:"the tone in words"`
 }
 
 func loadTunnels(r *request) (*Tunnels, error) {
@@ -55,9 +64,10 @@ func loadTunnels(r *request) (*Tunnels, error) {
 
 	transfers, more, err := readAll(r, api.TransferList, func(p api.Page) any { return api.TransferListRequest{Page: p} },
 		func(a api.TransferListAnswer) ([]api.TransferView, string) { return a.Transfers, a.Next })
-	p.Transfers = listOf(keep(transfers, func(t api.TransferView) bool {
+	listed := listOf(keep(transfers, func(t api.TransferView) bool {
 		return r.matches(t.ID, t.ListenAddr, t.TargetAddr, t.ListenClientID, t.TargetClientID, p.Name(t.ListenClientID), p.Name(t.TargetClientID))
 	}), maxRows, more, err)
+	p.Transfers = List[Transfer]{r.withListeners(listed.Items), listed.More, listed.Error}
 
 	services, more, err := readAll(r, api.ServiceList, func(p api.Page) any { return api.ServiceListRequest{Page: p} },
 		func(a api.ServiceListAnswer) ([]*api.Service, string) { return a.Services, a.Next })
@@ -69,6 +79,45 @@ func loadTunnels(r *request) (*Tunnels, error) {
 		return r.matches(texts...)
 	}), maxRows, more, err)
 	return p, nil
+}
+
+// withListeners asks the leader, which alone knows whether the transfers' ports are open.
+func (r *request) withListeners(views []api.TransferView) []Transfer {
+	var ask api.ListenerListRequest
+	for _, v := range views {
+		ask.Transfers = append(ask.Transfers, v.ID)
+	}
+	var known api.ListenerListAnswer
+	err := r.needLeader()
+	if err == nil && len(views) > 0 {
+		known, err = read[api.ListenerListAnswer](r, api.ListenerList, ask)
+	}
+	transfers := make([]Transfer, len(views))
+	for i, v := range views {
+		t := Transfer{TransferView: v, Listeners: known.Listeners[v.ID], Tone: toneOK, Condition: "listening"}
+		if v.Kind == api.TransferHTTP || v.Kind == api.TransferTLS {
+			t.Condition = "target online"
+		} else if len(t.Listeners) == 0 {
+			t.Listeners = []api.Listener{{Status: api.ListenerUnknown, Error: explain(err)}}
+		}
+		has := func(status string) bool {
+			return slices.ContainsFunc(t.Listeners, func(l api.Listener) bool { return l.Status == status })
+		}
+		switch {
+		case !r.Live:
+			t.Tone, t.Condition, t.Listeners = toneUnknown, "unknown", nil
+		case has(api.ListenerFailed):
+			t.Tone, t.Condition = toneCritical, "port not open"
+		case v.TargetNodeID == "":
+			t.Tone, t.Condition = toneWarning, "target offline"
+		case has(api.ListenerOffline):
+			t.Tone, t.Condition = toneWarning, "listener offline"
+		case has(api.ListenerUnknown):
+			t.Tone, t.Condition = toneUnknown, "port unknown"
+		}
+		transfers[i] = t
+	}
+	return transfers
 }
 
 // Name is the name that a client gave itself, or its id.

@@ -166,7 +166,7 @@ func TestUnreadableIsNotEmpty(t *testing.T) {
 	for request, target := range map[string]string{
 		api.SwitchList: "switches", api.ProxyDigests: "queries", api.ProxySessions: "queries", api.TaskList: "backups", "storage": "backups",
 		api.ConfigList: "config", api.TransferList: "tunnels", api.TunnelClientList: "tunnels", api.ServiceList: "tunnels",
-		api.MonitorList: "monitoring", api.HistoryRead: "host?name=db1", api.EventList: "events",
+		api.ListenerList: "tunnels", api.MonitorList: "monitoring", api.HistoryRead: "host?name=db1", api.EventList: "events",
 	} {
 		f := newFake(2)
 		f.broken[request] = errors.New("a broken wire")
@@ -282,6 +282,7 @@ func TestOtherPages(t *testing.T) {
 	b.get("backups").says("drill passed", "drill failed", "have a gap", "31 GiB of about 80 GiB", "the disk is full")
 	b.get("config").says("From 2.0.0 to 3.0.0", "+ - name: reports", "!Edit")
 	b.get("tunnels?q=laptop").says("ssh listener offline", "!stock")
+	b.get("tunnels").says("git port not open p2: address already in use", "p1 at [::]:2200", "stock target online")
 	b.get("monitoring").says("db3 unavailable connection refused")
 	if _, h := data[Host](b.get("api/v1/host?name=db1")); len(h.Charts) != 1 || len(h.Charts[0].Times) != 60 || len(h.Values.Items) != maxValues {
 		t.Errorf("the item is %+v", h)

@@ -147,7 +147,9 @@ func (s *samples) charts(group string, at time.Time) []Chart {
 	}
 	lags := []Series{}
 	for _, address := range slices.Sorted(maps.Keys(t.lag)) {
-		lags = append(lags, series(address, t.lag[address]))
+		if lag := series(address, t.lag[address]); address != t.primary || slices.ContainsFunc(lag.Values, func(v *float64) bool { return v != nil }) {
+			lags = append(lags, lag)
+		}
 	}
 	moves := slices.Clone(t.moves)
 	return []Chart{

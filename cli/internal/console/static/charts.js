@@ -6,6 +6,7 @@
   const dashes = [[], [6, 3], [2, 3], [8, 3, 2, 3]]; // lines differ by more than their colour
   const colour = name => () => getComputedStyle(document.documentElement).getPropertyValue(name);
   const compact = new Intl.NumberFormat("en", {notation: "compact", maximumSignificantDigits: 4});
+  const exact = v => v.toLocaleString("en", v >= 100 ? {maximumFractionDigits: 0} : {maximumSignificantDigits: 3});
   const time = seconds => new Date(seconds * 1000).toISOString();
   const plots = new Map(); // by element
 
@@ -40,11 +41,14 @@
       width: element.clientWidth, height: Number(getComputedStyle(element).getPropertyValue("--height")), padding: [14, 24, 0, 0],
       tzDate: seconds => uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC"),
       cursor: {y: false, drag: {x: false}},
-      scales: {y: {range: (u, min, max) => uPlot.rangeNum(Math.min(min ?? 0, 0), Math.max(max ?? 1, item && max ? max : 1), 0.1, true)}},
+      scales: {y: {range: (u, min, max) => {
+        const [low, high] = uPlot.rangeNum(Math.min(min ?? 0, 0), item && max > 0 ? max : Math.max(max ?? 1, 1), 0.1, true);
+        return [low - (high - low) / 25, high]; // a line at zero stays whole
+      }}},
       axes: [
         {...axis, grid: {show: false}, size: 24, space: 80, values: (u, ticks, _, __, step) =>
           ticks.map(t => step >= 86400 ? time(t).slice(5, 10) : time(t).slice(11, step < 60 ? 19 : 16))},
-        {...axis, size: 52, values: (u, ticks) => ticks.map(v => compact.format(v) + unit)},
+        {...axis, size: 48, values: (u, ticks) => ticks.map(v => chart.id === "held" && v % 1 ? null : compact.format(v) + unit)},
       ],
       series: [
         {value: (u, t) => t == null ? "" : time(t).slice(11, 19) + " UTC"},
@@ -54,7 +58,7 @@
           // Without the pointer, the legend has the newest value of the last seconds.
           value: (u, v, series, at) => {
             if (at == null) v = u.data[series].slice(-6).findLast(n => n != null);
-            return v == null ? "–" : compact.format(v) + unit;
+            return v == null ? "–" : exact(v) + unit;
           },
         })),
       ],

@@ -1,0 +1,17 @@
+//go:build !linux || portable
+
+package ctl
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/cli/internal/console"
+)
+
+// withOptionalStorage gives run no storage, because the code for storages runs only on Linux.
+func (a *app) withOptionalStorage(cmd *cobra.Command, run func(context.Context, console.Storage) error) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return run(cmd.Context(), nil) }
+	return cmd
+}
