@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/load"
@@ -23,7 +24,7 @@ func (d *demo) killPrimary(ctx context.Context, r *report) error {
 		return err
 	}
 	d.dead = d.stage.Servers[before.Writable]
-	d.say("kill -9 of the primary's server, %s; its agent lives", d.dead.Name())
+	d.say("kill -9 of the primary's server, %s; its agent lives", d.deadName())
 	begin := time.Now()
 	if err := d.dead.Kill(); err != nil {
 		return err
@@ -31,7 +32,7 @@ func (d *demo) killPrimary(ctx context.Context, r *report) error {
 	group := before
 	for group.Writable == before.Writable || group.OpenSwitch != "" {
 		if time.Since(begin) > failoverSpan {
-			return fmt.Errorf("%s is dead for %s and no other server is the primary: %+v", d.dead.Name(), failoverSpan, group)
+			return fmt.Errorf("%s is dead for %s and no other server is the primary: %+v", d.deadName(), failoverSpan, group)
 		}
 		if err := wait(ctx, lookEvery); err != nil {
 			return err
@@ -50,8 +51,13 @@ func (d *demo) killPrimary(ctx context.Context, r *report) error {
 	s.count(d.load.Failures(span))
 	r.Switches = append(r.Switches, s)
 	d.say("%s is the primary now: the longest pause between two acknowledged writes was %.0f ms (normal: %.0f ms); %d writes in doubt, %d aborted, %d other errors",
-		d.stage.Servers[d.primary].Name(), s.Blackout, s.Steady, s.Errors.InDoubt, s.Errors.Aborted, s.Errors.Other)
+		d.stage.Agents[d.primary].Name(), s.Blackout, s.Steady, s.Errors.InDoubt, s.Errors.Aborted, s.Errors.Other)
 	return nil
+}
+
+// deadName is the killed server's name in zeroctl.
+func (d *demo) deadName() string {
+	return d.stage.Agents[slices.Index(d.stage.Servers, d.dead)].Name()
 }
 
 // group is the host group as the keepers see it.

@@ -1,5 +1,5 @@
 // Command demo runs zero on one machine: three keepers, two proxies, and three database servers with their agents. Under load it switches
-// the primary, kills the leading keeper, switches back and kills the primary. Then it reports what the clients saw.
+// the primary, kills the leading keeper, switches back and kills the primary. A console shows the play. Then it reports what the clients saw.
 //
 //	demo [-bin DIR] [-flavor mariadb|mysql] [-once] [-report FILE] [-switches N] [-errant]
 //
@@ -65,6 +65,7 @@ func run(ctx context.Context, opts fleet.Options, reportFile string, once, erran
 		f.Fail()
 	}
 	if err == nil && !once {
+		d.settle(ctx)
 		d.lookAround(os.Stdout)
 		<-ctx.Done()
 		fmt.Println("\nstopping everything")

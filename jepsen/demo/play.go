@@ -44,6 +44,7 @@ type demo struct {
 
 	stopSupervising func() error
 
+	consoleURL        string
 	dialArgs, dialURL string // of the service that the demo has tried
 }
 
@@ -55,10 +56,15 @@ func (d *demo) say(format string, args ...any) {
 // play runs the scenes and makes the report.
 func (d *demo) play(ctx context.Context) (*report, error) {
 	var err error
-	if d.stage, err = stage.Set(ctx, d.fleet, stage.Config{Say: d.say, Clones: true, Switch: []string{"  auto_failover: true", "  auto_clone: true"}}); err != nil {
+	if d.stage, err = stage.Set(ctx, d.fleet, stage.Config{Say: d.say, Clones: true, HostNames: true, Switch: []string{"  auto_failover: true", "  auto_clone: true"}}); err != nil {
 		return nil, err
 	}
 	d.supervise()
+	if d.switches == 0 { // a measurement runs without the console's polls
+		if err := d.serveConsole(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := d.startLoad(ctx); err != nil {
 		return nil, err
 	}
@@ -140,10 +146,11 @@ func (d *demo) plannedSwitch(ctx context.Context, r *report, to int, quiet time.
 	if err := d.awaitPreflight(ctx, to); err != nil {
 		return err
 	}
-	d.say("zeroctl switch start --group %s --to %d", stage.Group, to)
+	name := d.stage.Agents[to].Name()
+	d.say("zeroctl switchover %s --to %s", stage.Group, name)
 	begin := time.Now()
 	var out string
-	if err := d.stage.Zeroctl(ctx, &out, "-o", "json", "switch", "start", "--group", stage.Group, "--to", fmt.Sprint(to), "--reason", "demonstration"); err != nil {
+	if err := d.stage.Zeroctl(ctx, &out, "-o", "json", "switchover", stage.Group, "--to", name, "--reason", "demonstration"); err != nil {
 		return err
 	}
 	end := time.Now()
@@ -155,7 +162,7 @@ func (d *demo) plannedSwitch(ctx context.Context, r *report, to int, quiet time.
 	s.count(d.load.Failures(span))
 	s.ID, s.Took = switchID(out), ms(end.Sub(begin))
 	r.Switches = append(r.Switches, s)
-	d.say("%s is the primary now: the longest pause between two acknowledged writes was %.0f ms (normal: %.0f ms), %d client errors", d.stage.Servers[to].Name(), s.Blackout, s.Steady, s.total())
+	d.say("%s is the primary now: the longest pause between two acknowledged writes was %.0f ms (normal: %.0f ms), %d client errors", name, s.Blackout, s.Steady, s.total())
 	return nil
 }
 
@@ -262,6 +269,27 @@ func (d *demo) examine(ctx context.Context, r *report) error {
 	return nil
 }
 
+// settle waits until only the failover needs a look, so that the newcomer's first status shows nothing else. The agents
+// notice the returned server at their next rehearsal.
+func (d *demo) settle(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, verifyLimit)
+	defer cancel()
+	err := testkit.Poll(ctx, 10*lookEvery, func(ctx context.Context) error {
+		result, err := d.fleet.Zeroctl(ctx, "-o", "json", "status")
+		if err != nil {
+			return err
+		}
+		var status struct{ Trouble []string }
+		if err := json.Unmarshal([]byte(result.Stdout), &status); err != nil || len(status.Trouble) <= 1 {
+			return err
+		}
+		return errors.New(strings.Join(status.Trouble, "; "))
+	})
+	if err != nil {
+		d.say("more than the failover needs a look: %v", err)
+	}
+}
+
 // settings are all that zeroctl needs in its environment.
 func (d *demo) settings() []string {
 	settings := []string{"ZERO_KEEPERS=" + d.fleet.KeeperAddrs()}
@@ -273,9 +301,9 @@ func (d *demo) settings() []string {
 
 // lookAround prints commands for exploring the running fleet.
 func (d *demo) lookAround(w io.Writer) {
-	fmt.Fprintf(w, "\nEverything stays up for a look around, until Ctrl-C.\n\n  export %s\n", strings.Join(d.settings(), " "))
-	for _, command := range []string{"status", "member list", "group show " + stage.Group, "switch list", "switch show " + stage.Group + "-1", "agent list", "config show",
-		"trust status", "events", "switch start --group " + stage.Group + " --to 1 --reason 'to see it'"} {
+	fmt.Fprintf(w, "\nEverything stays up for a look around, until Ctrl-C. docs/quickstart.md goes on from here.\n\n  %s\n\n  export %s\n",
+		d.consoleURL, strings.Join(d.settings(), " "))
+	for _, command := range []string{"status", "switch list", "switch show " + stage.Group + "-1", "switchover " + stage.Group + " --reason 'to see it'", "events", "console --login", "--help"} {
 		fmt.Fprintf(w, "  bin/zeroctl %s\n", command)
 	}
 	for _, p := range d.stage.Proxies {

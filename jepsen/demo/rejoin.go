@@ -45,7 +45,7 @@ func (d *demo) rejoin(ctx context.Context) error {
 			return err
 		}
 		if s := group.Datasources[i]; s.Replica != api.ReplicaMember || s.Role != "replica" || s.Alarm != "" || !s.ReadOnly {
-			return fmt.Errorf("%s was started again and is no replica: %+v; clones: %+v", d.dead.Name(), s, clones.Tasks)
+			return fmt.Errorf("%s was started again and is no replica: %+v; clones: %+v", d.deadName(), s, clones.Tasks)
 		}
 		return nil
 	})
@@ -53,9 +53,9 @@ func (d *demo) rejoin(ctx context.Context) error {
 		return err
 	}
 	if len(clones.Tasks) > 0 {
-		d.say("%s could not rejoin, so auto_clone rebuilt it from %s", d.dead.Name(), clones.Tasks[0].Donor)
+		d.say("%s could not rejoin, so auto_clone rebuilt it from %s", d.deadName(), clones.Tasks[0].Donor)
 	}
-	d.say("%s was started again and follows %s", d.dead.Name(), d.stage.Servers[d.primary].Name())
+	d.say("%s was started again and follows %s", d.deadName(), d.stage.Agents[d.primary].Name())
 	return d.stage.CaughtUp(ctx, d.primary)
 }
 

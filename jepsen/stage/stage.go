@@ -62,6 +62,16 @@ type Config struct {
 	AppConnections int
 	// ManageEvents lets the agents manage the event scheduler.
 	ManageEvents bool
+	// HostNames calls the agents db1, db2 and so on, as hosts of those names would. zeroctl shows a server under its agent's name.
+	HostNames bool
+}
+
+// names returns the names of server i and of its agent.
+func (c Config) names(i int) (server, agent string) {
+	if c.HostNames {
+		return fmt.Sprintf("db%d-server", i+1), fmt.Sprint("db", i+1)
+	}
+	return fmt.Sprint("db", i+1), fmt.Sprint("agent", i+1)
 }
 
 // eventArgs are for the agents and for their accounts.
@@ -102,7 +112,7 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 	if err := errors.Join(f.StartGroup(ctx, s.Servers, s.secret, cfg.eventArgs()...), <-elected); err != nil {
 		return nil, err
 	}
-	cfg.Say("%s is the primary; the others replicate from it, semi-synchronously", s.Servers[0].Name())
+	cfg.Say("db1 is the primary; the others replicate from it, semi-synchronously")
 	if err := s.application(ctx); err != nil {
 		return nil, fmt.Errorf("create the application's account and tables: %w", err)
 	}
@@ -134,7 +144,8 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 func (s *Stage) make(ctx context.Context, cfg Config) (err error) {
 	f := s.Fleet
 	for i := range cfg.Servers {
-		server, err := f.NewMaria(ctx, fleet.MariaConfig{Name: fmt.Sprint("db", i+1), Host: f.Host(cfg.Keepers + cfg.Proxies + i), Args: cfg.ServerArgs})
+		name, _ := cfg.names(i)
+		server, err := f.NewMaria(ctx, fleet.MariaConfig{Name: name, Host: f.Host(cfg.Keepers + cfg.Proxies + i), Args: cfg.ServerArgs})
 		if err != nil {
 			return err
 		}
@@ -153,8 +164,9 @@ func (s *Stage) make(ctx context.Context, cfg Config) (err error) {
 	}
 	account, replication := fleet.Accounts(s.secret)
 	for i, server := range s.Servers {
+		_, name := cfg.names(i)
 		agent, err := f.NewAgent(ctx, fleet.AgentConfig{
-			Name: fmt.Sprint("agent", i+1), Maria: server, Account: account, Replication: replication, ServerConf: true,
+			Name: name, Maria: server, Account: account, Replication: replication, ServerConf: true,
 			Args: slices.Concat(listen[i], cfg.eventArgs(), s.cloneArgs(cfg, i), cfg.AgentArgs),
 		})
 		if err != nil {
