@@ -155,7 +155,7 @@ func (c *Client) handlers(l *link) wire.Handlers {
 		}, nil),
 		protocol.TargetOut: rpc.Handle(func(_ context.Context, r *rpc.Request[protocol.Demand]) (rpc.None, error) {
 			if in := l.login.Load(); in != nil {
-				c.offerTarget(in, r.Body.Plain)
+				c.offerTarget(in, r.Body)
 			}
 			return rpc.None{}, nil
 		}, nil),

@@ -55,7 +55,7 @@ func newLogin(l *link, via route, clientID string, answer protocol.LoginAnswer) 
 	in.route, in.use, in.portsChanged = via, newSignal(), newSignal()
 	for _, plain := range []bool{false, true} {
 		in.pools[plain] = stream.NewPool(stream.PoolOptions{Dial: func(ctx context.Context) (*stream.Conn, error) {
-			return in.dialStreams(ctx, wire.ConnectionListen, plain)
+			return in.dialStreams(ctx, protocol.Hello{Type: wire.ConnectionListen, TerminalID: clientID}, plain)
 		}})
 	}
 	in.flows, in.endFlows = context.WithCancel(l.ctx)
@@ -72,12 +72,12 @@ func (in *login) open(ctx context.Context, plain bool, header, first []byte) (*s
 
 // dialStreams connects to the tunnel's resolved address, because a name may stand for several nodes.
 // If that address keeps leading to other nodes, the node's own address is the last resort.
-func (in *login) dialStreams(ctx context.Context, connectionType string, plain bool) (*stream.Conn, error) {
+func (in *login) dialStreams(ctx context.Context, hello protocol.Hello, plain bool) (*stream.Conn, error) {
 	var trust *tls.Config
 	if !plain {
 		trust = protocol.TLS(in.fingerprint)
 	}
-	hello := protocol.Hello{Type: connectionType, TerminalID: in.clientID, ConnectionID: in.ConnectionID}
+	hello.ConnectionID = in.ConnectionID
 	dial := func(address string, via route) (*stream.Conn, error) {
 		conn, err := via.dial(ctx, address)
 		if err != nil {

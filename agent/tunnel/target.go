@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/zerokeeper/zero/transport/datagram"
 	"github.com/zerokeeper/zero/transport/relay"
 	"github.com/zerokeeper/zero/transport/stream"
 	protocol "github.com/zerokeeper/zero/transport/tunnel"
@@ -17,13 +18,17 @@ import (
 const tooManyStreams = "refusing a connection: streams hold half of the limit of open files; raise that limit"
 
 // offerTarget dials one connection over which the node opens streams.
-func (c *Client) offerTarget(in *login, plain bool) {
+func (c *Client) offerTarget(in *login, demand protocol.Demand) {
 	if !c.files.Take(streamFiles) {
 		c.report.warn(tooManyStreams)
 		return
 	}
 	c.tasks.Go(func() {
-		conn, err := in.dialStreams(in.ctx, wire.ConnectionTarget, plain)
+		hello := protocol.Hello{Type: wire.ConnectionTarget, TerminalID: in.clientID}
+		if demand.TerminalID != "" {
+			hello.TerminalID, hello.ClientID = demand.TerminalID, in.clientID
+		}
+		conn, err := in.dialStreams(in.ctx, hello, demand.Plain)
 		if err != nil {
 			c.files.Give(streamFiles)
 			if in.ctx.Err() == nil {
@@ -62,7 +67,7 @@ func (c *Client) serveTarget(in *login, s *stream.Stream, header, first []byte) 
 	case *net.TCPConn:
 		attachTarget(c.ctx, s, conn, first, done)
 	case *net.UDPConn:
-		conn.SetReadBuffer(udpSocketBuffer)
+		conn.SetReadBuffer(datagram.SocketBuffer)
 		done(stream.JoinPackets(in.ctx, s, conn))
 	}
 }

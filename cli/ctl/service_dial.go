@@ -245,23 +245,13 @@ func (d *serviceDialer) pipe(ctx context.Context, in io.Reader, out io.Writer) e
 
 // dialListen prints the local address and serves it until ctx ends.
 func (a *app) dialListen(ctx context.Context, d *serviceDialer, address string) error {
-	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	log := hclog.New(&hclog.LoggerOptions{Name: "zeroctl", Output: a.streams.Err}).With("service", d.service)
+	ln, err := a.listenLocally(ctx, address, log, "everybody who reaches this address can use the service without a token")
 	if err != nil {
-		return badInput("--listen: %w", err)
+		return err
 	}
 	defer ln.Close()
-	log := hclog.New(&hclog.LoggerOptions{Name: "zeroctl", Output: a.streams.Err}).With("service", d.service)
-	if !ln.Addr().(*net.TCPAddr).IP.IsLoopback() {
-		log.Warn("everybody who reaches this address can use the service without a token", "listen", ln.Addr())
-	}
-	format := "listening on %s\n"
-	if a.output == formatJSON {
-		format = "{\"listen\":%q}\n"
-	}
-	if _, err := fmt.Fprintf(a.streams.Out, format, ln.Addr()); err != nil {
-		return fmt.Errorf("write the answer: %w", err)
-	}
-	d.serve(ctx, ln.(*net.TCPListener), log)
+	d.serve(ctx, ln, log)
 	return nil
 }
 

@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -53,17 +54,19 @@ STATE shows the open port, or why it is not open. Only the clients' logs show a 
 func (a *app) transferAddCommand() *cobra.Command {
 	var spec api.TransferSpec
 	var ref string
+	var port uint16
 	cmd := &cobra.Command{
 		Use: "add NAME --tunnel ID --auth-code-ref REF", Short: "Connect a listener to a target", Args: oneName,
 		Long: `Connects a listener to a target behind a tunnel client. "zeroctl tunnel show" on that client's
 host prints the tunnel id and the auth code. That client's --allow must permit the target.
 
-For tcp, udp and socks5, a client listens on a local address. For http and tls, every node
-serves a host name.
+For tcp, udp and socks5, a client listens on a local address. With --port, every node listens
+for tcp or udp instead, if its --transfer-ports permits. For http and tls, every node serves a host name.
 
 The command waits up to 3 s for the port. If the port cannot open, the transfer stays, and the
 command exits with 5.`,
-		Example: `  zeroctl transfer add ssh --client $LAPTOP --listen 127.0.0.1:2222 \
+		Example: `  zeroctl transfer add ssh --port 2222 --tunnel $HOME_ID --auth-code-ref '${env:CODE}' --target 127.0.0.1:22
+  zeroctl transfer add ssh --client $LAPTOP --listen 127.0.0.1:2222 \
           --tunnel $OFFICE --auth-code-ref '${env:CODE}' --target 127.0.0.1:22
   zeroctl transfer add wiki --type http --host wiki.example.com \
           --tunnel $OFFICE --auth-code-ref '${env:CODE}' --target 10.1.0.8:80`,
@@ -71,12 +74,15 @@ command exits with 5.`,
 			if err := checkTransferFlags(spec.Kind, cmd.Flags().Changed); err != nil {
 				return err
 			}
-			code, err := a.secret("auth-code-ref", ref)
+			tunnel, code, err := a.targetTunnel(spec.TargetTunnelID, ref, cmd.Flags().Changed("auth-code-ref"))
 			if err != nil {
 				return err
 			}
-			spec.ID = args[0]
-			request := api.TransferAddRequest{TransferSpec: spec, AuthCodeDigest: api.Digest(strings.TrimSpace(code))}
+			spec.ID, spec.TargetTunnelID = args[0], tunnel
+			if cmd.Flags().Changed("port") {
+				spec.ListenAddr = fmt.Sprint(":", port)
+			}
+			request := api.TransferAddRequest{TransferSpec: spec, AuthCodeDigest: api.Digest(code)}
 			if err := a.write(cmd.Context(), 0, api.TransferAdd, request, nil); err != nil {
 				return err
 			}
@@ -87,12 +93,13 @@ command exits with 5.`,
 	flags.StringVar(&spec.Kind, "type", api.TransferTCP, "tcp, udp, socks5, http or tls")
 	flags.StringVar(&spec.ListenClientID, "client", "", "client id or tunnel id of the client that listens")
 	flags.StringVar(&spec.ListenAddr, "listen", "", "`ip:port` on which that client listens")
+	flags.Uint16Var(&port, "port", 0, "`number` of a port on which every node listens, in place of --client and --listen")
 	flags.StringVar(&spec.ListenAddr, "host", "", "host `name` that every node serves")
-	flags.StringVar(&spec.TargetTunnelID, "tunnel", "", "tunnel id of the client that dials the target")
+	flags.StringVar(&spec.TargetTunnelID, "tunnel", "", `tunnel id of the client that dials the target; "-" reads it and its auth code from "zeroctl tunnel show -o json"`)
 	flags.StringVar(&ref, "auth-code-ref", "", "auth code of --tunnel: ${file:/path} or ${env:NAME}")
 	flags.StringVar(&spec.TargetAddr, "target", "", "`host:port` that --tunnel dials; socks5 has none")
 	flags.BoolVar(&spec.Plain, "plain", false, "carry the bytes without TLS; only for traffic that is already encrypted")
-	require(cmd, "tunnel", "auth-code-ref")
+	require(cmd, "tunnel")
 	a.complete(cmd, "client", a.clientIDs)
 	a.complete(cmd, "tunnel", a.clientIDs)
 	return cmd
@@ -103,7 +110,17 @@ func checkTransferFlags(kind string, given func(string) bool) error {
 	if !known {
 		return usage("--type %q: want tcp, udp, socks5, http or tls", kind)
 	}
-	for _, flag := range []string{"host", "client", "listen", "target"} {
+	if kind == api.TransferTCP || kind == api.TransferUDP {
+		switch onClient := given("client") || given("listen"); {
+		case given("port") && onClient:
+			return usage("--port makes the nodes listen: leave --client and --listen out")
+		case given("port"):
+			needed = []string{"port", "target"}
+		case !onClient && !given("host"):
+			return usage("--type %s needs --port, or --client and --listen", kind)
+		}
+	}
+	for _, flag := range []string{"host", "port", "client", "listen", "target"} {
 		switch needs := slices.Contains(needed, flag); {
 		case needs && !given(flag):
 			return usage("--type %s needs --%s", kind, flag)

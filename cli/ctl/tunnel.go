@@ -17,7 +17,7 @@ import (
 
 // tunnelCommand is "zeroctl tunnel".
 func (a *app) tunnelCommand() *cobra.Command {
-	return group("tunnel", "Run a tunnel client on this host", a.tunnelRunCommand(), a.tunnelShowCommand())
+	return group("tunnel", "Run a tunnel client on this host, or connect to one", a.tunnelRunCommand(), a.tunnelShowCommand(), a.tunnelConnectCommand())
 }
 
 func (a *app) tunnelRunCommand() *cobra.Command {
@@ -103,7 +103,8 @@ func (a *app) tunnelShowCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use: "show --dir DIR", Short: "Print the ids and the auth code of a client on this host", Args: cobra.NoArgs,
-		Long:    `An operator needs the tunnel id and the auth code to make this client a transfer's target.`,
+		Long: `The tunnel id and the auth code make this client a transfer's target.
+With "zeroctl tunnel connect", they let anybody reach the targets of its --allow.`,
 		Example: `  zeroctl tunnel show --dir ~/.zero/tunnel`,
 		RunE: func(*cobra.Command, []string) error {
 			id, err := tunnel.ReadIdentity(dir)

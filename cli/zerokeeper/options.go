@@ -17,6 +17,8 @@ import (
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
+const defaultExpect = 3
+
 // options are the keeper's flags.
 type options struct {
 	network link.Network
@@ -41,6 +43,7 @@ type options struct {
 
 	memory     memory
 	monitoring monitoring
+	node       nodeOptions
 
 	hooksFile string
 	hooks     []hook.Spec // of that file
@@ -49,7 +52,7 @@ type options struct {
 }
 
 func (o *options) app() daemon.App {
-	o.listen, o.profile, o.expect = "127.0.0.1:7001", "default", 3
+	o.listen, o.profile, o.expect = "127.0.0.1:7001", "default", defaultExpect
 	o.lease, o.lostAfter, o.removeAfter, o.sessionIdle = lease.Default, 15*time.Second, 25*time.Second, time.Hour
 	o.network = network
 	o.rehearse = drill.DefaultEvery
@@ -62,6 +65,9 @@ func (o *options) app() daemon.App {
 		Example: `  Three keepers, the same command line on each except for name, data and addresses:
   zerokeeper --name k1 --data /var/lib/zero/k1 --listen 10.0.0.1:7001 --http 10.0.0.1:7101 \
              --bootstrap-expect 3 --join 10.0.0.1:7001,10.0.0.2:7001,10.0.0.3:7001
+
+  One process as keeper and tunnel node, in a closed fleet of its own:
+  zerokeeper --data ~/zero --frame-listen :4885 --frame-advertise vps.example.com:4885 --transfer-ports 2222
 
   One keeper in memory, to try things:
   zerokeeper --dev`,
@@ -89,7 +95,7 @@ func (o *options) app() daemon.App {
 			{Name: "rehearse-every", Value: &o.rehearse, Arg: "duration", Usage: "pause between two harmless checks of this keeper's disk and hooks; six times as long for a webhook"},
 			{Name: "hooks", Value: &o.hooksFile, Arg: "path", Usage: "YAML file of programs and webhooks that the leader notifies of switches; writable by its owner only; the same on each keeper"},
 			{Name: "dev", Value: &o.dev, Usage: "run a single keeper in memory and accept literal passwords; all state is lost at exit"},
-		}, o.network.Flags("zerokeeper"), o.monitoring.flags()),
+		}, o.network.Flags("zerokeeper"), o.monitoring.flags(), o.node.flags()),
 		Validate: o.validate,
 		Run:      o.run,
 		Commands: []*cobra.Command{o.inspectCommand(), o.recoverCommand(), o.restoreCommand(), o.trustCommand()},
@@ -141,6 +147,12 @@ func (o *options) validate() error {
 	}
 	if err := o.monitoring.validate(); err != nil {
 		return err
+	}
+	if err := o.node.validate(o.dev); err != nil {
+		return err
+	}
+	if o.loneNode() && o.expect == defaultExpect {
+		o.expect = 1
 	}
 	switch {
 	case o.lostAfter < 3*lease.For(o.lease).Beat || o.removeAfter < o.lostAfter:

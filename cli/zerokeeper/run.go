@@ -31,6 +31,17 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	warnOfPrograms(env.Log, o.hooks)
 	defer expiry.Watch(env.Log, env.Registry, o.certificateFiles)()
 	files := daemon.MaxFiles()
+	own, err := o.openOwnNode(ctx, env)
+	if err != nil {
+		return err
+	}
+	defer own.close()
+	if len(own.listeners) > 0 {
+		files /= 2 // each side has its own descriptors, so that visitors cannot starve Raft
+	}
+	if err := o.found(env); err != nil {
+		return err
+	}
 	if err := o.network.OpenTrust(o.data, api.Identity{Role: api.RoleKeeper, Name: o.name}, env.Log.Named("trust")); err != nil {
 		return err
 	}
@@ -105,6 +116,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		env.AddCheck(daemon.Check(c))
 	}
 	env.HTTP.Handle("GET /leaderz", leaderHandler(node))
+	stopOwn := own.start(ctx, files*3/4)
 	env.Ready(true)
 	env.Log.Info("serving", "name", o.name, "member", node.ID(), "listen", port.Addr(), "http", env.HTTPAddr)
 
@@ -123,6 +135,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		o.end.abandon(port, stopServing, &servers)
 		return err // and the node stays as it is: to close it is to wait for the disk
 	}
+	stopOwn()
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	return errors.Join(final(err), node.Close(closing))

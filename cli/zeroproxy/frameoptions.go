@@ -3,12 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
-	"strconv"
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/nodeflags"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/proxy/node"
 )
@@ -23,6 +22,7 @@ type frameOptions struct {
 	enrolKeyRef     daemon.Secret
 	registerRate    int
 	registerAnybody bool
+	visitors        nodeflags.Visitors
 
 	// validate sets these.
 	sectionSources, targets, balancers []netip.Prefix
@@ -31,7 +31,7 @@ type frameOptions struct {
 
 func (o *frameOptions) flags() []settings.Flag {
 	o.sectionsFrom, o.registerRate = []string{"127.0.0.0/8", "::1"}, node.DefaultRegisterRate
-	return []settings.Flag{
+	return append([]settings.Flag{
 		{Name: "frame-listen", Value: &o.listen, Arg: "host:port,…", Usage: "listen addresses for services and tunnels, usually port 4885 (default: off)"},
 		{Name: "frame-advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which tunnel clients and other nodes reach this node (default: the first of --frame-listen)"},
 		{Name: "frame-sections-from", Value: &o.sectionsFrom, Arg: "network,…", Usage: "sources that may update and query sections (op 0) at --frame-listen, or none"},
@@ -40,10 +40,13 @@ func (o *frameOptions) flags() []settings.Flag {
 		{Name: "enrol-key-ref", Value: &o.enrolKeyRef, Arg: "reference", Usage: "key that lets a tunnel client register without a join token: ${file:/path} or ${env:NAME} (default: anybody may register, unless the fleet is closed)"},
 		{Name: "register-anybody", Value: &o.registerAnybody, Usage: "without --enrol-key-ref, let anybody register a tunnel client even in a closed fleet"},
 		{Name: "register-rate", Value: &o.registerRate, Arg: "number", Usage: "registrations of tunnel clients per minute from one source"},
-	}
+	}, o.visitors.Flags()...)
 }
 
 func (o *frameOptions) validate(dev bool) (err error) {
+	if err := o.visitors.Validate(o.listen); err != nil {
+		return err
+	}
 	if len(o.listen) == 0 {
 		if o.advertise != "" || len(o.allowTargets) > 0 || o.enrolKeyRef.Given() {
 			return errors.New("--frame-advertise, --allow-targets and --enrol-key-ref have no effect without --frame-listen")
@@ -53,7 +56,7 @@ func (o *frameOptions) validate(dev bool) (err error) {
 		}
 		return nil
 	}
-	if err := o.validateAddresses(); err != nil {
+	if err := nodeflags.CheckAddresses(o.listen, o.advertise); err != nil {
 		return err
 	}
 	if len(o.sectionsFrom) != 1 || o.sectionsFrom[0] != "none" {
@@ -78,27 +81,6 @@ func (o *frameOptions) validate(dev bool) (err error) {
 		if o.enrolKey = key.Reveal(); o.enrolKey == "" {
 			return errors.New("--enrol-key-ref: the key is empty")
 		}
-	}
-	return nil
-}
-
-func (o *frameOptions) validateAddresses() error {
-	wildcard := func(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
-	for i, address := range o.listen {
-		host, port, err := net.SplitHostPort(address)
-		if err != nil || port == "" {
-			return fmt.Errorf("--frame-listen: %q: want host:port", address)
-		}
-		if i == 0 && o.advertise == "" && wildcard(host) {
-			return fmt.Errorf("--frame-advertise is needed: tunnel clients and other nodes cannot connect to %q", address)
-		}
-	}
-	if o.advertise == "" {
-		return nil
-	}
-	host, port, _ := net.SplitHostPort(o.advertise) // both are empty after an error
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || wildcard(host) {
-		return fmt.Errorf("--frame-advertise: %q: want a host:port that others can connect to", o.advertise)
 	}
 	return nil
 }

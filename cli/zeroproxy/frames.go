@@ -76,7 +76,7 @@ func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int)
 	f.directory = directory.New(f.keepers, env.Log.Named("directory"))
 	if f.node, err = node.New(node.Config{
 		ID: o.name, Address: advertised, Dir: o.data, Version: daemon.Version, EnrolKey: o.frames.enrolKey, RegisterRate: o.frames.registerRate,
-		Trust: o.network.Trust, RegisterAnybody: o.frames.registerAnybody,
+		Trust: o.network.Trust, RegisterAnybody: o.frames.registerAnybody, Visitors: o.frames.visitors.Config(),
 		Directory: f.directory, Files: files, Logger: env.Log.Named("node"),
 	}); err != nil {
 		return nil, err

@@ -60,6 +60,13 @@ func (r *replica) Transfer(id string) *api.Transfer {
 	return r.transfers[id]
 }
 
+// Transfers returns all transfers, by id.
+func (r *replica) Transfers() []*api.Transfer {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.transfers.sorted()
+}
+
 // TransfersOf returns the transfers that have a client as their listener or target, by id.
 func (r *replica) TransfersOf(clientID string) []*api.Transfer {
 	r.mu.RLock()

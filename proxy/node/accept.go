@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -38,7 +39,8 @@ func (n *Node) ServePlain(_ context.Context, socket *ingress.Conn) {
 type caller struct {
 	tunnel.Hello
 	socket      *ingress.Conn
-	login       *login        // of a client
+	login       *login // of a client
+	user        *user
 	fingerprint string        // of a node
 	identity    *api.Identity // of a node; nil if it has shown its own key
 	plain       bool
@@ -76,10 +78,10 @@ func (n *Node) serveStreams(socket *ingress.Conn, raw net.Conn) {
 	ctx := n.ctx
 	switch from.Type {
 	case wire.ConnectionTarget:
-		from.login.pools.byPlain[from.plain].Put(conn)
+		from.login.pools.put(from.listener(), conn)
 		return
 	case wire.ConnectionListen:
-		ctx = from.login.ctx
+		ctx = from.admission()
 	}
 	release := socket.Retain()
 	go func() { // leaves the large stack of the handshake behind
@@ -89,13 +91,36 @@ func (n *Node) serveStreams(socket *ingress.Conn, raw net.Conn) {
 	}()
 }
 
-// identifyClient returns the key that the client must prove.
-func (n *Node) identifyClient(from *caller) ([]byte, error) {
-	if from.login = n.logins.get(from.TerminalID, from.ConnectionID); from.login == nil {
-		return nil, fmt.Errorf("client %.64q has no such command tunnel at this node", from.TerminalID)
+// listener returns the client whose streams a target's connection carries, or "" for the target's shared connections.
+func (c *caller) listener() string {
+	if c.ClientID == "" {
+		return ""
 	}
-	if !n.recheck(func() bool { return len(n.dir.TransfersOf(from.TerminalID)) > 0 }) {
-		return nil, fmt.Errorf("client %s has no transfers", from.TerminalID)
+	return c.TerminalID
+}
+
+// admission returns the context of the command tunnel of a client or a user.
+func (c *caller) admission() context.Context {
+	if c.user != nil {
+		return c.user.ctx
+	}
+	return c.login.ctx
+}
+
+// identifyClient returns the key that the client or the user must prove.
+func (n *Node) identifyClient(from *caller) ([]byte, error) {
+	id := from.TerminalID
+	if from.Type == wire.ConnectionTarget {
+		id = cmp.Or(from.ClientID, id)
+	} else if from.user = n.userOf(from.Hello); from.user != nil {
+		return from.user.key, nil
+	}
+	if from.login = n.logins.get(id, from.ConnectionID); from.login == nil {
+		return nil, fmt.Errorf("client %.64q has no such command tunnel at this node", id)
+	}
+	// A target without transfers may serve users. The node keeps only those of its connections that it has asked for.
+	if from.Type == wire.ConnectionListen && !n.recheck(func() bool { return n.dir.HasTransfers(id) }) {
+		return nil, fmt.Errorf("client %s has no transfers", id)
 	}
 	return from.login.key, nil
 }

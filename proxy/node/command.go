@@ -46,9 +46,10 @@ type command struct {
 	alarm    chan struct{} // signalled on a spare tunnel when its client has no login
 
 	mu       sync.Mutex // held during a request
-	terminal string     // the client whose token was shown
+	terminal string     // the client whose token was shown, or the user
 	refused  bool
 	login    *login
+	user     *user
 }
 
 // Read limits what a stranger can make the node buffer.
@@ -83,6 +84,9 @@ func (n *Node) serveCommand(socket *ingress.Conn, conn *tls.Conn) (err error) {
 	n.logins.standby.Remove(c.terminal, c.inv)
 	if c.login != nil {
 		c.login.end()
+	}
+	if c.user != nil {
+		n.dismiss(c.user)
 	}
 	return err
 }
@@ -144,6 +148,8 @@ func (c *command) handle(ctx context.Context, req *wire.Request) (resp *wire.Res
 		c.node.metrics.logins.WithLabelValues(outcome(err)).Inc()
 	case tunnel.Standby:
 		resp, err = rpc.Handle(c.standBy, nil)(ctx, req)
+	case tunnel.Connect:
+		resp, err = rpc.Handle(c.connect, nil)(ctx, req)
 	case tunnel.TransferList:
 		resp, err = rpc.Handle(c.list, nil)(ctx, req)
 	case tunnel.Listening:

@@ -11,6 +11,9 @@
 // A stream names a transfer. Only the transfer's listener may open the stream, and the directory supplies the target.
 // The node forwards the stream if another node owns the target. An open is repeated only if no byte reached a target.
 //
+// A node also opens the ports of transfers without a listening client. A user who has shown an auth code opens streams
+// of an unstored transfer, which leads to any target that the client allows.
+//
 // # Failures
 //
 // A node cannot tell an outage of the keepers from its own isolation. It keeps serving, refuses logins and asks its

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -41,6 +42,9 @@ func (t *flows) get(id string) *flow {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	row, f := t.dir.Transfer(id), t.byID[id]
+	if client, forUsers := strings.CutPrefix(id, userPrefix); forUsers {
+		row = usersTransfer(t.dir.Client(client))
+	}
 	if f != nil && (row == nil || row.Index != f.Index) {
 		t.cut(f)
 		f = nil
@@ -72,6 +76,11 @@ func (t *flows) follow(u directory.Update) {
 		}
 	}
 	for _, change := range u.Clients {
+		if old, now := change.Old, change.New; old != nil && (now == nil || old.Login != nil && now.Login == nil && now.Ended == api.EndedKicked) {
+			if f := t.byID[userPrefix+old.ClientID]; f != nil {
+				t.cut(f)
+			}
+		}
 		if change.Old == nil || change.Old.Login == nil || change.New == nil {
 			continue
 		}

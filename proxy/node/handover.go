@@ -27,10 +27,12 @@ func (n *Node) Evacuate(ctx context.Context) {
 	}
 }
 
-// Withdraw ends the registration for good, so that a successor can have the node's name. The remaining clients log in again.
+// Withdraw ends the registration for good, so that a successor can have the node's name and ports.
+// The remaining clients log in again.
 // Running streams go on until Run ends. Call it only after Run was called.
 func (n *Node) Withdraw() {
 	n.stopping.Store(true)
+	n.ports.close()
 	n.withdraw()
 	<-n.offline
 	n.registration.ref.Store(nil)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
-	"github.com/zerokeeper/zero/transport/stream"
 	"github.com/zerokeeper/zero/transport/tunnel"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -40,7 +39,7 @@ type login struct {
 	key          []byte
 	epoch        uint64 // set before attend and list run
 	inv          *wire.Invoker
-	pools        *pools // of connections to the client as a target
+	pools        *targetPools
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -62,9 +61,10 @@ func (n *Node) newLogin(inv *wire.Invoker, ref *api.NodeRef, req tunnel.LoginReq
 		woken: make(chan struct{}, 1), listed: make(chan struct{}), ports: make(map[string]tunnel.Port),
 	}
 	l.ctx, l.cancel = context.WithCancel(n.ctx)
-	l.pools = newPools(func(plain bool) stream.PoolOptions {
-		return stream.PoolOptions{Ask: func(ctx context.Context) error { return l.send(ctx, tunnel.TargetOut, tunnel.Demand{Plain: plain}) }}
-	})
+	l.pools = &targetPools{
+		named: req.NamesListeners, byListener: make(map[string]*pools),
+		ask: func(ctx context.Context, d tunnel.Demand) error { return l.send(ctx, tunnel.TargetOut, d) },
+	}
 	n.logins.add(l)
 	return l
 }
@@ -176,15 +176,7 @@ func (l *login) announce() {
 	if known == nil {
 		return
 	}
-	warm := make(map[bool]int)
-	for _, t := range l.node.dir.TransfersOf(l.ClientID) {
-		if t.TargetClientID == l.ClientID {
-			warm[t.Plain] = warmStreams
-		}
-	}
-	for plain, pool := range l.pools.byPlain {
-		pool.SetWarm(warm[plain])
-	}
+	l.pools.adjust(l.node.dir.Sources(l.ClientID))
 	if !reflect.DeepEqual(known, l.listing()) && l.known.CompareAndSwap(known, nil) {
 		if err := l.send(l.ctx, tunnel.Changed, struct{}{}); err != nil {
 			l.inv.Stop(err)
@@ -206,22 +198,26 @@ func (l *login) list(ctx context.Context) (*tunnel.Listing, error) {
 
 func (l *login) listing() *tunnel.Listing {
 	n := l.node
-	transfers, silence := n.dir.TransfersOf(l.ClientID), n.registration.silence()
+	silence := n.registration.silence()
 	list := &tunnel.Listing{
 		Listens:     []tunnel.Listen{},
+		Nodes:       n.nodeList(),
 		Authorities: n.credentials.authorities(),
-		Leave:       n.draining() || silence > abandonAfter || silence > doubtAfter && len(transfers) > 0,
+		Leave:       n.draining() || silence > abandonAfter || silence > doubtAfter && n.dir.HasTransfers(l.ClientID),
 	}
-	for _, t := range transfers {
-		if t.ListenClientID == l.ClientID {
-			list.Listens = append(list.Listens, tunnel.Listen{Transfer: t.ID, Type: t.Kind, Address: t.ListenAddr, Plain: t.Plain})
-		}
-		if t.TargetClientID == l.ClientID {
-			list.Targets++
-		}
+	for _, t := range n.dir.Listens(l.ClientID) {
+		list.Listens = append(list.Listens, tunnel.Listen{Transfer: t.ID, Type: t.Kind, Address: t.ListenAddr, Plain: t.Plain})
 	}
-	for _, o := range n.dir.Nodes() {
-		list.Nodes = append(list.Nodes, tunnel.Node{ID: o.NodeID, Address: o.ServiceAddr, Fingerprint: o.Fingerprint, Available: available(o)})
+	for _, transfers := range n.dir.Sources(l.ClientID) {
+		list.Targets += transfers
 	}
 	return list
+}
+
+// nodeList tells a client or a user how to reach the nodes.
+func (n *Node) nodeList() (nodes []tunnel.Node) {
+	for _, o := range n.dir.Nodes() {
+		nodes = append(nodes, tunnel.Node{ID: o.NodeID, Address: o.ServiceAddr, Fingerprint: o.Fingerprint, Available: available(o)})
+	}
+	return nodes
 }

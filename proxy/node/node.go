@@ -45,8 +45,10 @@ type Config struct {
 	Trust           *trust.Holder // the node's identity in the fleet; may be nil
 	RegisterAnybody bool          // without EnrolKey, anybody may register even in a closed fleet
 
+	Visitors *Visitors // nil: the node opens no ports and admits no users
+
 	Directory *directory.Directory // the caller runs it
-	Files     *relay.Files         // pays for the connections to other nodes
+	Files     *relay.Files         // pays for the connections to other nodes, and for the visitors of ports
 	Logger    hclog.Logger         // nil: quiet
 }
 
@@ -74,10 +76,13 @@ type Node struct {
 	peers        *peers
 	flows        *flows
 	web          *web
+	ports        *ports
+	users        sync.Map // terminal id to *user
 	streams      stream.Server
 	metrics      *metrics
 
 	newcomers *quota // registrations, by source
+	guessers  *quota // auth codes, by source
 	warnings  *quota // log lines, by subject
 }
 
@@ -93,6 +98,7 @@ func New(cfg Config) (*Node, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
+	cfg.Visitors = cmp.Or(cfg.Visitors, new(Visitors))
 	shown := credentials{own: cert, fleet: cfg.Trust}
 	n := &Node{
 		cfg: cfg, credentials: shown, dir: cfg.Directory, log: cfg.Logger,
@@ -109,6 +115,7 @@ func New(cfg Config) (*Node, error) {
 		listeners: newListeners(),
 		peers:     newPeers(cfg, shown),
 		newcomers: newQuota(cmp.Or(cfg.RegisterRate, DefaultRegisterRate)),
+		guessers:  newQuota(connectRate),
 		warnings:  newQuota(10),
 	}
 	n.ctx, n.stop = context.WithCancel(context.Background())
@@ -117,6 +124,7 @@ func New(cfg Config) (*Node, error) {
 	n.registration = newRegistration(cfg, auth.Fingerprint(cert.Leaf), n.logins.wakeAll)
 	n.flows = &flows{ctx: n.ctx, dir: n.dir, byID: make(map[string]*flow)}
 	n.web = newWeb(n)
+	n.ports = newPorts(n)
 	n.metrics = newMetrics(n)
 	return n, nil
 }
@@ -124,6 +132,7 @@ func New(cfg Config) (*Node, error) {
 // Run keeps the node online until ctx ends. It then cuts all connections and tells the keepers. Call Run once.
 func (n *Node) Run(ctx context.Context) {
 	defer n.dir.Subscribe(n.follow)()
+	n.ports.begin()
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer close(n.offline)
@@ -139,7 +148,9 @@ func (n *Node) Run(ctx context.Context) {
 	wg.Go(n.web.run)
 	<-ctx.Done()
 	n.stop()
+	n.ports.close()
 	n.peers.close()
+	n.ports.streams.Wait()
 	wg.Wait()
 }
 
@@ -147,6 +158,7 @@ func (n *Node) Run(ctx context.Context) {
 func (n *Node) follow(u directory.Update) {
 	n.flows.follow(u)
 	n.listeners.follow(u)
+	n.ports.follow(u.Transfers)
 	for _, change := range u.Transfers {
 		for _, t := range []*api.Transfer{change.Old, change.New} {
 			if t != nil {
@@ -204,6 +216,7 @@ func (n *Node) Running() int { return int(n.metrics.running.Load()) }
 // Drain moves the clients to other nodes before a shutdown. It returns once the listeners may close, or when ctx ends.
 // Clients that cannot move keep their node while any stream runs.
 func (n *Node) Drain(ctx context.Context) {
+	n.ports.close()
 	n.stopping.Store(true)
 	n.logins.wakeAll()
 	n.web.server.SetKeepAlivesEnabled(false)

@@ -78,6 +78,9 @@ func (n *Node) permit(from *caller, header []byte) (f *flow, open tunnel.Open, e
 	if open, err = tunnel.DecodeOpen(header); err != nil {
 		return nil, open, refusal(stream.Failed, "%v", err)
 	}
+	if from.user != nil {
+		return n.permitUser(from, open.Address)
+	}
 	if from.login != nil {
 		open.Hops = 0
 		if from.login.ctx.Err() != nil || from.login.registration != n.registration.current() || n.registration.fenced(lease.Now()) {
@@ -173,7 +176,7 @@ func (n *Node) attempt(ctx context.Context, f *flow, open tunnel.Open, first []b
 	if target := n.dir.Client(f.TargetClientID); target != nil && target.Login != nil {
 		if l := n.logins.get(target.ClientID, target.Login.ConnectionID); l != nil {
 			open.Epoch = target.Login.Epoch
-			return l.pools.open(ctx, f.Plain, open.Encode(), first)
+			return l.pools.of(f.ListenClientID).open(ctx, f.Plain, open.Encode(), first)
 		}
 		next = target.Login.NodeID
 	}

@@ -56,6 +56,8 @@ type LoginRequest struct {
 	// The keepers use them to refuse a delayed login. Both are optional.
 	Instance string `json:"instance,omitempty"`
 	Attempt  uint64 `json:"attempt,omitempty"`
+	// NamesListeners promises that the client copies the TerminalID of a [Demand] into its [Hello].
+	NamesListeners bool `json:"namesListeners,omitempty"`
 }
 
 // LoginAnswer describes a committed login.
@@ -109,7 +111,8 @@ type Node struct {
 
 // Demand asks a target for one more stream connection.
 type Demand struct {
-	Plain bool `json:"plain,omitempty"`
+	Plain      bool   `json:"plain,omitempty"`
+	TerminalID string `json:"terminalId,omitempty"` // of the listening client whose streams the connection will carry
 }
 
 // NewToken replaces the client's token. The client keeps both tokens until a login with the new token succeeds.

@@ -12,6 +12,8 @@
 //	/client/transfer/list               nothing          Listing      after the login and each /client/changed
 //	/client/listening                   Ports            nothing      when ports open or fail; an older node does not know it
 //
+// A user who has a tunnel id and its auth code sends only /user/connect, with a ConnectRequest.
+//
 // The metadata terminal-id and connection-type state who opens the tunnel. The node closes a tunnel that breaks
 // these rules, or that shows no valid token within five seconds.
 //
@@ -35,6 +37,7 @@
 //
 // Streams use the pooled connections of package stream. Such a connection starts with a JSON [Hello] and proves the
 // login's key. The node accepts the connection only while the command tunnel lives.
+// A target dials each connection for one listening client, and names that client as the terminal.
 // Each stream starts with an [Open]. Integers are little-endian, and Binary is a u32 length and that many bytes.
 //
 //	u64 epoch | u64 created | u8 hops | Binary transfer | Binary network | Binary address | Binary source

@@ -13,8 +13,9 @@ const ConnectionNode = "node"
 
 // Hello introduces a stream connection.
 type Hello struct {
-	Type         string `json:"connectionType"` // wire.ConnectionListen, wire.ConnectionTarget or ConnectionNode
-	TerminalID   string `json:"terminalId"`     // the id of the client or node that dials
+	Type         string `json:"connectionType"`     // wire.ConnectionListen, wire.ConnectionTarget or ConnectionNode
+	TerminalID   string `json:"terminalId"`         // of the listening client; without one, of the client, user or node that dials
+	ClientID     string `json:"clientId,omitempty"` // of the target that dials, if TerminalID names its listener
 	ConnectionID string `json:"connectionId,omitempty"`
 }
 

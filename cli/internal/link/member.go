@@ -25,6 +25,8 @@ const (
 	joinDir = "/etc/zero"
 	// tlsOnlyFile marks, in the trust directory, a data directory that was empty when its daemon first saw a join file.
 	tlsOnlyFile = "tls-only"
+	// draftSuffix marks the trust directory while Found fills it.
+	draftSuffix = ".new"
 	// warnPause is the least time between two equal warnings.
 	warnPause = time.Minute
 	// maxWarnings bounds the warnings within warnPause.
@@ -155,7 +157,9 @@ func isFresh(dataDir string) (bool, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, fmt.Errorf("open data directory: %w", err)
 	}
-	return !slices.ContainsFunc(found, func(e fs.DirEntry) bool { return e.Name() != "lost+found" && e.Name() != "trust" }), nil
+	return !slices.ContainsFunc(found, func(e fs.DirEntry) bool {
+		return e.Name() != "lost+found" && e.Name() != "trust" && e.Name() != "trust"+draftSuffix
+	}), nil
 }
 
 // chooseTLSOnly decides whether a daemon without an identity may speak plain. The decision outlasts a restart, which finds the

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package tunnel
+package datagram
 
 import "syscall"
 

@@ -1,0 +1,30 @@
+package ctl
+
+import (
+	"encoding/json"
+	"io"
+	"strings"
+)
+
+// maxShown bounds the output of "zeroctl tunnel show", in bytes.
+const maxShown = 4 << 10
+
+// targetTunnel returns the tunnel id and the auth code that --tunnel and --auth-code-ref name.
+// The tunnel "-" takes both from the standard input.
+func (a *app) targetTunnel(tunnel, ref string, hasRef bool) (id, code string, err error) {
+	switch piped := tunnel == "-"; {
+	case piped && hasRef:
+		return "", "", usage("--tunnel - reads the auth code too: leave --auth-code-ref out")
+	case piped:
+		var shown struct{ TunnelID, AuthCode string }
+		// The decoder's error could quote the code.
+		if json.NewDecoder(io.LimitReader(a.streams.In, maxShown)).Decode(&shown) != nil || shown.TunnelID == "" || shown.AuthCode == "" {
+			return "", "", badInput(`--tunnel -: want the output of "zeroctl tunnel show -o json" on the standard input`)
+		}
+		return shown.TunnelID, shown.AuthCode, nil
+	case !hasRef:
+		return "", "", usage("--auth-code-ref is missing")
+	}
+	code, err = a.secret("auth-code-ref", ref)
+	return tunnel, strings.TrimSpace(code), err
+}

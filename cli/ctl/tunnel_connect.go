@@ -1,0 +1,95 @@
+package ctl
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net"
+	"strings"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/cobra"
+
+	"github.com/zerokeeper/zero/agent/tunnel"
+)
+
+func (a *app) tunnelConnectCommand() *cobra.Command {
+	var listen, ref string
+	user := new(tunnel.User)
+	cmd := &cobra.Command{
+		Use: "connect ID --node HOST:PORT --auth-code-ref REF --target HOST:PORT", Short: "Reach a target with a tunnel id and its auth code", Args: oneName,
+		Long: `Connects to a TCP target that the --allow of the tunnel client ID permits. The command needs one
+node, and neither a keeper, an identity nor a transfer. Five wrong auth codes lock the tunnel.
+
+With --listen it serves a local port until interrupted. Otherwise it relays the standard
+input and output until the target closes.`,
+		Example: `  zeroctl tunnel connect 48151623 --node n1:4885 --auth-code-ref '${env:CODE}' --target 127.0.0.1:5900 --listen 127.0.0.1:5901
+  ssh -o ProxyCommand="zeroctl tunnel connect 48151623 --node n1:4885 --auth-code-ref '\${env:CODE}' --target 127.0.0.1:22" home`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(user.Nodes) == 0 {
+				return usage("--node is empty: name the frame port of a node")
+			}
+			for _, node := range user.Nodes {
+				if checkAddress(node) != nil {
+					return usage("--node %q: want host:port, such as n1:4885", node)
+				}
+			}
+			if checkAddress(user.Target) != nil {
+				return usage("--target %q: want host:port, such as 127.0.0.1:22", user.Target)
+			}
+			code, err := a.secret("auth-code-ref", ref)
+			if err != nil {
+				return err
+			}
+			user.TunnelID, user.AuthCode = args[0], strings.TrimSpace(code)
+			if user.AuthCode == "" || len(user.AuthCode) > sha256.Size {
+				return badInput(`--auth-code-ref: this is no auth code; "zeroctl tunnel show" prints it on the target's host`)
+			}
+			defer user.Close()
+			if listen == "" {
+				return user.Pipe(cmd.Context(), a.streams.In, a.streams.Out)
+			}
+			return a.connectListen(cmd.Context(), user, listen)
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&user.Nodes, "node", nil, "`host:port,...` of nodes, in order of preference")
+	f.StringVar(&ref, "auth-code-ref", "", "auth code of the tunnel: ${file:/path} or ${env:NAME}")
+	f.StringVar(&user.Target, "target", "", "`host:port` that the tunnel client dials")
+	f.StringVar(&listen, "listen", "", "local `host:port`; port 0 picks a free port")
+	require(cmd, "node", "auth-code-ref", "target")
+	return cmd
+}
+
+// connectListen checks the auth code, prints the local address, and serves it until ctx ends.
+func (a *app) connectListen(ctx context.Context, user *tunnel.User, address string) error {
+	if err := user.Admit(ctx); err != nil {
+		return err
+	}
+	log := hclog.New(&hclog.LoggerOptions{Name: "zeroctl", Output: a.streams.Err}).With("tunnel", user.TunnelID)
+	ln, err := a.listenLocally(ctx, address, log, "everybody who reaches this address can use the target without the auth code")
+	if err != nil {
+		return err
+	}
+	return user.Serve(ctx, ln, log)
+}
+
+// listenLocally opens the port of --listen and prints its address. It logs the warning if other hosts can reach the port.
+func (a *app) listenLocally(ctx context.Context, address string, log hclog.Logger, warning string) (*net.TCPListener, error) {
+	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return nil, badInput("--listen: %w", err)
+	}
+	if !ln.Addr().(*net.TCPAddr).IP.IsLoopback() {
+		log.Warn(warning, "listen", ln.Addr())
+	}
+	format := "listening on %s\n"
+	if a.output == formatJSON {
+		format = "{\"listen\":%q}\n"
+	}
+	if _, err := fmt.Fprintf(a.streams.Out, format, ln.Addr()); err != nil {
+		ln.Close()
+		return nil, fmt.Errorf("write the answer: %w", err)
+	}
+	return ln.(*net.TCPListener), nil
+}

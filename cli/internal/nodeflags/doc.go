@@ -1,0 +1,2 @@
+// Package nodeflags has the flags of a tunnel node that zeroproxy and zerokeeper share.
+package nodeflags
