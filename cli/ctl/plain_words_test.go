@@ -33,6 +33,7 @@ func TestPlainWords(t *testing.T) {
 		"the member ttl does not take this string": json.Unmarshal([]byte(`{"ttl":"x"}`), new(change)),
 		"a JSON array is not expected here":        json.Unmarshal([]byte(`[]`), new(change)),
 		`"db2" is not a number`:                    number,
+		"no keeper reachable":                      errors.New("call GroupList: no keeper reachable"),
 		"table EOF: not found":                     errors.New("table EOF: not found"),
 	} {
 		if got := plainWords(err.Error()); got != want {
