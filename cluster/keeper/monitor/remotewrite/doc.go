@@ -7,6 +7,8 @@
 // Status 500 can also be an outage, so such a sample's series is held in memory while the other series go on.
 // The saved cursor stays before the held samples.
 //
+// A stale marker ends the series of an item that is unsupported, disabled or removed.
+//
 // A request's body is a Snappy block with these protobuf messages:
 //
 //	WriteRequest  1: repeated TimeSeries

@@ -86,7 +86,7 @@ func TestPrometheus(t *testing.T) {
 		value(load, 79, "high"), history.Value{Item: load, Clock: began - 78, Value: "404", Unsupported: true}, value(load, -86400, "9"),
 		value(ping, 90_000, "1"), value(version, 70, "10.11"), value(removed, 70, "1"))
 	q.batches = append(q.batches, history.Batch{Values: []history.Value{value(load, 80, "-1e3"), value(load, 70, "2")}})
-	term(t, c, q, "future=1 late=2 sent=4 skipped=4")
+	term(t, c, q, "future=1 late=2 sent=5 skipped=3")
 	stored(t, base, loads, "90:0.5 80:-1000 70:2")
 
 	t.Log("a new leader repeats values, and the other values of that request survive")

@@ -73,7 +73,7 @@ func (s *Sender) Run(ctx context.Context) {
 	}) {
 		return
 	}
-	s.progress = progress{order: order{newest: map[uint64]int64{}}, holds: holds{}, read: read, saved: read}
+	s.progress = progress{order: newOrder(s.state()), holds: holds{}, read: read, saved: read}
 	for pause := firstPause; ctx.Err() == nil; {
 		if len(s.holds) == 0 {
 			pause = firstPause
@@ -97,13 +97,11 @@ func (s *Sender) Run(ctx context.Context) {
 	}
 }
 
-// forward delivers the next batch, unless reading ends before there is one.
+// forward delivers the markers of ended series, and the next batch unless reading ends before there is one.
 func (s *Sender) forward(ctx, reading context.Context) {
-	var batch history.Batch
-	if !s.retry(reading, "remote write cannot read the history", func() (err error) {
-		batch, err = s.queue.Next(reading, s.read)
-		return err
-	}) {
+	batch, ok := s.next(reading)
+	state := s.state()
+	if !s.deliverAll(ctx, s.order.ended(state, s.read)) || !ok {
 		return
 	}
 	s.arrived.Store(cmp.Or(s.holds.oldest(), new(batch.Next.Time().Add(-batch.Skew))))
@@ -111,7 +109,7 @@ func (s *Sender) forward(ctx, reading context.Context) {
 		s.gaps.Inc()
 		s.warn("the history dropped values before remote write sent them; raise --history-max-size or --history-max-age")
 	}
-	if s.deliverAll(ctx, s.order.samples(s.state(), batch, s.read, s.count)) {
+	if s.deliverAll(ctx, s.order.samples(state, batch, s.read, s.count)) {
 		s.read = batch.Next
 		s.saveCursor(ctx)
 	}

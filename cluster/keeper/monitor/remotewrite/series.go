@@ -2,7 +2,6 @@ package remotewrite
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"regexp"
 	"strconv"
@@ -29,35 +28,37 @@ type sample struct {
 
 func byTime(a, b sample) int { return cmp.Compare(a.ms, b.ms) }
 
-// order keeps each series ascending during one term.
+// order keeps each series ascending during one term, and ends it with a stale marker.
 type order struct {
-	newest   map[uint64]int64 // Unix milliseconds, by item
-	revision uint64           // of the state at which removed items were last forgotten
+	newest   map[uint64]int64            // Unix milliseconds, by item
+	open     map[uint64]*fsm.MonitorItem // the series that the receiver may take for current
+	revision uint64                      // of the state at which open was last checked; 0: a check is due
 }
 
 // samples converts the batch that follows a cursor. It calls omit with the result of each value that it leaves out.
 func (o *order) samples(state *fsm.State, batch history.Batch, after history.Cursor, omit func(result string, n int)) []sample {
-	if revision := state.MonitorRevision(); revision != o.revision {
-		o.revision = revision
-		maps.DeleteFunc(o.newest, func(id uint64, _ int64) bool { return state.MonitorItem(id) == nil })
-	}
 	horizon := time.Now().Add(batch.Skew + maxAhead).UnixMilli()
 	samples := make([]sample, 0, len(batch.Values))
 	for _, v := range batch.Values {
 		item, ms := state.MonitorItem(v.Item), v.Time().UnixMilli()
-		if item == nil || v.Unsupported || item.ValueType != fsm.ValueFloat && item.ValueType != fsm.ValueUnsigned {
+		if item == nil || !numeric(item) || v.Unsupported && o.open[v.Item] == nil {
 			omit(resultSkipped, 1)
 			continue
 		}
 		switch number, err := strconv.ParseFloat(strings.TrimSpace(v.Value), 64); {
-		case err != nil:
+		case err != nil && !v.Unsupported:
 			omit(resultSkipped, 1)
 		case ms > horizon:
 			omit(resultFuture, 1)
 		case ms <= o.newest[v.Item]:
 			omit(resultLate, 1)
+		case v.Unsupported:
+			samples = append(samples, o.end(item, ms, after))
 		default:
-			o.newest[v.Item] = ms
+			if o.open[v.Item] == nil && !collected(state, item) { // the backlog of a disabled item
+				o.revision = 0
+			}
+			o.newest[v.Item], o.open[v.Item] = ms, item
 			samples = append(samples, sample{item, ms, number, after})
 		}
 	}
