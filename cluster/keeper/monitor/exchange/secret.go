@@ -34,7 +34,7 @@ func (s *Server) concealer(state *fsm.State) func(item *fsm.MonitorItem, message
 	secrets := make(map[string]string)
 	return func(item *fsm.MonitorItem, message string) string {
 		var pairs []string
-		for _, name := range userMacro.FindAllString(item.Key, -1) {
+		for _, name := range anyMacro.FindAllString(item.Key, -1) {
 			if host != item.Host {
 				host, macros = item.Host, macrosOf(state, item.Host)
 			}
