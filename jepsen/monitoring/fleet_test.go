@@ -62,6 +62,7 @@ var rare = map[string]string{
 	"zero_remote_write_lag_seconds":                      "../../cluster/keeper/monitor/remotewrite/metrics.go",
 	"zero_remote_write_values_total":                     "../../cluster/keeper/monitor/remotewrite/metrics.go",
 	"zero_rpc_calls_total":                               "../../agent/rpc/gate.go",
+	"zero_zabbix_host_available":                         "../../cluster/keeper/monitor/exchange/metrics.go",
 	"zero_zabbix_port_open":                              "../../cluster/keeper/monitor/exchange/metrics.go",
 	"zero_zabbix_proxy_buffered_values":                  "../../proxy/monitor/metrics.go",
 	"zero_zabbix_proxy_contact_timestamp_seconds":        "../../proxy/monitor/metrics.go",

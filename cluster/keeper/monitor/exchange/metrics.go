@@ -1,6 +1,10 @@
 package exchange
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/zerokeeper/zero/fsm"
+)
 
 // Why a record was skipped.
 const (
@@ -20,6 +24,9 @@ const (
 
 var metricLastSeen = prometheus.NewDesc("zero_zabbix_proxy_last_seen_timestamp_seconds",
 	"When this keeper last served the Zabbix proxy; 0 if it never did.", []string{"proxy"}, nil)
+
+var metricAvailable = prometheus.NewDesc("zero_zabbix_host_available",
+	"1 if the Zabbix proxy last reached the host's agent, and 0 if it did not. Absent while that is unknown.", []string{"host", "proxy"}, nil)
 
 type metrics struct {
 	requests, skipped, dropped *prometheus.CounterVec
@@ -70,6 +77,7 @@ func (s *Server) collectors() []prometheus.Collector {
 // Describe implements prometheus.Collector.
 func (s *Server) Describe(out chan<- *prometheus.Desc) {
 	out <- metricLastSeen
+	out <- metricAvailable
 	for _, c := range s.collectors() {
 		c.Describe(out)
 	}
@@ -87,5 +95,11 @@ func (s *Server) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, p := range s.cfg.Cluster.State().MonitorProxies() {
 		out <- prometheus.MustNewConstMetric(metricLastSeen, prometheus.GaugeValue, float64(seen[p.Name]), p.Name)
+	}
+	gauges := map[int]float64{fsm.Available: 1, fsm.Unavailable: 0}
+	for _, h := range s.cfg.Cluster.State().MonitorHosts() {
+		if value, known := gauges[h.Availability.State]; known && !h.Disabled {
+			out <- prometheus.MustNewConstMetric(metricAvailable, prometheus.GaugeValue, value, h.Name, h.Proxy)
+		}
 	}
 }
