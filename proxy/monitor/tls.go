@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
 // LoadTLS returns the TLS settings for both modes. The server needs a certificate from the CA, with the given subject.
@@ -27,6 +28,7 @@ func LoadTLS(caFile, certFile, keyFile, subject string, log hclog.Logger) (*tls.
 	}
 	return &tls.Config{
 		MinVersion:           tls.VersionTLS12,
+		GetConfigForClient:   zabbix.RefusePSK,
 		GetCertificate:       own.Get,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own.Get(nil) },
 		// Zabbix identifies a peer by its subject, so its certificates often have no host name. VerifyConnection replaces the standard check.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
 var errHandshake = errors.New("the TLS handshake failed")
@@ -44,19 +45,26 @@ func (c *credentials) accept(conn net.Conn) (_ net.Conn, peer *x509.Certificate,
 	if first, err := peeked.reader.Peek(1); err != nil || first[0] != handshakeRecord {
 		return peeked, nil, err
 	}
-	if c == nil {
-		return nil, nil, fmt.Errorf("%w: this keeper has no --zabbix-tls-cert-file", errHandshake)
+	secure := tls.Server(peeked, &tls.Config{GetConfigForClient: c.configFor})
+	if err := secure.Handshake(); err != nil {
+		return nil, nil, fmt.Errorf("%w: %w", errHandshake, err)
 	}
-	secure := tls.Server(peeked, &tls.Config{
+	return secure, secure.ConnectionState().PeerCertificates[0], nil
+}
+
+func (c *credentials) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	if _, err := zabbix.RefusePSK(hello); err != nil {
+		return nil, err
+	}
+	if c == nil {
+		return nil, errors.New("this keeper has no --zabbix-tls-cert-file")
+	}
+	return &tls.Config{
 		GetCertificate:         c.own.Get,
 		ClientAuth:             tls.RequireAndVerifyClientCert,
 		ClientCAs:              c.authorities.Pool(),
 		SessionTicketsDisabled: true,
-	})
-	if err := secure.Handshake(); err != nil {
-		return nil, nil, fmt.Errorf("%w (the keepers take certificates, not PSK): %w", errHandshake, err)
-	}
-	return secure, secure.ConnectionState().PeerCertificates[0], nil
+	}, nil
 }
 
 // connect starts TLS towards the passive proxy with the given subject. c may be nil.
