@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -24,11 +25,12 @@ var errOffline = errors.New("this client has no node that answers")
 // listener is the local port of one transfer.
 type listener struct {
 	protocol.Listen
-	client *Client
-	ctx    context.Context // ends with the transfer, and resets its streams
-	cancel context.CancelFunc
-	done   chan struct{}                 // closed once the port is free
-	port   atomic.Pointer[protocol.Port] // nil before the first attempt
+	client   *Client
+	networks protocol.Networks
+	ctx      context.Context // ends with the transfer, and resets its streams
+	cancel   context.CancelFunc
+	done     chan struct{}                 // closed once the port is free
+	port     atomic.Pointer[protocol.Port] // nil before the first attempt
 }
 
 // keepListens opens and closes ports as the listing changes. The ports stay open while the client is offline.
@@ -54,7 +56,7 @@ func (c *Client) adjustListens(running map[protocol.Listen]*listener, wanted []p
 	}
 	for _, spec := range wanted {
 		if running[spec] == nil {
-			l := &listener{Listen: spec, client: c, done: make(chan struct{})}
+			l := &listener{Listen: spec, client: c, networks: protocol.ParseNetworks(spec.AllowFrom), done: make(chan struct{})}
 			l.ctx, l.cancel = context.WithCancel(c.ctx)
 			running[spec] = l
 			c.tasks.Go(l.run)
@@ -89,7 +91,7 @@ func (l *listener) serve() error {
 	case api.TransferSOCKS5:
 		return l.serveTCP("tcp"+family, address, l.openSOCKS)
 	case api.TransferUDP:
-		return l.serveUDP("udp"+family, address, host)
+		return l.serveUDP("udp"+family, address)
 	}
 	return fmt.Errorf("the transfer type %q is unknown: upgrade this client", l.Type)
 }
@@ -106,6 +108,22 @@ func (l *listener) hold(address net.Addr, closePort func() error) (release func(
 	}
 }
 
+// admit checks a visitor's address and logs it.
+func (l *listener) admit(visitor netip.AddrPort) bool {
+	report := &l.client.report
+	if !l.networks.Admit(visitor.Addr()) {
+		report.visitors.Refused(report.log, l.Transfer, visitor)
+		return false
+	}
+	report.visitors.Admitted(report.log, l.Transfer, visitor)
+	return true
+}
+
+// openOf describes a visitor's connection. Only a socks5 visitor names a destination.
+func openOf(conn net.Conn, destination string) protocol.Open {
+	return protocol.Open{Address: destination, Source: conn.RemoteAddr().String(), Local: conn.LocalAddr().String()}
+}
+
 // opener opens the stream of a visitor. It closes the visitor's connection on failure.
 type opener func(*net.TCPConn) (*stream.Stream, error)
 
@@ -119,6 +137,10 @@ func (l *listener) serveTCP(network, address string, open opener) error {
 	defer l.hold(port.Addr(), port.Close)()
 	c := l.client
 	admit := func(conn *net.TCPConn) {
+		if !l.admit(protocol.ParseAddress(conn.RemoteAddr().String())) {
+			relay.Reset(conn)
+			return
+		}
 		if !c.files.Take(streamFiles) {
 			c.report.warn(tooManyStreams)
 			relay.Reset(conn)
@@ -153,7 +175,7 @@ func (l *listener) visit(conn *net.TCPConn, open opener) {
 func (l *listener) openFixed(conn *net.TCPConn) (s *stream.Stream, err error) {
 	first, err := stream.ReadFirst(conn)
 	if err == nil {
-		s, _, err = l.open(conn.RemoteAddr().String(), "", first)
+		s, _, err = l.open(openOf(conn, ""), first)
 	}
 	if err != nil {
 		relay.Reset(conn)
@@ -162,8 +184,9 @@ func (l *listener) openFixed(conn *net.TCPConn) (s *stream.Stream, err error) {
 }
 
 // open opens a stream and logs a failure. It waits out a change of nodes, as long as no byte can have reached the target.
-func (l *listener) open(visitor, destination string, first []byte) (s *stream.Stream, in *login, err error) {
-	header := protocol.Open{Transfer: l.Transfer, Address: destination, Source: visitor}.Encode()
+func (l *listener) open(open protocol.Open, first []byte) (s *stream.Stream, in *login, err error) {
+	open.Transfer = l.Transfer
+	header := open.Encode()
 	for began := time.Now(); ; {
 		if in = l.client.current.Load(); in == nil || in.silent.Load() {
 			err = errOffline
@@ -172,7 +195,7 @@ func (l *listener) open(visitor, destination string, first []byte) (s *stream.St
 		}
 		waited := time.Since(began)
 		if !transient(err) || waited > routeWait {
-			l.client.report.warn("cannot open a stream", "transfer", l.Transfer, "visitor", visitor, "error", err)
+			l.client.report.warn("cannot open a stream", "transfer", l.Transfer, "visitor", open.Source, "error", err)
 			return nil, nil, err
 		}
 		if !wait.Sleep(l.ctx, 5*time.Millisecond+waited/8) {

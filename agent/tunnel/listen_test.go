@@ -48,6 +48,8 @@ func TestTargetRefuses(t *testing.T) {
 
 func TestSOCKS(t *testing.T) {
 	r := newRig(t)
+	const closed = "127.0.0.9:1" // below the ports that a test can get
+	r.opts.Allow = append(r.opts.Allow, closed)
 	r.online()
 	address := r.listen("socks5", "")
 	port := func(address string) string {
@@ -59,6 +61,7 @@ func TestSOCKS(t *testing.T) {
 		"\x01\x00\x01\x7f\x00\x00\x01" + port(r.echo) + "early": "\x00" + bound + "early",
 		"\x01\x00\x03\x09localhost" + port(r.echo) + "early":    "\x00" + bound + "early",
 		"\x01\x00\x01\x7f\x00\x00\x01" + port(r.b.Address):      "\x02" + bound,
+		"\x01\x00\x01\x7f\x00\x00\x09" + port(closed):           "\x05" + bound,
 		"\x02\x00\x01\x7f\x00\x00\x01" + port(r.echo):           "\x07" + bound,
 		"\x01\x00\x03\x00" + port(r.echo):                       "\x08" + bound,
 	} {

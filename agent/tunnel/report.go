@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	protocol "github.com/zerokeeper/zero/transport/tunnel"
 )
 
 // The log takes warnBurst warnings with the same message in each warnPeriod.
@@ -18,6 +20,9 @@ type reporter struct {
 	log     hclog.Logger
 	onEvent func(Event)
 	file    *identityFile
+
+	visitors  protocol.VisitorLog // at this client's ports
+	delivered protocol.VisitorLog // to this client's targets
 
 	mu     sync.Mutex
 	quotas map[string]quota // by message

@@ -46,7 +46,7 @@ func (l *listener) openSOCKS(conn *net.TCPConn) (s *stream.Stream, err error) {
 	conn.SetDeadline(time.Now().Add(socksTimeout))
 	destination, err := readSOCKS(conn)
 	if err == nil {
-		s, _, err = l.open(conn.RemoteAddr().String(), destination, nil)
+		s, _, err = l.open(openOf(conn, destination), nil)
 		conn.SetDeadline(time.Now().Add(socksTimeout))
 		err = errors.Join(err, replySOCKS(conn, socksCode(err)), conn.SetDeadline(time.Time{}))
 	}

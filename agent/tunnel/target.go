@@ -54,6 +54,7 @@ func (c *Client) serveTarget(in *login, s *stream.Stream, header, first []byte) 
 		s.Fail(err)
 		return
 	}
+	c.report.delivered.Admitted(c.report.log, open.Transfer, protocol.ParseAddress(open.Source), "target", open.Address, "via", conn.LocalAddr())
 	c.tasks.Add(1) // a parked stream outlives this call
 	done := func(err error) {
 		if errors.Is(err, syscall.ECONNREFUSED) { // the visitor sees only silence

@@ -1,13 +1,12 @@
 package tunnel
 
 import (
-	"net/netip"
-
 	"github.com/zerokeeper/zero/transport/datagram"
 	"github.com/zerokeeper/zero/transport/stream"
+	protocol "github.com/zerokeeper/zero/transport/tunnel"
 )
 
-func (l *listener) serveUDP(network, address string, _ netip.Addr) error {
+func (l *listener) serveUDP(network, address string) error {
 	port, err := datagram.Listen(l.ctx, network, address)
 	if err != nil {
 		return err
@@ -15,14 +14,14 @@ func (l *listener) serveUDP(network, address string, _ netip.Addr) error {
 	defer l.hold(port.Addr(), port.Close)()
 	c := l.client
 	return port.Serve(l.ctx, datagram.Config{
-		Carry: l.carry, Go: c.tasks.Go, Files: c.files,
+		Admit: l.admit, Carry: l.carry, Go: c.tasks.Go, Files: c.files,
 		Warn: func(message string) { c.report.warn(message, "transfer", l.Transfer) },
 	})
 }
 
 // carry relays the datagrams of one visitor. It reports whether a stream has opened.
 func (l *listener) carry(f *datagram.Flow) bool {
-	s, in, err := l.open(f.Source().String(), "", nil)
+	s, in, err := l.open(protocol.Open{Source: f.Source().String()}, nil)
 	if err != nil {
 		return false
 	}

@@ -99,7 +99,7 @@ func (d *Directory) follow(ctx context.Context) error {
 
 func (d *Directory) fetch(ctx context.Context, wait bool) error {
 	after, _ := d.progress()
-	body, err := json.Marshal(api.DirectoryRequest{After: after, Wait: wait})
+	body, err := json.Marshal(api.DirectoryRequest{After: after, Wait: wait, VisitorRules: true})
 	if err != nil {
 		return fmt.Errorf("encode the request: %w", err)
 	}

@@ -2,6 +2,7 @@ package directory
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -48,5 +49,19 @@ func TestHostsSwapInOneUpdate(t *testing.T) {
 	r.Apply(transfers(false, one, two))
 	if r.TransferByHost("http", "B.") != one || r.TransferByHost("http", "a") != two || !slices.Equal(r.TransfersOf("x"), []*api.Transfer{one}) {
 		t.Errorf("by host %v, by client %v", r.byHost, r.byClient)
+	}
+}
+
+func TestTheExactNameWinsAndThenTheLongestWildcard(t *testing.T) {
+	r := newReplica()
+	all, apps, exact := site("1", "*.test", "x"), site("2", "*.apps.test", "x"), site("3", "wiki.apps.test", "x")
+	r.Apply(transfers(true, all, apps, exact))
+	for host, want := range map[string]*api.Transfer{
+		"wiki.apps.test": exact, "A.Apps.Test.": apps, "a.wiki.apps.test": apps, "apps.test": all, "myapps.test": all,
+		"test": nil, ".test": nil, "a..test": nil, "a.test.org": nil, "": nil, strings.Repeat("a.", 200) + "test": nil,
+	} {
+		if got := r.TransferByHost("http", host); got != want || r.TransferByHost("tls", host) != nil {
+			t.Errorf("%q gives %+v", host, got)
+		}
 	}
 }

@@ -206,7 +206,7 @@ func (l *login) listing() *tunnel.Listing {
 		Leave:       n.draining() || silence > abandonAfter || silence > doubtAfter && n.dir.HasTransfers(l.ClientID),
 	}
 	for _, t := range n.dir.Listens(l.ClientID) {
-		list.Listens = append(list.Listens, tunnel.Listen{Transfer: t.ID, Type: t.Kind, Address: t.ListenAddr, Plain: t.Plain})
+		list.Listens = append(list.Listens, tunnel.Listen{Transfer: t.ID, Type: t.Kind, Address: t.ListenAddr, Plain: t.Plain, AllowFrom: t.AllowFrom})
 	}
 	for _, transfers := range n.dir.Sources(l.ClientID) {
 		list.Targets += transfers

@@ -107,8 +107,11 @@ func (c *caller) mayOpen(t *api.Transfer, open tunnel.Open) bool {
 	return t.Index == open.Created
 }
 
-// open opens a stream to the transfer's target. Only socks5 lets the listener choose the address.
+// open admits the visitor, and opens a stream to the transfer's target. Only socks5 lets the listener choose the address.
 func (n *Node) open(ctx context.Context, f *flow, open tunnel.Open, first []byte) (*leg, error) {
+	if err := n.admitStream(f, open); err != nil {
+		return nil, err
+	}
 	open.Transfer, open.Created, open.Network = f.ID, f.Index, "tcp"
 	if f.Kind == api.TransferUDP {
 		open.Network = "udp"
@@ -171,6 +174,10 @@ func codeOf(err error) stream.Code {
 func (n *Node) attempt(ctx context.Context, f *flow, open tunnel.Open, first []byte, again bool) (*leg, error) {
 	if n.registration.fenced(lease.Now()) {
 		return nil, refusal(stream.Moved, "node %s was paused and waits for the keepers", n.cfg.ID)
+	}
+	first, err := f.announced(open, first) // not in open, because a header alone does not forbid a repeat
+	if err != nil {
+		return nil, err
 	}
 	var next string
 	if target := n.dir.Client(f.TargetClientID); target != nil && target.Login != nil {

@@ -85,6 +85,8 @@ type Listen struct {
 	Type     string `json:"type"` // tcp, udp or socks5
 	Address  string `json:"address"`
 	Plain    bool   `json:"plain,omitempty"` // the streams travel without TLS
+	// AllowFrom is for [ParseNetworks]. The node checks it too, so a client may ignore it.
+	AllowFrom string `json:"allowFrom,omitempty"`
 }
 
 // Ports tells a node which ports have opened or failed since the login's last [Listening].

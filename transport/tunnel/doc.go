@@ -40,7 +40,7 @@
 // A target dials each connection for one listening client, and names that client as the terminal.
 // Each stream starts with an [Open]. Integers are little-endian, and Binary is a u32 length and that many bytes.
 //
-//	u64 epoch | u64 created | u8 hops | Binary transfer | Binary network | Binary address | Binary source
+//	u64 epoch | u64 created | u8 hops | Binary transfer | Binary network | Binary address | Binary source | Binary local
 //
-// A reader ignores further bytes, so that later versions can add fields.
+// The last field is optional. A reader ignores further bytes, so that later versions can add fields.
 package tunnel
