@@ -55,6 +55,7 @@ func (a *app) transferAddCommand() *cobra.Command {
 	var spec api.TransferSpec
 	var ref string
 	var port uint16
+	var visitors visitorFlags
 	cmd := &cobra.Command{
 		Use: "add NAME --tunnel ID --auth-code-ref REF", Short: "Connect a listener to a target", Args: oneName,
 		Long: `Connects a listener to a target behind a tunnel client. "zeroctl tunnel show" on that client's
@@ -82,6 +83,9 @@ command exits with 5.`,
 			if cmd.Flags().Changed("port") {
 				spec.ListenAddr = fmt.Sprint(":", port)
 			}
+			if err := a.setVisitorRules(cmd.Context(), visitors, cmd.Flags().Changed, &spec); err != nil {
+				return err
+			}
 			request := api.TransferAddRequest{TransferSpec: spec, AuthCodeDigest: api.Digest(code)}
 			if err := a.write(cmd.Context(), 0, api.TransferAdd, request, nil); err != nil {
 				return err
@@ -94,11 +98,12 @@ command exits with 5.`,
 	flags.StringVar(&spec.ListenClientID, "client", "", "client id or tunnel id of the client that listens")
 	flags.StringVar(&spec.ListenAddr, "listen", "", "`ip:port` on which that client listens")
 	flags.Uint16Var(&port, "port", 0, "`number` of a port on which every node listens, in place of --client and --listen")
-	flags.StringVar(&spec.ListenAddr, "host", "", "host `name` that every node serves")
+	flags.StringVar(&spec.ListenAddr, "host", "", "host `name` that every node serves, or a wildcard such as *.example.com")
 	flags.StringVar(&spec.TargetTunnelID, "tunnel", "", `tunnel id of the client that dials the target; "-" reads it and its auth code from "zeroctl tunnel show -o json"`)
 	flags.StringVar(&ref, "auth-code-ref", "", "auth code of --tunnel: ${file:/path} or ${env:NAME}")
 	flags.StringVar(&spec.TargetAddr, "target", "", "`host:port` that --tunnel dials; socks5 has none")
 	flags.BoolVar(&spec.Plain, "plain", false, "carry the bytes without TLS; only for traffic that is already encrypted")
+	visitors.define(flags)
 	require(cmd, "tunnel")
 	a.complete(cmd, "client", a.clientIDs)
 	a.complete(cmd, "tunnel", a.clientIDs)
@@ -145,7 +150,8 @@ func (a *app) transferIDs(ctx context.Context) ([]string, error) {
 }
 
 func transferTable(t *text, transfers []listedTransfer) {
-	t.Table([]string{"NAME", "TYPE", "FROM", "LISTEN", "TO", "TARGET", "PLAIN", "NODES", "STATE"}, each(transfers, func(v listedTransfer) []any {
+	head := []string{"NAME", "TYPE", "FROM", "LISTEN", "TO", "TARGET", "PLAIN", "VISITORS", "NODES", "STATE"}
+	t.Table(head, each(transfers, func(v listedTransfer) []any {
 		from := v.ListenNodeID
 		if v.ListenClientID == "" {
 			from = "any"
@@ -154,6 +160,9 @@ func transferTable(t *text, transfers []listedTransfer) {
 		if from == "" || v.TargetNodeID == "" {
 			nodes.style = bad
 		}
-		return []any{v.ID, v.Kind, v.ListenTunnelID, v.ListenAddr, v.TargetTunnelID, v.TargetAddr, yesNo(v.Plain), nodes, listenersCell(v.Listeners)}
+		return []any{
+			v.ID, v.Kind, v.ListenTunnelID, v.ListenAddr, v.TargetTunnelID, v.TargetAddr,
+			yesNo(v.Plain), visitorsCell(v.TransferSpec), nodes, listenersCell(v.Listeners),
+		}
 	}))
 }

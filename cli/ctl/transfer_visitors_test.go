@@ -1,0 +1,38 @@
+package ctl
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+func TestRulesForVisitorsAreNeverDropped(t *testing.T) {
+	const add = "transfer add web --type http --host *.a.test --tunnel OFFICE --auth-code-ref ${env:S} --target web:80 "
+	for _, c := range []struct {
+		flags  string
+		oldest uint32
+		exit   int
+		sent   string
+	}{
+		{"--allow-from 10.0.0.0/8,fd00::1 --proxy-protocol 2", 14, 0, "10.0.0.0/8,fd00::1 (PROXY v2)"},
+		{"--allow-from 10.0.0.0/8 --allow-from ::1,::2", 15, 0, "10.0.0.0/8 and 2 more"},
+		{"", 13, 0, "all"},
+		{"--allow-from 10.0.0.0/8", 13, ExitRefused, ""},
+		{"--proxy-protocol 1", 0, ExitRefused, ""},
+		{"--allow-from=", 14, ExitUsage, ""},
+	} {
+		f, sent := relays(), ""
+		f.handlers[api.ClusterView] = say(upgrade(14, c.oldest, 14))
+		f.handlers[api.TransferAdd] = func(body []byte) (any, error) {
+			var request api.TransferAddRequest
+			err := json.Unmarshal(body, &request)
+			sent = visitorsCell(request.TransferSpec)
+			return api.Written{Index: 42}, err
+		}
+		if got := f.run(strings.TrimSpace(add + c.flags)); got.code != c.exit || sent != c.sent {
+			t.Errorf("%+v: sent %q, and ended with %+v", c, sent, got)
+		}
+	}
+}
