@@ -211,7 +211,7 @@ func (s *session) nextCommand() (command, error) {
 // awaitClient waits for the first bytes of a command, or for a stop. Meanwhile it handles giveUp
 // and wake.
 func (s *session) awaitClient() error {
-	for {
+	for wasSwitching := false; ; {
 		s.abandon()
 		if err := s.client.ReadWithin(s.srv.cfg.IdleTimeout); err != nil {
 			return err
@@ -235,6 +235,11 @@ func (s *session) awaitClient() error {
 				s.wake() // AskAhead may just have missed the session
 			}
 		}
+		switching := s.hasToAsk() && !s.inTransaction() && s.heldForSwitch()
+		if switching && !wasSwitching { // only once, because a server may refuse to answer
+			s.wake() // AskAhead may just have missed the session
+		}
+		wasSwitching = switching
 		s.mu.Unlock()
 		slot := s.rest()
 		err := s.client.Fill(packet.HeaderSize)

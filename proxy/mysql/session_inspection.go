@@ -290,6 +290,16 @@ func (s *session) askWoken() error {
 	return err
 }
 
+// heldForSwitch reports whether a switch holds the session's gate.
+func (s *session) heldForSwitch() bool {
+	g := s.group.Gate
+	if g == nil {
+		return false
+	}
+	_, open, _ := g.Current()
+	return !open && g.FenceExpected()
+}
+
 // askIfHeld calls ask if a switch began during the command. The session still has its ticket, so
 // the switch waits.
 func (s *session) askIfHeld() error {

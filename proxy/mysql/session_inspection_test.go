@@ -105,3 +105,26 @@ func TestQuestionsUnderAnySQLMode(t *testing.T) {
 		})
 	}
 }
+
+// TestSessionThatAskAheadMissesAsksItself: a session that becomes idle during a switch reads what a routine has set.
+func TestSessionThatAskAheadMissesAsksItself(t *testing.T) {
+	t.Parallel()
+	a, b := servers(t)
+	a.exec(t, "SET sql_log_bin=0; CREATE OR REPLACE PROCEDURE shop.assigns() SET @v=5; SET sql_log_bin=1")
+	p := newProxy(t, a.addr)
+	c := raw(t, p.addr, poolCaps)
+	c.must("CALL assigns()")
+	eventually(t, "idle", func() bool { idle, asks := p.resting(); return idle && asks })
+	p.gate.ExpectFence(true)
+	p.gate.Hold()
+	c.send(packet.ComPing) // the proxy answers, so no statement's end asks the server
+	if r := c.result(); r.err != nil {
+		t.Fatal(r.err)
+	}
+	eventually(t, "asked", func() bool { idle, asks := p.resting(); return idle && !asks })
+	a.exec(t, "KILL USER app")
+	p.moveTo(t, b.addr)
+	if got := c.value("SELECT @v"); got != "5" {
+		t.Errorf("@v is %s, want 5", got)
+	}
+}
