@@ -46,10 +46,19 @@ func mirrorAll(t *testing.T, flavor string, names []string) {
 // mirror runs the client's checks both ways, each on a fresh database.
 func (s *scene) mirror(t *testing.T, ctx context.Context, c client) {
 	t.Helper()
+	s.mirrorWhen(t, ctx, c, func() error { return nil })
+}
+
+// mirrorWhen is mirror, and calls ready between the making of a database and the run on it.
+func (s *scene) mirrorWhen(t *testing.T, ctx context.Context, c client, ready func() error) {
+	t.Helper()
 	begin := time.Now()
 	var answers [2]map[string]any
 	for i, w := range []way{s.direct(), s.proxied()} {
 		err := s.fresh(ctx, c, s.Servers[0])
+		if err == nil {
+			err = ready()
+		}
 		if err == nil {
 			answers[i], err = s.play(ctx, c, w, "checks")
 		}

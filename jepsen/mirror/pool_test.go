@@ -23,13 +23,11 @@ func (s *scene) pooled(t *testing.T, ctx context.Context, list []client) {
 	if err := s.SplitReads(ctx, table, "pool: true", "max_conn: 100", "init_conn: 2"); err != nil {
 		t.Fatal(err)
 	}
-	before, err := stage.ReplicaReads(ctx, s.Proxies[0])
-	if err != nil {
-		t.Fatal(err)
-	}
 	t.Run("checks", func(t *testing.T) {
 		for _, c := range list {
-			if os.Getenv("ZERO_MIRROR") == "all" || slices.Contains(pooledClients, c.name) {
+			if slices.Contains(pooledClients, c.name) {
+				t.Run(c.name, func(t *testing.T) { s.mirrorOnReplica(t, ctx, c) }) // alone: another client's writes would make the replica lag
+			} else if os.Getenv("ZERO_MIRROR") == "all" {
 				t.Run(c.name, func(t *testing.T) {
 					t.Parallel()
 					s.mirror(t, ctx, c)
@@ -37,11 +35,6 @@ func (s *scene) pooled(t *testing.T, ctx context.Context, list []client) {
 			}
 		}
 	})
-	// A starved replica lags, so only the long run must have sent checks there.
-	served, err := stage.ReplicaReads(ctx, s.Proxies[0])
-	if t.Logf("the replica has served %v reads", served-before); err != nil || os.Getenv("ZERO_MIRROR") == "all" && served == before {
-		t.Errorf("no check has reached the replica: %v", err)
-	}
 	result, err := s.Fleet.Zeroctl(ctx, "proxy", "pools", "-o", "json")
 	if err != nil {
 		t.Fatal(err)
@@ -52,4 +45,32 @@ func (s *scene) pooled(t *testing.T, ctx context.Context, list []client) {
 	if err != nil || !slices.ContainsFunc(answer.Pools, func(p pool) bool { return p.Limit == 100 && p.Open > 0 }) {
 		t.Errorf("zeroctl shows no pool in use: %v in %s%s", err, result.Stdout, result.Stderr)
 	}
+}
+
+// The checklist begins with more plain reads than leastOnReplica, in text and prepared. A stalled replica rightly loses them
+// to the primary, so a client has several runs to get there. Each run's answers must be equal.
+const (
+	leastOnReplica = 10
+	mostSplitRuns  = 5
+)
+
+// mirrorOnReplica is mirror on a replica that has caught up. It fails unless the replica has served the client's reads.
+func (s *scene) mirrorOnReplica(t *testing.T, ctx context.Context, c client) {
+	for range mostSplitRuns {
+		var before float64
+		s.mirrorWhen(t, ctx, c, func() (err error) {
+			if err = s.AwaitReplicaRead(ctx, c.database()+".many"); err == nil {
+				before, err = stage.ReplicaReads(ctx, s.Proxies[0])
+			}
+			return err
+		})
+		after, err := stage.ReplicaReads(ctx, s.Proxies[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if t.Logf("the replica has served %v reads", after-before); t.Failed() || after-before >= leastOnReplica {
+			return
+		}
+	}
+	t.Errorf("in none of %d runs has the replica served %d reads", mostSplitRuns, leastOnReplica)
 }

@@ -24,6 +24,11 @@ func (s *Stage) SplitReads(ctx context.Context, table string, lines ...string) e
 	if err := s.Fleet.Push(ctx, c); err != nil {
 		return err
 	}
+	return s.AwaitReplicaRead(ctx, table)
+}
+
+// AwaitReplicaRead reads a table through the first proxy until a replica has served a read.
+func (s *Stage) AwaitReplicaRead(ctx context.Context, table string) error {
 	db, err := s.Open(s.Proxies[0])
 	if err != nil {
 		return err
