@@ -1,5 +1,5 @@
 // Command mysqlbench measures a proxy's cost. sysbench reaches one MariaDB server by several routes in turn: directly, through HAProxy in
-// TCP mode, through zeroproxy and, with -router, through MySQL Router.
+// TCP mode, through zeroproxy, through a bare relay in Go and, with -router, through MySQL Router.
 //
 //	mysqlbench [-bin DIR] [-dir DIR] [-report FILE] [-rounds N] [-duration D]
 //	           [-only NAME,…] [-idle N] [-profile FILE] [-with FILE] [-router DIR]
@@ -7,6 +7,7 @@
 // The report has the medians of the rounds and of their ratios. It also has zeroproxy's memory for idle clients, and its login rate. -with
 // adds another build of zeroproxy. The next part has the pool on: a connection for each query, and mostly idle clients.
 // The last has a replica, and compares the primary's processor time with the read split and without. -only split runs it alone.
+// With -only, the idle clients, the logins and the pool are measured only if the list has "clients".
 //
 // The exit code is 0 on success, 1 on failure and 64 for invalid flags.
 package main
@@ -29,6 +30,9 @@ import (
 
 const exitUsage = 64
 
+// clientsPart is the name in -only of the idle clients, the logins and the pool.
+const clientsPart = "clients"
+
 // plan is what a run is asked to do.
 type plan struct {
 	bin, dir string // absolute; dir may be empty
@@ -36,6 +40,7 @@ type plan struct {
 	duration time.Duration // of each load
 	points   []point
 	splits   bool   // the read split is measured
+	clients  bool   // idle clients, logins and the pool are measured
 	idle     int    // clients; 0: neither idle clients nor logins are measured
 	profile  string // file for zeroproxy's processor profile; empty: none
 	with     string // another build of zeroproxy; empty: none
@@ -58,6 +63,10 @@ var points = []point{
 }
 
 func main() {
+	if len(os.Args) == 3 && os.Args[1] == bareArgument {
+		fmt.Fprintln(os.Stderr, "mysqlbench:", serveBare(os.Args[2]))
+		os.Exit(1)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	os.Exit(run(ctx))
@@ -96,7 +105,7 @@ func parse(args []string) (p *plan, report string, err error) {
 	f.StringVar(&p.profile, "profile", "", "file for a processor profile of zeroproxy under the first point")
 	f.StringVar(&p.with, "with", "", "another build of zeroproxy, to be measured beside the one in -bin")
 	f.StringVar(&p.router, "router", "", "directory with Debian's unpacked mysql-router, to be measured too")
-	only := f.String("only", "", "names of points, with commas between, or split; empty: all")
+	only := f.String("only", "", "names of points and clients, with commas between, or split; empty: all")
 	if err := f.Parse(args); err != nil {
 		return nil, "", err
 	}
@@ -107,7 +116,7 @@ func parse(args []string) (p *plan, report string, err error) {
 		return nil, "", errors.New("-rounds must be above 0, -idle not below, and -duration whole seconds")
 	}
 	if p.splits = *only == splitPart || *only == "" && p.with == ""; *only != splitPart {
-		if p.points, err = pick(*only); err != nil {
+		if p.points, p.clients, err = pick(*only); err != nil {
 			return nil, "", err
 		}
 	}
@@ -123,18 +132,21 @@ func parse(args []string) (p *plan, report string, err error) {
 	return p, report, nil
 }
 
-// pick finds the points that are named in a list.
-func pick(list string) ([]point, error) {
+// pick finds the points that are named in a list, and whether it has clientsPart.
+func pick(list string) (picked []point, clients bool, _ error) {
 	if list == "" {
-		return points, nil
+		return points, true, nil
 	}
-	var picked []point
 	for name := range strings.SplitSeq(list, ",") {
+		if name == clientsPart {
+			clients = true
+			continue
+		}
 		i := slices.IndexFunc(points, func(p point) bool { return p.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("-only: no point %q", name)
+			return nil, false, fmt.Errorf("-only: no point %q", name)
 		}
 		picked = append(picked, points[i])
 	}
-	return picked, nil
+	return picked, clients, nil
 }

@@ -18,6 +18,7 @@ const (
 	haproxy = "haproxy"
 	zero    = "zeroproxy"
 	router  = "router"
+	bare    = "bare"  // relay
 	other   = "other" // build of zeroproxy
 )
 
@@ -26,7 +27,7 @@ type round map[string]map[string]seen
 
 // measure runs the parts of the plan.
 func (p *plan) measure(ctx context.Context) (r *report, err error) {
-	if r = (&report{Rounds: p.rounds, Seconds: p.duration.Seconds()}); len(p.points) > 0 {
+	if r = (&report{Rounds: p.rounds, Seconds: p.duration.Seconds()}); len(p.points) > 0 || p.clients {
 		if r, err = p.onOneServer(ctx); err != nil {
 			return nil, err
 		}
@@ -55,7 +56,7 @@ func (p *plan) onOneServer(ctx context.Context) (r *report, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.profile != "" {
+	if p.profile != "" && len(p.points) > 0 {
 		if err := p.writeProfile(ctx, s); err != nil {
 			return nil, fmt.Errorf("profile: %w", err)
 		}
@@ -75,7 +76,9 @@ func (p *plan) onOneServer(ctx context.Context) (r *report, err error) {
 		rounds = append(rounds, got)
 	}
 	r = p.summary(rounds)
-	r.Load = loads
+	if r.Load = loads; !p.clients {
+		return r, nil
+	}
 	if p.idle > 0 {
 		r.Idle = p.idle
 		if r.Plain, err = s.clients(ctx, p.idle, false); err != nil {

@@ -30,6 +30,7 @@ type figures struct {
 	CPUs     map[string]float64 `json:"cpu_us"`           // processor time of the proxy for each query
 	Ratio    float64            `json:"ratio"`            // of queries a second, zeroproxy to HAProxy
 	RatioCPU float64            `json:"ratio_cpu"`        // of processor time for each query
+	Bare     [2]float64         `json:"bare"`             // both ratios, of the bare relay to HAProxy
 	Other    *[2]float64        `json:"other,omitempty"`  // both ratios, of zeroproxy to its other build
 	Router   *[2]float64        `json:"router,omitempty"` // both ratios, of MySQL Router to HAProxy
 }
@@ -50,6 +51,7 @@ func (p *plan) summary(rounds []round) *report {
 				gauge.Median(rounds, func(r round) float64 { return r[pt.name][of].cpu / r[pt.name][to].cpu })
 		}
 		f.Ratio, f.RatioCPU = ratios(zero, haproxy)
+		f.Bare[0], f.Bare[1] = ratios(bare, haproxy)
 		if p.with != "" {
 			f.Other = new([2]float64)
 			f.Other[0], f.Other[1] = ratios(zero, other)
@@ -64,7 +66,7 @@ func (p *plan) summary(rounds []round) *report {
 }
 
 func (r *report) print(w io.Writer) {
-	if len(r.order) > 0 {
+	if len(r.order) > 0 || r.Pool != nil {
 		r.printPoints(w)
 	}
 	for _, one := range r.Split {
@@ -82,6 +84,8 @@ func (r *report) printPoints(w io.Writer) {
 	}
 	_ = t.Flush() // the report is in the file as well
 	for _, pt := range r.order {
+		limit := r.Points[pt.name].Bare
+		fmt.Fprintf(w, "%s: a bare relay in Go has %.2f of HAProxy's queries a second, %.2f of its processor time for each\n", pt.name, limit[0], limit[1])
 		if o := r.Points[pt.name].Router; o != nil {
 			fmt.Fprintf(w, "%s: MySQL Router has %.2f of HAProxy's queries a second, %.2f of its processor time for each\n", pt.name, o[0], o[1])
 		}

@@ -15,12 +15,12 @@ import (
 func TestSummary(t *testing.T) {
 	at := func(haproxyQueries, zeroQueries, haproxyCPU, zeroCPU float64) round {
 		return round{"p": {direct: {queries: 9000, p95: 1}, haproxy: {queries: haproxyQueries, p95: 2, cpu: haproxyCPU},
-			zero: {queries: zeroQueries, p95: 3, cpu: zeroCPU}, other: {queries: 2 * zeroQueries, cpu: 2 * zeroCPU}}}
+			bare: {queries: haproxyQueries / 2, cpu: haproxyCPU / 4}, zero: {queries: zeroQueries, p95: 3, cpu: zeroCPU}, other: {queries: 2 * zeroQueries, cpu: 2 * zeroCPU}}}
 	}
 	p := &plan{points: []point{{name: "p"}}, duration: 2 * time.Second, with: "old"}
 	r := p.summary([]round{at(1000, 2000, 10, 20), at(10, 15, 100, 150), at(2000, 2000, 10, 10)})
 	f := r.Points["p"]
-	if f.Queries[haproxy] != 1000 || f.Queries[zero] != 2000 || f.Ratio != 1.5 || f.RatioCPU != 1.5 || f.P95MS[zero] != 3 {
+	if f.Queries[haproxy] != 1000 || f.Queries[zero] != 2000 || f.Ratio != 1.5 || f.RatioCPU != 1.5 || f.P95MS[zero] != 3 || f.Bare != [2]float64{0.5, 0.25} {
 		t.Errorf("%+v", f)
 	}
 	if f.Other == nil || *f.Other != [2]float64{0.5, 0.5} {
@@ -62,8 +62,11 @@ func TestParseRun(t *testing.T) {
 
 func TestParse(t *testing.T) {
 	p, file, err := parse([]string{"-only", "read_write_64,point_select_16"})
-	if err != nil || file != "bench-mysql.json" || len(p.points) != 2 || p.points[0].name != "read_write_64" || !filepath.IsAbs(p.bin) || p.with != "" {
+	if err != nil || file != "bench-mysql.json" || len(p.points) != 2 || p.points[0].name != "read_write_64" || !filepath.IsAbs(p.bin) || p.with != "" || p.clients {
 		t.Errorf("%+v, %q, %v", p, file, err)
+	}
+	if p, _, err := parse([]string{"-only", "clients"}); err != nil || !p.clients || len(p.points) != 0 || p.splits {
+		t.Errorf("-only clients: %+v, %v", p, err)
 	}
 	for _, args := range [][]string{{"-only", "read_write_2"}, {"-rounds", "0"}, {"-duration", "1500ms"}, {"-idle", "-1"}, {"x"}} {
 		if _, _, err := parse(args); err == nil {

@@ -62,6 +62,11 @@ func (p *plan) set(ctx context.Context, f *fleet.Fleet) (*scene, error) {
 		return nil, err
 	}
 	s.ways = []way{{name: direct, addr: st.Servers[0].Addr()}, haproxy, {name: zero, addr: st.Proxies[0].MySQL(), pid: st.Proxies[0].PID()}}
+	relay, err := startBare(ctx, f, st.Servers[0].Addr())
+	if err != nil {
+		return nil, err
+	}
+	s.ways = append(s.ways, relay)
 	if p.router != "" {
 		w, err := startRouter(ctx, f, p.router, st.Servers[0].Addr())
 		if err != nil {
