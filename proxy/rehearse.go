@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
@@ -43,17 +44,28 @@ func (p *Proxy) checks() []drill.Check {
 }
 
 // limiter is the part of the data plane that limits connections.
-type limiter interface{ LimitsReached() []string }
+type limiter interface {
+	LimitsReached() []string
+	Pools() []mysql.PoolStats
+}
 
 var _ limiter = (*mysql.Server)(nil)
 
 // tryLimits reports the limits at which clients are refused.
-func tryLimits(clients limiter) []api.Finding {
-	reached := clients.LimitsReached()
-	if len(reached) == 0 {
-		return nil
+func tryLimits(clients limiter) (list []api.Finding) {
+	if reached := clients.LimitsReached(); len(reached) > 0 {
+		list = append(list, finding.ProxyFull.New("it refuses new connections at %s", strings.Join(reached, ", and at ")))
 	}
-	return []api.Finding{finding.ProxyFull.New("it refuses new connections at %s", strings.Join(reached, ", and at "))}
+	var full []string
+	for _, pool := range clients.Pools() {
+		if pool.Full {
+			full = append(full, fmt.Sprintf("host group %s at %s (max_conn %d)", pool.HostGroup, pool.Address, pool.Limit))
+		}
+	}
+	if len(full) > 0 {
+		list = append(list, finding.PoolFull.New("clients get no connection from its full pool of %s", strings.Join(full, ", and of ")))
+	}
+	return list
 }
 
 // told keeps the keepers that an answer names.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -51,4 +52,21 @@ func TestRehearsal(t *testing.T) {
 	r.Reach(&doors{})
 	ok(t, os.RemoveAll(r.cfg.DataDir))
 	finds("proxy-disk")
+}
+
+// pools is a data plane that has no limits except its pools.
+type pools []mysql.PoolStats
+
+func (pools) LimitsReached() []string    { return nil }
+func (p pools) Pools() []mysql.PoolStats { return p }
+
+func TestFullPoolIsAFinding(t *testing.T) {
+	busy := mysql.PoolStats{HostGroup: "users", Address: addrB, Limit: 9, Open: 9, Waiting: 3}
+	if got := tryLimits(pools{busy}); got != nil {
+		t.Errorf("a pool that refuses nobody: %+v", got)
+	}
+	got := tryLimits(pools{{HostGroup: "orders", Address: addrA, Limit: 7, Full: true}, busy})
+	if len(got) != 1 || got[0].Kind != "pool-full" || !strings.HasSuffix(got[0].Text, "host group orders at "+addrA+" (max_conn 7)") {
+		t.Errorf("a full pool: %+v", got)
+	}
 }

@@ -9,12 +9,14 @@ import (
 // refusalCounts is how long a refused client makes its limit count as reached.
 const refusalCounts = time.Minute
 
+// reached reports whether a limit has refused a client lately, and is still nine tenths used.
+func reached(refused time.Time, open, limit int) bool {
+	return time.Since(refused) < refusalCounts && limit > 0 && open*10 >= limit*9
+}
+
 // LimitsReached names the limits of connections that have refused a client lately, and are still nine tenths used.
 // A pool that fills its limit exactly is no fault, because nobody is refused.
 func (srv *Server) LimitsReached() (list []string) {
-	reached := func(refused time.Time, open, limit int) bool {
-		return time.Since(refused) < refusalCounts && limit > 0 && open*10 >= limit*9
-	}
 	type use struct {
 		refused time.Time
 		open    int

@@ -166,8 +166,14 @@ func TestPoolPinsAndRefuses(t *testing.T) {
 		if err := p.gate.Configure(gateConfig(50)); err != nil {
 			t.Fatal(err)
 		}
+		if st := p.pool(a); st.Full && st.Refused == 0 {
+			t.Errorf("%s: a pool that has refused nobody counts as full", text)
+		}
 		if r := other.query("SELECT 1"); r.err == nil || r.err.Code != packet.CodeConCount {
 			t.Errorf("%s: a client of the full pool gets %v", text, r.err)
+		}
+		if st := p.pool(a); !st.Full {
+			t.Errorf("%s: after a refusal the pool is %+v", text, st)
 		}
 		if err := p.gate.Configure(gateConfig(10_000)); err != nil {
 			t.Fatal(err)

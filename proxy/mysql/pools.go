@@ -32,6 +32,8 @@ type PoolStats struct {
 	HostGroup, Address         string
 	Limit, Open, Idle, Waiting int
 	Opened, Reused, Refused    uint64
+	// Full: within a minute a client has found the queue full or has waited in vain, and the pool is still nine tenths open.
+	Full bool
 	// Pinned counts the sessions that keep their connection while they are idle, by reason. A reason has no names from SQL.
 	Pinned map[string]int
 }
@@ -305,7 +307,7 @@ func (srv *Server) Pools() []PoolStats {
 	for name, p := range srv.pools.all() {
 		st := p.Stats()
 		list = append(list, PoolStats{HostGroup: name.group, Address: name.address, Limit: st.Limit, Open: st.Open, Idle: st.Idle, Waiting: st.Waiting,
-			Opened: st.Opened, Reused: st.Reused, Refused: st.Refused, Pinned: pinned[name]})
+			Opened: st.Opened, Reused: st.Reused, Refused: st.Refused, Full: reached(st.LastRefusal, st.Open, st.Limit), Pinned: pinned[name]})
 	}
 	slices.SortFunc(list, func(a, b PoolStats) int {
 		return cmp.Or(cmp.Compare(a.HostGroup, b.HostGroup), cmp.Compare(a.Address, b.Address))

@@ -59,6 +59,7 @@ type Stats struct {
 	Limit, Open, Idle, Waiting int
 
 	Opened, Reused, Refused uint64
+	LastRefusal             time.Time
 }
 
 // New returns an empty pool of at most limit connections.
@@ -98,7 +99,7 @@ func (p *Pool[C]) Get(ctx context.Context, key any, timeout time.Duration) (*Slo
 	w := &waiter[C]{key: key, granted: make(chan *Slot[C], 1)}
 	p.mu.Lock()
 	if p.queue.Len() >= MaxWaiting {
-		p.stats.Refused++
+		p.refused()
 		p.unlock()
 		return nil, ErrQueueFull
 	}
@@ -125,9 +126,15 @@ func (p *Pool[C]) Get(ctx context.Context, key any, timeout time.Duration) (*Slo
 	}
 	p.queue.Remove(w.at)
 	if err == ErrTimeout || errors.Is(err, context.DeadlineExceeded) {
-		p.stats.Refused++
+		p.refused()
 	}
 	return nil, err
+}
+
+// refused counts a caller that gets no slot. The caller holds mu.
+func (p *Pool[C]) refused() {
+	p.stats.Refused++
+	p.stats.LastRefusal = p.now()
 }
 
 // TryGet returns a slot without waiting, or nil if most slots are in use or resting already.
