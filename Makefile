@@ -183,7 +183,7 @@ backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
 zabbix: build zabbix-programs ## the monitoring exchange against real Zabbix programs; LONG=1 adds random faults and floods, ONLY picks
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 16 -timeout 30m -run '$(ONLY)' ./jepsen/zabbix $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
-zabbix-programs: ## bin/zabbix: Debian's Zabbix proxy, agents, server and frontend, unpacked
+zabbix-programs: ## bin/zabbix and bin/zabbix7: Debian's Zabbix proxy, agents, server and frontend, unpacked
 	.ci/zabbix.sh
 
 mirror: build clients suites-build ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are

@@ -11,20 +11,10 @@ readonly TO=$PWD/bin/mediawiki
 .ci/deps.sh "${INSTALLED[@]/%/:dpkg}"
 
 [ "$(cat "$TO/unpacked" 2>/dev/null)" != "${PACKAGES[*]}" ] || exit 0
-rm -rf "$TO"
-mkdir -p "$TO/download/lists/partial"
-cd "$TO/download"
-apt=(apt-get --quiet -o APT::Sandbox::User=root)
-if ! "${apt[@]}" download "${PACKAGES[@]}"; then
-	# The machine's package lists are missing or old. Private lists need no root.
-	apt+=(-o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD")
-	"${apt[@]}" update
-	"${apt[@]}" download "${PACKAGES[@]}"
-fi
-for deb in *.deb; do dpkg -x "$deb" "$TO"; done
+.ci/debian-extract.sh "$TO" "${PACKAGES[@]}"
 cd "$TO"
 # The package links to the machine's own wiki, and names its cache and its logs. A test must touch none of them.
-rm -rf download etc var
+rm -rf etc var
 find . -type l -lname '/*' -delete
 echo '<?php' >usr/share/mediawiki/includes/PlatformSettings.php
 echo "${PACKAGES[*]}" >unpacked

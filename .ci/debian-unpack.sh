@@ -3,6 +3,8 @@
 # without a network, when they are there.
 #
 #	.ci/debian-unpack.sh DIRECTORY SUITE PACKAGE …
+#
+# PACKAGE:alone comes without its dependencies, and may conflict with the other packages.
 set -euo pipefail
 
 readonly to=$1 suite=$2 wanted=${*:3} apt=$1.apt
@@ -23,11 +25,18 @@ cat >"$apt/apt.conf" <<-END
 	Dir::Etc::SourceList "$apt/sources.list";
 	Dir::Etc::SourceParts "-";
 	Acquire::Languages "none";
-	APT::Sandbox::User "root";
 END
 export APT_CONFIG=$apt/apt.conf
-apt-get --quiet update
-apt-get --quiet --yes --no-install-recommends --download-only install "${@:3}"
+fetch=$(realpath "$(dirname "$0")/debian-fetch.sh")
+whole=() alone=()
+for package in "${@:3}"; do
+	case $package in
+	*:alone) alone+=("${package%:alone}") ;;
+	*) whole+=("$package") ;;
+	esac
+done
+"$fetch" --yes --no-install-recommends --download-only install "${whole[@]}"
+[ ${#alone[@]} -eq 0 ] || (cd "$apt/cache/archives" && "$fetch" download "${alone[@]}")
 for deb in "$apt"/cache/archives/*.deb; do dpkg -x "$deb" "$to"; done
 rm -rf "$apt"
 echo "$wanted" >"$to/unpacked"
