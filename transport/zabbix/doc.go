@@ -1,5 +1,5 @@
 // Package zabbix encodes the frames and messages that Zabbix servers, proxies, agents and senders exchange.
-// It writes the forms of Zabbix 6.0, and also reads the forms that the manual of 5.4 shows. It opens no connection.
+// It writes the forms of Zabbix 6.0 and 7.0, and also reads the forms that the manual of 5.4 shows. It opens no connection.
 //
 // The numbers of a frame are little-endian:
 //

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // The values of Message.Request.
@@ -13,6 +14,7 @@ const (
 	ProxyData      = "proxy data"
 	ProxyTasks     = "proxy tasks"
 	ActiveChecks   = "active checks"
+	AgentHeartbeat = "active check heartbeat" // gets no answer
 	AgentData      = "agent data"
 	SenderData     = "sender data"
 )
@@ -32,7 +34,7 @@ const MaxRecords = 100_000
 // ErrMessage means that a frame's body is not a message. A real server then closes the connection without an answer.
 var ErrMessage = errors.New("zabbix: bad message")
 
-// Message is any request or answer, except the answer to an active proxy's ProxyConfig, which is a Config.
+// Message is any request or answer, except the answer to an active 6.0 proxy's ProxyConfig, which is a Config.
 // The fields are in the order in which Zabbix 6.0 writes them.
 type Message struct {
 	Request  string `json:"request,omitempty"`
@@ -52,6 +54,11 @@ type Message struct {
 	// After Parse, Data is a part of the body.
 	Data json.RawMessage `json:"data,omitempty"`
 
+	// From 7.0 on, a proxy names the revision of its configuration. The server's answer is empty if that revision is current.
+	// Otherwise it has the new revision, and a Config in Data.
+	FullSync       int     `json:"full_sync,omitempty"` // 1 if Data is the whole configuration
+	ConfigRevision *uint64 `json:"config_revision,omitempty"`
+
 	Availability  []Availability `json:"interface availability,omitempty"`
 	History       []Value        `json:"history data,omitempty"`
 	Discovery     []Discovery    `json:"discovery data,omitempty"`
@@ -66,6 +73,19 @@ type Message struct {
 
 	Values []Value `json:"-"` // Parse decodes them from the Data of AgentData and SenderData
 	Bad    Bad     `json:"-"`
+
+	BareTables bool `json:"-"` // the body is a Config, as a 6.0 server sends it
+	removes    bool // the body lists removed hosts or macros
+}
+
+// Changes reports whether a 7.0 server's answer to ProxyConfig changes any table.
+func (m *Message) Changes() bool {
+	if m.Data != nil {
+		for range node(m.Data).members {
+			return true
+		}
+	}
+	return m.removes
 }
 
 // Bad counts the records that Parse skipped because they were unreadable or incomplete.
@@ -87,7 +107,7 @@ func Parse(body []byte) (*Message, error) {
 	scalars := fields{
 		"request": &m.Request, "upload": &m.Upload, "response": &m.Response, "info": &m.Info, "host": &m.Host, "session": &m.Session,
 		"host_metadata": &m.HostMetadata, "interface": &m.Interface, "ip": &m.IP, "port": &m.Port,
-		"more": &m.More, "version": &m.Version, "clock": &m.Clock, "ns": &m.NS, "proxy_delay": &m.ProxyDelay,
+		"more": &m.More, "version": &m.Version, "clock": &m.Clock, "ns": &m.NS, "proxy_delay": &m.ProxyDelay, "full_sync": &m.FullSync,
 	}
 	for name, v := range root.members {
 		switch string(name) {
@@ -97,12 +117,23 @@ func Parse(body []byte) (*Message, error) {
 			m.Bad.History += records(v, &m.History, &room, (*Value).decodeByID)
 		case "discovery data":
 			m.Bad.Discovery += records(v, &m.Discovery, &room, (*Discovery).decode)
+			m.Discovery = slices.DeleteFunc(m.Discovery, func(d Discovery) bool { return d.Status == scanEnded })
 		case "auto registration":
 			m.Bad.Registrations += records(v, &m.Registrations, &room, (*Registration).decode)
 		case "tasks":
 			m.Bad.Tasks += records(v, &m.Tasks, &room, (*Task).decode)
 		case "data":
 			m.Data = json.RawMessage(v)
+		case "config_revision":
+			if revision := new(uint64); v.store(revision) {
+				m.ConfigRevision = revision
+			}
+		case "del_hostids", "del_macro_hostids":
+			for range v.elements {
+				m.removes = true
+			}
+		case "hosts":
+			m.BareTables = true
 		default:
 			v.store(scalars[string(name)]) // an unreadable member counts as absent
 		}

@@ -32,11 +32,14 @@ type Discovery struct {
 	Status int    `json:"status,omitempty"` // 0 is up, and 1 is down
 }
 
+// scanEnded is the status of the record with which a 7.0 proxy ends each scan. Parse drops that record.
+const scanEnded = 4
+
 func (d *Discovery) decode(n node) bool {
 	return n.storeAll(fields{
 		"clock": &d.Clock, "drule": &d.Rule, "dcheck": &d.Check, "ip": &d.IP, "dns": &d.DNS,
 		"port": &d.Port, "value": &d.Value, "status": &d.Status,
-	}) && d.Rule != 0 && d.IP != "" && validPort(d.Port)
+	}) && d.Rule != 0 && (d.IP != "" || d.Status == scanEnded) && validPort(d.Port)
 }
 
 // Registration announces an active agent that asked a proxy for checks.
@@ -68,4 +71,5 @@ type Check struct {
 	Delay       any    `json:"delay"` // seconds as a number; agent 2 needs a string
 	LastLogSize uint64 `json:"lastlogsize"`
 	MTime       int64  `json:"mtime"`
+	Timeout     string `json:"timeout,omitempty"` // for an agent from 7.0 on; empty leaves its own
 }

@@ -15,6 +15,9 @@ const (
 	TaskDataResult = 8
 )
 
+// ReloadConfig is the DataType by which a 7.0 server tells an active proxy to ask for its configuration. The task has no result.
+const ReloadConfig = 4
+
 // The values of Task.ExecuteOn.
 const (
 	OnAgent = 0
@@ -39,6 +42,9 @@ type Task struct {
 
 	// TaskCheckNow
 	ItemID uint64
+
+	// TaskData
+	DataType int
 }
 
 // Format prints only the type and the id with any verb, because a task may hold secrets.
@@ -72,6 +78,7 @@ func (t *Task) decode(n node) bool {
 		"commandtype": &t.CommandType, "command": &t.Command, "execute_on": &t.ExecuteOn, "port": &t.Port, "authtype": &t.AuthType,
 		"username": &t.Username, "password": &t.Password, "publickey": &t.PublicKey, "privatekey": &t.PrivateKey,
 		"alertid": &t.AlertID, "hostid": &t.HostID, "status": &t.Status, "info": &t.Info, "error": &failure, "itemid": &t.ItemID,
+		"datatype": &t.DataType,
 	}) {
 		return false
 	}
