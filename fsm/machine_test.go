@@ -95,6 +95,7 @@ var chapters = []struct {
 	{"testdata/level13-routing.golden", routingKeys},
 	{"testdata/level14-users.golden", users},
 	{"testdata/level14-visitors.golden", visitorRules},
+	{"testdata/level14-timeouts.golden", itemTimeouts},
 }
 
 // story is a run through every command.

@@ -52,6 +52,7 @@ type MonitorItem struct {
 	Disabled  bool
 	Steps     []MonitorStep // at most 16
 	By        string        // who set an item that runs a command
+	TimeoutS  int           `level:"14"` // of one check; 0: the default of the program that checks
 }
 
 // Types of items, as Zabbix numbers them.

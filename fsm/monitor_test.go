@@ -72,6 +72,19 @@ func monitoring(r *rig) {
 	r.do(0, &ExpireMonitor{})
 }
 
+// itemTimeouts is a chapter of level 14.
+func itemTimeouts(r *rig) {
+	r.do(0, &PutMonitor{Items: []MonitorItem{{Host: "db", Key: "slow", DelayS: 600, TimeoutS: 30}}})
+}
+
+func TestAnItemsTimeoutNeedsLevel14(t *testing.T) {
+	for timeout, want := range map[int]uint32{0: 7, 30: 14} {
+		if level, _ := Needs(Header{}, &PutMonitor{Items: []MonitorItem{{TimeoutS: timeout}}}); level != want {
+			t.Errorf("a timeout of %d s needs level %d, want %d", timeout, level, want)
+		}
+	}
+}
+
 func TestMonitorPutIsRepeatable(t *testing.T) {
 	r := monitored(t)
 	r.do(0, &RecordMonitorReport{findings()})

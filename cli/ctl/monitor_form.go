@@ -72,6 +72,7 @@ var itemForm = &monitorForm{
 		f.StringVar(&i.Type, "type", "agent", "one of "+api.MonitorItemTypes.String())
 		f.StringVar(&i.ValueType, "value-type", "float", "one of "+api.MonitorValueTypes.String())
 		secondsFlag(f, &i.DelayS, "every", "`interval` between checks; default: 1m")
+		secondsFlag(f, &i.TimeoutS, "check-timeout", "`duration` that one check of Zabbix 7.0 may take, up to 10m; default: 3s at a proxy, and otherwise the agent's Timeout")
 		steps := f.StringArray("step", nil, "preprocessing step as a CSV `record` of type and parameters, such as multiplier,8; repeatable; types: "+api.MonitorStepTypes.String())
 		f.BoolVar(&i.Disabled, "disabled", false, "collect no values")
 		f.Uint64Var(&i.ID, "id", 0, "itemid to keep from another Zabbix server")

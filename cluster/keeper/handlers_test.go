@@ -139,6 +139,7 @@ var doors = map[string]door{
 	api.MonitorRemove:   {roles: operator, body: `{"kind":"host","name":"x"}`},
 	api.MonitorList:     {roles: operator, body: `{"kind":"host"}`},
 	api.MonitorTaskRun:  {roles: operator, body: `{"host":"x","key":"x"}`},
+	api.MonitorUpstream: {roles: operator, body: `{"speaks":"7.0","server":"7.4"}`, optional: []string{"server"}},
 	api.MonitorIndex:    {roles: keepers, body: `{}`},
 	api.MonitorReport:   {roles: keepers, body: `{"Proxy":"x"}`},
 	api.MonitorClaim:    {roles: keepers, body: `{"Proxy":"x"}`},

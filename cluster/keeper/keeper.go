@@ -88,6 +88,7 @@ func New(cfg Config) (*Keeper, error) {
 	if k.monitor, err = monitor.New(k.env, cfg.Monitor); err != nil {
 		return nil, err
 	}
+	k.health.Zabbix = k.monitor.Findings
 	for _, f := range slices.Concat(k.rooms.list(), features(k.env), []feature.Feature{k.monitor, k.events}) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()

@@ -55,6 +55,7 @@ var requests = []row{
 
 	{topic: "Monitoring", roles: readers, reads: names{api.MonitorList, api.HistoryRead, api.HistoryStatus}},
 	{topic: "Monitoring", roles: operator, changes: names{api.MonitorPut, api.MonitorRemove, api.MonitorTaskRun}},
+	{topic: "Monitoring", roles: operator | reporter, reports: names{api.MonitorUpstream}},
 
 	{topic: "Events", roles: readers, reads: names{api.EventList}},
 	{topic: "Events", roles: operator, changes: names{api.EventStart}},

@@ -149,7 +149,7 @@ func TestPromises(t *testing.T) {
 			"a node touches no host group":    may(api.RoleNode) && r.topic != "Services and tunnels" && r.topic != "Trust",
 			"an agent orders nothing":         may(api.RoleAgent) && Changes(request) && r.topic != "Trust" && request != api.AdoptGTIDs, // which changes no data
 			"no daemon of MySQL has sections": (may(api.RoleAgent) || may(api.RoleProxy)) && r.topic == "Sections",
-			"a reporter reads only the view":  Judge(reporting, request) == nil && request != api.ClusterView,
+			"a reporter reads only the view":  Judge(reporting, request) == nil && request != api.ClusterView && request != api.MonitorUpstream,
 			"an unknown role sends nothing":   Judge(wire.Principal{Role: "king"}, request) == nil,
 			"trust changes need an identity":  r.topic == "Trust" && Changes(request) && r.needs != certificate,
 		} {

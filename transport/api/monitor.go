@@ -67,6 +67,7 @@ type MonitorItem struct {
 	Type      string        `json:"type,omitempty"`      // see MonitorItemTypes; default agent
 	ValueType string        `json:"valueType,omitempty"` // see MonitorValueTypes; default float
 	DelayS    int           `json:"delayS,omitempty"`    // default 60; none for a trapper
+	TimeoutS  int           `json:"timeoutS,omitempty"`  // of one check, from 1 to 600; only Zabbix 7.0 applies it
 	Disabled  bool          `json:"disabled,omitempty"`
 	Steps     []MonitorStep `json:"steps,omitempty"`
 	By        string        `json:"by,omitempty"` // in a list: who set an item that runs a command

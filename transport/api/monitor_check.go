@@ -67,6 +67,8 @@ func (i *MonitorItem) Normalize() error {
 	problems := []error{
 		checkName("host", i.Host), checkItemKey(i.Key), MonitorItemTypes.check("type", i.Type), MonitorValueTypes.check("value type", i.ValueType),
 		delay, require(len(i.Steps) <= 16, "an item has at most 16 steps"),
+		require(i.TimeoutS >= 0 && i.TimeoutS <= 600, "the timeout is %d s: want 1 to 600 s", i.TimeoutS),
+		require(i.TimeoutS == 0 || i.Type != "trapper" && i.Type != "internal", "an item of the type %s has no timeout", i.Type),
 	}
 	for _, s := range i.Steps {
 		problems = append(problems, MonitorStepTypes.check("step", s.Type), checkLine("text of a step", strings.Join(s.Params, " "), 1024),

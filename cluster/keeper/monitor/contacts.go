@@ -39,11 +39,12 @@ func askKeepers[A any](ctx context.Context, env *feature.Env, name string) (answ
 type contacts struct {
 	Keeper         string
 	Known, Unknown []api.MonitorContact
+	Unserved       map[string]string // the versions of proxies, by name
 }
 
 func (f *Feature) ownContacts(context.Context, *rpc.Request[struct{}]) (contacts, error) {
 	known, unknown := f.exchange.Contacts()
-	return contacts{f.env.Name(), known, unknown}, nil
+	return contacts{f.env.Name(), known, unknown, f.exchange.Unserved()}, nil
 }
 
 // allContacts merges the contacts of all keepers. known is keyed by name, and unknown by kind and name.

@@ -130,7 +130,7 @@ func (l *listing) items() {
 			if l.takes(h.Proxy, h.Name, i.Key, h.Name, i.Key) {
 				l.answer.Items = append(l.answer.Items, api.MonitorItem{
 					ID: i.ID, Host: i.Host, Key: i.Key, Type: api.MonitorItemTypes.Name(i.Type), ValueType: api.MonitorValueTypes.Name(i.ValueType),
-					DelayS: i.DelayS, Disabled: i.Disabled, Steps: convert(i.Steps, viewStep), By: i.By,
+					DelayS: i.DelayS, TimeoutS: i.TimeoutS, Disabled: i.Disabled, Steps: convert(i.Steps, viewStep), By: i.By,
 				})
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/remotewrite"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -35,6 +36,7 @@ type Feature struct {
 	history  *history.Store
 	exchange *exchange.Server
 	sender   *remotewrite.Sender // nil without remote write
+	versions versions
 }
 
 // New returns the feature, and binds the Zabbix port if one is configured. Call Serve or Close afterwards.
@@ -64,6 +66,8 @@ func (f *Feature) Handlers() wire.Handlers {
 		api.MonitorList:    rpc.Handle(f.list, []string{"kind"}),
 		api.MonitorTaskRun: rpc.Handle(f.runTask, []string{"host"}),
 
+		api.MonitorUpstream: rpc.Handle(f.noteUpstream, []string{"speaks"}),
+
 		api.MonitorIndex:    rpc.Handle(f.link.index, nil),
 		api.MonitorReport:   rpc.Handle(f.link.record, []string{"Proxy"}),
 		api.MonitorClaim:    rpc.Handle(f.link.claim, []string{"Proxy"}),
@@ -90,6 +94,12 @@ func (f *Feature) Lead(ctx context.Context, term uint64) {
 	var duties sync.WaitGroup
 	duties.Go(func() { f.exchange.Poll(ctx) })
 	duties.Go(func() { f.expire(ctx, term) })
+	duties.Go(func() {
+		defer f.versions.setProxies(nil)
+		for wait.Sleep(ctx, versionsInterval) {
+			f.collectVersions(ctx)
+		}
+	})
 	if f.sender != nil {
 		duties.Go(func() { f.sender.Run(ctx) })
 	}

@@ -29,7 +29,7 @@ func site() api.MonitorPutRequest {
 		Hosts:   []api.MonitorHost{{ID: 1, InterfaceID: 1, Name: "db", Proxy: "dc1", Address: "127.0.0.1"}, {ID: 2, InterfaceID: 2, Name: "db 2"}},
 		Items: []api.MonitorItem{
 			{ID: 1, Host: "db", Key: "a", Steps: []api.MonitorStep{{Type: "regex", Params: []string{"a", "b"}}, {Type: "rate"}}},
-			{ID: 2, Host: "db", Key: "b", Disabled: true}, {ID: 3, Host: "db 2", Key: "a", Type: "trapper", ValueType: "text"},
+			{ID: 2, Host: "db", Key: "b", TimeoutS: 30, Disabled: true}, {ID: 3, Host: "db 2", Key: "a", Type: "trapper", ValueType: "text"},
 		},
 		Macros: []api.MonitorMacro{{ID: 1, Name: "{$A}", Value: "a"}, {ID: 2, Host: "db", Name: "{$A}"}},
 		Rules:  []api.MonitorRule{{ID: 1, Name: "lan", Proxy: "dc1", Range: "127.0.0.1", Checks: []api.MonitorCheck{{ID: 1, Type: "tcp", Ports: "22"}}}},

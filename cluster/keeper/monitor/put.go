@@ -119,6 +119,7 @@ func hostRow(h api.MonitorHost) fsm.MonitorHost {
 
 func itemRow(i api.MonitorItem, caller wire.Principal) fsm.MonitorItem {
 	row := fsm.MonitorItem{ID: i.ID, Host: i.Host, Key: i.Key, Type: api.MonitorItemTypes[i.Type], ValueType: api.MonitorValueTypes[i.ValueType], DelayS: i.DelayS, Disabled: i.Disabled}
+	row.TimeoutS = i.TimeoutS
 	for _, s := range i.Steps {
 		row.Steps = append(row.Steps, fsm.MonitorStep{Type: api.MonitorStepTypes[s.Type], Params: strings.Join(s.Params, "\n")})
 	}

@@ -63,6 +63,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out.add(r.Listeners(state)...)
 	out.add(tasks.Findings(r.Env, state)...)
 	out.add(r.Trust.Findings(state)...)
+	out.add(r.Zabbix()...)
 	for i, f := range out.list {
 		if g := state.Group(f.Group); g != nil && g.Flavor == api.FlavorMySQL {
 			out.list[i] = forMySQL(f)

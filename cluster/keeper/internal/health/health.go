@@ -35,6 +35,7 @@ type Needs struct {
 	Rewinds     Rewinds
 	Trust       Trust
 	Rotations   func(*fsm.State) []api.Finding // about keys and CAs
+	Zabbix      func() []api.Finding           // about Zabbix proxies and servers
 	Listeners   func(*fsm.State) []api.Finding // about the ports of transfers
 }
 

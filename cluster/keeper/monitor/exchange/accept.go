@@ -124,6 +124,7 @@ func (s *Server) converse(ctx context.Context, l *link, v *visit) error {
 		answer, err = s.serveProxy(ctx, v.caller, m)
 	case zabbix.ActiveChecks:
 		answer, err = s.serveChecks(ctx, v.caller, m)
+	case zabbix.AgentHeartbeat: // the agent's request for its checks shows whether its host is known
 	case zabbix.AgentData, zabbix.SenderData:
 		answer, err = s.serveValues(ctx, v.caller, m)
 	default:

@@ -3,7 +3,6 @@ package exchange
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"github.com/zerokeeper/zero/fsm"
@@ -66,7 +65,7 @@ func (s *Server) identify(ctx context.Context, from caller, name string) (*fsm.M
 }
 
 // answerConfig waits for an election to end, because a proxy's next request may be an hour away.
-func (s *Server) answerConfig(ctx context.Context, from caller, m *zabbix.Message) (json.RawMessage, error) {
+func (s *Server) answerConfig(ctx context.Context, from caller, m *zabbix.Message) (any, error) {
 	state, err := s.fresh.await(ctx, electionTicks*s.tick)
 	if err != nil {
 		return nil, err
@@ -75,7 +74,11 @@ func (s *Server) answerConfig(ctx context.Context, from caller, m *zabbix.Messag
 	if err != nil {
 		return nil, err
 	}
-	return s.configuration(ctx, state, p, cmp.Or(parseVersion(m.Version), version60))
+	v := cmp.Or(parseVersion(m.Version), version60)
+	if s.unserved.note(p.Name, v); v == version70 {
+		return s.update(ctx, state, p, m.ConfigRevision)
+	}
+	return s.configuration(ctx, state, p, v)
 }
 
 // paused reports whether a proxy must hold back its values, and tells the operator why.

@@ -55,6 +55,9 @@ func (s *Server) answerChecks(ctx context.Context, from caller, m *zabbix.Messag
 		if parseVersion(m.Version) >= version44 {
 			checks[i].ItemID, checks[i].Delay = item.ID, seconds(item.DelayS)
 		}
+		if parseVersion(m.Version) >= version70 {
+			checks[i].Timeout = timeoutOf(item)
+		}
 		if key != item.Key {
 			checks[i].KeyOrig = item.Key
 		}

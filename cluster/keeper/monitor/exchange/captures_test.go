@@ -72,7 +72,12 @@ func TestCapturedRefusals(t *testing.T) {
 	r.put(fsm.PutMonitor{Proxies: []fsm.MonitorProxy{{Name: "zero-passive", Address: r.address}}})
 	for _, name := range named(t, "refusal-*", "accepted-*") {
 		c := load(t, name)
-		matches(t, r.send(zabbix.Encode(c.RequestFlags, c.Request)), name)
+		answer := r.send(zabbix.Encode(c.RequestFlags, c.Request))
+		if strings.HasPrefix(name, "refusal-data-") && strings.Contains(name, "version") { // the real server gives no reason
+			contains(t, string(answer.Body), `{"response":"failed","info":"protocol version `)
+			continue
+		}
+		matches(t, answer, name)
 	}
 	equal(t, r.values(990001)+r.values(990003), "")
 	equal(t, r.metric("requests_total", "refused", "proxy data"), 4)

@@ -31,8 +31,8 @@ const (
 
 // configuration returns a proxy's tables. The state must be fresh, because the proxy deletes every row that is missing.
 func (s *Server) configuration(ctx context.Context, state *fsm.State, p *fsm.MonitorProxy, v version) (json.RawMessage, error) {
-	if v < version54 || v > version60 {
-		return nil, &refusal{info: fmt.Sprintf("protocol version %v is not supported", v)}
+	if !v.configurable() {
+		return nil, v.refusal()
 	}
 	if err := s.building.acquire(ctx); err != nil {
 		return nil, fmt.Errorf("wait for other proxies' configurations: %w", err)
@@ -50,8 +50,12 @@ func (s *Server) configuration(ctx context.Context, state *fsm.State, p *fsm.Mon
 	}
 
 	t := newTables(v)
-	t["hstgrp"].add(discoveredHosts)
-	t["config"].add(1, discoveredHosts)
+	if v == version70 {
+		t["config"].add(1)
+	} else {
+		t["hstgrp"].add(discoveredHosts)
+		t["config"].add(1, discoveredHosts)
+	}
 	t["config_autoreg_tls"].add(1, "", "")
 	macros := state.MonitorMacros("")
 	for _, h := range hosts {
@@ -73,7 +77,7 @@ func (s *Server) configuration(ctx context.Context, state *fsm.State, p *fsm.Mon
 			t.addRule(r, commands)
 		}
 	}
-	return t.encode(), nil
+	return t.encode(v), nil
 }
 
 func enabledItems(state *fsm.State, h *fsm.MonitorHost, commands bool) []*fsm.MonitorItem {
@@ -137,8 +141,8 @@ func (all tables) addItem(h *fsm.MonitorHost, item *fsm.MonitorItem, position ap
 	if item.Type == fsm.ItemTrapper {
 		delay, senders = "0", strings.Join(h.Allow, ",")
 	}
-	all["items"].add(item.ID, item.Type, h.ID, item.Key, delay, item.ValueType, senders, interfaceID)
-	all["item_rtdata"].add(item.ID, max(0, position.LastLogSize), int32(position.MTime)) // a proxy ignores an item without this row
+	all["items"].add(item.ID, item.Type, h.ID, item.Key, delay, item.ValueType, senders, interfaceID, timeoutOf(item)) // only 7.0 takes the timeout
+	all["item_rtdata"].add(item.ID, max(0, position.LastLogSize), int32(position.MTime))                               // a proxy ignores an item without this row
 	for i, step := range item.Steps {
 		all["item_preproc"].add(item.ID*stepsPerItem+uint64(i), item.ID, i+1, step.Type, step.Params)
 	}
@@ -151,6 +155,14 @@ func (all tables) addRule(r *fsm.MonitorRule, commands bool) {
 			all["dchecks"].add(c.ID, r.ID, c.Type, c.Key, cmp.Or(c.Ports, "0"))
 		}
 	}
+}
+
+// timeoutOf is empty for an item without its own timeout.
+func timeoutOf(item *fsm.MonitorItem) string {
+	if item.TimeoutS == 0 {
+		return ""
+	}
+	return seconds(item.TimeoutS)
 }
 
 func seconds(n int) string { return strconv.Itoa(n) + "s" }

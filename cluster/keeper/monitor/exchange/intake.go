@@ -12,8 +12,9 @@ import (
 
 // take stores the data of an active or a passive proxy. The caller acknowledges the data only after nil.
 func (s *Server) take(ctx context.Context, proxy string, m *zabbix.Message) error {
-	if v := parseVersion(m.Version); v < version42 || v > version60 {
-		return &refusal{cause: fmt.Sprintf("the proxy has version %.32q; the keepers serve 5.4 and 6.0", m.Version)}
+	v := parseVersion(m.Version)
+	if s.unserved.note(proxy, v); !v.readable() {
+		return v.refusal()
 	}
 	if err := checkSession(m.Session); err != nil {
 		return err

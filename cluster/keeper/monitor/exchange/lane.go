@@ -67,7 +67,7 @@ func (c *meteredConn) yield() {
 	}
 }
 
-// link is a connection in a lane. It receives one message.
+// link is a connection in a lane. It holds one message at a time.
 type link struct {
 	conn    net.Conn // metered, or a layer above it
 	metered *meteredConn
@@ -83,7 +83,7 @@ func (l *lane) open(ctx context.Context, conn net.Conn) *link {
 	return &link{conn: metered, metered: metered, lane: l, stop: context.AfterFunc(ctx, func() { conn.Close() })}
 }
 
-// receive reads the peer's message, whose memory stays reserved until close.
+// receive reads the peer's message, whose memory stays reserved until release or close.
 func (l *link) receive() (*zabbix.Message, error) {
 	defer l.metered.yield()
 	var err error
@@ -121,12 +121,18 @@ func (l *link) send(flags zabbix.Flags, message any) error {
 	return err
 }
 
-func (l *link) close() {
-	l.metered.yield()
+// release frees the received message.
+func (l *link) release() {
 	l.lane.records.give(l.records)
 	if l.frame != nil {
 		l.frame.Release()
 	}
+	l.frame, l.records = nil, 0
+}
+
+func (l *link) close() {
+	l.metered.yield()
+	l.release()
 	l.conn.Close()
 	l.stop()
 }

@@ -3,6 +3,7 @@ package exchange
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -150,16 +151,23 @@ func (p *poller) configure(ctx context.Context, name string) (*zabbix.Message, e
 	if proxy == nil || proxy.Address == "" {
 		return nil, errors.New("the proxy was removed or made active")
 	}
-	tables, err := s.configuration(work, state, proxy, p.version)
-	if err != nil {
-		return nil, err
+	var tables json.RawMessage
+	if p.version != version70 { // a 7.0 proxy first says whether it needs any
+		if tables, err = s.configuration(work, state, proxy, p.version); err != nil {
+			return nil, err
+		}
 	}
 	l, err := s.dial(ctx, proxy)
 	if err != nil {
 		return nil, err
 	}
 	defer l.close()
-	m, err := ask(l, &zabbix.Message{Request: zabbix.ProxyConfig, Data: tables})
+	var m *zabbix.Message
+	if tables == nil {
+		m, err = s.offerUpdate(work, l, state, proxy)
+	} else {
+		m, err = ask(l, &zabbix.Message{Request: zabbix.ProxyConfig, Data: tables})
+	}
 	if err != nil {
 		return nil, err
 	}

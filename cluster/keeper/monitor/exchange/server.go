@@ -79,6 +79,7 @@ type Server struct {
 	building        semaphore // of configurations
 
 	sessions sessions
+	unserved unserved
 	switches switchYield
 	arrivals uniqueClock
 }

@@ -6,9 +6,11 @@ import (
 	"strings"
 )
 
+type tableSchema struct{ name, columns string }
+
 // schema lists the tables and columns that a 6.0 server sends, in its order. A column with "=" has that JSON value in every row.
 // Unused tables are sent empty, so that a proxy deletes the rows of its previous server.
-var schema = []struct{ name, columns string }{
+var schema = []tableSchema{
 	{"globalmacro", `globalmacroid macro value type`},
 	{"hosts", `hostid host status=0 ipmi_authtype=-1 ipmi_privilege=2 ipmi_username="" ipmi_password="" name
 		tls_connect=1 tls_accept=1 tls_issuer="" tls_subject="" tls_psk_identity="" tls_psk=""`},
@@ -56,7 +58,7 @@ type tables map[string]*table
 // newTables returns empty tables. A proxy before 6.0 gets no constant columns, because one unknown column voids an update.
 func newTables(v version) tables {
 	all := make(tables, len(schema))
-	for _, s := range schema {
+	for _, s := range schemaOf(v) {
 		t := new(table)
 		for column := range strings.FieldsSeq(s.columns) {
 			if field, constant, _ := strings.Cut(column, "="); constant == "" || v >= version60 {
@@ -68,7 +70,7 @@ func newTables(v version) tables {
 	return all
 }
 
-// add appends a row. It takes a string, an integer or nil for each column without a constant.
+// add appends a row. It takes a string, an integer or nil for each column without a constant, and ignores further values.
 func (t *table) add(values ...any) {
 	if len(t.rows) > 0 {
 		t.rows = append(t.rows, ',')
@@ -84,12 +86,15 @@ func (t *table) add(values ...any) {
 	t.rows = append(t.rows, ']')
 }
 
-func (all tables) encode() json.RawMessage {
+func (all tables) encode(v version) json.RawMessage {
 	out := []byte{'{'}
-	for _, s := range schema {
+	for _, s := range schemaOf(v) {
 		t := all[s.name]
 		out = fmt.Appendf(out, `"%s":{"fields":["%s"],"data":[`, s.name, strings.Join(t.fields, `","`))
 		out = append(append(out, t.rows...), "]},"...)
+	}
+	if v == version70 { // takes only tables here
+		return append(out[:len(out)-1], '}')
 	}
 	return append(out, `"macro.secrets":{}}`...)
 }
