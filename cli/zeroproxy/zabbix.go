@@ -34,6 +34,7 @@ var (
 type zabbixOptions struct {
 	servers, from          []string
 	listen, name, prefix   string
+	version                string
 	interval               time.Duration
 	bufferMiB              int64
 	ca, cert, key, subject string
@@ -42,12 +43,13 @@ type zabbixOptions struct {
 }
 
 func (o *zabbixOptions) flags() []settings.Flag {
-	o.prefix, o.interval, o.bufferMiB = "zero", time.Minute, 256
+	o.prefix, o.version, o.interval, o.bufferMiB = "zero", "6.0", time.Minute, 256
 	return []settings.Flag{
 		{Name: "zabbix-server", Value: &o.servers, Arg: "host:port,…", Usage: "report the fleet as an active Zabbix proxy to this server, or to the nodes of its HA cluster (default: off)"},
 		{Name: "zabbix-name", Value: &o.name, Arg: "name", Usage: "name of the active proxy in Zabbix (default: --name)"},
 		{Name: "zabbix-listen", Value: &o.listen, Arg: "host:port", Usage: "report the fleet as a passive Zabbix proxy at this address (default: off)"},
 		{Name: "zabbix-from", Value: &o.from, Arg: "network,…", Usage: "addresses of the Zabbix server; required with --zabbix-listen"},
+		{Name: "zabbix-version", Value: &o.version, Arg: "version", Usage: "version of the Zabbix server, 6.0 or 7.0; an active proxy finds it out"},
 		{Name: "zabbix-prefix", Value: &o.prefix, Arg: "text", Usage: "start of the fleet's host names in Zabbix"},
 		{Name: "zabbix-config-interval", Value: &o.interval, Arg: "duration", Usage: "how often to fetch the items from Zabbix, and to repeat registrations and availability"},
 		{Name: "zabbix-buffer-mib", Value: &o.bufferMiB, Arg: "number", Usage: "disk space in MiB for values that wait for Zabbix; a full buffer drops its oldest values"},
@@ -78,6 +80,8 @@ func (o *zabbixOptions) validate(proxyName string) error {
 		return fmt.Errorf("--zabbix-name: %q: want at most 128 letters, digits, spaces, dots, dashes and underscores", o.name)
 	case !plainName.MatchString(o.prefix) || len(o.prefix) > 32:
 		return fmt.Errorf("--zabbix-prefix: %q: want 1 to 32 letters, digits, dots, dashes and underscores", o.prefix)
+	case o.version != "6.0" && o.version != "7.0":
+		return fmt.Errorf("--zabbix-version: %q: want 6.0 or 7.0", o.version)
 	case o.interval < time.Second:
 		return errors.New("--zabbix-config-interval must be at least 1s")
 	case o.bufferMiB < 1 || o.bufferMiB > 4096:
@@ -116,7 +120,7 @@ func (o *options) startZabbix(ctx context.Context, env *daemon.Env) (stop func()
 	}
 	cfg := monitor.Config{
 		Name: z.name, Servers: z.servers, From: z.sources, Prefix: z.prefix, Endpoints: o.keepers, Refresh: z.interval,
-		Dir: filepath.Join(o.data, "zabbix"), BufferBytes: z.bufferMiB << 20, Logger: log,
+		Dir: filepath.Join(o.data, "zabbix"), BufferBytes: z.bufferMiB << 20, Version: z.version, Logger: log,
 	}
 	if z.cert != "" {
 		if cfg.TLS, err = monitor.LoadTLS(z.ca, z.cert, cmp.Or(z.key, z.cert), z.subject, log); err != nil {

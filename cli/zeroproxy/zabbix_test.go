@@ -20,6 +20,8 @@ func TestZabbixFlags(t *testing.T) {
 		{"--zabbix-server:", func(o *zabbixOptions) { o.servers = []string{"a;b"} }},
 		{"--zabbix-server:", func(o *zabbixOptions) { o.servers = []string{"http://zabbix"} }},
 		{"--zabbix-name:", func(o *zabbixOptions) { o.name = "a/b" }},
+		{"", func(o *zabbixOptions) { o.version = "7.0" }},
+		{"--zabbix-version:", func(o *zabbixOptions) { o.version = "7.4" }},
 		{"--zabbix-prefix:", func(o *zabbixOptions) { o.prefix = "" }},
 		{"--zabbix-config-interval", func(o *zabbixOptions) { o.interval = 0 }},
 		{"--zabbix-buffer-mib", func(o *zabbixOptions) { o.bufferMiB = 0 }},

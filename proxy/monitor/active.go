@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -26,9 +25,9 @@ const (
 func (r *Reporter) runActive(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() { r.repeat(ctx, &r.configuring, min(configRetry, r.cfg.Refresh), r.fetchConfig) })
+	running.Go(func() { r.repeat(ctx, &r.configuring, min(configRetry, r.cfg.Refresh), r.reload, r.fetchConfig) })
 	upload := true
-	r.repeat(ctx, &r.delivering, reportInterval, func(conn net.Conn) (time.Duration, error) {
+	r.repeat(ctx, &r.delivering, reportInterval, nil, func(conn net.Conn) (time.Duration, error) {
 		report := r.outbox.report(time.Now(), upload)
 		report.Request, report.Host = zabbix.ProxyData, r.cfg.Name
 		answer, err := r.exchange(conn, report)
@@ -48,10 +47,10 @@ func (r *Reporter) runActive(ctx context.Context) {
 // request uses one connection, and returns the pause before the next request.
 type request func(net.Conn) (time.Duration, error)
 
-// repeat sends a request again and again. It stays with a server node until that node fails.
-func (r *Reporter) repeat(ctx context.Context, health *condition, retry time.Duration, send request) {
+// repeat sends a request again and again. It stays with a server node until that node fails. wake, if not nil, ends a pause.
+func (r *Reporter) repeat(ctx context.Context, health *condition, retry time.Duration, wake <-chan struct{}, send request) {
 	node := 0
-	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
+	for pause := time.Duration(0); rest(ctx, pause, wake); {
 		var failures error
 		for range r.cfg.Servers {
 			var err error
@@ -66,6 +65,16 @@ func (r *Reporter) repeat(ctx context.Context, health *condition, retry time.Dur
 			health.set(failures)
 		}
 	}
+}
+
+// rest waits for a pause or for wake, and reports whether ctx goes on.
+func rest(ctx context.Context, pause time.Duration, wake <-chan struct{}) bool {
+	select {
+	case <-time.After(pause):
+	case <-wake:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
 }
 
 func (r *Reporter) call(ctx context.Context, server string, send request) (time.Duration, error) {
@@ -85,16 +94,4 @@ func (r *Reporter) call(ctx context.Context, server string, send request) (time.
 		err = fmt.Errorf("closed without an answer (%w): the server is stopping, or its log says why it refuses the proxy %q", err, r.cfg.Name)
 	}
 	return pause, err
-}
-
-func (r *Reporter) fetchConfig(conn net.Conn) (time.Duration, error) {
-	if err := r.limits.Send(conn, zabbix.Compressed, &zabbix.Message{Request: zabbix.ProxyConfig, Host: r.cfg.Name, Version: version}); err != nil {
-		return 0, err
-	}
-	frame, err := r.limits.Receive(conn)
-	if err != nil {
-		return 0, err
-	}
-	defer frame.Release()
-	return r.cfg.Refresh, r.configure(frame.Body)
 }

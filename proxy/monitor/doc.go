@@ -1,6 +1,7 @@
-// Package monitor reports zero's fleet to a Zabbix 6.0 server, in the role of an active or a passive Zabbix proxy.
+// Package monitor reports zero's fleet to a Zabbix 6.0 or 7.0 server, in the role of an active or a passive Zabbix proxy.
 //
 // The server's configuration becomes a plan. The collector surveys the keepers when an item of the plan is due.
+// The dialect knows which version to speak, and notices a server that speaks neither.
 // Values wait in the buffer until the server acknowledges them. The outbox adds availability, registrations and task results.
 //
 // The directory holds these files:

@@ -50,7 +50,7 @@ func (o *outbox) refuse(task zabbix.Task, resultType int, reason string) {
 func (o *outbox) taskReport(now time.Time) *zabbix.Message {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return &zabbix.Message{Tasks: slices.Clone(o.results), Version: version, Clock: now.Unix(), NS: int32(now.Nanosecond())}
+	return &zabbix.Message{Tasks: slices.Clone(o.results), Clock: now.Unix(), NS: int32(now.Nanosecond())}
 }
 
 // report returns the records that wait. It includes values only with upload.

@@ -85,14 +85,10 @@ func (r *Reporter) answer(conn net.Conn) error {
 	}
 	switch asked.Request {
 	case zabbix.ProxyConfig:
-		answer := &zabbix.Message{Response: zabbix.Success, Version: version}
-		if err = r.configure(asked.Data); err != nil {
-			answer.Response, answer.Info = zabbix.Failed, err.Error()
-		}
-		r.configuring.set(err)
-		return r.limits.Send(conn, zabbix.Compressed, answer)
+		return r.takeConfig(conn, asked)
 	case zabbix.ProxyData:
 		r.polled.Store(true)
+		r.dialect.polled(time.Now())
 		r.delivering.set(r.offer(conn, r.outbox.report(time.Now(), true)))
 	case zabbix.ProxyTasks:
 		r.delivering.set(r.offer(conn, r.outbox.taskReport(time.Now())))

@@ -46,7 +46,7 @@ type item struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-// parsePlan reads the configuration tables of Zabbix 6.0.
+// parsePlan reads the configuration tables of Zabbix 6.0 or 7.0.
 func parsePlan(body []byte) (plan, error) {
 	config, err := zabbix.ParseConfig(body)
 	if err != nil {
@@ -54,7 +54,7 @@ func parsePlan(body []byte) (plan, error) {
 	}
 	for _, name := range []string{"hosts", "items"} {
 		if _, ok := config.Table(name); !ok {
-			return nil, fmt.Errorf("the configuration has no table %q: check that the server's version is 6.0", name)
+			return nil, fmt.Errorf("the configuration has no table %q: check that the server's version is 6.0 or 7.0", name)
 		}
 	}
 	interfaces, items, steps := rowsBy(config, "interface", "hostid"), rowsBy(config, "items", "hostid"), rowsBy(config, "item_preproc", "itemid")

@@ -1,8 +1,10 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"net/netip"
 	"path/filepath"
@@ -16,15 +18,13 @@ import (
 )
 
 const (
-	// version selects the protocol. A server refuses data from a proxy of a newer minor version.
-	version = "6.0.0"
 	// maxMessage limits a message from the server, in bytes.
 	maxMessage = 8 << 20
 	// frameTimeout limits the transfer of one frame, including the server's work before an answer.
 	frameTimeout = 30 * time.Second
 )
 
-// Config configures a Reporter. Set either Name and Servers, or Listener and From. Only TLS is optional.
+// Config configures a Reporter. Set either Name and Servers, or Listener and From. Only TLS and Version are optional.
 type Config struct {
 	Name    string   // of the active proxy in Zabbix
 	Servers []string // host:port of each node of one Zabbix server
@@ -32,6 +32,7 @@ type Config struct {
 	Listener net.Listener   // of the passive proxy; Run closes it
 	From     []netip.Prefix // the sources that may use Listener
 
+	Version     string      // of the server: "6.0", which is the default, or "7.0"; an active proxy only begins with it
 	TLS         *tls.Config // from LoadTLS
 	Prefix      string      // of the host names
 	Keepers     Keepers
@@ -50,7 +51,9 @@ type Reporter struct {
 	buffer    *buffer
 	outbox    *outbox
 	collector *collector
-	polled    atomic.Bool // a server has asked the passive proxy for data
+	dialect   dialect
+	reload    chan struct{} // the server wants the active proxy to ask for its configuration
+	polled    atomic.Bool   // a server has asked the passive proxy for data
 
 	delivering, configuring, saving condition
 }
@@ -58,7 +61,8 @@ type Reporter struct {
 // New returns a Reporter. Only Run touches the disk and the network.
 func New(cfg Config) *Reporter {
 	r := &Reporter{
-		cfg: cfg, metrics: newMetrics(),
+		cfg: cfg, metrics: newMetrics(), reload: make(chan struct{}, 1),
+		dialect:     dialect{log: cfg.Logger, speaks: cmp.Or(cfg.Version, version60)},
 		limits:      zabbix.Limits{MaxSize: maxMessage, Budget: zabbix.NewBudget(3 * maxMessage), Timeout: frameTimeout},
 		delivering:  condition{log: cfg.Logger, bad: "cannot report to the Zabbix server; values wait in the buffer", good: "the Zabbix server accepts reports again"},
 		configuring: condition{log: cfg.Logger, bad: "cannot take the configuration of the Zabbix server; the last items stay in use", good: "the Zabbix server's configuration arrives again"},
@@ -77,10 +81,14 @@ func (r *Reporter) Run(ctx context.Context) {
 		r.cfg.Logger.Warn("cannot read the saved items; collection starts with the server's next configuration", "error", err)
 	} else {
 		r.collector.follow(saved)
+		if len(saved) > 0 {
+			r.dialect.configured(0)
+		}
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { r.collector.run(ctx) })
+	running.Go(func() { r.complain(ctx) })
 	if r.cfg.Listener != nil {
 		r.runPassive(ctx)
 	} else {
@@ -88,20 +96,9 @@ func (r *Reporter) Run(ctx context.Context) {
 	}
 }
 
-// configure applies the server's configuration tables.
-func (r *Reporter) configure(body []byte) error {
-	p, err := parsePlan(body)
-	if err != nil {
-		return err
-	}
-	r.saving.set(p.save(r.cfg.Dir))
-	r.collector.follow(p)
-	return nil
-}
-
 // settle handles the server's answer to a report.
 func (r *Reporter) settle(report, answer *zabbix.Message) error {
-	if answer.Response != zabbix.Success {
+	if r.dialect.answered(answer); answer.Response != zabbix.Success {
 		return refusal{answer}
 	}
 	r.outbox.acknowledge(report, time.Now())
@@ -113,6 +110,13 @@ func (r *Reporter) settle(report, answer *zabbix.Message) error {
 		case zabbix.TaskCommand:
 			r.outbox.refuse(task, zabbix.TaskResult, "zeroproxy runs no remote commands.")
 		case zabbix.TaskData:
+			if task.DataType == zabbix.ReloadConfig {
+				select {
+				case r.reload <- struct{}{}:
+				default: // a reload is already due
+				}
+				continue
+			}
 			r.outbox.refuse(task, zabbix.TaskDataResult, `zeroproxy runs no tests and no diagnostics. Use "Execute now".`)
 		}
 	}
@@ -120,16 +124,13 @@ func (r *Reporter) settle(report, answer *zabbix.Message) error {
 }
 
 // exchange sends a report and reads the server's answer.
-func (r *Reporter) exchange(conn net.Conn, report *zabbix.Message) (*zabbix.Message, error) {
-	if err := r.limits.Send(conn, zabbix.Compressed, report); err != nil {
-		return nil, err
-	}
-	frame, err := r.limits.Receive(conn)
-	if err != nil {
-		return nil, err
-	}
-	defer frame.Release()
-	return zabbix.Parse(frame.Body)
+func (r *Reporter) exchange(conn net.Conn, report *zabbix.Message) (answer *zabbix.Message, err error) {
+	report.Version = r.dialect.version()
+	err = r.converse(conn, report, func(m *zabbix.Message) error {
+		answer = m
+		return nil
+	})
+	return answer, err
 }
 
 // refusal is an answer that acknowledges nothing.
@@ -138,9 +139,9 @@ type refusal struct{ answer *zabbix.Message }
 func (r refusal) Error() string {
 	switch {
 	case r.answer.Info != "":
-		return "refused: " + r.answer.Info
+		return fmt.Sprintf("refused: %.200s", r.answer.Info)
 	case r.answer.Upload == zabbix.UploadDisabled:
 		return "refused: the server's history cache is full"
 	}
-	return "refused without a reason: see the server's log, and check that its version is 6.0"
+	return "refused without a reason: see the server's log, and check that its version is 6.0 or 7.0"
 }

@@ -118,7 +118,7 @@ func TestPassiveDelivery(t *testing.T) {
 	same(t, "results after the acknowledgement", len(poll(t, ln, tasks, success).Tasks), 0)
 
 	same(t, "configuration", poll(t, ln, `{"request":"proxy config","data":`+testConfig+`}`, "").Response, zabbix.Success)
-	for _, bad := range []string{``, `,"data":{}`, `,"data":{"full_sync":1,"data":{}}`} {
+	for _, bad := range []string{`,"data":{}`, `,"data":{"full_sync":1,"data":{}}`} {
 		same(t, "configuration "+bad, poll(t, ln, `{"request":"proxy config"`+bad+`}`, "").Response, zabbix.Failed)
 	}
 	same(t, "items", reading(t, r.metrics.items), 9)
