@@ -65,20 +65,17 @@ func (l *lab) checkSenderClocks(keeper string) {
 	l.holds("batch", "event", "a", "b", "repeated", "same second", "same second", "2.0", "0")
 }
 
-func TestActiveAgent(t *testing.T) {
-	l := newLab(t)
-	acceptAgent(l, func(servers string) *fleet.Proc { return l.startAgent("web", servers) })
-}
+func TestActiveAgent(t *testing.T)  { acceptAgent(newLab(t), (*lab).startWebAgent) }
+func TestActiveAgent2(t *testing.T) { acceptAgent(newLab(t), (*lab).startWebAgent2) }
 
-func TestActiveAgent2(t *testing.T) {
-	l := newLab(t)
-	acceptAgent(l, func(servers string) *fleet.Proc {
-		return l.startZabbix("zabbix_agent2", "web", servers, longTimeout, "BufferSend=1", "PluginSocket="+l.path("plugins"), "ControlSocket="+l.path("control"))
-	})
+func (l *lab) startWebAgent(servers string) *fleet.Proc { return l.startAgent("web", servers) }
+
+func (l *lab) startWebAgent2(servers string) *fleet.Proc {
+	return l.startZabbix("zabbix_agent2", "web", servers, longTimeout, "BufferSend=1", "PluginSocket="+l.path("plugins"), "ControlSocket="+l.path("control"))
 }
 
 // acceptAgent follows a log file through the loss of the agent's keeper and a restart of the agent.
-func acceptAgent(l *lab, start func(servers string) *fleet.Proc) {
+func acceptAgent(l *lab, start func(l *lab, servers string) *fleet.Proc) {
 	l.startKeepers()
 	file, err := os.Create(l.path("events"))
 	l.must(err)
@@ -95,7 +92,7 @@ func acceptAgent(l *lab, start func(servers string) *fleet.Proc) {
 		l.holds("web", "log[{$FILE}]", lines...)
 	}
 	leader := l.leader()
-	agent := start("ServerActive=" + l.addresses(leader, fleet.KeeperPort, ";"))
+	agent := start(l, "ServerActive="+l.addresses(leader, fleet.KeeperPort, ";"))
 	l.measures("web", "agent.ping", "1")
 	appendLine("at the start")
 	l.must(l.keepers[leader].Kill())

@@ -1,4 +1,4 @@
-// Package zabbix tests both sides of the monitoring exchange against Debian's Zabbix 6.0 programs.
+// Package zabbix tests both sides of the monitoring exchange against Debian 12's Zabbix 6.0 and Debian 13's Zabbix 7.0.
 //
 // Each test of the keepers as a Zabbix server has a lab of four hosts. Each host is a network namespace without a route out of the lab.
 //

@@ -25,14 +25,15 @@ const zabbixPort = 10051
 type lab struct {
 	*testing.T
 	fleet    *fleet.Fleet
-	programs string // the directory of Zabbix's programs
+	programs release
 	keepers  []*fleet.Keeper
 	trapped  int // values handed to the proxy
 }
 
 // newLab makes the hosts and starts nothing.
-func newLab(t *testing.T) *lab {
-	programs := fleet.NeedZabbix(t)
+func newLab(t *testing.T) *lab { return newLabOf(t, zabbix60(t)) }
+
+func newLabOf(t *testing.T, programs release) *lab {
 	t.Parallel()
 	l := &lab{T: t, fleet: fleet.ForTest(t, fleet.Options{Hosts: branch + 1}), programs: programs}
 	t.Cleanup(l.checkLogs)
@@ -49,6 +50,7 @@ func (l *lab) checkLogs() {
 		l.Error(err)
 	}
 	l.absent("failed to update local proxy configuration", "*.log") // the protocol does not report this to the keepers
+	l.absent("cannot process received configuration", "*.log")
 	if l.Failed() {
 		l.Log(l.run("", "sh", "-c", "tail -n 8 *.log").Stdout)
 	}

@@ -21,7 +21,8 @@ const longTimeout = "Timeout=30"
 func (l *lab) startZabbix(program, name string, settings ...string) *fleet.Proc {
 	settings = append(settings, "Hostname="+name, "LogType=console", "PidFile="+l.path(name+"/pid"))
 	conf := l.write(name+".conf", strings.Join(settings, "\n")+"\n")
-	return l.start(branch, name, filepath.Join(l.programs, "usr/sbin", program), "-f", "-c", conf)
+	program, args := l.programs.command("usr/sbin/"+program, "-f", "-c", conf)
+	return l.start(branch, name, program, args...)
 }
 
 // startProxy runs the proxy dc1. Its file is in memory, because SQLite syncs each statement of the schema.
@@ -30,11 +31,14 @@ func (l *lab) startProxy(settings ...string) *fleet.Proc {
 	l.must(os.Mkdir(dir, 0o700))
 	l.must(unix.Mount("tmpfs", dir, "tmpfs", 0, ""))
 	l.Cleanup(func() { l.must(unix.Unmount(dir, unix.MNT_DETACH)) })
+	settings = append(settings, differs(l.programs,
+		[]string{"ConfigFrequency=2", "HeartbeatFrequency=1", "StartHistoryPollers=0"},
+		[]string{"ProxyConfigFrequency=1", "StartDiscoverers=1", "StartSNMPPollers=0", "StartHTTPAgentPollers=0", "StartBrowserPollers=0"})...)
 	p := l.startZabbix("zabbix_proxy", "dc1", append(settings,
 		"AllowRoot=1", "SocketDir="+dir, "DBName="+dir+"/proxy.db", "ProxyLocalBuffer=1", "EnableRemoteCommands=1",
-		"ConfigFrequency=2", "HeartbeatFrequency=1", "UnavailableDelay=1", "UnreachableDelay=1", "UnreachablePeriod=3",
+		"UnavailableDelay=1", "UnreachableDelay=1", "UnreachablePeriod=3",
 		"StartPollers=1", "StartTrappers=2", "StartPreprocessors=1", "StartDBSyncers=1",
-		"StartPingers=0", "StartHTTPPollers=0", "StartHistoryPollers=0", "StartODBCPollers=0")...)
+		"StartPingers=0", "StartHTTPPollers=0", "StartODBCPollers=0")...)
 	l.Cleanup(func() { l.must(p.Kill()) })
 	l.logged(p, "[trapper #1]")
 	return p
@@ -50,7 +54,8 @@ func (l *lab) send(address, lines string, flags ...string) fleet.Result {
 	l.Helper()
 	ip, port, err := net.SplitHostPort(address)
 	l.must(err)
-	return l.run(lines, filepath.Join(l.programs, "usr/bin/zabbix_sender"), append(flags, "-z", ip, "-p", port, "-i", "-")...)
+	program, args := l.programs.command("usr/bin/zabbix_sender", append(flags, "-z", ip, "-p", port, "-i", "-")...)
+	return l.run(lines, program, args...)
 }
 
 // addTrapper registers the proxy dc1 with the host db1 and its trapper item trap.

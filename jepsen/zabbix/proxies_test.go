@@ -27,13 +27,16 @@ func acceptProxy(l *lab, passive bool) {
 	}
 	l.addTrapper(append(flags, "--commands")...)
 	l.addChecks()
-	l.startProxy(settings...)
+	proxy := l.startProxy(settings...)
 	l.trap(1)
 	agent := l.startAgent("newcomer", "ServerActive=127.0.0.1", "HostMetadata=rack 7")
 	l.measures("db1", "agent.ping", "1")
 	l.measures("db1", secretKey, strconv.Itoa(len(secret)))
 	l.measures("db1", "agent.hostname", "comer")
 	l.checkReports()
+	if l.programs.version == "7.0" {
+		l.checkProxy70(proxy)
+	}
 
 	killed := l.keepers[l.leader()]
 	l.must(killed.Kill())
@@ -65,7 +68,9 @@ func (l *lab) addChecks() {
 }
 
 func (l *lab) checkReports() {
-	l.lists("proxy list", func(a api.MonitorListAnswer) bool { return strings.HasPrefix(a.Proxies[0].Contact.Version, "6.0.") })
+	l.lists("proxy list", func(a api.MonitorListAnswer) bool {
+		return strings.HasPrefix(a.Proxies[0].Contact.Version, l.programs.version)
+	})
 	l.lists("availability", func(a api.MonitorListAnswer) bool { return a.Hosts[0].Availability == "available" })
 	l.lists("registration list", func(a api.MonitorListAnswer) bool {
 		return len(a.Registrations) == 1 && a.Registrations[0].Host == "newcomer" && a.Registrations[0].Metadata == "rack 7"

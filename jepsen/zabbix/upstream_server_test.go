@@ -14,12 +14,13 @@ import (
 
 // upstream is a real Zabbix installation: the server, its database and the frontend's API.
 type upstream struct {
-	t      *testing.T
-	fleet  *fleet.Fleet
-	db     *fleet.Maria
-	server *fleet.Proc
-	url    string
-	token  any
+	t        *testing.T
+	fleet    *fleet.Fleet
+	programs release
+	db       *fleet.Maria
+	server   *fleet.Proc
+	url      string
+	token    any
 }
 
 type object = map[string]any
@@ -31,7 +32,7 @@ sql=$1/usr/share/zabbix-server-mysql
 {
 	echo 'CREATE DATABASE zabbix COLLATE utf8mb4_bin; GRANT ALL ON zabbix.* TO zabbix@localhost IDENTIFIED BY "zabbix"; USE zabbix;'
 	zcat "$sql/schema.sql.gz"
-	zcat "$sql/data.sql.gz" | awk '/^INSERT/ { keep = $3 ~ /^.?(role|role_rule|users|usrgrp|users_groups|hstgrp|config).?$/ } keep'
+	zcat "$sql/data.sql.gz" | awk '/^INSERT/ { keep = $3 ~ /^.?(role|role_rule|ugset|users|usrgrp|users_groups|user_ugset|hstgrp|config).?$/ } keep'
 } | mariadb --no-defaults --user root --socket "$2"
 
 mkdir -p web/conf
@@ -76,20 +77,21 @@ StartDiscoverers=0
 `
 
 // newUpstream starts the database and the frontend. The caller starts the server.
-func newUpstream(t *testing.T, f *fleet.Fleet, root string, serverPort, webPort int) *upstream {
+func newUpstream(t *testing.T, f *fleet.Fleet, programs release, serverPort, webPort int) *upstream {
 	web := fmt.Sprint("127.0.0.1:", webPort)
-	u := &upstream{t: t, fleet: f, url: "http://" + web + "/api_jsonrpc.php"}
+	u := &upstream{t: t, fleet: f, programs: programs, url: "http://" + web + "/api_jsonrpc.php"}
 	var err error
 	u.db, err = f.StartMaria(t.Context(), fleet.MariaConfig{Name: "zabbix-db", ServerID: 100, Args: []string{
 		"--read-only=0", "--skip-log-bin", "--innodb-flush-log-at-trx-commit=0", "--innodb-file-per-table=0", "--debug-no-sync",
 	}})
 	must(t, err)
 	writeCertificates(t, f.Dir(), "Example", "zabbix", "zero")
-	res, err := f.RunInput(t.Context(), installUpstream, "bash", "-seo", "pipefail", root, u.db.Socket(), fmt.Sprint(serverPort))
+	res, err := f.RunInput(t.Context(), installUpstream, "bash", "-seo", "pipefail", programs.root, u.db.Socket(), fmt.Sprint(serverPort))
 	must(t, err)
 	must(t, expect(res.Code == 0, "install Zabbix: %s", res.Stderr))
 	must(t, os.WriteFile(u.path("server.conf"), fmt.Appendf(nil, upstreamSettings, serverPort, u.db.Socket(), f.Dir()), 0o600))
-	u.server = u.proc("zabbix-server", root+"/usr/sbin/zabbix_server", "-f", "-c", u.path("server.conf"))
+	program, args := programs.command("usr/sbin/zabbix_server", "-f", "-c", u.path("server.conf"))
+	u.server = u.proc("zabbix-server", program, args...)
 	must(t, u.proc("frontend", "php", "-d", "mysqli.default_socket="+u.db.Socket(), "-S", web, "-t", u.path("web")).Start(t.Context()))
 	await(t, func() (err error) {
 		u.token, err = u.try("user.login", object{"username": "Admin", "password": "zabbix"})
@@ -147,13 +149,20 @@ func (u *upstream) hostID(name string) string {
 	return u.value("SELECT hostid FROM zabbix.hosts WHERE host = ?", name)
 }
 
+// proxyColumn names a host's proxy.
+func (u *upstream) proxyColumn() string { return differs(u.programs, "proxy_hostid", "proxyid") }
+
+func (u *upstream) proxyID(name string) string {
+	return u.value(differs(u.programs, "SELECT hostid FROM zabbix.hosts WHERE host = ?", "SELECT proxyid FROM zabbix.proxy WHERE name = ?"), name)
+}
+
 // importTemplates also creates the autoregistration actions of the manual.
 func (u *upstream) importTemplates() {
 	source, err := os.ReadFile("../../cli/deploy/zabbix/zero.yaml")
 	must(u.t, err)
 	create := object{"createMissing": true}
 	u.call("configuration.import", object{"format": "yaml", "source": string(source),
-		"rules": object{"groups": create, "templates": create, "items": create, "triggers": create, "graphs": create}})
+		"rules": object{differs(u.programs, "groups", "template_groups"): create, "templates": create, "items": create, "triggers": create, "graphs": create}})
 	u.shows(bytes.Count(source, []byte("expression:")), "SELECT COUNT(*) FROM zabbix.triggers")
 	u.shows(bytes.Count(source, []byte("graph_items:")), "SELECT COUNT(*) FROM zabbix.graphs")
 	const autoregistration, hostMetadata, contains, linkTemplate = 2, 24, 2, 6

@@ -41,7 +41,7 @@ const (
 )
 
 func TestUpstreamSeesTheFleet(t *testing.T) {
-	s := newSite(t)
+	s := newSite(t, zabbix60(t))
 	s.checkFleet()
 	since := s.resetCounters()
 	s.switchDuringOutage()
@@ -51,15 +51,14 @@ func TestUpstreamSeesTheFleet(t *testing.T) {
 
 func TestUpstreamTasksAndAlarms(t *testing.T) {
 	onlyLong(t)
-	s := newSite(t)
+	s := newSite(t, zabbix60(t))
 	s.checkFleet()
 	s.checkTasks()
 	s.checkRefusals()
 	s.checkAlarms()
 }
 
-func newSite(t *testing.T) *site {
-	root := fleet.NeedZabbix(t)
+func newSite(t *testing.T, programs release) *site {
 	testkit.NeedMaria(t)
 	t.Parallel()
 	f := fleet.ForTest(t, fleet.Options{})
@@ -79,24 +78,29 @@ func newSite(t *testing.T) *site {
 			"--zabbix-server", at(standby) + "," + at(server), "--zabbix-prefix", "p1", "--zabbix-config-interval", "1s",
 		}})
 	})
-	s.upstream = newUpstream(t, f, root, ports[server], ports[web])
+	s.upstream = newUpstream(t, f, programs, ports[server], ports[web])
 	s.importTemplates()
 	s.setMacro("{$ZERO.INTERVAL}", "1s")
 	s.setMacro("{$ZERO.GRACE}", "2s")
 	const activeProxy, passiveProxy, certificate = 5, 6, 4
-	s.call("proxy.create", []object{
+	s.call("proxy.create", differs(programs, []object{
 		{"host": "p1", "status": activeProxy, "proxy_address": "127.0.0.1"},
 		{"host": "active", "status": activeProxy, "tls_accept": certificate, "tls_subject": "CN=zero,O=Example"},
 		{"host": "passive", "status": passiveProxy, "tls_connect": certificate, "tls_subject": "CN=zero,O=Example",
 			"interface": object{"useip": 1, "ip": "127.0.0.1", "dns": "", "port": strconv.Itoa(ports[passive])}},
-	})
+	}, []object{
+		{"name": "p1", "operating_mode": 0, "allowed_addresses": "127.0.0.1"},
+		{"name": "active", "operating_mode": 0, "tls_accept": certificate, "tls_subject": "CN=zero,O=Example"},
+		{"name": "passive", "operating_mode": 1, "tls_connect": certificate, "tls_subject": "CN=zero,O=Example",
+			"address": "127.0.0.1", "port": strconv.Itoa(ports[passive])},
+	}))
 	must(t, s.server.Start(t.Context()))
 	staging.Wait()
 	must(t, err)
 	s.reporters = []*reporter{
 		{Proc: s.stage.Proxies[0].Proc, http: s.stage.Proxies[0].HTTP()},
 		s.startReporter("active", at(firstHTTP), "--zabbix-server", at(server)),
-		s.startReporter("passive", at(firstHTTP+1), "--zabbix-listen", at(passive), "--zabbix-from", "127.0.0.1"),
+		s.startReporter("passive", at(firstHTTP+1), "--zabbix-listen", at(passive), "--zabbix-from", "127.0.0.1", "--zabbix-version", programs.version),
 	}
 	return s
 }
@@ -150,7 +154,7 @@ func (s *site) agentHost(i int) string {
 func (s *site) checkFleet() {
 	s.shows(siteHosts*len(s.reporters), "SELECT COUNT(*) FROM zabbix.autoreg_host")
 	s.shows(siteHosts*len(s.reporters), "SELECT COUNT(*) FROM zabbix.interface WHERE available = 1")
-	s.shows("", "SELECT GROUP_CONCAT(host, ' ', key_) FROM"+siteItems+"WHERE proxy_hostid AND itemid NOT IN (SELECT itemid FROM"+siteValues+
+	s.shows("", "SELECT GROUP_CONCAT(host, ' ', key_) FROM"+siteItems+"WHERE "+s.proxyColumn()+" AND itemid NOT IN (SELECT itemid FROM"+siteValues+
 		") AND NOT (host LIKE ? AND key_ RLIKE 'lag|received|applied')", "%-"+s.agentHost(0)) // a primary does not replicate
 	s.received("group-orders", "zero.group.writable", "0")
 	s.received("cluster", "zero.cluster.status", "ok")
@@ -288,7 +292,7 @@ func (s *site) checkTasks() {
 			"interfaceid": s.value("SELECT interfaceid FROM zabbix.interface WHERE hostid = ?", host)})
 		s.call("host.delete", []string{s.hostID(r.Name() + "-proxy-demo-p1")})
 	}
-	s.shows(siteHosts*len(s.reporters), "SELECT COUNT(*) FROM zabbix.hosts WHERE proxy_hostid")
+	s.shows(siteHosts*len(s.reporters), "SELECT COUNT(*) FROM zabbix.hosts WHERE "+s.proxyColumn())
 	for _, r := range s.reporters {
 		s.metric(r, "zero_zabbix_proxy_unsupported_items", 1) // the new interval is in use
 		item, pressed := s.value("SELECT itemid FROM"+siteItems+"WHERE host = ? AND key_ = 'zero.up'", r.Name()+"-cluster"), time.Now()
@@ -302,7 +306,7 @@ func (s *site) checkRefusals() {
 	const diagnostics, manualAction, onProxy = 1, 2, 2
 	s.call("script.create", object{"name": "true", "command": "true", "type": 0, "scope": manualAction, "execute_on": onProxy})
 	for _, r := range s.reporters {
-		s.call("task.create", []object{{"type": diagnostics, "proxy_hostid": s.hostID(r.Name()), "request": object{"historycache": object{"stats": "extend"}}}})
+		s.call("task.create", []object{{"type": diagnostics, s.proxyColumn(): s.proxyID(r.Name()), "request": object{"historycache": object{"stats": "extend"}}}})
 		_, err := s.try("script.execute", object{"scriptid": s.value("SELECT scriptid FROM zabbix.scripts"), "hostid": s.hostID(r.Name() + "-cluster")})
 		must(s.t, expect(strings.Contains(fmt.Sprint(err), "runs no remote commands"), "a script on %s: %v", r.Name(), err))
 	}
