@@ -25,7 +25,7 @@ func (m *monitoring) flags() []settings.Flag {
 		{Name: "zabbix-tls-cert-file", Value: &port.CertFile, Arg: "path", Usage: "RSA certificate for --zabbix-listen and for polling passive proxies"},
 		{Name: "zabbix-tls-key-file", Value: &port.KeyFile, Arg: "path", Usage: "private key of --zabbix-tls-cert-file"},
 		{Name: "zabbix-tls-ca-file", Value: &port.CAFile, Arg: "path", Usage: "CA that signs the certificates of Zabbix programs"},
-		{Name: "zabbix-max-frame", Value: &m.maxFrame, Arg: "size", Usage: "largest Zabbix message after decompression, from 1MiB to 1GiB; raise it for a proxy that sends many long texts"},
+		{Name: "zabbix-max-frame", Value: &m.maxFrame, Arg: "size", Usage: "largest Zabbix message after decompression, from 1MiB to 1GiB; a proxy's larger batch of values is stored in parts"},
 		{Name: "monitor-commands", Value: &m.Exchange.AllowCommands, Usage: "send remote commands and system.run items to the Zabbix proxies that permit them; the same on each keeper"},
 		{Name: "monitor-secrets-dir", Value: &m.Exchange.SecretsDir, Arg: "dir", Usage: "directory with one file for each secret of a macro or task; the same files on each keeper"},
 		{Name: "monitor-feed", Value: &m.Feed, Arg: "duration", Usage: "how often the leader stores zero's own figures, such as load and lag, in the history; 0 for never; the same on each keeper"},

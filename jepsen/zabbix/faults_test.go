@@ -104,6 +104,28 @@ func TestBacklogSurvivesAnOutageAndEveryRebuild(t *testing.T) {
 	l.complete()
 }
 
+func TestBacklogOfLongTexts(t *testing.T)   { acceptLongTexts(newLab(t)) }
+func TestBacklogOfLongTexts70(t *testing.T) { acceptLongTexts(newLabOf(t, zabbix70(t))) }
+
+// acceptLongTexts lets a proxy collect a batch above the keepers' frame limit while all keepers are down.
+func acceptLongTexts(l *lab) {
+	l.startKeepers("--zabbix-max-frame", "1MiB")
+	l.addTrapper("--allow", l.ip(branch))
+	l.startProxy("Server=" + l.addresses(0, fleet.KeeperPort, ";"))
+	l.trap(1)
+	for _, k := range l.keepers {
+		l.must(k.Kill())
+	}
+	const texts = 100
+	l.exits(0, l.send(l.at(branch, zabbixPort), strings.Repeat("db1 trap "+strings.Repeat("x", 16<<10)+"\n", texts)))
+	l.trapped += texts
+	l.trap(1)
+	for _, k := range l.keepers {
+		l.must(k.Launch())
+	}
+	l.complete()
+}
+
 func TestTLSProxyOutlivesAnIsolatedLeader(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"active", "passive"} {

@@ -46,7 +46,7 @@ func (l *lab) startProxy(settings ...string) *fleet.Proc {
 
 func (l *lab) startAgent(name string, settings ...string) *fleet.Proc {
 	return l.startZabbix("zabbix_agentd", name,
-		append(settings, longTimeout, "AllowRoot=1", "Server=127.0.0.1", "StartAgents=1", "BufferSend=1", "AllowKey=system.run[*]")...)
+		append(settings, longTimeout, "AllowRoot=1", "Server=127.0.0.1", "StartAgents=3", "BufferSend=1", "AllowKey=system.run[*]")...)
 }
 
 // send gives zabbix_sender lines of the form HOST KEY VALUE.

@@ -1,8 +1,10 @@
 package finding
 
-// Kinds about the versions of Zabbix. The subject is the name of a zeroproxy, or of a Zabbix proxy.
+// Kinds about Zabbix. The subject is the name of a zeroproxy, or of a Zabbix proxy.
 var (
 	ZabbixServerVersion = warning("zabbix-server-version",
 		"Report to a Zabbix 6.0 or 7.0 server. Give a passive zeroproxy the server's version as --zabbix-version.")
 	ZabbixProxyVersion = warning("zabbix-proxy-version", "Run a Zabbix proxy of version 6.0 or 7.0.")
+	ZabbixProxyBlocked = warning("zabbix-proxy-blocked",
+		"Remove the cause that the text names. For a frame that is too large, raise --zabbix-max-frame on every keeper.")
 )

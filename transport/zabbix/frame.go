@@ -92,6 +92,10 @@ func Read(r io.Reader, l Limits) (*Frame, error) {
 	if err != nil {
 		return nil, err
 	}
+	return readBody(r, l, flags, length, size)
+}
+
+func readBody(r io.Reader, l Limits, flags Flags, length, size uint64) (_ *Frame, err error) {
 	if limit := cmp.Or(l.MaxSize, DefaultMaxSize); max(length, size) > uint64(max(limit, 0)) {
 		return nil, fmt.Errorf("%w: %d bytes, and the limit is %d", ErrTooLarge, max(length, size), limit)
 	}

@@ -40,11 +40,12 @@ type contacts struct {
 	Keeper         string
 	Known, Unknown []api.MonitorContact
 	Unserved       map[string]string // the versions of proxies, by name
+	Blocked        map[string]string // the last errors of proxies, by name
 }
 
 func (f *Feature) ownContacts(context.Context, *rpc.Request[struct{}]) (contacts, error) {
 	known, unknown := f.exchange.Contacts()
-	return contacts{f.env.Name(), known, unknown, f.exchange.Unserved()}, nil
+	return contacts{f.env.Name(), known, unknown, f.exchange.Unserved(), f.exchange.Blocked()}, nil
 }
 
 // allContacts merges the contacts of all keepers. known is keyed by name, and unknown by kind and name.

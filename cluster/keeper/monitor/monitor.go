@@ -95,7 +95,7 @@ func (f *Feature) Lead(ctx context.Context, term uint64) {
 	duties.Go(func() { f.exchange.Poll(ctx) })
 	duties.Go(func() { f.expire(ctx, term) })
 	duties.Go(func() {
-		defer f.versions.setProxies(nil)
+		defer f.versions.setProxies(nil, nil)
 		for wait.Sleep(ctx, versionsInterval) {
 			f.collectVersions(ctx)
 		}

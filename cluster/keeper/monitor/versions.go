@@ -25,10 +25,11 @@ const (
 
 var minorVersion = regexp.MustCompile(`^\d{1,2}\.\d{1,2}$`)
 
-// versions is what the leader knows of Zabbix programs whose version does not fit.
+// versions is what the leader knows of Zabbix programs whose version does not fit, or whose values do not arrive.
 type versions struct {
 	mu        sync.Mutex
 	proxies   map[string]string   // the version of each Zabbix proxy
+	blocked   map[string]string   // the last error of each Zabbix proxy
 	upstreams map[string]upstream // by the zeroproxy's name
 }
 
@@ -47,10 +48,10 @@ func (u upstream) symptom() string {
 	return "that polls it, but sends no items: its version is not " + u.Speaks + ", or its ProxyConfigFrequency is high"
 }
 
-func (v *versions) setProxies(proxies map[string]string) {
+func (v *versions) setProxies(proxies, blocked map[string]string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.proxies = proxies
+	v.proxies, v.blocked = proxies, blocked
 }
 
 func (v *versions) expire() {
@@ -59,14 +60,15 @@ func (v *versions) expire() {
 
 // collectVersions asks all keepers, because an active proxy may call any of them. Silent keepers have their own finding.
 func (f *Feature) collectVersions(ctx context.Context) {
-	proxies := map[string]string{}
+	proxies, blocked := map[string]string{}, map[string]string{}
 	if len(f.env.Store.State().MonitorProxies()) > 0 {
 		answers, _ := askKeepers[contacts](ctx, f.env, api.MonitorContacts)
 		for _, a := range answers {
 			maps.Copy(proxies, a.Unserved)
+			maps.Copy(blocked, a.Blocked)
 		}
 	}
-	f.versions.setProxies(proxies)
+	f.versions.setProxies(proxies, blocked)
 }
 
 // noteUpstream takes the zeroproxy's name from its connection, and words the finding itself.
@@ -95,7 +97,7 @@ func (f *Feature) noteUpstream(_ context.Context, c *rpc.Request[api.MonitorUpst
 	return none, nil
 }
 
-// Findings returns the Zabbix proxies and servers whose version is not served. Only the leader knows them.
+// Findings returns the Zabbix proxies and servers whose version is not served, and the blocked proxies. Only the leader knows them.
 func (f *Feature) Findings() (list []api.Finding) {
 	state, v := f.env.Store.State(), &f.versions
 	v.mu.Lock()
@@ -104,6 +106,12 @@ func (f *Feature) Findings() (list []api.Finding) {
 		if state.MonitorProxy(name) != nil {
 			list = append(list, finding.ZabbixProxyVersion.About(name,
 				"Zabbix proxy %s has version %s, which the keepers do not serve: it gets no configuration", name, v.proxies[name]))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.blocked)) {
+		if state.MonitorProxy(name) != nil {
+			list = append(list, finding.ZabbixProxyBlocked.About(name,
+				"the batches of Zabbix proxy %s keep failing, so its values wait and can expire there: %s", name, v.blocked[name]))
 		}
 	}
 	v.expire()

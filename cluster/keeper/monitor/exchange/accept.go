@@ -105,6 +105,9 @@ func (s *Server) laneOf(address netip.Addr) *lane {
 // converse answers the one request of a connection.
 func (s *Server) converse(ctx context.Context, l *link, v *visit) error {
 	s.switches.wait(ctx, s.cfg.Cluster.State())
+	if l.lane == s.proxies {
+		l.parts = s.activeParts(ctx, l, v)
+	}
 	m, err := s.readRequest(l, v)
 	l.lane.connections.heard(v)
 	if err != nil {
@@ -169,4 +172,5 @@ func (s *Server) dropped(ctx context.Context, from caller, err error) {
 	}
 	s.metrics.dropped.WithLabelValues(reason).Inc()
 	s.contacts.stranger(kindAddress, from.String(), from, err)
+	s.unread(from, err)
 }

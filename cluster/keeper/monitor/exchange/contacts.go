@@ -98,6 +98,18 @@ func (c *contacts) stranger(kind, name string, from caller, err error) {
 	c.fail(e, from, err)
 }
 
+// calledFrom returns the active proxies that were last served at the caller's address.
+func (c *contacts) calledFrom(from caller) (names []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name, e := range c.proxies {
+		if e.Peer == from.String() {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 func (c *contacts) proxy(name string) *contact {
 	if c.proxies[name] == nil {
 		c.prune()

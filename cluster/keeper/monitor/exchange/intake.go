@@ -24,6 +24,18 @@ func (s *Server) take(ctx context.Context, proxy string, m *zabbix.Message) erro
 	if err != nil {
 		return fmt.Errorf("record the proxy's report: %w", err)
 	}
+	s.metrics.skip(skipUnwanted, dropped)
+	if err := s.takeHistory(ctx, proxy, m, m.Bad.Total()); err != nil {
+		return err
+	}
+	if len(m.History) > 0 {
+		s.backlogs.moved(proxy)
+	}
+	return nil
+}
+
+// takeHistory stores a proxy's values. unreadable counts the records that are missing from m.
+func (s *Server) takeHistory(ctx context.Context, proxy string, m *zabbix.Message, unreadable int) error {
 	b, err := s.store(ctx, session{proxy: proxy, token: m.Session}, m.History, func(state *fsm.State, v *zabbix.Value) (*fsm.MonitorItem, error) {
 		if item := state.MonitorItem(v.ItemID); item != nil && !item.Disabled {
 			if h := state.MonitorHost(item.Host); h != nil && h.Proxy == proxy && !h.Disabled {
@@ -35,12 +47,11 @@ func (s *Server) take(ctx context.Context, proxy string, m *zabbix.Message) erro
 	if err != nil {
 		return err
 	}
-	s.metrics.skip(skipInvalid, m.Bad.Total())
-	s.metrics.skip(skipUnwanted, dropped)
+	s.metrics.skip(skipInvalid, unreadable)
 	if b.cause != nil {
 		s.contacts.trouble(proxy, caller{}, b.cause)
-	} else if n := m.Bad.Total(); n > 0 {
-		s.contacts.trouble(proxy, caller{}, fmt.Errorf("skipped unreadable or incomplete records: %d", n))
+	} else if unreadable > 0 {
+		s.contacts.trouble(proxy, caller{}, fmt.Errorf("skipped unreadable or incomplete records: %d", unreadable))
 	}
 	return nil
 }

@@ -47,10 +47,9 @@ func (c *meteredConn) Read(p []byte) (int, error) {
 	c.yield()
 	n, err := c.Conn.Read(p)
 	if n > 0 {
-		if err := c.processors.acquire(c.ctx); err != nil {
+		if err := c.hold(); err != nil {
 			return 0, err
 		}
-		c.holding = true
 	}
 	return n, err
 }
@@ -58,6 +57,13 @@ func (c *meteredConn) Read(p []byte) (int, error) {
 func (c *meteredConn) Write(p []byte) (int, error) {
 	c.yield()
 	return c.Conn.Write(p)
+}
+
+// hold takes a processor. The connection must have none.
+func (c *meteredConn) hold() error {
+	err := c.processors.acquire(c.ctx)
+	c.holding = err == nil
+	return err
 }
 
 func (c *meteredConn) yield() {
@@ -75,6 +81,7 @@ type link struct {
 	stop    func() bool
 	frame   *zabbix.Frame
 	records int
+	parts   func(*zabbix.Message) error // takes the history of a large message; nil: such a message is refused
 }
 
 // open adds a connection to the lane. The connection closes when ctx ends.
@@ -87,7 +94,12 @@ func (l *lane) open(ctx context.Context, conn net.Conn) *link {
 func (l *link) receive() (*zabbix.Message, error) {
 	defer l.metered.yield()
 	var err error
-	if l.frame, err = l.lane.limits.Receive(l.conn); err != nil {
+	if l.parts != nil {
+		l.frame, err = l.lane.limits.ReceiveInParts(l.conn, l.parts)
+	} else {
+		l.frame, err = l.lane.limits.Receive(l.conn)
+	}
+	if err != nil {
 		return nil, err
 	}
 	m, err := zabbix.Parse(l.frame.Body)

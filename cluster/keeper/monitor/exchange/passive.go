@@ -125,8 +125,12 @@ func (p *poller) fetch(ctx context.Context, proxy *fsm.MonitorProxy, request str
 		return nil, err
 	}
 	defer l.close()
+	l.parts = func(m *zabbix.Message) error { return s.takePart(ctx, l, proxy.Name, m) }
 	m, err := ask(l, &zabbix.Message{Request: request})
 	if err != nil {
+		if request == zabbix.ProxyData && blocks(err) {
+			s.backlogs.fail(proxy.Name, err)
+		}
 		return nil, err
 	}
 	listening, stop := context.WithTimeout(ctx, taskTimeout) // a task in a late acknowledgement would be lost

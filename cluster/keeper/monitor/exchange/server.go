@@ -52,7 +52,7 @@ type Config struct {
 	Port          Port
 	SecretsDir    string // holds the files that macros and tasks name
 	AllowCommands bool   // proxies with the permission may be sent commands
-	MaxFrame      int    // bytes of a proxy's uncompressed message; 0 means 64 MiB
+	MaxFrame      int    // bytes of a proxy's uncompressed message that are in memory at once; 0 means 64 MiB
 	Gate          Gate   // of Serve's shared listener; nil admits everybody
 }
 
@@ -79,6 +79,7 @@ type Server struct {
 	building        semaphore // of configurations
 
 	sessions sessions
+	backlogs backlogs
 	unserved unserved
 	switches switchYield
 	arrivals uniqueClock
