@@ -51,7 +51,11 @@ func (s *commandSource) RollCall(ctx context.Context, known []api.Member) (roll 
 			problem = refusal
 		}
 		if problem != nil {
-			return statusWithout(members, problem).Findings
+			findings := statusWithout(members, problem).Findings
+			for i, f := range findings {
+				findings[i].Text = plainWords(f.Text)
+			}
+			return findings
 		}
 		return fleetFindings(view, members)
 	}

@@ -10,7 +10,7 @@ var runtimeWords = []struct {
 }{
 	{regexp.MustCompile(`context deadline exceeded|i/o timeout`), "no answer in time"},
 	{regexp.MustCompile(`context canceled`), "interrupted"},
-	{regexp.MustCompile(`^call [A-Z]\w+: `), ""},
+	{regexp.MustCompile(`(^|: )call [A-Z]\w+: `), "$1"},
 	{regexp.MustCompile(`\b(?:dial|read|write) tcp[46]? (?:\S+->)?(\S+): (?:(?:connect|read|write): )?`), "$1: "},
 	{regexp.MustCompile(`\bdial tcp[46]?: `), ""},
 	{regexp.MustCompile(`use of closed network connection`), "the connection was closed"},

@@ -34,6 +34,7 @@ func TestPlainWords(t *testing.T) {
 		"a JSON array is not expected here":        json.Unmarshal([]byte(`[]`), new(change)),
 		`"db2" is not a number`:                    number,
 		"no keeper reachable":                      errors.New("call GroupList: no keeper reachable"),
+		"the cluster does not: no leader":          errors.New("the cluster does not: call ClusterView: no leader"),
 		"table EOF: not found":                     errors.New("table EOF: not found"),
 	} {
 		if got := plainWords(err.Error()); got != want {
