@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -106,7 +107,7 @@ func (r *request) planPublishing(live *api.ConfigShowAnswer, content string, opt
 	p := &plan{
 		Reason: reasonComment, Back: link("config", "cluster", live.Cluster), saw: live.ConfigID,
 		Effect:   "It replaces version " + live.ConfigID + " on every proxy of the cluster. No primary moves.",
-		Warnings: conf.Removals(was, next), Effects: additions(was, next), Diff: diffOf(live.Content, content),
+		Warnings: conf.Removals(was, next), Effects: append(additions(was, next), ruleChanges(was, next)...), Diff: diffOf(live.Content, content),
 	}
 	p.Grave = len(p.Warnings) > 0
 	for _, w := range next.Warnings {
@@ -157,6 +158,54 @@ func additions(was, next *conf.Config) (lines []string) {
 		} else if group != u.HostGroup {
 			lines = append(lines, fmt.Sprintf("moves user %s from host group %s to %s", u.Name, group, u.HostGroup))
 		}
+	}
+	return lines
+}
+
+// graveRules are the rules that decide whether a primary moves, and whether a write can be lost. Each words the change to a group's value.
+var graveRules = []func(*conf.HostGroup) string{
+	func(g *conf.HostGroup) string {
+		return turns(g.EnableSwitch && g.Switch.AutoFailover, "automatic failover")
+	},
+	func(g *conf.HostGroup) string { return turns(g.Switch.Failsafe, "failsafe") },
+	func(g *conf.HostGroup) string { return turns(g.Switch.AutoClone, "automatic clones") },
+	func(g *conf.HostGroup) string {
+		if g.Switch.Policy == conf.PolicyAvailable {
+			return "lets a failover lose acknowledged writes (policy available)"
+		}
+		return "refuses a failover that might lose a write (policy lossless)"
+	},
+}
+
+func turns(on bool, what string) string {
+	if on {
+		return "turns " + what + " on"
+	}
+	return "turns " + what + " off"
+}
+
+// namedGroups is how many groups a line of ruleChanges names.
+const namedGroups = 5
+
+// ruleChanges words the changes of graveRules. One line of a document can change them for every group.
+func ruleChanges(was, next *conf.Config) (lines []string) {
+	groupsOf := map[string][]string{}
+	for i := range next.HostGroups {
+		g := &next.HostGroups[i]
+		old, known := was.HostGroup(g.Name)
+		for _, rule := range graveRules {
+			if change := rule(g); known && change != rule(old) {
+				groupsOf[change] = append(groupsOf[change], g.Name)
+			}
+		}
+	}
+	for _, change := range slices.Sorted(maps.Keys(groupsOf)) {
+		groups := groupsOf[change]
+		line := change + " for " + strings.Join(groups[:min(len(groups), namedGroups)], ", ")
+		if more := len(groups) - namedGroups; more > 0 {
+			line += " and " + plural(more, "more group", "more groups")
+		}
+		lines = append(lines, line)
 	}
 	return lines
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/conf"
 )
 
 const toSecond = "move?group=orders&to=10.1.0.2:3306"
@@ -132,6 +134,32 @@ func TestPush(t *testing.T) {
 	b.configs[0].ConfigID, b.writes = "5.0.0", nil
 	b.post("act", form).is(http.StatusConflict).says("has published 5.0.0 since")
 	b.wrote()
+}
+
+func TestPreviewWordsChangedRules(t *testing.T) {
+	parse := func(rules, ownRules string) *conf.Config {
+		text := "basic: {config_name: prod, user: probe, password: '${env:P}'}\nswitch: {" + rules + "}\nhost_groups:\n"
+		for i := range 7 {
+			text += fmt.Sprintf("  - {name: g%d, write: '10.1.%[1]d.1:3306,10.1.%[1]d.2:3306'%s}\n", i, ownRules)
+			ownRules = ""
+		}
+		c, err := conf.Parse([]byte(text+"users:\n  - {name: app, password: '${env:P}', host_group: g0}\n"), conf.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	was := parse("auto_failover: true", "")
+	for want, next := range map[string]*conf.Config{
+		"":                                    parse("auto_failover: true, frequency: 9s", ""),
+		"turns automatic failover off for g0": parse("auto_failover: true", ", enable_switch: false"),
+		"turns automatic failover off for g0, g1, g2, g3, g4 and 2 more groups":                                parse("auto_failover: false", ""),
+		"lets a failover lose acknowledged writes (policy available) for g0, g1, g2, g3, g4 and 2 more groups": parse("auto_failover: true, policy: available", ""),
+	} {
+		if got := strings.Join(ruleChanges(was, next), "; "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
 }
 
 func TestOnlyOperatorsAct(t *testing.T) {
