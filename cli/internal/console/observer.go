@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -196,6 +197,9 @@ func (o *observer) snapshot() *snapshot {
 		s.Problem = errRollPending.Error()
 	case trouble != nil:
 		s.findings, s.Problem = roll.Judge(nil, trouble), explain(trouble)
+		if statusOf(trouble) == http.StatusServiceUnavailable { // the findings have the details
+			s.Problem = "no leading keeper answers"
+		}
 	default:
 		s.findings, s.Live = roll.Judge(seen.view, nil), true
 	}

@@ -85,14 +85,18 @@ func (f *Fleet) Calm() []GroupRow {
 	return nil
 }
 
-// findingsPerKind is how many findings of one kind a page shows before it folds the rest away.
-const findingsPerKind = 3
+// How many findings of one kind a page shows, and how many more it folds away.
+const (
+	findingsPerKind = 3
+	foldedPerKind   = 30
+)
 
 // findingKind is the findings of one kind and severity, so that one cause in many groups reads as one.
 type findingKind struct {
 	Kind, Anchor  string
 	Severity      api.Severity
 	Shown, Folded []api.Finding
+	More          int // than are shown
 }
 
 func kindsOf(findings []api.Finding) (kinds []findingKind) {
@@ -102,8 +106,11 @@ func kindsOf(findings []api.Finding) (kinds []findingKind) {
 			i, kinds = len(kinds), append(kinds, findingKind{Kind: f.Kind, Anchor: f.Anchor, Severity: f.Severity})
 		}
 		if k := &kinds[i]; len(k.Shown) < findingsPerKind {
+			if n := len(k.Shown); n > 0 && k.Shown[n-1].Remedy == f.Remedy && len(k.Shown[n-1].Commands) == 0 {
+				k.Shown[n-1].Remedy = "" // neighbours share it
+			}
 			k.Shown = append(k.Shown, f)
-		} else {
+		} else if k.More++; k.More <= foldedPerKind {
 			k.Folded = append(k.Folded, f)
 		}
 	}

@@ -40,7 +40,7 @@ var spans = map[string]time.Duration{"1h": time.Hour, "6h": 6 * time.Hour, "24h"
 
 const (
 	// maxValues is how many of an item's newest values the page lists.
-	maxValues = 15
+	maxValues = 10
 	// historyEvery is how often an item's values are read again.
 	historyEvery = 5 * time.Second
 )

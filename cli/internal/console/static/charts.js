@@ -62,7 +62,7 @@
           },
         })),
       ],
-      legend: {markers: {dash: (u, i) => ["solid", "dashed", "dotted", "dashed"][(i + 3) % 4]}},
+      legend: {markers: {stroke: (u, i) => `var(--series-${(i + 3) % 4 + 1})`, dash: (u, i) => ["solid", "dashed", "dotted", "dashed"][(i + 3) % 4]}},
       hooks: {draw: [marks]},
     }, [], element);
   }
