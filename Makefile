@@ -15,7 +15,7 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
 	deps,mysql-server,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,zabbix,relays,backups,security healthy mysql-unit mysql-fleets demo-control go-install jepsen fuzz-smoke
+	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,zabbix,relays,backups,security healthy console mysql-unit mysql-fleets demo-control go-install jepsen fuzz-smoke
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
 KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze health hooks position replicas switching)
@@ -25,7 +25,7 @@ E2E_MAIN  := ^Test(Fleet|Failover)$$
 # The house rules and the list of exported names. They only read the tree.
 RULES     := ./jepsen ./jepsen/compat
 # The packages with a target of their own.
-SUITES    := $(addprefix ./jepsen/,e2e upgrade security hosts mirror zabbix rebuilds relays backups healthy)
+SUITES    := $(addprefix ./jepsen/,e2e upgrade security hosts mirror zabbix rebuilds relays backups healthy console)
 # The packages whose tests call the compiler. They run alone.
 COMPILING := ./cli/ctl ./jepsen/fault/clock
 # The packages whose tests only compute, or use a simulated clock. They run on the cores that other tests leave idle.
@@ -65,8 +65,9 @@ SEEDS    ?=
 ENTRIES  ?=
 DEATH    ?= process
 TURNS    ?= 1
+PICTURES ?=
 
-.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror mirror-settings applications application-programs clients mysql mysql-unit mysql-fleets mysql-endings mysql-server bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main deps-demo fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts console relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror mirror-settings applications application-programs clients mysql mysql-unit mysql-fleets mysql-endings mysql-server bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main deps-demo fmt soak fuzz fuzz-smoke clean
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
@@ -159,6 +160,9 @@ security: build ## a closed fleet shows nothing on the wire, and refuses bad cer
 
 hosts: package ## install the package and run the commands of the manual on separate hosts; LONG=1 adds the long drills
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -v -timeout 30m $(NO_MYSQL) ./jepsen/hosts $(if $(filter-out 0 false no,$(LONG)),-long)
+
+console: build ## the console in Chromium, against a real fleet; LONG=1 checks the stated times, PICTURES=1 takes the manual's screenshots
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m ./jepsen/console $(if $(filter-out 0 false no,$(LONG)),-v -long) $(if $(filter-out 0 false no,$(PICTURES)),-pictures $(CURDIR)/docs/images)
 
 relays: build ## services and tunnels on separate hosts, with real tools and faults; LONG=1 checks sizes and times, ONLY=Drain picks
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' ./jepsen/relays $(if $(filter-out 0 false no,$(LONG)),-v -long)

@@ -34,6 +34,7 @@ readonly MORE=(
 	age:age
 	zstd:zstd
 	percona-toolkit:pt-query-digest # reads the proxy's slow log
+	chromium:chromium               # jepsen/console drives it
 	# the tools of jepsen/relays
 	curl:curl
 	nginx:nginx

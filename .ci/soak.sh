@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the demo, the end-to-end tests, the manual on hosts of their own, the relays, the clones, the backups, the Zabbix tests,
-# the upgrade, the mirror with all clients and under five new seeds of server settings, MediaWiki and ActiveRecord through switches,
+# the console, the upgrade, the mirror with all clients and under five new seeds of server settings, MediaWiki and ActiveRecord through switches,
 # a thousand simulations, forty new seeds of jepsen/healthy and ten minutes of chaos again and again,
 # for DURATION seconds (or 90s, 30m, 8h), until one fails. What the failed round left is kept.
 # Each round ends with the other servers: MySQL 8.0, 8.4 and 9, and MariaDB 11.8.
@@ -57,6 +57,7 @@ while [ $SECONDS -lt "$limit" ]; do
 			go test -count=1 -timeout 30m ./jepsen/rebuilds -long &&
 			go test -count=1 -timeout 30m ./jepsen/backups -long &&
 			CI=true go test -count=1 -timeout 30m ./jepsen/zabbix -long &&
+			CI=true go test -count=1 -timeout 15m ./jepsen/console -long &&
 			go test -count=1 -timeout 15m ./jepsen/upgrade &&
 			CI=true go test -count=1 -timeout 15m ./jepsen/security &&
 			CI=true ZERO_MIRROR=all go test -count=1 -timeout 15m ./jepsen/mirror &&
