@@ -212,6 +212,7 @@ var topics = map[string]string{
 	"zeroctl backup restore":    "restore.md",
 	"zeroctl brake":             "switching.md#pausing-automatic-failover",
 	"zeroctl clone start":       "rebuilds.md",
+	"zeroctl console":           "console.md",
 	"zeroctl config push":       "configuration.md#changing-the-configuration",
 	"zeroctl config rollback":   "configuration.md#changing-the-configuration",
 	"zeroctl group maintenance": "switching.md#pausing-automatic-failover",
