@@ -64,6 +64,14 @@ func startBrowser(t *testing.T) context.Context {
 	if err := chromedp.Do(browser); err != nil {
 		t.Fatal(err)
 	}
+	// A Chromium that is killed leaves a temporary directory behind.
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(browser, 10*time.Second)
+		defer cancel()
+		if err := chromedp.Cancel(ctx); err != nil {
+			t.Logf("Chromium did not close by itself: %v", err)
+		}
+	})
 	return browser
 }
 

@@ -39,7 +39,7 @@ func TestNight(t *testing.T) {
 		play func(*tab)
 	}{
 		{"a backup", s.backup}, {"a push", s.push}, {"a switch under load", s.switchUnderLoad}, {"a kill", s.kill}, {"the other pages", s.otherPages},
-		{"a killed primary", s.killedPrimary}, {"a lost quorum", s.lostQuorum}, {"a console that hangs", s.hangingConsole},
+		{"a killed primary", s.killedPrimary}, {"a rollback", s.rollback}, {"a lost quorum", s.lostQuorum}, {"a console that hangs", s.hangingConsole},
 	} {
 		if !t.Run(act.name, func(t *testing.T) { act.play(&tab{T: t, ctx: p.ctx, base: p.base}) }) {
 			t.Fatalf("the console's log:\n%s", s.console.LogTail(20))
@@ -146,6 +146,15 @@ func (s *scene) killedPrimary(p *tab) {
 	p.judge("trouble").click(`#failover a`).has(`#outcome[data-state="done"]`).shows("p1 yes", "Check the group").judge("failover").judgeDarkPhone("failover")
 	p.click("#ack").confirm("power supply").shows("oncall acknowledged it")
 	s.work.Stop()
+}
+
+// rollback returns to the first version, which has no automatic failover and knows nothing of the two switches.
+func (s *scene) rollback(p *tab) {
+	primary := eval[string](p.open(groupPage).has("#primary.is-ok"), `document.querySelector("#primary .address").textContent`)
+	p.open("config?version=1.0.0").click(`a[href*="do=rollback"]`).shows("Turns automatic failover off for orders.", "zeroctl config rollback 1.0.0")
+	p.confirm("by hand until morning").shows("Version 3.0.0 is live.", "by hand until morning").judge("rollback")
+	p.open(groupPage).shows("This group does not fail over automatically.")
+	p.until(fmt.Sprintf(`document.querySelector("#primary.is-ok .address")?.textContent == %q`, primary))
 }
 
 func (s *scene) lostQuorum(p *tab) {
