@@ -13,7 +13,8 @@ import (
 )
 
 // patience bounds a wait for which the product promises no time.
-const patience = time.Minute
+// It must outlast the minute for which a 7.0 agent pauses when its keeper dies during a request.
+const patience = 3 * time.Minute
 
 var long = flag.Bool("long", false, "add random faults and use full sizes")
 
