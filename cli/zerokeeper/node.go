@@ -149,7 +149,7 @@ func (n *ownNode) run(ctx context.Context, files *relay.Files) error {
 	}
 	port := ingress.New(ingress.Config{
 		Tunnel: tunnels.ServeTunnel, Plain: tunnels.ServePlain, PlainMagic: stream.Magic, TLS: tunnels.ServeTLS, HTTP: tunnels.ServeHTTP,
-		Files: files, Logger: log.Named("ingress"),
+		Balancers: n.node.visitors.Balancers(), Files: files, Logger: log.Named("ingress"),
 	})
 	defer port.Close()
 	n.env.Registry.MustRegister(port, tunnels.Metrics())

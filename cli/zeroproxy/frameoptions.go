@@ -18,15 +18,14 @@ type frameOptions struct {
 	advertise       string
 	sectionsFrom    []string
 	allowTargets    []string
-	proxyProtocol   []string
 	enrolKeyRef     daemon.Secret
 	registerRate    int
 	registerAnybody bool
 	visitors        nodeflags.Visitors
 
 	// validate sets these.
-	sectionSources, targets, balancers []netip.Prefix
-	enrolKey                           string
+	sectionSources, targets []netip.Prefix
+	enrolKey                string
 }
 
 func (o *frameOptions) flags() []settings.Flag {
@@ -35,7 +34,6 @@ func (o *frameOptions) flags() []settings.Flag {
 		{Name: "frame-listen", Value: &o.listen, Arg: "host:port,…", Usage: "listen addresses for services and tunnels, usually port 4885 (default: off)"},
 		{Name: "frame-advertise", Value: &o.advertise, Arg: "host:port", Usage: "address at which tunnel clients and other nodes reach this node (default: the first of --frame-listen)"},
 		{Name: "frame-sections-from", Value: &o.sectionsFrom, Arg: "network,…", Usage: "sources that may update and query sections (op 0) at --frame-listen, or none"},
-		{Name: "frame-proxy-protocol", Value: &o.proxyProtocol, Arg: "network,…", Usage: "networks of the load balancers that send the client's address to --frame-listen (PROXY protocol 1 or 2)"},
 		{Name: "allow-targets", Value: &o.allowTargets, Arg: "network,…", Usage: "networks in which services may reach loopback, link-local and metadata addresses, and the cluster's own ports"},
 		{Name: "enrol-key-ref", Value: &o.enrolKeyRef, Arg: "reference", Usage: "key that lets a tunnel client register without a join token: ${file:/path} or ${env:NAME} (default: anybody may register, unless the fleet is closed)"},
 		{Name: "register-anybody", Value: &o.registerAnybody, Usage: "without --enrol-key-ref, let anybody register a tunnel client even in a closed fleet"},
@@ -51,9 +49,6 @@ func (o *frameOptions) validate(dev bool) (err error) {
 		if o.advertise != "" || len(o.allowTargets) > 0 || o.enrolKeyRef.Given() {
 			return errors.New("--frame-advertise, --allow-targets and --enrol-key-ref have no effect without --frame-listen")
 		}
-		if len(o.proxyProtocol) > 0 {
-			return errors.New("--frame-proxy-protocol has no effect without --frame-listen")
-		}
 		return nil
 	}
 	if err := nodeflags.CheckAddresses(o.listen, o.advertise); err != nil {
@@ -66,9 +61,6 @@ func (o *frameOptions) validate(dev bool) (err error) {
 	}
 	if o.targets, err = mysql.ParseNetworks(o.allowTargets); err != nil {
 		return fmt.Errorf("--allow-targets: %w", err)
-	}
-	if o.balancers, err = mysql.ParseNetworks(o.proxyProtocol); err != nil {
-		return fmt.Errorf("--frame-proxy-protocol: %w", err)
 	}
 	if o.registerRate <= 0 {
 		return errors.New("--register-rate must be above 0")

@@ -95,7 +95,7 @@ func (o *options) openFrames(ctx context.Context, env *daemon.Env, maxFiles int)
 	}}
 	f.ingress = ingress.New(ingress.Config{
 		Traffic: f.traffic.Serve, SecureTraffic: f.traffic.ServeSecure, Express: f.traffic.Express, Sections: sections.Serve,
-		Balancers: o.frames.balancers, Files: files, Logger: env.Log.Named("ingress"),
+		Balancers: o.frames.visitors.Balancers(), Files: files, Logger: env.Log.Named("ingress"),
 		Tunnel: f.node.ServeTunnel, Plain: f.node.ServePlain, PlainMagic: stream.Magic, TLS: f.node.ServeTLS, HTTP: f.node.ServeHTTP,
 	})
 	o.process.Add(f.part())

@@ -16,12 +16,12 @@ import (
 
 // Visitors are the flags that say how people without a tunnel client reach a target through the node.
 type Visitors struct {
-	ports, connectFrom []string
+	ports, connectFrom, proxyProtocol []string
 
 	// Validate sets these.
-	host   string
-	ranges []node.PortRange
-	users  []netip.Prefix
+	host             string
+	ranges           []node.PortRange
+	users, balancers []netip.Prefix
 }
 
 // Flags returns the rows for a program's table.
@@ -30,6 +30,7 @@ func (v *Visitors) Flags() []settings.Flag {
 	return []settings.Flag{
 		{Name: "transfer-ports", Value: &v.ports, Arg: "port,low-high,…", Usage: "ports that tcp and udp transfers may open on this node, at the host of the first --frame-listen (default: none)"},
 		{Name: "connect-from", Value: &v.connectFrom, Arg: "network,…", Usage: "sources that may reach a target with zeroctl tunnel connect and its auth code, or none"},
+		{Name: "frame-proxy-protocol", Value: &v.proxyProtocol, Arg: "network,…", Usage: "networks of the load balancers that send the client's address to --frame-listen (PROXY protocol 1 or 2)"},
 	}
 }
 
@@ -39,6 +40,11 @@ func (v *Visitors) Validate(listen []string) (err error) {
 		v.host, _, _ = net.SplitHostPort(listen[0]) // CheckAddresses reports a bad address
 	} else if len(v.ports) > 0 {
 		return errors.New("--transfer-ports has no effect without --frame-listen")
+	} else if len(v.proxyProtocol) > 0 {
+		return errors.New("--frame-proxy-protocol has no effect without --frame-listen")
+	}
+	if v.balancers, err = mysql.ParseNetworks(v.proxyProtocol); err != nil {
+		return fmt.Errorf("--frame-proxy-protocol: %w", err)
 	}
 	v.ranges, v.users = nil, nil
 	for _, text := range v.ports {
@@ -64,6 +70,9 @@ func (v *Visitors) Validate(listen []string) (err error) {
 func (v *Visitors) Config() *node.Visitors {
 	return &node.Visitors{Host: v.host, Ports: v.ranges, ConnectFrom: v.users}
 }
+
+// Balancers returns the peers that may send a PROXY header to the frame port.
+func (v *Visitors) Balancers() []netip.Prefix { return v.balancers }
 
 // port returns 0 for text that is no port.
 func port(text string) uint16 {

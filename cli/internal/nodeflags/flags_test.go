@@ -31,3 +31,17 @@ func TestVisitors(t *testing.T) {
 		}
 	}
 }
+
+func TestBalancers(t *testing.T) {
+	listen := []string{":4885"}
+	v := Visitors{proxyProtocol: []string{"10.0.0.5", "fd00::/8"}}
+	if err := v.Validate(listen); err != nil || len(v.Balancers()) != 2 || v.Balancers()[0].String() != "10.0.0.5/32" {
+		t.Errorf("got %v, %v", v.Balancers(), err)
+	}
+	if v.Validate(nil) == nil {
+		t.Error("balancers without a frame port are accepted")
+	}
+	if v.proxyProtocol = []string{"balancer"}; v.Validate(listen) == nil {
+		t.Error("a name is accepted as a network")
+	}
+}
