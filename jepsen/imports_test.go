@@ -113,7 +113,7 @@ var exclusive = map[string][]string{
 	"github.com/hashicorp/raft-wal":                {"cluster", "jepsen"},
 	"github.com/hashicorp/raft-autopilot":          {"cluster", "jepsen"},
 	"go.etcd.io/bbolt":                             {"cluster", "jepsen"},
-	"google.golang.org/grpc":                       {"agent/rpc", "jepsen"},
+	"google.golang.org/grpc":                       {"agent/rpc", "jepsen", "proxy/node"}, // a test there calls through a tunnel
 	"github.com/go-mysql-org/go-mysql":             {"agent"},
 	"github.com/go-mysql-org/go-mysql/replication": {"agent/backup"},
 	"github.com/minio/minio-go":                    {"agent/backup", "jepsen"},
@@ -123,7 +123,7 @@ var exclusive = map[string][]string{
 
 // forTests are the modules that only tests, and jepsen, may import.
 var forTests = []string{"go.uber.org/goleak", "github.com/anishathalye/porcupine", "github.com/google/nftables", "github.com/hanwen/go-fuse",
-	"github.com/vishvananda/netns", "github.com/grafana/grafana-foundation-sdk"}
+	"github.com/vishvananda/netns", "github.com/grafana/grafana-foundation-sdk", "github.com/chromedp"}
 
 // at resolves a row for DIR/* to the folder that holds dir.
 func (l layer) at(dir string) layer {

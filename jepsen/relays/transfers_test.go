@@ -29,6 +29,8 @@ func TestTransfers(t *testing.T) {
 	l.run("http", hostNamesRoute)
 	l.run("http streams", httpStreams)
 	l.run("tls", serverNamesRoute)
+	l.run("visitors of a listening client", visitorsOfAClient)
+	l.run("visitors behind a load balancer", visitorsBehindABalancer)
 	l.run("an offline target", offlineTarget)
 	l.run("wrong auth codes lock the target", lockout)
 }
