@@ -83,7 +83,10 @@ command exits with 5.`,
 			if cmd.Flags().Changed("port") {
 				spec.ListenAddr = fmt.Sprint(":", port)
 			}
-			if err := a.setVisitorRules(cmd.Context(), visitors, cmd.Flags().Changed, &spec); err != nil {
+			if err := visitors.apply(cmd.Flags().Changed, &spec); err != nil {
+				return err
+			}
+			if err := a.keepersKnow(cmd.Context(), spec); err != nil {
 				return err
 			}
 			request := api.TransferAddRequest{TransferSpec: spec, AuthCodeDigest: api.Digest(code)}

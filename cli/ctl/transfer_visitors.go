@@ -22,13 +22,27 @@ func (v *visitorFlags) define(flags *pflag.FlagSet) {
 	flags.IntVar(&v.proxyProtocol, "proxy-protocol", 0, "send the target a PROXY header of `version` 1 or 2; not for udp and socks5")
 }
 
-// setVisitorRules puts the flags into spec. It refuses if a keeper is too old, because that keeper would add the transfer without them.
-func (a *app) setVisitorRules(ctx context.Context, v visitorFlags, given func(string) bool, spec *api.TransferSpec) error {
+// apply puts the flags into spec.
+func (v visitorFlags) apply(given func(string) bool, spec *api.TransferSpec) error {
 	spec.AllowFrom, spec.ProxyProtocol = strings.Join(each(v.allowFrom, strings.TrimSpace), ","), v.proxyProtocol
 	if given("allow-from") && spec.AllowFrom == "" { // perhaps a variable that is not set
 		return usage("--allow-from is empty: name a network, or omit the flag to admit everybody")
 	}
-	if !spec.HasVisitorRules() {
+	return nil
+}
+
+// keepersKnow refuses a transfer for which a keeper is too old.
+// That keeper would drop the rules for visitors, and would take a port of the nodes or a wildcard for a mistake.
+func (a *app) keepersKnow(ctx context.Context, spec api.TransferSpec) error {
+	var subject string
+	switch {
+	case spec.HasVisitorRules():
+		subject = "--allow-from and --proxy-protocol need"
+	case spec.OnNodePort():
+		subject = "--port needs"
+	case strings.HasPrefix(spec.ListenAddr, "*."):
+		subject = "a wildcard in --host needs"
+	default:
 		return nil
 	}
 	var cluster api.ClusterViewAnswer
@@ -36,8 +50,7 @@ func (a *app) setVisitorRules(ctx context.Context, v visitorFlags, given func(st
 		return err
 	}
 	if i := slices.IndexFunc(cluster.Members, func(m api.Member) bool { return m.FeatureLevel < api.VisitorRulesLevel }); i >= 0 {
-		return api.Errorf(api.UpgradeFirst, "--allow-from and --proxy-protocol need feature level %d: upgrade keeper %s first",
-			api.VisitorRulesLevel, cluster.Members[i].Name)
+		return api.Errorf(api.UpgradeFirst, "%s feature level %d: upgrade keeper %s first", subject, api.VisitorRulesLevel, cluster.Members[i].Name)
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestRulesForVisitorsAreNeverDropped(t *testing.T) {
-	const add = "transfer add web --type http --host *.a.test --tunnel OFFICE --auth-code-ref ${env:S} --target web:80 "
+	const add = "transfer add web --type http --host a.test --tunnel OFFICE --auth-code-ref ${env:S} --target web:80 "
 	for _, c := range []struct {
 		flags  string
 		oldest uint32
@@ -33,6 +33,19 @@ func TestRulesForVisitorsAreNeverDropped(t *testing.T) {
 		}
 		if got := f.run(strings.TrimSpace(add + c.flags)); got.code != c.exit || sent != c.sent {
 			t.Errorf("%+v: sent %q, and ended with %+v", c, sent, got)
+		}
+	}
+}
+
+func TestNewListenersNeedNewKeepers(t *testing.T) {
+	const add = "transfer add t --tunnel OFFICE --auth-code-ref ${env:S} --target web:80 "
+	for _, flags := range []string{"--port 2222", "--type udp --port 53", "--type tls --host *.a.test"} {
+		for oldest, exit := range map[uint32]int{13: ExitRefused, 14: 0} {
+			f := relays()
+			f.handlers[api.ClusterView] = say(upgrade(14, oldest, 14))
+			if got := f.run(add + flags); got.code != exit {
+				t.Errorf("%s with a keeper of level %d: %+v", flags, oldest, got)
+			}
 		}
 	}
 }
