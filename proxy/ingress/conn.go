@@ -20,8 +20,8 @@ type Conn struct {
 	// Head is the first of those bytes, which are still unread. It holds the whole header of a frame.
 	Head [wire.HeaderSize]byte
 
+	peer
 	server          *Server
-	origin          origin
 	silent          bool // no byte had arrived at the accept; see relay.Silence
 	settled, closed atomic.Bool
 }
@@ -29,12 +29,18 @@ type Conn struct {
 // Source returns the client's address, which a load balancer may have named. An IPv4 address is never mapped to IPv6.
 func (c *Conn) Source() netip.AddrPort { return addrPort(c.RemoteAddr()) }
 
-// RemoteAddr is Source for [net.Conn].
-func (c *Conn) RemoteAddr() net.Addr {
-	if c.origin.source.IsValid() {
-		return net.TCPAddrFromAddrPort(c.origin.source)
+// peer is the other end of a connection. It is a type of its own, so that a Conn value has RemoteAddr too.
+type peer struct {
+	socket *net.TCPConn
+	origin origin
+}
+
+// RemoteAddr is [Conn.Source] for [net.Conn].
+func (p peer) RemoteAddr() net.Addr {
+	if p.origin.source.IsValid() {
+		return net.TCPAddrFromAddrPort(p.origin.source)
 	}
-	return c.TCPConn.RemoteAddr()
+	return p.socket.RemoteAddr()
 }
 
 // Local returns the address that the client has dialled, which may be a load balancer's.

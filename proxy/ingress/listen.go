@@ -51,7 +51,8 @@ func (a *acceptor) next() (_ *Conn, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{TCPConn: tcp.(*net.TCPConn), server: a.server, silent: silent}, nil
+	socket := tcp.(*net.TCPConn)
+	return &Conn{TCPConn: socket, peer: peer{socket: socket}, server: a.server, silent: silent}, nil
 }
 
 // express reports whether Config.Express has taken the socket.
