@@ -64,6 +64,7 @@ func TestOnlyAStandbyMayWait(t *testing.T) {
 	r.must(spare.standBy(id))
 	next(r, older.inv.Done())
 	next(r, r.dial(n).inv.Done())
+	r.until("the node takes logins", func() bool { _, err := n.accepting(); return err == nil }) // a stall can delay a heartbeat
 	r.must(spare.tryLogin(id, ""))
 }
 
