@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -101,6 +102,8 @@ func readItem(row zabbix.Row, delay string, steps int) item {
 		it.Problem = "zeroproxy collects only the keys of zero's templates."
 	case steps > 0:
 		it.Problem = "zeroproxy does no preprocessing. Use a calculated item."
+	case strings.HasPrefix(delay, "{$"):
+		it.Problem = "zeroproxy finds no value for the macro in the update interval. It reads no vault macros and no regex: contexts."
 	case seconds == 0:
 		it.Problem = "zeroproxy needs an update interval from 1s to 1d, without custom intervals."
 	default:
@@ -122,17 +125,21 @@ func parseInterval(text string) int64 {
 
 // macros holds the user macros, by the id of a host or a template.
 type macros struct {
-	values map[uint64]map[string]string
-	links  map[uint64][]zabbix.Row
+	values   map[uint64]map[macroName]string
+	patterns map[uint64]map[string]bool // the names that have a regular expression as a context
+	links    map[uint64][]zabbix.Row
 }
 
 func readMacros(config zabbix.Config) macros {
-	m := macros{values: map[uint64]map[string]string{}, links: rowsBy(config, "hosts_templates", "hostid")}
+	m := macros{values: map[uint64]map[macroName]string{}, patterns: map[uint64]map[string]bool{}, links: rowsBy(config, "hosts_templates", "hostid")}
 	for _, table := range []string{"hostmacro", "globalmacro"} {
 		for scope, rows := range rowsBy(config, table, "hostid") {
-			m.values[scope] = map[string]string{}
+			m.values[scope], m.patterns[scope] = map[macroName]string{}, map[string]bool{}
 			for _, row := range rows {
-				m.values[scope][row.Text("macro")] = row.Text("value")
+				if name, _, found := strings.Cut(row.Text("macro"), ":regex:"); found {
+					m.patterns[scope][name+"}"] = true
+				}
+				m.values[scope][parseMacro(row.Text("macro"))] = row.Text("value")
 			}
 		}
 	}
@@ -158,13 +165,38 @@ func (m macros) scopes(host uint64) []uint64 {
 }
 
 // expand replaces a text that is one macro. Zabbix allows no other use of macros in an update interval.
+// A macro with a context takes the value for that context from any scope, and otherwise the value without a context.
 func (m macros) expand(text string, scopes []uint64) string {
-	for _, scope := range scopes {
-		if value, ok := m.values[scope][text]; ok {
-			return value
+	wanted := parseMacro(text)
+	for _, name := range []macroName{wanted, {name: wanted.name}} {
+		for _, scope := range scopes {
+			if value, ok := m.values[scope][name]; ok {
+				return value
+			}
+		}
+		for _, scope := range scopes {
+			if name.context != "" && m.patterns[scope][name.name] {
+				return text // the pattern may match, so the value without a context could be the wrong one
+			}
 		}
 	}
 	return text
+}
+
+// macroName identifies a user macro. {$A:x}, {$A: x} and {$A:"x"} are the same macro.
+type macroName struct {
+	name    string // the whole text, if that is no macro
+	context string // empty, or a colon and the context without quotes
+}
+
+var contextMacro = regexp.MustCompile(`^(\{\$[A-Z0-9_.]+): *(?:"((?:\\"|[^"])*)" *|([^"}][^}]*|))\}$`)
+
+func parseMacro(text string) macroName {
+	parts := contextMacro.FindStringSubmatch(text)
+	if parts == nil {
+		return macroName{name: text}
+	}
+	return macroName{parts[1] + "}", ":" + strings.ReplaceAll(parts[2], `\"`, `"`) + parts[3]}
 }
 
 // save writes the plan if the file differs.

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,6 +48,22 @@ func TestPlan(t *testing.T) {
 	data, err := os.ReadFile(filepath.Join(dir, planFile))
 	must(t, err)
 	same(t, "a secret is on disk", strings.Contains(string(data), "hunter2"), false)
+}
+
+func TestIntervalMacroWithAContext(t *testing.T) {
+	for delay, want := range map[string]int64{
+		`{$A}`: 1, `{$A:"other"}`: 1, `{$A:}`: 1, `{$A:"x"}`: 2, `{$A:x}`: 2, `{$A: "x" }`: 2, `{$A:"y\"}"}`: 3,
+		`{$B}`: 4, `{$B:x}`: 0, `{$C}`: 0, `{$C:x}`: 0,
+	} {
+		p, err := parsePlan(fmt.Appendf(nil, `{"hosts":{"fields":["hostid","host","status"],"data":[[1,"h",0]]},
+			"globalmacro":{"fields":["macro","value"],"data":[["{$A:x}","2"],[%q,"3"],[%q,"5"]]},
+			"hostmacro":{"fields":["hostid","macro","value"],"data":[[1,"{$A}","1"],[1,"{$B}","4"]]},
+			"items":{"fields":["itemid","hostid","key_","delay"],"data":[[1,1,"zero.up",%q]]}}`, `{$A:"y\"}"}`, `{$B:regex:"^x"}`, delay))
+		must(t, err)
+		if it := p["h"].Items[0]; want == 0 && !strings.Contains(it.Problem, "macro") || want > 0 && (it.Problem != "" || it.Seconds != want) {
+			t.Errorf("%s: got %+v, want %d s", delay, it, want)
+		}
+	}
 }
 
 func FuzzParsePlan(f *testing.F) {
