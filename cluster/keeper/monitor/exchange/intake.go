@@ -20,7 +20,7 @@ func (s *Server) take(ctx context.Context, proxy string, m *zabbix.Message) erro
 		return err
 	}
 	// The report goes first, so that a full history does not hold back availability and task results.
-	dropped, err := s.cfg.Cluster.Report(ctx, reportOf(proxy, m))
+	dropped, err := s.cfg.Cluster.Report(ctx, reportOf(s.cfg.Cluster.State(), proxy, m))
 	if err != nil {
 		return fmt.Errorf("record the proxy's report: %w", err)
 	}
@@ -62,9 +62,13 @@ func (id unwantedItem) Error() string {
 	return fmt.Sprintf("skipped values of item %d, which is not in the proxy's current configuration", uint64(id))
 }
 
-func reportOf(proxy string, m *zabbix.Message) fsm.MonitorReport {
+func reportOf(state *fsm.State, proxy string, m *zabbix.Message) fsm.MonitorReport {
 	r := fsm.MonitorReport{Proxy: proxy}
 	for _, a := range m.Availability {
+		// A 6.0 proxy can repeat "unavailable" without the error that it gave before.
+		if h := state.MonitorInterface(a.InterfaceID); h != nil && a.Error == "" && a.Available == zabbix.Unavailable && h.Availability.State == fsm.Unavailable {
+			a.Error = h.Availability.Error
+		}
 		r.Interfaces = append(r.Interfaces, fsm.InterfaceReport{ID: a.InterfaceID, State: a.Available, Error: a.Error})
 	}
 	for _, a := range m.Registrations {

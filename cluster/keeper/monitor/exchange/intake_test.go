@@ -124,3 +124,17 @@ func TestAnAgentsErrorStoresNoSecret(t *testing.T) {
 	contains(t, r.values(7), "!no file /srv/{$TOKEN}|!the keeper hides this error")
 	lacks(t, r.values(7), "hunter2")
 }
+
+func TestRepeatedOutageKeepsItsError(t *testing.T) {
+	r := newRig(t, Config{})
+	for _, c := range []struct {
+		state      int
+		sent, want string
+	}{
+		{fsm.Unavailable, "refused", "refused"}, {fsm.Unavailable, "", "refused"}, {fsm.Unavailable, "timed out", "timed out"},
+		{fsm.Available, "", ""}, {fsm.Unavailable, "", ""},
+	} {
+		contains(t, r.data(fmt.Sprintf(`"interface availability":[{"interfaceid":201,"available":%d,"error":%q}]`, c.state, c.sent)), success)
+		equal(t, r.cluster.State().MonitorInterface(201).Availability.Error, c.want)
+	}
+}
