@@ -1,8 +1,10 @@
 package keeper
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/fsm"
@@ -95,4 +97,28 @@ func TestUnreadableMarkIsAnObstacle(t *testing.T) {
 		t.Fatalf("the planned switch ended in %s: %s", s.State, s.Error)
 	}
 	eventually(t, "the obstacle is gone", func() bool { return !named() })
+}
+
+// TestLastProxyIsCritical: one lost proxy is a warning, but without any the group's clients have no way in.
+func TestLastProxyIsCritical(t *testing.T) {
+	t.Parallel()
+	f := world(t, 1, autoDocument(""), tuning{config: func(c *Config) {
+		short.config(c)
+		c.LostAfter = 2 * time.Second
+	}})
+	silence := f.beating()
+	outage := func() bool {
+		var view api.ClusterViewAnswer
+		f.must(api.ClusterView, struct{}{}, &view)
+		return slices.ContainsFunc(view.Findings, func(found api.Finding) bool {
+			return found.Severity == api.SeverityCritical && found.Group == "orders" && strings.Contains(found.Text, "no proxy of shop is up")
+		})
+	}
+	silence(f.proxies[0])
+	eventually(t, "one lost proxy is no outage", func() bool { return f.status("p1") == api.StatusLost && !outage() })
+	silence(f.proxies[1])
+	eventually(t, "the outage is said", outage)
+	eventually(t, "the lack of votes is said", func() bool { return strings.Contains(f.problems(), "automatically: no proxy holds a lease") })
+	defer f.proxies[1].keepBeating()()
+	eventually(t, "one proxy ends the outage", func() bool { return f.status("p2") == api.StatusUp && !outage() })
 }

@@ -16,6 +16,11 @@ func (r *Reporter) checkWrites(state *fsm.State, g *fsm.HostGroup, out *report) 
 	if beat := r.Presence.Agent(primary); !beat.Fresh() || beat.MySQL.Status != 1 || beat.ReadOnly || g.OpenSwitch != "" || g.IsFrozen() {
 		return // other findings say why
 	}
+	if all := state.Proxies(g.Cluster); len(all) > 0 && !slices.ContainsFunc(all, func(p *fsm.Proxy) bool { return p.Status == fsm.StatusUp }) {
+		out.add(finding.ProxyLeaseless.About(g.Name, "host group %s: no client can write through zero, because no proxy of %s is up", g.Name, g.Cluster).
+			Advise("Start a proxy. If one runs, its log says why it does not serve."))
+		return
+	}
 	refused, leaseless := map[string]string{}, map[string]string{} // by user, and by proxy
 	for _, p := range r.Roster.Active(state, g.Cluster) {
 		beat := r.Presence.Proxy(p)

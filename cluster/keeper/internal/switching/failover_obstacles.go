@@ -114,6 +114,9 @@ func (v Survey) whyTooFewVotes(state *fsm.State, s *fsm.Switch) string {
 	if t.listed == 0 {
 		return "no proxy is registered, and a failover needs votes (need_vote)"
 	}
+	if t.listed == len(t.lapsed) {
+		return "no proxy holds a lease, and a failover needs votes (need_vote)"
+	}
 	return strings.TrimSuffix(fmt.Sprintf("%d of %d proxies could vote for it: %s", t.yes, t.listed-len(t.lapsed), strings.Join(cannot, "; ")), ": ")
 }
 
