@@ -20,7 +20,7 @@ import (
 const maxReply = 256
 
 func yesFlag(cmd *cobra.Command, yes *bool) {
-	cmd.Flags().BoolVar(yes, "yes", false, "remove host groups and users without asking")
+	cmd.Flags().BoolVar(yes, "yes", false, "remove host groups, servers and users without asking")
 }
 
 // confirmPush asks before a push removes anything. It binds the request to the version that it has compared.

@@ -106,3 +106,19 @@ func TestSecondRollbackIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovalOfAServerIsConfirmed(t *testing.T) {
+	fewer := strings.Replace(validConfig, "10.0.1.1:3306, ", "", 1)
+	for _, command := range []string{"config push " + writeFile(t, fewer), "config rollback"} {
+		got, written := typing(t.Context(), versioned(fewer, validConfig), strings.NewReader("n\n"), true, command)
+		if written != "" || !strings.Contains(got.err, "takes 10.0.1.1:3306 out of host group orders") {
+			t.Errorf("%s: %+v, wrote %q", command, got, written)
+		}
+	}
+}
+
+func TestRollbackNamesItsVersion(t *testing.T) {
+	if got, _ := typing(t.Context(), versioned(validConfig, validConfig), nil, false, "config rollback"); !strings.Contains(got.out, "the content of version 1.0.2") {
+		t.Errorf("%+v", got)
+	}
+}

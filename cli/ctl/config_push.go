@@ -35,9 +35,9 @@ applied it. If a proxy refuses the version, the keepers roll back and the exit c
 4. With push_when_fail the version stays live and the exit code is 5. A push never moves
 a primary: use "zeroctl switchover".
 
-The file replaces the cluster's whole configuration. The command names every host group
-and user that the file lacks. If the standard input is a terminal, it asks before it
-removes them.`,
+The file replaces the cluster's whole configuration. The command names every host group,
+server and user that the file lacks. If the standard input is a terminal, it asks before
+it removes them.`,
 		Example: `  zeroctl config push zero.yaml --comment "two more replicas"
   zeroctl config show | sed s/1024/2048/ | zeroctl config push - --edit --expect 1.0.3`,
 		RunE: func(cmd *cobra.Command, args []string) error { return a.configPush(cmd.Context(), args[0], f) },
@@ -83,7 +83,7 @@ func (a *app) configPush(ctx context.Context, name string, f pushFlags) error {
 		return err
 	}
 	done()
-	return a.pushed(&pushed)
+	return a.pushed(&pushed, "")
 }
 
 // checkWait enforces the range of --wait that the keepers accept.
@@ -94,9 +94,14 @@ func checkWait(wait time.Duration) error {
 	return nil
 }
 
-// pushed shows the outcome of a push or rollback.
-func (a *app) pushed(p *api.ConfigPushAnswer) error {
-	v := view{JSON: p, Text: func(t *text) { pushedText(t, p) }}
+// pushed shows the outcome of a push, or of a rollback. of is the version that a rollback has published again.
+func (a *app) pushed(p *api.ConfigPushAnswer, of string) error {
+	v := view{JSON: p, Text: func(t *text) {
+		pushedText(t, p)
+		if of != "" && p.RolledBack == "" {
+			t.Line("It has the content of version %s.", of)
+		}
+	}}
 	if p.RolledBack != "" {
 		v.Err = &exitError{code: ExitRefused, api: api.ConfigCheck, err: fmt.Errorf(
 			"version %s was refused by %s; version %s with the content from before is live", p.ConfigID, cmp.Or(refusers(p.Proxies), "a proxy"), p.RolledBack)}
@@ -154,8 +159,8 @@ with the primary that it had.
 If the live version is a rollback itself, the command needs VERSION. The version before
 the live one is then the one that was taken back.
 
-The command names every host group and user that it removes. If the standard input is a
-terminal, it asks first.`,
+The command names every host group, server and user that it removes. If the standard input
+is a terminal, it asks first.`,
 		Example: "  zeroctl config rollback\n  zeroctl config rollback 1.0.3 --comment \"too many connections\"",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkWait(wait); err != nil {
@@ -182,7 +187,7 @@ terminal, it asks first.`,
 				return err
 			}
 			done()
-			return a.pushed(&pushed)
+			return a.pushed(&pushed, request.ConfigID)
 		},
 	}, f)
 	cmd.Flags().StringVar(&comment, "comment", "", "comment to store with the version")

@@ -6,12 +6,15 @@ import (
 	"strings"
 )
 
-// Removals says which host groups and users next lacks that live has, in one sentence for each.
+// Removals says which host groups, servers and users next lacks that live has, in one sentence for each group or user.
 func Removals(live, next *Config) []string {
 	var lines []string
 	for i := range live.HostGroups {
 		g := &live.HostGroups[i]
-		if _, kept := next.HostGroup(g.Name); kept {
+		if h, kept := next.HostGroup(g.Name); kept {
+			if gone := slices.DeleteFunc(g.Addresses(), func(address string) bool { return h.IndexOf(address) >= 0 }); len(gone) > 0 {
+				lines = append(lines, fmt.Sprintf("takes %s out of host group %s: only the remaining servers can become its primary", strings.Join(gone, ", "), g.Name))
+			}
 			continue
 		}
 		effect := "the proxies stop serving it, and its primary becomes read-only"

@@ -11,6 +11,8 @@ func TestRemovals(t *testing.T) {
 	renamed := strings.NewReplacer("name: g", "name: h", "group: g", "group: h").Replace(minimal)
 	for next, want := range map[string][]string{
 		minimal: nil,
+		strings.Replace(minimal, "10.0.0.2:3306", "10.0.0.3:3306,10.0.0.2:3306", 1): nil,
+		strings.Replace(minimal, "10.0.0.2", "10.0.0.3", 1):                         {"takes 10.0.0.2:3306 out of host group g: only the remaining servers can become its primary"},
 		renamed: {group + "its servers move to host group h"},
 		strings.NewReplacer("10.0.0.2", "10.0.0.3", "app", "web").Replace(renamed): {
 			group + "the proxies stop serving it, and its primary becomes read-only",

@@ -144,9 +144,6 @@ func additions(was, next *conf.Config) (lines []string) {
 		for _, address := range keep(g.Addresses(), func(a string) bool { return old.IndexOf(a) < 0 }) {
 			lines = append(lines, fmt.Sprintf("adds server %s to host group %s", address, g.Name))
 		}
-		for _, address := range keep(old.Addresses(), func(a string) bool { return g.IndexOf(a) < 0 }) {
-			lines = append(lines, fmt.Sprintf("takes server %s out of host group %s", address, g.Name))
-		}
 	}
 	groupOf := map[string]string{}
 	for _, u := range was.Users {

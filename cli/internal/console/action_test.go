@@ -122,7 +122,7 @@ func TestPush(t *testing.T) {
 	preview(strings.Replace(liveConfig, "prod", "test", 1)).says("cannot be published", "this cluster is prod")
 
 	next := strings.Replace(firstConfig, "10.1.0.3", "10.1.0.4", 1)
-	form := preview(next).says("Removes user reports", "Adds server 10.1.0.4:3306", "Takes server 10.1.0.3:3306 out", "- - name: reports", "--expect 3.0.0").form("why")
+	form := preview(next).says("Removes user reports", "Adds server 10.1.0.4:3306", "Takes 10.1.0.3:3306 out", "- - name: reports", "--expect 3.0.0").form("why")
 	b.wrote()
 	b.get(b.post("act", form).is(http.StatusSeeOther).Header().Get("Location")).says("Version 4.0.0 is live. 1 proxy has applied it.")
 	b.wrote(written{"anna", api.ConfigPush, api.ConfigPushRequest{Content: next, Comment: "why", Expect: "3.0.0", WaitMS: 10000}})

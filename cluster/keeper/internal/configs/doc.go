@@ -2,7 +2,7 @@
 //
 //	requests.go   push, rollback, fetch, list and show
 //	publish.go    validates a version and writes it to the log
-//	removals.go   host groups and users that a version removes or brings back
+//	removals.go   what a version removes or brings back
 //	push.go       delivers a version to the proxies, and undoes a version that one refuses
 //	turns.go      one delivery for each proxy at a time
 package configs

@@ -10,8 +10,8 @@ import (
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
-// removalsOf names the host groups and users that a published version has removed. It reads only stored versions, so a
-// retry gets the same answer.
+// removalsOf names the host groups, servers and users that a published version has removed. It reads only stored
+// versions, so a retry gets the same answer.
 func removalsOf(state *fsm.State, cluster, id string) []string {
 	versions := []*fsm.Config{before(state, cluster, id), configOf(state, cluster, id)}
 	if slices.Contains(versions, nil) {
