@@ -166,7 +166,11 @@ func troubles(members []member) []api.Finding {
 		name := cmp.Or(m.Name, m.Endpoint)
 		switch {
 		case !m.Reachable && m.Known:
-			out = append(out, finding.KeeperUnreachable.About(name, "keeper %s (%s) is not reachable from here: %s", name, m.Endpoint, m.Error))
+			who := m.Endpoint
+			if m.Name != "" {
+				who = m.Name + " (" + m.Endpoint + ")"
+			}
+			out = append(out, finding.KeeperUnreachable.About(name, "keeper %s is not reachable from here: %s", who, m.Error))
 		case !m.Reachable:
 			out = append(out, finding.KeeperNoMember.About(m.Endpoint, "--keepers names %s, which is not reachable: %s", m.Endpoint, m.Error))
 		case !m.Known && m.Status.ClusterID != "":

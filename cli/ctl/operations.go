@@ -179,7 +179,7 @@ func refusesFailover(g *api.Group) []string {
 		say(true, fmt.Sprintf("%s is not acknowledged (zeroctl switch ack %s), until %s", a.Switch, a.Switch, clock(a.Until)))
 	}
 	planned := g.Detail.Last != nil && g.Detail.Last.Kind == api.KindPlanned // its cooldown delays no failover
-	say(g.CooldownLeftMS > 0 && !planned, "cooldown, "+millis(float64(g.CooldownLeftMS))+" left")
+	say(g.CooldownLeftMS > 0 && !planned, "the cooldown of the last switch ends in "+millis(float64(g.CooldownLeftMS)))
 	return append(why, g.Detail.Obstacles...)
 }
 

@@ -30,6 +30,7 @@ A push can renumber the indexes, so prefer names and addresses in scripts.`
 type dbServer struct {
 	group, name, address string
 	index                int
+	primary              bool
 }
 
 func (s dbServer) String() string {
@@ -80,7 +81,7 @@ func (a *app) dbServers(ctx context.Context, group string) ([]dbServer, error) {
 	agentOf := agentsByAddress(agents)
 	for _, g := range groups {
 		for _, d := range g.Datasources {
-			list = append(list, dbServer{group: g.Name, name: agentOf[d.Address].ID, address: d.Address, index: d.Index})
+			list = append(list, dbServer{group: g.Name, name: agentOf[d.Address].ID, address: d.Address, index: d.Index, primary: d.Address == g.Primary})
 		}
 	}
 	return list, nil
@@ -149,6 +150,9 @@ func (a *app) serverIndex(ctx context.Context, group, flag, word string) (int, e
 	s, err := a.findServer(ctx, group, word)
 	if err != nil {
 		return 0, fmt.Errorf("--%s: %w", flag, err)
+	}
+	if flag == "to" && s.primary {
+		return 0, api.Errorf(api.InvalidSwitch, "--to: %s is the primary of %s already", s, group)
 	}
 	return s.index, nil
 }

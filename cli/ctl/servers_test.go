@@ -57,7 +57,7 @@ func TestServersAndGroupsAreSpelledFreely(t *testing.T) {
 		{"switchover --group shop --to D.example", api.SwitchStart, `"toIndex":3,`},
 		{"switchover shop --to d", api.SwitchStart, `"toIndex":3,`},
 		{"switchover shop --to shop/2", api.SwitchStart, `"toIndex":2,`},
-		{"failover shop", api.SwitchStart, `{"hostGroup":"shop","toIndex":-1,"reason":"no reason was given","kind":"failover"}`},
+		{"failover shop", api.SwitchStart, `{"hostGroup":"shop","fromIndex":0,"toIndex":-1,"reason":"no reason was given","kind":"failover"}`},
 		{"failover shop --to db3 --policy available --dry-run", api.SwitchDryRun, `"toIndex":2,"reason":"dry run","kind":"failover","policy":"available"`},
 		{"switch list shop", api.SwitchList, `"hostGroup":"shop"`},
 		{"agent load db2", api.AgentLoad, `"b.example:3306"`},
@@ -88,6 +88,7 @@ func TestMistakesAreRefusedInPlainWords(t *testing.T) {
 		say  string
 	}{
 		{"switchover shop --to db9", ExitBadInput, `--to: host group shop has no server "db9"; it has shop/0 = db1 (a.example:3306), `},
+		{"switchover shop --to db1", ExitRefused, "--to: db1 (a.example:3306) is the primary of shop already"},
 		{"switchover shop --to log1", ExitBadInput, `has no server "log1"`},
 		{"switchover shop --to logs/1", ExitBadInput, `has no server "logs/1"`},
 		{"switchover shop --to=", ExitUsage, "want the name, address or index"},

@@ -158,10 +158,13 @@ func (a *app) switchStart(ctx context.Context, f startFlags, fromGiven, toGiven 
 		return err
 	}
 	var found *api.SwitchDryRunAnswer
-	if !toGiven && !f.failover {
+	switch {
+	case !toGiven && !f.failover:
 		found, err = a.chooseSuccessor(ctx, &request)
-	} else if f.dryRun {
+	case f.dryRun:
 		found, err = a.dryRun(ctx, request)
+	case f.failover && f.choose && !fromGiven:
+		err = a.aimFailover(ctx, &request)
 	}
 	if err != nil {
 		return err

@@ -41,14 +41,41 @@ func (a *app) failoverCommand() *cobra.Command {
 	return a.startCommand(&f, f.unplanned, &cobra.Command{
 		Use: "failover GROUP [--to SERVER] [--reason TEXT]", Short: "Replace a lost primary",
 		Long: `The keepers treat the primary as lost and do not depend on it. They promote the replica
-that received the most, unless --to names another. For a primary that still works, use
-"zeroctl switchover".
+that received the most, unless --to names another.
+
+The command refuses to replace a primary that answers and is writable, unless --from names
+it. "zeroctl switchover" moves such a primary. --dry-run assumes that the primary is lost.
 
 The lossless policy refuses a failover that might lose acknowledged writes. --policy
 available promotes the best replica and records the possible loss.`,
 		Example: `  zeroctl failover orders --dry-run
   zeroctl failover orders --from db1 --reason "db1 burns"`,
 	})
+}
+
+// aimFailover binds a failover to the present primary, and refuses if that works. The keepers may have replaced the
+// lost primary before the operator has finished typing.
+func (a *app) aimFailover(ctx context.Context, request *api.SwitchStartRequest) error {
+	groups, err := a.groups(ctx, request.HostGroup)
+	if err != nil {
+		return err
+	}
+	if len(groups) == 0 {
+		return noSuchGroup(request.HostGroup)
+	}
+	g := groups[0]
+	request.FromIndex = &g.Writable
+	if g.Detail == nil {
+		return nil
+	}
+	agent := agentsByAddress(g.Detail.Agents)[g.Primary]
+	writable := slices.ContainsFunc(g.Datasources, func(d api.GroupMember) bool { return d.Address == g.Primary && !d.ReadOnly })
+	if !writable || !agent.Connected || !agent.Heard() || agent.MySQL.Status != 1 {
+		return nil
+	}
+	return api.Errorf(api.InvalidSwitch, "nothing was done: %s is the primary of %s, and was running and writable %s ago. "+
+		"`zeroctl switchover %[2]s` moves a working primary. To fail over anyway, add --from %[4]s",
+		dbServer{name: agent.ID, address: g.Primary}, g.Name, millis(float64(agent.AgeMS)), cmp.Or(agent.ID, g.Primary))
 }
 
 // chooseSuccessor aims a planned switch at the best replica whose dry run passes, and returns that dry run. If none

@@ -71,3 +71,38 @@ func TestPassingDryRunIsThreeLines(t *testing.T) {
 		}
 	}
 }
+
+// TestFailoverSparesAWorkingPrimary: the keepers may have replaced the dead one before the operator has typed.
+func TestFailoverSparesAWorkingPrimary(t *testing.T) {
+	for _, test := range []struct {
+		name, args string
+		change     func(*api.Group, *api.Agent)
+		request    string // empty: refused
+	}{
+		{"it works", "failover shop", nil, ""},
+		{"with a candidate", "failover shop --to db2", nil, ""},
+		{"it is named", "failover shop --from db1", nil, api.SwitchStart},
+		{"a dry run", "failover shop --dry-run", nil, api.SwitchDryRun},
+		{"the long form", "switch start shop --failover --reason r", nil, api.SwitchStart},
+		{"it is dead", "failover shop", func(_ *api.Group, a *api.Agent) { a.MySQL.Status = 0 }, api.SwitchStart},
+		{"its agent is gone", "failover shop", func(_ *api.Group, a *api.Agent) { a.Connected = false }, api.SwitchStart},
+		{"its agent is silent", "failover shop", func(_ *api.Group, a *api.Agent) { a.AgeMS = 6000 }, api.SwitchStart},
+		{"it is read-only", "failover shop", func(g *api.Group, _ *api.Agent) { g.Datasources[0].ReadOnly = true }, api.SwitchStart},
+	} {
+		f := twoGroups(func(g *api.Group) {
+			primary := &g.Detail.Agents[0]
+			primary.Connected, primary.AgeMS, primary.MySQL.Status = true, 100, 1
+			if test.change != nil {
+				test.change(g, primary)
+			}
+		})
+		got := run{fake: f}.do(strings.Fields(test.args)...)
+		right := got.code == ExitOK && f.sent(test.request) != ""
+		if test.request == "" {
+			right = got.code == ExitRefused && f.sent(api.SwitchStart) == "" && strings.Contains(got.err, "--from db1")
+		}
+		if !right {
+			t.Errorf("%s: %+v", test.name, got)
+		}
+	}
+}
