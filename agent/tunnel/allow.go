@@ -101,6 +101,22 @@ func (r rule) permits(host string, target netip.AddrPort) bool {
 	return r.network.Contains(a) && (!guarded(a) || guarded(base) && !base.IsUnspecified())
 }
 
+// excludes reports whether dial refuses an address, whatever its name resolves to. The empty address stands for every target.
+func (p policy) excludes(address string) bool {
+	host, portText, _ := net.SplitHostPort(address)
+	port := parsePort(portText)
+	if port == 0 {
+		return len(p.targets) == 0
+	}
+	literal, err := netip.ParseAddr(host)
+	return !slices.ContainsFunc(p.targets, func(r rule) bool {
+		if err == nil {
+			return r.permits(host, netip.AddrPortFrom(literal.Unmap().WithZone(""), port))
+		}
+		return r.low <= port && port <= r.high && (r.name == "" || r.name == "localhost" || r.name == canonical(host))
+	})
+}
+
 // dial connects to an allowed target. It returns relay.ErrForbidden for any other.
 func (p policy) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if len(p.targets) == 0 {

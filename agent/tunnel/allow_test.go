@@ -53,3 +53,16 @@ func TestListenRules(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyACertainRefusalExcludesATarget(t *testing.T) {
+	p := must(parsePolicy([]string{"127.0.0.1:22", "0.0.0.0/0:80", "db1:3306", "localhost:53"}, nil))
+	for address, want := range map[string]bool{
+		"127.0.0.1:22": false, "[::ffff:127.0.0.1]:22": false, "any.test:22": false, "10.0.0.1:80": false, "DB1.:3306": false,
+		"alias.test:53": false, "[::1]:53": false, "db1:mysql": false, "": false,
+		"127.0.0.1:23": true, "10.0.0.1:22": true, "127.0.0.1:80": true, "db2:3306": true, "10.0.0.1:3306": true, "db1:81": true,
+	} {
+		if p.excludes(address) != want || !(policy{}).excludes(address) {
+			t.Errorf("%q: want %t, and true without rules", address, want)
+		}
+	}
+}

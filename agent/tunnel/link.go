@@ -159,6 +159,15 @@ func (c *Client) handlers(l *link) wire.Handlers {
 			}
 			return rpc.None{}, nil
 		}, nil),
+		protocol.TargetCheck: rpc.Handle(func(_ context.Context, r *rpc.Request[protocol.Targets]) (answer protocol.Targets, _ error) {
+			for _, address := range r.Body.Addresses {
+				if c.policy.excludes(address) {
+					c.report.warn("the allow-list excludes a transfer's target", "target", address)
+					answer.Addresses = append(answer.Addresses, address)
+				}
+			}
+			return answer, nil
+		}, nil),
 		protocol.Token: rpc.Handle(func(_ context.Context, r *rpc.Request[protocol.NewToken]) (rpc.None, error) {
 			return rpc.None{}, c.storeToken(l.login.Load(), r.Body)
 		}, []string{"token"}),

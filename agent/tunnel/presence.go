@@ -148,7 +148,7 @@ func (p *presence) logIn(l *link) (*login, error) {
 	p.attempt++
 	id := p.file.get()
 	request := protocol.LoginRequest{ClientID: id.ClientID, Token: id.token(p.refusals), Instance: p.instance, Attempt: p.attempt, Version: p.opts.Version}
-	request.NamesListeners = true
+	request.NamesListeners, request.ChecksTargets = true, true
 	var answer protocol.LoginAnswer
 	err := l.call(protocol.Login, protocol.Terminal(id.ClientID), request, &answer)
 	if errors.Is(err, api.ErrUnauthenticated) {

@@ -102,20 +102,22 @@ func transcript(keepers func() *fake, format string, lines []string) string {
 func TestRelayMistakesChangeNothing(t *testing.T) {
 	const transfer = "transfer add x --tunnel OFFICE --auth-code-ref "
 	for line, code := range map[string]int{
-		"service put new":                                          ExitBadInput,
-		"service put web --host http://db":                         ExitUsage,
-		"service put web --host fd00::6:80":                        ExitUsage,
-		"service put web --bandwidth 10Mb":                         ExitUsage,
-		"service put web --bandwidth 0.1B":                         ExitUsage,
-		"service put web --idle-timeout 1us":                       ExitUsage,
-		"service put web --no-token --token-ref ${env:S}":          ExitUsage,
-		"service put web --token-ref hunter2":                      ExitBadInput,
-		"service token add web --token-ref=":                       ExitBadInput,
-		"service dial web":                                         ExitUsage,
-		"service dial web --proxy p1":                              ExitUsage,
-		transfer + "${env:S} --host a.test --target db:1":          ExitUsage,
-		transfer + "${env:S} --type ftp":                           ExitUsage,
-		transfer + "hunter2 --type tls --host a.test --target d:1": ExitBadInput,
+		"service put new":                                               ExitBadInput,
+		"service put web --host http://db":                              ExitUsage,
+		"service put web --host fd00::6:80":                             ExitUsage,
+		"service put web --bandwidth 10Mb":                              ExitUsage,
+		"service put web --bandwidth 0.1B":                              ExitUsage,
+		"service put web --idle-timeout 1us":                            ExitUsage,
+		"service put web --no-token --token-ref ${env:S}":               ExitUsage,
+		"service put web --token-ref hunter2":                           ExitBadInput,
+		"service token add web --token-ref=":                            ExitBadInput,
+		"service dial web":                                              ExitUsage,
+		"service dial web --proxy p1":                                   ExitUsage,
+		transfer + "${env:S} --host a.test --target db:1":               ExitUsage,
+		transfer + "${env:S} --port 1 --port 2 --target db:1":           ExitUsage,
+		transfer + "${env:S} --type tls --host a --host b --target d:1": ExitUsage,
+		transfer + "${env:S} --type ftp":                                ExitUsage,
+		transfer + "hunter2 --type tls --host a.test --target d:1":      ExitBadInput,
 	} {
 		f := relays()
 		got := f.run(line)

@@ -3,11 +3,13 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -33,7 +35,8 @@ func (a *app) transferListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "List the transfers", Args: cobra.NoArgs,
 		Long: `Lists the transfers. FROM and TO are tunnel ids. NODES shows where both clients are logged in.
-STATE shows the open port, or why it is not open. Only the clients' logs show a refused target.`,
+STATE shows the open port or why it is not open, and a target that is offline or outside its client's
+--allow. Only the logs show a target that refuses connections.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			views, err := a.transfers(cmd.Context(), client)
 			if err != nil {
@@ -64,8 +67,8 @@ host prints the tunnel id and the auth code. That client's --allow must permit t
 For tcp, udp and socks5, a client listens on a local address. With --port, every node listens
 for tcp or udp instead, if its --transfer-ports permits. For http and tls, every node serves a host name.
 
-The command waits up to 3 s for the port. If the port cannot open, the transfer stays, and the
-command exits with 5.`,
+The command waits up to 3 s for the port and the target client. If the port cannot open, or the
+client forbids the target, the transfer stays, and the command exits with 5.`,
 		Example: `  zeroctl transfer add ssh --port 2222 --tunnel $HOME_ID --auth-code-ref '${env:CODE}' --target 127.0.0.1:22
   zeroctl transfer add ssh --client $LAPTOP --listen 127.0.0.1:2222 \
           --tunnel $OFFICE --auth-code-ref '${env:CODE}' --target 127.0.0.1:22
@@ -107,10 +110,28 @@ command exits with 5.`,
 	flags.StringVar(&spec.TargetAddr, "target", "", "`host:port` that --tunnel dials; socks5 has none")
 	flags.BoolVar(&spec.Plain, "plain", false, "carry the bytes without TLS; only for traffic that is already encrypted")
 	visitors.define(flags)
+	for _, name := range []string{"host", "listen", "port", "target"} {
+		flag := flags.Lookup(name)
+		flag.Value = &single{Value: flag.Value}
+	}
 	require(cmd, "tunnel")
 	a.complete(cmd, "client", a.clientIDs)
 	a.complete(cmd, "tunnel", a.clientIDs)
 	return cmd
+}
+
+// single refuses a flag's second value, which would silently replace the first.
+type single struct {
+	pflag.Value
+	given bool
+}
+
+func (s *single) Set(text string) error {
+	if s.given && text != s.String() {
+		return errors.New("a transfer has only one: add a transfer for each")
+	}
+	s.given = true
+	return s.Value.Set(text)
 }
 
 func checkTransferFlags(kind string, given func(string) bool) error {
@@ -124,7 +145,9 @@ func checkTransferFlags(kind string, given func(string) bool) error {
 			return usage("--port makes the nodes listen: leave --client and --listen out")
 		case given("port"):
 			needed = []string{"port", "target"}
-		case !onClient && !given("host"):
+		case !onClient && given("host"):
+			return usage("--host needs --type http or --type tls")
+		case !onClient:
 			return usage("--type %s needs --port, or --client and --listen", kind)
 		}
 	}
@@ -165,7 +188,7 @@ func transferTable(t *text, transfers []listedTransfer) {
 		}
 		return []any{
 			v.ID, v.Kind, v.ListenTunnelID, v.ListenAddr, v.TargetTunnelID, v.TargetAddr,
-			yesNo(v.Plain), visitorsCell(v.TransferSpec), nodes, listenersCell(v.Listeners),
+			yesNo(v.Plain), visitorsCell(v.TransferSpec), nodes, transferStateCell(v),
 		}
 	}))
 }

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -11,16 +12,17 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// listenerWait is how long a new transfer's listeners may take to report.
+// listenerWait is how long a new transfer's listeners and target client may take to report.
 const listenerWait = 3 * time.Second
 
-// listedTransfer is a transfer with the states of its ports. A transfer by host name has none.
+// listedTransfer is a transfer with the states of its ports and its target. A transfer by host name has no ports.
 type listedTransfer struct {
 	api.TransferView
 	Listeners []api.Listener `json:"listeners,omitempty"`
+	Target    string         `json:"targetStatus,omitempty"`
 }
 
-// withListeners asks for the states of the transfers' ports. Older keepers know none.
+// withListeners asks for the states of the transfers' ports and targets. Older keepers know none.
 func (a *app) withListeners(ctx context.Context, transfers []api.TransferView) ([]listedTransfer, error) {
 	list := make([]listedTransfer, 0, len(transfers))
 	for part := range slices.Chunk(transfers, api.MaxListeners) {
@@ -35,7 +37,7 @@ func (a *app) withListeners(ctx context.Context, transfers []api.TransferView) (
 			if listeners == nil && v.Kind != api.TransferHTTP && v.Kind != api.TransferTLS {
 				listeners = []api.Listener{{Status: api.ListenerUnknown}}
 			}
-			list = append(list, listedTransfer{v, listeners})
+			list = append(list, listedTransfer{v, listeners, answer.Targets[v.ID]})
 		}
 	}
 	return list, nil
@@ -67,59 +69,81 @@ func describeListeners(listeners []api.Listener) string {
 	}), "; ")
 }
 
-func listenersCell(listeners []api.Listener) cell {
-	c := cell{text: describeListeners(listeners)}
-	if listeners == nil {
+// transferStateCell puts a target that fails every visitor before the ports.
+func transferStateCell(v listedTransfer) cell {
+	c := cell{text: describeListeners(v.Listeners)}
+	if v.Listeners == nil {
 		c.text = "by host name"
 	}
-	if hasListener(listeners, api.ListenerFailed) || hasListener(listeners, api.ListenerOffline) {
+	if hasListener(v.Listeners, api.ListenerFailed) || hasListener(v.Listeners, api.ListenerOffline) {
 		c.style = bad
+	}
+	if v.Target == api.TargetForbidden || v.Target == api.TargetOffline {
+		c.text, c.style = "target "+v.Target+"; "+c.text, bad
 	}
 	return c
 }
 
-// transferAdded waits for the listeners of a new transfer, and says what has become of them.
+// transferAdded waits for the listeners and the target client of a new transfer, and says what has become of them.
 func (a *app) transferAdded(ctx context.Context, spec api.TransferSpec) error {
-	if spec.Kind == api.TransferHTTP || spec.Kind == api.TransferTLS {
-		return a.done("transfer", spec.ID, "added")
+	listeners, target, err := a.awaitEnds(ctx, spec.ID)
+	if err != nil && !errors.Is(err, api.ErrUnknownRequest) {
+		a.warn("cannot ask whether the transfer works: %v", err)
 	}
-	listeners, err := a.awaitListeners(ctx, spec.ID)
-	if err != nil {
-		a.warn("cannot ask whether the port is open: %v", err)
-	}
-	if listeners == nil {
+	if listeners == nil && spec.Kind != api.TransferHTTP && spec.Kind != api.TransferTLS {
 		listeners = []api.Listener{{Status: api.ListenerUnknown}}
 	}
-	down := hasListener(listeners, api.ListenerFailed)
-	err = a.answer(view{JSON: map[string]any{"transfer": spec.ID, "result": "added", "listeners": listeners}, Text: func(t *text) {
-		switch {
-		case down:
-			t.Line("transfer %s added, but its port is not open: %s", spec.ID, describeListeners(listeners))
-		case hasListener(listeners, api.ListenerOffline):
-			t.Line("transfer %s added, but nothing listens: its listener is offline", spec.ID)
-		case hasListener(listeners, api.ListenerUnknown):
-			t.Line(`transfer %s added, but its port is not confirmed: "zeroctl transfer list" shows later reports`, spec.ID)
-		default:
-			t.Line("transfer %s added: %s", spec.ID, describeListeners(listeners))
+	result := map[string]any{"transfer": spec.ID, "result": "added"}
+	if listeners != nil {
+		result["listeners"] = listeners
+	}
+	if target != "" {
+		result["targetStatus"] = target
+	}
+	err = a.answer(view{JSON: result, Text: func(t *text) {
+		t.Line("transfer %s added%s", spec.ID, portsOutcome(listeners))
+		if target == api.TargetOffline {
+			t.Line("its visitors fail until client %s is online", spec.TargetTunnelID)
 		}
 	}})
-	if err == nil && down {
+	switch {
+	case err != nil:
+		return err
+	case hasListener(listeners, api.ListenerFailed):
 		return unhealthy("the listener of transfer %s keeps trying: free or permit the port, or delete the transfer", spec.ID)
+	case target == api.TargetForbidden:
+		return unhealthy("every visitor of transfer %s fails, because client %s does not allow %s: change its --allow, or delete the transfer",
+			spec.ID, spec.TargetTunnelID, cmp.Or(spec.TargetAddr, "any target"))
 	}
-	return err
+	return nil
 }
 
-// awaitListeners returns once no listener is unknown, or after listenerWait.
-func (a *app) awaitListeners(ctx context.Context, id string) ([]api.Listener, error) {
+func portsOutcome(listeners []api.Listener) string {
+	switch {
+	case listeners == nil:
+		return ""
+	case hasListener(listeners, api.ListenerFailed):
+		return ", but its port is not open: " + describeListeners(listeners)
+	case hasListener(listeners, api.ListenerOffline):
+		return ", but nothing listens: its listener is offline"
+	case hasListener(listeners, api.ListenerUnknown):
+		return `, but its port is not confirmed: "zeroctl transfer list" shows later reports`
+	}
+	return ": " + describeListeners(listeners)
+}
+
+// awaitEnds returns once neither a listener nor the target is unknown, or after listenerWait.
+func (a *app) awaitEnds(ctx context.Context, id string) (listeners []api.Listener, target string, err error) {
 	pauses := wait.Backoff{Min: 10 * time.Millisecond, Max: 200 * time.Millisecond}
 	for began := time.Now(); ; {
 		var answer api.ListenerListAnswer
 		if err := a.read(ctx, api.ListenerList, api.ListenerListRequest{Transfers: []string{id}}, &answer); err != nil {
-			return nil, err
+			return nil, "", err
 		}
-		listeners := answer.Listeners[id]
-		if !hasListener(listeners, api.ListenerUnknown) || time.Since(began) > listenerWait || !wait.Sleep(ctx, pauses.Next()) {
-			return listeners, nil
+		listeners, target = answer.Listeners[id], answer.Targets[id]
+		known := !hasListener(listeners, api.ListenerUnknown) && target != api.TargetUnknown
+		if known || time.Since(began) > listenerWait || !wait.Sleep(ctx, pauses.Next()) {
+			return listeners, target, nil
 		}
 	}
 }

@@ -124,8 +124,8 @@ func (l lab) addTransfer(flags ...string) string {
 	return name
 }
 
-// addFailingTransfer is addTransfer for a port that cannot open. It waits until status has the reason.
-func (l lab) addFailingTransfer(reason string, flags ...string) string {
+// addFailingTransfer is addTransfer for a transfer that cannot work. It waits until status has the finding and the reason.
+func (l lab) addFailingTransfer(finding, reason string, flags ...string) string {
 	l.Helper()
 	name := unique("transfer")
 	out, err := l.tryCtl(append([]string{"transfer", "add", name, "--tunnel", l.target.TunnelID, "--auth-code-ref", l.ref("code", l.target.AuthCode)}, flags...)...)
@@ -134,7 +134,7 @@ func (l lab) addFailingTransfer(reason string, flags ...string) string {
 	l.must(expect(refused || late, "transfer add has said %s, %v", out, err))
 	await(l.T, func() error {
 		out, _ := l.tryCtl("status")
-		return expect(strings.Contains(out, "listener-down") && strings.Contains(out, reason), "status lacks %q: %s", reason, out)
+		return expect(strings.Contains(out, finding) && strings.Contains(out, reason), "status lacks %q: %s", reason, out)
 	})
 	return name
 }

@@ -55,7 +55,7 @@ func addAndDelete(l lab) {
 func busyPort(l lab) {
 	port := newPort()
 	squatter, d := l.listen(office, port), door{address: l.at(office, port)}
-	l.addFailingTransfer("address already in use", "--client", l.listener.ClientID, "--listen", d.address, "--target", loopback(l.echo()))
+	l.addFailingTransfer("listener-down", "address already in use", "--client", l.listener.ClientID, "--listen", d.address, "--target", loopback(l.echo()))
 	l.logged(l.listener.Proc, "address already in use")
 	l.must(squatter.Close())
 	await(l.T, func() error { return d.ping(l.Context()) })
@@ -72,13 +72,17 @@ func allowLists(l lab) {
 	l.equal("the port behind socks5", l.sh("%s inside.test:81/port 127.0.0.1/port", socks), "81 80")
 	for _, host := range []string{"127.0.0.2", "[::ffff:127.0.0.2]", "0.0.0.0", l.fleet.Net().Addr(plant).String()} {
 		target := fmt.Sprint(host, ":", port)
-		l.must(l.refused(door{address: l.listenAt(newPort(), "--target", target)}))
+		d := door{address: l.at(office, newPort())}
+		name := l.addFailingTransfer("target-forbidden", api.TargetForbidden, "--client", l.listener.ClientID, "--listen", d.address, "--target", target)
+		l.logged(l.listener.Proc, d.address)
+		l.must(l.refused(d))
+		l.ctl("transfer", "delete", name)
 		l.equal("curl's exit code for a refusal by socks5", l.sh("%s '%s' || echo $?", socks, target), "97")
 	}
 	l.logged(l.target.Proc, "127.0.0.2")
 
 	public := newPort() // the target has no --allow-listen
-	l.addFailingTransfer("allow-listen", "--client", l.target.ClientID, "--listen", l.at(plant, public), "--target", loopback(port))
+	l.addFailingTransfer("listener-down", "allow-listen", "--client", l.target.ClientID, "--listen", l.at(plant, public), "--target", loopback(port))
 	l.logged(l.target.Proc, "allow-listen")
 	l.must(expect(door{address: l.at(plant, public)}.ping(l.Context()) != nil, "the target listens beyond loopback"))
 	l.must(expect(accepted.Load() == 0, "the mock got %d connections", accepted.Load()))

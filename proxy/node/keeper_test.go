@@ -16,14 +16,16 @@ import (
 type keeper struct {
 	loseLogins atomic.Bool // commit each login, but answer with an error
 
-	mu        sync.Mutex
-	rows      api.DirectoryUpdate
-	changed   chan struct{}
-	listeners map[string]api.ListenerState // nil: as a new leader
+	mu          sync.Mutex
+	rows        api.DirectoryUpdate
+	changed     chan struct{}
+	listeners   map[string]api.ListenerState // nil: as a new leader
+	targets     map[string]api.TargetState
+	unreachable map[string][]api.UnreachableNode // by the reporting node
 }
 
 func newKeeper() *keeper {
-	return &keeper{changed: make(chan struct{}), rows: api.DirectoryUpdate{
+	return &keeper{changed: make(chan struct{}), targets: map[string]api.TargetState{}, unreachable: map[string][]api.UnreachableNode{}, rows: api.DirectoryUpdate{
 		Full: true, Nodes: map[string]*api.Node{}, Clients: map[string]*api.TunnelClient{}, Transfers: map[string]*api.Transfer{},
 	}}
 }
@@ -103,6 +105,10 @@ func (k *keeper) listenerReport(_ context.Context, req *rpc.Request[api.Listener
 	for _, s := range req.Body.States {
 		k.listeners[s.Transfer] = s
 	}
+	for _, s := range req.Body.Targets {
+		k.targets[s.Transfer] = s
+	}
+	k.unreachable[req.Body.NodeID] = req.Body.Unreachable
 	return rpc.None{}, nil
 }
 

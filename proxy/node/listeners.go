@@ -25,17 +25,49 @@ const (
 	maxListenerText   = 300 // bytes of an address or an error
 )
 
-// listeners holds the states of the node's own ports and of its clients' ports, for the leader.
+// listeners holds the states of the node's own ports and of its clients' ports and targets, for the leader.
 type listeners struct {
 	changed chan struct{}
 
-	mu     sync.Mutex
-	states map[string]api.ListenerState // by transfer
-	unsent map[string]api.ListenerState
+	mu      sync.Mutex
+	ports   news[api.ListenerState]
+	targets news[api.TargetState]
+}
+
+// news holds states by transfer, and knows those that the leader lacks.
+type news[S comparable] struct{ states, unsent map[string]S }
+
+func newNews[S comparable]() news[S] { return news[S]{map[string]S{}, map[string]S{}} }
+
+func (n *news[S]) set(transfer string, s S) (changed bool) {
+	if changed = n.states[transfer] != s; changed {
+		n.states[transfer], n.unsent[transfer] = s, s
+	}
+	return changed
+}
+
+func (n *news[S]) forget(transfer string) {
+	delete(n.states, transfer)
+	delete(n.unsent, transfer)
+}
+
+// take returns as many unsent states as fit into a report. With all, the leader has none of the states.
+func (n *news[S]) take(all bool) (states []S) {
+	if all {
+		n.unsent = maps.Clone(n.states)
+	}
+	for id, s := range n.unsent {
+		if len(states) == api.MaxListeners {
+			break
+		}
+		states = append(states, s)
+		delete(n.unsent, id)
+	}
+	return states
 }
 
 func newListeners() *listeners {
-	return &listeners{changed: make(chan struct{}, 1), states: map[string]api.ListenerState{}, unsent: map[string]api.ListenerState{}}
+	return &listeners{changed: make(chan struct{}, 1), ports: newNews[api.ListenerState](), targets: newNews[api.TargetState]()}
 }
 
 // set notes the open port of a transfer, or the problem. epoch is that of the listening client's login, or 0 for the node's own port.
@@ -43,8 +75,20 @@ func (t *listeners) set(transfer *api.Transfer, epoch uint64, address, problem s
 	s := api.ListenerState{Transfer: transfer.ID, Created: transfer.Index, Epoch: epoch, Address: clip(address), Error: clip(problem)}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.states[s.Transfer] != s {
-		t.states[s.Transfer], t.unsent[s.Transfer] = s, s
+	if t.ports.set(s.Transfer, s) {
+		signal(t.changed)
+	}
+}
+
+// setTarget notes a client's answer, unless its transfer has gone or a later login has answered meanwhile.
+func (t *listeners) setTarget(dir *directory.Directory, s api.TargetState) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	transfer, before := dir.Transfer(s.Transfer), t.targets.states[s.Transfer]
+	if transfer == nil || transfer.Index != s.Created || before.Created == s.Created && before.Epoch > s.Epoch {
+		return
+	}
+	if t.targets.set(s.Transfer, s) {
 		signal(t.changed)
 	}
 }
@@ -57,34 +101,33 @@ func (t *listeners) follow(u directory.Update) {
 	defer t.mu.Unlock()
 	for _, change := range u.Transfers {
 		old := change.Old
-		if old != nil && t.states[old.ID].Created == old.Index && (change.New == nil || change.New.Index != old.Index) {
-			delete(t.states, old.ID)
-			delete(t.unsent, old.ID)
+		if old == nil || change.New != nil && change.New.Index == old.Index {
+			continue
+		}
+		if t.ports.states[old.ID].Created == old.Index {
+			t.ports.forget(old.ID)
+		}
+		if t.targets.states[old.ID].Created == old.Index {
+			t.targets.forget(old.ID)
 		}
 	}
 }
 
-// take returns the states for the next report. With all, the leader has none of them.
-func (t *listeners) take(all bool) (states []api.ListenerState, held int) {
+// fill puts the unsent states into a report. It returns the number of all states.
+func (t *listeners) fill(report *api.ListenerReportRequest) (held int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if all {
-		t.unsent = maps.Clone(t.states)
+	report.States, report.Targets = t.ports.take(report.Number == 0), t.targets.take(report.Number == 0)
+	if len(t.ports.unsent)+len(t.targets.unsent) > 0 {
+		signal(t.changed)
 	}
-	for id, s := range t.unsent {
-		if len(states) == api.MaxListeners {
-			signal(t.changed)
-			break
-		}
-		states = append(states, s)
-		delete(t.unsent, id)
-	}
-	return states, len(t.states)
+	return len(t.ports.states) + len(t.targets.states)
 }
 
 // reportListeners keeps the leader informed until ctx ends. After any failure it starts again with all states.
 func (n *Node) reportListeners(ctx context.Context) {
 	var report api.ListenerReportRequest
+	var complained bool // the leader may hold unreachable nodes
 	for pause := reportPause; wait.Sleep(ctx, pause); {
 		select {
 		case <-ctx.Done():
@@ -99,14 +142,15 @@ func (n *Node) reportListeners(ctx context.Context) {
 		if report.NodeRef != *ref {
 			report = api.ListenerReportRequest{NodeRef: *ref}
 		}
-		var held int
-		if report.States, held = n.listeners.take(report.Number == 0); held == 0 {
+		report.Unreachable = n.peers.reach.unreachable()
+		if complained = complained || len(report.Unreachable) > 0; n.listeners.fill(&report) == 0 && !complained {
 			continue
 		}
 		call, cancel := context.WithTimeout(ctx, doubtAfter)
 		err := n.dir.ReportListeners(call, report)
 		cancel()
 		if report.Number, pause = report.Number+1, reportPause; err == nil {
+			complained = len(report.Unreachable) > 0
 			continue
 		}
 		n.log.Debug("the leader did not take a report of the listeners", "error", err)

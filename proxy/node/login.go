@@ -51,6 +51,8 @@ type login struct {
 
 	portsMu sync.Mutex
 	ports   map[string]tunnel.Port // by transfer, as the client has reported them
+
+	checks targetChecks
 }
 
 // newLogin enters the login into the table before the keepers know it, so that it never looks orphaned.
@@ -61,6 +63,7 @@ func (n *Node) newLogin(inv *wire.Invoker, ref *api.NodeRef, req tunnel.LoginReq
 		woken: make(chan struct{}, 1), listed: make(chan struct{}), ports: make(map[string]tunnel.Port),
 	}
 	l.ctx, l.cancel = context.WithCancel(n.ctx)
+	l.checks.answered = req.ChecksTargets
 	l.pools = &targetPools{
 		named: req.NamesListeners, byListener: make(map[string]*pools),
 		ask: func(ctx context.Context, d tunnel.Demand) error { return l.send(ctx, tunnel.TargetOut, d) },
@@ -123,9 +126,10 @@ func (l *login) verdict() string {
 // attend serves a committed login until it ends, and tells the client why.
 func (l *login) attend() {
 	n := l.node
-	var rotation sync.WaitGroup
-	defer rotation.Wait()
-	reason := l.follow(&rotation)
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	l.checks.add(l.ClientID, n.dir.TransfersOf(l.ClientID)...)
+	reason := l.follow(&calls)
 	l.end()
 	n.metrics.logouts.WithLabelValues(reason).Inc()
 	n.log.Debug("a login has ended", "client", l.ClientID, "epoch", l.epoch, "reason", reason, "error", l.inv.Err())
@@ -143,7 +147,7 @@ func (l *login) attend() {
 }
 
 // follow keeps the client in step with the directory. It returns why the login has ended.
-func (l *login) follow(rotation *sync.WaitGroup) string {
+func (l *login) follow(calls *sync.WaitGroup) string {
 	var lingered <-chan time.Time
 	for ending := closed; ; {
 		switch verdict := l.verdict(); verdict {
@@ -151,7 +155,10 @@ func (l *login) follow(rotation *sync.WaitGroup) string {
 			l.announce()
 			l.publishPorts()
 			if l.mustRotate() != nil && l.rotating.CompareAndSwap(false, true) {
-				rotation.Go(l.rotate)
+				calls.Go(l.rotate)
+			}
+			if l.checks.begin() {
+				calls.Go(l.checkTargets)
 			}
 		case moved:
 			if lingered == nil {

@@ -74,6 +74,15 @@ func (t *logins) wake(clientID string) {
 	}
 }
 
+// check queues a new transfer at the logins of its target client.
+func (t *logins) check(transfer *api.Transfer) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, l := range t.byClient[transfer.TargetClientID] {
+		l.checks.add(l.ClientID, transfer)
+	}
+}
+
 func (t *logins) wakeAll() {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

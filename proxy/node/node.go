@@ -145,6 +145,7 @@ func (n *Node) Run(ctx context.Context) {
 	wg.Go(func() { n.logOutOrphans(ctx) })
 	wg.Go(func() { n.followRoster(ctx) })
 	wg.Go(func() { n.reportListeners(ctx) })
+	wg.Go(func() { n.watchPeers(ctx) })
 	wg.Go(n.web.run)
 	<-ctx.Done()
 	n.stop()
@@ -160,6 +161,9 @@ func (n *Node) follow(u directory.Update) {
 	n.listeners.follow(u)
 	n.ports.follow(u.Transfers)
 	for _, change := range u.Transfers {
+		if change.New != nil {
+			n.logins.check(change.New)
+		}
 		for _, t := range []*api.Transfer{change.Old, change.New} {
 			if t != nil {
 				n.logins.wake(t.ListenClientID)

@@ -27,6 +27,7 @@ type peers struct {
 	pools   map[api.NodeRef]*pools // nil after close
 	closing sync.WaitGroup
 
+	reach      reach
 	keyHolders sync.Map // node id to the *api.Identity that fetched its key for plain connections
 }
 
@@ -50,16 +51,18 @@ func (p *peers) get(id string) *pools {
 		return nil
 	}
 	if p.pools[node.NodeRef] == nil {
-		to := &peer{
-			node: node, credentials: p.credentials, files: p.cfg.Files,
-			hello: tunnel.Hello{Type: tunnel.ConnectionNode, TerminalID: p.cfg.ID}.Encode(),
-		}
+		to := p.peer(node)
 		p.pools[node.NodeRef] = newPools(func(plain bool) stream.PoolOptions {
 			return stream.PoolOptions{Dial: func(ctx context.Context) (*stream.Conn, error) { return to.dial(ctx, plain) }}
 		})
 		p.pools[node.NodeRef].byPlain[false].SetWarm(warmStreams)
 	}
 	return p.pools[node.NodeRef]
+}
+
+func (p *peers) peer(node *api.Node) *peer {
+	hello := tunnel.Hello{Type: tunnel.ConnectionNode, TerminalID: p.cfg.ID}.Encode()
+	return &peer{node: node, credentials: p.credentials, files: p.cfg.Files, hello: hello, reach: &p.reach}
 }
 
 // prune closes the pools of registrations that have ended.
@@ -90,6 +93,7 @@ type peer struct {
 	credentials credentials
 	hello       []byte
 	files       *relay.Files
+	reach       *reach
 	key         atomic.Pointer[[]byte] // of plain connections
 }
 
@@ -104,6 +108,7 @@ func (p *peer) dial(ctx context.Context, plain bool) (conn *stream.Conn, err err
 	}
 	if err != nil {
 		p.files.Give(1)
+		p.reach.doubt(p.node.NodeRef)
 		return nil, err
 	}
 	conn.OnClose(func() { p.files.Give(1) })

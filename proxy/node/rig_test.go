@@ -161,6 +161,9 @@ func (r *rig) metric(n testNode, name, label string, want float64) {
 	})
 }
 
+// forbiddenTarget is what a terminal says that it will not dial.
+const forbiddenTarget = "forbidden.test:22"
+
 // terminal is one command tunnel of a client.
 type terminal struct {
 	*rig
@@ -186,6 +189,9 @@ func (r *rig) dial(n testNode) *terminal {
 		tunnel.Changed:   on(func(struct{}) error { signal(c.changes); return nil }),
 		tunnel.Kick:      on(func(g tunnel.Goodbye) error { c.goodbyes <- g; return nil }),
 		tunnel.TargetOut: on(c.supply),
+		tunnel.TargetCheck: rpc.Handle(func(context.Context, *rpc.Request[tunnel.Targets]) (tunnel.Targets, error) {
+			return tunnel.Targets{Addresses: []string{forbiddenTarget}}, nil
+		}, nil),
 		tunnel.Token: on(func(t tunnel.NewToken) error {
 			if c.tokens <- t; c.diskFull.Swap(false) {
 				return errors.New("the disk is full")

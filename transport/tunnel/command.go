@@ -16,10 +16,11 @@ const (
 
 // Calls from a node to a client.
 const (
-	Changed   = "/client/changed"
-	TargetOut = "/transfer/target/out"
-	Token     = "/client/token"
-	Kick      = "/client/kick"
+	Changed     = "/client/changed"
+	TargetOut   = "/transfer/target/out"
+	TargetCheck = "/transfer/target/check"
+	Token       = "/client/token"
+	Kick        = "/client/kick"
 )
 
 // NodeKey asks a node for the secret of plain connections. The caller is another node and shows its certificate.
@@ -58,6 +59,8 @@ type LoginRequest struct {
 	Attempt  uint64 `json:"attempt,omitempty"`
 	// NamesListeners promises that the client copies the TerminalID of a [Demand] into its [Hello].
 	NamesListeners bool `json:"namesListeners,omitempty"`
+	// ChecksTargets promises that the client answers [TargetCheck].
+	ChecksTargets bool `json:"checksTargets,omitempty"`
 }
 
 // LoginAnswer describes a committed login.
@@ -115,6 +118,12 @@ type Node struct {
 type Demand struct {
 	Plain      bool   `json:"plain,omitempty"`
 	TerminalID string `json:"terminalId,omitempty"` // of the listening client whose streams the connection will carry
+}
+
+// Targets is the body of [TargetCheck]. The answer has those addresses that the client will never dial.
+// The empty address stands for the targets of a socks5 transfer.
+type Targets struct {
+	Addresses []string `json:"addresses"`
 }
 
 // NewToken replaces the client's token. The client keeps both tokens until a login with the new token succeeds.

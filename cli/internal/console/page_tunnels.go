@@ -108,6 +108,8 @@ func (r *request) withListeners(views []api.TransferView) []Transfer {
 			t.Tone, t.Condition, t.Listeners = toneUnknown, "unknown", nil
 		case has(api.ListenerFailed):
 			t.Tone, t.Condition = toneCritical, "port not open"
+		case known.Targets[v.ID] == api.TargetForbidden:
+			t.Tone, t.Condition = toneCritical, "target forbidden"
 		case v.TargetNodeID == "":
 			t.Tone, t.Condition = toneWarning, "target offline"
 		case has(api.ListenerOffline):

@@ -58,3 +58,53 @@ func TestListenersCountOnlyForTheirTransferAndLogin(t *testing.T) {
 	g.Must(api.TransferAdd, add, nil)
 	want("with a new transfer of that name", unknown)
 }
+
+func TestForbiddenTargetsAndUnreachableNodesAreFindings(t *testing.T) {
+	g := keepertest.Start(t, 1)
+	n, other := follow(t, g), follow(t, g)
+	n.online("n1")
+	other.online("n2")
+	must(t, n.register("b"))
+	add := api.TransferAddRequest{AuthCodeDigest: api.Digest("code"), TransferSpec: api.TransferSpec{
+		ID: "t", Kind: api.TransferHTTP, ListenAddr: "a.test", TargetTunnelID: "tunnel-b", TargetAddr: "127.0.0.1:22",
+	}}
+	state := api.TargetState{Transfer: "t", Created: n.sees(g, api.TransferAdd, add).Index, Forbidden: true}
+	report := func(from *node, unreachable ...api.UnreachableNode) {
+		must(t, from.ReportListeners(t.Context(), api.ListenerReportRequest{NodeRef: from.ref, Targets: []api.TargetState{state}, Unreachable: unreachable}))
+	}
+	found := func(kind finding.Kind, subject string) bool {
+		var view api.ClusterViewAnswer
+		g.Must(api.ClusterView, struct{}{}, &view)
+		return slices.ContainsFunc(view.Findings, func(f api.Finding) bool { return f.Kind == string(kind) && f.Subject == subject })
+	}
+	want := func(status string) {
+		t.Helper()
+		var list api.ListenerListAnswer
+		g.Must(api.ListenerList, api.ListenerListRequest{Transfers: []string{"t"}}, &list)
+		if got := found(finding.TargetForbidden, "t"); list.Targets["t"] != status || got != (status == api.TargetForbidden) {
+			t.Errorf("the target is %q, and the finding is %t; want %s", list.Targets["t"], got, status)
+		}
+	}
+	want(api.TargetOffline)
+	var err error
+	state.Epoch, err = n.login("b")
+	must(t, err)
+	report(other)
+	want(api.TargetUnknown)
+	report(n)
+	want(api.TargetForbidden)
+	state.Epoch, err = other.login("b")
+	must(t, err)
+	want(api.TargetUnknown)
+	state.Forbidden = false
+	report(other)
+	want(api.TargetOnline)
+	report(n, api.UnreachableNode{NodeRef: other.ref, Error: "refused"})
+	if !found(finding.NodeUnreachable, "n2") {
+		t.Error("the unreachable node is no finding")
+	}
+	report(n, api.UnreachableNode{NodeRef: api.NodeRef{NodeID: "n2", ConnectionID: "earlier"}})
+	if found(finding.NodeUnreachable, "n2") {
+		t.Error("an earlier registration is a finding")
+	}
+}

@@ -31,8 +31,10 @@ type Room struct {
 
 // reports is the sum of one registration's reports.
 type reports struct {
-	next   uint64                       // the number of the report that must follow
-	states map[string]api.ListenerState // by transfer
+	next        uint64                       // the number of the report that must follow
+	states      map[string]api.ListenerState // by transfer
+	targets     map[string]api.TargetState   // by transfer
+	unreachable []api.UnreachableNode
 }
 
 // New returns a room without reports.
@@ -66,6 +68,7 @@ func (r *Room) prune() {
 			continue
 		}
 		maps.DeleteFunc(heard.states, func(_ string, s api.ListenerState) bool { return !counts(state, node.NodeID, s) })
+		maps.DeleteFunc(heard.targets, func(_ string, s api.TargetState) bool { return !targetCounts(state, node.NodeID, s) })
 	}
 }
 
@@ -82,6 +85,16 @@ func counts(state *fsm.State, node string, s api.ListenerState) bool {
 	return client != nil && client.Login.NodeID == node && client.Login.Epoch == s.Epoch
 }
 
+// targetCounts reports whether a node speaks for the target client of a transfer that exists.
+func targetCounts(state *fsm.State, node string, s api.TargetState) bool {
+	t := state.Transfer(s.Transfer)
+	if t == nil || t.Index != s.Created {
+		return false
+	}
+	client := state.Client(t.TargetClient)
+	return client != nil && client.Login.NodeID == node && client.Login.Epoch == s.Epoch
+}
+
 func hasPort(t *fsm.Transfer) bool {
 	return t.Kind == api.TransferTCP || t.Kind == api.TransferUDP || t.Kind == api.TransferSOCKS5
 }
@@ -91,8 +104,8 @@ func (r *Room) report(ctx context.Context, c *rpc.Request[api.ListenerReportRequ
 	if id := c.Caller.Identity; id != nil && id.Name != b.NodeID {
 		return none, api.Errorf(api.Forbidden, "the node %q speaks only for itself, not for %.80q", id.Name, b.NodeID)
 	}
-	if len(b.States) > api.MaxListeners {
-		return none, api.Errorf(api.BadRequest, "a report of %d listeners: want at most %d", len(b.States), api.MaxListeners)
+	if n := max(len(b.States), len(b.Targets), len(b.Unreachable)); n > api.MaxListeners {
+		return none, api.Errorf(api.BadRequest, "a report with a list of %d: want at most %d", n, api.MaxListeners)
 	}
 	state, err := r.env.Store.Linearizable(ctx)
 	if err != nil {
@@ -104,7 +117,7 @@ func (r *Room) report(ctx context.Context, c *rpc.Request[api.ListenerReportRequ
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if b.Number == 0 {
-		r.nodes[b.NodeRef] = &reports{states: map[string]api.ListenerState{}}
+		r.nodes[b.NodeRef] = &reports{states: map[string]api.ListenerState{}, targets: map[string]api.TargetState{}}
 	}
 	heard := r.nodes[b.NodeRef]
 	if heard == nil || heard.next != b.Number {
@@ -115,6 +128,17 @@ func (r *Room) report(ctx context.Context, c *rpc.Request[api.ListenerReportRequ
 		if counts(state, b.NodeID, s) {
 			s.Address, s.Error = short(s.Address), short(s.Error)
 			heard.states[s.Transfer] = s
+		}
+	}
+	for _, s := range b.Targets {
+		if targetCounts(state, b.NodeID, s) {
+			heard.targets[s.Transfer] = s
+		}
+	}
+	heard.unreachable = nil
+	for _, u := range b.Unreachable {
+		if state.Registered(u.NodeID, u.ConnectionID) {
+			heard.unreachable = append(heard.unreachable, api.UnreachableNode{NodeRef: u.NodeRef, Error: short(u.Error)})
 		}
 	}
 	return none, nil
@@ -138,15 +162,38 @@ func (r *Room) list(ctx context.Context, c *rpc.Request[api.ListenerListRequest]
 	if err != nil {
 		return answer, err
 	}
-	answer.Listeners = map[string][]api.Listener{}
+	answer.Listeners, answer.Targets = map[string][]api.Listener{}, map[string]string{}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, id := range c.Body.Transfers {
-		if t := state.Transfer(id); t != nil && hasPort(t) {
+		t := state.Transfer(id)
+		if t == nil {
+			continue
+		}
+		answer.Targets[id] = r.targetOf(state, t)
+		if hasPort(t) {
 			answer.Listeners[id] = r.listenersOf(state, t)
 		}
 	}
 	return answer, nil
+}
+
+// targetOf returns the status of a transfer's target. It needs r.mu.
+func (r *Room) targetOf(state *fsm.State, t *fsm.Transfer) string {
+	var n *fsm.Node
+	if client := state.Client(t.TargetClient); client != nil {
+		n = state.Node(client.Login.NodeID)
+	}
+	if n == nil {
+		return api.TargetOffline
+	}
+	switch heard := r.nodes[api.NodeRef{NodeID: n.ID, ConnectionID: n.ConnectionID}]; {
+	case heard == nil || !targetCounts(state, n.ID, heard.targets[t.ID]):
+		return api.TargetUnknown
+	case heard.targets[t.ID].Forbidden:
+		return api.TargetForbidden
+	}
+	return api.TargetOnline
 }
 
 // listenersOf returns the listening client's port, or that of each online node. It needs r.mu.
