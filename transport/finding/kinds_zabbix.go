@@ -7,4 +7,6 @@ var (
 	ZabbixProxyVersion = warning("zabbix-proxy-version", "Run a Zabbix proxy of version 6.0 or 7.0.")
 	ZabbixProxyBlocked = warning("zabbix-proxy-blocked",
 		"Remove the cause that the text names. For a frame that is too large, raise --zabbix-max-frame on every keeper.")
+	ZabbixProxySilent = warning("zabbix-proxy-silent",
+		"Start the proxy, or read its log and `zeroctl monitor proxy list`. If it is gone for good, move, disable or remove its hosts.")
 )

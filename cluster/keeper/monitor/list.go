@@ -41,7 +41,7 @@ func (f *Feature) list(ctx context.Context, c *rpc.Request[api.MonitorListReques
 		_, heard, l.answer.Silent = f.allContacts(ctx)
 		l.unknown(heard)
 	case api.MonitorKindHost:
-		l.hosts()
+		l.hosts(f.silence.names())
 	case api.MonitorKindItem:
 		l.items()
 	case api.MonitorKindMacro:
@@ -112,13 +112,18 @@ func (l *listing) unknown(heard map[string]api.MonitorContact) {
 	}
 }
 
-func (l *listing) hosts() {
+// hosts shows the availability behind a silent proxy as unknown, because the last report would look current.
+func (l *listing) hosts(silent []string) {
 	for h := range l.eachHost {
 		if l.takes(h.Proxy, h.Name, h.Name, h.Name) {
+			a := h.Availability
+			if slices.Contains(silent, h.Proxy) {
+				a = fsm.Availability{Error: silenceText(h.Proxy)}
+			}
 			l.answer.Hosts = append(l.answer.Hosts, api.MonitorHostView{
 				MonitorHost: api.MonitorHost{ID: h.ID, Name: h.Name, Proxy: h.Proxy, InterfaceID: h.InterfaceID, Address: h.Address, Allow: h.Allow, Datasource: h.Datasource, Disabled: h.Disabled},
 				Own:         h.Own, Items: len(l.state.MonitorItems(h.Name)),
-				Availability: api.MonitorAvailability.Name(h.Availability.State), Error: h.Availability.Error, Since: timeOf(h.Availability.Since),
+				Availability: api.MonitorAvailability.Name(a.State), Error: a.Error, Since: timeOf(a.Since),
 			})
 		}
 	}

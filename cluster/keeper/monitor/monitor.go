@@ -37,6 +37,7 @@ type Feature struct {
 	exchange *exchange.Server
 	sender   *remotewrite.Sender // nil without remote write
 	versions versions
+	silence  silence
 }
 
 // New returns the feature, and binds the Zabbix port if one is configured. Call Serve or Close afterwards.
@@ -96,6 +97,7 @@ func (f *Feature) Lead(ctx context.Context, term uint64) {
 	duties.Go(func() { f.expire(ctx, term) })
 	duties.Go(func() {
 		defer f.versions.setProxies(nil, nil)
+		defer f.silence.forget()
 		for wait.Sleep(ctx, versionsInterval) {
 			f.collectVersions(ctx)
 		}

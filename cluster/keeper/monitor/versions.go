@@ -61,14 +61,17 @@ func (v *versions) expire() {
 // collectVersions asks all keepers, because an active proxy may call any of them. Silent keepers have their own finding.
 func (f *Feature) collectVersions(ctx context.Context) {
 	proxies, blocked := map[string]string{}, map[string]string{}
-	if len(f.env.Store.State().MonitorProxies()) > 0 {
-		answers, _ := askKeepers[contacts](ctx, f.env, api.MonitorContacts)
-		for _, a := range answers {
-			maps.Copy(proxies, a.Unserved)
-			maps.Copy(blocked, a.Blocked)
-		}
+	state := f.env.Store.State()
+	var answers []contacts
+	if len(state.MonitorProxies()) > 0 {
+		answers, _ = askKeepers[contacts](ctx, f.env, api.MonitorContacts)
+	}
+	for _, a := range answers {
+		maps.Copy(proxies, a.Unserved)
+		maps.Copy(blocked, a.Blocked)
 	}
 	f.versions.setProxies(proxies, blocked)
+	f.silence.observe(state, answers, time.Now())
 }
 
 // noteUpstream takes the zeroproxy's name from its connection, and words the finding itself.
@@ -97,7 +100,7 @@ func (f *Feature) noteUpstream(_ context.Context, c *rpc.Request[api.MonitorUpst
 	return none, nil
 }
 
-// Findings returns the Zabbix proxies and servers whose version is not served, and the blocked proxies. Only the leader knows them.
+// Findings returns the Zabbix proxies and servers whose version is not served, and the blocked and silent proxies. Only the leader knows them.
 func (f *Feature) Findings() (list []api.Finding) {
 	state, v := f.env.Store.State(), &f.versions
 	v.mu.Lock()
@@ -112,6 +115,11 @@ func (f *Feature) Findings() (list []api.Finding) {
 		if state.MonitorProxy(name) != nil {
 			list = append(list, finding.ZabbixProxyBlocked.About(name,
 				"the batches of Zabbix proxy %s keep failing, so its values wait and can expire there: %s", name, v.blocked[name]))
+		}
+	}
+	for _, name := range f.silence.names() {
+		if state.MonitorProxy(name) != nil && v.proxies[name] == "" && v.blocked[name] == "" {
+			list = append(list, finding.ZabbixProxySilent.About(name, "%s, so the keepers get no values of its hosts", silenceText(name)))
 		}
 	}
 	v.expire()
