@@ -79,7 +79,7 @@ func (s *scene) switchUnderLoad(p *tab) {
 
 	begin := time.Now()
 	p.open(groupPage).press("#switch", kb.Enter).press(".choices a", kb.Enter).has(".choices [aria-current]")
-	p.reopen(choice, "#run").press("#reason", reason).shows("--from 0 --to 1 --reason '" + reason + "'").judge("checks")
+	p.reopen(choice, "#run").press("#reason", reason).shows("--from " + s.Servers[0].Addr() + " --to " + to + " --reason '" + reason + "'").judge("checks")
 	p.do(chromedp.ScrollIntoView(chromedp.CSS("#run")))
 	at := eval[[]float64](p, `(r => [r.x + 9, r.y + 9])(run.getBoundingClientRect())`)
 	p.do(chromedp.MouseClickXY(at[0], at[1]), chromedp.MouseClickXY(at[0], at[1], chromedp.ClickCount(2)))

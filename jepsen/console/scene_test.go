@@ -82,6 +82,7 @@ func newScene(t *testing.T) *scene {
 	var err error
 	s.Stage, err = stage.Set(ctx, f, stage.Config{
 		Switch: []string{"auto_failover: false", "policy: lossless"}, Drain: 7 * time.Second, KeeperArgs: []string{"--monitor-feed", "1s", "--hooks", hooks},
+		HostNames: true,
 	})
 	must(t, err)
 	s.startConsole(t)

@@ -29,11 +29,11 @@ func TestActions(t *testing.T) {
 		page, command, request string
 		body                   any
 	}{
-		{toSecond, "switch start --group orders --from 0 --to 1 --reason TEXT", api.SwitchStart,
+		{toSecond, "switch start --group orders --from 10.1.0.1:3306 --to 10.1.0.2:3306 --reason TEXT", api.SwitchStart,
 			api.SwitchStartRequest{HostGroup: "orders", FromIndex: new(0), ToIndex: 1, Reason: "why"}},
-		{toSecond + "&accept=1", "--to 1 --accept-differences", api.SwitchStart,
+		{toSecond + "&accept=1", "--to 10.1.0.2:3306 --accept-differences", api.SwitchStart,
 			api.SwitchStartRequest{HostGroup: "orders", FromIndex: new(0), ToIndex: 1, Reason: "why", AcceptDifferences: true}},
-		{"move?group=orders&kind=failover", "switch start --group orders --from 0 --failover", api.SwitchStart,
+		{"move?group=orders&kind=failover", "switch start --group orders --from 10.1.0.1:3306 --failover", api.SwitchStart,
 			api.SwitchStartRequest{HostGroup: "orders", FromIndex: new(0), ToIndex: api.AnyIndex, Reason: "why", Kind: api.KindFailover}},
 		{"act?do=abort&id=users-1", "switch abort users-1", api.SwitchAbort, api.SwitchRef{ID: "users-1", Reason: "why"}},
 		{"act?do=ack&id=orders-1", "switch ack orders-1", api.SwitchAck, api.SwitchRef{ID: "orders-1", Reason: "why"}},

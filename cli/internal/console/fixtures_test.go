@@ -33,7 +33,7 @@ func fleetOf(groups int) api.ClusterViewAnswer {
 			}
 			g.Datasources = append(g.Datasources, d)
 			v.Agents = append(v.Agents, api.Agent{
-				Address: d.Address, Zone: "fra-" + "abc"[j:j+1], Connected: true, AgeMS: 120, Position: "0-1-8841207",
+				ID: fmt.Sprint("db", 3*i+j+1), Address: d.Address, Zone: "fra-" + "abc"[j:j+1], Connected: true, AgeMS: 120, Position: "0-1-8841207",
 				MySQL: api.MySQLStatus{Status: 1, Connected: 212 / (1 + 9*j)}, SystemInfo: api.SystemInfo{LoadAvg: api.LoadAvg{Avg1Min: 1.4}},
 			})
 		}

@@ -56,7 +56,7 @@ func loadFleet(r *request) (*Fleet, error) {
 		texts := []string{row.Name, row.Cluster}
 		for _, s := range row.Servers {
 			f.Up.Servers.add(s.Up)
-			texts = append(texts, s.Address, s.Zone)
+			texts = append(texts, s.Name, s.Address, s.Zone)
 		}
 		if r.matches(texts...) {
 			f.Groups = append(f.Groups, row)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strconv"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -54,6 +53,11 @@ func (m *Move) Differs() bool {
 	return m.Kind == api.KindPlanned && slices.ContainsFunc(m.Group.Servers, func(s Server) bool {
 		return s.Address == m.To && slices.ContainsFunc(s.Differences, func(d api.Difference) bool { return d.Refuses })
 	})
+}
+
+// Needless reports whether a failover would replace a primary that works.
+func (m *Move) Needless() bool {
+	return m.Kind == api.KindFailover && slices.ContainsFunc(m.Group.Servers, func(s Server) bool { return s.Primary && s.Condition == "writable" })
 }
 
 // groupNow reads a host group from the leader.
@@ -107,7 +111,7 @@ func switchPlan(g *api.Group, start api.SwitchStartRequest) *plan {
 	p := &plan{
 		Title: "Switch " + g.Name, Button: "Switch now", Reason: reasonRequired, Back: link("group", "name", g.Name),
 		Effect: "The proxies hold writes while the primary moves. Clients see a pause.",
-		words:  []string{"switch", "start", "--group", g.Name, "--from", strconv.Itoa(g.Writable)},
+		words:  []string{"switch", "start", "--group", g.Name, "--from", g.Primary},
 		// The generation rises with every switch, so a primary that has moved away and back outdates the page too.
 		saw: fmt.Sprint(g.Stamp.Epoch, g.Stamp.Generation, g.Primary, g.Writable, start.ToIndex),
 		do: func(ctx context.Context, write Writer, reason string) (outcome, error) {
@@ -117,8 +121,10 @@ func switchPlan(g *api.Group, start api.SwitchStartRequest) *plan {
 			return outcome{next: link("switch", "id", started.ID)}, err
 		},
 	}
-	if start.ToIndex != api.AnyIndex {
-		p.words = append(p.words, "--to", strconv.Itoa(start.ToIndex))
+	for _, d := range g.Datasources {
+		if d.Index == start.ToIndex { // a copied command may run after a push has renumbered the servers
+			p.words = append(p.words, "--to", d.Address)
+		}
 	}
 	if start.AcceptDifferences {
 		p.words = append(p.words, "--accept-differences")

@@ -81,7 +81,7 @@ func TestMarkupStaysText(t *testing.T) {
 
 func TestFleetAndGroup(t *testing.T) {
 	b := newBench(t, newFake(6))
-	b.get(home).says("Fleet healthy", "6 of 6 OK", "18 of 18 up", "orders OK 10.1.0.1:3306", "9,612", "Read-only")
+	b.get(home).says("Fleet healthy", "6 of 6 OK", "18 of 18 up", "orders OK 10.1.0.1:3306 db1", "9,612", "Read-only")
 	b.get("./?q=10.1.1.").says("billing", "!orders")
 	b.get("group?name=orders").says("An automatic failover would work now.", "acknowledges", "fra-b")
 	b.get("group?name=nothing").is(http.StatusNotFound)
@@ -90,6 +90,23 @@ func TestFleetAndGroup(t *testing.T) {
 	b.tick()
 	b.get(home).says("!Fleet healthy", "1 critical finding, 1 warning", "4 of 6 OK", "17 of 18 up", "server-down", "systemctl start mariadb", "billing Maintenance")
 	b.get("group?name=orders").says("!would work now", "would be refused now", "is silent", "down", "time_zone", "!billing")
+}
+
+func TestServersHaveTheirNames(t *testing.T) {
+	b := newBench(t, newFake(2))
+	b.get("group?name=orders").says("db1", "db2", "db3", "!db4")
+	b.get("move?group=orders").says("db2", "db3")
+	b.get("./?q=db5").says("billing", "!orders")
+}
+
+func TestFailoverOfAWorkingPrimaryWarns(t *testing.T) {
+	const page, warning = "move?group=orders&kind=failover", "The primary answers and is writable."
+	b := newBench(t, newFake(1))
+	b.get(page).says(warning)
+	b.get(toSecond).says("!" + warning)
+	b.with(func() { b.view.Agents[0].MySQL.Status = 0 })
+	b.tick()
+	b.get(page).says("!" + warning)
 }
 
 func TestFailoverVerdict(t *testing.T) {

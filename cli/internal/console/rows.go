@@ -35,6 +35,7 @@ type GroupRow struct {
 // Server is a datasource, with what its agent reports.
 type Server struct {
 	Index        int              `json:"index"`
+	Name         string           `json:"name,omitempty" doc:"of its agent"`
 	Address      string           `json:"address"`
 	Primary      bool             `json:"primary" doc:"by the keepers' record"`
 	Zone         string           `json:"zone,omitempty"`
@@ -115,7 +116,7 @@ func (m *rowMaker) group(g *api.Group) GroupRow {
 func (m *rowMaker) server(g *api.Group, d api.GroupMember) Server {
 	s := Server{Index: d.Index, Address: d.Address, Primary: d.Index == g.Writable, Tone: toneUnknown, DelayS: d.DelayS}
 	a := cmp.Or(m.agents[d.Address], &api.Agent{AgeMS: -1})
-	s.Zone, s.Version = a.Zone, a.ServerVersion
+	s.Name, s.Zone, s.Version = a.ID, a.Zone, a.ServerVersion
 	switch {
 	case !m.live:
 		s.Condition = "unknown"
