@@ -66,12 +66,12 @@ type Backlog struct {
 func (g *Gate) Backlog() (b Backlog) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	now := g.clock.now()
+	now, age := g.clock.now(), g.age()
 	for t := g.flight; t != nil; t = t.next {
 		if t.found == 0 {
 			t.found = now
 		}
-		b.InFlight, b.Rest = max(b.InFlight, now.Sub(t.found)), max(b.Rest, t.rested(now))
+		b.InFlight, b.Rest = max(b.InFlight, now.Sub(t.found)), max(b.Rest, t.rested(age))
 	}
 	if w := g.queue.head; w != nil {
 		b.Held = now.Sub(w.since)

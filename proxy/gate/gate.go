@@ -48,6 +48,7 @@ type Gate struct {
 	fence     atomic.Bool // see ExpectFence
 
 	clock clock
+	born  time.Time
 	reign atomic.Pointer[reign] // replaced under mu
 	view  atomic.Pointer[view]
 }
@@ -63,7 +64,7 @@ func New(name string, cfg Config) (*Gate, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("host group [%s]: %w", name, err)
 	}
-	g := &Gate{name: name, cfg: cfg.withDefaults(), changed: make(chan struct{}), clock: realClock}
+	g := &Gate{name: name, cfg: cfg.withDefaults(), changed: make(chan struct{}), clock: realClock, born: time.Now()}
 	g.view.Store(&view{})
 	g.reign.Store(&reign{})
 	return g, nil

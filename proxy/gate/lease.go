@@ -28,6 +28,9 @@ type clock struct {
 
 var realClock = clock{lease.Now, time.AfterFunc}
 
+// age is never 0. It times what no lease depends on, because the lease's clock takes a system call.
+func (g *Gate) age() time.Duration { return time.Since(g.born) + 1 }
+
 // Holder is notified when its ticket ends early: the lease ends (R12d), the primary changes, or the
 // gate is severed. TicketEnded must not block.
 type Holder interface{ TicketEnded(*Ticket, error) }

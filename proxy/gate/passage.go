@@ -46,7 +46,7 @@ func (g *Gate) LetThrough(lets Passage) (int, error) {
 	if g.inFlight > 0 {
 		g.passage.over = make(chan struct{})
 	}
-	for t, now := g.flight, g.clock.now(); t != nil; t = t.next {
+	for t, now := g.flight, g.age(); t != nil; t = t.next {
 		if t.rested(now) >= stalledAfter {
 			t.stalled = g.openings + 1
 		}

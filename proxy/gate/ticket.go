@@ -15,7 +15,7 @@ type Ticket struct {
 	order    uint64
 	released atomic.Bool
 	holder   atomic.Pointer[Holder]
-	restedAt atomic.Int64 // a lease.Instant; 0: a statement runs
+	restedAt atomic.Int64 // the gate's age; 0: a statement runs
 	lock     atomic.Bool
 
 	prev, next *Ticket       // in the gate's list, guarded by its mu
@@ -47,17 +47,17 @@ func (t *Ticket) Tell(h Holder) { t.holder.Store(&h) }
 
 // Rest says that the holder keeps the ticket and waits for its client. lock means that it holds a named lock.
 func (t *Ticket) Rest(lock bool) {
-	t.restedAt.Store(int64(t.gate.clock.now()))
+	t.restedAt.Store(int64(t.gate.age()))
 	t.lock.Store(lock)
 }
 
 // Work ends a Rest.
 func (t *Ticket) Work() { t.restedAt.Store(0) }
 
-// rested returns the length of the holder's current rest.
-func (t *Ticket) rested(now lease.Instant) time.Duration {
+// rested returns the length of the holder's current rest. now is the gate's age.
+func (t *Ticket) rested(now time.Duration) time.Duration {
 	if at := t.restedAt.Load(); at != 0 {
-		return now.Sub(lease.Instant(at))
+		return now - time.Duration(at)
 	}
 	return 0
 }

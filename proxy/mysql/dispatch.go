@@ -12,8 +12,7 @@ import (
 )
 
 // dispatch serves one command.
-func (s *session) dispatch(ctx context.Context, cmd command) error {
-	c := &cmd
+func (s *session) dispatch(ctx context.Context, c *command) error {
 	if s.belief.quoting && (c.code() == packet.ComQuery || c.code() == packet.ComStmtPrepare) {
 		if err := s.keepQuoting(c); err != nil {
 			return err
@@ -96,7 +95,8 @@ func (s *session) query(ctx context.Context, cmd *command) error {
 	if k := info.Kill; k != nil && isProxyID(k.ID) {
 		return s.kill(ctx, cmd, uint32(k.ID), k.Query)
 	}
-	return s.timed(ctx, &exchange{cmd: cmd, info: info, read: relayResults}, s.shapeOf(cmd, text))
+	s.statement = exchange{cmd: cmd, info: info, read: relayResults}
+	return s.timed(ctx, &s.statement, s.shapeOf(cmd, text))
 }
 
 // ping answers COM_PING in the proxy, so that pools keep their connections through a switch. A session

@@ -94,8 +94,7 @@ func (s *session) forwardLong(b *backend.Conn, x *exchange) error {
 }
 
 // resendLong sends a statement's long data to a connection that does not have it.
-func (s *session) resendLong(b *backend.Conn, st *stmt) error {
-	on := b.Stmt(st.id)
+func (s *session) resendLong(b *backend.Conn, st *stmt, on *backend.Stmt) error {
 	if st.longOn == on || len(st.long) == 0 && !st.longLost {
 		return nil
 	}

@@ -64,6 +64,10 @@ type session struct {
 	wrote       bool // the current transaction or command may have written
 	storedKill  bool // a variable or a PREPAREd statement may hold a KILL
 
+	// These hold the command in progress and its statement, so that a query allocates neither.
+	cmd       command
+	statement exchange
+
 	kills     killWatch
 	pooling   pooling
 	splitting splitting
@@ -129,13 +133,15 @@ func (s *session) run(ctx context.Context) {
 		return
 	}
 	for {
-		cmd, err := s.nextCommand()
+		var err error
+		s.cmd, s.statement = command{}, exchange{} // they would keep a large buffer alive
+		s.cmd, err = s.nextCommand()
 		switch {
 		case err != nil:
 		case s.aborted != nil:
-			err = s.tellAborted(&cmd)
+			err = s.tellAborted(&s.cmd)
 		default:
-			err = s.dispatch(ctx, cmd)
+			err = s.dispatch(ctx, &s.cmd)
 		}
 		if err == nil {
 			continue

@@ -138,7 +138,8 @@ func (s *session) stmtCommand(ctx context.Context, cmd *command) error {
 	case id == lastPrepared && executes(cmd) && st.unbound(cmd, s.caps):
 		return s.reject(cmd, packet.Errorf(packet.CodeMalformed, packet.StateGeneral, "Malformed communication packet"))
 	}
-	x := &exchange{cmd: cmd, stmt: st, info: sqltext.InfoSession}
+	s.statement = exchange{cmd: cmd, stmt: st, info: sqltext.InfoSession}
+	x := &s.statement
 	var shape *digest.Statement
 	switch cmd.code() {
 	case packet.ComStmtFetch:
@@ -183,17 +184,18 @@ func (st *stmt) dropLong(s *session) {
 func (s *session) prepareExecution(b *backend.Conn, x *exchange) error {
 	st := x.stmt
 	x.body = nil // of a try on another connection
-	if b.Stmt(st.id) == nil {
+	on := b.Stmt(st.id)
+	if on == nil {
 		if err := s.prepareInScope(b, st); err != nil {
 			return err
 		}
+		on = b.Stmt(st.id)
 	}
-	on := b.Stmt(st.id)
 	binary.LittleEndian.PutUint32(x.cmd.data[1:5], on.ID)
 	if !executes(x.cmd) {
 		return nil
 	}
-	if err := s.resendLong(b, st); err != nil {
+	if err := s.resendLong(b, st, on); err != nil {
 		return err
 	}
 	layout, ok := packet.ParseExecute(x.cmd.data, st.params, s.caps)
