@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
@@ -149,6 +150,21 @@ func TestTheKeepersLearnOfAForeignServer(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Fatal("no report")
 	}
+}
+
+func TestTheKeepersLearnOfAServerThatAcceptsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, keepers := newReporter(t, Config{}), hearingKeepers{reports: make(chan string)}
+		r.cfg.Keepers = keepers
+		go r.complain(t.Context())
+		for _, answer := range []zabbix.Message{{Info: "proxy not found"}, {Response: zabbix.Success}} {
+			began := time.Now()
+			err := r.settle(&zabbix.Message{}, &answer)
+			same(t, "acknowledged", err == nil, answer.Response == zabbix.Success)
+			same(t, "report", <-keepers.reports, `{"speaks":"6.0","silent":true}`)
+			same(t, "patience", time.Since(began).Truncate(time.Minute), pollPatience)
+		}
+	})
 }
 
 func TestTheServerOrdersAReload(t *testing.T) {

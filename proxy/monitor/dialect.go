@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"context"
 	"fmt"
 	"regexp"
 	"sync"
@@ -10,8 +9,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/rpc"
-	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -20,9 +17,6 @@ const (
 	version60 = "6.0"
 	version70 = "7.0"
 )
-
-// complainInterval is the pause between two reports of a version to the leader, which forgets them after 15 seconds.
-const complainInterval = 3 * time.Second
 
 // How long a server may poll a passive proxy without sending a configuration.
 const (
@@ -125,21 +119,4 @@ func (d *dialect) mismatch() (api.MonitorUpstreamRequest, error) {
 			"and lower its ProxyConfigFrequency", patience, d.speaks)
 	}
 	return report, nil
-}
-
-// complain logs a mismatch of versions, and reports it to the leader of the keepers, until ctx ends.
-func (r *Reporter) complain(ctx context.Context) {
-	served := condition{log: r.cfg.Logger, bad: "the Zabbix server does not serve this zeroproxy", good: "the Zabbix server serves this zeroproxy again"}
-	told := condition{log: r.cfg.Logger, bad: "cannot tell the keepers about the Zabbix server's version", good: "the keepers know about the Zabbix server's version"}
-	for wait.Sleep(ctx, complainInterval) {
-		report, err := r.dialect.mismatch()
-		if served.set(err); err == nil {
-			continue
-		}
-		call, cancel := context.WithTimeout(ctx, keeperTimeout)
-		err = rpc.Call(call, r.cfg.Keepers.Query, api.MonitorUpstream, nil, report, nil)
-		if cancel(); ctx.Err() == nil {
-			told.set(err)
-		}
-	}
 }

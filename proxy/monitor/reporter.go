@@ -54,6 +54,7 @@ type Reporter struct {
 	dialect   dialect
 	reload    chan struct{} // the server wants the active proxy to ask for its configuration
 	polled    atomic.Bool   // a server has asked the passive proxy for data
+	accepted  atomic.Bool   // a server has accepted a report since complain last looked
 
 	delivering, configuring, saving condition
 }
@@ -102,6 +103,7 @@ func (r *Reporter) settle(report, answer *zabbix.Message) error {
 		return refusal{answer}
 	}
 	r.outbox.acknowledge(report, time.Now())
+	r.accepted.Store(true)
 	r.metrics.contact.SetToCurrentTime()
 	for _, task := range answer.Tasks {
 		switch task.Type {

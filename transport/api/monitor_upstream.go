@@ -10,4 +10,6 @@ type MonitorUpstreamRequest struct {
 	Server string `json:"server,omitempty"` // empty: the server names no version
 	// Refuses means that the server refuses reports without a reason. Otherwise it withholds the configuration.
 	Refuses bool `json:"refuses,omitempty"`
+	// Silent means that no server has accepted a report for 2 minutes, and that nothing points to its version.
+	Silent bool `json:"silent,omitempty"`
 }

@@ -38,14 +38,19 @@ type upstream struct {
 	at time.Time
 }
 
-func (u upstream) symptom() string {
+// finding words the report of the named zeroproxy.
+func (u upstream) finding(name string) api.Finding {
+	symptom := "that polls it, but sends no items: its version is not " + u.Speaks + ", or its ProxyConfigFrequency is high"
 	switch {
+	case u.Silent:
+		return finding.ZabbixServerSilent.About(name,
+			"no Zabbix server has accepted a report of zeroproxy %s for 2 minutes, so Zabbix sees nothing of this fleet through it", name)
 	case u.Server != "":
-		return "of version " + u.Server + ", which it does not speak: it gets no items"
+		symptom = "of version " + u.Server + ", which it does not speak: it gets no items"
 	case u.Refuses:
-		return "that refuses its values without a reason, as a server older than " + u.Speaks + " does"
+		symptom = "that refuses its values without a reason, as a server older than " + u.Speaks + " does"
 	}
-	return "that polls it, but sends no items: its version is not " + u.Speaks + ", or its ProxyConfigFrequency is high"
+	return finding.ZabbixServerVersion.About(name, "zeroproxy %s reports to a Zabbix server %s", name, symptom)
 }
 
 func (v *versions) setProxies(proxies, blocked map[string]string) {
@@ -91,7 +96,7 @@ func (f *Feature) noteUpstream(_ context.Context, c *rpc.Request[api.MonitorUpst
 	defer v.mu.Unlock()
 	v.expire()
 	if _, known := v.upstreams[name]; !known && len(v.upstreams) >= maxUpstreams {
-		return none, api.Errorf(api.RateLimited, "%d other zeroproxies already report a Zabbix server's version", maxUpstreams)
+		return none, api.Errorf(api.RateLimited, "%d other zeroproxies already report a Zabbix server's fault", maxUpstreams)
 	}
 	if v.upstreams == nil {
 		v.upstreams = map[string]upstream{}
@@ -100,7 +105,7 @@ func (f *Feature) noteUpstream(_ context.Context, c *rpc.Request[api.MonitorUpst
 	return none, nil
 }
 
-// Findings returns the Zabbix proxies and servers whose version is not served, and the blocked and silent proxies. Only the leader knows them.
+// Findings returns the Zabbix proxies and servers whose version is not served, and the blocked and silent ones. Only the leader knows them.
 func (f *Feature) Findings() (list []api.Finding) {
 	state, v := f.env.Store.State(), &f.versions
 	v.mu.Lock()
@@ -124,7 +129,7 @@ func (f *Feature) Findings() (list []api.Finding) {
 	}
 	v.expire()
 	for _, name := range slices.Sorted(maps.Keys(v.upstreams)) {
-		list = append(list, finding.ZabbixServerVersion.About(name, "zeroproxy %s reports to a Zabbix server %s", name, v.upstreams[name].symptom()))
+		list = append(list, v.upstreams[name].finding(name))
 	}
 	return list
 }

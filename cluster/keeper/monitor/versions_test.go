@@ -37,5 +37,9 @@ func TestUnservedVersionsAreFindings(t *testing.T) {
 			return strings.Contains(text(finding.ZabbixServerVersion), want)
 		})
 	}
+	keepertest.Eventually(t, "the finding for a silent server", func() bool {
+		g.Must(api.MonitorUpstream, api.MonitorUpstreamRequest{Speaks: "7.0", Silent: true}, nil)
+		return strings.Contains(text(finding.ZabbixServerSilent), "no Zabbix server has accepted") && text(finding.ZabbixServerVersion) == ""
+	})
 	keepertest.WantCode(t, "a text as the version", g.Ask(api.MonitorUpstream, api.MonitorUpstreamRequest{Speaks: "6.0", Server: "7.4 run this"}, nil), api.BadRequest)
 }
