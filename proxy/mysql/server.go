@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"strings"
 	"sync"
 	"time"
 
@@ -22,8 +21,10 @@ var ErrServerClosed = errors.New("mysql: server is closed")
 
 // Server accepts MySQL clients and serves each in a session.
 type Server struct {
-	cfg   Config
-	pure  map[string]bool
+	cfg Config
+
+	functions sync.Map // by a server's version: see functionsOf
+
 	tls   *tls.Config // nil: clients are not offered TLS
 	stats counters
 
@@ -72,10 +73,6 @@ func New(cfg Config) (*Server, error) {
 		witnesses: make(map[string]*witness),
 		dials:     make(map[string]*dialQueue),
 		nextID:    rand.Uint32(), // makes equal ids on two proxies unlikely
-	}
-	srv.pure = make(map[string]bool, len(cfg.PureFunctions))
-	for _, name := range cfg.PureFunctions {
-		srv.pure[strings.ToUpper(name)] = true
 	}
 	if err := srv.queries.open(srv.cfg); err != nil {
 		return nil, err

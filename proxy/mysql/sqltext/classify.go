@@ -13,8 +13,8 @@ type classifier struct {
 }
 
 // Classify analyses text. It never fails: an unknown statement is a write. truncated means that
-// text is only the start of the command. functions holds the upper-case names of stored functions
-// that change nothing.
+// text is only the start of the command. functions has upper-case names: true for a stored function
+// that changes nothing, and false for one of MissingFunctions.
 func Classify(text []byte, noBackslash, truncated bool, functions map[string]bool) *Analysis {
 	c := classifier{lexer: lexer{text: text, noBackslash: noBackslash}, functions: functions}
 	c.advance()

@@ -90,7 +90,12 @@ func (c *classifier) runs(what string) {
 
 // bodyWord classifies and consumes a word inside a statement.
 func (c *classifier) bodyWord() {
-	switch c.upper() {
+	word := c.upper()
+	if (word == "NEXTVAL" || word == "SETVAL" || word == "LASTVAL") && c.serverLacks(c.upperBytes()) {
+		c.call()
+		return
+	}
+	switch word {
 	case "FOR":
 		c.advance()
 		if c.is("UPDATE") || c.is("SHARE") {
@@ -173,9 +178,15 @@ func (c *classifier) bodyWord() {
 func (c *classifier) call() {
 	name, word := c.tok, c.upperBytes()
 	c.advance()
-	if c.isOther('(') && !notCalls[string(word)] && !pureFunctions[string(word)] {
+	if c.isOther('(') && (!notCalls[string(word)] && !pureFunctions[string(word)] || c.serverLacks(word)) {
 		c.unknownCall(name)
 	}
+}
+
+// serverLacks reports whether a built-in name is free for a stored function on this server.
+func (c *classifier) serverLacks(word []byte) bool {
+	harmless, listed := c.functions[string(word)]
+	return listed && !harmless
 }
 
 // into reads what follows INTO: user variables, a file, or the table of an INSERT.

@@ -13,7 +13,7 @@ func FunctionSet(words string) map[string]bool {
 
 // pureFunctions are the built-in functions of MariaDB and MySQL that change neither data nor the
 // session. Any other name may be a stored function that writes. A SELECT with such a call is a
-// write, and sets Analysis.Unseen.
+// write, and sets Analysis.Unseen. No server has all of them: see MissingFunctions.
 var pureFunctions = FunctionSet(`
 ABS ACOS ADDDATE ADDTIME ADD_MONTHS AES_DECRYPT AES_ENCRYPT ANY_VALUE ASCII ASIN ATAN ATAN2 AVG BENCHMARK BIN
 BIN_TO_UUID BINLOG_GTID_POS BIT_AND BIT_COUNT BIT_LENGTH BIT_OR BIT_XOR CAST CEIL CEILING CHAR CHARACTER_LENGTH
