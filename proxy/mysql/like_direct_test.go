@@ -70,7 +70,11 @@ func TestMovedLikeDirect(t *testing.T) {
 		"a read uses it up":            {"SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED", "SELECT * FROM ids", "BEGIN", isolation, "ROLLBACK"},
 		"insert id after an error":     {"INSERT INTO ids VALUES (1,'x')", "SET insert_id = 50", "INSERT INTO ids VALUES (1,'x')", "SELECT 1", "INSERT INTO ids (a) VALUES ('y')", "SELECT * FROM ids"},
 		"variables in a query":         {"SELECT @n := COUNT(*) + 5 FROM ids", "INSERT INTO ids (a) VALUES (@n)", "SELECT a FROM ids"},
-		"a role":                       {"SET ROLE NONE", "SELECT CURRENT_ROLE()"},
+		"isolation by @@":              {"SET @@tx_isolation = 'READ-UNCOMMITTED'", "BEGIN", isolation, "COMMIT", "BEGIN", isolation, "ROLLBACK"},
+		"read only by @@":              {"SET @@tx_read_only = 1", "SELECT * FROM ids", "INSERT INTO ids (a) VALUES ('x')", "SELECT a FROM ids"},
+		"types of variables": {"SELECT SUM(15), CAST(1 AS UNSIGNED), CAST(NULL AS SIGNED), CAST(NULL AS DOUBLE), CAST(NULL AS DECIMAL) INTO @d, @u, @i, @f, @n",
+			"SELECT @d/7, IFNULL(@i,1)/3, IFNULL(@f,1)/3, IFNULL(@n,1)/3", "SELECT @u-10"},
+		"a role": {"SET ROLE NONE", "SELECT CURRENT_ROLE()"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			play := func(address string, before func()) (answers []string) {

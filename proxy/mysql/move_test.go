@@ -103,6 +103,8 @@ func TestUnmovable(t *testing.T) {
 		{"temporary table", []string{"CREATE TEMPORARY TABLE tt (a INT)", "CREATE TEMPORARY TABLE shop.tt2 (a INT)"},
 			[]string{"DROP TABLE shop.tt", "DROP TEMPORARY TABLE IF EXISTS tt2"}, "temporary tables"},
 		{"handler", []string{"CREATE OR REPLACE TABLE h (a INT)", "HANDLER h OPEN"}, nil, "HANDLER"},
+		{"random seeds", []string{"SET rand_seed1 = 1, rand_seed2 = 2", "SELECT RAND()"}, nil, "RAND()"},
+		{"next transaction from a variable", []string{"SET @one = 1", "SET @@tx_read_only = @one"}, nil, "to an expression"},
 		{"prepared from a variable", []string{"SET @q = 'SELECT 1'", "PREPARE v FROM @q"}, nil, "PREPARE"},
 	}
 	for _, tt := range tests {

@@ -208,6 +208,12 @@ func (s *session) giveBack() error {
 	} else if err != nil {
 		return s.lost(false, err)
 	}
+	if b.MySQL8 && b.Caps&packet.CapDeprecateEOF == 0 { // only an OK reports what a view's function has changed
+		s.state.reportDue = true
+		if err := s.learnStatus(b); err != nil {
+			return s.lost(false, err)
+		}
+	}
 	s.verify(s.srv.cfg.Dialer.Timeout) // ask would take a busy server for a dead one
 	if err := s.ask(); err != nil {
 		return err

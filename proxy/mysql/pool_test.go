@@ -51,6 +51,7 @@ func TestMySQLPool(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"nothing inherited": TestPoolHandsNothingOn, "state follows": TestPooledSessionKeepsItsState, "pins": TestPoolPinsAndRefuses,
 		"busy server": TestGivingBackLosesNoValue, "cancel": TestCancelInAFullPool, "account's limit": TestIdleConnectionsYieldToTheirAccount,
+		"view": TestAViewsSettingFollowsItsSession,
 	} {
 		t.Run(name, test)
 	}
@@ -147,6 +148,23 @@ func TestPooledSessionKeepsItsState(t *testing.T) {
 		t.Errorf("after a switch: %s, want %s", got, want)
 	}
 	eventually(t, "the old primary's connection is closed", func() bool { return p.pool(a).Open == 0 })
+}
+
+func TestAViewsSettingFollowsItsSession(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.exec(t, `CREATE FUNCTION shop.zone() RETURNS INT DETERMINISTIC BEGIN SET time_zone='+08:00'; RETURN 1; END;
+		CREATE VIEW shop.zoned AS SELECT shop.zone() n`)
+	p := newProxy(t, a.addr, unhurried).pooled(PoolLimits{Max: 2})
+	c := raw(t, p.addr, poolCaps&^packet.CapDeprecateEOF)
+	c.must("SELECT * FROM zoned")
+	eventually(t, "the session gives its connection back, or is pinned", func() bool {
+		st := p.pool(a)
+		return st.Idle == 1 || len(st.Pinned) > 0
+	})
+	if got := c.value("SELECT @@time_zone"); got != "+08:00" {
+		t.Errorf("the time zone is %s", got)
+	}
 }
 
 // TestPoolPinsAndRefuses: state that cannot follow keeps the connection, and a full pool ends in error 1040.

@@ -98,7 +98,7 @@ func FuzzRelay(f *testing.F) {
 		s, b, _ := fuzzSession(bytes.Clone(answer), caps)
 		b.PassTo(nil)
 		if kind, row, err := b.ReadSingleRow(); err == nil {
-			if set, err := literal(kind, row); err == nil && set == "" {
+			if set, err := literal(kind.Code, row); err == nil && set == "" {
 				t.Error("an empty literal")
 			}
 		}

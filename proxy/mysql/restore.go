@@ -90,12 +90,12 @@ func (s *session) readVariable(b *backend.Conn, key string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	value, err := literal(kind, row)
+	value, err := literal(kind.Code, row)
 	if err != nil {
 		return "", err
 	}
 	if key[0] == '@' {
-		return "SET " + name + "=" + value, nil
+		return "SET " + name + "=" + typed(kind, value), nil
 	}
 	return "SET SESSION " + sqltext.QuoteName(key) + "=" + value, nil
 }
@@ -124,6 +124,28 @@ func literal(kind byte, row [][]byte) (string, error) {
 		return "X'" + string(hexed) + "'", nil
 	}
 	return "_" + charset + " X'" + string(hexed) + "' COLLATE " + collation, nil
+}
+
+// typed casts a literal that alone would give a user variable another type, and thus other arithmetic.
+func typed(kind backend.Type, value string) string {
+	switch kind.Code {
+	case packet.TypeDecimal, packet.TypeNewDecimal:
+		if !strings.Contains(value, ".") {
+			return "CAST(" + value + " AS DECIMAL(65))"
+		}
+	case packet.TypeTiny, packet.TypeShort, packet.TypeLong, packet.TypeLongLong, packet.TypeInt24:
+		if kind.Unsigned {
+			return "CAST(" + value + " AS UNSIGNED)"
+		}
+		if value == "NULL" {
+			return "CAST(NULL AS SIGNED)"
+		}
+	case packet.TypeFloat, packet.TypeDouble:
+		if value == "NULL" {
+			return "CAST(NULL AS DOUBLE)"
+		}
+	}
+	return value
 }
 
 // number returns text if it is a number.

@@ -200,8 +200,11 @@ func (s *sessionState) apply(e sqltext.Effect) {
 }
 
 // usedUp drops the one-time settings after a statement of class c. A read does not consume
-// insert_id.
+// insert_id. Random seeds leave a sequence of values, which only their connection can continue.
 func (s *sessionState) usedUp(c sqltext.Class) {
+	if s.once["rand_seed1"] != "" || s.once["rand_seed2"] != "" {
+		s.pin("it has seeded RAND()")
+	}
 	maps.DeleteFunc(s.once, func(key, _ string) bool { return c > sqltext.ClassRead || key != "insert_id" })
 }
 

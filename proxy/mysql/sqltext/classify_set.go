@@ -9,8 +9,14 @@ import (
 var notReplayed = FunctionSet(`GTID_SEQ_NO GTID_NEXT PSEUDO_THREAD_ID PSEUDO_SLAVE_MODE PSEUDO_REPLICA_MODE SKIP_REPLICATION
 ERROR_COUNT WARNING_COUNT`)
 
-// forNextStatement are session variables whose values apply to one statement only.
+// forNextStatement are session variables whose values the next statement uses up.
 var forNextStatement = FunctionSet(`INSERT_ID RAND_SEED1 RAND_SEED2`)
+
+// forNextTransaction has the variables that act like SET TRANSACTION when they follow @@ without a scope, with that statement's keys.
+var forNextTransaction = map[string]string{
+	"tx_isolation": "transaction isolation", "transaction_isolation": "transaction isolation",
+	"tx_read_only": "transaction access", "transaction_read_only": "transaction access",
+}
 
 // scope of the variables in a SET.
 type scope uint8
@@ -167,7 +173,7 @@ func (c *classifier) charset(key, before string) {
 // variableAssignment reads [@|@@scope.]name {=|:=} expression.
 func (c *classifier) variableAssignment(in scope) {
 	target := c.tok
-	var key string
+	var key, characteristic string
 	switch target.kind {
 	case tokUserVar:
 		key = userVarKey(c.text[target.start:target.end])
@@ -176,6 +182,7 @@ func (c *classifier) variableAssignment(in scope) {
 		key = LowerASCII(c.text[target.start+2 : target.end])
 		in = scopeSession
 		c.advance()
+		characteristic = forNextTransaction[strings.Trim(key, "`")]
 		if prefix, name, ok := strings.Cut(key, "."); ok {
 			switch prefix {
 			case "session", "local":
@@ -213,10 +220,12 @@ func (c *classifier) variableAssignment(in scope) {
 		}
 	case notReplayed[upper] && !(upper == "GTID_NEXT" && literal && isAutomatic(value)):
 		c.effect(EffPin, "", "it has set "+key)
+	case !literal && (forNextStatement[upper] || characteristic != ""): // no server tells a pending value
+		c.effect(EffPin, "", "it has set "+key+" to an expression")
 	case forNextStatement[upper]:
-		if literal {
-			c.effect(EffOneShot, key, "SET SESSION "+key+"="+value)
-		}
+		c.effect(EffOneShot, key, "SET SESSION "+key+"="+value)
+	case characteristic != "":
+		c.effect(EffOneShot, characteristic, "SET @@"+key+"="+value)
 	case !literal:
 		c.effect(EffCapture, key, "")
 	case key[0] == '@':

@@ -29,8 +29,24 @@ func (b *Conn) QueryRow(text string, columns int, timeout time.Duration) ([][]by
 	return OnlyRow(b.Query(text, columns, timeout))
 }
 
+// Type is the type of a column.
+type Type struct {
+	Code     byte // such as packet.TypeLongLong
+	Unsigned bool
+}
+
+// typeOf reads a column's definition, which ends with two bytes of flags and three other bytes.
+func (b *Conn) typeOf(definition []byte) (Type, error) {
+	const unsignedFlag = 0x20
+	code, err := packet.ColumnType(definition, b.Extended)
+	if err != nil {
+		return Type{}, err
+	}
+	return Type{Code: code, Unsigned: definition[len(definition)-5]&unsignedFlag != 0}, nil
+}
+
 // ReadSingleRow reads one row of four columns, and the type of the first column.
-func (b *Conn) ReadSingleRow() (kind byte, row [][]byte, err error) {
+func (b *Conn) ReadSingleRow() (kind Type, row [][]byte, err error) {
 	kind, rows, err := b.ReadRows(4)
 	row, err = OnlyRow(rows, err)
 	return kind, row, err
@@ -47,25 +63,25 @@ func OnlyRow(rows [][][]byte, err error) ([][]byte, error) {
 }
 
 // ReadRows reads a result set, and the type of its first column. It consumes the whole answer even if a row is unusable.
-func (b *Conn) ReadRows(columns int) (kind byte, rows [][][]byte, err error) {
+func (b *Conn) ReadRows(columns int) (kind Type, rows [][][]byte, err error) {
 	defer b.Settle()
 	payload, _, err := b.ReadPayload(maxRowSize)
 	if err != nil {
-		return 0, nil, brokenAnswer(err)
+		return Type{}, nil, brokenAnswer(err)
 	}
 	if len(payload) > 0 && payload[0] == packet.HeadERR {
-		return 0, nil, ServerError(payload)
+		return Type{}, nil, ServerError(payload)
 	}
 	if n, _, err := packet.ReadLenenc(payload); err != nil || n != uint64(columns) {
-		return 0, nil, brokenAnswer(packet.ErrMalformed)
+		return Type{}, nil, brokenAnswer(packet.ErrMalformed)
 	}
 	for i := range b.Definitions(columns) {
 		if payload, _, err = b.ReadPayload(maxRowSize); err != nil {
-			return 0, nil, brokenAnswer(err)
+			return Type{}, nil, brokenAnswer(err)
 		}
 		if i == 0 {
-			if kind, err = packet.ColumnType(payload, b.Extended); err != nil {
-				return 0, nil, brokenAnswer(err)
+			if kind, err = b.typeOf(payload); err != nil {
+				return Type{}, nil, brokenAnswer(err)
 			}
 		}
 	}
@@ -73,7 +89,7 @@ func (b *Conn) ReadRows(columns int) (kind byte, rows [][][]byte, err error) {
 	for {
 		h, err := b.Peek(1)
 		if err != nil {
-			return 0, nil, brokenAnswer(err)
+			return Type{}, nil, brokenAnswer(err)
 		}
 		end := h.Size > 0 && h.Data[0] == packet.HeadEOF && h.Size < packet.MaxPayload && (b.Caps&packet.CapDeprecateEOF != 0 || h.Size < 9)
 		if payload = nil; end || h.Size > maxRowSize {
@@ -83,11 +99,11 @@ func (b *Conn) ReadRows(columns int) (kind byte, rows [][][]byte, err error) {
 		}
 		switch {
 		case err != nil:
-			return 0, nil, brokenAnswer(err)
+			return Type{}, nil, brokenAnswer(err)
 		case end:
 			return kind, rows, unusable
 		case len(payload) > 0 && payload[0] == packet.HeadERR: // such as max_statement_time: nothing follows
-			return 0, nil, ServerError(payload)
+			return Type{}, nil, ServerError(payload)
 		}
 		if row := packet.SplitRow(payload); len(row) == columns && len(rows) < MaxRows {
 			rows = append(rows, row)
