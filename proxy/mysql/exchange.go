@@ -41,6 +41,7 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 
 // onPrimary is exchange for a command that goes to the primary.
 func (s *session) onPrimary(ctx context.Context, x *exchange) error {
+	defer s.permitWrites(x)
 	for {
 		b, err := s.admit(ctx, x)
 		if err != nil {
@@ -58,6 +59,9 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 		x.inTx = s.inTransaction()
 		if b.Witnessed {
 			s.wrote, x.sentAt = s.wrote && x.inTx || x.info.Class >= sqltext.ClassDML, time.Now()
+		}
+		if err == nil {
+			err = s.forbidWrites(b, x)
 		}
 		if err == nil {
 			err = s.performSparingCommits(ctx, b, x)
@@ -293,7 +297,9 @@ func (s *session) failed(b *backend.Conn, x *exchange, err error) (again bool, _
 		return false, fmt.Errorf("client: %w", pass.Err)
 	}
 	var refused *packet.Error
-	if errors.As(err, &refused) && !x.sent {
+	if errors.As(err, &refused) && x.wouldWrite(refused) { // already as the statement was prepared again
+		err, x.sent, x.began = errReadWrites, true, true
+	} else if refused != nil && !x.sent {
 		// The prepared statement could not be restored, or a KILL was refused. The client gets that error.
 		s.finishCommand(x.cmd)
 		return false, errors.Join(s.settleTicket(b), s.deny(x, refused, false))
@@ -330,6 +336,7 @@ func (s *session) failed(b *backend.Conn, x *exchange, err error) (again bool, _
 	if retry {
 		x.tries++
 		s.release()
+		x.mayHaveRun = x.mayHaveRun || x.sent
 		x.sent, x.began, x.results, x.captures = false, false, 0, nil
 		s.srv.stats.retries.Add(1)
 		return true, nil
@@ -344,7 +351,7 @@ func (s *session) failed(b *backend.Conn, x *exchange, err error) (again bool, _
 		e = errUnreachable(s.group.Name, err)
 	case x.inTx && !errors.Is(err, errUnconfirmed) && (!x.sent || x.info.Class < sqltext.ClassWrite && !x.endsTransaction()):
 		e = errTransactionLost(s.group.Name, why)
-	case x.info.Class <= sqltext.ClassRead && !x.inTx:
+	case x.info.Class <= sqltext.ClassRead && !x.inTx && !errors.Is(err, errReadWrites):
 		e = errReadLost(s.group.Name, why)
 	default:
 		e = errOutcomeUnknown(s.group.Name, why)
@@ -374,7 +381,7 @@ func failureReason(err error, stopped stopReason, lapsed error) string {
 		return errLeaseOver.Error()
 	case errors.Is(err, errUnconfirmed):
 		return errUnconfirmed.Error()
-	case errors.Is(err, errInvalidTicket), errors.Is(err, errFenceEnded), errors.Is(err, errCommitHit):
+	case errors.Is(err, errInvalidTicket), errors.Is(err, errFenceEnded), errors.Is(err, errCommitHit), errors.Is(err, errReadWrites):
 		return err.Error()
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return "the server did not answer in time"

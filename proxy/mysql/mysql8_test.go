@@ -17,6 +17,7 @@ func TestMySQLLikeMariaDB(t *testing.T) {
 		"state": TestStateIsRestored, "unmovable": TestUnmovable, "hidden state": TestHiddenStateIsSameOrClosed, "unseen state": TestUnseenStateIsNotMoved,
 		"tracking": TestTrackingIsInvisible, "flags": TestFlagsOutlastAServersChange, "reset": TestResetConnection,
 		"fence": TestFencedPrimary, "fenced transaction": TestFencedTransaction, "greeting": TestGreetingHasTheServersFlags,
+		"functions": TestFreeNamesAreNotTakenAsBuiltIn, "repeated read": TestARepeatedReadWritesNothing,
 	} {
 		t.Run(name, test)
 	}

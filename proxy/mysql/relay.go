@@ -35,6 +35,9 @@ type exchange struct {
 
 	mentions mentions // set only for a pooled session
 
+	mayHaveRun bool          // an earlier try was sent, and not answered
+	readOnlyOn *backend.Conn // where forbidWrites has acted
+
 	tries    int
 	fenced   time.Time // time of the first refusal by a read-only server
 	sentAt   time.Time // not after the first byte went out; set only if the server has a witness
@@ -48,9 +51,10 @@ type exchange struct {
 	captures []string      // variables whose values are to be read from the server
 }
 
-// repeatable reports whether the command, if unanswered, may be retried on another connection.
+// repeatable reports whether the command, if unanswered, may be retried on another connection. forbidWrites covers
+// only one statement.
 func (x *exchange) repeatable() bool {
-	return !x.inTx && x.cmd.complete && x.info.Repeatable() && x.tries+1 < maxTries
+	return !x.inTx && x.cmd.complete && x.info.Repeatable() && (x.info.Count <= 1 || x.info.Class < sqltext.ClassRead) && x.tries+1 < maxTries
 }
 
 // relayResults passes on the answer to a COM_QUERY or COM_STMT_EXECUTE: one result after the other.
@@ -149,6 +153,9 @@ func (s *session) relayERR(b *backend.Conn, x *exchange) error {
 	e, err := packet.ParseERR(h.Data)
 	if err != nil {
 		return err
+	}
+	if x.wouldWrite(e) {
+		return errReadWrites
 	}
 	first := x.results == 0 && x.seq == x.cmd.seq
 	if first && x.repeatable() && slices.Contains(farewells, e.Code) {
