@@ -113,6 +113,15 @@ func (f *fakeServer) seen() string {
 	return strings.Join(f.cmds, " ")
 }
 
+// awaitSeen is for commands that the proxy sends after its client has the answer.
+func (f *fakeServer) awaitSeen(t *testing.T, want string) {
+	t.Helper()
+	eventually(t, "the server has seen as much as "+want, func() bool { return len(f.seen()) >= len(want) })
+	if got := f.seen(); got != want {
+		t.Errorf("the server saw %q, want %q", got, want)
+	}
+}
+
 func errPacket(code uint16) []byte {
 	return packet.AppendPacket(nil, 1, packet.AppendERR(nil, &packet.Error{Code: code, State: packet.StateConnectionFailure, Message: "from the server"}))
 }
@@ -156,9 +165,7 @@ func TestKilledUnderway(t *testing.T) {
 			if tt.want != 0 {
 				wantError(t, err, tt.want, "from the server")
 			}
-			if got := f.seen(); got != tt.seen {
-				t.Errorf("the server saw %q, want %q", got, tt.seen)
-			}
+			f.awaitSeen(t, tt.seen)
 			if tt.inTx {
 				if _, err := c.ExecContext(t.Context(), "COMMIT"); err == nil {
 					t.Error("a transaction whose connection was killed was committed")

@@ -41,9 +41,7 @@ func TestReadOfASeveredPrimaryIsRepeated(t *testing.T) {
 	if r := c.result(); r.err != nil {
 		t.Error(r.err)
 	}
-	if got := f.seen(); got != "1:SET TRANSACTION READ ONLY 1:SELECT 1 1:ROLLBACK AND NO CHAIN NO RELEASE" {
-		t.Errorf("the next primary saw %q", got)
-	}
+	f.awaitSeen(t, "1:SET TRANSACTION READ ONLY 1:SELECT 1 1:ROLLBACK AND NO CHAIN NO RELEASE")
 	if given, at := p.gate.Severed(); at == 0 || !given.Same(old) {
 		t.Errorf("severed: %+v", given)
 	}
