@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs targets of the Makefile, stops after the first failure, and ends with the seconds of each.
+# Runs targets of the Makefile, and ends with the seconds of each. It goes on after a failed part, and then fails at the end.
 #
 #	.ci/test.sh STAGE …
 #
@@ -14,6 +14,7 @@ if [ $# -eq 0 ]; then
 fi
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
+trap 'touch "$dir/interrupted"; wait; exit 130' INT
 touch "$dir/made" "$dir/failed"
 
 # These parts keep their files in memory, where the machine has room and TMPDIR is not set. On one disk, a test's writes
@@ -63,7 +64,7 @@ run() {
 lane() {
 	local part
 	for part in ${1//,/ }; do
-		[ -s "$dir/failed" ] && return
+		[ -e "$dir/interrupted" ] && return
 		run "$part" >"$dir/$part.out"
 		flock "$dir/made" cat "$dir/$part.out"
 	done
@@ -81,7 +82,6 @@ for stage in "$@"; do
 		run "$stage"
 	fi
 	row '  stage' $((SECONDS - begin)) $(($(busy) - before)) ''
-	[ -s "$dir/failed" ] && break
 done
 row total $SECONDS $(($(busy) - start)) ''
 echo
