@@ -153,7 +153,7 @@ e2e-more: build control-build ## the other end-to-end tests
 	$(E2E_TEST) -skip '$(E2E_MAIN)|$(ON_MYSQL)' ./jepsen/e2e
 
 upgrade: build released ## today's programs open what released programs stored
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m ./jepsen/upgrade
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m $(NO_MYSQL) ./jepsen/upgrade
 
 security: build ## a closed fleet shows nothing on the wire, and refuses bad certificates, tokens and keepers
 	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 3 -timeout 15m ./jepsen/security

@@ -176,36 +176,35 @@ func (s *scene) meetReleases() {
 	}
 	s.must(expect(slices.ContainsFunc(s.segmentsOf(0), func(seg backup.Segment) bool { return seg.Recipients != "" }), "no encrypted segment"))
 	before := objects()
-	if s.fleet.Closed() { // a release has no certificate
+	if s.fleet.Closed() { // that release has no certificate
 		s.awaitZeroctl("trust", "reopen", "--to", "open")
 	}
-	for _, name := range release.Names()[1:] {
-		dir := release.Dir(s.bin, name)
-		if _, err := os.Stat(dir); err != nil {
-			testkit.Missing(s, "the release "+name+" (make released)", err)
-		}
-		result, err := s.fleet.Run(s.Context(), filepath.Join(dir, "zeroctl"), s.backupArgs("verify")...)
-		s.must(expect(err == nil && strings.Contains(result.Stdout, "upgrade zero"), "%s: %+v, %v", name, result, err))
-		process := s.process(firstDBHost)
-		process.Path, process.NoJoinFile = filepath.Join(dir, "zeroagent"), true
-		agent, err := s.fleet.StartAgent(s.Context(), fleet.AgentConfig{
-			Name: "released-" + name, Process: process, Maria: s.dbs[0], Account: agentAccount, Replication: replicationAccount,
-			Args: append(s.storageFlags("backup-"), "--backup-continuous", "--backup-retention=1ms"),
-		})
-		s.must(err)
-		stop := s.tally(0)
-		s.awaitZeroctl("backup", "create", group, "--from", s.dbs[0].Addr())
-		stop()
-		s.await(func() error {
-			log := agent.LogTail(100)
-			return expect(strings.Contains(log, "cannot remove old backups") && strings.Contains(log, "upgrade zero"), "%s", log)
-		})
-		s.must(agent.Kill())
-		after := objects()
-		for _, object := range before {
-			key, _, _ := strings.Cut(object, "\n")
-			s.must(expect(slices.Contains(after, object), "%s has changed or removed %s", name, key))
-		}
+	const name = release.Second // the one release with backups and without encryption
+	dir := release.Dir(s.bin, name)
+	if _, err := os.Stat(dir); err != nil {
+		testkit.Missing(s, "the release "+name+" (make released)", err)
+	}
+	result, err := s.fleet.Run(s.Context(), filepath.Join(dir, "zeroctl"), s.backupArgs("verify")...)
+	s.must(expect(err == nil && strings.Contains(result.Stdout, "upgrade zero"), "%s: %+v, %v", name, result, err))
+	process := s.process(firstDBHost)
+	process.Path, process.NoJoinFile = filepath.Join(dir, "zeroagent"), true
+	agent, err := s.fleet.StartAgent(s.Context(), fleet.AgentConfig{
+		Name: "released-" + name, Process: process, Maria: s.dbs[0], Account: agentAccount, Replication: replicationAccount,
+		Args: append(s.storageFlags("backup-"), "--backup-continuous", "--backup-retention=1ms"),
+	})
+	s.must(err)
+	stop := s.tally(0)
+	s.awaitZeroctl("backup", "create", group, "--from", s.dbs[0].Addr())
+	stop()
+	s.await(func() error {
+		log := agent.LogTail(100)
+		return expect(strings.Contains(log, "cannot remove old backups") && strings.Contains(log, "upgrade zero"), "%s", log)
+	})
+	s.must(agent.Kill())
+	after := objects()
+	for _, object := range before {
+		key, _, _ := strings.Cut(object, "\n")
+		s.must(expect(slices.Contains(after, object), "%s has changed or removed %s", name, key))
 	}
 }
 

@@ -92,7 +92,12 @@ func mysqlReleases(s *scene) {
 			testkit.Missing(s, "the release "+name+" (make released)", err)
 		}
 		result, err := s.fleet.Run(s.Context(), zeroctl, s.backupArgs("list")...)
-		s.must(expect(result.Code != 0 && strings.Contains(result.Stdout+result.Stderr, "has format 3: upgrade zero"), "%s: %+v, %v", name, result, err))
+		s.must(err)
+		if release.Early(name) {
+			s.must(expect(result.Code != 0 && strings.Contains(result.Stdout+result.Stderr, "has format 3: upgrade zero"), "%s: %+v", name, result))
+		} else {
+			s.must(expect(result.Code == 0, "%s cannot list today's archive: %+v", name, result))
+		}
 	}
 }
 

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// status returns nil if `zeroctl status` exits with 0. With released agents it may, and must, complain of nothing but their age.
+// status returns nil if `zeroctl status` exits with 0. With an early release's agents it may, and must, complain of nothing but their age.
 func (d *Data) status(ctx context.Context) error {
-	if d.plan.Released == "" {
+	if !release.Early(d.plan.Released) {
 		return d.zeroctl(ctx, "status")
 	}
 	result, err := d.fleet.Zeroctl(ctx, "status", "-o", "json")

@@ -53,6 +53,10 @@ func playUpgrade(ctx context.Context, r *Run) error {
 	}
 	defer w.stop()
 	k := r.Quorum.members()
+	level, err := r.featureLevel(ctx)
+	if err != nil {
+		return err
+	}
 	released, today := r.Quorum.first, r.Quorum.program
 	for _, step := range []func() error{
 		func() error { return r.replace(ctx, upgraded, k[0], today) },
@@ -66,7 +70,7 @@ func playUpgrade(ctx context.Context, r *Run) error {
 		func() error { return r.sendSnapshot(ctx, oldSnapshot, k[2], k[0]) },
 		func() error { return r.alike(ctx) },
 		func() error { return r.replace(ctx, upgraded, k[2], today) },
-		func() error { return r.wayBackOpen(ctx) },
+		func() error { return r.wayBackOpen(ctx, level) },
 	} {
 		if err := step(); err != nil {
 			return err
@@ -208,18 +212,33 @@ func (r *Run) serves(ctx context.Context) error {
 	})
 }
 
+func (r *Run) clusterView(ctx context.Context) (view api.ClusterViewAnswer, err error) {
+	resp, err := r.Quorum.peers.Query(ctx, api.ClusterView, nil, []byte("{}"))
+	if err == nil {
+		err = json.Unmarshal(resp.Data, &view)
+	}
+	return view, err
+}
+
+// featureLevel returns the level that the group uses. The first release reports none.
+func (r *Run) featureLevel(ctx context.Context) (uint32, error) {
+	ctx, cancel := context.WithTimeout(ctx, settleTime)
+	defer cancel()
+	var view api.ClusterViewAnswer
+	err := testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) (err error) {
+		view, err = r.clusterView(ctx)
+		return err
+	})
+	return max(view.FeatureLevel, fsm.BaseLevel), err
+}
+
 // wayBackOpen checks that the group's feature level is unchanged, so that a rollback remains possible.
-func (r *Run) wayBackOpen(ctx context.Context) error {
+func (r *Run) wayBackOpen(ctx context.Context, before uint32) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*settleTime)
 	defer cancel()
 	var view api.ClusterViewAnswer
-	err := testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) error { // a keeper may be ready before the group records its start
-		resp, err := r.Quorum.peers.Query(ctx, api.ClusterView, nil, []byte("{}"))
-		if err != nil {
-			return err
-		}
-		view = api.ClusterViewAnswer{}
-		if err := json.Unmarshal(resp.Data, &view); err != nil {
+	err := testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) (err error) { // a keeper may be ready before the group records its start
+		if view, err = r.clusterView(ctx); err != nil {
 			return err
 		}
 		for _, m := range view.Members {
@@ -233,8 +252,8 @@ func (r *Run) wayBackOpen(ctx context.Context) error {
 		r.Violation("I12: %v", err)
 		return nil
 	}
-	if view.FeatureLevel != fsm.BaseLevel {
-		r.Violation("I12: the keepers use feature level %d, and nobody used anything new", view.FeatureLevel)
+	if view.FeatureLevel != before {
+		r.Violation("I12: the keepers use feature level %d after %d, and nobody used anything new", view.FeatureLevel, before)
 	}
 	return nil
 }

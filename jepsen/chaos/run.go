@@ -17,6 +17,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/check"
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -64,7 +65,7 @@ type Options struct {
 	Rounds   int           // of each lane of G19-full; 0: its share of the whole number
 	Nodes    int           // overrides the scenario's count, unless 0
 	LogStore string        // --log-store of all keepers; empty: as the scenario says
-	Trust    api.TrustMode // as in fleet.Options; a scenario with released programs is always open
+	Trust    api.TrustMode // as in fleet.Options; a scenario with an early release is always open
 	Flavor   string        // as in fleet.Options; a scenario may have its own
 	Subnet   byte          // differs between concurrent runs
 	Alone    bool          // one scenario at a time
@@ -199,7 +200,7 @@ func (r *Run) execute(ctx context.Context) (kept string, err error) {
 	if p := r.Scenario.Data; p != nil && p.Flavor != "" {
 		opts.Flavor = p.Flavor
 	}
-	if s := r.Scenario; s.Released != "" || s.Data != nil && s.Data.Released != "" {
+	if s := r.Scenario; release.Early(s.Released) || s.Data != nil && release.Early(s.Data.Released) {
 		opts.Trust = api.TrustOpen
 	}
 	f, err := fleet.New(opts)

@@ -21,7 +21,7 @@ const Operator = "lab"
 // trustMode resolves Options.Trust.
 func trustMode(opts Options) (api.TrustMode, error) {
 	mode := opts.Trust
-	if mode == "" && slices.Contains(release.Names(), filepath.Base(cmp.Or(opts.BinDir, os.Getenv("ZERO_BIN")))) {
+	if mode == "" && release.Early(filepath.Base(cmp.Or(opts.BinDir, os.Getenv("ZERO_BIN")))) {
 		mode = api.TrustOpen
 	}
 	mode = cmp.Or(mode, api.TrustMode(os.Getenv("TRUST")), api.TrustClosed)

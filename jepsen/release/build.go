@@ -11,8 +11,14 @@ import (
 	"strings"
 )
 
-// First is the name of the first release.
-const First = "a4829d8"
+// The names of the first two releases.
+const (
+	First  = "a4829d8"
+	Second = "e8d12b4"
+)
+
+// Early reports whether name is a release without certificates, MySQL groups, encrypted backups and rewinds.
+func Early(name string) bool { return name == First || name == Second }
 
 // nameLength is the number of a commit's digits that name its release.
 const nameLength = len(First)

@@ -8,10 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
-	"github.com/zerokeeper/zero/jepsen/load"
 	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
@@ -25,24 +23,16 @@ const beforeTrust = "e8d12b4"
 type closing struct {
 	*site
 	released string // the directory of the release's programs
-	loads    []*load.Load
 }
 
 // TestUpgradeAndClose follows docs/operating.md and docs/trust.md while clients write. Only the proxies' restarts may fail a write.
 func TestUpgradeAndClose(t *testing.T) {
 	testkit.NeedMaria(t)
-	today := os.Getenv("ZERO_BIN")
-	if today == "" {
-		t.Skip("NOT TESTED: `make upgrade` builds the releases and runs this test")
-	}
+	today := todaysPrograms(t)
 	t.Parallel()
 	c := &closing{released: release.Dir(today, beforeTrust)}
-	c.site = newSite(t, c.released, stage.Config{Servers: 2, Failsafe: true})
+	c.site = newSite(t, beforeTrust, testkit.FlavorMariaDB, stage.Config{Servers: 2, Failsafe: true})
 	c.runsRelease(beforeTrust, true)
-	db, err := c.Open(c.Proxies[0])
-	c.must(err)
-	c.must(load.Prepare(c.ctx, db))
-	c.must(db.Close())
 
 	c.install(today)
 	c.failsNoWrite("upgrade the keepers", c.upgradeKeepers)
@@ -61,48 +51,6 @@ func TestUpgradeAndClose(t *testing.T) {
 	c.lostNoRow(1)
 }
 
-// underLoad runs a step between two stretches of acknowledged writes, and returns the writes that failed.
-func (c *closing) underLoad(step func()) []load.Failure {
-	cfg := load.Config{Connections: 2, Every: 20 * time.Millisecond, Timeout: 30 * time.Second}
-	for _, p := range c.Proxies {
-		db, err := c.Open(p)
-		c.must(err)
-		defer db.Close()
-		cfg.DBs = append(cfg.DBs, db)
-	}
-	if len(c.loads) > 0 {
-		cfg.After = c.loads[len(c.loads)-1].Last()
-	}
-	l := load.Start(c.ctx, cfg)
-	defer l.Stop()
-	c.loads = append(c.loads, l)
-	c.writesGoOn(l)
-	step()
-	c.writesGoOn(l)
-	l.Stop()
-	return l.Failures(l.Span())
-}
-
-func (c *closing) failsNoWrite(name string, step func()) {
-	c.t.Helper()
-	if failures := c.underLoad(step); len(failures) > 0 {
-		c.t.Fatalf("%s: %d writes failed, the first with: %v", name, len(failures), failures[0].Err)
-	}
-	l := c.loads[len(c.loads)-1]
-	writes, _ := l.Acknowledged()
-	c.t.Logf("%s: %d writes, the slowest took %v", name, writes, l.LongestWait(l.Span()).Round(time.Millisecond))
-}
-
-func (c *closing) writesGoOn(l *load.Load) {
-	before, _ := l.Acknowledged()
-	c.eventually("writes go on", func() error {
-		if now, _ := l.Acknowledged(); now < before+20 {
-			return fmt.Errorf("%d were acknowledged; failures: %v", now-before, load.Count(l.Failures(l.Span())))
-		}
-		return nil
-	})
-}
-
 // joinFile stands in for a daemon's default path below /etc/zero.
 func joinFile(p *fleet.Proc) string { return filepath.Join(p.Dir(), "daemon.join") }
 
@@ -110,9 +58,7 @@ func joinFile(p *fleet.Proc) string { return filepath.Join(p.Dir(), "daemon.join
 func (c *closing) restart(p *fleet.Proc) { c.must(p.Restart(c.ctx, "--join-file", joinFile(p))) }
 
 func (c *closing) upgradeKeepers() {
-	leader, err := c.Fleet.Leader(c.ctx)
-	c.must(err)
-	for _, k := range append(slices.DeleteFunc(c.Fleet.Keepers(), func(k *fleet.Keeper) bool { return k == leader }), leader) {
+	for _, k := range c.leaderLast() {
 		c.restart(k.Proc)
 	}
 }
@@ -227,17 +173,5 @@ func (c *closing) releaseChangesNothing() {
 	})())
 	if after := state(); after != before {
 		c.t.Errorf("the release's zeroctl has changed\n%s\ninto\n%s", before, after)
-	}
-}
-
-func (c *closing) lostNoRow(primary int) {
-	c.must(c.CaughtUp(c.ctx, primary))
-	for _, server := range c.Servers {
-		for _, l := range c.loads {
-			loss, err := l.Examine(c.ctx, server.DB(), stage.Database)
-			if c.must(err); len(loss.Lost)+len(loss.Doubled)+len(loss.Partial) > 0 {
-				c.t.Errorf("%s: %+v", server.Name(), loss)
-			}
-		}
 	}
 }

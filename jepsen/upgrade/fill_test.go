@@ -25,6 +25,9 @@ const batch = 10
 // agentArgs make agent i an archiver. The first agent is also a tunnel client.
 func (s *site) agentArgs(i int) []string {
 	args := []string{"--backup-storage", s.store, "--backup-continuous"}
+	if s.recipient != "" {
+		args = append(args, "--backup-recipients", s.recipient)
+	}
 	if i == 0 {
 		args = append(args, "--tunnel-node", s.node.Addr, "--tunnel-allow", s.Keepers[0].HTTP())
 	}
@@ -42,10 +45,16 @@ func (s *site) dataDir(p *fleet.Proc) string { return filepath.Join(p.Dir(), "da
 
 // addTunnel stores a node, two clients, a transfer and a service.
 func (s *site) addTunnel() {
-	node, err := stage.StartNode(s.ctx, s.Fleet, "n1")
+	var nodeArgs []string
+	laptopArgs := []string{"tunnel", "run", "--dir", s.laptopDir(), "--name", "laptop"}
+	if s.Fleet.Closed() { // the laptop pins the CA of its token, and the agent's client the node's fingerprint
+		nodeArgs = []string{"--register-anybody"}
+		laptopArgs = append(laptopArgs, "--enrol-key-ref", s.secret("laptop", s.ctl("trust", "token", "tunnel", "laptop")))
+	}
+	node, err := stage.StartNode(s.ctx, s.Fleet, "n1", nodeArgs...)
 	s.must(err)
 	s.node = node
-	s.laptop = s.background("laptop", "tunnel", "run", "--dir", s.laptopDir(), "--name", "laptop", "--node", node.Addr)
+	s.laptop = s.background("laptop", append(laptopArgs, "--node", node.Addr)...)
 	for i, a := range s.Agents {
 		s.must(a.Restart(s.ctx, s.agentArgs(i)...))
 	}
@@ -83,6 +92,9 @@ func (s *site) background(name string, args ...string) *fleet.Proc {
 
 // addMonitoring stores monitored objects and values, and lets the proxy report.
 func (s *site) addMonitoring() {
+	if s.Fleet.Closed() {
+		s.ctl("trust", "allow", "--keep", "zabbix")
+	}
 	for _, line := range []string{
 		"host add batch", "item add batch rows --type trapper --value-type unsigned", "item add batch note --type trapper --value-type text",
 		"macro add {$SITE} --value north",
@@ -174,6 +186,7 @@ func (s *site) insert() {
 	for range batch {
 		s.exec("INSERT INTO notes VALUES ()")
 	}
+	s.rows += batch
 }
 
 func (s *site) exec(statement string) {
@@ -182,20 +195,6 @@ func (s *site) exec(statement string) {
 	defer db.Close()
 	_, err = db.ExecContext(s.ctx, statement)
 	s.must(err)
-}
-
-// archived waits until the archive reaches the position of server i.
-func (s *site) archived(i int) {
-	position, err := s.Servers[i].Value(s.ctx, "SELECT @@gtid_binlog_pos")
-	s.must(err)
-	s.eventually("the archive reaches "+position, func() error {
-		var list struct{ Backups []struct{ ToGTID string } }
-		err := s.ask(&list, "backup", "list", stage.Group, "--storage", s.store)
-		if err == nil && (len(list.Backups) == 0 || list.Backups[0].ToGTID != position) {
-			err = fmt.Errorf("its backups reach %v", list.Backups)
-		}
-		return err
-	})
 }
 
 // certificate returns the certificate that the proxy shows its clients.

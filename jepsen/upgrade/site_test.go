@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/load"
+	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
@@ -29,6 +31,10 @@ type site struct {
 	ctx   context.Context
 	bin   string // the symlinks
 	store string // the backups
+	loads []*load.Load
+	rows  int // in the table notes
+
+	recipient, identity string // the public key of an encrypted archive, and the reference to its private key
 
 	node       *stage.Node
 	laptop     *fleet.Proc // a tunnel client
@@ -37,13 +43,26 @@ type site struct {
 	serviceURL string      // reaches the proxy's HTTP port through the service
 }
 
-// newSite sets a stage with the programs in dir.
-func newSite(t *testing.T, dir string, cfg stage.Config) *site {
+// todaysPrograms returns the directory of today's programs. The releases lie below it.
+func todaysPrograms(t *testing.T) string {
+	dir := os.Getenv("ZERO_BIN")
+	if dir == "" {
+		t.Skip("NOT TESTED: `make upgrade` builds the releases and runs this test")
+	}
+	return dir
+}
+
+// newSite sets a stage with the programs of a release. The fleet is closed if the release has certificates.
+func newSite(t *testing.T, from, flavor string, cfg stage.Config) *site {
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
 	s := &site{t: t, ctx: ctx, bin: t.TempDir(), store: t.TempDir()}
-	s.install(dir)
-	f := fleet.ForTest(t, fleet.Options{BinDir: s.bin, Trust: api.TrustOpen})
+	s.install(release.Dir(todaysPrograms(t), from))
+	opts := fleet.Options{BinDir: s.bin, Flavor: flavor, Trust: api.TrustClosed}
+	if release.Early(from) {
+		opts.Trust = api.TrustOpen
+	}
+	f := fleet.ForTest(t, opts)
 	t.Cleanup(func() {
 		if t.Failed() && s.Stage != nil {
 			for _, p := range s.daemons() {
@@ -84,6 +103,13 @@ func (s *site) daemons() []*fleet.Proc {
 		all = append(all, s.node.Proc, s.laptop, s.dial)
 	}
 	return all
+}
+
+// leaderLast returns the keepers in the order of an upgrade.
+func (s *site) leaderLast() []*fleet.Keeper {
+	leader, err := s.Fleet.Leader(s.ctx)
+	s.must(err)
+	return append(slices.DeleteFunc(s.Fleet.Keepers(), func(k *fleet.Keeper) bool { return k == leader }), leader)
 }
 
 func (s *site) must(err error) {

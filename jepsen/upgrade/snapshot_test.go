@@ -19,10 +19,7 @@ import (
 // TestSavedSnapshots restores a keeper from a file that a release has saved.
 // The host group then moves to other addresses, as docs/lost-site.md says. No server runs at any of them.
 func TestSavedSnapshots(t *testing.T) {
-	today := os.Getenv("ZERO_BIN")
-	if today == "" {
-		t.Skip("NOT TESTED: `make upgrade` builds the releases and runs this test")
-	}
+	today := todaysPrograms(t)
 	for _, name := range release.Names() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

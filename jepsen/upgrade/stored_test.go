@@ -20,38 +20,51 @@ import (
 
 func TestStoredData(t *testing.T) {
 	testkit.NeedMaria(t)
-	today := os.Getenv("ZERO_BIN")
-	if today == "" {
-		t.Skip("NOT TESTED: `make upgrade` builds the releases and runs this test")
-	}
-	for _, name := range release.Names() {
-		if name == release.First { // it has no history, tunnels or backups; G13 opens its keepers' data
-			continue
-		}
-		t.Run(name, func(t *testing.T) {
-			upgrade(newSite(t, release.Dir(today, name), stage.Config{
-				Proxies: 1, Servers: 2, Switch: []string{"  policy: lossless"},
-				// The state then lies partly in snapshots and partly in the log.
-				KeeperArgs: []string{"--snapshot-entries", "20", "--trailing-entries", "10", "--snapshot-interval", "500ms"},
-			}), name, today)
-		})
+	for _, name := range release.Names()[1:] { // the first has no history, tunnels or backups; G13 opens its keepers' data
+		t.Run(name, func(t *testing.T) { storedData(t, name, testkit.FlavorMariaDB) })
 	}
 }
 
-func upgrade(s *site, from, today string) {
+func TestMySQLStoredData(t *testing.T) {
+	testkit.NeedMySQL(t)
+	t.Setenv("PATH", os.Getenv("PATH")+":"+filepath.Join(testkit.MySQLDir(), "bin")) // a restore looks there for mysqld
+	for _, name := range slices.DeleteFunc(release.Names(), release.Early) {
+		t.Run(name, func(t *testing.T) { storedData(t, name, testkit.FlavorMySQL) })
+	}
+}
+
+// storedData uses all that a release can store. After the early releases, that includes a closed fleet and an encrypted, rewound archive.
+func storedData(t *testing.T, from, flavor string) {
+	early := release.Early(from)
+	s := newSite(t, from, flavor, stage.Config{
+		Proxies: 1, Servers: 2, Switch: []string{"policy: lossless"}, Clones: !early,
+		// The state then lies partly in snapshots and partly in the log.
+		KeeperArgs: []string{"--snapshot-entries", "20", "--trailing-entries", "10", "--snapshot-interval", "500ms"},
+	})
 	s.runsRelease(from, true)
+	if !early {
+		s.addBackupKey()
+	}
 	s.addSections()
 	s.addTunnel()
 	s.addMonitoring()
 	s.addRows()
+	var abandoned history
+	if !early {
+		abandoned = s.addRewind(1)
+	}
 	answers, certificate := s.answers(), s.certificate()
 	outage := s.stopAll()
 	archive, memories := s.archive(), s.memories()
 	stopped := time.Now()
 
-	s.install(today)
+	s.install(todaysPrograms(t))
 	s.same("backup list", archive, s.archive())
-	s.restores(3 * batch)
+	s.restores(s.rows)
+	if !early {
+		s.restores(abandoned.rows, "--to-gtid", abandoned.end)
+		s.restoreNeedsKey()
+	}
 
 	// Without keepers, the daemons have only their own files.
 	s.agentsKnowTheirServers()
@@ -60,7 +73,7 @@ func upgrade(s *site, from, today string) {
 	if s.certificate() != certificate {
 		s.t.Error("the proxy has another certificate")
 	}
-	s.reads(3 * batch)
+	s.reads(s.rows)
 	s.same("agent.json", memories, s.memories(), "highWater") // the mark may rise
 
 	s.startKeepers()
@@ -68,16 +81,8 @@ func upgrade(s *site, from, today string) {
 	s.runsRelease(from, false)
 	s.reaches(s.tunnelURL, "zero_")
 	s.must(s.Healthy(s.ctx))
-	for line, ignored := range s.questions() {
-		s.eventually("zeroctl "+line, func() error { // a part of some answers comes with the daemons' next heartbeats
-			var now any
-			err := s.ask(&now, strings.Fields(line)...)
-			if path := missing(answers[line], now, ignored); err == nil && path != "" {
-				err = fmt.Errorf("it has changed at %s", path)
-			}
-			return err
-		})
-	}
+	// A part of some answers comes with the daemons' next heartbeats.
+	s.eventually("zeroctl answers as the release did", func() error { return s.changes(answers) })
 	s.eventually("the proxy sends what the release had buffered", func() error { return s.hasValue("zero-cluster", "zero.up", "", outage, stopped) })
 
 	// The installation goes on, and extends the release's archive.
@@ -86,16 +91,16 @@ func upgrade(s *site, from, today string) {
 	s.switchTo(0)
 	s.insert()
 	s.archived(0)
-	s.restores(5 * batch)
+	s.restores(s.rows)
 	s.ctl("backup", "create", stage.Group)
-	s.ctl("backup", "verify", stage.Group, "--storage", s.store)
+	s.ctl(s.withKey("verify")...)
 }
 
 // questions returns zeroctl's commands about stored data. Each has the keys of its answer that describe running processes instead.
 func (s *site) questions() map[string][]string {
-	return map[string][]string{
+	questions := map[string][]string{
 		"section list --data": nil, "config list": nil, "config show": {"proxies"}, "config show 1.0.0": {"proxies"},
-		"group show " + stage.Group: {"detail", "cooldownLeftMs", "lagMs", "held"}, "switch list": nil, "backup status": nil,
+		"group show " + stage.Group: {"detail", "cooldownLeftMs", "lagMs", "archiveAgeMs", "held"}, "switch list": nil, "backup status": nil,
 		"service list": nil, "transfer list": nil,
 		"node list": {"connectionId", "connectionTime", "since", "version"}, "client list": {"login", "since"},
 		"tunnel show --dir " + s.laptopDir(): nil, "tunnel show --dir " + s.agentTunnelDir(): nil,
@@ -103,6 +108,11 @@ func (s *site) questions() map[string][]string {
 		"monitor item list": nil, "monitor macro list": nil,
 		"monitor history batch rows --since 1h": nil, "monitor history batch note --since 1h": nil,
 	}
+	if s.Fleet.Closed() {
+		questions["trust status"] = []string{"callers", "holds"}
+		questions["backup rewind --status "+stage.Group] = nil
+	}
+	return questions
 }
 
 // answers returns the answer to each question.
@@ -114,6 +124,19 @@ func (s *site) answers() map[string]any {
 		answers[line] = answer
 	}
 	return answers
+}
+
+// changes asks each question again, and returns what the answers have lost.
+func (s *site) changes(answers map[string]any) (all error) {
+	for line, ignored := range s.questions() {
+		var now any
+		err := s.ask(&now, strings.Fields(line)...)
+		if path := missing(answers[line], now, ignored); err == nil && path != "" {
+			err = fmt.Errorf("zeroctl %s has changed at %s", line, path)
+		}
+		all = errors.Join(all, err)
+	}
+	return all
 }
 
 // archive returns the list of backups.
@@ -234,20 +257,5 @@ func (s *site) together(n int, fn func(i int) error) (wait func() error) {
 	return func() error {
 		wg.Wait()
 		return errors.Join(errs...)
-	}
-}
-
-// restores verifies the archive, and restores its end from the release's full backup.
-func (s *site) restores(rows int) {
-	s.t.Helper()
-	s.ctl("backup", "verify", stage.Group, "--storage", s.store)
-	type table struct {
-		Schema, Name string
-		Rows         int
-	}
-	var drill struct{ Tables []table }
-	s.must(s.ask(&drill, "backup", "drill", stage.Group, "--storage", s.store, "--scratch", os.TempDir()))
-	if want := (table{stage.Database, "notes", rows}); !slices.Contains(drill.Tables, want) {
-		s.t.Errorf("the restored tables are %v, want %v among them", drill.Tables, want)
 	}
 }

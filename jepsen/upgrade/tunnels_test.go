@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -25,10 +24,7 @@ type peer struct{ TunnelID, AuthCode string }
 
 // Clients and nodes of both versions carry each other's streams, while the keepers are upgraded one by one.
 func TestMixedTunnels(t *testing.T) {
-	today := os.Getenv("ZERO_BIN")
-	if today == "" {
-		t.Skip("NOT TESTED: `make upgrade` builds the releases and runs this test")
-	}
+	today := todaysPrograms(t)
 	old := release.Dir(today, beforeUsers)
 	f := fleet.ForTest(t, fleet.Options{BinDir: today, Trust: api.TrustOpen})
 	s := &site{Stage: &stage.Stage{Fleet: f}, t: t, ctx: t.Context(), bin: t.TempDir()}
