@@ -227,6 +227,9 @@ func (r *Run) featureLevel(ctx context.Context) (uint32, error) {
 	var view api.ClusterViewAnswer
 	err := testkit.Poll(ctx, 50*time.Millisecond, func(ctx context.Context) (err error) {
 		view, err = r.clusterView(ctx)
+		if err == nil && r.Quorum.fleet.Closed() && view.FeatureLevel <= fsm.BaseLevel {
+			err = errors.New("the keepers have not stored their first roster yet, which raises the feature level")
+		}
 		return err
 	})
 	return max(view.FeatureLevel, fsm.BaseLevel), err
