@@ -84,33 +84,39 @@ func (s *standstill) broken(now time.Time) time.Duration {
 	return 0
 }
 
-// alarm describes the stall and its remedy.
-func (s *standstill) alarm() string {
+// alarm describes the stall and its remedy. A failover replaces the primary, so it is no remedy for a replica.
+func (s *standstill) alarm(replica bool) string {
+	failover := "; or let a replica take over: zeroctl switch start --failover"
+	if replica {
+		failover = ""
+	}
 	switch s.on {
 	case mysql.WaitsForLock:
 		return fmt.Sprintf("commits stand still: they wait for a global lock (FLUSH TABLES WITH READ LOCK, or a backup's). "+
 			"Who may hold it: %s. End that backup, or KILL its session on this server", s.seen.Blockers)
 	case mysql.WaitsForRoom:
-		return "commits stand still: the volume of the binary log is full. Make room there, and the server goes on within a minute; " +
-			"or let a replica take over: zeroctl switch start --failover"
+		return "commits stand still: the volume of the binary log is full. Make room there, and the server goes on within a minute" + failover
 	}
 	if s.worked.After(s.since) {
 		return "commits stand still, and the server is at work: its disk is slow, or a transaction large. It is not failed over for that"
 	}
-	return "commits stand still: the server's disk does not write. Look at the disk and the kernel's log; " +
-		"or let a replica take over: zeroctl switch start --failover"
+	return "commits stand still: the server's disk does not write. Look at the disk and the kernel's log" + failover
 }
 
 // checkStandstill raises or clears the alarm for stalled commits.
 func (s *Server) checkStandstill() {
 	s.mu.Lock()
-	text := ""
+	text, replica := "", s.state.Replication != nil
 	if s.dead {
 		s.still = standstill{}
 	}
 	if s.still.duration(s.cfg.Now()) >= hangsAfter {
-		text = s.still.alarm()
+		text = s.still.alarm(replica)
 	}
 	s.mu.Unlock()
+	if text != "" && replica {
+		s.alarms.Raise(finding.CommitsStalled.New("%s", text).Advise("End the named lock, or free or repair this replica's disk."))
+		return
+	}
 	s.alarms.SetWarning(finding.CommitsStalled, text)
 }

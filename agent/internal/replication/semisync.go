@@ -47,20 +47,24 @@ type SemiSync struct {
 	mu   sync.Mutex // taken before the server's lock; the level's goroutine reads without it
 	done api.Moment // of the newest fully applied answer
 	lost lost
+	// unstored means that the server has confirmed that it acknowledges nothing, and the memory could not be written.
+	// The memory then only overstates, and the replica may leave the record with its full disk.
+	unstored bool
 }
 
 // Applied is how far SemiSync has applied the keepers' answers.
 type Applied struct {
-	managed bool
-	moment  api.Moment
-	absent  map[string]string
+	managed  bool
+	moment   api.Moment
+	absent   map[string]string
+	unstored bool
 }
 
 // Hold returns the state, which cannot change before release.
 func (ss *SemiSync) Hold() (_ Applied, release func()) {
 	managed := ss.Database.ManagesSemiSync()
 	ss.mu.Lock()
-	return Applied{managed, ss.done, ss.lost.absent}, ss.mu.Unlock
+	return Applied{managed, ss.done, ss.lost.absent, ss.unstored}, ss.mu.Unlock
 }
 
 // Report builds a heartbeat's part about semi-sync.
@@ -73,7 +77,7 @@ func (p Applied) Report(now health.Status) api.SemiSync {
 	case now.State.Reachable:
 		report.Source, report.Clients, report.Waiting = s.SourceEnabled && s.SourceActive, int(s.Clients), int(s.WaitSessions)
 		report.WaitMS, report.Absent = now.Unacknowledged.Milliseconds(), p.absent
-		report.Replica = now.Memory.Acks || s.ReplicaEnabled || s.ReplicaActive
+		report.Replica = now.Memory.Acks && !p.unstored || s.ReplicaEnabled || s.ReplicaActive
 	}
 	return report
 }
@@ -159,12 +163,13 @@ func replicating(grant api.Grant, s mysql.State) mysql.State {
 	return s
 }
 
-// setReplicaSide turns a replica's acknowledgements on or off. They count as off once the server has confirmed and the
-// memory is written.
+// setReplicaSide turns a replica's acknowledgements on or off. They count as off once the server has confirmed. For a
+// dead server the memory must be written.
 func (ss *SemiSync) setReplicaSide(ctx context.Context, want bool, s mysql.State, dead bool) (bool, error) {
 	on := s.SemiSync.ReplicaEnabled || s.SemiSync.ReplicaActive
 	m := ss.Memory.Get()
 	if want {
+		ss.setUnstored(false)
 		if !m.Acks { // R16: stored before acknowledging starts
 			m.Acks = true
 			if err := ss.Memory.Write(m); err != nil {
@@ -194,7 +199,20 @@ func (ss *SemiSync) setReplicaSide(ctx context.Context, want bool, s mysql.State
 	}
 	m.Acks = false
 	err := ss.Memory.Write(m)
-	return err == nil, err
+	if err != nil && dead {
+		return false, err
+	}
+	if err != nil && !ss.unstored {
+		ss.Log.Warn("this replica acknowledges nothing, and its agent cannot store that yet", "datasource", ss.Address, "error", err)
+	}
+	ss.setUnstored(err != nil)
+	return true, nil
+}
+
+func (ss *SemiSync) setUnstored(unstored bool) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	ss.unstored = unstored
 }
 
 // setSourceSide turns a primary's wait for acknowledgements on or off, as recorded. probed means that s comes from a query, so

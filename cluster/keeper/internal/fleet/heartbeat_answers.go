@@ -82,7 +82,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 		one.Acknowledge = replica == fsm.ReplicaJoining || replica == fsm.ReplicaMember    // R20
 		one.Degraded = g.Degraded.On() && !g.Degraded.Restoring || len(g.Datasources) == 1 // only a single server waits for no replica; an absent replica still counts
 		if one.Primary.Address == address {
-			one.Lost = lostReplicas(state, g)
+			one.Lost = s.fleet.Presence.lostReplicas(state, g)
 			one.Events = s.eventsToWake(state, g)
 		}
 		one.Failsafe, one.Peers = failsafe(state, g)
@@ -173,14 +173,17 @@ func failsafe(state *fsm.State, g *fsm.HostGroup) (on bool, peers []api.Peer) {
 	return true, peers
 }
 
-// lostReplicas lists the leaving or unrecorded replicas whose agents are lost. The primary's agent watches their connections.
-func lostReplicas(state *fsm.State, g *fsm.HostGroup) []api.Datasource {
+// lostReplicas lists the leaving or unrecorded replicas whose agents are lost, or that a full disk keeps from turning
+// their acknowledgements off. The primary's agent watches their connections.
+func (p *Presence) lostReplicas(state *fsm.State, g *fsm.HostGroup) []api.Datasource {
 	var list []api.Datasource
 	addresses := slices.Concat(g.Datasources, g.ReplicaSet())
 	slices.Sort(addresses)
 	for _, address := range slices.Compact(addresses) {
 		recorded := g.Replica(address)
-		if a := state.Agent(address); a != nil && a.Status == fsm.StatusLost && address != g.Datasources[g.Writable] && (recorded == "" || recorded == fsm.ReplicaLeaving) {
+		a, beat := state.Agent(address), p.Agent(address)
+		lost := a != nil && a.Status == fsm.StatusLost || beat.DiskFault() != "" && beat.SemiSync.Replica
+		if lost && address != g.Datasources[g.Writable] && (recorded == "" || recorded == fsm.ReplicaLeaving) {
 			list = append(list, Datasource(state, address))
 		}
 	}

@@ -7,11 +7,24 @@ import (
 
 // A dead replica cannot confirm that it stopped acknowledging, but can leave the record while the primary lives (R20). The
 // primary's agent must report the replica disconnected. Another member must have everything that the replica may have
-// acknowledged.
+// acknowledged. A replica with a full disk leaves in the same way, because its receiver may wait for room and never stop.
+
+// whyLost says why a replica could not answer in a failover, or returns "".
+func (v recordView) whyLost(address string) string {
+	if v.lost[address] {
+		return "its agent is lost"
+	}
+	return v.beats[address].DiskFault()
+}
+
+// diskAllows reports whether a replica's disk lets it join. If commits wait in vain, any acknowledgement is better than none.
+func (v recordView) diskAllows(address string) bool {
+	return v.beats[address].DiskFault() == "" || v.stuck() != ""
+}
 
 // mayLeave reports whether a lost replica may start leaving: the primary lives, and another member has caught up.
 func (v recordView) mayLeave(address string) bool {
-	return v.lost[address] && v.memberWith(address, v.beats[v.primary].PositionBefore) != ""
+	return v.whyLost(address) != "" && (v.lost[address] || v.stuck() == "") && v.memberWith(address, v.beats[v.primary].PositionBefore) != ""
 }
 
 // hasLeft names a member that has everything a lost replica may have acknowledged. The result is empty until the primary's
@@ -19,7 +32,7 @@ func (v recordView) mayLeave(address string) bool {
 func (v recordView) hasLeft(address string, since uint64) string {
 	p := v.beats[v.primary]
 	upTo, absent := p.SemiSync.Absent[address]
-	if !v.lost[address] || !absent || !v.acted(p, since) {
+	if v.whyLost(address) == "" || !absent || !v.acted(p, since) {
 		return ""
 	}
 	return v.memberWith(address, upTo)
@@ -33,7 +46,7 @@ func (v recordView) memberWith(lost, upTo string) string {
 		return ""
 	}
 	for _, r := range v.group.Recorded {
-		if r.Address != lost && v.acknowledges(r) && position.Required(v.beats[r.Address].Received).Covers(want) {
+		if r.Address != lost && v.acknowledges(r) && v.beats[r.Address].DiskFault() == "" && position.Required(v.beats[r.Address].Received).Covers(want) {
 			return r.Address
 		}
 	}

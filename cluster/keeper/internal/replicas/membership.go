@@ -49,7 +49,7 @@ func (v recordView) replica(address string) (to, why string) {
 	// connection, and otherwise skips them.
 	returns := b.Fresh() && named && address != v.primary && !b.Dead && b.MySQL.Status == 1 && b.ReadOnly && b.Role == "none" && b.Unfit == "" &&
 		b.SemiSync.Managed && v.group.Committed != 0 && !v.group.IsMySQL()
-	joins := follows && (now == "" || now == fsm.ReplicaLeaving) && v.unready(address) == "" // R33
+	joins := follows && (now == "" || now == fsm.ReplicaLeaving) && v.diskAllows(address) && v.unready(address) == "" // R33
 	if why := v.whySkipped(address); why != "" && (now == fsm.ReplicaJoining || now == fsm.ReplicaMember) {
 		return fsm.ReplicaLeaving, why
 	}
@@ -61,7 +61,7 @@ func (v recordView) replica(address string) (to, why string) {
 		switch {
 		case joins:
 			return fsm.ReplicaJoining, "it follows " + v.primary
-		case returns:
+		case returns && v.diskAllows(address):
 			return fsm.ReplicaJoining, "it is about to follow " + v.primary
 		}
 	case fsm.ReplicaJoining:
@@ -69,7 +69,7 @@ func (v recordView) replica(address string) (to, why string) {
 		case b.Fresh() && b.Unfit != "":
 			return fsm.ReplicaLeaving, b.Unfit
 		case v.mayLeave(address):
-			return fsm.ReplicaLeaving, itsAgentIsLost
+			return fsm.ReplicaLeaving, v.whyLost(address) + othersHaveAll
 		case follows && p.Fresh() && p.ReplicaVersion >= v.group.Recorded[i].Index && slices.Contains(p.ReplicaSet, address): // R17
 			return fsm.ReplicaMember, "the agent of " + v.primary + " has stored the set with it"
 		}
@@ -78,7 +78,7 @@ func (v recordView) replica(address string) (to, why string) {
 		case b.Fresh() && b.Unfit != "":
 			return fsm.ReplicaLeaving, b.Unfit
 		case v.mayLeave(address):
-			return fsm.ReplicaLeaving, itsAgentIsLost
+			return fsm.ReplicaLeaving, v.whyLost(address) + othersHaveAll
 		}
 	case fsm.ReplicaLeaving:
 		switch {
@@ -88,13 +88,13 @@ func (v recordView) replica(address string) (to, why string) {
 			return "", "it confirmed that it acknowledges nothing"
 		}
 		if holder := v.hasLeft(address, v.group.Recorded[i].Index); holder != "" {
-			return "", "its agent is lost, it is not connected to " + v.primary + ", and " + holder + " has all that it can have acknowledged"
+			return "", v.whyLost(address) + ", it is not connected to " + v.primary + ", and " + holder + " has all that it can have acknowledged"
 		}
 	}
 	return now, ""
 }
 
-const itsAgentIsLost = "its agent is lost, and others have all that was written"
+const othersHaveAll = ", and others have all that was written"
 
 // NotMember is why a replica that is not a member cannot be the primary (R17).
 func NotMember(state string) string {
