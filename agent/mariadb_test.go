@@ -108,7 +108,7 @@ func (n *node) value(t *testing.T, query string) string {
 func (n *node) replicate(t *testing.T, source *node) {
 	t.Helper()
 	n.exec(t, fmt.Sprintf(`CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%s, MASTER_USER='zero_repl', MASTER_PASSWORD='rp',
-MASTER_CONNECT_RETRY=1, MASTER_USE_GTID=slave_pos; START SLAVE`, source.me.Address[len("127.0.0.1:"):]))
+MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5, MASTER_USE_GTID=slave_pos; START SLAVE`, source.me.Address[len("127.0.0.1:"):]))
 }
 
 func (n *node) awaitAcknowledgers(t *testing.T, count int) {

@@ -83,6 +83,7 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, retry
 		retry.Ended(nil)
 		if !v.quiet {
 			a.keepRole(taken, v, grant.Primary, seen)
+			a.follower.SetOptions(taken, grant, a.cfg.RoleTimeout)
 		}
 		return nil
 	case follow:

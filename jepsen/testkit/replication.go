@@ -22,7 +22,7 @@ func (m *Instance) Follow(ctx context.Context, primary *Instance, account Accoun
 	change := fmt.Sprintf(m.SQL("CHANGE MASTER TO MASTER_HOST=%s, MASTER_PORT=%d, MASTER_USER=%s, MASTER_PASSWORD=%s, "+
 		"MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5"),
 		Quote(primary.cfg.Host), primary.Port(), Quote(account.User), Quote(account.Password))
-	change += m.Pick("", ", SOURCE_SSL=0, GET_SOURCE_PUBLIC_KEY=1")
+	change += m.Pick("", ", SOURCE_SSL=0, SOURCE_RETRY_COUNT=0, GET_SOURCE_PUBLIC_KEY=1")
 	return m.Exec(ctx, m.SQL("STOP SLAVE"), change, m.SQL("SET GLOBAL rpl_semi_sync_slave_enabled=1"), m.SQL("START SLAVE"))
 }
 

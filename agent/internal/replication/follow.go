@@ -37,15 +37,17 @@ type RepairDatabase interface {
 type Follower struct {
 	Env
 	Database FollowDatabase
-	Repairs  RepairDatabase // optional
+	Repairs  RepairDatabase  // optional
+	Accounts AccountDatabase // optional
 	Restarts *Restarts
 	Vouch    func(own gtid.Set) // takes the transactions of a MySQL replica's own UUID that the primary has
 	Dir      string             // for copies of errant transactions
 	CanClone bool               // a clone may rebuild this server
 
 	// The turn guards these.
-	kept    refusal
-	vouched vouched
+	kept       refusal
+	vouched    vouched
+	optionsDue time.Time // of the next attempt of SetOptions
 
 	mu     sync.Mutex // taken before the server's lock
 	errant Errant     // writing needs the turn and mu; reading needs either

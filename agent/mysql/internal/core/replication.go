@@ -46,6 +46,10 @@ type Replication struct {
 	IgnoredServers string `json:"ignoredServers,omitempty"`
 
 	Heartbeats uint64 `json:"heartbeats,omitempty"` // number received from the source
+
+	// OtherOptions names the options of the connection that differ from those which Follow sets, apart from TLS.
+	// On MySQL only State includes the heartbeat period.
+	OtherOptions string `json:"-"`
 }
 
 // Source is the address that the server replicates from.
@@ -84,6 +88,10 @@ func (c *Session) Replication(ctx context.Context) (*Replication, int, error) {
 	}
 	if c.local != nil {
 		c.local.tls.saw(r)
+	}
+	if c.local != nil && r != nil {
+		NoteOption(r, "USER", r.SourceUser == c.local.Cfg.ReplicationUser)
+		NoteOption(r, "CONNECT_RETRY", strconv.FormatInt(r.ConnectRetry, 10) == ConnectRetry)
 	}
 	return r, named, nil
 }

@@ -146,7 +146,7 @@ func (n *node) peer(id int) *node { return newNode(n.group, id-1) }
 func (n *node) follow(t *testing.T, src *node) {
 	t.Helper()
 	n.exec(t, fmt.Sprintf(`SET GLOBAL rpl_semi_sync_slave_enabled=1; CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=%d,
-MASTER_USER='%s', MASTER_PASSWORD='%s', MASTER_CONNECT_RETRY=1, MASTER_SSL=0, MASTER_USE_GTID=slave_pos; START SLAVE`,
+MASTER_USER='%s', MASTER_PASSWORD='%s', MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5, MASTER_SSL=0, MASTER_USE_GTID=slave_pos; START SLAVE`,
 		src.port, replUser, strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(replPassword)))
 }
 

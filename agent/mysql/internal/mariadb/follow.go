@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
@@ -55,7 +54,7 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 	} else if same {
 		// CHANGE MASTER deletes the relay log, whose transactions may exist only on this source. A different source is the
 		// new primary and has every transaction that counts.
-		if err := c.keepReceived(ctx, r, s.Cfg.StatementTimeout); err != nil {
+		if f.Replication, err = s.keepReceived(ctx, c, r, src); err != nil || f.Replication != nil {
 			return err
 		}
 	}
@@ -78,8 +77,7 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 
 // follows reports whether everything is as Follow would make it.
 func (s *Server) follows(ctx context.Context, c *session, r *core.Replication, src core.Source) (bool, error) {
-	if r == nil || r.SourceHost != src.Host || r.SourcePort != src.Port || r.SourceUser != s.Cfg.ReplicationUser ||
-		r.UsingGTID != core.UsingSlavePos || s.LacksTLS(r) || !r.Running() {
+	if r == nil || r.SourceHost != src.Host || r.SourcePort != src.Port || r.OtherOptions != "" || s.LacksTLS(r) || !r.Running() {
 		return false, nil
 	}
 	v, err := c.Settings(ctx, "read semi-sync", `SHOW GLOBAL VARIABLES WHERE Variable_name IN
@@ -208,16 +206,36 @@ func (c *session) adoptOwn(ctx context.Context) error {
 	return c.Exec(ctx, "adopt own transactions", "SET GLOBAL gtid_slave_pos=@@global.gtid_current_pos")
 }
 
-// keepReceived applies the relay log before it is deleted.
-func (c *session) keepReceived(ctx context.Context, r *core.Replication, timeout time.Duration) error {
-	if r.SQLRunning != "Yes" && r.IORunning != "No" {
+// keepReceived applies the relay log before it is deleted. If a start of the failed SQL thread was all that the replica
+// needed, it returns the new status, and the IO thread was never stopped.
+func (s *Server) keepReceived(ctx context.Context, c *session, was *core.Replication, src core.Source) (*core.Replication, error) {
+	if was.SQLRunning != "Yes" && was.IORunning != "No" {
 		// A running IO thread keeps the relay log while the SQL thread starts.
 		if err := c.Exec(ctx, "start sql thread", "START SLAVE SQL_THREAD"); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	_, err := c.drain(ctx, timeout)
-	return err
+	if err := s.ApplyWhileReceiving(ctx, c.Session, was, src); err != nil {
+		return nil, err
+	}
+	if was.SQLErrno != 0 && was.SQLErrno != core.NumGTIDOrder {
+		r, err := c.Replica(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if mended, err := s.follows(ctx, c, r, src); mended || err != nil {
+			return r, err
+		}
+	}
+	_, failure := c.drain(ctx, s.Cfg.StatementTimeout)
+	if failure == nil || was.IORunning == "No" {
+		return nil, failure
+	}
+	// With both threads stopped, a start of the IO thread would delete the relay log.
+	if r, err := c.Replica(ctx); err != nil || r.SQLRunning != "Yes" || r.UsingGTID == "No" {
+		return nil, errors.Join(failure, err)
+	}
+	return nil, s.ReceiveAgain(ctx, c.Session, src, failure)
 }
 
 // changeMaster builds the statement for src, without MASTER_DEMOTE_TO_SLAVE. The statement holds a password: keep it

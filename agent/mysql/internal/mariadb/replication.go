@@ -43,5 +43,7 @@ func parseReplication(row core.Record) *core.Replication {
 	if n, err := strconv.ParseInt(row["Seconds_Behind_Master"], 10, 64); err == nil {
 		r.SecondsBehind = n
 	}
+	core.NoteHeartbeat(r, row["Slave_heartbeat_period"])
+	core.NoteOption(r, "USE_GTID", r.UsingGTID == core.UsingSlavePos)
 	return r
 }

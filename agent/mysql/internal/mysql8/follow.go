@@ -76,16 +76,15 @@ func (s *Server) fenceUnlessFenced(ctx context.Context, c *core.Session) error {
 
 // follows reports whether everything is as Follow would make it.
 func (s *Server) follows(ctx context.Context, c *core.Session, r *core.Replication, src core.Source) (bool, error) {
-	if r == nil || r.Source() != src.Address() || r.SourceUser != s.Cfg.ReplicationUser || r.UsingGTID != core.UsingSlavePos || s.LacksTLS(r) || !r.Running() {
+	if r == nil || r.Source() != src.Address() || r.OtherOptions != "" || r.UsingGTID != core.UsingSlavePos || s.LacksTLS(r) || !r.Running() {
 		return false, nil
 	}
 	p, err := readPlugins(ctx, c)
 	if want := !src.Async; err != nil || p.SourceEnabled || s.Cfg.SemiSync && (p.ReplicaEnabled != want || p.ReplicaActive != want) {
 		return false, err
 	}
-	tries, err := c.Value(ctx, "read the number of tries",
-		"SELECT CONNECTION_RETRY_COUNT FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = ''")
-	return tries == "0", err
+	err = noteHeartbeat(ctx, c, r)
+	return r.OtherOptions == "", err
 }
 
 // compareWithSource returns the source's transactions, and refuses a server that has others. MySQL itself lets an errant
@@ -156,7 +155,7 @@ func (s *Server) askSource(ctx context.Context, src core.Source) (history, error
 // of the source deletes that log.
 func (s *Server) leaveSource(ctx context.Context, c *core.Session, src core.Source, theirs gtid.Set, same bool) (applying bool, err error) {
 	if same && !src.Unrecorded { // only the source and this relay log may have an acknowledged write
-		_, err = s.drain(ctx, c, s.Cfg.StatementTimeout)
+		err = s.keepReceived(ctx, c, src)
 	} else {
 		err = steps{s}.StopReceiver(ctx, c)
 	}
@@ -187,6 +186,26 @@ func (s *Server) leaveSource(ctx context.Context, c *core.Session, src core.Sour
 		return false, err
 	}
 	return false, refuseErrant(r.executed, theirs) // the applier has worked since the first comparison
+}
+
+// keepReceived applies the relay log of a replica of src, and stops the receiver. If the applier fails, the receiver runs.
+func (s *Server) keepReceived(ctx context.Context, c *core.Session, src core.Source) error {
+	was, err := c.Replica(ctx)
+	if err == nil && was.IORunning != "No" && was.SQLRunning != "Yes" && (was.SQLErrno != 0 || was.SQLDelay == 0) {
+		err = s.startApplying(ctx, c)
+	}
+	if err == nil {
+		err = s.ApplyWhileReceiving(ctx, c, was, src)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = s.drain(ctx, c, s.Cfg.StatementTimeout)
+	// A crash may have torn the end of the relay log, and 8.0 could not apply what is received after that end.
+	if v, _ := s.Greeted(); err == nil || was.UsingGTID != core.UsingSlavePos || was.IORunning == "No" && !v.AtLeast(8, 4) {
+		return err
+	}
+	return s.ReceiveAgain(ctx, c, src, err)
 }
 
 // repoint changes the source of a replica that receives nothing, and starts the receiver.

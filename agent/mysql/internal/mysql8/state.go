@@ -95,7 +95,18 @@ func readPositions(ctx context.Context, c *core.Session, st *core.State) error {
 	}
 	count, err := c.Value(ctx, "count heartbeats",
 		"SELECT MAX(COUNT_RECEIVED_HEARTBEATS) FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''")
+	if err != nil {
+		return err
+	}
 	st.Replication.Heartbeats = core.Record{"n": count}.Uint("n")
+	return noteHeartbeat(ctx, c, st.Replication)
+}
+
+// noteHeartbeat completes r.OtherOptions, because SHOW REPLICA STATUS lacks the heartbeat period.
+func noteHeartbeat(ctx context.Context, c *core.Session, r *core.Replication) error {
+	seconds, err := c.Value(ctx, "read the heartbeat period",
+		"SELECT MAX(HEARTBEAT_INTERVAL) FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = ''")
+	core.NoteHeartbeat(r, seconds)
 	return err
 }
 
@@ -153,6 +164,8 @@ func parseReplication(row core.Record) (*core.Replication, error) {
 		// The retrieved set survives a restart, omits a half transaction, and is empty after the relay log's deletion.
 		UsingGTID: "No", Retrieved: retrieved.String(), GtidIOPos: retrieved.Union(executed).String(),
 	}
+	core.NoteOption(r, "RETRY_COUNT", row["Source_Retry_Count"] == "0")
+	core.NoteOption(r, "GET_SOURCE_PUBLIC_KEY", row.On("Get_Source_public_key"))
 	if row.On("Auto_Position") {
 		r.UsingGTID = core.UsingSlavePos
 	}

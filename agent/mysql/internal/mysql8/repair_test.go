@@ -1,0 +1,48 @@
+package mysql8
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/zerokeeper/zero/agent/mysql/internal/core"
+	"github.com/zerokeeper/zero/jepsen/testkit"
+)
+
+func TestMySQLRepair(t *testing.T) {
+	a, b, c := servers(t)
+	run(t, "a running replica gets every option", func(t *testing.T) {
+		for name, option := range map[string]string{"HEARTBEAT_PERIOD": "SOURCE_HEARTBEAT_PERIOD=1", "CONNECT_RETRY": "SOURCE_CONNECT_RETRY=60",
+			"RETRY_COUNT": "SOURCE_RETRY_COUNT=10", "GET_SOURCE_PUBLIC_KEY": "GET_SOURCE_PUBLIC_KEY=0"} {
+			b.exec("STOP REPLICA IO_THREAD", changeSource+option, startReceiver)
+			testkit.Eventually(t, "the replica runs", func() bool { return b.state().Replication.Running() })
+			before := b.state().Replication.OtherOptions
+			b.follow(a.source())
+			if after := b.state().Replication.OtherOptions; before != name || after != "" {
+				t.Errorf("%s: other options are %q before, and %q after", name, before, after)
+			}
+		}
+	}, a, b)
+	run(t, "a replica with a broken applier acknowledges, and keeps its relay log", func(t *testing.T) {
+		c.stopReceiving()
+		unlogged := func(statement string) {
+			b.do(b.proc.Force(t.Context(), "SET sql_log_bin=0; "+statement+"; SET sql_log_bin=1"))
+		}
+		unlogged(insertion(1))
+		for id := 1; id <= 3; id++ {
+			a.insert(id)
+			a.delivers(b)
+			testkit.Eventually(t, "the duplicate key stops the applier", func() bool { return b.state().Replication.SQLRunning == "No" })
+			if v, _ := b.Greeted(); id == 2 && v.AtLeast(8, 4) {
+				b.stopReceiving()
+			}
+			_, err := b.Follow(t.Context(), a.source())
+			if e, ok := errors.AsType[*core.ReplicationError](err); !ok || e.Errno != 1062 || b.state().Replication.IORunning == "No" {
+				t.Fatalf("want the duplicate key and a running receiver: %v, %+v", err, b.state().Replication)
+			}
+		}
+		b.stopReceiving()
+		unlogged("DELETE FROM app.t")
+		b.drain()
+		b.has("1,2,3")
+	}, a, b, c)
+}
