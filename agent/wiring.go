@@ -57,6 +57,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	a.handlers = a.handlerTable()
 	if db, own := cfg.Database.(*mysql.Server); own {
 		a.wireAdoption(db)
+		a.wireSocketUnits(db.Socket())
 		a.follower.Accounts = db
 		a.loops = append(a.loops, (&shutdown.Lookout{Database: db, Server: a.server, Log: a.log}).Run)
 	}

@@ -76,6 +76,9 @@ func (s *Server) Reach(ctx context.Context, src Source) (serverID string, err er
 // password until a restart.
 func (s *Server) Login(ctx context.Context) error { return s.shared.Login(ctx) }
 
+// Socket is the path of the server's unix socket. It is empty if the agent connects by TCP.
+func (s *Server) Socket() string { return s.shared.Cfg.Socket }
+
 // Attach finds the server's process and holds it until the process ends or another serves the socket. dataDir is the
 // server's last known data directory, or empty. The kernel names the socket's listener, so Attach also finds a stopped
 // server.

@@ -19,6 +19,7 @@ var (
 	ServerHangs       = critical("server-hangs", "Restart the server, or fail over if it is the primary. auto_failover does that after hung_after.")
 	ServerUnsupported = critical("server-unsupported", "Upgrade the server to MariaDB 10.6 or newer, or take it out of the group.")
 	ServerUnkillable  = critical("server-unkillable", "Give the agent --socket and the right to signal the server.")
+	SocketActivation  = critical("socket-activation", "Run systemctl disable --now for the named socket units. The server keeps running.")
 	CommitsStalled    = critical("commits-stalled", "End the named lock, or free or repair the disk. Otherwise fail over.")
 	StartUnsafe       = warning("start-unsafe", "Put the named settings into my.cnf. The finding clears at the server's next start.")
 	ReadOnlyBypassed  = warning("read-only-bypassed", "Revoke those privileges, or list the accounts in --admin-users.")

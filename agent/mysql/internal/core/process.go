@@ -29,8 +29,9 @@ type Process struct {
 // heldProcess holds a process by its pidfd, which is safe against PID reuse.
 type heldProcess struct {
 	Process
-	fd   *os.File
-	over chan struct{} // closed when watch has returned
+	listener int // the socket's peer: PID, or the process that passed the socket to PID
+	fd       *os.File
+	over     chan struct{} // closed when watch has returned
 }
 
 // processes tracks the server's process, one at a time.
@@ -58,10 +59,10 @@ func (s *Server) Attach(ctx context.Context, dataDir string) (Process, error) {
 	p.mu.Lock()
 	h, pid := p.held, p.peer
 	p.mu.Unlock()
-	if h != nil && !Closed(h.Gone) && (pid == 0 || pid == h.PID) {
+	if h != nil && !Closed(h.Gone) && (pid == 0 || pid == h.listener) {
 		return h.Process, nil
 	}
-	if pid == 0 || h != nil && h.PID == pid {
+	if pid == 0 || h != nil && h.listener == pid {
 		var err error
 		if pid, err = peerOf(ctx, s.Cfg.Socket); err != nil {
 			if pid = FindProcess(dataDir); pid == 0 {
@@ -69,10 +70,11 @@ func (s *Server) Attach(ctx context.Context, dataDir string) (Process, error) {
 			}
 		}
 	}
-	h, err := Hold(pid, dataDir)
+	h, err := Hold(serverBehind(pid, s.Cfg.Socket), dataDir)
 	if err != nil {
 		return Process{}, err
 	}
+	h.listener = pid
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.release()
@@ -113,7 +115,7 @@ func (s *Server) Kill(ctx context.Context, dataDir string) error {
 	}
 }
 
-// Dead reports whether the server is confirmed dead: no process exists, and nothing listens on the socket.
+// Dead reports whether the server is confirmed dead: no process exists, and no server listens on the socket.
 func (s *Server) Dead(ctx context.Context, dataDir string) bool {
 	if s.Cfg.Socket == "" {
 		return false
@@ -128,7 +130,10 @@ func (s *Server) Dead(ctx context.Context, dataDir string) bool {
 	if h == nil && (dataDir == "" || FindProcess(dataDir) != 0) {
 		return false // a server may run although its socket file was removed
 	}
-	_, err := peerOf(ctx, s.Cfg.Socket)
+	pid, err := peerOf(ctx, s.Cfg.Socket)
+	if err == nil && h != nil && pid == h.listener && pid != h.PID { // systemd listens on after the server's end
+		return serverBehind(pid, s.Cfg.Socket) == pid && FindProcess(dataDir) == 0
+	}
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
 }
 
@@ -201,12 +206,17 @@ func FindProcess(dataDir string) int {
 	if dataDir == "" {
 		return 0
 	}
+	return findServer(dataDir, func(int) bool { return true })
+}
+
+// findServer returns the first server that matches, or 0. An empty dataDir allows any directory.
+func findServer(dataDir string, matches func(pid int) bool) int {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
 		return 0
 	}
 	for _, e := range entries {
-		if pid, err := strconv.Atoi(e.Name()); err == nil && isServer(pid, dataDir) == nil {
+		if pid, err := strconv.Atoi(e.Name()); err == nil && isServer(pid, dataDir) == nil && matches(pid) {
 			return pid
 		}
 	}
