@@ -24,6 +24,7 @@ churn=$((limit / 16 < 1800 ? limit / 16 : 1800)) # the search for leaks in relay
 fleets() {
 	bin/zerodemo -bin bin -once -report demo-report.json &&
 		go test -count=1 -parallel 3 -timeout 2h ./jepsen/healthy -each . &&
+		go test -count=1 ./jepsen/healthy -run FullReplica -long &&
 		bin/zerojepsen -bin bin -only G9 &&
 		bin/zerojepsen -bin bin -only G8 -full
 }

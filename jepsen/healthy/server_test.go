@@ -65,8 +65,8 @@ func (s *site) spareServer() *server {
 	r, primary := s.newServer(spareHost, "c"), s.primary()
 	s.must(r.Start(s.Context()))
 	s.must(s.fleet.InitAccounts(s.Context(), r.Maria, agentAccount, replicationAccount))
-	r.sql(fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='%s', MASTER_USER='%s', MASTER_PASSWORD='%s', MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1"+
-		pick("", ", GET_SOURCE_PUBLIC_KEY=1"),
+	r.sql(fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='%s', MASTER_USER='%s', MASTER_PASSWORD='%s', MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.5"+
+		pick("", ", SOURCE_RETRY_COUNT=0, GET_SOURCE_PUBLIC_KEY=1"),
 		primary.Host().IP(), replicationAccount.User, password), "START SLAVE")
 	s.must(r.WaitCaughtUp(s.Context(), primary.Maria))
 	return r
