@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,7 +59,7 @@ func wasPassed(pid int, socket string) bool {
 		if columns := strings.Fields(head); !named || len(columns) <= inode || !slices.Contains(open, "socket:["+columns[inode]+"]") {
 			continue
 		}
-		if is, err := os.Stat(proc + "/root/" + path); err == nil && os.SameFile(want, is) {
+		if is, err := os.Stat(filepath.Join(proc, "root", path)); err == nil && os.SameFile(want, is) {
 			return true
 		}
 	}

@@ -46,7 +46,8 @@ func (c *session) restart(ctx context.Context, r *core.Replication, timeout time
 	if _, err := c.stopApplying(ctx); err != nil {
 		return err
 	}
-	if err := c.Exec(ctx, "use gtid", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos"); err != nil {
+	// A CHANGE MASTER that omits the heartbeat period resets it.
+	if err := c.Exec(ctx, "use gtid", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos, MASTER_HEARTBEAT_PERIOD="+core.HeartbeatSeconds); err != nil {
 		return err
 	}
 	return c.Exec(ctx, "start slave", "START SLAVE")

@@ -45,7 +45,13 @@ func TestFollowSetsEveryOption(t *testing.T) {
 	t.Parallel()
 	a, b, _ := servers(t)
 	s := b.server(t)
-	for name, value := range map[string]string{"HEARTBEAT_PERIOD": "1", "CONNECT_RETRY": "60", "USE_GTID": "current_pos"} {
+	b.exec(t, "STOP SLAVE")
+	succeed(t, s.Resume(t.Context()))
+	if other := replicationOf(t, s).OtherOptions; other != "" {
+		t.Errorf("Resume has changed %s", other)
+	}
+	const kept = ", MASTER_HEARTBEAT_PERIOD=0.5" // every CHANGE MASTER resets it otherwise
+	for name, value := range map[string]string{"HEARTBEAT_PERIOD": "1", "CONNECT_RETRY": "60" + kept, "USE_GTID": "current_pos" + kept} {
 		b.exec(t, "STOP SLAVE; CHANGE MASTER TO MASTER_"+name+"="+value+"; START SLAVE")
 		b.awaitReplication(t)
 		before := replicationOf(t, s).OtherOptions
