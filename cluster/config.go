@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // Bounds of a configuration.
@@ -222,7 +223,7 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Dial == nil {
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
+			return resolve.Dialer{Proves: true}.DialContext(ctx, "tcp", address)
 		}
 	}
 	if c.Dev {

@@ -25,9 +25,10 @@ var layers = []layer{
 	{dir: "transport/conf", own: []string{"transport"}, libs: []string{yaml}},
 	{dir: "transport/api", own: []string{"transport/api", "transport/gtid"}, libs: []string{}},
 	{dir: "transport/gtid", own: []string{}, libs: []string{}},
+	{dir: "transport/resolve", own: []string{}, libs: []string{}},
 	{dir: "transport/wait", own: []string{}, libs: []string{}},
 	// Package syscall lacks some of epoll's and TCP's constants.
-	{dir: "transport/relay", own: []string{}, libs: []string{"golang.org/x/sys/unix"}},
+	{dir: "transport/relay", own: []string{"transport/resolve"}, libs: []string{"golang.org/x/sys/unix"}},
 	// Package syscall lacks the locks and access lists of Windows.
 	{dir: "transport/durable", own: []string{}, libs: []string{"golang.org/x/sys/windows"}},
 	{dir: "transport/rpc", own: []string{"transport/api", "transport/wire"}, libs: []string{}},

@@ -21,12 +21,13 @@ var (
 	}
 	// socketMakers are the names, by package, that open a socket. Only linkDir and ownSockets may use them.
 	socketMakers = map[string]*regexp.Regexp{
-		"net":                        regexp.MustCompile(`^(Dial.*|Listen(Config|IP|Packet|TCP|UDP|Unix|Unixgram)?)$`),
-		"crypto/tls":                 regexp.MustCompile(`^(Dial.*|Listen)$`),
-		"net/http":                   regexp.MustCompile(`^ListenAndServe`),
-		module + "/transport/relay":  regexp.MustCompile(`^Listen$`),
-		module + "/transport/stream": regexp.MustCompile(`^Dial$`),
-		module + "/transport/tunnel": regexp.MustCompile(`^Dial$`),
+		"net":                         regexp.MustCompile(`^(Dial.*|Listen(Config|IP|Packet|TCP|UDP|Unix|Unixgram)?)$`),
+		"crypto/tls":                  regexp.MustCompile(`^(Dial.*|Listen)$`),
+		"net/http":                    regexp.MustCompile(`^ListenAndServe`),
+		module + "/transport/relay":   regexp.MustCompile(`^Listen$`),
+		module + "/transport/resolve": regexp.MustCompile(`^Dialer$`),
+		module + "/transport/stream":  regexp.MustCompile(`^Dial$`),
+		module + "/transport/tunnel":  regexp.MustCompile(`^Dial$`),
 	}
 	// dialling are the types, by package, that dial on their own unless a program sets their field Dial.
 	dialling = map[string]string{module + "/agent/clone": "Config", module + "/proxy/traffic": "Sections"}
@@ -59,6 +60,9 @@ var ownSockets = map[string]string{
 	"transport/client.go":                "the default of ClientConfig.Dial",
 	"transport/datagram":                 "the visitors of UDP transfers",
 	"transport/relay":                    "the frame port, and the targets of services",
+	"transport/resolve":                  "the dialer of all the others",
+	"proxy/server_identity.go":           "database servers",
+	"cluster/keeper/hook/webhook.go":     "receivers of webhooks",
 	"transport/stream":                   "tunnels, with their own TLS and identities",
 	"transport/tunnel":                   "tunnels, with their own TLS and identities",
 }

@@ -84,6 +84,7 @@ type group struct {
 	probedOnce sync.Once
 
 	readOnly sync.Map // bool by address, from the latest probe
+	servers  sync.Map // *namedServer by address
 
 	logged atomic.Pointer[requestOutcome] // of the last failover request that was logged
 

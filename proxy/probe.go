@@ -12,6 +12,7 @@ import (
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/host"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/resolve"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -90,7 +91,7 @@ func answered(err error) bool {
 	if err == nil {
 		return true
 	}
-	if _, another := errors.AsType[*anotherServerError](err); another {
+	if isAnotherServer(err) || errors.Is(err, errUnidentified) {
 		return true
 	}
 	e, ok := errors.AsType[*mysql.MySQLError](err)
@@ -264,13 +265,32 @@ func (p *Proxy) failing(g *group) bool {
 // probe logs in to a datasource with the host group's account, and checks the server's identity.
 // greeted may be nil.
 func (p *Proxy) probe(ctx context.Context, g *group, address string, greeted func(mysql.ServerGreeting)) error {
-	a, is := p.live.Load().accounts[g.name], mysql.Identity{}
-	err := (mysql.Dialer{Greeted: greeted, TLS: a.tls, ClientAddress: p.dialer(g.name).ClientAddress, Identified: func(who mysql.Identity) { is = who }}).Probe(ctx, address, a.user, a.password)
-	if g.noteProbe(address, err); err != nil {
-		return err
+	var (
+		is       mysql.Identity
+		route    resolve.Route
+		greeting *mysql.ServerGreeting
+	)
+	a, d := p.live.Load().accounts[g.name], p.dialer(g.name)
+	d.Identified = func(who mysql.Identity) { is = who }
+	d.Vouch = func(_ context.Context, _ string, r resolve.Route) error { route = r; return nil } // the probe itself asks who answers
+	if greeted != nil {
+		d.Greeted = func(said mysql.ServerGreeting) { greeting = &said }
 	}
-	g.readOnly.Store(address, is.ReadOnly)
-	return g.recognise(address, is.ServerID)
+	err := d.Probe(ctx, address, a.user, a.password)
+	if g.noteProbe(address, err); err == nil {
+		err = g.identify(address, route, is)
+	}
+	doubted := isAnotherServer(err) || err != nil && route.Failure != nil
+	if greeting != nil && !doubted {
+		greeted(*greeting)
+	}
+	if err == nil || doubted { // another server's read_only is no evidence for a failover
+		g.readOnly.Store(address, is.ReadOnly && !doubted)
+	}
+	if err != nil && route.Failure != nil && route.Failure.IsNotFound {
+		return route.Failure // DNS says that the host is gone, and the heir of its address must not prevent the failover
+	}
+	return err
 }
 
 // isReadOnly reports whether the latest probe of a datasource found it read-only.

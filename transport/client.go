@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/resolve"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -97,7 +98,7 @@ func (c ClientConfig) withDefaults() ClientConfig {
 		c.MaxConns = 16
 	}
 	if c.Dial == nil {
-		c.Dial = new(net.Dialer).DialContext
+		c.Dial = resolve.Dialer{Proves: c.TLS != nil}.DialContext
 	}
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
@@ -123,6 +124,7 @@ type Client struct {
 	link  atomic.Pointer[link] // while Run runs
 
 	refusals refusals
+	greeted  atomic.Pointer[api.HelloAnswer] // see recognise
 
 	ctx    context.Context // of all connections; ended by Close
 	cancel context.CancelFunc

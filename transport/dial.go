@@ -65,6 +65,9 @@ func (c *Client) open(ctx context.Context, address string, meta wire.Meta) (Dial
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
+	if err == nil {
+		err = c.recognise(d, answer)
+	}
 	if err != nil {
 		d.Conn.Close()
 		return Dialled{}, answer, err

@@ -20,6 +20,8 @@ type Dialled struct {
 	// Outdated blocks while the connection is as good as a new one. If it returns nil, the client makes a new connection and then
 	// gives up this one. If it returns an error, the client closes the connection at once. It may be nil.
 	Outdated func(ctx context.Context) error
+	// Remembered says that a plain connection leads to the last good address of a name that does not resolve.
+	Remembered bool
 }
 
 const (

@@ -19,6 +19,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // The beginnings of a recipient's connection to a donor.
@@ -154,7 +156,7 @@ func (c Config) connect(ctx context.Context, address string) (net.Conn, error) {
 	if c.Dial != nil {
 		return c.Dial(ctx, address)
 	}
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
+	return resolve.Dialer{Proves: true}.DialContext(ctx, "tcp", address)
 }
 
 // dial connects to a donor that knows the token.

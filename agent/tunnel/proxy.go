@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpproxy"
+
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 const (
@@ -60,13 +62,13 @@ func (r route) dial(ctx context.Context, address string) (*net.TCPConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	if !r.proxied(address) {
-		return dialTCP(ctx, address)
+		return dialTCP(ctx, address, true)
 	}
 	if r.proxy == nil {
 		return nil, errProxyURL
 	}
 	proxy := net.JoinHostPort(r.proxy.Hostname(), cmp.Or(r.proxy.Port(), "80"))
-	conn, err := dialTCP(ctx, proxy)
+	conn, err := dialTCP(ctx, proxy, r.proxy.User == nil) // the proxy gets its password before the node proves itself
 	if err == nil {
 		stop := context.AfterFunc(ctx, func() { conn.Close() })
 		if err = r.connect(conn, address); !stop() {
@@ -82,8 +84,8 @@ func (r route) dial(ctx context.Context, address string) (*net.TCPConn, error) {
 	return conn, nil
 }
 
-func dialTCP(ctx context.Context, address string) (*net.TCPConn, error) {
-	conn, err := (&net.Dialer{KeepAlive: -1}).DialContext(ctx, "tcp", address)
+func dialTCP(ctx context.Context, address string, proves bool) (*net.TCPConn, error) {
+	conn, err := resolve.Dialer{Net: net.Dialer{KeepAlive: -1}, Proves: proves}.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zerokeeper/zero/transport/resolve"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -78,10 +78,12 @@ func rest(ctx context.Context, pause time.Duration, wake <-chan struct{}) bool {
 }
 
 func (r *Reporter) call(ctx context.Context, server string, send request) (time.Duration, error) {
-	dialer := &net.Dialer{Timeout: dialTimeout}
+	dialer := resolve.Dialer{Net: net.Dialer{Timeout: dialTimeout}}
 	dial := dialer.DialContext
 	if r.cfg.TLS != nil {
-		dial = (&tls.Dialer{NetDialer: dialer, Config: r.cfg.TLS}).DialContext
+		dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			return dialer.DialTLS(ctx, network, address, r.cfg.TLS)
+		}
 	}
 	conn, err := dial(ctx, "tcp", server)
 	if err != nil {

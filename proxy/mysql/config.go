@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/transport/newcomers"
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // User is an account that clients log in with.
@@ -91,6 +92,9 @@ type Dialer struct {
 	Granted func(Grants)
 	// ClientAddress is Group.ClientAddress for probes.
 	ClientAddress bool
+	// Vouch, if set, may refuse a connection to a host name before its login. Only with Vouch does the name's last good
+	// address serve while DNS fails. It does not see the connections of Dial.
+	Vouch func(ctx context.Context, address string, route resolve.Route) error
 }
 
 // DefaultMaxConnections is the default of Config.MaxConnections.

@@ -12,9 +12,10 @@ import (
 type Identity struct {
 	ServerID string // empty: unknown
 	ReadOnly bool
+	Instance string // hostname, port, datadir and on MySQL server_uuid, which tell servers with one server_id apart
 }
 
-const askIdentity = "SELECT CONCAT(@@server_id,' ',@@read_only)"
+const askIdentity = "SELECT CONCAT_WS(' ',@@server_id,@@read_only,@@hostname,@@port,@@datadir/*!80000 ,@@server_uuid*/)" // MariaDB skips this comment
 
 // identify queries the server's identity. An ERR packet gives an empty Identity and no error,
 // because the server is alive.
@@ -23,8 +24,9 @@ func identify(l *link.Link) (Identity, error) {
 	if row == "" {
 		return Identity{}, err
 	}
-	id, readOnly, _ := strings.Cut(row, " ")
-	return Identity{ServerID: id, ReadOnly: readOnly != "0" && readOnly != "OFF"}, nil
+	id, rest, _ := strings.Cut(row, " ")
+	readOnly, instance, _ := strings.Cut(rest, " ")
+	return Identity{ServerID: id, ReadOnly: readOnly != "0" && readOnly != "OFF", Instance: instance}, nil
 }
 
 // askRow runs a query for one value on a probe's connection. An ERR packet gives "" and no error.

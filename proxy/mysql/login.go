@@ -11,17 +11,38 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // dial connects and logs in within d.Timeout.
 func (d Dialer) dial(ctx context.Context, address string, p backend.Login) (net.Conn, backend.LoginResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.withDefaults().Timeout)
 	defer cancel()
-	nc, res, err := backend.Dial(ctx, d.Dial, address, p)
+	nc, res, err := backend.Dial(ctx, d.connect, address, p)
 	if d.Greeted != nil && res.Greeting.Version != "" {
 		d.Greeted(greetingOf(res.Greeting))
 	}
 	return nc, res, err
+}
+
+// connect opens a TCP connection that a login may be sent on.
+func (d Dialer) connect(ctx context.Context, network, address string) (net.Conn, error) {
+	if d.Dial != nil {
+		return d.Dial(ctx, network, address)
+	}
+	tcp := net.Dialer{KeepAliveConfig: link.KeepAlive, Control: link.LimitUnacked}
+	if d.Vouch == nil {
+		return tcp.DialContext(ctx, network, address)
+	}
+	nc, route, err := resolve.Dialer{Net: tcp, Proves: true}.Dial(ctx, network, address)
+	if err != nil || route.Address == "" {
+		return nc, err
+	}
+	if err := d.Vouch(ctx, address, route); err != nil {
+		_ = nc.Close() // nothing was sent
+		return nil, err
+	}
+	return nc, nil
 }
 
 // Probe logs in to a server and pings it, within the Dialer's timeout. It returns nil, a *MySQLError if the server

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/ingress"
 	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 const (
@@ -74,7 +75,7 @@ func (s *Sections) dial(ctx context.Context, address string) (_ net.Conn, err er
 	if s.Dial != nil {
 		conn, err = s.Dial(ctx, address)
 	} else {
-		conn, err = new(net.Dialer).DialContext(ctx, "tcp", address)
+		conn, err = resolve.Dialer{}.DialContext(ctx, "tcp", address)
 	}
 	if err != nil {
 		return nil, err

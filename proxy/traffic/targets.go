@@ -47,7 +47,7 @@ func (t *Targets) Refresh(ctx context.Context) {
 	}
 	all := func(addresses []string) (list []netip.AddrPort) {
 		for _, address := range addresses {
-			found, err := resolve(ctx, address)
+			found, err := addressesOf(ctx, address)
 			if _, tried := t.known[address]; err == nil || !tried {
 				t.known[address] = found
 				if err != nil {
@@ -61,8 +61,8 @@ func (t *Targets) Refresh(ctx context.Context) {
 	t.guard.Store(&relay.Guard{Allow: t.Allow, Own: all(t.Own), Internal: all(t.Internal)})
 }
 
-// resolve may return some addresses together with an error.
-func resolve(ctx context.Context, address string) (list []netip.AddrPort, err error) {
+// addressesOf may return some addresses together with an error.
+func addressesOf(ctx context.Context, address string) (list []netip.AddrPort, err error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	host, service, err := net.SplitHostPort(address)

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"syscall"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // dialTimeout bounds resolving a target's name and connecting.
@@ -30,5 +32,5 @@ func dial(ctx context.Context, network, address string, check func(netip.AddrPor
 		}
 		return raw.Control(prepare)
 	}}
-	return d.DialContext(ctx, network, address)
+	return resolve.Dialer{Net: d}.DialContext(ctx, network, address)
 }

@@ -11,6 +11,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 const (
@@ -36,7 +38,7 @@ var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 50 * time.Second, Interv
 func Dial(ctx context.Context, addr string, cfg *tls.Config, hello, key []byte) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	tcp, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	tcp, err := resolve.Dialer{Proves: true}.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

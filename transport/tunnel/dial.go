@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/resolve"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -44,7 +45,7 @@ func TLS(fingerprints ...string) *tls.Config {
 func Dial(ctx context.Context, address string, trust *tls.Config, cfg wire.Config) (*wire.Invoker, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := resolve.Dialer{Proves: true}.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, "", fmt.Errorf("connect to node %s: %w", address, err)
 	}

@@ -143,7 +143,7 @@ func (k *keyring) useService(cfg Config) error {
 	if storage, _ := parseOrigin(cfg.Endpoint); storage == origin { // some S3 servers issue their own tokens
 		caFile = cfg.CAFile
 	}
-	transport, err := newTransport(origin.Hostname(), caFile, stallTimeout)
+	transport, err := newTransport(origin, caFile, stallTimeout)
 	k.service = onlyHost{origin, transport}
 	k.name += " at " + origin.Host
 	k.source = (&credentials.IAM{Endpoint: endpoint}).RetrieveWithCredContext

@@ -4,6 +4,7 @@ import (
 	"encoding/pem"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,7 +20,7 @@ func TestRenewedCANeedsNoRestart(t *testing.T) {
 	if _, err := auth.Pinned(file); err != nil {
 		t.Fatal(err)
 	}
-	transport, err := newTransport("127.0.0.1", file, stallTimeout)
+	transport, err := newTransport(url.URL{Host: "127.0.0.1"}, file, stallTimeout)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -62,7 +62,7 @@ func openS3(cfg Config) (_ *s3, err error) {
 	if s.keys, err = newKeyring(cfg); err != nil {
 		return nil, err
 	}
-	if s.transport, err = newTransport(u.Hostname(), cfg.CAFile, stallTimeout); err != nil {
+	if s.transport, err = newTransport(u, cfg.CAFile, stallTimeout); err != nil {
 		return nil, err
 	}
 	lookup := minio.BucketLookupPath

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -76,7 +77,7 @@ func TestDirectory(t *testing.T) {
 func TestSilentServer(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	defer server.Close()
-	transport, err := newTransport("127.0.0.1", "", 50*time.Millisecond)
+	transport, err := newTransport(url.URL{Host: "127.0.0.1"}, "", 50*time.Millisecond)
 	is(t, err, nil)
 	_, err = (&http.Client{Transport: transport}).Get(server.URL)
 	is(t, err, os.ErrDeadlineExceeded)

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/net/http/httpproxy"
 
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 const (
@@ -24,17 +25,19 @@ const (
 	stallTimeout = 30 * time.Second
 )
 
-// newTransport returns a transport to host, whose requests fail once no byte moves for stall.
-func newTransport(host, caFile string, stall time.Duration) (*http.Transport, error) {
+// newTransport returns a transport to origin, whose requests fail once no byte moves for stall.
+func newTransport(origin url.URL, caFile string, stall time.Duration) (*http.Transport, error) {
 	proxy, err := httpsProxy()
 	if err != nil {
 		return nil, err
 	}
+	host := origin.Hostname()
+	dialer := resolve.Dialer{Net: net.Dialer{Timeout: dialTimeout}, Proves: origin.Scheme == "https"}
 	t := &http.Transport{
 		Proxy: proxy, OnProxyConnectResponse: explainProxy,
 		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, DisableCompression: true, MaxIdleConnsPerHost: 32, IdleConnTimeout: stall / 2,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			c, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
+			c, err := dialer.DialContext(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}

@@ -109,8 +109,9 @@ func (p *Peers) dial(ctx context.Context, agent api.Peer) (transport.Dialled, er
 		return transport.Dialled{}, api.Errorf(api.PlainRefused, "this %s has no certificate and no valid token for the agents: give it a join file, or %s",
 			p.caller.Hello.Role, p.tokenFlag())
 	}
-	conn, err := n.Dial(ctx, agent.Listen)
-	return transport.Dialled{Conn: conn, Outdated: func(ctx context.Context) error { return p.awaitChange(ctx, changed) }}, err
+	d, err := n.dialPlain(ctx, agent.Listen, true)
+	d.Outdated = func(ctx context.Context) error { return p.awaitChange(ctx, changed) }
+	return d, err
 }
 
 func (p *Peers) tokenFlag() string {

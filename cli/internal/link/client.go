@@ -52,5 +52,5 @@ func (n Network) config(c Caller) transport.ClientConfig {
 }
 
 func (n Network) dialKeeper(ctx context.Context, address string) (transport.Dialled, error) {
-	return n.dialAs(ctx, address, api.RoleKeeper)
+	return n.dialAs(ctx, address, api.RoleKeeper, true)
 }

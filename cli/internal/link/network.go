@@ -6,8 +6,10 @@ import (
 	"crypto/tls"
 	"net"
 
+	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/relay"
+	"github.com/zerokeeper/zero/transport/resolve"
 	"github.com/zerokeeper/zero/transport/trust"
 )
 
@@ -26,17 +28,25 @@ type Network struct {
 }
 
 // Dial connects to a keeper's or an agent's port with bare TCP. ctx bounds the attempt, and not the connection.
+// The caller checks who answers, because the last good address serves while DNS fails.
 func (n Network) Dial(ctx context.Context, address string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", cmp.Or(n.Relays[address], address))
+	d, err := n.dialPlain(ctx, address, true)
+	return d.Conn, err
+}
+
+// dialPlain connects with bare TCP. proves is that of resolve.Dialer.
+func (n Network) dialPlain(ctx context.Context, address string, proves bool) (transport.Dialled, error) {
+	conn, route, err := resolve.Dialer{Proves: proves}.Dial(ctx, "tcp", cmp.Or(n.Relays[address], address))
+	return transport.Dialled{Conn: conn, Remembered: route.Failure != nil}, err
 }
 
 // DialFramePort connects to a proxy as a client of a service. The connection is bare, so that the kernel can relay it.
 func (n Network) DialFramePort(ctx context.Context, address string) (*net.TCPConn, error) {
-	conn, err := n.Dial(ctx, address)
+	d, err := n.dialPlain(ctx, address, false)
 	if err != nil {
 		return nil, err
 	}
-	return conn.(*net.TCPConn), nil
+	return d.Conn.(*net.TCPConn), nil
 }
 
 // SecureFramePort starts TLS on a connection of DialFramePort, and checks that a node of the fleet answers.

@@ -17,7 +17,7 @@ var ErrNoTLS = errors.New("the port offers no TLS, and this program does not fal
 // DialAs connects to a program of that role. The connection is a proved *tls.Conn if this program has an identity, and else plain.
 // Only a daemon of an open fleet falls back to plain. An *api.Error refuses the peer. A daemon that speaks only TLS waits for its enrolment.
 func (n Network) DialAs(ctx context.Context, address, wantRole string) (net.Conn, error) {
-	d, err := n.dialAs(ctx, address, wantRole)
+	d, err := n.dialAs(ctx, address, wantRole, false)
 	return d.Conn, err
 }
 
@@ -26,7 +26,8 @@ func (n Network) Peer(conn net.Conn) (api.Identity, error) {
 	return n.Trust.Peer(transport.TLSState(conn))
 }
 
-func (n Network) dialAs(ctx context.Context, address, wantRole string) (transport.Dialled, error) {
+// dialAs is DialAs. checksCluster says that the caller compares the peer's cluster id on a plain connection.
+func (n Network) dialAs(ctx context.Context, address, wantRole string, checksCluster bool) (transport.Dialled, error) {
 	// The enrolment logs its own failures. A code here would make every first start warn of a refused link.
 	if n.await(ctx, func() (bool, error) { _, has := n.Trust.Identity(); return has || !n.member.awaitsIdentity(), nil }) != nil {
 		return transport.Dialled{}, fmt.Errorf("this program speaks only TLS, and has not yet enrolled with %s", n.member.joinFile)
@@ -41,13 +42,14 @@ func (n Network) dialAs(ctx context.Context, address, wantRole string) (transpor
 			n.member.warn("a peer's certificate is refused; the link stays plain while the fleet is open", err, "address", address)
 		}
 	}
-	conn, err := n.Dial(ctx, address)
+	d, err := n.dialPlain(ctx, address, checksCluster)
 	if err != nil || n.member == nil {
-		return transport.Dialled{Conn: conn}, err
+		return d, err
 	}
-	return transport.Dialled{Conn: conn, Outdated: func(ctx context.Context) error {
+	d.Outdated = func(ctx context.Context) error {
 		return n.await(ctx, func() (bool, error) { return n.outgrown(enrolled), nil })
-	}}, nil
+	}
+	return d, nil
 }
 
 // outgrown reports whether a plain connection must give way to TLS. tried says that it is a fallback from TLS.

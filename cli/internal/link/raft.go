@@ -30,7 +30,7 @@ type raftConn struct {
 // DialRaft connects to a keeper for Raft.
 func (n Network) DialRaft(ctx context.Context, address string) (net.Conn, error) {
 	_, enrolled := n.Trust.Identity()
-	d, err := n.dialAs(ctx, address, api.RoleKeeper)
+	d, err := n.dialAs(ctx, address, api.RoleKeeper, true)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +12,8 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // maxShebang is how much of a script's first line the kernel reads, in bytes.
@@ -32,9 +33,9 @@ func (s Spec) Rehearse(ctx context.Context) error {
 	if err != nil {
 		return withoutURL(err)
 	}
-	dial, port := new(net.Dialer).DialContext, "80"
+	dial, port := resolve.Dialer{}.DialContext, "80"
 	if u.Scheme == "https" {
-		dial, port = new(tls.Dialer).DialContext, "443"
+		dial, port = dialTLS, "443"
 	}
 	conn, err := dial(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), port)))
 	if err != nil {

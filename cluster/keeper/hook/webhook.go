@@ -5,12 +5,17 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
+	"time"
+
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // maxAnswer is how much of an answer is read, in bytes.
@@ -19,8 +24,16 @@ const maxAnswer = 4 << 10
 // client follows no redirect, because event and signature are only for the configured host. It ignores the environment's
 // proxy and keeps no connection.
 var client = &http.Client{
-	Transport:     &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 16 << 10},
+	Transport: &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 16 << 10, ForceAttemptHTTP2: true,
+		DialContext: resolve.Dialer{}.DialContext, DialTLSContext: dialTLS},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
+
+// handshakeLimit ends a connection attempt that net/http continues after its request has ended.
+const handshakeLimit = 30 * time.Second
+
+func dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+	return resolve.Dialer{Net: net.Dialer{Timeout: handshakeLimit}}.DialTLS(ctx, network, address, &tls.Config{NextProtos: []string{"h2", "http/1.1"}})
 }
 
 // Signature is the value of the header X-Zero-Signature.

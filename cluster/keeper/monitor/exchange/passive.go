@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/resolve"
 	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
@@ -185,7 +186,7 @@ func (p *poller) configure(ctx context.Context, name string) (*zabbix.Message, e
 func (s *Server) dial(ctx context.Context, proxy *fsm.MonitorProxy) (*link, error) {
 	s.switches.wait(ctx, s.cfg.Cluster.State())
 	deadline := time.Now().Add(handshakeTimeout)
-	conn, err := (&net.Dialer{Deadline: deadline}).DialContext(ctx, "tcp", proxy.Address)
+	conn, err := resolve.Dialer{Net: net.Dialer{Timeout: handshakeTimeout}, Proves: proxy.Subject != ""}.DialContext(ctx, "tcp", proxy.Address)
 	if err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 const (
@@ -38,15 +39,16 @@ func newReceiver(c Config, log hclog.Logger) (*receiver, error) {
 	if _, err := c.secret(); err != nil {
 		return nil, err
 	}
-	transport := &http.Transport{MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: requestTimeout}
+	dialer := resolve.Dialer{Net: net.Dialer{Timeout: requestTimeout}, Proves: strings.HasPrefix(c.URL, "https:")}
+	transport := &http.Transport{MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: requestTimeout,
+		DialContext: dialer.DialContext, ForceAttemptHTTP2: true}
 	if c.CAFile != "" {
 		roots, err := auth.LoadCA(c.CAFile, log)
 		if err != nil {
 			return nil, fmt.Errorf("--remote-write-ca-file: %w", err)
 		}
 		transport.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-			dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: requestTimeout}, Config: &tls.Config{RootCAs: roots.Pool()}}
-			return dialer.DialContext(ctx, network, address)
+			return dialer.DialTLS(ctx, network, address, &tls.Config{RootCAs: roots.Pool()})
 		}
 	}
 	return &receiver{c, &http.Client{

@@ -54,12 +54,9 @@ type LoginResult struct {
 	auth Authentication // for Renew
 }
 
-// Dial connects and logs in, until ctx ends. A nil connect means the operating system's TCP. The error is
+// Dial connects and logs in, until ctx ends. The error is
 // a *packet.Error if the server refuses, and otherwise a network error or ErrUnsupported.
 func Dial(ctx context.Context, connect func(ctx context.Context, network, address string) (net.Conn, error), address string, p Login) (net.Conn, LoginResult, error) {
-	if connect == nil {
-		connect = (&net.Dialer{KeepAliveConfig: link.KeepAlive, Control: link.LimitUnacked}).DialContext
-	}
 	nc, err := connect(ctx, "tcp", address)
 	if err != nil {
 		return nil, LoginResult{}, fmt.Errorf("connect: %w", err)
