@@ -114,6 +114,7 @@ func (a *Agent) refine(ctx context.Context, v verdict, primary api.Datasource, s
 			return v, err
 		}
 	}
+	v = withAddress(v, primary, s.Replication)
 	if v = a.withTLS(v, primary, s.Replication); v.do == renew {
 		return a.renewed(ctx, v, primary)
 	}

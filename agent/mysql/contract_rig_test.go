@@ -84,12 +84,16 @@ func newTrio(t *testing.T, flavor mysql.Flavor) *trio {
 	return g
 }
 
-func (g *trio) open(root *testkit.Server) node {
+func (g *trio) open(root *testkit.Server, changes ...func(*mysql.Config)) node {
 	secret := func() (string, error) { return password, nil }
-	s, err := mysql.New(mysql.Config{
+	cfg := mysql.Config{
 		Address: root.Addr(), Socket: root.Socket(), User: "zero_agent", Password: secret, ReplicationUser: "zero_repl", ReplicationPassword: secret,
 		AdminUsers: []string{"root"}, SemiSync: true, StatementTimeout: patience,
-	})
+	}
+	for _, change := range changes {
+		change(&cfg)
+	}
+	s, err := mysql.New(cfg)
 	g.ok(err)
 	g.Cleanup(func() { _ = s.Close() }) // fails for the connections of a killed server
 	return node{s, root}

@@ -21,6 +21,7 @@ var contract = []struct {
 	{"a switch can be repeated at every step", (*trio).plannedSwitch},
 	{"a parked replica acknowledges, and applies nothing", (*trio).parking},
 	{"parking needs two servers that have caught up", (*trio).parkingKeeps},
+	{"a replica follows the last good address while DNS fails", (*trio).withoutDNS},
 	{"only a permit opens a server", (*trio).permits},
 	{"a stopped replica resumes", (*trio).stopAndResume},
 	{"a relay log is drained before a promotion", (*trio).drain},

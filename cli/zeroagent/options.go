@@ -148,6 +148,7 @@ func (o *options) database() mysql.Config {
 		Address: o.mysql, Socket: o.socket, User: o.user, Password: o.secret(o.password),
 		ReplicationUser: o.replUser, ReplicationPassword: o.secret(o.replPass),
 		ReplicationTLS: o.replTLS.settings(), TLSMemory: filepath.Join(o.data, tlsMemoryName),
-		AdminUsers: o.adminUsers, SemiSync: o.semiSync, ManageEvents: o.events,
+		SourceNames: filepath.Join(o.data, "source-names.json"),
+		AdminUsers:  o.adminUsers, SemiSync: o.semiSync, ManageEvents: o.events,
 	}
 }

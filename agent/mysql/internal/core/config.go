@@ -43,6 +43,8 @@ type Config struct {
 	ReplicationTLS ReplicationTLS
 	// TLSMemory is a file that keeps the server's TLS settings while it has no source. Optional.
 	TLSMemory string
+	// SourceNames is a file that keeps the source's name while the server has its IP address because DNS fails. Optional.
+	SourceNames string
 
 	// DataDir is where free disk space is measured; empty means the server's
 	// own @@datadir.

@@ -3,8 +3,11 @@ package core
 import (
 	"context"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
+
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // ZombieSeconds is the age from which a promotion treats a dump thread as left over from an earlier reign. Younger
@@ -43,7 +46,7 @@ func (s *Server) EndDumps(ctx context.Context, c *Session, age int) {
 func (s *Server) Cut(ctx context.Context, c *Session, id, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Cfg.StatementTimeout)
 	defer cancel()
-	addresses, err := net.DefaultResolver.LookupHost(ctx, host)
+	lost, err := resolve.Lookup(ctx, host)
 	if err != nil {
 		return err
 	}
@@ -57,12 +60,12 @@ func (s *Server) Cut(ctx context.Context, c *Session, id, host string) error {
 		if err != nil {
 			continue // not over TCP
 		}
-		peers, err := net.DefaultResolver.LookupHost(ctx, from)
+		peers, err := resolve.Lookup(ctx, from)
 		if err != nil {
 			s.Log.Debug("a dump thread is of a host that cannot be looked up", "host", from, "error", err)
 			continue
 		}
-		if slices.ContainsFunc(peers, func(p string) bool { return slices.Contains(addresses, p) }) {
+		if slices.ContainsFunc(peers.Addrs, func(p netip.Addr) bool { return slices.Contains(lost.Addrs, p) }) {
 			dumps = append(dumps, Killed{ID: r.Uint("ID"), User: r["USER"], Host: r["HOST"]})
 		}
 	}

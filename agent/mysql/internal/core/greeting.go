@@ -84,7 +84,7 @@ func (s *Server) Greets(ctx context.Context) error {
 	if s.Cfg.Socket != "" {
 		network, address = "unix", s.Cfg.Socket
 	}
-	conn, err := dialer.DialContext(ctx, network, address)
+	conn, err := dialLocal(ctx, network, address)
 	if err != nil {
 		return fmt.Errorf("greeting of %s: %w", s.Cfg.Address, err)
 	}

@@ -17,6 +17,8 @@ type Replication struct {
 	TLS            bool   `json:"tls"`
 	// TLSSettings are zero without TLS.
 	TLSSettings ReplicationTLS `json:"-"`
+	// Readdress says that Follow would replace the source's name by its last good address, or that address by the name.
+	Readdress bool `json:"-"`
 
 	IORunning  string `json:"ioRunning"`  // Yes, No, Connecting or Preparing
 	SQLRunning string `json:"sqlRunning"` // Yes or No
@@ -88,6 +90,7 @@ func (c *Session) Replication(ctx context.Context) (*Replication, int, error) {
 	}
 	if c.local != nil {
 		c.local.tls.saw(r)
+		c.local.nameSource(r)
 	}
 	if c.local != nil && r != nil {
 		NoteOption(r, "USER", r.SourceUser == c.local.Cfg.ReplicationUser)

@@ -44,6 +44,9 @@ type Server struct {
 	tls       tlsMemory
 	ready     atomic.Pointer[time.Time] // when the fence lane last worked
 
+	named       sync.Map // namedServer by address
+	sourceNames sourceNames
+
 	forgetting      atomic.Bool // a promotion is about to drop the former source
 	underprivileged atomic.Bool // connections may have been opened while the account lacked a privilege
 
@@ -77,6 +80,7 @@ func New(cfg Config, dialects Dialects) (*Server, error) {
 		StateOf: NewQuestion(), BinlogEnd: NewQuestion(), Bypassing: NewQuestion(), Viewing: NewQuestion(), Waking: NewQuestion(),
 		Readying: NewQuestion(), OldestLog: NewQuestion()}
 	s.tls.path, s.tls.log = cfg.TLSMemory, s.Log
+	s.sourceNames.path, s.sourceNames.log = cfg.SourceNames, s.Log
 	connector, err := newConnector(dialConfig{
 		address: cfg.Address, socket: cfg.Socket, user: cfg.User, password: cfg.Password,
 		tls: cfg.TLS, timeout: cfg.StatementTimeout, log: cfg.Logger, peer: s.processes.dialed,

@@ -13,6 +13,8 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // maxRows bounds every answer: more connections, accounts or events than any
@@ -31,6 +33,7 @@ type dialConfig struct {
 	peer                  func(pid int)           // receives the PID behind a socket connection
 	greeted               func(greeting)          // optional
 	wrap                  func(net.Conn) net.Conn // optional
+	route                 *resolve.Route          // receives how the server was reached; optional
 }
 
 // newConnector makes connections whose sessions are all alike: utf8mb4,
@@ -71,11 +74,18 @@ func newConnector(d dialConfig) (driver.Connector, error) {
 	return connector, nil
 }
 
-var dialer = net.Dialer{KeepAlive: 30 * time.Second}
+// connect leaves the check of a last good address to whoever has asked for the route.
+func (d dialConfig) connect(ctx context.Context, network, address string) (conn net.Conn, err error) {
+	if d.route == nil {
+		return dialLocal(ctx, network, address)
+	}
+	conn, *d.route, err = dialer.Dial(ctx, network, address)
+	return conn, err
+}
 
 // dial connects and reports the peer's PID and greeting.
 func (d dialConfig) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := dialer.DialContext(ctx, network, address)
+	conn, err := d.connect(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}

@@ -8,13 +8,16 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+
+	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // Remote is a temporary login to another server.
 type Remote struct {
 	*Session
-	Wire *DumpConn
-	db   *sql.DB
+	Wire  *DumpConn
+	db    *sql.DB
+	route *resolve.Route // of dialConfig
 }
 
 // End closes the connection.
@@ -32,7 +35,7 @@ func logIn(ctx context.Context, d dialConfig, t *tlsClient) (*Remote, error) {
 			return nil, fmt.Errorf("connect to %s: %w: read password of %s: %w", d.address, ErrUnreachable, d.user, err)
 		}
 	}
-	r := &Remote{}
+	r := &Remote{route: d.route}
 	d.password = func() (string, error) { return password, nil }
 	d.wrap = func(raw net.Conn) net.Conn {
 		r.Wire = newDumpConn(raw, t, password)
@@ -57,8 +60,8 @@ func logIn(ctx context.Context, d dialConfig, t *tlsClient) (*Remote, error) {
 	return nil, fmt.Errorf("connect to %s: %w: %w", d.address, ErrUnreachable, err)
 }
 
-// DialSource logs in to another server as replication would: with its account and its TLS.
-func (s *Server) DialSource(ctx context.Context, host string, port uint16) (*Remote, error) {
+// logInAsReplica is DialSource without the check of the identity.
+func (s *Server) logInAsReplica(ctx context.Context, host string, port uint16) (*Remote, error) {
 	if s.Cfg.ReplicationUser == "" {
 		return nil, errors.New("no replication account is configured")
 	}
@@ -67,7 +70,7 @@ func (s *Server) DialSource(ctx context.Context, host string, port uint16) (*Rem
 		return nil, err
 	}
 	d := dialConfig{address: Source{Host: host, Port: port}.Address(), user: s.Cfg.ReplicationUser, password: s.Cfg.ReplicationPassword,
-		timeout: s.Cfg.StatementTimeout, log: s.Cfg.Logger, dialects: s.dialects}
+		timeout: s.Cfg.StatementTimeout, log: s.Cfg.Logger, dialects: s.dialects, route: new(resolve.Route)}
 	if t == nil {
 		return logIn(ctx, d, anyTLS())
 	}

@@ -115,7 +115,7 @@ func (s *Server) turnTo(ctx context.Context, c *session, src core.Source, id str
 	if err := s.checkSupplier(asking, c, src, id); err != nil {
 		return err
 	}
-	options, err := s.sourceOptions(src)
+	options, err := s.sourceOptions(s.Addressed(ctx, src))
 	if err != nil {
 		return err
 	}

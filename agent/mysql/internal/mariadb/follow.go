@@ -12,7 +12,7 @@ import (
 )
 
 func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *core.Following) error {
-	options, err := s.sourceOptions(src)
+	options, err := s.sourceOptions(s.Addressed(ctx, src))
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (s *Server) follow(ctx context.Context, c *session, src core.Source, f *cor
 
 // follows reports whether everything is as Follow would make it.
 func (s *Server) follows(ctx context.Context, c *session, r *core.Replication, src core.Source) (bool, error) {
-	if r == nil || r.SourceHost != src.Host || r.SourcePort != src.Port || r.OtherOptions != "" || s.LacksTLS(r) || !r.Running() {
+	if r == nil || r.SourceHost != src.Host || r.SourcePort != src.Port || r.OtherOptions != "" || s.LacksTLS(r) || r.Readdress || !r.Running() {
 		return false, nil
 	}
 	v, err := c.Settings(ctx, "read semi-sync", `SHOW GLOBAL VARIABLES WHERE Variable_name IN

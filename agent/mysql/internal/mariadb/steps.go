@@ -94,7 +94,7 @@ func (t steps) StopApplier(ctx context.Context, c *core.Session) error {
 }
 
 func (t steps) ChangeSource(ctx context.Context, src core.Source) (string, error) {
-	options, err := t.s.sourceOptions(src)
+	options, err := t.s.sourceOptions(t.s.Addressed(ctx, src))
 	if err != nil {
 		return "", err
 	}

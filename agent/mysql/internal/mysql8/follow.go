@@ -76,7 +76,7 @@ func (s *Server) fenceUnlessFenced(ctx context.Context, c *core.Session) error {
 
 // follows reports whether everything is as Follow would make it.
 func (s *Server) follows(ctx context.Context, c *core.Session, r *core.Replication, src core.Source) (bool, error) {
-	if r == nil || r.Source() != src.Address() || r.OtherOptions != "" || r.UsingGTID != core.UsingSlavePos || s.LacksTLS(r) || !r.Running() {
+	if r == nil || r.Source() != src.Address() || r.OtherOptions != "" || r.UsingGTID != core.UsingSlavePos || s.LacksTLS(r) || r.Readdress || !r.Running() {
 		return false, nil
 	}
 	p, err := readPlugins(ctx, c)
@@ -274,7 +274,7 @@ func (s *Server) demote(ctx context.Context, c *core.Session, f *core.Following)
 // From 8.1 a receiver gives up after ten tries (H4). Without TLS or the source's public key, caching_sha2_password fails
 // once the source has restarted (H5).
 func (s *Server) sourceOptions(ctx context.Context, src core.Source) ([]string, error) {
-	options, err := s.SourceOptions(src, "SOURCE", maxReplicationPassword)
+	options, err := s.SourceOptions(s.Addressed(ctx, src), "SOURCE", maxReplicationPassword)
 	if err != nil {
 		return nil, err
 	}
