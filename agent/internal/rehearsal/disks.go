@@ -25,6 +25,21 @@ const (
 	lowInodes = 16
 )
 
+// tryDisks is tryFiles, and also checks the last known directories of a server that does not answer, because a full
+// volume can be the cause of that.
+func (r *Rehearsal) tryDisks(ctx context.Context) ([]api.Finding, error) {
+	findings, err := r.tryFiles(ctx)
+	now := r.cfg.Scene()
+	if err != nil || now.State.Reachable || now.Retired {
+		return findings, err
+	}
+	r.mu.Lock()
+	dirs := r.dirs
+	r.mu.Unlock()
+	unwritable, _ := serverDirectories(now.PID, dirs) // a clone may have moved them, and the silent server has its own finding
+	return append(findings, unwritable...), nil
+}
+
 // tryFiles writes where an order of a switch must write before it acts (R16), and reads the secrets.
 func (r *Rehearsal) tryFiles(context.Context) (findings []api.Finding, _ error) {
 	if err := cmp.Or(durable.Probe(r.cfg.Dir), replaceable(filepath.Join(r.cfg.Dir, "agent.json"))); err != nil {

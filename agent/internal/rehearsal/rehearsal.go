@@ -65,6 +65,7 @@ type Rehearsal struct {
 
 	mu        sync.Mutex       // a leaf
 	hosts     map[login]string // patterns of the accounts
+	dirs      []string         // of the server, when it last answered
 	series    string
 	domain    uint32
 	logsAfter string
@@ -86,7 +87,7 @@ func (r *Rehearsal) Run(ctx context.Context) { r.schedule.Run(ctx) }
 // checks lists what applies now. A restart of the server discards what was found on it.
 func (r *Rehearsal) checks() []drill.Check {
 	now := r.cfg.Scene()
-	list := append(now.Routes, drill.Check{Name: "the agent's files", Try: r.tryFiles})
+	list := append(now.Routes, drill.Check{Name: "the agent's files", Try: r.tryDisks})
 	if r.cfg.Database == nil || now.Retired {
 		return list
 	}

@@ -90,6 +90,9 @@ func (r *Rehearsal) tryServer(ctx context.Context, now Scene) ([]api.Finding, er
 	if now.State.NamedConnections > 0 {
 		findings = append(findings, finding.SecondSource.New("it has a named replication connection, so its agent can neither promote it nor repoint it"))
 	}
+	r.mu.Lock()
+	r.dirs = ready.Directories
+	r.mu.Unlock()
 	unwritable, err := serverDirectories(now.PID, ready.Directories)
 	findings = append(findings, unwritable...)
 	after := ""

@@ -72,7 +72,11 @@ func checkRole(g *fsm.HostGroup, address string, beat fleet.AgentBeat, out *repo
 	switch primary := address == g.Datasources[g.Writable]; {
 	case !beat.Heard || g.OpenSwitch != "" || g.Rewind.Disturbs() || beat.MySQL.Unsupported:
 	case beat.Role == "" && beat.MySQL.Status != 1:
-		out.add(finding.ServerDown.About(address, "%s: its agent is up, and its server does not answer it", datasource(g, address)))
+		down := finding.ServerDown.About(address, "%s: its agent is up, and its server does not answer it", datasource(g, address))
+		if !primary {
+			down = down.Advise("Read the agent's log, and check the server's disk. Start the server if it does not run.")
+		}
+		out.add(down)
 	case primary && beat.ReadOnly && !g.Rewind.Holds():
 		out.add(finding.PrimaryReadOnly.About(address, "datasource %s is the writable one of host group %s, but read-only", address, g.Name))
 	case !primary && !beat.ReadOnly && beat.Role != "" && (beat.Role == "primary" || !pluginClones(beat)):
