@@ -27,6 +27,9 @@ type PromiseFailsafeRequest struct {
 	LeaseMS   int64  `json:"leaseMs"` // length of the requested failsafe lease
 
 	Restart *Restart `json:"restart,omitempty"` // of a restarted primary, which the replica must compare with itself (R29)
+	// Opened means that the switch of Stamp's generation made the caller's server the primary, and that it has been writable since.
+	// Stamp then has the last step, whichever the caller has seen (R18g).
+	Opened bool `json:"opened,omitempty"`
 }
 
 // PromiseFailsafeAnswer is a promise that the replica's agent has stored durably.

@@ -67,6 +67,7 @@ type Failsafe struct {
 	leaseMS int64         // from the keepers; 0: unknown
 	group   string
 	stamp   api.Stamp     // the group's newest stamp, possibly ahead of the memory
+	opened  api.Stamp     // of the last promotion after which the server was seen writable
 	asking  clock.Instant // lease end that the round in flight may win; 0: no round
 	until   clock.Instant // end of the failsafe lease
 	lent    clock.Instant // latest end of a lent lease
@@ -129,7 +130,7 @@ func (f *Failsafe) Learn(group string, stamp api.Stamp) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.group != group {
-		f.group, f.stamp = group, api.Stamp{}
+		f.group, f.stamp, f.opened = group, api.Stamp{}, api.Stamp{}
 	}
 	if stamp.Compare(f.stamp) > 0 {
 		f.stamp = stamp

@@ -29,6 +29,9 @@ func (f *Failsafe) Lend(body api.BorrowLeaseRequest) (api.BorrowLeaseAnswer, err
 	if err != nil {
 		return answer, api.Errorf(api.NoFailsafe, "nothing is lent: %v", err)
 	}
+	if body.Stamp == lastStep(stamp) && f.hasOpened(m) { // R18g: the proxy refuses a grant below its own stamp
+		stamp = body.Stamp
+	}
 	if body.Stamp.Compare(stamp) > 0 {
 		return answer, api.Errorf(api.StaleGeneration, "this agent has seen stamp %s, the proxy %s", stamp, body.Stamp)
 	}

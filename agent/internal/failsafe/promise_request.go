@@ -55,6 +55,9 @@ func refuses(m memory.Memory, body api.PromiseFailsafeRequest, newest api.Stamp)
 	if newest.Compare(m.Stamp) < 0 {
 		newest = m.Stamp
 	}
+	if switchIsOver(body, newest) { // R18g
+		body.Stamp, newest = lastStep(newest), lastStep(newest)
+	}
 	switch {
 	case m.HostGroup == "" || m.HostGroup != body.HostGroup:
 		return api.Errorf(api.IdentityMismatch, "%s belongs to host group %q, not %q", m.Address, m.HostGroup, body.HostGroup)

@@ -123,9 +123,14 @@ func (f *Failsafe) round(ctx context.Context) error {
 		f.asking = 0
 	}()
 	restart, started := f.cfg.Restarts.Unadmitted()
+	opened := f.hasOpened(m)
+	if opened { // R18g: older agents compare whole stamps, and no agent adopts the stamp of a request
+		stamp = lastStep(stamp)
+	}
 	if err == nil {
 		err = f.collect(ctx, m, times, api.PromiseFailsafeRequest{
 			HostGroup: m.HostGroup, Primary: m.Address, Stamp: stamp, Round: id, LeaseMS: times.Failsafe.Milliseconds(), Restart: restart,
+			Opened: opened,
 		})
 	}
 	if err == nil && restart != nil { // R29: every recorded replica has compared the process with itself
