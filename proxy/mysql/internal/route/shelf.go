@@ -39,7 +39,7 @@ type Conn struct {
 
 	key    Key
 	rested lease.Instant
-	ids    map[string]uint32 // of the prepared statements, by text
+	ids    map[string]uint32 // of the prepared statements, by the key of StatementFor
 	lastID uint32
 }
 
