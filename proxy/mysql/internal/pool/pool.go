@@ -36,6 +36,7 @@ type Pool[C Conn] struct {
 	kinds   map[any]*kind    // by key
 	queue   list.List        // of *waiter
 	stats   Stats            // only its counters
+	alarm   *time.Timer      // see dispatchIn; nil: never needed
 	after   []func()         // to run once mu is unlocked
 }
 

@@ -18,14 +18,16 @@ const (
 	few = 32
 	// pause is the rest after which a larger pool recalls a connection rather than open one.
 	pause = 10 * time.Millisecond
+	// Grace is the rest after which a full pool recalls a Reluctant slot.
+	Grace = time.Second
+	// leastGrace is what a long queue leaves of Grace. A connector asks for its warnings within one round trip.
+	leastGrace = 20 * time.Millisecond
 	// idleLife is how long an idle connection stays open.
 	idleLife = 30 * time.Second
 )
 
-var (
-	whenFull = [rests]time.Duration{Plain: 0, Reluctant: time.Second}               // rest before a full pool recalls
-	atLast   = [rests]time.Duration{Plain: time.Second, Reluctant: 5 * time.Second} // rest before Sweep recalls
-)
+// atLast is the rest before Sweep recalls a slot.
+var atLast = [rests]time.Duration{Plain: time.Second, Reluctant: 5 * time.Second}
 
 // Rest lets the pool recall the slot. recall must not block. It may run in any goroutine, during this call, and even
 // after Resume.
@@ -48,6 +50,14 @@ func (s *Slot[C]) Recalled() bool {
 	s.pool.mu.Lock()
 	defer s.pool.unlock()
 	return s.recalled
+}
+
+// Wanted reports whether the pool is full and a caller waits.
+func (s *Slot[C]) Wanted() bool {
+	p := s.pool
+	p.mu.Lock()
+	defer p.unlock()
+	return p.queue.Len() > 0 && p.open >= p.limit
 }
 
 // Resume ends a rest.
@@ -82,15 +92,33 @@ func (p *Pool[C]) recallLike(w *waiter[C]) bool {
 	return true
 }
 
-// recallAny recalls a slot of a full pool.
+// recallAny recalls a slot of a full pool. A queue that is longer than the pool shares one Grace, so that the last
+// waiter does not wait a Grace for each turn.
 func (p *Pool[C]) recallAny(w *waiter[C]) bool {
-	for how := range rests {
-		if s := p.rested(how, whenFull[how]); s != nil {
-			p.call(s, w)
-			return true
-		}
+	grace := min(max(Grace*time.Duration(p.limit)/time.Duration(p.queue.Len()), leastGrace), Grace)
+	s := p.rested(Plain, 0)
+	if s == nil {
+		s = p.rested(Reluctant, grace)
 	}
-	return false
+	if s != nil {
+		p.call(s, w)
+	} else if e := p.resting[Reluctant].Front(); e != nil && grace < Grace { // Sweep would come too late
+		p.dispatchIn(grace - p.now().Sub(e.Value.(*Slot[C]).since))
+	}
+	return s != nil
+}
+
+// dispatchIn serves the queue once more after d, in place of any earlier such order.
+func (p *Pool[C]) dispatchIn(d time.Duration) {
+	if p.alarm != nil {
+		p.alarm.Reset(d)
+		return
+	}
+	p.alarm = time.AfterFunc(d, func() {
+		p.mu.Lock()
+		defer p.unlock()
+		p.dispatch()
+	})
 }
 
 // rested returns the slot that has rested longest, if it has rested for least.
