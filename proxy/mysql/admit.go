@@ -268,6 +268,7 @@ func (s *session) connection(ctx context.Context, primary gate.Primary) (*backen
 		s.connected, s.status = true, b.Status
 		s.start = start{flags: b.Status}
 	}
+	s.state.falseModes = (s.status ^ b.Status) & backend.ModeFlags
 	return b, nil
 }
 

@@ -43,6 +43,8 @@ func (l *leftovers) missed(info *sqltext.Analysis) string {
 		return "the warnings of its previous statement are lost"
 	case missed&(sqltext.LeftInsertID|sqltext.LeftReportedID) != 0:
 		return "its LAST_INSERT_ID() is lost"
+	case missed&sqltext.LeftGTID != 0:
+		return gtidLost
 	}
 	return ""
 }
@@ -68,6 +70,9 @@ func (s *session) noteLeftovers(b *backend.Conn, x *exchange) {
 	}
 	if info.Class >= sqltext.ClassDML {
 		left.present |= sqltext.LeftUnnamedSequence
+		if b.MariaDB {
+			left.made(sqltext.LeftGTID)
+		}
 	}
 	if info.Class >= sqltext.ClassRead {
 		left.present |= sqltext.LeftUnnamedVariable

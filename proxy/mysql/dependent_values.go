@@ -32,6 +32,9 @@ func (s *session) unreplayable(x *exchange, e sqltext.Effect, earlier []sqltext.
 		}
 		return nil
 	}
+	if e.Kind == sqltext.EffDropDatabase && e.Key != s.state.db && strings.EqualFold(e.Key, s.state.db) {
+		return []string{sqltext.KeyDatabase} // lower_case_table_names decides
+	}
 	if e.Kind != sqltext.EffSet && e.Kind != sqltext.EffCapture {
 		return nil
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/digest"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/slowlog"
-	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -81,7 +80,7 @@ func (s *session) shapeOf(cmd *command, text []byte) *digest.Statement {
 		return nil
 	}
 	return table.Find(s.user.HostGroup, text, digest.Mode{
-		NoBackslash: s.status&packet.StatusNoBackslashEscapes != 0, AnsiQuotes: s.status&statusAnsiQuotes != 0, Truncated: !cmd.complete,
+		NoBackslash: s.noBackslash(), AnsiQuotes: s.modes()&statusAnsiQuotes != 0, Truncated: !cmd.complete,
 	})
 }
 

@@ -76,7 +76,7 @@ func (s *session) unknownCommand(cmd *command) error {
 
 // classify analyses the text of a COM_QUERY or COM_STMT_PREPARE.
 func (s *session) classify(cmd *command, text []byte) *sqltext.Analysis {
-	info := sqltext.Classify(text, s.status&packet.StatusNoBackslashEscapes != 0, !cmd.complete, s.srv.functionsOf(s.group.Greeting))
+	info := sqltext.Classify(text, s.noBackslash(), !cmd.complete, s.srv.functionsOf(s.group.Greeting))
 	if !cmd.complete && s.caps&packet.CapMultiStmts != 0 && info.Unseen == "" {
 		info.Unseen = "a very long query" // more statements may follow the part that was read
 		info.Dynamic = true

@@ -1,10 +1,12 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
@@ -32,6 +34,11 @@ func (s *session) exchange(ctx context.Context, x *exchange) error {
 			return err
 		}
 	}
+	if s.pooling.turn.reluctant {
+		if err := s.takeTurns(x); err != nil {
+			return err
+		}
+	}
 	s.followWriteTimeout()
 	if s.group.Reads != nil || s.state.lastRead.pending {
 		return s.split(ctx, x)
@@ -49,7 +56,7 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 		}
 		s.beforePooled(x)
 		s.restoreFoundRows(b, x)
-		reason := s.state.left.missed(x.info)
+		reason := cmp.Or(s.state.left.missed(x.info), s.supplyGTID(x))
 		if reason == "" {
 			reason, err = s.missedUnnamed(b, x.info)
 		}
@@ -59,6 +66,12 @@ func (s *session) onPrimary(ctx context.Context, x *exchange) error {
 		x.inTx = s.inTransaction()
 		if b.Witnessed {
 			s.wrote, x.sentAt = s.wrote && x.inTx || x.info.Class >= sqltext.ClassDML, time.Now()
+		}
+		if err == nil && len(b.Unprepared) > 0 {
+			err = s.prepareRefused(b, x)
+		}
+		if err == nil {
+			err = s.watchPending(b, x)
 		}
 		if err == nil {
 			err = s.forbidWrites(b, x)
@@ -189,6 +202,7 @@ func (s *session) concluded(b *backend.Conn, x *exchange) error {
 	if x.err != nil {
 		s.srv.stats.errors.Add(1)
 		s.expectReport(b, x)
+		s.noteFailedPrepare(x)
 		if readOnly(x.err) && !x.inTx && s.countedOn(x) {
 			return fmt.Errorf("%w: %w", errSessionOver, x.err) // pipelined statements might find the server writable
 		}
@@ -199,8 +213,13 @@ func (s *session) concluded(b *backend.Conn, x *exchange) error {
 			}
 		}
 	} else if x.info.Opaque {
-		for _, effects := range x.info.Effects {
-			s.applyEffects(x, effects)
+		for i := range x.info.Count {
+			if x.info.Ends(i) {
+				s.noteEnd()
+			}
+			if i < len(x.info.Effects) {
+				s.applyEffects(x, x.info.Effects[i])
+			}
 		}
 	}
 	if x.info.Unseen != "" { // whether it succeeded or not
@@ -209,15 +228,10 @@ func (s *session) concluded(b *backend.Conn, x *exchange) error {
 	s.noteReports(b, x)
 	s.noteLeftovers(b, x)
 	s.notePooled(b, x)
-	if len(s.state.once) > 0 && x.info.Class > sqltext.ClassSession && x.err == nil {
-		s.state.usedUp(x.info.Class)
-	}
+	s.noteOneTimeSettings(b, x)
 	s.unread = append(s.unread, x.captures...)
 	if err := s.noteLocks(b, x); err != nil {
 		return s.lost(true, err)
-	}
-	if s.status&packet.StatusDBDropped != 0 {
-		s.state.db = ""
 	}
 	if x.info.Class == sqltext.ClassBegin && x.err == nil {
 		s.state.tableLocks = false // BEGIN unlocks tables
@@ -269,11 +283,11 @@ func (s *session) pingForStatus(b *backend.Conn) error {
 	if err != nil {
 		return fmt.Errorf("ask for status: %v", err) // not wrapped: a refusal is not the answer to the client's command
 	}
-	if s.status = ok.Status; b.MySQL8 {
+	if s.noteStatus(ok.Status, sqltext.InfoSession); b.MySQL8 {
 		if s.state.reportDue && ok.Status&packet.StatusStateChanged != 0 {
 			s.state.changeUnseen()
 		}
-		s.status, s.state.reportDue = ok.Status&^packet.StatusStateChanged, false
+		s.state.reportDue = false
 	}
 	return nil
 }
@@ -302,6 +316,10 @@ func (s *session) failed(b *backend.Conn, x *exchange, err error) (again bool, _
 	} else if refused != nil && !x.sent {
 		// The prepared statement could not be restored, or a KILL was refused. The client gets that error.
 		s.finishCommand(x.cmd)
+		if slices.Contains(missingObject, refused.Code) { // the execution gets the same error on a direct connection
+			s.state.left.made(sqltext.LeftWarnings)
+			return false, errors.Join(s.settleTicket(b), s.sendError(x.seq, refused))
+		}
 		return false, errors.Join(s.settleTicket(b), s.deny(x, refused, false))
 	}
 	if errors.Is(err, errFenced) {
@@ -324,6 +342,7 @@ func (s *session) failed(b *backend.Conn, x *exchange, err error) (again bool, _
 		stopped = stopKilled
 	}
 	s.mu.Unlock()
+	uncommitted := s.cannotHaveCommitted(x)
 	s.loseBackend()
 	defer s.release()
 	if deserted && x.sent {
@@ -349,9 +368,9 @@ func (s *session) failed(b *backend.Conn, x *exchange, err error) (again bool, _
 	switch {
 	case !x.sent && !x.inTx:
 		e = errUnreachable(s.group.Name, err)
-	case x.inTx && !errors.Is(err, errUnconfirmed) && (!x.sent || x.info.Class < sqltext.ClassWrite && !x.endsTransaction()):
+	case !errors.Is(err, errUnconfirmed) && (!x.sent || uncommitted):
 		e = errTransactionLost(s.group.Name, why)
-	case x.info.Class <= sqltext.ClassRead && !x.inTx && !errors.Is(err, errReadWrites):
+	case x.info.Class <= sqltext.ClassBegin && !x.inTx && !errors.Is(err, errReadWrites):
 		e = errReadLost(s.group.Name, why)
 	default:
 		e = errOutcomeUnknown(s.group.Name, why)
@@ -361,6 +380,18 @@ func (s *session) failed(b *backend.Conn, x *exchange, err error) (again bool, _
 		return false, fmt.Errorf("client: %w", werr)
 	}
 	return false, fmt.Errorf("%w: %w", errSessionOver, err)
+}
+
+// cannotHaveCommitted reports whether all work of an unanswered command belongs to a transaction that ends with the connection.
+func (s *session) cannotHaveCommitted(x *exchange) bool {
+	info := x.info
+	if !info.NeverCommits && (info.Class == sqltext.ClassWrite || x.endsTransaction()) {
+		return false
+	}
+	if info.Class < sqltext.ClassDML {
+		return x.inTx
+	}
+	return s.defersCommit()
 }
 
 // endsTransaction reports whether the command may end its transaction. The test is coarse, because

@@ -54,7 +54,7 @@ func (s *session) noteLocks(b *backend.Conn, x *exchange) error {
 		return nil
 	}
 	before := len(l.names)
-	unnoticed := x.err == nil && x.last.Affected == 0 && !info.CalcFoundRows && x.last.Status&packet.StatusCursorExists == 0 && !(b.MySQL8 && x.last.Warnings > 0)
+	unnoticed := x.err == nil && x.last.Affected == 0 && !info.CalcFoundRows && !x.cursor && !(b.MySQL8 && x.last.Warnings > 0)
 	for _, name := range info.Locks {
 		text := lockExpression(x, name, s.caps)
 		changes := strings.ContainsAny(text, "@(") && (info.Count > 1 || len(x.captures) > 0 || !unnoticed) // before the question

@@ -7,10 +7,10 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
-	"github.com/zerokeeper/zero/proxy/mysql/internal/pool"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
@@ -29,11 +29,12 @@ type pooling struct {
 	counting bool          // the latest query had SQL_CALC_FOUND_ROWS
 	wrote    bool          // since the connection was borrowed
 	counts   []string      // FOUND_ROWS() and ROW_COUNT() of the connection that was given back; nil: not the latest
+	turn     turn
 }
 
 const (
 	// partingQuery also finds a lock that a trigger or a view has taken. Such a session ends, because it has lost the lock.
-	partingQuery       = "SELECT CAST(FOUND_ROWS() AS BINARY),CAST(ROW_COUNT() AS BINARY),CAST(RELEASE_ALL_LOCKS() AS BINARY) LIMIT 1"
+	partingQuery       = "SELECT CAST(FOUND_ROWS() AS BINARY),CAST(ROW_COUNT() AS BINARY),CAST(RELEASE_ALL_LOCKS() AS BINARY),CAST(%s AS BINARY) LIMIT 1"
 	userVariablesQuery = "SELECT CAST(VARIABLE_NAME AS BINARY) FROM information_schema.USER_VARIABLES LIMIT 1000"
 )
 
@@ -54,6 +55,7 @@ func (s *session) notePooled(b *backend.Conn, x *exchange) {
 	if x.info.Class != sqltext.ClassSession {
 		p.counting = x.mentions.calcFoundRows
 	}
+	p.turn.answered = x.info.Leaves != 0
 	if x.mentions.connectionID { // a KILL of that id must not reach another client
 		p.knowsID = b
 	}
@@ -102,7 +104,7 @@ func (s *session) beforePooled(x *exchange) {
 		text = x.stmt.text
 	}
 	x.mentions = mentionsOf(text)
-	if x.info.Reads&(sqltext.LeftCounts|sqltext.LeftSequence) == 0 {
+	if x.info.Reads&(sqltext.LeftCounts|sqltext.LeftSequence) == 0 && (plain || x.info.Reads&sqltext.LeftGTID == 0) {
 		return
 	}
 	m := asksCount.FindSubmatch(text)
@@ -125,6 +127,16 @@ func (s *session) beforePooled(x *exchange) {
 	s.state.left.recorded(sqltext.LeftCounts)
 }
 
+// startsProfiles reports whether an assignment may turn on profiles or optimizer traces. They stay on their connection,
+// where the client can still read them after it has turned them off.
+func startsProfiles(e sqltext.Effect) bool {
+	if e.Key != "profiling" && e.Key != "optimizer_trace" {
+		return false
+	}
+	_, value, _ := strings.Cut(strings.ToUpper(e.Text), "=")
+	return !slices.Contains([]string{"0", "OFF", "FALSE", "DEFAULT", "ENABLED=OFF"}, strings.Trim(value, "'"))
+}
+
 // pinReason says why an idle session keeps its connection, or "". It leaves out what is slow to find.
 func (s *session) pinReason() string {
 	switch {
@@ -134,6 +146,8 @@ func (s *session) pinReason() string {
 		return "it has read CONNECTION_ID()"
 	case s.state.left.present&sqltext.LeftSequence != 0:
 		return "it has advanced a sequence"
+	case s.state.profiled:
+		return "it has turned on profiling or the optimizer trace"
 	case s.pooling.refusing != "":
 		return s.pooling.refusing
 	}
@@ -168,11 +182,7 @@ func (s *session) rest() *backend.Slot {
 			}
 		}
 	}
-	how := pool.Plain
-	if p.counting || p.careful && s.state.left.present&sqltext.LeftCounts != 0 || s.state.left.present&sqltext.LeftWarnings != 0 {
-		how = pool.Reluctant
-	}
-	slot.Rest(how, p.recall)
+	slot.Rest(s.howToRest(slot), p.recall)
 	return slot
 }
 
@@ -220,7 +230,7 @@ func (s *session) giveBack() error {
 	}
 	if p.refusing = s.unmovable(); p.refusing == "" && s.backend != nil {
 		s.leaveBackend()
-		p.counting, p.wrote = false, false
+		p.counting, p.wrote, p.turn = false, false, turn{}
 	}
 	return nil
 }
@@ -228,12 +238,19 @@ func (s *session) giveBack() error {
 // readParting reads the counts of the latest statement, and notes the user variables that no text has assigned.
 func (s *session) readParting(b *backend.Conn) (counts []string, _ error) {
 	left, timeout := &s.state.left, s.srv.cfg.Dialer.Timeout
-	if left.present&(sqltext.LeftCounts|sqltext.LeftUnnamedVariable) == 0 {
+	if left.present&(sqltext.LeftCounts|sqltext.LeftUnnamedVariable|sqltext.LeftGTID) == 0 {
 		return s.pooling.counts, nil
 	}
-	row, err := b.QueryRow(partingQuery, 3, timeout)
+	gtid, logged := "NULL", left.present&sqltext.LeftGTID != 0
+	if logged {
+		gtid = "@@last_gtid"
+	}
+	row, err := b.QueryRow(fmt.Sprintf(partingQuery, gtid), 4, timeout)
 	if err != nil {
 		return nil, err
+	}
+	if logged {
+		s.state.saveGTID(row[3])
 	}
 	for _, value := range row[:2] {
 		count, err := number(value)

@@ -82,7 +82,7 @@ func (c *rawClient) result() (r rawResult) {
 		c.packet()
 	}
 	if c.caps&packet.CapDeprecateEOF == 0 {
-		if r.ok = c.mustOK(packet.ParseEOF(c.packet())); r.ok.Status&packet.StatusCursorExists != 0 {
+		if r.ok = c.mustOK(packet.ParseEOF(c.packet())); r.ok.Status&(packet.StatusCursorExists|packet.StatusMoreResults) == packet.StatusCursorExists {
 			return r
 		}
 	}

@@ -35,6 +35,11 @@ type exchange struct {
 
 	mentions mentions // set only for a pooled session
 
+	wantsCursor  bool // the client has asked for one
+	cursor       bool // the server has opened it
+	watched      bool // see watchPending
+	suppliesGTID bool // see supplyGTID
+
 	mayHaveRun bool          // an earlier try was sent, and not answered
 	readOnlyOn *backend.Conn // where forbidWrites has acted
 
@@ -124,7 +129,11 @@ func (s *session) relayEnd(b *backend.Conn, x *exchange, h link.Head, parse func
 	if err := s.step(b, x, h); err != nil {
 		return err
 	}
-	s.status, s.changedRows = ok.Status&^packet.StatusStateChanged, ok.Affected > 0
+	s.noteStatus(ok.Status, x.info)
+	s.changedRows, x.cursor = ok.Affected > 0, !isOK && x.opensCursor(ok.Status)
+	if x.info.Ends(x.results) && !x.info.Opaque {
+		s.noteEnd()
+	}
 	if s.belief.quoting && (s.belief.readsEOF || isOK) {
 		s.belief = belief{} // the client has the right flags now
 	}
@@ -185,7 +194,12 @@ func (s *session) relayRows(b *backend.Conn, x *exchange, h link.Head) error {
 	if err := s.step(b, x, h); err != nil {
 		return err
 	}
-	if err := s.relayPackets(b, x, int(columns)); err != nil {
+	if x.suppliesGTID {
+		err = s.relayColumnsAsWritten(b, x, int(columns))
+	} else {
+		err = s.relayPackets(b, x, int(columns))
+	}
+	if err != nil {
 		return err
 	}
 	if b.Caps&packet.CapDeprecateEOF == 0 {
@@ -197,7 +211,7 @@ func (s *session) relayRows(b *backend.Conn, x *exchange, h link.Head) error {
 		if err != nil {
 			return err
 		}
-		if eof.Status&packet.StatusCursorExists != 0 { // the rows are fetched later
+		if x.opensCursor(eof.Status) {
 			return s.relayEnd(b, x, h, packet.ParseEOF)
 		}
 		if eof.Status&packet.StatusStateChanged != 0 && b.Tracks() {
@@ -329,6 +343,16 @@ func (s *session) applyEffects(x *exchange, effects []sqltext.Effect) {
 		for _, key := range s.unreplayable(x, e, effects[:i]) {
 			if !slices.Contains(x.captures, key) {
 				x.captures = append(x.captures, key)
+			}
+		}
+		switch e.Kind {
+		case sqltext.EffSavepoint:
+			s.state.savepoint = s.status&(packet.StatusInTrans|packet.StatusAutocommit) == 0
+		case sqltext.EffSet, sqltext.EffCapture:
+			s.state.overridePending(e.Key)
+			s.state.profiled = s.state.profiled || startsProfiles(e)
+			if setsMode(e) {
+				s.state.falseModes = 0
 			}
 		}
 		if e.Kind == sqltext.EffCapture {

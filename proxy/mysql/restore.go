@@ -26,12 +26,12 @@ func (s *session) restore(b *backend.Conn) error {
 		texts = append(texts, setAutocommit(s.autocommit()))
 	}
 	var err error
-	if len(s.stmts) > 0 {
+	if len(s.stmts) > 0 || s.state.countPrepared() > 0 {
 		if b.LoginSettings, err = readSettings(b); err != nil {
 			return fmt.Errorf("restore session: %w", err)
 		}
 	}
-	text, err := b.RunAll(texts)
+	text, err := runReplay(b, texts)
 	if e, refused := errors.AsType[*packet.Error](err); refused {
 		return errUnmovable(s.group.Name, fmt.Sprintf("%q failed: %v", sqltext.Abbreviate(text), e))
 	}
@@ -55,7 +55,7 @@ func (s *session) capture(b *backend.Conn, keys []string) error {
 			continue
 		}
 		done[key] = true
-		set, err := s.readVariable(b, key)
+		err := s.captureOne(b, key)
 		var e *packet.Error
 		switch {
 		case errors.As(err, &e):
@@ -66,11 +66,52 @@ func (s *session) capture(b *backend.Conn, keys []string) error {
 			s.state.pin("the value of " + key + " is not understood")
 		case err != nil:
 			return fmt.Errorf("read %s: %w", key, err)
-		default:
-			s.state.keep(key, set)
 		}
 	}
 	return nil
+}
+
+// captureOne reads and records one value.
+func (s *session) captureOne(b *backend.Conn, key string) error {
+	switch key {
+	case watchedKey:
+		return s.readPending(b)
+	case sqltext.KeyDatabase:
+		none, err := s.holds(b, "DATABASE() IS NULL")
+		if none {
+			s.state.db = ""
+		}
+		return err
+	case nextInsertID:
+		used, err := s.holds(b, "@@insert_id=0")
+		if used {
+			delete(s.state.once, key)
+		}
+		return err
+	}
+	set, err := s.readVariable(b, key)
+	if err == nil && key == "timestamp" { // 0 lets the clock run, and the variable then shows the microsecond of each query
+		var again string
+		if again, err = s.readVariable(b, key); again != set {
+			set = "SET SESSION `timestamp`=DEFAULT"
+		}
+	}
+	if err == nil {
+		s.state.keep(key, set)
+	}
+	return err
+}
+
+// holds asks the server whether a condition is true.
+func (s *session) holds(b *backend.Conn, condition string) (bool, error) {
+	values, err := []uint64(nil), backend.ErrUnsupported
+	if b.MariaDB { // this way leaves the client's counts alone
+		values, err = b.Evaluate([]string{condition}, s.questionTimeout(b))
+	}
+	if errors.Is(err, backend.ErrUnsupported) {
+		values, err = b.SelectValues([]string{condition}, s.questionTimeout(b))
+	}
+	return err == nil && values[0] == 1, err
 }
 
 // readVariable asks the server for a variable's value and returns the statement that sets it.

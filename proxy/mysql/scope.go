@@ -61,10 +61,10 @@ func (sc scope) visit(current string) (there, back []string) {
 }
 
 // prepareInScope prepares a statement again, in the scope of its first preparation. Then it puts the session's own scope back.
-func (s *session) prepareInScope(b *backend.Conn, st *stmt) error {
+func (s *session) prepareInScope(b *backend.Conn, sc scope, prepare func() error) error {
 	b.PassTo(nil)
-	there, back := st.scope.visit(s.state.db)
-	if current := s.state.scope().settings; s.state.scopeUnknown || !slices.Equal(st.scope.settings, current) {
+	there, back := sc.visit(s.state.db)
+	if current := s.state.scope().settings; s.state.scopeUnknown || !slices.Equal(sc.settings, current) {
 		if b.LoginSettings == "" {
 			return packet.Errorf(packet.CodeUnknownError, packet.StateGeneral,
 				"The statement was prepared with another sql_mode or character set, which cannot be restored: prepare the statement again")
@@ -77,11 +77,11 @@ func (s *session) prepareInScope(b *backend.Conn, st *stmt) error {
 			current = []string{now}
 		}
 		login := []string{b.LoginSettings}
-		there, back = slices.Concat(login, st.scope.settings, there), slices.Concat(login, current, back)
+		there, back = slices.Concat(login, sc.settings, there), slices.Concat(login, current, back)
 	}
 	_, err := b.RunAll(there)
 	if err == nil {
-		err = s.prepareAgain(b, st)
+		err = prepare()
 	}
 	if _, refused := errors.AsType[*packet.Error](err); err != nil && !refused {
 		return err

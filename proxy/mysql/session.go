@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/proxy/mysql/internal/backend"
 	"github.com/zerokeeper/zero/proxy/mysql/internal/link"
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
 )
 
 // session serves one client in one goroutine. mu guards the fields below it, which other goroutines
@@ -108,7 +110,7 @@ const (
 )
 
 func (r stopReason) String() string {
-	return [...]string{"none", "shutdown", "severed", "killed", "shutdown", "the user was removed"}[r]
+	return [...]string{"none", "shutdown", "severed", "killed", "shutdown", "the user was removed", "the host group was rewound"}[r]
 }
 
 var (
@@ -321,7 +323,7 @@ func (s *session) end(reason stopReason) {
 
 // inTransaction reports whether the session has an open transaction or table locks.
 func (s *session) inTransaction() bool {
-	return s.status&packet.StatusInTrans != 0 || s.state.tableLocks || s.state.globalLock
+	return s.status&packet.StatusInTrans != 0 || s.state.savepoint || s.state.tableLocks || s.state.globalLock
 }
 
 func (s *session) autocommit() bool { return s.status&packet.StatusAutocommit != 0 }
@@ -353,7 +355,14 @@ func (s *session) partFromBackend(dispose func(*backend.Conn)) {
 	s.mu.Unlock()
 	dispose(b)
 	s.srv.stats.backends.Add(-1)
-	s.status &^= packet.StatusInTrans
+	s.status &^= transactionFlags
+	s.state.savepoint = false
+	if s.state.left.present&sqltext.LeftGTID != 0 {
+		s.state.lastGTID = "" // a later one was not read
+	}
+	if s.state.pendingTransaction() == nil {
+		s.unread = slices.DeleteFunc(s.unread, func(key string) bool { return key == watchedKey })
+	}
 	s.state.hidden.own = 0
 	s.state.left.lose(s.state.left.present)
 	s.unverified, s.changedRows, s.state.reportDue = false, false, false

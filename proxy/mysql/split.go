@@ -151,7 +151,7 @@ func (s *session) tryReplica(ctx context.Context, x *exchange, text []byte) (rou
 	if s.inTransaction() || !s.autocommit() {
 		return route.Transaction, nil
 	}
-	by := route.Reader{User: s.user.Name, Database: s.state.db, NoBackslash: s.status&packet.StatusNoBackslashEscapes != 0}
+	by := route.Reader{User: s.user.Name, Database: s.state.db, NoBackslash: s.noBackslash()}
 	read, plain := sqltext.PlainRead(text, x.info, by.NoBackslash)
 	switch {
 	case !plain || len(read.Tables) == 0 || !x.cmd.complete || x.stmt != nil && !s.plainExecution(x):
@@ -185,7 +185,7 @@ func (s *session) plainExecution(x *exchange) bool {
 func (s *session) boundToPrimary() bool {
 	st := &s.state
 	return !s.connected || s.bound() || s.ticket != nil || s.splitting.knowsID || len(s.unread) > 0 || len(st.once) > 0 || st.scopeUnknown || st.reportDue ||
-		st.left.present&sqltext.LeftWarnings != 0 || st.unmovable() != "" || s.replicaSettings().bound
+		st.falseModes != 0 || st.left.present&sqltext.LeftWarnings != 0 || st.unmovable() != "" || s.replicaSettings().bound
 }
 
 // replicaSettings returns the session's settings. A plain read needs neither user variables nor the statements of PREPARE.

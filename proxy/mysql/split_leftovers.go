@@ -3,6 +3,7 @@ package mysql
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -20,6 +21,7 @@ type lastRead struct {
 	latest  bool // no statement has followed
 	rows    uint64
 	// again is the command, if only running it restores what it left: it had warnings, or skipped rows.
+	// After an error it is a SIGNAL of that error.
 	again []byte
 	stmt  *stmt // of again; nil for a query
 	scope scope // of again
@@ -30,6 +32,10 @@ func (s *session) servedByReplica(x, y *exchange, read sqltext.Read, rows uint64
 	last := lastRead{pending: true, latest: true, rows: rows}
 	if y.err == nil && (y.last.Warnings > 0 || read.Skips || rows > maxFoundRows) {
 		last.again, last.stmt, last.scope = slices.Clone(x.cmd.data), y.stmt, s.replicaSettings().scope
+	}
+	if e := y.err; e != nil && nameLike(e.State) { // for SHOW ERRORS
+		signal := fmt.Sprintf("SIGNAL SQLSTATE '%s' SET MYSQL_ERRNO=%d,MESSAGE_TEXT=X'%x'", e.State, e.Code, e.Message)
+		last.again, last.scope = packet.AppendQuery(nil, s.caps, signal)[packet.HeaderSize:], s.replicaSettings().scope
 	}
 	y.stmt, y.read, y.body = x.stmt, x.read, nil
 	*x, s.state.lastRead, s.state.found = *y, last, foundRows{}

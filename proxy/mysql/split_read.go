@@ -18,6 +18,10 @@ import (
 // replicaLimit bounds the connections to one replica, unless the host group has a pool.
 const replicaLimit = 1024
 
+// interruptions are the errors of a read that was meant to stop, so the primary does not run it again: a KILL QUERY
+// by anyone, MariaDB's max_statement_time and MySQL's max_execution_time.
+var interruptions = []uint16{packet.CodeQueryInterrupted, 1969, 3024}
+
 // reading is a read that is on its way to a replica, or runs there. The session's mu guards it.
 type reading struct {
 	choice route.Choice
@@ -88,7 +92,7 @@ func (s *session) beforeRead() readMarks {
 // undoRead forgets an answer that the primary replaces. What a replica has reported concerns its own connection.
 func (s *session) undoRead(m readMarks) {
 	s.status, s.activity.rows, s.changedRows, s.state.changedUnseen = m.status, m.rows, m.changedRows, m.changedUnseen
-	s.state.unseen, s.state.scopeUnknown = "", false // as boundToPrimary has found them
+	s.state.unseen, s.state.scopeUnknown, s.state.falseModes = "", false, 0 // as boundToPrimary has found them
 }
 
 // runOnReplica runs a read, and leaves the end of its answer in hold.
@@ -133,7 +137,7 @@ func (s *session) runOnReplica(ctx context.Context, r *reading, x *exchange, hol
 	case err != nil, x.err != nil && slices.Contains(farewells, x.err.Code):
 		c.Busy = true
 		return cmp.Or(hold.Why, route.Lost)
-	case x.err != nil && x.err.Code != packet.CodeQueryInterrupted && !hold.Begun(): // a KILL QUERY stands, whoever has sent it
+	case x.err != nil && !slices.Contains(interruptions, x.err.Code) && !hold.Begun():
 		router.Views.Forget(by, read.Tables)
 		return route.Failed
 	case s.inTransaction() || s.state.unseen != "": // init_connect or a new view has changed the connection
@@ -143,14 +147,14 @@ func (s *session) runOnReplica(ctx context.Context, r *reading, x *exchange, hol
 	return route.None
 }
 
-// performOnReplica is perform. The connection keeps a prepared statement by its text, for any session.
+// performOnReplica is perform. The connection keeps a prepared statement for any session.
 func (s *session) performOnReplica(c *route.Conn, x *exchange, hold *route.Hold) error {
 	x.read = relayResultsTo(hold.Sink())
 	st := x.stmt
 	if st == nil {
 		return s.perform(c.Conn, x)
 	}
-	x.stmt = &stmt{id: c.StatementID(st.text), text: st.text, scope: st.scope, params: st.params, types: st.types}
+	x.stmt = &stmt{id: c.StatementFor(st.text, x.cmd.data, st.types, st.params), text: st.text, scope: st.scope, params: st.params, types: st.types}
 	err := s.perform(c.Conn, x)
 	st.types, st.typesOn = x.stmt.types, nil // the primary has not seen these types
 	return err

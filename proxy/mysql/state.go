@@ -48,6 +48,11 @@ type sessionState struct {
 
 	tableLocks bool // LOCK TABLES
 	globalLock bool // FLUSH TABLES WITH READ LOCK
+	savepoint  bool // a SAVEPOINT has begun a transaction that the server's flag does not show yet
+	profiled   bool // the connection may have profiles or optimizer traces
+
+	falseModes uint16 // the status flags that contradict sql_mode
+	lastGTID   string // @@last_gtid of the connections that went back to the pool
 }
 
 // record is one statement to replay, and its position.
@@ -142,7 +147,7 @@ func (s *sessionState) apply(e sqltext.Effect) {
 		s.forget("character_set_database") // USE sets both
 		s.forget("collation_database")
 	case sqltext.EffDropDatabase:
-		if strings.EqualFold(e.Key, s.db) {
+		if e.Key == s.db { // see unreplayable for another case of letters
 			s.db = ""
 		}
 	case sqltext.EffTempTable:
@@ -191,21 +196,13 @@ func (s *sessionState) apply(e sqltext.Effect) {
 			s.computed = make(map[string]string)
 		}
 		s.computed[e.Key] = e.Text
+		s.forget("prepare " + e.Key)
 	case sqltext.EffLastInsertID:
 		if id, err := strconv.ParseUint(e.Text, 10, 64); err == nil {
 			s.setInsertID(id)
 		}
 	case sqltext.EffCapture: // its value comes from the server: see capture
 	}
-}
-
-// usedUp drops the one-time settings after a statement of class c. A read does not consume
-// insert_id. Random seeds leave a sequence of values, which only their connection can continue.
-func (s *sessionState) usedUp(c sqltext.Class) {
-	if s.once["rand_seed1"] != "" || s.once["rand_seed2"] != "" {
-		s.pin("it has seeded RAND()")
-	}
-	maps.DeleteFunc(s.once, func(key, _ string) bool { return c > sqltext.ClassRead || key != "insert_id" })
 }
 
 // table completes the key of a table with the current database.

@@ -32,7 +32,7 @@ func TestStateReplay(t *testing.T) {
 	if s.db != "other" || s.unmovable() != "" {
 		t.Errorf("database %q, unmovable %q", s.db, s.unmovable())
 	}
-	s.apply(sqltext.Effect{Kind: sqltext.EffDropDatabase, Key: "OTHER", Text: ""})
+	s.apply(sqltext.Effect{Kind: sqltext.EffDropDatabase, Key: "other", Text: ""})
 	s.reset()
 	if s.db != "" || len(s.replay()) != 0 || s.bytes != 0 || s.limit != 1000 {
 		t.Errorf("after reset: %+v", s)

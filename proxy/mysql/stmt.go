@@ -138,7 +138,7 @@ func (s *session) stmtCommand(ctx context.Context, cmd *command) error {
 	case id == lastPrepared && executes(cmd) && st.unbound(cmd, s.caps):
 		return s.reject(cmd, packet.Errorf(packet.CodeMalformed, packet.StateGeneral, "Malformed communication packet"))
 	}
-	s.statement = exchange{cmd: cmd, stmt: st, info: sqltext.InfoSession}
+	s.statement = exchange{cmd: cmd, stmt: st, info: sqltext.InfoSession, wantsCursor: asksForCursor(cmd)}
 	x := &s.statement
 	var shape *digest.Statement
 	switch cmd.code() {
@@ -155,11 +155,12 @@ func (s *session) stmtCommand(ctx context.Context, cmd *command) error {
 	default:
 		x.info, x.read, shape = &st.info, relayResults, st.shape
 	}
+	fetches := cmd.code() == packet.ComStmtFetch // a long command overwrites its own first bytes
 	err := s.timed(ctx, x, shape)
-	if cmd.code() == packet.ComStmtFetch {
+	if fetches {
 		st.cursor = st.cursor && x.err == nil && x.last.Status&packet.StatusLastRowSent == 0
 	} else {
-		st.cursor = x.err == nil && x.last.Status&packet.StatusCursorExists != 0
+		st.cursor = x.cursor
 		if executes(cmd) && !x.sent && st.longOn != nil {
 			s.closeOnServer(st) // the server still has long data that the client considers consumed
 		}
@@ -186,7 +187,7 @@ func (s *session) prepareExecution(b *backend.Conn, x *exchange) error {
 	x.body = nil // of a try on another connection
 	on := b.Stmt(st.id)
 	if on == nil {
-		if err := s.prepareInScope(b, st); err != nil {
+		if err := s.prepareInScope(b, st.scope, func() error { return s.prepareAgain(b, st) }); err != nil {
 			return err
 		}
 		on = b.Stmt(st.id)

@@ -35,7 +35,7 @@ func (s *session) takeChanges(b *backend.Conn, x *exchange, h link.Head) (link.H
 	t := b.Tracking
 	hidden := t.Proxy &^ t.Client
 	if h.Size == 5 { // an EOF packet has the flag alone
-		if t.Client&backend.TrackTransactions == 0 && (x.stmt == nil || x.stmt.scope.db == s.state.db) {
+		if t.Client&backend.TrackTransactions == 0 && (!x.watched || x.info.Unseen != "") && (x.stmt == nil || x.stmt.scope.db == s.state.db) {
 			s.changed(x, packet.Changes{From: t.Proxy & packet.TrackState})
 		}
 		if hidden != 0 && t.Client == 0 {
@@ -69,6 +69,9 @@ func (s *session) changed(x *exchange, c packet.Changes) {
 	info := x.info
 	if c.From&packet.TrackCharacteristics != 0 {
 		s.state.nextTransaction = strings.HasPrefix(c.Characteristics, "SET ") && (info.Opaque || s.state.nextTransaction)
+		if x.watched && c.Characteristics == "" {
+			s.state.dropPendingTransaction()
+		}
 	}
 	explained := info.Class == sqltext.ClassSession || info.Announces || x.results < len(info.Effects) && info.Effects[x.results] != nil
 	if c.From&packet.TrackState == 0 || explained && info.Unseen == "" && !s.state.reportDue {

@@ -28,6 +28,7 @@ const (
 	LeftWarnings                             // SHOW WARNINGS
 	LeftUnnamedSequence                      // LASTVAL() of any sequence, which a default or a trigger may have advanced
 	LeftUnnamedVariable                      // any user variable, which a trigger or a view may have assigned
+	LeftGTID                                 // MariaDB's @@last_gtid
 )
 
 type effectKind uint8
@@ -51,7 +52,11 @@ const (
 	EffPin                             // the session cannot move; Text is the reason. With Key, until that statement is deallocated
 	EffLastInsertID                    // SET last_insert_id; Text is the number
 	EffRenameTable                     // a table, temporary or not, has another name
+	EffSavepoint                       // SAVEPOINT
 )
+
+// KeyDatabase is the key of an EffCapture after which the session may have no current database.
+const KeyDatabase = "DATABASE()"
 
 // Effect is a change that a successful statement makes to the session, as far as the text shows.
 type Effect struct {
@@ -71,6 +76,9 @@ type statement struct {
 	class   Class
 	effects []Effect
 	ddl     bool // a name before a parenthesis is defined there, not called
+
+	ends         bool // see Analysis.Ends
+	neverCommits bool // see Analysis.NeverCommits
 }
 
 // Analysis describes the text of a COM_QUERY or COM_STMT_PREPARE.
@@ -109,7 +117,16 @@ type Analysis struct {
 	// SeesFence: the text may read whether its server is read-only or replicates.
 	SeesFence     bool
 	CalcFoundRows bool
+	// NeverCommits: inside a transaction, no statement of the text makes a change permanent.
+	NeverCommits bool
+	// Executes is the key of the PREPAREd statement that the text begins by executing, or "".
+	Executes string
+
+	ends uint64 // a bit for each of the first 64 statements
 }
+
+// Ends reports whether a statement, counted from 0, is known to end any transaction when it succeeds.
+func (a *Analysis) Ends(statement int) bool { return a.ends>>statement&1 != 0 }
 
 // NeedsTicket reports whether the text, sent outside a transaction, may write or open a
 // transaction.

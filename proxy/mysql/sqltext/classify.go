@@ -8,6 +8,7 @@ type classifier struct {
 	out        Analysis
 	cur        statement
 	autocommit bool     // a SET autocommit was met
+	ended      bool     // the previous statement has ended its transaction, so a write may commit by itself
 	advanced   []string // sequences that the text has advanced
 	upperBuf   [32]byte
 }
@@ -32,6 +33,9 @@ func Classify(text []byte, noBackslash, truncated bool, functions map[string]boo
 	if c.broken || truncated || c.autocommit && c.out.Count > 1 {
 		c.out.Class = ClassWrite
 	}
+	if c.broken || truncated || c.autocommit {
+		c.out.NeverCommits = false
+	}
 	if truncated || c.out.Count != 1 {
 		c.out.Kill = nil
 	}
@@ -52,6 +56,11 @@ func (c *classifier) finish() {
 		}
 		c.out.Effects = append(c.out.Effects, c.cur.effects)
 	}
+	if c.cur.ends {
+		c.out.ends |= 1 << c.out.Count
+	}
+	c.out.NeverCommits = c.cur.neverCommits && (c.out.NeverCommits || c.out.Count == 0) && !c.ended
+	c.ended = c.cur.ends
 	c.out.Leaves |= LeftCounts
 	c.out.Count++
 }
@@ -158,6 +167,9 @@ func (c *classifier) statement() {
 		c.raise(ClassWrite)
 	}
 	first := c.upper()
+	if !c.tok.conditional {
+		c.cur.ends, c.cur.neverCommits = transactionRole(first)
+	}
 	if c.statementByWord(first) {
 		return
 	}
@@ -170,6 +182,21 @@ func (c *classifier) statement() {
 	c.cur.ddl = true
 	c.raise(ClassWrite)
 	c.body()
+}
+
+// transactionRole says what a statement with this first word does to an open transaction, unless later words say otherwise.
+// Stored functions and triggers cannot commit.
+func transactionRole(first string) (ends, neverCommits bool) {
+	switch first {
+	case "SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "VALUES", "TABLE", "DO", "SHOW", "SAVEPOINT", "RELEASE",
+		"USE", "PREPARE", "DEALLOCATE":
+		return false, true
+	case "ROLLBACK":
+		return true, true
+	case "COMMIT", "CREATE", "DROP", "ALTER", "RENAME", "TRUNCATE", "LOCK", "FLUSH", "GRANT", "REVOKE", "OPTIMIZE", "REPAIR", "CHECK":
+		return true, false
+	}
+	return false, false
 }
 
 // hasPlainTokens reports whether the rest of the current statement has a token outside of executable comments.
@@ -247,6 +274,7 @@ func (c *classifier) statementByWord(first string) bool {
 // endTransaction reads what follows COMMIT or ROLLBACK.
 func (c *classifier) endTransaction() {
 	for !c.atEnd() {
+		c.cur.ends = c.cur.ends && !c.is("TO")
 		if c.accept("AND") {
 			if c.is("CHAIN") {
 				c.raise(ClassBegin)

@@ -194,6 +194,7 @@ func (c *classifier) into() {
 	c.raise(ClassDML)
 	if c.tok.kind == tokUserVar || c.is("OUTFILE") || c.is("DUMPFILE") {
 		c.raise(ClassWrite)
+		c.cur.neverCommits = c.cur.neverCommits && c.tok.kind == tokUserVar // no rollback removes a file
 	}
 	for c.tok.kind == tokUserVar {
 		c.effect(EffCapture, userVarKey(c.text[c.tok.start:c.tok.end]), "")

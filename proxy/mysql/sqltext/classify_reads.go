@@ -35,12 +35,36 @@ func isTracker(name string) bool {
 	return name == "session_track_state_change" || name == "session_track_transaction_info"
 }
 
+// variableName returns the name of the current system variable, without its scope.
+func (c *classifier) variableName() string {
+	name := LowerASCII(c.text[c.tok.start:c.tok.end])
+	return strings.Trim(name[strings.LastIndexAny(name, "@.")+1:], "`")
+}
+
+// ReplaceVariable replaces each use of a system variable in a text. name is in lower case.
+func ReplaceVariable(text []byte, noBackslash bool, name string, by func(written string) string) string {
+	var out strings.Builder
+	c, done := classifier{lexer: lexer{text: text, noBackslash: noBackslash}}, 0
+	for c.advance(); c.tok.kind != tokEnd; c.advance() {
+		if c.tok.kind == tokSysVar && c.variableName() == name {
+			out.Write(text[done:c.tok.start])
+			out.WriteString(by(string(text[c.tok.start:c.tok.end])))
+			done = c.tok.end
+		}
+	}
+	out.Write(text[done:])
+	return out.String()
+}
+
 // systemVariable consumes a system variable in an expression.
 func (c *classifier) systemVariable() {
-	name := LowerASCII(c.text[c.tok.start:c.tok.end])
-	switch name = strings.Trim(name[strings.LastIndexAny(name, "@.")+1:], "`"); name {
+	switch name := c.variableName(); name {
 	case "warning_count", "error_count":
 		c.readsWarnings()
+	case "last_gtid":
+		if c.inherits() {
+			c.reads(LeftGTID)
+		}
 	case "read_only", "super_read_only":
 		c.out.SeesFence = true
 	case "last_insert_id", "identity":

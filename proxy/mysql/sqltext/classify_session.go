@@ -72,6 +72,9 @@ func (c *classifier) sessionBound(first string) {
 		c.raise(ClassWrite)
 		c.out.Opaque, c.out.Dynamic = true, true
 		c.runs("EXECUTE")
+		if _, name := c.name(); c.out.Count == 0 {
+			c.out.Executes = LowerASCII([]byte(name))
+		}
 	case "PREPARE":
 		c.prepare()
 	case "DEALLOCATE":
@@ -86,15 +89,22 @@ func (c *classifier) sessionBound(first string) {
 		c.variables()
 	case "SAVEPOINT", "RELEASE":
 		c.raise(ClassRead) // with autocommit off it may open a transaction
+		if first == "SAVEPOINT" {
+			c.effect(EffSavepoint, "", "")
+		}
 	}
 }
 
 // create reads what follows CREATE.
 func (c *classifier) create() {
 	c.raise(ClassWrite)
+	if c.accept("OR") && c.accept("REPLACE") && (c.is("DATABASE") || c.is("SCHEMA")) {
+		c.effect(EffCapture, KeyDatabase, "")
+	}
 	for !c.atEnd() {
 		switch c.upper() {
 		case "TEMPORARY":
+			c.cur.ends = false
 			c.advance()
 			if !c.accept("TABLE") {
 				c.effect(EffPin, "", "it has a temporary object")
@@ -129,6 +139,7 @@ func (c *classifier) definition() {
 
 // drop reads what follows DROP.
 func (c *classifier) drop() {
+	c.cur.ends = c.cur.ends && !c.is("PREPARE") && !c.is("TEMPORARY")
 	if c.accept("PREPARE") {
 		if _, name := c.name(); name != "" {
 			c.effect(EffDeallocate, LowerASCII([]byte(name)), "")

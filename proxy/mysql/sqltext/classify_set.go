@@ -51,6 +51,7 @@ func (c *classifier) set() {
 	sticky := scopeSession
 	for !c.atEnd() {
 		if done := c.assignment(&sticky); done || c.atEnd() {
+			c.cur.neverCommits = c.cur.class <= ClassRead
 			return
 		}
 		if !c.isOther(',') {
@@ -141,14 +142,20 @@ func (c *classifier) characteristics() string {
 	return key
 }
 
-// oneShot records SET TRANSACTION, which counts for the next transaction only.
+// oneShot records SET TRANSACTION, which counts for the next transaction only. Each characteristic has its own effect,
+// because a later SET may replace only one.
 func (c *classifier) oneShot() {
-	key, start, end := c.characteristics(), c.tok.start, c.tok.end
 	for !c.atEnd() {
-		end = c.tok.end
-		c.advance()
+		c.advance() // TRANSACTION or a comma
+		key, text := "transaction access", "SET TRANSACTION"
+		if c.is("ISOLATION") {
+			key = "transaction isolation"
+		}
+		for ; !c.atEnd() && !c.isOther(','); c.advance() {
+			text += " " + string(c.text[c.tok.start:c.tok.end])
+		}
+		c.effect(EffOneShot, key, text)
 	}
-	c.effect(EffOneShot, key, "SET "+string(c.text[start:end]))
 }
 
 // charset reads the value of SET NAMES or SET CHARACTER SET.

@@ -8,7 +8,7 @@ import (
 
 func (k effectKind) String() string {
 	return [...]string{"set", "capture", "once", "use", "dropdb", "temp", "droptable", "lock", "unlock", "unlockall",
-		"tables", "global", "untables", "prepare", "deallocate", "pin", "insertid", "rename"}[k]
+		"tables", "global", "untables", "prepare", "deallocate", "pin", "insertid", "rename", "savepoint"}[k]
 }
 
 func (c Class) String() string {
@@ -74,7 +74,7 @@ func TestClassify(t *testing.T) {
 		{"do sleep(1)", ClassRead, ""},
 		{"select known_pure(1)", ClassRead, ""},
 		{"xa recover", ClassRead, ""},
-		{"savepoint a", ClassRead, ""},
+		{"savepoint a", ClassRead, "savepoint"},
 		{"select @a, @@sql_mode", ClassRead, ""},
 		{"select last_insert_id()", ClassRead, ""},
 
@@ -203,7 +203,7 @@ func TestClassify(t *testing.T) {
 		{"set @@global.a = 5, b = 6", ClassWrite, "set b = SET SESSION `b`=6"},
 		{"set session transaction isolation level read committed", ClassSession, "set transaction isolation = SET SESSION TRANSACTION isolation level read committed"},
 		{"set session transaction isolation level serializable, read only", ClassSession, "set transaction isolation access = SET SESSION TRANSACTION isolation level serializable, read only"},
-		{"set transaction isolation level serializable", ClassSession, "once transaction isolation = SET transaction isolation level serializable"},
+		{"set transaction isolation level serializable", ClassSession, "once transaction isolation = SET TRANSACTION isolation level serializable"},
 		{"set global transaction read only", ClassWrite, ""},
 		{"SET gtid_next='automatic:blue'", ClassSession, "set gtid_next = SET SESSION `gtid_next`='automatic:blue'"},
 		{"set role r", ClassSession, "set role = SET ROLE r"},

@@ -37,6 +37,8 @@ type Conn struct {
 	Values   []string         // sequences and variables that are known to have a value on this connection
 	Stmts    map[uint32]*Stmt // the prepared statements that the server knows, by the proxy's id
 
+	Unprepared []string // the session's statements of PREPARE that this connection has refused in a replay
+
 	Slot    *Slot // in a pool, while the connection has an owner; nil: none
 	Private bool  // no other session may get the connection; guarded by the session's mutex
 	Unused  bool  // it was opened beforehand, and has had no owner

@@ -120,6 +120,11 @@ func brokenAnswer(err error) error { return fmt.Errorf("answer not understood: %
 // RunAll sends statements that return no rows, in one write, and reads all answers. It returns the first statement that the server
 // refused, with a *packet.Error. After any other error the connection is unusable.
 func (b *Conn) RunAll(texts []string) (refused string, first error) {
+	return b.RunTolerating(texts, nil)
+}
+
+// RunTolerating is RunAll, except that it passes over the refusals for which tolerate reports true. tolerate may be nil.
+func (b *Conn) RunTolerating(texts []string, tolerate func(text string) bool) (refused string, first error) {
 	if len(texts) == 0 {
 		return "", nil
 	}
@@ -130,11 +135,11 @@ func (b *Conn) RunAll(texts []string) (refused string, first error) {
 	if err := b.Write(out); err != nil {
 		return texts[0], err
 	}
-	return b.readAll(texts)
+	return b.readAll(texts, tolerate)
 }
 
 // readAll reads the answers for RunAll.
-func (b *Conn) readAll(texts []string) (refused string, first error) {
+func (b *Conn) readAll(texts []string, tolerate func(text string) bool) (refused string, first error) {
 	defer b.Settle()
 	for _, text := range texts {
 		payload, _, err := b.ReadPayload(packet.MaxLoginPacket)
@@ -142,7 +147,7 @@ func (b *Conn) readAll(texts []string) (refused string, first error) {
 			return text, err
 		}
 		if len(payload) > 0 && payload[0] == packet.HeadERR {
-			if first == nil {
+			if first == nil && (tolerate == nil || !tolerate(text)) {
 				refused, first = text, ServerError(payload)
 			}
 			continue

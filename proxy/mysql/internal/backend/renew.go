@@ -128,7 +128,7 @@ func (b *Conn) renewUsual(p Login, track bool) (done bool, _ error) {
 	}
 	_, rows, err := b.ReadRows(1)
 	if err == nil {
-		_, err = b.readAll(settings)
+		_, err = b.readAll(settings, nil)
 	}
 	if len(rows) > 0 {
 		b.Tracking = Tracking{}

@@ -2,6 +2,8 @@ package backend
 
 import (
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql/packet"
 )
@@ -73,4 +75,49 @@ func (b *Conn) ReadTrackers(want packet.Trackers) error {
 		t.Proxy = want
 	}
 	return err
+}
+
+// SetTrackers changes the proxy's trackers between two commands.
+func (b *Conn) SetTrackers(want packet.Trackers) error {
+	if err := b.SendTrackers(want); err != nil {
+		return err
+	}
+	return b.ReadTrackers(want)
+}
+
+// WatchTransaction starts the tracker of characteristics. It repeats the pending statements of SET TRANSACTION, because
+// the tracker knows only those that it has seen.
+func (b *Conn) WatchTransaction(pending []string, timeout time.Duration) error {
+	if err := b.ReadWithin(timeout); err != nil {
+		return err
+	}
+	if err := b.SetTrackers(packet.TrackState | TrackTransactions); err != nil {
+		return err
+	}
+	_, err := b.RunAll(pending)
+	return err
+}
+
+// Characteristics returns the statements that set up the current or the next transaction, after WatchTransaction. The
+// tracker reports them whenever it is set.
+func (b *Conn) Characteristics(timeout time.Duration) (string, error) {
+	defer b.Settle()
+	if err := b.ReadWithin(timeout); err != nil {
+		return "", err
+	}
+	if err := b.Write(packet.AppendQuery(nil, b.Caps, "SET session_track_transaction_info=CHARACTERISTICS")); err != nil {
+		return "", err
+	}
+	payload, _, err := b.ReadPayload(packet.MaxLoginPacket)
+	if err != nil {
+		return "", err
+	}
+	if len(payload) > 0 && payload[0] == packet.HeadERR {
+		return "", ServerError(payload)
+	}
+	changes, _, err := packet.CutChanges(payload, 0)
+	if err == nil && changes.From&packet.TrackCharacteristics == 0 {
+		err = fmt.Errorf("%w: no characteristics of a transaction", packet.ErrMalformed)
+	}
+	return changes.Characteristics, err
 }
