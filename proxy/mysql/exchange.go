@@ -212,6 +212,7 @@ func (s *session) concluded(b *backend.Conn, x *exchange) error {
 				return s.lost(x.inTx, err)
 			}
 		}
+		s.noteFailedXA(x)
 	} else if x.info.Opaque {
 		for i := range x.info.Count {
 			if x.info.Ends(i) {

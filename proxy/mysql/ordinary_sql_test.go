@@ -14,7 +14,7 @@ func TestMySQLOrdinarySQL(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"scripts": TestScriptsOutlastTheirConnection, "cursors": TestARoutinesCursorIsNotTheClients,
 		"turns": TestWarningsStarveNoClient, "profiles": TestProfilesPinTheirSession, "replica": TestAReplicaAnswersEachClientAlone,
-		"doubt": TestOnlyAPossibleCommitIsInDoubt,
+		"doubt": TestOnlyAPossibleCommitIsInDoubt, "XA": TestXAOutlastsADeadlock,
 	} {
 		t.Run(name, test)
 	}
@@ -183,4 +183,32 @@ func TestLastGTIDFollowsAPooledSession(t *testing.T) {
 	}
 	_, err = c.ExecContext(t.Context(), "SELECT @@last_gtid, ?", 1)
 	wantError(t, err, packet.CodeConnectionKilled, gtidLost)
+}
+
+// TestXAOutlastsADeadlock: the server clears its transaction flag, but refuses writes until the client finishes the XA
+// transaction. Another connection would commit them one by one.
+func TestXAOutlastsADeadlock(t *testing.T) {
+	t.Parallel()
+	a, _ := servers(t)
+	a.exec(t, "CREATE TABLE shop.t (id SERIAL); INSERT shop.t VALUES (1),(2)")
+	p := newProxy(t, a.addr, unhurried)
+	c, heavier := raw(t, p.addr, poolCaps), raw(t, a.addr, rawCaps)
+	for _, finish := range []string{"XA ROLLBACK 'x'", "XA COMMIT 'x' ONE PHASE"} {
+		c.must("XA START 'x'")
+		c.must("SELECT * FROM t WHERE id=1 FOR UPDATE")
+		heavier.say("BEGIN; INSERT t VALUES (),(),(),(),(),(); DELETE FROM t WHERE id=2")
+		heavier.send(packet.ComQuery, []byte("DELETE FROM t WHERE id=1")...)
+		if e := c.query("SELECT * FROM t WHERE id=2 FOR UPDATE").err; e == nil || e.Code != 1213 {
+			t.Fatalf("no deadlock: %v", e)
+		}
+		heavier.result()
+		heavier.must("ROLLBACK")
+		for _, text := range []string{"DO 1", "XA END 'x'", "XA ROLLBACK 'other'", finish} {
+			c.query(text)
+			bound := p.keepsTicket(c)
+			if e := c.query("INSERT t VALUES ()").err; bound != (e != nil) || bound == (text == finish) {
+				t.Fatalf("after %s: bound %v, a write gets %v", text, bound, e)
+			}
+		}
+	}
 }

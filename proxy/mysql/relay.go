@@ -129,6 +129,9 @@ func (s *session) relayEnd(b *backend.Conn, x *exchange, h link.Head, parse func
 	if err := s.step(b, x, h); err != nil {
 		return err
 	}
+	if s.status&^ok.Status&packet.StatusInTrans != 0 { // also by a routine's XA COMMIT
+		s.state.xa = false
+	}
 	s.noteStatus(ok.Status, x.info)
 	s.changedRows, x.cursor = ok.Affected > 0, !isOK && x.opensCursor(ok.Status)
 	if x.info.Ends(x.results) && !x.info.Opaque {
@@ -346,6 +349,8 @@ func (s *session) applyEffects(x *exchange, effects []sqltext.Effect) {
 			}
 		}
 		switch e.Kind {
+		case sqltext.EffXAStart, sqltext.EffXAFinish:
+			s.state.xa = s.status&packet.StatusInTrans != 0
 		case sqltext.EffSavepoint:
 			s.state.savepoint = s.status&(packet.StatusInTrans|packet.StatusAutocommit) == 0
 		case sqltext.EffSet, sqltext.EffCapture:

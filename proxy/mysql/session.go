@@ -323,7 +323,7 @@ func (s *session) end(reason stopReason) {
 
 // inTransaction reports whether the session has an open transaction or table locks.
 func (s *session) inTransaction() bool {
-	return s.status&packet.StatusInTrans != 0 || s.state.savepoint || s.state.tableLocks || s.state.globalLock
+	return s.status&packet.StatusInTrans != 0 || s.state.savepoint || s.state.xa || s.state.tableLocks || s.state.globalLock
 }
 
 func (s *session) autocommit() bool { return s.status&packet.StatusAutocommit != 0 }
@@ -356,7 +356,7 @@ func (s *session) partFromBackend(dispose func(*backend.Conn)) {
 	dispose(b)
 	s.srv.stats.backends.Add(-1)
 	s.status &^= transactionFlags
-	s.state.savepoint = false
+	s.state.savepoint, s.state.xa = false, false
 	if s.state.left.present&sqltext.LeftGTID != 0 {
 		s.state.lastGTID = "" // a later one was not read
 	}

@@ -49,6 +49,7 @@ type sessionState struct {
 	tableLocks bool // LOCK TABLES
 	globalLock bool // FLUSH TABLES WITH READ LOCK
 	savepoint  bool // a SAVEPOINT has begun a transaction that the server's flag does not show yet
+	xa         bool // an XA transaction, which after a deadlock refuses writes without the flag
 	profiled   bool // the connection may have profiles or optimizer traces
 
 	falseModes uint16 // the status flags that contradict sql_mode

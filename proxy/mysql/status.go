@@ -30,6 +30,18 @@ func (s *session) noteStatus(status uint16, info *sqltext.Analysis) {
 	s.status = status & lastingFlags
 }
 
+// xaUntouched are the errors that leave an XA transaction as it was: a syntax error, XAER_NOTA, XAER_INVAL, XAER_RMFAIL
+// and XAER_OUTSIDE.
+var xaUntouched = []uint16{1064, 1397, 1398, 1399, 1400}
+
+// noteFailedXA records that a statement has finished an XA transaction with an error, such as XA_RBDEADLOCK.
+func (s *session) noteFailedXA(x *exchange) {
+	finishes := func(e sqltext.Effect) bool { return e.Kind == sqltext.EffXAFinish }
+	if s.state.xa && x.results < len(x.info.Effects) && slices.ContainsFunc(x.info.Effects[x.results], finishes) && !slices.Contains(xaUntouched, x.err.Code) {
+		s.state.xa = s.status&packet.StatusInTrans != 0
+	}
+}
+
 func setsMode(e sqltext.Effect) bool {
 	return e.Key == "sql_mode" && (e.Kind == sqltext.EffSet || e.Kind == sqltext.EffCapture)
 }

@@ -53,6 +53,8 @@ const (
 	EffLastInsertID                    // SET last_insert_id; Text is the number
 	EffRenameTable                     // a table, temporary or not, has another name
 	EffSavepoint                       // SAVEPOINT
+	EffXAStart                         // XA START
+	EffXAFinish                        // XA PREPARE, XA COMMIT or XA ROLLBACK
 )
 
 // KeyDatabase is the key of an EffCapture after which the session may have no current database.

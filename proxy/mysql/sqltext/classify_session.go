@@ -54,7 +54,13 @@ func (c *classifier) sessionBound(first string) {
 	case "BACKUP":
 		c.raise(ClassWrite)
 		c.effect(EffPin, "", "it has used BACKUP")
-	case "XA": // the server's status shows it as a transaction
+	case "XA":
+		switch c.upper() {
+		case "START", "BEGIN":
+			c.effect(EffXAStart, "", "")
+		case "PREPARE", "COMMIT", "ROLLBACK":
+			c.effect(EffXAFinish, "", "")
+		}
 		if c.is("RECOVER") {
 			c.raise(ClassRead)
 		} else {

@@ -8,7 +8,7 @@ import (
 
 func (k effectKind) String() string {
 	return [...]string{"set", "capture", "once", "use", "dropdb", "temp", "droptable", "lock", "unlock", "unlockall",
-		"tables", "global", "untables", "prepare", "deallocate", "pin", "insertid", "rename", "savepoint"}[k]
+		"tables", "global", "untables", "prepare", "deallocate", "pin", "insertid", "rename", "savepoint", "xastart", "xafinish"}[k]
 }
 
 func (c Class) String() string {
@@ -123,9 +123,9 @@ func TestClassify(t *testing.T) {
 		{"rollback to savepoint a", ClassSession, ""},
 		{"commit and chain", ClassBegin, ""},
 		{"commit and no chain release", ClassSession, ""},
-		{"xa start 'a'", ClassWrite, ""},
+		{"xa start 'a'", ClassWrite, "xastart"},
 		{"xa end 'a'", ClassWrite, ""},
-		{"xa commit 'a'", ClassWrite, ""},
+		{"xa commit 'a'", ClassWrite, "xafinish"},
 
 		// writes
 		{"insert into t (a) values (1)", ClassDML, ""},
