@@ -26,7 +26,8 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	beat := api.AgentHeartbeatRequest{
 		Address: a.db.Address(), Seq: seq, Incarnation: a.incarnation, Version: a.cfg.Version, Listen: a.cfg.Listen, Zone: a.cfg.Zone, SystemInfo: info,
 		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: m.Primary,
-		HighWater: now.HighWater.String(), Reign: m.Reign, Forgot: m.Forgot,
+		HighWater: now.HighWater.String(), Reign: m.Reign, Forgot: m.MayLackReceived(),
+		HostCrashed: m.Host.Crashed, BootedMS: a.memory.SinceBoot(m).Milliseconds(),
 		ServerID: cmp.Or(s.Identity, m.ServerID), ReadOnly: s.ReadOnly, Role: roleOf(s), Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos,
 		UptimeS: int64(s.Uptime), Started: s.Started, Restart: start.Report(now),
 		Findings: now.Findings, Alarm: now.Alarm, Unfit: now.Unfit,

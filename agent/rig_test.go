@@ -104,7 +104,7 @@ func mature(t testing.TB, dir string) {
 	t.Helper()
 	path := filepath.Join(dir, "promise.json")
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		ok(t, os.WriteFile(path, []byte(`{"boot":"`+bootID()+`"}`), 0o600))
+		ok(t, os.WriteFile(path, []byte(`{"boot":"`+memory.BootID()+`"}`), 0o600))
 	}
 }
 

@@ -5,8 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/clients"
@@ -29,7 +27,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	if err != nil {
 		return nil, err
 	}
-	boot := bootID()
+	boot := memory.BootID()
 	promises, err := failsafe.OpenPromises(cfg.DataDir, boot, store.Fresh())
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
@@ -115,15 +113,6 @@ func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
 		a.contact.Hurry()
 	}
 	a.restarts.Look(ctx, s)
-}
-
-// bootID returns the host's boot id, or "" if unknown.
-func bootID() string {
-	b, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(b))
 }
 
 func newIncarnation() string {

@@ -53,6 +53,7 @@ var shown = map[string][]string{
 	"R33": {"cluster/keeper.TestL3AReplicaIsRecordedByItsSet", "cluster/keeper.TestFailoverOnSets", "cluster/keeper/internal/switching.TestCatchUpFromSeveralSources"},
 	"R34": {"cluster/keeper.TestP1ARecoveredPrimaryIsCopiedFirst"},
 	"R35": {"proxy.TestTriesOnlyRise", "proxy/gate.TestLetThrough", "proxy/gate.TestPassageEndsWithTheLease"},
+	"R36": {"agent/internal/memory.TestHostRestarts"},
 }
 
 // pending are the rules that nothing enforces yet, and why. One that has a place

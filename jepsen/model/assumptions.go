@@ -94,9 +94,9 @@ func Assumptions() []Assumption {
 			Note:    "The agent sets the variables of semi-sync back at its next look.",
 		},
 		{
-			Rules: list("R19", "R27"), Text: "A replica keeps what it has acknowledged.",
+			Rules: list("R19", "R27", "R36"), Text: "A replica keeps what it has acknowledged while its host runs.",
 			Kinds: list("setting-risky", "start-unsafe"), Entries: list("replica-crashed-once", "replica-from-old-image", "stop-slave"),
-			Note: "Nothing can prevent a loss if both hosts lose power, unless the replica [syncs its relay log](concepts.md#acknowledged-writes).",
+			Note: "After a power cut only the primary has the last writes, unless the replica [syncs its relay log](concepts.md#acknowledged-writes).",
 		},
 		{
 			Rules: list("R19"), Text: "A candidate can apply what it has received, and soon.",

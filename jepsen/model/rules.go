@@ -269,6 +269,17 @@ func Rules() []Rule {
 			},
 			Without: "A delayed order lets a write through at a proxy that the leader counts as stopped.",
 		},
+		{
+			ID: "R36", Title: "A power cut makes a replica's position unknown", Modelled: true, Mutants: powerGuards,
+			Text: "A recorded replica whose host went down uncleanly refuses a lossless failover until it has caught up with the primary.",
+			Details: []string{
+				"A replica that had sync_relay_log=1 is exempt. A shutdown is clean if the agent stopped and the server closed its relay log.",
+				"The agent stores the doubt, so further restarts do not end it. The returning primary keeps its binary log, and opens under R29.",
+				"A primary without sync_binlog=1 that returns with less than a replica is failed over, and the record says what may be lost.",
+				"After a restart of all hosts, automatic failover gives the primary a bounded time to start.",
+			},
+			Without: "Replicas boot without the end of their relay logs, one is promoted, and the only complete server is truncated or cloned over.",
+		},
 	}
 	for i := range rules {
 		for _, m := range Mutants() {

@@ -10,7 +10,7 @@ type Small struct {
 	Search func(without string) (states int, wrong string, way []string)
 }
 
-// SmallModels returns the models of R19's catch-up, of R27's parking, of R28 to R30, of MySQL's rules, and of R35.
+// SmallModels returns the models of R19's catch-up, of R27's parking, of R28 to R30, of MySQL's rules, and of the rules from R35 on.
 func SmallModels() []Small {
 	return []Small{
 		{"R19", catchUpGuards, func(without string) (int, string, []string) { return explore(firstCatchUpState, catchUpSteps(without)) }},
@@ -22,6 +22,7 @@ func SmallModels() []Small {
 			return explore(firstSetState, setSteps(without))
 		}},
 		{"R35", tryGuards, func(without string) (int, string, []string) { return explore(tryState{}, trySteps(without)) }},
+		{"R36", powerGuards, func(without string) (int, string, []string) { return explore(powerState{}, powerSteps(without)) }},
 	}
 }
 

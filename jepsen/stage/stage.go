@@ -56,6 +56,10 @@ type Config struct {
 	ProxyArgs []string
 	// AgentArgs are further flags of every agent.
 	AgentArgs []string
+	// AgentWrapper is a command that runs every agent.
+	AgentWrapper []string
+	// BeforeStart runs when the processes have their directories, and none has started. It may be nil.
+	BeforeStart func(*Stage)
 	// ServerArgs are further options of every database server.
 	ServerArgs []string
 	// AppConnections is max_connections of the application's account; 0: the configuration's default.
@@ -105,6 +109,9 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 	s := &Stage{Fleet: f, secret: "demo-password"}
 	if err := s.make(ctx, cfg); err != nil {
 		return nil, err
+	}
+	if cfg.BeforeStart != nil {
+		cfg.BeforeStart(s)
 	}
 	cfg.Say("starting %d %s servers and %d keepers", cfg.Servers, s.Servers[0].Pick("MariaDB", "MySQL"), cfg.Keepers)
 	elected := make(chan error, 1)
@@ -166,7 +173,7 @@ func (s *Stage) make(ctx context.Context, cfg Config) (err error) {
 	for i, server := range s.Servers {
 		_, name := cfg.names(i)
 		agent, err := f.NewAgent(ctx, fleet.AgentConfig{
-			Name: name, Maria: server, Account: account, Replication: replication, ServerConf: true,
+			Name: name, Maria: server, Account: account, Replication: replication, ServerConf: true, Process: fleet.Process{Wrapper: cfg.AgentWrapper},
 			Args: slices.Concat(listen[i], cfg.eventArgs(), s.cloneArgs(cfg, i), cfg.AgentArgs),
 		})
 		if err != nil {

@@ -136,6 +136,8 @@ type AgentState struct {
 	HighWater string `json:"highWater,omitempty"`
 	Forgot    bool   `json:"forgot,omitempty"`
 
+	HostCrashed bool `json:"hostCrashed,omitempty"` // as in the heartbeat (R36)
+
 	// As in the heartbeat.
 	Flavor     string `json:"flavor,omitempty"`
 	ServerUUID string `json:"serverUuid,omitempty"`

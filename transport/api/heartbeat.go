@@ -224,6 +224,12 @@ type AgentHeartbeatRequest struct {
 	UptimeS   int64  `json:"uptimeS,omitempty"` // of the server
 	DelayS    int64  `json:"delayS,omitempty"`  // the replica's MASTER_DELAY
 
+	// HostCrashed means that the replica's host went down uncleanly, so HighWater may be too low (R36). Forgot is set too,
+	// unless the replica synced its relay log. BootedMS is how long the agent has run after any restart of its host. Both
+	// end when the server has caught up with the primary, or has opened as the primary.
+	HostCrashed bool  `json:"hostCrashed,omitempty"`
+	BootedMS    int64 `json:"bootedMs,omitempty"`
+
 	// NoFollow are the group's other servers that this one could not replicate from, with the reason.
 	NoFollow map[string]string `json:"noFollow,omitempty"`
 	// ReplicationTLS is how the server replicates, or last did; nil: unknown.

@@ -7,6 +7,7 @@ var (
 	WritesWait         = critical("writes-wait", "Bring back a replica and its agent. `policy: available` writes without one, at the risk of a loss.")
 	PrimaryCutOff      = critical("primary-cut-off", "Fix the network between the proxies and the primary, or fail over.")
 	PrimaryRestarted   = critical("primary-restarted", "Wait until the keepers have asked the replicas.")
+	PrimaryAwaited     = critical("primary-awaited", "Start the primary's host and its server. The group then opens by itself.")
 	FailoverObstacle   = critical("failover-obstacle", "Remove the named cause. A dry run of the failover shows every check.")
 	FailoverRefused    = critical("failover-refused", "Remove the named cause. The keepers try again at least every 30 s.")
 	Stranger           = critical("stranger", "Set rpl_semi_sync_slave_enabled=0 there and in its my.cnf, and restart its IO thread. Or add it to the group with an agent.")

@@ -75,13 +75,15 @@ type Memory struct {
 	Flavor      string `json:"flavor,omitempty"`
 	BinlogIndex string `json:"binlogIndex,omitempty"`
 	Blank       string `json:"blank,omitempty"`
+
+	Host Host `json:"-"` // in a file of its own, which an older agent leaves alone
 }
 
 // In returns the memory for a host group. A change of group resets the memory, because each group counts its own
 // generations.
 func (m Memory) In(hostGroup string) Memory {
 	if m.HostGroup != "" && m.HostGroup != hostGroup {
-		m = Memory{Address: m.Address, ServerID: m.ServerID, DataDir: m.DataDir, Forgot: true}
+		m = Memory{Address: m.Address, ServerID: m.ServerID, DataDir: m.DataDir, Forgot: true, Host: m.Host}
 	}
 	m.HostGroup = hostGroup
 	return m
@@ -89,7 +91,7 @@ func (m Memory) In(hostGroup string) Memory {
 
 // onDisk returns the part of the memory whose change needs a write. A new step alone changes no role.
 func (m Memory) onDisk() Memory {
-	m.Stamp.Step = m.stepOnDisk()
+	m.Stamp.Step, m.Host = m.stepOnDisk(), Host{}
 	return m
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -25,6 +26,11 @@ type Store struct {
 	fresh    bool
 	conf     serverConf // guarded by the turn
 	markFile *markFile  // owned by KeepHighWater
+	opened   time.Time
+
+	hostPath   string
+	hostOnDisk Host // guarded by the turn, as is hostFailed
+	hostFailed bool // the last write of host.json
 
 	mu         sync.Mutex // a leaf, and never held during I/O
 	memory     Memory
@@ -43,6 +49,8 @@ func Open(dir, address, confPath string, log hclog.Logger) (*Store, error) {
 	if err := s.load(dir, address); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
+	s.opened, s.hostPath = time.Now(), filepath.Join(dir, "host.json")
+	s.loadHost(BootID())
 	return s, nil
 }
 
@@ -74,8 +82,13 @@ func (s *Store) load(dir, address string) error {
 	return nil
 }
 
-// Close unlocks the data directory.
-func (s *Store) Close() error { return errors.Join(s.markFile.close(), s.lock.Close()) }
+// Close notes the agent's stop, and unlocks the data directory.
+func (s *Store) Close() error {
+	if err := s.noteStop(); err != nil {
+		s.log.Warn("a restart of this host before the agent's next start will count as a power cut", "error", err)
+	}
+	return errors.Join(s.markFile.close(), s.lock.Close())
+}
 
 // Fresh reports whether Open found no memory.
 func (s *Store) Fresh() bool { return s.fresh }
@@ -123,11 +136,14 @@ func (s *Store) Write(m Memory) error {
 // between, the server may start with its previous role's file; no answer was sent yet.
 func (s *Store) writeFiles(was, m Memory) error {
 	var (
-		conf         sync.WaitGroup
-		confErr, err error
+		conf                  sync.WaitGroup
+		confErr, hostErr, err error
 	)
 	if m.Role != was.Role || m.Lost() != was.Lost() {
 		conf.Go(func() { confErr = s.conf.write(m.Lost() && m.Flavor != api.FlavorMySQL) }) // MySQL has no init_rpl_role
+	}
+	if m.Host != s.hostOnDisk {
+		conf.Go(func() { hostErr = s.writeHost(m.Host) })
 	}
 	if m.onDisk() != was.onDisk() && !forgetful {
 		if err = durable.WriteJSON(s.path, m); err != nil {
@@ -135,5 +151,5 @@ func (s *Store) writeFiles(was, m Memory) error {
 		}
 	}
 	conf.Wait()
-	return errors.Join(confErr, err)
+	return errors.Join(confErr, hostErr, err)
 }

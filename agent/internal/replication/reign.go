@@ -2,6 +2,8 @@ package replication
 
 import (
 	"cmp"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
@@ -23,20 +25,41 @@ func PositionBefore(was, m memory.Memory, r *mysql.Replication) string {
 	return ""
 }
 
+// noteRelayLog notes where a replica keeps its relay log, and whether it syncs each event before it acknowledges (R36).
+func noteRelayLog(h memory.Host, s mysql.State) memory.Host {
+	if !s.Reachable {
+		return h
+	}
+	if r := s.Replication; r != nil && r.RelayFile != "" {
+		dir := s.DataDir // MariaDB has no relay_log_basename unless relay_log is set
+		if filepath.IsAbs(s.RelayLogBase) {
+			dir = filepath.Dir(s.RelayLogBase)
+		}
+		h.RelayLog = filepath.Join(dir, strings.TrimSuffix(filepath.Base(r.RelayFile), filepath.Ext(r.RelayFile)))
+	}
+	h.Syncs = s.SyncRelayLog == 1 && h.RelayLog != ""
+	return h
+}
+
 // NoteReign updates the memory's reign and high-water mark from a grant (R27).
 func NoteReign(m memory.Memory, grant api.Grant, now health.Status) memory.Memory {
 	r := now.State.Replication
 	hears := now.State.Reachable && r != nil && r.Source() == grant.Primary.Address && r.IORunning == "Yes" &&
 		now.SourceHeardMS <= sourceSilence.Milliseconds()
-	m.Reign = grant.Reign
+	m.Reign, m.Host = grant.Reign, noteRelayLog(m.Host, now.State)
 	if grant.Primary.Address == m.Address {
 		m.Forgot = m.Forgot && !grant.Open // the primary has everything that its replicas received
+		if grant.Open && now.State.Reachable && now.State.Open() {
+			m.Host = m.Host.Settled()
+		}
 		return m
 	}
-	if m.Forgot && hears && grant.Position != "" {
+	if (m.Forgot || m.Host.Booted) && hears && grant.Position != "" {
 		has, err1 := gtid.Parse(r.GtidIOPos)
 		want, err2 := gtid.Parse(grant.Position)
-		m.Forgot = err1 != nil || err2 != nil || !has.Covers(want)
+		if err1 == nil && err2 == nil && has.Covers(want) {
+			m.Forgot, m.Host = false, m.Host.Settled() // R36
+		}
 	}
 	if !hears {
 		m.HighWater = now.HighWater.String()

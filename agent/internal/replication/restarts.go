@@ -183,6 +183,9 @@ func (r *Restarts) ReceivedNoMore(ctx context.Context, primary *api.Restart) err
 	if s.Flavor == mysql.MySQL && !s.Sets().Received.Covers(has) { // its recovery commits what no replica has acknowledged
 		return api.Errorf(api.NoPromise, "the primary was restarted at %q, and %s has not received all of that yet", primary.AtStart, r.Address)
 	}
+	if r.Memory.Get().Host.Crashed && !primary.SyncBinlog { // R36: the mark may be too low
+		return api.Errorf(api.NoPromise, "the primary was restarted without sync_binlog=1, and %s may have more, because its host went down uncleanly", r.Address)
+	}
 	if mark := r.Server.Status().HighWater; !has.Covers(mark) {
 		return api.Errorf(api.NoPromise, "the primary was restarted at %q, and %s has received %s", primary.AtStart, r.Address, mark)
 	}

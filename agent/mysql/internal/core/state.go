@@ -44,6 +44,9 @@ type State struct {
 	BinlogPosition uint64 `json:"binlogPosition,omitempty"` // bytes
 	BinlogIndex    string `json:"-"`                        // MySQL's log_bin_index
 
+	RelayLogBase string `json:"-"` // relay_log_basename
+	SyncRelayLog uint64 `json:"-"`
+
 	SemiSync    SemiSync     `json:"semiSync"`
 	Replication *Replication `json:"replication,omitempty"` // nil: the server has no source
 	// NamedConnections counts replication connections besides the default one,

@@ -60,6 +60,9 @@ func (r *Reporter) checkSwitch(g *fsm.HostGroup, out *report) {
 
 // checkObstacles reports what would prevent the next failover, automatic or not, and refused failovers.
 func (r *Reporter) checkObstacles(state *fsm.State, g *fsm.HostGroup, out *report) {
+	if r.checkAwaited(state, g, out) {
+		return
+	}
 	if !g.Settings.AutoFailover || !g.Settings.EnableSwitch {
 		r.checkManualFailover(state, g, out)
 		return

@@ -28,7 +28,8 @@ func (v recordView) stopped(r fsm.Recorded) bool {
 
 // needsHandover reports whether a replica's own position may lack writes that it has acknowledged.
 func (v recordView) needsHandover(address string) bool {
-	return v.apart[address] != "" || v.beats[address].IgnoresSource || v.beats[address].DiskFault() != ""
+	b := v.beats[address]
+	return v.apart[address] != "" || b.IgnoresSource || b.DiskFault() != "" || b.HostCrashed // R36
 }
 
 // handedOver reports whether a member has every write that the replica may have acknowledged.

@@ -172,13 +172,21 @@ func (r *receipts) last(address string) receipt {
 	return r.of[address]
 }
 
-// Reminder returns the running primary's position for an agent that lost its high-water mark, otherwise "".
+// Reminder returns the running primary's position for an agent that lost its high-water mark or whose host has restarted,
+// otherwise "".
 func (r *Record) Reminder(g *fsm.HostGroup, address string) string {
 	primary := g.Datasources[g.Writable]
-	if beat := r.Presence.Agent(address); !beat.Heard || !beat.Forgot || address == primary {
+	replica := r.Presence.Agent(address)
+	booted := time.Duration(replica.BootedMS) * time.Millisecond
+	if !replica.Heard || !replica.Forgot && booted == 0 || address == primary {
 		return ""
 	}
 	beat := r.Presence.Agent(primary)
+	// R36: the position must be of an admitted process, and from after the replica's crash. A heartbeat carries the position
+	// of the agent's previous check.
+	if booted > 0 && beat.Restart != nil || replica.HostCrashed && booted < beat.Age+r.Times.Lease {
+		return ""
+	}
 	has := position.OfPrimary(beat.Position, beat.Applied)
 	if !beat.Fresh() || beat.Dead || beat.MySQL.Status != 1 || beat.Committed != g.Committed || has.Err() != nil {
 		return ""

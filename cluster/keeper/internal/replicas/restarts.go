@@ -163,6 +163,15 @@ func (r *Record) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 			}
 		}
 		received := WithoutReplicas(state, g, position.State(has).Without(answer.ServerID).Position())
+		if answer.HostCrashed && answer.Source == primary && answer.Unfit == "" { // R36: its mark may be lower than its data
+			left := position.State(cmp.Or(answer.Received, answer.Applied)).Without(answer.ServerID).Position()
+			received = received.Union(WithoutReplicas(state, g, left))
+			if !g.IsMySQL() && answer.IORunning != "Yes" { // MariaDB shows what its relay log had only after applying it
+				if f.unsure = true; g.Replica(address) != "" && (f.patient || !primaryBeat.Restart.SyncBinlog) {
+					f.silent = append(f.silent, address)
+				}
+			}
+		}
 		if g.Replica(address) != "" && answer.Unfit == "" && position.Read(cmp.Or(answer.Received, answer.Applied)).Covers(f.atStart) {
 			f.uncopied = false
 		}

@@ -24,6 +24,7 @@ type contender struct {
 	highWater string // the highest position received in this reign, as the agent remembers
 	own       string // an outside server's own writes
 	forgot    bool   // the agent lost highWater
+	crashed   bool   // its host went down uncleanly, and it has not caught up since
 	outside   bool   // the server does not replicate; received holds its share of the old primary's writes and may be empty
 	prefer    int    // index in the prefer list, or the list's length
 	zone      string
@@ -46,6 +47,9 @@ const (
 )
 
 func (c contender) forgetful() string {
+	if c.crashed { // R36
+		return c.address + " may have acknowledged more than it has: its host went down uncleanly, and it has not caught up with the primary since"
+	}
 	return c.address + " may have received more than it has: its agent lost its memory"
 }
 

@@ -76,6 +76,10 @@ func (sw *Switches) watchPrimary(ctx context.Context, term uint64, state *fsm.St
 		delete(tried, g.Name)
 		return
 	}
+	if err := sw.Survey.AwaitsPrimary(g); err != nil && planned == nil { // R36
+		sw.Env.Log.Log(levelOf(tried, g.Name, err, hclog.Warn), "the primary is gone, and the group waits for it", "group", g.Name, "why", err)
+		return
+	}
 	last := tried[g.Name]
 	if time.Now().Before(last.next) {
 		return

@@ -172,12 +172,13 @@ func (v Survey) evidenceOf(state *fsm.State, g *fsm.HostGroup) evidence {
 type Diagnosis struct {
 	Gone     bool
 	Why      string
-	ReadOnly bool // by its agent's word, or by the probes of most proxies
+	ReadOnly bool  // by its agent's word, or by the probes of most proxies
+	Awaited  error // why no automatic failover begins if it is gone (R36)
 }
 
 // Diagnose judges a group's primary as the detector does.
 func (v Survey) Diagnose(state *fsm.State, g *fsm.HostGroup) Diagnosis {
 	e, beat := v.evidenceOf(state, g), v.Presence.Agent(g.Datasources[g.Writable])
 	gone, why := e.gone()
-	return Diagnosis{Gone: gone, Why: why, ReadOnly: beat.ReadOnly && !beat.Silent || e.closed*2 > e.proxies}
+	return Diagnosis{Awaited: v.AwaitsPrimary(g), Gone: gone, Why: why, ReadOnly: beat.ReadOnly && !beat.Silent || e.closed*2 > e.proxies}
 }

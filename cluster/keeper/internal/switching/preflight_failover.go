@@ -127,8 +127,12 @@ func (d *driver) checkReceived(ctx context.Context, s *fsm.Switch) fsm.Check {
 	left := gtid.Set{}
 	for _, address := range d.survey.recorded(s) {
 		beat := d.Presence.Agent(address)
+		if beat.HostCrashed && d.Replicas.Shortfall(g) != "" { // R36: see excuseCrashed
+			check.Input = address + " is compared with the restarted primary when it stops receiving"
+			return check
+		}
 		if beat.Forgot {
-			check.OK, check.Detail = s.Policy == fsm.PolicyAvailable, contender{address: address}.forgetful()
+			check.OK, check.Detail = s.Policy == fsm.PolicyAvailable, contender{address: address, crashed: beat.HostCrashed}.forgetful()
 			return check
 		}
 		received := position.Read(beat.Received)

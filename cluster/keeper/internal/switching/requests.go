@@ -60,8 +60,8 @@ func (sw *Switches) usualKind(group string, byOperator bool) string {
 	return fsm.KindFailover
 }
 
-// refuted refuses a proxy's failover request, without a record, if the primary is not gone. Proxies repeat the request
-// while a server hangs. Each record would spend a generation, displace older records and trigger every hook.
+// refuted refuses a proxy's failover request, without a record, if the primary is not gone or is awaited. Proxies repeat
+// the request while a server hangs. Each record would spend a generation, displace older records and trigger every hook.
 func (sw *Switches) refuted(request *fsm.RequestSwitch) error {
 	state := sw.Env.Store.State()
 	g := state.Group(request.Group)
@@ -70,7 +70,7 @@ func (sw *Switches) refuted(request *fsm.RequestSwitch) error {
 	}
 	gone, why := sw.Survey.evidenceOf(state, g).gone()
 	if gone {
-		return nil
+		return sw.Survey.AwaitsPrimary(g) // R36
 	}
 	asked := *request
 	if err := sw.Survey.fillCandidate(state, &asked); err != nil {

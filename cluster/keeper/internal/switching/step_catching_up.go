@@ -111,6 +111,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 		policy = fsm.PolicyLossless // the old primary runs, so a rollback loses nothing
 	}
 	rows, list := d.stopReceiving(ctx, s, policy, time.Duration(s.Settings.BinlogWait))
+	unsynced := d.survey.excuseCrashed(d.Env.Store.State().Group(s.Group), list)
 	marks := d.everReceived(s, list)
 	g := &gathering{policy: policy, rows: rows, list: list, marks: marks, tried: map[pair]bool{}, story: before}
 	back := func(err error) outcome {
@@ -142,7 +143,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 	if text := replicas.Degradation(d.Env.Store.State().Group(s.Group)); text != "" { // the preflight checked that the policy allows this
 		found.lost = sentences(found.lost, "the group was "+text)
 	}
-	found.lost = sentences(found.lost, d.lostByJoining(s, found.address), d.lostByFilters(found.address))
+	found.lost = sentences(found.lost, unsynced, d.lostByJoining(s, found.address), d.lostByFilters(found.address))
 	note := fmt.Sprintf("%s has applied all that it received, %s", found.address, position.Brief(chosen.received))
 	if found.lost == "" {
 		note += ", and no replica ever had more"
@@ -224,7 +225,8 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 	} else if isOutside(state) {
 		c = outside(c, s, state)
 	}
-	if c.outside {
+	if c.crashed = state.HostCrashed; c.outside {
+		c.forgot = c.crashed && state.Forgot // R36
 		row.Stopped, row.Received, row.Note = c.stopped, c.received, c.excluded
 		return row, c
 	}

@@ -1,0 +1,40 @@
+package health
+
+import (
+	"strings"
+
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// checkAwaited reports a primary that is away after its replicas' hosts have restarted (R36), and whether it did.
+func (r *Reporter) checkAwaited(state *fsm.State, g *fsm.HostGroup, out *report) bool {
+	primary := g.Datasources[g.Writable]
+	if !r.leading() || g.IsFrozen() || g.OpenSwitch != "" {
+		return false
+	}
+	d := r.Survey.Diagnose(state, g)
+	if d.Awaited == nil || !d.Gone {
+		return false
+	}
+	code, why := api.CodeOf(d.Awaited)
+	f := finding.PrimaryAwaited.About(g.Name, "host group %s takes no writes, and waits for its primary %s: %s", g.Name, primary, why)
+	if code == api.MayLoseWrites {
+		var kept []string
+		for _, address := range g.ReplicaSet() {
+			beat := r.Presence.Agent(address)
+			if has := position.Read(beat.Received).Union(position.Read(beat.Applied)); has.Err() == nil && !has.Empty() {
+				kept = append(kept, address+" has "+position.Text(has))
+			}
+		}
+		if len(kept) > 0 {
+			f.Text += "; " + strings.Join(kept, ", ") + ", and a failover may lose every later write"
+		}
+		f = f.Advise("Start the primary's host and its server, and the group opens by itself. If the primary is lost for good, give up those writes: " +
+			"`zeroctl switch start --group " + g.Name + " --failover --policy available --reason lost`")
+	}
+	out.add(f)
+	return true
+}
