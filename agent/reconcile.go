@@ -69,6 +69,7 @@ func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, retry
 		}
 		v = compareWith(m, grant, seen)
 	}
+	a.follower.ReportOptions(grant, seen)
 	if v.alone {
 		retry.Ended(nil)
 		a.alarms.SetAlarm("")

@@ -45,9 +45,10 @@ type Follower struct {
 	CanClone bool               // a clone may rebuild this server
 
 	// The turn guards these.
-	kept       refusal
-	vouched    vouched
-	optionsDue time.Time // of the next attempt of SetOptions
+	kept         refusal
+	vouched      vouched
+	optionsDue   time.Time // of the next attempt of SetOptions
+	optionsSince time.Time // when ReportOptions first saw other options
 
 	mu     sync.Mutex // taken before the server's lock
 	errant Errant     // writing needs the turn and mu; reading needs either

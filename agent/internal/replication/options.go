@@ -9,6 +9,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 const (
@@ -16,6 +17,8 @@ const (
 	optionsAgain = 10 * time.Second
 	// optionsLag is the most lag at which they are set, because the replica first applies its relay log.
 	optionsLag = time.Second
+	// optionsGrace is how long an acknowledging replica may have other options without a finding.
+	optionsGrace = 3 * optionsAgain
 )
 
 // AccountDatabase is a database that tests the replication account at a source.
@@ -39,6 +42,22 @@ func (f *Follower) SetOptions(ctx context.Context, grant api.Grant, timeout time
 	if err := f.setOptions(bounded, grant); err != nil && ctx.Err() == nil {
 		f.Log.Warn("replication does not have zero's options yet", "datasource", f.Address, "options", options, "error", err, "again_in", optionsAgain)
 	}
+}
+
+// ReportOptions raises a finding if SetOptions has not succeeded in time on a replica that commits may wait for.
+func (f *Follower) ReportOptions(grant api.Grant, s mysql.State) {
+	r, text := s.Replication, ""
+	switch {
+	case r == nil || r.OtherOptions == "" || !grant.Acknowledge || r.UsingGTID == "No",
+		// Setting MASTER_DELAY resets the heartbeat period to half the net timeout, which is short enough.
+		s.Flavor != mysql.MySQL && r.SQLDelay > 0 && r.OtherOptions == "HEARTBEAT_PERIOD":
+		f.optionsSince = time.Time{}
+	case f.optionsSince.IsZero():
+		f.optionsSince = f.Now()
+	case f.Now().Sub(f.optionsSince) >= optionsGrace:
+		text = fmt.Sprintf("its agent has not been able to set the replication options %s, so the receiver may stay disconnected while commits wait for it", r.OtherOptions)
+	}
+	f.Alarms.SetWarning(finding.ReplicationOptions, text)
 }
 
 // needsOptions reports whether the options differ, and can be set now without a change of the position or the delay.
