@@ -225,7 +225,7 @@ func (d *Donor) offer(ctx context.Context) (offer, error) {
 	switch {
 	case err != nil:
 	case !has.LogBin:
-		err = errors.New("log_bin is off, so a copy would have no position")
+		err = errNoBinlog
 	default:
 		err = also(has.Version.Supported(), mariabackup.Installed())
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/agent"
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/clone"
+	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/cli/internal/storage"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -34,6 +35,15 @@ func (h *host) openRewinds(o *options, clones *clone.Recipient, binlogs *backup.
 	agent.Serve(h.agent, api.RewindSwap, refusing(w.Swap), "id")
 	agent.Serve(h.agent, api.RewindCommit, refusing(w.Commit), "id")
 	agent.Serve(h.agent, api.RewindCancel, refusing(w.Cancel), "id")
+	var login *mariabackup.Login
+	if o.backup.password != "" {
+		login = new(o.backupLogin())
+	}
+	agent.Answer(h.agent, api.DonorInspect, func(ctx context.Context, _ struct{}) (api.CloneInspection, error) {
+		found, err := w.InspectDonor(ctx, login)
+		return found, rewindRefusal(err)
+	})
+	agent.Answer(h.agent, api.RecipientInspect, clones.Inspect, "donor")
 	if !o.canBackup() || !o.canClone() {
 		return nil
 	}

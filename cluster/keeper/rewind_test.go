@@ -80,7 +80,9 @@ func (w *rewindable) script(a *actor) {
 					b.History = g.History
 				}
 				// The swap counts too, because the keepers can order a rebuild before this agent has heard of the history.
-				if w.stalls(b.Address) && (g.History != nil || len(w.tape.of(api.RewindSwap)) > 0) {
+				// While the commit is stalled they order none, and db1 is the replica that lets the rewind pass its commit point.
+				swapped := len(w.tape.of(api.RewindSwap)) > 0 && (b.Address != db1 || !w.stalls(api.RewindCommit))
+				if w.stalls(b.Address) && (g.History != nil || swapped) {
 					b.Tasks.CanClone = false
 				}
 				cloned := slices.ContainsFunc(reports, func(r api.TaskReport) bool { return r.Kind == api.TaskClone })

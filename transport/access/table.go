@@ -89,7 +89,10 @@ var requests = []row{
 var orders = []row{
 	{
 		topic: "Orders to agents", roles: keeper,
-		reads: names{api.LoadFetch, api.BinlogFetch, api.StateFetch, api.PreflightDatasource, api.WaitPosition, api.RewindInspect},
+		reads: names{
+			api.LoadFetch, api.BinlogFetch, api.StateFetch, api.PreflightDatasource, api.WaitPosition, api.RewindInspect,
+			api.DonorInspect, api.RecipientInspect,
+		},
 		changes: names{
 			api.PrepareDatasource, api.FenceDatasource, api.PromoteDatasource, api.FollowDatasource, api.RestoreDatasource,
 			api.StopReceivingDatasource, api.DrainDatasource, api.SupplyDatasource, api.CatchUpDatasource, api.ResumeDatasource,

@@ -27,6 +27,8 @@ type AgentTasks struct {
 	CanRestart bool `json:"canRestart,omitempty"`
 	// CanRewind means that the agent is set up to obey RewindRestore and the orders after it.
 	CanRewind bool `json:"canRewind,omitempty"`
+	// InspectsClones means that the agent answers DonorInspect and RecipientInspect.
+	InspectsClones bool `json:"inspectsClones,omitempty"`
 	// Rebuild says why the server cannot rejoin without a clone: it is errant, or the binary logs that it needs
 	// were purged. Unsaved means that the agent has no copy of the errant transactions.
 	Rebuild string `json:"rebuild,omitempty"`

@@ -6,7 +6,6 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
-	"github.com/zerokeeper/zero/transport/fit"
 )
 
 // mysqlRemedies replace the remedies that name what only MariaDB knows.
@@ -53,14 +52,8 @@ func forMySQL(f api.Finding) api.Finding {
 
 // missingPlugins reports a MySQL server that could not receive a clone from another, which needs all of the donor's plugins.
 func missingPlugins(s, donor rehearser) []api.Finding {
-	if !s.Tasks.CanClone || !donor.Donates() || s.Clients == nil || donor.Clients == nil {
-		return nil
-	}
-	own, known := s.Clients.Settings[fit.Plugins]
-	lacks := slices.DeleteFunc(strings.Split(donor.Clients.Settings[fit.Plugins], ","), func(plugin string) bool {
-		return plugin == "" || slices.Contains(strings.Split(own, ","), plugin)
-	})
-	if !known || len(lacks) == 0 {
+	lacks := s.LacksPlugins(donor.AgentBeat)
+	if !s.Tasks.CanClone || !donor.Donates() || len(lacks) == 0 {
 		return nil
 	}
 	f := finding.CloneUnready.New("a clone from %s would fail, because this server lacks its plugins %s", donor.Address, strings.Join(lacks, ", "))

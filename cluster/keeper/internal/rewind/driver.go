@@ -64,6 +64,7 @@ func (r *Room) pause() time.Duration { return max(r.Times.HeartbeatInterval/4, t
 func (r *Room) drive(ctx context.Context, term uint64, group string) {
 	defer r.waits.Delete(group)
 	var last fsm.Rewind
+	var seen refusal
 	for entered := time.Now(); ctx.Err() == nil; {
 		state := r.Env.Store.State()
 		g := state.Group(group)
@@ -75,11 +76,11 @@ func (r *Room) drive(ctx context.Context, term uint64, group string) {
 			return
 		}
 		if g.Rewind.ID != last.ID || g.Rewind.State != last.State {
-			last, entered = g.Rewind, time.Now()
+			last, entered, seen = g.Rewind, time.Now(), refusal{}
 			r.waits.Delete(group)
 			faultpoint.Reach("keeper/rewind/" + last.State)
 		}
-		out := round{Room: r, state: state, group: g, rewind: g.Rewind, age: time.Since(entered)}.run(ctx)
+		out := round{Room: r, state: state, group: g, rewind: g.Rewind, age: time.Since(entered), refusal: &seen}.run(ctx)
 		if out.To != "" {
 			err := r.advance(ctx, term, g, out.AdvanceRewind)
 			if err == nil {

@@ -41,7 +41,7 @@ func check(request api.RewindStartRequest) error {
 }
 
 // admit returns the server to restore, or the reason why the rewind cannot start.
-func (r *Room) admit(state *fsm.State, g *fsm.HostGroup, request api.RewindStartRequest) (string, error) {
+func (r *Room) admit(ctx context.Context, state *fsm.State, g *fsm.HostGroup, request api.RewindStartRequest) (string, error) {
 	primary := g.Datasources[g.Writable]
 	address := cmp.Or(request.Address, primary)
 	if err := check(request); err != nil {
@@ -62,7 +62,10 @@ func (r *Room) admit(state *fsm.State, g *fsm.HostGroup, request api.RewindStart
 	case address != primary && g.Settings.Failsafe && (!g.Rewind.Closed || g.Rewind.State == fsm.RewindReopening): // R18
 		return "", refused("failsafe may keep %s writable: make sure that its server is off, and set `failsafe: false` meanwhile", primary)
 	}
-	return address, r.obstacle(state, g, address)
+	if err := r.obstacle(state, g, address); err != nil {
+		return "", err
+	}
+	return address, r.inspectRebuilds(ctx, state, g, address, 0, false).closed
 }
 
 func running(beat api.AgentHeartbeatRequest, kind string) bool {
@@ -85,12 +88,8 @@ func (r *Room) obstacle(state *fsm.State, g *fsm.HostGroup, address string) erro
 		return err
 	}
 	others := tasks.RewindPlan(r.Env, state, g, address)
-	acknowledges := func(s api.RewindServer) bool {
-		return s.Waits == "" && state.ApartAfterRebuild(g, address, s.Address) == ""
-	}
-	if needsReplica(g) && !slices.ContainsFunc(others, acknowledges) {
-		return refused("writes would stay closed, because no replica that may acknowledge can be rebuilt: %s. Repair one, or set `policy: available`",
-			unable(others))
+	if err := staysClosed(state, g, address, others); err != nil {
+		return err
 	}
 	if beat := r.Presence.Agent(address); len(others) > 0 && (!beat.Tasks.CanDonate || beat.Listen == "") {
 		return refused("the agent of %s cannot donate the clones that rebuild the other servers: see docs/rebuilds.md", address)
@@ -142,7 +141,7 @@ func (r *Room) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest])
 	if err != nil {
 		return answer, err
 	}
-	address, err := r.admit(state, g, c.Body)
+	address, err := r.admit(ctx, state, g, c.Body)
 	if err != nil {
 		return answer, err
 	}
@@ -154,8 +153,9 @@ func (r *Room) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest])
 		return answer, refused("the agent of %s cannot restore that target: %s", address, why)
 	}
 	answer.HostGroup, answer.Address, answer.Now = g.Name, address, r.position(ctx, g.Datasources[g.Writable])
-	answer.Waits, answer.Replicas = needsReplica(g), tasks.RewindPlan(r.Env, state, g, address)
-	return answer, nil
+	found := r.inspectRebuilds(ctx, state, g, address, answer.Bytes, true)
+	answer.Waits, answer.Replicas = needsReplica(g), found.servers
+	return answer, found.closed
 }
 
 // position asks a server for its GTID position. Only for a server that does not answer, it takes that of the last heartbeat.

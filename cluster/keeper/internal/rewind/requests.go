@@ -46,7 +46,7 @@ func (r *Room) start(ctx context.Context, c *rpc.Request[api.RewindStartRequest]
 	if _, again, err := propose.Replied(state, c.Raw); again || err != nil {
 		return r.View(state, g), err
 	}
-	address, err := r.admit(state, g, c.Body)
+	address, err := r.admit(ctx, state, g, c.Body)
 	if err != nil {
 		return api.Rewind{}, err
 	}

@@ -44,6 +44,8 @@ type round struct {
 	group  *fsm.HostGroup
 	rewind fsm.Rewind
 	age    time.Duration // of the state, under this leader
+
+	refusal *refusal // outlives the round
 }
 
 var steps = map[string]func(round, context.Context) outcome{
@@ -67,9 +69,9 @@ func (r round) run(ctx context.Context) outcome {
 	case undoable && r.rewind.State != fsm.RewindRestoring && agent.Silent && agent.Age > r.Silence:
 		return r.undo("the agent of %s has been silent for %s", r.rewind.Address, agent.Age.Round(time.Second))
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Times.CallTimeout+time.Duration(r.group.Settings.FenceTimeout))
+	bounded, cancel := context.WithTimeout(ctx, r.Times.CallTimeout+time.Duration(r.group.Settings.FenceTimeout))
 	defer cancel()
-	out := steps[r.rewind.State](r, ctx)
+	out := r.confirm(ctx, steps[r.rewind.State](r, bounded))
 	if limit := limits[r.rewind.State]; out.To == "" && limit != 0 && r.age > limit {
 		return r.undo("no result after %s: %s", limit, cmp.Or(out.waits, "the agent is still at work"))
 	}
