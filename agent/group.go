@@ -49,9 +49,12 @@ func (a *Agent) Switching() bool { return a.place().switching() }
 
 // Group names the server's host group, also while no keeper is reachable. primary needs a keeper's recent word.
 // Group fails for a server outside every group, during a clone, and for a server of an abandoned history.
+// It also fails while the datasource has another agent.
 func (a *Agent) Group() (name string, primary bool, err error) {
 	p := a.place()
-	switch {
+	switch refusal := a.contact.last().refusal(); {
+	case refusal != nil:
+		return "", false, refusal
 	case p.group == "":
 		return "", false, api.Errorf(api.TaskRefused, "no keeper names a host group for %s", a.db.Address())
 	case a.server.Status().Clone.Runs():

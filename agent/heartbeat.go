@@ -84,6 +84,7 @@ func (a *Agent) noteConflict(err error) bool {
 		return false
 	}
 	a.lease.Yield(true)
+	a.failsafe.Refused()
 	if a.contact.refuse(refusal.Msg) {
 		a.log.Error("the keepers refuse this agent, so it leaves the server alone", "reason", refusal.Msg)
 	}
@@ -137,6 +138,7 @@ func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatA
 	beat := a.heartbeat(seq)
 	beat.Twin, beat.Tasks.CanRestart = a.contact.last().conflict != "", a.handlers[api.RestartDatasource] != nil
 	beat.Tasks.CanRewind = a.handlers[api.RewindRestore] != nil
+	beat.Tasks.InspectsClones = a.handlers[api.RecipientInspect] != nil
 	ctx, cancel := context.WithTimeout(ctx, a.beatTimeout())
 	defer cancel()
 	if err := rpc.Call(ctx, link.Call, api.AgentHeartbeat, nil, beat, &answer); err != nil {

@@ -142,7 +142,7 @@ func (n *Node) sweep(ctx context.Context, addresses []string) sweep {
 				n.foreign.met(api.ForeignKeeper{MemberID: a.MemberID, Address: a.Address, ClusterID: a.ClusterID})
 				return
 			}
-			n.book.sighted(raft.ServerID(a.MemberID), a.Address)
+			asking.Go(func() { n.sight(a.MemberID, a.Address) })
 		})
 	}
 	asking.Wait()
@@ -215,7 +215,7 @@ func (n *Node) HandleDiscover(_ context.Context, req api.KeeperDiscoverRequest) 
 		return api.KeeperDiscoverAnswer{}, &api.Error{Code: api.ForeignCluster, Data: string(self), Msg: fmt.Sprintf("discover: keeper %s is of cluster %s, this one of %s", req.Name, req.ClusterID, own)}
 	}
 	if req.ClusterID == own {
-		n.book.sighted(raft.ServerID(req.MemberID), req.Address)
+		n.sight(req.MemberID, req.Address)
 	}
 	if req.ClusterID == "" && req.MemberID != n.ID() {
 		n.group.asked(req)

@@ -55,6 +55,7 @@
 //	6  the sender's directory is an older copy; u8 n | its recorded incarnation follows
 //	7  the sender's certificate names another keeper than its member
 //	8  the sender's certificate is refused, or one is needed
+//	9  another process answers as the sender's member
 //
 // The acceptor closes the connection after any answer except 0.
 //

@@ -31,7 +31,10 @@ func (n *Node) HandleJoin(ctx context.Context, req api.KeeperJoinRequest) error 
 	if err := n.freeName(ctx, proof, req); err != nil {
 		return err
 	}
-	if err := n.admit(req, n.State()); err != nil {
+	if err = n.admit(req, n.State()); err == nil {
+		err = n.refuseCopy(ctx, req)
+	}
+	if err != nil {
 		n.log.Warn("refused a keeper", "name", req.Name, "member", req.MemberID, "address", req.Address, "reason", err)
 		return err
 	}
@@ -106,7 +109,7 @@ func checkIncarnation(req api.KeeperJoinRequest, known *fsm.Member) error {
 		return nil
 	}
 	return &api.Error{Code: api.Forbidden, Data: known.Incarnation, Msg: fmt.Sprintf("keeper %s (member %s) is known by its start %s, its data directory by %s: it is an older copy, or one of two. %s",
-		req.Name, req.MemberID, known.Incarnation, req.Incarnation, condemnedHint)}
+		req.Name, req.MemberID, known.Incarnation, req.Incarnation, hintFor(ErrOlderCopy))}
 }
 
 // configure adds the keeper to raft's configuration or updates its address.

@@ -43,6 +43,7 @@ type group struct {
 	problem error // why it is not a member yet
 	askers  map[string]asker
 	joining chan struct{} // the lock for membership changes
+	cleared clearances
 }
 
 // lock waits for the right to change the members.
@@ -105,6 +106,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 // member announces itself when its record differs, and inquires after a long
 // time without a leader.
 func (n *Node) membershipLoop(ctx context.Context) {
+	n.stopIfCopy(ctx)
 	led := time.Now()    // when a leader was last known
 	looked := time.Now() // when this leader last looked for another group
 	for ctx.Err() == nil {
@@ -146,6 +148,9 @@ func (n *Node) fresh() bool { return n.raft.LastIndex() == 0 }
 // records any other error as the current problem.
 func (n *Node) judgeRefusal(err error) error {
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.Forbidden {
+		if e.Data == originalAnswers {
+			n.condemn(ErrOlderCopy, e.Msg)
+		}
 		n.older(e.Data)
 	}
 	if errors.Is(err, &api.Error{Code: api.ForeignCluster}) {

@@ -27,6 +27,8 @@ func (n *Node) judge(p preamble) verdict {
 		return olderSender
 	case own != "" && !sibling && n.outsider(p.sender):
 		return notMember
+	case sibling && n.sentByCopy(p):
+		return secondSender
 	}
 	return accepted
 }

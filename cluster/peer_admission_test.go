@@ -110,7 +110,7 @@ func TestOutsiderRefused(t *testing.T) {
 	}
 	for _, n := range nodes {
 		for _, m := range nodes {
-			if v := n.judge(preamble{cluster: n.ClusterID(), sender: m.ID(), addressee: n.ID(), incarnation: "9-x"}); v != accepted {
+			if v := n.judge(preamble{cluster: n.ClusterID(), sender: m.ID(), addressee: n.ID(), incarnation: m.stream.incarnation}); v != accepted {
 				t.Errorf("%s answers %s: %s", n.cfg.Name, m.cfg.Name, v)
 			}
 		}

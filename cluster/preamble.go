@@ -25,7 +25,8 @@ const (
 	olderSender   verdict = 6 // followed by the sender's recorded incarnation
 	otherName     verdict = 7
 	needsProof    verdict = 8
-	verdictsKnown         = 9
+	secondSender  verdict = 9
+	verdictsKnown         = 10
 )
 
 func (v verdict) String() string {
@@ -39,6 +40,7 @@ func (v verdict) String() string {
 		"this keeper runs on an older copy of its data directory",
 		"this keeper's certificate has another name than its member",
 		"it does not accept this keeper's certificate, or needs one. Its log has the reason",
+		"another process answers as this member, so this keeper runs on a copy of its data directory",
 	}[v]
 }
 

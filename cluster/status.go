@@ -105,6 +105,8 @@ func (n *Node) Status() api.NodeStatusAnswer {
 		MarkHash:  markHash,
 		MarkIndex: markIndex,
 		Foreign:   n.Foreign(),
+
+		Incarnation: id.Incarnation,
 	}
 }
 

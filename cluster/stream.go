@@ -214,6 +214,8 @@ func (v verdict) refusal() string {
 		return "the sender knows a later start of this data directory"
 	case olderSender:
 		return "the sender runs on an older copy of its data directory"
+	case secondSender:
+		return "another process answers as that member, so the sender runs on a copy of its data directory: turn the sender's host off"
 	}
 	return "none"
 }

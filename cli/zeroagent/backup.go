@@ -116,7 +116,7 @@ func (h *host) openBackups(o *options) (binlogs *backup.Binlogs, err error) {
 	var storage store.Store
 	var gap func()
 	guard := owner.New(owner.Config{
-		Server: h.db, Dir: o.data, Group: h.groupName, Cluster: h.agent.ClusterID, Peers: h.peers, Logger: h.Log.Named("backup"),
+		Server: h.db, Dir: o.data, Group: h.writableGroup, Cluster: h.agent.ClusterID, Peers: h.peers, Logger: h.Log.Named("backup"),
 	})
 	if err := o.backup.keyless; err != nil {
 		h.Log.Named("backup").Warn("this agent cannot drill encrypted backups until it restarts with its private key", "error", err)
@@ -170,6 +170,14 @@ func archiveReport(backups *full.Backups, binlogs *backup.Binlogs, keys *crypt.K
 func (h *host) groupName() (string, error) {
 	name, _, err := h.agent.Group()
 	return name, err
+}
+
+// writableGroup names the host group whose archive this process may change.
+func (h *host) writableGroup() (string, error) {
+	if err := h.agent.Sole(); err != nil {
+		return "", err
+	}
+	return h.groupName()
 }
 
 // peers returns the addresses of the group's other datasources.

@@ -74,7 +74,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	env.Log.Info("serving", "name", o.name, "datasource", o.mysql, "http", env.HTTPAddr)
 
 	h.serve("the link to the keepers", client.Run)
-	h.loops = append(h.loops, func(ctx context.Context) { a.Run(ctx, client) }, func(ctx context.Context) { o.runTunnel(ctx, env) })
+	h.loops = append(h.loops, func(ctx context.Context) { a.Run(ctx, client) }, func(ctx context.Context) { o.runTunnel(ctx, env, a.Sole) })
 	h.run(ctx)
 	return nil
 }

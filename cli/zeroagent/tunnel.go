@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/tunnel"
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 func (o *options) tunnelFlags() []settings.Flag {
@@ -39,7 +40,8 @@ func (o *options) validateTunnel() error {
 }
 
 // runTunnel runs the tunnel client, if there is one. Its failure does not stop the agent, which the database needs.
-func (o *options) runTunnel(ctx context.Context, env *daemon.Env) {
+// The client waits until sole returns nil, because the login of a copied host would end the original's.
+func (o *options) runTunnel(ctx context.Context, env *daemon.Env, sole func() error) {
 	if len(o.tunnel.Nodes) == 0 {
 		return
 	}
@@ -48,6 +50,11 @@ func (o *options) runTunnel(ctx context.Context, env *daemon.Env) {
 	})
 	env.Registry.MustRegister(online)
 	defer online.Set(0)
+	for sole() != nil {
+		if !wait.Sleep(ctx, redialMost) {
+			return
+		}
+	}
 	opts := o.tunnel
 	opts.Logger = env.Log.Named("tunnel")
 	opts.OnEvent = func(e tunnel.Event) {

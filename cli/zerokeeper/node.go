@@ -129,11 +129,6 @@ func (n *ownNode) run(ctx context.Context, files *relay.Files) error {
 	}
 	own, _ := network.Trust.Identity()
 	caller := link.Caller{Keepers: append([]string{n.advertise}, n.join...), Hello: api.HelloRequest{Role: api.RoleNode, ID: own.Name}, Logger: log}
-	stopTrust, err := network.KeepTrust(ctx, caller)
-	if err != nil {
-		return err
-	}
-	defer stopTrust()
 	keepers, err := network.Leader(caller, nodeRedial, nil)
 	if err != nil {
 		return err
@@ -147,6 +142,12 @@ func (n *ownNode) run(ctx context.Context, files *relay.Files) error {
 	if err != nil {
 		return err
 	}
+	caller.Admitted = tunnels.Registered
+	stopTrust, err := network.KeepTrust(ctx, caller)
+	if err != nil {
+		return err
+	}
+	defer stopTrust()
 	port := ingress.New(ingress.Config{
 		Tunnel: tunnels.ServeTunnel, Plain: tunnels.ServePlain, PlainMagic: stream.Magic, TLS: tunnels.ServeTLS, HTTP: tunnels.ServeHTTP,
 		Balancers: n.node.visitors.Balancers(), Files: files, Logger: log.Named("ingress"),

@@ -80,7 +80,9 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 	if err != nil {
 		return final(err)
 	}
-	stopTrust, err := o.network.KeepTrust(ctx, o.caller(env))
+	member := o.caller(env)
+	member.Admitted = func() bool { return node.Status().Recorded }
+	stopTrust, err := o.network.KeepTrust(ctx, member)
 	if err != nil {
 		return errors.Join(err, node.Close(ctx))
 	}

@@ -50,8 +50,8 @@ func (o *options) listenHTTP(address string, open func() (net.Listener, error)) 
 }
 
 // keepTrust adds the upkeep of the identity. It rests while a successor starts, so that the successor reads the current key.
-func (o *options) keepTrust(ctx context.Context, env *daemon.Env, hello api.HelloRequest) (stop func()) {
-	caller, end := link.Caller{Keepers: o.keepers, Hello: hello}, func() {}
+func (o *options) keepTrust(ctx context.Context, env *daemon.Env, hello api.HelloRequest, admitted func() bool) (stop func()) {
+	caller, end := link.Caller{Keepers: o.keepers, Hello: hello, Admitted: admitted}, func() {}
 	begin := func(upkeep func(context.Context, link.Caller) (func(), error)) error {
 		stop, err := upkeep(ctx, caller)
 		if err == nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
@@ -36,7 +37,7 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 		return final(err)
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
-	defer o.keepTrust(ctx, env, p.Hello())()
+	defer o.keepTrust(ctx, env, p.Hello(), nil)()
 	defer expiry.Watch(env.Log, env.Registry, func() []expiry.File { return o.certificateFiles(p) })()
 	stopZabbix, err := o.startZabbix(ctx, env)
 	if err != nil {
@@ -61,7 +62,11 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 }
 
 func (o *options) runWithoutMySQL(ctx context.Context, env *daemon.Env) (err error) {
-	defer o.keepTrust(ctx, env, api.HelloRequest{Role: api.RoleNode, ID: o.name})()
+	var opened atomic.Pointer[frames]
+	defer o.keepTrust(ctx, env, api.HelloRequest{Role: api.RoleNode, ID: o.name}, func() bool {
+		f := opened.Load()
+		return len(o.frames.listen) == 0 || f != nil && f.node.Registered() // without a frame port nothing registers
+	})()
 	defer expiry.Watch(env.Log, env.Registry, o.zabbixFiles)()
 	stopZabbix, err := o.startZabbix(ctx, env)
 	if err != nil {
@@ -75,6 +80,7 @@ func (o *options) runWithoutMySQL(ctx context.Context, env *daemon.Env) (err err
 	if err != nil {
 		return final(err)
 	}
+	opened.Store(f)
 	env.AddCheck(daemon.Check{Name: "node", Run: func(context.Context) error { return cmp.Or(o.network.Revoked(), f.node.Ready()) }})
 	ctx, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup

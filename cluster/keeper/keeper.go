@@ -95,6 +95,7 @@ func New(cfg Config) (*Keeper, error) {
 			return nil, err
 		}
 	}
+	k.fleet.Names.RefuseCopies(k.handlers)
 	return k, nil
 }
 

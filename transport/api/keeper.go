@@ -37,6 +37,8 @@ type NodeStatusAnswer struct {
 	MarkIndex uint64     `json:"markIndex,omitempty"`
 
 	Foreign []ForeignKeeper `json:"foreign,omitempty"` // foreign keepers met on a Raft connection in the last minute
+
+	Incarnation string `json:"incarnation,omitempty"` // names this start of the keeper's data directory
 }
 
 // Member is one keeper of the group.

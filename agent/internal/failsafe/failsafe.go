@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -60,6 +61,8 @@ type Failsafe struct {
 	cfg   Config
 	peers Peers // nil: this agent asks nobody
 
+	refused atomic.Bool // the keepers' last answer was that the datasource has another agent
+
 	set sync.Mutex // held to replace the replica set or start a round; taken first
 
 	mu      sync.Mutex    // taken after the promises' lock, and before the lease's
@@ -112,6 +115,10 @@ func (f *Failsafe) Status() Status {
 	return Status{Since: f.since, Left: max(0, clock.Until(f.until)), Ended: f.ended, EndedAt: f.endedAt, Counts: f.counts}
 }
 
+// Refused records that the datasource has another agent. Until the next Answered this one neither asks for promises nor
+// gives any, because its memory may be a copy of that agent's.
+func (f *Failsafe) Refused() { f.refused.Store(true) }
+
 // Answered records a keeper's answer, which stops rounds and lending (R18f).
 func (f *Failsafe) Answered(sent clock.Instant, answer api.HeartbeatAnswer) {
 	f.mu.Lock()
@@ -120,6 +127,7 @@ func (f *Failsafe) Answered(sent clock.Instant, answer api.HeartbeatAnswer) {
 		f.leaseMS = answer.LeaseMS
 	}
 	f.mu.Unlock()
+	f.refused.Store(false)
 	for _, g := range answer.Grants {
 		f.Learn(g.HostGroup, g.Stamp)
 	}

@@ -19,6 +19,9 @@ func (f *Failsafe) Promise(ctx context.Context, asker string, body api.PromiseFa
 	if asker != body.Primary || asker == address {
 		return answer, api.Errorf(api.Forbidden, "%s: the agent of %q asks for %q", api.PromiseFailsafe, asker, body.Primary)
 	}
+	if f.refused.Load() {
+		return answer, api.Errorf(api.NoPromise, "the keepers know another agent for %s", address)
+	}
 	if body.Restart != nil {
 		if err := stranger(f.cfg.Memory.Get(), asker); err != nil {
 			return answer, err

@@ -88,6 +88,8 @@ func (f *Failsafe) mayAsk(m memory.Memory) (api.Stamp, error) {
 	switch {
 	case !m.Failsafe || f.peers == nil:
 		return m.Stamp, fmt.Errorf("%w: it is off", errNotNow)
+	case f.refused.Load():
+		return m.Stamp, fmt.Errorf("%w: the keepers know another agent for this datasource", errNotNow)
 	case m.Role != memory.RolePrimary || m.ReplicaSet == "": // R18a
 		return m.Stamp, fmt.Errorf("%w: this server is not the primary, or its replicas are not known", errNotNow)
 	case newest.Compare(m.Stamp) > 0:

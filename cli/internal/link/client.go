@@ -21,6 +21,9 @@ type Caller struct {
 
 	// PlainHello introduces the caller on a connection without TLS; nil: Hello.
 	PlainHello *api.HelloRequest
+	// Admitted reports whether the keepers list this process under its name. KeepTrust renews nothing until then, because
+	// the new key of a copied host would lock the original out. It is nil if Hello has an incarnation, which the leader checks.
+	Admitted func() bool
 }
 
 // An agent or a proxy pings after pingInterval of silence, and drops the keeper after a further pingTimeout.

@@ -18,6 +18,8 @@ const (
 	syncTimeout = 20 * time.Second
 	// syncRetry is the longest pause after a TrustSync that failed.
 	syncRetry = 2 * time.Second
+	// admissionLook is the pause between two calls of Caller.Admitted.
+	admissionLook = 50 * time.Millisecond
 )
 
 // KeepTrust starts a daemon's upkeep of its identity: it enrols when the join file allows, follows the roster, and rotates the key.
@@ -61,6 +63,11 @@ func (n Network) upkeep(ctx context.Context, c Caller, ownsKey bool) (stop func(
 			return
 		}
 		n.Trust.Maintain(ctx, func(ctx context.Context, r api.RenewRequest) (answer api.RenewAnswer, err error) {
+			for c.Admitted != nil && !c.Admitted() {
+				if !wait.Sleep(ctx, admissionLook) {
+					return answer, api.Errorf(api.NotReady, "the keepers do not list this process as the %s %s", c.Hello.Role, c.Hello.ID)
+				}
+			}
 			err = rpc.Call(ctx, keepers.Query, api.TrustRenew, nil, r, &answer)
 			return answer, err
 		}, n.member.log)

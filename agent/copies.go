@@ -1,0 +1,28 @@
+package agent
+
+import (
+	"time"
+
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// firstAnswer is how long a starting agent waits to be accepted or refused. Afterwards it assumes that the keepers are down.
+const firstAnswer = 5 * time.Second
+
+// Sole returns nil if this process may act for its datasource outside the keepers, as in the backup storage.
+// It fails while the keepers know another agent for the datasource, and at the start until they have had time to say so.
+func (a *Agent) Sole() error {
+	word := a.contact.last()
+	if word.conflict == "" && !word.heard && time.Since(word.answered) < firstAnswer {
+		return api.Errorf(api.NotReady, "this agent was just started, and the keepers have not accepted it yet")
+	}
+	return word.refusal()
+}
+
+// refusal returns why the keepers refuse this agent, or nil.
+func (w word) refusal() error {
+	if w.conflict == "" {
+		return nil
+	}
+	return api.Errorf(api.TaskRefused, "the keepers refuse this agent: %s", w.conflict)
+}
