@@ -8,7 +8,7 @@ var (
 	AgentOutdated     = warning("agent-outdated", "Upgrade zeroagent on that host.")
 	AgentNotListening = warning("agent-not-listening", "Give the agent --listen and both tokens.")
 	StampImplausible  = critical("stamp-implausible", "Stop the agent, move its --data directory aside, and start it.")
-	ServerDown        = critical("server-down", "Read the agent's log. Start the server, or fail over if it is the primary.")
+	ServerDown        = critical("server-down", "Read the agent's log. Start the server.")
 	PrimaryReadOnly   = critical("primary-read-only", "Read the agent's log, and check its connection to the keepers.")
 	ReplicaWritable   = critical("replica-writable", "Read the agent's log. Stop any tool that changes read_only.")
 	ReplicaLag        = warning("replica-lag", "Look in SHOW PROCESSLIST there for a lock or a long transaction. If the replica is just slow, give it more apply threads.")

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"time"
@@ -36,6 +37,8 @@ type agentEntry struct {
 	beat api.AgentHeartbeatRequest
 	dead int // consecutive heartbeats that reported the server dead
 
+	died time.Time // of the first of those heartbeats
+
 	before, appliedBefore string    // GTID positions in the previous heartbeat
 	moved                 time.Time // when the received position last changed
 
@@ -69,6 +72,7 @@ type AgentBeat struct {
 	api.AgentHeartbeatRequest
 	Contact
 	DeadBeats      int           // consecutive heartbeats that reported the server dead
+	Died           time.Time     // when the first of them came
 	PositionBefore string        // GTID position one heartbeat earlier
 	AppliedBefore  string        // applied position of that heartbeat
 	Unmoved        time.Duration // how long the server has received nothing new
@@ -114,7 +118,7 @@ func (p *Presence) Agent(address string) AgentBeat {
 	e, heard := p.agents[address]
 	return AgentBeat{
 		AgentHeartbeatRequest: e.beat, Contact: p.contact(e.at, heard),
-		DeadBeats: e.dead, PositionBefore: e.before, AppliedBefore: e.appliedBefore, Unmoved: time.Since(e.moved), shut: e.shut,
+		DeadBeats: e.dead, Died: e.died, PositionBefore: e.before, AppliedBefore: e.appliedBefore, Unmoved: time.Since(e.moved), shut: e.shut,
 	}
 }
 
@@ -152,7 +156,7 @@ func (p *Presence) beatAgent(address string, beat api.AgentHeartbeatRequest) {
 	e := agentEntry{at: now(), beat: beat, before: last.beat.Position, appliedBefore: last.beat.Applied, moved: last.moved, confirmed: last.confirmed}
 	e.shut = beat.MySQL.Status == 1 && beat.ReadOnly && beat.Stamp.Compare(last.confirmed) >= 0
 	if beat.Dead {
-		e.dead = last.dead + 1
+		e.dead, e.died = last.dead+1, cmp.Or(last.died, e.at)
 	}
 	if e.moved.IsZero() || beat.Received != last.beat.Received {
 		e.moved = e.at

@@ -16,6 +16,9 @@ func (r *Reporter) Findings() []api.Finding { return r.findings(r.Env.Store.Stat
 // findings runs every check. It reads only memory. Status, the metric, hooks and Zabbix all show its result.
 func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	out := &report{}
+	for _, g := range state.Groups() {
+		r.checkPrimary(state, g, out)
+	}
 	r.checkLeader(out)
 	r.checkKeepers(state, out)
 	r.checkServed(state, out)

@@ -76,6 +76,8 @@ type Freezer interface {
 type Survey interface {
 	Diagnose(state *fsm.State, g *fsm.HostGroup) switching.Diagnosis
 	Obstacles(state *fsm.State, g *fsm.HostGroup) []string
+	Outage(state *fsm.State, g *fsm.HostGroup) (_ switching.Outage, down bool)
+	OperatorObstacles(state *fsm.State, g *fsm.HostGroup, policy string) []string
 	Differences(state *fsm.State, g *fsm.HostGroup, primary, address string) []api.Difference
 	Misfit(state *fsm.State, primary, address string) string
 	UnreachedBy(state *fsm.State, g *fsm.HostGroup, address string) map[string]string

@@ -1,0 +1,61 @@
+package health
+
+import (
+	"strings"
+	"time"
+
+	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+)
+
+// checkPrimary reports a primary that is down. It runs before all other checks, because many of them report the consequences.
+func (r *Reporter) checkPrimary(state *fsm.State, g *fsm.HostGroup, out *report) {
+	if !r.leading() || g.IsFrozen() || g.Rewind.Holds() {
+		return
+	}
+	outage, down := r.Survey.Outage(state, g)
+	if !down {
+		return
+	}
+	primary, condition := g.Datasources[g.Writable], "down"
+	if agent := state.Agent(primary); agent != nil && agent.ID != primary {
+		primary = agent.ID + " (" + primary + ")"
+	}
+	if outage.Runs {
+		condition = "unusable"
+	}
+	since := r.Env.Now().Add(-outage.Length).UTC().Format(time.RFC3339)
+	if !outage.Dated {
+		since += " or earlier"
+	}
+	f := finding.PrimaryDown.About(g.Name, "host group %s takes no writes: its primary %s has been %s since %s: %s", g.Name, primary, condition, since, outage.Why)
+	f.Group = g.Name
+	f = r.withFailover(state, g, f)
+	last := state.Switch(g.LastSwitch)
+	if left := g.CooldownLeft(r.Env.Now().UnixNano()); left > 0 && g.OpenSwitch == "" && last != nil && last.Kind == fsm.KindFailover {
+		f = f.Advise("%s After failover %s, switch.frequency refuses the next one for another %s.", f.Remedy, last.ID, left.Round(time.Second))
+	}
+	out.add(f)
+}
+
+// withFailover adds the failover that the keepers would accept. One that gives up writes takes a decision, so only the remedy names it.
+func (r *Reporter) withFailover(state *fsm.State, g *fsm.HostGroup, f api.Finding) api.Finding {
+	if g.OpenSwitch != "" {
+		return f.Advise("Switch %s is under way. `%s` shows how far it is.", g.OpenSwitch, finding.Zeroctl("switch", "show", g.OpenSwitch).Shell)
+	}
+	obstacles := r.Survey.OperatorObstacles(state, g, "")
+	if len(obstacles) == 0 {
+		return f.With(replacePrimary(g))
+	}
+	if lasting := r.Survey.OperatorObstacles(state, g, fsm.PolicyAvailable); len(lasting) > 0 {
+		return f.Advise("Bring the primary back. A failover would be refused: %s.", strings.Join(lasting, "; "))
+	}
+	return f.Advise("Bring the primary back. A lossless failover would be refused: %s. To fail over and risk acknowledged writes, run `%s`.",
+		strings.Join(obstacles, "; "), replacePrimary(g, "--policy", fsm.PolicyAvailable).Shell)
+}
+
+// replacePrimary names the present primary, so that the command is refused once another server has taken over.
+func replacePrimary(g *fsm.HostGroup, flags ...string) api.RemedyCommand {
+	return finding.Zeroctl(append([]string{"failover", g.Name, "--from", g.Datasources[g.Writable], "--reason", "primary down"}, flags...)...)
+}
