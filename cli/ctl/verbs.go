@@ -2,11 +2,11 @@ package ctl
 
 import (
 	"context"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/zerokeeper/zero/cli/internal/slips"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -60,7 +60,7 @@ func (a *app) await(ctx context.Context, limit time.Duration, what string, pendi
 // secret resolves a flag's reference. It drops the byte order mark that some editors write.
 func (a *app) secret(flag, ref string) (string, error) {
 	s, err := conf.ResolveSecret(ref, func(name string) ([]byte, error) {
-		content, err := os.ReadFile(name)
+		content, err := slips.ReadSecret(name)
 		return []byte(conf.TrimBOM(string(content))), err
 	}, a.streams.LookupEnv, false)
 	if err != nil {

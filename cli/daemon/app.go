@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zerokeeper/zero/cli/daemon/settings"
+	"github.com/zerokeeper/zero/cli/internal/slips"
 )
 
 // App describes one daemon.
@@ -146,6 +147,7 @@ type frame struct {
 	settings *settings.Set
 	entered  bool // the command line was accepted
 	code     int
+	warnings []string // about settings and flags
 
 	httpAddr string
 	access   httpAccess
@@ -221,12 +223,18 @@ func (f *frame) load(cmd *cobra.Command) error {
 		return usageError{err}
 	}
 	f.level = level
+	f.warnings = slices.Concat(f.settings.Warnings(), slips.Repeated(cmd.Flags(), f.process.args))
 	if cmd.HasParent() { // the daemon itself logs them
-		for _, warning := range f.settings.Warnings() {
+		slips.WarnOfSpaces(func(path string) {
+			fmt.Fprintf(f.process.err, "%s: warning: %s: %s\n", f.app.Name, path, slips.TrailingSpace)
+		})
+		for _, warning := range f.warnings {
 			fmt.Fprintf(f.process.err, "%s: warning: %s\n", f.app.Name, warning)
 		}
 	}
 	if !cmd.HasParent() && f.app.Validate != nil {
+		// Validate reads some secrets before the daemon has a log.
+		slips.WarnOfSpaces(func(path string) { f.warnings = append(f.warnings, path+": "+slips.TrailingSpace) })
 		if err := f.app.Validate(); err != nil {
 			return usageError{err}
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -111,7 +112,7 @@ func (g *guard) readTokens() []string {
 		return g.known
 	}
 	oneLine := func(path string) ([]byte, error) {
-		content, err := ReadSecretFile(path)
+		content, err := os.ReadFile(path) // spaces only separate the tokens
 		return bytes.Join(bytes.Fields(content), []byte(" ")), err
 	}
 	all, err := g.tokens.ref.Resolve(oneLine, g.getenv, false)

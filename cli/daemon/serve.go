@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/cli/internal/slips"
 )
 
 // errStopping is why a daemon that was told to stop is not ready.
@@ -23,7 +25,8 @@ func (f *frame) serve(ctx context.Context) (int, error) {
 	log, floods := newLogger(f.app.Name, f.level, f.logJSON, io.MultiWriter(recent, f.process.err))
 	defer floods.watch()()
 	secretLog.Store(&log)
-	for _, warning := range f.settings.Warnings() {
+	slips.WarnOfSpaces(func(path string) { log.Warn(slips.TrailingSpace, "file", path) })
+	for _, warning := range f.warnings {
 		log.Warn("a setting is probably not meant as it was read", "setting", warning)
 	}
 	registry := newRegistry()

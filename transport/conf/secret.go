@@ -150,7 +150,7 @@ func checkSecret(s string) error {
 }
 
 // ResolveSecret resolves a reference on this host, with readFile (os.ReadFile) or getenv (os.LookupEnv). It drops
-// one trailing newline. A secret is one line of 1 to [MaxSecret] bytes. dev also allows empty and literal secrets.
+// the line breaks at the end, but no space. A secret is one line of 1 to [MaxSecret] bytes. dev also allows empty and literal secrets.
 //
 // A byte order mark stays in the secret, because database accounts and peers may know the secret with that mark.
 //
@@ -168,9 +168,6 @@ func ResolveSecret(ref string, readFile func(string) ([]byte, error), getenv fun
 		if err != nil {
 			return "", fmt.Errorf("resolve %s: %w", ref, err)
 		}
-		if len(content) > MaxSecret+2 {
-			return "", fmt.Errorf("resolve %s: %w: longer than %d bytes", ref, ErrSecret, MaxSecret)
-		}
 		value = string(content)
 	case "env":
 		content, found := getenv(name)
@@ -187,7 +184,7 @@ func ResolveSecret(ref string, readFile func(string) ([]byte, error), getenv fun
 		}
 		return Secret(ref), nil
 	}
-	value = trimNewline(value)
+	value = strings.TrimRight(value, "\r\n")
 	if err := checkSecret(value); err != nil {
 		return "", fmt.Errorf("resolve %s: %w", ref, err)
 	}

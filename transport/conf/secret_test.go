@@ -11,7 +11,7 @@ import (
 
 func TestResolveSecret(t *testing.T) {
 	files := map[string]string{
-		"/pw": "hunter2\n", "/crlf": "hunter2\r\n", "/bare": "hunter2", "/two": "hunter2\n\n", "/empty": "\n",
+		"/pw": "hunter2\n", "/crlf": "hunter2\r\n", "/bare": "hunter2", "/two": "hunter2\n\nb\n", "/empty": "\n",
 		"/long": strings.Repeat("x", MaxSecret+1), "/huge": strings.Repeat("x", 10*MaxSecret),
 		"/full": strings.Repeat("x", MaxSecret) + "\r\n", "/nul": "hunter2\x00", "/spaces": " a b \n",
 	}
@@ -129,6 +129,17 @@ func TestUTF16SecretNamesItsEncoding(t *testing.T) {
 		_, err := ResolveSecret("${file:/pw}", func(string) ([]byte, error) { return []byte(content), nil }, nil, false)
 		if !errors.Is(err, ErrSecret) || !strings.Contains(err.Error(), "UTF-16") {
 			t.Errorf("%q: %v", content, err)
+		}
+	}
+}
+
+func TestSecretFileMayEndInEmptyLines(t *testing.T) {
+	for _, want := range []string{"hunter2", "hunter2 ", "hunter2\t", strings.Repeat("x", MaxSecret)} {
+		for _, end := range []string{"", "\n\n", "\r\n\r\n\r\n"} {
+			got, err := ResolveSecret("${file:/pw}", func(string) ([]byte, error) { return []byte(want + end), nil }, nil, false)
+			if err != nil || got.Reveal() != want {
+				t.Errorf("%.10q and %q give %.10q: %v", want, end, got.Reveal(), err)
+			}
 		}
 	}
 }

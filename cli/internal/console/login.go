@@ -150,7 +150,11 @@ func showLogin(w http.ResponseWriter, r *request) {
 
 func logIn(w http.ResponseWriter, r *request) {
 	next := r.http.PostFormValue("next")
-	l := r.sessions.holder(strings.TrimSpace(r.http.PostFormValue("token")))
+	token := strings.TrimRight(r.http.PostFormValue("token"), "\r\n")
+	l := r.sessions.holder(token) // a space can be part of a token
+	if l == nil {
+		l = r.sessions.holder(strings.TrimSpace(token))
+	}
 	if l == nil {
 		r.cfg.Logger.Warn("refused a login", "from", r.http.RemoteAddr)
 		r.render(w, http.StatusForbidden, "login", page{Title: "Log in", Data: loginPage{next, "Nobody has this token."}})

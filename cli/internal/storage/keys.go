@@ -2,10 +2,10 @@ package storage
 
 import (
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/zerokeeper/zero/agent/backup/crypt"
-	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
@@ -37,7 +37,7 @@ func (s *Settings) PublicKeys() (*crypt.Keys, error) {
 // ReadIdentities resolves the reference to a key file, for crypt.Keys.With. The result is a secret.
 func ReadIdentities(ref string, lookupEnv func(string) (string, bool)) (string, error) {
 	readFile := func(path string) ([]byte, error) {
-		content, err := daemon.ReadSecretFile(path)
+		content, err := os.ReadFile(path) // spaces only separate the keys
 		return []byte(oneLine(string(content))), err
 	}
 	variable := func(name string) (string, bool) {

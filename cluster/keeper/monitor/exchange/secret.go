@@ -19,7 +19,7 @@ func (s *Server) macroValue(m *fsm.MonitorMacro) (string, error) {
 	if m.Secret == "" {
 		return m.Value, nil
 	}
-	value, err := readSecret(s.cfg.SecretsDir, m.Secret)
+	value, err := s.secret(m.Secret)
 	if err != nil {
 		return "", fmt.Errorf("macro %s: %w", m.Name, err)
 	}
@@ -52,6 +52,17 @@ func (s *Server) concealer(state *fsm.State) func(item *fsm.MonitorItem, message
 		}
 		return strings.NewReplacer(pairs...).Replace(message)
 	}
+}
+
+// secret reads one of this keeper's secrets, and warns once if it ends in a space.
+func (s *Server) secret(name string) (string, error) {
+	text, err := readSecret(s.cfg.SecretsDir, name)
+	if text != strings.TrimRight(text, " \t") {
+		if _, warned := s.spaced.LoadOrStore(name, true); !warned {
+			s.cfg.Log.Warn("a secret ends in a space or a tab, which counts as part of it", "file", name, "dir", s.cfg.SecretsDir)
+		}
+	}
+	return text, err
 }
 
 // readSecret returns the text of a file in dir, without a byte order mark and final line breaks.

@@ -83,6 +83,7 @@ type Server struct {
 	unserved unserved
 	switches switchYield
 	arrivals uniqueClock
+	spaced   sync.Map // the names of the secrets whose trailing space is logged
 }
 
 // New reads the certificates and binds the Zabbix port, if they are configured.

@@ -72,9 +72,9 @@ func (s *Server) encodeTask(t *fsm.MonitorTask, v version) (zabbix.Task, error) 
 	if v < version60 {
 		kind = zabbix.TaskCommandOld
 	}
-	password, err1 := readSecret(s.cfg.SecretsDir, c.PasswordSecret)
-	publicKey, err2 := readSecret(s.cfg.SecretsDir, c.PublicKeySecret)
-	privateKey, err3 := readSecret(s.cfg.SecretsDir, c.PrivateKeySecret)
+	password, err1 := s.secret(c.PasswordSecret)
+	publicKey, err2 := s.secret(c.PublicKeySecret)
+	privateKey, err3 := s.secret(c.PrivateKeySecret)
 	return zabbix.Task{
 		Type: kind, Clock: clock, TTL: ttl, ParentID: t.ID, HostID: t.HostID,
 		CommandType: c.Type, Command: c.Text, ExecuteOn: c.ExecuteOn, Port: c.Port,

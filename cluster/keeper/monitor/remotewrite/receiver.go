@@ -36,8 +36,10 @@ func newReceiver(c Config, log hclog.Logger) (*receiver, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	if _, err := c.secret(); err != nil {
+	if secret, err := c.secret(); err != nil {
 		return nil, err
+	} else if strings.HasSuffix(secret, " ") {
+		log.Warn("a secret ends in a space, which counts as part of it", "file", c.SecretFile)
 	}
 	dialer := resolve.Dialer{Net: net.Dialer{Timeout: requestTimeout}, Proves: strings.HasPrefix(c.URL, "https:")}
 	transport := &http.Transport{MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: requestTimeout,
