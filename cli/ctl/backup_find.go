@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/dump"
@@ -29,8 +30,8 @@ Exit code 5 means that a part of the archive could not be searched. It needs no 
 	flags := cmd.Flags()
 	flags.String("since", "", "begin at this `time`, such as 2026-03-01T14:30:00Z, or this long ago, such as 2h")
 	flags.String("until", "", "stop before this `time`, or this long ago")
-	flags.String("table", "", "only changes of this table, as `DB.TABLE`")
-	flags.String("database", "", "only changes in the database of this `name`")
+	flags.StringArray("table", nil, "only changes of this table, as `DB.TABLE`; repeatable")
+	flags.StringArray("database", nil, "only changes in the database of this `name`; repeatable")
 	flags.StringSliceVar(&q.Kinds, "kind", nil, "only these `kinds`: "+strings.Join(search.Kinds(), ", "))
 	flags.IntVar(&q.Limit, "limit", 100, "show at most this `number` of transactions, the newest")
 	branch := flags.String("branch", "", "search the lost branch that ends at this `position`")
@@ -41,7 +42,7 @@ Exit code 5 means that a part of the archive could not be searched. It needs no 
 				return err
 			}
 		}
-		name, err := chosenName(cmd)
+		names, err := chosenNames(cmd)
 		if err == nil && flags.Changed("branch") {
 			if q.BranchSet, err = gtid.Parse(*branch); err != nil || q.BranchSet.Empty() {
 				err = badPosition("branch", *branch)
@@ -50,7 +51,7 @@ Exit code 5 means that a part of the archive could not be searched. It needs no 
 		if err != nil {
 			return err
 		}
-		q.Database, q.Table = name.Database, name.Table
+		q.Objects = each(names, func(n dump.Name) search.Object { return search.Object(n) })
 		done := a.progress("reading the binary logs")
 		found, err := search.Find(ctx, archive, q)
 		if done(); errors.Is(err, search.ErrQuery) {
@@ -77,18 +78,22 @@ func (a *app) timeOrAge(cmd *cobra.Command, name string) (time.Time, error) {
 	return parseTargetTime(name, flag.Value.String())
 }
 
-// chosenName reads --table or --database. Without both it returns the zero Name.
-func chosenName(cmd *cobra.Command) (dump.Name, error) {
-	table, database := cmd.Flags().Lookup("table"), cmd.Flags().Lookup("database")
-	switch {
-	case table.Changed && database.Changed:
-		return dump.Name{}, usage("give --table or --database, not both")
-	case table.Changed:
-		return parseName("table", table.Value.String(), true)
-	case database.Changed:
-		return parseName("database", database.Value.String(), false)
+// chosenNames reads every --table, or every --database.
+func chosenNames(cmd *cobra.Command) (names []dump.Name, err error) {
+	flag := cmd.Flags().Lookup("table")
+	if database := cmd.Flags().Lookup("database"); database.Changed && flag.Changed {
+		return nil, usage("give --table or --database, not both")
+	} else if database.Changed {
+		flag = database
 	}
-	return dump.Name{}, nil
+	for _, text := range flag.Value.(pflag.SliceValue).GetSlice() {
+		name, err := parseName(flag.Name, text, flag.Name == "table")
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, name)
+	}
+	return names, nil
 }
 
 func parseName(flag, text string, table bool) (dump.Name, error) {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -17,20 +18,22 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/dump"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/cli/internal/slips"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
-// tableRestore is the part of "zeroctl backup restore" that brings back one table or database.
+// tableRestore is the part of "zeroctl backup restore" that brings back tables or databases.
 type tableRestore struct {
 	*app
 	cmd        *cobra.Command
 	own, login *pflag.FlagSet
 
-	as, scratch, into, user, passwordRef string
-	tls                                  api.ReplicationTLS
+	as                               []string
+	scratch, into, user, passwordRef string
+	tls                              api.ReplicationTLS
 
-	result dump.Result
+	result dump.Result // the sum of the complete dumps
 }
 
 func (a *app) tableRestore(cmd *cobra.Command) *tableRestore {
@@ -38,9 +41,9 @@ func (a *app) tableRestore(cmd *cobra.Command) *tableRestore {
 	t.login.StringVar(&t.user, "user", "", "`account` to log in with at --into")
 	t.login.StringVar(&t.passwordRef, "password-ref", "", "`reference` to the password of --user: ${file:/path} or ${env:NAME}")
 	importTLSFlags(t.login, &t.tls)
-	t.own.String("table", "", "restore only this table, as `DB.TABLE`")
-	t.own.String("database", "", "restore only the database of this `name`")
-	t.own.StringVar(&t.as, "as", "", "new `name` of the table, as DB.TABLE, or of the database")
+	t.own.StringArray("table", nil, "restore only this table, as `DB.TABLE`; repeatable")
+	t.own.StringArray("database", nil, "restore only the database of this `name`; repeatable")
+	t.own.StringArrayVar(&t.as, "as", nil, "new `name` of the table, as DB.TABLE, or of the database; one for each, in their order")
 	t.own.StringVar(&t.into, "into", "", "load through the proxy or primary at this `host:port`, instead of printing SQL")
 	t.own.StringVar(&t.scratch, "scratch", "/var/tmp", "`directory` with room for all data and the binary logs, for --table and --database")
 	t.own.AddFlagSet(t.login)
@@ -62,26 +65,77 @@ func (t *tableRestore) asked() bool { return firstGiven(t.own) != "" }
 
 func (t *tableRestore) loads() bool { return t.own.Changed("into") }
 
-func (t *tableRestore) selection() (s dump.Selection, err error) {
+func (t *tableRestore) selections() ([]dump.Selection, error) {
 	flags := t.cmd.Flags()
-	switch s.Source, err = chosenName(t.cmd); {
+	sources, err := chosenNames(t.cmd)
+	switch {
 	case err != nil:
-		return s, err
-	case s.Source == dump.Name{}:
-		return s, usage("--%s needs --table or --database", firstGiven(t.own))
+		return nil, err
+	case len(sources) == 0:
+		return nil, usage("--%s needs --table or --database", firstGiven(t.own))
 	case flags.Changed("dir") || flags.Changed("owner"):
-		return s, usage("--dir and --owner are for a whole server: a table or a database is restored below --scratch")
+		return nil, usage("--dir and --owner are for a whole server: a table or a database is restored below --scratch")
 	case t.loads() && (!flags.Changed("as") || t.user == ""):
-		return s, usage("--into needs --user, and the new name in --as")
+		return nil, usage("--into needs --user, and the new name in --as")
 	case !t.loads() && firstGiven(t.login) != "":
-		return s, usage("--%s needs --into", firstGiven(t.login))
+		return nil, usage("--%s needs --into", firstGiven(t.login))
 	case !t.loads() && t.output == formatJSON:
-		return s, usage("the standard output takes the SQL: give -o table, or load with --into")
+		return nil, usage("the standard output takes the SQL: give -o table, or load with --into")
 	}
-	if s.As = s.Source; flags.Changed("as") {
-		s.As, err = parseName("as", t.as, s.Source.Table != "")
+	return t.named(sources)
+}
+
+// named pairs each source with its --as.
+func (t *tableRestore) named(sources []dump.Name) (list []dump.Selection, err error) {
+	as := t.as
+	if len(as) != len(sources) {
+		sources = slices.Compact(sources)
 	}
-	return s, err
+	if len(sources) == 1 && len(as) > 1 {
+		t.warn("%s", slips.OnlyLast("as"))
+		as = as[len(as)-1:]
+	}
+	if len(as) > 0 && len(as) != len(sources) {
+		return nil, usage("%d names to restore, and %d in --as: give one --as for each, in the same order", len(sources), len(as))
+	}
+	for i, source := range sources {
+		s := dump.Selection{Source: source, As: source}
+		if len(as) > 0 {
+			if s.As, err = parseName("as", as[i], source.Table != ""); err != nil {
+				return nil, err
+			}
+		}
+		if j := slices.IndexFunc(list, func(other dump.Selection) bool { return other.As == s.As }); j < 0 {
+			list = append(list, s)
+		} else if list[j] != s {
+			return nil, usage("--as gives both %s and %s the name %s", list[j].Source, source, s.As)
+		}
+	}
+	return list, nil
+}
+
+// dumpAll writes nothing unless the restored server has every selection.
+func (t *tableRestore) dumpAll(ctx context.Context, from *sql.Conn, list []dump.Selection, write func(dump.Selection) (dump.Result, error)) error {
+	for _, s := range list {
+		if err := s.Find(ctx, from); err != nil {
+			return err
+		}
+	}
+	var sum dump.Result
+	for i, s := range list {
+		one, err := write(s)
+		switch {
+		case err != nil && i > 0: // not wrapped, because ErrRefused would say that nothing has changed
+			return fmt.Errorf("restored %s, and then failed at %s: %v", sum.Name, s.As, err)
+		case err != nil:
+			return err
+		case i > 0:
+			sum.Name += ", "
+		}
+		sum = dump.Result{Name: sum.Name + one.Name, Tables: sum.Tables + one.Tables, Rows: sum.Rows + one.Rows, Warnings: append(sum.Warnings, one.Warnings...)}
+	}
+	t.result = sum
+	return nil
 }
 
 // destination returns a function that logs in at --into for the time of one call.
@@ -105,17 +159,16 @@ func (t *tableRestore) destination() (func(context.Context, func(*sql.Conn) erro
 }
 
 func (t *tableRestore) run(ctx context.Context, r restore.Request) (report restore.Report, err error) {
-	s, err := t.selection()
+	list, err := t.selections()
 	if err != nil {
 		return report, err
 	}
-	write := func(ctx context.Context, from *sql.Conn) (err error) {
+	write := func(ctx context.Context, from *sql.Conn) error {
 		// A reader that ends early must cause an error. The signal would kill the process, and leave the scratch directory full.
 		brokenPipe := make(chan os.Signal, 1)
 		signal.Notify(brokenPipe, syscall.SIGPIPE)
 		defer signal.Stop(brokenPipe)
-		t.result, err = s.Print(ctx, from, t.streams.Out)
-		return err
+		return t.dumpAll(ctx, from, list, func(s dump.Selection) (dump.Result, error) { return s.Print(ctx, from, t.streams.Out) })
 	}
 	if t.loads() {
 		visit, err := t.destination()
@@ -125,13 +178,14 @@ func (t *tableRestore) run(ctx context.Context, r restore.Request) (report resto
 		// A wrong password or a taken name must not wait for hours of restoring.
 		checking, cancel := context.WithTimeout(ctx, t.timeout)
 		defer cancel()
-		if err := visit(checking, func(to *sql.Conn) error { return s.Check(checking, to) }); err != nil {
-			return report, badInput("--into: %w", err)
+		for _, s := range list {
+			if err := visit(checking, func(to *sql.Conn) error { return s.Check(checking, to) }); err != nil {
+				return report, badInput("--into: %w", err)
+			}
 		}
 		write = func(ctx context.Context, from *sql.Conn) error {
-			return visit(ctx, func(to *sql.Conn) (err error) {
-				t.result, err = s.Load(ctx, from, to)
-				return err
+			return visit(ctx, func(to *sql.Conn) error {
+				return t.dumpAll(ctx, from, list, func(s dump.Selection) (dump.Result, error) { return s.Load(ctx, from, to) })
 			})
 		}
 	}

@@ -43,6 +43,16 @@ func (s Selection) Print(ctx context.Context, from *sql.Conn, to io.Writer) (Res
 	return d.Result, out.Flush()
 }
 
+// Find returns ErrMissing if the restored server has nothing of the selection to dump.
+func (s Selection) Find(ctx context.Context, from *sql.Conn) (err error) {
+	d := newDumper(s, from, nil)
+	if d.out.mysql, err = isMySQL(ctx, from); err != nil {
+		return fmt.Errorf("read the restored server: %w", err)
+	}
+	_, _, err = d.survey(ctx)
+	return err
+}
+
 // Check returns ErrRefused if a load would fail at once, because the server is read-only or the name is taken.
 func (s Selection) Check(ctx context.Context, to *sql.Conn) error {
 	out := &script{sink: loaded{to}}

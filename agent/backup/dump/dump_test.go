@@ -141,12 +141,13 @@ func TestDump(t *testing.T) {
 		r, err := b.load(Selection{table, Name{"shop", "back"}})
 		b.must(err)
 		b.query("INSERT INTO shop.back (customer, parent) VALUES (99, 7)")
-		if out, err := b.client("INSERT INTO shop.back (parent) VALUES (99)"); err == nil || !strings.Contains(out, "REFERENCES `back`") || len(r.Warnings) != 4 {
+		if out, err := b.client("INSERT INTO shop.back (parent) VALUES (99)"); err == nil || !strings.Contains(out, "REFERENCES `back`") || len(r.Warnings) != 5 {
 			b.Errorf("%s, %q", out, r.Warnings)
 		}
 		b.equal(b.rows("shop"), rows)
 		b.query("DROP TABLE shop.back")
 	})
+	run("the manual undoes a DELETE", func(b bench) { b.undoDelete(b.client) })
 	run("the manual's privileges suffice", func(b bench) {
 		b.query("CREATE USER few@localhost, few@'127.0.0.1'; GRANT CREATE, INSERT, SELECT, ALTER, DROP ON few.* TO few@localhost, few@'127.0.0.1'")
 		login := mysql.Login{User: "few", Password: noPassword}

@@ -74,6 +74,7 @@ func TestMySQLDump(t *testing.T) {
 	b.must(err)
 	b.equal(rowsOf("copy"), rows)
 	b.equal(fmt.Sprint(r.Tables, r.Rows, len(r.Warnings)), "5 10 5")
+	b.undoDelete(client)
 	_, err = asFew(Selection{table, Name{"shop", "back"}})
 	b.must(err)
 	query("INSERT INTO shop.back (customer, parent) VALUES (99, 7); DROP TABLE shop.back")

@@ -20,7 +20,7 @@ func modeOf(row record) sqlscan.Mode {
 // triggers follow the rows, so that none fires during the load. They move with the partial table when it gets its name.
 // A refused trigger does not hold back the rows: it fails the load at the end.
 func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
-	list, err := d.from.all(ctx, "SELECT trigger_name AS name, definer AS definer FROM information_schema.triggers WHERE "+
+	list, err := d.from.all(ctx, "SELECT trigger_name AS name, definer AS definer, event_manipulation AS event FROM information_schema.triggers WHERE "+
 		t.matches("event_object_schema", "event_object_table")+" ORDER BY action_order")
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (d *dumper) triggers(ctx context.Context, t table, partial Name) error {
 	for _, trigger := range list {
 		name := Name{t.Database, trigger["name"]}
 		if d.copies() {
-			d.warn("the trigger %s is left out, because it may write to the live tables", name)
+			d.warn("the trigger %s is left out, because it may write to the live tables%s", name, liveTrigger[trigger["event"]])
 			continue
 		}
 		row, err := d.from.one(ctx, "SHOW CREATE TRIGGER "+name.sql())

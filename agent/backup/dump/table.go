@@ -33,6 +33,9 @@ func (d *dumper) table(ctx context.Context, t table) error {
 	} else if err := d.rows(ctx, t, partial); err != nil {
 		return err
 	}
+	if err := d.warnOfCopyingBack(ctx, t); err != nil {
+		return err
+	}
 	return d.triggers(ctx, t, partial)
 }
 

@@ -29,7 +29,11 @@ type Query struct {
 	BranchSet       gtid.Set  // Branch on either flavour
 	AsOf            time.Time // what the group wrote later is ignored
 	Limit           int       // the newest matches to return; must be positive
+	Objects         []Object  // selected in addition to Database and Table
 }
+
+// Object is a table, or a whole database if Table is empty.
+type Object struct{ Database, Table string }
 
 // Result is the answer to a query.
 type Result struct {
@@ -163,13 +167,14 @@ func (q Query) wantsKind(c change.Change) bool {
 }
 
 func (q Query) wantsObject(c change.Change) bool {
-	switch {
-	case q.Database == "" || c.Unknown:
+	if q.Database == "" && len(q.Objects) == 0 || c.Unknown {
 		return true
-	case !strings.EqualFold(c.Database, q.Database):
-		return false
 	}
-	return q.Table == "" || c.Object == change.Database && c.Kind == change.Drop || c.Object == change.Table && strings.EqualFold(c.Name, q.Table)
+	touched := func(o Object) bool {
+		return o.Database != "" && strings.EqualFold(c.Database, o.Database) &&
+			(o.Table == "" || c.Object == change.Database && c.Kind == change.Drop || c.Object == change.Table && strings.EqualFold(c.Name, o.Table))
+	}
+	return touched(Object{q.Database, q.Table}) || slices.ContainsFunc(q.Objects, touched)
 }
 
 func (s *search) take(tx history.Scanned, d decoded) {
