@@ -46,12 +46,13 @@ func (s *commandSource) ReadStale(ctx context.Context, endpoint, name string, in
 // RollCall implements console.Source.
 func (s *commandSource) RollCall(ctx context.Context, known []api.Member) (roll console.Roll) {
 	members, refusal := s.app.askMembers(ctx, known)
+	noRoute := s.app.unreachableLeader(ctx, members)
 	roll.Judge = func(view *api.ClusterViewAnswer, problem error) []api.Finding {
 		if refusal != nil {
 			problem = refusal
 		}
 		if problem != nil {
-			findings := statusWithout(members, problem).Findings
+			findings := statusWithout(members, problem, noRoute).Findings
 			for i, f := range findings {
 				findings[i].Text = plainWords(f.Text)
 			}

@@ -153,6 +153,9 @@ func advice(err error) string {
 	if errors.Is(err, link.ErrNoTLS) {
 		return "zeroctl has an identity, and so never falls back to plain. --identity none calls an open fleet without TLS."
 	}
+	if errors.Is(err, errLeaderUnreachable) {
+		return "--keepers must name an address that reaches the leader. \"zeroctl status --consistency stale\" shows what a follower knows."
+	}
 	switch codeOf(err) {
 	case api.NetConnect:
 		return "Are the keepers running, and does --keepers (or ZERO_KEEPERS) name their machine ports?"

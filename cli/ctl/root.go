@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/daemon/settings"
 	"github.com/zerokeeper/zero/cli/internal/link"
+	"github.com/zerokeeper/zero/cli/internal/slips"
 )
 
 // DefaultKeeper is where a keeper of this host listens.
@@ -30,6 +31,7 @@ type Dependencies struct {
 type app struct {
 	deps     Dependencies
 	streams  Streams
+	args     []string
 	settings *settings.Set
 	client   Keepers
 	network  link.Network // makes every connection to keepers and proxies; connect gives it the identity
@@ -59,9 +61,12 @@ func Main(ctx context.Context, args []string, streams Streams, deps Dependencies
 		newPrinter(formatTable, &streams).Failure(err)
 		return ExitFailed
 	}
+	a.args = args
+	slips.WarnOfSpaces(func(path string) { a.warn("%s: %s", path, slips.TrailingSpace) })
 	root.SetArgs(args)
 	ran, err := root.ExecuteContextC(ctx)
 	if a.client != nil {
+		err = a.explainRedirect(ctx, err)
 		// The command has its answer, so a close error changes nothing.
 		_ = a.client.Close()
 	}
@@ -246,6 +251,9 @@ func (a *app) load(cmd *cobra.Command) error {
 		if err := checkAddress(address); err != nil {
 			return usage("--keepers: %w", err)
 		}
+	}
+	for _, warning := range slips.Repeated(cmd.Flags(), a.args) {
+		a.warn("%s", warning)
 	}
 	// Cobra checks required flags only later, and with an untyped error.
 	if err := missingFlags(cmd); err != nil {

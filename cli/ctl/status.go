@@ -81,7 +81,7 @@ func (a *app) readStatus(ctx context.Context, group string) (*statusAnswer, erro
 		return nil, err
 	}
 	if problem != nil {
-		return statusWithout(members, problem), nil
+		return statusWithout(members, problem, a.unreachableLeader(ctx, members)), nil
 	}
 	if group != "" {
 		if err := narrow(&cluster, group); err != nil {
@@ -114,8 +114,8 @@ func narrow(cluster *api.ClusterViewAnswer, name string) error {
 }
 
 // statusWithout has each keeper's own status when there is no cluster view. Keepers that answer without a leader
-// are unhealthy, not unreachable.
-func statusWithout(members []member, problem error) *statusAnswer {
+// are unhealthy, not unreachable. noRoute is the result of unreachableLeader.
+func statusWithout(members []member, problem, noRoute error) *statusAnswer {
 	kind, reachable := finding.StatusUnknown, 0
 	for _, m := range members {
 		if m.Reachable {
@@ -125,6 +125,9 @@ func statusWithout(members []member, problem error) *statusAnswer {
 	if exit := exitOf(problem); reachable > 0 && (exit == ExitUnreachable || errors.Is(problem, api.ErrDeadline) || errors.Is(problem, context.DeadlineExceeded)) {
 		kind = finding.NoLeader
 		problem = &exitError{code: ExitUnhealthy, api: codeOf(problem), err: fmt.Errorf("%d of %d keepers answer, but the cluster does not: %w", reachable, len(members), problem)}
+		if noRoute != nil && codeOf(problem) != api.NoLeader {
+			kind, problem = finding.LeaderUnreachable, &exitError{code: ExitUnhealthy, api: api.NotLeader, err: noRoute}
+		}
 	}
 	if errors.Is(problem, &api.Error{Code: api.ForeignCluster}) {
 		kind = finding.KeepersSplit

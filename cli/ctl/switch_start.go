@@ -61,7 +61,11 @@ func (a *app) startCommand(f *startFlags, own func(*pflag.FlagSet), cmd *cobra.C
 	a.completeServer(cmd, "to")
 	a.completeServer(cmd, "from")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.switchStart(cmd.Context(), *f, flags.Changed("from"), flags.Changed("to"))
+		err := a.switchStart(cmd.Context(), *f, flags.Changed("from"), flags.Changed("to"))
+		if f.failover {
+			return err
+		}
+		return a.explainPlanned(cmd.Context(), f.group, err)
 	}
 	return cmd
 }

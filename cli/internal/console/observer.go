@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -199,6 +200,9 @@ func (o *observer) snapshot() *snapshot {
 		s.findings, s.Problem = roll.Judge(nil, trouble), explain(trouble)
 		if statusOf(trouble) == http.StatusServiceUnavailable { // the findings have the details
 			s.Problem = "no leading keeper answers"
+		}
+		if hasKind(s.findings, finding.LeaderUnreachable) {
+			s.Problem = "the keepers have a leader, but the console cannot reach it"
 		}
 	default:
 		s.findings, s.Live = roll.Judge(seen.view, nil), true

@@ -92,6 +92,19 @@ func TestFleetAndGroup(t *testing.T) {
 	b.get("group?name=orders").says("!would work now", "would be refused now", "is silent", "down", "time_zone", "!billing")
 }
 
+func TestDeadPrimaryOffersTheFailover(t *testing.T) {
+	b := newBench(t, newFake(2))
+	b.get(home).says("!Fail over orders")
+	down := finding.PrimaryDown.About("orders", "host group orders takes no writes").With(finding.Zeroctl("failover", "orders"))
+	down.Group = "orders"
+	b.with(func() { b.view.Findings = []api.Finding{down} })
+	b.tick()
+	b.get(home).says("orders Primary down", "Fail over orders")
+	b.get("group?name=orders").says("Fail over orders", "no primary")
+	b.get("move?group=orders").says("A planned switch needs a working primary.")
+	b.get("group?name=billing").says("!Primary down", "!no primary")
+}
+
 func TestServersHaveTheirNames(t *testing.T) {
 	b := newBench(t, newFake(2))
 	b.get("group?name=orders").says("db1", "db2", "db3", "!db4")

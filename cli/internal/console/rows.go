@@ -2,8 +2,10 @@ package console
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // Tones say how a thing is. Each has a shape of its own beside its colour.
@@ -30,6 +32,15 @@ type GroupRow struct {
 	ArchiveAgeMS *int64   `json:"archiveAgeMs,omitempty" doc:"every older transaction is archived"`
 	OpenSwitch   string   `json:"openSwitch,omitempty"`
 	LastSwitch   string   `json:"lastSwitch,omitempty"`
+}
+
+const conditionPrimaryDown = "Primary down"
+
+// PrimaryDown reports whether the group needs a failover, and cannot have a planned switch.
+func (g GroupRow) PrimaryDown() bool { return g.Condition == conditionPrimaryDown }
+
+func hasKind(findings []api.Finding, kind finding.Kind) bool {
+	return slices.ContainsFunc(findings, func(f api.Finding) bool { return f.Kind == string(kind) })
 }
 
 // Server is a datasource, with what its agent reports.
@@ -99,6 +110,8 @@ func (m *rowMaker) group(g *api.Group) GroupRow {
 	switch row.Tone = toneOf(m.byGroup[g.Name]); {
 	case g.Frozen != "":
 		row.Tone, row.Condition = toneCritical, "Frozen"
+	case hasKind(m.byGroup[g.Name], finding.PrimaryDown):
+		row.Condition = conditionPrimaryDown
 	case row.Tone == toneCritical:
 		row.Condition = "Critical"
 	case g.OpenSwitch != "":
@@ -141,7 +154,23 @@ func (m *rowMaker) server(g *api.Group, d api.GroupMember) Server {
 	if !s.Primary {
 		s.Acknowledges, s.Replication = m.replication(g, d, &s)
 	}
+	if m.live && hasKind(m.byGroup[g.Name], finding.PrimaryDown) {
+		m.duringOutage(&s)
+	}
 	return s
+}
+
+// duringOutage marks the primary as the cause. A replica that has only lost its source is not at fault.
+func (m *rowMaker) duringOutage(s *Server) {
+	own := keep(m.bySubject[s.Address], func(f api.Finding) bool { return f.Kind != string(finding.ReplicationBroken) })
+	switch {
+	case s.Primary && s.Up:
+		s.Tone, s.Condition = toneCritical, "unusable"
+	case s.Primary:
+		s.Tone, s.Condition = toneCritical, "down"
+	case s.Up && toneOf(own) != toneCritical:
+		s.Tone, s.Condition = toneWarning, "no primary"
+	}
 }
 
 // replication says whether a replica acknowledges the primary's commits.
