@@ -44,6 +44,9 @@ func (r *Reporter) withFailover(state *fsm.State, g *fsm.HostGroup, f api.Findin
 	if g.OpenSwitch != "" {
 		return f.Advise("Switch %s is under way. `%s` shows how far it is.", g.OpenSwitch, finding.Zeroctl("switch", "show", g.OpenSwitch).Shell)
 	}
+	if awaited := new(report); r.checkAwaited(state, g, awaited) { // both findings must give the same advice
+		return f.Advise("%s", awaited.list[0].Remedy)
+	}
 	obstacles := r.Survey.OperatorObstacles(state, g, "")
 	if len(obstacles) == 0 {
 		return f.With(replacePrimary(g))
