@@ -78,8 +78,12 @@ func (a *Agent) WaitPositionProcessor(ctx context.Context, req *wire.Request, bo
 		return api.AgentState{}, err
 	}
 	a.log.Info("caught up", "stamp", o.Stamp, "position", body.GTID)
+	answer := a.answer(a.server.State(), &binlog)
+	if body.Unblock { // R38: only a failover asks for that; a planned switch reads the filters in its preflight, before it holds writes
+		answer.Filters = a.clients.ReadFilters(ctx, a.db.Filters)
+	}
 	a.standByAhead(o.Stamp)
-	return a.answer(a.server.State(), &binlog), nil
+	return answer, nil
 }
 
 // compare refuses a candidate whose transactions differ from the primary's.

@@ -128,6 +128,7 @@ func (a *Agent) received(o *order, what string, got mysql.Received) (api.AgentSt
 		}
 	}), &binlog)
 	answer.Receiving, answer.Received, answer.Applied = false, got.GTID, got.Applied
+	answer.Filters = a.clients.ReadFilters(o.ctx, a.db.Filters) // R38
 	return answer, nil
 }
 

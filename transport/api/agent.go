@@ -132,6 +132,9 @@ type AgentState struct {
 	Received  string `json:"received,omitempty"`  // GTID position up to which events are in the relay log
 	Applied   string `json:"applied,omitempty"`   // GTID position up to which they are executed
 
+	// Filters are read after a failover's order has stopped the replica's receiver, or has waited for its applier (R38).
+	Filters *FilterReading `json:"filters,omitempty"`
+
 	// As in the heartbeat (R27).
 	HighWater string `json:"highWater,omitempty"`
 	Forgot    bool   `json:"forgot,omitempty"`

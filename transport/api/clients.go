@@ -48,3 +48,9 @@ type UserLogins struct {
 
 // MaxRefused is how many refused logins, and how many locked users, a UserLogins names.
 const MaxRefused = 50
+
+// FilterReading is a server's filters at one moment.
+type FilterReading struct {
+	Filters map[string]string `json:"filters,omitempty"` // as in ClientView
+	Error   string            `json:"error,omitempty"`   // why they could not be read
+}

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
@@ -51,6 +53,23 @@ func (w *Watcher) withPastFilters(present map[string]string, leads bool) (map[st
 		return present, nil
 	}
 	return all, nil
+}
+
+// ReadFilters reads a replica's filters now, and adds the removed ones. Without a Watcher there is no reading.
+func (w *Watcher) ReadFilters(ctx context.Context, read func(context.Context) (map[string]string, error)) *api.FilterReading {
+	if w == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
+	defer cancel()
+	filters, err := read(ctx)
+	if err == nil {
+		filters, err = w.withPastFilters(filters, false)
+	}
+	if err != nil {
+		return &api.FilterReading{Error: err.Error()}
+	}
+	return &api.FilterReading{Filters: filters}
 }
 
 // ForgetFilters records that the server's data lacks nothing because of a past filter.

@@ -1,8 +1,11 @@
 package clients
 
 import (
+	"context"
+	"errors"
 	"maps"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -35,4 +38,24 @@ func TestRemovedFilterCountsUntilARebuild(t *testing.T) {
 	w.Granted([]api.Grant{{Primary: api.Datasource{Address: own}}})
 	reports(w, nil, nil)
 	reports(start(), nil, nil)
+}
+
+// R38: a fresh reading has the new filter, remembers it, and tells unreadable filters from none.
+func TestReadFilters(t *testing.T) {
+	w := New(Config{Dir: t.TempDir(), Timeout: time.Minute})
+	for _, step := range []struct {
+		set  map[string]string
+		err  error
+		want string
+	}{
+		{},
+		{set: map[string]string{"replicate_do_db": "shop"}, want: "shop"},
+		{err: errors.New("denied")},
+		{want: "shop" + removed},
+	} {
+		got := w.ReadFilters(t.Context(), func(context.Context) (map[string]string, error) { return step.set, step.err })
+		if got.Filters["replicate_do_db"] != step.want || (got.Error != "") != (step.err != nil) {
+			t.Errorf("after %+v the reading is %+v", step, got)
+		}
+	}
 }

@@ -54,7 +54,7 @@ type Server struct {
 	end    context.CancelFunc
 	asking sync.WaitGroup // questions in flight
 	// The recurring queries.
-	StateOf, BinlogEnd, Bypassing, Viewing, Waking, Readying, OldestLog Question
+	StateOf, BinlogEnd, Bypassing, Viewing, Filtering, Waking, Readying, OldestLog Question
 
 	disks []string // the kernel's statistics files; guarded by StateOf
 
@@ -78,7 +78,7 @@ func New(cfg Config, dialects Dialects) (*Server, error) {
 	cfg = cfg.withDefaults()
 	s := &Server{Cfg: cfg, dialects: dialects, Log: cfg.Logger.With("server", cfg.Address), changing: make(chan struct{}, 1),
 		StateOf: NewQuestion(), BinlogEnd: NewQuestion(), Bypassing: NewQuestion(), Viewing: NewQuestion(), Waking: NewQuestion(),
-		Readying: NewQuestion(), OldestLog: NewQuestion()}
+		Filtering: NewQuestion(), Readying: NewQuestion(), OldestLog: NewQuestion()}
 	s.tls.path, s.tls.log = cfg.TLSMemory, s.Log
 	s.sourceNames.path, s.sourceNames.log = cfg.SourceNames, s.Log
 	connector, err := newConnector(dialConfig{

@@ -26,7 +26,7 @@ const skipMarked = "replicate_events_marked_for_skip"
 
 // Filters returns the server's replication and binary log filters by name. It uses no cached answer.
 func (s *Server) Filters(ctx context.Context) (map[string]string, error) {
-	filters, err := ask(ctx, s, s.Viewing, func(ctx context.Context, c *session) (map[string]string, error) {
+	filters, err := ask(ctx, s, s.Filtering, func(ctx context.Context, c *session) (map[string]string, error) {
 		filters, err := c.replicationFilters(ctx)
 		if err != nil {
 			return nil, err

@@ -15,7 +15,7 @@ UNION ALL SELECT CHANNEL_NAME, FILTER_NAME, FILTER_RULE FROM performance_schema.
 
 // Filters returns the server's replication and binary log filters by name. It uses no cached answer.
 func (s *Server) Filters(ctx context.Context) (map[string]string, error) {
-	filters, err := core.Ask(ctx, s.Server, s.Viewing, func(ctx context.Context, c *core.Session) (map[string]string, error) {
+	filters, err := core.Ask(ctx, s.Server, s.Filtering, func(ctx context.Context, c *core.Session) (map[string]string, error) {
 		filters, err := replicationFilters(ctx, c)
 		if err != nil {
 			return nil, err

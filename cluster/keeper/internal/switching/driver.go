@@ -37,8 +37,9 @@ func undo(to string, err error) outcome {
 // driver drives one switch in one term. Only its own goroutine changes it.
 type driver struct {
 	Needs
-	survey Survey
-	memory *memory
+	survey  Survey
+	memory  *memory
+	filters freshFilters // the survey's Presence; any goroutine may note an answer
 
 	term     uint64
 	id       string

@@ -50,6 +50,7 @@ func (d *driver) orderAgent(ctx context.Context, address, name string, meta wire
 		}
 	}
 	err := d.Connections.OrderAgent(ctx, address, name, meta, body, &state)
+	d.filters.note(address, state)
 	return state, err
 }
 

@@ -20,12 +20,11 @@ import (
 
 // catchingUp waits until the candidate has every write that counts. The following transition is the commit point.
 func (d *driver) catchingUp(ctx context.Context, s *fsm.Switch) outcome {
-	filtered := refusesFiltered(s) && d.survey.filtered(d.Env.Store.State(), s.FromAddress, s.ToAddress)
-	if s.Position.GTIDPos == "" || !d.primaryHasAll(s) || filtered {
+	if s.Position.GTIDPos == "" || !d.primaryHasAll(s) || d.barredByFilters(s, s.ToAddress) != "" {
 		return d.gatherReceived(ctx, s, "")
 	}
 	out := d.reachPosition(ctx, s)
-	if out.to == fsm.StateRollingBack && failover(s) && ctx.Err() == nil && d.anotherHas(s) {
+	if out.to == fsm.StateRollingBack && failover(s) && ctx.Err() == nil && (d.anotherHas(s) || d.barredByFilters(s, s.ToAddress) != "") {
 		return d.gatherReceived(ctx, s, out.Error)
 	}
 	return out
@@ -74,6 +73,9 @@ func (d *driver) reachPosition(ctx context.Context, s *fsm.Switch) outcome {
 		return undo(fsm.StateRollingBack, api.Errorf(code, "%s did not reach %s in %s: %v", s.ToAddress, position.Brief(s.Position.GTIDPos), wait, err))
 	case reached.Incarnation != incarnationOf(s, s.ToAddress): // R13
 		return undo(fsm.StateRollingBack, api.Errorf(api.NotPrepared, "the agent of %s was restarted since it was prepared", s.ToAddress))
+	}
+	if why := d.barredByFilters(s, s.ToAddress); why != "" { // R38
+		return undo(fsm.StateRollingBack, api.Errorf(api.MayLoseWrites, "%s cannot become the primary: %s", s.ToAddress, why))
 	}
 	note := s.ToAddress + " has applied all of it"
 	if reached.Binlog != nil && reached.Binlog.File != "" {
@@ -167,7 +169,10 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 
 // lostByFilters describes what a replica's filters have dropped although its GTIDs are complete, or returns "".
 func (d *driver) lostByFilters(address string) string {
-	beat := d.Presence.Agent(address)
+	if why := d.filters.unread(address); why != "" {
+		return fmt.Sprintf("whatever %s has dropped (%s)", address, why)
+	}
+	beat := d.filters.Agent(address)
 	if beat.Clients == nil || len(beat.Clients.Filters) == 0 {
 		return ""
 	}
@@ -248,13 +253,13 @@ func (d *driver) stopReceivingOne(ctx context.Context, s *fsm.Switch, policy, ad
 		c.excluded = "its server is dead"
 	case state.Unfit != "":
 		c.excluded = state.Unfit
-	case c.filtered && refusesFiltered(s):
-		c.excluded = hasFilters
+	default:
+		c.excluded = d.barredByFilters(s, address)
 	}
 	if state.Dead {
 		c.noSource = "its server is dead"
 	}
-	row.Note, c.noSource = c.excluded, cmp.Or(state.Unfit, c.noSource)
+	row.Note, c.noSource = c.excluded, cmp.Or(state.Unfit, c.noSource, d.filters.unread(address))
 	if state.Source != s.FromAddress && slices.Contains(s.Members, state.Source) { // as an earlier leader's catch-up leaves it
 		row.Note = sentences(row.Note, "it last received from "+state.Source)
 	}

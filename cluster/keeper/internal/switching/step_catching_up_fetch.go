@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,6 +53,9 @@ func (d *driver) settleOnPrimary(ctx context.Context, s *fsm.Switch, g *gatherin
 		chosen := &g.list[indexOf(g.list, found.address)]
 		if text := d.Replicas.StrangerRisk(s.Group, chosen.received); text != "" { // R28
 			if g.policy != fsm.PolicyAvailable {
+				if group := d.Env.Store.State().Group(s.Group); group != nil { // MySQL's shutdown turns semi-sync off too
+					text = sentences(text, d.Replicas.ShutdownRisk(group, position.Read(chosen.received)))
+				}
 				return found, drained, api.Errorf(api.MayLoseWrites, "an acknowledged write might be missing: %s; %s", text, strangerRemedy)
 			}
 			found.lost = sentences(found.lost, text)
@@ -62,7 +66,8 @@ func (d *driver) settleOnPrimary(ctx context.Context, s *fsm.Switch, g *gatherin
 		if failure == nil {
 			failure, least = err, chosen.received
 		}
-		chosen.excluded, chosen.noSource = notApplied, notApplied
+		why := cmp.Or(d.barredByFilters(s, chosen.address), notApplied)
+		chosen.excluded, chosen.noSource = why, why
 		g.tell(fsm.Check{Rule: ruleApplied, Input: chosen.address + " has received " + position.Brief(chosen.received), Detail: display.Line(err)}, display.Line(err))
 	}
 }
@@ -142,6 +147,9 @@ func (d *driver) supply(ctx context.Context, s *fsm.Switch, t transfer) error {
 	_, err := d.orderTransfer(ctx, s, t, t.source, api.SupplyDatasource, func(timeoutMS int64) any {
 		return api.SupplyDatasourceRequest{HostGroup: s.Group, Source: d.member(s, t.source), TimeoutMS: timeoutMS}
 	})
+	if lost := d.lostByFilters(t.source); err == nil && lost != "" { // R38
+		return api.Errorf(api.MayLoseWrites, "the candidate would lack %s", lost)
+	}
 	return err
 }
 

@@ -115,5 +115,7 @@ func (sw *Switches) startDriver(id string) bool {
 }
 
 func (sw *Switches) newDriver(term uint64, id string) *driver {
-	return &driver{Needs: sw.Needs, survey: sw.Survey, memory: &sw.memory, term: term, id: id}
+	d := &driver{Needs: sw.Needs, survey: sw.Survey, memory: &sw.memory, term: term, id: id}
+	d.filters.Presence, d.survey.Presence = d.survey.Presence, &d.filters
+	return d
 }
