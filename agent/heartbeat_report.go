@@ -32,12 +32,13 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		UptimeS: int64(s.Uptime), Started: s.Started, Restart: start.Report(now),
 		Findings: now.Findings, Alarm: now.Alarm, Unfit: now.Unfit,
 		HungMS: now.Hung.Milliseconds(), StalledMS: now.Stalled.Milliseconds(),
-		SemiSync: semiSync.Report(now), Acknowledgers: a.strangers.Report(), Released: a.released.Report(),
+		SemiSync: semiSync.Report(now), Acknowledgers: a.strangers.Report(),
 		ReplicationTLS: a.db.OwnTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
 		Flavor: string(now.Seen.Flavor), ServerVersion: now.Seen.Version, ServerUUID: now.Seen.UUID, GTIDPurged: s.GTIDPurged,
 		Rehearsal: rehearsed,
 		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
 	}
+	a.released.Report(&beat)
 	beat.Dead, beat.ClosedLog = a.death(now)
 	beat.CatchesUp, beat.Parks = a.catchesUp(s), a.parks(now)
 	beat.IgnoresSource = a.ignoring.Why(s) != ""

@@ -90,6 +90,7 @@ func (a *Agent) wireReplication(boot string, now func() time.Time) error {
 		Env: env, Database: unless[replication.RestartDatabase](a.lacks.restarts, a.db), Memory: a.memory, Dir: a.cfg.DataDir, Boot: boot,
 	}
 	a.restarts.LoadRedo()
+	a.released.Load(env, a.cfg.DataDir, a.db.ManagesSemiSync)
 	a.follower = &replication.Follower{
 		Env: env, Database: a.db, Repairs: unless[replication.RepairDatabase](a.lacks.repairs, a.db),
 		Restarts: a.restarts, Vouch: a.memory.Vouch, Dir: a.cfg.DataDir, CanClone: a.cfg.CanClone,
@@ -109,7 +110,7 @@ func (a *Agent) serverAnswered(ctx context.Context, s mysql.State) {
 	if a.server.Status().Clone.Rewinding {
 		return
 	}
-	if a.released.Look(s) {
+	if a.released.Look(s, a.contact.Grants()) {
 		a.contact.Hurry()
 	}
 	a.restarts.Look(ctx, s)

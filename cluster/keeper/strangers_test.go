@@ -58,6 +58,43 @@ func TestStrangerRefusesFailover(t *testing.T) {
 	}
 }
 
+// R37: after semi-sync was off, a lossless failover needs all that the primary had when semi-sync was on again.
+func TestSemiSyncOffRefusesFailover(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		onAgainAt string
+		code      api.Code
+	}{
+		"it is still off":     {"", api.MayLoseWrites},
+		"no replica has all":  {"0-1-120", api.MayLoseWrites},
+		"a replica covers it": {"0-1-99", api.OK},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := world(t, 1, plainDocument, steady)
+			reports := func(position string, stillOff bool) {
+				f.agents[0].set(func(a *actor) {
+					a.says = func(b *api.AgentHeartbeatRequest) {
+						b.Released, b.SemiSync.WasOff, b.SemiSync.StillOff = position, true, stillOff
+						b.Acknowledgers = &api.Acknowledgers{Position: "0-1-98"}
+					}
+				})
+				f.agents[0].beat()
+			}
+			reports("0-1-98", true)
+			if reports("0-1-99", true); test.onAgainAt != "" {
+				reports(test.onAgainAt, false)
+			}
+			f.agents[0].set(func(a *actor) { a.dead, a.says = true, nil })
+			f.agents[0].beat()
+			s := f.ended(f.failOver(api.AnyIndex, ""))
+			if s.Code != test.code || s.MayBeLost != "" || s.Code != api.OK && !strings.Contains(s.Error, "semi-sync was off") {
+				t.Errorf("the lossless failover ended with %d %s, and may have lost %q", s.Code, s.Error, s.MayBeLost)
+			}
+		})
+	}
+}
+
 // A filtered replica has every GTID and not every row, so a failover to it never says that no write is missing.
 func TestFailoverToAFilteredReplica(t *testing.T) {
 	t.Parallel()

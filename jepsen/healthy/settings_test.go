@@ -42,10 +42,10 @@ var settingEntries = []*entry{
 	global("mixed-format", nil, onPrimary, "binlog_format=MIXED"),
 	global("other-tuning", nil, onReplica, "long_query_time=1, slow_query_log=1, table_open_cache=500, innodb_io_capacity=400"),
 	global("replica-made-writable", nil, onReplica, "read_only=0"),
-	global("semi-sync-times-out", nil, onPrimary, "rpl_semi_sync_master_timeout=100"),
-	global("semi-sync-after-commit", nil, onPrimary, "rpl_semi_sync_master_wait_point=AFTER_COMMIT"),
-	global("semi-sync-needs-no-replica", nil, onPrimary, pick("rpl_semi_sync_master_wait_no_slave=0", "rpl_semi_sync_source_wait_no_replica=0")),
-	global("semi-sync-turned-off", nil, onPrimary, "rpl_semi_sync_master_enabled=0"),
+	setBack("semi-sync-times-out", "rpl_semi_sync_master_timeout=100"),
+	setBack("semi-sync-after-commit", "rpl_semi_sync_master_wait_point=AFTER_COMMIT"),
+	setBack("semi-sync-needs-no-replica", pick("rpl_semi_sync_master_wait_no_slave=0", "rpl_semi_sync_source_wait_no_replica=0")),
+	setBack("semi-sync-turned-off", "rpl_semi_sync_master_enabled=0"),
 	{name: "one-applier", do: func(s *site, r *server) effect {
 		r.whileStopped(pick("SET GLOBAL slave_parallel_threads=0", "SET GLOBAL replica_parallel_workers=1"))
 		s.recovers()
@@ -69,5 +69,17 @@ func global(name string, kinds []string, where func(*site, *server) *server, ass
 func configured(name string, kinds []string, line string) *entry {
 	return &entry{name: name, kinds: kinds, uses: outage, do: func(_ *site, r *server) effect {
 		return effect{undo: r.reconfigure(line)}
+	}}
+}
+
+// setBack changes a semi-sync variable of the primary, which its agent sets back. Status may then complain until a replica has
+// all that was written meanwhile.
+func setBack(name, assignment string) *entry {
+	return &entry{name: name, do: func(s *site, _ *server) effect {
+		primary := s.primary()
+		primary.sql("SET GLOBAL " + assignment)
+		s.settle(false)
+		s.recovers()
+		return effect{subject: primary.Addr()}
 	}}
 }

@@ -253,7 +253,7 @@ type AgentHeartbeatRequest struct {
 	History     *History `json:"history,omitempty"`     // as stored (R31)
 
 	Acknowledgers *Acknowledgers `json:"acknowledgers,omitempty"` // of a primary (R28); nil: unknown
-	// Released is a position that covers commits which a KILL released without an acknowledgement (R28).
+	// Released is a position that covers commits which a KILL or a setting released without an acknowledgement (R28, R37).
 	Released string `json:"released,omitempty"`
 	// Started is when the server's process started, in unix seconds. Restart asks for that process's admission (R29).
 	Started int64    `json:"started,omitempty"`

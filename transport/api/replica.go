@@ -39,6 +39,10 @@ type SemiSync struct {
 	// Absent lists the replicas in Grant.Lost that are not connected to this primary. Each value is the GTID
 	// position up to which the replica may have acknowledged.
 	Absent map[string]string `json:"absent,omitempty"`
+	// WasOff means that the heartbeat's Released is due to semi-sync being off in a group that is not degraded. StillOff means that
+	// it was off at the agent's last look, so that no position covers the released commits yet (R37).
+	WasOff   bool `json:"wasOff,omitempty"`
+	StillOff bool `json:"stillOff,omitempty"`
 }
 
 // Acknowledgers compares the sessions that acknowledge a primary's commits with the record (R28).

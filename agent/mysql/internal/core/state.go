@@ -82,6 +82,8 @@ type SemiSync struct {
 	Acknowledged  uint64 `json:"acknowledged"`  // commits, since the server's start
 	// Unacknowledged counts the commits that were confirmed without an acknowledgement.
 	Unacknowledged uint64 `json:"-"`
+	// SwitchOffs counts how often the source stopped waiting, by a setting or after a timeout.
+	SwitchOffs uint64 `json:"-"`
 
 	ReplicaEnabled bool `json:"replicaEnabled"`
 	ReplicaActive  bool `json:"replicaActive"`

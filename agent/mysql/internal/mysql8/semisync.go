@@ -45,7 +45,7 @@ func respelled(r core.Record, spell func(string) string) core.Record {
 func readPlugins(ctx context.Context, c *core.Session) (p plugins, err error) {
 	const source, replica = "Rpl_semi_sync_source_", "Rpl_semi_sync_replica_"
 	status, err := semiSyncStatus(ctx, c, "read semi-sync status",
-		source+"status", source+"clients", source+"wait_sessions", source+"yes_tx", source+"no_tx", replica+"status")
+		source+"status", source+"clients", source+"wait_sessions", source+"yes_tx", source+"no_tx", source+"no_times", replica+"status")
 	if err != nil {
 		return p, err
 	}
@@ -71,7 +71,7 @@ func readPlugins(ctx context.Context, c *core.Session) (p plugins, err error) {
 		SourceEnabled: v.On("waits"), WaitPoint: v["point"], TimeoutMS: v.Uint("timeout"), WaitNoReplica: v.On("alone"),
 		SourceActive: status.On(source + "status"), Clients: status.Uint(source + "clients"),
 		WaitSessions: status.Uint(source + "wait_sessions"), // counts groups of commits (H2)
-		Acknowledged: status.Uint(source + "yes_tx"), Unacknowledged: status.Uint(source + "no_tx"),
+		Acknowledged: status.Uint(source + "yes_tx"), Unacknowledged: status.Uint(source + "no_tx"), SwitchOffs: status.Uint(source + "no_times"),
 		ReplicaEnabled: v.On("acknowledges"), ReplicaActive: status.On(replica + "status"),
 	}
 	return p, err

@@ -44,8 +44,11 @@ func (r *Reporter) checkStranger(state *fsm.State, g *fsm.HostGroup, out *report
 	switch mark := r.Replicas.Stranger(state, g); {
 	case mark.Until != "":
 		out.add(finding.StrangerWrites.About(g.Name,
-			"host group %s: %s acknowledged writes outside the record: a lossless failover needs a recorded replica with %s", g.Name, mark.Hosts,
+			"host group %s: %s: a lossless failover needs a recorded replica with %s", g.Name, replicas.StrangerDeed(mark),
 			position.Brief(mark.Until)))
+	case replicas.IsRelease(mark):
+		out.add(finding.StrangerWrites.About(g.Name,
+			"host group %s: %s: no failover is lossless until the primary runs with semi-sync again", g.Name, replicas.StrangerDeed(mark)))
 	case mark.Marked():
 		out.add(finding.Stranger.About(g.Name, "host group %s: %s acknowledges writes since %s and is not a recorded replica, so no failover is lossless",
 			g.Name, mark.Hosts, display.Time(mark.Since).Format(time.RFC3339)).

@@ -184,7 +184,7 @@ func (r *Record) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 			marks = AddMark(marks, address, received)
 		}
 	}
-	if g.Stranger.Hosts != releasingKill { // R28
+	if !IsRelease(g.Stranger) { // R28
 		f.stranger = g.Stranger.Hosts
 	}
 	f.received = r.receivedFromPrimary(g, primaryBeat, marks)

@@ -18,8 +18,24 @@ import (
 // A stranger is a server outside the record that acknowledges the primary's commits (R28). A failover cannot ask it, and it
 // may have the only copy of an acknowledged write.
 
-// releasingKill stands in the mark for a KILL that confirmed commits in a replica's place.
-const releasingKill = "a KILL on the primary"
+// These stand in the mark when the primary itself confirmed commits that no replica had acknowledged.
+const (
+	releasingKill    = "a KILL on the primary"
+	releasingSetting = "the primary with semi-sync off"
+)
+
+// IsRelease reports whether a mark stands for commits that the primary released, and not for another server.
+func IsRelease(mark fsm.Stranger) bool {
+	return mark.Hosts == releasingKill || mark.Hosts == releasingSetting
+}
+
+// StrangerDeed says what a mark records.
+func StrangerDeed(mark fsm.Stranger) string {
+	if mark.Hosts == releasingSetting {
+		return "semi-sync was off on the primary, so clients may have got OK for unreplicated writes"
+	}
+	return mark.Hosts + " acknowledged writes outside the record"
+}
 
 // strangersIn names the strangers in a primary's heartbeat, or returns "". The record may be newer than the agent's copy.
 // A recorded replica that is known not to acknowledge would hide a stranger in the count.
@@ -70,12 +86,23 @@ func (r *Record) noteStranger(ctx context.Context, state *fsm.State, g *fsm.Host
 	}
 	mark, hosts := g.Stranger, r.strangersIn(state, g, beat)
 	change := &fsm.MarkStranger{Group: g.Name, Committed: g.Committed, Index: mark.Index, Hosts: hosts}
+	endless, cause := mark.Marked() && mark.Until == "", releasingKill
+	if beat.SemiSync.WasOff || beat.SemiSync.StillOff {
+		cause = releasingSetting
+	}
+	if mark.Marked() && !IsRelease(mark) {
+		cause = mark.Hosts // a restarted primary is compared with that server too
+	}
 	switch {
-	case hosts != "" && (!mark.Marked() || mark.Until != ""):
-	case hosts == "" && beat.Released != "" && beat.Released != mark.Until && (!mark.Marked() || mark.Until != ""):
-		change.Hosts, change.Until = cmp.Or(mark.Hosts, releasingKill), beat.Released
-	case hosts == "" && mark.Marked() && mark.Until == "" && beat.Restart == nil && beat.Acknowledgers != nil:
-		if change.Until = beat.Acknowledgers.Position; change.Until != "" { // otherwise nothing was ever written
+	case hosts != "" && (!endless || IsRelease(mark)):
+	case hosts != "", endless && beat.SemiSync.StillOff:
+		return nil
+	case beat.SemiSync.StillOff: // R37: the primary may confirm more before it dies, so no position is enough
+		change.Hosts = cause
+	case beat.Released != "" && beat.Released != mark.Until && (!endless || IsRelease(mark)):
+		change.Hosts, change.Until = cause, beat.Released
+	case endless && beat.Restart == nil && beat.Acknowledgers != nil:
+		if change.Until = position.Join(beat.Released, beat.Acknowledgers.Position); change.Until != "" { // otherwise nothing was ever written
 			change.Hosts = mark.Hosts
 		}
 	default:
@@ -88,7 +115,7 @@ func (r *Record) noteStranger(ctx context.Context, state *fsm.State, g *fsm.Host
 	case errors.Is(err, api.ErrStaleGeneration):
 		return err // the agent repeats its report
 	case err != nil: // such as full disks, which must not cost the primary its lease
-		r.Env.Log.Warn("a stranger cannot be recorded", "group", g.Name, "stranger", cmp.Or(hosts, mark.Hosts), "error", err)
+		r.Env.Log.Warn("a stranger cannot be recorded", "group", g.Name, "stranger", cmp.Or(change.Hosts, mark.Hosts), "error", err)
 	case hosts != "":
 		r.Env.Log.Warn("a server outside the record acknowledges writes", "group", g.Name, "stranger", hosts)
 	}
@@ -131,5 +158,5 @@ func (r *Record) StrangerRisk(group, received string) string {
 	if position.Required(received).Covers(position.Required(mark.Until)) {
 		return ""
 	}
-	return mark.Hosts + " acknowledged writes outside the record, and no recorded replica is known to have them"
+	return StrangerDeed(mark) + ", and no recorded replica is known to have them"
 }
