@@ -35,7 +35,7 @@ var shown = map[string][]string{
 	"R15": {"agent.TestLeaseEnds", "agent.TestHangsAtTheEnd", "agent.TestRealLease"},
 	"R16": {"agent/mysql/internal/mariadb.TestFollowWaitsUntilReady", "agent.TestDiskBeforeTheServer", "agent.TestPromiseIsKept", "agent/internal/failsafe.TestPromiseOfAnotherBoot", "agent/internal/failsafe.TestWiped", "proxy.TestDiskBeforeTheAnswer", "G18-nomemory"},
 	"R17": {"fsm.TestOnlyMembersArePromoted", "fsm.TestReplicaRefusals", "cluster/keeper.TestReplicaJoins", "cluster/keeper.TestReplicaLeaves", "agent.TestPrimarySetIsDurable", "agent.TestSetIsAgreedWhenQuiet"},
-	"R18": {"agent/internal/failsafe.TestWhoAsks", "agent/internal/failsafe.TestRound", "agent.TestRefusesToPromise", "agent/internal/failsafe.TestLends", "agent/internal/failsafe.TestTakenAwayInARound", "proxy.TestTakesALentLease", "jepsen/e2e.TestFailsafe"},
+	"R18": {"agent/internal/failsafe.TestWhoAsks", "agent/internal/failsafe.TestRound", "agent.TestRefusesToPromise", "agent/internal/failsafe.TestLends", "agent/internal/failsafe.TestTakenAwayInARound", "proxy.TestTakesALentLease", "jepsen/e2e.TestFailsafe", "agent/internal/failsafe.TestStepsAfterTheOpening", "agent/internal/failsafe.TestStepsBeforeTheOpening", "jepsen/e2e.TestLastMoments"},
 	"R19": {"cluster/keeper.TestLosslessNeedsEveryReplica", "agent/mysql/internal/mariadb.TestLosslessFailover", "agent/mysql/internal/mariadb.TestAcknowledgesOnlyInItsTurn"},
 	"R20": {"fsm.TestReplicaTransitions", "fsm.TestDegraded", "cluster/keeper.TestDegrades", "cluster/keeper.TestDeadReplicaLeaves", "agent.TestCutOffReplicaStops", "agent.TestReplicaAcknowledgesAsRecorded", "agent/mysql/internal/mariadb.TestOnlyWhoIsToldAcknowledges", "agent.TestAcknowledgesAgain", "jepsen/e2e.TestSemiSync"},
 	"R21": {"agent.TestStarts", "agent.TestDeath"},
@@ -54,6 +54,8 @@ var shown = map[string][]string{
 	"R34": {"cluster/keeper.TestP1ARecoveredPrimaryIsCopiedFirst"},
 	"R35": {"proxy.TestTriesOnlyRise", "proxy/gate.TestLetThrough", "proxy/gate.TestPassageEndsWithTheLease"},
 	"R36": {"agent/internal/memory.TestHostRestarts"},
+	"R37": {"agent/internal/replication.TestSemiSyncOff", "agent/internal/replication.TestSettingsRelease", "cluster/keeper.TestSemiSyncOffRefusesFailover", "jepsen/e2e.TestLastMoments", "jepsen/e2e.TestMySQLLastMoments"},
+	"R38": {"agent/internal/clients.TestReadFilters", "cluster/keeper.TestFiltersAreReadAfresh", "jepsen/e2e.TestLastMoments", "jepsen/e2e.TestMySQLLastMoments"},
 }
 
 // pending are the rules that nothing enforces yet, and why. One that has a place

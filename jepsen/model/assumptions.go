@@ -88,10 +88,10 @@ func Assumptions() []Assumption {
 			Kinds: list("agent-not-listening", "peer-unreachable", "lend-refused"), Entries: list("failsafe", "failsafe-with-wrong-token"),
 		},
 		{
-			Rules: list("R19", "R20"), Text: "The primary confirms a commit only after a replica has received it.",
+			Rules: list("R19", "R20", "R37"), Text: "The primary confirms a commit only after a replica has received it.",
 			Kinds:   list("semi-sync-off", "group-degraded"),
 			Entries: list("semi-sync-times-out", "semi-sync-after-commit", "semi-sync-needs-no-replica", "semi-sync-turned-off"),
-			Note:    "The agent sets the variables of semi-sync back at its next look.",
+			Note:    "The agent sets the variables of semi-sync back at its next look, and reports that semi-sync was off. Nothing can report that if the primary dies first.",
 		},
 		{
 			Rules: list("R19", "R27", "R36"), Text: "A replica keeps what it has acknowledged while its host runs.",
@@ -104,9 +104,9 @@ func Assumptions() []Assumption {
 			Entries: list("replication-delay", "lasting-table-lock", "late-table-lock", "late-global-lock", "applier-misses-a-table", "log-disk-nearly-full"),
 		},
 		{
-			Rules: list("R19", "R27"), Text: "A server applies and logs every transaction that its GTIDs claim.",
+			Rules: list("R19", "R27", "R38"), Text: "A server applies and logs every transaction that its GTIDs claim.",
 			Kinds: list("replica-differs", "setting-unsafe"), Entries: list("replication-filter", "binlog-filter", "no-log-slave-updates", "skips-errors"),
-			Note: "Nothing sees a filter that lasts for less than 5 s.",
+			Note: "Nothing sees a filter that is set and removed between two readings, which are up to 5 s apart.",
 		},
 		{
 			Rules: list("R19"), Text: "A candidate can catch up from the replica that has received most.",

@@ -7,7 +7,7 @@ import (
 
 // Rule is a safety rule of the switch. A comment like "// R12c: …" marks the code that enforces it.
 type Rule struct {
-	ID       string // R1 to R34
+	ID       string // R1 to R38
 	Title    string
 	Clauses  string   // the letters of its clauses, such as "abcd"
 	Text     string   // the rule in one sentence
@@ -17,7 +17,7 @@ type Rule struct {
 	Mutants  []string // the mutants that remove the rule or a clause
 }
 
-// Rules returns R1 to R34 in order. The caller owns the slices.
+// Rules returns R1 to R38 in order. The caller owns the slices.
 // After a change, regenerate docs/rules.md: go test ./jepsen -run TestRulesPage -update-rules
 func Rules() []Rule {
 	rules := []Rule{
@@ -119,7 +119,7 @@ func Rules() []Rule {
 			Without: "The leader promotes a replica that was never asked for a promise.",
 		},
 		{
-			ID: "R18", Title: "Failsafe needs every replica", Modelled: true, Clauses: "abcdef",
+			ID: "R18", Title: "Failsafe needs every replica", Modelled: true, Clauses: "abcdefg", Mutants: slices.Clone(openedGuards),
 			Text: "A failsafe lease needs a promise from every replica in the stored set, and ends before those promises do.",
 			Details: []string{
 				"R18a: Only an agent whose stored role is primary asks for promises.",
@@ -128,6 +128,7 @@ func Rules() []Rule {
 				"R18d: The lease starts when the round of requests is sent. Only answers to that round count.",
 				"R18e: A lent lease ends no later than the failsafe lease. A proxy with a higher stamp refuses it.",
 				"R18f: An agent that learns of an open switch stops asking and lending.",
+				"R18g: Once a new primary has opened under a keeper's lease, the steps of that generation count as equal for promises and lent leases. A preparation for that generation refuses nothing.",
 			},
 			Without: "The leader promotes a replica while the old primary writes under failsafe.",
 		},
@@ -279,6 +280,24 @@ func Rules() []Rule {
 				"After a restart of all hosts, automatic failover gives the primary a bounded time to start.",
 			},
 			Without: "Replicas boot without the end of their relay logs, one is promoted, and the only complete server is truncated or cloned over.",
+		},
+		{
+			ID: "R37", Title: "Semi-sync that was off is recorded", Modelled: true, Mutants: releasedGuards,
+			Text: "After semi-sync was off in a group that is not degraded, a lossless failover needs all that the primary had when semi-sync was on again.",
+			Details: []string{
+				"The primary's agent compares the server's count of switch-offs at each look, and stores that count for its own restart.",
+				"The keepers record the position like that of a stranger that has stopped. While semi-sync is off, no position is enough.",
+			},
+			Without: "An operator turns semi-sync off, waiting clients get OK, and the next failover says that no write is missing.",
+		},
+		{
+			ID: "R38", Title: "A failover reads the filters afresh", Modelled: true, Mutants: filterGuards,
+			Text: "A lossless failover judges a replica by the filters that its agent reads after the receiver has stopped, and again after the applier has finished.",
+			Details: []string{
+				"No heartbeat replaces such a reading. A filter that the agent has seen counts after its removal too.",
+				"A replica whose filters cannot be read is passed over like a filtered one.",
+			},
+			Without: "A replica whose new filter has dropped rows becomes the primary, because its GTIDs are complete.",
 		},
 	}
 	for i := range rules {

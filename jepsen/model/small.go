@@ -10,7 +10,7 @@ type Small struct {
 	Search func(without string) (states int, wrong string, way []string)
 }
 
-// SmallModels returns the models of R19's catch-up, of R27's parking, of R28 to R30, of MySQL's rules, and of the rules from R35 on.
+// SmallModels returns the models of R18g, of R19's catch-up, of R27's parking, of R28 to R30, of MySQL's rules, and of the rules from R35 on.
 func SmallModels() []Small {
 	return []Small{
 		{"R19", catchUpGuards, func(without string) (int, string, []string) { return explore(firstCatchUpState, catchUpSteps(without)) }},
@@ -23,6 +23,9 @@ func SmallModels() []Small {
 		}},
 		{"R35", tryGuards, func(without string) (int, string, []string) { return explore(tryState{}, trySteps(without)) }},
 		{"R36", powerGuards, func(without string) (int, string, []string) { return explore(powerState{}, powerSteps(without)) }},
+		{"R18g", openedGuards, func(without string) (int, string, []string) { return explore(firstOpenedState, openedSteps(without)) }},
+		{"R37", releasedGuards, func(without string) (int, string, []string) { return explore(releasedState{}, releasedSteps(without)) }},
+		{"R38", filterGuards, func(without string) (int, string, []string) { return explore(filterState{}, filterSteps(without)) }},
 	}
 }
 
