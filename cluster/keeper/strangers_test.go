@@ -72,6 +72,7 @@ func TestSemiSyncOffRefusesFailover(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := world(t, 1, plainDocument, steady)
+			f.recordsReceived()
 			reports := func(position string, stillOff bool) {
 				f.agents[0].set(func(a *actor) {
 					a.says = func(b *api.AgentHeartbeatRequest) {
