@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
@@ -30,6 +31,11 @@ func (a *Agent) MayStart(ctx context.Context) error {
 	}
 	if !a.server.CheckDead(ctx) {
 		return nil // running, or never seen
+	}
+	if m := a.memory.Get(); m.Host.Crashed && m.Flavor != api.FlavorMySQL && m.DataDir != "" && a.db.Dead(ctx, m.DataDir) {
+		if err := replication.RewindRelayLogInfo(m); err != nil {
+			a.log.Warn("relay-log.info cannot be repaired, so the server may not find its relay log after the power cut", "error", err)
+		}
 	}
 	return mayRestart(a.contact.last(), a.server.Status(), time.Now())
 }

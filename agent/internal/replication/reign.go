@@ -37,6 +37,7 @@ func noteRelayLog(h memory.Host, s mysql.State) memory.Host {
 		}
 		h.RelayLog = filepath.Join(dir, strings.TrimSuffix(filepath.Base(r.RelayFile), filepath.Ext(r.RelayFile)))
 	}
+	h.Dropped = h.Dropped || h.Crashed && lostRelayLog(h, s)
 	h.Syncs = s.SyncRelayLog == 1 && h.RelayLog != ""
 	return h
 }

@@ -192,7 +192,7 @@ func (s *Server) repoint(ctx context.Context, c *session, src core.Source, chang
 			return err
 		}
 	}
-	if err := c.Exec(ctx, "change master", change); err != nil {
+	if err := s.changeSource(ctx, c, src, change); err != nil {
 		return err
 	}
 	if until != nil {
