@@ -7,7 +7,6 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
-	"github.com/zerokeeper/zero/transport/finding"
 )
 
 // alsoSay adds to the heartbeats of all agents.
@@ -105,7 +104,7 @@ func TestRewindNeedsNoRebuildIfAvailable(t *testing.T) {
 func TestRewindHeedsTheRehearsalOfOlderAgents(t *testing.T) {
 	w := newRewindable(t)
 	w.alsoSay(func(b *api.AgentHeartbeatRequest) {
-		b.Rehearsal = &api.Rehearsal{Findings: []api.Finding{finding.CloneUnready.New("no room")}}
+		b.Rehearsal = &api.Rehearsal{Findings: []api.Finding{{Kind: "clone-unready", Text: "no room"}}}
 	})
 	w.wantRefusal("no room")
 }
