@@ -55,7 +55,7 @@ func accessDenied(err error) bool {
 func (s *session) loginParams(user User) backend.Login {
 	p := s.srv.loginParams(user)
 	p.Caps, p.Extended, p.MaxPacket, p.Collation, p.ChangedTo = s.caps, s.extended, s.maxPacket, s.collation, s.changedTo
-	p.Database, p.Attrs, p.Track = s.state.db, s.attrs, true
+	p.Database, p.Attrs, p.Track = s.state.loginDatabase(), s.attrs, true
 	return p
 }
 

@@ -56,6 +56,8 @@ func TestScriptsOutlastTheirConnection(t *testing.T) {
 		"CREATE DATABASE side|DROP DATABASE side|ping|move|SELECT DATABASE()",
 		"CREATE DATABASE SHOP|DROP DATABASE SHOP|move|SELECT DATABASE()",
 		"CREATE DATABASE side|USE side|DROP DATABASE side|move|SELECT DATABASE()",
+		"SET NAMES latin1|CREATE DATABASE `caf\xe9`|PREPARE s FROM 'SELECT * FROM plain'|USE `caf\xe9`|move|SELECT DATABASE()|SET NAMES utf8mb4|move|" +
+			"SELECT DATABASE()|USE shop|move|SELECT DATABASE()|EXECUTE s|DROP DATABASE `café`",
 		"DO 1; SELECT nonsense|ping",
 		`CALL quotes()|SET autocommit=0|DO 'a\''; SAVEPOINT a|stay|RELEASE SAVEPOINT a|COMMIT`,
 		`SET sql_mode='NO_BACKSLASH_ESCAPES'|move|DO 'a\'; SET @a=1|move|SELECT @a`,

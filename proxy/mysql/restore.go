@@ -79,7 +79,7 @@ func (s *session) captureOne(b *backend.Conn, key string) error {
 	case sqltext.KeyDatabase:
 		none, err := s.holds(b, "DATABASE() IS NULL")
 		if none {
-			s.state.db = ""
+			s.state.setDatabase("")
 		}
 		return err
 	case nextInsertID:

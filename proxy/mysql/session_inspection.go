@@ -167,7 +167,9 @@ func (s *session) examine(b *backend.Conn) (inspection, error) {
 	}
 	slices.Sort(found.keys) // a character set precedes its collation
 	found.keys = slices.Compact(found.keys)
-	s.state.db = found.db
+	if found.db != s.state.db {
+		s.state.setDatabase(found.db)
+	}
 	s.state.setInsertID(found.lastInsertID)
 	return found, nil
 }

@@ -197,6 +197,9 @@ func (s *session) replicaSettings() *replicaSettings {
 		return st.forReads
 	}
 	set := &replicaSettings{of: version, scope: st.scope(), bound: sqltext.SystemSchema(st.db)}
+	if use, ok := st.records[useKey]; ok && !slices.Equal(use.scope.settings, set.scope.settings) {
+		set.bound = true // a replica gets only the latest character set
+	}
 	var records []record
 	for key, r := range st.records {
 		if key[0] != '@' && key != insertIDKey && !strings.HasPrefix(key, "prepare ") {

@@ -96,7 +96,7 @@ func (s *sessionState) keep(key, text string) {
 	r := record{text: text, seq: s.seq + 1}
 	if strings.HasPrefix(key, "prepare ") {
 		r.scope = s.scope()
-	} else if needsItsScope(key, text) {
+	} else if key == useKey || needsItsScope(key, text) {
 		r.scope.settings = s.scope().settings
 	}
 	if s.bytes+r.size(key) > s.limit {
@@ -144,12 +144,12 @@ func (s *sessionState) apply(e sqltext.Effect) {
 		}
 		s.once[e.Key] = e.Text
 	case sqltext.EffUse:
-		s.db = e.Key
+		s.setDatabase(e.Key)
 		s.forget("character_set_database") // USE sets both
 		s.forget("collation_database")
 	case sqltext.EffDropDatabase:
 		if e.Key == s.db { // see unreplayable for another case of letters
-			s.db = ""
+			s.setDatabase("")
 		}
 	case sqltext.EffTempTable:
 		if s.tempTables == nil {
@@ -254,6 +254,9 @@ func (s *sessionState) replay() []string {
 			texts, inForce = append(texts, r.scope.settings...), r.scope.settings
 		}
 		there, back := r.scope.visit(s.db)
+		if r.scope.db != "" && r.seq < s.records[useKey].seq { // no database is selected yet, and that USE leads back
+			there, back = []string{"USE " + sqltext.QuoteName(r.scope.db)}, nil
+		}
 		texts = append(texts, slices.Concat(there, []string{r.text}, back)...)
 	}
 	if s.lastInsertID != 0 {

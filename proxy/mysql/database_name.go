@@ -1,0 +1,31 @@
+package mysql
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"github.com/zerokeeper/zero/proxy/mysql/sqltext"
+)
+
+// A server reads a login's database in the login's character set. A name outside ASCII that the client has sent after
+// SET NAMES would name another database there, so a replay selects it with USE, under the settings of that time.
+
+// useKey is the key of that USE among the records.
+const useKey = "use database"
+
+// setDatabase records the current database, as the session's character set spells it. "" is none.
+func (s *sessionState) setDatabase(name string) {
+	s.db = name
+	s.forget(useKey)
+	if strings.ContainsFunc(name, func(r rune) bool { return r >= utf8.RuneSelf }) && s.scope().settings != nil {
+		s.keep(useKey, "USE "+sqltext.QuoteName(name))
+	}
+}
+
+// loginDatabase returns the database for a login to a server, or "" if the replay selects it.
+func (s *sessionState) loginDatabase() string {
+	if _, replayed := s.records[useKey]; replayed {
+		return ""
+	}
+	return s.db
+}
