@@ -98,6 +98,8 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 			return v
 		}
 		return verdict{}
+	case r == nil && m.Host.Crashed && m.Acks && hadGroupData(m, s): // R36: a power cut can empty master.info
+		return verdict{do: follow}
 	case r == nil && (grant.Committed == 0 || !hadGroupData(m, s)):
 		return verdict{unfit: true, alarm: fmt.Sprintf("this server does not replicate from %s, and nothing shows that it ever had the group's data: "+
 			"clone it, or set replication up", primary)}

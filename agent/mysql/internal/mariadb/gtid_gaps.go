@@ -17,6 +17,9 @@ func (c *session) stopApplying(ctx context.Context) (*core.Replication, error) {
 	if err := c.Exec(ctx, "stop sql thread", "STOP SLAVE SQL_THREAD"); err != nil {
 		return nil, err
 	}
+	if err := c.restoreParallelMode(ctx); err != nil {
+		return nil, err
+	}
 	r, err := c.SingleSource(ctx)
 	if err == nil {
 		err = c.skipped(ctx, r)

@@ -109,7 +109,7 @@ func (c *session) drain(ctx context.Context, timeout time.Duration) (core.Receiv
 	if err != nil {
 		return rec, err
 	}
-	if err := c.local.AwaitPosition(ctx, c.Session, want.Set(), timeout); err != nil {
+	if err := c.local.AwaitPosition(ctx, c.Session, want.Set(), timeout); err != nil && !c.stoppedAtTear(ctx, want) {
 		return rec, err
 	}
 	if _, err := c.stopApplying(ctx); err != nil { // the thread may report a gap just after reaching the position
@@ -136,6 +136,11 @@ func (c *session) applyRelayLog(ctx context.Context, r *core.Replication, scan r
 			return fmt.Errorf("nothing is in the relay log, though %s was received and %s is applied", scan.GTID, scan.Applied)
 		}
 	}
+	if scan.torn || r.SQLErrno == numRelayLogRead {
+		if err := c.applySerially(ctx); err != nil {
+			return err
+		}
+	}
 	file, err := core.QuoteMax("relay log", scan.file, core.MaxPathLiteral)
 	if err != nil {
 		return err
@@ -154,6 +159,7 @@ type relayScan struct {
 	core.Received
 	file string // empty: none
 	pos  uint64 // bytes
+	torn bool   // a file ends within an event
 }
 
 // received returns the replica's positions. It trusts Gtid_IO_Pos only while a thread runs, and otherwise reads the
@@ -195,10 +201,11 @@ func (c *session) scanRelayLog(ctx context.Context, r *core.Replication, applied
 		if core.ErrNumber(err) == core.NumUnknownRelayLog && strings.Contains(err.Error(), "Could not find target log") {
 			break
 		}
-		// Any other 1220 is a file's end, torn by a crash and never acknowledged. A later file may follow.
+		// Any other 1220 is a file's end, torn by a crash. A later file may follow.
 		if err != nil && core.ErrNumber(err) != core.NumUnknownRelayLog {
 			return scan, err
 		}
+		scan.torn = scan.torn || err != nil
 		if file, err = nextLogFile(file); err != nil {
 			return scan, err
 		}
