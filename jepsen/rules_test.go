@@ -53,7 +53,7 @@ var shown = map[string][]string{
 	"R33": {"cluster/keeper.TestL3AReplicaIsRecordedByItsSet", "cluster/keeper.TestFailoverOnSets", "cluster/keeper/internal/switching.TestCatchUpFromSeveralSources"},
 	"R34": {"cluster/keeper.TestP1ARecoveredPrimaryIsCopiedFirst"},
 	"R35": {"proxy.TestTriesOnlyRise", "proxy/gate.TestLetThrough", "proxy/gate.TestPassageEndsWithTheLease"},
-	"R36": {"agent/internal/memory.TestHostRestarts"},
+	"R36": {"agent/internal/memory.TestHostRestarts", "cluster/keeper.TestRebootedHosts", "jepsen/rebuilds.TestPowerCut", "jepsen/rebuilds.TestMySQLPowerCut"},
 	"R37": {"agent/internal/replication.TestSemiSyncOff", "agent/internal/replication.TestSettingsRelease", "cluster/keeper.TestSemiSyncOffRefusesFailover", "jepsen/e2e.TestLastMoments", "jepsen/e2e.TestMySQLLastMoments"},
 	"R38": {"agent/internal/clients.TestReadFilters", "cluster/keeper.TestFiltersAreReadAfresh", "jepsen/e2e.TestLastMoments", "jepsen/e2e.TestMySQLLastMoments"},
 }
