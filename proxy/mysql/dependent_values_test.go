@@ -30,7 +30,7 @@ func TestDependentValues(t *testing.T) {
 		"SET collation_database=latin1_bin / USE latin",
 	}
 	if onMySQL(t) {
-		cases = append(cases, "SET optimizer_trace='enabled=on' / SET optimizer_trace='one_line=on'")
+		cases = append(cases, "SET optimizer_trace='one_line=on' / SET optimizer_trace='enabled=off'")
 	} else {
 		cases = append(cases, "SET sql_mode='EMPTY_STRING_IS_NULL' / SET @a='' / SET sql_mode=DEFAULT",
 			"SET sql_mode='EMPTY_STRING_IS_NULL', @a=''", "SET old_mode='' / SET NAMES utf8 / SET old_mode=DEFAULT")

@@ -134,7 +134,9 @@ func startsProfiles(e sqltext.Effect) bool {
 		return false
 	}
 	_, value, _ := strings.Cut(strings.ToUpper(e.Text), "=")
-	return !slices.Contains([]string{"0", "OFF", "FALSE", "DEFAULT", "ENABLED=OFF"}, strings.Trim(value, "'"))
+	return slices.ContainsFunc(strings.Split(strings.Trim(value, "'"), ","), func(part string) bool {
+		return !strings.HasPrefix(part, "ONE_LINE=") && !slices.Contains([]string{"0", "OFF", "FALSE", "DEFAULT", "ENABLED=OFF"}, part)
+	})
 }
 
 // pinReason says why an idle session keeps its connection, or "". It leaves out what is slow to find.
