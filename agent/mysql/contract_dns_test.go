@@ -2,12 +2,33 @@ package mysql_test
 
 import (
 	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 var dns = testkit.InstallDNS()
+
+func TestSilentDNSRefusesAPlannedSwitch(t *testing.T) {
+	g, name := newTrio(t, mysql.MariaDB), dns.Name(testkit.Loopback)
+	defer name.Delete()
+	src := mysql.Source{Host: name.Host, Port: g.a.source().Port}
+	g.ok(g.b.root.Exec(g.ctx, "STOP SLAVE", "CHANGE MASTER TO MASTER_HOST='"+name.Host+"'")) // not started, so never resolved
+	refused := func() bool {
+		g.ok(failure(g.b.Reach(g.ctx, src)))
+		list, err := g.b.Preflight(g.ctx, mysql.PreflightOptions{Role: mysql.RoleSlave, Source: src.Address()})
+		g.ok(err)
+		return slices.ContainsFunc(list, func(f mysql.Finding) bool { return !f.OK && strings.Contains(f.Detail, "/etc/hosts") })
+	}
+	g.holds(!refused(), "refused while DNS works")
+	name.Hang()
+	testkit.Eventually(t, "the refusal", refused)
+	g.ok(failure(g.b.Follow(g.ctx, src)))
+	g.holds(!refused(), "refused although the replica has the address")
+}
 
 // withoutDNS never gives a server the name, which only this process can resolve.
 func (g *trio) withoutDNS() {

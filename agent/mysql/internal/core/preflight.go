@@ -71,6 +71,7 @@ func (s *Server) ReplicationFindings(d Dialect, r *Replication, o PreflightOptio
 	var list []Finding
 	if o.Source != "" {
 		list = append(list, Check(RuleSource, r.Source() == o.Source, r.Source(), "the candidate must replicate from "+o.Source))
+		list = append(list, s.silentDNSFindings(r)...)
 	}
 	maxLag := o.MaxLag
 	if maxLag == 0 {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"maps"
 	"net"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -76,11 +78,24 @@ func (s *Server) nameSource(r *Replication) {
 	}
 }
 
+// silentDNSFindings refuses a planned switch that would hold writes until the resolver gives up. A semi-sync IO thread of
+// MariaDB connects to its source once more when it stops, and nothing interrupts that lookup.
+func (s *Server) silentDNSFindings(r *Replication) []Finding {
+	silent := func(e *net.DNSError) bool { return e.Name == r.SourceHost && e.IsTimeout }
+	if s.Flavor() != MariaDB || !s.Cfg.SemiSync || s.sourceNames.replaced.Load() || !slices.ContainsFunc(resolve.Failing(), silent) {
+		return nil
+	}
+	return []Finding{{Rule: RuleSource, Input: r.Source(), Detail: "no name server answers on the candidate's host, so STOP SLAVE would hold writes " +
+		"until the resolver gives up: repair DNS, or put " + r.SourceHost + " into /etc/hosts on the replicas' hosts"}}
+}
+
 // sourceNames remembers which host names the addresses of Addressed stand for. Without its file, a restarted agent would
 // take such a replica for one that follows another server.
 type sourceNames struct {
 	path string // empty: the memory ends with the process
 	log  hclog.Logger
+
+	replaced atomic.Bool // the present source is such an address
 
 	mu    sync.Mutex
 	names map[string]string // by IP address and port; nil until the file was read
@@ -115,6 +130,7 @@ func (n *sourceNames) inUse(address string) string {
 			n.store()
 		}
 	}
+	n.replaced.Store(n.names[address] != "")
 	return n.names[address]
 }
 
