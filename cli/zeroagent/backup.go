@@ -172,9 +172,14 @@ func (h *host) groupName() (string, error) {
 	return name, err
 }
 
-// writableGroup names the host group whose archive this process may change.
+// writableGroup names the host group whose archive this process may change. At the start it waits the few seconds for which
+// Sole is undecided, because an error would count as a failed backup.
 func (h *host) writableGroup() (string, error) {
-	if err := h.agent.Sole(); err != nil {
+	err := h.agent.Sole()
+	for ; errors.Is(err, api.ErrNotReady); err = h.agent.Sole() {
+		time.Sleep(redialMost)
+	}
+	if err != nil {
 		return "", err
 	}
 	return h.groupName()
