@@ -14,8 +14,8 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
 TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
-	deps,mysql-server,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,relays,backups,security zabbix healthy console mysql-unit mysql-fleets demo-control go-install jepsen fuzz-smoke
+	deps,mysql-server,mysql-test-files,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
+	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,relays,backups,security zabbix healthy console mysql-test mysql-unit mysql-fleets demo-control go-install jepsen fuzz-smoke
 
 # The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
 KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze health hooks position replicas switching)
@@ -67,7 +67,7 @@ DEATH    ?= process
 TURNS    ?= 1
 PICTURES ?=
 
-.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts console relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror mirror-settings applications application-programs clients mysql mysql-unit mysql-fleets mysql-endings mysql-server bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main deps-demo fmt soak fuzz fuzz-smoke clean
+.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts console relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror mirror-settings applications application-programs clients mysql mysql-unit mysql-fleets mysql-endings mysql-server mysql-test mysql-test-files bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main deps-demo fmt soak fuzz fuzz-smoke clean
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
@@ -196,6 +196,12 @@ mirror: build clients suites-build ## real clients, directly and through a proxy
 mirror-settings: build clients ## the mirror under the drawn server settings of RUNS random seeds; SEED=7 repeats one
 	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -v -count=1 -timeout 2h -run '^TestDrawnSettings$$' ./jepsen/mirror -seed $(SEED) -draw $(RUNS)
 
+mysql-test: mysql-test-files ## MariaDB's own tests, directly and through pool and split; LONG=1 plays all files, of which ONLY picks
+	go test -count=1 -vet=off -timeout 3h -run '^TestMariaDBSuite/$(ONLY)' ./proxy/mysql -suite $(CURDIR)/bin/mysql-test $(if $(filter-out 0 false no,$(LONG)),-v -long)
+
+mysql-test-files: ## bin/mysql-test: Debian's mysql-test and its server, unpacked
+	.ci/mysql-test.sh
+
 applications: build application-programs ## MediaWiki and ActiveRecord's migrations through 20 planned switches
 	ZERO_BIN=$(CURDIR)/bin go test -v -count=1 -timeout 15m -run '^TestApplications$$' ./jepsen/mirror -long
 
@@ -288,7 +294,7 @@ deps-demo: ## install only what the demo needs: MariaDB
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport
 
-soak: deps mysql-server package healthy-control control-build demo-build jepsen-build backup-peers zabbix-programs application-programs ## everything again and again for DURATION (1h), until something fails
+soak: deps mysql-server mysql-test-files package healthy-control control-build demo-build jepsen-build backup-peers zabbix-programs application-programs ## everything again and again for DURATION (1h), until something fails
 	.ci/deps.sh --soak
 	.ci/clients.sh all
 	.ci/soak.sh $(DURATION)
