@@ -167,7 +167,9 @@ func (s *sessionState) setsTrackers() bool {
 // pool if it has one, and is closed otherwise.
 func (s *session) handBack(b *backend.Conn) {
 	slot := b.Slot
-	if slot == nil || b.Busy || b.Private || b.Deserted || len(b.Unread()) > 0 {
+	// MariaDB hands a prepared XA transaction to other sessions only when its connection closes. After a reset its locks stay.
+	mayBePrepared := s.state.xa || s.state.unseen != "" && s.inTransaction()
+	if slot == nil || mayBePrepared || b.Busy || b.Private || b.Deserted || len(b.Unread()) > 0 {
 		b.Leave()
 		return
 	}

@@ -59,7 +59,7 @@ func (s *session) notePooled(b *backend.Conn, x *exchange) {
 	if x.mentions.connectionID { // a KILL of that id must not reach another client
 		p.knowsID = b
 	}
-	if len(s.state.pins) > 0 || p.knowsID == b {
+	if len(s.state.pins) > 0 || p.knowsID == b || s.state.profiled { // profiles outlast the next owner's login
 		s.keepPrivate(b)
 	}
 }
