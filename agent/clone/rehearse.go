@@ -67,7 +67,7 @@ func (r *Readiness) Check(ctx context.Context) ([]api.Finding, error) {
 	found := all.findings()
 	var lacks []string
 	if len(r.tables.Memory) > 0 {
-		lacks = append(lacks, "has no rows of MEMORY tables ("+omitted.List(r.tables.Memory)+"), and stops replicating when one of those rows changes")
+		lacks = append(lacks, "has no rows of MEMORY tables ("+omitted.List(r.tables.Memory)+"), and stops replicating when one of those rows changes, as does a replica after a restart")
 	}
 	if len(r.tables.Archive) > 0 {
 		lacks = append(lacks, "can lack rows of ARCHIVE tables ("+omitted.List(r.tables.Archive)+") that are written during the copy")

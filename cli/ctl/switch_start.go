@@ -198,6 +198,7 @@ func (a *app) switchEnd(record *api.Switch) error {
 		t.Line("")
 		if record.State == stateDone {
 			t.Marked(good, "%s", verdict(record))
+			warnOfLoss(t, record)
 		} else {
 			t.Marked(bad, "Not done: the primary of %s did not move by this switch; it was %s.", record.HostGroup, place(record.FromIndex, record.From))
 		}

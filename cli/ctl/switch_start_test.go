@@ -37,6 +37,8 @@ func startArgs(more ...string) []string {
 }
 
 func TestSwitchStartShowsEachStep(t *testing.T) {
+	lossy := doneSwitch
+	lossy.MayBeLost = "what db2 had not synced"
 	for _, test := range []struct {
 		name   string
 		record api.Switch
@@ -49,6 +51,7 @@ func TestSwitchStartShowsEachStep(t *testing.T) {
 			"done", doneSwitch, nil, ExitOK,
 			[]string{"switch sw-7 of orders", "requested", "preflight", "6 rules, all ok", "stopping", "promoting", "Done: the primary of orders moved", "writes were held for at most 12 ms"}, "",
 		},
+		{"with a loss", lossy, nil, ExitOK, []string{"Done", "Acknowledged writes may be lost: what db2 had not synced"}, ""},
 		{
 			"rolled back", rolledBack, nil, ExitFailed,
 			[]string{"requested", "voting", "rolling-back", "rolled-back", "Not done: the primary of orders did not move"},

@@ -25,7 +25,7 @@ func storyText(t *text, s *api.Switch) {
 	if s.Kind == api.KindFailover && s.State == stateDone {
 		switch {
 		case s.MayBeLost != "":
-			t.Marked(bad, "! Acknowledged writes may be lost: %s.", strings.TrimSuffix(s.MayBeLost, "."))
+			warnOfLoss(t, s)
 		case s.Position != nil:
 			t.Marked(good, "No acknowledged write is missing: %s has all that the old primary had.", place(s.ToIndex, s.To))
 		default:
@@ -99,4 +99,11 @@ func checksTitle(checks []api.Check) string {
 		return fmt.Sprintf("RULES (%d, all ok)", len(checks))
 	}
 	return fmt.Sprintf("RULES (%d of %d FAILED)", failed, len(checks))
+}
+
+// warnOfLoss says what a failover may have lost, if anything.
+func warnOfLoss(t *text, s *api.Switch) {
+	if s.MayBeLost != "" {
+		t.Marked(bad, "! Acknowledged writes may be lost: %s.", strings.TrimSuffix(s.MayBeLost, "."))
+	}
 }

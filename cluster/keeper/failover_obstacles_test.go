@@ -122,3 +122,17 @@ func TestLastProxyIsCritical(t *testing.T) {
 	defer f.proxies[1].keepBeating()()
 	eventually(t, "one proxy ends the outage", func() bool { return f.status("p2") == api.StatusUp && !outage() })
 }
+
+func TestUnreviewedFailoverNamesItsLoss(t *testing.T) {
+	t.Parallel()
+	f := world(t, 1, autoDocument("  policy: available\n"), short)
+	silence := f.beating()
+	silence(f.agents[2])
+	f.agents[2].stop()
+	f.agents[2].disconnected()
+	f.kill()
+	eventually(t, "status names the loss", func() bool {
+		_, loss, _ := strings.Cut(f.findingText("failover-unreviewed"), "acknowledged writes may be lost")
+		return strings.Contains(loss, db2)
+	})
+}

@@ -17,7 +17,9 @@ func TestRebootedHosts(t *testing.T) {
 	f := world(t, 1, plainDocument, steady)
 	report := func(i int, h host) api.HeartbeatAnswer {
 		f.agents[i].set(func(a *actor) {
-			a.says = func(b *api.AgentHeartbeatRequest) { b.BootedMS, b.HostCrashed, b.Forgot = h.bootedMS, h.crashed, h.forgot }
+			a.says = func(b *api.AgentHeartbeatRequest) {
+				b.BootedMS, b.HostCrashed, b.Forgot = h.bootedMS, h.crashed, h.forgot
+			}
 		})
 		return f.agents[i].beat()
 	}

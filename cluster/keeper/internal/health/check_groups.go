@@ -10,17 +10,20 @@ import (
 )
 
 // checkHolds reports the holds on a group's automatic switches.
-func (r *Reporter) checkHolds(g *fsm.HostGroup, out *report) {
+func (r *Reporter) checkHolds(state *fsm.State, g *fsm.HostGroup, out *report) {
 	now := r.Env.Now().UnixNano()
 	if g.Maintenance.Active(now) {
 		out.add(finding.Maintenance.About(g.Name, "host group %s is in maintenance, %s", g.Name, g.Maintenance).
 			With(finding.Zeroctl("group", "maintenance", g.Name, "off")))
 	}
 	if id, until := g.AckPending(now); id != "" {
-		out.add(finding.FailoverUnreviewed.About(g.Name,
+		f := finding.FailoverUnreviewed.About(g.Name,
 			"failover %s of host group %s is not acknowledged: the next automatic failover waits for `zeroctl switch ack %s`, or until %s",
-			id, g.Name, id, display.Time(until).Format(time.RFC3339)).
-			With(finding.Zeroctl("switch", "show", id), finding.Zeroctl("switch", "ack", id, "--reason", "reviewed")))
+			id, g.Name, id, display.Time(until).Format(time.RFC3339))
+		if s := state.Switch(id); s != nil && s.MayBeLost != "" {
+			f.Text += "; acknowledged writes may be lost: " + s.MayBeLost
+		}
+		out.add(f.With(finding.Zeroctl("switch", "show", id), finding.Zeroctl("switch", "ack", id, "--reason", "reviewed")))
 	}
 }
 

@@ -32,7 +32,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 	}
 	for _, g := range state.Groups() {
 		out.group = g.Name
-		r.checkHolds(g, out)
+		r.checkHolds(state, g, out)
 		r.checkFrozen(state, g, out)
 		if r.checkRewind(state, g, out); g.Rewind.Holds() { // the rewind explains what the other checks would find
 			r.checkServers(state, g, out)
@@ -72,6 +72,7 @@ func (r *Reporter) findings(state *fsm.State) []api.Finding {
 			out.list[i] = forMySQL(f)
 		}
 	}
+	out.withholdRebuilds()
 	out.list = weighApart(state, out.list)
 	finding.Sort(out.list)
 	return out.list

@@ -26,6 +26,9 @@ func (r *refusals) note(state *fsm.State, at time.Time, request *fsm.RequestSwit
 	if state.Group(request.Group) == nil {
 		return // unknown names must not fill the map
 	}
+	if last := state.Switch(state.Group(request.Group).LastSwitch); code == api.TooFrequent && last != nil && failover(last) && last.Error != "" {
+		msg += "; that failover failed: " + last.Error // the cause that the operator must remove
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.last == nil {
