@@ -88,7 +88,7 @@ func (l *loan) Cleanup(f func()) { l.end = f }
 
 // changesSystem matches what a reset of the servers does not undo.
 var changesSystem = regexp.MustCompile(`(?i)\b(into|update|delete from|(alter|drop|rename) table)\s+mysql\.(user|global_priv|db|\w+_priv|proc|event|help|time)|use mysql;|` +
-	`outfile|dumpfile|(copy|write)_file|\b(to|for|from|user)\s+'?(root|public)\b`)
+	`outfile|dumpfile|(copy|write|move)_file|\b(to|for|from|user)\s+'?(root|public)\b`)
 
 // needsMore matches the includes by which a file asks for another build of the server, or for mysql-test-run's --big-test.
 var needsMore = regexp.MustCompile(`include/(have_debug|have_debug_sync|is_embedded|windows|big_test)\.inc`)
