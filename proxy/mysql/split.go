@@ -135,11 +135,14 @@ func (s *session) awaitTruePrimary(ctx context.Context, x *exchange) error {
 
 var errReplaced = fmt.Errorf("%w at this proxy: another server has become the primary, and no keeper has said so", errNoPrimary)
 
-// mayChangeViews also finds the words in strings, which only costs a few questions.
+// mayChangeViews reports whether a name may become a view or a MEMORY table.
+// It also finds the words in strings, which only costs a few questions.
 func mayChangeViews(text []byte) bool {
 	for word := range bytes.FieldsFuncSeq(text[:min(len(text), 1024)], func(r rune) bool { return r > 0x7f || !sqltext.IsWordByte(byte(r)) }) {
-		if bytes.EqualFold(word, []byte("VIEW")) || bytes.EqualFold(word, []byte("RENAME")) {
-			return true
+		for _, sign := range [...]string{"VIEW", "RENAME", "MEMORY", "HEAP"} {
+			if bytes.EqualFold(word, []byte(sign)) {
+				return true
+			}
 		}
 	}
 	return false

@@ -341,7 +341,7 @@ func TestSplitRevokesAtAChangeOfUser(t *testing.T) {
 	a.exec(t, "CREATE USER plain@'%' IDENTIFIED BY 'app-password'; GRANT SELECT, INSERT ON shop.* TO plain@'%'")
 	p := splitProxy(t, a, b)
 	p.dir.addUser(User{Name: plainUser, Password: testPassword, HostGroup: "main", ReadSplit: true})
-	c := p.patientRaw(t, rawCaps)
+	c := p.patientRaw(t, poolCaps)
 	change := func() {
 		proof := packet.NativeResponse(p.saltOf(c.id), testPassword)
 		c.send(packet.ComChangeUser, fmt.Appendf(nil, "%s\x00%c%sshop\x00\x2d\x00%s\x00", plainUser, len(proof), proof, packet.PluginNative)...)

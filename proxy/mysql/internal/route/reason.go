@@ -9,7 +9,7 @@ const (
 	Transaction        // a transaction is open, or autocommit is off
 	Statement          // the text is no plain read of tables
 	Session            // the session has state that only its connection to the primary has
-	View               // a table is a view that is not known to be a plain read
+	View               // a table has the MEMORY engine, or is a view that is not known to be a plain read
 	NoLease            // the proxy has no lease, or a switch holds the group
 	NoReplica          // the keepers name no fit read server
 	Lag                // the replica lacks a write

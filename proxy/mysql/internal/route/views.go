@@ -2,6 +2,8 @@ package route
 
 import (
 	"errors"
+	"regexp"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,11 +19,11 @@ const (
 	maxLookUp = 64 // names that one read may ask its replica about
 
 	codeNoSuchTable = 1146
-	codeWrongObject = 1347 // the table is not a view
 )
 
 // Views remembers which names of tables are safe to read on a replica. A view can hide GET_LOCK, a stored function or
-// CONNECTION_ID(), and a replica would run those without complaint. The zero value is ready.
+// CONNECTION_ID(), and a replica would run those without complaint. A MEMORY table is empty there after a restart.
+// The zero value is ready.
 type Views struct {
 	mu       sync.RWMutex
 	names    map[name]finding
@@ -80,7 +82,7 @@ func (v *Views) Unsafe(by Reader, tables []string) bool {
 	return false
 }
 
-// Plain reports whether each of the tables is a real table, or a view that is a plain read of such tables. It asks the
+// Plain reports whether each of the tables is a table on disk, or a view that is a plain read of such tables. It asks the
 // replica about unknown names. After an error the connection is unusable.
 func (v *Views) Plain(c *Conn, by Reader, tables []string) (bool, error) {
 	budget := maxLookUp
@@ -108,23 +110,61 @@ func (v *Views) plain(c *Conn, by Reader, tables []string, depth int, budget *in
 	return true, nil
 }
 
-// lookUp asks for a view's definition. The server reads the name exactly as it will in the statement.
+// lookUp asks for a table's engine, or for a view's definition. These columns of information_schema open no table.
+// SHOW CREATE VIEW does, and a restarted replica logs an errant transaction when it first opens a MEMORY table.
 func (v *Views) lookUp(c *Conn, by Reader, table string, depth int, budget *int) (bool, error) {
-	row, err := c.QueryRow("SHOW CREATE VIEW "+table, 4, questionTimeout)
-	if e, refused := errors.AsType[*packet.Error](err); refused {
-		return e.Code == codeWrongObject || e.Code == codeNoSuchTable, nil // a missing table may be a name of WITH
-	}
-	switch {
-	case errors.Is(err, packet.ErrMalformed):
+	where, ok := tableCondition(table)
+	if !ok {
 		return false, nil
-	case err != nil:
-		return false, err
 	}
-	read, plain := sqltext.PlainView(row[1], by.NoBackslash)
-	if !plain {
+	where = " WHERE " + where + " LIMIT 2"
+	rows, err := c.Query("SELECT CAST(ENGINE AS BINARY) FROM information_schema.TABLES"+where, 1, questionTimeout)
+	switch {
+	case err != nil || len(rows) > 1:
+		return false, connectionError(err)
+	case len(rows) == 0: // a name of WITH, unless the account may not see the table
+		_, err := c.QueryRow("SHOW CREATE VIEW "+table, 4, questionTimeout)
+		e, refused := errors.AsType[*packet.Error](err)
+		return refused && e.Code == codeNoSuchTable, connectionError(err)
+	case rows[0][0] != nil:
+		return string(rows[0][0]) != "MEMORY", nil
+	}
+	row, err := c.QueryRow("SELECT VIEW_DEFINITION FROM information_schema.VIEWS"+where, 1, questionTimeout)
+	if err != nil {
+		return false, connectionError(err)
+	}
+	read, plain := sqltext.PlainView(append([]byte("CREATE VIEW v AS "), row[0]...), by.NoBackslash)
+	if !plain { // also without SHOW VIEW, because the definition is empty then
 		return false, nil
 	}
 	return v.plain(c, by, read.Tables, depth+1, budget)
+}
+
+// namePart is a database's or a table's name that needs no escape in a string.
+const namePart = "([^`\"'\\\\.]+|[`\"][^`\"'\\\\]+[`\"])"
+
+var tableName = regexp.MustCompile(`^(?:` + namePart + `\.)?` + namePart + `$`)
+
+// tableCondition selects a table in information_schema by its name as a statement has it.
+func tableCondition(table string) (condition string, ok bool) {
+	m := tableName.FindStringSubmatch(table)
+	if m == nil {
+		return "", false
+	}
+	literal := func(name string) string { return "'" + strings.Trim(name, "`\"") + "'" }
+	db := "DATABASE()"
+	if m[1] != "" {
+		db = literal(m[1])
+	}
+	return "TABLE_SCHEMA=" + db + " AND TABLE_NAME=" + literal(m[2]), true
+}
+
+// connectionError returns nil for a refusal or an unexpected answer, which only keep the read on the primary.
+func connectionError(err error) error {
+	if _, refused := errors.AsType[*packet.Error](err); refused || errors.Is(err, packet.ErrMalformed) {
+		return nil
+	}
+	return err
 }
 
 func (v *Views) remember(n name, f finding, changes uint64) {
