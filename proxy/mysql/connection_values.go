@@ -70,6 +70,9 @@ func (s *session) noteLeftovers(b *backend.Conn, x *exchange) {
 	}
 	if info.Class >= sqltext.ClassDML {
 		left.present |= sqltext.LeftUnnamedSequence
+		if x.err != nil && b.Tracks() && left.lost&(sqltext.LeftInsertID|sqltext.LeftReportedID) == 0 {
+			left.made(sqltext.LeftReportedID) // a row before the failing one sets LAST_INSERT_ID(), and an ERR packet has no id
+		}
 		if b.MariaDB {
 			left.made(sqltext.LeftGTID)
 		}

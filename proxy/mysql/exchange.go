@@ -144,6 +144,9 @@ func (s *session) sendTracked(b *backend.Conn, x *exchange) error {
 			return err
 		}
 	}
+	if err := s.restoreCounts(b, x, trackers); err != nil {
+		return err
+	}
 	if err := b.SendTrackers(trackers); err != nil {
 		return err
 	}

@@ -60,6 +60,9 @@ func (s *session) restoreLastRead(ctx context.Context, x *exchange, text []byte)
 	// MariaDB keeps older warnings until a statement uses a table. MySQL has none left, and would warn of the counting query.
 	warnings := x.info.Reads&sqltext.LeftWarnings != 0 && last.latest && (last.again != nil || s.group.Flavor != api.FlavorMySQL)
 	if !counts && !warnings {
+		if x.info.Unseen != "" && last.latest { // for restoreCounts
+			s.pooling.counts = []string{fmt.Sprint(last.rows), "-1"}
+		}
 		if x.info.Class == sqltext.ClassSession || x.info.Class == sqltext.ClassBegin { // these keep FOUND_ROWS()
 			last.latest = false
 			s.state.lastRead = last
