@@ -298,8 +298,6 @@ soak: deps mysql-server mysql-test-files package healthy-control control-build d
 	.ci/deps.sh --soak
 	.ci/clients.sh all
 	.ci/soak.sh $(DURATION)
-	CI=true go test -count=1 -timeout 1h -run SessionSequences ./proxy/mysql -seed 0 -sequences 200
-	$(MAKE) mysql-test LONG=1
 
 fuzz: ## every fuzz target for FUZZTIME (30s); FUZZ=regexp picks
 	.ci/fuzz.sh $(FUZZTIME)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the demo, the end-to-end tests, the manual on hosts of their own, the relays, the clones, the backups, the Zabbix tests,
 # the console, the upgrade, the mirror with all clients and under five new seeds of server settings, MediaWiki and ActiveRecord through switches,
+# MariaDB's mysql-test, 200 new sequences of session statements,
 # a thousand simulations, forty new seeds of jepsen/healthy and ten minutes of chaos again and again,
 # for DURATION seconds (or 90s, 30m, 8h), until one fails. What the failed round left is kept.
 # Each round ends with the other servers: MySQL 8.0, 8.4 and 9, and MariaDB 11.8.
@@ -64,6 +65,8 @@ while [ $SECONDS -lt "$limit" ]; do
 			CI=true ZERO_MIRROR=all go test -count=1 -timeout 15m ./jepsen/mirror &&
 			CI=true go test -v -count=1 -timeout 1h -run ^TestDrawnSettings$ ./jepsen/mirror -draw 5 &&
 			go test -v -count=1 -timeout 15m -run ^TestApplications$ ./jepsen/mirror -long &&
+			go test -count=1 -timeout 3h -run ^TestMariaDBSuite ./proxy/mysql -suite "$PWD/bin/mysql-test" -long &&
+			CI=true go test -count=1 -timeout 1h -run SessionSequences ./proxy/mysql -seed 0 -sequences 200 &&
 			ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim &&
 			CI=true go test -count=1 -parallel 3 -timeout 1h ./jepsen/healthy -draw 40 &&
 			bin/zerojepsen -bin bin -soak 10m &&

@@ -19,7 +19,7 @@ touch "$dir/made" "$dir/failed"
 
 # These parts keep their files in memory, where the machine has room and TMPDIR is not set. On one disk, a test's writes
 # stall the syncs of another's keepers, which then lose their leader.
-IN_MEMORY='unit-main unit-timed unit-untimed e2e-more hosts upgrade rebuilds mirror zabbix relays backups security console mysql-unit mysql-fleets'
+IN_MEMORY='unit-main unit-timed unit-untimed e2e-more hosts upgrade rebuilds mirror zabbix relays backups security console mysql-test mysql-unit mysql-fleets'
 MEMORY=/dev/shm
 ROOM_KIB=$((8 << 20))
 roomy() {
