@@ -229,6 +229,8 @@ func (s *session) setUpReplica(b *backend.Conn) error {
 		return err
 	}
 	texts := slices.Concat(s.replicaSettings().texts, []string{setAutocommit(true), "SET SESSION TRANSACTION READ ONLY"})
+	// The primary runs a read again that has waited in vain, because the table may be locked only here.
+	texts = append(texts, "SET SESSION lock_wait_timeout=1")
 	if b.MariaDB { // the cache can keep an old result after the position has passed a commit
 		texts = append(texts, "SET SESSION query_cache_type=OFF")
 	}

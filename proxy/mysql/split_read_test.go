@@ -37,3 +37,20 @@ func TestAReplicaAnswersEachClientAlone(t *testing.T) {
 		t.Errorf("SHOW ERRORS: %s", got)
 	}
 }
+
+func TestSplitLeavesALockedReplica(t *testing.T) {
+	t.Parallel()
+	a, b := splitServers(t)
+	p := splitProxy(t, a, b)
+	c := p.patientRaw(t, poolCaps)
+	p.routes(t, "", func() { c.value("SELECT name FROM here") })
+	b.exec(t, "SET GLOBAL read_only=0") // so that the test's account may lock
+	locker := p.conn(t, func(cfg *driver.Config) { cfg.Addr = b.addr })
+	mustExec(t, locker, "LOCK TABLES here WRITE")
+	defer mustExec(t, locker, "UNLOCK TABLES")
+	p.routes(t, "error", func() {
+		if got := c.value("SELECT name FROM here"); got != "primary" {
+			t.Errorf("the %s has answered", got)
+		}
+	})
+}
