@@ -121,7 +121,7 @@ unit: unit-main unit-more ## the tests of all packages, with the race detector
 unit-main: build ## the house rules, and the packages that decide and guard a switch
 	go test -count=1 -vet=off -shuffle=on $(RULES)
 	$(RACE_BUILD) $(UNIT_MAIN)
-	$(RACE_TEST) -parallel 4 $(UNIT_MAIN)
+	$(RACE_TEST) $(NO_MYSQL) -parallel 4 $(UNIT_MAIN)
 
 unit-more: unit-compiling unit-timed unit-untimed ## the other packages
 
