@@ -59,9 +59,7 @@ func TestSnapshotSave(t *testing.T) {
 	k := f.leader().keeper.Load()
 	k.saving.Lock()
 	defer k.saving.Unlock()
-	ctx, cancel := context.WithTimeout(within(t), k.cfg.timing().Beat)
-	defer cancel()
-	_, _, err := saveSnapshot(ctx, f)
+	_, err := f.op.CallAt(within(t), f.leader().address, api.SnapshotSave, nil, []byte(`{}`)) // one attempt, so that no deadline ends a retry
 	wantCode(t, "while another is saved", err, api.Busy)
 }
 
