@@ -20,7 +20,7 @@ var statusCounter = regexp.MustCompile(`(?im)^((?:Handler|Column|Sort|Created_tm
 // difference, with the lines before it.
 var inherent = []struct{ cause, sign, files string }{
 	{"status counters", `(?i)_STATUS|SHOW .*STATUS|should be true|_PASSES|_statistics|key reads|Handler_reads`, "greedy_optimizer information_schema_parameters information_schema_routines " +
-		"information_schema_stats partition_key_cache aborted_clients memory_used myisam_mrr win_big win_big-mdev-11697"},
+		"information_schema_stats partition_key_cache aborted_clients memory_used myisam_mrr status status2 win_big win_big-mdev-11697"},
 	{"a read on a replica", `Timeout in wait_condition|\.par file`, "partition_myisam query_cache_28249"},
 	{"a closed server connection", `the server closed the connection`, "transaction_timeout"},
 	{"SET GLOBAL", `(?i)in boolean mode|globally disabled|SHOW PROFILES|repeat\(`, "packet cache_innodb fulltext_var nested_profiling query_cache_innodb"},
@@ -28,6 +28,7 @@ var inherent = []struct{ cause, sign, files string }{
 	{"the server's threads", `(?i)kill .*user`, "kill"},
 	{"a read-only primary", `--read-only option`, "read_only"},
 	{"a value of the former connection", `previous statement are lost`, "metadata olap"},
+	{"a warning's row number", `at row 0`, "sp"},
 	{"InnoDB statistics", `force index|LATERAL DERIVED`, "derived_split_innodb rowid_order_innodb"},
 	{"the check's replica", `SHOW SLAVE HOSTS`, "grant_master_admin"},
 	{"an unreported temporary table", `tmp' doesn't exist`, "events_2"},
