@@ -25,7 +25,7 @@ func TestCertificatesMustFitTheMember(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)
 	n := f.group(1)[0]
-	p := preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: n.ID(), incarnation: "2-x"}
+	p := preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: n.ID(), incarnation: n.stream.incarnation}
 	for name, test := range map[string]struct {
 		conn provedConn
 		want verdict
