@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/zerokeeper/zero/cli/daemon"
 	"github.com/zerokeeper/zero/cli/internal/expiry"
@@ -63,9 +64,13 @@ func (o *options) run(ctx context.Context, env *daemon.Env) (err error) {
 
 func (o *options) runWithoutMySQL(ctx context.Context, env *daemon.Env) (err error) {
 	var opened atomic.Pointer[frames]
-	defer o.keepTrust(ctx, env, api.HelloRequest{Role: api.RoleNode, ID: o.name}, func() bool {
+	hello := api.HelloRequest{Role: api.RoleNode, ID: o.name}
+	if len(o.frames.listen) == 0 { // nothing registers then, so the leader tells this process from a copy by its start
+		hello.Incarnation = fmt.Sprintf("%016x", time.Now().UnixNano())
+	}
+	defer o.keepTrust(ctx, env, hello, func() bool {
 		f := opened.Load()
-		return len(o.frames.listen) == 0 || f != nil && f.node.Registered() // without a frame port nothing registers
+		return len(o.frames.listen) == 0 || f != nil && f.node.Registered()
 	})()
 	defer expiry.Watch(env.Log, env.Registry, o.zabbixFiles)()
 	stopZabbix, err := o.startZabbix(ctx, env)

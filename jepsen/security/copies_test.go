@@ -1,8 +1,11 @@
 package security
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
@@ -22,6 +25,7 @@ func TestCopiesReplaceNoKey(t *testing.T) {
 	absent, err := f.Listen(fleet.Host{}, fleet.ServerPort) // an agent registers without its server
 	must(t, err)
 	account, replication := fleet.Accounts("made-up")
+	const reporter = "reporter" // a zeroproxy that only reports to Zabbix
 	start := func(role, name string, p fleet.Process) *fleet.Proc {
 		p.Ready, p.KillOnClose = fleet.AtOnce, true
 		args := []string{"--name", role}
@@ -35,17 +39,28 @@ func TestCopiesReplaceNoKey(t *testing.T) {
 		cfg := fleet.ProxyConfig{Name: name, Process: p, Frames: role == api.RoleNode, Args: args}
 		if role == api.RoleProxy {
 			cfg.Cluster = "shop"
+		} else if role == reporter {
+			cfg.Args = append(args, "--zabbix-server", absent)
 		}
 		proxy, err := f.StartProxy(ctx, cfg)
 		must(t, err)
 		return proxy.Proc
 	}
 	copies := map[*fleet.Proc]*fleet.Proc{}
-	for _, role := range []string{api.RoleProxy, api.RoleNode, api.RoleAgent} {
+	for _, role := range []string{reporter, api.RoleProxy, api.RoleNode, api.RoleAgent} {
 		original, image := start(role, role, fleet.Process{}), filepath.Join(t.TempDir(), "image")
-		if role == api.RoleNode {
+		switch role {
+		case reporter:
+			await(t, func(ctx context.Context) error {
+				var status api.TrustStatusAnswer
+				text, err := f.Ctl(ctx, "trust", "status", "-o", "json")
+				err = cmp.Or(err, json.Unmarshal([]byte(text), &status))
+				synced := func(e api.Enrolment) bool { return e.Name == reporter && e.Holds > 0 }
+				return cmp.Or(err, expect(slices.ContainsFunc(status.Identities, synced), "%s", text))
+			})
+		case api.RoleNode:
 			says(original, "the node is online")
-		} else {
+		default:
 			says(f.Keepers()[0].Proc, role+" registered")
 		}
 		must(t, original.Pause(ctx))
@@ -53,7 +68,11 @@ func TestCopiesReplaceNoKey(t *testing.T) {
 		must(t, expect(err == nil && result.Code == 0, "copy the disk: %v, %s", err, result.Stderr))
 		must(t, original.Resume())
 		copies[original] = start(role, role+"-copy", fleet.Process{Data: image, NoJoinFile: true})
-		says(copies[original], "the keepers refuse")
+		if role == reporter {
+			says(copies[original], "reporting to Zabbix")
+		} else {
+			says(copies[original], "the keepers refuse")
+		}
 	}
 	result, err := f.Zeroctl(ctx, "trust", "rotate-keys")
 	must(t, expect(err == nil && result.Code == 0, "rotate-keys: %v, %s%s", err, result.Stdout, result.Stderr))

@@ -17,6 +17,7 @@ var holderOnly = []string{
 // RefuseCopies makes the handlers refuse changes from a second process of a proxy or an agent. A copy of a host's disk has
 // the original's name and certificate, so only the incarnation tells the two apart.
 func (n *Names) RefuseCopies(handlers wire.Handlers) {
+	new(unregistered).guard(handlers)
 	for _, request := range holderOnly {
 		serve := handlers[request]
 		handlers[request] = func(ctx context.Context, req *wire.Request) (*wire.Response, error) {
