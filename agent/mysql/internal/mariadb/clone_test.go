@@ -77,7 +77,13 @@ func TestRestoredPrimaryLogsEveryDomain(t *testing.T) {
 	src.GTIDState = "0-9-500,7-9-3"
 	must[core.Following](t)(c.server(t).Follow(t.Context(), src))
 	must[core.Promoted](t)(b.server(t).Promote(t.Context(), free{}))
-	c.exec(t, "STOP SLAVE; START SLAVE") // as its agent would, if the deleted file has stopped it
+	// Its agent would restart the replica, if the deleted file has stopped it. No agent repeats a lost acknowledgement
+	// here, so the old dump thread must be gone, and the new one attached, before the commit.
+	c.exec(t, "STOP SLAVE")
+	succeed(t, b.proc.WaitAcknowledgers(t.Context(), 0))
+	c.exec(t, "START SLAVE")
+	succeed(t, b.proc.WaitAcknowledgers(t.Context(), 1))
+	c.awaitReplication(t)
 	b.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	if got := b.value(t, "SELECT @@gtid_binlog_pos"); !strings.HasSuffix(got, "-501,7-9-3") {
 		t.Errorf("the promoted server has logged %s", got)
