@@ -25,11 +25,11 @@ E2E_MAIN  := ^Test(Fleet|Failover)$$
 # The house rules and the list of exported names. They only read the tree.
 RULES     := ./jepsen ./jepsen/compat
 # The packages with a target of their own.
-SUITES    := $(addprefix ./jepsen/,e2e upgrade security hosts mirror zabbix rebuilds relays backups healthy console)
+SUITES    := $(addprefix ./jepsen/suites/,e2e upgrade security hosts mirror zabbix rebuilds relays backups healthy console)
 # The packages whose tests call the compiler. They run alone.
 COMPILING := ./cli/ctl ./jepsen/fault/clock
 # The packages whose tests only compute, or use a simulated clock. They run on the cores that other tests leave idle.
-UNTIMED   := ./fsm/codec ./cli/daemon/settings ./cluster/boltpages $(addprefix ./jepsen/,model zeromodel sim keeperbench mysqlbench) \
+UNTIMED   := ./fsm/codec ./cli/daemon/settings ./cluster/boltpages $(addprefix ./jepsen/,model model/zeromodel sim bench/keeperbench bench/mysqlbench) \
 	$(addprefix ./agent/backup/,binlog history) $(addprefix ./proxy/mysql/,packet sqltext) $(addprefix ./transport/,api fit gtid literal tunnel zabbix)
 TIMED      = $(filter-out $(UNIT_MAIN) $(RULES) $(SUITES) $(COMPILING) $(UNTIMED),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
 
@@ -108,7 +108,7 @@ demo-control: deps-main demo-build control-build ## the demo with a proxy that h
 # Fills Go's build cache, so that no suite compiles while another runs.
 suites-build:
 	go list -test -export -f '{{"" -}}' $(SUITES)
-	go build -o /dev/null ./jepsen/mirror/clients/gosql
+	go build -o /dev/null ./jepsen/suites/mirror/clients/gosql
 
 test: ## the first tier: lint and the main job, with the seconds of each part; PARTS="unit e2e" picks
 	@.ci/test.sh $(or $(PARTS),$(TEST_MAIN))
@@ -147,37 +147,37 @@ unit-untimed: unit-build
 e2e: e2e-main e2e-more ## the end-to-end tests, with real processes
 
 e2e-main: build ## planned switches and failovers of a whole fleet
-	$(E2E_TEST) -run '$(E2E_MAIN)' ./jepsen/e2e
+	$(E2E_TEST) -run '$(E2E_MAIN)' ./jepsen/suites/e2e
 
 e2e-more: build control-build ## the other end-to-end tests
-	$(E2E_TEST) -skip '$(E2E_MAIN)|$(ON_MYSQL)' ./jepsen/e2e
+	$(E2E_TEST) -skip '$(E2E_MAIN)|$(ON_MYSQL)' ./jepsen/suites/e2e
 
 upgrade: build released ## today's programs open what released programs stored
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m $(NO_MYSQL) ./jepsen/upgrade
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m $(NO_MYSQL) ./jepsen/suites/upgrade
 
 security: build ## a closed fleet shows nothing on the wire, and refuses bad certificates, tokens and keepers
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 3 -timeout 15m ./jepsen/security
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 3 -timeout 15m ./jepsen/suites/security
 
 hosts: package ## install the package and run the commands of the manual on separate hosts; LONG=1 adds the long drills
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -v -timeout 30m $(NO_MYSQL) ./jepsen/hosts $(if $(filter-out 0 false no,$(LONG)),-long)
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -v -timeout 30m $(NO_MYSQL) ./jepsen/suites/hosts $(if $(filter-out 0 false no,$(LONG)),-long)
 
 console: build ## the console in Chromium, against a real fleet; LONG=1 checks the stated times, PICTURES=1 takes the manual's screenshots
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m ./jepsen/console $(if $(filter-out 0 false no,$(LONG)),-v -long) $(if $(filter-out 0 false no,$(PICTURES)),-pictures $(CURDIR)/docs/images)
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m ./jepsen/suites/console $(if $(filter-out 0 false no,$(LONG)),-v -long) $(if $(filter-out 0 false no,$(PICTURES)),-pictures $(CURDIR)/docs/images)
 
 relays: build ## services and tunnels on separate hosts, with real tools and faults; LONG=1 checks sizes and times, ONLY=Drain picks
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' ./jepsen/relays $(if $(filter-out 0 false no,$(LONG)),-v -long)
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' ./jepsen/suites/relays $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
 rebuilds: build ## clones on separate hosts, with faults; LONG=1 adds the kill matrix and the figures, ONLY picks
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' $(NO_MYSQL) ./jepsen/rebuilds $(if $(filter-out 0 false no,$(LONG)),-v -long)
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' $(NO_MYSQL) ./jepsen/suites/rebuilds $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
 healthy: build ## if status exits with 0, a failover works; SEEDS=1,5-9 or ENTRIES=brake,stop-slave picks, ONLY=. runs each entry alone, TURNS=6 lets them share fleets
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -parallel 3 -timeout 1h ./jepsen/healthy -seeds '$(SEEDS)' -entries '$(ENTRIES)' -each '$(ONLY)' -death $(DEATH) -turns $(TURNS)
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -parallel 3 -timeout 1h ./jepsen/suites/healthy -seeds '$(SEEDS)' -entries '$(ENTRIES)' -each '$(ONLY)' -death $(DEATH) -turns $(TURNS)
 
 healthy-control: released ## that test with the programs of e8d12b4: ok only if status exits with 0 and rows are lost
-	ZERO_BIN=$(CURDIR)/bin/released/e8d12b4 go test -count=1 ./jepsen/healthy -entries stranger-acknowledges | grep 'status exited with 0, but .*Lost:.[0-9]'
+	ZERO_BIN=$(CURDIR)/bin/released/e8d12b4 go test -count=1 ./jepsen/suites/healthy -entries stranger-acknowledges | grep 'status exited with 0, but .*Lost:.[0-9]'
 
 backups: build backup-peers released ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
-	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -shuffle=on -parallel 8 -timeout 30m -run '$(ONLY)' $(NO_MYSQL) ./jepsen/backups $(if $(filter-out 0 false no,$(LONG)),-v -long)
+	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -shuffle=on -parallel 8 -timeout 30m -run '$(ONLY)' $(NO_MYSQL) ./jepsen/suites/backups $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
 backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
 	@# The server's cloud and vault clients never run here, and compile faster without optimisation.
@@ -185,16 +185,16 @@ backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
 	cd jepsen/peers/probe && go build -o $(CURDIR)/bin/peers/ tool
 
 zabbix: build zabbix-programs ## the monitoring exchange against real Zabbix programs; LONG=1 adds random faults and floods, ONLY picks
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 16 -timeout 30m -run '$(ONLY)' ./jepsen/zabbix $(if $(filter-out 0 false no,$(LONG)),-v -long)
+	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 16 -timeout 30m -run '$(ONLY)' ./jepsen/suites/zabbix $(if $(filter-out 0 false no,$(LONG)),-v -long)
 
 zabbix-programs: ## bin/zabbix and bin/zabbix7: Debian's Zabbix proxy, agents, server and frontend, unpacked
 	.ci/zabbix.sh
 
 mirror: build clients suites-build ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
-	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m $(NO_MYSQL) ./jepsen/mirror
+	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m $(NO_MYSQL) ./jepsen/suites/mirror
 
 mirror-settings: build clients ## the mirror under the drawn server settings of RUNS random seeds; SEED=7 repeats one
-	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -v -count=1 -timeout 2h -run '^TestDrawnSettings$$' ./jepsen/mirror -seed $(SEED) -draw $(RUNS)
+	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -v -count=1 -timeout 2h -run '^TestDrawnSettings$$' ./jepsen/suites/mirror -seed $(SEED) -draw $(RUNS)
 
 mysql-test: mysql-test-files ## MariaDB's own tests, directly and through pool and split; LONG=1 plays all files, of which ONLY picks
 	go test -count=1 -vet=off -timeout 3h -run '^TestMariaDBSuite/$(ONLY)' ./proxy/mysql -suite $(CURDIR)/bin/mysql-test $(if $(filter-out 0 false no,$(LONG)),-v -long)
@@ -203,7 +203,7 @@ mysql-test-files: ## bin/mysql-test: Debian's mysql-test and its server, unpacke
 	.ci/mysql-test.sh
 
 applications: build application-programs ## MediaWiki and ActiveRecord's migrations through 20 planned switches
-	ZERO_BIN=$(CURDIR)/bin go test -v -count=1 -timeout 15m -run '^TestApplications$$' ./jepsen/mirror -long
+	ZERO_BIN=$(CURDIR)/bin go test -v -count=1 -timeout 15m -run '^TestApplications$$' ./jepsen/suites/mirror -long
 
 application-programs: ## bin/mediawiki: Debian's MediaWiki, unpacked; installs Debian's ActiveRecord
 	.ci/applications.sh
@@ -239,7 +239,7 @@ compat: ## another module compiles a use of every exported name of each release
 	.ci/compat.sh
 
 model: ## search the model of the datasource switch: every scope must hold, every rule's removal be caught
-	go run ./jepsen/zeromodel -all -trace=false
+	go run ./jepsen/model/zeromodel -all -trace=false
 
 verify: lint lint-more ## gofmt, vet, staticcheck, module files, shell syntax
 
@@ -262,23 +262,23 @@ peers: ## bin/peers: what zero is measured beside, at the versions of jepsen/pee
 	cd jepsen/peers && go build -o $(CURDIR)/bin/peers/etcd go.etcd.io/etcd/server/v3 && go build -o $(CURDIR)/bin/peers/ ./etcdload
 
 bench-keeper: build peers ## three keepers beside three members of etcd; LOGSTORE=wal picks their log's store, POINT=5s is the time of each load; bench-keeper.json, or bench-keeper-wal.json
-	go build -o bin/zerokeeperbench ./jepsen/keeperbench
+	go build -o bin/zerokeeperbench ./jepsen/bench/keeperbench
 	bin/zerokeeperbench -bin bin -peers bin/peers -store '$(LOGSTORE)' -duration $(POINT) -report bench-keeper$(if $(LOGSTORE),-$(LOGSTORE)).json
 
 bench-mysql: build ## sysbench directly, through HAProxy, MySQL Router and zeroproxy in turn, then with the pool and the read split; ROUNDS=5, POINT=2s, ONLY=point_select_16 or ONLY=split picks, WITH=FILE is another build of zeroproxy; bench-mysql.json
 	@.ci/deps.sh haproxy:haproxy
 	@.ci/debian-unpack.sh $(CURDIR)/bin/router sid mysql-router
-	go build -o bin/zeromysqlbench ./jepsen/mysqlbench
+	go build -o bin/zeromysqlbench ./jepsen/bench/mysqlbench
 	bin/zeromysqlbench -bin bin -router bin/router -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),2s,$(POINT)) -only '$(ONLY)' -with '$(WITH)' -report bench-mysql.json
 
 bench-relay: build ## services beside HAProxy, and tunnels beside frp; ROUNDS=5, POINT=1s, ONLY picks; bench-relay.json
 	@.ci/deps.sh haproxy:haproxy
 	cd jepsen/peers/frp && go build -o $(CURDIR)/bin/peers/ tool
-	go build -o bin/zerorelaybench ./jepsen/relaybench
+	go build -o bin/zerorelaybench ./jepsen/bench/relaybench
 	bin/zerorelaybench -bin bin -peers bin/peers -rounds $(ROUNDS) -duration $(if $(filter file,$(origin POINT)),1s,$(POINT)) -only '$(ONLY)' -report bench-relay.json
 
 bench-monitor: deps build ## monitored values on three keepers: rate, latency, restart and memory; ROUNDS=5, ONLY picks; bench-monitor.json
-	go build -o bin/zeromonitorbench ./jepsen/monitorbench
+	go build -o bin/zeromonitorbench ./jepsen/bench/monitorbench
 	bin/zeromonitorbench -bin bin -rounds $(ROUNDS) -only '$(ONLY)' -report bench-monitor.json
 
 deps: ## install the Debian packages that the tests need; check Go

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Gets the applications of jepsen/mirror: installs Debian's ActiveRecord, and unpacks its MediaWiki into bin/mediawiki. A second run
+# Gets the applications of jepsen/suites/mirror: installs Debian's ActiveRecord, and unpacks its MediaWiki into bin/mediawiki. A second run
 # needs no network. MediaWiki is not installed, because its package would configure a web server and a timer.
 set -euo pipefail
 cd "$(dirname "$0")/.."

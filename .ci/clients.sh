@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Gets the clients of jepsen/mirror that Debian 12 has no package of, into bin/clients; nothing is installed on the machine. Does nothing,
+# Gets the clients of jepsen/suites/mirror that Debian 12 has no package of, into bin/clients; nothing is installed on the machine. Does nothing,
 # quickly and without a network, when all is there.
 #
 #	.ci/clients.sh         what `make test-more` plays with: MariaDB's and MySQL's connectors for Node.js
@@ -10,9 +10,9 @@ cd "$(dirname "$0")/.."
 readonly CACHE=$PWD/bin/clients
 say() { printf 'clients: %s\n' "$*"; }
 
-# packages installs what a lockfile names: packages DIRECTORY, below jepsen/mirror/clients.
+# packages installs what a lockfile names: packages DIRECTORY, below jepsen/suites/mirror/clients.
 packages() {
-	local from=jepsen/mirror/clients/$1 to=$CACHE/$1
+	local from=jepsen/suites/mirror/clients/$1 to=$CACHE/$1
 	if cmp -s "$from/package-lock.json" "$to/installed.json"; then
 		return
 	fi

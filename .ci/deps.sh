@@ -28,21 +28,21 @@ WANTED=(
 )
 # What only `make test-more` plays with.
 readonly MORE=(
-	prometheus:promtool     # jepsen/monitoring loads the alert rules
+	prometheus:promtool     # jepsen/suites/monitoring loads the alert rules
 	systemd:systemd-analyze # checks the units of the package
-	# jepsen/backups reads an archive without zero
+	# jepsen/suites/backups reads an archive without zero
 	age:age
 	zstd:zstd
 	percona-toolkit:pt-query-digest # reads the proxy's slow log
-	chromium:chromium               # jepsen/console drives it
-	# the tools of jepsen/relays
+	chromium:chromium               # jepsen/suites/console drives it
+	# the tools of jepsen/suites/relays
 	curl:curl
 	nginx:nginx
 	redis-server:redis-server
 	openssh-server:sshd
 	iperf3:iperf3
 	netcat-openbsd:nc.openbsd
-	# the clients of jepsen/mirror
+	# the clients of jepsen/suites/mirror
 	nodejs:node
 	npm:npm
 	php-cli:php

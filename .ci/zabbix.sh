@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Unpacks Debian 12's Zabbix 6.0 into bin/zabbix and Debian 13's Zabbix 7.0 into bin/zabbix7, for jepsen/zabbix. A second run needs no network.
+# Unpacks Debian 12's Zabbix 6.0 into bin/zabbix and Debian 13's Zabbix 7.0 into bin/zabbix7, for jepsen/suites/zabbix. A second run needs no network.
 # The packages are not installed, because the server and the proxy conflict and would replace the machine's own Zabbix.
 set -euo pipefail
 cd "$(dirname "$0")/.."

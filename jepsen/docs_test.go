@@ -76,7 +76,7 @@ func TestDocumentedCanFail(t *testing.T) {
 		{name: "of another package", files: map[string]string{"fsm/doc.go": "// Package wire frames.\npackage fsm\n"}, want: `"Package fsm "`},
 		{name: "program", files: map[string]string{"cli/zeroctl/main.go": "// Zeroctl is for operators.\npackage main\n"}},
 		{name: "program without a comment", files: map[string]string{"cli/zeroctl/main.go": "package main\n"}, want: "no package comment"},
-		{name: "only tests", files: map[string]string{"jepsen/e2e/a_test.go": "package e2e_test\n"}, want: "package e2e has no package comment"},
+		{name: "only tests", files: map[string]string{"jepsen/suites/e2e/a_test.go": "package e2e_test\n"}, want: "package e2e has no package comment"},
 	})
 }
 

@@ -47,7 +47,7 @@ func serveTCP(ctx context.Context, serve func(*net.TCPConn)) string {
 }
 
 // rig is two scripted nodes and one client. The client is both listener and target, and a transfer's id is its target.
-// The package jepsen/relays tests the client with real nodes.
+// The package jepsen/suites/relays tests the client with real nodes.
 type rig struct {
 	*testing.T
 	a, b   *scriptedNode

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/chaos/dbclient"
 	"github.com/zerokeeper/zero/jepsen/check"
-	"github.com/zerokeeper/zero/jepsen/dbclient"
 	"github.com/zerokeeper/zero/jepsen/fault"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/chaos/dbclient"
 	"github.com/zerokeeper/zero/jepsen/check"
-	"github.com/zerokeeper/zero/jepsen/dbclient"
 )
 
 const (

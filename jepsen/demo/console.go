@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
-	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 )
 
 // serveConsole starts the console, and prints its address once the host group's page answers. The console has no login,

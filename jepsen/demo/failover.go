@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/jepsen/load"
-	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/fleet/load"
+	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/transport/api"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zerokeeper/zero/jepsen/load"
+	"github.com/zerokeeper/zero/jepsen/fleet/load"
 )
 
 // kindFailover is the kind of an automatic failover.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
-	"github.com/zerokeeper/zero/jepsen/stage"
+	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 )
 
 // tryService publishes a keeper's HTTP port as a service. It then tries the shell line that serviceHelp prints.

@@ -5,11 +5,11 @@ type Assumption struct {
 	Rules   []string
 	Text    string
 	Kinds   []string // the findings that report a breach
-	Entries []string // the entries of jepsen/healthy that break the assumption, or that test its limits
+	Entries []string // the entries of jepsen/suites/healthy that break the assumption, or that test its limits
 	Note    string   // what else holds the assumption, or why nothing can check it
 }
 
-// Assumptions returns the assumptions of all rules. docs/rules.md lists them, and jepsen/healthy checks their names.
+// Assumptions returns the assumptions of all rules. docs/rules.md lists them, and jepsen/suites/healthy checks their names.
 func Assumptions() []Assumption {
 	list := func(names ...string) []string { return names }
 	return []Assumption{

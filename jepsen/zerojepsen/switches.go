@@ -11,9 +11,9 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/zerokeeper/zero/jepsen/bench/switches"
 	"github.com/zerokeeper/zero/jepsen/chaos"
 	"github.com/zerokeeper/zero/jepsen/release"
-	"github.com/zerokeeper/zero/jepsen/switches"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 )

@@ -60,7 +60,7 @@ var mariaDBOnly = map[string]string{
 	"TestBulk": "bulk execution", "TestMetadata": "extended metadata", "TestLatestStatement": "the statement id -1", "TestLoginToServers": "ed25519",
 	"TestKillSparesAWaitingCommit": "an OK after KILL", "TestDeadClientsStatementIsAbandoned": "a look at the client during a wait for a lock",
 	"TestLoginWithoutAServer": outdatedAutocommit,
-	"TestCommandLineClient":   "MariaDB's SQL in the script; jepsen/mirror has MySQL's client",
+	"TestCommandLineClient":   "MariaDB's SQL in the script; jepsen/suites/mirror has MySQL's client",
 }
 
 const outdatedAutocommit = "a login's flag that tells a changed default of autocommit from init_connect"

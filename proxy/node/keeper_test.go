@@ -12,7 +12,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// keeper imitates the leader, which this layer cannot import. jepsen/relays uses real keepers.
+// keeper imitates the leader, which this layer cannot import. jepsen/suites/relays uses real keepers.
 type keeper struct {
 	loseLogins atomic.Bool // commit each login, but answer with an error
 

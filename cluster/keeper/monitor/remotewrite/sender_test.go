@@ -62,7 +62,7 @@ func itemState(t *testing.T) func() *fsm.State {
 }
 
 // script is a queue of fixed batches, which ends the sender's term after the last batch.
-// Package jepsen/monitoring tests the sender with the history of real keepers.
+// Package jepsen/suites/monitoring tests the sender with the history of real keepers.
 type script struct {
 	batches []history.Batch
 	saved   history.Cursor
