@@ -84,7 +84,7 @@ var signpost = regexp.MustCompile("`(\\w+)` in `([\\w/]+\\.go)`")
 
 // signposts: where a developer's page says "`function` in `file.go`", the file declares that function.
 func signposts(t *tree) (bad []string) {
-	for _, page := range []string{"docs/architecture.md", "CONTRIBUTING.md"} {
+	for _, page := range []string{"docs/internals/architecture.md", "CONTRIBUTING.md"} {
 		text, err := fs.ReadFile(t.fsys, page)
 		if err != nil {
 			bad = append(bad, err.Error())
@@ -102,7 +102,7 @@ func TestSignposts(t *testing.T) { obey(t, signposts) }
 
 func TestSignpostsCanFail(t *testing.T) {
 	page := func(text string) map[string]string {
-		return map[string]string{"docs/architecture.md": text, "CONTRIBUTING.md": "", "fsm/a.go": "package fsm\nfunc apply() {}\n"}
+		return map[string]string{"docs/internals/architecture.md": text, "CONTRIBUTING.md": "", "fsm/a.go": "package fsm\nfunc apply() {}\n"}
 	}
 	canFail(t, signposts, []badCase{
 		{name: "good", files: page("`apply` in `fsm/a.go`")},

@@ -15,12 +15,12 @@ import (
 var updateRules = flag.Bool("update-rules", false, "regenerate "+rulesPath)
 
 const (
-	rulesPath    = "docs/rules.md"
+	rulesPath    = "docs/internals/rules.md"
 	rulesCommand = "go test ./jepsen -run TestRulesPage -update-rules"
 	rulesIntro   = "<!-- Generated from jepsen/model/rules.go and assumptions.go by: " + rulesCommand + ` -->
 # Safety rules
 
-Keepers, proxies and agents follow these rules to keep five guarantees. [Concepts](concepts.md#glossary) explains the terms.
+Keepers, proxies and agents follow these rules to keep five guarantees. [Concepts](../start/concepts.md#glossary) explains the terms.
 
 - **S1** Proxies send writes only to the recorded primary. No other server with a running agent is writable.
 - **S2** A planned switch loses no acknowledged write.
@@ -64,7 +64,7 @@ func rulesPage(rules []model.Rule) string {
 	for _, a := range model.Assumptions() {
 		var kinds []string
 		for _, kind := range a.Kinds {
-			kinds = append(kinds, fmt.Sprintf("[`%s`](runbook.md#%[1]s)", kind))
+			kinds = append(kinds, fmt.Sprintf("[`%s`](../runbook.md#%[1]s)", kind))
 		}
 		fmt.Fprintf(&page, "| %s | %s | %s | %s |\n", strings.Join(a.Rules, ", "), strings.TrimSpace(a.Text+" "+a.Note),
 			cmp.Or(strings.Join(kinds, ", "), "none"), cmp.Or(strings.Join(a.Entries, ", "), "none"))

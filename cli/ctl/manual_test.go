@@ -89,9 +89,9 @@ func TestManualConfiguration(t *testing.T) {
 			fmt.Fprintf(&b, "\n## %s\n\n%s %s\n\n| key | value | default | meaning |\n|---|---|---|---|\n", key.Path, doc, absent)
 		}
 	}
-	holdPage(t, "configuration.md", map[string]string{"keys": b.String()})
+	holdPage(t, "reference/configuration.md", map[string]string{"keys": b.String()})
 
-	_, example, _ := strings.Cut(fileText(t, "../../docs/configuration.md"), "```yaml\n")
+	_, example, _ := strings.Cut(fileText(t, "../../docs/reference/configuration.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
 	if _, err := conf.Parse([]byte(example), conf.Options{}); err != nil {
 		t.Errorf("the page's example: %v", err)
@@ -141,7 +141,7 @@ func TestManualFlags(t *testing.T) {
 			}
 		}
 	}
-	holdPage(t, "flags.md", parts)
+	holdPage(t, "reference/flags.md", parts)
 }
 
 func TestManualErrorCodes(t *testing.T) {
@@ -158,7 +158,7 @@ func TestManualErrorCodes(t *testing.T) {
 			parts["answers"] += fmt.Sprintf("\n### Exit code %d: %s\n\n%s", e.code, e.name, list)
 		}
 	}
-	holdPage(t, "error-codes.md", parts)
+	holdPage(t, "reference/errors.md", parts)
 }
 
 func TestManualZeroctl(t *testing.T) {
@@ -187,7 +187,7 @@ func TestManualZeroctl(t *testing.T) {
 	for _, path := range slices.AppendSeq(list.explained, maps.Keys(list.topics)) {
 		t.Errorf("topics or explained names %q, which is no command", path)
 	}
-	holdPage(t, "zeroctl.md", parts)
+	holdPage(t, "reference/zeroctl.md", parts)
 }
 
 // sharedFlags is a set of flags that the page lists once. A command that has all of them gets the link instead, if there is one.
@@ -206,31 +206,31 @@ func (s sharedFlags) shorten(flags []string) []string {
 
 // topics links the commands that another page explains.
 var topics = map[string]string{
-	"zeroctl backup adopt":      "backups.md#one-cluster-for-each-archive",
-	"zeroctl backup find":       "backup-find.md",
-	"zeroctl backup keygen":     "backup-encryption.md#setup",
-	"zeroctl backup restore":    "restore.md",
-	"zeroctl brake":             "switching.md#pausing-automatic-failover",
-	"zeroctl clone start":       "rebuilds.md",
-	"zeroctl console":           "console.md",
+	"zeroctl backup adopt":      "../backup/setup.md#one-cluster-for-each-archive",
+	"zeroctl backup find":       "../backup/pitr.md#search-the-archive",
+	"zeroctl backup keygen":     "../backup/storage.md#setup",
+	"zeroctl backup restore":    "../backup/pitr.md#restore-to-a-point-in-time",
+	"zeroctl brake":             "../ha/failover.md#pausing-automatic-failover",
+	"zeroctl clone start":       "../ha/rebuilds.md",
+	"zeroctl console":           "../operate/console.md",
 	"zeroctl config push":       "configuration.md#changing-the-configuration",
 	"zeroctl config rollback":   "configuration.md#changing-the-configuration",
-	"zeroctl group maintenance": "switching.md#pausing-automatic-failover",
-	"zeroctl group hands-off":   "replicas.md#hands-off",
-	"zeroctl group relax-zones": "replicas.md#the-zone-rule",
-	"zeroctl group reopen":      "switching.md#restart-of-the-primary",
-	"zeroctl group thaw":        "runbook.md#frozen-groups",
-	"zeroctl monitor import":    "zabbix-server.md#import-files",
-	"zeroctl switch abort":      "switching.md#steps",
-	"zeroctl switch ack":        "switching.md#after-a-failover",
-	"zeroctl switch start":      "switching.md",
-	"zeroctl switchover":        "switching.md",
-	"zeroctl failover":          "switching.md#failover",
-	"zeroctl trust allow":       "trust.md#plain-op-0-and-zabbix",
-	"zeroctl trust close":       "trust.md#closing-a-running-fleet",
-	"zeroctl trust init":        "trust.md#a-new-fleet",
-	"zeroctl trust issue":       "trust.md#operators-viewers-and-clients",
-	"zeroctl trust token":       "trust.md#later-hosts",
+	"zeroctl group maintenance": "../ha/failover.md#pausing-automatic-failover",
+	"zeroctl group hands-off":   "../ha/replicas.md#hands-off",
+	"zeroctl group relax-zones": "../ha/replicas.md#the-zone-rule",
+	"zeroctl group reopen":      "../ha/failover.md#restart-of-the-primary",
+	"zeroctl group thaw":        "../runbook.md#frozen-groups",
+	"zeroctl monitor import":    "../extras/zabbix.md#import-files",
+	"zeroctl switch abort":      "../ha/switchover.md#steps",
+	"zeroctl switch ack":        "../ha/failover.md#after-a-failover",
+	"zeroctl switch start":      "../ha/switchover.md",
+	"zeroctl switchover":        "../ha/switchover.md",
+	"zeroctl failover":          "../ha/failover.md#failover",
+	"zeroctl trust allow":       "../operate/security.md#plain-op-0-and-zabbix",
+	"zeroctl trust close":       "../operate/security.md#closing-a-running-fleet",
+	"zeroctl trust init":        "../operate/security.md#a-new-fleet",
+	"zeroctl trust issue":       "../operate/security.md#operators-viewers-and-clients",
+	"zeroctl trust token":       "../operate/security.md#later-hosts",
 }
 
 // explained are the commands whose long help has a risk, a format or an exit code that no other page gives.

@@ -14,7 +14,7 @@ func importText(f *fake, command, content string) outcome {
 }
 
 func TestImportOfTheManualsExample(t *testing.T) {
-	_, example, _ := strings.Cut(fileText(t, "../../docs/zabbix-server.md"), "```yaml\n")
+	_, example, _ := strings.Cut(fileText(t, "../../docs/extras/zabbix.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
 	for _, content := range []string{
 		example, strings.TrimSpace(example), "\ufeff" + strings.ReplaceAll(example, "\n", "\r\n"),

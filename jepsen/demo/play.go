@@ -301,7 +301,7 @@ func (d *demo) settings() []string {
 
 // lookAround prints commands for exploring the running fleet.
 func (d *demo) lookAround(w io.Writer) {
-	fmt.Fprintf(w, "\nEverything stays up for a look around, until Ctrl-C. docs/quickstart.md goes on from here.\n\n  %s\n\n  export %s\n",
+	fmt.Fprintf(w, "\nEverything stays up for a look around, until Ctrl-C. docs/start/quickstart.md goes on from here.\n\n  %s\n\n  export %s\n",
 		d.consoleURL, strings.Join(d.settings(), " "))
 	for _, command := range []string{"status", "switch list", "switch show " + stage.Group + "-1", "switchover " + stage.Group + " --reason 'to see it'", "events", "console --login", "--help"} {
 		fmt.Fprintf(w, "  bin/zeroctl %s\n", command)

@@ -9,7 +9,7 @@ type Assumption struct {
 	Note    string   // what else holds the assumption, or why nothing can check it
 }
 
-// Assumptions returns the assumptions of all rules. docs/rules.md lists them, and jepsen/suites/healthy checks their names.
+// Assumptions returns the assumptions of all rules. docs/internals/rules.md lists them, and jepsen/suites/healthy checks their names.
 func Assumptions() []Assumption {
 	list := func(names ...string) []string { return names }
 	return []Assumption{
@@ -96,7 +96,7 @@ func Assumptions() []Assumption {
 		{
 			Rules: list("R19", "R27", "R36"), Text: "A replica keeps what it has acknowledged while its host runs.",
 			Kinds: list("setting-risky", "start-unsafe"), Entries: list("replica-crashed-once", "replica-from-old-image", "stop-slave"),
-			Note: "After a power cut only the primary has the last writes, unless the replica [syncs its relay log](concepts.md#acknowledged-writes).",
+			Note: "After a power cut only the primary has the last writes, unless the replica [syncs its relay log](../start/concepts.md#acknowledged-writes).",
 		},
 		{
 			Rules: list("R19"), Text: "A candidate can apply what it has received, and soon.",

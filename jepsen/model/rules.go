@@ -18,7 +18,7 @@ type Rule struct {
 }
 
 // Rules returns R1 to R38 in order. The caller owns the slices.
-// After a change, regenerate docs/rules.md: go test ./jepsen -run TestRulesPage -update-rules
+// After a change, regenerate docs/internals/rules.md: go test ./jepsen -run TestRulesPage -update-rules
 func Rules() []Rule {
 	rules := []Rule{
 		{

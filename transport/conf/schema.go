@@ -43,7 +43,7 @@ type Key struct {
 }
 
 // Schema returns every configuration key, each section before its keys. host_groups[].switch takes the keys of
-// switch. docs/configuration.md is generated from this list.
+// switch. docs/reference/configuration.md is generated from this list.
 func Schema() []Key { return slices.Clone(schema) }
 
 var schema = []Key{

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// undoDelete runs the script of "Undo a DELETE" in docs/restore-table.md.
+// undoDelete runs the script of "Undo a DELETE" in docs/backup/pitr.md.
 func (b bench) undoDelete(client func(string, ...string) (string, error)) {
-	page, err := os.ReadFile("../../../docs/restore-table.md")
+	page, err := os.ReadFile("../../../docs/backup/pitr.md")
 	b.must(err)
 	_, recipe, _ := strings.Cut(string(page), "<<'SQL'\n")
 	recipe, _, _ = strings.Cut(recipe, "\nSQL\n")

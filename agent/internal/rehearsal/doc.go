@@ -2,5 +2,5 @@
 //
 // No check writes to the binary log, takes a lock or takes the agent's turn, and none begins during a switch. The room words
 // what it finds on its own host. It reports attempts on other hosts as trials, because only the keepers know whether those
-// hosts are up. docs/rehearsal.md lists the checks.
+// hosts are up. docs/operate/monitoring.md lists the checks.
 package rehearsal

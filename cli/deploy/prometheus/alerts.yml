@@ -1,4 +1,4 @@
-# Alert rules for zero; Prometheus 2.42 or newer. docs/monitoring.md says what to do for each alert.
+# Alert rules for zero; Prometheus 2.42 or newer. docs/operate/monitoring.md says what to do for each alert.
 # The names of the scrape jobs must start with zerokeeper, zeroproxy and zeroagent.
 groups:
   - name: zero-keepers

@@ -1,4 +1,4 @@
-# Templates for Zabbix 6.0 and 7.0. zeroproxy collects the items: see zabbix-proxy.md in zero's documentation.
+# Templates for Zabbix 6.0 and 7.0. zeroproxy collects the items: see extras/zabbix.md in zero's documentation.
 zabbix_export:
   version: '6.0'
   groups:

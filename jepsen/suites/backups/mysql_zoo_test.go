@@ -123,10 +123,10 @@ func (l *lone) archiveEach(statements []string) {
 	}
 }
 
-// readWithoutZero types the commands for MySQL of docs/backup-encryption.md.
+// readWithoutZero types the commands for MySQL of docs/backup/storage.md.
 func (l *lone) readWithoutZero(id string) {
 	testkit.Need(l, "age", "zstd")
-	page, err := os.ReadFile("../../../docs/backup-encryption.md")
+	page, err := os.ReadFile("../../../docs/backup/storage.md")
 	must(l.T, err)
 	block := regexp.MustCompile("(?s)```sh\n([^`]*mysqlbinlog[^`]*)```").FindSubmatch(page)
 	segments, err := filepath.Glob(l.dir + "/storage/g/binlog/*/*.zst.age")

@@ -263,7 +263,7 @@ func (p *tab) judge(name string) *tab {
 // photograph takes a screenshot if the manual shows it. Only -pictures writes it to a file.
 func (p *tab) photograph(file string) {
 	p.Helper()
-	manual, err := os.ReadFile("../../../docs/console.md")
+	manual, err := os.ReadFile("../../../docs/operate/console.md")
 	must(p.T, err)
 	if !strings.Contains(string(manual), file) {
 		return

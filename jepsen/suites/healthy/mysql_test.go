@@ -16,7 +16,7 @@ func onlyMySQL(entries []*entry) []*entry {
 	return entries
 }
 
-// mysqlHarms are the harmful deeds that only MySQL knows. The comments name the rows of docs/mysql.md#hazards.
+// mysqlHarms are the harmful deeds that only MySQL knows. The comments name the rows of docs/ha/mysql.md#hazards.
 var mysqlHarms = []*entry{
 	revoked("SYSTEM_USER", "SYSTEM_USER"),
 	{name: "revoked-performance-schema", kinds: kinds("agent-privileges"), do: func(_ *site, r *server) effect {

@@ -47,17 +47,49 @@ var (
 )
 
 // ReadPage reads a page. Every "sh" block must name its hosts.
+// With "page.md#anchor" it reads only that heading and the headings below it.
 func ReadPage(path string) (*Page, error) {
-	text, err := os.ReadFile(path)
+	path, anchor, _ := strings.Cut(path, "#")
+	whole, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	p, err := parsePage(filepath.Base(path), string(text))
+	text := string(whole)
+	if anchor != "" {
+		if text = chapter(text, anchor); strings.TrimSpace(text) == "" {
+			return nil, fmt.Errorf("%s: %w: no heading has the anchor #%s", path, ErrPage, anchor)
+		}
+	}
+	p, err := parsePage(filepath.Base(path), text)
 	if err != nil {
 		return nil, err
 	}
 	p.dir = filepath.Dir(path)
 	return p, nil
+}
+
+var notAnchor = regexp.MustCompile(`[^\pL\pN_ -]`)
+
+// chapter empties the lines outside a heading's part of the page, so that the others keep their numbers.
+func chapter(text, anchor string) string {
+	lines := strings.Split(text, "\n")
+	level, fenced := 0, false // level is 0 outside the chapter
+	for i, line := range lines {
+		if strings.HasPrefix(line, "```") {
+			fenced = !fenced
+		}
+		if marks, title, _ := strings.Cut(line, " "); !fenced && strings.HasPrefix(marks, "#") {
+			if strings.ReplaceAll(notAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-") == anchor {
+				level = len(marks)
+			} else if len(marks) <= level {
+				level = 0
+			}
+		}
+		if level == 0 {
+			lines[i] = ""
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 func parsePage(name, text string) (*Page, error) {
@@ -136,7 +168,7 @@ func (p *Page) before(b *Block) ([]*Block, error) {
 	if b.After == nil {
 		return nil, nil
 	}
-	install, err := ReadPage(filepath.Join(p.dir, "install.md"))
+	install, err := ReadPage(filepath.Join(p.dir, "../start/install.md"))
 	if err != nil {
 		return nil, err
 	}

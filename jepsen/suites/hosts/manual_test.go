@@ -52,3 +52,13 @@ func TestPagesThatCannotBeFollowed(t *testing.T) {
 		}
 	}
 }
+
+func TestChapter(t *testing.T) {
+	const wanted = "## A keeper's disk\n```sh\n# on k1\n```\n### Below\n"
+	if got := chapter("# Title\n"+wanted+"## Next\ntext", "a-keepers-disk"); got != "\n"+wanted+"\n" {
+		t.Errorf("the chapter is %q", got)
+	}
+	if _, err := ReadPage("../../../docs/runbook.md#no-such-heading"); !errors.Is(err, ErrPage) {
+		t.Errorf("a missing heading gives %v", err)
+	}
+}

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// siteNight loses every host, and rebuilds the site from the storage as docs/lost-site.md says.
+// siteNight loses every host, and rebuilds the site from the storage as docs/backup/disaster-recovery.md says.
 func (o *operator) siteNight() {
 	const remark = "# pushed just before the fire"
-	p := page(o.T, "lost-site.md")
+	p := page(o.T, "backup/disaster-recovery.md#rebuild-a-lost-site")
 	client, executed, servers, others := "mariadb", "@@gtid_binlog_pos", "Database servers", "Database servers on MySQL"
 	if o.mysql {
-		client, executed, servers, others, p.Variant = "mysql", `REPLACE(@@gtid_executed, "\n", "")`, others, servers, page(o.T, "install-mysql.md")
+		client, executed, servers, others, p.Variant = "mysql", `REPLACE(@@gtid_executed, "\n", "")`, others, servers, page(o.T, "start/install-mysql.md")
 	}
 	rows := client + " -N -e 'CHECKSUM TABLE shop.writes'"
 	// The push makes an agent store a snapshot, which has the section too.

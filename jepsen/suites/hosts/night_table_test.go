@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// tableNight deletes rows of a table and then drops it, while the application writes. docs/restore-table.md brings everything back.
+// tableNight deletes rows of a table and then drops it, while the application writes. docs/backup/pitr.md brings everything back.
 func (o *operator) tableNight() {
 	const sum = "mariadb -N -e 'CHECKSUM TABLE shop.invoices'"
 	primary := o.primary()
@@ -15,7 +15,7 @@ func (o *operator) tableNight() {
 	want := o.on(primary, sum)
 	o.on(primary, "mariadb -e 'DELETE FROM shop.invoices WHERE id > 120; DROP TABLE shop.invoices'")
 
-	p := page(o.T, "restore-table.md")
+	p := page(o.T, "backup/pitr.md#one-table-back")
 	gtids := map[string]string{} // by kind
 	o.eventually(greenWithin, "the accidents in the archive", func(ctx context.Context) error {
 		out, err := o.lab.Run(ctx, "ops", p.Blocks[0].Script)

@@ -22,9 +22,9 @@ import (
 const (
 	rulesFile     = "../../../cli/deploy/prometheus/alerts.yml"
 	dashboardFile = "../../../cli/deploy/grafana/zero.json"
-	pageFile      = "../../../docs/monitoring.md"
-	metricsFile   = "../../../docs/metrics.md"
-	servicesFile  = "../../../docs/services.md"
+	pageFile      = "../../../docs/operate/monitoring.md"
+	metricsFile   = "../../../docs/reference/metrics.md"
+	servicesFile  = "../../../docs/extras/services.md"
 	casesFile     = "testdata/alerts_test.yml"
 )
 

@@ -36,7 +36,7 @@ func TestRemoteWriteSurvivesAnOutageAndAKilledLeader(t *testing.T) {
 	t.Parallel()
 	need(t, "prometheus")
 	ctx, f := t.Context(), fleet.ForTest(t, fleet.Options{})
-	p := runPrometheus(t, f, find("(?s)```yaml\n(storage.*?)```", read(t, "../../../docs/zabbix-server.md"))[0], "--web.enable-remote-write-receiver")
+	p := runPrometheus(t, f, find("(?s)```yaml\n(storage.*?)```", read(t, "../../../docs/extras/zabbix.md"))[0], "--web.enable-remote-write-receiver")
 	keepers, err := f.StartKeepers(ctx, 3, "--disk-timeout", "1m", "--remote-write-url", "http://"+p.address+"/api/v1/write")
 	must(t, err)
 	must(t, f.AllowPlain(ctx))

@@ -16,7 +16,7 @@ type bench struct {
 	sysbench         string
 }
 
-// TestNumbers measures the figures of docs/benchmarks.md for clones, and checks their targets. It needs a machine that does nothing else.
+// TestNumbers measures the figures of docs/reference/benchmarks.md for clones, and checks their targets. It needs a machine that does nothing else.
 func TestNumbers(t *testing.T) {
 	onlyLong(t)
 	s := newScene(t)

@@ -25,7 +25,7 @@ type reader struct {
 }
 
 func TestHomePage(t *testing.T) {
-	r := newReader(t, "tunnels.md", "tunnel-connect.md", "keeper-node.md")
+	r := newReader(t, "extras/tunnels.md")
 	first := r.section("Reach your home machine's ssh", 4)
 	vps := r.keep(first[0], "the node is online")
 	r.refused("vps", "zeroctl client list", "closed")

@@ -7,7 +7,7 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 )
 
-// The gauges that only the leader exports. docs/metrics.md lists the values of their labels.
+// The gauges that only the leader exports. docs/reference/metrics.md lists the values of their labels.
 var (
 	metricPrimary         = groupMetric("zero_keeper_group_primary_info", "Always 1; the label names the recorded primary.", "primary")
 	metricGeneration      = groupMetric("zero_keeper_group_generation", "Generation of the host group.")
