@@ -25,7 +25,7 @@ func acknowledging(t *testing.T) (*rig, mysql.State, api.Grant) {
 }
 
 // TestAcknowledgesAgain (R19, R20): who receives and acknowledges, is named, and was not stopped; and
-// only with the turn.
+// only with the role lock.
 func TestAcknowledgesAgain(t *testing.T) {
 	tests := []struct {
 		name   string
@@ -50,7 +50,7 @@ func TestAcknowledgesAgain(t *testing.T) {
 		{"not acknowledging", func(_ *rig, s *mysql.State, _ *api.Grant) { s.SemiSync.ReplicaActive = false }, false, false},
 		{"a primary", func(_ *rig, s *mysql.State, _ *api.Grant) { s.Replication = nil }, false, false},
 		{"an order runs", func(r *rig, _ *mysql.State, _ *api.Grant) {
-			_, release, _ := r.turn.Try(t.Context())
+			_, release, _ := r.roleLock.Try(t.Context())
 			t.Cleanup(release)
 		}, true, false},
 		{"not named meanwhile", func(r *rig, _ *mysql.State, _ *api.Grant) {
@@ -69,8 +69,8 @@ func TestAcknowledgesAgain(t *testing.T) {
 			if n := r.db.called("acknowledged"); (n == 1) != tt.acked {
 				t.Errorf("acknowledged %d times", n)
 			}
-			if _, release, free := r.turn.Try(t.Context()); tt.name != "an order runs" && !free {
-				t.Error("the turn was not given back")
+			if _, release, free := r.roleLock.Try(t.Context()); tt.name != "an order runs" && !free {
+				t.Error("the role lock was not released")
 			} else if free {
 				release()
 			}
@@ -88,8 +88,8 @@ func TestAcknowledgingWaitsForNobody(t *testing.T) {
 		r.later(time.Hour)
 	}
 	eventually(t, "it asks", func() bool { return r.db.called("AcknowledgeReceived") == 1 })
-	if _, release, free := r.turn.Try(t.Context()); !free {
-		t.Error("it has the turn while it asks")
+	if _, release, free := r.roleLock.Try(t.Context()); !free {
+		t.Error("it holds the role lock while it asks")
 	} else {
 		release()
 	}

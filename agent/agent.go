@@ -26,7 +26,7 @@ import (
 // ErrForeign is returned by Open if the data directory belongs to another server's agent.
 var ErrForeign = memory.ErrForeign
 
-// Agent is one zeroagent. It wires the rooms below internal, and directs them by the keepers' orders and grants.
+// Agent is one zeroagent. It wires the components below internal, and directs them by the keepers' orders and grants.
 type Agent struct {
 	cfg         Config
 	log         hclog.Logger
@@ -36,9 +36,9 @@ type Agent struct {
 	handlers    wire.Handlers
 	loops       []func(context.Context) // Run gives each a goroutine
 
-	turn    rolelock.Lock // serializes changes of the server's role and of the memory
-	ordered string        // the order that has the turn, empty when none has
-	memory  *memory.Store
+	roleLock rolelock.Lock // serializes changes of the server's role and of the memory
+	ordered  string        // the order that holds the role lock, empty when none has
+	memory   *memory.Store
 
 	alarms    *health.Alarms
 	archive   atomic.Pointer[func() api.Archive] // nil: no backup storage
@@ -57,13 +57,13 @@ type Agent struct {
 	rehearsal *rehearsal.Rehearsal
 	closedLog *shutdown.ClosedLog
 
-	contact *contact
-	backups backupLoans
-	act     chan struct{}  // wakes the level
-	beating atomic.Bool    // a heartbeat is in flight
-	ahead   sync.WaitGroup // rotateAhead and standByAhead
+	contact      *contact
+	backups      backupLoans
+	reconcileNow chan struct{}  // wakes the reconcile loop
+	beating      atomic.Bool    // a heartbeat is in flight
+	ahead        sync.WaitGroup // rotateAhead and standByAhead
 
-	mu      sync.Mutex       // taken before every room's lock
+	mu      sync.Mutex       // taken before every component's lock
 	link    Link             // nil before Run
 	reports []api.TaskReport // oldest first
 	lag     int64            // last known replication lag, ms; -1: unknown

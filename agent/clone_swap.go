@@ -100,11 +100,11 @@ func (a *Agent) suspend(ctx context.Context, id string, check bool) error {
 		if err := a.killHung(ctx, id); err != nil {
 			return err
 		}
-		if err := a.unrecorded(); err != nil { // leaving the record needs the turn
+		if err := a.unrecorded(); err != nil { // leaving the record needs the role lock
 			return err
 		}
 	}
-	taken, release, err := a.turn.Take(ctx, rolelock.Clone)
+	taken, release, err := a.roleLock.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (a *Agent) suspend(ctx context.Context, id string, check bool) error {
 	return nil
 }
 
-// mayStop gets the keepers' permit to stop the server. ctx holds the turn.
+// mayStop gets the keepers' permit to stop the server. ctx holds the role lock.
 func (a *Agent) mayStop(ctx context.Context, id string) error {
 	if _, err := a.permit(ctx, api.ClonePermitRequest{ID: id, Swap: true}); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (a *Agent) killHung(ctx context.Context, id string) error {
 	if !a.server.Status().Hangs() {
 		return nil
 	}
-	taken, release, err := a.turn.Take(ctx, rolelock.Clone)
+	taken, release, err := a.roleLock.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (a *Agent) unrecorded() error {
 func (a *Agent) Rejoin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.RoleTimeout)
 	defer cancel()
-	ctx, release, err := a.turn.Take(ctx, rolelock.Clone)
+	ctx, release, err := a.roleLock.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return err
 	}

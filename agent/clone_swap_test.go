@@ -38,7 +38,7 @@ func unlisted(s api.Stamp, address string) api.Grant {
 	return g
 }
 
-// answerWith is one heartbeat with that answer, and one turn of the level.
+// answerWith is one heartbeat with that answer, and one pass of the reconcile loop.
 func (r *rig) answerWith(g api.Grant) {
 	r.t.Helper()
 	err := r.beatOnce(r.t.Context(), &keeper{grants: []api.Grant{g}}, 1)
@@ -73,7 +73,7 @@ func TestSuspendRefuses(t *testing.T) {
 		"no keeper":             {func(r *rig) { r.link = &keeper{down: true} }, api.NoLeader},
 		"the primary of a frozen group": {func(r *rig) {
 			r.answerWith(unlisted(idle, own))
-			r.told(func(w *word) { w.grants, w.moment = nil, api.Moment{} })
+			r.told(func(w *keeperAnswer) { w.grants, w.moment = nil, api.Moment{} })
 		}, api.TaskRefused},
 	} {
 		t.Run(name, func(t *testing.T) {

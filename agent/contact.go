@@ -7,17 +7,17 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// contact is the agent's contact with the keepers: their last answer, and the pace of heartbeats. The rooms see it through
+// contact is the agent's contact with the keepers: their last answer, and the pace of heartbeats. The components see it through
 // their own interfaces.
 type contact struct {
 	hurry chan struct{} // triggers a heartbeat
 
 	mu sync.Mutex // a leaf
-	word
+	keeperAnswer
 }
 
-// word is the keepers' last answer.
-type word struct {
+// keeperAnswer is the keepers' last answer.
+type keeperAnswer struct {
 	grants   []api.Grant
 	moment   api.Moment
 	voters   []api.Voter   // the keepers that could lead next
@@ -29,13 +29,13 @@ type word struct {
 }
 
 func newContact() *contact {
-	return &contact{hurry: make(chan struct{}, 1), word: word{interval: defaultBeat, answered: time.Now()}}
+	return &contact{hurry: make(chan struct{}, 1), keeperAnswer: keeperAnswer{interval: defaultBeat, answered: time.Now()}}
 }
 
-func (c *contact) last() word {
+func (c *contact) last() keeperAnswer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.word
+	return c.keeperAnswer
 }
 
 // record stores a heartbeat's answer.

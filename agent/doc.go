@@ -1,11 +1,11 @@
 // Package agent is zeroagent, which runs on a database server's host. Only the agent makes that server writable.
 //
 // Keepers direct the agent in two ways. An order is a request for one step of a switch. A grant comes with each
-// heartbeat's answer and names the primary. The level (reconcile.go) is the loop that reconciles the server with the newest
+// heartbeat's answer and names the primary. The reconcile loop (reconcile.go) makes the server match the newest
 // grant. The memory is the agent's durable state.
 //
-// This package has the heartbeat, the orders (order_*.go) and the level. They direct the rooms below internal, which
-// wiring.go connects. DESIGN.md has the map of the rooms and the order of their locks.
+// This package has the heartbeat, the orders (order_*.go) and the reconcile loop. They direct the components below internal, which
+// wiring.go connects. DESIGN.md has the map of the components and the order of their locks.
 //
 // # Invariants
 //
@@ -17,7 +17,7 @@
 //     stands in for a dead or hung agent.
 //   - A starting agent resumes its predecessor's lease, or stays silent until the server is read-only.
 //   - The generation, role and prepared generation are on disk before the agent answers or changes the server (R16).
-//   - Role changes run one at a time (package rolelock). An order interrupts the level.
+//   - Role changes run one at a time (package rolelock). An order interrupts the reconcile loop.
 //   - Without keepers, a primary stays writable only while all other agents of its stored replica set durably promise
 //     to refuse promotion (R18). Leases lent to proxies end no later.
 //   - An agent with a live promise is neither prepared nor promoted. A prepared agent promises nothing (R13).

@@ -128,7 +128,7 @@ func part[T any](db Database, otherwise T) (_ T, lacking bool) {
 	return otherwise, true
 }
 
-// unless returns a room's optional view of the driver, or nil if the driver lacks it.
+// unless returns a component's optional view of the driver, or nil if the driver lacks it.
 func unless[T any](lacking bool, view T) (none T) {
 	if lacking {
 		return none

@@ -17,10 +17,10 @@ type place struct {
 }
 
 func (a *Agent) place() place {
-	word := a.contact.last()
-	m, grants := a.memory.Get(), word.grants
-	told := word.moment != api.Moment{} // the answer for a frozen group has neither grant nor moment
-	recent := time.Since(word.answered) < max(clock.Default, 5*word.interval)
+	latest := a.contact.last()
+	m, grants := a.memory.Get(), latest.grants
+	told := latest.moment != api.Moment{} // the answer for a frozen group has neither grant nor moment
+	recent := time.Since(latest.answered) < max(clock.Default, 5*latest.interval)
 	p := place{group: m.HostGroup, primary: m.Primary, stamp: m.Stamp}
 	switch {
 	case len(grants) > 0:

@@ -51,7 +51,7 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 			return
 		case a.noteConflict(err):
 			told, heard = false, time.Now()
-			wait.Sleep(ctx, twinRetry) // no room may hurry a refused agent
+			wait.Sleep(ctx, twinRetry) // no component may hurry a refused agent
 			continue
 		case err != nil:
 			pause = min(retry.Next(), pause)
@@ -116,7 +116,7 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) error {
 	if slices.ContainsFunc(answer.Grants, clientsWait) {
 		time.AfterFunc(heldCheck, a.server.Recheck) // Recheck never blocks, so the timer may outlive Run
 	} else {
-		a.server.Recheck() // the level follows the check
+		a.server.Recheck() // the reconcile loop follows the check
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/zerokeeper/zero/transport/host"
 )
 
-// heartbeat builds the report on the agent and its server. The report shows one instant: it holds each room still, in
+// heartbeat builds the report on the agent and its server. The report shows one instant: it holds each component still, in
 // the lock order, until it has read the last one.
 func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	info, rehearsed := host.SystemInfo(), a.rehearsal.Report()

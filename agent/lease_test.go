@@ -203,7 +203,7 @@ func TestFailoverOrders(t *testing.T) {
 	if stopped.Receiving || stopped.Received != "0-1-7" || stopped.Applied != "0-1-5" || stopped.Binlog == nil {
 		t.Errorf("%+v", stopped)
 	}
-	// R19: neither the level nor a restart starts it again.
+	// R19: neither the reconcile loop nor a restart starts it again.
 	for _, s := range []uint8{api.StepFencing, api.StepCatchingUp, api.StepRollingBack} {
 		ok(t, r.hear(grant(stamp(2, s), 1, primary, false)))
 	}

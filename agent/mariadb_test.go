@@ -128,8 +128,8 @@ func (n *node) order(t *testing.T, s api.Stamp, name string, body any) api.Agent
 	return answer
 }
 
-// TestRealPair is the main path on real servers: the level makes the primary, a
-// planned switch moves it, a second one is rolled back, and the level fixes what
+// TestRealPair is the main path on real servers: the reconcile loop makes the primary, a
+// planned switch moves it, a second one is rolled back, and the reconcile loop fixes what
 // somebody broke.
 func TestRealPair(t *testing.T) {
 	a, b := pair(t)
@@ -198,7 +198,7 @@ func TestRealPair(t *testing.T) {
 	}
 	say(stamp(2, api.StepIdle), 1, b, true)
 
-	// What somebody breaks by hand, the level fixes.
+	// What somebody breaks by hand, the reconcile loop fixes.
 	a.exec(t, "STOP SLAVE; SET GLOBAL read_only=0")
 	b.exec(t, "SET GLOBAL read_only=1")
 	eventually(t, "the primary is writable again", func() bool { return b.value(t, "SELECT @@global.read_only") == "0" })

@@ -41,7 +41,7 @@ func (a *Agent) MayStart(ctx context.Context) error {
 }
 
 // mayRestart is MayStart's decision for a dead server.
-func mayRestart(keepers word, server health.Status, now time.Time) error {
+func mayRestart(keepers keeperAnswer, server health.Status, now time.Time) error {
 	m := server.Memory
 	heard := keepers.heard && keepers.answered.After(server.DiedAt) && now.Sub(keepers.answered) < silence
 	settled := len(keepers.grants) == 0 || m.Stamp.Step == api.StepIdle || m.Stamp.Generation == 0

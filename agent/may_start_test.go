@@ -23,25 +23,25 @@ func TestMayRestart(t *testing.T) {
 	now := time.Now()
 	for _, test := range []struct {
 		name  string
-		is    func(w *word, s *health.Status)
+		is    func(w *keeperAnswer, s *health.Status)
 		wants string // in the reason; empty: it may
 	}{
-		{"the role is lost", func(w *word, s *health.Status) { s.Memory.Role, w.heard = memory.RoleNotPrimary, false }, ""},
-		{"no keeper was heard", func(w *word, _ *health.Status) { w.heard = false }, "no keeper has answered"},
-		{"none since the death", func(w *word, s *health.Status) { w.answered = s.DiedAt.Add(-time.Millisecond) }, "no keeper has answered"},
-		{"none now", func(w *word, _ *health.Status) { w.answered = now.Add(-2 * silence) }, "no keeper has answered"},
-		{"it died a moment ago", func(_ *word, s *health.Status) { s.DiedAt = now.Add(-time.Millisecond) }, "may take another"},
-		{"keepers came back a moment ago", func(w *word, _ *health.Status) { w.since = now }, "may take another"},
-		{"a switch is open", func(w *word, s *health.Status) {
+		{"the role is lost", func(w *keeperAnswer, s *health.Status) { s.Memory.Role, w.heard = memory.RoleNotPrimary, false }, ""},
+		{"no keeper was heard", func(w *keeperAnswer, _ *health.Status) { w.heard = false }, "no keeper has answered"},
+		{"none since the death", func(w *keeperAnswer, s *health.Status) { w.answered = s.DiedAt.Add(-time.Millisecond) }, "no keeper has answered"},
+		{"none now", func(w *keeperAnswer, _ *health.Status) { w.answered = now.Add(-2 * silence) }, "no keeper has answered"},
+		{"it died a moment ago", func(_ *keeperAnswer, s *health.Status) { s.DiedAt = now.Add(-time.Millisecond) }, "may take another"},
+		{"keepers came back a moment ago", func(w *keeperAnswer, _ *health.Status) { w.since = now }, "may take another"},
+		{"a switch is open", func(w *keeperAnswer, s *health.Status) {
 			s.Memory.Stamp, w.grants = stamp(3, api.StepRequested), []api.Grant{{}}
 		}, "a switch is open"},
-		{"fenced, and not committed", func(w *word, s *health.Status) {
+		{"fenced, and not committed", func(w *keeperAnswer, s *health.Status) {
 			s.Memory, w.grants = memory.Memory{Role: memory.RoleNotPrimary, Lent: 3, Stamp: stamp(3, api.StepFencing)}, []api.Grant{{}}
 		}, "a switch is open"},
-		{"nobody took its place", func(*word, *health.Status) {}, ""},
-		{"and nothing is said of the group", func(_ *word, s *health.Status) { s.Memory.Stamp = stamp(3, api.StepRollingBack) }, ""},
+		{"nobody took its place", func(*keeperAnswer, *health.Status) {}, ""},
+		{"and nothing is said of the group", func(_ *keeperAnswer, s *health.Status) { s.Memory.Stamp = stamp(3, api.StepRollingBack) }, ""},
 	} {
-		keepers := word{heard: true, answered: now, since: now.Add(-time.Hour)}
+		keepers := keeperAnswer{heard: true, answered: now, since: now.Add(-time.Hour)}
 		server := health.Status{DiedAt: now.Add(-time.Minute), Memory: memory.Memory{Role: memory.RolePrimary, Stamp: stamp(2, api.StepIdle)}}
 		test.is(&keepers, &server)
 		if err := mayRestart(keepers, server, now); (err == nil) != (test.wants == "") || !strings.Contains(fmt.Sprint(err), test.wants) {

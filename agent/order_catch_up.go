@@ -59,7 +59,7 @@ func (a *Agent) catchUpDatasource(ctx context.Context, req *wire.Request, body a
 	case body.Source.Address == o.Primary: // R19
 		return api.AgentState{}, api.Errorf(api.BadRequest, "%s: %s is the old primary, from which nothing more is taken", req.Name, o.Primary)
 	}
-	o.Stopped, o.Detour = o.Stamp.Generation, body.Source.Address // R16: the level stays away now, and finds the way back later
+	o.Stopped, o.Detour = o.Stamp.Generation, body.Source.Address // R16: the reconcile loop stays away now, and finds the way back later
 	if err := a.remember(o.Memory); err != nil {
 		return api.AgentState{}, err
 	}

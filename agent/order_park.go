@@ -26,7 +26,7 @@ func (a *Agent) parkDatasource(ctx context.Context, req *wire.Request, body api.
 	if !a.parks(a.server.Status()) || o.StoppedAt(o.Stamp) { // R19, R20
 		return api.AgentState{}, api.Errorf(api.NotReplica, "%s is not a sound replica that acknowledges to %s", a.db.Address(), o.Primary)
 	}
-	o.Parked, o.ParkedIn, o.Detour = body.Candidate.Address, o.Stamp.Generation, "" // R16: the level finds the way back after a rollback
+	o.Parked, o.ParkedIn, o.Detour = body.Candidate.Address, o.Stamp.Generation, "" // R16: the reconcile loop finds the way back after a rollback
 	disk, remembered := a.rememberMeanwhile(o.Memory)
 	defer remembered()
 	source.Ready = disk.durable

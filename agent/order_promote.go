@@ -44,7 +44,7 @@ func (a *Agent) PrepareDatasourceProcessor(ctx context.Context, req *wire.Reques
 }
 
 // WaitPositionProcessor waits until the candidate has exactly the fenced primary's transactions. The wait changes
-// nothing, so only the validation holds the turn.
+// nothing, so only the validation holds the role lock.
 func (a *Agent) WaitPositionProcessor(ctx context.Context, req *wire.Request, body api.WaitPositionRequest) (api.AgentState, error) {
 	o, err := a.begin(ctx, req, rolelock.Order, body.HostGroup, body.Candidate, api.StepFencing, api.StepCatchingUp)
 	if err != nil {
@@ -177,7 +177,7 @@ func (a *Agent) rotateAhead() {
 }
 
 // standByAhead stops a caught-up candidate's receiver while the keepers write the commit. This step is about half of
-// a promotion. After a rollback the level restarts replication at the next heartbeat.
+// a promotion. After a rollback the reconcile loop restarts replication at the next heartbeat.
 func (a *Agent) standByAhead(stamp api.Stamp) {
 	a.ahead.Go(func() {
 		if now := a.memory.Get().Stamp; now.Generation != stamp.Generation || now.Step > api.StepPromoting {

@@ -132,7 +132,7 @@ func (a *Agent) received(o *order, what string, got mysql.Received) (api.AgentSt
 	return answer, nil
 }
 
-// ResumeDatasourceProcessor restarts replication after a rolled-back switch. The level handles a server that has caught up
+// ResumeDatasourceProcessor restarts replication after a rolled-back switch. The reconcile loop handles a server that has caught up
 // from another replica.
 func (a *Agent) ResumeDatasourceProcessor(ctx context.Context, req *wire.Request, body api.ResumeDatasourceRequest) (api.AgentState, error) {
 	o, err := a.begin(ctx, req, rolelock.Follow, body.HostGroup, a.here(), api.StepRollingBack, api.StepIdle)

@@ -16,15 +16,15 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// order is a validated order of a switch that holds the turn.
+// order is a validated order of a switch that holds the role lock.
 type order struct {
 	memory.Memory                 // the memory after the order
 	ctx           context.Context // for the order's operations on the server
-	release       func()          // gives the turn back
+	release       func()          // releases the role lock
 }
 
-// begin takes the turn and validates an order. The order must name this server (R24), and its stamp must be current
-// (R8) and in one of steps. The caller stores the order's memory and releases the turn.
+// begin takes the role lock and validates an order. The order must name this server (R24), and its stamp must be current
+// (R8) and in one of steps. The caller stores the order's memory and releases the role lock.
 func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, hostGroup string, d api.Datasource, steps ...uint8) (*order, error) {
 	text, ok := req.Meta.Lookup(api.MetaStamp)
 	if !ok {
@@ -34,7 +34,7 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 	if err != nil {
 		return nil, err
 	}
-	taken, release, err := a.turn.Take(ctx, r)
+	taken, release, err := a.roleLock.Take(ctx, r)
 	if err != nil {
 		return nil, api.Errorf(api.Busy, "%s: another change of this server runs: %v", req.Name, err)
 	}
@@ -99,7 +99,7 @@ func (a *Agent) isMe(ctx context.Context, d api.Datasource) error {
 // here identifies this server for an order that names only the primary.
 func (a *Agent) here() api.Datasource { return api.Datasource{Address: a.db.Address()} }
 
-// remember stores a memory that may have another role or reign. The caller has the turn.
+// remember stores a memory that may have another role or reign. The caller holds the role lock.
 func (a *Agent) remember(m memory.Memory) error {
 	was := a.memory.Get()
 	if !m.SameReign(was) {
@@ -125,7 +125,7 @@ type pendingWrite struct {
 	err  error
 }
 
-// rememberMeanwhile writes the memory concurrently with an order's preparatory steps. The caller holds the turn until
+// rememberMeanwhile writes the memory concurrently with an order's preparatory steps. The caller holds the role lock until
 // remembered returns.
 func (a *Agent) rememberMeanwhile(m memory.Memory) (permit *pendingWrite, remembered func()) {
 	p := &pendingWrite{Permit: opening{a}, done: make(chan struct{})}

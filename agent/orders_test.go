@@ -297,14 +297,14 @@ func TestFollowGivesWay(t *testing.T) {
 	eventually(t, "it is at it", func() bool { return r.db.called("Follow") == 1 })
 	go follow() // waits for the first: two of them must not chase each other
 	_, err := r.give(stamp(3, api.StepStopping), api.PrepareDatasource, api.PrepareDatasourceRequest{HostGroup: "orders", Candidate: me()})
-	refused(t, err, api.NotReplica) // its turn came
+	refused(t, err, api.NotReplica) // it got the role lock
 	codes := map[api.Code]int{}
 	for range 2 {
 		code, _ := api.CodeOf(<-following)
 		codes[code]++
 	}
 	if codes[api.Busy] != 1 || codes[api.StaleGeneration] != 1 {
-		if codes[api.Busy] != 2 { // the second may have had its turn before the order, and gave way too
+		if codes[api.Busy] != 2 { // the second may have held the role lock before the order, and gave way too
 			t.Errorf("the two orders to follow ended with %v", codes)
 		}
 	}

@@ -13,35 +13,35 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// enforce runs the level: it reconciles the server with the newest grants until ctx ends.
-func (a *Agent) enforce(ctx context.Context) {
+// reconcileLoop reconciles the server with the newest grants until ctx ends.
+func (a *Agent) reconcileLoop(ctx context.Context) {
 	var retry, semiSyncRetry rolelock.Backoff
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-a.act:
+		case <-a.reconcileNow:
 		}
-		word, reachable := a.contact.last(), a.server.State().Reachable
-		if len(word.grants) == 0 {
+		latest, reachable := a.contact.last(), a.server.State().Reachable
+		if len(latest.grants) == 0 {
 			a.alarms.SetAlarm("") // no host group: nothing is asked of this server
 		}
-		for _, grant := range word.grants {
-			if err := a.obey(ctx, grant, reachable, &retry); err != nil && ctx.Err() == nil {
+		for _, grant := range latest.grants {
+			if err := a.reconcile(ctx, grant, reachable, &retry); err != nil && ctx.Err() == nil {
 				a.log.Warn("what the keepers answer cannot be done now", "group", grant.HostGroup, "stamp", grant.Stamp, "error", err, "again_in", retry.Pause())
 			}
 		}
-		a.semiSync.AcknowledgeAgain(ctx, word.grants, a.server.State())
-		a.semiSync.Reconcile(ctx, word.grants, word.moment, &semiSyncRetry)
+		a.semiSync.AcknowledgeAgain(ctx, latest.grants, a.server.State())
+		a.semiSync.Reconcile(ctx, latest.grants, latest.moment, &semiSyncRetry)
 	}
 }
 
-// obey stores a grant and applies it to the server. It yields to orders.
-func (a *Agent) obey(ctx context.Context, grant api.Grant, reachable bool, retry *rolelock.Backoff) (err error) {
+// reconcile stores a grant and applies it to the server. It yields to orders.
+func (a *Agent) reconcile(ctx context.Context, grant api.Grant, reachable bool, retry *rolelock.Backoff) (err error) {
 	if !retry.Over(grant.Stamp) {
 		return nil
 	}
-	taken, release, free := a.turn.Try(ctx)
+	taken, release, free := a.roleLock.Try(ctx)
 	if !free {
 		return nil // an order runs: retry at the next answer
 	}
@@ -167,8 +167,8 @@ func (a *Agent) adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok
 }
 
 // changeRole changes the server's role. Orders do not interrupt a promotion, which is short and unsafe to leave half done.
-func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Grant) error {
-	if d == promote {
+func (a *Agent) changeRole(ctx, yielding context.Context, do action, grant api.Grant) error {
+	if do == promote {
 		yielding = ctx
 	}
 	ctx, cancel := context.WithTimeout(yielding, a.cfg.RoleTimeout)
@@ -179,7 +179,7 @@ func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Gran
 		wrong string
 	)
 	primary := grant.Primary.Address
-	switch d {
+	switch do {
 	case promote:
 		a.log.Info("this server is the primary: making it writable", "stamp", grant.Stamp)
 		_, err = a.db.Promote(ctx, opening{a})
@@ -223,7 +223,7 @@ func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Gran
 	case err != nil:
 		if alarm := wrong + ": " + a.follower.Explain(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
 			a.alarms.SetUnfit(alarm)
-		} else if d == follow {
+		} else if do == follow {
 			a.alarms.SetFailure(a.follower.Broken(alarm, err))
 		} else {
 			a.alarms.SetAlarm(alarm)
@@ -233,14 +233,14 @@ func (a *Agent) changeRole(ctx, yielding context.Context, d deed, grant api.Gran
 		a.alarms.SetAlarm("")
 		a.log.Info("the server is what the keepers say", "role", roleOf(a.server.State()), "primary", primary, "stamp", grant.Stamp)
 		a.server.Recheck() // another action may be due
-		if d == promote {
+		if do == promote {
 			a.contact.Hurry() // proxies without a lease wait for this heartbeat
 		}
 	}
 	return convert.Error(err)
 }
 
-// wantWritable wakes the level if the server is read-only. The memory stands in for the grant if no keeper has answered
+// wantWritable wakes the reconcile loop if the server is read-only. The memory stands in for the grant if no keeper has answered
 // since the start.
 func (a *Agent) wantWritable(m memory.Memory) {
 	a.contact.standIn(api.Grant{
@@ -249,6 +249,6 @@ func (a *Agent) wantWritable(m memory.Memory) {
 		Admission: &api.Admission{}, // R29: no keeper has admitted a restarted server
 	})
 	if !a.server.State().Open() {
-		poke(a.act)
+		poke(a.reconcileNow)
 	}
 }

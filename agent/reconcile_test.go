@@ -14,7 +14,7 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// TestCompareWith is the level of R14: what a grant asks of a server as it is.
+// TestCompareWith checks R14: what a grant asks of a server as it is.
 func TestCompareWith(t *testing.T) {
 	with := func(s mysql.State, change func(*mysql.State)) mysql.State {
 		change(&s)
@@ -41,7 +41,7 @@ func TestCompareWith(t *testing.T) {
 		grant    api.Grant
 		state    mysql.State
 		prepared uint64
-		do       deed
+		do       action
 		alarm    string // part of it
 		quiet    bool
 	}{
@@ -84,7 +84,7 @@ func TestCompareWith(t *testing.T) {
 		m := memory.Memory{Address: own, HostGroup: "orders", Prepared: test.prepared}
 		v := compareWith(m, test.grant, test.state)
 		if v.do != test.do || v.quiet != test.quiet || (v.alarm == "") != (test.alarm == "") || !strings.Contains(v.alarm, test.alarm) {
-			t.Errorf("%s: %+v, want deed %d, quiet %v, alarm %q", test.name, v, test.do, test.quiet, test.alarm)
+			t.Errorf("%s: %+v, want action %d, quiet %v, alarm %q", test.name, v, test.do, test.quiet, test.alarm)
 		}
 	}
 }
@@ -199,19 +199,19 @@ func TestBackoff(t *testing.T) {
 	ok(t, err)
 	wait := new(rolelock.Backoff)
 	for range 5 {
-		_ = r.obey(t.Context(), grant(stamp(1, api.StepIdle), 1, primary, true), true, wait) // what it says is counted
+		_ = r.reconcile(t.Context(), grant(stamp(1, api.StepIdle), 1, primary, true), true, wait) // what it says is counted
 	}
 	if n := r.db.called("Follow"); n != 1 {
 		t.Errorf("tried %d times at once", n)
 	}
-	if err := r.obey(t.Context(), grant(stamp(2, api.StepIdle), 1, primary, true), true, wait); err == nil {
+	if err := r.reconcile(t.Context(), grant(stamp(2, api.StepIdle), 1, primary, true), true, wait); err == nil {
 		t.Error("another grant was not tried at once")
 	}
 }
 
-// TestOrderInterruptsTheLevel: an order does not wait for a server that is made
+// TestOrderInterruptsTheReconcileLoop: an order does not wait for a server that is made
 // to follow by the way.
-func TestOrderInterruptsTheLevel(t *testing.T) {
+func TestOrderInterruptsTheReconcileLoop(t *testing.T) {
 	for _, hangs := range []string{"Follow", "SetReadOnly"} {
 		t.Run(hangs, func(t *testing.T) {
 			state := fenced()
@@ -220,17 +220,17 @@ func TestOrderInterruptsTheLevel(t *testing.T) {
 			}
 			r := newLeased(t, state)
 			r.db.hang[hangs] = true
-			level := make(chan error, 1)
-			go func() { level <- r.hear(grant(stamp(1, api.StepIdle), 1, primary, true)) }()
-			eventually(t, "the level is at it", func() bool { return r.db.called(hangs) == 1 })
+			reconciled := make(chan error, 1)
+			go func() { reconciled <- r.hear(grant(stamp(1, api.StepIdle), 1, primary, true)) }()
+			eventually(t, "the reconcile loop is at it", func() bool { return r.db.called(hangs) == 1 })
 			began := time.Now()
 			_, err := r.fence(2)
 			ok(t, err)
 			if took := time.Since(began); took > 2*time.Second {
 				t.Errorf("the order waited for %v", took)
 			}
-			if err := <-level; err != nil {
-				t.Errorf("that is not the level's failure: %v", err)
+			if err := <-reconciled; err != nil {
+				t.Errorf("that is not the reconcile loop's failure: %v", err)
 			}
 			r.alarmed("")
 		})
@@ -242,9 +242,11 @@ func TestOrderWaitsForAPromotion(t *testing.T) {
 	r := newLeased(t, fenced())
 	r.db.hang["Promote"] = true
 	ctx, stop := context.WithCancel(t.Context())
-	level := make(chan error, 1)
-	go func() { level <- r.obey(ctx, grant(stamp(1, api.StepIdle), 1, own, true), true, new(rolelock.Backoff)) }()
-	eventually(t, "the level is at it", func() bool { return r.db.called("Promote") == 1 })
+	reconciled := make(chan error, 1)
+	go func() {
+		reconciled <- r.reconcile(ctx, grant(stamp(1, api.StepIdle), 1, own, true), true, new(rolelock.Backoff))
+	}()
+	eventually(t, "the reconcile loop is at it", func() bool { return r.db.called("Promote") == 1 })
 	hurry, cancel := context.WithTimeout(r.call, 20*time.Millisecond)
 	defer cancel()
 	_, err := r.giveWithin(hurry, stamp(2, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: me(), BoundMS: 1000})
@@ -253,7 +255,7 @@ func TestOrderWaitsForAPromotion(t *testing.T) {
 		t.Error("fenced in the middle of a promotion")
 	}
 	stop()
-	<-level
+	<-reconciled
 	_, err = r.fence(2)
 	ok(t, err)
 }

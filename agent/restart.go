@@ -121,10 +121,10 @@ func (r *restarter) restart(ctx context.Context, id string) error {
 
 // standAside suspends the agent once the server is a replica that no failover needs (R19).
 func (r *restarter) standAside(ctx context.Context) error {
-	if err := cmp.Or(r.isReplica(), r.unrecorded()); err != nil { // leaving the record needs the turn
+	if err := cmp.Or(r.isReplica(), r.unrecorded()); err != nil { // leaving the record needs the role lock
 		return err
 	}
-	_, release, err := r.turn.Take(ctx, rolelock.Clone)
+	_, release, err := r.roleLock.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return err
 	}

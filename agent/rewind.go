@@ -26,7 +26,7 @@ func (a *Agent) ReportNow(r api.TaskReport) {
 //
 // The server must be read-only, and stamp must be current (R8). Only the recovery of an interrupted rewind passes no stamp.
 func (a *Agent) SuspendForRewind(ctx context.Context, stamp *api.Stamp) (resume func(), err error) {
-	taken, release, err := a.turn.Take(ctx, rolelock.Clone)
+	taken, release, err := a.roleLock.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func (a *Agent) SuspendForRewind(ctx context.Context, stamp *api.Stamp) (resume 
 	}), nil
 }
 
-// mayRewind checks that the server takes no write, and will not. The caller has the turn.
+// mayRewind checks that the server takes no write, and will not. The caller holds the role lock.
 func (a *Agent) mayRewind(ctx context.Context, stamp api.Stamp) error {
 	s, err := a.server.Probe(ctx)
 	switch m, clone := a.memory.Get(), a.server.Status().Clone; {
@@ -66,7 +66,7 @@ func (a *Agent) mayRewind(ctx context.Context, stamp api.Stamp) error {
 // AdmitRewound forgets what the agent knows about the abandoned data, and admits the running process as the primary (R29).
 // The keepers have committed the rewind, so no replica's position counts against the server. The agent is suspended.
 func (a *Agent) AdmitRewound(ctx context.Context) error {
-	taken, release, err := a.turn.Take(ctx, rolelock.Clone)
+	taken, release, err := a.roleLock.Take(ctx, rolelock.Clone)
 	if err != nil {
 		return err
 	}

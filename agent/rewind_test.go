@@ -17,7 +17,7 @@ func TestAbandonedServerNeitherFollowsNorOpens(t *testing.T) {
 	for name, c := range map[string]struct {
 		primary string
 		state   mysql.State
-		want    deed
+		want    action
 	}{
 		"stopped":           {"a:1", replica("a", "No"), nothing},
 		"without a source":  {"a:1", mysql.State{ReadOnly: true, GTIDSlavePos: "0-1-9"}, nothing},

@@ -12,7 +12,7 @@ func TestOnlyAManagedReplicaOfThePrimaryIsReaddressed(t *testing.T) {
 	for name, c := range map[string]struct {
 		v    verdict
 		r    *mysql.Replication
-		want deed
+		want action
 	}{
 		"due":             {verdict{}, due, renew},
 		"not due":         {verdict{}, &mysql.Replication{SourceHost: "db1", SourcePort: 3306}, nothing},
@@ -22,7 +22,7 @@ func TestOnlyAManagedReplicaOfThePrimaryIsReaddressed(t *testing.T) {
 		"it must stop":    {verdict{do: stopReceiving}, due, stopReceiving},
 	} {
 		if got := withAddress(c.v, api.Datasource{Address: "db1:3306"}, c.r).do; got != c.want {
-			t.Errorf("%s: deed %d, want %d", name, got, c.want)
+			t.Errorf("%s: action %d, want %d", name, got, c.want)
 		}
 	}
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// deed is the action that a grant requires.
-type deed int
+// action is the change to the server that a grant requires.
+type action int
 
 const (
-	nothing deed = iota
+	nothing action = iota
 	promote
 	setReadOnly
 	stopReceiving
@@ -26,14 +26,14 @@ const (
 
 // verdict is the result of comparing a server with a grant.
 type verdict struct {
-	do    deed
+	do    action
 	alarm string // empty: no alarm
 	unfit bool   // the alarm keeps this server from becoming the primary
 	quiet bool   // keep the current alarm
 	alone bool   // the server is out of zero's hands, and needs no care
 }
 
-// compareWith is the level's rule (R14): it derives the required action from the newest grant and the server's state.
+// compareWith is the reconcile loop's rule (R14): it derives the required action from the newest grant and the server's state.
 // During a switch only orders act. The exception is a second writable server, which is always made read-only.
 func compareWith(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 	r := s.Replication

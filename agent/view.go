@@ -46,11 +46,11 @@ type GuardView struct {
 
 // View returns the current status.
 func (a *Agent) View() View {
-	word, now := a.contact.last(), a.server.Status()
+	latest, now := a.contact.last(), a.server.Status()
 	s := now.State
 	return View{
 		Reachable: s.Reachable, Trouble: now.Trouble, ReadOnly: s.ReadOnly, Role: roleOf(s), Alarm: now.Alarm,
-		Heard: word.heard, Silence: time.Since(word.answered), Cloning: now.Clone.Runs() && !now.Clone.Restarting, Threads: s.Replication.Threads(),
+		Heard: latest.heard, Silence: time.Since(latest.answered), Cloning: now.Clone.Runs() && !now.Clone.Restarting, Threads: s.Replication.Threads(),
 		Failsafe: a.viewFailsafe(),
 		Guard:    GuardView{On: a.cfg.Guard != nil, Works: a.lease.Guarded()},
 	}

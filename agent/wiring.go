@@ -17,7 +17,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-// open builds the rooms, each after those that it needs. now measures hangs and the pauses between attempts.
+// open builds the components, each after those that it needs. now measures hangs and the pauses between attempts.
 func open(cfg Config, now func() time.Time) (*Agent, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
@@ -34,7 +34,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	}
 	a := &Agent{
 		cfg: cfg, log: cfg.Logger, incarnation: newIncarnation(), memory: store, promises: promises,
-		alarms: health.NewAlarms(cfg.Database.Address(), cfg.Logger), contact: newContact(), act: make(chan struct{}, 1), lag: -1,
+		alarms: health.NewAlarms(cfg.Database.Address(), cfg.Logger), contact: newContact(), reconcileNow: make(chan struct{}, 1), lag: -1,
 	}
 	a.db, a.lacks = adapt(cfg.Database)
 	a.db.ExpectFlavor(rememberedFlavor(store.Get()))
@@ -50,22 +50,22 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		Memory: store, Promises: promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Won: a.wantWritable, Log: a.log,
 	})
 	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.recall(ErrSwitch) }, Log: a.log}
-	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.enforce)
+	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.reconcileLoop)
 	a.wireRehearsal()
 	a.handlers = a.handlerTable()
 	if db, own := cfg.Database.(*mysql.Server); own {
 		a.wireAdoption(db)
 		a.wireSocketUnits(db.Socket())
 		a.follower.Accounts = db
-		a.loops = append(a.loops, (&shutdown.Lookout{Database: db, Server: a.server, Log: a.log}).Run)
+		a.loops = append(a.loops, (&shutdown.Watcher{Database: db, Server: a.server, Log: a.log}).Run)
 	}
 	return a, nil
 }
 
 func (a *Agent) wireHealth(pid int, now func() time.Time) {
 	a.server = health.New(health.Config{
-		Database: a.db, Heartbeats: a.contact, Lease: a.lease, Memory: a.memory, Turn: &a.turn, Alarms: a.alarms, Log: a.log,
-		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: func() { a.closedLog.Look(); poke(a.act) },
+		Database: a.db, Heartbeats: a.contact, Lease: a.lease, Memory: a.memory, RoleLock: &a.roleLock, Alarms: a.alarms, Log: a.log,
+		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: func() { a.closedLog.Look(); poke(a.reconcileNow) },
 		RehearseEvery: a.cfg.RehearseEvery,
 	})
 	a.closedLog = shutdown.NewClosedLog(a.server, a.contact.Hurry, a.log)
@@ -96,7 +96,7 @@ func (a *Agent) wireReplication(boot string, now func() time.Time) error {
 		Restarts: a.restarts, Vouch: a.memory.Vouch, Dir: a.cfg.DataDir, CanClone: a.cfg.CanClone,
 	}
 	a.semiSync = &replication.SemiSync{
-		Env: env, Database: a.db, Replicas: unless[replication.ReplicaDatabase](a.lacks.replicas, a.db), Memory: a.memory, Turn: &a.turn,
+		Env: env, Database: a.db, Replicas: unless[replication.ReplicaDatabase](a.lacks.replicas, a.db), Memory: a.memory, RoleLock: &a.roleLock,
 		Promised: a.promises.Left, Timeout: a.cfg.RoleTimeout,
 	}
 	if !a.lacks.sessions {

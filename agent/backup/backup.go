@@ -70,7 +70,7 @@ func (u *uploader) findBackup(ctx context.Context, id string) (*backupManifest, 
 
 func (j *job) backup(ctx context.Context, id string, to store.Store) error {
 	// Even after a failed backup, the operator expects that no file is purged without a copy.
-	j.ledger.HadStorage = true
+	j.saved.HadStorage = true
 	j.record(j.status())
 	group, err := j.group()
 	if err != nil {
@@ -120,7 +120,7 @@ func (j *job) backup(ctx context.Context, id string, to store.Store) error {
 	return nil
 }
 
-// secureAll archives all files but the last, and notes them in the ledger.
+// secureAll archives all files but the last, and notes them in the saved state.
 func (j *job) secureAll(ctx context.Context, up *uploader, paths []string) ([]archivedFile, error) {
 	j.enter(phaseUpload)
 	files, verified := []archivedFile{}, map[string]string{}
@@ -131,7 +131,7 @@ func (j *job) secureAll(ctx context.Context, up *uploader, paths []string) ([]ar
 		}
 		var chain []Segment
 		if f.id != "" {
-			chain, err = j.secure(ctx, up, f, j.ledger.Verified[f.id] == up.name())
+			chain, err = j.secure(ctx, up, f, j.saved.Verified[f.id] == up.name())
 			verified[f.id] = up.name()
 		}
 		f.Close()
@@ -143,6 +143,6 @@ func (j *job) secureAll(ctx context.Context, up *uploader, paths []string) ([]ar
 			j.update(files[len(files)-1].addTo)
 		}
 	}
-	j.ledger.Verified = verified
+	j.saved.Verified = verified
 	return files, nil
 }

@@ -86,7 +86,7 @@ type Status struct {
 // Binlogs runs one job at a time, and continuous mode beside it.
 type Binlogs struct {
 	host       *host
-	ledger     *ledger
+	saved      *savedState
 	continuous *continuous // nil if off
 	queue      chan *job
 	stopped    chan struct{}
@@ -113,11 +113,11 @@ func New(cfg Config) (*Binlogs, error) {
 		cfg.Unfiltered = func(context.Context) error { return nil }
 	}
 	b := &Binlogs{
-		host:   &host{Config: cfg, files: cfg.Server.BinlogFiles(), metrics: newMetrics(cfg.Registry)},
-		ledger: readLedger(cfg.Dir, cfg.Logger), queue: make(chan *job, 1), stopped: make(chan struct{}),
+		host:  &host{Config: cfg, files: cfg.Server.BinlogFiles(), metrics: newMetrics(cfg.Registry)},
+		saved: readSavedState(cfg.Dir, cfg.Logger), queue: make(chan *job, 1), stopped: make(chan struct{}),
 	}
 	cfg.Server.BeforeReset(b.host.hold)
-	b.last = &job{state: b.ledger.Job}
+	b.last = &job{state: b.saved.Job}
 	if cfg.Continuous {
 		b.continuous = &continuous{host: b.host, asOf: time.Now()}
 		b.continuous.register(cfg.Registry)
@@ -128,12 +128,12 @@ func New(cfg Config) (*Binlogs, error) {
 // Run does all work until ctx ends. Call it once.
 func (b *Binlogs) Run(ctx context.Context) {
 	defer close(b.stopped)
-	if b.ledger.Job.Phase != "" {
-		b.host.Report(b.ledger.Job)
+	if b.saved.Job.Phase != "" {
+		b.host.Report(b.saved.Job)
 	}
-	if b.host.Storage != nil && !b.ledger.HadStorage {
-		b.ledger.HadStorage = true
-		if err := b.ledger.write(); err != nil {
+	if b.host.Storage != nil && !b.saved.HadStorage {
+		b.saved.HadStorage = true
+		if err := b.saved.write(); err != nil {
 			b.host.Logger.Warn("cannot record that a backup storage is configured", "error", err)
 		}
 	}
@@ -224,7 +224,7 @@ func (b *Binlogs) start(want Job, work func(context.Context, *job) error) (*job,
 		return nil, fmt.Errorf("%w, in phase %s", ErrBusy, now.Phase)
 	}
 	want.Running, want.Phase, want.Started = true, phaseCheck, time.Now().UTC()
-	b.last = &job{host: b.host, ledger: b.ledger, continuous: b.continuous, work: work, state: want, done: make(chan struct{}), verified: map[string]string{}}
+	b.last = &job{host: b.host, saved: b.saved, continuous: b.continuous, work: work, state: want, done: make(chan struct{}), verified: map[string]string{}}
 	b.queue <- b.last // empty, because the last job has ended
 	return b.last, nil
 }

@@ -81,7 +81,7 @@ func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 		c.segments, c.unmerged = c.segments[:last], max(0, c.unmerged-1)
 	}
 	from, before := c.end(f)
-	uploads := newLanes(ctx, width)
+	uploads := newTransferGroup(ctx, width)
 	for uploads.ctx.Err() == nil {
 		s, err := f.scan(from, max(from, f.end), before, c.outline(maxRuns))
 		if err == io.EOF {
@@ -112,7 +112,7 @@ func (c *chain) extend(ctx context.Context, f *logFile, width int) error {
 
 // verifyAll reads every segment back, width segments at a time.
 func (c *chain) verifyAll(ctx context.Context, f *logFile, width int) error {
-	checks := newLanes(ctx, width)
+	checks := newTransferGroup(ctx, width)
 	for i := range c.segments {
 		checks.start(func(ctx context.Context, _ <-chan struct{}) error { return c.verify(ctx, f, &c.segments[i]) })
 	}

@@ -187,13 +187,13 @@ func (r *rig) firstTransaction() int64 {
 	return first.From
 }
 
-func TestUnreadableLedgerForbidsPurges(t *testing.T) {
+func TestUnreadableSavedStateForbidsPurges(t *testing.T) {
 	dir := t.TempDir()
-	fresh := readLedger(dir, hclog.NewNullLogger())
+	fresh := readSavedState(dir, hclog.NewNullLogger())
 	if err := os.WriteFile(fresh.path, []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if damaged := readLedger(dir, hclog.NewNullLogger()); fresh.HadStorage || !damaged.HadStorage {
+	if damaged := readSavedState(dir, hclog.NewNullLogger()); fresh.HadStorage || !damaged.HadStorage {
 		t.Fatalf("fresh %+v, damaged %+v", fresh, damaged)
 	}
 }

@@ -29,7 +29,7 @@ type continuous struct {
 	complete map[string]bool // by identity
 	reached  *gtid.Set       // by the files seen so far; nil before the first
 
-	turn    sync.Mutex        // held during work on a chain
+	chainMu sync.Mutex        // held during work on a chain
 	chains  map[string]*chain // by identity
 	claimed string            // the file on which a job works
 
@@ -152,8 +152,8 @@ func (c *continuous) relist(ctx context.Context, current *logFile) error {
 		c.pending = append(c.pending, [2]string{paths[i], next})
 	}
 	c.current, c.complete = current.Name()+current.id, complete
-	c.turn.Lock()
-	defer c.turn.Unlock()
+	c.chainMu.Lock()
+	defer c.chainMu.Unlock()
 	c.chains = map[string]*chain{}
 	return nil
 }
@@ -196,8 +196,8 @@ type progress struct {
 }
 
 func (c *continuous) archive(ctx context.Context, f *logFile) (p progress, err error) {
-	c.turn.Lock()
-	defer c.turn.Unlock()
+	c.chainMu.Lock()
+	defer c.chainMu.Unlock()
 	c.checkGap(f)
 	if f.id == "" || f.id == c.claimed {
 		if f.final != nil {
@@ -251,8 +251,8 @@ func (c *continuous) reach(state gtid.Set) {
 
 // claim keeps continuous mode away from a file until the next claim. Two writers would make overlapping segments.
 func (c *continuous) claim(id string) {
-	c.turn.Lock()
-	defer c.turn.Unlock()
+	c.chainMu.Lock()
+	defer c.chainMu.Unlock()
 	c.claimed = id
 	delete(c.chains, id)
 }

@@ -33,7 +33,7 @@ func (f *logFile) base() string { return heldPrefix.ReplaceAllString(f.info.Name
 
 // hold links the files that a reset is about to delete. The new binary log begins with the state next.
 func (h *host) hold(ctx context.Context, paths []string, next mysql.GTIDState) error {
-	if h.Storage == nil && !readLedger(h.Dir, h.Logger).HadStorage {
+	if h.Storage == nil && !readSavedState(h.Dir, h.Logger).HadStorage {
 		return nil
 	}
 	defer h.holding.Store(true)

@@ -28,10 +28,10 @@ const (
 // job is one backup or flush.
 type job struct {
 	*host
-	ledger     *ledger
+	saved      *savedState
 	continuous *continuous
 	work       func(context.Context, *job) error
-	verified   map[string]string // as in the ledger, but read back by this job
+	verified   map[string]string // as in the saved state, but read back by this job
 
 	done chan struct{}
 	err  error // set before done closes
@@ -82,8 +82,8 @@ func (j *job) enter(phase string) {
 
 // record only logs a failure, because a purge must work on a full disk.
 func (j *job) record(s Job) {
-	j.ledger.Job = s
-	if err := j.ledger.write(); err != nil {
+	j.saved.Job = s
+	if err := j.saved.write(); err != nil {
 		j.Logger.Warn("cannot record the binlog job", "error", err)
 	}
 	j.update(func(state *Job) { *state = s })
@@ -151,7 +151,7 @@ func (j *job) secure(ctx context.Context, up *uploader, f *logFile, trusted bool
 		return c.segments, nil
 	}
 	j.enter(phaseVerify)
-	delete(j.ledger.Verified, f.id)
+	delete(j.saved.Verified, f.id)
 	if err := c.verifyAll(ctx, f, jobWidth); err != nil {
 		return nil, err
 	}

@@ -59,7 +59,7 @@ func (j *job) purgeFile(ctx context.Context, up *uploader, path, next string) (k
 			return "", err
 		}
 		j.enter(phasePurge)
-	case up == nil && j.ledger.HadStorage && j.ledger.Verified[f.id] == "":
+	case up == nil && j.saved.HadStorage && j.saved.Verified[f.id] == "":
 		return "no backup has the file", nil
 	}
 	if kept := j.neededBy(ctx, f); kept != "" {

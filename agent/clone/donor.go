@@ -57,7 +57,7 @@ type Donor struct {
 	busy atomic.Bool
 	sent atomic.Int64
 
-	trials, refusals seldom
+	trials, refusals logLimiter
 }
 
 // Serve answers connections that begin with Prefix or FleetPrefix until ctx ends. It closes the listener.
@@ -157,11 +157,11 @@ func (d *Donor) admit(ctx context.Context, raw *batchConn, anonymous *tls.Config
 	return l, from, err
 }
 
-// seldom lets a log line pass once in warnEvery.
-type seldom struct{ last atomic.Int64 }
+// logLimiter lets a log line pass once in warnEvery.
+type logLimiter struct{ last atomic.Int64 }
 
 // Do calls log, unless it did so lately.
-func (s *seldom) Do(log func()) {
+func (s *logLimiter) Do(log func()) {
 	if now, last := time.Now().Unix(), s.last.Load(); now-last > int64(warnEvery.Seconds()) && s.last.CompareAndSwap(last, now) {
 		log()
 	}

@@ -29,7 +29,7 @@ type Recipient struct {
 	stopped  bool
 
 	rewinding atomic.Bool // a Rewinder uses the server
-	warnings  seldom
+	warnings  logLimiter
 
 	mu   sync.Mutex
 	last *job // nil before this process's first clone

@@ -30,7 +30,7 @@ type Start func(page *os.File) (*os.Process, error)
 // Keep replaces a dead or hung guard until ctx ends, then leaves the guard running. It calls tell with each problem,
 // and with nil while the guard works.
 func (p *Post) Keep(ctx context.Context, start Start, tell func(error)) {
-	k := keeping{post: p, start: start, tell: tell}
+	k := supervisor{post: p, start: start, tell: tell}
 	tick := time.NewTicker(keepLook)
 	defer tick.Stop()
 	for {
@@ -43,8 +43,8 @@ func (p *Post) Keep(ctx context.Context, start Start, tell func(error)) {
 	}
 }
 
-// keeping is the state of Keep.
-type keeping struct {
+// supervisor is the state of Keep.
+type supervisor struct {
 	post  *Post
 	start Start
 	tell  func(error)
@@ -56,7 +56,7 @@ type keeping struct {
 	most  int         // value of still at which the guard counts as hung
 }
 
-func (k *keeping) look(now time.Time) {
+func (k *supervisor) look(now time.Time) {
 	if err := k.reap(); err != nil {
 		k.child, k.next = nil, now.Add(startAgain)
 		k.tell(err)
@@ -91,7 +91,7 @@ func (k *keeping) look(now time.Time) {
 
 // reap returns an error if the guard has exited. It polls, because a guard outlives its agent and a waiting goroutine
 // would never end.
-func (k *keeping) reap() error {
+func (k *supervisor) reap() error {
 	if k.child == nil {
 		return nil
 	}

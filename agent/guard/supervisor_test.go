@@ -36,7 +36,7 @@ func ok(t *testing.T, err error) {
 
 // kept is an agent's look at a guard that is a real process.
 type kept struct {
-	keeping
+	supervisor
 	now time.Time
 	err error
 }
@@ -44,7 +44,7 @@ type kept struct {
 func keep(t *testing.T, post *Post, start Start) *kept {
 	t.Helper()
 	k := &kept{now: time.Now(), err: errors.New("nothing was told")}
-	k.keeping = keeping{post: post, start: start, tell: func(err error) { k.err = err }}
+	k.supervisor = supervisor{post: post, start: start, tell: func(err error) { k.err = err }}
 	t.Cleanup(func() {
 		if k.child != nil {
 			_ = k.child.Kill()

@@ -16,7 +16,7 @@ type flavor interface {
 	acknowledger
 	repairer
 	examiner
-	accountant
+	accountTester
 	copier
 }
 
@@ -82,8 +82,8 @@ type examiner interface {
 	LogsAfter(ctx context.Context) (GTIDPos, error)
 }
 
-// accountant tries the accounts.
-type accountant interface {
+// accountTester tries the accounts.
+type accountTester interface {
 	TryAgent(ctx context.Context) (Access, error)
 	TryBackup(ctx context.Context, user string, password func() (string, error)) (Access, error)
 	TrySource(ctx context.Context, src Source) (Access, error)
@@ -131,8 +131,8 @@ func (s *Server) greeted() flavor {
 	return s.mariadb
 }
 
-// accountant never fails. A trial only reads, and it must name its account and classify the failure even if no server greets.
-func (s *Server) accountant(ctx context.Context) accountant {
+// accountTester never fails. A trial only reads, and it must name its account and classify the failure even if no server greets.
+func (s *Server) accountTester(ctx context.Context) accountTester {
 	_, _ = s.flavor(ctx) // the trial meets the same error
 	return s.greeted()
 }

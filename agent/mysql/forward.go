@@ -163,7 +163,7 @@ func (s *Server) Bypass(ctx context.Context) ([]string, error) {
 
 // WakeEvents enables the named events that replication disabled, and keeps their definers. The change replicates and
 // disables the events on all replicas, including the old primary. read_only does not stop the agent's account, so
-// WakeEvents takes turns with fences. It returns ErrFencedMeanwhile if the server is read-only or may does not hold.
+// WakeEvents never runs during a fence. It returns ErrFencedMeanwhile if the server is read-only or may does not hold.
 func (s *Server) WakeEvents(ctx context.Context, may Permit, names []string) (woken []string, err error) {
 	f, err := s.flavor(ctx)
 	if err != nil {
@@ -309,7 +309,7 @@ func (s *Server) ReleaseApplier(ctx context.Context) error {
 // A source does count the start of a dump by file and position as acknowledged. AcknowledgeReceived briefly opens such
 // a dump at the IO thread's position, if the replica has received all GTIDs before that position. Nothing is written.
 //
-// The checks are repeated after may grants the turn (R19, R20). So no acknowledgement follows StopReceiving or
+// The checks are repeated after may grants the role lock (R19, R20). So no acknowledgement follows StopReceiving or
 // SemiSyncReplica(false).
 func (s *Server) AcknowledgeReceived(ctx context.Context, may Turn) (Acknowledged, error) {
 	f, err := s.flavor(ctx)

@@ -116,18 +116,18 @@ func (s *Server) LogsAfter(ctx context.Context) (GTIDPos, error) {
 // TryAgent logs in anew as the agent and its guard do. Once lost privileges are back, it replaces the agent's connections.
 // Those that were opened meanwhile would lack the privileges for as long as they live.
 func (s *Server) TryAgent(ctx context.Context) (Access, error) {
-	return s.accountant(ctx).TryAgent(ctx)
+	return s.accountTester(ctx).TryAgent(ctx)
 }
 
 // TryBackup logs in as mariadb-backup would.
 func (s *Server) TryBackup(ctx context.Context, user string, password func() (string, error)) (Access, error) {
-	return s.accountant(ctx).TryBackup(ctx, user, password)
+	return s.accountTester(ctx).TryBackup(ctx, user, password)
 }
 
 // TrySource logs in to another server as replication would, with its TLS. It requests no binary log, because the
 // server would take that for a replica.
 func (s *Server) TrySource(ctx context.Context, src Source) (Access, error) {
-	return s.accountant(ctx).TrySource(ctx, src)
+	return s.accountTester(ctx).TrySource(ctx, src)
 }
 
 // Contents describes a server of any flavor.

@@ -13,8 +13,8 @@ type Access = core.Access
 // Acknowledged is what AcknowledgeReceived found and did.
 type Acknowledged = core.Acknowledged
 
-// Turn takes the right to change the server and to acknowledge, or fails without waiting. The returned context ends
-// when another operation wants the turn.
+// Turn takes the agent's role lock, which an acknowledgement needs, or fails without waiting. The returned context ends
+// when another operation wants the role lock.
 type Turn = core.Turn
 
 // Activity holds counters of a server's work since its start.

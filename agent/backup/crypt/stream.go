@@ -17,17 +17,17 @@ const Suffix = ".age"
 // magic begins every encrypted object.
 const magic = "age-encryption.org/"
 
-// witness is a recipient that learns an object's own key, and leaves no trace in the object.
-type witness struct{ keys *Keys }
+// fileKeyCapture is a recipient that learns an object's own key, and leaves no trace in the object.
+type fileKeyCapture struct{ keys *Keys }
 
-func (w witness) Wrap(fileKey []byte) ([]*age.Stanza, error) {
+func (w fileKeyCapture) Wrap(fileKey []byte) ([]*age.Stanza, error) {
 	w.keys.object = age.NewInjectedFileKeyIdentity(bytes.Clone(fileKey))
 	return nil, nil
 }
 
-func (k *Keys) witnessed() ([]age.Recipient, *Keys) {
+func (k *Keys) capturingRecipients() ([]age.Recipient, *Keys) {
 	own := &Keys{}
-	return append([]age.Recipient{witness{own}}, k.recipients...), own
+	return append([]age.Recipient{fileKeyCapture{own}}, k.recipients...), own
 }
 
 // Encrypt returns plain as one encrypted object, or unchanged if k has no recipients.
@@ -36,7 +36,7 @@ func (k *Keys) Encrypt(plain io.Reader) (object io.Reader, own *Keys, err error)
 	if k.Recipients() == "" {
 		return plain, nil, nil
 	}
-	recipients, own := k.witnessed()
+	recipients, own := k.capturingRecipients()
 	object, err = age.EncryptReader(plain, recipients...)
 	return object, own, err
 }
@@ -46,7 +46,7 @@ func (k *Keys) EncryptTo(w io.Writer) (plain io.WriteCloser, own *Keys, err erro
 	if k.Recipients() == "" {
 		return unclosed{w}, nil, nil
 	}
-	recipients, own := k.witnessed()
+	recipients, own := k.capturingRecipients()
 	plain, err = age.Encrypt(w, recipients...)
 	return plain, own, err
 }

@@ -168,9 +168,9 @@ func (p *setPath) holed(pos gtid.Set) bool {
 	return slices.ContainsFunc(p.holes, func(h hole) bool { return !pos.Intersect(h.applied).Empty() && !pos.Covers(h.skipped) })
 }
 
-// witnesses returns the parts whose servers had all that the path had at their first commits, in the order of time.
+// upToDate returns the parts whose servers had all that the path had at their first commits, in the order of time.
 // A lagging replica's own write is no such part, and older commits follow it.
-func witnesses(parts []part) (list []part) {
+func upToDate(parts []part) (list []part) {
 	for _, at := range slices.Backward(parts) {
 		if at.lacks.Empty() && (len(list) == 0 || !at.First.After(list[len(list)-1].First)) {
 			list = append(list, at)
@@ -186,11 +186,11 @@ func (src source) reused(low part) gtid.Set {
 	if low.uncopied.Empty() {
 		return gtid.Set{}
 	}
-	n := sort.Search(len(src.witnesses), func(n int) bool { return !src.witnesses[n].First.Before(low.First) })
+	n := sort.Search(len(src.upToDate), func(n int) bool { return !src.upToDate[n].First.Before(low.First) })
 	if n == 0 {
 		return gtid.Set{}
 	}
-	earlier := src.witnesses[n-1]
+	earlier := src.upToDate[n-1]
 	if earlier.Last.Before(low.First) {
 		return low.uncopied.Intersect(earlier.after())
 	}

@@ -34,10 +34,10 @@ type setPath struct {
 
 // source is what a series contributes to a path.
 type source struct {
-	parts     []part
-	witnesses []part
-	primary   bool      // the log of the confirmed primary
-	last      time.Time // of its last transaction on the path
+	parts    []part
+	upToDate []part
+	primary  bool      // the log of the confirmed primary
+	last     time.Time // of its last transaction on the path
 }
 
 // part is a stretch with its transactions on the path.
@@ -49,8 +49,8 @@ type part struct {
 
 // void is lost transactions whose GTIDs are on the path. A server that had them, and not yet witness, had the lost ones.
 type void struct {
-	set, witness gtid.Set
-	at           time.Time
+	set, successor gtid.Set
+	at             time.Time
 }
 
 func (l *logs) path(whole gtid.Set, m Mark) *setPath {
@@ -93,11 +93,11 @@ func (src source) ownsEnd() bool { return src.parts[len(src.parts)-1].firsthand(
 
 // after returns the first witness that begins after a time.
 func (src source) after(at time.Time) (_ part, found bool) {
-	n := sort.Search(len(src.witnesses), func(n int) bool { return src.witnesses[n].First.After(at) })
-	if n == len(src.witnesses) {
+	n := sort.Search(len(src.upToDate), func(n int) bool { return src.upToDate[n].First.After(at) })
+	if n == len(src.upToDate) {
 		return part{}, false
 	}
-	return src.witnesses[n], true
+	return src.upToDate[n], true
 }
 
 // strike takes a void out of a share.
@@ -116,12 +116,12 @@ func (p *setPath) refute(rank int) {
 		low := &parts[i]
 		rivals := p.rivals(*low)
 		for _, higher := range p.sources[:rank] {
-			if witness, found := higher.after(low.Last); found {
-				lacked := low.share.Minus(witness.parent)
+			if successor, found := higher.after(low.Last); found {
+				lacked := low.share.Minus(successor.parent)
 				if !lacked.Empty() && !higher.primary {
 					lacked = lacked.Minus(p.vouched(*low))
 				}
-				low.share = p.strike(low.share, void{lacked, witness.share, witness.First})
+				low.share = p.strike(low.share, void{lacked, successor.share, successor.First})
 			}
 			low.share = low.share.Minus(higher.reused(*low))
 		}
@@ -131,7 +131,7 @@ func (p *setPath) refute(rank int) {
 		p.choose(at)
 	}
 	p.sources[rank].parts = slices.DeleteFunc(parts, func(low part) bool { return low.share.Empty() })
-	p.sources[rank].witnesses = witnesses(p.sources[rank].parts)
+	p.sources[rank].upToDate = upToDate(p.sources[rank].parts)
 }
 
 // needs returns what must precede a part. Beyond the mark, only a transaction that is known to be errant may be missing.
@@ -157,7 +157,7 @@ func (p *setPath) Tip() gtid.Set { return p.tip }
 
 func (p *setPath) Passes(pos gtid.Set, at time.Time) bool {
 	return p.tip.Covers(pos) && !p.holed(pos) && !p.committedAfter(pos, at.Add(hostSkew)) && !slices.ContainsFunc(p.voids, func(v void) bool {
-		return !pos.Intersect(v.set).Empty() && (at.Before(v.at) || !v.witness.Empty() && pos.Intersect(v.witness).Empty())
+		return !pos.Intersect(v.set).Empty() && (at.Before(v.at) || !v.successor.Empty() && pos.Intersect(v.successor).Empty())
 	})
 }
 

@@ -107,7 +107,7 @@ type Storage struct {
 	guard   *Guard
 	owned   atomic.Bool // according to the last check
 
-	turn     chan struct{} // holds a token during a check, which alone uses the fields below
+	checking chan struct{} // holds a token during a check, which alone uses the fields below
 	group    string
 	flavor   mysql.Flavor
 	checked  time.Time // when the record last named this cluster
@@ -117,7 +117,7 @@ type Storage struct {
 
 // Wrap guards a storage. Closing the result closes the storage.
 func (g *Guard) Wrap(s store.Store) *Storage {
-	return &Storage{storage: s, guard: g, turn: make(chan struct{}, 1)}
+	return &Storage{storage: s, guard: g, checking: make(chan struct{}, 1)}
 }
 
 // Put implements store.Store.
@@ -186,8 +186,8 @@ func (s *Storage) permit(ctx context.Context, object string) error {
 // check returns nil if the group's archive is this cluster's, or has just become so.
 func (s *Storage) check(ctx context.Context, group string) error {
 	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
+	case s.checking <- struct{}{}:
+		defer func() { <-s.checking }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}

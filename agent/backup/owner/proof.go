@@ -20,8 +20,8 @@ import (
 // silence is how long a primary's mark stays unchanged before the primary counts as gone. That is three renewals.
 const silence = 30 * time.Second
 
-// sighting is a server's state at some time, as the archive has it.
-type sighting struct {
+// archivedState is a server's state at some time, as the archive has it.
+type archivedState struct {
 	address string
 	id      uint32
 	state   gtid.Set
@@ -29,11 +29,11 @@ type sighting struct {
 	log     string // of a segment
 }
 
-// traces is what an archive tells about its writers.
-type traces struct {
+// writerEvidence is what an archive tells about its writers.
+type writerEvidence struct {
 	empty bool
-	last  *sighting // the primary's mark, or else the newest full backup
-	own   *sighting // the newest segment under this server's address and server_id
+	last  *archivedState // the primary's mark, or else the newest full backup
+	own   *archivedState // the newest segment under this server's address and server_id
 }
 
 // lacksProof says why this agent must not take an archive from r, or returns "".
@@ -83,7 +83,7 @@ func (g *Guard) lacksProof(ctx context.Context, a backup.Archive, r record, clus
 }
 
 // contradicts reports whether the server has a segment's GTIDs in a file other than the segment's.
-func (s server) contradicts(segment *sighting) bool {
+func (s server) contradicts(segment *archivedState) bool {
 	if segment == nil {
 		return false
 	}
@@ -107,7 +107,7 @@ func endsAt(ctx context.Context, a backup.Archive, s server) (bool, error) {
 }
 
 // findLast looks for the last writer. It also returns the segments' manifests, newest first.
-func findLast(ctx context.Context, a backup.Archive) (t traces, segments []store.Object, err error) {
+func findLast(ctx context.Context, a backup.Archive) (t writerEvidence, segments []store.Object, err error) {
 	if segments, err = manifests(ctx, a, "binlog"); err != nil {
 		return t, nil, err
 	}
@@ -118,13 +118,13 @@ func findLast(ctx context.Context, a backup.Archive) (t traces, segments []store
 	var mark history.Mark
 	err = store.GetJSON(ctx, a.Store, key(a, "primary.json"), &mark)
 	t.empty = errors.Is(err, store.ErrNotFound) && len(segments)+len(backups) == 0
-	if t.last, err = sight(sighting{address: mark.Server, id: mark.ServerID, time: mark.Time}, mark.State, err); t.last != nil || err != nil {
+	if t.last, err = sight(archivedState{address: mark.Server, id: mark.ServerID, time: mark.Time}, mark.State, err); t.last != nil || err != nil {
 		return t, segments, err
 	}
 	for _, o := range backups {
 		var m full.Manifest
 		err = store.GetJSON(ctx, a.Store, o.Key, &m)
-		if t.last, err = sight(sighting{address: m.Server, id: m.ServerID, time: m.Ended}, m.State, err); t.last != nil || err != nil {
+		if t.last, err = sight(archivedState{address: m.Server, id: m.ServerID, time: m.Ended}, m.State, err); t.last != nil || err != nil {
 			break
 		}
 	}
@@ -134,7 +134,7 @@ func findLast(ctx context.Context, a backup.Archive) (t traces, segments []store
 // maxOwnReads bounds the search for a server's segment. Only a merge, damage or a reused server_id needs a second read.
 const maxOwnReads = 16
 
-func findOwn(ctx context.Context, a backup.Archive, segments []store.Object, address string, id uint32) (*sighting, error) {
+func findOwn(ctx context.Context, a backup.Archive, segments []store.Object, address string, id uint32) (*archivedState, error) {
 	segments = slices.DeleteFunc(segments, func(o store.Object) bool { return !logname.By(path.Base(path.Dir(o.Key)), id) })
 	for _, o := range segments[:min(len(segments), maxOwnReads)] {
 		own, err := sightSegment(ctx, a, o.Key)
@@ -145,14 +145,14 @@ func findOwn(ctx context.Context, a backup.Archive, segments []store.Object, add
 	return nil, nil
 }
 
-func sightSegment(ctx context.Context, a backup.Archive, manifest string) (*sighting, error) {
+func sightSegment(ctx context.Context, a backup.Archive, manifest string) (*archivedState, error) {
 	var s backup.Segment
 	err := store.GetJSON(ctx, a.Store, manifest, &s)
-	return sight(sighting{address: s.Server, id: s.ServerID, time: s.Archived, log: s.Log}, s.After, err)
+	return sight(archivedState{address: s.Server, id: s.ServerID, time: s.Archived, log: s.Log}, s.After, err)
 }
 
 // sight completes a sighting from an object that was read with the error err. A missing or damaged object proves nothing.
-func sight(s sighting, state string, err error) (*sighting, error) {
+func sight(s archivedState, state string, err error) (*archivedState, error) {
 	if err != nil && !history.Damaged(err) {
 		return nil, err
 	}

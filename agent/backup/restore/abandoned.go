@@ -38,9 +38,9 @@ func (p plan) endsAbandoned() bool {
 	return named && slices.ContainsFunc(p.catalog.Rewinds(), func(r history.Rewind) bool { return r.Abandoned.Set().Equal(position) })
 }
 
-// course describes the way to the end of a walk, whose transactions are in file.
-func (p plan) course(w history.Progress, file string) course {
-	c := course{from: p.base.Set(), to: w.Position, transactions: w.Transactions, file: file}
+// replayRange describes the way to the end of a walk, whose transactions are in file.
+func (p plan) replayRange(w history.Progress, file string) replayRange {
+	c := replayRange{from: p.base.Set(), to: w.Position, transactions: w.Transactions, file: file}
 	for _, r := range p.catalog.Rewinds() {
 		if r.Origin != "" && c.to.Covers(r.Opening()) {
 			c.unlogged = c.unlogged.Union(r.Opening().Minus(c.from))

@@ -19,13 +19,13 @@ type flavor interface {
 	// serve starts the private server, calls work, and shuts the server down cleanly. After an error it kills the server.
 	serve(ctx context.Context, s *stage, zone string, options []string, work func(context.Context, session) error) error
 	// replay applies a course, and compares the server's own record with it.
-	replay(ctx context.Context, db session, c course) error
+	replay(ctx context.Context, db session, c replayRange) error
 	// hostOptions returns what this host's option files give to a server.
 	hostOptions(ctx context.Context) (map[string]string, error)
 }
 
-// course is the way from a backup to the target.
-type course struct {
+// replayRange is the way from a backup to the target.
+type replayRange struct {
 	from, to     gtid.Set
 	unlogged     gtid.Set // the openings of rewinds on the way
 	transactions int64

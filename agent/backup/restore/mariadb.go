@@ -92,7 +92,7 @@ func serverOptions(s *stage, own []string) []string {
 	})
 }
 
-func (mariaDB) replay(ctx context.Context, db session, c course) error {
+func (mariaDB) replay(ctx context.Context, db session, c replayRange) error {
 	from, badFrom := mysql.PosOf(c.from)
 	to, badTo := mysql.PosOf(c.to)
 	if err := errors.Join(badFrom, badTo); err != nil {

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// hollowTables are the MEMORY tables whose changes the applier leaves out. A backup has none of their rows, so the change of
+// skippedMemoryTables are the MEMORY tables whose changes the applier leaves out. A backup has none of their rows, so the change of
 // an older row fails. A table that the log fills by itself never fails, and stays complete for statements that read it.
-type hollowTables struct {
+type skippedMemoryTables struct {
 	db     session
 	own    string // the operator's filter
 	tables []string
 }
 
 // add leaves out the MEMORY table that an error of the applier is about. It reports whether there is such a table.
-func (h *hollowTables) add(ctx context.Context, failure string) (bool, error) {
+func (h *skippedMemoryTables) add(ctx context.Context, failure string) (bool, error) {
 	if !strings.Contains(failure, " event on table ") {
 		return false, nil
 	}
@@ -34,7 +34,7 @@ func (h *hollowTables) add(ctx context.Context, failure string) (bool, error) {
 	return false, nil
 }
 
-func (h *hollowTables) set(ctx context.Context, tables []string) error {
+func (h *skippedMemoryTables) set(ctx context.Context, tables []string) error {
 	h.tables = tables
 	filter := strings.Trim(strings.Join(tables, ",")+","+h.own, ",")
 	_, err := h.db.conn.ExecContext(ctx, "SET GLOBAL replicate_ignore_table = ?", filter)

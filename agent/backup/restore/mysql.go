@@ -51,7 +51,7 @@ func (f mySQL) hostOptions(ctx context.Context) (map[string]string, error) {
 }
 
 // replay applies the whole file. START REPLICA UNTIL would run past a target with a tag.
-func (f mySQL) replay(ctx context.Context, db session, c course) error {
+func (f mySQL) replay(ctx context.Context, db session, c replayRange) error {
 	before, err := mysqld.Executed(ctx, db.conn)
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ const workersLag = 3 * time.Second
 
 // apply runs the applier until it has the target, or has passed the end of the file.
 // The applier needs a source's name. The thread that would connect to a source never starts.
-func (mySQL) apply(ctx context.Context, db session, c course) error {
+func (mySQL) apply(ctx context.Context, db session, c replayRange) error {
 	info, err := os.Stat(c.file)
 	if err != nil {
 		return err

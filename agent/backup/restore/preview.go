@@ -20,8 +20,8 @@ func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64,
 		return Report{}, 0, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
-	ctx = r.accompany(ctx, s)
-	defer func() { err = r.escort.finish(err) }()
+	ctx = r.supervise(ctx, s)
+	defer func() { err = r.supervisor.finish(err) }()
 	p, err := r.plan(ctx)
 	if err != nil {
 		return Report{}, 0, err
@@ -40,7 +40,7 @@ func (r Request) Preview(ctx context.Context, dir string) (_ Report, size int64,
 	if err != nil {
 		return Report{}, 0, err
 	}
-	return p.report(w, proof, settings), p.base.Size, r.escort.needs(p.base.Size)
+	return p.report(w, proof, settings), p.base.Size, r.supervisor.needs(p.base.Size)
 }
 
 // Reaches returns nil if the manifests lead from a full backup to a position. nil is the end of the surviving branch.

@@ -78,7 +78,7 @@ func (s session) apply(ctx context.Context, file string) (applied int64, err err
 	if err != nil {
 		return 0, err
 	}
-	hollow := hollowTables{db: s}
+	hollow := skippedMemoryTables{db: s}
 	if err := errors.Join(
 		s.conn.QueryRowContext(ctx, "SELECT IFNULL(@@replicate_ignore_table, '')").Scan(&hollow.own),
 		s.exec(ctx, "CHANGE MASTER TO MASTER_HOST='none.invalid', MASTER_USE_GTID=no, RELAY_LOG_FILE='../"+relayLog+"', RELAY_LOG_POS=4"),

@@ -28,9 +28,9 @@ type Request struct {
 	Patience time.Duration // how long to wait for a storage that fails or throttles; 0: DefaultPatience
 	Reserve  int64         // bytes that must stay free on the directory's disk
 
-	escort *escort
-	flavor flavor                                 // of the backup; set by plan
-	visit  func(context.Context, *sql.Conn) error // see Inspect
+	supervisor *supervisor
+	flavor     flavor                                 // of the backup; set by plan
+	visit      func(context.Context, *sql.Conn) error // see Inspect
 }
 
 // Report describes a proved result.
@@ -87,23 +87,23 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 		return report, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
-	ctx = r.accompany(ctx, s)
-	defer func() { err = r.escort.finish(err) }()
+	ctx = r.supervise(ctx, s)
+	defer func() { err = r.supervisor.finish(err) }()
 	p, err := r.plan(ctx)
 	if err != nil {
 		return report, err
 	}
-	r.escort.hold.Narrow(ctx, p.base.ID)
+	r.supervisor.hold.Narrow(ctx, p.base.ID)
 	settings, err := r.settingsOf(p.base)
 	if err != nil {
 		return report, err
 	}
-	unheld := r.escort.unheld()
+	unheld := r.supervisor.unheld()
 	if unheld != "" {
 		r.Phase("warning: " + unheld)
 	}
 	r.Phase(fmt.Sprintf("fetching the transactions after %q", p.base.GTID))
-	r.escort.follow(s.path(relayLog), p.line.Size(p.base.Set(), p.target.Time))
+	r.supervisor.follow(s.path(relayLog), p.line.Size(p.base.Set(), p.target.Time))
 	w, proof, err := p.collect(ctx, s.path(relayLog))
 	if err != nil {
 		return report, err
@@ -119,11 +119,11 @@ func (r *Request) run(ctx context.Context, dir string, check bool, finish func(*
 	var tables []Table
 	var prepared []map[string]string
 	err = r.flavor.serve(ctx, s, settings.zone(s), r.Options, func(ctx context.Context, db session) (err error) {
-		db.meter = &r.escort.meter
+		db.meter = &r.supervisor.meter
 		if err := settings.findPlugins(ctx, db); err != nil {
 			return err
 		}
-		if err := r.flavor.replay(ctx, db, p.course(w, s.path(relayLog))); err != nil {
+		if err := r.flavor.replay(ctx, db, p.replayRange(w, s.path(relayLog))); err != nil {
 			return err
 		}
 		if prepared, err = db.query(ctx, "XA RECOVER"); err == nil && check {
@@ -163,7 +163,7 @@ func (p plan) report(w history.Progress, proof string, settings *settings) Repor
 
 func (r *Request) plan(ctx context.Context) (plan, error) {
 	r.Phase("reading the manifests")
-	if err := r.escort.holdAll(ctx); err != nil {
+	if err := r.supervisor.holdAll(ctx); err != nil {
 		return plan{}, err
 	}
 	c, err := full.Skim(ctx, r.Archive, r.Target.AsOf)
@@ -187,11 +187,11 @@ func (r *Request) plan(ctx context.Context) (plan, error) {
 
 func (r Request) unpack(ctx context.Context, base full.Manifest, s *stage) error {
 	r.Phase("fetching backup " + base.ID)
-	if err := r.escort.needs(base.Size); err != nil {
+	if err := r.supervisor.needs(base.Size); err != nil {
 		return err
 	}
 	err := base.Read(ctx, r.Archive, func(stream io.Reader) error {
-		return r.flavor.extract(ctx, io.TeeReader(stream, &counter{meter: &r.escort.meter, total: base.Size}), s.path(dataDir))
+		return r.flavor.extract(ctx, io.TeeReader(stream, &counter{meter: &r.supervisor.meter, total: base.Size}), s.path(dataDir))
 	})
 	if errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrDenied) || ctx.Err() != nil {
 		return cmp.Or(err, context.Cause(ctx))

@@ -62,8 +62,8 @@ func (p *part) md5() string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// loan is a request's body in the caller's memory, which saves a copy. After Close, net/http cannot reach that memory.
-type loan struct {
+// borrowedBody is a request's body in the caller's memory, which saves a copy. After Close, net/http cannot reach that memory.
+type borrowedBody struct {
 	mu         sync.Mutex
 	memory     *bytes.Reader
 	from, size int64
@@ -71,16 +71,16 @@ type loan struct {
 }
 
 // lend consumes r.
-func lend(r *bytes.Reader) *loan {
-	l, sum := &loan{memory: r, from: r.Size() - int64(r.Len())}, md5.New()
+func lend(r *bytes.Reader) *borrowedBody {
+	l, sum := &borrowedBody{memory: r, from: r.Size() - int64(r.Len())}, md5.New()
 	l.size, _ = r.WriteTo(sum) // a hash takes every write
 	l.md5 = base64.StdEncoding.EncodeToString(sum.Sum(nil))
 	return l
 }
 
-func (l *loan) reader() io.Reader { return io.NewSectionReader(l, l.from, l.size) }
+func (l *borrowedBody) reader() io.Reader { return io.NewSectionReader(l, l.from, l.size) }
 
-func (l *loan) ReadAt(b []byte, offset int64) (int, error) {
+func (l *borrowedBody) ReadAt(b []byte, offset int64) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.memory == nil {
@@ -89,7 +89,7 @@ func (l *loan) ReadAt(b []byte, offset int64) (int, error) {
 	return l.memory.ReadAt(b, offset)
 }
 
-func (l *loan) Close() {
+func (l *borrowedBody) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.memory = nil

@@ -59,7 +59,7 @@ func (l *Local) Prepare(ctx context.Context, server mysql.Layout, version string
 	if l.program, err = mysqld.Find(ctx, version, basedir); err != nil {
 		return err
 	}
-	if err := room(filepath.Dir(l.Dir), size); err != nil {
+	if err := checkFreeSpace(filepath.Dir(l.Dir), size); err != nil {
 		return err
 	}
 	info, err := os.Stat(server.DataDir)
@@ -79,8 +79,8 @@ func (l *Local) Prepare(ctx context.Context, server mysql.Layout, version string
 	return nil
 }
 
-// room fails if so many more bytes would cut into the reserve.
-func room(dir string, bytes int64) error {
+// checkFreeSpace fails if so many more bytes would cut into the reserve.
+func checkFreeSpace(dir string, bytes int64) error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(dir, &disk); err != nil {
 		return fmt.Errorf("measure the free space of %s: %w: set --backup-scratch-dir", dir, err)
@@ -124,7 +124,7 @@ func (l *Local) watch(ctx context.Context, dir string, progress func(bytes int64
 			return nil
 		})
 		progress(bytes)
-		if err := room(l.Dir, 0); err != nil {
+		if err := checkFreeSpace(l.Dir, 0); err != nil {
 			return err
 		}
 		if began.Sub(written) > standstill {

@@ -11,7 +11,7 @@ const (
 type Clone struct {
 	Receiving  bool // the server is unfit, so the keepers drop it from the record
 	Restarting bool // likewise, for a restart
-	Suspended  bool // neither orders nor the level change the server, and its death is expected
+	Suspended  bool // neither orders nor the reconcile loop change the server, and its death is expected
 	Rewinding  bool // Suspended is a rewind's, and the server's position may belong to either history
 }
 
@@ -54,14 +54,14 @@ func (s *Server) SetCloning(on bool) {
 	s.clone.Receiving = on
 }
 
-// SetSuspended sets Clone.Suspended. Only a caller with the turn may turn it on.
+// SetSuspended sets Clone.Suspended. Only a caller with the role lock may turn it on.
 func (s *Server) SetSuspended(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clone.Suspended = on
 }
 
-// SetRewinding sets Clone.Rewinding and Clone.Suspended. Only a caller with the turn may turn them on.
+// SetRewinding sets Clone.Rewinding and Clone.Suspended. Only a caller with the role lock may turn them on.
 func (s *Server) SetRewinding(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -21,20 +21,20 @@ const (
 	hangsAfter = 5 * time.Second
 )
 
-// muteness tracks how long a server has answered no query or login and has sent no greeting.
-type muteness struct {
+// hangTimer tracks how long a server has answered no query or login and has sent no greeting.
+type hangTimer struct {
 	since time.Time // the first failed check; zero: the server answers
 	last  time.Time // the newest failed check
 	looks int
 }
 
 // look records one check.
-func (m *muteness) look(began time.Time, answered bool) {
+func (m *hangTimer) look(began time.Time, answered bool) {
 	switch {
 	case answered:
-		*m = muteness{}
+		*m = hangTimer{}
 	case m.since.IsZero() || began.Sub(m.last) > muteGap:
-		*m = muteness{since: began, last: began, looks: 1}
+		*m = hangTimer{since: began, last: began, looks: 1}
 	default:
 		m.last = began
 		m.looks++
@@ -42,7 +42,7 @@ func (m *muteness) look(began time.Time, answered bool) {
 }
 
 // duration returns the length of the silence, or 0 with too few recent checks.
-func (m *muteness) duration(now time.Time) time.Duration {
+func (m *hangTimer) duration(now time.Time) time.Duration {
 	if m.looks < muteLooks || now.Sub(m.last) > muteGap {
 		return 0
 	}

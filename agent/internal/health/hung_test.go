@@ -27,7 +27,7 @@ func TestMuteness(t *testing.T) {
 		{"this agent stands still now", []look{no, no, no}, time.Minute, 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			var m muteness
+			var m hangTimer
 			now := time.Now()
 			for _, l := range test.looks {
 				now = now.Add(l.after)

@@ -43,7 +43,7 @@ type Config struct {
 	Heartbeats Heartbeats
 	Lease      Lease
 	Memory     *memory.Store
-	Turn       *rolelock.Lock
+	RoleLock   *rolelock.Lock
 	Alarms     *Alarms
 	Log        hclog.Logger
 	Now        func() time.Time // measures hangs, stalls and the pause between checks of the accounts
@@ -88,10 +88,10 @@ type Server struct {
 	wasDead    bool      // the server answers again, and checkStart is due
 	rejoined   bool      // a clone has started replication since the last check, so checkStart cannot judge the start
 	clone      Clone
-	mute       muteness
-	still      standstill
+	mute       hangTimer
+	still      commitStall
 	unacked    unacked
-	heardOf    hearing
+	heardOf    sourceContact
 }
 
 // New returns the knowledge of a server that was not probed yet.

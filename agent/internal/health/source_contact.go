@@ -6,8 +6,8 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-// hearing tracks when a replica last heard from its source, judged by the received position and the heartbeat count.
-type hearing struct {
+// sourceContact tracks when a replica last heard from its source, judged by the received position and the heartbeat count.
+type sourceContact struct {
 	source     string
 	heartbeats uint64
 	position   uint64
@@ -15,16 +15,16 @@ type hearing struct {
 	at         time.Time
 }
 
-func (h *hearing) look(r *mysql.Replication) {
+func (h *sourceContact) look(r *mysql.Replication) {
 	if r == nil {
-		*h = hearing{}
+		*h = sourceContact{}
 		return
 	}
 	if h.source == r.Source() && h.heartbeats == r.Heartbeats && h.position == r.ReadSourcePos && h.file == r.SourceFile {
 		return
 	}
 	first := h.source != r.Source()
-	*h = hearing{source: r.Source(), heartbeats: r.Heartbeats, position: r.ReadSourcePos, file: r.SourceFile, at: h.at}
+	*h = sourceContact{source: r.Source(), heartbeats: r.Heartbeats, position: r.ReadSourcePos, file: r.SourceFile, at: h.at}
 	if first {
 		h.at = time.Time{} // a first reading shows no change
 		return
@@ -33,7 +33,7 @@ func (h *hearing) look(r *mysql.Replication) {
 }
 
 // ago returns the milliseconds since the last contact, or -1 if unknown.
-func (h *hearing) ago() int64 {
+func (h *sourceContact) ago() int64 {
 	if h.at.IsZero() {
 		return -1
 	}

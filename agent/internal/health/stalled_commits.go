@@ -9,8 +9,8 @@ import (
 	"github.com/zerokeeper/zero/transport/finding"
 )
 
-// standstill tracks how long the same commits have been in flight.
-type standstill struct {
+// commitStall tracks how long the same commits have been in flight.
+type commitStall struct {
 	since, last time.Time // zero: no commit is in flight
 	worked      time.Time // last sign of progress; an overloaded server is slow but progresses
 	looks       int
@@ -19,7 +19,7 @@ type standstill struct {
 }
 
 // look records one check. A nil seen means that commits were not checked.
-func (s *standstill) look(now time.Time, seen *mysql.Commits) {
+func (s *commitStall) look(now time.Time, seen *mysql.Commits) {
 	if seen == nil {
 		return
 	}
@@ -29,10 +29,10 @@ func (s *standstill) look(now time.Time, seen *mysql.Commits) {
 	works := on == mysql.WaitsForDisk && (seen.Written != s.seen.Written || slices.ContainsFunc(still, progressed))
 	switch {
 	case len(seen.List) == 0:
-		*s = standstill{}
+		*s = commitStall{}
 		return
 	case len(still) == 0:
-		*s = standstill{since: now, worked: now, seen: *seen, on: waitsOn(seen.List)}
+		*s = commitStall{since: now, worked: now, seen: *seen, on: waitsOn(seen.List)}
 	case on != s.on || now.Sub(s.last) > muteGap:
 		s.since, s.worked, s.looks = now, now, 0
 		fallthrough
@@ -48,7 +48,7 @@ func (s *standstill) look(now time.Time, seen *mysql.Commits) {
 }
 
 // before returns c as the previous check saw it, or nil.
-func (s *standstill) before(c mysql.Commit) *mysql.Commit {
+func (s *commitStall) before(c mysql.Commit) *mysql.Commit {
 	if i := slices.IndexFunc(s.seen.List, func(was mysql.Commit) bool { return was.Query == c.Query }); i >= 0 {
 		return &s.seen.List[i]
 	}
@@ -67,7 +67,7 @@ func waitsOn(list []mysql.Commit) string {
 }
 
 // duration returns the length of the stall, or 0 with too few recent checks.
-func (s *standstill) duration(now time.Time) time.Duration {
+func (s *commitStall) duration(now time.Time) time.Duration {
 	if s.looks < muteLooks || now.Sub(s.last) > muteGap {
 		return 0
 	}
@@ -76,7 +76,7 @@ func (s *standstill) duration(now time.Time) time.Duration {
 
 // broken returns the time without progress, if a failover would help. A global lock is deliberate and never counts.
 // Neither does a disk wait whose progress cannot be measured.
-func (s *standstill) broken(now time.Time) time.Duration {
+func (s *commitStall) broken(now time.Time) time.Duration {
 	unmeasured := slices.ContainsFunc(s.seen.List, func(c mysql.Commit) bool { return !c.Measured })
 	if s.on == mysql.WaitsForRoom || s.on == mysql.WaitsForDisk && !unmeasured {
 		return min(s.duration(now), now.Sub(s.worked))
@@ -85,7 +85,7 @@ func (s *standstill) broken(now time.Time) time.Duration {
 }
 
 // alarm describes the stall and its remedy. A failover replaces the primary, so it is no remedy for a replica.
-func (s *standstill) alarm(replica bool) string {
+func (s *commitStall) alarm(replica bool) string {
 	failover := "; or let a replica take over: zeroctl switch start --failover"
 	if replica {
 		failover = ""
@@ -108,7 +108,7 @@ func (s *Server) checkStandstill() {
 	s.mu.Lock()
 	text, replica := "", s.state.Replication != nil
 	if s.dead {
-		s.still = standstill{}
+		s.still = commitStall{}
 	}
 	if s.still.duration(s.cfg.Now()) >= hangsAfter {
 		text = s.still.alarm(replica)

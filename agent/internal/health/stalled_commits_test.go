@@ -35,7 +35,7 @@ func TestStandstill(t *testing.T) {
 		{"one that did not look", []*mysql.Commits{look(7, commit(1, 5, room)), look(7, commit(1, 5, room)), nil, look(7, commit(1, 5, room))}, 6 * time.Second, 6 * time.Second},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			var s standstill
+			var s commitStall
 			now := time.Now()
 			for i, seen := range test.looks {
 				if i > 0 {

@@ -12,7 +12,7 @@ import (
 // replicating nor acknowledging.
 func (s *Server) checkStart(ctx context.Context, seen mysql.State) {
 	var wrong []string
-	_, release, free := s.cfg.Turn.Try(ctx)
+	_, release, free := s.cfg.RoleLock.Try(ctx)
 	if !free {
 		s.cfg.Lease.Suspect() // an order is already changing the server
 		return

@@ -27,7 +27,7 @@ func (s *Server) checkSupport(ctx context.Context) bool {
 		s.dead, s.identity = false, ""
 	}
 	if unsupported {
-		s.mute = muteness{}
+		s.mute = hangTimer{}
 	}
 	return unsupported
 }
@@ -38,7 +38,7 @@ func (s *Server) disown(ctx context.Context) {
 	if s.cfg.Memory.Get().ServerID == "" {
 		return
 	}
-	_, release, free := s.cfg.Turn.Try(ctx)
+	_, release, free := s.cfg.RoleLock.Try(ctx)
 	if !free {
 		return // the next check tries again
 	}

@@ -82,7 +82,7 @@ func (f *Fencer) fence(ctx context.Context) {
 		if running {
 			<-done
 		}
-		if renewed { // the level undoes the statement if it still took effect
+		if renewed { // the reconcile loop undoes the statement if it still took effect
 			f.Server.Recheck()
 		}
 	}()

@@ -24,12 +24,12 @@ type Store struct {
 	lock     *durable.DirLock
 	log      hclog.Logger
 	fresh    bool
-	conf     serverConf // guarded by the turn
+	conf     serverConf // guarded by the role lock
 	markFile *markFile  // owned by KeepHighWater
 	opened   time.Time
 
 	hostPath   string
-	hostOnDisk Host // guarded by the turn, as is hostFailed
+	hostOnDisk Host // guarded by the role lock, as is hostFailed
 	hostFailed bool // the last write of host.json
 
 	mu         sync.Mutex // a leaf, and never held during I/O
@@ -93,13 +93,13 @@ func (s *Store) Close() error {
 // Fresh reports whether Open found no memory.
 func (s *Store) Fresh() bool { return s.fresh }
 
-// Get returns a copy of the memory. The copy stays current while the caller has the turn.
+// Get returns a copy of the memory. The copy stays current while the caller holds the role lock.
 func (s *Store) Get() Memory {
 	m, _ := s.WithHighWater()
 	return m
 }
 
-// Write puts m on disk, then replaces the memory. An error leaves the memory unchanged. The caller has the turn.
+// Write puts m on disk, then replaces the memory. An error leaves the memory unchanged. The caller holds the role lock.
 func (s *Store) Write(m Memory) error {
 	was := s.Get()
 	var first gtid.Set // the mark of a new reign: its primary started with everything received earlier (R27)

@@ -1,6 +1,6 @@
 // Package rehearsal regularly tries, without harm, what only a failover or a clone needs of an agent's host.
 //
-// No check writes to the binary log, takes a lock or takes the agent's turn, and none begins during a switch. The room words
+// No check writes to the binary log, takes a lock or takes the agent's role lock, and none begins during a switch. The component words
 // what it finds on its own host. It reports attempts on other hosts as trials, because only the keepers know whether those
 // hosts are up. docs/operate/monitoring.md lists the checks.
 package rehearsal

@@ -89,19 +89,19 @@ func (s *stage) remedy(t *testing.T, f api.Finding) {
 	}
 }
 
-// TestAgainstMariaDB: each deed raises its finding, the finding's commands clear it, and nothing reaches the binary log.
+// TestAgainstMariaDB: each action raises its finding, the finding's commands clear it, and nothing reaches the binary log.
 func TestAgainstMariaDB(t *testing.T) {
 	s := newStage(t)
 	quiet := s.server.Log()
 	if found := s.round(t); len(found) > 0 || s.server.Log() != quiet {
 		t.Fatalf("a sound server: %+v; it logs %s", found, strings.TrimPrefix(s.server.Log(), quiet))
 	}
-	type deed struct {
+	type action struct {
 		sql  string
 		kind finding.Kind // empty: harmless
 		text string
 	}
-	deeds := []deed{
+	actions := []action{
 		{"REVOKE SELECT ON mysql.event FROM agent@localhost", finding.AgentPrivileges, "SELECT on mysql.event"},
 		{"ALTER USER agent@localhost ACCOUNT LOCK", finding.AgentLoginRefused, "locked"},
 		{"ALTER USER agent@localhost PASSWORD EXPIRE", finding.AgentLoginRefused, "password"},
@@ -123,9 +123,9 @@ func TestAgainstMariaDB(t *testing.T) {
 	}
 	for p := range strings.SplitSeq("BINLOG ADMIN,BINLOG MONITOR,CONNECTION ADMIN,READ_ONLY ADMIN,RELOAD,REPLICA MONITOR,"+
 		"REPLICATION MASTER ADMIN,REPLICATION SLAVE ADMIN", ",") {
-		deeds = append(deeds, deed{"REVOKE " + p + " ON *.* FROM agent@localhost", finding.AgentPrivileges, "lacks " + p})
+		actions = append(actions, action{"REVOKE " + p + " ON *.* FROM agent@localhost", finding.AgentPrivileges, "lacks " + p})
 	}
-	for _, d := range deeds {
+	for _, d := range actions {
 		s.do(t, d.sql)
 		found := s.round(t)
 		if d.kind != "" {

@@ -51,16 +51,16 @@ func (s *mysqlStage) do(t *testing.T, sql string) {
 	must(t, s.server.Exec(t.Context(), mysql.Unlogged(mysql.MySQL, sql)))
 }
 
-// mysqlDeed is SQL, the finding that it raises, and the SQL that ends it if the finding has no command.
-type mysqlDeed struct {
+// mysqlAction is SQL, the finding that it raises, and the SQL that ends it if the finding has no command.
+type mysqlAction struct {
 	sql        string
 	kind       finding.Kind // empty: harmless
 	text, undo string
 }
 
-func (s *mysqlStage) play(t *testing.T, deeds ...mysqlDeed) {
+func (s *mysqlStage) play(t *testing.T, actions ...mysqlAction) {
 	t.Helper()
-	for _, d := range deeds {
+	for _, d := range actions {
 		s.do(t, d.sql)
 		found := s.round(t)
 		if d.kind != "" {
@@ -84,7 +84,7 @@ func (s *mysqlStage) play(t *testing.T, deeds ...mysqlDeed) {
 	}
 }
 
-// TestMySQLRehearsal: each deed raises its finding, and the finding's commands clear it. Neither they nor the accounts' script take
+// TestMySQLRehearsal: each action raises its finding, and the finding's commands clear it. Neither they nor the accounts' script take
 // a GTID or leave super_read_only off.
 func TestMySQLRehearsal(t *testing.T) {
 	s := newMySQLStage(t)
@@ -92,9 +92,9 @@ func TestMySQLRehearsal(t *testing.T) {
 	if found := s.round(t); len(found) > 0 {
 		t.Fatalf("a sound server: %+v", found)
 	}
-	t.Run("accounts", s.accountDeeds)
+	t.Run("accounts", s.accountActions)
 	t.Run("TLS", s.tls)
-	t.Run("settings", s.settingDeeds)
+	t.Run("settings", s.settingActions)
 	t.Run("L5 a persisted variable beats my.cnf", s.persisted)
 	t.Run("L4 a filter leaves rows out and keeps their GTIDs", s.filters)
 	t.Run("plugins", s.plugins)
@@ -103,8 +103,8 @@ func TestMySQLRehearsal(t *testing.T) {
 	}
 }
 
-func (s *mysqlStage) accountDeeds(t *testing.T) {
-	s.play(t, []mysqlDeed{
+func (s *mysqlStage) accountActions(t *testing.T) {
+	s.play(t, []mysqlAction{
 		{"REVOKE SYSTEM_VARIABLES_ADMIN, CLONE_ADMIN, RELOAD ON *.* FROM agent@localhost", finding.AgentPrivileges, "lacks CLONE_ADMIN, RELOAD, SYSTEM_VARIABLES_ADMIN", ""},
 		{"ALTER USER agent@localhost ACCOUNT LOCK", finding.AgentLoginRefused, "locked", ""},
 		{"ALTER USER agent@localhost PASSWORD EXPIRE", finding.AgentLoginRefused, "expired", ""},
@@ -153,9 +153,9 @@ func (s *mysqlStage) tls(t *testing.T) {
 	}
 }
 
-func (s *mysqlStage) settingDeeds(t *testing.T) {
+func (s *mysqlStage) settingActions(t *testing.T) {
 	const change = "CHANGE REPLICATION SOURCE TO "
-	s.play(t, []mysqlDeed{
+	s.play(t, []mysqlAction{
 		{"SET GLOBAL replica_exec_mode=IDEMPOTENT, GLOBAL binlog_error_action=IGNORE_ERROR", finding.SettingUnsafe, "IDEMPOTENT", ""},
 		{"SET GLOBAL sync_binlog=0, GLOBAL binlog_order_commits=0", finding.SettingRisky, "binlog_order_commits", ""},
 		{"SET GLOBAL rpl_semi_sync_source_wait_for_replica_count=2", finding.SettingRisky, "stops all writes", ""},
@@ -168,7 +168,7 @@ func (s *mysqlStage) settingDeeds(t *testing.T) {
 }
 
 func (s *mysqlStage) persisted(t *testing.T) {
-	s.play(t, []mysqlDeed{
+	s.play(t, []mysqlAction{
 		{"SET PERSIST_ONLY long_query_time=3, PERSIST_ONLY super_read_only=1, PERSIST_ONLY rpl_semi_sync_source_enabled=0", "", "", ""},
 		{"SET PERSIST_ONLY read_only=0, PERSIST_ONLY super_read_only=OFF", finding.SettingUnsafe, "persisted super_read_only", ""},
 		{"SET PERSIST rpl_semi_sync_source_timeout=1000", finding.SettingUnsafe, "persisted rpl_semi_sync_source_timeout", ""},

@@ -5,5 +5,5 @@
 //   - [Restarts] keeps a restarted primary closed until the keepers have compared it with its replicas (R29).
 //   - [Strangers] and [Released] notice commits that no recorded replica has acknowledged (R28, R37).
 //
-// Each has its own state and lock. A method named Hold keeps that state still while a heartbeat reads the other rooms.
+// Each has its own state and lock. A method named Hold keeps that state still while a heartbeat reads the other components.
 package replication

@@ -41,7 +41,7 @@ type Alarms interface {
 	SetWarning(kind finding.Kind, text string)
 }
 
-// Memory is the agent's durable state. Write needs the turn. This package changes neither the role nor the reign.
+// Memory is the agent's durable state. Write needs the role lock. This package changes neither the role nor the reign.
 type Memory interface {
 	Get() memory.Memory
 	Write(memory.Memory) error

@@ -17,14 +17,14 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// judged holds the positions at which a server could not follow a source, because of errant or purged transactions.
-type judged struct {
+// refusedAt holds the positions at which a server could not follow a source, because of errant or purged transactions.
+type refusedAt struct {
 	binlog, slave string
 	source        string // address
 }
 
-func judgedAs(s mysql.State, source mysql.Source) judged {
-	return judged{s.GTIDBinlogState, s.GTIDSlavePos, addressOf(source)}
+func refusedPositions(s mysql.State, source mysql.Source) refusedAt {
+	return refusedAt{s.GTIDBinlogState, s.GTIDSlavePos, addressOf(source)}
 }
 
 func addressOf(source mysql.Source) string {
@@ -33,7 +33,7 @@ func addressOf(source mysql.Source) string {
 
 // Errant is why the server could not follow. The zero value means that it could.
 type Errant struct {
-	judged
+	refusedAt
 	rebuild string // why only a rebuild helps; empty: undecided
 	unsaved bool   // the server may have errant transactions of which no copy exists
 	copy    string // where the last attempt saved them
@@ -82,8 +82,8 @@ func needsRebuild(err error) bool {
 // markErrant records why the server cannot follow source. It saves errant transactions before it asks for a rebuild.
 func (f *Follower) markErrant(ctx context.Context, s mysql.State, source mysql.Source, why error) {
 	was := f.errant
-	now := Errant{judged: judgedAs(s, source), copy: was.copy, copies: was.copies}
-	if was.judged == now.judged && was.rebuild != "" {
+	now := Errant{refusedAt: refusedPositions(s, source), copy: was.copy, copies: was.copies}
+	if was.refusedAt == now.refusedAt && was.rebuild != "" {
 		return // repeating a failed copy could keep the disk full
 	}
 	if needsRebuild(why) {
@@ -149,7 +149,7 @@ func (f *Follower) RecheckErrant(ctx context.Context, primary api.Datasource, s 
 	if err != nil || was == (Errant{}) || s.GTIDBinlogState == "" && s.GTIDSlavePos == "" {
 		return
 	}
-	if was.judged == judgedAs(s, source) && was.rebuild != "" {
+	if was.refusedAt == refusedPositions(s, source) && was.rebuild != "" {
 		return
 	}
 	state, err := f.sourceState(ctx, source)

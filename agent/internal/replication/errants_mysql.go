@@ -56,8 +56,8 @@ func (f *Follower) vetAt(ctx context.Context, s mysql.State, source *mysql.Sourc
 	return err
 }
 
-// vouched is what the primary is known to have of a MySQL replica's transactions.
-type vouched struct {
+// onPrimary is what the primary is known to have of a MySQL replica's transactions.
+type onPrimary struct {
 	source  string
 	started int64 // the replica's process
 	set     gtid.Set
@@ -76,11 +76,11 @@ func (f *Follower) StopErrant(ctx context.Context, primary api.Datasource, s mys
 	if err != nil || s.Flavor != mysql.MySQL || r == nil || r.Source() != primary.Address || r.IORunning != "Yes" {
 		return false
 	}
-	if f.vouched.source != primary.Address || f.vouched.started != s.Started || !f.vouched.until.IsZero() && f.Now().After(f.vouched.until) {
-		f.vouched = vouched{source: primary.Address, started: s.Started}
+	if f.onPrimary.source != primary.Address || f.onPrimary.started != s.Started || !f.onPrimary.until.IsZero() && f.Now().After(f.onPrimary.until) {
+		f.onPrimary = onPrimary{source: primary.Address, started: s.Started}
 	}
 	retrieved, _ := gtid.Parse(r.Retrieved) // an unknown set covers nothing
-	if f.vouched.set.Union(retrieved).Covers(convert.Executed(s)) || f.Now().Sub(f.vouched.failed) < vouchPause {
+	if f.onPrimary.set.Union(retrieved).Covers(convert.Executed(s)) || f.Now().Sub(f.onPrimary.failed) < vouchPause {
 		return false
 	}
 	source.GTIDState, err = f.sourceState(ctx, source)
@@ -94,8 +94,8 @@ func (f *Follower) StopErrant(ctx context.Context, primary api.Datasource, s mys
 	}
 	f.Alarms.SetWarning(finding.GTIDsUnreadable, "")
 	if errant.Empty() {
-		f.vouched.set, f.vouched.until = convert.Executed(s), time.Time{}
-		if own := f.vouched.set.From(s.Origin()); !own.Empty() {
+		f.onPrimary.set, f.onPrimary.until = convert.Executed(s), time.Time{}
+		if own := f.onPrimary.set.From(s.Origin()); !own.Empty() {
 			f.Vouch(own)
 		}
 		return false
@@ -105,7 +105,7 @@ func (f *Follower) StopErrant(ctx context.Context, primary api.Datasource, s mys
 	case kept == nil || errors.Is(kept, mysql.ErrNoErrants) || ctx.Err() != nil:
 		return false // the next heartbeat compares again
 	case errors.Is(kept, ErrUnadopted): // one FLUSH on every replica would stop all writes for as long as no keeper leads
-		f.vouched.set, f.vouched.until = convert.Executed(s), f.Now().Add(adoptionPause)
+		f.onPrimary.set, f.onPrimary.until = convert.Executed(s), f.Now().Add(adoptionPause)
 		return false
 	}
 	f.stopErrant(ctx, s, source, notTakenBack(&mysql.ErrantError{Set: errant}, kept))
@@ -116,9 +116,9 @@ func (f *Follower) StopErrant(ctx context.Context, primary api.Datasource, s mys
 // gone or behind has its own.
 func (f *Follower) uncompared(ctx context.Context, err error) {
 	if ctx.Err() != nil {
-		return // an order has taken the turn
+		return // an order has taken the role lock
 	}
-	f.vouched.failed = f.Now()
+	f.onPrimary.failed = f.Now()
 	if mysql.Answered(err) || errors.Is(err, mysql.ErrLogin) || errors.Is(err, gtid.ErrSyntax) || errors.Is(err, gtid.ErrMixed) {
 		f.Alarms.SetWarning(finding.GTIDsUnreadable, "its GTIDs cannot be compared with the primary's: "+err.Error())
 	}

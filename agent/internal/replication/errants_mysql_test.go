@@ -94,7 +94,7 @@ func TestErrantMySQLReplicaIsStopped(t *testing.T) {
 	}
 }
 
-// An errant write can stop the applier before the agent compares. The level then calls Follow, and never StopErrant.
+// An errant write can stop the applier before the agent compares. The reconcile loop then calls Follow, and never StopErrant.
 func TestErrantMySQLReplicaWithoutApplierIsStopped(t *testing.T) {
 	r := newReplica()
 	r.has(primaryUUID+"1-7,"+ownUUID+"1", primaryUUID+"1-8", primaryUUID+"1-8")

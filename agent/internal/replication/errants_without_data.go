@@ -10,7 +10,7 @@ import (
 
 // refusal caches a failure of takeBack.
 type refusal struct {
-	of  judged
+	of  refusedAt
 	why error
 	at  time.Time
 }
@@ -25,7 +25,7 @@ var ErrUnadopted = errors.New("they carry no data, but the primary has not adopt
 const adoptionPause = 2 * time.Second
 
 // stands reports whether another attempt is pointless for now. Only errant data is a permanent cause.
-func (r refusal) stands(of judged, now time.Time) bool {
+func (r refusal) stands(of refusedAt, now time.Time) bool {
 	pause := takeBackPause
 	if errors.Is(r.why, ErrUnadopted) {
 		pause = adoptionPause
@@ -42,7 +42,7 @@ func (f *Follower) takeBack(ctx context.Context, source mysql.Source) error {
 	if err != nil {
 		return err
 	}
-	positions := judgedAs(s, source)
+	positions := refusedPositions(s, source)
 	if f.kept.stands(positions, f.Now()) {
 		return f.kept.why
 	}

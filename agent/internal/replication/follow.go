@@ -33,7 +33,7 @@ type RepairDatabase interface {
 	ReleaseApplier(ctx context.Context) error
 }
 
-// Follower makes the server a replica of the primary. Callers of methods that take a context have the turn.
+// Follower makes the server a replica of the primary. Callers of methods that take a context hold the role lock.
 type Follower struct {
 	Env
 	Database FollowDatabase
@@ -44,14 +44,14 @@ type Follower struct {
 	Dir      string             // for copies of errant transactions
 	CanClone bool               // a clone may rebuild this server
 
-	// The turn guards these.
+	// The role lock guards these.
 	kept         refusal
-	vouched      vouched
+	onPrimary    onPrimary
 	optionsDue   time.Time // of the next attempt of SetOptions
 	optionsSince time.Time // when ReportOptions first saw other options
 
 	mu     sync.Mutex // taken before the server's lock
-	errant Errant     // writing needs the turn and mu; reading needs either
+	errant Errant     // writing needs the role lock and mu; reading needs either
 	claims claims     // likewise
 }
 
@@ -197,7 +197,7 @@ func (f *Follower) NeedsRecord(named bool, s mysql.State) bool {
 }
 
 // Reconnect drops the connection to a primary whose history was deleted, because that connection stays open and silent.
-// The level then follows again, and the primary checks the position. Otherwise a replica that needs a rebuild would
+// The reconcile loop then follows again, and the primary checks the position. Otherwise a replica that needs a rebuild would
 // seem the best failover candidate.
 func (f *Follower) Reconnect(ctx context.Context) error {
 	defer f.Server.Recheck()

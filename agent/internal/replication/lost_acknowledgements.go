@@ -24,9 +24,9 @@ const (
 // errNotMine means that this replica must not acknowledge now.
 var errNotMine = errors.New("another change of the server runs, or the record does not name it any more")
 
-// owed schedules a replica's checks for lost acknowledgements. A source whose commits wait sends nothing new, so only
+// ackCheck schedules a replica's checks for lost acknowledgements. A source whose commits wait sends nothing new, so only
 // an idle replica checks.
-type owed struct {
+type ackCheck struct {
 	source, gtid string
 	since        time.Time     // when the position last changed
 	next         time.Duration // idle time at which to ask
@@ -35,7 +35,7 @@ type owed struct {
 }
 
 // due reports whether to ask now, and sets running if so.
-func (o *owed) due(r *mysql.Replication, now time.Time) bool {
+func (o *ackCheck) due(r *mysql.Replication, now time.Time) bool {
 	if o.source != r.Source() || o.gtid != r.GtidIOPos {
 		o.source, o.gtid, o.since, o.next = r.Source(), r.GtidIOPos, now, owedQuiet
 		return false
@@ -55,14 +55,14 @@ func (ss *SemiSync) AcknowledgeAgain(ctx context.Context, grants []api.Grant, s 
 	if len(grants) == 0 || !s.Reachable || r == nil || r.IORunning != "Yes" || !s.SemiSync.ReplicaActive || !ss.mayAcknowledge(grants[0], r.Source()) {
 		return
 	}
-	if !ss.owed.due(r, ss.Now()) {
+	if !ss.ackCheck.due(r, ss.Now()) {
 		return
 	}
 	ss.asking.Go(func() {
-		defer ss.owed.running.Store(false)
+		defer ss.ackCheck.running.Store(false)
 		ctx, cancel := context.WithTimeout(ctx, owedTimeout)
 		defer cancel()
-		done, err := ss.Database.AcknowledgeReceived(ctx, ss.acknowledgeTurn(r.Source()))
+		done, err := ss.Database.AcknowledgeReceived(ctx, ss.lockForAcknowledgement(r.Source()))
 		switch {
 		case ctx.Err() != nil || errors.Is(err, errNotMine):
 		case err != nil && done.Waiting > 0:
@@ -85,11 +85,11 @@ func (ss *SemiSync) mayAcknowledge(grant api.Grant, source string) bool {
 	return m.Acks && grant.Acknowledge && grant.Primary.Address == source && !m.StoppedAt(grant.Stamp) && grant.Stamp.Compare(m.Stamp) >= 0
 }
 
-// acknowledgeTurn takes the turn for the acknowledgement, which excludes a concurrent stop or change of the record. An
+// lockForAcknowledgement takes the role lock for the acknowledgement, which excludes a concurrent stop or change of the record. An
 // incoming order cancels the acknowledgement (R19, R20).
-func (ss *SemiSync) acknowledgeTurn(source string) mysql.Turn {
+func (ss *SemiSync) lockForAcknowledgement(source string) mysql.Turn {
 	return func(ctx context.Context) (context.Context, func(), error) {
-		taken, release, free := ss.Turn.Try(ctx)
+		taken, release, free := ss.RoleLock.Try(ctx)
 		if !free {
 			return nil, nil, errNotMine
 		}

@@ -10,7 +10,7 @@ import (
 // TestOwed: a replica that receives asks nothing; one that does not asks soon, then ever
 // more seldom, at most once at a time and once in a second.
 func TestOwed(t *testing.T) {
-	var o owed
+	var o ackCheck
 	start := time.Now()
 	at := func(ms int, gtid string, want bool) {
 		t.Helper()

@@ -73,7 +73,7 @@ func TestSemiSyncOff(t *testing.T) {
 		r, grant := loadReleased(dir), asPrimary[0]
 		s := mysql.State{Flavor: mysql.MySQL, Started: 1, ReadOnly: true, SemiSync: mysql.SemiSync{Acknowledged: 5}}
 		ss := &s.SemiSync
-		deeds := map[string]func(){
+		actions := map[string]func(){
 			"on":        func() { *ss = ss.SourceOn(); ss.SourceActive = true },
 			"off":       func() { ss.SourceEnabled, ss.SourceActive, ss.WaitSessions = false, false, 0; ss.SwitchOffs++ },
 			"open":      func() { s.ReadOnly = false },
@@ -90,8 +90,8 @@ func TestSemiSyncOff(t *testing.T) {
 			"demoted":   func() { grant.Primary.Address = "127.0.0.1:3302" },
 		}
 		for i, word := range strings.Fields(story) {
-			for deed := range strings.SplitSeq(word, "+") {
-				deeds[deed]()
+			for action := range strings.SplitSeq(word, "+") {
+				actions[action]()
 			}
 			s.GTIDBinlogPos = fmt.Sprint(i + 1)
 			r.Look(s, []api.Grant{grant})

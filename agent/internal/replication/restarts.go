@@ -144,7 +144,7 @@ func (r *Restarts) NoteAdmission(m memory.Memory, grant api.Grant) memory.Memory
 	return m
 }
 
-// Admit returns nil if the server's process may open for writes (R29). The caller holds the turn.
+// Admit returns nil if the server's process may open for writes (R29). The caller holds the role lock.
 func (r *Restarts) Admit(ctx context.Context, s mysql.State) error {
 	m := r.Memory.Get()
 	if m.Admits(s) {

@@ -31,20 +31,20 @@ type SemiSyncDatabase interface {
 	AcknowledgeReceived(ctx context.Context, may mysql.Turn) (mysql.Acknowledged, error)
 }
 
-// SemiSync keeps the server's semi-sync as the keepers record it. Only the level's goroutine calls its methods, except Hold.
+// SemiSync keeps the server's semi-sync as the keepers record it. Only the reconcile loop's goroutine calls its methods, except Hold.
 type SemiSync struct {
 	Env
 	Database SemiSyncDatabase
 	Replicas ReplicaDatabase // optional
 	Memory   Memory
-	Turn     *rolelock.Lock
+	RoleLock *rolelock.Lock
 	Promised func() time.Duration // time left of the agent's promise
 	Timeout  time.Duration        // of one change
 
-	owed   owed
-	asking sync.WaitGroup // the question of AcknowledgeAgain
+	ackCheck ackCheck
+	asking   sync.WaitGroup // the question of AcknowledgeAgain
 
-	mu   sync.Mutex // taken before the server's lock; the level's goroutine reads without it
+	mu   sync.Mutex // taken before the server's lock; the reconcile loop's goroutine reads without it
 	done api.Moment // of the newest fully applied answer
 	lost lost
 	// unstored means that the server has confirmed that it acknowledges nothing, and the memory could not be written.
@@ -95,7 +95,7 @@ func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment ap
 	if !state.Reachable && !(dead && told) || !ss.Database.ManagesSemiSync() && !told {
 		return
 	}
-	taken, release, free := ss.Turn.Try(ctx)
+	taken, release, free := ss.RoleLock.Try(ctx)
 	if !free {
 		return
 	}
@@ -124,7 +124,7 @@ func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment ap
 		return // only orders act now (R19)
 	case grants[0].Primary.Address == ss.Address:
 		if id := grants[0].Primary.ServerID; id != "" && id != state.Identity {
-			return // R24: another server at this address; the level raises the alarm
+			return // R24: another server at this address; the reconcile loop raises the alarm
 		}
 		if ok, err = ss.setSourceSide(ctx, grants[0], state, now.Probed); ok {
 			ss.checkLost(ctx, grants[0])
@@ -155,7 +155,7 @@ func (ss *SemiSync) Reconcile(ctx context.Context, grants []api.Grant, moment ap
 	}
 }
 
-// replicating hides replication from a source other than the grant's primary. The level must fix the source first.
+// replicating hides replication from a source other than the grant's primary. The reconcile loop must fix the source first.
 func replicating(grant api.Grant, s mysql.State) mysql.State {
 	if r := s.Replication; r != nil && r.Source() != grant.Primary.Address {
 		s.Replication = nil

@@ -11,10 +11,10 @@ type Rank int
 
 // The ranks, lowest first.
 const (
-	Level  Rank = iota // a grant, which the next answer repeats
-	Clone              // a step of a clone, which the clone retries
-	Follow             // the order to follow, which keepers retry
-	Order              // every other order: clients wait for it
+	Reconcile Rank = iota // a grant, which the next answer repeats
+	Clone                 // a step of a clone, which the clone retries
+	Follow                // the order to follow, which keepers retry
+	Order                 // every other order: clients wait for it
 )
 
 // ErrGaveWay ends the context of a change that a higher rank waits for.
@@ -30,11 +30,11 @@ type Lock struct {
 type holder struct {
 	rank   Rank
 	cancel context.CancelCauseFunc
-	over   chan struct{} // closed when the turn was given back
+	over   chan struct{} // closed when the role lock was released
 }
 
-// Take waits for the turn until ctx ends. The context that it returns ends with ctx, or with the cause ErrGaveWay when a
-// higher rank waits. release gives the turn back.
+// Take waits for the role lock until ctx ends. The context that it returns ends with ctx, or with the cause ErrGaveWay when a
+// higher rank waits. release releases the role lock.
 func (l *Lock) Take(ctx context.Context, r Rank) (_ context.Context, release func(), err error) {
 	for {
 		taken, release, busy := l.try(ctx, r)
@@ -52,16 +52,16 @@ func (l *Lock) Take(ctx context.Context, r Rank) (_ context.Context, release fun
 	}
 }
 
-// Try takes a free turn with the rank Level, as Take does. ok is false if another change has the turn.
+// Try takes a free lock with the rank Reconcile, as Take does. ok is false if another change holds the role lock.
 func (l *Lock) Try(ctx context.Context) (_ context.Context, release func(), ok bool) {
-	taken, release, busy := l.try(ctx, Level)
+	taken, release, busy := l.try(ctx, Reconcile)
 	return taken, release, busy == nil
 }
 
 // GaveWay reports whether a higher rank has cancelled the change that ctx belongs to.
 func GaveWay(ctx context.Context) bool { return context.Cause(ctx) == ErrGaveWay }
 
-// try takes a free turn, or returns the holder.
+// try takes a free lock, or returns the holder.
 func (l *Lock) try(ctx context.Context, r Rank) (_ context.Context, release func(), busy *holder) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

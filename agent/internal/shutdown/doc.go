@@ -2,5 +2,5 @@
 //
 // A MySQL server that shuts down answers OK to the commits that still wait for a replica. [Prepare] runs before the
 // shutdown, so that no commit waits. [ClosedLog] reads afterwards what a shutdown without it may have confirmed.
-// [Lookout] fences a primary whose shutdown has begun, so that a failover need not wait for its end.
+// [Watcher] fences a primary whose shutdown has begun, so that a failover need not wait for its end.
 package shutdown

@@ -19,8 +19,8 @@ type Acknowledged struct {
 	GTID     string // the same position as GTIDs
 }
 
-// Turn takes the right to change the server and to acknowledge, or fails without waiting. The returned context ends
-// when another operation wants the turn.
+// Turn takes the agent's role lock, which an acknowledgement needs, or fails without waiting. The returned context ends
+// when another operation wants the role lock.
 type Turn func(context.Context) (taken context.Context, release func(), err error)
 
 // OwnDumpSeconds is the age up to which an unregistered dump of the replication account counts as AcknowledgeReceived's.

@@ -85,7 +85,7 @@ func (o *Roles) Acknowledges(ctx context.Context, c *Session) (bool, error) {
 // A source does count the start of a dump by file and position as acknowledged. AcknowledgeReceived briefly opens such
 // a dump at the IO thread's position, if the replica has received all GTIDs before that position. Nothing is written.
 //
-// The checks are repeated after may grants the turn (R19, R20). So no acknowledgement follows StopReceiving or
+// The checks are repeated after may grants the role lock (R19, R20). So no acknowledgement follows StopReceiving or
 // SemiSyncReplica(false).
 func (o *Roles) AcknowledgeReceived(ctx context.Context, may Turn) (Acknowledged, error) {
 	a, err := o.acknowledgeReceived(ctx, may)
@@ -130,7 +130,7 @@ func (o *Roles) acknowledgeReceived(ctx context.Context, may Turn) (a Acknowledg
 		return a, err
 	}
 	defer release()
-	taken, cancel := context.WithTimeout(taken, o.s.Cfg.StatementTimeout) // the turn blocks other changes
+	taken, cancel := context.WithTimeout(taken, o.s.Cfg.StatementTimeout) // the role lock blocks other changes
 	defer cancel()
 	now, _, err := o.receiving(taken)
 	if err != nil {

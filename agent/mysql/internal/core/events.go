@@ -10,7 +10,7 @@ import (
 
 // WakeEvents enables the named events that replication disabled, and keeps their definers. The change replicates and
 // disables the events on all replicas, including the old primary. MariaDB's read_only does not stop the agent, so
-// WakeEvents takes turns with fences. It returns ErrFencedMeanwhile if the server is read-only or may does not hold.
+// WakeEvents never runs during a fence. It returns ErrFencedMeanwhile if the server is read-only or may does not hold.
 func (o *Roles) WakeEvents(ctx context.Context, may Permit, names []string) (woken []string, err error) {
 	end, err := o.s.Begin(ctx, "enabling events")
 	if err != nil {
@@ -19,7 +19,7 @@ func (o *Roles) WakeEvents(ctx context.Context, may Permit, names []string) (wok
 	defer end()
 	woken, err = Ask(ctx, o.s, o.s.Waking, func(inner context.Context, c *Session) ([]string, error) {
 		defer c.Discard()                                                       // AlterEvent changes the session's character set
-		mayStill := func() error { return errors.Join(ctx.Err(), may.Holds()) } // the turn ends with ctx
+		mayStill := func() error { return errors.Join(ctx.Err(), may.Holds()) } // the change lock is released when ctx ends
 		return o.wakeEvents(inner, c, mayStill, names)
 	})
 	if err != nil {

@@ -32,7 +32,7 @@ func (o *Roles) Park(ctx context.Context, src Source) (r *Replication, err error
 		if err != nil {
 			return err
 		}
-		if err := o.levelWith(ctx, c, src); err != nil {
+		if err := o.awaitApplied(ctx, c, src); err != nil {
 			return err
 		}
 		if err := o.steps.StopApplier(ctx, c); err != nil {
@@ -45,16 +45,16 @@ func (o *Roles) Park(ctx context.Context, src Source) (r *Replication, err error
 			return err
 		}
 		if r, err = c.AwaitConnected(ctx, o.s.Cfg.StatementTimeout); err == nil {
-			o.s.parked = o.s.turns
+			o.s.parked = o.s.operations
 		}
 		return err
 	})
 	return r, err
 }
 
-// levelWith stops the receiver, and waits until this server and src have applied all that it received. MySQL counts a
+// awaitApplied stops the receiver, and waits until this server and src have applied all that it received. MySQL counts a
 // replica's errant transactions as received, so those fail the wait.
-func (o *Roles) levelWith(ctx context.Context, c *Session, src Source) (err error) {
+func (o *Roles) awaitApplied(ctx context.Context, c *Session, src Source) (err error) {
 	source, err := o.s.DialSource(ctx, src.Host, src.Port)
 	if err != nil {
 		return err

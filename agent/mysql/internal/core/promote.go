@@ -109,7 +109,7 @@ func (o *Roles) StandBy(ctx context.Context) error {
 	return o.s.Change(ctx, "stand-by", func(c *Session) error {
 		err := o.endReceivingDrained(ctx, c)
 		if err == nil {
-			o.s.standingBy = o.s.turns
+			o.s.standingBy = o.s.operations
 		}
 		return err
 	})
@@ -173,7 +173,7 @@ func (o *Roles) resetSource(ctx context.Context, c *Session) error {
 // Unfence is Promote for a server without a source. It refuses a replica with ErrStillReplica.
 func (o *Roles) Unfence(ctx context.Context, may Permit) error {
 	fences := o.s.Fences.Load()
-	return o.s.Change(ctx, "unfence", func(c *Session) error { // one turn, so that no Follow comes after the check
+	return o.s.Change(ctx, "unfence", func(c *Session) error { // one operation, so that no Follow comes after the check
 		r, err := c.SingleSource(ctx)
 		switch {
 		case r != nil:

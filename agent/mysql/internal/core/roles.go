@@ -91,7 +91,7 @@ type replicaSteps interface {
 	StopApplier(ctx context.Context, c *Session) error
 	// ChangeSource returns the statement that points a stopped replica at src. It holds a password.
 	ChangeSource(ctx context.Context, src Source) (string, error)
-	// Follow is the operation, after its turn has come.
+	// Follow is the operation, under the change lock.
 	Follow(ctx context.Context, c *Session, src Source, f *Following) error
 	// ParsePosition refuses the other flavor's text.
 	ParsePosition(text string) (gtid.Set, error)

@@ -58,14 +58,14 @@ type Server struct {
 
 	disks []string // the kernel's statistics files; guarded by StateOf
 
-	changing chan struct{}             // holds one token while an operation changes the server
+	changing chan struct{}             // the change lock: holds one token while an operation changes the server
 	Behind   sync.WaitGroup            // Promote's background work
 	Fences   atomic.Uint64             // counts SetReadOnly calls
 	Swept    atomic.Bool               // open transactions were killed since the server became read-only
 	trxRead  atomic.Pointer[time.Time] // of our last reading of INNODB_TRX
 
-	// The token of changing guards these.
-	turns      uint64 // counts the operations that have begun
+	// The change lock guards these.
+	operations uint64 // counts the operations that have begun
 	parked     uint64 // the last operation that parked the replica
 	standingBy uint64 // the last operation that made the candidate stand by
 }
@@ -140,11 +140,11 @@ func (s *Server) Ping(ctx context.Context) error {
 	return err
 }
 
-// Begin waits for its turn to change the server. end gives the turn back.
+// Begin takes the change lock, which lets one operation at a time change the server. end releases it.
 func (s *Server) Begin(ctx context.Context, what string) (end func(), err error) {
 	select {
 	case s.changing <- struct{}{}:
-		s.turns++
+		s.operations++
 		return func() { <-s.changing }, nil
 	case <-ctx.Done():
 		return nil, fmt.Errorf("%s: another operation runs: %w", what, ctx.Err())
@@ -152,7 +152,7 @@ func (s *Server) Begin(ctx context.Context, what string) (end func(), err error)
 }
 
 // follows reports whether the running operation is the first after the one with that number.
-func (s *Server) follows(turn uint64) bool { return turn != 0 && s.turns == turn+1 }
+func (s *Server) follows(operation uint64) bool { return operation != 0 && s.operations == operation+1 }
 
 // Session takes a connection of its own from a lane.
 func (s *Server) Session(ctx context.Context, lane *sql.DB) (*Session, error) {

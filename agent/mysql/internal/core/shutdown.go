@@ -47,9 +47,9 @@ func (s *Server) FenceAtShutdown(ctx context.Context, wanted func() bool) (begun
 			return false, err
 		}
 	}
-	lookout, reserve := sessions[0], sessions[1:]
+	watcher, reserve := sessions[0], sessions[1:]
 	for wait.Sleep(ctx, shutdownLook) && wanted() {
-		_, err := lookout.Value(ctx, "look for a shutdown", "SELECT @@global.version")
+		_, err := watcher.Value(ctx, "look for a shutdown", "SELECT @@global.version")
 		if ErrNumber(err) == NumShutdown {
 			return true, s.fenceInShutdown(ctx, reserve[0], reserve[1:])
 		}

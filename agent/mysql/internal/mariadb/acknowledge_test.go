@@ -11,7 +11,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql/internal/core"
 )
 
-// always gives the turn to everybody.
+// always gives the role lock to everybody.
 func always(ctx context.Context) (context.Context, func(), error) { return ctx, func() {}, nil }
 
 // lose lets that many commits of a wait whose acknowledgement is lost: both replicas
@@ -95,23 +95,23 @@ func TestLostAcknowledgements(t *testing.T) {
 	}
 }
 
-// TestNobodyWaits: nothing is acknowledged, and nobody asked for the turn.
+// TestNobodyWaits: nothing is acknowledged, and nobody asked for the role lock.
 func TestNobodyWaits(t *testing.T) {
 	t.Parallel()
 	a, b, c := servers(t)
 	a.exec(t, "INSERT INTO app.t(v) VALUES (1)")
 	caughtUp(t, a, b, c)
 	got, err := b.server(t).AcknowledgeReceived(t.Context(), func(context.Context) (context.Context, func(), error) {
-		return nil, nil, errors.New("asked for the turn")
+		return nil, nil, errors.New("asked for the role lock")
 	})
 	if err != nil || got != (core.Acknowledged{}) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
 
-// TestAcknowledgesOnlyInItsTurn (R19, R20): not when it may not, does not acknowledge, was stopped, or
-// was stopped between its first look and its turn.
-func TestAcknowledgesOnlyInItsTurn(t *testing.T) {
+// TestAcknowledgesOnlyUnderTheRoleLock (R19, R20): not when it may not, does not acknowledge, was stopped, or
+// was stopped between its first look and taking the role lock.
+func TestAcknowledgesOnlyUnderTheRoleLock(t *testing.T) {
 	t.Parallel()
 	a, b, c := servers(t)
 	written := lose(t, a, b, c, 2)

@@ -88,7 +88,7 @@ func (s *Server) CatchUp(ctx context.Context, req core.CatchUpRequest) (core.Rec
 			if applied, err := core.ParseGTIDPos(rec.Applied); err != nil || applied.Covers(want) {
 				return err
 			}
-			if err := s.turnTo(ctx, c, src, req.ServerID, want, left()); err != nil {
+			if err := s.repointTo(ctx, c, src, req.ServerID, want, left()); err != nil {
 				return err
 			}
 		}
@@ -104,8 +104,8 @@ func (s *Server) CatchUp(ctx context.Context, req core.CatchUpRequest) (core.Rec
 	return rec, err
 }
 
-// turnTo makes a drained replica replicate from another replica. A refusal by checkSupplier changes nothing.
-func (s *Server) turnTo(ctx context.Context, c *session, src core.Source, id string, until core.GTIDPos, timeout time.Duration) error {
+// repointTo makes a drained replica replicate from another replica. A refusal by checkSupplier changes nothing.
+func (s *Server) repointTo(ctx context.Context, c *session, src core.Source, id string, until core.GTIDPos, timeout time.Duration) error {
 	end := time.Now().Add(timeout)
 	if err := c.onlyReplicated(ctx); err != nil { // repoint would count a local write as received
 		return err

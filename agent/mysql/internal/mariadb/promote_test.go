@@ -33,7 +33,7 @@ func TestPromoteForgetsAfterwards(t *testing.T) {
 	if !left {
 		t.Error("the source was forgotten before the server was writable: clients waited for it")
 	}
-	end, err := s.Begin(t.Context(), "test") // its turn comes when all is done
+	end, err := s.Begin(t.Context(), "test") // the lock is free when all is done
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func (p permit) Await(context.Context) error { p.await(); return nil }
 func (permit) Holds() error                  { return nil }
 
 // TestPromoteFinishesAnotherPromotion: a server that was made writable, and whose agent
-// died before the source was forgotten, is promoted again by its level.
+// died before the source was forgotten, is promoted again by its reconcile loop.
 func TestPromoteFinishesAnotherPromotion(t *testing.T) {
 	t.Parallel()
 	a, b, _ := servers(t)

@@ -63,7 +63,7 @@ func TestPromoteGivesWay(t *testing.T) {
 	ctx := awaited{t.Context(), sync.OnceFunc(func() { close(began) })}
 	go func() { _, err := s.Promote(ctx, free{}); done <- err }()
 	<-began
-	// The promotion has read the count of fences, and waits for its turn.
+	// The promotion has read the count of fences, and waits for the change lock.
 	select {
 	case err := <-done:
 		t.Fatalf("it did not wait: %v", err)

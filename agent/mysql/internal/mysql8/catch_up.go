@@ -62,7 +62,7 @@ func (s *Server) CatchUp(ctx context.Context, req core.CatchUpRequest) (rec core
 			if applied, err := parseSet(rec.Applied); err != nil || applied.Covers(want) {
 				return err
 			}
-			if err := s.turnTo(ctx, c, src, req.ServerID, want, left()); err != nil {
+			if err := s.repointTo(ctx, c, src, req.ServerID, want, left()); err != nil {
 				return err
 			}
 		}
@@ -78,8 +78,8 @@ func (s *Server) CatchUp(ctx context.Context, req core.CatchUpRequest) (rec core
 	return rec, err
 }
 
-// turnTo makes a drained replica replicate from another replica. A refusal by checkSupplier changes nothing.
-func (s *Server) turnTo(ctx context.Context, c *core.Session, src core.Source, id string, until gtid.Set, timeout time.Duration) error {
+// repointTo makes a drained replica replicate from another replica. A refusal by checkSupplier changes nothing.
+func (s *Server) repointTo(ctx context.Context, c *core.Session, src core.Source, id string, until gtid.Set, timeout time.Duration) error {
 	end := time.Now().Add(timeout)
 	asking, cancel := context.WithDeadline(ctx, end)
 	defer cancel()

@@ -174,7 +174,7 @@ func (s *Server) Adopt(ctx context.Context, may core.Permit, set gtid.Set) error
 	if !set.IsMySQL() {
 		return fmt.Errorf("adopt %s: %w", core.Clip(set.String()), cmp.Or(set.Err(), gtid.ErrMixed))
 	}
-	for done := false; !done; { // one turn for each, so that a fence waits for one commit at most
+	for done := false; !done; { // one operation for each, so that a fence waits for one commit at most
 		err := s.Change(ctx, "adoption of GTIDs", func(c *core.Session) error {
 			defer c.Discard() // gtid_next stays set
 			h, err := readHistory(ctx, c)

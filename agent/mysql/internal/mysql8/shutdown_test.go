@@ -14,9 +14,9 @@ import (
 // without an error, so the agent's next look must come later.
 func (n *node) beginShutdown() {
 	n.t.Helper()
-	witness := n.login("boss")
+	idle := n.login("boss")
 	n.do(syscall.Kill(n.proc.PID(), syscall.SIGTERM))
-	testkit.Eventually(n.t, "the shutdown ends a session", func() bool { return witness.try("SELECT @@global.version") != nil })
+	testkit.Eventually(n.t, "the shutdown ends a session", func() bool { return idle.try("SELECT @@global.version") != nil })
 }
 
 // fencedInShutdown shuts the server down, and returns the outcome of the fence. The server is left in its shutdown.

@@ -25,8 +25,8 @@ const (
 	leastRoom = 8 << 20
 )
 
-// escort runs beside a restore. It waits out the storage's outages, holds the backup, watches the disk and reports the progress.
-type escort struct {
+// supervisor runs beside a restore. It waits out the storage's outages, holds the backup, watches the disk and reports the progress.
+type supervisor struct {
 	meter
 	stage    *stage
 	reserve  int64
@@ -43,13 +43,13 @@ type escort struct {
 	abort    context.CancelCauseFunc
 }
 
-// accompany starts the escort, and routes the request's storage and phases through it. The restore runs in the returned context.
-func (r *Request) accompany(ctx context.Context, s *stage) context.Context {
-	e := &escort{stage: s, reserve: max(r.Reserve, leastRoom), archive: r.Archive, patience: cmp.Or(r.Patience, DefaultPatience), progress: r.Progress}
+// supervise starts the supervisor, and routes the request's storage and phases through it. The restore runs in the returned context.
+func (r *Request) supervise(ctx context.Context, s *stage) context.Context {
+	e := &supervisor{stage: s, reserve: max(r.Reserve, leastRoom), archive: r.Archive, patience: cmp.Or(r.Patience, DefaultPatience), progress: r.Progress}
 	e.storage = patient.New(r.Archive.Store, e.patience)
 	e.ctx, e.abort = context.WithCancelCause(ctx)
 	announce := r.Phase
-	r.escort, r.Archive.Store, r.Phase = e, e.storage, func(phase string) {
+	r.supervisor, r.Archive.Store, r.Phase = e, e.storage, func(phase string) {
 		e.telling.Lock()
 		if e.begin(phase); announce != nil {
 			announce(phase)
@@ -72,7 +72,7 @@ func (r *Request) accompany(ctx context.Context, s *stage) context.Context {
 	return e.ctx
 }
 
-func (e *escort) tell() {
+func (e *supervisor) tell() {
 	if e.progress == nil {
 		return
 	}
@@ -86,7 +86,7 @@ func (e *escort) tell() {
 }
 
 // needs fails if so many more bytes would cut into the reserve.
-func (e *escort) needs(bytes int64) error {
+func (e *supervisor) needs(bytes int64) error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(e.stage.dir, &disk); err != nil {
 		return err
@@ -104,7 +104,7 @@ func (e *escort) needs(bytes int64) error {
 
 // holdAll keeps the whole archive from expiring. The listing waits for the storage, because the write must not:
 // some read-only storages answer a write as they would during an outage.
-func (e *escort) holdAll(ctx context.Context) error {
+func (e *supervisor) holdAll(ctx context.Context) error {
 	if _, err := e.storage.List(ctx, hold.Dir(e.archive)); err != nil {
 		return err
 	}
@@ -113,15 +113,15 @@ func (e *escort) holdAll(ctx context.Context) error {
 }
 
 // unheld returns a warning if the backup may expire, or "".
-func (e *escort) unheld() string {
+func (e *supervisor) unheld() string {
 	if e.hold == nil || e.hold.Err() == nil {
 		return ""
 	}
 	return fmt.Sprintf("this restore cannot hold its backup, so the retention may delete the backup meanwhile: %v", e.hold.Err())
 }
 
-// finish stops the escort, and returns the restore's error. A full disk replaces the errors that it has caused.
-func (e *escort) finish(err error) error {
+// finish stops the supervisor, and returns the restore's error. A full disk replaces the errors that it has caused.
+func (e *supervisor) finish(err error) error {
 	if cause := context.Cause(e.ctx); err != nil && errors.Is(cause, ErrDirectory) {
 		err = cause
 	} else if full := e.needs(0); err != nil && errors.Is(full, ErrDirectory) && !errors.Is(err, ErrDirectory) {

@@ -10,14 +10,14 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// lookoutPause separates two attempts to watch the server.
-const lookoutPause = 250 * time.Millisecond
+// watchPause separates two attempts to watch the server.
+const watchPause = 250 * time.Millisecond
 
-// Lookout lets a failover begin while a MySQL primary still shuts down. MySQL keeps its replicas connected for 8 s, and
+// Watcher lets a failover begin while a MySQL primary still shuts down. MySQL keeps its replicas connected for 8 s, and
 // then writes its buffer pool. A server that was fenced in its shutdown adds nothing to its binary log, and never opens
 // again. It therefore counts as dead, and [ClosedLog] reads that log as usual. Without the fence the failover waits for
 // the process to end.
-type Lookout struct {
+type Watcher struct {
 	Database interface {
 		FenceAtShutdown(ctx context.Context, wanted func() bool) (begun bool, err error)
 	}
@@ -29,8 +29,8 @@ type Lookout struct {
 }
 
 // Run watches the server whenever it is the primary, until ctx ends.
-func (l *Lookout) Run(ctx context.Context) {
-	for wait.Sleep(ctx, lookoutPause) {
+func (l *Watcher) Run(ctx context.Context) {
+	for wait.Sleep(ctx, watchPause) {
 		first := l.Server.Status()
 		if !first.State.Reachable || !watched(first, first.PID) {
 			continue

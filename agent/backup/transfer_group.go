@@ -9,8 +9,8 @@ import (
 // Background work transfers one segment at a time.
 const jobWidth = 3
 
-// lanes runs a bounded number of transfers at once. The first failure ends the others.
-type lanes struct {
+// transferGroup runs a bounded number of transfers at once. The first failure ends the others.
+type transferGroup struct {
 	ctx     context.Context
 	fail    context.CancelCauseFunc
 	slots   chan struct{}
@@ -18,15 +18,15 @@ type lanes struct {
 	running sync.WaitGroup
 }
 
-func newLanes(ctx context.Context, width int) *lanes {
-	l := &lanes{slots: make(chan struct{}, width), last: make(chan struct{})}
+func newTransferGroup(ctx context.Context, width int) *transferGroup {
+	l := &transferGroup{slots: make(chan struct{}, width), last: make(chan struct{})}
 	close(l.last)
 	l.ctx, l.fail = context.WithCancelCause(ctx)
 	return l
 }
 
 // start waits for a free lane. earlier closes when the previous transfer has ended. If that transfer failed, ctx ends first.
-func (l *lanes) start(transfer func(ctx context.Context, earlier <-chan struct{}) error) {
+func (l *transferGroup) start(transfer func(ctx context.Context, earlier <-chan struct{}) error) {
 	select {
 	case l.slots <- struct{}{}:
 	case <-l.ctx.Done():
@@ -44,7 +44,7 @@ func (l *lanes) start(transfer func(ctx context.Context, earlier <-chan struct{}
 }
 
 // wait returns the first failure, after all transfers have ended.
-func (l *lanes) wait() error {
+func (l *transferGroup) wait() error {
 	defer l.fail(nil)
 	l.running.Wait()
 	return context.Cause(l.ctx)
