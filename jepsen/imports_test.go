@@ -74,6 +74,7 @@ var layers = []layer{
 	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},
 	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
 	// The kit imports nothing of zero, so the tests of every layer may import it.
+	{dir: testkit + "/simnet", own: []string{"transport/lease"}},
 	{dir: testkit, own: []string{}, libs: []string{"github.com/go-sql-driver/mysql"}},
 }
 
@@ -170,7 +171,7 @@ func importRules(t *tree) []string {
 // refuses says why a file of the layer may not import p, or nothing.
 func (l layer) refuses(f sourceFile, p string) string {
 	if own, ok := strings.CutPrefix(p, module+"/"); ok {
-		if f.test && (own == testkit || anyWithin(own, l.tests)) {
+		if f.test && (within(own, testkit) || anyWithin(own, l.tests)) {
 			return ""
 		}
 		if !anyWithin(own, l.own) || anyWithin(own, l.not) {

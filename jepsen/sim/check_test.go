@@ -211,14 +211,3 @@ func TestResolve(t *testing.T) {
 		}
 	}
 }
-
-// A goroutine that does not end is found, with its stack.
-func TestBubbleFindsLeaks(t *testing.T) {
-	left := bubble(t, func() { go func() { select {} }() })
-	if len(left.leaks) != 1 || !strings.Contains(left.leaks[0], "TestBubbleFindsLeaks") {
-		t.Errorf("%+v", left)
-	}
-	if left = bubble(t, func() {}); left.why != "" {
-		t.Errorf("%+v", left)
-	}
-}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 var (
@@ -26,8 +28,8 @@ type network struct {
 
 	mu        sync.Mutex
 	listeners map[string]*listener
-	conns     map[*conn]*conn // both ends
-	cuts      map[int]cut     // in force, by number
+	conns     map[*simnet.Conn]route // both ends
+	cuts      map[int]cut            // in force, by number
 	nextCut   int
 	changed   chan struct{} // closed and replaced when cuts change
 }
@@ -44,6 +46,26 @@ type link struct {
 	rng *rand.Rand
 }
 
+// Blocked implements simnet.Link.
+func (l *link) Blocked() bool { return l.blocked.Load() }
+
+// Transit implements simnet.Link.
+func (l *link) Transit(bytes int) (sending, delay time.Duration) {
+	if l.rate > 0 {
+		sending = time.Duration(bytes) * time.Second / time.Duration(l.rate)
+	}
+	return sending, l.delay()
+}
+
+// route holds the links on which one end of a connection writes and reads.
+type route struct{ out, in *link }
+
+// address is a node's host:port.
+type address string
+
+func (address) Network() string  { return "sim" }
+func (a address) String() string { return string(a) }
+
 // cut selects dead links. Data on them waits for the heal. With reset, connections break instead.
 type cut struct {
 	dead  func(from, to int) bool
@@ -52,7 +74,7 @@ type cut struct {
 
 func newNetwork(n int, seed uint64) *network {
 	w := &network{
-		listeners: make(map[string]*listener), conns: make(map[*conn]*conn),
+		listeners: make(map[string]*listener), conns: make(map[*simnet.Conn]route),
 		cuts: make(map[int]cut), changed: make(chan struct{}),
 	}
 	for from := range n {
@@ -129,20 +151,17 @@ func (w *network) settle() {
 			l.refused.Store(reset)
 		}
 	}
-	for c, other := range w.conns {
-		if c.in.ended() && c.out.ended() {
+	for c, r := range w.conns {
+		if c.Ended() {
 			delete(w.conns, c)
 			continue
 		}
-		if c.out.link.refused.Load() || c.in.link.refused.Load() {
-			c.in.reset()
-			c.out.reset()
+		if r.out.refused.Load() || r.in.refused.Load() {
+			c.Reset()
 			delete(w.conns, c)
-			delete(w.conns, other)
 			continue
 		}
-		poke(c.in.readable)
-		poke(c.out.writable)
+		c.LinksChanged()
 	}
 	close(w.changed)
 	w.changed = make(chan struct{})
@@ -154,8 +173,7 @@ func (w *network) breakSome(rng *rand.Rand, p float64) {
 	defer w.mu.Unlock()
 	for c := range w.conns {
 		if rng.Float64() < p {
-			c.in.reset()
-			c.out.reset()
+			c.Reset()
 		}
 	}
 }
@@ -164,10 +182,9 @@ func (w *network) breakSome(rng *rand.Rand, p float64) {
 func (w *network) crashed(node int, at string) {
 	w.mu.Lock()
 	l := w.listeners[at]
-	for c := range w.conns {
-		if c.out.link.from == node { // its own end
-			c.in.reset()
-			c.out.closeWrite()
+	for c, r := range w.conns {
+		if r.out.from == node { // its own end
+			c.Crash()
 		}
 	}
 	w.mu.Unlock()
@@ -183,7 +200,7 @@ func (w *network) listen(node int, at string) (*listener, error) {
 	if w.listeners[at] != nil {
 		return nil, fmt.Errorf("listen at %s: it is in use", at)
 	}
-	l := &listener{net: w, node: node, at: address(at), incoming: make(chan *conn), closed: make(chan struct{})}
+	l := &listener{net: w, node: node, at: address(at), incoming: make(chan *simnet.Conn), closed: make(chan struct{})}
 	w.listeners[at] = l
 	return l, nil
 }
@@ -223,9 +240,8 @@ func (w *network) dial(ctx context.Context, from int, at string) (net.Conn, erro
 	if err := w.pass(ctx, from, l.node); err != nil {
 		return nil, fmt.Errorf("dial %s: %w", at, err)
 	}
-	there, back := newHalf(w.links[from][l.node]), newHalf(w.links[l.node][from])
-	near := &conn{in: back, out: there, local: address(fmt.Sprint("node", from)), remote: l.at}
-	far := &conn{in: there, out: back, local: l.at, remote: near.local}
+	there, back := w.links[from][l.node], w.links[l.node][from]
+	near, far := simnet.Pipe(address(fmt.Sprint("node", from)), l.at, there, back)
 	select {
 	case l.incoming <- far:
 	case <-l.closed:
@@ -235,7 +251,7 @@ func (w *network) dial(ctx context.Context, from int, at string) (net.Conn, erro
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.conns[near], w.conns[far] = far, near
+	w.conns[near], w.conns[far] = route{out: there, in: back}, route{out: back, in: there}
 	return near, nil
 }
 
@@ -244,7 +260,7 @@ type listener struct {
 	net      *network
 	node     int
 	at       address
-	incoming chan *conn
+	incoming chan *simnet.Conn
 	closed   chan struct{}
 	once     sync.Once
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -133,7 +134,7 @@ func TestCutRefusesAndResets(t *testing.T) {
 		first := n.cut(cut{dead: dead, reset: true})
 		second := n.cut(cut{dead: dead})
 		for _, c := range []net.Conn{near, far} {
-			if _, err := c.Read(make([]byte, 1)); !errors.Is(err, errReset) {
+			if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
 				t.Errorf("a connection over the cut: %v", err)
 			}
 		}

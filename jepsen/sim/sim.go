@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // Options configure a run. The zero value tests the product. Each control adds a bug that the checks must find.
@@ -84,18 +86,19 @@ func Run(t *testing.T, seed uint64, opt Options) Report {
 	opt = opt.withDefaults()
 	var w *world
 	var report Report
-	var left leftover
+	var why string
+	var leaks []string
 	pprof.Do(t.Context(), pprof.Labels("seed", strconv.FormatUint(seed, 10)), func(context.Context) {
-		left = bubble(t, func() {
+		why, leaks = simnet.Leaks(t, func(*testing.T) {
 			w = newWorld(seed, opt)
 			report = w.run()
 		})
 	})
 	if w == nil {
-		t.Fatalf("seed %d: the simulation did not begin: %s", seed, left.why)
+		t.Fatalf("seed %d: the simulation did not begin: %s", seed, why)
 	}
-	if len(left.leaks) > 0 {
-		w.violate("LEAK", "goroutines are left over: %s\n%s", left.why, strings.Join(left.leaks, "\n\n"))
+	if len(leaks) > 0 {
+		w.violate("LEAK", "goroutines are left over: %s\n%s", why, strings.Join(leaks, "\n\n"))
 	}
 	w.checkHistory()
 	report.Seed, report.Trace = seed, w.lines

@@ -1,56 +1,20 @@
-package sim
+package simnet
 
 import (
-	"errors"
 	"io"
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 )
 
-// maxInFlight bounds the bytes on the way in one direction; then Write waits.
+// maxInFlight bounds the unread bytes of one direction. The Write after the one that reaches it waits.
 const maxInFlight = 4 << 20
 
-// errReset is what both ends of a connection that was reset see.
-var errReset = errors.New("sim: connection reset")
-
-// conn is one end of a connection in memory.
-type conn struct {
-	in, out *half
-	local   address
-	remote  address
-}
-
-// address is a node's host:port.
-type address string
-
-func (address) Network() string  { return "sim" }
-func (a address) String() string { return string(a) }
-
-func (c *conn) Read(p []byte) (int, error)         { return c.in.read(p) }
-func (c *conn) Write(p []byte) (int, error)        { return c.out.write(p) }
-func (c *conn) LocalAddr() net.Addr                { return c.local }
-func (c *conn) RemoteAddr() net.Addr               { return c.remote }
-func (c *conn) SetReadDeadline(t time.Time) error  { c.in.setReadDeadline(t); return nil }
-func (c *conn) SetWriteDeadline(t time.Time) error { c.out.setWriteDeadline(t); return nil }
-
-func (c *conn) SetDeadline(t time.Time) error {
-	c.in.setReadDeadline(t)
-	c.out.setWriteDeadline(t)
-	return nil
-}
-
-// Close ends both directions: what was written still arrives, then EOF.
-func (c *conn) Close() error {
-	c.in.closeRead()
-	c.out.closeWrite()
-	return nil
-}
-
-// half is one direction of a connection, with one reader and one writer. Bytes arrive after the link's delay, unless the link is blocked.
+// half is one direction of a connection. Bytes arrive after the link's delay, unless the link is blocked.
 type half struct {
-	link *link
+	link Link
 
 	mu            sync.Mutex
 	chunks        []chunk
@@ -71,9 +35,8 @@ type chunk struct {
 	arrives time.Time
 }
 
-func newHalf(l *link) *half {
-	h := &half{link: l, readable: make(chan struct{}, 1), writable: make(chan struct{}, 1)}
-	return h
+func newHalf(l Link) *half {
+	return &half{link: l, readable: make(chan struct{}, 1), writable: make(chan struct{}, 1)}
 }
 
 // poke wakes the waiter.
@@ -88,6 +51,7 @@ func (h *half) read(p []byte) (int, error) {
 	for {
 		n, until, err := h.tryRead(p)
 		if n > 0 || err != nil || len(p) == 0 {
+			poke(h.readable) // another goroutine may wait to read too
 			return n, err
 		}
 		waitToken(h.readable, until)
@@ -98,7 +62,7 @@ func (h *half) read(p []byte) (int, error) {
 func (h *half) tryRead(p []byte) (n int, until time.Time, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	now, open := time.Now(), !h.link.blocked.Load()
+	now, open := time.Now(), !h.link.Blocked()
 	switch {
 	case h.broken != nil:
 		return 0, until, h.broken
@@ -139,6 +103,9 @@ func (h *half) take(p []byte, now time.Time) int {
 func (h *half) write(p []byte) (int, error) {
 	for {
 		done, until, err := h.tryWrite(p)
+		if done || err != nil {
+			poke(h.writable) // another goroutine may wait to write too
+		}
 		if err != nil {
 			return 0, err
 		}
@@ -150,7 +117,7 @@ func (h *half) write(p []byte) (int, error) {
 }
 
 func (h *half) tryWrite(p []byte) (done bool, until time.Time, err error) {
-	delay := h.link.delay()
+	sending, delay := h.link.Transit(len(p))
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := time.Now()
@@ -161,17 +128,17 @@ func (h *half) tryWrite(p []byte) (done bool, until time.Time, err error) {
 		return false, until, net.ErrClosed
 	case !h.writeDeadline.IsZero() && !now.Before(h.writeDeadline):
 		return false, until, os.ErrDeadlineExceeded
-	case h.deaf && !h.link.blocked.Load():
-		return false, until, errReset
+	case h.deaf && !h.link.Blocked():
+		return false, until, syscall.EPIPE
+	case len(p) == 0:
+		return true, until, nil
 	case h.bytes >= maxInFlight:
 		return false, h.writeDeadline, nil
 	}
 	if h.free.Before(now) {
 		h.free = now
 	}
-	if h.link.rate > 0 {
-		h.free = h.free.Add(time.Duration(len(p)) * time.Second / time.Duration(h.link.rate))
-	}
+	h.free = h.free.Add(sending)
 	arrives := h.free.Add(delay)
 	if arrives.Before(h.last) {
 		arrives = h.last
@@ -217,7 +184,7 @@ func (h *half) closeWrite() {
 func (h *half) reset() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.broken, h.chunks, h.bytes = errReset, nil, 0
+	h.broken, h.chunks, h.bytes = syscall.ECONNRESET, nil, 0
 	poke(h.readable)
 	poke(h.writable)
 }
