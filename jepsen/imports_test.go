@@ -35,25 +35,25 @@ var layers = []layer{
 	{dir: "transport/zabbix", own: []string{}, libs: []string{}},
 	{dir: "cluster", own: []string{"cluster", "fsm", "transport"}, not: []string{"cluster/keeper"}},
 	// The keeper's duties see the node through interfaces of their own; a test may bring both together.
-	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest, roomtest}, tests: []string{"cluster"}},
+	{dir: "cluster/keeper", own: []string{"cluster/keeper", "fsm", "transport"}, not: []string{keepertest, envtest}, tests: []string{"cluster"}},
 	// A feature imports neither the keeper nor another feature. Its tests may run whole keepers.
 	{dir: "cluster/keeper/*", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
-	// The choice of a donor compares positions as the rooms do.
-	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", rooms + "position", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
+	// The choice of a donor compares positions as the components do.
+	{dir: "cluster/keeper/tasks", own: []string{"cluster/keeper/feature", components + "position", "fsm", "transport"}, tests: []string{"cluster/keeper"}},
 	// The tests of the directory run the proxies' replica against real keepers.
 	{dir: "cluster/keeper/directory", own: []string{"cluster/keeper/feature", "fsm", "transport"}, tests: []string{"cluster/keeper", "proxy/directory"}},
 	{dir: "cluster/keeper/monitor/history", own: []string{"cluster/boltpages", "transport"}},
-	// The keeper's rooms and later features. None imports the keeper, and each imports only rooms above it in this list.
-	room("*"),
-	room("fleet"),
-	room("hooks", "cluster/keeper/hook"),
-	room("rehearsal", "cluster/keeper/hook"),
-	room("configs", rooms+"fleet"),
-	room("freeze", rooms+"fleet"),
-	room("replicas", rooms+"fleet"),
-	room("switching", rooms+"fleet", rooms+"replicas"),
-	room("rewind", rooms+"fleet", "cluster/keeper/tasks"),
-	room("health", rooms+"fleet", rooms+"rehearsal", rooms+"replicas", rooms+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
+	// The keeper's components and later features. None imports the keeper, and each imports only components above it in this list.
+	component("*"),
+	component("fleet"),
+	component("hooks", "cluster/keeper/hook"),
+	component("rehearsal", "cluster/keeper/hook"),
+	component("configs", components+"fleet"),
+	component("freeze", components+"fleet"),
+	component("replicas", components+"fleet"),
+	component("switching", components+"fleet", components+"replicas"),
+	component("rewind", components+"fleet", "cluster/keeper/tasks"),
+	component("health", components+"fleet", components+"rehearsal", components+"replicas", components+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},
@@ -87,17 +87,17 @@ const (
 )
 
 const (
-	rooms      = "cluster/keeper/internal/"
-	keepertest = rooms + "keepertest"
-	roomtest   = rooms + "roomtest"
+	components = "cluster/keeper/internal/"
+	keepertest = components + "keepertest"
+	envtest    = components + "envtest"
 	testkit    = "jepsen/testkit"
 )
 
-// room is the row for a room of the keeper. Every room may import the contract of features and the helpers that have no state.
+// component is the row for a component of the keeper. Every component may import the contract of features and the helpers that have no state.
 // Its tests may run whole keepers.
-func room(name string, others ...string) layer {
-	own := []string{"cluster/keeper/feature", rooms + "control", rooms + "display", rooms + "position", rooms + "propose", rooms + "scope", "fsm", "transport"}
-	return layer{dir: rooms + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
+func component(name string, others ...string) layer {
+	own := []string{"cluster/keeper/feature", components + "control", components + "display", components + "position", components + "propose", components + "scope", "fsm", "transport"}
+	return layer{dir: components + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
 }
 
 // agentGround is what every room of the agent may import.
@@ -250,14 +250,14 @@ func TestImportRulesCanFail(t *testing.T) {
 		{name: "the contract with a feature", files: file("cluster/keeper/feature/a.go", z("cluster/keeper/watch")), want: "may import of zero only"},
 		{name: "a feature with keepertest", files: file("cluster/keeper/x/a.go", z(keepertest)), want: "may import of zero only"},
 		{name: "a feature's test with keepertest", files: file("cluster/keeper/x/a_test.go", z(keepertest))},
-		{name: "a new room", files: file(rooms+"x/a.go", z("cluster/keeper/feature"), z(rooms+"propose"), z(rooms+"x/y"))},
-		{name: "a room with the keeper", files: file(rooms+"fleet/a.go", z("cluster/keeper")), want: "fleet may import of zero only"},
-		{name: "switching with fleet", files: file(rooms+"switching/a.go", z(rooms+"fleet"))},
-		{name: "fleet with switching", files: file(rooms+"fleet/a.go", z(rooms+"switching")), want: "fleet may import of zero only"},
-		{name: "a room with health", files: file(rooms+"switching/a.go", z(rooms+"health")), want: "switching may import of zero only"},
-		{name: "a room's test with keepertest", files: file(rooms+"x/a_test.go", z(keepertest), z(roomtest))},
-		{name: "a room with roomtest", files: file(rooms+"fleet/a.go", z(roomtest)), want: "fleet may import of zero only"},
-		{name: "a feature with a room", files: file("cluster/keeper/x/a.go", z(rooms+"fleet")), want: "cluster/keeper/x may import of zero only"},
+		{name: "a new component", files: file(components+"x/a.go", z("cluster/keeper/feature"), z(components+"propose"), z(components+"x/y"))},
+		{name: "a component with the keeper", files: file(components+"fleet/a.go", z("cluster/keeper")), want: "fleet may import of zero only"},
+		{name: "switching with fleet", files: file(components+"switching/a.go", z(components+"fleet"))},
+		{name: "fleet with switching", files: file(components+"fleet/a.go", z(components+"switching")), want: "fleet may import of zero only"},
+		{name: "a component with health", files: file(components+"switching/a.go", z(components+"health")), want: "switching may import of zero only"},
+		{name: "a component's test with keepertest", files: file(components+"x/a_test.go", z(keepertest), z(envtest))},
+		{name: "a component with envtest", files: file(components+"fleet/a.go", z(envtest)), want: "fleet may import of zero only"},
+		{name: "a feature with a component", files: file("cluster/keeper/x/a.go", z(components+"fleet")), want: "cluster/keeper/x may import of zero only"},
 		{name: "rpc with the client", files: file("transport/rpc/a.go", z("transport")), want: "only transport/api, transport/wire"},
 		{name: "proxy with agent", files: file("proxy/a.go", z("agent/mysql")), want: "only proxy, transport"},
 		{name: "proxy with cluster", files: file("proxy/mysql/a.go", z("cluster")), want: "only proxy, transport"},

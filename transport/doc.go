@@ -23,7 +23,7 @@
 //	op 1  one frame, then the raw bytes of a relay, for a [TrafficHandler]
 //	op 2  Hello, then an invoker; or raw bytes, for a Hello of type listen or target
 //
-// A plain client may send frames without waiting for answers. The server runs up to 64
+// An op-0 client may send frames without waiting for answers. The server runs up to 64
 // of them concurrently and answers in order. Only requests for the same section take
 // effect in order. A client that needs more ordering waits for each answer.
 //

@@ -30,7 +30,7 @@ func (s *Server) serveConn(ctx context.Context, c *serverConn, accepted time.Tim
 		s.spoke(c)
 	}
 	if h.Op == wire.OpAgent && s.cfg.Agent != nil {
-		s.servePlain(ctx, c, in, payload)
+		s.serveOp0(ctx, c, in, payload)
 		giveBack(in)
 		return
 	}

@@ -96,7 +96,7 @@ type Server struct {
 // serverConn is one accepted connection.
 type serverConn struct {
 	net.Conn               // owned by the connection's goroutine; replaced after polling
-	poller   *plainPoller  // nil: it cannot be polled
+	poller   *op0Poller    // nil: it cannot be polled
 	inv      *wire.Invoker // set after the Hello
 	permit   SectionPermit // of op 0; nil: everything
 	welcome  bool          // permit has passed a request
@@ -178,10 +178,10 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		case <-ctx.Done():
 		}
 	})
-	var poller *plainPoller
+	var poller *op0Poller
 	if ops, ok := s.cfg.Agent.(BatchOps); ok {
 		var err error
-		if poller, err = newPlainPoller(ctx, s, ops); err == nil {
+		if poller, err = newOp0Poller(ctx, s, ops); err == nil {
 			cut.Go(poller.run)
 		} else {
 			s.cfg.Logger.Warn("connections of op 0 are not polled, and cost more", "error", err)

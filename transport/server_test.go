@@ -19,7 +19,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// sections is an PlainOps in memory.
+// sections is a PlainOps in memory.
 type sections struct {
 	mu     sync.Mutex
 	stored map[[2]string]section
@@ -211,7 +211,7 @@ func TestManyFramesOnOneConnection(t *testing.T) {
 	wantClosed(t, mixed)
 }
 
-func plainFrame(t testing.TB, cmd string, payload []byte) []byte {
+func op0Frame(t testing.TB, cmd string, payload []byte) []byte {
 	t.Helper()
 	q := wire.AgentRequest{Cmd: []byte(cmd), Payload: payload}
 	frame, err := wire.AppendFrame(nil, wire.OpAgent, wire.RandomMask(), q.Append(nil))
@@ -235,17 +235,17 @@ func TestPlainErrors(t *testing.T) {
 		{"time is over", context.DeadlineExceeded, "outcome unknown", "context deadline exceeded"},
 		{"code without words", api.ErrBusy, "busy, try again later", "busy, try again later"},
 		{"other", errors.New("disk on fire"), "disk on fire", "disk on fire"},
-		{"long", errors.New(strings.Repeat("x", 5000)), strings.Repeat("x", maxPlainMsg), strings.Repeat("x", maxPlainMsg)},
+		{"long", errors.New(strings.Repeat("x", 5000)), strings.Repeat("x", maxOp0Msg), strings.Repeat("x", maxOp0Msg)},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			ops.err = test.err
 			conn := dialTo(t, address)
-			write(t, conn, plainFrame(t, wire.CmdUpdate, update.Append(nil)))
+			write(t, conn, op0Frame(t, wire.CmdUpdate, update.Append(nil)))
 			if a := readReply(t, conn); a.Code != wire.AgentFailed || string(a.Msg) != test.update || len(a.Payload) != 0 {
 				t.Errorf("update: code %d, msg %q, payload %x", a.Code, a.Msg, a.Payload)
 			}
 			keys := wire.QueryRequest{ID: update.ID, Section: update.Section}
-			write(t, conn, plainFrame(t, wire.CmdQuery, keys.Append(nil)))
+			write(t, conn, op0Frame(t, wire.CmdQuery, keys.Append(nil)))
 			if a := readReply(t, conn); a.Code != wire.AgentFailed || string(a.Msg) != test.query || !bytes.Equal(a.Payload, make([]byte, 12)) {
 				t.Errorf("query: code %d, msg %q, payload %x", a.Code, a.Msg, a.Payload)
 			}
@@ -257,22 +257,22 @@ func TestPlainEdges(t *testing.T) {
 	ops := &sections{stored: map[[2]string]section{{"", ""}: {7, make([]byte, wire.MaxPayload-31)}, {"fits", ""}: {7, make([]byte, wire.MaxPayload-33)}}}
 	_, address := startServer(t, ServerConfig{Agent: ops})
 	for _, bad := range [][]byte{
-		plainFrame(t, "Query", new(wire.QueryRequest).Append(nil)), // the match is exact
-		plainFrame(t, "", nil),
-		plainFrame(t, wire.CmdUpdate, new(wire.QueryRequest).Append(nil)), // no data
-		plainFrame(t, wire.CmdQuery, nil),
+		op0Frame(t, "Query", new(wire.QueryRequest).Append(nil)), // the match is exact
+		op0Frame(t, "", nil),
+		op0Frame(t, wire.CmdUpdate, new(wire.QueryRequest).Append(nil)), // no data
+		op0Frame(t, wire.CmdQuery, nil),
 	} {
 		conn := dialTo(t, address)
 		write(t, conn, bad)
 		wantClosed(t, conn)
 	}
 	conn := dialTo(t, address)
-	write(t, conn, plainFrame(t, wire.CmdQuery, new(wire.QueryRequest).Append(nil)))
+	write(t, conn, op0Frame(t, wire.CmdQuery, new(wire.QueryRequest).Append(nil)))
 	if a := readReply(t, conn); a.Code != wire.AgentFailed || !strings.Contains(string(a.Msg), "too large") || len(a.Payload) != 12 {
 		t.Errorf("data that fits no frame: code %d, msg %q, payload of %d", a.Code, a.Msg, len(a.Payload))
 	}
 	keys := wire.QueryRequest{ID: []byte("fits")}
-	write(t, conn, plainFrame(t, wire.CmdQuery, append(keys.Append(nil), "ignored"...)))
+	write(t, conn, op0Frame(t, wire.CmdQuery, append(keys.Append(nil), "ignored"...)))
 	if a := readReply(t, conn); a.Code != wire.AgentSuccess || len(a.Payload) != 12+wire.MaxPayload-33 {
 		t.Errorf("the largest data: code %d, msg %q, payload of %d", a.Code, a.Msg, len(a.Payload))
 	}

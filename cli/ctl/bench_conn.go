@@ -29,8 +29,8 @@ func (a *app) dialFirst(ctx context.Context, addresses []string) (conn net.Conn,
 	return nil, err
 }
 
-// plainConn speaks op 0: one request frame, one response frame.
-type plainConn struct {
+// op0Conn speaks op 0: one request frame, one response frame.
+type op0Conn struct {
 	net.Conn
 	in       *bufio.Reader
 	stop     func() bool // cancels the context.AfterFunc
@@ -47,7 +47,7 @@ func (a *app) dialPlain(ctx context.Context, addresses []string) (bench.Conn, er
 	if err != nil {
 		return nil, err
 	}
-	c := &plainConn{Conn: conn, in: bufio.NewReader(conn)}
+	c := &op0Conn{Conn: conn, in: bufio.NewReader(conn)}
 	c.stop = context.AfterFunc(ctx, func() { _ = conn.Close() }) // aborts the request in flight
 	if err := c.Get([]byte(bench.KeyPrefix)); err != nil {
 		_ = c.Close() // the query's error matters more
@@ -56,7 +56,7 @@ func (a *app) dialPlain(ctx context.Context, addresses []string) (bench.Conn, er
 	return c, nil
 }
 
-func (c *plainConn) Close() error {
+func (c *op0Conn) Close() error {
 	c.stop()
 	return c.Conn.Close()
 }
@@ -66,7 +66,7 @@ func keysOf(key []byte) (id, section []byte) {
 	return key[:len(bench.KeyPrefix)], key[len(bench.KeyPrefix):]
 }
 
-func (c *plainConn) Put(key, value []byte) error {
+func (c *op0Conn) Put(key, value []byte) error {
 	id, section := keysOf(key)
 	put := wire.UpdateRequest{ID: id, Section: section, Data: value}
 	c.payload = put.Append(c.payload[:0])
@@ -74,7 +74,7 @@ func (c *plainConn) Put(key, value []byte) error {
 	return err
 }
 
-func (c *plainConn) Get(key []byte) error {
+func (c *op0Conn) Get(key []byte) error {
 	id, section := keysOf(key)
 	get := wire.QueryRequest{ID: id, Section: section}
 	c.payload = get.Append(c.payload[:0])
@@ -88,7 +88,7 @@ func (c *plainConn) Get(key []byte) error {
 
 // ask sends the payload and reads the answer. "not existed" counts as success: a miss costs the keeper as much as
 // a hit.
-func (c *plainConn) ask(cmd string) (wire.AgentResponse, error) {
+func (c *op0Conn) ask(cmd string) (wire.AgentResponse, error) {
 	// Setting a deadline costs a tenth of a request, so ask renews it only every benchTimeout/2.
 	if now := time.Now(); c.deadline.Sub(now) < benchTimeout {
 		c.deadline = now.Add(benchTimeout + benchTimeout/2)

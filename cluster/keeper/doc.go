@@ -3,10 +3,10 @@
 // Every keeper answers, but only the leader decides. A follower answers NotLeader, with the leader's address, to a
 // request that needs the leader. The leader's duties start after the term's barrier is applied, and end with the term.
 //
-// This package runs the term (term.go), and connects the rooms (rooms.go) and the features (features.go).
+// This package runs the term (term.go), and connects the components (components.go) and the features (features.go).
 // Package feature defines the contract that both follow.
 //
-// # Rooms
+// # Components
 //
 //	internal/fleet       who is there: connections, heartbeats, proofs of leadership, leases
 //	internal/replicas    who may have acknowledged a write: recorded replicas, high-water marks, strangers, restarts
@@ -16,7 +16,7 @@
 //	internal/hooks       the delivery of a switch's events to hooks
 //	internal/health      views, problems and metrics
 //
-// DESIGN.md has the rules between the rooms, and the order of their locks.
+// DESIGN.md has the rules between the components, and the order of their locks.
 //
 // # Invariants
 //

@@ -98,7 +98,7 @@ func TestEveryChangeLeavesAnEvent(t *testing.T) {
 	f.settled()
 	f.must(api.EventStart, nil, nil)
 	sent := uint64(1)
-	for name, d := range doors {
+	for name, d := range requestSpecs {
 		if !access.Changes(name) || name == api.SectionPut || name == api.SectionUpdate {
 			continue
 		}

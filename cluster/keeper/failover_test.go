@@ -115,7 +115,7 @@ func wantStampsRise(t *testing.T, f *rig) {
 // A host that went silent costs what is left of its agent's lease.
 func TestFailoverOfSilentHost(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument(""), roomy)
+	f := world(t, 1, autoDocument(""), mediumLease)
 	silence := f.beating()
 	silence(f.agents[0])
 	f.agents[0].stop()

@@ -108,7 +108,7 @@ func TestFindingsNeedEvidence(t *testing.T) {
 // TestLeaselessProxyReachesHook: a proxy whose heartbeats arrive, and whose leases do not, is reported to a hook.
 func TestLeaselessProxyReachesHook(t *testing.T) {
 	t.Parallel()
-	e := newEar(t)
+	e := newWebhookServer(t)
 	f := world(t, 1, plainDocument, tuning{config: func(c *Config) {
 		c.Lease, c.Hooks = time.Second, []hook.Spec{{Name: "pager", On: []string{hook.FindingRaised}, URL: e.url}}
 	}})

@@ -8,7 +8,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// handlerTable lists the keeper's own requests with their required fields. Each room and each feature lists its own.
+// handlerTable lists the keeper's own requests with their required fields. Each component and each feature lists its own.
 // Package access says who may send them.
 func (k *Keeper) handlerTable() wire.Handlers {
 	return wire.Handlers{

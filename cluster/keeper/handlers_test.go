@@ -12,9 +12,9 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// door is who may send a request, and a body that is well formed; every member
+// requestSpec is who may send a request, and a body that is well formed; every member
 // of it is needed, except those in optional.
-type door struct {
+type requestSpec struct {
 	roles    []string // nil: all
 	body     string
 	optional []string
@@ -29,9 +29,9 @@ var (
 	storers  = []string{api.RoleOperator, api.RoleKeeper, api.RoleAgent, api.RoleClient}
 )
 
-// doors are all requests that keepers answer, except SectionForward, whose
+// requestSpecs are all requests that keepers answer, except SectionForward, whose
 // body is op 0's, and Watch, whose answer does not end.
-var doors = map[string]door{
+var requestSpecs = map[string]requestSpec{
 	api.ConfigFetch:              {roles: []string{api.RoleProxy, api.RoleOperator}, body: `{"clusterName":"x"}`, optional: []string{"clusterName"}},
 	api.ProxyRegister:            {roles: proxies, body: `{"clusterName":"other","address":"a","version":"v"}`, optional: []string{"clusterName", "address", "version"}},
 	api.ProxyUnregister:          {roles: proxies, body: `{"reason":"r","force":false}`, optional: []string{"force"}},
@@ -191,7 +191,7 @@ func TestRoles(t *testing.T) {
 	f.settled()
 	before := f.state().Index()
 	for role, client := range callers(f) {
-		for name, d := range doors {
+		for name, d := range requestSpecs {
 			if d.roles == nil || slices.Contains(d.roles, role) {
 				continue
 			}
@@ -209,7 +209,7 @@ func TestBadBodies(t *testing.T) {
 	clients := callers(f)
 	f.settled()
 	before := f.state().Index()
-	for name, d := range doors {
+	for name, d := range requestSpecs {
 		role := api.RoleClient
 		if d.roles != nil {
 			role = d.roles[0]
@@ -230,7 +230,7 @@ func TestBadBodies(t *testing.T) {
 
 // badBodies are the ways to spoil a body: not JSON, not an object, each needed
 // member left out or null, each member of a type that it never has.
-func badBodies(t *testing.T, d door) []string {
+func badBodies(t *testing.T, d requestSpec) []string {
 	bad := []string{`{`, `[]`, `"text"`, `7`, "\x00", `{"a":1}}`}
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(d.body), &members); err != nil {

@@ -18,8 +18,8 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// ear is a webhook's server.
-type ear struct {
+// webhookServer is a webhook's server.
+type webhookServer struct {
 	url string
 
 	mu    sync.Mutex
@@ -28,8 +28,8 @@ type ear struct {
 	fail  int                      // deliveries that fail
 }
 
-func newEar(t *testing.T) *ear {
-	e := &ear{block: map[string]chan struct{}{}}
+func newWebhookServer(t *testing.T) *webhookServer {
+	e := &webhookServer{block: map[string]chan struct{}{}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var event hook.Event
 		if err := json.NewDecoder(r.Body).Decode(&event); err != nil {
@@ -57,7 +57,7 @@ func newEar(t *testing.T) *ear {
 	return e
 }
 
-func (e *ear) events() []string {
+func (e *webhookServer) events() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var list []string
@@ -95,7 +95,7 @@ func (f *rig) results(id string) map[string]fsm.HookResult {
 
 func TestHooksAreTold(t *testing.T) {
 	t.Parallel()
-	e := newEar(t)
+	e := newWebhookServer(t)
 	f := world(t, 1, plainDocument, withHooks(
 		hook.Spec{Name: "all", On: everyEvent(), URL: e.url},
 		hook.Spec{Name: "some", On: []string{"switch/after", "switch/failure"}, Program: []string{"/bin/echo", "hello"}},
@@ -143,7 +143,7 @@ func TestHooksAreTold(t *testing.T) {
 // A hook that hangs is in nobody's way: the switch is over long before.
 func TestHookThatHangs(t *testing.T) {
 	t.Parallel()
-	e := newEar(t)
+	e := newWebhookServer(t)
 	for _, event := range []string{"switch/before", "stopping/before", "fencing/before"} {
 		e.block[event] = make(chan struct{})
 	}
@@ -163,7 +163,7 @@ func TestHookThatHangs(t *testing.T) {
 // A webhook that is down is tried again.
 func TestHookIsTriedAgain(t *testing.T) {
 	t.Parallel()
-	e := newEar(t)
+	e := newWebhookServer(t)
 	e.fail = 1
 	f := world(t, 1, plainDocument, withHooks(hook.Spec{Name: "flaky", On: []string{"switch/after"}, URL: e.url}))
 	id := f.startSwitch(1)
@@ -213,7 +213,7 @@ func TestHookThatSaysNo(t *testing.T) {
 // under way is told again; consumers know it by its id.
 func TestHooksGoOnUnderANewLeader(t *testing.T) {
 	t.Parallel()
-	e := newEar(t)
+	e := newWebhookServer(t)
 	e.block["preflight/after"] = make(chan struct{})
 	on := []string{"switch/before", "preflight/before", "preflight/after", "stopping/before", "switch/after"}
 	f := world(t, 1, plainDocument, withHooks(hook.Spec{Name: "pager", On: on, URL: e.url, Timeout: 30 * time.Second}))
@@ -236,7 +236,7 @@ func TestHooksGoOnUnderANewLeader(t *testing.T) {
 // What is too old is not told, and that is recorded.
 func TestHookOfLongAgo(t *testing.T) {
 	t.Parallel()
-	e := newEar(t)
+	e := newWebhookServer(t)
 	block := make(chan struct{})
 	e.block["switch/before"] = block
 	f := world(t, 1, plainDocument, withHooks(hook.Spec{Name: "late", On: []string{"switch/before", "switch/after"}, URL: e.url, Timeout: 30 * time.Second}))

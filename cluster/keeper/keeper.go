@@ -58,8 +58,8 @@ type Keeper struct {
 	env      *feature.Env
 	term     term
 	handlers wire.Handlers
-	features []feature.Feature // the rooms too
-	rooms
+	features []feature.Feature // the components too
+	components
 	monitor *monitor.Feature
 	events  *events.Log
 
@@ -80,8 +80,8 @@ func New(cfg Config) (*Keeper, error) {
 		MemberID: sync.OnceValue(func() string { return cfg.Group.Status().MemberID }),
 	}
 	k.events = events.New(k.env, k.term.current, cfg.StartEvents)
-	k.rooms = newRooms(cfg, k.env, &k.term)
-	k.env.Resume, k.env.Agents, k.env.Fleet = k.fleet.Roster.Resume, agentsLink{k.fleet, k.replicas}, k.health.Fleet
+	k.components = newComponents(cfg, k.env, &k.term)
+	k.env.Resume, k.env.Agents, k.env.Fleet = k.fleet.Voters.Resume, agentsLink{k.fleet, k.replicas}, k.health.Fleet
 	k.env.NoteTwin, k.env.NotePlain = k.fleet.Names.NoteTwin, k.roster.Callers.Note
 	k.handlers = k.handlerTable()
 	var err error
@@ -89,7 +89,7 @@ func New(cfg Config) (*Keeper, error) {
 		return nil, err
 	}
 	k.health.Zabbix = k.monitor.Findings
-	for _, f := range slices.Concat(k.rooms.list(), features(k.env), []feature.Feature{k.monitor, k.events}) {
+	for _, f := range slices.Concat(k.components.list(), features(k.env), []feature.Feature{k.monitor, k.events}) {
 		if err := k.add(f); err != nil {
 			k.monitor.Close()
 			return nil, err

@@ -21,8 +21,8 @@ var steady = tuning{waits: stepwise}
 // short is for tests in which a lease ends.
 var short = tuning{config: func(c *Config) { c.Lease = 1500 * time.Millisecond }, waits: stepwise}
 
-// roomy is for tests in which a lease ends, and something must happen before that.
-var roomy = tuning{config: func(c *Config) { c.Lease = 3 * time.Second }, waits: stepwise}
+// mediumLease is for tests in which a lease ends, and something must happen before that.
+var mediumLease = tuning{config: func(c *Config) { c.Lease = 3 * time.Second }, waits: stepwise}
 
 // prover is a store whose proofs a test counts.
 type prover struct {
@@ -126,7 +126,7 @@ func TestPrimaryHostLostInPlannedSwitch(t *testing.T) {
 // and gets no other.
 func TestLeavingTakesALease(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, roomy)
+	f := world(t, 1, plainDocument, mediumLease)
 	p1 := f.proxies[0]
 	k := f.leader().keeper.Load()
 	asked := time.Now()

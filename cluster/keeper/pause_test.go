@@ -14,9 +14,9 @@ func TestResumeAfterPause(t *testing.T) {
 	leader := f.leader()
 	for _, m := range f.members {
 		k, paused := m.keeper.Load().fleet, time.Now()
-		leads := k.Roster.Resume(within(t))
+		leads := k.Voters.Resume(within(t))
 		if m == leader {
-			eventually(t, "it proves that it leads", func() bool { return leads || k.Roster.Resume(within(t)) || f.leader() != leader })
+			eventually(t, "it proves that it leads", func() bool { return leads || k.Voters.Resume(within(t)) || f.leader() != leader })
 			if age := k.Presence.Age(); age > time.Since(paused) && f.leader() == leader {
 				t.Errorf("silence is counted from before the pause: %v", age)
 			}

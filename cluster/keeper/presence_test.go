@@ -157,7 +157,7 @@ func TestMissingProxy(t *testing.T) {
 	}
 	f.cooldown()
 	k := f.leader().keeper.Load()
-	eventually(t, "both are missing", func() bool { return len(k.fleet.Roster.Active(f.state(), "shop")) == 1 })
+	eventually(t, "both are missing", func() bool { return len(k.fleet.Voters.Active(f.state(), "shop")) == 1 })
 	if text := f.problems(); !strings.Contains(text, "proxy p2 is missing since") || !strings.Contains(text, "proxy p3 is missing since") {
 		t.Errorf("problems:\n%s", text)
 	}

@@ -24,11 +24,11 @@ func (w *rewindable) alsoSay(more func(*api.AgentHeartbeatRequest)) {
 func (w *rewindable) inspecting() *rewindable {
 	w.alsoSay(func(b *api.AgentHeartbeatRequest) { b.Tasks.InspectsClones = true })
 	w.agents[0].on(api.DonorInspect, says(api.CloneInspection{Bytes: 100}))
-	w.room(100, w.agents[1:]...)
+	w.setFreeSpace(100, w.agents[1:]...)
 	return w
 }
 
-func (w *rewindable) room(free int64, agents ...*actor) {
+func (w *rewindable) setFreeSpace(free int64, agents ...*actor) {
 	for _, a := range agents {
 		a.on(api.RecipientInspect, func(_ context.Context, g given) (any, error) {
 			if bodyOf[api.RecipientInspectRequest](w.t, g).Bytes > free {
@@ -50,7 +50,7 @@ func (w *rewindable) wantRefusal(reason string) {
 
 func TestRewindNeedsARebuild(t *testing.T) {
 	for reason, spoil := range map[string]func(*rewindable){
-		"no room": func(w *rewindable) { w.room(99, w.agents[1:]...) },
+		"no room": func(w *rewindable) { w.setFreeSpace(99, w.agents[1:]...) },
 		"no plugin": func(w *rewindable) {
 			w.agents[0].on(api.DonorInspect, says(api.CloneInspection{Obstacle: "no plugin"}))
 		},
@@ -85,7 +85,7 @@ func TestRewindNeedsARebuild(t *testing.T) {
 
 func TestRewindNeedsOnlyOneRebuild(t *testing.T) {
 	w := newRewindable(t).inspecting()
-	w.room(99, w.agents[1])
+	w.setFreeSpace(99, w.agents[1])
 	var plan api.RewindPlanAnswer
 	if w.must(api.RewindPlan, rewindRequest, &plan); !strings.Contains(plan.Replicas[0].Waits, "no room") || plan.Replicas[1].Waits != "" {
 		t.Errorf("the plan is %+v", plan)
@@ -96,7 +96,7 @@ func TestRewindNeedsOnlyOneRebuild(t *testing.T) {
 
 func TestRewindNeedsNoRebuildIfAvailable(t *testing.T) {
 	w := newTunedRewindable(t, document(db0+", "+db1+", "+db2, "", "  policy: available\n"), tuning{}).inspecting()
-	w.room(99, w.agents[1:]...)
+	w.setFreeSpace(99, w.agents[1:]...)
 	w.must(api.RewindStart, rewindRequest, nil)
 	w.reaches(fsm.RewindDone)
 }

@@ -73,7 +73,7 @@ func TestFollowers(t *testing.T) {
 		}
 	}
 	eventually(t, "the follower has applied everything", func() bool { return follower.node.State().Index() == leader.node.State().Index() })
-	for name, d := range doors {
+	for name, d := range requestSpecs {
 		if d.proved { // this fleet is open, and its operator has no certificate
 			continue
 		}

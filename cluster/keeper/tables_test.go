@@ -124,7 +124,7 @@ func TestEveryRequestHasAHandler(t *testing.T) {
 		if handlers[name] == nil {
 			t.Errorf("nobody answers %s", name)
 		}
-		if _, ok := doors[name]; !ok && name != api.SectionForward && name != api.Watch {
+		if _, ok := requestSpecs[name]; !ok && name != api.SectionForward && name != api.Watch {
 			t.Errorf("%s is not in the table of the tests", name)
 		}
 	}

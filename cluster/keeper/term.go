@@ -29,7 +29,7 @@ type term struct {
 
 // lead runs the duties of one term. The term's barrier is already applied, so the state is current.
 func (k *Keeper) lead(ctx context.Context, term uint64) error {
-	k.rooms.beginTerm() // first: no request may see the new term with the memory of an earlier one
+	k.components.beginTerm() // first: no request may see the new term with the memory of an earlier one
 	k.term.begin(ctx, term)
 	k.env.Log.Info("leading", "term", term)
 

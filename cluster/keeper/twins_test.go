@@ -80,7 +80,7 @@ func TestRestartedAgentWinsOverTwin(t *testing.T) {
 // A twin that reaches a new leader first waits for the stored process, and takes the name only when that one stays away.
 func TestNamesOutliveTheLeader(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, roomy)
+	f := world(t, 1, plainDocument, mediumLease)
 	twin := f.twinOf(f.agents[1], "second")
 	twin.set(func(a *actor) { a.says = func(beat *api.AgentHeartbeatRequest) { beat.Twin = true } })
 	proxyTwin := f.twinOf(f.proxies[0], "second")

@@ -108,9 +108,9 @@ func (u *update) precedes(state *fsm.State) bool {
 func (u *update) scan(ctx context.Context, store feature.Store, done func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, api.DirectoryWait)
 	defer cancel()
-	room := make([]*fsm.Changes, 0, scanChunk)
+	buf := make([]*fsm.Changes, 0, scanChunk)
 	for !done() && ctx.Err() == nil {
-		entries, upTo, more, err := store.Changes(u.Index, room)
+		entries, upTo, more, err := store.Changes(u.Index, buf)
 		if errors.Is(err, api.ErrCompacted) {
 			u.Full = true
 			return nil

@@ -100,10 +100,10 @@ func (l *link) Report(ctx context.Context, r fsm.MonitorReport) (dropped int, er
 		return dropped + r.Len(), nil // the agent registers again with its next request
 	}
 	for r.Len() > 0 {
-		room := partBytes
+		bytesLeft := partBytes
 		part := fsm.MonitorReport{
-			Proxy: r.Proxy, Interfaces: take(&r.Interfaces, &room), Results: take(&r.Results, &room),
-			Registrations: take(&r.Registrations, &room), Discoveries: take(&r.Discoveries, &room),
+			Proxy: r.Proxy, Interfaces: take(&r.Interfaces, &bytesLeft), Results: take(&r.Results, &bytesLeft),
+			Registrations: take(&r.Registrations, &bytesLeft), Discoveries: take(&r.Discoveries, &bytesLeft),
 		}
 		if _, err := atLeader(ctx, l.env, api.MonitorReport, l.record, part); err != nil {
 			return 0, err
@@ -112,11 +112,11 @@ func (l *link) Report(ctx context.Context, r fsm.MonitorReport) (dropped int, er
 	return dropped, nil
 }
 
-// take removes records from a list's front while room remains. The last record may exceed the room.
-func take[T any](list *[]T, room *int) []T {
+// take removes records from a list's front while bytesLeft is positive. The last record may exceed it.
+func take[T any](list *[]T, bytesLeft *int) []T {
 	n := 0
-	for ; n < len(*list) && *room > 0; n++ {
-		*room -= recordBytes + len(codec.Append(nil, &(*list)[n]))
+	for ; n < len(*list) && *bytesLeft > 0; n++ {
+		*bytesLeft -= recordBytes + len(codec.Append(nil, &(*list)[n]))
 	}
 	front := (*list)[:n]
 	*list = (*list)[n:]

@@ -17,16 +17,16 @@ import (
 
 // listing is one page in the making.
 type listing struct {
-	state  *fsm.State
-	want   api.MonitorListRequest
-	room   int
-	last   string // the cursor of the last row taken
-	answer api.MonitorListAnswer
+	state    *fsm.State
+	want     api.MonitorListRequest
+	rowsLeft int
+	last     string // the cursor of the last row taken
+	answer   api.MonitorListAnswer
 }
 
 func (f *Feature) list(ctx context.Context, c *rpc.Request[api.MonitorListRequest]) (_ *api.MonitorListAnswer, err error) {
 	l := listing{want: c.Body}
-	if l.room, err = feature.Limit(c.Body.Page); err != nil {
+	if l.rowsLeft, err = feature.Limit(c.Body.Page); err != nil {
 		return nil, err
 	}
 	if l.state, err = feature.Read(ctx, f.env, c); err != nil {
@@ -72,11 +72,11 @@ func (l *listing) takes(proxy, host, name string, key ...string) bool {
 	if cursor <= l.want.Cursor {
 		return false
 	}
-	if l.room == 0 {
+	if l.rowsLeft == 0 {
 		l.answer.Next = l.last
 		return false
 	}
-	l.room, l.last = l.room-1, cursor
+	l.rowsLeft, l.last = l.rowsLeft-1, cursor
 	return true
 }
 

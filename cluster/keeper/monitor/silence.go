@@ -16,11 +16,11 @@ const silentAfter = 2 * time.Minute
 // silence is what the leader knows of Zabbix proxies that no keeper serves.
 type silence struct {
 	mu      sync.Mutex
-	proxies map[string]*hearing
+	proxies map[string]*lastContacts
 }
 
-// hearing holds the last contacts of one proxy. The keepers' clocks may differ, so only a change of a keeper's time counts.
-type hearing struct {
+// lastContacts holds the last contacts of one proxy. The keepers' clocks may differ, so only a change of a keeper's time counts.
+type lastContacts struct {
 	seen    map[string]time.Time // by keeper
 	changed time.Time            // on the leader's clock
 	silent  bool
@@ -30,13 +30,13 @@ type hearing struct {
 func (s *silence) observe(state *fsm.State, answers []contacts, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	proxies := map[string]*hearing{}
+	proxies := map[string]*lastContacts{}
 	for _, p := range state.MonitorProxies() {
 		if !slices.ContainsFunc(state.MonitorHostsOf(p.Name), func(h *fsm.MonitorHost) bool { return !h.Disabled }) {
 			continue
 		}
 		if proxies[p.Name] = s.proxies[p.Name]; proxies[p.Name] == nil {
-			proxies[p.Name] = &hearing{seen: map[string]time.Time{}, changed: now}
+			proxies[p.Name] = &lastContacts{seen: map[string]time.Time{}, changed: now}
 		}
 	}
 	for _, a := range answers {

@@ -21,14 +21,14 @@ const (
 	maxRestartID = 128
 )
 
-// roll is the input of the decisions about a group's restart.
-type roll struct {
+// restartView is the input of the decisions about a group's restart.
+type restartView struct {
 	view
 	apart map[string]string // why a replica stays outside the record
 }
 
-func (f *Feature) rollOf(state *fsm.State, g *fsm.HostGroup) roll {
-	r := roll{viewOf(f.env, state, g), map[string]string{}}
+func (f *Feature) restartViewOf(state *fsm.State, g *fsm.HostGroup) restartView {
+	r := restartView{viewOf(f.env, state, g), map[string]string{}}
 	for _, address := range g.Datasources {
 		r.apart[address] = state.Apart(g, address)
 	}
@@ -48,7 +48,7 @@ func (f *Feature) restartPlan(ctx context.Context, c *rpc.Request[api.RestartPla
 	if err != nil {
 		return api.RestartPlanAnswer{}, api.Errorf(api.BadRequest, "reach: %v", err)
 	}
-	r := f.rollOf(state, g)
+	r := f.restartViewOf(state, g)
 	answer := api.RestartPlanAnswer{Position: r.servers[r.primary()].Position}
 	if err := r.calm(); err != nil {
 		_, answer.Obstacle = api.CodeOf(err)
@@ -81,7 +81,7 @@ func (f *Feature) restartStart(ctx context.Context, c *rpc.Request[api.RestartSt
 		if f.reported(key) {
 			return nil
 		}
-		return f.rollOf(state, v.group).mayRestart(key.Address, c.Body.AllowLast)
+		return f.restartViewOf(state, v.group).mayRestart(key.Address, c.Body.AllowLast)
 	})
 	if err != nil {
 		return rpc.None{}, err
@@ -93,7 +93,7 @@ func (f *Feature) restartStart(ctx context.Context, c *rpc.Request[api.RestartSt
 	if f.reported(key) {
 		return rpc.None{}, nil
 	}
-	if err := f.rollOf(state, g).mayRestart(key.Address, c.Body.AllowLast); err != nil {
+	if err := f.restartViewOf(state, g).mayRestart(key.Address, c.Body.AllowLast); err != nil {
 		return rpc.None{}, err
 	}
 	f.env.Log.Info("a server is to be restarted", "group", g.Name, "datasource", key.Address, "id", key.ID, "by", c.Caller.ID)
@@ -125,7 +125,7 @@ func (s server) restart() *api.TaskReport {
 }
 
 // mayRestart holds the guards of one server's restart.
-func (r roll) mayRestart(address string, allowLast bool) error {
+func (r restartView) mayRestart(address string, allowLast bool) error {
 	switch {
 	case address == r.primary():
 		return refused("%s is the primary of host group %s: switch to another server first", address, r.group.Name)
@@ -144,7 +144,7 @@ func (r roll) mayRestart(address string, allowLast bool) error {
 }
 
 // calm fails unless every server that zero manages is in its place, and no task is in the way.
-func (r roll) calm() error {
+func (r restartView) calm() error {
 	if err := r.settled(); err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (r roll) calm() error {
 }
 
 // unable says why a server's agent cannot restart it, or "". A silent agent makes its server unsettled instead.
-func (r roll) unable(address string) string {
+func (r restartView) unable(address string) string {
 	switch s := r.servers[address]; {
 	case !s.fresh || s.Tasks.CanRestart:
 		return ""
@@ -173,7 +173,7 @@ func (r roll) unable(address string) string {
 }
 
 // unsettled says why a server is not in its place, or "". A replica must have applied reach.
-func (r roll) unsettled(address string, reach gtid.Set) string {
+func (r restartView) unsettled(address string, reach gtid.Set) string {
 	s := r.servers[address]
 	switch {
 	case !s.fresh:
@@ -201,7 +201,7 @@ func (r roll) unsettled(address string, reach gtid.Set) string {
 }
 
 // last says what follows from the restart of the only replica that acknowledges commits. It is "" for any other server.
-func (r roll) last(address string) string {
+func (r restartView) last(address string) string {
 	counts := func(a string) bool { return r.group.Replica(a) == fsm.ReplicaMember && r.acknowledges(a) }
 	if !counts(address) || slices.ContainsFunc(r.group.Datasources, func(a string) bool { return a != address && counts(a) }) {
 		return ""

@@ -10,7 +10,7 @@ import (
 )
 
 // rolling is the night's group, with the server x out of zero's hands.
-func rolling(v view) roll { return roll{v, map[string]string{"x": fsm.ApartHandsOff}} }
+func rolling(v view) restartView { return restartView{v, map[string]string{"x": fsm.ApartHandsOff}} }
 
 func canRestart(s *server) { s.Tasks.CanRestart = true }
 

@@ -23,7 +23,7 @@ type fanout struct {
 	reader  *follower // nil without members
 	after   uint64    // every member has reached at least this index
 	part    []byte
-	room    [watchChunk]*fsm.Changes
+	buf     [watchChunk]*fsm.Changes
 }
 
 // stay keeps w in the fanout. It returns nil when w must catch up, or the error that ends the watch.
@@ -136,14 +136,14 @@ func (c *fanout) serve(ctx context.Context, w *follower) error {
 func (c *fanout) tell() (more <-chan struct{}, rest bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	changes, upTo, more, err := c.store.Changes(c.after, c.room[:0])
+	changes, upTo, more, err := c.store.Changes(c.after, c.buf[:0])
 	c.each(func(w *follower) (ok bool) {
 		if err == nil {
 			c.part, ok = w.hear(changes, upTo, c.part)
 		}
 		return ok
 	})
-	clear(c.room[:]) // do not keep discarded changes in memory
+	clear(c.buf[:]) // do not keep discarded changes in memory
 	if cap(c.part) > 2*watchPart {
 		c.part = nil
 	}

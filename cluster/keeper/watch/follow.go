@@ -62,9 +62,9 @@ func (ws *watches) follow(ctx context.Context, f filter, after uint64, to sink) 
 // catchUp sends all pending changes, and waits for a slow client.
 func (w *follower) catchUp(ctx context.Context, store feature.Store) error {
 	var part []byte
-	var room [watchChunk]*fsm.Changes
+	var buf [watchChunk]*fsm.Changes
 	for ctx.Err() == nil {
-		changes, upTo, _, err := store.Changes(w.after, room[:0])
+		changes, upTo, _, err := store.Changes(w.after, buf[:0])
 		if err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func (w *follower) catchUp(ctx context.Context, store feature.Store) error {
 				break
 			}
 		}
-		clear(room[:]) // a slow client must not keep discarded changes in memory
+		clear(buf[:]) // a slow client must not keep discarded changes in memory
 		if err := w.to.Send(part); err != nil {
 			return err
 		}

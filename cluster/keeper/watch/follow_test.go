@@ -13,8 +13,8 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// shelf has changes and nothing else.
-type shelf struct {
+// changeStore has changes and nothing else.
+type changeStore struct {
 	feature.Store
 	lost error // Stale's
 
@@ -24,11 +24,11 @@ type shelf struct {
 	more    chan struct{}
 }
 
-func newShelf(changes ...*fsm.Changes) *shelf {
-	return &shelf{changes: changes, more: make(chan struct{})}
+func newChangeStore(changes ...*fsm.Changes) *changeStore {
+	return &changeStore{changes: changes, more: make(chan struct{})}
 }
 
-func (s *shelf) add(rows ...fsm.Change) {
+func (s *changeStore) add(rows ...fsm.Change) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.changes = append(s.changes, &fsm.Changes{Index: uint64(len(s.changes) + 1), Rows: rows})
@@ -36,11 +36,11 @@ func (s *shelf) add(rows ...fsm.Change) {
 	s.more = make(chan struct{})
 }
 
-func (s *shelf) Stale(context.Context, time.Duration) (*fsm.State, time.Duration, error) {
+func (s *changeStore) Stale(context.Context, time.Duration) (*fsm.State, time.Duration, error) {
 	return nil, 0, s.lost
 }
 
-func (s *shelf) Changes(after uint64, into []*fsm.Changes) ([]*fsm.Changes, uint64, <-chan struct{}, error) {
+func (s *changeStore) Changes(after uint64, into []*fsm.Changes) ([]*fsm.Changes, uint64, <-chan struct{}, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reads++
@@ -87,7 +87,7 @@ func TestWatchInParts(t *testing.T) {
 		all[i] = &fsm.Changes{Index: uint64(i + 1), Rows: []fsm.Change{sectionOf("i", 1500)}}
 	}
 	next := uint64(1)
-	err := newWatches(newShelf(all...)).follow(within(t), filter{}, 0, &listener{t: t, line: func(line api.WatchLine) error {
+	err := newWatches(newChangeStore(all...)).follow(within(t), filter{}, 0, &listener{t: t, line: func(line api.WatchLine) error {
 		if line.Index != next {
 			t.Errorf("%d came, want %d", line.Index, next)
 		}
@@ -104,7 +104,7 @@ func TestWatchInParts(t *testing.T) {
 // TestWatchTellsOfWhatFollowsAnEvent: an index at which nothing was wanted is told
 // also when it was read together with one that was.
 func TestWatchTellsOfWhatFollowsAnEvent(t *testing.T) {
-	store := newShelf()
+	store := newChangeStore()
 	store.add(sectionOf("i", 0))
 	store.add(sectionOf("x", 0))
 	var told []uint64
@@ -125,7 +125,7 @@ func TestWatchTellsOfWhatFollowsAnEvent(t *testing.T) {
 func TestFanout(t *testing.T) {
 	const watchers, entries = 40, 400
 	const before = 7 // the first watches begin
-	store := newShelf()
+	store := newChangeStore()
 	for n := range uint64(before) {
 		store.add(sectionOf(idAt(n+1), 200))
 	}
@@ -178,7 +178,7 @@ func idAt(index uint64) string { return []string{"a", "b", "b"}[index%3] }
 
 // TestFanoutWithoutLeader: the watches end when the keeper has not heard a leader.
 func TestFanoutWithoutLeader(t *testing.T) {
-	store := newShelf()
+	store := newChangeStore()
 	store.lost = api.ErrNotReady
 	ws := newWatches(store)
 	var following sync.WaitGroup
@@ -195,7 +195,7 @@ func TestFanoutWithoutLeader(t *testing.T) {
 // TestFanoutAheadOfTheChanges: a watch that begins at an index without changes does not
 // keep others out, who would ask again and again.
 func TestFanoutAheadOfTheChanges(t *testing.T) {
-	store := newShelf()
+	store := newChangeStore()
 	ws := newWatches(store)
 	ws.fanouts = ws.fanouts[:1]
 	ctx, cancel := context.WithCancel(within(t))

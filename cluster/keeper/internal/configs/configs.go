@@ -11,12 +11,12 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// Needs is what the room takes from the keeper and the fleet.
+// Needs is what this package takes from the keeper and the fleet.
 type Needs struct {
 	Env         *feature.Env
 	Times       fleet.Timing
 	Dev         bool // literal passwords are accepted
-	Roster      Roster
+	Voters      Voters
 	Presence    Presence
 	Connections Connections
 	// Settled returns the state after every proposal in doubt has been decided.
@@ -25,8 +25,8 @@ type Needs struct {
 	Background func(task func(ctx context.Context, term uint64)) bool
 }
 
-// Roster is the part of [fleet.Roster] that says who gets a version.
-type Roster interface {
+// Voters is the part of [fleet.Voters] that says who gets a version.
+type Voters interface {
 	Active(state *fsm.State, cluster string) []*fsm.Proxy
 }
 

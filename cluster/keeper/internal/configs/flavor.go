@@ -21,7 +21,7 @@ func (pub *Publisher) checkFlavors(state *fsm.State, p *fsm.PublishConfig) error
 				return api.Errorf(api.ConfigCheck, "host group %s would become %s, but %s runs %s: write `flavor: %s`", spec.Name, flavor, address, runs, runs)
 			}
 		}
-		for _, proxy := range pub.Roster.Active(state, p.Cluster) {
+		for _, proxy := range pub.Voters.Active(state, p.Cluster) {
 			if beat := pub.Presence.Proxy(proxy); flavor == api.FlavorMySQL && beat.Fresh() && !beat.KnowsFlavor {
 				return api.Errorf(api.UpgradeFirst, "proxy %s (version %s) is too old for the MySQL host group %s: upgrade it", proxy.ID, proxy.Version, spec.Name)
 			}

@@ -16,8 +16,8 @@ import (
 // basicSyntax says how to write a configuration that older keepers can parse.
 const basicSyntax = "write true and false, sizes in bytes, durations without d or w, prefer and never without brackets, no leading zeros and no tabs"
 
-// edition is a version that is about to be published.
-type edition struct {
+// draft is a version that is about to be published.
+type draft struct {
 	parsed  *conf.Config
 	content []byte
 	author  string
@@ -27,18 +27,18 @@ type edition struct {
 	expect  string // refuse unless this is the live version; empty: any
 }
 
-// editionOf makes an edition from an older version's content.
-func (pub *Publisher) editionOf(target *fsm.Config, author, comment string) (edition, error) {
+// draftOf makes a draft from an older version's content.
+func (pub *Publisher) draftOf(target *fsm.Config, author, comment string) (draft, error) {
 	parsed, err := conf.Parse(target.Content, conf.Options{Dev: pub.Dev})
 	if err != nil {
-		return edition{}, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
+		return draft{}, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}
-	return edition{parsed: parsed, content: target.Content, author: author, comment: comment, of: target.ConfigID}, nil
+	return draft{parsed: parsed, content: target.Content, author: author, comment: comment, of: target.ConfigID}, nil
 }
 
 // publish makes a configuration live, once per session and sequence, and returns its version. Calls are serialised, and
 // draft gets the newest state.
-func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func(*fsm.State) (edition, error)) (id string, warnings []string, err error) {
+func (pub *Publisher) publish(ctx context.Context, req *wire.Request, draft func(*fsm.State) (draft, error)) (id string, warnings []string, err error) {
 	select {
 	case pub.publishing <- struct{}{}:
 		defer func() { <-pub.publishing }()
@@ -111,8 +111,8 @@ func notBusy(result fsm.Result, err error) error {
 	return err
 }
 
-// command gives the edition its number.
-func (e *edition) command(state *fsm.State) (*fsm.PublishConfig, error) {
+// command gives the draft its number.
+func (e *draft) command(state *fsm.State) (*fsm.PublishConfig, error) {
 	p := &fsm.PublishConfig{
 		Cluster: e.parsed.Name, Content: e.content, Digest: conf.Digest(e.content), Author: e.author, Comment: e.comment, Of: e.of,
 		Groups:   groupSpecs(e.parsed),

@@ -37,7 +37,7 @@ type delivery struct {
 func (pub *Publisher) deliver(ctx context.Context, term uint64, cluster, id, of string, waitMS int64) []delivery {
 	ctx, cancel := context.WithTimeout(ctx, waitFor(waitMS))
 	defer cancel()
-	rows := pub.Roster.Active(pub.Env.Store.State(), cluster)
+	rows := pub.Voters.Active(pub.Env.Store.State(), cluster)
 	list := make([]delivery, len(rows))
 	slots := make(chan struct{}, maxDeliveries)
 	var all sync.WaitGroup
@@ -205,12 +205,12 @@ func (pub *Publisher) deliverOrUndo(ctx context.Context, term uint64, cluster, i
 	if refusedBy == "" || !undo || ctx.Err() != nil {
 		return answer
 	}
-	undone, _, err := pub.publish(ctx, &wire.Request{}, func(state *fsm.State) (edition, error) {
+	undone, _, err := pub.publish(ctx, &wire.Request{}, func(state *fsm.State) (draft, error) {
 		target := before(state, cluster, id)
 		if target == nil {
-			return edition{}, api.Errorf(api.KeyMissing, "there is no version before %s", id)
+			return draft{}, api.Errorf(api.KeyMissing, "there is no version before %s", id)
 		}
-		e, err := pub.editionOf(target, author, undoComment(id))
+		e, err := pub.draftOf(target, author, undoComment(id))
 		e.expect = id
 		return e, err
 	})

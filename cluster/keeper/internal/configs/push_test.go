@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -46,12 +46,12 @@ func (refusing) OrderProxy(context.Context, *fsm.Proxy, string, wire.Meta, any, 
 
 // refused returns a publisher whose only proxy refuses. Its background tasks run at once, and are counted.
 func refused(t *testing.T) (pub *Publisher, proxy func() *fsm.Proxy, tasks *int) {
-	env, store := roomtest.New(t)
+	env, store := envtest.New(t)
 	store.Must(&fsm.RegisterProxy{Cluster: "shop", ID: "p1", Address: "p1:3307", Incarnation: "1"})
 	tasks = new(int)
 	pub = New(Needs{Env: env, Connections: refusing{}, Background: func(task func(context.Context, uint64)) bool {
 		*tasks++
-		task(t.Context(), roomtest.Term)
+		task(t.Context(), envtest.Term)
 		return true
 	}})
 	return pub, func() *fsm.Proxy { return store.State().Proxy("shop", "p1") }, tasks
@@ -60,11 +60,11 @@ func refused(t *testing.T) (pub *Publisher, proxy func() *fsm.Proxy, tasks *int)
 // What an order of an older term brought is not recorded in this one: another leader may have given the proxy something else since.
 func TestAnswerToAnOlderTerm(t *testing.T) {
 	pub, proxy, _ := refused(t)
-	for _, term := range []uint64{roomtest.Term - 1, roomtest.Term} {
+	for _, term := range []uint64{envtest.Term - 1, envtest.Term} {
 		if refusal, err := pub.pushTo(t.Context(), term, proxy(), "1.0.0", ""); refusal != "1.0.0" || err == nil {
 			t.Fatalf("term %d: pushed: %q, %v", term, refusal, err)
 		}
-		if recorded := proxy().ConfError != ""; recorded != (term == roomtest.Term) {
+		if recorded := proxy().ConfError != ""; recorded != (term == envtest.Term) {
 			t.Errorf("term %d: recorded is %v", term, recorded)
 		}
 	}

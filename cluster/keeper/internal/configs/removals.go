@@ -36,7 +36,7 @@ func removalsOf(state *fsm.State, cluster, id string) []string {
 //
 // Only a push can choose another primary, with an active_write that names another server than the group's last
 // version did. An operator needs that after moving the primary by hand.
-func (e *edition) keepPrimaries(state *fsm.State, specs []fsm.GroupSpec) (warnings []string, err error) {
+func (e *draft) keepPrimaries(state *fsm.State, specs []fsm.GroupSpec) (warnings []string, err error) {
 	for i := range specs {
 		spec, g := &specs[i], &e.parsed.HostGroups[i]
 		former := formerRow(state, spec)

@@ -48,8 +48,8 @@ func (pub *Publisher) push(ctx context.Context, c *rpc.Request[api.ConfigPushReq
 	if err != nil {
 		return api.ConfigPushAnswer{}, &api.Error{Code: api.ConfigCheck, Msg: err.Error()}
 	}
-	id, warnings, err := pub.publish(ctx, c.Raw, func(*fsm.State) (edition, error) {
-		return edition{
+	id, warnings, err := pub.publish(ctx, c.Raw, func(*fsm.State) (draft, error) {
+		return draft{
 			parsed: parsed, content: []byte(c.Body.Content), author: c.Caller.ID, comment: c.Body.Comment,
 			edit: c.Body.Edit, expect: c.Body.Expect,
 		}, nil
@@ -72,19 +72,19 @@ func (pub *Publisher) rollback(ctx context.Context, c *rpc.Request[api.ConfigRol
 		return api.ConfigPushAnswer{}, err
 	}
 	cluster := c.Body.Cluster
-	id, warnings, err := pub.publish(ctx, c.Raw, func(state *fsm.State) (edition, error) {
+	id, warnings, err := pub.publish(ctx, c.Raw, func(state *fsm.State) (draft, error) {
 		var err error
 		if cluster, err = onlyCluster(state, c.Body.Cluster); err != nil {
-			return edition{}, err
+			return draft{}, err
 		}
 		target := configOf(state, cluster, c.Body.ConfigID)
 		if live := state.LiveConfig(cluster); c.Body.ConfigID == "" && live != nil {
 			target = before(state, cluster, live.ConfigID)
 		}
 		if target == nil {
-			return edition{}, api.Errorf(api.KeyMissing, "cluster %s has no version %q to return to: `zeroctl config list` shows them", cluster, c.Body.ConfigID)
+			return draft{}, api.Errorf(api.KeyMissing, "cluster %s has no version %q to return to: `zeroctl config list` shows them", cluster, c.Body.ConfigID)
 		}
-		e, err := pub.editionOf(target, c.Caller.ID, c.Body.Comment)
+		e, err := pub.draftOf(target, c.Caller.ID, c.Body.Comment)
 		e.expect = c.Body.Expect
 		return e, err
 	})

@@ -1,2 +1,2 @@
-// Package display formats times, errors and lists for operators, so that all rooms of the keeper word them alike.
+// Package display formats times, errors and lists for operators, so that all components of the keeper word them alike.
 package display

@@ -161,14 +161,14 @@ func (l *Log) Refused(caller wire.Principal, err error) {
 	l.backlog.add(fsm.Event{Cause: cause, Time: l.env.Now().UnixNano(), Outcome: outcomeRefused, Code: uint16(code)})
 }
 
-// attaching is the store that features see. It counts writes of sections, and lets a request's proposal carry its event.
-type attaching struct {
+// eventStore is the store that features see. It counts writes of sections, and lets a request's proposal carry its event.
+type eventStore struct {
 	feature.Store
 	log *Log
 }
 
 // Propose implements [feature.Store].
-func (s attaching) Propose(ctx context.Context, h fsm.Header, c fsm.Command) (fsm.Result, error) {
+func (s eventStore) Propose(ctx context.Context, h fsm.Header, c fsm.Command) (fsm.Result, error) {
 	switch c.(type) {
 	case *fsm.PutSection, *fsm.UpdateSections:
 		result, err := s.Store.Propose(ctx, h, c)
@@ -186,7 +186,7 @@ func (s attaching) Propose(ctx context.Context, h fsm.Header, c fsm.Command) (fs
 }
 
 // ProposeInTerm implements [feature.Store].
-func (s attaching) ProposeInTerm(ctx context.Context, term uint64, h fsm.Header, c fsm.Command) (fsm.Result, error) {
+func (s eventStore) ProposeInTerm(ctx context.Context, term uint64, h fsm.Header, c fsm.Command) (fsm.Result, error) {
 	if a, ok := propose.AnnouncerOf(ctx).(*attempt); ok {
 		return a.carry(h, c, func(h fsm.Header) (fsm.Result, error) { return s.Store.ProposeInTerm(ctx, term, h, c) })
 	}
@@ -194,7 +194,7 @@ func (s attaching) ProposeInTerm(ctx context.Context, term uint64, h fsm.Header,
 }
 
 // ProposeAll implements [feature.Store].
-func (s attaching) ProposeAll(ctx context.Context, puts []fsm.PutSection, outcome func(i int, result fsm.Result, err error)) {
+func (s eventStore) ProposeAll(ctx context.Context, puts []fsm.PutSection, outcome func(i int, result fsm.Result, err error)) {
 	var written uint64
 	s.Store.ProposeAll(ctx, puts, func(i int, result fsm.Result, err error) {
 		if err == nil && result.Code == 0 {

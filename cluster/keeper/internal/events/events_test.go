@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
@@ -23,14 +23,14 @@ import (
 type rig struct {
 	*Log
 	t     *testing.T
-	store *roomtest.Store
+	store *envtest.Store
 	now   time.Time
 }
 
 func newRig(t *testing.T) *rig {
-	env, store := roomtest.New(t)
+	env, store := envtest.New(t)
 	store.Must(&fsm.RaiseFeatureLevel{Level: fsm.EventLevel})
-	return &rig{Log: New(env, func() uint64 { return roomtest.Term }, false), t: t, store: store, now: time.Now()}
+	return &rig{Log: New(env, func() uint64 { return envtest.Term }, false), t: t, store: store, now: time.Now()}
 }
 
 var anna = wire.Principal{Role: api.RoleOperator, ID: "root@desk", Identity: &api.Identity{Role: api.RoleOperator, Name: "anna"}, Remote: from(1)}

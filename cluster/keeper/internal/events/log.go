@@ -27,7 +27,7 @@ type Log struct {
 // With startsNew a group that stores nothing yet starts its log unasked.
 func New(env *feature.Env, term func() uint64, startsNew bool) *Log {
 	l := &Log{env: env, store: env.Store, term: term, startsNew: startsNew, backlog: newBacklog()}
-	env.Store = attaching{env.Store, l}
+	env.Store = eventStore{env.Store, l}
 	return l
 }
 

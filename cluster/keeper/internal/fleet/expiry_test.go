@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -17,7 +17,7 @@ func TestMissingProxiesAreBounded(t *testing.T) {
 		r.store.Must(&fsm.RegisterProxy{Cluster: "shop", ID: fmt.Sprintf("c%d", i), Address: "x:1"})
 	}
 	r.silence(2 * time.Hour)
-	if list := r.Roster.forgotten(r.store.State()); len(list) != 3 || list[0].ID != "c0" {
+	if list := r.Voters.forgotten(r.store.State()); len(list) != 3 || list[0].ID != "c0" {
 		t.Errorf("too many are %+v", list)
 	}
 }
@@ -26,12 +26,12 @@ func TestMissingProxiesAreBounded(t *testing.T) {
 func TestNewTermExpiresNobodyEarly(t *testing.T) {
 	r := newRig(t)
 	r.BeginTerm()
-	if got := r.Roster.expired(r.store.State()); len(got) != 0 {
+	if got := r.Voters.expired(r.store.State()); len(got) != 0 {
 		t.Errorf("expired at once: %v", got)
 	}
 	r.silence(61 * time.Minute)
 	r.must(r.proxy("p1", up))
-	if got := r.Roster.expired(r.store.State()); len(got) != 4 { // p2 and three agents
+	if got := r.Voters.expired(r.store.State()); len(got) != 4 { // p2 and three agents
 		t.Errorf("expired after an hour: %v", got)
 	}
 }
@@ -41,11 +41,11 @@ func TestNewTermExpiresNobodyEarly(t *testing.T) {
 func TestBeatBesideAnExpiry(t *testing.T) {
 	r := newRig(t)
 	r.silence(61 * time.Minute)
-	silent := r.Roster.expired(r.store.State())
+	silent := r.Voters.expired(r.store.State())
 	r.must(r.proxy("p1", up))
 	r.must(r.agent(db0, api.AgentHeartbeatRequest{}))
 	for _, e := range silent {
-		r.Roster.expire(t.Context(), roomtest.Term, e)
+		r.Voters.expire(t.Context(), envtest.Term, e)
 	}
 	r.must(r.agent(db1, api.AgentHeartbeatRequest{})) // it was recorded as lost
 	state := r.store.State()

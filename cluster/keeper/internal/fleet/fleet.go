@@ -22,7 +22,7 @@ type Fleet struct {
 	Presence    *Presence
 	Proofs      *Proofs
 	Leases      *Leases
-	Roster      *Roster
+	Voters      *Voters
 }
 
 // New returns a fleet without connections. term returns the term in which this keeper leads, or 0.
@@ -31,8 +31,8 @@ func New(env *feature.Env, times Timing, term func() uint64) Fleet {
 	f.Connections = &Connections{log: env.Log, names: f.Names, open: map[name]map[string]*wire.Invoker{}}
 	f.Names.conns = f.Connections
 	f.Leases = &Leases{env: env, times: times, term: term, proofs: f.Proofs}
-	f.Roster = &Roster{env: env, times: times, presence: f.Presence, leases: f.Leases, names: f.Names}
-	f.Names.yields = func(of name) bool { return f.Roster.yields(env.Store.State(), of) }
+	f.Voters = &Voters{env: env, times: times, presence: f.Presence, leases: f.Leases, names: f.Names}
+	f.Names.yields = func(of name) bool { return f.Voters.yields(env.Store.State(), of) }
 	f.Names.reset()
 	f.Presence.Reset()
 	f.Leases.reset()

@@ -38,14 +38,14 @@ func instancesOf(state *fsm.State, cluster, id string) []*fsm.Proxy {
 }
 
 // Named is Active without instances. A proxy has one vote, however many processes it has.
-func (r *Roster) Named(state *fsm.State, cluster string) []*fsm.Proxy {
-	return slices.DeleteFunc(r.Active(state, cluster), (*fsm.Proxy).IsInstance)
+func (v *Voters) Named(state *fsm.State, cluster string) []*fsm.Proxy {
+	return slices.DeleteFunc(v.Active(state, cluster), (*fsm.Proxy).IsInstance)
 }
 
 // Passing reports whether a proxy's name is on its way to a successor that already serves the proxy's clients.
-func (r *Roster) Passing(state *fsm.State, p *fsm.Proxy) bool {
+func (v *Voters) Passing(state *fsm.State, p *fsm.Proxy) bool {
 	return slices.ContainsFunc(instancesOf(state, p.Cluster, p.ID), func(heir *fsm.Proxy) bool {
-		beat := r.presence.Proxy(heir)
+		beat := v.presence.Proxy(heir)
 		return heir.Status == fsm.StatusUp && beat.Fresh() && !beat.Beside
 	})
 }
@@ -54,13 +54,13 @@ func (r *Roster) Passing(state *fsm.State, p *fsm.Proxy) bool {
 //
 // R5: every switch must still stop that process. A later switch finds the process under its instance. An open switch may have
 // read the list before the instance was on it, and then knows the process only by the name.
-func (r *Roster) yields(state *fsm.State, of name) bool {
+func (v *Voters) yields(state *fsm.State, of name) bool {
 	row := state.Proxy(of.cluster, of.id)
 	if of.role != api.RoleProxy || row == nil {
 		return false
 	}
 	_, instance := rowsOf(state, row.Cluster, row.ID, row.Incarnation)
-	if instance == nil || instance.Status != fsm.StatusUp || !r.presence.Proxy(instance).Beside {
+	if instance == nil || instance.Status != fsm.StatusUp || !v.presence.Proxy(instance).Beside {
 		return false
 	}
 	return !slices.ContainsFunc(state.Groups(), func(g *fsm.HostGroup) bool {
@@ -89,9 +89,9 @@ func (s *Server) staysBeside(ctx context.Context, who wire.Principal, beat api.P
 func (s *Server) inherit(ctx context.Context, state *fsm.State, who wire.Principal, version string) bool {
 	c := claimant{nameOf(who), who.Hello.Incarnation}
 	from := s.fleet.Names.holderOf(c.name)
-	if old := state.Proxy(c.cluster, c.id); old != nil && !s.fleet.Roster.yields(state, c.name) {
+	if old := state.Proxy(c.cluster, c.id); old != nil && !s.fleet.Voters.yields(state, c.name) {
 		gone := func() bool {
-			return old.Status == fsm.StatusUnreg && !s.fleet.Connections.HasProxy(old) || s.fleet.Roster.Lapsed(old)
+			return old.Status == fsm.StatusUnreg && !s.fleet.Connections.HasProxy(old) || s.fleet.Voters.Lapsed(old)
 		}
 		if !gone() {
 			return false

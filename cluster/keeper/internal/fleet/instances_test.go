@@ -48,7 +48,7 @@ func TestNamePassesOnlyWhenThePredecessorIsListed(t *testing.T) {
 	}
 	r.named("next")
 	state := r.store.State()
-	if stopped, voting := len(r.Roster.Active(state, "shop")), len(r.Roster.Named(state, "shop")); stopped != 3 || voting != 2 {
+	if stopped, voting := len(r.Voters.Active(state, "shop")), len(r.Voters.Named(state, "shop")); stopped != 3 || voting != 2 {
 		t.Errorf("a switch stops %d processes, and %d vote", stopped, voting)
 	}
 }
@@ -71,13 +71,13 @@ func TestDeadProcessesOfAReloadAreOutwaited(t *testing.T) {
 	r := newRig(t)
 	r.must(r.process("dead", true))
 	r.must(r.process("next", true))
-	if list := r.Roster.expired(r.store.State()); len(list) != 0 {
+	if list := r.Voters.expired(r.store.State()); len(list) != 0 {
 		t.Errorf("with live leases: %+v", list)
 	}
 	r.silence(2 * time.Minute)
 	r.must(r.process("next", false))
 	r.named("next")
-	list := r.Roster.expired(r.store.State())
+	list := r.Voters.expired(r.store.State())
 	if len(list) != 1 || *list[0].command.(*fsm.RemoveProxy) != (fsm.RemoveProxy{Cluster: "shop", ID: "p1~dead", From: fsm.StatusUp}) {
 		t.Errorf("after the leases: %+v", list)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -20,7 +20,7 @@ func (r *rig) grantsNothing(before func()) {
 		"the agent": func() (api.HeartbeatAnswer, error) { return r.agent(db0, api.AgentHeartbeatRequest{}) },
 	} {
 		r.store.Prove = nil
-		r.term.Store(roomtest.Term)
+		r.term.Store(envtest.Term)
 		if answer := r.must(beat()); answer.LeaseMS != timing.Lease.Milliseconds() || !answer.Grants[0].Open {
 			r.t.Errorf("with a proof %s is answered %+v", who, answer)
 		}

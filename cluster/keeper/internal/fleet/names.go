@@ -186,12 +186,12 @@ func (n *Names) NoteTwin(who wire.Principal, address string) {
 	twin := Twin{Role: c.role, Name: c.id, Host: hostOf(who.Remote), Address: address, refused: time.Now()}
 	n.mu.Lock()
 	_, known := n.twins[c]
-	room := known || len(n.twins) < maxTwins
-	if room {
+	fits := known || len(n.twins) < maxTwins
+	if fits {
 		n.twins[c] = twin
 	}
 	n.mu.Unlock()
-	if room && !known {
+	if fits && !known {
 		n.env.Log.Warn("refused a second process with the same name", "role", twin.Role, "name", twin.Name, "from", twin.Host)
 	}
 }

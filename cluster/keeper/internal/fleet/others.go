@@ -9,7 +9,7 @@ import (
 // others counts the proxies that could take the caller's clients, for stop_service.
 func (s *Server) others(who wire.Principal) *api.OtherProxies {
 	state, found := s.env.Store.State(), new(api.OtherProxies)
-	for _, p := range s.fleet.Roster.Named(state, who.Hello.Cluster) {
+	for _, p := range s.fleet.Voters.Named(state, who.Hello.Cluster) {
 		beat := s.fleet.Presence.Proxy(p)
 		if p.ID == who.ID || p.Status != fsm.StatusUp || beat.Silent {
 			continue

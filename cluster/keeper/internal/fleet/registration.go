@@ -33,7 +33,7 @@ func (s *Server) register(ctx context.Context, req *wire.Request, who wire.Princ
 	}
 	state := s.env.Store.State()
 	old := state.Proxy(hello.Cluster, who.ID)
-	if old != nil && old.Incarnation != hello.Incarnation && old.Status != fsm.StatusUnreg && !s.fleet.Roster.yields(state, nameOf(who)) {
+	if old != nil && old.Incarnation != hello.Incarnation && old.Status != fsm.StatusUnreg && !s.fleet.Voters.yields(state, nameOf(who)) {
 		// R5: the previous process may still hold a lease.
 		back, err := s.fleet.Leases.awaitOut(ctx, old)
 		if err != nil {

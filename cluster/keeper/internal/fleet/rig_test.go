@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -19,14 +19,14 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-var db0, db1, db2 = roomtest.Servers[0], roomtest.Servers[1], roomtest.Servers[2]
+var db0, db1, db2 = envtest.Servers[0], envtest.Servers[1], envtest.Servers[2]
 
 // rig is a leader's fleet with two proxies and three agents that were heard. Its leases outlast any test, and nobody expires
 // unless the test says so.
 type rig struct {
 	Fleet
 	t      *testing.T
-	store  *roomtest.Store
+	store  *envtest.Store
 	server *Server
 	term   atomic.Uint64
 }
@@ -37,12 +37,12 @@ var timing = Timing{
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	env, store := roomtest.New(t)
+	env, store := envtest.New(t)
 	r := &rig{t: t, store: store}
 	r.Fleet = New(env, timing, r.term.Load)
 	r.server = r.Serve(Observers{Stamps: indifferent{}, Replicas: indifferent{}, Configs: indifferent{}})
 	r.BeginTerm()
-	r.term.Store(roomtest.Term)
+	r.term.Store(envtest.Term)
 	var proving sync.WaitGroup
 	proving.Go(func() { r.Proofs.run(t.Context(), store, timing) })
 	t.Cleanup(proving.Wait)
@@ -50,7 +50,7 @@ func newRig(t *testing.T) *rig {
 		r.must(r.proxy(id, api.ProxyHeartbeatRequest{Status: api.StatusReady}))
 		r.must(r.proxy(id, up))
 	}
-	for _, address := range roomtest.Servers {
+	for _, address := range envtest.Servers {
 		r.must(r.agent(address, api.AgentHeartbeatRequest{}))
 	}
 	return r
@@ -84,7 +84,7 @@ func (r *rig) silence(d time.Duration) {
 	r.Presence.since, r.Leases.since = time.Now().Add(-d), lease.Now().Add(-d)
 }
 
-// indifferent stands for the other rooms, and objects to nothing.
+// indifferent stands for the other components, and objects to nothing.
 type indifferent struct{}
 
 func (indifferent) Heard(context.Context, string, api.Stamp, string) error   { return nil }

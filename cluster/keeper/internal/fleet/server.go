@@ -20,7 +20,7 @@ type Server struct {
 	Observers
 }
 
-// Observers are the rooms that act on heartbeats. They need the fleet themselves, so the fleet cannot import them.
+// Observers are the components that act on heartbeats. They need the fleet themselves, so the fleet cannot import them.
 type Observers struct {
 	Stamps   Stamps
 	Replicas Replicas
@@ -34,7 +34,7 @@ type Stamps interface {
 }
 
 // Replicas knows which servers may have acknowledged writes.
-// Admission and Reminder run under the leases' lock: they must not block, or call [Leases] or [Roster].
+// Admission and Reminder run under the leases' lock: they must not block, or call [Leases] or [Voters].
 type Replicas interface {
 	// Observe takes an agent's heartbeat before it is answered. An error refuses the heartbeat.
 	Observe(ctx context.Context, beat api.AgentHeartbeatRequest) error
@@ -82,6 +82,6 @@ func (s *Server) Handlers() wire.Handlers {
 func (s *Server) Lead(ctx context.Context, term uint64) {
 	var proving sync.WaitGroup
 	proving.Go(func() { s.fleet.Proofs.run(ctx, s.env.Store, s.times) })
-	s.fleet.Roster.watch(ctx, term)
+	s.fleet.Voters.watch(ctx, term)
 	proving.Wait()
 }

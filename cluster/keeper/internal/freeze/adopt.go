@@ -11,8 +11,8 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// witness is one agent's report on a frozen group.
-type witness struct {
+// agentReport is one agent's report on a frozen group.
+type agentReport struct {
 	address   string
 	missing   string // why the report does not count yet; empty when it counts
 	stamp     api.Stamp
@@ -22,7 +22,7 @@ type witness struct {
 	follows   string   // the server's replication source; empty when the agent takes its server for the primary
 }
 
-func (w witness) String() string {
+func (w agentReport) String() string {
 	if w.missing != "" {
 		return w.missing
 	}
@@ -42,14 +42,14 @@ type adoption struct {
 // (R25). Every agent must answer, because a silent agent's server may be the primary. seen holds the proxies' highest
 // stamps.
 //
-// A commit needs a second witness. Orders of its generation went to the candidate, the other replicas and every proxy.
-func adopt(g *fsm.HostGroup, witnesses []witness, seen []api.Stamp) adoption {
+// A second agent or a proxy must confirm a commit. Orders of its generation went to the candidate, the other replicas and every proxy.
+func adopt(g *fsm.HostGroup, reports []agentReport, seen []api.Stamp) adoption {
 	a := adoption{primary: g.Datasources[g.Writable], committed: g.Committed, generation: max(g.Generation, g.Heard), reason: "no agent knows of a later commit than the record"}
-	var best []witness // of the highest commit
-	newest := func(w, v witness) int {
+	var best []agentReport // of the highest commit
+	newest := func(w, v agentReport) int {
 		return cmp.Or(cmp.Compare(w.stamp.Epoch, v.stamp.Epoch), cmp.Compare(w.committed, v.committed))
 	}
-	for _, w := range witnesses {
+	for _, w := range reports {
 		if w.missing != "" {
 			a.waits = append(a.waits, w.address+": "+w.missing)
 			continue
@@ -58,7 +58,7 @@ func adopt(g *fsm.HostGroup, witnesses []witness, seen []api.Stamp) adoption {
 		switch {
 		case w.primary == "": // the agent was in another group
 		case len(best) == 0 || newest(w, best[0]) > 0:
-			best = []witness{w}
+			best = []agentReport{w}
 		case newest(w, best[0]) == 0:
 			best = append(best, w)
 		}
@@ -70,7 +70,7 @@ func adopt(g *fsm.HostGroup, witnesses []witness, seen []api.Stamp) adoption {
 		return a
 	}
 	top := best[0]
-	if slices.ContainsFunc(best, func(w witness) bool { return w.primary != top.primary }) {
+	if slices.ContainsFunc(best, func(w agentReport) bool { return w.primary != top.primary }) {
 		var who []string
 		for _, w := range best {
 			who = append(who, fmt.Sprintf("%s says %s", w.address, cmp.Or(w.primary, "nobody")))
@@ -83,7 +83,7 @@ func adopt(g *fsm.HostGroup, witnesses []witness, seen []api.Stamp) adoption {
 		return a // the record is right
 	}
 	known := 0
-	for _, w := range witnesses {
+	for _, w := range reports {
 		if w.stamp.Generation >= top.committed {
 			known++
 		}
@@ -106,7 +106,7 @@ func adopt(g *fsm.HostGroup, witnesses []witness, seen []api.Stamp) adoption {
 	default:
 		a.primary, a.committed = top.primary, top.committed
 		a.reason = fmt.Sprintf("%d of %d agents know it as the primary since generation %d, and none knows a later one",
-			len(best), len(witnesses), top.committed)
+			len(best), len(reports), top.committed)
 	}
 	return a
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// Needs is what the room takes from the keeper and the fleet.
+// Needs is what this package takes from the keeper and the fleet.
 type Needs struct {
 	Env      *feature.Env
 	Times    fleet.Timing
@@ -33,8 +33,8 @@ type Presence interface {
 // Freezer freezes and thaws host groups.
 type Freezer struct {
 	Needs
-	frozen frozen
-	rivals rivals
+	frozen        frozen
+	foreignClaims foreignClaims
 }
 
 // New returns a Freezer.

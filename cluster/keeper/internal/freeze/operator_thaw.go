@@ -45,17 +45,17 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 	case c.Body.Apply && c.Body.Reason == "":
 		return answer, api.Errorf(api.BadRequest, "a thaw needs a reason: it is what the others will read")
 	}
-	a, witnesses := f.adoptionOf(state, g)
-	answer.Frozen, answer.Waits, answer.Agents = g.Frozen, a.waits, testimony(witnesses)
+	a, reports := f.adoptionOf(state, g)
+	answer.Frozen, answer.Waits, answer.Agents = g.Frozen, a.waits, viewReports(reports)
 	answer.Next = f.afterThaw(g, c.Body.Primary, answer.Agents)
-	replica := replicates(g, c.Body.Primary, witnesses)
+	replica := replicates(g, c.Body.Primary, reports)
 	if replica != nil {
 		if c.Body.Apply {
 			return answer, replica
 		}
 		answer.Warnings = append(answer.Warnings, display.Line(replica))
 	}
-	for _, w := range witnesses {
+	for _, w := range reports {
 		if w.address == c.Body.Primary && w.missing == "" && w.has.Empty() {
 			answer.Warnings = append(answer.Warnings, w.address+": its agent is heard, and its server does not answer: nobody can write before it does")
 		}
@@ -68,7 +68,7 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 				w.address, cmp.Or(w.primary, "nobody"), w.committed))
 		}
 	}
-	if other, ok := f.rivals.serves(g.Name); ok {
+	if other, ok := f.foreignClaims.serves(g.Name); ok {
 		answer.Warnings = append(answer.Warnings, fmt.Sprintf("the keepers of another group (cluster %s, at %s) serve it too, and freeze it when it is thawed here. What was written there since the two parted may be lost",
 			other.ClusterID, other.Address))
 	}
@@ -97,16 +97,16 @@ func (f *Freezer) groupThaw(ctx context.Context, c *rpc.Request[api.GroupThawReq
 	return answer, err
 }
 
-// testimony lists each agent's idea of the primary, and its server's position.
-func testimony(witnesses []witness) []api.GroupWitness {
+// viewReports lists each agent's idea of the primary, and its server's position.
+func viewReports(reports []agentReport) []api.GroupWitness {
 	var most gtid.Set
-	for _, w := range witnesses {
+	for _, w := range reports {
 		if w.has.Count() > most.Count() {
 			most = w.has
 		}
 	}
-	list := make([]api.GroupWitness, 0, len(witnesses))
-	for _, w := range witnesses {
+	list := make([]api.GroupWitness, 0, len(reports))
+	for _, w := range reports {
 		one := api.GroupWitness{Address: w.address, Says: w.String()}
 		if !w.has.Empty() {
 			one.Has, one.Most = w.has.String(), w.has.Covers(most)
@@ -117,8 +117,8 @@ func testimony(witnesses []witness) []api.GroupWitness {
 }
 
 // replicates refuses a primary that follows another server of the group. A thaw would not stop its replication.
-func replicates(g *fsm.HostGroup, primary string, witnesses []witness) error {
-	for _, w := range witnesses {
+func replicates(g *fsm.HostGroup, primary string, reports []agentReport) error {
+	for _, w := range reports {
 		if w.address == primary && w.follows != primary && slices.Contains(g.Datasources, w.follows) {
 			return api.Errorf(api.InvalidSwitch, "%s is a replica of %s: thaw the group with --primary %s, though that may be lost. Then %s promotes the replica that has most",
 				primary, w.follows, w.follows, display.FailoverCommand(g.Name))

@@ -19,33 +19,33 @@ const (
 	maxRivals = 16            // keepers that are asked
 )
 
-// rivals holds the host groups that another keeper group serves too, as after a recovery while the old keepers still run.
+// foreignClaims holds the host groups that another keeper group serves too, as after a recovery while the old keepers still run.
 // Proxies and agents carry stamps across only when they change sides, so the keepers ask each other.
-type rivals struct {
+type foreignClaims struct {
 	mu   sync.Mutex
-	seen map[string]rival // by host group
+	seen map[string]foreignClaim // by host group
 }
 
-type rival struct {
+type foreignClaim struct {
 	keeper api.ForeignKeeper
 	at     time.Time
 }
 
 // serves returns the foreign keeper that recently claimed a host group.
-func (r *rivals) serves(group string) (api.ForeignKeeper, bool) {
+func (r *foreignClaims) serves(group string) (api.ForeignKeeper, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	found, ok := r.seen[group]
 	return found.keeper, ok && time.Since(found.at) < rivalTTL
 }
 
-func (r *rivals) note(group string, keeper api.ForeignKeeper) {
+func (r *foreignClaims) note(group string, keeper api.ForeignKeeper) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.seen == nil {
-		r.seen = make(map[string]rival)
+		r.seen = make(map[string]foreignClaim)
 	}
-	r.seen[group] = rival{keeper, time.Now()}
+	r.seen[group] = foreignClaim{keeper, time.Now()}
 }
 
 // watchRivals polls foreign keepers for their stamps. A higher stamp freezes the host group here (R25), so the keeper
@@ -89,7 +89,7 @@ func (f *Freezer) askRival(ctx context.Context, keeper api.ForeignKeeper) error 
 		if !slices.ContainsFunc(served.Datasources, func(address string) bool { return slices.Contains(g.Datasources, address) }) {
 			continue // another fleet's host group with the same name
 		}
-		f.rivals.note(g.Name, keeper)
+		f.foreignClaims.note(g.Name, keeper)
 		if err := f.Heard(ctx, g.Name, served.Stamp, fmt.Sprintf("keeper %s of cluster %s", keeper.Address, keeper.ClusterID)); err != nil {
 			return err
 		}

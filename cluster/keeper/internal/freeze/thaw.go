@@ -57,12 +57,12 @@ func (f *Freezer) thawIfKnown(ctx context.Context, term uint64, state *fsm.State
 
 // adoptionOf finds a frozen group's primary from heartbeats. Only heartbeats from W after the freeze count, because they
 // reflect every order from before the restore.
-func (f *Freezer) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []witness) {
+func (f *Freezer) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []agentReport) {
 	since := f.frozen.since(g)
 	passed := lease.Since(since)
-	var witnesses []witness
+	var reports []agentReport
 	for _, address := range g.Datasources {
-		w := witness{address: address}
+		w := agentReport{address: address}
 		beat := f.Presence.Agent(address)
 		row := state.Agent(address)
 		if beat.Fresh() {
@@ -83,7 +83,7 @@ func (f *Freezer) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []wi
 		case beat.HostGroup == g.Name:
 			w.stamp, w.committed, w.primary = beat.Stamp, beat.Committed, beat.Primary
 		}
-		witnesses = append(witnesses, w)
+		reports = append(reports, w)
 	}
 	var seen []api.Stamp
 	for _, p := range state.Proxies(g.Cluster) {
@@ -93,15 +93,15 @@ func (f *Freezer) adoptionOf(state *fsm.State, g *fsm.HostGroup) (adoption, []wi
 			}
 		}
 	}
-	a := adopt(g, witnesses, seen)
+	a := adopt(g, reports, seen)
 	if len(a.waits) == 0 && g.History.Newest(f.history(g)).Abandons(a.primary) {
 		a.waits = append(a.waits, a.primary+" cannot be the primary, because "+fsm.WhyApart(fsm.ApartAbandoned)+": an operator decides")
 	}
-	if other, ok := f.rivals.serves(g.Name); ok {
+	if other, ok := f.foreignClaims.serves(g.Name); ok {
 		a.waits = append(a.waits, fmt.Sprintf("the keepers of another group serve it too (cluster %s, at %s): end one of the two groups",
 			other.ClusterID, other.Address))
 	}
-	return a, witnesses
+	return a, reports
 }
 
 // history returns what a group's agents remember of its rewinds (R31). The restored record may be older than a rewind.
@@ -116,8 +116,8 @@ func (f *Freezer) history(g *fsm.HostGroup) (h fsm.History) {
 
 // Progress returns what prevents a frozen group's thaw, and what the agent of each datasource says. Only the leader knows.
 func (f *Freezer) Progress(state *fsm.State, g *fsm.HostGroup) (waits, says []string) {
-	a, witnesses := f.adoptionOf(state, g)
-	for _, w := range witnesses {
+	a, reports := f.adoptionOf(state, g)
+	for _, w := range reports {
 		says = append(says, w.String())
 	}
 	return a.waits, says

@@ -58,7 +58,7 @@ func (r *Reporter) checkPasswords(state *fsm.State, g *fsm.HostGroup, out *repor
 	locked := map[string]map[string]string{} // reasons by user and proxy
 	unread := map[string]string{}
 	more := 0
-	for _, p := range r.Roster.Active(state, g.Cluster) {
+	for _, p := range r.Voters.Active(state, g.Cluster) {
 		beat := r.Presence.Proxy(p)
 		users := beat.Probes[g.Name].Users
 		if users == nil || beat.Silent {

@@ -22,7 +22,7 @@ func (r *Reporter) checkFlavor(state *fsm.State, g *fsm.HostGroup, out *report) 
 			out.add(finding.TooOldForMySQL.About(address, "%s: %s", datasource(g, address), why))
 		}
 	}
-	for _, p := range r.Roster.Active(state, g.Cluster) {
+	for _, p := range r.Voters.Active(state, g.Cluster) {
 		if beat := r.Presence.Proxy(p); g.IsMySQL() && beat.Fresh() && !beat.KnowsFlavor {
 			out.add(finding.TooOldForMySQL.About(p.ID, "proxy %s (version %s) is too old for the MySQL host group %s, and sends it no writes", p.ID, p.Version, g.Name))
 		}

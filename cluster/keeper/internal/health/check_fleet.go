@@ -29,11 +29,11 @@ func (r *Reporter) checkKeepers(state *fsm.State, out *report) {
 // checkProxies reports proxies that are away, or do not run the live configuration.
 func (r *Reporter) checkProxies(state *fsm.State, out *report) {
 	for _, p := range state.Proxies("") {
-		if p.ConfError == "" && (p.IsInstance() || p.Status != api.StatusUp && r.Roster.Passing(state, p)) {
+		if p.ConfError == "" && (p.IsInstance() || p.Status != api.StatusUp && r.Voters.Passing(state, p)) {
 			continue // a reload is no fault
 		}
 		switch {
-		case r.leading() && r.Roster.Missing(p):
+		case r.leading() && r.Voters.Missing(p):
 			out.add(finding.ProxyMissing.About(p.ID, "proxy %s is missing since %s", p.ID, display.Time(p.Since).Format(time.RFC3339)).
 				Advise("Start the proxy. If it is gone for good, take it off the list.").
 				With(finding.Zeroctl("proxy", "unregister", p.ID, "--reason", "gone for good")))

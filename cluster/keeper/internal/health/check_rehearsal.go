@@ -16,20 +16,20 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// rehearser is a server whose agent is heard.
-type rehearser struct {
+// liveServer is a server whose agent is heard.
+type liveServer struct {
 	fleet.AgentBeat
 	mayLead bool // a switch may make it the primary
 }
 
 // checkRehearsals reports what the agents found when they rehearsed, and what they have not tried.
 func (r *Reporter) checkRehearsals(state *fsm.State, g *fsm.HostGroup, out *report) {
-	var servers []rehearser
+	var servers []liveServer
 	for _, address := range g.Datasources {
 		switch beat, row, apart := r.Presence.Agent(address), state.Agent(address), state.Apart(g, address); {
 		case apart == fsm.ApartHandsOff:
 		case beat.Fresh():
-			servers = append(servers, rehearser{AgentBeat: beat, mayLead: apart != fsm.ApartObserver})
+			servers = append(servers, liveServer{AgentBeat: beat, mayLead: apart != fsm.ApartObserver})
 		case !beat.Heard && row != nil && row.Status == fsm.StatusUp:
 			out.add(finding.RehearsalUnknown.About(address, "%s: its agent has not reported to this leader yet", datasource(g, address)))
 		}
@@ -37,7 +37,7 @@ func (r *Reporter) checkRehearsals(state *fsm.State, g *fsm.HostGroup, out *repo
 	out.add(judgeRehearsals(g, servers)...)
 }
 
-func judgeRehearsals(g *fsm.HostGroup, servers []rehearser) (list []api.Finding) {
+func judgeRehearsals(g *fsm.HostGroup, servers []liveServer) (list []api.Finding) {
 	for _, s := range servers {
 		if s.Rehearsal != nil { // an older agent has a finding of its own
 			list = append(list, located(g, s.Address, finding.Bound(s.Rehearsal.Findings))...)
@@ -46,7 +46,7 @@ func judgeRehearsals(g *fsm.HostGroup, servers []rehearser) (list []api.Finding)
 	if g.OpenSwitch != "" {
 		return list // agents do not rehearse now, and positions move
 	}
-	up := slices.DeleteFunc(slices.Clone(servers), func(s rehearser) bool { return s.MySQL.Status != 1 || pluginClones(s.AgentBeat) }) // the others have their findings
+	up := slices.DeleteFunc(slices.Clone(servers), func(s liveServer) bool { return s.MySQL.Status != 1 || pluginClones(s.AgentBeat) }) // the others have their findings
 	for _, s := range up {
 		list = slices.Concat(list, untried(g, s, up), failedTrials(g, s, up), twins(g, s, up), differences(g, s, up), expiry(g, s, up))
 		for _, donor := range up {
@@ -61,20 +61,20 @@ var trials = []struct {
 	of      string
 	kind    finding.Kind
 	failure string // followed by the servers that failed
-	needed  func(g *fsm.HostGroup, from, to rehearser) bool
+	needed  func(g *fsm.HostGroup, from, to liveServer) bool
 }{
 	{api.TrialSource, finding.SourceRefused, "replication from it could not be set up on",
-		func(_ *fsm.HostGroup, _, to rehearser) bool { return to.mayLead }},
+		func(_ *fsm.HostGroup, _, to liveServer) bool { return to.mayLead }},
 	{api.TrialPeer, finding.PeerUnreachable, "failsafe would not hold, because its agent cannot be reached from",
-		func(g *fsm.HostGroup, from, to rehearser) bool {
+		func(g *fsm.HostGroup, from, to liveServer) bool {
 			return g.Settings.Failsafe && from.mayLead && to.mayLead && from.Listen != "" && to.Listen != ""
 		}},
 	{api.TrialDonor, finding.DonorUnreachable, "it could not be cloned to",
-		func(_ *fsm.HostGroup, from, to rehearser) bool { return from.Tasks.CanClone && to.Donates() }},
+		func(_ *fsm.HostGroup, from, to liveServer) bool { return from.Tasks.CanClone && to.Donates() }},
 }
 
 // trial returns the outcome of one attempt.
-func (s rehearser) trial(of, address string) (_ api.Trial, tried bool) {
+func (s liveServer) trial(of, address string) (_ api.Trial, tried bool) {
 	if s.Rehearsal != nil {
 		if i := slices.IndexFunc(s.Rehearsal.Trials, func(t api.Trial) bool { return t.Of == of && t.Address == address }); i >= 0 {
 			return s.Rehearsal.Trials[i], true
@@ -84,7 +84,7 @@ func (s rehearser) trial(of, address string) (_ api.Trial, tried bool) {
 }
 
 // untried reports what the agent of s should know, and does not.
-func untried(g *fsm.HostGroup, s rehearser, up []rehearser) []api.Finding {
+func untried(g *fsm.HostGroup, s liveServer, up []liveServer) []api.Finding {
 	if s.Rehearsal == nil || s.Rehearsal.Suspended {
 		return nil
 	}
@@ -103,7 +103,7 @@ func untried(g *fsm.HostGroup, s rehearser, up []rehearser) []api.Finding {
 }
 
 // failedTrials reports the servers that cannot reach s. NoFollow counts too: older agents send only that, and switches heed it.
-func failedTrials(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Finding) {
+func failedTrials(g *fsm.HostGroup, s liveServer, up []liveServer) (list []api.Finding) {
 	for _, t := range trials {
 		failed := map[string]string{}
 		var cause api.Trial
@@ -129,7 +129,7 @@ func failedTrials(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Fin
 }
 
 // differences compares s with the primary and with the servers that would follow s.
-func differences(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Finding) {
+func differences(g *fsm.HostGroup, s liveServer, up []liveServer) (list []api.Finding) {
 	primary := g.Datasources[g.Writable]
 	if s.Address == primary || !s.mayLead || s.Rehearsal == nil {
 		return nil
@@ -154,11 +154,11 @@ func differences(g *fsm.HostGroup, s rehearser, up []rehearser) (list []api.Find
 
 // expiry reports a server that removes binary logs before a delayed replica has applied them. That replica fetches them
 // again after a restart or a switch.
-func expiry(g *fsm.HostGroup, s rehearser, up []rehearser) []api.Finding {
+func expiry(g *fsm.HostGroup, s liveServer, up []liveServer) []api.Finding {
 	if !s.mayLead || s.Rehearsal == nil || s.Rehearsal.LogsExpireS <= 0 {
 		return nil
 	}
-	var latest rehearser
+	var latest liveServer
 	for _, other := range up {
 		if other.Address != s.Address && other.DelayS > latest.DelayS {
 			latest = other
@@ -174,7 +174,7 @@ func expiry(g *fsm.HostGroup, s rehearser, up []rehearser) []api.Finding {
 }
 
 // unlikePrimary reports what preflight would refuse in a candidate. Like preflight, it accepts a domain that s has replicated.
-func unlikePrimary(s rehearser, primary *api.Rehearsal) (list []api.Finding) {
+func unlikePrimary(s liveServer, primary *api.Rehearsal) (list []api.Finding) {
 	own := s.Rehearsal
 	if primary == nil || primary.Series == "" || own.Series == "" {
 		return nil // reported as unknown
@@ -191,8 +191,8 @@ func unlikePrimary(s rehearser, primary *api.Rehearsal) (list []api.Finding) {
 }
 
 // tooFewConnections reports a candidate that could not take the primary's present sessions, with room for the other servers.
-func tooFewConnections(g *fsm.HostGroup, s, primary rehearser) []api.Finding {
-	limit := func(s rehearser) (int, bool) {
+func tooFewConnections(g *fsm.HostGroup, s, primary liveServer) []api.Finding {
+	limit := func(s liveServer) (int, bool) {
 		if s.Clients == nil {
 			return 0, false
 		}
@@ -211,7 +211,7 @@ func tooFewConnections(g *fsm.HostGroup, s, primary rehearser) []api.Finding {
 
 // behind reports whether a replica has applied less than reach. Its relay log does not count, because a new source deletes it.
 // A server that does not replicate or needs a rebuild, or a position that is unreadable, has a finding of its own.
-func behind(s rehearser, reach string) bool {
+func behind(s liveServer, reach string) bool {
 	needed, err := gtid.Parse(reach)
 	applied, err2 := gtid.Parse(s.Applied)
 	return s.Source != "" && s.Tasks.Rebuild == "" && err == nil && err2 == nil && !applied.Covers(needed)

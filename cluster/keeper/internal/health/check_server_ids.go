@@ -10,7 +10,7 @@ import (
 )
 
 // twins reports s if another server has its server_id, and s is the one to change.
-func twins(g *fsm.HostGroup, s rehearser, up []rehearser) []api.Finding {
+func twins(g *fsm.HostGroup, s liveServer, up []liveServer) []api.Finding {
 	for _, other := range up {
 		if other.Address == s.Address || s.ServerID == "" || s.ServerID != other.ServerID || !yields(g, s, other) {
 			continue
@@ -25,7 +25,7 @@ func twins(g *fsm.HostGroup, s rehearser, up []rehearser) []api.Finding {
 }
 
 // formerID returns the server_id that the server had before a SET GLOBAL, or 0.
-func (s rehearser) formerID() uint64 {
+func (s liveServer) formerID() uint64 {
 	if s.Rehearsal == nil || s.Rehearsal.FirstID == s.ServerID {
 		return 0
 	}
@@ -34,7 +34,7 @@ func (s rehearser) formerID() uint64 {
 }
 
 // yields reports whether s rather than its twin should change: the one that was changed, else a replica.
-func yields(g *fsm.HostGroup, s, twin rehearser) bool {
+func yields(g *fsm.HostGroup, s, twin liveServer) bool {
 	if changed := s.formerID() != 0; changed != (twin.formerID() != 0) {
 		return changed
 	}
@@ -43,9 +43,9 @@ func yields(g *fsm.HostGroup, s, twin rehearser) bool {
 }
 
 // freeID returns the former server_id of s, or the next one that no server has.
-func freeID(s rehearser, servers []rehearser) string {
+func freeID(s liveServer, servers []liveServer) string {
 	for id := max(s.formerID(), 1); ; id++ {
-		if text := strconv.FormatUint(id, 10); !slices.ContainsFunc(servers, func(o rehearser) bool { return o.ServerID == text }) {
+		if text := strconv.FormatUint(id, 10); !slices.ContainsFunc(servers, func(o liveServer) bool { return o.ServerID == text }) {
 			return text
 		}
 	}

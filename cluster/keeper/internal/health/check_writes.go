@@ -22,7 +22,7 @@ func (r *Reporter) checkWrites(state *fsm.State, g *fsm.HostGroup, out *report) 
 		return
 	}
 	refused, leaseless := map[string]string{}, map[string]string{} // by user, and by proxy
-	for _, p := range r.Roster.Active(state, g.Cluster) {
+	for _, p := range r.Voters.Active(state, g.Cluster) {
 		beat := r.Presence.Proxy(p)
 		if !beat.Fresh() || p.Status != fsm.StatusUp {
 			continue

@@ -1,5 +1,5 @@
 // Package health shows the keeper's state to operators: views, the findings of "zeroctl status", and metrics.
-// It reads the other rooms and changes nothing. Only the keeper imports it.
+// It reads the other components and changes nothing. Only the keeper imports it.
 //
 //	requests.go      status, and the lists of groups, proxies, agents and switches
 //	view_*.go        join the stored rows with the last heartbeats

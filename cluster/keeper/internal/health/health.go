@@ -15,7 +15,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// Needs is what the room reads.
+// Needs is what this package reads.
 type Needs struct {
 	Env         *feature.Env
 	Times       fleet.Timing
@@ -25,7 +25,7 @@ type Needs struct {
 	Twins       func() []fleet.Twin // the processes that the leader refuses for their name
 	Presence    Presence
 	Connections Connections
-	Roster      Roster
+	Voters      Voters
 	Replicas    Replicas
 	Freezer     Freezer
 	Survey      Survey
@@ -51,8 +51,8 @@ type Connections interface {
 	HasProxy(p *fsm.Proxy) bool
 }
 
-// Roster says which proxies count: see [fleet.Roster].
-type Roster interface {
+// Voters says which proxies count: see [fleet.Voters].
+type Voters interface {
 	Passing(state *fsm.State, p *fsm.Proxy) bool
 	Active(state *fsm.State, cluster string) []*fsm.Proxy
 	Missing(p *fsm.Proxy) bool

@@ -51,7 +51,7 @@ func forMySQL(f api.Finding) api.Finding {
 }
 
 // missingPlugins reports a MySQL server that could not receive a clone from another, which needs all of the donor's plugins.
-func missingPlugins(s, donor rehearser) []api.Finding {
+func missingPlugins(s, donor liveServer) []api.Finding {
 	lacks := s.LacksPlugins(donor.AgentBeat)
 	if !s.Tasks.CanClone || !donor.Donates() || len(lacks) == 0 {
 		return nil

@@ -36,7 +36,7 @@ func TestRemediesForMySQL(t *testing.T) {
 }
 
 func TestMissingPlugins(t *testing.T) {
-	server := func(plugins string) (s rehearser) {
+	server := func(plugins string) (s liveServer) {
 		s.Tasks.CanClone, s.Tasks.CanDonate, s.Listen, s.Rehearsal = true, true, "db:7302", &api.Rehearsal{}
 		s.Clients = &api.ClientView{Settings: map[string]string{fit.Plugins: plugins}}
 		return s

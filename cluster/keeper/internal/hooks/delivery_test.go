@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
 )
 
 // A new hook hears nothing of the past. A hook that the record knows gets what the previous leader left undelivered, also from a
 // keeper that has just started.
 func TestNewHookBeginsNow(t *testing.T) {
-	env, _ := roomtest.New(t)
+	env, _ := envtest.New(t)
 	earlier := time.Now().Add(-time.Minute).UnixNano()
 	s := &fsm.Switch{ID: "orders-1", Steps: []fsm.Step{{State: fsm.StateRequested, Time: earlier}, {State: fsm.StateDone, Time: earlier}}}
 	h := New(env, []hook.Spec{{Name: "vip", On: []string{"switch/before", "switch/after"}}})

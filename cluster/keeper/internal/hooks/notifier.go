@@ -196,9 +196,9 @@ func (n *Notifier) record(ctx context.Context, term uint64) {
 			delete(unstored, notice.Key)
 		}
 	}
-	room := min(fsm.MaxNoticesAtOnce-len(c.Delete), fsm.MaxNotices-len(stored))
+	maxPuts := min(fsm.MaxNoticesAtOnce-len(c.Delete), fsm.MaxNotices-len(stored))
 	for _, notice := range unstored {
-		if len(c.Put) < room {
+		if len(c.Put) < maxPuts {
 			c.Put = append(c.Put, notice)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
@@ -92,7 +92,7 @@ func (p *pager) hears(t *testing.T, want ...string) {
 
 func TestNotifier(t *testing.T) {
 	t.Parallel()
-	env, store := roomtest.New(t)
+	env, store := envtest.New(t)
 	store.Must(&fsm.RegisterMember{ID: "m1", Name: "k1", Address: "127.0.0.1:7001", FeatureLevel: 9})
 	store.Must(&fsm.RaiseFeatureLevel{Level: 9})
 	p := &pager{}
@@ -106,7 +106,7 @@ func TestNotifier(t *testing.T) {
 		n = NewNotifier(env, specs, 16*time.Millisecond, p.findings)
 		ctx, cancel := context.WithCancel(t.Context())
 		var term sync.WaitGroup
-		term.Go(func() { n.Lead(ctx, roomtest.Term) })
+		term.Go(func() { n.Lead(ctx, envtest.Term) })
 		t.Cleanup(term.Wait)
 		return n, func() { cancel(); term.Wait() }
 	}

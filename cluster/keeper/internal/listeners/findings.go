@@ -14,7 +14,7 @@ import (
 const maxFindings = 20
 
 // Findings returns what the nodes have found wrong. A client that is offline or unknown is no finding.
-func (r *Room) Findings(state *fsm.State) []api.Finding {
+func (r *Registry) Findings(state *fsm.State) []api.Finding {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	current := maps.Clone(r.nodes)
@@ -58,7 +58,7 @@ func unreachableNodes(state *fsm.State, current map[api.NodeRef]*reports) (list 
 	return list
 }
 
-func (r *Room) closedPorts(state *fsm.State, current map[api.NodeRef]*reports) (list []api.Finding) {
+func (r *Registry) closedPorts(state *fsm.State, current map[api.NodeRef]*reports) (list []api.Finding) {
 	failed := map[string]*fsm.Transfer{}
 	for node, heard := range current {
 		for id, s := range heard.states {

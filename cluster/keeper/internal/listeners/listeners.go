@@ -21,8 +21,8 @@ const (
 	pruneEvery = time.Minute
 )
 
-// Room holds the nodes' reports.
-type Room struct {
+// Registry holds the nodes' reports.
+type Registry struct {
 	env *feature.Env
 
 	mu    sync.Mutex
@@ -37,11 +37,11 @@ type reports struct {
 	unreachable []api.UnreachableNode
 }
 
-// New returns a room without reports.
-func New(env *feature.Env) *Room { return &Room{env: env, nodes: map[api.NodeRef]*reports{}} }
+// New returns a Registry without reports.
+func New(env *feature.Env) *Registry { return &Registry{env: env, nodes: map[api.NodeRef]*reports{}} }
 
 // Handlers implements feature.Feature.
-func (r *Room) Handlers() wire.Handlers {
+func (r *Registry) Handlers() wire.Handlers {
 	return wire.Handlers{
 		api.ListenerReport: rpc.Handle(r.report, []string{"nodeId", "connectionId"}),
 		api.ListenerList:   rpc.Handle(r.list, []string{"transfers"}),
@@ -49,7 +49,7 @@ func (r *Room) Handlers() wire.Handlers {
 }
 
 // Lead drops the states that no longer count, and all states at the end of the term.
-func (r *Room) Lead(ctx context.Context, _ uint64) {
+func (r *Registry) Lead(ctx context.Context, _ uint64) {
 	for wait.Sleep(ctx, pruneEvery) {
 		r.prune()
 	}
@@ -58,7 +58,7 @@ func (r *Room) Lead(ctx context.Context, _ uint64) {
 	clear(r.nodes)
 }
 
-func (r *Room) prune() {
+func (r *Registry) prune() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	state := r.env.Store.State() // under the lock, so that it is as new as that of every report
@@ -99,7 +99,7 @@ func hasPort(t *fsm.Transfer) bool {
 	return t.Kind == api.TransferTCP || t.Kind == api.TransferUDP || t.Kind == api.TransferSOCKS5
 }
 
-func (r *Room) report(ctx context.Context, c *rpc.Request[api.ListenerReportRequest]) (none rpc.None, err error) {
+func (r *Registry) report(ctx context.Context, c *rpc.Request[api.ListenerReportRequest]) (none rpc.None, err error) {
 	b := c.Body
 	if id := c.Caller.Identity; id != nil && id.Name != b.NodeID {
 		return none, api.Errorf(api.Forbidden, "the node %q speaks only for itself, not for %.80q", id.Name, b.NodeID)
@@ -154,7 +154,7 @@ func short(text string) string {
 	}, strings.ToValidUTF8(text[:min(len(text), maxText)], ""))
 }
 
-func (r *Room) list(ctx context.Context, c *rpc.Request[api.ListenerListRequest]) (answer api.ListenerListAnswer, err error) {
+func (r *Registry) list(ctx context.Context, c *rpc.Request[api.ListenerListRequest]) (answer api.ListenerListAnswer, err error) {
 	if n := len(c.Body.Transfers); n > api.MaxListeners {
 		return answer, api.Errorf(api.BadRequest, "a request for %d transfers: want at most %d", n, api.MaxListeners)
 	}
@@ -179,7 +179,7 @@ func (r *Room) list(ctx context.Context, c *rpc.Request[api.ListenerListRequest]
 }
 
 // targetOf returns the status of a transfer's target. It needs r.mu.
-func (r *Room) targetOf(state *fsm.State, t *fsm.Transfer) string {
+func (r *Registry) targetOf(state *fsm.State, t *fsm.Transfer) string {
 	var n *fsm.Node
 	if client := state.Client(t.TargetClient); client != nil {
 		n = state.Node(client.Login.NodeID)
@@ -197,7 +197,7 @@ func (r *Room) targetOf(state *fsm.State, t *fsm.Transfer) string {
 }
 
 // listenersOf returns the listening client's port, or that of each online node. It needs r.mu.
-func (r *Room) listenersOf(state *fsm.State, t *fsm.Transfer) (list []api.Listener) {
+func (r *Registry) listenersOf(state *fsm.State, t *fsm.Transfer) (list []api.Listener) {
 	if t.ListenClient == "" {
 		for _, n := range state.Nodes() {
 			if n.Status == fsm.NodeOnline {
@@ -217,7 +217,7 @@ func (r *Room) listenersOf(state *fsm.State, t *fsm.Transfer) (list []api.Listen
 	return list
 }
 
-func (r *Room) heardFrom(state *fsm.State, n *fsm.Node, t *fsm.Transfer) api.Listener {
+func (r *Registry) heardFrom(state *fsm.State, n *fsm.Node, t *fsm.Transfer) api.Listener {
 	var s api.ListenerState
 	if heard := r.nodes[api.NodeRef{NodeID: n.ID, ConnectionID: n.ConnectionID}]; heard != nil {
 		s = heard.states[t.ID]

@@ -18,7 +18,7 @@ import (
 const askEvery = time.Second
 
 // Lead implements feature.Feature. It asks the other keepers for their results.
-func (r *Room) Lead(ctx context.Context, _ uint64) {
+func (r *Runner) Lead(ctx context.Context, _ uint64) {
 	others := drill.New(min(r.Every, askEvery), r.questions, func() bool { return false })
 	r.answers.reset()
 	r.others.Store(others)
@@ -27,7 +27,7 @@ func (r *Room) Lead(ctx context.Context, _ uint64) {
 }
 
 // questions has one check for each other keeper.
-func (r *Room) questions() (list []drill.Check) {
+func (r *Runner) questions() (list []drill.Check) {
 	for _, m := range r.Env.Members() {
 		if name := cmp.Or(m.Name, m.Address); m.ID != r.Env.MemberID() {
 			list = append(list, drill.Check{Name: name, Input: m.Address, Try: func(ctx context.Context) ([]api.Finding, error) {
@@ -38,7 +38,7 @@ func (r *Room) questions() (list []drill.Check) {
 	return list
 }
 
-func (r *Room) ask(ctx context.Context, name string, m api.Member) ([]api.Finding, error) {
+func (r *Runner) ask(ctx context.Context, name string, m api.Member) ([]api.Finding, error) {
 	var theirs api.Rehearsal
 	err := rpc.Call(ctx, rpc.To(r.Env.CallAt, m.Address), api.KeeperRehearsal, nil, struct{}{}, &theirs)
 	if errors.Is(err, api.ErrUnknownRequest) {
@@ -65,7 +65,7 @@ func (r *Room) ask(ctx context.Context, name string, m api.Member) ([]api.Findin
 }
 
 // Findings returns what all keepers have found, and what is unknown. Only the leader knows of the others.
-func (r *Room) Findings() []api.Finding {
+func (r *Runner) Findings() []api.Finding {
 	findings := worded(r.Env.Name(), r.report())
 	if others := r.others.Load(); others != nil {
 		for _, result := range others.Results() {

@@ -18,7 +18,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// Needs is what the room reads.
+// Needs is what this package reads.
 type Needs struct {
 	Env   *feature.Env
 	Peer  any         // the client for other keepers: see drill.KeeperTrials
@@ -28,17 +28,17 @@ type Needs struct {
 	Every time.Duration // 0: drill.DefaultEvery
 }
 
-// Room runs this keeper's checks and, on the leader, collects those of the others.
-type Room struct {
+// Runner runs this keeper's checks and, on the leader, collects those of the others.
+type Runner struct {
 	Needs
 	own     *drill.Schedule
 	others  atomic.Pointer[drill.Schedule] // of the current term; nil on a follower
 	answers answers
 }
 
-// New returns a Room that has tried nothing.
-func New(needs Needs) *Room {
-	r := &Room{Needs: needs}
+// New returns a Runner that has tried nothing.
+func New(needs Needs) *Runner {
+	r := &Runner{Needs: needs}
 	r.Every = cmp.Or(r.Every, drill.DefaultEvery)
 	var checks []drill.Check
 	if r.Dir != "" {
@@ -54,15 +54,15 @@ func New(needs Needs) *Room {
 }
 
 // Run rehearses until ctx ends, on a leader and on a follower.
-func (r *Room) Run(ctx context.Context) { r.own.Run(ctx) }
+func (r *Runner) Run(ctx context.Context) { r.own.Run(ctx) }
 
 // Handlers implements feature.Feature.
-func (r *Room) Handlers() wire.Handlers {
+func (r *Runner) Handlers() wire.Handlers {
 	answer := func(context.Context, *rpc.Request[struct{}]) (*api.Rehearsal, error) { return r.report(), nil }
 	return wire.Handlers{api.KeeperRehearsal: rpc.Handle(answer, nil)}
 }
 
-func (r *Room) report() *api.Rehearsal {
+func (r *Runner) report() *api.Rehearsal {
 	report := r.own.Report()
 	report.LeaseMS = r.Lease.Milliseconds()
 	for _, spec := range r.Hooks {
@@ -73,12 +73,12 @@ func (r *Room) report() *api.Rehearsal {
 }
 
 // switching reports whether a switch holds writes. Its log entries then have the disk to themselves.
-func (r *Room) switching() bool {
+func (r *Runner) switching() bool {
 	return slices.ContainsFunc(r.Env.Store.State().Groups(), func(g *fsm.HostGroup) bool { return g.OpenSwitch != "" && !g.Open() })
 }
 
 // tryDisk writes to the volume. In calm times the log may get no entry for days.
-func (r *Room) tryDisk(context.Context) ([]api.Finding, error) {
+func (r *Runner) tryDisk(context.Context) ([]api.Finding, error) {
 	if err := durable.Probe(r.Dir); err != nil {
 		return []api.Finding{finding.KeeperDisk.New("it could not store the steps of a failover: %v", err)}, nil
 	}

@@ -45,8 +45,8 @@ func (a *answers) lost(id string) {
 	delete(a.last, id)
 }
 
-// Keepers returns the keepers that could lead next and that the leader reaches. The others have a finding in [Room.Findings].
-func (r *Room) Keepers() (list []Keeper) {
+// Keepers returns the keepers that could lead next and that the leader reaches. The others have a finding in [Runner.Findings].
+func (r *Runner) Keepers() (list []Keeper) {
 	members, own, self := r.Env.Members(), r.report(), r.Env.MemberID()
 	if r.others.Load() == nil || len(api.Voters(members)) == 0 {
 		return nil

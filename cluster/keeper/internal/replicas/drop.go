@@ -32,7 +32,7 @@ func (r *Record) replicaDrop(ctx context.Context, c *rpc.Request[api.ReplicaDrop
 	others, forgone := r.marksWithout(c.Body.HostGroup, c.Body.Address)
 	_, err := r.Env.Propose(ctx, c.Raw, &fsm.SetReplica{Group: c.Body.HostGroup, Address: c.Body.Address, Force: true, Why: c.Body.Reason, Received: Storable(r.Env, others...)})
 	if err == nil {
-		r.receipts.forget(c.Body.Address)
+		r.highestPositions.forget(c.Body.Address)
 		r.Env.Log.Warn("a replica was dropped from the record by force: what it alone has acknowledged is not counted any more",
 			"group", c.Body.HostGroup, "datasource", c.Body.Address, "alone", cmp.Or(forgone, "nothing is known"), "by", c.Caller.ID, "reason", c.Body.Reason)
 	}

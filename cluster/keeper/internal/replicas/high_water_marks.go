@@ -19,14 +19,14 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// receipts holds the highest position that each server reported to this leader (R27).
-type receipts struct {
+// highestPositions holds the highest position that each server reported to this leader (R27).
+type highestPositions struct {
 	mu sync.Mutex
-	of map[string]receipt // by address
+	of map[string]highestPosition // by address
 }
 
-// receipt is one server's highest position in one reign.
-type receipt struct {
+// highestPosition is one server's highest position in one reign.
+type highestPosition struct {
 	reign
 	recorded bool // the server was a recorded replica
 	position gtid.Set
@@ -41,13 +41,13 @@ type reign struct {
 
 func reignOf(g *fsm.HostGroup) reign { return reign{g.Name, g.Committed, g.Reign} }
 
-func (r *receipts) reset() {
+func (r *highestPositions) reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.of = map[string]receipt{}
+	r.of = map[string]highestPosition{}
 }
 
-func (r *receipts) forget(address string) {
+func (r *highestPositions) forget(address string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.of, address)
@@ -55,7 +55,7 @@ func (r *receipts) forget(address string) {
 
 // note updates a server's receipt. It ignores a replica's own writes, and writes from another source or reign.
 // A replica's unreadable position makes its mark unknown for the rest of the reign.
-func (r *receipts) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
+func (r *highestPositions) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
 	primary := g.Datasources[g.Writable]
 	if beat.Committed != g.Committed {
 		return
@@ -86,7 +86,7 @@ func (r *receipts) note(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) {
 	defer r.mu.Unlock()
 	last := r.of[beat.Address]
 	if last.reign != reignOf(g) {
-		last = receipt{reign: reignOf(g)}
+		last = highestPosition{reign: reignOf(g)}
 	}
 	if beat.Address == primary && !has.Covers(last.position) {
 		return // see historyDeleted
@@ -101,10 +101,10 @@ func (r *Record) Marks(g *fsm.HostGroup) []fsm.Received {
 		return nil
 	}
 	list := slices.Clone(g.Received)
-	r.receipts.mu.Lock()
-	defer r.receipts.mu.Unlock()
-	for _, address := range slices.Sorted(maps.Keys(r.receipts.of)) {
-		if one := r.receipts.of[address]; one.recorded && one.reign == reignOf(g) {
+	r.highestPositions.mu.Lock()
+	defer r.highestPositions.mu.Unlock()
+	for _, address := range slices.Sorted(maps.Keys(r.highestPositions.of)) {
+		if one := r.highestPositions.of[address]; one.recorded && one.reign == reignOf(g) {
 			list = AddMark(list, address, one.position)
 		}
 	}
@@ -154,7 +154,7 @@ const uptimeSlack = 2 * time.Second
 // historyDeleted starts a new reign when a primary's position fell without a restart. Its history was then deleted (RESET MASTER,
 // FLUSH BINARY LOGS DELETE_DOMAIN_ID). A crash starts no reign: the primary has lost writes, and the replicas' marks still
 // count.
-func (v recordView) historyDeleted(last receipt) *fsm.BeginReign {
+func (v recordView) historyDeleted(last highestPosition) *fsm.BeginReign {
 	p := v.beats[v.primary]
 	if !p.Fresh() || p.ReadOnly || p.UptimeS == 0 || p.Committed != v.group.Committed || last.reign != reignOf(v.group) {
 		return nil
@@ -166,7 +166,7 @@ func (v recordView) historyDeleted(last receipt) *fsm.BeginReign {
 	return &fsm.BeginReign{Group: v.group.Name, Reign: v.group.Reign, Received: []fsm.Received{{Address: v.primary, Position: has.String()}}, Why: "the history of " + v.primary + " was deleted while it ran"}
 }
 
-func (r *receipts) last(address string) receipt {
+func (r *highestPositions) last(address string) highestPosition {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.of[address]

@@ -18,8 +18,8 @@ func TestOnlyDeletedHistoryBeginsAReign(t *testing.T) {
 		"unreadable": {"0-1", 3600, false},
 	} {
 		r, state, g := recorded(t, beats{db0: {Address: db0, Position: test.logged, UptimeS: test.uptime}})
-		r.receipts.note(g, api.AgentHeartbeatRequest{Address: db0, Position: "0-1-200"})
-		if got := r.viewRecord(state, g).historyDeleted(r.receipts.last(db0)); (got != nil) != test.want {
+		r.highestPositions.note(g, api.AgentHeartbeatRequest{Address: db0, Position: "0-1-200"})
+		if got := r.viewRecord(state, g).historyDeleted(r.highestPositions.last(db0)); (got != nil) != test.want {
 			t.Errorf("%s: the change is %+v", name, got)
 		}
 	}

@@ -40,7 +40,7 @@ func (r *Record) PrimaryHad(g *fsm.HostGroup) gtid.Set {
 	if i := slices.IndexFunc(g.Received, func(m fsm.Received) bool { return m.Address == primary }); i >= 0 {
 		had = position.Read(g.Received[i].Position)
 	}
-	if last := r.receipts.last(primary); last.reign == reignOf(g) {
+	if last := r.highestPositions.last(primary); last.reign == reignOf(g) {
 		had = had.Union(last.position)
 	}
 	return had

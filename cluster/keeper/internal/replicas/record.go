@@ -27,7 +27,7 @@ const (
 	recordSteps = 64
 )
 
-// Needs is what the room takes from the keeper and the fleet.
+// Needs is what this package takes from the keeper and the fleet.
 type Needs struct {
 	Env         *feature.Env
 	Times       fleet.Timing
@@ -51,9 +51,9 @@ type Record struct {
 	// MinSilence must pass before a lost replica leaves the record. A cut-off agent has stopped acknowledgements by then.
 	MinSilence time.Duration
 
-	receipts receipts
-	restarts restarts
-	due      chan struct{} // wakes Lead
+	highestPositions highestPositions
+	restarts         restarts
+	due              chan struct{} // wakes Lead
 }
 
 // New returns a Record.
@@ -65,7 +65,7 @@ func New(needs Needs) *Record {
 
 // BeginTerm forgets what earlier terms heard. Call it before any heartbeat of the term is answered.
 func (r *Record) BeginTerm() {
-	r.receipts.reset()
+	r.highestPositions.reset()
 	r.restarts.reset()
 }
 
@@ -157,7 +157,7 @@ func (r *Record) nextChange(state *fsm.State, g *fsm.HostGroup, handovers map[st
 	if g.Rewind.Disturbs() || g.Rewind.Undecided() && g.Rewind.Holds() {
 		return nil // R17, as during a switch
 	}
-	last := r.receipts.last(g.Datasources[g.Writable]) // before the heartbeats: beside a newer receipt, a position would seem to have fallen
+	last := r.highestPositions.last(g.Datasources[g.Writable]) // before the heartbeats: beside a newer receipt, a position would seem to have fallen
 	v := r.viewRecord(state, g)
 	v.handovers = handovers
 	if c := v.degraded(); c != nil {
@@ -237,7 +237,7 @@ func (r *Record) Observe(ctx context.Context, beat api.AgentHeartbeatRequest) er
 			beat.Received = WithoutReplicas(state, g, position.Read(beat.Received)).String()
 			beat.HighWater = WithoutReplicas(state, g, position.Read(beat.HighWater)).String()
 		}
-		r.receipts.note(g, beat)
+		r.highestPositions.note(g, beat)
 	}
 	return nil
 }

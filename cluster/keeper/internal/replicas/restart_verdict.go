@@ -17,7 +17,7 @@ type restartFacts struct {
 	stranger     string   // a server outside the record that may have acknowledged more
 	rewound      bool     // the data files are older than the binary log
 	unsure       bool     // an errant server of the group has more, or an unrecorded one did not say
-	witnessed    gtid.Set // the previous process's last known position; empty: nobody who watched it is left
+	lastSeen     gtid.Set // the previous process's last known position; empty: nobody who watched it is left
 	unbroken     bool     // the leader has watched this process all along, and only its agent is new
 	patient      bool     // the silent servers have had no time to answer yet
 	uncopied     bool     // MySQL's recovery may have committed transactions that no recorded replica has received yet (R34)
@@ -61,10 +61,10 @@ func (f restartFacts) judge() restartVerdict {
 		v.admitted, v.skip = true, f.unsure
 	case f.patient:
 		v.doubt = "the keepers are asking " + silent
-	case f.witnessed.Empty():
+	case f.lastSeen.Empty():
 		v.doubt = silent + " may have received more, and nothing shows that the primary has kept its last writes"
-	case !f.atStart.Covers(f.witnessed):
-		v.doubt = fmt.Sprintf("the primary had %s before its restart, and %s may have received that", position.Text(f.witnessed), silent)
+	case !f.atStart.Covers(f.lastSeen):
+		v.doubt = fmt.Sprintf("the primary had %s before its restart, and %s may have received that", position.Text(f.lastSeen), silent)
 	default:
 		v.admitted, v.skip = true, true
 	}

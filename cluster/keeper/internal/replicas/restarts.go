@@ -123,13 +123,13 @@ func (r *Record) judgeRestart(ctx context.Context, g *fsm.HostGroup, beat api.Ag
 		}
 		f.now = position.OfPrimary(log.GTIDBinlogPos, log.GTIDSlavePos)
 	}
-	if last := r.receipts.last(beat.Address); last.reign == reignOf(g) {
+	if last := r.highestPositions.last(beat.Address); last.reign == reignOf(g) {
 		f.unbroken = time.Duration(beat.UptimeS)*time.Second >= time.Since(last.at)+uptimeSlack && f.now.Covers(last.position)
 		if beat.Restart.SyncBinlog { // otherwise a power loss may have cut the log since the last heartbeat
-			f.witnessed = last.position
+			f.lastSeen = last.position
 		}
 	}
-	f.witnessed = f.witnessed.Union(position.Read(beat.Restart.Before))
+	f.lastSeen = f.lastSeen.Union(position.Read(beat.Restart.Before))
 	v := f.judge()
 	if waived := position.Read(g.Shortfall.Position); v.admitted && g.Shortfall.Waived != 0 && !f.now.Covers(waived) { // it restarted again before it skipped
 		v.skip, v.position = true, v.position.Union(waived)
@@ -192,7 +192,7 @@ func (r *Record) askReplicas(ctx context.Context, g *fsm.HostGroup, primaryBeat 
 
 // judgeOldAgent compares a restarted primary with the marks, although its agent asks for no admission.
 func (r *Record) judgeOldAgent(g *fsm.HostGroup, beat api.AgentHeartbeatRequest) restartVerdict {
-	last := r.receipts.last(beat.Address)
+	last := r.highestPositions.last(beat.Address)
 	up := time.Duration(beat.UptimeS) * time.Second
 	if !beat.ReadOnly || up == 0 || last.reign != reignOf(g) || up >= time.Since(last.at)+uptimeSlack {
 		return restartVerdict{}
@@ -204,7 +204,7 @@ func (r *Record) judgeOldAgent(g *fsm.HostGroup, beat api.AgentHeartbeatRequest)
 // writes of the group's other servers, unless a failover gave them up. A foreign domain is left from an earlier source.
 func (r *Record) receivedFromPrimary(g *fsm.HostGroup, primary api.AgentHeartbeatRequest, marks []fsm.Received) gtid.Set {
 	state, domains := r.Env.Store.State(), position.OfPrimary(primary.Position, primary.Applied)
-	if last := r.receipts.last(primary.Address); last.reign == reignOf(g) {
+	if last := r.highestPositions.last(primary.Address); last.reign == reignOf(g) {
 		domains = domains.Union(last.position)
 	}
 	all := gtid.Set{}

@@ -15,18 +15,18 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
-// Needs is what the room takes from the keeper and the fleet.
+// Needs is what this package takes from the keeper and the fleet.
 type Needs struct {
 	Env         *feature.Env
 	Times       fleet.Timing
 	Presence    *fleet.Presence
 	Connections *fleet.Connections
-	Roster      *fleet.Roster
+	Voters      *fleet.Voters
 	Leases      *fleet.Leases
 }
 
-// Room serves the requests about rewinds, and drives them.
-type Room struct {
+// Driver serves the requests about rewinds, and drives them.
+type Driver struct {
 	Needs
 	// Silence is how long writes wait for a silent agent before the rewind is undone. It outlasts a restart of the agent.
 	Silence time.Duration
@@ -35,22 +35,22 @@ type Room struct {
 	waits  sync.Map // by group: what its last round waited for
 }
 
-// New returns the room.
-func New(needs Needs) *Room { return &Room{Needs: needs, Silence: 15 * time.Second} }
+// New returns the Driver.
+func New(needs Needs) *Driver { return &Driver{Needs: needs, Silence: 15 * time.Second} }
 
 // Lead gives a driver to each group that has work.
-func (r *Room) Lead(ctx context.Context, term uint64) {
+func (d *Driver) Lead(ctx context.Context, term uint64) {
 	var drivers sync.WaitGroup
 	defer drivers.Wait()
-	for wait.Sleep(ctx, r.pause()) {
-		for _, g := range r.Env.Store.State().Groups() {
-			if !g.Rewind.IsOpen() && len(r.strays(g)) == 0 {
+	for wait.Sleep(ctx, d.pause()) {
+		for _, g := range d.Env.Store.State().Groups() {
+			if !g.Rewind.IsOpen() && len(d.strays(g)) == 0 {
 				continue
 			}
-			if _, driven := r.driven.LoadOrStore(g.Name, true); !driven {
+			if _, driven := d.driven.LoadOrStore(g.Name, true); !driven {
 				drivers.Go(func() {
-					defer r.driven.Delete(g.Name)
-					r.drive(ctx, term, g.Name)
+					defer d.driven.Delete(g.Name)
+					d.drive(ctx, term, g.Name)
 				})
 			}
 		}
@@ -58,49 +58,49 @@ func (r *Room) Lead(ctx context.Context, term uint64) {
 }
 
 // pause is the time between two rounds.
-func (r *Room) pause() time.Duration { return max(r.Times.HeartbeatInterval/4, time.Millisecond) }
+func (d *Driver) pause() time.Duration { return max(d.Times.HeartbeatInterval/4, time.Millisecond) }
 
 // drive runs rounds until the group's rewind is over, or the term ends.
-func (r *Room) drive(ctx context.Context, term uint64, group string) {
-	defer r.waits.Delete(group)
+func (d *Driver) drive(ctx context.Context, term uint64, group string) {
+	defer d.waits.Delete(group)
 	var last fsm.Rewind
 	var seen refusal
 	for entered := time.Now(); ctx.Err() == nil; {
-		state := r.Env.Store.State()
+		state := d.Env.Store.State()
 		g := state.Group(group)
 		if g == nil {
 			return
 		}
-		r.cancelStrays(ctx, g)
+		d.cancelStrays(ctx, g)
 		if !g.Rewind.IsOpen() {
 			return
 		}
 		if g.Rewind.ID != last.ID || g.Rewind.State != last.State {
 			last, entered, seen = g.Rewind, time.Now(), refusal{}
-			r.waits.Delete(group)
+			d.waits.Delete(group)
 			faultpoint.Reach("keeper/rewind/" + last.State)
 		}
-		out := round{Room: r, state: state, group: g, rewind: g.Rewind, age: time.Since(entered), refusal: &seen}.run(ctx)
+		out := round{Driver: d, state: state, group: g, rewind: g.Rewind, age: time.Since(entered), refusal: &seen}.run(ctx)
 		if out.To != "" {
-			err := r.advance(ctx, term, g, out.AdvanceRewind)
+			err := d.advance(ctx, term, g, out.AdvanceRewind)
 			if err == nil {
 				continue
 			}
 			out.waits = "the step to " + out.To + " is not recorded: " + display.Line(err) // R9: the record decides the next round
 		}
-		r.waits.Store(group, out.waits)
-		wait.Sleep(ctx, r.pause())
+		d.waits.Store(group, out.waits)
+		wait.Sleep(ctx, d.pause())
 	}
 }
 
-func (r *Room) advance(ctx context.Context, term uint64, g *fsm.HostGroup, step fsm.AdvanceRewind) error {
-	ctx, cancel := context.WithTimeout(ctx, r.Times.CallTimeout)
+func (d *Driver) advance(ctx context.Context, term uint64, g *fsm.HostGroup, step fsm.AdvanceRewind) error {
+	ctx, cancel := context.WithTimeout(ctx, d.Times.CallTimeout)
 	defer cancel()
 	step.Group, step.ID, step.From = g.Name, g.Rewind.ID, g.Rewind.State
-	if err := propose.InTerm(ctx, r.Env, term, &step); err != nil {
+	if err := propose.InTerm(ctx, d.Env, term, &step); err != nil {
 		return err
 	}
-	if log := r.Env.Log.With("group", g.Name, "rewind", step.ID, "from", step.From, "to", step.To); step.Error != "" {
+	if log := d.Env.Log.With("group", g.Name, "rewind", step.ID, "from", step.From, "to", step.To); step.Error != "" {
 		log.Warn("a rewind is undone", "reason", step.Error)
 	} else {
 		log.Info("rewind step")
@@ -115,9 +115,9 @@ func wanted(g *fsm.HostGroup, id string) bool {
 	return id == g.Rewind.ID && g.Rewind.IsOpen() && g.Rewind.State != fsm.RewindUndoing
 }
 
-func (r *Room) strays(g *fsm.HostGroup) (list []stray) {
+func (d *Driver) strays(g *fsm.HostGroup) (list []stray) {
 	for _, address := range g.Datasources {
-		beat := r.Presence.Agent(address)
+		beat := d.Presence.Agent(address)
 		for _, t := range beat.Tasks.Reports {
 			if beat.Fresh() && t.Kind == api.TaskRewind && t.State == api.TaskRunning && !wanted(g, t.ID) {
 				list = append(list, stray{address, t.ID})
@@ -129,14 +129,14 @@ func (r *Room) strays(g *fsm.HostGroup) (list []stray) {
 
 // cancelStrays makes agents bring their old data back. It judges by a proven state, because a deposed leader must not cancel
 // its successor's rewind (R1). The next round repeats an order that fails.
-func (r *Room) cancelStrays(ctx context.Context, g *fsm.HostGroup) {
-	seen := r.strays(g)
+func (d *Driver) cancelStrays(ctx context.Context, g *fsm.HostGroup) {
+	seen := d.strays(g)
 	if len(seen) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Times.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, d.Times.CallTimeout)
 	defer cancel()
-	state, err := r.Env.Store.Linearizable(ctx)
+	state, err := d.Env.Store.Linearizable(ctx)
 	if err != nil {
 		return
 	}
@@ -148,8 +148,8 @@ func (r *Room) cancelStrays(ctx context.Context, g *fsm.HostGroup) {
 			continue
 		}
 		order := api.RewindOrder{ID: s.id, HostGroup: g.Name, Stamp: fleet.StampOf(state, g)}
-		if err := r.Connections.OrderAgent(ctx, s.address, api.RewindCancel, nil, order, nil); err != nil {
-			r.Env.Log.Debug("an agent has not taken the cancellation of a rewind", "datasource", s.address, "rewind", s.id, "error", err)
+		if err := d.Connections.OrderAgent(ctx, s.address, api.RewindCancel, nil, order, nil); err != nil {
+			d.Env.Log.Debug("an agent has not taken the cancellation of a rewind", "datasource", s.address, "rewind", s.id, "error", err)
 		}
 	}
 }

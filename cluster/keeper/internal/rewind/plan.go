@@ -41,15 +41,15 @@ func check(request api.RewindStartRequest) error {
 }
 
 // admit returns the server to restore, or the reason why the rewind cannot start.
-func (r *Room) admit(ctx context.Context, state *fsm.State, g *fsm.HostGroup, request api.RewindStartRequest) (string, error) {
+func (d *Driver) admit(ctx context.Context, state *fsm.State, g *fsm.HostGroup, request api.RewindStartRequest) (string, error) {
 	primary := g.Datasources[g.Writable]
 	address := cmp.Or(request.Address, primary)
 	if err := check(request); err != nil {
 		return "", err
 	}
-	beat := r.Presence.Agent(address)
+	beat := d.Presence.Agent(address)
 	switch {
-	case !propose.Supported(r.Env, &fsm.StartRewind{}):
+	case !propose.Supported(d.Env, &fsm.StartRewind{}):
 		return "", api.Errorf(api.UpgradeFirst, "a keeper is too old for a rewind: upgrade all keepers first")
 	case !slices.Contains(g.Datasources, address):
 		return "", api.Errorf(api.KeyMissing, "host group %s has no datasource %q, only %s", g.Name, address, strings.Join(g.Datasources, ", "))
@@ -62,10 +62,10 @@ func (r *Room) admit(ctx context.Context, state *fsm.State, g *fsm.HostGroup, re
 	case address != primary && g.Settings.Failsafe && (!g.Rewind.Closed || g.Rewind.State == fsm.RewindReopening): // R18
 		return "", refused("failsafe may keep %s writable: make sure that its server is off, and set `failsafe: false` meanwhile", primary)
 	}
-	if err := r.obstacle(state, g, address); err != nil {
+	if err := d.obstacle(state, g, address); err != nil {
 		return "", err
 	}
-	return address, r.inspectRebuilds(ctx, state, g, address, 0, false).closed
+	return address, d.inspectRebuilds(ctx, state, g, address, 0, false).closed
 }
 
 func running(beat api.AgentHeartbeatRequest, kind string) bool {
@@ -73,25 +73,25 @@ func running(beat api.AgentHeartbeatRequest, kind string) bool {
 }
 
 // obstacle says why writes must not stop for a rewind of that server now.
-func (r *Room) obstacle(state *fsm.State, g *fsm.HostGroup, address string) error {
+func (d *Driver) obstacle(state *fsm.State, g *fsm.HostGroup, address string) error {
 	switch primary := g.Datasources[g.Writable]; {
 	case g.IsFrozen():
 		return api.Errorf(api.GroupFrozen, "host group %s is frozen, so its primary is not known: see `zeroctl group show %s`", g.Name, g.Name)
 	case g.OpenSwitch != "":
 		return api.Errorf(api.SwitchInProgress, "switch %s of host group %s is open", g.OpenSwitch, g.Name)
-	case !alive(r.Presence.Agent(address)):
+	case !alive(d.Presence.Agent(address)):
 		return refused("%s or its agent does not answer: repair it, or fail over first", address)
-	case address != primary && !g.Rewind.Closed && alive(r.Presence.Agent(primary)): // only a rewind of the primary archives its last writes
+	case address != primary && !g.Rewind.Closed && alive(d.Presence.Agent(primary)): // only a rewind of the primary archives its last writes
 		return refused("the primary %s serves: rewind it instead of %s", primary, address)
 	}
-	if err := cmp.Or(r.agentsReady(g, address), r.proxiesReady(state, g)); err != nil {
+	if err := cmp.Or(d.agentsReady(g, address), d.proxiesReady(state, g)); err != nil {
 		return err
 	}
-	others := tasks.RewindPlan(r.Env, state, g, address)
+	others := tasks.RewindPlan(d.Env, state, g, address)
 	if err := staysClosed(state, g, address, others); err != nil {
 		return err
 	}
-	if beat := r.Presence.Agent(address); len(others) > 0 && (!beat.Tasks.CanDonate || beat.Listen == "") {
+	if beat := d.Presence.Agent(address); len(others) > 0 && (!beat.Tasks.CanDonate || beat.Listen == "") {
 		return refused("the agent of %s cannot donate the clones that rebuild the other servers: see docs/ha/rebuilds.md", address)
 	}
 	return nil
@@ -106,9 +106,9 @@ func unable(servers []api.RewindServer) string {
 }
 
 // agentsReady does not wait for a silent replica. The record keeps that server out when it returns (R31).
-func (r *Room) agentsReady(g *fsm.HostGroup, restored string) error {
+func (d *Driver) agentsReady(g *fsm.HostGroup, restored string) error {
 	for _, address := range g.Datasources {
-		switch beat := r.Presence.Agent(address); {
+		switch beat := d.Presence.Agent(address); {
 		case !beat.Heard && !beat.Silent:
 			return api.Errorf(api.Busy, "this leader has no heartbeat of %s yet", address)
 		case beat.Heard && !beat.KnowsRewind:
@@ -123,9 +123,9 @@ func (r *Room) agentsReady(g *fsm.HostGroup, restored string) error {
 }
 
 // proxiesReady refuses a proxy that would release the old history's held writes into the new one.
-func (r *Room) proxiesReady(state *fsm.State, g *fsm.HostGroup) error {
-	for _, p := range r.Roster.Active(state, g.Cluster) {
-		switch beat := r.Presence.Proxy(p); {
+func (d *Driver) proxiesReady(state *fsm.State, g *fsm.HostGroup) error {
+	for _, p := range d.Voters.Active(state, g.Cluster) {
+		switch beat := d.Presence.Proxy(p); {
 		case !beat.Heard && !beat.Silent:
 			return api.Errorf(api.Busy, "this leader has no heartbeat of proxy %s yet", p.ID)
 		case beat.Heard && !beat.KnowsRewind:
@@ -136,35 +136,35 @@ func (r *Room) proxiesReady(state *fsm.State, g *fsm.HostGroup) error {
 }
 
 // plan changes nothing.
-func (r *Room) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest]) (answer api.RewindPlanAnswer, err error) {
-	state, g, err := r.current(ctx, c.Body.HostGroup)
+func (d *Driver) plan(ctx context.Context, c *rpc.Request[api.RewindStartRequest]) (answer api.RewindPlanAnswer, err error) {
+	state, g, err := d.current(ctx, c.Body.HostGroup)
 	if err != nil {
 		return answer, err
 	}
-	address, err := r.admit(ctx, state, g, c.Body)
+	address, err := d.admit(ctx, state, g, c.Body)
 	if err != nil {
 		return answer, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
 	defer cancel()
 	order := api.RewindRestoreRequest{HostGroup: g.Name, Target: c.Body.Target, KeyRef: c.Body.KeyRef}
-	if err := r.Connections.OrderAgent(ctx, address, api.RewindInspect, nil, order, &answer.RewindPreview); err != nil {
+	if err := d.Connections.OrderAgent(ctx, address, api.RewindInspect, nil, order, &answer.RewindPreview); err != nil {
 		_, why := api.CodeOf(err) // a client would take codes such as NotLeader for this keeper's own
 		return answer, refused("the agent of %s cannot restore that target: %s", address, why)
 	}
-	answer.HostGroup, answer.Address, answer.Now = g.Name, address, r.position(ctx, g.Datasources[g.Writable])
-	found := r.inspectRebuilds(ctx, state, g, address, answer.Bytes, true)
+	answer.HostGroup, answer.Address, answer.Now = g.Name, address, d.position(ctx, g.Datasources[g.Writable])
+	found := d.inspectRebuilds(ctx, state, g, address, answer.Bytes, true)
 	answer.Waits, answer.Replicas = needsReplica(g), found.servers
 	return answer, found.closed
 }
 
 // position asks a server for its GTID position. Only for a server that does not answer, it takes that of the last heartbeat.
-func (r *Room) position(ctx context.Context, address string) string {
-	ctx, cancel := context.WithTimeout(ctx, r.Times.CallTimeout)
+func (d *Driver) position(ctx context.Context, address string) string {
+	ctx, cancel := context.WithTimeout(ctx, d.Times.CallTimeout)
 	defer cancel()
 	var log api.Binlog
-	if err := r.Connections.OrderAgent(ctx, address, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log); err != nil {
-		return r.Presence.Agent(address).Position
+	if err := d.Connections.OrderAgent(ctx, address, api.BinlogFetch, nil, api.BinlogFetchRequest{Role: api.BinlogMaster}, &log); err != nil {
+		return d.Presence.Agent(address).Position
 	}
 	return log.GTIDBinlogPos
 }

@@ -31,13 +31,13 @@ type rebuilds struct {
 //
 // estimate is the restored data's size in bytes until the agent can measure it. Unless all is set, the first replica that
 // could acknowledge ends the inspection, and servers is incomplete.
-func (r *Room) inspectRebuilds(ctx context.Context, state *fsm.State, g *fsm.HostGroup, restored string, estimate int64, all bool) rebuilds {
-	found := rebuilds{servers: tasks.RewindPlan(r.Env, state, g, restored)}
+func (d *Driver) inspectRebuilds(ctx context.Context, state *fsm.State, g *fsm.HostGroup, restored string, estimate int64, all bool) rebuilds {
+	found := rebuilds{servers: tasks.RewindPlan(d.Env, state, g, restored)}
 	if len(found.servers) == 0 || !all && !needsReplica(g) {
 		return found
 	}
-	donor := r.Presence.Agent(restored)
-	offer := r.inspectDonor(ctx, restored, donor)
+	donor := d.Presence.Agent(restored)
+	offer := d.inspectDonor(ctx, restored, donor)
 	if offer.Obstacle != "" {
 		why := restored + " could not donate a clone after the rewind: " + offer.Obstacle
 		for i := range found.servers {
@@ -57,7 +57,7 @@ func (r *Room) inspectRebuilds(ctx context.Context, state *fsm.State, g *fsm.Hos
 			continue
 		}
 		asking.Go(func() {
-			if why := r.inspectRecipient(ctx, s.Address, donor, order); why != "" {
+			if why := d.inspectRecipient(ctx, s.Address, donor, order); why != "" {
 				found.servers[i].Waits = "a clone to " + s.Address + " would fail: " + why
 			} else if !all && state.ApartAfterRebuild(g, restored, s.Address) == "" {
 				enough()
@@ -81,33 +81,33 @@ func staysClosed(state *fsm.State, g *fsm.HostGroup, restored string, others []a
 		unable(others))
 }
 
-func (r *Room) inspectDonor(ctx context.Context, address string, beat fleet.AgentBeat) api.CloneInspection {
+func (d *Driver) inspectDonor(ctx context.Context, address string, beat fleet.AgentBeat) api.CloneInspection {
 	switch {
 	case !beat.Tasks.CanDonate || beat.Listen == "":
 		return api.CloneInspection{Obstacle: "its agent is not set up for clones"}
 	case !beat.Tasks.InspectsClones: // its finding clone-unready also counts the room for a copy, which a donor does not need
 		return api.CloneInspection{Obstacle: rehearsed(beat, finding.BackupAccount, "")}
 	}
-	return r.inspect(ctx, address, api.DonorInspect, struct{}{})
+	return d.inspect(ctx, address, api.DonorInspect, struct{}{})
 }
 
 // inspectRecipient says why a server could not be rebuilt from the donor, or returns "".
-func (r *Room) inspectRecipient(ctx context.Context, address string, donor fleet.AgentBeat, order api.RecipientInspectRequest) string {
-	beat := r.Presence.Agent(address)
+func (d *Driver) inspectRecipient(ctx context.Context, address string, donor fleet.AgentBeat, order api.RecipientInspectRequest) string {
+	beat := d.Presence.Agent(address)
 	if lacks := beat.LacksPlugins(donor); len(lacks) > 0 {
 		return "it lacks the donor's plugins " + strings.Join(lacks, ", ")
 	}
 	if !beat.Tasks.InspectsClones {
 		return rehearsed(beat, finding.CloneUnready, order.Donor.Address)
 	}
-	return r.inspect(ctx, address, api.RecipientInspect, order).Obstacle
+	return d.inspect(ctx, address, api.RecipientInspect, order).Obstacle
 }
 
 // inspect counts a missing answer as an obstacle, because the commit point cannot be taken back.
-func (r *Room) inspect(ctx context.Context, address, request string, body any) (found api.CloneInspection) {
+func (d *Driver) inspect(ctx context.Context, address, request string, body any) (found api.CloneInspection) {
 	ctx, cancel := context.WithTimeout(ctx, cloneInspectLimit)
 	defer cancel()
-	if err := r.Connections.OrderAgent(ctx, address, request, nil, body, &found); err != nil {
+	if err := d.Connections.OrderAgent(ctx, address, request, nil, body, &found); err != nil {
 		return api.CloneInspection{Obstacle: "its agent could not check: " + display.Line(err)}
 	}
 	return found

@@ -14,21 +14,21 @@ import (
 )
 
 // Handlers implements feature.Feature.
-func (r *Room) Handlers() wire.Handlers {
+func (d *Driver) Handlers() wire.Handlers {
 	return wire.Handlers{
-		api.RewindPlan:  rpc.Handle(r.plan, []string{"hostGroup", "target"}),
-		api.RewindStart: rpc.Handle(r.start, []string{"hostGroup", "target"}),
-		api.RewindShow:  rpc.Handle(r.show, []string{"hostGroup"}),
-		api.RewindAbort: rpc.Handle(r.abort, []string{"hostGroup", "reason"}),
+		api.RewindPlan:  rpc.Handle(d.plan, []string{"hostGroup", "target"}),
+		api.RewindStart: rpc.Handle(d.start, []string{"hostGroup", "target"}),
+		api.RewindShow:  rpc.Handle(d.show, []string{"hostGroup"}),
+		api.RewindAbort: rpc.Handle(d.abort, []string{"hostGroup", "reason"}),
 	}
 }
 
 // current returns a host group from the newest state of a proven leader.
-func (r *Room) current(ctx context.Context, name string) (*fsm.State, *fsm.HostGroup, error) {
-	if err := r.Env.Leads(); err != nil {
+func (d *Driver) current(ctx context.Context, name string) (*fsm.State, *fsm.HostGroup, error) {
+	if err := d.Env.Leads(); err != nil {
 		return nil, nil, err
 	}
-	state, err := r.Env.Store.Linearizable(ctx)
+	state, err := d.Env.Store.Linearizable(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -38,71 +38,71 @@ func (r *Room) current(ctx context.Context, name string) (*fsm.State, *fsm.HostG
 	return nil, nil, api.Errorf(api.KeyMissing, "no host group %q: `zeroctl group list` shows them", name)
 }
 
-func (r *Room) start(ctx context.Context, c *rpc.Request[api.RewindStartRequest]) (api.Rewind, error) {
-	state, g, err := r.current(ctx, c.Body.HostGroup)
+func (d *Driver) start(ctx context.Context, c *rpc.Request[api.RewindStartRequest]) (api.Rewind, error) {
+	state, g, err := d.current(ctx, c.Body.HostGroup)
 	if err != nil {
 		return api.Rewind{}, err
 	}
 	if _, again, err := propose.Replied(state, c.Raw); again || err != nil {
-		return r.View(state, g), err
+		return d.View(state, g), err
 	}
-	address, err := r.admit(ctx, state, g, c.Body)
+	address, err := d.admit(ctx, state, g, c.Body)
 	if err != nil {
 		return api.Rewind{}, err
 	}
-	return r.change(ctx, c.Raw, g.Name, &fsm.StartRewind{
+	return d.change(ctx, c.Raw, g.Name, &fsm.StartRewind{
 		Group: g.Name, Generation: g.Generation, Address: address, Target: fsm.RewindTarget(c.Body.Target), KeyRef: c.Body.KeyRef, By: c.Caller.ID,
 	})
 }
 
-func (r *Room) abort(ctx context.Context, c *rpc.Request[api.RewindRef]) (api.Rewind, error) {
-	if _, _, err := r.current(ctx, c.Body.HostGroup); err != nil {
+func (d *Driver) abort(ctx context.Context, c *rpc.Request[api.RewindRef]) (api.Rewind, error) {
+	if _, _, err := d.current(ctx, c.Body.HostGroup); err != nil {
 		return api.Rewind{}, err
 	}
-	return r.change(ctx, c.Raw, c.Body.HostGroup, &fsm.AbortRewind{Group: c.Body.HostGroup, Reason: c.Body.Reason})
+	return d.change(ctx, c.Raw, c.Body.HostGroup, &fsm.AbortRewind{Group: c.Body.HostGroup, Reason: c.Body.Reason})
 }
 
 // change proposes an operator's command, and shows the rewind after it.
-func (r *Room) change(ctx context.Context, req *wire.Request, group string, c fsm.Command) (api.Rewind, error) {
-	if _, err := r.Env.Propose(ctx, req, c); err != nil {
+func (d *Driver) change(ctx context.Context, req *wire.Request, group string, c fsm.Command) (api.Rewind, error) {
+	if _, err := d.Env.Propose(ctx, req, c); err != nil {
 		return api.Rewind{}, err
 	}
-	state := r.Env.Store.State()
-	view := r.View(state, state.Group(group))
-	r.Env.Log.Warn("an operator has ordered a rewind, or its abort", "request", req.Name, "group", group, "rewind", view.ID, "target", view.Target)
+	state := d.Env.Store.State()
+	view := d.View(state, state.Group(group))
+	d.Env.Log.Warn("an operator has ordered a rewind, or its abort", "request", req.Name, "group", group, "rewind", view.ID, "target", view.Target)
 	return view, nil
 }
 
-func (r *Room) show(ctx context.Context, c *rpc.Request[api.RewindRef]) (api.Rewind, error) {
-	state, g, err := r.current(ctx, c.Body.HostGroup)
+func (d *Driver) show(ctx context.Context, c *rpc.Request[api.RewindRef]) (api.Rewind, error) {
+	state, g, err := d.current(ctx, c.Body.HostGroup)
 	switch {
 	case err != nil:
 		return api.Rewind{}, err
 	case g.Rewind.ID == "":
 		return api.Rewind{}, api.Errorf(api.KeyMissing, "the keepers know no rewind of host group %s", g.Name)
 	}
-	return r.View(state, g), nil
+	return d.View(state, g), nil
 }
 
 // View combines a group's last rewind with its progress, which only the leader knows.
-func (r *Room) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
+func (d *Driver) View(state *fsm.State, g *fsm.HostGroup) api.Rewind {
 	w := g.Rewind
 	view := api.Rewind{
 		ID: w.ID, HostGroup: g.Name, Address: w.Address, Target: api.RewindTarget(w.Target), By: w.By, State: w.State,
 		Open: w.IsOpen(), Committed: w.Committed(), WritesOpen: g.Open(), Generation: w.Generation,
 		StartedMS: time.Unix(0, w.Started).UnixMilli(), SinceMS: time.Unix(0, w.Since).UnixMilli(),
 		Position: w.Position, Abandoned: w.WayBack(), OldData: w.OldData, Notes: w.Notes, Error: w.Error,
-		Replicas: tasks.Abandoned(r.Env, state, g),
+		Replicas: tasks.Abandoned(d.Env, state, g),
 	}
-	if waits, known := r.waits.Load(g.Name); known && w.IsOpen() {
+	if waits, known := d.waits.Load(g.Name); known && w.IsOpen() {
 		view.Waits = waits.(string)
 	}
-	if beat := r.Presence.Agent(w.Address); w.Closed && w.Committed() && len(view.Replicas) > 0 && (beat.Silent || beat.Dead) {
+	if beat := d.Presence.Agent(w.Address); w.Closed && w.Committed() && len(view.Replicas) > 0 && (beat.Silent || beat.Dead) {
 		view.Waits = fmt.Sprintf("%s does not answer: repair it, or if it is lost, repeat the rewind with `--on %s`", w.Address, view.Replicas[0].Address)
 	}
-	report := r.report(w)
+	report := d.report(w)
 	if w.State == fsm.RewindFinishing {
-		report, _ = tasks.RewindBackup(r.Env, state, g)
+		report, _ = tasks.RewindBackup(d.Env, state, g)
 	}
 	if report.State == api.TaskRunning {
 		view.Progress = &report

@@ -39,7 +39,7 @@ func waiting(format string, args ...any) outcome { return outcome{waits: fmt.Spr
 
 // round is one look at one rewind. Record and stamp come from one state.
 type round struct {
-	*Room
+	*Driver
 	state  *fsm.State
 	group  *fsm.HostGroup
 	rewind fsm.Rewind
@@ -99,8 +99,8 @@ func (r round) order() api.RewindOrder {
 }
 
 // report returns the agent's current report of a rewind, or the zero value.
-func (r *Room) report(rewind fsm.Rewind) api.TaskReport {
-	beat := r.Presence.Agent(rewind.Address)
+func (d *Driver) report(rewind fsm.Rewind) api.TaskReport {
+	beat := d.Presence.Agent(rewind.Address)
 	for _, t := range slices.Backward(beat.Tasks.Reports) {
 		if beat.Fresh() && t.Kind == api.TaskRewind && t.ID == rewind.ID {
 			return t
@@ -154,7 +154,7 @@ func (r round) stopping(ctx context.Context) outcome {
 	body := api.StopWritingProxyDatasourceRequest{
 		HostGroup: r.group.Name, Index: r.group.Writable, Primary: fleet.Datasource(r.state, r.primary()), Sever: true, HoldReads: true,
 	}
-	proxies := r.Roster.Active(r.state, r.group.Cluster)
+	proxies := r.Voters.Active(r.state, r.group.Cluster)
 	errs := make([]error, len(proxies))
 	var all sync.WaitGroup
 	for i, p := range proxies {

@@ -26,7 +26,7 @@ const (
 )
 
 // signer returns the leader's state, and the CA that signs.
-func (r *Room) signer(ctx context.Context) (*fsm.State, *trust.Authority, error) {
+func (r *Registrar) signer(ctx context.Context) (*fsm.State, *trust.Authority, error) {
 	state, err := r.current(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -44,7 +44,7 @@ func (r *Room) signer(ctx context.Context) (*fsm.State, *trust.Authority, error)
 
 var errOwnPKI = api.Errorf(api.BadRequest, "this fleet's certificates come from an own PKI: have that PKI issue one")
 
-func (r *Room) enrol(ctx context.Context, c *rpc.Request[api.EnrolRequest]) (api.EnrolAnswer, error) {
+func (r *Registrar) enrol(ctx context.Context, c *rpc.Request[api.EnrolRequest]) (api.EnrolAnswer, error) {
 	if err := r.env.Leads(); err != nil {
 		return api.EnrolAnswer{}, err
 	}
@@ -61,7 +61,7 @@ func (r *Room) enrol(ctx context.Context, c *rpc.Request[api.EnrolRequest]) (api
 	return answer, err
 }
 
-func (r *Room) certify(ctx context.Context, req api.EnrolRequest) (api.EnrolAnswer, error) {
+func (r *Registrar) certify(ctx context.Context, req api.EnrolRequest) (api.EnrolAnswer, error) {
 	id, err := daemonOf(req.Claim)
 	if err != nil {
 		return api.EnrolAnswer{}, err
@@ -120,7 +120,7 @@ func checkName(name string) error {
 	return nil
 }
 
-func (r *Room) token(ctx context.Context, c *rpc.Request[api.TokenRequest]) (api.TokenAnswer, error) {
+func (r *Registrar) token(ctx context.Context, c *rpc.Request[api.TokenRequest]) (api.TokenAnswer, error) {
 	req, roles := c.Body, []string{api.RoleKeeper, api.RoleProxy, api.RoleAgent, api.RoleNode, roleTunnel}
 	switch {
 	case !slices.Contains(roles, req.Role):
@@ -151,7 +151,7 @@ func (r *Room) token(ctx context.Context, c *rpc.Request[api.TokenRequest]) (api
 	return api.TokenAnswer{Token: join.Token(), Expires: expires.UTC()}, nil
 }
 
-func (r *Room) issue(ctx context.Context, c *rpc.Request[api.IssueRequest]) (api.IssueAnswer, error) {
+func (r *Registrar) issue(ctx context.Context, c *rpc.Request[api.IssueRequest]) (api.IssueAnswer, error) {
 	req := c.Body
 	switch {
 	case req.Role != api.RoleOperator && req.Role != api.RoleViewer && req.Role != api.RoleClient:

@@ -13,7 +13,7 @@ import (
 const behindAfter = 30 * time.Second
 
 // Findings returns the note on the mode, and what would stop writes or enrolment later. It reads only memory.
-func (r *Room) Findings(state *fsm.State) (list []api.Finding) {
+func (r *Registrar) Findings(state *fsm.State) (list []api.Finding) {
 	var term leading
 	r.inTerm(func(t *leading) { term = *t })
 	v := r.refresh()
@@ -53,7 +53,7 @@ func (r *Room) Findings(state *fsm.State) (list []api.Finding) {
 }
 
 // unenrolled finds the registered daemons that have no valid key, and no way to get one.
-func (r *Room) unenrolled(state *fsm.State, v *view, daemons []daemon) (list []api.Finding) {
+func (r *Registrar) unenrolled(state *fsm.State, v *view, daemons []daemon) (list []api.Finding) {
 	seen, tokens := r.unrecorded(), state.JoinTokens()
 	for _, d := range daemons {
 		if len(v.valid[d.name]) > 0 || slices.ContainsFunc(seen, func(c fsm.Credential) bool { return slices.Contains(namesOf(&c), d.name) }) {
@@ -105,7 +105,7 @@ func (k report) uses(c *fsm.Credential) bool {
 }
 
 // stragglers finds the running daemons that have not confirmed the roster.
-func (r *Room) stragglers(state *fsm.State, v *view, daemons []daemon, keepers []report) (list []api.Finding) {
+func (r *Registrar) stragglers(state *fsm.State, v *view, daemons []daemon, keepers []report) (list []api.Finding) {
 	const text = "%s runs and has not confirmed version %d of the roster, so it may accept a revoked certificate or refuse a valid one"
 	behind, _ := r.behind(state, v)
 	for _, d := range daemons {
@@ -122,7 +122,7 @@ func (r *Room) stragglers(state *fsm.State, v *view, daemons []daemon, keepers [
 }
 
 // oldJoinFiles finds the keepers whose join file would fail them after the loss of their directory.
-func (r *Room) oldJoinFiles(v *view, keepers []report) (list []api.Finding) {
+func (r *Registrar) oldJoinFiles(v *view, keepers []report) (list []api.Finding) {
 	for _, k := range keepers {
 		if r.untrusted(v.row.Authorities, k.JoinCA) {
 			list = append(list, finding.TrustOldJoinFile.About(k.Name,

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
 )
 
 func TestFindingsOfAnOldTerm(t *testing.T) {
-	env, store := roomtest.New(t)
+	env, store := envtest.New(t)
 	store.Must(&fsm.BeginTrust{Fleet: "f", Mode: fsm.TrustClosed, Authorities: [][]byte{[]byte("ca")}})
 	for _, name := range []string{"current", "late", "away"} {
 		store.Must(&fsm.RegisterProxy{Cluster: "shop", ID: name, Address: name + ":1"})

@@ -13,7 +13,7 @@ const maxSeen = 1024
 
 // Hello judges a connection's first request. It refuses a plain claim of a name whose daemon has moved its links to TLS.
 // Connections that are open stay, so an enrolment lets no lease lapse.
-func (r *Room) Hello(caller wire.Principal) error {
+func (r *Registrar) Hello(caller wire.Principal) error {
 	if caller.Identity != nil {
 		r.saw(caller)
 		return nil
@@ -35,7 +35,7 @@ func (r *Room) Hello(caller wire.Principal) error {
 }
 
 // credentialFrom describes a caller's certificate.
-func (r *Room) credentialFrom(caller wire.Principal) fsm.Credential {
+func (r *Registrar) credentialFrom(caller wire.Principal) fsm.Credential {
 	c := propose.Credential(*caller.Identity)
 	if c.Role == api.RoleOperator || c.Role == api.RoleViewer {
 		if _, end, err := r.env.Trust.PeerUntil(caller.TLS); err == nil && end.Year() < 2262 { // where nanoseconds overflow
@@ -52,7 +52,7 @@ func news(state *fsm.State, c fsm.Credential) bool {
 
 // saw notes a certificate that the roster has not issued, so that it can be listed and revoked by its name.
 // The note's Issuer is the CA that signs for this keeper now. A keeper with a wrong join file verifies foreign certificates, its own among them.
-func (r *Room) saw(caller wire.Principal) {
+func (r *Registrar) saw(caller wire.Principal) {
 	c, roster := r.credentialFrom(caller), r.env.Trust.Roster()
 	if len(roster.Authorities) == 0 || caller.Identity.Fleet != roster.Fleet || !news(r.env.Store.State(), c) {
 		return
@@ -67,7 +67,7 @@ func (r *Room) saw(caller wire.Principal) {
 }
 
 // unrecorded lists what saw has noted. It forgets what the state has meanwhile, and what was verified under a CA that this keeper has given up.
-func (r *Room) unrecorded() (list []fsm.Credential) {
+func (r *Registrar) unrecorded() (list []fsm.Credential) {
 	state, roster := r.env.Store.State(), r.env.Trust.Roster()
 	r.mu.Lock()
 	defer r.mu.Unlock()

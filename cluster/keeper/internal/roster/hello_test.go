@@ -3,7 +3,7 @@ package roster
 import (
 	"testing"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
@@ -23,7 +23,7 @@ func TestAWrongJoinFileLeavesNoKey(t *testing.T) {
 		check(err)
 		right, err := trust.NewAuthority("shop")
 		check(err)
-		env, store := roomtest.New(t)
+		env, store := envtest.New(t)
 		env.Trust = trust.New()
 		r := New(env)
 		join := func(ca *trust.Authority) api.Identity {

@@ -36,11 +36,11 @@ type report struct {
 	member api.Member
 }
 
-func (r *Room) answerReport(_ context.Context, c *rpc.Request[reportRequest]) (api.KeeperTrust, error) {
+func (r *Registrar) answerReport(_ context.Context, c *rpc.Request[reportRequest]) (api.KeeperTrust, error) {
 	return r.ownReport(c.Body), nil
 }
 
-func (r *Room) ownReport(asked reportRequest) api.KeeperTrust {
+func (r *Registrar) ownReport(asked reportRequest) api.KeeperTrust {
 	holder := r.env.Trust
 	roster := holder.Roster()
 	own := api.KeeperTrust{Name: r.env.Name(), Signs: holder.Authority() != nil, Holds: roster.Version, Mode: holder.Mode()}
@@ -63,7 +63,7 @@ func (r *Room) ownReport(asked reportRequest) api.KeeperTrust {
 }
 
 // askKeepers gets every member's report.
-func (r *Room) askKeepers(ctx context.Context, asked reportRequest) []report {
+func (r *Registrar) askKeepers(ctx context.Context, asked reportRequest) []report {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	members := r.env.Members()
@@ -88,7 +88,7 @@ func (r *Room) askKeepers(ctx context.Context, asked reportRequest) []report {
 }
 
 // nudge asks the leader's loop for a round.
-func (r *Room) nudge() {
+func (r *Registrar) nudge() {
 	select {
 	case r.wake <- struct{}{}:
 	default:
@@ -96,7 +96,7 @@ func (r *Room) nudge() {
 }
 
 // Lead implements feature.Feature. It begins trust when the keepers' files allow it, and records the keys that keepers have seen.
-func (r *Room) Lead(ctx context.Context, _ uint64) {
+func (r *Registrar) Lead(ctx context.Context, _ uint64) {
 	if r.env.Trust == nil {
 		return
 	}
@@ -123,7 +123,7 @@ func (r *Room) Lead(ctx context.Context, _ uint64) {
 	}
 }
 
-func (r *Room) setTerm(t *leading) {
+func (r *Registrar) setTerm(t *leading) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.term = t
@@ -134,7 +134,7 @@ func unused(state *fsm.State) bool {
 	return state.Trust() == nil && state.Epoch() == 0 && len(state.Configs("")) == 0 && state.SectionCount() == 0
 }
 
-func (r *Room) round(ctx context.Context) error {
+func (r *Registrar) round(ctx context.Context) error {
 	keepers := r.askKeepers(ctx, reportRequest{})
 	var hindrance string
 	if r.env.Store.State().Trust() == nil {
@@ -153,7 +153,7 @@ func (r *Room) round(ctx context.Context) error {
 }
 
 // begin stores the first roster, or says what hinders that. It says nothing while no keeper has a certificate.
-func (r *Room) begin(ctx context.Context, keepers []report) (hindrance string) {
+func (r *Registrar) begin(ctx context.Context, keepers []report) (hindrance string) {
 	if !slices.ContainsFunc(keepers, func(k report) bool { return k.Identity != nil }) {
 		return ""
 	}
@@ -242,7 +242,7 @@ func differences(keepers []report) string {
 }
 
 // adopt records the keepers' own keys, and the certificates that they have verified.
-func (r *Room) adopt(ctx context.Context, keepers []report) error {
+func (r *Registrar) adopt(ctx context.Context, keepers []report) error {
 	row := r.refresh().row
 	found := r.unrecorded()
 	for _, k := range keepers {
@@ -264,12 +264,12 @@ func (r *Room) adopt(ctx context.Context, keepers []report) error {
 }
 
 // untrusted reports whether the hash of a CA is known, and is none of a roster's. An own PKI's CAs are not in the roster.
-func (r *Room) untrusted(authorities [][]byte, hash string) bool {
+func (r *Registrar) untrusted(authorities [][]byte, hash string) bool {
 	return hash != "" && !r.env.Trust.External() && !slices.ContainsFunc(authorities, func(der []byte) bool { return trust.Hash(der) == hash })
 }
 
 // record stores what the state lacks of a verified certificate.
-func (r *Room) record(ctx context.Context, c fsm.Credential) error {
+func (r *Registrar) record(ctx context.Context, c fsm.Credential) error {
 	if !news(r.env.Store.State(), c) {
 		return nil
 	}

@@ -19,7 +19,7 @@ import (
 // movePause is the pause between two looks at daemons that have enrolled, and are moving their links.
 const movePause = 100 * time.Millisecond
 
-func (r *Room) close(ctx context.Context, c *rpc.Request[api.CloseRequest]) (api.ModeAnswer, error) {
+func (r *Registrar) close(ctx context.Context, c *rpc.Request[api.CloseRequest]) (api.ModeAnswer, error) {
 	if c.Body.QuietMs < 0 || c.Body.QuietMs > callerMemory.Milliseconds() {
 		return api.ModeAnswer{}, api.Errorf(api.BadRequest, "the keepers remember plain callers for 24 hours: ask for a shorter quiet time")
 	}
@@ -97,7 +97,7 @@ func describeCaller(c api.PlainCaller) string {
 	return fmt.Sprintf("%s %q at %s", c.Role, c.Name, c.From)
 }
 
-func (r *Room) reopen(ctx context.Context, c *rpc.Request[api.ReopenRequest]) (api.ModeAnswer, error) {
+func (r *Registrar) reopen(ctx context.Context, c *rpc.Request[api.ReopenRequest]) (api.ModeAnswer, error) {
 	mode := cmp.Or(c.Body.Mode, api.TrustMixed)
 	if mode != api.TrustMixed && mode != api.TrustOpen {
 		return api.ModeAnswer{}, api.Errorf(api.BadRequest, "a fleet reopens to mixed or to open, not to %.64q", mode)
@@ -110,7 +110,7 @@ func (r *Room) reopen(ctx context.Context, c *rpc.Request[api.ReopenRequest]) (a
 	return r.set(ctx, row, mode, ruleOf(row.Plain))
 }
 
-func (r *Room) allow(ctx context.Context, c *rpc.Request[api.AllowRequest]) (api.ModeAnswer, error) {
+func (r *Registrar) allow(ctx context.Context, c *rpc.Request[api.AllowRequest]) (api.ModeAnswer, error) {
 	state, err := r.current(ctx)
 	if err != nil {
 		return api.ModeAnswer{}, err
@@ -138,7 +138,7 @@ func (r *Room) allow(ctx context.Context, c *rpc.Request[api.AllowRequest]) (api
 }
 
 // set changes the mode and the rule that were read in row, and waits briefly for the daemons.
-func (r *Room) set(ctx context.Context, row *fsm.Trust, mode api.TrustMode, rule api.PlainRule) (api.ModeAnswer, error) {
+func (r *Registrar) set(ctx context.Context, row *fsm.Trust, mode api.TrustMode, rule api.PlainRule) (api.ModeAnswer, error) {
 	version := row.Version
 	if now := r.env.Store.State().Trust(); now.Mode == row.Mode && now.Plain.Equal(row.Plain) { // a revocation or a rotation is no conflict
 		version = now.Version

@@ -53,7 +53,7 @@ func registered(state *fsm.State) (list []daemon) {
 }
 
 // obstacles finds who would be locked out under that rule. A caller that has been gone for the quiet time does not count.
-func (r *Room) obstacles(keepers []report, rule api.PlainRule, quiet time.Duration) (o obstacles) {
+func (r *Registrar) obstacles(keepers []report, rule api.PlainRule, quiet time.Duration) (o obstacles) {
 	v, state := r.refresh(), r.env.Store.State()
 	for _, d := range registered(state) {
 		if !v.linked(d.name) {

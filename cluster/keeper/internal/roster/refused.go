@@ -24,7 +24,7 @@ type refusal struct {
 }
 
 // Refused notes a refused Hello.
-func (r *Room) Refused(caller wire.Principal, err error) {
+func (r *Registrar) Refused(caller wire.Principal, err error) {
 	claim := api.Identity{Role: caller.Role, Name: caller.ID, Cluster: caller.Hello.Cluster, Datasource: caller.Hello.Address}
 	if caller.Identity != nil { // its settings may be what is wrong
 		claim = *caller.Identity
@@ -33,7 +33,7 @@ func (r *Room) Refused(caller wire.Principal, err error) {
 }
 
 // noteRefusal keeps only the names that have a valid key, so strangers cannot fill the memory.
-func (r *Room) noteRefusal(claim api.Identity, err error) {
+func (r *Registrar) noteRefusal(claim api.Identity, err error) {
 	code, reason := api.CodeOf(err)
 	if !slices.Contains([]api.Code{api.Forbidden, api.PlainRefused, api.ForeignIdentity, api.Revoked, api.IdentityExpired, api.BadJoinToken, api.Conflict}, code) {
 		return
@@ -55,7 +55,7 @@ func (r *Room) noteRefusal(claim api.Identity, err error) {
 
 // turnedAway finds the enrolled daemons that are absent while the leader refuses a caller of their name. Anybody can claim a
 // name, so a refusal says nothing of a daemon that follows the roster.
-func (r *Room) turnedAway(v *view, daemons []daemon) (list []api.Finding) {
+func (r *Registrar) turnedAway(v *view, daemons []daemon) (list []api.Finding) {
 	r.inTerm(func(t *leading) {
 		if time.Since(t.since) < confirmTime {
 			return

@@ -13,7 +13,7 @@ import (
 	"github.com/zerokeeper/zero/transport/rpc"
 )
 
-func (r *Room) revoke(ctx context.Context, c *rpc.Request[api.RevokeRequest]) (api.RevokeAnswer, error) {
+func (r *Registrar) revoke(ctx context.Context, c *rpc.Request[api.RevokeRequest]) (api.RevokeAnswer, error) {
 	req := c.Body
 	if _, err := r.current(ctx); err != nil {
 		return api.RevokeAnswer{}, err
@@ -59,7 +59,7 @@ func (r *Room) revoke(ctx context.Context, c *rpc.Request[api.RevokeRequest]) (a
 }
 
 // issuedBy lists the valid identities and the unused tokens that an operator has made.
-func (r *Room) issuedBy(operator string) (identities []api.Identity, tokens []api.PendingToken) {
+func (r *Registrar) issuedBy(operator string) (identities []api.Identity, tokens []api.PendingToken) {
 	state, now := r.env.Store.State(), r.now()
 	for _, c := range state.Credentials() {
 		if c.By == operator && c.Valid(now) {
@@ -114,7 +114,7 @@ func keysOf(state *fsm.State, req api.RevokeRequest) ([]fsm.Credential, error) {
 }
 
 // needed refuses a revocation that would stop writes, or lock the caller out.
-func (r *Room) needed(state *fsm.State, keys []fsm.Credential, keepers []report, caller string) error {
+func (r *Registrar) needed(state *fsm.State, keys []fsm.Credential, keepers []report, caller string) error {
 	goes := func(key string) bool {
 		return slices.ContainsFunc(keys, func(c fsm.Credential) bool { return c.Key == key })
 	}
@@ -145,7 +145,7 @@ func neededAgent(state *fsm.State, c fsm.Credential) string {
 	return ""
 }
 
-func (r *Room) neededProxy(state *fsm.State, c fsm.Credential) string {
+func (r *Registrar) neededProxy(state *fsm.State, c fsm.Credential) string {
 	v := r.refresh()
 	takesOver := func(p *fsm.Proxy) bool {
 		return p.ID != c.Name && !p.IsInstance() && p.Status == fsm.StatusUp && (v.row.Mode != fsm.TrustClosed || len(v.valid[name{api.RoleProxy, p.Cluster, p.ID}]) > 0)
@@ -178,7 +178,7 @@ func neededKeeper(keepers []report, c fsm.Credential, goes func(key string) bool
 
 // Removed revokes the keys of keepers that an operator has just removed. before lists the members before that.
 // The key of an own PKI stays, because it outlives the keeper's directory and may join again.
-func (r *Room) Removed(ctx context.Context, before []api.Member) error {
+func (r *Registrar) Removed(ctx context.Context, before []api.Member) error {
 	var command fsm.RevokeCredentials
 	state := r.env.Store.State()
 	removed := slices.DeleteFunc(slices.Clone(before), func(m api.Member) bool { return state.Member(m.ID) != nil })

@@ -15,8 +15,8 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// Room answers the requests about trust, and keeps this keeper's Holder up with the replicated roster.
-type Room struct {
+// Registrar answers the requests about trust, and keeps this keeper's Holder up with the replicated roster.
+type Registrar struct {
 	Callers Callers
 
 	env      *feature.Env
@@ -31,7 +31,7 @@ type Room struct {
 	term *leading                  // nil on a follower
 }
 
-// leading is what the leader has learnt in its term. Room.mu guards it.
+// leading is what the leader has learnt in its term. Registrar.mu guards it.
 type leading struct {
 	since     time.Time
 	keepers   []report                // of the last round
@@ -40,16 +40,16 @@ type leading struct {
 	refused   map[name]refusal        // the last one of each enrolled daemon
 }
 
-// New returns a room whose Holder already has the applied roster, so that a closed keeper never starts open.
-func New(env *feature.Env) *Room {
-	r := &Room{env: env, refusals: access.NewRefusals(env.Log), wake: make(chan struct{}, 1), seen: map[string]fsm.Credential{}}
+// New returns a Registrar whose Holder already has the applied roster, so that a closed keeper never starts open.
+func New(env *feature.Env) *Registrar {
+	r := &Registrar{env: env, refusals: access.NewRefusals(env.Log), wake: make(chan struct{}, 1), seen: map[string]fsm.Credential{}}
 	r.view.Store(newView())
 	r.refresh()
 	return r
 }
 
 // Handlers implements feature.Feature.
-func (r *Room) Handlers() wire.Handlers {
+func (r *Registrar) Handlers() wire.Handlers {
 	return wire.Handlers{
 		api.TrustEnrol:  rpc.Handle(r.enrol, []string{"secret", "request", "claim"}),
 		api.TrustSync:   rpc.Handle(r.sync, nil),
@@ -65,7 +65,7 @@ func (r *Room) Handlers() wire.Handlers {
 }
 
 // current returns the leader's state with every acknowledged change. It fails before trust has begun.
-func (r *Room) current(ctx context.Context) (*fsm.State, error) {
+func (r *Registrar) current(ctx context.Context) (*fsm.State, error) {
 	state, err := r.env.Store.Linearizable(ctx)
 	if err != nil {
 		return nil, err
@@ -84,14 +84,14 @@ func (r *Room) current(ctx context.Context) (*fsm.State, error) {
 
 // propose applies a command, and updates this keeper's Holder. It uses no session: each command is safe to repeat, and a
 // remembered answer would not fit the new secret of a repeated TrustToken.
-func (r *Room) propose(ctx context.Context, c fsm.Command) error {
+func (r *Registrar) propose(ctx context.Context, c fsm.Command) error {
 	err := propose.Report(ctx, r.env, c)
 	r.refresh()
 	return err
 }
 
 // inTerm calls f under the lock, if this keeper leads.
-func (r *Room) inTerm(f func(*leading)) {
+func (r *Registrar) inTerm(f func(*leading)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.term != nil {
@@ -99,4 +99,4 @@ func (r *Room) inTerm(f func(*leading)) {
 	}
 }
 
-func (r *Room) now() int64 { return r.env.Now().UnixNano() }
+func (r *Registrar) now() int64 { return r.env.Now().UnixNano() }

@@ -12,7 +12,7 @@ import (
 )
 
 // Summary returns the part of a cluster's view that concerns trust.
-func (r *Room) Summary(state *fsm.State) *api.TrustSummary {
+func (r *Registrar) Summary(state *fsm.State) *api.TrustSummary {
 	if row := state.Trust(); row != nil {
 		return new(summaryOf(row))
 	}
@@ -23,7 +23,7 @@ func summaryOf(row *fsm.Trust) api.TrustSummary {
 	return api.TrustSummary{Mode: api.TrustMode(row.Mode), Fleet: row.Fleet, Version: row.Version}
 }
 
-func (r *Room) status(ctx context.Context, _ *rpc.Request[struct{}]) (api.TrustStatusAnswer, error) {
+func (r *Registrar) status(ctx context.Context, _ *rpc.Request[struct{}]) (api.TrustStatusAnswer, error) {
 	if _, err := r.env.Store.Linearizable(ctx); err != nil { // only the leader has the confirmations
 		return api.TrustStatusAnswer{}, err
 	}

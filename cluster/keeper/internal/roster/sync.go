@@ -24,7 +24,7 @@ type confirmation struct {
 	at      time.Time
 }
 
-func (r *Room) sync(ctx context.Context, c *rpc.Request[api.SyncRequest]) (api.SyncAnswer, error) {
+func (r *Registrar) sync(ctx context.Context, c *rpc.Request[api.SyncRequest]) (api.SyncAnswer, error) {
 	if err := r.env.Leads(); err != nil {
 		return api.SyncAnswer{}, err
 	}
@@ -66,7 +66,7 @@ func (r *Room) sync(ctx context.Context, c *rpc.Request[api.SyncRequest]) (api.S
 }
 
 // awaitTrust returns the current view, once trust has begun or ctx has ended.
-func (r *Room) awaitTrust(ctx context.Context) *view {
+func (r *Registrar) awaitTrust(ctx context.Context) *view {
 	v := r.refresh()
 	if v.row == nil {
 		r.nudge()
@@ -84,7 +84,7 @@ func (v *view) is(held api.Roster) bool {
 }
 
 // lacks reports whether a stored roster has something that the keepers have forgotten.
-func (r *Room) lacks(held api.Roster) bool {
+func (r *Registrar) lacks(held api.Roster) bool {
 	v := r.refresh()
 	switch {
 	case held.Version == 0 || held.Fleet != v.row.Fleet || len(held.Authorities) == 0 || v.is(held):
@@ -101,7 +101,7 @@ func (r *Room) lacks(held api.Roster) bool {
 }
 
 // takeBack merges a caller's roster if a keeper has sealed it. It fails for any other that the caller would keep instead of the keepers'.
-func (r *Room) takeBack(ctx context.Context, caller wire.Principal, held api.Roster) error {
+func (r *Registrar) takeBack(ctx context.Context, caller wire.Principal, held api.Roster) error {
 	err := r.env.Trust.CheckSeal(held)
 	if err == nil {
 		return r.merge(ctx, held, describe(*caller.Identity))
@@ -115,7 +115,7 @@ func (r *Room) takeBack(ctx context.Context, caller wire.Principal, held api.Ros
 }
 
 // merge takes back a roster that a keeper of this fleet has made.
-func (r *Room) merge(ctx context.Context, held api.Roster, from string) error {
+func (r *Registrar) merge(ctx context.Context, held api.Roster, from string) error {
 	before := r.refresh().row
 	command := &fsm.MergeTrust{Revoked: held.Revoked, Held: fsm.Trust{
 		Fleet: held.Fleet, Version: held.Version, Began: held.Began, Mode: string(held.Mode), Authorities: held.Authorities, Plain: storedRule(held.Plain),
@@ -134,7 +134,7 @@ func (r *Room) merge(ctx context.Context, held api.Roster, from string) error {
 
 // behind lists the linked daemons that have not confirmed the view. present says that one of them has asked recently,
 // or may still be looking for a new leader.
-func (r *Room) behind(state *fsm.State, v *view) (list []*fsm.Credential, present bool) {
+func (r *Registrar) behind(state *fsm.State, v *view) (list []*fsm.Credential, present bool) {
 	own, _ := r.env.Trust.Identity()
 	daemons := slices.DeleteFunc(state.Credentials(), func(c *fsm.Credential) bool { return !c.Linked || c.Revoked != 0 || c.Key == own.Key || left(state, c) })
 	r.inTerm(func(t *leading) {
@@ -153,7 +153,7 @@ func left(state *fsm.State, c *fsm.Credential) bool {
 }
 
 // spread waits briefly until the running daemons have the current roster, and describes the result.
-func (r *Room) spread(ctx context.Context) api.ModeAnswer {
+func (r *Registrar) spread(ctx context.Context) api.ModeAnswer {
 	ctx, cancel := context.WithTimeout(ctx, confirmTime)
 	defer cancel()
 	v := r.refresh()

@@ -54,7 +54,7 @@ func (v *view) linked(n name) bool {
 }
 
 // Run keeps the Holder up with the applied state, on a leader and on a follower, until ctx ends.
-func (r *Room) Run(ctx context.Context) {
+func (r *Registrar) Run(ctx context.Context) {
 	for {
 		applied, held := r.env.Store.Changed(), r.env.Trust.Changed()
 		var retry <-chan time.Time
@@ -76,10 +76,10 @@ func (r *Room) Run(ctx context.Context) {
 }
 
 // refresh returns the view of the applied state.
-func (r *Room) refresh() *view { return r.rebuild(false) }
+func (r *Registrar) refresh() *view { return r.rebuild(false) }
 
 // rebuild makes a new view if the roster has changed, or always, and gives the Holder its roster.
-func (r *Room) rebuild(always bool) *view {
+func (r *Registrar) rebuild(always bool) *view {
 	r.refreshing.Lock()
 	defer r.refreshing.Unlock()
 	old, state := r.view.Load(), r.env.Store.State()
@@ -118,7 +118,7 @@ func (r *Room) rebuild(always bool) *view {
 }
 
 // sealed reports whether a view has the best seal that this keeper can give.
-func (r *Room) sealed(v *view) bool {
+func (r *Registrar) sealed(v *view) bool {
 	_, proved := r.env.Trust.Identity()
 	return !proved || v.roster.Seal.Signature != nil
 }

@@ -18,7 +18,7 @@ import (
 const fetchTimeout = 3 * time.Second
 
 // giveAuthorities hands the trusted CAs' keys to another keeper, whose certificate the table of requests has demanded.
-func (r *Room) giveAuthorities(_ context.Context, c *rpc.Request[struct{}]) (answer api.AuthorityAnswer, err error) {
+func (r *Rotator) giveAuthorities(_ context.Context, c *rpc.Request[struct{}]) (answer api.AuthorityAnswer, err error) {
 	caller, err := proved(c.Caller)
 	if err != nil {
 		return answer, err
@@ -34,7 +34,7 @@ func (r *Room) giveAuthorities(_ context.Context, c *rpc.Request[struct{}]) (ans
 }
 
 // Run keeps the keys of the trusted CAs on this keeper's disk, and only those, until ctx ends. It needs no leader.
-func (r *Room) Run(ctx context.Context) {
+func (r *Rotator) Run(ctx context.Context) {
 	holder := r.env.Trust
 	if holder == nil || holder.External() {
 		return
@@ -58,7 +58,7 @@ func (r *Room) Run(ctx context.Context) {
 }
 
 // gather looks for the keys that this keeper lacks, in its join file and at the other keepers. It reports whether it has all.
-func (r *Room) gather(ctx context.Context) (complete bool) {
+func (r *Rotator) gather(ctx context.Context) (complete bool) {
 	holder := r.env.Trust
 	if _, enrolled := holder.Identity(); !enrolled {
 		return true
@@ -101,7 +101,7 @@ func (r *Room) gather(ctx context.Context) (complete bool) {
 	return !lacks()
 }
 
-func (r *Room) fetch(ctx context.Context, from api.Member) error {
+func (r *Rotator) fetch(ctx context.Context, from api.Member) error {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	var answer api.AuthorityAnswer
@@ -117,7 +117,7 @@ func (r *Room) fetch(ctx context.Context, from api.Member) error {
 }
 
 // take stores a CA's key if the roster trusts that CA.
-func (r *Room) take(a *trust.Authority, source string) error {
+func (r *Rotator) take(a *trust.Authority, source string) error {
 	holder := r.env.Trust
 	trusted := slices.ContainsFunc(holder.Roster().Authorities, func(der []byte) bool { return slices.Equal(der, a.Certificate()) })
 	if !trusted || holder.AuthorityOf(a.Certificate()) != nil {

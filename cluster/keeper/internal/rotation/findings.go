@@ -18,7 +18,7 @@ const (
 )
 
 // Findings reports a lost CA key, rotations that do not end, and certificates that expire. Only the leader has the daemons' reports.
-func (r *Room) Findings(state *fsm.State) (list []api.Finding) {
+func (r *Rotator) Findings(state *fsm.State) (list []api.Finding) {
 	row, now := state.Trust(), r.env.Now()
 	if row == nil {
 		return nil

@@ -32,7 +32,7 @@ func proved(caller wire.Principal) (api.Identity, error) {
 }
 
 // renew records what the caller has proved, and only then hands out what it lacks.
-func (r *Room) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (api.RenewAnswer, error) {
+func (r *Rotator) renew(ctx context.Context, c *rpc.Request[api.RenewRequest]) (api.RenewAnswer, error) {
 	caller, err := proved(c.Caller)
 	if err != nil {
 		return api.RenewAnswer{}, err
@@ -85,7 +85,7 @@ func stamp(t time.Time) int64 {
 	return t.UnixNano()
 }
 
-func (r *Room) noteProblem(key, problem string) {
+func (r *Rotator) noteProblem(key, problem string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if problem == "" {
@@ -96,14 +96,14 @@ func (r *Room) noteProblem(key, problem string) {
 }
 
 // ours refuses a rotation that the keepers cannot make.
-func (r *Room) ours() error {
+func (r *Rotator) ours() error {
 	if r.env.Trust.External() {
 		return api.Errorf(api.Conflict, "the fleet uses an own PKI: replace its PEM files, which each daemon reads again by itself")
 	}
 	return r.env.Leads()
 }
 
-func (r *Room) rotateKeys(ctx context.Context, c *rpc.Request[api.RotateKeysRequest]) (api.RotationAnswer, error) {
+func (r *Rotator) rotateKeys(ctx context.Context, c *rpc.Request[api.RotateKeysRequest]) (api.RotationAnswer, error) {
 	if err := r.ours(); err != nil {
 		return api.RotationAnswer{}, err
 	}
@@ -117,7 +117,7 @@ func (r *Room) rotateKeys(ctx context.Context, c *rpc.Request[api.RotateKeysRequ
 }
 
 // rotateCA stores the key before the roster trusts the CA, so that a trusted CA's key is always on a keeper's disk.
-func (r *Room) rotateCA(ctx context.Context, c *rpc.Request[api.RotateCARequest]) (api.RotationAnswer, error) {
+func (r *Rotator) rotateCA(ctx context.Context, c *rpc.Request[api.RotateCARequest]) (api.RotationAnswer, error) {
 	caller, err := proved(c.Caller)
 	if err != nil {
 		return api.RotationAnswer{}, err
@@ -144,7 +144,7 @@ func (r *Room) rotateCA(ctx context.Context, c *rpc.Request[api.RotateCARequest]
 	return r.view(r.env.Store.State())
 }
 
-func (r *Room) rotation(ctx context.Context, c *rpc.Request[struct{}]) (api.RotationAnswer, error) {
+func (r *Rotator) rotation(ctx context.Context, c *rpc.Request[struct{}]) (api.RotationAnswer, error) {
 	state, err := feature.Read(ctx, r.env, c)
 	if err != nil {
 		return api.RotationAnswer{}, err
@@ -152,7 +152,7 @@ func (r *Room) rotation(ctx context.Context, c *rpc.Request[struct{}]) (api.Rota
 	return r.view(state)
 }
 
-func (r *Room) view(state *fsm.State) (api.RotationAnswer, error) {
+func (r *Rotator) view(state *fsm.State) (api.RotationAnswer, error) {
 	row := state.Trust()
 	if row == nil {
 		return api.RotationAnswer{}, errNotBegun

@@ -21,8 +21,8 @@ const (
 	ageEvery  = time.Minute
 )
 
-// Room is the keeper's part of the rotations.
-type Room struct {
+// Rotator is the keeper's part of the rotations.
+type Rotator struct {
 	env *feature.Env
 
 	mu       sync.Mutex
@@ -30,11 +30,11 @@ type Room struct {
 	missing  string            // why the last search for the signing CA's key failed
 }
 
-// New returns a Room. The caller runs its Run on every keeper.
-func New(env *feature.Env) *Room { return &Room{env: env, problems: map[string]string{}} }
+// New returns a Rotator. The caller runs its Run on every keeper.
+func New(env *feature.Env) *Rotator { return &Rotator{env: env, problems: map[string]string{}} }
 
 // Handlers implements feature.Feature.
-func (r *Room) Handlers() wire.Handlers {
+func (r *Rotator) Handlers() wire.Handlers {
 	return wire.Handlers{
 		api.TrustRenew:          rpc.Handle(r.renew, []string{"certificates", "signature"}),
 		api.TrustRotateKeys:     rpc.Handle(r.rotateKeys, nil),
@@ -45,7 +45,7 @@ func (r *Room) Handlers() wire.Handlers {
 }
 
 // Lead implements feature.Feature. It retires old CAs, and asks for new keys in place of old ones.
-func (r *Room) Lead(ctx context.Context, term uint64) {
+func (r *Rotator) Lead(ctx context.Context, term uint64) {
 	defer func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -71,11 +71,11 @@ func (r *Room) Lead(ctx context.Context, term uint64) {
 	}
 }
 
-// header stamps a command with the clock by which the room has judged the keys' ages.
-func (r *Room) header() fsm.Header { return fsm.Header{Time: r.env.Now().UnixNano()} }
+// header stamps a command with the clock by which the Rotator has judged the keys' ages.
+func (r *Rotator) header() fsm.Header { return fsm.Header{Time: r.env.Now().UnixNano()} }
 
 // next returns the step that is due, or nil.
-func (r *Room) next(state *fsm.State) fsm.Command {
+func (r *Rotator) next(state *fsm.State) fsm.Command {
 	row, now := state.Trust(), r.env.Now().UnixNano()
 	if len(row.Authorities) > 1 {
 		if len(r.withOldCA(state)) > 0 {
@@ -93,7 +93,7 @@ func (r *Room) next(state *fsm.State) fsm.Command {
 func signer(row *fsm.Trust) []byte { return row.Authorities[len(row.Authorities)-1] }
 
 // withOldCA lists whom the retirement of the old CAs would lock out.
-func (r *Room) withOldCA(state *fsm.State) []api.Straggler {
+func (r *Rotator) withOldCA(state *fsm.State) []api.Straggler {
 	row := state.Trust()
 	if len(row.Authorities) == 1 || r.env.Trust.External() {
 		return nil
@@ -112,7 +112,7 @@ func (r *Room) withOldCA(state *fsm.State) []api.Straggler {
 }
 
 // stragglers lists the valid credentials that are behind, by role and name.
-func (r *Room) stragglers(state *fsm.State, behind func(*fsm.Credential) bool) (list []api.Straggler) {
+func (r *Rotator) stragglers(state *fsm.State, behind func(*fsm.Credential) bool) (list []api.Straggler) {
 	now := r.env.Now().UnixNano()
 	for _, c := range state.Credentials() {
 		if c.Valid(now) && behind(c) {
@@ -124,7 +124,7 @@ func (r *Room) stragglers(state *fsm.State, behind func(*fsm.Credential) bool) (
 	return list
 }
 
-func (r *Room) problem(key string) string {
+func (r *Rotator) problem(key string) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.problems[key]

@@ -42,9 +42,9 @@ func (v Survey) toNeighbour(s *fsm.Switch) bool {
 	return g != nil && !failover(s) && state.Neighbour(g, s.ToAddress)
 }
 
-// witness names a member whose agent is heard, or returns "". No failsafe round asks a neighbour, so a switch to a neighbour
-// prepares the witness too (R13, R17).
-func (v Survey) witness(s *fsm.Switch) string {
+// liveMember names a member whose agent is heard, or returns "". No failsafe round asks a neighbour, so a switch to a neighbour
+// prepares this member too (R13, R17).
+func (v Survey) liveMember(s *fsm.Switch) string {
 	for _, address := range v.recorded(s) {
 		if v.membership(s.Group, address) == fsm.ReplicaMember && v.Presence.Agent(address).Fresh() {
 			return address
@@ -53,15 +53,15 @@ func (v Survey) witness(s *fsm.Switch) string {
 	return ""
 }
 
-const noWitness = "no replica outside the primary's zone is a member of the record"
+const noLiveMember = "no replica outside the primary's zone is a member of the record"
 
 // checkNeighbour takes the place of checkMember in a switch to a neighbour.
 func (d *driver) checkNeighbour(s *fsm.Switch) fsm.Check {
-	check := fsm.Check{Rule: ruleMember, Input: s.ToAddress + " is in the primary's zone", Detail: noWitness}
+	check := fsm.Check{Rule: ruleMember, Input: s.ToAddress + " is in the primary's zone", Detail: noLiveMember}
 	if unfit := d.Presence.Agent(s.ToAddress).Unfit; unfit != "" {
 		check.Detail = unfit
-	} else if witness := d.survey.witness(s); witness != "" {
-		check.OK, check.Detail = true, "the member "+witness+" is prepared with it"
+	} else if liveMember := d.survey.liveMember(s); liveMember != "" {
+		check.OK, check.Detail = true, "the member "+liveMember+" is prepared with it"
 	}
 	return check
 }
@@ -74,17 +74,17 @@ func (v Survey) excuseNeighbour(s *fsm.Switch, checks []api.Check) []api.Check {
 	return checks
 }
 
-// prepareNeighbour prepares the candidate and a witness.
+// prepareNeighbour prepares the candidate and a live member.
 func (d *driver) prepareNeighbour(ctx context.Context, s *fsm.Switch) ([]fsm.Prepared, error) {
-	witness := d.survey.witness(s)
-	if witness == "" {
-		return nil, api.Errorf(api.NotRecorded, "%s", noWitness)
+	liveMember := d.survey.liveMember(s)
+	if liveMember == "" {
+		return nil, api.Errorf(api.NotRecorded, "%s", noLiveMember)
 	}
 	candidate, err := d.prepareOne(ctx, s, s.ToAddress)
 	if err != nil {
 		return nil, err
 	}
-	member, err := d.prepareOne(ctx, s, witness)
+	member, err := d.prepareOne(ctx, s, liveMember)
 	return []fsm.Prepared{candidate, member}, err
 }
 

@@ -49,22 +49,22 @@ type driver struct {
 	tries    int            // how often this driver has let held writes through
 	parking  *parking       // ParkDatasource at one replica; nil until started
 	early    []string       // replicas ordered to follow during the promotion
-	followed *underway      // FollowDatasource at the early replicas; nil until started
-	pointed  *underway      // SwitchProxyDatasource at every proxy; nil until started
-	reached  *reaching      // WaitPosition at the candidate; nil until started
+	followed *pendingOrders // FollowDatasource at the early replicas; nil until started
+	pointed  *pendingOrders // SwitchProxyDatasource at every proxy; nil until started
+	reached  *pendingWait   // WaitPosition at the candidate; nil until started
 	work     sync.WaitGroup // goroutines that outlive a step
 }
 
-// underway is work that one step starts and a later step waits for.
-type underway struct {
+// pendingOrders is work that one step starts and a later step waits for.
+type pendingOrders struct {
 	done chan struct{} // closed when n and err are set
 	n    int           // how many obeyed
 	err  error
 }
 
 // begin runs f concurrently with later steps. drive waits for f.
-func (d *driver) begin(f func() (int, error)) *underway {
-	u := &underway{done: make(chan struct{})}
+func (d *driver) begin(f func() (int, error)) *pendingOrders {
+	u := &pendingOrders{done: make(chan struct{})}
 	d.work.Go(func() {
 		defer close(u.done)
 		u.n, u.err = f()

@@ -9,13 +9,13 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/zerokeeper/zero/cluster/keeper/internal/roomtest"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-var db0, db1, db2 = roomtest.Servers[0], roomtest.Servers[1], roomtest.Servers[2]
+var db0, db1, db2 = envtest.Servers[0], envtest.Servers[1], envtest.Servers[2]
 
 // A switch never waits in a state for nobody.
 func TestEveryStateHasAStep(t *testing.T) {
@@ -43,12 +43,12 @@ func (h slowHooks) Changed(string) { <-h.release }
 // A switch has one driver at most, and only within a term. The term's end waits for that driver.
 func TestOneDriverForASwitch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		env, _ := roomtest.New(t)
+		env, _ := envtest.New(t)
 		slow := slowHooks{release: make(chan struct{})}
 		sw := New(Needs{Env: env, Waits: DefaultWaits, Hooks: slow})
 		ctx, end := context.WithCancel(t.Context())
 		var over atomic.Bool
-		go func() { sw.Lead(ctx, roomtest.Term); over.Store(true) }()
+		go func() { sw.Lead(ctx, envtest.Term); over.Store(true) }()
 		if synctest.Wait(); !sw.startDriver("orders-1") || sw.startDriver("orders-1") {
 			t.Error("the switch has not exactly one driver")
 		}

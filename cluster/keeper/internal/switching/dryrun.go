@@ -124,5 +124,5 @@ func (v Survey) votesNeeded(state *fsm.State, g *fsm.HostGroup) string {
 	if !g.Settings.NeedVote {
 		return "none: need_vote is false"
 	}
-	return fmt.Sprintf("more than %d%% of %d proxies, or all", g.Settings.VoteRatio, len(v.Roster.Named(state, g.Cluster)))
+	return fmt.Sprintf("more than %d%% of %d proxies, or all", g.Settings.VoteRatio, len(v.Voters.Named(state, g.Cluster)))
 }

@@ -92,13 +92,13 @@ func (v Survey) whyTooFewVotes(state *fsm.State, s *fsm.Switch) string {
 	}
 	t := tally{ratio: s.Settings.VoteRatio}
 	var cannot []string
-	for _, p := range v.Roster.Named(state, s.Cluster) {
+	for _, p := range v.Voters.Named(state, s.Cluster) {
 		t.listed++
 		beat := v.Presence.Proxy(p)
 		connected := v.Connections.HasProxy(p)
 		refused := beat.Probes[s.Group].NoLogin[s.ToAddress]
 		switch {
-		case v.Roster.Lapsed(p):
+		case v.Voters.Lapsed(p):
 			t.lapsed = append(t.lapsed, p.ID)
 		case !connected:
 			cannot = append(cannot, p.ID+" is not connected")

@@ -14,7 +14,7 @@ import (
 //
 // No acknowledged write is lost here. An errant server's own writes precede a failover that either kept every acknowledged
 // write or recorded its loss. An unrecorded server acknowledges nothing (R20).
-func ignored(list []contender, others []bystander, chosen string) []string {
+func ignored(list []contender, others []unrecordedServer, chosen string) []string {
 	i := slices.IndexFunc(list, func(c contender) bool { return c.address == chosen })
 	if i < 0 {
 		return nil
@@ -43,12 +43,12 @@ func ignored(list []contender, others []bystander, chosen string) []string {
 	return said
 }
 
-// bystander is a server of the group that a failover does not ask.
-type bystander struct{ address, position string }
+// unrecordedServer is a server of the group that a failover does not ask.
+type unrecordedServer struct{ address, position string }
 
-// bystanders lists a group's unrecorded servers, except the old primary, with their last reported positions.
-func (v Survey) bystanders(g *fsm.HostGroup, from string) []bystander {
-	var list []bystander
+// unrecordedServers lists a group's unrecorded servers, except the old primary, with their last reported positions.
+func (v Survey) unrecordedServers(g *fsm.HostGroup, from string) []unrecordedServer {
+	var list []unrecordedServer
 	if g == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (v Survey) bystanders(g *fsm.HostGroup, from string) []bystander {
 		if address == from || g.Replica(address) != "" || !beat.Heard {
 			continue
 		}
-		list = append(list, bystander{address, cmp.Or(beat.Received, beat.Position, beat.Applied)})
+		list = append(list, unrecordedServer{address, cmp.Or(beat.Received, beat.Position, beat.Applied)})
 	}
 	return list
 }

@@ -17,7 +17,7 @@ func TestIgnored(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		list   []contender
-		others []bystander
+		others []unrecordedServer
 		want   string // in what is said; empty: nothing is
 	}{
 		{"nobody", []contender{chosen}, nil, ""},
@@ -25,8 +25,8 @@ func TestIgnored(t *testing.T) {
 		{"an errant one that is behind", []contender{errant("0-1-8"), chosen}, nil, ""},
 		{"one without writes of its own", []contender{errant(""), chosen}, nil, ""},
 		{"ahead in another domain", []contender{errant("1-1-1"), chosen}, nil, "a has 1-1-1"},
-		{"one that is not recorded, and ahead", []contender{chosen}, []bystander{{"c", "0-2-10"}}, "c has 0-2-10, which b lacks, and is ignored: it is not in the record"},
-		{"one that is not recorded, and behind", []contender{chosen}, []bystander{{"c", "0-2-9"}, {"d", ""}}, ""},
+		{"one that is not recorded, and ahead", []contender{chosen}, []unrecordedServer{{"c", "0-2-10"}}, "c has 0-2-10, which b lacks, and is ignored: it is not in the record"},
+		{"one that is not recorded, and behind", []contender{chosen}, []unrecordedServer{{"c", "0-2-9"}, {"d", ""}}, ""},
 		{"nobody was chosen", []contender{errant("0-1-12")}, nil, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// Needs is what the room takes from the keeper and from other rooms.
+// Needs is what this package takes from the keeper and from other components.
 type Needs struct {
 	Env         *feature.Env
 	Times       fleet.Timing
@@ -19,7 +19,7 @@ type Needs struct {
 	Entries     Entries
 	Presence    Presence
 	Connections Connections
-	Roster      Roster
+	Voters      Voters
 	Leases      Leases
 	Proofs      Proofs
 	Replicas    Replicas
@@ -48,8 +48,8 @@ type Connections interface {
 	OrderProxy(ctx context.Context, p *fsm.Proxy, name string, meta wire.Meta, body, answer any) error
 }
 
-// Roster says which proxies take part in a switch: see [fleet.Roster].
-type Roster interface {
+// Voters says which proxies take part in a switch: see [fleet.Voters].
+type Voters interface {
 	Named(state *fsm.State, cluster string) []*fsm.Proxy
 	Passing(state *fsm.State, p *fsm.Proxy) bool
 	Active(state *fsm.State, cluster string) []*fsm.Proxy

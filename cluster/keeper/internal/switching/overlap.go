@@ -51,8 +51,8 @@ func (o *outcome) command(s *fsm.Switch, from string) *fsm.AdvanceSwitch {
 	return &o.AdvanceSwitch
 }
 
-// reaching is a WaitPosition call in flight.
-type reaching struct {
+// pendingWait is a WaitPosition call in flight.
+type pendingWait struct {
 	done  chan struct{} // closed when state and err are set
 	state api.AgentState
 	err   error
@@ -68,7 +68,7 @@ func (d *driver) beginReaching(ctx context.Context, s *fsm.Switch, position fsm.
 		return
 	}
 	meta, wait := d.meta(), min(d.Waits.Point, time.Duration(s.Settings.BinlogWait))
-	r := &reaching{done: make(chan struct{})}
+	r := &pendingWait{done: make(chan struct{})}
 	d.reached = r
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait)
 	d.work.Go(func() {

@@ -16,7 +16,7 @@ import (
 // parking is the order to park.
 type parking struct {
 	address string
-	*underway
+	*pendingOrders
 }
 
 // park orders a replica to park at the prepared candidate, and waits for at most Waits.Point.

@@ -21,7 +21,7 @@ func (v Survey) clientsOf(state *fsm.State, g *fsm.HostGroup, address string, sa
 		view = *said
 	}
 	view.Refused = map[string]string{}
-	for _, p := range v.Roster.Active(state, g.Cluster) {
+	for _, p := range v.Voters.Active(state, g.Cluster) {
 		beat := v.Presence.Proxy(p)
 		users := beat.Probes[g.Name].Users
 		if users == nil || beat.Silent {
@@ -111,7 +111,7 @@ func (v Survey) compared(state *fsm.State, g *fsm.HostGroup, primary, candidate 
 		settings = "settings, filters and events are not known: an agent is older, or has not said yet"
 	}
 	users, proxies := 0, 0
-	list := v.Roster.Active(state, g.Cluster)
+	list := v.Voters.Active(state, g.Cluster)
 	for _, p := range list {
 		beat := v.Presence.Proxy(p)
 		if u := beat.Probes[g.Name].Users; u != nil && u.Users > 0 {

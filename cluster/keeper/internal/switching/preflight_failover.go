@@ -82,7 +82,7 @@ func checkFenceable(state *fsm.State, s *fsm.Switch) fsm.Check {
 func (d *driver) checkAbsentProxies(state *fsm.State, s *fsm.Switch) fsm.Check {
 	count := 0
 	var missing []string
-	for _, p := range d.Roster.Active(state, s.Cluster) {
+	for _, p := range d.Voters.Active(state, s.Cluster) {
 		count++
 		if !d.Connections.HasProxy(p) {
 			missing = append(missing, p.ID)

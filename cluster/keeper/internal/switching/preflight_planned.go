@@ -41,9 +41,9 @@ func (d *driver) checkProxies(s *fsm.Switch) fsm.Check {
 	count := 0
 	var missing []string
 	state := d.Env.Store.State()
-	for _, p := range d.Roster.Named(state, s.Cluster) { // the switch stops or outwaits the other processes of a reload
+	for _, p := range d.Voters.Named(state, s.Cluster) { // the switch stops or outwaits the other processes of a reload
 		count++
-		if ok := d.Connections.HasProxy(p); (p.Status != fsm.StatusUp || !ok) && !d.Roster.Passing(state, p) {
+		if ok := d.Connections.HasProxy(p); (p.Status != fsm.StatusUp || !ok) && !d.Voters.Passing(state, p) {
 			check.OK = false
 			missing = append(missing, fmt.Sprintf("%s is %s (connected: %v)", p.ID, p.Status, ok))
 		}

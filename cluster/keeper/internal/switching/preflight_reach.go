@@ -18,7 +18,7 @@ const (
 // UnreachedBy maps each proxy that cannot reach a datasource to the reason.
 func (v Survey) UnreachedBy(state *fsm.State, g *fsm.HostGroup, address string) map[string]string {
 	found := map[string]string{}
-	for _, p := range v.Roster.Active(state, g.Cluster) {
+	for _, p := range v.Voters.Active(state, g.Cluster) {
 		beat := v.Presence.Proxy(p)
 		probe := beat.Probes[g.Name]
 		switch text := probe.NoLogin[address]; {
@@ -45,7 +45,7 @@ func (v Survey) UnfollowedBy(g *fsm.HostGroup, address string) map[string]string
 
 // CutOff reports whether every proxy's probes of the primary fail. A refused login counts as an answer.
 func (v Survey) CutOff(state *fsm.State, g *fsm.HostGroup) bool {
-	proxies := v.Roster.Active(state, g.Cluster)
+	proxies := v.Voters.Active(state, g.Cluster)
 	return len(proxies) > 0 && !slices.ContainsFunc(proxies, func(p *fsm.Proxy) bool {
 		beat := v.Presence.Proxy(p)
 		return beat.Probes[g.Name].Failures < max(int(g.Settings.Probes), 1)
@@ -70,7 +70,7 @@ func (d *driver) checkCandidateReached(ctx context.Context, s *fsm.Switch) fsm.C
 		mu    sync.Mutex
 		found = map[string]string{}
 	)
-	for _, p := range d.Roster.Active(state, s.Cluster) {
+	for _, p := range d.Voters.Active(state, s.Cluster) {
 		if suspects[p.ID] == "" {
 			continue
 		}

@@ -115,7 +115,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 	rows, list := d.stopReceiving(ctx, s, policy, time.Duration(s.Settings.BinlogWait))
 	unsynced := d.survey.excuseCrashed(d.Env.Store.State().Group(s.Group), list)
 	marks := d.everReceived(s, list)
-	g := &gathering{policy: policy, rows: rows, list: list, marks: marks, tried: map[pair]bool{}, story: before}
+	g := &stoppedReplicas{policy: policy, rows: rows, list: list, marks: marks, tried: map[pair]bool{}, story: before}
 	back := func(err error) outcome {
 		out := undo(fsm.StateRollingBack, err)
 		if abort := d.aborted(); abort != nil {
@@ -153,7 +153,7 @@ func (d *driver) gatherReceived(ctx context.Context, s *fsm.Switch, before strin
 		note += "; may be lost: " + found.lost
 		d.Env.Log.Warn("a failover may lose writes", "switch", s.ID, "lost", found.lost)
 	}
-	passed := ignored(list, d.survey.bystanders(d.Env.Store.State().Group(s.Group), s.FromAddress), found.address)
+	passed := ignored(list, d.survey.unrecordedServers(d.Env.Store.State().Group(s.Group), s.FromAddress), found.address)
 	for _, what := range passed {
 		note += "; " + what
 		d.Env.Log.Warn("a failover passes over a server that has more", "switch", s.ID, "what", what)

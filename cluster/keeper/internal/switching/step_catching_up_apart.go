@@ -17,7 +17,7 @@ import (
 // takeFromApart lets the chosen replica fetch the dead primary's last transactions from a replica that is apart. No client saw
 // them confirmed, but a replica that alone has applied them would need a rebuild. The attempt is short, and the failover goes
 // on without it. An error means that the chosen replica is not ready any more.
-func (d *driver) takeFromApart(ctx context.Context, s *fsm.Switch, g *gathering, address string) error {
+func (d *driver) takeFromApart(ctx context.Context, s *fsm.Switch, g *stoppedReplicas, address string) error {
 	i := indexOf(g.list, address)
 	chosen := &g.list[i]
 	if chosen.stays {

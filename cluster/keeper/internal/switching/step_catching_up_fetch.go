@@ -14,9 +14,9 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// gathering is what a failover knows once the replicas have stopped receiving. It is in the leader's memory only: a new
+// stoppedReplicas is what a failover knows once the replicas have stopped receiving. It is in the leader's memory only: a new
 // leader stops the replicas again, and so learns how far a catch-up has come.
-type gathering struct {
+type stoppedReplicas struct {
 	policy string
 	rows   []fsm.Replica // for the record; in the order of list
 	list   []contender
@@ -27,13 +27,13 @@ type gathering struct {
 }
 
 // tell adds an attempt to the record.
-func (g *gathering) tell(check fsm.Check, sentence string) {
+func (g *stoppedReplicas) tell(check fsm.Check, sentence string) {
 	g.checks, g.story = append(g.checks, check), sentences(g.story, sentence)
 }
 
 // settleOnPrimary brings the best replica level, and has it apply everything. If that replica fails to, another one that
 // loses no more takes its place. Each round excludes a replica, which bounds the loop.
-func (d *driver) settleOnPrimary(ctx context.Context, s *fsm.Switch, g *gathering) (found choice, drained api.AgentState, err error) {
+func (d *driver) settleOnPrimary(ctx context.Context, s *fsm.Switch, g *stoppedReplicas) (found choice, drained api.AgentState, err error) {
 	var (
 		failure error  // of the first choice
 		least   string // what the first choice had received
@@ -85,7 +85,7 @@ func givenUp(ctx context.Context, err error) bool {
 // catchUp tries the planned catch-ups until none would give a better primary. It sends no order if the best candidate is
 // level. Catch-ups that only serve a preference share one binlog_wait_time. A failed catch-up is no error: the choice
 // that follows decides.
-func (d *driver) catchUp(ctx context.Context, s *fsm.Switch, g *gathering) error {
+func (d *driver) catchUp(ctx context.Context, s *fsm.Switch, g *stoppedReplicas) error {
 	limit := time.Duration(s.Settings.BinlogWait)
 	shared := time.Now().Add(limit)
 	for {
@@ -192,7 +192,7 @@ func (d *driver) orderTransfer(ctx context.Context, s *fsm.Switch, t transfer, a
 
 // stopFetching stops a candidate whose catch-up has failed, and learns how far it came. If the candidate does not answer,
 // its first answer still counts (R19): since then it has received only what another replica has.
-func (d *driver) stopFetching(ctx context.Context, s *fsm.Switch, g *gathering, i int) {
+func (d *driver) stopFetching(ctx context.Context, s *fsm.Switch, g *stoppedReplicas, i int) {
 	ctx, cancel := context.WithTimeout(ctx, d.Waits.Grace)
 	defer cancel()
 	was := &g.list[i]

@@ -141,7 +141,7 @@ func (d *driver) stopWriting(ctx context.Context, s *fsm.Switch, wait, patience 
 		stopped []fsm.Stopped
 	)
 	// All other proxies have no lease (R5).
-	for _, p := range d.Roster.Active(d.Env.Store.State(), s.Cluster) {
+	for _, p := range d.Voters.Active(d.Env.Store.State(), s.Cluster) {
 		all.Go(func() {
 			how, err := d.stopProxy(ctx, s, p, wait, patience)
 			if err != nil && fleet.Refused(err) {

@@ -71,7 +71,7 @@ func stalled(err error) bool {
 }
 
 func (d *driver) allKnowTries(s *fsm.Switch) bool {
-	return !slices.ContainsFunc(d.Roster.Active(d.Env.Store.State(), s.Cluster), func(p *fsm.Proxy) bool { return !d.Presence.Proxy(p).KnowsTries })
+	return !slices.ContainsFunc(d.Voters.Active(d.Env.Store.State(), s.Cluster), func(p *fsm.Proxy) bool { return !d.Presence.Proxy(p).KnowsTries })
 }
 
 // letThrough begins a try, and waits for at most length until the work that was in flight has ended. The error is DrainStalled
@@ -85,7 +85,7 @@ func (d *driver) letThrough(ctx context.Context, s *fsm.Switch, let string, leng
 		HostGroup: s.Group, Index: s.From, Primary: source(s), Try: d.try(), Let: let, ForMS: max(length.Milliseconds(), 1),
 		CloseLockHolders: d.closesLockHolders(),
 	}
-	proxies := d.Roster.Active(d.Env.Store.State(), s.Cluster)
+	proxies := d.Voters.Active(d.Env.Store.State(), s.Cluster)
 	errs := make([]error, len(proxies))
 	var all sync.WaitGroup
 	for i, p := range proxies {
@@ -137,7 +137,7 @@ func (d *driver) foreseeLockHolders(ctx context.Context, s *fsm.Switch) []string
 	if d.closesLockHolders() {
 		outcome = "closes the session"
 	}
-	proxies := d.Roster.Active(d.Env.Store.State(), s.Cluster)
+	proxies := d.Voters.Active(d.Env.Store.State(), s.Cluster)
 	warnings := make([][]string, len(proxies))
 	var all sync.WaitGroup
 	for i, p := range proxies {

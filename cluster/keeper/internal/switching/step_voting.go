@@ -24,18 +24,18 @@ type tally struct {
 }
 
 // passed reports whether the votes suffice. Lapsed proxies have no vote in a failover. The rest may be a minority around a
-// cut-off leader, so they need a witness that is not a proxy.
-func (t tally) passed(witness string) bool {
+// cut-off leader, so they need a confirmation from the agent or a replica.
+func (t tally) passed(confirmation string) bool {
 	enough := func(asked int) bool { return t.yes > 0 && (t.yes*100 > asked*t.ratio || t.yes == asked) }
-	return enough(t.listed) || witness != "" && enough(t.listed-len(t.lapsed))
+	return enough(t.listed) || confirmation != "" && enough(t.listed-len(t.lapsed))
 }
 
 // rule describes the count.
-func (t tally) rule(witness string) string {
+func (t tally) rule(confirmation string) string {
 	text := fmt.Sprintf("%d of %d proxies voted for it; more than %d%% needed, or all", t.yes, t.listed-len(t.lapsed), t.ratio)
 	if len(t.lapsed) > 0 {
 		text += fmt.Sprintf("; silent and without a lease, so without a vote: %s; beside the proxies, %s",
-			strings.Join(t.lapsed, ", "), cmp.Or(witness, "nobody says that the primary is gone"))
+			strings.Join(t.lapsed, ", "), cmp.Or(confirmation, "nobody says that the primary is gone"))
 	}
 	return text
 }
@@ -43,8 +43,8 @@ func (t tally) rule(witness string) string {
 // crashed reports whether the primary's agent has found the server's process gone in enough heartbeats in a row.
 func (e evidence) crashed() bool { return e.dead >= max(e.probes, 1) }
 
-// witness describes the agent or replicas that saw the primary fail, or returns "".
-func (e evidence) witness() string {
+// confirmation describes the agent or replicas that saw the primary fail, or returns "".
+func (e evidence) confirmation() string {
 	switch {
 	case e.crashed():
 		return "its agent says that mysqld is dead"
@@ -91,13 +91,13 @@ func (d *driver) voting(ctx context.Context, s *fsm.Switch) outcome {
 	case err != nil:
 		return undo(fsm.StateRolledBack, err)
 	}
-	witness := ""
+	confirmation := ""
 	if state := d.Env.Store.State(); failover(s) && state.Group(s.Group) != nil {
-		witness = d.survey.evidenceOf(state, state.Group(s.Group)).witness()
+		confirmation = d.survey.evidenceOf(state, state.Group(s.Group)).confirmation()
 	}
-	rule = t.rule(witness)
+	rule = t.rule(confirmation)
 	out := next(fsm.StateStopping, rule)
-	if !t.passed(witness) {
+	if !t.passed(confirmation) {
 		out = undo(fsm.StateRolledBack, api.Errorf(api.TooFewVotes, "too few votes: %s", rule))
 	}
 	out.VoteRule = rule
@@ -112,7 +112,7 @@ func (d *driver) poll(ctx context.Context, s *fsm.Switch) (tally, error) {
 		failure error
 		t       = tally{ratio: s.Settings.VoteRatio}
 	)
-	for _, p := range d.Roster.Named(d.Env.Store.State(), s.Cluster) {
+	for _, p := range d.Voters.Named(d.Env.Store.State(), s.Cluster) {
 		t.listed++
 		all.Go(func() {
 			v, lapsed := d.voteOf(ctx, s, p)
@@ -148,7 +148,7 @@ func (d *driver) voteOf(ctx context.Context, s *fsm.Switch, p *fsm.Proxy) (v fsm
 		switch {
 		case v.Vote || ctx.Err() != nil:
 			return v, false
-		case v.NoAnswer != "" && d.Roster.Lapsed(p):
+		case v.NoAnswer != "" && d.Voters.Lapsed(p):
 			v.NoAnswer = "it is silent and has no lease, so it has no vote: " + v.NoAnswer
 			return v, true
 		}

@@ -26,7 +26,7 @@ func TestMinorityNeedsAWitness(t *testing.T) {
 		{"two of five, and nobody else", 5, 2, []string{"p3", "p4", "p5"}, alone, false},
 		{"one of the two that are left of five", 5, 1, []string{"p3", "p4", "p5"}, dead, false},
 	} {
-		if got := (tally{listed: test.listed, yes: test.yes, lapsed: test.lapsed, ratio: 50}).passed(test.e.witness()); got != test.pass {
+		if got := (tally{listed: test.listed, yes: test.yes, lapsed: test.lapsed, ratio: 50}).passed(test.e.confirmation()); got != test.pass {
 			t.Errorf("%s: passed is %v", test.name, got)
 		}
 	}

@@ -28,7 +28,7 @@ type Survey struct {
 	Times       fleet.Timing
 	Presence    Presence
 	Connections Connections
-	Roster      Roster
+	Voters      Voters
 	Replicas    Replicas
 }
 
@@ -48,9 +48,9 @@ type drivers struct {
 	running sync.WaitGroup
 }
 
-// New returns the room. It drives nothing before Lead runs.
+// New returns the component. It drives nothing before Lead runs.
 func New(n Needs) *Switches {
-	survey := Survey{Env: n.Env, Times: n.Times, Presence: n.Presence, Connections: n.Connections, Roster: n.Roster, Replicas: n.Replicas}
+	survey := Survey{Env: n.Env, Times: n.Times, Presence: n.Presence, Connections: n.Connections, Voters: n.Voters, Replicas: n.Replicas}
 	return &Switches{Needs: n, Survey: survey}
 }
 

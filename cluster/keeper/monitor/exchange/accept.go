@@ -23,8 +23,8 @@ const (
 	acceptPause      = 100 * time.Millisecond
 )
 
-// visit is an accepted connection.
-type visit struct {
+// acceptedConn is an accepted connection.
+type acceptedConn struct {
 	caller
 	evict context.CancelFunc
 	gate  Gate // nil: none
@@ -34,10 +34,10 @@ type visit struct {
 type connections struct {
 	mu     sync.Mutex
 	open   int
-	silent newcomers.List[*visit]
+	silent newcomers.List[*acceptedConn]
 }
 
-func (c *connections) admit(v *visit) bool {
+func (c *connections) admit(v *acceptedConn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open >= maxConnections {
@@ -52,7 +52,7 @@ func (c *connections) admit(v *visit) bool {
 	return true
 }
 
-func (c *connections) heard(v *visit) {
+func (c *connections) heard(v *acceptedConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.silent.Remove(v)
@@ -72,7 +72,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener, gate Gate) {
 	defer running.Wait()
 	admit := func(conn net.Conn) {
 		ctx, cancel := context.WithCancel(ctx)
-		v := &visit{caller: callerAt(conn.RemoteAddr()), evict: cancel, gate: gate}
+		v := &acceptedConn{caller: callerAt(conn.RemoteAddr()), evict: cancel, gate: gate}
 		lane := s.laneOf(v.address)
 		if !lane.connections.admit(v) {
 			s.metrics.dropped.WithLabelValues(dropBusy).Inc()
@@ -103,7 +103,7 @@ func (s *Server) laneOf(address netip.Addr) *lane {
 }
 
 // converse answers the one request of a connection.
-func (s *Server) converse(ctx context.Context, l *link, v *visit) error {
+func (s *Server) converse(ctx context.Context, l *link, v *acceptedConn) error {
 	s.switches.wait(ctx, s.cfg.Cluster.State())
 	if l.lane == s.proxies {
 		l.parts = s.activeParts(ctx, l, v)
@@ -140,7 +140,7 @@ func (s *Server) converse(ctx context.Context, l *link, v *visit) error {
 	return l.send(l.frame.Flags, answer)
 }
 
-func (s *Server) readRequest(l *link, v *visit) (*zabbix.Message, error) {
+func (s *Server) readRequest(l *link, v *acceptedConn) (*zabbix.Message, error) {
 	if err := l.conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ func (e *partError) Error() string { return "a large batch was cut short: " + e.
 func (e *partError) Unwrap() error { return e.cause }
 
 // activeParts returns the taker of an active proxy's parts. A real proxy names itself before its history.
-func (s *Server) activeParts(ctx context.Context, l *link, v *visit) func(*zabbix.Message) error {
+func (s *Server) activeParts(ctx context.Context, l *link, v *acceptedConn) func(*zabbix.Message) error {
 	return func(m *zabbix.Message) error {
 		if m.Request != zabbix.ProxyData || m.Host == "" {
 			return fmt.Errorf("%w, and it does not begin with a proxy's request and name", zabbix.ErrTooLarge)

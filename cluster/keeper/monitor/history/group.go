@@ -100,12 +100,12 @@ func (rs replies[A]) failure() error {
 	return fmt.Errorf("%w: %s", kind, strings.Join(causes, "; "))
 }
 
-// witness is embedded in the answer to a read.
-type witness struct {
+// completeness is embedded in the answer to a read.
+type completeness struct {
 	Complete bool `json:"complete"`
 }
 
-func (w witness) complete() bool { return w.Complete }
+func (w completeness) complete() bool { return w.Complete }
 
 // covering reports whether the answers together hold everything that was acknowledged.
 // An incomplete file does not count towards the majority, because it may replace a file that acknowledged values.

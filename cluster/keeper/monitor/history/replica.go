@@ -70,7 +70,7 @@ type fetchRequest struct {
 
 // page has all of a file's blocks from the requested first stamp up to Last.
 type page struct {
-	witness
+	completeness
 	Blocks  []byte `json:"blocks"`
 	Last    uint64 `json:"last"`
 	Dropped uint64 `json:"dropped"`
@@ -86,7 +86,7 @@ func (r *replica) fetch(ctx context.Context, req fetchRequest) (p page, err erro
 		}
 	}
 	err = r.view(ctx, func(t *tables) error {
-		p = page{witness: witness{t.Complete}, Last: req.Last, Dropped: t.Dropped}
+		p = page{completeness: completeness{t.Complete}, Last: req.Last, Dropped: t.Dropped}
 		c := t.heads.Cursor()
 		for id, row := c.Seek(key(req.First)); id != nil && order.Uint64(id) <= p.Last; id, row = c.Next() {
 			h, err := checked(id, row)

@@ -48,7 +48,7 @@ func (q *query) overlaps(c clocks) bool {
 
 // found is one keeper's answer to a query, newest first.
 type found struct {
-	witness
+	completeness
 	Values []stamped `json:"values"`
 	More   bool      `json:"more"`
 }

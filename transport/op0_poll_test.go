@@ -85,12 +85,12 @@ func newAsker(t *testing.T, conn net.Conn, id string) *asker {
 func (a *asker) put(section string, data []byte) []byte {
 	a.stored[section] = data
 	u := wire.UpdateRequest{ID: a.id, Section: []byte(section), Data: data}
-	return plainFrame(a.t, wire.CmdUpdate, u.Append(nil))
+	return op0Frame(a.t, wire.CmdUpdate, u.Append(nil))
 }
 
 func (a *asker) get(section string) []byte {
 	q := wire.QueryRequest{ID: a.id, Section: []byte(section)}
-	return plainFrame(a.t, wire.CmdQuery, q.Append(nil))
+	return op0Frame(a.t, wire.CmdQuery, q.Append(nil))
 }
 
 // answered reads the answer to a put, and to a get when want is not nil.

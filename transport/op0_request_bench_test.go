@@ -35,7 +35,7 @@ func BenchmarkPlainOps(b *testing.B) {
 			var frames []byte
 			for i := range shape.inFlight {
 				update := wire.UpdateRequest{ID: []byte("zero-bench"), Section: fmt.Appendf(nil, "%06d", i), Data: benchData}
-				frames = append(frames, plainFrame(b, wire.CmdUpdate, update.Append(nil))...)
+				frames = append(frames, op0Frame(b, wire.CmdUpdate, update.Append(nil))...)
 			}
 			answer := wire.AgentResponse{Cmd: []byte(wire.CmdUpdate)}
 			size := wire.HeaderSize + len(answer.Append(nil))

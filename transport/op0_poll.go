@@ -15,11 +15,11 @@ const (
 	pollLooks   = 8       // checks for idle connections per FrameTimeout
 )
 
-// plainPoller reads the op-0 connections whose clients send one frame and wait.
+// op0Poller reads the op-0 connections whose clients send one frame and wait.
 // It batches their requests, so that one goroutine wakes up for all. The poller
 // handles only a single small frame. Anything else goes back to the
 // connection's own goroutine, which waits in keep.
-type plainPoller struct {
+type op0Poller struct {
 	server *Server
 	ops    BatchOps
 	ctx    context.Context
@@ -52,15 +52,15 @@ const (
 
 // handBack is the state in which a connection returns to its goroutine.
 type handBack struct {
-	unread  []byte   // read but not answered
-	unsent  []byte   // the end of the last answer
-	large   *plainOp // executed but not answered
-	refused *plainOp // not permitted, and not answered
-	err     error    // the connection has ended
+	unread  []byte      // read but not answered
+	unsent  []byte      // the end of the last answer
+	large   *op0Request // executed but not answered
+	refused *op0Request // not permitted, and not answered
+	err     error       // the connection has ended
 }
 
 // sweep ends connections on which no request came for FrameTimeout.
-func (p *plainPoller) sweep(ctx context.Context) {
+func (p *op0Poller) sweep(ctx context.Context) {
 	ticker := time.NewTicker(p.server.cfg.FrameTimeout / pollLooks)
 	defer ticker.Stop()
 	for {
@@ -76,7 +76,7 @@ func (p *plainPoller) sweep(ctx context.Context) {
 }
 
 // idleSince claims and returns the connections that have been idle since then.
-func (p *plainPoller) idleSince(then time.Time) (idle []*polledConn) {
+func (p *op0Poller) idleSince(then time.Time) (idle []*polledConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range p.conns {
@@ -88,7 +88,7 @@ func (p *plainPoller) idleSince(then time.Time) (idle []*polledConn) {
 }
 
 // over reports whether the poller has stopped.
-func (p *plainPoller) over() bool {
+func (p *op0Poller) over() bool {
 	select {
 	case <-p.done:
 		return true
@@ -125,14 +125,14 @@ func (c *polledConn) rest() bool {
 	return false
 }
 
-func (p *plainPoller) forget(c *polledConn) {
+func (p *op0Poller) forget(c *polledConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.conns, int32(c.fd))
 }
 
 // release gives a busy connection back to its goroutine.
-func (p *plainPoller) release(c *polledConn, back handBack) {
+func (p *op0Poller) release(c *polledConn, back handBack) {
 	p.forget(c)
 	c.back <- back
 }

@@ -58,11 +58,11 @@ func TestFramesInFlight(t *testing.T) {
 	conn := dialTo(t, address)
 	// The first frame may be taken alone: it must not wait for the others.
 	keys := wire.QueryRequest{ID: []byte("id"), Section: []byte("none")}
-	query := plainFrame(t, wire.CmdQuery, keys.Append(nil))
+	query := op0Frame(t, wire.CmdQuery, keys.Append(nil))
 	all := bytes.Clone(query)
 	put := func(section, data string) {
 		u := wire.UpdateRequest{ID: []byte("id"), Section: []byte(section), Data: []byte(data)}
-		all = append(all, plainFrame(t, wire.CmdUpdate, u.Append(nil))...)
+		all = append(all, op0Frame(t, wire.CmdUpdate, u.Append(nil))...)
 	}
 	for i := range n {
 		put(strconv.Itoa(i), "first")
@@ -73,7 +73,7 @@ func TestFramesInFlight(t *testing.T) {
 		section := strconv.Itoa(i % 3)
 		put(section, fmt.Sprint("data ", i))
 		get := wire.QueryRequest{ID: []byte("id"), Section: []byte(section)}
-		all = append(all, plainFrame(t, wire.CmdQuery, get.Append(nil))...)
+		all = append(all, op0Frame(t, wire.CmdQuery, get.Append(nil))...)
 	}
 	write(t, conn, all)
 	if a := readReply(t, conn); string(a.Msg) != wire.NotExisted {
@@ -94,7 +94,7 @@ func TestFramesInFlight(t *testing.T) {
 			t.Fatalf("a query behind the update to %q found %q, %v", want, found.Data, err)
 		}
 	}
-	if ops.most < n || ops.most > maxPlainOps || ops.clash {
+	if ops.most < n || ops.most > maxOp0Requests || ops.clash {
 		t.Errorf("%d updates were under way at once, of one section: %v", ops.most, ops.clash)
 	}
 }
@@ -109,10 +109,10 @@ func TestLargeFramesInFlight(t *testing.T) {
 	var all []byte
 	for i := range 12 {
 		u := wire.UpdateRequest{ID: []byte{byte(i)}, Data: large[:len(large)/(1+i%4*100)]}
-		all = append(all, plainFrame(t, wire.CmdUpdate, u.Append(nil))...)
+		all = append(all, op0Frame(t, wire.CmdUpdate, u.Append(nil))...)
 		q := wire.QueryRequest{ID: u.ID}
 		for range 3 {
-			all = append(all, plainFrame(t, wire.CmdQuery, q.Append(nil))...)
+			all = append(all, op0Frame(t, wire.CmdQuery, q.Append(nil))...)
 		}
 	}
 	sent.Go(func() {
@@ -151,13 +151,13 @@ func TestFramesInAnySegments(t *testing.T) {
 			section := strconv.Itoa(random.IntN(8))
 			if random.IntN(2) == 0 {
 				q := wire.QueryRequest{ID: id, Section: []byte(section)}
-				all = append(all, plainFrame(t, wire.CmdQuery, q.Append(nil))...)
+				all = append(all, op0Frame(t, wire.CmdQuery, q.Append(nil))...)
 				want = append(want, stored[section])
 				continue
 			}
 			stored[section] = strings.Repeat(strconv.Itoa(i), 1+random.IntN(1<<random.IntN(12)))
 			u := wire.UpdateRequest{ID: id, Section: []byte(section), Data: []byte(stored[section])}
-			all = append(all, plainFrame(t, wire.CmdUpdate, u.Append(nil))...)
+			all = append(all, op0Frame(t, wire.CmdUpdate, u.Append(nil))...)
 			want = append(want, "")
 		}
 		conn := dialTo(t, address)
@@ -203,7 +203,7 @@ func (c *counted) Update(context.Context, []byte, []byte, []byte) error {
 // A shutdown closes no connection between an update and its answer.
 func TestShutdownLosesNoAnswer(t *testing.T) {
 	put := wire.UpdateRequest{ID: []byte("id"), Section: []byte("section")}
-	frame := plainFrame(t, wire.CmdUpdate, put.Append(nil))
+	frame := op0Frame(t, wire.CmdUpdate, put.Append(nil))
 	for round := range 20 {
 		ops := new(counted)
 		cfg := ServerConfig{Agent: ops}

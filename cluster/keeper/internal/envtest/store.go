@@ -1,4 +1,4 @@
-package roomtest
+package envtest
 
 import (
 	"context"
@@ -21,7 +21,7 @@ var Servers = []string{"10.0.0.1:3306", "10.0.0.2:3306", "10.0.0.3:3306"}
 
 // Store applies each proposal at once, to a real state machine.
 type Store struct {
-	feature.Store // nil: a room that calls another method fails its test
+	feature.Store // nil: a component that calls another method fails its test
 	// Prove, if set, runs in each proof of leadership, and may fail it.
 	Prove func() error
 

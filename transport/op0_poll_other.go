@@ -11,13 +11,13 @@ import (
 // errNoPoller leaves each connection with its own goroutine. Nothing calls the other functions of this file then.
 var errNoPoller = errors.New("the poller needs Linux")
 
-func newPlainPoller(context.Context, *Server, BatchOps) (*plainPoller, error) {
+func newOp0Poller(context.Context, *Server, BatchOps) (*op0Poller, error) {
 	return nil, errNoPoller
 }
 
-func (p *plainPoller) run() {}
+func (p *op0Poller) run() {}
 
-func (p *plainPoller) keep(*serverConn, *net.TCPConn, *polledTLS) (handBack, error) {
+func (p *op0Poller) keep(*serverConn, *net.TCPConn, *polledTLS) (handBack, error) {
 	return handBack{}, errNoPoller
 }
 

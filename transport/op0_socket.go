@@ -39,7 +39,7 @@ func pollable(conn net.Conn) (socket *net.TCPConn, records *polledTLS) {
 }
 
 // holdsRecords reports whether TLS has read a request from the socket already. epoll would not announce that request.
-func (a *plainConn) holdsRecords() (bool, error) {
+func (a *op0Conn) holdsRecords() (bool, error) {
 	now := time.Now()
 	if err := a.conn.SetReadDeadline(now.Add(-time.Second)); err != nil {
 		return false, err

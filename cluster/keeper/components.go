@@ -21,8 +21,8 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// rooms are the parts of the keeper that fail over MySQL. Each is a package below internal, with its own state and locks.
-type rooms struct {
+// components are the parts of the keeper that fail over MySQL. Each is a package below internal, with its own state and locks.
+type components struct {
 	fleet     fleet.Fleet
 	server    *fleet.Server
 	replicas  *replicas.Record
@@ -31,51 +31,51 @@ type rooms struct {
 	notifier  *hooks.Notifier
 	configs   *configs.Publisher
 	switches  *switching.Switches
-	rewinds   *rewind.Room
-	rehearsal *rehearsal.Room
-	rotation  *rotation.Room
-	roster    *roster.Room
-	listeners *listeners.Room
+	rewinds   *rewind.Driver
+	rehearsal *rehearsal.Runner
+	rotation  *rotation.Rotator
+	roster    *roster.Registrar
+	listeners *listeners.Registry
 	health    *health.Reporter
 }
 
-// newRooms connects the rooms. Each takes only parts of those that were made before it.
-func newRooms(cfg Config, env *feature.Env, t *term) rooms {
+// newComponents connects the components. Each takes only parts of those that were made before it.
+func newComponents(cfg Config, env *feature.Env, t *term) components {
 	times := cfg.timing()
 	f := fleet.New(env, times, t.current)
-	r := rooms{fleet: f, hooks: hooks.New(env, cfg.Hooks), roster: roster.New(env), listeners: listeners.New(env)}
+	r := components{fleet: f, hooks: hooks.New(env, cfg.Hooks), roster: roster.New(env), listeners: listeners.New(env)}
 	r.replicas = replicas.New(replicas.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections})
 	r.freezer = freeze.New(freeze.Needs{Env: env, Times: times, Presence: f.Presence, Term: t.current, Foreign: foreignOf(cfg.Group)})
 	r.configs = configs.New(configs.Needs{
-		Env: env, Times: times, Dev: cfg.Dev, Roster: f.Roster, Connections: f.Connections, Settled: cfg.Store.Settled, Background: t.background,
+		Env: env, Times: times, Dev: cfg.Dev, Voters: f.Voters, Connections: f.Connections, Settled: cfg.Store.Settled, Background: t.background,
 		Presence: f.Presence,
 	})
 	r.server = f.Serve(fleet.Observers{Stamps: r.freezer, Replicas: r.replicas, Configs: r.configs})
 	r.switches = switching.New(switching.Needs{
 		Env: env, Times: times, Waits: switching.DefaultWaits, Entries: cfg.Store, Replicas: r.replicas, Hooks: r.hooks,
-		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Leases: f.Leases, Proofs: f.Proofs,
+		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases, Proofs: f.Proofs,
 	})
-	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Leases: f.Leases})
+	r.rewinds = rewind.New(rewind.Needs{Env: env, Times: times, Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Leases: f.Leases})
 	r.rehearsal = rehearsal.New(rehearsal.Needs{Env: env, Peer: cfg.Peer, Hooks: cfg.Hooks, Dir: cfg.DataDir, Lease: cfg.Lease, Every: cfg.RehearseEvery})
 	r.rotation = rotation.New(env)
 	// Two leases let a new leader hear every agent, or miss it, before a hook learns anything.
 	r.notifier = hooks.NewNotifier(env, cfg.Hooks, 2*times.Lease, func() []api.Finding { return r.health.Findings() })
 	r.health = health.New(health.Needs{
 		Env: env, Times: times, Dev: cfg.Dev, Hooks: cfg.Hooks, Vetoes: r.hooks.Vetoes(),
-		Presence: f.Presence, Connections: f.Connections, Roster: f.Roster, Twins: f.Names.Twins,
+		Presence: f.Presence, Connections: f.Connections, Voters: f.Voters, Twins: f.Names.Twins,
 		Replicas: r.replicas, Freezer: r.freezer, Survey: r.switches.Survey, Switches: r.switches, Notifier: r.notifier, Rehearsal: r.rehearsal,
 		Rewinds: r.rewinds, Rotations: r.rotation.Findings, Trust: r.roster, Listeners: r.listeners.Findings,
 	})
 	return r
 }
 
-// list returns the rooms, which answer requests and lead as features do.
-func (r rooms) list() []feature.Feature {
+// list returns the components, which answer requests and lead as features do.
+func (r components) list() []feature.Feature {
 	return []feature.Feature{r.server, r.replicas, r.freezer, r.hooks, r.notifier, r.configs, r.switches, r.rewinds, r.rehearsal, r.rotation, r.roster, r.listeners, r.health}
 }
 
-// beginTerm makes the rooms forget what earlier terms heard and granted.
-func (r rooms) beginTerm() {
+// beginTerm makes the components forget what earlier terms heard and granted.
+func (r components) beginTerm() {
 	r.fleet.BeginTerm()
 	r.replicas.BeginTerm()
 	r.freezer.BeginTerm()

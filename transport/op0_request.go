@@ -50,25 +50,25 @@ type Found struct {
 	Err       error
 }
 
-// maxPlainMsg bounds the msg of an answer, in bytes.
-const maxPlainMsg = 1024
+// maxOp0Msg bounds the msg of an answer, in bytes.
+const maxOp0Msg = 1024
 
-// plainOp is a request of op 0 and its answer.
-type plainOp struct {
+// op0Request is a request of op 0 and its answer.
+type op0Request struct {
 	update           bool
 	id, section, put []byte // point into the request, like answer.Cmd
 	answer           wire.AgentResponse
 	found            wire.QueryResponse // a query's payload
 }
 
-// parsePlainOp decodes a request; the result points into payload. After an
+// parseOp0Request decodes a request; the result points into payload. After an
 // error the caller closes the connection without an answer.
-func parsePlainOp(payload []byte) (plainOp, error) {
+func parseOp0Request(payload []byte) (op0Request, error) {
 	q, err := wire.DecodeAgentRequest(payload)
 	if err != nil {
-		return plainOp{}, err
+		return op0Request{}, err
 	}
-	op := plainOp{answer: wire.AgentResponse{Cmd: q.Cmd}}
+	op := op0Request{answer: wire.AgentResponse{Cmd: q.Cmd}}
 	switch string(q.Cmd) {
 	case wire.CmdUpdate:
 		u, err := wire.DecodeUpdateRequest(q.Payload)
@@ -79,16 +79,16 @@ func parsePlainOp(payload []byte) (plainOp, error) {
 		op.id, op.section = k.ID, k.Section
 		return op, err
 	}
-	return plainOp{}, fmt.Errorf("%w %q", wire.ErrUnknownCmd, truncate(string(q.Cmd), 64))
+	return op0Request{}, fmt.Errorf("%w %q", wire.ErrUnknownCmd, truncate(string(q.Cmd), 64))
 }
 
 // large reports whether the answer is sent without a copy of its data.
-func (op *plainOp) large() bool { return len(op.found.Data) >= largeAnswer }
+func (op *op0Request) large() bool { return len(op.found.Data) >= largeAnswer }
 
 // clashes reports whether op and one of the others use the same section and
 // either writes it. The others may be in flight, so clashes must not read their
 // answers.
-func (op *plainOp) clashes(others []plainOp) bool {
+func (op *op0Request) clashes(others []op0Request) bool {
 	for i := range others {
 		o := &others[i]
 		if (op.update || o.update) && bytes.Equal(op.section, o.section) && bytes.Equal(op.id, o.id) {
@@ -99,13 +99,13 @@ func (op *plainOp) clashes(others []plainOp) bool {
 }
 
 // permitted judges a request of c. A refused request has its answer afterwards.
-func (s *Server) permitted(c *serverConn, op *plainOp) bool {
+func (s *Server) permitted(c *serverConn, op *op0Request) bool {
 	if c.permit == nil {
 		return true
 	}
 	err := c.permit(op.id, op.update)
 	if err != nil {
-		s.fail(&op.answer, plainMsg(err))
+		s.fail(&op.answer, op0Msg(err))
 	} else if !c.welcome {
 		c.welcome = true
 		s.spoke(c)
@@ -113,7 +113,7 @@ func (s *Server) permitted(c *serverConn, op *plainOp) bool {
 	return err == nil
 }
 
-func (s *Server) doPlainOp(ctx context.Context, op *plainOp) {
+func (s *Server) doOp0Request(ctx context.Context, op *op0Request) {
 	if op.update {
 		s.Counters.Updates.Add(1)
 		s.updated(op, s.cfg.Agent.Update(ctx, op.id, op.section, op.put))
@@ -126,17 +126,17 @@ func (s *Server) doPlainOp(ctx context.Context, op *plainOp) {
 }
 
 // updated makes the answer to an update.
-func (s *Server) updated(op *plainOp, err error) {
+func (s *Server) updated(op *op0Request, err error) {
 	if err != nil {
 		s.fail(&op.answer, updateMsg(err))
 	}
 }
 
 // queried makes the answer to a query.
-func (s *Server) queried(op *plainOp, f Found) {
+func (s *Server) queried(op *op0Request, f Found) {
 	switch {
 	case f.Err != nil:
-		s.fail(&op.answer, plainMsg(f.Err))
+		s.fail(&op.answer, op0Msg(f.Err))
 	case !f.OK:
 		op.answer.Code, op.answer.Msg = wire.AgentFailed, []byte(wire.NotExisted)
 	case len(f.Data) > wire.MaxPayload-queryOverhead(op.answer.Cmd):
@@ -151,12 +151,12 @@ func queryOverhead(cmd []byte) int { return 4 + len(cmd) + 4 + 4 + 4 + 8 + 4 }
 
 func (s *Server) fail(answer *wire.AgentResponse, msg string) {
 	s.Counters.AgentFailed.Add(1)
-	answer.Code, answer.Msg = wire.AgentFailed, []byte(truncate(msg, maxPlainMsg))
+	answer.Code, answer.Msg = wire.AgentFailed, []byte(truncate(msg, maxOp0Msg))
 }
 
-// plainMsg words err for a plain client, which knows no codes. Errors that the
+// op0Msg words err for an op-0 client, which knows no codes. Errors that the
 // client must distinguish get their code's fixed text.
-func plainMsg(err error) string {
+func op0Msg(err error) string {
 	code, msg := api.CodeOf(err)
 	if code == api.NoLeader || code == api.OutcomeUnknown || msg == "" {
 		return code.String()
@@ -164,13 +164,13 @@ func plainMsg(err error) string {
 	return msg
 }
 
-// updateMsg is plainMsg for a write. A write that timed out or was cancelled
+// updateMsg is op0Msg for a write. A write that timed out or was cancelled
 // may have happened.
 func updateMsg(err error) string {
 	if code, _ := api.CodeOf(err); code == api.Deadline || code == api.Cancelled {
 		return api.OutcomeUnknown.String()
 	}
-	return plainMsg(err)
+	return op0Msg(err)
 }
 
 func truncate(s string, n int) string {

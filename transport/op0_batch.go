@@ -16,13 +16,13 @@ const (
 	batchRoom   = 4 << 10   // free bytes needed to read one more request
 )
 
-// plainBatch holds the requests of one round of the poller, at most one per
+// op0Batch holds the requests of one round of the poller, at most one per
 // connection.
-type plainBatch struct {
-	poller  *plainPoller
+type op0Batch struct {
+	poller  *op0Poller
 	buf     []byte // backs the requests
 	used    int
-	ops     []plainOp
+	ops     []op0Request
 	from    []*polledConn
 	updates batchPart[wire.UpdateRequest]
 	queries batchPart[wire.QueryRequest]
@@ -35,17 +35,17 @@ type batchPart[T any] struct {
 	data, body, out []byte // buffers for answers
 }
 
-var batches = sync.Pool{New: func() any { return &plainBatch{buf: make([]byte, batchBuffer)} }}
+var batches = sync.Pool{New: func() any { return &op0Batch{buf: make([]byte, batchBuffer)} }}
 
-func (p *plainPoller) batch() *plainBatch {
-	b := batches.Get().(*plainBatch)
+func (p *op0Poller) batch() *op0Batch {
+	b := batches.Get().(*op0Batch)
 	b.poller = p
 	return b
 }
 
 // take reads a busy connection's request, if there is one. It returns the batch
 // to use for the next request.
-func (b *plainBatch) take(c *polledConn) *plainBatch {
+func (b *op0Batch) take(c *polledConn) *op0Batch {
 	if len(b.buf)-b.used < batchRoom {
 		b.begin()
 		b = b.poller.batch()
@@ -73,7 +73,7 @@ func (b *plainBatch) take(c *polledConn) *plainBatch {
 
 // add appends frame to the batch if it is exactly one valid request. Otherwise
 // add releases the connection.
-func (b *plainBatch) add(c *polledConn, frame []byte) {
+func (b *op0Batch) add(c *polledConn, frame []byte) {
 	if !b.poller.server.setBusy(c.server, true) {
 		b.poller.release(c, handBack{err: net.ErrClosed})
 		return
@@ -83,7 +83,7 @@ func (b *plainBatch) add(c *polledConn, frame []byte) {
 		b.poller.release(c, handBack{unread: append([]byte(nil), frame...)})
 		return
 	}
-	op, err := parsePlainOp(payload)
+	op, err := parseOp0Request(payload)
 	if err != nil {
 		b.poller.release(c, handBack{err: err})
 		return
@@ -104,14 +104,14 @@ func (b *plainBatch) add(c *polledConn, frame []byte) {
 }
 
 // detached copies what the answer needs, because the batch's buffer is reused.
-func (op *plainOp) detached() *plainOp {
-	done := &plainOp{update: op.update, answer: op.answer, found: op.found}
+func (op *op0Request) detached() *op0Request {
+	done := &op0Request{update: op.update, answer: op.answer, found: op.found}
 	done.answer.Cmd = bytes.Clone(op.answer.Cmd)
 	return done
 }
 
 // begin runs the batch in the background.
-func (b *plainBatch) begin() {
+func (b *op0Batch) begin() {
 	if len(b.ops) == 0 {
 		b.end()
 		return
@@ -120,7 +120,7 @@ func (b *plainBatch) begin() {
 }
 
 // run executes and answers the requests. Reads do not wait for writes.
-func (b *plainBatch) run() {
+func (b *op0Batch) run() {
 	defer b.end()
 	ctx, cancel := context.WithTimeout(b.poller.ctx, b.poller.server.cfg.AgentTimeout)
 	defer cancel()
@@ -134,7 +134,7 @@ func (b *plainBatch) run() {
 	}
 }
 
-func (b *plainBatch) query(ctx context.Context) {
+func (b *op0Batch) query(ctx context.Context) {
 	p, part, next := b.poller, &b.queries, b.poller.batch()
 	p.server.Counters.Queries.Add(int64(len(part.requests)))
 	p.ops.QueryAll(ctx, part.requests, func(i int, f Found) {
@@ -144,7 +144,7 @@ func (b *plainBatch) query(ctx context.Context) {
 	next.begin()
 }
 
-func (b *plainBatch) update(ctx context.Context) {
+func (b *op0Batch) update(ctx context.Context) {
 	p, part, next := b.poller, &b.updates, b.poller.batch()
 	p.server.Counters.Updates.Add(int64(len(part.requests)))
 	p.ops.UpdateAll(ctx, part.requests, func(i int, err error) {
@@ -156,7 +156,7 @@ func (b *plainBatch) update(ctx context.Context) {
 
 // answer sends the answer to the i-th request of a part. If the client's next
 // request has arrived by then, it joins the next batch.
-func answer[T any](b *plainBatch, part *batchPart[T], i int, next *plainBatch) *plainBatch {
+func answer[T any](b *op0Batch, part *batchPart[T], i int, next *op0Batch) *op0Batch {
 	p, op, c := b.poller, &b.ops[part.at[i]], b.from[part.at[i]]
 	if op.large() {
 		p.release(c, handBack{large: op.detached()})
@@ -188,7 +188,7 @@ func answer[T any](b *plainBatch, part *batchPart[T], i int, next *plainBatch) *
 }
 
 // end makes the batch reusable.
-func (b *plainBatch) end() {
+func (b *op0Batch) end() {
 	clear(b.ops) // they hold data of the store
 	clear(b.from)
 	clear(b.updates.requests)

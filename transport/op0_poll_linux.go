@@ -16,7 +16,7 @@ const (
 	edgeTriggered = 1 << 31 // EPOLLET, which package syscall has as a negative number
 )
 
-func newPlainPoller(ctx context.Context, s *Server, ops BatchOps) (*plainPoller, error) {
+func newOp0Poller(ctx context.Context, s *Server, ops BatchOps) (*op0Poller, error) {
 	fd, err := syscall.EpollCreate1(syscall.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("epoll: %w", err)
@@ -24,7 +24,7 @@ func newPlainPoller(ctx context.Context, s *Server, ops BatchOps) (*plainPoller,
 	if err := syscall.SetNonblock(fd, true); err != nil { // or the runtime would not poll it
 		return nil, errors.Join(fmt.Errorf("epoll: %w", err), syscall.Close(fd))
 	}
-	p := &plainPoller{server: s, ops: ops, ctx: ctx, file: os.NewFile(uintptr(fd), "epoll"), done: make(chan struct{}), conns: make(map[int32]*polledConn)}
+	p := &op0Poller{server: s, ops: ops, ctx: ctx, file: os.NewFile(uintptr(fd), "epoll"), done: make(chan struct{}), conns: make(map[int32]*polledConn)}
 	if p.epoll, err = p.file.SyscallConn(); err != nil {
 		return nil, errors.Join(fmt.Errorf("epoll: %w", err), p.file.Close())
 	}
@@ -32,7 +32,7 @@ func newPlainPoller(ctx context.Context, s *Server, ops BatchOps) (*plainPoller,
 }
 
 // run reads until ctx ends, and then waits for the batches.
-func (p *plainPoller) run() {
+func (p *op0Poller) run() {
 	defer close(p.done)
 	defer p.work.Wait()
 	ctx, cancel := context.WithCancel(p.ctx)
@@ -69,7 +69,7 @@ func (p *plainPoller) run() {
 }
 
 // wait blocks until there are events.
-func (p *plainPoller) wait(events []syscall.EpollEvent) (n int, err error) {
+func (p *op0Poller) wait(events []syscall.EpollEvent) (n int, err error) {
 	failed := p.epoll.Read(func(fd uintptr) bool {
 		n, err = syscall.EpollWait(int(fd), events, 0)
 		return n > 0 || (err != nil && err != syscall.EINTR)
@@ -79,7 +79,7 @@ func (p *plainPoller) wait(events []syscall.EpollEvent) (n int, err error) {
 
 // keep polls conn until it delivers anything but a single small request. An
 // error means that the connection has ended.
-func (p *plainPoller) keep(conn *serverConn, tcp *net.TCPConn, records *polledTLS) (handBack, error) {
+func (p *op0Poller) keep(conn *serverConn, tcp *net.TCPConn, records *polledTLS) (handBack, error) {
 	c := &polledConn{server: conn, records: records, back: make(chan handBack, 1)}
 	c.since.Store(time.Now().UnixNano())
 	err := control(tcp, func(fd int) (err error) {

@@ -13,22 +13,22 @@ import (
 
 // Limits of one op-0 connection.
 const (
-	maxPlainOps  = 64
-	plainAhead   = 16 * 1024 // bytes of frames behind the first
-	plainReplies = 64 * 1024 // bytes of buffered answers that trigger a write
-	largeAnswer  = 32 * 1024 // bytes of data from which an answer is sent without a copy
+	maxOp0Requests = 64
+	op0Ahead       = 16 * 1024 // bytes of frames behind the first
+	op0Replies     = 64 * 1024 // bytes of buffered answers that trigger a write
+	largeAnswer    = 32 * 1024 // bytes of data from which an answer is sent without a copy
 )
 
-// plainConn is the connection of a plain client (op 0). A single request runs
+// op0Conn is the connection of an op-0 client. A single request runs
 // on the connection's goroutine. Requests that arrive together run
 // concurrently.
-type plainConn struct {
+type op0Conn struct {
 	*Server
 	conn    *serverConn
 	in      *bufio.Reader
-	payload []byte    // the round's first frame
-	ahead   []byte    // the frames behind it; nil until the client pipelines
-	ops     []plainOp // the round's requests
+	payload []byte       // the round's first frame
+	ahead   []byte       // the frames behind it; nil until the client pipelines
+	ops     []op0Request // the round's requests
 
 	data, body, out []byte // buffers for answers
 
@@ -53,10 +53,10 @@ func (l *limit) due(now time.Time, timeout time.Duration) bool {
 	return true
 }
 
-// servePlain answers op-0 frames, starting with payload, until the peer closes.
+// serveOp0 answers op-0 frames, starting with payload, until the peer closes.
 // An invalid frame closes the connection without a reply.
-func (s *Server) servePlain(ctx context.Context, c *serverConn, in *bufio.Reader, payload []byte) {
-	a := &plainConn{Server: s, conn: c, in: in, payload: payload, parent: ctx, cancel: func() {}, patience: pollAfter}
+func (s *Server) serveOp0(ctx context.Context, c *serverConn, in *bufio.Reader, payload []byte) {
+	a := &op0Conn{Server: s, conn: c, in: in, payload: payload, parent: ctx, cancel: func() {}, patience: pollAfter}
 	defer func() { a.cancel() }()
 	if s.cfg.Permit != nil {
 		c.permit = s.cfg.Permit(c.Conn)
@@ -68,12 +68,12 @@ func (s *Server) servePlain(ctx context.Context, c *serverConn, in *bufio.Reader
 
 // serve returns the reason to close the connection, or nil if none is worth
 // logging.
-func (a *plainConn) serve() error {
+func (a *op0Conn) serve() error {
 	for {
 		if !a.setBusy(a.conn, true) {
 			return nil
 		}
-		op, err := parsePlainOp(a.payload)
+		op, err := parseOp0Request(a.payload)
 		if err != nil {
 			return err
 		}
@@ -101,7 +101,7 @@ func (a *plainConn) serve() error {
 // rest lends the connection to the poller while the client sends one frame at a
 // time. Each return from the poller doubles the requests needed to go there
 // again.
-func (a *plainConn) rest() error {
+func (a *op0Conn) rest() error {
 	if a.served++; a.served < a.patience || a.in.Buffered() > 0 || a.conn.poller == nil || a.conn.poller.over() {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (a *plainConn) rest() error {
 }
 
 // next reads a frame's payload, into buf if it fits.
-func (a *plainConn) next(buf []byte) ([]byte, error) {
+func (a *op0Conn) next(buf []byte) ([]byte, error) {
 	h, payload, err := wire.ReadFrame(a.in, buf)
 	if err == nil && h.Op != wire.OpAgent {
 		err = fmt.Errorf("op %d on a connection of op 0", h.Op)
@@ -155,18 +155,18 @@ func (a *plainConn) next(buf []byte) ([]byte, error) {
 
 // takeMore parses the frames that are already buffered. After an error the
 // caller answers the valid frames and then closes the connection.
-func (a *plainConn) takeMore() error {
+func (a *op0Conn) takeMore() error {
 	used := 0
-	for len(a.ops) < maxPlainOps && a.hasFrame() {
+	for len(a.ops) < maxOp0Requests && a.hasFrame() {
 		if a.ahead == nil { // the client does not wait for answers
-			a.in = bufio.NewReaderSize(a.in, plainAhead)
-			a.ahead = make([]byte, plainAhead)
+			a.in = bufio.NewReaderSize(a.in, op0Ahead)
+			a.ahead = make([]byte, op0Ahead)
 		}
 		payload, err := a.next(a.ahead[used:used])
 		if err != nil {
 			return err
 		}
-		op, err := parsePlainOp(payload)
+		op, err := parseOp0Request(payload)
 		if err != nil {
 			return err
 		}
@@ -177,7 +177,7 @@ func (a *plainConn) takeMore() error {
 }
 
 // hasFrame reports whether the next frame, good or bad, can be read without waiting.
-func (a *plainConn) hasFrame() bool {
+func (a *op0Conn) hasFrame() bool {
 	have := a.in.Buffered()
 	if have < wire.HeaderSize {
 		return false
@@ -192,14 +192,14 @@ func (a *plainConn) hasFrame() bool {
 
 // do executes the requests concurrently. An update never overlaps another
 // request for the same section.
-func (a *plainConn) do() {
+func (a *op0Conn) do() {
 	if now := time.Now(); a.request.due(now, a.cfg.AgentTimeout) {
 		a.cancel()
 		a.ctx, a.cancel = context.WithTimeout(a.parent, a.cfg.AgentTimeout)
 	}
 	if len(a.ops) == 1 {
 		if a.permitted(a.conn, &a.ops[0]) {
-			a.doPlainOp(a.ctx, &a.ops[0])
+			a.doOp0Request(a.ctx, &a.ops[0])
 		}
 		return
 	}
@@ -214,13 +214,13 @@ func (a *plainConn) do() {
 			wg.Wait()
 			begin = i
 		}
-		wg.Go(func() { a.doPlainOp(a.ctx, op) })
+		wg.Go(func() { a.doOp0Request(a.ctx, op) })
 	}
 	wg.Wait()
 }
 
 // reply sends the answers in the order of the requests.
-func (a *plainConn) reply() error {
+func (a *op0Conn) reply() error {
 	for i := range a.ops {
 		op := &a.ops[i]
 		large := op.large()
@@ -229,7 +229,7 @@ func (a *plainConn) reply() error {
 				return err
 			}
 		}
-		if large || len(a.out) >= plainReplies || i == len(a.ops)-1 {
+		if large || len(a.out) >= op0Replies || i == len(a.ops)-1 {
 			if err := a.flush(); err != nil {
 				return err
 			}
@@ -247,13 +247,13 @@ func (a *plainConn) reply() error {
 
 // answerLarge answers a query without copying the data, because thousands of
 // clients may ask for large values and not read them. The caller flushes first.
-func (a *plainConn) answerLarge(op *plainOp) error {
+func (a *op0Conn) answerLarge(op *op0Request) error {
 	a.body = op.answer.AppendHead(a.body[:0], &op.found)
 	return wire.WriteFrame(a.conn, wire.OpAgent, wire.RandomMask(), a.body, op.found.Data)
 }
 
 // answer appends the frame of an answer.
-func (a *plainConn) answer(op *plainOp) (err error) {
+func (a *op0Conn) answer(op *op0Request) (err error) {
 	if !op.update {
 		a.data = op.found.Append(a.data[:0])
 		op.answer.Payload = a.data
@@ -263,7 +263,7 @@ func (a *plainConn) answer(op *plainOp) (err error) {
 	return err
 }
 
-func (a *plainConn) flush() error {
+func (a *op0Conn) flush() error {
 	now := time.Now()
 	if a.write.due(now, a.cfg.WriteTimeout) {
 		if err := a.conn.SetWriteDeadline(now.Add(a.cfg.WriteTimeout)); err != nil {

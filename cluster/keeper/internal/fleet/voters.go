@@ -9,8 +9,8 @@ import (
 	"github.com/zerokeeper/zero/fsm"
 )
 
-// Roster says which proxies take part in switches, and records which proxies and agents are lost.
-type Roster struct {
+// Voters says which proxies take part in switches, and records which proxies and agents are lost.
+type Voters struct {
 	env      *feature.Env
 	times    Timing
 	presence *Presence
@@ -22,27 +22,27 @@ type Roster struct {
 const maxMissing = 100
 
 // Active lists the proxies that take part in a cluster's switches: all except unregistered and missing proxies.
-func (r *Roster) Active(state *fsm.State, cluster string) []*fsm.Proxy {
-	return slices.DeleteFunc(state.Proxies(cluster), func(p *fsm.Proxy) bool { return p.Status == fsm.StatusUnreg || r.Missing(p) })
+func (v *Voters) Active(state *fsm.State, cluster string) []*fsm.Proxy {
+	return slices.DeleteFunc(state.Proxies(cluster), func(p *fsm.Proxy) bool { return p.Status == fsm.StatusUnreg || v.Missing(p) })
 }
 
 // Missing reports whether a proxy has been away so long that switches ignore it. The proxy stays listed until an operator
 // unregisters it. Its lease must have expired according to this leader's grants; the wall clock does not suffice (R5).
-func (r *Roster) Missing(p *fsm.Proxy) bool {
-	away := r.presence.Proxy(p).Age
+func (v *Voters) Missing(p *fsm.Proxy) bool {
+	away := v.presence.Proxy(p).Age
 	switch p.Status {
 	case fsm.StatusReady:
 	case fsm.StatusLost: // time under earlier leaders counts too
-		away = max(away-r.times.LostAfter, time.Duration(r.env.Now().UnixNano()-p.Since))
+		away = max(away-v.times.LostAfter, time.Duration(v.env.Now().UnixNano()-p.Since))
 	default:
 		return false
 	}
-	return away >= r.times.RemoveAfter && r.Lapsed(p)
+	return away >= v.times.RemoveAfter && v.Lapsed(p)
 }
 
 // forgotten lists the oldest missing proxies beyond maxMissing.
-func (r *Roster) forgotten(state *fsm.State) []*fsm.Proxy {
-	list := slices.DeleteFunc(state.Proxies(""), func(p *fsm.Proxy) bool { return !r.Missing(p) })
+func (v *Voters) forgotten(state *fsm.State) []*fsm.Proxy {
+	list := slices.DeleteFunc(state.Proxies(""), func(p *fsm.Proxy) bool { return !v.Missing(p) })
 	slices.SortFunc(list, func(a, b *fsm.Proxy) int {
 		return cmp.Compare(a.Since, b.Since)
 	})
@@ -50,6 +50,6 @@ func (r *Roster) forgotten(state *fsm.State) []*fsm.Proxy {
 }
 
 // Lapsed reports whether a proxy is silent and all its leases, from any leader, have expired (R2).
-func (r *Roster) Lapsed(p *fsm.Proxy) bool {
-	return r.presence.Proxy(p).Silent && r.leases.proxyLeftAnywhere(r.env.Store.State(), p) == 0
+func (v *Voters) Lapsed(p *fsm.Proxy) bool {
+	return v.presence.Proxy(p).Silent && v.leases.proxyLeftAnywhere(v.env.Store.State(), p) == 0
 }
