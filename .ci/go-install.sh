@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Installs the last commit with `go install`, outside of the checkout. Git maps the module's URL to a local repository.
-# The programs must report the module's version, and switch the primary under writes without an error or a lost row.
+# The programs must report the release and the commit, and switch the primary under writes without an error or a lost row.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 readonly MODULE=github.com/zerokeeper/zero
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
-commit=$(git rev-parse HEAD)
+commit=$(git rev-parse HEAD) release=$(.ci/version.sh)
 git init --quiet --bare --initial-branch=main "$dir/zero.git"
 git -C "$dir/zero.git" fetch --quiet --no-tags "$PWD" HEAD:main
 go build -o "$dir/zerodemo" ./jepsen/demo
@@ -19,7 +19,7 @@ GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$dir/zer
 for program in zerokeeper zeroproxy zeroagent zeroctl; do
 	version=$("bin/$program" --version)
 	echo "go-install: $version"
-	if [[ $version != *v[0-9]*-${commit:0:12}* ]]; then
+	if [[ $version != *" ${release%+*}+g${commit:0:12}"* ]]; then
 		echo "go-install: FAILED: $program does not report the version of commit $commit" >&2
 		exit 1
 	fi

@@ -302,9 +302,9 @@ func TestCommands(t *testing.T) {
 		args []string
 		say  string
 	}{
-		{[]string{"version"}, "zerotest dev"},
-		{[]string{"--version"}, "zerotest dev"},
-		{[]string{"version", "--json"}, `"version":"dev"`},
+		{[]string{"version"}, "zerotest " + release},
+		{[]string{"--version"}, "zerotest " + release},
+		{[]string{"version", "--json"}, `"version":"` + release + `"`},
 		{[]string{"settings", "show", "--log-level", "warn"}, "flag         warn"},
 		{[]string{"settings", "example"}, "#log-level: info"},
 		{[]string{"settings", "reference"}, "| `--log-level` | `ZERO_LOG_LEVEL` | `info` |"},

@@ -2,22 +2,36 @@ package daemon
 
 import (
 	"fmt"
+	"regexp"
 	"runtime"
 	"runtime/debug"
+	"strings"
 )
 
-// Version is the release. A program from `go install …@version` has its module's version.
-// Any other program has "dev", unless the linker sets the version:
+// release is the version of this source tree. It ends in "-dev" between releases. .ci/version.sh reads this line.
+const release = "0.4.0-dev"
+
+// Version is the release, such as "0.4.0-dev". `make build` and `go install …@commit` add the commit after a plus sign.
+// The linker can set another version:
 //
-//	go build -ldflags "-X github.com/zerokeeper/zero/cli/daemon.Version=v0.1.0"
-var Version = "dev"
+//	go build -ldflags "-X github.com/zerokeeper/zero/cli/daemon.Version=0.4.0+site1"
+var Version = release
 
 func init() {
 	// Only a downloaded module has a checksum.
 	info, ok := debug.ReadBuildInfo()
-	if ok && Version == "dev" && info.Main.Path == "github.com/zerokeeper/zero" && info.Main.Sum != "" {
-		Version = info.Main.Version
+	if ok && Version == release && info.Main.Path == "github.com/zerokeeper/zero" && info.Main.Sum != "" {
+		Version = installedVersion(info.Main.Version)
 	}
+}
+
+// installedVersion is the version of a program from `go install`. Go calls a commit without a tag
+// v0.0.0-20261229003310-0123456789ab, which does not name the release.
+func installedVersion(module string) string {
+	if commit := regexp.MustCompile(`\d{14}-([0-9a-f]{12})$`).FindStringSubmatch(module); commit != nil {
+		return release + "+g" + commit[1]
+	}
+	return strings.TrimPrefix(module, "v")
 }
 
 // Build describes how a binary was built.
@@ -51,7 +65,7 @@ func ThisBuild() Build {
 	return b
 }
 
-// String is one line: "v0.1.0 (commit 0123456789ab, go1.26.0, linux/amd64)".
+// String is one line: "0.4.0 (commit 0123456789ab, go1.26.0, linux/amd64)".
 func (b Build) String() string {
 	commit := ""
 	if b.Commit != "" {
