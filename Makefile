@@ -4,9 +4,8 @@ SHELL := /bin/bash
 
 PROGRAMS := zerokeeper zeroproxy zeroagent zeroctl
 MODULE   := github.com/zerokeeper/zero
-# Empty outside of a git checkout: the programs then call themselves "dev".
-VERSION  := $(shell git describe --tags --always --dirty 2>/dev/null)
-LDFLAGS  := $(if $(VERSION),-X $(MODULE)/cli/daemon.Version=$(VERSION))
+VERSION  := $(shell .ci/version.sh)
+LDFLAGS  := -X $(MODULE)/cli/daemon.Version=$(VERSION)
 # Flags for `go build`, as in `make build BUILDFLAGS=-race`.
 BUILDFLAGS ?=
 GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
@@ -14,24 +13,17 @@ GOBUILD  := go build $(BUILDFLAGS) -ldflags '$(LDFLAGS)'
 # The stages of the two tiers. Each part is a target. In a,b+c the parts a and b run in turn, beside c.
 TEST_MAIN := deps-main build lint unit-main e2e-main demo
 TEST_MORE := deps-main \
-	deps,mysql-server,mysql-test-files,zabbix-programs,clients,lint-more,backup-peers+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
-	unit-build unit-compiling unit-timed,e2e-more+unit-untimed hosts,upgrade,rebuilds+mirror,relays,backups,security zabbix healthy console mysql-test mysql-unit mysql-fleets demo-control go-install jepsen fuzz-smoke
+	deps,mysql-server,mysql-test-files,zabbix-programs,clients,tools,lint-more,backup-peers,unit-build+build,demo-build,control-build,package,compat,released,jepsen-build,suites-build \
+	unit-more+mysql-test unit-norace e2e-more,demo-control+suites mysql-unit mysql-fleets jepsen fuzz-smoke
 
-# The first tier's share of the packages and of the end-to-end tests. Whatever is not named here runs in the second tier.
-KEEPER_ROOMS := $(addprefix ./cluster/keeper/internal/,configs fleet freeze health hooks position replicas switching)
-AGENT_ROOMS := $(addprefix ./agent/internal/,clients convert failsafe health lease memory replication rolelock shutdown)
-UNIT_MAIN := ./agent $(AGENT_ROOMS) ./cluster/keeper $(KEEPER_ROOMS) ./proxy ./agent/guard ./fsm ./proxy/gate ./transport/lease
-E2E_MAIN  := ^Test(Fleet|Failover)$$
-# The house rules and the list of exported names. They only read the tree.
+# Each folder of jepsen/suites is a target.
+SUITE_DIRS := $(wildcard ./jepsen/suites/*)
+SUITES     := $(notdir $(SUITE_DIRS))
+# The first tier's share: the house rules, the packages that decide and carry out a switch, and two end-to-end tests.
 RULES     := ./jepsen ./jepsen/compat
-# The packages with a target of their own.
-SUITES    := $(addprefix ./jepsen/suites/,e2e upgrade security hosts mirror zabbix rebuilds relays backups healthy console)
-# The packages whose tests call the compiler. They run alone.
-COMPILING := ./cli/ctl ./jepsen/fault/clock
-# The packages whose tests only compute, or use a simulated clock. They run on the cores that other tests leave idle.
-UNTIMED   := ./fsm/codec ./cli/daemon/settings ./cluster/boltpages $(addprefix ./jepsen/,model model/zeromodel sim bench/keeperbench bench/mysqlbench) \
-	$(addprefix ./agent/backup/,binlog history) $(addprefix ./proxy/mysql/,packet sqltext) $(addprefix ./transport/,api fit gtid literal tunnel zabbix)
-TIMED      = $(filter-out $(UNIT_MAIN) $(RULES) $(SUITES) $(COMPILING) $(UNTIMED),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
+UNIT_MAIN := ./fsm ./cluster/keeper ./agent ./proxy
+E2E_MAIN  := ^Test(Fleet|Failover)$$
+UNIT_MORE  = $(filter-out $(RULES) $(UNIT_MAIN) $(SUITE_DIRS),$(patsubst $(MODULE)/%,./%,$(shell go list ./...)))
 
 # The tests whose names begin with TestMySQL run in a part of their own, because a MySQL's start would starve the others.
 ON_MYSQL  := ^TestMySQL
@@ -40,9 +32,17 @@ MYSQL      = $(sort $(patsubst %/,./%,$(dir $(shell grep -rl --include='*_test.g
 
 # Fills Go's build cache, so that go test compiles no package while it runs another's tests.
 RACE_BUILD := GOGC=400 GOMEMLIMIT=2GiB go list -race -test -export -f '{{"" -}}'
+# $(call on,VALUE) is empty if a switch such as LONG is off.
+on = $(filter-out 0 false no,$(1))
+# gotestsum runs go test, and records each test's result and seconds in a new file of bin/results.
+# The order of the tests follows the seed. With SHORT=1, as in the two tiers, matrices are left to make soak.
+GO_TEST = ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers bin/tools/gotestsum --jsonfile bin/results/$@.$$$$.json \
+	--format $(if $(call on,$(LONG)),standard-verbose,pkgname) --format-icons text --format-hide-empty-pkg --hide-summary skipped -- \
+	-count=1 -vet=off -shuffle=$(subst random,on,$(or $(ZERO_SEED),1)) $(if $(call on,$(SHORT)),-short)
 # By default, the race detector sleeps for a second at the end of each package.
-RACE_TEST  := ZERO_BIN=$(CURDIR)/bin GORACE="atexit_sleep_ms=50 $$GORACE" go test -race -vet=off -shuffle=on -timeout 10m
-E2E_TEST   := ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 3 -timeout 20m
+RACE_TEST  = GORACE="atexit_sleep_ms=50 $$GORACE" $(GO_TEST) -race -timeout 10m
+# All of a suite's tests may begin at once, because each fleet waits for its place in the machine's budget.
+SUITE_TEST = ZERO_MIRROR=$(if $(call on,$(FULL)),all) $(GO_TEST) -parallel 64 -timeout $(if $(call on,$(SHORT)),20m,3h)
 
 ONCE     ?=
 FLAVOR   ?=
@@ -57,6 +57,8 @@ RUNS     ?= 1
 FULL     ?=
 ALONE    ?=
 LONG     ?=
+SHORT    ?=
+ARGS     ?=
 POINT    ?= 5s
 ROUNDS   ?= 5
 WITH     ?=
@@ -67,16 +69,25 @@ DEATH    ?= process
 TURNS    ?= 1
 PICTURES ?=
 
-.PHONY: help build package go-install compat demo demo-build demo-control control-build suites-build test test-more unit unit-main unit-more unit-build unit-compiling unit-timed unit-untimed e2e e2e-main e2e-more upgrade security hosts console relays rebuilds healthy healthy-control backups backup-peers zabbix zabbix-programs mirror mirror-settings applications application-programs clients mysql mysql-unit mysql-fleets mysql-endings mysql-server mysql-test mysql-test-files bench bench-keeper bench-monitor bench-mysql bench-relay peers jepsen jepsen-build released model verify lint lint-more tools deps deps-main deps-demo fmt soak fuzz fuzz-smoke clean
+.PHONY: $(SUITES) $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 .NOTPARALLEL:
 
 # These targets only compile. Go's tools are faster when they collect less garbage.
-COMPILERS := build demo-build control-build suites-build package lint lint-more compat released jepsen-build backup-peers
+COMPILERS := build demo-build control-build suites-build package tools lint lint-more compat released jepsen-build backup-peers
 $(COMPILERS): export GOGC = 400
 $(COMPILERS): export GOMEMLIMIT = 2GiB
 
-help: ## list the targets
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | sort | expand -t 15
+# The ten targets that a newcomer needs, in that order.
+FIRST := demo build test test-more lint unit e2e jepsen package soak
+describe = sed -nE "s/^($(1)):.*\#\# /  \1\t/p" Makefile | expand -t 24
+
+help: ## the ten targets that matter first
+	@for target in $(FIRST); do $(call describe,$$target); done
+	@echo 'make help-all lists every target.'
+
+help-all: ## every target
+	@$(call describe,[a-z0-9-]+) | sort
+	@echo 'Each suite ($(SUITES)) takes ONLY=regexp, SHORT=1 and ARGS.'
 
 build: ## bin/zerokeeper, bin/zeroproxy, bin/zeroagent, bin/zeroctl
 	@mkdir -p bin
@@ -94,7 +105,7 @@ demo-build:
 	go build -o bin/zerodemo ./jepsen/demo
 
 demo: deps-demo build demo-build $(if $(filter mysql,$(FLAVOR)),mysql-server) ## the main job on one machine; ONCE=1 ends after the report, FLAVOR=mysql runs it on MySQL
-	bin/zerodemo -bin bin -flavor '$(FLAVOR)' -report demo-report.json $(if $(filter-out 0 false no,$(ONCE)),-once)
+	bin/zerodemo -bin bin -flavor '$(FLAVOR)' -report demo-report.json $(if $(call on,$(ONCE)),-once)
 
 control-build: build
 	@mkdir -p bin/control
@@ -107,97 +118,86 @@ demo-control: deps-main demo-build control-build ## the demo with a proxy that h
 
 # Fills Go's build cache, so that no suite compiles while another runs.
 suites-build:
-	go list -test -export -f '{{"" -}}' $(SUITES)
+	go list -test -export -f '{{"" -}}' $(SUITE_DIRS)
 	go build -o /dev/null ./jepsen/suites/mirror/clients/gosql
 
 test: ## the first tier: lint and the main job, with the seconds of each part; PARTS="unit e2e" picks
-	@.ci/test.sh $(or $(PARTS),$(TEST_MAIN))
+	@SHORT=1 .ci/test.sh $(or $(PARTS),$(TEST_MAIN))
 
-test-more: ## the second tier: every other test, with the seconds of each part; PARTS picks
-	@.ci/test.sh $(or $(PARTS),$(TEST_MORE))
+test-more: ## the second tier: every other feature's main tests, with the seconds of each part; PARTS picks
+	@SHORT=1 .ci/test.sh $(or $(PARTS),$(TEST_MORE))
 
-unit: unit-main unit-more ## the tests of all packages, with the race detector
+unit: unit-main unit-more unit-norace ## the tests of all packages, with the race detector
 
-unit-main: build ## the house rules, and the packages that decide and guard a switch
-	go test -count=1 -vet=off -shuffle=on $(RULES)
+unit-main: build tools ## the house rules, and the packages that decide and carry out a switch
+	$(GO_TEST) $(RULES)
 	$(RACE_BUILD) $(UNIT_MAIN)
 	$(RACE_TEST) $(NO_MYSQL) -parallel 4 $(UNIT_MAIN)
 
-unit-more: unit-compiling unit-timed unit-untimed ## the other packages
-
-# Fills Go's build cache for the three parts below.
 unit-build:
-	$(RACE_BUILD) $(TIMED) $(UNTIMED) $(COMPILING)
-	go list -test -export -tags faultpoint -f '{{"" -}}' ./transport/faultpoint
-	go list -test -export -f '{{"" -}}' ./cluster ./jepsen/sim
+	@$(RACE_BUILD) $(UNIT_MORE)
 
-unit-compiling: build unit-build
-	$(RACE_TEST) $(NO_MYSQL) -p 1 $(COMPILING)
+unit-more: build tools unit-build ## the other packages
+	@$(RACE_TEST) $(NO_MYSQL) -p 3 $(UNIT_MORE)
 
-# Each of these parts ends with the tests that skip themselves under the race detector.
-unit-timed: build unit-build
-	$(RACE_TEST) $(NO_MYSQL) $(TIMED)
-	go test -count=1 -vet=off -tags faultpoint ./transport/faultpoint
-	go test -count=1 -vet=off -run '^TestAddressesChange$$' ./cluster
+unit-norace: tools ## the tests that need a build tag, or skip themselves under the race detector
+	$(GO_TEST) -tags faultpoint ./transport/faultpoint
+	$(GO_TEST) -run '^Test(AddressesChange|Parted|Controls)$$' ./cluster ./jepsen/sim
 
-unit-untimed: unit-build
-	chrt --idle 0 env $(RACE_TEST) -p 1 $(UNTIMED)
-	chrt --idle 0 go test -count=1 -vet=off -run '^Test(Parted|Controls)$$' ./jepsen/sim
+$(SUITES): build tools
+	$(SUITE_TEST) -run '$(ONLY)' $(NO_MYSQL) ./jepsen/suites/$@ $(if $(call on,$(LONG)),-long) $(SUITE_FLAGS) $(ARGS)
 
-e2e: e2e-main e2e-more ## the end-to-end tests, with real processes
+suites: build tools package released backup-peers zabbix-programs clients suites-build ## every suite but e2e, side by side
+	$(SUITE_TEST) -p 3 $(NO_MYSQL) $(filter-out %/e2e,$(SUITE_DIRS))
 
-e2e-main: build ## planned switches and failovers of a whole fleet
-	$(E2E_TEST) -run '$(E2E_MAIN)' ./jepsen/suites/e2e
+e2e: control-build ## the end-to-end tests, with real processes; ONLY=Failover picks
 
-e2e-more: build control-build ## the other end-to-end tests
-	$(E2E_TEST) -skip '$(E2E_MAIN)|$(ON_MYSQL)' ./jepsen/suites/e2e
+e2e-main: build tools ## planned switches and failovers of a whole fleet
+	$(SUITE_TEST) -run '$(E2E_MAIN)' ./jepsen/suites/e2e
 
-upgrade: build released ## today's programs open what released programs stored
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m $(NO_MYSQL) ./jepsen/suites/upgrade
+e2e-more: build tools control-build ## the other end-to-end tests
+	$(SUITE_TEST) -skip '$(E2E_MAIN)|$(ON_MYSQL)' ./jepsen/suites/e2e
 
-security: build ## a closed fleet shows nothing on the wire, and refuses bad certificates, tokens and keepers
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 3 -timeout 15m ./jepsen/suites/security
+monitoring: ## a real Prometheus scrapes a fleet, and evaluates the alerts and the dashboard
+
+upgrade: released ## today's programs open what released programs stored
+
+security: ## a closed fleet shows nothing on the wire, and refuses bad certificates, tokens and keepers
 
 hosts: package ## install the package and run the commands of the manual on separate hosts; LONG=1 adds the long drills
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -v -timeout 30m $(NO_MYSQL) ./jepsen/suites/hosts $(if $(filter-out 0 false no,$(LONG)),-long)
 
-console: build ## the console in Chromium, against a real fleet; LONG=1 checks the stated times, PICTURES=1 takes the manual's screenshots
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -timeout 15m ./jepsen/suites/console $(if $(filter-out 0 false no,$(LONG)),-v -long) $(if $(filter-out 0 false no,$(PICTURES)),-pictures $(CURDIR)/docs/images)
+console: ## the console in Chromium, against a real fleet; LONG=1 checks the stated times, PICTURES=1 takes the manual's screenshots
+console: SUITE_FLAGS = $(if $(call on,$(PICTURES)),-pictures $(CURDIR)/docs/images)
 
-relays: build ## services and tunnels on separate hosts, with real tools and faults; LONG=1 checks sizes and times, ONLY=Drain picks
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' ./jepsen/suites/relays $(if $(filter-out 0 false no,$(LONG)),-v -long)
+relays: ## services and tunnels on separate hosts, with real tools and faults; LONG=1 checks sizes and times, ONLY=Drain picks
 
-rebuilds: build ## clones on separate hosts, with faults; LONG=1 adds the kill matrix and the figures, ONLY picks
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 6 -timeout 30m -run '$(ONLY)' $(NO_MYSQL) ./jepsen/suites/rebuilds $(if $(filter-out 0 false no,$(LONG)),-v -long)
+rebuilds: ## clones on separate hosts, with faults; LONG=1 adds the kill matrix and the figures, ONLY picks
 
-healthy: build ## if status exits with 0, a failover works; SEEDS=1,5-9 or ENTRIES=brake,stop-slave picks, ONLY=. runs each entry alone, TURNS=6 lets them share fleets
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -parallel 3 -timeout 1h ./jepsen/suites/healthy -seeds '$(SEEDS)' -entries '$(ENTRIES)' -each '$(ONLY)' -death $(DEATH) -turns $(TURNS)
+healthy: ## if status exits with 0, a failover works; SEEDS=1,5-9 or ENTRIES=brake,stop-slave picks, ONLY=. runs each entry alone, TURNS=6 lets them share fleets
+healthy: SUITE_FLAGS = -test.run= -seeds '$(SEEDS)' -entries '$(ENTRIES)' -each '$(ONLY)' -death $(DEATH) -turns $(TURNS)
 
 healthy-control: released ## that test with the programs of e8d12b4: ok only if status exits with 0 and rows are lost
 	ZERO_BIN=$(CURDIR)/bin/released/e8d12b4 go test -count=1 ./jepsen/suites/healthy -entries stranger-acknowledges | grep 'status exited with 0, but .*Lost:.[0-9]'
 
-backups: build backup-peers released ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
-	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -shuffle=on -parallel 8 -timeout 30m -run '$(ONLY)' $(NO_MYSQL) ./jepsen/suites/backups $(if $(filter-out 0 false no,$(LONG)),-v -long)
+backups: backup-peers released ## backups, purges and restores against a real S3 server; LONG=1 adds the kill matrix and the figures, ONLY picks
 
 backup-peers: ## bin/peers: the S3 server versitygw and grpc-health-probe
 	@# The server's cloud and vault clients never run here, and compile faster without optimisation.
 	cd jepsen/peers/s3 && go build $(foreach m,hashicorp aws/aws-sdk-go-v2/service segmentio Azure AzureAD,'-gcflags=github.com/$(m)/...=-N -l') -o $(CURDIR)/bin/peers/ tool
 	cd jepsen/peers/probe && go build -o $(CURDIR)/bin/peers/ tool
 
-zabbix: build zabbix-programs ## the monitoring exchange against real Zabbix programs; LONG=1 adds random faults and floods, ONLY picks
-	ZERO_BIN=$(CURDIR)/bin go test -count=1 -shuffle=on -parallel 16 -timeout 30m -run '$(ONLY)' ./jepsen/suites/zabbix $(if $(filter-out 0 false no,$(LONG)),-v -long)
+zabbix: zabbix-programs ## the monitoring exchange against real Zabbix programs; LONG=1 adds random faults and floods, ONLY picks
 
 zabbix-programs: ## bin/zabbix and bin/zabbix7: Debian's Zabbix proxy, agents, server and frontend, unpacked
 	.ci/zabbix.sh
 
-mirror: build clients suites-build ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
-	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -count=1 -timeout 15m $(NO_MYSQL) ./jepsen/suites/mirror
+mirror: clients suites-build ## real clients, directly and through a proxy, with equal answers; FULL=1 plays with all that there are
 
 mirror-settings: build clients ## the mirror under the drawn server settings of RUNS random seeds; SEED=7 repeats one
-	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(filter-out 0 false no,$(FULL)),all) go test -v -count=1 -timeout 2h -run '^TestDrawnSettings$$' ./jepsen/suites/mirror -seed $(SEED) -draw $(RUNS)
+	ZERO_BIN=$(CURDIR)/bin ZERO_MIRROR=$(if $(call on,$(FULL)),all) go test -v -count=1 -timeout 2h -run '^TestDrawnSettings$$' ./jepsen/suites/mirror -seed $(SEED) -draw $(RUNS)
 
-mysql-test: mysql-test-files ## MariaDB's own tests, directly and through pool and split; LONG=1 plays all files, of which ONLY picks
-	go test -count=1 -vet=off -timeout 3h -run '^TestMariaDBSuite/$(ONLY)' ./proxy/mysql -suite $(CURDIR)/bin/mysql-test $(if $(filter-out 0 false no,$(LONG)),-v -long)
+mysql-test: mysql-test-files tools ## MariaDB's own tests, directly and through pool and split; LONG=1 plays all files, of which ONLY picks
+	$(GO_TEST) -timeout 3h -run '^TestMariaDBSuite/$(ONLY)' ./proxy/mysql -suite $(CURDIR)/bin/mysql-test $(if $(call on,$(LONG)),-long)
 
 mysql-test-files: ## bin/mysql-test: Debian's mysql-test and its server, unpacked
 	.ci/mysql-test.sh
@@ -209,18 +209,18 @@ application-programs: ## bin/mediawiki: Debian's MediaWiki, unpacked; installs D
 	.ci/applications.sh
 
 clients: ## bin/clients: connectors that Debian 12 has no package of; FULL=1 for those that only make soak needs
-	.ci/clients.sh $(if $(filter-out 0 false no,$(FULL)),all)
+	.ci/clients.sh $(if $(call on,$(FULL)),all)
 
 mysql: mysql-unit mysql-fleets mysql-endings ## the tests on MySQL
 
-mysql-unit: mysql-server build ## the contract suite, and the packages' tests on MySQL servers
-	$(RACE_TEST) -count=1 -run '$(ON_MYSQL)' $(filter-out $(SUITES),$(MYSQL))
+mysql-unit: mysql-server build tools ## the contract suite, and the packages' tests on MySQL servers
+	$(RACE_TEST) -run '$(ON_MYSQL)' $(filter-out $(SUITE_DIRS),$(MYSQL))
 
-mysql-fleets: mysql-server build package released backup-peers clients ## switches, failovers, clones and restores on MySQL
-	ZERO_BIN=$(CURDIR)/bin ZERO_PEERS=$(CURDIR)/bin/peers go test -count=1 -timeout 30m -run '$(ON_MYSQL)' $(filter $(SUITES),$(MYSQL))
+mysql-fleets: mysql-server build tools package released backup-peers clients ## switches, failovers, clones and restores on MySQL
+	$(SUITE_TEST) -p 3 -run '$(ON_MYSQL)' $(filter $(SUITE_DIRS),$(MYSQL))
 
 mysql-endings: mysql-server jepsen-build ## a MySQL primary is killed and shut down under load; FULL=1: 100 kills and 20 shutdowns
-	bin/zerojepsen -bin bin -only G19 -seed $(SEED) $(if $(filter-out 0 false no,$(FULL)),-full)
+	bin/zerojepsen -bin bin -only G19 -seed $(SEED) $(if $(call on,$(FULL)),-full)
 
 mysql-server: ## bin/mysql: a MySQL server, unless ZERO_MYSQL_DIR names one; prints its version
 	.ci/servers.sh
@@ -232,8 +232,8 @@ released: ## bin/released: the programs of each release, built from git history
 jepsen-build: build released
 	bin/zerojepsen -build -bin bin
 
-jepsen: deps jepsen-build ## break a quorum in every way; ONLY=G2 picks, SEED=7 repeats, RUNS=20 runs each so often, FULL=1 ONLY=G8 the whole matrix, LOGSTORE=wal all with that log store, ALONE=1 one at a time
-	bin/zerojepsen -bin bin -only '$(ONLY)' -seed $(SEED) -count $(RUNS) $(if $(filter-out 0 false no,$(FULL)),-full) $(if $(filter-out 0 false no,$(ALONE)),-alone) -log-store '$(LOGSTORE)' -report jepsen-report.json
+jepsen: deps jepsen-build ## partitions, kills and power cuts under load; ONLY=G2 picks, SEED=7 repeats; more in jepsen/README.md
+	bin/zerojepsen -bin bin -only '$(ONLY)' -seed $(SEED) -count $(RUNS) $(if $(call on,$(FULL)),-full) $(if $(call on,$(ALONE)),-alone) -log-store '$(LOGSTORE)' -report jepsen-report.json
 
 compat: ## another module compiles a use of every exported name of each release
 	.ci/compat.sh
@@ -241,17 +241,17 @@ compat: ## another module compiles a use of every exported name of each release
 model: ## search the model of the datasource switch: every scope must hold, every rule's removal be caught
 	go run ./jepsen/model/zeromodel -all -trace=false
 
-verify: lint lint-more ## gofmt, vet, staticcheck, module files, shell syntax
+verify: lint lint-more ## all static checks
 
-lint: tools ## those checks for the ordinary build and the main module
+lint: tools ## gofmt, vet, staticcheck, switches over enums, go.mod and shell syntax
 	@.ci/lint.sh
 
-lint-more: ## those checks for the builds with tags and the other modules
+lint-more: ## the static checks of the builds with tags and the other modules
 	@.ci/lint.sh more
 
-tools: ## bin/tools: staticcheck and benchstat, at the versions of jepsen/tools/go.mod
-	@mkdir -p bin/tools
-	@cd jepsen/tools && go build -o $(CURDIR)/bin/tools/ honnef.co/go/tools/cmd/staticcheck golang.org/x/perf/cmd/benchstat
+tools: ## bin/tools: staticcheck, exhaustive, gotestsum and benchstat, at the versions of jepsen/tools/go.mod
+	@mkdir -p bin/tools bin/results
+	@cd jepsen/tools && go build -o $(CURDIR)/bin/tools/ honnef.co/go/tools/cmd/staticcheck github.com/nishanths/exhaustive/cmd/exhaustive gotest.tools/gotestsum golang.org/x/perf/cmd/benchstat
 
 bench: tools ## benchmarks of all packages; BENCH=regexp, COUNT=6; against bin/bench.old if it is there
 	go test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) ./... | tee bin/bench.new
@@ -294,10 +294,8 @@ deps-demo: ## install only what the demo needs: MariaDB
 fmt: ## format the sources
 	gofmt -w agent cli cluster fsm jepsen proxy transport
 
-soak: deps mysql-server mysql-test-files package healthy-control control-build demo-build jepsen-build backup-peers zabbix-programs application-programs ## everything again and again for DURATION (1h), until something fails
-	.ci/deps.sh --soak
-	.ci/clients.sh all
-	.ci/soak.sh $(DURATION)
+soak: deps build tools ## new seeds, matrices, the model and other servers, in rounds for DURATION (1h); PARTS="model e2e" picks
+	.ci/soak.sh $(DURATION) $(PARTS)
 
 fuzz: ## every fuzz target for FUZZTIME (30s); FUZZ=regexp picks
 	.ci/fuzz.sh $(FUZZTIME)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The checks that run nothing of zero: form, vet, staticcheck, module files, shell syntax. All are run, even after a failure.
+# The checks that run nothing of zero: form, vet, staticcheck, switches over enums, module files, shell syntax. All are run, even after a failure.
 #
 #	.ci/lint.sh          the ordinary build and the main module
 #	.ci/lint.sh more     the builds with tags, zeroctl for other systems, and the modules of tools and peers
@@ -52,6 +52,7 @@ else
 	check gofmt formatted
 	check 'go vet' go vet ./...
 	check staticcheck bin/tools/staticcheck ./...
+	check exhaustive bin/tools/exhaustive -d -typeonly '^github\.com/zerokeeper/' ./...
 	check 'go mod tidy' go mod tidy -diff
 	check 'bash -n' shell_syntax
 fi

@@ -1,79 +1,75 @@
 #!/usr/bin/env bash
-# Runs the demo, the end-to-end tests, the manual on hosts of their own, the relays, the clones, the backups, the Zabbix tests,
-# the console, the upgrade, the mirror with all clients and under five new seeds of server settings, MediaWiki and ActiveRecord through switches,
-# MariaDB's mysql-test, 200 new sequences of session statements,
-# a thousand simulations, forty new seeds of jepsen/suites/healthy and ten minutes of chaos again and again,
-# for DURATION seconds (or 90s, 30m, 8h), until one fails. What the failed round left is kept.
-# Each round ends with the other servers: MySQL 8.0, 8.4 and 9, and MariaDB 11.8.
+# Runs what the two tiers leave out: new seeds, matrices, the model, and other server versions.
+#
+#	.ci/soak.sh DURATION [PART …]
+#
+# A round runs each part once, and goes on after a failed one. Rounds begin until DURATION (90s, 30m or 8h) is over, or a
+# round has failed. Each part's output is in bin/soak, and a failed test keeps its directory.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
-duration=${1:-1h}
-case $duration in
-*h) limit=$((${duration%h} * 3600)) ;;
-*m) limit=$((${duration%m} * 60)) ;;
-*) limit=$((${duration%s})) ;;
-esac
-[ "$limit" -gt 0 ] || {
-	echo "usage: .ci/soak.sh DURATION, as 90s, 30m or 8h" >&2
+if ! [[ ${1:-} =~ ^([1-9][0-9]*)([smh]?)$ ]]; then
+	echo "usage: .ci/soak.sh DURATION [PART …], with a DURATION such as 90s, 30m or 8h" >&2
 	exit 64
-}
-export ZERO_BIN="$PWD/bin" ZERO_PEERS="$PWD/bin/peers" ZERO_KEEP_FAILED=1
-churn=$((limit / 16 < 1800 ? limit / 16 : 1800)) # the search for leaks in relays gets 30 minutes of an 8-hour soak
+fi
+case ${BASH_REMATCH[2]} in
+h) limit=$((BASH_REMATCH[1] * 3600)) ;;
+m) limit=$((BASH_REMATCH[1] * 60)) ;;
+*) limit=${BASH_REMATCH[1]} ;;
+esac
+shift
+[ $# -gt 0 ] || set -- model unit stall sim demo go-install $(ls jepsen/suites) mirror-settings applications mysql-test sequences jepsen \
+	{mysql-8.4,mysql-8.0,mysql-9,mariadb-11.8}:{tests,healthy,chaos}
 
-# fleets runs what every server must pass: the demo, the catalogue of "healthy", partitions and the matrix of switches.
-fleets() {
-	bin/zerodemo -bin bin -once -report demo-report.json &&
-		go test -count=1 -parallel 3 -timeout 2h ./jepsen/suites/healthy -each . &&
-		go test -count=1 ./jepsen/suites/healthy -run FullReplica -long &&
-		bin/zerojepsen -bin bin -only G9 &&
-		bin/zerojepsen -bin bin -only G8 -full
-}
+export CI=true ZERO_BIN="$PWD/bin" ZERO_PEERS="$PWD/bin/peers" ZERO_KEEP_FAILED=1 ZERO_SEED=${ZERO_SEED:-random}
+churn=$((limit / 16 < 1800 ? limit / 16 + 20 : 1800)) # the search for leaks in relays gets 30 minutes of an 8-hour soak
 
-# on runs the tests on a server that .ci/servers.sh gets: on NAME.
+# on runs one share of the tests on a server that .ci/servers.sh gets: on SERVER SHARE.
 on() (
-	.ci/servers.sh "$1" || exit
-	export CI=true
-	if [[ $1 == mariadb* ]]; then
-		PATH=$PWD/bin/servers/$1/bin:$PATH
-		go test -count=1 -p 1 -timeout 1h -skip ^TestMySQL ./agent/... ./proxy/... ./jepsen/suites/{e2e,rebuilds,backups} && fleets
-	else
-		export ZERO_MYSQL_DIR=$PWD/bin/servers/$1
-		go test -count=1 -p 1 -timeout 1h -run ^TestMySQL ./... &&
+	.ci/servers.sh "$1" && make package released control-build backup-peers clients FULL=1 || exit
+	flavor=${1%-*}
+	if [ "$flavor" = mariadb ]; then PATH=$PWD/bin/servers/$1/bin:$PATH; else export ZERO_MYSQL_DIR=$PWD/bin/servers/$1; fi
+	case $flavor:$2 in
+	mariadb:tests) go test -count=1 -p 1 -timeout 1h -skip ^TestMySQL ./agent/... ./proxy/... && make -k e2e rebuilds backups ;;
+	mysql:tests)
+		make -k mysql-unit mysql-fleets &&
 			go test -count=1 -p 1 -timeout 1h -run ^TestMySQL ./proxy/mysql ./agent/mysql/internal/mysql8 ./jepsen/suites/{e2e,hosts,rebuilds,backups} -long &&
-			bin/zerojepsen -bin bin -only G19 -full &&
-			ZERO_FLAVOR=mysql ZERO_MIRROR=all go test -count=1 -timeout 30m ./proxy/mysql ./jepsen/suites/mirror &&
-			ZERO_FLAVOR=mysql fleets
-	fi
+			.ci/deps.sh --soak && ZERO_FLAVOR=mysql ZERO_MIRROR=all go test -count=1 -timeout 30m ./proxy/mysql ./jepsen/suites/mirror
+		;;
+	*:healthy) ZERO_FLAVOR=$flavor make -k demo healthy ONCE=1 ONLY=. LONG=1 ;;
+	mariadb:chaos) make jepsen ONLY=G9,G8 FULL=1 ;;
+	mysql:chaos) ZERO_FLAVOR=mysql make jepsen ONLY=G19,G9,G8 FULL=1 ;;
+	*) echo "soak: $1 has the shares tests, healthy and chaos, and not $2" >&2 && false ;;
+	esac
 )
 
-round=0
-while [ $SECONDS -lt "$limit" ]; do
-	round=$((round + 1))
-	printf 'soak: round %d, %d of %d s\n' $round $SECONDS "$limit"
-	if ! {
-		bin/zerodemo -bin bin -once -report demo-report.json &&
-			go test -count=1 -shuffle=on -timeout 15m ./jepsen/suites/e2e -long &&
-			go test -count=1 -timeout 30m ./jepsen/suites/hosts -long &&
-			go test -count=1 -timeout 1h ./jepsen/suites/relays -long -churn "${churn}s" &&
-			go test -count=1 -timeout 30m ./jepsen/suites/rebuilds -long &&
-			go test -count=1 -timeout 30m ./jepsen/suites/backups -long &&
-			CI=true go test -count=1 -timeout 30m ./jepsen/suites/zabbix -long &&
-			CI=true go test -count=1 -timeout 15m ./jepsen/suites/console -long &&
-			go test -count=1 -timeout 15m ./jepsen/suites/upgrade &&
-			CI=true go test -count=1 -timeout 15m ./jepsen/suites/security &&
-			CI=true ZERO_MIRROR=all go test -count=1 -timeout 15m ./jepsen/suites/mirror &&
-			CI=true go test -v -count=1 -timeout 1h -run ^TestDrawnSettings$ ./jepsen/suites/mirror -draw 5 &&
-			go test -v -count=1 -timeout 15m -run ^TestApplications$ ./jepsen/suites/mirror -long &&
-			go test -count=1 -timeout 3h -run ^TestMariaDBSuite ./proxy/mysql -suite "$PWD/bin/mysql-test" -long &&
-			CI=true go test -count=1 -timeout 1h -run SessionSequences ./proxy/mysql -seed 0 -sequences 200 &&
-			ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim &&
-			CI=true go test -count=1 -parallel 3 -timeout 1h ./jepsen/suites/healthy -draw 40 &&
-			bin/zerojepsen -bin bin -soak 10m &&
-			on mysql-8.4 && on mysql-8.0 && on mysql-9 && on mariadb-11.8
-	}; then
-		printf 'soak: FAILED in round %d after %d s\n' $round $SECONDS >&2
+# part runs one part. Most are targets of the Makefile.
+part() {
+	case $1 in
+	*:*) on "${1%:*}" "${1#*:}" ;;
+	backups | console | e2e | hosts | rebuilds | zabbix | mysql-test) make "$1" LONG=1 ;;
+	relays) make relays LONG=1 ARGS="-churn ${churn}s" ;;
+	healthy) make -k healthy-control healthy ARGS='-draw 40' ;;
+	mirror) .ci/deps.sh --soak && make mirror FULL=1 ;;
+	mirror-settings) make mirror-settings RUNS=5 ;;
+	sequences) make mysql-server && go test -count=1 -timeout 1h -run SessionSequences ./proxy/mysql -seed 0 -sequences 200 ;;
+	sim) ZERO_SIM_SEED=$SRANDOM ZERO_SIM_SEEDS=1000 go test -count=1 -timeout 30m ./jepsen/sim ;;
+	jepsen) make jepsen && bin/zerojepsen -bin bin -soak 10m ;;
+	*) make -k "$1" ONCE=1 ;;
+	esac
+}
+
+mkdir -p bin/soak
+for ((round = 1; round == 1 || SECONDS < limit; round++)); do
+	failed=
+	for name; do
+		begin=$SECONDS result=ok
+		part "$name" >"bin/soak/$name.log" 2>&1 || result="FAILED, see bin/soak/$name.log" failed+=" $name"
+		printf 'soak: round %d  %-22s %6d s  %s\n' $round "$name" $((SECONDS - begin)) "$result"
+	done
+	if [ -n "$failed" ]; then
+		echo "soak: FAILED in round $round:$failed" >&2
 		exit 1
 	fi
 done
-printf 'soak: %d rounds in %d s without a failure\n' $round $SECONDS
+echo "soak: $((round - 1)) rounds in $SECONDS s without a failure"

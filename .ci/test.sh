@@ -3,6 +3,8 @@
 #
 #	.ci/test.sh STAGE …
 #
+# bin/results gets each test's result and seconds, in the format of go test -json.
+#
 # Stages run in turn. A stage is one part, or lanes that run side by side: in a,b+c the parts a and b run in turn, beside c.
 # Lanes that compile and lanes that test never share a stage, so no compiler disturbs a test that measures time.
 set -uo pipefail
@@ -15,11 +17,11 @@ fi
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 trap 'touch "$dir/interrupted"; wait; exit 130' INT
-touch "$dir/made" "$dir/failed"
+touch "$dir/made" "$dir/failed" "$dir/began"
 
-# These parts keep their files in memory, where the machine has room and TMPDIR is not set. On one disk, a test's writes
+# All parts but these keep their files in memory, where the machine has room and TMPDIR is not set. On one disk, a test's writes
 # stall the syncs of another's keepers, which then lose their leader.
-IN_MEMORY='unit-main unit-timed unit-untimed e2e-more hosts upgrade rebuilds mirror zabbix relays backups security console mysql-test mysql-unit mysql-fleets'
+ON_DISK='e2e-main demo jepsen'
 MEMORY=/dev/shm
 ROOM_KIB=$((8 << 20))
 roomy() {
@@ -33,7 +35,7 @@ roomy() {
 why() {
 	printf '\nwhy %s failed:\n' "$1"
 	{
-		grep -aE '^[[:space:]]*--- FAIL|^FAIL|^panic:|^fatal error:|DATA RACE|^[[:space:]]+[a-z0-9_]+_test\.go:[0-9]+:|^lint: .* FAILED|\.go:[0-9]+:[0-9]+: ' "$dir/$1.log" |
+		grep -aE '^[[:space:]]*--- FAIL|^=== FAIL|^FAIL|^panic:|^fatal error:|DATA RACE|^[[:space:]]+[a-z0-9_]+_test\.go:[0-9]+:|^lint: .* FAILED|\.go:[0-9]+:[0-9]+: ' "$dir/$1.log" |
 			grep -av ': the end of [^ ]*\.log:$'
 		sed -n '/ runs green, /,$p' "$dir/$1.log" # jepsen says it itself
 	} | cut -c1-300 | tail -n 25
@@ -48,8 +50,9 @@ row() { printf '%-18s %8s %8s  %s\n' "$@" >>"$dir/table"; }
 run() {
 	local part=$1 begin=$SECONDS result=ok made place=
 	mapfile -t made <"$dir/made"
-	[[ " $IN_MEMORY " == *" $part "* ]] && place=$in_memory
+	[[ " $ON_DISK " == *" $part "* ]] || place=$in_memory
 	printf '\n=== %s\n' "$part"
+	rm -f "bin/results/$part".*.json
 	# bash starts a lane with Ctrl-C ignored.
 	if env --default-signal=INT,QUIT ONCE=1 ${place:+"$place"} make --no-print-directory "${made[@]/#/--old-file=}" "$part" 2>&1 | tee "$dir/$part.log"; then
 		echo "$part" >>"$dir/made"
@@ -70,6 +73,13 @@ lane() {
 	done
 }
 
+# slowest lists the tests of this run that took longest.
+slowest() {
+	[ -d bin/results ] || return 0
+	printf '\nthe slowest tests:\n'
+	find bin/results -name '*.json' -newer "$dir/began" -exec cat {} + | bin/tools/gotestsum tool slowest --num 10
+}
+
 row part seconds 'of cores' result
 start=$(busy)
 for stage in "$@"; do
@@ -84,6 +94,7 @@ for stage in "$@"; do
 	row '  stage' $((SECONDS - begin)) $(($(busy) - before)) ''
 done
 row total $SECONDS $(($(busy) - start)) ''
+slowest
 echo
 cat "$dir/table"
 for part in $(<"$dir/failed"); do why "$part"; done

@@ -38,11 +38,11 @@ func withoutMySQL(words []string) []string {
 func TestTiersRunEveryPackageOnce(t *testing.T) {
 	var parts []string
 	for _, script := range dryRun(t, "test", "test-more") {
-		parts = append(parts, strings.FieldsFunc(strings.Join(script[1:], ","), func(r rune) bool { return r == ',' || r == '+' })...)
+		parts = append(parts, strings.FieldsFunc(strings.Join(script[slices.Index(script, ".ci/test.sh")+1:], ","), func(r rune) bool { return r == ',' || r == '+' })...)
 	}
 	whole, picked, skipped := map[string]int{}, map[string][]string{}, map[string][]string{}
 	for _, words := range dryRun(t, parts...) {
-		if !strings.Contains(strings.Join(words, " "), "go test ") || slices.Contains(words, "-tags") {
+		if !strings.Contains(strings.Join(words, " "), "/gotestsum --") || slices.Contains(words, "-tags") {
 			continue
 		}
 		if words = withoutMySQL(words); words == nil {

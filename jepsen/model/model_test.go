@@ -45,6 +45,9 @@ func mustSearch(t *testing.T, m *Model, l Limits) Result {
 }
 
 func TestScopesHold(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make soak searches the model")
+	}
 	var picked, medium []Scope
 	for _, sc := range Scopes() {
 		switch {
@@ -80,6 +83,9 @@ func TestScopesHold(t *testing.T) {
 }
 
 func TestMutantsAreCaught(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make soak searches the model")
+	}
 	mutants := Mutants()
 	draw := seed(t)
 	draw.Shuffle(len(mutants), func(i, j int) { mutants[i], mutants[j] = mutants[j], mutants[i] })

@@ -107,7 +107,7 @@ func TestSimulation(t *testing.T) {
 		if *seeds > 0 {
 			return done < *seeds
 		}
-		return done < 4 || time.Since(start) < *budget
+		return done < 4 || !testing.Short() && time.Since(start) < *budget
 	}
 	// raft v1.7.3 itself races when the members change: startStopReplication
 	// writes a follower's record while its replication goroutine reads it.
