@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -24,7 +24,7 @@ func Serve[B any](a *Agent, order string, f func(context.Context, B) error, requ
 // Report puts a task's state into the next heartbeats. It never blocks. Heartbeats repeat the newest
 // api.ReportedOutcomes tasks of each kind.
 func (a *Agent) Report(r api.TaskReport) {
-	r.Error = strings.ToValidUTF8(r.Error[:min(len(r.Error), maxReportText)], "")
+	r.Error = clip.Valid(r.Error, maxReportText)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var kept []api.TaskReport // a new slice, because a heartbeat in flight reads the old slice

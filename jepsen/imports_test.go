@@ -24,7 +24,8 @@ var layers = []layer{
 	{dir: "transport", own: []string{"transport"}, libs: []string{hclog}},
 	{dir: "transport/conf", own: []string{"transport"}, libs: []string{yaml}},
 	{dir: "transport/api", own: []string{"transport/api", "transport/gtid"}, libs: []string{}},
-	{dir: "transport/gtid", own: []string{}, libs: []string{}},
+	{dir: "transport/clip", own: []string{}, libs: []string{}},
+	{dir: "transport/gtid", own: []string{"transport/clip"}, libs: []string{}},
 	{dir: "transport/resolve", own: []string{}, libs: []string{}},
 	{dir: "transport/wait", own: []string{}, libs: []string{}},
 	// Package syscall lacks some of epoll's and TCP's constants.
@@ -61,7 +62,7 @@ var layers = []layer{
 	{dir: "agent", own: []string{"agent", "transport"}},
 	// The agent's rooms know each other through interfaces of their own, and none imports the agent.
 	{dir: "agent/internal/*", own: agentGround},
-	{dir: "agent/internal/rolelock", own: []string{"transport/api"}},
+	{dir: "agent/internal/rolelock", own: []string{"transport/api", "transport/wait"}},
 	{dir: "agent/internal/lease", own: append([]string{"agent/guard"}, agentGround...)},
 	{dir: "agent/internal/convert", own: append([]string{"agent/internal/lease"}, agentGround...)},
 	{dir: "agent/internal/failsafe", own: agentGround, tests: []string{"agent/internal/lease"}},

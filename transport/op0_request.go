@@ -8,10 +8,10 @@ import (
 	"io"
 	"net"
 	"os"
-	"strings"
 	"syscall"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -79,7 +79,7 @@ func parseOp0Request(payload []byte) (op0Request, error) {
 		op.id, op.section = k.ID, k.Section
 		return op, err
 	}
-	return op0Request{}, fmt.Errorf("%w %q", wire.ErrUnknownCmd, truncate(string(q.Cmd), 64))
+	return op0Request{}, fmt.Errorf("%w %q", wire.ErrUnknownCmd, clip.Head(string(q.Cmd), 64))
 }
 
 // large reports whether the answer is sent without a copy of its data.
@@ -151,7 +151,7 @@ func queryOverhead(cmd []byte) int { return 4 + len(cmd) + 4 + 4 + 4 + 8 + 4 }
 
 func (s *Server) fail(answer *wire.AgentResponse, msg string) {
 	s.Counters.AgentFailed.Add(1)
-	answer.Code, answer.Msg = wire.AgentFailed, []byte(truncate(msg, maxOp0Msg))
+	answer.Code, answer.Msg = wire.AgentFailed, []byte(clip.Head(msg, maxOp0Msg))
 }
 
 // op0Msg words err for an op-0 client, which knows no codes. Errors that the
@@ -171,13 +171,6 @@ func updateMsg(err error) string {
 		return api.OutcomeUnknown.String()
 	}
 	return op0Msg(err)
-}
-
-func truncate(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	return strings.ToValidUTF8(s[:n], "")
 }
 
 // isHangup reports whether err is a close by either side or a timeout, rather

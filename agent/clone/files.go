@@ -76,11 +76,11 @@ func linkedSize(link string) int64 {
 
 // roomFor checks that a copy of that size fits into dir, with a tenth to spare.
 func roomFor(dir string, size int64) error {
-	var stat unix.Statfs_t
-	if err := unix.Statfs(dir, &stat); err != nil {
-		return fmt.Errorf("measure the free space of %s: %w", dir, err)
+	disk, err := durable.VolumeOf(dir)
+	if err != nil {
+		return err
 	}
-	if free, need := int64(stat.Bavail)*int64(stat.Bsize), size+size/10; free < need {
+	if free, need := disk.Free, size+size/10; free < need {
 		return fmt.Errorf("the copy needs %d MiB beside the old data, and %s has %d MiB free: %w", need>>20, dir, free>>20, unix.ENOSPC)
 	}
 	return nil

@@ -11,14 +11,13 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/faultpoint"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -89,11 +88,11 @@ func (w *Rewinder) request(order api.RewindRestoreRequest, dir string) (r restor
 	if r.Target, err = targetOf(order.Target); err != nil {
 		return r, api.Errorf(api.BadRequest, "the target of the rewind: %v", err)
 	}
-	var disk unix.Statfs_t
-	if err := unix.Statfs(dir, &disk); err != nil {
-		return r, fmt.Errorf("measure the free space of %s: %w", dir, err)
+	disk, err := durable.VolumeOf(dir)
+	if err != nil {
+		return r, err
 	}
-	r.Reserve = min(int64(disk.Blocks)*int64(disk.Bsize)/20, maxReserve)
+	r.Reserve = min(disk.Total/20, maxReserve)
 	if r.Archive, err = w.cfg.Binlogs.Archive(order.HostGroup); err != nil || order.KeyRef == "" {
 		return r, err
 	}

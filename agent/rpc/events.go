@@ -3,7 +3,6 @@ package rpc
 import (
 	"context"
 	"path"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -12,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 // maxCallerName bounds a certificate's subject in an event, in bytes.
@@ -26,7 +26,7 @@ func (g *gate) recordCall(ctx context.Context, method, outcome string, err error
 	caller, _ := peer.FromContext(ctx) // every served call has a peer
 	e := api.Event{Time: time.Now(), Kind: api.EventRoutine, Role: "grpc", From: caller.Addr.String(), Request: "grpc." + path.Base(method), Outcome: outcome}
 	if name, refusal := g.identify(ctx, caller, method); refusal == nil {
-		e.Name = strings.ToValidUTF8(name[:min(len(name), maxCallerName)], "")
+		e.Name = clip.Valid(name, maxCallerName)
 	}
 	if info, secure := caller.AuthInfo.(credentials.TLSInfo); secure {
 		if id, err := g.Trust.Peer(&info.State); err == nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	protocol "github.com/zerokeeper/zero/transport/tunnel"
 )
 
@@ -16,7 +17,7 @@ const (
 
 // note records an open port, or why the port is not open. It reports whether that is news.
 func (l *listener) note(bound, problem string) bool {
-	now := protocol.Port{Transfer: l.Transfer, Type: l.Type, Address: l.Address, Bound: bound, Error: problem[:min(len(problem), maxPortError)]}
+	now := protocol.Port{Transfer: l.Transfer, Type: l.Type, Address: l.Address, Bound: bound, Error: clip.Head(problem, maxPortError)}
 	if before := l.port.Load(); before != nil && *before == now {
 		return false
 	}

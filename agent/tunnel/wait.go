@@ -55,5 +55,5 @@ func (b *broadcast) announce() {
 
 // backoff returns a random pause that doubles with each failure, up to most.
 func backoff(failures int, most time.Duration) time.Duration {
-	return wait.Jitter(min(20*time.Millisecond<<min(failures, 16), most))
+	return wait.Jitter(wait.Backoff{Min: 20 * time.Millisecond, Max: most}.At(failures))
 }

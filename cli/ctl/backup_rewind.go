@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -164,7 +165,7 @@ func (a *app) followRewind(ctx context.Context, rewind *api.Rewind) error {
 		line, phase := rewindProgress(*rewind)
 		switch line = printable(line, false); {
 		case a.streams.ErrTTY && phase == shown:
-			fmt.Fprint(a.streams.Err, erase, line[:min(len(line), 79)])
+			fmt.Fprint(a.streams.Err, erase, clip.Head(line, 79))
 		case a.streams.ErrTTY:
 			fmt.Fprint(a.streams.Err, erase, line, "\n")
 		case phase != shown && a.output != formatJSON:

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 // maxProblems bounds how many problems a verdict spells out, and maxProblem the bytes of each.
@@ -52,11 +54,7 @@ func (f *finding) problem(format string, args ...any) {
 		f.more++
 		return
 	}
-	text := fmt.Sprintf(format, args...)
-	if len(text) > maxProblem {
-		text = strings.ToValidUTF8(text[:maxProblem], "") + "…"
-	}
-	f.problems = append(f.problems, text)
+	f.problems = append(f.problems, clip.Marked(fmt.Sprintf(format, args...), maxProblem+len("…")))
 }
 
 // undecided records why the checker cannot decide.

@@ -129,11 +129,11 @@ func (b *buffer) write(name string, data []byte) error {
 	if err := os.MkdirAll(b.dir, 0o700); err != nil {
 		return err
 	}
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(b.dir, &disk); err != nil {
-		return fmt.Errorf("measure the free space of %s: %w", b.dir, err)
+	disk, err := durable.VolumeOf(b.dir)
+	if err != nil {
+		return err
 	}
-	if int64(disk.Bavail)*int64(disk.Bsize) < b.reserve {
+	if disk.Free < b.reserve {
 		return fmt.Errorf("%s has less than %d MiB free", b.dir, b.reserve>>20)
 	}
 	return durable.Write(filepath.Join(b.dir, name), data, 0o600)

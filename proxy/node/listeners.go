@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/directory"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/tunnel"
 	"github.com/zerokeeper/zero/transport/wait"
@@ -72,7 +73,7 @@ func newListeners() *listeners {
 
 // set notes the open port of a transfer, or the problem. epoch is that of the listening client's login, or 0 for the node's own port.
 func (t *listeners) set(transfer *api.Transfer, epoch uint64, address, problem string) {
-	s := api.ListenerState{Transfer: transfer.ID, Created: transfer.Index, Epoch: epoch, Address: clip(address), Error: clip(problem)}
+	s := api.ListenerState{Transfer: transfer.ID, Created: transfer.Index, Epoch: epoch, Address: brief(address), Error: brief(problem)}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ports.set(s.Transfer, s) {
@@ -93,7 +94,7 @@ func (t *listeners) setTarget(dir *directory.Directory, s api.TargetState) {
 	}
 }
 
-func clip(text string) string { return strings.Clone(text[:min(len(text), maxListenerText)]) }
+func brief(text string) string { return strings.Clone(clip.Head(text, maxListenerText)) }
 
 // follow forgets the states of deleted transfers.
 func (t *listeners) follow(u directory.Update) {
@@ -175,7 +176,7 @@ func (c *command) listening(_ context.Context, req *rpc.Request[tunnel.Ports]) (
 	defer l.portsMu.Unlock()
 	for _, p := range req.Body.Ports {
 		if t := c.node.dir.Transfer(p.Transfer); t != nil && l.listensFor(t, p) {
-			p.Bound, p.Error = clip(p.Bound), clip(p.Error)
+			p.Bound, p.Error = brief(p.Bound), brief(p.Error)
 			l.ports[p.Transfer] = p
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // maxQuotaKeys bounds the table. Further keys are refused until the minute ends.
@@ -13,9 +15,9 @@ const maxQuotaKeys = 1 << 15
 type quota struct {
 	limit int
 
-	mu    sync.Mutex
-	since time.Time
-	used  map[string]int
+	mu     sync.Mutex
+	resets wait.Window // of used
+	used   map[string]int
 }
 
 func newQuota(limit int) *quota { return &quota{limit: limit} }
@@ -23,8 +25,8 @@ func newQuota(limit int) *quota { return &quota{limit: limit} }
 func (q *quota) take(key string, now time.Time) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if now.Sub(q.since) >= time.Minute {
-		q.since, q.used = now, make(map[string]int)
+	if q.resets.Allow(now, 1, time.Minute) {
+		q.used = make(map[string]int)
 	}
 	if used := q.used[key]; used >= q.limit || used == 0 && len(q.used) >= maxQuotaKeys {
 		return false

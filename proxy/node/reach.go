@@ -57,7 +57,7 @@ func (r *reach) note(node api.NodeRef, err error) bool {
 	defer r.mu.Unlock()
 	now := probes{reached: true}
 	if err != nil {
-		now = probes{failures: r.nodes[node].failures + 1, problem: clip(err.Error())}
+		now = probes{failures: r.nodes[node].failures + 1, problem: brief(err.Error())}
 	}
 	r.nodes[node] = now
 	return now.failures == failedProbes

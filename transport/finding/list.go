@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 // The limits of what one agent reports.
@@ -50,17 +51,13 @@ func malformed(c api.RemedyCommand) bool {
 
 // line returns text as one line of valid UTF-8, cut to maxText bytes.
 func line(text string) string {
-	const more = "…"
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return ' '
 		}
 		return r
 	}, text)
-	if len(text) > maxText {
-		return strings.ToValidUTF8(text[:maxText-len(more)], "") + more
-	}
-	return text
+	return clip.Marked(text, maxText)
 }
 
 var severities = []api.Severity{api.SeverityCritical, api.SeverityWarning, api.SeverityNote}

@@ -22,7 +22,7 @@ func ParseID(text string) (ID, error) {
 	server, err2 := strconv.ParseUint(s, 10, 32)
 	seq, err3 := strconv.ParseUint(n, 10, 64)
 	if err1 != nil || err2 != nil || err3 != nil {
-		return ID{}, syntaxErrorf("%q is not domain-server-sequence", clip(text))
+		return ID{}, syntaxErrorf("%q is not domain-server-sequence", brief(text))
 	}
 	return ID{uint32(domain), uint32(server), seq}, nil
 }

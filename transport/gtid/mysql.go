@@ -24,7 +24,7 @@ func MySQLOf(ranges ...Range) Set {
 	streams := make([]stream, len(ranges))
 	for i, r := range ranges {
 		if !uuidSyntax.MatchString(r.UUID) || r.Tag != "" && !tagSyntax.MatchString(r.Tag) || r.First == 0 || r.First > r.Last || r.Last > math.MaxInt64 {
-			return Unknown(syntaxErrorf("UUID %q, tag %q and numbers %d to %d name no transactions", clip(r.UUID), clip(r.Tag), r.First, r.Last))
+			return Unknown(syntaxErrorf("UUID %q, tag %q and numbers %d to %d name no transactions", brief(r.UUID), brief(r.Tag), r.First, r.Last))
 		}
 		streams[i] = stream{uuid: strings.ToLower(r.UUID), tag: strings.ToLower(r.Tag), numbers: intervals{{r.First, r.Last}}}
 	}
@@ -62,7 +62,7 @@ func parseMySQL(text string) (Set, error) {
 		entry = strings.TrimSpace(entry)
 		more, ok := parseMySQLEntry(entry)
 		if !ok {
-			return Set{}, syntaxErrorf("%q is not a UUID with intervals", clip(entry))
+			return Set{}, syntaxErrorf("%q is not a UUID with intervals", brief(entry))
 		}
 		streams = append(streams, more...)
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 // maxEntries bounds the comma-separated entries of a text.
@@ -54,10 +56,5 @@ func (s Set) String() string {
 	return formatMariaDB(s.streams)
 }
 
-// clip keeps foreign text in a message short.
-func clip(text string) string {
-	if len(text) > 64 {
-		return text[:64] + "…"
-	}
-	return text
-}
+// brief keeps foreign text in a message short.
+func brief(text string) string { return clip.Marked(text, 64+len("…")) }

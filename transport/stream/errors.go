@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"unicode"
+
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 var (
@@ -49,7 +51,7 @@ const maxReason = 512
 // reasonOf is the text of err for the peer. A relayed reset keeps its text.
 func reasonOf(err error) []byte {
 	text := strings.TrimPrefix(err.Error(), ErrReset.Error()+": ")
-	return []byte(text[:min(len(text), maxReason)])
+	return []byte(clip.Head(text, maxReason))
 }
 
 // printable makes a peer's reason safe for a log.

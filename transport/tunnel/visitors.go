@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Networks are the sources that a transfer admits. The zero value admits everybody.
@@ -61,7 +63,7 @@ func (v *VisitorLog) Refused(log hclog.Logger, transfer string, visitor netip.Ad
 // lineBudget counts the lines of one minute. Only a written line adds keys, which bounds the table.
 type lineBudget struct {
 	mu       sync.Mutex
-	since    time.Time
+	resets   wait.Window // of lines
 	lines    map[lineKey]int
 	unlogged int // visitors since the last line
 }
@@ -89,8 +91,8 @@ func (b *lineBudget) take(transfer string, visitor netip.Addr, now time.Time) (u
 	one, whole := lineKey{transfer, address}, lineKey{transfer: transfer}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if now.Sub(b.since) >= time.Minute {
-		b.since, b.lines = now, make(map[lineKey]int)
+	if b.resets.Allow(now, 1, time.Minute) {
+		b.lines = make(map[lineKey]int)
 	}
 	if b.lines[one] >= linesOfAddress || b.lines[whole] >= linesOfTransfer || b.lines[lineKey{}] >= linesInAll {
 		b.unlogged++

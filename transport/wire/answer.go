@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"strings"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 // answer sends what a handler returned, in parts when it is large. ctx is the handler's.
@@ -38,7 +38,7 @@ func responseOf(id uint64, resp *Response, err error, maxAnswer int) Message {
 		m.Code, msg = api.TooLarge, fmt.Sprintf("the answer has %d bytes, at most %d are allowed: ask for less", len(m.Data), maxAnswer)
 		m.Data = nil
 	}
-	m.ErrMsg = truncate(msg, MaxErrMsg)
+	m.ErrMsg = clip.Head(msg, MaxErrMsg)
 	return m
 }
 
@@ -84,12 +84,4 @@ func (inv *Invoker) putAndFlush(m *Message, last bool) error {
 		runtime.Gosched()
 	}
 	return inv.out.flush()
-}
-
-// truncate cuts s to at most n bytes of valid UTF-8.
-func truncate(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	return strings.ToValidUTF8(s[:n], "")
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 // maxNames bounds the names of requests that are remembered per connection.
@@ -59,7 +60,7 @@ func (inv *Invoker) dispatch(payload []byte) error {
 func (inv *Invoker) refuse(id uint64, err *api.Error) error {
 	m := Message{Kind: KindResponse, ID: id}
 	if err != nil {
-		m.Code, m.ErrMsg = err.Code, truncate(err.Msg, MaxErrMsg)
+		m.Code, m.ErrMsg = err.Code, clip.Head(err.Msg, MaxErrMsg)
 	}
 	if _, err := inv.out.put(inv.base, &m, urgent, false); err != nil {
 		return err

@@ -24,6 +24,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/internal/mysqld"
 	"github.com/zerokeeper/zero/agent/mariabackup"
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 const (
@@ -67,11 +68,14 @@ func (c Config) clear() {
 func (c Config) spawn(ctx context.Context, group string) (out outcome) {
 	c.clear()
 	defer c.clear()
-	var disk syscall.Statfs_t
-	if err := cmp.Or(os.Mkdir(c.scratch(), 0o700), syscall.Statfs(c.scratch(), &disk)); err != nil {
+	if err := os.Mkdir(c.scratch(), 0o700); err != nil {
 		return unable(fmt.Errorf("%w: %w", restore.ErrDirectory, err))
 	}
-	reserve := cmp.Or(c.Reserve, max(leastReserve, int64(disk.Blocks)*int64(disk.Bsize)/reserveShare))
+	disk, err := durable.VolumeOf(c.scratch())
+	if err != nil {
+		return unable(fmt.Errorf("%w: %w", restore.ErrDirectory, err))
+	}
+	reserve := cmp.Or(c.Reserve, max(leastReserve, disk.Total/reserveShare))
 	request, err := json.Marshal(order{group, c.scratch(), reserve})
 	if err != nil {
 		return unable(err)

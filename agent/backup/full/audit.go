@@ -136,7 +136,7 @@ func (known *audit) read(ctx context.Context, a backup.Archive, now time.Time) e
 		known.newest = now
 	}
 	known.base = base
-	known.pause = min(max(2*known.pause, listInterval), auditInterval)
+	known.pause = wait.Backoff{Min: listInterval, Max: auditInterval}.After(known.pause)
 	first := gap != "" && !known.suspect
 	if known.none, known.suspect, known.gap = !usable, gap != "", gap; first {
 		known.gap, known.pause = "", 0

@@ -92,7 +92,8 @@ func (mySQL) apply(ctx context.Context, db session, c replayRange) error {
 		return err
 	}
 	had, moved := "", time.Now()
-	for pause := time.Millisecond; ; pause = min(2*pause, pollInterval) {
+	pauses := wait.Backoff{Min: time.Millisecond, Max: pollInterval}
+	for {
 		rows, err := db.query(ctx, "SHOW REPLICA STATUS")
 		if err != nil || len(rows) != 1 {
 			return errors.Join(fmt.Errorf("%w: the applier has no status", ErrReplay), err)
@@ -111,7 +112,7 @@ func (mySQL) apply(ctx context.Context, db session, c replayRange) error {
 			return db.exec(ctx, "STOP REPLICA")
 		}
 		db.meter.set(done, info.Size())
-		if !wait.Sleep(ctx, pause) {
+		if !wait.Sleep(ctx, pauses.Next()) {
 			return context.Cause(ctx)
 		}
 	}

@@ -127,7 +127,8 @@ func (s session) applyUntil(ctx context.Context, until, size int64) (map[string]
 	if err := s.exec(ctx, fmt.Sprintf("START SLAVE SQL_THREAD UNTIL RELAY_LOG_FILE='%s', RELAY_LOG_POS=%d", relayLog, until)); err != nil {
 		return nil, err
 	}
-	for pause := time.Millisecond; ; pause = min(2*pause, pollInterval) {
+	pauses := wait.Backoff{Min: time.Millisecond, Max: pollInterval}
+	for {
 		rows, err := s.query(ctx, "SHOW ALL SLAVES STATUS")
 		if err != nil || len(rows) != 1 {
 			return nil, errors.Join(fmt.Errorf("%w: the applier has no status", ErrReplay), err)
@@ -137,7 +138,7 @@ func (s session) applyUntil(ctx context.Context, until, size int64) (map[string]
 		}
 		done, _ := strconv.ParseInt(rows[0]["Relay_Log_Pos"], 10, 64)
 		s.meter.set(done, size)
-		if !wait.Sleep(ctx, pause) {
+		if !wait.Sleep(ctx, pauses.Next()) {
 			return nil, context.Cause(ctx)
 		}
 	}

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
 	"github.com/zerokeeper/zero/agent/backup/internal/hold"
 	"github.com/zerokeeper/zero/agent/backup/internal/patient"
+	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -87,17 +87,17 @@ func (e *supervisor) tell() {
 
 // needs fails if so many more bytes would cut into the reserve.
 func (e *supervisor) needs(bytes int64) error {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(e.stage.dir, &disk); err != nil {
+	disk, err := durable.VolumeOf(e.stage.dir)
+	if err != nil {
 		return err
 	}
-	if free := int64(disk.Bavail) * int64(disk.Bsize); free < bytes+e.reserve {
+	if disk.Free < bytes+e.reserve {
 		need := "the restore"
 		if bytes > 0 {
 			need = fmt.Sprintf("the backup needs %d MiB, and the restore", bytes>>20)
 		}
 		return fmt.Errorf("%w: %s has %d MiB free; %s must leave %d MiB: free some space, or choose another disk",
-			ErrDirectory, e.stage.dir, free>>20, need, e.reserve>>20)
+			ErrDirectory, e.stage.dir, disk.Free>>20, need, e.reserve>>20)
 	}
 	return nil
 }

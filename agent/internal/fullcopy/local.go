@@ -19,6 +19,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/omitted"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/gtid"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -81,11 +82,11 @@ func (l *Local) Prepare(ctx context.Context, server mysql.Layout, version string
 
 // checkFreeSpace fails if so many more bytes would cut into the reserve.
 func checkFreeSpace(dir string, bytes int64) error {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(dir, &disk); err != nil {
-		return fmt.Errorf("measure the free space of %s: %w: set --backup-scratch-dir", dir, err)
+	disk, err := durable.VolumeOf(dir)
+	if err != nil {
+		return fmt.Errorf("%w: set --backup-scratch-dir", err)
 	}
-	free, reserve := int64(disk.Bavail)*int64(disk.Bsize), min(int64(disk.Blocks)*int64(disk.Bsize)/20, maxReserve)
+	free, reserve := disk.Free, min(disk.Total/20, maxReserve)
 	if free < bytes+reserve {
 		return fmt.Errorf("%s has %d MiB free, and the copy needs %d MiB more and must leave %d MiB: free some space, or set --backup-scratch-dir",
 			dir, free>>20, bytes>>20, reserve>>20)

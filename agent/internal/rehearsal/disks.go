@@ -107,27 +107,26 @@ func serverDirectories(pid int, dirs []string) ([]api.Finding, error) {
 
 // directoryFault says why user could not write in dir, or "". A user of -1 is unknown.
 func directoryFault(dir string, user int) (string, error) {
-	var volume unix.Statfs_t
+	volume, err := durable.VolumeOf(dir)
 	var stat unix.Statx_t
-	if err := cmp.Or(unix.Statfs(dir, &volume), unix.Statx(unix.AT_FDCWD, dir, 0, unix.STATX_MODE|unix.STATX_UID, &stat)); err != nil {
+	if err := cmp.Or(err, unix.Statx(unix.AT_FDCWD, dir, 0, unix.STATX_MODE|unix.STATX_UID, &stat)); err != nil {
 		return "", err
 	}
-	block := uint64(volume.Bsize)
-	mark := min(lowBytes, volume.Blocks*block/lowShare)
+	mark := min(lowBytes, volume.Total/lowShare)
 	write := uint16(unix.S_IWGRP | unix.S_IWOTH) // an ACL that permits writing shows in the group's bit
 	if int(stat.Uid) == user {
 		write = unix.S_IWUSR
 	}
 	switch {
-	case volume.Flags&unix.ST_RDONLY != 0:
+	case volume.ReadOnly:
 		return "is on a read-only volume", nil
 	case stat.Attributes&unix.STATX_ATTR_IMMUTABLE != 0:
 		return "is immutable", nil
 	case user > 0 && stat.Mode&write == 0:
 		return "is not writable for the server's user", nil
-	case volume.Bavail*block < mark:
+	case volume.Free < mark:
 		return fmt.Sprintf("has less than %d MiB free", (mark+1<<20-1)>>20), nil
-	case volume.Files > 0 && volume.Ffree < lowInodes:
+	case volume.FreeFiles < lowInodes:
 		return "has no room for more files", nil
 	}
 	return "", nil

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Pauses after a change of the server that failed; they double.
@@ -36,6 +37,6 @@ func (b *Backoff) Ended(err error) {
 		b.pause, b.until = 0, time.Time{}
 		return
 	}
-	b.pause = min(max(2*b.pause, firstPause), lastPause)
+	b.pause = wait.Backoff{Min: firstPause, Max: lastPause}.After(b.pause)
 	b.until = time.Now().Add(b.pause)
 }

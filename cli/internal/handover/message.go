@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 // The kinds of messages.
@@ -44,7 +46,7 @@ type peer struct {
 func newPeer(c net.Conn) *peer { return &peer{c, bufio.NewReaderSize(c, maxMessage)} }
 
 func (p *peer) send(m message) error {
-	m.Text = m.Text[:min(len(m.Text), maxMessage/8)]
+	m.Text = clip.Head(m.Text, maxMessage/8)
 	if err := p.SetWriteDeadline(time.Now().Add(talkTimeout)); err != nil {
 		return err
 	}

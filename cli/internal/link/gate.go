@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -37,7 +38,7 @@ func (p *Port) guard(cfg transport.ServerConfig) transport.ServerConfig {
 			err = api.Errorf(api.Unauthenticated, "%.64s needs a certificate: give a daemon a join file, and zeroctl --identity", req.Name)
 		}
 		if err != nil {
-			p.refusals.Log(req.Name[:min(len(req.Name), 64)], caller, err)
+			p.refusals.Log(clip.Head(req.Name, 64), caller, err)
 			return nil, err
 		}
 		return inner.Invoker.Handler(ctx, req)

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 const (
@@ -16,8 +16,7 @@ const (
 // A sync on a shared disk can outlast an election or a call between keepers.
 func InMemory(t testing.TB) string {
 	t.Helper()
-	var volume unix.Statfs_t
-	if err := unix.Statfs(memory, &volume); err != nil || volume.Bavail*uint64(volume.Bsize) < room {
+	if volume, err := durable.VolumeOf(memory); err != nil || volume.Free < room {
 		return t.TempDir()
 	}
 	dir, err := os.MkdirTemp(memory, "zerokeeper")

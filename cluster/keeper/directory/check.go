@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 const (
@@ -94,7 +95,7 @@ func checkAddress(what, address string) error {
 
 // label makes a stranger's text short, and safe for an operator's terminal.
 func label(text string) string {
-	return printable(strings.ToValidUTF8(text[:min(len(text), maxLabel)], ""))
+	return printable(clip.Valid(text, maxLabel))
 }
 
 func printable(text string) string {

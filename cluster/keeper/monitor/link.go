@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/fsm/codec"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 const (
@@ -30,8 +31,7 @@ type link struct {
 	recording chan struct{} // one token: reports never queue in Raft ahead of a switch
 
 	mu     sync.Mutex
-	second time.Time // when the count below began
-	direct int       // reports without a proxy
+	direct wait.Window // reports without a proxy
 }
 
 func newLink(env *feature.Env) *link { return &link{env: env, recording: make(chan struct{}, 1)} }
@@ -126,11 +126,7 @@ func take[T any](list *[]T, bytesLeft *int) []T {
 func (l *link) admitDirect(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.Sub(l.second) >= time.Second {
-		l.second, l.direct = now, 0
-	}
-	l.direct++
-	return l.direct <= directPerSecond
+	return l.direct.Allow(now, directPerSecond, time.Second)
 }
 
 func (l *link) record(ctx context.Context, c *rpc.Request[fsm.MonitorReport]) (api.Written, error) {

@@ -12,12 +12,6 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup/store"
-	"github.com/zerokeeper/zero/transport/wait"
-)
-
-const (
-	firstPause = 250 * time.Millisecond
-	lastPause  = 4 * time.Second
 )
 
 // Store repeats each operation until it works, or has failed for the whole limit. From then on, Store repeats nothing,
@@ -64,26 +58,12 @@ func (s *Store) passing(err error) bool {
 		slices.ContainsFunc(lostMount, func(target error) bool { return errors.Is(err, target) })
 }
 
-// persist calls operation until its result is no outage.
-func (s *Store) persist(ctx context.Context, operation func() error) error {
-	err := operation()
-	if !s.passing(err) {
-		return err
+// gaveUp words the last error of an outage that outlasted the limit.
+func (s *Store) gaveUp(err error) error {
+	if !errors.Is(err, store.ErrUnavailable) {
+		err = fmt.Errorf("%w: %v", store.ErrUnavailable, err)
 	}
-	o, pauses := &outage{since: time.Now()}, wait.Backoff{Min: firstPause, Max: lastPause}
-	defer s.forget(o)
-	for ; s.passing(err); err = operation() {
-		if !s.endure(o, err) {
-			if !errors.Is(err, store.ErrUnavailable) {
-				err = fmt.Errorf("%w: %v", store.ErrUnavailable, err)
-			}
-			return fmt.Errorf("gave up after a wait of %s: %w", s.limit, err)
-		}
-		if !wait.Sleep(ctx, wait.Jitter(pauses.Next())) {
-			return context.Cause(ctx)
-		}
-	}
-	return err
+	return fmt.Errorf("gave up after a wait of %s: %w", s.limit, err)
 }
 
 // endure records a failure, and reports whether another attempt may follow.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -160,12 +161,7 @@ func JoinGTIDs(list []GTID) string {
 }
 
 // Clip keeps foreign text in a message short.
-func Clip(s string) string {
-	if len(s) > 64 {
-		return s[:64] + "…"
-	}
-	return s
-}
+func Clip(s string) string { return clip.Marked(s, 64+len("…")) }
 
 // Forgotten lists the transactions missing from a candidate's state although later transactions of the domain are
 // present. Such a candidate is a clone without history, and its replicas would seem errant.

@@ -6,6 +6,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // SIGUSR1 is a signal that not every system has.
@@ -55,9 +57,6 @@ func peerPID(conn net.Conn) (int, error) {
 }
 
 func diskFree(dir string) (uint64, error) {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
-		return 0, fmt.Errorf("free space of %s: %w", dir, err)
-	}
-	return st.Bavail * uint64(st.Bsize), nil
+	disk, err := durable.VolumeOf(dir)
+	return uint64(disk.Free), err
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/transport/clip"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // paces gives each kind the longest time between two of its log entries. The pause begins below a round, and doubles while
@@ -62,7 +64,7 @@ func (b *backlog) put(e fsm.Event) {
 		c.From = host // each attempt may come from another port
 	}
 	for _, text := range []*string{&c.Role, &c.Name, &c.From, &c.Request, &c.Subject, &c.Detail, &e.Outcome} {
-		*text = cut(*text, fsm.MaxEventText)
+		*text = clip.Marked(*text, fsm.MaxEventText)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -117,6 +119,6 @@ func (b *backlog) take(kind string, now time.Time) []fsm.Event {
 		w.pause = 0
 	}
 	events := w.events
-	w.events, w.taken, w.pause = nil, now, min(max(2*w.pause, round/2), paces[kind])
+	w.events, w.taken, w.pause = nil, now, wait.Backoff{Min: round / 2, Max: paces[kind]}.After(w.pause)
 	return events
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -106,7 +107,7 @@ func causeOf(who wire.Principal, req *wire.Request) fsm.Cause {
 		switch name := paths[i][strings.IndexByte(paths[i], '.')+1:]; {
 		case value == "":
 		case name == "reason" || name == "comment":
-			c.Detail = cut(value, fsm.MaxEventText)
+			c.Detail = clip.Marked(value, fsm.MaxEventText)
 		default:
 			pairs = append(pairs, pair(name, value))
 		}
@@ -189,17 +190,9 @@ func (m *member) UnmarshalJSON(data []byte) error {
 
 // pair quotes a value that could pass for further pairs.
 func pair(key, value string) string {
-	value = cut(value, maxValue)
+	value = clip.Marked(value, maxValue)
 	if strings.ContainsFunc(value, func(r rune) bool { return r == ' ' || r == '"' || r == '=' || !unicode.IsPrint(r) }) {
 		value = strconv.Quote(value)
 	}
 	return key + "=" + value
-}
-
-// cut returns at most n bytes of s, without the memory of the rest.
-func cut(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	return strings.ToValidUTF8(s[:n-len("…")], "") + "…"
 }

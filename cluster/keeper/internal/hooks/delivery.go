@@ -198,7 +198,7 @@ func (h *Delivery) run(ctx context.Context, spec hook.Spec, s *fsm.Switch, what 
 		tries = webhookTries
 	}
 	result := fsm.HookResult{Hook: spec.Name, Event: what.name(), Keeper: h.env.Name()}
-	began, gap := time.Now(), retryPause
+	began, pauses := time.Now(), wait.Backoff{Min: retryPause, Max: longestRetry}
 	for {
 		note, err := spec.Run(ctx, h.payload(s, what))
 		result.Tries++
@@ -208,8 +208,7 @@ func (h *Delivery) run(ctx context.Context, spec hook.Spec, s *fsm.Switch, what 
 		if err == nil || result.Tries >= tries || ctx.Err() != nil {
 			break
 		}
-		wait.Sleep(ctx, gap)
-		gap *= 2
+		wait.Sleep(ctx, pauses.Next())
 	}
 	result.Took = int64(time.Since(began))
 	if !result.OK && ctx.Err() == nil {

@@ -143,7 +143,7 @@ func (n *Notifier) deliver(ctx context.Context, spec hook.Spec) {
 		if n.noteOutcome(spec.Name, err); err == nil {
 			pause, skip = idle, 0
 		} else {
-			pause, skip = min(2*pause, longestRetry), skip+1
+			pause, skip = wait.Backoff{Min: idle, Max: longestRetry}.After(pause), skip+1
 		}
 	}
 }

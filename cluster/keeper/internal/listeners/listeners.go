@@ -11,6 +11,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -151,7 +152,7 @@ func short(text string) string {
 			return '?'
 		}
 		return r
-	}, strings.ToValidUTF8(text[:min(len(text), maxText)], ""))
+	}, clip.Valid(text, maxText))
 }
 
 func (r *Registry) list(ctx context.Context, c *rpc.Request[api.ListenerListRequest]) (answer api.ListenerListAnswer, err error) {

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -165,7 +166,7 @@ func (s *idSet) has(id string) bool {
 // with returns a set that also covers id. A full set joins the two neighbours that share the longest prefix.
 func (s *idSet) with(id string) *idSet {
 	out := *cmp.Or(s, &idSet{})
-	prefix := strings.Clone(text(id[:min(len(id), maxIDLength)]))
+	prefix := strings.Clone(text(clip.Head(id, maxIDLength)))
 	out.shortened = out.shortened || prefix != id
 	out.add(prefix)
 	if len(out.prefixes) > maxIDs {

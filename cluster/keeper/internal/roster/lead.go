@@ -106,7 +106,8 @@ func (r *Registrar) Lead(ctx context.Context, _ uint64) {
 		r.env.Log.Warn("this new group has no join file and is open: whoever reaches a keeper's port can move a primary; run `zeroctl trust init`")
 	}
 	logged := ""
-	for pause := shortestPause; wait.Sleep(ctx, shortestPause); pause = min(2*pause, longestPause) {
+	pauses := wait.Backoff{Min: shortestPause, Max: longestPause}
+	for pause := shortestPause; wait.Sleep(ctx, shortestPause); pause = pauses.After(pause) {
 		changed := r.env.Trust.Changed()
 		if err := r.round(ctx); err != nil && ctx.Err() == nil && err.Error() != logged {
 			logged = err.Error()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -48,7 +49,7 @@ func (r *Registrar) noteRefusal(claim api.Identity, err error) {
 			if t.refused == nil {
 				t.refused = map[name]refusal{}
 			}
-			t.refused[n] = refusal{text(reason[:min(len(reason), maxReason)]), time.Now()}
+			t.refused[n] = refusal{text(clip.Head(reason, maxReason)), time.Now()}
 		}
 	})
 }

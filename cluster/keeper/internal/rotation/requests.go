@@ -3,13 +3,13 @@ package rotation
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/rpc"
 	"github.com/zerokeeper/zero/transport/trust"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -91,7 +91,7 @@ func (r *Rotator) noteProblem(key, problem string) {
 	if problem == "" {
 		delete(r.problems, key)
 	} else {
-		r.problems[key] = strings.ToValidUTF8(problem[:min(len(problem), maxProblem)], "")
+		r.problems[key] = clip.Valid(problem, maxProblem)
 	}
 }
 

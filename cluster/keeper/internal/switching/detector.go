@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/propose"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // Bounds of the detector's backoff between failover requests for one group.
@@ -84,7 +85,7 @@ func (sw *Switches) watchPrimary(ctx context.Context, term uint64, state *fsm.St
 	if time.Now().Before(last.next) {
 		return
 	}
-	last.pause = min(max(2*last.pause, detectPauseMin), detectPauseMax)
+	last.pause = wait.Backoff{Min: detectPauseMin, Max: detectPauseMax}.After(last.pause)
 	last.next = time.Now().Add(last.pause)
 	tried[g.Name] = last
 	log := sw.Env.Log.With("group", g.Name, "primary", g.Datasources[g.Writable], "why", why)

@@ -22,7 +22,7 @@ func (s *Server) serveProxy(ctx context.Context, from caller, m *zabbix.Message)
 	s.contacts.trouble(m.Host, from, err)
 	failed := failure(err)
 	if m.Request == zabbix.ProxyConfig {
-		failed.Info = clip(failed.Info, maxConfigInfo)
+		failed.Info = printable(failed.Info, maxConfigInfo)
 	}
 	if m.Request == zabbix.ProxyData && !refused(err) && s.cfg.History.Accepting() != nil {
 		failed.Upload = zabbix.UploadDisabled

@@ -109,7 +109,7 @@ func (b *backlogs) fail(proxy string, err error) {
 		b.failed = map[string]backlog{}
 	}
 	e, known := b.failed[proxy]
-	if e.last, e.cause = time.Now(), clip(err.Error(), maxError); !known {
+	if e.last, e.cause = time.Now(), printable(err.Error(), maxError); !known {
 		e.first = e.last
 	}
 	b.failed[proxy] = e

@@ -14,6 +14,7 @@ import (
 
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -56,7 +57,7 @@ func (c *contacts) served(proxy, peer, request string, m *zabbix.Message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := c.proxy(proxy)
-	e.Peer, e.Version, e.Seen = peer, clip(m.Version, maxVersion), time.Now()
+	e.Peer, e.Version, e.Seen = peer, printable(m.Version, maxVersion), time.Now()
 	e.Requests++
 	switch request {
 	case zabbix.ProxyConfig:
@@ -79,7 +80,7 @@ func (c *contacts) trouble(proxy string, from caller, err error) {
 
 // stranger records an error of a caller that is not a configured proxy.
 func (c *contacts) stranger(kind, name string, from caller, err error) {
-	name = clip(name, maxName)
+	name = printable(name, maxName)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := c.strangers[kind]
@@ -119,7 +120,7 @@ func (c *contacts) proxy(name string) *contact {
 }
 
 func (c *contacts) fail(e *contact, from caller, err error) {
-	e.Error, e.ErrorAt = clip(err.Error(), maxError), time.Now()
+	e.Error, e.ErrorAt = printable(err.Error(), maxError), time.Now()
 	if time.Since(e.logged) > logInterval && c.lines.allow() {
 		e.logged = e.ErrorAt
 		pairs := []any{e.Kind, e.Name, "error", e.Error}
@@ -163,12 +164,12 @@ func (c *contacts) list() (known, unknown []api.MonitorContact) {
 	return known, unknown
 }
 
-// clip returns a printable copy of at most n bytes of a caller's text.
-func clip(text string, n int) string {
+// printable returns a printable copy of at most n bytes of a caller's text.
+func printable(text string, n int) string {
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) || r == unicode.ReplacementChar {
 			return '?'
 		}
 		return r
-	}, strings.Clone(text[:min(len(text), n)]))
+	}, strings.Clone(clip.Head(text, n)))
 }

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // semaphore admits as many goroutines as its capacity, in the order of their arrival.
@@ -41,16 +43,11 @@ func (q *quota) give(n int) { q.used.Add(-int64(n)) }
 // pacer allows ten events in each second.
 type pacer struct {
 	mu     sync.Mutex
-	since  time.Time
-	events int
+	events wait.Window
 }
 
 func (p *pacer) allow() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.since) >= time.Second {
-		p.since, p.events = time.Now(), 0
-	}
-	p.events++
-	return p.events <= 10
+	return p.events.Allow(time.Now(), 10, time.Second)
 }

@@ -7,9 +7,9 @@ import (
 	"hash/crc32"
 	"math"
 	"slices"
-	"unicode/utf8"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 // Value is one measurement.
@@ -120,11 +120,8 @@ func encode(values []Value) []byte {
 
 // appendText cuts a long text between two characters.
 func appendText(body []byte, text string, limit int) []byte {
-	n := min(len(text), limit)
-	for n < len(text) && n > limit-utf8.UTFMax && !utf8.RuneStart(text[n]) {
-		n--
-	}
-	return append(binary.AppendUvarint(body, uint64(n)), text[:n]...)
+	text = clip.Head(text, limit)
+	return append(binary.AppendUvarint(body, uint64(len(text))), text...)
 }
 
 // decode visits each record. The values' texts share one copy of the body.

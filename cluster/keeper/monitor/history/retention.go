@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // One transaction removes at most about this much, so that appends never wait long.
@@ -39,9 +39,8 @@ func (f *file) excess() (int64, error) {
 }
 
 func freeBytes(fd uintptr) (int64, error) {
-	var s unix.Statfs_t
-	err := unix.Fstatfs(int(fd), &s)
-	return int64(s.Bavail) * int64(s.Bsize), err
+	volume, err := durable.VolumeOfFile(fd)
+	return volume.Free, err
 }
 
 // store makes room for blocks and syncs them. The caller is inside use.

@@ -40,7 +40,7 @@ func (s *Sender) deliver(ctx context.Context, samples []sample) bool {
 	if !ok || refused == nil {
 		return ok
 	}
-	if refused.unexplained() && s.streak%burst == 0 && !wait.Sleep(ctx, min(firstPause<<min(s.streak/burst, 16), maxPause)) {
+	if refused.unexplained() && s.streak%burst == 0 && !wait.Sleep(ctx, wait.Backoff{Min: firstPause, Max: maxPause}.At(s.streak/burst)) {
 		return false
 	}
 	switch n := len(samples); {

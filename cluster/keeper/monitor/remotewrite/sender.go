@@ -74,13 +74,14 @@ func (s *Sender) Run(ctx context.Context) {
 		return
 	}
 	s.progress = progress{order: newOrder(s.state()), holds: holds{}, read: read, saved: read}
-	for pause := firstPause; ctx.Err() == nil; {
+	pauses := wait.Backoff{Min: firstPause, Max: s.maxReviewPause}
+	for ctx.Err() == nil {
 		if len(s.holds) == 0 {
-			pause = firstPause
+			pauses.Reset()
 			s.forward(ctx, ctx)
 			continue
 		}
-		reading, stop := context.WithTimeout(ctx, pause)
+		reading, stop := context.WithTimeout(ctx, pauses.Next())
 		for !s.holds.full() && reading.Err() == nil {
 			s.forward(ctx, reading)
 		}
@@ -91,8 +92,8 @@ func (s *Sender) Run(ctx context.Context) {
 			return
 		}
 		s.saveCursor(ctx)
-		if pause = min(2*pause, s.maxReviewPause); released {
-			pause = firstPause
+		if released {
+			pauses.Reset()
 		}
 	}
 }
@@ -126,7 +127,8 @@ func (s *Sender) saveCursor(ctx context.Context) {
 
 // retry repeats a call until it succeeds. It returns false if ctx ends first.
 func (s *Sender) retry(ctx context.Context, problem string, call func() error) bool {
-	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+	pauses := wait.Backoff{Min: firstPause, Max: maxPause}
+	for pause := firstPause; ; pause = pauses.After(pause) {
 		err := call()
 		if err == nil || ctx.Err() != nil {
 			return err == nil

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/zerokeeper/zero/transport/clip"
 )
 
 // Entry is one slow statement.
@@ -47,5 +49,5 @@ func word(text string) string {
 			return '_'
 		}
 		return r
-	}, text[:min(len(text), maxWord)])
+	}, clip.Head(text, maxWord))
 }
