@@ -229,7 +229,7 @@ func (d *Data) publish(ctx context.Context) error {
 		lines = append([]string{"auto_clone: true"}, lines...)
 	}
 	return d.fleet.Push(ctx, fleet.Configuration{
-		Cluster: dataCluster, Group: dataGroup, Servers: d.servers(), ProbeUser: dataUser, User: dataUser, PasswordRef: d.secret,
+		Cluster: dataCluster, Group: dataGroup, Servers: d.servers(), ProbeUser: dataUser, User: dataUser, PasswordRef: d.secret, Features: d.run.features,
 		Switch: append([]string{
 			"need_vote: true", "frequency: 1s", "auto_ack_after: 0", "drain_timeout: 1s", "binlog_wait_time: 5s", "fence_timeout: 2s",
 			fmt.Sprintf("hold_timeout: %dms", 15000+d.published.Add(1)),

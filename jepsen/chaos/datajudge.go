@@ -26,6 +26,10 @@ func (r *Run) judgeData(ctx context.Context) error {
 	finals, err := r.Data.finals(ctx)
 	if err != nil {
 		r.Violation("I8: not every database has what the primary has: %v", err)
+	} else if len(finals) > 1 { // the split needs a replica
+		if err := r.Data.awaitFeatures(ctx); err != nil {
+			r.Violation("I12: after the end of all faults, %v", err)
+		}
 	}
 	if err := r.Data.stop(ctx); err != nil {
 		r.worse(Failed, "stop the data plane: %v", err)

@@ -49,15 +49,12 @@ func (d *Data) startReadersAt(ctx context.Context, addresses []string) *readers 
 	ctx, cancel := context.WithCancel(ctx)
 	rs := &readers{cancel: cancel, seen: map[int64]time.Duration{}}
 	for _, address := range addresses {
-		cfg := mysql.NewConfig()
-		cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.DBName, cfg.Logger = dataUser, dataSecret, "tcp", address, dataDatabase, &mysql.NopLogger{}
-		connector, err := mysql.NewConnector(cfg)
+		db, err := openAsApplication(address)
 		if err != nil {
 			d.run.worse(Failed, "a reader for %s: %v", address, err)
 			continue
 		}
 		rs.wg.Go(func() {
-			db := sql.OpenDB(connector)
 			defer db.Close()
 			for ; ctx.Err() == nil; wait(ctx, readPause) {
 				rs.read(ctx, db, d.run.Timeline)
@@ -65,6 +62,16 @@ func (d *Data) startReadersAt(ctx context.Context, addresses []string) *readers 
 		})
 	}
 	return rs
+}
+
+func openAsApplication(address string) (*sql.DB, error) {
+	cfg := mysql.NewConfig()
+	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.DBName, cfg.Logger = dataUser, dataSecret, "tcp", address, dataDatabase, &mysql.NopLogger{}
+	connector, err := mysql.NewConnector(cfg)
+	if err != nil {
+		return nil, err
+	}
+	return sql.OpenDB(connector), nil
 }
 
 // read notes what one query shows. A failed query shows nothing, and judge voids a run with too few rows.

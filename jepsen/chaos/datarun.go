@@ -27,11 +27,15 @@ func (r *Run) playData(ctx context.Context) error {
 	}
 	defer r.Data.superviseUntilDone(ctx)()
 	r.Timeline.Note("%d proxies and %d databases are ready", len(r.Data.Proxies), len(r.Data.Hosts))
+	r.Stat("features", r.features.String())
+	if err := r.Data.awaitFeatures(ctx); err != nil {
+		return err
+	}
 	r.sampler = r.Data.startSampler(ctx)
 	defer r.sampler.stop()
 	r.writers = r.Data.startWriters(ctx, dataWriters, dataPause)
 	defer r.writers.stop()
-	if err := r.Scenario.Play(ctx, r); err != nil {
+	if err := r.playWithFeatures(ctx); err != nil {
 		return err
 	}
 	if r.measuring {
@@ -41,6 +45,15 @@ func (r *Run) playData(ctx context.Context) error {
 		return err
 	}
 	return r.judgeData(ctx)
+}
+
+// playWithFeatures plays the scenario. With the read split it adds readers, so that the faults also meet reads on replicas.
+// Their rows are not judged, because a proxy that is cut off from the keepers may read from an old primary.
+func (r *Run) playWithFeatures(ctx context.Context) error {
+	if r.features.ReadSplit {
+		defer r.Data.startReaders(ctx).stop()
+	}
+	return r.Scenario.Play(ctx, r)
 }
 
 // superviseUntilDone runs the hosts' supervisors.

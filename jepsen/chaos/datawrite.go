@@ -21,6 +21,7 @@ const (
 	directTimeout = 15 * time.Second       // the same past the proxies: longer than a shutdown
 	loginTimeout  = 2 * time.Second
 	dataTable     = dataDatabase + ".writes"
+	pooledWrites  = 20 // of one session with the pool on, on average
 	reconnectWait = 50 * time.Millisecond
 )
 
@@ -139,6 +140,9 @@ func (c *writer) loop(ctx context.Context, pause time.Duration) {
 		c.writers.data.run.hush.RLock()
 		c.once(context.WithoutCancel(ctx))
 		c.writers.data.run.hush.RUnlock()
+		if c.proxy != nil && c.writers.data.run.features.Pool && c.rand.IntN(pooledWrites) == 0 {
+			c.drop() // a busy client would keep its server connection for good, and leave the pool unused
+		}
 		wait(ctx, pause/2+time.Duration(c.rand.Int64N(int64(pause))))
 		if c.writers.eased.Load() {
 			wait(ctx, easedPause)

@@ -99,6 +99,8 @@ type Run struct {
 	readers *readers // nil: the scenario has none
 	sampler *sampler
 
+	features fleet.Features // of the proxies; a measurement has none
+
 	cases    []Case
 	unplayed []strike
 
@@ -172,6 +174,7 @@ func Execute(ctx context.Context, s *Scenario, opts Options) Result {
 	ctx, cancel := context.WithTimeout(ctx, limit+opts.Duration)
 	defer cancel()
 	r := newRun(s, opts)
+	r.features = drawFeatures(s, opts.Seed)
 	kept, err := r.execute(ctx)
 	switch {
 	case errors.Is(err, fault.ErrUnsupported) && opts.Tier < fault.TierA && r.status == OK:

@@ -42,10 +42,10 @@ type Configuration struct {
 	MaxConnections int
 	// Switch are the lines of the switch section, such as "policy: available".
 	Switch []string
-	// GroupKeys are further lines of the host group, such as "pool: true".
+	// GroupKeys are further lines of the host group, such as "max_conn: 100".
 	GroupKeys []string
-	// UserKeys are further lines of the application's account.
-	UserKeys []string
+	// Features turn the pool and the read split on.
+	Features Features
 }
 
 // YAML is the configuration's text. The application's account comes last, so a test can append others.
@@ -54,12 +54,18 @@ func (c Configuration) YAML() string {
 	for _, server := range c.Servers {
 		write = append(write, server.Addr())
 	}
-	flavor := ""
+	groupKeys := ""
 	if len(c.Servers) > 0 {
-		flavor = c.Servers[0].Pick("", "    flavor: mysql\n")
+		groupKeys = c.Servers[0].Pick("", "    flavor: mysql\n")
+	}
+	if c.Features.Pool {
+		groupKeys += "    pool: true\n"
+	}
+	if c.Features.ReadSplit {
+		groupKeys += fmt.Sprintf("    read: %q\n", strings.Join(write, ", "))
 	}
 	for _, line := range c.GroupKeys {
-		flavor += "    " + line + "\n"
+		groupKeys += "    " + line + "\n"
 	}
 	text := fmt.Sprintf(`basic:
   config_name: %[1]s
@@ -74,12 +80,12 @@ host_groups:
   - name: %[7]s
     password: %[3]s
     host_group: %[5]s
-`, c.Cluster, c.ProbeUser, c.PasswordRef, strings.Join(c.Switch, "\n  "), c.Group, strings.Join(write, ", "), c.User, flavor)
+`, c.Cluster, c.ProbeUser, c.PasswordRef, strings.Join(c.Switch, "\n  "), c.Group, strings.Join(write, ", "), c.User, groupKeys)
 	if c.MaxConnections > 0 {
 		text += fmt.Sprintf("    max_connections: %d\n", c.MaxConnections)
 	}
-	for _, line := range c.UserKeys {
-		text += "    " + line + "\n"
+	if c.Features.ReadSplit {
+		text += "    read_split: true\n"
 	}
 	return text
 }

@@ -49,13 +49,15 @@ type Ack struct {
 	Took  time.Duration // since it was due
 }
 
-// Config describes a load. All fields except After and Route are required.
+// Config describes a load. All fields except Readers, After and Route are required.
 type Config struct {
 	DBs         []*sql.DB     // one for each proxy
 	Connections int           // to each; half of them write transactions
 	Every       time.Duration // between two writes of one connection
 	// Timeout bounds one write, from its beginning.
 	Timeout time.Duration
+	// Readers adds a client for each proxy that reads the newest acknowledged write, in short sessions.
+	Readers bool
 	// After is the last write number of the previous load on the same table, or 0.
 	After int64
 	// Route stands in for a proxy. It returns the database for one write, and a function to call after that write.
@@ -73,6 +75,7 @@ type Load struct {
 	nextOp   int64
 	acks     []Ack
 	failures []Failure
+	reads    Reads
 }
 
 // Start begins to write. Stop ends it.
@@ -81,6 +84,9 @@ func Start(ctx context.Context, cfg Config) *Load {
 	l := &Load{cfg: cfg, stop: cancel, first: time.Now(), nextOp: cfg.After}
 	n := len(cfg.DBs) * cfg.Connections
 	for i, db := range cfg.DBs {
+		if cfg.Readers {
+			l.wg.Go(func() { l.read(ctx, db) })
+		}
 		for c := range cfg.Connections {
 			// Spread over the interval, so that not all are due at once.
 			offset := cfg.Every * time.Duration(i*cfg.Connections+c) / time.Duration(n)

@@ -42,6 +42,8 @@ type Config struct {
 	Say func(format string, args ...any)
 	// Switch are further lines of the configuration's switch section.
 	Switch []string
+	// Features turn the pool and the read split on.
+	Features fleet.Features
 	// Failsafe turns failsafe on: agents listen, proxies may borrow leases.
 	Failsafe bool
 	// Clones sets the agents up for clones. The caller runs [Stage.Supervise].
@@ -88,12 +90,13 @@ func (c Config) eventArgs() []string {
 
 // Stage is a running installation.
 type Stage struct {
-	Fleet   *fleet.Fleet
-	Keepers []*fleet.Keeper
-	Proxies []*fleet.Proxy
-	Servers []*fleet.Maria // server i is index i of the host group
-	Agents  []*fleet.Agent
-	Config  string // the YAML that was pushed
+	Fleet    *fleet.Fleet
+	Keepers  []*fleet.Keeper
+	Proxies  []*fleet.Proxy
+	Servers  []*fleet.Maria // server i is index i of the host group
+	Agents   []*fleet.Agent
+	Config   string         // the YAML that was pushed
+	Features fleet.Features // those that the stage began with
 
 	pushed fleet.Configuration
 	secret string // password of every account
@@ -106,7 +109,7 @@ func Set(ctx context.Context, f *fleet.Fleet, cfg Config) (*Stage, error) {
 	if cfg.Say == nil {
 		cfg.Say = func(string, ...any) {}
 	}
-	s := &Stage{Fleet: f, secret: "demo-password"}
+	s := &Stage{Fleet: f, Features: cfg.Features, secret: "demo-password"}
 	if err := s.make(ctx, cfg); err != nil {
 		return nil, err
 	}
@@ -211,7 +214,7 @@ func (s *Stage) publish(ctx context.Context, cfg Config) error {
 	}
 	c := fleet.Configuration{
 		Cluster: Cluster, Group: Group, Servers: s.Servers, ProbeUser: "zero_probe", User: AppUser, PasswordRef: "${file:" + password + "}",
-		MaxConnections: cfg.AppConnections,
+		MaxConnections: cfg.AppConnections, Features: cfg.Features,
 		Switch: []string{
 			"need_vote: true", "frequency: 1s", fmt.Sprint("drain_timeout: ", cmp.Or(cfg.Drain, 2*time.Second)),
 			"binlog_wait_time: 5s", "fence_timeout: 2s", "hold_timeout: 15s",

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"strconv"
 	"sync"
@@ -13,11 +12,11 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fleet/load"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-// The shape of the chaos. ZERO_E2E_SEED and ZERO_E2E_ROUNDS change the first two.
+// The shape of the chaos. ZERO_E2E_ROUNDS changes the number of rounds.
 const (
-	chaosSeed   = 20240229
 	chaosRounds = 3
 	chaosWindow = 120 * time.Millisecond // from a switch's start: the kill falls in it
 	chaosEnd    = settled                // within which the switch ends either way, after an election and perhaps a lease
@@ -42,7 +41,7 @@ func fromEnv(t *testing.T, name string, preset int) int {
 func TestDisturbed(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 4*time.Minute+time.Duration(fromEnv(t, "ZERO_E2E_ROUNDS", chaosRounds))*10*time.Second)
-	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2})
+	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, Features: drawFeatures(t, 1)})
 	s.play(t, ctx, []act{
 		{"keeper leader killed in a switch", s.leaderKilled},
 		{"servers restarted", s.serversRestarted},
@@ -56,9 +55,7 @@ func TestDisturbed(t *testing.T) {
 // load. The switch ends either way, at no time are two servers writable, and
 // nothing acknowledged is lost.
 func (s *scene) leaderKilled(t *testing.T, ctx context.Context) {
-	seed, rounds := fromEnv(t, "ZERO_E2E_SEED", chaosSeed), fromEnv(t, "ZERO_E2E_ROUNDS", chaosRounds)
-	t.Logf("ZERO_E2E_SEED=%d ZERO_E2E_ROUNDS=%d", seed, rounds)
-	random := rand.New(rand.NewPCG(uint64(seed), 0))
+	random, rounds := testkit.Rand(t.Name()), fromEnv(t, "ZERO_E2E_ROUNDS", chaosRounds)
 	db, err := s.Open(s.Proxies[0])
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +64,7 @@ func (s *scene) leaderKilled(t *testing.T, ctx context.Context) {
 	if err := load.Prepare(ctx, db); err != nil {
 		t.Fatal(err)
 	}
-	work := load.Start(ctx, load.Config{DBs: []*sql.DB{db}, Connections: 6, Every: 20 * time.Millisecond, Timeout: 20 * time.Second})
+	work := load.Start(ctx, load.Config{DBs: []*sql.DB{db}, Readers: s.Features.Any(), Connections: 6, Every: 20 * time.Millisecond, Timeout: 20 * time.Second})
 	defer work.Stop()
 	watch := s.watchWritable(t, ctx)
 	for i := range rounds {
@@ -90,6 +87,7 @@ func (s *scene) leaderKilled(t *testing.T, ctx context.Context) {
 			t.Errorf("%s: %v, lost %v, doubled %v, in part %v", server.Name(), err, loss.Lost, loss.Doubled, loss.Partial)
 		}
 	}
+	s.judgeFeatures(t, ctx, work, time.Time{})
 	writes, rows := work.Acknowledged()
 	t.Logf("%d writes, %d rows; longest pause %v; %d looks at the servers", writes, rows, work.Gap(work.Span()).Round(time.Millisecond), watch.looks)
 }

@@ -35,7 +35,7 @@ const perProxy = 6
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 5*time.Minute)
-	s := newScene(t, ctx, stage.Config{Switch: []string{"  auto_failover: true", "  policy: lossless", "  auto_ack_after: 0"}})
+	s := newScene(t, ctx, stage.Config{Features: drawFeatures(t, 0), Switch: []string{"  auto_failover: true", "  policy: lossless", "  auto_ack_after: 0"}})
 	s.play(t, ctx, []act{
 		{"primary killed", s.primaryKilled},
 		{"primary's host lost", s.hostLost},
@@ -265,8 +265,9 @@ func (s *scene) underLoad(t *testing.T, ctx context.Context) *losing {
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.usesFeatures(t, ctx)
 	l := &losing{scene: s, watch: s.watchWritable(t, ctx)}
-	l.work = load.Start(ctx, load.Config{DBs: dbs, Connections: perProxy, Every: 20 * time.Millisecond, Timeout: 20 * time.Second})
+	l.work = load.Start(ctx, load.Config{DBs: dbs, Readers: s.Features.Any(), Connections: perProxy, Every: 20 * time.Millisecond, Timeout: 20 * time.Second})
 	t.Cleanup(l.work.Stop)
 	l.more(t, ctx, 100)
 	return l
@@ -370,4 +371,5 @@ func (l *losing) nothingLost(t *testing.T, ctx context.Context, servers []*fleet
 	if len(sums) != 1 {
 		t.Errorf("the servers differ: checksums %v", slices.Collect(maps.Keys(sums)))
 	}
+	l.judgeFeatures(t, ctx, l.work, l.over)
 }

@@ -97,8 +97,8 @@ func newFleetOf(t *testing.T, flavor string) *fleet.Fleet {
 	return f
 }
 
-// crash is what a Go program writes when it dies, or when two goroutines race.
-var crash = regexp.MustCompile(`^(panic:|fatal error:|WARNING: DATA RACE|goroutine \d+ \[)`)
+// crash is what a Go program writes when it dies, or when two goroutines race. A proxy survives the panic of a session, and logs it.
+var crash = regexp.MustCompile(`^(panic:|fatal error:|WARNING: DATA RACE|goroutine \d+ \[)|a fault of the proxy`)
 
 // logs are the log files of a fleet's processes, by name.
 func logs(t *testing.T, f *fleet.Fleet) []string {

@@ -27,7 +27,7 @@ func TestMySQLFleet(t *testing.T) {
 	t.Parallel()
 	ctx := limit(t, 10*time.Minute)
 	set, err := stage.Set(ctx, newFleetOf(t, testkit.FlavorMySQL), stage.Config{
-		Servers: 4, Proxies: 1, Failsafe: true, Clones: true,
+		Servers: 4, Proxies: 1, Failsafe: true, Clones: true, Features: drawFeatures(t, 0),
 		Switch: []string{"auto_failover: true", "auto_ack_after: 0", "auto_clone: true", "hung_after: 5s"},
 	})
 	succeeds(t, err)
@@ -298,6 +298,7 @@ func (s *scene) mysqlGuard(t *testing.T, ctx context.Context) {
 		return nil
 	})
 	l.more(t, ctx, 50)
+	l.lost, l.over = killed, time.Now()
 	succeeds(t, s.Agents[old].Start(ctx))
 	s.allFollow(t, ctx)
 	l.endWhole(t, ctx)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -71,7 +70,7 @@ func (s *scene) pushSplit(t *testing.T, ctx context.Context, group, user string)
 
 func counted(t *testing.T, ctx context.Context, p *fleet.Proxy, metric, label string) float64 {
 	t.Helper()
-	sum, err := stage.Counted(ctx, p, metric, label)
+	sum, err := p.Counted(ctx, metric, label)
 	succeeds(t, err)
 	return sum
 }
@@ -311,9 +310,7 @@ func (s *scene) splitObserver(t *testing.T, ctx context.Context) {
 // splitFaults: no read at two proxies is stale or fails, and replicas serve reads after each fault. Each kind of fault
 // comes twice, in a drawn order and on drawn servers. A failover ends them.
 func (s *scene) splitFaults(t *testing.T, ctx context.Context) {
-	seed := fromEnv(t, "ZERO_E2E_SEED", rand.IntN(1<<30)+1)
-	t.Logf("ZERO_E2E_SEED=%d", seed)
-	draw := rand.New(rand.NewPCG(uint64(seed), 0))
+	draw := testkit.Rand(t.Name())
 	faults := slices.Repeat([]string{"lag", "hang", "restart", "switch"}, 2)
 	draw.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
 	c := s.check(t, ctx, s.Proxies...)

@@ -9,10 +9,10 @@
 //  3. The run kills the primary. A replica must take over and accept writes. It must have every acknowledged row,
 //     and every surviving server without a filter must have the same tables.
 //
-// A seed draws the entries, their victims and the primary's death. The flags pick what runs:
+// A seed draws the entries, their victims, the primary's death, the pool and the read split. The flags pick what runs:
 //
 //	-seeds 1,2,10-20                    these seeds; the default is three fixed seeds
-//	-draw 40                            so many random seeds
+//	-draw 40                            so many seeds, which ZERO_SEED draws
 //	-entries brake,agent-disk-full@db3  these entries together; db2, the likely candidate, is the default victim
 //	-death host                         with -entries and -each: the primary's host is lost, not only its process
 //	-each REGEXP                        each matching entry alone; it must then also be reported
@@ -21,5 +21,6 @@
 // Entries that take turns share one site and one failover. Each harmful one must be reported and mended before the next begins.
 // The harmless ones follow together.
 //
+// With -entries and -each, ZERO_FEATURES=pool, split or pool+split turns those features on.
 // ZERO_BIN names the programs, which may be those of a release. ZERO_FLAVOR=mysql plays the catalogue on MySQL.
 package healthy

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -23,7 +24,7 @@ func TestFullReplicaBlocksNoFailover(t *testing.T) {
 	for _, volumes := range cases {
 		t.Run(volumes, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t, false)
+			s := newSite(t, false, fleet.Features{})
 			r := s.server("db2")
 			recordedAs := func(state string) {
 				s.must(s.until(func(st status) error {

@@ -1,9 +1,9 @@
 package healthy
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"regexp"
 	"slices"
@@ -12,14 +12,15 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-// fixedSeeds run when no flag picks anything.
+// fixedSeeds run when no flag picks anything. They draw both features, the pool and the split.
 const fixedSeeds = "9,10,19"
 
 var (
 	seedsFlag   = flag.String("seeds", "", "run these seeds, as in 1,2,10-20")
-	drawFlag    = flag.Int("draw", 0, "run so many random seeds")
+	drawFlag    = flag.Int("draw", 0, "run so many seeds, which ZERO_SEED draws")
 	entriesFlag = flag.String("entries", "", "run these entries together, as in brake,agent-disk-full@db3")
 	eachFlag    = flag.String("each", "", "run each entry alone whose name matches this regular expression")
 	turnsFlag   = flag.Int("turns", 1, "let up to so many entries of -each take turns on one site; above 1, those of -entries take turns too")
@@ -70,9 +71,15 @@ func picked() (plans []plan, err error) {
 			plans = append(plans, draw(seed))
 		}
 	}
+	random := testkit.Rand("seeds")
 	for range *drawFlag {
-		plans = append(plans, draw(uint64(rand.Uint32())))
+		plans = append(plans, draw(uint64(random.Uint32())))
 	}
+	features, err := fleet.ParseFeatures(cmp.Or(os.Getenv("ZERO_FEATURES"), "none"))
+	if err != nil {
+		return nil, fmt.Errorf("ZERO_FEATURES: %w", err)
+	}
+	drawn := len(plans)
 	if *entriesFlag != "" {
 		p, err := parsePlan(*entriesFlag, end)
 		if err != nil {
@@ -93,6 +100,9 @@ func picked() (plans []plan, err error) {
 			return nil, fmt.Errorf("-each %s: no entry matches", *eachFlag)
 		}
 		plans = append(plans, spread(entries, max(*turnsFlag, 1), end)...)
+	}
+	for i := drawn; i < len(plans); i++ {
+		plans[i].features = features
 	}
 	return plans, nil
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/fleet"
 )
 
 // death is how the primary dies.
@@ -32,10 +34,11 @@ type step struct {
 
 // plan is what one run does.
 type plan struct {
-	name  string
-	steps []step
-	death death
-	turns bool // each harmful step is reported and mended before the next one
+	name     string
+	steps    []step
+	death    death
+	features fleet.Features
+	turns    bool // each harmful step is reported and mended before the next one
 }
 
 // lot is a seed's random number for a word. A new entry therefore changes only those seeds that draw it.
@@ -47,6 +50,7 @@ func lot(seed uint64, word string) uint64 {
 // draw picks two to four entries that go together.
 func draw(seed uint64) plan {
 	p := plan{name: fmt.Sprint("seed-", seed), death: []death{ofProcess, ofProcess, ofHost}[lot(seed, "death")%3]}
+	p.features = fleet.DrawFeatures(seed)
 	lots := map[*entry]uint64{}
 	for _, e := range catalogue {
 		lots[e] = lot(seed, e.name)
@@ -92,7 +96,7 @@ func (p plan) entries() string {
 
 // repeat is the command that runs the plan again, even after the catalogue has changed.
 func (p plan) repeat() string {
-	command := fmt.Sprintf("ZERO_FLAVOR=%s make healthy ENTRIES=%s DEATH=%s", flavor, p.entries(), p.death)
+	command := fmt.Sprintf("ZERO_FLAVOR=%s ZERO_FEATURES=%s make healthy ENTRIES=%s DEATH=%s", flavor, p.features, p.entries(), p.death)
 	if p.turns {
 		command += fmt.Sprint(" TURNS=", len(p.steps))
 	}

@@ -50,7 +50,7 @@ func reported(st status, deeds []*deed) bool {
 // run is the property.
 func (p plan) run(t *testing.T) {
 	var s *site
-	t.Logf("%s; the primary's %s dies", p.entries(), p.death)
+	t.Logf("%s; the primary's %s dies; features: %s", p.entries(), p.death, p.features)
 	defer func() {
 		if t.Failed() && s != nil {
 			t.Logf("the last status: %s", s.last)
@@ -59,7 +59,7 @@ func (p plan) run(t *testing.T) {
 			t.Logf("repeat %s with: %s", p.name, p.repeat())
 		}
 	}()
-	s = newSite(t, slices.ContainsFunc(p.steps, func(s step) bool { return s.open }))
+	s = newSite(t, slices.ContainsFunc(p.steps, func(s step) bool { return s.open }), p.features)
 	var deeds []*deed
 	rounds := p.rounds()
 	for i, steps := range rounds {

@@ -56,6 +56,7 @@ type site struct {
 	servers []*server // the members of the host group
 	load    *load.Load
 
+	features            fleet.Features
 	settings            map[string]string // the configuration's switch section
 	observer, handedOff *server
 	rules               map[fault.Pair]fault.Rule
@@ -64,14 +65,14 @@ type site struct {
 }
 
 // newSite returns when status exits with 0 and the client writes. Everything lies in memory.
-func newSite(t *testing.T, open bool) *site {
+func newSite(t *testing.T, open bool, features fleet.Features) *site {
 	if testkit.Need(t, "nsenter"); flavor == testkit.FlavorMySQL {
 		testkit.Need(t, testkit.MySQLProgram("mysqld"), testkit.MySQLProgram("mysql"))
 	} else {
 		testkit.NeedMaria(t)
 		testkit.Need(t, "mariadb", "mariadb-backup")
 	}
-	s := &site{T: t, begun: time.Now(), rules: map[fault.Pair]fault.Rule{}, settings: map[string]string{
+	s := &site{T: t, features: features, begun: time.Now(), rules: map[fault.Pair]fault.Rule{}, settings: map[string]string{
 		"auto_failover": "true", "frequency": "1s", "safe_lag": "3s", "hung_after": "5s",
 	}}
 	opts := fleet.Options{Hosts: spareHost + 1, TempDir: s.memory(), Keep: true, Output: io.Discard}
@@ -210,6 +211,7 @@ func fileOf(reference string) string {
 func (s *site) push() {
 	s.Helper()
 	c := fleet.Configuration{Cluster: cluster, Group: group, ProbeUser: "zero_probe", User: "app", PasswordRef: "${file:" + s.path("app-password") + "}"}
+	c.Features = s.features
 	if len(s.proxies) == 0 {
 		s.must(os.WriteFile(fileOf(c.PasswordRef), []byte(password), 0o600))
 	}
@@ -250,7 +252,12 @@ func (s *site) startLoad() {
 		pools = append(pools, pool)
 	}
 	s.must(load.Prepare(s.Context(), pools[0]))
-	s.load = load.Start(s.Context(), load.Config{DBs: pools, Connections: 2, Every: 4 * time.Second / time.Duration(writesPerSecond), Timeout: 5 * time.Second})
+	for i, p := range s.proxies {
+		s.must(s.features.AwaitUse(s.Context(), p, pools[i], load.Table))
+	}
+	s.load = load.Start(s.Context(), load.Config{
+		DBs: pools, Readers: s.features.Any(), Connections: 2, Every: 4 * time.Second / time.Duration(writesPerSecond), Timeout: 5 * time.Second,
+	})
 	s.Cleanup(s.load.Stop)
 	s.writes(1)
 }
