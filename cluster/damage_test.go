@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // content is what a data directory says, except for the count of its starts.
@@ -125,58 +126,60 @@ func TestFlippedBits(t *testing.T) { overStores(t, flippedBits) }
 
 func flippedBits(t *testing.T) {
 	t.Parallel()
-	f, _, stopped := settledFleet(t)
-	cfg := f.again(stopped)
-	cfg.DataDir = copied(t, stopped.cfg.DataDir, 100)
-	want, err := contentOf(cfg)
-	if err != nil || len(want.Entries) < 10 || want.Snapshot == 0 {
-		t.Fatalf("%d entries, snapshot %d: %v", len(want.Entries), want.Snapshot, err)
-	}
-	rng := rand.New(rand.NewPCG(7, 7))
-	var files []string
-	if err := filepath.WalkDir(cfg.DataDir, func(path string, d os.DirEntry, err error) error {
-		if err == nil && d.IsDir() && d.Name() == snapshotsDir && f.store == LogWAL {
-			return filepath.SkipDir // as without a WAL
+	simnet.Bubble(t, func(t *testing.T) {
+		f, _, stopped := settledFleet(t)
+		cfg := f.again(stopped)
+		cfg.DataDir = copied(t, stopped.cfg.DataDir, 100)
+		want, err := contentOf(cfg)
+		if err != nil || len(want.Entries) < 10 || want.Snapshot == 0 {
+			t.Fatalf("%d entries, snapshot %d: %v", len(want.Entries), want.Snapshot, err)
 		}
-		if err == nil && d.Type().IsRegular() && d.Name() != reserveFile {
-			name, _ := filepath.Rel(cfg.DataDir, path)
-			files = append(files, name)
-		}
-		return err
-	}); err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range files {
-		noticed, harmless := 0, 0
-		flips := flipsOf(name)
-		if f.store == LogWAL && name == raftFile { // one record, the ledger
-			flips /= 3
-		}
-		for i := range flips {
-			dir := copied(t, stopped.cfg.DataDir, 100)
-			at := flip(t, filepath.Join(dir, name), rng, i)
-			c := cfg
-			c.DataDir = dir
-			got, err := contentOf(c)
-			switch {
-			case err != nil && !saysWhatToDo(err):
-				t.Errorf("%s, %s: refused without help: %v", name, at, err)
-			case err != nil:
-				noticed++
-			case strings.HasPrefix(name, snapshotsDir) && got.Snapshot < want.Snapshot:
-				noticed++ // an older snapshot and a log that reaches back to it
-				got.Snapshot, got.State = want.Snapshot, want.State
-				fallthrough
-			default:
-				harmless++
-				if !reflect.DeepEqual(got, want) {
-					t.Errorf("%s, %s: a flipped bit was not noticed:\n got %+v\nwant %+v", name, at, got, want)
-				}
+		rng := rand.New(rand.NewPCG(7, 7))
+		var files []string
+		if err := filepath.WalkDir(cfg.DataDir, func(path string, d os.DirEntry, err error) error {
+			if err == nil && d.IsDir() && d.Name() == snapshotsDir && f.store == LogWAL {
+				return filepath.SkipDir // as without a WAL
 			}
-			_ = os.RemoveAll(dir)
+			if err == nil && d.Type().IsRegular() && d.Name() != reserveFile {
+				name, _ := filepath.Rel(cfg.DataDir, path)
+				files = append(files, name)
+			}
+			return err
+		}); err != nil {
+			t.Fatal(err)
 		}
-		t.Logf("%s: %d flips noticed, %d without effect", name, noticed, harmless)
-	}
+		for _, name := range files {
+			noticed, harmless := 0, 0
+			flips := flipsOf(name)
+			if f.store == LogWAL && name == raftFile { // one record, the ledger
+				flips /= 3
+			}
+			for i := range flips {
+				dir := copied(t, stopped.cfg.DataDir, 100)
+				at := flip(t, filepath.Join(dir, name), rng, i)
+				c := cfg
+				c.DataDir = dir
+				got, err := contentOf(c)
+				switch {
+				case err != nil && !saysWhatToDo(err):
+					t.Errorf("%s, %s: refused without help: %v", name, at, err)
+				case err != nil:
+					noticed++
+				case strings.HasPrefix(name, snapshotsDir) && got.Snapshot < want.Snapshot:
+					noticed++ // an older snapshot and a log that reaches back to it
+					got.Snapshot, got.State = want.Snapshot, want.State
+					fallthrough
+				default:
+					harmless++
+					if !reflect.DeepEqual(got, want) {
+						t.Errorf("%s, %s: a flipped bit was not noticed:\n got %+v\nwant %+v", name, at, got, want)
+					}
+				}
+				_ = os.RemoveAll(dir)
+			}
+			t.Logf("%s: %d flips noticed, %d without effect", name, noticed, harmless)
+		}
+	})
 }
 
 func flipsOf(name string) int {
@@ -225,104 +228,106 @@ func TestDamageMatrix(t *testing.T) { overStores(t, damageMatrix) }
 
 func damageMatrix(t *testing.T) {
 	t.Parallel()
-	f, running, stopped := settledFleet(t)
-	foreign := filepath.Join(t.TempDir(), "foreign")
-	f.crash(running[0])
-	if err := os.CopyFS(foreign, os.DirFS(running[0].cfg.DataDir)); err != nil {
-		t.Fatal(err)
-	}
-	foreignSnapshots, err := filepath.Glob(filepath.Join(foreign, snapshotsDir, "*[0-9]"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	newestForeign := foreignSnapshots[len(foreignSnapshots)-1]
-	running[0] = f.restart(running[0])
-	f.ready(running...)
-	names := []string{raftFile, identityFile, reserveFile}
-	for _, s := range snapshotsOf(t, stopped) {
-		names = append(names, filepath.Join(snapshotsDir, filepath.Base(s), "meta.json"), filepath.Join(snapshotsDir, filepath.Base(s), snapshotState))
-	}
-	var segment string
-	if f.store == LogWAL { // the other files are as without one
-		segment, err = filepath.Rel(stopped.cfg.DataDir, lastSegment(t, stopped.cfg.DataDir))
+	simnet.Bubble(t, func(t *testing.T) {
+		f, running, stopped := settledFleet(t)
+		foreign := filepath.Join(t.TempDir(), "foreign")
+		f.crash(running[0])
+		if err := os.CopyFS(foreign, os.DirFS(running[0].cfg.DataDir)); err != nil {
+			t.Fatal(err)
+		}
+		foreignSnapshots, err := filepath.Glob(filepath.Join(foreign, snapshotsDir, "*[0-9]"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		names = []string{raftFile, markFile, segment}
-	}
-	damages := []struct {
-		name string
-		do   func(data []byte) []byte
-	}{
-		{"empty", func([]byte) []byte { return []byte{} }},
-		{"half", func(d []byte) []byte { return d[:len(d)/2] }},
-		{"a flipped bit", func(d []byte) []byte { d[len(d)/3] ^= 4; return d }},
-		{"a zeroed page", func(d []byte) []byte { return zeroed(d, 2*4096) }},
-		{"another zeroed page", func(d []byte) []byte { return zeroed(d, len(d)/2/4096*4096) }},
-		{"garbage behind", func(d []byte) []byte { return append(d, "garbage"...) }},
-		{"another member's", nil},
-		{"deleted", nil},
-	}
-	starts, outcomes := 1000, map[string]int{}
-	for _, name := range names {
-		for _, damage := range damages {
-			starts++
-			dir := copied(t, stopped.cfg.DataDir, starts)
-			path := filepath.Join(dir, name)
-			data, err := os.ReadFile(path)
+		newestForeign := foreignSnapshots[len(foreignSnapshots)-1]
+		running[0] = f.restart(running[0])
+		f.ready(running...)
+		names := []string{raftFile, identityFile, reserveFile}
+		for _, s := range snapshotsOf(t, stopped) {
+			names = append(names, filepath.Join(snapshotsDir, filepath.Base(s), "meta.json"), filepath.Join(snapshotsDir, filepath.Base(s), snapshotState))
+		}
+		var segment string
+		if f.store == LogWAL { // the other files are as without one
+			segment, err = filepath.Rel(stopped.cfg.DataDir, lastSegment(t, stopped.cfg.DataDir))
 			if err != nil {
 				t.Fatal(err)
 			}
-			switch {
-			case damage.do != nil:
-				data = damage.do(data)
-			case damage.name == "deleted":
-				data = nil
-			default:
-				from := filepath.Join(foreign, name)
-				switch { // where names have an index, it may be another one
-				case strings.HasPrefix(name, snapshotsDir):
-					from = filepath.Join(newestForeign, filepath.Base(name))
-				case name == segment:
-					from = lastSegment(t, foreign)
-				}
-				if data, err = os.ReadFile(from); err != nil {
+			names = []string{raftFile, markFile, segment}
+		}
+		damages := []struct {
+			name string
+			do   func(data []byte) []byte
+		}{
+			{"empty", func([]byte) []byte { return []byte{} }},
+			{"half", func(d []byte) []byte { return d[:len(d)/2] }},
+			{"a flipped bit", func(d []byte) []byte { d[len(d)/3] ^= 4; return d }},
+			{"a zeroed page", func(d []byte) []byte { return zeroed(d, 2*4096) }},
+			{"another zeroed page", func(d []byte) []byte { return zeroed(d, len(d)/2/4096*4096) }},
+			{"garbage behind", func(d []byte) []byte { return append(d, "garbage"...) }},
+			{"another member's", nil},
+			{"deleted", nil},
+		}
+		starts, outcomes := 1000, map[string]int{}
+		for _, name := range names {
+			for _, damage := range damages {
+				starts++
+				dir := copied(t, stopped.cfg.DataDir, starts)
+				path := filepath.Join(dir, name)
+				data, err := os.ReadFile(path)
+				if err != nil {
 					t.Fatal(err)
 				}
-			}
-			if data == nil {
-				err = os.Remove(path)
-			} else {
-				err = os.WriteFile(path, data, 0o600)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			c := f.again(stopped)
-			c.DataDir = dir
-			n, err := f.open(c)
-			if err != nil {
-				outcomes["refused"]++
-				if !saysWhatToDo(err) {
-					t.Errorf("%s, %s: refused without help: %v", name, damage.name, err)
+				switch {
+				case damage.do != nil:
+					data = damage.do(data)
+				case damage.name == "deleted":
+					data = nil
+				default:
+					from := filepath.Join(foreign, name)
+					switch { // where names have an index, it may be another one
+					case strings.HasPrefix(name, snapshotsDir):
+						from = filepath.Join(newestForeign, filepath.Base(name))
+					case name == segment:
+						from = lastSegment(t, foreign)
+					}
+					if data, err = os.ReadFile(from); err != nil {
+						t.Fatal(err)
+					}
 				}
-				continue
-			}
-			outcomes["started"]++
-			f.mustPut("after", fmt.Sprint(starts))
-			f.eventually(fmt.Sprintf("%s, %s: the keeper is as the others", name, damage.name), func() bool {
-				if err := n.usable(); err != nil {
-					t.Fatalf("%s, %s: it ended: %v", name, damage.name, err)
+				if data == nil {
+					err = os.Remove(path)
+				} else {
+					err = os.WriteFile(path, data, 0o600)
 				}
-				return get(n.State(), "after") == fmt.Sprint(starts) && n.State().Hash() == f.leader(append(running, n)...).State().Hash()
-			})
-			f.crash(n)
+				if err != nil {
+					t.Fatal(err)
+				}
+				c := f.again(stopped)
+				c.DataDir = dir
+				n, err := f.open(c)
+				if err != nil {
+					outcomes["refused"]++
+					if !saysWhatToDo(err) {
+						t.Errorf("%s, %s: refused without help: %v", name, damage.name, err)
+					}
+					continue
+				}
+				outcomes["started"]++
+				f.mustPut("after", fmt.Sprint(starts))
+				f.eventually(fmt.Sprintf("%s, %s: the keeper is as the others", name, damage.name), func() bool {
+					if err := n.usable(); err != nil {
+						t.Fatalf("%s, %s: it ended: %v", name, damage.name, err)
+					}
+					return get(n.State(), "after") == fmt.Sprint(starts) && n.State().Hash() == f.leader(append(running, n)...).State().Hash()
+				})
+				f.crash(n)
+			}
 		}
-	}
-	t.Log(outcomes)
-	if strings.Contains(f.log.String(), "goroutine ") {
-		t.Error("the log has a panic's trace")
-	}
+		t.Log(outcomes)
+		if strings.Contains(f.log.String(), "goroutine ") {
+			t.Error("the log has a panic's trace")
+		}
+	})
 }
 
 // zeroed is the data with the page at the offset zeroed, or what there is of it.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -51,7 +52,7 @@ func TestPackEntries(t *testing.T) {
 }
 
 // once has a command with a session committed by whoever leads: an election may come
-// between on a busy machine.
+// between.
 func once(t *testing.T, nodes []*Node, h fsm.Header, c fsm.Command) (result fsm.Result) {
 	eventually(t, "a write", func() bool {
 		return slices.ContainsFunc(nodes, func(n *Node) bool {
@@ -67,107 +68,113 @@ func once(t *testing.T, nodes []*Node, h fsm.Header, c fsm.Command) (result fsm.
 // answer is its writer's own, and all keepers have all of it.
 func TestWritersShareEntries(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	nodes := f.group(3)
-	leader := f.leader(nodes...)
-	before := leader.raft.LastIndex()
-	const writers, each = 64, 20
-	var wg sync.WaitGroup
-	for w := range writers {
-		wg.Go(func() {
-			h := fsm.Header{Session: fmt.Sprint("s", w)}
-			for i := range each {
-				h.Seq, h.Acked = uint64(i+1), uint64(i)
-				r := once(t, nodes, h, &fsm.PutSection{ID: "test", Section: fmt.Sprint(w), Data: []byte{byte(i)}})
-				if r.Code != 0 || string(r.Data) != fmt.Sprint(i+1) {
-					t.Errorf("writer %d, write %d: %+v", w, i, r)
-					return
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		nodes := f.group(3)
+		leader := f.leader(nodes...)
+		before := leader.raft.LastIndex()
+		const writers, each = 64, 20
+		var wg sync.WaitGroup
+		for w := range writers {
+			wg.Go(func() {
+				h := fsm.Header{Session: fmt.Sprint("s", w)}
+				for i := range each {
+					h.Seq, h.Acked = uint64(i+1), uint64(i)
+					r := once(t, nodes, h, &fsm.PutSection{ID: "test", Section: fmt.Sprint(w), Data: []byte{byte(i)}})
+					if r.Code != 0 || string(r.Data) != fmt.Sprint(i+1) {
+						t.Errorf("writer %d, write %d: %+v", w, i, r)
+						return
+					}
 				}
-			}
-		})
-	}
-	wg.Wait()
-	if entries := leader.raft.LastIndex() - before; entries > writers*each/2 {
-		t.Errorf("%d commands took %d entries", writers*each, entries)
-	}
-	for _, n := range nodes {
-		f.eventually(n.cfg.Name+" has all", func() bool {
-			for w := range writers {
-				if s := n.State().Section("test", fmt.Sprint(w)); s == nil || s.Version != each || s.Data[0] != each-1 {
-					return false
+			})
+		}
+		wg.Wait()
+		if entries := leader.raft.LastIndex() - before; entries > writers*each/2 {
+			t.Errorf("%d commands took %d entries", writers*each, entries)
+		}
+		for _, n := range nodes {
+			f.eventually(n.cfg.Name+" has all", func() bool {
+				for w := range writers {
+					if s := n.State().Section("test", fmt.Sprint(w)); s == nil || s.Version != each || s.Data[0] != each-1 {
+						return false
+					}
 				}
-			}
-			return true
-		})
-	}
+				return true
+			})
+		}
+	})
 }
 
 // TestOneSectionManyWriters: compare-and-set by many on one section: each version is
 // won once, though their commands wait together.
 func TestOneSectionManyWriters(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	nodes := f.group(3)
-	indexes := make(chan uint64, 256)
-	var wg sync.WaitGroup
-	for w := range 16 {
-		wg.Go(func() {
-			for i := range uint64(10) {
-				h := fsm.Header{Session: fmt.Sprint("s", w), Seq: i + 1, Acked: i}
-				indexes <- once(t, nodes, h, &fsm.PutSection{ID: "test", Section: "hot"}).Index
-			}
-		})
-	}
-	wg.Wait()
-	close(indexes)
-	seen := map[uint64]bool{}
-	for i := range indexes {
-		if seen[i] {
-			t.Errorf("two writes of one section have the index %d", i)
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		nodes := f.group(3)
+		indexes := make(chan uint64, 256)
+		var wg sync.WaitGroup
+		for w := range 16 {
+			wg.Go(func() {
+				for i := range uint64(10) {
+					h := fsm.Header{Session: fmt.Sprint("s", w), Seq: i + 1, Acked: i}
+					indexes <- once(t, nodes, h, &fsm.PutSection{ID: "test", Section: "hot"}).Index
+				}
+			})
 		}
-		seen[i] = true
-	}
-	if v := f.leader(nodes...).State().Section("test", "hot").Version; v != 160 {
-		t.Errorf("version %d after 160 writes", v)
-	}
+		wg.Wait()
+		close(indexes)
+		seen := map[uint64]bool{}
+		for i := range indexes {
+			if seen[i] {
+				t.Errorf("two writes of one section have the index %d", i)
+			}
+			seen[i] = true
+		}
+		if v := f.leader(nodes...).State().Section("test", "hot").Version; v != 160 {
+			t.Errorf("version %d after 160 writes", v)
+		}
+	})
 }
 
 // TestLeaveGroupCommit: a command whose client gives up before a round took it never
 // happens, and says so.
 func TestLeaveGroupCommit(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	n := f.mustOpen(f.config("k1", 1))
-	f.ready(n)
-	n.shared.mu.Lock()
-	n.shared.running = true // no round begins
-	n.shared.mu.Unlock()
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() {
-		_, err := n.Propose(ctx, fsm.Header{}, &fsm.PutSection{ID: "test", Section: "gone"})
-		done <- err
-	}()
-	f.eventually("it waits", func() bool {
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		n := f.mustOpen(f.config("k1", 1))
+		f.ready(n)
 		n.shared.mu.Lock()
-		defer n.shared.mu.Unlock()
-		return len(n.shared.waiting) == 1
+		n.shared.running = true // no round begins
+		n.shared.mu.Unlock()
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error, 1)
+		go func() {
+			_, err := n.Propose(ctx, fsm.Header{}, &fsm.PutSection{ID: "test", Section: "gone"})
+			done <- err
+		}()
+		f.eventually("it waits", func() bool {
+			n.shared.mu.Lock()
+			defer n.shared.mu.Unlock()
+			return len(n.shared.waiting) == 1
+		})
+		cancel()
+		if err := <-done; !errors.Is(err, api.ErrCancelled) {
+			t.Errorf("given up before a round: %v", err)
+		}
+		n.shared.mu.Lock()
+		n.shared.running = false
+		waiting, bytes := len(n.shared.waiting), n.shared.bytes
+		n.shared.mu.Unlock()
+		if waiting != 0 || bytes != 0 {
+			t.Errorf("%d commands of %d bytes are left", waiting, bytes)
+		}
+		f.mustPut("a", "1")
+		if n.State().Section("test", "gone") != nil {
+			t.Error("it happened")
+		}
 	})
-	cancel()
-	if err := <-done; !errors.Is(err, api.ErrCancelled) {
-		t.Errorf("given up before a round: %v", err)
-	}
-	n.shared.mu.Lock()
-	n.shared.running = false
-	waiting, bytes := len(n.shared.waiting), n.shared.bytes
-	n.shared.mu.Unlock()
-	if waiting != 0 || bytes != 0 {
-		t.Errorf("%d commands of %d bytes are left", waiting, bytes)
-	}
-	f.mustPut("a", "1")
-	if n.State().Section("test", "gone") != nil {
-		t.Error("it happened")
-	}
 }
 
 // TestWaitingIsBounded: what does not fit is refused at once.

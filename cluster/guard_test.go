@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -64,59 +65,65 @@ func TestLeaderStoreFails(t *testing.T) { overStores(t, leaderStoreFails) }
 
 func leaderStoreFails(t *testing.T) {
 	t.Parallel()
-	f, stores := faultyFleet(t)
-	nodes := f.group(3)
-	leader := f.leader(nodes...)
-	f.mustPut("a", "1")
-	stores[leader.cfg.Name].logs.Store(true)
-	if _, err := put(t.Context(), leader, "b", "1"); !errors.Is(err, api.ErrOutcomeUnknown) && leader.IsLeader() {
-		t.Errorf("a write that could not be stored: %v", err)
-	}
-	err := wantFatal(t, leader, ErrStore)
-	if !errors.Is(err, errDisk) {
-		t.Errorf("the error does not say why: %v", err)
-	}
-	if _, err := put(t.Context(), leader, "c", "1"); !errors.Is(err, api.ErrNotReady) {
-		t.Errorf("a write after the end: %v", err)
-	}
-	rest := others(nodes, leader)
-	f.leader(rest...)
-	f.mustPut("d", "1")
-	f.crash(leader)
-	stores[leader.cfg.Name].logs.Store(false)
-	f.ready(f.restart(leader))
+	simnet.Bubble(t, func(t *testing.T) {
+		f, stores := faultyFleet(t)
+		nodes := f.group(3)
+		leader := f.leader(nodes...)
+		f.mustPut("a", "1")
+		stores[leader.cfg.Name].logs.Store(true)
+		if _, err := put(t.Context(), leader, "b", "1"); !errors.Is(err, api.ErrOutcomeUnknown) && leader.IsLeader() {
+			t.Errorf("a write that could not be stored: %v", err)
+		}
+		err := wantFatal(t, leader, ErrStore)
+		if !errors.Is(err, errDisk) {
+			t.Errorf("the error does not say why: %v", err)
+		}
+		if _, err := put(t.Context(), leader, "c", "1"); !errors.Is(err, api.ErrNotReady) {
+			t.Errorf("a write after the end: %v", err)
+		}
+		rest := others(nodes, leader)
+		f.leader(rest...)
+		f.mustPut("d", "1")
+		f.crash(leader)
+		stores[leader.cfg.Name].logs.Store(false)
+		f.ready(f.restart(leader))
+	})
 }
 
 // raft v1.7.3 would log this one and go on with a log that may be lost.
 func TestFollowerStoreFails(t *testing.T) {
 	t.Parallel()
-	f, stores := faultyFleet(t)
-	nodes := f.group(3)
-	follower := others(nodes, f.leader(nodes...))[0]
-	stores[follower.cfg.Name].logs.Store(true)
-	f.mustPut("a", "1")
-	wantFatal(t, follower, ErrStore)
-	f.mustPut("b", "1")
+	simnet.Bubble(t, func(t *testing.T) {
+		f, stores := faultyFleet(t)
+		nodes := f.group(3)
+		follower := others(nodes, f.leader(nodes...))[0]
+		stores[follower.cfg.Name].logs.Store(true)
+		f.mustPut("a", "1")
+		wantFatal(t, follower, ErrStore)
+		f.mustPut("b", "1")
+	})
 }
 
 // raft v1.7.3 would panic on this one.
 func TestVoteStoreFails(t *testing.T) {
 	t.Parallel()
-	f, stores := faultyFleet(t)
-	nodes := f.group(3)
-	leader := f.leader(nodes...)
-	rest := others(nodes, leader)
-	for _, n := range rest {
-		stores[n.cfg.Name].votes.Store(true)
-	}
-	f.crash(leader)
-	// The first to vote ends; the other cannot win without it.
-	f.eventually("one ends", func() bool { return rest[0].usable() != nil || rest[1].usable() != nil })
-	for _, n := range rest {
-		if n.IsLeader() {
-			t.Error("elected on votes that were not stored")
+	simnet.Bubble(t, func(t *testing.T) {
+		f, stores := faultyFleet(t)
+		nodes := f.group(3)
+		leader := f.leader(nodes...)
+		rest := others(nodes, leader)
+		for _, n := range rest {
+			stores[n.cfg.Name].votes.Store(true)
 		}
-	}
+		f.crash(leader)
+		// The first to vote ends; the other cannot win without it.
+		f.eventually("one ends", func() bool { return rest[0].usable() != nil || rest[1].usable() != nil })
+		for _, n := range rest {
+			if n.IsLeader() {
+				t.Error("elected on votes that were not stored")
+			}
+		}
+	})
 }
 
 func TestGuard(t *testing.T) {

@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,14 +20,18 @@ import (
 	"github.com/zerokeeper/zero/cluster/internal/testdir"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// testTiming is quick, but bears two busy cores under the race detector.
+// testTiming is the timing of raft, unless a test needs a calm fleet.
 var testTiming = Timing{Heartbeat: 200 * time.Millisecond, Election: 200 * time.Millisecond, Lease: 200 * time.Millisecond, Commit: 5 * time.Millisecond}
+
+// latency is how long a message between keepers travels. Without one, a loop of writes would stop simulated time.
+const latency = 250 * time.Microsecond
 
 // patience bounds the waits of a test.
 const patience = 30 * time.Second
@@ -40,15 +42,11 @@ const (
 	oneElection = time.Second     // the test waits for an election, and relies on the winner
 )
 
-// fleets counts the fleets of this process.
-var fleets atomic.Int32
-
-// fleet is some keepers of one test, on loopback.
+// fleet is some keepers of one test, on the network of its bubble. Benchmarks use loopback.
 type fleet struct {
 	t        testing.TB
 	dir      string
 	peers    *directory
-	host     string // of all addresses
 	groupDir string // replaces dir for a group of several
 	timing   Timing
 	log      *syncBuffer
@@ -65,9 +63,9 @@ func newFleet(t testing.TB) *fleet {
 		peers: &directory{nodes: make(map[string]*Node)},
 		nodes: make(map[string]*Node), addrs: make(map[string]string), held: make(map[string]net.Listener),
 	}
-	// A stopped keeper's port must stay free for its restart, so no other test listens at this host.
-	count := fleets.Add(1)
-	f.host = fmt.Sprintf("127.%d.%d.%d", 32+os.Getpid()%200, count/250%250, 1+count%250)
+	if simnet.Simulated() {
+		simnet.SetDelay(latency)
+	}
 	f.timing, f.groupDir = testTiming, f.dir
 	if _, benchmark := t.(*testing.B); !benchmark {
 		f.groupDir = testdir.InMemory(t)
@@ -130,9 +128,9 @@ func (f *fleet) listen(name string) net.Listener {
 	}
 	address := f.addrs[name]
 	if address == "" {
-		address = f.host + ":0"
+		address = "127.0.0.1:0"
 	}
-	l, err := net.Listen("tcp", address)
+	l, err := simnet.Listen(address)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -148,7 +146,7 @@ func (f *fleet) config(name string, expect int, join ...string) Config {
 	c.BootstrapExpect = expect
 	c.LogStore, c.segmentSize = f.store, 16<<10
 	c.Join = join
-	c.Peers = f.peers
+	c.Peers, c.Dial = f.peers, simnet.Dial
 	c.Timing, c.DiskTimeout = f.timing, patience
 	c.DiskReserve = 1 << 20
 	c.Version = "test"

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -125,41 +126,43 @@ func TestHistoryWakesEveryReader(t *testing.T) {
 
 func TestChangesOfANode(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	f.setup = func(_ string, c *Config) {
-		c.SnapshotThreshold, c.SnapshotInterval, c.TrailingLogs = 20, 20*time.Millisecond, 5
-	}
-	nodes := f.group(3)
-	leader := f.leader(nodes...)
-	written := f.mustPut("a", "1").Index
-	for _, n := range nodes {
-		f.eventually("the write is among the changes of "+n.cfg.Name, func() bool {
-			got, _, _, err := n.Changes(written-1, make([]*fsm.Changes, 0, 1))
-			if err != nil || len(got) == 0 {
-				return false
-			}
-			row, ok := got[0].Rows[0].Row.(*fsm.Section)
-			return ok && got[0].Index == written && row.Section == "a"
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		f.setup = func(_ string, c *Config) {
+			c.SnapshotThreshold, c.SnapshotInterval, c.TrailingLogs = 20, 20*time.Millisecond, 5
+		}
+		nodes := f.group(3)
+		leader := f.leader(nodes...)
+		written := f.mustPut("a", "1").Index
+		for _, n := range nodes {
+			f.eventually("the write is among the changes of "+n.cfg.Name, func() bool {
+				got, _, _, err := n.Changes(written-1, make([]*fsm.Changes, 0, 1))
+				if err != nil || len(got) == 0 {
+					return false
+				}
+				row, ok := got[0].Rows[0].Row.(*fsm.Section)
+				return ok && got[0].Index == written && row.Section == "a"
+			})
+		}
+		behind := others(nodes, leader)[0]
+		f.crash(behind)
+		if _, _, _, err := behind.Changes(written, nil); err == nil {
+			t.Error("a keeper that is closed still tells changes")
+		}
+		for i := range 100 {
+			f.mustPut(fmt.Sprint(i), "v")
+		}
+		f.eventually("the log is cut", func() bool { return firstIndex(t, f.leader(others(nodes, behind)...)) > written+20 })
+		behind = f.restart(behind)
+		f.ready(behind)
+		last := f.mustPut("a", "2").Index
+		f.eventually("it catches up by snapshot", func() bool { return behind.State().Index() >= last })
+		if _, _, _, err := behind.Changes(written, nil); !errors.Is(err, api.ErrCompacted) {
+			t.Errorf("of the time before the snapshot: %v", err)
+		}
+		f.eventually("the newest write is among its changes", func() bool {
+			got, _, _, err := behind.Changes(last-1, make([]*fsm.Changes, 0, 1))
+			return err == nil && len(got) == 1 && got[0].Index == last
 		})
-	}
-	behind := others(nodes, leader)[0]
-	f.crash(behind)
-	if _, _, _, err := behind.Changes(written, nil); err == nil {
-		t.Error("a keeper that is closed still tells changes")
-	}
-	for i := range 100 {
-		f.mustPut(fmt.Sprint(i), "v")
-	}
-	f.eventually("the log is cut", func() bool { return firstIndex(t, f.leader(others(nodes, behind)...)) > written+20 })
-	behind = f.restart(behind)
-	f.ready(behind)
-	last := f.mustPut("a", "2").Index
-	f.eventually("it catches up by snapshot", func() bool { return behind.State().Index() >= last })
-	if _, _, _, err := behind.Changes(written, nil); !errors.Is(err, api.ErrCompacted) {
-		t.Errorf("of the time before the snapshot: %v", err)
-	}
-	f.eventually("the newest write is among its changes", func() bool {
-		got, _, _, err := behind.Changes(last-1, make([]*fsm.Changes, 0, 1))
-		return err == nil && len(got) == 1 && got[0].Index == last
 	})
 }

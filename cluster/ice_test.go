@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"sync"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // ice stops the traffic of one keeper byte by byte, as SIGSTOP does: what was
@@ -42,7 +44,7 @@ func (i *ice) dialFrom(name string) func(context.Context, string) (net.Conn, err
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		to := i.keepers[address]
 		if name != i.name && to != i.name {
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
+			return simnet.Dial(ctx, address)
 		}
 		i.mu.Lock()
 		frozen := i.frozen
@@ -50,7 +52,7 @@ func (i *ice) dialFrom(name string) func(context.Context, string) (net.Conn, err
 		if frozen {
 			return nil, errCut
 		}
-		c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		c, err := simnet.Dial(ctx, address)
 		if err != nil {
 			return nil, err
 		}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 func TestIdentityRoundTrip(t *testing.T) {
@@ -105,15 +107,17 @@ func FuzzIdentity(f *testing.F) {
 }
 
 func TestOpenRefusesUnwritable(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(path, bytes.Repeat([]byte("x"), 10), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	t.Parallel()
-	f := newFleet(t)
-	c := f.config("k1", 1)
-	c.DataDir = filepath.Join(path, "data")
-	if _, err := f.open(c); err == nil {
-		t.Error("opened a directory under a file")
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(path, bytes.Repeat([]byte("x"), 10), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		f := newFleet(t)
+		c := f.config("k1", 1)
+		c.DataDir = filepath.Join(path, "data")
+		if _, err := f.open(c); err == nil {
+			t.Error("opened a directory under a file")
+		}
+	})
 }

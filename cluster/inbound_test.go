@@ -8,11 +8,12 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // A leader that vanishes half way through a snapshot keeps the follower from
@@ -20,30 +21,32 @@ import (
 // elect.
 func TestSnapshotStallsHalfWay(t *testing.T) {
 	t.Parallel()
-	f := newCalmFleet(t, oneElection)
-	f.setup = func(_ string, c *Config) { c.stallTimeout = 2 * time.Second }
-	nodes := f.group(3)
-	f.mustPut("a", "1")
-	leader := f.leader(nodes...)
-	follower := others(nodes, leader)[0]
-	half := &halfReader{rest: bytes.NewReader(make([]byte, 600<<10)), more: make(chan struct{})}
-	sent := sendSnapshot(t, leader, follower, 1<<20, half)
-	release := sync.OnceFunc(func() { close(half.more) })
-	t.Cleanup(release)
-	f.eventually("the follower receives the snapshot", func() bool {
-		found, err := filepath.Glob(filepath.Join(follower.cfg.DataDir, snapshotsDir, "*.tmp"))
-		return err == nil && len(found) > 0
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newCalmFleet(t, oneElection)
+		f.setup = func(_ string, c *Config) { c.stallTimeout = 2 * time.Second }
+		nodes := f.group(3)
+		f.mustPut("a", "1")
+		leader := f.leader(nodes...)
+		follower := others(nodes, leader)[0]
+		half := &halfReader{rest: bytes.NewReader(make([]byte, 600<<10)), more: make(chan struct{})}
+		sent := sendSnapshot(t, leader, follower, 1<<20, half)
+		release := sync.OnceFunc(func() { close(half.more) })
+		t.Cleanup(release)
+		f.eventually("the follower receives the snapshot", func() bool {
+			found, err := filepath.Glob(filepath.Join(follower.cfg.DataDir, snapshotsDir, "*.tmp"))
+			return err == nil && len(found) > 0
+		})
+		f.crash(leader)
+		next := f.leader(others(nodes, leader)...)
+		if _, err := put(t.Context(), next, "b", "1"); err != nil {
+			t.Error(err)
+		}
+		f.eventually("the follower goes on", func() bool { return get(follower.State(), "b") == "1" })
+		release()
+		if err := <-sent; err == nil {
+			t.Error("half a snapshot was installed")
+		}
 	})
-	f.crash(leader)
-	next := f.leader(others(nodes, leader)...)
-	if _, err := put(t.Context(), next, "b", "1"); err != nil {
-		t.Error(err)
-	}
-	f.eventually("the follower goes on", func() bool { return get(follower.State(), "b") == "1" })
-	release()
-	if err := <-sent; err == nil {
-		t.Error("half a snapshot was installed")
-	}
 }
 
 // halfReader yields the first half and then waits.
@@ -64,14 +67,14 @@ func (r *halfReader) Read(p []byte) (int, error) {
 // sendSnapshot sends what from could send to to, over a connection of its own.
 func sendSnapshot(t *testing.T, from, to *Node, size int64, data io.Reader) <-chan error {
 	t.Helper()
-	quiet, err := net.Listen("tcp", "127.0.0.1:0")
+	quiet, err := simnet.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := &stream{
 		listener: quiet, self: from.ID(), log: hclog.NewNullLogger(), cluster: from.ClusterID,
 		dial: func(ctx context.Context, a string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", a)
+			return simnet.Dial(ctx, a)
 		},
 		judge:       func(preamble) verdict { return notMember },
 		incarnation: from.stores.identity.get().Incarnation,
@@ -99,7 +102,7 @@ func sendSnapshot(t *testing.T, from, to *Node, size int64, data io.Reader) <-ch
 
 // A connection may be idle for ever, before an RPC and after one, but an RPC
 // that has begun must go on.
-func TestInbound(t *testing.T) { synctest.Test(t, inboundStalls) }
+func TestInbound(t *testing.T) { simnet.Bubble(t, inboundStalls) }
 
 func inboundStalls(t *testing.T) {
 	near, far := net.Pipe()

@@ -8,11 +8,13 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -60,153 +62,162 @@ func wantUpgradeFirst(f *fleet, nodes []*Node, what string, propose func(leader 
 // down; the rest goes on. With the last upgrade all of it is taken, and the way back is closed.
 func TestOldMemberHoldsLevelBack(t *testing.T) {
 	t.Parallel()
-	f, nodes, upgraded := mixed(t)
-	ctx := t.Context()
-	raise := &fsm.RaiseFeatureLevel{Level: 3}
-	for _, alive := range [][]*Node{nodes, nodes[:2]} {
-		if len(alive) < len(nodes) {
-			f.close(nodes[2])
-		}
-		wantUpgradeFirst(f, alive, "RaiseFeatureLevel", func(leader *Node) error {
-			_, err := leader.Propose(ctx, fsm.Header{}, raise)
-			return err
-		})
-		wantUpgradeFirst(f, alive, "RaiseFeatureLevel", func(leader *Node) error {
-			_, err := leader.ProposeInTerm(ctx, leader.Term(), fsm.Header{}, raise)
-			return err
-		})
-		wantUpgradeFirst(f, alive, "RaiseFeatureLevel", func(leader *Node) error {
-			_, err := leader.ProposeRowInTerm(ctx, leader.Term(), &fsm.MarkState{}, raise)
-			return err
-		})
-		wantUpgradeFirst(f, alive, "tomorrow.Zone", func(leader *Node) error {
-			_, err := leader.Propose(ctx, fsm.Header{}, &tomorrow{fsm.PutSection{ID: "test", Section: "new"}, "north"})
-			return err
-		})
-		f.eventually("a write without the new field", func() bool {
-			_, err := f.leader(alive...).Propose(ctx, fsm.Header{}, &tomorrow{PutSection: fsm.PutSection{ID: "test", Section: "old"}})
-			return err == nil
-		})
-		state := f.leader(alive...).State()
-		if state.FeatureLevel() != fsm.BaseLevel || state.Section("test", "new") != nil {
-			t.Errorf("feature level %d, and the new section is %+v", state.FeatureLevel(), state.Section("test", "new"))
-		}
-	}
-	*upgraded = true
-	nodes[2] = f.restart(nodes[2])
-	f.ready(nodes...)
-
-	f.eventually("what is new is taken", func() bool {
-		_, err := f.leader(nodes...).Propose(ctx, fsm.Header{}, &tomorrow{fsm.PutSection{ID: "test", Section: "new"}, "north"})
-		return err == nil
-	})
-	f.eventually("all use the level", func() bool {
-		for _, n := range nodes {
-			if n.State().FeatureLevel() != 3 {
-				return false
+	simnet.Bubble(t, func(t *testing.T) {
+		f, nodes, upgraded := mixed(t)
+		ctx := t.Context()
+		raise := &fsm.RaiseFeatureLevel{Level: 3}
+		for _, alive := range [][]*Node{nodes, nodes[:2]} {
+			if len(alive) < len(nodes) {
+				f.close(nodes[2])
+			}
+			wantUpgradeFirst(f, alive, "RaiseFeatureLevel", func(leader *Node) error {
+				_, err := leader.Propose(ctx, fsm.Header{}, raise)
+				return err
+			})
+			wantUpgradeFirst(f, alive, "RaiseFeatureLevel", func(leader *Node) error {
+				_, err := leader.ProposeInTerm(ctx, leader.Term(), fsm.Header{}, raise)
+				return err
+			})
+			wantUpgradeFirst(f, alive, "RaiseFeatureLevel", func(leader *Node) error {
+				_, err := leader.ProposeRowInTerm(ctx, leader.Term(), &fsm.MarkState{}, raise)
+				return err
+			})
+			wantUpgradeFirst(f, alive, "tomorrow.Zone", func(leader *Node) error {
+				_, err := leader.Propose(ctx, fsm.Header{}, &tomorrow{fsm.PutSection{ID: "test", Section: "new"}, "north"})
+				return err
+			})
+			f.eventually("a write without the new field", func() bool {
+				_, err := f.leader(alive...).Propose(ctx, fsm.Header{}, &tomorrow{PutSection: fsm.PutSection{ID: "test", Section: "old"}})
+				return err == nil
+			})
+			state := f.leader(alive...).State()
+			if state.FeatureLevel() != fsm.BaseLevel || state.Section("test", "new") != nil {
+				t.Errorf("feature level %d, and the new section is %+v", state.FeatureLevel(), state.Section("test", "new"))
 			}
 		}
-		return true
-	})
+		*upgraded = true
+		nodes[2] = f.restart(nodes[2])
+		f.ready(nodes...)
 
-	*upgraded = false // k3 is downgraded, and a keeper of the first release wants to join
-	f.close(nodes[2])
-	back := f.restart(nodes[2])
-	if err := wantFatal(t, back, api.ErrForbidden); !strings.Contains(err.Error(), "with the program of the other keepers") {
-		t.Errorf("a downgraded keeper is told: %v", err)
-	}
-	c := f.config("k4", 0, f.addrs["k1"], f.addrs["k2"])
-	c.FeatureLevel = fsm.BaseLevel
-	if err := wantFatal(t, f.mustOpen(c), api.ErrForbidden); !strings.Contains(err.Error(), "the group uses 3") {
-		t.Errorf("a keeper that is too old is told: %v", err)
-	}
-	if members := f.leader(nodes[0], nodes[1]).Members(); len(members) != 3 {
-		t.Errorf("%d members", len(members))
-	}
+		f.eventually("what is new is taken", func() bool {
+			_, err := f.leader(nodes...).Propose(ctx, fsm.Header{}, &tomorrow{fsm.PutSection{ID: "test", Section: "new"}, "north"})
+			return err == nil
+		})
+		f.eventually("all use the level", func() bool {
+			for _, n := range nodes {
+				if n.State().FeatureLevel() != 3 {
+					return false
+				}
+			}
+			return true
+		})
+
+		*upgraded = false // k3 is downgraded, and a keeper of the first release wants to join
+		f.close(nodes[2])
+		back := f.restart(nodes[2])
+		if err := wantFatal(t, back, api.ErrForbidden); !strings.Contains(err.Error(), "with the program of the other keepers") {
+			t.Errorf("a downgraded keeper is told: %v", err)
+		}
+		c := f.config("k4", 0, f.addrs["k1"], f.addrs["k2"])
+		c.FeatureLevel = fsm.BaseLevel
+		if err := wantFatal(t, f.mustOpen(c), api.ErrForbidden); !strings.Contains(err.Error(), "the group uses 3") {
+			t.Errorf("a keeper that is too old is told: %v", err)
+		}
+		if members := f.leader(nodes[0], nodes[1]).Members(); len(members) != 3 {
+			t.Errorf("%d members", len(members))
+		}
+	})
 }
 
 // TestLevelWaitsForJoin: who was taken in and did not say yet what it knows counts as one that
 // knows nothing new.
 func TestLevelWaitsForJoin(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	leader := f.group(1)[0]
-	silent := raft.ServerID(randomID())
-	if err := leader.await(t.Context(), leader.raft.AddNonvoter(silent, "127.0.0.1:1", 0, 0)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := leader.Propose(t.Context(), fsm.Header{}, &tomorrow{Zone: "north"}); !errors.Is(err, api.ErrNotReady) || !strings.Contains(err.Error(), "127.0.0.1:1") {
-		t.Errorf("got %v", err)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		leader := f.group(1)[0]
+		silent := raft.ServerID(randomID())
+		if err := leader.await(t.Context(), leader.raft.AddNonvoter(silent, "127.0.0.1:1", 0, 0)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := leader.Propose(t.Context(), fsm.Header{}, &tomorrow{Zone: "north"}); !errors.Is(err, api.ErrNotReady) || !strings.Contains(err.Error(), "127.0.0.1:1") {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 // TestLevelAgainstJoin: of an old keeper that joins and a level that rises in the same moment one
 // is refused.
 func TestLevelAgainstJoin(t *testing.T) {
 	t.Parallel()
-	for range 5 {
-		leader := newFleet(t).group(1)[0]
-		old := api.KeeperJoinRequest{MemberID: randomID(), Name: "old", Address: "127.0.0.1:1", Incarnation: "1-00000000", FeatureLevel: fsm.BaseLevel}
-		joined := make(chan error, 1)
-		go func() { joined <- leader.HandleJoin(t.Context(), old) }()
-		_, raised := leader.Propose(t.Context(), fsm.Header{}, &tomorrow{Zone: "north"})
-		if err := <-joined; (err == nil) == (raised == nil) {
-			t.Errorf("joined: %v, raised: %v", err, raised)
+	simnet.Bubble(t, func(t *testing.T) {
+		for range 5 {
+			leader := newFleet(t).group(1)[0]
+			old := api.KeeperJoinRequest{MemberID: randomID(), Name: "old", Address: "127.0.0.1:1", Incarnation: "1-00000000", FeatureLevel: fsm.BaseLevel}
+			joined := make(chan error, 1)
+			go func() { joined <- leader.HandleJoin(t.Context(), old) }()
+			_, raised := leader.Propose(t.Context(), fsm.Header{}, &tomorrow{Zone: "north"})
+			if err := <-joined; (err == nil) == (raised == nil) {
+				t.Errorf("joined: %v, raised: %v", err, raised)
+			}
+			_, member := find(leader.configuration(), raft.ServerID(old.MemberID))
+			if level := leader.State().FeatureLevel(); member == (level > fsm.BaseLevel) {
+				t.Errorf("feature level %d, and the old keeper is a member: %v", level, member)
+			}
 		}
-		_, member := find(leader.configuration(), raft.ServerID(old.MemberID))
-		if level := leader.State().FeatureLevel(); member == (level > fsm.BaseLevel) {
-			t.Errorf("feature level %d, and the old keeper is a member: %v", level, member)
-		}
-	}
+	})
 }
 
 // TestSnapshotOfNewerVersion: a downgraded keeper whose snapshot has a higher feature level does
 // not take it for damaged, and says what to do.
 func TestSnapshotOfNewerVersion(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	n := f.group(1)[0]
-	f.mustPut("a", "1")
-	if err := n.raft.Snapshot().Error(); err != nil {
-		t.Fatal(err)
-	}
-	cluster := n.ClusterID()
-	f.close(n)
-	files, err := openSnapshots(n.cfg.DataDir, hclog.NewNullLogger())
-	if err != nil {
-		t.Fatal(err)
-	}
-	m, _, err := files.newest()
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, in, err := files.Open(m.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	state, err := io.ReadAll(in)
-	if err := errors.Join(err, in.Close()); err != nil {
-		t.Fatal(err)
-	}
-	feature := strings.Index(string(state), cluster) + len(cluster) + 1 // behind the epoch
-	if state[feature] != 0 {
-		t.Fatalf("the feature level is %d", state[feature])
-	}
-	state[feature] = 99
-	end := len(state) - crc32.Size
-	binary.LittleEndian.PutUint32(state[end:], crc32.Checksum(state[:end], castagnoli))
-	_, trans := raft.NewInmemTransport("")
-	sink, err := files.Create(m.Version, m.Index, m.Term, m.Configuration, m.ConfigurationIndex, trans)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := sink.Write(state); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(sink.Close(), trans.Close()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.open(f.again(n)); !errors.Is(err, fsm.ErrUnknownCommand) || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "upgrade this keeper") {
-		t.Errorf("got %v", err)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		n := f.group(1)[0]
+		f.mustPut("a", "1")
+		if err := n.raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+		cluster := n.ClusterID()
+		f.close(n)
+		files, err := openSnapshots(n.cfg.DataDir, hclog.NewNullLogger())
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, _, err := files.newest()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, in, err := files.Open(m.ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		state, err := io.ReadAll(in)
+		if err := errors.Join(err, in.Close()); err != nil {
+			t.Fatal(err)
+		}
+		feature := strings.Index(string(state), cluster) + len(cluster) + 1 // behind the epoch
+		if state[feature] != 0 {
+			t.Fatalf("the feature level is %d", state[feature])
+		}
+		state[feature] = 99
+		end := len(state) - crc32.Size
+		binary.LittleEndian.PutUint32(state[end:], crc32.Checksum(state[:end], castagnoli))
+		_, trans := raft.NewInmemTransport("")
+		pause(t.Context(), time.Millisecond) // raft names a snapshot by term, index and millisecond
+		sink, err := files.Create(m.Version, m.Index, m.Term, m.Configuration, m.ConfigurationIndex, trans)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := sink.Write(state); err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(sink.Close(), trans.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := f.open(f.again(n)); !errors.Is(err, fsm.ErrUnknownCommand) || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "upgrade this keeper") {
+			t.Errorf("got %v", err)
+		}
+	})
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 func TestDeleteReplaced(t *testing.T) {
@@ -50,46 +52,48 @@ func TestCrashWhileInstalling(t *testing.T) { overStores(t, crashWhileInstalling
 
 func crashWhileInstalling(t *testing.T) {
 	t.Parallel()
-	f, running, stopped := settledFleet(t)
-	old := f.leader(running...)
-	if err := old.TransferLeadership(t.Context(), ""); err != nil {
-		t.Fatal(err)
-	}
-	leader := f.leader(others(running, old)...)
-	var sent *raft.SnapshotMeta
-	f.eventually("a snapshot of the next term", func() bool {
-		f.mustPut("a", "committed")
-		list, err := leader.stores.snapshots.List()
+	simnet.Bubble(t, func(t *testing.T) {
+		f, running, stopped := settledFleet(t)
+		old := f.leader(running...)
+		if err := old.TransferLeadership(t.Context(), ""); err != nil {
+			t.Fatal(err)
+		}
+		leader := f.leader(others(running, old)...)
+		var sent *raft.SnapshotMeta
+		f.eventually("a snapshot of the next term", func() bool {
+			f.mustPut("a", "committed")
+			list, err := leader.stores.snapshots.List()
+			if err != nil {
+				t.Fatal(err)
+			}
+			sent = list[0]
+			return sent.Term == leader.Term()
+		})
+
+		s, err := openStores(f.again(stopped), hclog.NewNullLogger())
 		if err != nil {
 			t.Fatal(err)
 		}
-		sent = list[0]
-		return sent.Term == leader.Term()
+		_, data, err := leader.stores.snapshots.Open(sent.ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		last, err := s.log.LastIndex()
+		for i := last + 1; i <= sent.Index+3; i++ {
+			err = errors.Join(err, s.log.StoreLog(&raft.Log{Index: i, Term: sent.Term - 1, Type: raft.LogNoop}))
+		}
+		err = errors.Join(err, s.log.SetUint64([]byte("CurrentTerm"), sent.Term))
+		sink, failed := s.snapshots.Create(sent.Version, sent.Index, sent.Term, sent.Configuration, sent.ConfigurationIndex, leader.trans)
+		if err = errors.Join(err, failed); err != nil {
+			t.Fatal(err)
+		}
+		_, err = io.Copy(sink, data)
+		if err = errors.Join(err, data.Close(), sink.Close(), s.close()); err != nil {
+			t.Fatal(err)
+		}
+
+		back := f.restart(stopped)
+		f.mustPut("a", "and on")
+		f.eventually("it has the leader's state", func() bool { return back.State().Hash() == leader.State().Hash() })
 	})
-
-	s, err := openStores(f.again(stopped), hclog.NewNullLogger())
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, data, err := leader.stores.snapshots.Open(sent.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
-	last, err := s.log.LastIndex()
-	for i := last + 1; i <= sent.Index+3; i++ {
-		err = errors.Join(err, s.log.StoreLog(&raft.Log{Index: i, Term: sent.Term - 1, Type: raft.LogNoop}))
-	}
-	err = errors.Join(err, s.log.SetUint64([]byte("CurrentTerm"), sent.Term))
-	sink, failed := s.snapshots.Create(sent.Version, sent.Index, sent.Term, sent.Configuration, sent.ConfigurationIndex, leader.trans)
-	if err = errors.Join(err, failed); err != nil {
-		t.Fatal(err)
-	}
-	_, err = io.Copy(sink, data)
-	if err = errors.Join(err, data.Close(), sink.Close(), s.close()); err != nil {
-		t.Fatal(err)
-	}
-
-	back := f.restart(stopped)
-	f.mustPut("a", "and on")
-	f.eventually("it has the leader's state", func() bool { return back.State().Hash() == leader.State().Hash() })
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // A directory stays with the store that it was made with, whatever is asked.
@@ -13,30 +15,32 @@ func TestLogStoreStays(t *testing.T) { overStores(t, logStoreStays) }
 
 func logStoreStays(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	n := f.mustOpen(f.config("k1", 1))
-	f.ready(n)
-	f.mustPut("a", "1")
-	f.close(n)
-	c := f.again(n)
-	if c.LogStore = LogWAL; f.store == LogWAL {
-		c.LogStore = LogBolt
-	}
-	n = f.mustOpen(c)
-	f.ready(n)
-	if _, isWAL := n.stores.log.(*walLog); isWAL != (f.store == LogWAL) {
-		t.Errorf("a log in %s is kept in a %T now", f.store, n.stores.log)
-	}
-	if got := get(n.State(), "a"); got != "1" {
-		t.Errorf("a = %q", got)
-	}
-	if !strings.Contains(f.log.String(), "the log stays") {
-		t.Error("nobody is told")
-	}
-	c.LogStore = "etcd"
-	if err := c.Validate(); err == nil {
-		t.Error("an unknown store is taken")
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		n := f.mustOpen(f.config("k1", 1))
+		f.ready(n)
+		f.mustPut("a", "1")
+		f.close(n)
+		c := f.again(n)
+		if c.LogStore = LogWAL; f.store == LogWAL {
+			c.LogStore = LogBolt
+		}
+		n = f.mustOpen(c)
+		f.ready(n)
+		if _, isWAL := n.stores.log.(*walLog); isWAL != (f.store == LogWAL) {
+			t.Errorf("a log in %s is kept in a %T now", f.store, n.stores.log)
+		}
+		if got := get(n.State(), "a"); got != "1" {
+			t.Errorf("a = %q", got)
+		}
+		if !strings.Contains(f.log.String(), "the log stays") {
+			t.Error("nobody is told")
+		}
+		c.LogStore = "etcd"
+		if err := c.Validate(); err == nil {
+			t.Error("an unknown store is taken")
+		}
+	})
 }
 
 // BenchmarkLogStores is proposals of 256 bytes to three keepers on loopback.

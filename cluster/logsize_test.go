@@ -6,31 +6,36 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // TestLogIsBoundedInBytes: few entries that are long bring a snapshot and a shorter log
 // as well as many that are short.
 func TestLogIsBoundedInBytes(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	f.setup = func(_ string, c *Config) { c.logBytes = 256 << 10 }
-	n := f.mustOpen(f.config("k1", 1))
-	f.ready(n)
-	value, i := strings.Repeat("x", 4096), 0
-	f.eventually("a snapshot, and the entries before it are gone", func() bool {
-		for range 100 {
-			i++
-			f.mustPut(fmt.Sprint(i%10), value)
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		f.setup = func(_ string, c *Config) { c.logBytes = 256 << 10 }
+		n := f.mustOpen(f.config("k1", 1))
+		f.ready(n)
+		value, i := strings.Repeat("x", 4096), 0
+		f.eventually("a snapshot, and the entries before it are gone", func() bool {
+			for range 100 {
+				i++
+				f.mustPut(fmt.Sprint(i%10), value)
+			}
+			pause(t.Context(), logLook/4) // the writes of a sole keeper take no simulated time
+			first, err := n.guard.FirstIndex()
+			return err == nil && first > 1
+		})
+		if uint64(i) > n.cfg.SnapshotThreshold {
+			t.Errorf("void: %d entries bring a snapshot anyhow", i)
 		}
-		first, err := n.guard.FirstIndex()
-		return err == nil && first > 1
+		if kept := n.raft.ReloadableConfig().TrailingLogs; kept >= n.cfg.TrailingLogs || kept < minTrailing {
+			t.Errorf("%d entries are kept behind a snapshot", kept)
+		}
 	})
-	if uint64(i) > n.cfg.SnapshotThreshold {
-		t.Errorf("void: %d entries bring a snapshot anyhow", i)
-	}
-	if kept := n.raft.ReloadableConfig().TrailingLogs; kept >= n.cfg.TrailingLogs || kept < minTrailing {
-		t.Errorf("%d entries are kept behind a snapshot", kept)
-	}
 }
 
 // A new keeper needs the leader's snapshot, which was lost or damaged after it was written.
@@ -50,21 +55,23 @@ func TestLostSnapshotIsReplaced(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := newFleet(t)
-			f.setup = func(_ string, c *Config) { c.TrailingLogs = 1 }
-			join := f.reserve("k1", "k2")
-			n := f.mustOpen(f.config("k1", 1))
-			f.ready(n)
-			f.mustPut("a", "1")
-			if err := n.await(t.Context(), n.raft.Snapshot()); err != nil {
-				t.Fatal(err)
-			}
-			f.eventually("the log begins behind the snapshot", func() bool { return firstIndex(t, n) > 1 })
-			if err := lose(snapshotsOf(t, n)[0]); err != nil {
-				t.Fatal(err)
-			}
-			second := f.mustOpen(f.config("k2", 0, join[0]))
-			f.eventually("the new keeper has the state", func() bool { return get(second.State(), "a") == "1" })
+			simnet.Bubble(t, func(t *testing.T) {
+				f := newFleet(t)
+				f.setup = func(_ string, c *Config) { c.TrailingLogs = 1 }
+				join := f.reserve("k1", "k2")
+				n := f.mustOpen(f.config("k1", 1))
+				f.ready(n)
+				f.mustPut("a", "1")
+				if err := n.await(t.Context(), n.raft.Snapshot()); err != nil {
+					t.Fatal(err)
+				}
+				f.eventually("the log begins behind the snapshot", func() bool { return firstIndex(t, n) > 1 })
+				if err := lose(snapshotsOf(t, n)[0]); err != nil {
+					t.Fatal(err)
+				}
+				second := f.mustOpen(f.config("k2", 0, join[0]))
+				f.eventually("the new keeper has the state", func() bool { return get(second.State(), "a") == "1" })
+			})
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -63,18 +64,19 @@ func TestRecoveryCutShort(t *testing.T) { overStores(t, recoveryCutShort) }
 
 func recoveryCutShort(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	nodes := f.group(3)
-	f.mustPut("a", "1")
-	last := nodes[2]
-	f.eventually("it has everything", func() bool { return get(last.State(), "a") == "1" })
-	former := last.ClusterID()
-	for _, n := range nodes {
-		f.crash(n)
-	}
-	changes := []string{"identity", "snapshot", "log", "identity"}
-	for done := range changes {
-		t.Run(fmt.Sprintf("after %d of %d changes", done, len(changes)), func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		nodes := f.group(3)
+		f.mustPut("a", "1")
+		last := nodes[2]
+		f.eventually("it has everything", func() bool { return get(last.State(), "a") == "1" })
+		former := last.ClusterID()
+		for _, n := range nodes {
+			f.crash(n)
+		}
+		changes := []string{"identity", "snapshot", "log", "identity"}
+		for done := range changes {
+			t.Logf("after %d of %d changes", done, len(changes))
 			before := offline(t, last, false)
 			was := before.Inspect()
 			mustClose(t, before)
@@ -110,20 +112,20 @@ func recoveryCutShort(t *testing.T) {
 				t.Errorf("it starts as one of cluster %s with the state of %s, want %s", n.ClusterID(), n.State().ClusterID(), want)
 			}
 			f.crash(n)
-		})
-	}
-	o := offline(t, last, true)
-	r, err := o.Alone(t.Context(), f.peers, true)
-	if err != nil {
-		t.Fatalf("the recovery that is run again: %v", err)
-	}
-	mustClose(t, o)
-	n := f.restart(last)
-	f.ready(n)
-	f.mustPut("b", "2")
-	if s := n.State(); n.ClusterID() != r.ClusterID || get(s, "a") != "1" || s.Epoch() != r.Epoch {
-		t.Errorf("of cluster %s, epoch %d, with a=%q", n.ClusterID(), s.Epoch(), get(s, "a"))
-	}
+		}
+		o := offline(t, last, true)
+		r, err := o.Alone(t.Context(), f.peers, true)
+		if err != nil {
+			t.Fatalf("the recovery that is run again: %v", err)
+		}
+		mustClose(t, o)
+		n := f.restart(last)
+		f.ready(n)
+		f.mustPut("b", "2")
+		if s := n.State(); n.ClusterID() != r.ClusterID || get(s, "a") != "1" || s.Epoch() != r.Epoch {
+			t.Errorf("of cluster %s, epoch %d, with a=%q", n.ClusterID(), s.Epoch(), get(s, "a"))
+		}
+	})
 }
 
 // The others only seemed lost. When the line is back, the recovered keeper and they are two
@@ -133,78 +135,80 @@ func TestRecoveredGroupIsAnother(t *testing.T) { overStores(t, recoveredGroupIsA
 
 func recoveredGroupIsAnother(t *testing.T) {
 	t.Parallel()
-	f := newCalmFleet(t, oneElection)
-	w := newWires(f, "k1", "k2", "k3")
-	nodes := f.group(3)
-	f.mustPut("before", "both")
-	last := nodes[2]
-	rest := nodes[:2]
-	f.eventually("it has everything", func() bool { return get(last.State(), "before") == "both" })
-	w.isolate("k3")
-	f.crash(last)
-	old := f.leader(rest...)
-	if _, err := put(t.Context(), old, "there", "1"); err != nil {
-		t.Fatalf("the others do not go on: %v", err)
-	}
-	o := offline(t, last, true)
-	if _, err := o.Alone(t.Context(), last.cfg.Peers, true); err != nil {
-		t.Fatal(err)
-	}
-	mustClose(t, o)
-	last = f.restart(last)
-	f.ready(last)
-	if _, err := put(t.Context(), last, "here", "1"); err != nil {
-		t.Fatalf("the recovered keeper takes no write: %v", err)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newCalmFleet(t, oneElection)
+		w := newWires(f, "k1", "k2", "k3")
+		nodes := f.group(3)
+		f.mustPut("before", "both")
+		last := nodes[2]
+		rest := nodes[:2]
+		f.eventually("it has everything", func() bool { return get(last.State(), "before") == "both" })
+		w.isolate("k3")
+		f.crash(last)
+		old := f.leader(rest...)
+		if _, err := put(t.Context(), old, "there", "1"); err != nil {
+			t.Fatalf("the others do not go on: %v", err)
+		}
+		o := offline(t, last, true)
+		if _, err := o.Alone(t.Context(), last.cfg.Peers, true); err != nil {
+			t.Fatal(err)
+		}
+		mustClose(t, o)
+		last = f.restart(last)
+		f.ready(last)
+		if _, err := put(t.Context(), last, "here", "1"); err != nil {
+			t.Fatalf("the recovered keeper takes no write: %v", err)
+		}
 
-	w.heal()
-	f.eventually("each names the other, and knows where to ask it", func() bool {
-		there, here := old.Foreign(), last.Foreign()
-		return len(there) == 1 && there[0].MemberID == last.ID() && there[0].Address == last.cfg.Advertise &&
-			len(here) == 2 && here[0].ClusterID == old.ClusterID() && checkAddress(here[0].Address) == nil && checkAddress(here[1].Address) == nil
-	})
-	for i := range 20 {
-		key := fmt.Sprint("w", i)
-		if _, err := put(t.Context(), f.leader(rest...), key, "there"); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := put(t.Context(), last, key, "here"); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, group := range []struct {
-		nodes       []*Node
-		own, others string
-		epoch       uint64
-	}{{rest, "there", "here", 0}, {[]*Node{last}, "here", "there", 1}} {
-		state, err := f.leader(group.nodes...).Linearizable(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if get(state, group.own) != "1" || get(state, group.others) != "" || state.Epoch() != group.epoch {
-			t.Errorf("the group of %s has its own write %q, the other's %q, epoch %d", group.own, get(state, group.own), get(state, group.others), state.Epoch())
-		}
+		w.heal()
+		f.eventually("each names the other, and knows where to ask it", func() bool {
+			there, here := old.Foreign(), last.Foreign()
+			return len(there) == 1 && there[0].MemberID == last.ID() && there[0].Address == last.cfg.Advertise &&
+				len(here) == 2 && here[0].ClusterID == old.ClusterID() && checkAddress(here[0].Address) == nil && checkAddress(here[1].Address) == nil
+		})
 		for i := range 20 {
-			if got := get(state, fmt.Sprint("w", i)); got != group.own {
-				t.Errorf("w%d, acknowledged %s, reads %q", i, group.own, got)
+			key := fmt.Sprint("w", i)
+			if _, err := put(t.Context(), f.leader(rest...), key, "there"); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := put(t.Context(), last, key, "here"); err != nil {
+				t.Fatal(err)
 			}
 		}
-	}
-	if log := f.log.String(); !strings.Contains(log, "recovered alone") {
-		t.Error("the log does not say that one of the two was recovered")
-	}
-	leading := f.leader(rest...)
-	if err := leading.RemoveMember(t.Context(), others(rest, leading)[0].ID()); !errors.Is(err, api.ErrNotReady) {
-		t.Errorf("removing one of the two that are left, beside one of another group: %v", err)
-	}
-	// The way back into the group that stays: out with the old member, and a new directory.
-	f.crash(last)
-	f.remove(last.ID(), rest...)
-	if err := os.RemoveAll(last.cfg.DataDir); err != nil {
-		t.Fatal(err)
-	}
-	again := f.restart(last)
-	f.ready(again)
-	f.eventually("it has what was written there", func() bool { return get(again.State(), "w19") == "there" })
-	f.eventually("its old self is not named any more", func() bool { return len(f.leader(append(rest, again)...).Foreign()) == 0 })
+		for _, group := range []struct {
+			nodes       []*Node
+			own, others string
+			epoch       uint64
+		}{{rest, "there", "here", 0}, {[]*Node{last}, "here", "there", 1}} {
+			state, err := f.leader(group.nodes...).Linearizable(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			if get(state, group.own) != "1" || get(state, group.others) != "" || state.Epoch() != group.epoch {
+				t.Errorf("the group of %s has its own write %q, the other's %q, epoch %d", group.own, get(state, group.own), get(state, group.others), state.Epoch())
+			}
+			for i := range 20 {
+				if got := get(state, fmt.Sprint("w", i)); got != group.own {
+					t.Errorf("w%d, acknowledged %s, reads %q", i, group.own, got)
+				}
+			}
+		}
+		if log := f.log.String(); !strings.Contains(log, "recovered alone") {
+			t.Error("the log does not say that one of the two was recovered")
+		}
+		leading := f.leader(rest...)
+		if err := leading.RemoveMember(t.Context(), others(rest, leading)[0].ID()); !errors.Is(err, api.ErrNotReady) {
+			t.Errorf("removing one of the two that are left, beside one of another group: %v", err)
+		}
+		// The way back into the group that stays: out with the old member, and a new directory.
+		f.crash(last)
+		f.remove(last.ID(), rest...)
+		if err := os.RemoveAll(last.cfg.DataDir); err != nil {
+			t.Fatal(err)
+		}
+		again := f.restart(last)
+		f.ready(again)
+		f.eventually("it has what was written there", func() bool { return get(again.State(), "w19") == "there" })
+		f.eventually("its old self is not named any more", func() bool { return len(f.leader(append(rest, again)...).Foreign()) == 0 })
+	})
 }

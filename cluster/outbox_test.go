@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -11,6 +13,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // heldReading is a log whose next reading of one entry waits.
@@ -79,11 +83,18 @@ func agree(_ *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) { res
 // plainTransport is raft's own; whoever asks for it closes it.
 func plainTransport(t *testing.T) *raft.NetworkTransport {
 	t.Helper()
-	trans, err := raft.NewTCPTransportWithConfig("127.0.0.1:0", nil, &raft.NetworkTransportConfig{MaxPool: 3, Timeout: time.Minute, Logger: hclog.NewNullLogger()})
+	l, err := simnet.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return trans
+	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: bareStream{l}, MaxPool: 3, Timeout: time.Minute, Logger: hclog.NewNullLogger()})
+}
+
+// bareStream carries raft's messages without a preamble.
+type bareStream struct{ net.Listener }
+
+func (bareStream) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	return simnet.Dial(context.Background(), string(address))
 }
 
 // newDuel returns when raft leads.
@@ -162,33 +173,35 @@ func vote(trans *raft.NetworkTransport, answer answering, dead <-chan struct{}) 
 // A leader is deposed while it reads what to send: it has read its own entry and goes on
 // with its successor's. Nobody may get that.
 func TestDeposedLeaderSendsNoMixture(t *testing.T) {
-	d := newDuel(t, agree)
-	if err := d.raft.Apply([]byte("own"), time.Second).Error(); err != nil {
-		t.Fatal(err)
-	}
-	last, term := d.raft.LastIndex(), d.raft.CurrentTerm()
-	d.log.hold(last + 1)
-	d.raft.Apply([]byte("own, the next"), time.Second)
-	<-d.log.reached
-	for len(d.tries) > 0 {
-		<-d.tries
-	}
-	next := raft.AppendEntriesRequest{
-		RPCHeader: headerOf(d.other), Term: term + 1, PrevLogEntry: last - 1, PrevLogTerm: term,
-		Entries: []*raft.Log{{Index: last, Term: term + 1, Data: []byte("other")}, {Index: last + 1, Term: term + 1, Data: []byte("other, the next")}},
-	}
-	var resp raft.AppendEntriesResponse
-	if err := d.other.AppendEntries("own", d.at, &next, &resp); err != nil || !resp.Success {
-		t.Fatalf("the old leader does not follow the next one: %+v, %v", resp, err)
-	}
-	close(d.log.open)
-	try := <-d.tries
-	if r := try.request; r.Term != term || r.PrevLogTerm != term || r.Entries[0].Term != term+1 {
-		t.Fatalf("raft does not mix the logs any more: %+v. Then the look at the term may have become needless", r)
-	}
-	if !errors.Is(try.err, errTermOver) {
-		t.Errorf("entry %d of term %d was sent behind entry %d of term %d: %v", last+1, term+1, last, term, try.err)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		d := newDuel(t, agree)
+		if err := d.raft.Apply([]byte("own"), time.Second).Error(); err != nil {
+			t.Fatal(err)
+		}
+		last, term := d.raft.LastIndex(), d.raft.CurrentTerm()
+		d.log.hold(last + 1)
+		d.raft.Apply([]byte("own, the next"), time.Second)
+		<-d.log.reached
+		for len(d.tries) > 0 {
+			<-d.tries
+		}
+		next := raft.AppendEntriesRequest{
+			RPCHeader: headerOf(d.other), Term: term + 1, PrevLogEntry: last - 1, PrevLogTerm: term,
+			Entries: []*raft.Log{{Index: last, Term: term + 1, Data: []byte("other")}, {Index: last + 1, Term: term + 1, Data: []byte("other, the next")}},
+		}
+		var resp raft.AppendEntriesResponse
+		if err := d.other.AppendEntries("own", d.at, &next, &resp); err != nil || !resp.Success {
+			t.Fatalf("the old leader does not follow the next one: %+v, %v", resp, err)
+		}
+		close(d.log.open)
+		try := <-d.tries
+		if r := try.request; r.Term != term || r.PrevLogTerm != term || r.Entries[0].Term != term+1 {
+			t.Fatalf("raft does not mix the logs any more: %+v. Then the look at the term may have become needless", r)
+		}
+		if !errors.Is(try.err, errTermOver) {
+			t.Errorf("entry %d of term %d was sent behind entry %d of term %d: %v", last+1, term+1, last, term, try.err)
+		}
+	})
 }
 
 // Entries and snapshots are sent only in their term, heartbeats always.
@@ -212,49 +225,51 @@ func TestNothingOfAnOldTermIsSent(t *testing.T) {
 // A follower was away while large entries were written. They come in requests that a slow link
 // carries in time, and go on behind the last that was taken when one is refused.
 func TestLargeEntriesComeInParts(t *testing.T) {
-	var last, requests, largest atomic.Int64
-	away := make(chan struct{})
-	d := newDuel(t, func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
-		if len(req.Entries) == 0 {
+	simnet.Bubble(t, func(t *testing.T) {
+		var last, requests, largest atomic.Int64
+		away := make(chan struct{})
+		d := newDuel(t, func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
+			if len(req.Entries) == 0 {
+				resp.Success = true
+				return
+			}
+			if req.Entries[0].Type == raft.LogCommand {
+				<-away
+			}
+			size := 0
+			for _, l := range req.Entries {
+				size += len(l.Data)
+			}
+			largest.Store(max(largest.Load(), int64(size)))
+			resp.LastLog = uint64(last.Load())
+			if requests.Add(1) == 6 || req.Entries[0].Index > resp.LastLog+1 && resp.LastLog > 0 {
+				return
+			}
+			last.Store(int64(req.Entries[len(req.Entries)-1].Index))
 			resp.Success = true
-			return
+		})
+		data := make([]byte, maxAppend*2/5)
+		var written []raft.ApplyFuture
+		for range 30 {
+			written = append(written, d.raft.Apply(data, 0))
 		}
-		if req.Entries[0].Type == raft.LogCommand {
-			<-away
+		eventually(t, "the leader has them", func() bool { return d.raft.LastIndex() > uint64(len(written)) })
+		close(away)
+		for _, f := range written {
+			if err := f.Error(); err != nil {
+				t.Fatal(err)
+			}
 		}
-		size := 0
-		for _, l := range req.Entries {
-			size += len(l.Data)
+		if at := uint64(last.Load()); at != d.raft.LastIndex() {
+			t.Errorf("the follower has entries up to %d, the leader up to %d", at, d.raft.LastIndex())
 		}
-		largest.Store(max(largest.Load(), int64(size)))
-		resp.LastLog = uint64(last.Load())
-		if requests.Add(1) == 6 || req.Entries[0].Index > resp.LastLog+1 && resp.LastLog > 0 {
-			return
+		if largest.Load() > maxAppend {
+			t.Errorf("a request had %d bytes", largest.Load())
 		}
-		last.Store(int64(req.Entries[len(req.Entries)-1].Index))
-		resp.Success = true
+		if requests.Load() > 40 {
+			t.Errorf("%d requests: entries were sent again and again", requests.Load())
+		}
 	})
-	data := make([]byte, maxAppend*2/5)
-	var written []raft.ApplyFuture
-	for range 30 {
-		written = append(written, d.raft.Apply(data, 0))
-	}
-	eventually(t, "the leader has them", func() bool { return d.raft.LastIndex() > uint64(len(written)) })
-	close(away)
-	for _, f := range written {
-		if err := f.Error(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if at := uint64(last.Load()); at != d.raft.LastIndex() {
-		t.Errorf("the follower has entries up to %d, the leader up to %d", at, d.raft.LastIndex())
-	}
-	if largest.Load() > maxAppend {
-		t.Errorf("a request had %d bytes", largest.Load())
-	}
-	if requests.Load() > 40 {
-		t.Errorf("%d requests: entries were sent again and again", requests.Load())
-	}
 }
 
 // However large, one entry is sent.
@@ -275,50 +290,52 @@ func TestParts(t *testing.T) {
 
 // Large entries are sent where the follower's log fits; until that is known it is only asked.
 func TestLargeEntriesWait(t *testing.T) {
-	own, other := plainTransport(t), plainTransport(t)
-	dead := make(chan struct{})
-	seen := make(chan string, 8)
-	var fits atomic.Bool
-	var running sync.WaitGroup
-	running.Go(func() {
-		vote(other, func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
-			seen <- fmt.Sprintf("%d entries behind %d", len(req.Entries), req.PrevLogEntry)
-			resp.Success = fits.Load()
-		}, dead)
-	})
-	defer func() {
-		close(dead)
-		for _, trans := range []*raft.NetworkTransport{own, other} {
-			_ = trans.Close() // its only error is none
-			trans.CloseStreams()
+	simnet.Bubble(t, func(t *testing.T) {
+		own, other := plainTransport(t), plainTransport(t)
+		dead := make(chan struct{})
+		seen := make(chan string, 8)
+		var fits atomic.Bool
+		var running sync.WaitGroup
+		running.Go(func() {
+			vote(other, func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
+				seen <- fmt.Sprintf("%d entries behind %d", len(req.Entries), req.PrevLogEntry)
+				resp.Success = fits.Load()
+			}, dead)
+		})
+		defer func() {
+			close(dead)
+			for _, trans := range []*raft.NetworkTransport{own, other} {
+				_ = trans.Close() // its only error is none
+				trans.CloseStreams()
+			}
+			running.Wait()
+		}()
+		beats := &heartbeats{StableStore: raft.NewInmemStore()}
+		if err := beats.SetUint64([]byte("CurrentTerm"), 3); err != nil {
+			t.Fatal(err)
 		}
-		running.Wait()
-	}()
-	beats := &heartbeats{StableStore: raft.NewInmemStore()}
-	if err := beats.SetUint64([]byte("CurrentTerm"), 3); err != nil {
-		t.Fatal(err)
-	}
-	trans := raftTransport{NetworkTransport: own, behind: newWriteBehind(raft.NewInmemStore(), func() bool { return true }, dead), progress: new(progress), heartbeats: beats}
-	send := func(entry *raft.Log, want ...string) {
-		t.Helper()
-		var resp raft.AppendEntriesResponse
-		err := trans.AppendEntries("other", other.LocalAddr(), &raft.AppendEntriesRequest{RPCHeader: headerOf(own), Term: 3, PrevLogEntry: entry.Index - 1, PrevLogTerm: 2, Entries: []*raft.Log{entry}}, &resp)
-		if err != nil || resp.Success != fits.Load() {
-			t.Fatalf("%+v, %v", resp, err)
-		}
-		for _, w := range want {
-			if got := <-seen; got != w {
-				t.Errorf("the follower got %s, want %s", got, w)
+		trans := raftTransport{NetworkTransport: own, behind: newWriteBehind(raft.NewInmemStore(), func() bool { return true }, dead), progress: new(progress), heartbeats: beats}
+		send := func(entry *raft.Log, want ...string) {
+			t.Helper()
+			var resp raft.AppendEntriesResponse
+			err := trans.AppendEntries("other", other.LocalAddr(), &raft.AppendEntriesRequest{RPCHeader: headerOf(own), Term: 3, PrevLogEntry: entry.Index - 1, PrevLogTerm: 2, Entries: []*raft.Log{entry}}, &resp)
+			if err != nil || resp.Success != fits.Load() {
+				t.Fatalf("%+v, %v", resp, err)
+			}
+			for _, w := range want {
+				if got := <-seen; got != w {
+					t.Errorf("the follower got %s, want %s", got, w)
+				}
+			}
+			if len(seen) > 0 {
+				t.Errorf("and then %s", <-seen)
 			}
 		}
-		if len(seen) > 0 {
-			t.Errorf("and then %s", <-seen)
-		}
-	}
-	large := make([]byte, maxUnasked+1)
-	send(&raft.Log{Index: 8, Term: 3, Data: large}, "0 entries behind 7")
-	send(&raft.Log{Index: 7, Term: 3}, "1 entries behind 6")
-	fits.Store(true)
-	send(&raft.Log{Index: 6, Term: 3, Data: large}, "0 entries behind 5", "1 entries behind 5")
-	send(&raft.Log{Index: 7, Term: 3, Data: large}, "1 entries behind 6")
+		large := make([]byte, maxUnasked+1)
+		send(&raft.Log{Index: 8, Term: 3, Data: large}, "0 entries behind 7")
+		send(&raft.Log{Index: 7, Term: 3}, "1 entries behind 6")
+		fits.Store(true)
+		send(&raft.Log{Index: 6, Term: 3, Data: large}, "0 entries behind 5", "1 entries behind 5")
+		send(&raft.Log{Index: 7, Term: 3, Data: large}, "1 entries behind 6")
+	})
 }

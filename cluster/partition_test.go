@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -42,7 +43,7 @@ func (w *wires) dialFrom(name string) func(context.Context, string) (net.Conn, e
 		if closed {
 			return nil, errCut
 		}
-		c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		c, err := simnet.Dial(ctx, address)
 		if err != nil {
 			return nil, err
 		}
@@ -79,39 +80,41 @@ func (w *wires) heal() {
 // others go on, and afterwards all are the same.
 func TestLeaderCutOff(t *testing.T) {
 	t.Parallel()
-	f := newCalmFleet(t, oneElection)
-	w := newWires(f, "k1", "k2", "k3")
-	nodes := f.group(3)
-	leader := f.leader(nodes...)
-	rest := others(nodes, leader)
-	f.mustPut("a", "before")
-	w.isolate(leader.cfg.Name)
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newCalmFleet(t, oneElection)
+		w := newWires(f, "k1", "k2", "k3")
+		nodes := f.group(3)
+		leader := f.leader(nodes...)
+		rest := others(nodes, leader)
+		f.mustPut("a", "before")
+		w.isolate(leader.cfg.Name)
 
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	if state, err := leader.Linearizable(ctx); err == nil {
-		t.Errorf("a leader that is cut off reads %q", get(state, "a"))
-	}
-	if _, err := put(ctx, leader, "a", "lost"); err == nil {
-		t.Error("a leader that is cut off acknowledges a write")
-	}
-	next := f.leader(rest...)
-	if _, err := put(ctx, next, "a", "after"); err != nil {
-		t.Fatalf("the others do not go on: %v", err)
-	}
-	if _, err := leader.Linearizable(ctx); !errors.Is(err, api.ErrNoLeader) && !errors.Is(err, api.ErrNotLeader) {
-		t.Errorf("the old leader answers %v", err)
-	}
-	term := next.Term()
-	w.heal()
-	f.ready(nodes...)
-	f.eventually("all are the same", func() bool {
-		h := next.State().Hash()
-		return get(next.State(), "a") == "after" && h == rest[0].State().Hash() && h == rest[1].State().Hash() && h == leader.State().Hash()
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		if state, err := leader.Linearizable(ctx); err == nil {
+			t.Errorf("a leader that is cut off reads %q", get(state, "a"))
+		}
+		if _, err := put(ctx, leader, "a", "lost"); err == nil {
+			t.Error("a leader that is cut off acknowledges a write")
+		}
+		next := f.leader(rest...)
+		if _, err := put(ctx, next, "a", "after"); err != nil {
+			t.Fatalf("the others do not go on: %v", err)
+		}
+		if _, err := leader.Linearizable(ctx); !errors.Is(err, api.ErrNoLeader) && !errors.Is(err, api.ErrNotLeader) {
+			t.Errorf("the old leader answers %v", err)
+		}
+		term := next.Term()
+		w.heal()
+		f.ready(nodes...)
+		f.eventually("all are the same", func() bool {
+			h := next.State().Hash()
+			return get(next.State(), "a") == "after" && h == rest[0].State().Hash() && h == rest[1].State().Hash() && h == leader.State().Hash()
+		})
+		if now := f.leader(nodes...).Term(); now > term+1 {
+			t.Errorf("the one that came back raised the term from %d to %d: pre-vote should prevent it", term, now)
+		}
 	})
-	if now := f.leader(nodes...).Term(); now > term+1 {
-		t.Errorf("the one that came back raised the term from %d to %d: pre-vote should prevent it", term, now)
-	}
 }
 
 // wiredPeers asks only whom the wires let through.
@@ -156,28 +159,30 @@ func (p wiredPeers) Status(ctx context.Context, address string) (api.NodeStatusA
 // it goes on.
 func TestRemovedWhileCutOff(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	w := newWires(f, "k1", "k2", "k3")
-	nodes := f.group(3)
-	gone := others(nodes, f.leader(nodes...))[0]
-	rest := others(nodes, gone)
-	w.isolate(gone.cfg.Name)
-	f.eventually("it asks around and finds nobody", func() bool {
-		err := gone.group.currentProblem()
-		return err != nil && strings.Contains(err.Error(), "knows a leader")
-	})
-	w.heal()
-	f.mustPut("a", "1")
-	f.eventually("it follows again", func() bool { return get(gone.State(), "a") == "1" && gone.group.currentProblem() == nil })
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		w := newWires(f, "k1", "k2", "k3")
+		nodes := f.group(3)
+		gone := others(nodes, f.leader(nodes...))[0]
+		rest := others(nodes, gone)
+		w.isolate(gone.cfg.Name)
+		f.eventually("it asks around and finds nobody", func() bool {
+			err := gone.group.currentProblem()
+			return err != nil && strings.Contains(err.Error(), "knows a leader")
+		})
+		w.heal()
+		f.mustPut("a", "1")
+		f.eventually("it follows again", func() bool { return get(gone.State(), "a") == "1" && gone.group.currentProblem() == nil })
 
-	w.isolate(gone.cfg.Name)
-	f.remove(gone.ID(), rest...)
-	if err := gone.usable(); err != nil {
-		t.Errorf("it stops before anybody can have told it: %v", err)
-	}
-	w.heal()
-	if err := wantFatal(t, gone, api.ErrForbidden); !strings.Contains(err.Error(), "it was removed") {
-		t.Errorf("it ends with %v", err)
-	}
-	f.mustPut("b", "1")
+		w.isolate(gone.cfg.Name)
+		f.remove(gone.ID(), rest...)
+		if err := gone.usable(); err != nil {
+			t.Errorf("it stops before anybody can have told it: %v", err)
+		}
+		w.heal()
+		if err := wantFatal(t, gone, api.ErrForbidden); !strings.Contains(err.Error(), "it was removed") {
+			t.Errorf("it ends with %v", err)
+		}
+		f.mustPut("b", "1")
+	})
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -107,56 +108,59 @@ func TestSpaceLooksWhileWriting(t *testing.T) {
 // leadership to one that has room; when none has, reads go on.
 func TestLeaderDiskLow(t *testing.T) {
 	t.Parallel()
-	f := newCalmFleet(t, noElection)
-	volumes := map[string]*fakeVolume{}
-	f.setup = func(name string, c *Config) {
-		if volumes[name] == nil {
-			volumes[name] = new(fakeVolume)
-			volumes[name].free.Store(1 << 30)
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newCalmFleet(t, noElection)
+		volumes := map[string]*fakeVolume{}
+		f.setup = func(name string, c *Config) {
+			if volumes[name] == nil {
+				volumes[name] = new(fakeVolume)
+				volumes[name].free.Store(1 << 30)
+			}
+			c.DiskReserve, c.statDisk = 4<<20, volumes[name].stat
 		}
-		c.DiskReserve, c.statDisk = 4<<20, volumes[name].stat
-	}
-	nodes := f.group(3)
-	leader := f.leader(nodes...)
-	rest := others(nodes, leader)
-	f.mustPut("a", "1")
-	fill := func(n *Node) { volumes[n.cfg.Name].free.Store(6 << 20) }
-	fill(leader)
-	fill(rest[0])
-	f.eventually("the only one with room leads", func() bool { return f.leader(nodes...) == rest[1] })
-	f.mustPut("b", "1")
-	if s := leader.Status(); !s.DiskLow || s.DiskFree == 0 {
-		t.Errorf("status %+v", s)
-	}
-	if failed, live := unhealthy(t, leader); failed["disk"] == nil || !live {
-		t.Errorf("no alarm: %v, live %v", failed, live)
-	}
+		nodes := f.group(3)
+		leader := f.leader(nodes...)
+		rest := others(nodes, leader)
+		f.mustPut("a", "1")
+		fill := func(n *Node) { volumes[n.cfg.Name].free.Store(6 << 20) }
+		fill(leader)
+		fill(rest[0])
+		f.eventually("the only one with room leads", func() bool { return f.leader(nodes...) == rest[1] })
+		f.mustPut("b", "1")
+		if s := leader.Status(); !s.DiskLow || s.DiskFree == 0 {
+			t.Errorf("status %+v", s)
+		}
+		if failed, live := unhealthy(t, leader); failed["disk"] == nil || !live {
+			t.Errorf("no alarm: %v, live %v", failed, live)
+		}
 
-	f.eventually("the other follower is low", rest[0].stores.space.isLow) // or it would take over
-	fill(rest[1])
-	f.eventually("all are low", func() bool { return rest[1].stores.space.isLow() })
-	last := f.leader(nodes...)
-	_, err := put(t.Context(), last, "c", "1")
-	if !errors.Is(err, api.ErrDiskLow) || !strings.Contains(err.Error(), "Free space") {
-		t.Errorf("a write without room: %v", err)
-	}
-	state, err := last.Linearizable(t.Context())
-	if err != nil || get(state, "b") != "1" || get(state, "c") != "" {
-		t.Errorf("a read without room: %q, %q, %v", get(state, "b"), get(state, "c"), err)
-	}
-	if _, err := last.ProposeInTerm(t.Context(), last.Term(), fsm.Header{}, &fsm.ExpireSessions{}); err != nil {
-		t.Errorf("the leader's own write without room: %v", err)
-	}
-	for _, v := range volumes {
-		v.free.Store(1 << 30)
-	}
-	f.mustPut("d", "1")
+		f.eventually("the other follower is low", rest[0].stores.space.isLow) // or it would take over
+		fill(rest[1])
+		f.eventually("all are low", func() bool { return rest[1].stores.space.isLow() })
+		last := f.leader(nodes...)
+		_, err := put(t.Context(), last, "c", "1")
+		if !errors.Is(err, api.ErrDiskLow) || !strings.Contains(err.Error(), "Free space") {
+			t.Errorf("a write without room: %v", err)
+		}
+		state, err := last.Linearizable(t.Context())
+		if err != nil || get(state, "b") != "1" || get(state, "c") != "" {
+			t.Errorf("a read without room: %q, %q, %v", get(state, "b"), get(state, "c"), err)
+		}
+		if _, err := last.ProposeInTerm(t.Context(), last.Term(), fsm.Header{}, &fsm.ExpireSessions{}); err != nil {
+			t.Errorf("the leader's own write without room: %v", err)
+		}
+		for _, v := range volumes {
+			v.free.Store(1 << 30)
+		}
+		f.mustPut("d", "1")
+	})
 }
 
 // A real volume: on a tmpfs of its own, in a mount namespace of its own.
 func TestFullDisk(t *testing.T) { overStores(t, fullDisk) }
 
 func fullDisk(t *testing.T) {
+	simnet.RealTime(t, "a process in a mount namespace of its own")
 	const inside = "ZERO_TEST_INSIDE_NAMESPACE"
 	if os.Getenv(inside) == "" {
 		if os.Getuid() != 0 && os.Getenv("CI") != "true" {

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // spoiltMachine applies something else than was committed, once, as a bit that
@@ -71,32 +72,34 @@ func TestDivergedStops(t *testing.T) {
 	for _, role := range []string{"follower", "leader"} {
 		t.Run(role, func(t *testing.T) {
 			t.Parallel()
-			f, s := comparingFleet(t)
-			nodes := f.group(3)
-			victim := f.leader(nodes...)
-			if role == "follower" {
-				victim = others(nodes, victim)[0]
-			}
-			s.set(victim.cfg.Name)
-			f.mustPut("a", "1")
-			err := wantFatal(t, victim, ErrDiverged)
-			for _, say := range []string{"member remove", "delete the whole data directory"} {
-				if !strings.Contains(err.Error(), say) {
-					t.Errorf("%v does not say %q", err, say)
+			simnet.Bubble(t, func(t *testing.T) {
+				f, s := comparingFleet(t)
+				nodes := f.group(3)
+				victim := f.leader(nodes...)
+				if role == "follower" {
+					victim = others(nodes, victim)[0]
 				}
-			}
-			rest := others(nodes, victim)
-			f.leader(rest...)
-			f.mustPut("b", "2")
-			for _, n := range rest {
-				if n.usable() != nil || get(n.State(), "a") != "1" {
-					t.Errorf("%s suffered: %v", n.cfg.Name, n.usable())
+				s.set(victim.cfg.Name)
+				f.mustPut("a", "1")
+				err := wantFatal(t, victim, ErrDiverged)
+				for _, say := range []string{"member remove", "delete the whole data directory"} {
+					if !strings.Contains(err.Error(), say) {
+						t.Errorf("%v does not say %q", err, say)
+					}
 				}
-			}
-			f.close(victim)
-			if _, err := f.open(f.again(victim)); !errors.Is(err, ErrDiverged) || !errors.Is(err, ErrDirectory) || !strings.Contains(err.Error(), "member remove") {
-				t.Errorf("it is started again: %v", err)
-			}
+				rest := others(nodes, victim)
+				f.leader(rest...)
+				f.mustPut("b", "2")
+				for _, n := range rest {
+					if n.usable() != nil || get(n.State(), "a") != "1" {
+						t.Errorf("%s suffered: %v", n.cfg.Name, n.usable())
+					}
+				}
+				f.close(victim)
+				if _, err := f.open(f.again(victim)); !errors.Is(err, ErrDiverged) || !errors.Is(err, ErrDirectory) || !strings.Contains(err.Error(), "member remove") {
+					t.Errorf("it is started again: %v", err)
+				}
+			})
 		})
 	}
 }
@@ -104,70 +107,74 @@ func TestDivergedStops(t *testing.T) {
 // Two that differ, the third silent: there is no majority, and nobody is stopped.
 func TestNoMajorityStopsNobody(t *testing.T) {
 	t.Parallel()
-	f, s := comparingFleet(t)
-	f.calm(oneElection)
-	nodes := f.group(3)
-	f.mustPut("a", "0")
-	s.set(nodes[0].cfg.Name)
-	f.crash(nodes[2])
-	f.mustPut("b", "1")
-	leader := f.leader(nodes[:2]...)
-	f.eventually("the comparison is undecided", func() bool {
-		return strings.Contains(scrape(t, leader), `zero_cluster_state_comparisons_total{outcome="undecided"}`)
-	})
-	for range 3 {
-		f.mustPut("c", "1")
-	}
-	for _, n := range nodes[:2] {
-		if err := n.usable(); err != nil {
-			t.Errorf("%s was stopped: %v", n.cfg.Name, err)
+	simnet.Bubble(t, func(t *testing.T) {
+		f, s := comparingFleet(t)
+		f.calm(oneElection)
+		nodes := f.group(3)
+		f.mustPut("a", "0")
+		s.set(nodes[0].cfg.Name)
+		f.crash(nodes[2])
+		f.mustPut("b", "1")
+		leader := f.leader(nodes[:2]...)
+		f.eventually("the comparison is undecided", func() bool {
+			return strings.Contains(scrape(t, leader), `zero_cluster_state_comparisons_total{outcome="undecided"}`)
+		})
+		for range 3 {
+			f.mustPut("c", "1")
 		}
-	}
-	if got := strings.Count(f.log.String(), "no majority of the voters has the same state"); got != 1 {
-		t.Errorf("it was said %d times, want once", got)
-	}
+		for _, n := range nodes[:2] {
+			if err := n.usable(); err != nil {
+				t.Errorf("%s was stopped: %v", n.cfg.Name, err)
+			}
+		}
+		if got := strings.Count(f.log.String(), "no majority of the voters has the same state"); got != 1 {
+			t.Errorf("it was said %d times, want once", got)
+		}
+	})
 }
 
 // Equal keepers stay quiet over many marks, and nothing is marked when nothing
 // changed.
 func TestEqualStatesAreQuiet(t *testing.T) {
 	t.Parallel()
-	f, _ := comparingFleet(t)
-	f.calm(noElection)
-	nodes := f.group(3)
-	leader := f.leader(nodes...)
-	agreed := func() float64 { return metric(t, leader, `zero_cluster_state_comparisons_total{outcome="agreed"}`) }
-	for i := range 10 {
-		f.mustPut("a", fmt.Sprint(i))
-		f.eventually("one more comparison", func() bool { return leader.same.changed.Load() == 0 })
-	}
-	f.eventually("all are compared", func() bool {
-		for _, n := range nodes {
-			if n.same.changed.Load() != 0 {
-				return false
+	simnet.Bubble(t, func(t *testing.T) {
+		f, _ := comparingFleet(t)
+		f.calm(noElection)
+		nodes := f.group(3)
+		leader := f.leader(nodes...)
+		agreed := func() float64 { return metric(t, leader, `zero_cluster_state_comparisons_total{outcome="agreed"}`) }
+		for i := range 10 {
+			f.mustPut("a", fmt.Sprint(i))
+			f.eventually("one more comparison", func() bool { return leader.same.changed.Load() == 0 })
+		}
+		f.eventually("all are compared", func() bool {
+			for _, n := range nodes {
+				if n.same.changed.Load() != 0 {
+					return false
+				}
+				n.same.mu.Lock()
+				left := len(n.same.marks)
+				n.same.mu.Unlock()
+				if left != 0 {
+					return false
+				}
 			}
-			n.same.mu.Lock()
-			left := len(n.same.marks)
-			n.same.mu.Unlock()
-			if left != 0 {
-				return false
+			return true
+		})
+		if leader.IsLeader() && agreed() < 10 {
+			t.Errorf("%v comparisons after ten changes", agreed())
+		}
+		index, compared := leader.raft.LastIndex(), agreed()
+		pause(t.Context(), 6*leader.cfg.CompareInterval)
+		if now := leader.raft.LastIndex(); now != index || agreed() != compared {
+			t.Errorf("the log grew from %d to %d and %v states were compared, but nothing changed", index, now, agreed()-compared)
+		}
+		for _, say := range []string{"differs", "no majority"} {
+			if strings.Contains(f.log.String(), say) {
+				t.Errorf("equal keepers say %q", say)
 			}
 		}
-		return true
 	})
-	if leader.IsLeader() && agreed() < 10 {
-		t.Errorf("%v comparisons after ten changes", agreed())
-	}
-	index, compared := leader.raft.LastIndex(), agreed()
-	pause(t.Context(), 6*leader.cfg.CompareInterval)
-	if now := leader.raft.LastIndex(); now != index || agreed() != compared {
-		t.Errorf("the log grew from %d to %d and %v states were compared, but nothing changed", index, now, agreed()-compared)
-	}
-	for _, say := range []string{"differs", "no majority"} {
-		if strings.Contains(f.log.String(), say) {
-			t.Errorf("equal keepers say %q", say)
-		}
-	}
 }
 
 // A hash that takes long delays nobody who applies, and only the newest two

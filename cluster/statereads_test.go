@@ -3,10 +3,10 @@ package cluster
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // slowWriter takes a millisecond for each piece.
@@ -35,7 +35,7 @@ func TestStateReadsRest(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
 		dead := make(chan struct{})
 		r := &stateReads{dead: dead}
 		took := func() (pieces, milliseconds int) {

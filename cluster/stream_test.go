@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -87,30 +88,31 @@ func FuzzPreamble(f *testing.F) {
 // reason, and raft never sees it.
 func TestRaftPort(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t)
-	nodes := f.group(3)
-	n := nodes[0]
-	f.crash(nodes[1])
-	f.crash(nodes[2])
-	f.eventually("it hears no leader", func() bool { return n.Leader().ID == "" })
-	tests := []struct {
-		name string
-		send preamble
-		want verdict
-	}{
-		{"a later start of the addressee is known, says a stranger", preamble{cluster: n.ClusterID(), sender: randomID(), addressee: n.ID(), known: "99-x"}, olderHere},
-		{"the start before of the addressee is known", preamble{cluster: n.ClusterID(), sender: randomID(), addressee: n.ID(), known: "0-x"}, accepted},
-		{"an older copy of a member", preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: n.ID(), incarnation: "0-x"}, olderSender},
-		{"the second of two copies", preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: n.ID(), incarnation: "1-x"}, olderSender},
-		{"a copy of a member that runs", preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: n.ID(), incarnation: "2-x"}, secondSender},
-		{"a member that started again", preamble{cluster: n.ClusterID(), sender: nodes[1].ID(), addressee: n.ID(), incarnation: "2-x"}, accepted},
-		{"another cluster", preamble{cluster: randomID(), sender: randomID(), addressee: n.ID()}, otherCluster},
-		{"another addressee", preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: randomID()}, notAddressee},
-		{"no cluster, unknown sender", preamble{sender: randomID(), addressee: n.ID()}, notMember},
-		{"a new leader that is not known here yet", preamble{cluster: n.ClusterID(), sender: randomID(), addressee: n.ID()}, accepted},
-	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newFleet(t)
+		nodes := f.group(3)
+		n := nodes[0]
+		f.crash(nodes[1])
+		f.crash(nodes[2])
+		f.eventually("it hears no leader", func() bool { return n.Leader().ID == "" })
+		tests := []struct {
+			name string
+			send preamble
+			want verdict
+		}{
+			{"a later start of the addressee is known, says a stranger", preamble{cluster: n.ClusterID(), sender: randomID(), addressee: n.ID(), known: "99-x"}, olderHere},
+			{"the start before of the addressee is known", preamble{cluster: n.ClusterID(), sender: randomID(), addressee: n.ID(), known: "0-x"}, accepted},
+			{"an older copy of a member", preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: n.ID(), incarnation: "0-x"}, olderSender},
+			{"the second of two copies", preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: n.ID(), incarnation: "1-x"}, olderSender},
+			{"a copy of a member that runs", preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: n.ID(), incarnation: "2-x"}, secondSender},
+			{"a member that started again", preamble{cluster: n.ClusterID(), sender: nodes[1].ID(), addressee: n.ID(), incarnation: "2-x"}, accepted},
+			{"another cluster", preamble{cluster: randomID(), sender: randomID(), addressee: n.ID()}, otherCluster},
+			{"another addressee", preamble{cluster: n.ClusterID(), sender: n.ID(), addressee: randomID()}, notAddressee},
+			{"no cluster, unknown sender", preamble{sender: randomID(), addressee: n.ID()}, notMember},
+			{"a new leader that is not known here yet", preamble{cluster: n.ClusterID(), sender: randomID(), addressee: n.ID()}, accepted},
+		}
+		for _, test := range tests {
+			t.Log(test.name)
 			c := dial(t, n)
 			if test.send.incarnation == "" {
 				test.send.incarnation = "1-x"
@@ -123,19 +125,17 @@ func TestRaftPort(t *testing.T) {
 			if test.want != accepted {
 				wantClosed(t, c)
 			}
-		})
-	}
-	t.Run("garbage", func(t *testing.T) {
+		}
+
+		t.Log("garbage")
 		for _, data := range []string{"\x00", "GET / HTTP/1.1\r\n\r\n", "ZRFT\x02\xff\xff\xff\xff", strings.Repeat("\xff", 4096)} {
 			c := dial(t, n)
 			write(t, c, []byte(data))
-			if tcp, ok := c.(*net.TCPConn); ok {
-				_ = tcp.CloseWrite()
-			}
+			_ = c.(*simnet.Conn).CloseWrite() // never fails
 			wantClosed(t, c)
 		}
-	})
-	t.Run("garbage after the preamble", func(t *testing.T) {
+
+		t.Log("garbage after the preamble")
 		for _, data := range []string{"\x00\xff\xff\xff\xff\xff\xff", "\x03" + strings.Repeat("\xdd\xff\xff\xff\xff", 20), "\xc0\xc1"} {
 			c := dial(t, n)
 			write(t, c, preamble{cluster: n.ClusterID(), sender: randomID(), addressee: n.ID(), incarnation: "1-x"}.append(nil))
@@ -144,18 +144,16 @@ func TestRaftPort(t *testing.T) {
 				t.Fatal(err)
 			}
 			write(t, c, []byte(data))
-			if tcp, ok := c.(*net.TCPConn); ok {
-				_ = tcp.CloseWrite()
-			}
+			_ = c.(*simnet.Conn).CloseWrite() // never fails
 			wantClosed(t, c)
 		}
-	})
-	t.Run("half open", func(t *testing.T) {
+
+		t.Log("half open")
 		for range 2 * maxHandshakes { // more than are waited for; none of them speaks
 			dial(t, n)
 		}
-	})
-	t.Run("a keeper among half open ones", func(t *testing.T) {
+
+		t.Log("a keeper among half open ones")
 		c := dial(t, n)
 		write(t, c, preamble{cluster: n.ClusterID(), sender: randomID(), addressee: n.ID(), incarnation: "1-x"}.append(nil))
 		if err := c.SetReadDeadline(time.Now().Add(preambleTimeout / 2)); err != nil {
@@ -165,8 +163,8 @@ func TestRaftPort(t *testing.T) {
 		if _, err := io.ReadFull(c, answer[:]); err != nil || verdict(answer[0]) != accepted {
 			t.Errorf("kept out by connections that say nothing: %d, %v", answer[0], err)
 		}
-	})
-	t.Run("a length that nothing follows", func(t *testing.T) {
+
+		t.Log("a length that nothing follows")
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		for range 16 { // each claims 4 GiB: an AppendEntries whose field Leader is that long
@@ -177,26 +175,24 @@ func TestRaftPort(t *testing.T) {
 				t.Fatal(err)
 			}
 			write(t, c, []byte("\x00\x81\xa6Leader\xc6\xff\xff\xff\xff and a little"))
-			if tcp, ok := c.(*net.TCPConn); ok {
-				_ = tcp.CloseWrite()
-			}
+			_ = c.(*simnet.Conn).CloseWrite() // never fails
 			wantClosed(t, c)
 		}
 		runtime.ReadMemStats(&after)
 		if grown := after.TotalAlloc - before.TotalAlloc; grown > 2<<30 { // other tests run concurrently
 			t.Errorf("%d MiB were allocated for lengths that nothing followed", grown>>20)
 		}
+		f.restart(nodes[1])
+		f.mustPut("a", "1")
+		if n.usable() != nil {
+			t.Error("the keeper stopped")
+		}
 	})
-	f.restart(nodes[1])
-	f.mustPut("a", "1")
-	if n.usable() != nil {
-		t.Error("the keeper stopped")
-	}
 }
 
 func dial(t *testing.T, n *Node) net.Conn {
 	t.Helper()
-	c, err := net.Dial("tcp", n.cfg.Advertise)
+	c, err := simnet.Dial(t.Context(), n.cfg.Advertise)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,92 +221,96 @@ func wantClosed(t *testing.T, c net.Conn) {
 
 // The dialer learns why it was refused.
 func TestDialRefused(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	next := make(chan []byte, 1)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
+	simnet.Bubble(t, func(t *testing.T) {
+		l, err := simnet.Listen("127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		next := make(chan []byte, 1)
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			for {
+				c, err := l.Accept()
+				if err != nil {
+					return
+				}
+				_, _ = readPreamble(c)
+				_, _ = c.Write(<-next)
+				_ = c.Close()
 			}
-			_, _ = readPreamble(c)
-			_, _ = c.Write(<-next)
-			_ = c.Close()
+		}()
+		quiet, err := simnet.Listen("127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
 		}
-	}()
-	quiet, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	told, foreign := "", 0
-	s := &stream{
-		listener: quiet, self: randomID(), log: hclog.NewNullLogger(),
-		dial: func(ctx context.Context, a string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", a)
-		},
-		cluster: func() string { return "" },
-		judge:   func(preamble) verdict { return accepted },
+		told, foreign := "", 0
+		s := &stream{
+			listener: quiet, self: randomID(), log: hclog.NewNullLogger(),
+			dial: func(ctx context.Context, a string) (net.Conn, error) {
+				return simnet.Dial(ctx, a)
+			},
+			cluster: func() string { return "" },
+			judge:   func(preamble) verdict { return accepted },
 
-		incarnation: "1-x",
-		known:       func(string) string { return "" },
-		older:       func(known string) { told = known },
-		foreign:     func(api.ForeignKeeper) { foreign++ },
-	}
-	s.start()
-	t.Cleanup(func() {
-		_ = l.Close()
-		_ = s.Close()
-		<-done
-	})
-	for answer, want := range map[string]string{
-		"\x01":        "another cluster",
-		"\x02":        "another member",
-		"\x03":        "another version",
-		"\x04":        "does not know",
-		"\x05":        "and stops",
-		"\x06\x039-y": "this keeper runs on an older copy",
-		"\x06\x41":    "older copy of its data directory: ", // a field that is too long
-		"\x63":        "reason (99)",
-		"":            "await answer",
-	} {
-		next <- []byte(answer)
-		if _, err := s.Dial(target(randomID(), l.Addr().String()), patience); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("answer %q: dial says %v, want %q", answer, err, want)
+			incarnation: "1-x",
+			known:       func(string) string { return "" },
+			older:       func(known string) { told = known },
+			foreign:     func(api.ForeignKeeper) { foreign++ },
 		}
-	}
-	if _, err := s.Dial("127.0.0.1:1", time.Second); err == nil {
-		t.Error("dialed an address without a member")
-	}
-	if foreign != 1 {
-		t.Errorf("%d of the refusals were told as another group's", foreign)
-	}
-	if told != "9-y" {
-		t.Errorf("it was told that %q is known of it", told)
-	}
-	if len(s.conns) != 0 {
-		t.Errorf("%d connections are still tracked", len(s.conns))
-	}
+		s.start()
+		t.Cleanup(func() {
+			_ = l.Close()
+			_ = s.Close()
+			<-done
+		})
+		for answer, want := range map[string]string{
+			"\x01":        "another cluster",
+			"\x02":        "another member",
+			"\x03":        "another version",
+			"\x04":        "does not know",
+			"\x05":        "and stops",
+			"\x06\x039-y": "this keeper runs on an older copy",
+			"\x06\x41":    "older copy of its data directory: ", // a field that is too long
+			"\x63":        "reason (99)",
+			"":            "await answer",
+		} {
+			next <- []byte(answer)
+			if _, err := s.Dial(target(randomID(), l.Addr().String()), patience); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("answer %q: dial says %v, want %q", answer, err, want)
+			}
+		}
+		if _, err := s.Dial("127.0.0.1:1", time.Second); err == nil {
+			t.Error("dialed an address without a member")
+		}
+		if foreign != 1 {
+			t.Errorf("%d of the refusals were told as another group's", foreign)
+		}
+		if told != "9-y" {
+			t.Errorf("it was told that %q is known of it", told)
+		}
+		if len(s.conns) != 0 {
+			t.Errorf("%d connections are still tracked", len(s.conns))
+		}
+	})
 }
 
 func TestCloseEndsDials(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &stream{listener: listener, log: hclog.NewNullLogger()}
-	s.dial = func(ctx context.Context, _ string) (net.Conn, error) {
-		if err := s.Close(); err != nil || ctx.Err() == nil {
-			t.Errorf("the dial continues after Close: %v", err)
+	simnet.Bubble(t, func(t *testing.T) {
+		listener, err := simnet.Listen("127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
 		}
-		return nil, net.ErrClosed
-	}
-	s.start()
-	if _, err := s.Dial(target("id", "silent"), time.Minute); !errors.Is(err, net.ErrClosed) {
-		t.Error(err)
-	}
+		s := &stream{listener: listener, log: hclog.NewNullLogger()}
+		s.dial = func(ctx context.Context, _ string) (net.Conn, error) {
+			if err := s.Close(); err != nil || ctx.Err() == nil {
+				t.Errorf("the dial continues after Close: %v", err)
+			}
+			return nil, net.ErrClosed
+		}
+		s.start()
+		if _, err := s.Dial(target("id", "silent"), time.Minute); !errors.Is(err, net.ErrClosed) {
+			t.Error(err)
+		}
+	})
 }

@@ -18,12 +18,7 @@ import (
 )
 
 func TestConfigValidate(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	good := Config{Name: "k1", DataDir: "d", Advertise: "10.0.0.1:7001", Listener: l, BootstrapExpect: 3, Join: []string{"10.0.0.2:7001"}, Peers: &directory{}}
+	good := Config{Name: "k1", DataDir: "d", Advertise: "10.0.0.1:7001", Listener: new(net.TCPListener), BootstrapExpect: 3, Join: []string{"10.0.0.2:7001"}, Peers: &directory{}}
 	if err := good.Validate(); err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,8 @@ import (
 	"testing/synctest"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // gatedLog is a log whose writes wait for a gate.
@@ -100,7 +102,7 @@ func TestWriteBehindWaits(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			simnet.Bubble(t, func(t *testing.T) {
 				w, g, leads := gatedBehind(t)
 				mustStore(t, w, commands(1, 2))
 				done := make(chan error, 1)
@@ -146,50 +148,52 @@ func TestWriteBehindFails(t *testing.T) {
 // committed before that has ended.
 func TestNothingCommittedAheadOfTheLeadersDisk(t *testing.T) { overStores(t, committedAfterDisk) }
 
-// slowStore writes no entries while mu is locked.
+// slowStore writes no entries while busy is full.
 type slowStore struct {
 	logStore
-	mu sync.RWMutex
+	busy chan struct{}
 }
 
 func (s *slowStore) StoreLogs(logs []*raft.Log) error {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
+	s.busy <- struct{}{}
+	defer func() { <-s.busy }()
 	return s.logStore.StoreLogs(logs)
 }
 
 func committedAfterDisk(t *testing.T) {
 	t.Parallel()
-	f, stores := newCalmFleet(t, noElection), make(map[string]*slowStore)
-	f.setup = func(name string, c *Config) {
-		c.wrapStore = func(s logStore) logStore {
-			stores[name] = &slowStore{logStore: s}
-			return stores[name]
-		}
-	}
-	nodes := f.group(3)
-	leader := f.leader(nodes...)
-	f.mustPut("a", "1")
-
-	disk := &stores[leader.cfg.Name].mu
-	disk.Lock()
-	stored, err := leader.stores.log.LastIndex()
-	if err != nil {
-		t.Error(err)
-	}
-	written := make(chan error, 1)
-	go func() { _, err := put(t.Context(), leader, "b", "1"); written <- err }()
-	rest := others(nodes, leader)
-	func() {
-		defer disk.Unlock()
-		f.eventually("the followers have it", func() bool { return rest[0].raft.LastIndex() > stored && rest[1].raft.LastIndex() > stored })
-		for _, n := range nodes {
-			if at := n.raft.CommitIndex(); at > stored {
-				t.Errorf("%s: entry %d is committed, and the leader may lose it", n.cfg.Name, at)
+	simnet.Bubble(t, func(t *testing.T) {
+		f, stores := newCalmFleet(t, noElection), make(map[string]*slowStore)
+		f.setup = func(name string, c *Config) {
+			c.wrapStore = func(s logStore) logStore {
+				stores[name] = &slowStore{logStore: s, busy: make(chan struct{}, 1)}
+				return stores[name]
 			}
 		}
-	}()
-	if err := <-written; err != nil {
-		t.Errorf("the write: %v", err)
-	}
+		nodes := f.group(3)
+		leader := f.leader(nodes...)
+		f.mustPut("a", "1")
+
+		disk := stores[leader.cfg.Name].busy
+		disk <- struct{}{}
+		stored, err := leader.stores.log.LastIndex()
+		if err != nil {
+			t.Error(err)
+		}
+		written := make(chan error, 1)
+		go func() { _, err := put(t.Context(), leader, "b", "1"); written <- err }()
+		rest := others(nodes, leader)
+		func() {
+			defer func() { <-disk }()
+			f.eventually("the followers have it", func() bool { return rest[0].raft.LastIndex() > stored && rest[1].raft.LastIndex() > stored })
+			for _, n := range nodes {
+				if at := n.raft.CommitIndex(); at > stored {
+					t.Errorf("%s: entry %d is committed, and the leader may lose it", n.cfg.Name, at)
+				}
+			}
+		}()
+		if err := <-written; err != nil {
+			t.Errorf("the write: %v", err)
+		}
+	})
 }
