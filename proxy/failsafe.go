@@ -70,7 +70,7 @@ func (p *Proxy) borrow(ctx context.Context) {
 	for ctx.Err() == nil {
 		times := p.times()
 		for _, g := range p.live.Load().groups {
-			if peer, due := g.borrows(times, p.Silence(), p.now()); due {
+			if peer, due := g.borrows(times, p.Silence(), lease.Now()); due {
 				asking.Go(func() { p.borrowOnce(ctx, g, peer, times) })
 			}
 		}
@@ -113,7 +113,7 @@ func (g *group) borrows(times lease.Times, silence time.Duration, now lease.Inst
 // borrowOnce asks one agent. The lease counts from the sending of the request.
 func (p *Proxy) borrowOnce(ctx context.Context, g *group, peer api.Peer, times lease.Times) {
 	s := p.stand()
-	sent := p.now()
+	sent := lease.Now()
 	err := p.askLender(ctx, g, peer, s.life, sent, times)
 	g.mu.Lock()
 	defer g.mu.Unlock()

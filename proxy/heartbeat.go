@@ -33,7 +33,7 @@ func (p *Proxy) beat(ctx context.Context, link Link) {
 	interval, retries := defaultBeat, wait.Backoff{Min: firstRetry, Max: lastRetry}
 	told, disobeyed, heard := false, false, time.Now()
 	for seq := uint64(1); ctx.Err() == nil; seq++ {
-		sent := p.now() // R10: before any redirect or wait
+		sent := lease.Now() // R10: before any redirect or wait
 		answer, life, err := p.ask(ctx, link, seq)
 		if ctx.Err() != nil {
 			return
@@ -60,7 +60,7 @@ func (p *Proxy) beat(ctx context.Context, link Link) {
 			}
 			err = p.obey(ctx, link, life, sent, answer)
 			// A slow answer leaves less of the lease, so the next heartbeat is due sooner.
-			pause = min(max(interval-p.now().Sub(sent), minBeat), interval)
+			pause = min(max(interval-lease.Now().Sub(sent), minBeat), interval)
 			switch {
 			case ctx.Err() != nil:
 				return

@@ -5,13 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -46,7 +45,7 @@ func newKeepers(t *testing.T, n int) *keepers {
 	t.Helper()
 	k := &keepers{t: t, term: 1, interval: 20, lease: 30_000}
 	for i := range n {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		ln, err := simnet.Listen("127.0.0.1:0")
 		ok(t, err)
 		k.addrs = append(k.addrs, ln.Addr().String())
 		srv, err := transport.NewServer(transport.ServerConfig{
@@ -159,7 +158,7 @@ func (k *keepers) count(name string) int {
 // linked runs a proxy against the keepers until the test ends.
 func (k *keepers) linked(r *rig) {
 	k.t.Helper()
-	client, err := transport.NewClient(transport.ClientConfig{Endpoints: k.addrs, Hello: r.Hello(), Handler: r.Handler(), BackoffMax: 50 * time.Millisecond})
+	client, err := transport.NewClient(transport.ClientConfig{Endpoints: k.addrs, Dial: simnet.DialContext, Hello: r.Hello(), Handler: r.Handler(), BackoffMax: 50 * time.Millisecond})
 	ok(k.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -173,66 +172,64 @@ func (k *keepers) linked(r *rig) {
 }
 
 func TestLifeWithKeepers(t *testing.T) {
-	k := newKeepers(t, 1)
-	k.confID, k.content = "1.0.0", docAB
-	k.grants = []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, addrA, true)}
-	r := newRig(t)
-	k.linked(r)
-	eventually(t, "it is up", func() bool { return k.last().Status == api.StatusUp })
-	ok(t, r.Ready())
-	r.is(addrA, true)
-	k.set(func() {
-		if i := slices.Index(k.asked, api.ProxyHeartbeat); i != 1 || k.asked[0] != api.ProxyRegister {
-			t.Errorf("it asked %v: want it to register first", k.asked)
+	simnet.Bubble(t, func(t *testing.T) {
+		k := newKeepers(t, 1)
+		k.confID, k.content = "1.0.0", docAB
+		k.grants = []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, addrA, true)}
+		r := newRig(t)
+		k.linked(r)
+		eventually(t, "it is up", func() bool { return k.last().Status == api.StatusUp })
+		ok(t, r.Ready())
+		r.is(addrA, true)
+		k.set(func() {
+			if i := slices.Index(k.asked, api.ProxyHeartbeat); i != 1 || k.asked[0] != api.ProxyRegister {
+				t.Errorf("it asked %v: want it to register first", k.asked)
+			}
+			first := k.beats[0]
+			if first.Status != api.StatusReady || first.ClusterName != "shop" || first.Address != "127.0.0.1:3306" || first.Seq == 0 || first.Incarnation == "" || first.ConfVersion != "" {
+				t.Errorf("the first heartbeat: %+v", first)
+			}
+		})
+		if b := k.last(); b.ConfVersion != "1.0.0" || b.Stamps["orders"].Generation != 1 {
+			t.Errorf("a later heartbeat: %+v", b)
 		}
-		first := k.beats[0]
-		if first.Status != api.StatusReady || first.ClusterName != "shop" || first.Address != "127.0.0.1:3306" || first.Seq == 0 || first.Incarnation == "" || first.ConfVersion != "" {
-			t.Errorf("the first heartbeat: %+v", first)
+
+		// A new version is fetched once; one that cannot be used is not asked for again.
+		k.set(func() { k.confID, k.content = "2.0.0", document("", "orders "+addrA) })
+		eventually(t, "the new version runs", func() bool { return k.last().ConfVersion == "2.0.0" })
+		k.set(func() { k.confID, k.content = "3.0.0", "basic: [" })
+		eventually(t, "its reason is told", func() bool { return k.last().ConfError != "" })
+		beats := k.count(api.ProxyHeartbeat)
+		eventually(t, "time goes by", func() bool { return k.count(api.ProxyHeartbeat) > beats+5 })
+		if n := k.count(api.ConfigFetch); n != 3 || k.last().ConfVersion != "2.0.0" {
+			t.Errorf("%d fetches, it runs %q", n, k.last().ConfVersion)
 		}
+
+		// Forgotten by the keepers: it registers again automatically.
+		k.set(func() { k.listed = false })
+		eventually(t, "it registers again", func() bool { return k.count(api.ProxyRegister) == 2 })
+		eventually(t, "it is up again", func() bool { _, open, _ := r.live.Load().groups["orders"].gate.Current(); return open })
+
+		// An answer to another heartbeat is no answer.
+		k.set(func() {
+			k.seq = 1
+			k.grants = []api.Grant{grant(stamp(2, api.StepStopping), 0, 0, addrA, false)}
+		})
+		beats = k.count(api.ProxyHeartbeat)
+		eventually(t, "time goes by", func() bool { return k.count(api.ProxyHeartbeat) > beats+3 })
+		r.is(addrA, true)
+		k.set(func() { k.seq = 0 })
+		eventually(t, "it is held", func() bool { _, open, _ := r.live.Load().groups["orders"].gate.Current(); return !open })
 	})
-	if b := k.last(); b.ConfVersion != "1.0.0" || b.Stamps["orders"].Generation != 1 {
-		t.Errorf("a later heartbeat: %+v", b)
-	}
-
-	// A new version is fetched once; one that cannot be used is not asked for again.
-	k.set(func() { k.confID, k.content = "2.0.0", document("", "orders "+addrA) })
-	eventually(t, "the new version runs", func() bool { return k.last().ConfVersion == "2.0.0" })
-	k.set(func() { k.confID, k.content = "3.0.0", "basic: [" })
-	eventually(t, "its reason is told", func() bool { return k.last().ConfError != "" })
-	beats := k.count(api.ProxyHeartbeat)
-	eventually(t, "time goes by", func() bool { return k.count(api.ProxyHeartbeat) > beats+5 })
-	if n := k.count(api.ConfigFetch); n != 3 || k.last().ConfVersion != "2.0.0" {
-		t.Errorf("%d fetches, it runs %q", n, k.last().ConfVersion)
-	}
-
-	// Forgotten by the keepers: it registers again automatically.
-	k.set(func() { k.listed = false })
-	eventually(t, "it registers again", func() bool { return k.count(api.ProxyRegister) == 2 })
-	eventually(t, "it is up again", func() bool { _, open, _ := r.live.Load().groups["orders"].gate.Current(); return open })
-
-	// An answer to another heartbeat is no answer.
-	k.set(func() {
-		k.seq = 1
-		k.grants = []api.Grant{grant(stamp(2, api.StepStopping), 0, 0, addrA, false)}
-	})
-	beats = k.count(api.ProxyHeartbeat)
-	eventually(t, "time goes by", func() bool { return k.count(api.ProxyHeartbeat) > beats+3 })
-	r.is(addrA, true)
-	k.set(func() { k.seq = 0 })
-	eventually(t, "it is held", func() bool { _, open, _ := r.live.Load().groups["orders"].gate.Current(); return !open })
 }
-
-// fakeNow is the clock of leases in fake time.
-func fakeNow() lease.Instant { return lease.Instant(time.Now().UnixNano()) }
 
 // TestBeatsInTime runs in fake time: one registration, heartbeats as the keepers
 // want them, and quick tries after a failure: a lease may be running out.
 func TestBeatsInTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
 		p, err := Open(config(t.TempDir()))
 		ok(t, err)
 		defer p.Close()
-		p.now = fakeNow
 		var asked []string
 		began, down := time.Now(), true
 		link := script(func(name string, body []byte) (*wire.Response, error) {
@@ -264,89 +261,95 @@ func TestBeatsInTime(t *testing.T) {
 // TestLossOfKeepers: while nobody answers writes go on until the lease ends, and
 // are held then; the next leader is found soon, and opens them again.
 func TestLossOfKeepers(t *testing.T) {
-	k := newKeepers(t, 2)
-	k.confID, k.content, k.interval, k.lease = "1.0.0", docAB, 200, 1500
-	k.grants = []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, addrA, true)}
-	r := newRig(t)
-	k.linked(r)
-	eventually(t, "it is up", func() bool { return k.last().Status == api.StatusUp && r.open() })
+	simnet.Bubble(t, func(t *testing.T) {
+		k := newKeepers(t, 2)
+		k.confID, k.content, k.interval, k.lease = "1.0.0", docAB, 200, 1500
+		k.grants = []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, addrA, true)}
+		r := newRig(t)
+		k.linked(r)
+		eventually(t, "it is up", func() bool { return k.last().Status == api.StatusUp && r.open() })
 
-	k.elect(-1)
-	beats := k.count(api.ProxyHeartbeat)
-	r.poke()
-	eventually(t, "the silence shows", func() bool { return r.Silence() > 300*time.Millisecond })
-	if n := k.count(api.ProxyHeartbeat); n != beats {
-		t.Errorf("%d heartbeats were answered without a leader", n-beats)
-	}
-	g, _ := r.LookupGroup("orders")
-	eventually(t, "writes are held", func() bool { _, open, _ := g.Gate.Current(); return !open })
-	if left := lease.Until(g.Gate.Until()); left > 0 {
-		t.Errorf("held %v before the lease ends", left)
-	}
-	r.is(addrA, false)
-	ok(t, r.Ready()) // clients are better served by it than by none
-
-	k.stopped[0]() // the leader dies, and the other leads
-	k.elect(1)
-	began := time.Now()
-	eventually(t, "the new leader answers", func() bool { return k.count(api.ProxyHeartbeat) > beats })
-	k.set(func() {
-		took := k.at[beats].Sub(began)
-		t.Logf("%v from the election to the first heartbeat that the new leader answered", took)
-		if k.by[beats] != 1 || took > 2*time.Second {
-			t.Errorf("answered by keeper %d after %v", k.by[beats], took)
+		k.elect(-1)
+		beats := k.count(api.ProxyHeartbeat)
+		r.poke()
+		eventually(t, "the silence shows", func() bool { return r.Silence() > 300*time.Millisecond })
+		if n := k.count(api.ProxyHeartbeat); n != beats {
+			t.Errorf("%d heartbeats were answered without a leader", n-beats)
 		}
+		g, _ := r.LookupGroup("orders")
+		eventually(t, "writes are held", func() bool { _, open, _ := g.Gate.Current(); return !open })
+		if left := lease.Until(g.Gate.Until()); left > 0 {
+			t.Errorf("held %v before the lease ends", left)
+		}
+		r.is(addrA, false)
+		ok(t, r.Ready()) // clients are better served by it than by none
+
+		k.stopped[0]() // the leader dies, and the other leads
+		k.elect(1)
+		began := time.Now()
+		eventually(t, "the new leader answers", func() bool { return k.count(api.ProxyHeartbeat) > beats })
+		k.set(func() {
+			took := k.at[beats].Sub(began)
+			t.Logf("%v from the election to the first heartbeat that the new leader answered", took)
+			if k.by[beats] != 1 || took > 2*time.Second {
+				t.Errorf("answered by keeper %d after %v", k.by[beats], took)
+			}
+		})
+		eventually(t, "the silence is over", func() bool { return r.Silence() < 300*time.Millisecond })
+		eventually(t, "writes go on", func() bool { _, open, _ := g.Gate.Current(); return open })
 	})
-	eventually(t, "the silence is over", func() bool { return r.Silence() < 300*time.Millisecond })
-	eventually(t, "writes go on", func() bool { _, open, _ := g.Gate.Current(); return open })
 }
 
 // TestLeaderDies measures how long a proxy is without keepers when one leader
 // dies and another is there at once.
 func TestLeaderDies(t *testing.T) {
-	k := newKeepers(t, 2)
-	k.confID, k.content, k.interval = "1.0.0", docAB, 100
-	r := newRig(t)
-	k.linked(r)
-	eventually(t, "it is up", func() bool { return k.last().Status == api.StatusUp })
-	k.elect(1)
-	k.stopped[0]()
-	died := time.Now()
-	eventually(t, "the other one answers", func() bool { k.mu.Lock(); defer k.mu.Unlock(); return k.by[len(k.by)-1] == 1 })
-	k.set(func() {
-		took := k.at[slices.Index(k.by, 1)].Sub(died)
-		t.Logf("%v from the leader's death to the next heartbeat that was answered", took)
-		if took > 2*time.Second {
-			t.Errorf("%v", took)
-		}
+	simnet.Bubble(t, func(t *testing.T) {
+		k := newKeepers(t, 2)
+		k.confID, k.content, k.interval = "1.0.0", docAB, 100
+		r := newRig(t)
+		k.linked(r)
+		eventually(t, "it is up", func() bool { return k.last().Status == api.StatusUp })
+		k.elect(1)
+		k.stopped[0]()
+		died := time.Now()
+		eventually(t, "the other one answers", func() bool { k.mu.Lock(); defer k.mu.Unlock(); return k.by[len(k.by)-1] == 1 })
+		k.set(func() {
+			took := k.at[slices.Index(k.by, 1)].Sub(died)
+			t.Logf("%v from the leader's death to the next heartbeat that was answered", took)
+			if took > 2*time.Second {
+				t.Errorf("%v", took)
+			}
+		})
 	})
 }
 
 // TestKeepersThatMakeNoSense: whatever they answer, the proxy goes on.
 func TestKeepersThatMakeNoSense(t *testing.T) {
-	r := up(t)
-	for name, answer := range map[string]string{
-		"not JSON": "{", "another type": `{"seq":"one"}`, "a list": "[]", "nothing": "", "another heartbeat": `{"seq":7}`,
-	} {
-		link := script(func(string, []byte) (*wire.Response, error) { return &wire.Response{Data: []byte(answer)}, nil })
-		if _, _, err := r.ask(t.Context(), link, 1); err == nil {
-			t.Errorf("%s: taken for an answer", name)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		for name, answer := range map[string]string{
+			"not JSON": "{", "another type": `{"seq":"one"}`, "a list": "[]", "nothing": "", "another heartbeat": `{"seq":7}`,
+		} {
+			link := script(func(string, []byte) (*wire.Response, error) { return &wire.Response{Data: []byte(answer)}, nil })
+			if _, _, err := r.ask(t.Context(), link, 1); err == nil {
+				t.Errorf("%s: taken for an answer", name)
+			}
 		}
-	}
-	for name, fetched := range map[string]*wire.Response{
-		"no version":  {Data: []byte(docAB)},
-		"bad version": {Data: []byte(docAB), Meta: wire.Meta{{Key: api.MetaConfigID, Value: "../../x"}}},
-	} {
-		link := script(func(string, []byte) (*wire.Response, error) { return fetched, nil })
-		err := r.obey(t.Context(), link, r.stand().life, lease.Now(), api.HeartbeatAnswer{Status: api.StatusUp, ConfVersion: "9.0.0"})
-		refused(t, err, api.ConfigCheck)
-		if r.live.Load().ConfigID != "1.0.0" {
-			t.Errorf("%s: applied", name)
+		for name, fetched := range map[string]*wire.Response{
+			"no version":  {Data: []byte(docAB)},
+			"bad version": {Data: []byte(docAB), Meta: wire.Meta{{Key: api.MetaConfigID, Value: "../../x"}}},
+		} {
+			link := script(func(string, []byte) (*wire.Response, error) { return fetched, nil })
+			err := r.obey(t.Context(), link, r.stand().life, lease.Now(), api.HeartbeatAnswer{Status: api.StatusUp, ConfVersion: "9.0.0"})
+			refused(t, err, api.ConfigCheck)
+			if r.live.Load().ConfigID != "1.0.0" {
+				t.Errorf("%s: applied", name)
+			}
 		}
-	}
-	link := script(func(string, []byte) (*wire.Response, error) { return nil, errors.New("gone") })
-	if err := r.obey(t.Context(), link, r.stand().life, lease.Now(), api.HeartbeatAnswer{Status: api.StatusUp, ConfVersion: "8.0.0"}); err == nil {
-		t.Error("a fetch that failed is no error")
-	}
-	r.is(addrA, true)
+		link := script(func(string, []byte) (*wire.Response, error) { return nil, errors.New("gone") })
+		if err := r.obey(t.Context(), link, r.stand().life, lease.Now(), api.HeartbeatAnswer{Status: api.StatusUp, ConfVersion: "8.0.0"}); err == nil {
+			t.Error("a fetch that failed is no error")
+		}
+		r.is(addrA, true)
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -32,14 +33,16 @@ type Proxy struct {
 	handlers    wire.Handlers
 
 	live     atomic.Pointer[live]
-	serving  atomic.Bool  // the keepers count this proxy; see standing
-	answered atomic.Int64 // time of the keepers' last answer, relative to started
-	leaseMS  atomic.Int64 // length of the lease that the last answer granted
-	started  time.Time    // for monotonic time
-	now      func() lease.Instant
+	serving  atomic.Bool   // the keepers count this proxy; see standing
+	answered atomic.Int64  // time of the keepers' last answer, relative to started
+	leaseMS  atomic.Int64  // length of the lease that the last answer granted
+	started  time.Time     // for monotonic time
 	wake     chan struct{} // a heartbeat is due now
 	clients  Clients       // of the data plane; nil: none
 	peers    Lenders       // agents that lend leases; nil: no borrowing
+
+	// dial connects probes and test logins to a server. It is nil, which means TCP, except in tests in simulated time.
+	dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	rehearsal *drill.Schedule
 	line      succession
@@ -80,7 +83,7 @@ func Open(cfg Config) (*Proxy, error) {
 		return nil, errors.Join(err, store.close())
 	}
 	p := &Proxy{
-		cfg: cfg, log: cfg.Logger, store: store, kept: keep, incarnation: newIncarnation(), started: time.Now(), now: lease.Now,
+		cfg: cfg, log: cfg.Logger, store: store, kept: keep, incarnation: newIncarnation(), started: time.Now(),
 		wake: make(chan struct{}, 1), standing: standing{status: api.StatusReady}, probers: map[string]*prober{},
 	}
 	p.rehearsal = drill.New(cfg.RehearseEvery, p.checks, func() bool { return false })

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -20,75 +21,79 @@ func (r *rig) activate() error {
 }
 
 func TestUnregisterAndActivate(t *testing.T) {
-	r := up(t)
-	open := grant(stamp(1, api.StepIdle), 0, 0, addrA, true)
-	ok(t, r.unregister(r.call))
-	ok(t, r.unregister(r.call)) // asked again
-	r.is(addrA, false)
-	if err := r.Ready(); err == nil || r.Status() != api.StatusUnreg {
-		t.Errorf("status %s, ready: %v", r.Status(), err)
-	}
-	// Nothing that comes now opens it: no switch waits for this proxy.
-	ok(t, r.hear(open))
-	refused(t, r.recover(1, 0, addrA), api.NotReady)
-	g, err := r.group("orders")
-	ok(t, err)
-	ok(t, g.grant(open, lease.Now().Add(time.Minute))) // of an answer that was being obeyed when the order came
-	ok(t, r.push("2.0.0", document("", "orders "+addrA, "more "+addrC)))
-	r.is(addrA, false)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		open := grant(stamp(1, api.StepIdle), 0, 0, addrA, true)
+		ok(t, r.unregister(r.call))
+		ok(t, r.unregister(r.call)) // asked again
+		r.is(addrA, false)
+		if err := r.Ready(); err == nil || r.Status() != api.StatusUnreg {
+			t.Errorf("status %s, ready: %v", r.Status(), err)
+		}
+		// Nothing that comes now opens it: no switch waits for this proxy.
+		ok(t, r.hear(open))
+		refused(t, r.recover(1, 0, addrA), api.NotReady)
+		g, err := r.group("orders")
+		ok(t, err)
+		ok(t, g.grant(open, lease.Now().Add(time.Minute))) // of an answer that was being obeyed when the order came
+		ok(t, r.push("2.0.0", document("", "orders "+addrA, "more "+addrC)))
+		r.is(addrA, false)
 
-	r = r.restart() // a start registers again
-	if r.Status() != api.StatusReady {
-		t.Errorf("a start is %s", r.Status())
-	}
-	ok(t, r.hear(open))
-	r.is(addrA, true)
-	ok(t, r.unregister(r.call))
-	r.registered(r.stand().life)
-	ok(t, r.activate())
-	if s := r.stand(); s.status != api.StatusReady || s.registered {
-		t.Errorf("activated: %+v", s)
-	}
-	r.is(addrA, false) // until a keeper has it on the list
-	ok(t, r.hear(open))
-	r.is(addrA, true)
-	if r.Status() != api.StatusUp {
-		t.Errorf("status %s", r.Status())
-	}
-	ok(t, r.activate()) // one that works goes on meanwhile
-	r.is(addrA, true)
+		r = r.restart() // a start registers again
+		if r.Status() != api.StatusReady {
+			t.Errorf("a start is %s", r.Status())
+		}
+		ok(t, r.hear(open))
+		r.is(addrA, true)
+		ok(t, r.unregister(r.call))
+		r.registered(r.stand().life)
+		ok(t, r.activate())
+		if s := r.stand(); s.status != api.StatusReady || s.registered {
+			t.Errorf("activated: %+v", s)
+		}
+		r.is(addrA, false) // until a keeper has it on the list
+		ok(t, r.hear(open))
+		r.is(addrA, true)
+		if r.Status() != api.StatusUp {
+			t.Errorf("status %s", r.Status())
+		}
+		ok(t, r.activate()) // one that works goes on meanwhile
+		r.is(addrA, true)
+	})
 }
 
 // TestUnregisterWaits: it is answered when nothing is in flight, or not at all.
 func TestUnregisterWaits(t *testing.T) {
-	r := up(t)
-	g, _ := r.LookupGroup("orders")
-	ticket, _ := g.Gate.TryAcquire()
-	refused(t, r.unregister(r.call), api.DrainTimeout)
-	if r.Status() != api.StatusUp {
-		t.Errorf("status %s with one in flight", r.Status())
-	}
-	ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, addrA, true)))
-	r.is(addrA, true) // it goes on
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		g, _ := r.LookupGroup("orders")
+		ticket, _ := g.Gate.TryAcquire()
+		refused(t, r.unregister(r.call), api.DrainTimeout)
+		if r.Status() != api.StatusUp {
+			t.Errorf("status %s with one in flight", r.Status())
+		}
+		ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, addrA, true)))
+		r.is(addrA, true) // it goes on
 
-	grp, err := r.group("orders")
-	ok(t, err)
-	grp.mu.Lock()
-	grp.drainTimeout = time.Minute
-	grp.mu.Unlock()
-	life := r.stand().life
-	done := make(chan error, 1)
-	go func() { done <- r.unregister(r.call) }()
-	eventually(t, "it is leaving", func() bool { return r.stand().leaving && !r.open() })
-	// Neither an answer from before nor one that comes meanwhile opens it.
-	open := api.HeartbeatAnswer{Status: api.StatusUp, Grants: []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, addrA, true)}, LeaseMS: 30_000}
-	ok(t, r.obey(t.Context(), nil, life, lease.Now(), open))
-	ok(t, r.obey(t.Context(), nil, r.stand().life, lease.Now(), open))
-	r.is(addrA, false)
-	ticket.Release()
-	ok(t, <-done)
-	ok(t, r.obey(t.Context(), nil, r.stand().life, lease.Now(), open))
-	r.is(addrA, false)
+		grp, err := r.group("orders")
+		ok(t, err)
+		grp.mu.Lock()
+		grp.drainTimeout = time.Minute
+		grp.mu.Unlock()
+		life := r.stand().life
+		done := make(chan error, 1)
+		go func() { done <- r.unregister(r.call) }()
+		eventually(t, "it is leaving", func() bool { return r.stand().leaving && !r.open() })
+		// Neither an answer from before nor one that comes meanwhile opens it.
+		open := api.HeartbeatAnswer{Status: api.StatusUp, Grants: []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, addrA, true)}, LeaseMS: 30_000}
+		ok(t, r.obey(t.Context(), nil, life, lease.Now(), open))
+		ok(t, r.obey(t.Context(), nil, r.stand().life, lease.Now(), open))
+		r.is(addrA, false)
+		ticket.Release()
+		ok(t, <-done)
+		ok(t, r.obey(t.Context(), nil, r.stand().life, lease.Now(), open))
+		r.is(addrA, false)
+	})
 }
 
 // TestNotOnTheList: who is not counted does not write.
@@ -100,7 +105,7 @@ func TestNotOnTheList(t *testing.T) {
 		{"forgotten", "", api.StatusReady}, // registers again at once
 		{"unregistered without being told", api.StatusUnreg, api.StatusUnreg},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			r := up(t)
 			life := r.stand().life
 			r.registered(life)
@@ -133,19 +138,21 @@ func (s script) Call(_ context.Context, name string, _ wire.Meta, body []byte) (
 
 // TestLeave: what is answered after the farewell does not open anything.
 func TestLeave(t *testing.T) {
-	r := up(t)
-	var asked []string
-	link := script(func(name string, body []byte) (*wire.Response, error) {
-		asked = append(asked, name+" "+string(body))
-		return nil, api.Errorf(api.LastProxy, "the last one")
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		var asked []string
+		link := script(func(name string, body []byte) (*wire.Response, error) {
+			asked = append(asked, name+" "+string(body))
+			return nil, api.Errorf(api.LastProxy, "the last one")
+		})
+		if err := r.Leave(t.Context(), link, "stopped"); !errors.Is(err, &api.Error{Code: api.LastProxy}) {
+			t.Errorf("%v", err)
+		}
+		if len(asked) != 1 || asked[0] != `ProxyUnregister {"reason":"stopped","released":true}` {
+			t.Errorf("asked %q", asked)
+		}
+		ok(t, r.stopWriting(2, 0, addrA))
+		ok(t, r.hear(grant(stamp(2, api.StepIdle), 2, 1, addrB, true)))
+		r.is(addrA, false)
 	})
-	if err := r.Leave(t.Context(), link, "stopped"); !errors.Is(err, &api.Error{Code: api.LastProxy}) {
-		t.Errorf("%v", err)
-	}
-	if len(asked) != 1 || asked[0] != `ProxyUnregister {"reason":"stopped","released":true}` {
-		t.Errorf("asked %q", asked)
-	}
-	ok(t, r.stopWriting(2, 0, addrA))
-	ok(t, r.hear(grant(stamp(2, api.StepIdle), 2, 1, addrB, true)))
-	r.is(addrA, false)
 }

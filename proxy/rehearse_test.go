@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -27,31 +28,33 @@ func (d *doors) Try(_ context.Context, address string) (api.HelloAnswer, error) 
 }
 
 func TestRehearsal(t *testing.T) {
-	r := up(t)
-	finds := func(want ...string) {
-		t.Helper()
-		var got []string
-		for _, c := range r.checks() {
-			findings, err := c.Try(t.Context())
-			if err != nil {
-				got = append(got, fmt.Sprint(c.Address, ": ", err))
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		finds := func(want ...string) {
+			t.Helper()
+			var got []string
+			for _, c := range r.checks() {
+				findings, err := c.Try(t.Context())
+				if err != nil {
+					got = append(got, fmt.Sprint(c.Address, ": ", err))
+				}
+				for _, f := range findings {
+					got = append(got, f.Kind)
+				}
 			}
-			for _, f := range findings {
-				got = append(got, f.Kind)
+			if !slices.EqualFunc(got, want, strings.Contains) {
+				t.Errorf("%q, want %q", got, want)
 			}
 		}
-		if !slices.EqualFunc(got, want, strings.Contains) {
-			t.Errorf("%q, want %q", got, want)
-		}
-	}
-	finds() // without failsafe the proxy needs no token
-	ok(t, r.hear(withFailsafe(grant(r.state().Stamp, 0, 0, addrA, true))))
-	finds("--lend-token-ref", "--lend-token-ref")
-	r.Reach(&doors{shut: "agent-b:1"})
-	finds(addrB + ": not the token")
-	r.Reach(&doors{})
-	ok(t, os.RemoveAll(r.cfg.DataDir))
-	finds("proxy-disk")
+		finds() // without failsafe the proxy needs no token
+		ok(t, r.hear(withFailsafe(grant(r.state().Stamp, 0, 0, addrA, true))))
+		finds("--lend-token-ref", "--lend-token-ref")
+		r.Reach(&doors{shut: "agent-b:1"})
+		finds(addrB + ": not the token")
+		r.Reach(&doors{})
+		ok(t, os.RemoveAll(r.cfg.DataDir))
+		finds("proxy-disk")
+	})
 }
 
 // pools is a data plane that has no limits except its pools.

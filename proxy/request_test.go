@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
@@ -19,35 +19,37 @@ import (
 // TestFailoverIsRequested when the writable datasource has failed its probes: by
 // this proxy itself, not before, and not by each probe. The heartbeats tell.
 func TestFailoverIsRequested(t *testing.T) {
-	k := newKeepers(t, 1)
-	a, stop := datasource(t)
-	k.confID, k.content = "1.0.0", document("", "orders "+a+" "+addrB)
-	k.grants = []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, a, true)}
-	r := newRig(t)
-	k.linked(r)
-	probe := func() api.Probe { return k.last().Probes["orders"] }
-	eventually(t, "a probe succeeded", func() bool { p := probe(); return p.Address == a && p.LastSuccessMS >= 0 })
-	if n := k.count(api.ClusterDatasourcesSwitch); n != 0 || probe().Failures != 0 {
-		t.Errorf("%d requests, %+v, with the writable alive", n, probe())
-	}
-	stop()
-	eventually(t, "it asks", func() bool { return k.count(api.ClusterDatasourcesSwitch) >= 1 })
-	k.set(func() {
-		want := api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", FromIndex: 0, ToIndex: api.AnyIndex, Kind: api.KindFailover}
-		got := k.switches[0]
-		if got.Wait == nil || *got.Wait || got.Reason == "" {
-			t.Errorf("asked %+v", got)
+	simnet.Bubble(t, func(t *testing.T) {
+		k := newKeepers(t, 1)
+		a, stop := datasource(t)
+		k.confID, k.content = "1.0.0", document("", "orders "+a+" "+addrB)
+		k.grants = []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, a, true)}
+		r := newRig(t)
+		k.linked(r)
+		probe := func() api.Probe { return k.last().Probes["orders"] }
+		eventually(t, "a probe succeeded", func() bool { p := probe(); return p.Address == a && p.LastSuccessMS >= 0 })
+		if n := k.count(api.ClusterDatasourcesSwitch); n != 0 || probe().Failures != 0 {
+			t.Errorf("%d requests, %+v, with the writable alive", n, probe())
 		}
-		got.Wait, got.Reason = nil, ""
-		if got != want {
-			t.Errorf("asked %+v, want %+v", got, want)
+		stop()
+		eventually(t, "it asks", func() bool { return k.count(api.ClusterDatasourcesSwitch) >= 1 })
+		k.set(func() {
+			want := api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", FromIndex: 0, ToIndex: api.AnyIndex, Kind: api.KindFailover}
+			got := k.switches[0]
+			if got.Wait == nil || *got.Wait || got.Reason == "" {
+				t.Errorf("asked %+v", got)
+			}
+			got.Wait, got.Reason = nil, ""
+			if got != want {
+				t.Errorf("asked %+v, want %+v", got, want)
+			}
+		})
+		eventually(t, "the heartbeat tells", func() bool { p := probe(); return p.Failures > 5 && p.Error != "" })
+		if n := k.count(api.ClusterDatasourcesSwitch); n > 1+probe().Failures/5 {
+			t.Errorf("%d requests after %d failures", n, probe().Failures)
 		}
+		eventually(t, "it asks again", func() bool { return k.count(api.ClusterDatasourcesSwitch) >= 2 })
 	})
-	eventually(t, "the heartbeat tells", func() bool { p := probe(); return p.Failures > 5 && p.Error != "" })
-	if n := k.count(api.ClusterDatasourcesSwitch); n > 1+probe().Failures/5 {
-		t.Errorf("%d requests after %d failures", n, probe().Failures)
-	}
-	eventually(t, "it asks again", func() bool { return k.count(api.ClusterDatasourcesSwitch) >= 2 })
 }
 
 // TestNoRequest where none may be made.
@@ -64,7 +66,7 @@ func TestNoRequest(t *testing.T) {
 		{"not allowed", strings.Replace(docAB, "auto_failover: true", "auto_failover: false", 1), grant(stamp(1, api.StepIdle), 0, 0, addrA, true), -1},
 		{"nothing to switch to", document("", "orders "+addrA), grant(stamp(1, api.StepIdle), 0, 0, addrA, true), -1},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			r := newRig(t)
 			ok(t, r.push("1.0.0", test.doc))
 			ok(t, r.hear(test.g))
@@ -96,28 +98,30 @@ func TestRequestsAreLimited(t *testing.T) {
 
 // TestErrorsOfALivingServer are no failures, but that of its shutdown.
 func TestErrorsOfALivingServer(t *testing.T) {
-	pr := &prober{needed: 1}
-	for _, test := range []struct {
-		err      error
-		failures int
-	}{
-		{&mysql.MySQLError{Code: 1040, Message: "Too many connections"}, 0},
-		{&mysql.MySQLError{Code: 1045, Message: "Access denied"}, 0},
-		{&mysql.MySQLError{Code: 1053, Message: "Server shutdown in progress"}, 1},
-		{errors.New("connection refused"), 2},
-		{nil, 0},
-	} {
-		pr.record(addrA, time.Now(), test.err)
-		if got := pr.last(); got.Failures != test.failures || (got.Error == "") != (test.err == nil) {
-			t.Errorf("%v: %+v", test.err, got)
+	simnet.Bubble(t, func(t *testing.T) {
+		pr := &prober{needed: 1}
+		for _, test := range []struct {
+			err      error
+			failures int
+		}{
+			{&mysql.MySQLError{Code: 1040, Message: "Too many connections"}, 0},
+			{&mysql.MySQLError{Code: 1045, Message: "Access denied"}, 0},
+			{&mysql.MySQLError{Code: 1053, Message: "Server shutdown in progress"}, 1},
+			{errors.New("connection refused"), 2},
+			{nil, 0},
+		} {
+			pr.record(addrA, time.Now(), test.err)
+			if got := pr.last(); got.Failures != test.failures || (got.Error == "") != (test.err == nil) {
+				t.Errorf("%v: %+v", test.err, got)
+			}
 		}
-	}
+	})
 }
 
 // TestSilentServerIsSoonFound, in fake time: a probe that waits in vain makes the
 // next ones wait less.
 func TestSilentServerIsSoonFound(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
 		r := newRigBare(t)
 		g, err := r.group("orders")
 		ok(t, err)
@@ -138,7 +142,7 @@ func TestSilentServerIsSoonFound(t *testing.T) {
 // TestKeepersAreToldOfAFailureAtOnce, in fake time: with the heartbeat that the last
 // failure which is needed makes due, and with no more than that one.
 func TestKeepersAreToldOfAFailureAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
 		r := newRigBare(t)
 		g, err := r.group("orders")
 		ok(t, err)
@@ -181,23 +185,25 @@ func newRigBare(t *testing.T) *Proxy {
 
 // TestFailedPrimaryIsNotDrained (R12a): what is in flight to it is severed.
 func TestFailedPrimaryIsNotDrained(t *testing.T) {
-	r := newRig(t)
-	r.probing()
-	ok(t, r.push("1.0.0", strings.Replace(docAB, "drain_timeout: 50ms", "drain_timeout: 30s", 1)))
-	ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, addrA, true)))
-	g, err := r.group("orders")
-	ok(t, err)
-	eventually(t, "it fails its probes", func() bool { return r.failing(g) })
-	ticket, found := g.gate.TryAcquire()
-	if !found {
-		t.Fatal("not open")
-	}
-	ticket.Tell(releaser{})
-	began := time.Now()
-	ok(t, r.stopWriting(2, 0, addrA))
-	if d := time.Since(began); d > 5*time.Second {
-		t.Errorf("stopped after %v", d)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t)
+		r.probing()
+		ok(t, r.push("1.0.0", strings.Replace(docAB, "drain_timeout: 50ms", "drain_timeout: 30s", 1)))
+		ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, addrA, true)))
+		g, err := r.group("orders")
+		ok(t, err)
+		eventually(t, "it fails its probes", func() bool { return r.failing(g) })
+		ticket, found := g.gate.TryAcquire()
+		if !found {
+			t.Fatal("not open")
+		}
+		ticket.Tell(releaser{})
+		began := time.Now()
+		ok(t, r.stopWriting(2, 0, addrA))
+		if d := time.Since(began); d > 5*time.Second {
+			t.Errorf("stopped after %v", d)
+		}
+	})
 }
 
 // releaser gives its ticket up when it is told to.
@@ -207,12 +213,14 @@ func (releaser) TicketEnded(t *gate.Ticket, _ error) { t.Release() }
 
 // TestFailoverSevers what is in flight, whatever this proxy's probes say (R12a).
 func TestFailoverSevers(t *testing.T) {
-	r := newRig(t)
-	ok(t, r.push("1.0.0", strings.Replace(docAB, "drain_timeout: 50ms", "drain_timeout: 30s", 1)))
-	ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, addrA, true)))
-	g, _ := r.LookupGroup("orders")
-	ticket, _ := g.Gate.TryAcquire()
-	ticket.Tell(releaser{})
-	ok(t, r.give(stamp(2, api.StepStopping), api.StopWritingProxyDatasource,
-		api.StopWritingProxyDatasourceRequest{HostGroup: "orders", Index: 0, Primary: api.Datasource{Address: addrA}, Sever: true}))
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t)
+		ok(t, r.push("1.0.0", strings.Replace(docAB, "drain_timeout: 50ms", "drain_timeout: 30s", 1)))
+		ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, addrA, true)))
+		g, _ := r.LookupGroup("orders")
+		ticket, _ := g.Gate.TryAcquire()
+		ticket.Tell(releaser{})
+		ok(t, r.give(stamp(2, api.StepStopping), api.StopWritingProxyDatasource,
+			api.StopWritingProxyDatasourceRequest{HostGroup: "orders", Index: 0, Primary: api.Datasource{Address: addrA}, Sever: true}))
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -25,34 +26,38 @@ func (c *rewoundClients) CloseRewound(string) int {
 
 // R31: a proxy that has missed the whole rewind closes its sessions once, before it admits a write.
 func TestRewindClosesSessions(t *testing.T) {
-	r := up(t)
-	clients := &rewoundClients{r: r}
-	r.Serves(clients)
-	rewound := grant(stamp(2, api.StepIdle), 2, 0, addrA, true)
-	rewound.History = &api.History{Rewound: 2}
-	ok(t, r.hear(rewound))
-	ok(t, r.hear(rewound))
-	if r.is(addrA, true); len(clients.open) != 1 || clients.open[0] {
-		t.Errorf("at each closing the gate was open: %v", clients.open)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		clients := &rewoundClients{r: r}
+		r.Serves(clients)
+		rewound := grant(stamp(2, api.StepIdle), 2, 0, addrA, true)
+		rewound.History = &api.History{Rewound: 2}
+		ok(t, r.hear(rewound))
+		ok(t, r.hear(rewound))
+		if r.is(addrA, true); len(clients.open) != 1 || clients.open[0] {
+			t.Errorf("at each closing the gate was open: %v", clients.open)
+		}
+	})
 }
 
 func TestRewindHoldsReads(t *testing.T) {
-	r := up(t)
-	g, _ := r.LookupGroup("orders")
-	want := func(held bool, when string) {
-		t.Helper()
-		if g.Gate.ReadsHeld() != held {
-			t.Errorf("%s: reads are held: %v", when, !held)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		g, _ := r.LookupGroup("orders")
+		want := func(held bool, when string) {
+			t.Helper()
+			if g.Gate.ReadsHeld() != held {
+				t.Errorf("%s: reads are held: %v", when, !held)
+			}
 		}
-	}
-	ok(t, r.give(stamp(2, api.StepStopping), api.StopWritingProxyDatasource, api.StopWritingProxyDatasourceRequest{HostGroup: "orders", HoldReads: true}))
-	ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, addrA, true)))
-	want(true, "after the order and a late grant")
-	ok(t, r.hear(grant(stamp(2, api.StepIdle), 0, 0, addrA, true)))
-	want(false, "after the undo")
-	swapping := grant(stamp(3, api.StepCatchingUp), 0, 0, addrA, false)
-	swapping.HoldReads = true
-	ok(t, r.hear(swapping))
-	want(true, "without the order")
+		ok(t, r.give(stamp(2, api.StepStopping), api.StopWritingProxyDatasource, api.StopWritingProxyDatasourceRequest{HostGroup: "orders", HoldReads: true}))
+		ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, 0, addrA, true)))
+		want(true, "after the order and a late grant")
+		ok(t, r.hear(grant(stamp(2, api.StepIdle), 0, 0, addrA, true)))
+		want(false, "after the undo")
+		swapping := grant(stamp(3, api.StepCatchingUp), 0, 0, addrA, false)
+		swapping.HoldReads = true
+		ok(t, r.hear(swapping))
+		want(true, "without the order")
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -71,6 +72,9 @@ func reopen(t *testing.T, dir string, change ...func(*Config)) *rig {
 	p, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if simnet.Simulated() {
+		p.dial = simnet.DialContext
 	}
 	t.Cleanup(func() { _ = p.Close() }) // restart has closed it already
 	return &rig{Proxy: p, t: t, dir: dir, call: asRole(t, api.RoleKeeper)}

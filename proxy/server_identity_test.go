@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -17,6 +18,7 @@ func TestLastGoodAddress(t *testing.T)      { lastGoodAddress(t, testkit.MariaDB
 func TestMySQLLastGoodAddress(t *testing.T) { lastGoodAddress(t, testkit.MySQL()) }
 
 func lastGoodAddress(t *testing.T, programs testkit.Programs) {
+	simnet.RealTime(t, "database servers and a DNS server")
 	ctx, name := t.Context(), dns.Name(testkit.Loopback)
 	defer name.Delete()
 	start := func(port int, statement string) *testkit.Server {

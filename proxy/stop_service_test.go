@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -45,41 +46,43 @@ func (a answering) Call(context.Context, string, wire.Meta, []byte) (*wire.Respo
 }
 
 func TestStopServiceLeavesAndReturns(t *testing.T) {
-	r := up(t)
-	ok(t, r.push("2.0.0", docAB+"stop_service: {enabled: true, offline_on_lost_keeper: true}\n"))
-	r.leaseMS.Store(30_000)
-	r.line.heard.Store(&api.HeartbeatAnswer{Others: &api.OtherProxies{Up: 1, Well: 1}})
-	pr := &prober{}
-	r.probers["orders"] = pr
-	round := func(unregistering error, want string, answers ...error) {
-		t.Helper()
-		for _, answer := range answers {
-			pr.record(addrA, time.Now(), errors.New("connection refused"))
-			pr.answeredWith(addrA, answer)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		ok(t, r.push("2.0.0", docAB+"stop_service: {enabled: true, offline_on_lost_keeper: true}\n"))
+		r.leaseMS.Store(30_000)
+		r.line.heard.Store(&api.HeartbeatAnswer{Others: &api.OtherProxies{Up: 1, Well: 1}})
+		pr := &prober{}
+		r.probers["orders"] = pr
+		round := func(unregistering error, want string, answers ...error) {
+			t.Helper()
+			for _, answer := range answers {
+				pr.record(addrA, time.Now(), errors.New("connection refused"))
+				pr.answeredWith(addrA, answer)
+			}
+			r.answered.Store(int64(time.Since(r.started)))
+			r.decideService(t.Context(), answering{unregistering})
+			if out := want == api.StatusUnreg; r.Status() != want || r.PortClosed() != out || out && r.Ready() == nil {
+				t.Fatalf("%s, port closed: %v, ready: %v; want %s", r.Status(), r.PortClosed(), r.Ready(), want)
+			}
 		}
-		r.answered.Store(int64(time.Since(r.started)))
-		r.decideService(t.Context(), answering{unregistering})
-		if out := want == api.StatusUnreg; r.Status() != want || r.PortClosed() != out || out && r.Ready() == nil {
-			t.Fatalf("%s, port closed: %v, ready: %v; want %s", r.Status(), r.PortClosed(), r.Ready(), want)
+		no := api.Errorf(api.TooFewVotes, "no")
+		round(nil, api.StatusUp, no, api.Errorf(api.SwitchInProgress, "wait"), no)
+		pr.record(addrA, time.Now(), nil)
+		round(nil, api.StatusUp, no, no)
+		round(api.Errorf(api.LastProxy, "the last"), api.StatusUp, no)
+		round(nil, api.StatusUnreg, nil, nil, nil, nil)
+		r.is(addrA, false)
+
+		moved := api.HeartbeatAnswer{Status: api.StatusUnreg, LeaseMS: 30_000, Grants: []api.Grant{grant(stamp(2, api.StepIdle), 2, 1, addrB, true)}}
+		ok(t, r.obey(t.Context(), nil, r.stand().life, lease.Now(), moved))
+		r.is(addrB, false)
+		round(nil, api.StatusUnreg)
+		pr.record(addrB, time.Now(), nil)
+		round(nil, api.StatusReady)
+
+		ok(t, r.give(api.Stamp{}, api.UnregisterProxy, api.UnregisterProxyRequest{Reason: "an operator"}))
+		if r.decideService(t.Context(), answering{}); r.Status() != api.StatusUnreg {
+			t.Errorf("a proxy that an operator has unregistered is %s", r.Status())
 		}
-	}
-	no := api.Errorf(api.TooFewVotes, "no")
-	round(nil, api.StatusUp, no, api.Errorf(api.SwitchInProgress, "wait"), no)
-	pr.record(addrA, time.Now(), nil)
-	round(nil, api.StatusUp, no, no)
-	round(api.Errorf(api.LastProxy, "the last"), api.StatusUp, no)
-	round(nil, api.StatusUnreg, nil, nil, nil, nil)
-	r.is(addrA, false)
-
-	moved := api.HeartbeatAnswer{Status: api.StatusUnreg, LeaseMS: 30_000, Grants: []api.Grant{grant(stamp(2, api.StepIdle), 2, 1, addrB, true)}}
-	ok(t, r.obey(t.Context(), nil, r.stand().life, lease.Now(), moved))
-	r.is(addrB, false)
-	round(nil, api.StatusUnreg)
-	pr.record(addrB, time.Now(), nil)
-	round(nil, api.StatusReady)
-
-	ok(t, r.give(api.Stamp{}, api.UnregisterProxy, api.UnregisterProxyRequest{Reason: "an operator"}))
-	if r.decideService(t.Context(), answering{}); r.Status() != api.StatusUnreg {
-		t.Errorf("a proxy that an operator has unregistered is %s", r.Status())
-	}
+	})
 }

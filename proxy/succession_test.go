@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -12,7 +13,7 @@ func TestOnlyTheOwnerWritesTheDataDirectory(t *testing.T) {
 		name           string
 		old, new, want uint64 // generations
 	}{{"the successor is ahead", 1, 2, 2}, {"the predecessor is ahead", 3, 2, 3}} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			old := up(t)
 			next := reopen(t, old.dir, func(c *Config) { c.Locked, c.Successor = true, true })
 			stored := func(want uint64) {
@@ -41,19 +42,21 @@ func TestOnlyTheOwnerWritesTheDataDirectory(t *testing.T) {
 }
 
 func TestOldKeepersRefuseAReload(t *testing.T) {
-	r := up(t)
-	r.leaseMS.Store(30_000)
-	for want, heard := range map[string]api.HeartbeatAnswer{
-		"leading keeper is too old": {}, "one proxy: k2, k3;": {KnowsReload: true, OldKeepers: []string{"k2", "k3"}},
-	} {
-		r.line.heard.Store(&heard)
-		if err := r.CanHandOver(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%+v: %v, want %q", heard, err, want)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := up(t)
+		r.leaseMS.Store(30_000)
+		for want, heard := range map[string]api.HeartbeatAnswer{
+			"leading keeper is too old": {}, "one proxy: k2, k3;": {KnowsReload: true, OldKeepers: []string{"k2", "k3"}},
+		} {
+			r.line.heard.Store(&heard)
+			if err := r.CanHandOver(); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%+v: %v, want %q", heard, err, want)
+			}
+			if rejected := r.Rejected() != nil; rejected == heard.KnowsReload {
+				t.Errorf("%+v: an old process stops: %v", heard, rejected)
+			}
 		}
-		if rejected := r.Rejected() != nil; rejected == heard.KnowsReload {
-			t.Errorf("%+v: an old process stops: %v", heard, rejected)
-		}
-	}
-	r.line.heard.Store(&api.HeartbeatAnswer{KnowsReload: true})
-	ok(t, r.CanHandOver())
+		r.line.heard.Store(&api.HeartbeatAnswer{KnowsReload: true})
+		ok(t, r.CanHandOver())
+	})
 }

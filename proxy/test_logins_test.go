@@ -8,50 +8,53 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/conf"
 )
 
 // TestManyUsersCostFewLogins: the number of repeated logins does not grow with the users, and a refused account is still found.
 func TestManyUsersCostFewLogins(t *testing.T) {
-	var users []mysql.User
-	for i := range 10_000 {
-		users = append(users, mysql.User{Name: fmt.Sprint("u", i), Password: "p"})
-	}
-	servers, refusals := []string{"a:1", "b:1"}, map[string]uint64{}
-	tests := newUserTests(time.Hour)
-	tests.visit = func(user string) mysql.Visit { return mysql.Visit{Refusals: refusals[user]} }
-	tests.login = func(_ context.Context, l userLogin, _ mysql.User, _ attempt) (attempt, bool) {
-		if refusals[l.name] > 0 {
-			return attempt{at: time.Now(), known: true, refused: "1045"}, false
+	simnet.Bubble(t, func(t *testing.T) {
+		var users []mysql.User
+		for i := range 10_000 {
+			users = append(users, mysql.User{Name: fmt.Sprint("u", i), Password: "p"})
 		}
-		return attempt{at: time.Now(), known: true}, false
-	}
-	settle := func(what string, want int) (needed []userLogin) {
-		t.Helper()
-		total := 0
-		for made := 1; made > 0; total += made {
-			needed, made = tests.round(t.Context(), servers, users)
+		servers, refusals := []string{"a:1", "b:1"}, map[string]uint64{}
+		tests := newUserTests(time.Hour)
+		tests.visit = func(user string) mysql.Visit { return mysql.Visit{Refusals: refusals[user]} }
+		tests.login = func(_ context.Context, l userLogin, _ mysql.User, _ attempt) (attempt, bool) {
+			if refusals[l.name] > 0 {
+				return attempt{at: time.Now(), known: true, refused: "1045"}, false
+			}
+			return attempt{at: time.Now(), known: true}, false
 		}
-		if total != want {
-			t.Fatalf("%s: %d logins, want %d", what, total, want)
+		settle := func(what string, want int) (needed []userLogin) {
+			t.Helper()
+			total := 0
+			for made := 1; made > 0; total += made {
+				needed, made = tests.round(t.Context(), servers, users)
+			}
+			if total != want {
+				t.Fatalf("%s: %d logins, want %d", what, total, want)
+			}
+			return needed
 		}
-		return needed
-	}
-	settle("10,000 users without clients", 0)
-	for i := range 500 {
-		users[i].Password = "changed"
-	}
-	settle("500 changed users", 1000)
-	for l, a := range tests.attempts {
-		a.at = a.at.Add(-2 * time.Hour)
-		tests.attempts[l] = a
-	}
-	settle("a period later", 2*repeats)
-	refusals["u499"]++
-	if found := summary(settle("a server has refused a client", 2), tests.attempts, nil); found.Users != 500 || found.Refused["b:1"]["u499"] == "" {
-		t.Errorf("%+v", found)
-	}
+		settle("10,000 users without clients", 0)
+		for i := range 500 {
+			users[i].Password = "changed"
+		}
+		settle("500 changed users", 1000)
+		for l, a := range tests.attempts {
+			a.at = a.at.Add(-2 * time.Hour)
+			tests.attempts[l] = a
+		}
+		settle("a period later", 2*repeats)
+		refusals["u499"]++
+		if found := summary(settle("a server has refused a client", 2), tests.attempts, nil); found.Users != 500 || found.Refused["b:1"]["u499"] == "" {
+			t.Errorf("%+v", found)
+		}
+	})
 }
 
 func TestPasswordFiles(t *testing.T) {
@@ -82,16 +85,18 @@ func TestPasswordFiles(t *testing.T) {
 
 // TestUntestableUsersLoseTheirResults: after a push of client_address, a user without clients is neither refused nor counted as tried.
 func TestUntestableUsersLoseTheirResults(t *testing.T) {
-	tests, users, servers := newUserTests(time.Hour), []mysql.User{{Name: "u", Password: "p"}}, []string{"127.0.0.1:1"}
-	tests.visit = func(string) mysql.Visit { return mysql.Visit{} }
-	tests.login = func(ctx context.Context, l userLogin, u mysql.User, before attempt) (attempt, bool) {
-		return new(prober).tryUser(ctx, mysql.Dialer{ClientAddress: true}, l, u, mysql.Visit{}, before)
-	}
-	tests.attempts = map[userLogin]attempt{loginsOf(servers, users)[0]: {at: time.Now().Add(-2 * time.Hour), known: true, refused: "1045"}}
-	needed, changed := tests.round(t.Context(), servers, users)
-	if found := summary(needed, tests.attempts, nil); found != nil || changed != 1 {
-		t.Errorf("%d results have changed: %+v", changed, found)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		tests, users, servers := newUserTests(time.Hour), []mysql.User{{Name: "u", Password: "p"}}, []string{"127.0.0.1:1"}
+		tests.visit = func(string) mysql.Visit { return mysql.Visit{} }
+		tests.login = func(ctx context.Context, l userLogin, u mysql.User, before attempt) (attempt, bool) {
+			return new(prober).tryUser(ctx, mysql.Dialer{ClientAddress: true, Dial: simnet.DialContext}, l, u, mysql.Visit{}, before)
+		}
+		tests.attempts = map[userLogin]attempt{loginsOf(servers, users)[0]: {at: time.Now().Add(-2 * time.Hour), known: true, refused: "1045"}}
+		needed, changed := tests.round(t.Context(), servers, users)
+		if found := summary(needed, tests.attempts, nil); found != nil || changed != 1 {
+			t.Errorf("%d results have changed: %+v", changed, found)
+		}
+	})
 }
 
 // TestRotationKeepsTheNewPassword: the second file is renamed over the first while the proxy reads them.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -45,44 +46,46 @@ func passes(g *gate.Gate) bool {
 
 // TestTriesOnlyRise (R35): no late or repeated order lets a write through at a proxy that has stopped.
 func TestTriesOnlyRise(t *testing.T) {
-	r, g := drainingRig(t, time.Minute)
-	want := func(open bool, when string) {
-		t.Helper()
-		if passes(g) != open {
-			t.Errorf("%s: a write passes: %v", when, !open)
+	simnet.Bubble(t, func(t *testing.T) {
+		r, g := drainingRig(t, time.Minute)
+		want := func(open bool, when string) {
+			t.Helper()
+			if passes(g) != open {
+				t.Errorf("%s: a write passes: %v", when, !open)
+			}
 		}
-	}
-	open, err := g.Acquire(t.Context(), 1)
-	ok(t, err)
-	open.Rest(false)
-	refused(t, r.stopTry(api.StopWritingProxyDatasourceRequest{Try: api.DrainTry{Term: 3}, PatienceMS: 1}), api.DrainStalled)
-	want(false, "a stalled drain")
-	refused(t, r.letThrough(3, 1), api.DrainStalled)
-	r.hearAt(lease.Now(), 30_000, draining(2))
-	want(true, "a try, and a heartbeat")
-	open.Release()
-	ok(t, r.stopTry(api.StopWritingProxyDatasourceRequest{Try: api.DrainTry{Term: 3, Number: 1}}))
-	refused(t, r.letThrough(3, 1), api.StaleGeneration)
-	want(false, "a repeated order")
-	ok(t, r.stopTry(api.StopWritingProxyDatasourceRequest{Try: api.DrainTry{Term: 4}}))
-	refused(t, r.letThrough(3, 2), api.StaleGeneration)
-	want(false, "a deposed leader's order")
-	ok(t, r.letThrough(4, 1))
-	want(true, "the new leader's try")
-	ok(t, r.stopTry(api.StopWritingProxyDatasourceRequest{}))
-	refused(t, r.letThrough(9, 1), api.StaleGeneration)
-	want(false, "an older keeper's stop")
+		open, err := g.Acquire(t.Context(), 1)
+		ok(t, err)
+		open.Rest(false)
+		refused(t, r.stopTry(api.StopWritingProxyDatasourceRequest{Try: api.DrainTry{Term: 3}, PatienceMS: 1}), api.DrainStalled)
+		want(false, "a stalled drain")
+		refused(t, r.letThrough(3, 1), api.DrainStalled)
+		r.hearAt(lease.Now(), 30_000, draining(2))
+		want(true, "a try, and a heartbeat")
+		open.Release()
+		ok(t, r.stopTry(api.StopWritingProxyDatasourceRequest{Try: api.DrainTry{Term: 3, Number: 1}}))
+		refused(t, r.letThrough(3, 1), api.StaleGeneration)
+		want(false, "a repeated order")
+		ok(t, r.stopTry(api.StopWritingProxyDatasourceRequest{Try: api.DrainTry{Term: 4}}))
+		refused(t, r.letThrough(3, 2), api.StaleGeneration)
+		want(false, "a deposed leader's order")
+		ok(t, r.letThrough(4, 1))
+		want(true, "the new leader's try")
+		ok(t, r.stopTry(api.StopWritingProxyDatasourceRequest{}))
+		refused(t, r.letThrough(9, 1), api.StaleGeneration)
+		want(false, "an older keeper's stop")
 
-	r, g = drainingRig(t, time.Minute)
-	ok(t, r.letThrough(3, 1))
-	r.hearAt(lease.Now(), 30_000, grant(stamp(2, api.StepFencing), 0, 0, addrA, false))
-	refused(t, r.letThrough(3, 2), api.StaleGeneration)
-	want(false, "the fence")
+		r, g = drainingRig(t, time.Minute)
+		ok(t, r.letThrough(3, 1))
+		r.hearAt(lease.Now(), 30_000, grant(stamp(2, api.StepFencing), 0, 0, addrA, false))
+		refused(t, r.letThrough(3, 2), api.StaleGeneration)
+		want(false, "the fence")
 
-	r, _ = drainingRig(t, time.Minute)
-	r = r.restart()
-	r.hearAt(lease.Now(), 30_000, draining(2))
-	refused(t, r.letThrough(3, 1), api.NotReady)
+		r, _ = drainingRig(t, time.Minute)
+		r = r.restart()
+		r.hearAt(lease.Now(), 30_000, draining(2))
+		refused(t, r.letThrough(3, 1), api.NotReady)
+	})
 }
 
 // lockHolder gives its ticket back when it is told to.
@@ -92,16 +95,18 @@ func (lockHolder) TicketEnded(t *gate.Ticket, _ error) { t.Release() }
 func (lockHolder) String() string                      { return "connection 7 of app" }
 
 func TestLockHolderOutlastsTheDrain(t *testing.T) {
-	r, g := drainingRig(t, 50*time.Millisecond)
-	ticket, err := g.Acquire(t.Context(), 1)
-	ok(t, err)
-	ticket.Tell(lockHolder{})
-	ticket.Rest(true)
-	err = r.stopTry(api.StopWritingProxyDatasourceRequest{})
-	if refused(t, err, api.DrainTimeout); !strings.Contains(err.Error(), "connection 7 of app holds a lock") || g.InFlight() != 1 {
-		t.Errorf("%d in flight after: %v", g.InFlight(), err)
-	}
-	eventually(t, "the holder is closed", func() bool { // on a starved machine the order can end before its first look
-		return r.stopTry(api.StopWritingProxyDatasourceRequest{CloseLockHolders: true}) == nil
+	simnet.Bubble(t, func(t *testing.T) {
+		r, g := drainingRig(t, 50*time.Millisecond)
+		ticket, err := g.Acquire(t.Context(), 1)
+		ok(t, err)
+		ticket.Tell(lockHolder{})
+		ticket.Rest(true)
+		err = r.stopTry(api.StopWritingProxyDatasourceRequest{})
+		if refused(t, err, api.DrainTimeout); !strings.Contains(err.Error(), "connection 7 of app holds a lock") || g.InFlight() != 1 {
+			t.Errorf("%d in flight after: %v", g.InFlight(), err)
+		}
+		eventually(t, "the holder is closed", func() bool { // on a starved machine the order can end before its first look
+			return r.stopTry(api.StopWritingProxyDatasourceRequest{CloseLockHolders: true}) == nil
+		})
 	})
 }

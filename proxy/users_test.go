@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
@@ -23,69 +24,75 @@ func (accounts) LookupGroup(string) (mysql.Group, bool) { return mysql.Group{}, 
 
 // TestUsersLogIn: heartbeats say which configured user a server refuses, and no more once that user can log in.
 func TestUsersLogIn(t *testing.T) {
-	a, _ := datasource(t, func(c *mysql.Config) {
-		c.Directory = accounts{"probe": "probe-password", "app": "app-password", "web": "web-password"}
-	})
-	b, _ := datasource(t, func(c *mysql.Config) {
-		c.Directory = accounts{"probe": "probe-password", "app": "app-password"}
-	})
-	content := document("", "orders "+a+" "+b)
-	user := func(name string) string {
-		return fmt.Sprintf("  - name: %s\n    password: %s-password\n    host_group: orders\n", name, name)
-	}
-	k := newKeepers(t, 1)
-	k.confID, k.content = "1.0.0", content+"users:\n"+user("app")+user("web")
-	k.grants = []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, a, true)}
-	k.linked(newRig(t))
-	eventually(t, "the heartbeat names the user", func() bool {
-		users := k.last().Probes["orders"].Users
-		return users != nil && users.Users == 2 && len(users.Refused) == 1 && len(users.Refused[b]) == 1 && strings.Contains(users.Refused[b]["web"], "1045")
-	})
-	k.set(func() { k.confID, k.content = "2.0.0", content+"users:\n"+user("app") })
-	eventually(t, "a user who is not configured any more is forgotten", func() bool {
-		users := k.last().Probes["orders"].Users
-		return users != nil && users.Users == 1 && len(users.Refused) == 0
+	simnet.Bubble(t, func(t *testing.T) {
+		a, _ := datasource(t, func(c *mysql.Config) {
+			c.Directory = accounts{"probe": "probe-password", "app": "app-password", "web": "web-password"}
+		})
+		b, _ := datasource(t, func(c *mysql.Config) {
+			c.Directory = accounts{"probe": "probe-password", "app": "app-password"}
+		})
+		content := document("", "orders "+a+" "+b)
+		user := func(name string) string {
+			return fmt.Sprintf("  - name: %s\n    password: %s-password\n    host_group: orders\n", name, name)
+		}
+		k := newKeepers(t, 1)
+		k.confID, k.content = "1.0.0", content+"users:\n"+user("app")+user("web")
+		k.grants = []api.Grant{grant(stamp(1, api.StepIdle), 0, 0, a, true)}
+		k.linked(newRig(t))
+		eventually(t, "the heartbeat names the user", func() bool {
+			users := k.last().Probes["orders"].Users
+			return users != nil && users.Users == 2 && len(users.Refused) == 1 && len(users.Refused[b]) == 1 && strings.Contains(users.Refused[b]["web"], "1045")
+		})
+		k.set(func() { k.confID, k.content = "2.0.0", content+"users:\n"+user("app") })
+		eventually(t, "a user who is not configured any more is forgotten", func() bool {
+			users := k.last().Probes["orders"].Users
+			return users != nil && users.Users == 1 && len(users.Refused) == 0
+		})
 	})
 }
 
 func TestUserIsDue(t *testing.T) {
-	for _, test := range []struct {
-		attempt attempt
-		due     bool
-	}{
-		{attempt{}, true},
-		{attempt{at: time.Now().Add(-drill.DefaultEvery), known: true}, false},
-		{attempt{at: time.Now().Add(-usersEvery), known: true}, true},
-		{attempt{at: time.Now(), known: true, refused: "1045"}, false},
-		{attempt{at: time.Now().Add(-drill.DefaultEvery), known: true, refused: "1045"}, true},
-		{attempt{at: time.Now().Add(-drill.DefaultEvery)}, true}, // the server did not answer
-	} {
-		if got := test.attempt.due(drill.DefaultEvery); got != test.due {
-			t.Errorf("%+v is due: %v", test.attempt, got)
+	simnet.Bubble(t, func(t *testing.T) {
+		for _, test := range []struct {
+			attempt attempt
+			due     bool
+		}{
+			{attempt{}, true},
+			{attempt{at: time.Now().Add(-drill.DefaultEvery), known: true}, false},
+			{attempt{at: time.Now().Add(-usersEvery), known: true}, true},
+			{attempt{at: time.Now(), known: true, refused: "1045"}, false},
+			{attempt{at: time.Now().Add(-drill.DefaultEvery), known: true, refused: "1045"}, true},
+			{attempt{at: time.Now().Add(-drill.DefaultEvery)}, true}, // the server did not answer
+		} {
+			if got := test.attempt.due(drill.DefaultEvery); got != test.due {
+				t.Errorf("%+v is due: %v", test.attempt, got)
+			}
 		}
-	}
+	})
 }
 
 // TestShortfalls: a missing privilege counts when both servers have been asked again.
 func TestShortfalls(t *testing.T) {
-	primary, replica := userLogin{address: "a:1", name: "app"}, userLogin{address: "b:1", name: "app"}
-	attempts := map[userLogin]attempt{
-		primary: {grants: mysql.Grants{{Privilege: "INSERT", On: "`shop`.*"}: true}}, replica: {grants: mysql.Grants{}},
-	}
-	for _, again := range []userLogin{replica, primary} {
-		if found := shortfalls(attempts, primary.address); len(found) > 0 || !attempts[again].recheck {
-			t.Errorf("before the second login to %s: %v, %+v", again.address, found, attempts)
+	simnet.Bubble(t, func(t *testing.T) {
+		primary, replica := userLogin{address: "a:1", name: "app"}, userLogin{address: "b:1", name: "app"}
+		attempts := map[userLogin]attempt{
+			primary: {grants: mysql.Grants{{Privilege: "INSERT", On: "`shop`.*"}: true}}, replica: {grants: mysql.Grants{}},
 		}
-		next := attempts[again]
-		next.at = time.Now().Add(time.Second)
-		attempts[again] = next
-	}
-	if found := shortfalls(attempts, primary.address); len(found) != 1 || found[replica] != "without INSERT ON `shop`.*" {
-		t.Errorf("after it: %v", found)
-	}
-	if found := shortfalls(attempts, replica.address); len(found) > 0 || attempts[primary].recheck {
-		t.Errorf("a replica with more privileges: %v", found)
-	}
+		for _, again := range []userLogin{replica, primary} {
+			if found := shortfalls(attempts, primary.address); len(found) > 0 || !attempts[again].recheck {
+				t.Errorf("before the second login to %s: %v, %+v", again.address, found, attempts)
+			}
+			next := attempts[again]
+			next.at = time.Now().Add(time.Second)
+			attempts[again] = next
+		}
+		if found := shortfalls(attempts, primary.address); len(found) != 1 || found[replica] != "without INSERT ON `shop`.*" {
+			t.Errorf("after it: %v", found)
+		}
+		if found := shortfalls(attempts, replica.address); len(found) > 0 || attempts[primary].recheck {
+			t.Errorf("a replica with more privileges: %v", found)
+		}
+	})
 }
 
 // TestRefusedFor: a server that is full, or ends, refuses nobody's account.

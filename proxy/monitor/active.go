@@ -77,15 +77,17 @@ func rest(ctx context.Context, pause time.Duration, wake <-chan struct{}) bool {
 	return ctx.Err() == nil
 }
 
-func (r *Reporter) call(ctx context.Context, server string, send request) (time.Duration, error) {
+// dial connects to a node of the server.
+func (c Config) dial(ctx context.Context, server string) (net.Conn, error) {
 	dialer := resolve.Dialer{Net: net.Dialer{Timeout: dialTimeout}}
-	dial := dialer.DialContext
-	if r.cfg.TLS != nil {
-		dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-			return dialer.DialTLS(ctx, network, address, r.cfg.TLS)
-		}
+	if c.TLS != nil {
+		return dialer.DialTLS(ctx, "tcp", server, c.TLS)
 	}
-	conn, err := dial(ctx, "tcp", server)
+	return dialer.DialContext(ctx, "tcp", server)
+}
+
+func (r *Reporter) call(ctx context.Context, server string, send request) (time.Duration, error) {
+	conn, err := r.dial(ctx, server)
 	if err != nil {
 		return 0, err
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 	"github.com/zerokeeper/zero/transport/zabbix"
@@ -67,25 +68,27 @@ func TestActiveProxyFollowsTheServersVersion(t *testing.T) {
 }
 
 func TestPassiveProxyOf70(t *testing.T) {
-	ln := listen(t)
-	r := start(t, Config{Version: "7.0", Listener: ln, From: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}, 1)
-	same(t, "version", poll(t, ln, `{"request":"proxy tasks"}`, "").Version, "7.0.0")
-	for _, step := range [][3]string{
-		{"7.0.0 0 32", `{"full_sync":1,"data":{}}`, zabbix.Failed},
-		{"7.0.0 0 32", wholeConfig, zabbix.Success},
-		{"7.0.0 5 32", `{}`, zabbix.Success},
-		{"7.0.0 5 32", `{"del_macro_hostids":[1],"config_revision":6}`, zabbix.Success},
-		{"7.0.0 0 32", wholeConfig, zabbix.Success},
-	} {
-		conn, err := net.Dial("tcp", ln.Addr().String())
-		must(t, err)
-		defer conn.Close()
-		send(t, conn, `{"request":"proxy config"}`)
-		has := claim(receive(t, conn))
-		send(t, conn, step[1])
-		same(t, "conversation", [3]string{has, step[1], receive(t, conn).Response}, step)
-	}
-	same(t, "items", reading(t, r.metrics.items), 9)
+	simnet.Bubble(t, func(t *testing.T) {
+		ln := listen(t)
+		r := start(t, Config{Version: "7.0", Listener: ln, From: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}, 1)
+		same(t, "version", poll(t, ln, `{"request":"proxy tasks"}`, "").Version, "7.0.0")
+		for _, step := range [][3]string{
+			{"7.0.0 0 32", `{"full_sync":1,"data":{}}`, zabbix.Failed},
+			{"7.0.0 0 32", wholeConfig, zabbix.Success},
+			{"7.0.0 5 32", `{}`, zabbix.Success},
+			{"7.0.0 5 32", `{"del_macro_hostids":[1],"config_revision":6}`, zabbix.Success},
+			{"7.0.0 0 32", wholeConfig, zabbix.Success},
+		} {
+			conn, err := simnet.Dial(t.Context(), ln.Addr().String())
+			must(t, err)
+			defer conn.Close()
+			send(t, conn, `{"request":"proxy config"}`)
+			has := claim(receive(t, conn))
+			send(t, conn, step[1])
+			same(t, "conversation", [3]string{has, step[1], receive(t, conn).Response}, step)
+		}
+		same(t, "items", reading(t, r.metrics.items), 9)
+	})
 }
 
 func TestAServerThatOnlyPollsIsAMismatch(t *testing.T) {
@@ -135,21 +138,23 @@ func (k hearingKeepers) Query(ctx context.Context, name string, meta wire.Meta, 
 
 func TestTheKeepersLearnOfAForeignServer(t *testing.T) {
 	t.Parallel()
-	r, keepers := newReporter(t, Config{}), hearingKeepers{reports: make(chan string)}
-	r.cfg.Keepers = keepers
-	r.dialect.heard("7.4.2")
-	done := make(chan struct{})
-	t.Cleanup(func() { <-done })
-	go func() {
-		defer close(done)
-		r.complain(t.Context())
-	}()
-	select {
-	case report := <-keepers.reports:
-		same(t, "report", report, `{"speaks":"6.0","server":"7.4"}`)
-	case <-time.After(time.Minute):
-		t.Fatal("no report")
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r, keepers := newReporter(t, Config{}), hearingKeepers{reports: make(chan string)}
+		r.cfg.Keepers = keepers
+		r.dialect.heard("7.4.2")
+		done := make(chan struct{})
+		t.Cleanup(func() { <-done })
+		go func() {
+			defer close(done)
+			r.complain(t.Context())
+		}()
+		select {
+		case report := <-keepers.reports:
+			same(t, "report", report, `{"speaks":"6.0","server":"7.4"}`)
+		case <-time.After(time.Minute):
+			t.Fatal("no report")
+		}
+	})
 }
 
 func TestTheKeepersLearnOfAServerThatAcceptsNothing(t *testing.T) {

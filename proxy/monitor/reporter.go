@@ -46,6 +46,7 @@ type Config struct {
 // Reporter is a Zabbix proxy for zero's own items.
 type Reporter struct {
 	cfg       Config
+	dial      func(ctx context.Context, server string) (net.Conn, error) // Config.dial, except in tests in simulated time
 	limits    zabbix.Limits
 	metrics   *metrics
 	buffer    *buffer
@@ -62,7 +63,7 @@ type Reporter struct {
 // New returns a Reporter. Only Run touches the disk and the network.
 func New(cfg Config) *Reporter {
 	r := &Reporter{
-		cfg: cfg, metrics: newMetrics(), reload: make(chan struct{}, 1),
+		cfg: cfg, dial: cfg.dial, metrics: newMetrics(), reload: make(chan struct{}, 1),
 		dialect:     dialect{log: cfg.Logger, speaks: cmp.Or(cfg.Version, version60)},
 		limits:      zabbix.Limits{MaxSize: maxMessage, Budget: zabbix.NewBudget(3 * maxMessage), Timeout: frameTimeout},
 		delivering:  condition{log: cfg.Logger, bad: "cannot report to the Zabbix server; values wait in the buffer", good: "the Zabbix server accepts reports again"},
