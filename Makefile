@@ -54,6 +54,7 @@ COUNT    ?= 6
 ONLY     ?=
 SEED     ?= 0
 RUNS     ?= 1
+PACKAGES ?=
 FULL     ?=
 ALONE    ?=
 LONG     ?=
@@ -139,6 +140,9 @@ unit-build:
 
 unit-more: build tools unit-build ## the other packages
 	@$(RACE_TEST) $(NO_MYSQL) -p 3 $(UNIT_MORE)
+
+stall: ## the in-process tests, stopped for 2.5 s of every 4 s; PACKAGES picks, RUNS (5) repeats
+	PACKAGES='$(PACKAGES)' RUNS=$(if $(filter file,$(origin RUNS)),5,$(RUNS)) .ci/stall.sh
 
 unit-norace: tools ## the tests that need a build tag, or skip themselves under the race detector
 	$(GO_TEST) -tags faultpoint ./transport/faultpoint
