@@ -16,8 +16,8 @@ type classifier struct {
 // Classify analyses text. It never fails: an unknown statement is a write. truncated means that
 // text is only the start of the command. functions has upper-case names: true for a stored function
 // that changes nothing, and false for one of MissingFunctions.
-func Classify(text []byte, noBackslash, truncated bool, functions map[string]bool) *Analysis {
-	c := classifier{lexer: lexer{text: text, noBackslash: noBackslash}, functions: functions}
+func (m Mode) Classify(text []byte, truncated bool, functions map[string]bool) *Analysis {
+	c := classifier{lexer: lexer{text: text, mode: m}, functions: functions}
 	c.advance()
 	for {
 		for c.tok.kind == tokSemicolon {
@@ -29,6 +29,10 @@ func Classify(text []byte, noBackslash, truncated bool, functions map[string]boo
 		c.cur = statement{}
 		c.statement()
 		c.finish()
+	}
+	if c.doubtful { // any statements may follow the quote's true end
+		c.runs("a query with ambiguous quotes")
+		c.out.Dynamic, c.out.CountedOn = true, true
 	}
 	if c.broken || truncated || c.autocommit && c.out.Count > 1 {
 		c.out.Class = ClassWrite
@@ -55,6 +59,9 @@ func (c *classifier) finish() {
 			c.out.Effects = append(c.out.Effects, nil)
 		}
 		c.out.Effects = append(c.out.Effects, c.cur.effects)
+	}
+	for _, e := range c.cur.effects {
+		c.mode = c.mode.within(e)
 	}
 	if c.cur.ends {
 		c.out.ends |= 1 << c.out.Count
@@ -114,18 +121,30 @@ func (c *classifier) atEnd() bool { return c.tok.kind == tokEnd || c.tok.kind ==
 func (c *classifier) raise(to Class) { c.cur.class = max(c.cur.class, to) }
 
 func (c *classifier) effect(kind effectKind, key, text string) {
+	if c.doubtful && (kind == EffSet || kind == EffOneShot || kind == EffPrepare) { // a replay could repeat further statements
+		kind, key, text = EffPin, "", "it has run a SET or PREPARE with ambiguous quotes"
+	}
 	c.cur.effects = append(c.cur.effects, Effect{kind, key, text})
+}
+
+// isQuotedName reports whether the current token can be a name in quotes. Double quotes count in any mode, because MySQL
+// does not report ANSI_QUOTES. Without that mode, a string in the place of a name is a syntax error and has no effect.
+func (c *classifier) isQuotedName() bool {
+	return c.tok.kind == tokQuoted || c.tok.kind == tokString && c.text[c.tok.start] == '"'
+}
+
+// isName reports whether the current token can be a name. In a doubtful quote, the name is unknown.
+func (c *classifier) isName() bool {
+	return c.tok.kind == tokWord || c.tok.kind == tokNumber || c.isQuotedName() && !c.doubtful
 }
 
 // name reads an identifier and returns its last two parts without quotes.
 func (c *classifier) name() (qualifier, name string) {
 	for {
-		switch c.tok.kind {
-		case tokWord, tokQuoted, tokNumber:
-			name = unquote(c.text[c.tok.start:c.tok.end])
-		default:
+		if !c.isName() {
 			return qualifier, ""
 		}
+		name = unquote(c.text[c.tok.start:c.tok.end])
 		c.advance()
 		if !c.isOther('.') {
 			return qualifier, name
@@ -174,7 +193,7 @@ func (c *classifier) statement() {
 		return
 	}
 	// An unknown statement, or a label.
-	label := c.tok.kind == tokWord || c.tok.kind == tokQuoted
+	label := c.tok.kind == tokWord || c.isQuotedName()
 	c.advance()
 	if label && c.isOther(':') {
 		c.compound()

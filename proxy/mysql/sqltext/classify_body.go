@@ -27,16 +27,16 @@ func (c *classifier) bodyToken() {
 		c.systemVariable()
 	case tokWord:
 		c.bodyWord()
-	case tokQuoted:
-		name := c.tok
+	case tokQuoted, tokString:
+		name, quoted := c.tok, c.isQuotedName()
 		c.advance()
-		if c.isOther('(') {
+		if quoted && c.isOther('(') {
 			c.unknownCall(name) // `f`(): a stored function
 		}
 	case tokOther:
 		dot := c.text[c.tok.start] == '.'
 		c.advance()
-		if dot && (c.tok.kind == tokWord || c.tok.kind == tokQuoted) {
+		if dot && (c.tok.kind == tokWord || c.isQuotedName()) {
 			c.qualified()
 		}
 	default:
@@ -145,7 +145,7 @@ func (c *classifier) bodyWord() {
 	case "AS", "WITH":
 		c.advance()
 		c.accept("RECURSIVE")
-		if c.tok.kind == tokQuoted || c.tok.kind == tokWord && !c.is("SELECT") {
+		if c.isQuotedName() || c.tok.kind == tokWord && !c.is("SELECT") {
 			c.advance() // an alias or a common table expression, perhaps with columns, or a type
 		}
 	case "GET_LOCK":

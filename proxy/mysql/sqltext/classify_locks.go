@@ -43,7 +43,7 @@ func (c *classifier) lockArgument() LockName {
 }
 
 func (c *classifier) parametersBefore(end int) (n int) {
-	all := classifier{lexer: lexer{text: c.text[:end], noBackslash: c.noBackslash}}
+	all := classifier{lexer: lexer{text: c.text[:end], mode: c.mode}}
 	for all.advance(); all.tok.kind != tokEnd; all.advance() {
 		if all.isOther('?') {
 			n++

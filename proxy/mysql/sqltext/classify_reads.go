@@ -38,13 +38,13 @@ func isTracker(name string) bool {
 // variableName returns the name of the current system variable, without its scope.
 func (c *classifier) variableName() string {
 	name := LowerASCII(c.text[c.tok.start:c.tok.end])
-	return strings.Trim(name[strings.LastIndexAny(name, "@.")+1:], "`")
+	return strings.Trim(name[strings.LastIndexAny(name, "@.")+1:], "`\"")
 }
 
 // ReplaceVariable replaces each use of a system variable in a text. name is in lower case.
-func ReplaceVariable(text []byte, noBackslash bool, name string, by func(written string) string) string {
+func (m Mode) ReplaceVariable(text []byte, name string, by func(written string) string) string {
 	var out strings.Builder
-	c, done := classifier{lexer: lexer{text: text, noBackslash: noBackslash}}, 0
+	c, done := classifier{lexer: lexer{text: text, mode: m}}, 0
 	for c.advance(); c.tok.kind != tokEnd; c.advance() {
 		if c.tok.kind == tokSysVar && c.variableName() == name {
 			out.Write(text[done:c.tok.start])

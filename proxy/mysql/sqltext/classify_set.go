@@ -189,7 +189,7 @@ func (c *classifier) variableAssignment(in scope) {
 		key = LowerASCII(c.text[target.start+2 : target.end])
 		in = scopeSession
 		c.advance()
-		characteristic = forNextTransaction[strings.Trim(key, "`")]
+		characteristic = forNextTransaction[strings.Trim(key, "`\"")]
 		if prefix, name, ok := strings.Cut(key, "."); ok {
 			switch prefix {
 			case "session", "local":
@@ -198,7 +198,7 @@ func (c *classifier) variableAssignment(in scope) {
 				in = scopeGlobal
 			}
 		}
-		key = strings.Trim(key, "`")
+		key = strings.Trim(key, "`\"")
 	default:
 		qualifier, name := c.name()
 		key = LowerASCII([]byte(name))

@@ -42,11 +42,11 @@ func SystemSchema(db string) bool {
 }
 
 // PlainRead reports whether a text is a plain read. a is the text's Analysis. Any doubt gives false.
-func PlainRead(text []byte, a *Analysis, noBackslash bool) (Read, bool) {
+func (m Mode) PlainRead(text []byte, a *Analysis) (Read, bool) {
 	if a.Class != ClassRead || a.Count != 1 || a.Effects != nil || a.Unseen != "" || a.Reads != 0 || a.Leaves != LeftCounts || a.Announces || a.SeesFence {
 		return Read{}, false
 	}
-	r := readScanner{classifier: classifier{lexer: lexer{text: text, noBackslash: noBackslash}}}
+	r := readScanner{classifier: classifier{lexer: lexer{text: text, mode: m}}}
 	r.levels = append(r.levelBuf[:0], level{})
 	r.advance()
 	if !r.is("SELECT") && !r.is("WITH") && !r.isOther('(') {
@@ -65,7 +65,8 @@ func PlainRead(text []byte, a *Analysis, noBackslash bool) (Read, bool) {
 
 // PlainView is PlainRead for the query in an answer of SHOW CREATE VIEW.
 func PlainView(definition []byte, noBackslash bool) (Read, bool) {
-	c := classifier{lexer: lexer{text: definition, noBackslash: noBackslash}}
+	m := Mode{NoBackslashEscapes: noBackslash}
+	c := classifier{lexer: lexer{text: definition, mode: m}}
 	for _, word := range []string{"VIEW", "AS"} {
 		for c.advance(); !c.is(word); c.advance() {
 			if c.tok.kind == tokEnd {
@@ -74,7 +75,7 @@ func PlainView(definition []byte, noBackslash bool) (Read, bool) {
 		}
 	}
 	query := definition[c.tok.end:]
-	return PlainRead(query, Classify(query, noBackslash, false, nil), noBackslash)
+	return m.PlainRead(query, m.Classify(query, false, nil))
 }
 
 // readScanner finds the tables of a SELECT. It may take another name for a table, but misses none.
@@ -109,19 +110,14 @@ func (r *readScanner) next() {
 	r.advance()
 }
 
-// endsPair reports whether b ends with an even number of bytes above 127. Those pair up in every double-byte character set.
+// endsPair reports whether b ends with an even number of bytes above 127. Those pair up in big5 and gbk,
+// and in sjis unless some are half-width katakana.
 func endsPair(b []byte) bool {
 	n := 0
 	for n < len(b) && b[len(b)-1-n] >= 0x80 {
 		n++
 	}
 	return n%2 == 0
-}
-
-// isName reports whether the current token can be a name. Double quotes enclose a name under ANSI_QUOTES.
-func (r *readScanner) isName() bool {
-	k := r.tok.kind
-	return k == tokWord || k == tokQuoted || k == tokNumber || k == tokString && r.text[r.tok.start] == '"'
 }
 
 // step consumes at least one token, and reports whether the text can still be a plain read.

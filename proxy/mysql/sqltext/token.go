@@ -1,13 +1,18 @@
 package sqltext
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/zerokeeper/zero/transport/clip"
+	"github.com/zerokeeper/zero/transport/sqlquote"
+)
 
 type tokenKind uint8
 
 const (
 	tokEnd       tokenKind = iota // end of the text
 	tokWord                       // keyword or identifier, without quotes
-	tokQuoted                     // `identifier`
+	tokQuoted                     // `identifier`, and "identifier" under ANSI_QUOTES
 	tokString                     // '...' or "..."
 	tokNumber                     // starts with a digit
 	tokUserVar                    // @name, @'name', @"name", @`name`
@@ -26,14 +31,14 @@ type token struct {
 }
 
 // lexer splits SQL text into tokens, closely enough to MySQL's own rules to find keywords, quotes and the ends of
-// statements. It knows no character sets: in big5, gbk and sjis the second byte of a character may look like a
-// backslash.
+// statements.
 type lexer struct {
 	text        []byte
 	pos         int
-	noBackslash bool // sql_mode NO_BACKSLASH_ESCAPES: a backslash in a string is an ordinary character
+	mode        Mode
 	conditional bool // inside /*! */
 	broken      bool // a quote or comment is not closed, so no token can be trusted
+	doubtful    bool // the server may close a quote elsewhere, so its token has taken the rest of the text
 }
 
 // next returns the next token.
@@ -44,12 +49,11 @@ func (l *lexer) next() token {
 	t := token{start: l.pos, conditional: l.conditional}
 	c := l.text[l.pos]
 	switch {
-	case c == '\'' || c == '"':
-		t.kind = tokString
-		l.quoted(c)
-	case c == '`':
-		t.kind = tokQuoted
-		l.quoted(c)
+	case c == '\'' || c == '"' || c == '`':
+		if t.kind = tokString; l.mode.rules().IsName(c) {
+			t.kind = tokQuoted
+		}
+		l.quoted()
 	case c == '@':
 		t.kind = l.variable()
 	case IsDigit(c):
@@ -86,15 +90,12 @@ func (l *lexer) skipSpace() bool {
 		switch c := l.text[l.pos]; {
 		case isSpace(c):
 			l.pos++
-		case c == '#', c == '-' && l.at(1) == '-' && (l.pos+2 == len(l.text) || l.at(2) <= ' '):
-			for l.pos < len(l.text) && l.text[l.pos] != '\n' {
-				l.pos++
+		case c == '#', c == '-', c == '/', c == '*':
+			size, broken := sqlquote.Comment(l.text[l.pos:], &l.conditional)
+			if size == 0 {
+				return true
 			}
-		case c == '/' && l.at(1) == '*':
-			l.comment()
-		case c == '*' && l.at(1) == '/' && l.conditional:
-			l.conditional = false
-			l.pos += 2
+			l.pos, l.broken = l.pos+size, l.broken || broken
 		default:
 			return true
 		}
@@ -105,50 +106,14 @@ func (l *lexer) skipSpace() bool {
 	return false
 }
 
-// comment steps over a comment, or only over the opening of an executable one.
-func (l *lexer) comment() {
-	l.pos += 2
-	if l.at(0) == '!' || l.at(0) == 'M' && l.at(1) == '!' {
-		if l.conditional {
-			l.broken = true // nested executable comments: the rules differ between versions
-		}
-		for l.at(0) != '!' {
-			l.pos++
-		}
-		l.pos++
-		for n := 0; n < 6 && IsDigit(l.at(0)); n++ {
-			l.pos++
-		}
-		l.conditional = true
+// quoted steps over a string or quoted identifier.
+func (l *lexer) quoted() {
+	size, doubtful := l.mode.quoted(l.text, l.pos)
+	if size < 0 || doubtful {
+		l.pos, l.broken, l.doubtful = len(l.text), true, doubtful
 		return
 	}
-	for ; l.pos < len(l.text); l.pos++ {
-		if l.text[l.pos] == '*' && l.at(1) == '/' {
-			l.pos += 2
-			return
-		}
-	}
-	l.broken = true
-}
-
-// quoted steps over a string or quoted identifier.
-func (l *lexer) quoted(quote byte) {
-	l.pos++
-	for l.pos < len(l.text) {
-		switch c := l.text[l.pos]; {
-		case c == '\\' && quote != '`' && !l.noBackslash:
-			l.pos += 2
-		case c == quote && l.at(1) == quote:
-			l.pos += 2
-		case c == quote:
-			l.pos++
-			return
-		default:
-			l.pos++
-		}
-	}
-	l.pos = len(l.text)
-	l.broken = true
+	l.pos += size
 }
 
 // variable steps over @name or @@name.
@@ -159,9 +124,9 @@ func (l *lexer) variable() tokenKind {
 		kind = tokSysVar
 		l.pos++
 	}
-	switch c := l.at(0); c {
+	switch l.at(0) {
 	case '\'', '"', '`':
-		l.quoted(c)
+		l.quoted()
 	default:
 		for l.pos < len(l.text) && (IsWordByte(l.text[l.pos]) || l.text[l.pos] == '.') {
 			l.pos++
@@ -228,5 +193,5 @@ func Abbreviate(text string) string {
 	if len(text) <= most {
 		return text
 	}
-	return text[:most] + "..."
+	return clip.Head(text, most) + "..."
 }

@@ -1,6 +1,10 @@
 package sqlscan
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
+)
 
 // Kind is the class of a token.
 type Kind uint8
@@ -16,9 +20,7 @@ const (
 )
 
 // Mode has the parts of sql_mode that change tokens.
-type Mode struct {
-	ANSIQuotes, NoBackslashEscapes bool
-}
+type Mode = sqlquote.Mode
 
 // Token is a part of the scanned text.
 type Token struct {
@@ -86,10 +88,11 @@ func (s *Scanner) Next() Token {
 	switch {
 	case rest == "":
 		kind, size = End, 0
-	case rest[0] == '`' || rest[0] == '"' && s.mode.ANSIQuotes:
-		kind, size = Quoted, quoted(rest, false)
-	case rest[0] == '\'' || rest[0] == '"':
-		kind, size = String, quoted(rest, !s.mode.NoBackslashEscapes)
+	case rest[0] == '\'' || rest[0] == '"' || rest[0] == '`':
+		if kind = String; s.mode.IsName(rest[0]) {
+			kind = Quoted
+		}
+		size, _ = sqlquote.Quoted(rest, s.mode) // the scanner knows no character set
 	case wordByte(rest[0]):
 		for size < len(rest) && wordByte(rest[size]) {
 			size++
@@ -105,47 +108,19 @@ func (s *Scanner) Next() Token {
 	return Token{kind, rest[:size], s.at - size}
 }
 
+// skipSpace enters every executable comment, because the server has blanked the mark of those that it skipped.
 func (s *Scanner) skipSpace() {
 	for s.at < len(s.text) {
-		switch rest := s.text[s.at:]; {
-		case rest[0] <= ' ':
+		if s.text[s.at] <= ' ' {
 			s.at++
-		case rest[0] == '#', strings.HasPrefix(rest, "--") && (len(rest) == 2 || rest[2] <= ' '):
-			s.skipPast("\n")
-		case strings.HasPrefix(rest, "/*!"), strings.HasPrefix(rest, "/*M!"):
-			// The server has blanked the mark of a comment that it skipped.
-			s.skipPast("!")
-			for digits := 0; digits < 6 && s.at < len(s.text) && digit(s.text[s.at]); digits++ {
-				s.at++
-			}
-			s.executable = true
-		case strings.HasPrefix(rest, "/*"):
-			s.at += 2
-			s.skipPast("*/")
-		case s.executable && strings.HasPrefix(rest, "*/"):
-			s.at, s.executable = s.at+2, false
-		default:
+			continue
+		}
+		size, _ := sqlquote.Comment(s.text[s.at:], &s.executable)
+		if size == 0 {
 			return
 		}
+		s.at += size
 	}
-}
-
-func (s *Scanner) skipPast(end string) {
-	_, after, _ := strings.Cut(s.text[s.at:], end)
-	s.at = len(s.text) - len(after)
-}
-
-// quoted returns the size of the quoted text at the start, or -1 if it has no end.
-func quoted(text string, escapes bool) int {
-	for i := 1; i < len(text); i++ {
-		switch {
-		case text[i] == '\\' && escapes, text[i] == text[0] && i+1 < len(text) && text[i+1] == text[0]:
-			i++
-		case text[i] == text[0]:
-			return i + 1
-		}
-	}
-	return -1
 }
 
 func digit(c byte) bool { return '0' <= c && c <= '9' }

@@ -3,6 +3,8 @@ package digest
 import (
 	"bytes"
 	"unicode/utf8"
+
+	"github.com/zerokeeper/zero/transport/sqlquote"
 )
 
 const (
@@ -19,6 +21,10 @@ type Mode struct {
 	NoBackslash bool // sql_mode NO_BACKSLASH_ESCAPES
 	AnsiQuotes  bool // sql_mode ANSI_QUOTES
 	Truncated   bool // the text is only the start of the statement
+}
+
+func (m Mode) rules() sqlquote.Mode {
+	return sqlquote.Mode{ANSIQuotes: m.AnsiQuotes, NoBackslashEscapes: m.NoBackslash}
 }
 
 // kind is the kind of the latest token.
@@ -174,15 +180,11 @@ func (s *shaper) literal() {
 func (s *shaper) symbol(text []byte, i int) int {
 	c, next := text[i], at(text, i+1)
 	switch c {
-	case '\'':
-		return s.text(text, i)
-	case '"':
-		if !s.AnsiQuotes {
-			return s.text(text, i)
+	case '\'', '"', '`':
+		if s.rules().IsName(c) {
+			return s.name(text, i)
 		}
-		return s.name(text, i)
-	case '`':
-		return s.name(text, i)
+		return s.text(text, i)
 	case '?':
 		s.literal()
 		return i + 1
@@ -206,22 +208,11 @@ func (s *shaper) symbol(text []byte, i int) int {
 		return i + 1
 	case '$': // MySQL quotes the body of a routine with dollars
 		return -1
-	case '#':
-		return past(text, i, "\n")
-	case '/':
-		if next == '*' {
-			return s.comment(text, i+2)
+	case '#', '/', '*', '-', '+':
+		if size, _ := sqlquote.Comment(text[i:], &s.special); size > 0 {
+			return i + size
 		}
-	case '*':
-		if next == '/' && s.special {
-			s.special = false
-			return i + 2
-		}
-	case '-', '+':
-		if c == '-' && next == '-' && at(text, i+2) <= ' ' {
-			return past(text, i, "\n")
-		}
-		if s.last <= kindOperator && (next-'0' <= 9 || next == '.') {
+		if (c == '-' || c == '+') && s.last <= kindOperator && (next-'0' <= 9 || next == '.') {
 			return s.number(text, i)
 		}
 	}
@@ -244,44 +235,25 @@ func joins(first, next byte) bool {
 	return first == '-' && next == '>'
 }
 
-// comment skips a comment, or only the opening of an executable one.
-func (s *shaper) comment(text []byte, i int) int {
-	if at(text, i) == 'M' && at(text, i+1) == '!' {
-		i++
-	}
-	if at(text, i) != '!' {
-		return past(text, i, "*/")
-	}
-	s.special = true
-	for i++; at(text, i)-'0' <= 9; i++ { // the version
-	}
-	return i
-}
-
 // text replaces a string. If the server may see the string's end elsewhere, what follows may be a literal's content.
 func (s *shaper) text(text []byte, i int) int {
 	s.literal()
 	if s.quoted == 0 {
 		s.quoted = len(s.out)
 	}
-	quote, start := text[i], i+1
-	for i = start; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == quote && at(text, i+1) == quote:
-			i++
-		case c == quote:
-			if next := at(text, i+1); lower[next] != 0 && next != '@' { // as in 'O'Brien'
-				return -1
-			}
-			return i + 1
-		case c == '\\' && !s.NoBackslash:
-			if next := at(text, i+1); text[i-1] >= utf8.RuneSelf && (next == quote || next == '\\') {
-				if r, _ := utf8.DecodeLastRune(text[start:i]); r == utf8.RuneError {
-					return -1 // in big5, gbk and sjis the backslash is the second half of a character
-				}
-			}
-			i++
+	rest := text[i:]
+	size, doubtful := sqlquote.Quoted(rest, s.rules())
+	if size >= 0 {
+		rest = rest[:size]
+	}
+	if doubtful && !utf8.Valid(rest[:bytes.LastIndexByte(rest, '\\')]) { // so it may be big5, gbk or sjis
+		return -1
+	}
+	if size >= 0 {
+		if next := at(text, i+size); lower[next] != 0 && next != '@' { // as in 'O'Brien'
+			return -1
 		}
+		return i + size
 	}
 	if s.Truncated {
 		return len(text)
@@ -292,15 +264,13 @@ func (s *shaper) text(text []byte, i int) int {
 
 // name copies a quoted name.
 func (s *shaper) name(text []byte, i int) int {
-	n := bytes.IndexByte(text[i+1:], text[i])
-	if n < 0 {
+	size, _ := sqlquote.Quoted(text[i:], s.rules())
+	if size < 0 {
 		return -1
 	}
-	if i == 0 || text[i-1] != text[i] { // a doubled quote continues the name
-		s.space()
-	}
-	s.out, s.last = append(s.out, text[i:i+n+2]...), kindWord
-	return i + n + 2
+	s.space()
+	s.out, s.last = append(s.out, text[i:i+size]...), kindWord
+	return i + size
 }
 
 func (s *shaper) open(adjacent bool) {
@@ -355,12 +325,4 @@ func at(text []byte, i int) byte {
 		return text[i]
 	}
 	return 0
-}
-
-// past returns the position after the next end, or the end of the text.
-func past(text []byte, i int, end string) int {
-	if n := bytes.Index(text[i:], []byte(end)); n >= 0 {
-		return i + n + len(end)
-	}
-	return len(text)
 }
