@@ -23,7 +23,7 @@ type sweep struct {
 	clusters map[string]bool                     // ids of groups that exist
 	leader   string                              // address of a group's leader
 	member   string                              // address of any member of a group
-	waiting  []string                            // have a log but no group id yet: just being bootstrapped
+	waiting  []string                            // keepers with a log but no cluster id, because their group is just being bootstrapped
 	silent   []string
 	revoked  error // a keeper's refusal of this one's certificate
 }

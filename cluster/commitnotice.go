@@ -17,7 +17,7 @@ const noticePause = 3 * time.Millisecond
 // reads at followers.
 type commitNotice struct {
 	last   atomic.Pointer[raft.Log] // index and term of the last entry applied here
-	news   chan struct{}            // one token
+	news   chan struct{}            // signals that last has changed; capacity 1
 	asking asking
 }
 

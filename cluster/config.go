@@ -23,7 +23,7 @@ const (
 	maxJoinAddrs = 32
 	maxReserve   = 64 << 30 // bytes
 
-	minDiskElections = 3 // Elections in a DiskTimeout, at least
+	minDiskElections = 3 // DiskTimeout must last at least this many election timeouts
 )
 
 // Timing sets how quickly a group notices and replaces a lost leader.

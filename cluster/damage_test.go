@@ -22,7 +22,7 @@ import (
 // content is what a data directory says, except for the count of its starts.
 type content struct {
 	Member, Cluster string
-	Ledger          ledger
+	Manifest        manifest
 	Entries         []raft.Log
 	Snapshot        uint64
 	State           [32]byte
@@ -37,8 +37,8 @@ func contentOf(cfg Config) (c content, err error) {
 	defer s.close()
 	logs := s.log.(memberLog)
 	id := s.identity.get()
-	c = content{Member: id.MemberID, Cluster: id.ClusterID, Ledger: logs.get()}
-	for i := c.Ledger.first; i <= c.Ledger.last; i++ {
+	c = content{Member: id.MemberID, Cluster: id.ClusterID, Manifest: logs.get()}
+	for i := c.Manifest.first; i <= c.Manifest.last; i++ {
 		var e raft.Log
 		if err := logs.GetLog(i, &e); err != nil {
 			return c, err
@@ -151,7 +151,7 @@ func flippedBits(t *testing.T) {
 		for _, name := range files {
 			noticed, harmless := 0, 0
 			flips := flipsOf(name)
-			if f.store == LogWAL && name == raftFile { // one record, the ledger
+			if f.store == LogWAL && name == raftFile { // one record, the manifest
 				flips /= 3
 			}
 			for i := range flips {

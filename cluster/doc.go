@@ -13,7 +13,7 @@
 //	state comparison  samestate
 //	membership        membership, bootstrap, join, duties, addresses, peers, foreign
 //	Raft connections  stream, preamble, judge
-//	data directory    store, identity, logkind, sealed, ledger, wal*, space, refusal
+//	data directory    store, identity, logkind, sealed, manifest, wal*, space, refusal
 //	its repair        pages and scan check it; offline, recover and newgroup repair it
 //	raft workarounds  heartbeats, inbox, outbox, votes, replaced, trailing, transfer,
 //	                  transport, inbound, prompt, guard, watchdog, logging (see DESIGN.md)
@@ -76,7 +76,7 @@
 //
 //	"ZLC1" | u32 CRC-32C of: u64 index | u64 term | u8 type | u64 length of data | data | extensions before the tag
 //
-// The record with the key 2^64-1 is the ledger. It is written with every change,
+// The record with the key 2^64-1 is the manifest. It is written with every change,
 // in the same transaction; its data is
 //
 //	"ZLEDGER1" | field member id | u64 first entry | u64 last entry |
@@ -86,9 +86,9 @@
 // store (term and vote). Entries outside first to last are left over from a crash.
 // bbolt's bucket "conf" is empty.
 //
-// For a log in wal/ the ledger begins with "ZLEDGERW". raft-wal's segment list
+// For a log in wal/ the manifest begins with "ZLEDGERW". raft-wal's segment list
 // (u32 n | n bytes of JSON) then precedes the checksum. The log may have grown past
-// the ledger's last entry. Entries in segments carry the same checksum. wal.mark is
+// the manifest's last entry. Entries in segments carry the same checksum. wal.mark is
 //
 //	"ZWALEND1" | u64 index | u64 term | u32 CRC-32C of all before
 //

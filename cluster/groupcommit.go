@@ -15,7 +15,7 @@ const (
 	maxWaiting = 64 << 20 // bytes of commands that wait for a round
 	maxRound   = 2 << 20  // bytes of one round, but one command always fits
 	maxLinger  = 3 * time.Millisecond
-	sweepLooks = 20 // sweeps per ApplyTimeout
+	sweepLooks = 20 // checks for timed-out proposals in one ApplyTimeout
 )
 
 // groupCommit packs the commands of concurrent clients into shared log entries.
@@ -24,10 +24,10 @@ const (
 type groupCommit struct {
 	mu      sync.Mutex
 	waiting []*proposal // in order of arrival
-	bytes   int         // of their commands
+	bytes   int         // total size of the waiting commands
 	running bool        // a loop commits rounds
 	round   []*proposal // the round in flight
-	looks   int         // sweeps so far
+	looks   int         // how often the queue was checked for timeouts; a proposal's age counts in these checks
 	linger  linger
 	ended   error // why the node refuses proposals
 }

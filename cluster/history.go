@@ -13,8 +13,8 @@ import (
 // Bounds of the history.
 const (
 	historyEntries = 1 << 17
-	historyBytes   = 64 << 20         // as cost counts them
-	heraldPause    = time.Millisecond // minimum time between wake-ups of the readers
+	historyBytes   = 64 << 20         // limit of the kept changes, as the function cost estimates their size
+	wakePause      = time.Millisecond // minimum time between wake-ups of the readers
 )
 
 // history keeps the latest entries' changes for watches. It lives in memory and
@@ -25,13 +25,13 @@ type history struct {
 	mu      sync.RWMutex
 	kept    []*fsm.Changes // ascending; those before first are gone
 	first   int
-	bytes   int           // of the kept ones
+	bytes   int           // estimated size of the changes in kept
 	start   uint64        // everything after this index is here
 	applied uint64        // index of the last command
-	more    chan struct{} // closed when there is more
+	more    chan struct{} // closed when new changes have arrived
 
 	waited atomic.Bool   // a reader holds the channel more
-	news   chan struct{} // one token: asks herald to close more
+	news   chan struct{} // asks wakeReaders to close the channel more; capacity 1
 }
 
 func newHistory() *history {
@@ -96,7 +96,7 @@ func (h *history) reset(index uint64) {
 	h.start, h.applied = index, index
 }
 
-// tell asks herald to wake the readers, if there are any.
+// tell asks wakeReaders to wake the readers, if there are any.
 func (h *history) tell() {
 	if h == nil || !h.waited.Load() {
 		return
@@ -107,10 +107,10 @@ func (h *history) tell() {
 	}
 }
 
-// herald wakes the readers until ctx ends. It has its own goroutine, so that a
+// wakeReaders wakes the readers until ctx ends. It has its own goroutine, so that a
 // thousand readers do not delay Apply. Under load one wake-up covers many
 // entries.
-func (h *history) herald(ctx context.Context) {
+func (h *history) wakeReaders(ctx context.Context) {
 	pause := time.NewTimer(0)
 	defer pause.Stop()
 	for {
@@ -124,7 +124,7 @@ func (h *history) herald(ctx context.Context) {
 		h.more = make(chan struct{})
 		h.waited.Store(false)
 		h.mu.Unlock()
-		pause.Reset(heraldPause)
+		pause.Reset(wakePause)
 		select {
 		case <-pause.C:
 		case <-ctx.Done():

@@ -91,8 +91,8 @@ func TestHistoryWakesEveryReader(t *testing.T) {
 	const entries, readers = 3000, 20
 	h := newHistory()
 	ctx, cancel := context.WithCancel(t.Context())
-	var herald, reading sync.WaitGroup
-	herald.Go(func() { h.herald(ctx) })
+	var waking, reading sync.WaitGroup
+	waking.Go(func() { h.wakeReaders(ctx) })
 	for range readers {
 		reading.Go(func() {
 			into := make([]*fsm.Changes, 0, 16)
@@ -121,7 +121,7 @@ func TestHistoryWakesEveryReader(t *testing.T) {
 	}
 	reading.Wait()
 	cancel()
-	herald.Wait()
+	waking.Wait()
 }
 
 func TestChangesOfANode(t *testing.T) {

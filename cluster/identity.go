@@ -175,8 +175,8 @@ func writeIdentity(dir string, id identity) error {
 
 // holder is the identity of a running node; only the cluster id still changes.
 type holder struct {
-	dir     string  // empty: in memory, or in storage
-	storage Storage // nil: in dir
+	dir     string  // the data directory; empty if the identity is kept in memory or in storage
+	storage Storage // replaces the data directory in simulations, and is otherwise nil
 	mu      sync.RWMutex
 	id      identity
 }

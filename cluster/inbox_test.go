@@ -53,7 +53,7 @@ func TestNeedlessSnapshot(t *testing.T) {
 		"older, of another term": {6, 19, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var running errands
+			var running closableGroup
 			dead, arriving := make(chan struct{}), make(chan raft.RPC)
 			defer running.Wait()
 			defer close(dead)

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	dutyPause    = time.Second           // before duties that failed are run again in the same term
+	dutyPause    = time.Second           // pause before the leader's failed duties run again in the same term
 	barrierPause = 50 * time.Millisecond // between tries to finish a term's barrier
 )
 

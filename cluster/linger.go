@@ -9,7 +9,7 @@ const maxSkipped = 64
 // ten seconds must not delay others.
 type linger struct {
 	here int           // proposals queued when the last round ended
-	all  int           // here, plus the proposals just answered
+	all  int           // length of the queue once every client just answered has proposed again
 	full chan struct{} // closed when the queue reaches all; nil unless lingering
 	skip int           // remaining rounds that do not wait
 	vain int           // rounds skipped after the last futile wait

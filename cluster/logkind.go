@@ -15,17 +15,17 @@ const (
 	LogWAL  = "wal"    // hashicorp/raft-wal for the log; term and vote stay in raft.db
 )
 
-// memberLog is the log of a data directory with its ledger: sealed or walLog.
+// memberLog is the log of a data directory with its manifest: sealed or walLog.
 type memberLog interface {
 	logStore
-	get() ledger // with the range of the entries
+	get() manifest // with the range of the entries
 	claim(member string) error
 	clean() error
 	replace(entry *raft.Log) error
 	close() error
 }
 
-// openEntries opens the kind of log that the ledger names.
+// openEntries opens the kind of log that the manifest names.
 func openEntries(dir string, s *sealed, files walFiles, log hclog.Logger) (memberLog, error) {
 	if s.get().segments == nil {
 		return s, nil

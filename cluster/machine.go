@@ -32,7 +32,7 @@ var ErrHalted = errors.New("the state machine halted: this keeper must stop")
 // outcome is what raft's future of a proposal carries back.
 type outcome struct {
 	results []fsm.Result // of the entry's commands
-	err     error        // the machine halted at it or before
+	err     error        // set if the state machine halted at this entry or an earlier one
 }
 
 // applier adapts a Machine to raft's FSM and wakes waiters. It halts at the

@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	roundPause = 250 * time.Millisecond // between tries to become a member, and up to twice this
+	roundPause = 250 * time.Millisecond // shortest pause between tries to become a member; the longest is twice this
 	idlePause  = time.Second            // between checks of this node's record
-	silence    = 6                      // Elections without a leader before a member inquires
+	silence    = 6                      // election timeouts without a leader before a member asks whether it was removed
 	askTimeout = time.Second            // for one request to one keeper
-	joinBudget = 5 * time.Second        // for a Join: the leader commits entries for it
+	joinBudget = 5 * time.Second        // timeout of a Join, which is longer because the leader commits entries for it
 	maxHops    = 5                      // NotLeader hints that a join follows
 	askerTTL   = 10 * time.Second       // how long a fresh keeper that asked is counted
 	maxAskers  = 64

@@ -63,9 +63,9 @@ type Node struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 	loops    sync.WaitGroup
-	futures  errands // goroutines that wait for a future of raft
+	futures  closableGroup // goroutines that wait for a future of raft
 
-	down     chan raft.Future // of raft's shutdown, once
+	down     chan raft.Future // receives the one future of raft's shutdown
 	dead     chan struct{}    // closed when the node fails or is closed
 	fatal    chan error
 	stopOnce sync.Once
@@ -243,7 +243,7 @@ func (n *Node) startLoops() {
 	n.loops.Go(func() { n.membershipLoop(n.ctx) })
 	n.loops.Go(func() { n.learnLoop(n.ctx) })
 	n.loops.Go(func() { n.sameLoop(n.ctx) })
-	n.loops.Go(func() { n.applier.history.herald(n.ctx) })
+	n.loops.Go(func() { n.applier.history.wakeReaders(n.ctx) })
 	n.loops.Go(func() { _ = n.Lead(n.ctx, n.duties) }) // ends with the node
 	n.loops.Go(func() { _ = n.Lead(n.ctx, n.compareDuty) })
 }
@@ -262,7 +262,7 @@ func (n *Node) Fatal() <-chan error { return n.fatal }
 // goroutines may call it.
 func (n *Node) fail(err error) {
 	if n.stop(err) {
-		n.fatal <- err // before the log, which may be on the disk that hangs
+		n.fatal <- err // sent before logging, because the log file may be on the disk that hangs
 		n.log.Error("this keeper stops", "error", err)
 	}
 }
@@ -352,7 +352,7 @@ func (n *Node) finish(ctx context.Context) error {
 	select {
 	case <-allEnded:
 	case <-ctx.Done():
-		n.log.Warn("some calls did not end with the node") // they wait for futures that raft forgot
+		n.log.Warn("some calls did not end with the node") // raft never answers a future that was queued at its shutdown
 	}
 	return n.stores.close()
 }

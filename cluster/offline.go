@@ -18,7 +18,7 @@ import (
 // Offline is the data directory of a keeper that does not run. It holds the
 // directory's lock until it is closed.
 type Offline struct {
-	dir       string // empty: a Storage
+	dir       string // the data directory; empty if a Storage replaces it
 	bolt      *raftboltdb.BoltStore
 	logs      memberLog
 	snapshots memberSnapshots

@@ -184,7 +184,7 @@ func (p *prover) age() time.Duration {
 // proveLoop serves the prover until the node stops.
 func (n *Node) proveLoop(ctx context.Context) {
 	p := n.prover
-	var pending chan error // of a barrier that did not come back in time
+	var pending chan error // delivers the result of a barrier entry that was not committed in time
 	for {
 		select {
 		case <-ctx.Done():

@@ -28,7 +28,7 @@ type Recovery struct {
 	Index  uint64 // of the replaced entry (Skip) or of the new group's first snapshot (Alone)
 	Term   uint64
 	Was    string // why the replaced entry halted the keeper
-	Epoch  uint64 // cluster epoch after it
+	Epoch  uint64 // the cluster's epoch after the recovery
 	Backup string // copies of raft.db, and of a WAL, as they were; empty when nothing was changed
 	Next   string // the next entry that halts the keeper, if any
 	Others []string
@@ -91,7 +91,7 @@ func raising(epoch uint64) ([]byte, error) {
 // It keeps the backups of earlier, perhaps interrupted, recoveries.
 func (o *Offline) backup(suffix string) (string, error) {
 	if o.dir == "" {
-		return "", nil // a Storage
+		return "", nil // a Storage has no files to copy
 	}
 	for n, first := 2, suffix; n <= maxBackups; n++ {
 		if _, err := os.Lstat(filepath.Join(o.dir, raftFile+suffix)); errors.Is(err, fs.ErrNotExist) {

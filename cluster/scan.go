@@ -20,11 +20,11 @@ type scanResult struct {
 	Entries     int
 	Bytes       int64
 	LastTerm    uint64
-	Term        uint64             // stable: the current term
-	VoteTerm    uint64             // stable: of the last vote
-	Vote        string             // stable: its candidate
+	Term        uint64             // the current term, from raft's StableStore
+	VoteTerm    uint64             // the term of the last vote, from the same store
+	Vote        string             // the candidate who got that vote
 	Snapshot    *raft.SnapshotMeta // the newest intact snapshot, or nil
-	Held        fsm.SnapshotInfo   // by that snapshot
+	Held        fsm.SnapshotInfo   // what that snapshot holds
 	Took        time.Duration
 }
 
@@ -128,7 +128,7 @@ func decodeConfiguration(data []byte) (c raft.Configuration, err error) {
 }
 
 // scanValues checks term and vote against the log. It cannot detect a term that
-// is too high; the ledger's checksum catches flipped bits.
+// is too high; the manifest's checksum catches flipped bits.
 func scanValues(s memberLog, r *scanResult) error {
 	var err error
 	if r.Term, err = optional(s.GetUint64([]byte("CurrentTerm"))); err != nil {

@@ -15,17 +15,17 @@ import (
 )
 
 const (
-	// ledgerIndex is the ledger's key. It sorts right after the newest entry,
+	// manifestIndex is the manifest's key. It sorts right after the newest entry,
 	// whose page every append rewrites anyway.
-	ledgerIndex = math.MaxUint64
-	sealTag     = "ZLC1" // before an entry's checksum
-	sealSize    = len(sealTag) + 4
+	manifestIndex = math.MaxUint64
+	sealTag       = "ZLC1" // precedes the checksum in an entry
+	sealSize      = len(sealTag) + 4
 )
 
 var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-	errMissing = errors.New("it is missing, though the ledger has it")
+	errMissing = errors.New("it is missing, though the manifest has it")
 	errSeal    = errors.New("its checksum is wrong")
 	errNoSeal  = errors.New("it has no checksum: it is damaged, or was written by a version before the first release")
 )
@@ -33,48 +33,49 @@ var (
 // sealed adds checksums to a log store, because bbolt and raft-boltdb have none
 // for data. doc.go has the layout.
 //
-// Every entry has a checksum. One record, the ledger, holds term, vote and the
+// Every entry has a checksum. One record, the manifest, holds term, vote and the
 // log's range, and is written in the transaction of every change. A read thus
 // detects a lost or altered entry, vote or term.
 type sealed struct {
 	inner logStore
 	span  func() (first, last uint64) // the range of a log in a WAL; otherwise nil
 
-	writing chan struct{} // the lock for changes
-	mu      sync.RWMutex
-	ledger  ledger
+	writing  chan struct{} // the lock for changes
+	mu       sync.RWMutex
+	manifest manifest
 }
 
-// ledger is what a log store must hold.
-type ledger struct {
+// manifest is the record that says what a log store must hold: its owner, the range of its entries, the term and the vote.
+// Comparing the store with it reveals an entry or a vote that has vanished.
+type manifest struct {
 	member string // the owner's id
 	// first and last bound the log, which is empty if first is last+1. A
 	// snapshot covers the earlier entries. Stored entries outside the range are
 	// left over from a crash.
 	first, last uint64
-	values      map[string][]byte // the stable store
+	values      map[string][]byte // raft's StableStore: the current term and the last vote
 	// segments is raft-wal's segment list, or nil for a log in raft.db. A WAL
-	// may have grown since the ledger was written.
+	// may have grown since the manifest was written.
 	segments []byte
 }
 
-// openSealed reads the ledger. found is false for a store that is empty.
+// openSealed reads the manifest. found is false for a store that is empty.
 func openSealed(inner logStore) (s *sealed, found bool, err error) {
-	s = &sealed{inner: inner, writing: make(chan struct{}, 1), ledger: ledger{first: 1}}
+	s = &sealed{inner: inner, writing: make(chan struct{}, 1), manifest: manifest{first: 1}}
 	var record raft.Log
-	switch err := inner.GetLog(ledgerIndex, &record); {
+	switch err := inner.GetLog(manifestIndex, &record); {
 	case errors.Is(err, raft.ErrLogNotFound):
 		return s, false, s.mustBeEmpty()
 	case err != nil:
-		return nil, false, fmt.Errorf("read the ledger: %w", err)
+		return nil, false, fmt.Errorf("read the manifest: %w", err)
 	}
-	if s.ledger, err = decodeLedger(record.Data); err != nil {
-		return nil, false, fmt.Errorf("read the ledger: %w", err)
+	if s.manifest, err = decodeManifest(record.Data); err != nil {
+		return nil, false, fmt.Errorf("read the manifest: %w", err)
 	}
 	return s, true, nil
 }
 
-// mustBeEmpty refuses a store that has lost its ledger, or never had one.
+// mustBeEmpty refuses a store that has lost its manifest, or never had one.
 func (s *sealed) mustBeEmpty() error {
 	first, err := s.inner.FirstIndex()
 	if err != nil {
@@ -82,7 +83,7 @@ func (s *sealed) mustBeEmpty() error {
 	}
 	_, err = s.inner.Get([]byte("CurrentTerm"))
 	if first != 0 || err == nil {
-		return errors.New("it has no ledger: it is damaged, or was written by a version before the first release")
+		return errors.New("it has no manifest: it is damaged, or was written by a version before the first release")
 	}
 	if err.Error() != raftboltdb.ErrKeyNotFound.Error() {
 		return fmt.Errorf("read the term: %w", err)
@@ -93,15 +94,15 @@ func (s *sealed) mustBeEmpty() error {
 // setSegments replaces the list of a WAL's segments.
 func (s *sealed) setSegments(list []byte) error {
 	defer s.alone()()
-	return s.change(nil, func(l *ledger) { l.segments = list })
+	return s.change(nil, func(l *manifest) { l.segments = list })
 }
 
 // claim makes an empty store the member's.
 func (s *sealed) claim(member string) error {
-	return s.change(nil, func(l *ledger) { l.member = member })
+	return s.change(nil, func(l *manifest) { l.member = member })
 }
 
-// clean deletes what a crash left outside of the ledger's range.
+// clean deletes what a crash left outside of the manifest's range.
 func (s *sealed) clean() error {
 	l := s.get()
 	first, err := s.inner.FirstIndex()
@@ -114,20 +115,20 @@ func (s *sealed) clean() error {
 		}
 	}
 	switch err := s.inner.GetLog(l.last+1, new(raft.Log)); {
-	case errors.Is(err, raft.ErrLogNotFound) || l.last+1 == ledgerIndex:
+	case errors.Is(err, raft.ErrLogNotFound) || l.last+1 == manifestIndex:
 		return nil
 	default: // readable or not, it does not count
-		if err := s.inner.DeleteRange(l.last+1, ledgerIndex-1); err != nil {
+		if err := s.inner.DeleteRange(l.last+1, manifestIndex-1); err != nil {
 			return fmt.Errorf("delete entries: %w", err)
 		}
 	}
 	return nil
 }
 
-func (s *sealed) get() ledger {
+func (s *sealed) get() manifest {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.ledger
+	return s.manifest
 }
 
 // alone takes the lock for changes and returns its release. The lock is a
@@ -137,20 +138,20 @@ func (s *sealed) alone() (end func()) {
 	return func() { <-s.writing }
 }
 
-// change stores entries and the changed ledger in one transaction.
-func (s *sealed) change(logs []*raft.Log, edit func(*ledger)) error {
+// change stores entries and the changed manifest in one transaction.
+func (s *sealed) change(logs []*raft.Log, edit func(*manifest)) error {
 	next := s.get()
 	next.values = maps.Clone(next.values)
 	if s.span != nil {
 		next.first, next.last = s.span()
 	}
 	edit(&next)
-	if err := s.inner.StoreLogs(append(logs, &raft.Log{Index: ledgerIndex, Data: next.encode()})); err != nil {
+	if err := s.inner.StoreLogs(append(logs, &raft.Log{Index: manifestIndex, Data: next.encode()})); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ledger = next
+	s.manifest = next
 	return nil
 }
 
@@ -175,7 +176,7 @@ func (s *sealed) GetLog(index uint64, log *raft.Log) error {
 	if err := s.read(index, log); !errors.Is(err, errMissing) {
 		return err
 	}
-	defer s.alone()() // a deletion may have come between the ledger and the entry
+	defer s.alone()() // a deletion may have come between the manifest and the entry
 	return s.read(index, log)
 }
 
@@ -208,7 +209,7 @@ func (s *sealed) StoreLogs(logs []*raft.Log) error {
 	was, first, last := s.get(), logs[0].Index, logs[len(logs)-1].Index
 	out := make([]*raft.Log, len(logs), len(logs)+1)
 	for i, l := range logs {
-		if l.Index != first+uint64(i) || l.Index == 0 || l.Index == ledgerIndex {
+		if l.Index != first+uint64(i) || l.Index == 0 || l.Index == manifestIndex {
 			return fmt.Errorf("entry %d after entry %d: they must be consecutive", l.Index, logs[max(i-1, 0)].Index)
 		}
 		out[i] = seal(l)
@@ -217,7 +218,7 @@ func (s *sealed) StoreLogs(logs []*raft.Log) error {
 	if !empty && first < was.first {
 		return fmt.Errorf("entry %d before the first, %d", first, was.first)
 	}
-	if err := s.change(out, func(l *ledger) {
+	if err := s.change(out, func(l *manifest) {
 		if empty || first > was.last+1 {
 			l.first, l.last = first, last
 		}
@@ -231,7 +232,7 @@ func (s *sealed) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange deletes entries from the beginning or the end. The ledger changes
+// DeleteRange deletes entries from the beginning or the end. The manifest changes
 // first, so a crash leaves extra entries and never missing ones.
 func (s *sealed) DeleteRange(first, last uint64) error {
 	defer s.alone()()
@@ -249,7 +250,7 @@ func (s *sealed) DeleteRange(first, last uint64) error {
 	default:
 		return fmt.Errorf("entries %d to %d are in the middle of %d to %d", first, last, was.first, was.last)
 	}
-	if err := s.change(nil, func(l *ledger) { l.first, l.last = next.first, next.last }); err != nil {
+	if err := s.change(nil, func(l *manifest) { l.first, l.last = next.first, next.last }); err != nil {
 		return err
 	}
 	return s.inner.DeleteRange(first, last)
@@ -264,7 +265,7 @@ func (s *sealed) close() error { return nil }
 // Set stores a value of the stable store.
 func (s *sealed) Set(key, value []byte) error {
 	defer s.alone()()
-	return s.change(nil, func(l *ledger) {
+	return s.change(nil, func(l *manifest) {
 		if l.values == nil {
 			l.values = make(map[string][]byte)
 		}

@@ -63,7 +63,7 @@ func TestSealedStore(t *testing.T) {
 					t.Errorf("entry %d: %v, extensions %q", i, err, e.Extensions)
 				}
 			}
-			for _, i := range []uint64{0, first - 1, last + 1, ledgerIndex} {
+			for _, i := range []uint64{0, first - 1, last + 1, manifestIndex} {
 				if err := s.GetLog(i, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) && first != last {
 					t.Errorf("entry %d: %v", i, err)
 				}
@@ -94,10 +94,10 @@ func TestSealedStore(t *testing.T) {
 		t.Errorf("entries from %d are left, %v", first, err)
 	}
 	for name, err := range map[string]error{
-		"a gap":                   s.StoreLogs([]*raft.Log{{Index: 103}, {Index: 105}}),
-		"before the first":        s.StoreLogs(entries(50, 51, 4)),
-		"the middle":              s.DeleteRange(101, 101),
-		"the place of the ledger": s.StoreLogs([]*raft.Log{{Index: ledgerIndex}}),
+		"a gap":                     s.StoreLogs([]*raft.Log{{Index: 103}, {Index: 105}}),
+		"before the first":          s.StoreLogs(entries(50, 51, 4)),
+		"the middle":                s.DeleteRange(101, 101),
+		"the place of the manifest": s.StoreLogs([]*raft.Log{{Index: manifestIndex}}),
 	} {
 		if err == nil {
 			t.Errorf("%s: no error", name)
@@ -106,7 +106,7 @@ func TestSealedStore(t *testing.T) {
 	must(s.DeleteRange(1, 200))
 	wantRange(0, 0)
 	if l := mustSeal(t, bolt).get(); l.first != 100 || l.member != "m1" {
-		t.Errorf("ledger %+v", l)
+		t.Errorf("manifest %+v", l)
 	}
 	if v, err := mustSeal(t, bolt).GetUint64([]byte("CurrentTerm")); v != 3 || err != nil {
 		t.Errorf("term %d, %v", v, err)
@@ -164,22 +164,22 @@ func TestSealedStoreNotices(t *testing.T) {
 	if err := s.GetLog(3, new(raft.Log)); err == nil || errors.Is(err, raft.ErrLogNotFound) {
 		t.Errorf("an entry that vanished: %v", err)
 	}
-	if err := bolt.DeleteRange(ledgerIndex, ledgerIndex); err != nil {
+	if err := bolt.DeleteRange(manifestIndex, manifestIndex); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := openSealed(bolt); err == nil || !strings.Contains(err.Error(), "no ledger") {
-		t.Errorf("without its ledger: %v", err)
+	if _, _, err := openSealed(bolt); err == nil || !strings.Contains(err.Error(), "no manifest") {
+		t.Errorf("without its manifest: %v", err)
 	}
 }
 
-// A crash between the ledger and the deletion leaves entries that do not count.
+// A crash between the manifest and the deletion leaves entries that do not count.
 func TestSealedStoreCrashes(t *testing.T) {
 	bolt := boltAt(t, t.TempDir())
 	s := mustSeal(t, bolt)
 	if err := s.StoreLogs(entries(1, 9, 1)); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.change(nil, func(l *ledger) { l.first, l.last = 4, 6 }); err != nil {
+	if err := s.change(nil, func(l *manifest) { l.first, l.last = 4, 6 }); err != nil {
 		t.Fatal(err)
 	}
 	s = mustSeal(t, bolt)
@@ -218,16 +218,16 @@ func TestOldFormatRefused(t *testing.T) {
 	}
 }
 
-func FuzzLedger(f *testing.F) {
-	f.Add(ledger{first: 1}.encode())
-	f.Add(ledger{member: "m", first: 3, last: 9, values: map[string][]byte{"CurrentTerm": {0, 0, 0, 0, 0, 0, 0, 1}}}.encode())
-	f.Add([]byte(ledgerMagic))
+func FuzzManifest(f *testing.F) {
+	f.Add(manifest{first: 1}.encode())
+	f.Add(manifest{member: "m", first: 3, last: 9, values: map[string][]byte{"CurrentTerm": {0, 0, 0, 0, 0, 0, 0, 1}}}.encode())
+	f.Add([]byte(manifestMagic))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		l, err := decodeLedger(data)
+		l, err := decodeManifest(data)
 		if err != nil {
 			return
 		}
-		again, err := decodeLedger(l.encode())
+		again, err := decodeManifest(l.encode())
 		if err != nil || again.member != l.member || again.first != l.first || again.last != l.last || !maps.EqualFunc(again.values, l.values, bytes.Equal) {
 			t.Errorf("%+v became %+v, %v", l, again, err)
 		}

@@ -23,8 +23,8 @@ const (
 type pacedSink struct {
 	raft.SnapshotSink
 	state *os.File // the file that the sink writes
-	size  int64    // written
-	sent  int64    // of these, on the disk
+	size  int64    // bytes written to the sink
+	sent  int64    // bytes flushed to the disk
 }
 
 // pace wraps sink, which writes the file at path.
@@ -44,7 +44,7 @@ func (s *pacedSink) Write(p []byte) (int, error) {
 	}
 	start := time.Now()
 	const all = unix.SYNC_FILE_RANGE_WAIT_BEFORE | unix.SYNC_FILE_RANGE_WRITE | unix.SYNC_FILE_RANGE_WAIT_AFTER
-	if unix.SyncFileRange(int(s.state.Fd()), s.sent, s.size-s.sent, all) != nil { // not every kernel and volume can
+	if unix.SyncFileRange(int(s.state.Fd()), s.sent, s.size-s.sent, all) != nil { // some kernels and volumes lack sync_file_range
 		if err := s.state.Sync(); err != nil {
 			return n, fmt.Errorf("write snapshot to the disk: %w", err)
 		}

@@ -21,9 +21,9 @@ import (
 const (
 	reserveFile  = "reserve"
 	smallestMark = 1 << 20 // bytes that must be free at least, whatever the reserve
-	volumeShare  = 8       // the reserve is at most this part of the volume
+	volumeShare  = 8       // the reserve takes at most 1/volumeShare of the volume
 	spaceEvery   = time.Second
-	looksPerMark = 16               // checks per low-water mark's worth of written bytes
+	looksPerMark = 16               // free space is checked whenever 1/looksPerMark of the low-water mark has been written
 	yieldEvery   = 10 * time.Second // between tries to give leadership to a keeper with room
 	freeingEvery = time.Minute      // between snapshots that are taken to free space
 )

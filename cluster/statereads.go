@@ -20,7 +20,7 @@ const (
 // million sections keep a core busy for a second, which delays writes on a
 // small machine. So one read runs at a time and rests more than it works.
 type stateReads struct {
-	dead <-chan struct{} // closed when the node stops: no more rest
+	dead <-chan struct{} // closed when the node stops, so that a read ends without further pauses
 	one  sync.Mutex
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Storage replaces a data directory in simulations. Checksums, ledger and
+// Storage replaces a data directory in simulations. Checksums, manifest and
 // startup scan work as in a directory. A write must be durable on return, and
 // an error counts as a disk error.
 //

@@ -23,7 +23,7 @@ const (
 	raftFile        = "raft.db"
 	snapshotsDir    = "snapshots" // named by raft's FileSnapshotStore
 	retainSnapshots = 3
-	lockTimeout     = time.Second // for another process to close the directory
+	lockTimeout     = time.Second // how long to wait for another process to close the directory
 	lockPause       = 20 * time.Millisecond
 	logCacheSize    = 128 // entries kept in memory for followers; each may hold hundreds of commands
 	slowScan        = 5 * time.Second
@@ -64,7 +64,7 @@ func openStores(cfg Config, log hclog.Logger) (*stores, error) {
 		return nil, err
 	}
 	room := newSpace(cfg)
-	room.begin() // first of all: what follows must write
+	room.begin() // comes first, because the next steps need free space
 	bolt, err := openBolt(cfg.DataDir)
 	if err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func checkFile(dir string, readOnly bool) error {
 	if err != nil {
 		return fmt.Errorf("open %s: %w", path, err)
 	}
-	defer f.Close() // and with it the lock, which bbolt takes next
+	defer f.Close() // also releases the lock, which bbolt takes next
 	for deadline := time.Now().Add(lockTimeout); ; {
 		err := unix.Flock(int(f.Fd()), lock|unix.LOCK_NB)
 		if err == nil {

@@ -34,14 +34,14 @@ type stream struct {
 	local    advertised
 	self     string                   // own member id
 	cluster  func() string            // own cluster id, empty when unknown
-	judge    func(p preamble) verdict // of an incoming connection
+	judge    func(p preamble) verdict // accepts or refuses an incoming connection
 
-	incarnation string                 // own
+	incarnation string                 // this node's incarnation
 	known       func(id string) string // incarnation of a member, empty when unknown
 	older       func(known string)     // called when a peer finds this directory outdated
 
 	foreign func(api.ForeignKeeper) // called on a refusal between two groups
-	name    func(id string) string  // of a member, empty when unknown
+	name    func(id string) string  // returns a member's name, or "" if it is unknown
 
 	stall time.Duration // longest silence in the middle of an RPC
 	log   hclog.Logger
@@ -52,7 +52,7 @@ type stream struct {
 	owned    sync.WaitGroup
 
 	mu      sync.Mutex
-	waiting []*trackedConn // whose preamble is awaited, the oldest first
+	waiting []*trackedConn // connections that have yet to send their preamble, the oldest first
 	conns   map[*trackedConn]struct{}
 	closed  bool
 }

@@ -186,7 +186,7 @@ func (n *Node) abdicate(ctx context.Context) error {
 // moving tracks the leadership transfer in progress.
 type moving struct {
 	mu   sync.Mutex
-	over chan struct{} // closed when it ends; nil when there is none
+	over chan struct{} // closed when the transfer of leadership ends; nil without a transfer
 }
 
 // begin starts a transfer, unless one is in progress.

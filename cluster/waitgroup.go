@@ -2,16 +2,16 @@ package cluster
 
 import "sync"
 
-// errands is a WaitGroup whose Go may race with Wait. A plain WaitGroup must
+// closableGroup is a WaitGroup whose Go may race with Wait. A plain WaitGroup must
 // not grow from zero during Wait.
-type errands struct {
+type closableGroup struct {
 	mu   sync.Mutex
 	over bool
 	wg   sync.WaitGroup
 }
 
 // Go runs f in a new goroutine. After Wait it does nothing and returns false.
-func (e *errands) Go(f func()) bool {
+func (e *closableGroup) Go(f func()) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.over {
@@ -22,7 +22,7 @@ func (e *errands) Go(f func()) bool {
 }
 
 // Wait refuses new goroutines and waits for the running ones.
-func (e *errands) Wait() {
+func (e *closableGroup) Wait() {
 	e.mu.Lock()
 	e.over = true
 	e.mu.Unlock()

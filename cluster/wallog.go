@@ -27,19 +27,19 @@ const (
 var errCutOff = errors.New("its last entries are gone")
 
 // walLog keeps checksummed entries in raft-wal's segments. Term, vote and the
-// segment list stay in the ledger in raft.db. An append is one write and one
+// segment list stay in the manifest in raft.db. An append is one write and one
 // sync.
 //
 // raft-wal drops a damaged tail as if it were a torn append. So walMark records
 // the last entry, and a shorter log is refused.
 type walLog struct {
-	*sealed // the ledger; its log is not used
+	*sealed // the manifest; its log is not used
 	wal     *wal.WAL
 	mark    *walMark
 
 	changing sync.Mutex // one append or deletion at a time
 	mu       sync.RWMutex
-	first    uint64 // the current range; the ledger's may lag
+	first    uint64 // the current range; the manifest's may lag
 	last     uint64
 
 	broken atomic.Pointer[error] // an error of raft-wal's goroutine, which only logs it
@@ -60,7 +60,7 @@ func newWal(dir string, s *sealed) error {
 	return s.setSegments([]byte("{}"))
 }
 
-// openWal opens a ledger's WAL. It refuses a log that ends before the ledger's
+// openWal opens a manifest's WAL. It refuses a log that ends before the manifest's
 // range or the mark.
 func openWal(dir string, s *sealed, files walFiles, log hclog.Logger) (*walLog, error) {
 	if info, err := os.Stat(filepath.Join(dir, walDir)); errors.Is(err, fs.ErrNotExist) || (err == nil && !info.IsDir()) {
@@ -175,8 +175,8 @@ func (w *walLog) compare() error {
 	return nil
 }
 
-// get returns the ledger with the current range.
-func (w *walLog) get() ledger {
+// get returns the manifest with the current range.
+func (w *walLog) get() manifest {
 	l := w.sealed.get()
 	l.first, l.last = w.span()
 	return l
@@ -317,7 +317,7 @@ func (w *walLog) replace(entry *raft.Log) error {
 // clean has nothing to do: raft-wal deletes what is left over.
 func (w *walLog) clean() error { return nil }
 
-// close closes the WAL, and leaves the ledger open.
+// close closes the WAL, and leaves the manifest open.
 func (w *walLog) close() error {
 	return errors.Join(w.wal.Close(), w.mark.sync(), w.mark.file.Close())
 }
@@ -330,17 +330,17 @@ func (w *walLog) cause(err error) error {
 	return err
 }
 
-// walMeta keeps raft-wal's list of segments in the ledger.
+// walMeta keeps raft-wal's list of segments in the manifest.
 type walMeta struct {
 	log   *walLog
 	files walFiles
 	state types.PersistentState // at the start
 }
 
-// Load is what the ledger had at the start.
+// Load is what the manifest had at the start.
 func (m *walMeta) Load(string) (types.PersistentState, error) { return m.state, nil }
 
-// CommitState replaces the list, and with it the ledger's range of the log.
+// CommitState replaces the list, and with it the manifest's range of the log.
 func (m *walMeta) CommitState(state types.PersistentState) error {
 	if m.files.readOnly {
 		return nil
@@ -360,11 +360,11 @@ func (m *walMeta) CommitState(state types.PersistentState) error {
 	return err
 }
 
-// GetStable is not used: the ledger holds term and vote.
+// GetStable is not used: the manifest holds term and vote.
 func (m *walMeta) GetStable([]byte) ([]byte, error) { return nil, errors.ErrUnsupported }
 
 // SetStable is not used.
 func (m *walMeta) SetStable(_, _ []byte) error { return errors.ErrUnsupported }
 
-// Close leaves the ledger open.
+// Close leaves the manifest open.
 func (m *walMeta) Close() error { return nil }

@@ -127,7 +127,7 @@ func TestWalLog(t *testing.T) {
 	must(w.DeleteRange(1, 200)) // all, of a conflict or not
 	wantRange(0, 0)
 	if l := w.get(); l.first != 100 || l.last != 99 || l.member != "m1" {
-		t.Errorf("ledger %+v", l)
+		t.Errorf("manifest %+v", l)
 	}
 	must(w.StoreLogs(entries(100, 101, 5)))
 	wantRange(100, 101)

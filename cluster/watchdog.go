@@ -11,7 +11,7 @@ import (
 
 const (
 	watchLooks     = 20 // checks per DiskTimeout
-	snapshotFactor = 10 // times DiskTimeout for one call of the snapshot store: it syncs a whole file
+	snapshotFactor = 10 // a call of the snapshot store may take this many DiskTimeouts, because it syncs a whole file
 )
 
 // ErrDiskHung is reported by [Node.Fatal] when a store call does not return. Do
@@ -42,7 +42,7 @@ type storeCall struct {
 	op    string
 	limit time.Duration
 	start time.Time
-	age   time.Duration // as far as the watchdog saw it
+	age   time.Duration // how long the call has run, without the time in which the process was suspended
 }
 
 func newWatchdog(limit time.Duration, report func(error)) *watchdog {

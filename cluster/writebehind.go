@@ -30,10 +30,10 @@ type writeBehind struct {
 
 	mu      sync.Mutex
 	entries []*raft.Log   // consecutive, not known to be stored
-	bytes   int           // of their commands
+	bytes   int           // total size of the commands in entries
 	writing bool          // a goroutine writes them
-	failed  bool          // it will write no more
-	wrote   chan struct{} // closed and replaced when some are stored, or none will be
+	failed  bool          // a write has failed, and no further entry will be stored
+	wrote   chan struct{} // closed and replaced after each write, and after a failure
 	writer  sync.WaitGroup
 }
 

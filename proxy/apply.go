@@ -23,10 +23,10 @@ type live struct {
 	conf    *conf.Config // nil before the first configuration
 	groups  map[string]*group
 	flavors map[string]string           // by host group
-	pools   map[string]mysql.PoolLimits // likewise
+	pools   map[string]mysql.PoolLimits // by host group
 	warm    []string                    // see WarmUsers
 
-	userIndex  map[string]int      // into conf.Users
+	userIndex  map[string]int      // each user's index in conf.Users, by name
 	groupUsers map[string][]string // names by host group
 }
 

@@ -40,7 +40,7 @@ type Config struct {
 
 	CallTimeout   time.Duration // of one request to the keepers; 3 s
 	RetryRefused  time.Duration // before a refused configuration is tried again; 1 min
-	RehearseEvery time.Duration // between two attempts at what only a failover needs; 5 s
+	RehearseEvery time.Duration // pause between rehearsals, which try what only a failover needs; 5 s
 }
 
 // validID also ensures that a name is safe as a file name.

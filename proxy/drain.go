@@ -58,7 +58,7 @@ const minAsk, maxAsk = 100 * time.Millisecond, time.Second
 const wayBack = 600 * time.Millisecond
 
 const (
-	// lookEvery is how often a drain that has not ended looks at what it waits for.
+	// lookEvery is how often a running drain compares the work in flight with its limits.
 	lookEvery = 25 * time.Millisecond
 	// closingTime is the time after drain_timeout in which closed lock holders give their tickets back.
 	closingTime = 500 * time.Millisecond
@@ -67,10 +67,10 @@ const (
 // drainLimits ends a drain. drain_timeout bounds each ticket's flight and each statement's wait, both counted from began at the
 // earliest. So a transaction that was let through gets the whole timeout too.
 type drainLimits struct {
-	began      lease.Instant // of the leader's first order
+	began      lease.Instant // when this leader's first order to drain arrived
 	timeout    time.Duration
-	patience   time.Duration // for a client, in this order; 0: no limit
-	most       time.Duration // of this order; 0: no limit
+	patience   time.Duration // this order fails with DrainStalled after waiting this long for an idle client; 0: no limit
+	most       time.Duration // this order fails with DrainStalled after this time in any case; 0: no limit
 	closeLocks bool
 }
 

@@ -28,13 +28,13 @@ func (t target) primary() gate.Primary {
 	return gate.Primary{Address: t.Address, Generation: t.Generation}
 }
 
-// is reports whether o names the same reign of the same server. A generation from an order may
+// is reports whether o names the same server, with no other primary in between. A generation from an order may
 // exceed the commit's generation, but is never lower.
 func (t target) is(o target) bool { return t.Address == o.Address && o.Generation <= t.Generation }
 
 // groupState is the stored state of a host group.
 type groupState struct {
-	Stamp   api.Stamp `json:"stamp"` // highest seen
+	Stamp   api.Stamp `json:"stamp"` // the highest stamp of any order or grant so far
 	Current target    `json:"current"`
 	// Previous is the target before the switch of generation PreviousOf; 0: none.
 	Previous   target `json:"previous"`
@@ -72,7 +72,7 @@ type group struct {
 	log     hclog.Logger
 	serving *atomic.Bool           // the proxy is on the keepers' list, so a keeper may open the group
 	poke    func()                 // triggers a heartbeat
-	save    func(groupState) error // to the disk
+	save    func(groupState) error // writes the state to the group's file
 	rewound func() int             // ends the group's sessions, and counts them
 
 	greeting atomic.Pointer[mysql.ServerGreeting] // the primary's latest; nil: unknown
@@ -94,8 +94,8 @@ type group struct {
 	drainTimeout time.Duration
 	autoFailover bool // the proxy may request failovers
 	state        groupState
-	borrowed     borrowed // R18e
-	tries        tries    // R35
+	borrowed     borrowed // leases borrowed from agents while no keeper answers (R18e)
+	tries        tries    // the current switch's attempts to drain (R35)
 }
 
 // admit checks that an order's stamp is not below the highest seen (R8), and has one of the given
@@ -116,7 +116,7 @@ func (g *group) named(index int, d api.Datasource) (string, error) {
 	if index < 0 || index >= len(g.write) {
 		return "", api.Errorf(api.IdentityMismatch, "host group %s has no datasource %d here, it has %d", g.name, index, len(g.write))
 	}
-	if d.Address != "" && d.Address != g.write[index] { // R24: names, not positions
+	if d.Address != "" && d.Address != g.write[index] { // R24: the index may mean another server in this proxy's configuration
 		return "", api.Errorf(api.IdentityMismatch, "datasource %d of host group %s is %s here, not %s: this proxy runs another configuration", index, g.name, g.write[index], d.Address)
 	}
 	return g.write[index], nil
@@ -259,7 +259,7 @@ func (g *group) grant(grant api.Grant, until lease.Instant) error {
 		return nil
 	}
 	foreign := !slices.Contains(g.write, grant.Primary.Address)
-	passing := grant.Drain && grant.Stamp == g.tries.stamp && g.tries.passing // only an order ends what an order has let through
+	passing := grant.Drain && grant.Stamp == g.tries.stamp && g.tries.passing // after LetWritesThrough, only an order to stop holds the writes again
 	if foreign || !grant.Open && !passing {
 		g.hold("stamp", grant.Stamp) // always safe, so it precedes the disk write
 	}

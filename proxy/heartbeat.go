@@ -33,7 +33,7 @@ func (p *Proxy) beat(ctx context.Context, link Link) {
 	interval, retries := defaultBeat, wait.Backoff{Min: firstRetry, Max: lastRetry}
 	told, disobeyed, heard := false, false, time.Now()
 	for seq := uint64(1); ctx.Err() == nil; seq++ {
-		sent := lease.Now() // R10: before any redirect or wait
+		sent := lease.Now() // R10: the lease counts from here, before any redirect or wait
 		answer, life, err := p.ask(ctx, link, seq)
 		if ctx.Err() != nil {
 			return

@@ -17,10 +17,10 @@ type Clients interface {
 	AskAhead(ctx context.Context, hostGroup string)
 }
 
-// userCloser is the part of the data plane that a released Clients need not have.
+// userCloser ends a user's sessions. It is separate from Clients, because a released interface cannot gain methods.
 type userCloser interface{ CloseUser(name string) int }
 
-// rewindCloser is another such part.
+// rewindCloser ends the sessions of a rewound host group. It is separate from Clients for the same reason.
 type rewindCloser interface{ CloseRewound(group string) int }
 
 var (

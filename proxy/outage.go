@@ -11,7 +11,8 @@ import (
 // accountLimits are ER_TOO_MANY_USER_CONNECTIONS and ER_USER_LIMIT_REACHED. They concern only the probes' own account.
 var accountLimits = []uint16{1203, 1226}
 
-// noteProbe tells logins and pings since when the primary has taken no connection. A refused account proves a living server.
+// noteProbe records since when the primary has accepted no connection, for the answers to clients' logins and pings.
+// A server that refuses the probes' account is running, so that is no outage.
 func (g *group) noteProbe(address string, err error) {
 	if primary, _, _ := g.gate.Current(); primary.Address != address {
 		return

@@ -35,12 +35,12 @@ type probeResult struct {
 // prober probes the primary of one host group. Its results are the evidence for this proxy's vote.
 type prober struct {
 	group *group
-	probe func(ctx context.Context, address string) error // logs in
+	probe func(ctx context.Context, address string) error // logs in to the server at address
 	// request asks the keepers for a failover.
 	request func(ctx context.Context, found probeResult)
 	stop    context.CancelFunc
 	done    chan struct{}  // closed when run has returned
-	around  sync.WaitGroup // lookAround and tryUsers
+	around  sync.WaitGroup // waits for the goroutines of lookAround and tryUsers
 
 	mu       sync.Mutex
 	requests requests
@@ -288,7 +288,7 @@ func (p *Proxy) probe(ctx context.Context, g *group, address string, greeted fun
 		g.readOnly.Store(address, is.ReadOnly && !doubted)
 	}
 	if err != nil && route.Failure != nil && route.Failure.IsNotFound {
-		return route.Failure // DNS says that the host is gone, and the heir of its address must not prevent the failover
+		return route.Failure // DNS says that the host is gone, so another server at its old address must not prevent the failover
 	}
 	return err
 }

@@ -33,7 +33,7 @@ type Proxy struct {
 	handlers    wire.Handlers
 
 	live     atomic.Pointer[live]
-	serving  atomic.Bool   // the keepers count this proxy; see standing
+	serving  atomic.Bool   // the keepers list this proxy, so switches wait for it; see standing
 	answered atomic.Int64  // time of the keepers' last answer, relative to started
 	leaseMS  atomic.Int64  // length of the lease that the last answer granted
 	started  time.Time     // for monotonic time
@@ -57,12 +57,12 @@ type Proxy struct {
 	mu        sync.Mutex
 	standing  standing
 	confError string // why a configuration was refused
-	refused   string // that configuration
+	refused   string // the version of the refused configuration
 	refusedAt time.Time
 	probers   map[string]*prober
-	run       context.Context // of probers, nil before Run
+	run       context.Context // ends the probers; nil before Run
 	link      Link            // to the keepers, nil before Run
-	voters    []api.Voter     // that could lead next
+	voters    []api.Voter     // the keepers that could become the next leader
 }
 
 // Open creates a proxy and locks its data directory until Close. A stored configuration serves

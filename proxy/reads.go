@@ -37,7 +37,7 @@ func (l *live) splitReads() {
 	}
 }
 
-// keepReaders takes the keepers' word on the read servers from a grant that the group has applied. The word lasts as
+// keepReaders stores which read servers the keepers found fit, from a grant that the group has applied. That list is valid as
 // long as the grant's lease, so a borrowed lease does not prolong it.
 func (g *group) keepReaders(grant api.Grant, until lease.Instant) {
 	g.mu.Lock()

@@ -15,7 +15,7 @@ import (
 // its removal.
 type standing struct {
 	status     string // ready, up or unreg
-	registered bool   // since the start, or the last activation
+	registered bool   // the keepers have accepted a registration since the start or the last activation
 	leaving    bool   // the keepers' answers must not put the proxy back in service
 	left       bool   // leaving is final
 	stopped    string // why stop_service has unregistered the proxy; empty: it has not
@@ -97,7 +97,7 @@ func (p *Proxy) UnregisterProxyProcessor(ctx context.Context, _ *wire.Request, b
 	p.turn.Lock()
 	defer p.turn.Unlock()
 	p.mu.Lock()
-	p.standing.stopped = "" // an operator's word lasts until an activation
+	p.standing.stopped = "" // stop_service must not bring back a proxy that an operator has unregistered
 	if p.standing.status == api.StatusUnreg {
 		p.mu.Unlock()
 		return nil, nil

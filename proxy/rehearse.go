@@ -68,14 +68,14 @@ func tryLimits(clients limiter) (list []api.Finding) {
 	return list
 }
 
-// told keeps the keepers that an answer names.
+// told stores the voters from a heartbeat's answer, so that rehearsals can try to reach each.
 func (p *Proxy) told(voters []api.Voter) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.voters = voters
 }
 
-// tryDisk writes to the volume. In calm times the proxy may store nothing for months.
+// tryDisk writes to the data directory. Without a switch the proxy may store nothing for months, and would not notice a broken disk.
 func (p *Proxy) tryDisk(context.Context) ([]api.Finding, error) {
 	if err := durable.Probe(p.cfg.DataDir); err != nil {
 		return []api.Finding{finding.ProxyDisk.New("it could not store the steps of a switch: %v", err)}, nil

@@ -33,7 +33,7 @@ type kept struct {
 //	groups/NAME.json    groupState of a host group; it stays when the group is removed
 type store struct {
 	dir  string
-	lock *durable.DirLock // nil: the caller holds it
+	lock *durable.DirLock // nil if the caller has locked the directory (Config.Locked)
 
 	mu     sync.RWMutex // read-locked during a write
 	shared bool         // another process owns the directory, so nothing is written
@@ -59,7 +59,7 @@ func (s *store) close() error {
 	return s.lock.Close()
 }
 
-// share ends or begins the writes. It waits for those under way.
+// share turns writing off while another process owns the directory, or on again. It waits for the writes under way.
 func (s *store) share(shared bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,13 +10,13 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// succession is the proxy's place in a reload.
+// succession is this process's state in a reload, during which the old and the new process of one proxy run side by side.
 type succession struct {
 	beside atomic.Bool                         // another process has the ports and the data directory
-	heard  atomic.Pointer[api.HeartbeatAnswer] // the latest; nil: none
+	heard  atomic.Pointer[api.HeartbeatAnswer] // the latest answer to a heartbeat; nil before the first
 
 	beating sync.Mutex // held during a heartbeat
-	gone    bool       // a heartbeat would list the instance again
+	gone    bool       // the process has left, and sends no heartbeat, because that would list it again
 }
 
 var errOldLeader = errors.New("the leading keeper is too old to list two processes of one proxy: upgrade the keepers first, or restart the proxy")

@@ -33,7 +33,7 @@ func (p *Proxy) visit(user string) (v mysql.Visit) {
 	return v
 }
 
-// allowance admits repeats users in each period.
+// allowance limits how many users are tested again in one period. The constant repeats is the limit.
 type allowance struct {
 	period time.Duration
 	began  time.Time
@@ -59,14 +59,14 @@ type userTests struct {
 
 	users    map[string]testedUser
 	attempts map[userLogin]attempt
-	routine  allowance // for accounts that work
-	retries  allowance // for the others
+	routine  allowance // limits the repeated logins of accounts that work
+	retries  allowance // limits the repeated logins of the other accounts
 }
 
 type testedUser struct {
 	mysql.User
 	chosen   bool
-	refusals uint64 // of clients, up to the latest test
+	refusals uint64 // clients' logins that servers had refused by the latest test
 }
 
 func newUserTests(every time.Duration) *userTests {
@@ -77,7 +77,7 @@ func newUserTests(every time.Duration) *userTests {
 	return t
 }
 
-// choose returns the users that are tested: those with clients, and those that did not arrive in a crowd.
+// choose returns the users to test. If more than maxUnused users are added at once, each is tested only once it has had a client.
 func (t *userTests) choose(all []mysql.User) (chosen []mysql.User) {
 	arrived := 0
 	for _, u := range all {
@@ -154,7 +154,7 @@ func (t *userTests) test(ctx context.Context, u mysql.User, addresses []string, 
 			made++
 		}
 		if paid == &t.retries && before.refused != "" && now.refused == "" {
-			paid.used = max(paid.used-1, 0) // mended accounts leave the findings at full pace
+			paid.used = max(paid.used-1, 0) // a successful retry is free, so that the findings of many repaired accounts clear quickly
 		}
 	}
 	return made

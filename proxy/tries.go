@@ -11,19 +11,21 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// tries orders the drains of one stamp (R35). It is not stored: a proxy that starts during a switch has no lease, and lets
+// tries tracks one switch's attempts to drain (R35). When a drain stalls, the keeper lets the held writes through and stops them
+// again. Each attempt has a number, so that a delayed LetWritesThrough cannot undo a later order to stop.
+// It is not stored: a proxy that starts during a switch has no lease, and lets
 // nothing through.
 type tries struct {
 	stamp   api.Stamp
-	stopped api.DrainTry // the highest that was ordered to stop
-	let     api.DrainTry // the highest that has let writes through
-	passing bool         // no stop has followed let
+	stopped api.DrainTry // the highest try in an order to stop
+	let     api.DrainTry // the highest try that has let writes through
+	passing bool         // writes were let through, and no order to stop has followed
 
-	term  uint64        // of the leader that drains
-	began lease.Instant // that leader's first order
+	term  uint64        // the Raft term of the leader that drains
+	began lease.Instant // when that leader's first order arrived
 }
 
-// lastTry stands for an order without a try. Its keeper lets nothing through, so nobody may.
+// lastTry stands for an order to stop that names no try. Its keeper relies on writes staying stopped, so it ranks above every try.
 var lastTry = api.DrainTry{Term: math.MaxUint64, Number: math.MaxInt}
 
 // enter notes an order, and returns when its leader began to drain.

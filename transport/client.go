@@ -121,10 +121,10 @@ type Client struct {
 	cfg   ClientConfig
 	guide *guide
 	pool  *pool
-	link  atomic.Pointer[link] // while Run runs
+	link  atomic.Pointer[link] // the command connection's state while Run runs, and otherwise nil
 
 	refusals refusals
-	greeted  atomic.Pointer[api.HelloAnswer] // see recognise
+	greeted  atomic.Pointer[api.HelloAnswer] // the latest answer to a Hello, with which recognise compares the next
 
 	ctx    context.Context // of all connections; ended by Close
 	cancel context.CancelFunc

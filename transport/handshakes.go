@@ -28,7 +28,7 @@ type handshakes struct {
 
 type turns struct {
 	taken   int
-	waiting list.List // of chan struct{}, which is closed to give the turn
+	waiting list.List // one chan struct{} for each waiting handshake; closing it lets that handshake start
 }
 
 // do waits for the source's turn, and does the handshake.

@@ -29,7 +29,7 @@ type link struct {
 	failure error         // why inv is nil
 	over    bool          // Run has returned
 
-	calls map[*wire.Invoker]int // in flight, without streams; a replaced connection waits for them
+	calls map[*wire.Invoker]int // calls in flight by connection, streams excepted; a replaced connection stays open for them
 }
 
 // Run keeps one command connection to the leader; this is link mode. Run
@@ -79,7 +79,7 @@ func (c *Client) Run(ctx context.Context) error {
 type command struct {
 	connection
 	address string
-	moved   chan bool // a NotLeader answer came: whether it named the leader
+	moved   chan bool // signals a NotLeader answer; true if the answer named the leader
 }
 
 // once makes one connection and holds it, and its successors, while they are usable. followed means that the keeper named a

@@ -38,7 +38,7 @@ type op0Conn struct {
 
 	request, write, read limit
 
-	served, patience int // requests since the last polling; requests needed for the next
+	served, patience int // served counts requests since the connection left the poller; at patience it goes back
 }
 
 // limit remembers when a deadline was set. Setting a deadline costs more than

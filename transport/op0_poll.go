@@ -11,7 +11,7 @@ import (
 
 const (
 	pollAfter   = 8       // requests before an op-0 connection is first polled
-	maxPatience = 1 << 16 // most requests before it is polled again
+	maxPatience = 1 << 16 // the most requests that a connection must serve before it returns to the poller
 	pollLooks   = 8       // checks for idle connections per FrameTimeout
 )
 
@@ -25,7 +25,7 @@ type op0Poller struct {
 	ctx    context.Context
 	file   *os.File // the epoll instance, which the Go runtime polls in turn
 	epoll  syscall.RawConn
-	work   sync.WaitGroup // batches
+	work   sync.WaitGroup // waits for the running batches
 	done   chan struct{}  // closed when all its goroutines have ended
 
 	mu    sync.Mutex
@@ -45,9 +45,9 @@ type polledConn struct {
 
 // States of a polledConn.
 const (
-	connIdle  int32 = iota
-	connBusy        // a request is being read, executed or answered
-	connStirs       // busy, and another event has arrived
+	connIdle      int32 = iota
+	connBusy            // a request is being read, executed or answered
+	connBusyAgain       // busy, and another event has arrived
 )
 
 // handBack is the state in which a connection returns to its goroutine.
@@ -106,7 +106,7 @@ func (c *polledConn) stir() bool {
 				return true
 			}
 		case connBusy:
-			if c.state.CompareAndSwap(connBusy, connStirs) {
+			if c.state.CompareAndSwap(connBusy, connBusyAgain) {
 				return false
 			}
 		default:

@@ -59,7 +59,7 @@ func (p *op0Poller) run() {
 		for i, c := range stirred[:n] {
 			if c != nil && c.stir() {
 				if events[i].Events&(syscall.EPOLLRDHUP|syscall.EPOLLHUP|syscall.EPOLLERR) != 0 {
-					c.state.Store(connStirs) // EOF may follow the request, and epoll reports it only once
+					c.state.Store(connBusyAgain) // EOF may follow the request, and epoll reports it only once
 				}
 				b = b.take(c)
 			}

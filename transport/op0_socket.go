@@ -17,7 +17,7 @@ type polledTLS struct {
 	below    *readAhead // the Conn of secure
 	fd       int
 	drained  bool   // the socket had no more bytes at the last read
-	unsent   []byte // the end of the last records
+	unsent   []byte // bytes of TLS records that the socket has not taken yet
 }
 
 // pollable returns the socket of conn, or nil if the poller cannot use conn. records is nil without TLS.
@@ -108,7 +108,7 @@ func (c *polledConn) read(room []byte) (int, error) {
 	}
 	n, err := c.records.read(room)
 	if n > 0 && err != nil {
-		c.state.Store(connStirs) // TLS repeats the error at the next read, and no event may announce it
+		c.state.Store(connBusyAgain) // TLS repeats the error at the next read, and no event may announce it
 		return n, nil
 	}
 	return n, err

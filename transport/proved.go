@@ -86,7 +86,7 @@ func (c *Client) logRefusal(address string, err error) {
 type connection struct {
 	inv      *wire.Invoker
 	hello    api.HelloAnswer
-	outdated func(context.Context) error // of Dialled
+	outdated func(context.Context) error // Dialled.Outdated
 }
 
 // serve serves the connection until it ends. It calls replace if the connection becomes outdated.

@@ -40,7 +40,7 @@ type request struct {
 	failed   []string // addresses whose dial has failed since an attempt last had a connection
 }
 
-// shutOut reports whether every endpoint has had its turn in vain, and one of them for a certificate. Waiting would not help.
+// shutOut reports whether the dial of every endpoint has failed, at least one because of a certificate. Waiting would not help then.
 func (r *request) shutOut(endpoints []string) bool {
 	return r.distrust != nil && !r.unknown && !slices.ContainsFunc(endpoints, func(e string) bool { return !slices.Contains(r.failed, e) })
 }
@@ -79,7 +79,7 @@ func judge(resp *wire.Response, err error) verdict {
 	if resp == nil {
 		switch {
 		case isDistrust(err):
-			return refused // by one address
+			return refused // only this address refused, and another keeper may accept
 		case errors.Is(err, wire.ErrTooLarge), errors.Is(err, wire.ErrTooLong), errors.Is(err, wire.ErrMalformed), errors.Is(err, ErrClientClosed):
 			return settled // no retry could send it
 		case code == api.BadRequest, code == api.Unauthenticated, code == api.Forbidden, code == api.ForeignCluster:

@@ -27,7 +27,7 @@ type StreamHandler func(ctx context.Context, conn net.Conn, p wire.Principal)
 // ServerConfig configures a [Server]. Zero values select the defaults. An op
 // with a nil handler closes the connection without a reply.
 type ServerConfig struct {
-	Agent   PlainOps       // op 0: plain clients
+	Agent   PlainOps       // op 0: updates and queries of sections
 	Traffic TrafficHandler // op 1
 	Hello   HelloHandler   // op 2, together with Invoker.Handler
 	Stream  StreamHandler  // op 2, connection types listen and target
@@ -96,9 +96,9 @@ type Server struct {
 // serverConn is one accepted connection.
 type serverConn struct {
 	net.Conn               // owned by the connection's goroutine; replaced after polling
-	poller   *op0Poller    // nil: it cannot be polled
+	poller   *op0Poller    // nil if the connection cannot be polled
 	inv      *wire.Invoker // set after the Hello
-	permit   SectionPermit // of op 0; nil: everything
+	permit   SectionPermit // judges each op-0 request; nil allows all
 	welcome  bool          // permit has passed a request
 	busy     atomic.Bool   // a draining server leaves a busy connection open
 

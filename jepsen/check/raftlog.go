@@ -193,7 +193,7 @@ func (l *RaftLog) readEntries(path string) (err error) {
 			err = fmt.Errorf("%w: %s: %w", ErrDirectory, path, cerr)
 		}
 	}()
-	log, err := openLedger(store)
+	log, err := openManifest(store)
 	if s, ok := log.(*sealedLog); ok && s.list != nil {
 		err = s.readSegments(filepath.Dir(path))
 	}

@@ -32,7 +32,7 @@ type segments struct {
 func (s *sealedLog) readSegments(dataDir string) error {
 	var state types.PersistentState
 	if err := json.Unmarshal(s.list, &state); err != nil {
-		return fmt.Errorf("%w: %w", errLedger, err)
+		return fmt.Errorf("%w: %w", errManifest, err)
 	}
 	log := segments{logReader: s.logReader, entries: make(map[uint64]raft.Log)}
 	last := uint64(0)

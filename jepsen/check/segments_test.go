@@ -24,19 +24,19 @@ func (l *listed) Load(string) (types.PersistentState, error)    { return l.state
 func (l *listed) CommitState(state types.PersistentState) error { l.state = state; return nil }
 func (l *listed) Close() error                                  { return nil }
 
-// ledgerOfWAL is a ledger with a list of segments.
-func ledgerOfWAL(t *testing.T, first, last uint64, state types.PersistentState) []byte {
+// manifestOfWAL is a manifest with a list of segments.
+func manifestOfWAL(t *testing.T, first, last uint64, state types.PersistentState) []byte {
 	list, err := json.Marshal(state)
 	if err != nil {
 		t.Fatal(err)
 	}
-	data := ledgerOf(first, last, 9)
-	data = append([]byte(walMagic), data[len(ledgerMagic):len(data)-4]...)
+	data := manifestOf(first, last, 9)
+	data = append([]byte(walMagic), data[len(manifestMagic):len(data)-4]...)
 	data = append(binary.BigEndian.AppendUint32(data, uint32(len(list))), list...)
 	return binary.BigEndian.AppendUint32(data, crc32.Checksum(data, castagnoli))
 }
 
-// TestReadSegments: the log is what raft-wal wrote, whatever the ledger's range was when it was written.
+// TestReadSegments: the log is what raft-wal wrote, whatever the manifest's range was when it was written.
 func TestReadSegments(t *testing.T) {
 	s := puts(t, 40)
 	logs := sealedLogs(s.logs, nil)[:len(s.logs)]
@@ -65,7 +65,7 @@ func TestReadSegments(t *testing.T) {
 	if len(meta.state.Segments) < 3 {
 		t.Fatalf("only %d segments", len(meta.state.Segments))
 	}
-	d := newKeeperDir(t, "a", sealedLogs(nil, ledgerOfWAL(t, 1, 3, meta.state)))
+	d := newKeeperDir(t, "a", sealedLogs(nil, manifestOfWAL(t, 1, 3, meta.state)))
 	if err := os.CopyFS(filepath.Join(d.path, walDir), os.DirFS(dir)); err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func TestReadSegments(t *testing.T) {
 	if _, err := ReadRaftLog(d.path); err == nil || !strings.Contains(err.Error(), "checksum") {
 		t.Errorf("a flipped bit: %v", err)
 	}
-	if d = newKeeperDir(t, "a", sealedLogs(nil, ledgerOfWAL(t, 1, 0, types.PersistentState{}))); len(d.read().Entries) != 0 {
+	if d = newKeeperDir(t, "a", sealedLogs(nil, manifestOfWAL(t, 1, 0, types.PersistentState{}))); len(d.read().Entries) != 0 {
 		t.Error("a new log has entries")
 	}
 }

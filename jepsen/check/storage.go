@@ -44,7 +44,7 @@ func ReadStorage(name string, s Storage) (*RaftLog, error) {
 		l.Snapshots = append(l.Snapshots, snapshot)
 	}
 	slices.SortFunc(l.Snapshots, bySnapshotIndex)
-	log, err := openLedger(s)
+	log, err := openManifest(s)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrDirectory, name, err)
 	}

@@ -58,7 +58,7 @@ func (w *world) successor(ctx context.Context, term uint64) (next *life) {
 	return next
 }
 
-// end is the newest entry of the log on a disk: the highest below the ledger's index.
+// end is the newest entry of the log on a disk: the highest below the manifest's index.
 func (d *disk) end() (index, term uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -76,7 +76,7 @@ func rig() (*recorder, *[]string) {
 }
 
 // feed applies a command on a node.
-func feed(t *testing.T, w *witness, index, term uint64, h fsm.Header, c fsm.Command) fsm.Result {
+func feed(t *testing.T, w *recordingMachine, index, term uint64, h fsm.Header, c fsm.Command) fsm.Result {
 	t.Helper()
 	data, err := fsm.Encode(h, c)
 	if err != nil {
@@ -96,52 +96,52 @@ func put(value string) fsm.Command {
 func TestRecorderFinds(t *testing.T) {
 	tests := []struct {
 		name string
-		do   func(t *testing.T, r *recorder, a, b *witness)
+		do   func(t *testing.T, r *recorder, a, b *recordingMachine)
 		want string // the invariant, none when all is well
 	}{
-		{"the same on both", func(t *testing.T, _ *recorder, a, b *witness) {
-			for _, w := range []*witness{a, b} {
+		{"the same on both", func(t *testing.T, _ *recorder, a, b *recordingMachine) {
+			for _, w := range []*recordingMachine{a, b} {
 				feed(t, w, 1, 1, fsm.Header{Session: "s", Seq: 1}, put("x"))
 				feed(t, w, 2, 2, fsm.Header{Session: "s", Seq: 1}, put("x")) // a retry
 				feed(t, w, hashEvery, 2, fsm.Header{}, put("y"))
 			}
 		}, ""},
-		{"another entry", func(t *testing.T, _ *recorder, a, b *witness) {
+		{"another entry", func(t *testing.T, _ *recorder, a, b *recordingMachine) {
 			feed(t, a, 1, 1, fsm.Header{}, put("x"))
 			feed(t, b, 1, 1, fsm.Header{}, put("y"))
 		}, "I3"},
-		{"another term", func(t *testing.T, _ *recorder, a, b *witness) {
+		{"another term", func(t *testing.T, _ *recorder, a, b *recordingMachine) {
 			feed(t, a, 1, 1, fsm.Header{}, put("x"))
 			feed(t, b, 1, 2, fsm.Header{}, put("x"))
 		}, "I3"},
-		{"a term that falls", func(t *testing.T, _ *recorder, a, _ *witness) {
+		{"a term that falls", func(t *testing.T, _ *recorder, a, _ *recordingMachine) {
 			feed(t, a, 1, 2, fsm.Header{}, put("x"))
 			feed(t, a, 2, 1, fsm.Header{}, put("y"))
 		}, "I3"},
-		{"another state", func(t *testing.T, _ *recorder, a, b *witness) {
+		{"another state", func(t *testing.T, _ *recorder, a, b *recordingMachine) {
 			feed(t, a, 1, 1, fsm.Header{}, put("x"))
 			feed(t, a, hashEvery, 1, fsm.Header{}, put("y"))
 			feed(t, b, hashEvery, 1, fsm.Header{}, put("y")) // without entry 1
 		}, "I3"},
-		{"twice", func(t *testing.T, _ *recorder, a, _ *witness) {
+		{"twice", func(t *testing.T, _ *recorder, a, _ *recordingMachine) {
 			feed(t, a, 1, 1, fsm.Header{}, put("x"))
 			feed(t, a, 2, 1, fsm.Header{}, put("x"))
 		}, "I10"},
-		{"two leaders", func(_ *testing.T, r *recorder, _, _ *witness) {
+		{"two leaders", func(_ *testing.T, r *recorder, _, _ *recordingMachine) {
 			r.leads(3, "a")
 			r.leads(4, "b")
 			r.leads(3, "b")
 		}, "TERM"},
-		{"an answer from another term", func(t *testing.T, r *recorder, a, _ *witness) {
+		{"an answer from another term", func(t *testing.T, r *recorder, a, _ *recordingMachine) {
 			feed(t, a, 1, 3, fsm.Header{}, put("x"))
 			r.acknowledged("a", 2, 1)
 		}, "TERM"},
-		{"an answer about nothing", func(_ *testing.T, r *recorder, _, _ *witness) { r.acknowledged("a", 0, 7) }, "I2"},
+		{"an answer about nothing", func(_ *testing.T, r *recorder, _, _ *recordingMachine) { r.acknowledged("a", 0, 7) }, "I2"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			r, found := rig()
-			test.do(t, r, &witness{fsm.New(), r, "a"}, &witness{fsm.New(), r, "b"})
+			test.do(t, r, &recordingMachine{fsm.New(), r, "a"}, &recordingMachine{fsm.New(), r, "b"})
 			switch {
 			case test.want == "" && len(*found) > 0:
 				t.Errorf("found %q where all is well", *found)
@@ -189,7 +189,7 @@ func TestLinearizableFinds(t *testing.T) {
 // What a client was not told is settled by the log.
 func TestResolve(t *testing.T) {
 	r, found := rig()
-	a := &witness{fsm.New(), r, "a"}
+	a := &recordingMachine{fsm.New(), r, "a"}
 	r.clock.Store(10)
 	feed(t, a, 1, 1, fsm.Header{}, put("x"))
 	ops := resolve([]operation{

@@ -67,7 +67,7 @@ func (m *member) liveApart(ctx context.Context, r cluster.Recovery, length time.
 	cfg := cluster.DefaultConfig()
 	cfg.Name, cfg.Advertise, cfg.Version, cfg.Listener, cfg.Timing = m.name, m.at, "sim", listener, timing
 	cfg.Storage, cfg.Peers, cfg.Dial = m.disk.mount(), &peers{world: w, from: m.place}, dialer(w.net, m.place)
-	cfg.Machine, cfg.Logger = &witness{machine: fsm.New(), rec: own, who: m.name + ".parted"}, w.logger(m.name+".parted")
+	cfg.Machine, cfg.Logger = &recordingMachine{machine: fsm.New(), rec: own, who: m.name + ".parted"}, w.logger(m.name+".parted")
 	for _, other := range w.members {
 		cfg.Join = append(cfg.Join, other.at)
 	}

@@ -53,18 +53,18 @@ func newRecorder(clock *atomic.Int64, violate func(invariant, format string, arg
 	}
 }
 
-// witness is a state machine that reports to the recorder.
-type witness struct {
+// recordingMachine is a state machine that reports to the recorder.
+type recordingMachine struct {
 	machine *fsm.Machine
 	rec     *recorder
 	who     string
 }
 
-var _ cluster.Machine = (*witness)(nil)
+var _ cluster.Machine = (*recordingMachine)(nil)
 
-func (w *witness) State() *fsm.State { return w.machine.State() }
+func (w *recordingMachine) State() *fsm.State { return w.machine.State() }
 
-func (w *witness) ApplyAll(index, term uint64, data []byte) ([]fsm.Result, error) {
+func (w *recordingMachine) ApplyAll(index, term uint64, data []byte) ([]fsm.Result, error) {
 	results, err := w.machine.ApplyAll(index, term, data)
 	if err == nil {
 		w.rec.applied(w.who, index, term, data, results, w.machine.State())
@@ -72,7 +72,7 @@ func (w *witness) ApplyAll(index, term uint64, data []byte) ([]fsm.Result, error
 	return results, err
 }
 
-func (w *witness) Restore(r io.Reader) error {
+func (w *recordingMachine) Restore(r io.Reader) error {
 	before := w.machine.State().Index()
 	err := w.machine.Restore(r)
 	if err == nil {

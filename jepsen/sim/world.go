@@ -309,7 +309,7 @@ func (m *member) open(ctx context.Context) (*life, error) {
 	cfg.Peers = &peers{world: w, from: m.place}
 	cfg.Listener = listener
 	cfg.Dial = dialer(w.net, m.place)
-	cfg.Machine = &witness{machine: fsm.New(), rec: w.rec, who: l.who}
+	cfg.Machine = &recordingMachine{machine: fsm.New(), rec: w.rec, who: l.who}
 	cfg.Logger = w.logger(l.who)
 	cfg.Timing = timing
 	cfg.SnapshotThreshold, cfg.SnapshotInterval, cfg.TrailingLogs = m.threshold, 200*time.Millisecond, m.trailing

@@ -11,53 +11,54 @@ import (
 const (
 	// pendingAfter is how long a handler may take before the opener hears that its open has arrived.
 	pendingAfter = 100 * time.Millisecond
-	// recallMemory is how long a closed connection's ledger stays. No open lasts that long.
+	// recallMemory is how long a closed connection's connState stays. No open lasts that long.
 	recallMemory = 2 * OpenTimeout
 )
 
 // Server serves streams. All connections of a Pool must reach the same Server. The zero value is ready for use.
 type Server struct {
-	ledgers sync.Map // connID -> *ledger
+	states sync.Map // connID -> *connState
 }
 
-// ledger decides between an open and its recall on one connection.
-type ledger struct {
+// connState records which streams of one connection went to a handler. An opener may recall an open over another connection.
+// The lock ensures that the stream is either handled or recalled, and never both.
+type connState struct {
 	mu      sync.Mutex
 	taken   uint32 // the last stream that went to a handler
 	busy    bool
 	retired bool // the connection takes no more streams
 }
 
-func (l *ledger) take(stream uint32) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.retired {
-		l.taken, l.busy = stream, true
+func (s *connState) take(stream uint32) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.retired {
+		s.taken, s.busy = stream, true
 	}
-	return !l.retired
+	return !s.retired
 }
 
-func (l *ledger) finish() (more bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.busy = false
-	return !l.retired
+func (s *connState) finish() (more bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.busy = false
+	return !s.retired
 }
 
-func (l *ledger) retire() (idle bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.retired = true
-	return !l.busy
+func (s *connState) retire() (idle bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.retired = true
+	return !s.busy
 }
 
-func (l *ledger) recall(stream uint32) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.taken >= stream {
+func (s *connState) recall(stream uint32) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.taken >= stream {
 		return false
 	}
-	l.retired = true
+	s.retired = true
 	return true
 }
 
@@ -68,28 +69,28 @@ func (srv *Server) Serve(ctx context.Context, c *Conn, handle func(s *Stream, he
 	if err := c.splitRecords(); err != nil {
 		return err
 	}
-	id, book := connID(nonce()), new(ledger)
-	srv.ledgers.Store(id, book)
+	id, state := connID(nonce()), new(connState)
+	srv.states.Store(id, state)
 	defer context.AfterFunc(ctx, func() {
-		if book.retire() {
+		if state.retire() {
 			c.Close()
 		}
 	})()
 	err := c.send(kindReady, id[:])
 	for err == nil && !c.closed.Load() && !c.detached {
-		err = srv.serveNext(c, book, handle)
+		err = srv.serveNext(c, state, handle)
 	}
 	if !c.detached {
 		c.Close()
 	}
-	time.AfterFunc(recallMemory, func() { srv.ledgers.Delete(id) })
+	time.AfterFunc(recallMemory, func() { srv.states.Delete(id) })
 	if ctx.Err() != nil || errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil
 	}
 	return err
 }
 
-func (srv *Server) serveNext(c *Conn, book *ledger, handle func(s *Stream, header, first []byte)) error {
+func (srv *Server) serveNext(c *Conn, state *connState, handle func(s *Stream, header, first []byte)) error {
 	c.stream++
 	k, payload, err := c.receive()
 	switch {
@@ -97,7 +98,7 @@ func (srv *Server) serveNext(c *Conn, book *ledger, handle func(s *Stream, heade
 		return err
 	case k == kindRecall:
 		verdict := byte(1)
-		if other, ok := srv.ledgers.Load(connID(payload)); ok && !other.(*ledger).recall(le.Uint32(payload[idSize:])) {
+		if other, ok := srv.states.Load(connID(payload)); ok && !other.(*connState).recall(le.Uint32(payload[idSize:])) {
 			verdict = 0
 		}
 		return c.send(kindVerdict, []byte{verdict})
@@ -108,7 +109,7 @@ func (srv *Server) serveNext(c *Conn, book *ledger, handle func(s *Stream, heade
 	if length > min(MaxHeader, len(payload)) || len(payload)-length > MaxFirst {
 		return c.broken(ErrProtocol)
 	}
-	if !book.take(c.stream) {
+	if !state.take(c.stream) {
 		return c.Close()
 	}
 	s := &Stream{conn: c, mature: make(chan struct{}, 1), owed: true, hadFirst: len(payload) > length}
@@ -119,7 +120,7 @@ func (srv *Server) serveNext(c *Conn, book *ledger, handle func(s *Stream, heade
 	}
 	s.Fail(errUnanswered)
 	s.answering() // a late timer must not write into the next stream
-	if !book.finish() {
+	if !state.finish() {
 		return c.Close()
 	}
 	return nil

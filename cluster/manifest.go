@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	ledgerMagic = "ZLEDGER1"
-	walMagic    = "ZLEDGERW" // of a log that is kept in a WAL
-	maxLedger   = 4 << 20    // bytes; a segment of a WAL takes some 250
+	manifestMagic = "ZLEDGER1"
+	walMagic      = "ZLEDGERW" // replaces manifestMagic if the log is kept in a WAL
+	maxManifest   = 4 << 20    // bytes; a segment of a WAL takes some 250
 )
 
-var errLedger = errors.New("the ledger is damaged")
+var errManifest = errors.New("the manifest is damaged")
 
-// encode serializes the ledger; doc.go has the layout.
-func (l ledger) encode() []byte {
-	magic := ledgerMagic
+// encode serializes the manifest; doc.go has the layout.
+func (l manifest) encode() []byte {
+	magic := manifestMagic
 	if l.segments != nil {
 		magic = walMagic
 	}
@@ -41,21 +41,21 @@ func appendField(dst, field []byte) []byte {
 	return append(binary.BigEndian.AppendUint16(dst, uint16(len(field))), field...)
 }
 
-// decodeLedger reads what encode made, strictly.
-func decodeLedger(data []byte) (ledger, error) {
-	if len(data) > maxLedger || len(data) < len(ledgerMagic)+4 {
-		return ledger{}, fmt.Errorf("%w: %d bytes that are not a ledger", errLedger, len(data))
+// decodeManifest reads what encode made, strictly.
+func decodeManifest(data []byte) (manifest, error) {
+	if len(data) > maxManifest || len(data) < len(manifestMagic)+4 {
+		return manifest{}, fmt.Errorf("%w: %d bytes that are not a manifest", errManifest, len(data))
 	}
-	magic := string(data[:len(ledgerMagic)])
-	if magic != ledgerMagic && magic != walMagic {
-		return ledger{}, fmt.Errorf("%w: %d bytes that are not a ledger", errLedger, len(data))
+	magic := string(data[:len(manifestMagic)])
+	if magic != manifestMagic && magic != walMagic {
+		return manifest{}, fmt.Errorf("%w: %d bytes that are not a manifest", errManifest, len(data))
 	}
 	body := data[:len(data)-4]
 	if binary.BigEndian.Uint32(data[len(body):]) != crc32.Checksum(body, castagnoli) {
-		return ledger{}, fmt.Errorf("%w: %w", errLedger, errSeal)
+		return manifest{}, fmt.Errorf("%w: %w", errManifest, errSeal)
 	}
-	in := fields{rest: body[len(ledgerMagic):]}
-	l := ledger{member: string(in.field()), first: in.number(8), last: in.number(8)}
+	in := fields{rest: body[len(manifestMagic):]}
+	l := manifest{member: string(in.field()), first: in.number(8), last: in.number(8)}
 	for n := in.number(2); n > 0 && !in.bad; n-- {
 		k := string(in.field())
 		if l.values == nil {
@@ -67,12 +67,12 @@ func decodeLedger(data []byte) (ledger, error) {
 		l.segments = append([]byte{}, in.take(int(in.number(4)))...)
 	}
 	if in.bad || len(in.rest) != 0 || l.first == 0 || l.first > l.last+1 || l.last+1 == 0 {
-		return ledger{}, fmt.Errorf("%w: entries %d to %d, %d bytes left", errLedger, l.first, l.last, len(in.rest))
+		return manifest{}, fmt.Errorf("%w: entries %d to %d, %d bytes left", errManifest, l.first, l.last, len(in.rest))
 	}
 	return l, nil
 }
 
-// fields reads the parts of a ledger. A short read sets bad.
+// fields reads the parts of a manifest. A short read sets bad.
 type fields struct {
 	rest []byte
 	bad  bool

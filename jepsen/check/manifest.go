@@ -11,27 +11,27 @@ import (
 )
 
 // Keepers add checksums to raft-boltdb's data. Each entry's extensions end with a tag and a CRC-32C. The entry at the highest index is the
-// ledger, which holds the log's range and the stable store:
+// manifest, which holds the log's range and the stable store:
 //
 //	"ZLEDGER1" | member | u64 first | u64 last | u16 n | n × (key, value) | u32 CRC-32C of all before
 //
 // Numbers are big-endian. Member, key and value are u16 length + bytes. Entries outside the range are left over from a crash. A WAL's
-// ledger begins with "ZLEDGERW", and has u32 n | the segment list (JSON) before the checksum.
+// manifest begins with "ZLEDGERW", and has u32 n | the segment list (JSON) before the checksum.
 const (
-	ledgerIndex = math.MaxUint64
-	ledgerMagic = "ZLEDGER1"
-	walMagic    = "ZLEDGERW"
-	sealTag     = "ZLC1"
-	sealSize    = len(sealTag) + 4
+	manifestIndex = math.MaxUint64
+	manifestMagic = "ZLEDGER1"
+	walMagic      = "ZLEDGERW"
+	sealTag       = "ZLC1"
+	sealSize      = len(sealTag) + 4
 )
 
 var (
 	castagnoli  = crc32.MakeTable(crc32.Castagnoli)
 	errChecksum = errors.New("its checksum is wrong")
-	errLedger   = errors.New("the ledger is damaged")
+	errManifest = errors.New("the manifest is damaged")
 )
 
-// sealedLog reads a log under its ledger.
+// sealedLog reads a log under its manifest.
 type sealedLog struct {
 	logReader
 	first, last uint64
@@ -39,16 +39,16 @@ type sealedLog struct {
 	list        []byte // of a WAL's segments; nil: the entries are in the same file
 }
 
-// openLedger wraps the log in its ledger. A log without a ledger is returned unchanged.
-func openLedger(log logReader) (logReader, error) {
+// openManifest wraps the log in its manifest. A log without a manifest is returned unchanged.
+func openManifest(log logReader) (logReader, error) {
 	var record raft.Log
-	switch err := log.GetLog(ledgerIndex, &record); {
+	switch err := log.GetLog(manifestIndex, &record); {
 	case errors.Is(err, raft.ErrLogNotFound):
 		return log, nil
 	case err != nil:
-		return nil, fmt.Errorf("ledger: %w", err)
+		return nil, fmt.Errorf("manifest: %w", err)
 	}
-	s, err := decodeLedger(record.Data)
+	s, err := decodeManifest(record.Data)
 	if err != nil {
 		return nil, err
 	}
@@ -56,15 +56,15 @@ func openLedger(log logReader) (logReader, error) {
 	return s, nil
 }
 
-func decodeLedger(data []byte) (*sealedLog, error) {
+func decodeManifest(data []byte) (*sealedLog, error) {
 	end := len(data) - 4
-	if end < len(ledgerMagic) || (string(data[:len(ledgerMagic)]) != ledgerMagic && string(data[:len(walMagic)]) != walMagic) {
-		return nil, fmt.Errorf("%w: %d bytes that are none", errLedger, len(data))
+	if end < len(manifestMagic) || (string(data[:len(manifestMagic)]) != manifestMagic && string(data[:len(walMagic)]) != walMagic) {
+		return nil, fmt.Errorf("%w: %d bytes that are none", errManifest, len(data))
 	}
 	if binary.BigEndian.Uint32(data[end:]) != crc32.Checksum(data[:end], castagnoli) {
-		return nil, fmt.Errorf("%w: %w", errLedger, errChecksum)
+		return nil, fmt.Errorf("%w: %w", errManifest, errChecksum)
 	}
-	in := fields{rest: data[len(ledgerMagic):end]}
+	in := fields{rest: data[len(manifestMagic):end]}
 	in.take(int(in.number(2))) // the member id
 	s := &sealedLog{first: in.number(8), last: in.number(8), values: make(map[string][]byte)}
 	for n := in.number(2); n > 0 && !in.bad; n-- {
@@ -74,13 +74,13 @@ func decodeLedger(data []byte) (*sealedLog, error) {
 	if string(data[:len(walMagic)]) == walMagic {
 		s.list = in.take(int(in.number(4)))
 	}
-	if in.bad || len(in.rest) != 0 || s.first == 0 || s.last == ledgerIndex || s.first > s.last+1 {
-		return nil, fmt.Errorf("%w: entries %d to %d, %d bytes left", errLedger, s.first, s.last, len(in.rest))
+	if in.bad || len(in.rest) != 0 || s.first == 0 || s.last == manifestIndex || s.first > s.last+1 {
+		return nil, fmt.Errorf("%w: entries %d to %d, %d bytes left", errManifest, s.first, s.last, len(in.rest))
 	}
 	return s, nil
 }
 
-// fields decodes a ledger. bad stays set after a short read.
+// fields decodes a manifest. bad stays set after a short read.
 type fields struct {
 	rest []byte
 	bad  bool
@@ -125,7 +125,7 @@ func (s *sealedLog) GetLog(index uint64, log *raft.Log) error {
 		return raft.ErrLogNotFound
 	}
 	if err := s.logReader.GetLog(index, log); errors.Is(err, raft.ErrLogNotFound) {
-		return errors.New("it is missing, though the ledger has it")
+		return errors.New("it is missing, though the manifest has it")
 	} else if err != nil {
 		return err
 	}
