@@ -31,29 +31,25 @@ func (m Mode) WithLogin(collation uint16) Mode {
 	return m
 }
 
-// After returns the mode after a SET statement. key and statement are the Key and Text of an EffSet.
+// After returns the mode after a SET statement. key and statement are the Key and Text of an EffSet or an EffCapture.
+// The latter has no text, because only the server knows the value. Any value is possible then.
 func (m Mode) After(key, statement string) Mode {
 	switch key {
 	case "sql_mode":
-		m.maybeANSI = mentions(statement, "ansi")
+		m.maybeANSI = statement == "" || mentions(statement, "ansi")
 	case "names", "charset", "character_set_client":
-		m.doubleByte, m.ownCharset = mentions(statement, doubleByteSets...), true
+		m.doubleByte, m.ownCharset = statement == "" || mentions(statement, doubleByteSets...), true
 	}
 	return m
 }
 
 // within returns the mode for the later statements of the text that has the effect. No flag or captured value has arrived by then.
 func (m Mode) within(e Effect) Mode {
-	switch {
-	case e.Kind != EffSet && e.Kind != EffCapture:
-	case e.Key == "sql_mode":
-		m.ANSIQuotes, m.maybeANSI = false, e.Kind == EffCapture || mentions(e.Text, "ansi")
-	case e.Kind == EffSet:
-		return m.After(e.Key, e.Text)
-	case e.Key == "character_set_client":
-		m.doubleByte = true
+	if e.Kind != EffSet && e.Kind != EffCapture {
+		return m
 	}
-	return m
+	m.ANSIQuotes = m.ANSIQuotes && e.Key != "sql_mode"
+	return m.After(e.Key, e.Text)
 }
 
 // mentions reports whether the value in a SET has one of the lower-case words. A value that the proxy has read from

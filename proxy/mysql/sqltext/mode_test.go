@@ -46,6 +46,8 @@ func TestDoubtfulQuotes(t *testing.T) {
 		"gbk replaced":            {none.After("names", "SET NAMES latin1").WithLogin(28), afterCharacter, ClassRead},
 		"sjis by a SET":           {none.After("names", "SET NAMES SJIS").WithLogin(8), afterCharacter, ClassWrite},
 		"gbk by a captured value": {none.After("character_set_client", "SET SESSION `character_set_client`=_ascii X'67626B'"), afterCharacter, ClassWrite},
+		"an unread character set": {none.After("character_set_client", ""), afterCharacter, ClassWrite},
+		"an unread sql_mode":      {none.After("sql_mode", ""), afterName, ClassWrite},
 		"big5 in the text":        {none, "SET NAMES big5;" + afterCharacter, ClassWrite},
 		"gbk without escapes":     {Mode{NoBackslashEscapes: true}.WithLogin(28), afterCharacter, ClassDML},
 		"ordinary gbk":            {gbk, "SELECT '\xb1\xed', 'a\\'' FROM `\xb1\xed`", ClassRead},
