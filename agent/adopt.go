@@ -29,7 +29,7 @@ func (a *Agent) wireAdoption(db *mysql.Server) {
 
 // askAdoption returns once the primary has the GTIDs. mysql.ErrErrant means that it never will.
 func (a *Agent) askAdoption(ctx context.Context, errant gtid.Set) error {
-	err := a.askLeader(ctx, api.AdoptGTIDs, api.AdoptRequest{GTIDs: errant.String()}, nil)
+	err := a.contact.Ask(ctx, api.AdoptGTIDs, api.AdoptRequest{GTIDs: errant.String()}, nil)
 	switch {
 	case err == nil:
 		return nil

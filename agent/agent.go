@@ -9,15 +9,20 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/zerokeeper/zero/agent/internal/backuplock"
 	"github.com/zerokeeper/zero/agent/internal/clients"
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
+	"github.com/zerokeeper/zero/agent/internal/handover"
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/reconcile"
 	"github.com/zerokeeper/zero/agent/internal/rehearsal"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/internal/shutdown"
+	"github.com/zerokeeper/zero/agent/internal/tasks"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -46,6 +51,7 @@ type Agent struct {
 	logins    *health.Logins   // nil: the database tests no logins
 	clients   *clients.Watcher // nil: the database has no client view
 	lease     *lease.Lease
+	permit    writePermit
 	promises  *failsafe.Promises
 	failsafe  *failsafe.Failsafe
 	follower  *replication.Follower
@@ -57,16 +63,18 @@ type Agent struct {
 	rehearsal *rehearsal.Rehearsal
 	closedLog *shutdown.ClosedLog
 
-	contact      *contact
-	backups      backupLoans
-	reconcileNow chan struct{}  // wakes the reconcile loop
-	beating      atomic.Bool    // a heartbeat is in flight
-	ahead        sync.WaitGroup // rotateAhead and standByAhead
+	contact    *keepers.Contact
+	locator    keepers.Locator
+	reconciler *reconcile.Loop
+	backups    *backuplock.Holders
+	handover   *handover.Handover
+	reports    tasks.Reports
 
-	mu      sync.Mutex       // taken before every component's lock
-	link    Link             // nil before Run
-	reports []api.TaskReport // oldest first
-	lag     int64            // last known replication lag, ms; -1: unknown
+	beating atomic.Bool    // a heartbeat is in flight
+	ahead   sync.WaitGroup // rotateAhead and standByAhead
+
+	mu  sync.Mutex // taken before every component's lock
+	lag int64      // last known replication lag, ms; -1: unknown
 }
 
 // Open loads an agent's memory and locks the data directory until Close. Errors include ErrForeign, durable.ErrInUse
@@ -76,9 +84,7 @@ func Open(cfg Config) (*Agent, error) { return open(cfg, time.Now) }
 // Run watches the server, sends heartbeats, applies grants and enforces the lease until ctx ends. The loops are
 // independent, so a hung server delays neither heartbeats nor its own kill. Call Run once.
 func (a *Agent) Run(ctx context.Context, link Link) {
-	a.mu.Lock()
-	a.link = link
-	a.mu.Unlock()
+	a.contact.SetLink(link)
 	var all sync.WaitGroup
 	for _, loop := range a.loops {
 		all.Go(func() { loop(ctx) })
@@ -107,11 +113,3 @@ func (a *Agent) Hello() api.HelloRequest {
 
 // DataDir is the server's data directory, empty if it was never seen.
 func (a *Agent) DataDir() string { return a.server.DataDir() }
-
-// poke signals c without blocking.
-func poke(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

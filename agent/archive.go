@@ -14,13 +14,13 @@ import (
 // Unfiltered returns nil if the server's data and binary log may stand for its host group's. The primary always may.
 // The error wraps mysql.ErrFiltered for a replica that filters or skips transactions, a delayed observer, or a server out of zero's hands.
 func (a *Agent) Unfiltered(ctx context.Context) error {
-	switch apart, r := a.place().grant.Apart, a.server.State().Replication; {
+	switch apart, r := a.locator.Place().Grant.Apart, a.server.State().Replication; {
 	case apart == api.ApartHandsOff:
 		return fmt.Errorf("%w: %s is out of zero's hands", mysql.ErrFiltered, a.db.Address())
 	case apart == api.ApartObserver && r != nil && r.SQLDelay > 0:
 		return fmt.Errorf("%w: %s is a delayed observer", mysql.ErrFiltered, a.db.Address())
 	}
-	if a.place().primary == a.db.Address() {
+	if a.locator.Place().Primary == a.db.Address() {
 		return nil
 	}
 	if err := a.follower.Ambiguous(); err != nil {
@@ -36,7 +36,7 @@ func (a *Agent) Unfiltered(ctx context.Context) error {
 // ClusterID asks the keepers for the id of their cluster.
 func (a *Agent) ClusterID(ctx context.Context) (string, error) {
 	var status api.NodeStatusAnswer
-	if err := a.askLeader(ctx, api.NodeStatus, struct{}{}, &status); err != nil {
+	if err := a.contact.Ask(ctx, api.NodeStatus, struct{}{}, &status); err != nil {
 		return "", err
 	}
 	if status.ClusterID == "" {
@@ -50,3 +50,9 @@ func (a *Agent) WarnOfStorage(text string) { a.alarms.SetWarning(finding.Archive
 
 // WarnOfVersions shows in the keepers' status why old versions may pile up in the backup storage. An empty text clears that.
 func (a *Agent) WarnOfVersions(text string) { a.alarms.SetWarning(finding.ArchiveVersions, text) }
+
+// ReportArchive has each heartbeat carry the state of the backup storage. report must not block, or call the agent.
+func (a *Agent) ReportArchive(report func() api.Archive) { a.archive.Store(&report) }
+
+// WarnOfSnapshots shows in the keepers' status why their snapshots do not reach the backup storage. An empty text clears that.
+func (a *Agent) WarnOfSnapshots(text string) { a.alarms.SetWarning(finding.SnapshotOverdue, text) }

@@ -79,7 +79,7 @@ func TestBadInputOrders(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			r := newLeased(t, writable())
-			_, _, err := r.adopt(r.call, grant(stamp(1, api.StepIdle), 1, own, true))
+			_, _, err := r.reconciler.Adopt(r.call, grant(stamp(1, api.StepIdle), 1, own, true))
 			ok(t, err)
 			before := r.memory.Get()
 			if _, err := r.give(test.stamp, api.FenceDatasource, test.body); err == nil {

@@ -21,11 +21,11 @@ func (a *Agent) ServesWrites() error {
 // ServesReads returns nil while the server replicates from its group's primary with a known lag of at most maxLag, otherwise
 // the reason. A negative maxLag allows any known lag. ServesReads does no I/O.
 func (a *Agent) ServesReads(maxLag time.Duration) error {
-	now, p := a.server.Status(), a.place()
+	now, p := a.server.Status(), a.locator.Place()
 	switch r := now.State.Replication; {
-	case p.grant.Apart == api.ApartHandsOff:
+	case p.Grant.Apart == api.ApartHandsOff:
 		return errors.New("the server is out of zero's hands")
-	case p.grant.Apart != api.ApartObserver:
+	case p.Grant.Apart != api.ApartObserver:
 	case r != nil && r.SQLDelay > 0:
 		return errors.New("the server is a delayed observer")
 	case a.clients != nil:
@@ -33,7 +33,7 @@ func (a *Agent) ServesReads(maxLag time.Duration) error {
 			return errors.New("the server is a filtered observer")
 		}
 	}
-	return servesReads(now, p.primary, maxLag, a.probeAge())
+	return servesReads(now, p.Primary, maxLag, a.probeAge())
 }
 
 // probeAge is how old the last probe may be. Probes are at most two heartbeats apart.

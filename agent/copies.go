@@ -12,17 +12,9 @@ const firstAnswer = 5 * time.Second
 // Sole returns nil if this process may act for its datasource outside the keepers, as in the backup storage.
 // It fails while the keepers know another agent for the datasource, and at the start until they have had time to say so.
 func (a *Agent) Sole() error {
-	latest := a.contact.last()
-	if latest.conflict == "" && !latest.heard && time.Since(latest.answered) < firstAnswer {
+	latest := a.contact.Last()
+	if latest.Conflict == "" && !latest.Heard && time.Since(latest.Answered) < firstAnswer {
 		return api.Errorf(api.NotReady, "this agent was just started, and the keepers have not accepted it yet")
 	}
-	return latest.refusal()
-}
-
-// refusal returns why the keepers refuse this agent, or nil.
-func (w keeperAnswer) refusal() error {
-	if w.conflict == "" {
-		return nil
-	}
-	return api.Errorf(api.TaskRefused, "the keepers refuse this agent: %s", w.conflict)
+	return latest.Refusal()
 }

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -37,11 +38,11 @@ func TestRefusedAgentStaysOutOfFailsafeAndBackups(t *testing.T) {
 }
 
 func TestStartingAgentWaitsForTheKeepersAnswer(t *testing.T) {
-	a := &Agent{contact: newContact()}
+	a := &Agent{contact: keepers.NewContact(time.Second)}
 	if err := a.Sole(); !errors.Is(err, api.ErrNotReady) {
 		t.Errorf("at the start: %v", err)
 	}
-	a.contact.answered = time.Now().Add(-firstAnswer)
+	<-time.After(firstAnswer)
 	if err := a.Sole(); err != nil {
 		t.Errorf("while the keepers are down: %v", err)
 	}

@@ -8,5 +8,5 @@ import (
 
 // ReportEvents hands events to the keepers' event log.
 func (a *Agent) ReportEvents(ctx context.Context, events []api.Event) error {
-	return a.askLeader(ctx, api.EventReport, api.EventReportRequest{Events: events}, nil)
+	return a.contact.Ask(ctx, api.EventReport, api.EventReportRequest{Events: events}, nil)
 }

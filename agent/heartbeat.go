@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -15,16 +16,10 @@ import (
 )
 
 const (
-	// defaultBeat is the heartbeat interval until a keeper sets one between minBeat and maxBeat.
-	defaultBeat = 400 * time.Millisecond
-	minBeat     = 50 * time.Millisecond
-	maxBeat     = 10 * time.Second
 	// firstRetry is the pause after a failed heartbeat, and doubles up to lastRetry. Both are short: elections end soon,
 	// and the lease is running out.
 	firstRetry = 20 * time.Millisecond
 	lastRetry  = 80 * time.Millisecond
-	// silence is how long keepers may be silent before the agent logs it. An election or a start takes less.
-	silence = time.Second
 	// twinRetry is the pause of an agent whose datasource has another agent.
 	twinRetry = time.Second
 	// heldCheck delays the check of the server while clients wait for a switch. Most switches are over by then.
@@ -55,13 +50,13 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 			continue
 		case err != nil:
 			pause = min(retry.Next(), pause)
-			if !told && time.Since(heard) >= silence {
+			if !told && time.Since(heard) >= keepers.MaxSilence {
 				told = true
 				a.log.Warn("no keeper answers; keeping the last known state", "error", err)
 			}
 		default:
 			if a.Switching() {
-				a.backups.recall(ErrSwitch)
+				a.backups.Cancel(ErrSwitch)
 			}
 			if told {
 				a.log.Info("keepers answer again", "after", time.Since(heard).Round(time.Millisecond))
@@ -71,7 +66,7 @@ func (a *Agent) beat(ctx context.Context, link Link) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-a.contact.hurry:
+		case <-a.contact.Hurried():
 		case <-time.After(pause):
 		}
 	}
@@ -85,7 +80,7 @@ func (a *Agent) noteConflict(err error) bool {
 	}
 	a.lease.Yield(true)
 	a.failsafe.Refused()
-	if a.contact.refuse(refusal.Msg) {
+	if a.contact.Refuse(refusal.Msg) {
 		a.log.Error("the keepers refuse this agent, so it leaves the server alone", "reason", refusal.Msg)
 	}
 	return true
@@ -109,7 +104,7 @@ func (a *Agent) beatOnce(ctx context.Context, link Link, seq uint64) error {
 	a.failsafe.Answered(sent, answer) // R18f: before the grants
 	a.renewLease(sent, answer)
 	a.lease.Yield(false) // after the lease, which may allow the server to stay writable
-	a.contact.record(answer)
+	a.contact.Record(answer)
 	if a.clients != nil {
 		a.clients.Granted(answer.Grants)
 	}
@@ -136,7 +131,7 @@ func (a *Agent) send(ctx context.Context, link Link, seq uint64) (api.HeartbeatA
 	var answer api.HeartbeatAnswer
 	a.awaitClosedLog(ctx)
 	beat := a.heartbeat(seq)
-	beat.Twin, beat.Tasks.CanRestart = a.contact.last().conflict != "", a.handlers[api.RestartDatasource] != nil
+	beat.Twin, beat.Tasks.CanRestart = a.contact.Last().Conflict != "", a.handlers[api.RestartDatasource] != nil
 	beat.Tasks.CanRewind = a.handlers[api.RewindRestore] != nil
 	beat.Tasks.InspectsClones = a.handlers[api.RecipientInspect] != nil
 	ctx, cancel := context.WithTimeout(ctx, a.beatTimeout())

@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/transport/api"
@@ -15,6 +16,8 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	info, rehearsed := host.SystemInfo(), a.rehearsal.Report()
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	reports, release := a.reports.Hold()
+	defer release()
 	semiSync, release := a.semiSync.Hold()
 	defer release()
 	errant, release := a.follower.Hold()
@@ -28,7 +31,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: m.Primary,
 		HighWater: now.HighWater.String(), Reign: m.Reign, Forgot: m.MayLackReceived(),
 		HostCrashed: m.Host.Crashed, BootedMS: a.memory.SinceBoot(m).Milliseconds(),
-		ServerID: cmp.Or(s.Identity, m.ServerID), ReadOnly: s.ReadOnly, Role: roleOf(s), Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos,
+		ServerID: cmp.Or(s.Identity, m.ServerID), ReadOnly: s.ReadOnly, Role: convert.Role(s), Position: s.GTIDBinlogPos, Applied: s.GTIDSlavePos,
 		UptimeS: int64(s.Uptime), Started: s.Started, Restart: start.Report(now),
 		Findings: now.Findings, Alarm: now.Alarm, Unfit: now.Unfit,
 		HungMS: now.Hung.Milliseconds(), StalledMS: now.Stalled.Milliseconds(),
@@ -36,7 +39,7 @@ func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 		ReplicationTLS: a.db.OwnTLS(), MySQL: api.MySQLStatus{Unsupported: now.Unsupported},
 		Flavor: string(now.Seen.Flavor), ServerVersion: now.Seen.Version, ServerUUID: now.Seen.UUID, GTIDPurged: s.GTIDPurged,
 		Rehearsal: rehearsed,
-		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: a.reports},
+		Tasks:     api.AgentTasks{CanClone: a.cfg.CanClone, CanDonate: a.cfg.CanDonate, CanBackup: a.cfg.CanBackup, Reports: reports},
 	}
 	a.released.Report(&beat)
 	beat.Dead, beat.ClosedLog = a.death(now)

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -194,7 +195,7 @@ func TestKeeperThatMakesNoSense(t *testing.T) {
 			return &wire.Response{Data: data}, err
 		})
 		err := r.beatOnce(t.Context(), link, 1)
-		if pause := r.contact.Interval(); err != nil || pause < minBeat || pause > maxBeat {
+		if pause := r.contact.Interval(); err != nil || pause < keepers.MinBeat || pause > keepers.MaxBeat {
 			t.Errorf("an interval of %d ms makes a pause of %v, %v", ms, pause, err)
 		}
 	}

@@ -54,12 +54,12 @@ func TestCutOffReplicaStops(t *testing.T) {
 	r := newLeased(t, replica())
 	r.keep(1, replicaSays(true))
 	r.db.set(func() { r.db.state.Replication.IORunning = "Connecting" })
-	r.told(func(w *keeperAnswer) { w.answered = time.Now() })
+	r.granted()
 	r.keep(2, replicaSays(true))
 	if r.db.called("SemiSyncReplica false") != 0 {
 		t.Error("it stopped while keepers answer")
 	}
-	r.told(func(w *keeperAnswer) { w.answered = time.Now().Add(-time.Minute) })
+	<-time.After(time.Minute)
 	r.keep(3, replicaSays(true))
 	if s := r.says(); r.db.called("SemiSyncReplica false") != 1 || s.Replica {
 		t.Errorf("it says %+v after %v", s, slices.Compact(r.db.calls))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -37,15 +38,15 @@ func (a *Agent) MayStart(ctx context.Context) error {
 			a.log.Warn("relay-log.info cannot be repaired, so the server may not find its relay log after the power cut", "error", err)
 		}
 	}
-	return mayRestart(a.contact.last(), a.server.Status(), time.Now())
+	return mayRestart(a.contact.Last(), a.server.Status(), time.Now())
 }
 
 // mayRestart is MayStart's decision for a dead server.
-func mayRestart(keepers keeperAnswer, server health.Status, now time.Time) error {
+func mayRestart(latest keepers.Answer, server health.Status, now time.Time) error {
 	m := server.Memory
-	heard := keepers.heard && keepers.answered.After(server.DiedAt) && now.Sub(keepers.answered) < silence
-	settled := len(keepers.grants) == 0 || m.Stamp.Step == api.StepIdle || m.Stamp.Generation == 0
-	known := min(now.Sub(server.DiedAt), now.Sub(keepers.since))
+	heard := latest.Heard && latest.Answered.After(server.DiedAt) && now.Sub(latest.Answered) < keepers.MaxSilence
+	settled := len(latest.Grants) == 0 || m.Stamp.Step == api.StepIdle || m.Stamp.Generation == 0
+	known := min(now.Sub(server.DiedAt), now.Sub(latest.Since))
 	switch {
 	case m.Lost():
 		return nil

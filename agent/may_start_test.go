@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
@@ -23,28 +24,28 @@ func TestMayRestart(t *testing.T) {
 	now := time.Now()
 	for _, test := range []struct {
 		name  string
-		is    func(w *keeperAnswer, s *health.Status)
+		is    func(w *keepers.Answer, s *health.Status)
 		wants string // in the reason; empty: it may
 	}{
-		{"the role is lost", func(w *keeperAnswer, s *health.Status) { s.Memory.Role, w.heard = memory.RoleNotPrimary, false }, ""},
-		{"no keeper was heard", func(w *keeperAnswer, _ *health.Status) { w.heard = false }, "no keeper has answered"},
-		{"none since the death", func(w *keeperAnswer, s *health.Status) { w.answered = s.DiedAt.Add(-time.Millisecond) }, "no keeper has answered"},
-		{"none now", func(w *keeperAnswer, _ *health.Status) { w.answered = now.Add(-2 * silence) }, "no keeper has answered"},
-		{"it died a moment ago", func(_ *keeperAnswer, s *health.Status) { s.DiedAt = now.Add(-time.Millisecond) }, "may take another"},
-		{"keepers came back a moment ago", func(w *keeperAnswer, _ *health.Status) { w.since = now }, "may take another"},
-		{"a switch is open", func(w *keeperAnswer, s *health.Status) {
-			s.Memory.Stamp, w.grants = stamp(3, api.StepRequested), []api.Grant{{}}
+		{"the role is lost", func(w *keepers.Answer, s *health.Status) { s.Memory.Role, w.Heard = memory.RoleNotPrimary, false }, ""},
+		{"no keeper was heard", func(w *keepers.Answer, _ *health.Status) { w.Heard = false }, "no keeper has answered"},
+		{"none since the death", func(w *keepers.Answer, s *health.Status) { w.Answered = s.DiedAt.Add(-time.Millisecond) }, "no keeper has answered"},
+		{"none now", func(w *keepers.Answer, _ *health.Status) { w.Answered = now.Add(-2 * keepers.MaxSilence) }, "no keeper has answered"},
+		{"it died a moment ago", func(_ *keepers.Answer, s *health.Status) { s.DiedAt = now.Add(-time.Millisecond) }, "may take another"},
+		{"keepers came back a moment ago", func(w *keepers.Answer, _ *health.Status) { w.Since = now }, "may take another"},
+		{"a switch is open", func(w *keepers.Answer, s *health.Status) {
+			s.Memory.Stamp, w.Grants = stamp(3, api.StepRequested), []api.Grant{{}}
 		}, "a switch is open"},
-		{"fenced, and not committed", func(w *keeperAnswer, s *health.Status) {
-			s.Memory, w.grants = memory.Memory{Role: memory.RoleNotPrimary, Lent: 3, Stamp: stamp(3, api.StepFencing)}, []api.Grant{{}}
+		{"fenced, and not committed", func(w *keepers.Answer, s *health.Status) {
+			s.Memory, w.Grants = memory.Memory{Role: memory.RoleNotPrimary, Lent: 3, Stamp: stamp(3, api.StepFencing)}, []api.Grant{{}}
 		}, "a switch is open"},
-		{"nobody took its place", func(*keeperAnswer, *health.Status) {}, ""},
-		{"and nothing is said of the group", func(_ *keeperAnswer, s *health.Status) { s.Memory.Stamp = stamp(3, api.StepRollingBack) }, ""},
+		{"nobody took its place", func(*keepers.Answer, *health.Status) {}, ""},
+		{"and nothing is said of the group", func(_ *keepers.Answer, s *health.Status) { s.Memory.Stamp = stamp(3, api.StepRollingBack) }, ""},
 	} {
-		keepers := keeperAnswer{heard: true, answered: now, since: now.Add(-time.Hour)}
+		latest := keepers.Answer{Heard: true, Answered: now, Since: now.Add(-time.Hour)}
 		server := health.Status{DiedAt: now.Add(-time.Minute), Memory: memory.Memory{Role: memory.RolePrimary, Stamp: stamp(2, api.StepIdle)}}
-		test.is(&keepers, &server)
-		if err := mayRestart(keepers, server, now); (err == nil) != (test.wants == "") || !strings.Contains(fmt.Sprint(err), test.wants) {
+		test.is(&latest, &server)
+		if err := mayRestart(latest, server, now); (err == nil) != (test.wants == "") || !strings.Contains(fmt.Sprint(err), test.wants) {
 			t.Errorf("%s: %v, want %q", test.name, err, test.wants)
 		}
 	}
@@ -85,7 +86,7 @@ func TestAgainAsReplica(t *testing.T) {
 					c.ServerConf = filepath.Join(t.TempDir(), "zero.cnf")
 				}
 			})
-			_, _, err := r.adopt(r.call, grant(stamp(1, api.StepIdle), 1, own, true))
+			_, _, err := r.reconciler.Adopt(r.call, grant(stamp(1, api.StepIdle), 1, own, true))
 			ok(t, err)
 			if test.dead {
 				r.db.set(r.db.die)
@@ -93,7 +94,7 @@ func TestAgainAsReplica(t *testing.T) {
 			}
 			r.db.set(func() { r.db.fail["Kill"] = test.fail })
 			for range 2 { // told twice, done once
-				_, _, err = r.adopt(r.call, grant(stamp(2, api.StepIdle), 2, primary, true))
+				_, _, err = r.reconciler.Adopt(r.call, grant(stamp(2, api.StepIdle), 2, primary, true))
 				ok(t, err)
 			}
 			if got := r.db.called("Kill"); got != test.want {

@@ -8,24 +8,11 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// roleOf derives a server's role from its state.
-func roleOf(s mysql.State) string {
-	switch {
-	case !s.Reachable:
-		return ""
-	case s.Replication != nil:
-		return "replica"
-	case !s.Open():
-		return "none"
-	}
-	return "primary"
-}
-
 // answer builds the reply to a keeper's request.
 func (a *Agent) answer(s mysql.State, binlog *api.Binlog) api.AgentState {
 	now := a.server.Status()
 	answer := api.AgentState{
-		Address: a.db.Address(), Incarnation: a.incarnation, ServerID: now.ServerID(), Version: s.Version, ReadOnly: s.ReadOnly, Role: roleOf(s),
+		Address: a.db.Address(), Incarnation: a.incarnation, ServerID: now.ServerID(), Version: s.Version, ReadOnly: s.ReadOnly, Role: convert.Role(s),
 		LagSeconds: -1, Prepared: now.Memory.Prepared, Stamp: now.Memory.Stamp, Alarm: now.Alarm, Unfit: now.Unfit,
 		SemiSync: semiSyncInWords(s.SemiSync), Binlog: binlog, Alive: s.Reachable && !now.Dead,
 		Applied: s.GTIDSlavePos, HighWater: now.HighWater.String(), Forgot: now.Memory.MayLackReceived(), HostCrashed: now.Memory.Host.Crashed,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -136,9 +137,9 @@ func (a *Agent) RestoreDatasourceProcessor(ctx context.Context, req *wire.Reques
 	}
 	// read_only=0 is not enough: a restarted server has semi-sync off, and would confirm commits that no replica has.
 	a.contact.Hurry()
-	if _, err := a.db.Promote(o.ctx, opening{a}); err != nil { // R14
+	if _, err := a.db.Promote(o.ctx, a.permit); err != nil { // R14
 		return api.AgentState{}, o.failed(err)
 	}
 	a.log.Info("writable again after a rollback", "stamp", o.Stamp)
-	return a.answer(a.server.Acted(promoted), nil), nil
+	return a.answer(a.server.Acted(health.Promoted), nil), nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -153,12 +154,7 @@ func (a *Agent) PromoteDatasourceProcessor(ctx context.Context, req *wire.Reques
 		return api.AgentState{}, o.failed(err)
 	}
 	a.log.Info("promoted", "stamp", o.Stamp)
-	return a.answer(a.server.Acted(promoted), nil), nil
-}
-
-// promoted applies a promotion to the cached state.
-func promoted(s *mysql.State) {
-	s.Reachable, s.ReadOnly, s.HalfOpen, s.Replication = true, false, false, nil
+	return a.answer(a.server.Acted(health.Promoted), nil), nil
 }
 
 // aheadTimeout bounds each step that runs ahead of a promotion.

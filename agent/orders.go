@@ -50,9 +50,9 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 	case clone.Suspended || clone.Runs() && req.Name == api.PrepareDatasource:
 		err = api.Errorf(api.NotRecorded, "%s: %s: %s", req.Name, a.db.Address(), clone.Why())
 	case m.IsAbandoned() && req.Name != api.FenceDatasource && req.Name != api.StopReceivingDatasource: // R31
-		err = a.errAbandoned(api.NotRecorded)
+		err = convert.Abandoned(api.NotRecorded, a.db.Address())
 	default:
-		err = a.isMe(taken, d)
+		err = a.server.CheckIdentity(taken, d)
 	}
 	if err != nil {
 		a.ordered = ""
@@ -61,7 +61,7 @@ func (a *Agent) begin(ctx context.Context, req *wire.Request, r rolelock.Rank, h
 	}
 	m.HostGroup, m.Stamp = hostGroup, stamp
 	a.failsafe.Learn(hostGroup, stamp) // R18f
-	a.backups.recall(ErrSwitch)
+	a.backups.Cancel(ErrSwitch)
 	return &order{Memory: m, ctx: taken, release: func() { a.ordered = ""; release() }}, nil
 }
 
@@ -71,29 +71,6 @@ func (o *order) failed(err error) error {
 		err = fmt.Errorf("%w: %w", rolelock.ErrGaveWay, err)
 	}
 	return convert.Error(err)
-}
-
-// isMe refuses a datasource that is not this server. It queries the server if the identity is unknown.
-func (a *Agent) isMe(ctx context.Context, d api.Datasource) error {
-	if d.Address != a.db.Address() {
-		return api.Errorf(api.IdentityMismatch, "this is the agent of %s, not of %s", a.db.Address(), d.Address)
-	}
-	now := a.server.Status()
-	identity := now.Identity
-	if now.Dead {
-		identity = now.ServerID() // a dead server cannot be queried
-	}
-	if identity == "" {
-		state, err := a.server.Probe(ctx)
-		if err != nil {
-			return err
-		}
-		identity = state.Identity
-	}
-	if d.ServerID != "" && d.ServerID != identity {
-		return api.Errorf(api.IdentityMismatch, "the server at %s is %s, not %s", d.Address, identity, d.ServerID)
-	}
-	return nil
 }
 
 // here identifies this server for an order that names only the primary.
@@ -128,7 +105,7 @@ type pendingWrite struct {
 // rememberMeanwhile writes the memory concurrently with an order's preparatory steps. The caller holds the role lock until
 // remembered returns.
 func (a *Agent) rememberMeanwhile(m memory.Memory) (permit *pendingWrite, remembered func()) {
-	p := &pendingWrite{Permit: opening{a}, done: make(chan struct{})}
+	p := &pendingWrite{Permit: a.permit, done: make(chan struct{})}
 	go func() {
 		defer close(p.done)
 		p.err = a.remember(m)

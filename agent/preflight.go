@@ -19,7 +19,7 @@ func (a *Agent) PreflightDatasourceProcessor(ctx context.Context, req *wire.Requ
 		return api.PreflightAnswer{}, err
 	}
 	if stamp, err := api.ParseStamp(req.Meta.Get(api.MetaStamp)); err == nil && stamp.Generation != 0 { // a dry run has no generation
-		a.recallAhead(ctx)
+		a.backups.CancelAndCatchUp(ctx)
 	}
 	findings, err := a.db.Preflight(ctx, options)
 	if err != nil {

@@ -45,11 +45,8 @@ func (a *Agent) wireRehearsal() {
 
 func (a *Agent) scene() rehearsal.Scene {
 	now := a.server.Status()
-	a.mu.Lock()
-	link := a.link
-	a.mu.Unlock()
 	return rehearsal.Scene{
-		State: now.State, PID: now.PID, Grant: a.place().grant, Routes: drill.Routes(link, a.contact.last().voters),
+		State: now.State, PID: now.PID, Grant: a.locator.Place().Grant, Routes: drill.Routes(a.contact.Link(), a.contact.Last().Voters),
 		Retired: now.Dead || now.Unsupported || now.Clone.Runs() || mysql.ShuttingDown(now.Trouble),
 	}
 }

@@ -204,21 +204,17 @@ func (r *rig) hear(g api.Grant) error {
 	r.t.Helper()
 	r.renewLease(clock.Now(), api.HeartbeatAnswer{LeaseMS: clock.Longest.Milliseconds(), Grants: []api.Grant{g}})
 	_, err := r.server.Probe(r.t.Context())
-	return r.reconcile(r.t.Context(), g, err == nil, new(rolelock.Backoff))
+	return r.reconciler.Apply(r.t.Context(), g, err == nil, new(rolelock.Backoff))
 }
 
 // later lets time pass for the checks of hangs and stalls, and for the pauses between attempts.
 func (r *rig) later(d time.Duration) { r.skew.Add(int64(d)) }
 
-// told changes what the agent has heard from the keepers.
-func (r *rig) told(change func(*keeperAnswer)) {
-	r.contact.mu.Lock()
-	defer r.contact.mu.Unlock()
-	change(&r.contact.keeperAnswer)
-}
-
 // granted makes these the newest grants.
-func (r *rig) granted(grants ...api.Grant) { r.told(func(w *keeperAnswer) { w.grants = grants }) }
+func (r *rig) granted(grants ...api.Grant) {
+	last := r.contact.Last()
+	r.contact.Record(api.HeartbeatAnswer{Grants: grants, Moment: last.Moment, Voters: last.Voters})
+}
 
 // amend changes the memory.
 func (r *rig) amend(change func(*memory.Memory)) {

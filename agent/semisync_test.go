@@ -24,7 +24,7 @@ func (r *rig) keep(index uint64, grants ...api.Grant) {
 		r.t.Log(err)
 	}
 	for _, g := range grants {
-		if _, _, err := r.adopt(r.t.Context(), g); err != nil {
+		if _, _, err := r.reconciler.Adopt(r.t.Context(), g); err != nil {
 			r.t.Log(err)
 		}
 	}

@@ -30,7 +30,7 @@ func TestServerConf(t *testing.T) {
 	}
 	granted := func(g api.Grant) func(*rig) error {
 		return func(r *rig) error {
-			_, _, err := r.adopt(r.call, g)
+			_, _, err := r.reconciler.Adopt(r.call, g)
 			return err
 		}
 	}
@@ -94,7 +94,7 @@ func TestServerConfOfCandidate(t *testing.T) {
 	}
 	hears := func(s api.Stamp, committed uint64, primary string) {
 		t.Helper()
-		_, _, err := r.adopt(r.call, grant(s, committed, primary, true))
+		_, _, err := r.reconciler.Adopt(r.call, grant(s, committed, primary, true))
 		ok(t, err)
 	}
 	hears(stamp(1, api.StepIdle), 1, primary)

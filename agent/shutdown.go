@@ -24,21 +24,25 @@ func PrepareStop(ctx context.Context, db *mysql.Server, dir string, bound time.D
 	return shutdown.Prepare(ctx, db, dir, bound, log)
 }
 
-// opening is the permit to make the server writable: the lease, unless the server is about to stop.
-type opening struct{ *Agent }
-
-func (o opening) Holds() error { return cmp.Or(o.lease.Holds(), o.stopping()) }
-
-func (o opening) Await(ctx context.Context) error {
-	if err := o.stopping(); err != nil {
-		return err
-	}
-	return o.lease.Await(ctx)
+// writePermit is the permit to make the server writable: the lease, unless the server is about to stop.
+type writePermit struct {
+	lease  *lease.Lease
+	server *health.Server
+	dir    string // the agent's data directory, where PrepareStop leaves its file
 }
 
-func (o opening) stopping() error {
-	if now := o.server.Status(); now.OnMySQL() {
-		if err := shutdown.Announced(o.cfg.DataDir, now.PID); err != nil {
+func (p writePermit) Holds() error { return cmp.Or(p.lease.Holds(), p.stopping()) }
+
+func (p writePermit) Await(ctx context.Context) error {
+	if err := p.stopping(); err != nil {
+		return err
+	}
+	return p.lease.Await(ctx)
+}
+
+func (p writePermit) stopping() error {
+	if now := p.server.Status(); now.OnMySQL() {
+		if err := shutdown.Announced(p.dir, now.PID); err != nil {
 			return fmt.Errorf("%w: %w", lease.ErrNoLease, err)
 		}
 	}

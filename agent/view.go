@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
@@ -46,11 +47,11 @@ type GuardView struct {
 
 // View returns the current status.
 func (a *Agent) View() View {
-	latest, now := a.contact.last(), a.server.Status()
+	latest, now := a.contact.Last(), a.server.Status()
 	s := now.State
 	return View{
-		Reachable: s.Reachable, Trouble: now.Trouble, ReadOnly: s.ReadOnly, Role: roleOf(s), Alarm: now.Alarm,
-		Heard: latest.heard, Silence: time.Since(latest.answered), Cloning: now.Clone.Runs() && !now.Clone.Restarting, Threads: s.Replication.Threads(),
+		Reachable: s.Reachable, Trouble: now.Trouble, ReadOnly: s.ReadOnly, Role: convert.Role(s), Alarm: now.Alarm,
+		Heard: latest.Heard, Silence: time.Since(latest.Answered), Cloning: now.Clone.Runs() && !now.Clone.Restarting, Threads: s.Replication.Threads(),
 		Failsafe: a.viewFailsafe(),
 		Guard:    GuardView{On: a.cfg.Guard != nil, Works: a.lease.Guarded()},
 	}
@@ -60,7 +61,7 @@ func (a *Agent) View() View {
 // the keepers.
 func (a *Agent) Ready() error {
 	v := a.View()
-	switch conflict := a.contact.last().conflict; {
+	switch conflict := a.contact.Last().Conflict; {
 	case conflict != "":
 		return errors.New(conflict)
 	case v.Trouble != nil:

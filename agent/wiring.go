@@ -7,11 +7,15 @@ import (
 	"errors"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/backuplock"
 	"github.com/zerokeeper/zero/agent/internal/clients"
 	"github.com/zerokeeper/zero/agent/internal/failsafe"
+	"github.com/zerokeeper/zero/agent/internal/handover"
 	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/internal/lease"
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/reconcile"
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/internal/shutdown"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -34,7 +38,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 	}
 	a := &Agent{
 		cfg: cfg, log: cfg.Logger, incarnation: newIncarnation(), memory: store, promises: promises,
-		alarms: health.NewAlarms(cfg.Database.Address(), cfg.Logger), contact: newContact(), reconcileNow: make(chan struct{}, 1), lag: -1,
+		alarms: health.NewAlarms(cfg.Database.Address(), cfg.Logger), contact: keepers.NewContact(cfg.CallTimeout), lag: -1,
 	}
 	a.db, a.lacks = adapt(cfg.Database)
 	a.db.ExpectFlavor(rememberedFlavor(store.Get()))
@@ -43,14 +47,17 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		Dir: cfg.DataDir, Boot: boot, Guard: cfg.Guard, Promised: promises.Left, Hurry: a.contact.Hurry, Alarms: a.alarms, Log: a.log,
 	}, store.Get())
 	a.wireHealth(pid, now)
+	a.permit = writePermit{lease: a.lease, server: a.server, dir: cfg.DataDir}
 	if err := a.wireReplication(boot, now); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
 	a.failsafe = failsafe.New(failsafe.Config{
-		Memory: store, Promises: promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Won: a.wantWritable, Log: a.log,
+		Memory: store, Promises: promises, Lease: a.lease, Server: a.server, Restarts: a.restarts, Log: a.log,
+		Won: func(m memory.Memory) { a.reconciler.WantWritable(m) },
 	})
-	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.recall(ErrSwitch) }, Log: a.log}
-	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.reconcileLoop)
+	a.wireRoleChanges()
+	fencer := &lease.Fencer{Lease: a.lease, Database: a.db, Server: a.server, EndBackups: func() { a.backups.Cancel(ErrSwitch) }, Log: a.log}
+	a.loops = append(a.loops, fencer.Run, a.lease.KeepGuard, a.failsafe.Run, store.KeepHighWater, a.reconciler.Run)
 	a.wireRehearsal()
 	a.handlers = a.handlerTable()
 	if db, own := cfg.Database.(*mysql.Server); own {
@@ -65,7 +72,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 func (a *Agent) wireHealth(pid int, now func() time.Time) {
 	a.server = health.New(health.Config{
 		Database: a.db, Heartbeats: a.contact, Lease: a.lease, Memory: a.memory, RoleLock: &a.roleLock, Alarms: a.alarms, Log: a.log,
-		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: func() { a.closedLog.Look(); poke(a.reconcileNow) },
+		Now: now, Timeout: a.cfg.StateTimeout, PID: pid, Answered: a.serverAnswered, Checked: func() { a.closedLog.Look(); a.reconciler.Wake() },
 		RehearseEvery: a.cfg.RehearseEvery,
 	})
 	a.closedLog = shutdown.NewClosedLog(a.server, a.contact.Hurry, a.log)
@@ -103,6 +110,22 @@ func (a *Agent) wireReplication(boot string, now func() time.Time) error {
 		a.loops = append(a.loops, func(ctx context.Context) { a.strangers.Watch(ctx, env, a.db) })
 	}
 	return a.follower.LoadClaims()
+}
+
+// wireRoleChanges builds the components that change the server without an order of a switch.
+func (a *Agent) wireRoleChanges() {
+	a.locator = keepers.Locator{Contact: a.contact, Memory: a.memory, Ordered: a.failsafe.Newest}
+	a.backups = &backuplock.Holders{Database: a.db, Server: a.server, Contact: a.contact, Locator: a.locator, Log: a.log}
+	a.handover = &handover.Handover{
+		Database: a.db, RoleLock: &a.roleLock, Memory: a.memory, Remember: a.remember, Server: a.server, Alarms: a.alarms,
+		Contact: a.contact, Locator: a.locator, Backups: a.backups, Follower: a.follower, Restarts: a.restarts, Clients: a.clients,
+		Log: a.log, RoleTimeout: a.cfg.RoleTimeout,
+	}
+	a.reconciler = reconcile.New(reconcile.Config{
+		Database: a.db, NoTLS: a.lacks.tls, Permit: a.permit, RoleLock: &a.roleLock, Memory: a.memory, Remember: a.remember,
+		Contact: a.contact, Server: a.server, Alarms: a.alarms, Logins: a.logins, Failsafe: a.failsafe,
+		Follower: a.follower, SemiSync: a.semiSync, Restarts: a.restarts, Log: a.log, RoleTimeout: a.cfg.RoleTimeout,
+	})
 }
 
 // serverAnswered passes the state of a successful check to those who track the server's history.

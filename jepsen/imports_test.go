@@ -60,7 +60,7 @@ var layers = []layer{
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},
 	{dir: "proxy/mysql/sqltext", own: []string{}, libs: []string{}},
 	{dir: "agent", own: []string{"agent", "transport"}},
-	// The agent's rooms know each other through interfaces of their own, and none imports the agent.
+	// The agent's components import only those below them, and none imports the agent.
 	{dir: "agent/internal/*", own: agentGround},
 	{dir: "agent/internal/rolelock", own: []string{"transport/api", "transport/wait"}},
 	{dir: "agent/internal/lease", own: append([]string{"agent/guard"}, agentGround...)},
@@ -72,6 +72,10 @@ var layers = []layer{
 	{dir: "agent/internal/health", own: append([]string{"agent/internal/convert"}, agentGround...)},
 	{dir: "agent/internal/shutdown", own: append([]string{"agent/backup/binlog", "agent/internal/health"}, agentGround...)},
 	{dir: "agent/internal/replication", own: append([]string{"agent/internal/convert", "agent/internal/health"}, agentGround...)},
+	{dir: "agent/internal/backuplock", own: append([]string{"agent/internal/convert", "agent/internal/health", "agent/internal/keepers"}, agentGround...)},
+	{dir: "agent/internal/restarter", own: append([]string{"agent/internal/health", "agent/internal/tasks"}, agentGround...)},
+	{dir: "agent/internal/handover", own: append([]string{"agent/internal/backuplock", "agent/internal/clients", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
+	{dir: "agent/internal/reconcile", own: append([]string{"agent/internal/convert", "agent/internal/failsafe", "agent/internal/health", "agent/internal/keepers", "agent/internal/replication"}, agentGround...)},
 	{dir: "cli", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli"}},
 	{dir: "jepsen", own: []string{"fsm", "cluster", "transport", "proxy", "agent", "cli", "jepsen"}},
 	// The kit imports nothing of zero, so the tests of every layer may import it.
@@ -101,7 +105,7 @@ func component(name string, others ...string) layer {
 	return layer{dir: components + name, own: append(own, others...), tests: []string{"cluster/keeper"}}
 }
 
-// agentGround is what every room of the agent may import.
+// agentGround is what every component of the agent may import.
 var agentGround = []string{"agent/internal/memory", "agent/internal/rolelock", "agent/mysql", "transport"}
 
 // impure are the packages through which a state machine could see anything but the log.
@@ -264,8 +268,8 @@ func TestImportRulesCanFail(t *testing.T) {
 		{name: "proxy with cluster", files: file("proxy/mysql/a.go", z("cluster")), want: "only proxy, transport"},
 		{name: "agent with proxy", files: file("agent/a_test.go", z("proxy")), want: "only agent, transport"},
 		{name: "agent with fsm", files: file("agent/a.go", z("fsm")), want: "only agent, transport"},
-		{name: "an agent's room as it is", files: file("agent/internal/x/a.go", z("agent/internal/memory"), z("agent/mysql"), z("transport/api"))},
-		{name: "a room with the agent", files: file("agent/internal/x/a.go", z("agent")), want: "agent/internal/x may import of zero only"},
+		{name: "an agent's component as it is", files: file("agent/internal/x/a.go", z("agent/internal/memory"), z("agent/mysql"), z("transport/api"))},
+		{name: "a component with the agent", files: file("agent/internal/x/a.go", z("agent")), want: "agent/internal/x may import of zero only"},
 		{name: "the lease with health", files: file("agent/internal/lease/a.go", z("agent/internal/health")), want: "may import of zero only"},
 		{name: "health with replication", files: file("agent/internal/health/a.go", z("agent/internal/replication")), want: "may import of zero only"},
 		{name: "failsafe with the lease", files: file("agent/internal/failsafe/a.go", z("agent/internal/lease")), want: "may import of zero only"},

@@ -70,3 +70,8 @@ func Error(err error) error {
 	}
 	return &api.Error{Code: api.MySQLQuery, Msg: err.Error()}
 }
+
+// Abandoned refuses a request to the server at address, whose data belongs to a history that a rewind gave up (R31).
+func Abandoned(code api.Code, address string) error {
+	return api.Errorf(code, "%s has the history that a rewind abandoned, and needs a clone", address)
+}

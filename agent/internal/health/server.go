@@ -182,3 +182,8 @@ func (s *Server) StoppedWaiting() {
 		s.unacked.since = time.Time{}
 	})
 }
+
+// Promoted is the change that a caller passes to Acted after a promotion.
+func Promoted(s *mysql.State) {
+	s.Reachable, s.ReadOnly, s.HalfOpen, s.Replication = true, false, false, nil
+}

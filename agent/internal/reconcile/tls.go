@@ -1,4 +1,4 @@
-package agent
+package reconcile
 
 import (
 	"errors"
@@ -9,14 +9,14 @@ import (
 
 // withTLS amends the verdict on a replica of primary whose TLS fails, or lacks a setting of the agent. Replication is set
 // up again once the agent's own login with the settings works. Until then a running replica goes on.
-func (a *Agent) withTLS(v verdict, primary api.Datasource, r *mysql.Replication) verdict {
-	if a.lacks.tls || v.do != nothing || v.quiet || v.unfit || r == nil || r.Source() != primary.Address {
+func (l *Loop) withTLS(v verdict, primary api.Datasource, r *mysql.Replication) verdict {
+	if l.NoTLS || v.do != nothing || v.quiet || v.unfit || r == nil || r.Source() != primary.Address {
 		return v
 	}
 	switch {
 	case errors.Is(r.Err(), mysql.ErrTLS):
 		v.do = renew
-	case v.alarm == "" && a.db.LacksTLS(r):
+	case v.alarm == "" && l.Database.LacksTLS(r):
 		v.do, v.alarm = renew, "replication lacks TLS settings that its agent was given"
 	}
 	return v

@@ -1,4 +1,4 @@
-package agent
+package reconcile
 
 import (
 	"context"
@@ -110,52 +110,52 @@ func asReplica(m memory.Memory, grant api.Grant, s mysql.State) verdict {
 }
 
 // refine settles the verdicts that need a query or a test login: rename and renew.
-func (a *Agent) refine(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (_ verdict, err error) {
+func (l *Loop) refine(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (_ verdict, err error) {
 	if v.do == rename {
-		if v, err = a.renamed(ctx, v, primary, s); err != nil {
+		if v, err = l.renamed(ctx, v, primary, s); err != nil {
 			return v, err
 		}
 	}
 	v = withAddress(v, primary, s.Replication)
-	if v = a.withTLS(v, primary, s.Replication); v.do == renew {
-		return a.renewed(ctx, v, primary)
+	if v = l.withTLS(v, primary, s.Replication); v.do == renew {
+		return l.renewed(ctx, v, primary)
 	}
 	return v, nil
 }
 
 // renamed judges a replica whose source's name differs from the primary's. If both are one server, the replica moves to
 // the configured name, which keepers compare.
-func (a *Agent) renamed(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (verdict, error) {
-	known, err := a.follower.Recognises(ctx, s.Replication, primary)
+func (l *Loop) renamed(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) (verdict, error) {
+	known, err := l.Follower.Recognises(ctx, s.Replication, primary)
 	if known {
-		a.log.Info("replication was set up with another name for the primary", "name", s.Replication.Source(), "primary", primary.Address)
+		l.Log.Info("replication was set up with another name for the primary", "name", s.Replication.Source(), "primary", primary.Address)
 		return verdict{do: follow}, nil
 	}
 	v.do = nothing
 	if err != nil {
-		a.alarms.SetUnfit(v.alarm + "; whether they are one server cannot be seen from here: " + err.Error())
+		l.Alarms.SetUnfit(v.alarm + "; whether they are one server cannot be seen from here: " + err.Error())
 	}
 	return v, err
 }
 
 // renewed judges a replica whose stored password or TLS settings are out of date, or that retries rarely
 // (MASTER_CONNECT_RETRY defaults to 60 s). If the agent can log in, replication is set up again.
-func (a *Agent) renewed(ctx context.Context, v verdict, primary api.Datasource) (verdict, error) {
+func (l *Loop) renewed(ctx context.Context, v verdict, primary api.Datasource) (verdict, error) {
 	v.do = nothing
-	if a.logins == nil {
+	if l.Logins == nil {
 		return v, nil
 	}
-	err := a.logins.Reach(ctx, primary)
+	err := l.Logins.Reach(ctx, primary)
 	switch {
 	case err == nil:
-		a.log.Info("the primary lets this host in: setting replication up again", "primary", primary.Address, "why", v.alarm)
+		l.Log.Info("the primary lets this host in: setting replication up again", "primary", primary.Address, "why", v.alarm)
 		return verdict{do: follow}, nil
 	case errors.Is(err, mysql.ErrTLS): // the server's own error may be "Access denied"
-		a.alarms.SetBroken("replication cannot be set up: " + mysql.Plain(err))
+		l.Alarms.SetBroken("replication cannot be set up: " + mysql.Plain(err))
 	case errors.Is(err, mysql.ErrLogin):
-		a.alarms.SetBroken(v.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
+		l.Alarms.SetBroken(v.alarm + "; the agents' password for it is refused as well: give their file and the account the same one")
 	default:
-		a.alarms.SetBroken(v.alarm)
+		l.Alarms.SetBroken(v.alarm)
 	}
 	return v, err
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/agent/internal/backuplock"
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
@@ -50,7 +51,7 @@ func recipient(t *testing.T) *rig {
 	state := replica()
 	state.ServerID, state.Replication.GtidIOPos = 7, "0-1-5"
 	r := newLeased(t, state)
-	r.link = permits(func(context.Context) (api.Stamp, error) { return stamp(1, api.StepIdle), nil })
+	r.contact.SetLink(permits(func(context.Context) (api.Stamp, error) { return stamp(1, api.StepIdle), nil }))
 	r.answerWith(unlisted(stamp(1, api.StepIdle), primary))
 	return r
 }
@@ -70,16 +71,16 @@ func TestSuspendRefuses(t *testing.T) {
 		"a requested switch":    {func(r *rig) { r.answerWith(unlisted(stamp(2, api.StepRequested), primary)) }, api.SwitchInProgress},
 		"a stale permit":        {func(r *rig) { r.answerWith(unlisted(stamp(2, api.StepIdle), primary)) }, api.SwitchInProgress},
 		"a prepared candidate":  {func(r *rig) { _, err := r.prepare(2); ok(r.t, err) }, api.SwitchInProgress},
-		"no keeper":             {func(r *rig) { r.link = &keeper{down: true} }, api.NoLeader},
+		"no keeper":             {func(r *rig) { r.contact.SetLink(&keeper{down: true}) }, api.NoLeader},
 		"the primary of a frozen group": {func(r *rig) {
 			r.answerWith(unlisted(idle, own))
-			r.told(func(w *keeperAnswer) { w.grants, w.moment = nil, api.Moment{} })
+			r.contact.Record(api.HeartbeatAnswer{})
 		}, api.TaskRefused},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := recipient(t)
 			c.before(r)
-			refused(t, r.suspend(t.Context(), "c", true), c.want)
+			refused(t, r.handover.TrySuspend(t.Context(), "c", true), c.want)
 			if r.server.Status().Clone.Suspended {
 				t.Error("the agent is suspended")
 			}
@@ -98,7 +99,7 @@ func TestSuspendKillsHungServer(t *testing.T) {
 		"a short silence":    {func(r *rig) { r.answerWith(grant(idle, 1, primary, true)) }, 0, 0},
 		"the primary":        {func(r *rig) { r.answerWith(unlisted(idle, own)) }, hang, 0},
 		"a switch":           {func(r *rig) { r.answerWith(unlisted(stamp(2, api.StepRequested), primary)) }, hang, 0},
-		"no keeper":          {func(r *rig) { r.link = &keeper{down: true} }, hang, 0},
+		"no keeper":          {func(r *rig) { r.contact.SetLink(&keeper{down: true}) }, hang, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := recipient(t)
@@ -109,7 +110,7 @@ func TestSuspendKillsHungServer(t *testing.T) {
 				r.server.Check(t.Context())
 			}
 			r.later(c.silent)
-			if err := r.suspend(t.Context(), "c", true); err == nil || r.db.called("Kill") != c.kills {
+			if err := r.handover.TrySuspend(t.Context(), "c", true); err == nil || r.db.called("Kill") != c.kills {
 				t.Errorf("%v after %d kills", err, r.db.called("Kill"))
 			}
 		})
@@ -120,12 +121,12 @@ func TestSuspendKillsHungServer(t *testing.T) {
 func TestSuspendGivesWay(t *testing.T) {
 	r := recipient(t)
 	asked, ended := make(chan struct{}), make(chan error)
-	r.link = permits(func(ctx context.Context) (api.Stamp, error) {
+	r.contact.SetLink(permits(func(ctx context.Context) (api.Stamp, error) {
 		close(asked)
 		<-ctx.Done()
 		return stamp(1, api.StepIdle), nil
-	})
-	go func() { ended <- r.suspend(t.Context(), "c", true) }()
+	}))
+	go func() { ended <- r.handover.TrySuspend(t.Context(), "c", true) }()
 	<-asked
 	_, err := r.prepare(2)
 	ok(t, err)
@@ -191,8 +192,8 @@ func TestLoansGiveWay(t *testing.T) {
 func TestLendAwaitsEndOfSwitch(t *testing.T) {
 	r := recipient(t)
 	r.answerWith(unlisted(stamp(2, api.StepPromoting), primary))
-	for len(r.contact.hurry) > 0 {
-		<-r.contact.hurry
+	for len(r.contact.Hurried()) > 0 {
+		<-r.contact.Hurried()
 	}
 	lent := make(chan error, 1)
 	go func() {
@@ -202,7 +203,7 @@ func TestLendAwaitsEndOfSwitch(t *testing.T) {
 	select {
 	case err := <-lent:
 		t.Fatalf("Lend asked for no heartbeat: %v", err)
-	case <-r.contact.hurry:
+	case <-r.contact.Hurried():
 	}
 	r.answerWith(unlisted(stamp(2, api.StepIdle), primary))
 	ok(t, <-lent)
@@ -310,7 +311,7 @@ func TestRealPreflightBreaksBackupLock(t *testing.T) {
 		t.Fatalf("a dry run ended the backup: applied %q", s.GTIDSlavePos)
 	}
 	began := time.Now()
-	if s := preflight(stamp(1, api.StepRequested)); context.Cause(loan) != ErrSwitch || s.GTIDSlavePos == "" && time.Since(began) < catchUp {
+	if s := preflight(stamp(1, api.StepRequested)); context.Cause(loan) != ErrSwitch || s.GTIDSlavePos == "" && time.Since(began) < backuplock.CatchUp {
 		t.Errorf("the backup ended with %v, and the preflight saw %q applied", context.Cause(loan), s.GTIDSlavePos)
 	}
 }

@@ -1,0 +1,308 @@
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/zerokeeper/zero/agent/internal/convert"
+	"github.com/zerokeeper/zero/agent/internal/failsafe"
+	"github.com/zerokeeper/zero/agent/internal/health"
+	"github.com/zerokeeper/zero/agent/internal/keepers"
+	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/agent/internal/replication"
+	"github.com/zerokeeper/zero/agent/internal/rolelock"
+	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/api"
+)
+
+// Database is what the loop asks of the server directly. The Follower sets up replication.
+type Database interface {
+	Address() string
+	ManagesSemiSync() bool
+	SetGroupTLS(api.ReplicationTLS)
+	LacksTLS(*mysql.Replication) bool
+	Promote(ctx context.Context, may mysql.Permit) (mysql.Promoted, error)
+	SetReadOnly(ctx context.Context) error
+	StopReceiving(ctx context.Context) (mysql.Received, error)
+}
+
+// Config is what a Loop directs.
+type Config struct {
+	Database    Database
+	NoTLS       bool         // the database keeps no TLS settings for replication
+	Permit      mysql.Permit // to make the server writable
+	RoleLock    *rolelock.Lock
+	Memory      *memory.Store
+	Remember    func(memory.Memory) error // writes the memory; needs the role lock
+	Contact     *keepers.Contact
+	Server      *health.Server
+	Alarms      *health.Alarms
+	Logins      *health.Logins // nil: the database tests no logins
+	Failsafe    *failsafe.Failsafe
+	Follower    *replication.Follower
+	SemiSync    *replication.SemiSync
+	Restarts    *replication.Restarts
+	Log         hclog.Logger
+	RoleTimeout time.Duration // bounds one action
+}
+
+// Loop is the reconcile loop.
+type Loop struct {
+	Config
+	wake chan struct{}
+}
+
+// New returns a loop that waits for Run and Wake.
+func New(cfg Config) *Loop { return &Loop{Config: cfg, wake: make(chan struct{}, 1)} }
+
+// Wake requests one pass. It never blocks.
+func (l *Loop) Wake() {
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run reconciles the server with the newest grants until ctx ends.
+func (l *Loop) Run(ctx context.Context) {
+	var retry, semiSyncRetry rolelock.Backoff
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-l.wake:
+		}
+		latest, reachable := l.Contact.Last(), l.Server.State().Reachable
+		if len(latest.Grants) == 0 {
+			l.Alarms.SetAlarm("") // no host group: nothing is asked of this server
+		}
+		for _, grant := range latest.Grants {
+			if err := l.Apply(ctx, grant, reachable, &retry); err != nil && ctx.Err() == nil {
+				l.Log.Warn("what the keepers answer cannot be done now", "group", grant.HostGroup, "stamp", grant.Stamp, "error", err, "again_in", retry.Pause())
+			}
+		}
+		l.SemiSync.AcknowledgeAgain(ctx, latest.Grants, l.Server.State())
+		l.SemiSync.Reconcile(ctx, latest.Grants, latest.Moment, &semiSyncRetry)
+	}
+}
+
+// Apply stores a grant and applies it to the server. It yields to orders.
+func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry *rolelock.Backoff) (err error) {
+	if !retry.Over(grant.Stamp) {
+		return nil
+	}
+	taken, release, free := l.RoleLock.Try(ctx)
+	if !free {
+		return nil // an order runs: retry at the next answer
+	}
+	defer release()
+	defer func() {
+		if rolelock.GaveWay(taken) {
+			err = nil // the order takes over
+		}
+	}()
+	reachable = reachable && !l.Server.Status().Clone.Suspended
+	before := l.Memory.Get().Before
+	m, ok, err := l.Adopt(taken, grant)
+	if after := l.Memory.Get().Before; err == nil && reachable && after != before && after != "" {
+		err = l.Follower.Reconnect(taken)
+	}
+	if err != nil || !ok || !reachable {
+		retry.Ended(err)
+		return err
+	}
+	seen := l.Server.State()
+	v := compareWith(m, grant, seen)
+	if v.do != nothing { // the cached state may be stale
+		if seen, err = l.Server.Probe(taken); err != nil {
+			return err
+		}
+		v = compareWith(m, grant, seen)
+	}
+	l.Follower.ReportOptions(grant, seen)
+	if v.alone {
+		retry.Ended(nil)
+		l.Alarms.SetAlarm("")
+		return nil
+	}
+	if v, err = l.refine(taken, v, grant.Primary, seen); err != nil {
+		retry.Ended(err)
+		return err
+	}
+	switch v.do {
+	case nothing:
+		retry.Ended(nil)
+		if !v.quiet {
+			l.keepRole(taken, v, grant.Primary, seen)
+			l.Follower.SetOptions(taken, grant, l.RoleTimeout)
+		}
+		return nil
+	case follow:
+		if grant.Apart == "" && l.Follower.NeedsRecord(grant.Acknowledge, seen) {
+			l.Follower.RecheckErrant(taken, grant.Primary, seen)
+			return nil // R20: the keepers record the replica first
+		}
+	case promote:
+		if l.Permit.Holds() != nil {
+			return nil // R14: only a lease makes the server writable
+		}
+		if err := l.Restarts.Admit(taken, seen); errors.Is(err, api.ErrNotReady) {
+			return nil // R29: the next answer decides
+		} else if err != nil {
+			retry.Ended(err)
+			return err
+		}
+	}
+	err = l.changeRole(ctx, taken, v.do, grant)
+	if !rolelock.GaveWay(taken) {
+		retry.Ended(err)
+	}
+	return err
+}
+
+// keepRole looks after a server whose role needs no change, and sets the verdict's alarm.
+func (l *Loop) keepRole(ctx context.Context, v verdict, primary api.Datasource, s mysql.State) {
+	if primary.Address != l.Database.Address() {
+		l.Follower.KeepApplying(ctx, primary, s)
+		if l.Follower.StopErrant(ctx, primary, s) {
+			return
+		}
+	}
+	switch {
+	case v.unfit:
+		l.Alarms.SetUnfit(v.alarm)
+	case primary.Address != l.Database.Address():
+		l.Alarms.SetBroken(v.alarm)
+	default:
+		l.Alarms.SetAlarm(v.alarm)
+	}
+	if s.Replication != nil {
+		l.Follower.RecheckErrant(ctx, primary, s) // an operator may have rebuilt the server and set up replication
+	}
+}
+
+// Adopt stores a grant in the memory. ok is false if the grant is stale or names another server at this address.
+func (l *Loop) Adopt(ctx context.Context, grant api.Grant) (m memory.Memory, ok bool, err error) {
+	m = l.Memory.Get().In(grant.HostGroup)
+	if m.Stale(grant.Stamp) { // R8
+		return m, false, nil
+	}
+	if grant.ReplicationTLS != nil { // as the group's other servers have it
+		l.Database.SetGroupTLS(*grant.ReplicationTLS)
+	}
+	mine := grant.Primary.Address == l.Database.Address()
+	if mine {
+		if err := l.Server.CheckIdentity(ctx, grant.Primary); errors.Is(err, &api.Error{Code: api.IdentityMismatch}) {
+			l.Alarms.SetAlarm(err.Error())
+			return m, false, nil
+		}
+	}
+	defer l.Failsafe.BlockRounds()()
+	m = l.Failsafe.Adopt(m, grant).WithHistory(grant.History) // R31
+	m.Stamp, m.Committed, m.Primary = grant.Stamp, grant.Committed, grant.Primary.Address
+	switch {
+	case mine && (grant.Open || replication.PrimaryBehind(grant) && grant.Stamp.Step == api.StepIdle): // R29: a failover needs members
+		m.Role, m.Acks = memory.RolePrimary, false
+		l.Failsafe.TakeSet(&m, grant.ReplicaSet, grant.ReplicaVersion)
+	case !mine:
+		m.Role, m.Lent, m.Acks = memory.RoleNotPrimary, 0, m.Acks || grant.Acknowledge && l.Database.ManagesSemiSync() // R20: stored before acknowledging starts
+	}
+	now := l.Server.Status()
+	m.ServerID, m.DataDir = cmp.Or(now.Identity, m.ServerID), cmp.Or(now.State.DataDir, m.DataDir)
+	if !m.StoppedAt(grant.Stamp) {
+		m.Stopped = 0
+	}
+	m = l.Restarts.NoteAdmission(replication.NoteReign(noteServer(m, grant, now.State), grant, now), grant)
+	return m, true, l.Remember(m) // R16
+}
+
+// changeRole changes the server's role. Orders do not interrupt a promotion, which is short and unsafe to leave half done.
+func (l *Loop) changeRole(ctx, yielding context.Context, do action, grant api.Grant) error {
+	if do == promote {
+		yielding = ctx
+	}
+	ctx, cancel := context.WithTimeout(yielding, l.RoleTimeout)
+	defer cancel()
+	var (
+		err   error
+		now   func(*mysql.State)
+		wrong string
+	)
+	primary := grant.Primary.Address
+	switch do {
+	case promote:
+		l.Log.Info("this server is the primary: making it writable", "stamp", grant.Stamp)
+		_, err = l.Database.Promote(ctx, l.Permit)
+		now, wrong = health.Promoted, "this server should be writable and is not"
+	case setReadOnly:
+		if l.awaitScript(ctx) {
+			return nil
+		}
+		l.Log.Warn("this server is not the primary, but writable: making it read-only", "primary", primary, "stamp", grant.Stamp)
+		err = l.Database.SetReadOnly(ctx)
+		now, wrong = func(s *mysql.State) { s.ReadOnly = true }, "this server is writable and should not be"
+	case stopReceiving:
+		why := cmp.Or(replication.IgnoresSource(l.Server.State()), "the primary lacks what replicas have received")
+		l.Log.Warn("taking nothing more from the primary", "primary", primary, "why", why)
+		_, err = l.Database.StopReceiving(ctx)
+		now, wrong = func(*mysql.State) {}, "this server still receives, although "+why
+	case follow:
+		var source mysql.Source
+		var result mysql.Following
+		if source, err = convert.Source(grant.Primary); err == nil {
+			source.Async = !grant.Acknowledge // R20
+			source.Unrecorded = replication.Unrecorded(grant, l.Database.Address())
+			var unseen error
+			if source.Known, unseen = l.Follower.Recognises(ctx, l.Server.State().Replication, grant.Primary); unseen != nil {
+				l.Log.Debug("whether the source of before is the primary under another name is not known", "error", unseen)
+			}
+			result, err = l.Follower.Follow(ctx, source)
+		}
+		now, wrong = l.Follower.Followed(result, source), "this server does not follow "+primary
+		if errors.Is(err, mysql.ErrWaitingForAck) {
+			// R22: no replica will acknowledge an old primary's commits. Only killing the process ends them without an OK.
+			err = errors.Join(err, l.Server.Kill(ctx, "sessions wait for an acknowledgement that never comes"))
+		}
+	}
+	late, _ := errors.AsType[*mysql.PositionTimeoutError](err)
+	switch {
+	case rolelock.GaveWay(yielding):
+	case late != nil && late.Working: // R27: no alarm, which would tempt an operator to restart the replica
+		l.Log.Info("the replica applies what it has received before it follows: leave it alone", "primary", primary, "applied", late.Have, "of", late.Want)
+	case l.Server.Ending(yielding, err): // the keepers report that server
+	case err != nil:
+		if alarm := wrong + ": " + l.Follower.Explain(err); errors.Is(err, mysql.ErrErrant) || errors.Is(err, mysql.ErrPurged) {
+			l.Alarms.SetUnfit(alarm)
+		} else if do == follow {
+			l.Alarms.SetFailure(l.Follower.Broken(alarm, err))
+		} else {
+			l.Alarms.SetAlarm(alarm)
+		}
+	default:
+		l.Server.Acted(now)
+		l.Alarms.SetAlarm("")
+		l.Log.Info("the server is what the keepers say", "role", convert.Role(l.Server.State()), "primary", primary, "stamp", grant.Stamp)
+		l.Server.Recheck() // another action may be due
+		if do == promote {
+			l.Contact.Hurry() // proxies without a lease wait for this heartbeat
+		}
+	}
+	return convert.Error(err)
+}
+
+// WantWritable wakes the reconcile loop if the server is read-only. The memory stands in for the grant if no keeper has answered
+// since the start.
+func (l *Loop) WantWritable(m memory.Memory) {
+	l.Contact.StandIn(api.Grant{
+		HostGroup: m.HostGroup, Stamp: m.Stamp, Committed: m.Committed, Primary: api.Datasource{Address: m.Address, ServerID: m.ServerID}, Open: true,
+		ReplicaSet: m.Set(), Failsafe: m.Failsafe, Peers: api.SplitPeers(m.Peers), Flavor: m.Flavor,
+		Admission: &api.Admission{}, // R29: no keeper has admitted a restarted server
+	})
+	if !l.Server.State().Open() {
+		l.Wake()
+	}
+}
