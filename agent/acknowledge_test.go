@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -50,15 +51,15 @@ func TestAcknowledgesAgain(t *testing.T) {
 		{"not acknowledging", func(_ *rig, s *mysql.State, _ *api.Grant) { s.SemiSync.ReplicaActive = false }, false, false},
 		{"a primary", func(_ *rig, s *mysql.State, _ *api.Grant) { s.Replication = nil }, false, false},
 		{"an order runs", func(r *rig, _ *mysql.State, _ *api.Grant) {
-			_, release, _ := r.roleLock.Try(t.Context())
-			t.Cleanup(release)
+			_, release, _ := r.roleLock.Try(r.t.Context())
+			r.t.Cleanup(release)
 		}, true, false},
 		{"not named meanwhile", func(r *rig, _ *mysql.State, _ *api.Grant) {
 			r.granted(replicaSays(false)) // the newest answer
 		}, true, false},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
+		simnet.Run(t, tt.name, func(t *testing.T) {
 			r, s, g := acknowledging(t)
 			tt.change(r, &s, &g)
 			r.semiSync.AcknowledgeAgain(t.Context(), []api.Grant{g}, s)
@@ -81,21 +82,23 @@ func TestAcknowledgesAgain(t *testing.T) {
 // TestAcknowledgingWaitsForNobody: a source that hangs delays no look, and only one question
 // is under way.
 func TestAcknowledgingWaitsForNobody(t *testing.T) {
-	r, s, g := acknowledging(t)
-	r.db.set(func() { r.db.hang["AcknowledgeReceived"] = true })
-	for range 3 {
-		r.semiSync.AcknowledgeAgain(t.Context(), []api.Grant{g}, s)
-		r.later(time.Hour)
-	}
-	eventually(t, "it asks", func() bool { return r.db.called("AcknowledgeReceived") == 1 })
-	if _, release, free := r.roleLock.Try(t.Context()); !free {
-		t.Error("it holds the role lock while it asks")
-	} else {
-		release()
-	}
-	r.db.set(func() {
-		r.db.hang["AcknowledgeReceived"] = false
-		r.db.fail["AcknowledgeReceived"] = errors.New("refused")
+	simnet.Bubble(t, func(t *testing.T) {
+		r, s, g := acknowledging(t)
+		r.db.set(func() { r.db.hang["AcknowledgeReceived"] = true })
+		for range 3 {
+			r.semiSync.AcknowledgeAgain(t.Context(), []api.Grant{g}, s)
+			r.later(time.Hour)
+		}
+		eventually(t, "it asks", func() bool { return r.db.called("AcknowledgeReceived") == 1 })
+		if _, release, free := r.roleLock.Try(t.Context()); !free {
+			t.Error("it holds the role lock while it asks")
+		} else {
+			release()
+		}
+		r.db.set(func() {
+			r.db.hang["AcknowledgeReceived"] = false
+			r.db.fail["AcknowledgeReceived"] = errors.New("refused")
+		})
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
@@ -35,7 +36,7 @@ func TestBadInputGrants(t *testing.T) {
 		{"nothing at all", nil, 0},
 		{"no lease", with(func(g *api.Grant) {}), -1},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			k := &keeper{grants: test.grants, length: test.length}
 			r := newRig(t, fenced())
 			r.run(k)
@@ -45,7 +46,7 @@ func TestBadInputGrants(t *testing.T) {
 			}
 		})
 	}
-	t.Run("a lease for ever", func(t *testing.T) {
+	simnet.Run(t, "a lease for ever", func(t *testing.T) {
 		k := &keeper{grants: []api.Grant{good}, length: math.MaxInt64}
 		r := newRig(t, fenced())
 		r.run(k)
@@ -77,7 +78,7 @@ func TestBadInputOrders(t *testing.T) {
 		{"another identity", stamp(9, api.StepFencing), foreign, api.IdentityMismatch},
 		{"another host group", stamp(9, api.StepFencing), elsewhere, api.IdentityMismatch},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			r := newLeased(t, writable())
 			_, _, err := r.reconciler.Adopt(r.call, grant(stamp(1, api.StepIdle), 1, own, true))
 			ok(t, err)
@@ -96,18 +97,20 @@ func TestBadInputOrders(t *testing.T) {
 
 // TestBadInputMemory: a memory that was damaged is refused, not taken for an empty one.
 func TestBadInputMemory(t *testing.T) {
-	r := newRig(t, replica())
-	path := filepath.Join(r.dir, "agent.json")
-	ok(t, r.Close())
-	for _, text := range []string{"{", "null and void", `{"address":"` + other + `"}`} {
-		ok(t, writeFile(path, text))
-		if a, err := Open(config(r.dir, r.db)); err == nil {
-			_ = a.Close()
-			t.Errorf("%q was believed", text)
-		} else if !strings.Contains(err.Error(), "remember") && !strings.Contains(err.Error(), "another server") {
-			t.Errorf("%q: %v", text, err)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, replica())
+		path := filepath.Join(r.dir, "agent.json")
+		ok(t, r.Close())
+		for _, text := range []string{"{", "null and void", `{"address":"` + other + `"}`} {
+			ok(t, writeFile(path, text))
+			if a, err := Open(config(r.dir, r.db)); err == nil {
+				_ = a.Close()
+				t.Errorf("%q was believed", text)
+			} else if !strings.Contains(err.Error(), "remember") && !strings.Contains(err.Error(), "another server") {
+				t.Errorf("%q: %v", text, err)
+			}
 		}
-	}
+	})
 }
 
 func writeFile(path, text string) error { return os.WriteFile(path, []byte(text), 0o600) }

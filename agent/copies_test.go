@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/keepers"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -15,7 +16,7 @@ var errTwin = api.Errorf(api.Conflict, "another agent runs")
 // A refusal is no silence of the keepers: a copy of the primary wins no promises, and a copy of a replica gives none.
 func TestRefusedAgentStaysOutOfFailsafeAndBackups(t *testing.T) {
 	for i := range 2 {
-		synctest.Test(t, func(t *testing.T) {
+		simnet.Bubble(t, func(t *testing.T) {
 			g := newTrio(t)
 			g.start()
 			g.keepersGone(true)
@@ -38,12 +39,14 @@ func TestRefusedAgentStaysOutOfFailsafeAndBackups(t *testing.T) {
 }
 
 func TestStartingAgentWaitsForTheKeepersAnswer(t *testing.T) {
-	a := &Agent{contact: keepers.NewContact(time.Second)}
-	if err := a.Sole(); !errors.Is(err, api.ErrNotReady) {
-		t.Errorf("at the start: %v", err)
-	}
-	<-time.After(firstAnswer)
-	if err := a.Sole(); err != nil {
-		t.Errorf("while the keepers are down: %v", err)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		a := &Agent{contact: keepers.NewContact(time.Second)}
+		if err := a.Sole(); !errors.Is(err, api.ErrNotReady) {
+			t.Errorf("at the start: %v", err)
+		}
+		<-time.After(firstAnswer)
+		if err := a.Sole(); err != nil {
+			t.Errorf("while the keepers are down: %v", err)
+		}
+	})
 }

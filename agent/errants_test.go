@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -26,7 +27,7 @@ func TestBuiltAnew(t *testing.T) {
 		{name: "with others of its own", err: &mysql.ErrantError{GTIDs: []mysql.GTID{{Domain: 0, Server: 7, Seq: 9}}}, binlog: "0-1-4,0-7-3", alarmed: "errant"},
 		{name: "touched by nobody", err: &mysql.ErrantError{GTIDs: []mysql.GTID{{Domain: 0, Server: 7, Seq: 9}}}, binlog: "0-7-9", alarmed: "errant"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		simnet.Run(t, c.name, func(t *testing.T) {
 			state := fenced()
 			state.GTIDBinlogState = "0-7-9"
 			r := newLeased(t, state)
@@ -70,34 +71,38 @@ func TestPreflightFindsAForgetfulClone(t *testing.T) {
 
 // The keepers do not record a server whose order to follow has failed, so no grant makes that server try again.
 func TestFailedOrderToFollowNamesTheRemedy(t *testing.T) {
-	state := fenced()
-	state.GTIDBinlogState = "0-7-9"
-	r := newLeased(t, state)
-	r.db.set(func() {
-		r.db.fail["Follow"] = &mysql.ErrantError{GTIDs: []mysql.GTID{{Server: 7, Seq: 9}}}
-		r.db.fail["TakeBack"] = mysql.ErrErrantData
+	simnet.Bubble(t, func(t *testing.T) {
+		state := fenced()
+		state.GTIDBinlogState = "0-7-9"
+		r := newLeased(t, state)
+		r.db.set(func() {
+			r.db.fail["Follow"] = &mysql.ErrantError{GTIDs: []mysql.GTID{{Server: 7, Seq: 9}}}
+			r.db.fail["TakeBack"] = mysql.ErrErrantData
+		})
+		if _, err := r.follow(stamp(1, api.StepPromoting), primary); err == nil {
+			t.Fatal("the server follows")
+		}
+		unrecorded := grant(stamp(1, api.StepIdle), 1, primary, true)
+		unrecorded.Acknowledge = false
+		ok(t, r.hear(unrecorded))
+		r.alarmed("this server does not follow " + primary + ": errant transactions")
+		r.alarmed("rebuild the server")
 	})
-	if _, err := r.follow(stamp(1, api.StepPromoting), primary); err == nil {
-		t.Fatal("the server follows")
-	}
-	unrecorded := grant(stamp(1, api.StepIdle), 1, primary, true)
-	unrecorded.Acknowledge = false
-	ok(t, r.hear(unrecorded))
-	r.alarmed("this server does not follow " + primary + ": errant transactions")
-	r.alarmed("rebuild the server")
 }
 
 // The keepers repeat an order to follow. An unfit server would leave the record before the next attempt.
 func TestUndecidedOrderToFollowLeavesTheServerFit(t *testing.T) {
-	state := fenced()
-	state.GTIDBinlogState = "0-7-9"
-	r := newLeased(t, state)
-	r.db.set(func() {
-		r.db.fail["Follow"] = &mysql.ErrantError{GTIDs: []mysql.GTID{{Server: 7, Seq: 9}}}
-		r.db.fail["TakeBack"] = errors.New("connection lost")
+	simnet.Bubble(t, func(t *testing.T) {
+		state := fenced()
+		state.GTIDBinlogState = "0-7-9"
+		r := newLeased(t, state)
+		r.db.set(func() {
+			r.db.fail["Follow"] = &mysql.ErrantError{GTIDs: []mysql.GTID{{Server: 7, Seq: 9}}}
+			r.db.fail["TakeBack"] = errors.New("connection lost")
+		})
+		if _, err := r.follow(stamp(1, api.StepPromoting), primary); err == nil {
+			t.Fatal("the server follows")
+		}
+		r.alarmed("")
 	})
-	if _, err := r.follow(stamp(1, api.StepPromoting), primary); err == nil {
-		t.Fatal("the server follows")
-	}
-	r.alarmed("")
 }

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -159,7 +159,7 @@ func (g *trio) writableFor(d time.Duration) {
 // TestFailsafe: without keepers the primary stays writable while all promise, and
 // is read-only before a promise is over when one does not. Keepers that are back end it.
 func TestFailsafe(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
 		g := newTrio(t)
 		g.start()
 		g.keepersGone(true)
@@ -200,7 +200,7 @@ func TestNoFailsafe(t *testing.T) {
 		"the replicas are not known": func(g *trio) { g.grant.ReplicaSet = nil },
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			simnet.Bubble(t, func(t *testing.T) {
 				g := newTrio(t)
 				change(g)
 				g.keepers[0].set(func() { g.keepers[0].grants = []api.Grant{g.grant} })
@@ -221,7 +221,7 @@ func TestNoFailsafe(t *testing.T) {
 // TestPrimaryRestartsAlone: the primary's agent is restarted while no keeper
 // answers. It has no lease, and gets one by promises.
 func TestPrimaryRestartsAlone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
 		g := newTrio(t)
 		stop := g.start()
 		g.keepersGone(true)
@@ -241,7 +241,7 @@ func TestPrimaryRestartsAlone(t *testing.T) {
 // TestSetIsAgreedWhenQuiet (R17): a replica that is added during the outage is not
 // known to the primary's agent while anything of failsafe is alive.
 func TestSetIsAgreedWhenQuiet(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
 		g := newTrio(t)
 		g.grant = groupGrant(stamp(1, api.StepIdle), own, true, own, primary)
 		for _, k := range g.keepers {
@@ -271,17 +271,19 @@ func TestSetIsAgreedWhenQuiet(t *testing.T) {
 // TestOpenSwitchIsRemembered: in a group with failsafe, whether a switch is open
 // outlives the process; else a step is not worth a write.
 func TestOpenSwitchIsRemembered(t *testing.T) {
-	r := newLeased(t, writable())
-	ok(t, r.hear(groupGrant(stamp(2, api.StepIdle), own, true, members...)))
-	ok(t, r.hear(groupGrant(stamp(3, api.StepRequested), own, true, members...)))
-	ok(t, r.hear(groupGrant(stamp(3, api.StepStopping), own, true, members...)))
-	if r = r.restart(); !memory.InSwitch(r.memory.Get().Stamp.Step) {
-		t.Error("a restart forgot the open switch")
-	}
-	ok(t, r.hear(groupGrant(stamp(3, api.StepIdle), own, true, members...)))
-	if r = r.restart(); r.memory.Get().Stamp != stamp(3, api.StepIdle) {
-		t.Error("a restart forgot that it is over")
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, writable())
+		ok(t, r.hear(groupGrant(stamp(2, api.StepIdle), own, true, members...)))
+		ok(t, r.hear(groupGrant(stamp(3, api.StepRequested), own, true, members...)))
+		ok(t, r.hear(groupGrant(stamp(3, api.StepStopping), own, true, members...)))
+		if r = r.restart(); !memory.InSwitch(r.memory.Get().Stamp.Step) {
+			t.Error("a restart forgot the open switch")
+		}
+		ok(t, r.hear(groupGrant(stamp(3, api.StepIdle), own, true, members...)))
+		if r = r.restart(); r.memory.Get().Stamp != stamp(3, api.StepIdle) {
+			t.Error("a restart forgot that it is over")
+		}
+	})
 }
 
 // TestPeersInMemory: who listens where survives as one text.
@@ -307,7 +309,7 @@ func TestRoleIsTakenInARound(t *testing.T) {
 			r.renewLease(clock.Now(), api.HeartbeatAnswer{Grants: []api.Grant{grant(stamp(2, api.StepIdle), 2, primary, true)}})
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		simnet.Run(t, name, func(t *testing.T) {
 			r := newLeased(t, writable())
 			ok(t, r.hear(groupGrant(stamp(1, api.StepIdle), own, true, own, primary)))
 			r.Reach(peersFunc(func(asked api.PromiseFailsafeRequest) (api.PromiseFailsafeAnswer, error) {
@@ -348,7 +350,7 @@ func (f peersFunc) CallAt(_ context.Context, _, _ string, _ wire.Meta, body []by
 
 // Only a proxy with its token borrows, and it borrows while failsafe holds.
 func TestProxiesBorrow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
 		g := newTrio(t)
 		g.start()
 		borrow := func(from context.Context) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -63,7 +64,7 @@ func TestRenamed(t *testing.T) {
 		{"another server", other, nil, nil, "replicates from " + other},
 		{"the primary's name does not work here", alias, errors.New("no such host"), nil, "no such host"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		simnet.Run(t, c.name, func(t *testing.T) {
 			state := replica()
 			state.Replication = replicating(c.source)
 			r := newLeased(t, state)
@@ -81,46 +82,50 @@ func TestRenamed(t *testing.T) {
 
 // What a server wrote itself is taken back once it is seen, and looked for only once when it carries data.
 func TestTakeBack(t *testing.T) {
-	state := replica()
-	state.ServerID, state.GTIDBinlogPos, state.GTIDSlavePos = 7, "0-7-6", "0-1-5"
-	r := newLeased(t, state)
-	r.db.set(func() { r.db.fail["TakeBack"] = fmt.Errorf("%w: 0-7-6 is CREATE USER", mysql.ErrErrantData) })
-	g := grant(stamp(1, api.StepIdle), 1, primary, true)
-	for range 3 {
-		ok(t, r.hear(g))
-	}
-	r.did("TakeBack")
-	r.alarmed("") // it replicates
+	simnet.Bubble(t, func(t *testing.T) {
+		state := replica()
+		state.ServerID, state.GTIDBinlogPos, state.GTIDSlavePos = 7, "0-7-6", "0-1-5"
+		r := newLeased(t, state)
+		r.db.set(func() { r.db.fail["TakeBack"] = fmt.Errorf("%w: 0-7-6 is CREATE USER", mysql.ErrErrantData) })
+		g := grant(stamp(1, api.StepIdle), 1, primary, true)
+		for range 3 {
+			ok(t, r.hear(g))
+		}
+		r.did("TakeBack")
+		r.alarmed("") // it replicates
 
-	r.db.set(func() {
-		r.db.state.Replication = nil
-		r.db.fail["Follow"] = &mysql.ErrantError{GTIDs: []mysql.GTID{{Domain: 0, Server: 7, Seq: 6}}}
+		r.db.set(func() {
+			r.db.state.Replication = nil
+			r.db.fail["Follow"] = &mysql.ErrantError{GTIDs: []mysql.GTID{{Domain: 0, Server: 7, Seq: 6}}}
+		})
+		if err := r.hear(g); err == nil || !strings.Contains(r.View().Alarm, "CREATE USER") {
+			t.Errorf("the alarm does not name the statement: %v, %q", err, r.View().Alarm)
+		}
+		r.db.set(func() {
+			r.db.fail["TakeBack"], r.db.state.GTIDBinlogPos, r.db.state.GTIDBinlogState = nil, "0-7-7", "0-7-7"
+		})
+		ok(t, r.hear(g))
+		r.alarmed("")
 	})
-	if err := r.hear(g); err == nil || !strings.Contains(r.View().Alarm, "CREATE USER") {
-		t.Errorf("the alarm does not name the statement: %v, %q", err, r.View().Alarm)
-	}
-	r.db.set(func() {
-		r.db.fail["TakeBack"], r.db.state.GTIDBinlogPos, r.db.state.GTIDBinlogState = nil, "0-7-7", "0-7-7"
-	})
-	ok(t, r.hear(g))
-	r.alarmed("")
 }
 
 // A failure that may pass is retried after a pause, although the server's positions stay the same.
 func TestTakeBackRetries(t *testing.T) {
-	state := replica()
-	state.ServerID, state.GTIDBinlogPos, state.GTIDSlavePos = 7, "0-7-6", "0-1-5"
-	r := newLeased(t, state)
-	g := grant(stamp(1, api.StepIdle), 1, primary, true)
-	for i, failure := range []error{context.DeadlineExceeded, mysql.ErrErrantData} {
-		r.db.set(func() { r.db.fail["TakeBack"] = failure })
+	simnet.Bubble(t, func(t *testing.T) {
+		state := replica()
+		state.ServerID, state.GTIDBinlogPos, state.GTIDSlavePos = 7, "0-7-6", "0-1-5"
+		r := newLeased(t, state)
+		g := grant(stamp(1, api.StepIdle), 1, primary, true)
+		for i, failure := range []error{context.DeadlineExceeded, mysql.ErrErrantData} {
+			r.db.set(func() { r.db.fail["TakeBack"] = failure })
+			ok(t, r.hear(g))
+			ok(t, r.hear(g))
+			r.did([]string{"TakeBack", "TakeBack"}[:i+1]...)
+			r.later(time.Minute)
+		}
 		ok(t, r.hear(g))
-		ok(t, r.hear(g))
-		r.did([]string{"TakeBack", "TakeBack"}[:i+1]...)
-		r.later(time.Minute)
-	}
-	ok(t, r.hear(g))
-	r.did("TakeBack", "TakeBack")
+		r.did("TakeBack", "TakeBack")
+	})
 }
 
 // TestRealNamesAndFlush is both on real servers: the configuration has another name than replication, and an operator flushes.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -24,48 +25,50 @@ func (r *rig) question(name string, body, answer any) error {
 }
 
 func TestQuestions(t *testing.T) {
-	state := replica()
-	state.BinlogFile, state.GTIDBinlogPos = "bin.000001", "0-1-5"
-	state.Replication.SQLErrno, state.Replication.SQLError = 1062, "duplicate"
-	state.SemiSync = mysql.SemiSync{ReplicaEnabled: true, ReplicaActive: true}
-	r := newLeased(t, state)
-	var load api.Load
-	ok(t, r.question(api.LoadFetch, api.LoadFetchRequest{}, &load))
-	if load.Load1 != 0.5 || load.Cores != 2 || load.Connections != 3 {
-		t.Errorf("%+v", load)
-	}
-	var binlog api.Binlog
-	ok(t, r.question(api.BinlogFetch, api.BinlogFetchRequest{Role: api.BinlogSlave}, &binlog))
-	if binlog.File != "bin.000001" || binlog.Position != 42 {
-		t.Errorf("%+v", binlog)
-	}
-	var whole api.AgentState
-	ok(t, r.question(api.StateFetch, api.StateFetchRequest{}, &whole))
-	if whole.Source != primary || whole.IORunning != "Yes" || !strings.Contains(whole.Error, "1062") || whole.SemiSync != "replica, acknowledging" || whole.Address != own {
-		t.Errorf("%+v", whole)
-	}
-	var preflight api.PreflightAnswer
-	ask := api.PreflightDatasourceRequest{HostGroup: "orders", Role: api.BinlogMaster, Peers: map[string]string{own: "7", other: "8"}, CandidateState: "0-1-4", MaxLagMS: 1 << 60}
-	ok(t, r.question(api.PreflightDatasource, ask, &preflight))
-	if len(preflight.Checks) != 3 || !preflight.Checks[0].OK || !preflight.Checks[1].OK || !preflight.Checks[2].OK || preflight.State.Binlog.GTIDBinlogPos != "0-1-5" {
-		t.Errorf("%+v", preflight)
-	}
-	for candidate, part := range map[string]string{"0-9-9": "save them and clone it", "x": "not a MariaDB GTID list"} {
-		ask.CandidateState = candidate
+	simnet.Bubble(t, func(t *testing.T) {
+		state := replica()
+		state.BinlogFile, state.GTIDBinlogPos = "bin.000001", "0-1-5"
+		state.Replication.SQLErrno, state.Replication.SQLError = 1062, "duplicate"
+		state.SemiSync = mysql.SemiSync{ReplicaEnabled: true, ReplicaActive: true}
+		r := newLeased(t, state)
+		var load api.Load
+		ok(t, r.question(api.LoadFetch, api.LoadFetchRequest{}, &load))
+		if load.Load1 != 0.5 || load.Cores != 2 || load.Connections != 3 {
+			t.Errorf("%+v", load)
+		}
+		var binlog api.Binlog
+		ok(t, r.question(api.BinlogFetch, api.BinlogFetchRequest{Role: api.BinlogSlave}, &binlog))
+		if binlog.File != "bin.000001" || binlog.Position != 42 {
+			t.Errorf("%+v", binlog)
+		}
+		var whole api.AgentState
+		ok(t, r.question(api.StateFetch, api.StateFetchRequest{}, &whole))
+		if whole.Source != primary || whole.IORunning != "Yes" || !strings.Contains(whole.Error, "1062") || whole.SemiSync != "replica, acknowledging" || whole.Address != own {
+			t.Errorf("%+v", whole)
+		}
+		var preflight api.PreflightAnswer
+		ask := api.PreflightDatasourceRequest{HostGroup: "orders", Role: api.BinlogMaster, Peers: map[string]string{own: "7", other: "8"}, CandidateState: "0-1-4", MaxLagMS: 1 << 60}
 		ok(t, r.question(api.PreflightDatasource, ask, &preflight))
-		if c := preflight.Checks[2]; c.OK || !strings.Contains(c.Detail, part) {
-			t.Errorf("candidate with %s: %+v", candidate, c)
+		if len(preflight.Checks) != 3 || !preflight.Checks[0].OK || !preflight.Checks[1].OK || !preflight.Checks[2].OK || preflight.State.Binlog.GTIDBinlogPos != "0-1-5" {
+			t.Errorf("%+v", preflight)
 		}
-	}
-	for what, name := range map[string]string{"Load": api.LoadFetch, "Binlog slave": api.BinlogFetch, "Preflight": api.PreflightDatasource, "State": api.StateFetch} {
-		r.db.fail[what] = mysql.ErrUnreachable
-		body := any(ask)
-		if name == api.BinlogFetch {
-			body = api.BinlogFetchRequest{Role: api.BinlogSlave}
+		for candidate, part := range map[string]string{"0-9-9": "save them and clone it", "x": "not a MariaDB GTID list"} {
+			ask.CandidateState = candidate
+			ok(t, r.question(api.PreflightDatasource, ask, &preflight))
+			if c := preflight.Checks[2]; c.OK || !strings.Contains(c.Detail, part) {
+				t.Errorf("candidate with %s: %+v", candidate, c)
+			}
 		}
-		refused(t, r.question(name, body, new(json.RawMessage)), api.MySQLUnreachable)
-		delete(r.db.fail, what)
-	}
+		for what, name := range map[string]string{"Load": api.LoadFetch, "Binlog slave": api.BinlogFetch, "Preflight": api.PreflightDatasource, "State": api.StateFetch} {
+			r.db.fail[what] = mysql.ErrUnreachable
+			body := any(ask)
+			if name == api.BinlogFetch {
+				body = api.BinlogFetchRequest{Role: api.BinlogSlave}
+			}
+			refused(t, r.question(name, body, new(json.RawMessage)), api.MySQLUnreachable)
+			delete(r.db.fail, what)
+		}
+	})
 }
 
 func TestSemiSyncInWords(t *testing.T) {

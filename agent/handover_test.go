@@ -16,6 +16,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/convert"
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -77,7 +78,7 @@ func TestSuspendRefuses(t *testing.T) {
 			r.contact.Record(api.HeartbeatAnswer{})
 		}, api.TaskRefused},
 	} {
-		t.Run(name, func(t *testing.T) {
+		simnet.Run(t, name, func(t *testing.T) {
 			r := recipient(t)
 			c.before(r)
 			refused(t, r.handover.TrySuspend(t.Context(), "c", true), c.want)
@@ -101,7 +102,7 @@ func TestSuspendKillsHungServer(t *testing.T) {
 		"a switch":           {func(r *rig) { r.answerWith(unlisted(stamp(2, api.StepRequested), primary)) }, hang, 0},
 		"no keeper":          {func(r *rig) { r.contact.SetLink(&keeper{down: true}) }, hang, 0},
 	} {
-		t.Run(name, func(t *testing.T) {
+		simnet.Run(t, name, func(t *testing.T) {
 			r := recipient(t)
 			c.before(r)
 			r.server.Check(t.Context()) // finds the process
@@ -119,62 +120,66 @@ func TestSuspendKillsHungServer(t *testing.T) {
 
 // An order does not wait for the permit, and voids the permit.
 func TestSuspendGivesWay(t *testing.T) {
-	r := recipient(t)
-	asked, ended := make(chan struct{}), make(chan error)
-	r.contact.SetLink(permits(func(ctx context.Context) (api.Stamp, error) {
-		close(asked)
-		<-ctx.Done()
-		return stamp(1, api.StepIdle), nil
-	}))
-	go func() { ended <- r.handover.TrySuspend(t.Context(), "c", true) }()
-	<-asked
-	_, err := r.prepare(2)
-	ok(t, err)
-	if err := <-ended; !errors.Is(err, rolelock.ErrGaveWay) {
-		t.Errorf("the suspension ended with %v", err)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := recipient(t)
+		asked, ended := make(chan struct{}), make(chan error)
+		r.contact.SetLink(permits(func(ctx context.Context) (api.Stamp, error) {
+			close(asked)
+			<-ctx.Done()
+			return stamp(1, api.StepIdle), nil
+		}))
+		go func() { ended <- r.handover.TrySuspend(t.Context(), "c", true) }()
+		<-asked
+		_, err := r.prepare(2)
+		ok(t, err)
+		if err := <-ended; !errors.Is(err, rolelock.ErrGaveWay) {
+			t.Errorf("the suspension ended with %v", err)
+		}
+	})
 }
 
 func TestSuspended(t *testing.T) {
-	r := recipient(t)
-	r.answerWith(unlisted(stamp(1, api.StepIdle), primary)) // the second look raises the high-water mark
-	r.SetCloning(true)
-	_, err := r.prepare(2)
-	refused(t, err, api.NotRecorded)
-	resume, err := r.Suspend(t.Context(), "c", true)
-	ok(t, err)
-	ok(t, r.MayStart(t.Context()))
-	if m := r.memory.Get(); m.HighWater != "0-1-5" || r.heartbeat(1).Unfit == "" {
-		t.Errorf("high-water mark %q, unfit %q", m.HighWater, r.heartbeat(1).Unfit)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := recipient(t)
+		r.answerWith(unlisted(stamp(1, api.StepIdle), primary)) // the second look raises the high-water mark
+		r.SetCloning(true)
+		_, err := r.prepare(2)
+		refused(t, err, api.NotRecorded)
+		resume, err := r.Suspend(t.Context(), "c", true)
+		ok(t, err)
+		ok(t, r.MayStart(t.Context()))
+		if m := r.memory.Get(); m.HighWater != "0-1-5" || r.heartbeat(1).Unfit == "" {
+			t.Errorf("high-water mark %q, unfit %q", m.HighWater, r.heartbeat(1).Unfit)
+		}
 
-	r.answerWith(unlisted(stamp(2, api.StepPromoting), other))
-	_, err = r.follow(stamp(2, api.StepPromoting), other)
-	refused(t, err, api.NotRecorded)
-	refused(t, r.Rejoin(t.Context()), api.SwitchInProgress)
-	r.answerWith(unlisted(stamp(2, api.StepIdle), other))
-	r.did()
+		r.answerWith(unlisted(stamp(2, api.StepPromoting), other))
+		_, err = r.follow(stamp(2, api.StepPromoting), other)
+		refused(t, err, api.NotRecorded)
+		refused(t, r.Rejoin(t.Context()), api.SwitchInProgress)
+		r.answerWith(unlisted(stamp(2, api.StepIdle), other))
+		r.did()
 
-	r.server.Check(t.Context()) // finds the old server's process
-	r.db.set(func() { r.db.gone, r.db.starts = make(chan struct{}), 1 })
-	ok(t, r.Rejoin(t.Context()))
-	r.server.Check(t.Context()) // the restart is noticed only now, when the server replicates
-	r.alarmed("")
-	resume()
-	r.SetCloning(false)
-	if beat := r.heartbeat(2); beat.Source != other || beat.Unfit != "" || beat.SemiSync.Replica {
-		t.Errorf("after the clone: %+v", beat)
-	}
+		r.server.Check(t.Context()) // finds the old server's process
+		r.db.set(func() { r.db.gone, r.db.starts = make(chan struct{}), 1 })
+		ok(t, r.Rejoin(t.Context()))
+		r.server.Check(t.Context()) // the restart is noticed only now, when the server replicates
+		r.alarmed("")
+		resume()
+		r.SetCloning(false)
+		if beat := r.heartbeat(2); beat.Source != other || beat.Unfit != "" || beat.SemiSync.Replica {
+			t.Errorf("after the clone: %+v", beat)
+		}
+	})
 }
 
-func TestLoansGiveWay(t *testing.T) {
+func TestBackupsGiveWay(t *testing.T) {
 	t.Parallel()
 	for name, event := range map[string]func(*rig){
 		"an order":    func(r *rig) { _, err := r.prepare(2); ok(r.t, err) },
 		"a heartbeat": func(r *rig) { r.run(&keeper{grants: []api.Grant{unlisted(stamp(2, api.StepRequested), primary)}}) },
 		"a clone":     func(r *rig) { r.SetCloning(true) },
 	} {
-		t.Run(name, func(t *testing.T) {
+		simnet.Run(t, name, func(t *testing.T) {
 			r := recipient(t)
 			ctx, done, err := r.Lend(t.Context())
 			ok(t, err)
@@ -190,23 +195,25 @@ func TestLoansGiveWay(t *testing.T) {
 
 // The order for a copy overtakes the news that the switch is over.
 func TestLendAwaitsEndOfSwitch(t *testing.T) {
-	r := recipient(t)
-	r.answerWith(unlisted(stamp(2, api.StepPromoting), primary))
-	for len(r.contact.Hurried()) > 0 {
-		<-r.contact.Hurried()
-	}
-	lent := make(chan error, 1)
-	go func() {
-		_, _, err := r.Lend(t.Context())
-		lent <- err
-	}()
-	select {
-	case err := <-lent:
-		t.Fatalf("Lend asked for no heartbeat: %v", err)
-	case <-r.contact.Hurried():
-	}
-	r.answerWith(unlisted(stamp(2, api.StepIdle), primary))
-	ok(t, <-lent)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := recipient(t)
+		r.answerWith(unlisted(stamp(2, api.StepPromoting), primary))
+		for len(r.contact.Hurried()) > 0 {
+			<-r.contact.Hurried()
+		}
+		lent := make(chan error, 1)
+		go func() {
+			_, _, err := r.Lend(t.Context())
+			lent <- err
+		}()
+		select {
+		case err := <-lent:
+			t.Fatalf("Lend asked for no heartbeat: %v", err)
+		case <-r.contact.Hurried():
+		}
+		r.answerWith(unlisted(stamp(2, api.StepIdle), primary))
+		ok(t, <-lent)
+	})
 }
 
 // A failure that may pass asks for no rebuild. The agent tries again, although the keepers have dropped the server.
@@ -220,7 +227,7 @@ func TestRebuildNeedsProof(t *testing.T) {
 		"data and a full disk":   {takeBack: mysql.ErrErrantData, save: errors.New("no space"), rebuild: true, unsaved: true},
 		"not in the binary logs": {takeBack: mysql.ErrNoErrants, rebuild: true, unsaved: true},
 	} {
-		t.Run(name, func(t *testing.T) {
+		simnet.Run(t, name, func(t *testing.T) {
 			state := fenced()
 			state.GTIDBinlogState, state.GTIDBinlogPos = "0-1-5,0-7-6", "0-7-6"
 			r := newLeased(t, state, func(c *Config) { c.CanClone = true })
@@ -249,19 +256,21 @@ func TestRebuildNeedsProof(t *testing.T) {
 }
 
 func TestReportsAreBounded(t *testing.T) {
-	r := newLeased(t, replica())
-	r.Report(api.TaskReport{ID: "clone", Kind: api.TaskClone, State: api.TaskRunning})
-	for i := range 6 {
-		r.Report(api.TaskReport{ID: fmt.Sprint(i), Kind: api.TaskBackup, State: api.TaskRunning})
-		r.Report(api.TaskReport{ID: fmt.Sprint(i), Kind: api.TaskBackup, State: api.TaskFailed, Error: strings.Repeat("€", 1000)})
-	}
-	var got []string
-	for _, report := range r.heartbeat(1).Tasks.Reports {
-		got = append(got, fmt.Sprintf("%s %s %d", report.ID, report.State, len(report.Error)))
-	}
-	if want := []string{"clone running 0", "3 failed 1023", "4 failed 1023", "5 failed 1023"}; !slices.Equal(got, want) {
-		t.Errorf("%q, want %q", got, want)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, replica())
+		r.Report(api.TaskReport{ID: "clone", Kind: api.TaskClone, State: api.TaskRunning})
+		for i := range 6 {
+			r.Report(api.TaskReport{ID: fmt.Sprint(i), Kind: api.TaskBackup, State: api.TaskRunning})
+			r.Report(api.TaskReport{ID: fmt.Sprint(i), Kind: api.TaskBackup, State: api.TaskFailed, Error: strings.Repeat("€", 1000)})
+		}
+		var got []string
+		for _, report := range r.heartbeat(1).Tasks.Reports {
+			got = append(got, fmt.Sprintf("%s %s %d", report.ID, report.State, len(report.Error)))
+		}
+		if want := []string{"clone running 0", "3 failed 1023", "4 failed 1023", "5 failed 1023"}; !slices.Equal(got, want) {
+			t.Errorf("%q, want %q", got, want)
+		}
+	})
 }
 
 // A replica asks for a rebuild when the primary has purged what the replica needs.

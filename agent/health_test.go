@@ -12,6 +12,7 @@ import (
 	sqldriver "github.com/go-sql-driver/mysql"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -35,7 +36,7 @@ func TestHungServerIsReported(t *testing.T) {
 		{"not even a greeting", mysql.ErrUnreachable, errors.New("i/o timeout"), true},
 		{"it greets: overloaded", mysql.ErrUnreachable, nil, false},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
 			r := newRig(t, fenced())
 			r.run(k)
@@ -66,25 +67,27 @@ func TestHungServerIsReported(t *testing.T) {
 // when nobody wants to switch (R26).
 func TestBypassIsReported(t *testing.T) {
 	t.Parallel()
-	k := &keeper{}
-	r := newRig(t, replica())
-	r.db.bypass = []string{"'batch'@'%'", "'b'@'%'", "'c'@'%'", "'d'@'%'", "'e'@'%'", "'f'@'%'"}
-	r.run(k)
-	eventually(t, "a person is told", func() bool { return strings.Contains(k.last().Alarm, "read_only does not stop 'batch'@'%'") })
-	if alarm := k.last().Alarm; !strings.Contains(alarm, ", …") || strings.Contains(alarm, "'f'") {
-		t.Errorf("six accounts: %s", alarm)
-	}
-	if k.last().Unfit != "" {
-		t.Errorf("it cannot become the primary: %s", k.last().Unfit)
-	}
-	looks := r.db.called("State")
-	eventually(t, "some looks", func() bool { return r.db.called("State") > looks+5 })
-	if n := r.db.called("Bypass"); n != 1 {
-		t.Errorf("the accounts were read %d times", n)
-	}
-	r.db.set(func() { r.db.bypass = nil })
-	r.later(time.Minute)
-	eventually(t, "the alarm is over", func() bool { return k.last().Alarm == "" })
+	simnet.Bubble(t, func(t *testing.T) {
+		k := &keeper{}
+		r := newRig(t, replica())
+		r.db.bypass = []string{"'batch'@'%'", "'b'@'%'", "'c'@'%'", "'d'@'%'", "'e'@'%'", "'f'@'%'"}
+		r.run(k)
+		eventually(t, "a person is told", func() bool { return strings.Contains(k.last().Alarm, "read_only does not stop 'batch'@'%'") })
+		if alarm := k.last().Alarm; !strings.Contains(alarm, ", …") || strings.Contains(alarm, "'f'") {
+			t.Errorf("six accounts: %s", alarm)
+		}
+		if k.last().Unfit != "" {
+			t.Errorf("it cannot become the primary: %s", k.last().Unfit)
+		}
+		looks := r.db.called("State")
+		eventually(t, "some looks", func() bool { return r.db.called("State") > looks+5 })
+		if n := r.db.called("Bypass"); n != 1 {
+			t.Errorf("the accounts were read %d times", n)
+		}
+		r.db.set(func() { r.db.bypass = nil })
+		r.later(time.Minute)
+		eventually(t, "the alarm is over", func() bool { return k.last().Alarm == "" })
+	})
 }
 
 // TestStandstillIsReported: the alarm names the session in the way; only what a lock does
@@ -92,7 +95,7 @@ func TestBypassIsReported(t *testing.T) {
 func TestStandstillIsReported(t *testing.T) {
 	t.Parallel()
 	for on, says := range map[string]string{mysql.WaitsForLock: "session 6 of backup", mysql.WaitsForRoom: "Make room there", mysql.WaitsForDisk: "does not write"} {
-		t.Run(on, func(t *testing.T) {
+		simnet.Run(t, on, func(t *testing.T) {
 			k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
 			state := fenced()
 			state.Commits = &mysql.Commits{List: []mysql.Commit{{Query: 1, For: on, Measured: true}}, Blockers: "session 6 of backup"}
@@ -118,46 +121,50 @@ func TestStandstillIsReported(t *testing.T) {
 // neither a death nor a hang, and takes the role once a supported server answers.
 func TestUnsupportedServerTakesNoGrant(t *testing.T) {
 	t.Parallel()
-	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
-	r := newRig(t, fenced())
-	foreign := fmt.Errorf("%w: mysql 8.4.2", mysql.ErrUnsupported)
-	r.db.fail["State"], r.db.fail["SetReadOnly"] = foreign, foreign
-	r.db.dead = true // a supported server ran here before
-	r.server.CheckDead(t.Context())
-	r.db.dead = false
-	r.run(k)
-	eventually(t, "the keepers have answered", func() bool { return k.count() > 2 })
-	r.db.set(func() { r.db.fail["State"], r.db.fail["Greets"] = mysql.ErrUnreachable, mysql.ErrUnreachable })
-	looks := r.db.called("State")
-	eventually(t, "it has been silent for some checks", func() bool { return r.db.called("State") > looks+2*muteLooks })
-	b := k.last()
-	if !b.MySQL.Unsupported || b.Dead || b.HungMS != 0 || !strings.Contains(b.Alarm, "mysql 8.4.2") || b.Unfit == "" {
-		t.Errorf("heartbeat: %+v", b)
-	}
-	if m := r.memory.Get(); m.Role != "" || r.lease.Holds() == nil || r.db.called("Kill") != 0 {
-		t.Errorf("role %q, lease %v, %d kills", m.Role, r.lease.Holds(), r.db.called("Kill"))
-	}
-	r.db.set(func() { clear(r.db.fail) })
-	eventually(t, "a supported server is made writable", func() bool { return !r.db.readOnly() && !k.last().MySQL.Unsupported })
+	simnet.Bubble(t, func(t *testing.T) {
+		k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
+		r := newRig(t, fenced())
+		foreign := fmt.Errorf("%w: mysql 8.4.2", mysql.ErrUnsupported)
+		r.db.fail["State"], r.db.fail["SetReadOnly"] = foreign, foreign
+		r.db.dead = true // a supported server ran here before
+		r.server.CheckDead(t.Context())
+		r.db.dead = false
+		r.run(k)
+		eventually(t, "the keepers have answered", func() bool { return k.count() > 2 })
+		r.db.set(func() { r.db.fail["State"], r.db.fail["Greets"] = mysql.ErrUnreachable, mysql.ErrUnreachable })
+		looks := r.db.called("State")
+		eventually(t, "it has been silent for some checks", func() bool { return r.db.called("State") > looks+2*muteLooks })
+		b := k.last()
+		if !b.MySQL.Unsupported || b.Dead || b.HungMS != 0 || !strings.Contains(b.Alarm, "mysql 8.4.2") || b.Unfit == "" {
+			t.Errorf("heartbeat: %+v", b)
+		}
+		if m := r.memory.Get(); m.Role != "" || r.lease.Holds() == nil || r.db.called("Kill") != 0 {
+			t.Errorf("role %q, lease %v, %d kills", m.Role, r.lease.Holds(), r.db.called("Kill"))
+		}
+		r.db.set(func() { clear(r.db.fail) })
+		eventually(t, "a supported server is made writable", func() bool { return !r.db.readOnly() && !k.last().MySQL.Unsupported })
+	})
 }
 
 // TestUnsupportedServerIsNotKilledLater: the next agent process cannot ask a server that hangs what it is.
 func TestUnsupportedServerIsNotKilledLater(t *testing.T) {
 	t.Parallel()
-	r := newLeased(t, fenced())
-	ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)))
-	r.db.set(func() { r.db.fail["State"] = mysql.ErrUnsupported })
-	if r.server.Check(t.Context()); !r.server.Status().Unsupported {
-		t.Fatal("the server counts as supported")
-	}
-	r.db.set(func() { r.db.hang["SetReadOnly"] = true })
-	ok(t, r.Close())
-	k := new(keeper)
-	reopen(t, r.dir, r.db).run(k)
-	eventually(t, "the fence has missed its deadline", func() bool { return k.count() > 0 })
-	if r.db.called("Kill") != 0 {
-		t.Error("the server was killed")
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, fenced())
+		ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)))
+		r.db.set(func() { r.db.fail["State"] = mysql.ErrUnsupported })
+		if r.server.Check(t.Context()); !r.server.Status().Unsupported {
+			t.Fatal("the server counts as supported")
+		}
+		r.db.set(func() { r.db.hang["SetReadOnly"] = true })
+		ok(t, r.Close())
+		k := new(keeper)
+		reopen(t, r.dir, r.db).run(k)
+		eventually(t, "the fence has missed its deadline", func() bool { return k.count() > 0 })
+		if r.db.called("Kill") != 0 {
+			t.Error("the server was killed")
+		}
+	})
 }
 
 // TestRestoreOfADeadServer: the order to re-open a server that is dead, or dies under
@@ -167,7 +174,7 @@ func TestRestoreOfADeadServer(t *testing.T) {
 		name  string
 		under bool // it dies while it is being made writable
 	}{{"dead before", false}, {"dies under it", true}} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			r := newLeased(t, fenced())
 			_, err := r.fence(1)
 			ok(t, err)
@@ -194,22 +201,24 @@ func TestRestoreOfADeadServer(t *testing.T) {
 // TestShutdownRaisesNoAlarm: a shutdown fails every statement and may take long. That is neither a hang nor a wrong role.
 func TestShutdownRaisesNoAlarm(t *testing.T) {
 	t.Parallel()
-	announced, socketGone := &sqldriver.MySQLError{Number: 1053}, &net.OpError{Op: "dial", Err: syscall.ENOENT}
-	if mysql.Answered(announced) {
-		t.Error("a shutdown counts as the refusal of a statement")
-	}
-	state := replica()
-	state.Replication.IORunning = "No"
-	r := newRig(t, state)
-	r.db.set(func() { r.db.fail["Follow"] = announced })
-	r.run(&keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, primary, true)}})
-	eventually(t, "it was to follow twice", func() bool { return r.db.called("Follow") > 1 })
-	r.db.set(func() { r.db.fail["State"], r.db.fail["Greets"] = socketGone, socketGone })
-	eventually(t, "it is silent", func() bool { return r.heartbeat(1).HungMS > 0 })
-	r.later(hang)
-	looks := r.db.called("State")
-	eventually(t, "it was looked at", func() bool { return r.db.called("State") > looks+muteLooks })
-	if alarm := r.heartbeat(1).Alarm; alarm != "" {
-		t.Errorf("the agent says: %s", alarm)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		announced, socketGone := &sqldriver.MySQLError{Number: 1053}, &net.OpError{Op: "dial", Err: syscall.ENOENT}
+		if mysql.Answered(announced) {
+			t.Error("a shutdown counts as the refusal of a statement")
+		}
+		state := replica()
+		state.Replication.IORunning = "No"
+		r := newRig(t, state)
+		r.db.set(func() { r.db.fail["Follow"] = announced })
+		r.run(&keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, primary, true)}})
+		eventually(t, "it was to follow twice", func() bool { return r.db.called("Follow") > 1 })
+		r.db.set(func() { r.db.fail["State"], r.db.fail["Greets"] = socketGone, socketGone })
+		eventually(t, "it is silent", func() bool { return r.heartbeat(1).HungMS > 0 })
+		r.later(hang)
+		looks := r.db.called("State")
+		eventually(t, "it was looked at", func() bool { return r.db.called("State") > looks+muteLooks })
+		if alarm := r.heartbeat(1).Alarm; alarm != "" {
+			t.Errorf("the agent says: %s", alarm)
+		}
+	})
 }

@@ -7,11 +7,11 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/keepers"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -84,7 +84,7 @@ func (r *rig) runUntil(link Link) (stop func()) {
 
 func TestLifeWithKeepers(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
 		k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 0, own, true)}}
 		r := newRig(t, fenced())
 		if err := r.Ready(); err == nil {
@@ -130,30 +130,32 @@ func TestLifeWithKeepers(t *testing.T) {
 // TestServerDoesNotAnswer: heartbeats go on and say so; nothing is done to it.
 func TestServerDoesNotAnswer(t *testing.T) {
 	t.Parallel()
-	k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
-	r := newRig(t, fenced())
-	r.db.fail["State"] = mysql.ErrUnreachable
-	r.run(k)
-	eventually(t, "heartbeats", func() bool { return k.count() > 3 })
-	if b := k.last(); b.MySQL.Status != 0 || b.Role != "" || b.ServerID != "" {
-		t.Errorf("%+v", b)
-	}
-	if err := r.Ready(); !errors.Is(err, mysql.ErrUnreachable) {
-		t.Errorf("ready: %v", err)
-	}
-	_, err := r.give(stamp(2, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: me(), BoundMS: 1})
-	refused(t, err, api.MySQLUnreachable) // nobody knows whether it is the one that is meant
-	r.did("SetReadOnly")
-	r.db.set(func() { delete(r.db.fail, "State") })
-	eventually(t, "it is writable", func() bool { return k.last().Role == "primary" })
-	ok(t, r.Ready())
+	simnet.Bubble(t, func(t *testing.T) {
+		k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, own, true)}}
+		r := newRig(t, fenced())
+		r.db.fail["State"] = mysql.ErrUnreachable
+		r.run(k)
+		eventually(t, "heartbeats", func() bool { return k.count() > 3 })
+		if b := k.last(); b.MySQL.Status != 0 || b.Role != "" || b.ServerID != "" {
+			t.Errorf("%+v", b)
+		}
+		if err := r.Ready(); !errors.Is(err, mysql.ErrUnreachable) {
+			t.Errorf("ready: %v", err)
+		}
+		_, err := r.give(stamp(2, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: me(), BoundMS: 1})
+		refused(t, err, api.MySQLUnreachable) // nobody knows whether it is the one that is meant
+		r.did("SetReadOnly")
+		r.db.set(func() { delete(r.db.fail, "State") })
+		eventually(t, "it is writable", func() bool { return k.last().Role == "primary" })
+		ok(t, r.Ready())
+	})
 }
 
 // TestServerHangs: neither a server that hangs nor one that takes its time to change keeps heartbeats from being sent.
 func TestServerHangs(t *testing.T) {
 	t.Parallel()
 	for _, what := range []string{"State", "Follow"} {
-		t.Run(what, func(t *testing.T) {
+		simnet.Run(t, what, func(t *testing.T) {
 			k := &keeper{grants: []api.Grant{grant(stamp(1, api.StepIdle), 1, primary, true)}}
 			r := newRig(t, fenced(), func(c *Config) { c.StateTimeout, c.RoleTimeout = time.Hour, time.Hour })
 			r.run(k)
@@ -170,42 +172,46 @@ func TestServerHangs(t *testing.T) {
 }
 
 func TestProbeTimesOut(t *testing.T) {
-	r := newLeased(t, writable(), func(c *Config) { c.StateTimeout = time.Millisecond })
-	if r.server.Check(t.Context()); r.heartbeat(1).MySQL.Status != 1 {
-		t.Error("a server that answers is reported as down")
-	}
-	r.db.hang["State"] = true
-	if r.server.Check(t.Context()); r.heartbeat(2).MySQL.Status != 0 {
-		t.Error("a server that hangs is reported as up")
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, writable(), func(c *Config) { c.StateTimeout = time.Millisecond })
+		if r.server.Check(t.Context()); r.heartbeat(1).MySQL.Status != 1 {
+			t.Error("a server that answers is reported as down")
+		}
+		r.db.hang["State"] = true
+		if r.server.Check(t.Context()); r.heartbeat(2).MySQL.Status != 0 {
+			t.Error("a server that hangs is reported as up")
+		}
+	})
 }
 
 // TestKeeperThatMakesNoSense: whatever it answers, the agent goes on.
 func TestKeeperThatMakesNoSense(t *testing.T) {
-	r := newRig(t, writable())
-	for name, answer := range map[string]string{"not JSON": "{", "another type": `{"seq":"one"}`, "a list": "[]", "nothing": "", "another heartbeat": `{"seq":7}`} {
-		link := linkFunc(func() (*wire.Response, error) { return &wire.Response{Data: []byte(answer)}, nil })
-		if _, err := r.send(t.Context(), link, 1); err == nil {
-			t.Errorf("%s: taken for an answer", name)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, writable())
+		for name, answer := range map[string]string{"not JSON": "{", "another type": `{"seq":"one"}`, "a list": "[]", "nothing": "", "another heartbeat": `{"seq":7}`} {
+			link := linkFunc(func() (*wire.Response, error) { return &wire.Response{Data: []byte(answer)}, nil })
+			if _, err := r.send(t.Context(), link, 1); err == nil {
+				t.Errorf("%s: taken for an answer", name)
+			}
 		}
-	}
-	for _, ms := range []int64{-5, 1, 1 << 62} {
-		link := linkFunc(func() (*wire.Response, error) {
-			data, err := json.Marshal(api.HeartbeatAnswer{Seq: 1, IntervalMS: ms})
-			return &wire.Response{Data: data}, err
-		})
-		err := r.beatOnce(t.Context(), link, 1)
-		if pause := r.contact.Interval(); err != nil || pause < keepers.MinBeat || pause > keepers.MaxBeat {
-			t.Errorf("an interval of %d ms makes a pause of %v, %v", ms, pause, err)
+		for _, ms := range []int64{-5, 1, 1 << 62} {
+			link := linkFunc(func() (*wire.Response, error) {
+				data, err := json.Marshal(api.HeartbeatAnswer{Seq: 1, IntervalMS: ms})
+				return &wire.Response{Data: data}, err
+			})
+			err := r.beatOnce(t.Context(), link, 1)
+			if pause := r.contact.Interval(); err != nil || pause < keepers.MinBeat || pause > keepers.MaxBeat {
+				t.Errorf("an interval of %d ms makes a pause of %v, %v", ms, pause, err)
+			}
 		}
-	}
-	bad := grant(stamp(1, api.StepIdle), 1, "no address", true)
-	r.db.set(func() { r.db.state = fenced() })
-	if err := r.hear(bad); err == nil {
-		t.Error("it follows what is no address")
-	}
-	r.alarmed("does not follow no address")
-	r.did()
+		bad := grant(stamp(1, api.StepIdle), 1, "no address", true)
+		r.db.set(func() { r.db.state = fenced() })
+		if err := r.hear(bad); err == nil {
+			t.Error("it follows what is no address")
+		}
+		r.alarmed("does not follow no address")
+		r.did()
+	})
 }
 
 type linkFunc func() (*wire.Response, error)

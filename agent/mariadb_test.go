@@ -11,6 +11,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -37,6 +38,7 @@ func pair(t *testing.T) (a, b *node) {
 // fleet starts that many fresh servers with their agents, which do not run yet.
 func fleet(t *testing.T, count int) (nodes []*node) {
 	t.Helper()
+	simnet.RealTime(t, "MariaDB servers")
 	settings := func(id uint32, host string, port uint16) (string, error) {
 		return mysql.Settings(mysql.InitParams{SemiSync: true, ServerID: id, LogBin: "bin", ReportHost: host, ReportPort: port})
 	}

@@ -16,52 +16,57 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // TestMayRestart: a server that died is started when it is decided what it is.
 func TestMayRestart(t *testing.T) {
-	now := time.Now()
-	for _, test := range []struct {
-		name  string
-		is    func(w *keepers.Answer, s *health.Status)
-		wants string // in the reason; empty: it may
-	}{
-		{"the role is lost", func(w *keepers.Answer, s *health.Status) { s.Memory.Role, w.Heard = memory.RoleNotPrimary, false }, ""},
-		{"no keeper was heard", func(w *keepers.Answer, _ *health.Status) { w.Heard = false }, "no keeper has answered"},
-		{"none since the death", func(w *keepers.Answer, s *health.Status) { w.Answered = s.DiedAt.Add(-time.Millisecond) }, "no keeper has answered"},
-		{"none now", func(w *keepers.Answer, _ *health.Status) { w.Answered = now.Add(-2 * keepers.MaxSilence) }, "no keeper has answered"},
-		{"it died a moment ago", func(_ *keepers.Answer, s *health.Status) { s.DiedAt = now.Add(-time.Millisecond) }, "may take another"},
-		{"keepers came back a moment ago", func(w *keepers.Answer, _ *health.Status) { w.Since = now }, "may take another"},
-		{"a switch is open", func(w *keepers.Answer, s *health.Status) {
-			s.Memory.Stamp, w.Grants = stamp(3, api.StepRequested), []api.Grant{{}}
-		}, "a switch is open"},
-		{"fenced, and not committed", func(w *keepers.Answer, s *health.Status) {
-			s.Memory, w.Grants = memory.Memory{Role: memory.RoleNotPrimary, Lent: 3, Stamp: stamp(3, api.StepFencing)}, []api.Grant{{}}
-		}, "a switch is open"},
-		{"nobody took its place", func(*keepers.Answer, *health.Status) {}, ""},
-		{"and nothing is said of the group", func(_ *keepers.Answer, s *health.Status) { s.Memory.Stamp = stamp(3, api.StepRollingBack) }, ""},
-	} {
-		latest := keepers.Answer{Heard: true, Answered: now, Since: now.Add(-time.Hour)}
-		server := health.Status{DiedAt: now.Add(-time.Minute), Memory: memory.Memory{Role: memory.RolePrimary, Stamp: stamp(2, api.StepIdle)}}
-		test.is(&latest, &server)
-		if err := mayRestart(latest, server, now); (err == nil) != (test.wants == "") || !strings.Contains(fmt.Sprint(err), test.wants) {
-			t.Errorf("%s: %v, want %q", test.name, err, test.wants)
+	simnet.Bubble(t, func(t *testing.T) {
+		now := time.Now()
+		for _, test := range []struct {
+			name  string
+			is    func(w *keepers.Answer, s *health.Status)
+			wants string // in the reason; empty: it may
+		}{
+			{"the role is lost", func(w *keepers.Answer, s *health.Status) { s.Memory.Role, w.Heard = memory.RoleNotPrimary, false }, ""},
+			{"no keeper was heard", func(w *keepers.Answer, _ *health.Status) { w.Heard = false }, "no keeper has answered"},
+			{"none since the death", func(w *keepers.Answer, s *health.Status) { w.Answered = s.DiedAt.Add(-time.Millisecond) }, "no keeper has answered"},
+			{"none now", func(w *keepers.Answer, _ *health.Status) { w.Answered = now.Add(-2 * keepers.MaxSilence) }, "no keeper has answered"},
+			{"it died a moment ago", func(_ *keepers.Answer, s *health.Status) { s.DiedAt = now.Add(-time.Millisecond) }, "may take another"},
+			{"keepers came back a moment ago", func(w *keepers.Answer, _ *health.Status) { w.Since = now }, "may take another"},
+			{"a switch is open", func(w *keepers.Answer, s *health.Status) {
+				s.Memory.Stamp, w.Grants = stamp(3, api.StepRequested), []api.Grant{{}}
+			}, "a switch is open"},
+			{"fenced, and not committed", func(w *keepers.Answer, s *health.Status) {
+				s.Memory, w.Grants = memory.Memory{Role: memory.RoleNotPrimary, Lent: 3, Stamp: stamp(3, api.StepFencing)}, []api.Grant{{}}
+			}, "a switch is open"},
+			{"nobody took its place", func(*keepers.Answer, *health.Status) {}, ""},
+			{"and nothing is said of the group", func(_ *keepers.Answer, s *health.Status) { s.Memory.Stamp = stamp(3, api.StepRollingBack) }, ""},
+		} {
+			latest := keepers.Answer{Heard: true, Answered: now, Since: now.Add(-time.Hour)}
+			server := health.Status{DiedAt: now.Add(-time.Minute), Memory: memory.Memory{Role: memory.RolePrimary, Stamp: stamp(2, api.StepIdle)}}
+			test.is(&latest, &server)
+			if err := mayRestart(latest, server, now); (err == nil) != (test.wants == "") || !strings.Contains(fmt.Sprint(err), test.wants) {
+				t.Errorf("%s: %v, want %q", test.name, err, test.wants)
+			}
 		}
-	}
+	})
 }
 
 func TestMayStart(t *testing.T) {
-	r := newRig(t, writable())
-	if r.MayStart(t.Context()) == nil {
-		t.Error("the server may start before the agent has looked")
-	}
-	r.server.Check(t.Context())
-	ok(t, r.MayStart(t.Context())) // it runs
-	r.db.set(r.db.die)
-	if r.MayStart(t.Context()) == nil {
-		t.Error("a dead server may start before a keeper has answered")
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, writable())
+		if r.MayStart(t.Context()) == nil {
+			t.Error("the server may start before the agent has looked")
+		}
+		r.server.Check(t.Context())
+		ok(t, r.MayStart(t.Context())) // it runs
+		r.db.set(r.db.die)
+		if r.MayStart(t.Context()) == nil {
+			t.Error("a dead server may start before a keeper has answered")
+		}
+	})
 }
 
 // TestAgainAsReplica: what is started as a primary is ended when it turns out that it is not
@@ -80,7 +85,7 @@ func TestAgainAsReplica(t *testing.T) {
 		{"it answers", false, nil, true, 0},
 		{"no file is written", true, nil, false, 0},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			r := newLeased(t, writable(), func(c *Config) {
 				if test.conf {
 					c.ServerConf = filepath.Join(t.TempDir(), "zero.cnf")

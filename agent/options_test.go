@@ -6,19 +6,22 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 func TestOtherOptionsAreReported(t *testing.T) {
-	r := newRig(t, mysql.State{})
-	s := mysql.State{Replication: &mysql.Replication{OtherOptions: "CONNECT_RETRY"}}
-	for i, c := range []struct{ acknowledges, reported bool }{{true, false}, {true, true}, {false, false}, {true, false}} {
-		r.follower.ReportOptions(api.Grant{Acknowledge: c.acknowledges}, s)
-		if alarm := r.server.Status().Alarm; strings.Contains(alarm, "CONNECT_RETRY") != c.reported {
-			t.Errorf("after %d minutes: %q", i, alarm)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, mysql.State{})
+		s := mysql.State{Replication: &mysql.Replication{OtherOptions: "CONNECT_RETRY"}}
+		for i, c := range []struct{ acknowledges, reported bool }{{true, false}, {true, true}, {false, false}, {true, false}} {
+			r.follower.ReportOptions(api.Grant{Acknowledge: c.acknowledges}, s)
+			if alarm := r.server.Status().Alarm; strings.Contains(alarm, "CONNECT_RETRY") != c.reported {
+				t.Errorf("after %d minutes: %q", i, alarm)
+			}
+			r.later(time.Minute)
 		}
-		r.later(time.Minute)
-	}
+	})
 }
 
 // TestAdoptedReplicaGetsOptions without a switch, although its replication runs.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -96,20 +97,20 @@ func TestParkedReplicaKeepsItsMark(t *testing.T) {
 		r.wantHighWater("0-1-20")
 		return r
 	}
-	t.Run("commit", func(t *testing.T) {
+	simnet.Run(t, "commit", func(t *testing.T) {
 		r := parked(t)
 		ok(t, r.hear(grant(stamp(4, api.StepIdle), 4, candidate, true)))
 		r.wantHighWater("0-9-25")
 		r.restart().wantHighWater("0-9-25")
 	})
-	t.Run("a failover asks first", func(t *testing.T) {
+	simnet.Run(t, "a failover asks first", func(t *testing.T) {
 		body := api.StopReceivingDatasourceRequest{HostGroup: "orders", Primary: api.Datasource{Address: candidate}}
 		got, err := parked(t).give(stamp(5, api.StepCatchingUp), api.StopReceivingDatasource, body)
 		if err != nil || got.HighWater != "0-9-25" {
 			t.Errorf("the answer has the mark %q: %v", got.HighWater, err)
 		}
 	})
-	t.Run("a later commit", func(t *testing.T) {
+	simnet.Run(t, "a later commit", func(t *testing.T) {
 		r := parked(t)
 		ok(t, r.hear(grant(stamp(5, api.StepIdle), 5, candidate, true)))
 		if mark := r.heartbeat(1).HighWater; mark == "0-9-25" {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -77,7 +78,7 @@ func TestRefusesToPromise(t *testing.T) {
 		{"itself", nil, own, now, api.Forbidden},
 		{"the disk fails", func(_ *testing.T, r *rig) { r.broken("promise.json") }, primary, now, api.Common},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			r := newPromiser(t)
 			if test.before != nil {
 				test.before(t, r)
@@ -109,33 +110,35 @@ func TestRefusesToPromise(t *testing.T) {
 // TestPromiseIsKept (R13, R16): a promise outlives its process and keeps its server
 // from being prepared or promoted; what is prepared promises no more.
 func TestPromiseIsKept(t *testing.T) {
-	r := newPromiser(t)
-	ok(t, r.askPromise(primary, stamp(2, api.StepIdle), brief))
-	end := r.promiseEnd()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newPromiser(t)
+		ok(t, r.askPromise(primary, stamp(2, api.StepIdle), brief))
+		end := r.promiseEnd()
 
-	r = r.restart() // lost by a restart
-	if r.promiseEnd() != end || r.promises.Left() == 0 {
-		t.Error("a restart lost the promise")
-	}
-	answer, err := r.prepare(3)
-	refused(t, err, api.PromiseAlive)
-	var wait api.PromiseAliveData
-	e, _ := errors.AsType[*api.Error](err)
-	if err := json.Unmarshal([]byte(e.Data), &wait); err != nil || wait.WaitMS <= 0 || wait.WaitMS > clock.For(brief).Promise.Milliseconds() {
-		t.Errorf("wait %+v, %v", wait, err)
-	}
-	if m := r.memory.Get(); m.Prepared != 3 {
-		t.Errorf("it is not prepared while it waits: %+v, %+v", m, answer)
-	}
-	refused(t, r.askPromise(primary, stamp(2, api.StepIdle), brief), api.StaleGeneration)
-	r.lend()
-	if err := r.lease.Holds(); err == nil {
-		t.Error("a server is promoted while its agent's promise is alive")
-	}
-	eventually(t, "it is prepared when the promise is over", func() bool { _, err := r.prepare(3); return err == nil })
-	if clock.Until(end) > 0 {
-		t.Errorf("prepared %v before the end of its promise", clock.Until(end))
-	}
-	r = r.restart()
-	refused(t, r.askPromise(primary, stamp(2, api.StepIdle), brief), api.StaleGeneration)
+		r = r.restart() // lost by a restart
+		if r.promiseEnd() != end || r.promises.Left() == 0 {
+			t.Error("a restart lost the promise")
+		}
+		answer, err := r.prepare(3)
+		refused(t, err, api.PromiseAlive)
+		var wait api.PromiseAliveData
+		e, _ := errors.AsType[*api.Error](err)
+		if err := json.Unmarshal([]byte(e.Data), &wait); err != nil || wait.WaitMS <= 0 || wait.WaitMS > clock.For(brief).Promise.Milliseconds() {
+			t.Errorf("wait %+v, %v", wait, err)
+		}
+		if m := r.memory.Get(); m.Prepared != 3 {
+			t.Errorf("it is not prepared while it waits: %+v, %+v", m, answer)
+		}
+		refused(t, r.askPromise(primary, stamp(2, api.StepIdle), brief), api.StaleGeneration)
+		r.lend()
+		if err := r.lease.Holds(); err == nil {
+			t.Error("a server is promoted while its agent's promise is alive")
+		}
+		eventually(t, "it is prepared when the promise is over", func() bool { _, err := r.prepare(3); return err == nil })
+		if clock.Until(end) > 0 {
+			t.Errorf("prepared %v before the end of its promise", clock.Until(end))
+		}
+		r = r.restart()
+		refused(t, r.askPromise(primary, stamp(2, api.StepIdle), brief), api.StaleGeneration)
+	})
 }

@@ -10,10 +10,11 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/rolelock"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-func TestObey(t *testing.T) {
+func TestReconcile(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		state mysql.State
@@ -25,7 +26,7 @@ func TestObey(t *testing.T) {
 		{"made read-only, then a replica", writable(), grant(stamp(1, api.StepIdle), 1, primary, true), []string{"SetReadOnly", "Follow"}},
 		{"left alone in a switch", fenced(), grant(stamp(1, api.StepFencing), 0, own, false), nil},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			r := newLeased(t, test.state)
 			for range 3 {
 				ok(t, r.hear(test.grant))
@@ -40,31 +41,35 @@ func TestObey(t *testing.T) {
 
 // TestLateGrants: one that is older than what was seen is passed over.
 func TestLateGrants(t *testing.T) {
-	r := newLeased(t, replica())
-	_, err := r.prepare(2)
-	ok(t, err)
-	r.db.set(func() { r.db.state = fenced() })
-	ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)))
-	r.did()
-	if m := r.memory.Get(); m.Prepared != 2 || m.Stamp != stamp(2, api.StepStopping) {
-		t.Errorf("%+v", m)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, replica())
+		_, err := r.prepare(2)
+		ok(t, err)
+		r.db.set(func() { r.db.state = fenced() })
+		ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)))
+		r.did()
+		if m := r.memory.Get(); m.Prepared != 2 || m.Stamp != stamp(2, api.StepStopping) {
+			t.Errorf("%+v", m)
+		}
+	})
 }
 
 // TestAnotherGroup: generations of the group before mean nothing in this one.
 func TestAnotherGroup(t *testing.T) {
-	r := newLeased(t, replica())
-	_, err := r.prepare(5)
-	ok(t, err)
-	moved := grant(stamp(2, api.StepIdle), 2, own, true)
-	moved.HostGroup, moved.Committed = "users", 5
-	ok(t, r.hear(moved))
-	r.did() // prepared for generation 5 of orders, not of users
-	if m := r.memory.Get(); m.HostGroup != "users" || m.Prepared != 0 || m.Stamp != stamp(2, api.StepIdle) {
-		t.Errorf("%+v", m)
-	}
-	_, err = r.prepare(6)
-	refused(t, err, api.IdentityMismatch)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, replica())
+		_, err := r.prepare(5)
+		ok(t, err)
+		moved := grant(stamp(2, api.StepIdle), 2, own, true)
+		moved.HostGroup, moved.Committed = "users", 5
+		ok(t, r.hear(moved))
+		r.did() // prepared for generation 5 of orders, not of users
+		if m := r.memory.Get(); m.HostGroup != "users" || m.Prepared != 0 || m.Stamp != stamp(2, api.StepIdle) {
+			t.Errorf("%+v", m)
+		}
+		_, err = r.prepare(6)
+		refused(t, err, api.IdentityMismatch)
+	})
 }
 
 func (r *rig) alarmed(part string) {
@@ -79,65 +84,69 @@ func (r *rig) alarmed(part string) {
 }
 
 func TestAlarms(t *testing.T) {
-	r := newLeased(t, replica())
-	named := grant(stamp(1, api.StepIdle), 0, own, true)
-	ok(t, r.hear(named))
-	r.alarmed("correct active_write")
-	ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, primary, true)))
-	r.alarmed("")
-	named.Primary.ServerID = "8"
-	ok(t, r.hear(named))
-	r.alarmed("not 8")
-	r.did()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, replica())
+		named := grant(stamp(1, api.StepIdle), 0, own, true)
+		ok(t, r.hear(named))
+		r.alarmed("correct active_write")
+		ok(t, r.hear(grant(stamp(1, api.StepIdle), 0, primary, true)))
+		r.alarmed("")
+		named.Primary.ServerID = "8"
+		ok(t, r.hear(named))
+		r.alarmed("not 8")
+		r.did()
 
-	r = newLeased(t, fenced())
-	r.db.fail["Promote"] = fmt.Errorf("promotion: %w", mysql.ErrMultiSource)
-	refused(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)), api.SetDatabase)
-	r.alarmed("should be writable and is not")
-	delete(r.db.fail, "Promote")
-	ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)))
-	r.alarmed("")
+		r = newLeased(t, fenced())
+		r.db.fail["Promote"] = fmt.Errorf("promotion: %w", mysql.ErrMultiSource)
+		refused(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)), api.SetDatabase)
+		r.alarmed("should be writable and is not")
+		delete(r.db.fail, "Promote")
+		ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, own, true)))
+		r.alarmed("")
 
-	r = newLeased(t, fenced())
-	for err, want := range map[error]string{
-		&mysql.ErrantError{GTIDs: []mysql.GTID{{Domain: 0, Server: 1, Seq: 9}}}: "errant transactions",
-		mysql.ErrPurged: "; stop this agent, rebuild the server",
-	} {
-		r.db.fail["Follow"] = err
-		if err := r.hear(grant(stamp(1, api.StepIdle), 1, primary, true)); err == nil {
-			t.Error("no error")
+		r = newLeased(t, fenced())
+		for err, want := range map[error]string{
+			&mysql.ErrantError{GTIDs: []mysql.GTID{{Domain: 0, Server: 1, Seq: 9}}}: "errant transactions",
+			mysql.ErrPurged: "; stop this agent, rebuild the server",
+		} {
+			r.db.fail["Follow"] = err
+			if err := r.hear(grant(stamp(1, api.StepIdle), 1, primary, true)); err == nil {
+				t.Error("no error")
+			}
+			r.alarmed(want)
 		}
-		r.alarmed(want)
-	}
-	r.db.fail["Follow"] = nil
-	ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, primary, true)))
-	r.alarmed("")
+		r.db.fail["Follow"] = nil
+		ok(t, r.hear(grant(stamp(1, api.StepIdle), 1, primary, true)))
+		r.alarmed("")
+	})
 }
 
 // TestBackoff: what fails is tried less and less often, until the keepers say
 // something else.
 func TestBackoff(t *testing.T) {
-	r := newLeased(t, fenced())
-	r.db.fail["Follow"] = errors.New("no")
-	_, err := r.server.Probe(t.Context())
-	ok(t, err)
-	wait := new(rolelock.Backoff)
-	for range 5 {
-		_ = r.reconciler.Apply(t.Context(), grant(stamp(1, api.StepIdle), 1, primary, true), true, wait) // what it says is counted
-	}
-	if n := r.db.called("Follow"); n != 1 {
-		t.Errorf("tried %d times at once", n)
-	}
-	if err := r.reconciler.Apply(t.Context(), grant(stamp(2, api.StepIdle), 1, primary, true), true, wait); err == nil {
-		t.Error("another grant was not tried at once")
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, fenced())
+		r.db.fail["Follow"] = errors.New("no")
+		_, err := r.server.Probe(t.Context())
+		ok(t, err)
+		wait := new(rolelock.Backoff)
+		for range 5 {
+			_ = r.reconciler.Apply(t.Context(), grant(stamp(1, api.StepIdle), 1, primary, true), true, wait) // what it says is counted
+		}
+		if n := r.db.called("Follow"); n != 1 {
+			t.Errorf("tried %d times at once", n)
+		}
+		if err := r.reconciler.Apply(t.Context(), grant(stamp(2, api.StepIdle), 1, primary, true), true, wait); err == nil {
+			t.Error("another grant was not tried at once")
+		}
+	})
 }
 
 // TestOrderInterruptsTheReconcileLoop: an order does not wait for a server that is made
 // to follow by the way.
 func TestOrderInterruptsTheReconcileLoop(t *testing.T) {
 	for _, hangs := range []string{"Follow", "SetReadOnly"} {
-		t.Run(hangs, func(t *testing.T) {
+		simnet.Run(t, hangs, func(t *testing.T) {
 			state := fenced()
 			if hangs == "SetReadOnly" {
 				state = writable()
@@ -163,25 +172,27 @@ func TestOrderInterruptsTheReconcileLoop(t *testing.T) {
 
 // TestOrderWaitsForAPromotion: half of one would be the worst of all.
 func TestOrderWaitsForAPromotion(t *testing.T) {
-	r := newLeased(t, fenced())
-	r.db.hang["Promote"] = true
-	ctx, stop := context.WithCancel(t.Context())
-	reconciled := make(chan error, 1)
-	go func() {
-		reconciled <- r.reconciler.Apply(ctx, grant(stamp(1, api.StepIdle), 1, own, true), true, new(rolelock.Backoff))
-	}()
-	eventually(t, "the reconcile loop is at it", func() bool { return r.db.called("Promote") == 1 })
-	hurry, cancel := context.WithTimeout(r.call, 20*time.Millisecond)
-	defer cancel()
-	_, err := r.giveWithin(hurry, stamp(2, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: me(), BoundMS: 1000})
-	refused(t, err, api.Busy)
-	if r.db.called("Fence") != 0 {
-		t.Error("fenced in the middle of a promotion")
-	}
-	stop()
-	<-reconciled
-	_, err = r.fence(2)
-	ok(t, err)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, fenced())
+		r.db.hang["Promote"] = true
+		ctx, stop := context.WithCancel(t.Context())
+		reconciled := make(chan error, 1)
+		go func() {
+			reconciled <- r.reconciler.Apply(ctx, grant(stamp(1, api.StepIdle), 1, own, true), true, new(rolelock.Backoff))
+		}()
+		eventually(t, "the reconcile loop is at it", func() bool { return r.db.called("Promote") == 1 })
+		hurry, cancel := context.WithTimeout(r.call, 20*time.Millisecond)
+		defer cancel()
+		_, err := r.giveWithin(hurry, stamp(2, api.StepFencing), api.FenceDatasource, api.FenceDatasourceRequest{HostGroup: "orders", Primary: me(), BoundMS: 1000})
+		refused(t, err, api.Busy)
+		if r.db.called("Fence") != 0 {
+			t.Error("fenced in the middle of a promotion")
+		}
+		stop()
+		<-reconciled
+		_, err = r.fence(2)
+		ok(t, err)
+	})
 }
 
 // TestRenewed: replication whose password was changed is set up again as soon as the agent has the new one.
@@ -200,7 +211,7 @@ func TestRenewed(t *testing.T) {
 		{"the source is back, and the next try is far", 2003, 60, nil, []string{"Reach", "Follow"}, ""},
 		{"the source is away, and the next try is far", 2003, 60, errors.New("refused"), []string{"Reach"}, "source not reachable"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		simnet.Run(t, c.name, func(t *testing.T) {
 			state := replica()
 			state.Replication.IORunning, state.Replication.IOErrno, state.Replication.ConnectRetry = "Connecting", c.errno, c.retry
 			r := newLeased(t, state)

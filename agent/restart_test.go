@@ -5,68 +5,72 @@ import (
 	"errors"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 
 	"github.com/zerokeeper/zero/agent/internal/replication"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 )
 
 // R29: a lease does not open a new server process. The keepers must name that process, and the next agent remembers that.
 func TestRestartNeedsAdmission(t *testing.T) {
-	state := fenced()
-	state.Started = 1000
-	r := newLeased(t, state)
-	open := grant(stamp(1, api.StepIdle), 1, own, true)
-	hear := func(a *api.Admission) {
-		t.Helper()
-		open.Admission = a
-		r.granted(open)
-		ok(t, r.hear(open))
-	}
-	hear(&api.Admission{})
-	hear(&api.Admission{Started: 999})
-	if r.did(); r.heartbeat(1).Restart == nil {
-		t.Error("the heartbeat asks for no admission")
-	}
-	_, err := r.restore(2)
-	refused(t, err, api.NotReady)
-	r.did()
+	simnet.Bubble(t, func(t *testing.T) {
+		state := fenced()
+		state.Started = 1000
+		r := newLeased(t, state)
+		open := grant(stamp(1, api.StepIdle), 1, own, true)
+		hear := func(a *api.Admission) {
+			t.Helper()
+			open.Admission = a
+			r.granted(open)
+			ok(t, r.hear(open))
+		}
+		hear(&api.Admission{})
+		hear(&api.Admission{Started: 999})
+		if r.did(); r.heartbeat(1).Restart == nil {
+			t.Error("the heartbeat asks for no admission")
+		}
+		_, err := r.restore(2)
+		refused(t, err, api.NotReady)
+		r.did()
 
-	open.Stamp = stamp(2, api.StepIdle)
-	hear(&api.Admission{Started: 1000})
-	r.did("Promote")
+		open.Stamp = stamp(2, api.StepIdle)
+		hear(&api.Admission{Started: 1000})
+		r.did("Promote")
 
-	r = r.restart()
-	r.db.set(func() { r.db.state.ReadOnly = true })
-	hear(&api.Admission{})
-	r.did("Promote", "Promote")
+		r = r.restart()
+		r.db.set(func() { r.db.state.ReadOnly = true })
+		hear(&api.Admission{})
+		r.did("Promote", "Promote")
 
-	r.db.set(func() { r.db.state.ReadOnly, r.db.state.Started = true, 2000 })
-	hear(&api.Admission{Started: 1000})
-	r.did("Promote", "Promote")
-	hear(nil) // older keepers judge no restart
-	r.did("Promote", "Promote", "Promote")
+		r.db.set(func() { r.db.state.ReadOnly, r.db.state.Started = true, 2000 })
+		hear(&api.Admission{Started: 1000})
+		r.did("Promote", "Promote")
+		hear(nil) // older keepers judge no restart
+		r.did("Promote", "Promote", "Promote")
+	})
 }
 
 // R29: a replica takes nothing from a primary that is behind, and follows again afterwards.
 func TestReplicaLeavesAPrimaryThatIsBehind(t *testing.T) {
-	r := newLeased(t, replica())
-	g := grant(stamp(1, api.StepIdle), 1, primary, true)
-	g.Admission = &api.Admission{Behind: true}
-	for range 2 {
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newLeased(t, replica())
+		g := grant(stamp(1, api.StepIdle), 1, primary, true)
+		g.Admission = &api.Admission{Behind: true}
+		for range 2 {
+			ok(t, r.hear(g))
+		}
+		r.did("StopReceiving")
+		g.Admission = &api.Admission{Started: 7}
 		ok(t, r.hear(g))
-	}
-	r.did("StopReceiving")
-	g.Admission = &api.Admission{Started: 7}
-	ok(t, r.hear(g))
-	r.did("StopReceiving", "Follow")
+		r.did("StopReceiving", "Follow")
+	})
 }
 
 // R29: without keepers, the replicas compare a restarted primary with what they received.
 func TestFailsafeComparesARestart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Bubble(t, func(t *testing.T) {
 		g := newTrio(t)
 		g.start()
 		g.keepersGone(true)
@@ -104,20 +108,22 @@ func (at) Crashed(context.Context) (bool, error) { return false, nil }
 
 // R29: a stale redo.json is an alarm until the file is current, even if the server writes nothing more.
 func TestUnwritableRedoIsAnAlarm(t *testing.T) {
-	state := writable()
-	state.RedoFlushed, state.GTIDBinlogPos = 4000, "0-7-5"
-	r := newLeased(t, state)
-	mend := r.broken("redo.json")
-	r.server.Check(t.Context())
-	r.alarmed("cannot write redo.json")
-	if unfit := r.heartbeat(1).Unfit; unfit != "" {
-		t.Errorf("the server is unfit: %s", unfit)
-	}
-	mend()
-	r.server.Check(t.Context())
-	r.alarmed("")
-	var stored replication.Redo
-	if _, err := durable.ReadJSON(filepath.Join(r.dir, "redo.json"), &stored); err != nil || stored.Flushed != 4000 {
-		t.Errorf("the file has %+v: %v", stored, err)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		state := writable()
+		state.RedoFlushed, state.GTIDBinlogPos = 4000, "0-7-5"
+		r := newLeased(t, state)
+		mend := r.broken("redo.json")
+		r.server.Check(t.Context())
+		r.alarmed("cannot write redo.json")
+		if unfit := r.heartbeat(1).Unfit; unfit != "" {
+			t.Errorf("the server is unfit: %s", unfit)
+		}
+		mend()
+		r.server.Check(t.Context())
+		r.alarmed("")
+		var stored replication.Redo
+		if _, err := durable.ReadJSON(filepath.Join(r.dir, "redo.json"), &stored); err != nil || stored.Flushed != 4000 {
+			t.Errorf("the file has %+v: %v", stored, err)
+		}
+	})
 }

@@ -25,10 +25,9 @@ import (
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// A test is parallel only if no delay can fail it. Tests with a deadline or with real servers run alone, before the
-// parallel ones. Tests with brief leases run in simulated time.
+// Tests with a scripted server run in simulated time, so no stall of the machine can fail them. Tests with real servers
+// run alone, before the parallel ones.
 func TestMain(m *testing.M) {
-	simulateLeaseClock()
 	goleak.VerifyTestMain(m)
 }
 
@@ -92,6 +91,7 @@ func reopen(t *testing.T, dir string, db *database, change ...func(*Config)) *ri
 		f(&cfg)
 	}
 	mature(t, dir)
+	<-time.After(time.Millisecond) // a start takes time, so that a deadline that is counted anew differs from the stored one
 	skew := new(atomic.Int64)
 	a, err := open(cfg, func() time.Time { return time.Now().Add(time.Duration(skew.Load())) })
 	ok(t, err)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -35,7 +36,7 @@ func TestServerConf(t *testing.T) {
 		}
 	}
 	restarted := func(r *rig) error {
-		ok(t, r.Close())
+		ok(r.t, r.Close())
 		next := reopen(r.t, r.dir, r.db, func(c *Config) { c.ServerConf = r.cfg.ServerConf })
 		next.lease.Secure()
 		*r = *next
@@ -61,7 +62,7 @@ func TestServerConf(t *testing.T) {
 		{"a failover's commit, by a heartbeat", []func(*rig) error{fence(true), granted(grant(stamp(2, api.StepIdle), 2, primary, true))}, true},
 		{"a failover's fence after a planned one", []func(*rig) error{fence(false), fence(true)}, false},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "zero.cnf")
 			r := newLeased(t, writable(), func(c *Config) { c.ServerConf = path })
 			ok(t, mine(r))
@@ -82,33 +83,35 @@ func TestServerConf(t *testing.T) {
 // TestServerConfOfCandidate: a candidate keeps what it has when it is restarted in the
 // middle of its promotion, and is a replica again when another was taken.
 func TestServerConfOfCandidate(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "zero.cnf")
-	r := newLeased(t, replica(), func(c *Config) { c.ServerConf = path })
-	is := func(what string, want bool) {
-		t.Helper()
-		text, err := os.ReadFile(path)
-		ok(t, err)
-		if got := strings.Contains(string(text), "init_rpl_role = SLAVE"); got != want {
-			t.Errorf("%s: started as a replica: %v, want %v", what, got, want)
+	simnet.Bubble(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "zero.cnf")
+		r := newLeased(t, replica(), func(c *Config) { c.ServerConf = path })
+		is := func(what string, want bool) {
+			t.Helper()
+			text, err := os.ReadFile(path)
+			ok(t, err)
+			if got := strings.Contains(string(text), "init_rpl_role = SLAVE"); got != want {
+				t.Errorf("%s: started as a replica: %v, want %v", what, got, want)
+			}
 		}
-	}
-	hears := func(s api.Stamp, committed uint64, primary string) {
-		t.Helper()
-		_, _, err := r.reconciler.Adopt(r.call, grant(s, committed, primary, true))
+		hears := func(s api.Stamp, committed uint64, primary string) {
+			t.Helper()
+			_, _, err := r.reconciler.Adopt(r.call, grant(s, committed, primary, true))
+			ok(t, err)
+		}
+		hears(stamp(1, api.StepIdle), 1, primary)
+		is("a replica", true)
+		_, err := r.prepare(2)
 		ok(t, err)
-	}
-	hears(stamp(1, api.StepIdle), 1, primary)
-	is("a replica", true)
-	_, err := r.prepare(2)
-	ok(t, err)
-	is("prepared", false)
-	hears(stamp(2, api.StepCatchingUp), 1, primary)
-	is("the old primary is still named", false)
-	hears(stamp(2, api.StepPromoting), 2, other)
-	is("another was taken", true)
-	_, err = r.prepare(3)
-	ok(t, err)
-	_, err = r.promote(3)
-	ok(t, err)
-	is("promoted", false)
+		is("prepared", false)
+		hears(stamp(2, api.StepCatchingUp), 1, primary)
+		is("the old primary is still named", false)
+		hears(stamp(2, api.StepPromoting), 2, other)
+		is("another was taken", true)
+		_, err = r.prepare(3)
+		ok(t, err)
+		_, err = r.promote(3)
+		ok(t, err)
+		is("promoted", false)
+	})
 }

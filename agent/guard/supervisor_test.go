@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -77,6 +78,7 @@ func take(t *testing.T, dir string) *Post {
 
 // TestKeep: a guard that is killed is told of, and replaced.
 func TestKeep(t *testing.T) {
+	simnet.RealTime(t, "guard processes")
 	k := keep(t, take(t, t.TempDir()), Program("guard"))
 	k.until(t, "a guard is at work", func() bool { return k.err == nil })
 	first := k.child
@@ -101,6 +103,7 @@ func TestNoProgram(t *testing.T) {
 
 // TestNextAgentFindsThePage of the guard that the agent before left behind, and no other's.
 func TestNextAgentFindsThePage(t *testing.T) {
+	simnet.RealTime(t, "guard processes")
 	dir := t.TempDir()
 	before := take(t, dir)
 	k := keep(t, before, Program("guard"))
@@ -126,6 +129,7 @@ func TestNextAgentFindsThePage(t *testing.T) {
 
 // TestLogThatNobodyReads holds up nobody.
 func TestLogThatNobodyReads(t *testing.T) {
+	simnet.RealTime(t, "a pipe of the kernel")
 	r, w, err := os.Pipe()
 	ok(t, err)
 	l := NewLog(w)

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -29,16 +30,18 @@ func TestGuardSparesUnsupportedServer(t *testing.T) {
 
 // TestGuardKnowsTheFlavor: a real server refuses the fence and the kill once it expects another flavor than its own.
 func TestGuardKnowsTheFlavor(t *testing.T) {
-	for flavor, want := range map[mysql.Flavor]mysql.Flavor{mysql.MariaDB: mysql.MariaDB, mysql.MySQL: mysql.MySQL, "": "any"} {
-		db := &flavored{expected: "any"}
-		w := &watch{post: &Post{page: &page{}}, db: db, log: hclog.NewNullLogger(), now: lease.Now, parent: os.Getppid}
-		w.post.ExpectFlavor(flavor)
-		fence, kill := lease.Now(), lease.Now().Add(time.Hour)
-		w.post.Arm(fence, kill)
-		if w.takeAway(t.Context(), fence, kill); db.fencedAs != want {
-			t.Errorf("in a group of %q, the fence expected %q", flavor, db.fencedAs)
+	simnet.Bubble(t, func(t *testing.T) {
+		for flavor, want := range map[mysql.Flavor]mysql.Flavor{mysql.MariaDB: mysql.MariaDB, mysql.MySQL: mysql.MySQL, "": "any"} {
+			db := &flavored{expected: "any"}
+			w := &watch{post: &Post{page: &page{}}, db: db, log: hclog.NewNullLogger(), now: lease.Now, parent: os.Getppid}
+			w.post.ExpectFlavor(flavor)
+			fence, kill := lease.Now(), lease.Now().Add(time.Hour)
+			w.post.Arm(fence, kill)
+			if w.takeAway(t.Context(), fence, kill); db.fencedAs != want {
+				t.Errorf("in a group of %q, the fence expected %q", flavor, db.fencedAs)
+			}
 		}
-	}
+	})
 }
 
 // flavored is a server that notes what it expected at its fence.

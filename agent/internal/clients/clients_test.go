@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -42,56 +43,60 @@ func watcher(db *hosted) *Watcher {
 
 // TestWakesEvents: the agent of the primary enables what its grant names, and says so when it cannot. That of a replica does not.
 func TestWakesEvents(t *testing.T) {
-	db := new(hosted)
-	w := watcher(db)
-	told := func(address string, events ...string) time.Duration {
-		w.Granted([]api.Grant{{Open: true, Primary: api.Datasource{Address: address}, Events: events}})
-		return w.wakeEvents(t.Context())
-	}
-	told(other, "shop.tick")
-	told(own)
-	if len(db.asked) != 0 {
-		t.Fatalf("it was to enable nothing, and was asked for %v", db.asked)
-	}
-	if pause := told(own, "shop.tick"); pause != viewEvery || len(db.asked) != 1 || !slices.Equal(db.asked[0], []string{"shop.tick"}) || db.alarm != "" {
-		t.Errorf("asked for %v, again in %v, alarm %q", db.asked, pause, db.alarm)
-	}
-	db.err = fmt.Errorf("wrapped: %w", mysql.ErrFencedMeanwhile)
-	if pause := told(own, "shop.tick"); pause != eventsAgain || db.alarm != "" {
-		t.Errorf("while it is being promoted it tries again in %v, alarm %q", pause, db.alarm)
-	}
-	db.err = fmt.Errorf("%w: shop.tick", mysql.ErrEventsAsleep)
-	if told(own, "shop.tick"); !strings.Contains(db.alarm, "shop.tick") {
-		t.Errorf("the alarm is %q", db.alarm)
-	}
-	if told(own); db.alarm == "" {
-		t.Error("the alarm has ended with the keepers' memory of the old primary")
-	}
-	if told(other); db.alarm != "" {
-		t.Errorf("on a replica the alarm is %q", db.alarm)
-	}
-	told(own, "shop.tick")
-	db.err = nil
-	if told(own); db.alarm != "" {
-		t.Errorf("when none is left the alarm is %q", db.alarm)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		db := new(hosted)
+		w := watcher(db)
+		told := func(address string, events ...string) time.Duration {
+			w.Granted([]api.Grant{{Open: true, Primary: api.Datasource{Address: address}, Events: events}})
+			return w.wakeEvents(t.Context())
+		}
+		told(other, "shop.tick")
+		told(own)
+		if len(db.asked) != 0 {
+			t.Fatalf("it was to enable nothing, and was asked for %v", db.asked)
+		}
+		if pause := told(own, "shop.tick"); pause != viewEvery || len(db.asked) != 1 || !slices.Equal(db.asked[0], []string{"shop.tick"}) || db.alarm != "" {
+			t.Errorf("asked for %v, again in %v, alarm %q", db.asked, pause, db.alarm)
+		}
+		db.err = fmt.Errorf("wrapped: %w", mysql.ErrFencedMeanwhile)
+		if pause := told(own, "shop.tick"); pause != eventsAgain || db.alarm != "" {
+			t.Errorf("while it is being promoted it tries again in %v, alarm %q", pause, db.alarm)
+		}
+		db.err = fmt.Errorf("%w: shop.tick", mysql.ErrEventsAsleep)
+		if told(own, "shop.tick"); !strings.Contains(db.alarm, "shop.tick") {
+			t.Errorf("the alarm is %q", db.alarm)
+		}
+		if told(own); db.alarm == "" {
+			t.Error("the alarm has ended with the keepers' memory of the old primary")
+		}
+		if told(other); db.alarm != "" {
+			t.Errorf("on a replica the alarm is %q", db.alarm)
+		}
+		told(own, "shop.tick")
+		db.err = nil
+		if told(own); db.alarm != "" {
+			t.Errorf("when none is left the alarm is %q", db.alarm)
+		}
+	})
 }
 
 // A failover of a dead server needs the view that its clients had.
 func TestViewOutlivesTheServer(t *testing.T) {
-	db := &hosted{view: api.ClientView{Settings: map[string]string{"sql_mode": "ANSI"}}}
-	w := watcher(db)
-	if w.View() != nil {
-		t.Error("there is a view before it was read")
-	}
-	if _, err := w.ReadView(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	db.view, db.err = api.ClientView{}, mysql.ErrUnreachable
-	if _, err := w.ReadView(t.Context()); err == nil {
-		t.Error("a dead server has answered")
-	}
-	if view := w.View(); view == nil || view.Settings["sql_mode"] != "ANSI" {
-		t.Errorf("the view is %+v", view)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		db := &hosted{view: api.ClientView{Settings: map[string]string{"sql_mode": "ANSI"}}}
+		w := watcher(db)
+		if w.View() != nil {
+			t.Error("there is a view before it was read")
+		}
+		if _, err := w.ReadView(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		db.view, db.err = api.ClientView{}, mysql.ErrUnreachable
+		if _, err := w.ReadView(t.Context()); err == nil {
+			t.Error("a dead server has answered")
+		}
+		if view := w.View(); view == nil || view.Settings["sql_mode"] != "ANSI" {
+			t.Errorf("the view is %+v", view)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
@@ -29,7 +30,7 @@ func TestLends(t *testing.T) {
 		{"fenced", func(r *rig) { r.memory.Role = memory.RoleNotPrimary }, now, "orders", api.NoFailsafe},
 		{"read-only", func(r *rig) { r.state.ReadOnly = true }, now, "orders", api.NoFailsafe},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			r := newRig(t, own, primary, other)
 			r.until = clock.Now().Add(clock.Longest / 2)
 			if test.before != nil {
@@ -54,13 +55,15 @@ func TestLends(t *testing.T) {
 // TestFrozenLender (R18e, time 3): whatever a lender that stands still has lent is over
 // before the promises behind it are.
 func TestFrozenLender(t *testing.T) {
-	times, f := longest, newRig(t)
-	sent := clock.Now()
-	f.until = sent.Add(times.Failsafe)
-	lent, err := f.lend("", api.Stamp{}, times)
-	ok(t, err)
-	asked := sent // the proxy sent its request before
-	if end := asked.Add(lent); end > f.until.Add(-times.Fence) || f.until >= sent.Add(times.Promise) {
-		t.Errorf("lent until %v, the failsafe lease ends at %v, the promises at %v at the earliest", end, f.until, sent.Add(times.Promise))
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		times, f := longest, newRig(t)
+		sent := clock.Now()
+		f.until = sent.Add(times.Failsafe)
+		lent, err := f.lend("", api.Stamp{}, times)
+		ok(t, err)
+		asked := sent // the proxy sent its request before
+		if end := asked.Add(lent); end > f.until.Add(-times.Fence) || f.until >= sent.Add(times.Promise) {
+			t.Errorf("lent until %v, the failsafe lease ends at %v, the promises at %v at the earliest", end, f.until, sent.Add(times.Promise))
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -54,10 +55,12 @@ func TestCertificateReplacesToken(t *testing.T) {
 }
 
 func TestOnlyTheClustersProxiesBorrow(t *testing.T) {
-	r := newRig(t, own)
-	refused(t, r.MayBorrow(&api.Identity{}), api.Forbidden)
-	r.memory = r.Adopt(r.Adopt(r.memory, api.Grant{Cluster: "shop"}), api.Grant{}) // an older keeper names no cluster
-	refused(t, r.MayBorrow(&api.Identity{Cluster: "shop"}), api.OK)
-	refused(t, r.MayBorrow(&api.Identity{Cluster: "blog"}), api.Forbidden)
-	refused(t, r.MayBorrow(nil), api.OK)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, own)
+		refused(t, r.MayBorrow(&api.Identity{}), api.Forbidden)
+		r.memory = r.Adopt(r.Adopt(r.memory, api.Grant{Cluster: "shop"}), api.Grant{}) // an older keeper names no cluster
+		refused(t, r.MayBorrow(&api.Identity{Cluster: "shop"}), api.OK)
+		refused(t, r.MayBorrow(&api.Identity{Cluster: "blog"}), api.Forbidden)
+		refused(t, r.MayBorrow(nil), api.OK)
+	})
 }

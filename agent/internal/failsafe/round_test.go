@@ -3,8 +3,10 @@ package failsafe
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	clock "github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -12,29 +14,31 @@ import (
 
 // TestWhoAsks (R18a, R18f).
 func TestWhoAsks(t *testing.T) {
-	r := newRig(t, own, primary, other)
-	r.memory.Stamp = stamp(2, api.StepIdle)
-	r.Learn("orders", r.memory.Stamp)
-	_, err := r.mayAsk(r.memory)
-	ok(t, err)
-	for name, change := range map[string]func(*memory.Memory){
-		"not the primary":            func(m *memory.Memory) { m.Role = memory.RoleNotPrimary },
-		"off":                        func(m *memory.Memory) { m.Failsafe = false },
-		"no replica set":             func(m *memory.Memory) { m.ReplicaSet = "" },
-		"a switch stops it":          func(m *memory.Memory) { m.Stamp = stamp(3, api.StepStopping) },
-		"fenced, and not said so":    func(m *memory.Memory) { m.Stamp = stamp(3, api.StepFencing) },
-		"an older stamp than it saw": func(m *memory.Memory) { m.Stamp = stamp(1, api.StepIdle) },
-	} {
-		m := r.memory
-		change(&m)
-		if _, err := r.mayAsk(m); err == nil {
-			t.Errorf("it asks: %s", name)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, own, primary, other)
+		r.memory.Stamp = stamp(2, api.StepIdle)
+		r.Learn("orders", r.memory.Stamp)
+		_, err := r.mayAsk(r.memory)
+		ok(t, err)
+		for name, change := range map[string]func(*memory.Memory){
+			"not the primary":            func(m *memory.Memory) { m.Role = memory.RoleNotPrimary },
+			"off":                        func(m *memory.Memory) { m.Failsafe = false },
+			"no replica set":             func(m *memory.Memory) { m.ReplicaSet = "" },
+			"a switch stops it":          func(m *memory.Memory) { m.Stamp = stamp(3, api.StepStopping) },
+			"fenced, and not said so":    func(m *memory.Memory) { m.Stamp = stamp(3, api.StepFencing) },
+			"an older stamp than it saw": func(m *memory.Memory) { m.Stamp = stamp(1, api.StepIdle) },
+		} {
+			m := r.memory
+			change(&m)
+			if _, err := r.mayAsk(m); err == nil {
+				t.Errorf("it asks: %s", name)
+			}
 		}
-	}
-	r.Learn("orders", stamp(3, api.StepStopping)) // before it is on the disk
-	if _, err := r.mayAsk(r.memory); err == nil {
-		t.Error("it asks although it heard of a switch")
-	}
+		r.Learn("orders", stamp(3, api.StepStopping)) // before it is on the disk
+		if _, err := r.mayAsk(r.memory); err == nil {
+			t.Error("it asks although it heard of a switch")
+		}
+	})
 }
 
 // TestTakenAwayInARound: what takes the role away while promises are on their way wins.
@@ -46,7 +50,7 @@ func TestTakenAwayInARound(t *testing.T) {
 		"a switch begins":      func(r *rig) { r.Learn("orders", stamp(2, api.StepStopping)) },
 		"another set":          func(r *rig) { r.memory.ReplicaSet += "," + other },
 	} {
-		t.Run(name, func(t *testing.T) {
+		simnet.Run(t, name, func(t *testing.T) {
 			r := newRig(t, own, primary)
 			r.Reach(answering(func(body []byte) (*wire.Response, error) {
 				happens(r)
@@ -77,11 +81,12 @@ func TestRound(t *testing.T) {
 		{"no JSON", []string{own, primary}, func([]byte) (*wire.Response, error) { return &wire.Response{}, nil }, false},
 		{"refused", []string{own, primary}, func([]byte) (*wire.Response, error) { return nil, api.Errorf(api.NoPromise, "no") }, false},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			r := newRig(t, test.set...)
 			asked := make(chan clock.Instant, len(test.set))
 			r.Reach(answering(func(body []byte) (*wire.Response, error) {
 				asked <- clock.Now()
+				<-time.After(time.Millisecond) // a lease that begins with the answer now differs
 				return test.peers(body)
 			}))
 			before := clock.Now()

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestMuteness(t *testing.T) {
+func TestHangTimer(t *testing.T) {
 	type look struct {
 		after    time.Duration
 		answered bool

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/host"
 )
@@ -28,37 +29,41 @@ func newLogins(members ...api.Datasource) (_ *Logins, fail map[string]error) {
 
 // TestNoFollow: what fails once may be a moment's trouble; what fails twice is told, until it is over.
 func TestNoFollow(t *testing.T) {
-	members := []api.Datasource{{Address: own, ServerID: "7"}, {Address: primary, ServerID: "7"}, {Address: other, ServerID: "3"}}
-	l, fail := newLogins(members...)
-	said := l.Unreached
-	look := func() { l.tryMembers(t.Context()) }
-	if look(); len(said()) != 0 {
-		t.Errorf("after one look: %v", said())
-	}
-	look()
-	if got := said(); len(got) != 1 || !strings.Contains(got[other], "another server answers there at "+other+", with server_id 7 instead of 3") {
-		t.Errorf("one is another server: %v", got)
-	}
-	fail["Reach"] = &driver.MySQLError{Number: 1129, Message: "Host is blocked"}
-	look()
-	look()
-	if got := said(); len(got) != 2 || got[primary] != host.Blocked {
-		t.Errorf("this host is blocked: %v", got)
-	}
-	delete(fail, "Reach")
-	members[2].ServerID = "7"
-	if look(); len(said()) != 0 {
-		t.Errorf("it is over: %v", said())
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		members := []api.Datasource{{Address: own, ServerID: "7"}, {Address: primary, ServerID: "7"}, {Address: other, ServerID: "3"}}
+		l, fail := newLogins(members...)
+		said := l.Unreached
+		look := func() { l.tryMembers(t.Context()) }
+		if look(); len(said()) != 0 {
+			t.Errorf("after one look: %v", said())
+		}
+		look()
+		if got := said(); len(got) != 1 || !strings.Contains(got[other], "another server answers there at "+other+", with server_id 7 instead of 3") {
+			t.Errorf("one is another server: %v", got)
+		}
+		fail["Reach"] = &driver.MySQLError{Number: 1129, Message: "Host is blocked"}
+		look()
+		look()
+		if got := said(); len(got) != 2 || got[primary] != host.Blocked {
+			t.Errorf("this host is blocked: %v", got)
+		}
+		delete(fail, "Reach")
+		members[2].ServerID = "7"
+		if look(); len(said()) != 0 {
+			t.Errorf("it is over: %v", said())
+		}
+	})
 }
 
 // TestUnblockRefused: an agent that cannot raise max_connect_errors says so.
 func TestUnblockRefused(t *testing.T) {
-	l, fail := newLogins()
-	fail["UnblockHosts"] = &driver.MySQLError{Number: 1227, Message: "SUPER needed"}
-	l.letHostsIn(t.Context())
-	wantAlarm(t, l.Alarms, "cannot raise max_connect_errors (Error 1227: SUPER needed)")
-	delete(fail, "UnblockHosts")
-	l.letHostsIn(t.Context())
-	wantAlarm(t, l.Alarms, "")
+	simnet.Bubble(t, func(t *testing.T) {
+		l, fail := newLogins()
+		fail["UnblockHosts"] = &driver.MySQLError{Number: 1227, Message: "SUPER needed"}
+		l.letHostsIn(t.Context())
+		wantAlarm(t, l.Alarms, "cannot raise max_connect_errors (Error 1227: SUPER needed)")
+		delete(fail, "UnblockHosts")
+		l.letHostsIn(t.Context())
+		wantAlarm(t, l.Alarms, "")
+	})
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-func TestStandstill(t *testing.T) {
+func TestCommitStall(t *testing.T) {
 	commit := func(query, work uint64, on string) mysql.Commit {
 		return mysql.Commit{Query: query, For: on, Work: work, Measured: true}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	clock "github.com/zerokeeper/zero/transport/lease"
 )
 
@@ -22,15 +23,17 @@ func (*hung) Recheck()                              {}
 
 // After a pause of its agent that outlasts the lease, a busy server has as long as ever to become read-only.
 func TestPausedBeyondTheLease(t *testing.T) {
-	l, server := open(t, config(t), memory.Memory{}), new(hung)
-	l.Grant(clock.Now(), clock.For(clock.Longest), first)
-	ok(t, l.Await(t.Context()))
-	times := clock.For(clock.Default)
-	l.Grant(clock.Now().Add(-times.Lease-time.Millisecond), times, first)
-	f := Fencer{Lease: l, Database: server, Server: server, EndBackups: func() {}, Log: l.cfg.Log}
-	began := clock.Now()
-	f.fence(t.Context())
-	if took := clock.Since(began); server.kills != 1 || took < times.Fence-times.Kill {
-		t.Errorf("killed %d times, %v after it was told to be read-only", server.kills, took)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		l, server := open(t, config(t), memory.Memory{}), new(hung)
+		l.Grant(clock.Now(), clock.For(clock.Longest), first)
+		ok(t, l.Await(t.Context()))
+		times := clock.For(clock.Default)
+		l.Grant(clock.Now().Add(-times.Lease-time.Millisecond), times, first)
+		f := Fencer{Lease: l, Database: server, Server: server, EndBackups: func() {}, Log: l.cfg.Log}
+		began := clock.Now()
+		f.fence(t.Context())
+		if took := clock.Since(began); server.kills != 1 || took < times.Fence-times.Kill {
+			t.Errorf("killed %d times, %v after it was told to be read-only", server.kills, took)
+		}
+	})
 }

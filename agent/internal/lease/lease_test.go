@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/internal/memory"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 	clock "github.com/zerokeeper/zero/transport/lease"
@@ -55,7 +56,7 @@ func TestResume(t *testing.T) {
 		"another generation": {func(_ *Config, m *memory.Memory) { m.Stamp.Generation++ }, false},
 		"another server":     {func(_ *Config, m *memory.Memory) { m.ServerID = "8" }, false},
 	} {
-		t.Run(name, func(t *testing.T) {
+		simnet.Run(t, name, func(t *testing.T) {
 			cfg, m := config(t), memory.Memory{Address: own, Role: memory.RolePrimary, Stamp: first, ServerID: "7"}
 			cfg.Guard = nil
 			grant := api.Grant{Stamp: first, Open: true, Primary: api.Datasource{Address: own}}
@@ -72,17 +73,19 @@ func TestResume(t *testing.T) {
 
 // The sync of a promise holds the promises' lock, and must not delay the fence or a failsafe round.
 func TestPromiseIsReadOutsideTheLock(t *testing.T) {
-	var l *Lease
-	cfg := config(t)
-	cfg.Promised = func() time.Duration {
-		if !l.mu.TryLock() {
-			t.Fatal("the lease is locked")
+	simnet.Bubble(t, func(t *testing.T) {
+		var l *Lease
+		cfg := config(t)
+		cfg.Promised = func() time.Duration {
+			if !l.mu.TryLock() {
+				t.Fatal("the lease is locked")
+			}
+			l.mu.Unlock()
+			return 0
 		}
-		l.mu.Unlock()
-		return 0
-	}
-	l = open(t, cfg, memory.Memory{})
-	l.Grant(clock.Now(), clock.For(clock.Longest), first)
-	ok(t, l.Holds())
-	ok(t, l.Await(t.Context()))
+		l = open(t, cfg, memory.Memory{})
+		l.Grant(clock.Now(), clock.For(clock.Longest), first)
+		ok(t, l.Holds())
+		ok(t, l.Await(t.Context()))
+	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -31,6 +32,7 @@ type stage struct {
 
 func newStage(t *testing.T) *stage {
 	silent := []string{"--innodb-buffer-pool-load-at-startup=0"} // that load logs its end at any time
+	simnet.RealTime(t, "a MariaDB server")
 	s := &stage{server: testkit.StartServer(t, testkit.ServerConfig{Name: "db", ID: 1, Args: silent, Settings: func(id uint32, host string, port uint16) (string, error) {
 		return mysql.Settings(mysql.InitParams{SemiSync: true, ServerID: id, LogBin: "binlog", ReportHost: host, ReportPort: port})
 	}})}

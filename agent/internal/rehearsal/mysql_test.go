@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/fit"
@@ -17,6 +18,7 @@ import (
 type mysqlStage struct{ stage }
 
 func newMySQLStage(t *testing.T) *mysqlStage {
+	simnet.RealTime(t, "a MySQL server")
 	testkit.NeedMySQL(t)
 	s := &mysqlStage{}
 	s.server = testkit.StartServer(t, testkit.ServerConfig{Name: "db", Programs: testkit.MySQL(), Settings: func(id uint32, host string, port uint16) (string, error) {

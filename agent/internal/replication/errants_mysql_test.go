@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -79,68 +80,76 @@ func (r *replica) Follow(context.Context, mysql.Source) (mysql.Following, error)
 }
 
 func TestErrantMySQLReplicaIsStopped(t *testing.T) {
-	r := newReplica()
-	f := r.follower(t, t.TempDir())
-	for _, last := range []string{"5", "6", "7"} {
-		if f.StopErrant(t.Context(), primaryAt, r.has(primaryUUID+"1-"+last, primaryUUID+"4-"+last, primaryUUID+"1-"+last)) || r.asked != 1 {
-			t.Fatalf("a good replica at %s: the primary was asked %d times", last, r.asked)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newReplica()
+		f := r.follower(t, t.TempDir())
+		for _, last := range []string{"5", "6", "7"} {
+			if f.StopErrant(t.Context(), primaryAt, r.has(primaryUUID+"1-"+last, primaryUUID+"4-"+last, primaryUUID+"1-"+last)) || r.asked != 1 {
+				t.Fatalf("a good replica at %s: the primary was asked %d times", last, r.asked)
+			}
 		}
-	}
-	if !f.StopErrant(t.Context(), primaryAt, r.has(primaryUUID+"1-7,"+ownUUID+"1", primaryUUID+"4-7", primaryUUID+"1-7")) {
-		t.Fatal("an errant replica goes on")
-	}
-	if _, err := f.Follow(t.Context(), primarySource); !errors.Is(err, mysql.ErrErrant) || r.State().Replication.IORunning != "No" || f.errant.rebuild == "" {
-		t.Errorf("Follow: %v, %+v", err, f.errant)
-	}
+		if !f.StopErrant(t.Context(), primaryAt, r.has(primaryUUID+"1-7,"+ownUUID+"1", primaryUUID+"4-7", primaryUUID+"1-7")) {
+			t.Fatal("an errant replica goes on")
+		}
+		if _, err := f.Follow(t.Context(), primarySource); !errors.Is(err, mysql.ErrErrant) || r.State().Replication.IORunning != "No" || f.errant.rebuild == "" {
+			t.Errorf("Follow: %v, %+v", err, f.errant)
+		}
+	})
 }
 
 // An errant write can stop the applier before the agent compares. The reconcile loop then calls Follow, and never StopErrant.
 func TestErrantMySQLReplicaWithoutApplierIsStopped(t *testing.T) {
-	r := newReplica()
-	r.has(primaryUUID+"1-7,"+ownUUID+"1", primaryUUID+"1-8", primaryUUID+"1-8")
-	if _, err := r.follower(t, t.TempDir()).Follow(t.Context(), primarySource); !needsRebuild(err) || r.State().Replication.IORunning != "No" {
-		t.Errorf("Follow gives %v, and the receiver runs: %s", err, r.State().Replication.IORunning)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newReplica()
+		r.has(primaryUUID+"1-7,"+ownUUID+"1", primaryUUID+"1-8", primaryUUID+"1-8")
+		if _, err := r.follower(t, t.TempDir()).Follow(t.Context(), primarySource); !needsRebuild(err) || r.State().Replication.IORunning != "No" {
+			t.Errorf("Follow gives %v, and the receiver runs: %s", err, r.State().Replication.IORunning)
+		}
+	})
 }
 
 func TestFollowOnMySQL(t *testing.T) {
-	for _, c := range []struct {
-		name, executed, primaryHas string
-		want                       error
-	}{
-		{"no transaction anywhere", "", "", nil},
-		{"a primary without transactions", ownUUID + "1", "", mysql.ErrErrant},
-		{"a hole", primaryUUID + "1-3:5", primaryUUID + "1-9", nil},
-		{"own transactions are lost", ownUUID + "1-3", ownUUID + "1-4", mysql.ErrPurged},
-	} {
-		r := newReplica()
-		r.has(c.executed, "", c.primaryHas)
-		if _, err := r.follower(t, t.TempDir()).Follow(t.Context(), primarySource); !errors.Is(err, c.want) {
-			t.Errorf("%s: %v, want %v", c.name, err, c.want)
+	simnet.Bubble(t, func(t *testing.T) {
+		for _, c := range []struct {
+			name, executed, primaryHas string
+			want                       error
+		}{
+			{"no transaction anywhere", "", "", nil},
+			{"a primary without transactions", ownUUID + "1", "", mysql.ErrErrant},
+			{"a hole", primaryUUID + "1-3:5", primaryUUID + "1-9", nil},
+			{"own transactions are lost", ownUUID + "1-3", ownUUID + "1-4", mysql.ErrPurged},
+		} {
+			r := newReplica()
+			r.has(c.executed, "", c.primaryHas)
+			if _, err := r.follower(t, t.TempDir()).Follow(t.Context(), primarySource); !errors.Is(err, c.want) {
+				t.Errorf("%s: %v, want %v", c.name, err, c.want)
+			}
 		}
-	}
+	})
 }
 
 // The claim outlasts equal sets and the agent's process. A rebuild ends it.
 func TestClaimedGTIDStaysErrant(t *testing.T) {
-	r, dir := newReplica(), t.TempDir()
-	if !r.follower(t, dir).StopErrant(t.Context(), primaryAt, r.has(primaryUUID+"1-6", primaryUUID+"1-5", primaryUUID+"1-5")) {
-		t.Fatal("a replica with a claimed GTID goes on")
-	}
-	f := r.follower(t, dir)
-	r.primaryHas = primaryUUID + "1-9"
-	if _, err := f.Follow(t.Context(), primarySource); !needsRebuild(err) {
-		t.Fatalf("Follow after the primary has used the number: %v", err)
-	}
-	if err := f.Ambiguous(); err == nil {
-		t.Error("a copy of the server would count")
-	}
-	r.has(primaryUUID+"1-9", "", primaryUUID+"1-9")
-	r.now.State.GTIDPurged = primaryUUID + "1-9"
-	if err := f.Ambiguous(); err != nil {
-		t.Errorf("after a rebuild: %v", err)
-	}
-	if _, err := f.Follow(t.Context(), primarySource); err != nil || f.claims != (claims{}) {
-		t.Errorf("Follow after a rebuild: %v, %+v", err, f.claims)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		r, dir := newReplica(), t.TempDir()
+		if !r.follower(t, dir).StopErrant(t.Context(), primaryAt, r.has(primaryUUID+"1-6", primaryUUID+"1-5", primaryUUID+"1-5")) {
+			t.Fatal("a replica with a claimed GTID goes on")
+		}
+		f := r.follower(t, dir)
+		r.primaryHas = primaryUUID + "1-9"
+		if _, err := f.Follow(t.Context(), primarySource); !needsRebuild(err) {
+			t.Fatalf("Follow after the primary has used the number: %v", err)
+		}
+		if err := f.Ambiguous(); err == nil {
+			t.Error("a copy of the server would count")
+		}
+		r.has(primaryUUID+"1-9", "", primaryUUID+"1-9")
+		r.now.State.GTIDPurged = primaryUUID + "1-9"
+		if err := f.Ambiguous(); err != nil {
+			t.Errorf("after a rebuild: %v", err)
+		}
+		if _, err := f.Follow(t.Context(), primarySource); err != nil || f.claims != (claims{}) {
+			t.Errorf("Follow after a rebuild: %v, %+v", err, f.claims)
+		}
+	})
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-// TestOwed: a replica that receives asks nothing; one that does not asks soon, then ever
+// TestAckCheck: a replica that receives asks nothing; one that does not asks soon, then ever
 // more seldom, at most once at a time and once in a second.
-func TestOwed(t *testing.T) {
+func TestAckCheck(t *testing.T) {
 	var o ackCheck
 	start := time.Now()
 	at := func(ms int, gtid string, want bool) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/zerokeeper/zero/agent/mysql"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // TestSettingsRelease (R37): each way to get an OK without a replica is reported, also if it is undone before the next look.
@@ -17,6 +18,7 @@ func TestMySQLSettingsRelease(t *testing.T) {
 }
 
 func settingsRelease(t *testing.T, flavor mysql.Flavor, cfg testkit.ServerConfig) {
+	simnet.RealTime(t, "a database server")
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/health"
 	"github.com/zerokeeper/zero/agent/internal/memory"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
@@ -50,7 +51,7 @@ func TestClosedLog(t *testing.T) {
 		{"a shutdown with an unreadable log", []byte("encrypted"), false, false, syscall.ENOENT, unknown},
 		{"a crash with an unreadable log", []byte("encrypted"), false, false, syscall.ECONNREFUSED, nothing},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		simnet.Run(t, c.name, func(t *testing.T) {
 			dir := t.TempDir()
 			for name, data := range map[string][]byte{"binlog.index": []byte("./binlog.000001\n./binlog.000002\n"), "binlog.000002": c.file} {
 				if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // scripted is a server whose fence takes effect at once, or never.
@@ -36,26 +37,28 @@ func (s *scripted) SetReadOnly(ctx context.Context) error {
 }
 
 func TestPrepare(t *testing.T) {
-	primary := mysql.State{Flavor: mysql.MySQL, SemiSync: mysql.SemiSync{SourceEnabled: true}}
-	for _, c := range []struct {
-		name                      string
-		server                    scripted
-		fenced, killed, announced bool
-	}{
-		{"a primary", scripted{state: primary}, true, false, true},
-		{"a primary that cannot be fenced", scripted{state: primary, stuck: true}, false, true, true},
-		{"the same without semi-sync", scripted{state: mysql.State{Flavor: mysql.MySQL}, stuck: true}, false, false, true},
-		{"a replica", scripted{state: mysql.State{Flavor: mysql.MySQL, ReadOnly: true}}, true, false, false},
-		{"MariaDB", scripted{state: mysql.State{Flavor: mysql.MariaDB}}, false, false, false},
-	} {
-		dir := t.TempDir()
-		err := Prepare(t.Context(), &c.server, dir, time.Millisecond, hclog.NewNullLogger())
-		announced := errors.Is(Announced(dir, 7), ErrAnnounced)
-		if err != nil || c.server.state.ReadOnly != c.fenced || c.server.killed != c.killed || announced != c.announced {
-			t.Errorf("%s: %+v, announced %t, %v", c.name, c.server, announced, err)
+	simnet.Bubble(t, func(t *testing.T) {
+		primary := mysql.State{Flavor: mysql.MySQL, SemiSync: mysql.SemiSync{SourceEnabled: true}}
+		for _, c := range []struct {
+			name                      string
+			server                    scripted
+			fenced, killed, announced bool
+		}{
+			{"a primary", scripted{state: primary}, true, false, true},
+			{"a primary that cannot be fenced", scripted{state: primary, stuck: true}, false, true, true},
+			{"the same without semi-sync", scripted{state: mysql.State{Flavor: mysql.MySQL}, stuck: true}, false, false, true},
+			{"a replica", scripted{state: mysql.State{Flavor: mysql.MySQL, ReadOnly: true}}, true, false, false},
+			{"MariaDB", scripted{state: mysql.State{Flavor: mysql.MariaDB}}, false, false, false},
+		} {
+			dir := t.TempDir()
+			err := Prepare(t.Context(), &c.server, dir, time.Millisecond, hclog.NewNullLogger())
+			announced := errors.Is(Announced(dir, 7), ErrAnnounced)
+			if err != nil || c.server.state.ReadOnly != c.fenced || c.server.killed != c.killed || announced != c.announced {
+				t.Errorf("%s: %+v, announced %t, %v", c.name, c.server, announced, err)
+			}
+			if err := Announced(dir, 8); err != nil {
+				t.Errorf("%s: the next process stays closed: %v", c.name, err)
+			}
 		}
-		if err := Announced(dir, 8); err != nil {
-			t.Errorf("%s: the next process stays closed: %v", c.name, err)
-		}
-	}
+	})
 }
