@@ -35,10 +35,12 @@ func (s *Server) KillInRecovery() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
 	defer cancel()
+	// Kill also succeeds if the last process is gone and no other was started, so its result cannot tell whether it killed one.
+	_, notFound := s.db.Attach(ctx, s.DataDir())
 	switch err := s.db.Kill(ctx, s.DataDir()); {
-	case err == nil:
+	case err == nil && notFound == nil:
 		s.log.Warn("the server was being started as a primary, and is not one any more: killed, to be started as a replica", "datasource", s.db.Address())
-	case !errors.Is(err, mysql.ErrNoProcess):
+	case err != nil && !errors.Is(err, mysql.ErrNoProcess):
 		s.log.Warn("the server is being started as a primary, and is not one any more: it may have to be rebuilt", "datasource", s.db.Address(), "error", err)
 	}
 }
