@@ -21,5 +21,9 @@
 // # MySQL
 //
 // A MySQL archive needs no tree, because the marked set names the surviving transactions. The manifests give their order.
-// A [Path] offers the work of a line on either flavour. The comment of setPath explains how it keeps lost transactions out.
+// A [Path] offers the work of a line on either flavour.
+//
+// # Examples
+//
+// The comments of route (walk.go) and setPath (mysql_path.go) follow a restore across a failover, GTID by GTID.
 package history

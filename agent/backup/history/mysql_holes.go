@@ -133,9 +133,9 @@ func widen(set gtid.Set, change func(*gtid.Range)) gtid.Set {
 	return gtid.MySQLOf(ranges...)
 }
 
-// sound returns the parts of a series that may supply the path, and notes the holes.
+// usableParts returns the parts of a series that may supply the path, and notes the holes.
 // A replica's log with a hole does not tell where its transactions belong, so they only show how far the archive goes.
-func (p *setPath) sound(series []stretch) (parts []part) {
+func (p *setPath) usableParts(series []stretch) (parts []part) {
 	var numbers gtid.Set // without the writer's log, a lower number counts as an earlier transaction
 	final := series[len(series)-1].after()
 	for i, s := range series {
@@ -163,13 +163,15 @@ func (p *setPath) sound(series []stretch) (parts []part) {
 	return parts
 }
 
-// holed reports whether pos is of a server with a hole. Its data has other transactions than pos names.
-func (p *setPath) holed(pos gtid.Set) bool {
+// hasHole reports whether pos comes from a server that applied transactions without their predecessors. Its data is then
+// not what pos says.
+func (p *setPath) hasHole(pos gtid.Set) bool {
 	return slices.ContainsFunc(p.holes, func(h hole) bool { return !pos.Intersect(h.applied).Empty() && !pos.Covers(h.skipped) })
 }
 
-// upToDate returns the parts whose servers had all that the path had at their first commits, in the order of time.
-// A lagging replica's own write is no such part, and older commits follow it.
+// upToDate returns, in the order of time, the parts whose server had the whole path so far when the part began. Only such
+// a part proves that a transaction which it lacks was lost. A write on a lagging replica proves nothing, and shows by the
+// older commits that follow it in the log.
 func upToDate(parts []part) (list []part) {
 	for _, at := range slices.Backward(parts) {
 		if at.lacks.Empty() && (len(list) == 0 || !at.First.After(list[len(list)-1].First)) {
@@ -216,8 +218,8 @@ func (l *logs) settled(m Mark) (set gtid.Set) {
 	return set.Intersect(setOf(m.Purged))
 }
 
-// vouched returns the transactions of a part that the primary's log has too.
-func (p *setPath) vouched(low part) (set gtid.Set) {
+// inPrimaryLog returns the transactions of a part that the primary's log has too.
+func (p *setPath) inPrimaryLog(low part) (set gtid.Set) {
 	for _, src := range p.sources {
 		for i := 0; src.primary && i < len(src.parts); i++ {
 			if at := &src.parts[i]; at.overlaps(&low.stretch) {

@@ -20,7 +20,8 @@ type logs struct {
 	absent    map[*backup.Segment]bool
 }
 
-// stretch is a run in its segment.
+// stretch is consecutive transactions of one writer in one archived segment. A replica's segment with A:4-5 and B:1-2 has
+// two.
 type stretch struct {
 	backup.Run
 	in     *backup.Segment
@@ -30,6 +31,7 @@ type stretch struct {
 
 func (s stretch) after() gtid.Set { return s.parent.Union(s.Set) }
 
+// firsthand reports whether the stretch is from its writer's own log, and not a replica's copy.
 func (s stretch) firsthand() bool { return s.Writer == s.in.ServerID }
 
 // setOf takes text that was validated when its manifest was read.
@@ -78,7 +80,7 @@ func (t *Tree) findLogs(sightings []Sighting, asOf time.Time) {
 		files[len(files)-1] = append(files[len(files)-1], stretchesOf(&t.Segments[i])...)
 	}
 	files = slices.DeleteFunc(files, func(file []stretch) bool { return len(file) == 0 })
-	// A file's name has a date that a session can set. A server's set only grows.
+	// Sort by the size of the GTID set, which only grows. The date in a file's name is unreliable, because a session can set it.
 	slices.SortStableFunc(files, func(a, b []stretch) int { return cmp.Compare(a[0].parent.Count(), b[0].parent.Count()) })
 	t.logs = &logs{tree: t, sightings: sightings, absent: map[*backup.Segment]bool{}}
 	ends := map[[2]string]int{} // a series by its server's UUID and its last set
@@ -115,8 +117,8 @@ func (l *logs) wrote(uuid string) bool {
 	return l.tree.Mark.ServerUUID == uuid || !l.tree.Mark.Set().From(uuid).Empty()
 }
 
-// standIn replaces a missing mark with the server that wrote last.
-func (l *logs) standIn() (m Mark) {
+// inferMark replaces a missing mark with the server that wrote last.
+func (l *logs) inferMark() (m Mark) {
 	var newest stretch
 	for s := range l.all {
 		if newest.in == nil || s.Last.After(newest.Last) || s.Last.Equal(newest.Last) && s.firsthand() {
@@ -145,7 +147,7 @@ func (l *logs) standIn() (m Mark) {
 	return m
 }
 
-// spread returns the part of a set that is not known only from its writer's log.
+// spread returns set without the transactions that only their writer's log has, because those may be errant.
 func (l *logs) spread(set gtid.Set) gtid.Set {
 	var own, copied gtid.Set
 	for s := range l.all {
@@ -184,7 +186,7 @@ func (l *logs) tip(m Mark) gtid.Set {
 func (l *logs) surviving() *setPath {
 	m := l.tree.Mark
 	if m.Time.IsZero() {
-		m = l.standIn()
+		m = l.inferMark()
 	}
 	return l.path(l.tip(m), m)
 }
@@ -199,7 +201,9 @@ func (l *logs) pathTo(tip gtid.Set) *setPath {
 	return p
 }
 
-// survivor also finds the branches that the path leaves out. A mark refutes those that began before it.
+// survivor returns the surviving path, and the tips of the branches that it leaves out. A branch that began before the
+// mark is lost, because the primary was confirmed without it. A later branch may be that of a newer primary, and causes
+// ErrBranches.
 func (l *logs) survivor() (_ Path, others []string, err error) {
 	p := l.surviving()
 	explained := p.tip

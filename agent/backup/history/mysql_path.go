@@ -10,58 +10,95 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// setPath is MySQL's Path. A set names its transactions, but one GTID may name two of them: a rebuilt server keeps its UUID, and
-// gives the numbers of its lost writes to new ones. An empty transaction can take an errant GTID too.
-// So the logs have a rank. The confirmed primary's log comes first, and then the log that has followed the path longest.
-// A log voids a lower log's transaction if it lacked that transaction when it logged a later one.
-// A lower log also loses a transaction that another server has written than in the higher log: see versions.
+// setPath is MySQL's Path. It decides which archived transactions a restore takes, from which server's binary log, and in
+// which order. Every server archives its own log, so the archive has most transactions several times, and also those that
+// a failover lost.
 //
-// A log speaks for the path only where its server had all that came before. Each stretch is compared with its copies in the
-// other logs to find the holes: see sound and witnesses. No log voids a transaction that the primary's log has.
+// # Example
+//
+// A and B are the UUIDs of two servers. A is the primary, and a full backup has A:1-2. A commits up to A:7 and dies, when
+// B has received only A:1-5. B is promoted, and commits B:1-2.
+//
+//	A's log   A:1-5  A:6-7
+//	B's log   A:1-5         B:1-2      the mark: B is the primary, with A:1-5,B:1-2
+//
+// The surviving history (whole) is the mark's set, plus what the marked server has written since. A restore thus applies
+// A:3-5 and B:1-2 to the backup. A:6-7 is not in whole, and stays out. While the mark still names A, nothing tells which
+// branch survived, and the restore fails with ErrBranches.
+//
+// A set is not always enough, because one GTID can name two transactions. Now A is rebuilt from B, keeps its UUID, and
+// becomes the primary again. MySQL takes the lowest free number, so A's next three writes are A:6-8. A star marks them.
+//
+//	rank 0: A's new log                        A:6-8*    the mark: A is the primary, with A:1-8,B:1-2
+//	rank 1: B's log      A:1-5         B:1-2   A:6-8*
+//	rank 2: A's old log  A:1-5  A:6-7
+//
+// The GTIDs of the lost A:6-7 are now in whole. Either of two facts shows that the old log's transactions are stale:
+//
+//   - They are older than the primary's oldest file, yet missing from its gtid_purged (see logs.path).
+//   - B's log has a better rank, and B lacked them when it committed the later B:1 (see dropSuperseded).
+//
+// A cursor then starts at the backup's A:1-2, and always asks the best rank first. Rank 0 cannot go on yet, because its
+// server had A:1-5,B:1-2 before A:6*. So rank 1 supplies A:3-5 and B:1-2, and then rank 0 supplies A:6-8*. If that segment
+// is gone, B's copy replaces it. If both are gone, the restore cannot pass B:2: it never takes the old A:6-7. A backup
+// that has the old A:6-7 is no base for this path either (see Passes).
+//
+// TestSetPathExample in package restore plays this story.
+//
+// # Other reasons to distrust a log
+//
+// An empty transaction can stand under the GTID of a real one: see versions. A replica may have applied transactions
+// without their predecessors: see usableParts. No other log can make a transaction of the confirmed primary's log stale.
 type setPath struct {
 	logs     *logs
-	tip      gtid.Set
-	whole    gtid.Set // the history of which tip is a beginning
+	tip      gtid.Set // where the path ends: all of whole, or the earlier target of a restore
+	whole    gtid.Set // the GTIDs of the surviving history
 	mark     Mark
-	marked   gtid.Set // the part of whole that a primary has confirmed
+	marked   gtid.Set // the part of whole that the mark names; the primary wrote the rest after the mark
 	lost     gtid.Set // archived, and not in whole
-	sources  []source // by rank
-	voids    []void
+	sources  []source // the most trusted first; an index is a rank
+	stale    []staleGTIDs
 	holes    []hole
-	stranded gtid.Set // what the replicas' logs with holes have, and what they lack
+	stranded gtid.Set // in the logs of replicas with holes, or missing there; it shows how far the archive goes, and supplies nothing
 	versions
 }
 
-// source is what a series contributes to a path.
+// source is one server's log, between two resets or rebuilds, reduced to the transactions that are on the path.
 type source struct {
 	parts    []part
-	upToDate []part
+	upToDate []part    // the parts whose parent shows what the whole group had at that time
 	primary  bool      // the log of the confirmed primary
 	last     time.Time // of its last transaction on the path
 }
 
-// part is a stretch with its transactions on the path.
+// part is a stretch of a log with its share of the path. A stretch A:1-7 of the example's old log has the share A:1-5.
 type part struct {
 	stretch
-	share gtid.Set
-	lacks gtid.Set // precedes the share on the path, and is not in parent
+	share gtid.Set // the transactions of the stretch that a restore may take
+	lacks gtid.Set // transactions that come before share on the path, and that this log's server lacked
 }
 
-// void is lost transactions whose GTIDs are on the path. A server that had them, and not yet witness, had the lost ones.
-type void struct {
-	set, successor gtid.Set
-	at             time.Time
+// staleGTIDs records lost transactions whose GTIDs the path uses again, such as the example's old A:6-7. A server that had
+// these GTIDs before the time at, or without any of successor, had the lost transactions and not the surviving ones.
+type staleGTIDs struct {
+	set       gtid.Set
+	successor gtid.Set  // the later transactions whose log proved the loss; empty if the mark proved it
+	at        time.Time // the surviving history still lacked set at this time
 }
 
+// path builds the path through whole. It reduces each log to its share of whole, ranks the logs, and then drops from each
+// log what a better one contradicts. It reads only manifests.
 func (l *logs) path(whole gtid.Set, m Mark) *setPath {
 	p := &setPath{logs: l, tip: whole, whole: whole, marked: m.Set(), mark: m}
 	purged, settled := setOf(m.Purged), l.settled(m)
 	for _, series := range l.series {
 		var src source
-		for _, at := range p.sound(series) {
-			if at.Last.Before(m.Began) { // the primary knows all that it wrote before its oldest file
-				at.share = p.strike(at.share, void{at.share.From(m.ServerUUID).Minus(purged), gtid.Set{}, m.Began})
+		for _, at := range p.usableParts(series) {
+			if at.Last.Before(m.Began) {
+				// All that the primary kept from before its oldest file is in its gtid_purged. Its other writes of that time were lost.
+				at.share = p.dropStale(at.share, staleGTIDs{at.share.From(m.ServerUUID).Minus(purged), gtid.Set{}, m.Began})
 			} else if at.First.After(m.Began) {
+				// A server that was reset gives its own writes GTIDs that the group had used long before.
 				at.share = at.share.Minus(at.uncopied.Intersect(settled))
 			}
 			if at.share.Err() == nil && !at.share.Empty() {
@@ -79,20 +116,23 @@ func (l *logs) path(whole gtid.Set, m Mark) *setPath {
 		}
 		return 0
 	}
+	// The primary's log comes first, then the log that followed the path longest, then the writer's log before a copy.
 	slices.SortStableFunc(p.sources, func(a, b source) int {
-		return cmp.Or(first(a.primary)-first(b.primary), b.last.Compare(a.last), first(a.ownsEnd())-first(b.ownsEnd()))
+		return cmp.Or(first(a.primary)-first(b.primary), b.last.Compare(a.last), first(a.wroteLast())-first(b.wroteLast()))
 	})
 	for rank := range p.sources {
-		p.refute(rank)
+		p.dropSuperseded(rank)
 	}
 	p.sources = slices.DeleteFunc(p.sources, func(src source) bool { return len(src.parts) == 0 })
 	return p
 }
 
-func (src source) ownsEnd() bool { return src.parts[len(src.parts)-1].firsthand() }
+// wroteLast reports whether the log's own server wrote its last part.
+func (src source) wroteLast() bool { return src.parts[len(src.parts)-1].firsthand() }
 
-// after returns the first witness that begins after a time.
-func (src source) after(at time.Time) (_ part, found bool) {
+// firstAfter returns the first up-to-date part that begins after a time. Its parent has every surviving transaction that
+// was committed by then.
+func (src source) firstAfter(at time.Time) (_ part, found bool) {
 	n := sort.Search(len(src.upToDate), func(n int) bool { return src.upToDate[n].First.After(at) })
 	if n == len(src.upToDate) {
 		return part{}, false
@@ -100,32 +140,36 @@ func (src source) after(at time.Time) (_ part, found bool) {
 	return src.upToDate[n], true
 }
 
-// strike takes a void out of a share.
-func (p *setPath) strike(share gtid.Set, v void) gtid.Set {
+// dropStale returns share without the stale transactions, and records them for Passes.
+func (p *setPath) dropStale(share gtid.Set, v staleGTIDs) gtid.Set {
 	if v.set.Empty() {
 		return share
 	}
-	p.voids = append(p.voids, v)
+	p.stale = append(p.stale, v)
 	return share.Minus(v.set)
 }
 
-// refute removes from a source what the higher sources void, or have in another version.
-func (p *setPath) refute(rank int) {
+// dropSuperseded removes from one source what the sources of better rank contradict:
+//
+//   - a transaction that the better log's server lacked when it logged a later one, because the group went on without it;
+//   - a write that nobody replicated, under a GTID that the better log had before;
+//   - a transaction whose GTID the better log has from another writer.
+func (p *setPath) dropSuperseded(rank int) {
 	parts := p.sources[rank].parts
 	for i := range parts {
 		low := &parts[i]
-		rivals := p.rivals(*low)
+		fromOtherWriters := p.fromOtherWriters(*low)
 		for _, higher := range p.sources[:rank] {
-			if successor, found := higher.after(low.Last); found {
+			if successor, found := higher.firstAfter(low.Last); found {
 				lacked := low.share.Minus(successor.parent)
 				if !lacked.Empty() && !higher.primary {
-					lacked = lacked.Minus(p.vouched(*low))
+					lacked = lacked.Minus(p.inPrimaryLog(*low))
 				}
-				low.share = p.strike(low.share, void{lacked, successor.share, successor.First})
+				low.share = p.dropStale(low.share, staleGTIDs{lacked, successor.share, successor.First})
 			}
 			low.share = low.share.Minus(higher.reused(*low))
 		}
-		low.share = low.share.Minus(rivals)
+		low.share = low.share.Minus(fromOtherWriters)
 	}
 	for _, at := range parts {
 		p.choose(at)
@@ -134,7 +178,9 @@ func (p *setPath) refute(rank int) {
 	p.sources[rank].upToDate = upToDate(p.sources[rank].parts)
 }
 
-// needs returns what must precede a part. Beyond the mark, only a transaction that is known to be errant may be missing.
+// needs returns what a restore must have applied before a part: the surviving transactions that precede it. The mark
+// cannot tell what survived after it was written. So a later part also needs the rest of what its server had, except
+// transactions known to be lost and that server's own writes, which may be errant.
 func (p *setPath) needs(at part) gtid.Set {
 	needs := at.parent.Intersect(p.whole).Union(at.lacks)
 	if !p.marked.Covers(at.share) {
@@ -143,7 +189,8 @@ func (p *setPath) needs(at part) gtid.Set {
 	return needs
 }
 
-// opened adds the opening of each rewind that the path takes, once pos has reached that rewind's target.
+// opened adds to pos the GTID with which a rewind begins its new history, once pos has reached that rewind's target. No
+// binary log has that transaction, so a restore would otherwise see a gap.
 func (p *setPath) opened(pos gtid.Set) gtid.Set {
 	for _, r := range p.logs.tree.recorded {
 		if opening := r.Opening(); p.tip.Covers(opening) && pos.Covers(setOf(r.To)) {
@@ -155,31 +202,35 @@ func (p *setPath) opened(pos gtid.Set) gtid.Set {
 
 func (p *setPath) Tip() gtid.Set { return p.tip }
 
+// Passes reports whether a server that had pos at a time, such as the donor of a backup, had only transactions of this
+// path. The time tells the lost A:6-7 of the example from the surviving ones.
 func (p *setPath) Passes(pos gtid.Set, at time.Time) bool {
-	return p.tip.Covers(pos) && !p.holed(pos) && !p.committedAfter(pos, at.Add(hostSkew)) && !slices.ContainsFunc(p.voids, func(v void) bool {
+	return p.tip.Covers(pos) && !p.hasHole(pos) && !p.committedAfter(pos, at.Add(hostSkew)) && !slices.ContainsFunc(p.stale, func(v staleGTIDs) bool {
 		return !pos.Intersect(v.set).Empty() && (at.Before(v.at) || !v.successor.Empty() && pos.Intersect(v.successor).Empty())
 	})
 }
 
-// committedAfter reports whether a GTID of pos names a transaction on the path that was committed after a time. Data from before
-// that time has another transaction under this GTID. A void shows the same only while the archive has that other transaction.
+// committedAfter reports whether a GTID of pos names a transaction on the path that was committed after a time. Data from
+// before that time must have another transaction under this GTID. p.stale shows the same, but only until the log with the
+// lost transaction expires.
 func (p *setPath) committedAfter(pos gtid.Set, at time.Time) bool {
 	if m := p.mark; m.Began.After(at) && !pos.From(m.ServerUUID).Minus(setOf(m.Purged)).Empty() {
 		return true
 	}
 	return slices.ContainsFunc(p.sources, func(src source) bool {
-		next, found := src.after(at)
+		next, found := src.firstAfter(at)
 		return found && !pos.Minus(next.parent).Intersect(src.parts[len(src.parts)-1].after()).Empty()
 	})
 }
 
-// Archived includes what precedes the last archived transactions, as a MariaDB position does.
+// Archived returns how far the segments reach. Like a MariaDB position, the set includes all that precedes the last
+// archived transactions, even if the archive has a gap there.
 func (p *setPath) Archived() (end gtid.Set) {
 	end = p.stranded.Intersect(p.tip)
 	for _, src := range p.sources {
 		for _, at := range slices.Backward(src.parts) {
 			if share := at.share.Intersect(p.tip); !share.Empty() && !p.logs.absent[at.in] {
-				end = end.Union(share).Union(at.parent.Union(at.lacks).Intersect(p.tip).Minus(p.voided(at)))
+				end = end.Union(share).Union(at.parent.Union(at.lacks).Intersect(p.tip).Minus(p.staleIn(at)))
 				break
 			}
 		}
@@ -187,9 +238,9 @@ func (p *setPath) Archived() (end gtid.Set) {
 	return end
 }
 
-// voided returns the GTIDs that name lost transactions in the log of a part.
-func (p *setPath) voided(at part) (set gtid.Set) {
-	for _, v := range p.voids {
+// staleIn returns the GTIDs that name lost transactions in the log of a part.
+func (p *setPath) staleIn(at part) (set gtid.Set) {
+	for _, v := range p.stale {
 		if at.Last.Before(v.at) {
 			set = set.Union(v.set)
 		}
@@ -224,7 +275,7 @@ func (p *setPath) Incidents() (list []Incident) {
 	return list
 }
 
-// cursor yields the parts that continue a position.
+// cursor yields the parts in the order in which a restore applies them.
 type cursor struct {
 	*setPath
 	left [][]part // of each source
@@ -242,6 +293,7 @@ func (p *setPath) cursor(skip func(*backup.Segment) bool) *cursor {
 
 func never(*backup.Segment) bool { return false }
 
+// locked reports whether a segment is encrypted for keys that this reader lacks.
 func (p *setPath) locked(s *backup.Segment) bool {
 	return p.logs.tree.archive.Keys.Reads(s.Recipients) != nil
 }
@@ -258,7 +310,8 @@ func (c *cursor) head(rank int, pos gtid.Set) (part, bool) {
 	return part{}, false
 }
 
-// next returns the highest source's part that directly continues pos.
+// next returns a part that adds to pos and needs nothing beyond it, from the best source that has one. ok is false at the
+// tip and at a gap.
 func (c *cursor) next(pos gtid.Set) (at part, rank int, ok bool) {
 	for rank := range c.left {
 		if at, ok := c.head(rank, pos); ok && pos.Covers(c.needs(at)) {
@@ -268,7 +321,8 @@ func (c *cursor) next(pos gtid.Set) (at part, rank int, ok bool) {
 	return part{}, 0, false
 }
 
-// follow goes from the manifests as far as it can, or until visit returns false.
+// follow advances from a position, part by part, until the tip, a gap, or until visit returns false. It downloads no
+// segment.
 func (c *cursor) follow(from gtid.Set, visit func(part) bool) Progress {
 	w := Progress{Position: c.opened(from)}
 	for at, _, ok := c.next(w.Position); ok && visit(at); at, _, ok = c.next(w.Position) {

@@ -46,7 +46,7 @@ func (r *reading) unfold(ctx context.Context, rank int) error {
 	parts, err := r.partsOf(ctx, folded)
 	for i := range parts {
 		if !r.sources[rank].primary { // a fold hides a transaction that its server has skipped
-			parts[i].share = parts[i].share.Minus(r.rivals(parts[i]))
+			parts[i].share = parts[i].share.Minus(r.fromOtherWriters(parts[i]))
 		}
 	}
 	r.left[rank] = append(parts, r.left[rank][1:]...)
@@ -193,14 +193,14 @@ func (p *setPath) Copy(ctx context.Context, to *os.File, from gtid.Set, until ti
 			continue
 		}
 		var a appender
-		pos, sound, err := r.cross(ctx, rank, w.Position, func(k *picker) (func(*binlog.Reader) error, error) {
+		pos, usableParts, err := r.cross(ctx, rank, w.Position, func(k *picker) (func(*binlog.Reader) error, error) {
 			a = appender{picker: k, out: bufio.NewWriterSize(to, 256<<10), size: size, top: at.in.From == 0, until: until}
 			return a.step, rewind()
 		})
 		if err != nil {
 			return w, err
 		}
-		if !sound {
+		if !usableParts {
 			continue
 		}
 		if !p.sources[rank].primary {
@@ -332,7 +332,7 @@ func (r *reading) jump(c *Covered, since time.Time) error {
 // search passes on the transactions of a source's first segment, once its checksum has matched.
 func (r *reading) search(ctx context.Context, c *Covered, rank int, since time.Time, decode decoder) error {
 	var found []func()
-	pos, sound, err := r.cross(ctx, rank, c.Position, func(k *picker) (func(*binlog.Reader) error, error) {
+	pos, usableParts, err := r.cross(ctx, rank, c.Position, func(k *picker) (func(*binlog.Reader) error, error) {
 		found = nil
 		return func(in *binlog.Reader) error {
 			tx, pass, err := decode(in)
@@ -345,7 +345,7 @@ func (r *reading) search(ctx context.Context, c *Covered, rank int, since time.T
 			return nil
 		}, nil
 	})
-	if sound {
+	if usableParts {
 		c.Position, c.Transactions = pos, c.Transactions+int64(len(found))
 		for _, pass := range found {
 			pass()

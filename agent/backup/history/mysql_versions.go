@@ -21,8 +21,8 @@ func (v *versions) choose(at part) {
 	v.chosen[at.Writer] = v.chosen[at.Writer].Union(at.share)
 }
 
-// rivals returns the transactions of a part that the path has from another writer, and notes them as contested.
-func (v *versions) rivals(at part) (set gtid.Set) {
+// fromOtherWriters returns the transactions of a part that the path has from another writer, and notes them as contested.
+func (v *versions) fromOtherWriters(at part) (set gtid.Set) {
 	for writer, chosen := range v.chosen {
 		if writer != at.Writer {
 			set = set.Union(at.share.Intersect(chosen))

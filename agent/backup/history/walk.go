@@ -14,7 +14,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-// Walk is the progress along a line.
+// Walk is how far a reader has come along a line of MariaDB's transactions.
 type Walk struct {
 	Position     mysql.GTIDPos
 	Time         time.Time // the latest credible timestamp; zero before the first
@@ -27,11 +27,32 @@ type Walk struct {
 	Doubts []string
 }
 
-// route yields the pieces that continue a position.
+// route chooses the archived segments (pieces) from which a restore reads a line, one after the other.
+//
+// # Example
+//
+// Server 1 is the primary, and a full backup ends at 0-1-2. The server commits up to 0-1-7 and dies, when server 2 has
+// received only 0-1-5. Server 2 is promoted, and goes on with the next sequence number. Each has archived one piece:
+//
+//	server 1   0-1-1..5  0-1-6..7
+//	server 2   0-1-1..5            0-2-6..8     the mark: server 2 is the primary, with 0-1-5,0-2-8
+//
+// The line ends at the mark's 0-2-8. It has two reigns: server 1 up to 0-1-5, and server 2 from there. The restore goes:
+//
+//  1. At 0-1-2, both pieces can go on. next prefers that of server 1, which wrote 0-1-3. The copier takes 0-1-3..5, and
+//     skips 0-1-6..7, which no reign of the line covers.
+//  2. At 0-1-5, only server 2's piece can go on, because 0-2-6 directly follows 0-1-5 there. The copier takes 0-2-6..8.
+//
+// If server 1's piece is gone, server 2's supplies 0-1-3..5 too. If no piece has them, the walk ends at 0-1-2: it never
+// jumps a gap. While the mark still names server 1, nothing tells which branch survived, and the restore fails with
+// ErrBranches.
+//
+// TestWalkExample in package restore plays this story. setPath has the same example for MySQL.
 type route struct {
 	Line
-	ahead, near []piece
-	lastResort  map[string]bool // by file
+	ahead      []piece         // begin beyond the position; sorted by depth
+	near       []piece         // begin at or before the position, and may continue it
+	lastResort map[string]bool // files that may have other transactions under the GTIDs of the line: see doubtful
 }
 
 func (l Line) route() *route {
@@ -40,7 +61,8 @@ func (l Line) route() *route {
 	})}
 }
 
-// depth grows along the line.
+// depth sums a position's sequence numbers, each capped at the tip's. The sum grows along the line, so it orders positions
+// that have several domains.
 func (l Line) depth(pos mysql.GTIDPos) (sum uint64) {
 	for domain, tip := range l.Tip {
 		sum += min(pos[domain].Seq, tip.Seq)
@@ -48,7 +70,8 @@ func (l Line) depth(pos mysql.GTIDPos) (sum uint64) {
 	return sum
 }
 
-// follow returns the position after p, and whether p's own server wrote the first transaction after pos.
+// follow returns the position after applying p's share of the line to pos. That is pos itself if p does not directly
+// continue it. firsthand says that p's own server wrote the first of those transactions.
 func (l Line) follow(p piece, pos mysql.GTIDPos) (end mysql.GTIDPos, firsthand bool) {
 	end = pos.Merge(nil)
 	for _, g := range p.before {
@@ -65,7 +88,9 @@ func (l Line) follow(p piece, pos mysql.GTIDPos) (end mysql.GTIDPos, firsthand b
 	return end, firsthand
 }
 
-// next returns each piece at most once. It prefers the writer's own log, because only that log has the times of the commits.
+// next returns a piece that directly continues pos; ok is false at the tip and at a gap. It prefers the writer's own log,
+// because only that log has the times of the commits. No run is returned twice, so after a damaged piece the same pos
+// yields another server's copy.
 func (r *route) next(pos mysql.GTIDPos) (p piece, ok bool) {
 	for len(r.ahead) > 0 && r.depth(r.ahead[0].before) <= r.depth(pos) {
 		r.near, r.ahead = append(r.near, r.ahead[0]), r.ahead[1:]
@@ -83,7 +108,7 @@ func (r *route) next(pos mysql.GTIDPos) (p piece, ok bool) {
 	}
 	p = r.near[best]
 	// The rest of the piece competes again where the writer changes.
-	if cut := r.change(p, pos); cut < len(p.runs) {
+	if cut := r.writerChange(p, pos); cut < len(p.runs) {
 		p.runs, r.near[best].runs = p.runs[:cut], p.runs[cut:]
 	} else {
 		r.near = slices.Delete(r.near, best, best+1)
@@ -91,8 +116,9 @@ func (r *route) next(pos mysql.GTIDPos) (p piece, ok bool) {
 	return p, true
 }
 
-// change returns the index of the second run after pos. Runs of several domains interleave, so they stay together.
-func (r *route) change(p piece, pos mysql.GTIDPos) int {
+// writerChange returns the index in p.runs at which the writer next changes after pos. A piece with several domains is never
+// cut, because their runs interleave in the file.
+func (r *route) writerChange(p piece, pos mysql.GTIDPos) int {
 	domain := p.runs[0].last.Domain
 	if slices.ContainsFunc(p.runs, func(n run) bool { return n.last.Domain != domain }) {
 		return len(p.runs)
@@ -134,7 +160,7 @@ func (l Line) Copy(ctx context.Context, to *os.File, from mysql.GTIDPos, until t
 		var c copier
 		err = Retry(ctx, func() error {
 			c = copier{line: l, piece: p, position: copied.Merge(nil), previous: maps.Clone(p.before)}
-			return c.cross(ctx, &source, to)
+			return c.appendPiece(ctx, &source, to)
 		})
 		if !l.tree.Survives(err) {
 			return cut.Walk, err
@@ -162,8 +188,9 @@ type copier struct {
 	entries  []entry
 }
 
-// cross leaves the file as it was after an error of the storage.
-func (c *copier) cross(ctx context.Context, source *readAhead, to *os.File) error {
+// appendPiece appends the piece's wanted transactions. After a failed read it truncates the file to its former size, so that a
+// retry or another server's copy can take over.
+func (c *copier) appendPiece(ctx context.Context, source *readAhead, to *os.File) error {
 	size, err := to.Seek(0, io.SeekEnd)
 	if err != nil {
 		return err
@@ -175,6 +202,7 @@ func (c *copier) cross(ctx context.Context, source *readAhead, to *os.File) erro
 	return c.out.Flush()
 }
 
+// step reads one transaction, and copies it if it is wanted.
 func (c *copier) step(r *binlog.Reader) error {
 	wanted := false
 	tx, err := r.Copy(c.out, func(tx binlog.Transaction) bool {
@@ -197,6 +225,8 @@ func (c *copier) step(r *binlog.Reader) error {
 	return nil
 }
 
+// wants reports whether g is on the line, and follows in this log the very transaction that was copied last in its domain.
+// That skips what the backup already has, and never leaves a gap.
 func (c *copier) wants(g mysql.GTID) bool {
 	onLine := slices.ContainsFunc(c.piece.runs, func(r run) bool { return r.holds(g) && g.Seq <= c.line.share(r).Seq })
 	return onLine && c.previous[g.Domain] == c.position[g.Domain]
