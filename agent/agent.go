@@ -36,7 +36,7 @@ type Agent struct {
 	cfg         Config
 	log         hclog.Logger
 	db          driver
-	lacks       lacks // of an adapted Database
+	lacks       lacks // the optional operations that Config.Database does not implement
 	incarnation string
 	handlers    wire.Handlers
 	loops       []func(context.Context) // Run gives each a goroutine

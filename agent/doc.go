@@ -1,11 +1,12 @@
 // Package agent is zeroagent, which runs on a database server's host. Only the agent makes that server writable.
 //
 // Keepers direct the agent in two ways. An order is a request for one step of a switch. A grant comes with each
-// heartbeat's answer and names the primary. The reconcile loop (reconcile.go) makes the server match the newest
-// grant. The memory is the agent's durable state.
+// heartbeat's answer and names the primary; the reconcile loop (internal/reconcile) makes the server match the newest one.
+// The memory is the agent's durable state. The record is the keepers' list of the replicas that acknowledge commits. A
+// stamp is a switch's generation and step. Numbers such as R14 name the project's safety rules.
 //
-// This package has the heartbeat, the orders (order_*.go) and the reconcile loop. They direct the components below internal, which
-// wiring.go connects. DESIGN.md has the map of the components and the order of their locks.
+// This package has the heartbeat and the orders (order_*.go). They direct the components below internal, which wiring.go
+// connects. DESIGN.md has the map of the components and the order of their locks.
 //
 // # Invariants
 //

@@ -14,7 +14,8 @@ import (
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
-// driver is all that the agent asks of its database server, of either flavor. Database is its released part, and cannot grow.
+// driver is all that the agent asks of its database server, of either flavor. Database is its released part, and cannot
+// get more methods without breaking other implementations.
 type driver interface {
 	Database
 	catching

@@ -8,7 +8,7 @@ import (
 // Switching reports whether the server's host group has an open switch.
 func (a *Agent) Switching() bool { return a.locator.Place().Switching() }
 
-// Group names the server's host group, also while no keeper is reachable. primary needs a keeper's recent word.
+// Group names the server's host group, also while no keeper is reachable. primary is true only after a recent grant.
 // Group fails for a server outside every group, during a clone, and for a server of an abandoned history.
 // It also fails while the datasource has another agent.
 func (a *Agent) Group() (name string, primary bool, err error) {

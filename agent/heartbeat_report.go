@@ -10,8 +10,8 @@ import (
 	"github.com/zerokeeper/zero/transport/host"
 )
 
-// heartbeat builds the report on the agent and its server. The report shows one instant: it holds each component still, in
-// the lock order, until it has read the last one.
+// heartbeat builds the report on the agent and its server. The report must show one instant, so it takes the components'
+// locks in the lock order, and holds them all until it has read the last component.
 func (a *Agent) heartbeat(seq uint64) api.AgentHeartbeatRequest {
 	info, rehearsed := host.SystemInfo(), a.rehearsal.Report()
 	a.mu.Lock()

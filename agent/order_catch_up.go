@@ -76,7 +76,8 @@ func (a *Agent) catchUpDatasource(ctx context.Context, req *wire.Request, body a
 	return a.received(o, "caught up from "+body.Source.Address, got)
 }
 
-// notApplied is o.failed for an order that waits for the applier. The keepers may repeat the order while the applier works.
+// notApplied converts the error of an order that waits for the applier. A timeout while the applier makes progress becomes
+// StillApplying, so that the keepers may repeat the order.
 func (a *Agent) notApplied(o *order, err error) error {
 	if late, ok := errors.AsType[*mysql.PositionTimeoutError](err); ok && late.Working {
 		return api.Errorf(api.StillApplying, "%s applies what it has received: up to %s of %s so far", a.db.Address(), cmp.Or(late.Have, "nothing"), late.Want)

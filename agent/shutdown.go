@@ -58,7 +58,8 @@ func (a *Agent) death(now health.Status) (dead bool, closedLog string) {
 // crashLook is enough to see that a server has crashed. After a shutdown the whole log is read, and heartbeats go on meanwhile.
 const crashLook = 25 * time.Millisecond
 
-// awaitClosedLog lets the first heartbeat after a death report it. One that does not would wait for a lease, and delay the next.
+// awaitClosedLog briefly waits until a dead server's last binary log is read, so that the first heartbeat after the death
+// reports it. A heartbeat without that news would wait at the keeper for a lease, and delay the next one.
 func (a *Agent) awaitClosedLog(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, crashLook)
 	defer cancel()

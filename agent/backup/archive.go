@@ -71,7 +71,7 @@ type Segment struct {
 	fold   *stretch    // see Folded
 }
 
-// span is a segment as a listing shows it.
+// span is a segment's file and byte range, which a listing of the storage gives without reading the manifest.
 type span struct {
 	log      string
 	from, to int64

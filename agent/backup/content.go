@@ -126,7 +126,8 @@ type content struct {
 	size    int64
 }
 
-// narrow skips the parts of a larger segment that are not wanted.
+// narrow limits the reader to the wanted byte range of a larger segment, into which the wanted one was merged. It keeps
+// the binary log's header.
 func (c *content) narrow(in span) error {
 	length, skip := c.want.To-c.want.From, c.want.From-in.from
 	header, err := io.ReadAll(io.LimitReader(c.decoder, min(c.want.Size-length, maxHeader)))
@@ -156,7 +157,8 @@ func (c *content) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// explain blames the object only if the download worked.
+// explain returns the download's error if there was one, and otherwise reports the object as corrupt. A broken connection
+// also fails the decoder, and must not make a sound object look damaged.
 func (c *content) explain(err error) error {
 	if c.body.err != nil {
 		return c.body.err

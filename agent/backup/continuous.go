@@ -26,11 +26,11 @@ type continuous struct {
 
 	current  string          // the current file's path and identity at the last listing
 	pending  [][2]string     // closed files to archive, each with its successor
-	complete map[string]bool // by identity
+	complete map[string]bool // the key is a binary log's identity, logFile.id
 	reached  *gtid.Set       // by the files seen so far; nil before the first
 
 	chainMu sync.Mutex        // held during work on a chain
-	chains  map[string]*chain // by identity
+	chains  map[string]*chain // the key is a binary log's identity, logFile.id
 	claimed string            // the file on which a job works
 
 	mu       sync.Mutex

@@ -58,7 +58,8 @@ func (h *host) listThrough(ctx context.Context, current *logFile) ([]string, err
 	return paths[:i+1], nil
 }
 
-// tidy only logs a failure. Spare segments do no harm, and a bucket may forbid deletion.
+// tidy removes segments that a larger one contains. A failure is only logged, because duplicates do no harm, and a bucket
+// may forbid deletion.
 func (h *host) tidy(ctx context.Context, c *chain, f *logFile, limit int) {
 	if err := c.tidy(ctx, f, limit); err != nil && ctx.Err() == nil {
 		c.spare = nil
@@ -66,7 +67,8 @@ func (h *host) tidy(ctx context.Context, c *chain, f *logFile, limit int) {
 	}
 }
 
-// reportGap is no lasting failure, because another server's archive may have the transactions.
+// reportGap logs and counts a gap in this server's archive. Archiving goes on, because another server's archive may have
+// the transactions.
 func (h *host) reportGap(why string) {
 	h.Logger.Warn("this server's binlog archive has a gap: run zeroctl backup verify", "reason", why)
 	h.metrics.failures.WithLabelValues("gap").Inc()

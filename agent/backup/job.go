@@ -80,7 +80,7 @@ func (j *job) enter(phase string) {
 	}
 }
 
-// record only logs a failure, because a purge must work on a full disk.
+// record saves and reports the job's state. A failed write is only logged, because a purge must work on a full disk.
 func (j *job) record(s Job) {
 	j.saved.Job = s
 	if err := j.saved.write(); err != nil {
@@ -129,7 +129,8 @@ func (j *job) settledFiles(ctx context.Context) ([]string, error) {
 	return nil, fmt.Errorf("%w: commits are still waiting after %v; check the replicas", ErrNotNow, settleTimeout)
 }
 
-// secure completes a closed file's chain, and reads the chain back. With trusted, only a chain that has changed is read.
+// secure uploads what the archive lacks of a closed binary log, and verifies the segments by reading them back. trusted
+// says that an earlier job has verified the file; it is then read again only if its segments have changed.
 func (j *job) secure(ctx context.Context, up *uploader, f *logFile, trusted bool) ([]Segment, error) {
 	if j.continuous != nil && up.Store.String() == j.Storage.String() {
 		j.continuous.claim(f.id)

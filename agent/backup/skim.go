@@ -59,7 +59,9 @@ func (a Archive) Unfold(ctx context.Context, s Segment) ([]Segment, error) {
 	return a.explore(ctx, []stretch{*s.fold}, cuts)
 }
 
-// explore splits the stretches at a number of manifests each, and then halves those that cannot be folded.
+// explore finds the segments of the stretches with few reads. It first reads as many manifests in each as cuts says. A
+// uniform part between two of them becomes one folded Segment, and every other part is halved until it is uniform or fully
+// read.
 func (a Archive) explore(ctx context.Context, open []stretch, cuts int) ([]Segment, error) {
 	var found []Segment
 	var damage []error

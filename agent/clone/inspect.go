@@ -69,7 +69,7 @@ func canDonate(ctx context.Context, server *mysql.Server, has mysql.Contents, ba
 	return usable(server.TryBackup(ctx, backup.User, backup.Password))
 }
 
-// usable words the outcome of a trial login.
+// usable returns nil if a test login worked and the account has all privileges, and otherwise says what is wrong.
 func usable(access mysql.Access, err error) error {
 	switch {
 	case err != nil:

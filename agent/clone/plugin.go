@@ -97,8 +97,8 @@ type pluginClone struct {
 	withdrawn <-chan error // why the donor's agent has ended the donation; nil without one
 	hangUp    func()       // ends the donation
 
-	donorFault error // of withdrawn
-	refusal    error // of statement
+	donorFault error // why the donor withdrew, once that is known
+	refusal    error // why CLONE failed, once that is known
 }
 
 // begin looks at the server again, marks its data, and records the clone.

@@ -27,7 +27,8 @@ type pluginOffer struct {
 	login
 }
 
-// login stands for an agent's account. A copy has the donor's accounts, so both agents need the same one.
+// login is a salted digest by which two agents compare their database accounts. A clone brings the donor's accounts, so a
+// recipient's agent with another account would be locked out.
 type login struct {
 	Salt   string `json:"salt"`
 	Digest string `json:"login"`
@@ -135,7 +136,8 @@ func (d *Donor) watchFilters(ctx context.Context) error {
 	return nil
 }
 
-// borrowDonor gets the consent of the donor's agent, and returns the donor's rate. ctx bounds that. The link ends with life.
+// borrowDonor gets the consent of the donor's agent to a clone, and returns the donor's rate limit. ctx bounds the
+// handshake. The returned link stays open until life ends.
 func (r *Recipient) borrowDonor(ctx, life context.Context, p plan) (_ *link, rate int64, err error) {
 	l, err := r.cfg.reach(life, p.peer, p.ID)
 	if err != nil {

@@ -317,7 +317,7 @@ func (w *Rewinder) step(life context.Context) {
 
 var errRewindInterrupted = errors.New("the agent stopped during the rewind")
 
-// insist repeats work that ends the rewind, for as long as the agent runs.
+// insist repeats the last step of a rewind until it succeeds or the agent stops, and reports each failure to the keepers.
 func (w *Rewinder) insist(ctx context.Context, j rewind, work func(context.Context, rewind) error) {
 	for pause := (wait.Backoff{Min: poll, Max: undoPause}); ; {
 		err := work(ctx, j)

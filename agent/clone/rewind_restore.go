@@ -202,7 +202,7 @@ func (w *Rewinder) restoreBeside(ctx context.Context, j rewind, order api.Rewind
 	})
 }
 
-// unrestorable explains a failure to secure the history that the rewind gives up. It passes nil.
+// unrestorable explains why the history that the rewind gives up could not be restored later. It returns nil for nil.
 func unrestorable(err error) error {
 	if errors.Is(err, restore.ErrNotReached) || errors.Is(err, restore.ErrNoBackup) {
 		return fmt.Errorf("the present history would not stay restorable: %w: take a full backup, and repeat the rewind", err)

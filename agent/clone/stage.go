@@ -12,7 +12,7 @@ import (
 	"github.com/zerokeeper/zero/agent/mysql"
 )
 
-// paths is equal for two layouts with the same places.
+// paths returns a layout's directories as one text, for comparing two layouts.
 func paths(l mysql.Layout) string { return fmt.Sprint(l.DataDir, l.Logs, l.Scattered, l.EngineDirs) }
 
 // owner returns the owner of the server's system tables, or else of the data directory.

@@ -20,7 +20,8 @@ const (
 	dirRejected = "rejected"
 )
 
-// gates are the files without which no engine starts. They leave first and arrive last.
+// gates are the files without which no storage engine starts. A swap takes them away first and brings them in last, so
+// that no server can start on a mix of old and new files.
 var gates = []string{"aria_log_control", "ibdata1", "ib_logfile0"}
 
 // rename is os.Rename. Tests replace it to stop a swap at each step.
@@ -148,7 +149,8 @@ func (p place) shut(gate string) bool {
 	return err == nil && target == gate
 }
 
-// shutGate moves a gate's file away and leaves a loop. The name is never absent, because a server would create the file.
+// shutGate saves a gate's file in the directory to, and replaces it with a symbolic link to itself, which no server can
+// open. The name is never absent, because a starting server would create the file.
 func (p place) shutGate(gate, to string) error {
 	live, saved, loop := filepath.Join(p.Dir, gate), filepath.Join(to, gate), filepath.Join(p.work(dirNew), "loop.flag")
 	if exists(live) && !sameFile(live, saved) {

@@ -69,7 +69,7 @@ type identityFile struct {
 	id  Identity
 }
 
-// load also takes away the access that others may have to a copied file.
+// load reads the identity. It also makes the file private, because a copied file may be readable by others.
 func (f *identityFile) load() (err error) {
 	if f.id, err = ReadIdentity(f.dir); err != nil {
 		return err

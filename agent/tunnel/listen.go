@@ -204,7 +204,8 @@ func (l *listener) open(open protocol.Open, first []byte) (s *stream.Stream, in 
 	}
 }
 
-// scope bounds an open. A UDP visitor prefers lost datagrams to a wait for a node that the client has left.
+// scope returns the context in which a visitor's stream is opened. For UDP it ends as soon as the client leaves the node,
+// because losing datagrams is better than waiting for that node.
 func (l *listener) scope(in *login) context.Context {
 	if l.Type == api.TransferUDP {
 		return in.flows

@@ -36,7 +36,7 @@ type login struct {
 	protocol.LoginAnswer
 	clientID string
 	since    time.Time
-	pools    map[bool]*stream.Pool // by plain
+	pools    map[bool]*stream.Pool // the key is true for streams without TLS
 	listing  atomic.Pointer[protocol.Listing]
 	silent   atomic.Bool     // the node is late with an answer
 	lag      time.Duration   // how long the last answer took; only follow uses it

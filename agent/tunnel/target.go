@@ -73,7 +73,8 @@ func (c *Client) serveTarget(in *login, s *stream.Stream, header, first []byte) 
 	}
 }
 
-// dialTarget fails with a *stream.Refusal.
+// dialTarget connects to the target that a stream asks for, if the login is current and the policy allows it. Every error
+// is a *stream.Refusal, which tells the other side why.
 func (c *Client) dialTarget(in *login, open protocol.Open) (net.Conn, error) {
 	if open.Epoch != in.Epoch || in.goodbye.Load() != nil {
 		return nil, &stream.Refusal{Code: stream.Moved, Reason: fmt.Sprintf("the target's login with epoch %d has ended", open.Epoch)}

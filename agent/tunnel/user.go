@@ -118,7 +118,7 @@ func (u *User) leave(in *session) {
 	}
 }
 
-// drop needs u.mu.
+// drop ends the current session, and makes its node the last choice. The caller holds u.mu.
 func (u *User) drop() {
 	in := u.current
 	in.Stop(nil)
@@ -153,7 +153,7 @@ func (u *User) session(ctx context.Context) (*session, error) {
 	return nil, fmt.Errorf("no node admits a connection: %w", errors.Join(failures...))
 }
 
-// connect needs u.mu.
+// connect logs in at the node at address, and learns the other nodes from its answer. The caller holds u.mu.
 func (u *User) connect(ctx context.Context, address string) (*session, error) {
 	via := newRoute(httpproxy.FromEnvironment())
 	soon, cancel := context.WithTimeout(ctx, reachTimeout)

@@ -47,7 +47,7 @@ func (r *Reader) Events(limit int, visit func(Event)) (Transaction, error) {
 	return t, err
 }
 
-// visitor passes events from a stream.
+// visitor reads events from a stream, and calls visit with at most limit bytes of each body.
 type visitor struct {
 	limit int64
 	visit func(Event)
@@ -112,7 +112,7 @@ func (r *Reader) unpack(e event, in io.Reader, v *visitor) (err error) {
 	return nil
 }
 
-// unzipped decodes in the caller's goroutine, so the decoder needs no closing.
+// unzipped returns a reader that decompresses in. The decoder starts no goroutine, so it needs no closing.
 func (r *Reader) unzipped(in io.Reader) (_ io.Reader, err error) {
 	if r.unzip == nil {
 		r.unzip, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxUnzipWindow))

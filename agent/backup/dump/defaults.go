@@ -21,7 +21,8 @@ func (d *dumper) exact(ctx context.Context, t table, text string) (string, error
 	return e.String(), nil
 }
 
-// exactColumn passes one column and its comma.
+// exactColumn consumes one column of a SHOW CREATE TABLE, with its comma. That text rounds a FLOAT default, and prints ?
+// for some characters of a default or an ENUM member. So the exact values are read from the server and put in their place.
 func (d *dumper) exactColumn(ctx context.Context, t table, e *editor) error {
 	name, kind := e.Next().Text, e.Next()
 	if kind.Is("enum", "set") && e.Take("(") {

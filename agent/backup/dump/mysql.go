@@ -27,7 +27,8 @@ func isMySQL(ctx context.Context, conn *sql.Conn) (bool, error) {
 	return answer, err
 }
 
-// executeIfOK is the end of sendIf on MySQL.
+// executeIfOK runs the statement text if @zero_ok is true, and otherwise fails with complaint. It chooses with PREPARE,
+// because MySQL has no IF statement outside stored programs.
 func (s *script) executeIfOK(ctx context.Context, text, complaint string) {
 	s.send(ctx, fmt.Sprintf("SET @zero_step = IF(@zero_ok, %s, %s)", literal(text), literal(complaining+literal(complaint))))
 	s.send(ctx, "PREPARE zero_step FROM @zero_step")

@@ -69,7 +69,7 @@ type layout struct {
 	history   bool // the columns include a versioned table's history
 }
 
-// period is the clause that selects all rows.
+// period returns the clause that makes a SELECT include the history of a system-versioned table.
 func (l layout) period() string {
 	if l.history {
 		return " FOR SYSTEM_TIME ALL"

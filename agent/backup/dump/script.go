@@ -133,7 +133,8 @@ var escapes = strings.NewReplacer(`\`, `\\`, `'`, `\'`, "\x00", `\0`, "\n", `\n`
 // literal quotes UTF-8 text for a session with sessionMode.
 func literal(text string) string { return "'" + escapes.Replace(text) + "'" }
 
-// matches is the condition for n in two columns of information_schema.
+// matches returns a WHERE condition that selects n in a table of information_schema. The arguments name that table's
+// columns.
 func (n Name) matches(database, table string) string {
 	if n.Table == "" {
 		return database + " = " + literal(n.Database)

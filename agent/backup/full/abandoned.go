@@ -19,7 +19,8 @@ func (c Catalog) olderThanNeeded(base Manifest, cutoff time.Time) []Manifest {
 	return c.Backups[:slices.IndexFunc(c.Backups, func(m Manifest) bool { return slices.Contains(needed, m.ID) })]
 }
 
-// expirable is expired for the catalog. No later MySQL set covers a lost transaction, so that must not keep its file for ever.
+// expirable returns the segments that no kept backup needs. On MySQL, transactions that a failover lost count as covered
+// by every backup. No later GTID set has them, so their files would otherwise never expire.
 func (c Catalog) expirable(tip gtid.Set, kept []Manifest, cutoff time.Time) []backup.Segment {
 	if !c.MySQL() {
 		return expired(c.Segments, kept, cutoff)

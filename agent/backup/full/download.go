@@ -48,7 +48,7 @@ func (r *partReader) Read(p []byte) (int, error) {
 	return n, r.err
 }
 
-// request fills the window.
+// request starts downloads of the next parts, until as many are under way as the window allows.
 func (r *partReader) request() {
 	for ; r.requested < r.manifest.Parts && !r.full(); r.requested++ {
 		buffer, key := r.buffer(), partKey(r.archive, r.manifest.ID, r.requested)

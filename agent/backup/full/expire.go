@@ -138,7 +138,8 @@ func remove(ctx context.Context, a backup.Archive, id string) error {
 	return a.Store.Delete(ctx, key(a, "unfinished", id))
 }
 
-// noteUnfinished lets sweep find a backup without a listing of all parts.
+// noteUnfinished stores an empty marker for a backup. If the backup never ends, sweep finds it by that marker, and need
+// not list the parts of all backups.
 func noteUnfinished(ctx context.Context, a backup.Archive, id string) error {
 	return a.Store.Put(ctx, key(a, "unfinished", id), strings.NewReader(""))
 }

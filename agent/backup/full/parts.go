@@ -73,7 +73,7 @@ var errDiffers = errors.New("its size or SHA-256 differs from its manifest")
 // matches compares the parts with the manifest, after the last one was read.
 func (r *partReader) matches() bool { return hex.EncodeToString(r.sum.Sum(nil)) == r.manifest.SHA256 }
 
-// explain blames the backup for err only if the download worked.
+// explain reports the backup as damaged only if the download worked, because a broken connection also fails the decoder.
 func (r *partReader) explain(err error) error {
 	if r.err != nil {
 		return fmt.Errorf("backup %s: %w", r.manifest.ID, r.err)

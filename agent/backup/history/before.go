@@ -95,7 +95,7 @@ func (t *Tree) before(ctx context.Context, p piece, g mysql.GTID) (m Moment, err
 	return m, err
 }
 
-// without takes a replica's own writes out of its position.
+// without moves each domain of pos back to its last transaction on the line. That removes a replica's own, errant writes.
 func (l Line) without(pos mysql.GTIDPos) mysql.GTIDPos {
 	shared := mysql.GTIDPos{}
 	for _, g := range pos {

@@ -99,7 +99,8 @@ func (c *cutter) doubt(format string, args ...any) {
 	c.Doubts = append(c.Doubts, fmt.Sprintf(format, args...))
 }
 
-// judge decides on all waiting transactions but the last few.
+// judge keeps the waiting transactions up to the target time. It leaves the last few undecided, because only a
+// transaction's successors show whether its timestamp is wild.
 func (c *cutter) judge(few int) {
 	for ; len(c.waiting) > few && !c.done; c.waiting = c.waiting[1:] {
 		e := c.waiting[0]
@@ -123,7 +124,8 @@ func (c *cutter) judge(few int) {
 	}
 }
 
-// keep moves the cut behind e, and thus behind the undated transactions. dated is 1 if e is not among them.
+// keep makes e the last transaction of the result. The transactions with wild timestamps before e are kept too, because a
+// restore cannot skip any. dated is 1 if e has a credible timestamp, and 0 if c.undated counts e already.
 func (c *cutter) keep(e entry, dated int64) {
 	if c.kept.count == 0 {
 		c.kept.first = c.undated.first

@@ -11,7 +11,8 @@ import (
 // locked reports whether the archive lacks the key of a piece.
 func (t *Tree) locked(p piece) bool { return t.archive.Keys.Reads(p.Recipients) != nil }
 
-// outline passes the landmarks of a locked piece to note. Without landmarks it returns why the piece is unreadable.
+// outline passes to note each writer's first and last transaction, as the manifest lists them. That places a piece in the
+// tree although its key is missing. If the manifest lists none, the error says why the piece is unreadable.
 func (t *Tree) outline(p piece, note func(binlog.Transaction)) error {
 	marks, err := p.Landmarks()
 	if err == nil && len(marks) == 0 {

@@ -15,7 +15,7 @@ import (
 type logs struct {
 	tree      *Tree
 	series    [][]stretch // each is one server's log, without a reset or a rebuild
-	logged    gtid.Set    // by any server
+	logged    gtid.Set    // every GTID that some archived log has
 	sightings []Sighting
 	absent    map[*backup.Segment]bool
 }

@@ -278,7 +278,7 @@ func (p *setPath) Incidents() (list []Incident) {
 // cursor yields the parts in the order in which a restore applies them.
 type cursor struct {
 	*setPath
-	left [][]part // of each source
+	left [][]part // the parts not yet passed, by the source's rank
 	skip func(*backup.Segment) bool
 	dead map[*backup.Segment]bool // found unreadable
 }

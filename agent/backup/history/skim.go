@@ -65,7 +65,8 @@ func (r *route) unfold(ctx context.Context, p piece) error {
 	return err
 }
 
-// fetch is next for a caller that reads the piece's data.
+// fetch returns the next piece that has data. A folded piece only stands for segments whose manifests are unread, so fetch
+// reads those and chooses again.
 func (r *route) fetch(ctx context.Context, pos mysql.GTIDPos) (p piece, ok bool, err error) {
 	for p, ok = r.next(pos); ok && p.Folded(); p, ok = r.next(pos) {
 		if err := r.unfold(ctx, p); err != nil {

@@ -151,7 +151,8 @@ func sightSegment(ctx context.Context, a backup.Archive, manifest string) (*arch
 	return sight(archivedState{address: s.Server, id: s.ServerID, time: s.Archived, log: s.Log}, s.After, err)
 }
 
-// sight completes a sighting from an object that was read with the error err. A missing or damaged object proves nothing.
+// sight adds the GTID state of a stored object to s. err is the result of reading that object. A missing or damaged object
+// proves nothing about the archive's owner, and gives nil.
 func sight(s archivedState, state string, err error) (*archivedState, error) {
 	if err != nil && !history.Damaged(err) {
 		return nil, err

@@ -39,7 +39,7 @@ func read(ctx context.Context, a backup.Archive) (record, error) {
 	return r, nil
 }
 
-// pass replaces r with a record for cluster.
+// pass makes cluster the archive's owner, and lists r's cluster among the former owners.
 func (r record) pass(ctx context.Context, a backup.Archive, cluster, by string) error {
 	former := slices.DeleteFunc(append(slices.Clone(r.Former), r.Cluster), func(id string) bool { return id == "" || id == cluster })
 	next := record{Cluster: cluster, Since: time.Now().UTC(), By: by, MySQL: r.MySQL, Former: former[max(0, len(former)-maxFormer):]}

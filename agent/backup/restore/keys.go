@@ -89,7 +89,8 @@ func wrongKey(c full.Catalog, e *Encryption) error {
 	return c.Archive.Reads(c.Segments...)
 }
 
-// keyless accepts a verification that has compared only the stored bytes.
+// keyless drops ErrNoKey from the result of a verification. Without the key, the stored bytes have still been compared
+// with their checksum.
 func keyless(err error) error {
 	if errors.Is(err, crypt.ErrNoKey) {
 		return nil

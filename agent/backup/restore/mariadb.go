@@ -62,7 +62,8 @@ func (mariaDB) prepare(ctx context.Context, s *stage, t *settings) error {
 	return errors.Join(mariabackup.Configure(data, all), t.writeZone(s), t.writeOptionFile(data, all, engineDirectories))
 }
 
-// serve drops the session's account right after the login.
+// serve starts a private server on the restored data, and runs work in its only session. The session's account is dropped
+// right after the login, so that it does not stay in the result.
 func (mariaDB) serve(ctx context.Context, s *stage, zone string, options []string, work func(context.Context, session) error) error {
 	if err := s.indexRelayLog(); err != nil {
 		return err

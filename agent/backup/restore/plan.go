@@ -20,7 +20,7 @@ var (
 	ErrNotReached = errors.New("the archive does not reach the target")
 )
 
-// plan is the way to a target.
+// plan is what a restore will use: the full backup (base), and the transactions from there to the target (line).
 type plan struct {
 	catalog   full.Catalog
 	target    Target
@@ -80,7 +80,8 @@ func noBackup(c full.Catalog) error {
 	return fmt.Errorf("%w: %s has none for host group %s", ErrNoBackup, c.Archive.Store, c.Archive.Group)
 }
 
-// earliest is the first target time that a backup serves.
+// earliest returns the first whole second to which a backup can be restored. An earlier target may precede a transaction
+// that the backup has.
 func earliest(m full.Manifest) time.Time { return m.Ended.Add(time.Second - 1).Truncate(time.Second) }
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
@@ -143,7 +144,7 @@ func (p plan) prove(w history.Progress) (string, error) {
 	return "", p.shortfall(w)
 }
 
-// shortfall says how far the archive goes.
+// shortfall returns the error for a walk that ended before the target. It says how far the archive goes, and why.
 func (p plan) shortfall(w history.Progress) error {
 	text := fmt.Sprintf("from backup %s it goes as far as %q", p.base.ID, w.Position)
 	if latest := latest(p.catalog, w); !latest.IsZero() {
@@ -161,7 +162,8 @@ func (p plan) shortfall(w history.Progress) error {
 	return errors.Join(fmt.Errorf("%w: %s", ErrNotReached, text), errors.Join(p.catalog.Damage...))
 }
 
-// latest is the last target time that a walk proves, or zero.
+// latest returns the last time to which a walk can restore, or zero. That is the time of its last transaction, or of a
+// later mark which shows that the primary wrote nothing more.
 func latest(c full.Catalog, w history.Progress) time.Time {
 	if c.Mark.Time.After(w.Time) && w.Position.Covers(c.Mark.Set()) {
 		return c.Mark.Time.Truncate(time.Second)

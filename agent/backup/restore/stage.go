@@ -21,7 +21,8 @@ const (
 	relayLog = "relay.000001"
 )
 
-// stage keeps an unproved result inside its destination, which may be a mount point.
+// stage holds the restored data until it is verified. It lies inside the destination, which may be a mount point, because
+// a rename cannot cross file systems.
 type stage struct {
 	dir  string
 	held *os.File // dir, locked

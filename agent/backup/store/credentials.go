@@ -230,7 +230,7 @@ func (k *keyring) IsExpired() bool {
 	return k.rejected || !time.Now().Before(k.renewAt)
 }
 
-// reject makes the next request ask the source.
+// reject notes that the storage has refused the credentials, so that the next request fetches them again.
 func (k *keyring) reject() {
 	k.mu.Lock()
 	defer k.mu.Unlock()

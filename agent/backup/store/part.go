@@ -70,7 +70,7 @@ type borrowedBody struct {
 	md5        string
 }
 
-// lend consumes r.
+// lend makes the unread bytes of r a request's body without copying them, and computes their MD5. It leaves r at its end.
 func lend(r *bytes.Reader) *borrowedBody {
 	l, sum := &borrowedBody{memory: r, from: r.Size() - int64(r.Len())}, md5.New()
 	l.size, _ = r.WriteTo(sum) // a hash takes every write

@@ -97,7 +97,7 @@ func refusal(t mysql.TemporaryTables) error {
 	return nil
 }
 
-// hurried passes the notice of the locks on to the writer and to the watcher.
+// hurried is a writer that hears when mariadb-backup takes its locks. It closes locking, and tells the writer below it.
 type hurried struct {
 	io.Writer
 	once    sync.Once

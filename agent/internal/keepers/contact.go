@@ -30,7 +30,7 @@ type Link interface {
 // Contact is the agent's link to the keepers, their last answer, and the pace of heartbeats.
 type Contact struct {
 	hurry   chan struct{} // triggers a heartbeat
-	timeout time.Duration // of Ask
+	timeout time.Duration // bounds each call of Ask
 
 	mu   sync.Mutex // no other lock is taken under it
 	link Link

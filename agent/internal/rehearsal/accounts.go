@@ -17,7 +17,7 @@ import (
 // use is what an account is for.
 type use struct {
 	refused, lacking finding.Kind
-	flag             string // that names its password
+	flag             string // the agent's flag that names the account's password
 	follows          string // what a fault means; empty: the keepers say so
 }
 
@@ -57,7 +57,8 @@ func (r *Rehearsal) trySource(ctx context.Context, member api.Datasource) ([]api
 	return r.judge(sourceUse, member.Address, access, err)
 }
 
-// judge words the outcome of a login to the server at address.
+// judge turns a test login at address into findings, with the SQL that mends the account. It returns an error if the
+// failure says nothing about the account.
 func (r *Rehearsal) judge(u use, address string, access mysql.Access, err error) ([]api.Finding, error) {
 	host, refusal := r.host(u, address, access), mysql.RefusalOf(err)
 	switch {

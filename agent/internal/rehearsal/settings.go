@@ -148,7 +148,8 @@ func wrongSettings(kind finding.Kind, ready mysql.Readiness) []api.Finding {
 	return []api.Finding{kind.New("%s", strings.Join(texts, "; ")).Advise("Set %s in my.cnf, %s.", strings.Join(lines, ", "), then).With(commands...)}
 }
 
-// fewConnections wants room for each other server of the group, and for a proxy.
+// fewConnections raises a finding unless max_connections leaves one connection for each other server of the group, and one
+// for a proxy. All of them connect after a failover.
 func fewConnections(ready mysql.Readiness, servers int) []api.Finding {
 	most, err := strconv.ParseUint(ready.Variables[maxConnections], 10, 32)
 	if err != nil || ready.Connections+uint64(servers) <= most {

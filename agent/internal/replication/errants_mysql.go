@@ -37,7 +37,8 @@ func (f *Follower) vet(ctx context.Context, source *mysql.Source) (err error) {
 	return f.vetAt(ctx, s, source)
 }
 
-// vetAt judges a state that was read before the source's set, so that nothing received in between seems errant.
+// vetAt fails if the replica in state s has transactions that its source lacks, or has lost some of its own. It reads the
+// source's GTID set after s, because a transaction received between the two readings would otherwise seem errant.
 func (f *Follower) vetAt(ctx context.Context, s mysql.State, source *mysql.Source) (err error) {
 	if source.GTIDState, err = f.sourceState(ctx, *source); err != nil {
 		return fmt.Errorf("this server is not compared with its source yet: %w", err)

@@ -266,7 +266,7 @@ func (ss *SemiSync) checkStuck(now health.Status) {
 	}
 }
 
-// named puts a text's semi-sync variables into the words of the server's flavor.
+// named renames the semi-sync variables in a message for MySQL, which says source and replica for master and slave.
 func named(s mysql.State, text string) string {
 	if s.Flavor != mysql.MySQL {
 		return text

@@ -98,7 +98,8 @@ func mayHaveEnded(found *api.Acknowledgers, grant api.Grant) bool {
 	})
 }
 
-// compare assumes that every session of a recorded replica acknowledges, stale sessions too.
+// compare counts the acknowledging sessions that the recorded replicas do not explain. readers has only their total, so
+// every session of a recorded replica counts as acknowledging, even a stale one.
 func compare(readers mysql.Readers, grant api.Grant) *api.Acknowledgers {
 	found := &api.Acknowledgers{Surplus: readers.Acknowledging, Position: readers.Position}
 	for _, r := range readers.Sessions {

@@ -25,7 +25,7 @@ type Store struct {
 	running  []*download
 }
 
-// download is the beginning of an object.
+// download is an object that is fetched ahead of its reader: the first bytes in memory, and the open stream of the rest.
 type download struct {
 	cancel context.CancelFunc
 	done   chan struct{} // guards the other fields

@@ -74,7 +74,8 @@ func newConnector(d dialConfig) (driver.Connector, error) {
 	return connector, nil
 }
 
-// connect leaves the check of a last good address to whoever has asked for the route.
+// connect dials the server. If DNS fails, it may use the name's last good address. With d.route it reports that there, and
+// the caller must check that the right server has answered.
 func (d dialConfig) connect(ctx context.Context, network, address string) (conn net.Conn, err error) {
 	if d.route == nil {
 		return dialLocal(ctx, network, address)

@@ -140,7 +140,8 @@ func stateWithout(s core.GTIDState, errant []core.GTID, source core.GTIDState) c
 	return left
 }
 
-// retreat rewinds p to left in each domain where p names an errant transaction.
+// retreat moves p back in each domain where it points at an errant transaction. left is the GTID state without the errant
+// transactions, and gives the new position.
 func retreat(p core.GTIDPos, errant []core.GTID, left core.GTIDState) (moved bool) {
 	for _, g := range errant {
 		if at := p[g.Domain]; at.Server != g.Server || at.Seq != g.Seq {

@@ -76,7 +76,8 @@ func (s *Server) inDataDir(ctx context.Context, f func(c *core.Session, dir stri
 	return f(c, dir)
 }
 
-// ifPrivileged lets an account go on that may clone but not manage replication, as outside a group.
+// ifPrivileged turns the error of a missing privilege into a warning. Outside a host group, the agent's account may be
+// allowed to clone but not to manage replication.
 func (s *Server) ifPrivileged(err error) error {
 	if core.ErrNumber(err) != core.NumSpecificAccess {
 		return err

@@ -32,7 +32,8 @@ func (p *passed) count(ctx context.Context, c *core.Session, inOrder bool) (uint
 	return p.judge(r, inOrder).Count(), nil
 }
 
-// judge tells such transactions from a lag: the applier is at the relay log's end, or has committed what arrived later.
+// judge returns the retrieved transactions that gtid_executed lacks for good. Lag cannot explain them if the applier has
+// reached the end of the relay log, or has committed a transaction that arrived later.
 func (p *passed) judge(r relay, inOrder bool) gtid.Set {
 	atEnd := r.SourceFile != "" && r.RelaySourceFile == r.SourceFile && r.ExecSourcePos == r.ReadSourcePos &&
 		strings.Contains(r.SQLState, "has read all relay log")
