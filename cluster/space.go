@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/durable"
 )
 
 const (
@@ -61,11 +62,8 @@ func newSpace(cfg Config) *space {
 }
 
 func statVolume(dir string) (volume, error) {
-	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil {
-		return volume{}, fmt.Errorf("look at the volume of %s: %w", dir, err)
-	}
-	return volume{total: s.Blocks * uint64(s.Bsize), free: s.Bavail * uint64(s.Bsize)}, nil
+	disk, err := durable.VolumeOf(dir)
+	return volume{total: uint64(disk.Total), free: uint64(disk.Free)}, err
 }
 
 // begin runs the first check. On a full volume it deletes the existing reserve,

@@ -5,12 +5,12 @@ import (
 	"crypto/tls"
 	"fmt"
 	"time"
-	"unicode/utf8"
 
 	"github.com/zerokeeper/zero/proxy/gate"
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/auth"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -79,7 +79,7 @@ func (p *Proxy) apply(v version) error {
 	err := p.change(v)
 	p.mu.Lock()
 	if err != nil {
-		p.confError, p.refused, p.refusedAt = clip(err.Error(), maxConfError), v.ConfigID, time.Now()
+		p.confError, p.refused, p.refusedAt = clip.Head(err.Error(), maxConfError), v.ConfigID, time.Now()
 	} else {
 		p.confError, p.refused = "", ""
 	}
@@ -113,7 +113,7 @@ func (p *Proxy) change(v version) error {
 // groups. It changes nothing.
 func (p *Proxy) prepare(v version) (*live, error) {
 	if _, err := conf.ParseVersion(v.ConfigID); err != nil {
-		return nil, api.Errorf(api.ConfigCheck, "the version %q: %v", clip(v.ConfigID, 64), err)
+		return nil, api.Errorf(api.ConfigCheck, "the version %q: %v", clip.Head(v.ConfigID, 64), err)
 	}
 	parsed, err := conf.Parse([]byte(v.Content), conf.Options{Dev: p.cfg.Dev})
 	if err != nil {
@@ -227,15 +227,4 @@ func (p *Proxy) newGroup(hg *conf.HostGroup) (*group, error) {
 	}
 	g.greeted(state.Greeting)
 	return g, g.start(hg)
-}
-
-// clip bounds a text to whole characters within n bytes.
-func clip(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n]
 }

@@ -236,15 +236,3 @@ func TestOpenRefuses(t *testing.T) {
 		}
 	})
 }
-
-func TestClip(t *testing.T) {
-	for _, test := range []struct {
-		text string
-		n    int
-		want string
-	}{{"abc", 3, "abc"}, {"abcd", 3, "abc"}, {"aäb", 2, "a"}, {"ä", 1, ""}, {"", 0, ""}} {
-		if got := clip(test.text, test.n); got != test.want {
-			t.Errorf("clip(%q, %d) = %q, want %q", test.text, test.n, got, test.want)
-		}
-	}
-}

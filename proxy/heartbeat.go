@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/host"
 	"github.com/zerokeeper/zero/transport/lease"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -188,7 +189,7 @@ func (p *Proxy) fetch(ctx context.Context, link Link) error {
 	p.applying.Lock()
 	defer p.applying.Unlock()
 	if err := p.apply(v); err != nil {
-		return fmt.Errorf("configuration %s is not applied, the one before stays: %w", clip(v.ConfigID, 64), err)
+		return fmt.Errorf("configuration %s is not applied, the one before stays: %w", clip.Head(v.ConfigID, 64), err)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/proxy/mysql"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/host"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -57,9 +58,9 @@ func because(err error) string {
 		}
 	}
 	if text := host.Unresolved(err); text != "" {
-		return clip(text, maxLoginError)
+		return clip.Head(text, maxLoginError)
 	}
-	return clip(err.Error(), maxLoginError)
+	return clip.Head(err.Error(), maxLoginError)
 }
 
 // anotherServerError: on this host, a datasource's name resolves to a server other than the

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/host"
 	"github.com/zerokeeper/zero/transport/lease"
@@ -83,7 +84,7 @@ func (pr *prober) record(address string, sent time.Time, err error) {
 
 // probeError words a probe's error for heartbeats and votes.
 func probeError(err error) string {
-	return clip(cmp.Or(host.Unresolved(err), err.Error()), maxConfError)
+	return clip.Head(cmp.Or(host.Unresolved(err), err.Error()), maxConfError)
 }
 
 // answered reports whether a probe found a running server.

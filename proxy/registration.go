@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
@@ -120,7 +121,7 @@ func (p *Proxy) UnregisterProxyProcessor(ctx context.Context, _ *wire.Request, b
 		p.log.Warn("not unregistered: writes go on", "error", err)
 		return nil, api.Errorf(api.DrainTimeout, "this proxy goes on as before: %v", err)
 	}
-	p.log.Warn("unregistered: writes are held", "reason", clip(body.Reason, maxConfError))
+	p.log.Warn("unregistered: writes are held", "reason", clip.Head(body.Reason, maxConfError))
 	return nil, nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/drill"
 	"github.com/zerokeeper/zero/transport/durable"
 	"github.com/zerokeeper/zero/transport/finding"
@@ -96,7 +97,7 @@ func (p *Proxy) rehearsed() *api.Rehearsal {
 	report, failed := p.rehearsal.Report(), 0
 	for i := range report.Trials {
 		if t := &report.Trials[i]; t.Error != "" {
-			if t.Error, failed = clip(t.Error, maxTrialError), failed+1; failed > maxTrialErrors {
+			if t.Error, failed = clip.Head(t.Error, maxTrialError), failed+1; failed > maxTrialErrors {
 				t.Error = "it failed"
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/lease"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // The pause between failover requests doubles from firstRequest to lastRequest. A successful probe resets
@@ -30,7 +31,7 @@ func (r *requests) due(now lease.Instant) bool {
 	if now < r.next {
 		return false
 	}
-	r.pause = min(max(2*r.pause, firstRequest), lastRequest)
+	r.pause = wait.Backoff{Min: firstRequest, Max: lastRequest}.After(r.pause)
 	r.next = now.Add(r.pause)
 	return true
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/proxy/mysql"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/clip"
 	"github.com/zerokeeper/zero/transport/conf"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -166,14 +167,14 @@ func (l *live) withUnread(hostGroup string, tried *api.UserLogins) *api.UserLogi
 		report = *tried
 	}
 	if why := l.unreadGroups[hostGroup]; why != nil {
-		report.Unread = clip(why.Error(), maxLoginError)
+		report.Unread = clip.Head(why.Error(), maxLoginError)
 	}
 	report.Locked = map[string]string{}
 	for _, u := range l.conf.Users {
 		switch why := l.lockedOut(u.Name); {
 		case why == nil || u.HostGroup != hostGroup:
 		case len(report.Locked) < api.MaxRefused:
-			report.Locked[u.Name] = clip(why.Error(), maxLoginError)
+			report.Locked[u.Name] = clip.Head(why.Error(), maxLoginError)
 		default:
 			report.MoreLocked++
 		}

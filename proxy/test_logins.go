@@ -36,13 +36,13 @@ func (p *Proxy) visit(user string) (v mysql.Visit) {
 // allowance limits how many users are tested again in one period. The constant repeats is the limit.
 type allowance struct {
 	period time.Duration
-	began  time.Time
+	resets wait.Window // of used
 	used   int
 }
 
 func (a *allowance) take() bool {
-	if time.Since(a.began) >= a.period {
-		a.began, a.used = time.Now(), 0
+	if a.resets.Allow(time.Now(), 1, a.period) {
+		a.used = 0
 	}
 	if a.used >= repeats {
 		return false
