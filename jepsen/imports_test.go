@@ -27,6 +27,7 @@ var layers = []layer{
 	{dir: "transport/clip", own: []string{}, libs: []string{}},
 	{dir: "transport/gtid", own: []string{"transport/clip"}, libs: []string{}},
 	{dir: "transport/resolve", own: []string{}, libs: []string{}},
+	{dir: "transport/sqlquote", own: []string{}, libs: []string{}},
 	{dir: "transport/wait", own: []string{}, libs: []string{}},
 	// Package syscall lacks some of epoll's and TCP's constants.
 	{dir: "transport/relay", own: []string{"transport/resolve"}, libs: []string{"golang.org/x/sys/unix"}},
@@ -58,7 +59,7 @@ var layers = []layer{
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},
-	{dir: "proxy/mysql/sqltext", own: []string{}, libs: []string{}},
+	{dir: "proxy/mysql/sqltext", own: []string{"transport/clip", "transport/sqlquote"}, libs: []string{}},
 	{dir: "agent", own: []string{"agent", "transport"}},
 	// The agent's components import only those below them, and none imports the agent.
 	{dir: "agent/internal/*", own: agentGround},
