@@ -23,7 +23,7 @@ const (
 Keepers, proxies and agents follow these rules to keep five guarantees. [Concepts](../start/concepts.md#glossary) explains the terms.
 
 - **S1** Proxies send writes only to the recorded primary. No other server with a running agent is writable.
-- **S2** A planned switch loses no acknowledged write.
+- **S2** A switchover loses no acknowledged write.
 - **S3** A lossless failover loses no acknowledged write.
 - **S4** A switch ends completed everywhere or rolled back everywhere.
 - **S5** No failsafe lease of the old primary outlasts the commit point.
@@ -34,7 +34,7 @@ Keepers, proxies and agents follow these rules to keep five guarantees. [Concept
 	assumptionsIntro = `
 ## Assumptions
 
-A *finding* is what ` + "`zeroctl status`" + ` reports when an assumption is broken. Most come from a rehearsal, so they follow the deed by some seconds.
+A *finding* is what ` + "`zeroctl status`" + ` reports when an assumption is broken. Most come from the readiness checks, so they appear some seconds after their cause.
 An *entry* breaks the assumption in a test, or tries its limits: ` + "`make healthy ENTRIES=NAME`" + ` applies it, follows the remedy, and kills the primary.
 
 | rules | assumption | findings | entries |

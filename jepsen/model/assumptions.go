@@ -63,7 +63,7 @@ func Assumptions() []Assumption {
 			Note: "An agent with an empty directory assumes the worst until its replica has caught up. Nothing can notice an older copy of the directory.",
 		},
 		{
-			Rules: list("R13", "R17", "R19"), Text: "Every recorded replica and its agent answer.",
+			Rules: list("R13", "R17", "R19"), Text: "Every semi-sync replica and its agent answer.",
 			Kinds:   list("agent-silent", "agent-missing", "server-down", "server-hangs", "replica-unrecorded"),
 			Entries: list("agent-down", "agent-cannot-hear-keepers", "replica-down", "replica-frozen"),
 		},
@@ -117,14 +117,14 @@ func Assumptions() []Assumption {
 			Note: "Nothing can see a write with `sql_log_bin=0` until replication trips over it. Compare checksums of the tables from time to time.",
 		},
 		{
-			Rules: list("R19", "R23"), Text: "Every replica can follow every other server.",
+			Rules: list("R19", "R23"), Text: "Every replica can replicate from every other server.",
 			Kinds:   list("source-refused", "binlogs-purged"),
 			Entries: list("revoked-replication-slave", "replication-password-changed", "replication-needs-tls", "replicas-cannot-meet", "logs-purged"),
 		},
 		{
 			Rules: list("R20", "R28"), Text: "The primary's agent sees every server that acknowledges.",
 			Kinds: list("stranger", "strangers-unchecked", "agent-privileges"), Entries: list("stranger-acknowledges", "foreign-replica", "revoked-process-on-primary"),
-			Note: "Nothing can see a stranger in its first heartbeat.",
+			Note: "Nothing can see an unmanaged replica in its first heartbeat.",
 		},
 		{
 			Rules: list("R21"), Text: "Every `my.cnf` starts its server read-only.",
@@ -173,12 +173,12 @@ func Assumptions() []Assumption {
 			Note:    "Nothing can check that two zones fail independently.",
 		},
 		{
-			Rules: list("R20", "R30"), Text: "A server that stays apart does not acknowledge, and the next primary still has a replica that does.",
+			Rules: list("R20", "R30"), Text: "An asynchronous replica does not acknowledge, and the next primary still has a replica that does.",
 			Kinds:   list("apart-recorded", "apart-agent-old", "failover-unacknowledged"),
 			Entries: list("observer", "delayed-observer", "filtered-observer", "hands-off", "hands-off-one-of-two"),
 		},
 		{
-			Rules: list("R31"), Text: "After a rewind, every other server can be rebuilt.",
+			Rules: list("R31"), Text: "After an in-place recovery, every other server can be rebuilt.",
 			Kinds: list("history-abandoned", "rewind-open", "rewind-holds-writes"),
 		},
 		{

@@ -29,7 +29,7 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R2", Title: "The leader waits out every lease", Modelled: true,
-			Text:    "A silent holder's lease counts as ended only after a full wait since both the leader's last grant and the leader's election.",
+			Text:    "A silent holder's lease counts as ended only after a full wait since both the leader's last renewal and the leader's election.",
 			Without: "A new leader commits a switch while a lease from the previous leader is valid.",
 		},
 		{
@@ -38,9 +38,9 @@ func Rules() []Rule {
 			Without: "A lease on a slow clock outlasts the wait on a fast clock.",
 		},
 		{
-			ID: "R4", Title: "A grant describes each host group", Modelled: true,
-			Text:    "A grant states each group's stamp, its primary, and whether writes are open or held.",
-			Details: []string{"A grant for a held group admits no new write."},
+			ID: "R4", Title: "A lease renewal describes each host group", Modelled: true,
+			Text:    "A lease renewal states each group's fencing token, its primary, and whether writes are open or held.",
+			Details: []string{"A lease renewal for a held group admits no new write."},
 			Without: "A proxy that missed the stop order keeps writing to the old primary.",
 		},
 		{
@@ -59,8 +59,8 @@ func Rules() []Rule {
 			Without: "A late rollback lands after the commit, or a deposed leader advances the switch.",
 		},
 		{
-			ID: "R8", Title: "Stamps only rise", Modelled: true,
-			Text:    "Every receiver refuses a stamp below the highest that it has seen.",
+			ID: "R8", Title: "Fencing tokens only rise", Modelled: true,
+			Text:    "Every receiver refuses a fencing token below the highest that it has seen.",
 			Details: []string{"Each switch takes a new generation when it is requested. A rollback does not free that generation."},
 			Without: "A delayed order from an earlier switch reopens a stopped proxy.",
 		},
@@ -124,17 +124,17 @@ func Rules() []Rule {
 			Details: []string{
 				"R18a: Only an agent whose stored role is primary asks for promises.",
 				"R18b: The agent asks all replicas. A majority is not enough.",
-				"R18c: An agent refuses to promise if it has a higher stamp, is prepared, or is the primary.",
+				"R18c: An agent refuses to promise if it has a higher fencing token, is prepared, or is the primary.",
 				"R18d: The lease starts when the round of requests is sent. Only answers to that round count.",
-				"R18e: A lent lease ends no later than the failsafe lease. A proxy with a higher stamp refuses it.",
+				"R18e: A lent lease ends no later than the failsafe lease. A proxy with a higher fencing token refuses it.",
 				"R18f: An agent that learns of an open switch stops asking and lending.",
-				"R18g: Once a new primary has opened under a keeper's lease, the steps of that generation count as equal for promises and lent leases. A preparation for that generation refuses nothing.",
+				"R18g: Once a new primary has become writable under a keeper's lease, the steps of that generation count as equal for promises and lent leases. A preparation for that generation refuses nothing.",
 			},
 			Without: "The leader promotes a replica while the old primary writes under failsafe.",
 		},
 		{
-			ID: "R19", Title: "Lossless failover asks every recorded replica", Modelled: true, Mutants: slices.Clone(catchUpGuards),
-			Text: "Without a confirmed fence, every recorded replica stops receiving before the leader compares positions.",
+			ID: "R19", Title: "Lossless failover asks every semi-sync replica", Modelled: true, Mutants: slices.Clone(catchUpGuards),
+			Text: "Without a confirmed fence, every semi-sync replica stops receiving before the leader compares positions.",
 			Details: []string{
 				"The candidate must apply everything that any of those replicas received.",
 				"It may fetch the rest from a replica that is neither filtered nor errant, after both have applied what they received.",
@@ -142,8 +142,8 @@ func Rules() []Rule {
 			Without: "An acknowledged write exists only on a replica that was not asked.",
 		},
 		{
-			ID: "R20", Title: "Only recorded replicas acknowledge", Modelled: true,
-			Text:    "A replica acknowledges writes only while the keepers' record lists it.",
+			ID: "R20", Title: "Only semi-sync replicas acknowledge", Modelled: true,
+			Text:    "A replica acknowledges writes only while the semi-sync set lists it.",
 			Details: []string{"The keepers record a group as degraded before its primary turns semi-sync off."},
 			Without: "An unknown replica holds the only copy of a write, and the failover looks complete.",
 		},
@@ -167,7 +167,7 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R24", Title: "Servers are named by identity",
-			Text:    "Grants and orders carry a server's identity as well as its index, and receivers refuse a mismatch.",
+			Text:    "Lease renewals and orders carry a server's identity as well as its index, and receivers refuse a mismatch.",
 			Without: "After a configuration change, one index means different servers to different proxies.",
 		},
 		{
@@ -184,60 +184,60 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R27", Title: "Never less than was once received", Modelled: true, Mutants: slices.Concat(receivedMutants(), parkingGuards),
-			Text: "A lossless failover needs a candidate that has applied everything that any recorded replica ever received in the primary's reign.",
+			Text: "A lossless failover needs a candidate that has applied everything that any semi-sync replica ever received in the primary's reign.",
 			Details: []string{
 				"Agents and keepers remember each replica's highest position. A restart or rebuild of the replica does not lower that position.",
 				"Only a committed switch, an operator's drop-replica or thaw, or deleting history on a running primary lowers it.",
 				"An unreadable position refuses a lossless failover for the rest of the reign.",
-				"A replica parks at a planned switch's candidate only after both have applied its relay log. What it receives there counts from the commit on.",
+				"A replica parks at a switchover's candidate only after both have applied its relay log. What it receives there counts from the commit on.",
 				"After a rollback the parked replica applies what it received before it returns, unless the candidate wrote some of that itself.",
 			},
 			Without: "A replication restart deletes a relay log, and the next failover finds nothing missing.",
 		},
 		{
 			ID: "R28", Title: "Somebody checks who acknowledges", Modelled: true, Mutants: strangerGuards,
-			Text: "A lossless failover needs a server that has everything that a known stranger may have acknowledged.",
+			Text: "A lossless failover needs a server that has everything that a known unmanaged replica may have acknowledged.",
 			Details: []string{
-				"A stranger is a server outside the record that acknowledges writes. The primary's agent looks for strangers once per heartbeat.",
-				"The keepers remember a stranger until it has stopped, and a recorded replica has all that the primary had at that moment.",
+				"An unmanaged replica is here a server outside the semi-sync set that acknowledges writes. The primary's agent looks for unmanaged replicas once per heartbeat.",
+				"The keepers remember an unmanaged replica until it has stopped, and a semi-sync replica has all that the primary had at that moment.",
 			},
 			Without: "A reporting replica holds the only copy of a write, and the failover says that no write is missing.",
 		},
 		{
 			ID: "R29", Title: "A restarted primary is compared first", Modelled: true, Mutants: restartGuards,
-			Text: "A primary's server process opens for writes only after the keepers have compared it with what its replicas received.",
+			Text: "A primary's server process becomes writable only after the keepers have compared it with what its replicas received.",
 			Details: []string{
 				"Beside a silent replica, the process must have the last known position of the process before it.",
-				"A primary that opens beside a silent replica, or by an operator's order, skips GTIDs first. No GTID then names two transactions.",
+				"A primary that becomes writable beside a silent replica, or by an operator's order, skips GTIDs first. No GTID then names two transactions.",
 			},
 			Without: "A primary returns from an older image and reuses GTIDs, and the group looks healthy with different data.",
 		},
 		{
-			ID: "R30", Title: "A replica that is apart leaves the record first", Modelled: true, Mutants: zoneGuards,
-			Text: "An observer, a server out of zero's hands, and under the zone rule a replica not known to be in another zone stay outside the record.",
+			ID: "R30", Title: "An asynchronous replica leaves the semi-sync set first", Modelled: true, Mutants: zoneGuards,
+			Text: "An observer, a server in server maintenance, and under the zone rule a replica not known to be in another zone stay outside the semi-sync set.",
 			Details: []string{
-				"The entry that sets a replica apart marks it as leaving. So does the commit of a switch for the new primary's zone.",
+				"The entry that makes a replica asynchronous marks it as leaving. So does the commit of a switch for the new primary's zone.",
 				"The replica has left once it has stopped acknowledging, and a member has all that the primary had after that.",
-				"A planned switch may promote a replica in the primary's zone, after a confirmed fence and with a prepared member.",
+				"A switchover may promote a replica in the primary's zone, after a confirmed fence and with a prepared member.",
 			},
 			Without: "A write is acknowledged only by a server that no failover asks, or that is lost with the primary's zone.",
 		},
 		{
 			ID: "R31", Title: "An abandoned server stays out until it is rebuilt",
-			Text: "The entry that commits a rewind raises the generation, empties the record, and marks every other server as abandoned.",
+			Text: "The entry that commits an in-place recovery raises the generation, empties the semi-sync set, and marks every other server as abandoned.",
 			Details: []string{
-				"An abandoned server does not follow, acknowledge, donate or become the primary, whatever its GTID position says.",
+				"An abandoned server does not replicate, acknowledge, donate or become the primary, whatever its GTID position says.",
 				"Only a clone that the keepers ordered after that entry ends the mark. Agents remember the marks for restored keepers.",
-				"A proxy closes its sessions and fails its held writes before it admits a write to the new history.",
+				"A proxy closes its sessions and fails its held writes before it admits a write to the new timeline.",
 			},
-			Without: "A replica that was down during a rewind follows with the old rows, and a failover repeats the accident.",
+			Without: "A replica that was down during an in-place recovery replicates on top of the old rows, and a failover repeats the accident.",
 		},
 		{
 			ID: "R32", Title: "A shutdown's binary log counts as acknowledged", Modelled: true, Mutants: shutdownGuards,
 			Text: "After a MySQL primary was shut down, a lossless failover needs a candidate that has all of its closed binary log.",
 			Details: []string{
 				"The log also counts as closed once the agent has fenced the server in its shutdown, and has found no prepared XA transaction.",
-				"The keepers store the log's set until the primary is open again and a member has that set.",
+				"The keepers store the log's set until the primary is writable again and a member has that set.",
 				"A log that the agent cannot read refuses a lossless failover until the primary returns.",
 			},
 			Without: "A shutdown answers OK to a commit that no replica has, and the failover says that no write is missing.",
@@ -246,7 +246,7 @@ func Rules() []Rule {
 			ID: "R33", Title: "The keepers compare whole sets", Modelled: true, Mutants: setGuards,
 			Text: "A MySQL replica is recorded or promoted only if its GTID set has what is needed, without a hole, and nothing errant.",
 			Details: []string{
-				"A replica joins the record when its set covers the primary's. It leaves the record when it has skipped a transaction.",
+				"A replica joins the semi-sync set when its set covers the primary's. It leaves the semi-sync set when it has skipped a transaction.",
 				"A candidate fetches from every sound replica that has something more, even if neither set covers the other.",
 				"An errant replica is neither a candidate nor a source.",
 			},
@@ -254,29 +254,29 @@ func Rules() []Rule {
 		},
 		{
 			ID: "R34", Title: "A recovered primary is copied first", Modelled: true, Mutants: recoveryGuards,
-			Text: "A restarted MySQL primary serves clients only after a recorded replica has received all that it started with.",
+			Text: "A restarted MySQL primary serves clients only after a semi-sync replica has received all that it started with.",
 			Details: []string{
 				"The proxies hold reads while that primary is dead or not admitted.",
-				"A degraded group and a group without recorded replicas do not wait. Under policy available the wait ends after one lease.",
+				"A degraded group and a group without semi-sync replicas do not wait. Under policy available the wait ends after one lease.",
 			},
 			Without: "Crash recovery commits an unacknowledged row, a client reads it, and a failover takes it back.",
 		},
 		{
 			ID: "R35", Title: "Held writes pass only under a new try", Modelled: true, Mutants: tryGuards,
-			Text: "When a planned switch's drain stands still, only the leader lets held writes through, before the fence and a bounded number of times.",
+			Text: "When a switchover's drain stands still, only the leader lets held writes through, before the fence and a bounded number of times.",
 			Details: []string{
-				"Each time is a try, which extends the stamp by the leader's term and a number. The fence needs every proxy's stop under the latest try.",
+				"Each time is a try, which extends the fencing token by the leader's term and a number. The fence needs every proxy's stop under the latest try.",
 				"A proxy lets writes through only under a live lease, and for a try above every order to stop. An order to stop without a try is the highest.",
 			},
 			Without: "A delayed order lets a write through at a proxy that the leader counts as stopped.",
 		},
 		{
 			ID: "R36", Title: "A power cut makes a replica's position unknown", Modelled: true, Mutants: powerGuards,
-			Text: "A recorded replica whose host went down uncleanly refuses a lossless failover until it has caught up with the primary.",
+			Text: "A semi-sync replica whose host went down uncleanly refuses a lossless failover until it has caught up with the primary.",
 			Details: []string{
 				"A replica that had sync_relay_log=1 is exempt. A shutdown is clean if the agent stopped and the server closed its relay log.",
-				"The agent stores the doubt, so further restarts do not end it. The returning primary keeps its binary log, and opens under R29.",
-				"A primary without sync_binlog=1 that returns with less than a replica is failed over, and the record says what may be lost.",
+				"The agent stores the doubt, so further restarts do not end it. The returning primary keeps its binary log, and becomes writable under R29.",
+				"A primary without sync_binlog=1 that returns with less than a replica is failed over, and the failover's report says what may be lost.",
 				"After a restart of all hosts, automatic failover gives the primary a bounded time to start.",
 			},
 			Without: "Replicas boot without the end of their relay logs, one is promoted, and the only complete server is truncated or cloned over.",
@@ -286,13 +286,13 @@ func Rules() []Rule {
 			Text: "After semi-sync was off in a group that is not degraded, a lossless failover needs all that the primary had when semi-sync was on again.",
 			Details: []string{
 				"The primary's agent compares the server's count of switch-offs at each look, and stores that count for its own restart.",
-				"The keepers record the position like that of a stranger that has stopped. While semi-sync is off, no position is enough.",
+				"The keepers record the position like that of an unmanaged replica that has stopped. While semi-sync is off, no position is enough.",
 			},
 			Without: "An operator turns semi-sync off, waiting clients get OK, and the next failover says that no write is missing.",
 		},
 		{
 			ID: "R38", Title: "A failover reads the filters afresh", Modelled: true, Mutants: filterGuards,
-			Text: "A lossless failover judges a replica by the filters that its agent reads after the receiver has stopped, and again after the applier has finished.",
+			Text: "A lossless failover judges a replica by the filters that its agent reads after the IO thread has stopped, and again after the SQL thread has finished.",
 			Details: []string{
 				"No heartbeat replaces such a reading. A filter that the agent has seen counts after its removal too.",
 				"A replica whose filters cannot be read is passed over like a filtered one.",
