@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -256,14 +255,12 @@ func (d *Data) ready(ctx context.Context) error {
 	if err := d.healthy(ctx); err != nil {
 		return err
 	}
-	return testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
-		for i := range d.Hosts[1:] {
-			if err := d.zeroctl(ctx, "switch", "start", "--group", dataGroup, "--to", strconv.Itoa(i+1), "--dry-run"); err != nil {
-				return err
-			}
+	for to := 1; to < len(d.Hosts); to++ {
+		if err := d.fleet.AwaitSettled(ctx, dataGroup, to); err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 func (d *Data) processes() []*fleet.Proc {

@@ -53,6 +53,7 @@ type Result struct {
 	Cases    []Case         `json:"cases,omitempty"`  // of a matrix
 
 	unplayed []strike // cases that need a new fleet
+	stall    fleet.Stall
 }
 
 // Options are what runs have in common.
@@ -161,8 +162,13 @@ func (r *Run) take(invariant string, v check.Verdict) {
 	}
 }
 
-// Execute runs a scenario once and gives its verdict.
+// Execute waits for a place on the machine, runs a scenario once and gives its verdict.
 func Execute(ctx context.Context, s *Scenario, opts Options) Result {
+	place, err := fleet.TakePlace(ctx, fleet.Standard)
+	if err != nil {
+		return Result{Scenario: s.Name, Title: s.Title, Seed: opts.Seed, Status: Failed, Problems: []string{err.Error()}}
+	}
+	defer place.Release() // closes a file that was never written
 	began := time.Now()
 	if opts.Nodes == 0 {
 		opts.Nodes = s.Nodes
@@ -185,7 +191,7 @@ func Execute(ctx context.Context, s *Scenario, opts Options) Result {
 	return Result{
 		Scenario: s.Name, Title: s.Title, Checks: s.Invariants, Control: s.Control, Seed: opts.Seed, Nodes: opts.Nodes, Tier: opts.Tier.String(),
 		Status: r.status, Problems: r.problems, Faults: r.Timeline.Counts(), Stats: r.stats, Seconds: time.Since(began).Seconds(), Kept: kept, Missed: r.missed,
-		Cases: r.cases, unplayed: r.unplayed,
+		Cases: r.cases, unplayed: r.unplayed, stall: place.LongestStall(),
 	}
 }
 

@@ -138,6 +138,9 @@ func one(ctx context.Context, out io.Writer, s *Scenario, opts Options) Result {
 		}
 		fmt.Fprintf(&text, "    %.600s\n", p)
 	}
+	if result.Status != OK && result.Status != Skipped {
+		fmt.Fprintf(&text, "    %v\n", result.stall)
+	}
 	if result.Kept != "" {
 		fmt.Fprintf(&text, "    kept in %s\n    the same again: make jepsen ONLY=%s SEED=%d\n", result.Kept, result.Scenario, result.Seed)
 	}

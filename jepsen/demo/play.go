@@ -143,7 +143,7 @@ func (d *demo) startLoad(ctx context.Context) error {
 
 // plannedSwitch moves the primary with zeroctl. quiet is the length of the preceding baseline.
 func (d *demo) plannedSwitch(ctx context.Context, r *report, to int, quiet time.Duration) error {
-	if err := d.awaitPreflight(ctx, to); err != nil {
+	if err := d.fleet.AwaitSettled(ctx, stage.Group, to); err != nil {
 		return err
 	}
 	name := d.stage.Agents[to].Name()
@@ -164,15 +164,6 @@ func (d *demo) plannedSwitch(ctx context.Context, r *report, to int, quiet time.
 	r.Switches = append(r.Switches, s)
 	d.say("%s is the primary now: the longest pause between two acknowledged writes was %.0f ms (normal: %.0f ms), %d client errors", name, s.Blackout, s.Steady, s.total())
 	return nil
-}
-
-// awaitPreflight repeats a dry run until it passes. The last switch's old primary is a candidate only once it is recorded.
-func (d *demo) awaitPreflight(ctx context.Context, to int) error {
-	ctx, cancel := context.WithTimeout(ctx, verifyLimit)
-	defer cancel()
-	return testkit.Poll(ctx, 4*lookEvery, func(ctx context.Context) error {
-		return d.stage.Zeroctl(ctx, nil, "switch", "start", "--group", stage.Group, "--to", fmt.Sprint(to), "--dry-run")
-	})
 }
 
 // switchID finds the switch's id in zeroctl's answer.

@@ -46,7 +46,7 @@ func (f Features) Any() bool { return f.Pool || f.ReadSplit }
 //
 // Call AwaitUse while clients write little, because on a busy machine the replicas lag behind a load and then serve no reads.
 func (f Features) AwaitUse(ctx context.Context, p *Proxy, db *sql.DB, table string) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*settleTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	for _, use := range []struct {
 		on                   bool

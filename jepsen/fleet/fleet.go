@@ -34,6 +34,8 @@ type Options struct {
 	// Trust is api.TrustClosed or api.TrustOpen. A closed fleet gives each daemon a join file, and zeroctl an identity.
 	// Empty: open if BinDir is a release's, and otherwise what TRUST in the environment says, or closed.
 	Trust api.TrustMode
+	// Cost is what ForTest reserves of the machine. Zero: Standard, which is also the least for MySQL servers.
+	Cost Cost
 	// Flags are further flags of zero's programs.
 	Flags Flags
 	// Hosts is the number of hosts with a network namespace of their own. It needs Isolate. Zero: everything runs on loopback.

@@ -14,7 +14,7 @@ import (
 
 const (
 	// settleTimeout bounds each wait of this file. A caller that promises less passes a shorter deadline.
-	settleTimeout = time.Minute
+	settleTimeout = 90 * time.Second
 	// settleInterval lies between two runs of zeroctl.
 	settleInterval = 100 * time.Millisecond
 	// exitRefused is zeroctl's exit code for a request that the keepers have refused.
@@ -31,15 +31,10 @@ func (f *Fleet) AwaitDryRun(ctx context.Context, group string, flags ...string) 
 	})
 }
 
-// AwaitSettled waits until the keepers would accept a planned switch to each of the candidates, which are indexes of the host group.
+// AwaitSettled waits until the keepers would accept a planned switch to the server at index to.
 // A healthy status does not prove that: the cooldown may still run, and a replica may lag or not be recorded yet.
-func (f *Fleet) AwaitSettled(ctx context.Context, group string, candidates ...int) error {
-	for _, to := range candidates {
-		if err := f.AwaitDryRun(ctx, group, "--to", strconv.Itoa(to)); err != nil {
-			return err
-		}
-	}
-	return nil
+func (f *Fleet) AwaitSettled(ctx context.Context, group string, to int) error {
+	return f.AwaitDryRun(ctx, group, "--to", strconv.Itoa(to))
 }
 
 // Switch waits until the group has settled, makes the server at index to its primary, and returns the switch's record.
@@ -79,6 +74,12 @@ func (f *Fleet) requestSwitch(ctx context.Context, group string, to int, reason 
 	return readSwitch(result)
 }
 
+// RefusedByPreflight reports whether a switch ended before it touched anything.
+func RefusedByPreflight(record api.Switch) bool {
+	n := len(record.Steps)
+	return record.State == "rolled-back" && n >= 2 && record.Steps[n-2].State == "preflight"
+}
+
 func readSwitch(result Result) (_ api.Switch, untouched bool, _ error) {
 	var answer struct{ Switch api.Switch }
 	if err := json.Unmarshal([]byte(result.Stdout), &answer); err != nil {
@@ -88,7 +89,6 @@ func readSwitch(result Result) (_ api.Switch, untouched bool, _ error) {
 	if result.Code == 0 && record.State == "done" {
 		return record, false, nil
 	}
-	n := len(record.Steps)
-	untouched = result.Code == exitRefused && record.ID == "" || record.State == "rolled-back" && n >= 2 && record.Steps[n-2].State == "preflight"
+	untouched = result.Code == exitRefused && record.ID == "" || RefusedByPreflight(record)
 	return record, untouched, fmt.Errorf("exit %d: %s%s", result.Code, result.Stdout, result.Stderr)
 }

@@ -46,7 +46,7 @@ func TestContinuous(t *testing.T) {
 	})
 	step("a switch", 1, func(s *scene) {
 		s.startProxy()
-		s.awaitZeroctl("switch", "start", "--group", group, "--to", "1", "--reason", "test")
+		s.switchTo(1)
 	})
 	s.step("a manual purge during an outage is a gap", func(s *scene) {
 		gaps := func() float64 { return s.binlogMetric(1, `failures_total{phase="gap"}`) }

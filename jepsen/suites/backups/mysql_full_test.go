@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/full"
 	"github.com/zerokeeper/zero/agent/backup/restore"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
@@ -23,6 +24,7 @@ import (
 
 // newLoneMySQL starts a writable MySQL server, whose undo logs, redo log and binary log have directories of their own.
 func newLoneMySQL(t *testing.T, id uint32, primary bool) *lone {
+	fleet.Reserve(t, fleet.Standard)
 	testkit.NeedMySQL(t)
 	l := &lone{T: t, flavor: mysql.MySQL, dir: t.TempDir()}
 	for _, name := range []string{"redo", "undo", "logs", "far", "state", "storage"} {

@@ -76,7 +76,7 @@ func mysqlBinlogs(s *scene) {
 
 func mysqlSwitch(s *scene) {
 	s.fullBackup()
-	s.awaitZeroctl("switch", "start", "--group", group, "--to", "1", "--reason", "test")
+	s.switchTo(1)
 	s.unusualWrites(1)
 	s.awaitEnd(1)
 	var found search.Result

@@ -67,7 +67,7 @@ func TestFullBackupFaults(t *testing.T) {
 		release()
 		s.fullBackupFails(`"copy"`)
 		s.must(s.dbs[1].Start(s.Context()))
-		s.awaitZeroctl("switch", "start", "--group", group, "--to", "1", "--dry-run")
+		s.must(s.fleet.AwaitSettled(s.Context(), group, 1))
 	})
 	s.step("a switch does not wait", func(s *scene) {
 		reached, release := s.relay.hold("PUT", "/parts/")

@@ -22,6 +22,7 @@ import (
 	"github.com/zerokeeper/zero/agent/clone"
 	"github.com/zerokeeper/zero/agent/mariabackup"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/gtid"
@@ -92,6 +93,7 @@ func (l *lone) background(run func(context.Context)) (stop func()) {
 
 // newLone starts a server whose redo log, undo logs and binary log have directories of their own.
 func newLone(t *testing.T) *lone {
+	fleet.Reserve(t, fleet.Light)
 	testkit.NeedMaria(t)
 	testkit.Need(t, "mariadb-backup")
 	l := &lone{T: t, dir: t.TempDir()}

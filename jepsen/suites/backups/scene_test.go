@@ -66,7 +66,7 @@ func newStorageOf(t *testing.T, flavor string, servers int) *scene {
 	if !*long {
 		t.Parallel()
 	}
-	s := &scene{T: t, fleet: fleet.ForTest(t, fleet.Options{Flavor: flavor, Hosts: firstDBHost + servers})}
+	s := &scene{T: t, fleet: fleet.ForTest(t, fleet.Options{Cost: fleet.Light, Flavor: flavor, Hosts: firstDBHost + servers})}
 	var err error
 	s.passwordRef, err = s.fleet.Secret("password", password)
 	s.must(err)
@@ -256,6 +256,12 @@ func (s *scene) awaitZeroctl(args ...string) {
 		result := s.zeroctl(args...)
 		return expect(result.Code == 0, "zeroctl %v: %+v", args, result)
 	})
+}
+
+func (s *scene) switchTo(i int) {
+	s.Helper()
+	_, err := s.fleet.Switch(s.Context(), group, i, "test")
+	s.must(err)
 }
 
 // healthy waits until the group is writable, every replica acknowledges, and only the single keeper needs a look.

@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -53,7 +52,7 @@ func TestFleet(t *testing.T) {
 	})
 }
 
-// scene is a stage with the wishes of tests.
+// scene is a stage with the helpers of these tests.
 type scene struct{ *stage.Stage }
 
 func newScene(t *testing.T, ctx context.Context, cfg stage.Config) *scene {
@@ -91,19 +90,9 @@ func (s *scene) play(t *testing.T, ctx context.Context, acts []act) {
 // healthy waits until `zeroctl status` finds nothing to complain of.
 func (s *scene) healthy(t *testing.T, ctx context.Context) {
 	t.Helper()
-	var said error // the last answer may be cut off by the deadline
-	defer func() {
-		if t.Failed() {
-			t.Logf("zeroctl status: %v", said)
-		}
-	}()
-	eventually(t, ctx, settled, "zeroctl status", func(ctx context.Context) error {
-		err := s.Zeroctl(ctx, nil, "status")
-		if ctx.Err() == nil {
-			said = err
-		}
-		return err
-	})
+	ctx, cancel := context.WithTimeout(ctx, settled)
+	defer cancel()
+	succeeds(t, s.Fleet.WaitHealthy(ctx))
 }
 
 // ctl runs zeroctl, which must end with that code.
@@ -134,38 +123,12 @@ func startArgs(to int, more ...string) []string {
 	return append([]string{"switch", "start", "--group", stage.Group, "--to", strconv.Itoa(to), "--reason", "end-to-end test"}, more...)
 }
 
-// switchTo moves the primary and returns the switch's record. It waits for a dry run to pass, because the cooldown, the record
-// and the candidate's lag each refuse for a moment. A switch that has held writes must be done.
+// switchTo moves the primary and returns the switch's record.
 func (s *scene) switchTo(t *testing.T, ctx context.Context, to int) api.Switch {
 	t.Helper()
-	var answer struct {
-		Switch api.Switch `json:"switch"`
-	}
-	eventually(t, ctx, time.Minute, fmt.Sprint("switch to ", to), func(context.Context) error { // a switch may outlast one attempt
-		if err := s.Zeroctl(ctx, nil, startArgs(to, "--dry-run")...); err != nil {
-			return err
-		}
-		result := run(t, ctx, s.Fleet, "zeroctl", append([]string{"--keepers", s.Fleet.KeeperAddrs(), "-o", "json"}, startArgs(to)...)...)
-		answer.Switch = api.Switch{}
-		if err := json.Unmarshal([]byte(result.Stdout), &answer); err != nil {
-			t.Fatalf("switch to %d: %v in %q (%s)", to, err, result.Stdout, result.Stderr)
-		}
-		if result.Code == exitOK && answer.Switch.State == "done" {
-			return nil
-		}
-		err := fmt.Errorf("exit %d: %s%s", result.Code, result.Stdout, result.Stderr)
-		if result.Code != exitRefused && !refusedByPreflight(answer.Switch) {
-			t.Fatalf("switch to %d: %v", to, err)
-		}
-		return err
-	})
-	return answer.Switch
-}
-
-// refusedByPreflight reports whether a switch ended before it touched anything.
-func refusedByPreflight(record api.Switch) bool {
-	n := len(record.Steps)
-	return record.State == "rolled-back" && n >= 2 && record.Steps[n-2].State == "preflight"
+	record, err := s.Fleet.Switch(ctx, stage.Group, to, "end-to-end test")
+	succeeds(t, err)
+	return record
 }
 
 // started asks for a switch, after the cooldown of the one before, and returns its

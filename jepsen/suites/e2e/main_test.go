@@ -67,9 +67,10 @@ func buildPrograms() (dir string, err error) {
 	return dir, os.Setenv("ZERO_BIN", dir)
 }
 
-// limit is a context for a whole test.
+// limit is a context for a whole test. Its time begins once the test has a place on the machine.
 func limit(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
+	fleet.Reserve(t, fleet.Loaded)
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	return ctx

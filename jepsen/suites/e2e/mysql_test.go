@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
@@ -25,6 +26,7 @@ const observing = 3
 func TestMySQLFleet(t *testing.T) {
 	testkit.NeedMySQL(t)
 	t.Parallel()
+	fleet.Reserve(t, fleet.Core)
 	ctx := limit(t, 10*time.Minute)
 	set, err := stage.Set(ctx, newFleetOf(t, testkit.FlavorMySQL), stage.Config{
 		Servers: 4, Proxies: 1, Failsafe: true, Clones: true, Features: drawFeatures(t, 0),

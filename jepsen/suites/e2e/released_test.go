@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
@@ -44,7 +45,7 @@ func (s *scene) keepersDieAfterOpening(t *testing.T, ctx context.Context) {
 			return nil
 		}
 		record, err := s.record(attempt, id)
-		if err == nil && refusedByPreflight(record) { // a new fleet may lack a report yet
+		if err == nil && fleet.RefusedByPreflight(record) { // a new fleet may lack a report yet
 			id = s.started(t, ctx, 1)
 		}
 		return errors.Join(err, errors.New(record.State+" "+record.Error))

@@ -2,7 +2,6 @@ package healthy
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -57,12 +56,8 @@ var roleEntries = []*entry{
 		return effect{}
 	}},
 	{name: "planned-switch", uses: choice, do: func(s *site, r *server) effect {
-		start := []string{"switch", "start", "--group", group, "--to", fmt.Sprint(slices.Index(s.servers, r))}
-		s.await(func() error {
-			_, err := s.fleet.Ctl(s.Context(), append(start, "--dry-run")...)
-			return err
-		})
-		s.ctl(append(start, "--reason", "kernel update")...)
+		_, err := s.fleet.Switch(s.Context(), group, slices.Index(s.servers, r), "kernel update")
+		s.must(err)
 		s.recovers()
 		return effect{}
 	}},

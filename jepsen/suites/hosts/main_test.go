@@ -64,9 +64,10 @@ func newLab(t *testing.T, ctx context.Context, names ...string) *Lab {
 	return l
 }
 
-// limit is a context for a whole test.
+// limit is a context for a whole test. Its time begins once the test has a place on the machine.
 func limit(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
+	fleet.Reserve(t, fleet.Standard)
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	return ctx

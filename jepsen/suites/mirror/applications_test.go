@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -34,6 +35,7 @@ func TestApplications(t *testing.T) {
 	if _, err := os.Stat(mediaWiki); err != nil {
 		t.Fatalf("MediaWiki is missing, make applications gets it: %v", err)
 	}
+	fleet.Reserve(t, fleet.Core)
 	ctx, cancel := context.WithTimeout(t.Context(), playTime)
 	defer cancel()
 	s := newScene(t, ctx, testkit.DefaultFlavor(), defaultDrain)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
@@ -23,6 +24,7 @@ func TestMySQLMirror(t *testing.T) {
 
 // mirrorAll plays with the named clients, or with all.
 func mirrorAll(t *testing.T, flavor string, names []string) {
+	fleet.Reserve(t, fleet.Core)
 	ctx, cancel := context.WithTimeout(t.Context(), playTime)
 	defer cancel()
 	list := playing(t, flavor, names)

@@ -79,6 +79,7 @@ func newerServer(t *testing.T, suite, program string) (command, options []string
 
 // startNewer starts a server with the application's account, and runs further statements.
 func startNewer(t *testing.T, suite string, programs testkit.Programs, statements ...string) *newer {
+	fleet.Reserve(t, fleet.Standard)
 	server := testkit.StartServer(t, testkit.ServerConfig{Programs: programs})
 	n := &newer{t: t, fleet: fleet.ForTest(t, fleet.Options{}), suite: suite, port: strconv.Itoa(server.Port())}
 	n.must(server.Exec(t.Context(), append(statements, "CREATE USER "+newerUser+" IDENTIFIED BY '"+newerPassword+"'")...))

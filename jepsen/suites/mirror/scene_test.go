@@ -46,7 +46,7 @@ func newScene(t *testing.T, ctx context.Context, flavor string, drain time.Durat
 	} else {
 		testkit.NeedMaria(t)
 	}
-	f := fleet.ForTest(t, fleet.Options{Flavor: flavor})
+	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Core, Flavor: flavor})
 	cert := filepath.Join(f.Dir(), "server.pem")
 	if err := testkit.Issue(t, testkit.CertificateConfig{Name: "mirror", Hosts: []string{}}).Write(cert, cert); err != nil {
 		t.Fatal(err)

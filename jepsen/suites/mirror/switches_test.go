@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,13 +14,12 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/testkit"
-	"github.com/zerokeeper/zero/transport/api"
 )
 
 const (
 	// moved is how many confirmed writes of a client show that it is at work, before, between and after the switches.
 	moved = 10
-	// atWork bounds the wait for them, and for a switch that may not begin yet.
+	// atWork bounds the wait for them.
 	atWork = 30 * time.Second
 )
 
@@ -98,45 +96,11 @@ func (s *scene) working(t *testing.T, ctx context.Context, primary *fleet.Maria,
 	}
 }
 
-// awaitPreflight repeats a dry run until it passes. The candidate may still be applying the large rows of earlier checks.
-func (s *scene) awaitPreflight(t *testing.T, ctx context.Context, to int) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, atWork)
-	defer cancel()
-	err := testkit.Poll(ctx, 100*time.Millisecond, func(ctx context.Context) error {
-		return s.Zeroctl(ctx, nil, "switch", "start", "--group", stage.Group, "--to", strconv.Itoa(to), "--dry-run")
-	})
-	if err != nil {
-		t.Fatalf("dry run of a switch to %d: %v", to, err)
-	}
-}
-
-// switchTo moves the primary. It waits out the cooldown of the switch before.
+// switchTo moves the primary.
 func (s *scene) switchTo(t *testing.T, ctx context.Context, to int) {
 	t.Helper()
-	s.awaitPreflight(t, ctx, to)
-	ctx, cancel := context.WithTimeout(ctx, atWork)
-	defer cancel()
-	for {
-		result, err := s.Fleet.Zeroctl(ctx, "switch", "start", "--group", stage.Group, "--to", strconv.Itoa(to), "--reason", "mirror", "-o", "json")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if result.Code == 0 {
-			return
-		}
-		var answer struct {
-			Error struct {
-				Code int `json:"code"`
-			} `json:"error"`
-		}
-		if err := json.Unmarshal([]byte(result.Stdout), &answer); err != nil {
-			t.Fatalf("switch to %d: %v in %q (%s)", to, err, result.Stdout, result.Stderr)
-		}
-		if code := api.Code(answer.Error.Code); code != api.TooFrequent && code != api.NotRecorded {
-			t.Fatalf("switch to %d: exit %d: %s%s", to, result.Code, result.Stdout, result.Stderr)
-		}
-		time.Sleep(50 * time.Millisecond) // the cooldown's end has no other sign
+	if _, err := s.Fleet.Switch(ctx, stage.Group, to, "mirror"); err != nil {
+		t.Fatal(err)
 	}
 }
 

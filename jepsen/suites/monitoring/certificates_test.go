@@ -40,7 +40,7 @@ func shakeHands(ctx context.Context, address, file string) error {
 func TestDaemonsStartWithExpiredCertificatesAndTakeUpRenewals(t *testing.T) {
 	t.Parallel()
 	testkit.NeedMaria(t)
-	ctx, f := t.Context(), fleet.ForTest(t, fleet.Options{})
+	ctx, f := t.Context(), fleet.ForTest(t, fleet.Options{Cost: fleet.Light})
 	file, until := filepath.Join(f.Dir(), "site.pem"), time.Now().Add(-time.Hour)
 	writeCertificate(t, file, until)
 	flags := func(names string, more ...string) []string {

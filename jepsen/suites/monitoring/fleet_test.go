@@ -102,13 +102,8 @@ func TestFleet(t *testing.T) {
 		`min(count_over_time(up[1h])) > 2 and absent(ALERTS)`)
 
 	t.Log("a switch moves the metrics")
-	eventually(t, func(ctx context.Context) error { // a starved machine may roll a switch back, or lose the answer
-		err := s.Zeroctl(ctx, nil, "switch", "start", "--group", stage.Group, "--to", "1", "--reason", "test")
-		if err != nil && strings.Contains(err.Error(), "are both 1") {
-			return nil
-		}
-		return err
-	})
+	_, err = f.Switch(ctx, stage.Group, 1, "test")
+	must(t, err)
 	const planned = `{kind="planned", outcome="done"}`
 	p.await(primary(1), `count(zero_keeper_switches_total`+planned+` == 1) == 3`, `zero_keeper_switch_last_info`+planned,
 		`zero_keeper_switch_last_duration_seconds > (zero_keeper_switch_last_blackout_seconds > 0)`,

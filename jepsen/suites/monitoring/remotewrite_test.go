@@ -35,7 +35,7 @@ func trap(k *fleet.Keeper, clock int64, value int) error {
 func TestRemoteWriteSurvivesAnOutageAndAKilledLeader(t *testing.T) {
 	t.Parallel()
 	need(t, "prometheus")
-	ctx, f := t.Context(), fleet.ForTest(t, fleet.Options{})
+	ctx, f := t.Context(), fleet.ForTest(t, fleet.Options{Cost: fleet.Light})
 	p := runPrometheus(t, f, find("(?s)```yaml\n(storage.*?)```", read(t, "../../../docs/extras/zabbix.md"))[0], "--web.enable-remote-write-receiver")
 	keepers, err := f.StartKeepers(ctx, 3, "--disk-timeout", "1m", "--remote-write-url", "http://"+p.address+"/api/v1/write")
 	must(t, err)

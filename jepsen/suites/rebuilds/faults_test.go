@@ -157,7 +157,7 @@ func TestSwapFails(t *testing.T) {
 		tr.at("stop", func() {
 			tr.stopWrites()
 			tr.must(tr.primary.db.Kill())
-			tr.await(func() error { return tr.switchover("--failover", "--dry-run") })
+			tr.must(tr.fleet.AwaitDryRun(tr.Context(), "orders", "--failover"))
 		})
 		h.ends("failed stop")
 		tr.must(tr.primary.db.Start(tr.Context()))

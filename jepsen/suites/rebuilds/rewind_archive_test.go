@@ -30,7 +30,7 @@ func TestRewindLeavesAQuietArchive(t *testing.T) {
 	first.sql("INSERT INTO app.kept VALUES (1)")
 	target := first.value("SELECT @@gtid_binlog_pos")
 	first.sql("INSERT INTO app.kept VALUES (2)")
-	s.await(func() error { return s.switchover("--to", second.index) })
+	s.switchTo(second)
 	s.settled(second)
 	second.sql("INSERT INTO app.kept VALUES (3), (4)")
 
@@ -40,7 +40,7 @@ func TestRewindLeavesAQuietArchive(t *testing.T) {
 	s.must(s.zeroctl(append(rewind, identity, "--yes")...))
 	s.settled(second)
 	second.sql("INSERT INTO app.kept VALUES (5)")
-	s.await(func() error { return s.switchover("--to", first.index) })
+	s.switchTo(first)
 	s.settled(first)
 	s.await(func() error { // the scene has one keeper
 		status := fmt.Sprint(s.zeroctl("status"))

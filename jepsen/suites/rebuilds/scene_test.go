@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,7 +45,7 @@ func newSceneWith(t *testing.T, opts fleet.Options, build ...string) *scene {
 	if !*long {
 		t.Parallel()
 	}
-	opts.Hosts = keeperHost + 1
+	opts.Hosts, opts.Cost = keeperHost+1, fleet.Moderate
 	if len(build) > 0 {
 		opts.BinDir = t.TempDir()
 	}
@@ -135,7 +136,10 @@ func (s *scene) accepted(command func() error) (outcome error) {
 // switchTo makes a host the primary.
 func (s *scene) switchTo(h *host) {
 	s.Helper()
-	s.must(s.accepted(func() error { return s.switchover("--to", h.index) }))
+	to, err := strconv.Atoi(h.index)
+	s.must(err)
+	_, err = s.fleet.Switch(s.Context(), "orders", to, "test")
+	s.must(err)
 }
 
 // fails checks that an error mentions a text.
@@ -196,8 +200,9 @@ func (s *scene) settled(primary *host) {
 			if err != nil || row["Value"] != "ON" {
 				return fmt.Errorf("%s does not acknowledge: %v", h.name, err)
 			}
-			return s.switchover("--to", h.index, "--dry-run")
+			return nil
 		})
+		s.must(s.fleet.AwaitDryRun(s.Context(), "orders", "--to", h.index))
 	}
 }
 

@@ -82,7 +82,7 @@ func newReader(t *testing.T, pages ...string) reader {
 	if !*long {
 		t.Parallel()
 	}
-	r := reader{lab: lab{t, &site{fleet: fleet.ForTest(t, fleet.Options{Hosts: len(homeHosts)})}}}
+	r := reader{lab: lab{t, &site{fleet: fleet.ForTest(t, fleet.Options{Cost: fleet.Light, Hosts: len(homeHosts)})}}}
 	var err error
 	r.bin, err = r.fleet.BinDir(t.Context())
 	r.must(err)

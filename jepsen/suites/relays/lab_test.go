@@ -67,7 +67,7 @@ func newLabWith(t *testing.T, opts fleet.Options) lab {
 	if !*long {
 		t.Parallel()
 	}
-	opts.Hosts = hostCount
+	opts.Hosts, opts.Cost = hostCount, fleet.Light
 	l := lab{t, &site{fleet: fleet.ForTest(t, opts)}}
 	t.Cleanup(l.checkFiles)
 	var err error

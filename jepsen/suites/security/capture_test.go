@@ -187,9 +187,8 @@ func (s *site) writeRow() {
 }
 
 func (s *site) switchOver() {
-	start := []string{"switch", "start", "--group", stage.Group, "--to", "1", "--reason", "a capture"}
-	await(s.T, func(ctx context.Context) error { return s.Zeroctl(ctx, nil, append(start, "--dry-run")...) }) // the replica may not be recorded yet
-	s.ctl(start...)
+	_, err := s.Fleet.Switch(s.Context(), stage.Group, 1, "a capture")
+	must(s.T, err)
 }
 
 var leaseIsLent = regexp.MustCompile(`(?m)^zero_proxy_group_lease_lent\S* 1$`)

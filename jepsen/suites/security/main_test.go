@@ -45,6 +45,7 @@ func expect(ok bool, format string, args ...any) error {
 
 // newFleet shows the end of each log after a failure.
 func newFleet(t *testing.T, opts fleet.Options) *fleet.Fleet {
+	opts.Cost = fleet.Moderate
 	f := fleet.ForTest(t, opts)
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -168,9 +168,8 @@ func (s *site) addRows() {
 }
 
 func (s *site) switchTo(i int) {
-	start := []string{"switch", "start", "--group", stage.Group, "--to", fmt.Sprint(i), "--reason", "a drill"}
-	s.eventually("a dry run passes", func() error { return s.Zeroctl(s.ctx, nil, append(start, "--dry-run")...) }) // the candidate may lag
-	s.ctl(start...)
+	_, err := s.Fleet.Switch(s.ctx, stage.Group, i, "a drill")
+	s.must(err)
 	s.eventually("the old primary is a recorded replica", func() error {
 		var answer struct{ Groups []api.Group }
 		err := s.ask(&answer, "group", "show", stage.Group)

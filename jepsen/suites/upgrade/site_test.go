@@ -54,6 +54,7 @@ func todaysPrograms(t *testing.T) string {
 
 // newSite sets a stage with the programs of a release. The fleet is closed if the release has certificates.
 func newSite(t *testing.T, from, flavor string, cfg stage.Config) *site {
+	fleet.Reserve(t, fleet.Standard)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
 	s := &site{t: t, ctx: ctx, bin: t.TempDir(), store: t.TempDir()}

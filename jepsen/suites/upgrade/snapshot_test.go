@@ -23,6 +23,7 @@ func TestSavedSnapshots(t *testing.T) {
 	for _, name := range release.Names() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			fleet.Reserve(t, fleet.Idle)
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
 			s := &site{t: t, ctx: ctx, bin: t.TempDir()}

@@ -20,8 +20,12 @@ import (
 
 func TestStoredData(t *testing.T) {
 	testkit.NeedMaria(t)
+	t.Parallel()
 	for _, name := range release.Names()[1:] { // the first has no history, tunnels or backups; G13 opens its keepers' data
-		t.Run(name, func(t *testing.T) { storedData(t, name, testkit.FlavorMariaDB) })
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			storedData(t, name, testkit.FlavorMariaDB)
+		})
 	}
 }
 

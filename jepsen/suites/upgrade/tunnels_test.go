@@ -25,8 +25,9 @@ type peer struct{ TunnelID, AuthCode string }
 // Clients and nodes of both versions carry each other's streams, while the keepers are upgraded one by one.
 func TestMixedTunnels(t *testing.T) {
 	today := todaysPrograms(t)
+	t.Parallel()
 	old := release.Dir(today, beforeUsers)
-	f := fleet.ForTest(t, fleet.Options{BinDir: today, Trust: api.TrustOpen})
+	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Light, BinDir: today, Trust: api.TrustOpen})
 	s := &site{Stage: &stage.Stage{Fleet: f}, t: t, ctx: t.Context(), bin: t.TempDir()}
 	s.install(old)
 	linked := fleet.KeeperConfig{Process: fleet.Process{Path: filepath.Join(s.bin, "zerokeeper"), KillOnClose: true}}

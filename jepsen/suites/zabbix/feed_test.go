@@ -13,7 +13,7 @@ import (
 func TestReplicaFeedsTheHistory(t *testing.T) {
 	testkit.NeedMaria(t)
 	t.Parallel()
-	f := fleet.ForTest(t, fleet.Options{Hosts: 6})
+	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Light, Hosts: 6})
 	s, err := stage.Set(t.Context(), f, stage.Config{Proxies: 1, Servers: 2, KeeperArgs: []string{"--monitor-feed", "1s"}})
 	must(t, err)
 	host := api.FigureHost("zero", "agent", s.Servers[1].Addr())

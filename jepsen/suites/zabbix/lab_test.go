@@ -35,7 +35,7 @@ func newLab(t *testing.T) *lab { return newLabOf(t, zabbix60(t)) }
 
 func newLabOf(t *testing.T, programs release) *lab {
 	t.Parallel()
-	l := &lab{T: t, fleet: fleet.ForTest(t, fleet.Options{Hosts: branch + 1}), programs: programs}
+	l := &lab{T: t, fleet: fleet.ForTest(t, fleet.Options{Cost: fleet.Idle, Hosts: branch + 1}), programs: programs}
 	t.Cleanup(l.checkLogs)
 	return l
 }

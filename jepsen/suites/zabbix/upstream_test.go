@@ -61,7 +61,7 @@ func TestUpstreamTasksAndAlarms(t *testing.T) {
 func newSite(t *testing.T, programs release) *site {
 	testkit.NeedMaria(t)
 	t.Parallel()
-	f := fleet.ForTest(t, fleet.Options{})
+	f := fleet.ForTest(t, fleet.Options{Cost: fleet.Moderate})
 	ports, err := f.FreePorts(6)
 	for err == nil && ports[0] > 32767 { // zabbix_server refuses a higher ListenPort
 		ports, err = f.FreePorts(6)
@@ -215,9 +215,7 @@ func (s *site) switchDuringOutage() {
 func (s *site) switchSlowly() {
 	t, ctx := s.t, s.t.Context()
 	must(t, s.stage.Healthy(ctx))
-	await(t, func() error {
-		return s.stage.Zeroctl(ctx, nil, "switch", "start", "--group", stage.Group, "--to", "1", "--dry-run")
-	})
+	must(t, s.stage.Fleet.AwaitSettled(ctx, stage.Group, 1))
 	db, err := s.stage.Open(s.stage.Proxies[0])
 	must(t, err)
 	defer db.Close()
@@ -265,7 +263,7 @@ func (s *site) checkFailures() {
 func (s *site) checkNothingLost(since time.Time) {
 	s.setMacro("{$ZERO.INTERVAL}", "1d")
 	for _, r := range s.reporters {
-		// The restarted process cannot count what it has lost, so the killed process is a second witness.
+		// The restarted process cannot count what it has lost, so the killed process is asked too.
 		s.shows(r.sent+r.buffered, "SELECT LEAST(COUNT(*), ?) FROM"+siteValues+"WHERE host LIKE ? AND clock * 1000000000 + ns BETWEEN ? AND ?",
 			r.sent+r.buffered, r.Name()+"-%", since.UnixNano(), r.killed.UnixNano())
 		var stored string
