@@ -3,7 +3,6 @@ package clone
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // tape is a connection that reads what was written.
@@ -81,8 +81,7 @@ func FuzzReceiver(f *testing.F) {
 
 func TestThrottle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		data, began := make([]byte, 4<<20), time.Now()
-		rand.Read(data)
+		data, began := testkit.RandomBytes(t.Name(), 4<<20), time.Now()
 		got, err := decode(encode(t, data))
 		if took := time.Since(began); err != nil || !bytes.Equal(got, data) || took < 800*time.Millisecond || took > time.Second {
 			t.Fatalf("a second's data took %v: %v", took, err)

@@ -1,12 +1,10 @@
 package model
 
 import (
-	"fmt"
-	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 const (
@@ -14,20 +12,6 @@ const (
 	mediumScope = 2_200_000 // states: one of them is drawn
 	drawnCost   = 4_000_000 // states: what the drawn mutants may cost together
 )
-
-// seed draws what this run searches in addition to what every run does. ZERO_MODEL_SEED repeats a run.
-func seed(t *testing.T) *rand.Rand {
-	t.Helper()
-	n := rand.Uint64N(1 << 32)
-	if s := os.Getenv("ZERO_MODEL_SEED"); s != "" {
-		var err error
-		if n, err = strconv.ParseUint(s, 10, 64); err != nil {
-			t.Fatalf("ZERO_MODEL_SEED: %v", err)
-		}
-	}
-	fmt.Printf("%s: ZERO_MODEL_SEED=%d\n", t.Name(), n)
-	return rand.New(rand.NewPCG(n, 0))
-}
 
 func testLimits() Limits {
 	l := DefaultLimits()
@@ -57,7 +41,7 @@ func TestScopesHold(t *testing.T) {
 			medium = append(medium, sc)
 		}
 	}
-	draw := seed(t)
+	draw := testkit.Rand(t.Name())
 	if !raceEnabled {
 		picked = append(picked, medium[draw.IntN(len(medium))])
 	}
@@ -87,7 +71,7 @@ func TestMutantsAreCaught(t *testing.T) {
 		t.Skip("make soak searches the model")
 	}
 	mutants := Mutants()
-	draw := seed(t)
+	draw := testkit.Rand(t.Name())
 	draw.Shuffle(len(mutants), func(i, j int) { mutants[i], mutants[j] = mutants[j], mutants[i] })
 	left := drawnCost
 	if raceEnabled {

@@ -14,11 +14,12 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 var (
 	seeds    = flag.Uint64("sim.seeds", fromEnv("ZERO_SIM_SEEDS", 0), "how many seeds to simulate; 0: as many as fit into -sim.budget")
-	seed     = flag.Uint64("sim.seed", fromEnv("ZERO_SIM_SEED", 1), "the first seed")
+	seed     = flag.Uint64("sim.seed", testkit.Seed(), "the first seed")
 	budget   = flag.Duration("sim.budget", defaultBudget, "how long to go on with further seeds when -sim.seeds is 0")
 	scenario = flag.Duration("sim.chaos", 0, "how long the nemesis works in each simulation, in simulated time; 0: the default")
 )

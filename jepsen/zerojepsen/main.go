@@ -27,7 +27,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -41,6 +40,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/fault/enter"
 	"github.com/zerokeeper/zero/jepsen/fault/proc"
 	"github.com/zerokeeper/zero/jepsen/release"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 type flags struct {
@@ -76,7 +76,7 @@ func main() {
 	flag.StringVar(&f.only, "only", "", "names of scenarios, with commas between; empty: all")
 	flag.StringVar(&f.keep, "keep", "jepsen-runs", "directory for what runs leave that are not green")
 	flag.StringVar(&f.report, "report", "", "file for the report, JSON; empty: none")
-	flag.Uint64Var(&f.seed, "seed", 0, "of the first run; 0: random, and printed")
+	flag.Uint64Var(&f.seed, "seed", 0, "of the first run; 0: ZERO_SEED, which is a number or the word random, or else 1")
 	flag.IntVar(&f.count, "count", 1, "how often each scenario runs, each time with the next seed")
 	flag.IntVar(&f.rounds, "rounds", 0, "endings of the primary in each of the two lanes of G19 with -full; 0: 60")
 	flag.IntVar(&f.nodes, "nodes", 0, "keepers; 0: as the scenario says")
@@ -160,7 +160,7 @@ func run(ctx context.Context, tier fault.Tier, f flags) int {
 		fail(err)
 	}
 	if f.seed == 0 {
-		f.seed = 1 + rand.Uint64N(1<<32)
+		f.seed = testkit.Seed()
 	}
 	fmt.Printf("seed %d; the same again: make jepsen SEED=%d\n", f.seed, f.seed)
 	for _, path := range []*string{&f.bin, &f.keep} {

@@ -125,13 +125,13 @@ func TestNoByteReachesTheNextStream(t *testing.T) {
 		for range 4 {
 			wg.Go(func() {
 				for i := range 24 {
-					conn, data := connect(t, address), random(1+rand.N(1<<rand.N(20)))
+					conn, data := connect(t, address), random(1+draw.IntN(1<<draw.IntN(20)))
 					wg.Go(func() {
 						if conn.Write(data); i%4 != 0 {
 							conn.CloseWrite()
 						}
 					})
-					part := make([]byte, rand.N(len(data)))
+					part := make([]byte, draw.IntN(len(data)))
 					if _, err := io.ReadFull(conn, part); err != nil || !bytes.HasPrefix(data, part) {
 						t.Errorf("the first %d bytes differ: %v", len(part), err)
 					}

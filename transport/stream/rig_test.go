@@ -3,8 +3,8 @@ package stream
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
+	"fmt"
 	"io"
 	"net"
 	"path/filepath"
@@ -15,8 +15,12 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/auth"
 )
+
+// draw makes the random choices of the tests in this package.
+var draw = testkit.Rand("stream")
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
@@ -33,11 +37,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func random(n int) []byte {
-	b := make([]byte, n)
-	rand.Read(b)
-	return b
-}
+// random returns other bytes at each call, so that mixed-up streams are noticed.
+func random(n int) []byte { return testkit.RandomBytes(fmt.Sprint(draw.Uint64()), n) }
 
 func bothModes(t *testing.T, test func(t *testing.T, plain bool)) {
 	t.Parallel()

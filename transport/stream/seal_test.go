@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -131,8 +130,8 @@ func TestSealRacesWithDataAndEnds(t *testing.T) {
 		wg.Go(offer)
 		for from, to := range map[*net.TCPConn]*net.TCPConn{a: b, b: a} {
 			wg.Go(func() {
-				for range rand.N(8) {
-					c.passes(from, to, random(1+rand.N(1<<rand.N(18))))
+				for range draw.IntN(8) {
+					c.passes(from, to, random(1+draw.IntN(1<<draw.IntN(18))))
 				}
 				if round%3 != 0 {
 					c.finishes(from, to, 1)

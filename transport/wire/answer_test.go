@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"net"
 	"strconv"
 	"sync"
@@ -34,7 +33,7 @@ func TestAnswersInParts(t *testing.T) {
 	sizes := []int{0, 1, MaxPayload - responseHead - 2, MaxPayload - responseHead - 1, MaxPayload, 3*MaxPayload + 17, testAnswer}
 	data := make([]byte, testAnswer)
 	for i := range data {
-		data[i] = byte(rand.Uint32())
+		data[i] = byte(draw.Uint32())
 	}
 	handler := Handlers{
 		"Size": func(_ context.Context, req *Request) (*Response, error) {

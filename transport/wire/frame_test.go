@@ -4,10 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"testing"
 	"testing/iotest"
+
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
+
+// draw makes the random choices of the tests in this package.
+var draw = testkit.Rand("wire")
 
 func TestEdgeFrames(t *testing.T) {
 	want := map[string]error{
@@ -38,7 +42,7 @@ func TestWriteFrame(t *testing.T) {
 	mask := Mask{1, 2, 3, 4}
 	payload := make([]byte, MaxPayload+1)
 	for i := range payload {
-		payload[i] = byte(rand.Uint32())
+		payload[i] = byte(draw.Uint32())
 	}
 	for _, size := range []int{0, 1, 7, writtenPiece - 1, writtenPiece, writtenPiece + 1, 3*writtenPiece + 5, MaxPayload} {
 		want, err := AppendFrame(nil, OpAgent, mask, payload[:size])
@@ -133,7 +137,7 @@ func TestMask(t *testing.T) {
 			var sum byte
 			want := make([]byte, n)
 			for i := range plain {
-				plain[i] = byte(rand.Uint32())
+				plain[i] = byte(draw.Uint32())
 				sum ^= plain[i]
 				want[i] = plain[i] ^ mask[i%4]
 			}

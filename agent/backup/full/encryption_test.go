@@ -2,7 +2,6 @@ package full
 
 import (
 	"bytes"
-	"crypto/rand"
 	"errors"
 	"io"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 // encrypted returns one archive with only the public key, and with the private key too.
@@ -39,8 +39,7 @@ func flip(t *testing.T, a backup.Archive, id string, part, offset int) {
 
 func TestEncryptedParts(t *testing.T) {
 	writer, reader := encrypted(t)
-	data := make([]byte, partSize)
-	rand.Read(data)
+	data := testkit.RandomBytes(t.Name(), partSize)
 	must(t, put(t, writer, Manifest{ID: "x"}, data).Verify(t.Context(), writer))
 	m, err := readManifest(t.Context(), writer, manifestKey(writer, "x"))
 	must(t, err)

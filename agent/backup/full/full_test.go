@@ -3,7 +3,6 @@ package full
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"io"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/agent/backup/history"
 	"github.com/zerokeeper/zero/agent/backup/store"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
 func must(t *testing.T, err error) {
@@ -45,8 +45,7 @@ func put(t *testing.T, a backup.Archive, m Manifest, data []byte) Manifest {
 func day(n int) time.Time { return time.Date(2020, 1, n, 0, 0, 0, 0, time.UTC) }
 
 func TestParts(t *testing.T) {
-	a, data := newArchive(t), make([]byte, 2*partSize)
-	rand.Read(data)
+	a, data := newArchive(t), testkit.RandomBytes(t.Name(), 2*partSize)
 	m := put(t, a, Manifest{ID: "x"}, data)
 	must(t, m.Read(t.Context(), a, func(r io.Reader) error {
 		got, err := io.ReadAll(r)

@@ -27,8 +27,7 @@ func (s *scene) is(err, want error) {
 
 func (s *scene) roundTrip(storage store.Store, size int) {
 	s.Helper()
-	data, key := make([]byte, size), "dir/"+store.Name("a b+ü/%")
-	rand.Read(data)
+	data, key := testkit.RandomBytes(s.Name(), size), "dir/"+store.Name("a b+ü/%")
 	s.must(storage.Put(s.Context(), key, bytes.NewReader(data)))
 	r, err := storage.Get(s.Context(), key)
 	s.must(err)

@@ -20,7 +20,7 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-var zooSeed = flag.Uint64("zoo-seed", 0, "the only seed of TestZoo; 0: seed 1, and with -long two more fixed seeds and one from the clock")
+var zooSeed = flag.Uint64("zoo-seed", 0, "the only seed of TestZoo; 0: seed 1, and with -long two more fixed seeds and one from ZERO_SEED")
 
 // habitat is a draw of the settings that shape data.
 type habitat struct {
@@ -186,7 +186,7 @@ func (z *zoo) restoreTo(name string, want sighting) {
 func TestZoo(t *testing.T) {
 	seeds, moments := []uint64{1}, 1
 	if *long {
-		seeds, moments = []uint64{1, 11, 12, uint64(time.Now().Unix())}, 2
+		seeds, moments = []uint64{1, 11, 12, 12 + testkit.Seed()}, 2
 	} else {
 		t.Parallel()
 	}

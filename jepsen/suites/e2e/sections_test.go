@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -106,12 +106,12 @@ func startPutters(t *testing.T, ctx context.Context, f *fleet.Fleet) *putters {
 	t.Helper()
 	ctx, cancel := context.WithCancel(ctx)
 	p := &putters{stop: cancel, acked: map[string]string{}, latest: time.Now()}
-	client := newClient(t, f)
+	client, draw := newClient(t, f), testkit.Rand(t.Name())
 	for i := range 2 {
 		p.loop(ctx, fmt.Sprintf("plain%d", i), func(section, data string) error {
 			keepers := f.Keepers()
 			// A plain client may be told no, or nothing: it tries elsewhere then.
-			if plainPut(ctx, keepers[rand.IntN(len(keepers))].Addr(), putterID, section, data) != nil {
+			if plainPut(ctx, keepers[draw.IntN(len(keepers))].Addr(), putterID, section, data) != nil {
 				return errAgain
 			}
 			return nil

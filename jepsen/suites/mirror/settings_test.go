@@ -93,7 +93,7 @@ func TestDrawnSettings(t *testing.T) {
 	if *drawFlag == 0 && *seedFlag == 0 {
 		t.Skip("needs -draw or -seed; TestMirror has one seed")
 	}
-	flavor, first := testkit.DefaultFlavor(), cmp.Or(*seedFlag, 1+rand.Uint64N(1e9))
+	flavor, first := testkit.DefaultFlavor(), cmp.Or(*seedFlag, testkit.Seed())
 	list := playing(t, flavor, nil)
 	s := newScene(t, t.Context(), flavor, defaultDrain)
 	for seed := first; seed < first+uint64(max(*drawFlag, 1)); seed++ {

@@ -3,7 +3,6 @@ package relays
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,7 +15,11 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault/netns"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 )
+
+// draw makes the random choices of the tests in this package.
+var draw = testkit.Rand("relays")
 
 // listen opens a port on all addresses of a host.
 func (l lab) listen(host, port int) (ln *net.TCPListener) {
@@ -151,11 +154,8 @@ func closed(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-func random(n int) []byte {
-	b := make([]byte, n)
-	rand.Read(b)
-	return b
-}
+// random returns other bytes at each call, so that mixed-up streams are noticed.
+func random(n int) []byte { return testkit.RandomBytes(fmt.Sprint(draw.Uint64()), n) }
 
 func echoes(c net.Conn) error { return passes(c, c, 32) }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"slices"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/zerokeeper/zero/jepsen/fault"
 	"github.com/zerokeeper/zero/jepsen/fleet"
+	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
@@ -174,9 +174,10 @@ func TestRandomFaults(t *testing.T) {
 	l.startKeepers("--zabbix-listen", fmt.Sprint("0.0.0.0:", zabbixPort))
 	l.addTrapper("--allow", l.ip(branch))
 	l.startProxy("Server=" + l.addresses(0, zabbixPort, ";"))
+	draw := testkit.Rand(t.Name())
 	for range 8 {
 		l.trap(1000)
-		k, what := rand.N(3), []string{"kill", "wipe", "isolate"}[rand.N(3)]
+		k, what := draw.IntN(3), []string{"kill", "wipe", "isolate"}[draw.IntN(3)]
 		keeper := l.keepers[k]
 		t.Log(what, keeper.Name())
 		if what == "isolate" {
