@@ -100,7 +100,7 @@ func TestToothlessFaultIsVoid(t *testing.T) {
 	r.Timeline.Bite("bites", "a packet")
 	r.Timeline.Inject("lame", "two")
 	r.Timeline.Bite("lame", "") // no evidence is none
-	r.judgeTeeth()
+	r.judgeFaultEffects()
 	if r.status != Void || len(r.problems) != 1 || !strings.Contains(r.problems[0], "lame") || strings.Contains(r.problems[0], "bites") {
 		t.Errorf("%s: %q", r.status, r.problems)
 	}

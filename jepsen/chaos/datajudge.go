@@ -18,7 +18,7 @@ const fewestAcked = 200
 
 // judgeData stops the clients and asks the checkers.
 func (r *Run) judgeData(ctx context.Context) error {
-	r.judgeTeeth()
+	r.judgeFaultEffects()
 	if err := r.writers.stop(); err != nil {
 		return err
 	}

@@ -97,8 +97,8 @@ func (m *lossMeasurement) startNext(ctx context.Context) error {
 		Args: []string{"--raft-profile", m.Profile}, Quiet: fencing, Most: 1,
 		Data: &dataPlan{Proxies: report.Proxies, Databases: report.Databases, Switch: []string{"auto_failover: true", "policy: lossless"}},
 		Play: func(ctx context.Context, r *Run) error {
-			r.hush.Lock()
-			defer r.hush.Unlock()
+			r.clientPause.Lock()
+			defer r.clientPause.Unlock()
 			return m.startNext(ctx)
 		},
 	}, opts)
@@ -110,13 +110,13 @@ func (m *lossMeasurement) startNext(ctx context.Context) error {
 	return err
 }
 
-// takeTurns needs the clients of all runs hushed, and leaves them so.
+// takeTurns needs the clients of all runs paused, and leaves them so.
 func (m *lossMeasurement) takeTurns(ctx context.Context) error {
 	for n := range m.Count {
 		for i, r := range m.runs {
-			r.hush.Unlock()
+			r.clientPause.Unlock()
 			loss, err := r.turn(ctx, m.Kind)
-			r.hush.Lock()
+			r.clientPause.Lock()
 			if err != nil {
 				return fmt.Errorf("loss %d of %s: %w", n+1, m.reports[i].Build, err)
 			}

@@ -137,9 +137,9 @@ func (c *writer) loop(ctx context.Context, pause time.Duration) {
 			}
 		}
 		// Let a write in flight finish, so that its outcome is known.
-		c.writers.data.run.hush.RLock()
+		c.writers.data.run.clientPause.RLock()
 		c.once(context.WithoutCancel(ctx))
-		c.writers.data.run.hush.RUnlock()
+		c.writers.data.run.clientPause.RUnlock()
 		if c.proxy != nil && c.writers.data.run.features.Pool && c.rand.IntN(pooledWrites) == 0 {
 			c.drop() // a busy client would keep its server connection for good, and leave the pool unused
 		}

@@ -315,8 +315,8 @@ func tooEarly(err error) bool {
 // crash kills the primary ahead of a failover. A MySQL that dies between two commits returns without a clone.
 func (g *striking) crash(primary *DBHost) error {
 	if g.Scenario.Family == fewClones && g.draw.IntN(4) > 0 {
-		g.hush.Lock()
-		defer g.hush.Unlock()
+		g.clientPause.Lock()
+		defer g.clientPause.Unlock()
 	}
 	return primary.KillServer()
 }

@@ -137,8 +137,8 @@ var (
 	}}
 	foreignDirectory = damage{"another keeper's directory", func(r *Run, _ *rand.Rand, n *Node) (string, error) {
 		other := r.Quorum.members()[(n.index+1)%r.Nodes]
-		r.hush.Lock() // silence the clients during the copy
-		defer r.hush.Unlock()
+		r.clientPause.Lock() // silence the clients during the copy
+		defer r.clientPause.Unlock()
 		// The other keeper may write during the copy. An inexact copy is still a foreign directory.
 		_, err := disk.ReplaceTree(n.Data(), other.Data())
 		for left := 5; left > 0 && errors.Is(err, os.ErrNotExist); left-- { // that keeper has renamed or deleted a snapshot
@@ -363,8 +363,8 @@ func (r *Run) judgeDamage(ctx context.Context, n *Node, d damage, want demand, r
 		r.Violation("I13: %s started on damaged files (%s)", n.Name(), d.name)
 		return
 	}
-	r.hush.Lock() // states are compared at one index
-	defer r.hush.Unlock()
+	r.clientPause.Lock() // states are compared at one index
+	defer r.clientPause.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
 	if _, err := r.Quorum.agree(ctx); err != nil && strings.Contains(err.Error(), "I3") {

@@ -182,8 +182,8 @@ func lastButOneSnapshot(n *Node) (uint64, error) {
 
 // alike pauses the clients and compares old and new keepers' states at one index.
 func (r *Run) alike(ctx context.Context) error {
-	r.hush.Lock()
-	defer r.hush.Unlock()
+	r.clientPause.Lock()
+	defer r.clientPause.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, settleTime)
 	defer cancel()
 	index, err := r.Quorum.agree(ctx)

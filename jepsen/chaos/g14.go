@@ -14,15 +14,15 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-// A hand is an operator's intervention on a lagging replica (R27). START SLAVE deletes the relay log.
+// An intervention is what an operator types on a lagging replica (R27). START SLAVE deletes the relay log.
 var (
-	restarted = hand{"replication restarted", []string{"STOP SLAVE", "START SLAVE"}}
-	delayed   = hand{"replication delayed", []string{"STOP SLAVE", "CHANGE MASTER TO MASTER_DELAY=3600", "START SLAVE"}}
-	flushed   = hand{"tables flushed on a replica", []string{"FLUSH TABLES"}}
-	forgotten = hand{"replica reset", []string{"STOP SLAVE", "RESET SLAVE"}}
+	restarted = intervention{"replication restarted", []string{"STOP SLAVE", "START SLAVE"}}
+	delayed   = intervention{"replication delayed", []string{"STOP SLAVE", "CHANGE MASTER TO MASTER_DELAY=3600", "START SLAVE"}}
+	flushed   = intervention{"tables flushed on a replica", []string{"FLUSH TABLES"}}
+	forgotten = intervention{"replica reset", []string{"STOP SLAVE", "RESET SLAVE"}}
 )
 
-type hand struct {
+type intervention struct {
 	name       string
 	statements []string
 }
@@ -47,40 +47,40 @@ func init() {
 	}
 	register(&Scenario{
 		Name: "G14", Title: "the primary dies while its replica applies, is delayed, or is restarted by a person", Invariants: "I3 I4 I5 I6 I8 I12 I14",
-		Nodes: 3, Fabric: bridged, Data: plan(2, nil), Limit: 4 * time.Minute, Most: 0.2, Quiet: handLines,
+		Nodes: 3, Fabric: bridged, Data: plan(2, nil), Limit: 4 * time.Minute, Most: 0.2, Quiet: interventionLines,
 		Play: func(ctx context.Context, r *Run) error {
-			return r.playHands(ctx, round{early: delayed}, round{late: restarted})
+			return r.playInterventions(ctx, round{early: delayed}, round{late: restarted})
 		},
 	})
 	register(&Scenario{
-		Name: "G14-long", Title: "the same with three databases, and every hand before the death and while a failover waits", Invariants: "I3 I4 I5 I6 I8 I12 I14",
-		Nodes: 3, Fabric: bridged, Data: plan(3, nil), Limit: 20 * time.Minute, Most: 0.3, Longer: true, Quiet: handLines,
+		Name: "G14-long", Title: "the same with three databases, and every intervention before the death and while a failover waits", Invariants: "I3 I4 I5 I6 I8 I12 I14",
+		Nodes: 3, Fabric: bridged, Data: plan(3, nil), Limit: 20 * time.Minute, Most: 0.3, Longer: true, Quiet: interventionLines,
 		Play: func(ctx context.Context, r *Run) error {
 			var all []round
-			for _, h := range []hand{restarted, delayed, forgotten} {
+			for _, h := range []intervention{restarted, delayed, forgotten} {
 				all = append(all, round{early: h}, round{late: h})
 			}
 			r.newRand().Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 			// Flushes go first: each forces a rebuild, which replays all earlier slow updates.
-			return r.playHands(ctx, append([]round{{early: flushed}, {late: flushed}}, all...)...)
+			return r.playInterventions(ctx, append([]round{{early: flushed}, {late: flushed}}, all...)...)
 		},
 	})
 	register(&Scenario{
 		Name: "G18-nomarks", Title: "what was once received is forgotten (R27), and a replica that is restarted while a failover waits", Invariants: "I5", Control: "nomarks", Finds: "I5",
 		Nodes: 3, Fabric: bridged, Data: plan(2, map[string]string{"k": "nomarks"}), Limit: 3 * time.Minute, Most: 1,
-		Play: func(ctx context.Context, r *Run) error { return r.playHands(ctx, round{late: restarted}) },
+		Play: func(ctx context.Context, r *Run) error { return r.playInterventions(ctx, round{late: restarted}) },
 	})
 }
 
-// handLines are the log lines expected about dead primaries and refused failovers.
-var handLines = slices.Concat(errantAlarms, deadLines, []string{
+// interventionLines are the log lines expected about dead primaries and refused failovers.
+var interventionLines = slices.Concat(errantAlarms, deadLines, []string{
 	`zeroagent\.agent: this server needs a person: .*sql thread: replication error: 1964 Commit failed due to failure of an earlier commit`,
 })
 
-// round is one death of the primary. The early hand comes before the death, and the late hand while the failover waits.
-type round struct{ early, late hand }
+// round is one death of the primary. The early intervention comes before the death, and the late intervention while the failover waits.
+type round struct{ early, late intervention }
 
-func (r *Run) playHands(ctx context.Context, rounds ...round) error {
+func (r *Run) playInterventions(ctx context.Context, rounds ...round) error {
 	if err := r.slowTable(ctx); err != nil {
 		return fmt.Errorf("make a table that replicas are slow with: %w", err)
 	}
@@ -138,7 +138,7 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 		return err
 	}
 	replicas := slices.DeleteFunc(slices.Clone(r.Data.Hosts), func(h *DBHost) bool { return h == primary })
-	if err := r.lay(ctx, one.early, replicas, false); err != nil {
+	if err := r.intervene(ctx, one.early, replicas, false); err != nil {
 		return err
 	}
 	updating, cancel := context.WithTimeout(ctx, failoverTime)
@@ -159,7 +159,7 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 			if try > 0 {
 				return nil
 			}
-			return r.lay(ctx, one.late, replicas, true)
+			return r.intervene(ctx, one.late, replicas, true)
 		})
 		if err != nil {
 			return err
@@ -201,8 +201,8 @@ func (r *Run) playRound(ctx context.Context, one round) error {
 	return ctx.Err()
 }
 
-// lay runs a hand on each replica. An early hand always bites. A late hand bites only if the replica has unapplied transactions.
-func (r *Run) lay(ctx context.Context, h hand, replicas []*DBHost, late bool) error {
+// intervene runs an intervention on each replica. An early intervention always bites. A late intervention bites only if the replica has unapplied transactions.
+func (r *Run) intervene(ctx context.Context, h intervention, replicas []*DBHost, late bool) error {
 	for _, replica := range replicas {
 		if h.name == "" {
 			return nil
@@ -216,7 +216,7 @@ func (r *Run) lay(ctx context.Context, h hand, replicas []*DBHost, late bool) er
 		if err != nil {
 			return err
 		}
-		if err := h.lay(ctx, replica); err != nil {
+		if err := h.intervene(ctx, replica); err != nil {
 			return fmt.Errorf("%s on %s: %w", h.name, replica.Name(), err)
 		}
 		if !late || state["Gtid_IO_Pos"] != applied {
@@ -226,8 +226,8 @@ func (r *Run) lay(ctx context.Context, h hand, replicas []*DBHost, late bool) er
 	return nil
 }
 
-// lay retries, because the agent may restart replication between the statements.
-func (h hand) lay(ctx context.Context, replica *DBHost) error {
+// intervene retries, because the agent may restart replication between the statements.
+func (h intervention) intervene(ctx context.Context, replica *DBHost) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTime)
 	defer cancel()
 	return testkit.Poll(ctx, 20*time.Millisecond, func(ctx context.Context) error { return replica.Exec(ctx, h.statements...) })

@@ -12,19 +12,19 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-// company is what a primary has of its replicas when its server ends.
-type company int
+// replicaLinks is what a primary has of its replicas when its server ends.
+type replicaLinks int
 
 const (
-	healthyReplicas company = iota
-	silentReplicas          // they are cut off, so commits wait
-	noReplicas              // their connections are closed too, so a shutdown confirms those commits at once
+	healthyReplicas replicaLinks = iota
+	silentReplicas               // they are cut off, so commits wait
+	noReplicas                   // their connections are closed too, so a shutdown confirms those commits at once
 )
 
 // An ending is a way in which a primary's server ends.
 type ending struct {
 	name     string
-	replicas company
+	replicas replicaLinks
 	shutdown bool // SIGTERM without the service's stop hook, instead of SIGKILL
 }
 
@@ -200,7 +200,7 @@ func (g *endingRun) round(ctx context.Context, e ending) (whole bool, err error)
 }
 
 // isolate takes the replicas away from the primary.
-func (g *endingRun) isolate(ctx context.Context, now sides, replicas company) error {
+func (g *endingRun) isolate(ctx context.Context, now sides, replicas replicaLinks) error {
 	if replicas == healthyReplicas {
 		return nil
 	}

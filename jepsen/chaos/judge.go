@@ -69,7 +69,7 @@ func (r *Run) settle(ctx context.Context, w *workload) error {
 
 // judge stops the keepers and asks the checkers.
 func (r *Run) judge(ctx context.Context) error {
-	r.judgeTeeth()
+	r.judgeFaultEffects()
 	if err := r.Quorum.stop(ctx); err != nil && !errors.Is(err, fleet.ErrStopTimeout) {
 		return fmt.Errorf("stop the keepers: %w", err)
 	}
@@ -110,8 +110,8 @@ func (r *Run) judge(ctx context.Context) error {
 	return nil
 }
 
-// judgeTeeth voids a run in which a kind of fault had no effect.
-func (r *Run) judgeTeeth() {
+// judgeFaultEffects voids a run in which a kind of fault had no effect.
+func (r *Run) judgeFaultEffects() {
 	if toothless := r.Timeline.toothless(); len(toothless) > 0 {
 		r.worse(Void, "these faults did nothing: %s", strings.Join(toothless, ", "))
 	}

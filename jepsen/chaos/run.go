@@ -105,8 +105,8 @@ type Run struct {
 	cases    []Case
 	unplayed []strike
 
-	measuring bool         // skips the checkers
-	hush      sync.RWMutex // held while clients must be silent
+	measuring   bool         // skips the checkers
+	clientPause sync.RWMutex // held while clients must be silent
 
 	mu       sync.Mutex
 	status   Status

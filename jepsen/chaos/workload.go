@@ -56,9 +56,9 @@ func (r *Run) startWorkload(ctx context.Context, n int, pause time.Duration, ste
 	for _, c := range w.conns {
 		w.wg.Go(func() {
 			for ctx.Err() == nil {
-				r.hush.RLock()
+				r.clientPause.RLock()
 				step(ctx, c)
-				r.hush.RUnlock()
+				r.clientPause.RUnlock()
 				wait(ctx, pause/2+time.Duration(c.rand.Int64N(int64(pause))))
 			}
 		})

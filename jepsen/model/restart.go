@@ -7,13 +7,13 @@ import "fmt"
 // A privileged write happens only where the leader can notice it: while no replica is silent, and before no election.
 
 var restartGuards = []string{
-	"AdmissionNeeded", // a restarted primary opens only after the comparison
-	"StartCompared",   // privileged writes since the start do not count
-	"ShortfallStored", // a shortfall is in the record, not in the leader's memory
-	"WitnessNeeded",   // beside a silent replica, the primary needs its previous process's last position
-	"WitnessSuffices", // with that position it opens without a person
-	"SequenceSkipped", // a primary that opens in doubt leaves a gap in its numbers
-	"ForkNotWaived",   // an operator cannot open a primary that has reused numbers
+	"AdmissionNeeded",      // a restarted primary opens only after the comparison
+	"StartCompared",        // privileged writes since the start do not count
+	"ShortfallStored",      // a shortfall is in the record, not in the leader's memory
+	"LastPositionNeeded",   // beside a silent replica, the primary needs its previous process's last position
+	"LastPositionSuffices", // with that position it opens without a person
+	"SequenceSkipped",      // a primary that opens in doubt leaves a gap in its numbers
+	"ForkNotWaived",        // an operator cannot open a primary that has reused numbers
 }
 
 const (
@@ -69,13 +69,13 @@ type restartState struct {
 	Whole    bool  // it started with the whole log of the previous process
 
 	Mark, Owed, Shortfall uint8 // received; received before the start; recorded as lacking
-	Witness               uint8 // the previous process's last position, plus one; 0: unknown
+	LastPosition          uint8 // the previous process's last position, plus one; 0: unknown
 
 	Writes, Crashes, Elections uint8 // remaining
 	Wrong                      string
 }
 
-var firstRestartState = restartState{Open: true, Witness: 1, Writes: restartWrites, Crashes: 1, Elections: 1}
+var firstRestartState = restartState{Open: true, LastPosition: 1, Writes: restartWrites, Crashes: 1, Elections: 1}
 
 func (s restartState) violated() string { return s.Wrong }
 
@@ -90,7 +90,7 @@ func (s *restartState) report() {
 		s.Owed = s.Mark
 	}
 	if s.Open {
-		s.Witness = s.Primary.seq() + 1
+		s.LastPosition = s.Primary.seq() + 1
 	}
 }
 
@@ -108,11 +108,11 @@ func (s *restartState) judge(without string) {
 	if without == "StartCompared" {
 		start = s.Primary.seq()
 	}
-	witnessed := s.Witness != 0 && start >= s.Witness-1
+	hasLastPosition := s.LastPosition != 0 && start >= s.LastPosition-1
 	switch owed := max(s.Owed, s.Shortfall); {
 	case without != "AdmissionNeeded" && (s.Primary.seq() < s.Mark || start < owed):
 		s.Shortfall = max(owed, s.Mark)
-	case !silent || witnessed && without != "WitnessSuffices" || without == "WitnessNeeded":
+	case !silent || hasLastPosition && without != "LastPositionSuffices" || without == "LastPositionNeeded":
 		for _, r := range s.Replicas {
 			if !s.Primary.has(r) {
 				s.Wrong = "R29: a primary opens without what a replica has received"
@@ -120,7 +120,7 @@ func (s *restartState) judge(without string) {
 		}
 		s.open(silent && without != "SequenceSkipped")
 	}
-	if !s.Open && s.Whole && s.Witness != 0 {
+	if !s.Open && s.Whole && s.LastPosition != 0 {
 		s.Wrong = "R29: a plain crash and restart needs a person"
 	}
 }
@@ -153,7 +153,7 @@ func restartSteps(without string) steps[restartState] {
 			})
 		}
 		step(s.Elections > 0 && (!forked || s.Judged), "another keeper leads", func(n *restartState) {
-			n.Elections, n.Mark, n.Owed, n.Witness = s.Elections-1, 0, 0, 0
+			n.Elections, n.Mark, n.Owed, n.LastPosition = s.Elections-1, 0, 0, 0
 			if without == "ShortfallStored" {
 				n.Shortfall = 0
 			}

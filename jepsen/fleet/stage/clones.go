@@ -10,8 +10,8 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit"
 )
 
-// wish is the file through which an agent asks for the start or the stop of its server.
-func (s *Stage) wish(i int, verb string) string {
+// requestFile is the file through which an agent asks for the start or the stop of its server.
+func (s *Stage) requestFile(i int, verb string) string {
 	return filepath.Join(s.Fleet.Dir(), s.Servers[i].Name()+"."+verb)
 }
 
@@ -20,7 +20,7 @@ func (s *Stage) cloneArgs(cfg Config, i int) []string {
 	if !cfg.Clones {
 		return nil
 	}
-	return []string{"--clone-start-command", fmt.Sprintf("touch %q", s.wish(i, "start")), "--clone-stop-command", fmt.Sprintf("touch %q", s.wish(i, "stop"))}
+	return []string{"--clone-start-command", fmt.Sprintf("touch %q", s.requestFile(i, "start")), "--clone-stop-command", fmt.Sprintf("touch %q", s.requestFile(i, "stop"))}
 }
 
 // Supervise stops and starts the servers for their agents until ctx ends, as systemd would.
@@ -30,9 +30,9 @@ func (s *Stage) Supervise(ctx context.Context) error {
 		for i, server := range s.Servers {
 			var err error
 			switch {
-			case os.Remove(s.wish(i, "stop")) == nil && server.Running():
+			case os.Remove(s.requestFile(i, "stop")) == nil && server.Running():
 				err = server.Stop(ctx)
-			case !server.Running() && os.Remove(s.wish(i, "start")) == nil:
+			case !server.Running() && os.Remove(s.requestFile(i, "start")) == nil:
 				err = s.StartServer(ctx, i)
 			}
 			if err != nil && ctx.Err() == nil {

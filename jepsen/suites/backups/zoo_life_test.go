@@ -22,7 +22,7 @@ import (
 const plainColumns = "(id INT NOT NULL AUTO_INCREMENT PRIMARY KEY, n INT NOT NULL, body VARCHAR(200) NOT NULL"
 
 // animals are the tables with plainColumns, each with the rest of its definition.
-func (h habitat) animals() map[string]string {
+func (h zooSettings) animals() map[string]string {
 	animals := map[string]string{
 		"plain":     ", at TIMESTAMP(6) DEFAULT NOW(6), KEY (n))",
 		"aria":      ", KEY (n)) ENGINE=Aria",
@@ -109,7 +109,7 @@ func phrase(r *rand.Rand) string {
 // zoo is a scene whose servers hold every kind of table.
 type zoo struct {
 	*scene
-	habitat
+	zooSettings
 	seed   uint64
 	tables []string     // with plainColumns
 	still  sync.RWMutex // stops the writers

@@ -22,8 +22,8 @@ import (
 
 var zooSeed = flag.Uint64("zoo-seed", 0, "the only seed of TestZoo; 0: seed 1, and with -long two more fixed seeds and one from ZERO_SEED")
 
-// habitat is a draw of the settings that shape data.
-type habitat struct {
+// zooSettings is a draw of the settings that shape data.
+type zooSettings struct {
 	zone                string // TZ
 	pageSize            int    // KiB
 	encrypted, separate bool
@@ -31,8 +31,8 @@ type habitat struct {
 	options             []string
 }
 
-// drawHabitat draws the settings. Seed 1 takes the last choice of each, which is never the default.
-func drawHabitat(seed uint64) (h habitat) {
+// drawZooSettings draws the settings. Seed 1 takes the last choice of each, which is never the default.
+func drawZooSettings(seed uint64) (h zooSettings) {
 	r := rand.New(rand.NewPCG(seed, ^seed))
 	pick := func(n int) int {
 		if seed == 1 {
@@ -60,7 +60,7 @@ var enginePlaces = map[string]string{
 	"innodb-data-home-dir": "ibdata*", "innodb-log-group-home-dir": "ib_logfile*", "innodb-undo-directory": "undo*", "aria-log-dir-path": "aria_log*",
 }
 
-// programs run a server in the habitat's time zone.
+// programs run a server in the zooSettings's time zone.
 func (z *zoo) programs() testkit.Programs {
 	p := testkit.MariaDB()
 	server, err := testkit.LookProgram(p.Server[0])
@@ -98,8 +98,8 @@ func (z *zoo) newServer(i int) *fleet.Maria {
 // newZoo starts a primary, a replica that is copied, and a replica that a clone can replace.
 func newZoo(t *testing.T, seed uint64) *zoo {
 	testkit.NeedMaria(t)
-	z := &zoo{scene: newStorage(t, 3), habitat: drawHabitat(seed), seed: seed}
-	t.Logf("-zoo-seed %d: %+v", seed, z.habitat)
+	z := &zoo{scene: newStorage(t, 3), zooSettings: drawZooSettings(seed), seed: seed}
+	t.Logf("-zoo-seed %d: %+v", seed, z.zooSettings)
 	t.Cleanup(z.checkLogs)
 	keepers, err := z.fleet.NewKeepers(t.Context(), fleet.KeeperConfig{Process: z.process(keeperHost), Args: []string{"--lease", "6s"}})
 	z.must(err)
@@ -137,20 +137,20 @@ func newZoo(t *testing.T, seed uint64) *zoo {
 	return z
 }
 
-// sighting is a moment of the zoo, with the flags that restore it.
-type sighting struct {
+// restorePoint is a moment of the zoo, with the flags that restore it.
+type restorePoint struct {
 	gtid   string
 	census []string
 	target []string
 }
 
 // sight lets the writers do a drawn amount of work, and then stops them for a census.
-func (z *zoo) sight(r *rand.Rand) sighting {
+func (z *zoo) sight(r *rand.Rand) restorePoint {
 	enough := z.writes.Load() + 20 + r.Int64N(100)
 	z.await(func() error { return expect(z.writes.Load() >= enough || z.Failed(), "the writers stand still") })
 	z.still.Lock()
 	defer z.still.Unlock()
-	at := sighting{gtid: z.value(0, "SELECT @@gtid_binlog_pos"), census: z.census(z.dbs[0])}
+	at := restorePoint{gtid: z.value(0, "SELECT @@gtid_binlog_pos"), census: z.census(z.dbs[0])}
 	if at.target = []string{"--to-gtid", at.gtid}; r.IntN(2) == 0 {
 		at.target = []string{"--to-time", z.nextSecond()}
 	}
@@ -158,7 +158,7 @@ func (z *zoo) sight(r *rand.Rand) sighting {
 }
 
 // restoreTo starts the result under option files that point to other engine files, and that end with the result's own.
-func (z *zoo) restoreTo(name string, want sighting) {
+func (z *zoo) restoreTo(name string, want restorePoint) {
 	// The fleet names a character set on the command line, which no option file overrides.
 	charset := "--character-set-server=" + z.value(0, "SELECT @@global.character_set_server")
 	db, err := z.fleet.NewMaria(z.Context(), fleet.MariaConfig{Name: name, Programs: z.programs(), Args: []string{charset}})
@@ -205,7 +205,7 @@ func TestZoo(t *testing.T) {
 			z.mayRebuild.Store(false)
 			z.copied.Store(false)
 			z.sql(0, afterBackup...)
-			var sightings []sighting
+			var sightings []restorePoint
 			for range moments {
 				sightings = append(sightings, z.sight(r))
 			}

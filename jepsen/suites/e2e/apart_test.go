@@ -220,7 +220,7 @@ func (s *scene) zoneLost(t *testing.T, ctx context.Context) {
 }
 
 // neighbourAhead: the primary dies with transactions that only its neighbour has. The neighbour needs no rebuild.
-func (s *scene) neighbourAhead(t *testing.T, ctx context.Context, l *losing) {
+func (s *scene) neighbourAhead(t *testing.T, ctx context.Context, l *loadedScene) {
 	for _, i := range []int{2, 3} {
 		succeeds(t, s.Agents[i].Pause(ctx), s.Servers[i].Exec(ctx, "STOP SLAVE IO_THREAD"))
 	}

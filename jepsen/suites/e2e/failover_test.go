@@ -237,8 +237,8 @@ func (s *scene) follows(t *testing.T, ctx context.Context, i int) {
 	})
 }
 
-// losing is a load on all proxies, whose primary is going to be lost.
-type losing struct {
+// loadedScene is a load on all proxies, whose primary is going to be lost.
+type loadedScene struct {
 	*scene
 	work  *load.Load
 	watch *watcher
@@ -247,7 +247,7 @@ type losing struct {
 }
 
 // underLoad starts the load, and a look at who is writable.
-func (s *scene) underLoad(t *testing.T, ctx context.Context) *losing {
+func (s *scene) underLoad(t *testing.T, ctx context.Context) *loadedScene {
 	t.Helper()
 	var dbs []*sql.DB
 	for _, p := range s.Proxies {
@@ -266,7 +266,7 @@ func (s *scene) underLoad(t *testing.T, ctx context.Context) *losing {
 		t.Fatal(err)
 	}
 	s.usesFeatures(t, ctx)
-	l := &losing{scene: s, watch: s.watchWritable(t, ctx)}
+	l := &loadedScene{scene: s, watch: s.watchWritable(t, ctx)}
 	l.work = load.Start(ctx, load.Config{DBs: dbs, Readers: s.Features.Any(), Connections: perProxy, Every: 20 * time.Millisecond, Timeout: 20 * time.Second})
 	t.Cleanup(l.work.Stop)
 	l.more(t, ctx, 100)
@@ -274,7 +274,7 @@ func (s *scene) underLoad(t *testing.T, ctx context.Context) *losing {
 }
 
 // more waits for that many more acknowledged writes.
-func (l *losing) more(t *testing.T, ctx context.Context, n int) {
+func (l *loadedScene) more(t *testing.T, ctx context.Context, n int) {
 	t.Helper()
 	before, _ := l.work.Acknowledged()
 	eventually(t, ctx, failedOver, "writes", func(context.Context) error {
@@ -287,7 +287,7 @@ func (l *losing) more(t *testing.T, ctx context.Context, n int) {
 
 // failsOver waits until another server is the primary, writes go on and the
 // failover is done, and returns its record.
-func (l *losing) failsOver(t *testing.T, ctx context.Context, lost time.Time, old int) api.Switch {
+func (l *loadedScene) failsOver(t *testing.T, ctx context.Context, lost time.Time, old int) api.Switch {
 	t.Helper()
 	l.lost = lost
 	var id string
@@ -328,7 +328,7 @@ func (l *losing) failsOver(t *testing.T, ctx context.Context, lost time.Time, ol
 // verify ends the load. Clients lost only what was in flight, nothing that was
 // acknowledged is lost or doubled on those servers, which have the same, and never
 // were two writable.
-func (l *losing) verify(t *testing.T, ctx context.Context, servers []*fleet.Maria) {
+func (l *loadedScene) verify(t *testing.T, ctx context.Context, servers []*fleet.Maria) {
 	t.Helper()
 	l.more(t, ctx, 50)
 	l.watch.end(t)
@@ -348,7 +348,7 @@ func (l *losing) verify(t *testing.T, ctx context.Context, servers []*fleet.Mari
 }
 
 // nothingLost: the load is over, and the servers have all of it, and the same.
-func (l *losing) nothingLost(t *testing.T, ctx context.Context, servers []*fleet.Maria) {
+func (l *loadedScene) nothingLost(t *testing.T, ctx context.Context, servers []*fleet.Maria) {
 	t.Helper()
 	primary := l.primary(t, ctx)
 	sums := map[string]bool{}

@@ -131,7 +131,7 @@ func (s *scene) failsafeHolds(t *testing.T, ctx context.Context, primary int) {
 }
 
 // normal: with keepers all is as before, the same primary included.
-func (s *scene) normal(t *testing.T, ctx context.Context, l *losing, ended time.Time, primary int) {
+func (s *scene) normal(t *testing.T, ctx context.Context, l *loadedScene, ended time.Time, primary int) {
 	t.Helper()
 	s.healthy(t, ctx)
 	l.more(t, ctx, 20)

@@ -129,7 +129,7 @@ func (s *scene) mysqlSwitch(t *testing.T, ctx context.Context) {
 }
 
 // endWhole ends the load. Never were two servers writable, and each has every acknowledged write.
-func (l *losing) endWhole(t *testing.T, ctx context.Context) {
+func (l *loadedScene) endWhole(t *testing.T, ctx context.Context) {
 	t.Helper()
 	l.watch.end(t)
 	l.work.Stop()

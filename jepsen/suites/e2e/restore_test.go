@@ -99,7 +99,7 @@ func (s *scene) recoveredAlone(t *testing.T, ctx context.Context) {
 }
 
 // goesOn ends a load: writes go on, none is lost, and never were two writable.
-func (l *losing) goesOn(t *testing.T, ctx context.Context) {
+func (l *loadedScene) goesOn(t *testing.T, ctx context.Context) {
 	t.Helper()
 	l.more(t, ctx, 50)
 	l.work.Stop()

@@ -70,9 +70,9 @@ func revoked(privilege, counterpart string) *entry {
 }
 
 // altered changes one replica in a way for which status can know no command.
-func altered(name string, kinds []string, deed, undo string) *entry {
+func altered(name string, kinds []string, statement, undo string) *entry {
 	return &entry{name: name, kinds: kinds, do: func(s *site, r *server) effect {
-		r.local(deed)
+		r.local(statement)
 		return effect{undo: s.restores(r, undo)}
 	}}
 }

@@ -11,7 +11,7 @@ import (
 type use int
 
 const (
-	// outage stops a process, a link or replication, so that a later deed might not be possible. Such an entry comes last.
+	// outage stops a process, a link or replication, so that a later action might not be possible. Such an entry comes last.
 	outage use = 1 << iota
 	// spare is the host without a role.
 	spare
@@ -23,25 +23,25 @@ const (
 	history
 	// startup stops a daemon, or would keep a stopped daemon from starting.
 	startup
-	// sound is a site without another harmful deed.
+	// sound is a site without another harmful action.
 	sound
 )
 
-// entry is one deed or oddity.
+// entry is one action or oddity.
 type entry struct {
 	name string
-	// kinds are the kinds of finding that may report the deed. An entry without any is harmless: status must stay at 0.
+	// kinds are the kinds of finding that may report the action. An entry without any is harmless: status must stay at 0.
 	kinds []string
 	uses  use
 	// open marks an entry about the tokens, which only an open fleet uses.
 	open bool
-	// only is the flavour that knows the deed. Empty: both.
+	// only is the flavour that knows the action. Empty: both.
 	only string
-	// do applies the deed, and returns once the deed has had its effect. r is a replica.
+	// do applies the action, and returns once the action has had its effect. r is a replica.
 	do func(s *site, r *server) effect
 }
 
-// effect is what a deed leaves for the rest of the run. Every member is optional.
+// effect is what an action leaves for the rest of the run. Every member is optional.
 type effect struct {
 	sequel string // a kind of finding that may remain after the typed remedy, and asks for undo
 	// subject is what the finding must name. The default is the address of the replica.

@@ -5,7 +5,7 @@
 //
 //  1. After the harmless entries, status must exit with 0.
 //  2. After the harmful entries, the run types the commands of the findings until status exits with 0.
-//     Where no command can exist, the run undoes a deed, but only if a finding of the expected kind names the right subject.
+//     Where no command can exist, the run undoes an action, but only if a finding of the expected kind names the right subject.
 //  3. The run kills the primary. A replica must take over and accept writes. It must have every acknowledged row,
 //     and every surviving server without a filter must have the same tables.
 //

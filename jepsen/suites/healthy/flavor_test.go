@@ -19,7 +19,7 @@ func pick[T any](mariadb, mysql T) T {
 	return mariadb
 }
 
-// only marks an entry whose deed the other flavour does not know.
+// only marks an entry whose action the other flavour does not know.
 func only(flavor string, e *entry) *entry {
 	e.only = flavor
 	return e

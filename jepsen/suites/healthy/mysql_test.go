@@ -16,7 +16,7 @@ func onlyMySQL(entries []*entry) []*entry {
 	return entries
 }
 
-// mysqlHarms are the harmful deeds that only MySQL knows. The comments name the rows of docs/ha/mysql.md#hazards.
+// mysqlHarms are the harmful actions that only MySQL knows. The comments name the rows of docs/ha/mysql.md#hazards.
 var mysqlHarms = []*entry{
 	revoked("SYSTEM_USER", "SYSTEM_USER"),
 	{name: "revoked-performance-schema", kinds: kinds("agent-privileges"), do: func(_ *site, r *server) effect {
@@ -90,7 +90,7 @@ var mysqlHarms = []*entry{
 	}},
 }
 
-// mysqlOddities are the harmless deeds that only MySQL knows.
+// mysqlOddities are the harmless actions that only MySQL knows.
 var mysqlOddities = []*entry{
 	global("replica-without-super-read-only", nil, onReplica, "super_read_only=0"),
 	routine("administrator-account", "CREATE USER batch IDENTIFIED BY 'batch'", "GRANT INSERT, SUPER, CONNECTION_ADMIN ON *.* TO batch"), // L6

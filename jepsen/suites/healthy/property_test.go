@@ -17,30 +17,30 @@ import (
 const (
 	// maxRemedies bounds a run whose remedies lead in a circle.
 	maxRemedies = 12
-	// notice is how long status may overlook a harmful deed. Only time tells a silent peer from a slow one.
+	// notice is how long status may overlook a harmful action. Only time tells a silent peer from a slow one.
 	notice = 10 * time.Second
 )
 
-// deed is an entry that was applied.
-type deed struct {
+// action is an entry that was applied.
+type action struct {
 	*entry
 	effect
 	reported bool
 }
 
-func (d *deed) reportedBy(f api.Finding) bool {
+func (d *action) reportedBy(f api.Finding) bool {
 	return slices.Contains(d.kinds, f.Kind) && f.Subject == d.subject
 }
 
-// undoneFor reports whether the finding tells an operator to undo the deed by hand.
-func (d *deed) undoneFor(f api.Finding) bool {
+// undoneFor reports whether the finding tells an operator to undo the action by hand.
+func (d *action) undoneFor(f api.Finding) bool {
 	return d.undo != nil && (d.reportedBy(f) || f.Kind == d.sequel) && (len(f.Commands) == 0 || d.advice != "" && strings.Contains(f.Remedy, d.advice))
 }
 
-// reported marks the deeds that an answer reports. It returns whether all deeds have been reported by now.
-func reported(st status, deeds []*deed) bool {
+// reported marks the actions that an answer reports. It returns whether all actions have been reported by now.
+func reported(st status, actions []*action) bool {
 	all := true
-	for _, d := range deeds {
+	for _, d := range actions {
 		d.reported = d.reported || slices.ContainsFunc(st.complaints(), d.reportedBy)
 		all = all && d.reported
 	}
@@ -60,36 +60,36 @@ func (p plan) run(t *testing.T) {
 		}
 	}()
 	s = newSite(t, slices.ContainsFunc(p.steps, func(s step) bool { return s.open }), p.features)
-	var deeds []*deed
+	var actions []*action
 	rounds := p.rounds()
 	for i, steps := range rounds {
-		deeds = append(deeds, s.play(steps, i < len(rounds)-1 && steps[0].uses&outage == 0)...)
+		actions = append(actions, s.play(steps, i < len(rounds)-1 && steps[0].uses&outage == 0)...)
 	}
-	if err := s.failOver(p.death, deeds); err != nil {
+	if err := s.failOver(p.death, actions); err != nil {
 		t.Fatalf("status exited with 0, but the failover did not work: %v", err)
 	}
 	s.say("the failover worked")
 }
 
 // play applies some steps together, and returns when status exits with 0. A hasty round leaves it to a later one to let status settle.
-func (s *site) play(steps []step, hasty bool) []*deed {
-	deeds := s.apply(steps, true)
-	if len(deeds) > 0 && s.settle(false).code != 0 {
-		s.Fatal("status complains about harmless deeds")
+func (s *site) play(steps []step, hasty bool) []*action {
+	actions := s.apply(steps, true)
+	if len(actions) > 0 && s.settle(false).code != 0 {
+		s.Fatal("status complains about harmless actions")
 	}
 	if harmful := s.apply(steps, false); len(harmful) > 0 {
 		s.mend(harmful, hasty)
-		deeds = append(deeds, harmful...)
+		actions = append(actions, harmful...)
 	}
-	// Among several deeds, one remedy may remove another deed before status could see it.
-	if d := deeds[0]; len(deeds) == 1 && !d.harmless() && !d.reported {
+	// Among several actions, one remedy may remove another action before status could see it.
+	if d := actions[0]; len(actions) == 1 && !d.harmless() && !d.reported {
 		s.Errorf("status did not report %s as %q of %s", d.name, d.kinds, d.subject)
 	}
-	return deeds
+	return actions
 }
 
 // apply does the harmless steps, or the others.
-func (s *site) apply(steps []step, harmless bool) (deeds []*deed) {
+func (s *site) apply(steps []step, harmless bool) (actions []*action) {
 	for _, step := range steps {
 		if step.harmless() != harmless {
 			continue
@@ -102,26 +102,26 @@ func (s *site) apply(steps []step, harmless bool) (deeds []*deed) {
 			victim = s.other(victim)
 		}
 		s.say("%s, with %s as the replica", step.name, victim.Name())
-		d := &deed{entry: step.entry, effect: step.do(s, victim)}
+		d := &action{entry: step.entry, effect: step.do(s, victim)}
 		d.subject = cmp.Or(d.subject, victim.Addr())
-		deeds = append(deeds, d)
+		actions = append(actions, d)
 	}
-	return deeds
+	return actions
 }
 
 // mend does what status says, one remedy at a time, until status settles at 0.
-func (s *site) mend(deeds []*deed, hasty bool) {
+func (s *site) mend(actions []*action, hasty bool) {
 	tried, done := map[string]error{}, time.Now()
 	s.must(s.until(func(st status) error {
-		return expect(reported(st, deeds) || st.asked.Sub(done) > notice, "status is not asked")
+		return expect(reported(st, actions) || st.asked.Sub(done) > notice, "status is not asked")
 	}))
-	hasty = hasty && reported(s.last, deeds) && s.remedy(s.last, deeds, tried)
+	hasty = hasty && reported(s.last, actions) && s.remedy(s.last, actions, tried)
 	for range maxRemedies {
 		st := s.settle(hasty)
 		if st.code == 0 {
 			return
 		}
-		if s.remedy(st, deeds, tried) {
+		if s.remedy(st, actions, tried) {
 			continue
 		}
 		// The last remedy may still be at work.
@@ -133,8 +133,8 @@ func (s *site) mend(deeds []*deed, hasty bool) {
 }
 
 // remedy carries out the first remedy that is new, and reports whether there was one. tried has the outcomes of earlier commands.
-func (s *site) remedy(st status, deeds []*deed, tried map[string]error) bool {
-	reported(st, deeds)
+func (s *site) remedy(st status, actions []*action, tried map[string]error) bool {
+	reported(st, actions)
 	// One fault may stand in the way of another's remedy, so a refused remedy gets another try after each that worked.
 	worked := func() bool {
 		for commands, err := range tried {
@@ -147,10 +147,10 @@ func (s *site) remedy(st status, deeds []*deed, tried map[string]error) bool {
 	for _, f := range st.complaints() {
 		commands := fmt.Sprintf("%q", f.Commands)
 		if _, known := tried[commands]; known || len(f.Commands) == 0 {
-			if i := slices.IndexFunc(deeds, func(d *deed) bool { return d.undoneFor(f) }); i >= 0 {
-				s.say("undo %s, for %s: %s", deeds[i].name, f.Kind, f.Text)
-				deeds[i].undo()
-				deeds[i].undo = nil
+			if i := slices.IndexFunc(actions, func(d *action) bool { return d.undoneFor(f) }); i >= 0 {
+				s.say("undo %s, for %s: %s", actions[i].name, f.Kind, f.Text)
+				actions[i].undo()
+				actions[i].undo = nil
 				return worked()
 			}
 			continue
@@ -160,7 +160,7 @@ func (s *site) remedy(st status, deeds []*deed, tried map[string]error) bool {
 			return worked()
 		}
 		s.say("the remedy fails: %v", tried[commands])
-		if len(deeds) == 1 {
+		if len(actions) == 1 {
 			s.Fail()
 		}
 	}
@@ -184,12 +184,12 @@ func (s *site) enterAll(commands []api.RemedyCommand) error {
 }
 
 // failOver kills the primary, and judges what follows.
-func (s *site) failOver(end death, deeds []*deed) error {
+func (s *site) failOver(end death, actions []*action) error {
 	if err := s.wrote(2); err != nil {
 		return fmt.Errorf("before the primary's death: %w", err)
 	}
 	old := s.primary()
-	for _, d := range deeds {
+	for _, d := range actions {
 		if d.beforeDeath != nil {
 			d.beforeDeath()
 		}
@@ -199,7 +199,7 @@ func (s *site) failOver(end death, deeds []*deed) error {
 		s.isolate(old.host)
 	}
 	s.must(old.Kill())
-	for _, d := range deeds {
+	for _, d := range actions {
 		if d.afterDeath != nil {
 			d.afterDeath()
 		}
@@ -212,7 +212,7 @@ func (s *site) failOver(end death, deeds []*deed) error {
 	if err := errors.Join(s.lossless(), s.wrote(writesPerSecond/2)); err != nil {
 		return err
 	}
-	for _, d := range deeds {
+	for _, d := range actions {
 		if d.afterFailover != nil {
 			d.afterFailover(promoted)
 		}

@@ -102,7 +102,7 @@ func (s *site) other(r *server) *server {
 // writes matches the statements that super_read_only refuses.
 var writes = regexp.MustCompile(`^(CREATE|ALTER|DROP|GRANT|REVOKE|INSERT|UPDATE|INSTALL|UNINSTALL) `)
 
-// sql runs statements as root, whatever an earlier deed has made the default of new sessions.
+// sql runs statements as root, whatever an earlier action has made the default of new sessions.
 func (r *server) sql(statements ...string) {
 	r.site.Helper()
 	all := []string{"SET SESSION TRANSACTION READ WRITE"}

@@ -101,7 +101,7 @@ func (s *site) until(cond func(status) error) error {
 	return s.poll(lookEvery, func() error { return cond(s.look()) })
 }
 
-// recovers waits until status exits with 0. A deed calls it if status may rightly complain for a moment.
+// recovers waits until status exits with 0. An action calls it if status may rightly complain for a moment.
 func (s *site) recovers() {
 	s.Helper()
 	s.must(s.until(func(st status) error {

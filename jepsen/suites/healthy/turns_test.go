@@ -49,7 +49,7 @@ func (p plan) admits(e *entry) bool {
 }
 
 // takingTurns orders the steps. A spare server needs the history, which a rebuild deletes. An outage comes before the other
-// harmful deeds, because a restart would hide what their remedies have left. The harmless deeds come last, because they stay.
+// harmful actions, because a restart would hide what their remedies have left. The harmless actions come last, because they stay.
 func (p plan) takingTurns() plan {
 	rank := func(s step) int {
 		switch {

@@ -40,8 +40,8 @@ func (s settings) String() string {
 	return "SET " + strings.Join(list, ", ")
 }
 
-// believers act on the flags of the greeting, whatever init_connect does. The proxy adjusts their sessions, and a server does not.
-var believers = []string{"pdo", "mysqli", "pymysql"}
+// greetingReaders act on the flags of the greeting, whatever init_connect does. The proxy adjusts their sessions, and a server does not.
+var greetingReaders = []string{"pdo", "mysqli", "pymysql"}
 
 // misleadGreeting reports whether init_connect changes the autocommit or the quoting that the server greets with.
 func (s settings) misleadGreeting() bool {
@@ -128,7 +128,7 @@ func (s *scene) underSettings(t *testing.T, ctx context.Context, seed uint64, li
 	t.Run("checks", func(t *testing.T) {
 		for _, c := range list {
 			t.Run(c.name, func(t *testing.T) {
-				if drawn.misleadGreeting() && slices.Contains(believers, c.name) {
+				if drawn.misleadGreeting() && slices.Contains(greetingReaders, c.name) {
 					t.Skip("this connector trusts the greeting, so it fails on the server itself")
 				}
 				t.Parallel()
