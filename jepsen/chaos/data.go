@@ -60,8 +60,9 @@ type DBHost struct {
 	Agent *fleet.Agent
 	Place int
 
-	errant bool // forced to write alone, so excluded from comparisons
-	host   *supervisor
+	errant      bool // forced to write alone, so excluded from comparisons
+	unrecovered bool // its crash recovery has failed
+	host        *supervisor
 }
 
 // Data is a run's data plane: proxies, databases and agents.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -175,11 +176,16 @@ func (r *Run) writesThrough(ctx context.Context, since time.Duration) error {
 	})
 }
 
-// keep copies the logs of the data plane.
+// keep copies the logs of the data plane, and the data directory of a server whose crash recovery has failed.
 func (d *Data) keep(dir string) error {
 	var errs []error
 	for _, p := range d.processes() {
 		errs = append(errs, copyFile(filepath.Join(dir, p.Name()+".log"), p.LogPath()))
+	}
+	for _, h := range d.Hosts {
+		if h.unrecovered {
+			errs = append(errs, os.CopyFS(filepath.Join(dir, h.Name()), os.DirFS(h.DataDir())))
+		}
 	}
 	return errors.Join(errs...)
 }

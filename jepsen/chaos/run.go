@@ -246,6 +246,9 @@ func (r *Run) execute(ctx context.Context) (kept string, err error) {
 	}
 	r.judgeControl()
 	if r.status != OK {
+		if r.Data != nil {
+			r.nameFailedRecoveries()
+		}
 		return r.keep(f)
 	}
 	if err := os.Remove(r.picture()); err != nil && !errors.Is(err, os.ErrNotExist) { // left by a control that passed
