@@ -206,10 +206,10 @@ func (s sharedFlags) shorten(flags []string) []string {
 
 // topics links the commands that another page explains.
 var topics = map[string]string{
-	"zeroctl backup adopt":      "../backup/setup.md#one-cluster-for-each-archive",
-	"zeroctl backup find":       "../backup/pitr.md#search-the-archive",
-	"zeroctl backup keygen":     "../backup/storage.md#setup",
-	"zeroctl backup restore":    "../backup/pitr.md#restore-to-a-point-in-time",
+	"zeroctl backup adopt":      "../backup/storage.md#one-cluster-for-each-archive",
+	"zeroctl backup find":       "../backup/pitr.md#find-the-moment",
+	"zeroctl backup keygen":     "../backup/storage.md#encryption",
+	"zeroctl backup restore":    "../backup/pitr.md#restore-a-data-directory",
 	"zeroctl brake":             "../ha/failover.md#pausing-automatic-failover",
 	"zeroctl clone start":       "../ha/rebuilds.md",
 	"zeroctl console":           "../operate/console.md",
@@ -227,7 +227,7 @@ var topics = map[string]string{
 	"zeroctl switchover":        "../ha/switchover.md",
 	"zeroctl failover":          "../ha/failover.md#failover",
 	"zeroctl trust allow":       "../operate/security.md#plain-op-0-and-zabbix",
-	"zeroctl trust close":       "../operate/security.md#closing-a-running-fleet",
+	"zeroctl trust close":       "../operate/security.md#requiring-mtls-in-a-running-fleet",
 	"zeroctl trust init":        "../operate/security.md#a-new-fleet",
 	"zeroctl trust issue":       "../operate/security.md#operators-viewers-and-clients",
 	"zeroctl trust token":       "../operate/security.md#later-hosts",

@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -30,6 +31,7 @@ type Block struct {
 	Hosts   []string
 	InTurn  bool     // run on one host at a time, in order; otherwise concurrently
 	After   []string // headings of install.md whose commands for hosts of this kind come first
+	AfterOn []string // where those commands run: Hosts, unless the first line names others
 	Script  string
 	Typed   bool
 }
@@ -40,25 +42,30 @@ func (b *Block) String() string { return fmt.Sprintf("%s:%d, %q", b.Page, b.Line
 // inTurn is how a block says that the order among its hosts matters.
 const inTurn = "one after the other"
 
-// where matches a block's first line: "# on k1, k2 and k3". Either inTurn or a list of headings in install.md may follow.
+// where matches a block's first line: "# on k1, k2 and k3". Either inTurn or a list of headings in install.md may follow,
+// the latter with hosts of its own: "# on ops: after Package of install.md on k4".
 var (
-	where    = regexp.MustCompile(`^# on ([a-z0-9, ]+)(?:: (` + inTurn + `|after ([A-Za-z, ]+) of install\.md))?$`)
+	where    = regexp.MustCompile(`^# on ([a-z0-9, ]+)(?:: (` + inTurn + `|after ([A-Za-z, ]+) of install\.md(?: on ([a-z0-9, ]+))?))?$`)
 	hostName = regexp.MustCompile(`^[a-z]+[0-9]*$`)
 )
 
 // ReadPage reads a page. Every "sh" block must name its hosts.
-// With "page.md#anchor" it reads only that heading and the headings below it.
+// With "page.md#anchor" it reads only that heading and the headings below it. More anchors may follow, each with its "#".
 func ReadPage(path string) (*Page, error) {
-	path, anchor, _ := strings.Cut(path, "#")
+	parts := strings.Split(path, "#")
+	path, anchors := parts[0], parts[1:]
 	whole, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
 	text := string(whole)
-	if anchor != "" {
-		if text = chapter(text, anchor); strings.TrimSpace(text) == "" {
+	for _, anchor := range anchors {
+		if strings.TrimSpace(chapter(text, anchor)) == "" {
 			return nil, fmt.Errorf("%s: %w: no heading has the anchor #%s", path, ErrPage, anchor)
 		}
+	}
+	if len(anchors) > 0 {
+		text = chapter(text, anchors...)
 	}
 	p, err := parsePage(filepath.Base(path), text)
 	if err != nil {
@@ -70,8 +77,8 @@ func ReadPage(path string) (*Page, error) {
 
 var notAnchor = regexp.MustCompile(`[^\pL\pN_ -]`)
 
-// chapter empties the lines outside a heading's part of the page, so that the others keep their numbers.
-func chapter(text, anchor string) string {
+// chapter empties the lines outside the given headings' parts of the page, so that the others keep their numbers.
+func chapter(text string, anchors ...string) string {
 	lines := strings.Split(text, "\n")
 	level, fenced := 0, false // level is 0 outside the chapter
 	for i, line := range lines {
@@ -79,7 +86,7 @@ func chapter(text, anchor string) string {
 			fenced = !fenced
 		}
 		if marks, title, _ := strings.Cut(line, " "); !fenced && strings.HasPrefix(marks, "#") {
-			if strings.ReplaceAll(notAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-") == anchor {
+			if slices.Contains(anchors, strings.ReplaceAll(notAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")) {
 				level = len(marks)
 			} else if len(marks) <= level {
 				level = 0
@@ -133,23 +140,34 @@ func (b *Block) begin(line string) error {
 	if found == nil {
 		return fmt.Errorf("%w: commands begin with a line such as \"# on k1, k2 and k3\", not with %q", ErrPage, line)
 	}
-	for _, word := range strings.FieldsFunc(found[1], func(r rune) bool { return r == ',' || r == ' ' }) {
-		if word == "and" {
-			continue
-		}
-		if !hostName.MatchString(word) {
-			return fmt.Errorf("%w: %q is no host", ErrPage, word)
-		}
-		b.Hosts = append(b.Hosts, word)
-	}
-	if len(b.Hosts) == 0 {
-		return fmt.Errorf("%w: %q names no host", ErrPage, line)
+	var err error
+	if b.Hosts, err = parseHosts(found[1]); err != nil {
+		return err
 	}
 	b.InTurn = found[2] == inTurn
 	if found[3] != "" {
 		b.After = strings.Split(found[3], ", ")
+		b.AfterOn, err = parseHosts(cmp.Or(found[4], found[1]))
 	}
-	return nil
+	return err
+}
+
+// parseHosts reads a list such as "k1, k2 and k3".
+func parseHosts(list string) ([]string, error) {
+	var hosts []string
+	for _, word := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' }) {
+		if word == "and" {
+			continue
+		}
+		if !hostName.MatchString(word) {
+			return nil, fmt.Errorf("%w: %q is no host", ErrPage, word)
+		}
+		hosts = append(hosts, word)
+	}
+	if len(hosts) == 0 {
+		return nil, fmt.Errorf("%w: %q names no host", ErrPage, list)
+	}
+	return hosts, nil
 }
 
 // For copies the block for another host of the same kind: k4 does what k1 did. For returns nil if the block names no such host.
@@ -163,7 +181,7 @@ func (b *Block) For(host string) *Block {
 	return &other
 }
 
-// before returns the blocks of install.md that must run first on the block's hosts.
+// before returns the blocks of install.md that must run before the block.
 func (p *Page) before(b *Block) ([]*Block, error) {
 	if b.After == nil {
 		return nil, nil
@@ -183,7 +201,7 @@ func (p *Page) before(b *Block) ([]*Block, error) {
 			return nil, fmt.Errorf("%s: %w", b, err)
 		}
 		for _, one := range blocks {
-			for _, host := range b.Hosts {
+			for _, host := range b.AfterOn {
 				if own := one.For(host); own != nil {
 					list = append(list, own)
 				}

@@ -53,10 +53,34 @@ func TestPagesThatCannotBeFollowed(t *testing.T) {
 	}
 }
 
+func TestWhereInstallStepsRun(t *testing.T) {
+	p := page(t, "start/install.md")
+	for line, want := range map[string][]string{
+		"# on k4: after Package of install.md":               {"k4"},
+		"# on ops: after Package of install.md on k4 and p3": {"k4", "p3"},
+	} {
+		var b Block
+		if err := b.begin(line); err != nil {
+			t.Fatal(err)
+		}
+		first, err := p.before(&b)
+		var got []string
+		for _, one := range first {
+			got = append(got, one.Hosts...)
+		}
+		if slices.Sort(got); err != nil || !slices.Equal(slices.Compact(got), want) {
+			t.Errorf("%q: the steps run on %v, want %v: %v", line, got, want, err)
+		}
+	}
+}
+
 func TestChapter(t *testing.T) {
 	const wanted = "## A keeper's disk\n```sh\n# on k1\n```\n### Below\n"
 	if got := chapter("# Title\n"+wanted+"## Next\ntext", "a-keepers-disk"); got != "\n"+wanted+"\n" {
 		t.Errorf("the chapter is %q", got)
+	}
+	if got := chapter("## A\n## B\n## C", "a", "c"); got != "## A\n\n## C" {
+		t.Errorf("two chapters are %q", got)
 	}
 	if _, err := ReadPage("../../../docs/runbook.md#no-such-heading"); !errors.Is(err, ErrPage) {
 		t.Errorf("a missing heading gives %v", err)

@@ -19,7 +19,7 @@ func (o *operator) groupNight() {
 		return err
 	})
 
-	p := page(o.T, "backup/pitr.md#rewind-a-host-group")
+	p := page(o.T, "backup/pitr.md#in-place-recovery")
 	for _, b := range p.Blocks {
 		b.Script = strings.ReplaceAll(b.Script, "0-1-4712", drop)
 	}

@@ -11,7 +11,7 @@ import (
 // siteNight loses every host, and rebuilds the site from the storage as docs/backup/disaster-recovery.md says.
 func (o *operator) siteNight() {
 	const remark = "# pushed just before the fire"
-	p := page(o.T, "backup/disaster-recovery.md#rebuild-a-lost-site")
+	p := page(o.T, "backup/disaster-recovery.md")
 	client, executed, servers, others := "mariadb", "@@gtid_binlog_pos", "Database servers", "Database servers on MySQL"
 	if o.mysql {
 		client, executed, servers, others, p.Variant = "mysql", `REPLACE(@@gtid_executed, "\n", "")`, others, servers, page(o.T, "start/install-mysql.md")
@@ -47,7 +47,7 @@ func (o *operator) siteNight() {
 	o.app.Stop()
 	o.apps = nil
 	o.on("ops", "cat > zerokeeper.join <<'END'\n"+offline+"\nEND")
-	typed(o.T, o.ctx, o.lab, p, "Look into the storage", "Keepers", servers, "Agents and proxies")
+	typed(o.T, o.ctx, o.lab, p, "Inspect the repository", "Keepers", servers, "Agents and proxies")
 	o.names("frozen")
 	o.prints("db1", client+" -N -e 'SELECT @@read_only + 0'", "1")
 	typed(o.T, o.ctx, o.lab, p, "Name the primary")

@@ -15,7 +15,7 @@ func (o *operator) tableNight() {
 	want := o.on(primary, sum)
 	o.on(primary, "mariadb -e 'DELETE FROM shop.invoices WHERE id > 120; DROP TABLE shop.invoices'")
 
-	p := page(o.T, "backup/pitr.md#one-table-back")
+	p := page(o.T, "backup/pitr.md#find-the-moment#restore-a-table")
 	gtids := map[string]string{} // by kind
 	o.eventually(greenWithin, "the accidents in the archive", func(ctx context.Context) error {
 		out, err := o.lab.Run(ctx, "ops", p.Blocks[0].Script)

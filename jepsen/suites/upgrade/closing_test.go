@@ -25,7 +25,7 @@ type closing struct {
 	released string // the directory of the release's programs
 }
 
-// TestUpgradeAndClose follows docs/operate/maintenance.md and docs/operate/security.md while clients write. Only the proxies' restarts may fail a write.
+// TestUpgradeAndClose follows docs/operate/upgrades.md and docs/operate/security.md while clients write. Only the proxies' restarts may fail a write.
 func TestUpgradeAndClose(t *testing.T) {
 	testkit.NeedMaria(t)
 	today := todaysPrograms(t)
