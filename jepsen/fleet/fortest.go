@@ -8,6 +8,7 @@ import (
 	"path"
 	"strconv"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
@@ -18,6 +19,14 @@ type Test interface {
 	testkit.TB
 	Name() string
 	Context() context.Context
+}
+
+// Variant skips a test under -short, as in the gate. Such a test varies a scenario that the gate plays, and runs in the soak.
+func Variant(t Test, of string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skipf("a variant of %s: runs without -short", of)
+	}
 }
 
 // reserved has the names of the tests that hold a place.

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/agent/backup"
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/testkit"
 	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // TestMySQLUnusualLogs archives a server that no agent interferes with.
 func TestMySQLUnusualLogs(t *testing.T) {
+	fleet.Variant(t, "TestUnusualLogs")
 	testkit.NeedMySQL(t)
 	s := newStorageOf(t, testkit.FlavorMySQL, 1)
 	s.startServers(1)

@@ -16,6 +16,7 @@ import (
 func TestLastMoments(t *testing.T) { lastMoments(t, testkit.FlavorMariaDB) }
 
 func TestMySQLLastMoments(t *testing.T) {
+	fleet.Variant(t, "TestLastMoments")
 	testkit.NeedMySQL(t)
 	lastMoments(t, testkit.FlavorMySQL)
 }

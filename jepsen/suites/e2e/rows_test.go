@@ -39,6 +39,7 @@ func TestAcknowledgedRows(t *testing.T) {
 
 // TestLazyRedoLog (R29): a primary crashes with innodb_flush_log_at_trx_commit=0.
 func TestLazyRedoLog(t *testing.T) {
+	fleet.Variant(t, "TestAcknowledgedRows")
 	t.Parallel()
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2})

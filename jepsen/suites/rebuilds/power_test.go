@@ -16,6 +16,7 @@ func TestPowerCut(t *testing.T) { powerCuts(t, testkit.FlavorMariaDB) }
 
 // R36 on MySQL.
 func TestMySQLPowerCut(t *testing.T) {
+	fleet.Variant(t, "TestPowerCut")
 	testkit.NeedMySQL(t)
 	powerCuts(t, testkit.FlavorMySQL)
 }

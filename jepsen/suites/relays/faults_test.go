@@ -107,10 +107,15 @@ func (l lab) recovers(d door) time.Duration {
 }
 
 func TestNodeKilled(t *testing.T) { nodeFails(t, kill, time.Second) }
-func TestNodeFrozen(t *testing.T) { nodeFails(t, freeze, 2*time.Second) }
+func TestNodeFrozen(t *testing.T) {
+	fleet.Variant(t, "TestNodeCutOff")
+	nodeFails(t, freeze, 2*time.Second)
+}
+
 func TestNodeCutOff(t *testing.T) { nodeFails(t, isolate, 2*time.Second) }
 
 func TestNodeAndLeaderKilled(t *testing.T) {
+	fleet.Variant(t, "TestNodeKilled")
 	nodeFails(t, func(l lab, node int) func() {
 		leader := l.leader()
 		healLeader, healNode := kill(l, leader), kill(l, node)

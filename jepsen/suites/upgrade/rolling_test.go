@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/fleet"
 	"github.com/zerokeeper/zero/jepsen/fleet/stage"
 	"github.com/zerokeeper/zero/jepsen/release"
 	"github.com/zerokeeper/zero/jepsen/testkit"
@@ -16,6 +17,7 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 func TestMySQLRollingUpgrade(t *testing.T) {
+	fleet.Variant(t, "TestRollingUpgrade")
 	testkit.NeedMySQL(t)
 	rollingUpgrade(t, testkit.FlavorMySQL)
 }

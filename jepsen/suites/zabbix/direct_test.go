@@ -65,8 +65,11 @@ func (l *lab) checkSenderClocks(keeper string) {
 	l.holds("batch", "event", "a", "b", "repeated", "same second", "same second", "2.0", "0")
 }
 
-func TestActiveAgent(t *testing.T)  { acceptAgent(newLab(t), (*lab).startWebAgent) }
-func TestActiveAgent2(t *testing.T) { acceptAgent(newLab(t), (*lab).startWebAgent2) }
+func TestActiveAgent(t *testing.T) { acceptAgent(newLab(t), (*lab).startWebAgent) }
+func TestActiveAgent2(t *testing.T) {
+	fleet.Variant(t, "TestActiveAgent270")
+	acceptAgent(newLab(t), (*lab).startWebAgent2)
+}
 
 func (l *lab) startWebAgent(servers string) *fleet.Proc { return l.startAgent("web", servers) }
 

@@ -104,8 +104,11 @@ func TestBacklogSurvivesAnOutageAndEveryRebuild(t *testing.T) {
 	l.complete()
 }
 
-func TestBacklogOfLongTexts(t *testing.T)   { acceptLongTexts(newLab(t)) }
-func TestBacklogOfLongTexts70(t *testing.T) { acceptLongTexts(newLabOf(t, zabbix70(t))) }
+func TestBacklogOfLongTexts(t *testing.T) { acceptLongTexts(newLab(t)) }
+func TestBacklogOfLongTexts70(t *testing.T) {
+	fleet.Variant(t, "TestBacklogOfLongTexts")
+	acceptLongTexts(newLabOf(t, zabbix70(t)))
+}
 
 // acceptLongTexts lets a proxy collect a batch above the keepers' frame limit while all keepers are down.
 func acceptLongTexts(l *lab) {

@@ -13,8 +13,11 @@ import (
 	"github.com/zerokeeper/zero/transport/api"
 )
 
-func TestActiveProxy(t *testing.T)  { acceptProxy(newLab(t), false) }
-func TestPassiveProxy(t *testing.T) { acceptProxy(newLab(t), true) }
+func TestActiveProxy(t *testing.T) { acceptProxy(newLab(t), false) }
+func TestPassiveProxy(t *testing.T) {
+	fleet.Variant(t, "TestPassiveProxy70")
+	acceptProxy(newLab(t), true)
+}
 
 // acceptProxy uses a real proxy and its agent, and kills the leader halfway.
 func acceptProxy(l *lab, passive bool) {
