@@ -48,7 +48,8 @@ func alone(results []Result, play func(Result) Result) {
 	}
 }
 
-// lanesPerKind bounds the concurrent scenarios with databases, and those without. A scenario uses about two fifths of a core.
+// lanesPerKind bounds the concurrent scenarios with databases, and those without. Each lane has a subnet of its own.
+// The fleets' budget decides how many of the lanes run at once.
 const lanesPerKind = 2
 
 // lanes returns the queue of each lane. The lanes of one kind share a queue, so none is idle while a scenario of its kind waits.

@@ -9,6 +9,7 @@
 //   - A port is handed out once, lies outside the ephemeral range, and is claimed against other fleets until Close.
 //   - Fleets share no port, directory or subnet, whether they run in one program or in several.
 //   - Every wait has a timeout. A child that dies during a wait is an immediate error, with the end of its log.
+//   - The places that tests and scenarios hold never exceed the machine's budget, across all programs.
 //   - Close reports every unexpected exit.
 //
 // A fleet of today's programs is closed. TRUST=open opens every fleet whose Options name no mode.
