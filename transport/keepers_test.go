@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"strconv"
 	"sync"
@@ -16,6 +15,9 @@ import (
 	"github.com/zerokeeper/zero/transport/wait"
 	"github.com/zerokeeper/zero/transport/wire"
 )
+
+// draw makes the random choices of the tests in this package.
+var draw = testkit.Rand("transport")
 
 // group is a few fake keepers with one state between them, as if replicated. A test
 // says who leads, what they answer, and when they lose a connection.
@@ -165,12 +167,12 @@ func (m *member) write(ctx context.Context, req *wire.Request) (*wire.Response, 
 	if err := m.lead(); err != nil {
 		return nil, err
 	}
-	if rand.Float64() < g.loseWrites {
+	if draw.Float64() < g.loseWrites {
 		wire.FromContext(ctx).Stop(nil)
 		return nil, nil
 	}
 	answer, err := g.apply(req)
-	if rand.Float64() < g.loseAnswers {
+	if draw.Float64() < g.loseAnswers {
 		wire.FromContext(ctx).Stop(nil)
 	}
 	return &wire.Response{Data: []byte(answer)}, err
@@ -222,7 +224,7 @@ func (m *member) read(ctx context.Context, _ *wire.Request) (*wire.Response, err
 	if err := m.lead(); err != nil {
 		return nil, err
 	}
-	if rand.Float64() < g.loseAnswers {
+	if draw.Float64() < g.loseAnswers {
 		wire.FromContext(ctx).Stop(nil)
 	}
 	return &wire.Response{Data: []byte(fmt.Sprint(len(g.order)))}, nil

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -71,7 +70,7 @@ func TestWatchResumes(t *testing.T) {
 			if err := say(api.WatchLine{Index: i, Events: []api.WatchEvent{{Kind: api.WatchSection}}}); err != nil {
 				return err
 			}
-			switch rand.IntN(20) {
+			switch draw.IntN(20) {
 			case 0:
 				return api.Errorf(api.NotReady, "no leader")
 			case 1:
