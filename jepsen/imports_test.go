@@ -57,6 +57,7 @@ var layers = []layer{
 	component("rewind", components+"fleet", "cluster/keeper/tasks"),
 	component("health", components+"fleet", components+"rehearsal", components+"replicas", components+"switching", "cluster/keeper/directory", "cluster/keeper/hook", "cluster/keeper/tasks"),
 	{dir: keepertest, own: []string{"cluster", "fsm", "transport", testkit}},
+	{dir: envtest, own: []string{"cluster/keeper/feature", "cluster/keeper/hook", "fsm", "transport", testkit}},
 	{dir: "proxy", own: []string{"proxy", "transport"}},
 	{dir: "proxy/mysql/packet", own: []string{}, libs: []string{edwards}},
 	{dir: "proxy/mysql/sqltext", own: []string{"transport/clip", "transport/sqlquote"}, libs: []string{}},

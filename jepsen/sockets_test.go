@@ -48,7 +48,6 @@ var ownSockets = map[string]string{
 	"cli/zeroproxy/listen.go":            "MySQL clients",
 	"cli/zeroproxy/zabbix.go":            "a Zabbix server",
 	"cluster/config.go":                  "the default of Config.Dial",
-	"cluster/keeper/hook/rehearse.go":    "receivers of webhooks",
 	"cluster/keeper/monitor/exchange":    "Zabbix proxies",
 	"cluster/keeper/monitor/remotewrite": "receivers of metrics",
 	"proxy/ingress/listen.go":            "the frame port, which linkDir opens",

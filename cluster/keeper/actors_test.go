@@ -98,7 +98,8 @@ type actor struct {
 	client *transport.Client
 	stop   func() // ends its connection permanently
 
-	beating sync.Mutex // held during a heartbeat, so that none overtakes an earlier one
+	// beating holds a token during a heartbeat, so that none overtakes an earlier one. Waiting for a mutex would stop simulated time.
+	beating chan struct{}
 
 	mu      sync.Mutex
 	answers map[string]answer
@@ -146,6 +147,7 @@ type actor struct {
 func (f *rig) start(a *actor) *actor {
 	f.t.Helper()
 	a.f, a.answers, a.leased = f, map[string]answer{}, map[string]time.Time{}
+	a.beating = make(chan struct{}, 1)
 	a.client = f.client(a.hello, a.handle)
 	ctx, cancel := context.WithCancel(context.Background())
 	var run sync.WaitGroup

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -123,22 +124,24 @@ func TestForwardAfterCommit(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, plainDocument, tuning{waits: test.waits})
-			test.fail(f)
-			s := f.ended(f.startSwitch(1))
-			wantStates(t, s, wayDone...)
-			if s.Code != api.OK || s.Error != "" {
-				t.Errorf("it ended with %d %s", s.Code, s.Error)
-			}
-			if note := noteAt(s, test.state); !strings.Contains(note, test.says) {
-				t.Errorf("the note of %s is %q, want %q in it", test.state, note, test.says)
-			}
-			if got := f.tape.of(api.RestoreDatasource); len(got) != 0 {
-				t.Errorf("after the commit the old primary was restored: %v", got)
-			}
-			if test.more != nil {
-				test.more(t, f)
-			}
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, plainDocument, tuning{waits: test.waits})
+				test.fail(f)
+				s := f.ended(f.startSwitch(1))
+				wantStates(t, s, wayDone...)
+				if s.Code != api.OK || s.Error != "" {
+					t.Errorf("it ended with %d %s", s.Code, s.Error)
+				}
+				if note := noteAt(s, test.state); !strings.Contains(note, test.says) {
+					t.Errorf("the note of %s is %q, want %q in it", test.state, note, test.says)
+				}
+				if got := f.tape.of(api.RestoreDatasource); len(got) != 0 {
+					t.Errorf("after the commit the old primary was restored: %v", got)
+				}
+				if test.more != nil {
+					test.more(t, f)
+				}
+			})
 		})
 	}
 }
@@ -146,27 +149,31 @@ func TestForwardAfterCommit(t *testing.T) {
 // TestSlowProxyDoesNotHoldTheOthers: the others recover while one is not
 // pointed yet.
 func TestSlowProxyDoesNotHoldTheOthers(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{waits: func(w *switching.Waits) { w.Point, w.Inform = 50*time.Millisecond, time.Minute }})
-	f.proxies[0].on(api.SwitchProxyDatasource, silent)
-	entered, release := f.proxies[0].block(api.RecoverWritingProxyDatasource)
-	defer release()
-	id := f.startSwitch(1)
-	arrived(t, entered)
-	eventually(t, "the other one recovers", func() bool { return len(f.tape.of(api.RecoverWritingProxyDatasource)) == 2 })
-	if s := f.state().Switch(id); s.State != fsm.StateRecovering {
-		t.Errorf("the switch is in %s", s.State)
-	}
-	release()
-	f.ended(id)
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, tuning{waits: func(w *switching.Waits) { w.Point, w.Inform = 50*time.Millisecond, time.Minute }})
+		f.proxies[0].on(api.SwitchProxyDatasource, silent)
+		entered, release := f.proxies[0].block(api.RecoverWritingProxyDatasource)
+		defer release()
+		id := f.startSwitch(1)
+		arrived(t, entered)
+		eventually(t, "the other one recovers", func() bool { return len(f.tape.of(api.RecoverWritingProxyDatasource)) == 2 })
+		if s := f.state().Switch(id); s.State != fsm.StateRecovering {
+			t.Errorf("the switch is in %s", s.State)
+		}
+		release()
+		f.ended(id)
+	})
 }
 
 // TestProxyWithoutTheGroup: one that cannot write to the group counts as
 // stopped.
 func TestProxyWithoutTheGroup(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{})
-	for _, name := range []string{api.StopWritingProxyDatasource, api.SwitchProxyDatasource, api.RecoverWritingProxyDatasource} {
-		f.proxies[1].on(name, refuses(api.NoSuchGroup, "no host group orders"))
-	}
-	s := f.ended(f.startSwitch(1))
-	wantStates(t, s, wayDone...)
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, tuning{})
+		for _, name := range []string{api.StopWritingProxyDatasource, api.SwitchProxyDatasource, api.RecoverWritingProxyDatasource} {
+			f.proxies[1].on(name, refuses(api.NoSuchGroup, "no host group orders"))
+		}
+		s := f.ended(f.startSwitch(1))
+		wantStates(t, s, wayDone...)
+	})
 }

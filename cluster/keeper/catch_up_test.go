@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -86,27 +87,29 @@ func TestCandidateCatchesUp(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			f := behind(t, test.settings)
-			if test.arrange != nil {
-				test.arrange(f)
-				f.agents[1].beat()
-				f.agents[2].beat()
-			}
-			if test.to == 0 {
-				test.to = api.AnyIndex
-			}
-			s := f.ended(f.failOver(test.to, ""))
-			checks, text := catchUpChecks(s), s.Error
-			if test.primary != 0 && len(checks) > 0 {
-				text = checks[0].Detail
-			}
-			if f.group().Writable != test.primary || s.MayBeLost != "" || (len(checks) == 1) != test.tried || !strings.Contains(text, test.says) {
-				t.Errorf("the primary is %d, want %d and %q: %+v", f.group().Writable, test.primary, test.says, s)
-			}
-			if orders := f.ordersOf(api.SupplyDatasource); !test.tried && len(orders) > 0 {
-				t.Errorf("an order went to %v, though nobody catches up", orders)
-			}
-			wantStampsRise(t, f)
+			simnet.Bubble(t, func(t *testing.T) {
+				f := behind(t, test.settings)
+				if test.arrange != nil {
+					test.arrange(f)
+					f.agents[1].beat()
+					f.agents[2].beat()
+				}
+				if test.to == 0 {
+					test.to = api.AnyIndex
+				}
+				s := f.ended(f.failOver(test.to, ""))
+				checks, text := catchUpChecks(s), s.Error
+				if test.primary != 0 && len(checks) > 0 {
+					text = checks[0].Detail
+				}
+				if f.group().Writable != test.primary || s.MayBeLost != "" || (len(checks) == 1) != test.tried || !strings.Contains(text, test.says) {
+					t.Errorf("the primary is %d, want %d and %q: %+v", f.group().Writable, test.primary, test.says, s)
+				}
+				if orders := f.ordersOf(api.SupplyDatasource); !test.tried && len(orders) > 0 {
+					t.Errorf("an order went to %v, though nobody catches up", orders)
+				}
+				wantStampsRise(t, f)
+			})
 		})
 	}
 }
@@ -117,16 +120,18 @@ func TestCatchUpIsResumed(t *testing.T) {
 	for agent, order := range map[int]string{2: api.SupplyDatasource, 1: api.CatchUpDatasource} {
 		t.Run(order, func(t *testing.T) {
 			t.Parallel()
-			f := behind(t, "  never: "+db2+"\n")
-			entered, release := f.agents[agent].block(order)
-			defer release()
-			id := f.failOver(api.AnyIndex, "")
-			arrived(t, entered)
-			f.members[0].stop()
-			f.members[0].replaceKeeper()
-			if s := f.ended(id); s.State != fsm.StateDone || s.To != db1 || s.MayBeLost != "" || len(catchUpChecks(s)) != 1 {
-				t.Errorf("the record: %+v", s)
-			}
+			simnet.Bubble(t, func(t *testing.T) {
+				f := behind(t, "  never: "+db2+"\n")
+				entered, release := f.agents[agent].block(order)
+				defer release()
+				id := f.failOver(api.AnyIndex, "")
+				arrived(t, entered)
+				f.members[0].stop()
+				f.members[0].replaceKeeper()
+				if s := f.ended(id); s.State != fsm.StateDone || s.To != db1 || s.MayBeLost != "" || len(catchUpChecks(s)) != 1 {
+					t.Errorf("the record: %+v", s)
+				}
+			})
 		})
 	}
 }
@@ -134,34 +139,38 @@ func TestCatchUpIsResumed(t *testing.T) {
 // A candidate that is cut off from a running primary gets the fenced position from another replica.
 func TestCatchUpBesideFencedPrimary(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument(""), tuning{})
-	f.agents[1].set(func(a *actor) { a.received, a.applied = "0-1-90", "0-1-90" })
-	f.agents[1].beat()
-	f.agents[1].on(api.WaitPosition, refuses(api.PositionTimeout, "cut off"))
-	s := f.ended(f.failOver(1, ""))
-	if s.State != fsm.StateDone || s.To != db1 || len(catchUpChecks(s)) != 1 {
-		t.Errorf("the record: %+v", s)
-	}
-	if order := f.tape.of(api.WaitPosition)[0]; !bodyOf[api.WaitPositionRequest](t, order).Unblock {
-		t.Errorf("a failover waits behind locks: %s", order)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, autoDocument(""), tuning{})
+		f.agents[1].set(func(a *actor) { a.received, a.applied = "0-1-90", "0-1-90" })
+		f.agents[1].beat()
+		f.agents[1].on(api.WaitPosition, refuses(api.PositionTimeout, "cut off"))
+		s := f.ended(f.failOver(1, ""))
+		if s.State != fsm.StateDone || s.To != db1 || len(catchUpChecks(s)) != 1 {
+			t.Errorf("the record: %+v", s)
+		}
+		if order := f.tape.of(api.WaitPosition)[0]; !bodyOf[api.WaitPositionRequest](t, order).Unblock {
+			t.Errorf("a failover waits behind locks: %s", order)
+		}
+	})
 }
 
 // A dry run names the candidate that would catch up, and a replica from which nobody could.
 func TestDryRunForeseesCatchUp(t *testing.T) {
 	t.Parallel()
-	f := behind(t, "  never: "+db2+"\n")
-	dryRun := func() (answer api.SwitchDryRunAnswer) {
-		f.must(api.SwitchDryRun, api.SwitchStartRequest{HostGroup: "orders", ToIndex: api.AnyIndex, Reason: "test", Kind: api.KindFailover}, &answer)
-		return answer
-	}
-	foreseen := func(c api.Check) bool { return strings.Contains(c.Detail, "would first catch up from "+db2) }
-	if got := dryRun(); !got.Would || got.To != db1 || got.Automatic != "" || !slices.ContainsFunc(got.Checks, foreseen) {
-		t.Errorf("%+v", got)
-	}
-	f.agents[2].set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.CatchesUp = false } })
-	f.agents[2].beat()
-	if got := dryRun(); got.Would || got.Code != api.MayLoseWrites || !strings.Contains(got.Automatic, "no replica can catch up from it") {
-		t.Errorf("with a released agent: %+v", got)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := behind(t, "  never: "+db2+"\n")
+		dryRun := func() (answer api.SwitchDryRunAnswer) {
+			f.must(api.SwitchDryRun, api.SwitchStartRequest{HostGroup: "orders", ToIndex: api.AnyIndex, Reason: "test", Kind: api.KindFailover}, &answer)
+			return answer
+		}
+		foreseen := func(c api.Check) bool { return strings.Contains(c.Detail, "would first catch up from "+db2) }
+		if got := dryRun(); !got.Would || got.To != db1 || got.Automatic != "" || !slices.ContainsFunc(got.Checks, foreseen) {
+			t.Errorf("%+v", got)
+		}
+		f.agents[2].set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.CatchesUp = false } })
+		f.agents[2].beat()
+		if got := dryRun(); got.Would || got.Code != api.MayLoseWrites || !strings.Contains(got.Automatic, "no replica can catch up from it") {
+			t.Errorf("with a released agent: %+v", got)
+		}
+	})
 }

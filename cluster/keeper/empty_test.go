@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -21,23 +22,25 @@ func (f *rig) findingText(kind string) string {
 
 func TestEmptyKeepers(t *testing.T) {
 	t.Parallel()
-	f := newRig(t, 1, tuning{})
-	want := func(when, part string) {
-		t.Helper()
-		if text := f.findingText("keepers-empty"); (text == "") != (part == "") || !strings.Contains(text, part) {
-			t.Errorf("%s: %q, want %q", when, text, part)
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newRig(t, 1, tuning{})
+		want := func(when, part string) {
+			t.Helper()
+			if text := f.findingText("keepers-empty"); (text == "") != (part == "") || !strings.Contains(text, part) {
+				t.Errorf("%s: %q, want %q", when, text, part)
+			}
 		}
-	}
-	p := f.proxyOf("p1", "p1-1")
-	p.beat()
-	want("without databases", "")
-	p.set(func(a *actor) { a.stamps = map[string]api.Stamp{"orders": {}} })
-	p.beat()
-	want("with a proxy's stored group", "remember orders")
-	p.set(func(a *actor) { a.stamps = nil })
-	p.beat()
-	f.agent("a0", db0, "server-0")
-	want("with an agent", db0)
-	f.must(api.ConfigPush, api.ConfigPushRequest{Content: plainDocument}, nil)
-	want("with a configuration", "")
+		p := f.proxyOf("p1", "p1-1")
+		p.beat()
+		want("without databases", "")
+		p.set(func(a *actor) { a.stamps = map[string]api.Stamp{"orders": {}} })
+		p.beat()
+		want("with a proxy's stored group", "remember orders")
+		p.set(func(a *actor) { a.stamps = nil })
+		p.beat()
+		f.agent("a0", db0, "server-0")
+		want("with an agent", db0)
+		f.must(api.ConfigPush, api.ConfigPushRequest{Content: plainDocument}, nil)
+		want("with a configuration", "")
+	})
 }

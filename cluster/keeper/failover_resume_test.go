@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -32,27 +33,29 @@ func TestResumeFailover(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.state+" "+test.order, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, autoDocument(""), tuning{waits: holding})
-			f.beating()
-			if test.fails {
-				for _, a := range f.agents[1:] {
-					a.on(api.DrainDatasource, refuses(api.NotDrained, "no"))
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, autoDocument(""), tuning{waits: holding})
+				f.beating()
+				if test.fails {
+					for _, a := range f.agents[1:] {
+						a.on(api.DrainDatasource, refuses(api.NotDrained, "no"))
+					}
 				}
-			}
-			entered, release := test.actor(f).block(test.order)
-			defer release()
-			f.kill()
-			arrived(t, entered)
-			eventually(t, "the record is in "+test.state, func() bool { return f.state().Switch("orders-1").State == test.state })
-			m := f.members[0]
-			m.stop()
-			m.replaceKeeper()
-			s := f.ended("orders-1")
-			g := f.group()
-			if done := s.State == fsm.StateDone; done != !test.fails || (g.Writable != 0) != done || g.OpenSwitch != "" {
-				t.Errorf("it ended as %s (%s), the group is %+v", s.State, s.Error, g)
-			}
-			wantStampsRise(t, f)
+				entered, release := test.actor(f).block(test.order)
+				defer release()
+				f.kill()
+				arrived(t, entered)
+				eventually(t, "the record is in "+test.state, func() bool { return f.state().Switch("orders-1").State == test.state })
+				m := f.members[0]
+				m.stop()
+				m.replaceKeeper()
+				s := f.ended("orders-1")
+				g := f.group()
+				if done := s.State == fsm.StateDone; done != !test.fails || (g.Writable != 0) != done || g.OpenSwitch != "" {
+					t.Errorf("it ended as %s (%s), the group is %+v", s.State, s.Error, g)
+				}
+				wantStampsRise(t, f)
+			})
 		})
 	}
 }
@@ -61,44 +64,48 @@ func TestResumeFailover(t *testing.T) {
 // failover waits for its lease.
 func TestStuckFailoverIsSuperseded(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument("  prefer: "+db1+"\n"), short)
-	silence := f.beating()
-	f.agents[1].on(api.PromoteDatasource, refuses(api.MySQLUnreachable, "it died"))
-	f.kill()
-	eventually(t, "the promotion is stuck", func() bool { return len(f.tape.of(api.PromoteDatasource)) > 1 })
-	silence(f.agents[1])
-	f.agents[1].beat() // it has a lease for certain
-	f.agents[1].stop()
-	f.agents[1].disconnected()
-	id := f.failOver(2, api.PolicyAvailable)
-	s := f.ended(id)
-	wantStates(t, s, wayDone...)
-	old := f.show("orders-1")
-	if s.Supersedes != "orders-1" || s.From != db1 || old.State != fsm.StateSuperseded || old.Open || f.group().Writable != 2 {
-		t.Errorf("superseded %+v by %+v", old, s)
-	}
-	wantWaited(t, f, s, f.agents[1])
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, autoDocument("  prefer: "+db1+"\n"), short)
+		silence := f.beating()
+		f.agents[1].on(api.PromoteDatasource, refuses(api.MySQLUnreachable, "it died"))
+		f.kill()
+		eventually(t, "the promotion is stuck", func() bool { return len(f.tape.of(api.PromoteDatasource)) > 1 })
+		silence(f.agents[1])
+		f.agents[1].beat() // it has a lease for certain
+		f.agents[1].stop()
+		f.agents[1].disconnected()
+		id := f.failOver(2, api.PolicyAvailable)
+		s := f.ended(id)
+		wantStates(t, s, wayDone...)
+		old := f.show("orders-1")
+		if s.Supersedes != "orders-1" || s.From != db1 || old.State != fsm.StateSuperseded || old.Open || f.group().Writable != 2 {
+			t.Errorf("superseded %+v by %+v", old, s)
+		}
+		wantWaited(t, f, s, f.agents[1])
+	})
 }
 
 // The detector does so automatically, as far as the policy lets it.
 func TestDetectorSupersedes(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument("  prefer: "+db1+"\n  policy: available\n"), short)
-	silence := f.beating()
-	f.agents[1].on(api.PromoteDatasource, refuses(api.MySQLUnreachable, "it died"))
-	f.kill()
-	eventually(t, "the promotion is stuck", func() bool { return len(f.tape.of(api.PromoteDatasource)) > 1 })
-	silence(f.agents[1])
-	f.agents[1].beat() // it has a lease for certain
-	f.agents[1].stop()
-	f.agents[1].disconnected()
-	eventually(t, "it is superseded", func() bool { return f.state().Switch("orders-2") != nil })
-	s := f.ended("orders-2")
-	wantStates(t, s, wayDone...)
-	if s.To != db2 || s.RequestedBy != "detector" || !strings.Contains(s.VoteRule, "never opened") || f.show("orders-1").State != fsm.StateSuperseded {
-		t.Errorf("superseded by %+v", s)
-	}
-	wantWaited(t, f, s, f.agents[1])
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, autoDocument("  prefer: "+db1+"\n  policy: available\n"), short)
+		silence := f.beating()
+		f.agents[1].on(api.PromoteDatasource, refuses(api.MySQLUnreachable, "it died"))
+		f.kill()
+		eventually(t, "the promotion is stuck", func() bool { return len(f.tape.of(api.PromoteDatasource)) > 1 })
+		silence(f.agents[1])
+		f.agents[1].beat() // it has a lease for certain
+		f.agents[1].stop()
+		f.agents[1].disconnected()
+		eventually(t, "it is superseded", func() bool { return f.state().Switch("orders-2") != nil })
+		s := f.ended("orders-2")
+		wantStates(t, s, wayDone...)
+		if s.To != db2 || s.RequestedBy != "detector" || !strings.Contains(s.VoteRule, "never opened") || f.show("orders-1").State != fsm.StateSuperseded {
+			t.Errorf("superseded by %+v", s)
+		}
+		wantWaited(t, f, s, f.agents[1])
+	})
 }
 
 // TestLeaderMovesDuringFailover: the next of three keepers ends it, and waits
@@ -106,7 +113,7 @@ func TestDetectorSupersedes(t *testing.T) {
 func TestLeaderMovesDuringFailover(t *testing.T) {
 	t.Parallel()
 	for _, order := range []string{api.FenceDatasource, api.DrainDatasource} {
-		t.Run(order, func(t *testing.T) {
+		simnet.Run(t, order, func(t *testing.T) {
 			f := world(t, 3, autoDocument(""), tuning{})
 			f.beating()
 			a := f.agents[0]

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -62,55 +63,59 @@ func (f *rig) problem(text string) {
 // then db1 is, with a stamp above every one that was seen (R25).
 func TestRestoredKeeperAsks(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, shortLived)
-	began := time.Now()
-	f.raise(1)
-	f.agents[0].remembers(5, 0, db0)
-	f.agents[1].remembers(5, 5, db1)
-	f.agents[2].remembers(6, 5, db1) // 6 was spent
-	f.beatAll(f.agents[0], f.agents[1], f.proxies[0])
-	if answer := f.agents[0].beat(); len(answer.Grants) != 0 || answer.Moment != (api.Moment{}) {
-		t.Errorf("an agent of a frozen group is told %+v: it would take that for not being named any more (R20)", answer)
-	}
-	if answer := f.proxies[1].beat(); len(answer.Grants) != 0 {
-		t.Errorf("a proxy is granted %+v", answer.Grants)
-	}
-	wantCode(t, "a switch of a frozen group", f.ask(api.SwitchStart, api.SwitchStartRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, nil), api.GroupFrozen)
-	k := f.leader().keeper.Load()
-	eventually(t, "W is over", func() bool { return time.Since(began) > k.cfg.timing().Wait })
-	f.problem("orders is FROZEN")
-	f.problem(db2 + ": its agent is silent")
-	if !f.state().Group("orders").IsFrozen() {
-		t.Fatal("it was thawed although an agent is missing")
-	}
-	f.beatAll(f.agents[2])
-	g := f.thawed()
-	if g.Writable != 1 || g.Committed != 5 || g.Generation != 7 || f.state().Epoch() != 1 {
-		t.Errorf("thawed as %+v", g)
-	}
-	if answer := f.agents[1].beat(); len(answer.Grants) != 1 || !answer.Grants[0].Open || answer.Grants[0].Primary.Address != db1 || answer.Grants[0].Stamp != (api.Stamp{Epoch: 1, Generation: 7, Step: api.StepIdle}) {
-		t.Errorf("the primary is granted %+v", answer.Grants)
-	}
-	if show := f.group(); show.Frozen != "" || !strings.Contains(show.Thawed, "generation 5") {
-		t.Errorf("group show: %+v", show)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, shortLived)
+		began := time.Now()
+		f.raise(1)
+		f.agents[0].remembers(5, 0, db0)
+		f.agents[1].remembers(5, 5, db1)
+		f.agents[2].remembers(6, 5, db1) // 6 was spent
+		f.beatAll(f.agents[0], f.agents[1], f.proxies[0])
+		if answer := f.agents[0].beat(); len(answer.Grants) != 0 || answer.Moment != (api.Moment{}) {
+			t.Errorf("an agent of a frozen group is told %+v: it would take that for not being named any more (R20)", answer)
+		}
+		if answer := f.proxies[1].beat(); len(answer.Grants) != 0 {
+			t.Errorf("a proxy is granted %+v", answer.Grants)
+		}
+		wantCode(t, "a switch of a frozen group", f.ask(api.SwitchStart, api.SwitchStartRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, nil), api.GroupFrozen)
+		k := f.leader().keeper.Load()
+		eventually(t, "W is over", func() bool { return time.Since(began) > k.cfg.timing().Wait })
+		f.problem("orders is FROZEN")
+		f.problem(db2 + ": its agent is silent")
+		if !f.state().Group("orders").IsFrozen() {
+			t.Fatal("it was thawed although an agent is missing")
+		}
+		f.beatAll(f.agents[2])
+		g := f.thawed()
+		if g.Writable != 1 || g.Committed != 5 || g.Generation != 7 || f.state().Epoch() != 1 {
+			t.Errorf("thawed as %+v", g)
+		}
+		if answer := f.agents[1].beat(); len(answer.Grants) != 1 || !answer.Grants[0].Open || answer.Grants[0].Primary.Address != db1 || answer.Grants[0].Stamp != (api.Stamp{Epoch: 1, Generation: 7, Step: api.StepIdle}) {
+			t.Errorf("the primary is granted %+v", answer.Grants)
+		}
+		if show := f.group(); show.Frozen != "" || !strings.Contains(show.Thawed, "generation 5") {
+			t.Errorf("group show: %+v", show)
+		}
+	})
 }
 
 // TestWaitsAfterAFreeze: also when all have answered at once, leases of before must
 // be over (R2), and what counts was said after that.
 func TestWaitsAfterAFreeze(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, shortLived)
-	for _, a := range f.agents {
-		a.remembers(0, 0, db0)
-	}
-	f.beatAll(f.agents...)
-	began := time.Now()
-	f.raise(1)
-	f.thawed()
-	if took := time.Since(began); took < f.leader().keeper.Load().cfg.timing().Wait {
-		t.Errorf("thawed after %v: a lease of before may live", took)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, shortLived)
+		for _, a := range f.agents {
+			a.remembers(0, 0, db0)
+		}
+		f.beatAll(f.agents...)
+		began := time.Now()
+		f.raise(1)
+		f.thawed()
+		if took := time.Since(began); took < f.leader().keeper.Load().cfg.timing().Wait {
+			t.Errorf("thawed after %v: a lease of before may live", took)
+		}
+	})
 }
 
 // TestHigherStampFreezes: keepers that were put back without a word find out by what
@@ -127,7 +132,7 @@ func TestHigherStampFreezes(t *testing.T) {
 			f.proxies[0].beat()
 		}},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			f := world(t, 1, plainDocument, shortLived)
 			entered, release := f.proxies[0].block(api.StopWritingProxyDatasource)
 			defer release()
@@ -159,70 +164,74 @@ func TestHigherStampFreezes(t *testing.T) {
 // what that means.
 func TestOperatorThaws(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, shortLived)
-	f.raise(1)
-	f.agents[0].remembers(3, 0, db0)
-	f.agents[1].remembers(5, 5, db1)
-	f.beatAll(f.agents[0], f.agents[1])
-	f.problem(db2 + ": its agent is silent")
-	var answer api.GroupThawAnswer
-	ask := api.GroupThawRequest{HostGroup: "orders", Primary: db0}
-	f.must(api.GroupThaw, ask, &answer)
-	if answer.Done || len(answer.Agents) != 3 || !strings.Contains(strings.Join(answer.Warnings, "\n"), db2+": its agent is silent") || !f.state().Group("orders").IsFrozen() {
-		t.Errorf("what it would mean: %+v", answer)
-	}
-	wantCode(t, "a primary that is not of the group", f.ask(api.GroupThaw, api.GroupThawRequest{HostGroup: "orders", Primary: "10.0.0.9:1"}, nil), api.BadRequest)
-	wantCode(t, "no reason", f.ask(api.GroupThaw, api.GroupThawRequest{HostGroup: "orders", Primary: db1, Apply: true}, nil), api.BadRequest)
-	began := time.Now()
-	ask = api.GroupThawRequest{HostGroup: "orders", Primary: db1, Reason: "db3 burned", Apply: true}
-	f.must(api.GroupThaw, ask, &answer)
-	g := f.state().Group("orders")
-	if !answer.Done || g.IsFrozen() || g.Writable != 1 || g.Generation != 6 || g.Committed != 6 || !strings.Contains(g.Thawed, "db3 burned") {
-		t.Errorf("thawed as %+v, after %v", g, time.Since(began))
-	}
-	wantCode(t, "again", f.ask(api.GroupThaw, ask, nil), api.NotFrozen)
-	// The one that was missing comes back with what it knew: too late.
-	f.agents[2].remembers(8, 8, db2)
-	f.agents[2].beat()
-	if f.state().Group("orders").IsFrozen() {
-		t.Error("an agent that was away when it was decided froze the group again")
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, shortLived)
+		f.raise(1)
+		f.agents[0].remembers(3, 0, db0)
+		f.agents[1].remembers(5, 5, db1)
+		f.beatAll(f.agents[0], f.agents[1])
+		f.problem(db2 + ": its agent is silent")
+		var answer api.GroupThawAnswer
+		ask := api.GroupThawRequest{HostGroup: "orders", Primary: db0}
+		f.must(api.GroupThaw, ask, &answer)
+		if answer.Done || len(answer.Agents) != 3 || !strings.Contains(strings.Join(answer.Warnings, "\n"), db2+": its agent is silent") || !f.state().Group("orders").IsFrozen() {
+			t.Errorf("what it would mean: %+v", answer)
+		}
+		wantCode(t, "a primary that is not of the group", f.ask(api.GroupThaw, api.GroupThawRequest{HostGroup: "orders", Primary: "10.0.0.9:1"}, nil), api.BadRequest)
+		wantCode(t, "no reason", f.ask(api.GroupThaw, api.GroupThawRequest{HostGroup: "orders", Primary: db1, Apply: true}, nil), api.BadRequest)
+		began := time.Now()
+		ask = api.GroupThawRequest{HostGroup: "orders", Primary: db1, Reason: "db3 burned", Apply: true}
+		f.must(api.GroupThaw, ask, &answer)
+		g := f.state().Group("orders")
+		if !answer.Done || g.IsFrozen() || g.Writable != 1 || g.Generation != 6 || g.Committed != 6 || !strings.Contains(g.Thawed, "db3 burned") {
+			t.Errorf("thawed as %+v, after %v", g, time.Since(began))
+		}
+		wantCode(t, "again", f.ask(api.GroupThaw, ask, nil), api.NotFrozen)
+		// The one that was missing comes back with what it knew: too late.
+		f.agents[2].remembers(8, 8, db2)
+		f.agents[2].beat()
+		if f.state().Group("orders").IsFrozen() {
+			t.Error("an agent that was away when it was decided froze the group again")
+		}
+	})
 }
 
 // TestBadInputStamps: what an agent says of stamps is harmless when it cannot be, and
 // said.
 func TestBadInputStamps(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, shortLived)
-	for _, stamp := range []api.Stamp{{Generation: 1 << 60}, {Epoch: 1 << 60}, {Generation: 2, Step: 200}} {
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, shortLived)
+		for _, stamp := range []api.Stamp{{Generation: 1 << 60}, {Epoch: 1 << 60}, {Generation: 2, Step: 200}} {
+			f.agents[2].set(func(a *actor) {
+				a.says = func(b *api.AgentHeartbeatRequest) { b.HostGroup, b.Stamp = "orders", stamp }
+			})
+			f.agents[2].beat()
+			if f.state().Group("orders").IsFrozen() || f.state().Epoch() != 0 {
+				t.Fatalf("the stamp %s was believed", stamp)
+			}
+			f.problem("no restore explains")
+		}
 		f.agents[2].set(func(a *actor) {
-			a.says = func(b *api.AgentHeartbeatRequest) { b.HostGroup, b.Stamp = "orders", stamp }
+			a.says = func(b *api.AgentHeartbeatRequest) { b.HostGroup, b.Stamp = "nobody's", api.Stamp{Generation: 9} }
 		})
 		f.agents[2].beat()
-		if f.state().Group("orders").IsFrozen() || f.state().Epoch() != 0 {
-			t.Fatalf("the stamp %s was believed", stamp)
+		// A stamp that might be true stops writes until the others have answered. It
+		// does not make its sender the primary.
+		f.agents[2].remembers(9, 9, db2)
+		f.agents[2].beat()
+		if !f.state().Group("orders").IsFrozen() {
+			t.Fatal("not frozen")
 		}
-		f.problem("no restore explains")
-	}
-	f.agents[2].set(func(a *actor) {
-		a.says = func(b *api.AgentHeartbeatRequest) { b.HostGroup, b.Stamp = "nobody's", api.Stamp{Generation: 9} }
+		f.agents[0].remembers(0, 0, db0)
+		f.agents[1].remembers(0, 0, db0)
+		f.beatAll(f.agents...)
+		f.problem("only " + db2 + " says that " + db2 + " was made the primary in generation 9")
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		<-ctx.Done() // heartbeats go on meanwhile
+		if g := f.state().Group("orders"); !g.IsFrozen() || g.Writable != 0 {
+			t.Errorf("a liar is the primary: %+v", g)
+		}
 	})
-	f.agents[2].beat()
-	// A stamp that might be true stops writes until the others have answered. It
-	// does not make its sender the primary.
-	f.agents[2].remembers(9, 9, db2)
-	f.agents[2].beat()
-	if !f.state().Group("orders").IsFrozen() {
-		t.Fatal("not frozen")
-	}
-	f.agents[0].remembers(0, 0, db0)
-	f.agents[1].remembers(0, 0, db0)
-	f.beatAll(f.agents...)
-	f.problem("only " + db2 + " says that " + db2 + " was made the primary in generation 9")
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	<-ctx.Done() // heartbeats go on meanwhile
-	if g := f.state().Group("orders"); !g.IsFrozen() || g.Writable != 0 {
-		t.Errorf("a liar is the primary: %+v", g)
-	}
 }

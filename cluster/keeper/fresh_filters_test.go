@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -41,19 +42,21 @@ func TestFiltersAreReadAfresh(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, plainDocument, steady)
-			f.agents[0].set(func(a *actor) { a.dead = !test.fenced })
-			if f.agents[1].readsFilters(test.order, test.reading); test.ahead {
-				f.agents[1].set(func(a *actor) { a.received = "0-1-100" })
-			}
-			for _, a := range f.agents {
-				a.set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.Clients = &api.ClientView{} } })
-				a.beat()
-			}
-			s := f.ended(f.failOver(api.AnyIndex, test.policy))
-			if said := s.Error + s.MayBeLost; f.group().Writable != test.primary || !strings.Contains(said, test.says) || test.says == "" && said != "" {
-				t.Errorf("the primary is %d, want %d and %q: %+v", f.group().Writable, test.primary, test.says, s)
-			}
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, plainDocument, steady)
+				f.agents[0].set(func(a *actor) { a.dead = !test.fenced })
+				if f.agents[1].readsFilters(test.order, test.reading); test.ahead {
+					f.agents[1].set(func(a *actor) { a.received = "0-1-100" })
+				}
+				for _, a := range f.agents {
+					a.set(func(a *actor) { a.says = func(b *api.AgentHeartbeatRequest) { b.Clients = &api.ClientView{} } })
+					a.beat()
+				}
+				s := f.ended(f.failOver(api.AnyIndex, test.policy))
+				if said := s.Error + s.MayBeLost; f.group().Writable != test.primary || !strings.Contains(said, test.says) || test.says == "" && said != "" {
+					t.Errorf("the primary is %d, want %d and %q: %+v", f.group().Writable, test.primary, test.says, s)
+				}
+			})
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -187,45 +188,49 @@ func callers(f *rig) map[string]*transport.Client {
 }
 
 func TestRoles(t *testing.T) {
-	f := newRig(t, 1, tuning{})
-	f.settled()
-	before := f.state().Index()
-	for role, client := range callers(f) {
-		for name, d := range requestSpecs {
-			if d.roles == nil || slices.Contains(d.roles, role) {
-				continue
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newRig(t, 1, tuning{})
+		f.settled()
+		before := f.state().Index()
+		for role, client := range callers(f) {
+			for name, d := range requestSpecs {
+				if d.roles == nil || slices.Contains(d.roles, role) {
+					continue
+				}
+				_, err := client.Call(within(t), name, nil, []byte(d.body))
+				wantCode(t, name+" of a "+role, err, api.Forbidden)
 			}
-			_, err := client.Call(within(t), name, nil, []byte(d.body))
-			wantCode(t, name+" of a "+role, err, api.Forbidden)
 		}
-	}
-	if after := f.state().Index(); after != before {
-		t.Errorf("something was written: index %d, then %d", before, after)
-	}
+		if after := f.state().Index(); after != before {
+			t.Errorf("something was written: index %d, then %d", before, after)
+		}
+	})
 }
 
 func TestBadBodies(t *testing.T) {
-	f := newRig(t, 1, tuning{})
-	clients := callers(f)
-	f.settled()
-	before := f.state().Index()
-	for name, d := range requestSpecs {
-		role := api.RoleClient
-		if d.roles != nil {
-			role = d.roles[0]
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newRig(t, 1, tuning{})
+		clients := callers(f)
+		f.settled()
+		before := f.state().Index()
+		for name, d := range requestSpecs {
+			role := api.RoleClient
+			if d.roles != nil {
+				role = d.roles[0]
+			}
+			want := api.BadRequest
+			if d.proved {
+				want = api.PlainRefused
+			}
+			for _, body := range badBodies(t, d) {
+				_, err := clients[role].Call(within(t), name, nil, []byte(body))
+				wantCode(t, name+" with "+body, err, want)
+			}
 		}
-		want := api.BadRequest
-		if d.proved {
-			want = api.PlainRefused
+		if after := f.state().Index(); after != before {
+			t.Errorf("something was written: index %d, then %d", before, after)
 		}
-		for _, body := range badBodies(t, d) {
-			_, err := clients[role].Call(within(t), name, nil, []byte(body))
-			wantCode(t, name+" with "+body, err, want)
-		}
-	}
-	if after := f.state().Index(); after != before {
-		t.Errorf("something was written: index %d, then %d", before, after)
-	}
+	})
 }
 
 // badBodies are the ways to spoil a body: not JSON, not an object, each needed
@@ -259,34 +264,38 @@ func badBodies(t *testing.T, d requestSpec) []string {
 
 // TestEmptyBody: a request without needed members may come with no body.
 func TestEmptyBody(t *testing.T) {
-	f := newRig(t, 1, tuning{})
-	for _, name := range []string{api.ClusterView, api.MemberList, api.NodeStatus, api.ProxyList, api.ConfigList} {
-		if _, err := f.op.Call(within(t), name, nil, nil); err != nil {
-			t.Errorf("%s: %v", name, err)
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newRig(t, 1, tuning{})
+		for _, name := range []string{api.ClusterView, api.MemberList, api.NodeStatus, api.ProxyList, api.ConfigList} {
+			if _, err := f.op.Call(within(t), name, nil, nil); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
 		}
-	}
-	_, err := f.op.Call(within(t), "Restart", nil, nil)
-	wantCode(t, "an unknown request", err, api.UnknownRequest)
-	_, err = f.op.Call(within(t), api.ProxyList, nil, []byte(`{"limit":-1}`))
-	wantCode(t, "a limit below zero", err, api.BadRequest)
-	_, err = f.op.Call(within(t), api.ProxyList, nil, []byte(`{"cursor":"gone"}`))
-	wantCode(t, "a cursor that is gone", err, api.KeyMissing)
+		_, err := f.op.Call(within(t), "Restart", nil, nil)
+		wantCode(t, "an unknown request", err, api.UnknownRequest)
+		_, err = f.op.Call(within(t), api.ProxyList, nil, []byte(`{"limit":-1}`))
+		wantCode(t, "a limit below zero", err, api.BadRequest)
+		_, err = f.op.Call(within(t), api.ProxyList, nil, []byte(`{"cursor":"gone"}`))
+		wantCode(t, "a cursor that is gone", err, api.KeyMissing)
+	})
 }
 
 func TestHello(t *testing.T) {
-	f := newRig(t, 1, tuning{})
-	long := strings.Repeat("x", maxHello+1)
-	for i, hello := range []api.HelloRequest{
-		{}, {Role: "king", ID: "x"}, {Role: api.RoleOperator}, {Role: api.RoleClient, ID: long},
-		{Role: api.RoleProxy, ID: "p", Address: "a", Incarnation: "i"}, {Role: api.RoleProxy, ID: "p", Cluster: "c", Incarnation: "i"},
-		{Role: api.RoleProxy, ID: "p", Cluster: "c", Address: "a"}, {Role: api.RoleProxy, ID: "p", Cluster: "a/b", Address: "a", Incarnation: "i"}, {Role: api.RoleAgent, ID: "a", Address: "x:1"},
-		{Role: api.RoleAgent, ID: "a", Incarnation: "i"}, {Role: api.RoleAgent, ID: "a", Incarnation: "i", Address: long},
-	} {
-		_, err := f.client(hello, nil).Call(within(t), api.NodeStatus, nil, nil)
-		wantCode(t, fmt.Sprintf("hello %d", i), err, api.BadRequest)
-	}
-	f.must(api.NodeStatus, struct{}{}, nil)
-	if leader := f.op.Leader(); leader.Address != f.members[0].address || leader.ID != f.members[0].node.ID() {
-		t.Errorf("the answer to Hello names %+v", leader)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := newRig(t, 1, tuning{})
+		long := strings.Repeat("x", maxHello+1)
+		for i, hello := range []api.HelloRequest{
+			{}, {Role: "king", ID: "x"}, {Role: api.RoleOperator}, {Role: api.RoleClient, ID: long},
+			{Role: api.RoleProxy, ID: "p", Address: "a", Incarnation: "i"}, {Role: api.RoleProxy, ID: "p", Cluster: "c", Incarnation: "i"},
+			{Role: api.RoleProxy, ID: "p", Cluster: "c", Address: "a"}, {Role: api.RoleProxy, ID: "p", Cluster: "a/b", Address: "a", Incarnation: "i"}, {Role: api.RoleAgent, ID: "a", Address: "x:1"},
+			{Role: api.RoleAgent, ID: "a", Incarnation: "i"}, {Role: api.RoleAgent, ID: "a", Incarnation: "i", Address: long},
+		} {
+			_, err := f.client(hello, nil).Call(within(t), api.NodeStatus, nil, nil)
+			wantCode(t, fmt.Sprintf("hello %d", i), err, api.BadRequest)
+		}
+		f.must(api.NodeStatus, struct{}{}, nil)
+		if leader := f.op.Leader(); leader.Address != f.members[0].address || leader.ID != f.members[0].node.ID() {
+			t.Errorf("the answer to Hello names %+v", leader)
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -104,41 +105,43 @@ func TestPreflight(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			if test.content == "" {
-				test.content = plainDocument
-			}
-			f := world(t, 1, test.content, tuning{waits: func(w *switching.Waits) { w.Grace = 1e8 }})
-			test.before(f)
-			f.tape.clear()
-			s := f.ended(f.startSwitch(1))
-			if test.code == api.OK {
-				wantStates(t, s, wayDone...)
+			simnet.Bubble(t, func(t *testing.T) {
+				if test.content == "" {
+					test.content = plainDocument
+				}
+				f := world(t, 1, test.content, tuning{waits: func(w *switching.Waits) { w.Grace = 1e8 }})
+				test.before(f)
+				f.tape.clear()
+				s := f.ended(f.startSwitch(1))
+				if test.code == api.OK {
+					wantStates(t, s, wayDone...)
+					for _, g := range f.tape.of("") {
+						if g.to == "p2" && f.status("p2") == api.StatusUnreg {
+							t.Errorf("it is off the list, and %s came", g)
+						}
+					}
+					return
+				}
+				wantStates(t, s, undoneFrom(fsm.StatePreflight)...)
+				if s.Code != test.code || !strings.Contains(s.Error, `first "`+test.rule+`"`) {
+					t.Errorf("refused with %d %s, want %d and the rule %q", s.Code, s.Error, test.code, test.rule)
+				}
+				named := false
+				for _, c := range s.Checks {
+					named = named || c.Rule == test.rule && !c.OK
+				}
+				if !named {
+					t.Errorf("the rules are recorded as %+v", s.Checks)
+				}
 				for _, g := range f.tape.of("") {
-					if g.to == "p2" && f.status("p2") == api.StatusUnreg {
-						t.Errorf("it is off the list, and %s came", g)
+					if g.stamp.Step > api.StepRequested {
+						t.Errorf("nothing was to change, and %s came", g)
 					}
 				}
-				return
-			}
-			wantStates(t, s, undoneFrom(fsm.StatePreflight)...)
-			if s.Code != test.code || !strings.Contains(s.Error, `first "`+test.rule+`"`) {
-				t.Errorf("refused with %d %s, want %d and the rule %q", s.Code, s.Error, test.code, test.rule)
-			}
-			named := false
-			for _, c := range s.Checks {
-				named = named || c.Rule == test.rule && !c.OK
-			}
-			if !named {
-				t.Errorf("the rules are recorded as %+v", s.Checks)
-			}
-			for _, g := range f.tape.of("") {
-				if g.stamp.Step > api.StepRequested {
-					t.Errorf("nothing was to change, and %s came", g)
+				if g := f.group(); g.Writable != 0 || g.OpenSwitch != "" || g.Stamp.Step != api.StepIdle {
+					t.Errorf("the group afterwards: %+v", g)
 				}
-			}
-			if g := f.group(); g.Writable != 0 || g.OpenSwitch != "" || g.Stamp.Step != api.StepIdle {
-				t.Errorf("the group afterwards: %+v", g)
-			}
+			})
 		})
 	}
 }
@@ -146,23 +149,25 @@ func TestPreflight(t *testing.T) {
 // What a candidate has is compared with what the primary has also when it is a clone, whose binary log is empty.
 func TestPreflightOfAClone(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, tuning{})
-	f.agents[1].on(api.PreflightDatasource, func(ctx context.Context, g given) (any, error) {
-		a, err := f.agents[1].usual(ctx, g)
-		answer := a.(api.PreflightAnswer)
-		answer.State.Binlog = &api.Binlog{File: "bin.000001", Position: 4, GTIDSlavePos: "0-3-50"}
-		return answer, err
-	})
-	asked := make(chan string, 1)
-	f.agents[0].on(api.PreflightDatasource, func(ctx context.Context, g given) (any, error) {
-		select {
-		case asked <- bodyOf[api.PreflightDatasourceRequest](t, g).CandidateState:
-		default:
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, tuning{})
+		f.agents[1].on(api.PreflightDatasource, func(ctx context.Context, g given) (any, error) {
+			a, err := f.agents[1].usual(ctx, g)
+			answer := a.(api.PreflightAnswer)
+			answer.State.Binlog = &api.Binlog{File: "bin.000001", Position: 4, GTIDSlavePos: "0-3-50"}
+			return answer, err
+		})
+		asked := make(chan string, 1)
+		f.agents[0].on(api.PreflightDatasource, func(ctx context.Context, g given) (any, error) {
+			select {
+			case asked <- bodyOf[api.PreflightDatasourceRequest](t, g).CandidateState:
+			default:
+			}
+			return f.agents[0].usual(ctx, g)
+		})
+		f.ended(f.startSwitch(1))
+		if got := <-asked; got != "0-3-50" {
+			t.Errorf("the primary was asked about %q", got)
 		}
-		return f.agents[0].usual(ctx, g)
 	})
-	f.ended(f.startSwitch(1))
-	if got := <-asked; got != "0-3-50" {
-		t.Errorf("the primary was asked about %q", got)
-	}
 }

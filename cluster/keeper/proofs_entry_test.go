@@ -8,6 +8,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wait"
 )
@@ -44,48 +45,50 @@ func (r *rows) ProposeRowInTerm(ctx context.Context, term uint64, row ...fsm.Com
 // proposed. So the candidate has its lease with the commit; and the commit goes into
 // the log together with the fence.
 func TestCommitBringsTheLease(t *testing.T) {
-	var store *rows
-	f := world(t, 1, plainDocument, tuning{config: func(c *Config) { store = &rows{Store: c.Store, released: make(chan struct{})}; c.Store = store }, waits: func(w *switching.Waits) { w.Ahead = time.Minute }})
-	k := f.leader().keeper.Load()
-	candidate := f.agents[1]
-	type brought struct {
-		answer api.HeartbeatAnswer
-		err    error
-	}
-	came := make(chan brought, 1)
-	candidate.on(api.WaitPosition, func(ctx context.Context, g given) (any, error) {
-		store.held.Store(true)
-		go func() { _, _ = f.proxies[0].tryBeat() }() // its own proof does not end: the next one waits
-		for store.waits.Load() == 0 && ctx.Err() == nil {
-			wait.Sleep(ctx, time.Millisecond/4)
+	simnet.Bubble(t, func(t *testing.T) {
+		var store *rows
+		f := world(t, 1, plainDocument, tuning{config: func(c *Config) { store = &rows{Store: c.Store, released: make(chan struct{})}; c.Store = store }, waits: func(w *switching.Waits) { w.Ahead = time.Minute }})
+		k := f.leader().keeper.Load()
+		candidate := f.agents[1]
+		type brought struct {
+			answer api.HeartbeatAnswer
+			err    error
 		}
-		go func() {
-			answer, err := candidate.tryBeat()
-			came <- brought{answer, err}
-		}()
-		for !k.fleet.Proofs.Wanted() && ctx.Err() == nil {
-			wait.Sleep(ctx, time.Millisecond/4)
-		}
-		return candidate.usual(ctx, g)
-	})
-	candidate.on(api.PromoteDatasource, func(ctx context.Context, g given) (any, error) {
-		defer close(store.released)
-		defer store.held.Store(false)
-		select {
-		case b := <-came:
-			if b.err != nil {
-				t.Errorf("the heartbeat: %v", b.err)
-			} else if grant := only(t, b.answer); grant.Primary.Address != db1 || !grant.Open || grant.Stamp.Step != api.StepPromoting || b.answer.LeaseMS == 0 {
-				t.Errorf("the heartbeat of before the commit is answered %+v", b.answer)
+		came := make(chan brought, 1)
+		candidate.on(api.WaitPosition, func(ctx context.Context, g given) (any, error) {
+			store.held.Store(true)
+			go func() { _, _ = f.proxies[0].tryBeat() }() // its own proof does not end: the next one waits
+			for store.waits.Load() == 0 && ctx.Err() == nil {
+				wait.Sleep(ctx, time.Millisecond/4)
 			}
-		case <-time.After(10 * time.Second):
-			t.Error("the heartbeat waits for a proof of its own")
+			go func() {
+				answer, err := candidate.tryBeat()
+				came <- brought{answer, err}
+			}()
+			for !k.fleet.Proofs.Wanted() && ctx.Err() == nil {
+				wait.Sleep(ctx, time.Millisecond/4)
+			}
+			return candidate.usual(ctx, g)
+		})
+		candidate.on(api.PromoteDatasource, func(ctx context.Context, g given) (any, error) {
+			defer close(store.released)
+			defer store.held.Store(false)
+			select {
+			case b := <-came:
+				if b.err != nil {
+					t.Errorf("the heartbeat: %v", b.err)
+				} else if grant := only(t, b.answer); grant.Primary.Address != db1 || !grant.Open || grant.Stamp.Step != api.StepPromoting || b.answer.LeaseMS == 0 {
+					t.Errorf("the heartbeat of before the commit is answered %+v", b.answer)
+				}
+			case <-time.After(10 * time.Second):
+				t.Error("the heartbeat waits for a proof of its own")
+			}
+			return candidate.usual(ctx, g)
+		})
+		s := f.ended(f.startSwitch(1))
+		wantStates(t, s, wayDone...)
+		if store.commits.Load() != 1 {
+			t.Errorf("%d commits went into the log together with the fence", store.commits.Load())
 		}
-		return candidate.usual(ctx, g)
 	})
-	s := f.ended(f.startSwitch(1))
-	wantStates(t, s, wayDone...)
-	if store.commits.Load() != 1 {
-		t.Errorf("%d commits went into the log together with the fence", store.commits.Load())
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -57,54 +58,66 @@ func TestRewindNeedsARebuild(t *testing.T) {
 		"could not check": func(w *rewindable) { w.agents[0].on(api.DonorInspect, refuses(api.Busy, "not now")) },
 	} {
 		t.Run(reason, func(t *testing.T) {
-			w := newRewindable(t).inspecting()
-			spoil(w)
-			w.wantRefusal(reason)
+			t.Parallel()
+			simnet.Bubble(t, func(t *testing.T) {
+				w := newRewindable(t).inspecting()
+				spoil(w)
+				w.wantRefusal(reason)
 
-			w.inspecting().stalled.Store(api.RewindRestore, true)
-			w.stalled.Store(api.RewindSwap, true)
-			w.must(api.RewindStart, rewindRequest, nil)
-			spoil(w)
-			w.stalled.Store(api.RewindRestore, false)
-			w.until("the restored data waits while writes are open", func(g *fsm.HostGroup) bool {
-				var shown api.Rewind
-				w.must(api.RewindShow, api.RewindRef{HostGroup: "orders"}, &shown)
-				return g.Open() && strings.Contains(shown.Waits, reason)
+				w.inspecting().stalled.Store(api.RewindRestore, true)
+				w.stalled.Store(api.RewindSwap, true)
+				w.must(api.RewindStart, rewindRequest, nil)
+				spoil(w)
+				w.stalled.Store(api.RewindRestore, false)
+				w.until("the restored data waits while writes are open", func(g *fsm.HostGroup) bool {
+					var shown api.Rewind
+					w.must(api.RewindShow, api.RewindRef{HostGroup: "orders"}, &shown)
+					return g.Open() && strings.Contains(shown.Waits, reason)
+				})
+
+				w.inspecting().reaches(fsm.RewindSwapping)
+				spoil(w)
+				w.stalled.Store(api.RewindSwap, false)
+				w.reaches(fsm.RewindUndone)
+				if g := w.record(); !g.Open() || !strings.Contains(g.Rewind.Error, reason) || len(w.tape.of(api.RewindCommit)) != 0 {
+					t.Errorf("the group is %+v", g)
+				}
 			})
-
-			w.inspecting().reaches(fsm.RewindSwapping)
-			spoil(w)
-			w.stalled.Store(api.RewindSwap, false)
-			w.reaches(fsm.RewindUndone)
-			if g := w.record(); !g.Open() || !strings.Contains(g.Rewind.Error, reason) || len(w.tape.of(api.RewindCommit)) != 0 {
-				t.Errorf("the group is %+v", g)
-			}
 		})
 	}
 }
 
 func TestRewindNeedsOnlyOneRebuild(t *testing.T) {
-	w := newRewindable(t).inspecting()
-	w.setFreeSpace(99, w.agents[1])
-	var plan api.RewindPlanAnswer
-	if w.must(api.RewindPlan, rewindRequest, &plan); !strings.Contains(plan.Replicas[0].Waits, "no room") || plan.Replicas[1].Waits != "" {
-		t.Errorf("the plan is %+v", plan)
-	}
-	w.must(api.RewindStart, rewindRequest, nil)
-	w.reaches(fsm.RewindDone)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		w := newRewindable(t).inspecting()
+		w.setFreeSpace(99, w.agents[1])
+		var plan api.RewindPlanAnswer
+		if w.must(api.RewindPlan, rewindRequest, &plan); !strings.Contains(plan.Replicas[0].Waits, "no room") || plan.Replicas[1].Waits != "" {
+			t.Errorf("the plan is %+v", plan)
+		}
+		w.must(api.RewindStart, rewindRequest, nil)
+		w.reaches(fsm.RewindDone)
+	})
 }
 
 func TestRewindNeedsNoRebuildIfAvailable(t *testing.T) {
-	w := newTunedRewindable(t, document(db0+", "+db1+", "+db2, "", "  policy: available\n"), tuning{}).inspecting()
-	w.setFreeSpace(99, w.agents[1:]...)
-	w.must(api.RewindStart, rewindRequest, nil)
-	w.reaches(fsm.RewindDone)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		w := newTunedRewindable(t, document(db0+", "+db1+", "+db2, "", "  policy: available\n"), tuning{}).inspecting()
+		w.setFreeSpace(99, w.agents[1:]...)
+		w.must(api.RewindStart, rewindRequest, nil)
+		w.reaches(fsm.RewindDone)
+	})
 }
 
 func TestRewindHeedsTheRehearsalOfOlderAgents(t *testing.T) {
-	w := newRewindable(t)
-	w.alsoSay(func(b *api.AgentHeartbeatRequest) {
-		b.Rehearsal = &api.Rehearsal{Findings: []api.Finding{{Kind: "clone-unready", Text: "no room"}}}
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		w := newRewindable(t)
+		w.alsoSay(func(b *api.AgentHeartbeatRequest) {
+			b.Rehearsal = &api.Rehearsal{Findings: []api.Finding{{Kind: "clone-unready", Text: "no room"}}}
+		})
+		w.wantRefusal("no room")
 	})
-	w.wantRefusal("no room")
 }

@@ -18,19 +18,19 @@ import (
 	"github.com/zerokeeper/zero/cluster/internal/testdir"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
 
-// groupTiming is slow enough that a busy machine causes no election. A
-// keeper alone has nobody to wait for.
+// Raft's timeouts for a group, and for a single keeper, which has nobody to wait for.
 var (
 	groupTiming = cluster.Timing{Heartbeat: 2 * time.Second, Election: 2 * time.Second, Lease: 2 * time.Second, Commit: 50 * time.Millisecond}
 	aloneTiming = cluster.Timing{Heartbeat: 10 * time.Millisecond, Election: 10 * time.Millisecond, Lease: 10 * time.Millisecond, Commit: 5 * time.Millisecond}
 )
 
-// longLease, the longest that a keeper accepts, outlasts any test. Actors beat only when a test says so, and must not fall silent because the machine is slow.
+// longLease, the longest that a keeper accepts, outlasts any test. Actors beat only when a test says so, and must not count as silent in between.
 // A test in which a lease ends asks for a short one.
 const longLease = 30 * time.Second
 
@@ -84,7 +84,7 @@ func startMember(t *testing.T, log hclog.Logger, name string, listener net.Liste
 		endpoints = []string{m.address}
 	}
 	m.peers, err = transport.NewClient(transport.ClientConfig{
-		Endpoints: endpoints, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: name, Address: m.address},
+		Dial: simnet.DialContext, Endpoints: endpoints, Hello: api.HelloRequest{Role: api.RoleKeeper, ID: name, Address: m.address},
 		DialTimeout: patience, Invoker: wire.Config{PingTimeout: patience},
 	})
 	if err != nil {
@@ -92,7 +92,7 @@ func startMember(t *testing.T, log hclog.Logger, name string, listener net.Liste
 	}
 	cfg := cluster.DefaultConfig()
 	cfg.Name, cfg.Advertise, cfg.Listener, cfg.Timing, cfg.Now, cfg.Version = name, m.address, raftListener, groupTiming, clock.now, "test"
-	cfg.Logger = m.log.Named("cluster")
+	cfg.Dial, cfg.Logger = simnet.Dial, m.log.Named("cluster")
 	cfg.Logger.SetLevel(hclog.Info)
 	cfg.Dev, cfg.BootstrapExpect, cfg.Join, cfg.Peers = len(group) == 0, len(group), group, cluster.PeersOver(m.peers)
 	if cfg.Dev {
@@ -163,7 +163,6 @@ func (m *member) replaceKeeper() {
 	}
 	k.switches.Waits = switching.Waits{Grace: 2 * time.Second, Role: 2 * time.Second, Point: 2 * time.Second, Inform: 2 * time.Second, Restore: 3 * time.Second, Repoint: 2 * time.Second, Sweep: 50 * time.Millisecond, Ahead: 5 * time.Millisecond}
 	k.replicas.MinSilence, k.rewinds.Silence = 0, 0
-	k.env.Resume = func(context.Context) bool { return true } // a pause stops the actors too, and most would not repeat their heartbeats
 	if m.tuning.waits != nil {
 		m.tuning.waits(&k.switches.Waits)
 	}
@@ -225,7 +224,7 @@ func newRig(t *testing.T, size int, tune tuning) *rig {
 	var listeners []net.Listener
 	var addresses []string
 	for range size {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := simnet.Listen("127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -264,7 +263,7 @@ func (f *rig) client(hello api.HelloRequest, handler wire.Handler) *transport.Cl
 		endpoints = append(endpoints, m.address)
 	}
 	c, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: endpoints, Hello: hello, Handler: handler, BackoffMin: 2 * time.Millisecond, BackoffMax: 20 * time.Millisecond, GreyTime: 50 * time.Millisecond,
+		Dial: simnet.DialContext, Endpoints: endpoints, Hello: hello, Handler: handler, BackoffMin: 2 * time.Millisecond, BackoffMax: 20 * time.Millisecond, GreyTime: 50 * time.Millisecond,
 		DialTimeout: patience, Invoker: wire.Config{PingTimeout: patience}, // a dropped connection would repeat orders
 	})
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -62,25 +63,27 @@ func TestFailureBeforeCommit(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			tune := steady
-			if strings.HasSuffix(test.name, "does not answer") {
-				tune.config, tune.waits = expiring, func(w *switching.Waits) { stepwise(w); w.Grace = 500 * time.Millisecond }
-			}
-			f := world(t, 1, plainDocument, tune)
-			if tune.config != nil { // the leader would give a silent proxy only a moment for each order
-				f.beating()
-			}
-			test.fail(f)
-			err := f.ask(api.ClusterDatasourcesSwitch, api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, nil)
-			if wantCode(t, "the answer", err, test.code); err == nil || !strings.Contains(err.Error(), test.says) {
-				t.Errorf("the answer says %v, want %q in it", err, test.says)
-			}
-			s := f.show("orders-1")
-			wantStates(t, s, undoneFrom(test.state)...)
-			if s.Code != test.code || !strings.Contains(s.Error, test.says) {
-				t.Errorf("the record says %d %s", s.Code, s.Error)
-			}
-			wantUndone(t, f)
+			simnet.Bubble(t, func(t *testing.T) {
+				tune := steady
+				if strings.HasSuffix(test.name, "does not answer") {
+					tune.config, tune.waits = expiring, func(w *switching.Waits) { stepwise(w); w.Grace = 500 * time.Millisecond }
+				}
+				f := world(t, 1, plainDocument, tune)
+				if tune.config != nil { // the leader would give a silent proxy only a moment for each order
+					f.beating()
+				}
+				test.fail(f)
+				err := f.ask(api.ClusterDatasourcesSwitch, api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}, nil)
+				if wantCode(t, "the answer", err, test.code); err == nil || !strings.Contains(err.Error(), test.says) {
+					t.Errorf("the answer says %v, want %q in it", err, test.says)
+				}
+				s := f.show("orders-1")
+				wantStates(t, s, undoneFrom(test.state)...)
+				if s.Code != test.code || !strings.Contains(s.Error, test.says) {
+					t.Errorf("the record says %d %s", s.Code, s.Error)
+				}
+				wantUndone(t, f)
+			})
 		})
 	}
 }
@@ -148,15 +151,17 @@ var (
 // TestRefusalEndsTheDrain: when one proxy refuses to stop, the others are not
 // held until they have drained.
 func TestRefusalEndsTheDrain(t *testing.T) {
-	f := world(t, 1, slowDocument, patient)
-	f.proxies[1].on(api.StopWritingProxyDatasource, silent)
-	f.proxies[0].on(api.StopWritingProxyDatasource, f.refusesLast(api.DrainTimeout, "2 in flight"))
-	s := f.ended(f.startSwitch(1))
-	wantStates(t, s, undoneFrom(fsm.StateStopping)...)
-	if s.Code != api.DrainTimeout || !strings.Contains(s.Error, "proxy p1") || strings.Contains(s.Error, "p2") {
-		t.Errorf("the record says %d %s", s.Code, s.Error)
-	}
-	wantUndone(t, f)
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, slowDocument, patient)
+		f.proxies[1].on(api.StopWritingProxyDatasource, silent)
+		f.proxies[0].on(api.StopWritingProxyDatasource, f.refusesLast(api.DrainTimeout, "2 in flight"))
+		s := f.ended(f.startSwitch(1))
+		wantStates(t, s, undoneFrom(fsm.StateStopping)...)
+		if s.Code != api.DrainTimeout || !strings.Contains(s.Error, "proxy p1") || strings.Contains(s.Error, "p2") {
+			t.Errorf("the record says %d %s", s.Code, s.Error)
+		}
+		wantUndone(t, f)
+	})
 }
 
 // TestAbort: an operator may undo a switch at any step before the commit, and
@@ -176,7 +181,7 @@ func TestAbort(t *testing.T) {
 		{fsm.StateCatchingUp, api.WaitPosition, candidate},
 	}
 	for _, test := range tests {
-		t.Run(test.state+" "+test.order, func(t *testing.T) {
+		simnet.Run(t, test.state+" "+test.order, func(t *testing.T) {
 			f := world(t, 1, slowDocument, patient)
 			entered, release := test.actor(f).block(test.order)
 			defer release()
@@ -201,7 +206,7 @@ func TestAbort(t *testing.T) {
 			wantCode(t, "an abort of what is over", f.ask(api.SwitchAbort, api.SwitchRef{ID: "orders-1", Reason: "r"}, nil), api.InvalidSwitch)
 		})
 	}
-	t.Run("after the commit", func(t *testing.T) {
+	simnet.Run(t, "after the commit", func(t *testing.T) {
 		f := world(t, 1, plainDocument, tuning{})
 		entered, release := f.agents[1].block(api.PromoteDatasource)
 		id := f.startSwitch(1)

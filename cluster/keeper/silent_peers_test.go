@@ -7,6 +7,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/switching"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -25,18 +26,20 @@ func holding(w *switching.Waits) {
 // waited for again, neither to be pointed, for which all others are held, nor to recover.
 func TestStoppedProxyIsWaitedForOnce(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument("  need_vote: false\n"), tuning{config: short.config, waits: stubborn})
-	silence := f.beating()
-	for _, name := range []string{api.StopWritingProxyDatasource, api.SwitchProxyDatasource, api.RecoverWritingProxyDatasource, api.ProxyVoteFetch} {
-		f.proxies[1].on(name, silent)
-	}
-	silence(f.proxies[1])
-	f.kill()
-	s := f.opened() // in less than the minute that each wait would take
-	wantStates(t, s, wayDone...)
-	if note := noteAt(s, fsm.StateRecovering); !strings.Contains(note, "1 proxies write again; not yet: proxy p2") {
-		t.Errorf("the record says %q", note)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, autoDocument("  need_vote: false\n"), tuning{config: short.config, waits: stubborn})
+		silence := f.beating()
+		for _, name := range []string{api.StopWritingProxyDatasource, api.SwitchProxyDatasource, api.RecoverWritingProxyDatasource, api.ProxyVoteFetch} {
+			f.proxies[1].on(name, silent)
+		}
+		silence(f.proxies[1])
+		f.kill()
+		s := f.opened() // in less than the minute that each wait would take
+		wantStates(t, s, wayDone...)
+		if note := noteAt(s, fsm.StateRecovering); !strings.Contains(note, "1 proxies write again; not yet: proxy p2") {
+			t.Errorf("the record says %q", note)
+		}
+	})
 }
 
 // What a switch tells replicas last is told by heartbeats as well, and the record of the
@@ -60,13 +63,15 @@ func TestSwitchEndsWithoutThoseWhoDoNotCome(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, autoDocument(""), tuning{config: short.config, waits: test.waits})
-			f.agents[test.who].on(api.FollowDatasource, silent)
-			s := test.ended(f)
-			wantStates(t, s, wayDone...)
-			if note := noteAt(s, fsm.StateRepointing); !strings.Contains(note, "1 replicas follow") || !strings.Contains(note, f.agents[test.who].hello.Address) {
-				t.Errorf("the record says %q", note)
-			}
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, autoDocument(""), tuning{config: short.config, waits: test.waits})
+				f.agents[test.who].on(api.FollowDatasource, silent)
+				s := test.ended(f)
+				wantStates(t, s, wayDone...)
+				if note := noteAt(s, fsm.StateRepointing); !strings.Contains(note, "1 replicas follow") || !strings.Contains(note, f.agents[test.who].hello.Address) {
+					t.Errorf("the record says %q", note)
+				}
+			})
 		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -37,37 +38,39 @@ func meets(other *atomic.Pointer[rig]) tuning {
 // although no proxy and no agent ever changed sides.
 func TestTwoGroupsOnePrimary(t *testing.T) {
 	t.Parallel()
-	var old, recovered atomic.Pointer[rig]
-	o := world(t, 1, plainDocument, meets(&recovered))
-	r := world(t, 1, plainDocument, meets(&old))
-	r.raise(1)
-	for _, a := range r.agents {
-		a.remembers(0, 0, db0)
-	}
-	recovered.Store(r)
-	old.Store(o)
-	r.beatAll(r.agents...)
-	o.beatAll(o.agents...)
-	o.beatAll(o.proxies...)
-	r.problem("the keepers of another group serve it too (cluster " + o.state().ClusterID())
-	if answer := o.agents[0].beat(); len(answer.Grants) != 1 || !answer.Grants[0].Open {
-		t.Errorf("the old group grants its primary %+v", answer.Grants)
-	}
-	if !r.state().Group("orders").IsFrozen() || o.state().Group("orders").IsFrozen() {
-		t.Fatal("the recovered group serves beside the old one, or has stopped it")
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		var old, recovered atomic.Pointer[rig]
+		o := world(t, 1, plainDocument, meets(&recovered))
+		r := world(t, 1, plainDocument, meets(&old))
+		r.raise(1)
+		for _, a := range r.agents {
+			a.remembers(0, 0, db0)
+		}
+		recovered.Store(r)
+		old.Store(o)
+		r.beatAll(r.agents...)
+		o.beatAll(o.agents...)
+		o.beatAll(o.proxies...)
+		r.problem("the keepers of another group serve it too (cluster " + o.state().ClusterID())
+		if answer := o.agents[0].beat(); len(answer.Grants) != 1 || !answer.Grants[0].Open {
+			t.Errorf("the old group grants its primary %+v", answer.Grants)
+		}
+		if !r.state().Group("orders").IsFrozen() || o.state().Group("orders").IsFrozen() {
+			t.Fatal("the recovered group serves beside the old one, or has stopped it")
+		}
 
-	request := api.GroupThawRequest{HostGroup: "orders", Primary: db0, Reason: "the other keepers are lost"}
-	var answer api.GroupThawAnswer
-	r.must(api.GroupThaw, request, &answer)
-	if !strings.Contains(strings.Join(answer.Warnings, " "), "another group") {
-		t.Errorf("an operator is not warned: %q", answer.Warnings)
-	}
-	request.Apply = true
-	r.must(api.GroupThaw, request, &answer)
-	eventually(t, "the old group is frozen", func() bool { return o.state().Group("orders").IsFrozen() })
-	if answer := o.agents[0].beat(); len(answer.Grants) != 0 {
-		t.Errorf("two primaries: the old group still grants %+v", answer.Grants)
-	}
-	o.problem("keeper " + r.members[0].address + " of cluster " + r.state().ClusterID() + " has seen the stamp")
+		request := api.GroupThawRequest{HostGroup: "orders", Primary: db0, Reason: "the other keepers are lost"}
+		var answer api.GroupThawAnswer
+		r.must(api.GroupThaw, request, &answer)
+		if !strings.Contains(strings.Join(answer.Warnings, " "), "another group") {
+			t.Errorf("an operator is not warned: %q", answer.Warnings)
+		}
+		request.Apply = true
+		r.must(api.GroupThaw, request, &answer)
+		eventually(t, "the old group is frozen", func() bool { return o.state().Group("orders").IsFrozen() })
+		if answer := o.agents[0].beat(); len(answer.Grants) != 0 {
+			t.Errorf("two primaries: the old group still grants %+v", answer.Grants)
+		}
+		o.problem("keeper " + r.members[0].address + " of cluster " + r.state().ClusterID() + " has seen the stamp")
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -22,38 +23,40 @@ func TestStrangerRefusesFailover(t *testing.T) {
 	for _, name := range []string{"it acknowledges", "it has stopped", "a replica covers it"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, plainDocument, steady)
-			f.recordsReceived()
-			f.sees(api.Acknowledgers{Surplus: 1, Unrecorded: []api.Datasource{reporting}, Position: "0-1-99"})
-			if name != "it acknowledges" {
-				f.sees(api.Acknowledgers{Position: "0-1-120"})
-			}
-			if mark := f.state().Group("orders").Stranger; !strings.Contains(mark.Hosts, reporting.Address) {
-				t.Fatalf("the mark is %+v", mark)
-			}
-			if name == "a replica covers it" {
-				f.agents[1].set(func(a *actor) { a.received = "0-1-120" })
-				eventually(t, "the mark is cleared", func() bool {
-					f.agents[0].beat()
-					f.agents[1].beat()
-					return !f.state().Group("orders").Stranger.Marked()
-				})
-			}
-			f.agents[0].set(func(a *actor) { a.dead, a.says = true, nil })
-			f.agents[0].beat()
-			s := f.ended(f.failOver(api.AnyIndex, ""))
-			if name == "a replica covers it" {
-				wantStates(t, s, wayDone...)
-				return
-			}
-			if s.Code != api.MayLoseWrites || !strings.Contains(s.Error, reporting.Address) {
-				t.Fatalf("the lossless failover ended with %d %s", s.Code, s.Error)
-			}
-			f.cooldown()
-			s = f.ended(f.failOver(api.AnyIndex, api.PolicyAvailable))
-			if wantStates(t, s, wayDone...); !strings.Contains(s.MayBeLost, reporting.Address) || f.state().Group("orders").Stranger != (fsm.Stranger{}) {
-				t.Errorf("may be lost: %q; the mark is %+v", s.MayBeLost, f.state().Group("orders").Stranger)
-			}
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, plainDocument, steady)
+				f.recordsReceived()
+				f.sees(api.Acknowledgers{Surplus: 1, Unrecorded: []api.Datasource{reporting}, Position: "0-1-99"})
+				if name != "it acknowledges" {
+					f.sees(api.Acknowledgers{Position: "0-1-120"})
+				}
+				if mark := f.state().Group("orders").Stranger; !strings.Contains(mark.Hosts, reporting.Address) {
+					t.Fatalf("the mark is %+v", mark)
+				}
+				if name == "a replica covers it" {
+					f.agents[1].set(func(a *actor) { a.received = "0-1-120" })
+					eventually(t, "the mark is cleared", func() bool {
+						f.agents[0].beat()
+						f.agents[1].beat()
+						return !f.state().Group("orders").Stranger.Marked()
+					})
+				}
+				f.agents[0].set(func(a *actor) { a.dead, a.says = true, nil })
+				f.agents[0].beat()
+				s := f.ended(f.failOver(api.AnyIndex, ""))
+				if name == "a replica covers it" {
+					wantStates(t, s, wayDone...)
+					return
+				}
+				if s.Code != api.MayLoseWrites || !strings.Contains(s.Error, reporting.Address) {
+					t.Fatalf("the lossless failover ended with %d %s", s.Code, s.Error)
+				}
+				f.cooldown()
+				s = f.ended(f.failOver(api.AnyIndex, api.PolicyAvailable))
+				if wantStates(t, s, wayDone...); !strings.Contains(s.MayBeLost, reporting.Address) || f.state().Group("orders").Stranger != (fsm.Stranger{}) {
+					t.Errorf("may be lost: %q; the mark is %+v", s.MayBeLost, f.state().Group("orders").Stranger)
+				}
+			})
 		})
 	}
 }
@@ -71,27 +74,29 @@ func TestSemiSyncOffRefusesFailover(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, plainDocument, steady)
-			f.recordsReceived()
-			reports := func(position string, stillOff bool) {
-				f.agents[0].set(func(a *actor) {
-					a.says = func(b *api.AgentHeartbeatRequest) {
-						b.Released, b.SemiSync.WasOff, b.SemiSync.StillOff = position, true, stillOff
-						b.Acknowledgers = &api.Acknowledgers{Position: "0-1-98"}
-					}
-				})
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, plainDocument, steady)
+				f.recordsReceived()
+				reports := func(position string, stillOff bool) {
+					f.agents[0].set(func(a *actor) {
+						a.says = func(b *api.AgentHeartbeatRequest) {
+							b.Released, b.SemiSync.WasOff, b.SemiSync.StillOff = position, true, stillOff
+							b.Acknowledgers = &api.Acknowledgers{Position: "0-1-98"}
+						}
+					})
+					f.agents[0].beat()
+				}
+				reports("0-1-98", true)
+				if reports("0-1-99", true); test.onAgainAt != "" {
+					reports(test.onAgainAt, false)
+				}
+				f.agents[0].set(func(a *actor) { a.dead, a.says = true, nil })
 				f.agents[0].beat()
-			}
-			reports("0-1-98", true)
-			if reports("0-1-99", true); test.onAgainAt != "" {
-				reports(test.onAgainAt, false)
-			}
-			f.agents[0].set(func(a *actor) { a.dead, a.says = true, nil })
-			f.agents[0].beat()
-			s := f.ended(f.failOver(api.AnyIndex, ""))
-			if s.Code != test.code || s.MayBeLost != "" || s.Code != api.OK && !strings.Contains(s.Error, "semi-sync was off") {
-				t.Errorf("the lossless failover ended with %d %s, and may have lost %q", s.Code, s.Error, s.MayBeLost)
-			}
+				s := f.ended(f.failOver(api.AnyIndex, ""))
+				if s.Code != test.code || s.MayBeLost != "" || s.Code != api.OK && !strings.Contains(s.Error, "semi-sync was off") {
+					t.Errorf("the lossless failover ended with %d %s, and may have lost %q", s.Code, s.Error, s.MayBeLost)
+				}
+			})
 		})
 	}
 }
@@ -99,15 +104,17 @@ func TestSemiSyncOffRefusesFailover(t *testing.T) {
 // A filtered replica has every GTID and not every row, so a failover to it never says that no write is missing.
 func TestFailoverToAFilteredReplica(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, plainDocument, steady)
-	f.agents[1].set(func(a *actor) {
-		a.says = func(b *api.AgentHeartbeatRequest) {
-			b.Clients = &api.ClientView{Filters: map[string]string{"replicate_ignore_table": "shop.u"}}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, steady)
+		f.agents[1].set(func(a *actor) {
+			a.says = func(b *api.AgentHeartbeatRequest) {
+				b.Clients = &api.ClientView{Filters: map[string]string{"replicate_ignore_table": "shop.u"}}
+			}
+		})
+		f.agents[1].beat()
+		f.agents[0].set(func(a *actor) { a.dead = true })
+		if s := f.ended(f.failOver(1, "")); !strings.Contains(s.MayBeLost, "replicate_ignore_table") {
+			t.Errorf("it ended in %s, and may be lost: %q", s.State, s.MayBeLost)
 		}
 	})
-	f.agents[1].beat()
-	f.agents[0].set(func(a *actor) { a.dead = true })
-	if s := f.ended(f.failOver(1, "")); !strings.Contains(s.MayBeLost, "replicate_ignore_table") {
-		t.Errorf("it ended in %s, and may be lost: %q", s.State, s.MayBeLost)
-	}
 }

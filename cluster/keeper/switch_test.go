@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -39,8 +41,9 @@ func TestPlannedSwitch(t *testing.T) {
 		}},
 	}
 	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
+		simnet.Run(t, test.name, func(t *testing.T) {
 			f := world(t, 1, plainDocument, tuning{})
+			simnet.SetDelay(time.Millisecond) // the record must show a blackout above 0
 			if err := test.ask(f); err != nil {
 				t.Fatal(err)
 			}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
@@ -96,46 +97,48 @@ func TestWordsOfTheStateMachine(t *testing.T) {
 // TestEveryRequestHasAHandler: what the wire's tables name for keepers is
 // answered, and nothing else is.
 func TestEveryRequestHasAHandler(t *testing.T) {
-	files, err := filepath.Glob("../../transport/api/*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	// One request from each block of names that proxies, agents or the connection itself answer.
-	others := []string{api.Hello, api.PushConfig, api.ActivateProxy, api.ProxyVoteFetch, api.LoadFetch, api.FenceDatasource, api.BorrowLease, api.CloneDatasource,
-		api.DebugFetch, api.RestartDatasource, api.RewindInspect, api.RewindRestore, api.AdoptDatasource, api.DonorInspect}
-	named := map[string]bool{}
-	for _, file := range files {
-		for _, block := range constants(t, file) {
-			if slices.ContainsFunc(others, func(name string) bool { return block[name] != "" }) {
-				continue
-			}
-			for name, value := range block {
-				if name == value {
-					named[name] = true
+	simnet.Bubble(t, func(t *testing.T) {
+		files, err := filepath.Glob("../../transport/api/*.go")
+		if err != nil {
+			t.Fatal(err)
+		}
+		// One request from each block of names that proxies, agents or the connection itself answer.
+		others := []string{api.Hello, api.PushConfig, api.ActivateProxy, api.ProxyVoteFetch, api.LoadFetch, api.FenceDatasource, api.BorrowLease, api.CloneDatasource,
+			api.DebugFetch, api.RestartDatasource, api.RewindInspect, api.RewindRestore, api.AdoptDatasource, api.DonorInspect}
+		named := map[string]bool{}
+		for _, file := range files {
+			for _, block := range constants(t, file) {
+				if slices.ContainsFunc(others, func(name string) bool { return block[name] != "" }) {
+					continue
+				}
+				for name, value := range block {
+					if name == value {
+						named[name] = true
+					}
 				}
 			}
 		}
-	}
-	if len(named) < 30 {
-		t.Fatalf("only %d requests were found", len(named))
-	}
-	handlers := idleKeeper(t).handlers
-	for name := range named {
-		if handlers[name] == nil {
-			t.Errorf("nobody answers %s", name)
+		if len(named) < 30 {
+			t.Fatalf("only %d requests were found", len(named))
 		}
-		if _, ok := requestSpecs[name]; !ok && name != api.SectionForward && name != api.Watch {
-			t.Errorf("%s is not in the table of the tests", name)
+		handlers := idleKeeper(t).handlers
+		for name := range named {
+			if handlers[name] == nil {
+				t.Errorf("nobody answers %s", name)
+			}
+			if _, ok := requestSpecs[name]; !ok && name != api.SectionForward && name != api.Watch {
+				t.Errorf("%s is not in the table of the tests", name)
+			}
 		}
-	}
-	for name := range handlers {
-		if !slices.ContainsFunc([]string{api.RoleKeeper, api.RoleProxy, api.RoleNode, api.RoleAgent, api.RoleOperator}, func(role string) bool {
-			return access.Judge(wire.Principal{Role: role, Identity: &api.Identity{Role: role}}, name) == nil
-		}) {
-			t.Errorf("%s is answered, and no row of package access lets anybody send it", name)
+		for name := range handlers {
+			if !slices.ContainsFunc([]string{api.RoleKeeper, api.RoleProxy, api.RoleNode, api.RoleAgent, api.RoleOperator}, func(role string) bool {
+				return access.Judge(wire.Principal{Role: role, Identity: &api.Identity{Role: role}}, name) == nil
+			}) {
+				t.Errorf("%s is answered, and no row of package access lets anybody send it", name)
+			}
+			if !named[name] {
+				t.Errorf("%s is answered, and no table of the wire has it for keepers", name)
+			}
 		}
-		if !named[name] {
-			t.Errorf("%s is answered, and no table of the wire has it for keepers", name)
-		}
-	}
+	})
 }

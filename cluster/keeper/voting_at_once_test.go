@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -78,11 +79,13 @@ func TestProbesAtOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, autoDocument(""), short)
-			for _, p := range f.proxies {
-				p.votesBy(probesRefused)
-			}
-			play(t, f, f.beating())
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, autoDocument(""), short)
+				for _, p := range f.proxies {
+					p.votesBy(probesRefused)
+				}
+				play(t, f, f.beating())
+			})
 		})
 	}
 }

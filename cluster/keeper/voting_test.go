@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -39,54 +40,56 @@ func TestVoting(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			content := document(db0+", "+db1+", "+db2, "", fmt.Sprintf("  vote_approve_ratio: %d", test.ratio))
-			f := world(t, 1, content, tuning{config: func(c *Config) { c.VoteTimeout = 2 * time.Second }})
-			votes := 0
-			for i, a := range test.answers {
-				if i >= len(f.proxies) {
-					f.proxies = append(f.proxies, f.proxy(fmt.Sprintf("p%d", i+1)))
+			simnet.Bubble(t, func(t *testing.T) {
+				content := document(db0+", "+db1+", "+db2, "", fmt.Sprintf("  vote_approve_ratio: %d", test.ratio))
+				f := world(t, 1, content, tuning{config: func(c *Config) { c.VoteTimeout = 2 * time.Second }})
+				votes := 0
+				for i, a := range test.answers {
+					if i >= len(f.proxies) {
+						f.proxies = append(f.proxies, f.proxy(fmt.Sprintf("p%d", i+1)))
+					}
+					f.proxies[i].on(api.ProxyVoteFetch, a)
 				}
-				f.proxies[i].on(api.ProxyVoteFetch, a)
-			}
-			body := api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "probes failed"}
-			err := send(t, f.proxies[0].client, api.ClusterDatasourcesSwitch, nil, body, nil)
-			s := f.show("orders-1")
-			if test.pass {
-				wantCode(t, "the answer", err, api.OK)
-				wantStates(t, s, wayDone...)
-			} else {
-				wantCode(t, "the answer", err, api.TooFewVotes)
-				wantStates(t, s, undoneFrom(fsm.StateVoting)...)
-			}
-			if len(s.Votes) != len(test.answers) {
-				t.Fatalf("%d votes are recorded, want %d: %+v", len(s.Votes), len(test.answers), s.Votes)
-			}
-			for _, v := range s.Votes {
-				if v.Vote {
-					votes++
+				body := api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "probes failed"}
+				err := send(t, f.proxies[0].client, api.ClusterDatasourcesSwitch, nil, body, nil)
+				s := f.show("orders-1")
+				if test.pass {
+					wantCode(t, "the answer", err, api.OK)
+					wantStates(t, s, wayDone...)
+				} else {
+					wantCode(t, "the answer", err, api.TooFewVotes)
+					wantStates(t, s, undoneFrom(fsm.StateVoting)...)
 				}
-				switch {
-				case v.NoAnswer != "" && v.Vote, v.NoAnswer == "" && (v.Failures != 3 || v.Error != "2013 lost" || v.HostGroup != "orders" || v.ToIndex != 1):
-					t.Errorf("vote %+v", v)
-				case v.NoAnswer == "" && !v.Vote && (v.LastSuccess == nil || !v.LastSuccess.Equal(last)):
-					t.Errorf("its last success is %v, want %v", v.LastSuccess, last)
+				if len(s.Votes) != len(test.answers) {
+					t.Fatalf("%d votes are recorded, want %d: %+v", len(s.Votes), len(test.answers), s.Votes)
 				}
-			}
-			if want := fmt.Sprintf("%d of %d proxies voted for it; more than %d%% needed, or all", votes, len(test.answers), test.ratio); s.VoteRule != want {
-				t.Errorf("the rule is recorded as %q, want %q", s.VoteRule, want)
-			}
+				for _, v := range s.Votes {
+					if v.Vote {
+						votes++
+					}
+					switch {
+					case v.NoAnswer != "" && v.Vote, v.NoAnswer == "" && (v.Failures != 3 || v.Error != "2013 lost" || v.HostGroup != "orders" || v.ToIndex != 1):
+						t.Errorf("vote %+v", v)
+					case v.NoAnswer == "" && !v.Vote && (v.LastSuccess == nil || !v.LastSuccess.Equal(last)):
+						t.Errorf("its last success is %v, want %v", v.LastSuccess, last)
+					}
+				}
+				if want := fmt.Sprintf("%d of %d proxies voted for it; more than %d%% needed, or all", votes, len(test.answers), test.ratio); s.VoteRule != want {
+					t.Errorf("the rule is recorded as %q, want %q", s.VoteRule, want)
+				}
+			})
 		})
 	}
 }
 
 func TestVotingSkipped(t *testing.T) {
-	t.Run("operator", func(t *testing.T) {
+	simnet.Run(t, "operator", func(t *testing.T) {
 		f := world(t, 1, plainDocument, tuning{})
 		if s := f.ended(f.startSwitch(1)); s.VoteRule != "skipped: operator" || len(s.Votes) != 0 || len(f.tape.of(api.ProxyVoteFetch)) != 0 {
 			t.Errorf("rule %q, votes %v", s.VoteRule, s.Votes)
 		}
 	})
-	t.Run("config", func(t *testing.T) {
+	simnet.Run(t, "config", func(t *testing.T) {
 		f := world(t, 1, document(db0+", "+db1, "", "  need_vote: false"), tuning{})
 		body := api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}
 		wantCode(t, "the answer", send(t, f.proxies[0].client, api.ClusterDatasourcesSwitch, nil, body, nil), api.OK)
@@ -98,13 +101,15 @@ func TestVotingSkipped(t *testing.T) {
 
 // TestUnregisteredProxiesHaveNoVote: they are neither asked nor counted.
 func TestUnregisteredProxiesHaveNoVote(t *testing.T) {
-	f := world(t, 1, plainDocument, tuning{})
-	f.must(api.ProxyDrop, api.ProxyRef{ID: "p2", Reason: "repair"}, nil)
-	body := api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}
-	wantCode(t, "the answer", send(t, f.proxies[0].client, api.ClusterDatasourcesSwitch, nil, body, nil), api.OK)
-	if s := f.show("orders-1"); len(s.Votes) != 1 || s.Votes[0].Proxy != "p1" {
-		t.Errorf("votes %+v", s.Votes)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, plainDocument, tuning{})
+		f.must(api.ProxyDrop, api.ProxyRef{ID: "p2", Reason: "repair"}, nil)
+		body := api.ClusterDatasourcesSwitchRequest{HostGroup: "orders", ToIndex: 1, Reason: "r"}
+		wantCode(t, "the answer", send(t, f.proxies[0].client, api.ClusterDatasourcesSwitch, nil, body, nil), api.OK)
+		if s := f.show("orders-1"); len(s.Votes) != 1 || s.Votes[0].Proxy != "p1" {
+			t.Errorf("votes %+v", s.Votes)
+		}
+	})
 }
 
 // TestSilentProxiesHaveNoVote: a proxy that dies with the primary, on the same host for example,
@@ -113,23 +118,25 @@ func TestSilentProxiesHaveNoVote(t *testing.T) {
 	for name, disconnects := range map[string]bool{"its process dies": true, "its host is cut off": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := world(t, 1, autoDocument(""), short)
-			silence := f.beating()
-			f.proxies[1].on(api.ProxyVoteFetch, silent)
-			f.proxies[1].on(api.StopWritingProxyDatasource, silent)
-			silence(f.proxies[1])
-			if disconnects {
-				f.proxies[1].stop()
-			}
-			f.kill()
-			s := f.opened()
-			wantStates(t, s, wayDone...)
-			if !strings.Contains(s.VoteRule, "1 of 1 proxies voted for it") || !strings.Contains(s.VoteRule, "without a vote: p2; beside the proxies, its agent says that mysqld is dead") {
-				t.Errorf("the rule: %s", s.VoteRule)
-			}
-			if took := stepTime(s, fsm.StateRecovering).Sub(stepTime(s, fsm.StateRequested)); took > 2*f.leader().keeper.Load().cfg.timing().Wait {
-				t.Errorf("it took %v", took)
-			}
+			simnet.Bubble(t, func(t *testing.T) {
+				f := world(t, 1, autoDocument(""), short)
+				silence := f.beating()
+				f.proxies[1].on(api.ProxyVoteFetch, silent)
+				f.proxies[1].on(api.StopWritingProxyDatasource, silent)
+				silence(f.proxies[1])
+				if disconnects {
+					f.proxies[1].stop()
+				}
+				f.kill()
+				s := f.opened()
+				wantStates(t, s, wayDone...)
+				if !strings.Contains(s.VoteRule, "1 of 1 proxies voted for it") || !strings.Contains(s.VoteRule, "without a vote: p2; beside the proxies, its agent says that mysqld is dead") {
+					t.Errorf("the rule: %s", s.VoteRule)
+				}
+				if took := stepTime(s, fsm.StateRecovering).Sub(stepTime(s, fsm.StateRequested)); took > 2*f.leader().keeper.Load().cfg.timing().Wait {
+					t.Errorf("it took %v", took)
+				}
+			})
 		})
 	}
 }
@@ -137,17 +144,19 @@ func TestSilentProxiesHaveNoVote(t *testing.T) {
 // TestVoteNamesTheCandidatesError: why a proxy cannot log in to the candidate is in the record.
 func TestVoteNamesTheCandidatesError(t *testing.T) {
 	t.Parallel()
-	f := world(t, 1, autoDocument(""), short)
-	f.beating()
-	for _, p := range f.proxies {
-		p.on(api.ProxyVoteFetch, says(api.ProxyVote{HostGroup: "orders", ToIndex: 1, Failures: 4, Error: "2003 refused", TargetError: "1045 Access denied for user 'zero_probe'"}))
-	}
-	f.kill()
-	s := f.opened()
-	if wantStates(t, s, undoneFrom(fsm.StateVoting)...); s.Code != api.TooFewVotes || len(s.Votes) != 2 {
-		t.Fatalf("%d %s, votes %+v", s.Code, s.Error, s.Votes)
-	}
-	if want := "2003 refused; it cannot log in to " + db1 + ": 1045 Access denied for user 'zero_probe'"; s.Votes[0].Error != want {
-		t.Errorf("the vote says %q, want %q", s.Votes[0].Error, want)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		f := world(t, 1, autoDocument(""), short)
+		f.beating()
+		for _, p := range f.proxies {
+			p.on(api.ProxyVoteFetch, says(api.ProxyVote{HostGroup: "orders", ToIndex: 1, Failures: 4, Error: "2003 refused", TargetError: "1045 Access denied for user 'zero_probe'"}))
+		}
+		f.kill()
+		s := f.opened()
+		if wantStates(t, s, undoneFrom(fsm.StateVoting)...); s.Code != api.TooFewVotes || len(s.Votes) != 2 {
+			t.Fatalf("%d %s, votes %+v", s.Code, s.Error, s.Votes)
+		}
+		if want := "2003 refused; it cannot log in to " + db1 + ": 1045 Access denied for user 'zero_probe'"; s.Votes[0].Error != want {
+			t.Errorf("the vote says %q, want %q", s.Votes[0].Error, want)
+		}
+	})
 }

@@ -130,8 +130,8 @@ func (a *actor) beat() api.HeartbeatAnswer {
 }
 
 func (a *actor) tryBeat() (api.HeartbeatAnswer, error) {
-	a.beating.Lock()
-	defer a.beating.Unlock()
+	a.beating <- struct{}{}
+	defer func() { <-a.beating }()
 	a.mu.Lock()
 	a.seq++
 	var name string

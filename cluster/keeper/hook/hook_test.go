@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -29,6 +31,7 @@ var event = Event{
 // script is a program of a test.
 func script(t *testing.T, text string) []string {
 	t.Helper()
+	simnet.RealTime(t, "a child process")
 	path := filepath.Join(t.TempDir(), "hook.sh")
 	if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
 		t.Fatal(err)
@@ -146,6 +149,7 @@ func TestProgramThatFloods(t *testing.T) {
 }
 
 func TestWebhook(t *testing.T) {
+	simnet.RealTime(t, "sockets for the webhook's own dialer")
 	var calls atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		calls.Add(1)
@@ -173,6 +177,7 @@ func TestWebhook(t *testing.T) {
 }
 
 func TestWebhookThatFails(t *testing.T) {
+	simnet.RealTime(t, "sockets for the webhook's own dialer")
 	var reached atomic.Int32
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached.Add(1) }))
 	defer other.Close()

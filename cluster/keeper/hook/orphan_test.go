@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // TestKeeper is a keeper that runs a hook, for TestProgramEndsWithItsKeeper.
@@ -24,6 +26,7 @@ func TestKeeper(t *testing.T) {
 
 // A keeper that is killed cannot end its programs when their time is over.
 func TestProgramEndsWithItsKeeper(t *testing.T) {
+	simnet.RealTime(t, "child processes")
 	dir := t.TempDir()
 	keeper := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestKeeper$")
 	keeper.Env = append(os.Environ(), "ZERO_TEST_HOOK_DIR="+dir)

@@ -12,8 +12,6 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
-
-	"github.com/zerokeeper/zero/transport/resolve"
 )
 
 // maxShebang is how much of a script's first line the kernel reads, in bytes.
@@ -33,7 +31,7 @@ func (s Spec) Rehearse(ctx context.Context) error {
 	if err != nil {
 		return withoutURL(err)
 	}
-	dial, port := resolve.Dialer{}.DialContext, "80"
+	dial, port := dialTCP, "80"
 	if u.Scheme == "https" {
 		dial, port = dialTLS, "443"
 	}

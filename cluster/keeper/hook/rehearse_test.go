@@ -11,9 +11,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 func TestRehearse(t *testing.T) {
+	simnet.RealTime(t, "sockets for the webhook's own dialer")
 	ran := filepath.Join(t.TempDir(), "ran")
 	script := func(head string, mode os.FileMode) Spec {
 		path := filepath.Join(t.TempDir(), "hook")

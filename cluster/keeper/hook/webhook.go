@@ -21,11 +21,17 @@ import (
 // maxAnswer is how much of an answer is read, in bytes.
 const maxAnswer = 4 << 10
 
+// dialTCP connects to a webhook without TLS. It is a variable so that package envtest can put webhooks on a network in memory.
+var dialTCP = resolve.Dialer{}.DialContext
+
 // client follows no redirect, because event and signature are only for the configured host. It ignores the environment's
 // proxy and keeps no connection.
 var client = &http.Client{
 	Transport: &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 16 << 10, ForceAttemptHTTP2: true,
-		DialContext: resolve.Dialer{}.DialContext, DialTLSContext: dialTLS},
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			return dialTCP(ctx, network, address)
+		},
+		DialTLSContext: dialTLS},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/keepertest"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -75,7 +76,6 @@ type rig struct {
 }
 
 func newRig(t *testing.T, keepers int, auto bool) *rig {
-	t.Parallel()
 	r := &rig{t: t, Group: keepertest.Start(t, keepers, func(c *keeper.Config) {
 		c.Lease, c.HeartbeatInterval = 30*time.Second, 20*time.Millisecond
 	})}
@@ -86,7 +86,7 @@ func newRig(t *testing.T, keepers int, auto bool) *rig {
 }
 
 func (r *rig) connect(hello api.HelloRequest, handler wire.Handler) *transport.Client {
-	client, err := transport.NewClient(transport.ClientConfig{Endpoints: []string{r.Leader().Address}, Hello: hello, Handler: handler})
+	client, err := transport.NewClient(transport.ClientConfig{Dial: simnet.DialContext, Endpoints: []string{r.Leader().Address}, Hello: hello, Handler: handler})
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -148,88 +148,106 @@ func errant(b *api.AgentHeartbeatRequest) { b.Tasks.Rebuild = "errant" }
 var forced = api.CloneStartRequest{Address: "x:1", Force: true}
 
 func TestOperatorsClone(t *testing.T) {
-	r := newRig(t, 1, false)
-	r.x.say(errant)
-	r.wantProblem("`zeroctl clone start x:1 --force`", "zero_keeper_group_rebuilds_needed")
-	if level := r.State().FeatureLevel(); level >= 6 {
-		t.Errorf("feature level %d before the first task", level)
-	}
-	keepertest.WantCode(t, "not forced", r.Ask(api.CloneStart, api.CloneStartRequest{Address: "x:1"}, nil), api.NotEmpty)
-	keepertest.WantCode(t, "nothing to cancel", r.Ask(api.CloneCancel, forced, nil), api.TaskRefused)
-	retried := wire.Meta{}.With(api.MetaSession, "s").With(api.MetaSeq, "1")
-	for range 2 {
-		keepertest.WantCode(t, "start", rpc.Call(keepertest.Within(t), r.Operator.Query, api.CloneStart, retried, forced, nil), api.OK)
-	}
-	keepertest.WantCode(t, "a second clone", r.Ask(api.CloneStart, forced, nil), api.TaskInProgress)
-	r.x.say(func(b *api.AgentHeartbeatRequest) { b.Tasks.Reports[0].Rate = 7 })
-	if task := r.await(api.TaskRunning); task.Rate != 7 || task.Donor != "a:1" || task.By != "dba" {
-		t.Errorf("%+v", task)
-	}
-	r.Must(api.CloneCancel, forced, nil)
-	r.await(api.TaskCancelled)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, false)
+		r.x.say(errant)
+		r.wantProblem("`zeroctl clone start x:1 --force`", "zero_keeper_group_rebuilds_needed")
+		if level := r.State().FeatureLevel(); level >= 6 {
+			t.Errorf("feature level %d before the first task", level)
+		}
+		keepertest.WantCode(t, "not forced", r.Ask(api.CloneStart, api.CloneStartRequest{Address: "x:1"}, nil), api.NotEmpty)
+		keepertest.WantCode(t, "nothing to cancel", r.Ask(api.CloneCancel, forced, nil), api.TaskRefused)
+		retried := wire.Meta{}.With(api.MetaSession, "s").With(api.MetaSeq, "1")
+		for range 2 {
+			keepertest.WantCode(t, "start", rpc.Call(keepertest.Within(t), r.Operator.Query, api.CloneStart, retried, forced, nil), api.OK)
+		}
+		keepertest.WantCode(t, "a second clone", r.Ask(api.CloneStart, forced, nil), api.TaskInProgress)
+		r.x.say(func(b *api.AgentHeartbeatRequest) { b.Tasks.Reports[0].Rate = 7 })
+		if task := r.await(api.TaskRunning); task.Rate != 7 || task.Donor != "a:1" || task.By != "dba" {
+			t.Errorf("%+v", task)
+		}
+		r.Must(api.CloneCancel, forced, nil)
+		r.await(api.TaskCancelled)
+	})
 }
 
 func TestAutoCloneOutlivesItsLeader(t *testing.T) {
-	r := newRig(t, 3, true)
-	r.x.say(errant)
-	r.await(api.TaskRunning)
-	keepertest.Eventually(t, "the order", func() (got bool) {
-		r.x.say(func(b *api.AgentHeartbeatRequest) { got = len(b.Tasks.Reports) > 0 })
-		return got
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, 3, true)
+		r.x.say(errant)
+		r.await(api.TaskRunning)
+		keepertest.Eventually(t, "the order", func() (got bool) {
+			r.x.say(func(b *api.AgentHeartbeatRequest) { got = len(b.Tasks.Reports) > 0 })
+			return got
+		})
+		r.Must(api.LeaderTransfer, api.LeaderTransferRequest{}, nil)
+		r.x.say(func(b *api.AgentHeartbeatRequest) { b.Tasks.Reports[0].State = api.TaskFailed })
+		if task := r.await(api.TaskFailed); task.By != "auto_clone" {
+			t.Errorf("%+v", task)
+		}
+		r.wantProblem("the next starts at", "zero_keeper_group_rebuilds_needed")
 	})
-	r.Must(api.LeaderTransfer, api.LeaderTransferRequest{}, nil)
-	r.x.say(func(b *api.AgentHeartbeatRequest) { b.Tasks.Reports[0].State = api.TaskFailed })
-	if task := r.await(api.TaskFailed); task.By != "auto_clone" {
-		t.Errorf("%+v", task)
-	}
-	r.wantProblem("the next starts at", "zero_keeper_group_rebuilds_needed")
 }
 
 // R27: the primary has crashed, and has lost a write that x received.
 func TestLastHolderIsNeverReplaced(t *testing.T) {
-	r := newRig(t, 1, true)
-	r.x.say(errant, func(b *api.AgentHeartbeatRequest) { b.HighWater = "0-1-10" })
-	if task := r.await(api.TaskFailed); !strings.Contains(task.Error, "0-1-10") {
-		t.Errorf("%+v", task)
-	}
-	keepertest.WantCode(t, "forced", r.Ask(api.CloneStart, forced, nil), api.MayLoseWrites)
-	for _, permit := range []api.ClonePermitRequest{{}, {Swap: true}, {External: true}} {
-		keepertest.WantCode(t, "the holder", r.x.ask(api.ClonePermit, permit, nil), api.MayLoseWrites)
-		keepertest.WantCode(t, "the primary", r.a.ask(api.ClonePermit, permit, nil), api.TaskRefused)
-	}
-	r.a.mu.Lock()
-	r.a.beat.Position = "0-1-10" // the primary's heartbeat is behind
-	r.a.mu.Unlock()
-	var permit api.ClonePermitAnswer
-	if err := r.x.ask(api.ClonePermit, api.ClonePermitRequest{}, &permit); err != nil || permit.Donor.Listen != "agent-a:1" {
-		t.Errorf("%+v, %v", permit, err)
-	}
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, true)
+		r.x.say(errant, func(b *api.AgentHeartbeatRequest) { b.HighWater = "0-1-10" })
+		if task := r.await(api.TaskFailed); !strings.Contains(task.Error, "0-1-10") {
+			t.Errorf("%+v", task)
+		}
+		keepertest.WantCode(t, "forced", r.Ask(api.CloneStart, forced, nil), api.MayLoseWrites)
+		for _, permit := range []api.ClonePermitRequest{{}, {Swap: true}, {External: true}} {
+			keepertest.WantCode(t, "the holder", r.x.ask(api.ClonePermit, permit, nil), api.MayLoseWrites)
+			keepertest.WantCode(t, "the primary", r.a.ask(api.ClonePermit, permit, nil), api.TaskRefused)
+		}
+		r.a.mu.Lock()
+		r.a.beat.Position = "0-1-10" // the primary's heartbeat is behind
+		r.a.mu.Unlock()
+		var permit api.ClonePermitAnswer
+		if err := r.x.ask(api.ClonePermit, api.ClonePermitRequest{}, &permit); err != nil || permit.Donor.Listen != "agent-a:1" {
+			t.Errorf("%+v, %v", permit, err)
+		}
+	})
 }
 
 func TestErrantWritesAreNotReceivedWrites(t *testing.T) {
-	r := newRig(t, 1, true)
-	r.x.say(func(b *api.AgentHeartbeatRequest) { b.ServerID, b.HighWater = "2", "0-2-10" })
-	r.Must(api.CloneStart, forced, nil)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, true)
+		r.x.say(func(b *api.AgentHeartbeatRequest) { b.ServerID, b.HighWater = "2", "0-2-10" })
+		r.Must(api.CloneStart, forced, nil)
+	})
 }
 
 func TestBackups(t *testing.T) {
-	r := newRig(t, 1, false)
-	r.Must(api.BackupCreate, api.BackupCreateRequest{HostGroup: "g"}, nil)
-	r.await(api.TaskFailed)
-	r.wantProblem("on a:1: no bucket", "zero_keeper_group_backup_failed")
-	var answer api.BinlogNeedsAnswer
-	if err := r.a.ask(api.BinlogNeeds, struct{}{}, &answer); err != nil || len(answer.Needs) != 1 || answer.Needs[0].Position != "0-1-5" {
-		t.Errorf("%+v, %v", answer, err)
-	}
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, false)
+		r.Must(api.BackupCreate, api.BackupCreateRequest{HostGroup: "g"}, nil)
+		r.await(api.TaskFailed)
+		r.wantProblem("on a:1: no bucket", "zero_keeper_group_backup_failed")
+		var answer api.BinlogNeedsAnswer
+		if err := r.a.ask(api.BinlogNeeds, struct{}{}, &answer); err != nil || len(answer.Needs) != 1 || answer.Needs[0].Position != "0-1-5" {
+			t.Errorf("%+v, %v", answer, err)
+		}
+	})
 }
 
 func TestProxiesNeverSeeAutoClone(t *testing.T) {
-	r := newRig(t, 1, true)
-	proxy := r.connect(api.HelloRequest{Role: api.RoleProxy, ID: "p", Cluster: "c", Address: "p:1", Incarnation: "i"}, nil)
-	for client, sees := range map[*transport.Client]bool{proxy: false, r.Operator: true} {
-		answer, err := client.Query(keepertest.Within(t), api.ConfigFetch, nil, []byte(`{"clusterName":"c"}`))
-		if err != nil || strings.Contains(string(answer.Data), "auto_clone") != sees {
-			t.Errorf("%+v, %v", answer, err)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, 1, true)
+		proxy := r.connect(api.HelloRequest{Role: api.RoleProxy, ID: "p", Cluster: "c", Address: "p:1", Incarnation: "i"}, nil)
+		for client, sees := range map[*transport.Client]bool{proxy: false, r.Operator: true} {
+			answer, err := client.Query(keepertest.Within(t), api.ConfigFetch, nil, []byte(`{"clusterName":"c"}`))
+			if err != nil || strings.Contains(string(answer.Data), "auto_clone") != sees {
+				t.Errorf("%+v, %v", answer, err)
+			}
 		}
-	}
+	})
 }

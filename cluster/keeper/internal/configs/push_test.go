@@ -9,6 +9,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/wire"
 )
@@ -59,15 +60,17 @@ func refused(t *testing.T) (pub *Publisher, proxy func() *fsm.Proxy, tasks *int)
 
 // What an order of an older term brought is not recorded in this one: another leader may have given the proxy something else since.
 func TestAnswerToAnOlderTerm(t *testing.T) {
-	pub, proxy, _ := refused(t)
-	for _, term := range []uint64{envtest.Term - 1, envtest.Term} {
-		if refusal, err := pub.pushTo(t.Context(), term, proxy(), "1.0.0", ""); refusal != "1.0.0" || err == nil {
-			t.Fatalf("term %d: pushed: %q, %v", term, refusal, err)
+	simnet.Bubble(t, func(t *testing.T) {
+		pub, proxy, _ := refused(t)
+		for _, term := range []uint64{envtest.Term - 1, envtest.Term} {
+			if refusal, err := pub.pushTo(t.Context(), term, proxy(), "1.0.0", ""); refusal != "1.0.0" || err == nil {
+				t.Fatalf("term %d: pushed: %q, %v", term, refusal, err)
+			}
+			if recorded := proxy().ConfError != ""; recorded != (term == envtest.Term) {
+				t.Errorf("term %d: recorded is %v", term, recorded)
+			}
 		}
-		if recorded := proxy().ConfError != ""; recorded != (term == envtest.Term) {
-			t.Errorf("term %d: recorded is %v", term, recorded)
-		}
-	}
+	})
 }
 
 // A proxy is offered a refused version again only after refusalKept, though the pause between tries is over.

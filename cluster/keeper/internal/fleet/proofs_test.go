@@ -5,24 +5,27 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
 // A heartbeat that passed the check for leadership and then met the end of the term is answered: its sender asks the next
 // leader instead of waiting.
 func TestHeartbeatAtTheEndOfATerm(t *testing.T) {
-	p := newRig(t).Proofs
-	if err := p.await(t.Context(), false); err != nil {
-		t.Errorf("in a term: %v", err)
-	}
-	p.ends()
-	if err := p.await(t.Context(), false); !errors.Is(err, api.ErrNoLeader) {
-		t.Errorf("after a term: %v", err)
-	}
-	p.begins()
-	if err := p.await(t.Context(), false); err != nil {
-		t.Errorf("in the next term: %v", err)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		p := newRig(t).Proofs
+		if err := p.await(t.Context(), false); err != nil {
+			t.Errorf("in a term: %v", err)
+		}
+		p.ends()
+		if err := p.await(t.Context(), false); !errors.Is(err, api.ErrNoLeader) {
+			t.Errorf("after a term: %v", err)
+		}
+		p.begins()
+		if err := p.await(t.Context(), false); err != nil {
+			t.Errorf("in the next term: %v", err)
+		}
+	})
 }
 
 // An entry that was not committed proves nothing (R1) to those who waited for it; the next one may.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -33,53 +34,55 @@ func (r *rig) readers(change func(primary, replica *agentSays)) api.ReadServer {
 func sound(_, _ *agentSays) {}
 
 func TestWhoMayServeReads(t *testing.T) {
-	r := newRig(t)
-	if got := r.readers(sound); got.Unfit != "" || got.Recorded {
-		t.Fatalf("a sound replica outside the record: %+v", got)
-	}
-	const one, two = "aaaaaaaa-0000-0000-0000-000000000000", "bbbbbbbb-0000-0000-0000-000000000000"
-	for i, c := range []struct {
-		want   string
-		change func(primary, replica *agentSays)
-	}{
-		{"filters Replicate_Ignore_DB", func(_, b *agentSays) { b.Clients.Filters["Replicate_Ignore_DB"] = "shop" }},
-		{"not reported its filters", func(_, b *agentSays) { b.Clients = nil }},
-		{"binlog_ignore_db", func(a, _ *agentSays) { a.Clients.Filters["binlog_ignore_db"] = "shop" }},
-		{"drops", func(_, b *agentSays) { b.IgnoresSource = true }},
-		{"that the primary lacks", func(_, b *agentSays) { b.Position = "0-2-11" }},
-		{"that the primary lacks", func(_, b *agentSays) { b.Position = "0-1-9,5-2-1" }},
-		{"that the primary lacks", func(a, b *agentSays) {
-			a.Position, b.Position, b.ServerUUID = one+":1-10", one+":1-9,"+two+":1", two
-		}},
-		{"errant", func(_, b *agentSays) { b.Unfit = "it is errant" }},
-		{"delayed", func(_, b *agentSays) { b.DelayS = 60 }},
-		{"writable", func(_, b *agentSays) { b.ReadOnly = false }},
-		{"does not follow", func(_, b *agentSays) { b.Source = db2 }},
-		{"does not follow", func(_, b *agentSays) { b.Receiving = false }},
-		{"does not follow", func(_, b *agentSays) { b.Committed++ }},
-		{"does not answer", func(_, b *agentSays) { b.HungMS = 1 }},
-		{"too old", func(_, b *agentSays) { b.KnowsFlavor = false }},
-		{"sql_mode differs", func(_, b *agentSays) { b.Clients.Settings["sql_mode"] = "ANSI" }},
-		{"init_connect differs", func(_, b *agentSays) { b.Clients.Settings["init_connect"] = "SET NAMES latin1" }},
-		{"primary's agent", func(a, _ *agentSays) { a.Clients = nil }},
-	} {
-		if got := r.readers(c.change).Unfit; !strings.Contains(got, c.want) {
-			t.Errorf("case %d: the replica is unfit for %q, want %q", i, got, c.want)
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t)
+		if got := r.readers(sound); got.Unfit != "" || got.Recorded {
+			t.Fatalf("a sound replica outside the record: %+v", got)
 		}
-	}
+		const one, two = "aaaaaaaa-0000-0000-0000-000000000000", "bbbbbbbb-0000-0000-0000-000000000000"
+		for i, c := range []struct {
+			want   string
+			change func(primary, replica *agentSays)
+		}{
+			{"filters Replicate_Ignore_DB", func(_, b *agentSays) { b.Clients.Filters["Replicate_Ignore_DB"] = "shop" }},
+			{"not reported its filters", func(_, b *agentSays) { b.Clients = nil }},
+			{"binlog_ignore_db", func(a, _ *agentSays) { a.Clients.Filters["binlog_ignore_db"] = "shop" }},
+			{"drops", func(_, b *agentSays) { b.IgnoresSource = true }},
+			{"that the primary lacks", func(_, b *agentSays) { b.Position = "0-2-11" }},
+			{"that the primary lacks", func(_, b *agentSays) { b.Position = "0-1-9,5-2-1" }},
+			{"that the primary lacks", func(a, b *agentSays) {
+				a.Position, b.Position, b.ServerUUID = one+":1-10", one+":1-9,"+two+":1", two
+			}},
+			{"errant", func(_, b *agentSays) { b.Unfit = "it is errant" }},
+			{"delayed", func(_, b *agentSays) { b.DelayS = 60 }},
+			{"writable", func(_, b *agentSays) { b.ReadOnly = false }},
+			{"does not follow", func(_, b *agentSays) { b.Source = db2 }},
+			{"does not follow", func(_, b *agentSays) { b.Receiving = false }},
+			{"does not follow", func(_, b *agentSays) { b.Committed++ }},
+			{"does not answer", func(_, b *agentSays) { b.HungMS = 1 }},
+			{"too old", func(_, b *agentSays) { b.KnowsFlavor = false }},
+			{"sql_mode differs", func(_, b *agentSays) { b.Clients.Settings["sql_mode"] = "ANSI" }},
+			{"init_connect differs", func(_, b *agentSays) { b.Clients.Settings["init_connect"] = "SET NAMES latin1" }},
+			{"primary's agent", func(a, _ *agentSays) { a.Clients = nil }},
+		} {
+			if got := r.readers(c.change).Unfit; !strings.Contains(got, c.want) {
+				t.Errorf("case %d: the replica is unfit for %q, want %q", i, got, c.want)
+			}
+		}
 
-	r.readers(sound)
-	g, beat := r.store.State().Group("orders"), r.Presence.Agent(db1)
-	for apart, fit := range map[string]bool{fsm.ApartObserver: true, fsm.ApartZone: true, fsm.ApartHandsOff: false, fsm.ApartAbandoned: false} {
-		if why := unfitForReads(g, apart, beat); (why == "") != fit {
-			t.Errorf("%s: unfit for %q", apart, why)
+		r.readers(sound)
+		g, beat := r.store.State().Group("orders"), r.Presence.Agent(db1)
+		for apart, fit := range map[string]bool{fsm.ApartObserver: true, fsm.ApartZone: true, fsm.ApartHandsOff: false, fsm.ApartAbandoned: false} {
+			if why := unfitForReads(g, apart, beat); (why == "") != fit {
+				t.Errorf("%s: unfit for %q", apart, why)
+			}
 		}
-	}
-	r.silence(2 * timing.Lease)
-	if got := r.server.readServers(r.store.State(), g)[1].Unfit; got != "its agent is silent" {
-		t.Errorf("without heartbeats the replica is unfit for %q", got)
-	}
-	if list := r.must(r.proxy("p1", up)).Grants[0].Readers; list != nil {
-		t.Errorf("a proxy that splits no reads is told of %+v", list)
-	}
+		r.silence(2 * timing.Lease)
+		if got := r.server.readServers(r.store.State(), g)[1].Unfit; got != "its agent is silent" {
+			t.Errorf("without heartbeats the replica is unfit for %q", got)
+		}
+		if list := r.must(r.proxy("p1", up)).Grants[0].Readers; list != nil {
+			t.Errorf("a proxy that splits no reads is told of %+v", list)
+		}
+	})
 }

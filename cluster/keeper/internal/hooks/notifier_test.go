@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/finding"
 )
@@ -92,47 +92,48 @@ func (p *pager) hears(t *testing.T, want ...string) {
 
 func TestNotifier(t *testing.T) {
 	t.Parallel()
-	env, store := envtest.New(t)
-	store.Must(&fsm.RegisterMember{ID: "m1", Name: "k1", Address: "127.0.0.1:7001", FeatureLevel: 9})
-	store.Must(&fsm.RaiseFeatureLevel{Level: 9})
-	p := &pager{}
-	server := httptest.NewServer(p)
-	defer server.Close()
-	specs := []hook.Spec{
-		{Name: "pager", On: []string{hook.FindingRaised, hook.FindingCleared}, URL: server.URL},
-		{Name: "vip", On: []string{"switch/after"}, URL: server.URL},
-	}
-	lead := func(specs []hook.Spec) (n *Notifier, stop func()) {
-		n = NewNotifier(env, specs, 16*time.Millisecond, p.findings)
-		ctx, cancel := context.WithCancel(t.Context())
-		var term sync.WaitGroup
-		term.Go(func() { n.Lead(ctx, envtest.Term) })
-		t.Cleanup(term.Wait)
-		return n, func() { cancel(); term.Wait() }
-	}
-	stored := func(want int) {
-		t.Helper()
-		testkit.Eventually(t, "the notices are stored", func() bool { return len(store.State().Notices()) == want })
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		env, store := envtest.New(t)
+		store.Must(&fsm.RegisterMember{ID: "m1", Name: "k1", Address: "127.0.0.1:7001", FeatureLevel: 9})
+		store.Must(&fsm.RaiseFeatureLevel{Level: 9})
+		p := &pager{}
+		server := envtest.ServeHTTP(t, p)
+		specs := []hook.Spec{
+			{Name: "pager", On: []string{hook.FindingRaised, hook.FindingCleared}, URL: server.URL},
+			{Name: "vip", On: []string{"switch/after"}, URL: server.URL},
+		}
+		lead := func(specs []hook.Spec) (n *Notifier, stop func()) {
+			n = NewNotifier(env, specs, 16*time.Millisecond, p.findings)
+			ctx, cancel := context.WithCancel(t.Context())
+			var term sync.WaitGroup
+			term.Go(func() { n.Lead(ctx, envtest.Term) })
+			t.Cleanup(term.Wait)
+			return n, func() { cancel(); term.Wait() }
+		}
+		stored := func(want int) {
+			t.Helper()
+			testkit.Eventually(t, "the notices are stored", func() bool { return len(store.State().Notices()) == want })
+		}
 
-	p.set("a", "a", "b", "c")
-	n, stop := lead(specs)
-	p.hears(t, "pager finding/raised b", "pager finding/raised c") // a refused event blocks no other
-	testkit.Eventually(t, "the hook is known to fail", func() bool { return strings.Contains(n.Failing()["pager"], "400") })
-	p.set("", "a", "b", "c")
-	p.hears(t, "pager finding/raised a")
-	testkit.Eventually(t, "the hook works again", func() bool { return len(n.Failing()) == 0 })
-	stored(3)
-	stop()
+		p.set("a", "a", "b", "c")
+		n, stop := lead(specs)
+		p.hears(t, "pager finding/raised b", "pager finding/raised c") // a refused event blocks no other
+		testkit.Eventually(t, "the hook is known to fail", func() bool { return strings.Contains(n.Failing()["pager"], "400") })
+		p.set("", "a", "b", "c")
+		p.hears(t, "pager finding/raised a")
+		testkit.Eventually(t, "the hook works again", func() bool { return len(n.Failing()) == 0 })
+		stored(3)
+		stop()
 
-	p.set("", "c", "d") // between two leaders
-	_, stop = lead(specs)
-	p.hears(t, "pager finding/cleared a", "pager finding/cleared b", "pager finding/raised d")
-	stored(2)
-	stop()
+		p.set("", "c", "d") // between two leaders
+		_, stop = lead(specs)
+		p.hears(t, "pager finding/cleared a", "pager finding/cleared b", "pager finding/raised d")
+		stored(2)
+		stop()
 
-	_, stop = lead(specs[1:]) // the hook was taken out
-	stored(0)
-	stop()
-	p.hears(t)
+		_, stop = lead(specs[1:]) // the hook was taken out
+		stored(0)
+		stop()
+		p.hears(t)
+	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/internal/testdir"
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -48,7 +49,7 @@ func StartTrusted(t testing.TB, holders []*trust.Holder, tune ...func(*keeper.Co
 	var listeners []net.Listener
 	var addresses []string
 	for range holders {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := simnet.Listen("127.0.0.1:0")
 		must(t, err)
 		listeners, addresses = append(listeners, l), append(addresses, l.Addr().String())
 	}
@@ -78,7 +79,7 @@ func start(t testing.TB, name string, l net.Listener, group []string, holder *tr
 	if cfg.Dev = len(group) == 1; !cfg.Dev {
 		timeout, cfg.BootstrapExpect, cfg.Join, cfg.DataDir = 2*time.Second, len(group), group, testdir.InMemory(t)
 	}
-	cfg.DiskTimeout = Patience
+	cfg.Dial, cfg.DiskTimeout = simnet.Dial, Patience
 	cfg.Timing = cluster.Timing{Heartbeat: timeout, Election: timeout, Lease: timeout, Commit: 5 * time.Millisecond}
 	run(t, mux.Serve)
 	m.Node, err = cluster.Open(t.Context(), cfg)
@@ -91,7 +92,7 @@ func start(t testing.TB, name string, l net.Listener, group []string, holder *tr
 	m.Keeper, err = keeper.New(config)
 	must(t, err)
 	server, err := transport.NewServer(transport.ServerConfig{
-		Agent: m.Keeper.Sections(), Hello: proving(holder, m.Keeper.Hello), Invoker: wire.Config{Handler: m.Keeper.Handler()},
+		Agent: op0Store(m.Keeper), Hello: proving(holder, m.Keeper.Hello), Invoker: wire.Config{Handler: m.Keeper.Handler()},
 		OnConnect: m.Keeper.Connected, OnClose: func(inv *wire.Invoker, _ error) { m.Keeper.Closed(inv) },
 	})
 	must(t, err)
@@ -104,6 +105,15 @@ func start(t testing.TB, name string, l net.Listener, group []string, holder *tr
 		return nil
 	})
 	return m
+}
+
+// op0Store returns a keeper's store for op 0. In a bubble it hides the methods for batches, because a server starts its epoll loop
+// for them, and a goroutine that waits in epoll stops simulated time.
+func op0Store(k *keeper.Keeper) transport.PlainOps {
+	if simnet.Simulated() {
+		return struct{ transport.PlainOps }{k.Sections()}
+	}
+	return k.Sections()
 }
 
 // run runs f until the test's cleanup.
@@ -124,9 +134,9 @@ func client(t testing.TB, holder *trust.Holder, hello api.HelloRequest, endpoint
 
 func clientOver(t testing.TB, dial dialer, hello api.HelloRequest, endpoints []string) *transport.Client {
 	cfg := transport.ClientConfig{
-		Endpoints: endpoints, Hello: hello, DialPeer: dial,
+		Endpoints: endpoints, Hello: hello, Dial: simnet.DialContext, DialPeer: dial,
 		BackoffMin: 2 * time.Millisecond, BackoffMax: 20 * time.Millisecond, GreyTime: 50 * time.Millisecond,
-		// A handshake or a ping may take seconds on a busy machine, and Try and CallAt make only one attempt.
+		// In real time a handshake or a ping may take seconds, and Try and CallAt make only one attempt.
 		DialTimeout: Patience, Invoker: wire.Config{PingTimeout: Patience},
 	}
 	c, err := transport.NewClient(cfg)

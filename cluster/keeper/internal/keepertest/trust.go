@@ -2,8 +2,8 @@ package keepertest
 
 import (
 	"context"
-	"net"
 
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
@@ -32,13 +32,13 @@ func dialAs(holder *trust.Holder) dialer {
 		return nil
 	}
 	return func(ctx context.Context, address string) (transport.Dialled, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		conn, err := simnet.Dial(ctx, address)
 		if _, proved := holder.Identity(); err != nil || !proved {
 			return transport.Dialled{Conn: conn}, err
 		}
 		secured, peer, err := holder.Client(ctx, conn, api.RoleKeeper)
 		if err != nil && holder.Mode() == api.TrustOpen {
-			conn, err = new(net.Dialer).DialContext(ctx, "tcp", address)
+			conn, err = simnet.Dial(ctx, address)
 			return transport.Dialled{Conn: conn}, err
 		}
 		return transport.Dialled{Conn: secured, Peer: &peer}, err
@@ -60,7 +60,7 @@ func (g *Group) ClientAs(holder *trust.Holder, hello api.HelloRequest) *transpor
 // Stranger returns a client that knows the keepers by a join file, and has no certificate.
 func (g *Group) Stranger(join *trust.Join, hello api.HelloRequest) *transport.Client {
 	return clientOver(g.t, func(ctx context.Context, address string) (transport.Dialled, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		conn, err := simnet.Dial(ctx, address)
 		if err != nil {
 			return transport.Dialled{}, err
 		}

@@ -11,39 +11,42 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/cluster/keeper/hook"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/keepertest"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
 )
 
 // TestFollowersRehearse: the leader reports a follower's disk and hooks, until they are repaired.
 func TestFollowersRehearse(t *testing.T) {
-	dirs := map[string]string{}
-	g := keepertest.Start(t, 3, func(c *keeper.Config) {
-		c.DataDir, c.RehearseEvery = t.TempDir(), drill.MinEvery
-		c.Hooks = []hook.Spec{{Name: "fence", On: []string{"switch/before"}, Veto: true, Program: []string{filepath.Join(c.DataDir, "fence")}}}
-		dirs[c.Group.Status().Name] = c.DataDir
-		install(t, c.DataDir)
-	})
-	finds := func(want ...string) {
-		t.Helper()
-		keepertest.Eventually(t, "the findings are "+strings.Join(want, ", "), func() bool {
-			var view api.ClusterViewAnswer
-			resp, err := g.Operator.Call(keepertest.Within(t), api.ClusterView, nil, nil)
-			if err != nil || json.Unmarshal(resp.Data, &view) != nil {
-				return false
-			}
-			return slices.Equal(problems(view), want)
+	simnet.Bubble(t, func(t *testing.T) {
+		dirs := map[string]string{}
+		g := keepertest.Start(t, 3, func(c *keeper.Config) {
+			c.DataDir, c.RehearseEvery = t.TempDir(), drill.MinEvery
+			c.Hooks = []hook.Spec{{Name: "fence", On: []string{"switch/before"}, Veto: true, Program: []string{filepath.Join(c.DataDir, "fence")}}}
+			dirs[c.Group.Status().Name] = c.DataDir
+			install(t, c.DataDir)
 		})
-	}
-	finds()
-	leader := g.Leader()
-	follower := g.Members[slices.IndexFunc(g.Members, func(m *keepertest.Member) bool { return m != leader })].Name
-	if err := os.RemoveAll(dirs[follower]); err != nil {
-		t.Fatal(err)
-	}
-	finds("keeper-disk "+follower, "veto-broken fence")
-	install(t, dirs[follower])
-	finds()
+		finds := func(want ...string) {
+			t.Helper()
+			keepertest.Eventually(t, "the findings are "+strings.Join(want, ", "), func() bool {
+				var view api.ClusterViewAnswer
+				resp, err := g.Operator.Call(keepertest.Within(t), api.ClusterView, nil, nil)
+				if err != nil || json.Unmarshal(resp.Data, &view) != nil {
+					return false
+				}
+				return slices.Equal(problems(view), want)
+			})
+		}
+		finds()
+		leader := g.Leader()
+		follower := g.Members[slices.IndexFunc(g.Members, func(m *keepertest.Member) bool { return m != leader })].Name
+		if err := os.RemoveAll(dirs[follower]); err != nil {
+			t.Fatal(err)
+		}
+		finds("keeper-disk "+follower, "veto-broken fence")
+		install(t, dirs[follower])
+		finds()
+	})
 }
 
 func install(t *testing.T, dir string) {

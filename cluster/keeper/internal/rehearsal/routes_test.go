@@ -10,6 +10,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/keepertest"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/drill"
@@ -42,23 +43,25 @@ func (f firewalled) CallAt(ctx context.Context, address, name string, meta wire.
 // A broken route between two followers is a finding. A keeper that nobody reaches has one finding.
 func TestRouteBetweenFollowers(t *testing.T) {
 	t.Parallel()
-	var cut atomic.Value
-	g := keepertest.Start(t, 3, func(c *keeper.Config) {
-		c.Peer, c.RehearseEvery = firewalled{c.Peer.(*transport.Client), c.Group.Status().Name, &cut}, drill.MinEvery
-	})
-	finds := func(route string, want ...string) {
-		t.Helper()
-		cut.Store(route)
-		keepertest.Eventually(t, "the findings are "+strings.Join(want, ", "), func() bool {
-			var view api.ClusterViewAnswer
-			return g.Ask(api.ClusterView, struct{}{}, &view) == nil && slices.Equal(problems(view), want)
+	simnet.Bubble(t, func(t *testing.T) {
+		var cut atomic.Value
+		g := keepertest.Start(t, 3, func(c *keeper.Config) {
+			c.Peer, c.RehearseEvery = firewalled{c.Peer.(*transport.Client), c.Group.Status().Name, &cut}, drill.MinEvery
 		})
-	}
-	finds("")
-	leader := g.Leader()
-	followers := slices.DeleteFunc(slices.Clone(g.Members), func(m *keepertest.Member) bool { return m == leader })
-	from, to := followers[0], followers[1]
-	finds(from.Name+" "+to.Address, "keeper-route-broken "+to.Name)
-	finds(to.Address, "keeper-unreachable "+to.Name)
-	finds("")
+		finds := func(route string, want ...string) {
+			t.Helper()
+			cut.Store(route)
+			keepertest.Eventually(t, "the findings are "+strings.Join(want, ", "), func() bool {
+				var view api.ClusterViewAnswer
+				return g.Ask(api.ClusterView, struct{}{}, &view) == nil && slices.Equal(problems(view), want)
+			})
+		}
+		finds("")
+		leader := g.Leader()
+		followers := slices.DeleteFunc(slices.Clone(g.Members), func(m *keepertest.Member) bool { return m == leader })
+		from, to := followers[0], followers[1]
+		finds(from.Name+" "+to.Address, "keeper-route-broken "+to.Name)
+		finds(to.Address, "keeper-unreachable "+to.Name)
+		finds("")
+	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 )
 
@@ -49,17 +50,19 @@ func TestRestartVerdict(t *testing.T) {
 
 // R29: only what a replica can have from the primary holds that primary back.
 func TestReceivedFromPrimary(t *testing.T) {
-	r, _, g := recorded(t, nil)
-	for name, test := range map[string]struct{ primary, replica, want string }{
-		"the primary's writes":            {"0-1-90", "0-1-99,7-1-5", "0-1-99,7-1-5"},
-		"under an earlier server_id":      {"0-8-90", "0-8-99", "0-8-99"},
-		"an emptied primary":              {"", "0-8-99", "0-8-99"},
-		"writes that a failover gave up":  {"0-1-90", "0-3-120", ""},
-		"a domain from an earlier source": {"0-1-90", "0-1-90,7-77-5", "0-1-90"},
-	} {
-		beat := api.AgentHeartbeatRequest{Address: db0, ServerID: "1", Position: test.primary}
-		if got := r.receivedFromPrimary(g, beat, []fsm.Received{{Address: db1, Position: test.replica}}); got.String() != test.want {
-			t.Errorf("%s: %q counts, want %q", name, got, test.want)
+	simnet.Bubble(t, func(t *testing.T) {
+		r, _, g := recorded(t, nil)
+		for name, test := range map[string]struct{ primary, replica, want string }{
+			"the primary's writes":            {"0-1-90", "0-1-99,7-1-5", "0-1-99,7-1-5"},
+			"under an earlier server_id":      {"0-8-90", "0-8-99", "0-8-99"},
+			"an emptied primary":              {"", "0-8-99", "0-8-99"},
+			"writes that a failover gave up":  {"0-1-90", "0-3-120", ""},
+			"a domain from an earlier source": {"0-1-90", "0-1-90,7-77-5", "0-1-90"},
+		} {
+			beat := api.AgentHeartbeatRequest{Address: db0, ServerID: "1", Position: test.primary}
+			if got := r.receivedFromPrimary(g, beat, []fsm.Received{{Address: db1, Position: test.replica}}); got.String() != test.want {
+				t.Errorf("%s: %q counts, want %q", name, got, test.want)
+			}
 		}
-	}
+	})
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/keepertest"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -156,125 +157,135 @@ func (r *rig) retires() {
 // TestClocksOnlyRotateKeys moves the keepers' clock by a year each way, while one host is off.
 func TestClocksOnlyRotateKeys(t *testing.T) {
 	t.Parallel()
-	ca, dir := must(trust.NewAuthority("")), t.TempDir()
-	k := must(ca.Issue(keeperID(0)))
-	r := start(t, ca, k)
-	off := withoutCAKey(ca, dir, anAgent)
-	r.run(off)()
-	backup := must(trust.Parse(off.File()))
-	for i, ahead := range []time.Duration{365 * day, -365 * day} {
-		r.ahead.Store(int64(ahead))
-		touch := must(ca.Issue(api.Identity{Role: api.RoleClient, Name: fmt.Sprint("c", i)})) // a change of the roster makes the leader look
-		must(0, touch.Renew(keepertest.Within(t), renewer(r.clientOf(touch)), func([]byte) error { return nil }))
-		r.until("the keeper's key is rotated", k, func(c *fsm.Credential) bool { return c.Generation > uint64(i) })
-	}
-	r.finds("trust-rotation-failed", "agent db1 was asked for a new key")
+	simnet.Bubble(t, func(t *testing.T) {
+		ca, dir := must(trust.NewAuthority("")), t.TempDir()
+		k := must(ca.Issue(keeperID(0)))
+		r := start(t, ca, k)
+		off := withoutCAKey(ca, dir, anAgent)
+		r.run(off)()
+		backup := must(trust.Parse(off.File()))
+		for i, ahead := range []time.Duration{365 * day, -365 * day} {
+			r.ahead.Store(int64(ahead))
+			touch := must(ca.Issue(api.Identity{Role: api.RoleClient, Name: fmt.Sprint("c", i)})) // a change of the roster makes the leader look
+			must(0, touch.Renew(keepertest.Within(t), renewer(r.clientOf(touch)), func([]byte) error { return nil }))
+			r.until("the keeper's key is rotated", k, func(c *fsm.Credential) bool { return c.Generation > uint64(i) })
+		}
+		r.finds("trust-rotation-failed", "agent db1 was asked for a new key")
 
-	off = must(trust.Open(dir))
-	r.run(off)
-	r.finds("trust-rotation-failed", "")
-	keepertest.Eventually(t, "the replaced key is refused", func() bool {
-		_, err := r.clientOf(backup).Try(keepertest.Within(t), r.Leader().Address)
-		code, _ := api.CodeOf(err)
-		return code == api.Revoked
+		off = must(trust.Open(dir))
+		r.run(off)
+		r.finds("trust-rotation-failed", "")
+		keepertest.Eventually(t, "the replaced key is refused", func() bool {
+			_, err := r.clientOf(backup).Try(keepertest.Within(t), r.Leader().Address)
+			code, _ := api.CodeOf(err)
+			return code == api.Revoked
+		})
+		if revoked := k.Roster().Revoked; len(revoked) > 0 {
+			t.Errorf("rotations have revoked %v", revoked)
+		}
 	})
-	if revoked := k.Roster().Revoked; len(revoked) > 0 {
-		t.Errorf("rotations have revoked %v", revoked)
-	}
 }
 
 func TestADaemonsFailureIsAFinding(t *testing.T) {
 	t.Parallel()
-	ca, dir := must(trust.NewAuthority("")), t.TempDir()
-	r := start(t, ca, must(ca.Issue(keeperID(0))))
-	agent := withoutCAKey(ca, dir, anAgent)
-	r.run(agent)
-	obstacle := filepath.Join(dir, "next.key")
-	must(0, os.MkdirAll(filepath.Join(obstacle, "in-the-way"), 0o700))
-	keepertest.WantCode(t, "an unknown name", r.ask(api.TrustRotateKeys, api.RotateKeysRequest{Name: "db9"}), api.KeyMissing)
-	must(0, r.ask(api.TrustRotateKeys, api.RotateKeysRequest{Role: api.RoleAgent}))
-	r.finds("trust-rotation-failed", "the new key was not stored")
-	must(r.clientOf(agent).Try(keepertest.Within(t), r.Leader().Address))
-	must(0, os.RemoveAll(obstacle))
-	r.until("the key is rotated", agent, func(c *fsm.Credential) bool { return c.Generation == 1 })
-	r.finds("trust-rotation-failed", "")
+	simnet.Bubble(t, func(t *testing.T) {
+		ca, dir := must(trust.NewAuthority("")), t.TempDir()
+		r := start(t, ca, must(ca.Issue(keeperID(0))))
+		agent := withoutCAKey(ca, dir, anAgent)
+		r.run(agent)
+		obstacle := filepath.Join(dir, "next.key")
+		must(0, os.MkdirAll(filepath.Join(obstacle, "in-the-way"), 0o700))
+		keepertest.WantCode(t, "an unknown name", r.ask(api.TrustRotateKeys, api.RotateKeysRequest{Name: "db9"}), api.KeyMissing)
+		must(0, r.ask(api.TrustRotateKeys, api.RotateKeysRequest{Role: api.RoleAgent}))
+		r.finds("trust-rotation-failed", "the new key was not stored")
+		must(r.clientOf(agent).Try(keepertest.Within(t), r.Leader().Address))
+		must(0, os.RemoveAll(obstacle))
+		r.until("the key is rotated", agent, func(c *fsm.Credential) bool { return c.Generation == 1 })
+		r.finds("trust-rotation-failed", "")
+	})
 }
 
 func TestANewCAMendsALostKey(t *testing.T) {
 	t.Parallel()
-	ca := must(trust.NewAuthority(""))
-	r := start(t, ca, withoutCAKey(ca, t.TempDir(), keeperID(0)))
-	off := withoutCAKey(ca, t.TempDir(), anAgent)
-	r.run(off)()
-	r.finds("trust-no-ca-key", "no other keeper has it")
-	token := api.TokenRequest{Role: api.RoleProxy, Name: "p1"}
-	keepertest.WantCode(t, "rotate-keys", r.ask(api.TrustRotateKeys, struct{}{}), api.Conflict)
-	for what, text := range map[string]string{"no CA": "text", "another fleet's CA": string(must(trust.NewAuthority("")).PEM())} {
-		keepertest.WantCode(t, what, r.ask(api.TrustRotateCA, api.RotateCARequest{Authority: text}), api.BadRequest)
-	}
+	simnet.Bubble(t, func(t *testing.T) {
+		ca := must(trust.NewAuthority(""))
+		r := start(t, ca, withoutCAKey(ca, t.TempDir(), keeperID(0)))
+		off := withoutCAKey(ca, t.TempDir(), anAgent)
+		r.run(off)()
+		r.finds("trust-no-ca-key", "no other keeper has it")
+		token := api.TokenRequest{Role: api.RoleProxy, Name: "p1"}
+		keepertest.WantCode(t, "rotate-keys", r.ask(api.TrustRotateKeys, struct{}{}), api.Conflict)
+		for what, text := range map[string]string{"no CA": "text", "another fleet's CA": string(must(trust.NewAuthority("")).PEM())} {
+			keepertest.WantCode(t, what, r.ask(api.TrustRotateCA, api.RotateCARequest{Authority: text}), api.BadRequest)
+		}
 
-	r.rotateCA()
-	r.finds("trust-no-ca-key", "")
-	must(0, r.ask(api.TrustToken, token))
-	r.finds("trust-ca-waits", "the new one: agent db1")
-	r.run(off)
-	r.retires()
-	must(r.clientOf(off).Try(keepertest.Within(t), r.Leader().Address))
+		r.rotateCA()
+		r.finds("trust-no-ca-key", "")
+		must(0, r.ask(api.TrustToken, token))
+		r.finds("trust-ca-waits", "the new one: agent db1")
+		r.run(off)
+		r.retires()
+		must(r.clientOf(off).Try(keepertest.Within(t), r.Leader().Address))
+	})
 }
 
 func TestTheCAKeySpreadsOutsideRaft(t *testing.T) {
 	t.Parallel()
-	ca, dir := must(trust.NewAuthority("")), t.TempDir()
-	keepers := []*trust.Holder{must(ca.Issue(keeperID(0))), withoutCAKey(ca, dir, keeperID(1))}
-	r := start(t, ca, keepers...)
-	holdsOnly := func(a *trust.Authority) {
-		t.Helper()
-		keepertest.Eventually(t, "the second keeper stores the key", func() bool {
-			stored, _ := os.ReadFile(filepath.Join(dir, "ca.key"))
-			return bytes.Equal(stored, a.PEM()) && keepers[0].Authority() != nil
+	simnet.Bubble(t, func(t *testing.T) {
+		ca, dir := must(trust.NewAuthority("")), t.TempDir()
+		keepers := []*trust.Holder{must(ca.Issue(keeperID(0))), withoutCAKey(ca, dir, keeperID(1))}
+		r := start(t, ca, keepers...)
+		holdsOnly := func(a *trust.Authority) {
+			t.Helper()
+			keepertest.Eventually(t, "the second keeper stores the key", func() bool {
+				stored, _ := os.ReadFile(filepath.Join(dir, "ca.key"))
+				return bytes.Equal(stored, a.PEM()) && keepers[0].Authority() != nil
+			})
+		}
+		holdsOnly(ca)
+		for role, client := range map[string]*transport.Client{"an operator": r.op, "an agent": r.clientOf(must(ca.Issue(anAgent)))} {
+			_, err := client.Query(keepertest.Within(t), api.TrustAuthorityFetch, nil, []byte("{}"))
+			keepertest.WantCode(t, role, err, api.Forbidden)
+		}
+		keepertest.Eventually(t, "the agent is revoked", func() bool {
+			return r.ask(api.TrustRevoke, api.RevokeRequest{Role: api.RoleAgent, Name: "db1"}) == nil
 		})
-	}
-	holdsOnly(ca)
-	for role, client := range map[string]*transport.Client{"an operator": r.op, "an agent": r.clientOf(must(ca.Issue(anAgent)))} {
-		_, err := client.Query(keepertest.Within(t), api.TrustAuthorityFetch, nil, []byte("{}"))
-		keepertest.WantCode(t, role, err, api.Forbidden)
-	}
-	keepertest.Eventually(t, "the agent is revoked", func() bool {
-		return r.ask(api.TrustRevoke, api.RevokeRequest{Role: api.RoleAgent, Name: "db1"}) == nil
-	})
-	next := r.rotateCA()
-	r.retires()
-	holdsOnly(next)
+		next := r.rotateCA()
+		r.retires()
+		holdsOnly(next)
 
-	state := r.State()
-	events, _ := state.EventsAfter(0, 0)
-	rows := must(json.Marshal([]any{state.Trust(), state.Credentials(), events}))
-	if block, _ := pem.Decode(next.PEM()); bytes.Contains(rows, []byte("PRIVATE")) || bytes.Contains(rows, must(json.Marshal(block.Bytes))) {
-		t.Error("the state holds the CA's key")
-	}
+		state := r.State()
+		events, _ := state.EventsAfter(0, 0)
+		rows := must(json.Marshal([]any{state.Trust(), state.Credentials(), events}))
+		if block, _ := pem.Decode(next.PEM()); bytes.Contains(rows, []byte("PRIVATE")) || bytes.Contains(rows, must(json.Marshal(block.Bytes))) {
+			t.Error("the state holds the CA's key")
+		}
+	})
 }
 
 func TestAnOwnPKIWarnsOfItsExpiry(t *testing.T) {
 	t.Parallel()
-	ca, dir := must(trust.NewAuthority("")), t.TempDir()
-	files := trust.PKI{Certificate: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"), CA: filepath.Join(dir, "ca.pem")}
-	caKey, _ := pem.Decode(ca.PEM())
-	issue := func(left time.Duration) {
-		own := must(ca.Issue(keeperID(0)))
-		template := own.Certificate().Leaf
-		template.NotAfter = time.Now().Add(left)
-		der := must(x509.CreateCertificate(nil, template, must(x509.ParseCertificate(ca.Certificate())), template.PublicKey, must(x509.ParsePKCS8PrivateKey(caKey.Bytes))))
-		must(0, os.WriteFile(files.Key, own.File(), 0o600))
-		must(0, os.WriteFile(files.Certificate, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
-	}
-	must(0, os.WriteFile(files.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate()}), 0o600))
-	issue(29 * day)
-	r := start(t, ca, must(trust.OpenPKI(t.TempDir(), files)))
-	r.finds("trust-certificate-expires", "keeper k1, or one of its CAs, expires at")
-	r.ahead.Store(int64(30 * day))
-	r.finds("trust-certificate-expires", "expired at")
-	keepertest.WantCode(t, "rotate-keys", r.ask(api.TrustRotateKeys, struct{}{}), api.Conflict)
-	r.finds("trust-no-ca-key", "")
-	issue(90 * day)
-	r.finds("trust-certificate-expires", "")
+	simnet.Bubble(t, func(t *testing.T) {
+		ca, dir := must(trust.NewAuthority("")), t.TempDir()
+		files := trust.PKI{Certificate: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem"), CA: filepath.Join(dir, "ca.pem")}
+		caKey, _ := pem.Decode(ca.PEM())
+		issue := func(left time.Duration) {
+			own := must(ca.Issue(keeperID(0)))
+			template := own.Certificate().Leaf
+			template.NotAfter = time.Now().Add(left)
+			der := must(x509.CreateCertificate(nil, template, must(x509.ParseCertificate(ca.Certificate())), template.PublicKey, must(x509.ParsePKCS8PrivateKey(caKey.Bytes))))
+			must(0, os.WriteFile(files.Key, own.File(), 0o600))
+			must(0, os.WriteFile(files.Certificate, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
+		}
+		must(0, os.WriteFile(files.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate()}), 0o600))
+		issue(29 * day)
+		r := start(t, ca, must(trust.OpenPKI(t.TempDir(), files)))
+		r.finds("trust-certificate-expires", "keeper k1, or one of its CAs, expires at")
+		r.ahead.Store(int64(30 * day))
+		r.finds("trust-certificate-expires", "expired at")
+		keepertest.WantCode(t, "rotate-keys", r.ask(api.TrustRotateKeys, struct{}{}), api.Conflict)
+		r.finds("trust-no-ca-key", "")
+		issue(90 * day)
+		r.finds("trust-certificate-expires", "")
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/feature"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/keepertest"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/scope"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/trust"
@@ -59,6 +60,8 @@ func (c op0) put(id, want string) {
 
 // The ports stand before a follower, which forwards as a keeper: what they refuse must not reach the leader.
 func TestOp0FollowsTheRoster(t *testing.T) {
+	t.Parallel()
+	simnet.RealTime(t, "sockets that epoll can watch")
 	r := newRig(t, 3)
 	var noted atomic.Int64
 	judge := scope.NewOp0(&feature.Env{Trust: r.holder, Log: hclog.NewNullLogger(), NotePlain: func(string, net.Addr, string) { noted.Add(1) }})
@@ -80,7 +83,7 @@ func TestOp0FollowsTheRoster(t *testing.T) {
 	}
 
 	change(func(roster *api.Roster) { roster.Mode = api.TrustMixed })
-	plain := opened(net.Dial("tcp", plainPort))
+	plain := opened(simnet.Dial(t.Context(), plainPort))
 	keepertest.Eventually(t, "the connection is polled", func() bool {
 		plain.put("any", "")
 		return server.Counters.Polled.Load() == 1

@@ -3,11 +3,11 @@ package scope_test
 import (
 	"context"
 	"crypto/tls"
-	"net"
 	"sync"
 	"testing"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/keepertest"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/rpc"
@@ -32,7 +32,6 @@ func must(t *testing.T, err error) {
 }
 
 func newRig(t *testing.T, keepers int) *rig {
-	t.Parallel()
 	authority, err := trust.NewAuthority("test")
 	must(t, err)
 	r := &rig{Group: keepertest.Start(t, keepers), t: t, authority: authority}
@@ -62,7 +61,7 @@ func (r *rig) issue(id api.Identity) *trust.Holder {
 func (r *rig) serve(secure *tls.Config, cfg transport.ServerConfig) (*transport.Server, string) {
 	server, err := transport.NewServer(cfg)
 	must(r.t, err)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := simnet.Listen("127.0.0.1:0")
 	must(r.t, err)
 	if secure != nil {
 		l = tls.NewListener(l, secure)
@@ -86,7 +85,7 @@ type caller struct {
 
 func (r *rig) as(id api.Identity) caller {
 	client, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: []string{r.secure}, TLS: r.issue(id).ClientTLS(api.RoleKeeper), DialTimeout: keepertest.Patience,
+		Dial: simnet.DialContext, Endpoints: []string{r.secure}, TLS: r.issue(id).ClientTLS(api.RoleKeeper), DialTimeout: keepertest.Patience,
 		Hello: api.HelloRequest{Role: id.Role, ID: "claimed", Cluster: id.Cluster, Address: id.Datasource + id.Cluster, Incarnation: "i"},
 	})
 	must(r.t, err)

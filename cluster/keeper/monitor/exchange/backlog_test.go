@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -35,31 +36,40 @@ func TestABatchAboveTheFrameLimitIsStored(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, Config{MaxFrame: 1 << 20})
-			contains(t, string(deliver(r).Body), success)
-			equal(t, r.values(990001), "7")
-			equal(t, r.metric("values_total"), longTexts+1)
+			t.Parallel()
+			simnet.Bubble(t, func(t *testing.T) {
+				r := newRig(t, Config{MaxFrame: 1 << 20})
+				contains(t, string(deliver(r).Body), success)
+				equal(t, r.values(990001), "7")
+				equal(t, r.metric("values_total"), longTexts+1)
+			})
 		})
 	}
 }
 
 func TestOnlyAKnownProxyMaySendALargeBatch(t *testing.T) {
-	r := newRig(t, Config{MaxFrame: 1 << 20})
-	for _, head := range []string{`"request":"proxy data","host":"zero-locked",`, `"request":"proxy data","host":"ghost",`, `"request":"sender data","host":"zero-proxy",`, ""} {
-		equal(t, r.send(longBatch(zabbix.Compressed, head)).Flags, 0)
-	}
-	equal(t, r.metric("values_total"), 0)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, Config{MaxFrame: 1 << 20})
+		for _, head := range []string{`"request":"proxy data","host":"zero-locked",`, `"request":"proxy data","host":"ghost",`, `"request":"sender data","host":"zero-proxy",`, ""} {
+			equal(t, r.send(longBatch(zabbix.Compressed, head)).Flags, 0)
+		}
+		equal(t, r.metric("values_total"), 0)
+	})
 }
 
 func TestABatchThatWasCutShortIsStoredOnce(t *testing.T) {
-	r := newRig(t, Config{MaxFrame: 1 << 20})
-	frame := longBatch(zabbix.Plain, activeHead)
-	equal(t, r.send(frame[:len(frame)/2]).Flags, 0)
-	stored := r.metric("values_total")
-	equal(t, stored > 0, true)
-	contains(t, string(r.send(frame).Body), success)
-	equal(t, r.metric("values_total"), longTexts+1)
-	equal(t, r.metric("skipped_records_total", skipDuplicate), stored)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, Config{MaxFrame: 1 << 20})
+		frame := longBatch(zabbix.Plain, activeHead)
+		equal(t, r.send(frame[:len(frame)/2]).Flags, 0)
+		stored := r.metric("values_total")
+		equal(t, stored > 0, true)
+		contains(t, string(r.send(frame).Body), success)
+		equal(t, r.metric("values_total"), longTexts+1)
+		equal(t, r.metric("skipped_records_total", skipDuplicate), stored)
+	})
 }
 
 func TestABlockedProxyIsVisibleAlthoughItsProbesSucceed(t *testing.T) {
@@ -67,20 +77,23 @@ func TestABlockedProxyIsVisibleAlthoughItsProbesSucceed(t *testing.T) {
 	aboveAGiB[12] = 0x50
 	for cause, frame := range map[string][]byte{"too large": aboveAGiB, "cut short": longBatch(zabbix.Compressed, activeHead)} {
 		t.Run(cause, func(t *testing.T) {
-			r := newRig(t, Config{MaxFrame: 1 << 20})
-			r.disk.full.Store(cause == "cut short")
-			await(t, "a blocked proxy", func() bool {
+			t.Parallel()
+			simnet.Bubble(t, func(t *testing.T) {
+				r := newRig(t, Config{MaxFrame: 1 << 20})
+				r.disk.full.Store(cause == "cut short")
+				await(t, "a blocked proxy", func() bool {
+					contains(t, r.data(), success)
+					equal(t, r.send(frame).Flags, 0)
+					return len(r.Blocked()) > 0
+				})
+				contains(t, r.contact("zero-proxy").Error, cause)
 				contains(t, r.data(), success)
-				equal(t, r.send(frame).Flags, 0)
-				return len(r.Blocked()) > 0
-			})
-			contains(t, r.contact("zero-proxy").Error, cause)
-			contains(t, r.data(), success)
-			contains(t, r.Blocked()["zero-proxy"], cause)
+				contains(t, r.Blocked()["zero-proxy"], cause)
 
-			r.disk.full.Store(false)
-			contains(t, string(r.send(longBatch(zabbix.Compressed, activeHead)).Body), success)
-			equal(t, len(r.Blocked()), 0)
+				r.disk.full.Store(false)
+				contains(t, string(r.send(longBatch(zabbix.Compressed, activeHead)).Body), success)
+				equal(t, len(r.Blocked()), 0)
+			})
 		})
 	}
 }

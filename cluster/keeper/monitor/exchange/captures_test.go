@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -68,81 +69,93 @@ func matches(t *testing.T, got *zabbix.Frame, name string) {
 }
 
 func TestCapturedRefusals(t *testing.T) {
-	r := newRig(t, Config{})
-	r.put(fsm.PutMonitor{Proxies: []fsm.MonitorProxy{{Name: "zero-passive", Address: r.address}}})
-	for _, name := range named(t, "refusal-*", "accepted-*") {
-		c := load(t, name)
-		answer := r.send(zabbix.Encode(c.RequestFlags, c.Request))
-		if strings.HasPrefix(name, "refusal-data-") && strings.Contains(name, "version") { // the real server gives no reason
-			contains(t, string(answer.Body), `{"response":"failed","info":"protocol version `)
-			continue
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, Config{})
+		r.put(fsm.PutMonitor{Proxies: []fsm.MonitorProxy{{Name: "zero-passive", Address: r.address}}})
+		for _, name := range named(t, "refusal-*", "accepted-*") {
+			c := load(t, name)
+			answer := r.send(zabbix.Encode(c.RequestFlags, c.Request))
+			if strings.HasPrefix(name, "refusal-data-") && strings.Contains(name, "version") { // the real server gives no reason
+				contains(t, string(answer.Body), `{"response":"failed","info":"protocol version `)
+				continue
+			}
+			matches(t, answer, name)
 		}
-		matches(t, answer, name)
-	}
-	equal(t, r.values(990001)+r.values(990003), "")
-	equal(t, r.metric("requests_total", "refused", "proxy data"), 4)
-	contains(t, r.contact("zero-locked").Error, "127.0.0.1 is not on the proxy's allow-list")
-	equal(t, r.metric("proxy_last_seen_timestamp_seconds", "zero-locked"), 0)
+		equal(t, r.values(990001)+r.values(990003), "")
+		equal(t, r.metric("requests_total", "refused", "proxy data"), 4)
+		contains(t, r.contact("zero-locked").Error, "127.0.0.1 is not on the proxy's allow-list")
+		equal(t, r.metric("proxy_last_seen_timestamp_seconds", "zero-locked"), 0)
+	})
 }
 
 func TestCapturedActiveProxy(t *testing.T) {
-	r := newRig(t, Config{AllowCommands: true})
-	r.put(fsm.PutMonitor{Macros: []fsm.MonitorMacro{
-		{ID: 2, Name: "{$SNMP_COMMUNITY}", Value: "public"}, {ID: 90001, Host: "zero-host-1", Name: "{$CMD}", Value: "echo hi"},
-	}})
-	index := r.cluster.State().Index()
-	matches(t, r.send(load(t, "active-heartbeat-request").frame), "active-heartbeat-response")
-	matches(t, r.send(load(t, "active-config-request").frame), "active-config-response-golden")
-	matches(t, r.send(load(t, "active-data-request-history").frame), "active-data-response")
-	equal(t, r.values(990002), "4.497559")
-	equal(t, r.cluster.State().Index(), index)
-	c := r.contact("zero-proxy")
-	equal(t, fmt.Sprintln(c.Peer, c.Version, c.Requests, c.Config.IsZero()), "127.0.0.1 6.0.14 3 false\n")
-	equal(t, r.metric("proxy_last_seen_timestamp_seconds", "zero-proxy"), int(c.Seen.Unix()))
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, Config{AllowCommands: true})
+		r.put(fsm.PutMonitor{Macros: []fsm.MonitorMacro{
+			{ID: 2, Name: "{$SNMP_COMMUNITY}", Value: "public"}, {ID: 90001, Host: "zero-host-1", Name: "{$CMD}", Value: "echo hi"},
+		}})
+		index := r.cluster.State().Index()
+		matches(t, r.send(load(t, "active-heartbeat-request").frame), "active-heartbeat-response")
+		matches(t, r.send(load(t, "active-config-request").frame), "active-config-response-golden")
+		matches(t, r.send(load(t, "active-data-request-history").frame), "active-data-response")
+		equal(t, r.values(990002), "4.497559")
+		equal(t, r.cluster.State().Index(), index)
+		c := r.contact("zero-proxy")
+		equal(t, fmt.Sprintln(c.Peer, c.Version, c.Requests, c.Config.IsZero()), "127.0.0.1 6.0.14 3 false\n")
+		equal(t, r.metric("proxy_last_seen_timestamp_seconds", "zero-proxy"), int(c.Seen.Unix()))
 
-	r.start(fsm.MonitorTask{Command: fsm.RemoteCommand{Text: "echo golden-task"}})
-	r.start(fsm.MonitorTask{Key: "system.cpu.load[all,avg1]"})
-	matches(t, r.send(load(t, "active-data-request-empty").frame), "active-data-response-tasks")
-	for _, name := range named(t, "active-data-request-*") {
-		matches(t, r.send(load(t, name).frame), "active-data-response")
-	}
+		r.start(fsm.MonitorTask{Command: fsm.RemoteCommand{Text: "echo golden-task"}})
+		r.start(fsm.MonitorTask{Key: "system.cpu.load[all,avg1]"})
+		matches(t, r.send(load(t, "active-data-request-empty").frame), "active-data-response-tasks")
+		for _, name := range named(t, "active-data-request-*") {
+			matches(t, r.send(load(t, name).frame), "active-data-response")
+		}
+	})
 }
 
 func TestCapturedData(t *testing.T) {
-	r := newRig(t, Config{})
-	put := fsm.PutMonitor{
-		Hosts: []fsm.MonitorHost{{Name: "h", Proxy: "zero-proxy", InterfaceID: 102, Address: "127.0.0.1:20199"}},
-		Rules: []fsm.MonitorRule{{ID: 2, Name: "lan", Proxy: "zero-proxy", Checks: []fsm.MonitorCheck{{ID: 3, Type: 8}, {ID: 4, Type: 9}}}},
-	}
-	for _, id := range []uint64{30001, 30003, 31003, 31004} {
-		put.Items = append(put.Items, fsm.MonitorItem{ID: id, Host: "h", Key: fmt.Sprintf("log[%d]", id), Type: fsm.ItemActive, ValueType: fsm.ValueLog})
-	}
-	r.put(put)
-	for _, name := range named(t, "data-request-*", "redelivery-*") {
-		matches(t, r.send(load(t, name).frame), "active-data-response")
-	}
-	contains(t, r.values(30003), "!Unsupported item key.")
-	equal(t, r.values(31003), "line one|line two ü")
-	contains(t, r.values(31004), "value-010074", "multi\nline \"q\"")
-	state := r.cluster.State()
-	contains(t, state.MonitorHost("h").Availability.Error, "Connection refused")
-	equal(t, len(state.Discoveries()), 3)
-	equal(t, state.Registrations()[0].Port, 20150)
-	contains(t, r.config(), `"20199",2]`, `[31003,21,0]`)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, Config{})
+		put := fsm.PutMonitor{
+			Hosts: []fsm.MonitorHost{{Name: "h", Proxy: "zero-proxy", InterfaceID: 102, Address: "127.0.0.1:20199"}},
+			Rules: []fsm.MonitorRule{{ID: 2, Name: "lan", Proxy: "zero-proxy", Checks: []fsm.MonitorCheck{{ID: 3, Type: 8}, {ID: 4, Type: 9}}}},
+		}
+		for _, id := range []uint64{30001, 30003, 31003, 31004} {
+			put.Items = append(put.Items, fsm.MonitorItem{ID: id, Host: "h", Key: fmt.Sprintf("log[%d]", id), Type: fsm.ItemActive, ValueType: fsm.ValueLog})
+		}
+		r.put(put)
+		for _, name := range named(t, "data-request-*", "redelivery-*") {
+			matches(t, r.send(load(t, name).frame), "active-data-response")
+		}
+		contains(t, r.values(30003), "!Unsupported item key.")
+		equal(t, r.values(31003), "line one|line two ü")
+		contains(t, r.values(31004), "value-010074", "multi\nline \"q\"")
+		state := r.cluster.State()
+		contains(t, state.MonitorHost("h").Availability.Error, "Connection refused")
+		equal(t, len(state.Discoveries()), 3)
+		equal(t, state.Registrations()[0].Port, 20150)
+		contains(t, r.config(), `"20199",2]`, `[31003,21,0]`)
+	})
 }
 
 func TestCapturedAgent(t *testing.T) {
-	r := newRig(t, Config{})
-	r.put(fsm.PutMonitor{Items: []fsm.MonitorItem{
-		{ID: 3, Host: "zero-direct", Key: "system.cpu.load[all,avg1]", Type: fsm.ItemActive, DelayS: 2},
-		{ID: 4, Host: "zero-direct", Key: "no.such", Type: fsm.ItemActive, DelayS: 5},
-	}})
-	checks := regexp.MustCompile(`\{"key".*?\}`).FindAllString(strings.ReplaceAll(load(t, "agent-active-checks-response").body, " ", ""), -1)
-	equal(t, string(r.send(load(t, "agent-active-checks-request").frame).Body), `{"response":"success","data":[`+checks[0]+","+checks[2]+","+checks[1]+"]}")
-	for range 2 {
-		contains(t, string(r.send(load(t, "agent-data-request").frame).Body), "processed: 3; failed: 0; total: 3;")
-	}
-	contains(t, string(r.send(load(t, "sender-data-request").frame).Body), "processed: 1; failed: 0; total: 1;")
-	equal(t, r.values(1)+" "+r.values(3)+" "+r.values(4), "42 0.150879 !Unsupported item key.")
-	equal(t, r.metric("skipped_records_total", skipDuplicate), 3)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, Config{})
+		r.put(fsm.PutMonitor{Items: []fsm.MonitorItem{
+			{ID: 3, Host: "zero-direct", Key: "system.cpu.load[all,avg1]", Type: fsm.ItemActive, DelayS: 2},
+			{ID: 4, Host: "zero-direct", Key: "no.such", Type: fsm.ItemActive, DelayS: 5},
+		}})
+		checks := regexp.MustCompile(`\{"key".*?\}`).FindAllString(strings.ReplaceAll(load(t, "agent-active-checks-response").body, " ", ""), -1)
+		equal(t, string(r.send(load(t, "agent-active-checks-request").frame).Body), `{"response":"success","data":[`+checks[0]+","+checks[2]+","+checks[1]+"]}")
+		for range 2 {
+			contains(t, string(r.send(load(t, "agent-data-request").frame).Body), "processed: 3; failed: 0; total: 3;")
+		}
+		contains(t, string(r.send(load(t, "sender-data-request").frame).Body), "processed: 1; failed: 0; total: 1;")
+		equal(t, r.values(1)+" "+r.values(3)+" "+r.values(4), "42 0.150879 !Unsupported item key.")
+		equal(t, r.metric("skipped_records_total", skipDuplicate), 3)
+	})
 }

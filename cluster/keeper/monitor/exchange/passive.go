@@ -183,10 +183,15 @@ func (p *poller) configure(ctx context.Context, name string) (*zabbix.Message, e
 	return m, nil
 }
 
+// dialProxy connects to a passive proxy. It is a variable so that tests can use a network in memory.
+var dialProxy = func(ctx context.Context, proxy *fsm.MonitorProxy) (net.Conn, error) {
+	return resolve.Dialer{Net: net.Dialer{Timeout: handshakeTimeout}, Proves: proxy.Subject != ""}.DialContext(ctx, "tcp", proxy.Address)
+}
+
 func (s *Server) dial(ctx context.Context, proxy *fsm.MonitorProxy) (*link, error) {
 	s.switches.wait(ctx, s.cfg.Cluster.State())
 	deadline := time.Now().Add(handshakeTimeout)
-	conn, err := resolve.Dialer{Net: net.Dialer{Timeout: handshakeTimeout}, Proves: proxy.Subject != ""}.DialContext(ctx, "tcp", proxy.Address)
+	conn, err := dialProxy(ctx, proxy)
 	if err != nil {
 		return nil, err
 	}

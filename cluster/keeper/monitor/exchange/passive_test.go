@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
 
@@ -58,52 +59,58 @@ const (
 )
 
 func TestCapturedPassiveProxy(t *testing.T) {
-	r := newRig(t, Config{})
-	tables := r.config()
-	r.put(fsm.PutMonitor{Proxies: []fsm.MonitorProxy{{Name: "frozen", Address: listen(t).Addr().String()}}})
-	p := r.poll(listen(t), fsm.MonitorProxy{ConfigEveryS: 1, DataEveryS: 1})
-	for range 2 {
-		conn, request := p.next()
-		matches(t, request, "passive-data-request")
-		matches(t, p.replay(conn, load(t, "passive-data-response-history").frame), "passive-data-ack")
-		conn, request = p.next()
-		equal(t, string(request.Body), `{"request":"proxy config","data":`+tables+`}`)
-		p.replay(conn, load(t, "passive-config-response").frame)
-	}
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		r := newRig(t, Config{})
+		tables := r.config()
+		r.put(fsm.PutMonitor{Proxies: []fsm.MonitorProxy{{Name: "frozen", Address: listen(t).Addr().String()}}})
+		p := r.poll(listen(t), fsm.MonitorProxy{ConfigEveryS: 1, DataEveryS: 1})
+		for range 2 {
+			conn, request := p.next()
+			matches(t, request, "passive-data-request")
+			matches(t, p.replay(conn, load(t, "passive-data-response-history").frame), "passive-data-ack")
+			conn, request = p.next()
+			equal(t, string(request.Body), `{"request":"proxy config","data":`+tables+`}`)
+			p.replay(conn, load(t, "passive-config-response").frame)
+		}
+	})
 }
 
 func TestPassiveSchedule(t *testing.T) {
-	p := newRig(t, Config{AllowCommands: true}).poll(listen(t), fsm.MonitorProxy{ConfigEveryS: never, DataEveryS: never})
-	p.expect(zabbix.ProxyData).Close()
-	conn := p.expect(zabbix.ProxyData)
-	contains(t, p.contact("zero-proxy").Error, "Server lists every keeper")
-	contains(t, p.reply(conn, records(990001, 1, 1), `"more":1`), success)
-	equal(t, p.values(990001), "1")
-	p.reply(p.expect(zabbix.ProxyConfig), success)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		p := newRig(t, Config{AllowCommands: true}).poll(listen(t), fsm.MonitorProxy{ConfigEveryS: never, DataEveryS: never})
+		p.expect(zabbix.ProxyData).Close()
+		conn := p.expect(zabbix.ProxyData)
+		contains(t, p.contact("zero-proxy").Error, "Server lists every keeper")
+		contains(t, p.reply(conn, records(990001, 1, 1), `"more":1`), success)
+		equal(t, p.values(990001), "1")
+		p.reply(p.expect(zabbix.ProxyConfig), success)
 
-	// A full history acknowledges nothing, and the tasks go on.
-	conn = p.expect(zabbix.ProxyData)
-	p.disk.full.Store(true)
-	contains(t, p.reply(conn, records(990001, 2, 2)), `"failed"`)
-	id := p.start(fsm.MonitorTask{Command: fsm.RemoteCommand{Text: "uptime"}})
-	conn = p.expect(zabbix.ProxyTasks)
-	p.disk.full.Store(false)
-	contains(t, p.reply(conn), success, "uptime")
+		// A full history acknowledges nothing, and the tasks go on.
+		conn = p.expect(zabbix.ProxyData)
+		p.disk.full.Store(true)
+		contains(t, p.reply(conn, records(990001, 2, 2)), `"failed"`)
+		id := p.start(fsm.MonitorTask{Command: fsm.RemoteCommand{Text: "uptime"}})
+		conn = p.expect(zabbix.ProxyTasks)
+		p.disk.full.Store(false)
+		contains(t, p.reply(conn), success, "uptime")
 
-	// A restarted proxy gets its configuration at once.
-	p.reply(p.expect(zabbix.ProxyData), records(990001, 2, 2), `"session":"`+token+`"`)
-	equal(t, p.values(990001), "1|2")
-	p.reply(p.expect(zabbix.ProxyConfig), success)
-	p.reply(p.expect(zabbix.ProxyTasks), fmt.Sprintf(`"tasks":[{"type":3,"status":0,"info":"up","parent_taskid":%d}]`, id))
-	equal(t, p.outcome(id), "done: up")
+		// A restarted proxy gets its configuration at once.
+		p.reply(p.expect(zabbix.ProxyData), records(990001, 2, 2), `"session":"`+token+`"`)
+		equal(t, p.values(990001), "1|2")
+		p.reply(p.expect(zabbix.ProxyConfig), success)
+		p.reply(p.expect(zabbix.ProxyTasks), fmt.Sprintf(`"tasks":[{"type":3,"status":0,"info":"up","parent_taskid":%d}]`, id))
+		equal(t, p.outcome(id), "done: up")
 
-	// A change is sent at once, and a new address ends the waiting call.
-	conn = p.expect(zabbix.ProxyTasks)
-	p.put(fsm.PutMonitor{Macros: []fsm.MonitorMacro{{Name: "{$A}"}}})
-	p.reply(conn)
-	conn = p.expect(zabbix.ProxyConfig)
-	p.listener = listen(t)
-	p.put(fsm.PutMonitor{Proxies: []fsm.MonitorProxy{{Name: "zero-proxy", Address: p.listener.Addr().String()}}})
-	equal(t, receive(t, conn).Flags, 0)
-	p.expect(zabbix.ProxyData)
+		// A change is sent at once, and a new address ends the waiting call.
+		conn = p.expect(zabbix.ProxyTasks)
+		p.put(fsm.PutMonitor{Macros: []fsm.MonitorMacro{{Name: "{$A}"}}})
+		p.reply(conn)
+		conn = p.expect(zabbix.ProxyConfig)
+		p.listener = listen(t)
+		p.put(fsm.PutMonitor{Proxies: []fsm.MonitorProxy{{Name: "zero-proxy", Address: p.listener.Addr().String()}}})
+		equal(t, receive(t, conn).Flags, 0)
+		p.expect(zabbix.ProxyData)
+	})
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/history"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/zabbix"
 )
@@ -152,7 +153,6 @@ func newRig(t *testing.T, cfg Config) *rig {
 }
 
 func newEmptyRig(t *testing.T, cfg Config) *rig {
-	t.Parallel()
 	r := &rig{t: t, cluster: &follower{machine: fsm.New()}}
 	must(t, r.cluster.apply(&fsm.RaiseFeatureLevel{Level: fsm.MonitorLevel}))
 	cfg.Log = hclog.New(&hclog.LoggerOptions{Output: &r.log, Mutex: &r.logMu, Level: hclog.Trace})
@@ -189,11 +189,21 @@ func (r *rig) put(c fsm.PutMonitor) {
 	must(r.t, r.cluster.apply(&c))
 }
 
-func (r *rig) connect() *net.TCPConn {
-	conn, err := net.DialTimeout("tcp", r.address, patience)
+func init() {
+	dialProxy = func(ctx context.Context, p *fsm.MonitorProxy) (net.Conn, error) { return simnet.Dial(ctx, p.Address) }
+}
+
+// halfCloser is a connection over TCP or in memory.
+type halfCloser interface {
+	net.Conn
+	CloseWrite() error
+}
+
+func (r *rig) connect() halfCloser {
+	conn, err := simnet.Dial(r.t.Context(), r.address)
 	must(r.t, err)
 	r.t.Cleanup(func() { conn.Close() })
-	return conn.(*net.TCPConn)
+	return conn.(halfCloser)
 }
 
 // send returns the answer to a frame. The answer is empty if the server closes the connection.
@@ -280,7 +290,7 @@ func (r *rig) logged() string {
 }
 
 func listen(t *testing.T) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := simnet.Listen("127.0.0.1:0")
 	must(t, err)
 	t.Cleanup(func() { l.Close() })
 	return l

@@ -3,7 +3,6 @@ package history
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"reflect"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/zerokeeper/zero/jepsen/testkit"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport"
 	"github.com/zerokeeper/zero/transport/access"
 	"github.com/zerokeeper/zero/transport/api"
@@ -38,7 +38,6 @@ type node struct {
 }
 
 func newNodes(t *testing.T, size int) (nodes []*node) {
-	t.Parallel()
 	var members []api.Member
 	for i := range size {
 		n, name := &node{t: t}, fmt.Sprint("k", i+1)
@@ -66,7 +65,7 @@ func startNodes(t *testing.T, size int) []*node {
 }
 
 func (n *node) listen() {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := simnet.Listen("127.0.0.1:0")
 	must(n.t, err)
 	n.address = l.Addr().String()
 	server, err := transport.NewServer(transport.ServerConfig{
@@ -91,7 +90,7 @@ func (n *node) listen() {
 
 func (n *node) client(role, id string) *transport.Client {
 	c, err := transport.NewClient(transport.ClientConfig{
-		Endpoints: []string{n.address}, Hello: api.HelloRequest{Role: role, ID: id},
+		Dial: simnet.DialContext, Endpoints: []string{n.address}, Hello: api.HelloRequest{Role: role, ID: id},
 		DialTimeout: time.Minute, Invoker: wire.Config{PingTimeout: time.Minute}, // CallAt makes only one attempt
 	})
 	must(n.t, err)

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"sync"
 	"testing"
@@ -17,7 +16,9 @@ import (
 	"github.com/klauspost/compress/snappy"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/history"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // scene is a queue that a test feeds, and a receiver that stores either all samples of a request or none.
@@ -37,13 +38,12 @@ type scene struct {
 }
 
 func newScene(t *testing.T, judge func(float64) (int, string)) *scene {
-	t.Parallel()
 	c := &scene{t: t, judge: judge, changed: make(chan struct{}), newest: map[string]int64{}}
-	server := httptest.NewServer(c)
-	t.Cleanup(server.Close)
+	server := envtest.ServeHTTP(t, c)
 	var err error
 	c.sender, err = New(Config{URL: server.URL}, c, itemState(t), hclog.NewNullLogger())
 	must(t, err)
+	inMemory(c.sender)
 	c.sender.maxReviewPause = firstPause
 	return c
 }
@@ -192,66 +192,81 @@ func TestABadValueTakesNoOtherAlong(t *testing.T) {
 		{500, "too old sample", 0}, {500, "out of bounds", 0}, {500, "duplicate sample for timestamp", 0}, {500, "cannot index this", 0},
 	} {
 		t.Run(answer.Error(), func(t *testing.T) {
-			c := newScene(t, refusing(answer.status, answer.text, 1))
-			c.lead()
-			c.add(1, 2, 4, 6, 101)
-			c.add(102, 103)
-			c.expect(2, 2, 4, 6, 101, 102, 103)
+			t.Parallel()
+			simnet.Bubble(t, func(t *testing.T) {
+				c := newScene(t, refusing(answer.status, answer.text, 1))
+				c.lead()
+				c.add(1, 2, 4, 6, 101)
+				c.add(102, 103)
+				c.expect(2, 2, 4, 6, 101, 102, 103)
+			})
 		})
 	}
 }
 
 func TestAFailingSeriesWaitsAloneAndLosesNothing(t *testing.T) {
-	c := newScene(t, refusing(500, "shard is down", 1, 3, 5))
-	end := c.lead()
-	c.add(0)
-	c.add(1)
-	c.add(2, 3)
-	c.add(4, 5)
-	c.expect(1, 0, 2, 4)
-	c.awaitRequests(3 * overtakeAfter)
-	if c.sender.arrived.Load() == nil {
-		t.Error("the lag does not show the held series")
-	}
-	end()
-	c.change(func() { c.judge = refusing(0, "") })
-	c.lead()
-	c.expect(4, 0, 1, 2, 3, 4, 5)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		c := newScene(t, refusing(500, "shard is down", 1, 3, 5))
+		end := c.lead()
+		c.add(0)
+		c.add(1)
+		c.add(2, 3)
+		c.add(4, 5)
+		c.expect(1, 0, 2, 4)
+		c.awaitRequests(3 * overtakeAfter)
+		if c.sender.arrived.Load() == nil {
+			t.Error("the lag does not show the held series")
+		}
+		end()
+		c.change(func() { c.judge = refusing(0, "") })
+		c.lead()
+		c.expect(4, 0, 1, 2, 3, 4, 5)
+	})
 }
 
 func TestASeriesThatKeepsFailingIsDropped(t *testing.T) {
-	c := newScene(t, refusing(500, "cannot index this", 1, 3, 5))
-	c.sender.patience = time.Nanosecond
-	c.lead()
-	c.add(1, 2, 3, 5, 7)
-	c.expect(1, 2, 7)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		c := newScene(t, refusing(500, "cannot index this", 1, 3, 5))
+		c.sender.patience = time.Nanosecond
+		c.lead()
+		c.add(1, 2, 3, 5, 7)
+		c.expect(1, 2, 7)
+	})
 }
 
 // The receiver takes empty requests throughout, as Prometheus does with a full disk.
 func TestAnOutageWithStatus500LosesNothing(t *testing.T) {
-	c := newScene(t, func(float64) (int, string) { return 500, "no space left on device" })
-	c.sender.patience = time.Nanosecond
-	c.lead()
-	c.add(1, 2, 3, 4)
-	c.add(5, 6)
-	c.awaitRequests(4 * overtakeAfter)
-	c.expect(0)
-	c.change(func() { c.judge = refusing(0, "") })
-	c.expect(2, 1, 2, 3, 4, 5, 6)
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		c := newScene(t, func(float64) (int, string) { return 500, "no space left on device" })
+		c.sender.patience = time.Nanosecond
+		c.lead()
+		c.add(1, 2, 3, 4)
+		c.add(5, 6)
+		c.awaitRequests(4 * overtakeAfter)
+		c.expect(0)
+		c.change(func() { c.judge = refusing(0, "") })
+		c.expect(2, 1, 2, 3, 4, 5, 6)
+	})
 }
 
 func TestAnOutdatedBacklogLosesOnlyTheOldValues(t *testing.T) {
-	c := newScene(t, func(number float64) (int, string) {
-		if number < 77 {
-			return 400, "out of bounds"
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		c := newScene(t, func(number float64) (int, string) {
+			if number < 77 {
+				return 400, "out of bounds"
+			}
+			return 0, ""
+		})
+		c.lead()
+		var backlog []int
+		for n := range 80 {
+			backlog = append(backlog, n)
 		}
-		return 0, ""
+		c.add(backlog...)
+		c.expect(1, 77, 78, 79)
 	})
-	c.lead()
-	var backlog []int
-	for n := range 80 {
-		backlog = append(backlog, n)
-	}
-	c.add(backlog...)
-	c.expect(1, 77, 78, 79)
 }

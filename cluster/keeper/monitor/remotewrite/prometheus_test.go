@@ -20,10 +20,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/history"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 )
 
 // startPrometheus returns the base URL of an empty Prometheus.
 func startPrometheus(t *testing.T, config string) string {
+	simnet.RealTime(t, "a Prometheus server")
 	if _, missing := exec.LookPath("prometheus"); missing != nil {
 		if ci, err := strconv.ParseBool(os.Getenv("CI")); err == nil && ci {
 			t.Fatalf("%v, and CI skips nothing", missing)

@@ -18,8 +18,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/cluster/keeper/monitor/history"
 	"github.com/zerokeeper/zero/fsm"
+	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/auth"
 )
 
@@ -89,7 +91,16 @@ func queueOf(values ...history.Value) *script {
 var began = time.Now().Unix()
 
 func value(item uint64, ageS int, text string) history.Value {
-	return history.Value{Item: item, Clock: began - int64(ageS), Value: text}
+	now := began
+	if simnet.Simulated() {
+		now = time.Now().Truncate(24 * time.Hour).Unix() // the bubble began at midnight
+	}
+	return history.Value{Item: item, Clock: now - int64(ageS), Value: text}
+}
+
+// inMemory puts a sender on the network of the bubble.
+func inMemory(s *Sender) {
+	s.receiver.client.Transport.(*http.Transport).DialContext = simnet.DialContext
 }
 
 // term runs a new sender over a queue. It checks the metrics that are not zero, and returns the log.
@@ -98,6 +109,9 @@ func term(t *testing.T, c Config, q *script, want string) string {
 	var log strings.Builder
 	s, err := New(c, q, itemState(t), hclog.New(&hclog.LoggerOptions{Output: &log}))
 	must(t, err)
+	if simnet.Simulated() {
+		inMemory(s)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	q.end = cancel
@@ -142,38 +156,41 @@ func TestAnswers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var calls atomic.Int64
-			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-				if n := int(calls.Add(1)); n <= len(test.statuses) {
-					w.Header().Set("Location", "/login")
-					http.Error(w, test.text, test.statuses[n-1])
-					return
-				}
-				w.WriteHeader(http.StatusNoContent)
-			}))
-			defer server.Close()
-			term(t, Config{URL: server.URL}, queueOf(value(load, 2, "1"), value(ping, 1, "1")), test.want)
+			simnet.Bubble(t, func(t *testing.T) {
+				var calls atomic.Int64
+				server := envtest.ServeHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+					if n := int(calls.Add(1)); n <= len(test.statuses) {
+						w.Header().Set("Location", "/login")
+						http.Error(w, test.text, test.statuses[n-1])
+						return
+					}
+					w.WriteHeader(http.StatusNoContent)
+				}))
+				term(t, Config{URL: server.URL}, queueOf(value(load, 2, "1"), value(ping, 1, "1")), test.want)
+			})
 		})
 	}
 }
 
 func TestAnUnansweredBatchStaysQueued(t *testing.T) {
-	q := queueOf(value(load, 1, "1"))
-	var calls atomic.Int64
-	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		if _, err := io.Copy(io.Discard, r.Body); err == nil && calls.Add(1) == 1 {
-			q.end()
-			<-r.Context().Done()
-		}
-	}))
-	defer server.Close()
-	term(t, Config{URL: server.URL}, q, "")
-	term(t, Config{URL: server.URL}, q, "sent=1")
-	q.batches = append(q.batches, history.Batch{Lost: true})
-	term(t, Config{URL: server.URL}, q, "gaps=1")
+	simnet.Bubble(t, func(t *testing.T) {
+		q := queueOf(value(load, 1, "1"))
+		var calls atomic.Int64
+		server := envtest.ServeHTTP(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			if _, err := io.Copy(io.Discard, r.Body); err == nil && calls.Add(1) == 1 {
+				q.end()
+				<-r.Context().Done()
+			}
+		}))
+		term(t, Config{URL: server.URL}, q, "")
+		term(t, Config{URL: server.URL}, q, "sent=1")
+		q.batches = append(q.batches, history.Batch{Lost: true})
+		term(t, Config{URL: server.URL}, q, "gaps=1")
+	})
 }
 
 func TestARotatedSecretOverTLS(t *testing.T) {
+	simnet.RealTime(t, "a socket for the sender's TLS dialer")
 	for user, want := range map[string]string{"": "Bearer new", "ada": "Basic YWRhOm5ldw=="} {
 		c := Config{User: user, Tenant: "ops", SecretFile: filepath.Join(t.TempDir(), "secret"), CAFile: filepath.Join(t.TempDir(), "ca")}
 		server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -193,6 +210,7 @@ func TestARotatedSecretOverTLS(t *testing.T) {
 
 func TestARenewedCANeedsNoRestart(t *testing.T) {
 	t.Parallel()
+	simnet.RealTime(t, "a socket for the sender's TLS dialer")
 	c := Config{CAFile: filepath.Join(t.TempDir(), "ca")}
 	_, err := auth.Pinned(c.CAFile)
 	must(t, err)
@@ -228,9 +246,10 @@ func TestBadConfig(t *testing.T) {
 }
 
 func TestSlowClockOfTheLeaderDropsNothing(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	defer server.Close()
-	q := queueOf(value(load, -3600, "1"), value(load, -7200, "2"))
-	q.batches[0].Skew = time.Hour
-	term(t, Config{URL: server.URL}, q, "future=1 sent=1")
+	simnet.Bubble(t, func(t *testing.T) {
+		server := envtest.ServeHTTP(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		q := queueOf(value(load, -3600, "1"), value(load, -7200, "2"))
+		q.batches[0].Skew = time.Hour
+		term(t, Config{URL: server.URL}, q, "future=1 sent=1")
+	})
 }
